@@ -56,6 +56,18 @@ var (
 	errSession  = errors.New("no session or number where one is due")
 )
 
+// Size returns the length of the encoding in bytes.
+func (c *Command) Size() int {
+	size := commandHead + 4 + minEncodedArg*len(c.Args)
+	if c.Session.IsValid() {
+		size += commandSessionBytes
+	}
+	for _, arg := range c.Args {
+		size += len(arg)
+	}
+	return size
+}
+
 // Append appends the encoding of c to dst. Queries have the same encoding.
 func (c *Command) Append(dst []byte) []byte {
 	flags := byte(0)

@@ -1,9 +1,6 @@
 package kv
 
 import (
-	"fmt"
-	"strings"
-
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/shard"
@@ -26,6 +23,34 @@ type Prepared struct {
 	Shard shard.ID
 	// Level is the feature level that the command needs.
 	Level release.Level
+	// Key is the first key. Clients route by it.
+	Key []byte
+	// Values is the largest number of values in the reply.
+	Values int
+
+	spec        *Spec        // of the subcommand, if there is one
+	transaction *transaction // nil for other commands
+}
+
+// Reads returns the keys that the command only reads. A client may cache the reply until
+// one of them changes, unless loose is set. A loose reply also depends on other keys, or
+// may be an old one of a session.
+func (p *Prepared) Reads() (keys [][]byte, loose bool) {
+	loose = p.Command.Session.IsValid()
+	add := func(s *Spec, args [][]byte) {
+		if s.Flags&(ReadOnly|queryOnly) == ReadOnly {
+			keys = append(keys, s.Keys(args)...)
+			loose = loose || s.Flags&ranges != 0
+		}
+	}
+	if p.transaction != nil {
+		for _, c := range p.transaction.commands {
+			add(c.spec, c.args)
+		}
+	} else if p.Keyed {
+		add(p.spec, p.Command.Args)
+	}
+	return keys, loose
 }
 
 // Prepare checks a command without the state: its name, the number of its
@@ -33,7 +58,17 @@ type Prepared struct {
 // nil, or the error reply in the words of Redis 7.0. Any goroutine may call
 // Prepare.
 func Prepare(args [][]byte) (p Prepared, refusal []byte) {
-	a, text := admit(args)
+	r, text := commands.Resolve(args)
+	if text != "" {
+		return Prepared{}, resp.AppendError(nil, text)
+	}
+	return r.Prepare()
+}
+
+// Prepare is like the function [Prepare], for a resolved command of this package.
+func (r Resolved) Prepare() (p Prepared, refusal []byte) {
+	args := r.Args
+	a, text := r.admit()
 	if text != "" {
 		return Prepared{}, resp.AppendError(nil, text)
 	}
@@ -51,13 +86,17 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 		return Prepared{}, refusal
 	}
 	return Prepared{
-		Spec:    a.named,
+		Spec:    r.Named,
 		Command: Command{Args: args},
 		Write:   a.write,
 		Grows:   a.grows,
 		Keyed:   a.keyed,
 		Shard:   a.shard,
 		Level:   a.level(),
+		Key:     a.key,
+		Values:  a.values,
+
+		spec: a.spec, transaction: a.transaction,
 	}, nil
 }
 
@@ -97,12 +136,13 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 // admission describes a command with a valid name, number of arguments and
 // keys.
 type admission struct {
-	spec  *Spec
-	named *Spec // the same, or the container of a subcommand
-	keyed bool
-	shard shard.ID
-	write bool // the command must go through the log
-	grows bool // the command may need more memory or disk
+	spec   *Spec
+	key    []byte // the first one
+	values int    // see [Prepared]
+	keyed  bool
+	shard  shard.ID
+	write  bool // the command must go through the log
+	grows  bool // the command may need more memory or disk
 
 	transaction *transaction // nil for other commands
 }
@@ -128,34 +168,28 @@ func (a *admission) take(key []byte) (refusal string) {
 	if a.keyed && id != a.shard {
 		return errCrossSlot
 	}
-	a.keyed, a.shard = true, id
+	if !a.keyed {
+		a.keyed, a.shard, a.key = true, id, key
+	}
 	return ""
 }
 
 // admit makes the checks on which the execution relies. Each replica repeats
 // them when it executes the command. The refusal is empty for a valid command.
 func admit(args [][]byte) (admission, string) {
-	switch {
-	case len(args) == 0:
-		return admission{}, errSyntax
-	case len(args) > maxArgs:
+	r, refusal := commands.Resolve(args)
+	if refusal != "" {
+		return admission{}, refusal
+	}
+	return r.admit()
+}
+
+func (r Resolved) admit() (admission, string) {
+	spec, args := r.Spec, r.Args
+	if len(args) > maxArgs {
 		return admission{}, errBudget
 	}
-	named, ok := Lookup(args[0])
-	if !ok {
-		return admission{}, unknownCommand(args)
-	}
-	if !named.fits(len(args)) {
-		return admission{}, wrongArguments(named.Name)
-	}
-	spec := named.of(args)
-	switch {
-	case len(spec.Subcommands) > 0:
-		return admission{}, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", cut(args[1], 128), strings.ToUpper(named.Name))
-	case !spec.fits(len(args)):
-		return admission{}, wrongArguments(named.Name + "|" + spec.Name)
-	}
-	a := admission{spec: spec, named: named, write: spec.IsWrite(), grows: spec.Flags&DenyOOM != 0}
+	a := admission{spec: spec, write: spec.IsWrite(), grows: spec.Flags&DenyOOM != 0, values: spec.reply.values(args)}
 	if spec.Flags&MovableKeys != 0 {
 		if refusal := admitTransaction(&a, args); refusal != "" {
 			return admission{}, refusal
@@ -170,25 +204,3 @@ func admit(args [][]byte) (admission, string) {
 	}
 	return a, ""
 }
-
-func wrongArguments(name string) string {
-	return fmt.Sprintf("ERR wrong number of arguments for '%s' command", name)
-}
-
-// unknownCommand returns the error of Redis, including the space at the end.
-func unknownCommand(args [][]byte) string {
-	const most = 128 // shown bytes of the name, and of the arguments
-	var b strings.Builder
-	fmt.Fprintf(&b, "ERR unknown command '%s', with args beginning with: ", cut(args[0], most))
-	start := b.Len()
-	for _, arg := range args[1:] {
-		shown := b.Len() - start
-		if shown >= most {
-			break
-		}
-		fmt.Fprintf(&b, "'%s' ", cut(arg, most-shown))
-	}
-	return b.String()
-}
-
-func cut(b []byte, most int) []byte { return b[:min(len(b), most)] }

@@ -9,8 +9,8 @@ import (
 // server has the others. They are queries about the keys of one served shard,
 // which clients call a slot.
 var clusterSubcommands = []*Spec{
-	{"countkeysinslot", 3, ReadOnly | Stale, 0, 0, 0, "cluster", "3.0.0", "O(N) where N is the number of keys that have expired and are not yet removed.", "Return the number of local keys in the specified hash slot", nil, countKeysInShard},
-	{"getkeysinslot", 4, ReadOnly | Stale, 0, 0, 0, "cluster", "3.0.0", "O(N) where N is the number of requested keys", "Return local key names in the specified hash slot", nil, keysInShard},
+	{"countkeysinslot", 3, ReadOnly | Stale, 0, 0, 0, "", short, "cluster", "3.0.0", "O(N) where N is the number of keys that have expired and are not yet removed.", "Return the number of local keys in the specified hash slot", nil, countKeysInShard},
+	{"getkeysinslot", 4, ReadOnly | Stale, 0, 0, 0, "", manyValues, "cluster", "3.0.0", "O(N) where N is the number of requested keys", "Return local key names in the specified hash slot", nil, keysInShard},
 }
 
 // countKeysInShard implements CLUSTER COUNTKEYSINSLOT shard. The reply is 0 for

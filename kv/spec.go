@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"slices"
 	"strings"
 
 	"diskv/internal/release"
@@ -27,6 +26,10 @@ const (
 	NoMulti                       // not in transactions
 	MovableKeys                   // FirstKey, LastKey and Step do not name all keys
 
+	// Immediate marks a command that MULTI does not queue, and ranges one that also
+	// reads the keys between its keys. COMMAND lists neither.
+	Immediate Flags = 1 << 27
+	ranges    Flags = 1 << 28
 	// keyspace and dangerous are categories that follow from no other flag.
 	// COMMAND does not list them as flags.
 	keyspace  Flags = 1 << 29
@@ -75,6 +78,10 @@ type Spec struct {
 	// negative LastKey counts from the end. FirstKey is 0 for a command without
 	// keys.
 	FirstKey, LastKey, Step int
+	// KeyUse has Redis' flags for each key, with commas between. The last entry also
+	// applies to all following keys.
+	KeyUse string
+	reply  replyBound
 
 	Group      string // as Redis groups commands: "string", "generic", "connection", ...
 	Since      string // first version of Redis with the command; for our own commands, of diskv
@@ -137,6 +144,15 @@ func (s *Spec) Keys(args [][]byte) [][]byte {
 		keys = append(keys, args[i])
 	}
 	return keys
+}
+
+// KeyFlags returns Redis' flags for the n-th key of a command.
+func (s *Spec) KeyFlags(args [][]byte, n int) []string {
+	if s.reply == valueIfGet && s.reply.values(args) > 0 {
+		return []string{"RW", "access", "update"}
+	}
+	uses := strings.Split(s.KeyUse, ",")
+	return strings.Fields(uses[min(n, len(uses)-1)])
 }
 
 // AppendInfo appends the reply of COMMAND INFO for the command: name, arity,
@@ -264,97 +280,3 @@ func (s *Spec) appendDocs(dst []byte, fullName string) []byte {
 	}
 	return dst
 }
-
-// maxName is longer than the name of any command.
-const maxName = 32
-
-// Table finds commands by name. It never changes.
-type Table struct {
-	specs  []*Spec
-	byName map[string]*Spec
-}
-
-// NewTable returns a table of specs. If two have the same name, the later one
-// counts.
-func NewTable(specs ...*Spec) *Table {
-	t := &Table{byName: make(map[string]*Spec, len(specs))}
-	for _, s := range specs {
-		t.byName[s.Name] = s
-	}
-	for _, s := range t.byName {
-		t.specs = append(t.specs, s)
-	}
-	slices.SortFunc(t.specs, func(a, b *Spec) int { return strings.Compare(a.Name, b.Name) })
-	return t
-}
-
-// With returns a table with further commands. A server adds its own commands in
-// this way: kv.Commands().With(...). If both sides have the same container, the
-// result has all subcommands, t's first.
-func (t *Table) With(specs ...*Spec) *Table {
-	all := slices.Clone(t.specs)
-	for _, s := range specs {
-		if own, ok := t.byName[s.Name]; ok && len(own.Subcommands) > 0 {
-			merged := *s
-			merged.Subcommands = slices.Clone(own.Subcommands)
-			for _, sub := range s.Subcommands {
-				if !slices.ContainsFunc(own.Subcommands, func(o *Spec) bool { return o.Name == sub.Name }) {
-					merged.Subcommands = append(merged.Subcommands, sub)
-				}
-			}
-			s = &merged
-		}
-		all = append(all, s)
-	}
-	return NewTable(all...)
-}
-
-// Lookup returns the command with the given name, in upper or lower case.
-func (t *Table) Lookup(name []byte) (*Spec, bool) {
-	var lower [maxName]byte
-	if len(name) > len(lower) {
-		return nil, false
-	}
-	for i, b := range name {
-		if b >= 'A' && b <= 'Z' {
-			b += 'a' - 'A'
-		}
-		lower[i] = b
-	}
-	s, ok := t.byName[string(lower[:len(name)])]
-	return s, ok
-}
-
-// Find returns the command or subcommand that the arguments name.
-func (t *Table) Find(args [][]byte) (*Spec, bool) {
-	if len(args) == 0 {
-		return nil, false
-	}
-	s, ok := t.Lookup(args[0])
-	if !ok {
-		return nil, false
-	}
-	return s.of(args), true
-}
-
-// Find returns the command or subcommand of this package that the arguments
-// name.
-func Find(args [][]byte) (*Spec, bool) { return commands.Find(args) }
-
-// Executes reports whether this package executes the command that the arguments
-// name. The server may execute other subcommands of the same container: CLUSTER
-// SLOTS belongs to the server, CLUSTER COUNTKEYSINSLOT to [Prepare].
-func Executes(args [][]byte) bool {
-	s, ok := Find(args)
-	return ok && len(s.Subcommands) == 0
-}
-
-// All returns the commands, by name. The caller must not change the slice.
-func (t *Table) All() []*Spec { return t.specs }
-
-// Lookup returns the command of this package with the given name, in upper or
-// lower case.
-func Lookup(name []byte) (*Spec, bool) { return commands.Lookup(name) }
-
-// Commands returns the table of this package's commands.
-func Commands() *Table { return commands }

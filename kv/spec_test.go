@@ -73,8 +73,6 @@ func TestSubcommandsAreCommands(t *testing.T) {
 	s, ok := kv.Find(args(t, "OBJECT encoding {k}a"))
 	require.True(t, ok)
 	require.Equal(t, [][]byte{[]byte("{k}a")}, s.Keys(args(t, "OBJECT encoding {k}a")))
-	require.True(t, kv.Executes(args(t, "CLUSTER COUNTKEYSINSLOT 1")))
-	require.False(t, kv.Executes(args(t, "CLUSTER SLOTS")))
 	require.Equal(t, "*2\r\n+OK\r\n$3\r\nint\r\n", m.do("DISKV.EXEC {k} 0 3 SET {k}a 17 3 OBJECT ENCODING {k}a"))
 	require.Equal(t, "-ERR unknown subcommand 'NONE'. Try OBJECT HELP.\r\n", m.do("DISKV.EXEC {k} 0 3 OBJECT NONE {k}a"))
 	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", m.do("DISKV.EXEC {other} 0 3 OBJECT ENCODING {k}a"))

@@ -174,9 +174,10 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		if part.keyed && a.keyed && part.shard != a.shard {
 			return errCrossSlot
 		}
-		if part.keyed {
-			a.keyed, a.shard = true, part.shard
+		if part.keyed && !a.keyed {
+			a.keyed, a.shard, a.key = true, part.shard, part.key
 		}
+		a.values = min(a.values+part.values, maxArgs)
 		a.write, a.grows = a.write || part.write, a.grows || part.grows
 		t.commands = append(t.commands, admitted{admission: part, args: command})
 	}

@@ -292,8 +292,7 @@ func TestATransactionTellsWhatItNeeds(t *testing.T) {
 		p, refusal := kv.Prepare(args(t, line))
 		require.Nil(t, refusal, line)
 		require.NotNil(t, p.Spec)
-		p.Spec, p.Command, p.Level = nil, kv.Command{}, 0
-		require.Equal(t, want, p, line)
+		require.Equal(t, want, kv.Prepared{Write: p.Write, Grows: p.Grows, Keyed: p.Keyed, Shard: p.Shard}, line)
 	}
 	a := args(t, "DISKV.EXEC {k}1 2 0-1 {k}2 0-1 {k}3 3 MGET {k}1 {k}4 1 DBSIZE")
 	spec, _ := kv.Lookup(a[0])

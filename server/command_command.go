@@ -169,38 +169,6 @@ func commandGetKeys(c *client, args [][]byte) {
 	}
 }
 
-// keyUse lists the key flags that Redis reports for each command. The last entry also
-// applies to all following keys. useOf has the defaults for commands that are not
-// listed.
-var keyUse = map[string][]string{
-	"append": {"RW insert"}, "copy": {"RO access", "OW update"}, "del": {"RM delete"}, "exists": {"RO"},
-	"expire": {"RW update"}, "expireat": {"RW update"}, "getdel": {"RW access delete"}, "mset": {"OW update"}, "msetnx": {"OW insert"},
-	"persist": {"RW update"}, "pexpire": {"RW update"}, "pexpireat": {"RW update"}, "psetex": {"OW update"},
-	"rename": {"RW access delete", "OW update"}, "renamenx": {"RW access delete", "OW insert"}, "setex": {"OW update"},
-	"setnx": {"OW insert"}, "setrange": {"RW update"}, "strlen": {"RO"}, "touch": {"RO"}, "type": {"RO"}, "unlink": {"RM delete"},
-}
-
-// useOf returns the flags of the n-th key of a command.
-func useOf(s *kv.Spec, cmd [][]byte, n int) string {
-	uses := keyUse[s.Name]
-	if s.Name == "set" {
-		uses = []string{"OW update"}
-		for _, a := range cmd[3:] {
-			if strings.EqualFold(string(a), "GET") {
-				uses = []string{"RW access update"}
-			}
-		}
-	}
-	switch {
-	case uses != nil:
-		return uses[min(n, len(uses)-1)]
-	case s.IsWrite():
-		return "RW access update"
-	default:
-		return "RO access"
-	}
-}
-
 func commandGetKeysAndFlags(c *client, args [][]byte) {
 	s, keys := c.keysOf(args)
 	if s == nil {
@@ -208,7 +176,7 @@ func commandGetKeysAndFlags(c *client, args [][]byte) {
 	}
 	out := resp.AppendArray(nil, len(keys))
 	for i, key := range keys {
-		words := strings.Fields(useOf(s, args[2:], i))
+		words := s.KeyFlags(args[2:], i)
 		out = resp.AppendArray(out, 2)
 		out = resp.AppendBulk(out, key)
 		out = resp.AppendSet(out, len(words))

@@ -1,0 +1,146 @@
+package kv
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// maxName is longer than the name of any command.
+const maxName = 32
+
+// Table finds commands by name. It never changes.
+type Table struct {
+	specs  []*Spec
+	byName map[string]*Spec
+}
+
+// NewTable returns a table of specs. If two have the same name, the later one
+// counts.
+func NewTable(specs ...*Spec) *Table {
+	t := &Table{byName: make(map[string]*Spec, len(specs))}
+	for _, s := range specs {
+		t.byName[s.Name] = s
+	}
+	for _, s := range t.byName {
+		t.specs = append(t.specs, s)
+	}
+	slices.SortFunc(t.specs, func(a, b *Spec) int { return strings.Compare(a.Name, b.Name) })
+	return t
+}
+
+// With returns a table with further commands. A server adds its own commands in
+// this way: kv.Commands().With(...). If both sides have the same container, the
+// result has all subcommands, t's first.
+func (t *Table) With(specs ...*Spec) *Table {
+	all := slices.Clone(t.specs)
+	for _, s := range specs {
+		if own, ok := t.byName[s.Name]; ok && len(own.Subcommands) > 0 {
+			merged := *s
+			merged.Subcommands = slices.Clone(own.Subcommands)
+			for _, sub := range s.Subcommands {
+				if !slices.ContainsFunc(own.Subcommands, func(o *Spec) bool { return o.Name == sub.Name }) {
+					merged.Subcommands = append(merged.Subcommands, sub)
+				}
+			}
+			s = &merged
+		}
+		all = append(all, s)
+	}
+	return NewTable(all...)
+}
+
+// Lookup returns the command with the given name, in upper or lower case.
+func (t *Table) Lookup(name []byte) (*Spec, bool) {
+	var lower [maxName]byte
+	if len(name) > len(lower) {
+		return nil, false
+	}
+	for i, b := range name {
+		if b >= 'A' && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		lower[i] = b
+	}
+	s, ok := t.byName[string(lower[:len(name)])]
+	return s, ok
+}
+
+// Find returns the command or subcommand that the arguments name.
+func (t *Table) Find(args [][]byte) (*Spec, bool) {
+	if len(args) == 0 {
+		return nil, false
+	}
+	s, ok := t.Lookup(args[0])
+	if !ok {
+		return nil, false
+	}
+	return s.of(args), true
+}
+
+// All returns the commands, by name. The caller must not change the slice.
+func (t *Table) All() []*Spec { return t.specs }
+
+// Resolved is a command with its entries in a [Table].
+type Resolved struct {
+	Args  [][]byte
+	Named *Spec // entry of the first word; nil for an unknown command
+	Spec  *Spec // the same, or the entry of its subcommand; nil after a refusal
+}
+
+// Resolve finds a command and checks the number of its arguments. The refusal is empty,
+// or the error in the words of Redis 7.0.
+func (t *Table) Resolve(args [][]byte) (r Resolved, refusal string) {
+	if len(args) == 0 {
+		return r, errSyntax
+	}
+	named, ok := t.Lookup(args[0])
+	r = Resolved{Args: args, Named: named}
+	if !ok {
+		return r, unknownCommand(args)
+	}
+	switch spec := named.of(args); {
+	case !named.fits(len(args)):
+		return r, wrongArguments(named.Name)
+	case len(spec.Subcommands) > 0 && len(args) > 1:
+		return r, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", cut(args[1], 128), strings.ToUpper(named.Name))
+	case !spec.fits(len(args)):
+		return r, wrongArguments(named.Name + "|" + spec.Name)
+	default:
+		r.Spec = spec
+		return r, ""
+	}
+}
+
+func wrongArguments(name string) string {
+	return fmt.Sprintf("ERR wrong number of arguments for '%s' command", name)
+}
+
+// unknownCommand returns the error of Redis, including the space at the end.
+func unknownCommand(args [][]byte) string {
+	const most = 128 // shown bytes of the name, and of the arguments
+	var b strings.Builder
+	fmt.Fprintf(&b, "ERR unknown command '%s', with args beginning with: ", cut(args[0], most))
+	start := b.Len()
+	for _, arg := range args[1:] {
+		shown := b.Len() - start
+		if shown >= most {
+			break
+		}
+		fmt.Fprintf(&b, "'%s' ", cut(arg, most-shown))
+	}
+	return b.String()
+}
+
+func cut(b []byte, most int) []byte { return b[:min(len(b), most)] }
+
+// Commands returns the table of this package's commands.
+func Commands() *Table { return commands }
+
+// Lookup returns the command of this package with the given name, in upper or
+// lower case.
+func Lookup(name []byte) (*Spec, bool) { return commands.Lookup(name) }
+
+// Find returns the command or subcommand of this package that the arguments
+// name.
+func Find(args [][]byte) (*Spec, bool) { return commands.Find(args) }
