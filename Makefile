@@ -18,7 +18,7 @@ GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 
 # Packages whose tests start goroutines or drive them, but for tests/crash: what it drives
 # are processes, which are not built with the race detector.
-RACE_PACKAGES := ./wal/... ./snapshot/... ./server/... ./client/... ./datadir/... ./cmd/... ./internal/... ./tests/crashreplay/... ./tests/proc/...
+RACE_PACKAGES := ./wal/... ./snapshot/... ./server/... ./client/... ./datadir/... ./cmd/... ./internal/... ./tests/process/...
 
 # Modules of their own, with what only they depend on.
 MODULES := tests/compat tests/bench/load

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // BenchmarkCommands measures commands from 50 clients to a leader, one at a time and 16
@@ -38,9 +38,9 @@ func benchmark(b *testing.B, addr, line string, depth int) {
 		}
 		raw = resp.AppendCommand(raw, args...)
 	}
-	var conns []*proc.Conn
+	var conns []*process.Conn
 	for range clients {
-		c, err := proc.Dial(addr)
+		c, err := process.Dial(addr)
 		require.NoError(b, err)
 		defer c.Close()
 		conns = append(conns, c)

@@ -17,7 +17,7 @@ import (
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/inproc"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // patience limits the wait for events that are certain to happen.
@@ -81,13 +81,13 @@ func (g *group) dial(i int) *conn {
 
 // conn is a client that fails the test on errors.
 type conn struct {
-	*proc.Conn
+	*process.Conn
 	t testing.TB
 }
 
 func dial(tb testing.TB, addr string) *conn {
 	tb.Helper()
-	c, err := proc.Dial(addr)
+	c, err := process.Dial(addr)
 	require.NoError(tb, err)
 	tb.Cleanup(c.Close)
 	c.Timeout = patience

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 func TestWaitCountsTheFollowersThatHoldWhatWasWritten(t *testing.T) {
@@ -24,7 +24,7 @@ func TestWaitCountsTheFollowersThatHoldWhatWasWritten(t *testing.T) {
 	begun := time.Now()
 	require.Equal(t, "1", c.do("WAIT 2 100"), "the other one is down")
 	require.GreaterOrEqual(t, time.Since(begun), 100*time.Millisecond)
-	gone, err := proc.Dial(g.nodes[leader].Addr())
+	gone, err := process.Dial(g.nodes[leader].Addr())
 	require.NoError(t, err)
 	require.NoError(t, gone.SendRaw("SET k w\r\nWAIT 2 0\r\n", 2))
 	waits := func() bool { return strings.Contains(c.text("CLIENT LIST"), "cmd=wait") }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
-	"diskv/tests/crashreplay"
+	"diskv/tests/process/replay"
 )
 
 // keyPatience is the time limit for the check of one key.
@@ -18,7 +18,7 @@ func (a *app) check() *cobra.Command {
 	return &cobra.Command{
 		Use: "check DIR", Short: "Check the history of a run that was kept again, key by key", Args: cli.Arguments(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			r, err := crashreplay.CheckHistory(crashreplay.HistoryOf(args[0]), keyPatience)
+			r, err := replay.CheckHistory(replay.HistoryOf(args[0]), keyPatience)
 			if err != nil {
 				return err
 			}
@@ -43,14 +43,14 @@ func (a *app) list() *cobra.Command {
 		Use: "list", Short: "List the scenarios, and the kinds of faults", Args: cli.Arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			var rows [][]string
-			for _, s := range crashreplay.Scenarios {
+			for _, s := range replay.Scenarios {
 				rows = append(rows, []string{s.Name, s.Text})
 			}
 			if err := cli.Table(a.out, []string{"SCENARIO", ""}, rows); err != nil {
 				return err
 			}
 			rows = nil
-			for _, k := range crashreplay.Kinds() {
+			for _, k := range replay.Kinds() {
 				rows = append(rows, []string{string(k), k.Text()})
 			}
 			_, _ = fmt.Fprintln(a.out)

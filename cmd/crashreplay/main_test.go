@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // called runs the program with the given arguments.
@@ -20,7 +20,7 @@ func called(t *testing.T, args ...string) (status int, stdout, stderr string) {
 }
 
 func TestRunCheckAndReplay(t *testing.T) {
-	binary, err := proc.Build(t.TempDir())
+	binary, err := process.Build(t.TempDir())
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	args := []string{"--binary", binary, "--members", "3", "--seed", "5", "--clients", "4"}

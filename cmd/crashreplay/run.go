@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
-	"diskv/tests/crashreplay"
-	"diskv/tests/proc"
+	"diskv/tests/process"
+	"diskv/tests/process/replay"
 )
 
 // settings has the flags common to run and replay.
@@ -34,14 +34,14 @@ func (s *settings) flags(cmd *cobra.Command) {
 func (a *app) runCommand() *cobra.Command {
 	var (
 		s        settings
-		o        crashreplay.Options
+		o        replay.Options
 		scenario string
 	)
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run a scenario", Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			if o.Scenario, err = crashreplay.Find(scenario); err != nil {
+			if o.Scenario, err = replay.Find(scenario); err != nil {
 				return cli.Usage("--scenario: %w", err)
 			}
 			switch {
@@ -77,7 +77,7 @@ func (a *app) replay() *cobra.Command {
 		Use: "replay DIR", Short: "Inject the faults of a run that was kept again, into the same members at the same times",
 		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o, err := crashreplay.Kept(args[0])
+			o, err := replay.Kept(args[0])
 			if err != nil {
 				return err
 			}
@@ -105,7 +105,7 @@ func free(name string) string {
 }
 
 // execute runs the scenario and prints the result.
-func (a *app) execute(cmd *cobra.Command, s settings, o crashreplay.Options) error {
+func (a *app) execute(cmd *cobra.Command, s settings, o replay.Options) error {
 	var err error
 	if o.Dir, err = filepath.Abs(s.dir); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (a *app) execute(cmd *cobra.Command, s settings, o crashreplay.Options) err
 	}
 	defer remove()
 	o.Binary = binary
-	result, err := crashreplay.Run(cmd.Context(), o)
+	result, err := replay.Run(cmd.Context(), o)
 	if err != nil {
 		return fmt.Errorf("%w (see %s)", err, o.Dir)
 	}
@@ -153,7 +153,7 @@ func (a *app) diskvd(named string) (binary string, remove func(), err error) {
 		return "", nil, err
 	}
 	remove = func() { _ = os.RemoveAll(dir) }
-	binary, err = proc.Build(dir)
+	binary, err = process.Build(dir)
 	if err != nil {
 		remove()
 		return "", nil, errors.Join(err, errors.New("name the program: --binary"))

@@ -23,7 +23,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -165,8 +165,8 @@ func TestFlagsHaveTwinsInTheEnvironment(t *testing.T) {
 	require.Equal(t, "diskvd: environment variable DISKV_INDEX: invalid value \"one\": must be a whole number, without a unit (see diskvd --help)\n", got.stderr)
 }
 
-// process is a run in the background.
-type process struct {
+// daemon is a run in the background.
+type daemon struct {
 	stop           context.CancelFunc
 	done           chan struct{}
 	status         int
@@ -191,10 +191,10 @@ func (b *buffer) String() string {
 	return b.b.String()
 }
 
-func start(t *testing.T, args ...string) *process {
+func start(t *testing.T, args ...string) *daemon {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	p := &process{stop: stop, done: make(chan struct{})}
+	p := &daemon{stop: stop, done: make(chan struct{})}
 	go func() {
 		p.status = run(ctx, args, noEnv, &p.stdout, &p.stderr)
 		close(p.done)
@@ -209,7 +209,7 @@ func start(t *testing.T, args ...string) *process {
 }
 
 // end stops the run and returns its exit status.
-func (p *process) end() int {
+func (p *daemon) end() int {
 	p.stop()
 	<-p.done
 	return p.status
@@ -219,7 +219,7 @@ func (p *process) end() int {
 func await(t *testing.T, addr, want string, args ...string) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		c, err := proc.Dial(addr)
+		c, err := process.Dial(addr)
 		if err != nil {
 			return false
 		}
@@ -260,7 +260,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 	addr := fmt.Sprintf("127.0.0.1:%d", freePort(t, 1))
 	p := start(t, "--dir", dir, "--listen", addr)
 	await(t, addr, "PONG", "PING")
-	c, err := proc.Dial(addr)
+	c, err := process.Dial(addr)
 	require.NoError(t, err)
 	defer c.Close()
 	f := newFlags("diskvd", serveUsage)
@@ -323,7 +323,7 @@ func TestDevRunsAGroup(t *testing.T) {
 		require.Eventually(t, func() bool {
 			for i := range 3 {
 				addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
-				c, err := proc.Dial(addr)
+				c, err := process.Dial(addr)
 				if err != nil {
 					continue
 				}
@@ -358,7 +358,7 @@ func TestDevRunsACluster(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"dev", "--groups", "2", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
 	p := start(t, args...)
-	said := func(p *process) func() bool {
+	said := func(p *daemon) func() bool {
 		return func() bool {
 			return strings.Contains(p.stdout.String(), "2 groups of 3 replicas, and 3 shardmasters, in "+dir+". Try:\n\n  redis-cli -c ")
 		}
@@ -372,7 +372,7 @@ func TestDevRunsACluster(t *testing.T) {
 	// A shardmaster that does not lead names the leader instead of forwarding the change.
 	for i := 6; i < 9; i++ {
 		require.Eventually(t, func() bool {
-			c, err := proc.Dial(net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i)))
+			c, err := process.Dial(net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i)))
 			if err != nil {
 				return false
 			}

@@ -16,7 +16,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // result is the output of one call.
@@ -71,7 +71,7 @@ func formatted(tb testing.TB) string {
 	ended := make(chan error, 1)
 	go func() { ended <- server.Run(ctx, n) }()
 	require.Eventually(tb, func() bool {
-		c, err := proc.Dial(n.Addr())
+		c, err := process.Dial(n.Addr())
 		if err != nil {
 			return false
 		}

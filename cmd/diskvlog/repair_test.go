@@ -18,7 +18,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/server"
 	"diskv/tests/inproc"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // tailOf returns the newest segment file with frames.
@@ -76,7 +76,7 @@ func startOn(t *testing.T, dir string) (value string, err error) {
 		return "", err
 	}
 	g.AwaitReady()
-	c, err := proc.Dial(g.Addrs[0])
+	c, err := process.Dial(g.Addrs[0])
 	require.NoError(t, err)
 	defer c.Close()
 	v, err := c.Do("GET", "k")

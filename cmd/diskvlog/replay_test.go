@@ -15,20 +15,20 @@ import (
 	"diskv/client"
 	"diskv/server"
 	"diskv/tests/inproc"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // dialed returns a connection to a running node.
-func dialed(t *testing.T, addr string) *proc.Conn {
+func dialed(t *testing.T, addr string) *process.Conn {
 	t.Helper()
-	c, err := proc.Dial(addr)
+	c, err := process.Dial(addr)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
 
 // do runs a command whose arguments have no spaces, and returns the reply.
-func do(t *testing.T, c *proc.Conn, command string) string {
+func do(t *testing.T, c *process.Conn, command string) string {
 	t.Helper()
 	v, err := c.Do(strings.Fields(command)...)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // The replies to connection commands must equal those of a real Redis, unless
@@ -104,7 +104,7 @@ func TestSlowlogOfARealRedis(t *testing.T) {
 
 // The errors must equal those of a Redis in cluster mode.
 func TestClusterErrorsOfARealRedis(t *testing.T) {
-	redis, err := proc.Dial(startRedis(t, "--cluster-enabled", "yes", "--databases", "16"))
+	redis, err := process.Dial(startRedis(t, "--cluster-enabled", "yes", "--databases", "16"))
 	require.NoError(t, err)
 	t.Cleanup(redis.Close)
 	leader, _ := startGroup(t)

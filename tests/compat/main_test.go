@@ -22,14 +22,14 @@ import (
 
 	"diskv/client"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // binary is the path of the tested diskvd.
 var binary string
 
 func TestMain(m *testing.M) {
-	os.Exit(proc.WithBinary(func(built string) int {
+	os.Exit(process.WithBinary(func(built string) int {
 		binary = built
 		return m.Run()
 	}))
@@ -47,9 +47,9 @@ func patiently(t *testing.T) context.Context {
 
 // startGroup starts a group of three members. It returns the leader and a
 // follower.
-func startGroup(t *testing.T, args ...string) (leader, follower *proc.Member) {
+func startGroup(t *testing.T, args ...string) (leader, follower *process.Member) {
 	t.Helper()
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: args})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: args})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
 	require.NoError(t, g.Start())
@@ -61,14 +61,14 @@ func startGroup(t *testing.T, args ...string) (leader, follower *proc.Member) {
 
 // cluster is two groups of three members that share the shards.
 type cluster struct {
-	*proc.Cluster
+	*process.Cluster
 	masters *client.Shardmaster
 }
 
 // startCluster starts a cluster and waits until every member knows all leaders.
 func startCluster(t *testing.T, args ...string) *cluster {
 	t.Helper()
-	c, err := proc.NewCluster(proc.ClusterOptions{
+	c, err := process.NewCluster(process.ClusterOptions{
 		Binary: binary, Dir: t.TempDir(), Shardmasters: 1, Groups: 2, Size: 3, StoreArgs: args,
 	})
 	require.NoError(t, err)
@@ -135,8 +135,8 @@ func (c *cluster) agree(t *testing.T) {
 }
 
 // members returns the members of all groups, without the shardmasters.
-func (c *cluster) members() []*proc.Member {
-	var all []*proc.Member
+func (c *cluster) members() []*process.Member {
+	var all []*process.Member
 	for _, g := range c.Groups {
 		all = append(all, g.Members...)
 	}
@@ -160,7 +160,7 @@ type nodeLine struct {
 
 // clusterNodes returns the CLUSTER NODES reply of a member, or nil if it does
 // not answer.
-func clusterNodes(m *proc.Member) []nodeLine {
+func clusterNodes(m *process.Member) []nodeLine {
 	conn, err := m.Dial()
 	if err != nil {
 		return nil

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // newPages starts a group of three members and opens the status page of each.
-func newPages(t *testing.T) (*proc.Group, []*page) {
+func newPages(t *testing.T) (*process.Group, []*page) {
 	t.Helper()
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: 3})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
 	require.NoError(t, g.Start())
@@ -139,7 +139,7 @@ func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 // about a full disk.
 func TestStatusPageShowsTextAsText(t *testing.T) {
 	const evil = `<b onclick=alert(1)>&amp;'"`
-	g, err := proc.NewGroup(proc.Options{
+	g, err := process.NewGroup(process.Options{
 		Binary: binary, Dir: filepath.Join(t.TempDir(), evil), Size: 1, Args: []string{"--min-free-bytes", "4611686018427387904"},
 	})
 	require.NoError(t, err)

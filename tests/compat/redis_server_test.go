@@ -19,7 +19,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/resp"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // startRedis starts a redis-server for this test and returns its address.
@@ -42,7 +42,7 @@ func startRedis(t *testing.T, args ...string) string {
 		_ = cmd.Wait()
 	})
 	require.Eventually(t, func() bool {
-		c, err := proc.Dial(addr)
+		c, err := process.Dial(addr)
 		if err != nil {
 			return false
 		}
@@ -57,8 +57,8 @@ func startRedis(t *testing.T, args ...string) string {
 // equal.
 type pair struct {
 	t     *testing.T
-	redis *proc.Conn
-	diskv *proc.Conn
+	redis *process.Conn
+	diskv *process.Conn
 }
 
 // startPair starts both servers, Redis with options. The returned function
@@ -66,7 +66,7 @@ type pair struct {
 func startPair(t *testing.T, options ...string) func(t *testing.T, version string) *pair {
 	t.Helper()
 	redis := startRedis(t, options...)
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: 1})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 1})
 	require.NoError(t, err)
 	t.Cleanup(g.Close)
 	require.NoError(t, g.Start())
@@ -74,8 +74,8 @@ func startPair(t *testing.T, options ...string) func(t *testing.T, version strin
 	return func(t *testing.T, version string) *pair {
 		t.Helper()
 		p := &pair{t: t}
-		for addr, to := range map[string]**proc.Conn{redis: &p.redis, g.Members[0].Addr: &p.diskv} {
-			c, err := proc.Dial(addr)
+		for addr, to := range map[string]**process.Conn{redis: &p.redis, g.Members[0].Addr: &p.diskv} {
+			c, err := process.Dial(addr)
 			require.NoError(t, err)
 			t.Cleanup(c.Close)
 			_, err = c.Do("HELLO", version)
@@ -89,7 +89,7 @@ func startPair(t *testing.T, options ...string) func(t *testing.T, version strin
 // do sends a command to both servers and returns their replies.
 func (p *pair) do(args ...string) (redis, diskv resp.Value) {
 	p.t.Helper()
-	both := []*proc.Conn{p.redis, p.diskv}
+	both := []*process.Conn{p.redis, p.diskv}
 	for _, c := range both {
 		require.NoError(p.t, c.Send(args...))
 	}

@@ -10,11 +10,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // tool runs a Redis program against a member and returns its output.
-func tool(t *testing.T, m *proc.Member, name string, args ...string) string {
+func tool(t *testing.T, m *process.Member, name string, args ...string) string {
 	t.Helper()
 	host, port, err := net.SplitHostPort(m.Addr)
 	require.NoError(t, err)
@@ -92,7 +92,7 @@ func TestRedisToolsOnACluster(t *testing.T) {
 	})
 
 	t.Run("redis-cli --cluster", func(t *testing.T) {
-		for _, m := range []*proc.Member{first, last} {
+		for _, m := range []*process.Member{first, last} {
 			requireChecked(t, m)
 			out := program(t, "redis-cli", "--cluster", "info", m.Addr)
 			require.Contains(t, out, "keys in 2 masters.")
@@ -120,7 +120,7 @@ func TestRedisToolsOnACluster(t *testing.T) {
 }
 
 // requireChecked runs redis-cli --cluster check and requires a healthy cluster.
-func requireChecked(t *testing.T, m *proc.Member) {
+func requireChecked(t *testing.T, m *process.Member) {
 	t.Helper()
 	out := program(t, "redis-cli", "--cluster", "check", m.Addr)
 	require.Contains(t, out, "[OK] All nodes agree about slots configuration.")
@@ -132,7 +132,7 @@ func requireChecked(t *testing.T, m *proc.Member) {
 
 // requireCleanBenchmark runs redis-benchmark and requires output without
 // warnings and errors.
-func requireCleanBenchmark(t *testing.T, m *proc.Member, args ...string) string {
+func requireCleanBenchmark(t *testing.T, m *process.Member, args ...string) string {
 	t.Helper()
 	out := tool(t, m, "redis-benchmark", append(args, "--csv")...)
 	t.Log(out)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // store is the client interface of the scenarios. An implementation adds no
@@ -96,7 +96,7 @@ func (c *cluster) outliveALeader(t *testing.T, s store, supervised bool) {
 }
 
 // outliveLeaderOf is outliveALeader for the given group.
-func (c *cluster) outliveLeaderOf(t *testing.T, g *proc.Group, s store, supervised bool) {
+func (c *cluster) outliveLeaderOf(t *testing.T, g *process.Group, s store, supervised bool) {
 	t.Helper()
 	ctx := patiently(t)
 	keys := keysOf("kept:", 40)

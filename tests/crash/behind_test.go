@@ -10,12 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 const killSignal = syscall.SIGKILL
 
-func followerOf(t *testing.T, g *proc.Group) *proc.Member {
+func followerOf(t *testing.T, g *process.Group) *process.Member {
 	t.Helper()
 	leader := leaderOf(t, g)
 	return g.Members[(leader.Index+1)%len(g.Members)]

@@ -13,13 +13,13 @@ import (
 
 	"diskv/tests/faultfs"
 	"diskv/tests/powerloss"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // disked is a group in which each member has a disk that can lose power and
 // fail.
 type disked struct {
-	*proc.Group
+	*process.Group
 	disks []*faultfs.FS
 }
 
@@ -30,15 +30,15 @@ func newDisked(t *testing.T, size int, args ...string) *disked {
 	for range size {
 		d.disks = append(d.disks, faultfs.New(t, faultfs.Options{}))
 	}
-	d.Group = newGroupWith(t, proc.Options{
+	d.Group = newGroupWith(t, process.Options{
 		Size: size, Args: args,
-		Place: func(i int) proc.Place { return proc.Place{Dir: filepath.Join(d.disks[i].Dir(), "data")} },
+		Place: func(i int) process.Place { return process.Place{Dir: filepath.Join(d.disks[i].Dir(), "data")} },
 	})
 	return d
 }
 
 // cut cuts the power of several members at once and starts them again.
-func (d *disked) cut(t *testing.T, seed uint64, members ...*proc.Member) {
+func (d *disked) cut(t *testing.T, seed uint64, members ...*process.Member) {
 	t.Helper()
 	for _, m := range members {
 		d.disks[m.Index].PowerCut(seed + uint64(m.Index))
@@ -95,7 +95,7 @@ func TestPowerCutOfAllOnDisksThatLoseWhatWasNotSynced(t *testing.T) {
 
 // writeUntil writes values under new keys until a write fails. It returns the
 // number of acknowledged writes.
-func writeUntil(t *testing.T, m *proc.Member, from int) int {
+func writeUntil(t *testing.T, m *process.Member, from int) int {
 	t.Helper()
 	c, err := m.Dial()
 	require.NoError(t, err)
@@ -113,7 +113,7 @@ func value(n int) string { return fmt.Sprint(n, " ", strings.Repeat("v", n*997%2
 
 // requireThere checks that all n acknowledged values exist. It reports whether
 // the next one exists too, because the failed write may have taken effect.
-func requireThere(t *testing.T, m *proc.Member, n int) bool {
+func requireThere(t *testing.T, m *process.Member, n int) bool {
 	t.Helper()
 	require.NoError(t, m.Ready(patiently(t)))
 	c, err := m.Dial()
@@ -247,7 +247,7 @@ func TestLeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	disk := d.disks[leader.Index]
 	begun := time.Now()
 	disk.Fault(faultfs.Fault{Op: faultfs.OpSync | faultfs.OpSyncDir, Delay: time.Hour})
-	var next *proc.Member
+	var next *process.Member
 	require.Eventually(t, func() bool {
 		next = leaderOf(t, d.Group)
 		return next != leader

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // Plain clients of followers count while the leader is killed, and while it is
@@ -23,10 +23,10 @@ func TestForwardedWritesAreExecutedOnce(t *testing.T) {
 	g := newGroup(t, "--forward")
 	for _, harm := range []struct {
 		name     string
-		do, undo func(*proc.Member) error
+		do, undo func(*process.Member) error
 	}{
-		{"killed", (*proc.Member).Kill, func(m *proc.Member) error { return m.Start() }},
-		{"paused", (*proc.Member).Pause, (*proc.Member).Resume},
+		{"killed", (*process.Member).Kill, func(m *process.Member) error { return m.Start() }},
+		{"paused", (*process.Member).Pause, (*process.Member).Resume},
 	} {
 		leader := leaderOf(t, g)
 		ctx, stop := context.WithCancel(t.Context())
@@ -60,7 +60,7 @@ func TestForwardedWritesAreExecutedOnce(t *testing.T) {
 
 // countThrough increments a counter until ctx ends, and requires consecutive
 // replies. After an unknown outcome it starts a new counter.
-func countThrough(ctx context.Context, t *testing.T, c *proc.Conn, name string, done *atomic.Int64) {
+func countThrough(ctx context.Context, t *testing.T, c *process.Conn, name string, done *atomic.Int64) {
 	t.Helper()
 	for key, n := 0, int64(0); ctx.Err() == nil; {
 		err := c.Send("INCR", fmt.Sprint(name, "-", key))

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // smallDisk mounts a file system of the given size. It returns "" where
@@ -36,11 +36,11 @@ func smallDisk(t *testing.T, size int) string {
 }
 
 // node starts a single node with its data in dir.
-func node(t *testing.T, o proc.Options, dir string) *proc.Member {
+func node(t *testing.T, o process.Options, dir string) *process.Member {
 	t.Helper()
 	o.Size = 1
 	o.Dir = t.TempDir()
-	g, err := proc.NewGroup(o)
+	g, err := process.NewGroup(o)
 	require.NoError(t, err)
 	m := g.Members[0]
 	m.Dir = dir
@@ -53,7 +53,7 @@ func node(t *testing.T, o proc.Options, dir string) *proc.Member {
 	return m
 }
 
-func startNode(t *testing.T, m *proc.Member, args ...string) *proc.Conn {
+func startNode(t *testing.T, m *process.Member, args ...string) *process.Conn {
 	t.Helper()
 	require.NoError(t, m.Start(append([]string{"--dir", m.Dir}, args...)...))
 	require.NoError(t, m.Ready(patiently(t)))
@@ -65,7 +65,7 @@ func startNode(t *testing.T, m *proc.Member, args ...string) *proc.Conn {
 
 // fill writes values under new keys until a write fails. It returns the number
 // of acknowledged writes, and the error.
-func fill(c *proc.Conn, from int) (int, error) {
+func fill(c *process.Conn, from int) (int, error) {
 	value := strings.Repeat("v", 64<<10)
 	for n := from; ; n++ {
 		if _, err := c.Do("SET", fmt.Sprint("k", n), value); err != nil {
@@ -82,12 +82,12 @@ func free(t *testing.T, dir string) int64 {
 }
 
 // lastLine returns the last line that the process has printed.
-func lastLine(m *proc.Member) string {
+func lastLine(m *process.Member) string {
 	lines := strings.Split(strings.TrimSpace(m.Output()), "\n")
 	return lines[len(lines)-1]
 }
 
-func requireKeys(t *testing.T, c *proc.Conn, n int) {
+func requireKeys(t *testing.T, c *process.Conn, n int) {
 	t.Helper()
 	for i := range n {
 		v, err := c.Do("STRLEN", fmt.Sprint("k", i))
@@ -101,7 +101,7 @@ func TestFullDisk(t *testing.T) {
 	ctx := patiently(t)
 	disk := smallDisk(t, size)
 	limited := disk == ""
-	o := proc.Options{Binary: binary}
+	o := process.Options{Binary: binary}
 	if limited {
 		// A limit on the size of files has the same effect on the log, with a
 		// different error.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 	"diskv/wal"
 )
 
@@ -130,7 +130,7 @@ func TestPowerCutOfAllUnderLoad(t *testing.T) {
 }
 
 // appendToLog writes bytes after the last record of a member's log.
-func appendToLog(t *testing.T, m *proc.Member, tail []byte) {
+func appendToLog(t *testing.T, m *process.Member, tail []byte) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(m.Dir, "wal", "*", "*"))
 	require.NoError(t, err)

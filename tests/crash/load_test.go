@@ -10,14 +10,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // load is a set of writers. Each appends its own numbers, 1, 2, 3, ..., to its
 // own keys. A missing number was lost; a repeated one was applied twice.
 type load struct {
 	t       *testing.T
-	g       *proc.Group
+	g       *process.Group
 	end     chan struct{}
 	running sync.WaitGroup
 
@@ -41,7 +41,7 @@ func keyOf(w, number int) string { return fmt.Sprintf("log-%d-%d", w, (number-1)
 const writers = 8
 
 // startLoad starts the writers. They stop before the test ends.
-func startLoad(t *testing.T, g *proc.Group) *load {
+func startLoad(t *testing.T, g *process.Group) *load {
 	t.Helper()
 	l := &load{t: t, g: g, end: make(chan struct{}), writers: make([]writer, writers), changed: make(chan struct{})}
 	ctx, cancel := context.WithCancel(context.Background())

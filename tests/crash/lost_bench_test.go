@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 var lostBytes = flag.Int64("crash.lost-bytes", 64<<20, "how much data the group of the benchmark of a lost disk holds")
@@ -45,7 +45,7 @@ func lostDisk(b *testing.B) {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), benchPatience)
 	defer cancel()
-	g := newGroupWith(b, proc.Options{Size: 3, BootstrapOnce: true})
+	g := newGroupWith(b, process.Options{Size: 3, BootstrapOnce: true})
 	defer g.Close()
 	leader, err := g.Leader(ctx)
 	require.NoError(b, err)
@@ -95,7 +95,7 @@ func lostDisk(b *testing.B) {
 }
 
 // milestones returns the member's log lines about snapshots and votes.
-func milestones(m *proc.Member) string {
+func milestones(m *process.Member) string {
 	var lines []string
 	for line := range strings.Lines(m.Output()) {
 		if strings.Contains(line, "snapshot") || strings.Contains(line, "votes again") || strings.Contains(line, "lost its disk") {
@@ -121,7 +121,7 @@ func benchNoise() string {
 }
 
 // preload writes keys through pipelines on several connections.
-func preload(leader *proc.Member, keys int) error {
+func preload(leader *process.Member, keys int) error {
 	const conns = 16
 	var writing sync.WaitGroup
 	faults := make([]error, conns)
@@ -132,7 +132,7 @@ func preload(leader *proc.Member, keys int) error {
 	return errors.Join(faults...)
 }
 
-func preloadRange(leader *proc.Member, from, to int) error {
+func preloadRange(leader *process.Member, from, to int) error {
 	const depth = 64
 	c, err := leader.Dial()
 	if err != nil {
@@ -169,7 +169,7 @@ type writes struct {
 	failed  atomic.Pointer[error]
 }
 
-func startWrites(b *testing.B, g *proc.Group, keys int) *writes {
+func startWrites(b *testing.B, g *process.Group, keys int) *writes {
 	b.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &writes{cancel: cancel}

@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/replica"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 func TestOldCopyOfADirectoryIsFoundOut(t *testing.T) {
 	for _, way := range startWays {
 		t.Run(way.name, func(t *testing.T) {
-			g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: way.once})
+			g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: way.once})
 			l := startLoad(t, g)
 			l.awaitMore(100)
 			m := followerOf(t, g)
@@ -66,7 +66,7 @@ func TestOldCopyWithoutALossIsFoundOut(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true})
+			g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true})
 			l := startLoad(t, g)
 			l.awaitMore(100)
 			m := followerOf(t, g)
@@ -102,7 +102,7 @@ func TestOldCopyWithoutALossIsFoundOut(t *testing.T) {
 
 // awaitRemembered waits until all other members have recorded the start of a
 // member.
-func awaitRemembered(t *testing.T, g *proc.Group, m *proc.Member) {
+func awaitRemembered(t *testing.T, g *process.Group, m *process.Member) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(m.Dir, "IDENTITY"))
 	require.NoError(t, err)
@@ -123,14 +123,14 @@ func awaitRemembered(t *testing.T, g *proc.Group, m *proc.Member) {
 func TestSwappedDirectoriesAreRefused(t *testing.T) {
 	t.Parallel()
 	ctx := patiently(t)
-	g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true})
+	g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true})
 	r := router(t, g)
 	_, err := r.Write(ctx, "key", "SET", "key", "value")
 	require.NoError(t, err)
 	g.Close()
 	one, two := g.Members[0], g.Members[1]
 	swap(t, one, two)
-	for _, m := range []*proc.Member{one, two} {
+	for _, m := range []*process.Member{one, two} {
 		require.NoError(t, m.Start())
 		status, err := m.Wait(ctx)
 		require.NoError(t, err)
@@ -144,7 +144,7 @@ func TestSwappedDirectoriesAreRefused(t *testing.T) {
 	swap(t, one, two)
 	require.NoError(t, g.Start())
 	require.NoError(t, g.Converged(ctx))
-	for _, m := range []*proc.Member{one, two} {
+	for _, m := range []*process.Member{one, two} {
 		require.Zero(t, fieldOf(t, m, "epoch"), "no disk counts as lost")
 	}
 	v, err := r.Read(ctx, "GET", "key")
@@ -153,7 +153,7 @@ func TestSwappedDirectoriesAreRefused(t *testing.T) {
 }
 
 // swap exchanges the data directories of two members.
-func swap(t *testing.T, one, two *proc.Member) {
+func swap(t *testing.T, one, two *process.Member) {
 	t.Helper()
 	aside := filepath.Join(t.TempDir(), "aside")
 	require.NoError(t, os.Rename(one.Dir, aside))

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/snapshot"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // flipByte changes one bit in the middle of the written part of a file.
@@ -25,7 +25,7 @@ func flipByte(t *testing.T, name string) {
 }
 
 // newestSegment returns the newest log segment with more than 4 KiB of data.
-func newestSegment(t *testing.T, m *proc.Member) string {
+func newestSegment(t *testing.T, m *process.Member) string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(m.Dir, "wal", "*", "*"))
 	require.NoError(t, err)
@@ -45,7 +45,7 @@ func newestSegment(t *testing.T, m *proc.Member) string {
 // preallocated with zeros.
 func writtenOf(b []byte) int { return len(bytes.TrimRight(b, "\x00")) }
 
-func newestSnapshot(t *testing.T, m *proc.Member) string {
+func newestSnapshot(t *testing.T, m *process.Member) string {
 	t.Helper()
 	dir := filepath.Join(m.Dir, "snapshot")
 	slots, err := snapshot.List(dir)
@@ -55,43 +55,43 @@ func newestSnapshot(t *testing.T, m *proc.Member) string {
 }
 
 func TestMemberWithDamagedFilesComesBack(t *testing.T) {
-	identity := func(m *proc.Member) string { return filepath.Join(m.Dir, "IDENTITY") }
-	g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true, Args: []string{"--snapshot-min-bytes", "65536"}})
+	identity := func(m *process.Member) string { return filepath.Join(m.Dir, "IDENTITY") }
+	g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true, Args: []string{"--snapshot-min-bytes", "65536"}})
 	l := startLoad(t, g)
 	for i, c := range []struct {
 		name   string
-		damage func(t *testing.T, m *proc.Member)
+		damage func(t *testing.T, m *process.Member)
 		reason string   // in the WHY file
 		kept   []string // names in the quarantine directory
 	}{
 		{
 			name:   "a byte of the log",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); flipByte(t, newestSegment(t, m)) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); flipByte(t, newestSegment(t, m)) },
 			reason: filepath.Join("wal", "0"), kept: []string{"wal", "snapshot"},
 		},
 		{
 			name:   "a segment of the log",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); require.NoError(t, os.Remove(newestSegment(t, m))) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); require.NoError(t, os.Remove(newestSegment(t, m))) },
 			reason: "wal", kept: []string{"wal", "snapshot"},
 		},
 		{
 			name:   "a byte of the snapshot",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); flipByte(t, newestSnapshot(t, m)) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); flipByte(t, newestSnapshot(t, m)) },
 			reason: ".snap", kept: []string{"wal", "snapshot"},
 		},
 		{
 			name:   "the newest snapshot",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); require.NoError(t, os.Remove(newestSnapshot(t, m))) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); require.NoError(t, os.Remove(newestSnapshot(t, m))) },
 			reason: "a snapshot is missing", kept: []string{"wal"},
 		},
 		{
 			name:   "a byte of IDENTITY",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); flipByte(t, identity(m)) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); flipByte(t, identity(m)) },
 			reason: "IDENTITY is damaged", kept: []string{"IDENTITY", "wal", "snapshot"},
 		},
 		{
 			name:   "IDENTITY",
-			damage: func(t *testing.T, m *proc.Member) { t.Helper(); require.NoError(t, os.Remove(identity(m))) },
+			damage: func(t *testing.T, m *process.Member) { t.Helper(); require.NoError(t, os.Remove(identity(m))) },
 			reason: "IDENTITY is missing", kept: []string{"wal", "snapshot"},
 		},
 	} {
@@ -126,7 +126,7 @@ func TestMemberWithDamagedFilesComesBack(t *testing.T) {
 
 // requireQuarantine checks that a member has quarantined all of the files and
 // recorded the reason.
-func requireQuarantine(t *testing.T, m *proc.Member, reason string, kept []string) {
+func requireQuarantine(t *testing.T, m *process.Member, reason string, kept []string) {
 	t.Helper()
 	dirs, err := filepath.Glob(filepath.Join(m.Dir, "quarantine", "lost-*"))
 	require.NoError(t, err)

@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // newGroupWith is newGroup with custom options. It fills in Binary and Dir.
-func newGroupWith(tb testing.TB, o proc.Options) *proc.Group {
+func newGroupWith(tb testing.TB, o process.Options) *process.Group {
 	tb.Helper()
 	o.Binary, o.Dir = binary, tb.TempDir()
-	g, err := proc.NewGroup(o)
+	g, err := process.NewGroup(o)
 	require.NoError(tb, err)
 	tb.Cleanup(func() {
 		g.Close()
@@ -34,7 +34,7 @@ func newGroupWith(tb testing.TB, o proc.Options) *proc.Group {
 }
 
 // fieldOf returns a numeric field of INFO.
-func fieldOf(t require.TestingT, m *proc.Member, name string) uint64 {
+func fieldOf(t require.TestingT, m *process.Member, name string) uint64 {
 	info, err := m.Info()
 	require.NoError(t, err)
 	v, err := strconv.ParseUint(info[name], 10, 64)
@@ -42,7 +42,7 @@ func fieldOf(t require.TestingT, m *proc.Member, name string) uint64 {
 	return v
 }
 
-func phaseOf(t require.TestingT, m *proc.Member) string {
+func phaseOf(t require.TestingT, m *process.Member) string {
 	info, err := m.Info()
 	require.NoError(t, err)
 	return info["phase"]
@@ -50,7 +50,7 @@ func phaseOf(t require.TestingT, m *proc.Member) string {
 
 // awaitVoter waits until a member that lost its disk votes again, in a later
 // epoch than before.
-func awaitVoter(tb testing.TB, m *proc.Member, before uint64) {
+func awaitVoter(tb testing.TB, m *process.Member, before uint64) {
 	tb.Helper()
 	require.EventuallyWithT(tb, func(c *assert.CollectT) {
 		info, err := m.Info()
@@ -62,7 +62,7 @@ func awaitVoter(tb testing.TB, m *proc.Member, before uint64) {
 }
 
 // loseAll deletes the disks of several members at once.
-func loseAll(tb testing.TB, members ...*proc.Member) {
+func loseAll(tb testing.TB, members ...*process.Member) {
 	tb.Helper()
 	for _, m := range members {
 		require.NoError(tb, m.Kill())
@@ -72,7 +72,7 @@ func loseAll(tb testing.TB, members ...*proc.Member) {
 	}
 }
 
-func startAll(tb testing.TB, members ...*proc.Member) {
+func startAll(tb testing.TB, members ...*process.Member) {
 	tb.Helper()
 	for _, m := range members {
 		require.NoError(tb, m.Start())
@@ -81,7 +81,7 @@ func startAll(tb testing.TB, members ...*proc.Member) {
 
 // restartAll kills and restarts every member, so that only the data on the
 // disks remains.
-func restartAll(t *testing.T, g *proc.Group) {
+func restartAll(t *testing.T, g *process.Group) {
 	t.Helper()
 	g.Close()
 	require.NoError(t, g.Start())
@@ -89,7 +89,7 @@ func restartAll(t *testing.T, g *proc.Group) {
 }
 
 // awaitReason waits until an unready member reports all of the reasons.
-func awaitReason(tb testing.TB, m *proc.Member, reasons ...string) {
+func awaitReason(tb testing.TB, m *process.Member, reasons ...string) {
 	tb.Helper()
 	require.EventuallyWithT(tb, func(c *assert.CollectT) {
 		_, err := m.Get("/readyz")
@@ -107,7 +107,7 @@ func awaitReason(tb testing.TB, m *proc.Member, reasons ...string) {
 // observed is the time for which a test watches a group that must not act.
 const observed = 3 * time.Second
 
-func requireSilence(t *testing.T, g *proc.Group) {
+func requireSilence(t *testing.T, g *process.Group) {
 	t.Helper()
 	require.NoError(t, g.Silent(observed))
 }

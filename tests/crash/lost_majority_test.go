@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // notLeft is the message of a member when no Rejoin can be chosen any more.
@@ -24,7 +24,7 @@ func TestTwoOfThreeLoseTheirDisks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: c.once})
+			g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: c.once})
 			r := router(t, g)
 			_, err := r.Write(patiently(t), "key", "SET", "key", "value")
 			require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestTwoOfThreeLoseTheirDisks(t *testing.T) {
 
 func TestAllLoseTheirDisks(t *testing.T) {
 	t.Parallel()
-	g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true})
+	g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true})
 	loseAll(t, g.Members...)
 	startAll(t, g.Members...)
 	for _, m := range g.Members {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // startWays are the two ways to restart a member: as the manual says, or with
@@ -22,7 +22,7 @@ var startWays = []struct {
 func TestEachInTurnLosesItsDiskUnderLoad(t *testing.T) {
 	for _, way := range startWays {
 		t.Run(way.name, func(t *testing.T) {
-			g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: way.once})
+			g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: way.once})
 			l := startLoad(t, g)
 			for i, m := range g.Members {
 				l.awaitMore(100)
@@ -50,7 +50,7 @@ func TestEachInTurnLosesItsDiskUnderLoad(t *testing.T) {
 }
 
 func TestLeaderLosesItsDiskUnderLoad(t *testing.T) {
-	g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true, Args: []string{"--snapshot-min-bytes", "4096"}})
+	g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true, Args: []string{"--snapshot-min-bytes", "4096"}})
 	l := startLoad(t, g)
 	for range 3 {
 		l.awaitMore(200)
@@ -67,7 +67,7 @@ func TestLeaderLosesItsDiskUnderLoad(t *testing.T) {
 }
 
 func TestDiskIsLostAgainBeforeItsMemberVotes(t *testing.T) {
-	g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true})
+	g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true})
 	l := startLoad(t, g)
 	l.awaitMore(200)
 	m := followerOf(t, g)
@@ -88,7 +88,7 @@ func TestDiskIsLostAgainBeforeItsMemberVotes(t *testing.T) {
 }
 
 func TestFiveSurviveOneDownAndOneLost(t *testing.T) {
-	g := newGroupWith(t, proc.Options{Size: 5, BootstrapOnce: true})
+	g := newGroupWith(t, process.Options{Size: 5, BootstrapOnce: true})
 	l := startLoad(t, g)
 	l.awaitMore(100)
 	down, lost := g.Members[1], leaderOf(t, g)
@@ -120,7 +120,7 @@ func TestFiveSurviveOneDownAndOneLost(t *testing.T) {
 func TestFiveSurviveTwoLostAtOnce(t *testing.T) {
 	for _, way := range startWays {
 		t.Run(way.name, func(t *testing.T) {
-			g := newGroupWith(t, proc.Options{Size: 5, BootstrapOnce: way.once})
+			g := newGroupWith(t, process.Options{Size: 5, BootstrapOnce: way.once})
 			l := startLoad(t, g)
 			l.awaitMore(100)
 			lost := g.Members[:2]
@@ -152,7 +152,7 @@ func TestForgottenAcceptorIsNotCounted(t *testing.T) {
 	// knows the writes.
 	t.Parallel()
 	ctx := patiently(t)
-	g := newGroupWith(t, proc.Options{Size: 5, BootstrapOnce: true})
+	g := newGroupWith(t, process.Options{Size: 5, BootstrapOnce: true})
 	members := g.Members
 	r := router(t, g)
 	for _, m := range members[1:3] {
@@ -180,7 +180,7 @@ func TestForgottenAcceptorIsNotCounted(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprint("v", i), string(v.Str))
 	}
-	v, err := r.Read(ctx, "EXISTS", proc.SilenceKey)
+	v, err := r.Read(ctx, "EXISTS", process.SilenceKey)
 	require.NoError(t, err)
 	require.Zero(t, v.Int, "what was refused was not done")
 	awaitVoter(t, members[0], 0)

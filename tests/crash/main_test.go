@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 var (
@@ -24,7 +24,7 @@ var binary string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	os.Exit(proc.WithBinary(func(built string) int {
+	os.Exit(process.WithBinary(func(built string) int {
 		binary = built
 		return m.Run()
 	}))
@@ -42,9 +42,9 @@ func patiently(t *testing.T) context.Context {
 
 // newGroup starts three members and waits until they are ready. If the test
 // fails, it logs their output.
-func newGroup(t *testing.T, args ...string) *proc.Group {
+func newGroup(t *testing.T, args ...string) *process.Group {
 	t.Helper()
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: args})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: args})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		g.Close()
@@ -59,14 +59,14 @@ func newGroup(t *testing.T, args ...string) *proc.Group {
 	return g
 }
 
-func leaderOf(t *testing.T, g *proc.Group) *proc.Member {
+func leaderOf(t *testing.T, g *process.Group) *process.Member {
 	t.Helper()
 	m, err := g.Leader(patiently(t))
 	require.NoError(t, err)
 	return m
 }
 
-func router(t *testing.T, g *proc.Group) *proc.Router {
+func router(t *testing.T, g *process.Group) *process.Router {
 	t.Helper()
 	r := g.Router()
 	t.Cleanup(r.Close)

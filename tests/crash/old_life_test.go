@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // A process continues after its directory was removed, while a new process with
@@ -17,7 +17,7 @@ func TestOldProcessBesideTheNewOne(t *testing.T) {
 		name   string
 		paused bool // the old process is paused until the new one votes
 		leader bool // the old process was the leader
-		remove func(t *testing.T, m *proc.Member)
+		remove func(t *testing.T, m *process.Member)
 	}{
 		{name: "its directory was moved away", remove: moveAway},
 		{name: "its directory was deleted", remove: deleteAll},
@@ -25,7 +25,7 @@ func TestOldProcessBesideTheNewOne(t *testing.T) {
 		{name: "it led and stood still meanwhile", remove: moveAway, paused: true, leader: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			g := newGroupWith(t, proc.Options{Size: 3, BootstrapOnce: true})
+			g := newGroupWith(t, process.Options{Size: 3, BootstrapOnce: true})
 			l := startLoad(t, g)
 			l.awaitMore(100)
 			m := followerOf(t, g)
@@ -41,7 +41,7 @@ func TestOldProcessBesideTheNewOne(t *testing.T) {
 			require.NoError(t, g.Readdress(m))
 			// The other members learn the new address when they restart. Until
 			// then they still talk to the old process.
-			others := []*proc.Member{g.Members[(m.Index+1)%3], g.Members[(m.Index+2)%3]}
+			others := []*process.Member{g.Members[(m.Index+1)%3], g.Members[(m.Index+2)%3]}
 			require.NoError(t, m.Start())
 			for _, o := range others {
 				require.NoError(t, o.Kill())
@@ -71,18 +71,18 @@ func TestOldProcessBesideTheNewOne(t *testing.T) {
 	}
 }
 
-func moveAway(t *testing.T, m *proc.Member) {
+func moveAway(t *testing.T, m *process.Member) {
 	t.Helper()
 	require.NoError(t, os.Rename(m.Dir, m.Dir+"-old"))
 }
 
-func deleteAll(t *testing.T, m *proc.Member) {
+func deleteAll(t *testing.T, m *process.Member) {
 	t.Helper()
 	require.NoError(t, os.RemoveAll(m.Dir))
 }
 
 // requireNoWrite checks that a process refuses all writes.
-func requireNoWrite(t *testing.T, m *proc.Member) {
+func requireNoWrite(t *testing.T, m *process.Member) {
 	t.Helper()
 	c, err := m.Dial()
 	if err != nil {

@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // otherLeader waits for a leader and requires that it is another member.
-func otherLeader(t *testing.T, g *proc.Group, not *proc.Member) *proc.Member {
+func otherLeader(t *testing.T, g *process.Group, not *process.Member) *process.Member {
 	t.Helper()
 	m := leaderOf(t, g)
 	require.NotEqual(t, not.Index, m.Index)
@@ -26,7 +26,7 @@ func TestLeaderThatWasPausedReadsNothingStale(t *testing.T) {
 	paused := leaderOf(t, g)
 	// These connections exist before the pause. Their commands wait in the
 	// leader's sockets until it resumes.
-	var conns []*proc.Conn
+	var conns []*process.Conn
 	for range 20 {
 		c, err := paused.Dial()
 		require.NoError(t, err)

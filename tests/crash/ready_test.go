@@ -6,14 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // After the leader's death, the followers still regard it as the leader for
 // about a second. They must not report ready during that time.
 func TestReadyMemberHasALiveLeader(t *testing.T) {
 	t.Parallel()
-	g := newGroupWith(t, proc.Options{Size: 3})
+	g := newGroupWith(t, process.Options{Size: 3})
 	leader := leaderOf(t, g)
 	require.NoError(t, leader.Kill())
 	for _, m := range g.Members {

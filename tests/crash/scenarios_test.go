@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/crashreplay"
+	"diskv/tests/process/replay"
 )
 
 // Each scenario of crashreplay runs for some seconds with a fixed seed. Real
@@ -33,13 +33,13 @@ func TestScenarios(t *testing.T) {
 		{"mixed", 3, 10 * time.Second, 6},
 	} {
 		t.Run(c.scenario, func(t *testing.T) {
-			s, err := crashreplay.Find(c.scenario)
+			s, err := replay.Find(c.scenario)
 			require.NoError(t, err)
-			result, err := crashreplay.Run(t.Context(), crashreplay.Options{
+			result, err := replay.Run(t.Context(), replay.Options{
 				Binary: binary, Dir: filepath.Join(t.TempDir(), c.scenario),
 				Scenario: s, Members: c.members, Duration: c.lasts, Seed: c.seed, Clients: 8, Log: t.Output(),
 			})
-			if errors.Is(err, crashreplay.ErrNoNamespaces) && os.Getenv("CI") != "true" {
+			if errors.Is(err, replay.ErrNoNamespaces) && os.Getenv("CI") != "true" {
 				t.Skip(err)
 			}
 			require.NoError(t, err)

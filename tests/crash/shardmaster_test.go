@@ -12,13 +12,13 @@ import (
 
 	"diskv/shard"
 	"diskv/shard/master"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // A config never changes after it was returned. It survives kills of any
 // members, of all at once, and the loss of one disk.
 func TestShardmastersAreKilledWhileConfigsChange(t *testing.T) {
-	c, err := proc.NewCluster(proc.ClusterOptions{
+	c, err := process.NewCluster(process.ClusterOptions{
 		Binary: binary, Dir: t.TempDir(), Shardmasters: 3, Args: []string{"--snapshot-min-bytes", "4096"},
 	})
 	require.NoError(t, err)
@@ -87,7 +87,7 @@ func TestShardmastersAreKilledWhileConfigsChange(t *testing.T) {
 }
 
 // changeConfigs creates configs and records the content of each.
-func changeConfigs(ctx context.Context, t *testing.T, c *proc.Cluster, mu *sync.Mutex, configs map[int64]string) {
+func changeConfigs(ctx context.Context, t *testing.T, c *process.Cluster, mu *sync.Mutex, configs map[int64]string) {
 	t.Helper()
 	r := c.Shardmasters.Router()
 	defer r.Close()

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // counting is a set of goroutines that increment counters. Each reads a counter
@@ -53,7 +53,7 @@ func (c *counting) outlived() int {
 
 // attempt is WATCH, GET, MULTI, SET, EXEC. It returns false if the connection
 // is no longer usable.
-func (c *counting) attempt(conn *proc.Conn, who int, key string, pause func(), kills func() int) (ok bool) {
+func (c *counting) attempt(conn *process.Conn, who int, key string, pause func(), kills func() int) (ok bool) {
 	began := kills()
 	if _, err := conn.Do("WATCH", key); err != nil {
 		return refusal(err)
@@ -121,7 +121,7 @@ func TestCountersAreExactWhileLeadersAreKilled(t *testing.T) {
 			key := fmt.Sprintf("counter%d", who/counters)
 			pause := []func(){func() {}, func() { time.Sleep(2 * time.Millisecond) }, overAKill}[who/counters]
 			for at := who; ctx.Err() == nil; at++ {
-				conn, err := proc.Dial(g.Public[at%len(g.Public)])
+				conn, err := process.Dial(g.Public[at%len(g.Public)])
 				if err != nil {
 					time.Sleep(10 * time.Millisecond)
 					continue

@@ -13,7 +13,7 @@ import (
 
 	"diskv/server"
 	"diskv/tests/faultfs"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // perRound is the number of commands of each writer in a round.
@@ -131,7 +131,7 @@ func (w *single) round(ctx context.Context, o server.Options, cut uint64) error 
 // write sends the commands of a round until one fails. It first repeats a session command
 // without a reply from the previous round.
 func (x *writer) write(ctx context.Context, addr string, position func() int) error {
-	c, err := proc.Dial(addr)
+	c, err := process.Dial(addr)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (w *single) recover(l *life, dir, socket string) (observation, error) {
 }
 
 func (w *single) ask(addr string, seen *singleSeen) error {
-	c, err := proc.Dial(addr)
+	c, err := process.Dial(addr)
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (w *single) ask(addr string, seen *singleSeen) error {
 }
 
 // again repeats the last executed operation of a session. The reply must be the same.
-func (x *writer) again(c *proc.Conn, n int) error {
+func (x *writer) again(c *process.Conn, n int) error {
 	command, _ := x.next(n, x.versions[n-1])
 	v, err := c.Do(x.once(n, command)...)
 	if err != nil {

@@ -9,21 +9,21 @@ import (
 
 	"diskv/client"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // cluster is several groups of three members, three shardmasters and a client
 // of theirs.
 type cluster struct {
-	*proc.Cluster
+	*process.Cluster
 	masters *client.Shardmaster
 }
 
 // newCluster starts groups that have not joined yet. All connections pass
 // through the network, unless it is nil.
-func newCluster(t *testing.T, groups int, network *proc.Network) *cluster {
+func newCluster(t *testing.T, groups int, network *process.Network) *cluster {
 	t.Helper()
-	c, err := proc.NewCluster(proc.ClusterOptions{
+	c, err := process.NewCluster(process.ClusterOptions{
 		Binary: binary, Dir: t.TempDir(), Shardmasters: 3, Groups: groups, Size: 3, Network: network,
 	})
 	require.NoError(t, err)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 func TestEachInTurnLosesItsDisk(t *testing.T) {
@@ -80,7 +80,7 @@ func TestOneIsDownAndAnotherLosesItsDisk(t *testing.T) {
 
 // harm crashes random members of the groups until end, one after the other, and
 // restarts each. Half of them lose their disks.
-func harm(ctx context.Context, chance *rand.Rand, end <-chan struct{}, groups ...*proc.Group) error {
+func harm(ctx context.Context, chance *rand.Rand, end <-chan struct{}, groups ...*process.Group) error {
 	for {
 		members := groups[chance.IntN(len(groups))].Members
 		m := members[chance.IntN(len(members))]
@@ -107,7 +107,7 @@ func harm(ctx context.Context, chance *rand.Rand, end <-chan struct{}, groups ..
 	}
 }
 
-func readySoon(ctx context.Context, m *proc.Member) error {
+func readySoon(ctx context.Context, m *process.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return m.Ready(ctx)
@@ -138,7 +138,7 @@ func concurrentAppends(t *testing.T, bad bool) {
 	const writers = 5
 	const lasting = 8 * time.Second
 	chance, netSeed := chance(t)
-	var network *proc.Network
+	var network *process.Network
 	if bad {
 		network = unreliable(t, netSeed)
 	}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 var seed = flag.Uint64("lab.seed", 0, "of chance, in the tests and in the network; 0: another one each time")
@@ -27,7 +27,7 @@ var binary string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	os.Exit(proc.WithBinary(func(built string) int {
+	os.Exit(process.WithBinary(func(built string) int {
 		binary = built
 		return m.Run()
 	}))
@@ -56,7 +56,7 @@ func chance(t *testing.T) (*rand.Rand, uint64) {
 }
 
 // showOutput logs the output of the members if the test has failed.
-func showOutput(t *testing.T, name string, g *proc.Group) {
+func showOutput(t *testing.T, name string, g *process.Group) {
 	t.Helper()
 	if t.Failed() {
 		for _, m := range g.Members {
@@ -66,13 +66,13 @@ func showOutput(t *testing.T, name string, g *proc.Group) {
 }
 
 // lab is a single group.
-type lab struct{ *proc.Group }
+type lab struct{ *process.Group }
 
 // newLab starts a group and waits until it is ready. All connections pass
 // through the network, unless it is nil.
-func newLab(t *testing.T, size int, network *proc.Network) *lab {
+func newLab(t *testing.T, size int, network *process.Network) *lab {
 	t.Helper()
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: size, Network: network})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: size, Network: network})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		g.Close()
@@ -84,9 +84,9 @@ func newLab(t *testing.T, size int, network *proc.Network) *lab {
 }
 
 // unreliable returns a network that drops messages at the rate of the labs.
-func unreliable(t *testing.T, seed uint64) *proc.Network {
+func unreliable(t *testing.T, seed uint64) *process.Network {
 	t.Helper()
-	n := proc.NewNetwork(seed, proc.Unreliable)
+	n := process.NewNetwork(seed, process.Unreliable)
 	t.Cleanup(func() {
 		n.Close()
 		requests, replies, _ := n.Discarded()

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // observed is the time for which a test watches a group that must not act.
@@ -45,7 +45,7 @@ func TestReplicaWaitsForAMajorityAfterDiskLoss(t *testing.T) {
 
 	require.NoError(t, intact.Start())
 	c.mustHold(t, "k", want)
-	c.mustHold(t, proc.SilenceKey, "")
+	c.mustHold(t, process.SilenceKey, "")
 	next()
 	require.NoError(t, lost.Ready(patiently(t)))
 	require.NoError(t, intact.Kill())
@@ -67,7 +67,7 @@ func TestReplicaDoesNotChangeItsMindAfterDiskLoss(t *testing.T) {
 		for _, i := range away {
 			require.NoError(t, m[i].Kill())
 		}
-		var here []*proc.Member
+		var here []*process.Member
 		for _, x := range m {
 			if x.Running() {
 				here = append(here, x)

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // guarded is the number of keys under a hash tag that the nonsense never uses.
@@ -28,14 +28,14 @@ func guardedValue(i int) string { return "value " + strconv.Itoa(i*i) }
 // reading one more key.
 type guard struct {
 	t      *testing.T
-	router *proc.Router
+	router *process.Router
 	count  atomic.Int64
 	stop   chan struct{}
 	done   sync.WaitGroup
 	wrong  string // the first refused or lost write; read after done
 }
 
-func newGuard(t *testing.T, g *proc.Group) *guard {
+func newGuard(t *testing.T, g *process.Group) *guard {
 	t.Helper()
 	w := &guard{t: t, router: g.Router(), stop: make(chan struct{})}
 	t.Cleanup(w.router.Close)
@@ -90,7 +90,7 @@ func (w *guard) end() {
 }
 
 // digest returns a digest of all keys, values and expiry times of a member.
-func digest(m *proc.Member) (string, error) {
+func digest(m *process.Member) (string, error) {
 	c, err := m.Dial()
 	if err != nil {
 		return "", err

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 var (
@@ -27,7 +27,7 @@ var binary string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	os.Exit(proc.WithBinary(func(built string) int {
+	os.Exit(process.WithBinary(func(built string) int {
 		binary = built
 		return m.Run()
 	}))

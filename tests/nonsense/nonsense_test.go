@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/datadir/inspect"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 )
 
 func TestNonsenseChangesNothingThatItShouldNot(t *testing.T) {
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: []string{"--max-value-bytes", strconv.Itoa(maxValue)}})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: []string{"--max-value-bytes", strconv.Itoa(maxValue)}})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		g.Close()
@@ -141,7 +141,7 @@ func filesLeft() int {
 
 var goroutinesLine = regexp.MustCompile(`(?m)^go_goroutines (\d+)$`)
 
-func goroutinesOf(t *testing.T, m *proc.Member) int {
+func goroutinesOf(t *testing.T, m *process.Member) int {
 	t.Helper()
 	text, err := m.Get("/metrics")
 	require.NoError(t, err)
@@ -153,7 +153,7 @@ func goroutinesOf(t *testing.T, m *proc.Member) int {
 }
 
 // residentOf returns the resident memory of a process in bytes.
-func residentOf(t *testing.T, m *proc.Member) int64 {
+func residentOf(t *testing.T, m *process.Member) int64 {
 	t.Helper()
 	b, err := os.ReadFile("/proc/" + strconv.Itoa(m.PID()) + "/statm")
 	require.NoError(t, err)

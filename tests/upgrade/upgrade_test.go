@@ -13,7 +13,7 @@ import (
 
 	"diskv/client"
 	"diskv/tests/appending"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // patience bounds each wait for something that is sure to happen.
@@ -31,7 +31,7 @@ func patiently(t *testing.T) context.Context {
 // fails, and none is lost.
 func TestRollingUpgradeAndRollBack(t *testing.T) {
 	old := buildBaseline(t)
-	present, err := proc.Build(t.TempDir())
+	present, err := process.Build(t.TempDir())
 	require.NoError(t, err)
 
 	program := filepath.Join(t.TempDir(), "diskvd") // a link to the build that starts next
@@ -40,7 +40,7 @@ func TestRollingUpgradeAndRollBack(t *testing.T) {
 		require.NoError(t, os.Rename(program+".new", program))
 	}
 	use(old)
-	g, err := proc.NewGroup(proc.Options{Binary: program, Dir: t.TempDir(), Size: 3})
+	g, err := process.NewGroup(process.Options{Binary: program, Dir: t.TempDir(), Size: 3})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		g.Close()

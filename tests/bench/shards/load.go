@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 // tags returns one hash tag for each shard from first to end, without end.
@@ -34,17 +34,17 @@ func tagOf(first, end int) string { return tags(first, end)[0] }
 const pipelined = 500
 
 // fill writes keys to all shards from first to end over a few connections.
-func fill(g *proc.Group, keys, value, first, end int) error {
+func fill(g *process.Group, keys, value, first, end int) error {
 	all := tags(first, end)
 	return fillKeys(g, keys, strings.Repeat("x", value), func(n int) string { return all[n%len(all)] + strconv.Itoa(n) })
 }
 
 // fillTag writes the given number of bytes to one shard.
-func fillTag(g *proc.Group, tag string, bytes, value int) error {
+func fillTag(g *process.Group, tag string, bytes, value int) error {
 	return fillKeys(g, bytes/value, strings.Repeat("x", value), func(n int) string { return tag + strconv.Itoa(n) })
 }
 
-func fillKeys(g *proc.Group, keys int, value string, key func(n int) string) error {
+func fillKeys(g *process.Group, keys int, value string, key func(n int) string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	leader, err := g.Leader(ctx)
@@ -105,7 +105,7 @@ type load struct {
 	err     error
 }
 
-func startLoad(g *proc.Group, clients, value, first, end int) *load {
+func startLoad(g *process.Group, clients, value, first, end int) *load {
 	l := &load{end: make(chan struct{})}
 	all, text := tags(first, end), strings.Repeat("y", value)
 	for c := range clients {
@@ -163,7 +163,7 @@ type writer struct {
 	err     error
 }
 
-func startWriter(g *proc.Group, tag string) *writer {
+func startWriter(g *process.Group, tag string) *writer {
 	w := &writer{end: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
 		defer close(w.ended)

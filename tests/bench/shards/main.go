@@ -27,7 +27,7 @@ import (
 
 	"diskv/client"
 	"diskv/shard"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 type settings struct {
@@ -66,7 +66,7 @@ func run(s settings) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	binary, err := proc.Build(dir)
+	binary, err := process.Build(dir)
 	if err != nil {
 		return err
 	}
@@ -99,13 +99,13 @@ func run(s settings) error {
 // bench is a cluster under measurement.
 type bench struct {
 	settings
-	cluster *proc.Cluster
+	cluster *process.Cluster
 	masters *client.Shardmaster
 }
 
 // startCluster starts the shardmasters and the groups, which join in order.
 func startCluster(ctx context.Context, s settings, binary, dir string, groups int) (*bench, error) {
-	c, err := proc.NewCluster(proc.ClusterOptions{Binary: binary, Dir: dir, Shardmasters: 3, Groups: groups, Size: 3})
+	c, err := process.NewCluster(process.ClusterOptions{Binary: binary, Dir: dir, Shardmasters: 3, Groups: groups, Size: 3})
 	if err != nil {
 		return nil, err
 	}

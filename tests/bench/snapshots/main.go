@@ -24,7 +24,7 @@ import (
 	"context"
 
 	"diskv/internal/resp"
-	"diskv/tests/proc"
+	"diskv/tests/process"
 )
 
 type settings struct {
@@ -60,7 +60,7 @@ func run(s settings) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	binary, err := proc.Build(dir)
+	binary, err := process.Build(dir)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func oneRound(s settings, binary, dir string, args []string) (result, error) {
 		return result{}, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	g, err := proc.NewGroup(proc.Options{Binary: binary, Dir: dir, Size: 3, Args: args})
+	g, err := process.NewGroup(process.Options{Binary: binary, Dir: dir, Size: 3, Args: args})
 	if err != nil {
 		return result{}, err
 	}
@@ -154,7 +154,7 @@ func load(s settings, addr string) ([]time.Duration, time.Duration, error) {
 	for c := range s.clients {
 		clients.Go(func() {
 			errs[c] = func() error {
-				conn, err := proc.Dial(addr)
+				conn, err := process.Dial(addr)
 				if err != nil {
 					return err
 				}
@@ -189,7 +189,7 @@ func load(s settings, addr string) ([]time.Duration, time.Duration, error) {
 }
 
 // watchSizes returns the largest size of a member's directory before stop.
-func watchSizes(g *proc.Group, stop <-chan struct{}) int64 {
+func watchSizes(g *process.Group, stop <-chan struct{}) int64 {
 	var largest int64
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"diskv/tests/bench/load/loop"
-	"diskv/tests/proc"
+	proc "diskv/tests/process"
 )
 
 // bench is a comparison in progress.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/tests/proc"
+	proc "diskv/tests/process"
 )
 
 // The systems in the order of the tables.
