@@ -1,6 +1,9 @@
 package kv
 
 import (
+	"slices"
+	"strconv"
+
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/shard"
@@ -30,6 +33,17 @@ type Prepared struct {
 
 	spec        *Spec        // of the subcommand, if there is one
 	transaction *transaction // nil for other commands
+}
+
+// Words returns the command as a client sends it. An operation of a session is
+// wrapped in DISKV.ONCE. The words alias the arguments.
+func (p *Prepared) Words() [][]byte {
+	c := &p.Command
+	if !c.Session.IsValid() {
+		return c.Args
+	}
+	once := [][]byte{[]byte("DISKV.ONCE"), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
+	return slices.Concat(once, c.Args)
 }
 
 // Reads returns the keys that the command only reads. A client may cache the reply until

@@ -76,8 +76,8 @@ func TestSubcommandsAreCommands(t *testing.T) {
 	require.Equal(t, "*2\r\n+OK\r\n$3\r\nint\r\n", m.do("DISKV.EXEC {k} 0 3 SET {k}a 17 3 OBJECT ENCODING {k}a"))
 	require.Equal(t, "-ERR unknown subcommand 'NONE'. Try OBJECT HELP.\r\n", m.do("DISKV.EXEC {k} 0 3 OBJECT NONE {k}a"))
 	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", m.do("DISKV.EXEC {other} 0 3 OBJECT ENCODING {k}a"))
-	once := kv.Command{Session: kv.NewSessionID(epoch, 1), Seq: 1, Args: args(t, "OBJECT ENCODING {k}a")}
-	require.Equal(t, "{k}a", string(once.Words()[1]))
+	p.Command.Session, p.Command.Seq = kv.NewSessionID(epoch, 1), 1
+	require.Equal(t, "{k}a", string(p.Words()[1]))
 
 	table := kv.Commands().With(&kv.Spec{Name: "object", Arity: -2, Subcommands: []*kv.Spec{{Name: "more"}, {Name: "freq"}}})
 	both, _ := table.Lookup([]byte("object"))

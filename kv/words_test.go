@@ -19,8 +19,6 @@ func TestWordsAreWhatWasPrepared(t *testing.T) {
 		}
 		p, refusal := Prepare(args)
 		require.Nil(t, refusal)
-		sent, err := DecodeCommand(p.Command.Append(nil))
-		require.NoError(t, err)
-		require.Equal(t, args, sent.Words())
+		require.Equal(t, args, p.Words())
 	}
 }

@@ -161,12 +161,6 @@ func TestPeersGetInHoweverManyClientsThereAre(t *testing.T) {
 	}, patience, 5*time.Millisecond)
 }
 
-func TestClientsWithinTheFilesOfTheProcess(t *testing.T) {
-	require.EqualValues(t, 10_000, server.ClientsWithin(1<<20, 10_000))
-	require.EqualValues(t, 1024-256-64, server.ClientsWithin(1024, 10_000))
-	require.EqualValues(t, 64, server.ClientsWithin(256, 10_000), "some, whatever happens")
-}
-
 func TestManyIdleConnectionsDoNotDisturb(t *testing.T) {
 	g := steadyGroup(t, 3)
 	leader := g.leader()

@@ -1,16 +1,14 @@
-// Package server runs a replica in a process, with sockets, files, a clock and RESP
-// clients.
+// Package server runs one member of a group in a process. It opens the sockets and
+// connects these packages:
 //
-// A [Node] is one replica in a process. Package replica makes all decisions, on one
-// goroutine, the node's loop. Every other goroutine only carries inputs to the loop and
-// executes its outputs:
+//	redis      client connections and the commands outside the log
+//	monitor    metrics, health checks and the status page
+//	route      the view of leaders and shards; forwarding; shard migration
+//	node       the event loop: replica, log writer, snapshots
+//	transport  streams between the members
+//	config     the options
 //
-//	clients, peers, clock ──> inbox ──> loop: replica.Replica ──> log, snapshots,
-//	                                                              peers, clients
-//
-// The package guarantees two things. A message that depends on a record leaves the
-// process only after the sync of that record. The first failed write or sync ends the
-// node. The package does not interpret the contents of the log.
+// A program needs two calls:
 //
 //	n, err := server.Open(options)
 //	if err != nil {

@@ -28,7 +28,7 @@ func BenchmarkReplay(b *testing.B) {
 		n, err := Open(o)
 		require.NoError(b, err)
 		spent += time.Since(begun)
-		require.GreaterOrEqual(b, uint64(n.replica.Status().Last), uint64(records))
+		require.GreaterOrEqual(b, uint64(n.Recovered().Last), uint64(records))
 		n.Close()
 	}
 	b.ReportMetric(records*float64(b.N)/spent.Seconds(), "records/s")
@@ -42,19 +42,23 @@ func fillLog(b *testing.B, o Options, records int) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, n) }()
-	require.Eventually(b, func() bool { rt := n.route.Load(); return rt != nil && rt.leading }, 5*time.Second, time.Millisecond)
+	require.Eventually(b, func() bool { return n.router.View().Leading }, 5*time.Second, time.Millisecond)
 	for done := 0; done < records; {
-		run := &batch{write: true, done: make(chan struct{}, 1)}
-		for range min(10_000, records-done) {
+		replies := make(outcomes, min(10_000, records-done))
+		for range cap(replies) {
 			p, refusal := kv.Prepare([][]byte{[]byte("SET"), fmt.Appendf(nil, "key:%08d", done%100_000), make([]byte, 20)})
 			require.Nil(b, refusal)
-			run.reqs = append(run.reqs, request{batch: run, encoded: p.Command.Append(nil)})
+			require.True(b, n.node.Post(func(r *replica.Replica) { r.Propose(replies, p.Command.Append(nil)) }))
 			done++
 		}
-		require.True(b, n.inbox.put(run.submit))
-		<-run.done
-		require.Equal(b, replica.Done, run.reqs[0].outcome)
+		for range cap(replies) {
+			require.Equal(b, replica.Done, <-replies)
+		}
 	}
 	cancel()
 	require.NoError(b, <-ended)
 }
+
+type outcomes chan replica.Outcome
+
+func (o outcomes) Finish(r replica.Reply) { o <- r.Outcome }

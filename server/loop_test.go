@@ -25,9 +25,9 @@ func TestWhatWasSeenIsWhatClientsGet(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- Run(ctx, n) }()
 		for leading := false; !leading; {
-			require.NoError(t, n.do(func(r *replica.Replica) { _, _, leading = r.Leader() }))
+			require.NoError(t, n.node.Do(func(r *replica.Replica) { _, _, leading = r.Leader() }))
 		}
-		require.True(t, n.route.Load().leading)
+		require.True(t, n.router.View().Leading)
 		stop()
 		require.NoError(t, <-ended)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/replica"
+	"diskv/server/node"
 )
 
 // A node that loses its disk ends. Run opens its directory again, as one of a member that
@@ -22,7 +23,7 @@ func TestRunReopensALostDisk(t *testing.T) {
 		Peers: []string{"unix:" + filepath.Join(dir, "a"), "unix:" + filepath.Join(dir, "b")}, // without listeners
 	})
 	require.NoError(t, err)
-	n.fail(&LostDiskError{"a test has taken it"})
+	n.node.Fail(&node.LostDiskError{Reason: "a test has taken it"})
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, n) }()

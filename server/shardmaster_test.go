@@ -273,7 +273,7 @@ func TestLowDiskLetsShardmastersForget(t *testing.T) {
 	free.Store(1000)
 	g := startGroup(t, 1, asShardmaster, func(o *server.Options) {
 		o.MinFreeBytes = 1000
-		o.SetFree(func(string) (int64, error) { return free.Load(), nil })
+		o.Free = func(string) (int64, error) { return free.Load(), nil }
 	})
 	threeConfigs(g)
 	free.Store(999)

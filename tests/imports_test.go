@@ -35,11 +35,22 @@ var arrows = map[string][]string{
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/resp"},
 	"client":        {"shard", "internal/resp", "internal/verdict"},
-	"server": {
-		"server", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "wal",
-		"snapshot", "internal/release", "internal/resp", "internal/verdict", "internal/wire",
+	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
+	"server/redis": {
+		"server/config", "server/monitor", "server/node", "server/route", "server/transport",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/release", "internal/resp",
 	},
-	"datadir": {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release"},
+	"server/monitor": {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
+	"server/route": {
+		"server/config", "server/node", "server/transport",
+		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/release", "internal/resp", "internal/verdict",
+	},
+	"server/node": {
+		"server/config", "server/transport",
+		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release",
+	},
+	"server/config": {"server/transport", "replica", "paxos"},
+	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/resp"},
 	"internal/lua":     {"internal/lua"},

@@ -12,6 +12,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
+	"diskv/server/config"
 )
 
 // flags is a flag set that also reads each flag from an environment variable.
@@ -199,7 +200,7 @@ func (o *serveOptions) options(logger *slog.Logger) (server.Options, error) {
 		return out, fmt.Errorf("--max-clients %d: must be above 0", o.opts.MaxClients)
 	}
 	if out.MaxMemoryBytes == 0 {
-		out.MaxMemoryBytes = server.DefaultMaxMemory()
+		out.MaxMemoryBytes = config.DefaultMaxMemory()
 	}
 	out.Peers, out.Shardmasters = addresses(o.peers), addresses(o.shardmasters)
 	if len(out.Shardmasters) > 0 {

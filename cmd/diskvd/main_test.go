@@ -21,7 +21,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/paxos"
-	"diskv/server"
+	"diskv/server/config"
 	"diskv/shard"
 	"diskv/tests/process"
 )
@@ -279,7 +279,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 		case fl.Name == "listen":
 			want = addr
 		case fl.Name == "max-memory":
-			want = strconv.FormatInt(server.DefaultMaxMemory(), 10)
+			want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
 		case want == "":
 			want = fl.DefValue
 		}

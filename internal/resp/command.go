@@ -106,7 +106,7 @@ func NewCommandReader(src io.Reader, opt Options) *CommandReader {
 // the caller can continue to read.
 func (c *CommandReader) ReadCommand() ([][]byte, error) {
 	for !c.advance() {
-		if err := c.fill(); err != nil {
+		if err := c.Fill(c.src); err != nil {
 			if errors.Is(err, io.EOF) {
 				if c.want >= 0 || c.w > c.r {
 					return nil, io.ErrUnexpectedEOF
@@ -132,6 +132,17 @@ func (c *CommandReader) Ready() bool { return c.advance() }
 
 // Partial reports whether only the first part of a command has arrived.
 func (c *CommandReader) Partial() bool { return c.want >= 0 || c.w > c.r }
+
+// Held returns the approximate memory of a partial command in bytes, beyond the usual
+// buffer.
+func (c *CommandReader) Held() int {
+	if !c.Partial() || c.skipping {
+		return 0
+	}
+	const spanBytes = 16
+	arrived := int(c.size - max(c.bulk, 0))
+	return arrived + cap(c.growing) + spanBytes*len(c.args) + len(c.buf) - c.opt.Buffer
+}
 
 // advance parses the buffered bytes until it finds a command or an error.
 func (c *CommandReader) advance() bool {
@@ -392,10 +403,11 @@ func scanNumber(in []byte, reason string) (n int64, length int, err error) {
 	return n, i + 1, nil
 }
 
-// fill reads once from the source.
-func (c *CommandReader) fill() error {
+// Fill reads once from src instead of the reader's own source. Call it only after Ready
+// returned false.
+func (c *CommandReader) Fill(src io.Reader) error {
 	if c.growing != nil || c.bulk+2 > int64(len(c.buf)) && !c.skipping {
-		return c.fillLarge()
+		return c.fillLarge(src)
 	}
 	if c.r > 0 && c.w == len(c.buf) {
 		c.compact()
@@ -408,7 +420,7 @@ func (c *CommandReader) fill() error {
 			c.compact()
 		}
 	}
-	n, err := read(c.src, c.buf[c.w:])
+	n, err := read(src, c.buf[c.w:])
 	c.w += n
 	return err
 }
@@ -419,7 +431,7 @@ func (c *CommandReader) compact() {
 }
 
 // fillLarge reads more bytes of an argument that is larger than the buffer.
-func (c *CommandReader) fillLarge() error {
+func (c *CommandReader) fillLarge(src io.Reader) error {
 	if c.growing == nil {
 		c.spill()
 		in := c.buf[c.r:c.w]
@@ -430,7 +442,7 @@ func (c *CommandReader) fillLarge() error {
 	}
 	if missing := c.bulk - int64(len(c.growing)); missing > 0 {
 		var err error
-		if c.growing, err = readMore(c.src, c.growing, c.bulk); err != nil {
+		if c.growing, err = readMore(src, c.growing, c.bulk); err != nil {
 			return err
 		}
 	}

@@ -58,6 +58,3 @@ func (c *prepended) Read(b []byte) (int, error) {
 	}
 	return c.Conn.Read(b)
 }
-
-// NetConn returns the connection below.
-func (c *prepended) NetConn() net.Conn { return c.Conn }

@@ -1,0 +1,35 @@
+package config
+
+import (
+	"fmt"
+	"net"
+	"strings"
+
+	"diskv/paxos"
+	"diskv/server/transport"
+)
+
+// checkBootstrap refuses --bootstrap for a group on several machines. There the flag
+// could stay in a unit file, and begin a new group when the disks are not mounted.
+func (o *Options) checkBootstrap() error {
+	if !o.Bootstrap || o.Single() && o.Service == paxos.ServicePlain {
+		return nil
+	}
+	for _, p := range o.Peers {
+		if !local(p) {
+			return fmt.Errorf("--bootstrap is for groups on one machine, and %s may be another one: start the members without it, then run diskvctl init ADDRESS once", p)
+		}
+	}
+	return nil
+}
+
+// local reports whether an address of --peers always belongs to this machine.
+func local(address string) bool {
+	network, at, err := transport.ParseAddress(address)
+	if err != nil || network == "unix" {
+		return err == nil
+	}
+	host, _, err := net.SplitHostPort(at)
+	ip := net.ParseIP(host)
+	return err == nil && (strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback())
+}

@@ -1,0 +1,208 @@
+// Package config holds the options of a member, with their defaults and their checks.
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/transport"
+)
+
+// Options configure a node. A zero value selects the default, unless the field says
+// otherwise.
+type Options struct {
+	Dir    string // data directory
+	Listen string // host:port, or unix:/path
+	// Group is the number of the replica group; 0 is the shardmasters'.
+	Group uint64
+	// Service selects the state machine of the group; see package paxos. All members
+	// must have the same.
+	Service paxos.Service
+	// Shardmasters lists the addresses of the shardmaster group. A sharded group needs
+	// them.
+	Shardmasters []string
+	Peers        []string // addresses of all members, by index; nil for a single node
+	Index        int      // this member's place in Peers
+	// Advertise is this member's address in Peers, if it differs from Listen. A single
+	// node gives this address to its clients.
+	Advertise string
+	// Forward makes this member forward commands to the member that must execute them.
+	// It is for clients that do not follow redirects.
+	Forward bool
+	// Bootstrap forms the group without diskvctl init. It needs a data directory that
+	// diskvd created, now or at an earlier start. It is for development and tests.
+	Bootstrap bool
+	HTTP      string // address of the status page, /metrics and the health checks; empty for none
+	Pprof     bool   // serve profiles at the same address
+	// SlowSync is the duration above which a sync of the log counts as slow. The node
+	// logs a warning when more than one sync in a hundred is slow. 0 disables the
+	// warning.
+	SlowSync time.Duration
+
+	// MaxValueBytes bounds keys, values and the results of commands. Default 8 MiB.
+	MaxValueBytes int
+	// MaxMemoryBytes is the memory limit of the process. The state of the group may
+	// take half of the smallest limit among its members. Default: [DefaultMaxMemory].
+	MaxMemoryBytes int64
+	// MaxClients bounds the client connections. Default 10,000.
+	MaxClients int
+	// MinFreeBytes is the minimum of free disk space for commands that need more of it.
+	// Below it, the node refuses them. Default 256 MiB.
+	MinFreeBytes int64
+	// SegmentBytes is the size in bytes at which the log starts a new segment. Its
+	// files have this size in advance during writes. Default 3 MiB, as in package wal;
+	// tests use smaller segments.
+	SegmentBytes int64
+	// CommandTimeout limits a client's silence in the middle of a command. A client may
+	// be idle between two commands for any time. Default 60 s.
+	CommandTimeout time.Duration
+	// ReplyTimeout limits the time that a client takes to read replies sent in one
+	// write. Default 60 s.
+	ReplyTimeout time.Duration
+	// ShutdownTimeout limits the shutdown of a node. In this time, another member takes
+	// over the leadership and the commands of clients end. Default 2 s.
+	ShutdownTimeout time.Duration
+
+	Replica replica.Options // settings of the replica
+	Logger  *slog.Logger    // default: slog.Default
+
+	Free func(dir string) (int64, error) // returns the free disk space, if a test replaces it
+}
+
+// Bounds of MaxValueBytes.
+const (
+	minMaxValue     = 1 << 10
+	MaxValueLimit   = 128 << 20
+	defaultMaxValue = 8 << 20
+)
+
+// minMaxMemory is the lower limit of MaxMemoryBytes.
+const minMaxMemory = 1 << 20
+
+func (o *Options) setDefaults() {
+	if o.MaxValueBytes == 0 {
+		o.MaxValueBytes = defaultMaxValue
+	}
+	if o.MaxMemoryBytes == 0 {
+		o.MaxMemoryBytes = DefaultMaxMemory()
+	}
+	if o.MaxClients == 0 {
+		o.MaxClients = 10_000
+	}
+	if o.MinFreeBytes == 0 {
+		o.MinFreeBytes = 256 << 20
+	}
+	if o.CommandTimeout == 0 {
+		o.CommandTimeout = time.Minute
+	}
+	if o.ReplyTimeout == 0 {
+		o.ReplyTimeout = time.Minute
+	}
+	if o.ShutdownTimeout == 0 {
+		o.ShutdownTimeout = 2 * time.Second
+	}
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+	if len(o.Peers) == 0 {
+		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
+	}
+}
+
+// Complete fills in the defaults, and reports the first invalid setting. It does not look
+// at files or resolve addresses.
+func (o *Options) Complete() error {
+	o.setDefaults()
+	return o.check()
+}
+
+// Validate is like Complete, but leaves the options unchanged.
+func (o Options) Validate() error { return o.Complete() }
+
+// check validates options that have their defaults.
+func (o *Options) check() error {
+	switch {
+	case o.Dir == "":
+		return errors.New("no data directory: give --dir")
+	case len(o.Peers) > paxos.MaxReplicas:
+		return fmt.Errorf("--peers names %d members, a group has at most %d", len(o.Peers), paxos.MaxReplicas)
+	case o.Index != 0 && o.Single():
+		return fmt.Errorf("--index %d: a single node, without --peers, is member 0", o.Index)
+	case o.Index < 0 || o.Index >= len(o.Peers):
+		return fmt.Errorf("--index %d: --peers names members 0 to %d", o.Index, len(o.Peers)-1)
+	case o.MaxValueBytes < minMaxValue || o.MaxValueBytes > MaxValueLimit:
+		return fmt.Errorf("--max-value-bytes %d: must be between %d and %d", o.MaxValueBytes, minMaxValue, MaxValueLimit)
+	case o.MaxMemoryBytes < minMaxMemory:
+		return fmt.Errorf("--max-memory %d: must be at least %d bytes", o.MaxMemoryBytes, minMaxMemory)
+	case o.Pprof && o.HTTP == "":
+		return errors.New("--pprof: profiles are served at the address of --http: give it as well")
+	case o.SlowSync < 0:
+		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
+	}
+	if err := o.checkService(); err != nil {
+		return err
+	}
+	if err := o.checkBootstrap(); err != nil {
+		return err
+	}
+	if _, _, err := transport.ParseAddress(o.Listen); err != nil {
+		return fmt.Errorf("--listen: %w", err)
+	}
+	seen := make(map[string]int)
+	for i, p := range o.Peers {
+		if _, _, err := transport.ParseAddress(p); err != nil {
+			return fmt.Errorf("--peers, member %d: %w", i, err)
+		}
+		if j, ok := seen[p]; ok {
+			return fmt.Errorf("--peers: members %d and %d have the same address, %s", j, i, p)
+		}
+		seen[p] = i
+	}
+	return nil
+}
+
+// checkService reports the first setting that does not fit the service of the group.
+func (o *Options) checkService() error {
+	switch {
+	case o.Service == paxos.ServiceShardmaster && o.Group != 0:
+		return fmt.Errorf("--group %d: the shardmasters are group 0", o.Group)
+	case o.Service != paxos.ServiceShardmaster && o.Group == 0:
+		return errors.New("--group 0 is the shardmasters': groups have numbers from 1 on")
+	case o.Service == paxos.ServiceSharded && len(o.Shardmasters) == 0:
+		return errors.New("a sharded group has to know its shardmasters: give --shardmasters")
+	case o.Service == paxos.ServiceSharded && o.Group > math.MaxInt64:
+		return fmt.Errorf("--group %d: the numbers of groups go up to %d", o.Group, math.MaxInt64)
+	case o.Service != paxos.ServiceSharded && len(o.Shardmasters) > 0:
+		return fmt.Errorf("--shardmasters: a %v group has none", o.Service)
+	case o.Service > paxos.ServiceShardmaster:
+		return fmt.Errorf("unknown service %d", uint8(o.Service))
+	}
+	for i, a := range o.Shardmasters {
+		if _, _, err := transport.ParseAddress(a); err != nil {
+			return fmt.Errorf("--shardmasters, member %d: %w", i, err)
+		}
+		if slices.Contains(o.Peers, a) {
+			return fmt.Errorf("--shardmasters: %s is a member of this group by --peers", a)
+		}
+	}
+	return nil
+}
+
+// RequestTimeout limits the time in which a member tries to learn the outcome of a
+// request.
+func (o *Options) RequestTimeout() time.Duration {
+	return cmp.Or(o.Replica.RequestTimeout, replica.DefaultRequestTimeout)
+}
+
+// Single reports whether the node is its whole group.
+func (o *Options) Single() bool { return len(o.Peers) == 1 }
+
+// Shardmaster reports whether the group holds configs instead of keys.
+func (o *Options) Shardmaster() bool { return o.Service == paxos.ServiceShardmaster }

@@ -1,0 +1,106 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"diskv/server/transport"
+)
+
+// listen opens the socket for clients and members.
+func listen(address string) (net.Listener, error) {
+	network, address, err := transport.ParseAddress(address)
+	if err != nil {
+		return nil, err
+	}
+	if network == "unix" {
+		if err := removeStaleSocket(address); err != nil {
+			return nil, err
+		}
+	}
+	l, err := net.Listen(network, address)
+	if err != nil {
+		return nil, listenError("--listen", err)
+	}
+	return l, nil
+}
+
+// listenError explains why the node cannot listen on an address, and names the remedy.
+func listenError(flag string, err error) error {
+	var lookup *net.DNSError
+	remedy := ""
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		remedy = ": another process has it: stop that one, or give another address"
+	case errors.Is(err, syscall.EADDRNOTAVAIL), errors.As(err, &lookup):
+		remedy = ": give an address of this machine, or :PORT for all that it has"
+	case errors.Is(err, syscall.EACCES):
+		remedy = ": give a port from 1024 on, or a path that the user of diskvd may write to"
+	case errors.Is(err, fs.ErrNotExist):
+		remedy = ": make the directory of the socket"
+	}
+	return fmt.Errorf("%s: %w%s", flag, err, remedy)
+}
+
+// removeStaleSocket removes a unix socket without a listening process.
+func removeStaleSocket(path string) error {
+	if fi, err := os.Stat(path); err != nil || fi.Mode()&os.ModeSocket == 0 {
+		return nil
+	}
+	c, err := net.Dial("unix", path)
+	switch {
+	case err == nil:
+		_ = c.Close()
+		return fmt.Errorf("--listen: another process listens on unix:%s", path)
+	case !errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Errorf("--listen: the socket that is there cannot be tried: %w", err)
+	}
+	return os.Remove(path)
+}
+
+// Addr returns the address on which the node listens, in the form of Listen.
+func (n *Node) Addr() string {
+	if n.listener.Addr().Network() == "unix" {
+		return "unix:" + n.listener.Addr().String()
+	}
+	return n.listener.Addr().String()
+}
+
+// HTTPAddr returns the address of the health checks and metrics, or an empty string.
+func (n *Node) HTTPAddr() string {
+	if n.http == nil {
+		return ""
+	}
+	return n.http.Addr().String()
+}
+
+// acceptLoop accepts connections until the listener is closed. Clients and peers share
+// the address, and the first byte distinguishes them.
+func (n *Node) acceptLoop() {
+	failing := false
+	for {
+		conn, err := n.listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			if !failing {
+				n.node.Logger().Warn("cannot accept connections, retrying", "error", err)
+			}
+			failing = true
+			select {
+			case <-time.After(50 * time.Millisecond): // perhaps out of file descriptors
+			case <-n.node.Done():
+				return
+			}
+			continue
+		}
+		failing = false
+		n.redis.Accept(conn)
+	}
+}

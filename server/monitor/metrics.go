@@ -1,0 +1,142 @@
+package monitor
+
+import (
+	"sync/atomic"
+	"time"
+
+	"diskv/kv"
+	"diskv/replica"
+)
+
+// Metrics holds a node's counters for Prometheus, the status page and INFO. Each part
+// of the server updates its own counters with a few atomic additions.
+type Metrics struct {
+	Clients     atomic.Int64 // open connections
+	UnsentBytes atomic.Int64 // replies that clients have not read
+	SlowClients atomic.Int64 // connections closed to free that memory
+
+	table    *kv.Table
+	commands map[*kv.Spec]*CommandStats // one entry for every command
+
+	syncTime    histogram // duration of one write and sync of the log
+	syncRecords histogram // records made durable by one sync
+	logWritten  atomic.Uint64
+	slowSync    time.Duration // 0: disabled
+	slowSyncs   atomic.Uint64
+
+	commitTime    histogram // time of own batches from proposal to apply
+	batchCommands histogram
+	batchBytes    histogram
+}
+
+// CommandStats are the counts of one command.
+type CommandStats struct {
+	spec     *kv.Spec
+	latency  histogram     // executed commands, until the reply is ready
+	failed   atomic.Uint64 // executed commands with an error reply
+	rejected atomic.Uint64 // commands with an error reply that were certainly not executed
+
+	zero atomic.Pointer[CommandReading] // INFO subtracts these counts
+}
+
+// NewMetrics returns the counters for a table of commands. A sync that takes longer than
+// slowSync counts as slow, unless that is 0.
+func NewMetrics(table *kv.Table, slowSync time.Duration) *Metrics {
+	m := &Metrics{slowSync: slowSync, table: table, commands: make(map[*kv.Spec]*CommandStats)}
+	for _, s := range table.All() {
+		m.commands[s] = &CommandStats{spec: s}
+	}
+	return m
+}
+
+// Command returns the counts of a command. For an unknown one it returns nil, which
+// counts nothing.
+func (m *Metrics) Command(s *kv.Spec) *CommandStats {
+	stats, ok := m.commands[s]
+	if !ok && s != nil {
+		// The server and the state machine share this command. The table holds their
+		// common entry.
+		all, _ := m.table.Lookup([]byte(s.Name))
+		stats = m.commands[all]
+	}
+	return stats
+}
+
+// Done counts an execution.
+func (s *CommandStats) Done(took time.Duration, failed bool) {
+	if s == nil {
+		return
+	}
+	s.latency.observeTime(took)
+	if failed {
+		s.failed.Add(1)
+	}
+}
+
+// Reject counts a command that was refused and not executed.
+func (s *CommandStats) Reject() {
+	if s != nil {
+		s.rejected.Add(1)
+	}
+}
+
+// CommandReading holds the counts of one command at one time.
+type CommandReading struct {
+	Spec             *kv.Spec
+	Latency          Distribution // of calls
+	Failed, Rejected uint64
+}
+
+// Calls returns the number of executions.
+func (r *CommandReading) Calls() uint64 { return r.Latency.count }
+
+// Time returns the total time of all executions.
+func (r *CommandReading) Time() time.Duration { return time.Duration(r.Latency.sum) }
+
+func (s *CommandStats) read() CommandReading {
+	return CommandReading{Spec: s.spec, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load()}
+}
+
+// Reset makes Used count from zero. The counters of Prometheus continue.
+func (m *Metrics) Reset() {
+	for _, s := range m.commands {
+		r := s.read()
+		s.zero.Store(&r)
+	}
+}
+
+// Used calls yield with the counts of every command that was tried since the last
+// reset, ordered by name.
+func (m *Metrics) Used(yield func(r CommandReading) bool) {
+	for _, spec := range m.table.All() {
+		s := m.commands[spec]
+		r := s.read()
+		if zero := s.zero.Load(); zero != nil {
+			r.Latency = r.Latency.since(&zero.Latency)
+			r.Failed -= zero.Failed
+			r.Rejected -= zero.Rejected
+		}
+		if r.Calls()+r.Rejected > 0 && !yield(r) {
+			return
+		}
+	}
+}
+
+// ObserveDecided records the applied batches of this member.
+func (m *Metrics) ObserveDecided(batches []replica.Decided, now time.Duration) {
+	for _, b := range batches {
+		m.commitTime.observeTime(now - b.Proposed)
+		m.batchCommands.observe(uint64(b.Commands))
+		m.batchBytes.observe(uint64(b.Bytes))
+	}
+}
+
+// ObserveSync records a write and sync of the log.
+func (m *Metrics) ObserveSync(d time.Duration, records, bytes int) {
+	m.syncTime.observeTime(d)
+	m.syncRecords.observe(uint64(records))
+	m.logWritten.Add(uint64(bytes))
+	if m.slowSync > 0 && d > m.slowSync {
+		m.slowSyncs.Add(1)
+	}
+}

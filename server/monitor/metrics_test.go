@@ -1,0 +1,107 @@
+package monitor
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/server/transport"
+)
+
+// countsOf returns the counts of a command.
+func countsOf(m *Metrics, name string) (found CommandReading) {
+	for r := range m.Used {
+		if r.Spec.Name == name {
+			found = r
+		}
+	}
+	return found
+}
+
+func newTestMetrics() *Metrics { return NewMetrics(kv.Commands().With(&kv.Spec{Name: "ping"}), 0) }
+
+func TestCountsOfACommand(t *testing.T) {
+	m := newTestMetrics()
+	get, ok := kv.Lookup([]byte("get"))
+	require.True(t, ok)
+	for range m.Used {
+		require.Fail(t, "nothing was tried")
+	}
+	m.Command(get).Done(time.Millisecond, false)
+	m.Command(get).Done(time.Millisecond, true)
+	m.Command(get).Reject()
+	m.Command(get).Reject()
+	m.Command(&kv.Spec{Name: "nosuch"}).Reject()
+	m.Command(nil).Done(time.Millisecond, false)
+	m.Command(nil).Reject()
+	r := countsOf(m, "get")
+	require.EqualValues(t, 2, r.Calls())
+	require.EqualValues(t, 1, r.Failed)
+	require.EqualValues(t, 2, r.Rejected)
+	require.Positive(t, r.Time())
+
+	m.Reset()
+	require.Zero(t, countsOf(m, "get"))
+	m.Command(get).Done(time.Millisecond, true)
+	r = countsOf(m, "get")
+	require.EqualValues(t, 1, r.Calls())
+	require.EqualValues(t, 1, r.Failed)
+	require.Zero(t, r.Rejected)
+	require.EqualValues(t, 3, m.commands[get].latency.read().count, "what Prometheus sees goes on")
+}
+
+func TestCountingTakesNoMemory(t *testing.T) {
+	m := newTestMetrics()
+	get, _ := kv.Lookup([]byte("get"))
+	decided := []replica.Decided{{Commands: 3, Bytes: 90}}
+	require.Zero(t, testing.AllocsPerRun(100, func() {
+		m.Command(get).Done(time.Millisecond, true)
+		m.ObserveSync(time.Millisecond, 1, 100)
+		m.ObserveDecided(decided, time.Second)
+	}))
+}
+
+func BenchmarkCounting(b *testing.B) {
+	m := newTestMetrics()
+	get, _ := kv.Lookup([]byte("get"))
+	for b.Loop() {
+		m.Command(get).Done(time.Millisecond, false)
+	}
+}
+
+// docs/monitoring.md must name exactly the existing metrics.
+func TestEveryMetricIsDescribed(t *testing.T) {
+	m := newTestMetrics()
+	m.Command(m.table.All()[0]).Done(time.Millisecond, false)
+	leader := node.Status{Peers: make([]transport.PeerStatus, 1)}
+	leader.HasLeader, leader.Members, leader.Disks = true, []replica.MemberStatus{{}, {Match: 1}}, make([]replica.DiskStatus, 2)
+	exported := make(chan prometheus.Metric, 10_000)
+	exporter{ch: exported}.status(&leader)
+	exporter{ch: exported}.counts(m)
+	close(exported)
+	var there []string
+	for metric := range exported {
+		there = append(there, regexp.MustCompile(`diskv_\w+`).FindString(metric.Desc().String()))
+	}
+	doc, err := os.ReadFile("../../docs/monitoring.md")
+	require.NoError(t, err)
+	var described []string
+	for line := range strings.Lines(string(doc)) {
+		if strings.HasPrefix(line, "| `diskv_") {
+			names, _, _ := strings.Cut(line[2:], "|")
+			described = append(described, regexp.MustCompile(`diskv_\w+`).FindAllString(names, -1)...)
+		}
+	}
+	slices.Sort(described)
+	slices.Sort(there)
+	require.Equal(t, slices.Compact(there), slices.Compact(described))
+}

@@ -1,0 +1,136 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+
+	"diskv/replica"
+	"diskv/snapshot"
+	"diskv/wal"
+)
+
+// diskWorker runs disk tasks one after the other, beside the loop. Before each task it
+// asks may whether the node still holds the directory.
+type diskWorker struct {
+	may   func() bool
+	mu    sync.Mutex
+	more  sync.Cond
+	tasks []func()
+	ended bool
+	done  chan struct{}
+}
+
+func newDiskWorker(may func() bool) *diskWorker {
+	w := &diskWorker{may: may, done: make(chan struct{})}
+	w.more.L = &w.mu
+	go w.run()
+	return w
+}
+
+func (w *diskWorker) do(task func()) {
+	w.mu.Lock()
+	w.tasks = append(w.tasks, task)
+	w.mu.Unlock()
+	w.more.Signal()
+}
+
+func (w *diskWorker) run() {
+	defer close(w.done)
+	for {
+		w.mu.Lock()
+		for len(w.tasks) == 0 && !w.ended {
+			w.more.Wait()
+		}
+		if w.ended {
+			w.mu.Unlock()
+			return
+		}
+		task := w.tasks[0]
+		w.tasks = w.tasks[1:]
+		w.mu.Unlock()
+		if w.may() {
+			task()
+		}
+	}
+}
+
+// close ends the worker after its current task.
+func (w *diskWorker) close() {
+	w.mu.Lock()
+	w.ended = true
+	w.mu.Unlock()
+	w.more.Signal()
+	<-w.done
+}
+
+// carryOutDisk passes work on the log and the snapshots to the disk workers. Each
+// worker keeps the order of its tasks.
+func (n *Node) carryOutDisk(out replica.Output) {
+	if content := out.Peers; content != nil {
+		n.disk.do(func() {
+			err := n.dir.StorePeers(content)
+			n.inbox.put(func(r *replica.Replica) { r.PeersStored(err) })
+		})
+	}
+	for _, task := range out.LogReads {
+		n.disk.do(func() {
+			entries, err := readChosen(n.log, task)
+			if err != nil {
+				n.failedRead(err)
+				return
+			}
+			n.inbox.put(func(r *replica.Replica) { r.LogRead(task.For, entries) })
+		})
+	}
+	if out.Roll {
+		n.log.Roll()
+	}
+	if task := out.Snapshot; task != nil {
+		n.saver.do(func() {
+			info, err := n.dir.SaveSnapshot(task, n.ended)
+			n.inbox.put(func(r *replica.Replica) { r.SnapshotSaved(info, err) })
+		})
+	}
+	for _, task := range out.SnapshotReads {
+		n.disk.do(func() {
+			data, err := snapshot.ReadChunk(snapshot.Path(n.dir.SnapshotPath(), uint64(task.Slot)), task.Offset, task.Limit)
+			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
+		})
+	}
+	if task := out.SnapshotWrite; task != nil {
+		n.disk.do(func() {
+			offset, loaded, err := n.dir.WriteSnapshot(task)
+			n.inbox.put(func(r *replica.Replica) { r.SnapshotWritten(offset, loaded, err) })
+		})
+	}
+	if slot := out.DropLog; slot != 0 {
+		n.disk.do(func() {
+			if err := n.log.DropThrough(uint64(slot)); err != nil {
+				n.logger.Warn("old segments of the log could not be removed; the next snapshot tries again", "error", err)
+			}
+		})
+	}
+	if slot := out.DropSnapshots; slot != 0 {
+		n.saver.do(func() {
+			err := snapshot.Clean(n.dir.SnapshotPath(), uint64(slot))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
+				n.logger.Warn("old snapshots could not be removed; the next snapshot tries again", "error", err)
+			}
+		})
+	}
+}
+
+// failedRead ends the node after a failed read of its log. Damage makes the disk a lost
+// one, because an election may need the votes in the damaged slots.
+func (n *Node) failedRead(err error) {
+	var corrupt *wal.CorruptionError
+	switch {
+	case errors.Is(err, wal.ErrClosed):
+	case errors.As(err, &corrupt):
+		n.Fail(&LostDiskError{err.Error()})
+	default:
+		n.Fail(fmt.Errorf("log: %w", err))
+	}
+}

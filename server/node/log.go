@@ -1,0 +1,63 @@
+package node
+
+import (
+	"diskv/datadir"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/wal"
+)
+
+// pendingSync is a batch of records whose sync has not finished.
+type pendingSync struct {
+	index uint64 // of its last record in the log
+	sync  uint64 // the replica's number for it
+}
+
+// heldBack holds messages that must not leave before a sync has finished.
+type heldBack struct {
+	sync     uint64
+	messages []paxos.Envelope
+}
+
+// maxAppend is the maximum number of bytes that one call of Append passes to the log. A
+// single larger record is allowed.
+const maxAppend = wal.MaxBatch / 4
+
+// appendRecords queues records for the log and returns the index of the last.
+func (n *Node) appendRecords(records []replica.Record) uint64 {
+	var last uint64
+	recs := make([]wal.Record, 0, len(records))
+	size := 0
+	for _, rec := range records {
+		if size += len(rec.Head) + len(rec.Payload); size > maxAppend && len(recs) > 0 {
+			last = n.log.Append(recs)
+			recs, size = recs[:0], len(rec.Head)+len(rec.Payload)
+		}
+		recs = append(recs, datadir.ToLog(rec))
+	}
+	if len(recs) > 0 {
+		last = n.log.Append(recs)
+	}
+	return last
+}
+
+// logDurable tells the replica that its records up to a log index are durable. It first
+// sends the messages that waited for their sync.
+func (n *Node) logDurable(r *replica.Replica, index uint64) {
+	done := 0
+	for done < len(n.syncs) && n.syncs[done].index <= index {
+		done++
+	}
+	if done == 0 {
+		return
+	}
+	sync := n.syncs[done-1].sync
+	n.syncs = n.syncs[done:]
+	for len(n.outbox) > 0 && n.outbox[0].sync <= sync {
+		n.sendAll(n.outbox[0].messages)
+		n.outbox[0].messages = nil
+		n.outbox = n.outbox[1:]
+	}
+	n.transport.Dispatch() // first, because the leader waits for the messages, and LogDurable may apply many commands
+	r.LogDurable(sync)
+}

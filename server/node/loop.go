@@ -1,0 +1,125 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"diskv/replica"
+)
+
+// TickInterval is the longest interval between two ticks of the replica.
+const TickInterval = 10 * time.Millisecond
+
+// Request is the token of a proposal or a query whose sender waits for the outcome.
+type Request interface {
+	// Finish runs on the loop, and must not block.
+	Finish(replica.Reply)
+}
+
+// Hooks are the work of the packages above the node in each round of the loop, in order.
+// None may block or be nil. now is the [Node.Uptime].
+type Hooks struct {
+	BeforeInputs func(r *replica.Replica)
+	BeforeOutput func(r *replica.Replica, now time.Duration)
+	// BeforeSend runs before a message or a reply can reveal the new state.
+	BeforeSend  func(r *replica.Replica)
+	Decided     func(batches []replica.Decided, now time.Duration)
+	AfterOutput func(r *replica.Replica, now time.Duration)
+}
+
+// loop is the only goroutine that touches the replica.
+func (n *Node) loop() {
+	defer close(n.ended)
+	ticker := time.NewTicker(TickInterval)
+	defer ticker.Stop()
+	n.replica.Start(n.now())
+	n.carryOut(n.replica.Output())
+	var spare []Input
+	for {
+		select {
+		case <-n.stopping:
+			n.inbox.close()
+			return
+		case <-n.inbox.wake:
+		case <-ticker.C:
+		}
+		inputs := n.inbox.take(spare[:0])
+		now := n.now()
+		n.replica.Tick(now)
+		n.hooks.BeforeInputs(n.replica)
+		for _, in := range inputs {
+			in(n.replica)
+		}
+		clear(inputs)
+		spare = inputs
+		n.hooks.BeforeOutput(n.replica, now.Mono)
+		n.carryOut(n.replica.Output())
+		n.hooks.AfterOutput(n.replica, now.Mono)
+		for _, done := range n.seen {
+			close(done)
+		}
+		n.seen = n.seen[:0]
+	}
+}
+
+// now reads both clocks.
+func (n *Node) now() replica.Time {
+	t := time.Now()
+	return replica.Time{Mono: t.Sub(n.started), Wall: t.UnixNano()}
+}
+
+// carryOut executes the replica's output, or passes it to a worker. Nothing leaves the
+// node after a disk failure.
+func (n *Node) carryOut(out replica.Output) {
+	if out.Outdated != nil {
+		n.Fail(out.Outdated)
+		return
+	}
+	if len(out.Records) > 0 {
+		n.syncs = append(n.syncs, pendingSync{index: n.appendRecords(out.Records), sync: out.Sync})
+	}
+	if n.failure.Load() != nil {
+		return
+	}
+	n.hooks.BeforeSend(n.replica)
+	n.sendAll(out.Messages)
+	n.transport.Dispatch()
+	if len(out.AfterSync) > 0 {
+		n.outbox = append(n.outbox, heldBack{sync: out.Sync, messages: out.AfterSync})
+	}
+	for _, reply := range out.Replies {
+		if req, ok := reply.Token.(Request); ok { // the shard mover reads the state instead of replies
+			req.Finish(reply)
+		}
+	}
+	if len(out.Decided) > 0 {
+		n.hooks.Decided(out.Decided, n.Uptime())
+	}
+	if out.Identity != nil {
+		n.storeIdentity(out.Identity)
+	}
+	n.carryOutDisk(out)
+	if out.Lost != "" {
+		n.Fail(&LostDiskError{out.Lost})
+	}
+	for _, ev := range out.Events {
+		if ev.Warn {
+			n.logger.Warn(ev.Text, ev.Attrs...)
+		} else {
+			n.logger.Info(ev.Text, ev.Attrs...)
+		}
+	}
+}
+
+// storeIdentity durably makes this replica a member, or a voter again.
+func (n *Node) storeIdentity(id *replica.NewIdentity) {
+	log, err := n.dir.Join(id)
+	if log != nil {
+		n.log = log
+	}
+	if err != nil {
+		n.Fail(fmt.Errorf("become a member: %w", err))
+		return
+	}
+	n.inbox.put((*replica.Replica).IdentityStored)
+}

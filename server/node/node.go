@@ -1,0 +1,216 @@
+// Package node is the event loop of a member. It drives a replica with a clock, a data
+// directory and connections to the other members.
+//
+// Package replica makes all decisions, on the goroutine of the loop. Every other
+// goroutine only carries inputs to the loop and executes its outputs:
+//
+//	clients, peers, clock ──> inbox ──> loop: replica.Replica ──> log, snapshots,
+//	                                                              peers, clients
+//
+// The package guarantees two things. A message that depends on a record leaves the
+// process only after the sync of that record. The first failed write or sync ends the
+// node. The loop reaches the packages above it only through [Request] and [Hooks].
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/datadir"
+	"diskv/internal/release"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/transport"
+	"diskv/wal"
+)
+
+// Node is one replica with its event loop, its directory and its peers.
+type Node struct {
+	opts    *config.Options
+	logger  *slog.Logger
+	started time.Time
+
+	dir       *datadir.Dir
+	transport *transport.Transport
+	inbox     *inbox
+	disk      *diskWorker
+	saver     *diskWorker // writes and removes snapshots
+	watching  sync.WaitGroup
+
+	// Used by the loop only.
+	replica    *replica.Replica
+	log        *wal.Log // nil until the group has formed
+	hooks      Hooks
+	syncs      []pendingSync   // in order
+	outbox     []heldBack      // in order
+	seen       []chan struct{} // callers of Do that wait for the next output
+	fullMemory bool            // the state has reached its memory limit
+	lowLeading int             // see lowLeadingTurns
+
+	lowDisk   atomic.Bool
+	lowMember atomic.Int64                    // the member that is low on disk space
+	freeDisk  atomic.Int64                    // bytes
+	dropped   [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
+
+	failure  atomic.Pointer[error]
+	failing  sync.Once
+	stop     func() // closes stopping
+	stopping chan struct{}
+	ended    chan struct{} // closed when the loop has ended
+}
+
+// Open locks and checks the directory, and loads its data. The options must be complete.
+// The log calls onSync after each sync.
+func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
+	n := &Node{
+		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
+		inbox: newInbox(), stopping: make(chan struct{}), ended: make(chan struct{}),
+	}
+	n.stop = sync.OnceFunc(func() { close(n.stopping) })
+	var err error
+	if n.dir, err = datadir.Open(n.dirOptions(onSync)); err != nil {
+		return nil, err
+	}
+	if n.replica, n.log, err = n.dir.Load(); err == nil {
+		err = n.connect()
+	}
+	if err != nil {
+		_ = n.Close()
+		return nil, err
+	}
+	if o.Service != paxos.ServicePlain {
+		n.replica.LimitLevel(release.First) // until the cluster allows more
+	}
+	return n, nil
+}
+
+// dirOptions configure the data directory and its log.
+func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options {
+	o := n.opts
+	return datadir.Options{
+		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: len(o.Peers),
+		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, Free: o.Free, Replica: o.Replica, Logger: n.logger,
+		Log: wal.Options{
+			SegmentBytes: o.SegmentBytes,
+			OnDurable:    func(index uint64) { n.inbox.put(func(r *replica.Replica) { n.logDurable(r, index) }) },
+			OnFail:       func(err error) { n.Fail(fmt.Errorf("log: %w", err)) },
+			OnSync:       onSync,
+		},
+	}
+}
+
+// Options returns the options of the member. The caller must not change them.
+func (n *Node) Options() *config.Options { return n.opts }
+
+// Logger returns a logger that names the member.
+func (n *Node) Logger() *slog.Logger { return n.logger }
+
+// Dir returns the data directory.
+func (n *Node) Dir() *datadir.Dir { return n.dir }
+
+// Uptime returns the time since Open. It is the monotonic clock of the replica.
+func (n *Node) Uptime() time.Duration { return time.Since(n.started) }
+
+// Done returns a channel that is closed when the event loop has ended.
+func (n *Node) Done() <-chan struct{} { return n.ended }
+
+// Start starts the event loop. It runs until Stop or the first failure.
+func (n *Node) Start(hooks Hooks) {
+	n.hooks = hooks
+	n.disk, n.saver = newDiskWorker(n.holdsDirectory), newDiskWorker(n.holdsDirectory)
+	resources, _ := n.measure()
+	n.replica.SetResources(resources)
+	n.transport.Start()
+	go n.loop()
+	n.watching.Go(n.watchResources)
+}
+
+// Stop undoes Start, and waits for the end of all disk work.
+func (n *Node) Stop() {
+	n.stop()
+	<-n.ended
+	n.transport.Close()
+	n.watching.Wait()
+	n.disk.close()
+	n.saver.close()
+}
+
+// Close undoes Open. It returns the failure that ended the event loop, if any.
+func (n *Node) Close() error {
+	defer func() { _ = n.dir.Close() }()
+	var err error
+	if n.log != nil {
+		err = n.log.Close()
+	}
+	if f := n.failure.Load(); f != nil {
+		if lost, ok := errors.AsType[*LostDiskError](*f); ok {
+			if err := n.dir.Reset(lost.Reason); err != nil {
+				return n.dir.Explain(err)
+			}
+		}
+		return *f
+	}
+	if err != nil {
+		return fmt.Errorf("close log: %w", err)
+	}
+	return nil
+}
+
+// LostDiskError ends a node whose disk is not the one that it last voted with, or is
+// damaged. The node has quarantined its data.
+type LostDiskError struct{ Reason string }
+
+func (e *LostDiskError) Error() string { return "lost disk: " + e.Reason }
+
+// Fail ends the node at the first disk failure. After it, memory and disk may differ,
+// so the node must not answer anything more.
+func (n *Node) Fail(err error) {
+	n.failing.Do(func() {
+		err = n.dir.Explain(err)
+		n.failure.Store(&err)
+		switch {
+		case errors.Is(err, release.ErrOther):
+			n.logger.Error("stopping: this release is too old for the group", "error", err)
+		case !errors.As(err, new(*LostDiskError)) && !errors.As(err, new(outgrown)) && !errors.As(err, new(indexInUse)):
+			n.logger.Error("stopping at once: nothing can be made durable any more", "error", err)
+		}
+		n.stop()
+	})
+}
+
+// TransferLeadership transfers the leadership to another member, if this one leads, and waits for
+// the end.
+func (n *Node) TransferLeadership(deadline context.Context) {
+	if n.opts.Single() {
+		return
+	}
+	begun := false
+	if n.Do(func(r *replica.Replica) {
+		_, _, leading := r.Leader()
+		begun = leading && r.HandOver()
+	}) != nil || !begun {
+		return
+	}
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	for busy := true; busy; {
+		select {
+		case <-deadline.Done():
+			n.logger.Warn("no other member has taken over in time", "waited", n.opts.ShutdownTimeout)
+			return
+		case <-poll.C:
+		}
+		if n.Do(func(r *replica.Replica) {
+			_, _, leading := r.Leader()
+			busy = leading || r.Status().Undecided > 0
+		}) != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/transport"
+)
+
+// peerOverhead is the space beside the largest value in one message of a peer: for the
+// rest of its batch, or for a page of entries.
+const peerOverhead = 8 << 20
+
+// connect creates the transport. It dials no peer before [Node.Start].
+func (n *Node) connect() error {
+	var err error
+	n.transport, err = transport.New(transport.Options{
+		Group: n.opts.Group, Self: uint8(n.opts.Index), Size: len(n.opts.Peers), Peers: n.opts.Peers, BootID: n.dir.Identity().BootID,
+		Cluster:    n.dir.Cluster,
+		Receive:    n.receive,
+		Heard:      func(from uint8) { n.inbox.put(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
+		Lost:       func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
+		InUse:      n.indexInUse,
+		Logger:     n.logger,
+		MaxPayload: config.MaxValueLimit + peerOverhead, // members may have different limits
+	})
+	return err
+}
+
+// indexInUse is the error of a second process with the index of a running member.
+type indexInUse struct{ error }
+
+func (n *Node) indexInUse(to uint8, reason string) {
+	n.Fail(indexInUse{fmt.Errorf("member %d at %s refuses this process: %s; only one process can be member %d of a group: "+
+		"stop the other one, or correct --index, --listen and --peers of this one", to, n.opts.Peers[to], reason, n.opts.Index)})
+}
+
+// receive decodes a message of a peer and passes it to the loop.
+func (n *Node) receive(from uint8, payload []byte) {
+	e, err := paxos.DecodeEnvelope(payload)
+	if err == nil && uint8(e.From) != from {
+		err = fmt.Errorf("it claims to come from member %d", e.From)
+	}
+	if err != nil {
+		n.warnDropped(from, err)
+		return
+	}
+	n.inbox.put(func(r *replica.Replica) { r.Receive(e) })
+}
+
+// warnDropped logs a message that this release cannot read. It logs at most once a
+// minute for each member, because a newer release may send such a message with every
+// heartbeat.
+func (n *Node) warnDropped(from uint8, err error) {
+	last, now := &n.dropped[from], time.Since(n.started)/time.Minute+1
+	if last.Swap(int64(now)) != int64(now) {
+		n.logger.Warn("message of a peer dropped", "from", from, "error", err)
+	}
+}
+
+// sendAll queues messages for the next Dispatch.
+func (n *Node) sendAll(messages []paxos.Envelope) {
+	for _, e := range messages {
+		lane := transport.LaneControl
+		if paxos.Bulk(e.Message) {
+			lane = transport.LaneBulk
+		}
+		first, rest := paxos.EncodeEnvelope(e)
+		if err := n.transport.Queue(uint8(e.To), lane, first, rest...); err != nil {
+			n.logger.Error("message for a peer could not be sent", "to", e.To, "error", err)
+		}
+	}
+}
+
+// AcceptPeer takes over a connection from another member.
+func (n *Node) AcceptPeer(conn net.Conn) { n.transport.Accept(conn) }
+
+// Peers describes the connections to the other members.
+func (n *Node) Peers() []transport.PeerStatus { return n.transport.Status() }

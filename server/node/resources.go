@@ -1,0 +1,125 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"diskv/replica"
+)
+
+// resourcesInterval is the time between two measurements of disk and memory.
+const resourcesInterval = time.Second
+
+// watchResources measures the member's disk and memory. The members tell each other, so
+// that the group refuses growing writes before a majority has no room, and resumes by
+// itself. It also watches that the data directory is still there.
+func (n *Node) watchResources() {
+	ticker := time.NewTicker(resourcesInterval)
+	defer ticker.Stop()
+	known := true
+	for n.holdsDirectory() {
+		resources, err := n.measure()
+		if err != nil && known {
+			n.logger.Warn("free space is not known", "error", err)
+		}
+		known = err == nil
+		if known {
+			if err := n.dir.KeepReserve(int64(resources.FreeDisk)); err != nil {
+				n.logger.Warn("the reserve of disk space cannot be kept", "error", err)
+			}
+		}
+		n.inbox.put(func(r *replica.Replica) {
+			r.SetResources(resources)
+			n.judgeDisk(r, int64(resources.FreeDisk))
+			n.judgeMemory(r)
+		})
+		select {
+		case <-ticker.C:
+		case <-n.ended:
+			return
+		}
+	}
+}
+
+// lowLeadingTurns is the number of measurements in a row before a leader with low disk
+// space transfers the leadership. Enough other members must have space. On a shared
+// disk, all members find it low by then.
+const lowLeadingTurns = 5
+
+// measure measures the disk of the data directory.
+func (n *Node) measure() (replica.Resources, error) {
+	out := replica.Resources{LeastDisk: uint64(n.opts.MinFreeBytes), MemoryLimit: uint64(n.opts.MaxMemoryBytes)}
+	free, err := n.dir.Free()
+	n.freeDisk.Store(free)
+	if err == nil {
+		out.FreeDisk = uint64(max(free, 1))
+	}
+	return out, err
+}
+
+// judgeDisk decides whether the node refuses growing writes, and logs each change. The
+// loop calls it. free is the space on the member's own disk in bytes, or 0 if unknown.
+func (n *Node) judgeDisk(r *replica.Replica, free int64) {
+	own := free != 0 && free < n.opts.MinFreeBytes
+	id, group := r.LowDisk()
+	_, _, leading := r.Leader()
+	member, low := int64(n.opts.Index), own
+	if leading && group && !own {
+		member, low = int64(id), true
+	}
+	n.lowMember.Store(member)
+	if leading && own && !group {
+		if n.lowLeading++; n.lowLeading%lowLeadingTurns == 0 && r.HandOver() {
+			n.logger.Info("transferring the leadership to a member with more disk space")
+		}
+	} else {
+		n.lowLeading = 0
+	}
+	if n.lowDisk.Swap(low) != low {
+		if low {
+			n.logger.Warn("disk space is low: commands that need more are refused until there is room",
+				"member", member, "dir", n.dir.Path(), "free", free, "min free", n.opts.MinFreeBytes)
+		} else {
+			n.logger.Info("disk space is sufficient again", "dir", n.dir.Path(), "free", free)
+		}
+	}
+}
+
+// outgrown is the error of a member that is too small for the data of its group.
+type outgrown struct{ error }
+
+// judgeMemory logs when the state reaches its memory limit. It ends a member that is
+// too small for the state. The loop calls it.
+func (n *Node) judgeMemory(r *replica.Replica) {
+	used, limit := r.Memory()
+	if full := limit != 0 && used > limit; full != n.fullMemory {
+		n.fullMemory = full
+		if full {
+			n.logger.Warn("memory is full: commands that need more are refused until something is deleted",
+				"used", used, "limit", limit, "max memory", n.opts.MaxMemoryBytes)
+		} else {
+			n.logger.Info("memory is sufficient again", "used", used, "limit", limit)
+		}
+	}
+	if r.Outgrown() {
+		n.Fail(outgrown{fmt.Errorf("the group's data takes %d bytes of memory and has outgrown --max-memory %d of this member; "+
+			"the other members go on without it: start it with --max-memory %d", used, n.opts.MaxMemoryBytes, 2*limit)})
+	}
+}
+
+// holdsDirectory reports whether the directory is still the node's. Without it the node
+// fails, because later acknowledged writes would be lost.
+func (n *Node) holdsDirectory() bool {
+	err := n.dir.Held()
+	if err != nil {
+		n.Fail(err)
+	}
+	return err == nil
+}
+
+// LowDisk reports whether the member refuses growing writes, and names the member that
+// lacks disk space.
+func (n *Node) LowDisk() (member int, low bool) {
+	low = n.lowDisk.Load()
+	return int(n.lowMember.Load()), low
+}

@@ -1,0 +1,132 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"diskv/datadir"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/transport"
+	"diskv/shard"
+	"diskv/shard/master"
+	"diskv/snapshot"
+)
+
+// Status describes a node for its operator.
+type Status struct {
+	replica.Status
+	Ready    bool
+	Why      string // reason if not ready
+	Keys     int
+	Expires  int
+	Sessions int
+	Data     int64 // approximate bytes of keys, values and sessions, or of configs
+
+	Config      uint64 // number of the newest config, if the group has configs
+	Groups      int    // groups in that config
+	ConfigsKept int    // in a shardmaster
+	Settled     uint64 // in a key/value group: the newest config with all shards present
+	Served      int    // shards served by the group
+	Leaving     int    // served shards that other groups will fetch
+	Awaited     int    // shards that come from other groups
+	Incoming    int    // groups that send the awaited shards
+	Outgoing    int    // moves to other groups, until their shards are dropped here
+
+	// Details of these numbers; read-only.
+	Moves     kv.Handover       // in a key/value group
+	Standings []master.Standing // in a shardmaster
+	Newest    *shard.Config     // nil: no configs
+
+	FreeDisk int64 // bytes
+	LowDisk  bool  // growing writes are refused
+	LogSize  int64 // bytes of the log's files
+	Peers    []transport.PeerStatus
+}
+
+// Lag returns the number of slots that a member has yet to accept.
+func (s *Status) Lag(m replica.MemberStatus) uint64 { return uint64(max(s.Last, m.Match) - m.Match) }
+
+// LagOf returns the lag of another member. Only a leader that has heard from the member
+// knows it.
+func (s *Status) LagOf(member int) (lag uint64, known bool) {
+	if member >= len(s.Members) || member == int(s.Identity.Index) {
+		return 0, false
+	}
+	m, d := s.Members[member], s.Disks[member]
+	return s.Lag(m), m.Match > 0 || d.Votes || d.Lost
+}
+
+// Recovered returns the status that Open has restored from the directory. Call it
+// before Run.
+func (n *Node) Recovered() replica.Status { return n.replica.Status() }
+
+// Status describes the node. It fails when the node is stopping.
+func (n *Node) Status() (Status, error) {
+	var s Status
+	err := n.Do(func(r *replica.Replica) {
+		s.Status = r.Status()
+		s.Ready, s.Why = r.Ready()
+		if n.opts.Shardmaster() {
+			s.describeConfigs(ConfigsOf(r))
+		} else {
+			s.describeStore(StoreOf(r))
+		}
+		if n.log != nil {
+			s.LogSize = n.log.Bytes()
+		}
+	})
+	s.Peers, s.FreeDisk, s.LowDisk = n.Peers(), n.freeDisk.Load(), n.lowDisk.Load()
+	if err == nil && !s.Ready {
+		for _, p := range s.Peers {
+			if p.Problem != "" {
+				s.Why += fmt.Sprintf("; member %d, %s: %s", p.Peer, p.Address, p.Problem)
+			}
+		}
+	}
+	return s, err
+}
+
+func (s *Status) describeStore(store *kv.Store) {
+	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
+	h := store.Handover()
+	s.Moves, s.Newest = h, h.Config
+	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)
+	if h.Config != nil {
+		s.Config, s.Groups = h.Config.Num, len(h.Config.Groups)
+	}
+	for id := range shard.ID(shard.Count) {
+		switch store.ShardState(id) {
+		case kv.Served:
+			s.Served++
+		case kv.Leaving:
+			s.Served++
+			s.Leaving++
+		case kv.Awaited:
+			s.Awaited++
+		case kv.Held, kv.Elsewhere:
+		}
+	}
+}
+
+func (s *Status) describeConfigs(c *master.Machine) {
+	s.Data = c.Bytes()
+	s.Newest, s.Standings = c.Newest(), c.Groups()
+	s.Config, s.ConfigsKept, s.Groups = c.Newest().Num, c.Kept(), len(c.Newest().Groups)
+}
+
+// StoreOf returns the store of a replica in a key/value group.
+func StoreOf(r *replica.Replica) *kv.Store { return r.Machine().(datadir.Store).Store }
+
+// ConfigsOf returns the state machine of a shardmaster.
+func ConfigsOf(r *replica.Replica) *master.Machine { return r.Machine().(datadir.Configs).Machine }
+
+// LastSaved returns the time of the newest snapshot, or the start time of the node
+// without a snapshot.
+func (n *Node) LastSaved(s Status) time.Time {
+	if info, err := os.Stat(snapshot.Path(n.dir.SnapshotPath(), uint64(s.Snapshot.Slot))); err == nil {
+		return info.ModTime()
+	}
+	return n.started
+}

@@ -1,0 +1,151 @@
+package redis
+
+import "diskv/replica"
+
+// batch holds requests of one client and of one kind, which are executed together. A
+// client has only one batch at a time. So a read sees all earlier writes of its
+// connection, and no later ones.
+type batch struct {
+	client  *client
+	tracker *tracker // of the client; nil without tracking
+	kind    batchKind
+	reqs    []request // must not move while the loop uses it
+	bytes   int       // size of the commands
+	held    int       // largest possible size of the replies; see maxHeld
+
+	polled bool          // a poller has submitted the batch, and nobody waits for done
+	done   chan struct{} // capacity 1
+
+	// Written by the loop.
+	left       int // requests without an outcome
+	replyBytes int
+	allow      replica.Allowance
+}
+
+type batchKind uint8
+
+const (
+	reads      batchKind = iota
+	staleReads           // from the applied state of this member
+	writes
+	forwards // any commands for other members
+)
+
+const (
+	// maxBatch and maxBatchBytes bound the commands in a batch.
+	maxBatch      = 1024
+	maxBatchBytes = 4 << 20
+	// keptBatch is the capacity for requests that a client keeps between two batches.
+	keptBatch = 64
+)
+
+// add adds a request, and returns false if it needs another batch. An empty batch takes
+// any request.
+func (b *batch) add(req *request, kind batchKind) bool {
+	c, held, size := b.client, 0, req.Command.Size()
+	if kind == writes || kind == forwards {
+		held = min(req.Values*c.server.opts.MaxValueBytes, maxHeld)
+	}
+	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes >= maxBatchBytes || b.held+held > maxHeld) {
+		return false
+	}
+	if req.encoded == nil && kind != forwards {
+		req.encoded = req.Command.Append(make([]byte, 0, size))
+	}
+	if c.tracker != nil {
+		req.keys, req.loose = c.cached(&req.Prepared)
+		req.loose = req.loose || kind == staleReads
+	}
+	c.last.Store(&req.Spec.Name)
+	req.batch = b
+	b.reqs, b.kind, b.tracker = append(b.reqs, *req), kind, c.tracker
+	b.bytes += size
+	b.held += held
+	return true
+}
+
+// reset empties the batch.
+func (b *batch) reset() {
+	clear(b.reqs)
+	b.reqs, b.bytes, b.held, b.polled = b.reqs[:0], 0, 0, false
+	if cap(b.reqs) > keptBatch {
+		b.reqs = nil
+	}
+}
+
+// maxReplies bounds the replies to the reads that are executed together; only the last
+// reply may exceed it. The other reads of the batch follow after these replies have
+// been sent.
+const maxReplies = 4 << 20
+
+// maxHeld bounds the replies to commands that cannot be executed in parts, unlike
+// reads. These are writes that return values, and forwarded commands. Each counts with
+// its largest possible reply.
+const maxHeld = 64 << 20
+
+// submit passes the batch to the replica.
+func (b *batch) submit(r *replica.Replica) {
+	b.left, b.replyBytes = len(b.reqs), 0
+	if b.kind != writes || b.held > 0 {
+		unsent := &b.client.server.unsent
+		if unsent.parks(b) {
+			unsent.parked = append(unsent.parked, b)
+			return
+		}
+		b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
+	}
+	for i := range b.reqs {
+		req := &b.reqs[i]
+		for _, key := range req.keys {
+			if !req.loose {
+				b.tracker.table.note(b.tracker, key)
+			}
+		}
+		switch b.kind {
+		case writes:
+			r.Propose(req, req.encoded)
+		case staleReads:
+			req.readApplied(r)
+		default:
+			r.ReadWithin(req, req.encoded, &b.allow)
+		}
+	}
+}
+
+// readApplied answers a stale read at once. The output of all applied commands was
+// carried out before.
+func (req *request) readApplied(r *replica.Replica) {
+	allow := &req.batch.allow
+	if allow.Spent() {
+		req.Finish(replica.Reply{Outcome: replica.Deferred})
+		return
+	}
+	data, ok := r.ReadApplied(req.encoded)
+	if !ok {
+		req.Finish(replica.Reply{Outcome: replica.NotLeader})
+		return
+	}
+	if !allow.Take(len(data)) {
+		req.Finish(replica.Reply{Outcome: replica.Deferred})
+		return
+	}
+	req.Finish(replica.Reply{Outcome: replica.Done, Data: data})
+}
+
+// Finish stores the replica's reply. The last reply of a batch resumes the client.
+func (req *request) Finish(reply replica.Reply) {
+	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
+	req.batch.left--
+	req.batch.replyBytes += len(reply.Data)
+	if req.batch.left > 0 {
+		return
+	}
+	if req.batch.replyBytes >= flushBytes {
+		req.batch.client.owes(req.batch.replyBytes)
+	}
+	if l := req.batch.client.loan; req.batch.polled {
+		l.poller.gathered = append(l.poller.gathered, l)
+	} else {
+		req.batch.done <- struct{}{}
+	}
+}

@@ -1,0 +1,229 @@
+package redis
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/paxos"
+	"diskv/server/node"
+)
+
+// client serves one connection of a RESP client.
+type client struct {
+	server *Server
+	conn   net.Conn
+	raw    syscall.RawConn
+	id     uint64
+
+	input  input
+	reader *resp.CommandReader
+	next   command // read, but not yet handled; zero: none
+	out    []byte  // unsent replies
+	quit   bool
+	mute   mute
+	state  clientState
+
+	loan     *loan
+	ordinary int // rounds since the last one that a poller could not have served
+
+	batch     batch
+	submit    node.Input // submits batch
+	forwarded bool       // another member forwards the client's commands
+	wrote     paxos.Slot // slot of the latest write that was executed here
+	wroteAway bool       // another member has executed writes of this connection
+
+	tx        transaction
+	executing bool // EXEC is assembling its reply
+	asking    bool // the current reply is not for the client, or not in its final form
+	tracker   *tracker
+	holding   bool // this client holds tracker.sending
+
+	// Read by other goroutines.
+	since       time.Time
+	addr, laddr string
+	fd          int
+	shown       atomic.Pointer[clientState]
+	last        atomic.Pointer[string] // name of the last command
+	heard       atomic.Int64           // latest read, in ns since since
+	unsent      atomic.Int64           // bytes of replies; see owes
+	writing     atomic.Int64           // uptime in ns at the start of a write that waits for the client; 0: none
+}
+
+// newClient returns the client of a socket. first holds the bytes that were already read.
+func newClient(srv *Server, conn net.Conn, first []byte) *client {
+	c := &client{server: srv, conn: conn, id: srv.nextID.Add(1), since: time.Now()}
+	c.raw, _ = conn.(syscall.Conn).SyscallConn() // fails only for a nil connection
+	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
+	c.addr, c.laddr = addresses(conn)
+	c.show()
+	c.input.client = c
+	c.reader = resp.NewCommandReader(&c.input, resp.Options{
+		MaxBulk: int64(srv.opts.MaxValueBytes), MaxCommand: int64(srv.opts.MaxValueBytes) + commandOverhead,
+	})
+	_ = c.reader.Fill(bytes.NewReader(first))
+	c.noteRead(len(first))
+	c.loan = newLoan(c, srv.pollers[c.id%uint64(len(srv.pollers))])
+	c.batch.client, c.batch.done = c, make(chan struct{}, 1)
+	c.submit = c.batch.submit
+	return c
+}
+
+// commandOverhead is the size that a command may have beside its largest argument.
+const commandOverhead = 1 << 20
+
+// lendAfter is the number of ordinary rounds after which a poller takes a client. A round
+// ends when all arrived commands have their replies.
+const lendAfter = 2
+
+// serve answers commands until the client disconnects, breaks the protocol, or the node
+// stops.
+func (c *client) serve() {
+	defer c.endTracking()
+	defer c.owes(0)
+	defer c.input.release()
+	for !c.quit {
+		if !c.peek() {
+			if c.finishBatch(); !c.flush() || c.quit {
+				return
+			}
+			if c.ordinary++; c.ordinary > lendAfter && c.lendable() {
+				c.input.release()
+				c.loan.lend()
+				if c.ordinary = 0; c.batch.polled {
+					c.finishBatch()
+				}
+				continue
+			}
+			c.read()
+		}
+		c.handle(&c.next)
+		c.next = command{}
+		if len(c.out) >= flushBytes && !c.flush() {
+			return
+		}
+	}
+	c.flush()
+}
+
+// lendable reports whether a poller can serve the client in its present state.
+func (c *client) lendable() bool {
+	return !c.reader.Partial() && c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && c.mute == muteNothing && !c.loan.recalled.Load()
+}
+
+// peek reports whether next holds a command. It takes one from the arrived bytes if
+// necessary, and never blocks.
+func (c *client) peek() bool {
+	if c.next.Args == nil && c.next.err == nil {
+		if !c.reader.Ready() {
+			return false
+		}
+		c.read()
+	}
+	return true
+}
+
+// read puts the next command into next.
+func (c *client) read() {
+	args, err := c.reader.ReadCommand()
+	if c.next.err = err; err == nil {
+		c.server.resolve(&c.next, args)
+	}
+	c.input.complete(&c.next)
+}
+
+// handle answers the input of the client, or adds it to the batch.
+func (c *client) handle(cmd *command) {
+	switch {
+	case cmd.err != nil:
+		c.quit = !c.refuse(cmd.err) || c.quit
+	case cmd.Named == nil && isHTTP(cmd.Args):
+		c.finishBatch()
+		c.fail("ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http")
+		c.quit = true
+	case c.mute == muteNothing:
+		c.command(cmd)
+	default:
+		c.silently(cmd)
+	}
+}
+
+// command answers one command, or adds it to the transaction or to the batch.
+func (c *client) command(cmd *command) {
+	switch {
+	case c.queues(cmd):
+		c.queue(cmd)
+	case cmd.handler != nil:
+		c.ordinary = 0
+		c.finishBatch() // replies keep the order of the commands
+		c.answer(cmd)
+		c.show()
+	default:
+		c.execute(cmd)
+	}
+	if m := &c.state.tracking; m.caching && !c.tx.open && cmd.Named != clientSpec {
+		m.caching = false // it applied to this command only
+	}
+}
+
+// isHTTP reports whether a command is a line of an HTTP request. The server then stops
+// reading the connection. Otherwise a web page could make a visitor's browser send
+// commands in the request body.
+func isHTTP(args [][]byte) bool {
+	return bytes.EqualFold(args[0], []byte("POST")) || bytes.EqualFold(args[0], []byte("Host:"))
+}
+
+// silently runs a command that gets no reply, unless it turns replies on.
+func (c *client) silently(cmd *command) {
+	c.finishBatch()
+	before := len(c.out)
+	if c.mute == muteNext {
+		c.mute = muteThis
+	}
+	c.command(cmd)
+	c.finishBatch()
+	if c.mute != muteNothing {
+		c.unreply(before)
+	}
+}
+
+// unreply truncates the replies to the length before. A client that has turned
+// replies off does not expect them.
+func (c *client) unreply(before int) {
+	c.out = c.out[:min(before, len(c.out))]
+	if c.mute == muteThis {
+		c.mute = muteNothing
+	}
+}
+
+// refuse answers input that is not a valid command. It reports whether the connection
+// can continue.
+func (c *client) refuse(err error) bool {
+	c.finishBatch()
+	var limit *resp.LimitError
+	var protocol *resp.ProtocolError
+	switch {
+	case errors.As(err, &limit):
+		c.tx.failed = c.tx.open
+		before := len(c.out)
+		c.fail(fmt.Sprintf("ERR %v (--max-value-bytes)", limit))
+		if c.mute != muteNothing {
+			c.mute = max(c.mute, muteThis)
+			c.unreply(before)
+		}
+		return true
+	case errors.As(err, &protocol):
+		c.fail("ERR " + protocol.Error())
+	case errors.Is(err, os.ErrDeadlineExceeded) && !c.server.stopping.Load():
+		c.fail(fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", c.server.opts.CommandTimeout))
+	case errors.Is(err, errEvicted):
+		c.fail("TRYAGAIN " + errEvicted.Error())
+	}
+	return false
+}

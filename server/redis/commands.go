@@ -1,0 +1,129 @@
+package redis
+
+import (
+	"slices"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/config"
+)
+
+// handler is a command that the server answers itself, without the log.
+type handler struct {
+	spec *kv.Spec
+	run  func(c *client, args [][]byte)
+}
+
+// commandTable holds all commands of a member: its own and those of its state machine.
+// Both can have subcommands of the same command.
+type commandTable struct {
+	*kv.Table
+	handlers map[*kv.Spec]*namedHandler
+}
+
+// namedHandler is a handler with its full name, such as "client|id".
+type namedHandler struct {
+	name string
+	run  func(c *client, args [][]byte)
+}
+
+// commonHandlers are the commands that every node answers itself. A new command needs
+// one entry in the table of its topic's file, and one function there.
+var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, upgradeHandlers,
+	infoHandlers, roleHandlers, clusterHandlers, formingHandlers)
+
+// keyValueCommands and shardmasterCommands hold all commands of the two services.
+var (
+	keyValueCommands    = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers))
+	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), commonHandlers)
+)
+
+func newCommandTable(machine *kv.Table, hs []handler) *commandTable {
+	t := &commandTable{handlers: make(map[*kv.Spec]*namedHandler)}
+	var specs []*kv.Spec
+	containers := make(map[*kv.Spec]string)
+	for _, h := range hs { // a container precedes its subcommands
+		prefix, isSub := containers[h.spec]
+		if !isSub {
+			specs = append(specs, h.spec)
+		}
+		for _, sub := range h.spec.Subcommands {
+			containers[sub] = h.spec.Name + "|"
+		}
+		t.handlers[h.spec] = &namedHandler{prefix + h.spec.Name, h.run}
+	}
+	t.Table = machine.With(specs...)
+	return t
+}
+
+func commandsOf(o *config.Options) *commandTable {
+	if o.Shardmaster() {
+		return shardmasterCommands
+	}
+	return keyValueCommands
+}
+
+// Commands returns all commands of a member with these options.
+func Commands(o *config.Options) *kv.Table { return commandsOf(o).Table }
+
+// answer runs the handler of a command, and counts the command.
+func (c *client) answer(cmd *command) {
+	c.last.Store(&cmd.handler.name)
+	start, begun := len(c.out), c.server.node.Uptime()
+	cmd.handler.run(c, cmd.Args)
+	took := c.server.node.Uptime() - begun
+	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
+	if cmd.Spec.Flags&kv.NoAuth == 0 { // the others may contain passwords
+		c.noteSlow(took, func() [][]byte { return cmd.Args })
+	}
+}
+
+// subcommand is the second word of a command such as CLIENT ID.
+type subcommand struct {
+	name    string // lower case
+	arity   int    // as in kv.Spec, with both words
+	since   string
+	summary string
+	flags   kv.Flags // in addition to the flags of the container
+	usage   []string // lines of HELP; none: HELP does not show it
+	run     func(c *client, args [][]byte)
+}
+
+// container returns a command with these subcommands and HELP. A subcommand inherits
+// the container's properties, except that HELP has its own flags. alone, if not nil,
+// runs the first word without a subcommand.
+func container(spec *kv.Spec, alone func(*client, [][]byte), subs ...subcommand) []handler {
+	word := strings.ToUpper(spec.Name)
+	lines := []string{word + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
+	for _, s := range subs {
+		lines = append(lines, s.usage...)
+	}
+	lines = append(lines, "HELP", "    Prints this help.")
+	subs = append(subs, subcommand{
+		name: "help", arity: 2, flags: kv.Loading | kv.Stale, since: "5.0.0", summary: "Shows the subcommands.",
+		run: func(c *client, _ [][]byte) {
+			c.out = resp.AppendArray(c.out, len(lines))
+			for _, l := range lines {
+				c.out = resp.AppendSimple(c.out, l)
+			}
+		},
+	})
+	all := spec.Flags
+	if alone == nil {
+		spec.Flags = 0 // the first word alone does nothing
+	}
+	hs := []handler{{spec, alone}}
+	for _, s := range subs {
+		flags := all | s.flags
+		if s.name == "help" {
+			flags = s.flags
+		}
+		spec.Subcommands = append(spec.Subcommands, &kv.Spec{
+			Name: s.name, Arity: s.arity, Flags: flags, Group: spec.Group, Since: s.since,
+			Complexity: spec.Complexity, Summary: s.summary,
+		})
+		hs = append(hs, handler{spec.Subcommands[len(hs)-1], s.run})
+	}
+	return hs
+}

@@ -1,0 +1,203 @@
+package redis
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// batchHere adds an ordinary command for this member to the batch. It returns false in
+// every other case. Pollers call it, so it must not block.
+func (c *client) batchHere(cmd *command, view *route.View) bool {
+	req := &cmd.req
+	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" &&
+		view.Locate(&req.Prepared).Here && c.server.tooFull(req) == "" && c.batch.add(req, req.kindHere())
+}
+
+// kindHere returns the kind of the request's batch at a leader.
+func (req *request) kindHere() batchKind {
+	if req.Write {
+		return writes
+	}
+	return reads
+}
+
+// execute adds a command of the state machine to the batch, or refuses it.
+func (c *client) execute(cmd *command) {
+	req := &cmd.req
+	if cmd.refusal != "" {
+		c.reject(req, c.abort(cmd))
+		return
+	}
+	d := c.server.router.View().Locate(&req.Prepared)
+	if d.Arriving {
+		c.finishBatch() // the commands before it need not wait
+		d = c.server.router.Await(&req.Prepared)
+	}
+	if !d.Here {
+		c.elsewhere(req, d)
+	} else if refusal := c.server.tooFull(req); refusal != "" {
+		c.reject(req, refusal)
+	} else {
+		c.enqueue(req, req.kindHere())
+	}
+}
+
+// elsewhere handles a request that belongs to another member or group.
+func (c *client) elsewhere(req *request, d route.Destination) {
+	c.ordinary = 0
+	switch {
+	case d.Applied && c.state.readOnly && !req.Write && !c.watching(req):
+		c.enqueue(req, staleReads)
+	case req.fixed && c.answerFixed(req):
+	case c.forwardsTo(d):
+		c.enqueue(req, forwards)
+	default:
+		c.reject(req, redirect(req, d))
+		c.endForwarded()
+	}
+}
+
+// redirect returns the error that tells a client where to repeat a request.
+func redirect(req *request, d route.Destination) string {
+	switch {
+	case d.Here:
+		return "TRYAGAIN leadership or a shard has gone and come back; the command was not executed"
+	case d.Addr != "":
+		return "MOVED " + strconv.Itoa(int(req.Shard)) + " " + d.Addr
+	default:
+		return d.Refusal
+	}
+}
+
+// tooFull returns the error for a growing write while disk space is low, and otherwise an
+// empty string.
+func (srv *Server) tooFull(req *request) string {
+	member, low := srv.node.LowDisk()
+	if !low || !req.Grows || !req.Write {
+		return ""
+	}
+	disk := srv.opts.Dir
+	if member != srv.opts.Index {
+		disk = fmt.Sprintf("member %d, %s,", member, srv.opts.Peers[member])
+	}
+	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until there is room",
+		disk, srv.opts.MinFreeBytes)
+}
+
+// reject answers a request with an error, after the requests before it.
+func (c *client) reject(req *request, refusal string) {
+	c.ordinary = 0
+	c.finishBatch()
+	req.stats.Reject()
+	c.fail(refusal)
+}
+
+// enqueue adds a request to this batch or to the next one.
+func (c *client) enqueue(req *request, kind batchKind) {
+	for !c.batch.add(req, kind) {
+		c.finishBatch()
+	}
+}
+
+// finishBatch executes the requests of the batch and answers them.
+func (c *client) finishBatch() {
+	b := &c.batch
+	if len(b.reqs) == 0 {
+		return
+	}
+	defer b.reset()
+	if b.kind == forwards {
+		c.forward(b.reqs)
+		return
+	}
+	for start := len(c.out); !c.quit; b.polled = false {
+		if !b.polled && !c.awaitBatch() {
+			for i := range b.reqs {
+				b.reqs[i].stats.Reject()
+				c.fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
+			}
+			c.endForwarded()
+			return
+		}
+		if b.reqs = slices.Delete(b.reqs, 0, c.outcomes()); len(b.reqs) == 0 {
+			return
+		}
+		// These replies reach the memory limit of a batch. Send them before the rest is
+		// executed.
+		if c.mute != muteNothing {
+			c.out = c.out[:start]
+		} else if !c.asking && !c.flush() {
+			c.quit = true
+		}
+	}
+}
+
+// awaitBatch submits the batch, and waits until it is finished or the node ends. It
+// returns false if the node had ended before.
+func (c *client) awaitBatch() bool {
+	c.hold()
+	c.owes(0) // a parked batch sends nothing
+	if !c.server.node.Post(c.submit) {
+		return false
+	}
+	select {
+	case <-c.batch.done:
+	case <-c.server.node.Done():
+	}
+	return true
+}
+
+// outcomes answers the finished requests of the batch, and returns their number. The
+// caller submits the remaining ones again.
+func (c *client) outcomes() int {
+	reqs, now := c.batch.reqs, c.server.node.Uptime()
+	for i := 0; i < len(reqs); i++ {
+		req := &reqs[i]
+		switch {
+		case req.outcome == replica.Deferred:
+			return i
+		case req.executed():
+			c.complete(req, now)
+		case req.outcome == replica.Overloaded:
+			req.stats.Reject()
+			c.fail(route.Overloaded)
+		case !req.undone():
+			req.reply = replyUnknown
+			c.complete(req, now)
+		case c.forwards():
+			i += c.forwardUndone(reqs[i:]) - 1
+			continue
+		default:
+			// A follower never answers from its own data, because only the leader knows the
+			// latest state.
+			req.stats.Reject()
+			c.fail(redirect(req, c.server.router.Await(&req.Prepared)))
+			c.endForwarded()
+		}
+		if req.loose || req.undone() {
+			c.untracked(req.keys)
+		}
+		c.relieve()
+	}
+	return len(reqs)
+}
+
+var replyUnknown = resp.AppendError(nil, "UNKNOWNRESULT the command may have been executed, or may yet be: its outcome could not be learned in time")
+
+// complete appends the reply of a request, and counts the request. Pollers call it, so it
+// must not block.
+func (c *client) complete(req *request, now time.Duration) {
+	c.reply(req.reply)
+	req.stats.Done(now-req.begun, isError(req.reply))
+	c.noteSlow(now-req.begun, req.Words)
+	if req.reply = nil; req.Write {
+		c.wrote = max(c.wrote, req.slot)
+	}
+}

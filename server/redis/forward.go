@@ -1,0 +1,58 @@
+package redis
+
+import (
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/route"
+)
+
+// forwarded implements DISKV.FORWARDED: another member forwards its clients' commands
+// on this connection.
+func forwarded(c *client, _ [][]byte) {
+	c.forwarded = true
+	c.out = resp.AppendSimple(c.out, "OK")
+}
+
+// forwards reports whether this member forwards the client's commands.
+func (c *client) forwards() bool {
+	return c.server.opts.Forward && !c.server.opts.Shardmaster() && !c.forwarded
+}
+
+// endForwarded closes a forwarded connection after a command that was not executed. The
+// other member repeats this command and all later ones in order, so none of them may be
+// executed now.
+func (c *client) endForwarded() { c.quit = c.quit || c.forwarded }
+
+// forwardsTo reports whether this member forwards a command with that destination.
+func (c *client) forwardsTo(d route.Destination) bool {
+	return c.forwards() && (d.Addr != "" || d.Soon)
+}
+
+// forward has other members execute requests in order, and answers them.
+func (c *client) forward(reqs []request) {
+	commands := make([]*kv.Prepared, len(reqs))
+	for i := range reqs {
+		commands[i] = &reqs[i].Prepared
+	}
+	c.server.router.Forward(commands, func(i int, reply resp.Value) {
+		req := &reqs[i]
+		req.reply = resp.AppendValue(nil, reply)
+		c.wroteAway = c.wroteAway || req.Write
+		c.complete(req, c.server.node.Uptime())
+		c.untracked(req.keys)
+		c.relieve()
+	})
+}
+
+// forwardUndone sends requests to the next leader after this member has lost the
+// leadership. It takes the first requests that were certainly not executed, and returns
+// their number.
+func (c *client) forwardUndone(reqs []request) int {
+	n := 0
+	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded {
+		n++
+	}
+	c.forward(reqs[:n])
+	return n
+}

@@ -1,0 +1,123 @@
+package redis
+
+import (
+	"fmt"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"diskv/paxos"
+	"diskv/server/node"
+)
+
+// This file has the sections of INFO about counters, which CONFIG RESETSTAT resets, and
+// about resource usage.
+
+func okOr(ok bool) string {
+	if ok {
+		return "ok"
+	}
+	return "err"
+}
+
+// connectedPeers counts the connections to and from the other members.
+func connectedPeers(srv *Server) int {
+	count := 0
+	for _, p := range srv.node.Peers() {
+		count += boolInt(p.Connected) + boolInt(p.Receiving)
+	}
+	return count
+}
+
+// infoFollowers lists the other members in the format of Redis. offset is the last slot
+// that a member holds durably. lag is the time since its last answer in seconds.
+func (srv *Server) infoFollowers(w *strings.Builder, s node.Status) {
+	followers := srv.connectedFollowers(&s)
+	field(w, "connected_slaves", len(followers))
+	for at, i := range followers {
+		m := s.Members[i]
+		host, port := hostPort(srv.router.PeerAddr(paxos.ReplicaID(i)))
+		state := "online"
+		if m.Match < s.LogStart {
+			state = "wait_bgsave"
+		}
+		fmt.Fprintf(w, "slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d\r\n", at, host, port, state, m.Match, int64(m.Silence.Seconds()))
+	}
+}
+
+// connectedFollowers returns the connected members.
+func (srv *Server) connectedFollowers(s *node.Status) []int {
+	var all []int
+	for _, p := range s.Peers {
+		if p.Connected && int(p.Peer) < len(s.Members) {
+			all = append(all, int(p.Peer))
+		}
+	}
+	return all
+}
+
+func infoStats(w *strings.Builder, srv *Server, _ node.Status) {
+	t := &srv.traffic
+	commands := uint64(0)
+	for r := range srv.metrics.Used {
+		commands += r.Calls()
+	}
+	field(w, "total_connections_received", t.connections.Load())
+	field(w, "total_commands_processed", commands)
+	field(w, "tracking_total_keys", srv.tracking.numKeys.Load())
+	field(w, "total_net_input_bytes", t.bytesIn.Load())
+	field(w, "total_net_output_bytes", t.bytesOut.Load())
+	field(w, "rejected_connections", t.rejected.Load())
+	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
+	field(w, "evicted_keys", 0)
+	field(w, "evicted_clients", t.evicted.Load())
+	field(w, "pubsub_channels", 0)
+	field(w, "pubsub_patterns", 0)
+	field(w, "total_error_replies", t.errors.Load())
+	field(w, "total_reads_processed", t.reads.Load())
+	field(w, "total_writes_processed", t.writes.Load())
+}
+
+func infoCPU(w *strings.Builder, _ *Server, _ node.Status) {
+	for _, who := range []struct {
+		suffix string
+		who    int
+	}{{"", unix.RUSAGE_SELF}, {"_children", unix.RUSAGE_CHILDREN}} {
+		var u unix.Rusage
+		if unix.Getrusage(who.who, &u) == nil {
+			field(w, "used_cpu_sys"+who.suffix, seconds(u.Stime))
+			field(w, "used_cpu_user"+who.suffix, seconds(u.Utime))
+		}
+	}
+}
+
+func seconds(t unix.Timeval) string { return fmt.Sprintf("%.6f", float64(t.Nano())/1e9) }
+
+// infoCommandStats writes the counts and times of each command. The time ends when the
+// reply is ready, and includes the sync of the log.
+func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
+	for r := range srv.metrics.Used {
+		us := r.Time().Microseconds()
+		each := 0.0
+		if r.Calls() > 0 {
+			each = float64(r.Time().Nanoseconds()) / 1e3 / float64(r.Calls())
+		}
+		field(w, "cmdstat_"+r.Spec.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+			r.Calls(), us, each, r.Rejected, r.Failed))
+	}
+}
+
+func infoErrorStats(w *strings.Builder, srv *Server, _ node.Status) {
+	for code, count := range srv.traffic.codes {
+		field(w, "errorstat_"+code, fmt.Sprintf("count=%d", count))
+	}
+}
+
+func infoLatencyStats(w *strings.Builder, srv *Server, _ node.Status) {
+	for r := range srv.metrics.Used {
+		if r.Calls() > 0 {
+			field(w, "latency_percentiles_usec_"+r.Spec.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
+				r.Latency.Quantile(0.5), r.Latency.Quantile(0.99), r.Latency.Quantile(0.999)))
+		}
+	}
+}

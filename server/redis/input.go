@@ -1,0 +1,141 @@
+package redis
+
+import (
+	"errors"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"diskv/server/config"
+	"diskv/server/node"
+)
+
+// partialCommands bounds the memory of commands and transactions that have arrived only
+// in part.
+//
+// Above the limit, only one client at a time may go on with a large command. So that
+// command completes and frees its memory. Small commands always pass. A client that keeps
+// such memory for partialTime loses its connection.
+type partialCommands struct {
+	limit     int64
+	total     atomic.Int64  // bytes, of all clients
+	overdraft chan struct{} // holds an element while a client reads above the limit
+}
+
+const (
+	// partialShare is the divisor of --max-memory for the limit.
+	partialShare = 8
+	partialTime  = 5 * time.Second
+	// A command counts above countedCommand bytes, and may wait above largeCommand.
+	countedCommand = 16 << 10
+	largeCommand   = 80 << 10
+)
+
+var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
+
+// partialLimit returns the limit. One client alone never reaches it.
+func partialLimit(o *config.Options) int64 {
+	return max(o.MaxMemoryBytes/partialShare, 4*int64(o.MaxValueBytes+commandOverhead))
+}
+
+// input reads a connection on the client's goroutine. A client may be silent for any time
+// between two commands, but not in the middle of one.
+type input struct {
+	client    *client
+	timed     bool      // a deadline is set
+	held      int64     // this client's part of partialCommands.total
+	since     time.Time // start of the current command's part in held; zero: none
+	overdrawn bool      // this client has the overdraft
+}
+
+// Read reads from the connection. It sets the deadline before it checks stopping, and
+// the server sets stopping before it changes the deadlines. So no client misses a stop.
+func (in *input) Read(b []byte) (int, error) {
+	c := in.client
+	var due time.Time
+	if c.reader.Partial() {
+		c.ordinary, due = 0, time.Now().Add(c.server.opts.CommandTimeout)
+	}
+	for {
+		if err := in.admit(); err != nil {
+			return 0, err
+		}
+		deadline := due
+		if in.held > 0 && (due.IsZero() || time.Until(due) > time.Second) {
+			deadline = time.Now().Add(time.Second) // to look at the limit again
+		}
+		if in.timed || !deadline.IsZero() {
+			if err := c.conn.SetReadDeadline(deadline); err != nil {
+				return 0, err
+			}
+			in.timed = !deadline.IsZero()
+		}
+		if c.server.stopping.Load() {
+			return 0, node.ErrStopped
+		}
+		if n, err := c.conn.Read(b); deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
+			c.noteRead(n)
+			return n, err
+		}
+	}
+}
+
+// admit counts the client's memory, and waits until the client may read more.
+func (in *input) admit() error {
+	c, all := in.client, &in.client.server.partial
+	held := int64(c.reader.Held() + c.tx.memory())
+	if held <= countedCommand {
+		in.release()
+		return nil
+	}
+	all.total.Add(held - in.held)
+	if in.held = held; in.since.IsZero() {
+		in.since = time.Now()
+	}
+	for all.total.Load() > all.limit && !c.server.stopping.Load() {
+		switch {
+		case time.Since(in.since) > partialTime:
+			in.release()
+			c.server.traffic.evicted.Add(1)
+			return errEvicted
+		case in.overdrawn || held <= largeCommand:
+			return nil
+		}
+		select {
+		case all.overdraft <- struct{}{}:
+			in.overdrawn = true
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// complete ends the client's turn after a whole command or transaction. Its memory counts
+// until the next read.
+func (in *input) complete(cmd *command) {
+	if !in.client.queues(cmd) {
+		in.endTurn()
+	}
+}
+
+func (in *input) endTurn() {
+	if in.since = (time.Time{}); in.overdrawn {
+		in.overdrawn = false
+		<-in.client.server.partial.overdraft
+	}
+}
+
+// release removes the client from the account.
+func (in *input) release() {
+	if in.held != 0 {
+		in.client.server.partial.total.Add(-in.held)
+		in.held = 0
+		in.endTurn()
+	}
+}
+
+func (c *client) noteRead(n int) {
+	c.heard.Store(int64(time.Since(c.since)))
+	c.server.traffic.reads.Add(1)
+	c.server.traffic.bytesIn.Add(int64(n))
+}

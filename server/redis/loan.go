@@ -1,0 +1,166 @@
+package redis
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync/atomic"
+
+	"golang.org/x/sys/unix"
+)
+
+// loan lends a client to a poller. Most clients send one small command now and then, and
+// waking a goroutine twice for each would cost more than the command.
+//
+// A poller runs only advance and answer. They know the ordinary case alone: whole
+// commands that this member executes, with small replies. They run no handler and never
+// block. In every other case they give the client back to its goroutine.
+//
+// Invariants:
+//  1. A client has at most one owner: its goroutine, a poller, or the event loop.
+//  2. It has none exactly while state is idle. Whoever ends that state is the owner.
+//  3. Only the owner gives the client back, once for each loan.
+type loan struct {
+	client *client
+	poller *poller
+	back   chan struct{} // capacity 1
+
+	state    atomic.Uint32
+	recalled atomic.Bool // the client stays with its goroutine from now on
+
+	drained bool // the socket is empty until the next event
+	tcp     bool // a short read proves an empty socket
+
+	// Arguments and results of the two system calls. Keeping them here avoids
+	// allocations.
+	buf           []byte
+	n             int
+	err           error
+	reads, writes func(fd uintptr)
+}
+
+// The states of a loan.
+const (
+	owned   uint32 = iota
+	stirred        // owned, with an event since the last read
+	idle
+)
+
+// owner is the next owner of a client after the work of a poller.
+type owner uint8
+
+const (
+	nobody owner = iota
+	ownGoroutine
+	eventLoop
+)
+
+func newLoan(c *client, p *poller) *loan {
+	l := &loan{client: c, poller: p, back: make(chan struct{}, 1)}
+	_, l.tcp = c.conn.(*net.TCPConn)
+	l.reads = func(fd uintptr) { l.n, l.err = readNow(fd, l.buf) }
+	l.writes = func(fd uintptr) { l.n, l.err = writeNow(fd, l.buf) }
+	return l
+}
+
+// lend lends the client to its poller, and waits until the client comes back.
+func (l *loan) lend() {
+	l.state.Store(idle)
+	if l.recalled.Load() || l.client.server.stopping.Load() || l.poller.add(l) != nil {
+		l.recall()
+	}
+	select {
+	case <-l.back:
+	case <-l.client.server.closed: // the pollers and the event loop have ended
+	}
+	l.poller.remove(l)
+}
+
+// claim records an event, and reports whether the caller has become the owner.
+func (l *loan) claim() bool { return l.state.Swap(stirred) == idle }
+
+func (l *loan) giveBack() { l.back <- struct{}{} }
+
+// recall ends this loan and all later ones. Any goroutine may call it.
+func (l *loan) recall() {
+	if l.recalled.Store(true); l.claim() {
+		l.giveBack()
+	}
+}
+
+// advance fills the next batch. Without a command it sends the replies and reads more.
+func (l *loan) advance() owner {
+	c := l.client
+	for {
+		for c.peek() && c.batchHere(&c.next, c.server.router.View()) {
+			c.next = command{}
+		}
+		switch {
+		case len(c.batch.reqs) > 0:
+			return eventLoop
+		case c.peek() || c.reader.Partial() || !l.send():
+			return ownGoroutine
+		case l.drained && l.state.CompareAndSwap(owned, idle):
+			return nobody
+		}
+		if l.state.Store(owned); l.recalled.Load() {
+			return ownGoroutine
+		}
+		if err := c.reader.Fill(l); !errors.Is(err, unix.EAGAIN) && !c.reader.Ready() {
+			return ownGoroutine
+		}
+	}
+}
+
+// answer takes the replies of a finished batch, and advances.
+func (l *loan) answer() owner {
+	c, b := l.client, &l.client.batch
+	if len(c.out)+b.replyBytes >= flushBytes {
+		return ownGoroutine
+	}
+	for i := range b.reqs {
+		if !b.reqs[i].executed() {
+			return ownGoroutine
+		}
+	}
+	now := c.server.node.Uptime()
+	for i := range b.reqs {
+		c.complete(&b.reqs[i], now)
+	}
+	b.reset()
+	return l.advance()
+}
+
+// Read returns the arrived bytes, or fails with EAGAIN.
+func (l *loan) Read(b []byte) (int, error) {
+	n, err := l.call(l.reads, b)
+	if l.drained = n == 0 || l.tcp && n < len(b); n > 0 {
+		l.client.noteRead(n)
+	}
+	return n, err
+}
+
+// send reports whether the socket took all replies at once.
+func (l *loan) send() bool {
+	c := l.client
+	if len(c.out) > 0 {
+		n, _ := l.call(l.writes, c.out) // the client's goroutine meets the error again
+		c.noteWrite(n)
+		c.out = c.out[:copy(c.out, c.out[n:])]
+	}
+	return len(c.out) == 0
+}
+
+// call makes the system call f with b as its buffer.
+func (l *loan) call(f func(fd uintptr), b []byte) (int, error) {
+	l.buf = b
+	err := l.client.raw.Control(f)
+	l.buf = nil
+	switch {
+	case err != nil:
+		return 0, err // closed by this process
+	case l.err == nil && l.n == 0:
+		return 0, io.EOF
+	}
+	return l.n, l.err
+}

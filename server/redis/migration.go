@@ -1,0 +1,64 @@
+package redis
+
+import (
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/shard"
+)
+
+var migrationHandlers = []handler{
+	{&kv.Spec{Name: "diskv.pull", Arity: 6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
+		Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
+	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
+		Summary: "Tells how far the group has come in taking configs."}, settled},
+}
+
+const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
+
+// pull implements DISKV.PULL config group cursor limit offset.
+func pull(c *client, args [][]byte) {
+	config, ok1 := resp.ParseInt(args[1])
+	to, ok2 := resp.ParseInt(args[2])
+	limit, ok3 := resp.ParseInt(args[4])
+	offset, ok4 := resp.ParseInt(args[5])
+	if !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
+		c.fail("ERR DISKV.PULL needs the numbers of a config and of a group, a cursor, a size above 0, and an offset")
+		return
+	}
+	if c.server.opts.Service != paxos.ServiceSharded {
+		c.fail(errNotSharded)
+		return
+	}
+	var refusal string
+	if c.out, refusal = c.server.router.Pull(c.out, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
+		c.fail(refusal)
+	}
+}
+
+// settled implements DISKV.SETTLED [shard]. It returns a [migrate.Report], and whether
+// this group serves the shard. Applied commands are chosen, so any member may answer.
+// Only the leader's answer about the shard is certain.
+func settled(c *client, args [][]byte) {
+	if c.server.opts.Service != paxos.ServiceSharded {
+		c.fail(errNotSharded)
+		return
+	}
+	id, ok := int64(0), len(args) == 1
+	if len(args) == 2 {
+		id, ok = resp.ParseInt(args[1])
+	}
+	if !ok || id < 0 || id >= shard.Count {
+		c.fail("ERR DISKV.SETTLED takes the number of a shard, 0 to 16383, or nothing")
+		return
+	}
+	report, serves, err := c.server.router.Report(shard.ID(id))
+	if err != nil {
+		c.stopped()
+		return
+	}
+	c.out = report.Append(c.out, len(args)-1)
+	if len(args) == 2 {
+		c.out = resp.AppendInt(c.out, int64(boolInt(serves)))
+	}
+}

@@ -1,0 +1,94 @@
+package redis
+
+import (
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/server/node"
+)
+
+// flushBytes is the size at which a client sends its replies.
+const flushBytes = 64 << 10
+
+// reply appends a RESP3 reply, converted to the client's protocol version.
+func (c *client) reply(resp3 []byte) {
+	if isError(resp3) {
+		c.server.traffic.countError(resp3[1:])
+	}
+	if c.state.resp3 {
+		c.out = append(c.out, resp3...)
+	} else {
+		c.out = resp.AppendRESP2(c.out, resp3)
+	}
+}
+
+// isError reports whether replies begin with an error.
+func isError(replies []byte) bool { return len(replies) > 0 && replies[0] == '-' }
+
+func (c *client) fail(text string) {
+	c.server.traffic.countError([]byte(text))
+	c.out = resp.AppendError(c.out, text)
+}
+
+func (c *client) ok() { c.out = resp.AppendSimple(c.out, "OK") }
+
+// stopped answers a command that the event loop has not taken.
+func (c *client) stopped() { c.fail("CLUSTERDOWN " + node.ErrStopped.Error()) }
+
+// flush sends the finished replies. The invalidations for a tracked client follow them.
+func (c *client) flush() bool {
+	if c.tracker != nil && (len(c.out) > 0 || c.holding) && !c.executing {
+		c.hold()
+		c.out = appendUntold(c.out, c.tracker)
+		defer c.release()
+	}
+	return c.send()
+}
+
+func (c *client) send() bool {
+	if len(c.out) >= flushBytes {
+		c.ordinary = 0
+	}
+	ok := c.write(c.out)
+	c.owes(0)
+	if cap(c.out) > flushBytes {
+		c.out = nil
+	}
+	c.out = c.out[:0]
+	return ok
+}
+
+// relieve sends the finished replies if they are large. More replies of the same batch
+// may follow, so nobody else may send yet.
+func (c *client) relieve() {
+	if len(c.out) >= maxReplies && c.mute == muteNothing && !c.asking {
+		c.hold()
+		if !c.send() {
+			c.quit = true
+		}
+	}
+}
+
+// write sends bytes to the client. It returns false after an error.
+func (c *client) write(b []byte) bool {
+	if len(b) == 0 {
+		return true
+	}
+	if err := c.conn.SetWriteDeadline(time.Now().Add(c.server.opts.ReplyTimeout)); err != nil {
+		return false
+	}
+	if c.server.stopping.Load() { // checked last, as in input.Read
+		_ = c.conn.SetWriteDeadline(time.Now().Add(stopTimeout))
+	}
+	c.owes(len(b))
+	c.writing.Store(int64(c.server.node.Uptime()))
+	n, err := c.conn.Write(b)
+	c.writing.Store(0)
+	c.noteWrite(n)
+	return err == nil
+}
+
+func (c *client) noteWrite(n int) {
+	c.server.traffic.writes.Add(1)
+	c.server.traffic.bytesOut.Add(int64(n))
+}

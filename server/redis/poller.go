@@ -1,0 +1,159 @@
+package redis
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"diskv/server/node"
+)
+
+// poller serves many lent clients with two goroutines. One reads arrived commands, and
+// the other answers finished batches. Both submit new batches to the event loop together.
+type poller struct {
+	node  *node.Node
+	ready *readiness
+	ended sync.WaitGroup
+
+	gathered []*loan       // clients with finished batches; used by the loop
+	wake     chan struct{} // announces finished; capacity 1
+
+	mu       sync.Mutex
+	byFile   map[int]*loan
+	finished []*loan
+}
+
+func newPoller(n *node.Node) (*poller, error) {
+	ready, err := openReadiness()
+	if err != nil {
+		return nil, err
+	}
+	p := &poller{node: n, ready: ready, byFile: make(map[int]*loan), wake: make(chan struct{}, 1)}
+	p.ended.Go(p.readAll)
+	p.ended.Go(p.answerAll)
+	return p, nil
+}
+
+// close ends the poller. The event loop must not be running.
+func (p *poller) close() {
+	p.ready.close()
+	close(p.wake)
+	p.ended.Wait()
+}
+
+// add begins to watch the socket of a client.
+func (p *poller) add(l *loan) error {
+	var failed error
+	err := l.client.raw.Control(func(fd uintptr) {
+		p.mu.Lock()
+		p.byFile[int(fd)] = l
+		p.mu.Unlock()
+		failed = p.ready.add(int(fd))
+	})
+	return errors.Join(err, failed)
+}
+
+// remove undoes add. If the socket is closed, another one may already have its number.
+func (p *poller) remove(l *loan) {
+	_ = l.client.raw.Control(func(fd uintptr) { p.ready.remove(int(fd)) })
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byFile[l.client.fd] == l {
+		delete(p.byFile, l.client.fd)
+	}
+}
+
+// readAll serves the clients that have sent bytes.
+func (p *poller) readAll() {
+	var out submissions
+	arrivals := make([]arrival, 0, maxArrivals)
+	loans := make([]*loan, 0, maxArrivals)
+	for {
+		var err error
+		if arrivals, err = p.ready.wait(arrivals[:0]); err != nil {
+			return
+		}
+		p.mu.Lock()
+		for _, a := range arrivals {
+			// The event may belong to an earlier socket with this number. That is harmless.
+			switch l := p.byFile[a.fd]; {
+			case l == nil:
+			case a.odd:
+				l.recall()
+			case l.claim():
+				loans = append(loans, l)
+			}
+		}
+		p.mu.Unlock()
+		for _, l := range loans {
+			out.follow(l, l.advance())
+		}
+		out.submit(p.node)
+		clear(loans)
+		loans = loans[:0]
+	}
+}
+
+// answerAll serves the clients with finished batches.
+func (p *poller) answerAll() {
+	var out submissions
+	var loans []*loan
+	for range p.wake {
+		p.mu.Lock()
+		loans, p.finished = p.finished, loans[:0]
+		p.mu.Unlock()
+		for some := range slices.Chunk(loans, maxArrivals) {
+			for _, l := range some {
+				out.follow(l, l.answer())
+			}
+			out.submit(p.node)
+		}
+		clear(loans)
+	}
+}
+
+// endRound passes the gathered clients to answerAll. The event loop calls it.
+func (p *poller) endRound() {
+	if len(p.gathered) == 0 {
+		return
+	}
+	p.mu.Lock()
+	p.finished = append(p.finished, p.gathered...)
+	p.mu.Unlock()
+	clear(p.gathered)
+	p.gathered = p.gathered[:0]
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// submissions collects batches, so that the event loop wakes once for all of them.
+type submissions struct {
+	loans  []*loan
+	inputs []node.Input
+}
+
+// follow passes a client to its next owner.
+func (s *submissions) follow(l *loan, next owner) {
+	switch next {
+	case nobody:
+	case ownGoroutine:
+		l.giveBack()
+	case eventLoop:
+		l.client.batch.polled = true
+		s.loans, s.inputs = append(s.loans, l), append(s.inputs, l.client.submit)
+	}
+}
+
+func (s *submissions) submit(n *node.Node) {
+	if len(s.inputs) > 0 && !n.Post(s.inputs...) {
+		for _, l := range s.loans {
+			l.client.batch.polled = false
+			l.giveBack()
+		}
+	}
+	clear(s.loans)
+	clear(s.inputs)
+	s.loans, s.inputs = s.loans[:0], s.inputs[:0]
+}

@@ -1,0 +1,130 @@
+package redis
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// readiness reports the connections that have bytes to read. It is an edge-triggered
+// epoll set. The runtime's own poller watches the set, so a waiting goroutine occupies
+// no thread.
+//
+// A socket is reported when it is added with unread bytes, and then whenever more bytes
+// arrive.
+type readiness struct {
+	file   *os.File
+	raw    syscall.RawConn
+	events []unix.EpollEvent
+	closed atomic.Bool
+}
+
+// arrival reports one socket with bytes to read.
+type arrival struct {
+	fd int
+	// odd reports more than ordinary bytes: the other side has closed its half, the
+	// connection has broken, or urgent bytes have arrived. A short read then does not
+	// prove an empty socket.
+	odd bool
+}
+
+// maxArrivals is the maximum number of sockets in one report.
+const maxArrivals = 64
+
+func openReadiness() (*readiness, error) {
+	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("epoll: %w", err)
+	}
+	if err := unix.SetNonblock(fd, true); err != nil { // os.NewFile checks it
+		_ = unix.Close(fd)
+		return nil, fmt.Errorf("epoll: %w", err)
+	}
+	r := &readiness{file: os.NewFile(uintptr(fd), "epoll"), events: make([]unix.EpollEvent, maxArrivals)}
+	r.raw, err = r.file.SyscallConn()
+	if err != nil {
+		_ = r.file.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// add makes the set report a socket until it is removed or closed.
+func (r *readiness) add(fd int) error {
+	var failed error
+	err := r.raw.Control(func(set uintptr) {
+		failed = unix.EpollCtl(int(set), unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{
+			Fd: int32(fd), Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLPRI | unix.EPOLLET,
+		})
+	})
+	return errors.Join(err, failed)
+}
+
+func (r *readiness) remove(fd int) {
+	_ = r.raw.Control(func(set uintptr) { _ = unix.EpollCtl(int(set), unix.EPOLL_CTL_DEL, fd, nil) })
+}
+
+// wait appends at least one arrival to dst. It fails when the set is closed. Only one
+// goroutine may call it.
+func (r *readiness) wait(dst []arrival) ([]arrival, error) {
+	err := r.raw.Read(func(set uintptr) bool {
+		n, err := waitNow(set, r.events)
+		if err != nil { // only invalid arguments cause this, and no client would be heard any more
+			panic(fmt.Sprintf("epoll: %v", err))
+		}
+		for _, e := range r.events[:n] {
+			dst = append(dst, arrival{fd: int(e.Fd), odd: e.Events&^unix.EPOLLIN != 0})
+		}
+		return n > 0
+	})
+	if err != nil && !r.closed.Load() {
+		panic(fmt.Sprintf("epoll: %v", err)) // as above
+	}
+	return dst, err
+}
+
+func (r *readiness) close() {
+	r.closed.Store(true)
+	_ = r.file.Close()
+}
+
+// The following system calls never block, so they bypass the runtime. The runtime would
+// otherwise give the thread's processor to another thread during each call of some
+// microseconds. It would also wake up all the time to check for such calls.
+
+// waitNow returns the number of pending events.
+func waitNow(set uintptr, events []unix.EpollEvent) (int, error) {
+	return again(func() (uintptr, syscall.Errno) {
+		n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, set, uintptr(unsafe.Pointer(unsafe.SliceData(events))), uintptr(len(events)), 0, 0, 0)
+		return n, errno
+	})
+}
+
+// readNow and writeNow read from and write to a non-blocking socket.
+func readNow(fd uintptr, b []byte) (int, error)  { return callNow(unix.SYS_READ, fd, b) }
+func writeNow(fd uintptr, b []byte) (int, error) { return callNow(unix.SYS_WRITE, fd, b) }
+
+func callNow(trap, fd uintptr, b []byte) (int, error) {
+	return again(func() (uintptr, syscall.Errno) {
+		n, _, errno := unix.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+		return n, errno
+	})
+}
+
+// again repeats f while signals interrupt it.
+func again(f func() (uintptr, syscall.Errno)) (int, error) {
+	for {
+		switch n, errno := f(); errno {
+		case 0:
+			return int(n), nil
+		case unix.EINTR:
+		default:
+			return 0, errno
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package redis
+
+import (
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// saveHandlers are commands about this member's own snapshots.
+var saveHandlers = []handler{
+	{&kv.Spec{Name: "lastsave", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Returns the time of the newest snapshot."}, lastSave},
+	{&kv.Spec{Name: "bgsave", Arity: -1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Has a snapshot taken."}, bgSave},
+	{&kv.Spec{Name: "bgrewriteaof", Arity: 1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Has a snapshot taken, which is what makes the log shorter."}, bgRewriteAOF},
+}
+
+func lastSave(c *client, _ [][]byte) {
+	s, err := c.server.node.Status()
+	if err != nil {
+		c.fail("ERR " + err.Error())
+		return
+	}
+	c.out = resp.AppendInt(c.out, c.server.node.LastSaved(s).Unix())
+}
+
+// bgSave implements BGSAVE [SCHEDULE].
+func bgSave(c *client, args [][]byte) {
+	if len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "SCHEDULE") {
+		c.fail(errSyntax)
+		return
+	}
+	c.takeSnapshot("Background saving started", "ERR Background save already in progress")
+}
+
+func bgRewriteAOF(c *client, _ [][]byte) {
+	c.takeSnapshot("Background append only file rewriting started", "ERR Background append only file rewriting already in progress")
+}
+
+func (c *client) takeSnapshot(begun, busy string) {
+	taking := false
+	switch {
+	case c.server.node.Do(func(r *replica.Replica) { taking = r.TakeSnapshot() }) != nil:
+		c.fail("ERR " + node.ErrStopped.Error())
+	case !taking:
+		c.fail(busy)
+	default:
+		c.out = resp.AppendSimple(c.out, begun)
+	}
+}

@@ -1,0 +1,146 @@
+// Package redis serves the connections of Redis clients.
+//
+// A client resolves each command once (request.go). Commands of the state machine reach
+// the event loop in batches (batch.go). Every other command has a handler in the file of
+// its topic (commands.go).
+//
+// Each client has a goroutine, which may block anywhere. While a client sends only small
+// commands for this member, its goroutine sleeps and a poller serves it (loan.go).
+package redis
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/monitor"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// Server holds the clients of one member.
+type Server struct {
+	opts    *config.Options
+	node    *node.Node
+	router  *route.Router
+	metrics *monitor.Metrics
+
+	commands *commandTable
+	pollers  []*poller
+	slowlog  *slowlog
+	tracking *tracking // used by the loop
+	traffic  traffic
+	unsent   unsentReplies
+	partial  partialCommands
+
+	maxClients atomic.Int64
+	nextID     atomic.Uint64
+	blocked    atomic.Int64 // connections that are blocked in WAIT
+	stopping   atomic.Bool  // set before the deadlines of all connections
+
+	mu      sync.Mutex
+	conns   map[net.Conn]*client // nil before the first byte
+	serving sync.WaitGroup
+
+	closed   chan struct{}
+	sweeping sync.WaitGroup
+}
+
+// New returns a server without clients.
+func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server, error) {
+	o := n.Options()
+	srv := &Server{
+		opts: o, node: n, router: router, metrics: metrics,
+		commands: commandsOf(o), slowlog: newSlowlog(), tracking: newTracking(),
+		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
+		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
+		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
+	}
+	most := fittingClients(int64(o.MaxClients))
+	srv.maxClients.Store(most)
+	if most < int64(o.MaxClients) {
+		n.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
+	}
+	for range max(runtime.GOMAXPROCS(0)/2, 1) {
+		p, err := newPoller(n)
+		if err != nil {
+			srv.Close()
+			return nil, err
+		}
+		srv.pollers = append(srv.pollers, p)
+	}
+	srv.sweeping.Go(srv.sweep)
+	return srv, nil
+}
+
+// BeginRound runs on the event loop, before it takes new batches.
+func (srv *Server) BeginRound(r *replica.Replica) { srv.unsent.turn(r) }
+
+// EndRound runs on the event loop, after it has finished requests.
+func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
+	for _, p := range srv.pollers {
+		p.endRound()
+	}
+	srv.tracking.observe(r)
+	srv.tracking.expire(r, now)
+}
+
+// clients returns the served clients, the oldest first.
+func (srv *Server) clients() []*client {
+	srv.mu.Lock()
+	all := slices.Collect(maps.Values(srv.conns))
+	srv.mu.Unlock()
+	all = slices.DeleteFunc(all, func(c *client) bool { return c == nil })
+	slices.SortFunc(all, func(a, b *client) int { return cmp.Compare(a.id, b.id) })
+	return all
+}
+
+// Drain accepts no more commands. It waits for the replies to the current ones, until
+// the deadline.
+func (srv *Server) Drain(deadline context.Context) {
+	srv.stop()
+	idle := make(chan struct{})
+	go func() {
+		srv.serving.Wait()
+		close(idle)
+	}()
+	select {
+	case <-idle:
+	case <-deadline.Done():
+	case <-srv.node.Done():
+	}
+}
+
+// stop stops reading commands.
+func (srv *Server) stop() {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	srv.stopping.Store(true)
+	for conn, c := range srv.conns {
+		_ = conn.SetReadDeadline(time.Now())
+		_ = conn.SetWriteDeadline(time.Now().Add(stopTimeout))
+		if c != nil {
+			c.loan.recall()
+		}
+	}
+}
+
+// Close sends the finished replies, closes every connection and waits for the clients'
+// goroutines. The event loop must not be running.
+func (srv *Server) Close() {
+	srv.stop()
+	for _, p := range srv.pollers {
+		p.close()
+	}
+	close(srv.closed)
+	srv.serving.Wait()
+	srv.sweeping.Wait()
+}

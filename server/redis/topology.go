@@ -1,0 +1,234 @@
+package redis
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/transport"
+	"diskv/shard"
+)
+
+// topology describes a config in the terms of Redis Cluster. The leader of a group is
+// the master of its shards, and the other members are its replicas.
+type topology struct {
+	config *shard.Config
+	// leaders are the known leaders by group. For a group without a known leader, the
+	// first member takes the place and redirects clients.
+	leaders map[shard.GroupID]int
+	epoch   uint64
+	// leaderless means that the own group has no leader now. leaders then holds the
+	// last one.
+	leaderless bool
+}
+
+// topology describes the newest config that this member has applied, or a group that
+// owns every shard.
+//
+// As in Redis Cluster, a dead leader keeps its shards until another one takes over.
+// Some clients never ask again after a reply without an owner.
+func (srv *Server) topology() *topology {
+	v, own := srv.router.View(), srv.router.OwnGroup()
+	t := &topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int)}
+	t.epoch = t.config.Num
+	for _, g := range t.config.Groups {
+		t.leaders[g.ID] = max(slices.Index(g.Servers, v.Leaders[g.ID]), 0)
+	}
+	if v.HadLeader {
+		t.leaders[own.ID], t.leaderless = int(v.Leader), !v.Known
+	}
+	if srv.opts.Service == paxos.ServicePlain {
+		t.config.Groups = []shard.Group{own}
+		for i := 0; v.HadLeader && i < shard.Count; i++ {
+			t.config.Owner[i] = own.ID
+		}
+		_ = srv.node.Do(func(r *replica.Replica) { t.epoch = r.Status().Ballot.Round })
+	}
+	return t
+}
+
+// order calls yield with the members of a group, the leader first.
+func (t *topology) order(g shard.Group, yield func(member int, leads bool)) {
+	leader := t.leaders[g.ID]
+	yield(leader, true)
+	for i := range g.Servers {
+		if i != leader {
+			yield(i, false)
+		}
+	}
+}
+
+// appendSlots appends the reply of CLUSTER SLOTS.
+func (t *topology) appendSlots(dst []byte, srv *Server) []byte {
+	var rows []byte
+	count := 0
+	for r, owner := range t.config.Rows() {
+		g, ok := t.config.Group(owner)
+		if !ok {
+			continue
+		}
+		count++
+		rows = resp.AppendArray(rows, 2+len(g.Servers))
+		rows = resp.AppendInt(rows, int64(r.First))
+		rows = resp.AppendInt(rows, int64(r.Last))
+		t.order(g, func(member int, _ bool) {
+			host, port := hostPort(g.Servers[member])
+			rows = resp.AppendArray(rows, 4)
+			rows = resp.AppendBulkString(rows, host)
+			rows = resp.AppendInt(rows, int64(port))
+			rows = resp.AppendBulkString(rows, srv.nodeID(g.ID, member))
+			rows = resp.AppendArray(rows, 0)
+		})
+	}
+	return append(resp.AppendArray(dst, count), rows...)
+}
+
+// appendShards appends the reply of CLUSTER SHARDS.
+func (t *topology) appendShards(dst []byte, srv *Server) []byte {
+	dst = resp.AppendArray(dst, len(t.config.Groups))
+	rows := t.rows()
+	for _, g := range t.config.Groups {
+		dst = resp.AppendMap(dst, 2)
+		dst = resp.AppendBulkString(dst, "slots")
+		dst = resp.AppendArray(dst, 2*len(rows[g.ID]))
+		for _, r := range rows[g.ID] {
+			dst = resp.AppendInt(dst, int64(r.First))
+			dst = resp.AppendInt(dst, int64(r.Last))
+		}
+		dst = resp.AppendBulkString(dst, "nodes")
+		dst = resp.AppendArray(dst, len(g.Servers))
+		t.order(g, func(member int, leads bool) {
+			host, port := hostPort(g.Servers[member])
+			role := "replica"
+			if leads {
+				role = "master"
+			}
+			dst = resp.AppendMap(dst, 7)
+			for _, pair := range [][2]string{
+				{"id", srv.nodeID(g.ID, member)}, {"ip", host}, {"endpoint", host}, {"role", role}, {"health", "online"},
+			} {
+				dst = resp.AppendBulkString(dst, pair[0])
+				dst = resp.AppendBulkString(dst, pair[1])
+			}
+			dst = resp.AppendBulkString(dst, "port")
+			dst = resp.AppendInt(dst, int64(port))
+			dst = resp.AppendBulkString(dst, "replication-offset")
+			dst = resp.AppendInt(dst, 0)
+		})
+	}
+	return dst
+}
+
+// names reports whether CLUSTER NODES contains a member with this id.
+func (t *topology) names(srv *Server, id string) bool {
+	for line := range strings.Lines(t.nodes(srv)) {
+		if strings.HasPrefix(line, id+" ") {
+			return true
+		}
+	}
+	return false
+}
+
+// nodes returns the reply of CLUSTER NODES. It always includes this node, even without
+// shards.
+func (t *topology) nodes(srv *Server) string {
+	var w strings.Builder
+	own, shown := shard.GroupID(srv.opts.Group), false
+	line := func(g shard.GroupID, member int, address, role, master string, rows []shard.Range) {
+		if g == own && member == srv.opts.Index {
+			role, shown = "myself,"+role, true
+		}
+		host, port := hostPort(address)
+		fmt.Fprintf(&w, "%s %s:%d@%d %s %s 0 0 %d connected", srv.nodeID(g, member), host, port, port, role, master, t.epoch)
+		for _, r := range rows {
+			w.WriteString(" " + r.String())
+		}
+		w.WriteByte('\n')
+	}
+	rows := t.rows()
+	for _, g := range t.config.Groups {
+		leader := ""
+		t.order(g, func(member int, leads bool) {
+			if leads {
+				leader = srv.nodeID(g.ID, member)
+				line(g.ID, member, g.Servers[member], "master", "-", rows[g.ID])
+			} else {
+				line(g.ID, member, g.Servers[member], "slave", leader, nil)
+			}
+		})
+	}
+	if !shown {
+		line(own, srv.opts.Index, srv.router.PeerAddr(paxos.ReplicaID(srv.opts.Index)), "master", "-", nil)
+	}
+	return w.String()
+}
+
+// info returns the reply of CLUSTER INFO.
+func (t *topology) info(srv *Server) string {
+	assigned, failed, nodes, size := 0, 0, 0, 0
+	rows := t.rows()
+	for _, g := range t.config.Groups {
+		nodes += len(g.Servers)
+		for _, r := range rows[g.ID] {
+			shards := int(r.Last-r.First) + 1
+			assigned += shards
+			if t.leaderless && uint64(g.ID) == srv.opts.Group {
+				failed += shards
+			}
+		}
+		if len(rows[g.ID]) > 0 {
+			size++
+		}
+	}
+	state := "fail"
+	if assigned == shard.Count && failed == 0 {
+		state = "ok"
+	}
+	return fmt.Sprintf("cluster_enabled:%d\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\n"+
+		"cluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\ncluster_current_epoch:%d\r\n",
+		boolInt(srv.clustered()), state, assigned, assigned-failed, failed, nodes, size, t.epoch)
+}
+
+// rows returns the shards of every group.
+func (t *topology) rows() map[shard.GroupID][]shard.Range {
+	out := make(map[shard.GroupID][]shard.Range)
+	for r, owner := range t.config.Rows() {
+		out[owner] = append(out[owner], r)
+	}
+	return out
+}
+
+// hostPort splits a valid address into host and port as Redis shows them. A unix socket
+// has port 0.
+func hostPort(address string) (host string, port int) {
+	if network, _, err := transport.ParseAddress(address); err != nil || network != "tcp" {
+		return address, 0
+	}
+	host, p, _ := net.SplitHostPort(address)
+	port, _ = strconv.Atoi(p)
+	return host, port
+}
+
+// nodeID returns a member's id of 40 hex digits, as in Redis Cluster. Tools show the
+// first eight digits, so these distinguish members: six for the group and two for the
+// member. All members of a sharded cluster compute the same ids.
+func (srv *Server) nodeID(group shard.GroupID, member int) string {
+	cluster := uint64(0)
+	if srv.opts.Service == paxos.ServicePlain {
+		cluster = srv.node.Dir().Cluster()
+	}
+	return fmt.Sprintf("%06x%02x%016x%016x", uint64(group)&0xffffff, member, cluster, uint64(group))
+}
+
+func (srv *Server) ownID() string { return srv.nodeID(shard.GroupID(srv.opts.Group), srv.opts.Index) }
+
+// clustered reports whether Redis clients should treat the node as part of a cluster.
+func (srv *Server) clustered() bool {
+	return !srv.opts.Single() || srv.opts.Service != paxos.ServicePlain
+}

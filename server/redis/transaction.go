@@ -1,0 +1,367 @@
+package redis
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"unsafe"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// transactionHandlers implement MULTI and its related commands with two commands of the
+// store. WATCH keeps the tokens of DISKV.WATCH, and EXEC sends all queued commands in
+// one DISKV.EXEC. So any member can execute them, and the leader may change in between.
+var transactionHandlers = []handler{
+	{&kv.Spec{Name: "multi", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "1.2.0", Complexity: "O(1)",
+		Summary: "Begins a transaction: commands are queued from now on."}, multi},
+	{execSpec, exec},
+	{&kv.Spec{Name: "discard", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.0.0",
+		Complexity: "O(N), when N is the number of queued commands.", Summary: "Forgets the commands that were queued."}, discard},
+	{&kv.Spec{Name: "watch", Arity: -2, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "RO access", Group: "transactions",
+		Since: "2.2.0", Complexity: "O(N) where N is the number of watched keys.", Summary: "Has the next EXEC depend on keys."}, watch},
+	{&kv.Spec{Name: "unwatch", Arity: 1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.2.0", Complexity: "O(1)",
+		Summary: "Forgets what is watched."}, unwatch},
+}
+
+var execSpec = &kv.Spec{Name: "exec", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale, Group: "transactions", Since: "1.2.0",
+	Complexity: "That of the commands.", Summary: "Executes the commands that were queued, in one go."}
+
+const (
+	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+	errAborted   = "EXECABORT Transaction discarded because of previous errors."
+)
+
+var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since those of the transaction have more than %d bytes", maxHeld)
+
+// transaction holds the queued commands and watched keys of a connection. Its memory
+// has the same limit as one command.
+type transaction struct {
+	open   bool      // after MULTI, until EXEC or DISCARD
+	failed bool      // a command could not be queued
+	queue  []command // in order
+	count  int       // commands for the store in queue
+
+	watched []kv.Watched
+
+	keyed bool // the transaction has keys, all of them in shard
+	shard shard.ID
+	bytes int // approximate size of the DISKV.EXEC
+}
+
+// bytesPerArgument is the overhead of an argument.
+const bytesPerArgument = 32
+
+// memory returns the approximate memory of the transaction in bytes.
+func (tx *transaction) memory() int { return tx.bytes + cap(tx.queue)*int(unsafe.Sizeof(command{})) }
+
+// room returns the size limit of a transaction. Any member must accept its DISKV.EXEC
+// as one command.
+func (c *client) room() int { return c.server.opts.MaxValueBytes + commandOverhead/2 }
+
+func (c *client) noRoom() string {
+	return fmt.Sprintf("ERR a transaction can have %d bytes at most: send fewer or smaller commands, or raise --max-value-bytes", c.room())
+}
+
+// takes adds the size of more arguments to the transaction. It returns false if they do
+// not fit.
+func (c *client) takes(args [][]byte) bool {
+	n := bytesPerArgument
+	for _, a := range args {
+		n += len(a) + bytesPerArgument
+	}
+	if c.tx.bytes+n > c.room() {
+		return false
+	}
+	c.tx.bytes += n
+	return true
+}
+
+// inShard adds a shard to the transaction. It returns false if the transaction has keys
+// in another shard.
+func (c *client) inShard(id shard.ID) bool {
+	if c.tx.keyed && c.tx.shard != id {
+		return false
+	}
+	c.tx.keyed, c.tx.shard = true, id
+	return true
+}
+
+// queues reports whether a command belongs into the queue of an open transaction.
+func (c *client) queues(cmd *command) bool {
+	return c.tx.open && (cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0)
+}
+
+// queue queues a command after MULTI. If it answers with an error instead, EXEC will
+// execute nothing.
+func (c *client) queue(cmd *command) {
+	refusal := c.admit(cmd)
+	switch {
+	case refusal != "":
+	case len(c.tx.queue) == kv.MaxTransaction:
+		refusal = fmt.Sprintf("ERR a transaction can have %d commands at most", kv.MaxTransaction)
+	case !c.takes(cmd.Args):
+		refusal = c.noRoom()
+	}
+	if refusal != "" {
+		c.tx.failed = true
+		c.reject(&cmd.req, refusal)
+		return
+	}
+	if cmd.handler == nil {
+		c.tx.count++
+	}
+	c.tx.queue = append(c.tx.queue, *cmd)
+	c.state.queued++
+	c.show()
+	c.out = resp.AppendSimple(c.out, "QUEUED")
+}
+
+// abort makes an open transaction fail because of a refused command. It returns the error
+// for the client.
+func (c *client) abort(cmd *command) string {
+	if cmd.Named == execSpec {
+		c.forget()
+		return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(cmd.refusal, "ERR ")
+	}
+	c.tx.failed = c.tx.open
+	return cmd.refusal
+}
+
+// admit checks a command before it is queued, and returns the error if there is one.
+func (c *client) admit(cmd *command) (refusal string) {
+	req := &cmd.req
+	switch {
+	case cmd.refusal != "":
+		return cmd.refusal
+	case cmd.Spec.Flags&kv.NoMulti != 0, cmd.handler == nil && !cmd.Spec.InTransactions():
+		return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(cmd.Named.Name))
+	case cmd.handler != nil:
+		return ""
+	}
+	if d := c.server.router.Await(&req.Prepared); !d.Here && !c.forwardsTo(d) {
+		return redirect(req, d)
+	}
+	if req.Keyed && !c.inShard(req.Shard) {
+		return errCrossSlot
+	}
+	return c.server.tooFull(req)
+}
+
+// forget ends the transaction and removes all watched keys.
+func (c *client) forget() { c.tx, c.state.queued = transaction{}, 0 }
+
+func multi(c *client, _ [][]byte) {
+	if c.tx.open {
+		c.fail("ERR MULTI calls can not be nested")
+		return
+	}
+	c.tx.open = true
+	c.state.queued = 1
+	c.ok()
+}
+
+func discard(c *client, _ [][]byte) {
+	if !c.tx.open {
+		c.fail("ERR DISCARD without MULTI")
+		return
+	}
+	c.forget()
+	c.ok()
+}
+
+// watch implements WATCH key [key ...]. It requests the token at once, because every
+// later change counts. A key that is already watched keeps its older token.
+func watch(c *client, args [][]byte) {
+	if c.tx.open {
+		c.fail("ERR WATCH inside MULTI is not allowed")
+		return
+	}
+	var keys [][]byte
+	for _, key := range args[1:] {
+		if id := shard.Of(key); c.tx.keyed && id != c.tx.shard {
+			c.fail(errCrossSlot)
+			return
+		}
+		if !c.watches(key) {
+			keys = append(keys, key)
+		}
+	}
+	if len(c.tx.watched)+len(keys) > kv.MaxWatched {
+		c.fail(fmt.Sprintf("ERR a transaction can watch %d keys at most", kv.MaxWatched))
+		return
+	}
+	if len(keys) == 0 {
+		c.ok()
+		return
+	}
+	v := c.ask(append([][]byte{[]byte("DISKV.WATCH")}, keys...))
+	if v.Kind != resp.KindBulk {
+		c.reply(resp.AppendValue(nil, v))
+		return
+	}
+	if !c.takes(keys) || !c.takes(make([][]byte, 2*len(keys))) {
+		c.fail(c.noRoom())
+		return
+	}
+	c.inShard(shard.Of(keys[0]))
+	for _, key := range keys {
+		c.tx.watched = append(c.tx.watched, kv.Watched{Token: v.Str, Key: key})
+	}
+	c.ok()
+}
+
+// watching reports whether a read belongs to a transaction, or to the reads before one.
+// A lagging member must not answer such a read. Its value could be older than the token
+// of WATCH from another member, and EXEC would not notice.
+func (c *client) watching(req *request) bool {
+	return len(c.tx.watched) > 0 || req.Spec.Group == "transactions"
+}
+
+func (c *client) watches(key []byte) bool {
+	for i := range c.tx.watched {
+		if bytes.Equal(c.tx.watched[i].Key, key) {
+			return true
+		}
+	}
+	return false
+}
+
+// unwatch implements UNWATCH. Inside a transaction it has no effect.
+func unwatch(c *client, _ [][]byte) {
+	if !c.tx.open {
+		c.forget()
+	}
+	c.ok()
+}
+
+func exec(c *client, _ [][]byte) {
+	tx := c.tx
+	if !tx.open {
+		c.fail("ERR EXEC without MULTI") // watched keys stay watched
+		return
+	}
+	c.forget()
+	switch {
+	case tx.failed:
+		c.fail(errAborted)
+	case tx.count == 0 && len(tx.watched) == 0:
+		c.assemble(&tx, nil)
+	case tx.count == len(tx.queue):
+		c.executeAll(&tx)
+	default:
+		v := c.ask(tx.args())
+		if v.Kind != resp.KindArray || len(v.Elems) != tx.count {
+			c.nothing(v)
+			return
+		}
+		c.assemble(&tx, v.Elems)
+	}
+}
+
+// executeAll executes a transaction that has only commands for the store.
+func (c *client) executeAll(tx *transaction) {
+	if len(tx.watched) == 0 {
+		c.executeArgs(tx.args()) // without watched keys the reply cannot be null
+		return
+	}
+	start := len(c.out)
+	c.executeNow(tx.args())
+	if nothing := resp.AppendRESP2(nil, resp.AppendNull(nil)); bytes.Equal(c.out[start:], nothing) {
+		c.out = resp.AppendNullArray(c.out[:start])
+	}
+}
+
+// nothing answers EXEC after an abort or an unknown outcome.
+func (c *client) nothing(v resp.Value) {
+	if v.Kind == resp.KindNull && !c.state.resp3 {
+		c.out = resp.AppendNullArray(c.out)
+		return
+	}
+	c.reply(resp.AppendValue(nil, v))
+}
+
+// assemble answers EXEC. It puts the replies of the store and of the server's own
+// commands in order.
+func (c *client) assemble(tx *transaction, replies []resp.Value) {
+	c.hold() // nobody else may send in the middle of the reply
+	c.out = resp.AppendArray(c.out, len(tx.queue))
+	c.executing = true
+	defer func() { c.executing = false }()
+	begin, tracking := len(c.out), c.state.tracking
+	for _, q := range tx.queue {
+		if q.handler == nil {
+			c.reply(resp.AppendValue(nil, replies[0]))
+			replies = replies[1:]
+			continue
+		}
+		start := len(c.out)
+		c.answer(&q)
+		c.finishBatch()
+		if len(c.out) == start {
+			c.reply(resp.AppendNull(nil)) // CLIENT REPLY sends no reply
+		}
+		if len(c.out)-begin > maxHeld {
+			c.out = c.out[:start]
+			c.fail(errReplyDropped)
+		}
+	}
+	if c.state.tracking == tracking {
+		return
+	}
+	for _, q := range tx.queue { // the store executed these commands before the tracking mode changed
+		if q.handler == nil {
+			keys, _ := q.req.Reads()
+			c.untracked(keys)
+		}
+	}
+}
+
+// args returns the DISKV.EXEC command for the transaction.
+func (tx *transaction) args() [][]byte {
+	var key []byte
+	if len(tx.watched) > 0 {
+		key = tx.watched[0].Key
+	}
+	commands := make([][][]byte, 0, tx.count)
+	for _, q := range tx.queue {
+		if q.handler != nil {
+			continue
+		}
+		commands = append(commands, q.Args)
+		if len(key) == 0 {
+			key = q.req.Key
+		}
+	}
+	return kv.TransactionArgs(key, tx.watched, commands)
+}
+
+// executeArgs executes a command of the state machine in the name of the client.
+func (c *client) executeArgs(args [][]byte) {
+	var cmd command
+	c.server.resolve(&cmd, args)
+	c.execute(&cmd)
+}
+
+// executeNow executes a command outside a batch. It sends nothing, and leaves the reply
+// at the end of c.out.
+func (c *client) executeNow(args [][]byte) {
+	c.asking = true
+	c.executeArgs(args)
+	c.finishBatch()
+	c.asking = false
+}
+
+// ask executes a command and returns its reply without sending it to the client.
+func (c *client) ask(args [][]byte) resp.Value {
+	start := len(c.out)
+	c.executeNow(args)
+	v, err := resp.NewReplyReader(bytes.NewReader(bytes.Clone(c.out[start:])), resp.ReplyOptions{}).ReadReply()
+	c.out = c.out[:start]
+	if err != nil {
+		return resp.Value{Kind: resp.KindError, Str: []byte("UNKNOWNRESULT the command may have been executed, but its reply cannot be passed on: " + err.Error())}
+	}
+	return v
+}

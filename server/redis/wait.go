@@ -1,0 +1,159 @@
+package redis
+
+import (
+	"strconv"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+)
+
+// waitHandlers implement commands that wait until other members hold a connection's
+// writes.
+var waitHandlers = []handler{
+	{&kv.Spec{Name: "wait", Arity: 3, Flags: kv.NoScript, Group: "generic", Since: "3.0.0", Complexity: "O(1)",
+		Summary: "Waits until so many followers have on their disks what the connection has written."}, wait},
+	{&kv.Spec{Name: "waitaof", Arity: 4, Flags: kv.NoScript, Group: "generic", Since: "7.2.0", Complexity: "O(1)",
+		Summary: "Waits until so many members have on their disks what the connection has written."}, waitAOF},
+}
+
+// wait implements WAIT numreplicas timeout. Every answered write is already on the
+// disks of a majority, so WAIT only confirms further copies.
+func wait(c *client, args [][]byte) {
+	want, ok := resp.ParseInt(args[1])
+	if !ok {
+		c.fail("ERR value is not an integer or out of range")
+		return
+	}
+	if timeout, ok := c.parseMillis(args[2]); ok {
+		if n, ok := c.awaitFollowers(want, timeout); ok {
+			c.out = resp.AppendInt(c.out, n)
+		}
+	}
+}
+
+// waitAOF implements WAITAOF numlocal numreplicas timeout. The leader's disk already
+// holds every answered write.
+func waitAOF(c *client, args [][]byte) {
+	local, ok := resp.ParseInt(args[1])
+	if !ok || local < 0 || local > 1 {
+		c.fail("ERR value is out of range, must be between 0 and 1")
+		return
+	}
+	want, ok := resp.ParseInt(args[2])
+	if !ok || want < 0 {
+		c.fail("ERR value is out of range, must be positive")
+		return
+	}
+	if timeout, ok := c.parseMillis(args[3]); ok {
+		if n, ok := c.awaitFollowers(want, timeout); ok {
+			c.out = resp.AppendArray(c.out, 2)
+			c.out = resp.AppendInt(c.out, 1)
+			c.out = resp.AppendInt(c.out, n)
+		}
+	}
+}
+
+// awaitFollowers waits until want followers durably hold all writes of this connection,
+// or until the timeout. It returns their number. It fails on a follower, which does not
+// know the state of the others.
+func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok bool) {
+	var slot paxos.Slot
+	_ = c.server.node.Do(func(r *replica.Replica) { // followersWith reports the end of the node
+		s := r.Status()
+		slot = c.written(&s)
+	})
+	c.waitWhile(timeout, func() bool {
+		n, ok = c.server.followersWith(slot)
+		return !ok || n >= want || c.executing // as in Redis, nothing waits in a transaction
+	})
+	if !ok {
+		c.fail("ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable" +
+			" (which is not the default) writes to replicas are just local and are not propagated.")
+	}
+	return n, ok
+}
+
+// written returns a slot that covers all writes of the connection. The slots of
+// forwarded writes are unknown, but every later leader has them in its log.
+func (c *client) written(s *replica.Status) paxos.Slot {
+	if c.wroteAway {
+		return max(c.wrote, s.Last, 1)
+	}
+	return max(c.wrote, 1)
+}
+
+// followersWith counts the followers that durably hold everything up to a slot, as far
+// as this leader knows. leading is false on a follower.
+func (srv *Server) followersWith(slot paxos.Slot) (count int64, leading bool) {
+	err := srv.node.Do(func(r *replica.Replica) {
+		members := r.Status().Members
+		leading = len(members) > 0
+		for i, m := range members {
+			if i != srv.opts.Index && m.Match >= slot {
+				count++
+			}
+		}
+	})
+	return count, leading && err == nil
+}
+
+// gone reports whether either side has closed the connection, even if unread bytes
+// remain.
+func (c *client) gone() bool {
+	closed := false
+	err := c.raw.Control(func(fd uintptr) {
+		poll := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+		n, err := unix.Poll(poll, 0)
+		closed = err == nil && n > 0 // the poll asks for no other event
+	})
+	return err != nil || closed
+}
+
+// waitWhile polls done until it returns true, the timeout passes, or the client or the
+// node is gone. A timeout of zero means no limit.
+func (c *client) waitWhile(timeout time.Duration, done func() bool) {
+	const often, seldom = time.Millisecond, 20 * time.Millisecond
+	if !c.executing && c.mute == muteNothing && !c.flush() { // the client may be waiting for earlier replies
+		c.quit = true
+		return
+	}
+	c.server.blocked.Add(1)
+	defer c.server.blocked.Add(-1)
+	begun, every := time.Now(), often
+	for !done() && !c.server.stopping.Load() {
+		left := every
+		if timeout > 0 {
+			if left = min(every, timeout-time.Since(begun)); left <= 0 {
+				return
+			}
+		}
+		select {
+		case <-time.After(left):
+		case <-c.server.node.Done():
+			return
+		}
+		every = min(every+every/4, seldom)
+		if every == seldom && c.gone() {
+			return
+		}
+	}
+}
+
+// parseMillis parses a timeout of WAIT in milliseconds, or answers with an error.
+func (c *client) parseMillis(arg []byte) (time.Duration, bool) {
+	n, err := strconv.ParseInt(string(arg), 10, 64)
+	switch {
+	case err != nil || n > int64(1<<62)/int64(time.Millisecond):
+		c.fail("ERR timeout is not an integer or out of range")
+		return 0, false
+	case n < 0:
+		c.fail("ERR timeout is negative")
+		return 0, false
+	}
+	return time.Duration(n) * time.Millisecond, true
+}

@@ -1,0 +1,18 @@
+package redis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/replica"
+)
+
+// A new leader does not know the slots of writes that it forwarded to the previous
+// leader.
+func TestWhatWasPassedOnIsWaitedFor(t *testing.T) {
+	s := replica.Status{Last: 9}
+	require.EqualValues(t, 1, (&client{}).written(&s))
+	require.EqualValues(t, 5, (&client{wrote: 5}).written(&s))
+	require.EqualValues(t, 9, (&client{wrote: 5, wroteAway: true}).written(&s))
+}

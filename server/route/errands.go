@@ -1,0 +1,48 @@
+package route
+
+import (
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard/migrate"
+)
+
+// errands sends a leader's requests to other groups and to the shardmasters.
+type errands struct {
+	router   *Router
+	due      bool // an event has occurred since the last step
+	stepAt   time.Duration
+	answered func(id uint64, v resp.Value, err error)
+}
+
+// maxSilence is the longest silence of another group that owes the mover a reply. It
+// exceeds pullWait. A reply may take any time while bytes arrive.
+const maxSilence = 2 * time.Second
+
+// begins reports whether the next step is due, and records it.
+func (e *errands) begins(now time.Duration) bool {
+	if !e.due && now < e.stepAt+node.TickInterval {
+		return false
+	}
+	e.due, e.stepAt = false, now
+	return true
+}
+
+// carry sends a request on a goroutine of its own. The number of goroutines is bounded:
+// one for each stream, one for each group that gets shards, and one for the
+// shardmasters.
+func (e *errands) carry(req migrate.Request) {
+	servers := req.Servers
+	if servers == nil {
+		servers = e.router.opts.Shardmasters
+	}
+	e.router.tasks.Go(func() {
+		v, err := e.router.errandLinks.ask(e.router.ctx, servers, req.Args)
+		e.router.node.Post(func(*replica.Replica) {
+			e.answered(req.ID, v, err)
+			e.due = true
+		})
+	})
+}

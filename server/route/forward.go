@@ -1,0 +1,243 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+	"diskv/kv"
+	"diskv/server/node"
+)
+
+// Forward has other members execute commands in order, and yields their replies.
+func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.Value)) {
+	cmds := make([]forwardedCommand, len(commands))
+	for i, p := range commands {
+		cmds[i].Prepared = p
+	}
+	d := delivery{router: rt}
+	for done := 0; done < len(cmds); {
+		d.progress()
+		replies := d.next(cmds[done:])
+		for i, v := range replies {
+			yield(done, v)
+			cmds[done], replies[i] = forwardedCommand{}, resp.Value{}
+			done++
+		}
+	}
+}
+
+// Overloaded is the error reply of a leader whose queue is full.
+const Overloaded = "TRYAGAIN too many commands are waiting to be executed; this one was not"
+
+// forwardedCommand is a command on its way to the member that executes it.
+type forwardedCommand struct {
+	*kv.Prepared
+
+	session *onceSession // of a write; nil: none yet
+	encoded []byte       // wire form; nil: not encoded yet
+	unsure  bool         // the group may have executed a copy
+}
+
+// newForwardLinks returns the connections for forwarded commands. They begin with
+// DISKV.FORWARDED. So a wrong member answers MOVED instead of forwarding the command in
+// circles.
+func newForwardLinks() *outbound {
+	o := newOutbound(resp.DefaultMaxReply)
+	o.greeting = [][][]byte{{[]byte("HELLO"), []byte("3")}, {[]byte("DISKV.FORWARDED")}}
+	o.maxIdle = maxIdleForwardLinks
+	return o
+}
+
+// maxIdleForwardLinks is the maximum number of idle connections to one member. Each
+// client with a forwarded command uses one.
+const maxIdleForwardLinks = 512
+
+// delivery sends the commands of one client to the members that execute them. During a
+// change of leaders it waits for the next leader and repeats unanswered commands.
+//
+// Invariants:
+//  1. The group executes a write once, because every copy has the same session and number.
+//  2. Commands are answered in order, and none is sent again after its final answer.
+//  3. An error states that the command was executed, was not executed, or has an unknown outcome.
+type delivery struct {
+	router *Router
+	until  time.Time     // deadline; every answer extends it
+	pause  time.Duration // before the next attempt
+	hint   string        // address in the last MOVED
+	hops   int           // hints followed without a pause
+	last   string        // failure of the last attempt
+}
+
+const (
+	firstPause = 2 * time.Millisecond
+	maxPause   = 100 * time.Millisecond
+)
+
+// progress extends the deadline. A member may take one request timeout to report an
+// unknown outcome, and the next leader may take another.
+func (d *delivery) progress() {
+	d.until = time.Now().Add(2 * d.router.opts.RequestTimeout())
+	d.pause, d.hops = firstPause, 0
+}
+
+// next returns the final answers of at least the first command.
+func (d *delivery) next(cmds []forwardedCommand) []resp.Value {
+	for {
+		view := d.router.View()
+		addr, n, refusal := d.destination(cmds)
+		if refusal != "" {
+			d.release(cmds[:1])
+			if cmds[0].unsure {
+				return []resp.Value{unknownResult(refusal)}
+			}
+			return []resp.Value{errorValue(refusal)}
+		}
+		if addr != "" {
+			if answers := d.attempt(addr, cmds[:n]); len(answers) > 0 {
+				d.release(cmds[:len(answers)])
+				return answers
+			}
+		}
+		if d.hint != "" && d.hops < maxHops {
+			d.hops++
+			continue
+		}
+		if !d.wait(view) {
+			d.release(cmds)
+			return d.giveUp(cmds)
+		}
+	}
+}
+
+// destination returns the address for the first command, and the number of commands
+// that go there together. Without an address, the caller must ask again soon. A refusal
+// is final.
+func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, refusal string) {
+	first := d.router.Await(cmds[0].Prepared)
+	view := d.router.View()
+	for n = 1; n < len(cmds) && view.Locate(cmds[n].Prepared) == first; n++ {
+	}
+	hint := d.hint
+	d.hint = ""
+	switch {
+	case hint != "":
+		return hint, n, ""
+	case first.Soon:
+		d.last = first.Refusal
+		return "", n, ""
+	case first.Here:
+		return d.router.Addr(), n, "" // this member leads now, and connects to itself
+	default:
+		return first.Addr, n, first.Refusal
+	}
+}
+
+// wait waits for the pause before the next attempt, or for a change of the leader. It
+// returns false after the deadline.
+func (d *delivery) wait(view *View) bool {
+	timer := time.NewTimer(min(d.pause, time.Until(d.until)))
+	defer timer.Stop()
+	d.pause, d.hops = min(2*d.pause, maxPause), 0
+	select {
+	case <-view.changed:
+	case <-timer.C:
+	case <-d.router.node.Done():
+		d.last = node.ErrStopped.Error()
+		return false
+	}
+	return time.Now().Before(d.until)
+}
+
+// giveUp answers commands that got no answer in time.
+func (d *delivery) giveUp(cmds []forwardedCommand) []resp.Value {
+	answers := make([]resp.Value, len(cmds))
+	for i := range cmds {
+		if cmds[i].unsure {
+			answers[i] = unknownResult(d.last)
+		} else {
+			answers[i] = errorValue("CLUSTERDOWN the command was not executed: " + d.last)
+		}
+	}
+	return answers
+}
+
+func unknownResult(why string) resp.Value {
+	return errorValue("UNKNOWNRESULT the command was forwarded and may have been executed, or may yet be: " + why)
+}
+
+func errorValue(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
+
+// attempt sends commands to a member and returns the final answers of the first ones.
+func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
+	ctx, cancel := context.WithDeadline(context.Background(), d.until)
+	defer cancel()
+	cmds, err := d.number(ctx, addr, cmds)
+	if err != nil {
+		d.last = err.Error()
+		return nil
+	}
+	encoded := make([][]byte, len(cmds))
+	for i := range cmds {
+		encoded[i] = cmds[i].encoded
+	}
+	replies, err := d.router.forwardLinks.exchange(ctx, addr, encoded)
+	if err != nil {
+		d.last = err.Error()
+	}
+	answers := make([]resp.Value, 0, len(replies))
+	for i := range replies {
+		answer, final := d.judge(&cmds[i], replies[i])
+		if !final {
+			break
+		}
+		answers = append(answers, answer)
+	}
+	if limit := new(resp.LimitError); errors.As(err, &limit) && len(answers) == len(replies) {
+		answers = append(answers, errorValue("ERR the reply of "+addr+" cannot be passed on: "+limit.Error()))
+	}
+	for i := len(answers); i < len(cmds); i++ {
+		executed := false // perhaps
+		if i < len(replies) && i > len(answers) {
+			is := verdict.Of(replies[i])
+			executed = is == verdict.Decided || is == verdict.Unknown
+		}
+		lost := i >= len(replies) && !errors.Is(err, errNotSent)
+		cmds[i].unsure = cmds[i].unsure || cmds[i].Write && (executed || lost)
+	}
+	return answers
+}
+
+// judge reports whether a reply is the final answer to a command.
+func (d *delivery) judge(cmd *forwardedCommand, v resp.Value) (answer resp.Value, final bool) {
+	d.last = string(v.Str)
+	if cmd.session != nil {
+		switch verdict.CodeOf(v.Err()) {
+		case verdict.SessionExpired, verdict.StaleSeq, verdict.SessionInvalid:
+			// The group rejects the session, for example because clocks differ too
+			// much.
+			*cmd.session, cmd.encoded = onceSession{}, nil
+			if cmd.unsure {
+				return unknownResult(d.last), true
+			}
+			return resp.Value{}, false
+		}
+	}
+	switch verdict.Of(v) {
+	case verdict.Decided:
+		return v, true
+	case verdict.Refused:
+		return v, !cmd.unsure
+	case verdict.Again:
+		// The member may have executed later commands of the client, so an overloaded
+		// one is not repeated.
+		return v, !cmd.unsure && string(v.Str) == Overloaded
+	case verdict.Elsewhere:
+		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
+	case verdict.Unknown:
+		cmd.unsure = cmd.unsure || cmd.Write
+	}
+	return resp.Value{}, false
+}

@@ -1,0 +1,97 @@
+package route
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strconv"
+	"sync"
+	"time"
+
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// leadersInterval is the time between two queries for the leaders of the other groups.
+const leadersInterval = 500 * time.Millisecond
+
+// findLeaders asks all other groups for their leaders, in parallel.
+func (rt *Router) findLeaders(ctx context.Context) {
+	v := rt.View()
+	if v.Placed == nil {
+		return
+	}
+	var asking sync.WaitGroup
+	for _, g := range v.Placed.Groups {
+		if g.ID == v.group {
+			continue
+		}
+		asking.Go(func() {
+			reply, err := rt.queryLinks.ask(ctx, g.Servers, [][]byte{[]byte("DISKV.SETTLED")})
+			old, leader := v.Leaders[g.ID], ""
+			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
+				if leader = r.Leader; old != "" && old != leader {
+					rt.abandonLater(old)
+				}
+			}
+			if leader != old {
+				_ = rt.node.Do(func(*replica.Replica) { rt.setLeader(g.ID, leader) })
+			}
+		})
+	}
+	asking.Wait()
+}
+
+// setLeader publishes the leader of another group. An empty address means unknown.
+func (rt *Router) setLeader(group shard.GroupID, addr string) {
+	next, leaders := *rt.View(), make(map[shard.GroupID]string)
+	maps.Copy(leaders, next.Leaders)
+	leaders[group], next.Leaders = addr, leaders
+	rt.replace(next)
+}
+
+// servesTimeout bounds the query in serves, because a client waits for the answer.
+const servesTimeout = 200 * time.Millisecond
+
+// serves reports whether the member at addr leads a group and serves a shard.
+func (rt *Router) serves(addr string, group shard.GroupID, id shard.ID) bool {
+	ctx, cancel := context.WithTimeout(rt.ctx, servesTimeout)
+	defer cancel()
+	v, err := rt.queryLinks.call(ctx, addr, [][]byte{[]byte("DISKV.SETTLED"), strconv.AppendUint(nil, uint64(id), 10)})
+	r, served, ok := migrate.ReadReport(v)
+	return err == nil && ok && r.Group == group && r.Leads && len(served) > 0 && served[0].Int != 0
+}
+
+// leaderTimeout limits the wait for the leader in a follower's /readyz.
+const leaderTimeout = time.Second
+
+// AskLeader returns an error unless the other member confirms its leadership. A
+// follower otherwise notices a dead leader only after an election timeout.
+func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	link := newOutbound(1 << 20)
+	defer link.close()
+	role, err := link.call(ctx, rt.PeerAddr(leader), [][]byte{[]byte("ROLE")})
+	switch {
+	case err != nil:
+		return fmt.Errorf("the leader, member %d, does not answer: %w", leader, err)
+	case role.Err() != nil: // the leader answers, for example with "too many clients"
+	case len(role.Elems) == 0 || string(role.Elems[0].Str) != "master":
+		return fmt.Errorf("member %d does not lead any more, and an election is under way", leader)
+	}
+	return nil
+}
+
+// timeToAnswer is the time that a deposed leader gets to answer.
+const timeToAnswer = 500 * time.Millisecond
+
+// abandonLater closes the connections to a deposed leader after some time for answers.
+// The old leader may be paused or partitioned.
+func (rt *Router) abandonLater(addr string) {
+	if rt.opts.Forward {
+		time.AfterFunc(timeToAnswer, func() { rt.forwardLinks.abandon(addr) })
+	}
+}

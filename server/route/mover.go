@@ -1,0 +1,147 @@
+package route
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// shardMover drives a [migrate.Mover]. Only the event loop calls its methods.
+type shardMover struct {
+	errands
+	mover *migrate.Mover
+
+	store   *kv.Store // source of state
+	version uint64    // version of state
+	state   kv.Handover
+	shown   bool // the published view matches state
+	problem string
+	saidAt  time.Duration // time of the last report of problem
+}
+
+func newShardMover(rt *Router) *shardMover {
+	m := &shardMover{mover: migrate.New(migrate.Options{Group: shard.GroupID(rt.opts.Group)})}
+	m.errands = errands{router: rt, due: true, answered: m.mover.Answered}
+	return m
+}
+
+// movedShards is the token of the mover's proposals. The group's state shows their effect.
+type movedShards struct{}
+
+// observe updates state if it has changed.
+func (m *shardMover) observe(store *kv.Store) {
+	if v := store.HandoverVersion(); m.version != v || m.store != store {
+		m.state, m.store, m.version = store.Handover(), store, v
+		m.shown, m.due = false, true
+		m.router.cut.Store(nil)
+	}
+}
+
+// step runs the mover with the current state of the group.
+func (m *shardMover) step(r *replica.Replica, now time.Duration) {
+	m.observe(node.StoreOf(r))
+	if !m.begins(now) {
+		return
+	}
+	_, _, leading := r.Leader()
+	used, limit := r.Memory()
+	m.mover.Full(limit != 0 && used > limit)
+	out := m.mover.Step(now, leading, uint64(r.Identity().Cluster), m.state)
+	m.report(now)
+	for _, req := range out.Requests {
+		m.carry(req)
+	}
+	for _, command := range out.Propose {
+		r.Propose(movedShards{}, command)
+	}
+}
+
+func (m *shardMover) report(now time.Duration) {
+	problem := m.mover.Problem()
+	if problem == m.problem && (problem == "" || now < m.saidAt+problemInterval) {
+		return
+	}
+	m.problem, m.saidAt = problem, now
+	if problem != "" {
+		m.router.node.Logger().Warn(problem)
+	}
+}
+
+// problemInterval is the time between two reports of a lasting problem.
+const problemInterval = 10 * time.Second
+
+// describe adds the place of the shards to a view if the state has changed.
+func (m *shardMover) describe(store *kv.Store, v *View) {
+	if m.observe(store); m.shown {
+		return
+	}
+	m.shown, v.Placed, v.shards = true, m.placed(), new([shard.Count]kv.ShardState)
+	for id := range shard.ID(shard.Count) {
+		v.shards[id] = store.ShardState(id)
+	}
+}
+
+// placed returns the config with each moving shard at the group that serves it. A
+// leaving shard is here, and an awaited shard is at its giver. A kept shard is at the
+// group that has requested it. These groups may have left the config.
+func (m *shardMover) placed() *shard.Config {
+	h := &m.state
+	if h.Config == nil || len(h.Incoming) == 0 && len(h.Outgoing) == 0 {
+		return h.Config
+	}
+	c := &shard.Config{Num: h.Config.Num, Owner: h.Config.Owner, Groups: slices.Clone(h.Config.Groups)}
+	add := func(g shard.Group) {
+		i, ok := slices.BinarySearchFunc(c.Groups, g.ID, func(g shard.Group, id shard.GroupID) int { return cmp.Compare(g.ID, id) })
+		if !ok {
+			c.Groups = slices.Insert(c.Groups, i, g)
+		}
+	}
+	if slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool { return d.Waiting > 0 }) {
+		add(m.router.OwnGroup())
+	}
+	for _, in := range h.Incoming {
+		add(in.From)
+	}
+	for id, to := range m.store.Kept {
+		if m.store.ShardState(id) == kv.Elsewhere {
+			add(to)
+			c.Owner[id] = to.ID
+		}
+	}
+	for id := range shard.ID(shard.Count) {
+		switch m.store.ShardState(id) {
+		case kv.Leaving:
+			c.Owner[id] = h.Group
+		case kv.Awaited:
+			c.Owner[id] = m.store.AwaitedFrom(id)
+		case kv.Held, kv.Served, kv.Elsewhere:
+		}
+	}
+	return c
+}
+
+// Report describes the progress of a sharded group, and tells whether it serves a shard.
+func (rt *Router) Report(id shard.ID) (report migrate.Report, serves bool, err error) {
+	var h kv.Handover
+	if err := rt.node.Do(func(r *replica.Replica) { h = node.StoreOf(r).Handover() }); err != nil {
+		return report, false, err
+	}
+	v := rt.View()
+	report = migrate.Report{
+		Group: h.Group, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Leads: v.Leading,
+		Incarnation: rt.node.Dir().Cluster(), Detached: h.Detached,
+	}
+	if v.Known {
+		report.Leader = v.LeaderAddr
+	}
+	if h.Config != nil {
+		report.Config = h.Config.Num
+	}
+	return report, v.shards != nil && v.shards[id].Serves(), nil
+}

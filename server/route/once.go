@@ -1,0 +1,177 @@
+package route
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/node"
+)
+
+// onceSession is an exactly-once session in which a member forwards writes, one at a time.
+type onceSession struct {
+	id   kv.SessionID // zero: not started
+	born time.Time    // at or before the start of the session, by this member's clock
+	seq  uint64       // number of its last write
+}
+
+// onceSessions is the pool of a member's sessions. The group keeps the reply to the
+// last write of each session until the next write. So the pool also bounds the kept
+// replies.
+type onceSessions struct {
+	room chan struct{} // holds one element for each session in use
+
+	mu   sync.Mutex
+	idle []*onceSession // the last one is taken first
+}
+
+const (
+	// maxOnceSessions is the maximum number of writes that a member forwards at the
+	// same time.
+	maxOnceSessions = 4096
+	// maxSessionAge is the age at which a session takes no further write. The group
+	// forgets a session after an hour.
+	maxSessionAge = 20 * time.Minute
+)
+
+func newOnceSessions() *onceSessions {
+	return &onceSessions{room: make(chan struct{}, maxOnceSessions)}
+}
+
+// take returns up to n free sessions. With patient it waits for the first one until
+// stop is closed. A caller that holds a session must not wait for another.
+func (p *onceSessions) take(n int, patient bool, stop <-chan struct{}) []*onceSession {
+	free := 0
+	if patient {
+		select {
+		case p.room <- struct{}{}:
+			free++
+		case <-stop:
+		}
+	}
+	for full := false; free < n && !full; {
+		select {
+		case p.room <- struct{}{}:
+			free++
+		default:
+			full = true
+		}
+	}
+	taken := make([]*onceSession, 0, free)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for range free {
+		s := &onceSession{}
+		if last := len(p.idle) - 1; last >= 0 {
+			s, p.idle[last] = p.idle[last], nil
+			p.idle = p.idle[:last]
+		}
+		if time.Since(s.born) > maxSessionAge {
+			*s = onceSession{}
+		}
+		taken = append(taken, s)
+	}
+	return taken
+}
+
+// put returns a session after the final answer to its write.
+func (p *onceSessions) put(s *onceSession) {
+	p.mu.Lock()
+	p.idle = append(p.idle, s)
+	p.mu.Unlock()
+	<-p.room
+}
+
+// release returns the sessions of commands that will not be sent again.
+func (d *delivery) release(cmds []forwardedCommand) {
+	for i := range cmds {
+		if s := cmds[i].session; s != nil {
+			cmds[i].session = nil
+			d.router.sessions.put(s)
+		}
+	}
+}
+
+// number gives every write a session and a sequence number, and encodes the commands.
+// If sessions run out, it returns only the first commands.
+func (d *delivery) number(ctx context.Context, addr string, cmds []forwardedCommand) ([]forwardedCommand, error) {
+	missing := 0
+	for i := range cmds {
+		if cmds[i].lacksSession() {
+			missing++
+		}
+	}
+	var sessions []*onceSession
+	if missing > 0 {
+		sessions = d.router.sessions.take(missing, cmds[0].lacksSession(), d.router.node.Done())
+	}
+	for i := range cmds {
+		if !cmds[i].lacksSession() {
+			continue
+		}
+		if len(sessions) == 0 {
+			cmds = cmds[:i]
+			break
+		}
+		cmds[i].session, sessions = sessions[0], sessions[1:]
+	}
+	if len(cmds) == 0 {
+		return nil, node.ErrStopped
+	}
+	if err := d.begin(ctx, addr, cmds); err != nil {
+		return nil, err
+	}
+	for i := range cmds {
+		cmds[i].encode()
+	}
+	return cmds, nil
+}
+
+// begin starts all new sessions.
+func (d *delivery) begin(ctx context.Context, addr string, cmds []forwardedCommand) error {
+	var fresh []*onceSession
+	for i := range cmds {
+		if s := cmds[i].session; s != nil && !s.id.IsValid() {
+			fresh = append(fresh, s)
+		}
+	}
+	if len(fresh) == 0 {
+		return nil
+	}
+	born := time.Now()
+	ids, err := d.router.forwardLinks.exchange(ctx, addr, slices.Repeat([][]byte{newSession}, len(fresh)))
+	for i, v := range ids {
+		id, invalid := kv.ParseSessionID(v.Str)
+		if invalid != nil {
+			d.hint, _ = movedTo(resp.ErrorReply(v.Str))
+			return fmt.Errorf("%s begins no session: %s", addr, v.Str)
+		}
+		*fresh[i] = onceSession{id: id, born: born}
+	}
+	return err
+}
+
+var newSession = resp.AppendCommand(nil, []byte("DISKV.SESSION"))
+
+// lacksSession reports whether the command is a write that still needs a session.
+func (f *forwardedCommand) lacksSession() bool {
+	return f.Write && f.session == nil && !f.Command.Session.IsValid()
+}
+
+// encode encodes the command once, for all attempts.
+func (f *forwardedCommand) encode() {
+	if f.encoded != nil {
+		return
+	}
+	p := *f.Prepared
+	if s := f.session; s != nil {
+		s.seq++
+		p.Command.Session, p.Command.Seq = s.id, s.seq
+	}
+
+	f.encoded = resp.AppendCommand(nil, p.Words()...)
+}

@@ -1,0 +1,320 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"diskv/internal/resp"
+	"diskv/server/node"
+	"diskv/server/transport"
+)
+
+// outbound sends commands to other nodes as their client. It keeps connections for
+// later commands to the same address. It never repeats a command with an unknown
+// outcome; a caller may do so if that is safe.
+type outbound struct {
+	maxReply int64
+	silence  time.Duration // longest silence of a node that owes a reply; 0: unlimited
+	maxIdle  int           // most idle connections to one address
+	greeting [][][]byte    // first commands on each connection
+
+	mu     sync.Mutex
+	open   map[*link]struct{} // all connections
+	idle   map[string][]*link // unused connections by address
+	good   map[string]string  // the address that last answered, by list of servers
+	closed bool
+}
+
+// link is a connection to a node, for one command at a time.
+type link struct {
+	addr    string
+	conn    net.Conn
+	in      *resp.ReplyReader
+	silence time.Duration   // see outbound
+	ctx     context.Context //nolint:containedctx // of the current command
+}
+
+// Read renews the deadline for each piece of a reply. So a large reply may arrive
+// slowly, and a dead node is still detected.
+func (l *link) Read(b []byte) (int, error) {
+	if l.silence > 0 {
+		if err := l.conn.SetReadDeadline(time.Now().Add(l.silence)); err != nil {
+			return 0, err
+		}
+		if l.ctx.Err() != nil { // the deadline of ctx may have passed before this one was set
+			return 0, context.Cause(l.ctx)
+		}
+	}
+	return l.conn.Read(b)
+}
+
+const (
+	// maxIdleLinks is the default of outbound.maxIdle.
+	maxIdleLinks = 4
+	// dialTimeout limits the time in which a node must accept a connection.
+	dialTimeout = time.Second
+	// maxHops is the maximum number of MOVED redirects that a command follows.
+	maxHops = 3
+)
+
+func newOutbound(maxReply int64) *outbound {
+	return &outbound{
+		maxReply: maxReply, maxIdle: maxIdleLinks,
+		open: make(map[*link]struct{}), idle: make(map[string][]*link), good: make(map[string]string),
+	}
+}
+
+// link returns an unused connection, or a new one.
+func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
+	o.mu.Lock()
+	if o.closed {
+		o.mu.Unlock()
+		return nil, node.ErrStopped
+	}
+	if n := len(o.idle[addr]); n > 0 {
+		l := o.idle[addr][n-1]
+		o.idle[addr] = o.idle[addr][:n-1]
+		o.mu.Unlock()
+		return l, nil
+	}
+	o.mu.Unlock()
+	network, address, err := transport.ParseAddress(addr)
+	if err != nil {
+		return nil, err
+	}
+	dialer := net.Dialer{Timeout: dialTimeout}
+	conn, err := dialer.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	l := &link{addr: addr, conn: conn, silence: o.silence}
+	l.in = resp.NewReplyReader(l, resp.ReplyOptions{MaxReply: o.maxReply})
+	o.mu.Lock()
+	o.open[l] = struct{}{}
+	stopped := o.closed
+	o.mu.Unlock()
+	if stopped {
+		o.drop(l)
+		return nil, node.ErrStopped
+	}
+	for _, args := range o.greeting {
+		v, err := l.roundTrip(ctx, [][]byte{resp.AppendCommand(nil, args...)})
+		if err == nil {
+			err = v[0].Err()
+		}
+		if err != nil {
+			o.drop(l)
+			return nil, fmt.Errorf("%s does not speak diskv: %w", addr, err)
+		}
+	}
+	return l, nil
+}
+
+// put keeps a connection for later commands.
+func (o *outbound) put(addr string, l *link) {
+	o.mu.Lock()
+	keep := !o.closed && len(o.idle[addr]) < o.maxIdle
+	if keep {
+		o.idle[addr] = append(o.idle[addr], l)
+	}
+	o.mu.Unlock()
+	if !keep {
+		o.drop(l)
+	}
+}
+
+// drop closes a connection.
+func (o *outbound) drop(l *link) {
+	o.mu.Lock()
+	delete(o.open, l)
+	o.mu.Unlock()
+	_ = l.conn.Close()
+}
+
+// abandon closes the connections to an address. Current calls there fail.
+func (o *outbound) abandon(addr string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for l := range o.open {
+		if l.addr == addr {
+			_ = l.conn.Close()
+		}
+	}
+}
+
+// close closes all connections. Current calls fail.
+func (o *outbound) close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.closed = true
+	for l := range o.open {
+		_ = l.conn.Close()
+	}
+	o.idle = nil
+}
+
+// call sends one command to an address and returns the reply, which may be an error
+// reply. After an error of call, the outcome of the command is unknown. Only errNotSent
+// means that the command was not sent.
+func (o *outbound) call(ctx context.Context, addr string, args [][]byte) (resp.Value, error) {
+	replies, err := o.exchange(ctx, addr, [][]byte{resp.AppendCommand(nil, args...)})
+	if err != nil {
+		return resp.Value{}, err
+	}
+	return replies[0], nil
+}
+
+// exchange is like call for several encoded commands that are sent together. With an
+// error it also returns the replies that have arrived.
+func (o *outbound) exchange(ctx context.Context, addr string, cmds [][]byte) ([]resp.Value, error) {
+	for {
+		l, err := o.link(ctx, addr)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", errNotSent, err)
+		}
+		if l.in.Buffered() > 0 || l.dead() {
+			o.drop(l) // the other side closed it while it was idle
+			continue
+		}
+		replies, err := l.roundTrip(ctx, cmds)
+		if err != nil {
+			o.drop(l)
+			return replies, fmt.Errorf("%s: %w", addr, err)
+		}
+		o.put(addr, l)
+		return replies, nil
+	}
+}
+
+// errNotSent marks the error of a command that was not sent.
+var errNotSent = errors.New("cannot be reached")
+
+// roundTrip sends commands and reads their replies. After an error, or after the end of
+// ctx, the connection is unusable.
+func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, error) {
+	l.ctx = ctx
+	if err := l.conn.SetDeadline(time.Time{}); err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = l.conn.SetDeadline(time.Now()) })
+	defer stop()
+	buffers := net.Buffers(slices.Clone(cmds))
+	if _, err := buffers.WriteTo(l.conn); err != nil {
+		return nil, err
+	}
+	replies := make([]resp.Value, 0, len(cmds))
+	for range cmds {
+		v, err := l.in.ReadReply()
+		if err != nil {
+			return replies, err
+		}
+		replies = append(replies, v)
+	}
+	if !stop() {
+		return replies, context.Cause(ctx) // the deadline may be set at any moment
+	}
+	return replies, nil
+}
+
+// dead reports whether the other side has closed an unused connection, or has sent
+// unexpected bytes.
+func (l *link) dead() bool {
+	sc, ok := l.conn.(syscall.Conn)
+	if !ok {
+		return true
+	}
+	raw, err := sc.SyscallConn()
+	if err != nil {
+		return true
+	}
+	alive := false
+	err = raw.Read(func(fd uintptr) bool {
+		var b [1]byte
+		_, _, err := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
+		alive = errors.Is(err, unix.EAGAIN)
+		return true // never wait
+	})
+	return err != nil || !alive
+}
+
+// ask sends a query to a group. Any member may answer it, and it is safe to repeat. ask
+// tries one member after the other, and follows MOVED, until a member answers.
+// Otherwise it returns the last refusal. It asks no member twice.
+func (o *outbound) ask(ctx context.Context, servers []string, args [][]byte) (resp.Value, error) {
+	group := strings.Join(servers, ",")
+	o.mu.Lock()
+	first := o.good[group]
+	o.mu.Unlock()
+	queue := slices.Clone(servers)
+	if first != "" {
+		queue = slices.Insert(queue, 0, first)
+	}
+	asked := make(map[string]bool)
+	var refusal resp.Value
+	err := errors.New("no address is known")
+	for hops := 0; len(queue) > 0; {
+		addr := queue[0]
+		queue = queue[1:]
+		if asked[addr] {
+			continue
+		}
+		asked[addr] = true
+		v, failure := o.call(ctx, addr, args)
+		if failure != nil {
+			o.forget(group, addr)
+			if refusal.Kind == 0 {
+				err = failure
+			}
+			continue
+		}
+		var reply resp.ErrorReply
+		if !errors.As(v.Err(), &reply) {
+			o.remember(group, addr)
+			return v, nil
+		}
+		to, moved := movedTo(reply)
+		if moved && hops < maxHops {
+			hops++
+			queue = slices.Insert(queue, 0, to)
+		}
+		if !moved || refusal.Kind == 0 { // another refusal says more than MOVED
+			refusal, err = v, nil
+		}
+	}
+	return refusal, err
+}
+
+// remember makes the next query to a group begin at this address.
+func (o *outbound) remember(group, addr string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.good[group] = addr
+}
+
+// forget makes the next query to a group begin elsewhere, because this address did not
+// answer.
+func (o *outbound) forget(group, addr string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.good[group] == addr {
+		delete(o.good, group)
+	}
+}
+
+// movedTo returns the address in a MOVED error.
+func movedTo(reply resp.ErrorReply) (string, bool) {
+	words := strings.Fields(string(reply))
+	if len(words) != 3 || words[0] != "MOVED" || words[2] == "" {
+		return "", false
+	}
+	return words[2], true
+}

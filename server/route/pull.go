@@ -1,0 +1,101 @@
+package route
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// Pull appends the next chunk, or a part of it, of the shards that a config moves from
+// this group to another. The refusal is empty, or an error reply.
+//
+// A frozen batch never changes, so any member that has it may answer, even for
+// different parts. Only the leader freezes a batch.
+func (rt *Router) Pull(dst []byte, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+	batch, err := kv.CursorBatch(cursor)
+	if err != nil {
+		return dst, "ERR " + err.Error()
+	}
+	var frozen *kv.Outgoing
+	var found, waits, leading, applied bool
+	for deadline := time.Now().Add(pullWait); ; {
+		shown := rt.View()
+		if rt.node.Do(func(r *replica.Replica) {
+			store := node.StoreOf(r)
+			if frozen, found = store.Outgoing(config, to, batch); found {
+				waits = false
+				return
+			}
+			h := store.Handover()
+			applied = h.Config != nil && h.Config.Num >= config
+			waits = slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
+				return d.Config == config && d.To.ID == to && d.Waiting > 0
+			})
+			if _, _, leading = r.Leader(); waits && leading {
+				m := rt.mover
+				m.mover.Wanted(config, to, batch)
+				m.due = true
+			}
+		}) != nil {
+			return dst, "CLUSTERDOWN " + node.ErrStopped.Error()
+		}
+		// After the freeze, no group serves the batch until it is fetched. So the
+		// request waits here instead of being repeated later.
+		if !waits || !leading || !rt.awaitChange(shown, deadline) {
+			break
+		}
+	}
+	switch v := rt.View(); {
+	case waits && v.following:
+		return dst, "MOVED 0 " + v.LeaderAddr // the leader freezes it
+	case waits:
+		return dst, migrate.CodeNotYet + " the batch is not frozen here yet"
+	case found:
+		chunk, err := rt.chunk(frozen, cursor, int(min(limit, kv.MaxChunk)))
+		if err == nil {
+			out, err = migrate.AppendPart(dst, chunk, offset, maxPart)
+		}
+		if err != nil {
+			return dst, migrate.Gone(v.group) // the cursor belongs to another incarnation of this group
+		}
+		return out, ""
+	case applied:
+		return dst, migrate.Gone(v.group)
+	default:
+		return dst, fmt.Sprintf("%s config %d has not been applied here", migrate.CodeNotYet, config)
+	}
+}
+
+// pullWait is the time that a request waits for a batch to be frozen. It is shorter
+// than maxSilence.
+const pullWait = time.Second
+
+// maxPart is the maximum number of bytes of a chunk in one reply. Only a chunk with a
+// large value is longer.
+const maxPart = 1 << 20
+
+type cutChunk struct {
+	of     *kv.Outgoing
+	cursor string
+	limit  int
+	chunk  []byte
+}
+
+// chunk returns a chunk of a frozen batch. The node keeps a large chunk for requests of
+// its other parts, until the next step of the migration.
+func (rt *Router) chunk(of *kv.Outgoing, cursor []byte, limit int) ([]byte, error) {
+	if last := rt.cut.Load(); last != nil && last.of == of && last.cursor == string(cursor) && last.limit == limit {
+		return last.chunk, nil
+	}
+	chunk, err := of.Chunk(cursor, limit)
+	if err == nil && len(chunk) > maxPart {
+		rt.cut.Store(&cutChunk{of: of, cursor: string(cursor), limit: limit, chunk: chunk})
+	}
+	return chunk, err
+}

@@ -1,0 +1,177 @@
+// Package route knows the member that must execute a command, and talks to other members
+// as their client.
+//
+// The event loop publishes an immutable [View] of the leaders and the shards. Every
+// decision about a command reads one view, once. The [Router] also forwards commands, and
+// carries the requests of shard migrations and of upgrades between groups.
+package route
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/node"
+	"diskv/shard"
+)
+
+// Router publishes the views of one member.
+type Router struct {
+	node *node.Node
+	opts *config.Options
+	addr string
+	view atomic.Pointer[View]
+
+	forwardLinks *outbound
+	errandLinks  *outbound // for migrations
+	queryLinks   *outbound // for short questions
+	sessions     *onceSessions
+	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
+
+	// Used by the loop only.
+	mover  *shardMover // only in a sharded group
+	census *census     // only in a shardmaster
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelCauseFunc
+	tasks  sync.WaitGroup
+}
+
+// New returns the router of a member that listens on addr.
+func New(n *node.Node, addr string) *Router {
+	rt := &Router{
+		node: n, opts: n.Options(), addr: addr, sessions: newOnceSessions(),
+		forwardLinks: newForwardLinks(), errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
+	}
+	rt.errandLinks.silence = maxSilence
+	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
+	rt.view.Store(&View{
+		Leadership: Leadership{Why: "the member is starting"}, Level: release.First,
+		group: shard.GroupID(rt.opts.Group), changed: make(chan struct{}),
+	})
+	switch rt.opts.Service {
+	case paxos.ServicePlain:
+	case paxos.ServiceSharded:
+		rt.mover = newShardMover(rt)
+	case paxos.ServiceShardmaster:
+		rt.census = newCensus(rt)
+	}
+	return rt
+}
+
+// Start begins to follow the other groups of a cluster.
+func (rt *Router) Start() {
+	if rt.opts.Service != paxos.ServicePlain {
+		rt.every(leadersInterval, rt.findLeaders)
+		rt.every(levelInterval, rt.followLevel)
+	}
+}
+
+// every runs a task regularly until Close. Each run has queryTimeout for its questions.
+func (rt *Router) every(interval time.Duration, task func(context.Context)) {
+	rt.tasks.Go(func() {
+		for tick := time.Tick(interval); rt.ctx.Err() == nil; {
+			ctx, cancel := context.WithTimeout(rt.ctx, queryTimeout)
+			task(ctx)
+			cancel()
+			select {
+			case <-tick:
+			case <-rt.ctx.Done():
+			}
+		}
+	})
+}
+
+const queryTimeout = 2 * time.Second
+
+// Close ends all requests to other members. The event loop must not be running.
+func (rt *Router) Close() {
+	rt.cancel(node.ErrStopped)
+	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks} {
+		links.close()
+	}
+	rt.tasks.Wait()
+}
+
+// Addr returns the address on which this member listens.
+func (rt *Router) Addr() string { return rt.addr }
+
+// PeerAddr returns the address of a member of this group.
+func (rt *Router) PeerAddr(id paxos.ReplicaID) string { return rt.OwnGroup().Servers[id] }
+
+// OwnGroup returns this group with the addresses of its members.
+func (rt *Router) OwnGroup() shard.Group {
+	g := shard.Group{ID: shard.GroupID(rt.opts.Group), Servers: rt.opts.Peers}
+	if rt.opts.Single() {
+		g.Servers = []string{rt.addr} // the system may have chosen the port
+	}
+	return g
+}
+
+// View returns the current view.
+func (rt *Router) View() *View { return rt.view.Load() }
+
+// Step advances the migrations of shards. The event loop calls it.
+func (rt *Router) Step(r *replica.Replica, now time.Duration) {
+	if rt.mover != nil {
+		rt.mover.step(r, now)
+	}
+	if rt.census != nil {
+		rt.census.step(r, now)
+	}
+}
+
+// Publish replaces the view if the replica has changed. The event loop calls it.
+func (rt *Router) Publish(r *replica.Replica) {
+	old := rt.View()
+	next := *old
+	next.Level = r.Level()
+	_, next.Why = r.Ready()
+	var leader paxos.ReplicaID
+	if leader, next.Known, next.Leading = r.Leader(); next.Known {
+		next.Leader, next.HadLeader = leader, true
+	}
+	if rt.mover != nil {
+		rt.mover.describe(node.StoreOf(r), &next)
+	}
+	if rt.census != nil {
+		next.Placed = node.ConfigsOf(r).Newest()
+	}
+	if next.Leadership == old.Leadership && next.Level == old.Level && next.Placed == old.Placed && next.shards == old.shards {
+		return
+	}
+	next.LeaderAddr = rt.PeerAddr(next.Leader)
+	if next.Placed != nil { // the config has precedence over --peers
+		if g, ok := next.Placed.Group(next.group); ok && len(g.Servers) == len(rt.opts.Peers) {
+			next.LeaderAddr = g.Servers[next.Leader]
+		}
+	}
+	next.following = next.Known && int(next.Leader) != rt.opts.Index
+	if old.HadLeader && old.Leader != next.Leader && int(old.Leader) != rt.opts.Index {
+		rt.abandonLater(old.LeaderAddr)
+	}
+	rt.replace(next)
+}
+
+// replace publishes a view. Only the event loop calls it.
+func (rt *Router) replace(next View) {
+	next.changed = make(chan struct{})
+	close(rt.view.Swap(&next).changed)
+}
+
+// awaitChange waits for the view after v, until the deadline. It returns false after the
+// deadline or the end of the node.
+func (rt *Router) awaitChange(v *View, deadline time.Time) bool {
+	select {
+	case <-v.changed:
+		return true
+	case <-time.After(time.Until(deadline)):
+	case <-rt.node.Done():
+	}
+	return false
+}

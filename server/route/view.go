@@ -1,0 +1,122 @@
+package route
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// View shows the leaders and the place of every shard at one moment, as far as this
+// member knows. It never changes.
+type View struct {
+	Leadership
+	LeaderAddr string        // address of Leader for clients
+	Level      release.Level // feature level of the group
+	// Placed is the newest config, with each moving shard at the group that serves it.
+	// It is nil without a config.
+	Placed *shard.Config
+	// Leaders has the addresses of the last known leaders of the other groups.
+	Leaders map[shard.GroupID]string
+
+	group     shard.GroupID
+	following bool                        // another member is known to lead
+	shards    *[shard.Count]kv.ShardState // only in a sharded group
+	changed   chan struct{}               // closed when a newer view replaces this one
+}
+
+// Leadership names the leader of this member's group.
+type Leadership struct {
+	Leading   bool // this member executes commands
+	Known     bool // Leader leads now
+	HadLeader bool // Leader leads now, or was the last one to lead
+	Leader    paxos.ReplicaID
+	Why       string // reason why this member is not ready
+}
+
+// Destination is the place where a command must be executed. It has exactly one of Here,
+// Addr and Refusal.
+type Destination struct {
+	Here    bool
+	Addr    string // address of another member or group
+	Refusal string // error reply; no place is known
+
+	Applied  bool // with Addr: this member has the data, and may answer a stale read
+	Soon     bool // the refusal is temporary, and a forwarding member waits
+	Arriving bool // the shard is on its way here, and [Router.Await] waits for it
+}
+
+// Locate returns the destination of a command.
+func (v *View) Locate(p *kv.Prepared) Destination {
+	state := kv.Served
+	if p.Keyed && v.shards != nil {
+		state = v.shards[p.Shard]
+	}
+	switch {
+	case state.Serves():
+		d := v.leader()
+		d.Applied = v.following && v.Why == ""
+		return d
+	case v.Placed == nil:
+		return Destination{Refusal: "CLUSTERDOWN " + migrate.NoConfig(v.group)}
+	case state == kv.Held:
+		return Destination{Refusal: "CLUSTERDOWN this group serves nothing until the shardmasters confirm its shards"}
+	case state == kv.Awaited && v.Leading:
+		return Destination{Refusal: fmt.Sprintf("TRYAGAIN shard %d is on its way to this group", p.Shard), Soon: true, Arriving: true}
+	case state == kv.Awaited:
+		return v.leader() // the leader knows more
+	}
+	if g, ok := v.Placed.Group(v.Placed.Owner[p.Shard]); ok {
+		return Destination{Addr: cmp.Or(v.Leaders[g.ID], g.Servers[0])}
+	}
+	return Destination{Refusal: fmt.Sprintf("CLUSTERDOWN Hash slot not served: no group has shard %d in config %d", p.Shard, v.Placed.Num)}
+}
+
+// leader returns the destination of a command for this group.
+func (v *View) leader() Destination {
+	switch {
+	case v.Leading:
+		return Destination{Here: true}
+	case v.following:
+		return Destination{Addr: v.LeaderAddr}
+	default:
+		return Destination{Refusal: "CLUSTERDOWN " + cmp.Or(v.Why, "no leader: an election is under way"), Soon: true}
+	}
+}
+
+// shardWait is the longest time that a command waits for a moving shard. Most moves
+// take less. Clients retry after TRYAGAIN only a few times, or not at all.
+const shardWait = time.Second
+
+// askGiverAfter is the delay before the first question whether the giver still serves
+// an awaited shard. A batch of shards takes about as long. The delay doubles before
+// each further question.
+const askGiverAfter = 20 * time.Millisecond
+
+// Await is like [View.Locate], but waits for a limited time for an arriving shard. Most
+// shards of a large migration arrive late. So the destination is the group that gives the
+// shard, as long as that group still serves it.
+func (rt *Router) Await(p *kv.Prepared) Destination {
+	begun := time.Now()
+	for ask := askGiverAfter; ; {
+		v := rt.View()
+		d := v.Locate(p)
+		switch {
+		case !d.Arriving:
+			return d
+		case rt.awaitChange(v, begun.Add(min(ask, shardWait))):
+			continue
+		case ask >= shardWait || time.Since(begun) >= shardWait:
+			return d
+		}
+		if giver := v.Placed.Owner[p.Shard]; rt.serves(v.Leaders[giver], giver, p.Shard) {
+			return Destination{Addr: v.Leaders[giver]}
+		}
+		ask = 2*ask + askGiverAfter
+	}
+}

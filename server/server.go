@@ -1,0 +1,137 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/monitor"
+	"diskv/server/node"
+	"diskv/server/redis"
+	"diskv/server/route"
+)
+
+// Options configure a member.
+type Options = config.Options
+
+// Node is one member in this process, with its directory, its peers and its clients.
+type Node struct {
+	opts     Options
+	metrics  *monitor.Metrics
+	node     *node.Node
+	listener net.Listener
+	http     net.Listener // nil without --http
+	router   *route.Router
+	redis    *redis.Server
+}
+
+// Open locks and checks the directory, loads its data and opens the listening sockets.
+// Every error names the faulty option or file.
+func Open(o Options) (*Node, error) {
+	err := o.Complete()
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{opts: o, metrics: monitor.NewMetrics(redis.Commands(&o), o.SlowSync)}
+	if n.node, err = node.Open(&n.opts, n.metrics.ObserveSync); err != nil {
+		return nil, err
+	}
+	if err := n.connect(); err != nil {
+		n.Close()
+		return nil, err
+	}
+	return n, nil
+}
+
+// connect opens the sockets and creates the parts above the event loop.
+func (n *Node) connect() (err error) {
+	if n.listener, err = listen(n.opts.Listen); err != nil {
+		return err
+	}
+	if n.opts.HTTP != "" {
+		if n.http, err = net.Listen("tcp", n.opts.HTTP); err != nil {
+			return listenError("--http", err)
+		}
+	}
+	n.router = route.New(n.node, n.Addr())
+	n.redis, err = redis.New(n.node, n.router, n.metrics)
+	return err
+}
+
+// Close releases a node that was opened but will not run.
+func (n *Node) Close() { _ = n.close() }
+
+// close releases all parts, and returns the failure that ended the event loop, if any.
+func (n *Node) close() error {
+	for _, l := range []net.Listener{n.listener, n.http} {
+		if l != nil {
+			_ = l.Close()
+		}
+	}
+	if n.router != nil {
+		n.router.Close() // first, so that no client waits for another member
+	}
+	if n.redis != nil {
+		n.redis.Close()
+	}
+	return n.node.Close()
+}
+
+// Run serves with an opened node until ctx ends or the node fails. If the node loses its
+// disk, Run opens the same directory again, and the next node recovers its data from the
+// other members.
+func Run(ctx context.Context, n *Node) error {
+	for {
+		err := n.run(ctx)
+		if !errors.As(err, new(*node.LostDiskError)) {
+			return err
+		}
+		if n, err = Open(n.opts); err != nil {
+			return err
+		}
+	}
+}
+
+// run serves until ctx ends or the disk fails. When ctx ends, run transfers the
+// leadership, closes the log and returns nil.
+func (n *Node) run(ctx context.Context) error {
+	logger, id := n.node.Logger(), n.Recovered().Identity
+	logger.Info("serving", "listen", n.Addr(), "dir", n.node.Dir().Path(), "boot", id.Boot, "phase", id.Phase.String())
+	n.node.Start(node.Hooks{
+		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step, BeforeSend: n.router.Publish,
+		AfterOutput: n.redis.EndRound, Decided: n.metrics.ObserveDecided,
+	})
+	n.router.Start()
+	var serving sync.WaitGroup
+	serving.Go(n.acceptLoop)
+	serving.Go(func() { monitor.Run(n.node, n.router, n.metrics, n.http) })
+
+	select {
+	case <-ctx.Done():
+		logger.Info("stopping", "cause", context.Cause(ctx))
+		deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
+		n.node.TransferLeadership(deadline)
+		_ = n.listener.Close()
+		n.redis.Drain(deadline)
+		cancel()
+	case <-n.node.Done():
+	}
+	n.node.Stop()
+	_ = n.listener.Close()
+	serving.Wait()
+	if err := n.close(); err != nil {
+		return err
+	}
+	logger.Info("stopped")
+	return nil
+}
+
+// Status describes the member. It fails when the member is stopping.
+func (n *Node) Status() (node.Status, error) { return n.node.Status() }
+
+// Recovered returns the status that Open has restored from the directory. Call it
+// before Run.
+func (n *Node) Recovered() replica.Status { return n.node.Recovered() }
