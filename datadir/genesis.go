@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -143,7 +144,7 @@ func (d *Dir) replay(read func(bytes int)) (*replica.Replica, wal.Report, error)
 		return nil, wal.Report{}, fmt.Errorf("data directory %s: %w", d.o.Path, err)
 	}
 	replay := d.replayer(r, cfg.Snapshot.Slot)
-	report, err := wal.Scan(d.LogPath(), func(_ uint64, rec wal.Record, _ int64) error {
+	report, err := wal.Scan(vfs.OS, d.LogPath(), func(_ uint64, rec wal.Record, _ int64) error {
 		if read != nil {
 			read(len(rec.Payload))
 		}

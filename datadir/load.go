@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -142,7 +143,7 @@ func (d *Dir) openLog(r *replica.Replica, loaded paxos.Slot) (*wal.Log, error) {
 
 func (d *Dir) logOptions() wal.Options {
 	o := d.o.Log
-	o.Quarantine, o.Guard = d.quarantinePath(), d.Held
+	o.Quarantine, o.FS = d.quarantinePath(), guarded{vfs.OS, d}
 	return o
 }
 

@@ -94,7 +94,7 @@ func fill(f file, h Header, write func(add func(record []byte) error) error) (fo
 	return w.foot, f.sync()
 }
 
-var errAddLate = errors.New("add was called after the function that it was given to had returned")
+var errAddLate = errors.New("add was called after write returned")
 
 // writer packs records into blocks.
 type writer struct {

@@ -72,7 +72,7 @@ func TestEachCutIsFound(t *testing.T) {
 	}
 }
 
-func TestWhatIsResealedButImpossibleIsRefused(t *testing.T) {
+func TestImpossibleFieldsAreRefused(t *testing.T) {
 	le := binary.LittleEndian
 	front := headerFixedSize + crcSize
 	footAt := func(b []byte) []byte { return b[len(b)-footerSize:] }

@@ -116,7 +116,7 @@ func newest(d disk, dir string) (Info, bool, error) {
 // checkSlot compares the slot in the file with the slot in its name.
 func checkSlot(path string, info Info, slot uint64) error {
 	if info.Header.Slot != slot {
-		return &CorruptionError{File: path, Reason: fmt.Sprintf("the name is of slot %d, the contents are of slot %d", slot, info.Header.Slot)}
+		return &CorruptionError{File: path, Reason: fmt.Sprintf("the name has slot %d, the header has slot %d", slot, info.Header.Slot)}
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ var (
 	ErrTooLarge = errors.New("above the limit")
 	// ErrNotContiguous is the error of [Incoming.Write] for bytes that do not start at
 	// [Incoming.Offset].
-	ErrNotContiguous = errors.New("bytes do not follow what was received")
+	ErrNotContiguous = errors.New("the bytes do not follow the received ones")
 	// ErrIncomplete is the error of [Incoming.Finish] while bytes are missing.
 	ErrIncomplete = errors.New("transfer is not complete")
 	// ErrClosed is the error of methods called after Close.

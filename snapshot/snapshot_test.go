@@ -269,7 +269,7 @@ func TestNewest(t *testing.T) {
 	require.NoError(t, os.Rename(info.Path, snapshot.Path(dir, 101)))
 	_, _, err = snapshot.Newest(dir)
 	require.ErrorAs(t, err, &damaged)
-	require.ErrorContains(t, err, "the name is of slot 101, the contents are of slot 100")
+	require.ErrorContains(t, err, "the name has slot 101, the header has slot 100")
 }
 
 func TestClean(t *testing.T) {

@@ -47,7 +47,7 @@ func TestTransfer(t *testing.T) {
 	require.FileExists(t, got.Path)
 }
 
-func TestTransferGoesOnWhereItWas(t *testing.T) {
+func TestTransferResumes(t *testing.T) {
 	from, to := t.TempDir(), t.TempDir()
 	info := write(t, from, header, noise(1, 3<<20))
 	in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
@@ -72,7 +72,7 @@ func TestTransferGoesOnWhereItWas(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestTransferGivesUpWhatDoesNotCheck(t *testing.T) {
+func TestTransferDiscardsDamagedBlocks(t *testing.T) {
 	from := t.TempDir()
 	info := write(t, from, header, noise(1, 3<<20))
 	good, err := os.ReadFile(info.Path)

@@ -26,8 +26,8 @@ var pure = []string{"paxos", "replica", "kv", "shard", "internal/lua"}
 // without a line may import none, and everything below a directory has that
 // one's line unless it has its own. Programs and tests may import anything.
 var arrows = map[string][]string{
-	"wal":           {"internal/release", "internal/wire"},
-	"snapshot":      {"internal/release", "internal/wire"},
+	"wal":           {"internal/release", "internal/vfs", "internal/wire"},
+	"snapshot":      {"internal/release", "internal/vfs", "internal/wire"},
 	"paxos":         {"internal/release", "internal/wire"},
 	"replica":       {"paxos", "internal/release", "internal/wire"},
 	"shard":         {"internal/wire"},
@@ -50,9 +50,9 @@ var arrows = map[string][]string{
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release",
 	},
 	"server/config": {"server/transport", "replica", "paxos"},
-	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release"},
+	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":  {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/resp"},
+	"datadir/inspect":  {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
 	"internal/lua":     {"internal/lua"},
 	"internal/record":  {"internal/release", "internal/wire"},
 	"internal/verdict": {"internal/resp"},

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
 func TestPreallocationFollowsTheWrittenBytes(t *testing.T) {
@@ -71,7 +72,7 @@ func TestPreallocationFollowsTheWrittenBytes(t *testing.T) {
 }
 
 // An idle log gives up its preallocated bytes, and preallocates again at the next write.
-func TestRestingLogTakesNoMoreThanItHolds(t *testing.T) {
+func TestIdleLogTrimsItsFiles(t *testing.T) {
 	dir := filepath.Join(tempDir(t), "wal")
 	o := Options{idle: time.Millisecond, rest: 2 * time.Millisecond}
 	a := watch(&o)
@@ -89,25 +90,25 @@ func TestRestingLogTakesNoMoreThanItHolds(t *testing.T) {
 }
 
 // On a full disk files grow with each write, and a failed preallocation leaves no bytes
-// behind.
-func TestNoRoomInAdvance(t *testing.T) {
-	f, err := os.Create(filepath.Join(tempDir(t), "file"))
+// extra.
+func TestPreallocationOnAFullDisk(t *testing.T) {
+	f, err := vfs.Create(vfs.OS, filepath.Join(tempDir(t), "file"))
 	require.NoError(t, err)
 	defer f.Close()
-	_, err = f.WriteString("12345")
+	_, err = f.WriteAt([]byte("12345"), 0)
 	require.NoError(t, err)
-	tl := &tail{file: f, disk: &disk{}, path: f.Name(), size: 5, full: 1 << 62}
+	tl := &tail{file: f, size: 5, full: 1 << 62}
 	require.NoError(t, tl.allocate(1<<61), "more than there is")
 	require.Zero(t, tl.allocated)
 	require.True(t, tl.grows)
 	info, err := f.Stat()
 	require.NoError(t, err)
 	require.EqualValues(t, 5, info.Size())
-	require.NoError(t, syncData(f))
+	require.NoError(t, f.SyncData())
 	require.NoError(t, f.Close())
-	require.Error(t, syncData(f))
-	broken := &tail{file: f, disk: &disk{before: func(change) error { return syscall.EIO }}, path: "the/segment", full: 77}
-	require.ErrorContains(t, broken.allocate(100), "give the/segment a size of 77 bytes: input/output error")
+	require.Error(t, f.SyncData())
+	broken := &tail{file: vfs.Hook(func(*vfs.Op) error { return syscall.EIO }).File(f, "the/segment"), full: 77}
+	require.ErrorContains(t, broken.allocate(100), "the/segment: input/output error")
 }
 
 // A power cut during a write into preallocated bytes leaves any subset of the sectors; the
@@ -115,7 +116,7 @@ func TestNoRoomInAdvance(t *testing.T) {
 // end. It must not be damaged or suspect.
 func TestUnwrittenSectors(t *testing.T) {
 	p := placeOf(testID, 1)
-	for shift := 0; shift < 512; shift += 29 {
+	for shift := 0; shift < 512; shift += scaled(29, 203) {
 		head := appendEntry(nil, p, frame{typ: TypeHeader, payload: header{logID: testID, segment: 1, state: []byte("s")}.encode()})
 		head = appendEntry(head, p, frame{typ: TypeData, index: 1, tag: 1, payload: bytes.Repeat([]byte("a"), 10+shift)})
 		content := bytes.Clone(head)

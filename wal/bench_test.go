@@ -23,7 +23,11 @@ func BenchmarkAppend(b *testing.B) {
 
 func benchmarkAppend(b *testing.B, clients int, withSync bool) {
 	b.Helper()
-	o := Options{disk: &disk{noSync: !withSync}}
+	var o Options
+	dir := b.TempDir()
+	if !withSync {
+		dir = tempDir(b)
+	}
 	var mu sync.Mutex
 	durable := uint64(0)
 	changed := sync.NewCond(&mu)
@@ -35,7 +39,7 @@ func benchmarkAppend(b *testing.B, clients int, withSync bool) {
 	}
 	var syncs atomic.Int64
 	o.OnSync = func(time.Duration, int, int) { syncs.Add(1) }
-	l, err := Create(b.TempDir(), testID, nil, o)
+	l, err := Create(dir, testID, nil, o)
 	require.NoError(b, err)
 	payload := make([]byte, 100)
 	b.SetBytes(int64(entrySize(len(payload))))
@@ -68,13 +72,13 @@ func benchmarkAppend(b *testing.B, clients int, withSync bool) {
 func BenchmarkStream(b *testing.B) {
 	done := make(chan struct{}, 1)
 	var want atomic.Uint64
-	o := Options{disk: &disk{noSync: true}}
+	o := Options{}
 	o.OnDurable = func(index uint64) {
 		if index == want.Load() {
 			done <- struct{}{}
 		}
 	}
-	l, err := Create(b.TempDir(), testID, nil, o)
+	l, err := Create(tempDir(b), testID, nil, o)
 	require.NoError(b, err)
 	recs := make([]Record, 1000)
 	payload := make([]byte, 100)
@@ -84,7 +88,7 @@ func BenchmarkStream(b *testing.B) {
 		for i := range recs {
 			recs[i] = Record{Type: TypeData, Tag: uint64(i), Payload: payload}
 		}
-		want.Store(l.LastIndex() + uint64(len(recs)))
+		want.Store(lastIndex(l) + uint64(len(recs)))
 		l.Append(recs)
 		<-done
 	}
@@ -95,8 +99,8 @@ func BenchmarkStream(b *testing.B) {
 // BenchmarkReplay opens a log of a million records of 100 bytes.
 func BenchmarkReplay(b *testing.B) {
 	const records = 1_000_000
-	dir := b.TempDir()
-	l, err := Create(dir, testID, nil, Options{disk: &disk{noSync: true}})
+	dir := tempDir(b)
+	l, err := Create(dir, testID, nil, Options{})
 	require.NoError(b, err)
 	payload := make([]byte, 100)
 	recs := make([]Record, 1000)
@@ -111,7 +115,7 @@ func BenchmarkReplay(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		n := 0
-		l, _, err := Open(dir, Options{disk: &disk{noSync: true}}, func(Record) error { n++; return nil })
+		l, _, err := Open(dir, Options{}, func(Record) error { n++; return nil })
 		require.NoError(b, err)
 		require.Equal(b, records+1, n)
 		require.NoError(b, l.Close())

@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
 // plant creates a directory with the given files. Names that end in a slash are empty
@@ -36,6 +38,15 @@ func plant(t *testing.T, files map[string]string) string {
 // inSegment returns the path of a segment file relative to its log.
 func inSegment(n uint64) string { return segmentPath("", n) }
 
+// offsets yields the numbers below n, or a sample of them with -short.
+func offsets(n int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := 0; i < n && yield(i); {
+			i += scaled(1, 23)
+		}
+	}
+}
+
 // outcome describes how a damaged log opened.
 type outcome struct {
 	got     []string
@@ -52,7 +63,7 @@ func judge(t *testing.T, files map[string]string, full []string) outcome {
 	dir := plant(t, files)
 	before := golden.Tree(t, dir)
 	var scanned []string
-	scan, scanErr := Scan(dir, func(_ uint64, r Record, _ int64) error {
+	scan, scanErr := Scan(vfs.OS, dir, func(_ uint64, r Record, _ int64) error {
 		if r.Type == TypeData || r.Type == TypeState {
 			scanned = append(scanned, say(r))
 		}
@@ -66,9 +77,9 @@ func judge(t *testing.T, files map[string]string, full []string) outcome {
 	l, report, err := Open(dir, o, replay)
 	out := outcome{got: *got, report: report}
 	if len(*got) > 0 {
-		require.Equal(t, scanned, append([]string(nil), (*got)[1:]...), "Scan sees what Open sees")
+		require.Equal(t, scanned, append([]string(nil), (*got)[1:]...), "Scan agrees with Open")
 		require.LessOrEqual(t, len(*got), len(full))
-		require.Equal(t, full[:len(*got)], *got, "nothing but what was appended, in its order")
+		require.Equal(t, full[:len(*got)], *got, "only appended records, in order")
 	}
 	if errors.As(err, &out.damaged) {
 		require.Error(t, scanErr)
@@ -154,7 +165,7 @@ func TestCutAtEveryByte(t *testing.T) {
 	for n := uint64(1); n <= 3; n++ {
 		content := files[inSegment(n)]
 		ends := frames(t, n, content)
-		for size := range content {
+		for size := range offsets(len(content)) {
 			o := judge(t, with(files, inSegment(n), content[:size]), full)
 			if n < 3 || size < ends[1] {
 				require.NotNil(t, o.damaged, "segment %d, size %d: later segments were begun, record 9 was durable before them", n, size)
@@ -174,14 +185,14 @@ func TestCutInTheFirstWriteOfASegment(t *testing.T) {
 	// reported, so segment 2 is the tail again.
 	files, full := rotten(t)
 	dir := plant(t, files)
-	m, err := readManifest(dir)
+	m, err := readManifest(vfs.OS, dir)
 	require.NoError(t, err)
 	m.newest, m.durable = 3, 8
 	delete(files, inSegment(4))
 	files[manifestName] = string(m.encode())
 	content := files[inSegment(3)]
 	ends := frames(t, 3, content)
-	for size := range ends[0] {
+	for size := range offsets(ends[0]) {
 		o := judge(t, with(files, inSegment(3), content[:size]), full)
 		require.Nil(t, o.damaged)
 		require.False(t, o.report.Suspect)
@@ -214,7 +225,7 @@ func flipEveryByte(t *testing.T, unwritten string) {
 		files[inSegment(n)] += unwritten
 	}
 	for name, content := range files {
-		for i := range len(content) - len(unwritten) {
+		for i := range offsets(len(content) - len(unwritten)) {
 			for _, bit := range []byte{0x01, 0x80} {
 				b := []byte(content)
 				b[i] ^= bit
@@ -245,7 +256,7 @@ func TestLaterFramesVouchForEarlierOnes(t *testing.T) {
 	content := files[inSegment(1)]
 	ends := frames(t, 1, content)
 	require.Len(t, ends, 6)
-	for i := range content {
+	for i := range offsets(len(content)) {
 		b := []byte(content)
 		b[i] ^= 0x20
 		o := judge(t, with(files, inSegment(1), string(b)), got)
@@ -255,7 +266,7 @@ func TestLaterFramesVouchForEarlierOnes(t *testing.T) {
 		b[ends[4]-1] ^= 1
 		b[ends[5]-1] ^= 1
 		o = judge(t, with(files, inSegment(1), string(b)), got)
-		require.Equal(t, i < ends[3], o.damaged != nil, "byte %d, no payload behind", i)
+		require.Equal(t, i < ends[3], o.damaged != nil, "byte %d, damaged payloads", i)
 		// So is the head of a truncated frame.
 		o = judge(t, with(files, inSegment(1), string(b[:ends[4]-1])), got)
 		require.Equal(t, i < ends[3], o.damaged != nil, "byte %d, cut", i)
@@ -271,7 +282,7 @@ func TestSyncMarkAndCleanCloseVouchForTheEnd(t *testing.T) {
 	marked := golden.Tree(t, dir) // the rewrite added a mark after record 12
 	content := marked[inSegment(3)]
 	ends := frames(t, 3, content)
-	for i := range content {
+	for i := range offsets(len(content)) {
 		b := []byte(content)
 		b[i] ^= 0x10
 		o := judge(t, with(marked, inSegment(3), string(b)), full)
@@ -286,7 +297,7 @@ func TestSyncMarkAndCleanCloseVouchForTheEnd(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, l.Close())
 	closed := golden.Tree(t, dir)
-	for size := range content {
+	for size := range offsets(len(content)) {
 		require.NotNil(t, judge(t, with(closed, inSegment(3), content[:size]), full).damaged, "cut to %d bytes", size)
 		b := []byte(content)
 		b[size] ^= 0x10
@@ -299,28 +310,28 @@ func TestAppendedGarbage(t *testing.T) {
 	content := files[inSegment(3)]
 	frame := content[len(content)-entrySize(0):]
 	for name, c := range map[string]struct {
-		behind        string
+		extra         string
 		torn, suspect bool
 	}{
-		"a zero":                 {"\x00", false, false},
-		"zeros":                  {strings.Repeat("\x00", 300), false, false},
-		"a page of zeros":        {strings.Repeat("\x00", 4096), false, false},
-		"less than a frame":      {strings.Repeat("g", 30), true, false},
-		"garbage":                {strings.Repeat("garbage", 300), false, true},
-		"ones":                   {strings.Repeat("\xff", 100), false, true},
-		"a copy of the end":      {frame, false, true},
-		"a magic":                {strings.Repeat(frameMagic, 200), false, true},
-		"garbage, then zeros":    {strings.Repeat("g", 60) + strings.Repeat("\x00", 5000), false, true},
-		"garbage, then a frame":  {strings.Repeat("g", 60) + strings.Repeat("\x00", 5000) + frame, true, false},
-		"a part of a head":       {"\x30" + frame[1:30] + strings.Repeat("\x00", 600), true, false},
-		"less than a head":       {strings.Repeat("g", 44) + strings.Repeat("\x00", 600), true, false},
-		"more than a head":       {strings.Repeat("g", 46) + strings.Repeat("\x00", 600), false, true},
-		"zeros, then garbage":    {strings.Repeat("\x00", 600) + strings.Repeat("g", 100), true, false},
-		"an endless length":      {"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01" + strings.Repeat("g", 100), false, true},
-		"a length far behind it": {"\x80\x80\x80\x01" + strings.Repeat("g", 100), false, true},
+		"a zero":                   {"\x00", false, false},
+		"zeros":                    {strings.Repeat("\x00", 300), false, false},
+		"a page of zeros":          {strings.Repeat("\x00", 4096), false, false},
+		"less than a frame":        {strings.Repeat("g", 30), true, false},
+		"garbage":                  {strings.Repeat("garbage", 300), false, true},
+		"ones":                     {strings.Repeat("\xff", 100), false, true},
+		"a copy of the end":        {frame, false, true},
+		"a magic":                  {strings.Repeat(frameMagic, 200), false, true},
+		"garbage, then zeros":      {strings.Repeat("g", 60) + strings.Repeat("\x00", 5000), false, true},
+		"garbage, then a frame":    {strings.Repeat("g", 60) + strings.Repeat("\x00", 5000) + frame, true, false},
+		"a part of a head":         {"\x30" + frame[1:30] + strings.Repeat("\x00", 600), true, false},
+		"less than a head":         {strings.Repeat("g", 44) + strings.Repeat("\x00", 600), true, false},
+		"more than a head":         {strings.Repeat("g", 46) + strings.Repeat("\x00", 600), false, true},
+		"zeros, then garbage":      {strings.Repeat("\x00", 600) + strings.Repeat("g", 100), true, false},
+		"an endless length":        {"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01" + strings.Repeat("g", 100), false, true},
+		"a length beyond the file": {"\x80\x80\x80\x01" + strings.Repeat("g", 100), false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := judge(t, with(files, inSegment(3), content+c.behind), full)
+			o := judge(t, with(files, inSegment(3), content+c.extra), full)
 			require.Nil(t, o.damaged)
 			require.Equal(t, full, o.got, "no phantoms")
 			require.Equal(t, c.torn, o.report.Torn, "torn: %s", o.report.Cut)
@@ -329,10 +340,10 @@ func TestAppendedGarbage(t *testing.T) {
 	}
 	for _, n := range []uint64{1, 2} {
 		o := judge(t, with(files, inSegment(n), files[inSegment(n)]+"\x00"), full)
-		require.Nil(t, o.damaged, "what was not written of an old segment")
+		require.Nil(t, o.damaged, "preallocated bytes of an old segment")
 		require.Equal(t, full, o.got)
 		o = judge(t, with(files, inSegment(n), files[inSegment(n)]+"\x00x"), full)
-		require.NotNil(t, o.damaged, "something behind an old segment")
+		require.NotNil(t, o.damaged, "bytes after an old segment")
 	}
 	require.NotNil(t, judge(t, with(files, inSegment(5), "x"), full).damaged, "a segment that MANIFEST does not know")
 	require.NotNil(t, judge(t, with(files, inSegment(5), "\x00\x00x"), full).damaged)
@@ -452,7 +463,7 @@ func TestFrameInsideAValueNeverPasses(t *testing.T) {
 	outer := golden.Tree(t, dir)
 	content := outer[inSegment(1)]
 	ends := frames(t, 1, content)
-	for size := ends[1]; size < ends[2]; size++ {
+	for size := ends[1]; size < ends[2]; size += scaled(1, 23) {
 		o := judge(t, with(outer, inSegment(1), content[:size]), full)
 		require.Nil(t, o.damaged)
 		require.Len(t, o.got, 2)

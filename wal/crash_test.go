@@ -3,16 +3,18 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
 // story records all operations on a log, and so knows the records that it may and must
@@ -23,6 +25,14 @@ type story struct {
 	acked    uint64
 	dropped  uint64
 	opened   bool
+}
+
+// event is a promise of the log, at a position in the recording of its disk.
+type event struct {
+	position int
+	ack      uint64 // OnDurable
+	drop     uint64 // DropThrough was called
+	opened   bool   // Create has returned
 }
 
 // tell adds the promises of event e.
@@ -72,8 +82,8 @@ func gather() (func(Record) error, *[]Record) {
 // actor drives a log and records its operations.
 type actor struct {
 	t     *testing.T
-	tr    *trace
-	dir   string
+	disk  *vfs.Mem
+	fault vfs.Hook // may be nil
 	story *story
 	acks  *acks
 	log   *Log
@@ -81,11 +91,67 @@ type actor struct {
 
 	restless bool
 	ahead    bool // preallocates files
+
+	mu     sync.Mutex
+	events []event
+}
+
+const logDir = "data/wal"
+
+func newActor(t *testing.T, seed uint64, ahead bool) *actor {
+	t.Helper()
+	return &actor{t: t, disk: vfs.NewRecorder(), story: &story{first: "state 0", appended: map[uint64]Record{}}, rng: rand.New(rand.NewPCG(seed, 0)), ahead: ahead}
+}
+
+func (a *actor) note(e event) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	e.position = a.disk.Position()
+	a.events = append(a.events, e)
+}
+
+// successor returns an actor on the disk after a crash at a position. It knows the promises
+// up to that position.
+func (a *actor) successor(position int, disk *vfs.Mem) *actor {
+	s := &story{first: a.story.first, appended: maps.Clone(a.story.appended)}
+	for _, e := range a.events {
+		if e.position <= position {
+			s.tell(e)
+		}
+	}
+	return &actor{
+		t: a.t, disk: disk, story: s, rng: a.rng, restless: a.restless, ahead: a.ahead,
+		events: []event{{ack: s.acked, drop: s.dropped, opened: s.opened}},
+	}
+}
+
+// restart opens and checks the log, or creates it if Create never returned.
+func (a *actor) restart(hint string) Report {
+	report, err := Scan(a.disk, logDir, nil)
+	if errors.Is(err, ErrNoLog) {
+		require.False(a.t, a.story.opened, "%s: the log vanished", hint)
+		a.create()
+	} else {
+		require.NoError(a.t, err, hint)
+		a.open(hint)
+	}
+	return report
+}
+
+// survive checks the log after a power cut at a position.
+func (a *actor) survive(position int, disk *vfs.Mem, hint string) Report {
+	next := a.successor(position, disk)
+	report := next.restart(hint)
+	kill(a.t, next.log)
+	return report
 }
 
 func (a *actor) options() Options {
-	o := a.tr.options()
-	o.disk.append = !a.ahead
+	o := quiet()
+	o.FS, o.grows = a.disk, !a.ahead
+	if a.fault != nil {
+		o.FS = a.fault.FS(a.disk)
+	}
 	o.SegmentBytes = 1500
 	if a.ahead {
 		o.SegmentBytes = 12000
@@ -93,11 +159,11 @@ func (a *actor) options() Options {
 	if a.restless && a.rng.IntN(2) == 0 {
 		o.idle, o.rest = 20*time.Microsecond, 20*time.Microsecond // marks between the batches
 	}
-	o.Quarantine = filepath.Join(a.tr.base, "kept")
+	o.Quarantine = "kept"
 	a.acks = watch(&o)
 	tell := o.OnDurable
 	o.OnDurable = func(index uint64) {
-		a.tr.add(event{ack: index})
+		a.note(event{ack: index})
 		tell(index)
 	}
 	return o
@@ -105,9 +171,9 @@ func (a *actor) options() Options {
 
 func (a *actor) create() {
 	var err error
-	a.log, err = Create(a.dir, testID, []byte(a.story.first), a.options())
+	a.log, err = Create(logDir, testID, []byte(a.story.first), a.options())
 	require.NoError(a.t, err)
-	a.tr.add(event{opened: true})
+	a.note(event{opened: true})
 }
 
 func (a *actor) open(hint string) {
@@ -115,13 +181,13 @@ func (a *actor) open(hint string) {
 		a.story.acked = max(a.story.acked, a.acks.now())
 	}
 	replay, got := gather()
-	l, report, err := Open(a.dir, a.options(), replay)
+	l, report, err := Open(logDir, a.options(), replay)
 	require.NoError(a.t, err, hint)
 	require.False(a.t, report.Suspect, "%s: a power cut made the log suspect: %v", hint, report.Cut)
 	a.story.check(a.t, *got, hint)
 	// Unacknowledged records that survived the crash stay in the log.
 	a.log = l
-	a.tr.add(event{ack: report.LastIndex})
+	a.note(event{ack: report.LastIndex})
 }
 
 // maxValue bounds the values. A power cut truncates a growing file at any length. In a
@@ -139,7 +205,7 @@ func (a *actor) append(n int) {
 	for range n {
 		var recs []Record
 		for range 1 + a.rng.IntN(3) {
-			i := a.log.LastIndex() + uint64(len(recs)) + 1
+			i := lastIndex(a.log) + uint64(len(recs)) + 1
 			r := data(i, fmt.Sprintf("%d:%s", i, strings.Repeat("v", a.rng.IntN(a.maxValue()))))
 			if a.rng.IntN(3) == 0 {
 				r = state(fmt.Sprint("state ", i))
@@ -148,7 +214,7 @@ func (a *actor) append(n int) {
 		}
 		// A crash may find the record on the disk before Append returns.
 		for i, r := range recs {
-			r.Index = a.log.LastIndex() + uint64(i) + 1
+			r.Index = lastIndex(a.log) + uint64(i) + 1
 			a.story.appended[r.Index] = r
 		}
 		last = a.log.Append(recs)
@@ -161,42 +227,20 @@ func (a *actor) append(n int) {
 
 func (a *actor) roll() {
 	ready(a.t, a.log)
-	segments := a.log.Segments()
+	segments := segmentCount(a.log)
 	a.log.Roll()
-	require.Eventually(a.t, func() bool { return a.log.Segments() > segments }, waitFor, tick)
+	require.Eventually(a.t, func() bool { return segmentCount(a.log) > segments }, waitFor, tick)
 }
 
 func (a *actor) drop(tag uint64) {
-	a.tr.add(event{drop: tag})
+	a.note(event{drop: tag})
 	a.story.dropped = tag
 	require.NoError(a.t, a.log.DropThrough(tag))
 }
 
-// crashes calls visit before the first event of a trace and after each one.
-func (tr *trace) crashes(s *story, visit func(at int)) {
-	visit(0)
-	for i, e := range tr.events {
-		tr.step(e)
-		s.tell(e)
-		visit(i + 1)
-	}
-}
-
-func TestPowerCutAtEveryStep(t *testing.T) {
-	for seed := range uint64(4) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { powerCuts(t, seed, false) })
-		t.Run(fmt.Sprint("ahead,seed=", seed), func(t *testing.T) { powerCuts(t, seed, true) })
-	}
-}
-
-// powerCuts tests logs with growing or preallocated files.
-func powerCuts(t *testing.T, seed uint64, ahead bool) {
-	t.Helper()
-	rng := rand.New(rand.NewPCG(seed, 0))
-	base := tempDir(t)
-	tr := newTrace(t, base)
-	s := &story{first: "state 0", appended: map[uint64]Record{}}
-	a := &actor{t: t, tr: tr, dir: filepath.Join(base, "data", "wal"), story: s, rng: rng, restless: true, ahead: ahead}
+// workload takes a log through every kind of operation.
+func (a *actor) workload() {
+	t := a.t
 	a.create()
 	a.append(6)
 	a.roll()
@@ -209,99 +253,118 @@ func powerCuts(t *testing.T, seed uint64, ahead bool) {
 	a.open("killed")
 	a.append(3)
 	a.roll()
-	a.drop(a.log.LastIndex())
+	a.drop(lastIndex(a.log))
 	a.append(2)
 	kill(t, a.log)
 	a.open("killed again")
 	require.NoError(t, a.log.Close())
+}
 
-	s = &story{first: s.first, appended: s.appended}
-	scratch := tempDir(t)
-	states, cuts, rewritten := 0, 0, 0
-	tr.crashes(s, func(at int) {
-		for i, what := range []survival{nothing, everything, someSectors, someSectors, torn, torn} {
-			states++
-			hint := fmt.Sprintf("seed %d, crash behind event %d, variant %d", seed, at, i)
-			root := filepath.Join(scratch, "state")
-			restore(t, tr.start, root, what, rng)
-			second := &actor{
-				t: t, tr: newTrace(t, root), dir: filepath.Join(root, "data", "wal"), rng: rng, restless: true, ahead: ahead,
-				story: &story{first: s.first, appended: map[uint64]Record{}, acked: s.acked, dropped: s.dropped, opened: s.opened},
-			}
-			for i, r := range s.appended {
-				second.story.appended[i] = r
-			}
-			report, err := Scan(second.dir, func(uint64, Record, int64) error { return nil })
-			if errors.Is(err, ErrNoLog) {
-				require.False(t, s.opened, "%s: the log vanished", hint)
-				second.create()
-			} else {
-				require.NoError(t, err, hint)
-				second.open(hint)
-				if report.Cut != nil {
-					cuts++
+// workloads calls test after the workload, for growing and for preallocated files.
+func workloads(t *testing.T, seeds uint64, test func(a *actor)) {
+	t.Helper()
+	for seed := range seeds {
+		for _, ahead := range []bool{false, true} {
+			t.Run(fmt.Sprint("seed=", seed, ",ahead=", ahead), func(t *testing.T) {
+				a := newActor(t, seed, ahead)
+				a.restless = true
+				a.workload()
+				test(a)
+			})
+		}
+	}
+}
+
+// recorderOf returns a recording disk with the files in dir.
+func recorderOf(t *testing.T, fsys vfs.FS, dir string) *vfs.Mem {
+	t.Helper()
+	disk := vfs.NewRecorder()
+	require.NoError(t, treeOf(t, fsys, dir).Write(disk, "/"))
+	return disk
+}
+
+func treeOf(t *testing.T, fsys vfs.FS, dir string) vfs.Tree {
+	t.Helper()
+	tree, err := vfs.ReadTree(fsys, dir)
+	require.NoError(t, err)
+	return tree
+}
+
+// diskAt returns the disk at a position of its recording, with its unsynced changes.
+func diskAt(recorder *vfs.Mem, position int) (disk *vfs.Mem) {
+	for _, d := range vfs.Replay(recorder.Recording()[:position]) {
+		disk = d
+	}
+	return disk
+}
+
+func TestPowerCutAtEveryStep(t *testing.T) {
+	workloads(t, scaled[uint64](4, 1), func(a *actor) {
+		states, torn := 0, 0
+		for at, disk := range vfs.Replay(a.disk.Recording()) {
+			for _, v := range disk.Variants(a.rng, scaled(2, 1)) {
+				hint := fmt.Sprintf("power cut after operation %d, %v", at, v)
+				if states++; states%scaled(4, 20) != 0 {
+					if a.survive(at, disk.CrashClone(v), hint).Torn {
+						torn++
+					}
+					continue
 				}
-				if !report.CleanClose {
-					rewritten++
-				}
-			}
-			// Continue, up to the next crash.
-			if states%4 == 0 {
+				// Cut the power again, during the recovery or soon after it.
+				second := a.successor(at, recorderOf(a.t, disk.CrashClone(v), "/"))
+				begin := second.disk.Position()
+				second.restart(hint)
 				second.append(2)
-				kill(t, second.log)
-				k := rng.IntN(len(second.tr.events) + 1)
-				for _, e := range second.tr.events[:k] {
-					second.tr.step(e)
-					second.story.tell(e)
-				}
-				root := filepath.Join(scratch, "again")
-				restore(t, second.tr.start, root, someSectors, rng)
-				third := &actor{t: t, tr: newTrace(t, root), dir: filepath.Join(root, "data", "wal"), rng: rng, story: second.story, ahead: ahead}
-				if _, err := Scan(third.dir, func(uint64, Record, int64) error { return nil }); !errors.Is(err, ErrNoLog) || s.opened {
-					third.open(hint + fmt.Sprintf(", again behind event %d", k))
-					kill(t, third.log)
-				}
-				require.NoError(t, os.RemoveAll(root))
-			} else {
-				kill(t, second.log)
+				kill(a.t, second.log)
+				k := begin + a.rng.IntN(second.disk.Position()-begin+1)
+				left := diskAt(second.disk, k).CrashClone(vfs.Variant{Kind: vfs.Mixed, N: a.rng.Uint64()})
+				second.survive(k, left, fmt.Sprintf("%s, and after %d more", hint, k-begin))
 			}
-			require.NoError(t, os.RemoveAll(root))
+		}
+		a.t.Logf("%d operations, %d states, %d torn", a.disk.Position(), states, torn)
+		require.Greater(a.t, torn, scaled(12, 3), "the test must tear logs")
+	})
+}
+
+// A killed process leaves unsynced changes, which the next one sees as if they were durable.
+func TestKillAtEveryStepAndThenAPowerCut(t *testing.T) {
+	workloads(t, scaled[uint64](3, 1), func(a *actor) {
+		for at := range a.disk.Position() {
+			hint := fmt.Sprint("kill after operation ", at)
+			second := a.successor(at, diskAt(a.disk, at))
+			second.restart(hint)
+			second.log.files.Lock() // stops the keeper, whose syncs would hide a missing one
+			second.log.Roll()
+			if second.log.hasNext() {
+				second.append(1)
+			}
+			left := second.disk.CrashClone(vfs.Variant{Kind: vfs.Dropped})
+			second.log.files.Unlock()
+			kill(a.t, second.log)
+			second.survive(0, left, hint)
 		}
 	})
-	t.Logf("%d events, %d states of the disk, %d torn, %d rewritten", len(tr.events), states, cuts, rewritten)
-	require.Greater(t, cuts, 12, "the test must tear logs")
 }
 
-// TestModelOfTheDisk compares the end of a trace with the real files, because the power cut
-// tests depend on the trace.
-func TestModelOfTheDisk(t *testing.T) {
-	t.Run("growing", func(t *testing.T) { modelOfTheDisk(t, false) })
-	t.Run("ahead", func(t *testing.T) { modelOfTheDisk(t, true) })
-}
-
-func modelOfTheDisk(t *testing.T, ahead bool) {
-	t.Helper()
-	base := tempDir(t)
-	tr := newTrace(t, base)
-	a := &actor{
-		t: t, tr: tr, dir: filepath.Join(base, "wal"), rng: rand.New(rand.NewPCG(1, 1)),
-		story: &story{appended: map[uint64]Record{}}, ahead: ahead,
+// The tests in memory bypass tidwall/wal, so both ways must write the same files.
+func TestRealFilesEqualThoseInMemory(t *testing.T) {
+	dir, disk := tempDir(t), vfs.NewMem()
+	for _, fsys := range []vfs.FS{vfs.OS, disk} {
+		o := ahead()
+		o.FS, o.SegmentBytes = fsys, 3000
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("state 0"), o)
+		require.NoError(t, err)
+		require.Equal(t, fsys == vfs.OS, l.tail.log != nil)
+		for i := range 17 {
+			require.True(t, a.wait(l.Append([]Record{data(uint64(i), strings.Repeat("v", 1<<i)), state("s")})))
+			ready(t, l)
+		}
+		require.NoError(t, l.DropThrough(3))
+		require.NoError(t, l.Close())
 	}
-	a.create()
-	a.append(9)
-	a.roll()
-	a.drop(5)
-	kill(t, a.log)
-	a.open("killed")
-	a.append(1)
-	require.NoError(t, a.log.Close())
-	for _, e := range tr.events {
-		tr.step(e)
-	}
-	for _, what := range []survival{nothing, everything, cached} {
-		root := filepath.Join(tempDir(t), "state")
-		restore(t, tr.start, root, what, a.rng)
-		require.Equal(t, golden.Tree(t, base), golden.Tree(t, root), "behind a clean close everything is on the medium")
+	for _, v := range disk.Variants(rand.New(rand.NewPCG(1, 1)), 1) {
+		require.Equal(t, treeOf(t, vfs.OS, dir), treeOf(t, disk.CrashClone(v), dir), "a clean close makes everything durable")
 	}
 }
 
@@ -309,48 +372,30 @@ func modelOfTheDisk(t *testing.T, ahead bool) {
 // they were on the disk.
 func TestTailIsRewrittenAfterAFailedSync(t *testing.T) {
 	for seed := range uint64(20) {
-		base := tempDir(t)
-		tr := newTrace(t, base)
-		a := &actor{
-			t: t, tr: tr, dir: filepath.Join(base, "wal"), rng: rand.New(rand.NewPCG(seed, 2)),
-			story: &story{appended: map[uint64]Record{}}, ahead: seed%2 == 1,
+		a := newActor(t, seed, seed%2 == 1)
+		var broken atomic.Bool
+		a.fault = func(op *vfs.Op) error {
+			if op.Kind == vfs.OpSync && broken.Load() {
+				return syscall.EIO
+			}
+			return nil
 		}
 		a.create()
 		a.append(3)
 		ready(t, a.log)
-		broken := errors.New("input/output error")
-		tr.broken = func(c change) error {
-			if c.kind == changeSync {
-				return broken
-			}
-			return nil
-		}
+		broken.Store(true)
 		durable := a.log.Durable()
 		a.append(2)
-		require.ErrorIs(t, a.log.Close(), broken)
+		require.ErrorIs(t, a.log.Close(), syscall.EIO)
 		require.Equal(t, durable, a.acks.now())
 		require.Len(t, a.acks.failed, 1)
-		tr.broken = nil
-		a.open("behind the failed sync") // checks that the record may be there
-		after := a.log.LastIndex()
-		require.Greater(t, after, durable, "the page cache shows more than was acknowledged")
+		broken.Store(false)
+		a.open("after the failed sync")
+		require.Greater(t, lastIndex(a.log), durable, "the page cache shows more than was acknowledged")
 		a.append(1)
-		last := a.log.LastIndex()
 		kill(t, a.log)
-
-		s := &story{appended: a.story.appended}
-		for _, e := range tr.events {
-			tr.step(e)
-			s.tell(e)
-		}
-		require.Equal(t, last, s.acked)
-		root := filepath.Join(tempDir(t), "state")
-		restore(t, tr.start, root, nothing, a.rng)
-		replay, got := gather()
-		l, report, err := Open(filepath.Join(root, "wal"), quiet(), replay)
-		require.NoError(t, err)
-		require.Nil(t, report.Cut, "nothing that the log was built on was only in the page cache")
-		s.check(t, *got, "power cut")
-		require.NoError(t, l.Close())
+		report := a.survive(a.disk.Position(), a.disk.CrashClone(vfs.Variant{Kind: vfs.Dropped}), "power cut")
+		require.Equal(t, lastIndex(a.log), report.LastIndex)
+		require.Nil(t, report.Cut, "the log relied on bytes in the page cache")
 	}
 }

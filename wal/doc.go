@@ -27,7 +27,7 @@
 //     offset. Open then changes nothing.
 //   - Open truncates an end that a power cut tore, quarantines the removed bytes and
 //     reports them. It also truncates an end with damage that a power cut cannot
-//     cause. The log is then [Report.Suspect] until [Log.ClearSuspect].
+//     cause. The log is then [Report.Suspect] until [Repair] accepts it.
 //   - The first failed write or sync ends the log. It calls [Options.OnFail] once
 //     and reports nothing durable afterwards. It never repeats a sync.
 //
@@ -56,6 +56,8 @@
 //   - creation and removal of whole directories (manifest.go, keeper.go)
 //   - an end to all use of tidwall/wal after an error (writer.go)
 //   - preallocated files, which make syncs cheaper (segment.go)
+//
+// All other file operations go through [Options.FS].
 //
 // Each log has two goroutines. The writer owns the tail and calls the callbacks. The keeper
 // prepares the next segment and closes old ones. Create and Open start both, and Close

@@ -3,7 +3,6 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -11,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
-// TestEveryFailure fails each file operation in the life of a log in turn. The log must
+// TestEveryFailure fails each file operation of a log in turn. The log must
 // then end, report the failure once, and change and acknowledge nothing more. The next
 // start must find all acknowledged records.
 func TestEveryFailure(t *testing.T) {
@@ -24,38 +25,32 @@ func TestEveryFailure(t *testing.T) {
 func everyFailure(t *testing.T, ahead bool) {
 	t.Helper()
 	for k := 0; ; k++ {
-		base := tempDir(t)
-		tr := newTrace(t, base)
+		a := newActor(t, 7, ahead)
 		var mu sync.Mutex
 		seen, failedAt := 0, -1
-		var failed change
+		var failed vfs.Op
 		late := 0
-		tr.broken = func(c change) error {
+		a.fault = func(c *vfs.Op) error {
 			mu.Lock()
 			defer mu.Unlock()
-			if failedAt >= 0 && c.kind == changeSync && c.path == failed.path && failed.kind == changeSync {
+			if failedAt >= 0 && c.Kind == vfs.OpSync && c.Path == failed.Path && failed.Kind == vfs.OpSync {
 				late++
 			}
 			seen++
 			if seen-1 != k {
 				return nil
 			}
-			failedAt, failed = k, c
+			failedAt, failed = k, *c
 			return syscall.EIO
-		}
-		a := &actor{
-			t: t, tr: tr, dir: filepath.Join(base, "wal"), rng: rand.New(rand.NewPCG(7, 7)),
-			story: &story{appended: map[uint64]Record{}}, ahead: ahead,
 		}
 		hint := func() string { return fmt.Sprintf("failure %d, %+v", k, failed) }
 		err := func() (err error) {
-			if a.log, err = Create(a.dir, testID, nil, a.options()); err != nil {
+			if a.log, err = Create(logDir, testID, []byte(a.story.first), a.options()); err != nil {
 				return err
 			}
 			for range 3 {
 				a.append(2)
 				a.log.Roll()
-				a.tr.add(event{drop: 3})
 				a.story.dropped = 3
 				dropErr := a.log.DropThrough(3)
 				if dropErr != nil {
@@ -79,14 +74,14 @@ func everyFailure(t *testing.T, ahead bool) {
 		require.Zero(t, late, "%s: a failed sync was tried again", hint())
 		if failedAt < 0 {
 			require.NoError(t, err)
-			require.Greater(t, k, 50, "the sweep saw a whole life")
+			require.Greater(t, k, 50, "the sweep covers the whole workload")
 			return
 		}
-		tr.broken = nil
+		a.fault = nil
 		if a.acks != nil {
 			a.story.acked = a.acks.now()
 		}
-		_, err = Scan(a.dir, func(uint64, Record, int64) error { return nil })
+		_, err = Scan(a.disk, logDir, nil)
 		if errors.Is(err, ErrNoLog) {
 			require.Zero(t, a.story.acked, hint())
 			a.create()
@@ -112,12 +107,12 @@ func TestRepairSurvivesItsOwnFailures(t *testing.T) {
 				dir := plant(t, with(files, inSegment(3), bad))
 				o := quiet()
 				seen := 0
-				o.disk.before = func(change) error {
+				o.FS = hooked(func(*vfs.Op) error {
 					if seen++; seen-1 == k {
 						return syscall.ENOSPC
 					}
 					return nil
-				}
+				})
 				l, report, err := Open(dir, o, func(Record) error { return nil })
 				if err == nil {
 					require.Greater(t, k, 5)
@@ -149,12 +144,12 @@ func TestNothingIsReportedOnceTheLogHasFailed(t *testing.T) {
 	dir := tempDir(t)
 	o := quiet()
 	var l *Log
-	o.disk.before = func(c change) error {
-		if c.kind == changeWrite && c.off > 0 {
+	o.FS = hooked(func(c *vfs.Op) error {
+		if c.Kind == vfs.OpWrite && c.Off > 0 {
 			l.fail(errKilled)
 		}
 		return nil
-	}
+	})
 	a := watch(&o)
 	l, err := Create(dir, testID, nil, o)
 	require.NoError(t, err)
@@ -169,12 +164,12 @@ func TestDropTriesAgainAfterAFullDisk(t *testing.T) {
 	o := quiet()
 	o.SegmentBytes = 1
 	full := false
-	o.disk.before = func(c change) error {
-		if full && c.kind == changeCreate {
+	o.FS = hooked(func(c *vfs.Op) error {
+		if full && c.Kind == vfs.OpCreate {
 			return syscall.ENOSPC
 		}
 		return nil
-	}
+	})
 	a := watch(&o)
 	l, err := Create(dir, testID, nil, o)
 	require.NoError(t, err)
@@ -188,7 +183,7 @@ func TestDropTriesAgainAfterAFullDisk(t *testing.T) {
 	full = false
 	require.True(t, a.wait(l.Append([]Record{data(9, "it goes on")})))
 	require.NoError(t, l.DropThrough(2))
-	require.EqualValues(t, 4, l.FirstIndex())
+	require.EqualValues(t, 4, firstIndex(l))
 	require.NoError(t, l.Close())
 }
 
@@ -212,12 +207,12 @@ func TestTooLargeABatchFailsTheLog(t *testing.T) {
 func TestErrorsSayWhatAndWhere(t *testing.T) {
 	dir := tempDir(t)
 	o := quiet()
-	o.disk.before = func(c change) error {
-		if c.kind == changeWrite && c.off > 0 {
+	o.FS = hooked(func(c *vfs.Op) error {
+		if c.Kind == vfs.OpWrite && c.Off > 0 {
 			return syscall.ENOSPC
 		}
 		return nil
-	}
+	})
 	a := watch(&o)
 	l, err := Create(dir, testID, nil, o)
 	require.NoError(t, err)

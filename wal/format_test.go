@@ -74,7 +74,7 @@ func TestGoldenSegment(t *testing.T) {
 	require.Equal(t, hex.Dump(want), hex.Dump(got))
 }
 
-func TestFrameRefusesWhatThisVersionDoesNotWrite(t *testing.T) {
+func TestFrameRefusesUnknownFields(t *testing.T) {
 	p := placeOf(testID, 1)
 	for name, c := range map[string]struct {
 		frame   frame

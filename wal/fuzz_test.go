@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
 func FuzzDecodeManifest(f *testing.F) {
@@ -90,7 +92,7 @@ func FuzzOpen(f *testing.F) {
 		m := manifest{logID: testID, first: 1, newest: 2}
 		require.NoError(t, os.WriteFile(filepath.Join(dir, manifestName), m.encode(), 0o600))
 
-		scan, scanErr := Scan(dir, func(uint64, Record, int64) error { return nil })
+		scan, scanErr := Scan(vfs.OS, dir, func(uint64, Record, int64) error { return nil })
 		replay, got := gather()
 		l, report, err := Open(dir, quiet(), replay)
 		var damage *CorruptionError
@@ -101,7 +103,7 @@ func FuzzOpen(f *testing.F) {
 		require.NoError(t, err)
 		require.NoError(t, scanErr)
 		require.Equal(t, scan.LastIndex, report.LastIndex)
-		require.GreaterOrEqual(t, len(*got), 3, "what is in front of the tail is there")
+		require.GreaterOrEqual(t, len(*got), 3, "the records before the tail remain")
 		for i, r := range *got {
 			require.EqualValues(t, i, r.Index)
 		}

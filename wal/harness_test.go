@@ -12,12 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"diskv/internal/vfs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// tempDir returns a temporary directory, in memory if possible. These tests count syncs
-// themselves and need no real disk.
+// tempDir returns a temporary directory, in memory if possible. Syncs cost nothing there.
 func tempDir(tb testing.TB) string {
 	tb.Helper()
 	dir, err := os.MkdirTemp("/dev/shm", "diskv-wal-")
@@ -36,10 +37,10 @@ const (
 	tick    = 50 * time.Microsecond
 )
 
-// quiet returns options for a log that never goes idle and skips syncs. Its files grow with
+// quiet returns options for a log that never goes idle. Its files grow with
 // each write, so their content depends only on the calls.
 func quiet() Options {
-	return Options{idle: time.Hour, rest: time.Hour, disk: &disk{noSync: true, append: true}}
+	return Options{idle: time.Hour, rest: time.Hour, grows: true}
 }
 
 // acks records the reports of a log.
@@ -52,7 +53,7 @@ type acks struct {
 }
 
 // ahead returns quiet options with preallocated files.
-func ahead() Options { return Options{idle: time.Hour, rest: time.Hour, disk: &disk{noSync: true}} }
+func ahead() Options { return Options{idle: time.Hour, rest: time.Hour} }
 
 // watch directs the reports of o to the returned acks.
 func watch(o *Options) *acks {
@@ -143,11 +144,13 @@ func fill(t *testing.T, dir string, o Options, batches ...[]Record) {
 // ready waits until the next segment is prepared.
 func ready(t *testing.T, l *Log) {
 	t.Helper()
-	require.Eventually(t, func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return l.next != nil
-	}, waitFor, tick)
+	require.Eventually(t, l.hasNext, waitFor, tick)
+}
+
+func (l *Log) hasNext() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.next != nil
 }
 
 var errKilled = errors.New("killed")
@@ -180,4 +183,26 @@ func treeSize(t *testing.T, dir string) (sum int64) {
 		return err
 	}))
 	return sum
+}
+
+// bounds returns the indices of the oldest and the newest record, and the number of segments.
+func (l *Log) bounds() (first, last uint64, segments int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.segments[0].prior + 1, l.last, len(l.segments)
+}
+
+func firstIndex(l *Log) uint64 { n, _, _ := l.bounds(); return n }
+func lastIndex(l *Log) uint64  { _, n, _ := l.bounds(); return n }
+func segmentCount(l *Log) int  { _, _, n := l.bounds(); return n }
+
+// hooked returns the real file system with a hook.
+func hooked(h vfs.Hook) vfs.FS { return h.FS(vfs.OS) }
+
+// scaled returns full, or short with -short.
+func scaled[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
 }

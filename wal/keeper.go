@@ -3,6 +3,8 @@ package wal
 import (
 	"errors"
 	"fmt"
+
+	"diskv/internal/vfs"
 )
 
 // housekeep runs the keeper, which closes old segments and prepares the next one while the
@@ -38,7 +40,7 @@ func (l *Log) tidy() error {
 	}
 	// DropThrough never drops the tail. The old tail may be free to go now.
 	if err := l.dropSegments(); err != nil {
-		l.logger.Warn("log segments not dropped", "err", err)
+		l.o.Logger.Warn("log segments not dropped", "err", err)
 	}
 	return nil
 }
@@ -49,13 +51,13 @@ func (l *Log) prepare() error {
 	l.files.Lock()
 	defer l.files.Unlock()
 	number := l.manifest.newest + 1
-	t, err := createTail(l.disk, l.dir, number, l.id, l.o.SegmentBytes, l.recent.Load())
+	t, err := createTail(l.o, l.dir, number, l.id, l.recent.Load())
 	if err != nil {
-		return fmt.Errorf("make segment %d ready: %w", number, err)
+		return fmt.Errorf("prepare segment %d: %w", number, err)
 	}
 	if err := l.changeManifest(func(m *manifest) { m.newest = number }); err != nil {
 		t.abandon()
-		return fmt.Errorf("make segment %d ready: %w", number, err)
+		return fmt.Errorf("prepare segment %d: %w", number, err)
 	}
 	l.mu.Lock()
 	l.next = t
@@ -79,8 +81,8 @@ func (l *Log) changeManifest(change func(*manifest)) error {
 	m := l.manifest
 	change(&m)
 	m.durable = durable
-	if err := m.replace(l.disk, l.dir); err != nil {
-		if errors.Is(err, errSync) {
+	if err := m.replace(l.o.FS, l.dir); err != nil {
+		if errors.Is(err, vfs.ErrSync) {
 			l.fail(err)
 		}
 		return err
@@ -136,14 +138,13 @@ func (l *Log) dropSegments() error {
 		l.bytes -= s.size
 	}
 	l.mu.Unlock()
-	l.forget(first.number)
 	for _, s := range dropped {
-		if err := l.disk.removeSegment(segmentDir(l.dir, s.number)); err != nil {
+		if err := vfs.RemoveAll(l.o.FS, segmentDir(l.dir, s.number)); err != nil {
 			return err
 		}
 	}
-	l.logger.Debug("log segments dropped", "through_segment", first.number-1, "first_record", first.prior+1)
-	if err := l.disk.syncDir(l.dir); err != nil {
+	l.o.Logger.Debug("log segments dropped", "through_segment", first.number-1, "first_record", first.prior+1)
+	if err := l.o.FS.SyncDir(l.dir); err != nil {
 		l.fail(err)
 		return err
 	}

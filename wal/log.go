@@ -2,7 +2,6 @@ package wal
 
 import (
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 )
@@ -17,11 +16,9 @@ import (
 //     before an earlier segment is dropped.
 //  4. Once failed is set, nothing is written and nothing is reported durable.
 type Log struct {
-	dir    string
-	id     uint64
-	o      Options
-	disk   *disk
-	logger *slog.Logger
+	dir string
+	id  uint64
+	o   Options
 
 	mu        sync.Mutex
 	queue     []Record // appended, but not yet taken by the writer
@@ -64,14 +61,14 @@ type Log struct {
 	released bool       // the log no longer owns its files; guarded by files
 
 	reads sync.Mutex // held while Read uses cache
-	cache loaded     // the old segment that Read used last
+	cache indexed    // the old segment that Read used last
 }
 
 // newLog returns a Log without its goroutines. start starts them.
 func newLog(dir string, m manifest, o Options, segments []segment, t *tail, state []byte, stateIndex uint64) *Log {
 	tail := segments[len(segments)-1]
 	l := &Log{
-		dir: dir, id: m.logID, o: o, disk: o.disk, logger: o.Logger,
+		dir: dir, id: m.logID, o: o,
 		last: tail.last, durable: tail.last, segments: segments,
 		wake: make(chan struct{}, 1), keep: make(chan struct{}, 1),
 		written: make(chan struct{}), kept: make(chan struct{}),
@@ -148,21 +145,6 @@ func (l *Log) Roll() {
 	nudge(l.wake)
 }
 
-// FirstIndex returns the index of the oldest record in the log, or of the next record if
-// the log is empty.
-func (l *Log) FirstIndex() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.segments[0].prior + 1
-}
-
-// LastIndex returns the index of the last appended record, durable or not.
-func (l *Log) LastIndex() uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.last
-}
-
 // Durable returns the index up to which every record is durable.
 func (l *Log) Durable() uint64 {
 	l.mu.Lock()
@@ -177,20 +159,7 @@ func (l *Log) Bytes() int64 {
 	return l.bytes
 }
 
-// Segments returns the number of segments that hold frames.
-func (l *Log) Segments() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.segments)
-}
-
-// ID returns the random number that Create was given.
-func (l *Log) ID() uint64 { return l.id }
-
-// ClearSuspect marks the log as trusted again, so that Open no longer reports it as
-// suspect. The caller first makes its answer to the suspicion durable, in the log or
-// elsewhere. The answer is either that the replica recovers, or that an operator accepts
-// the loss.
+// ClearSuspect marks the log as trusted again, after an operator has accepted the loss.
 func (l *Log) ClearSuspect() error {
 	l.files.Lock()
 	defer l.files.Unlock()
@@ -254,7 +223,7 @@ func (l *Log) close() error {
 	if m == l.manifest {
 		return nil
 	}
-	if err := m.replace(l.disk, l.dir); err != nil {
+	if err := m.replace(l.o.FS, l.dir); err != nil {
 		return l.unclean(err)
 	}
 	return nil

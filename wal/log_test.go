@@ -15,15 +15,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
-func TestWhatIsAppendedIsReplayed(t *testing.T) {
+func TestAppendedRecordsAreReplayed(t *testing.T) {
 	dir := filepath.Join(tempDir(t), "a", "wal")
 	o := quiet()
 	a := watch(&o)
 	l, err := Create(dir, testID, []byte("first"), o)
 	require.NoError(t, err)
-	require.EqualValues(t, testID, l.ID())
+	require.EqualValues(t, testID, l.id)
 	require.EqualValues(t, 2, l.Append([]Record{state("promise"), data(7, "x")}))
 	big := strings.Repeat("y", 200_000)
 	recs := []Record{data(8, big), data(9, "")}
@@ -32,8 +33,8 @@ func TestWhatIsAppendedIsReplayed(t *testing.T) {
 	require.EqualValues(t, 4, l.Append(nil))
 	require.True(t, a.wait(4))
 	require.EqualValues(t, 4, l.Durable())
-	require.EqualValues(t, 4, l.LastIndex())
-	require.EqualValues(t, 1, l.FirstIndex())
+	require.EqualValues(t, 4, lastIndex(l))
+	require.EqualValues(t, 1, firstIndex(l))
 	require.NoError(t, l.Close())
 	require.ErrorIs(t, l.Close(), ErrClosed)
 
@@ -57,7 +58,7 @@ func TestWhatIsAppendedIsReplayed(t *testing.T) {
 	}
 }
 
-func TestIndicesGoOnAfterARestart(t *testing.T) {
+func TestIndicesContinueAfterARestart(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		t.Run(fmt.Sprintf("clean=%v", clean), func(t *testing.T) {
 			dir := tempDir(t)
@@ -93,7 +94,7 @@ func TestIndicesGoOnAfterARestart(t *testing.T) {
 	}
 }
 
-func TestParallelAppendsAreAllThereAndReportedInOrder(t *testing.T) {
+func TestParallelAppendsAreReportedInOrder(t *testing.T) {
 	dir := tempDir(t)
 	o := Options{SegmentBytes: 20_000}
 	a := watch(&o)
@@ -134,19 +135,19 @@ func TestSegmentsRollBySizeAndDrop(t *testing.T) {
 	for i := range uint64(40) {
 		require.True(t, a.wait(l.Append([]Record{data(i+1, strings.Repeat("v", 300)), state(fmt.Sprint("s", i+1))})))
 	}
-	require.Greater(t, l.Segments(), 4)
+	require.Greater(t, segmentCount(l), 4)
 	require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
 
 	require.NoError(t, l.DropThrough(20))
-	first := l.FirstIndex()
-	require.Greater(t, first, uint64(20), "most of what may go is gone")
+	first := firstIndex(l)
+	require.Greater(t, first, uint64(20), "most covered records are dropped")
 	require.LessOrEqual(t, first, uint64(41), "nothing else is")
 	require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
 
 	require.NoError(t, l.DropThrough(1000))
-	require.Eventually(t, func() bool { return l.Segments() == 1 }, waitFor, tick)
+	require.Eventually(t, func() bool { return segmentCount(l) == 1 }, waitFor, tick)
 	require.NoError(t, l.DropThrough(3), "a lower one is harmless")
-	first = l.FirstIndex()
+	first = firstIndex(l)
 	require.NoError(t, l.Close())
 
 	got, report := reopen(t, dir)
@@ -156,7 +157,7 @@ func TestSegmentsRollBySizeAndDrop(t *testing.T) {
 	require.Len(t, got, int(80-first)+2)
 }
 
-func TestRollAtASnapshotLetsEverythingBeforeItGo(t *testing.T) {
+func TestRollFreesAllEarlierSegments(t *testing.T) {
 	dir := tempDir(t)
 	o := Options{}
 	a := watch(&o)
@@ -166,7 +167,7 @@ func TestRollAtASnapshotLetsEverythingBeforeItGo(t *testing.T) {
 	// The snapshot may be durable before the new segment begins.
 	l.Roll()
 	require.NoError(t, l.DropThrough(2))
-	require.Eventually(t, func() bool { return l.FirstIndex() == 3 }, waitFor, tick)
+	require.Eventually(t, func() bool { return firstIndex(l) == 3 }, waitFor, tick)
 	require.Less(t, l.Bytes(), int64(100))
 	// Repeated rolls do not change an idle log.
 	ready(t, l)
@@ -181,16 +182,16 @@ func TestRollAtASnapshotLetsEverythingBeforeItGo(t *testing.T) {
 	require.Equal(t, []string{`0 state tag 0 "s"`, `3 data tag 3 ""`}, got)
 }
 
-func TestRollHappensBehindWhatWasQueued(t *testing.T) {
+func TestRollFollowsQueuedRecords(t *testing.T) {
 	dir := tempDir(t)
 	o := quiet()
 	hold := make(chan struct{})
-	o.disk.before = func(c change) error {
-		if c.kind == changeWrite && strings.HasSuffix(c.path, segmentFile) && c.off > 0 {
+	o.FS = hooked(func(c *vfs.Op) error {
+		if c.Kind == vfs.OpWrite && strings.HasSuffix(c.Path, segmentFile) && c.Off > 0 {
 			<-hold
 		}
 		return nil
-	}
+	})
 	a := watch(&o)
 	l, err := Create(dir, testID, nil, o)
 	require.NoError(t, err)
@@ -203,7 +204,7 @@ func TestRollHappensBehindWhatWasQueued(t *testing.T) {
 	a.wait(last)
 	require.NoError(t, l.Close())
 	where := map[uint64]uint64{}
-	_, err = Scan(dir, func(n uint64, r Record, _ int64) error {
+	_, err = Scan(vfs.OS, dir, func(n uint64, r Record, _ int64) error {
 		if r.Type == TypeData {
 			where[r.Tag] = n
 		}
@@ -221,7 +222,7 @@ func TestIdleLogIsSmallAndMarked(t *testing.T) {
 	require.NoError(t, err)
 	a.wait(l.Append([]Record{data(1, "tiny")}))
 	marks := func() (n int) {
-		_, err := Scan(dir, func(_ uint64, r Record, _ int64) error {
+		_, err := Scan(vfs.OS, dir, func(_ uint64, r Record, _ int64) error {
 			if r.Type == TypeMark {
 				n++
 			}
@@ -234,7 +235,7 @@ func TestIdleLogIsSmallAndMarked(t *testing.T) {
 	ready(t, l)
 	require.Less(t, l.Bytes(), int64(330))
 	require.NoError(t, l.Close())
-	require.Less(t, treeSize(t, dir), int64(400), "what was kept ready is given back")
+	require.Less(t, treeSize(t, dir), int64(400), "the preallocated bytes are trimmed")
 	require.Equal(t, 1, marks(), "one mark is enough")
 }
 
@@ -252,7 +253,7 @@ func TestBusyLogWritesNoMarks(t *testing.T) {
 	require.NoError(t, l.Close())
 	require.EqualValues(t, 50, syncs.Load())
 	marks := 0
-	_, err = Scan(dir, func(_ uint64, r Record, _ int64) error {
+	_, err = Scan(vfs.OS, dir, func(_ uint64, r Record, _ int64) error {
 		if r.Type == TypeMark {
 			marks++
 		}
@@ -276,7 +277,7 @@ func TestAppendAfterCloseIsHarmless(t *testing.T) {
 	require.Zero(t, report.LastIndex)
 }
 
-func TestAppendRefusesWhatIsNotTheCallers(t *testing.T) {
+func TestAppendRefusesInternalTypes(t *testing.T) {
 	l, err := Create(tempDir(t), testID, nil, quiet())
 	require.NoError(t, err)
 	for _, r := range []Record{{}, {Type: TypeMark}, {Type: TypeHeader}, {Type: TypeState, Tag: 1}} {
@@ -295,7 +296,7 @@ func TestCreateAndOpenRefuse(t *testing.T) {
 	require.NoError(t, os.Mkdir(dir, 0o750))
 	_, _, err = Open(dir, quiet(), replay)
 	require.ErrorIs(t, err, ErrNoLog)
-	_, err = Scan(dir, nil)
+	_, err = Scan(vfs.OS, dir, nil)
 	require.ErrorIs(t, err, ErrNoLog)
 
 	o := quiet()

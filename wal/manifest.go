@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"path/filepath"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 )
 
@@ -27,8 +27,8 @@ const (
 	manifestSize    = 68         // on disk
 	manifestSuspect = 1          // on disk: bit in flags
 
-	manifestName = "MANIFEST"     // on disk
-	manifestTemp = "MANIFEST.new" // on disk
+	manifestName = "MANIFEST" // on disk
+	manifestTemp = manifestName + vfs.TempSuffix
 )
 
 // manifest is the content of MANIFEST.
@@ -106,18 +106,11 @@ func decodeManifest(b []byte) (manifest, error) {
 	return m, nil
 }
 
-// replace durably replaces the MANIFEST of dir by m. After errSync the disk may hold the
+// replace durably replaces the MANIFEST of dir by m. After vfs.ErrSync the disk may hold the
 // old or the new one, so nothing may depend on the new one. After any other error the old
 // one is still in place.
-func (m manifest) replace(d *disk, dir string) error {
-	temp := filepath.Join(dir, manifestTemp)
-	if err := d.writeFile(temp, m.encode()); err != nil {
-		return fmt.Errorf("new %s: %w", manifestName, err)
-	}
-	if err := d.rename(temp, filepath.Join(dir, manifestName)); err != nil {
-		return fmt.Errorf("new %s: %w", manifestName, err)
-	}
-	return d.syncDir(dir)
+func (m manifest) replace(fsys vfs.FS, dir string) error {
+	return vfs.WriteFile(fsys, filepath.Join(dir, manifestName), m.encode())
 }
 
 // maxManifest bounds the size of a MANIFEST of any version.
@@ -125,16 +118,11 @@ const maxManifest = 4096
 
 // readManifest reads the MANIFEST of dir. A damaged file is a CorruptionError. The error
 // for another version wraps [release.ErrOther].
-func readManifest(dir string) (manifest, error) {
+func readManifest(fsys vfs.FS, dir string) (manifest, error) {
 	path := filepath.Join(dir, manifestName)
-	f, err := openRegular(path)
+	b, err := readFile(fsys, path, maxManifest)
 	if err != nil {
 		return manifest{}, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxManifest))
-	if err != nil {
-		return manifest{}, fmt.Errorf("read %s: %w", path, err)
 	}
 	m, err := decodeManifest(b)
 	if errors.Is(err, release.ErrOther) {

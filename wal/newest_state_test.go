@@ -25,9 +25,9 @@ func TestDroppedSegmentsTakeNoStateWithThem(t *testing.T) {
 		require.True(t, a.wait(l.Append([]Record{data(tag, strings.Repeat("v", 300)), state(fmt.Sprint("s", i+1))})))
 	}
 	require.NoError(t, l.DropThrough(20))
-	first := l.FirstIndex()
-	require.Greater(t, first, uint64(20), "most of what may go is gone")
-	require.LessOrEqual(t, first, uint64(41), "the record of tag 21, and what follows, is there")
+	first := firstIndex(l)
+	require.Greater(t, first, uint64(20), "most covered records are dropped")
+	require.LessOrEqual(t, first, uint64(41), "the records from tag 21 on remain")
 	require.NoError(t, l.Close())
 
 	got, report := reopen(t, dir)

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
+
+	"diskv/internal/vfs"
 )
 
 // Create creates a log in dir and opens it. dir may exist, but must not hold a log. id is a
@@ -16,13 +17,6 @@ import (
 // Create writes MANIFEST last, and only then does the log exist. The next Create removes
 // the remains of an interrupted one.
 func Create(dir string, id uint64, state []byte, o Options) (*Log, error) {
-	o, err := o.withDefaults(dir)
-	if err != nil {
-		return nil, fmt.Errorf("create log %s: %w", dir, err)
-	}
-	if len(state) > MaxBatch {
-		return nil, fmt.Errorf("create log %s: %w: a state of %d bytes", dir, ErrTooLarge, len(state))
-	}
 	l, err := create(dir, id, state, o)
 	if err != nil {
 		return nil, fmt.Errorf("create log %s: %w", dir, err)
@@ -32,7 +26,14 @@ func Create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 }
 
 func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
-	_, err := newWalk(dir, nil)
+	o, err := o.withDefaults(dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(state) > MaxBatch {
+		return nil, fmt.Errorf("%w: a state of %d bytes", ErrTooLarge, len(state))
+	}
+	_, err = newWalk(o.FS, dir, nil)
 	if !errors.Is(err, ErrNoLog) {
 		var damage *CorruptionError
 		if err == nil || errors.As(err, &damage) {
@@ -40,15 +41,13 @@ func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 		}
 		return nil, err
 	}
-	if err := o.disk.mkdirAll(dir); err != nil {
+	if err := vfs.MkdirAll(o.FS, dir); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(segmentDir(dir, 1)); err == nil {
-		if err := o.disk.removeSegment(segmentDir(dir, 1)); err != nil {
-			return nil, err
-		}
+	if err := vfs.RemoveAll(o.FS, segmentDir(dir, 1)); err != nil {
+		return nil, err
 	}
-	t, err := createTail(o.disk, dir, 1, id, o.SegmentBytes, 0)
+	t, err := createTail(o, dir, 1, id, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +58,7 @@ func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 		return nil, err
 	}
 	m := manifest{logID: id, first: 1, newest: 1}
-	if err := m.replace(o.disk, dir); err != nil {
+	if err := m.replace(o.FS, dir); err != nil {
 		t.abandon()
 		return nil, err
 	}
@@ -78,7 +77,7 @@ func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 //
 // A torn or suspect end is not an error: Open truncates it, quarantines the bytes and
 // reports them. The caller must not rely on a suspect log before it has dealt with the
-// suspicion; see ClearSuspect.
+// suspicion; see [Repair].
 func Open(dir string, o Options, replay func(Record) error) (*Log, Report, error) {
 	o, err := o.withDefaults(dir)
 	if err != nil {
@@ -94,7 +93,7 @@ func Open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 
 func open(dir string, o Options, replay func(Record) error) (*Log, Report, error) {
 	var w *walk
-	w, err := newWalk(dir, func(n uint64, f *frame, _ int64) error {
+	w, err := newWalk(o.FS, dir, func(n uint64, f *frame, _ int64) error {
 		r := Record{Type: f.typ, Index: f.index, Tag: f.tag, Payload: f.payload}
 		switch {
 		case f.typ == TypeHeader && n == w.manifest.first:
@@ -115,14 +114,14 @@ func open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 			" start again when the cause is gone: %w", dir, err)
 	}
 	tailSegment := w.segments[len(w.segments)-1]
-	t, err := openTail(o.disk, dir, tailSegment, w.manifest.logID, o.SegmentBytes)
+	t, err := openTail(o, dir, tailSegment, w.manifest.logID, 0)
 	if err != nil {
 		return nil, w.report, err
 	}
 	l := newLog(dir, w.manifest, o, w.segments, t, bytes.Clone(w.state), w.stateIndex)
-	l.positions = positionsOf(w.tailBytes, placeOf(w.manifest.logID, tailSegment.number))
+	l.positions, _ = positionsOf(w.tailBytes, placeOf(w.manifest.logID, tailSegment.number))
 	if n := tailSegment.number + 1; n == w.manifest.newest {
-		l.next, err = openTail(o.disk, dir, segment{number: n}, w.manifest.logID, o.SegmentBytes)
+		l.next, err = openTail(o, dir, segment{number: n}, w.manifest.logID, 0)
 		if err != nil {
 			t.abandon()
 			return nil, w.report, err
@@ -137,22 +136,25 @@ func open(dir string, o Options, replay func(Record) error) (*Log, Report, error
 // Unless the log was closed cleanly, repair rewrites the tail to a new file and syncs it.
 // The page cache may show bytes of the old file that the disk does not have.
 func (w *walk) repair(o Options) error {
-	d := o.disk
+	// A killed process may have replaced MANIFEST without a sync, and all steps rely on it.
+	if err := w.fsys.SyncDir(w.dir); err != nil {
+		return err
+	}
 	if w.suspect && !w.manifest.suspect {
 		m := w.manifest
 		m.suspect = true
-		if err := m.replace(d, w.dir); err != nil {
+		if err := m.replace(w.fsys, w.dir); err != nil {
 			return err
 		}
 		w.manifest = m
 	}
-	if err := w.removeLeftovers(d); err != nil {
+	if err := w.removeLeftovers(); err != nil {
 		return err
 	}
 	if w.cut != nil {
-		kept, err := keepAside(d, o.Quarantine, w.cut, w.cutBytes)
+		kept, err := quarantine(w.fsys, o.Quarantine, w.cut, w.cutBytes)
 		if err != nil {
-			return fmt.Errorf("keep aside what is cut: %w", err)
+			return fmt.Errorf("quarantine the truncated bytes: %w", err)
 		}
 		w.cut.Kept = kept
 		o.Logger.Warn("log cut at its end", "suspect", w.suspect, "file", w.cut.File, "offset", w.cut.Offset,
@@ -160,7 +162,7 @@ func (w *walk) repair(o Options) error {
 	}
 	if w.blank > 0 || w.cut != nil && w.cut.Offset == 0 {
 		// The newest segment holds nothing. An empty file makes it a prepared one again.
-		if err := w.rewrite(d, w.manifest.newest, nil); err != nil {
+		if err := w.rewrite(w.manifest.newest, nil); err != nil {
 			return err
 		}
 	}
@@ -178,67 +180,48 @@ func (w *walk) repair(o Options) error {
 		tail.size = int64(len(w.tailBytes))
 	}
 	w.report.Rewritten = true
-	return w.rewrite(d, tail.number, w.tailBytes)
+	return w.rewrite(tail.number, w.tailBytes)
 }
 
 // rewrite durably replaces a segment's file by a new one with the given content.
-func (w *walk) rewrite(d *disk, n uint64, content []byte) error {
-	temp := filepath.Join(segmentDir(w.dir, n), rewriteTemp)
-	if err := d.writeFile(temp, content); err != nil {
-		// Free the space, which may be the last on the disk.
-		return errors.Join(err, d.remove(temp))
-	}
-	if err := d.rename(temp, segmentPath(w.dir, n)); err != nil {
-		return err
-	}
-	return d.syncDir(segmentDir(w.dir, n))
+func (w *walk) rewrite(n uint64, content []byte) error {
+	return vfs.Replace(w.fsys, filepath.Join(segmentDir(w.dir, n), rewriteTemp), segmentPath(w.dir, n), vfs.Content(content))
 }
 
 // removeLeftovers removes temporary files, and segments that a crash left half dropped or
 // half prepared.
-func (w *walk) removeLeftovers(d *disk) error {
+func (w *walk) removeLeftovers() error {
+	paths := []string{filepath.Join(w.dir, manifestTemp)}
 	for _, n := range w.leftovers {
-		if err := d.removeSegment(segmentDir(w.dir, n)); err != nil {
-			return err
-		}
+		paths = append(paths, segmentDir(w.dir, n))
 	}
-	temps := []string{filepath.Join(w.dir, manifestTemp)}
 	for n := w.manifest.first; n <= w.manifest.newest; n++ {
-		temps = append(temps, filepath.Join(segmentDir(w.dir, n), rewriteTemp))
+		paths = append(paths, filepath.Join(segmentDir(w.dir, n), rewriteTemp))
 	}
-	for _, temp := range temps {
-		if _, err := os.Lstat(temp); errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err := d.remove(temp); err != nil {
+	for _, path := range paths {
+		if err := vfs.RemoveAll(w.fsys, path); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// keepAside writes truncated bytes to a file in the quarantine and returns its path. A
+// quarantine writes truncated bytes to a file in dir and returns its path. A
 // repeated truncation after a crash finds the file of the first.
-func keepAside(d *disk, quarantine string, c *Cut, content []byte) (string, error) {
-	if err := d.mkdirAll(quarantine); err != nil {
+func quarantine(fsys vfs.FS, dir string, c *Cut, content []byte) (string, error) {
+	if err := vfs.MkdirAll(fsys, dir); err != nil {
 		return "", err
 	}
 	for i := 0; ; i++ {
-		path := filepath.Join(quarantine, fmt.Sprintf("segment-%020d-offset-%d.%d", c.Segment, c.Offset, i))
-		old, err := os.ReadFile(path)
+		path := filepath.Join(dir, fmt.Sprintf("segment-%020d-offset-%d.%d", c.Segment, c.Offset, i))
+		old, err := vfs.ReadFile(fsys, path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
 		// The file may be from the same truncation before a crash, and then its content may
 		// not be on the disk. A file with other bytes belongs to an earlier truncation.
-		if err == nil && !bytes.Equal(old, content) {
-			continue
+		if err != nil || bytes.Equal(old, content) {
+			return path, vfs.WriteFile(fsys, path, content)
 		}
-		if err := d.writeFile(path, content); err != nil {
-			// Remove the file, so that repeated starts on a full disk do not accumulate
-			// files.
-			return "", errors.Join(err, d.remove(path))
-		}
-		return path, d.syncDir(quarantine)
 	}
 }

@@ -1,10 +1,13 @@
 package wal
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"time"
+
+	"diskv/internal/vfs"
 )
 
 const (
@@ -28,6 +31,8 @@ const (
 // One goroutine of the log calls the functions, one at a time. They must return soon, since
 // nothing is written meanwhile. They may call Append, but not Close.
 type Options struct {
+	// FS is the file system of the log. Nil means the real one.
+	FS vfs.FS
 	// SegmentBytes is the size above which a new segment follows the tail. It also bounds
 	// the preallocated size of a file. The log holds the tail in memory, so small segments
 	// are fast. 0 means 3 MiB.
@@ -35,10 +40,6 @@ type Options struct {
 	// Quarantine is the directory for bytes that Open truncates. Open creates it on demand.
 	// Empty means "quarantine" in the log's directory.
 	Quarantine string
-	// Guard, unless nil, is called before the log creates, renames or removes a file. An
-	// error prevents the operation and becomes its error. Guard protects another directory
-	// that has taken the log's path since Open. Several goroutines call it.
-	Guard func() error
 	// OnDurable reports that every record up to and including index is durable. The index
 	// never decreases.
 	OnDurable func(index uint64)
@@ -52,22 +53,21 @@ type Options struct {
 	// log. Nil means silence.
 	Logger *slog.Logger
 
-	disk *disk         // performs the file operations; tests observe and break them
-	idle time.Duration // idle time before a sync mark
-	rest time.Duration // idle time before files lose their preallocated bytes
+	grows bool          // disables preallocation
+	idle  time.Duration // idle time before a sync mark
+	rest  time.Duration // idle time before files lose their preallocated bytes
 }
 
 // withDefaults returns o with defaults in its empty fields.
 func (o Options) withDefaults(dir string) (Options, error) {
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = defaultSegmentBytes
-	}
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, defaultSegmentBytes)
 	if o.SegmentBytes < 0 || o.SegmentBytes > MaxSegmentBytes {
 		return o, fmt.Errorf("segment size of %d bytes: must be between 1 and %d", o.SegmentBytes, MaxSegmentBytes)
 	}
-	if o.Quarantine == "" {
-		o.Quarantine = filepath.Join(dir, "quarantine")
-	}
+	o.Quarantine = cmp.Or(o.Quarantine, filepath.Join(dir, "quarantine"))
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.idle, o.rest = cmp.Or(o.idle, defaultIdle), cmp.Or(o.rest, defaultRest)
+	o.FS = cmp.Or(o.FS, vfs.OS)
 	if o.OnDurable == nil {
 		o.OnDurable = func(uint64) {}
 	}
@@ -76,21 +76,6 @@ func (o Options) withDefaults(dir string) (Options, error) {
 	}
 	if o.OnSync == nil {
 		o.OnSync = func(time.Duration, int, int) {}
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.disk == nil {
-		o.disk = &disk{}
-	}
-	if o.Guard != nil {
-		o.disk.guard = o.Guard
-	}
-	if o.idle == 0 {
-		o.idle = defaultIdle
-	}
-	if o.rest == 0 {
-		o.rest = defaultRest
 	}
 	return o, nil
 }

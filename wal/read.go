@@ -1,8 +1,11 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
-	"os"
+	"io"
+
+	"diskv/internal/vfs"
 )
 
 // position locates a Data record in its segment.
@@ -12,10 +15,10 @@ type position struct {
 	payload int   // bytes of the payload
 }
 
-// positionsOf returns the positions of the Data records in a valid segment.
-func positionsOf(data []byte, p place) []position {
-	var out []position
-	for off := 0; off < len(data); {
+// positionsOf returns the positions of the Data records in the valid part of a segment, and
+// the end of that part.
+func positionsOf(data []byte, p place) (out []position, off int) {
+	for off < len(data) {
 		f, size, what, _ := p.decode(data[off:], int64(off))
 		if what != faultNone {
 			break
@@ -25,13 +28,12 @@ func positionsOf(data []byte, p place) []position {
 		}
 		off += size
 	}
-	return out
+	return out, off
 }
 
-// loaded is an old segment in memory.
-type loaded struct {
-	number    uint64 // 0 if no segment is loaded
-	data      []byte
+// indexed has the positions of an old segment.
+type indexed struct {
+	number    uint64
 	positions []position
 }
 
@@ -55,16 +57,17 @@ func (l *Log) Read(from, to uint64, maxBytes int) ([]Record, error) {
 	}
 	r := reading{from: from, to: to, room: maxBytes}
 	for number := uint64(0); !r.full; {
-		s, tail, found := l.segmentAfter(number, &r)
+		s, positions, found := l.segmentAfter(number, &r)
 		if !found {
 			break
 		}
 		number = s.number
 		var err error
-		if tail != nil {
-			err = l.readTail(&r, s, tail)
-		} else {
-			err = l.readOld(&r, s)
+		if positions == nil {
+			positions, err = l.index(s)
+		}
+		if err == nil {
+			err = l.readAt(&r, s, positions)
 		}
 		if err != nil && l.holds(s.number) {
 			return nil, fmt.Errorf("read log: %w", err)
@@ -98,7 +101,7 @@ func (r *reading) wants(p position) bool {
 func (r *reading) add(b []byte, at place, p position, path string) error {
 	f, _, what, _ := at.decode(b, p.off)
 	if what != faultNone || f.typ != TypeData || f.tag != p.tag {
-		return &CorruptionError{File: path, Offset: p.off, Reason: "a record that was durable cannot be read back"}
+		return unreadable(path, p.off)
 	}
 	r.out = append(r.out, Record{Type: TypeData, Index: f.index, Tag: f.tag, Payload: append([]byte(nil), f.payload...)})
 	r.room -= len(f.payload)
@@ -140,11 +143,11 @@ func (l *Log) holds(number uint64) bool {
 	return number >= l.segments[0].number
 }
 
-// readTail reads records of the tail from its file. The memory of tidwall/wal is not
+// readAt reads records of a segment from its file. The memory of tidwall/wal is not
 // reliable after an error.
-func (l *Log) readTail(r *reading, s segment, positions []position) error {
+func (l *Log) readAt(r *reading, s segment, positions []position) error {
 	path := segmentPath(l.dir, s.number)
-	f, err := os.Open(path)
+	f, err := vfs.Open(l.o.FS, path)
 	if err != nil {
 		return err
 	}
@@ -161,13 +164,14 @@ func (l *Log) readTail(r *reading, s segment, positions []position) error {
 			// Read nearby records with the same system call.
 			for _, next := range positions[i+1:] {
 				e := next.off + int64(entrySize(next.payload))
-				if next.off-end > maxWrite/16 || e-p.off > maxWrite {
+				if next.tag > r.to || next.off-end > maxWrite/16 || e-p.off > maxWrite {
 					break
 				}
 				end = e
 			}
 			start, run = p.off, make([]byte, end-p.off)
-			if _, err := f.ReadAt(run, start); err != nil {
+			// Missing bytes stay zero, and add reports them as damage.
+			if _, err := f.ReadAt(run, start); err != nil && !errors.Is(err, io.EOF) {
 				return fmt.Errorf("%s, offset %d: %w", path, start, err)
 			}
 		}
@@ -178,51 +182,23 @@ func (l *Log) readTail(r *reading, s segment, positions []position) error {
 	return nil
 }
 
-// readOld reads records from an old segment. The segment stays in memory until Read loads
-// another one or it is dropped.
-func (l *Log) readOld(r *reading, s segment) error {
-	at := placeOf(l.id, s.number)
-	if l.cache.number != s.number {
-		l.cache = loaded{}
-		data, err := readSegment(l.dir, s.number)
-		if err != nil {
-			return err
-		}
-		if int64(len(data)) < s.size {
-			return &CorruptionError{
-				File: segmentPath(l.dir, s.number), Offset: int64(len(data)),
-				Reason: fmt.Sprintf("the file ends here, but had %d bytes", s.size),
-			}
-		}
-		l.cache = loaded{number: s.number, data: data[:s.size], positions: positionsOf(data[:s.size], at)}
+// index returns the positions of an old segment, and caches them for the next Read.
+func (l *Log) index(s segment) ([]position, error) {
+	if l.cache.number == s.number {
+		return l.cache.positions, nil
 	}
-	if uint64(len(l.cache.positions)) != s.data {
-		off := int64(0)
-		if n := len(l.cache.positions); n > 0 {
-			off = l.cache.positions[n-1].off
-		}
-		l.cache = loaded{}
-		return &CorruptionError{
-			File: segmentPath(l.dir, s.number), Offset: off,
-			Reason: "records behind this place were durable and cannot be read back",
-		}
+	data, err := readSegment(l.o.FS, l.dir, s.number)
+	if err != nil {
+		return nil, err
 	}
-	for _, p := range l.cache.positions {
-		if !r.wants(p) {
-			continue
-		}
-		if err := r.add(l.cache.data[p.off:], at, p, segmentPath(l.dir, s.number)); err != nil {
-			return err
-		}
+	positions, end := positionsOf(data, placeOf(l.id, s.number))
+	if uint64(len(positions)) != s.data || int64(len(data)) < s.size {
+		return nil, unreadable(segmentPath(l.dir, s.number), int64(end))
 	}
-	return nil
+	l.cache = indexed{s.number, positions}
+	return positions, nil
 }
 
-// forget frees the cached segment if it is before first.
-func (l *Log) forget(first uint64) {
-	l.reads.Lock()
-	defer l.reads.Unlock()
-	if l.cache.number < first {
-		l.cache = loaded{}
-	}
+func unreadable(path string, off int64) error {
+	return &CorruptionError{File: path, Offset: off, Reason: "a durable record cannot be read back"}
 }

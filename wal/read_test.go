@@ -54,7 +54,7 @@ func TestRead(t *testing.T) {
 	check()
 	ready(t, l)
 	put(data(100, "in the next segment"))
-	require.Equal(t, 2, l.Segments())
+	require.Equal(t, 2, segmentCount(l))
 	require.Equal(t, []string{"6:", "100:in "}, tags(t, l, 5, 1000, 1000), "over the end of a segment")
 	l.Append([]Record{data(5, "x")})
 	require.Eventually(t, func() bool { return len(tags(t, l, 5, 5, 0)) == 1 }, waitFor, tick)
@@ -146,7 +146,7 @@ func TestReadWhileAppendingAndDropping(t *testing.T) {
 					}
 				}
 				if d > 50 {
-					if recs, err = l.Read(d-40, d, 1000); err != nil || (l.FirstIndex() < d-40 && len(recs) == 0) {
+					if recs, err = l.Read(d-40, d, 1000); err != nil || (firstIndex(l) < d-40 && len(recs) == 0) {
 						t.Errorf("%d records, %v", len(recs), err)
 						return
 					}

@@ -1,8 +1,11 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+
+	"diskv/internal/vfs"
 )
 
 // ErrSuspect reports that the end of a log is suspect, and that no operator has accepted
@@ -16,7 +19,7 @@ var ErrSuspect = errors.New("the end of the log is suspect: records that were ac
 // The log stays suspect until everything else is durable. An interrupted Repair therefore
 // leaves either a suspect log or a completely repaired one.
 func Repair(dir string, o Options, accept bool) (Report, error) {
-	report, err := Scan(dir, func(uint64, Record, int64) error { return nil })
+	report, err := Scan(cmp.Or(o.FS, vfs.OS), dir, nil)
 	if err != nil {
 		return report, fmt.Errorf("repair log: %w", err)
 	}

@@ -11,11 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
 // damagedEnds are bytes after the end of a log that a repair truncates.
 var damagedEnds = map[string]struct {
-	behind  string
+	extra   string
 	suspect bool
 }{
 	"torn":    {"\x2d" + frameMagic + strings.Repeat("\x00", 1200) + "end", false},
@@ -24,7 +25,7 @@ var damagedEnds = map[string]struct {
 
 // endLog creates a log of two segments in base/wal with extra bytes after its end. It
 // returns the path of the tail and the records that the log replays.
-func endLog(t *testing.T, base, behind string) (tail string, full []string) {
+func endLog(t *testing.T, base, extra string) (tail string, full []string) {
 	t.Helper()
 	dir := filepath.Join(base, "wal")
 	o := quiet()
@@ -35,7 +36,7 @@ func endLog(t *testing.T, base, behind string) (tail string, full []string) {
 	tail = segmentPath(dir, 2)
 	whole, err := os.ReadFile(tail)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(tail, append(whole, behind...), 0o600))
+	require.NoError(t, os.WriteFile(tail, append(whole, extra...), 0o600))
 	return tail, []string{`0 state tag 0 "state 0"`, say(withIndex(data(1, strings.Repeat("1", 300)), 1)), say(withIndex(data(2, strings.Repeat("2", 300)), 2)),
 		`3 data tag 3 "3"`, `4 state tag 0 "promised"`, `5 data tag 4 "4"`}
 }
@@ -49,7 +50,7 @@ func TestRepair(t *testing.T) {
 	for what, end := range damagedEnds {
 		t.Run(what, func(t *testing.T) {
 			base := tempDir(t)
-			tail, full := endLog(t, base, end.behind)
+			tail, full := endLog(t, base, end.extra)
 			dir := filepath.Join(base, "wal")
 			o := quiet()
 			o.Quarantine = filepath.Join(base, "kept")
@@ -64,7 +65,7 @@ func TestRepair(t *testing.T) {
 			require.Equal(t, end.suspect, report.Suspect)
 			kept, err := os.ReadFile(report.Cut.Kept)
 			require.NoError(t, err)
-			require.Equal(t, end.behind, string(kept))
+			require.Equal(t, end.extra, string(kept))
 			require.FileExists(t, tail)
 
 			after := golden.Tree(t, base)
@@ -103,22 +104,24 @@ func TestCrashAtEveryStepOfARepair(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, 2))
 			base := tempDir(t)
-			_, full := endLog(t, base, end.behind)
-			tr := newTrace(t, base)
-			o := tr.options()
-			o.Quarantine = filepath.Join(base, "kept")
-			_, err := Repair(filepath.Join(base, "wal"), o, true)
+			_, full := endLog(t, base, end.extra)
+			recorder := recorderOf(t, vfs.OS, base)
+			begin := recorder.Position()
+			const dir = "wal"
+			o := quiet()
+			o.FS, o.Quarantine = recorder, "kept"
+			_, err := Repair(dir, o, true)
 			require.NoError(t, err)
-			states, pending := 0, 0
-			tr.crashes(&story{}, func(at int) {
-				for i, left := range []survival{nothing, everything, someSectors, someSectors, torn, torn} {
-					states++
-					hint := fmt.Sprintf("crash behind event %d of %d, variant %d", at, len(tr.events), i)
-					root := filepath.Join(tempDir(t), "state")
-					restore(t, tr.start, root, left, rng)
-					dir := filepath.Join(root, "wal")
+			pending := 0
+			for at, disk := range vfs.Replay(recorder.Recording()) {
+				if at < begin {
+					continue
+				}
+				for _, v := range disk.Variants(rng, 3) {
+					hint := fmt.Sprintf("power cut after operation %d, %v", at, v)
+					o.FS = disk.CrashClone(v)
 					var got []string
-					report, err := Scan(dir, func(_ uint64, r Record, _ int64) error {
+					report, err := Scan(o.FS, dir, func(_ uint64, r Record, _ int64) error {
 						if r.Type == TypeData || r.Type == TypeState {
 							got = append(got, say(r))
 						}
@@ -127,40 +130,37 @@ func TestCrashAtEveryStepOfARepair(t *testing.T) {
 					require.NoError(t, err, hint)
 					require.Equal(t, full[1:], got, hint)
 					if report.Cut == nil {
-						require.True(t, keptIn(t, filepath.Join(root, "kept"), end.behind), "%s: what was cut is kept", hint)
+						require.True(t, keptIn(t, o.FS, end.extra), "%s: the quarantine has the truncated bytes", hint)
 					}
 					if end.suspect && report.Cut != nil {
 						require.True(t, report.Suspect, hint)
 					}
 					if report.Suspect {
 						pending++
-						_, err := Repair(dir, quiet(), false)
+						_, err := Repair(dir, o, false)
 						require.ErrorIs(t, err, ErrSuspect, hint)
 					}
-					again := quiet()
-					again.Quarantine = filepath.Join(root, "kept")
-					_, err = Repair(dir, again, true)
+					_, err = Repair(dir, o, true)
 					require.NoError(t, err, hint)
-					require.True(t, keptIn(t, again.Quarantine, end.behind), hint)
-					replayed, report := reopen(t, dir)
-					require.Equal(t, full, replayed, hint)
+					require.True(t, keptIn(t, o.FS, end.extra), hint)
+					replay, replayed := collect()
+					l, report, err := Open(dir, o, replay)
+					require.NoError(t, err, hint)
+					require.NoError(t, l.Close(), hint)
+					require.Equal(t, full, *replayed, hint)
 					require.False(t, report.Suspect, hint)
 				}
-			})
-			t.Logf("%d events, %d states of the disk, %d of them suspect", len(tr.events), states, pending)
+			}
 			require.Equal(t, end.suspect, pending > 0)
 		})
 	}
 }
 
 // keptIn reports whether a file in the quarantine has the content.
-func keptIn(t *testing.T, dir, content string) bool {
+func keptIn(t *testing.T, fsys vfs.FS, content string) bool {
 	t.Helper()
-	if _, err := os.Stat(dir); err != nil {
-		return false
-	}
-	for _, c := range golden.Tree(t, dir) {
-		if c == content {
+	for name, c := range treeOf(t, fsys, "/") {
+		if strings.HasPrefix(name, "kept/") && c == content {
 			return true
 		}
 	}

@@ -18,7 +18,7 @@ var (
 	// ErrClosed reports that the log was closed before the call.
 	ErrClosed = errors.New("log is closed")
 	// ErrTooLarge reports a batch or a state larger than MaxBatch.
-	ErrTooLarge = errors.New("records larger than a log can take in one piece")
+	ErrTooLarge = errors.New("too large for one write of the log")
 )
 
 // CorruptionError describes damage to durable records, or to the files around them. The log
@@ -70,7 +70,7 @@ type Report struct {
 	// Suspect is true if Open truncated an end with damage that a power cut cannot cause.
 	// Records that were reported durable may be missing.
 	//
-	// Suspect stays true at every Open until ClearSuspect, so a crash right after Open does
+	// Suspect stays true at every Open until a Repair, so a crash right after Open does
 	// not hide it. Only the call that finds the damage sets Cut.
 	Suspect bool
 	// Cut describes the truncated end, or is nil. Scan describes the end that Open would

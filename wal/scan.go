@@ -5,17 +5,17 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 )
 
 // walk reads a log from its first segment to its end and checks everything. It changes no
 // file.
 type walk struct {
+	fsys     vfs.FS
 	dir      string
 	manifest manifest
 	// visit receives every valid frame. The payload of a header is its state. Payloads
@@ -38,8 +38,8 @@ type walk struct {
 
 // newWalk reads MANIFEST and lists dir. The error is ErrNoLog, a CorruptionError, or an I/O
 // error.
-func newWalk(dir string, visit func(uint64, *frame, int64) error) (*walk, error) {
-	names, err := os.ReadDir(dir)
+func newWalk(fsys vfs.FS, dir string, visit func(uint64, *frame, int64) error) (*walk, error) {
+	names, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrNoLog)
 	}
@@ -52,9 +52,9 @@ func newWalk(dir string, visit func(uint64, *frame, int64) error) (*walk, error)
 			numbers = append(numbers, n)
 		}
 	}
-	m, err := readManifest(dir)
+	m, err := readManifest(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		ok, err := unfinished(dir, numbers)
+		ok, err := unfinished(fsys, dir, numbers)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +66,7 @@ func newWalk(dir string, visit func(uint64, *frame, int64) error) (*walk, error)
 	if err != nil {
 		return nil, err
 	}
-	w := &walk{dir: dir, manifest: m, visit: visit}
+	w := &walk{fsys: fsys, dir: dir, manifest: m, visit: visit}
 	w.report.LogID, w.report.Suspect = m.logID, m.suspect
 	for _, n := range numbers {
 		if n >= m.first && n <= m.newest {
@@ -75,10 +75,10 @@ func newWalk(dir string, visit func(uint64, *frame, int64) error) (*walk, error)
 		if n > m.newest {
 			// A segment above newest must be empty, because only an interrupted preparation
 			// leaves one.
-			if used, err := segmentUsed(dir, n); err != nil || used {
+			if used, err := segmentUsed(fsys, dir, n); err != nil || used {
 				return nil, errors.Join(err, &CorruptionError{
 					File:   segmentDir(dir, n),
-					Reason: fmt.Sprintf("%s names segment %d as the newest, so this one is of another log or %s is an old copy", manifestName, m.newest, manifestName),
+					Reason: fmt.Sprintf("%s names segment %d as the newest, so this one belongs to another log or %s is an old copy", manifestName, m.newest, manifestName),
 				})
 			}
 		}
@@ -89,14 +89,14 @@ func newWalk(dir string, visit func(uint64, *frame, int64) error) (*walk, error)
 
 // unfinished reports whether a directory without MANIFEST holds nothing but the remains of
 // an interrupted Create. These are at most a segment 1 with only its header.
-func unfinished(dir string, numbers []uint64) (bool, error) {
+func unfinished(fsys vfs.FS, dir string, numbers []uint64) (bool, error) {
 	if len(numbers) == 0 {
 		return true, nil
 	}
 	if len(numbers) > 1 || numbers[0] != 1 {
 		return false, nil
 	}
-	data, err := readSegment(dir, 1)
+	data, err := readSegment(fsys, dir, 1)
 	var damage *CorruptionError
 	if errors.As(err, &damage) {
 		return true, nil // no file yet
@@ -105,8 +105,8 @@ func unfinished(dir string, numbers []uint64) (bool, error) {
 }
 
 // segmentUsed reports whether a segment exists and was written to.
-func segmentUsed(dir string, number uint64) (bool, error) {
-	data, err := readSegmentFile(segmentPath(dir, number))
+func segmentUsed(fsys vfs.FS, dir string, number uint64) (bool, error) {
+	data, err := readFile(fsys, segmentPath(dir, number), maxSegmentFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -128,9 +128,9 @@ var zeros [4096]byte // one block for the comparison in trimZeros
 func unwritten(b []byte) bool { return len(trimZeros(b)) == 0 }
 
 // readSegment returns the bytes of a segment. A missing segment is a CorruptionError.
-func readSegment(dir string, number uint64) ([]byte, error) {
+func readSegment(fsys vfs.FS, dir string, number uint64) ([]byte, error) {
 	sub, path := segmentDir(dir, number), segmentPath(dir, number)
-	names, err := os.ReadDir(sub)
+	names, err := fsys.ReadDir(sub)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &CorruptionError{File: sub, Reason: "the segment is missing"}
 	}
@@ -143,52 +143,32 @@ func readSegment(dir string, number uint64) ([]byte, error) {
 			return nil, &CorruptionError{File: filepath.Join(sub, n), Reason: "a file that no segment has"}
 		}
 	}
-	data, err := readSegmentFile(path)
+	data, err := readFile(fsys, path, maxSegmentFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &CorruptionError{File: path, Reason: "the segment's file is missing"}
 	}
 	return data, err
 }
 
-// openRegular opens a regular file for reading. It refuses all others, because opening a
-// pipe could block forever.
-func openRegular(path string) (*os.File, error) {
-	info, err := os.Stat(path)
-	if err != nil {
+// readFile returns the content of a regular file of at most limit bytes. It refuses all
+// others, because opening a pipe could block forever.
+func readFile(fsys vfs.FS, path string, limit int64) ([]byte, error) {
+	switch info, err := fsys.Stat(path); {
+	case err != nil:
 		return nil, err
-	}
-	if !info.Mode().IsRegular() {
+	case !info.Mode().IsRegular():
 		return nil, &CorruptionError{File: path, Reason: "not a regular file: " + info.Mode().String()}
+	case info.Size() > limit:
+		return nil, &CorruptionError{File: path, Reason: fmt.Sprintf("the file has %d bytes, the limit is %d", info.Size(), limit)}
 	}
-	return os.Open(path)
-}
-
-// readSegmentFile returns the content of a segment file.
-func readSegmentFile(path string) ([]byte, error) {
-	f, err := openRegular(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if info.Size() > maxSegmentFile {
-		return nil, &CorruptionError{File: path, Reason: fmt.Sprintf("not a segment's file: %d bytes", info.Size())}
-	}
-	data := make([]byte, info.Size())
-	n, err := io.ReadFull(f, data)
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	return data[:n], nil
+	return vfs.ReadFile(fsys, path)
 }
 
 // run reads and checks all segments.
 func (w *walk) run() error {
+	defer w.summarize()
 	for n := w.manifest.first; n <= w.manifest.newest; n++ {
-		data, err := readSegment(w.dir, n)
+		data, err := readSegment(w.fsys, w.dir, n)
 		if err != nil {
 			return err
 		}
@@ -209,7 +189,6 @@ func (w *walk) run() error {
 		tail := w.segments[len(w.segments)-1]
 		return w.damage(tail.number, tail.size, fmt.Sprintf("the log ends here, though %s says that record %d was durable", manifestName, w.manifest.durable))
 	}
-	w.summarize()
 	return nil
 }
 
@@ -298,7 +277,7 @@ func (w *walk) header(n uint64, off int64, f *frame) error {
 	}
 	if f.index != w.last {
 		return w.damage(n-1, w.segments[len(w.segments)-1].size,
-			fmt.Sprintf("records up to %d are missing in front of segment %d", f.index, n))
+			fmt.Sprintf("records up to %d are missing before segment %d", f.index, n))
 	}
 	if h.stateIndex != w.stateIndex || !bytes.Equal(h.state, w.state) {
 		return w.damage(n, off, fmt.Sprintf("the state in the header is not the one of record %d", w.stateIndex))
@@ -340,7 +319,7 @@ func (w *walk) end(p place, n uint64, data []byte, off int64, what fault) error 
 	next := w.last + 1
 	switch {
 	case off == 0 && n == m.first:
-		return w.damage(n, off, reason+", though a log has one before it is a log")
+		return w.damage(n, off, reason+", though every log begins with one")
 	case n < m.newest-1, off == 0 && n < m.newest:
 		return w.damage(n, off, reason+", though later segments were begun")
 	case m.durable >= next, n == m.cleanSegment && off < m.cleanSize:
@@ -354,11 +333,11 @@ func (w *walk) end(p place, n uint64, data []byte, off int64, what fault) error 
 	w.suspect = !short && !zeroSector(data, int(off))
 	switch {
 	case w.suspect:
-		reason += ", and every sector from there on holds something"
+		reason += ", and no later sector is empty"
 	case !short:
-		reason += ", and a sector from there on was not written"
+		reason += ", and a later sector was not written"
 	case what != faultShort:
-		reason += ", and what was written ends in its head"
+		reason += ", and the written bytes end inside its head"
 	}
 	w.cut = &Cut{
 		File: segmentPath(w.dir, n), Segment: n, Offset: off, Bytes: int64(len(data)) - off,
@@ -452,7 +431,7 @@ func (w *walk) summarize() {
 // Scan reads the log in dir as Open would, but changes nothing. It truncates no end and
 // removes no leftovers; the report describes what Open would do.
 //
-// Scan calls visit for every valid frame, with the number of its segment and its offset in
+// Scan calls visit, unless nil, for every valid frame, with its segment and its offset in
 // the segment file. Beside State and Data records, visit receives each TypeMark, and each
 // TypeHeader with the state as its payload. Payloads alias memory that nobody changes
 // later.
@@ -461,16 +440,16 @@ func (w *walk) summarize() {
 //
 // The error is one of visit, ErrNoLog, a CorruptionError, or an I/O error. Before it
 // returns a CorruptionError, Scan visits and counts all frames before the damage.
-func Scan(dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
-	w, err := newWalk(dir, func(n uint64, f *frame, off int64) error {
+func Scan(fsys vfs.FS, dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
+	w, err := newWalk(fsys, dir, func(n uint64, f *frame, off int64) error {
+		if visit == nil {
+			return nil
+		}
 		return visit(n, Record{Type: f.typ, Index: f.index, Tag: f.tag, Payload: f.payload}, off)
 	})
 	if err != nil {
 		return Report{}, err
 	}
-	if err := w.run(); err != nil {
-		w.summarize()
-		return w.report, err
-	}
-	return w.report, nil
+	err = w.run()
+	return w.report, err
 }

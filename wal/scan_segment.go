@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
+
+	"diskv/internal/vfs"
 )
 
 // SegmentReport is the result of ScanSegment.
@@ -16,14 +17,14 @@ type SegmentReport struct {
 	// FirstIndex and LastIndex number its records. The segment has none if LastIndex is
 	// FirstIndex-1.
 	FirstIndex, LastIndex uint64
-	// Bytes is the size of the valid part. Behind is the number of bytes after it, without
+	// Bytes is the size of the valid part. Rest is the number of bytes after it, without
 	// the preallocated zeros at the end.
-	Bytes, Behind int64
+	Bytes, Rest int64
 	// Problem describes the first fault after the valid part. It is empty if there is none.
 	Problem string
 }
 
-// ScanSegment reads a single segment, given as a directory of a log or as the file in one.
+// ScanSegment reads one segment on the real file system, given as its directory or its file.
 // It calls visit for every valid frame, as [Scan] does, and stops at the first invalid one.
 // Only the whole log shows whether that is damage, so ScanSegment puts it into the report
 // and returns no error.
@@ -41,7 +42,7 @@ func ScanSegment(path string, visit func(r Record, offset int64) error) (Segment
 	}
 	id, number, ok := owner(data)
 	if !ok {
-		return SegmentReport{Behind: int64(len(data))}, &CorruptionError{File: file, Reason: "it does not begin with the header of a segment"}
+		return SegmentReport{Rest: int64(len(data))}, &CorruptionError{File: file, Reason: "it does not begin with the header of a segment"}
 	}
 	p := placeOf(id, number)
 	report := SegmentReport{LogID: id, Number: number}
@@ -58,7 +59,7 @@ func ScanSegment(path string, visit func(r Record, offset int64) error) (Segment
 				err = errors.New(faultReasons[what])
 			}
 			report.Problem = err.Error()
-			report.Behind = int64(p.intended(data, off)) - off
+			report.Rest = int64(p.intended(data, off)) - off
 			break
 		}
 		if err := visit(Record{Type: f.typ, Index: f.index, Tag: f.tag, Payload: f.payload}, off); err != nil {
@@ -97,7 +98,7 @@ func (r *SegmentReport) take(f *frame, off int64) (fault, error) {
 // readLoneSegment returns the content and the path of a segment file. path names the file
 // or its directory.
 func readLoneSegment(path string) (data []byte, file string, err error) {
-	info, err := os.Stat(path)
+	info, err := vfs.OS.Stat(path)
 	if err != nil {
 		return nil, path, err
 	}
@@ -105,7 +106,7 @@ func readLoneSegment(path string) (data []byte, file string, err error) {
 	if info.IsDir() {
 		file = filepath.Join(path, segmentFile)
 	}
-	data, err = readSegmentFile(file)
+	data, err = readFile(vfs.OS, file, maxSegmentFile)
 	if info.IsDir() && errors.Is(err, fs.ErrNotExist) {
 		err = &CorruptionError{File: file, Reason: "the segment's file is missing"}
 	}

@@ -8,13 +8,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
-func TestScanSegmentSeesWhatScanSees(t *testing.T) {
+func TestScanSegmentAgreesWithScan(t *testing.T) {
 	files, _ := rotten(t)
 	dir := plant(t, files)
 	want := map[uint64][]string{}
-	_, err := Scan(dir, func(segment uint64, r Record, _ int64) error {
+	_, err := Scan(vfs.OS, dir, func(segment uint64, r Record, _ int64) error {
 		want[segment] = append(want[segment], say(r))
 		return nil
 	})
@@ -67,8 +69,8 @@ func TestScanSegmentEndsAtTheFirstFault(t *testing.T) {
 			}
 			require.NoError(t, err)
 			require.Equal(t, int64(ends[n-1]), r.Bytes)
-			require.Empty(t, strings.Trim(bad[r.Bytes+r.Behind:], "\x00"))
-			require.Equal(t, r.Behind > 0, r.Problem != "", "%s at %d", what, i)
+			require.Empty(t, strings.Trim(bad[r.Bytes+r.Rest:], "\x00"))
+			require.Equal(t, r.Rest > 0, r.Problem != "", "%s at %d", what, i)
 			require.LessOrEqual(t, ends[n-1], i)
 		}
 	}
@@ -89,6 +91,6 @@ func FuzzScanSegment(f *testing.F) {
 		path := filepath.Join(tempDir(t), "segment")
 		require.NoError(t, os.WriteFile(path, content, 0o600))
 		r, _ := ScanSegment(path, func(Record, int64) error { return nil })
-		require.LessOrEqual(t, r.Bytes+r.Behind, int64(len(content)))
+		require.LessOrEqual(t, r.Bytes+r.Rest, int64(len(content)))
 	})
 }

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +11,8 @@ import (
 	"syscall"
 
 	tidwall "github.com/tidwall/wal"
+
+	"diskv/internal/vfs"
 )
 
 // segmentFile is the name that tidwall/wal gives to the first file of a log. The names of
@@ -84,12 +87,15 @@ func (s *segment) mayHold(from, to uint64) bool {
 type tail struct {
 	number uint64
 	path   string
-	disk   *disk
 	place  place
-	log    *tidwall.Log
-	file   *os.File // the same file, opened again, because tidwall/wal does not expose its own
-	batch  tidwall.Batch
+	file   vfs.File
 	buf    []byte // one encoded frame
+
+	// tidwall/wal writes the entries through a descriptor of its own. It can only open real
+	// files, so on other file systems log is nil, and flush writes the same bytes from raw.
+	log   *tidwall.Log
+	batch tidwall.Batch
+	raw   []byte
 
 	entries   uint64 // number of frames, including the staged ones
 	size      int64  // bytes of frames in the file, without the staged ones
@@ -100,25 +106,20 @@ type tail struct {
 }
 
 // createTail durably creates the directory and the file of a segment. It preallocates ahead
-// bytes, but at most full.
-func createTail(d *disk, dir string, number, logID uint64, full, ahead int64) (*tail, error) {
-	sub := segmentDir(dir, number)
-	if err := d.mkdir(sub); err != nil {
+// bytes, but at most the segment size.
+func createTail(o Options, dir string, number, logID uint64, ahead int64) (*tail, error) {
+	if err := o.FS.Mkdir(segmentDir(dir, number)); err != nil {
 		return nil, err
 	}
-	t := newTail(d, dir, number, logID, full)
-	err := d.do(change{kind: changeCreate, path: t.path}, func() error { return t.open(sub) })
-	if err == nil {
-		err = t.allocate(ahead)
+	t, err := openTail(o, dir, segment{number: number}, logID, os.O_CREATE)
+	if err != nil {
+		return nil, err
+	}
+	if err = t.allocate(ahead); err == nil {
+		err = t.file.Sync()
 	}
 	if err == nil {
-		err = t.syncFile()
-	}
-	if err == nil {
-		err = d.syncDir(sub)
-	}
-	if err == nil {
-		err = d.syncDir(dir)
+		err = o.FS.SyncDir(dir)
 	}
 	if err != nil {
 		t.abandon()
@@ -127,47 +128,48 @@ func createTail(d *disk, dir string, number, logID uint64, full, ahead int64) (*
 	return t, nil
 }
 
-// openTail opens a checked segment, which must still match s.
-func openTail(d *disk, dir string, s segment, logID uint64, full int64) (*tail, error) {
-	t := newTail(d, dir, s.number, logID, full)
-	if err := t.open(segmentDir(dir, s.number)); err != nil {
-		t.abandon()
-		return nil, err
-	}
-	t.entries, t.size = s.entries, s.size
-	info, err := t.file.Stat()
-	if err != nil {
-		t.abandon()
-		return nil, err
-	}
-	n, err := t.log.LastIndex()
-	if err != nil || n != s.entries || info.Size() != s.size {
-		t.abandon()
-		return nil, fmt.Errorf("%s changed while it was opened: %d entries, %d bytes, expected %d and %d (is another process using it?)",
-			t.path, n, info.Size(), s.entries, s.size)
-	}
-	return t, nil
-}
-
-func newTail(d *disk, dir string, number, logID uint64, full int64) *tail {
-	return &tail{number: number, path: segmentPath(dir, number), disk: d, place: placeOf(logID, number), full: full, grows: d.append}
-}
-
-func (t *tail) open(sub string) (err error) {
-	t.log, err = tidwall.Open(sub, &tidwall.Options{
-		NoSync:      true, // sync does it, once for each batch
-		SegmentSize: math.MaxInt,
-		NoCopy:      true,
-		DirPerms:    0o750,
-		FilePerms:   0o640,
-	})
-	if err != nil {
-		return fmt.Errorf("open segment %d: %w", t.number, err)
+// openTail opens a checked segment, which must still match s. It makes the name of the file
+// durable, because a killed process may have renamed the file without a sync.
+func openTail(o Options, dir string, s segment, logID uint64, flag int) (*tail, error) {
+	t := &tail{
+		number: s.number, path: segmentPath(dir, s.number), place: placeOf(logID, s.number),
+		entries: s.entries, size: s.size, full: o.SegmentBytes, grows: o.grows,
 	}
 	// Open the file before the first write: only files that are already open learn of a
 	// later write-back error.
-	t.file, err = os.OpenFile(t.path, os.O_RDWR, 0)
-	return err
+	var err error
+	if t.file, err = o.FS.OpenFile(t.path, os.O_RDWR|flag); err != nil {
+		return nil, err
+	}
+	if err = o.FS.SyncDir(filepath.Dir(t.path)); err == nil && vfs.IsReal(t.file) {
+		err = t.openLog()
+	}
+	if err != nil {
+		t.abandon()
+		return nil, fmt.Errorf("open segment %d: %w", t.number, err)
+	}
+	return t, nil
+}
+
+// openLog opens the file with tidwall/wal.
+func (t *tail) openLog() (err error) {
+	t.log, err = tidwall.Open(filepath.Dir(t.path), &tidwall.Options{
+		NoSync:      true, // flush syncs once for each batch
+		SegmentSize: math.MaxInt,
+		NoCopy:      true,
+	})
+	if err != nil {
+		return err
+	}
+	info, err := t.file.Stat()
+	if err != nil {
+		return err
+	}
+	if n, err := t.log.LastIndex(); err != nil || n != t.entries || info.Size() != t.size {
+		return fmt.Errorf("%s changed while it was opened: %d entries, %d bytes, expected %d and %d (is another process using it?)",
+			t.path, n, info.Size(), t.entries, t.size)
+	}
+	return nil
 }
 
 // allocate preallocates ahead bytes after the staged ones, unless the file still has room
@@ -179,28 +181,28 @@ func (t *tail) allocate(ahead int64) error {
 	if t.grows || size <= max(need, t.allocated) || t.allocated > 0 && need <= t.allocated {
 		return nil
 	}
-	return t.disk.do(change{kind: changeAllocate, path: t.path, n: int(size)}, func() error {
-		done, err := allocate(t.file, size)
-		if done {
-			t.allocated = size
-			return nil
-		}
-		t.grows = true
-		// The failed call may have allocated part of the size.
-		if cut := t.file.Truncate(max(t.size, t.allocated)); !noRoom(cut) {
-			err = errors.Join(err, cut)
-		}
+	switch err := t.file.Allocate(size); {
+	case err == nil:
+		t.allocated = size
+		return nil
+	case !noRoom(err) && !errors.Is(err, syscall.EFBIG) && !errors.Is(err, errors.ErrUnsupported):
 		return err
-	})
+	}
+	t.grows = true
+	// The failed call may have allocated part of the size.
+	if err := t.file.Truncate(max(t.size, t.allocated)); !noRoom(err) {
+		return err
+	}
+	return nil
 }
 
-// giveBack truncates the file to its frames. All of them must be synced. After a power cut
+// trim truncates the file to its frames. All of them must be synced. After a power cut
 // the file may have its preallocated bytes again, until the next sync.
-func (t *tail) giveBack() error {
+func (t *tail) trim() error {
 	if t.allocated <= t.size {
 		return nil
 	}
-	err := t.disk.do(change{kind: changeTruncate, path: t.path, n: int(t.size)}, func() error { return t.file.Truncate(t.size) })
+	err := t.file.Truncate(t.size)
 	switch {
 	case noRoom(err): // Some file systems need free space to truncate. The longer file is harmless.
 		return nil
@@ -217,7 +219,11 @@ func noRoom(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is
 func (t *tail) stage(f frame) {
 	t.buf = t.place.appendFrame(t.buf[:0], f, t.size+int64(t.staged))
 	t.entries++
-	t.batch.Write(t.entries, t.buf)
+	if t.log != nil {
+		t.batch.Write(t.entries, t.buf)
+	} else {
+		t.raw = append(binary.AppendUvarint(t.raw, uint64(len(t.buf))), t.buf...)
+	}
 	t.staged += entrySize(f.size())
 	if cap(t.buf) > maxWrite {
 		t.buf = nil
@@ -230,42 +236,36 @@ func (t *tail) flush(ahead int64) error {
 	if err := t.allocate(ahead); err != nil {
 		return err
 	}
-	c := change{kind: changeWrite, path: t.path, off: t.size, n: t.staged}
-	if err := t.disk.do(c, func() error { return t.log.WriteBatch(&t.batch) }); err != nil {
-		return err
+	var err error
+	if t.log != nil {
+		err = t.log.WriteBatch(&t.batch)
+	} else {
+		_, err = t.file.WriteAt(t.raw, t.size)
+		t.raw = nil
+	}
+	if err != nil {
+		return fmt.Errorf("write %d bytes at offset %d: %w", t.staged, t.size, err)
 	}
 	if t.staged > 4*maxWrite {
 		t.batch = tidwall.Batch{} // frees the memory of a large batch
 	}
 	t.size += int64(t.staged)
 	t.staged = 0
-	return t.sync()
-}
-
-// sync makes the written frames durable, and the length of the file if it changed.
-func (t *tail) sync() error {
-	return t.disk.do(change{kind: changeSync, path: t.path}, func() error { return syncData(t.file) })
-}
-
-// syncFile makes the file and its metadata durable.
-func (t *tail) syncFile() error {
-	return t.disk.do(change{kind: changeSync, path: t.path}, t.file.Sync)
+	return t.file.SyncData()
 }
 
 // close truncates the file to its frames, all of which are synced, and closes it.
 // tidwall/wal syncs once more, but has nothing to write.
-func (t *tail) close() error {
+func (t *tail) close() (err error) {
 	if t.allocated > t.size {
-		err := t.giveBack()
-		if err == nil {
-			err = t.syncFile()
-		}
-		if err != nil {
-			t.abandon()
-			return err
+		if err = t.trim(); err == nil {
+			err = t.file.Sync()
 		}
 	}
-	return errors.Join(t.log.Close(), t.file.Close())
+	if err == nil && t.log != nil {
+		err = t.log.Close()
+	}
+	return errors.Join(err, t.file.Close())
 }
 
 // abandon gives up the file after an error. tidwall/wal cannot close without a sync, and a
@@ -273,7 +273,5 @@ func (t *tail) close() error {
 // tidwall/wal.
 func (t *tail) abandon() {
 	t.log = nil
-	if t.file != nil {
-		_ = t.file.Close()
-	}
+	_ = t.file.Close()
 }

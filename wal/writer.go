@@ -71,21 +71,21 @@ func (l *Log) wait(idle *time.Timer) error {
 	if l.unmarked {
 		return l.mark()
 	}
-	return l.giveBack()
+	return l.trim()
 }
 
-// giveBack truncates the tail and the next segment to their frames.
-func (l *Log) giveBack() error {
+// trim truncates the tail and the next segment to their frames.
+func (l *Log) trim() error {
 	l.recent.Store(0)
 	l.mu.Lock()
 	next := l.next // only the writer uses it
 	l.mu.Unlock()
 	if next != nil {
-		if err := next.giveBack(); err != nil {
+		if err := next.trim(); err != nil {
 			return err
 		}
 	}
-	return l.tail.giveBack()
+	return l.tail.trim()
 }
 
 // writeAll writes w in batches of whole Appends.
@@ -261,5 +261,5 @@ func (l *Log) begin(next *tail) {
 	h := header{logID: l.id, segment: next.number, stateIndex: l.stateIndex, state: l.state}
 	l.stage(frame{typ: TypeHeader, index: old.last, durable: old.last, payload: h.encode()})
 	l.unmarked = false // the header serves as a mark
-	l.logger.Debug("log segment begins", "segment", next.number, "record", old.last+1, "bytes_before", old.size)
+	l.o.Logger.Debug("log segment begins", "segment", next.number, "record", old.last+1, "bytes_before", old.size)
 }

@@ -17,6 +17,7 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 )
 
@@ -198,7 +199,7 @@ func (a *app) writeCommands(state *inspect.Reached, r *replayFlags) (*inspect.Wr
 	if r.toStandard {
 		return &w, write(a.out)
 	}
-	return &w, cli.WriteFile(r.out, r.force, write)
+	return &w, vfs.Export(r.out, 0o600, r.force, func(f vfs.File) error { return write(io.NewOffsetWriter(f, 0)) })
 }
 
 // words describes the result.

@@ -208,7 +208,7 @@ func TestDamagedSnapshots(t *testing.T) {
 	other := "snapshot/00000000000000000007.snap"
 	require.NoError(t, os.Rename(path, filepath.Join(dir, other)))
 	write(t, dir, other, content)
-	require.Contains(t, verify(t, dir).Fault.Reason, "the name is of slot 7, the contents are of slot 6")
+	require.Contains(t, verify(t, dir).Fault.Reason, "the name has slot 7, the header has slot 6")
 }
 
 // FuzzVerify replaces any file by arbitrary bytes. Verify must return a result.

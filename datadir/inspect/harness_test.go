@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 	"diskv/kv"
 	"diskv/paxos"
@@ -146,7 +147,7 @@ func makeLog(tb testing.TB, dir string, segmentBytes int64, batches [][]wal.Reco
 func dropMark(tb testing.TB, dir string) (others bool) {
 	tb.Helper()
 	var last frame
-	_, err := wal.Scan(dir, func(n uint64, r wal.Record, off int64) error {
+	_, err := wal.Scan(vfs.OS, dir, func(n uint64, r wal.Record, off int64) error {
 		others = others || last.Type == wal.TypeMark
 		last = frame{Record: r, segment: n, offset: off}
 		return nil
@@ -163,7 +164,7 @@ func dropMark(tb testing.TB, dir string) (others bool) {
 func ready(tb testing.TB, l *wal.Log, dir string) {
 	tb.Helper()
 	require.Eventually(tb, func() bool {
-		report, err := wal.Scan(dir, func(uint64, wal.Record, int64) error { return nil })
+		report, err := wal.Scan(vfs.OS, dir, func(uint64, wal.Record, int64) error { return nil })
 		manifest, err2 := os.ReadFile(filepath.Join(dir, "MANIFEST"))
 		return err == nil && err2 == nil && binary.LittleEndian.Uint64(manifest[32:]) == report.LastSegment+1
 	}, 10*time.Second, 100*time.Microsecond)

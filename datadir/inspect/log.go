@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
@@ -46,7 +47,7 @@ func scanLog(dir string, visit func(frame) error) (report wal.Report, live bool,
 		var own error
 		last := err
 		lastCut := report.Cut
-		report, err = wal.Scan(dir, func(n uint64, r wal.Record, off int64) error {
+		report, err = wal.Scan(vfs.OS, dir, func(n uint64, r wal.Record, off int64) error {
 			if n < segment || n == segment && off <= offset {
 				return nil
 			}

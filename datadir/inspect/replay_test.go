@@ -14,6 +14,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -31,7 +32,7 @@ func applied(tb testing.TB, dir string, machine replica.StateMachine) map[uint64
 	tb.Helper()
 	values := map[uint64]replica.AcceptedEntry{}
 	commit := paxos.Slot(0)
-	_, err := wal.Scan(filepath.Join(dir, "wal"), func(_ uint64, rec wal.Record, _ int64) error {
+	_, err := wal.Scan(vfs.OS, filepath.Join(dir, "wal"), func(_ uint64, rec wal.Record, _ int64) error {
 		f := frame{Record: rec}
 		switch rec.Type {
 		case wal.TypeData:

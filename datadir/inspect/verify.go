@@ -178,7 +178,7 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 	case err != nil:
 		return bad("%v", err)
 	case h.Slot != slot:
-		return bad("the name is of slot %d, the contents are of slot %d", slot, h.Slot)
+		return bad("the name has slot %d, the header has slot %d", slot, h.Slot)
 	case h.Cluster != uint64(id.Cluster) || h.Group != uint64(id.Group):
 		return &Fault{File: path, Other: c.dir.file("IDENTITY"), Remedy: "put back the file that belongs here", Reason: fmt.Sprintf(
 			"the snapshot is of group %d of cluster %v, the directory of group %d of cluster %v", h.Group, paxos.ClusterID(h.Cluster), id.Group, id.Cluster)}

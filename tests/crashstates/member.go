@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"diskv/client"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
@@ -356,7 +357,7 @@ func (m *member) recover(l *life, dir, socket string) (observation, error) {
 	if !asStopped(dir) {
 		return nil, errors.New("a clean stop behind the recovery leaves a log that is to be repaired")
 	}
-	_, err = wal.Scan(filepath.Join(dir, "wal"), func(_ uint64, r wal.Record, _ int64) error {
+	_, err = wal.Scan(vfs.OS, filepath.Join(dir, "wal"), func(_ uint64, r wal.Record, _ int64) error {
 		if r.Type != wal.TypeData {
 			return nil
 		}

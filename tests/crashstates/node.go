@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/replica"
 	"diskv/server"
 	"diskv/wal"
@@ -78,6 +79,6 @@ var errLate = errors.New("it did not happen")
 // asStopped reports whether the log in a directory is in the state after a clean stop,
 // without need for repair.
 func asStopped(dir string) bool {
-	r, err := wal.Scan(dir+"/wal", func(uint64, wal.Record, int64) error { return nil })
+	r, err := wal.Scan(vfs.OS, dir+"/wal", func(uint64, wal.Record, int64) error { return nil })
 	return err == nil && r.CleanClose && r.Cut == nil && !r.Suspect
 }

@@ -1,0 +1,78 @@
+package vfs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// OS is the file system of the operating system.
+var OS FS = osFS{mode: 0o640}
+
+type osFS struct {
+	mode fs.FileMode // of new files
+}
+
+func (o osFS) OpenFile(path string, flag int) (File, error) {
+	f, err := os.OpenFile(path, flag, o.mode)
+	if err != nil {
+		return nil, err
+	}
+	return osFile{f}, nil
+}
+
+func (osFS) Mkdir(path string) error                    { return os.Mkdir(path, 0o750) }
+func (osFS) Rename(from, to string) error               { return os.Rename(from, to) }
+func (osFS) Remove(path string) error                   { return os.Remove(path) }
+func (osFS) Stat(path string) (fs.FileInfo, error)      { return os.Stat(path) }
+func (osFS) ReadDir(path string) ([]fs.DirEntry, error) { return os.ReadDir(path) }
+
+func (osFS) SyncDir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+func (osFS) FreeBytes(path string) (int64, error) {
+	var st unix.Statfs_t
+	err := unix.Statfs(path, &st)
+	return int64(st.Bavail * uint64(st.Bsize)), pathError("free space of", path, err)
+}
+
+type osFile struct{ *os.File }
+
+// IsReal reports whether f comes directly from [OS], so that a library may open its path.
+func IsReal(f File) bool {
+	_, ok := f.(osFile)
+	return ok
+}
+
+func (f osFile) Lock() error {
+	return f.control("lock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
+}
+
+// control makes a system call on the file, and repeats it when a signal interrupts it.
+func (f osFile) control(name string, call func(fd int) error) error {
+	conn, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	closed := conn.Control(func(fd uintptr) {
+		for err = call(int(fd)); errors.Is(err, unix.EINTR); {
+			err = call(int(fd))
+		}
+	})
+	return pathError(name, f.Name(), errors.Join(closed, err))
+}
+
+// pathError adds the operation and the path to err, unless err is nil.
+func pathError(op, path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return &fs.PathError{Op: op, Path: path, Err: err}
+}
