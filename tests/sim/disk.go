@@ -2,16 +2,19 @@ package sim
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )
 
 // disk is a member's data directory, which survives the process. Log writes become durable
 // in order, one sync at a time. All other files become durable at once, because real files
-// are replaced by atomic renames.
+// are replaced by atomic renames. Durable data stays decoded, because the real log has
+// goroutines; package vfs decides the fate of unsynced data.
 type disk struct {
 	w    *group
 	node *node
@@ -161,31 +164,64 @@ func (d *disk) newestState() replica.Record {
 func (d *disk) crash() {
 	d.boot++
 	d.syncing = false
-	switch {
-	case d.w.diskDice.chance(0.3):
-		d.partial = partialFile{}
-	case len(d.partial.data) > 0 && d.w.diskDice.chance(0.3):
-		d.partial.data = d.partial.data[:d.w.diskDice.IntN(len(d.partial.data))]
-	}
+	_, size := d.powerCut(d.partial.data)
+	d.partial.data = d.partial.data[:size]
+
 	queue := d.queue
 	d.queue = nil
-	for len(queue) > 0 && d.w.diskDice.chance(d.w.plan.keep) {
-		d.carryOut(queue[0])
-		if len(queue[0].records) > 0 {
-			d.w.mark(MarkUnsyncedKept)
+	var pieces [][]byte
+	for _, wr := range queue {
+		if len(wr.records) == 0 {
+			pieces = append(pieces, []byte("roll or drop"))
 		}
-		queue = queue[1:]
+		for _, r := range wr.records {
+			pieces = append(pieces, r.Payload)
+		}
 	}
-	if len(queue) == 0 {
-		return
+	left, _ := d.powerCut(pieces...)
+	for _, wr := range queue {
+		switch n := len(wr.records); {
+		case left >= max(1, n):
+			if d.carryOut(wr); n > 0 {
+				d.w.mark(MarkUnsyncedKept)
+			}
+		case left > 0:
+			d.carryOut(write{records: wr.records[:left]})
+			d.w.mark(MarkTornBatch)
+			d.w.mark(MarkUnsyncedLost)
+		case n > 0:
+			d.w.mark(MarkUnsyncedLost)
+		}
+		left -= max(1, len(wr.records))
 	}
-	if n := len(queue[0].records); n > 1 && d.w.diskDice.chance(0.7) {
-		d.carryOut(write{records: queue[0].records[:1+d.w.diskDice.IntN(n-1)]})
-		d.w.mark(MarkTornBatch)
+}
+
+// powerCut appends pieces to a file without a sync and cuts the power. It returns the
+// number of pieces and bytes before the first damage, as a reader with checksums finds them.
+func (d *disk) powerCut(pieces ...[]byte) (whole, size int) {
+	m := vfs.NewMem() // has no faults, so no call fails
+	f, _ := vfs.Create(m, "file")
+	_ = m.SyncDir(".")
+	w := io.NewOffsetWriter(f, 0)
+	for _, p := range pieces {
+		_, _ = w.Write(p)
 	}
-	if slices.ContainsFunc(queue, func(wr write) bool { return len(wr.records) > 0 }) {
-		d.w.mark(MarkUnsyncedLost)
+	dice := d.w.diskDice
+	variants := m.Variants(dice.Rand, 1)
+	v := variants[dice.IntN(len(variants))]
+	if len(pieces) > 1 && dice.chance(0.7) { // cuts between two records matter most
+		v = vfs.Variant{Kind: vfs.First, N: uint64(1 + dice.IntN(len(pieces)-1))}
 	}
+	left, _ := vfs.ReadFile(m.CrashClone(v), "file")
+	for i, p := range pieces {
+		for _, b := range p {
+			if size == len(left) || left[size] != b {
+				return i, size
+			}
+			size++
+		}
+	}
+	return len(pieces), size
 }
 
 // records returns the durable entries of the slots from first to last.

@@ -31,7 +31,6 @@ type plan struct {
 	syncTail float64       // probability of a slow sync
 	slow     time.Duration
 	segment  int     // maximum number of records in a log segment
-	keep     float64 // probability that an unsynced write survives a crash
 	piece    int     // maximum number of bytes in a read from a snapshot
 	badSave  float64 // probability of an error in reading or writing a snapshot
 
@@ -84,8 +83,8 @@ func newPlan(d dice) plan {
 		delay:   d.between(200*time.Microsecond, 3*time.Millisecond),
 		lostSig: d.Float64(),
 
-		sync: d.between(200*time.Microsecond, 6*time.Millisecond),
-		keep: d.Float64(), segment: 5 + d.IntN(100), piece: 100 + d.IntN(4000),
+		sync:    d.between(200*time.Microsecond, 6*time.Millisecond),
+		segment: 5 + d.IntN(100), piece: 100 + d.IntN(4000),
 	}
 	timeout := d.between(80*time.Millisecond, 300*time.Millisecond)
 	p.faultEvery = d.between(2*timeout, 12*timeout)
