@@ -52,8 +52,9 @@ var arrows = map[string][]string{
 	"server/config": {"server/transport", "replica", "paxos"},
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":  {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
+	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
 	"internal/lua":     {"internal/lua"},
+	"internal/cli":     {"internal/release"},
 	"internal/record":  {"internal/release", "internal/wire"},
 	"internal/verdict": {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.

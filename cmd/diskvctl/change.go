@@ -19,25 +19,29 @@ import (
 // change is a change of the config: it shows a preview, applies the change, and
 // waits for the shards to move.
 type change struct {
-	app     *app
+	*app
 	words   []string // arguments of DISKV.SHARDS
 	leaving shard.GroupID
-	// refuse checks conditions that the shardmasters do not know.
-	refuse func(ctx context.Context, m *masters, c *shard.Config) error
-	// apply makes the change if config num is still the newest.
-	apply func(ctx context.Context, m *masters, num uint64) (uint64, error)
+	// check tests conditions that the shardmasters do not know. It may be nil.
+	check func(ctx context.Context, c *shard.Config) error
+	apply applyFunc
 
 	dryRun bool
 	force  bool
 	wait   time.Duration
 }
 
-func (ch *change) flags(c *cobra.Command) {
+// applyFunc sends a change to the shardmasters and returns the number of the newest config.
+type applyFunc func(context.Context, *client.Shardmaster) (uint64, error)
+
+// withFlags adds the flags of a change to its command.
+func (ch *change) withFlags(c *cobra.Command) *cobra.Command {
 	f := c.Flags()
 	f.SortFlags = false
-	f.BoolVar(&ch.dryRun, "dry-run", false, "show what would move, and change nothing")
-	f.DurationVar(&ch.wait, "wait", 10*time.Minute, "how long to wait for the data to have moved; 0: not at all")
-	f.BoolVar(&ch.force, "force", false, "do not look whether the groups that take part are up")
+	f.BoolVar(&ch.dryRun, "dry-run", false, "show the moves without applying them")
+	f.DurationVar(&ch.wait, "wait", 10*time.Minute, "how long to wait for the migration; 0 returns at once")
+	f.BoolVar(&ch.force, "force", false, "skip the check that the affected groups are up")
+	return c
 }
 
 // move is a set of shards that move from one group to another.
@@ -50,28 +54,21 @@ type move struct {
 
 // movesBetween returns the shards that move between two configs.
 func movesBetween(before, after *shard.Config) []move {
-	type way struct{ from, to shard.GroupID }
-	rows := make(map[way][]shard.Range)
-	var last way
-	for i := range shard.Count {
-		id, w := shard.ID(i), way{before.Owner[i], after.Owner[i]}
-		if r := rows[w]; i > 0 && w == last {
-			r[len(r)-1].Last = id
-		} else {
-			rows[w] = append(r, shard.Range{First: id, Last: id})
-		}
-		last = w
-	}
 	out := []move{}
-	for w, ranges := range rows {
-		if w.from == w.to {
+	for first, end := 0, 0; first < shard.Count; first = end {
+		from, to := before.Owner[first], after.Owner[first]
+		for end < shard.Count && before.Owner[end] == from && after.Owner[end] == to {
+			end++
+		}
+		if from == to {
 			continue
 		}
-		m := move{From: w.from, To: w.to, Ranges: texts(ranges)}
-		for _, r := range ranges {
-			m.Shards += int(r.Last-r.First) + 1
+		i := slices.IndexFunc(out, func(m move) bool { return m.From == from && m.To == to })
+		if i < 0 {
+			i, out = len(out), append(out, move{From: from, To: to})
 		}
-		out = append(out, m)
+		out[i].Shards += end - first
+		out[i].Ranges = append(out[i].Ranges, shard.Range{First: shard.ID(first), Last: shard.ID(end - 1)}.String())
 	}
 	slices.SortFunc(out, func(a, b move) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To)) })
 	return out
@@ -90,101 +87,87 @@ func (ch *change) run(ctx context.Context) error {
 	if ch.wait < 0 {
 		return cli.Usage("--wait %v: must not be negative", ch.wait)
 	}
-	request, cancel := context.WithTimeout(ctx, ch.app.timeout)
-	defer cancel()
-	m, err := ch.app.openMasters(request)
-	if err != nil {
-		return err
-	}
-	defer m.close()
-	before, err := m.master.Newest(request)
-	if err != nil {
-		return err
-	}
-	after, err := ch.preview(request, m, before)
-	if err != nil {
-		return err
-	}
-	out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
-	if ch.dryRun {
-		return ch.print(out, after)
-	}
-	if after.Num != before.Num {
-		num, err := ch.apply(request, m, before.Num)
-		if errors.Is(err, client.ErrConfigChanged) {
-			return fmt.Errorf("somebody else has changed the config meanwhile, nothing was changed: look again (%w)", err)
-		}
+	return ch.withMasters(ctx, func(request context.Context) error {
+		before, err := ch.masters.Newest(request)
 		if err != nil {
 			return err
 		}
-		out.Config = num
-	}
-	if ch.wait > 0 {
-		waiting, cancel := context.WithTimeout(ctx, ch.wait)
-		defer cancel()
-		if err := ch.app.awaitSettled(waiting, m, out.Config, ch.leaving); err != nil {
+		after, err := ch.preview(request, before)
+		if err != nil {
 			return err
 		}
-		out.Settled = true
+		out := changeJSON{Before: before.Num, Config: after.Num, DryRun: ch.dryRun, Moves: movesBetween(before, after)}
+		if after.Num == before.Num {
+			ch.apply = func(context.Context, *client.Shardmaster) (uint64, error) { return before.Num, nil }
+		}
+		if !ch.dryRun {
+			if err := ch.commit(ctx, &out); err != nil {
+				return err
+			}
+		}
+		return ch.Result(out, func() { ch.print(out, after) })
+	})
+}
+
+// commit applies the change if config out.Before is still the newest, and waits for the
+// migration. It records the result in out.
+func (ch *change) commit(ctx context.Context, out *changeJSON) (err error) {
+	request, cancel := context.WithTimeout(ctx, ch.timeout)
+	defer cancel()
+	out.Config, err = ch.apply(request, ch.masters.If(out.Before))
+	if errors.Is(err, client.ErrConfigChanged) {
+		return fmt.Errorf("a concurrent change came first, so this one was not applied: check the config and retry (%w)", err)
 	}
-	return ch.print(out, after)
+	if err != nil || ch.wait <= 0 {
+		return err
+	}
+	ctx, cancel = context.WithTimeout(ctx, ch.wait)
+	defer cancel()
+	out.Settled = true
+	return ch.awaitSettled(ctx, out.Config, ch.leaving)
 }
 
 // preview returns the config that the change would create, or an error if it
 // cannot work.
-func (ch *change) preview(ctx context.Context, m *masters, before *shard.Config) (*shard.Config, error) {
-	args := [][]byte{[]byte(master.Name)}
-	for _, w := range ch.words {
-		args = append(args, []byte(w))
-	}
-	if ch.refuse != nil && !ch.force {
-		if err := ch.refuse(ctx, m, before); err != nil {
+func (ch *change) preview(ctx context.Context, before *shard.Config) (*shard.Config, error) {
+	if ch.check != nil && !ch.force {
+		if err := ch.check(ctx, before); err != nil {
 			return nil, err
 		}
 	}
-	after, err := master.Preview(before, args)
-	if err != nil {
-		return nil, err
+	after, err := master.Preview(before, client.Query(append([]string{master.Name}, ch.words...)...).Args)
+	if err != nil || ch.force {
+		return after, err
 	}
-	if ch.force {
-		return after, nil
-	}
-	return after, checkParties(ctx, m, before, after)
+	return after, ch.checkAffected(ctx, before, after)
 }
 
-func (ch *change) print(out changeJSON, after *shard.Config) error {
-	a := ch.app
-	if a.json {
-		return a.printJSON(out)
-	}
+func (ch *change) print(out changeJSON, after *shard.Config) {
 	if out.Config == out.Before {
-		_, err := fmt.Fprintf(a.out, "nothing to do: config %d has it so already\n", out.Config)
-		return err
+		ch.Printf("nothing to do: config %d already matches\n", out.Config)
+		return
 	}
 	var rows [][]string
 	for _, m := range out.Moves {
-		from := "nobody"
+		from := "none"
 		if m.From != 0 {
 			from = fmt.Sprint("group ", m.From)
 		}
-		rows = append(rows, []string{from, fmt.Sprint("group ", m.To), fmt.Sprint(m.Shards), briefTexts(m.Ranges)})
+		rows = append(rows, []string{from, fmt.Sprint("group ", m.To), fmt.Sprint(m.Shards), abbreviate(m.Ranges)})
 	}
 	if len(rows) > 0 {
-		if err := cli.Table(a.out, []string{"FROM", "TO", "SHARDS", "RANGES"}, rows); err != nil {
-			return err
-		}
-	} else if _, err := fmt.Fprintln(a.out, "no shard moves"); err != nil {
-		return err
+		ch.Table([]string{"FROM", "TO", "SHARDS", "RANGES"}, rows)
+	} else {
+		ch.Printf("no shards to move\n")
 	}
-	line := fmt.Sprintf("config %d is made", out.Config)
 	switch {
 	case ch.dryRun:
-		line = fmt.Sprintf("this would be config %d, with %s; nothing was changed", out.Config, cli.Count(len(after.Groups), "group"))
+		ch.Printf("dry run: would create config %d with %s\n", out.Config, cli.Count(len(after.Groups), "group"))
 	case out.Settled && ch.leaving != 0:
-		line += fmt.Sprintf("; group %d is drained: its processes can be stopped", ch.leaving)
+		ch.Printf("created config %d; group %d is drained: its processes can be stopped\n", out.Config, ch.leaving)
 	case out.Settled:
-		line += ", and every shard is where it belongs"
+		ch.Printf("created config %d; migration complete\n", out.Config)
+	default:
+		ch.Printf("created config %d\n", out.Config)
 	}
-	_, err := fmt.Fprintln(a.out, line)
-	return err
 }

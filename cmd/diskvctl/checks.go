@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/cli"
 	"diskv/shard"
 )
 
@@ -22,14 +21,13 @@ func checkGroup(c *shard.Config, id shard.GroupID) error {
 	for _, g := range c.Groups {
 		ids = append(ids, fmt.Sprint(g.ID))
 	}
-	return fmt.Errorf("group %d is not in config %d: there are %s", id, c.Num, strings.Join(ids, ", "))
+	return fmt.Errorf("group %d is not in config %d (groups: %s)", id, c.Num, strings.Join(ids, ", "))
 }
 
 // checkJoin returns an error if the addresses are not the complete group id, in
 // the order of its members.
 func checkJoin(id shard.GroupID, members []member, masters []string) error {
-	for i := range members {
-		m := &members[i]
+	for i, m := range members {
 		if m.err != nil {
 			continue // a minority may be down
 		}
@@ -39,9 +37,9 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 		case m.number("group") != uint64(id):
 			return fmt.Errorf("%s is a member of group %s, not of group %d", m.address, m.info["group"], id)
 		case m.number("members") != uint64(len(members)):
-			return fmt.Errorf("%s says that group %d has %s members, not %d: name all of them", m.address, id, m.info["members"], len(members))
+			return fmt.Errorf("%s says that group %d has %s members, not %d: list all of them", m.address, id, m.info["members"], len(members))
 		case m.number("member") != uint64(i):
-			return fmt.Errorf("%s is member %s of its group, not %d: name them in the order of --peers", m.address, m.info["member"], i)
+			return fmt.Errorf("%s is member %s of its group, not %d: list them in the order of --peers", m.address, m.info["member"], i)
 		}
 	}
 	return checkQuorum(id, members)
@@ -52,39 +50,31 @@ func checkQuorum(id shard.GroupID, members []member) error {
 	if readyCount(members) >= quorum(len(members)) {
 		return nil
 	}
-	var why []string
-	for i := range members {
-		m := &members[i]
+	var reasons []string
+	for _, m := range members {
 		switch {
 		case m.err != nil:
-			why = append(why, m.err.Error())
+			reasons = append(reasons, m.err.Error())
 		case !m.ready():
-			why = append(why, fmt.Sprintf("%s is not ready: %s", m.address, m.info["not_ready_because"]))
+			reasons = append(reasons, fmt.Sprintf("%s is not ready: %s", m.address, m.info["not_ready_because"]))
 		}
 	}
-	return fmt.Errorf("group %d is not up, so no shard could move: %d of its %s are ready, %d are needed: %s (--force to go on)",
-		id, readyCount(members), cli.Count(len(members), "member"), quorum(len(members)), strings.Join(why, "; "))
+	return fmt.Errorf("group %d has no quorum, so shards cannot migrate: %d of %d members ready, %d needed: %s (--force overrides)",
+		id, readyCount(members), len(members), quorum(len(members)), strings.Join(reasons, "; "))
 }
 
-// checkParties returns an error if a group that gives or receives shards cannot
-// serve.
-func checkParties(ctx context.Context, m *masters, before, after *shard.Config) error {
-	var parties []shard.GroupID
-	for _, mv := range movesBetween(before, after) {
-		for _, id := range []shard.GroupID{mv.From, mv.To} {
-			if id != 0 && !slices.Contains(parties, id) {
-				parties = append(parties, id)
-			}
-		}
+// checkAffected returns an error if a group that gives or receives shards cannot serve.
+func (a *app) checkAffected(ctx context.Context, before, after *shard.Config) error {
+	affected := make(map[shard.GroupID]bool)
+	for _, m := range movesBetween(before, after) {
+		affected[m.From], affected[m.To] = true, true
 	}
-	slices.Sort(parties)
-	for _, id := range parties {
-		g, ok := after.Group(id)
-		if !ok {
-			g, _ = before.Group(id) // the group leaves
-		}
-		if err := checkQuorum(id, probe(ctx, m.client, g.Servers)); err != nil {
-			return err
+	for _, g := range slices.Concat(after.Groups, before.Groups) { // the newer addresses first
+		if affected[g.ID] {
+			delete(affected, g.ID)
+			if err := checkQuorum(g.ID, a.probe(ctx, g.Servers)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -2,19 +2,18 @@ package main
 
 import (
 	"context"
-	"strconv"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
-	"diskv/internal/release"
 )
 
 func (a *app) completion() *cobra.Command {
 	return &cobra.Command{
-		Use: "completion bash|zsh|fish", Short: "Print what makes a shell complete commands",
-		Long: `Print what makes a shell complete commands, flags and the numbers of groups:
+		Use: "completion bash|zsh|fish", Short: "Print a shell completion script",
+		Long: `Print a script that completes commands, flags and group numbers. Load it with:
 
   source <(diskvctl completion bash)
   source <(diskvctl completion zsh)
@@ -23,48 +22,37 @@ func (a *app) completion() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch args[0] {
 			case "bash":
-				return cmd.Root().GenBashCompletionV2(a.out, true)
+				return cmd.Root().GenBashCompletionV2(a.Out, true)
 			case "zsh":
-				return cmd.Root().GenZshCompletion(a.out)
+				return cmd.Root().GenZshCompletion(a.Out)
 			case "fish":
-				return cmd.Root().GenFishCompletion(a.out, true)
+				return cmd.Root().GenFishCompletion(a.Out, true)
 			}
-			return cli.Usage("shell %q: there are bash, zsh and fish", args[0])
+			return cli.Usage("shell %q: must be bash, zsh or fish", args[0])
 		},
 	}
 }
 
-// groupNumbers completes a group number as the argument at index place.
-func (a *app) groupNumbers(place int) cobra.CompletionFunc {
+// groupNumbers completes a group number as the argument at a position.
+func (a *app) groupNumbers(position int) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		const none = cobra.ShellCompDirectiveNoFileComp
-		if len(args) != place || a.environment(cmd) != nil {
+		if len(args) != position || a.environment(cmd) != nil {
 			return nil, none
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), time.Second)
 		defer cancel()
-		m, err := a.openMasters(ctx)
-		if err != nil {
-			return nil, none
-		}
-		defer m.close()
-		config, err := m.master.Newest(ctx)
-		if err != nil {
-			return nil, none
-		}
 		var out []cobra.Completion
-		for _, g := range config.Groups {
-			out = append(out, cobra.CompletionWithDesc(strconv.FormatUint(uint64(g.ID), 10), cli.Count(config.Held(g.ID), "shard")))
-		}
+		_ = a.withMasters(ctx, func(ctx context.Context) error { // an error leaves nothing to suggest
+			config, err := a.masters.Newest(ctx)
+			if err != nil {
+				return err
+			}
+			for _, g := range config.Groups {
+				out = append(out, cobra.CompletionWithDesc(fmt.Sprint(g.ID), cli.Count(config.Held(g.ID), "shard")))
+			}
+			return nil
+		})
 		return out, none
-	}
-}
-
-func (a *app) version() *cobra.Command {
-	return &cobra.Command{
-		Use: "version", Short: "Print the version", Args: cli.Arguments(0, 0),
-		RunE: func(*cobra.Command, []string) error {
-			return a.result("diskvctl "+release.Version, map[string]any{"version": release.Version})
-		},
 	}
 }

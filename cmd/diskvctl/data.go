@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
-	"diskv/client"
 	"diskv/internal/cli"
 )
 
@@ -16,89 +15,69 @@ func (a *app) get() *cobra.Command {
 	raw := false
 	c := &cobra.Command{
 		Use: "get KEY", Short: "Print the value of a key", Args: cli.Arguments(1, 1),
-		Long: "Print the value of a key. The read is linearizable. Exit status 3: there is no such key.",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, done, err := a.open(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer done()
-			value, ok, err := c.Get(ctx, args[0])
+		Long: "Print the value of a key. The read is linearizable. Exit status 3: the key does not exist.",
+		RunE: a.connected(func(ctx context.Context, args []string) error {
+			value, ok, err := a.client.Get(ctx, args[0])
 			switch {
 			case err != nil:
 				return err
 			case !ok:
 				return fmt.Errorf("key %q: %w", args[0], errNotFound)
-			case a.json:
-				return a.printJSON(struct {
-					Key   string `json:"key"`
-					Value text   `json:"value"`
-				}{args[0], textOf(value)})
-			case !raw:
-				value = append(value, '\n')
+			case raw && !a.JSON:
+				a.Printf("%s", value)
+				return nil
 			}
-			_, err = a.out.Write(value)
-			return err
-		},
+			encoded := map[string]any{"base64": value}
+			if utf8.Valid(value) {
+				encoded = map[string]any{"text": string(value)}
+			}
+			return a.Line(map[string]any{"key": args[0], "value": encoded}, "%s", value)
+		}),
 	}
-	c.Flags().BoolVar(&raw, "raw", false, "print the value alone, without a line break behind it")
+	c.Flags().BoolVar(&raw, "raw", false, "omit the trailing newline")
 	return c
 }
 
-// value returns the value argument, or standard input if it is missing.
-func (a *app) value(args []string) ([]byte, error) {
-	if len(args) > 1 {
-		return []byte(args[1]), nil
-	}
-	b, err := io.ReadAll(a.in)
-	if err != nil {
-		return nil, fmt.Errorf("read standard input: %w", err)
-	}
-	return b, nil
-}
+const exactlyOnceHelp = `The write executes exactly once, even across crashes. Exit status 4: it timed out, and
+may or may not have been executed.`
 
-const onceText = `It is executed exactly once, whatever crashes meanwhile. If the time is over
-before its outcome is known, the exit status is 4: it may have been executed, or not.`
+// withValue returns the action of a command with a key and a value. A missing value comes from
+// standard input, before --timeout starts.
+func (a *app) withValue(f func(ctx context.Context, key string, value []byte) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) (err error) {
+		var value []byte
+		if len(args) > 1 {
+			value = []byte(args[1])
+		} else if value, err = io.ReadAll(a.In); err != nil {
+			return fmt.Errorf("read standard input: %w", err)
+		}
+		return a.withClient(cmd.Context(), func(ctx context.Context) error { return f(ctx, args[0], value) })
+	}
+}
 
 func (a *app) set() *cobra.Command {
 	return &cobra.Command{
 		Use: "set KEY [VALUE]", Short: "Set a key", Args: cli.Arguments(1, 2),
-		Long: "Set a key to a value; without VALUE, to what standard input holds.\n\n" + onceText,
-		RunE: a.withValue(func(ctx context.Context, c *client.Client, key string, value []byte) error {
-			if err := c.Put(ctx, key, value); err != nil {
+		Long: "Set a key to VALUE, or to the content of standard input.\n\n" + exactlyOnceHelp,
+		RunE: a.withValue(func(ctx context.Context, key string, value []byte) error {
+			if err := a.client.Put(ctx, key, value); err != nil {
 				return err
 			}
-			return a.result("OK", map[string]any{"ok": true})
+			return a.Line(map[string]any{"ok": true}, "OK")
 		}),
-	}
-}
-
-// withValue returns a command that uses a key and a value.
-func (a *app) withValue(do func(ctx context.Context, c *client.Client, key string, value []byte) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) error {
-		value, err := a.value(args)
-		if err != nil {
-			return err
-		}
-		c, ctx, done, err := a.open(cmd.Context())
-		if err != nil {
-			return err
-		}
-		defer done()
-		return do(ctx, c, args[0], value)
 	}
 }
 
 func (a *app) append() *cobra.Command {
 	return &cobra.Command{
 		Use: "append KEY [VALUE]", Short: "Append to the value of a key", Args: cli.Arguments(1, 2),
-		Long: "Append to the value of a key and print its new length; without VALUE, append what\nstandard input holds.\n\n" + onceText,
-		RunE: a.withValue(func(ctx context.Context, c *client.Client, key string, value []byte) error {
-			n, err := c.Append(ctx, key, value)
+		Long: "Append VALUE, or standard input, to a key, and print the new length.\n\n" + exactlyOnceHelp,
+		RunE: a.withValue(func(ctx context.Context, key string, value []byte) error {
+			n, err := a.client.Append(ctx, key, value)
 			if err != nil {
 				return err
 			}
-			return a.result(fmt.Sprint(n), map[string]any{"length": n})
+			return a.Line(map[string]any{"length": n}, "%d", n)
 		}),
 	}
 }
@@ -106,88 +85,50 @@ func (a *app) append() *cobra.Command {
 func (a *app) del() *cobra.Command {
 	return &cobra.Command{
 		Use: "del KEY...", Short: "Delete keys", Args: cli.Arguments(1, -1),
-		Long: "Delete keys, one after the other, and print how many there were. Exit status 3: there\nwas none.\n\n" + onceText,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, done, err := a.open(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer done()
+		Long: "Delete keys one by one, and print how many existed. Exit status 3: none existed.\n\n" + exactlyOnceHelp,
+		RunE: a.connected(func(ctx context.Context, keys []string) error {
 			n := 0
-			for _, key := range args {
-				was, err := c.Delete(ctx, key)
+			for _, key := range keys {
+				existed, err := a.client.Delete(ctx, key)
 				if err != nil {
-					return fmt.Errorf("%w (%d deleted before)", err, n)
+					return fmt.Errorf("%w (%d already deleted)", err, n)
 				}
-				if was {
+				if existed {
 					n++
 				}
 			}
-			if err := a.result(fmt.Sprint(n), map[string]any{"deleted": n}); err != nil {
+			if err := a.Line(map[string]any{"deleted": n}, "%d", n); err != nil || n > 0 {
 				return err
 			}
-			if n == 0 {
-				return fmt.Errorf("keys to delete: %w", errNotFound)
-			}
-			return nil
-		},
+			return fmt.Errorf("keys to delete: %w", errNotFound)
+		}),
 	}
 }
-
-// errEnough ends a scan at its limit.
-var errEnough = errors.New("enough")
 
 func (a *app) scan() *cobra.Command {
 	match, limit := "", 0
 	c := &cobra.Command{
-		Use: "scan", Short: "Print the keys", Args: cli.Arguments(0, 0),
-		Long: "Print the keys, group by group, one on a line; with --json, each as a JSON string on a\nline. While shards move, a key may come twice or not at all.",
+		Use: "scan", Short: "List keys", Args: cli.Arguments(0, 0),
+		Long: "List the keys of all groups, one per line; with --json, as JSON strings. During a shard\nmigration a key may appear twice or be missed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 0 {
 				return cli.Usage("--limit %d: must not be negative", limit)
 			}
-			c, _, done, err := a.open(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer done()
-			if err := a.printKeys(cmd, c, match, limit); !errors.Is(err, errEnough) {
-				return err
-			}
-			return nil
+			return a.withClient(cmd.Context(), func(context.Context) error {
+				n := 0
+				for key, err := range a.client.Scan(cmd.Context(), match) { // a scan may outlast --timeout
+					if err == nil {
+						err = a.Line(key, "%s", key)
+					}
+					if n++; err != nil || n == limit {
+						return err
+					}
+				}
+				return nil
+			})
 		},
 	}
-	c.Flags().StringVar(&match, "match", "", "`pattern` that keys have to match, such as user:*")
-	c.Flags().IntVar(&limit, "limit", 0, "highest `number` of keys; 0: all")
+	c.Flags().StringVar(&match, "match", "", "list only keys that match this `pattern`, such as user:*")
+	c.Flags().IntVar(&limit, "limit", 0, "maximum `number` of keys (default: all)")
 	return c
-}
-
-func (a *app) printKeys(cmd *cobra.Command, c *client.Client, match string, limit int) error {
-	n := 0
-	for key, err := range c.Scan(cmd.Context(), match) {
-		if err != nil {
-			return err
-		}
-		if limit > 0 && n == limit {
-			return errEnough
-		}
-		n++
-		line := key
-		if a.json {
-			line = jsonString(key)
-		}
-		if _, err := fmt.Fprintln(a.out, line); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// result prints the outcome of a command as a line or as JSON.
-func (a *app) result(line string, v any) error {
-	if a.json {
-		return a.printJSON(v)
-	}
-	_, err := fmt.Fprintln(a.out, line)
-	return err
 }

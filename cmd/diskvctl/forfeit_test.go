@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cli"
 	"diskv/tests/inproc"
 )
 
@@ -17,33 +18,33 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 	do := at(t, masters.Addrs...)
 	for id, g := range []*inproc.Group{one, two} {
 		got := do(append([]string{"shard", "join", strconv.Itoa(id + 1)}, g.Addrs...)...)
-		require.Equal(t, exitOK, got.status, got.stderr)
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
 	}
 	const keys = 20
 	for i := range keys {
-		require.Equal(t, exitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
+		require.Equal(t, cli.ExitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
 	}
 	refused := func(want, stdin string, args ...string) {
 		t.Helper()
 		got := ctlWith(t, noEnv, stdin, append([]string{"--addr", masters.Addrs[0], "shard", "forfeit"}, args...)...)
-		require.Equal(t, exitFailure, got.status)
+		require.Equal(t, cli.ExitFailure, got.status)
 		require.Contains(t, got.stderr, want)
 	}
 	refused("group 7 is not known to the shardmasters", "", "7")
-	refused("of group 2 answers: use diskvctl shard leave 2", "2\n", "2")
+	refused("of group 2 still responds: use diskvctl shard leave 2", "2\n", "2")
 	two.Stop(0)
 	refused("not confirmed: nothing was changed", "yes\n", "2")
 
 	got := ctlWith(t, noEnv, "2\n", "--addr", masters.Addrs[0], "shard", "forfeit", "2")
-	require.Equal(t, exitOK, got.status, got.stderr)
-	require.Contains(t, got.stderr, "Group 2 owns 8192 shards. All data that only this group has is lost for good.")
-	require.Equal(t, "group 2 is given up with config 3\n", got.stdout)
+	require.Equal(t, cli.ExitOK, got.status, got.stderr)
+	require.Contains(t, got.stderr, "Group 2 owns 8192 shards. All data held only by this group will be lost permanently.")
+	require.Equal(t, "group 2 forfeited in config 3\n", got.stdout)
 	left := len(strings.Fields(do("scan").stdout))
 	require.Positive(t, left)
 	require.Less(t, left, keys)
 	for i := range keys {
-		require.Equal(t, exitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
+		require.Equal(t, cli.ExitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
 	}
 	require.Len(t, strings.Fields(do("scan").stdout), keys)
-	require.Equal(t, exitOK, do("status").status)
+	require.Equal(t, cli.ExitOK, do("status").status)
 }

@@ -13,13 +13,7 @@ func (g *groupStatus) name() string {
 	return fmt.Sprint("group ", g.Group)
 }
 
-// advice is a recommended action. A lower rank is more urgent.
-type advice struct {
-	rank int
-	text string
-}
-
-// Ranks of advice. From rankWait on, the cluster is healthy.
+// Ranks of advice, the most urgent first. From rankWait on, the cluster is healthy.
 const (
 	rankDown = iota
 	rankUnreachable
@@ -29,13 +23,13 @@ const (
 	rankHint
 )
 
-// judge decides whether the cluster is healthy, and recommends the most urgent
+// assess decides whether the cluster is healthy, and recommends the most urgent
 // action.
-func (s *clusterStatus) judge() {
-	best := advice{rankHint, "nothing to do"}
+func (s *clusterStatus) assess() {
+	best, next := rankHint, "nothing to do"
 	consider := func(rank int, format string, args ...any) {
-		if rank < best.rank {
-			best = advice{rank, fmt.Sprintf(format, args...)}
+		if rank < best {
+			best, next = rank, fmt.Sprintf(format, args...)
 		}
 	}
 	for i := range s.Groups {
@@ -44,7 +38,7 @@ func (s *clusterStatus) judge() {
 	if s.Config != nil && len(s.Groups) == 1 {
 		consider(rankWait, "no group has joined yet: diskvctl shard join GROUP ADDRESS...")
 	}
-	s.Healthy, s.Next = best.rank >= rankWait, best.text
+	s.Healthy, s.Next = best >= rankWait, next
 }
 
 // stopped explains why a group with reachable members does not serve.
@@ -56,20 +50,19 @@ func (g *groupStatus) stopped() string {
 		}
 	}
 	if len(g.Members)-len(lost) < quorum(len(g.Members)) {
-		return fmt.Sprintf("%s has stopped, and does not go on by itself: members %s lost their disks, and those that kept theirs are no majority. "+
-			"Put a disk back, or begin a new group with what a survivor holds: docs/operations.md, A lost disk", g.name(), strings.Join(lost, ", "))
+		return fmt.Sprintf("%s is down and needs manual recovery: members %s lost their disks, and the others are not a majority. "+
+			"Restore a disk, or start a new group from a surviving member: see docs/operations.md, A lost disk", g.name(), strings.Join(lost, ", "))
 	}
 	for _, m := range g.Members {
 		if m.Role == "forming" {
 			return fmt.Sprintf("%s has no leader: member %d at %s: %s", g.name(), m.Member, m.Address, m.Problem)
 		}
 	}
-	return g.name() + " has no leader: an election is under way; look again"
+	return g.name() + " has no leader: an election is in progress; check again"
 }
 
 func (g *groupStatus) advise(consider func(rank int, format string, args ...any), config *uint64) {
-	for i := range g.Members {
-		m := &g.Members[i]
+	for _, m := range g.Members {
 		who := fmt.Sprintf("member %d of %s at %s", m.Member, g.name(), m.Address)
 		rank := rankUnreachable
 		if !g.Serves {
@@ -77,13 +70,13 @@ func (g *groupStatus) advise(consider func(rank int, format string, args ...any)
 		}
 		switch {
 		case m.Role == "unreachable":
-			consider(rank, "start %s, or see why it cannot be reached: %s", who, m.Problem)
+			consider(rank, "start %s, or check why it is unreachable: %s", who, m.Problem)
 		case m.Role == "recovering":
-			consider(max(rank, rankNotReady), "wait: %s lost its disk and gets everything back: %s", who, m.Problem)
+			consider(max(rank, rankNotReady), "wait: %s lost its disk and is recovering: %s", who, m.Problem)
 		case !m.Ready:
 			consider(max(rank, rankNotReady), "%s is not ready: %s", who, m.Problem)
 		case m.DiskLow:
-			consider(rankDisk, "make room on the disk of %s: it refuses writes", who)
+			consider(rankDisk, "free disk space on %s: it refuses writes", who)
 		}
 	}
 	if !g.Serves {
@@ -93,6 +86,6 @@ func (g *groupStatus) advise(consider func(rank int, format string, args ...any)
 	case g.Standing == "leaving":
 		consider(rankWait, "keep the processes of %s running until it is drained", g.name())
 	case g.Settled != nil && config != nil && *g.Settled < *config:
-		consider(rankWait, "wait: %s takes config %d", g.name(), *config)
+		consider(rankWait, "wait: %s is migrating to config %d", g.name(), *config)
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -15,67 +14,39 @@ import (
 
 func (a *app) init() *cobra.Command {
 	return &cobra.Command{
-		Use: "init ADDRESS", Short: "Form a group that has never run", Args: cli.Arguments(1, 1),
-		Long: `Form a group that has never run, once. ADDRESS is that of any member. All members must
-run and be empty. The command waits for those that do not run yet, at most --timeout.
+		Use: "init ADDRESS", Short: "Form a new group", Args: cli.Arguments(1, 1),
+		Long: `Form a new group. ADDRESS is any of its members. All members must be running and empty;
+the command waits up to --timeout for them to start.
 
-Run it by hand, never from a unit file or a start script: empty members may also be
-members whose disks are not mounted.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			a.addr, a.patient = args[0], true
-			c, ctx, done, err := a.open(cmd.Context())
-			if err != nil {
-				return err
-			}
-			defer done()
-			if err := a.form(ctx, c, args[0]); err != nil {
-				return err
-			}
-			m, err := awaitFormed(ctx, c, args[0])
-			if err != nil {
-				return err
-			}
-			return a.result(fmt.Sprintf("the group has formed: %s, cluster %s", cli.Count(int(m.number("members")), "member"), m.info["cluster_id"]),
-				map[string]any{"cluster": m.info["cluster_id"], "members": m.number("members")})
-		},
+Run it once, by hand, never from a unit file or start script: a member whose disk is not
+mounted also looks empty.`,
+		PreRun: func(_ *cobra.Command, args []string) { a.addr, a.retryConnect = args[0], true },
+		RunE:   a.connected(a.form),
 	}
 }
 
-// form tells a member to form its group. It waits for members that are not
-// running yet, and names them on standard error.
-func (a *app) form(ctx context.Context, c *client.Client, addr string) error {
-	told := ""
-	for {
-		_, err := c.Ask(ctx, addr, "DISKV.INIT")
-		var reply client.ErrorReply
-		if !errors.As(err, &reply) || reply.Code() != "TRYAGAIN" {
-			return err
+// form tells a member to form its group, and waits until all members are ready.
+func (a *app) form(ctx context.Context, addrs []string) (err error) {
+	a.poll(ctx, "waiting", func() string {
+		_, err = a.client.Ask(ctx, addrs[0], "DISKV.INIT")
+		if reply, ok := errors.AsType[client.ErrorReply](err); ok && reply.Code() == "TRYAGAIN" {
+			return strings.TrimPrefix(reply.Error(), "TRYAGAIN ")
 		}
-		if text := strings.TrimPrefix(reply.Error(), "TRYAGAIN "); text != told {
-			_, _ = fmt.Fprintln(a.err, "waiting:", text)
-			told = text
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(settleInterval):
-		}
+		return ""
+	})
+	if err != nil {
+		return err
 	}
-}
-
-// awaitFormed waits until all members of the group at addr are ready.
-func awaitFormed(ctx context.Context, c *client.Client, addr string) (*member, error) {
 	for {
-		m := probe(ctx, c, []string{addr})[0]
-		if m.ready() {
-			if all := probe(ctx, c, m.fellows()); readyCount(all) == len(all) {
-				return &m, nil
-			}
+		m := a.probe(ctx, addrs)[0]
+		if peers := m.peers(); m.ready() && readyCount(a.probe(ctx, peers)) == len(peers) {
+			return a.Line(map[string]any{"cluster": m.info["cluster_id"], "members": len(peers)},
+				"the group has formed: %s, cluster %s", cli.Count(len(peers), "member"), m.info["cluster_id"])
 		}
 		select {
 		case <-ctx.Done():
-			return nil, errors.Join(errors.New("the group forms, but does not serve yet: see diskvctl status"), m.err)
-		case <-time.After(settleInterval):
+			return errors.Join(errors.New("the group is forming but not ready yet: see diskvctl status"), m.err)
+		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cli"
 	"diskv/server"
 	"diskv/tests/inproc"
 )
@@ -15,15 +16,15 @@ func TestInitFormsAGroupOnce(t *testing.T) {
 	g.Run(1)
 	do := at(t, g.Addrs[0])
 	got := do("init", g.Addrs[1], "--timeout", "1s")
-	require.Equal(t, exitFailure, got.status)
+	require.Equal(t, cli.ExitFailure, got.status)
 	require.Contains(t, got.stderr, "member 2")
 
 	g.Run(2)
 	got = do("init", g.Addrs[1], "--timeout", patience.String())
-	require.Equal(t, exitOK, got.status, got.stderr)
+	require.Equal(t, cli.ExitOK, got.status, got.stderr)
 	require.Contains(t, got.stdout, "the group has formed: 3 members, cluster ")
 	g.AwaitReady()
 	got = do("init", g.Addrs[2])
-	require.Equal(t, exitFailure, got.status)
+	require.Equal(t, cli.ExitFailure, got.status)
 	require.Contains(t, got.stderr, "the group has formed already: there is nothing to do")
 }

@@ -12,11 +12,13 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
 
 	"diskv/client"
 	"diskv/internal/cli"
@@ -24,20 +26,13 @@ import (
 
 // Exit statuses. They are documented and must not change.
 const (
-	exitOK        = 0
-	exitFailure   = 1
-	exitUsage     = 2
 	exitNotFound  = 3 // no such key or config
 	exitUnknown   = 4 // a write may or may not have been executed
 	exitUnsettled = 5 // the change was made, but data was still moving at the timeout
 	exitUnhealthy = 6 // status: something needs attention
 )
 
-var (
-	errNotFound  = errors.New("not found")
-	errUnsettled = errors.New("the change is made, but data still moves")
-	errUnhealthy = errors.New("something needs attention")
-)
+var errNotFound = cli.ExitError{Status: exitNotFound, Err: errors.New("not found")}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -47,25 +42,50 @@ func main() {
 
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), stdin io.Reader, stdout, stderr io.Writer) int {
-	a := &app{env: env, in: stdin, out: stdout, err: stderr}
-	err := cli.Execute(ctx, a.root(), args, stdin, stdout, stderr)
-	switch {
-	case err == nil:
-		return exitOK
-	case errors.Is(err, errUnhealthy): // status has printed the reason
-		return exitUnhealthy
-	case errors.As(err, new(cli.UsageError)):
-		_, _ = fmt.Fprintf(stderr, "diskvctl: %v (see diskvctl --help)\n", err)
-		return exitUsage
+	a := &app{env: env, Program: cli.Program{In: stdin, Out: stdout, Err: stderr}}
+	err := a.Execute(ctx, a.root(), args)
+	if errors.Is(err, client.ErrUnknownOutcome) {
+		err = cli.ExitError{Status: exitUnknown, Err: err}
 	}
-	_, _ = fmt.Fprintf(stderr, "diskvctl: %v\n", err)
-	switch {
-	case errors.Is(err, errNotFound):
-		return exitNotFound
-	case errors.Is(err, client.ErrUnknownOutcome):
-		return exitUnknown
-	case errors.Is(err, errUnsettled):
-		return exitUnsettled
+	return a.Exit(err)
+}
+
+// app is one run of the program, with its common flags and its connections.
+type app struct {
+	cli.Program
+	env func(string) (string, bool)
+
+	addr         string
+	timeout      time.Duration
+	retryConnect bool // wait for members that do not listen yet
+
+	client      *client.Client      // set within withClient
+	masters     *client.Shardmaster // set within withMasters
+	masterAddrs []string
+}
+
+func (a *app) root() *cobra.Command {
+	root := cli.Root(&cobra.Command{
+		Use: "diskvctl",
+		Long: `diskvctl inspects and manages a running diskv cluster.
+
+Exit status: 0 success, 1 failure, 2 usage error, 3 key or config not found, 4 outcome of
+a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.`,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.environment(cmd) },
+	})
+	f := root.PersistentFlags()
+	f.StringVar(&a.addr, "addr", "127.0.0.1:7379", "comma-separated `addresses` of any members, host:port or unix:/path (DISKV_ADDR)")
+	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
+	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
+	root.AddCommand(a.init(), a.status(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.completion(), a.VersionCommand())
+	return root
+}
+
+// environment completes the common flags from the environment, and validates them.
+func (a *app) environment(cmd *cobra.Command) error {
+	err := cli.Environment(cmd.Root().PersistentFlags(), a.env)
+	if err == nil && a.timeout <= 0 {
+		err = cli.Usage("--timeout %v: must be above 0", a.timeout)
 	}
-	return exitFailure
+	return err
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"diskv/internal/cli"
+
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -74,7 +76,7 @@ func TestHelp(t *testing.T) {
 			}
 		}
 		got := ctl(t, append(path, "--help")...)
-		require.Equal(t, exitOK, got.status)
+		require.Equal(t, cli.ExitOK, got.status)
 		require.Empty(t, got.stderr)
 		file := filepath.Join("testdata", strings.Join(append([]string{"help"}, path...), "-")+".txt")
 		if *rewrite {
@@ -92,29 +94,29 @@ func TestHelp(t *testing.T) {
 
 func TestWrongUsageIsToldInOneLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"nosuch":                   `unknown command "nosuch" of diskvctl: there are append, completion, del, get, init, scan, set, shard, status, upgrade, version`,
-		"shard nosuch":             `unknown command "nosuch" of diskvctl shard: there are balance, forfeit, join, leave, move, query`,
-		"get":                      "0 arguments given: the usage is diskvctl get KEY [flags]",
-		"get a b":                  "2 arguments given: the usage is diskvctl get KEY [flags]",
-		"status now":               "1 argument given: the usage is diskvctl status [flags]",
+		"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, completion, del, get, init, scan, set, shard, status, upgrade, version`,
+		"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, forfeit, join, leave, move, query`,
+		"get":                      "0 arguments given; usage: diskvctl get KEY [flags]",
+		"get a b":                  "2 arguments given; usage: diskvctl get KEY [flags]",
+		"status now":               "1 argument given; usage: diskvctl status [flags]",
 		"get k --nosuch":           "unknown flag: --nosuch",
-		"get k --timeout soon":     `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`,
+		"get k --timeout soon":     `--timeout "soon": must be a duration such as 100ms or 5s`,
 		"get k --timeout 0s":       "--timeout 0s: must be above 0",
 		"scan --limit -1":          "--limit -1: must not be negative",
-		"shard join x a:1":         `group "x": must be a number from 1 on`,
-		"shard join 0 a:1":         `group "0": must be a number from 1 on`,
+		"shard join x a:1":         `group "x": must be a positive integer`,
+		"shard join 0 a:1":         `group "0": must be a positive integer`,
 		"shard join 1 here":        `address "here" is neither host:port nor unix:/path`,
-		"shard leave x":            `group "x": must be a number from 1 on`,
+		"shard leave x":            `group "x": must be a positive integer`,
 		"shard move 5-1 1":         `shards "5-1": must be a number or a range such as 0-99, up to 16383`,
 		"shard move 16384 1":       `shards "16384": must be a number or a range such as 0-99, up to 16383`,
-		"shard move 1 x":           `group "x": must be a number from 1 on`,
-		"shard balance --wait -1":  `invalid argument "-1" for "--wait" flag: time: missing unit in duration "-1"`,
+		"shard move 1 x":           `group "x": must be a positive integer`,
+		"shard balance --wait -1":  `--wait "-1": must be a duration such as 100ms or 5s`,
 		"shard balance --wait=-1s": "--wait -1s: must not be negative",
-		"shard query x":            `config "x": must be a number from 0 on`,
-		"completion tcsh":          `shell "tcsh": there are bash, zsh and fish`,
+		"shard query x":            `config "x": must be a non-negative integer`,
+		"completion tcsh":          `shell "tcsh": must be bash, zsh or fish`,
 	} {
 		got := ctl(t, strings.Fields(line)...)
-		require.Equal(t, exitUsage, got.status, line)
+		require.Equal(t, cli.ExitUsage, got.status, line)
 		require.Equal(t, "diskvctl: "+want+" (see diskvctl --help)\n", got.stderr, line)
 		require.Empty(t, got.stdout, line)
 	}
@@ -126,20 +128,20 @@ func TestEnvironment(t *testing.T) {
 		return v, ok
 	}
 	got := ctlWith(t, env, "", "get", "k")
-	require.Equal(t, exitFailure, got.status)
+	require.Equal(t, cli.ExitFailure, got.status)
 	require.Contains(t, got.stderr, "(--addr unix:/nonexistent/env)")
 	got = ctlWith(t, env, "", "get", "k", "--addr", "unix:/nonexistent/flag")
 	require.Contains(t, got.stderr, "(--addr unix:/nonexistent/flag)", "the flag wins")
 	require.JSONEq(t, `{"version": "`+strings.TrimSpace(strings.TrimPrefix(ctl(t, "version").stdout, "diskvctl "))+`"}`, ctlWith(t, env, "", "version").stdout)
 	bad := func(name string) (string, bool) { return "soon", name == "DISKV_TIMEOUT" }
 	got = ctlWith(t, bad, "", "get", "k")
-	require.Equal(t, outcome{exitUsage, "", "diskvctl: environment variable DISKV_TIMEOUT: invalid value \"soon\" (see diskvctl --help)\n"}, got)
+	require.Equal(t, outcome{cli.ExitUsage, "", "diskvctl: environment variable DISKV_TIMEOUT: invalid value \"soon\": must be a duration such as 100ms or 5s (see diskvctl --help)\n"}, got)
 }
 
 func TestCompletion(t *testing.T) {
 	for shell, want := range map[string]string{"bash": "complete -o default", "zsh": "#compdef diskvctl", "fish": "complete -c diskvctl"} {
 		got := ctl(t, "completion", shell)
-		require.Equal(t, exitOK, got.status)
+		require.Equal(t, cli.ExitOK, got.status)
 		require.Contains(t, got.stdout, want)
 	}
 	got := ctl(t, "__complete", "completion", "z")

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"diskv/client"
 )
 
 // probeTimeout limits the wait for one member's INFO.
@@ -21,28 +19,28 @@ type member struct {
 	info    map[string]string // the fields of INFO
 }
 
-// mostSilence is the time after which a member that its leader has not heard
+// maxSilence is the time after which a member that its leader has not heard
 // counts as cut off.
-const mostSilence = 2 * time.Second
+const maxSilence = 2 * time.Second
 
 // probe asks all members for INFO, in parallel.
-func probe(ctx context.Context, c *client.Client, addrs []string) []member {
+func (a *app) probe(ctx context.Context, addrs []string) []member {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	out := make([]member, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
 		asking.Go(func() {
-			v, err := c.Ask(ctx, addr, "INFO")
-			out[i] = member{address: addr, err: err, info: fieldsOf(string(v.Str))}
+			v, err := a.client.Ask(ctx, addr, "INFO")
+			out[i] = member{address: addr, err: err, info: parseInfo(string(v.Str))}
 		})
 	}
 	asking.Wait()
 	return out
 }
 
-// fieldsOf parses the fields of INFO, which are lines of name:value.
-func fieldsOf(text string) map[string]string {
+// parseInfo parses the fields of INFO, which are lines of name:value.
+func parseInfo(text string) map[string]string {
 	out := make(map[string]string)
 	for line := range strings.SplitSeq(text, "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
@@ -68,30 +66,27 @@ func (m *member) role() string {
 	return m.info["consensus_role"]
 }
 
-// silence returns the time since this member, a leader, last heard another one.
-func (m *member) silence(other int) time.Duration {
-	for part := range strings.SplitSeq(m.info[fmt.Sprintf("member%d", other)], ",") {
-		if ms, ok := strings.CutPrefix(part, "silent_ms="); ok {
-			n, _ := strconv.ParseInt(ms, 10, 64)
-			return time.Duration(n) * time.Millisecond
-		}
-	}
-	return 0
+// attribute returns one value from a field of the form name=value,name=value.
+func (m *member) attribute(field, name string) string {
+	_, value, _ := strings.Cut(","+m.info[field], ","+name+"=")
+	value, _, _ = strings.Cut(value, ",")
+	return value
 }
 
-// fellows returns the addresses of all members of the group, by index, as this
+// silence returns the time since this member, a leader, last heard from another one.
+func (m *member) silence(other int) time.Duration {
+	d, _ := time.ParseDuration(m.attribute(fmt.Sprint("member", other), "silent_ms") + "ms")
+	return d
+}
+
+// peers returns the addresses of all members of the group, by index, as this
 // member knows them.
-func (m *member) fellows() []string {
+func (m *member) peers() []string {
 	out := make([]string, m.number("members"))
 	for i := range out {
+		out[i] = m.attribute(fmt.Sprint("peer", i), "address")
 		if uint64(i) == m.number("member") {
 			out[i] = m.address
-			continue
-		}
-		for part := range strings.SplitSeq(m.info[fmt.Sprintf("peer%d", i)], ",") {
-			if addr, ok := strings.CutPrefix(part, "address="); ok {
-				out[i] = addr
-			}
 		}
 	}
 	return out

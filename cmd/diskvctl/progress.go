@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -11,113 +12,94 @@ import (
 	"diskv/shard"
 )
 
-// settleInterval is the pause between two questions about progress.
-const settleInterval = 100 * time.Millisecond
+const (
+	pollInterval = 100 * time.Millisecond
+	// reminderInterval is the longest time without a progress line.
+	reminderInterval = 20 * time.Second
+)
 
-// standing is the progress of a group through the configs.
-type standing struct {
-	id      shard.GroupID
-	leaving bool
-	settled uint64 // the newest config whose shards have all arrived
-	drained bool   // no other group still fetches shards from it
-	config  uint64 // the config that it has adopted; 0: unknown
-	awaited uint64 // number of shards that have yet to arrive
-}
-
-// awaitSettled waits until every group holds the shards that config num gives
-// it, and until a leaving group is drained. It reports progress on standard
-// error.
-func (a *app) awaitSettled(ctx context.Context, m *masters, num uint64, leaving shard.GroupID) error {
-	told := ""
+// poll calls pending until it returns "" or ctx ends. It prints the other results as progress
+// lines on standard error, and returns the last one.
+func (a *app) poll(ctx context.Context, prefix string, pending func() string) (last string, done bool) {
+	var printed time.Time
 	for {
-		state, err := a.unsettled(ctx, m, num, leaving)
-		if err == nil && state == "" {
-			return nil
+		state := pending()
+		if state == "" {
+			return last, true
 		}
-		if err != nil {
-			state = err.Error()
-		}
-		if state != told && ctx.Err() == nil {
-			_, _ = fmt.Fprintf(a.err, "config %d: %s\n", num, state)
-			told = state
+		if ctx.Err() == nil && (state != last || time.Since(printed) >= reminderInterval) {
+			_, _ = fmt.Fprintf(a.Err, "%s: %s\n", prefix, state)
+			last, printed = state, time.Now()
 		}
 		select {
 		case <-ctx.Done():
-			if told != "" {
-				told = ": " + told
-			}
-			return fmt.Errorf("config %d: %w%s", num, errUnsettled, told)
-		case <-time.After(settleInterval):
+			return cmp.Or(last, state), false
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// unsettled describes the shards that are not yet in place for config num. It
-// returns "" when all are.
-func (a *app) unsettled(ctx context.Context, m *masters, num uint64, leaving shard.GroupID) (string, error) {
+// awaitSettled waits until every group holds the shards that config num gives it, and until a
+// leaving group is drained.
+func (a *app) awaitSettled(ctx context.Context, num uint64, leaving shard.GroupID) error {
+	state, done := a.poll(ctx, fmt.Sprint("config ", num), func() string { return a.unsettled(ctx, num, leaving) })
+	if done {
+		return nil
+	}
+	return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("config %d was created, but the migration has not finished: %s", num, state)}
+}
+
+// unsettled describes the unfinished migrations of config num, or returns "".
+func (a *app) unsettled(ctx context.Context, num uint64, leaving shard.GroupID) string {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	states, err := m.standings(ctx)
+	groups, err := a.masters.Groups(ctx)
 	if err != nil {
-		return "", err
+		return err.Error()
 	}
 	var waits []string
 	settled := 0
-	for _, s := range states {
-		switch {
-		case s.leaving && s.id != leaving:
+	for _, g := range groups {
+		switch s := progressOf(g, a.probe(ctx, g.Servers)); {
+		case s.Leaving && s.ID != leaving:
 			continue
-		case s.settled < num && s.config >= num:
-			waits = append(waits, fmt.Sprintf("group %d awaits %s", s.id, cli.Count(int(s.awaited), "shard")))
-		case s.settled < num && s.config > 0:
-			waits = append(waits, fmt.Sprintf("group %d is at config %d", s.id, s.config))
-		case s.settled < num:
-			waits = append(waits, fmt.Sprintf("group %d has not said that it has taken it", s.id))
-		case s.leaving && !s.drained:
-			waits = append(waits, fmt.Sprintf("group %d is not drained", s.id))
-		case s.leaving: // the shardmasters forget it when no other group needs its record
-			waits = append(waits, fmt.Sprintf("group %d is drained, but others may still keep shards for it", s.id))
+		case s.Settled < num && s.config >= num:
+			waits = append(waits, fmt.Sprintf("group %d awaits %s", s.ID, cli.Count(int(s.awaited), "shard")))
+		case s.Settled < num && s.config > 0:
+			waits = append(waits, fmt.Sprintf("group %d is at config %d", s.ID, s.config))
+		case s.Settled < num:
+			waits = append(waits, fmt.Sprintf("group %d has not confirmed the config", s.ID))
+		case s.Leaving && !s.Drained:
+			waits = append(waits, fmt.Sprintf("group %d is not drained", s.ID))
+		case s.Leaving: // the shardmasters forget it when no other group needs its record
+			waits = append(waits, fmt.Sprintf("group %d is drained, but others may still keep shards for it", s.ID))
 		default:
 			settled++
 		}
 	}
 	if len(waits) == 0 {
-		return "", nil
+		return ""
 	}
-	return fmt.Sprintf("%d of %s settled; %s", settled, cli.Count(settled+len(waits), "group"), strings.Join(waits, ", ")), nil
+	return fmt.Sprintf("%d of %s settled; %s", settled, cli.Count(settled+len(waits), "group"), strings.Join(waits, ", "))
 }
 
-// standings returns the progress of all groups. It combines the shardmasters'
-// records with the groups' own answers, which are newer.
-func (m *masters) standings(ctx context.Context) ([]standing, error) {
-	groups, err := m.master.Groups(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out := make([]standing, len(groups))
-	for i, g := range groups {
-		out[i] = standing{id: g.ID, leaving: g.Leaving, settled: g.Settled, drained: g.Drained}
-		if own, ok := m.ask(ctx, g); ok && own.settled >= g.Settled {
-			own.leaving = g.Leaving
-			out[i] = own
-		}
-	}
-	return out, nil
+// groupProgress is the progress of a group through the configs.
+type groupProgress struct {
+	client.GroupState
+	config  uint64 // the adopted config; 0: unknown
+	awaited uint64 // number of shards that have yet to arrive
 }
 
-// ask asks the members of a group for its progress. Members report only applied
-// entries, which are chosen, so the most advanced answer is right.
-func (m *masters) ask(ctx context.Context, g client.GroupState) (standing, bool) {
-	out, found := standing{id: g.ID}, false
-	for _, one := range probe(ctx, m.client, g.Servers) {
-		if one.err != nil || one.number("group") != uint64(g.ID) {
-			continue
-		}
-		if settled := one.number("config_settled"); !found || settled > out.settled || one.number("config") > out.config {
-			out.settled, out.config = settled, one.number("config")
-			out.drained, out.awaited = one.number("handovers_outgoing") == 0, one.number("shards_awaited")
-			found = true
+// progressOf updates the shardmasters' record of a group from the INFO of its members. Members
+// report only chosen entries, so the most advanced answer is right.
+func progressOf(g client.GroupState, members []member) groupProgress {
+	p := groupProgress{GroupState: g}
+	for _, m := range members {
+		settled, config := m.number("config_settled"), m.number("config")
+		if m.number("group") == uint64(g.ID) && (settled > p.Settled || settled == p.Settled && config > p.config) {
+			p.Settled, p.config = settled, config
+			p.Drained, p.awaited = m.number("handovers_outgoing") == 0, m.number("shards_awaited")
 		}
 	}
-	return out, found
+	return p
 }

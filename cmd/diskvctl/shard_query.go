@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -11,14 +10,16 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/internal/verdict"
 	"diskv/shard"
+	"diskv/shard/master"
 )
 
 // configJSON is the JSON output for a config.
 type configJSON struct {
-	Config uint64      `json:"config"`
-	Groups []groupJSON `json:"groups"`
-	Nobody []string    `json:"nobody,omitempty"` // shards without an owner
+	Config     uint64      `json:"config"`
+	Groups     []groupJSON `json:"groups"`
+	Unassigned []string    `json:"unassigned,omitempty"`
 }
 
 type groupJSON struct {
@@ -29,14 +30,14 @@ type groupJSON struct {
 }
 
 func jsonOf(c *shard.Config) configJSON {
-	out := configJSON{Config: c.Num, Groups: []groupJSON{}, Nobody: texts(c.Ranges(0))}
+	out := configJSON{Config: c.Num, Groups: []groupJSON{}, Unassigned: rangeStrings(c.Ranges(0))}
 	for _, g := range c.Groups {
-		out.Groups = append(out.Groups, groupJSON{g.ID, c.Held(g.ID), texts(c.Ranges(g.ID)), g.Servers})
+		out.Groups = append(out.Groups, groupJSON{g.ID, c.Held(g.ID), rangeStrings(c.Ranges(g.ID)), g.Servers})
 	}
 	return out
 }
 
-func texts(ranges []shard.Range) []string {
+func rangeStrings(ranges []shard.Range) []string {
 	out := make([]string, len(ranges))
 	for i, r := range ranges {
 		out[i] = r.String()
@@ -44,10 +45,8 @@ func texts(ranges []shard.Range) []string {
 	return out
 }
 
-// brief joins the first few ranges for display.
-func brief(ranges []shard.Range) string { return briefTexts(texts(ranges)) }
-
-func briefTexts(t []string) string {
+// abbreviate joins the first few ranges for display.
+func abbreviate(t []string) string {
 	const most = 4
 	if len(t) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(t[:most], " "), len(t)-most)
@@ -57,54 +56,39 @@ func briefTexts(t []string) string {
 
 func (a *app) shardQuery() *cobra.Command {
 	return &cobra.Command{
-		Use: "query [CONFIG]", Short: "Print which group owns which shard", Args: cli.Arguments(0, 1),
-		Long: "Print the newest config, or the one of a number: which group owns which shard. Old\nconfigs are kept as long as a group may need them. Exit status 3: there is none.",
+		Use: "query [CONFIG]", Short: "Print the shards of each group", Args: cli.Arguments(0, 1),
+		Long: "Print the shards of each group in the newest config, or in config number CONFIG. Old\nconfigs are kept only while a group needs them. Exit status 3: the config does not exist.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), a.timeout)
-			defer cancel()
-			num := uint64(0)
+			query := (*client.Shardmaster).Newest
 			if len(args) > 0 {
-				var err error
-				if num, err = strconv.ParseUint(args[0], 10, 63); err != nil {
-					return cli.Usage("config %q: must be a number from 0 on", args[0])
+				num, err := strconv.ParseUint(args[0], 10, 63)
+				if err != nil {
+					return cli.Usage("config %q: must be a non-negative integer", args[0])
 				}
+				query = func(m *client.Shardmaster, ctx context.Context) (*shard.Config, error) { return m.Query(ctx, num) }
 			}
-			m, err := a.openMasters(ctx)
-			if err != nil {
-				return err
-			}
-			defer m.close()
-			var c *shard.Config
-			if len(args) > 0 {
-				c, err = m.master.Query(ctx, num)
-			} else {
-				c, err = m.master.Newest(ctx)
-			}
-			var reply client.ErrorReply
-			if errors.As(err, &reply) && (reply.Code() == "NOTYET" || reply.Code() == "COMPACTED") {
-				return fmt.Errorf("config %d: %w: %w", num, errNotFound, err)
-			}
-			if err != nil {
-				return err
-			}
-			return a.printConfig(c)
+			return a.withMasters(cmd.Context(), func(ctx context.Context) error {
+				c, err := query(a.masters, ctx)
+				if code := verdict.CodeOf(err); code == master.CodeNotYet || code == master.CodeCompacted {
+					return fmt.Errorf("config %s: %w: %w", args[0], errNotFound, err)
+				}
+				if err != nil {
+					return err
+				}
+				return a.Result(jsonOf(c), func() { a.printConfig(c) })
+			})
 		},
 	}
 }
 
-func (a *app) printConfig(c *shard.Config) error {
-	if a.json {
-		return a.printJSON(jsonOf(c))
-	}
-	if _, err := fmt.Fprintf(a.out, "config %d\n", c.Num); err != nil {
-		return err
-	}
+func (a *app) printConfig(c *shard.Config) {
+	a.Printf("config %d\n", c.Num)
 	var rows [][]string
 	if n := c.Held(0); n > 0 {
-		rows = append(rows, []string{"nobody", strconv.Itoa(n), brief(c.Ranges(0))})
+		rows = append(rows, []string{"none", strconv.Itoa(n), abbreviate(rangeStrings(c.Ranges(0)))})
 	}
 	for _, g := range c.Groups {
-		rows = append(rows, []string{fmt.Sprint(g.ID), strconv.Itoa(c.Held(g.ID)), brief(c.Ranges(g.ID)), strings.Join(g.Servers, " ")})
+		rows = append(rows, []string{fmt.Sprint(g.ID), strconv.Itoa(c.Held(g.ID)), abbreviate(rangeStrings(c.Ranges(g.ID))), strings.Join(g.Servers, " ")})
 	}
-	return cli.Table(a.out, []string{"GROUP", "SHARDS", "RANGES", "SERVERS"}, rows)
+	a.Table([]string{"GROUP", "SHARDS", "RANGES", "SERVERS"}, rows)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cli"
 	"diskv/shard"
 	"diskv/tests/inproc"
 )
@@ -20,17 +21,17 @@ func TestShardVerbs(t *testing.T) {
 		return append(append([]string{"shard", "join", id}, g.Addrs...), more...)
 	}
 
-	require.Equal(t, "config 0\nGROUP   SHARDS  RANGES  SERVERS\nnobody  16384   0-16383\n", do("shard", "query").stdout)
+	require.Equal(t, "config 0\nGROUP  SHARDS  RANGES  SERVERS\nnone   16384   0-16383\n", do("shard", "query").stdout)
 	got := do(join("1", one, "--dry-run")...)
-	require.Equal(t, outcome{exitOK, "FROM    TO       SHARDS  RANGES\nnobody  group 1  16384   0-16383\n" +
-		"this would be config 1, with 1 group; nothing was changed\n", ""}, got)
+	require.Equal(t, outcome{cli.ExitOK, "FROM  TO       SHARDS  RANGES\nnone  group 1  16384   0-16383\n" +
+		"dry run: would create config 1 with 1 group\n", ""}, got)
 	require.EqualValues(t, 0, parse[configJSON](t, do("shard", "query", "--json")).Config)
 
 	got = do(join("1", one, "--wait", "0")...)
-	require.Equal(t, exitOK, got.status, got.stderr)
-	require.Contains(t, got.stdout, "config 1 is made\n")
-	require.Equal(t, outcome{exitOK, "nothing to do: config 1 has it so already\n", ""}, do(join("1", one, "--wait", "0")...))
-	require.Equal(t, outcome{exitOK, "nothing to do: config 1 has it so already\n", ""},
+	require.Equal(t, cli.ExitOK, got.status, got.stderr)
+	require.Contains(t, got.stdout, "created config 1\n")
+	require.Equal(t, outcome{cli.ExitOK, "nothing to do: config 1 already matches\n", ""}, do(join("1", one, "--wait", "0")...))
+	require.Equal(t, outcome{cli.ExitOK, "nothing to do: config 1 already matches\n", ""},
 		do("shard", "join", "1", strings.Join(one.Addrs, ","), "--wait", "0"), "written as --peers is")
 
 	byMember := at(t, one.Addrs[1]) // members of groups know the shardmasters
@@ -72,33 +73,33 @@ func TestWhatCannotWorkIsRefusedAtOnce(t *testing.T) {
 	refused := func(want string, args ...string) {
 		t.Helper()
 		got := do(append(args, "--wait", "0")...)
-		require.Equal(t, exitFailure, got.status, got.stdout)
+		require.Equal(t, cli.ExitFailure, got.status, got.stdout)
 		require.Contains(t, got.stderr, want)
 	}
 	join := func(id string, addrs ...string) []string { return append([]string{"shard", "join", id}, addrs...) }
 
 	refused("ERR there is no group yet", "shard", "balance")
 	refused("group 1 is not in config 0, which has no groups: join one first", "shard", "leave", "1")
-	refused("group 9 is not up, so no shard could move: 0 of its 1 member are ready, 1 are needed: unix:/nonexistent/x: dial", join("9", "unix:/nonexistent/x")...)
+	refused("group 9 has no quorum, so shards cannot migrate: 0 of 1 members ready, 1 needed: unix:/nonexistent/x: dial", join("9", "unix:/nonexistent/x")...)
 	refused("is a member of group 1, not of group 7", join("7", one.Addrs...)...)
-	refused("says that group 1 has 3 members, not 1: name all of them", join("1", one.Addrs[0])...)
-	refused("is member 1 of its group, not 0: name them in the order of --peers", join("1", one.Addrs[1], one.Addrs[0], one.Addrs[2])...)
+	refused("says that group 1 has 3 members, not 1: list all of them", join("1", one.Addrs[0])...)
+	refused("is member 1 of its group, not 0: list them in the order of --peers", join("1", one.Addrs[1], one.Addrs[0], one.Addrs[2])...)
 	refused("is a member of a plain group: start it with --shardmasters "+masters.Addrs[0], join("1", plain.Addrs...)...)
 	refused("is a member of a shardmaster group", join("1", masters.Addrs...)...)
-	require.Equal(t, exitOK, do(append(join("1", one.Addrs...), "--wait", "0")...).status)
+	require.Equal(t, cli.ExitOK, do(append(join("1", one.Addrs...), "--wait", "0")...).status)
 	refused("group 1 is the last one: nobody could take its shards", "shard", "leave", "1")
-	refused("group 5 is not in config 1: there are 1", "shard", "move", "0", "5")
+	refused("group 5 is not in config 1 (groups: 1)", "shard", "move", "0", "5")
 
 	// The command tolerates a missing minority, but not a missing majority.
 	two.Stop(0)
-	require.Equal(t, exitOK, do(append(join("2", two.Addrs...), "--wait", "0")...).status)
+	require.Equal(t, cli.ExitOK, do(append(join("2", two.Addrs...), "--wait", "0")...).status)
 	two.Stop(1)
-	refused("group 2 is not up, so no shard could move: ", "shard", "move", "0", "2")
-	refused("group 2 is not up, so no shard could move: ", "shard", "leave", "2")
-	require.Equal(t, exitOK, do("shard", "move", "0", "2", "--force", "--wait", "0").status)
+	refused("group 2 has no quorum, so shards cannot migrate: ", "shard", "move", "0", "2")
+	refused("group 2 has no quorum, so shards cannot migrate: ", "shard", "leave", "2")
+	require.Equal(t, cli.ExitOK, do("shard", "move", "0", "2", "--force", "--wait", "0").status)
 
 	got := at(t, plain.Addrs...)("shard", "query")
-	require.Equal(t, exitFailure, got.status)
+	require.Equal(t, cli.ExitFailure, got.status)
 	require.Contains(t, got.stderr, "this group has no shardmasters: it owns every shard")
 }
 
@@ -113,7 +114,7 @@ func TestMovesBetween(t *testing.T) {
 	require.Equal(t, []move{
 		{From: 1, To: 2, Shards: 3, Ranges: []string{"0-1", "5"}}, {From: 1, To: 3, Shards: 1, Ranges: []string{"16383"}},
 	}, movesBetween(before, after))
-	require.Equal(t, "0 2 4 6 and 1 more", briefTexts(strings.Fields("0 2 4 6 8")))
+	require.Equal(t, "0 2 4 6 and 1 more", abbreviate(strings.Fields("0 2 4 6 8")))
 }
 
 func TestMovesAreWaitedFor(t *testing.T) {
@@ -124,10 +125,10 @@ func TestMovesAreWaitedFor(t *testing.T) {
 		return append([]string{"shard", "join", id}, g.Addrs...)
 	}
 	got := do(join("1", one)...)
-	require.Equal(t, exitOK, got.status, got.stderr)
-	require.Contains(t, got.stdout, "config 1 is made, and every shard is where it belongs\n")
+	require.Equal(t, cli.ExitOK, got.status, got.stderr)
+	require.Contains(t, got.stdout, "created config 1; migration complete\n")
 	for i := range 100 {
-		require.Equal(t, exitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
+		require.Equal(t, cli.ExitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
 	}
 	made := parse[changeJSON](t, do(append(join("2", two), "--json")...))
 	require.True(t, made.Settled)
@@ -138,22 +139,22 @@ func TestMovesAreWaitedFor(t *testing.T) {
 	require.EqualValues(t, 2, *s.Groups[1].Settled)
 
 	got = do("shard", "leave", "1")
-	require.Equal(t, exitOK, got.status, got.stderr)
-	require.Contains(t, got.stdout, "config 3 is made; group 1 is drained: its processes can be stopped\n")
+	require.Equal(t, cli.ExitOK, got.status, got.stderr)
+	require.Contains(t, got.stdout, "created config 3; group 1 is drained: its processes can be stopped\n")
 	one.Stop(0)
 	require.Len(t, strings.Fields(do("scan").stdout), 100)
-	require.Equal(t, exitOK, do("get", "key-7").status)
-	require.Equal(t, exitOK, do("status").status, "who has left is of no concern")
+	require.Equal(t, cli.ExitOK, do("get", "key-7").status)
+	require.Equal(t, cli.ExitOK, do("status").status, "who has left is of no concern")
 
 	// A migration that cannot finish ends the wait at --wait.
 	got = do(append(join("1", one), "--force", "--wait", "300ms")...)
 	require.Equal(t, exitUnsettled, got.status)
-	require.Regexp(t, `config 4: [01] of 2 groups settled; .*group 1 has not said that it has taken it`, got.stderr)
-	require.Contains(t, got.stderr, "diskvctl: config 4: the change is made, but data still moves: ")
+	require.Regexp(t, `config 4: [01] of 2 groups settled; .*group 1 has not confirmed the config`, got.stderr)
+	require.Contains(t, got.stderr, "diskvctl: config 4 was created, but the migration has not finished: ")
 	got = do("status")
 	require.Equal(t, exitUnhealthy, got.status)
 	require.Contains(t, got.stdout, "group 1: 8192 shards, settled up to config 0, DOWN\n")
 	one.Run(0)
-	require.Eventually(t, func() bool { return do("status").status == exitOK }, patience, 10*time.Millisecond)
-	require.Equal(t, exitOK, do("shard", "balance").status)
+	require.Eventually(t, func() bool { return do("status").status == cli.ExitOK }, patience, 10*time.Millisecond)
+	require.Equal(t, cli.ExitOK, do("shard", "balance").status)
 }

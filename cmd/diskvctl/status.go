@@ -49,40 +49,30 @@ type memberStatus struct {
 
 func (a *app) status() *cobra.Command {
 	return &cobra.Command{
-		Use: "status", Short: "Print how every group and member is, and what to do next", Args: cli.Arguments(0, 0),
-		Long: `Print every group with its members: the role of each, its recovery epoch, the slot
-that it has applied and how far that is behind, how many more members the group can
-lose, and one thing to do next. Exit status 6: something needs attention.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, ctx, done, err := a.open(cmd.Context())
+		Use: "status", Short: "Show the health of all groups and members", Args: cli.Arguments(0, 0),
+		Long: `Show each group with the number of failures that it can still tolerate, and each member
+with its role, recovery epoch, applied slot and lag. The last line recommends the next
+step. Exit status 6: the cluster is unhealthy.`,
+		RunE: a.connected(func(ctx context.Context, _ []string) error {
+			s, err := a.gather(ctx)
 			if err != nil {
 				return err
 			}
-			defer done()
-			s, err := a.gather(ctx, c)
-			if err != nil {
+			s.assess()
+			if err := a.Result(s, func() { a.printStatus(s) }); err != nil || s.Healthy {
 				return err
 			}
-			s.judge()
-			if a.json {
-				err = a.printJSON(s)
-			} else {
-				err = a.printStatus(s)
-			}
-			if err == nil && !s.Healthy {
-				err = errUnhealthy
-			}
-			return err
-		},
+			return cli.ExitError{Status: exitUnhealthy}
+		}),
 	}
 }
 
 // gather collects the status of all groups.
-func (a *app) gather(ctx context.Context, c *client.Client) (*clusterStatus, error) {
-	named := probe(ctx, c, a.addrs())
-	for i := range named {
-		if m := &named[i]; m.err == nil && m.info["service"] == "plain" {
-			members := probe(ctx, c, m.fellows())
+func (a *app) gather(ctx context.Context) (*clusterStatus, error) {
+	named := a.probe(ctx, a.addrs())
+	for _, m := range named {
+		if m.info["service"] == "plain" {
+			members := a.probe(ctx, m.peers())
 			g := statusOf(shard.GroupID(m.number("group")), "plain", members)
 			g.Shards = shard.Count
 			return &clusterStatus{Groups: []groupStatus{g}}, nil
@@ -92,24 +82,20 @@ func (a *app) gather(ctx context.Context, c *client.Client) (*clusterStatus, err
 	if err != nil {
 		return nil, err
 	}
-	s := &clusterStatus{Groups: []groupStatus{statusOf(0, "shardmasters", probe(ctx, c, addrs))}}
+	s := &clusterStatus{Groups: []groupStatus{statusOf(0, "shardmasters", a.probe(ctx, addrs))}}
 	if !s.Groups[0].Serves {
 		return s, nil // only the shardmasters know the groups
 	}
-	m := &masters{client: c, addrs: addrs}
-	if m.master, err = (client.Options{FailFast: true}).OpenShardmaster(ctx, addrs...); err != nil {
-		return nil, err
-	}
-	defer m.master.Close()
-	config, err := m.master.Newest(ctx)
+	masters, err := client.Options{FailFast: true}.OpenShardmaster(ctx, addrs...)
 	if err != nil {
 		return nil, err
 	}
-	groups, err := m.master.Groups(ctx)
+	defer masters.Close()
+	config, err := masters.Newest(ctx)
 	if err != nil {
 		return nil, err
 	}
-	standings, err := m.standings(ctx)
+	groups, err := masters.Groups(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -118,32 +104,27 @@ func (a *app) gather(ctx context.Context, c *client.Client) (*clusterStatus, err
 		if g.Forfeited {
 			continue
 		}
-		word := "member"
+		standing := "member"
 		if g.Leaving {
-			word = "leaving"
+			standing = "leaving"
 		}
-		gs := statusOf(g.ID, word, probe(ctx, c, g.Servers))
-		gs.Shards, gs.Settled, gs.Drained = config.Held(g.ID), &g.Settled, &g.Drained
-		for _, st := range standings {
-			if st.id == g.ID {
-				gs.Settled, gs.Drained = &st.settled, &st.drained
-			}
-		}
+		members := a.probe(ctx, g.Servers)
+		gs, progress := statusOf(g.ID, standing, members), progressOf(g, members)
+		gs.Shards, gs.Settled, gs.Drained = config.Held(g.ID), &progress.Settled, &progress.Drained
 		s.Groups = append(s.Groups, gs)
 	}
 	return s, nil
 }
 
 // statusOf describes a group from the INFO of its members.
-func statusOf(id shard.GroupID, word string, members []member) groupStatus {
-	g := groupStatus{Group: id, Standing: word, Members: []memberStatus{}}
+func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
+	g := groupStatus{Group: id, Standing: standing, Members: []memberStatus{}}
 	commit := uint64(0)
 	for i := range members {
 		commit = max(commit, members[i].number("slot_commit"))
 	}
 	leads, ready := false, 0
-	for i := range members {
-		m := &members[i]
+	for i, m := range members {
 		ms := memberStatus{
 			Member: i, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
 			Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1",
@@ -172,16 +153,15 @@ func statusOf(id shard.GroupID, word string, members []member) groupStatus {
 // unheard explains why a follower does not count: the leader does not hear it,
 // so it has no part in choosing entries. It returns "" if the leader hears it.
 func unheard(members []member, i int) string {
-	for at := range members {
-		l := &members[at]
+	for at, l := range members {
 		if at == i || l.role() != "leader" || !l.ready() {
 			continue
 		}
 		silence := l.silence(i)
-		if silence <= mostSilence {
+		if silence <= maxSilence {
 			continue
 		}
-		text := fmt.Sprintf("the leader, member %d, has not heard it for %v", at, silence.Round(time.Second))
+		text := fmt.Sprintf("the leader, member %d, has not heard from it for %v", at, silence.Round(time.Second))
 		if problem := members[i].info[fmt.Sprintf("peer%d_problem", at)]; problem != "" {
 			text += ": " + problem
 		}
@@ -190,23 +170,18 @@ func unheard(members []member, i int) string {
 	return ""
 }
 
-func (a *app) printStatus(s *clusterStatus) error {
+func (a *app) printStatus(s *clusterStatus) {
 	if s.Config != nil {
-		if _, err := fmt.Fprintf(a.out, "config %d\n\n", *s.Config); err != nil {
-			return err
-		}
+		a.Printf("config %d\n\n", *s.Config)
 	}
-	for i := range s.Groups {
-		g := &s.Groups[i]
-		if _, err := fmt.Fprintln(a.out, g.headline(s.Config)); err != nil {
-			return err
-		}
+	for _, g := range s.Groups {
+		a.Printf("%s\n", g.headline(s.Config))
 		var rows [][]string
 		first := make(map[string]int) // the first member with each problem
 		for _, m := range g.Members {
 			problem := m.Problem
-			if as, told := first[problem]; told && problem != "" {
-				problem = fmt.Sprintf("as member %d", as)
+			if as, seen := first[problem]; seen && problem != "" {
+				problem = fmt.Sprintf("same as member %d", as)
 			} else {
 				first[problem] = m.Member
 			}
@@ -216,15 +191,10 @@ func (a *app) printStatus(s *clusterStatus) error {
 			}
 			rows = append(rows, row)
 		}
-		if err := cli.Table(a.out, []string{"  MEMBER", "ADDRESS", "ROLE", "EPOCH", "SLOT", "LAG"}, rows); err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintln(a.out); err != nil {
-			return err
-		}
+		a.Table([]string{"  MEMBER", "ADDRESS", "ROLE", "EPOCH", "SLOT", "LAG"}, rows)
+		a.Printf("\n")
 	}
-	_, err := fmt.Fprintln(a.out, "next:", s.Next)
-	return err
+	a.Printf("next: %s\n", s.Next)
 }
 
 // headline summarises a group in one line.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cli"
 	"diskv/tests/inproc"
 )
 
@@ -18,7 +19,7 @@ func healthy(t *testing.T, do func(args ...string) outcome) (got outcome) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		got = do("status")
-		return got.status == exitOK
+		return got.status == cli.ExitOK
 	}, patience, 10*time.Millisecond)
 	return got
 }
@@ -27,7 +28,7 @@ func TestStatusOfAPlainGroup(t *testing.T) {
 	g := inproc.StartSteady(t, 3)
 	leader := g.Leader()
 	do := at(t, g.Addrs[leader])
-	require.Equal(t, exitOK, do("set", "k", "v").status)
+	require.Equal(t, cli.ExitOK, do("set", "k", "v").status)
 	got := healthy(t, do)
 	require.Contains(t, got.stdout, "group 1: 16384 shards, up, can lose 1 more\n")
 	require.Contains(t, got.stdout, "next: nothing to do\n")
@@ -53,7 +54,7 @@ func TestStatusOfAPlainGroup(t *testing.T) {
 	require.Contains(t, got.stdout, "up, can lose 0 more\n")
 	require.Contains(t, got.stdout, "unreachable")
 	require.Contains(t, got.stdout, "next: start member ")
-	require.Contains(t, got.stdout, " of group 1 at "+g.Addrs[down]+", or see why it cannot be reached: ")
+	require.Contains(t, got.stdout, " of group 1 at "+g.Addrs[down]+", or check why it is unreachable: ")
 }
 
 func TestStatusOfAGroupThatHasNotFormed(t *testing.T) {
@@ -70,7 +71,7 @@ func TestStatusOfAGroupThatHasNotFormed(t *testing.T) {
 func TestStatusOfAGroupThatHasStopped(t *testing.T) {
 	g := inproc.Start(t, 3)
 	do := at(t, g.Addrs[0])
-	require.Equal(t, exitOK, do("set", "k", "v").status)
+	require.Equal(t, cli.ExitOK, do("set", "k", "v").status)
 	for _, i := range []int{1, 2} {
 		g.Stop(i)
 		require.NoError(t, os.RemoveAll(g.Options[i].Dir))
@@ -83,11 +84,11 @@ func TestStatusOfAGroupThatHasStopped(t *testing.T) {
 		return s.Groups[0].Members[1].Role == "recovering" && s.Groups[0].Members[2].Role == "recovering"
 	}, patience, 10*time.Millisecond)
 	require.False(t, s.Groups[0].Serves)
-	require.Contains(t, s.Next, "group 1 has stopped, and does not go on by itself: members 1, 2 lost their disks")
+	require.Contains(t, s.Next, "group 1 is down and needs manual recovery: members 1, 2 lost their disks")
 	require.Contains(t, s.Next, "docs/operations.md, A lost disk")
 	got := do("get", "k", "--timeout", "500ms")
-	require.Equal(t, exitFailure, got.status)
-	require.Contains(t, got.stderr, "nothing decided within 500ms (--timeout)")
+	require.Equal(t, cli.ExitFailure, got.status)
+	require.Contains(t, got.stderr, "timed out after 500ms (--timeout)")
 }
 
 // The member follows the leader and reports that it is ready, but the leader
@@ -106,12 +107,12 @@ func TestStatusOfAMemberThatTheLeaderDoesNotHear(t *testing.T) {
 	require.Eventually(t, func() bool {
 		s = parse[clusterStatus](t, do("status", "--json"))
 		m := s.Groups[0].Members[mute]
-		return m.Role == "follower" && strings.Contains(m.Problem, "has not heard it for ")
+		return m.Role == "follower" && strings.Contains(m.Problem, "has not heard from it for ")
 	}, patience, 50*time.Millisecond)
 	require.Equal(t, 0, s.Groups[0].CanLose)
 	require.True(t, s.Groups[0].Serves)
 	require.False(t, s.Healthy)
-	require.Contains(t, s.Next, fmt.Sprintf("member %d of group 1 at %s is not ready: the leader, member %d, has not heard it for ", mute, g.Addrs[mute], leader))
+	require.Contains(t, s.Next, fmt.Sprintf("member %d of group 1 at %s is not ready: the leader, member %d, has not heard from it for ", mute, g.Addrs[mute], leader))
 	require.Contains(t, s.Next, "check the order of --peers and --index")
 }
 
@@ -123,7 +124,7 @@ func TestStatusOfACluster(t *testing.T) {
 	require.Contains(t, got.stdout, "next: no group has joined yet: diskvctl shard join GROUP ADDRESS...\n")
 
 	one := inproc.StartSharded(t, masters, 1, 3)
-	require.Equal(t, exitOK, do(append(append([]string{"shard", "join", "1"}, one.Addrs...), "--wait", "0")...).status)
+	require.Equal(t, cli.ExitOK, do(append(append([]string{"shard", "join", "1"}, one.Addrs...), "--wait", "0")...).status)
 	healthy(t, do)
 	s := parse[clusterStatus](t, at(t, one.Addrs[2])("status", "--json"))
 	require.EqualValues(t, 1, *s.Config)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/inproc"
@@ -19,10 +20,10 @@ func TestUpgrade(t *testing.T) {
 	says := func(want string) func() bool {
 		return func() bool {
 			got := do("upgrade", "status")
-			return got.status == exitOK && strings.Contains(got.stdout, want)
+			return got.status == cli.ExitOK && strings.Contains(got.stdout, want)
 		}
 	}
 	require.Eventually(t, says("the leader raises it to "+next.String()+" in 2"), time.Minute, 10*time.Millisecond) // 23h59m or 24h0m
-	require.Eventually(t, func() bool { return do("upgrade", "finish").status == exitOK }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return do("upgrade", "finish").status == cli.ExitOK }, time.Minute, 10*time.Millisecond)
 	require.Eventually(t, says("feature level "+next.String()+": every member supports it"), time.Minute, 10*time.Millisecond)
 }

@@ -1,30 +1,25 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"path/filepath"
 	"strconv"
 	"sync"
 
+	"github.com/spf13/cobra"
+
+	"diskv/internal/cli"
 	"diskv/paxos"
 	"diskv/server"
 )
 
-const devUsage = `diskvd dev runs a whole cluster in one process, each replica with its own
-directory, to try things and to develop against. It forms the groups by itself.
-
-  diskvd dev --replicas 3 --dir ./diskv-dev --port 7379
-  diskvd dev --replicas 3 --groups 2            two groups, and shardmasters that
-                                                have divided the keys between them
-`
-
 // devOptions are the flags of diskvd dev.
 type devOptions struct {
-	serve                  *serveOptions
+	serveOptions
 	dir                    string
 	replicas, groups, port int
 	httpPort               int // 0: no HTTP
@@ -33,28 +28,31 @@ type devOptions struct {
 // maxDevGroups limits the groups in one process. Experiments need no more.
 const maxDevGroups = 16
 
-// dev runs a whole cluster in this process.
-func dev(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) error {
-	f := newFlags("diskvd dev", devUsage)
-	o := devOptions{serve: &serveOptions{flags: f}}
-	tuningFlags(f, o.serve)
-	valueFlags(f, o.serve)
-	forwardFlag(f, o.serve, true)
+func devCommand() *cobra.Command {
+	o := new(devOptions)
+	cmd := &cobra.Command{
+		Use: "dev", Short: "Run a whole cluster in one process, for development", Args: cli.Arguments(0, 0), RunE: o.run,
+		Example: `  diskvd dev --replicas 3             one group
+  diskvd dev --replicas 3 --groups 2  two groups and their shardmasters`,
+	}
+	f := cmd.Flags()
+	o.tuningFlags(f)
+	o.storeFlags(f, true)
 	f.StringVar(&o.dir, "dir", "./diskv-dev", "`directory` that holds the replicas' directories")
 	f.IntVar(&o.replicas, "replicas", 3, "`number` of replicas of each group, 1 to 7")
-	f.IntVar(&o.groups, "groups", 1, "`number` of groups; with more than one there are as many shardmasters as replicas")
-	f.IntVar(&o.port, "port", 7379, "first of as many `port`s on 127.0.0.1 as there are replicas")
-	f.IntVar(&o.httpPort, "http-port", 0, "first of as many `port`s on 127.0.0.1 for the status pages; none: no HTTP")
-	f.BoolVar(&o.serve.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/ there")
-	if err := f.parse(args, env, stdout); err != nil {
-		return err
-	}
-	if err := o.check(); err != nil {
-		return usageError{err}
-	}
-	opts, err := o.serve.options(newLogger(stderr, o.serve.logFormat))
-	if err != nil {
-		return usageError{err}
+	f.IntVar(&o.groups, "groups", 1, "`number` of groups; more than one also starts shardmasters")
+	f.IntVar(&o.port, "port", 7379, "`port` of the first replica on 127.0.0.1; the others use the following ports")
+	f.IntVar(&o.httpPort, "http-port", 0, "`port` of the first replica's status page; the others use the following ports (default: no HTTP)")
+	f.BoolVar(&o.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/; requires --http-port")
+	return cmd
+}
+
+// run runs the cluster until the context of cmd ends.
+func (o *devOptions) run(cmd *cobra.Command, _ []string) error {
+	ctx, stdout := cmd.Context(), cmd.OutOrStdout()
+	opts, err := o.options(cmd)
+	if err = cmp.Or(o.check(), err); err != nil {
+		return cli.UsageError{Err: err}
 	}
 	limitMemory(opts.MaxMemoryBytes)
 	opts.MaxMemoryBytes /= int64(o.nodes())
@@ -80,7 +78,7 @@ func dev(ctx context.Context, args []string, env func(string) (string, bool), st
 			o.replicas, o.dir, o.port, o.port)
 		return runAll(ctx, members, nodes, nil)
 	}
-	return runAll(ctx, members, nodes, func(ctx context.Context) error { return o.divide(ctx, members, stdout) })
+	return runAll(ctx, members, nodes, func(ctx context.Context) error { return o.joinGroups(ctx, members, stdout) })
 }
 
 // check validates the flags and reports the first invalid one.
@@ -94,8 +92,8 @@ func (o *devOptions) check() error {
 		return fmt.Errorf("--port %d: must be 1 to %d", o.port, 65536-o.nodes())
 	case o.httpPort < 0 || o.httpPort+o.nodes()-1 > 65535:
 		return fmt.Errorf("--http-port %d: must be 1 to %d", o.httpPort, 65536-o.nodes())
-	case o.serve.opts.Pprof && o.httpPort == 0:
-		return errors.New("--pprof: profiles are served at --http-port: give it as well")
+	case o.opts.Pprof && o.httpPort == 0:
+		return errors.New("--pprof requires --http-port")
 	}
 	return nil
 }
@@ -117,7 +115,7 @@ type devMember struct {
 // members returns the replicas of all groups, followed by the shardmasters if
 // there is more than one group.
 func (o *devOptions) members(base server.Options) []devMember {
-	base.Bootstrap, base.Forward = true, o.serve.opts.Forward
+	base.Bootstrap = true
 	if o.groups == 1 {
 		base.Group = 1
 		return o.group(base, 0, "replica", filepath.Join(o.dir, "replica-"))
@@ -149,9 +147,9 @@ func (o *devOptions) group(base server.Options, before int, name, dir string) []
 	return members
 }
 
-// runAll runs the nodes and the function beside until ctx ends or one of them
+// runAll runs the nodes and the function setup until ctx ends or one of them
 // fails.
-func runAll(ctx context.Context, members []devMember, nodes []*server.Node, beside func(context.Context) error) error {
+func runAll(ctx context.Context, members []devMember, nodes []*server.Node, setup func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := make([]error, len(nodes)+1)
@@ -164,9 +162,9 @@ func runAll(ctx context.Context, members []devMember, nodes []*server.Node, besi
 			}
 		})
 	}
-	if beside != nil {
+	if setup != nil {
 		running.Go(func() {
-			if err := beside(ctx); err != nil && ctx.Err() == nil {
+			if err := setup(ctx); err != nil && ctx.Err() == nil {
 				errs[len(nodes)] = err
 				cancel()
 			}

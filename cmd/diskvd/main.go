@@ -14,25 +14,18 @@ package main
 
 import (
 	"context"
-	"errors"
-	"flag"
-	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
-	"strings"
+	"runtime/debug"
 	"syscall"
 
-	"diskv/internal/release"
-	"diskv/server"
-)
+	"github.com/spf13/cobra"
 
-// Exit statuses.
-const (
-	exitOK      = 0
-	exitFailure = 1
-	exitUsage   = 2
+	"diskv/internal/cli"
+	"diskv/internal/release"
+	"diskv/paxos"
+	"diskv/server"
 )
 
 func main() {
@@ -43,65 +36,55 @@ func main() {
 
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) int {
-	name := ""
-	if len(args) > 0 && (!strings.HasPrefix(args[0], "-") || args[0] == "--version") {
-		name, args = args[0], args[1:]
-	}
-	var err error
-	switch name {
-	case "":
-		err = serve(ctx, args, env, stdout, stderr)
-	case "shardmaster":
-		err = shardmaster(ctx, args, env, stdout, stderr)
-	case "dev":
-		err = dev(ctx, args, env, stdout, stderr)
-	case "version", "--version":
-		if len(args) > 0 {
-			err = usageError{fmt.Errorf("unexpected argument %q", args[0])}
-			break
-		}
-		_, err = fmt.Fprintln(stdout, "diskvd", release.Version)
-	case "help":
-		err = serve(ctx, []string{"--help"}, env, stdout, stderr)
-	default:
-		err = usageError{fmt.Errorf("unknown command %q: there are dev, shardmaster, version and help; without a command a replica is started", name)}
-	}
-	var usage usageError
-	switch {
-	case err == nil, errors.Is(err, flag.ErrHelp):
-		return exitOK
-	case errors.As(err, &usage):
-		_, _ = fmt.Fprintf(stderr, "diskvd: %v (see diskvd --help)\n", err)
-		return exitUsage
-	default:
-		_, _ = fmt.Fprintf(stderr, "diskvd: %v\n", err)
-		return exitFailure
-	}
+	p := &cli.Program{Out: stdout, Err: stderr}
+	root := cli.Root(serveCommand(new(serveOptions)))
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return cli.Environment(cmd.Flags(), env) }
+	root.AddCommand(shardmasterCommand(), devCommand(), p.VersionCommand())
+	root.SetHelpCommand(nil) // cobra's default
+	root.SetVersionTemplate("diskvd {{.Version}}\n")
+	return p.Exit(p.Execute(ctx, root, args))
 }
 
-// usageError is an error in the command line.
-type usageError struct{ error }
+func serveCommand(o *serveOptions) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "diskvd", Version: release.Version, RunE: o.run,
+		Long: `diskvd runs one member of diskv, a replicated, persistent key/value server that speaks
+the Redis protocol. It acknowledges a write once a majority has it on disk.
 
-func (e usageError) Unwrap() error { return e.error }
-
-// serve runs one replica.
-func serve(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) error {
-	f := newFlags("diskvd", serveUsage)
-	o := serveFlags(f)
-	if err := f.parse(args, env, stdout); err != nil {
-		return err
+Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.`,
+		Example: `  diskvd                                      a single node
+  diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once
+  diskvd --shardmasters M0,M1,M2 ...          a member of a group in a sharded cluster`,
 	}
-	opts, err := o.options(newLogger(stderr, o.logFormat))
+	f := cmd.Flags()
+	o.memberFlags(f, "./diskv-data", "127.0.0.1:7379")
+	o.storeFlags(f, false)
+	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")
+	f.StringVar(&o.shardmasters, "shardmasters", "", "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
+	return cmd
+}
+
+func shardmasterCommand() *cobra.Command {
+	o := &serveOptions{opts: server.Options{Service: paxos.ServiceShardmaster}}
+	cmd := &cobra.Command{
+		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
+		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
+to the other groups. Start all its members, run diskvctl init once, and pass their
+addresses to the other groups as --shardmasters. Manage the cluster with diskvctl shard.`,
+		Example: "  diskvd shardmaster --dir D --listen A --peers M0,M1,M2",
+	}
+	o.memberFlags(cmd.Flags(), "./diskv-shardmaster", "127.0.0.1:7378")
+	return cmd
+}
+
+// run runs one node until the context of cmd ends.
+func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
+	opts, err := o.options(cmd)
+	if err == nil {
+		err = opts.Validate()
+	}
 	if err != nil {
-		return usageError{err}
-	}
-	return runNode(ctx, opts)
-}
-
-// runNode runs one node until ctx ends.
-func runNode(ctx context.Context, opts server.Options) error {
-	if err := opts.Validate(); err != nil {
-		return usageError{err}
+		return cli.UsageError{Err: err}
 	}
 	signal.Ignore(syscall.SIGHUP) // sent by log rotation or a closed terminal; by default it ends the process
 	limitMemory(opts.MaxMemoryBytes)
@@ -109,13 +92,12 @@ func runNode(ctx context.Context, opts server.Options) error {
 	if err != nil {
 		return err
 	}
-	return server.Run(ctx, n)
+	return server.Run(cmd.Context(), n)
 }
 
-// newLogger returns a logger that writes text or JSON lines.
-func newLogger(w io.Writer, format string) *slog.Logger {
-	if format == "json" {
-		return slog.New(slog.NewJSONHandler(w, nil))
+// limitMemory sets Go's soft memory limit, unless GOMEMLIMIT is set.
+func limitMemory(bytes int64) {
+	if _, set := os.LookupEnv("GOMEMLIMIT"); !set {
+		debug.SetMemoryLimit(bytes)
 	}
-	return slog.New(slog.NewTextHandler(w, nil))
 }

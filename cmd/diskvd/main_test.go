@@ -16,9 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server/config"
@@ -26,7 +28,7 @@ import (
 	"diskv/tests/process"
 )
 
-var update = flag.Bool("update", false, "write the golden files")
+var rewrite = flag.Bool("rewrite", false, "write the golden files")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -61,11 +63,11 @@ func TestWrongUsageIsToldInOneLine(t *testing.T) {
 		line string
 		want string
 	}{
-		{"serve", `unknown command "serve": there are dev, shardmaster, version and help; without a command a replica is started`},
-		{"--nosuch", "flag provided but not defined: -nosuch"},
-		{"--index", "flag needs an argument: -index"},
-		{"--index one", `invalid value "one" for flag -index: must be a whole number, without a unit`},
-		{"--dir d extra", `unexpected argument "extra": every setting is a flag`},
+		{"serve", `unknown command "serve" for diskvd: must be one of dev, help, shardmaster, version`},
+		{"--nosuch", "unknown flag: --nosuch"},
+		{"--index", "flag needs an argument: --index"},
+		{"--index one", `--index "one": must be an integer without a unit`},
+		{"--dir d extra", `unknown command "extra" for diskvd: must be one of dev, help, shardmaster, version`},
 		{"--log xml", `--log "xml": must be text or json`},
 		{"--snapshot-min-bytes 0", "--snapshot-min-bytes 0: must be above 0"},
 		{"--min-free-bytes -1", "--min-free-bytes -1: must be above 0"},
@@ -73,18 +75,18 @@ func TestWrongUsageIsToldInOneLine(t *testing.T) {
 		{"--max-value-bytes 10", "--max-value-bytes 10: must be between 1024 and 134217728"},
 		{"--pprof", "--pprof: profiles are served at the address of --http: give it as well"},
 		{"--slow-sync -1s", "--slow-sync -1s: must be 0, for never, or above"},
-		{"--slow-sync 5", `invalid value "5" for flag -slow-sync: must be a time with its unit, such as 100ms or 5s`},
+		{"--slow-sync 5", `--slow-sync "5": must be a duration such as 100ms or 5s`},
 		{"--listen here", `--listen: address "here" is neither host:port nor unix:/path`},
 		{"--listen unix:", `--listen: address "unix:" has no path; write unix:/path`},
 		{"--peers a:1,b:2,nowhere --listen a:1", `--peers, member 2: address "nowhere" is neither host:port nor unix:/path`},
 		{"--peers a:1,b:2,a:1 --listen a:1", "--peers: members 0 and 2 have the same address, a:1"},
 		{"--peers a:1,b:2,c:3 --index 3", "--index 3: --peers names members 0 to 2"},
-		{"--index 1", "--index 1: there is no --peers, and without it this is a single node: give both or neither"},
-		{"--index 0", "--index 0: there is no --peers, and without it this is a single node: give both or neither"},
-		{"--peers a:1,b:2,c:3", "--index is missing: --listen 127.0.0.1:7379 is not in --peers, so it does not say which member this is"},
+		{"--index 1", "--index 1 requires --peers; omit both for a single node"},
+		{"--index 0", "--index 0 requires --peers; omit both for a single node"},
+		{"--peers a:1,b:2,c:3", "--index is required: --listen 127.0.0.1:7379 is not in --peers"},
 		{"--peers a:1,b:2,c:3 --listen b:2 --index 0", "--index 0: --listen b:2 is member 1 in --peers"},
-		{"--peers a:1,b:2,c:3 --listen :9 --index 0", "--listen :9: member 0 is a:1 in --peers; if others reach this member there all the same, give --advertise a:1"},
-		{"--peers 10.0.0.1:1,10.0.0.2:1 --listen 10.0.0.3:1 --index 1", "--listen 10.0.0.3:1: member 1 is 10.0.0.2:1 in --peers; if others reach this member there all the same, give --advertise 10.0.0.2:1"},
+		{"--peers a:1,b:2,c:3 --listen :9 --index 0", "--listen :9: member 0 is a:1 in --peers; if that address leads to this member, add --advertise a:1"},
+		{"--peers 10.0.0.1:1,10.0.0.2:1 --listen 10.0.0.3:1 --index 1", "--listen 10.0.0.3:1: member 1 is 10.0.0.2:1 in --peers; if that address leads to this member, add --advertise 10.0.0.2:1"},
 		{"--peers a:1,b:2 --advertise c:3 --index 0", "--advertise c:3: member 0 is a:1 in --peers"},
 		{"--peers 10.0.0.1:1,10.0.0.2:1 --listen 10.0.0.2:1 --bootstrap", "--bootstrap is for groups on one machine, and 10.0.0.1:1 may be another one: start the members without it, then run diskvctl init ADDRESS once"},
 		{"--peers a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8 --listen a:1", "--peers names 8 members, a group has at most 7"},
@@ -92,21 +94,21 @@ func TestWrongUsageIsToldInOneLine(t *testing.T) {
 		{"dev --replicas 8", "--replicas 8: must be 1 to 7"},
 		{"dev --port 65535", "--port 65535: must be 1 to 65533"},
 		{"dev --http-port 65535", "--http-port 65535: must be 1 to 65533"},
-		{"dev --pprof", "--pprof: profiles are served at --http-port: give it as well"},
+		{"dev --pprof", "--pprof requires --http-port"},
 		{"dev --groups 17", "--groups 17: must be 1 to 16"},
-		{"dev --index 1", "flag provided but not defined: -index"},
+		{"dev --index 1", "unknown flag: --index"},
 		{"--group 0", "--group 0 is the shardmasters': groups have numbers from 1 on"},
 		{"--shardmasters m:1,nowhere", `--shardmasters, member 1: address "nowhere" is neither host:port nor unix:/path`},
 		{"--shardmasters m:1,b:2 --peers a:1,b:2 --listen a:1", "--shardmasters: b:2 is a member of this group by --peers"},
 		{"--shardmasters m:1 --group 9223372036854775808", "--group 9223372036854775808: the numbers of groups go up to 9223372036854775807"},
-		{"shardmaster --group 1", "flag provided but not defined: -group"},
-		{"shardmaster --shardmasters m:1", "flag provided but not defined: -shardmasters"},
+		{"shardmaster --group 1", "unknown flag: --group"},
+		{"shardmaster --shardmasters m:1", "unknown flag: --shardmasters"},
 		{"shardmaster --peers a:1,b:2,c:3 --index 3", "--index 3: --peers names members 0 to 2"},
-		{"shardmaster now", `unexpected argument "now": every setting is a flag`},
-		{"version please", `unexpected argument "please"`},
+		{"shardmaster now", `1 argument given; usage: diskvd shardmaster [flags]`},
+		{"version please", `1 argument given; usage: diskvd version [flags]`},
 	} {
 		got := runNow(t, noEnv, strings.Fields(tt.line)...)
-		require.Equal(t, exitUsage, got.status, tt.line)
+		require.Equal(t, cli.ExitUsage, got.status, tt.line)
 		require.Equal(t, "diskvd: "+tt.want+" (see diskvd --help)\n", got.stderr, tt.line)
 		require.Empty(t, got.stdout)
 	}
@@ -117,10 +119,10 @@ func TestHelp(t *testing.T) {
 		"help": {"--help"}, "dev-help": {"dev", "--help"}, "shardmaster-help": {"shardmaster", "--help"},
 	} {
 		got := runNow(t, noEnv, args...)
-		require.Equal(t, exitOK, got.status)
+		require.Equal(t, cli.ExitOK, got.status)
 		require.Empty(t, got.stderr)
 		golden := filepath.Join("testdata", name+".txt")
-		if *update {
+		if *rewrite {
 			require.NoError(t, os.WriteFile(golden, []byte(got.stdout), 0o600))
 		}
 		want, err := os.ReadFile(golden)
@@ -133,7 +135,7 @@ func TestHelp(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	for _, name := range []string{"version", "--version"} {
-		require.Equal(t, outcome{exitOK, "diskvd " + release.Version + "\n", ""}, runNow(t, noEnv, name))
+		require.Equal(t, outcome{cli.ExitOK, "diskvd " + release.Version + "\n", ""}, runNow(t, noEnv, name))
 	}
 }
 
@@ -143,10 +145,11 @@ func TestFlagsHaveTwinsInTheEnvironment(t *testing.T) {
 		"DISKV_SNAPSHOT_MIN_BYTES": "4096", "DISKV_SHARDMASTERS": "m:1, m:2", "DISKV_HTTP": "127.0.0.1:0",
 		"DISKV_PPROF": "true", "DISKV_SLOW_SYNC": "1s",
 	})
-	f := newFlags("diskvd", "")
-	o := serveFlags(f)
-	require.NoError(t, f.parse([]string{"--max-clients", "7"}, env, &bytes.Buffer{}))
-	opts, err := o.options(nil)
+	o := new(serveOptions)
+	cmd := serveCommand(o)
+	require.NoError(t, cmd.ParseFlags([]string{"--max-clients", "7"}))
+	require.NoError(t, cli.Environment(cmd.Flags(), env))
+	opts, err := o.options(cmd)
 	require.NoError(t, err)
 	require.Equal(t, "/from/env", opts.Dir)
 	require.Equal(t, 7, opts.MaxClients, "the flag wins")
@@ -160,9 +163,9 @@ func TestFlagsHaveTwinsInTheEnvironment(t *testing.T) {
 	require.Equal(t, []string{"m:1", "m:2"}, opts.Shardmasters)
 	require.Equal(t, "127.0.0.1:7379", opts.Listen, "what nobody sets has its default")
 
-	got := runNow(t, envOf(map[string]string{"DISKV_INDEX": "one"}))
-	require.Equal(t, exitUsage, got.status)
-	require.Equal(t, "diskvd: environment variable DISKV_INDEX: invalid value \"one\": must be a whole number, without a unit (see diskvd --help)\n", got.stderr)
+	got := runNow(t, envOf(map[string]string{"DISKV_INDEX": "one", "DISKV_VERSION": "1.2"}))
+	require.Equal(t, cli.ExitUsage, got.status)
+	require.Equal(t, "diskvd: environment variable DISKV_INDEX: invalid value \"one\": must be an integer without a unit (see diskvd --help)\n", got.stderr)
 }
 
 // daemon is a run in the background.
@@ -243,13 +246,13 @@ func TestSingleNode(t *testing.T) {
 	await(t, addr, "v", "GET", "k")
 
 	second := runNow(t, noEnv, "--dir", dir, "--listen", addr+"2")
-	require.Equal(t, exitFailure, second.status)
+	require.Equal(t, cli.ExitFailure, second.status)
 	require.Equal(t, "diskvd: data directory "+dir+" is in use by another process: stop that one, or give this one a --dir of its own\n", second.stderr)
 	third := runNow(t, noEnv, "--dir", dir+"-2", "--listen", addr)
-	require.Equal(t, exitFailure, third.status)
+	require.Equal(t, cli.ExitFailure, third.status)
 	require.Equal(t, "diskvd: --listen: another process listens on "+addr+"\n", third.stderr)
 
-	require.Equal(t, exitOK, p.end())
+	require.Equal(t, cli.ExitOK, p.end())
 	start(t, "--dir", dir, "--listen", addr, "--min-free-bytes", "1")
 	await(t, addr, "v", "GET", "k")
 }
@@ -263,9 +266,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 	c, err := process.Dial(addr)
 	require.NoError(t, err)
 	defer c.Close()
-	f := newFlags("diskvd", serveUsage)
-	serveFlags(f)
-	f.VisitAll(func(fl *flag.Flag) {
+	serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
 		if fl.Name == "log" {
 			return // a setting of the process, not of the node
 		}
@@ -299,10 +300,10 @@ func TestShardmaster(t *testing.T) {
 	p := start(t, args...)
 	await(t, addr, "OK", "DISKV.INIT")
 	await(t, addr, "", "DISKV.SHARDS", "JOIN", "1", "a:1")
-	require.Equal(t, exitOK, p.end())
+	require.Equal(t, cli.ExitOK, p.end())
 
 	other := runNow(t, noEnv, "--dir", dir, "--listen", addr)
-	require.Equal(t, exitFailure, other.status)
+	require.Equal(t, cli.ExitFailure, other.status)
 	require.Equal(t, "diskvd: data directory "+dir+
 		" belongs to a shardmaster, this is to be a group that owns every shard: give the right --dir, or start it with diskvd shardmaster\n", other.stderr)
 	start(t, args...)
@@ -342,12 +343,12 @@ func TestDevRunsAGroup(t *testing.T) {
 	for i := range 3 {
 		require.FileExists(t, filepath.Join(dir, fmt.Sprint("replica-", i), "IDENTITY"))
 	}
-	require.Equal(t, exitOK, p.end())
+	require.Equal(t, cli.ExitOK, p.end())
 	start(t, args...)
 	await(t, leader(), "v", "GET", "k")
 
 	taken := runNow(t, noEnv, append(args, "--dir", t.TempDir())...)
-	require.Equal(t, exitFailure, taken.status)
+	require.Equal(t, cli.ExitFailure, taken.status)
 	require.Contains(t, taken.stderr, "diskvd: replica 0: --listen: listen tcp 127.0.0.1:")
 }
 
@@ -382,7 +383,7 @@ func TestDevRunsACluster(t *testing.T) {
 		}, patience, 5*time.Millisecond)
 	}
 
-	require.Equal(t, exitOK, p.end())
+	require.Equal(t, cli.ExitOK, p.end())
 	p = start(t, args...)
 	require.Eventually(t, said(p), patience, 5*time.Millisecond)
 	for i := range 6 {

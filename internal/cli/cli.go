@@ -1,10 +1,11 @@
-// Package cli has the shared parts of the tools' command lines: usage errors, command and
-// argument checks, and terminal output. It builds on github.com/spf13/cobra.
+// Package cli has the shared parts of the programs' command lines: usage errors, exit
+// statuses, environment variables and output. It builds on github.com/spf13/cobra.
 package cli
 
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/sys/unix"
 )
 
@@ -27,11 +29,11 @@ func Usage(format string, args ...any) error { return UsageError{Err: fmt.Errorf
 // Root completes the root command of a program. Every error in the command line becomes a
 // UsageError, and only the program prints errors.
 func Root(root *cobra.Command) *cobra.Command {
-	root.Args, root.RunE = NoCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	Parent(root)
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.CompletionOptions = cobra.CompletionOptions{DisableDefaultCmd: true}
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return UsageError{Err: err} })
+	root.SetFlagErrorFunc(flagError)
 	return root
 }
 
@@ -44,8 +46,18 @@ func Execute(ctx context.Context, root *cobra.Command, args []string, stdin io.R
 	return root.ExecuteContext(ctx)
 }
 
-// NoCommand refuses an unknown command.
-func NoCommand(cmd *cobra.Command, args []string) error {
+// Parent adds subcommands to cmd and makes it refuse unknown ones. Without an action of its
+// own, cmd prints its help.
+func Parent(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	cmd.Args = unknownCommand
+	if cmd.RunE == nil {
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	}
+	cmd.AddCommand(subcommands...)
+	return cmd
+}
+
+func unknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -55,14 +67,14 @@ func NoCommand(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	return Usage("unknown command %q of %s: there are %s", args[0], cmd.CommandPath(), strings.Join(names, ", "))
+	return Usage("unknown command %q for %s: must be one of %s", args[0], cmd.CommandPath(), strings.Join(names, ", "))
 }
 
 // Arguments checks the number of arguments. A negative maximum means no limit.
 func Arguments(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) < least || most >= 0 && len(args) > most {
-			return Usage("%s given: the usage is %s", Count(len(args), "argument"), cmd.UseLine())
+			return Usage("%s given; usage: %s", Count(len(args), "argument"), cmd.UseLine())
 		}
 		return nil
 	}
@@ -110,4 +122,55 @@ func TerminalWidth(w io.Writer) (columns int, ok bool) {
 		return 0, false
 	}
 	return int(size.Col), true
+}
+
+// Environment sets each flag that the command line omits from its environment variable:
+// --max-clients from DISKV_MAX_CLIENTS. It skips --help and --version, because deployments
+// commonly set DISKV_VERSION for their own use.
+func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Changed || f.Name == "help" || f.Name == "version" {
+			return
+		}
+		name := "DISKV_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		if v, ok := env(name); ok && flags.Set(f.Name, v) != nil {
+			err = Usage("environment variable %s: invalid value %q: must be %s", name, v, accepted(f))
+		}
+	})
+	return err
+}
+
+// accepted describes the values of a flag that is not a string.
+func accepted(f *pflag.Flag) string {
+	switch f.Value.Type() {
+	case "bool":
+		return "true or false"
+	case "duration":
+		return "a duration such as 100ms or 5s"
+	case "stringSlice":
+		return "a comma-separated list"
+	case "float64":
+		return "a number"
+	}
+	return "an integer without a unit"
+}
+
+// flagError converts an error of the flag parser to a UsageError.
+func flagError(_ *cobra.Command, err error) error {
+	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return Usage("--%s %q: must be %s", e.GetFlag().Name, e.GetValue(), accepted(e.GetFlag()))
+	}
+	return UsageError{Err: err}
+}
+
+// List splits a comma-separated list and trims its elements.
+func List(s string) []string {
+	if s == "" {
+		return nil
+	}
+	list := strings.Split(s, ",")
+	for i := range list {
+		list[i] = strings.TrimSpace(list[i])
+	}
+	return list
 }

@@ -9,12 +9,12 @@ import (
 	"diskv/server/transport"
 )
 
-// place finds the member's index in --peers, or reports a contradiction. given
+// findIndex finds the member's index in --peers, or reports a contradiction. given
 // tells whether --index is set.
-func place(o *server.Options, given bool) error {
+func findIndex(o *server.Options, given bool) error {
 	switch {
 	case len(o.Peers) == 0 && given:
-		return fmt.Errorf("--index %d: there is no --peers, and without it this is a single node: give both or neither", o.Index)
+		return fmt.Errorf("--index %d requires --peers; omit both for a single node", o.Index)
 	case len(o.Peers) < 2 || given && (o.Index < 0 || o.Index >= len(o.Peers)):
 		return nil // Validate checks the rest
 	}
@@ -25,7 +25,7 @@ func place(o *server.Options, given bool) error {
 	at := slices.Index(o.Peers, address)
 	switch {
 	case !given && at < 0:
-		return fmt.Errorf("--index is missing: %s %s is not in --peers, so it does not say which member this is", flag, address)
+		return fmt.Errorf("--index is required: %s %s is not in --peers", flag, address)
 	case !given:
 		o.Index = at
 	case at >= 0 && at != o.Index:
@@ -33,7 +33,7 @@ func place(o *server.Options, given bool) error {
 	case at < 0 && o.Advertise != "":
 		return fmt.Errorf("--advertise %s: member %d is %s in --peers", address, o.Index, o.Peers[o.Index])
 	case at < 0 && !reaches(o.Peers[o.Index], o.Listen):
-		return fmt.Errorf("--listen %s: member %d is %s in --peers; if others reach this member there all the same, give --advertise %s",
+		return fmt.Errorf("--listen %s: member %d is %s in --peers; if that address leads to this member, add --advertise %s",
 			address, o.Index, o.Peers[o.Index], o.Peers[o.Index])
 	}
 	return nil

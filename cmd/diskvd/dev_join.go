@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"diskv/client"
 	"diskv/shard"
 )
 
-// divide joins the groups to the cluster and waits until they serve all shards.
+// joinGroups joins the groups to the cluster and waits until they serve all shards.
 // Then it prints commands to try.
-func (o *devOptions) divide(ctx context.Context, members []devMember, stdout io.Writer) error {
+func (o *devOptions) joinGroups(ctx context.Context, members []devMember, stdout io.Writer) error {
 	masters := members[o.groups*o.replicas].opts.Peers
 	sm, err := client.OpenShardmaster(ctx, masters...)
 	if err != nil {
@@ -26,7 +27,7 @@ func (o *devOptions) divide(ctx context.Context, members []devMember, stdout io.
 			return fmt.Errorf("group %d cannot join: %w", id, err)
 		}
 	}
-	if err := settled(ctx, sm, num); err != nil {
+	if err := awaitSettled(ctx, sm, num); err != nil {
 		return err
 	}
 	_, _ = fmt.Fprintf(stdout, "%d groups of %d replicas, and %d shardmasters, in %s. Try:\n\n"+
@@ -36,19 +37,15 @@ func (o *devOptions) divide(ctx context.Context, members []devMember, stdout io.
 	return nil
 }
 
-// settled waits until every group has reported that it holds all shards that
+// awaitSettled waits until every group has reported that it holds all shards that
 // config num gives it.
-func settled(ctx context.Context, sm *client.Shardmaster, num uint64) error {
+func awaitSettled(ctx context.Context, sm *client.Shardmaster, num uint64) error {
 	for {
 		groups, err := sm.Groups(ctx)
 		if err != nil {
 			return fmt.Errorf("shardmasters: %w", err)
 		}
-		behind := false
-		for _, g := range groups {
-			behind = behind || g.Settled < num
-		}
-		if !behind {
+		if !slices.ContainsFunc(groups, func(g client.GroupState) bool { return g.Settled < num }) {
 			return nil
 		}
 		select {

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"diskv/client"
+	"diskv/internal/cli"
+)
+
+// addrs returns the addresses in --addr.
+func (a *app) addrs() []string {
+	return slices.DeleteFunc(cli.List(a.addr), func(s string) bool { return s == "" })
+}
+
+// withClient connects to the cluster and calls f. The context of f ends after --timeout.
+func (a *app) withClient(ctx context.Context, f func(context.Context) error) (err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %v (--timeout)", a.timeout))
+	defer cancel()
+	if a.client, err = (client.Options{FailFast: !a.retryConnect}).Open(ctx, a.addrs()...); err != nil {
+		return fmt.Errorf("%w (--addr %s)", err, a.addr)
+	}
+	defer a.client.Close()
+	return f(ctx)
+}
+
+// connected returns the action of a command that runs within withClient.
+func (a *app) connected(f func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		return a.withClient(cmd.Context(), func(ctx context.Context) error { return f(ctx, args) })
+	}
+}
+
+// withMasters is withClient with a connection to the shardmasters. --addr names them, or
+// members of any group.
+func (a *app) withMasters(ctx context.Context, f func(context.Context) error) error {
+	return a.withClient(ctx, func(ctx context.Context) (err error) {
+		if a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs())); err != nil {
+			return err
+		}
+		if a.masters, err = (client.Options{FailFast: true}).OpenShardmaster(ctx, a.masterAddrs...); err != nil {
+			return fmt.Errorf("shardmasters: %w", err)
+		}
+		defer a.masters.Close()
+		return f(ctx)
+	})
+}
+
+// findMasters returns the addresses of the shardmasters from the INFO of
+// members.
+func findMasters(members []member) ([]string, error) {
+	var failure error
+	for _, m := range members {
+		if m.err != nil {
+			failure = errors.Join(failure, m.err)
+			continue
+		}
+		switch m.info["service"] {
+		case "shardmaster":
+			return m.peers(), nil
+		case "sharded":
+			if list := m.info["shardmasters"]; list != "" {
+				return cli.List(list), nil
+			}
+		default:
+			failure = fmt.Errorf("%s: this group has no shardmasters: it owns every shard", m.address)
+		}
+	}
+	return nil, cmp.Or(failure, errors.New("no member knows the shardmasters: pass their addresses as --addr"))
+}

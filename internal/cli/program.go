@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"diskv/internal/release"
+)
+
+// Exit statuses of all programs. Each program defines its own from 3 on.
+const (
+	ExitOK      = 0
+	ExitFailure = 1
+	ExitUsage   = 2
+)
+
+// ExitError ends a program with a specific status. Err is nil if the output has already
+// explained the status.
+type ExitError struct {
+	Status int
+	Err    error
+}
+
+func (e ExitError) Error() string { return fmt.Sprint(e.Err) }
+
+// Program is one run of a program. Its printing methods write to Out. They keep the first
+// write error for [Program.Exit], so callers need no checks.
+type Program struct {
+	In       io.Reader
+	Out, Err io.Writer
+	JSON     bool // print results as JSON
+
+	name     string
+	writeErr error
+}
+
+// Execute runs the root command.
+func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []string) error {
+	p.name = root.Name()
+	return Execute(ctx, root, args, p.In, p.Out, p.Err)
+}
+
+// Exit prints the error of Execute in one line, and returns the exit status.
+func (p *Program) Exit(err error) int {
+	err = cmp.Or(p.writeErr, err)
+	exit := ExitError{ExitFailure, err}
+	switch {
+	case err == nil:
+		return ExitOK
+	case errors.As(err, new(UsageError)):
+		exit.Status, err = ExitUsage, fmt.Errorf("%w (see %s --help)", err, p.name)
+	case errors.As(err, &exit) && exit.Err == nil:
+		return exit.Status
+	}
+	_, _ = fmt.Fprintf(p.Err, "%s: %v\n", p.name, err)
+	return exit.Status
+}
+
+// Printf prints formatted text.
+func (p *Program) Printf(format string, args ...any) {
+	_, err := fmt.Fprintf(p.Out, format, args...)
+	p.writeErr = cmp.Or(p.writeErr, err)
+}
+
+// Table prints rows with aligned columns. A nil head omits the heading.
+func (p *Program) Table(head []string, rows [][]string) {
+	p.writeErr = cmp.Or(p.writeErr, Table(p.Out, head, rows))
+}
+
+// Result prints v if the output is JSON, and otherwise calls printText. It returns the first
+// write error.
+func (p *Program) Result(v any, printText func()) error {
+	if p.JSON {
+		return PrintJSON(p.Out, v)
+	}
+	printText()
+	return p.writeErr
+}
+
+// Line is Result for a text of one line.
+func (p *Program) Line(v any, format string, args ...any) error {
+	return p.Result(v, func() { p.Printf(format+"\n", args...) })
+}
+
+// Confirm writes a prompt to w, and returns an error unless the next input line is want.
+func (p *Program) Confirm(w io.Writer, prompt, want string) error {
+	if _, err := io.WriteString(w, prompt); err != nil {
+		return err
+	}
+	answer, err := bufio.NewReader(p.In).ReadString('\n')
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("read the confirmation: %w", err)
+	}
+	if strings.TrimSpace(answer) != want {
+		return errors.New("not confirmed: nothing was changed")
+	}
+	return nil
+}
+
+// VersionCommand returns the command that prints the release.
+func (p *Program) VersionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "version", Short: "Print the version", Args: Arguments(0, 0),
+		RunE: func(*cobra.Command, []string) error {
+			return p.Line(map[string]any{"version": release.Version}, "%s %s", p.name, release.Version)
+		},
+	}
+}
