@@ -99,7 +99,7 @@ func (d *Dir) hint() string {
 	if len(logs) == 0 {
 		return ""
 	}
-	return "; what it had before may do: give --put-aside " + filepath.Dir(logs[len(logs)-1])
+	return "; what it had before may do: give --quarantined " + filepath.Dir(logs[len(logs)-1])
 }
 
 // survivorOf reads the log and the snapshots of from. The lock is held until Close.

@@ -89,6 +89,15 @@ func (c *Config) Held(id GroupID) int {
 	return n
 }
 
+// Summary returns the number of the config, and the number of shards of each group.
+func (c *Config) Summary() string {
+	s := fmt.Sprint("config ", c.Num)
+	for _, g := range c.Groups {
+		s += fmt.Sprintf(" group=%d:%d", g.ID, c.Held(g.ID))
+	}
+	return s
+}
+
 // Rows yields the maximal ranges of shards with one owner, in ascending order.
 // The owner may be 0.
 func (c *Config) Rows() iter.Seq2[Range, GroupID] {

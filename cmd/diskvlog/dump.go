@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -31,10 +32,10 @@ type dumpFlags struct {
 func (a *app) dump() *cobra.Command {
 	var d dumpFlags
 	cmd := &cobra.Command{
-		Use: "dump DIR|FILE", Short: "Print the records of a log or a snapshot, one a line", Args: cli.Arguments(1, 1),
-		Long: `Print the records of a log, one a line: index, kind, and of accepted values the ballot,
-the slot, the time of the leader and the commands. DIR is a data directory, its wal/, or
-a segment in that; FILE a segment's file or a snapshot. Filters are all to be met.
+		Use: "dump DIR|FILE", Short: "Print the records of a log or a snapshot", Args: cli.Arguments(1, 1),
+		Long: `Print one record per line: its index and kind, and for log entries the ballot, slot,
+leader time and commands. The argument is a data directory, its wal/, a segment or a
+snapshot file. A record must match all filters.
 
 Kinds: ` + strings.Join(inspect.Kinds, ", ") + `.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -43,14 +44,14 @@ Kinds: ` + strings.Join(inspect.Kinds, ", ") + `.`,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&d.slots, "slots", "", "only values accepted in these slots: `FIRST-LAST`, either end may be left out")
-	f.StringSliceVar(&d.kinds, "kind", nil, "only these `kinds` of records, with commas between")
-	f.StringVar(&d.key, "key", "", "only what has a command on this `key`")
-	f.StringVar(&d.session, "session", "", "only what has an operation of this session `id`")
-	f.StringVar(&d.since, "since", "", "only from this `time` on, by the leaders' clocks: 2006-01-02T15:04:05Z")
-	f.StringVar(&d.until, "until", "", "only up to this `time`")
-	f.IntVar(&d.bytes, "value-bytes", 40, "how many bytes of an argument are shown, -1: all")
-	f.BoolVar(&d.follow, "follow", false, "go on with what is written to the log")
+	f.StringVar(&d.slots, "slots", "", "only entries in slots `FIRST-LAST`; either end may be omitted")
+	f.StringSliceVar(&d.kinds, "kind", nil, "only these comma-separated `kinds` of records")
+	f.StringVar(&d.key, "key", "", "only commands on this `key`")
+	f.StringVar(&d.session, "session", "", "only commands of this session `id`")
+	f.StringVar(&d.since, "since", "", "only records from this leader `time` on, such as 2006-01-02T15:04:05Z")
+	f.StringVar(&d.until, "until", "", "only records up to this leader `time`")
+	f.IntVar(&d.bytes, "value-bytes", 40, "truncate each argument to this many bytes; -1 shows all")
+	f.BoolVar(&d.follow, "follow", false, "keep printing new records, like tail -f")
 	f.StringVar(&d.colour, "colour", "auto", "auto, always or never")
 	return cmd
 }
@@ -60,14 +61,14 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 	if err != nil {
 		return err
 	}
-	_, terminal := cli.TerminalWidth(a.out)
+	_, terminal := cli.TerminalWidth(a.Out)
 	colour := d.colour == "always" || d.colour == "auto" && terminal && os.Getenv("NO_COLOR") == ""
-	out := bufio.NewWriter(a.out)
+	out := bufio.NewWriter(a.Out)
 	encoder := json.NewEncoder(out)
 	encoder.SetEscapeHTML(false)
 	visit := func(r *inspect.Record) error {
 		var err error
-		if a.json {
+		if a.JSON {
 			err = encoder.Encode(r)
 		} else {
 			_, err = io.WriteString(out, r.Line(colour)+"\n")
@@ -90,10 +91,7 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 		err = inspect.Dump(path, filter, draw, visit)
 		remove()
 	}
-	if flushed := out.Flush(); err == nil {
-		err = flushed
-	}
-	return err
+	return cmp.Or(err, out.Flush())
 }
 
 // filter converts the flags to a filter.
@@ -105,7 +103,7 @@ func (d *dumpFlags) filter(keyed bool) (inspect.Filter, error) {
 	}
 	for _, k := range d.kinds {
 		if !slices.Contains(inspect.Kinds, k) {
-			return f, cli.Usage("--kind %q: there are %s", k, strings.Join(inspect.Kinds, ", "))
+			return f, cli.Usage("--kind %q: must be one of %s", k, strings.Join(inspect.Kinds, ", "))
 		}
 	}
 	if keyed {
@@ -119,41 +117,31 @@ func (d *dumpFlags) filter(keyed bool) (inspect.Filter, error) {
 	if !slices.Contains([]string{"auto", "always", "never"}, d.colour) {
 		return f, cli.Usage("--colour %q: must be auto, always or never", d.colour)
 	}
-	if f.Since, err = moment("since", d.since); err != nil {
+	if f.Since, err = parseTime("since", d.since); err != nil {
 		return f, err
 	}
-	f.Until, err = moment("until", d.until)
+	f.Until, err = parseTime("until", d.until)
 	return f, err
 }
 
 // slotRange parses FIRST-LAST or a single number. Either end of the range may be missing.
 func slotRange(s string) (first, last uint64, err error) {
-	if s == "" {
-		return 0, 0, nil
-	}
 	from, to, isRange := strings.Cut(s, "-")
 	if !isRange {
 		to = from
 	}
-	for _, end := range []struct {
-		text string
-		slot *uint64
-	}{{from, &first}, {to, &last}} {
-		if end.text == "" && isRange {
-			continue
-		}
-		if *end.slot, err = strconv.ParseUint(end.text, 10, 64); err != nil || *end.slot == 0 {
-			return 0, 0, cli.Usage("--slots %q: must be FIRST-LAST, numbers from 1 on", s)
-		}
+	first, err1 := strconv.ParseUint(cmp.Or(from, "0"), 10, 64)
+	last, err2 := strconv.ParseUint(cmp.Or(to, "0"), 10, 64)
+	if err1 != nil || err2 != nil || first == 0 && from != "" || last == 0 && to != "" {
+		return 0, 0, cli.Usage("--slots %q: must be FIRST-LAST, positive integers", s)
 	}
 	if last != 0 && first > last {
-		return 0, 0, cli.Usage("--slots %q: the first is above the last", s)
+		return 0, 0, cli.Usage("--slots %q: FIRST is greater than LAST", s)
 	}
 	return first, last, nil
 }
 
-// moment parses a time.
-func moment(flag, s string) (time.Time, error) {
+func parseTime(flag, s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
 	}
@@ -162,5 +150,5 @@ func moment(flag, s string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, cli.Usage("--%s %q: must be a time such as 2006-01-02T15:04:05Z, or without Z, in UTC, or a day", flag, s)
+	return time.Time{}, cli.Usage("--%s %q: must be a time such as 2006-01-02T15:04:05Z or a date; the default zone is UTC", flag, s)
 }

@@ -13,102 +13,85 @@ import (
 
 func (a *app) info() *cobra.Command {
 	return &cobra.Command{
-		Use: "info DIR", Short: "Print what a data directory holds, on one screen", Args: cli.Arguments(1, 1),
-		Long: `Print whose directory it is, how far its log and snapshots go, what it has promised,
-and how many records of which kind the log holds. Exit status 5: part of it cannot be read.`,
+		Use: "info DIR", Short: "Summarise a data directory", Args: cli.Arguments(1, 1),
+		Long: `Print the identity of the member, the range of its log, its snapshots, its promise and the
+number of records of each kind. Exit status 5: part of the directory is unreadable.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			info, err := examine(a, args[0], (*inspect.Directory).Info)
 			if err != nil {
 				return err
 			}
-			if a.json {
-				err = cli.PrintJSON(a.out, info)
-			} else {
-				err = cli.Table(a.out, nil, infoRows(info))
+			if err := a.Result(info, func() { a.printInfo(info) }); err != nil || info.Problem == "" {
+				return err
 			}
-			if err == nil && info.Problem != "" {
-				err = &damagedError{info.Problem}
-			}
-			return err
+			return cli.ExitError{Status: exitDamaged, Err: fmt.Errorf("%s (run diskvlog verify for details)", info.Problem)}
 		},
 	}
 }
 
-// damagedError reports the first fault that info met.
-type damagedError struct{ problem string }
-
-func (e *damagedError) Error() string { return e.problem + " (diskvlog verify tells more)" }
-
-func (e *damagedError) Unwrap() error { return verdictError{inspect.Damaged} }
-
 const screenTime = "2006-01-02 15:04:05.000 MST"
 
-// infoRows returns the lines of the summary, each with a label and its text.
-func infoRows(i *inspect.Info) [][]string {
-	var rows [][]string
-	add := func(word, format string, args ...any) {
-		rows = append(rows, []string{word, fmt.Sprintf(format, args...)})
-	}
-	state := "not in use, as far as the system tells"
+// row prints one labelled line of the summary.
+func (a *app) row(label, format string, args ...any) {
+	a.Printf("%-13s %s\n", label, fmt.Sprintf(format, args...))
+}
+
+func (a *app) printInfo(i *inspect.Info) {
+	state := "not locked by any visible process"
 	if i.InUse {
 		state = "in use by a process"
 	}
-	add("directory", "%s, %s", i.Dir, state)
-	add("member", "%d of %d of group %d, cluster %s (%s)", i.Member, i.Members, i.Group, i.Cluster, i.Service)
-	add("phase", "%s, epoch %d, nonce %s", i.Phase, i.Epoch, i.Nonce)
-	add("boot", "%d, id %s", i.Boot, i.BootID)
+	a.row("directory", "%s, %s", i.Dir, state)
+	a.row("member", "%d of %d of group %d, cluster %s (%s)", i.Member, i.Members, i.Group, i.Cluster, i.Service)
+	a.row("phase", "%s, epoch %d, nonce %s", i.Phase, i.Epoch, i.Nonce)
+	a.row("boot", "%d, id %s", i.Boot, i.BootID)
 	if i.Log == nil {
-		add("log", "none")
+		a.row("log", "none")
 	} else {
-		rows = append(rows, logRows(i.Log)...)
+		a.printLogInfo(i.Log)
 	}
 	for _, s := range i.Snapshots {
 		if s.Problem != "" {
-			add("snapshot", "%s CANNOT BE READ: %s", s.File, s.Problem)
+			a.row("snapshot", "%s CANNOT BE READ: %s", s.File, s.Problem)
 			continue
 		}
-		add("snapshot", "slot %d, %s, %d records, %s", s.Slot, size(s.Bytes), s.Records, s.Time.Format(screenTime))
+		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, size(s.Bytes), s.Records, s.Time.Format(screenTime))
 	}
 	if len(i.Snapshots) == 0 {
-		add("snapshot", "none")
+		a.row("snapshot", "none")
 	}
 	if i.Unfinished > 0 {
-		add("", "%s of transfers or interrupted writes", cli.Count(i.Unfinished, "file"))
+		a.row("", "%s from unfinished transfers or writes", cli.Count(i.Unfinished, "file"))
 	}
-	add("bytes", "on the disk: log %s, snapshots %s, quarantine %s in %s", size(i.LogBytes), size(i.SnapshotBytes), size(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
-	return rows
+	a.row("bytes", "on disk: log %s, snapshots %s, quarantine %s in %s", size(i.LogBytes), size(i.SnapshotBytes), size(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
 }
 
-func logRows(l *inspect.LogInfo) [][]string {
-	var rows [][]string
-	add := func(word, format string, args ...any) {
-		rows = append(rows, []string{word, fmt.Sprintf(format, args...)})
-	}
+func (a *app) printLogInfo(l *inspect.LogInfo) {
 	end := "not closed cleanly"
 	switch {
 	case l.Suspect && l.Cut == "":
-		end = "SUSPECT END, which an earlier start has cut off"
+		end = "SUSPECT TAIL, already truncated by diskvd"
 	case l.Suspect:
-		end = "SUSPECT END: " + l.Cut
+		end = "SUSPECT TAIL: " + l.Cut
 	case l.Torn:
-		end = "torn end, which a start cuts: " + l.Cut
+		end = "torn tail, which diskvd truncates at startup: " + l.Cut
 	case l.CleanClose:
 		end = "closed cleanly"
 	}
-	add("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, size(l.Bytes))
-	add("", "%s", end)
+	a.row("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, size(l.Bytes))
+	a.row("", "%s", end)
 	if l.FirstSlot == 0 {
-		add("slots", "none in the log; commit index %d", l.Commit)
+		a.row("slots", "none in the log; commit index %d", l.Commit)
 	} else {
-		add("slots", "%d to %d, commit index %d", l.FirstSlot, l.LastSlot, l.Commit)
+		a.row("slots", "%d to %d, commit index %d", l.FirstSlot, l.LastSlot, l.Commit)
 	}
 	promised := l.Promised
 	if l.State != nil && l.State.Recovering {
 		promised += ", RECOVERING"
 	}
-	add("promised", "%s", promised)
+	a.row("promised", "%s", promised)
 	if l.State != nil {
-		add("lives", "%s", strings.Join(l.State.Lives, " "))
+		a.row("incarnations", "%s", strings.Join(l.State.Incarnations, " "))
 	}
 	var kinds []string
 	for _, k := range inspect.Kinds {
@@ -116,9 +99,8 @@ func logRows(l *inspect.LogInfo) [][]string {
 			kinds = append(kinds, fmt.Sprintf("%d %s", n, k))
 		}
 	}
-	add("records", "%s; %s", strings.Join(kinds, ", "), cli.Count(int(l.Commands), "command"))
+	a.row("records", "%s; %s", strings.Join(kinds, ", "), cli.Count(int(l.Commands), "command"))
 	if l.FirstTime != nil {
-		add("time", "%s to %s (%s)", l.FirstTime.Format(screenTime), l.LastTime.Format(screenTime), l.LastTime.Sub(*l.FirstTime).Round(time.Millisecond))
+		a.row("time", "%s to %s (%s)", l.FirstTime.Format(screenTime), l.LastTime.Format(screenTime), l.LastTime.Sub(*l.FirstTime).Round(time.Millisecond))
 	}
-	return rows
 }

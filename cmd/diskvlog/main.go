@@ -13,9 +13,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 
@@ -23,14 +23,10 @@ import (
 
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
-	"diskv/internal/release"
 )
 
 // The exit statuses are documented, so they must not change.
 const (
-	exitOK      = 0
-	exitFailure = 1 // the command failed
-	exitUsage   = 2
 	exitTorn    = 3 // verify, repair --dry-run: the end is torn; diskvd repairs it, and no acknowledged write is lost
 	exitSuspect = 4 // verify, repair: the end is damaged, and acknowledged writes may be lost
 	exitDamaged = 5 // durable data is damaged or violates an invariant
@@ -40,69 +36,48 @@ func main() {
 	os.Exit(run(context.Background(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
-// app has the streams of the program and the flags common to all commands.
-type app struct {
-	in       io.Reader
-	out, err io.Writer
-	json     bool
+// app is one run of the program.
+type app struct{ cli.Program }
+
+// exitStatus maps verdicts to exit statuses, which rise with the severity.
+var exitStatus = map[inspect.Verdict]int{
+	inspect.OK: cli.ExitOK, inspect.Torn: exitTorn, inspect.Suspect: exitSuspect, inspect.Damaged: exitDamaged,
 }
 
-// verdictError ends verify or repair after the result is printed.
-type verdictError struct{ verdict inspect.Verdict }
+// report prints a result and ends the command with the exit status of a verdict.
+func (a *app) report(result any, v inspect.Verdict, printText func()) error {
+	return cmp.Or[error](a.Result(result, printText), cli.ExitError{Status: exitStatus[v]})
+}
 
-func (e verdictError) Error() string { return string(e.verdict) }
+// field prints an indented label and its value, unless the value is zero.
+func (a *app) field(label string, value any) {
+	if value != "" && value != uint64(0) {
+		a.Printf("  %-7s %v\n", label, value)
+	}
+}
 
 // run is main without the global state of the process.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	a := &app{in: stdin, out: stdout, err: stderr}
-	err := cli.Execute(ctx, a.root(), args, stdin, stdout, stderr)
-	var verdict verdictError
-	var fault *inspect.Fault
-	switch {
-	case err == nil:
-		return exitOK
-	case errors.As(err, &verdict):
-		return map[inspect.Verdict]int{
-			inspect.Well: exitOK, inspect.Torn: exitTorn, inspect.Suspect: exitSuspect, inspect.Damaged: exitDamaged,
-		}[verdict.verdict]
-	case errors.As(err, new(cli.UsageError)):
-		_, _ = fmt.Fprintf(stderr, "diskvlog: %v (see diskvlog --help)\n", err)
-		return exitUsage
-	case errors.As(err, &fault):
-		_, _ = fmt.Fprintf(stderr, "diskvlog: %v\n", err)
-		return exitDamaged
+	a := &app{cli.Program{In: stdin, Out: stdout, Err: stderr}}
+	err := a.Execute(ctx, a.root(), args)
+	if errors.As(err, new(*inspect.Fault)) {
+		err = cli.ExitError{Status: exitDamaged, Err: err}
 	}
-	_, _ = fmt.Fprintf(stderr, "diskvlog: %v\n", err)
-	return exitFailure
+	return a.Exit(err)
 }
 
 func (a *app) root() *cobra.Command {
 	root := cli.Root(&cobra.Command{
-		Use:   "diskvlog",
-		Short: "Look into data directories of diskv, and repair them, offline",
-		Long: `diskvlog looks into data directories of diskv, offline, and repairs them.
+		Use: "diskvlog",
+		Long: `diskvlog inspects and repairs the data directories of diskv, without a server.
 
-All commands but repair and recover only read. They take no lock, and may be used while diskvd
-runs on the directory.
+Only repair and recover modify a directory. The other commands take no lock and are safe
+while diskvd is running.
 
-Exit status: 0 done, and all is well; 1 failure; 2 wrong usage; 3 the end of the log
-is torn, as a crash leaves it, and diskvd repairs it at its next start; 4 the end of the log
-is damaged and may lack what was acknowledged; 5 something else is damaged.`,
+Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repairs it at
+startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,
 	})
-	root.PersistentFlags().BoolVar(&a.json, "json", false, "print JSON")
-	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), a.version())
+	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
+	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), a.VersionCommand())
 	return root
-}
-
-func (a *app) version() *cobra.Command {
-	return &cobra.Command{
-		Use: "version", Short: "Print the version", Args: cli.Arguments(0, 0),
-		RunE: func(*cobra.Command, []string) error {
-			if a.json {
-				return cli.PrintJSON(a.out, map[string]any{"version": release.Version})
-			}
-			_, err := fmt.Fprintln(a.out, "diskvlog", release.Version)
-			return err
-		},
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
+	"diskv/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/process"
@@ -32,30 +33,30 @@ func call(stdin string, args ...string) result {
 }
 
 func TestUsage(t *testing.T) {
-	require.Equal(t, exitOK, call("", "--help").status)
+	require.Equal(t, cli.ExitOK, call("", "--help").status)
 	require.Contains(t, call("", "--help").stdout, "Exit status")
 	require.Equal(t, "diskvlog "+release.Version+"\n", call("", "version").stdout)
 	for _, tt := range []struct{ args, want string }{
 		{"repare", `unknown command "repare"`},
-		{"recover", "give either --force-new-group or --install FILE"},
-		{"recover --force-new-group --install f", "give either"},
-		{"recover --force-new-group", "give the data directory with --dir"},
-		{"recover --force-new-group --dir d", "give the file to write with --out"},
+		{"recover", "pass either --force-new-group or --install FILE"},
+		{"recover --force-new-group --install f", "pass either"},
+		{"recover --force-new-group", "--dir is required"},
+		{"recover --force-new-group --dir d", "--out is required"},
 		{"recover --nosuch", "nosuch"},
 		{"recover --force-new-group more", "1 argument given"},
 		{"info", "0 arguments given"},
 		{"verify", "0 arguments given"},
 		{"dump", "0 arguments given"},
-		{"dump d --slots 3-2", "the first is above the last"},
+		{"dump d --slots 3-2", "FIRST is greater than LAST"},
 		{"dump d --slots x", "FIRST-LAST"},
-		{"dump d --slots 0", "numbers from 1 on"},
-		{"dump d --kind nothing", `--kind "nothing": there are header, state`},
+		{"dump d --slots 0", "positive integers"},
+		{"dump d --kind nothing", `--kind "nothing": must be one of header, state`},
 		{"dump d --session 12", "--session"},
 		{"dump d --since yesterday", `--since "yesterday"`},
 		{"dump d --colour blue", `--colour "blue"`},
 	} {
 		r := call("", strings.Fields(tt.args)...)
-		require.Equal(t, exitUsage, r.status, tt.args)
+		require.Equal(t, cli.ExitUsage, r.status, tt.args)
 		require.Contains(t, r.stderr, tt.want)
 		require.Equal(t, 1, strings.Count(r.stderr, "\n"), "one line: %s", r.stderr)
 	}
@@ -88,10 +89,10 @@ func TestForceNewGroupAsksAndThenWrites(t *testing.T) {
 	dir := formatted(t)
 	genesis := filepath.Join(t.TempDir(), "genesis")
 	refused := call("yes\n", "recover", "--force-new-group", "--dir", dir, "--out", genesis)
-	require.Equal(t, exitFailure, refused.status)
-	require.Contains(t, refused.stderr, "not confirmed: nothing was written")
+	require.Equal(t, cli.ExitFailure, refused.status)
+	require.Contains(t, refused.stderr, "not confirmed: nothing was changed")
 	require.NoFileExists(t, genesis)
-	require.Contains(t, refused.stdout, "What may be lost")
+	require.Contains(t, refused.stdout, "Possible data loss")
 	require.Contains(t, refused.stdout, "1 keys")
 
 	s, err := datadir.OpenSurvivor(dir)
@@ -99,13 +100,13 @@ func TestForceNewGroupAsksAndThenWrites(t *testing.T) {
 	cluster := s.Identity.Cluster.String()
 	s.Close()
 	done := call(cluster+"\n", "recover", "--force-new-group", "--dir", dir, "--out", genesis)
-	require.Equal(t, result{status: exitOK, stdout: done.stdout}, done)
+	require.Equal(t, result{status: cli.ExitOK, stdout: done.stdout}, done)
 	require.FileExists(t, genesis)
 
 	target := filepath.Join(t.TempDir(), "new")
-	require.Equal(t, exitOK, call("", "recover", "--install", genesis, "--dir", target, "--index", "0").status)
+	require.Equal(t, cli.ExitOK, call("", "recover", "--install", genesis, "--dir", target, "--index", "0").status)
 	wrong := call("", "recover", "--install", genesis, "--dir", filepath.Join(t.TempDir(), "x"), "--index", "5")
-	require.Equal(t, exitFailure, wrong.status)
+	require.Equal(t, cli.ExitFailure, wrong.status)
 	require.Contains(t, wrong.stderr, "--index 5: the genesis is of members 0 to 0")
 	again, err := datadir.OpenSurvivor(target)
 	require.NoError(t, err)
@@ -117,7 +118,7 @@ func TestForceNewGroupAsksAndThenWrites(t *testing.T) {
 func TestInfoDumpAndVerify(t *testing.T) {
 	dir := formatted(t)
 	info := call("", "info", dir)
-	require.Equal(t, result{status: exitOK, stdout: info.stdout}, info)
+	require.Equal(t, result{status: cli.ExitOK, stdout: info.stdout}, info)
 	for _, want := range []string{"0 of 1 of group 1", "epoch 0", "boot", "closed cleanly", "commit index", "promised", "1 command"} {
 		require.Contains(t, info.stdout, want)
 	}
@@ -134,7 +135,7 @@ func TestInfoDumpAndVerify(t *testing.T) {
 	require.NotZero(t, told.Log.Records["batch"])
 
 	dump := call("", "dump", dir, "--key", "k")
-	require.Equal(t, exitOK, dump.status, dump.stderr)
+	require.Equal(t, cli.ExitOK, dump.status, dump.stderr)
 	require.Equal(t, 1, strings.Count(dump.stdout, "\n"))
 	require.Contains(t, dump.stdout, "SET k v")
 	require.NotContains(t, dump.stdout, "\x1b", "no colours but on a terminal")
@@ -145,9 +146,9 @@ func TestInfoDumpAndVerify(t *testing.T) {
 	require.Empty(t, call("", "dump", dir, "--slots", "1000000-").stdout)
 
 	verify := call("", "verify", dir)
-	require.Equal(t, result{status: exitOK, stdout: verify.stdout}, verify)
-	require.Contains(t, verify.stdout, ": well: ")
-	require.Equal(t, exitFailure, call("", "verify", dir+"/nowhere").status)
+	require.Equal(t, result{status: cli.ExitOK, stdout: verify.stdout}, verify)
+	require.Contains(t, verify.stdout, ": ok: ")
+	require.Equal(t, cli.ExitFailure, call("", "verify", dir+"/nowhere").status)
 	require.Equal(t, exitDamaged, call("", "info", t.TempDir()).status)
 }
 
@@ -164,9 +165,9 @@ func TestExitStatusesOfVerify(t *testing.T) {
 		status        int
 		want          string
 	}{
-		{"torn", string(whole) + "\x10half", exitTorn, "start diskvd, which keeps these bytes"},
+		{"torn", string(whole) + "\x10half", exitTorn, "start diskvd, which moves these bytes"},
 		{"suspect", string(whole) + strings.Repeat("g", 600), exitSuspect, "may be missing"},
-		{"damaged", string(whole[:len(whole)-9]), exitDamaged, "a single node refuses to start on this"},
+		{"damaged", string(whole[:len(whole)-9]), exitDamaged, "a single node refuses to start with this damage"},
 	} {
 		require.NoError(t, os.WriteFile(segment, []byte(tt.content), 0o600))
 		r := call("", "verify", dir)
@@ -191,8 +192,8 @@ func TestExitStatusesOfVerify(t *testing.T) {
 func TestStat(t *testing.T) {
 	dir := formatted(t)
 	r := call("", "stat", dir)
-	require.Equal(t, result{status: exitOK, stdout: r.stdout}, r)
-	for _, want := range []string{"1 command in ", "commands in a batch: mean", "commands a second", "SET  1  ####", "keys written most\n  k  1  ####"} {
+	require.Equal(t, result{status: cli.ExitOK, stdout: r.stdout}, r)
+	for _, want := range []string{"commands: 1 (", "commands per batch: mean", "commands per second", "SET  1  ####", "most written keys\n  k  1  ####"} {
 		require.Contains(t, r.stdout, want)
 	}
 	var told struct {
@@ -217,6 +218,9 @@ func TestProgressBar(t *testing.T) {
 	b.draw(0, 0)
 	b.remove()
 	require.Equal(t, "\r[##........]  25% of 4096 KiB\r\x1b[K", out.String(), "not more often than can be seen")
-	draw, _ := (&app{err: &out}).progress()
-	require.Nil(t, draw, "not to what is no terminal")
+	out.Reset()
+	b = &bar{out: &out, begun: time.Now().Add(-progressLineEvery)}
+	b.line(1, 4)
+	b.line(2, 4)
+	require.Equal(t, "read 25% of 4 bytes\n", out.String(), "plain lines without a terminal")
 }

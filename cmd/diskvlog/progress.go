@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -10,25 +11,28 @@ import (
 	"diskv/internal/cli"
 )
 
-// A terminal shows a progress bar for work that takes longer than progressAfter.
 const (
+	// A terminal shows a progress bar for work that takes longer than progressAfter.
 	progressAfter = time.Second
 	progressEvery = 100 * time.Millisecond
+	// Other streams get a line at this interval.
+	progressLineEvery = 20 * time.Second
 )
 
-// progress returns a function that draws a progress bar on standard error, and one that
-// removes it. Without a terminal it draws nothing.
+// progress returns a function that shows progress on standard error, and one that removes
+// the progress bar.
 func (a *app) progress() (inspect.Progress, func()) {
-	width, ok := cli.TerminalWidth(a.err)
+	b := &bar{out: a.Err, begun: time.Now()}
+	width, ok := cli.TerminalWidth(a.Err)
 	if !ok {
-		return nil, func() {}
+		return b.line, func() {}
 	}
-	b := &bar{out: a.err, width: min(max(width-24, 10), 60), begun: time.Now()}
+	b.width = min(max(width-24, 10), 60)
 	return b.draw, b.remove
 }
 
-// examine opens a directory and calls look with a progress bar.
-func examine[T any](a *app, dir string, look func(*inspect.Directory, inspect.Progress) (T, error)) (T, error) {
+// examine opens a directory and calls read with a progress bar.
+func examine[T any](a *app, dir string, read func(*inspect.Directory, inspect.Progress) (T, error)) (T, error) {
 	d, err := inspect.Open(dir)
 	if err != nil {
 		var nothing T
@@ -36,7 +40,7 @@ func examine[T any](a *app, dir string, look func(*inspect.Directory, inspect.Pr
 	}
 	draw, remove := a.progress()
 	defer remove()
-	return look(d, draw)
+	return read(d, draw)
 }
 
 type bar struct {
@@ -54,6 +58,13 @@ func (b *bar) draw(done, total int64) {
 	b.drawn = now
 	full := int(int64(b.width) * done / total)
 	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, size(total))
+}
+
+func (b *bar) line(done, total int64) {
+	if time.Since(cmp.Or(b.drawn, b.begun)) >= progressLineEvery && total > 0 {
+		b.drawn = time.Now()
+		_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*done/total, size(total))
+	}
 }
 
 func (b *bar) remove() {

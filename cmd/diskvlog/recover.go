@@ -1,11 +1,7 @@
 package main
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,62 +12,61 @@ import (
 
 func (a *app) recover() *cobra.Command {
 	var force bool
-	var dir, aside, out, install string
+	var dir, quarantined, out, install string
 	var index int
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Begin a new group from a survivor, as the last resort", Args: cli.Arguments(0, 0),
-		Long: `Begin a new group with what one survivor holds, when a majority of a group has lost
-its disks. It is the last resort: what was acknowledged without that member is lost.
+		Use: "recover", Short: "Start a new group from a surviving member (last resort)", Args: cli.Arguments(0, 0),
+		Long: `Start a new group from the data of one member, after a majority has lost its disks.
+This is the last resort: writes that were acknowledged without that member are lost.
 
-  diskvlog recover --force-new-group --dir DIR [--put-aside DIR/quarantine/lost-...] --out FILE
-        on one survivor: say what it holds and what may be lost, and, after a
-        confirmation, write the beginning of a new group to FILE; with --put-aside from
-        what a start has put aside because its end was suspect
+  diskvlog recover --force-new-group --dir DIR --out FILE
+        Run on the survivor. Shows its data and the possible loss, asks for confirmation,
+        and writes the initial state of the new group (its genesis) to FILE.
   diskvlog recover --install FILE --dir DIR --index I
-        on each member, the survivor too: make DIR the directory of member I of
-        the new group; what DIR holds is put aside in DIR/quarantine
+        Run on every member, including the survivor. Initialises DIR as member I of the
+        new group, and moves its old content to DIR/quarantine.
 
-Start the members of the new group with the command lines of the old one.`,
+Then start all members with their usual command lines.`,
 		RunE: func(*cobra.Command, []string) error {
 			switch {
 			case force == (install != ""):
-				return cli.Usage("recover: give either --force-new-group or --install FILE")
+				return cli.Usage("recover: pass either --force-new-group or --install FILE")
 			case dir == "":
-				return cli.Usage("recover: give the data directory with --dir")
+				return cli.Usage("recover: --dir is required")
 			case force && out == "":
-				return cli.Usage("recover --force-new-group: give the file to write with --out")
-			case install != "" && aside != "":
-				return cli.Usage("recover --install: --put-aside is of --force-new-group")
+				return cli.Usage("recover --force-new-group: --out is required")
+			case install != "" && quarantined != "":
+				return cli.Usage("recover --install: --quarantined requires --force-new-group")
 			case force:
-				return forceNewGroup(dir, aside, out, a.in, a.out)
+				return a.forceNewGroup(dir, quarantined, out)
 			}
 			if err := datadir.InstallGenesis(install, dir, index); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(a.out, "%s is the directory of member %d of the new group.\n", dir, index)
-			return err
+			a.Printf("%s now belongs to member %d of the new group.\n", dir, index)
+			return nil
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.BoolVar(&force, "force-new-group", false, "write the beginning of a new group")
+	f.BoolVar(&force, "force-new-group", false, "write the genesis of a new group")
 	f.StringVar(&dir, "dir", "", "data `directory`")
-	f.StringVar(&aside, "put-aside", "", "`directory` quarantine/lost-... in it, to begin with what is there instead")
+	f.StringVar(&quarantined, "quarantined", "", "use the data in this `directory`, DIR/quarantine/lost-..., instead of the current data")
 	f.StringVar(&out, "out", "", "`file` to write")
 	f.StringVar(&install, "install", "", "`file` that --force-new-group wrote")
-	f.IntVar(&index, "index", -1, "number of the member")
+	f.IntVar(&index, "index", -1, "position of the member in --peers")
 	return cmd
 }
 
 // forceNewGroup describes the state of a survivor and the possible losses. If the operator
 // confirms, it writes the genesis of a new group.
-func forceNewGroup(dir, aside, out string, stdin io.Reader, stdout io.Writer) error {
+func (a *app) forceNewGroup(dir, quarantined, out string) error {
 	var s *datadir.Survivor
 	var err error
-	if aside == "" {
+	if quarantined == "" {
 		s, err = datadir.OpenSurvivor(dir)
 	} else {
-		s, err = datadir.OpenQuarantined(dir, aside)
+		s, err = datadir.OpenQuarantined(dir, quarantined)
 	}
 	if err != nil {
 		return err
@@ -80,37 +75,29 @@ func forceNewGroup(dir, aside, out string, stdin io.Reader, stdout io.Writer) er
 	id := s.Identity
 	suspect := ""
 	if s.Suspect != "" {
-		suspect = fmt.Sprintf("The end of its log is suspect: what it had acknowledged itself may be missing, too\n(%s).\n\n", s.Suspect)
+		suspect = fmt.Sprintf("The end of its log is suspect: writes that this member acknowledged may be missing too\n(%s).\n\n", s.Suspect)
 	}
-	_, err = fmt.Fprintf(stdout, `%s is of member %d of %d of group %d in cluster %v.
+	prompt := fmt.Sprintf(`%s belongs to member %d of %d of group %d in cluster %v.
+It holds all slots up to %d, last written at %s: %s.
+%d of these slots are not known to be chosen; they are kept.
 
-It holds everything up to slot %d, last written at %s: %s.
-%d of these slots are not known to have been chosen; they are kept.
+Possible data loss: all writes after slot %d that a majority acknowledged without this
+member. Their number is unknown. If you can restore the directory of another member, do
+that instead.
 
-What may be lost: every write that was acknowledged by a majority without this
-member, which is anything after slot %d. Nobody can tell how much that is. If the
-directory of another member can be put back, do that instead.
-
-%sThe new group is another cluster. Members of the old one can never join it, and
-must not be started any more. To go on, type the id of the old cluster (%v): `,
+%sThe new group gets a new cluster id. Members of the old one can never join it and must
+not be started again. To continue, type the old cluster id (%v): `,
 		dir, id.Index, id.Size, id.Group, id.Cluster, s.Slot, s.Time.Format(time.RFC3339), s.Holds,
 		s.Undecided, s.Slot, suspect, id.Cluster)
-	if err != nil {
+	if err := a.Confirm(a.Out, prompt, id.Cluster.String()); err != nil {
 		return err
-	}
-	answer, err := bufio.NewReader(stdin).ReadString('\n')
-	if err != nil && !errors.Is(err, io.EOF) {
-		return fmt.Errorf("read the confirmation: %w", err)
-	}
-	if strings.TrimSpace(answer) != id.Cluster.String() {
-		return errors.New("not confirmed: nothing was written")
 	}
 	info, err := s.WriteGenesis(out)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(stdout, "\n%s is the genesis of cluster %016x, %d bytes. Copy it to every member, and there:\n\n"+
+	a.Printf("\n%s is the genesis of cluster %016x, %d bytes. Copy it to every member and run:\n\n"+
 		"  diskvlog recover --install %s --dir DIR --index I\n\nThen start all members as before.\n",
 		out, info.Header.Cluster, info.Size, out)
-	return err
+	return nil
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,20 +12,19 @@ import (
 
 // repaired is the JSON output of repair.
 type repaired struct {
-	Dir   string          `json:"dir"`
-	Found datadir.Finding `json:"-"`
-	Word  string          `json:"found"`
-	Why   string          `json:"why,omitempty"`
-	Cut   *repairedCut    `json:"cut,omitempty"` // the truncated end, or the end to truncate
-	Slot  uint64          `json:"slot"`          // the last slot before the cut
+	Dir   string       `json:"dir"`
+	Found string       `json:"found"`
+	Why   string       `json:"why,omitempty"`
+	Cut   *repairedCut `json:"cut,omitempty"` // the truncated end, or the end to truncate
+	Slot  uint64       `json:"slot"`          // the last slot before the cut
 	// Chosen is the last slot known as chosen. Holds describes the state at that slot.
-	Chosen uint64          `json:"chosen"`
-	Holds  string          `json:"holds,omitempty"`
-	Lost   string          `json:"may_be_lost,omitempty"`
-	Done   bool            `json:"changed"`
-	What   string          `json:"done"`
-	Next   string          `json:"next"`
-	exit   inspect.Verdict // Well if diskvd can now start on the directory
+	Chosen  uint64          `json:"chosen"`
+	Holds   string          `json:"holds,omitempty"`
+	Lost    string          `json:"may_be_lost,omitempty"`
+	Changed bool            `json:"changed"`
+	Action  string          `json:"done"`
+	Next    string          `json:"next"`
+	exit    inspect.Verdict // OK if diskvd can now start on the directory
 }
 
 type repairedCut struct {
@@ -41,37 +39,27 @@ type repairedCut struct {
 func (a *app) repair() *cobra.Command {
 	var accept, dry bool
 	cmd := &cobra.Command{
-		Use: "repair DIR", Short: "Make a data directory such that diskvd starts on it", Args: cli.Arguments(1, 1),
-		Long: `Cut a torn end off the log in a data directory, as the next start of diskvd would do by
-itself. What is cut is kept in DIR/quarantine. diskvd must not run.
+		Use: "repair DIR", Short: "Truncate a torn log tail so that diskvd can start", Args: cli.Arguments(1, 1),
+		Long: `Truncate a torn tail of the log, as diskvd does at startup. The removed bytes are kept in
+DIR/quarantine. Stop diskvd first.
 
-With --accept-torn-tail cut a suspect end too, of a single node: records that were
-acknowledged may be in it, and are lost then. What is damaged before its end is not
-repaired, and of a member of a group no suspect end is accepted: for each of them it is
-said what to do instead.
+On a single node, --accept-torn-tail also truncates a suspect tail, which may lose
+acknowledged writes. For all other damage the command only prints the next step.
 
-Exit status: 0 diskvd starts on it; 4 suspect, 5 damaged, and nothing was changed; with
---dry-run that of what was found, 3 torn.`,
+Exit status: 0 diskvd can start, 3 torn (only with --dry-run), 4 suspect, 5 damaged.
+With status 3 to 5 nothing was changed.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			r, err := a.repairDirectory(args[0], accept, dry)
 			if err != nil {
 				return err
 			}
-			if a.json {
-				err = cli.PrintJSON(a.out, r)
-			} else {
-				err = r.print(a)
-			}
-			if err == nil && r.exit != inspect.Well {
-				err = verdictError{r.exit}
-			}
-			return err
+			return a.report(r, r.exit, func() { a.printRepair(r) })
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.BoolVar(&accept, "accept-torn-tail", false, "cut a suspect end, and accept that what was acknowledged may be lost")
-	f.BoolVar(&dry, "dry-run", false, "say what would be done, and change nothing")
+	f.BoolVar(&accept, "accept-torn-tail", false, "truncate a suspect tail, even though acknowledged writes may be lost")
+	f.BoolVar(&dry, "dry-run", false, "show the repair without applying it")
 	return cmd
 }
 
@@ -80,9 +68,8 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 	r, err := examine(a, dir, func(d *inspect.Directory, p inspect.Progress) (*datadir.Repair, error) {
 		done, total := int64(0), d.LogBytes()
 		return datadir.OpenRepair(dir, func(bytes int) {
-			if done += int64(bytes); p != nil {
-				p(min(done, total), total)
-			}
+			done += int64(bytes)
+			p(min(done, total), total)
 		})
 	})
 	if err != nil {
@@ -90,46 +77,43 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 	}
 	defer r.Close()
 	out := &repaired{
-		Dir: dir, Found: r.Found, Word: r.Found.String(), Slot: uint64(r.Slot), Chosen: uint64(r.Commit), Holds: r.Holds, exit: inspect.Well,
-		What: "nothing", Next: "start diskvd as always",
+		Dir: dir, Found: r.Found.String(), Slot: uint64(r.Slot), Chosen: uint64(r.Commit), Holds: r.Holds, exit: inspect.OK,
+		Action: "nothing", Next: "start diskvd normally",
 	}
-	end := "the end, which an earlier start has cut off and kept in quarantine/,"
-	if c := r.End; c != nil {
-		end = cli.Count(int(c.Bytes), "byte") + " at the end"
-	}
+	end := "the tail that diskvd already moved to quarantine/"
 	if r.Why != nil {
 		out.Why = r.Why.Error()
 	}
 	if c := r.End; c != nil {
+		end = cli.Count(int(c.Bytes), "byte") + " at the end"
 		out.Cut = &repairedCut{File: c.File, Offset: c.Offset, Bytes: c.Bytes, Index: c.Index, Reason: c.Reason}
 	}
 	switch r.Found {
 	case datadir.FoundWell, datadir.FoundNothing:
-		out.What += ": there is nothing to repair"
+		out.Action += ": there is nothing to repair"
 		return out, nil
 	case datadir.FoundDamaged:
-		out.exit, out.Next = inspect.Damaged, instead(r, dir)
+		out.exit, out.Next = inspect.Damaged, remedy(r, dir)
 		if r.Acceptable() {
-			a.readable(out)
+			a.suggestSalvage(out)
 		}
 		return out, nil
 	case datadir.FoundSuspect:
 		if !r.Acceptable() {
-			out.exit, out.Next = inspect.Suspect, instead(r, dir)
-			out.What += ": others have built on what may be missing, so nobody can accept that it is"
+			out.exit, out.Next = inspect.Suspect, remedy(r, dir)
+			out.Action += ": other members may rely on the missing records, so the loss cannot be accepted"
 			return out, nil
 		}
-		out.Lost = fmt.Sprintf("whatever was written after slot %d: nobody can tell whether that was anything, and whether it was acknowledged", r.Slot)
+		out.Lost = fmt.Sprintf("any writes after slot %d, possibly including acknowledged ones", r.Slot)
 		if !accept {
-			out.What += ": " + end + " must be given up first"
-			out.exit, out.Next = inspect.Suspect, "put back a backup of the whole directory, or accept the loss: diskvlog repair --accept-torn-tail "+dir
+			out.Action += ": " + end + " must be discarded first"
+			out.exit, out.Next = inspect.Suspect, "restore the whole directory from a backup, or accept the loss: diskvlog repair --accept-torn-tail "+dir
 			return out, nil
 		}
-	case datadir.FoundTorn:
 	}
 	if dry {
-		out.What += " so far: " + end + " would be cut off"
-		out.Next = "do it: the same without --dry-run"
+		out.Action += " so far: " + end + " would be truncated"
+		out.Next = "run the command again without --dry-run"
 		if out.exit = inspect.Torn; r.Found == datadir.FoundSuspect {
 			out.exit = inspect.Suspect
 		}
@@ -139,66 +123,58 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.Done, out.What = true, end+" was given up"
+	out.Changed, out.Action = true, end+" was discarded"
 	if out.Cut != nil {
 		out.Cut.Kept = kept
-		out.What = end + " cut off, and kept in " + kept
+		out.Action = end + " truncated and saved in " + kept
 	}
 	return out, nil
 }
 
-// instead returns the next step for damage that repair cannot remove.
-func instead(r *datadir.Repair, dir string) string {
+// remedy returns the next step for damage that repair cannot remove.
+func remedy(r *datadir.Repair, dir string) string {
 	last := "diskvlog recover --force-new-group --dir " + dir + " --out FILE"
 	switch id := r.Identity; {
 	case id.Size > 1 && r.Found == datadir.FoundSuspect:
-		return fmt.Sprintf("start member %d of group %d as always: it votes again when the others have let it back, as after a lost disk."+
-			" If fewer than %d of its %d members are intact they cannot: then begin a new group, on the member with the highest slot: %s",
+		return fmt.Sprintf("start member %d of group %d normally: it votes again once the others have readmitted it, as after a lost disk."+
+			" If fewer than %d of its %d members are intact, start a new group from the member with the highest slot: %s",
 			id.Index, id.Group, id.Size/2+1, id.Size, last)
 	case id.Size > 1:
-		return fmt.Sprintf("start member %d of group %d as always: it gets everything from the others, as after a lost disk", id.Index, id.Group)
+		return fmt.Sprintf("start member %d of group %d normally: it recovers from the other members, as after a lost disk", id.Index, id.Group)
 	case r.Found == datadir.FoundSuspect:
-		return "put back a backup of the whole directory: other groups of the cluster may have acted on what is missing. The last resort: " + last
+		return "restore the whole directory from a backup: other groups of the cluster may rely on the missing records. Last resort: " + last
 	}
-	return "put back a backup of the whole directory; diskvlog verify tells more"
+	return "restore the whole directory from a backup; run diskvlog verify for details"
 }
 
-// readable explains how a single node can continue with the readable part of a damaged
+// suggestSalvage explains how a single node can continue with the readable part of a damaged
 // directory, and the resulting loss. It adds nothing if no part is readable.
-func (a *app) readable(out *repaired) {
-	state, err := examine(a, out.Dir, func(d *inspect.Directory, p inspect.Progress) (*inspect.Reached, error) {
-		return d.Replay(inspect.Moment{}, p)
+func (a *app) suggestSalvage(out *repaired) {
+	state, err := examine(a, out.Dir, func(d *inspect.Directory, p inspect.Progress) (*inspect.Replayed, error) {
+		return d.Replay(inspect.Target{}, p)
 	})
 	if err != nil {
 		return
 	}
 	out.Slot, out.Chosen, out.Holds = state.Slot, state.Slot, fmt.Sprintf("%s, %s", cli.Count(state.Keys, "key"), cli.Count(state.Sessions, "session"))
-	out.Lost = fmt.Sprintf("if you go on with what can be read: everything after slot %d, %s", state.Slot, state.Time.Format(screenTime))
-	out.Next = fmt.Sprintf("put back a backup of the whole directory, or, to go on with what can be read, which puts what is here now aside:"+
+	out.Lost = fmt.Sprintf("if you continue with the readable part: everything after slot %d, %s", state.Slot, state.Time.Format(screenTime))
+	out.Next = fmt.Sprintf("restore the whole directory from a backup, or quarantine it and continue with the readable part:"+
 		" diskvlog replay %s --until end --new-group --out FILE && diskvlog recover --install FILE --dir %s --index 0", out.Dir, out.Dir)
 }
 
-func (r *repaired) print(a *app) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s: %s", r.Dir, r.Word)
+func (a *app) printRepair(r *repaired) {
+	a.Printf("%s: %s", r.Dir, r.Found)
 	if r.Holds != "" {
-		fmt.Fprintf(&b, ": slots up to %d, chosen up to %d, which make %s", r.Slot, r.Chosen, r.Holds)
+		a.Printf(": slots up to %d, chosen up to %d, %s", r.Slot, r.Chosen, r.Holds)
 	}
-	b.WriteByte('\n')
-	line := func(word, what string) {
-		if what != "" {
-			fmt.Fprintf(&b, "  %-7s %s\n", word, what)
-		}
-	}
+	a.Printf("\n")
 	if c := r.Cut; c != nil {
-		line("file", c.File)
-		line("wrong", fmt.Sprintf("offset %d, record %d: %s", c.Offset, c.Index, c.Reason))
+		a.field("file", c.File)
+		a.field("problem", fmt.Sprintf("offset %d, record %d: %s", c.Offset, c.Index, c.Reason))
 	} else {
-		line("wrong", r.Why)
+		a.field("problem", r.Why)
 	}
-	line("lost", r.Lost)
-	line("done", r.What)
-	line("next", r.Next)
-	_, err := a.out.Write([]byte(b.String()))
-	return err
+	a.field("lost", r.Lost)
+	a.field("done", r.Action)
+	a.field("next", r.Next)
 }

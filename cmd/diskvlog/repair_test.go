@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/internal/cli"
 	"diskv/internal/golden"
 	"diskv/server"
 	"diskv/tests/inproc"
@@ -88,14 +89,14 @@ func startOn(t *testing.T, dir string) (value string, err error) {
 func TestRepairOfATornEnd(t *testing.T) {
 	dir := formatted(t)
 	r := call("", "repair", dir)
-	require.Equal(t, result{status: exitOK, stdout: r.stdout}, r)
+	require.Equal(t, result{status: cli.ExitOK, stdout: r.stdout}, r)
 	require.Contains(t, r.stdout, "nothing: there is nothing to repair")
 
 	spoil(t, dir, half)
 	dry := call("", "repair", "--dry-run", dir)
 	require.Equal(t, exitTorn, dry.status)
 	require.Contains(t, dry.stdout, ": torn: slots up to ")
-	require.Contains(t, dry.stdout, "nothing so far: 5 bytes at the end would be cut off")
+	require.Contains(t, dry.stdout, "nothing so far: 5 bytes at the end would be truncated")
 	require.Equal(t, exitTorn, call("", "verify", dir).status, "nothing was changed")
 	require.Empty(t, kept(t, dir))
 
@@ -103,16 +104,16 @@ func TestRepairOfATornEnd(t *testing.T) {
 	if id := filepath.Join(dir, "IDENTITY"); os.Geteuid() == 0 {
 		require.NoError(t, os.Chown(id, 1, -1))
 		foreign := call("", "repair", dir)
-		require.Equal(t, exitFailure, foreign.status)
+		require.Equal(t, cli.ExitFailure, foreign.status)
 		require.Contains(t, foreign.stderr, "belongs to user 1, and diskvd could not read what user 0 writes into it: run this as that user")
 		require.NoError(t, os.Chown(id, 0, -1))
 	}
 
 	done := call("", "repair", dir)
-	require.Equal(t, result{status: exitOK, stdout: done.stdout}, done)
-	require.Contains(t, done.stdout, "5 bytes at the end cut off, and kept in "+filepath.Join(dir, "quarantine"))
+	require.Equal(t, result{status: cli.ExitOK, stdout: done.stdout}, done)
+	require.Contains(t, done.stdout, "5 bytes at the end truncated and saved in "+filepath.Join(dir, "quarantine"))
 	require.Contains(t, done.stdout, "1 keys, 0 sessions")
-	require.Equal(t, exitOK, call("", "verify", dir).status)
+	require.Equal(t, cli.ExitOK, call("", "verify", dir).status)
 	for _, content := range kept(t, dir) {
 		require.Equal(t, half, content)
 	}
@@ -141,9 +142,9 @@ func TestRepairOfASuspectEnd(t *testing.T) {
 		for range 2 {
 			r := call("", "repair", dir)
 			require.Equal(t, exitSuspect, r.status)
-			require.Contains(t, r.stdout, "lost    whatever was written after slot ")
+			require.Contains(t, r.stdout, "lost    any writes after slot ")
 			require.Contains(t, r.stdout, "diskvlog repair --accept-torn-tail "+dir)
-			require.Contains(t, r.stdout, " must be given up first")
+			require.Contains(t, r.stdout, " must be discarded first")
 		}
 		require.Equal(t, exitSuspect, call("", append(command, "--dry-run")...).status)
 		require.Equal(t, exitSuspect, call("", "verify", dir).status, "nothing was changed")
@@ -157,7 +158,7 @@ func TestRepairOfASuspectEnd(t *testing.T) {
 			}
 		}
 		j := call("", append(command, "--json")...)
-		require.Equal(t, exitOK, j.status, j.stderr)
+		require.Equal(t, cli.ExitOK, j.status, j.stderr)
 		require.NoError(t, json.Unmarshal([]byte(j.stdout), &told))
 		require.Equal(t, "suspect", told.Found)
 		require.True(t, told.Changed)
@@ -169,7 +170,7 @@ func TestRepairOfASuspectEnd(t *testing.T) {
 			require.Equal(t, behind, files[told.Cut.Kept])
 		}
 		require.Contains(t, call("", command...).stdout, "nothing: there is nothing to repair")
-		require.Equal(t, exitOK, call("", "verify", dir).status)
+		require.Equal(t, cli.ExitOK, call("", "verify", dir).status)
 		value, err := startOn(t, dir)
 		require.NoError(t, err)
 		require.Equal(t, "v", value)
@@ -196,7 +197,7 @@ func TestADamagedSingleNode(t *testing.T) {
 
 	r := call("", "repair", "--accept-torn-tail", dir)
 	require.Equal(t, exitDamaged, r.status)
-	require.Regexp(t, `lost    if you go on with what can be read: everything after slot [3-9], 20`, r.stdout)
+	require.Regexp(t, `lost    if you continue with the readable part: everything after slot [3-9], 20`, r.stdout)
 	require.Contains(t, r.stdout, "done    nothing\n")
 	got, err := os.ReadFile(first)
 	require.NoError(t, err)
@@ -207,7 +208,7 @@ func TestADamagedSingleNode(t *testing.T) {
 	require.NotNil(t, named, r.stdout)
 	for _, command := range named[1:] {
 		r := call("", strings.Fields(strings.ReplaceAll(command, "FILE", file))...)
-		require.Equal(t, exitOK, r.status, r.stderr)
+		require.Equal(t, cli.ExitOK, r.status, r.stderr)
 	}
 	value, err := startOn(t, dir)
 	require.NoError(t, err)
@@ -224,13 +225,13 @@ func TestRepairRefuses(t *testing.T) {
 	dir := formatted(t)
 	g := inproc.Start(t, 1)
 	used := call("", "repair", g.Options[0].Dir)
-	require.Equal(t, exitFailure, used.status)
+	require.Equal(t, cli.ExitFailure, used.status)
 	require.Contains(t, used.stderr, "is in use by another process: stop that first")
 	g.Stop(0)
 
 	nothing := call("", "repair", t.TempDir())
 	require.Equal(t, exitDamaged, nothing.status)
-	require.Contains(t, nothing.stderr, "this is no data directory, or it has lost files")
+	require.Contains(t, nothing.stderr, "this is not a data directory, or it has lost files")
 	id := filepath.Join(dir, "IDENTITY")
 	require.NoError(t, os.WriteFile(id, []byte("nonsense"), 0o600))
 	broken := call("", "repair", dir)
@@ -263,13 +264,13 @@ func TestRepairInAGroup(t *testing.T) {
 	spoil(t, dir, strings.Repeat(garbage, 30))
 	r := call("", "repair", "--accept-torn-tail", dir)
 	require.Equal(t, exitSuspect, r.status)
-	require.Contains(t, r.stdout, "start member 1 of group 1 as always: it votes again when the others have let it back")
-	require.Contains(t, r.stdout, "nobody can accept that it is")
+	require.Contains(t, r.stdout, "start member 1 of group 1 normally: it votes again once the others have readmitted it")
+	require.Contains(t, r.stdout, "the loss cannot be accepted")
 	require.NotContains(t, r.stdout, "lost    ")
 	require.Equal(t, exitSuspect, call("", "verify", dir).status, "nothing was changed")
 	torn := g.Options[2].Dir
 	spoil(t, torn, half)
-	require.Equal(t, exitOK, call("", "repair", torn).status)
+	require.Equal(t, cli.ExitOK, call("", "repair", torn).status)
 	for i := range g.Nodes {
 		g.Run(i)
 	}
@@ -280,7 +281,7 @@ func TestRepairInAGroup(t *testing.T) {
 		g.Stop(i)
 	}
 	require.Contains(t, call("", "info", dir).stdout, "epoch 1")
-	require.Equal(t, exitOK, call("", "repair", dir).status)
+	require.Equal(t, cli.ExitOK, call("", "repair", dir).status)
 }
 
 // All members have suspect ends, and diskvd has started on each of them. A new group can
@@ -304,19 +305,19 @@ func TestNoMajorityIsIntact(t *testing.T) {
 	dir := g.Options[0].Dir
 	genesis := filepath.Join(t.TempDir(), "genesis")
 	refused := call("", "recover", "--force-new-group", "--dir", dir, "--out", genesis)
-	require.Equal(t, exitFailure, refused.status)
-	named := regexp.MustCompile(`--put-aside (\S+)`).FindStringSubmatch(refused.stderr)
+	require.Equal(t, cli.ExitFailure, refused.status)
+	named := regexp.MustCompile(`--quarantined (\S+)`).FindStringSubmatch(refused.stderr)
 	require.NotNil(t, named, refused.stderr)
-	args := []string{"recover", "--force-new-group", "--dir", dir, "--put-aside", named[1], "--out", genesis}
+	args := []string{"recover", "--force-new-group", "--dir", dir, "--quarantined", named[1], "--out", genesis}
 	asked := call("no\n", args...)
 	require.Contains(t, asked.stderr, "not confirmed")
 	require.Contains(t, asked.stdout, "The end of its log is suspect")
 	cluster := regexp.MustCompile(`in cluster (\w+)\.`).FindStringSubmatch(asked.stdout)
 	require.NotNil(t, cluster, asked.stdout)
 	done := call(cluster[1]+"\n", args...)
-	require.Equal(t, exitOK, done.status, done.stderr)
+	require.Equal(t, cli.ExitOK, done.status, done.stderr)
 	for i, n := range []string{"0", "1", "2"} {
-		require.Equal(t, exitOK, call("", "recover", "--install", genesis, "--dir", g.Options[i].Dir, "--index", n).status)
+		require.Equal(t, cli.ExitOK, call("", "recover", "--install", genesis, "--dir", g.Options[i].Dir, "--index", n).status)
 		g.Run(i)
 	}
 	g.AwaitReady()
@@ -353,12 +354,12 @@ func FuzzRepair(f *testing.F) {
 		require.Equal(t, planted, golden.Tree(t, dir), "a dry run changes nothing")
 		r := call("", "repair", "--accept-torn-tail", dir)
 		require.NotEmpty(t, r.stdout+r.stderr)
-		if r.status != exitOK {
+		if r.status != cli.ExitOK {
 			require.Equal(t, r.status, dry.status)
 			require.Equal(t, planted, golden.Tree(t, dir), "nothing was changed")
 			return
 		}
-		require.Contains(t, []int{exitOK, exitTorn, exitSuspect}, dry.status)
-		require.Equal(t, exitOK, call("", "verify", dir).status)
+		require.Contains(t, []int{cli.ExitOK, exitTorn, exitSuspect}, dry.status)
+		require.Equal(t, cli.ExitOK, call("", "verify", dir).status)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/internal/cli"
 	"diskv/server"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
@@ -65,13 +66,13 @@ func TestReplayGetsBackWhatWasDeleted(t *testing.T) {
 	dir, file := g.Options[0].Dir, filepath.Join(t.TempDir(), "commands")
 	until := fmt.Sprint(slot)
 	r := call("", "replay", dir, "--until", until, "--resp", "--out", file)
-	require.Equal(t, result{status: exitOK, stdout: r.stdout}, r)
+	require.Equal(t, result{status: cli.ExitOK, stdout: r.stdout}, r)
 	require.Contains(t, r.stdout, "10 keys, 0 sessions")
-	require.Contains(t, r.stdout, file+": 9 SETs, but for 1 that expired since; what is remembered of sessions is not in it")
+	require.Contains(t, r.stdout, file+": 9 SETs (1 skipped as expired); sessions are not included")
 	again := call("", "replay", dir, "--until", until, "--resp", "--out", file)
-	require.Equal(t, exitFailure, again.status)
-	require.Contains(t, again.stderr, "is there already: give the name of a new file, or --force")
-	require.Equal(t, exitOK, call("", "replay", dir, "--until", until, "--resp", "--out", file, "--force").status)
+	require.Equal(t, cli.ExitFailure, again.status)
+	require.Contains(t, again.stderr, "already exists: choose another name, or pass --force")
+	require.Equal(t, cli.ExitOK, call("", "replay", dir, "--until", until, "--resp", "--out", file, "--force").status)
 
 	commands, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -90,17 +91,17 @@ func TestReplayGetsBackWhatWasDeleted(t *testing.T) {
 	require.Contains(t, do(t, c, "TTL year"), "3153", "some days less than 366")
 
 	one := call("", "replay", dir, "--until", until, "--resp", "--out", "-", "--key", "key:3", "--nx")
-	require.Equal(t, exitOK, one.status, one.stderr)
+	require.Equal(t, cli.ExitOK, one.status, one.stderr)
 	require.Equal(t, "*4\r\n$3\r\nSET\r\n$5\r\nkey:3\r\n$7\r\nvalue-3\r\n$2\r\nNX\r\n", one.stdout)
 	require.Contains(t, one.stderr, "standard output: 1 SET")
 	require.Equal(t, 8, strings.Count(call("", "replay", dir, "--until", until, "--resp", "--out", "-", "--prefix", "key:").stdout, "SET"))
 	none := call("", "replay", dir, "--until", until, "--resp", "--out", filepath.Join(t.TempDir(), "x"), "--key", "moment")
-	require.Equal(t, exitFailure, none.status)
-	require.Contains(t, none.stderr, "there was no such key, but for 1 that expired since: nothing was written")
-	require.Contains(t, call("", "replay", dir, "--until", "1h", "--resp", "--out", file).stderr, "is there already")
+	require.Equal(t, cli.ExitFailure, none.status)
+	require.Contains(t, none.stderr, "no key matched (1 skipped as expired): nothing was written")
+	require.Contains(t, call("", "replay", dir, "--until", "1h", "--resp", "--out", file).stderr, "already exists")
 	long := call("", "replay", dir, "--until", "1h", "--resp", "--out", filepath.Join(t.TempDir(), "y"))
-	require.Equal(t, exitFailure, long.status)
-	require.Contains(t, long.stderr, "is not in it: it covers slot 1")
+	require.Equal(t, cli.ExitFailure, long.status)
+	require.Contains(t, long.stderr, "is out of range: the directory covers slot 1")
 }
 
 // Replay restores a whole group as a new one.
@@ -126,13 +127,13 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 	}
 	genesis := filepath.Join(t.TempDir(), "genesis")
 	r := call("", "replay", g.Options[1].Dir, "--until", time.Unix(0, before).UTC().Format(time.RFC3339Nano), "--new-group", "--out", genesis, "--accepted")
-	require.Equal(t, exitOK, r.status, r.stderr)
+	require.Equal(t, cli.ExitOK, r.status, r.stderr)
 	require.Contains(t, r.stdout, "10 keys")
 	named := regexp.MustCompile(`diskvlog (recover --install \S+)`).FindStringSubmatch(r.stdout)
 	require.NotNil(t, named, r.stdout)
 	for i := range g.Nodes {
 		args := append(strings.Fields(named[1]), "--dir", g.Options[i].Dir, "--index", fmt.Sprint(i))
-		require.Equal(t, exitOK, call("", args...).status)
+		require.Equal(t, cli.ExitOK, call("", args...).status)
 		g.Run(i)
 	}
 	g.AwaitReady()
@@ -156,21 +157,21 @@ func TestBackup(t *testing.T) {
 	leader := g.Leader()
 	require.Equal(t, "OK", do(t, dialed(t, g.Addrs[leader]), "SET last acknowledged"))
 	made := call("", "replay", g.Options[leader].Dir, "--until", "end", "--accepted", "--new-group", "--out", backup)
-	require.Equal(t, exitOK, made.status, made.stderr)
-	require.Equal(t, exitOK, call("", "dump", backup).status)
+	require.Equal(t, cli.ExitOK, made.status, made.stderr)
+	require.Equal(t, cli.ExitOK, call("", "dump", backup).status)
 	clusters := make(map[string]bool)
 	for range 2 {
 		require.Equal(t, "1", do(t, dialed(t, g.Addrs[g.Leader()]), "DEL last"))
 		scratch, genesis := filepath.Join(t.TempDir(), "scratch"), filepath.Join(t.TempDir(), "genesis")
-		require.Equal(t, exitOK, call("", "recover", "--install", backup, "--dir", scratch, "--index", "0").status)
+		require.Equal(t, cli.ExitOK, call("", "recover", "--install", backup, "--dir", scratch, "--index", "0").status)
 		again := call("", "replay", scratch, "--until", "end", "--new-group", "--out", genesis)
-		require.Equal(t, exitOK, again.status, again.stderr)
+		require.Equal(t, cli.ExitOK, again.status, again.stderr)
 		for i := range g.Nodes {
 			g.Stop(i)
-			require.Equal(t, exitOK, call("", "recover", "--install", genesis, "--dir", g.Options[i].Dir, "--index", fmt.Sprint(i)).status)
+			require.Equal(t, cli.ExitOK, call("", "recover", "--install", genesis, "--dir", g.Options[i].Dir, "--index", fmt.Sprint(i)).status)
 		}
 		refused := call("", "recover", "--install", genesis, "--dir", g.Options[0].Dir, "--index", "0")
-		require.Equal(t, exitFailure, refused.status)
+		require.Equal(t, cli.ExitFailure, refused.status)
 		require.Contains(t, refused.stderr, "make another genesis of it")
 		for i := range g.Nodes {
 			g.Run(i)
@@ -188,7 +189,7 @@ func TestReplayWritesASnapshot(t *testing.T) {
 	dir := formatted(t)
 	file := filepath.Join(t.TempDir(), "state")
 	r := call("", "replay", dir, "--until", "0s", "--out", file, "--json")
-	require.Equal(t, exitOK, r.status, r.stderr)
+	require.Equal(t, cli.ExitOK, r.status, r.stderr)
 	var told struct {
 		Slot, Keys int
 		Format     string
@@ -201,29 +202,30 @@ func TestReplayWritesASnapshot(t *testing.T) {
 	require.Len(t, told.Snapshot.Digest, 64)
 	require.Contains(t, call("", "dump", file).stdout, " key ")
 	require.NoError(t, os.Rename(file, file+".snap"))
-	require.Contains(t, call("", "dump", file+".snap").stdout, " k v ")
+	require.Contains(t, call("", "dump", file+".snap").stdout, " k v type string ")
+	require.Contains(t, call("", "dump", "--json", file+".snap").stdout, `"type":"string"`)
 }
 
 func TestReplayUsage(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
-		{"replay d", "give the moment with --until"},
-		{"replay d --until 1", "give the file to write with --out"},
-		{"replay d --until 0 --out f", "numbered from 1 on"},
-		{"replay d --until -5m --out f", "has no sign"},
+		{"replay d", "--until is required"},
+		{"replay d --until 1", "--out is required"},
+		{"replay d --until 0 --out f", "numbered from 1"},
+		{"replay d --until -5m --out f", "must not be negative"},
 		{"replay d --until yesterday --out f", `--until "yesterday": must be a slot, a time`},
-		{"replay d --until 1 --out -", "a snapshot goes into a file"},
-		{"replay d --until 1 --out f --key k", "are of --resp"},
-		{"replay d --until 1 --out f --resp --new-group", "--new-group is a snapshot"},
-		{"replay d --until 1 --out d/f", "it is in the data directory"},
+		{"replay d --until 1 --out -", "a snapshot needs a file"},
+		{"replay d --until 1 --out f --key k", "require --resp"},
+		{"replay d --until 1 --out f --resp --new-group", "mutually exclusive"},
+		{"replay d --until 1 --out d/f", "must be outside the data directory"},
 		{"replay --until 1 --out f", "0 arguments given"},
 		{"repair", "0 arguments given"},
 		{"repair a b", "2 arguments given"},
 	} {
 		r := call("", strings.Fields(tt.args)...)
-		require.Equal(t, exitUsage, r.status, "%s: %s", tt.args, r.stderr)
+		require.Equal(t, cli.ExitUsage, r.status, "%s: %s", tt.args, r.stderr)
 		require.Contains(t, r.stderr, tt.want)
 	}
 	nowhere := call("", "replay", filepath.Join(t.TempDir(), "d"), "--until", "1", "--out", filepath.Join(t.TempDir(), "f"))
-	require.Equal(t, exitFailure, nowhere.status)
+	require.Equal(t, cli.ExitFailure, nowhere.status)
 	require.Contains(t, nowhere.stderr, "no such file or directory")
 }

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -8,14 +9,13 @@ import (
 	"unicode/utf8"
 
 	"diskv/kv"
-	"diskv/shard"
 	"diskv/shard/master"
 )
 
 // Command describes one command of a batch.
 type Command struct {
 	// Name is the name of a client's command, in capitals. A command that moves shards has
-	// the name HANDOVER, and one of a shardmaster DISKV.SHARDS.
+	// the name MIGRATION, and one of a shardmaster DISKV.SHARDS.
 	Name string `json:"name"`
 	// Args are the arguments after the name, shortened.
 	Args []Text `json:"args,omitempty"`
@@ -49,18 +49,12 @@ type Text struct {
 // MarshalJSON returns an object with text or base64. A shortened Text also has bytes, its
 // full length.
 func (t Text) MarshalJSON() ([]byte, error) {
-	var out struct {
-		Text   *string `json:"text,omitempty"`
-		Base64 []byte  `json:"base64,omitempty"`
-		Bytes  int     `json:"bytes,omitempty"`
-	}
-	if s := string(t.bytes); utf8.ValidString(s) {
-		out.Text = &s
-	} else {
-		out.Base64 = t.bytes
+	out := map[string]any{"base64": t.bytes}
+	if utf8.Valid(t.bytes) {
+		out = map[string]any{"text": string(t.bytes)}
 	}
 	if t.total > len(t.bytes) {
-		out.Bytes = t.total
+		out["bytes"] = t.total
 	}
 	return json.Marshal(out)
 }
@@ -87,31 +81,31 @@ func (d *describer) text(b []byte) Text {
 	return Text{bytes: b[:n], total: len(b)}
 }
 
-func textOf(s string) Text { return Text{bytes: []byte(s), total: len(s)} }
+// words converts generated words to arguments, which are never shortened.
+func words(s string) (args []Text) {
+	for w := range strings.FieldsSeq(s) {
+		args = append(args, Text{bytes: []byte(w), total: len(w)})
+	}
+	return args
+}
 
 // command describes an encoded command.
 func (d *describer) command(encoded []byte) Command {
 	c := Command{Bytes: len(encoded)}
 	if kv.IsHandover(encoded) {
-		c.Name = "HANDOVER"
-		h, err := kv.ReadHandover(encoded)
-		if err != nil {
+		c.Name = "MIGRATION"
+		if h, err := kv.ReadHandover(encoded); err != nil {
 			c.Problem = err.Error()
-			return c
-		}
-		for _, w := range handoverWords(&h) {
-			c.Args = append(c.Args, textOf(w))
+		} else {
+			c.Args = words(describeMigration(&h))
 		}
 		return c
 	}
 	cmd, err := kv.DecodeCommand(encoded)
 	if err != nil {
 		// No command of a shardmaster decodes as a client's command.
-		if words, own := master.Words(encoded); own == nil {
-			c.Name = "DISKV.SHARDS"
-			for _, w := range words {
-				c.Args = append(c.Args, textOf(w))
-			}
+		if args, err := master.Words(encoded); err == nil {
+			c.Name, c.Args = "DISKV.SHARDS", words(strings.Join(args, " "))
 			return c
 		}
 		c.Name, c.Problem = "?", err.Error()
@@ -147,34 +141,26 @@ func (d *describer) name(c *Command, args [][]byte) {
 	}
 }
 
-// handoverWords describes a command that moves shards.
-func handoverWords(h *kv.HandoverCommand) []string {
+// describeMigration describes a command that moves shards.
+func describeMigration(h *kv.HandoverCommand) (s string) {
 	switch {
 	case h.Taken != nil:
-		words := []string{"take", "config", strconv.FormatUint(h.Config, 10)}
-		for _, g := range h.Taken.Groups {
-			words = append(words, fmt.Sprintf("group=%d:%d", g.ID, h.Taken.Held(g.ID)))
-		}
+		s = "take " + h.Taken.Summary()
 		if h.Previous != nil {
-			words = append(words, "after", strconv.FormatUint(h.Previous.Num, 10))
+			s += fmt.Sprint(" after ", h.Previous.Num)
 		}
-		return words
 	case h.Chunk != nil:
-		words := []string{h.Name, "config", strconv.FormatUint(h.Config, 10), "from", groupName(h.Group), fmt.Sprintf("%d-bytes", h.ChunkBytes)}
+		s = fmt.Sprintf("%s config %d from %d %d-bytes", h.Name, h.Config, h.Group, h.ChunkBytes)
 		if len(h.Chunk.Start) == 0 {
-			words = append(words, "first")
+			s += " first"
 		}
 		if h.Chunk.Last {
-			words = append(words, "last")
+			s += " last"
 		}
-		return words
 	case h.Name == "freeze":
-		return []string{h.Name, "config", strconv.FormatUint(h.Config, 10), "group", groupName(h.Group),
-			"batch", strconv.FormatUint(uint64(h.Batch), 10), fmt.Sprintf("%d-bytes", h.BatchBytes)}
+		s = fmt.Sprintf("freeze config %d group %d batch %d %d-bytes", h.Config, h.Group, h.Batch, h.BatchBytes)
 	case h.Config != 0:
-		return []string{h.Name, "config", strconv.FormatUint(h.Config, 10), "group", groupName(h.Group)}
+		s = fmt.Sprintf("%s config %d group %d", h.Name, h.Config, h.Group)
 	}
-	return strings.Fields(h.Name)
+	return cmp.Or(s, h.Name)
 }
-
-func groupName(id shard.GroupID) string { return strconv.FormatUint(uint64(id), 10) }

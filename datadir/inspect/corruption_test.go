@@ -65,7 +65,7 @@ type verdicts map[Verdict]int
 
 func TestFlippedBytes(t *testing.T) {
 	dir := rotten(t)
-	require.Equal(t, Well, agree(t, dir, "whole"))
+	require.Equal(t, OK, agree(t, dir, "whole"))
 	d, err := Open(dir)
 	require.NoError(t, err)
 	info, err := d.Info(nil)
@@ -126,16 +126,16 @@ func TestAppendedGarbage(t *testing.T) {
 		"an endless length":   "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01" + strings.Repeat("g", 100),
 	} {
 		write(t, dir, seg3, content+behind)
-		require.NotEqual(t, Well, agree(t, dir, what))
+		require.NotEqual(t, OK, agree(t, dir, what))
 		c := verify(t, dir)
 		require.Equal(t, int64(len(content)), c.Fault.Offset, what)
 		require.Contains(t, c.Fault.Hex, fmt.Sprintf("> %08x", len(content)/16*16))
 		write(t, dir, seg3, content+behind+strings.Repeat("\x00", 1500))
-		require.NotEqual(t, Well, agree(t, dir, what+", and nothing written behind it"))
+		require.NotEqual(t, OK, agree(t, dir, what+", and nothing written behind it"))
 	}
 	for _, size := range []int{1, 300, 4096} {
 		write(t, dir, seg3, content+strings.Repeat("\x00", size))
-		require.Equal(t, Well, agree(t, dir, "zeros, where nothing was written yet"))
+		require.Equal(t, OK, agree(t, dir, "zeros, where nothing was written yet"))
 	}
 	write(t, dir, seg3, content)
 	write(t, dir, "wal/00000000000000000009/00000000000000000001", "x")
@@ -172,7 +172,7 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 		dir := filepath.Join(tempDir(t), "data")
 		require.NoError(t, os.CopyFS(dir, os.DirFS(whole)))
 		write(t, dir, name, "half")
-		require.Equal(t, Well, agree(t, dir, name))
+		require.Equal(t, OK, agree(t, dir, name))
 	}
 }
 
@@ -188,14 +188,14 @@ func TestSuspicionLasts(t *testing.T) {
 	require.NoError(t, l.Close())
 	c = verify(t, dir)
 	require.Equal(t, Suspect, c.Verdict, "the end was cut, and nobody has accepted that")
-	require.Contains(t, c.Fault.Reason, "an earlier start")
+	require.Contains(t, c.Fault.Reason, "moved a damaged log tail")
 }
 
 func TestDamagedSnapshots(t *testing.T) {
 	dir := rotten(t)
 	h := paxos.HardState{Promised: ballot(1, 0), Commit: 6, Vector: vector()}
 	path := addSnapshot(t, dir, 6, h)
-	require.Equal(t, Well, agree(t, dir, "a snapshot within the log"))
+	require.Equal(t, OK, agree(t, dir, "a snapshot within the log"))
 	name, err := filepath.Rel(dir, path)
 	require.NoError(t, err)
 	content := golden.Tree(t, dir)[name]
@@ -233,12 +233,12 @@ func FuzzVerify(f *testing.F) {
 		if err != nil {
 			require.ErrorContains(t, err, "version") // a newer release wrote it
 		} else if string(content) == files[name] {
-			require.Equal(t, Well, c.Verdict)
+			require.Equal(t, OK, c.Verdict)
 		}
 		if d, err := Open(dir); err == nil {
 			_, err := d.Info(nil)
 			require.NoError(t, err)
-			for _, to := range []Moment{{Slot: 2}, {Slot: 5}, {Slot: 9, Accepted: true}, {Time: time.Unix(4, 0)}} {
+			for _, to := range []Target{{Slot: 2}, {Slot: 5}, {Slot: 9, Accepted: true}, {Time: time.Unix(4, 0)}} {
 				r, err := d.Replay(to, nil)
 				require.Equal(t, err == nil, r != nil)
 				if err != nil {
@@ -271,7 +271,7 @@ func TestPipesInPlaceOfFiles(t *testing.T) {
 		// A start continues without PEERS, and ignores a snapshot that is not a regular
 		// file.
 		spared := name == "PEERS" || strings.HasPrefix(name, "snapshot")
-		require.Equal(t, spared, verify(t, dir).Verdict == Well, name)
+		require.Equal(t, spared, verify(t, dir).Verdict == OK, name)
 		for _, path := range []string{dir, filepath.Join(dir, name)} {
 			require.NotPanics(t, func() { _ = Dump(path, Filter{}, nil, func(*Record) error { return nil }) })
 		}

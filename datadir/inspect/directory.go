@@ -2,8 +2,10 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,15 +33,15 @@ func Open(path string) (*Directory, error) {
 		return nil, err
 	}
 	if !info.IsDir() {
-		return nil, fmt.Errorf("%s is not a directory: give the --dir of a diskvd", path)
+		return nil, fmt.Errorf("%s is not a directory: pass the --dir of diskvd", path)
 	}
 	d := &Directory{Path: filepath.Clean(path)}
 	b, err := readSmall(d.file("IDENTITY"))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return d, &Fault{
-			File: d.file("IDENTITY"), Reason: "the file is missing: this is no data directory, or it has lost files",
-			Remedy: "give the directory that diskvd was started with (--dir); a member of a group that starts here recovers from the others",
+			File: d.file("IDENTITY"), Reason: "the file is missing: this is not a data directory, or it has lost files",
+			Remedy: "pass the --dir of diskvd; a group member started on this directory recovers from the others",
 		}
 	case err != nil:
 		return d, err
@@ -74,9 +76,22 @@ func readSmall(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxSmall {
-		return nil, &Fault{File: path, Reason: fmt.Sprintf("not a file of diskv: %v, %d bytes", info.Mode(), info.Size()), Remedy: "put the right file back"}
+		return nil, &Fault{File: path, Reason: fmt.Sprintf("not a diskv file: %v, %d bytes", info.Mode(), info.Size()), Remedy: "restore the original file"}
 	}
 	return os.ReadFile(path)
+}
+
+// readAt reads up to n bytes of a regular file. Opening a pipe or a device could block.
+func readAt(path string, offset, n int64) ([]byte, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil, cmp.Or(err, fmt.Errorf("%s is not a regular file", path))
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return io.ReadAll(io.NewSectionReader(f, offset, n))
 }
 
 // InUse reports whether a process has locked the directory. It reads /proc/locks and takes
@@ -84,16 +99,9 @@ func readSmall(path string) ([]byte, error) {
 func (d *Directory) InUse() bool { return locked(d.file("LOCK")) }
 
 func locked(path string) bool {
-	info, err := os.Stat(path)
-	if err != nil {
-		return false
-	}
-	st, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return false
-	}
+	var st syscall.Stat_t
 	locks, err := os.ReadFile("/proc/locks")
-	if err != nil {
+	if err != nil || syscall.Stat(path, &st) != nil {
 		return false
 	}
 	suffix := ":" + strconv.FormatUint(st.Ino, 10)
@@ -107,63 +115,39 @@ func locked(path string) bool {
 	return false
 }
 
-// ServiceName describes the service of a group.
-func ServiceName(s paxos.Service) string {
-	switch s {
-	case paxos.ServicePlain:
-		return "key/value store, every shard"
-	case paxos.ServiceSharded:
-		return "key/value store of a sharded cluster"
-	case paxos.ServiceShardmaster:
-		return "shardmaster"
-	}
-	return fmt.Sprintf("service %d", uint8(s))
+var serviceNames = map[paxos.Service]string{
+	paxos.ServicePlain:       "key/value store, every shard",
+	paxos.ServiceSharded:     "key/value store of a sharded cluster",
+	paxos.ServiceShardmaster: "shardmaster",
 }
 
-// kindOf is the kind of a path.
-type kindOf uint8
+// source is the input of a dump. Exactly one field is set.
+type source struct {
+	log               string // a directory wal/
+	segment, snapshot string // files
+}
 
-const (
-	kindData     kindOf = iota + 1 // a data directory
-	kindLog                        // a directory wal/
-	kindSegment                    // a segment's directory or file
-	kindSnapshot                   // a snapshot file
-)
-
-// classify determines the kind of a path from the files in it.
-func classify(path string) (kindOf, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 0, err
-	}
-	there := func(name string) bool {
-		_, err := os.Lstat(filepath.Join(path, name))
+// classify determines the kind of a path from its content.
+func classify(path string) (source, error) {
+	has := func(name string) bool {
+		_, err := os.Lstat(path + "/" + name)
 		return err == nil
 	}
-	switch {
-	case info.IsDir() && (there("IDENTITY") || there("wal")):
-		return kindData, nil
-	case info.IsDir() && there("MANIFEST"):
-		return kindLog, nil
-	case info.IsDir() && there("00000000000000000001"):
-		return kindSegment, nil
-	case info.IsDir():
-		return 0, fmt.Errorf("%s is none of diskv's directories: give a data directory, its wal/, a segment in that, or a file", path)
-	case !info.Mode().IsRegular():
-		return 0, fmt.Errorf("%s is not a regular file", path)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = f.Close() }()
-	head := make([]byte, 16)
-	n, _ := f.ReadAt(head, 0)
-	switch head = head[:n]; {
+	switch head, err := readAt(path, 0, 16); {
+	case has("IDENTITY"), has("wal"):
+		return source{log: filepath.Join(path, "wal")}, nil
+	case has("MANIFEST"):
+		return source{log: filepath.Clean(path)}, nil
+	case has(segmentData):
+		return source{segment: filepath.Join(path, segmentData)}, nil
+	case has("."):
+		return source{}, fmt.Errorf("%s is not a diskv directory: pass a data directory, its wal/, a segment or a snapshot", path)
+	case err != nil:
+		return source{}, err
 	case bytes.HasPrefix(head, []byte("diskvsnp")), strings.HasSuffix(path, ".snap"):
-		return kindSnapshot, nil
-	case bytes.Contains(head, []byte("\xf7dkv")), filepath.Base(path) == "00000000000000000001":
-		return kindSegment, nil
+		return source{snapshot: path}, nil
+	case bytes.Contains(head, []byte("\xf7dkv")), filepath.Base(path) == segmentData:
+		return source{segment: path}, nil
 	}
-	return 0, fmt.Errorf("%s is neither a snapshot nor a segment of a log", path)
+	return source{}, fmt.Errorf("%s is neither a snapshot nor a log segment", path)
 }

@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,102 +41,77 @@ type Filter struct {
 //
 // Damage causes a *Fault after all readable records before it. An error of visit ends Dump.
 func Dump(path string, filter Filter, progress Progress, visit func(*Record) error) error {
-	s := sieve{Filter: filter, visit: visit}
-	return s.dump(path, progress)
+	s := newDumper(filter, visit)
+	src, err := classify(path)
+	switch {
+	case err != nil:
+		return err
+	case src.log != "":
+		err = s.log(src.log, progress)
+	case src.segment != "":
+		err = s.segment(src.segment)
+	default:
+		err = s.dumpSnapshot(src.snapshot, progress, s.pass)
+	}
+	dir, _ := Open(path) // only to choose a remedy; a dump needs no IDENTITY
+	return cmp.Or(dir, &Directory{}).explainError(err)
 }
 
-// sieve passes the selected records to visit.
-type sieve struct {
+// dumper passes the selected records to visit.
+type dumper struct {
 	Filter
+	describer
 	visit func(*Record) error
 	now   time.Time // time of the last batch
 }
 
-func (s *sieve) dump(path string, progress Progress) error {
-	kind, err := classify(path)
-	if err != nil {
-		return err
-	}
-	d := describer{show: s.ValueBytes}
-	dir := &Directory{Path: path}
-	switch kind {
-	case kindData:
-		dir, err = Open(path)
-		if dir == nil {
-			return err // a damaged IDENTITY does not prevent reading the log
-		}
-		err = s.log(&d, dir.walPath(), progress)
-	case kindLog:
-		err = s.log(&d, path, progress)
-	case kindSegment:
-		err = s.segment(&d, path, progress)
-	case kindSnapshot:
-		err = d.dumpSnapshot(path, progress, s.pass)
-	}
-	if f, ok := faultOf(err); ok {
-		return dir.explain(f)
-	}
-	return err
+func newDumper(filter Filter, visit func(*Record) error) *dumper {
+	return &dumper{Filter: filter, describer: describer{show: filter.ValueBytes}, visit: visit}
 }
 
-func (s *sieve) log(d *describer, dir string, progress Progress) error {
-	total, _ := sizeOf(dir)
-	done := int64(0)
-	report, _, err := scanLog(dir, func(f frame) error {
-		done += f.size()
-		progress.tell(done, total)
-		return s.pass(d.record(&f))
-	})
+func (s *dumper) frame(f frame) error { return s.pass(s.record(&f)) }
+
+func (s *dumper) log(dir string, progress Progress) error {
+	report, _, err := scanLog(dir, progress, s.frame)
 	if isNoLog(err) {
-		return &Fault{File: dir, Reason: "there is no log in it", Remedy: "a replica that was just formatted, or has just lost its disk, has none"}
+		return &Fault{File: dir, Reason: "the directory has no log", Remedy: "this is normal for a new member, or just after a disk loss"}
 	}
 	if err == nil && report.Suspect && report.Cut != nil {
 		c := report.Cut
-		return &Fault{File: c.File, Index: c.Index, Offset: c.Offset, Reason: c.Reason, Remedy: "diskvlog verify tells what to do"}
+		return &Fault{File: c.File, Index: c.Index, Offset: c.Offset, Reason: c.Reason, Remedy: "run diskvlog verify for the next step"}
 	}
 	return err
 }
 
-func (s *sieve) segment(d *describer, path string, progress Progress) error {
-	number := uint64(0)
-	if n, err := strconv.ParseUint(filepath.Base(path), 10, 64); err == nil {
-		number = n
-	}
-	if info, err := os.Stat(path); err == nil && !info.IsDir() {
-		number, _ = strconv.ParseUint(filepath.Base(filepath.Dir(path)), 10, 64)
-	}
-	progress.tell(0, 1)
+func (s *dumper) segment(path string) error {
+	number, _ := strconv.ParseUint(filepath.Base(filepath.Dir(path)), 10, 64) // 0 for a copy outside its log
 	report, err := wal.ScanSegment(path, func(r wal.Record, off int64) error {
-		return s.pass(d.record(&frame{Record: r, segment: number, offset: off}))
+		return s.frame(frame{Record: r, segment: number, offset: off})
 	})
 	if errors.Is(err, io.EOF) {
-		return fmt.Errorf("%s is empty: it is the segment that was made ready in advance", path)
+		return fmt.Errorf("%s is empty: it is a preallocated segment", path)
 	}
 	if err == nil && report.Problem != "" {
-		file := path
-		if info, err := os.Stat(path); err == nil && info.IsDir() {
-			file = filepath.Join(path, "00000000000000000001")
-		}
 		return &Fault{
-			File: file, Index: report.LastIndex + 1, Offset: report.Bytes, Reason: report.Problem,
-			Remedy: "whether that is a torn end or damage only the whole log can tell: diskvlog verify on the data directory",
+			File: path, Index: report.LastIndex + 1, Offset: report.Bytes, Reason: report.Problem,
+			Remedy: "run diskvlog verify on the data directory to tell a torn tail from damage",
 		}
 	}
 	return err
 }
 
 // pass calls visit for a selected record.
-func (s *sieve) pass(r *Record) error {
+func (s *dumper) pass(r *Record) error {
 	if r.Time != nil {
 		s.now = *r.Time
 	}
-	if !s.lets(r) {
+	if !s.matches(r) {
 		return nil
 	}
 	return s.visit(r)
 }
 
-func (s *sieve) lets(r *Record) bool {
+func (s *dumper) matches(r *Record) bool {
 	switch {
 	case len(s.Kinds) > 0 && !slices.Contains(s.Kinds, r.Kind),
 		s.FirstSlot != 0 && (r.Ballot == "" || r.Slot < s.FirstSlot),
@@ -163,28 +139,19 @@ const followPause = 100 * time.Millisecond
 // Follow dumps the log of a data directory, or a wal/, and then each new record. It returns
 // nil when the context ends.
 func Follow(ctx context.Context, path string, filter Filter, visit func(*Record) error) error {
-	kind, err := classify(path)
-	if err != nil {
-		return err
+	src, err := classify(path)
+	if src.log == "" {
+		return cmp.Or(err, fmt.Errorf("%s does not grow: --follow needs a data directory", path))
 	}
-	switch kind {
-	case kindData:
-		path = filepath.Join(path, "wal")
-	case kindLog:
-	case kindSegment, kindSnapshot:
-		return fmt.Errorf("%s does not grow: follow a data directory", path)
-	}
-	s := sieve{Filter: filter, visit: visit}
-	d := describer{show: filter.ValueBytes}
-	f := follower{dir: path, visit: func(fr frame) error { return s.pass(d.record(&fr)) }}
-	_, _, err = scanLog(path, func(fr frame) error {
+	f := follower{dir: src.log, visit: newDumper(filter, visit).frame}
+	_, _, err = scanLog(f.dir, nil, func(fr frame) error {
 		if ctx.Err() != nil {
-			return errEnough
+			return errStopScan
 		}
 		f.segment, f.offset = fr.segment, fr.offset
 		return f.visit(fr)
 	})
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errStopScan) {
 		return nil
 	}
 	for err == nil {
@@ -195,10 +162,7 @@ func Follow(ctx context.Context, path string, filter Filter, visit func(*Record)
 		}
 		err = f.more()
 	}
-	if fault, ok := faultOf(err); ok {
-		return (&Directory{Path: path}).explain(fault)
-	}
-	return err
+	return (&Directory{}).explainError(err)
 }
 
 // follower reads new records of a log.
@@ -218,22 +182,22 @@ func (f *follower) more() error {
 	}
 	// A new segment begins only after the last frame of the previous one is in its file. So
 	// read the previous one first.
-	if err := f.look(f.segment); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := f.poll(f.segment); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if !found {
 		return nil
 	}
 	f.segment, f.offset, f.read = next, -1, time.Time{}
-	return f.look(next)
+	return f.poll(next)
 }
 
-// look visits the new frames of a segment. It skips the segment if its file has not changed
+// poll visits the new frames of a segment. It skips the segment if its file has not changed
 // for a second. A shorter time proves nothing, because two quick writes may have the same
 // modification time.
-func (f *follower) look(number uint64) error {
-	path := filepath.Join(f.dir, fmt.Sprintf("%020d", number))
-	info, err := os.Stat(filepath.Join(path, "00000000000000000001"))
+func (f *follower) poll(number uint64) error {
+	path := segmentFile(f.dir, number)
+	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
@@ -265,22 +229,8 @@ func (f *follower) nextSegment() (uint64, bool, error) {
 		if err != nil || len(e.Name()) != 20 || n <= f.segment {
 			continue
 		}
-		return n, begun(filepath.Join(f.dir, e.Name(), "00000000000000000001")), nil
+		first, _ := readAt(segmentFile(f.dir, n), 0, 1) // the length of a frame, or a preallocated zero
+		return n, len(first) == 1 && first[0] != 0, nil
 	}
 	return 0, false, nil
 }
-
-// begun reports whether a segment file has frames, and not only preallocated zeros. Its
-// first byte is the length of a frame.
-func begun(path string) bool {
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }()
-	first := make([]byte, 1)
-	_, err = f.ReadAt(first, 0)
-	return err == nil && first[0] != 0
-}
-
-func msTime(ms int64) time.Time { return time.UnixMilli(ms).UTC() }

@@ -1,9 +1,9 @@
 package inspect
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"diskv/paxos"
@@ -75,17 +75,25 @@ func (d *Directory) explain(f *Fault) *Fault {
 	return f
 }
 
+// explainError is explain for an error about damage. It returns other errors unchanged.
+func (d *Directory) explainError(err error) error {
+	if f, ok := faultOf(err); ok {
+		return d.explain(f)
+	}
+	return err
+}
+
 // remedy returns the next step after damage to durable data.
 func (d *Directory) remedy() string {
 	id := d.Identity
 	switch {
 	case id.Size > 1:
-		return fmt.Sprintf("start member %d of group %d as always: it finds that, puts what is here into quarantine/ and gets everything from the others (docs/operations.md, A lost disk)",
+		return fmt.Sprintf("start member %d of group %d normally: it quarantines its data and recovers from the other members (docs/operations.md, A lost disk)",
 			id.Index, id.Group)
 	case id.Size == 1:
-		return "a single node refuses to start on this: put a backup of the whole directory back; diskvlog dump shows what can still be read"
+		return "a single node refuses to start with this damage: restore the whole directory from a backup; diskvlog dump shows the readable records"
 	}
-	return "a member of a group: start it as always, it gets everything from the others; a single node: put a backup of the whole directory back"
+	return "a member of a group: start it normally, and it recovers from the others; a single node: restore the whole directory from a backup"
 }
 
 // suspectRemedy returns the next step after a suspect end. An empty string means the same
@@ -94,7 +102,7 @@ func (d *Directory) suspectRemedy() string {
 	if id := d.Identity; id.Size != 1 || id.Service != paxos.ServicePlain {
 		return ""
 	}
-	return "a single node refuses to start on this: put a backup of the whole directory back, or accept the loss: diskvlog repair --accept-torn-tail " + d.Path
+	return "a single node refuses to start with this damage: restore the whole directory from a backup, or accept the loss: diskvlog repair --accept-torn-tail " + d.Path
 }
 
 const (
@@ -106,20 +114,12 @@ const (
 // hexView returns a hex dump of the bytes around an offset, with a mark at its line. For an
 // unreadable file it returns an empty string.
 func hexView(file string, offset int64) string {
-	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || offset < 0 {
-		return ""
-	}
-	f, err := os.Open(file)
+	at := max(offset, 0) / hexLine * hexLine
+	from := max(at-hexBefore*hexLine, 0)
+	b, err := readAt(file, from, at+hexAfter*hexLine-from)
 	if err != nil {
 		return ""
 	}
-	defer func() { _ = f.Close() }()
-	at := offset / hexLine * hexLine
-	from := max(at-hexBefore*hexLine, 0)
-	b := make([]byte, at+hexAfter*hexLine-from)
-	n, _ := f.ReadAt(b, from)
-	b = b[:n]
 	var out strings.Builder
 	for i := 0; i < len(b); i += hexLine {
 		line := b[i:min(i+hexLine, len(b))]
@@ -127,20 +127,10 @@ func hexView(file string, offset int64) string {
 		if from+int64(i) == at {
 			mark = '>'
 		}
-		fmt.Fprintf(&out, "%c %08x  %-47s  |%s|\n", mark, from+int64(i), fmt.Sprintf("% x", line), printable(line))
+		fmt.Fprintf(&out, "%c %08x%s", mark, from+int64(i), strings.TrimPrefix(hex.Dump(line), "00000000"))
 	}
 	if offset >= from+int64(len(b)) {
 		fmt.Fprintf(&out, "> %08x  (end of the file)\n", from+int64(len(b)))
 	}
 	return out.String()
-}
-
-func printable(b []byte) string {
-	out := make([]byte, len(b))
-	for i, c := range b {
-		if out[i] = '.'; c >= ' ' && c < 0x7f {
-			out[i] = c
-		}
-	}
-	return string(out)
 }

@@ -236,7 +236,7 @@ func start(tb testing.TB, dir string) Verdict {
 	case report.Torn:
 		return Torn
 	}
-	return Well
+	return OK
 }
 
 // machine adapts a store to the interface of a replica.
@@ -249,7 +249,7 @@ func verify(tb testing.TB, dir string) *Check {
 	tb.Helper()
 	c, err := Verify(dir, nil)
 	require.NoError(tb, err)
-	require.Equal(tb, c.Verdict == Well, c.Fault == nil)
+	require.Equal(tb, c.Verdict == OK, c.Fault == nil)
 	if c.Fault != nil {
 		require.NotEmpty(tb, c.Fault.Reason)
 		require.NotEmpty(tb, c.Fault.Remedy)

@@ -1,14 +1,13 @@
 package inspect
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"time"
 
 	"diskv/paxos"
-	"diskv/replica"
-	"diskv/wal"
 )
 
 // Info is the summary of a data directory.
@@ -70,7 +69,7 @@ type LogInfo struct {
 func (d *Directory) Info(progress Progress) (*Info, error) {
 	id := d.Identity
 	info := &Info{
-		Dir: d.Path, InUse: d.InUse(), Service: ServiceName(id.Service), Cluster: id.Cluster.String(), Group: uint64(id.Group),
+		Dir: d.Path, InUse: d.InUse(), Service: serviceNames[id.Service], Cluster: id.Cluster.String(), Group: uint64(id.Group),
 		Member: uint8(id.Index), Members: id.Size, Phase: id.Phase.String(),
 		Epoch: id.Life.Epoch, Nonce: hex64(id.Life.Nonce), Boot: id.Boot, BootID: hex64(id.BootID),
 	}
@@ -81,9 +80,6 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 	if info.Snapshots, info.Unfinished, err = d.snapshots(); err != nil {
 		return nil, err
 	}
-	if info.Snapshots == nil {
-		info.Snapshots = []Snapshot{}
-	}
 	for _, s := range info.Snapshots {
 		if s.Problem != "" && info.Problem == "" {
 			info.Problem = s.File + ": " + s.Problem
@@ -92,48 +88,36 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 	if _, err := os.Stat(d.walPath()); errors.Is(err, fs.ErrNotExist) {
 		return info, nil
 	}
-	log, err := infoOf(d.walPath(), info.LogBytes, progress)
-	info.Log = log
-	if n := len(info.Snapshots); n > 0 && log != nil {
-		log.Commit = max(log.Commit, info.Snapshots[n-1].Slot)
+	info.Log, err = infoOf(d.walPath(), progress)
+	if n := len(info.Snapshots); n > 0 {
+		info.Log.Commit = max(info.Log.Commit, info.Snapshots[n-1].Slot)
 	}
-	if err != nil {
-		if _, damaged := faultOf(err); !damaged && !isNoLog(err) {
-			return nil, err
-		}
-		if isNoLog(err) {
-			info.Log = nil
-		}
-		if !isNoLog(err) || id.HasLog() {
-			info.Problem = err.Error()
-		}
+	if _, damaged := faultOf(err); damaged || isNoLog(err) && id.HasLog() {
+		info.Problem = err.Error()
+	} else if err != nil && !isNoLog(err) {
+		return nil, err
+	}
+	if isNoLog(err) {
+		info.Log = nil
 	}
 	return info, nil
 }
 
 // infoOf summarises a log. With an error, the summary covers the records before the fault.
-func infoOf(dir string, total int64, progress Progress) (*LogInfo, error) {
+func infoOf(dir string, progress Progress) (*LogInfo, error) {
 	l := &LogInfo{Records: map[string]uint64{}}
 	var d describer
 	var promised paxos.Ballot
-	done := int64(0)
-	report, _, err := scanLog(dir, func(f frame) error {
-		done += f.size()
-		progress.tell(done, total)
+	report, _, err := scanLog(dir, progress, func(f frame) error {
 		rec := d.record(&f)
 		l.Records[rec.Kind]++
-		switch f.Type {
-		case wal.TypeHeader, wal.TypeState:
-			if h, err := paxos.DecodeHardState(f.Payload); err == nil {
-				l.State, l.Commit = rec.State, max(l.Commit, uint64(h.Commit))
-				promised = higher(promised, h.Promised)
-			}
-		case wal.TypeData:
-			if e, err := replica.ReadEntry(f.toReplica()); err == nil {
-				l.entry(&e, rec)
-				promised = higher(promised, e.Ballot) // accepting a value implies the promise
-			}
-		case wal.TypeMark:
+		if h := rec.content.state; h != nil {
+			l.State, l.Commit = rec.State, max(l.Commit, uint64(h.Commit))
+			promised = higher(promised, h.Promised)
+		}
+		if e := rec.content.entry; e != nil {
+			l.entry(rec)
+			promised = higher(promised, e.Ballot) // accepting a value implies the promise
 		}
 		return nil
 	})
@@ -149,13 +133,10 @@ func infoOf(dir string, total int64, progress Progress) (*LogInfo, error) {
 	return l, err
 }
 
-func (l *LogInfo) entry(e *replica.AcceptedEntry, rec *Record) {
-	slot := uint64(e.Slot)
-	if l.FirstSlot == 0 || slot < l.FirstSlot {
-		l.FirstSlot = slot
-	}
-	l.LastSlot = max(l.LastSlot, slot)
-	l.Commit = max(l.Commit, uint64(e.Commit))
+func (l *LogInfo) entry(rec *Record) {
+	l.FirstSlot = min(cmp.Or(l.FirstSlot, rec.Slot), rec.Slot)
+	l.LastSlot = max(l.LastSlot, rec.Slot)
+	l.Commit = max(l.Commit, rec.Commit)
 	l.Commands += uint64(len(rec.Commands))
 	if t := rec.Time; t != nil {
 		if l.FirstTime == nil || t.Before(*l.FirstTime) {

@@ -3,6 +3,7 @@ package inspect
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 func hex64(n uint64) string { return fmt.Sprintf("%016x", n) }
@@ -24,25 +25,15 @@ func (r *Record) Line(colour bool) string {
 		KindKey: p.green, KindSession: p.cyan, KindUnknown: p.red,
 	}[r.Kind]
 	var b strings.Builder
-	fmt.Fprintf(&b, "%8d %s%-8s%s", r.Index, tint, r.Kind, reset(tint, p))
+	fmt.Fprintf(&b, "%8d %s%-8s%s", r.Index, tint, r.Kind, p.off)
 	if r.Ballot != "" || r.Kind == KindUnknown {
 		fmt.Fprintf(&b, " %7s slot %-8d", r.Ballot, r.Slot)
 	}
-	for _, w := range r.words(&p) {
-		b.WriteByte(' ')
-		b.WriteString(w)
-	}
+	b.WriteString(" " + strings.Join(r.words(&p), " "))
 	if r.Problem != "" {
 		fmt.Fprintf(&b, " %sdoes not decode: %s%s", p.red, r.Problem, p.off)
 	}
 	return strings.TrimRight(b.String(), " ")
-}
-
-func reset(tint string, p palette) string {
-	if tint == "" {
-		return ""
-	}
-	return p.off
 }
 
 // words returns the content of a record, without the common start of every line.
@@ -70,7 +61,7 @@ func (r *Record) words(p *palette) []string {
 	case r.Level != "":
 		return []string{"feature level " + r.Level}
 	case r.Rejoin != nil:
-		return []string{fmt.Sprintf("member %d lives on as %s", r.Rejoin.Member, r.Rejoin.Life)}
+		return []string{fmt.Sprintf("member %d readmitted as incarnation %s", r.Rejoin.Member, r.Rejoin.Incarnation)}
 	}
 	if r.State != nil {
 		out = append(out, r.State.words()...)
@@ -98,19 +89,19 @@ func (s *State) words() []string {
 	if s.Recovering {
 		out = append(out, "RECOVERING")
 	}
-	return append(out, "lives "+strings.Join(s.Lives, " "))
+	return append(out, "incarnations "+strings.Join(s.Incarnations, " "))
 }
 
 func (i *Item) words() []string {
 	if i.Session != "" {
-		return []string{i.Session, fmt.Sprintf("number %d shard %d reply", i.Seq, i.Shard), i.Value.String()}
+		return []string{i.Session, fmt.Sprintf("seq %d shard %d reply", i.Seq, i.Shard), i.Value.String()}
 	}
-	out := []string{i.Key.String(), i.Value.String(), fmt.Sprintf("shard %d", i.Shard)}
+	out := []string{i.Key.String(), i.Value.String(), "type " + i.Type, fmt.Sprintf("shard %d", i.Shard)}
 	if i.Changed != 0 {
 		out = append(out, fmt.Sprintf("since slot %d", i.Changed))
 	}
 	if i.Expiry != 0 {
-		out = append(out, fmt.Sprintf("expires %s", msTime(i.Expiry).Format(timeLayout)))
+		out = append(out, fmt.Sprintf("expires %s", time.UnixMilli(i.Expiry).UTC().Format(timeLayout)))
 	}
 	return out
 }

@@ -48,12 +48,12 @@ func TestUnderLoad(t *testing.T) {
 	for snapshots := 0; snapshots < 20; {
 		for _, o := range g.Options {
 			check := verify(t, o.Dir)
-			require.Equal(t, Well, check.Verdict, "%v", check.Fault)
+			require.Equal(t, OK, check.Verdict, "%v", check.Fault)
 			require.True(t, check.InUse)
 			if check.SnapshotSlot > 0 {
 				snapshots++
 			}
-			r, err := check.dir.Replay(Moment{}, nil) // the directory may drop any fixed moment meanwhile
+			r, err := check.dir.Replay(Target{}, nil) // the directory may drop any fixed moment meanwhile
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, r.Slot, check.Commit)
 		}
@@ -67,7 +67,7 @@ func TestUnderLoad(t *testing.T) {
 	for i, o := range g.Options {
 		require.NoError(t, g.Halt(i))
 		check := verify(t, o.Dir)
-		require.Equal(t, Well, check.Verdict, "%v", check.Fault)
+		require.Equal(t, OK, check.Verdict, "%v", check.Fault)
 		require.False(t, check.InUse)
 		checks = append(checks, check)
 	}
@@ -98,13 +98,13 @@ func TestAfterALostDisk(t *testing.T) {
 		put()
 		for id := (replica.Identity{}); id.Phase != replica.PhaseMember || id.Life.Epoch != 1; {
 			check := verify(t, g.Options[lost].Dir)
-			require.Equal(t, Well, check.Verdict, "%v", check.Fault)
+			require.Equal(t, OK, check.Verdict, "%v", check.Fault)
 			id = check.dir.Identity
 		}
 		put()
 		for _, o := range g.Options {
 			check := verify(t, o.Dir)
-			require.Equal(t, Well, check.Verdict, "%v", check.Fault)
+			require.Equal(t, OK, check.Verdict, "%v", check.Fault)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -23,10 +24,29 @@ type frame struct {
 // Progress receives the number of bytes read so far and in total. It may be nil.
 type Progress func(done, total int64)
 
-func (p Progress) tell(done, total int64) {
+func (p Progress) report(done, total int64) {
 	if p != nil {
 		p(min(done, total), total)
 	}
+}
+
+// counter returns a function that adds bytes to the progress.
+func (p Progress) counter(total int64) func(bytes int) {
+	done := int64(0)
+	return func(bytes int) {
+		done += int64(bytes)
+		p.report(done, total)
+	}
+}
+
+// frameOverhead approximates the size of a frame without its payload.
+const frameOverhead = 48
+
+// segmentData is the name of the only file in the directory of a segment.
+const segmentData = "00000000000000000001"
+
+func segmentFile(log string, number uint64) string {
+	return filepath.Join(log, fmt.Sprintf("%020d", number), segmentData)
 }
 
 // A changing log may look damaged. scanLog therefore reads it up to rereads times more,
@@ -39,12 +59,14 @@ const (
 // scanLog reads the log in dir and visits each frame once. If a process is writing to the
 // log, scanLog reads a fault again after a pause. It reports only a fault that remains at
 // the same place. live reports whether the log changed meanwhile.
-func scanLog(dir string, visit func(frame) error) (report wal.Report, live bool, err error) {
+func scanLog(dir string, progress Progress, visit func(frame) error) (report wal.Report, live bool, err error) {
 	var segment uint64 // position of the last visited frame
 	offset := int64(-1)
 	before := fingerprint(dir)
+	total, _ := sizeOf(dir)
+	advance := progress.counter(total)
 	for try := 0; ; try++ {
-		var own error
+		var visitErr error
 		last := err
 		lastCut := report.Cut
 		report, err = wal.Scan(vfs.OS, dir, func(n uint64, r wal.Record, off int64) error {
@@ -52,15 +74,16 @@ func scanLog(dir string, visit func(frame) error) (report wal.Report, live bool,
 				return nil
 			}
 			segment, offset = n, off
-			own = visit(frame{Record: r, segment: n, offset: off})
-			return own
+			advance(len(r.Payload) + frameOverhead)
+			visitErr = visit(frame{Record: r, segment: n, offset: off})
+			return visitErr
 		})
-		if own != nil || err == nil && report.Cut == nil {
+		if visitErr != nil || err == nil && report.Cut == nil {
 			return report, live || fingerprint(dir) != before, err
 		}
 		again := err != nil && last != nil && err.Error() == last.Error() ||
 			err == nil && lastCut != nil && *report.Cut == *lastCut
-		now := settled(dir, before)
+		now := fingerprintAfterFault(dir, before)
 		if now == before || again || try == rereads {
 			return report, live || now != before, err
 		}
@@ -68,9 +91,9 @@ func scanLog(dir string, visit func(frame) error) (report wal.Report, live bool,
 	}
 }
 
-// settled returns the fingerprint of a log after a fault. It pauses first if a process may
+// fingerprintAfterFault returns the fingerprint of a log after a fault. It pauses first if a process may
 // be writing to the log.
-func settled(dir, before string) string {
+func fingerprintAfterFault(dir, before string) string {
 	if now := fingerprint(dir); now == before && !locked(filepath.Join(filepath.Dir(dir), "LOCK")) {
 		return now
 	}
@@ -87,7 +110,7 @@ func fingerprint(dir string) string {
 		return out
 	}
 	for _, e := range names[max(len(names)-3, 0):] {
-		info, err := os.Stat(filepath.Join(dir, e.Name(), "00000000000000000001"))
+		info, err := os.Stat(filepath.Join(dir, e.Name(), segmentData))
 		if err == nil {
 			out += fmt.Sprintf(" %s %d %d", e.Name(), info.Size(), info.ModTime().UnixNano())
 		}
@@ -110,8 +133,42 @@ func sizeOf(dir string) (bytes int64, files int) {
 	return bytes, files
 }
 
-// size returns the approximate size of a frame in its file.
-func (f *frame) size() int64 { return int64(len(f.Payload)) + 48 }
+// content is the decoded payload of a frame. A mark has none.
+type content struct {
+	state  *paxos.HardState       // of a header or a state
+	entry  *replica.AcceptedEntry // its kind selects one of the following fields
+	batch  replica.Batch
+	rejoin paxos.Rejoin
+	level  release.Level
+}
+
+// decode decodes a frame. If only the value of an entry is invalid, it returns the entry with
+// the error.
+func (f *frame) decode() (c content, err error) {
+	if f.Type == wal.TypeMark {
+		return c, nil
+	}
+	if f.Type != wal.TypeData {
+		h, err := paxos.DecodeHardState(f.Payload)
+		if err == nil {
+			c.state = &h
+		}
+		return c, err
+	}
+	e, err := replica.ReadEntry(f.toReplica())
+	if err != nil {
+		return c, err
+	}
+	switch c.entry = &e; e.Kind {
+	case paxos.KindBatch:
+		c.batch, err = replica.ReadBatch(e.Value)
+	case paxos.KindRejoin:
+		c.rejoin, err = paxos.DecodeRejoin(e.Value)
+	case paxos.KindLevel:
+		c.level, err = replica.ReadLevel(e.Value)
+	}
+	return c, err
+}
 
 // toReplica converts the frame to a record of the replica. A header becomes the state that
 // it repeats.
@@ -125,3 +182,6 @@ func (f *frame) toReplica() replica.Record {
 
 // isNoLog reports whether err means that a directory has no log.
 func isNoLog(err error) bool { return errors.Is(err, wal.ErrNoLog) }
+
+// errStopScan ends a scan early.
+var errStopScan = errors.New("scan stopped")

@@ -25,11 +25,10 @@ import (
 //
 // Invariants 4 and 5 are checked for the last recentSlots slots.
 type protocol struct {
-	first    bool // a header was read
+	started  bool // a header was read
 	last     paxos.Slot
 	commit   paxos.Slot
 	promised paxos.Ballot // the highest ballot in states and accepted entries so far
-	stated   paxos.Ballot // the highest ballot in states so far
 	epochs   [paxos.MaxReplicas]uint64
 	state    paxos.HardState // the newest state
 	recent   map[paxos.Slot]seenValue
@@ -57,55 +56,45 @@ func newProtocol(base paxos.Slot) *protocol {
 	return &protocol{last: base, commit: base, recent: make(map[paxos.Slot]seenValue)}
 }
 
-// take checks the next frame. It returns the violation as an error, with the affected slot.
-func (p *protocol) take(f *frame) (paxos.Slot, error) {
-	switch f.Type {
-	case wal.TypeMark:
-		return 0, nil
-	case wal.TypeHeader, wal.TypeState:
-		h, err := paxos.DecodeHardState(f.Payload)
-		if err != nil {
-			return 0, err
-		}
-		if f.Type == wal.TypeHeader && p.first {
-			return 0, nil // a copy of the state, which wal.Scan compares
-		}
-		p.first = true
-		return 0, p.takeState(h)
-	case wal.TypeData:
-		e, err := replica.ReadEntry(f.toReplica())
-		if err != nil {
-			return paxos.Slot(f.Tag), err
-		}
-		return e.Slot, p.takeEntry(&e)
+// take checks the next frame, and returns a violation as an error.
+func (p *protocol) take(f *frame) error {
+	switch c, err := f.decode(); {
+	case err != nil:
+		return err
+	case c.entry != nil:
+		return p.takeEntry(c.entry, c.rejoin)
+	case c.state == nil, f.Type == wal.TypeHeader && p.started: // wal.Scan compares later headers with the state
+		return nil
+	default:
+		p.started = true
+		return p.takeState(*c.state)
 	}
-	return 0, fmt.Errorf("a record of unknown type %d", f.Type)
 }
 
 func (p *protocol) takeState(h paxos.HardState) error {
-	if h.Promised.Less(p.stated) {
-		return fmt.Errorf("the promise goes back: a state with promise %v behind one with %v", h.Promised, p.stated)
+	if h.Promised.Less(p.state.Promised) {
+		return fmt.Errorf("the promise decreases: a state with promise %v follows one with %v", h.Promised, p.state.Promised)
 	}
 	if h.Promised.Less(p.promised) {
-		return fmt.Errorf("the promise goes back: a state with promise %v behind a value that was accepted under %v", h.Promised, p.promised)
+		return fmt.Errorf("the promise decreases: a state with promise %v follows a value accepted under %v", h.Promised, p.promised)
 	}
-	p.stated, p.promised, p.state = h.Promised, h.Promised, h
+	p.promised, p.state = h.Promised, h
 	for id, l := range h.Vector {
 		if l.Epoch < p.epochs[id] {
-			return fmt.Errorf("the epoch of member %d goes back from %d to %d", id, p.epochs[id], l.Epoch)
+			return fmt.Errorf("the epoch of member %d decreases from %d to %d", id, p.epochs[id], l.Epoch)
 		}
 		p.epochs[id] = l.Epoch
 	}
 	return p.takeCommit(h.Commit)
 }
 
-func (p *protocol) takeEntry(e *replica.AcceptedEntry) error {
+func (p *protocol) takeEntry(e *replica.AcceptedEntry, j paxos.Rejoin) error {
 	if e.Ballot.Less(p.promised) {
 		return fmt.Errorf("a value was accepted under ballot %v, below the promise of %v", e.Ballot, p.promised)
 	}
 	p.promised = e.Ballot
 	if e.Slot > p.last+1 {
-		return fmt.Errorf("slots %d to %d are missing in front of it: neither the log nor a snapshot has them", p.last+1, e.Slot-1)
+		return fmt.Errorf("slots %d to %d are missing before this record: neither the log nor a snapshot has them", p.last+1, e.Slot-1)
 	}
 	v := seenValue{ballot: e.Ballot, digest: digestOf(&e.Entry)}
 	if old, ok := p.recent[e.Slot]; ok && old.digest != v.digest {
@@ -119,32 +108,16 @@ func (p *protocol) takeEntry(e *replica.AcceptedEntry) error {
 	p.recent[e.Slot] = v
 	p.last = max(p.last, e.Slot)
 	delete(p.recent, p.last-min(p.last, recentSlots))
-	switch e.Kind {
-	case paxos.KindRejoin:
-		j, err := paxos.DecodeRejoin(e.Value)
-		if err != nil {
-			return err
-		}
-		if e.Slot > p.commit {
-			p.epochs[j.Replica] = max(p.epochs[j.Replica], j.Life.Epoch)
-			p.rejoins = append(p.rejoins, rejoinAt{slot: e.Slot, Rejoin: j})
-		}
-	case paxos.KindBatch:
-		if _, err := replica.ReadBatch(e.Value); err != nil {
-			return err
-		}
-	case paxos.KindLevel:
-		if _, err := replica.ReadLevel(e.Value); err != nil {
-			return err
-		}
-	case paxos.KindNoop:
+	if e.Kind == paxos.KindRejoin && e.Slot > p.commit {
+		p.epochs[j.Replica] = max(p.epochs[j.Replica], j.Life.Epoch)
+		p.rejoins = append(p.rejoins, rejoinAt{slot: e.Slot, Rejoin: j})
 	}
 	return p.takeCommit(e.Commit)
 }
 
 func (p *protocol) takeCommit(s paxos.Slot) error {
 	if s > p.last {
-		return fmt.Errorf("a commit index of %d, though the log goes up to slot %d only", s, p.last)
+		return fmt.Errorf("commit index %d is beyond the last slot, %d", s, p.last)
 	}
 	p.commit = max(p.commit, s)
 	return nil
@@ -166,6 +139,5 @@ func digestOf(e *paxos.Entry) [16]byte {
 	h := sha256.New()
 	h.Write([]byte{byte(e.Kind)})
 	h.Write(e.Value)
-	var sum [sha256.Size]byte
-	return [16]byte(h.Sum(sum[:0])[:16])
+	return [16]byte(h.Sum(nil))
 }

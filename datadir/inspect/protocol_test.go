@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -34,16 +35,16 @@ func TestWhatALogMustNotHold(t *testing.T) {
 	}{
 		"an accept below a promise":     {[]wal.Record{state(two, 0), set(1, one, 0, "k", "v")}, 1, "accepted under ballot 1.0, below the promise of 2.1"},
 		"an accept below an accept":     {[]wal.Record{state(one, 0), set(1, two, 0, "k", "v"), set(2, one, 0, "k", "v")}, 2, "accepted under ballot 1.0, below"},
-		"a promise that goes back":      {[]wal.Record{state(two, 0), state(one, 0)}, 0, "the promise goes back"},
-		"a promise below an accept":     {[]wal.Record{state(one, 0), set(1, two, 0, "k", "v"), state(one, 0)}, 0, "behind a value that was accepted under 2.1"},
+		"a promise that goes back":      {[]wal.Record{state(two, 0), state(one, 0)}, 0, "the promise decreases"},
+		"a promise below an accept":     {[]wal.Record{state(one, 0), set(1, two, 0, "k", "v"), state(one, 0)}, 0, "follows a value accepted under 2.1"},
 		"a hole":                        {[]wal.Record{state(one, 0), set(1, one, 0, "k", "v"), set(3, one, 0, "k", "v")}, 3, "slots 2 to 2 are missing"},
 		"a log that begins late":        {[]wal.Record{state(one, 0), set(5, one, 0, "k", "v")}, 5, "slots 1 to 4 are missing"},
-		"a commit index above the log":  {[]wal.Record{state(one, 0), set(1, one, 2, "k", "v")}, 1, "a commit index of 2"},
-		"a commit index of a state":     {[]wal.Record{state(one, 1)}, 0, "a commit index of 1"},
+		"a commit index above the log":  {[]wal.Record{state(one, 0), set(1, one, 2, "k", "v")}, 1, "commit index 2 is beyond"},
+		"a commit index of a state":     {[]wal.Record{state(one, 1)}, 0, "commit index 1 is beyond"},
 		"a chosen slot that changes":    {[]wal.Record{state(one, 0), set(1, one, 0, "k", "v"), set(2, one, 1, "k", "v"), set(1, two, 1, "k", "w")}, 1, "the slot was chosen with one value"},
 		"two values of a ballot":        {[]wal.Record{state(one, 0), set(1, one, 0, "k", "v"), set(1, one, 0, "k", "w")}, 1, "ballot 1.0 has two values"},
-		"an epoch that goes back":       {[]wal.Record{stateOfVector(one, 0, later), state(one, 0)}, 0, "the epoch of member 2 goes back from 1 to 0"},
-		"an epoch below a rejoin":       {[]wal.Record{state(one, 0), rejoin(1, one, 0, 2, later[2]), state(one, 0)}, 0, "the epoch of member 2 goes back"},
+		"an epoch that goes back":       {[]wal.Record{stateOfVector(one, 0, later), state(one, 0)}, 0, "the epoch of member 2 decreases from 1 to 0"},
+		"an epoch below a rejoin":       {[]wal.Record{state(one, 0), rejoin(1, one, 0, 2, later[2]), state(one, 0)}, 0, "the epoch of member 2 decreases"},
 		"a state that does not decode":  {[]wal.Record{{Type: wal.TypeState, Payload: []byte("\x01state")}}, 0, "hard state"},
 		"an entry under another slot":   {[]wal.Record{{Type: wal.TypeData, Tag: 2, Payload: set(1, one, 0, "k", "v").Payload}}, 2, "filed under slot 2"},
 		"a batch that does not decode":  {[]wal.Record{state(one, 0), entry(1, one, 0, paxos.KindBatch, []byte("\x01batch"))}, 1, "batch"},
@@ -78,7 +79,7 @@ func TestWhatALogMayHold(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			dir := makeDir(t, identity(0), 0, log)
-			require.Equal(t, Well, agree(t, dir, what))
+			require.Equal(t, OK, agree(t, dir, what))
 		})
 	}
 }
@@ -91,21 +92,21 @@ func TestSnapshotAndLogThatDoNotFit(t *testing.T) {
 	addSnapshot(t, dir, 3, h)
 	c := verify(t, dir)
 	require.Equal(t, Damaged, c.Verdict)
-	require.Contains(t, c.Fault.Reason, "slots 4 to 4 are missing in front of it")
+	require.Contains(t, c.Fault.Reason, "slots 4 to 4 are missing before this record")
 	addSnapshot(t, dir, 4, h)
-	require.Equal(t, Well, agree(t, dir, "it goes on from the snapshot"))
+	require.Equal(t, OK, agree(t, dir, "it goes on from the snapshot"))
 	c = verify(t, dir)
 	require.Equal(t, 2, c.Snapshots)
 	require.Equal(t, uint64(4), c.SnapshotSlot)
 	require.Equal(t, uint64(6), c.LastSlot)
 	require.Equal(t, uint64(5), c.Commit)
 	addSnapshot(t, dir, 9, h)
-	require.Equal(t, Well, agree(t, dir, "a snapshot that was installed"))
+	require.Equal(t, OK, agree(t, dir, "a snapshot that was installed"))
 
 	id := identity(0)
 	id.Cluster++
 	write(t, dir, "IDENTITY", string(replica.AppendIdentity(nil, id)))
-	require.Contains(t, verify(t, dir).Fault.Reason, "the snapshot is of group 1 of cluster")
+	require.Contains(t, verify(t, dir).Fault.Reason, "the snapshot belongs to group 1 of cluster")
 }
 
 func TestIdentityAndLogThatDoNotFit(t *testing.T) {
@@ -117,9 +118,9 @@ func TestIdentityAndLogThatDoNotFit(t *testing.T) {
 	c := verify(t, dir)
 	require.Equal(t, Damaged, c.Verdict)
 	require.Contains(t, c.Fault.Reason, "is an old copy")
-	require.Equal(t, Well, verify(t, makeDir(t, identity(1), 0, log)).Verdict, "the others know it")
+	require.Equal(t, OK, verify(t, makeDir(t, identity(1), 0, log)).Verdict, "the others know it")
 	dir = makeDir(t, identity(0), 0, []wal.Record{state(b, 0), rejoin(1, b, 0, 0, later[0]), stateOfVector(b, 0, later)})
-	require.Equal(t, Well, verify(t, dir).Verdict, "nobody knows whether it is chosen")
+	require.Equal(t, OK, verify(t, dir).Verdict, "nobody knows whether it is chosen")
 	require.NotEmpty(t, verify(t, dir).Notes)
 
 	id := identity(0)
@@ -131,7 +132,7 @@ func TestIdentityAndLogThatDoNotFit(t *testing.T) {
 	id.LogID, id.Cluster, id.Phase = 0, 0, replica.PhaseForming
 	write(t, dir, "IDENTITY", string(replica.AppendIdentity(nil, id)))
 	c = verify(t, dir)
-	require.Equal(t, Well, c.Verdict)
+	require.Equal(t, OK, c.Verdict)
 	require.Contains(t, c.Notes[0], "no log")
 	write(t, dir, "PEERS", "not PEERS")
 	require.Contains(t, verify(t, dir).Notes[0], "checksum")
@@ -150,7 +151,7 @@ func TestCompareMembers(t *testing.T) {
 		var out []*Check
 		for _, d := range dirs {
 			c := verify(t, d)
-			require.Equal(t, Well, c.Verdict)
+			require.Equal(t, OK, c.Verdict)
 			out = append(out, c)
 		}
 		return out
@@ -167,21 +168,24 @@ func TestCompareMembers(t *testing.T) {
 		require.NoError(t, err)
 		require.NotNil(t, fault)
 		require.Equal(t, uint64(3), fault.Slot)
-		require.Contains(t, fault.Reason, "members 2 and 0 know the slot as chosen with different values")
+		require.Contains(t, fault.Reason, "members 2 and 0 have different chosen values")
 		require.Contains(t, fault.Hex, ">")
 	}
 	fault, _, err := Compare(checks(zero, makeDir(t, identity(0), 0, log("a")...)), nil)
 	require.NoError(t, err)
-	require.Contains(t, fault.Reason, "both are of member 0")
+	require.Contains(t, fault.Reason, "both directories belong to member 0")
 	id := identity(1)
 	id.Group = 2
 	fault, _, err = Compare(checks(zero, makeDir(t, id, 0, log("a")...)), nil)
 	require.NoError(t, err)
-	require.Contains(t, fault.Reason, "they are of group 1")
+	require.Contains(t, fault.Reason, "the directories belong to group 1")
 	fault, shared, err := Compare(checks(zero, makeDir(t, identity(1), 0)), nil)
 	require.NoError(t, err)
 	require.Nil(t, fault)
 	require.Zero(t, shared)
+	fault, _, err = Compare(checks(zero, makeDir(t, identity(1), 0), other), nil)
+	require.NoError(t, err)
+	require.NotNil(t, fault, "an empty log must not hide a conflict between the others")
 }
 
 func TestDump(t *testing.T) {
@@ -202,12 +206,12 @@ func TestDump(t *testing.T) {
 	})
 	all := Filter{ValueBytes: 12, Kinds: []string{KindHeader, KindState, KindBatch, KindNoop, KindRejoin}}
 	require.Equal(t, []string{
-		"0 header segment 1 promised 0.0 commit 0 lives 0/0000000000000064 0/0000000000000065 0/0000000000000066",
-		"1 state promised 1.0 commit 0 lives 0/0000000000000064 0/0000000000000065 0/0000000000000066",
+		"0 header segment 1 promised 0.0 commit 0 incarnations 0/0000000000000064 0/0000000000000065 0/0000000000000066",
+		"1 state promised 1.0 commit 0 incarnations 0/0000000000000064 0/0000000000000065 0/0000000000000066",
 		`2 batch 1.0 slot 1 1970-01-01T00:00:01.000Z SET greeting "a rather lon"...(31 bytes)`,
 		`3 batch 1.0 slot 2 1970-01-01T00:00:09.000Z APPEND log "hello \x00" [` + session.String() + ` #4] | INCR n`,
 		"4 noop 1.0 slot 3",
-		"5 rejoin 1.0 slot 4 member 2 lives on as 1/00000000000001f4",
+		"5 rejoin 1.0 slot 4 member 2 readmitted as incarnation 1/00000000000001f4",
 		"6 batch 1.0 slot 5 1970-01-01T00:00:09.000Z ? (1 bytes do not decode: decode command: offset 1: unknown version)",
 		`7 batch 1.0 slot 6 1970-01-01T00:00:09.000Z DISKV.EXEC if unchanged: {k}1 since 0-7, {k}2 since 0-9 { SET {k}1 "a rather lon"...(19 bytes); DBSIZE }`,
 	}, lines(t, dir, all))
@@ -222,8 +226,8 @@ func TestDump(t *testing.T) {
 	require.Len(t, with(func(f *Filter) { f.Session = session }), 1)
 	require.Contains(t, with(func(f *Filter) { f.Key = []byte("{k}2") })[0], "DISKV.EXEC")
 	require.Empty(t, with(func(f *Filter) { f.Session, f.Key = session, []byte("n") }))
-	require.Contains(t, with(func(f *Filter) { f.Until = msTime(2000); f.Kinds = []string{KindBatch} })[0], "slot 1")
-	require.NotContains(t, with(func(f *Filter) { f.Since = msTime(2000) })[0], "slot 1 ")
+	require.Contains(t, with(func(f *Filter) { f.Until = time.UnixMilli(2000); f.Kinds = []string{KindBatch} })[0], "slot 1")
+	require.NotContains(t, with(func(f *Filter) { f.Since = time.UnixMilli(2000) })[0], "slot 1 ")
 	for _, path := range []string{dir + "/wal", dir + "/" + seg1, dir + "/wal/00000000000000000001"} {
 		require.Equal(t, lines(t, dir, all), lines(t, path, all), path)
 	}
@@ -236,8 +240,8 @@ func TestDump(t *testing.T) {
 	require.Len(t, lines(t, path, Filter{Key: []byte("key"), ValueBytes: -1}), 1)
 	require.Empty(t, lines(t, path, Filter{Key: []byte("other")}))
 
-	require.ErrorContains(t, Dump(t.TempDir(), Filter{}, nil, nil), "none of diskv's directories")
-	require.ErrorContains(t, Dump(dir+"/IDENTITY", Filter{}, nil, nil), "neither a snapshot nor a segment")
+	require.ErrorContains(t, Dump(t.TempDir(), Filter{}, nil, nil), "not a diskv directory")
+	require.ErrorContains(t, Dump(dir+"/IDENTITY", Filter{}, nil, nil), "neither a snapshot nor a log segment")
 }
 
 func TestLogOfAnotherReleaseIsNoDamage(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 
 	"diskv/kv"
 	"diskv/paxos"
-	"diskv/replica"
 	"diskv/wal"
 )
 
@@ -59,22 +58,23 @@ type Record struct {
 	// Problem is the decoding error, if any.
 	Problem string `json:"problem,omitempty"`
 
+	content content      // of a log record
 	key     []byte       // the key of a snapshot record
 	session kv.SessionID // the session of a snapshot record
 }
 
 // State describes the hard state of a replica.
 type State struct {
-	Promised   string   `json:"promised"`
-	Commit     uint64   `json:"commit"`
-	Recovering bool     `json:"recovering,omitempty"`
-	Lives      []string `json:"lives"` // incarnation of each member's disk: epoch/nonce
+	Promised     string   `json:"promised"`
+	Commit       uint64   `json:"commit"`
+	Recovering   bool     `json:"recovering,omitempty"`
+	Incarnations []string `json:"incarnations"` // incarnation of each member's disk: epoch/nonce
 }
 
 // Rejoin describes the readmission of a member with a new incarnation of its disk.
 type Rejoin struct {
-	Member uint8  `json:"member"`
-	Life   string `json:"life"` // epoch/nonce
+	Member      uint8  `json:"member"`
+	Incarnation string `json:"incarnation"` // epoch/nonce
 }
 
 // Item describes a key or a session in a snapshot.
@@ -96,82 +96,46 @@ type describer struct {
 
 // record describes a frame of the log.
 func (d *describer) record(f *frame) *Record {
-	rec := &Record{Segment: f.segment, Offset: f.offset, Index: f.Index, Bytes: len(f.Payload)}
-	switch f.Type {
-	case wal.TypeMark:
-		rec.Kind = KindMark
-	case wal.TypeHeader, wal.TypeState:
-		rec.Kind = KindState
-		if f.Type == wal.TypeHeader {
-			rec.Kind = KindHeader
-		}
-		h, err := paxos.DecodeHardState(f.Payload)
-		if err != nil {
-			return rec.fail(err)
-		}
-		rec.State = stateOf(h)
-	case wal.TypeData:
+	c, err := f.decode()
+	rec := &Record{Segment: f.segment, Offset: f.offset, Index: f.Index, Bytes: len(f.Payload), content: c}
+	if f.Type == wal.TypeData {
 		rec.Slot = f.Tag
-		e, err := replica.ReadEntry(f.toReplica())
-		if err != nil {
-			return rec.fail(err)
+	}
+	if c.entry != nil {
+		rec.Ballot, rec.Commit = c.entry.Ballot.String(), uint64(c.entry.Commit)
+	}
+	switch {
+	case err != nil:
+		rec.Kind, rec.Problem = KindUnknown, err.Error()
+	case f.Type == wal.TypeMark:
+		rec.Kind = KindMark
+	case f.Type == wal.TypeHeader:
+		rec.Kind, rec.State = KindHeader, stateOf(*c.state)
+	case c.state != nil:
+		rec.Kind, rec.State = KindState, stateOf(*c.state)
+	case c.entry.Kind == paxos.KindRejoin:
+		rec.Kind, rec.Rejoin = KindRejoin, &Rejoin{Member: uint8(c.rejoin.Replica), Incarnation: c.rejoin.Life.String()}
+	case c.entry.Kind == paxos.KindLevel:
+		rec.Kind, rec.Level = KindLevel, c.level.String()
+	case c.entry.Kind == paxos.KindBatch:
+		rec.Kind, rec.Time, rec.Origin = KindBatch, new(time.Unix(0, c.batch.WallTime()).UTC()), c.batch.Origin.String()
+		for _, encoded := range c.batch.Commands {
+			rec.Commands = append(rec.Commands, d.command(encoded))
 		}
-		d.entry(rec, e)
+	default:
+		rec.Kind = KindNoop
 	}
 	return rec
 }
 
-func (r *Record) fail(err error) *Record {
-	if r.Kind == "" || r.Kind == KindState || r.Kind == KindBatch || r.Kind == KindRejoin {
-		r.Kind = KindUnknown
-	}
-	r.Problem = err.Error()
-	return r
-}
-
-func (d *describer) entry(rec *Record, e replica.AcceptedEntry) {
-	rec.Ballot, rec.Commit = e.Ballot.String(), uint64(e.Commit)
-	switch e.Kind {
-	case paxos.KindNoop:
-		rec.Kind = KindNoop
-	case paxos.KindRejoin:
-		rec.Kind = KindRejoin
-		j, err := paxos.DecodeRejoin(e.Value)
-		if err != nil {
-			rec.fail(err)
-			return
-		}
-		rec.Rejoin = &Rejoin{Member: uint8(j.Replica), Life: j.Life.String()}
-	case paxos.KindLevel:
-		l, err := replica.ReadLevel(e.Value)
-		if err != nil {
-			rec.fail(err)
-			return
-		}
-		rec.Kind, rec.Level = KindLevel, l.String()
-	case paxos.KindBatch:
-		rec.Kind = KindBatch
-		b, err := replica.ReadBatch(e.Value)
-		if err != nil {
-			rec.fail(err)
-			return
-		}
-		t := time.Unix(0, b.WallTime()).UTC()
-		rec.Time, rec.Origin = &t, b.Origin.String()
-		for _, c := range b.Commands {
-			rec.Commands = append(rec.Commands, d.command(c))
-		}
-	}
-}
-
 func stateOf(h paxos.HardState) *State {
-	s := &State{Promised: h.Promised.String(), Commit: uint64(h.Commit), Recovering: h.Recovering, Lives: []string{}}
+	s := &State{Promised: h.Promised.String(), Commit: uint64(h.Commit), Recovering: h.Recovering, Incarnations: []string{}}
 	n := len(h.Vector)
 	for n > 0 && h.Vector[n-1] == (paxos.Life{}) {
 		n--
 	}
 	for _, l := range h.Vector[:n] {
-		s.Lives = append(s.Lives, l.String())
+		s.Incarnations = append(s.Incarnations, l.String())
 	}
 	return s
 }

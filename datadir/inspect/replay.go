@@ -9,18 +9,16 @@ import (
 	"slices"
 	"time"
 
+	"diskv/datadir"
 	"diskv/internal/release"
-	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/shard"
-	"diskv/shard/master"
 	"diskv/snapshot"
 	"diskv/wal"
 )
 
-// Moment is a point in the history of a group.
-type Moment struct {
+// Target is a point in the history of a group.
+type Target struct {
 	// Slot is the last slot to apply. 0 selects the moment by Time.
 	Slot uint64
 	// Time excludes all batches that a leader proposed later. If Slot and Time are zero,
@@ -33,8 +31,8 @@ type Moment struct {
 	Snapshots []string
 }
 
-// Reached is the state of a group at a moment.
-type Reached struct {
+// Replayed is the state of a group at a moment.
+type Replayed struct {
 	Slot uint64    `json:"slot"`
 	Time time.Time `json:"time"` // date of the slot
 	// Base is the snapshot from which Replay started, and BaseSlot its slot. They are empty
@@ -54,16 +52,16 @@ type Reached struct {
 	id    replica.Identity
 	state paxos.HardState
 	level release.Level
-	image imageOf
+	image stateImage
 	// logTime is that of the slot, in ns.
 	logTime int64
 }
 
 // wallOffset is wall time minus log time, in ns.
-func (r *Reached) wallOffset() int64 { return r.Time.UnixNano() - r.logTime }
+func (r *Replayed) wallOffset() int64 { return r.Time.UnixNano() - r.logTime }
 
-// imageOf is the state of a service.
-type imageOf interface {
+// stateImage is the state of a service.
+type stateImage interface {
 	Records(add func([]byte) error) error
 	Config() uint64
 }
@@ -72,7 +70,7 @@ type imageOf interface {
 // applies the log with the code of a replica. It needs memory for all the data.
 //
 // If the directory does not cover the moment, the error describes the covered range.
-func (d *Directory) Replay(to Moment, progress Progress) (*Reached, error) {
+func (d *Directory) Replay(to Target, progress Progress) (*Replayed, error) {
 	if !d.Identity.HasLog() {
 		return nil, fmt.Errorf("%s has no log: its member has not formed a group, or has just lost its disk", d.Path)
 	}
@@ -80,16 +78,13 @@ func (d *Directory) Replay(to Moment, progress Progress) (*Reached, error) {
 		before := fingerprint(d.walPath())
 		r, err := d.replayOnce(to, progress)
 		// diskvd may have dropped segments or snapshots meanwhile.
-		if err == nil || try == rereads || settled(d.walPath(), before) == before {
-			if f, ok := faultOf(err); ok {
-				return nil, d.explain(f)
-			}
-			return r, err
+		if err == nil || try == rereads || fingerprintAfterFault(d.walPath(), before) == before {
+			return r, d.explainError(err)
 		}
 	}
 }
 
-func (d *Directory) replayOnce(to Moment, progress Progress) (*Reached, error) {
+func (d *Directory) replayOnce(to Target, progress Progress) (*Replayed, error) {
 	bases, first, err := d.bases(to) // first: the reason against the newest snapshot
 	if err != nil {
 		return nil, err
@@ -99,9 +94,7 @@ func (d *Directory) replayOnce(to Moment, progress Progress) (*Reached, error) {
 		if err == nil {
 			return r, nil
 		}
-		if first == nil {
-			first = err
-		}
+		first = cmp.Or(first, err)
 		if !errors.Is(err, errGap) && !errors.Is(err, errNoBase) {
 			break
 		}
@@ -112,13 +105,13 @@ func (d *Directory) replayOnce(to Moment, progress Progress) (*Reached, error) {
 // errGap reports a gap between a snapshot and the log. errNoBase reports an unreadable
 // snapshot.
 var (
-	errGap    = errors.New("the log does not go on from there")
+	errGap    = errors.New("the log does not continue the snapshot")
 	errNoBase = errors.New("the snapshot cannot be used")
 )
 
 // bases returns the snapshots up to a moment, newest first, and finally an empty Info for a
 // start without a snapshot. broken is the error of an unreadable snapshot.
-func (d *Directory) bases(to Moment) (all []snapshot.Info, broken, err error) {
+func (d *Directory) bases(to Target) (all []snapshot.Info, broken, err error) {
 	slots, err := snapshot.List(d.snapshotPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
@@ -141,12 +134,10 @@ func (d *Directory) bases(to Moment) (all []snapshot.Info, broken, err error) {
 		}
 		info := r.Info()
 		_ = r.Close()
-		h, id := info.Header, d.Identity
-		switch {
-		case h.Cluster != uint64(id.Cluster) || h.Group != uint64(id.Group):
-			return nil, nil, &Fault{File: file, Other: d.file("IDENTITY"), Remedy: "give a snapshot of the same group", Reason: fmt.Sprintf(
-				"the snapshot is of group %d of cluster %v, the directory of group %d of cluster %v", h.Group, paxos.ClusterID(h.Cluster), id.Group, id.Cluster)}
-		case !to.behind(h.Slot, h.LogTime+h.WallOffset):
+		if err := d.checkHeader(info); err != nil {
+			return nil, nil, err
+		}
+		if h := info.Header; !to.excludes(h.Slot, h.LogTime+h.WallOffset) {
 			all = append(all, info)
 		}
 	}
@@ -155,40 +146,30 @@ func (d *Directory) bases(to Moment) (all []snapshot.Info, broken, err error) {
 }
 
 // end reports whether the moment includes everything readable.
-func (m *Moment) end() bool { return m.Slot == 0 && m.Time.IsZero() }
+func (m *Target) end() bool { return m.Slot == 0 && m.Time.IsZero() }
 
-// behind reports whether a slot with the given date, in ns, is after the moment.
-func (m *Moment) behind(slot uint64, date int64) bool {
-	if m.end() {
-		return false
-	}
+// excludes reports whether a slot with the given date, in ns, is after the moment.
+func (m *Target) excludes(slot uint64, date int64) bool {
+
 	if m.Slot != 0 {
 		return slot > m.Slot
 	}
-	return date > m.Time.UnixNano()
+	return !m.end() && date > m.Time.UnixNano()
 }
 
 // replayFrom replays the log on a snapshot, or on an empty state.
-func (d *Directory) replayFrom(base snapshot.Info, to Moment, progress Progress) (*Reached, error) {
+func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress) (*Replayed, error) {
 	id := d.Identity
 	id.Phase = replica.PhaseMember // a recovering member holds the same history
-	total := d.LogBytes() + int64(base.RawBytes)
-	machine, err := d.restore(base, func(done, _ int64) { progress.tell(done, total) })
-	if errors.Is(err, kv.ErrRecord) || errors.Is(err, master.ErrRecord) {
-		err = &Fault{File: base.Path, Reason: err.Error()}
-	}
+	machine, err := d.restore(base, progress)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", base.Path, errNoBase, err)
 	}
-	m := &stopping{StateMachine: machine, to: to, slot: base.Header.Slot, logTime: base.Header.LogTime, wallOffset: base.Header.WallOffset, nextOffset: base.Header.WallOffset}
+	m := &boundedMachine{StateMachine: machine, to: to, slot: base.Header.Slot, logTime: base.Header.LogTime, wallOffset: base.Header.WallOffset, nextOffset: base.Header.WallOffset}
 	cfg := replica.Config{Identity: id, Machine: m, Rand: rand.New(rand.NewPCG(0, 0))}
-	r := &Reached{id: d.Identity, Base: base.Path, BaseSlot: base.Header.Slot}
+	r := &Replayed{id: d.Identity, Base: base.Path, BaseSlot: base.Header.Slot}
 	if base.Header.Slot > 0 {
-		if r.state, err = paxos.DecodeHardState(base.Header.State); errors.Is(err, release.ErrOther) {
-			return nil, fmt.Errorf("%s: %w", base.Path, err)
-		} else if err != nil {
-			return nil, &Fault{File: base.Path, Reason: err.Error()}
-		}
+		r.state, _ = paxos.DecodeHardState(base.Header.State) // bases has checked it
 		cfg.Snapshot = replica.SnapshotInfo{Slot: paxos.Slot(base.Header.Slot), Digest: base.Digest, Size: base.Size}
 		cfg.Header = replica.SnapshotHeader{Slot: paxos.Slot(base.Header.Slot), LogTime: base.Header.LogTime, WallOffset: base.Header.WallOffset, State: base.Header.State, Level: release.Level(base.Header.Level), Digest: base.Header.StateDigest}
 	}
@@ -196,15 +177,12 @@ func (d *Directory) replayFrom(base snapshot.Info, to Moment, progress Progress)
 	if err != nil {
 		return nil, err
 	}
-	done := int64(base.RawBytes)
-	report, _, err := scanLog(d.walPath(), func(f frame) error {
-		done += f.size()
-		progress.tell(done, total)
+	report, _, err := scanLog(d.walPath(), progress, func(f frame) error {
 		if f.Type == wal.TypeMark {
 			return nil
 		}
 		if m.done() {
-			return errEnough
+			return errStopScan
 		}
 		if f.Type != wal.TypeData {
 			if h, err := paxos.DecodeHardState(f.Payload); err == nil {
@@ -218,11 +196,11 @@ func (d *Directory) replayFrom(base snapshot.Info, to Moment, progress Progress)
 		}
 		return nil
 	})
-	if errors.Is(err, errEnough) {
+	if errors.Is(err, errStopScan) {
 		err = nil
 	}
 	if err == nil && report.Suspect {
-		r.Notes = append(r.Notes, "the end of the log is suspect: what was acknowledged last may be missing")
+		r.Notes = append(r.Notes, "the end of the log is suspect: the last acknowledged writes may be missing")
 	}
 	if !m.done() && (to.Accepted || id.Size == 1) && !errors.Is(err, errGap) {
 		decided := rep.Status().Applied
@@ -234,7 +212,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Moment, progress Progress)
 		}
 	}
 	if last := uint64(rep.Status().Last); err == nil && to.end() && last > m.slot && m.slot > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, and does not know that those behind slot %d are chosen: --accepted applies them, too", last, m.slot))
+		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, but those after slot %d are not known to be chosen: --accepted applies them too", last, m.slot))
 	}
 	if f, damaged := faultOf(err); damaged && to.end() && m.slot > 0 {
 		r.Damage, err = d.explain(f), nil
@@ -248,24 +226,24 @@ func (d *Directory) replayFrom(base snapshot.Info, to Moment, progress Progress)
 }
 
 // outside returns the reason why Replay did not reach a moment.
-func (d *Directory) outside(m *stopping, st replica.Status, to Moment, err error) error {
+func (d *Directory) outside(m *boundedMachine, st replica.Status, to Target, err error) error {
 	if err == nil {
 		what, more := fmt.Sprintf("slot %d", to.Slot), ""
 		if to.end() {
-			return fmt.Errorf("%s holds nothing that is known as chosen", d.Path)
+			return fmt.Errorf("%s has no slots that are known to be chosen", d.Path)
 		} else if to.Slot == 0 {
 			what = to.Time.UTC().Format(timeLayout)
 		} else if last := uint64(st.Last); last > m.slot {
-			more = fmt.Sprintf("; up to slot %d the member holds what it does not know as chosen (--accepted)", last)
+			more = fmt.Sprintf("; slots up to %d are accepted but not known to be chosen (--accepted)", last)
 		}
-		return fmt.Errorf("%s: %s is not in it: %s%s", d.Path, what, d.covers(m.slot), more)
+		return fmt.Errorf("%s: %s is out of range: %s%s", d.Path, what, d.covers(m.slot), more)
 	}
 	if f, ok := faultOf(err); ok {
-		f.Remedy = fmt.Sprintf("up to slot %d the state can be had", m.slot)
+		f.Remedy = fmt.Sprintf("replay works up to slot %d", m.slot)
 		return f
 	}
 	if errors.Is(err, errGap) {
-		return fmt.Errorf("%s: that moment is not in it: %s (%w)", d.Path, d.covers(0), err)
+		return fmt.Errorf("%s: the target is out of range: %s (%w)", d.Path, d.covers(0), err)
 	}
 	return err
 }
@@ -275,7 +253,7 @@ func (d *Directory) outside(m *stopping, st replica.Status, to Moment, err error
 func (d *Directory) covers(upTo uint64) string {
 	info, err := d.Info(nil)
 	if err != nil || info.Log == nil {
-		return "nothing can be said of what it covers"
+		return "its range is unknown"
 	}
 	upTo = max(upTo, info.Log.Commit)
 	from, at, alone := "slot 1", "", ""
@@ -291,7 +269,7 @@ func (d *Directory) covers(upTo uint64) string {
 			}
 		}
 		if from == "" {
-			return "it covers " + alone + "nothing else: a snapshot is missing"
+			return "the directory covers " + alone + "nothing else: a snapshot is missing"
 		}
 	}
 	until := ""
@@ -301,16 +279,14 @@ func (d *Directory) covers(upTo uint64) string {
 	if info.Log.FirstTime != nil && at == "" {
 		at = info.Log.FirstTime.Format(" (" + timeLayout + ")")
 	}
-	return fmt.Sprintf("it covers %s%s%s to slot %d%s", alone, from, at, upTo, until)
+	return fmt.Sprintf("the directory covers %s%s%s to slot %d%s", alone, from, at, upTo, until)
 }
 
-func (r *Reached) take(m *stopping, machine replica.StateMachine) {
+func (r *Replayed) take(m *boundedMachine, machine replica.StateMachine) {
 	r.Slot, r.logTime, r.Time = m.slot, m.logTime, time.Unix(0, m.logTime+m.wallOffset).UTC()
-	switch s := machine.(type) {
-	case store:
-		r.Keys, r.Sessions, r.image = s.Keys(), s.Sessions(), s.Store.Image()
-	case configs:
-		r.image = s.Machine.Image()
+	r.image = machine.Image().(stateImage)
+	if s, ok := machine.(datadir.Store); ok {
+		r.Keys, r.Sessions = s.Keys(), s.Sessions()
 	}
 	// Keep the newest promise, as a replica would at this slot.
 	r.state.Commit = paxos.Slot(r.Slot)
@@ -318,15 +294,8 @@ func (r *Reached) take(m *stopping, machine replica.StateMachine) {
 
 // restore creates the state machine of the directory, empty or from a snapshot.
 func (d *Directory) restore(base snapshot.Info, progress Progress) (replica.StateMachine, error) {
-	group := shard.GroupID(d.Identity.Group)
-	switch {
-	case base.Path != "":
-	case d.Identity.Service == paxos.ServiceShardmaster:
-		return configs{master.New()}, nil
-	case d.Identity.Service == paxos.ServiceSharded:
-		return store{kv.NewSharded(group)}, nil
-	default:
-		return store{kv.New()}, nil
+	if base.Path == "" {
+		return datadir.NewMachine(d.Identity.Service, uint64(d.Identity.Group)), nil
 	}
 	r, err := openSnapshot(base.Path)
 	if err != nil {
@@ -336,19 +305,10 @@ func (d *Directory) restore(base snapshot.Info, progress Progress) (replica.Stat
 	return d.load(r, progress)
 }
 
-// store and configs adapt the two state machines to the interface of a replica.
-type store struct{ *kv.Store }
-
-func (s store) Image() replica.Image { return s.Store.Image() }
-
-type configs struct{ *master.Machine }
-
-func (c configs) Image() replica.Image { return c.Machine.Image() }
-
-// stopping wraps a state machine and applies nothing after a moment.
-type stopping struct {
+// boundedMachine wraps a state machine and applies nothing after a moment.
+type boundedMachine struct {
 	replica.StateMachine
-	to      Moment
+	to      Target
 	slot    uint64 // the last applied slot
 	stopped bool   // a slot after the moment has arrived
 
@@ -357,12 +317,12 @@ type stopping struct {
 }
 
 // done reports whether the replay has reached its moment.
-func (m *stopping) done() bool { return m.stopped || m.to.Slot != 0 && m.slot >= m.to.Slot }
+func (m *boundedMachine) done() bool { return m.stopped || m.to.Slot != 0 && m.slot >= m.to.Slot }
 
-func (m *stopping) SetWallOffset(ns int64) { m.nextOffset = ns }
+func (m *boundedMachine) SetWallOffset(ns int64) { m.nextOffset = ns }
 
-func (m *stopping) Begin(slot uint64, logTime int64) {
-	if m.stopped = m.stopped || m.to.behind(slot, logTime+m.nextOffset); m.stopped {
+func (m *boundedMachine) Begin(slot uint64, logTime int64) {
+	if m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset); m.stopped {
 		return
 	}
 	m.slot, m.logTime, m.wallOffset = slot, logTime, m.nextOffset
@@ -370,7 +330,7 @@ func (m *stopping) Begin(slot uint64, logTime int64) {
 	m.StateMachine.Begin(slot, logTime)
 }
 
-func (m *stopping) Apply(dst, command []byte) []byte {
+func (m *boundedMachine) Apply(dst, command []byte) []byte {
 	if m.stopped {
 		return dst
 	}

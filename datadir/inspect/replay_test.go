@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/datadir"
 	"diskv/internal/golden"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -81,7 +82,7 @@ func digest(tb testing.TB, records func(func([]byte) error) error) (sum [sha256.
 }
 
 // reach calls Replay and checks its result.
-func reach(tb testing.TB, dir string, to Moment) (*Reached, error) {
+func reach(tb testing.TB, dir string, to Target) (*Replayed, error) {
 	tb.Helper()
 	d, err := Open(dir)
 	require.NoError(tb, err)
@@ -104,18 +105,18 @@ func requireEverySlot(t *testing.T, dir string, want map[uint64][sha256.Size]byt
 	to := min(info.Log.Commit, uint64(len(want)))
 	step := max((to-from)/60, 1)
 	for slot := from; slot <= to; slot += step {
-		r, err := d.Replay(Moment{Slot: slot}, nil)
+		r, err := d.Replay(Target{Slot: slot}, nil)
 		require.NoError(t, err, "slot %d of %d to %d", slot, from, to)
 		require.Equal(t, slot, r.Slot)
 		require.Equal(t, want[slot], digest(t, r.image.Records), "slot %d", slot)
 		covered++
 	}
 	if from > 1 {
-		_, err = d.Replay(Moment{Slot: from - 1}, nil)
-		require.ErrorContains(t, err, fmt.Sprintf("it covers slot %d (", from))
+		_, err = d.Replay(Target{Slot: from - 1}, nil)
+		require.ErrorContains(t, err, fmt.Sprintf("the directory covers slot %d (", from))
 	}
-	_, err = d.Replay(Moment{Slot: info.Log.LastSlot + 1}, nil)
-	require.ErrorContains(t, err, "is not in it: it covers slot ")
+	_, err = d.Replay(Target{Slot: info.Log.LastSlot + 1}, nil)
+	require.ErrorContains(t, err, "is out of range: the directory covers slot ")
 	if info.Members == 1 { // a single member has chosen everything that it holds
 		info.Log.Commit = info.Log.LastSlot
 	}
@@ -154,7 +155,7 @@ func TestReplayIsWhatAReplicaHeld(t *testing.T) {
 	for i := range g.Nodes {
 		g.Stop(i)
 	}
-	want := applied(t, g.Options[0].Dir, store{kv.New()})
+	want := applied(t, g.Options[0].Dir, datadir.Store{Store: kv.New()})
 	require.Greater(t, requireEverySlot(t, g.Options[0].Dir, want), 50)
 	for _, o := range g.Options[1:] {
 		require.Positive(t, requireEverySlot(t, o.Dir, want))
@@ -199,9 +200,9 @@ func TestReplayOfACluster(t *testing.T) {
 	for i, g := range groups {
 		g.Stop(0)
 		dir := g.Options[0].Dir
-		want := applied(t, dir, store{kv.NewSharded(shard.GroupID(i + 1))})
+		want := applied(t, dir, datadir.Store{Store: kv.NewSharded(shard.GroupID(i + 1))})
 		require.Greater(t, requireEverySlot(t, dir, want), 10)
-		r, err := reach(t, dir, Moment{Time: time.Now()})
+		r, err := reach(t, dir, Target{Time: time.Now()})
 		require.NoError(t, err)
 		var out strings.Builder
 		w, err := r.WriteCommands(&out, Selection{})
@@ -212,11 +213,11 @@ func TestReplayOfACluster(t *testing.T) {
 	require.Equal(t, 60, keys, "each key is in the group that serves it")
 	masters.Stop(0)
 	dir := masters.Options[0].Dir
-	requireEverySlot(t, dir, applied(t, dir, configs{master.New()}))
-	r, err := reach(t, dir, Moment{Time: time.Now()})
+	requireEverySlot(t, dir, applied(t, dir, datadir.Configs{Machine: master.New()}))
+	r, err := reach(t, dir, Target{Time: time.Now()})
 	require.NoError(t, err)
 	_, err = r.WriteCommands(&strings.Builder{}, Selection{})
-	require.ErrorIs(t, err, ErrNoKeys)
+	require.ErrorIs(t, err, errNoKeys)
 }
 
 // history returns the directory of one of three members. Its slots are one second apart.
@@ -238,48 +239,48 @@ func TestReplayToATime(t *testing.T) {
 		at   time.Duration // since the Unix epoch
 		slot uint64
 	}{{time.Second, 1}, {2500 * time.Millisecond, 2}, {4 * time.Second, 5}, {6 * time.Second, 6}, {time.Hour, 6}} {
-		r, err := reach(t, dir, Moment{Time: time.Unix(0, int64(tt.at))})
+		r, err := reach(t, dir, Target{Time: time.Unix(0, int64(tt.at))})
 		require.NoError(t, err)
 		require.Equal(t, tt.slot, r.Slot, "%v", tt.at)
 	}
-	_, err := reach(t, dir, Moment{Time: time.Unix(0, 1)})
-	require.ErrorContains(t, err, "1970-01-01T00:00:00.000Z is not in it: it covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6 (1970-01-01T00:00:08.000Z)")
+	_, err := reach(t, dir, Target{Time: time.Unix(0, 1)})
+	require.ErrorContains(t, err, "1970-01-01T00:00:00.000Z is out of range: the directory covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6 (1970-01-01T00:00:08.000Z)")
 }
 
 func TestReplayOfWhatIsNotKnownAsChosen(t *testing.T) {
 	dir := history(t)
-	_, err := reach(t, dir, Moment{Slot: 7})
-	require.ErrorContains(t, err, "slot 7 is not in it: it covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6")
-	require.ErrorContains(t, err, "up to slot 8 the member holds what it does not know as chosen (--accepted)")
-	r, err := reach(t, dir, Moment{Slot: 7, Accepted: true})
+	_, err := reach(t, dir, Target{Slot: 7})
+	require.ErrorContains(t, err, "slot 7 is out of range: the directory covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6")
+	require.ErrorContains(t, err, "slots up to 8 are accepted but not known to be chosen (--accepted)")
+	r, err := reach(t, dir, Target{Slot: 7, Accepted: true})
 	require.NoError(t, err)
 	require.Equal(t, uint64(7), r.Slot)
 	require.Equal(t, 1, r.Undecided)
 	require.Equal(t, 5, r.Keys)
-	r, err = reach(t, dir, Moment{})
+	r, err = reach(t, dir, Target{})
 	require.NoError(t, err)
 	require.Equal(t, uint64(6), r.Slot)
-	require.Contains(t, r.Notes, "the member holds slots up to 8, and does not know that those behind slot 6 are chosen: --accepted applies them, too")
+	require.Contains(t, r.Notes, "the member holds slots up to 8, but those after slot 6 are not known to be chosen: --accepted applies them too")
 }
 
 func TestReplayOnOlderSnapshots(t *testing.T) {
 	dir := history(t)
 	h := paxos.HardState{Promised: ballot(1, 0), Commit: 3, Vector: vector()}
 	path := addSnapshot(t, dir, 3, h) // a snapshot of another history, which has only "key"
-	r, err := reach(t, dir, Moment{Slot: 2})
+	r, err := reach(t, dir, Target{Slot: 2})
 	require.NoError(t, err)
 	require.Empty(t, r.Base, "the snapshot is behind the moment")
-	r, err = reach(t, dir, Moment{Slot: 4})
+	r, err = reach(t, dir, Target{Slot: 4})
 	require.NoError(t, err)
 	require.Equal(t, path, r.Base)
 	require.Equal(t, 2, r.Keys, "key and four")
 
 	elsewhere := filepath.Join(tempDir(t), "backup")
 	require.NoError(t, os.Rename(path, elsewhere))
-	r, err = reach(t, dir, Moment{Slot: 4, Snapshots: []string{elsewhere}})
+	r, err = reach(t, dir, Target{Slot: 4, Snapshots: []string{elsewhere}})
 	require.NoError(t, err)
 	require.Equal(t, elsewhere, r.Base)
-	_, err = reach(t, dir, Moment{Slot: 4, Snapshots: []string{filepath.Join(dir, "IDENTITY")}})
+	_, err = reach(t, dir, Target{Slot: 4, Snapshots: []string{filepath.Join(dir, "IDENTITY")}})
 	require.ErrorAs(t, err, new(*Fault))
 }
 
@@ -287,18 +288,18 @@ func TestReplayUpToTheDamage(t *testing.T) {
 	dir := rotten(t)
 	content := golden.Tree(t, dir)[seg2]
 	write(t, dir, seg2, flip(content, len(content)-10, 1))
-	_, err := reach(t, dir, Moment{Slot: 9})
+	_, err := reach(t, dir, Target{Slot: 9})
 	var f *Fault
 	require.ErrorAs(t, err, &f)
-	require.Regexp(t, `up to slot [1-8] the state can be had`, f.Remedy)
+	require.Regexp(t, `replay works up to slot [1-8]`, f.Remedy)
 	var last uint64
-	_, err = fmt.Sscanf(f.Remedy, "up to slot %d", &last)
+	_, err = fmt.Sscanf(f.Remedy, "replay works up to slot %d", &last)
 	require.NoError(t, err)
-	r, err := reach(t, dir, Moment{Slot: last})
+	r, err := reach(t, dir, Target{Slot: last})
 	require.NoError(t, err)
 	require.Equal(t, last, r.Slot)
 	require.Nil(t, r.Damage)
-	r, err = reach(t, dir, Moment{})
+	r, err = reach(t, dir, Target{})
 	require.NoError(t, err)
 	require.Equal(t, last, r.Slot)
 	require.Equal(t, f.Offset, r.Damage.Offset)
@@ -307,13 +308,13 @@ func TestReplayUpToTheDamage(t *testing.T) {
 	whole := history(t)
 	path := addSnapshot(t, whole, 3, paxos.HardState{Promised: ballot(1, 0), Commit: 3, Vector: vector()})
 	require.NoError(t, os.WriteFile(path, []byte("nonsense"), 0o600))
-	r, err = reach(t, whole, Moment{Slot: 4})
+	r, err = reach(t, whole, Target{Slot: 4})
 	require.NoError(t, err, "the log begins with slot 1")
 	require.Empty(t, r.Base)
 	require.NoError(t, os.RemoveAll(filepath.Dir(filepath.Join(dir, seg1))))
 	path = addSnapshot(t, dir, 3, paxos.HardState{Promised: ballot(1, 0), Commit: 3, Vector: vector()})
 	require.NoError(t, os.WriteFile(path, []byte("nonsense"), 0o600))
-	_, err = reach(t, dir, Moment{Slot: 4})
+	_, err = reach(t, dir, Target{Slot: 4})
 	require.ErrorAs(t, err, &f)
 	require.Equal(t, path, f.File)
 }
@@ -321,15 +322,15 @@ func TestReplayUpToTheDamage(t *testing.T) {
 func TestWriteSnapshotAndReadIt(t *testing.T) {
 	dir := history(t)
 	before := golden.Tree(t, dir)
-	r, err := reach(t, dir, Moment{Slot: 4})
+	r, err := reach(t, dir, Target{Slot: 4})
 	require.NoError(t, err)
 	file := filepath.Join(tempDir(t), "state.snap")
-	s, err := r.WriteSnapshot(file, false, nil)
+	s, err := r.WriteSnapshot(file, false, false)
 	require.NoError(t, err)
 	require.Equal(t, uint64(4), s.Slot)
-	_, err = r.WriteSnapshot(file, false, nil)
+	_, err = r.WriteSnapshot(file, false, false)
 	require.ErrorIs(t, err, os.ErrExist)
-	_, err = r.WriteSnapshot(file, true, nil)
+	_, err = r.WriteSnapshot(file, true, false)
 	require.NoError(t, err)
 	names, err := os.ReadDir(filepath.Dir(file))
 	require.NoError(t, err)
@@ -340,13 +341,13 @@ func TestWriteSnapshotAndReadIt(t *testing.T) {
 	require.NoError(t, err)
 	told := lines(t, file, Filter{ValueBytes: -1})
 	require.Contains(t, told[0], "snapshot slot 4 group 1 cluster c1c2c3c4c5c6c7c8 at 1970-01-01T00:00:04.000Z")
-	require.Contains(t, told[0], "promised 1.0 commit 4 lives 0/0000000000000064")
+	require.Contains(t, told[0], "promised 1.0 commit 4 incarnations 0/0000000000000064")
 	require.Equal(t, []string{"2 key two 2 shard 2127 since slot 2", "2 key four 4 shard 8296 since slot 4", `2 key one "deleted later" shard 9084 since slot 3`},
 		slices.DeleteFunc(told, func(l string) bool { return !strings.Contains(l, " key ") }))
 
 	// The file can serve as a snapshot of the member itself.
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "snapshot"), 0o750))
 	require.NoError(t, os.Rename(file, snapshot.Path(filepath.Join(dir, "snapshot"), 4)))
-	require.Equal(t, Well, verify(t, dir).Verdict)
-	require.Equal(t, Well, start(t, dir))
+	require.Equal(t, OK, verify(t, dir).Verdict)
+	require.Equal(t, OK, start(t, dir))
 }

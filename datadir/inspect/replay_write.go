@@ -1,43 +1,38 @@
 package inspect
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"diskv/datadir"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
-	"diskv/replica"
 	"diskv/snapshot"
 )
 
-// Genesis turns a snapshot into the start of a new group.
-type Genesis struct {
-	Cluster uint64
-	State   []byte
-}
-
-// Identity returns the identity of the member whose log was replayed.
-func (r *Reached) Identity() replica.Identity { return r.id }
-
 // WriteSnapshot writes the state to a snapshot file, which appears complete or not at all.
-// Without a genesis, the file equals a snapshot of the member. With one, it starts a new
+// Without genesis, the file equals a snapshot of the member. With genesis, it starts a new
 // group.
 //
 // replace allows WriteSnapshot to replace an existing file. Without it, the error for an
 // existing file matches fs.ErrExist.
-func (r *Reached) WriteSnapshot(file string, replace bool, g *Genesis) (Snapshot, error) {
+func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, error) {
 	h := snapshot.Header{
 		Cluster: uint64(r.id.Cluster), Group: uint64(r.id.Group), Slot: r.Slot, Config: r.image.Config(),
 		LogTime: r.logTime, WallOffset: r.wallOffset(), State: paxos.AppendHardState(nil, r.state), Level: uint16(r.level),
 	}
-	if g != nil {
-		h.Cluster, h.State, h.StateDigest = g.Cluster, g.State, 1
+	if genesis {
+		if r.id.Service != paxos.ServicePlain {
+			return Snapshot{}, errors.New("--new-group: the other groups of a sharded cluster cannot go back to that point: use --resp")
+		}
+		h.Cluster, h.State = datadir.NewGenesis(r.id.Size, paxos.Slot(r.Slot))
+		h.StateDigest = 1
 	}
 	info, err := snapshot.CreateAs(file, replace, h, r.image.Records)
 	if err != nil {
@@ -50,7 +45,7 @@ func (r *Reached) WriteSnapshot(file string, replace bool, g *Genesis) (Snapshot
 type Selection struct {
 	// Keys selects exact keys, and Prefixes the keys that begin with a prefix. If both are
 	// empty, all keys are selected.
-	Keys, Prefixes [][]byte
+	Keys, Prefixes []string
 	// Missing keeps existing keys of the target: SET ... NX.
 	Missing bool
 	// Now excludes keys that have expired by then. It is in milliseconds since the Unix
@@ -58,10 +53,9 @@ type Selection struct {
 	Now int64
 }
 
-func (s *Selection) has(key []byte) bool {
-	return len(s.Keys)+len(s.Prefixes) == 0 ||
-		slices.ContainsFunc(s.Keys, func(k []byte) bool { return bytes.Equal(k, key) }) ||
-		slices.ContainsFunc(s.Prefixes, func(p []byte) bool { return bytes.HasPrefix(key, p) })
+func (s *Selection) has(key string) bool {
+	return len(s.Keys)+len(s.Prefixes) == 0 || slices.Contains(s.Keys, key) ||
+		slices.ContainsFunc(s.Prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
 // Written counts the keys of WriteCommands.
@@ -70,18 +64,17 @@ type Written struct {
 	Expired int `json:"expired"` // alive at the moment, but expired since
 }
 
-// ErrNoKeys reports a state without client keys.
-var ErrNoKeys = errors.New("a shardmaster holds no keys: only a snapshot can be made of it")
+var errNoKeys = errors.New("a shardmaster holds no keys: omit --resp to write a snapshot")
 
 // WriteCommands writes the keys that clients could read at the moment. Each becomes the
 // RESP array of a SET command, with PXAT if the key expires.
 //
 // Commands cannot express the remembered replies of sessions, so these are lost. Keys on
 // their way to another group are excluded, because that group has them.
-func (r *Reached) WriteCommands(w io.Writer, s Selection) (Written, error) {
+func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	var out Written
 	if r.id.Service == paxos.ServiceShardmaster {
-		return out, ErrNoKeys
+		return out, errNoKeys
 	}
 	at := time.Unix(0, r.logTime).UnixMilli()
 	own := true // the records so far are the group's own, not shards that move in or out
@@ -97,7 +90,7 @@ func (r *Reached) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		}
 		for _, it := range rec.Items {
 			switch {
-			case !s.has(it.Key), it.Expiry != 0 && it.Expiry <= at:
+			case !s.has(string(it.Key)), it.Expiry != 0 && it.Expiry <= at:
 				continue
 			case it.Expiry != 0 && it.ExpiryDate(r.wallOffset()) <= s.Now:
 				out.Expired++
@@ -125,11 +118,11 @@ func appendSet(dst []byte, it *kv.ImageItem, wallOffset int64, missing bool) []b
 	return resp.AppendCommand(dst, args...)
 }
 
-// Since describes the number of expired keys, for the end of a message about the written
+// ExpiredNote describes the number of expired keys, for the end of a message about the written
 // ones. It is empty if there are none.
-func (w Written) Since() string {
+func (w Written) ExpiredNote() string {
 	if w.Expired == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", but for %d that expired since", w.Expired)
+	return fmt.Sprintf(" (%d skipped as expired)", w.Expired)
 }

@@ -11,9 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"diskv/datadir"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
-	"diskv/replica"
 	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/snapshot"
@@ -51,12 +52,8 @@ func snapshotOf(info snapshot.Info) Snapshot {
 
 // openSnapshot is snapshot.Open, but refuses paths that are not regular files.
 func openSnapshot(path string) (*snapshot.Reader, error) {
-	info, err := os.Stat(path)
-	if err == nil && !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, &snapshot.CorruptionError{File: path, Reason: "not a regular file: " + info.Mode().String()}
-	}
-	if err != nil {
-		return nil, err
 	}
 	return snapshot.Open(path)
 }
@@ -65,12 +62,10 @@ func openSnapshot(path string) (*snapshot.Reader, error) {
 // unfinished transfers and writes.
 func (d *Directory) snapshots() (all []Snapshot, unfinished int, err error) {
 	entries, err := os.ReadDir(d.snapshotPath())
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, 0, err
 	}
+	all = []Snapshot{} // not null in JSON
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".part") || strings.HasSuffix(e.Name(), ".tmp") {
 			unfinished++
@@ -105,7 +100,7 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 	if err := visit(&Record{Kind: KindSnapshot, Slot: s.Slot, Bytes: len(info.Header.State), Snapshot: &s}); err != nil {
 		return err
 	}
-	done := int64(0)
+	advance := progress.counter(int64(info.RawBytes))
 	for n := uint64(1); ; n++ {
 		b, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -117,8 +112,7 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 		if err := d.image(n, b, info.Header.WallOffset, visit); err != nil {
 			return err
 		}
-		done += int64(len(b))
-		progress.tell(done, int64(info.RawBytes))
+		advance(len(b))
 	}
 }
 
@@ -158,41 +152,44 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 	}
 	out := &Record{Kind: KindImage, Index: n, Bytes: len(b), Image: rec.Kind, Count: rec.Count}
 	if rec.Kind == "state" {
-		out.Slot = rec.Slot
-		t := time.Unix(0, rec.LogTime+wallOffset).UTC()
-		out.Time = &t
+		out.Slot, out.Time = rec.Slot, new(time.Unix(0, rec.LogTime+wallOffset).UTC())
 	}
 	return visit(out)
 }
 
+// checkHeader checks that a snapshot has a valid hard state and belongs to this group.
+func (d *Directory) checkHeader(info snapshot.Info) error {
+	h, id := info.Header, d.Identity
+	switch _, err := paxos.DecodeHardState(h.State); {
+	case errors.Is(err, release.ErrOther):
+		return fmt.Errorf("%s: %w", info.Path, err)
+	case err != nil:
+		return &Fault{File: info.Path, Reason: err.Error()}
+	case h.Cluster != uint64(id.Cluster) || h.Group != uint64(id.Group):
+		return &Fault{File: info.Path, Other: d.file("IDENTITY"), Remedy: "use a snapshot of the same group", Reason: fmt.Sprintf(
+			"the snapshot belongs to group %d of cluster %v, the directory to group %d of cluster %v", h.Group, paxos.ClusterID(h.Cluster), id.Group, id.Cluster)}
+	}
+	return nil
+}
+
 // load restores a state machine from a snapshot with the checks of a starting diskvd.
-func (d *Directory) load(r *snapshot.Reader, progress Progress) (replica.StateMachine, error) {
-	done := int64(0)
-	info := r.Info()
-	next := func() ([]byte, error) {
-		b, err := r.Next()
-		done += int64(len(b))
-		progress.tell(done, int64(info.RawBytes))
-		return b, err
+func (d *Directory) load(r *snapshot.Reader, progress Progress) (datadir.Machine, error) {
+	info, h := r.Info(), r.Header()
+	advance := progress.counter(int64(info.RawBytes))
+	var readErr error
+	m, err := datadir.RestoreMachine(d.Identity.Service, uint64(d.Identity.Group), func() (b []byte, _ error) {
+		b, readErr = r.Next()
+		advance(len(b))
+		return b, readErr
+	})
+	if s, ok := m.(datadir.Store); ok && (s.Slot() != h.Slot || s.LogTime() != h.LogTime) {
+		err = fmt.Errorf("the state has slot %d and log time %d, the header has %d and %d", s.Slot(), s.LogTime(), h.Slot, h.LogTime)
 	}
-	h := info.Header
-	if d.Identity.Service == paxos.ServiceShardmaster {
-		m, err := master.Restore(next)
-		return configs{m}, err
+	switch {
+	case err == nil:
+		return m, nil
+	case errors.Is(err, readErr), errors.Is(err, release.ErrOther):
+		return nil, fmt.Errorf("%s: %w", info.Path, err)
 	}
-	s, err := kv.Restore(next)
-	if err != nil {
-		return nil, err
-	}
-	group := shard.GroupID(0)
-	if d.Identity.Service == paxos.ServiceSharded {
-		group = shard.GroupID(d.Identity.Group)
-	}
-	switch own := s.Handover().Group; {
-	case own != group:
-		return nil, fmt.Errorf("%w: the state is of group %d of a cluster, not of group %d (0: of one that owns every shard)", kv.ErrRecord, own, group)
-	case s.Slot() != h.Slot || s.LogTime() != h.LogTime:
-		return nil, fmt.Errorf("%w: the state is of slot %d and log time %d, the header says %d and %d", kv.ErrRecord, s.Slot(), s.LogTime(), h.Slot, h.LogTime)
-	}
-	return store{s}, nil
+	return nil, &Fault{File: info.Path, Reason: err.Error()}
 }

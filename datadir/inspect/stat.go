@@ -7,11 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"diskv/kv"
-	"diskv/paxos"
-	"diskv/replica"
-	"diskv/wal"
 )
 
 // Stats summarises the load that produced a log.
@@ -85,8 +80,8 @@ func (h Histogram) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]any{"count": h.Count, "sum": h.Sum, "max": h.Max, "buckets": h.Buckets()})
 }
 
-// maxMoments bounds the number of intervals in a timeline.
-const maxMoments = 40
+// maxIntervals bounds the number of intervals in a timeline.
+const maxIntervals = 40
 
 // Timeline counts events in intervals of equal length. The intervals become longer as the
 // covered time grows.
@@ -103,16 +98,12 @@ func (t *Timeline) add(at time.Time, n uint64) {
 	// If a new leader's clock is behind the first time, its commands count in the first
 	// interval.
 	i := max(at.Sub(t.First)/t.Width, 0)
-	for i >= maxMoments {
-		half := (len(t.Counts) + 1) / 2
-		for k := range half {
-			sum := t.Counts[2*k]
-			if 2*k+1 < len(t.Counts) {
-				sum += t.Counts[2*k+1]
-			}
-			t.Counts[k] = sum
+	for i >= maxIntervals {
+		merged := make([]uint64, (len(t.Counts)+1)/2)
+		for k, count := range t.Counts {
+			merged[k/2] += count
 		}
-		t.Counts = t.Counts[:half]
+		t.Counts = merged
 		t.Width *= 2
 		i = at.Sub(t.First) / t.Width
 	}
@@ -133,12 +124,8 @@ type tally struct {
 const maxTally = 4096
 
 func (t *tally) add(name []byte) {
-	if n, ok := t.counts[string(name)]; ok {
-		t.counts[string(name)] = n + 1
-		return
-	}
-	if len(t.counts) < maxTally {
-		t.counts[string(name)] = 1
+	if t.counts[string(name)] > 0 || len(t.counts) < maxTally {
+		t.counts[string(name)]++
 		return
 	}
 	t.missed++
@@ -151,9 +138,12 @@ func (t *tally) add(name []byte) {
 	}
 }
 
+// nameBytes is the visible length of a name.
+const nameBytes = 60
+
 // top returns the most frequent names.
 func (t *tally) top(n int) []Counted {
-	d := describer{show: 60}
+	d := describer{show: nameBytes}
 	out := []Counted{}
 	for name, count := range t.counts {
 		out = append(out, Counted{Name: d.text([]byte(name)), Count: count})
@@ -172,59 +162,34 @@ const topKeys = 10
 func (d *Directory) Stat(progress Progress) (*Stats, error) {
 	s := &Stats{Timeline: Timeline{Counts: []uint64{}}}
 	names, keys := tally{counts: map[string]uint64{}}, tally{counts: map[string]uint64{}}
-	total := d.LogBytes()
-	done := int64(0)
-	_, _, err := scanLog(d.walPath(), func(f frame) error {
-		done += f.size()
-		progress.tell(done, total)
-		if f.Type != wal.TypeData {
-			return nil
+	describe := describer{show: nameBytes}
+	_, _, err := scanLog(d.walPath(), progress, func(f frame) error {
+		if rec := describe.record(&f); rec.Kind == KindBatch {
+			s.batch(rec, &names, &keys)
 		}
-		e, err := replica.ReadEntry(f.toReplica())
-		if err != nil || e.Kind != paxos.KindBatch {
-			return nil // Verify reports the fault
-		}
-		b, err := replica.ReadBatch(e.Value)
-		if err != nil {
-			return nil
-		}
-		s.batch(&b, len(e.Value), &names, &keys)
 		return nil
 	})
-	if isNoLog(err) {
-		err = nil
-	}
-	if f, ok := faultOf(err); ok {
-		return nil, d.explain(f)
+	if err != nil && !isNoLog(err) {
+		return nil, d.explainError(err)
 	}
 	s.Names, s.Keys = names.top(maxTally), keys.top(topKeys)
 	s.Exact, s.Missed = keys.missed == 0, keys.missed
-	return s, err
+	return s, nil
 }
 
-func (s *Stats) batch(b *replica.Batch, size int, names, keys *tally) {
+func (s *Stats) batch(rec *Record, names, keys *tally) {
 	s.Batches++
-	s.CommandsPerBatch.add(len(b.Commands))
-	s.BytesPerBatch.add(size)
-	s.Timeline.add(time.Unix(0, b.WallTime()).UTC(), uint64(len(b.Commands)))
-	for _, encoded := range b.Commands {
+	s.CommandsPerBatch.add(len(rec.Commands))
+	s.BytesPerBatch.add(len(rec.content.entry.Value))
+	s.Timeline.add(*rec.Time, uint64(len(rec.Commands)))
+	for _, c := range rec.Commands {
 		s.Commands++
-		s.BytesPerCommand.add(len(encoded))
-		cmd, err := kv.DecodeCommand(encoded)
-		if err != nil {
-			names.add([]byte((&describer{}).command(encoded).Name))
-			continue
-		}
-		if cmd.Session.IsValid() {
+		s.BytesPerCommand.add(c.Bytes)
+		if c.Session != "" {
 			s.Sessions++
 		}
-		spec, ok := kv.Find(cmd.Args)
-		if !ok {
-			names.add([]byte("?"))
-			continue
-		}
-		names.add([]byte(strings.ToUpper(spec.Name)))
-		for _, k := range spec.Keys(cmd.Args) {
+		names.add([]byte(c.Name))
+		for _, k := range c.keys {
 			keys.add(k)
 		}
 	}

@@ -46,7 +46,7 @@ func TestStat(t *testing.T) {
 	for _, n := range s.Keys {
 		keys = append(keys, fmt.Sprintf("%s %d", n.Name, n.Count))
 	}
-	require.Equal(t, []string{"SET 2", "? 1", "APPEND 1", "DEL 1", "HANDOVER 1"}, names)
+	require.Equal(t, []string{"SET 2", "? 1", "APPEND 1", "DEL 1", "MIGRATION 1"}, names)
 	require.Equal(t, []string{"hot 3", "cold 2"}, keys)
 	require.True(t, s.Exact)
 }
@@ -64,14 +64,14 @@ func TestTimelineGrows(t *testing.T) {
 		total += n
 	}
 	require.Equal(t, sum+1, total)
-	require.LessOrEqual(t, len(l.Counts), maxMoments)
+	require.LessOrEqual(t, len(l.Counts), maxIntervals)
 	require.Equal(t, 2048*time.Second, l.Width)
 	for _, n := range l.Counts[:len(l.Counts)-1] {
 		require.InDelta(t, 2048/7*2, n, 3, "evenly")
 	}
 	l.add(time.Unix(1<<62, 0), 1)
 	l.add(time.Unix(-1<<62, 0), 1)
-	require.LessOrEqual(t, len(l.Counts), maxMoments)
+	require.LessOrEqual(t, len(l.Counts), maxIntervals)
 }
 
 func TestTallyFindsWhatIsFrequent(t *testing.T) {

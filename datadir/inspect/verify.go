@@ -1,16 +1,15 @@
 package inspect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 
 	"diskv/internal/release"
-	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/shard/master"
 	"diskv/snapshot"
 	"diskv/wal"
 )
@@ -20,8 +19,8 @@ type Verdict string
 
 // The verdicts, from good to bad.
 const (
-	// Well: the directory has no fault.
-	Well Verdict = "well"
+	// OK: the directory has no fault.
+	OK Verdict = "ok"
 	// Torn: the log ends as after a power cut or a crash. diskvd truncates the end at its
 	// next start, and no acknowledged record is lost. A directory in use never gets this
 	// verdict.
@@ -52,7 +51,8 @@ type Check struct {
 	LastSlot     uint64 `json:"last_slot"`
 	Commit       uint64 `json:"commit"`
 
-	dir *Directory
+	dir       *Directory
+	firstSlot uint64 // in the log; 0: none
 }
 
 // Verify reads and checks everything in a data directory. It reports faults in the Check.
@@ -62,8 +62,12 @@ func Verify(path string, progress Progress) (*Check, error) {
 	dir := filepath.Join(path, "wal")
 	for try := 0; ; try++ {
 		before := fingerprint(dir)
-		c := &Check{Dir: path, Verdict: Well, Notes: []string{}}
+		c := &Check{Dir: path, Verdict: OK, Notes: []string{}}
 		err := c.run(progress)
+		if f, ok := faultOf(err); ok {
+			c.fail(Damaged, f)
+			err = nil
+		}
 		if errors.Is(err, release.ErrOther) {
 			err = fmt.Errorf("%w: read it with the diskvlog of that release", err)
 		}
@@ -71,10 +75,7 @@ func Verify(path string, progress Progress) (*Check, error) {
 			return nil, err
 		}
 		// A process may be writing to the directory, so read a fault again.
-		if c.Fault == nil || try == rereads || last != nil && last.Fault.Error() == c.Fault.Error() {
-			return c, nil
-		}
-		if settled(dir, before) == before {
+		if c.Fault == nil || try == rereads || last != nil && last.Fault.Error() == c.Fault.Error() || fingerprintAfterFault(dir, before) == before {
 			return c, nil
 		}
 		last = c
@@ -92,15 +93,7 @@ func (c *Check) note(format string, args ...any) {
 	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
 }
 
-// found records an error about damage as a fault, and returns any other error.
-func (c *Check) found(err error) error {
-	if f, ok := faultOf(err); ok {
-		c.fail(Damaged, f)
-		return nil
-	}
-	return err
-}
-
+// run checks the directory. It returns damage as an error, or records it with fail.
 func (c *Check) run(progress Progress) error {
 	d, err := Open(c.Dir)
 	if c.dir = d; d == nil {
@@ -108,56 +101,43 @@ func (c *Check) run(progress Progress) error {
 	}
 	c.InUse = d.InUse()
 	if err != nil {
-		return c.found(err)
+		return err
 	}
 	if b, err := readSmall(d.file("PEERS")); err == nil {
 		if err := replica.CheckPeers(b); err != nil {
-			c.note("%s: %v; a start goes on without it, and an old copy of another member's disk is found out less surely until it has heard of them again", d.file("PEERS"), err)
+			c.note("%s: %v; diskvd starts without this file, but may miss a stale copy of a peer's disk until it hears from that peer", d.file("PEERS"), err)
 		}
 	}
 	if !d.Identity.HasLog() {
-		c.note("it has no log: the member is %v and holds nothing yet", d.Identity.Phase)
+		c.note("no log: the member is %v and has no data yet", d.Identity.Phase)
 		return nil
 	}
-	logBytes := d.LogBytes()
-	snapshotBytes, _ := sizeOf(d.snapshotPath())
-	part := func(from, size int64) Progress {
-		return func(done, total int64) {
-			progress.tell(from+int64(float64(size)*float64(done)/float64(max(total, 1))), logBytes+snapshotBytes)
-		}
-	}
-	newest, err := c.checkSnapshots(part(0, snapshotBytes))
-	if err != nil || c.Fault != nil {
+	if err := c.checkSnapshots(progress); err != nil {
 		return err
 	}
-	return c.checkLog(newest, part(snapshotBytes, logBytes), logBytes)
+	return c.checkLog(progress)
 }
 
-// checkSnapshots reads every snapshot and returns the slot of the newest one.
-func (c *Check) checkSnapshots(progress Progress) (paxos.Slot, error) {
+// checkSnapshots reads every snapshot.
+func (c *Check) checkSnapshots(progress Progress) error {
 	slots, err := snapshot.List(c.dir.snapshotPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return 0, err
+		return err
 	}
 	for i, slot := range slots {
 		path := snapshot.Path(c.dir.snapshotPath(), slot)
-		err := c.checkSnapshot(path, slot, i == len(slots)-1, func(done, total int64) {
-			progress.tell(int64(i)*1000+1000*done/max(total, 1), int64(len(slots))*1000)
-		})
+		err := c.checkSnapshot(path, slot, i == len(slots)-1, progress)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // dropped meanwhile
 		}
-		if err := c.found(err); err != nil {
-			return 0, err
-		}
-		if c.Fault != nil {
-			return 0, nil
+		if err != nil {
+			return err
 		}
 		c.Snapshots++
 		c.SnapshotSlot = slot
 	}
 	c.Commit = c.SnapshotSlot
-	return paxos.Slot(c.SnapshotSlot), nil
+	return nil
 }
 
 // checkSnapshot reads one file. It also loads the newest one into a state machine, like a
@@ -168,130 +148,102 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 		return err
 	}
 	defer func() { _ = r.Close() }()
-	h, id := r.Header(), c.dir.Identity
-	bad := func(format string, args ...any) error {
-		return &Fault{File: path, Reason: fmt.Sprintf(format, args...)}
-	}
-	switch _, err := paxos.DecodeHardState(h.State); {
-	case errors.Is(err, release.ErrOther):
-		return fmt.Errorf("%s: %w", path, err)
+	switch err := c.dir.checkHeader(r.Info()); {
 	case err != nil:
-		return bad("%v", err)
-	case h.Slot != slot:
-		return bad("the name has slot %d, the header has slot %d", slot, h.Slot)
-	case h.Cluster != uint64(id.Cluster) || h.Group != uint64(id.Group):
-		return &Fault{File: path, Other: c.dir.file("IDENTITY"), Remedy: "put back the file that belongs here", Reason: fmt.Sprintf(
-			"the snapshot is of group %d of cluster %v, the directory of group %d of cluster %v", h.Group, paxos.ClusterID(h.Cluster), id.Group, id.Cluster)}
+		return err
+	case r.Header().Slot != slot:
+		return &Fault{File: path, Reason: fmt.Sprintf("the name has slot %d, the header has slot %d", slot, r.Header().Slot)}
 	case !newest:
 		_, err := snapshot.Verify(path)
 		return err
 	}
 	_, err = c.dir.load(r, progress)
-	if errors.Is(err, kv.ErrRecord) || errors.Is(err, master.ErrRecord) {
-		return bad("%v", err)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	return nil
+	return err
 }
 
-// checkLog reads the log, which continues the snapshot at slot base.
-func (c *Check) checkLog(base paxos.Slot, progress Progress, total int64) error {
-	p := newProtocol(base)
-	var broken *Fault
-	done := int64(0)
-	errBroken := errors.New("broken")
-	report, live, err := scanLog(c.dir.walPath(), func(f frame) error {
-		done += f.size()
-		progress.tell(done, total)
-		slot, err := p.take(&f)
-		if errors.Is(err, release.ErrOther) {
-			return fmt.Errorf("%s, record %d: %w", c.segmentFile(f.segment), f.Index, err)
+// checkLog reads the log, which continues the newest snapshot.
+func (c *Check) checkLog(progress Progress) error {
+	log, p := c.dir.walPath(), newProtocol(paxos.Slot(c.SnapshotSlot))
+	report, live, err := scanLog(log, progress, func(f frame) error {
+		slot := uint64(0)
+		if f.Type == wal.TypeData {
+			slot, c.firstSlot = f.Tag, cmp.Or(c.firstSlot, f.Tag)
 		}
-		if err != nil {
-			broken = &Fault{File: c.segmentFile(f.segment), Index: f.Index, Offset: f.offset, Slot: uint64(slot), Reason: err.Error()}
-			return errBroken
-		}
-		if f.Type == wal.TypeState || f.Type == wal.TypeData {
+		switch err := p.take(&f); {
+		case errors.Is(err, release.ErrOther):
+			return fmt.Errorf("%s, record %d: %w", segmentFile(log, f.segment), f.Index, err)
+		case err != nil:
+			return &Fault{File: segmentFile(log, f.segment), Index: f.Index, Offset: f.offset, Slot: slot, Reason: err.Error()}
+		case f.Type == wal.TypeState, f.Type == wal.TypeData:
 			c.Records++
 		}
 		return nil
 	})
 	c.LastSlot, c.Commit = uint64(p.last), uint64(p.commit)
 	switch {
-	case broken != nil:
-		c.fail(Damaged, broken)
-		return nil
 	case isNoLog(err):
-		c.fail(Damaged, &Fault{File: c.dir.walPath(), Reason: "the log is missing, though IDENTITY says that there is one"})
-		return nil
+		return &Fault{File: log, Reason: "the log is missing, but IDENTITY refers to one"}
 	case err != nil:
-		return c.found(err)
+		return err
 	case report.LogID != c.dir.Identity.LogID:
-		c.fail(Damaged, &Fault{
-			File: filepath.Join(c.dir.walPath(), "MANIFEST"), Other: c.dir.file("IDENTITY"), Remedy: "put back the wal/ that belongs here",
+		return &Fault{
+			File: filepath.Join(log, "MANIFEST"), Other: c.dir.file("IDENTITY"), Remedy: "restore this member's own wal/",
 			Reason: fmt.Sprintf("the log is %016x, the directory belongs to log %016x", report.LogID, c.dir.Identity.LogID),
-		})
-		return nil
+		}
 	}
-	c.judgeEnd(&report, live || c.InUse)
-	c.judgeLives(p)
+	c.checkTail(&report, live || c.InUse)
+	c.checkIncarnation(p)
 	return nil
 }
 
-func (c *Check) segmentFile(n uint64) string {
-	return filepath.Join(c.dir.walPath(), fmt.Sprintf("%020d", n), "00000000000000000001")
-}
-
-// judgeEnd classifies the end of the log.
-func (c *Check) judgeEnd(r *wal.Report, live bool) {
+// checkTail classifies the end of the log.
+func (c *Check) checkTail(r *wal.Report, live bool) {
 	cut := r.Cut
 	switch {
 	case r.Suspect && cut != nil:
 		c.fail(Suspect, &Fault{
 			File: cut.File, Index: cut.Index, Offset: cut.Offset,
-			Reason: cut.Reason + fmt.Sprintf(": %d bytes that no power cut leaves, and records that were acknowledged may be missing", cut.Bytes),
+			Reason: cut.Reason + fmt.Sprintf(": %d bytes that a power loss cannot explain; acknowledged records may be missing", cut.Bytes),
 			Remedy: c.dir.suspectRemedy(),
 		})
 	case r.Suspect:
 		c.fail(Suspect, &Fault{
 			File:   filepath.Join(c.dir.walPath(), "MANIFEST"),
-			Reason: "an earlier start found the end of the log damaged and cut it off (it is kept in quarantine/): records that were acknowledged may be missing",
+			Reason: "diskvd has moved a damaged log tail to quarantine/: acknowledged records may be missing",
 			Remedy: c.dir.suspectRemedy(),
 		})
 	case cut != nil && live:
-		c.note("the last %d bytes of the log are not a whole record: the process that uses the directory is writing it", cut.Bytes)
+		c.note("the last %d bytes of the log are an incomplete record that the running process is still writing", cut.Bytes)
 	case cut != nil:
 		c.fail(Torn, &Fault{
 			File: cut.File, Index: cut.Index, Offset: cut.Offset,
-			Reason: cut.Reason + fmt.Sprintf(": %d bytes of a write that did not end, as a crash leaves it", cut.Bytes),
-			Remedy: "nothing that was acknowledged is lost: start diskvd, which keeps these bytes in quarantine/ and cuts them off",
+			Reason: cut.Reason + fmt.Sprintf(": %d bytes of an incomplete write, typical after a crash", cut.Bytes),
+			Remedy: "no acknowledged write is lost: start diskvd, which moves these bytes to quarantine/",
 		})
 	}
 }
 
-// judgeLives checks that the member last voted with this disk.
-func (c *Check) judgeLives(p *protocol) {
+// checkIncarnation checks that the member last voted with this disk.
+func (c *Check) checkIncarnation(p *protocol) {
 	id := c.dir.Identity
 	if id.Phase != replica.PhaseMember {
-		c.note("the member is %v: it lost its disk and does not vote until the others let it back", id.Phase)
+		c.note("the member is %v: it lost its disk and does not vote until the others readmit it", id.Phase)
 		return
 	}
 	if j, ok := p.successor(id.Index, id.Life); ok {
 		c.fail(Damaged, &Fault{
 			File: c.dir.file("IDENTITY"), Other: c.dir.walPath(), Slot: uint64(j.slot),
-			Reason: fmt.Sprintf("the group has let member %d back with another disk, %v: this one, %v, is an old copy", id.Index, j.Life, id.Life),
+			Reason: fmt.Sprintf("the group has readmitted member %d with another disk, %v: this one, %v, is an old copy", id.Index, j.Life, id.Life),
 		})
 		return
 	}
 	if p.state.Recovering {
 		c.fail(Damaged, &Fault{
 			File: c.dir.file("IDENTITY"), Other: c.dir.walPath(),
-			Reason: "IDENTITY says that the member votes, the log that it lost its disk and must not: they are not of the same time",
+			Reason: "IDENTITY marks the member as a voter, but the log marks it as recovering: the files are from different times",
 		})
 	}
 	if own := p.state.Vector[id.Index]; own.Epoch >= id.Life.Epoch && own.Nonce != 0 && own.Nonce != id.Life.Nonce {
-		c.note("the log knows another disk of this member, %v, than this one, %v; that it was let back is not known as chosen", own, id.Life)
+		c.note("the log names incarnation %v of this member, but this disk is %v; the readmission is not known to be chosen", own, id.Life)
 	}
 }

@@ -62,10 +62,7 @@ func ReadImageRecord(b []byte) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		word = fmt.Sprintf("config %d", c.Num)
-		for _, g := range c.Groups {
-			word += fmt.Sprintf(" group=%d:%d", g.ID, c.Held(g.ID))
-		}
+		word = c.Summary()
 	case recordGroups:
 		word = fmt.Sprintf("groups, %d", count)
 	case recordRetired:

@@ -120,7 +120,7 @@ func TestNonsenseChangesNothingThatItShouldNot(t *testing.T) {
 		require.Zero(t, status)
 		check, err := inspect.Verify(m.Dir, nil)
 		require.NoError(t, err)
-		require.Equal(t, inspect.Well, check.Verdict)
+		require.Equal(t, inspect.OK, check.Verdict)
 		checks = append(checks, check)
 	}
 	// BGSAVE commands in the nonsense truncate the logs, so the logs may have
