@@ -236,7 +236,7 @@ func TestDump(t *testing.T) {
 	got := lines(t, path, Filter{ValueBytes: 12})
 	require.Len(t, got, 4)
 	require.Contains(t, got[0], "snapshot slot 2 group 1 cluster c1c2c3c4c5c6c7c8")
-	require.Contains(t, got[2], "key key value shard")
+	require.Contains(t, got[2], "key key value type string shard")
 	require.Len(t, lines(t, path, Filter{Key: []byte("key"), ValueBytes: -1}), 1)
 	require.Empty(t, lines(t, path, Filter{Key: []byte("other")}))
 

@@ -342,7 +342,7 @@ func TestWriteSnapshotAndReadIt(t *testing.T) {
 	told := lines(t, file, Filter{ValueBytes: -1})
 	require.Contains(t, told[0], "snapshot slot 4 group 1 cluster c1c2c3c4c5c6c7c8 at 1970-01-01T00:00:04.000Z")
 	require.Contains(t, told[0], "promised 1.0 commit 4 incarnations 0/0000000000000064")
-	require.Equal(t, []string{"2 key two 2 shard 2127 since slot 2", "2 key four 4 shard 8296 since slot 4", `2 key one "deleted later" shard 9084 since slot 3`},
+	require.Equal(t, []string{"2 key two 2 type string shard 2127 since slot 2", "2 key four 4 type string shard 8296 since slot 4", `2 key one "deleted later" type string shard 9084 since slot 3`},
 		slices.DeleteFunc(told, func(l string) bool { return !strings.Contains(l, " key ") }))
 
 	// The file can serve as a snapshot of the member itself.
