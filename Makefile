@@ -84,7 +84,7 @@ bench-compare: ## write docs/performance.md: diskv, etcd and Redis under load, R
 	cd tests/bench/load && $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --rounds $(ROUNDS) --duration $(EACH) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench: ## run the Go benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server ./client
+	$(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client
 
 load: ## build the load program, bin/load
 	cd tests/bench/load && $(GO) build -o $(BIN)/load .

@@ -57,13 +57,16 @@ type Config struct {
 	CatchUpBytes int
 }
 
+// DefaultElectionTimeout is the default of Config.ElectionTimeout.
+const DefaultElectionTimeout = 300 * time.Millisecond
+
 func (c *Config) setDefaults() {
 	def := func(d *time.Duration, v time.Duration) {
 		if *d == 0 {
 			*d = v
 		}
 	}
-	def(&c.ElectionTimeout, 300*time.Millisecond)
+	def(&c.ElectionTimeout, DefaultElectionTimeout)
 	def(&c.Heartbeat, 50*time.Millisecond)
 	size := func(n *int, v int) {
 		if *n == 0 {

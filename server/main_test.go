@@ -1,9 +1,13 @@
 package server_test
 
 import (
+	"flag"
 	"testing"
 
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "6") // most tests wait for timers; the command line overrides it
+	goleak.VerifyTestMain(m)
+}

@@ -87,30 +87,17 @@ const (
 const minMaxMemory = 1 << 20
 
 func (o *Options) setDefaults() {
-	if o.MaxValueBytes == 0 {
-		o.MaxValueBytes = defaultMaxValue
-	}
-	if o.MaxMemoryBytes == 0 {
-		o.MaxMemoryBytes = DefaultMaxMemory()
-	}
-	if o.MaxClients == 0 {
-		o.MaxClients = 10_000
-	}
-	if o.MinFreeBytes == 0 {
-		o.MinFreeBytes = 256 << 20
-	}
-	if o.CommandTimeout == 0 {
-		o.CommandTimeout = time.Minute
-	}
-	if o.ReplyTimeout == 0 {
-		o.ReplyTimeout = time.Minute
-	}
-	if o.ShutdownTimeout == 0 {
-		o.ShutdownTimeout = 2 * time.Second
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.MaxValueBytes = cmp.Or(o.MaxValueBytes, defaultMaxValue)
+	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
+	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
+	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
+	o.CommandTimeout = cmp.Or(o.CommandTimeout, time.Minute)
+	o.ReplyTimeout = cmp.Or(o.ReplyTimeout, time.Minute)
+	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
+	r := &o.Replica
+	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, paxos.DefaultElectionTimeout)
+	r.RequestTimeout = cmp.Or(r.RequestTimeout, max(replica.DefaultRequestTimeout, 3*r.ElectionTimeout)) // a request outlasts an election
 	if len(o.Peers) == 0 {
 		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
 	}
@@ -193,12 +180,6 @@ func (o *Options) checkService() error {
 		}
 	}
 	return nil
-}
-
-// RequestTimeout limits the time in which a member tries to learn the outcome of a
-// request.
-func (o *Options) RequestTimeout() time.Duration {
-	return cmp.Or(o.Replica.RequestTimeout, replica.DefaultRequestTimeout)
 }
 
 // Single reports whether the node is its whole group.

@@ -45,6 +45,7 @@ var settings = []setting{
 	{name: "command-timeout", get: func(srv *Server) string { return srv.opts.CommandTimeout.String() }},
 	{name: "databases", get: fixed("1")},
 	{name: "dir", get: func(srv *Server) string { return srv.opts.Dir }},
+	{name: "election-timeout", get: func(srv *Server) string { return srv.opts.Replica.ElectionTimeout.String() }},
 	{name: "forward", get: func(srv *Server) string { return yesNo(srv.opts.Forward) }},
 	{name: "group", get: func(srv *Server) string { return strconv.FormatUint(srv.opts.Group, 10) }},
 	{name: "http", get: func(srv *Server) string { return srv.opts.HTTP }},

@@ -79,7 +79,7 @@ const (
 // progress extends the deadline. A member may take one request timeout to report an
 // unknown outcome, and the next leader may take another.
 func (d *delivery) progress() {
-	d.until = time.Now().Add(2 * d.router.opts.RequestTimeout())
+	d.until = time.Now().Add(2 * d.router.opts.Replica.RequestTimeout)
 	d.pause, d.hops = firstPause, 0
 }
 

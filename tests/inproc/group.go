@@ -79,6 +79,9 @@ func (l *Log) String() string {
 // New chooses directories and addresses for a group. It starts no node.
 func New(tb testing.TB, size int, changes ...func(*server.Options)) *Group {
 	tb.Helper()
+	if size > 1 && testing.Short() {
+		tb.Skip("an election takes seconds")
+	}
 	sockets, err := os.MkdirTemp("", "diskv") // the path of a socket must be short
 	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = os.RemoveAll(sockets) })

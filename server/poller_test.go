@@ -1,11 +1,13 @@
 package server_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,12 +40,49 @@ func requireReplies(t *testing.T, c net.Conn, want string) {
 	require.Equal(t, want, string(got))
 }
 
+// lentConn returns a connection after enough ordinary commands for a poller to take it.
+func lentConn(t *testing.T, addr string) net.Conn {
+	t.Helper()
+	c := rawConn(t, addr)
+	for range 3 {
+		_, err := io.WriteString(c, "EXISTS absent\r\n")
+		require.NoError(t, err)
+		requireReplies(t, c, ":0\r\n")
+	}
+	return c
+}
+
+// A poller serves ordinary clients, and gives back every client whose command may block.
+func TestBlockedClientsLeaveTheirPoller(t *testing.T) {
+	g := startGroup(t, 1, overTCP)
+	awaitLent := func(n int) {
+		stacks := make([]byte, 4<<20)
+		require.Eventually(t, func() bool {
+			return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*loan).lend(")) == n
+		}, patience, time.Millisecond)
+	}
+	var conns []net.Conn
+	for range 1 + runtime.GOMAXPROCS(0) { // at least one for each poller
+		conns = append(conns, lentConn(t, g.nodes[0].Addr()))
+	}
+	awaitLent(len(conns))
+	for _, c := range conns[1:] {
+		_, err := io.WriteString(c, "SET k v\r\nWAIT 1 0\r\n")
+		require.NoError(t, err)
+		requireReplies(t, c, "+OK\r\n")
+	}
+	_, err := io.WriteString(conns[0], "GET k\r\nDEL k\r\nGET k\r\n")
+	require.NoError(t, err)
+	requireReplies(t, conns[0], "$1\r\nv\r\n:1\r\n$-1\r\n")
+	awaitLent(1)
+}
+
 func TestCommandsInPiecesOfAnySize(t *testing.T) {
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
 		for most, commands := range map[int]int{1: 20, 3: 50, 100: 100, 8 << 10: 300, 4 << 20: 300} {
-			c := rawConn(t, g.nodes[0].Addr())
+			c := lentConn(t, g.nodes[0].Addr())
 			var all []byte
 			want := ""
 			for i := range commands {
@@ -81,7 +120,7 @@ func TestClientThatClosesItsHalfGetsItsReplies(t *testing.T) {
 		t.Helper()
 		g := startGroup(t, 1, change)
 		for i := range 200 {
-			c := rawConn(t, g.nodes[0].Addr())
+			c := lentConn(t, g.nodes[0].Addr())
 			if i%2 == 0 { // the connection is no longer new
 				_, err := io.WriteString(c, "SET other v\r\n")
 				require.NoError(t, err)
@@ -104,7 +143,7 @@ func TestRepliesAreTurnedOff(t *testing.T) {
 		t.Helper()
 		g := startGroup(t, 1, change)
 		observer := g.dial(0)
-		c := rawConn(t, g.nodes[0].Addr())
+		c := lentConn(t, g.nodes[0].Addr())
 		_, err := io.WriteString(c, "CLIENT REPLY OFF\r\n")
 		require.NoError(t, err)
 		for i := range 5 { // each command arrives alone, after a pause
@@ -124,7 +163,7 @@ func TestFloodOfRefusedCommands(t *testing.T) {
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
-		flooding := rawConn(t, g.nodes[0].Addr())
+		flooding := lentConn(t, g.nodes[0].Addr())
 		require.NoError(t, flooding.SetDeadline(time.Time{})) // the flood must outlast the other clients
 		_, err := io.WriteString(flooding, "CLIENT REPLY OFF\r\n")
 		require.NoError(t, err)
@@ -151,7 +190,7 @@ func TestFloodOfRefusedCommands(t *testing.T) {
 
 func TestUrgentBytesHoldNothingUp(t *testing.T) {
 	g := startGroup(t, 1, overTCP)
-	c := rawConn(t, g.nodes[0].Addr())
+	c := lentConn(t, g.nodes[0].Addr())
 	_, err := io.WriteString(c, "SET k v\r\n")
 	require.NoError(t, err)
 	requireReplies(t, c, "+OK\r\n")
@@ -175,7 +214,7 @@ func TestUrgentBytesHoldNothingUp(t *testing.T) {
 func TestHalfACommandAndSilence(t *testing.T) {
 	const limit = 500 * time.Millisecond // a busy machine sends the next byte within this time
 	g := startGroup(t, 1, overTCP, func(o *server.Options) { o.CommandTimeout = limit })
-	idle := rawConn(t, g.nodes[0].Addr())
+	idle := lentConn(t, g.nodes[0].Addr())
 	_, err := io.WriteString(idle, "SET k v\r\n")
 	require.NoError(t, err)
 	requireReplies(t, idle, "+OK\r\n")
@@ -187,7 +226,7 @@ func TestHalfACommandAndSilence(t *testing.T) {
 	require.NoError(t, err)
 	requireReplies(t, idle, "$1\r\nv\r\n")
 
-	slow := rawConn(t, g.nodes[0].Addr())
+	slow := lentConn(t, g.nodes[0].Addr())
 	for _, b := range []byte("GET k\r\n") { // all bytes together may take longer than the limit
 		_, err := slow.Write([]byte{b})
 		require.NoError(t, err)
@@ -202,7 +241,7 @@ func TestKilledWhileItsRepliesAreNotTaken(t *testing.T) {
 		g := startGroup(t, 1, change, func(o *server.Options) { o.ReplyTimeout = time.Hour })
 		c := g.dial(0)
 		require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 1<<20)))
-		stuck := rawConn(t, g.nodes[0].Addr())
+		stuck := lentConn(t, g.nodes[0].Addr())
 		_, err := io.WriteString(stuck, "CLIENT SETNAME stuck\r\n"+strings.Repeat("GET k\r\n", 64))
 		require.NoError(t, err)
 		idle := g.dial(0)
@@ -277,7 +316,7 @@ func TestManyClientsAtOnce(t *testing.T) {
 						return
 					default:
 					}
-					c := rawConn(t, g.nodes[0].Addr())
+					c := lentConn(t, g.nodes[0].Addr())
 					tracked := "HELLO 3\r\nCLIENT TRACKING ON\r\nGET n0\r\nGET n1\r\n"
 					_, _ = io.WriteString(c, []string{"SET x y\r\n", "GET x\r\n*2\r\n$3\r\nGE", tracked, "PING\r\nMULTI\r\nGET x\r\n"}[(n+i)%4])
 					if n%3 > 0 {

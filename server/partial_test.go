@@ -1,0 +1,58 @@
+package server_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+)
+
+func smallMemory(o *server.Options) {
+	o.MaxMemoryBytes, o.MaxValueBytes, o.CommandTimeout = 64<<20, 1<<20, time.Hour
+}
+
+// Clients that never finish a command or a transaction take only a bounded part of the
+// memory, and other clients are still served.
+func TestClientsThatDoNotFinish(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for evictions")
+	}
+	g := startGroup(t, 1, smallMemory)
+	value := strings.Repeat("v", 1<<20)
+	halves := [][]byte{
+		[]byte("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048576\r\n" + value[1:]),
+		[]byte("MULTI\r\n" + strings.Repeat("SET k "+value[:8000]+"\r\n", 128)),
+	}
+	c, before := g.dial(0), liveHeap()
+	var sending sync.WaitGroup
+	for i := range 200 {
+		stalled := rawConn(t, g.nodes[0].Addr())
+		sending.Go(func() { _, _ = stalled.Write(halves[i%2]) })
+	}
+	require.Equal(t, "OK", c.do("SET small v"))
+	sending.Wait()
+	require.Less(t, liveHeap()-before, int64(64<<20), "200 clients have sent 200 MiB")
+	require.Positive(t, number(t, c.text("INFO stats"), "evicted_clients"))
+	require.Equal(t, "OK", c.args("SET", "k", value))
+}
+
+// Large commands that exceed the limit together take turns, without an error.
+func TestLargeCommandsTakeTurns(t *testing.T) {
+	g := startGroup(t, 1, smallMemory)
+	value := strings.Repeat("v", 1<<20)
+	var sending sync.WaitGroup
+	for range 40 {
+		c := g.dial(0)
+		sending.Go(func() {
+			v, err := c.Do("ECHO", value)
+			assert.NoError(t, err)
+			assert.Len(t, v.Str, len(value))
+		})
+	}
+	sending.Wait()
+}
