@@ -101,7 +101,11 @@ func (n *Node) run(ctx context.Context) error {
 	logger, id := n.node.Logger(), n.Recovered().Identity
 	logger.Info("serving", "listen", n.Addr(), "dir", n.node.Dir().Path(), "boot", id.Boot, "phase", id.Phase.String())
 	n.node.Start(node.Hooks{
-		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step, BeforeSend: n.router.Publish,
+		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step,
+		BeforeSend: func(r *replica.Replica) {
+			n.router.Publish(r)
+			n.redis.BeforeReplies(r)
+		},
 		AfterOutput: n.redis.EndRound, Decided: n.metrics.ObserveDecided,
 	})
 	n.router.Start()

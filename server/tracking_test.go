@@ -46,12 +46,12 @@ func (c *conn) awaitPush(want string) {
 	require.Equal(c.t, want, c.next())
 }
 
-// The replies are from Redis 7.0.15, except for unsupported options.
+// The replies are from Redis 7.0.15.
 func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 	g := startGroup(t, 1)
 	c := g.dial(0)
 	c.script(`
-		CLIENT TRACKING ON => -ERR CLIENT TRACKING needs RESP3 here: say HELLO 3 first (invalidations are sent on the connection itself, there is no REDIRECT)
+		CLIENT TRACKING ON => OK
 		CLIENT TRACKING OFF => OK
 		CLIENT TRACKINGINFO => ["flags" ["off"] "redirect" -1 "prefixes" []]
 		CLIENT CACHING YES => -ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled
@@ -64,8 +64,12 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 	require.Contains(t, c.text("CLIENT INFO"), "redir=-1")
 	c.do("HELLO 3")
 	c.script(`
-		CLIENT TRACKING ON REDIRECT 7 => -ERR CLIENT TRACKING with REDIRECT is not supported: use RESP3, which needs none
-		CLIENT TRACKING ON BCAST => -ERR CLIENT TRACKING with BCAST is not supported: leave it out, and what the connection reads is tracked
+		CLIENT TRACKING ON REDIRECT 77 => -ERR The client ID you want redirect to does not exist
+		CLIENT TRACKING ON BCAST OPTIN => -ERR OPTIN and OPTOUT are not compatible with BCAST
+		CLIENT TRACKING ON BCAST PREFIX ab => OK
+		CLIENT TRACKING ON BCAST PREFIX a => -ERR Prefix 'a' overlaps with an existing prefix 'ab'. Prefixes for a single client must not overlap.
+		CLIENT TRACKINGINFO => %["flags" ~["on" "bcast"] "redirect" 0 "prefixes" ["ab"]]
+		CLIENT TRACKING OFF => OK
 		CLIENT TRACKING ON PREFIX a => -ERR PREFIX option requires BCAST mode to be enabled
 		CLIENT TRACKING ON OPTIN OPTOUT => -ERR You can't specify both OPTIN mode and OPTOUT mode
 		CLIENT TRACKING ON OPTIN => OK
@@ -89,7 +93,8 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 	`)
 	require.Contains(t, c.text("CLIENT INFO"), "flags=Ut ")
 	require.Contains(t, c.do("HELLO 2"), `"proto" 2`)
-	require.Contains(t, c.do("CLIENT TRACKINGINFO"), `"off"`, "RESP2 has no messages that nobody asked for")
+	require.Equal(t, "OK", c.do("CLIENT TRACKING ON"))
+	require.Equal(t, []string{"nil", "OK", "PONG"}, c.pipeline("GET k", "SET k v", "PING"), "RESP2 has no push messages")
 }
 
 // Any change of a key invalidates it, and only this key.
@@ -437,4 +442,39 @@ func TestTrackingFromWithinATransaction(t *testing.T) {
 		EXEC => [OK nil]
 	`)
 	c.awaitPush(`>invalidate ["k"]`)
+}
+
+func TestBroadcastTracking(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3)
+	writer := g.tracked(g.leader(), "BCAST NOLOOP")
+	c := g.tracked(g.follower(), "BCAST PREFIX a: PREFIX bcd:")
+	for _, key := range []string{"a:1", "a", "bc:1", "bcd:"} {
+		require.Equal(t, "OK", writer.do("SET "+key+" v"))
+	}
+	c.awaitPush(`>invalidate ["a:1"]`)
+	c.awaitPush(`>invalidate ["bcd:"]`)
+	require.Equal(t, "OK", g.dial(g.leader()).do("SET x v"))
+	writer.awaitPush(`>invalidate ["x"]`)
+	require.Equal(t, "OK", writer.do("FLUSHALL"))
+	c.awaitPush(`>invalidate nil`)
+}
+
+func TestRedirectedInvalidations(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	target := g.dial(0)
+	target.do("HELLO 3")
+	id := target.do("CLIENT ID")
+	for range 5 {
+		target.do("GET x") // a poller takes the connection
+	}
+	c := g.tracked(0, "REDIRECT "+id)
+	require.Equal(t, id, c.do("CLIENT GETREDIR"))
+	c.pipeline("GET k", "SET k v")
+	target.awaitPush(`>invalidate ["k"]`)
+	require.Equal(t, "OK", target.do("QUIT"))
+	c.pipeline("GET k", "SET k v")
+	c.awaitPush(">tracking-redir-broken " + id)
+	require.Contains(t, c.do("CLIENT TRACKINGINFO"), "broken_redirect")
 }

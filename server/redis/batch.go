@@ -98,7 +98,7 @@ func (b *batch) submit(r *replica.Replica) {
 		req := &b.reqs[i]
 		for _, key := range req.keys {
 			if !req.loose {
-				b.tracker.table.note(b.tracker, key)
+				b.client.server.tracking.note(b.tracker, key)
 			}
 		}
 		switch b.kind {

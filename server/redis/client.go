@@ -43,7 +43,7 @@ type client struct {
 	executing bool // EXEC is assembling its reply
 	asking    bool // the current reply is not for the client, or not in its final form
 	tracker   *tracker
-	holding   bool // this client holds tracker.sending
+	pushes    pushQueue
 
 	// Read by other goroutines.
 	since       time.Time
@@ -85,7 +85,8 @@ const lendAfter = 2
 // serve answers commands until the client disconnects, breaks the protocol, or the node
 // stops.
 func (c *client) serve() {
-	defer c.endTracking()
+	defer c.release()
+	defer c.endPushes()
 	defer c.owes(0)
 	defer c.input.release()
 	for !c.quit {
@@ -95,6 +96,7 @@ func (c *client) serve() {
 			}
 			if c.ordinary++; c.ordinary > lendAfter && c.lendable() {
 				c.input.release()
+				c.hold()
 				c.loan.lend()
 				if c.ordinary = 0; c.batch.polled {
 					c.finishBatch()
@@ -103,13 +105,22 @@ func (c *client) serve() {
 			}
 			c.read()
 		}
+		c.hold()
+		c.out = c.appendPushes(c.out)
 		c.handle(&c.next)
 		c.next = command{}
 		if len(c.out) >= flushBytes && !c.flush() {
 			return
 		}
 	}
+	c.endPushes() // before the client sees the reply to QUIT
 	c.flush()
+}
+
+// endPushes ends all messages to a client that leaves.
+func (c *client) endPushes() {
+	c.closePushes()
+	c.untrack()
 }
 
 // lendable reports whether a poller can serve the client in its present state.

@@ -19,7 +19,7 @@ var clientHandlers = container(clientSpec, nil, clientSubcommands...)
 var clientSubcommands = []subcommand{
 	{name: "caching", arity: 3, since: "6.0.0", summary: "Has the next command's keys tracked, or not.", run: clientCaching, usage: []string{
 		"CACHING (YES|NO)", "    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes."}},
-	{name: "getredir", arity: 2, since: "6.0.0", summary: "Returns the connection that invalidations are sent to: this one, or none.", run: clientGetRedir, usage: []string{
+	{name: "getredir", arity: 2, since: "6.0.0", summary: "Returns the connection that gets the invalidations.", run: clientGetRedir, usage: []string{
 		"GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."}},
 	{name: "getname", arity: 2, since: "2.6.9", summary: "Returns the name of the connection.", run: clientGetName, usage: []string{
 		"GETNAME", "    Return the name of the current connection."}},
@@ -53,7 +53,7 @@ var clientSubcommands = []subcommand{
 	{name: "setname", arity: 3, since: "2.6.9", summary: "Names the connection.", run: clientSetName, usage: []string{
 		"SETNAME <name>", "    Assign the name <name> to the current connection."}},
 	{name: "tracking", arity: -3, since: "6.0.0", summary: "Tells the connection when what it has read changes.", run: clientTracking, usage: []string{
-		"TRACKING (ON|OFF) [OPTIN] [OPTOUT] [NOLOOP]", "    Control server assisted client side caching."}},
+		"TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]] [OPTIN] [OPTOUT] [NOLOOP]", "    Control server assisted client side caching."}},
 	{name: "trackinginfo", arity: 2, since: "6.2.0", summary: "Describes how the connection is tracked.", run: clientTrackingInfo, usage: []string{
 		"TRACKINGINFO", "    Report tracking status for the current connection."}},
 }

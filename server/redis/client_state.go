@@ -45,7 +45,7 @@ func (c *client) describe(now time.Time) string {
 	for _, f := range []struct {
 		on   bool
 		flag string
-	}{{c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"}, {s.tracking.on, "t"}, {s.noEvict, "e"}, {s.noTouch, "T"}} {
+	}{{c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"}} {
 		if f.on {
 			flags += f.flag
 		}

@@ -1,6 +1,9 @@
 package redis
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"diskv/internal/resp"
@@ -11,64 +14,110 @@ import (
 // trackingMode holds a client's options from CLIENT TRACKING and CLIENT CACHING.
 type trackingMode struct {
 	on, optIn, optOut, noLoop bool
-	caching                   bool // CLIENT CACHING applies to the next command
+	broadcast                 bool
+	targetID                  int64 // of REDIRECT; 0: none
+	caching                   bool  // CLIENT CACHING applies to the next command
 }
 
 const (
-	errTrackingProtocol = "ERR CLIENT TRACKING needs RESP3 here: say HELLO 3 first (invalidations are sent on the connection itself, there is no REDIRECT)"
-	errTrackingRedirect = "ERR CLIENT TRACKING with REDIRECT is not supported: use RESP3, which needs none"
-	errTrackingBroad    = "ERR CLIENT TRACKING with BCAST is not supported: leave it out, and what the connection reads is tracked"
-	errTrackingPrefix   = "ERR PREFIX option requires BCAST mode to be enabled"
-	errTrackingBoth     = "ERR You can't specify both OPTIN mode and OPTOUT mode"
-	errTrackingSwitch   = "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode."
-	errCaching          = "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
-	errCachingYes       = "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode."
-	errCachingNo        = "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode."
+	errRedirectTwice   = "ERR A client can only redirect to a single other client"
+	errRedirectTarget  = "ERR The client ID you want redirect to does not exist"
+	errBroadcastSwitch = "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode."
+	errBroadcastOpt    = "ERR OPTIN and OPTOUT are not compatible with BCAST"
+	errTrackingPrefix  = "ERR PREFIX option requires BCAST mode to be enabled"
+	errTrackingBoth    = "ERR You can't specify both OPTIN mode and OPTOUT mode"
+	errTrackingSwitch  = "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode."
+	errCaching         = "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled"
+	errCachingYes      = "ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode."
+	errCachingNo       = "ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode."
 )
 
-// clientTracking implements CLIENT TRACKING ON | OFF [OPTIN] [OPTOUT] [NOLOOP].
+// trackingOptions are the arguments of CLIENT TRACKING.
+type trackingOptions struct {
+	trackingMode
+	target   *client
+	prefixes []string
+}
+
+// clientTracking implements CLIENT TRACKING.
 func clientTracking(c *client, args [][]byte) {
-	m := trackingMode{}
-	for _, arg := range args[3:] {
-		switch word := strings.ToUpper(string(arg)); word {
-		case "OPTIN":
-			m.optIn = true
-		case "OPTOUT":
-			m.optOut = true
-		case "NOLOOP":
-			m.noLoop = true
-		case "REDIRECT", "BCAST", "PREFIX":
-			c.fail(map[string]string{"REDIRECT": errTrackingRedirect, "BCAST": errTrackingBroad, "PREFIX": errTrackingPrefix}[word])
-			return
-		default:
-			c.fail(errSyntax)
-			return
-		}
-	}
-	on, ok := onOff(args[2])
-	old := c.state.tracking
-	m.on = on
-	switch {
-	case !ok:
-		c.fail(errSyntax)
-	case !on:
+	o, refusal := c.parseTracking(args[2:])
+	switch old := c.state.tracking; {
+	case refusal != "":
+	case !o.on:
 		c.untrack()
-		c.ok()
 	case c.server.opts.Shardmaster():
-		c.fail("ERR CLIENT TRACKING: this is a shardmaster, which holds no keys")
-	case !c.state.resp3:
-		c.fail(errTrackingProtocol)
-	case m.optIn && m.optOut:
-		c.fail(errTrackingBoth)
-	case old.on && (m.optIn && old.optOut || m.optOut && old.optIn):
-		c.fail(errTrackingSwitch)
+		refusal = "ERR CLIENT TRACKING: this is a shardmaster, which holds no keys"
+	case len(o.prefixes) > 0 && !o.broadcast:
+		refusal = errTrackingPrefix
+	case old.on && o.broadcast != old.broadcast:
+		refusal = errBroadcastSwitch
+	case o.broadcast && (o.optIn || o.optOut):
+		refusal = errBroadcastOpt
+	case o.optIn && o.optOut:
+		refusal = errTrackingBoth
+	case o.optIn && old.optOut || o.optOut && old.optIn:
+		refusal = errTrackingSwitch
 	default:
-		if !c.track(m) {
-			c.stopped()
-			return
-		}
-		c.ok()
+		refusal = c.track(o)
 	}
+	if refusal != "" {
+		c.fail(refusal)
+		return
+	}
+	c.ok()
+}
+
+func (c *client) parseTracking(args [][]byte) (o trackingOptions, refusal string) {
+	flags := map[string]*bool{"OPTIN": &o.optIn, "OPTOUT": &o.optOut, "NOLOOP": &o.noLoop, "BCAST": &o.broadcast}
+	for i := 1; i < len(args); i++ {
+		switch word := strings.ToUpper(string(args[i])); {
+		case flags[word] != nil:
+			*flags[word] = true
+		case word == "PREFIX" && i+1 < len(args):
+			i++
+			o.prefixes = append(o.prefixes, string(args[i]))
+		case word != "REDIRECT" || i+1 == len(args):
+			return o, errSyntax
+		case o.target != nil:
+			return o, errRedirectTwice
+		default:
+			i++
+			id, ok := resp.ParseInt(args[i])
+			if !ok {
+				return o, "ERR value is not an integer or out of range"
+			}
+			all := c.server.clients()
+			at := slices.IndexFunc(all, func(other *client) bool { return int64(other.id) == id })
+			if at < 0 {
+				return o, errRedirectTarget
+			}
+			o.target, o.targetID = all[at], id
+		}
+	}
+	var ok bool
+	if o.on, ok = onOff(args[0]); !ok {
+		return o, errSyntax
+	}
+	return o, ""
+}
+
+// wrongPrefixes returns the error for new prefixes of a client, or an empty string.
+func wrongPrefixes(old, added []string) string {
+	const overlap = "ERR Prefix '%s' overlaps with %s prefix '%.256s'. Prefixes for a single client must not overlap."
+	for i, a := range added {
+		if len(a) > maxPrefix || len(old)+len(added) > maxOwnPrefixes {
+			return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
+		}
+		overlaps := func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
+		if j := slices.IndexFunc(old, overlaps); j >= 0 {
+			return fmt.Sprintf(overlap, a, "an existing", old[j])
+		}
+		if j := slices.IndexFunc(added[i+1:], overlaps); j >= 0 {
+			return fmt.Sprintf(overlap, a, "another provided", added[i+1+j])
+		}
+	}
+	return ""
 }
 
 // clientCaching implements CLIENT CACHING YES | NO. It applies to the next command or
@@ -92,7 +141,7 @@ func clientCaching(c *client, args [][]byte) {
 }
 
 func clientTrackingInfo(c *client, _ [][]byte) {
-	m := c.state.tracking
+	m, tr := c.state.tracking, cmp.Or(c.tracker, &tracker{})
 	flags := []string{"off"}
 	if m.on {
 		flags[0] = "on"
@@ -100,7 +149,10 @@ func clientTrackingInfo(c *client, _ [][]byte) {
 	for _, f := range []struct {
 		on   bool
 		flag string
-	}{{m.optIn, "optin"}, {m.caching && m.optIn, "caching-yes"}, {m.optOut, "optout"}, {m.caching && m.optOut, "caching-no"}, {m.noLoop, "noloop"}} {
+	}{
+		{m.broadcast, "bcast"}, {m.optIn, "optin"}, {m.caching && m.optIn, "caching-yes"}, {m.optOut, "optout"}, {m.caching && m.optOut, "caching-no"},
+		{m.noLoop, "noloop"}, {tr.broken.Load(), "broken_redirect"},
+	} {
 		if f.on {
 			flags = append(flags, f.flag)
 		}
@@ -108,13 +160,11 @@ func clientTrackingInfo(c *client, _ [][]byte) {
 	out := resp.AppendMap(nil, 3)
 	out = resp.AppendBulkString(out, "flags")
 	out = resp.AppendSet(out, len(flags))
-	for _, f := range flags {
-		out = resp.AppendBulkString(out, f)
-	}
+	out = appendStrings(out, flags...)
 	out = resp.AppendBulkString(out, "redirect")
 	out = resp.AppendInt(out, m.redirect())
 	out = resp.AppendBulkString(out, "prefixes")
-	c.reply(resp.AppendArray(out, 0))
+	c.reply(appendStrings(resp.AppendArray(out, len(tr.prefixes)), tr.prefixes...))
 }
 
 func clientGetRedir(c *client, _ [][]byte) {
@@ -125,118 +175,46 @@ func clientGetRedir(c *client, _ [][]byte) {
 // -1 without tracking.
 func (m trackingMode) redirect() int64 {
 	if m.on {
-		return 0
+		return m.targetID
 	}
 	return -1
 }
 
-// track starts tracking the client's reads. It returns false if the node stops.
-func (c *client) track(m trackingMode) bool {
-	tr := c.tracker
-	if tr == nil {
-		tr = newTracker(c.server.tracking)
+// track starts tracking for the client, or changes its options.
+func (c *client) track(o trackingOptions) (refusal string) {
+	t, tr := c.server.tracking, cmp.Or(c.tracker, &tracker{client: c})
+	if refusal = wrongPrefixes(tr.prefixes, o.prefixes); refusal != "" {
+		return refusal
+	}
+	if o.broadcast && len(o.prefixes) == 0 && !slices.Contains(tr.prefixes, "") {
+		o.prefixes = []string{""}
 	}
 	err := c.server.node.Do(func(r *replica.Replica) {
-		tr.noLoop = m.noLoop
-		tr.table.add(r, tr)
+		if t.prefixes.entries+len(o.prefixes) > maxPrefixes {
+			refusal = fmt.Sprintf("ERR the clients of a member can track %d prefixes at most", maxPrefixes)
+			return
+		}
+		for _, name := range o.prefixes {
+			t.prefixes.add(tr, name)
+		}
+		tr.target, tr.noLoop = cmp.Or(o.target, c), o.noLoop
+		tr.broken.Store(false)
+		t.clients[tr] = struct{}{}
+		t.observe(r)
+		c.tracker, c.state.tracking = tr, o.trackingMode
 	})
 	if err != nil {
-		return false
+		return "CLUSTERDOWN " + err.Error()
 	}
-	if c.tracker == nil {
-		c.tracker = tr
-		go c.tell(tr)
-	}
-	c.state.tracking = m
-	return true
+	return refusal
 }
 
-// untrack ends tracking, and waits until no other goroutine writes to the connection.
-// The client must then drop its cache.
+// untrack ends tracking. The client must then drop its cache.
 func (c *client) untrack() {
-	tr := c.tracker
-	if tr == nil {
-		return
-	}
-	_ = c.server.node.Do(func(*replica.Replica) { tr.table.remove(tr) })
-	c.release()
-	close(tr.done)
-	<-tr.ended
-	c.tracker, c.state.tracking = nil, trackingMode{}
-}
-
-// endTracking ends tracking for a client that is gone. It sends nothing more.
-func (c *client) endTracking() {
 	if c.tracker != nil {
-		_ = c.conn.Close()
-		c.untrack()
+		_ = c.server.node.Do(func(*replica.Replica) { c.server.tracking.remove(c.tracker) })
+		c.tracker, c.state.tracking = nil, trackingMode{}
 	}
-}
-
-// tell sends invalidations while the client's own goroutine has no replies to send.
-func (c *client) tell(tr *tracker) {
-	defer close(tr.ended)
-	for {
-		select {
-		case <-tr.wake:
-		case <-tr.done:
-			return
-		}
-		tr.sending.Lock()
-		ok := c.write(appendUntold(nil, tr))
-		tr.sending.Unlock()
-		if !ok {
-			c.hangUp() // the client may have received half a message
-			return
-		}
-	}
-}
-
-// hold keeps other goroutines from sending until the next replies have left.
-func (c *client) hold() {
-	if c.tracker != nil && !c.holding {
-		c.tracker.sending.Lock()
-		c.holding = true
-	}
-}
-
-func (c *client) release() {
-	if c.holding {
-		c.tracker.sending.Unlock()
-		c.holding = false
-	}
-}
-
-// keysPerPush is the maximum number of keys in one invalidation message.
-const keysPerPush = 1000
-
-// appendUntold appends the pending invalidations.
-func appendUntold(dst []byte, tr *tracker) []byte {
-	keys, all := tr.take()
-	if all {
-		return appendInvalidation(dst, nil)
-	}
-	for len(keys) > 0 {
-		n := min(len(keys), keysPerPush)
-		dst = appendInvalidation(dst, keys[:n])
-		keys = keys[n:]
-	}
-	return dst
-}
-
-// appendInvalidation appends an invalidation message for keys. Without keys it
-// invalidates everything.
-func appendInvalidation(dst []byte, keys [][]byte) []byte {
-	dst = resp.AppendPush(dst, 2)
-	dst = resp.AppendBulkString(dst, "invalidate")
-	if len(keys) == 0 {
-		return resp.AppendNull(dst)
-	}
-	dst = resp.AppendArray(dst, len(keys))
-	for _, key := range keys {
-		dst = resp.AppendBulk(dst, key)
-	}
-	return dst
 }
 
 // cached returns the keys that the client may cache with the reply to a command. loose
@@ -247,6 +225,9 @@ func (c *client) cached(p *kv.Prepared) (keys [][]byte, loose bool) {
 	if !m.on || m.optIn && !m.caching || m.optOut && m.caching {
 		return nil, false
 	}
+	if m.broadcast && (!p.Keyed || c.server.router.View().Serves(p.Shard)) {
+		return nil, false // every member sees all changes in its group
+	}
 	return p.Reads()
 }
 
@@ -254,11 +235,10 @@ func (c *client) cached(p *kv.Prepared) (keys [][]byte, loose bool) {
 // came from another member, or from this one while it may lag. Neither can report later
 // changes of the keys.
 func (c *client) untracked(keys [][]byte) {
-	if c.tracker == nil || len(keys) == 0 {
+	if c.tracker == nil {
 		return
 	}
-	c.hold()
 	for _, key := range keys {
-		c.tracker.invalidate(key)
+		c.tracker.send(invalidation(string(key)))
 	}
 }

@@ -113,7 +113,7 @@ func (c *client) finishBatch() {
 		return
 	}
 	defer b.reset()
-	if b.kind == forwards {
+	if c.hold(); b.kind == forwards {
 		c.forward(b.reqs)
 		return
 	}

@@ -65,6 +65,8 @@ func infoStats(w *strings.Builder, srv *Server, _ node.Status) {
 	field(w, "total_connections_received", t.connections.Load())
 	field(w, "total_commands_processed", commands)
 	field(w, "tracking_total_keys", srv.tracking.numKeys.Load())
+	field(w, "tracking_total_items", srv.tracking.numItems.Load())
+	field(w, "tracking_total_prefixes", srv.tracking.numPrefixes.Load())
 	field(w, "total_net_input_bytes", t.bytesIn.Load())
 	field(w, "total_net_output_bytes", t.bytesOut.Load())
 	field(w, "rejected_connections", t.rejected.Load())

@@ -22,6 +22,14 @@ func (c *client) reply(resp3 []byte) {
 	}
 }
 
+// appendStrings appends bulk strings.
+func appendStrings(dst []byte, texts ...string) []byte {
+	for _, text := range texts {
+		dst = resp.AppendBulkString(dst, text)
+	}
+	return dst
+}
+
 // isError reports whether replies begin with an error.
 func isError(replies []byte) bool { return len(replies) > 0 && replies[0] == '-' }
 
@@ -35,11 +43,10 @@ func (c *client) ok() { c.out = resp.AppendSimple(c.out, "OK") }
 // stopped answers a command that the event loop has not taken.
 func (c *client) stopped() { c.fail("CLUSTERDOWN " + node.ErrStopped.Error()) }
 
-// flush sends the finished replies. The invalidations for a tracked client follow them.
+// flush sends the finished replies, and then the queued messages.
 func (c *client) flush() bool {
-	if c.tracker != nil && (len(c.out) > 0 || c.holding) && !c.executing {
-		c.hold()
-		c.out = appendUntold(c.out, c.tracker)
+	if c.hold(); !c.executing {
+		c.out = c.appendPushes(c.out)
 		defer c.release()
 	}
 	return c.send()
@@ -62,10 +69,7 @@ func (c *client) send() bool {
 // may follow, so nobody else may send yet.
 func (c *client) relieve() {
 	if len(c.out) >= maxReplies && c.mute == muteNothing && !c.asking {
-		c.hold()
-		if !c.send() {
-			c.quit = true
-		}
+		c.quit = !c.send() || c.quit
 	}
 }
 

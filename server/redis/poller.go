@@ -122,10 +122,7 @@ func (p *poller) endRound() {
 	p.mu.Unlock()
 	clear(p.gathered)
 	p.gathered = p.gathered[:0]
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	signal(p.wake)
 }
 
 // submissions collects batches, so that the event loop wakes once for all of them.

@@ -40,6 +40,7 @@ type Server struct {
 	traffic  traffic
 	unsent   unsentReplies
 	partial  partialCommands
+	pushed   pushMemory
 
 	maxClients atomic.Int64
 	nextID     atomic.Uint64
@@ -62,6 +63,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		commands: commandsOf(o), slowlog: newSlowlog(), tracking: newTracking(),
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
+		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	most := fittingClients(int64(o.MaxClients))
@@ -84,12 +86,14 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 // BeginRound runs on the event loop, before it takes new batches.
 func (srv *Server) BeginRound(r *replica.Replica) { srv.unsent.turn(r) }
 
+// BeforeReplies runs on the event loop, before it finishes requests.
+func (srv *Server) BeforeReplies(r *replica.Replica) { srv.tracking.endRound(r) }
+
 // EndRound runs on the event loop, after it has finished requests.
 func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	for _, p := range srv.pollers {
 		p.endRound()
 	}
-	srv.tracking.observe(r)
 	srv.tracking.expire(r, now)
 }
 

@@ -2,10 +2,10 @@ package redis
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -16,23 +16,26 @@ import (
 //
 // The loop records a read when the client submits it, not at its execution. A change in
 // between causes one needless invalidation. Invalidations follow the replies to earlier
-// reads; see [tracker]. So the client always gets the invalidation of a key after the
+// reads; see [pushQueue]. So the client always gets the invalidation of a key after the
 // value that it has cached.
 type tracking struct {
-	keys    map[string][]*tracker
-	bytes   int // size of the keys, plus holderBytes for each client of a key
-	clients map[*tracker]struct{}
-	origin  *tracker // client of the current command, if known
-	store   *kv.Store
-	leading bool
-	expired time.Duration // latest time at which expire advanced the log time
-	clean   bool          // no reads since all clients were told to drop everything
+	keys     map[string][]*tracker
+	bytes    int // of the keys
+	items    int // pairs of a key and a client
+	prefixes prefixTable
+	clients  map[*tracker]struct{}
+	origin   *tracker // client of the current command, if known
+	store    *kv.Store
+	leading  bool
+	led      bool          // a leader is known
+	expired  time.Duration // latest time at which expire advanced the log time
+	emptied  bool          // all keys have become invalid in this round
 
 	// limit is the maximum number of keys in the table. Above it, some keys are
-	// invalidated early. 0 means only the memory limit. Other goroutines also use these
-	// three fields.
-	limit               atomic.Int64
-	numClients, numKeys atomic.Int64
+	// invalidated early. 0 means only the memory limit. Other goroutines also use it
+	// and the counts.
+	limit                                      atomic.Int64
+	numClients, numKeys, numItems, numPrefixes atomic.Int64
 }
 
 // maxTrackedBytes bounds the bytes of the table, including holderBytes.
@@ -46,47 +49,56 @@ const defaultTrackedKeys = 1_000_000
 
 func newTracking() *tracking {
 	t := &tracking{keys: make(map[string][]*tracker), clients: make(map[*tracker]struct{})}
+	t.prefixes.byName = make(map[string]*prefix)
 	t.limit.Store(defaultTrackedKeys)
 	return t
-}
-
-// add starts tracking for a client. With the first client the table starts to observe
-// the store.
-func (t *tracking) add(r *replica.Replica, tr *tracker) {
-	t.clients[tr] = struct{}{}
-	t.numClients.Store(int64(len(t.clients)))
-	t.observe(r)
 }
 
 // remove ends tracking for a client. Its entries disappear at the next use of their
 // keys.
 func (t *tracking) remove(tr *tracker) {
-	delete(t.clients, tr)
-	t.numClients.Store(int64(len(t.clients)))
-	if len(t.clients) == 0 {
-		t.numKeys.Store(0)
-		clear(t.keys)
-		t.bytes = 0
-		if t.store != nil {
-			t.store.Observe(nil)
-			t.store = nil
-		}
+	t.prefixes.remove(tr)
+	tr.client, tr.target, tr.prefixes = nil, nil, nil // the entries must not keep their memory
+	if delete(t.clients, tr); len(t.clients) == 0 {
+		t.keys, t.bytes, t.items = make(map[string][]*tracker), 0, 0
+		t.store.Observe(nil)
+		t.store, t.leading, t.led = nil, false, false
 	}
 }
 
-// observe connects the table to the replica's current store. It invalidates everything
-// after a change of the store, and when this member loses the leadership. Another
-// member may then change keys, and this one would learn of it late or never.
-func (t *tracking) observe(r *replica.Replica) {
-	if len(t.clients) == 0 {
-		return
+// evictionsPerRound bounds the work of one round after the limit was lowered.
+const evictionsPerRound = 1000
+
+// endRound sends the invalidations that a round of the loop has collected.
+func (t *tracking) endRound(r *replica.Replica) {
+	if len(t.clients) > 0 {
+		t.observe(r)
+		t.evict(evictionsPerRound)
 	}
+	if complete := t.prefixes.send(); t.emptied || !complete {
+		all := invalidation()
+		for tr := range t.clients {
+			if t.emptied || len(tr.prefixes) > 0 {
+				tr.send(all)
+			}
+		}
+		t.emptied = false
+	}
+	t.numClients.Store(int64(len(t.clients)))
 	t.numKeys.Store(int64(len(t.keys)))
-	_, _, leading := r.Leader()
-	if t.leading && !leading {
+	t.numItems.Store(int64(t.items))
+	t.numPrefixes.Store(int64(len(t.prefixes.byName)))
+}
+
+// observe connects the table to the replica's current store. It invalidates everything
+// after a change of the store, and when this member loses the leadership or its leader.
+// Another member may then change keys, and this one would learn of it late or never.
+func (t *tracking) observe(r *replica.Replica) {
+	_, led, leading := r.Leader()
+	if t.leading && !leading || t.led && !led {
 		t.ChangedAll()
 	}
-	t.leading = leading
+	t.leading, t.led = leading, led
 	if store := node.StoreOf(r); store != t.store {
 		if t.store != nil {
 			t.store.Observe(nil)
@@ -104,7 +116,7 @@ const expiryInterval = 20 * time.Millisecond
 // expire removes expired keys at a leader, so that clients get their invalidations.
 // Without it an expired key stays until the next write or read of the key.
 func (t *tracking) expire(r *replica.Replica, now time.Duration) {
-	if len(t.keys) == 0 || t.store == nil || now-t.expired < expiryInterval {
+	if t.store == nil || now-t.expired < expiryInterval {
 		return
 	}
 	at, ok := t.store.NextExpiry()
@@ -116,26 +128,29 @@ func (t *tracking) expire(r *replica.Replica, now time.Duration) {
 
 // note records that a client is about to read a key.
 func (t *tracking) note(tr *tracker, key []byte) {
-	if _, known := t.clients[tr]; !known {
-		return
-	}
-	t.clean = false
 	old, there := t.keys[string(key)]
 	if !there {
 		t.bytes += len(key)
 	} else if slices.Contains(old, tr) {
 		return
 	}
-	t.bytes += holderBytes * (1 - len(old))
-	old = slices.DeleteFunc(old, func(o *tracker) bool {
-		_, known := t.clients[o]
-		return !known
-	})
-	t.bytes += holderBytes * len(old)
-	t.keys[string(key)] = append(old, tr)
-	for limit := t.limit.Load(); limit > 0 && int64(len(t.keys)) > limit || t.bytes > maxTrackedBytes; {
-		for other := range t.keys { // any key
-			t.invalidate([]byte(other), nil)
+	holders := append(slices.DeleteFunc(old, t.removed), tr)
+	t.keys[string(key)] = holders
+	t.items += len(holders) - len(old)
+	t.evict(1)
+}
+
+func (t *tracking) removed(tr *tracker) bool {
+	_, known := t.clients[tr]
+	return !known
+}
+
+// evict invalidates any keys until the table fits its memory, and at most n keys for the
+// limit of their number.
+func (t *tracking) evict(n int) {
+	for limit := t.limit.Load(); n > 0 && limit > 0 && int64(len(t.keys)) > limit || t.bytes+holderBytes*t.items > maxTrackedBytes; n-- {
+		for key := range t.keys {
+			t.invalidate([]byte(key), nil)
 			break
 		}
 	}
@@ -143,39 +158,35 @@ func (t *tracking) note(tr *tracker, key []byte) {
 
 // Changed implements kv.Observer.
 func (t *tracking) Changed(key []byte, expired bool) {
-	by := t.origin
-	if expired {
-		by = nil
+	var skip *tracker
+	if t.origin != nil && t.origin.noLoop && !expired {
+		skip = t.origin
 	}
-	t.invalidate(key, by)
+	t.invalidate(key, skip)
+	t.prefixes.note(key, skip)
 }
 
-// invalidate tells all clients that may hold a key. It skips the client that changed
-// the key, if that client wants so.
-func (t *tracking) invalidate(key []byte, by *tracker) {
+// invalidate tells all clients that may hold a key, except skip.
+func (t *tracking) invalidate(key []byte, skip *tracker) {
 	trackers, ok := t.keys[string(key)]
 	if !ok {
 		return
 	}
 	delete(t.keys, string(key))
-	t.bytes -= len(key) + holderBytes*len(trackers)
+	t.bytes -= len(key)
+	t.items -= len(trackers)
+	m := invalidation(string(key))
 	for _, tr := range trackers {
-		if tr != by || !tr.noLoop {
-			tr.invalidate(key)
+		if tr != skip && !t.removed(tr) {
+			tr.send(m)
 		}
 	}
 }
 
 // ChangedAll implements kv.Observer.
 func (t *tracking) ChangedAll() {
-	if t.clean {
-		return // when many shards are emptied at once, the first call is enough
-	}
 	clear(t.keys)
-	t.bytes, t.clean = 0, true
-	for tr := range t.clients {
-		tr.invalidateAll()
-	}
+	t.bytes, t.items, t.emptied = 0, 0, true
 }
 
 // Executing implements replica.Attributed.
@@ -187,71 +198,38 @@ func (t *tracking) Executing(token any) (wanted bool) {
 	return true
 }
 
-// tracker holds the pending invalidations of one client.
-//
-// The client's goroutine holds sending from before a read is submitted until its reply
-// has been sent. The holder of sending sends the pending invalidations after the
-// replies.
+// tracker is a client in the table. The loop changes it only while the client waits, so
+// both may read it.
 type tracker struct {
-	table   *tracking
-	sending sync.Mutex // held to write to the connection of a tracked client
-	noLoop  bool       // skips the client's own changes; used by the loop
-
-	mu   sync.Mutex
-	keys [][]byte
-	size int  // bytes of keys
-	all  bool // everything is invalid; keys is empty
-
-	wake  chan struct{} // capacity 1
-	done  chan struct{} // closed to end the goroutine
-	ended chan struct{} // closed when the goroutine has ended
+	client   *client
+	target   *client // gets the invalidations
+	noLoop   bool    // skips the client's own changes
+	prefixes []string
+	broken   atomic.Bool // an invalidation has found the target gone
 }
 
-// maxUntold and maxUntoldBytes bound the pending keys. Above them, everything becomes
-// invalid.
-const (
-	maxUntold      = 10_000
-	maxUntoldBytes = 4 << 20
+// send queues an invalidation. If the target of a redirection is gone, a RESP3 client
+// learns that instead.
+func (tr *tracker) send(m *message) {
+	if !tr.target.push(m) {
+		tr.broken.Store(true)
+		head := resp.AppendBulkString(resp.AppendPush(nil, 2), "tracking-redir-broken")
+		tr.client.push(&message{head3: resp.AppendInt(head, int64(tr.target.id))})
+	}
+}
+
+// The beginnings of an invalidation. In RESP2 it is a published message.
+var (
+	invalidate2 = slices.Clip([]byte("*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"))
+	invalidate3 = slices.Clip([]byte(">2\r\n$10\r\ninvalidate\r\n"))
 )
 
-func newTracker(table *tracking) *tracker {
-	return &tracker{table: table, wake: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
-}
-
-// invalidate adds a key to the pending invalidations.
-func (tr *tracker) invalidate(key []byte) {
-	tr.mu.Lock()
-	if !tr.all {
-		if tr.size += len(key); len(tr.keys) < maxUntold && tr.size <= maxUntoldBytes {
-			tr.keys = append(tr.keys, append([]byte(nil), key...))
-		} else {
-			tr.keys, tr.all = nil, true
-		}
+// invalidation returns the message for changed keys. Without keys it invalidates
+// everything.
+func invalidation(keys ...string) *message {
+	if len(keys) == 0 {
+		return &message{head2: resp.AppendRESP2(invalidate2, resp.AppendNull(nil)), head3: resp.AppendNull(invalidate3), optional: true}
 	}
-	tr.mu.Unlock()
-	tr.stir()
-}
-
-// invalidateAll makes everything invalid.
-func (tr *tracker) invalidateAll() {
-	tr.mu.Lock()
-	tr.keys, tr.all = nil, true
-	tr.mu.Unlock()
-	tr.stir()
-}
-
-func (tr *tracker) stir() {
-	select {
-	case tr.wake <- struct{}{}:
-	default:
-	}
-}
-
-// take removes and returns the pending invalidations.
-func (tr *tracker) take() (keys [][]byte, all bool) {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	keys, all = tr.keys, tr.all
-	tr.keys, tr.size, tr.all = nil, 0, false
-	return keys, all
+	body := appendStrings(resp.AppendArray(nil, len(keys)), keys...)
+	return &message{head2: invalidate2, head3: invalidate3, body: body, optional: true}
 }

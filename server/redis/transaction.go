@@ -286,7 +286,6 @@ func (c *client) nothing(v resp.Value) {
 // assemble answers EXEC. It puts the replies of the store and of the server's own
 // commands in order.
 func (c *client) assemble(tx *transaction, replies []resp.Value) {
-	c.hold() // nobody else may send in the middle of the reply
 	c.out = resp.AppendArray(c.out, len(tx.queue))
 	c.executing = true
 	defer func() { c.executing = false }()

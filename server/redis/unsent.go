@@ -78,6 +78,8 @@ func (srv *Server) sweep() {
 		select {
 		case <-tick:
 			srv.closeSlow(srv.node.Uptime())
+		case <-srv.pushed.tight:
+			srv.closeBacklogged()
 		case <-srv.closed:
 			return
 		}

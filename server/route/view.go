@@ -77,6 +77,9 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	return Destination{Refusal: fmt.Sprintf("CLUSTERDOWN Hash slot not served: no group has shard %d in config %d", p.Shard, v.Placed.Num)}
 }
 
+// Serves reports whether this member's group serves a shard.
+func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }
+
 // leader returns the destination of a command for this group.
 func (v *View) leader() Destination {
 	switch {

@@ -1,0 +1,230 @@
+package redis
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// message is sent to clients without a request: an invalidation, a published message or
+// a line of MONITOR. All receivers share its bytes, which never change.
+type message struct {
+	head2, head3 []byte // the beginning in RESP2 and in RESP3
+	body         []byte // the rest in both
+	// optional keeps the message from a RESP2 client without subscriptions, which would
+	// take it for a reply.
+	optional bool
+	queues   atomic.Int32 // number of queues that hold the message
+}
+
+const (
+	// messageBytes is the memory of an empty message, and entryBytes that of a place in a
+	// queue.
+	messageBytes, entryBytes = 96, 16
+	// maxBacklog is the size of unsent messages at which a client loses its connection. It
+	// is the default of Redis for subscribers.
+	maxBacklog = 32 << 20
+	// pushShare is the divisor of --max-memory for the unsent messages of all clients.
+	pushShare = 16
+)
+
+func (m *message) size() int64 {
+	return int64(messageBytes + len(m.head2) + len(m.head3) + len(m.body))
+}
+
+// pushMemory bounds the unsent messages of all clients. Above half of the limit, the
+// clients with the longest queues lose their connections. At the limit every client does
+// that has an unsent message and gets another.
+type pushMemory struct {
+	limit int64
+	total atomic.Int64  // bytes; a shared message counts once
+	tight chan struct{} // wakes the sweeper; capacity 1
+}
+
+// pushQueue holds the unsent messages of one client. A connected client misses none.
+//
+// Only the holder of sending writes to the connection. The client's goroutine holds it
+// from the arrival of a command until the reply has left, and during a loan. So a message
+// never splits a reply, and never overtakes the reply to an executed command. At other
+// times a temporary goroutine sends the messages.
+type pushQueue struct {
+	sending sync.Mutex
+	held    bool // by the client's goroutine, which alone uses this field
+
+	mu       sync.Mutex
+	messages []*message
+	bytes    atomic.Int64 // of messages; changes under mu
+	draining bool         // the temporary goroutine runs
+	closed   bool
+}
+
+// push queues a message, and returns false if the client is gone. Any goroutine may call
+// it, and it never blocks.
+func (c *client) push(m *message) bool {
+	srv, q, all := c.server, &c.pushes, &c.server.pushed
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed {
+		return false
+	}
+	if backlog := q.bytes.Load(); backlog >= maxBacklog || backlog > 0 && all.total.Load() >= all.limit {
+		q.closed = true
+		srv.serving.Go(c.dropSlow)
+		return false
+	}
+	q.messages = append(q.messages, m)
+	q.bytes.Add(m.size())
+	if m.queues.Add(1) == 1 {
+		all.total.Add(m.size())
+	}
+	if all.total.Add(entryBytes) > all.limit/2 {
+		signal(all.tight)
+	}
+	if !q.draining {
+		q.draining = true
+		srv.serving.Go(c.drain)
+	}
+	return true
+}
+
+// signal wakes the receiver of a channel with capacity 1.
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
+// pop removes the oldest message. It returns nil if there is none.
+func (c *client) pop() *message {
+	q, all := &c.pushes, &c.server.pushed
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.messages) == 0 {
+		return nil
+	}
+	m := q.messages[0]
+	if q.messages[0], q.messages = nil, q.messages[1:]; len(q.messages) == 0 {
+		q.messages = nil
+	}
+	q.bytes.Add(-m.size())
+	if all.total.Add(-entryBytes); m.queues.Add(-1) == 0 {
+		all.total.Add(-m.size())
+	}
+	return m
+}
+
+// drain sends messages until the queue is empty.
+func (c *client) drain() {
+	c.loan.recall()
+	var out []byte
+	for q, more := &c.pushes, true; more; {
+		q.sending.Lock()
+		out = c.writePushes(c.appendPushes(out))
+		q.sending.Unlock()
+		q.mu.Lock()
+		more = len(q.messages) > 0
+		q.draining = more
+		q.mu.Unlock()
+	}
+}
+
+// appendPushes appends the queued messages to out, and sends out whenever it is full. It
+// leaves later messages in the queue, so that a flood cannot hold up the client's commands.
+// The caller holds sending.
+func (c *client) appendPushes(out []byte) []byte {
+	for left := c.pushes.bytes.Load(); left > 0; {
+		m := c.pop()
+		if m == nil {
+			break
+		}
+		left -= m.size()
+		switch {
+		case c.shown.Load().resp3:
+			out = append(out, m.head3...)
+		case m.optional && !c.subscribed():
+			continue
+		default:
+			out = append(out, m.head2...)
+		}
+		if len(m.body) >= flushBytes { // too large to copy for each receiver
+			out = c.writePushes(out)
+			c.writePushes(m.body)
+		} else if out = append(out, m.body...); len(out) >= flushBytes {
+			out = c.writePushes(out)
+		}
+	}
+	return out
+}
+
+// writePushes sends out and returns it emptied.
+func (c *client) writePushes(out []byte) []byte {
+	if !c.write(out) {
+		c.hangUp() // the client may have received half a message
+		c.closePushes()
+	}
+	c.owes(0)
+	return out[:0]
+}
+
+// hold keeps other goroutines from sending until the next flush.
+func (c *client) hold() {
+	if q := &c.pushes; !q.held {
+		q.sending.Lock()
+		q.held = true
+	}
+}
+
+func (c *client) release() {
+	if q := &c.pushes; q.held {
+		q.held = false
+		q.sending.Unlock()
+	}
+}
+
+// discardPushes drops the queued messages.
+func (c *client) discardPushes() {
+	for m := c.pop(); m != nil; {
+		m = c.pop()
+	}
+}
+
+// closePushes drops the queued messages and all later ones. It reports whether the queue
+// was open.
+func (c *client) closePushes() bool {
+	c.pushes.mu.Lock()
+	open := !c.pushes.closed
+	c.pushes.closed = true
+	c.pushes.mu.Unlock()
+	c.discardPushes()
+	return open
+}
+
+// dropSlow disconnects a client that has too many unsent messages.
+func (c *client) dropSlow() {
+	c.server.metrics.SlowClients.Add(1)
+	c.server.node.Logger().Warn("a client that does not read its messages was disconnected", "client", c.addr)
+	c.hangUp()
+	c.closePushes()
+}
+
+// closeBacklogged disconnects the clients with the longest queues, until the messages take
+// at most half of their memory.
+func (srv *Server) closeBacklogged() {
+	clients, backlog := srv.clients(), make(map[*client]int64)
+	for _, c := range clients {
+		backlog[c] = c.pushes.bytes.Load()
+	}
+	slices.SortFunc(clients, func(a, b *client) int { return cmp.Compare(backlog[b], backlog[a]) })
+	for _, c := range clients {
+		if backlog[c] == 0 || srv.pushed.total.Load() <= srv.pushed.limit/2 {
+			return
+		}
+		if c.hangUp(); c.closePushes() {
+			c.dropSlow()
+		}
+	}
+}
+
+func (c *client) subscribed() bool { return false }
