@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,9 +11,8 @@ import (
 	"sync"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
@@ -29,37 +29,42 @@ type Options struct {
 	Bootstrap bool
 	// MinFreeBytes is the free disk space below which the node refuses growing writes.
 	MinFreeBytes int64
-	// Free returns the free disk space of a directory in bytes. Default: ask the system.
-	Free func(dir string) (int64, error)
+	// FS is the file system of the directory. Nil means the real one.
+	FS vfs.FS
 
 	Replica replica.Options
-	Log     wal.Options // without Quarantine and Guard
+	Log     wal.Options // without Quarantine and FS
 	Logger  *slog.Logger
 }
 
 // Dir is a locked data directory.
 type Dir struct {
-	o       Options
-	lock    *os.File
-	mu      sync.Mutex // guards writes of id, and reads by other goroutines than the writer
-	id      replica.Identity
-	kept    replica.Identity // contents of IDENTITY on disk
-	made    bool             // this start created the directory
-	reserve reserve
+	o        Options
+	fs       vfs.FS // o.FS; guarded once the directory is locked
+	lock     vfs.File
+	mu       sync.Mutex // guards writes of id, and reads by other goroutines than the writer
+	id       replica.Identity
+	kept     replica.Identity // contents of IDENTITY on disk
+	made     bool             // this start created the directory
+	reserved bool             // RESERVE exists
 
 	receiving receiving // see WriteSnapshot
+}
+
+func newDir(o Options) *Dir {
+	o.Path, o.FS = filepath.Clean(o.Path), cmp.Or(o.FS, vfs.OS)
+	return &Dir{o: o, fs: o.FS}
 }
 
 // Open locks the directory and checks that it belongs to this member. It formats an empty
 // directory where that is safe.
 func Open(o Options) (*Dir, error) {
-	o.Path = filepath.Clean(o.Path)
-	d := &Dir{o: o, reserve: newReserve(o.Path, o.MinFreeBytes)}
+	d := newDir(o)
 	err := d.makeAndLock()
 	if err != nil {
 		return nil, d.explain(err)
 	}
-	if err = d.reserve.release(); err != nil {
+	if err = d.releaseReserve(); err != nil {
 		err = fmt.Errorf("data directory: %w", err)
 	} else {
 		err = d.identify()
@@ -93,22 +98,21 @@ func (d *Dir) Cluster() uint64 {
 // LogPath returns the directory of the log.
 func (d *Dir) LogPath() string { return filepath.Join(d.o.Path, "wal") }
 
-// SnapshotPath returns the directory of the snapshots.
-func (d *Dir) SnapshotPath() string { return filepath.Join(d.o.Path, "snapshot") }
-
+func (d *Dir) snapshotPath() string   { return filepath.Join(d.o.Path, "snapshot") }
+func (d *Dir) reservePath() string    { return filepath.Join(d.o.Path, "RESERVE") }
 func (d *Dir) quarantinePath() string { return filepath.Join(d.o.Path, "quarantine") }
 func (d *Dir) identityPath() string   { return filepath.Join(d.o.Path, "IDENTITY") }
 func (d *Dir) peersPath() string      { return filepath.Join(d.o.Path, "PEERS") }
 
 func (d *Dir) makeAndLock() error {
-	if _, err := os.Stat(d.o.Path); errors.Is(err, fs.ErrNotExist) {
-		if err := makeDirs(d.o.Path); err != nil {
+	if _, err := d.fs.Stat(d.o.Path); errors.Is(err, fs.ErrNotExist) {
+		if err := vfs.MkdirAll(d.fs, d.o.Path); err != nil {
 			return fmt.Errorf("make data directory: %w", err)
 		}
 		d.made = true
 	} else if err != nil {
 		return fmt.Errorf("data directory: %w", err)
-	} else if _, err := os.Stat(d.identityPath()); errors.Is(err, fs.ErrNotExist) {
+	} else if _, err := d.fs.Stat(d.identityPath()); errors.Is(err, fs.ErrNotExist) {
 		if _, err := d.remains(); err != nil { // before writing anything into it
 			return err
 		}
@@ -119,18 +123,18 @@ func (d *Dir) makeAndLock() error {
 // acquire locks an existing directory.
 func (d *Dir) acquire() error {
 	name := filepath.Join(d.o.Path, "LOCK")
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o640)
+	f, err := d.fs.OpenFile(name, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return fmt.Errorf("data directory %s cannot be written to: %w; run diskvd as the owner of the directory, or give a --dir that can", d.o.Path, err)
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := f.Lock(); err != nil {
 		_ = f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			return fmt.Errorf("data directory %s %w: stop that one, or give this one a --dir of its own", d.o.Path, errInUse)
 		}
-		return fmt.Errorf("lock %s: %w", name, err)
+		return err
 	}
-	d.lock = f
+	d.lock, d.fs = f, guarded{d.fs, d}
 	return nil
 }
 
@@ -140,7 +144,7 @@ var errInUse = errors.New("is in use by another process")
 // somebody has moved or removed it. Writes to the path would be lost, or would harm
 // another process that now uses the path.
 func (d *Dir) Held() error {
-	now, err := os.Stat(filepath.Join(d.o.Path, "LOCK"))
+	now, err := d.fs.Stat(filepath.Join(d.o.Path, "LOCK"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("data directory %s: %w", d.o.Path, err)
 	}
@@ -148,14 +152,14 @@ func (d *Dir) Held() error {
 	if errOwn != nil {
 		return fmt.Errorf("data directory %s: %w", d.o.Path, errOwn)
 	}
-	if err != nil || !os.SameFile(now, own) {
+	if err != nil || !vfs.SameFile(now, own) {
 		return d.gone()
 	}
 	return nil
 }
 
 func (d *Dir) gone() error {
-	return fmt.Errorf("data directory %s, or a file in it, was moved or removed while this process used it, and what is written now may not outlive it:"+
+	return fmt.Errorf("data directory %s, or a file in it, was moved or removed while this process used it, so new writes may be lost:"+
 		" put it back and start again, or see docs/operations.md, A lost disk", d.o.Path)
 }
 

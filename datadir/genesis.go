@@ -3,9 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -50,7 +48,7 @@ func OpenSurvivor(dir string) (*Survivor, error) {
 		return nil, err
 	}
 	if d.id.Phase != replica.PhaseMember {
-		err := fmt.Errorf("data directory %s is of a member that is %v: only one that kept its disk can be the beginning of a new group%s",
+		err := fmt.Errorf("data directory %s belongs to a member that is %v: only one that kept its disk can begin a new group%s",
 			dir, d.id.Phase, d.hint())
 		_ = d.Close()
 		return nil, err
@@ -64,12 +62,13 @@ func OpenSurvivor(dir string) (*Survivor, error) {
 //
 // Nothing is moved back. The member no longer votes on any of this data, and the new
 // group begins with everything that is readable.
-func OpenQuarantined(dir, aside string) (*Survivor, error) {
+func OpenQuarantined(dir, quarantined string) (*Survivor, error) {
 	d, err := lockExisting(dir)
 	if err != nil {
 		return nil, err
 	}
-	from := &Dir{o: Options{Path: filepath.Clean(aside)}, id: d.id}
+	from := newDir(Options{Path: quarantined})
+	from.id = d.id
 	// Restore the member's phase from before the quarantine. Its vote counts nowhere.
 	from.id.Phase, from.id.LogID = replica.PhaseMember, 1
 	return survivorOf(d, from)
@@ -77,8 +76,8 @@ func OpenQuarantined(dir, aside string) (*Survivor, error) {
 
 // lockExisting locks a formatted directory and reads its IDENTITY.
 func lockExisting(dir string) (*Dir, error) {
-	d := &Dir{o: Options{Path: filepath.Clean(dir)}}
-	b, err := os.ReadFile(d.identityPath())
+	d := newDir(Options{Path: dir})
+	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -99,7 +98,7 @@ func (d *Dir) hint() string {
 	if len(logs) == 0 {
 		return ""
 	}
-	return "; what it had before may do: give --quarantined " + filepath.Dir(logs[len(logs)-1])
+	return "; its quarantined data may help: give --quarantined " + filepath.Dir(logs[len(logs)-1])
 }
 
 // survivorOf reads the log and the snapshots of from. The lock is held until Close.
@@ -144,7 +143,7 @@ func (d *Dir) replay(read func(bytes int)) (*replica.Replica, wal.Report, error)
 		return nil, wal.Report{}, fmt.Errorf("data directory %s: %w", d.o.Path, err)
 	}
 	replay := d.replayer(r, cfg.Snapshot.Slot)
-	report, err := wal.Scan(vfs.OS, d.LogPath(), func(_ uint64, rec wal.Record, _ int64) error {
+	report, err := wal.Scan(d.fs, d.LogPath(), func(_ uint64, rec wal.Record, _ int64) error {
 		if read != nil {
 			read(len(rec.Payload))
 		}
@@ -181,7 +180,7 @@ func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 	}, held.Records)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return info, fmt.Errorf("%s is there already: give the name of a new file", file)
+		return info, fmt.Errorf("%s already exists: give the name of a new file", file)
 	case err != nil:
 		return info, fmt.Errorf("write genesis: %w", err)
 	}
@@ -205,7 +204,7 @@ func (s *Survivor) Close() { _ = s.lock.Close() }
 // with a genesis file. It quarantines the directory's old data. Install each index only
 // once, because two directories with one index would vote twice.
 func InstallGenesis(file, dir string, index int) error {
-	info, err := snapshot.Verify(file)
+	info, err := snapshot.Verify(vfs.OS, file)
 	if err != nil {
 		return fmt.Errorf("genesis: %w", err)
 	}
@@ -221,14 +220,14 @@ func InstallGenesis(file, dir string, index int) error {
 		return fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
 	}
 	if index < 0 || index >= size {
-		return fmt.Errorf("--index %d: the genesis is of members 0 to %d", index, size-1)
+		return fmt.Errorf("--index %d: the genesis has members 0 to %d", index, size-1)
 	}
 	service, err := serviceOf(info)
 	if err != nil {
 		return fmt.Errorf("genesis %s: %w", file, err)
 	}
-	d := &Dir{o: Options{Path: filepath.Clean(dir)}}
-	if err := makeDirs(d.o.Path); err != nil {
+	d := newDir(Options{Path: dir})
+	if err := vfs.MkdirAll(d.fs, d.o.Path); err != nil {
 		return fmt.Errorf("make data directory: %w", err)
 	}
 	if err := d.acquire(); err != nil {
@@ -239,18 +238,15 @@ func InstallGenesis(file, dir string, index int) error {
 		return err
 	}
 	if err := d.copySnapshot(info); err != nil {
-		return err
+		return fmt.Errorf("install genesis: %w", err)
 	}
 	logID := randomUint64()
-	log, err := wal.Create(d.LogPath(), logID, info.Header.State, wal.Options{})
+	log, err := wal.Create(d.LogPath(), logID, info.Header.State, d.logOptions())
 	if err != nil {
 		return fmt.Errorf("make log: %w", err)
 	}
 	if err := log.Close(); err != nil {
 		return fmt.Errorf("make log: %w", err)
-	}
-	if err := syncDir(d.o.Path); err != nil {
-		return err
 	}
 	return d.store(replica.Identity{
 		Cluster: paxos.ClusterID(info.Header.Cluster), Group: paxos.GroupID(info.Header.Group),
@@ -264,7 +260,7 @@ func serviceOf(info snapshot.Info) (paxos.Service, error) {
 	if info.Header.Group == 0 {
 		return paxos.ServiceShardmaster, nil
 	}
-	rd, err := snapshot.Open(info.Path)
+	rd, err := snapshot.Open(vfs.OS, info.Path)
 	if err != nil {
 		return 0, err
 	}
@@ -282,7 +278,7 @@ func serviceOf(info snapshot.Info) (paxos.Service, error) {
 // forget quarantines everything in a directory. It begins with IDENTITY, so that the
 // directory no longer belongs to a member.
 func (d *Dir) forget(cluster uint64) error {
-	b, err := os.ReadFile(d.identityPath())
+	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.quarantine("replaced by the genesis of a new group")
 	}
@@ -290,14 +286,14 @@ func (d *Dir) forget(cluster uint64) error {
 		return fmt.Errorf("read identity: %w", err)
 	}
 	if id, err := replica.DecodeIdentity(b); err == nil && uint64(id.Cluster) == cluster {
-		return fmt.Errorf("data directory %s is already of a member of the group that begins with this file: nothing to do; to go back to what it holds once more, make another genesis of it (docs/operations.md, Backups)", d.o.Path)
+		return fmt.Errorf("data directory %s already belongs to the group of this genesis: nothing to do; to restore the same data again, make another genesis of it (docs/operations.md, Backups)", d.o.Path)
 	}
 	why := "replaced by the genesis of a new group"
 	to, err := d.newQuarantine(why)
 	if err != nil {
 		return err
 	}
-	if err := os.Rename(d.identityPath(), filepath.Join(to, "IDENTITY")); err != nil {
+	if err := vfs.Move(d.fs, d.identityPath(), filepath.Join(to, "IDENTITY")); err != nil {
 		return fmt.Errorf("quarantine IDENTITY: %w", err)
 	}
 	return d.quarantine(why)
@@ -305,33 +301,25 @@ func (d *Dir) forget(cluster uint64) error {
 
 // copySnapshot durably copies a verified snapshot into the directory.
 func (d *Dir) copySnapshot(info snapshot.Info) error {
-	if err := os.MkdirAll(d.SnapshotPath(), 0o750); err != nil {
-		return fmt.Errorf("data directory: %w", err)
+	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
+		return err
 	}
-	in, err := snapshot.Receive(d.SnapshotPath(), info.Header.Slot, info.Digest, info.Size)
+	in, err := snapshot.Receive(d.fs, d.snapshotPath(), info.Header.Slot, info.Digest, info.Size)
 	if err != nil {
-		return fmt.Errorf("install genesis: %w", err)
+		return err
 	}
 	defer func() { _ = in.Close() }()
-	f, err := os.Open(info.Path)
-	if err != nil {
-		return fmt.Errorf("install genesis: %w", err)
-	}
-	defer func() { _ = f.Close() }()
-	if _, err := f.Seek(in.Offset(), io.SeekStart); err != nil {
-		return fmt.Errorf("install genesis: %w", err)
-	}
-	for buf := make([]byte, 1<<20); in.Offset() < info.Size; {
-		n, err := f.Read(buf)
-		if err == nil {
-			err = in.Write(in.Offset(), buf[:n])
-		}
+	for {
+		chunk, err := snapshot.ReadChunk(d.fs, info.Path, in.Offset(), 1<<20)
 		if err != nil {
-			return fmt.Errorf("install genesis: %w", err)
+			return err
+		}
+		if len(chunk) == 0 {
+			_, err = in.Finish()
+			return err
+		}
+		if err := in.Write(in.Offset(), chunk); err != nil {
+			return err
 		}
 	}
-	if _, err := in.Finish(); err != nil {
-		return fmt.Errorf("install genesis: %w", err)
-	}
-	return nil
 }

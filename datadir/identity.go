@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
@@ -17,7 +17,7 @@ import (
 // identify reads IDENTITY, or formats the directory. A member of a larger group with a
 // missing or damaged IDENTITY has lost its disk.
 func (d *Dir) identify() error {
-	b, err := os.ReadFile(d.identityPath())
+	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := d.format(); err != nil {
@@ -64,7 +64,7 @@ func (d *Dir) replaceIdentity(content []byte, damaged error) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(filepath.Join(to, "IDENTITY"), content); err != nil {
+	if err := vfs.WriteFile(d.fs, filepath.Join(to, "IDENTITY"), content); err != nil {
 		return fmt.Errorf("quarantine IDENTITY: %w", err)
 	}
 	return d.Reset(damaged.Error())
@@ -74,7 +74,7 @@ func (d *Dir) replaceIdentity(content []byte, damaged error) error {
 // remains returns the reason. They are an error for a single node. Any unknown file is an
 // error.
 func (d *Dir) remains() (lost string, err error) {
-	entries, err := os.ReadDir(d.o.Path)
+	entries, err := d.fs.ReadDir(d.o.Path)
 	if err != nil {
 		return "", fmt.Errorf("data directory: %w", err)
 	}
@@ -124,7 +124,7 @@ func (d *Dir) checkOwner() error {
 	id, o := d.id, &d.o
 	switch {
 	case id.Service != o.Service:
-		return fmt.Errorf("data directory %s belongs to %s, this is to be %s: give the right --dir, or %s",
+		return fmt.Errorf("data directory %s belongs to %s, not to %s: give the right --dir, or %s",
 			o.Path, services[id.Service].who, services[o.Service].who, services[id.Service].remedy)
 	case uint64(id.Group) != o.Group:
 		return fmt.Errorf("data directory %s belongs to group %d, not to group %d: give the right --dir or --group", o.Path, id.Group, o.Group)
@@ -148,10 +148,7 @@ var services = map[paxos.Service]struct{ who, remedy string }{
 // store replaces IDENTITY durably.
 func (d *Dir) store(id replica.Identity) error {
 	id.Release = max(id.Release, release.Current)
-	if err := d.Held(); err != nil {
-		return fmt.Errorf("store identity: %w", err)
-	}
-	if err := replaceFile(d.identityPath(), replica.AppendIdentity(nil, id)); err != nil {
+	if err := vfs.WriteFile(d.fs, d.identityPath(), replica.AppendIdentity(nil, id)); err != nil {
 		return fmt.Errorf("store identity: %w", err)
 	}
 	d.mu.Lock()
@@ -169,15 +166,9 @@ func (d *Dir) Join(id *replica.NewIdentity) (*wal.Log, error) {
 		if log, err = wal.Create(d.LogPath(), id.Identity.LogID, id.State, d.logOptions()); err != nil {
 			return nil, err
 		}
-		if err := syncDir(d.o.Path); err != nil {
-			return log, err
-		}
 	}
-	if err := d.store(id.Identity); err != nil {
-		return log, err
-	}
-	return log, nil
+	return log, d.store(id.Identity)
 }
 
 // StorePeers durably stores the known state of the other members' disks.
-func (d *Dir) StorePeers(content []byte) error { return replaceFile(d.peersPath(), content) }
+func (d *Dir) StorePeers(content []byte) error { return vfs.WriteFile(d.fs, d.peersPath(), content) }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"diskv/internal/release"
@@ -40,17 +39,18 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 }
 
 func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
-	for _, dir := range []string{d.SnapshotPath(), d.quarantinePath()} {
-		if err := os.MkdirAll(dir, 0o750); err != nil {
+	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
+		if err := vfs.MkdirAll(d.fs, dir); err != nil {
 			return nil, nil, fmt.Errorf("data directory: %w", err)
 		}
 	}
-	if err := syncDir(d.o.Path); err != nil {
+	// A killed process may have renamed a snapshot without a sync.
+	if err := d.fs.SyncDir(d.snapshotPath()); err != nil {
 		return nil, nil, err
 	}
 	cfg := replica.Config{Options: d.o.Replica, Identity: d.id, Machine: NewMachine(d.id.Service, uint64(d.id.Group)), Rand: newRand()}
 	var err error
-	if cfg.Peers, err = os.ReadFile(d.peersPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if cfg.Peers, err = vfs.ReadFile(d.fs, d.peersPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("data directory: %w", err)
 	}
 	if !d.id.HasLog() {
@@ -80,13 +80,13 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 	if d.id.Phase == replica.PhaseForming {
 		// This log may come from an unfinished genesis. The genesis was never stored in
 		// IDENTITY, so the log never held a vote.
-		if err := os.RemoveAll(d.LogPath()); err != nil {
+		if err := vfs.RemoveAll(d.fs, d.LogPath()); err != nil {
 			return nil, fmt.Errorf("remove unused log: %w", err)
 		}
 	} else if err := d.quarantine("remains of a lost disk, after an interrupted start"); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(d.SnapshotPath(), 0o750); err != nil {
+	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	cfg.AwaitInit = d.awaitsInit()
@@ -99,7 +99,7 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 
 // loadSnapshot puts the newest snapshot into cfg, if there is one.
 func (d *Dir) loadSnapshot(cfg *replica.Config) error {
-	info, ok, err := snapshot.Newest(d.SnapshotPath())
+	info, ok, err := snapshot.Newest(d.fs, d.snapshotPath())
 	if err != nil {
 		return asDamage(fmt.Errorf("newest snapshot: %w", err))
 	}
@@ -108,10 +108,10 @@ func (d *Dir) loadSnapshot(cfg *replica.Config) error {
 	}
 	id := d.id
 	if info.Header.Cluster != uint64(id.Cluster) || info.Header.Group != uint64(id.Group) {
-		return fmt.Errorf("snapshot %s is of group %d of cluster %v, this directory is of group %d of cluster %v: put back the file that belongs here",
+		return fmt.Errorf("snapshot %s belongs to group %d of cluster %v, this directory to group %d of cluster %v: put back the file that belongs here",
 			info.Path, info.Header.Group, paxos.ClusterID(info.Header.Cluster), id.Group, id.Cluster)
 	}
-	loaded, err := readSnapshot(id.Service, uint64(id.Group), info.Path)
+	loaded, err := readSnapshot(d.fs, id.Service, uint64(id.Group), info.Path)
 	if err != nil {
 		return asDamage(err)
 	}
@@ -125,6 +125,8 @@ func (d *Dir) openLog(r *replica.Replica, loaded paxos.Slot) (*wal.Log, error) {
 	switch {
 	case errors.Is(err, wal.ErrNoLog):
 		return nil, d.noLog()
+	case errors.As(err, new(damage)) && report.LogID != d.id.LogID: // its records need not fit
+		return nil, d.otherLog()
 	case err != nil:
 		return nil, asDamage(fmt.Errorf("data directory %s: %w", d.o.Path, err))
 	case report.LogID != d.id.LogID:
@@ -143,7 +145,7 @@ func (d *Dir) openLog(r *replica.Replica, loaded paxos.Slot) (*wal.Log, error) {
 
 func (d *Dir) logOptions() wal.Options {
 	o := d.o.Log
-	o.Quarantine, o.FS = d.quarantinePath(), guarded{vfs.OS, d}
+	o.Quarantine, o.FS = d.quarantinePath(), d.fs
 	return o
 }
 
@@ -159,14 +161,14 @@ func (d *Dir) otherLog() error {
 // A member of a larger group continues as one that lost its disk.
 func (d *Dir) suspect(report *wal.Report) error {
 	may := fmt.Sprintf("data directory %s: the log may lack records that were acknowledged (%s)", d.o.Path, suspicion(report))
-	switch kept := "; what was cut is kept in " + d.quarantinePath(); {
+	switch kept := "; the truncated bytes are in " + d.quarantinePath(); {
 	case d.id.Size > 1:
 		return damage{fmt.Errorf("%s, so this member must not vote", may)}
 	case d.id.Service != paxos.ServicePlain:
 		// Other groups may have acted on the missing records.
-		return damage{fmt.Errorf("%s%s; put back a wal/ that is whole; the last resort is: diskvlog recover --force-new-group --dir %s --out genesis", may, kept, d.o.Path)}
+		return damage{fmt.Errorf("%s%s; restore a complete wal/; the last resort is: diskvlog recover --force-new-group --dir %s --out genesis", may, kept, d.o.Path)}
 	default:
-		return damage{fmt.Errorf("%s%s; put back a wal/ that is whole, or, to go on without what is missing: diskvlog repair --accept-torn-tail %s", may, kept, d.o.Path)}
+		return damage{fmt.Errorf("%s%s; restore a complete wal/, or accept the loss: diskvlog repair --accept-torn-tail %s", may, kept, d.o.Path)}
 	}
 }
 
@@ -192,9 +194,9 @@ func (d *Dir) replayer(r *replica.Replica, loaded paxos.Slot) func(wal.Record) e
 		}
 		if err != nil {
 			// The record itself is intact, so the data before it must be missing.
-			return damage{fmt.Errorf("record %d does not fit on %s (%w): a snapshot is missing, or %s and %s are not of the same time;"+
-				" nothing was changed: put back what belongs here",
-				rec.Index, baseName(loaded), err, d.LogPath(), d.SnapshotPath())}
+			return damage{fmt.Errorf("record %d does not fit on %s (%w): a snapshot is missing, or %s and %s come from different times;"+
+				" nothing was changed: restore the matching files",
+				rec.Index, baseName(loaded), err, d.LogPath(), d.snapshotPath())}
 		}
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/snapshot"
@@ -22,11 +23,11 @@ func BenchmarkLoadSnapshot(b *testing.B) {
 		require.Nil(b, refusal)
 		reply = store.Apply(reply[:0], p.Command.Append(nil))
 	}
-	info, err := snapshot.Create(b.TempDir(), snapshot.Header{Cluster: 1, Group: 1, Slot: 1}, store.Image().Records)
+	info, err := snapshot.Create(vfs.OS, b.TempDir(), snapshot.Header{Cluster: 1, Group: 1, Slot: 1}, store.Image().Records)
 	require.NoError(b, err)
 	store = nil
 	for b.Loop() {
-		loaded, err := readSnapshot(paxos.ServicePlain, 1, info.Path)
+		loaded, err := readSnapshot(vfs.OS, paxos.ServicePlain, 1, info.Path)
 		require.NoError(b, err)
 		require.Equal(b, keys, loaded.Machine.(Store).Keys())
 	}

@@ -79,7 +79,7 @@ func RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, er
 		return nil, err
 	}
 	if own, found := ownGroup(service, group), s.Handover().Group; found != own {
-		return nil, fmt.Errorf("it is of group %d of a cluster, not of group %d (0: of one that owns every shard): put back the file that belongs here", found, own)
+		return nil, fmt.Errorf("it belongs to group %d of a cluster, not to group %d (0: a plain group): put back the file that belongs here", found, own)
 	}
 	return Store{s}, nil
 }

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -22,8 +22,8 @@ func (d damage) Unwrap() error { return d.error }
 // nonce and keeps none of its old data. Reset stores the new IDENTITY first, and then
 // quarantines the remaining data. After a crash in between, the next start quarantines it.
 func (d *Dir) Reset(reason string) error {
-	d.o.Logger.Warn("this member has lost its disk: it does not vote until the others have given it everything back",
-		"because", reason, "put aside in", d.quarantinePath())
+	d.o.Logger.Warn("this member has lost its disk: it does not vote until it has recovered from the others",
+		"because", reason, "quarantine", d.quarantinePath())
 	err := d.store(replica.Identity{
 		Cluster: d.id.Cluster, Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index),
 		Size: d.o.Size, Service: d.o.Service,
@@ -38,8 +38,8 @@ func (d *Dir) Reset(reason string) error {
 // quarantine moves the log and the snapshots to quarantine/, with a note of the reason.
 func (d *Dir) quarantine(reason string) error {
 	var left []string
-	for _, p := range []string{d.LogPath(), d.SnapshotPath()} {
-		entries, err := os.ReadDir(p)
+	for _, p := range []string{d.LogPath(), d.snapshotPath()} {
+		entries, err := d.fs.ReadDir(p)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("quarantine %s: %w", p, err)
 		}
@@ -55,13 +55,8 @@ func (d *Dir) quarantine(reason string) error {
 		return err
 	}
 	for _, p := range left {
-		if err := os.Rename(p, filepath.Join(to, filepath.Base(p))); err != nil {
+		if err := vfs.Move(d.fs, p, filepath.Join(to, filepath.Base(p))); err != nil {
 			return fmt.Errorf("quarantine %s: %w", p, err)
-		}
-	}
-	for _, p := range []string{to, d.o.Path} {
-		if err := syncDir(p); err != nil {
-			return err
 		}
 	}
 	return nil
@@ -70,15 +65,9 @@ func (d *Dir) quarantine(reason string) error {
 // newQuarantine creates a directory in quarantine/ with a note of the reason.
 func (d *Dir) newQuarantine(reason string) (string, error) {
 	to := filepath.Join(d.quarantinePath(), fmt.Sprintf("lost-%s-boot-%d", time.Now().UTC().Format("20060102T150405.000"), d.id.Boot))
-	err := os.MkdirAll(to, 0o750)
+	err := vfs.MkdirAll(d.fs, to)
 	if err == nil {
-		err = replaceFile(filepath.Join(to, "WHY"), []byte(reason+"\n"))
-	}
-	if err == nil {
-		err = syncDir(d.quarantinePath())
-	}
-	if err == nil {
-		err = syncDir(d.o.Path)
+		err = vfs.WriteFile(d.fs, filepath.Join(to, "WHY"), []byte(reason+"\n"))
 	}
 	if err != nil {
 		return "", fmt.Errorf("make quarantine: %w", err)

@@ -17,7 +17,7 @@ func FromLog(rec wal.Record) (replica.Record, error) {
 	case wal.TypeData:
 		out.Kind = replica.RecordEntry
 	default:
-		return out, fmt.Errorf("log record %d is of unknown type %v", rec.Index, rec.Type)
+		return out, fmt.Errorf("log record %d has the unknown type %v", rec.Index, rec.Type)
 	}
 	return out, nil
 }

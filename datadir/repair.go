@@ -42,7 +42,7 @@ type Finding uint8
 
 // The findings. Zero is invalid.
 const (
-	FoundWell    Finding = iota + 1 // a start continues with it
+	FoundOK      Finding = iota + 1 // a start continues with it
 	FoundNothing                    // no log yet: the group has not formed, or the disk was lost
 	FoundTorn                       // a start cuts the end of the log, without losing acknowledged writes
 	FoundSuspect                    // acknowledged writes may be missing at the end of the log
@@ -50,7 +50,7 @@ const (
 )
 
 func (f Finding) String() string {
-	return [...]string{FoundWell: "well", FoundNothing: "empty", FoundTorn: "torn", FoundSuspect: "suspect", FoundDamaged: "damaged"}[f]
+	return [...]string{FoundOK: "ok", FoundNothing: "empty", FoundTorn: "torn", FoundSuspect: "suspect", FoundDamaged: "damaged"}[f]
 }
 
 // OpenRepair locks a directory and reads everything in it, without changing it. It
@@ -91,7 +91,7 @@ func (r *Repair) look(read func(bytes int)) error {
 		}
 	}
 	st := rep.Status()
-	r.Found, r.End, r.Slot, r.Commit, r.Holds = FoundWell, report.Cut, st.Last, st.Commit, rep.Machine().(Machine).Summary()
+	r.Found, r.End, r.Slot, r.Commit, r.Holds = FoundOK, report.Cut, st.Last, st.Commit, rep.Machine().(Machine).Summary()
 	switch {
 	case report.Suspect:
 		r.Found, r.Why = FoundSuspect, r.dir.suspect(&report)
@@ -122,7 +122,7 @@ func (r *Repair) Cut(accepted bool) (kept string, err error) {
 	if err := r.dir.own(); err != nil {
 		return "", err
 	}
-	report, err := wal.Repair(r.dir.LogPath(), wal.Options{Quarantine: r.dir.quarantinePath()}, accepted)
+	report, err := wal.Repair(r.dir.LogPath(), r.dir.logOptions(), accepted)
 	if err != nil {
 		return "", fmt.Errorf("data directory %s: %w", r.dir.o.Path, err)
 	}
@@ -135,12 +135,12 @@ func (r *Repair) Cut(accepted bool) (kept string, err error) {
 // own refuses to write into another user's directory, because that user could not read
 // the files.
 func (d *Dir) own() error {
-	info, err := os.Stat(d.identityPath())
+	info, err := d.fs.Stat(d.identityPath())
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && int(st.Uid) != os.Geteuid() {
-		return fmt.Errorf("data directory %s belongs to user %d, and diskvd could not read what user %d writes into it: run this as that user",
+		return fmt.Errorf("data directory %s belongs to user %d, and diskvd could not read the files of user %d: run this as that user",
 			d.o.Path, st.Uid, os.Geteuid())
 	}
 	return nil

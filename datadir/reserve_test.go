@@ -10,11 +10,11 @@ import (
 func TestReserveOfALowDisk(t *testing.T) {
 	const size = 2 << 20
 	const least = size * reserveShare
-	dir := t.TempDir()
-	r := newReserve(dir, least)
+	d := open(t, 1)
+	d.o.MinFreeBytes = least
 	held := func(free int64) bool {
-		require.NoError(t, r.keep(free, least))
-		file, err := os.Stat(r.path)
+		require.NoError(t, d.KeepReserve(free))
+		file, err := os.Stat(d.reservePath())
 		if err == nil {
 			require.EqualValues(t, size, file.Size())
 		}
@@ -31,7 +31,9 @@ func TestReserveOfALowDisk(t *testing.T) {
 	require.False(t, held(least+size), "there is room again")
 
 	require.True(t, held(2*size))
-	next := newReserve(dir, least)
-	require.NoError(t, next.release(), "a start has the space")
-	require.NoFileExists(t, next.path)
+	require.NoError(t, d.Close())
+	next, err := Open(d.o)
+	require.NoError(t, err)
+	require.NoFileExists(t, d.reservePath(), "a start has the space")
+	require.NoError(t, next.Close())
 }

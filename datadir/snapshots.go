@@ -3,8 +3,10 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -24,7 +26,7 @@ func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (r
 		return replica.SnapshotInfo{}, err
 	}
 	h := task.Header
-	info, err := snapshot.CreateGently(d.SnapshotPath(), snapshot.Header{
+	info, err := snapshot.Create(snapshot.Throttled(d.fs), d.snapshotPath(), snapshot.Header{
 		Cluster: d.Cluster(), Group: d.o.Group,
 		Slot: uint64(h.Slot), Config: task.Image.(image).Config(), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: uint16(h.Level), StateDigest: h.Digest,
 	}, func(add func([]byte) error) error {
@@ -53,10 +55,25 @@ func (d *Dir) roomFor(image replica.Image) error {
 		return nil
 	}
 	free, err := d.Free()
-	if need := sized.Bytes() + d.reserve.size/4; err == nil && free < need {
+	if need := sized.Bytes() + d.reserveSize()/4; err == nil && free < need {
 		return fmt.Errorf("the disk has %d bytes free and the snapshot needs %d", free, need)
 	}
 	return nil
+}
+
+// ReadSnapshot returns a chunk of a snapshot file for a peer.
+func (d *Dir) ReadSnapshot(task replica.SnapshotReadTask) ([]byte, error) {
+	return snapshot.ReadChunk(d.fs, snapshot.Path(d.snapshotPath(), uint64(task.Slot)), task.Offset, task.Limit)
+}
+
+// StatSnapshot describes the snapshot file of a slot.
+func (d *Dir) StatSnapshot(slot paxos.Slot) (fs.FileInfo, error) {
+	return d.fs.Stat(snapshot.Path(d.snapshotPath(), uint64(slot)))
+}
+
+// DropSnapshots removes the snapshots below a slot.
+func (d *Dir) DropSnapshots(keep paxos.Slot) error {
+	return snapshot.Clean(d.fs, d.snapshotPath(), uint64(keep))
 }
 
 // receiving is the snapshot that arrives from the leader.
@@ -81,7 +98,7 @@ func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 	s, rc := task.Snapshot, &d.receiving
 	if rc.file == nil || rc.info != s {
 		rc.close()
-		file, err := snapshot.Receive(d.SnapshotPath(), uint64(s.Slot), s.Digest, s.Size)
+		file, err := snapshot.Receive(d.fs, d.snapshotPath(), uint64(s.Slot), s.Digest, s.Size)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -101,9 +118,9 @@ func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 	}
 	rc.file = nil
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
-		return 0, nil, fmt.Errorf("%s is of another group", info.Path)
+		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
-	loaded, err := readSnapshot(d.o.Service, d.o.Group, info.Path)
+	loaded, err := readSnapshot(d.fs, d.o.Service, d.o.Group, info.Path)
 	return s.Size, loaded, err
 }
 
@@ -116,8 +133,8 @@ func (rc *receiving) close() {
 }
 
 // readSnapshot verifies and loads a snapshot file of a group.
-func readSnapshot(service paxos.Service, group uint64, path string) (*replica.LoadedSnapshot, error) {
-	rd, err := snapshot.Open(path)
+func readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string) (*replica.LoadedSnapshot, error) {
+	rd, err := snapshot.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}

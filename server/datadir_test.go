@@ -19,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
@@ -58,11 +59,11 @@ func TestSnapshotOfAnotherReleaseIsNoDamage(t *testing.T) {
 	t.Parallel()
 	g := stopped(t, 3, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 10 })
 	dir := filepath.Join(g.opts[0].Dir, "snapshot")
-	info, ok, err := snapshot.Newest(dir)
+	info, ok, err := snapshot.Newest(vfs.OS, dir)
 	require.NoError(t, err)
 	require.True(t, ok)
 	var records [][]byte
-	rd, err := snapshot.Open(info.Path)
+	rd, err := snapshot.Open(vfs.OS, info.Path)
 	require.NoError(t, err)
 	for {
 		b, err := rd.Next()
@@ -74,7 +75,7 @@ func TestSnapshotOfAnotherReleaseIsNoDamage(t *testing.T) {
 	}
 	require.NoError(t, rd.Close())
 	records[0][4] ^= 0x40 // changes the format version
-	_, err = snapshot.Create(dir, info.Header, func(add func([]byte) error) error {
+	_, err = snapshot.Create(vfs.OS, dir, info.Header, func(add func([]byte) error) error {
 		for _, r := range records {
 			if err := add(r); err != nil {
 				return err
@@ -212,7 +213,7 @@ func TestSnapshotThatIsNeededIsMissed(t *testing.T) {
 			if size == 1 {
 				err := g.tryStart(0)
 				require.ErrorContains(t, err, "a snapshot is missing")
-				require.ErrorContains(t, err, "put back what belongs here")
+				require.ErrorContains(t, err, "restore the matching files")
 				return
 			}
 			g.start(0)

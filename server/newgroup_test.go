@@ -38,7 +38,7 @@ func TestNewGroupFromASurvivor(t *testing.T) {
 			_, err = s.WriteGenesis(genesis)
 			require.NoError(t, err)
 			_, err = s.WriteGenesis(genesis)
-			require.ErrorContains(t, err, "is there already")
+			require.ErrorContains(t, err, "already exists")
 			s.Close()
 
 			for i := range 3 {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
@@ -214,13 +215,13 @@ func TestDirectoryOfAnotherServiceIsRefused(t *testing.T) {
 		says, remedies string
 	}{
 		{"a shardmaster's for keys", asShardmaster, plain,
-			"belongs to a shardmaster, this is to be a group that owns every shard", "start it with diskvd shardmaster"},
+			"belongs to a shardmaster, not to a group that owns every shard", "start it with diskvd shardmaster"},
 		{"keys for a shardmaster", plain, asShardmaster,
-			"belongs to a group that owns every shard, this is to be a shardmaster", "start it without --shardmasters"},
+			"belongs to a group that owns every shard, not to a shardmaster", "start it without --shardmasters"},
 		{"a plain group's for a sharded one", plain, sharded,
-			"belongs to a group that owns every shard, this is to be a group of a sharded cluster", "start it without --shardmasters"},
+			"belongs to a group that owns every shard, not to a group of a sharded cluster", "start it without --shardmasters"},
 		{"a sharded group's for a plain one", sharded, plain,
-			"belongs to a group of a sharded cluster, this is to be a group that owns every shard", "start it with --shardmasters"},
+			"belongs to a group of a sharded cluster, not to a group that owns every shard", "start it with --shardmasters"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			g := newGroup(t, 1, tt.first)
@@ -273,7 +274,7 @@ func TestLowDiskLetsShardmastersForget(t *testing.T) {
 	free.Store(1000)
 	g := startGroup(t, 1, asShardmaster, func(o *server.Options) {
 		o.MinFreeBytes = 1000
-		o.Free = func(string) (int64, error) { return free.Load(), nil }
+		o.FS = freeSpace{vfs.OS, func() (int64, error) { return free.Load(), nil }}
 	})
 	threeConfigs(g)
 	free.Store(999)

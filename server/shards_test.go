@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
@@ -365,7 +366,7 @@ func TestSnapshotNamesTheConfig(t *testing.T) {
 	m := c.groups[0].dial(0)
 	require.Eventually(t, func() bool {
 		m.do("SET k v")
-		info, ok, err := snapshot.Newest(filepath.Join(c.groups[0].opts[0].Dir, "snapshot"))
+		info, ok, err := snapshot.Newest(vfs.OS, filepath.Join(c.groups[0].opts[0].Dir, "snapshot"))
 		return err == nil && ok && info.Header.Config == num
 	}, patience, 5*time.Millisecond)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 	"diskv/server"
 )
 
@@ -20,12 +21,12 @@ func TestLowDiskRefusesWhatNeedsMoreOfIt(t *testing.T) {
 	free.Store(1 << 20)
 	g := startGroup(t, 1, func(o *server.Options) {
 		o.MinFreeBytes = 1000
-		o.Free = func(string) (int64, error) {
+		o.FS = freeSpace{vfs.OS, func() (int64, error) {
 			if f := free.Load(); f >= 0 {
 				return f, nil
 			}
 			return 0, errors.New("cannot be known")
-		}
+		}}
 	})
 	c := g.dial(0)
 	require.Equal(t, "OK", c.do("MSET {k}a 1 {k}b 2"))
@@ -107,12 +108,12 @@ func TestLeaderWithALowDiskHandsOver(t *testing.T) {
 	g := startGroup(t, 3, func(o *server.Options) {
 		o.MinFreeBytes = 1000
 		small := &low[o.Index]
-		o.Free = func(string) (int64, error) {
+		o.FS = freeSpace{vfs.OS, func() (int64, error) {
 			if small.Load() {
 				return 999, nil
 			}
 			return 1 << 40, nil
-		}
+		}}
 	})
 	first := g.leader()
 	low[first].Store(true)
@@ -125,3 +126,11 @@ func TestLeaderWithALowDiskHandsOver(t *testing.T) {
 		return false
 	}, patience, 50*time.Millisecond)
 }
+
+// freeSpace is a file system that reports another free space.
+type freeSpace struct {
+	vfs.FS
+	free func() (int64, error)
+}
+
+func (f freeSpace) FreeBytes(string) (int64, error) { return f.free() }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/snapshot"
 )
 
@@ -35,7 +36,7 @@ func BenchmarkCreateMillion(b *testing.B) {
 	dir := b.TempDir()
 	b.ReportAllocs()
 	for b.Loop() {
-		info, err := snapshot.Create(dir, header, million)
+		info, err := snapshot.Create(vfs.OS, dir, header, million)
 		require.NoError(b, err)
 		b.SetBytes(int64(info.RawBytes))
 		b.ReportMetric(float64(info.Size), "file-bytes")
@@ -43,12 +44,12 @@ func BenchmarkCreateMillion(b *testing.B) {
 }
 
 func BenchmarkLoadMillion(b *testing.B) {
-	info, err := snapshot.Create(b.TempDir(), header, million)
+	info, err := snapshot.Create(vfs.OS, b.TempDir(), header, million)
 	require.NoError(b, err)
 	b.SetBytes(int64(info.RawBytes))
 	b.ReportAllocs()
 	for b.Loop() {
-		r, err := snapshot.Open(info.Path)
+		r, err := snapshot.Open(vfs.OS, info.Path)
 		require.NoError(b, err)
 		n := 0
 		for {
@@ -67,11 +68,11 @@ func BenchmarkLoadMillion(b *testing.B) {
 }
 
 func BenchmarkVerifyMillion(b *testing.B) {
-	info, err := snapshot.Create(b.TempDir(), header, million)
+	info, err := snapshot.Create(vfs.OS, b.TempDir(), header, million)
 	require.NoError(b, err)
 	b.SetBytes(int64(info.RawBytes))
 	for b.Loop() {
-		_, err := snapshot.Verify(info.Path)
+		_, err := snapshot.Verify(vfs.OS, info.Path)
 		require.NoError(b, err)
 	}
 }

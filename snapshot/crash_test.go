@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
-const memDir = "data/snapshot"
+const memDir = "/"
 
 // noise returns n incompressible bytes.
 func noise(seed uint64, n int) []byte {
@@ -25,8 +28,8 @@ func noise(seed uint64, n int) []byte {
 }
 
 // createOf writes a snapshot of the given records at slot.
-func createOf(d disk, slot uint64, records ...[]byte) (Info, error) {
-	return create(d, memDir, Header{Cluster: 1, Group: 2, Slot: slot}, func(add func([]byte) error) error {
+func createOf(d vfs.FS, slot uint64, records ...[]byte) (Info, error) {
+	return Create(d, memDir, Header{Cluster: 1, Group: 2, Slot: slot}, func(add func([]byte) error) error {
 		for _, r := range records {
 			if err := add(r); err != nil {
 				return err
@@ -37,12 +40,12 @@ func createOf(d disk, slot uint64, records ...[]byte) (Info, error) {
 }
 
 // contents reads all records of the newest snapshot.
-func contents(d disk) (uint64, [][]byte, error) {
-	info, ok, err := newest(d, memDir)
+func contents(d vfs.FS) (uint64, [][]byte, error) {
+	info, ok, err := Newest(d, memDir)
 	if err != nil || !ok {
 		return 0, nil, err
 	}
-	r, err := openReader(d, info.Path)
+	r, err := Open(d, info.Path)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -66,199 +69,169 @@ func requireSame(t *testing.T, want, got [][]byte, at string) {
 	require.True(t, slices.EqualFunc(want, got, bytes.Equal), at)
 }
 
-// powerCuts calls check with each disk that a power cut at this moment may leave. Unsynced
-// content may survive completely, by half, or not at all. Unsynced names may survive or
-// not.
-func powerCuts(d *memDisk, check func(name string, left *memDisk)) {
-	for names, set := range map[string]map[string]*memInode{"flushed names": d.durable, "all names": d.names} {
-		for data, of := range map[string]func(*memInode) []byte{
-			"flushed bytes": func(i *memInode) []byte { return i.durable },
-			"all bytes":     func(i *memInode) []byte { return i.data },
-			"half the bytes": func(i *memInode) []byte {
-				return i.data[:max(len(i.data)/2, min(len(i.durable), len(i.data)))]
-			},
-			"zeros": func(i *memInode) []byte {
-				return append(append([]byte{}, i.durable...), make([]byte, max(0, len(i.data)-len(i.durable)))...)
-			},
-		} {
-			check(names+", "+data, d.after(set, of))
+// powerCuts calls check with the disks that a power cut may leave at each position from
+// begin on. done tells whether the recording had ended.
+func powerCuts(d *vfs.Mem, begin int, check func(at string, done bool, left *vfs.Mem)) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for at, disk := range vfs.Replay(d.Recording()) {
+		if at < begin || testing.Short() && at < d.Position()-4 {
+			continue
+		}
+		for _, v := range disk.Variants(rng, 1) {
+			check(fmt.Sprintf("power cut after operation %d, %v", at, v), at == d.Position(), disk.CrashClone(v))
 		}
 	}
+}
+
+func filesOf(tb testing.TB, d vfs.FS) []fs.DirEntry {
+	tb.Helper()
+	entries, err := d.ReadDir(memDir)
+	require.NoError(tb, err)
+	return entries
+}
+
+func bytesOf(tb testing.TB, d vfs.FS, info Info) []byte {
+	tb.Helper()
+	b, err := vfs.ReadFile(d, info.Path)
+	require.NoError(tb, err)
+	return b
+}
+
+var errInjected = errors.New("injected fault")
+
+// failing fails operation number n of the given kinds, counted from 1.
+func failing(d vfs.FS, kinds vfs.Kind, n int) vfs.FS {
+	return vfs.Hook(func(op *vfs.Op) error {
+		if op.Kind&kinds != 0 {
+			if n--; n == 0 {
+				return errInjected
+			}
+		}
+		return nil
+	}).FS(d)
 }
 
 func TestCreateIsAtomicAtEachStep(t *testing.T) {
 	old := [][]byte{[]byte("old"), noise(1, 1000)}
-	young := [][]byte{[]byte("young"), noise(2, flushEvery+1), {}, []byte("end")}
+	young := [][]byte{[]byte("young"), noise(2, 3*maxBlock), {}, []byte("end")}
 	for name, slot := range map[string]uint64{"newer slot": 20, "same slot": 10} {
 		t.Run(name, func(t *testing.T) {
-			start := func() *memDisk {
-				d := newMemDisk()
-				_, err := createOf(d, 10, old...)
-				require.NoError(t, err)
-				d.ops = 0
-				return d
-			}
-			whole := start()
-			_, err := createOf(whole, slot, young...)
+			d := vfs.NewRecorder()
+			_, err := createOf(d, 10, old...)
 			require.NoError(t, err)
-			require.Greater(t, whole.ops, 20)
-
-			for step := 1; step <= whole.ops+1; step++ {
-				d := start()
-				d.failAt, d.crash = step, true
-				_, err := createOf(d, slot, young...)
-				if step <= whole.ops {
-					require.ErrorIs(t, err, errInjected)
+			begin := d.Position()
+			_, err = createOf(d, slot, young...)
+			require.NoError(t, err)
+			powerCuts(d, begin, func(at string, done bool, left *vfs.Mem) {
+				got, records, err := contents(left)
+				require.NoError(t, err, at)
+				if done || len(records) == len(young) {
+					require.Equal(t, slot, got, at)
+					requireSame(t, young, records, at)
 				} else {
-					require.NoError(t, err)
+					require.EqualValues(t, 10, got, at)
+					requireSame(t, old, records, at)
 				}
-				powerCuts(d, func(state string, left *memDisk) {
-					at := fmt.Sprintf("crash at step %d, %s", step, state)
-					got, records, readErr := contents(left)
-					require.NoError(t, readErr, at)
-					if err == nil {
-						require.Equal(t, slot, got, at)
-						requireSame(t, young, records, at)
-						return
-					}
-					if len(records) == len(young) {
-						require.Equal(t, slot, got, at)
-						requireSame(t, young, records, at)
-					} else {
-						require.EqualValues(t, 10, got, at)
-						requireSame(t, old, records, at)
-					}
-					// Clean removes the leftovers.
-					require.NoError(t, clean(left, memDir, got), at)
-					require.Len(t, left.names, 1, at)
-					_, err := createOf(left, 30, old...)
-					require.NoError(t, err, at)
-				})
-			}
+				require.NoError(t, Clean(left, memDir, got), at)
+				require.Len(t, filesOf(t, left), 1, at)
+				_, err = createOf(left, 30, old...)
+				require.NoError(t, err, at)
+			})
 		})
 	}
 }
 
-func TestCreateThatFailsLeavesTheDirectoryAsItWas(t *testing.T) {
+func TestFailedCreateChangesNothing(t *testing.T) {
 	old := [][]byte{[]byte("old")}
-	young := [][]byte{noise(3, 300<<10)}
-	probe := newMemDisk()
-	_, err := createOf(probe, 20, young...)
+	d := vfs.NewMem()
+	_, err := createOf(d, 10, old...)
 	require.NoError(t, err)
-
-	for step := 1; step < probe.ops; step++ { // the last operation is the sync of the directory
-		d := newMemDisk()
-		_, err := createOf(d, 10, old...)
-		require.NoError(t, err)
-		d.ops, d.failAt = 0, step
-		_, err = createOf(d, 20, young...)
+	_, err = createOf(failing(d, vfs.OpFlush, 1), 20, noise(2, flushEvery+1))
+	for step := 1; err != nil || step < 10; step++ {
 		require.ErrorIs(t, err, errInjected)
-		require.Len(t, d.names, 1, "step %d", step)
-		slot, records, err := contents(d)
-		require.NoError(t, err)
+		require.Len(t, filesOf(t, d), 1, "step %d", step)
+		slot, records, readErr := contents(d)
+		require.NoError(t, readErr)
 		require.EqualValues(t, 10, slot)
 		require.Equal(t, old, records)
+		_, err = createOf(failing(d, vfs.OpAny&^vfs.OpSyncDir, step), 20, noise(3, 300<<10))
 	}
 }
 
 func TestTransferSurvivesACrashAtEachStep(t *testing.T) {
-	src := newMemDisk()
+	src := vfs.NewMem()
 	records := [][]byte{[]byte("first"), noise(4, 900<<10), []byte("last")}
 	info, err := createOf(src, 20, records...)
 	require.NoError(t, err)
-	file := src.names[info.Path].data
+	file := bytesOf(t, src, info)
 	const chunk = 100_000
 
-	transfer := func(d disk) (int64, error) {
-		in, err := receive(d, memDir, 20, info.Digest, info.Size)
+	transfer := func(d vfs.FS) (int64, error) {
+		in, err := Receive(d, memDir, 20, info.Digest, info.Size)
 		if err != nil {
 			return 0, err
 		}
 		begin := in.Offset()
-		for in.Offset() < in.Size() {
+		for in.Offset() < info.Size {
 			off := in.Offset()
-			if err := in.Write(off, file[off:min(off+chunk, in.Size())]); err != nil {
+			if err := in.Write(off, file[off:min(off+chunk, info.Size)]); err != nil {
 				return begin, err
 			}
 		}
 		_, err = in.Finish()
 		return begin, err
 	}
-	whole := newMemDisk()
+	whole := vfs.NewRecorder()
 	_, err = transfer(whole)
 	require.NoError(t, err)
 
 	resumed := false
-	for step := 1; step <= whole.ops+1; step++ {
-		d := newMemDisk()
-		d.failAt, d.crash = step, true
-		_, err := transfer(d)
-		require.Equal(t, step > whole.ops, err == nil)
-		powerCuts(d, func(state string, left *memDisk) {
-			at := fmt.Sprintf("crash at step %d, %s", step, state)
-			_, got, readErr := contents(left)
-			require.NoError(t, readErr, at)
-			if err == nil {
-				requireSame(t, records, got, at)
-			}
-			begin, again := transfer(left)
-			require.NoError(t, again, at)
-			resumed = resumed || begin > 0
-			_, got, readErr = contents(left)
-			require.NoError(t, readErr, at)
+	powerCuts(whole, 0, func(at string, done bool, left *vfs.Mem) {
+		_, got, readErr := contents(left)
+		require.NoError(t, readErr, at)
+		if done {
 			requireSame(t, records, got, at)
-			require.Len(t, left.names, 1, at)
-		})
-	}
-	require.True(t, resumed, "no crash left anything to go on from")
+		}
+		begin, again := transfer(left)
+		require.NoError(t, again, at)
+		resumed = resumed || begin > 0
+		_, got, readErr = contents(left)
+		require.NoError(t, readErr, at)
+		requireSame(t, records, got, at)
+		require.Len(t, filesOf(t, left), 1, at)
+	})
+	require.True(t, resumed, "no crash left anything to resume")
 }
 
 func TestFailedFlushOfATransferLeavesNothingToRelyOn(t *testing.T) {
-	src := newMemDisk()
+	src := vfs.NewMem()
 	info, err := createOf(src, 20, noise(5, 2000))
 	require.NoError(t, err)
-	d := newMemDisk()
-	in, err := receive(d, memDir, 20, info.Digest, info.Size)
+	d := vfs.NewMem()
+	in, err := Receive(failing(d, vfs.OpSync, 1), memDir, 20, info.Digest, info.Size)
 	require.NoError(t, err)
-	require.NoError(t, in.Write(0, src.names[info.Path].data))
-	d.failAt = d.ops + 1
+	require.NoError(t, in.Write(0, bytesOf(t, src, info)))
 	_, err = in.Finish()
 	require.ErrorIs(t, err, errInjected)
-	require.Empty(t, d.names)
+	require.Empty(t, filesOf(t, d))
 	require.NoError(t, in.Close())
 }
 
 func TestReadBackCatchesADiskThatChangesBytes(t *testing.T) {
-	d := newMemDisk()
+	d := vfs.NewMem()
+	flip := vfs.Hook(func(op *vfs.Op) error {
+		if i := 100 - op.Off; i >= 0 && i < int64(len(op.Data)) {
+			op.Data = bytes.Clone(op.Data)
+			op.Data[i] ^= 4
+		}
+		return nil
+	})
 	path := tempPath(memDir, 7)
-	_, err := create(lyingDisk{d}, memDir, Header{Slot: 7}, func(add func([]byte) error) error {
+	_, err := Create(flip.FS(d), memDir, Header{Slot: 7}, func(add func([]byte) error) error {
 		return add(noise(6, 100))
 	})
 	var damaged *CorruptionError
 	require.ErrorAs(t, err, &damaged)
 	require.Equal(t, path, filepath.Clean(damaged.File))
-	require.Empty(t, d.names, "a damaged file got a name")
-}
-
-// lyingDisk returns other bytes than were written.
-type lyingDisk struct{ *memDisk }
-
-func (d lyingDisk) create(path string) (file, error) {
-	f, err := d.memDisk.create(path)
-	if err != nil {
-		return nil, err
-	}
-	return lyingFile{f}, nil
-}
-
-type lyingFile struct{ file }
-
-func (f lyingFile) ReadAt(b []byte, off int64) (int, error) {
-	n, err := f.file.ReadAt(b, off)
-	for i := range b[:n] {
-		if off+int64(i) == 100 {
-			b[i] ^= 4
-		}
-	}
-	return n, err
+	require.Empty(t, filesOf(t, d), "a damaged file got a name")
 }

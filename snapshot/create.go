@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 )
 
@@ -25,57 +26,40 @@ import (
 //
 // Create replaces an existing snapshot of the same slot. Snapshots of other slots stay
 // until [Clean].
-func Create(dir string, h Header, write func(add func(record []byte) error) error) (Info, error) {
-	return create(osDisk{}, dir, h, write)
-}
-
-func create(d disk, dir string, h Header, write func(add func(record []byte) error) error) (Info, error) {
-	if len(h.State) > MaxState {
-		return Info{}, fmt.Errorf("create snapshot at slot %d: state of %d bytes, at most %d: %w", h.Slot, len(h.State), MaxState, ErrTooLarge)
-	}
-	temp := tempPath(dir, h.Slot)
-	f, err := d.create(temp)
+func Create(fsys vfs.FS, dir string, h Header, write func(add func(record []byte) error) error) (info Info, err error) {
+	temp, path := tempPath(dir, h.Slot), Path(dir, h.Slot)
+	err = vfs.Replace(fsys, temp, path, func(f vfs.File) (err error) {
+		info, err = fill(f, temp, h, write)
+		return err
+	})
 	if err != nil {
 		return Info{}, fmt.Errorf("create snapshot at slot %d: %w", h.Slot, err)
 	}
-	published := false
-	defer func() {
-		// This also runs after a panic in write. Clean removes the file if remove fails
-		// here.
-		_ = f.Close()
-		if !published {
-			_ = d.remove(temp)
-		}
-	}()
-
-	written, err := fill(f, h, write)
-	if err != nil {
-		return Info{}, fmt.Errorf("create snapshot at slot %d: %w", h.Slot, err)
-	}
-	// Verify the file before it gets its name, so that a file that reads back differently
-	// never counts.
-	f.forget()
-	info, err := verify(temp, f)
-	if err != nil {
-		return Info{}, fmt.Errorf("create snapshot at slot %d: reading back: %w", h.Slot, err)
-	}
-	if info.Digest != written.digest {
-		return Info{}, fmt.Errorf("create snapshot at slot %d: %w", h.Slot,
-			&CorruptionError{File: temp, Reason: "reading back gives another digest than was written"})
-	}
-	info.Path = Path(dir, h.Slot)
-	if err := publish(d, temp, info.Path); err != nil {
-		return Info{}, fmt.Errorf("create snapshot at slot %d: %w", h.Slot, err)
-	}
-	published = true
+	info.Path = path
 	return info, nil
 }
 
-// fill writes a complete snapshot to an empty file and syncs it.
-func fill(f file, h Header, write func(add func(record []byte) error) error) (footer, error) {
+// CreateAs is [Create] for a real file with any name, outside a replica's directory.
+// Without replace, the error for an existing file matches fs.ErrExist.
+func CreateAs(file string, replace bool, h Header, write func(add func(record []byte) error) error) (info Info, err error) {
+	err = vfs.Export(file, 0o640, replace, func(f vfs.File) (err error) {
+		info, err = fill(f, file, h, write)
+		return err
+	})
+	if err != nil {
+		return Info{}, fmt.Errorf("create snapshot: %w", err)
+	}
+	return info, nil
+}
+
+// fill writes a complete snapshot to an empty file, and reads it back from the disk.
+func fill(f vfs.File, path string, h Header, write func(add func(record []byte) error) error) (Info, error) {
+	if len(h.State) > MaxState {
+		return Info{}, fmt.Errorf("state of %d bytes, at most %d: %w", len(h.State), MaxState, ErrTooLarge)
+	}
 	w := &writer{f: f, pace: pacer{f: f}, sum: sha256.New()}
 	if err := w.write(appendHeader(nil, h)); err != nil {
-		return footer{}, err
+		return Info{}, err
 	}
 	err := write(w.add)
 	if err == nil {
@@ -87,18 +71,35 @@ func fill(f file, h Header, write func(add func(record []byte) error) error) (fo
 	if err == nil {
 		err = w.end()
 	}
+	if err == nil {
+		err = f.Sync()
+	}
 	w.err = errAddLate
 	if err != nil {
-		return footer{}, err
+		return Info{}, err
 	}
-	return w.foot, f.sync()
+	return readBack(path, f, w.foot.digest)
+}
+
+// readBack verifies a synced file before it gets its final name.
+func readBack(path string, f vfs.File, digest [32]byte) (Info, error) {
+	f.DropCache()
+	s, err := newScanner(path, f)
+	if err != nil {
+		return Info{}, err
+	}
+	if s.info.Digest != digest {
+		return Info{}, &CorruptionError{File: path, Offset: s.info.Size - footerSize + digestOffset,
+			Reason: fmt.Sprintf("the file has digest %x, but %x was announced", s.info.Digest, digest)}
+	}
+	return s.info, s.all()
 }
 
 var errAddLate = errors.New("add was called after write returned")
 
 // writer packs records into blocks.
 type writer struct {
-	f    file
+	f    vfs.File
 	pace pacer
 	sum  hash.Hash // of all bytes written
 	off  int64     // bytes written

@@ -12,15 +12,16 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 )
 
 // fileOf returns the bytes of a snapshot with the given records.
 func fileOf(tb testing.TB, records ...[]byte) []byte {
 	tb.Helper()
-	d := newMemDisk()
+	d := vfs.NewMem()
 	info, err := createOf(d, 42, records...)
 	require.NoError(tb, err)
-	return d.names[info.Path].data
+	return bytesOf(tb, d, info)
 }
 
 // requireCorrupt checks that reading b fails with a CorruptionError inside the file.
@@ -42,6 +43,14 @@ func small(tb testing.TB) []byte {
 	return fileOf(tb, noise(1, 300), bytes.Repeat([]byte("long"), 150_000), []byte("last"), bytes.Repeat([]byte("z"), 100))
 }
 
+// stride returns the distance between the tested offsets of a file.
+func stride(file []byte) int {
+	if testing.Short() {
+		return len(file) / 40
+	}
+	return max(1, len(file)/1500)
+}
+
 func TestEachFlippedByteIsFound(t *testing.T) {
 	for name, good := range map[string][]byte{
 		"golden, stored": golden.Hex(goldenStored),
@@ -50,7 +59,7 @@ func TestEachFlippedByteIsFound(t *testing.T) {
 	} {
 		_, err := readAll(good)
 		require.NoError(t, err)
-		step := max(1, len(good)/1500)
+		step := stride(good)
 		for i := 0; i < len(good); i += step {
 			for _, flip := range []byte{1, 0x80, 0xff} {
 				bad := bytes.Clone(good)
@@ -63,7 +72,7 @@ func TestEachFlippedByteIsFound(t *testing.T) {
 
 func TestEachCutIsFound(t *testing.T) {
 	for name, good := range map[string][]byte{"golden": golden.Hex(goldenS2), "several blocks": small(t)} {
-		step := max(1, len(good)/1500)
+		step := stride(good)
 		for n := 0; n < len(good); n += step {
 			requireCorrupt(t, good[:n], fmt.Sprintf("%s: cut to %d of %d bytes", name, n, len(good)))
 		}
@@ -178,11 +187,11 @@ func TestNewerFormatIsNotCalledDamage(t *testing.T) {
 	b = reseal(b)
 	path := filepath.Join(t.TempDir(), "x.snap")
 	require.NoError(t, os.WriteFile(path, b, 0o600))
-	_, err := Open(path)
+	_, err := Open(vfs.OS, path)
 	require.ErrorIs(t, err, release.ErrOther)
 	require.ErrorContains(t, err, "snapshot of version 2")
 	require.NotErrorAs(t, err, new(*CorruptionError))
-	_, err = Verify(path)
+	_, err = Verify(vfs.OS, path)
 	require.ErrorIs(t, err, release.ErrOther)
 }
 

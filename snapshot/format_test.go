@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/vfs"
 )
 
 // Another program produced these golden files.
@@ -40,12 +41,12 @@ var goldenHeader = Header{Cluster: 0x11, Group: 2, Slot: 42, Config: 7, LogTime:
 func TestGoldenBytes(t *testing.T) {
 	hello, empty, as := []byte("hello"), []byte{}, bytes.Repeat([]byte("a"), 40)
 
-	d := newMemDisk()
-	info, err := create(d, memDir, goldenHeader, func(add func([]byte) error) error {
+	d := vfs.NewMem()
+	info, err := Create(d, memDir, goldenHeader, func(add func([]byte) error) error {
 		return errors.Join(add(hello), add(empty))
 	})
 	require.NoError(t, err)
-	require.Equal(t, hex.EncodeToString(golden.Hex(goldenStored)), hex.EncodeToString(d.names[info.Path].data))
+	require.Equal(t, hex.EncodeToString(golden.Hex(goldenStored)), hex.EncodeToString(bytesOf(t, d, info)))
 
 	// The output of S2 may change between versions, but old output must remain readable.
 	for name, file := range map[string]struct {
@@ -75,7 +76,11 @@ func readAll(b []byte) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{f: &memFile{newMemDisk(), &memInode{}}, scan: s, info: s.info}
+	f, err := vfs.Create(vfs.NewMem(), "unused")
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{f: f, scan: s, info: s.info}
 	defer r.Close()
 	var records [][]byte
 	for {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"diskv/internal/vfs"
 )
 
 // These names in a snapshot directory are on disk. Slots have 20 digits, so that names sort
@@ -50,36 +52,27 @@ func slotOf(name, suffix string) (uint64, bool) {
 	return slot, err == nil
 }
 
-// partSlot returns the slot of a transfer in progress.
-func partSlot(name string) (uint64, bool) {
-	rest, ok := strings.CutSuffix(name, suffixPart)
-	if !ok {
-		return 0, false
-	}
-	fields := strings.Split(rest, "-")
-	if len(fields) != 3 || len(fields[1]) != 64 {
-		return 0, false
-	}
-	return slotOf(fields[0], "")
+// isPart reports whether name is a transfer in progress of a slot up to through.
+func isPart(name string, through uint64) bool {
+	fields := strings.Split(name, "-")
+	slot, ok := slotOf(fields[0], "")
+	return ok && slot <= through && len(fields) == 3 && len(fields[1]) == 64 && strings.HasSuffix(name, suffixPart)
 }
 
 // List returns the slots of the complete snapshots in dir, lowest first. It reads only
 // names; [Path] returns the file of each. The error for a missing directory matches
 // fs.ErrNotExist.
-func List(dir string) ([]uint64, error) { return list(osDisk{}, dir) }
-
-func list(d disk, dir string) ([]uint64, error) {
-	names, err := d.list(dir)
+func List(fsys vfs.FS, dir string) ([]uint64, error) {
+	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot directory: %w", err)
 	}
 	var slots []uint64
-	for _, name := range names {
-		if slot, ok := slotOf(name, suffixSnapshot); ok {
+	for _, e := range entries {
+		if slot, ok := slotOf(e.Name(), suffixSnapshot); ok && e.Type().IsRegular() {
 			slots = append(slots, slot)
 		}
 	}
-	slices.Sort(slots)
 	return slots, nil
 }
 
@@ -89,28 +82,20 @@ func list(d disk, dir string) ([]uint64, error) {
 // Newest checks the header, the footer, the length and the slot. Reading the file, or
 // [Verify], checks the rest. For a damaged file Newest returns a [*CorruptionError] and
 // does not look for an older one. The error for a missing directory matches fs.ErrNotExist.
-func Newest(dir string) (Info, bool, error) { return newest(osDisk{}, dir) }
-
-func newest(d disk, dir string) (Info, bool, error) {
-	slots, err := list(d, dir)
+func Newest(fsys vfs.FS, dir string) (Info, bool, error) {
+	slots, err := List(fsys, dir)
 	if err != nil || len(slots) == 0 {
 		return Info{}, false, err
 	}
 	slot := slots[len(slots)-1]
 	path := Path(dir, slot)
-	f, err := d.open(path)
-	if err != nil {
-		return Info{}, false, fmt.Errorf("newest snapshot: %w", err)
-	}
-	defer f.Close()
-	s, err := newScanner(path, f)
+	r, err := Open(fsys, path)
 	if err != nil {
 		return Info{}, false, err
 	}
-	if err := checkSlot(path, s.info, slot); err != nil {
-		return Info{}, false, err
-	}
-	return s.info, true, nil
+	defer r.Close()
+	err = checkSlot(path, r.info, slot)
+	return r.info, err == nil, err
 }
 
 // checkSlot compares the slot in the file with the slot in its name.
@@ -121,24 +106,6 @@ func checkSlot(path string, info Info, slot uint64) error {
 	return nil
 }
 
-// CleanOption changes what [Clean] removes.
-type CleanOption func(*cleaning)
-
-type cleaning struct {
-	pinned    []uint64
-	transfers bool
-}
-
-// Pinned also keeps the snapshots at these slots, for instance during a transfer to a peer.
-func Pinned(slots ...uint64) CleanOption {
-	return func(c *cleaning) { c.pinned = append(c.pinned, slots...) }
-}
-
-// DropTransfers removes all transfers in progress, even those above the slot to keep.
-func DropTransfers() CleanOption {
-	return func(c *cleaning) { c.transfers = true }
-}
-
 // Clean removes the snapshots below slot keep, the remains of interrupted writes, and
 // transfers at or below keep. Transfers above keep stay and can resume. Clean ignores files
 // of other packages.
@@ -146,45 +113,28 @@ func DropTransfers() CleanOption {
 // If there are snapshots to remove but none at keep, Clean removes nothing. The error then
 // matches fs.ErrNotExist. Clean does not sync the directory: if a crash restores a file,
 // the next Clean removes it.
-func Clean(dir string, keep uint64, options ...CleanOption) error {
-	return clean(osDisk{}, dir, keep, options...)
+func Clean(fsys vfs.FS, dir string, keep uint64) error {
+	slots, err := List(fsys, dir)
+	if err != nil {
+		return err
+	}
+	if len(slots) > 0 && slots[0] < keep && !slices.Contains(slots, keep) {
+		return fmt.Errorf("no snapshot was removed, because the one to keep is missing: %s: %w", Path(dir, keep), fs.ErrNotExist)
+	}
+	return removeIf(fsys, dir, func(name string) bool {
+		slot, complete := slotOf(name, suffixSnapshot)
+		_, temp := slotOf(name, suffixTemp)
+		return complete && slot < keep || temp || isPart(name, keep)
+	})
 }
 
-func clean(d disk, dir string, keep uint64, options ...CleanOption) error {
-	var c cleaning
-	for _, o := range options {
-		o(&c)
-	}
-	names, err := d.list(dir)
-	if err != nil {
-		return fmt.Errorf("snapshot directory: %w", err)
-	}
-	var old, leftovers []string
-	kept := false
-	for _, name := range names {
-		if slot, ok := slotOf(name, suffixSnapshot); ok {
-			kept = kept || slot == keep
-			if slot < keep && !slices.Contains(c.pinned, slot) {
-				old = append(old, name)
-			}
-		} else if _, ok := slotOf(name, suffixTemp); ok {
-			leftovers = append(leftovers, name)
-		} else if slot, ok := partSlot(name); ok && (c.transfers || slot <= keep) {
-			leftovers = append(leftovers, name)
+// removeIf removes the files of dir with matching names.
+func removeIf(fsys vfs.FS, dir string, match func(name string) bool) error {
+	entries, err := fsys.ReadDir(dir)
+	for _, e := range entries {
+		if e.Type().IsRegular() && match(e.Name()) {
+			err = errors.Join(err, vfs.RemoveAll(fsys, filepath.Join(dir, e.Name())))
 		}
 	}
-	if len(old) > 0 && !kept {
-		return fmt.Errorf("clean %s: nothing was removed, since the snapshot to keep is missing: %s: %w",
-			dir, filepath.Base(Path(dir, keep)), fs.ErrNotExist)
-	}
-	var failed []error
-	for _, name := range append(old, leftovers...) {
-		if err := d.remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			failed = append(failed, err)
-		}
-	}
-	if err := errors.Join(failed...); err != nil {
-		return fmt.Errorf("clean %s: %w", dir, err)
-	}
-	return nil
+	return err
 }

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"fmt"
 
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 )
 
 // Reader reads the records of one snapshot. Only one goroutine may use it at a time. An
 // internal goroutine reads, checks and decompresses ahead.
 type Reader struct {
-	f    file
+	f    vfs.File
 	scan *scanner
 	info Info
 
@@ -23,10 +24,8 @@ type Reader struct {
 // Open opens a snapshot and checks magic, version, header, footer and length. A damaged
 // file is a [*CorruptionError]. The error for a newer format matches [release.ErrOther].
 // The caller must close the Reader.
-func Open(path string) (*Reader, error) { return openReader(osDisk{}, path) }
-
-func openReader(d disk, path string) (*Reader, error) {
-	f, err := d.open(path)
+func Open(fsys vfs.FS, path string) (*Reader, error) {
+	f, err := vfs.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
@@ -40,21 +39,13 @@ func openReader(d disk, path string) (*Reader, error) {
 
 // Verify reads and checks a whole snapshot in less than a megabyte of memory. It returns
 // the same errors as [Open] and [Reader.Next].
-func Verify(path string) (Info, error) {
-	f, err := osDisk{}.open(path)
-	if err != nil {
-		return Info{}, fmt.Errorf("snapshot: %w", err)
-	}
-	defer f.Close()
-	return verify(path, f)
-}
-
-func verify(path string, f file) (Info, error) {
-	s, err := newScanner(path, f)
+func Verify(fsys vfs.FS, path string) (Info, error) {
+	r, err := Open(fsys, path)
 	if err != nil {
 		return Info{}, err
 	}
-	return s.info, s.all()
+	defer r.Close()
+	return r.info, r.scan.all()
 }
 
 // Header returns the header of the snapshot. The Reader owns its State.

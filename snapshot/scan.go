@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/internal/wire"
 )
 
@@ -31,16 +32,22 @@ type scanner struct {
 }
 
 // newScanner checks the header and the footer of a file.
-func newScanner(path string, f file) (*scanner, error) {
-	size, err := f.size()
+func newScanner(path string, f vfs.File) (*scanner, error) {
+	info, err := f.Stat()
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
-	return scan(path, f, size)
+	if !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("snapshot: %s is not a regular file", path)
+	}
+	return scan(path, f, info.Size())
 }
 
 // scan checks the header and the footer of a snapshot in the first size bytes of r.
 func scan(path string, r io.ReaderAt, size int64) (*scanner, error) {
+	if size < minFile {
+		return nil, &CorruptionError{File: path, Offset: size, Reason: fmt.Sprintf("the file ends after %d bytes; the shortest snapshot has %d", size, minFile)}
+	}
 	head, h, err := readHeader(path, r, size)
 	if err != nil {
 		return nil, err
@@ -72,14 +79,6 @@ func scan(path string, r io.ReaderAt, size int64) (*scanner, error) {
 
 // readHeader reads and decodes the header of a file. It also returns the raw bytes.
 func readHeader(path string, r io.ReaderAt, size int64) ([]byte, Header, error) {
-	if size < minFile {
-		return nil, Header{}, &CorruptionError{File: path, Offset: size, Reason: fmt.Sprintf("the file ends after %d bytes; the shortest snapshot has %d", size, minFile)}
-	}
-	return readHeaderOnly(path, r, size)
-}
-
-// readHeaderOnly is readHeader for an incomplete file.
-func readHeaderOnly(path string, r io.ReaderAt, size int64) ([]byte, Header, error) {
 	head := make([]byte, min(size, headerFixedSize))
 	if err := readAt(path, r, head, 0); err != nil {
 		return nil, Header{}, err
@@ -308,7 +307,7 @@ func (b *blockSource) corrupt(at int64, reason error) error {
 // bytes after it, or in its place.
 func intactFront(path string, r io.ReaderAt, size int64) (int64, error) {
 	var damaged *CorruptionError
-	head, _, err := readHeaderOnly(path, r, size)
+	head, _, err := readHeader(path, r, size)
 	if errors.As(err, &damaged) || errors.Is(err, release.ErrOther) {
 		return 0, nil
 	}

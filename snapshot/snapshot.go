@@ -21,7 +21,7 @@
 //
 // Write a snapshot and read it back:
 //
-//	info, err := snapshot.Create(dir, header, func(add func([]byte) error) error {
+//	info, err := snapshot.Create(vfs.OS, dir, header, func(add func([]byte) error) error {
 //		for _, record := range state {
 //			if err := add(record); err != nil {
 //				return err
@@ -30,7 +30,7 @@
 //		return nil
 //	})
 //
-//	r, err := snapshot.Open(info.Path)
+//	r, err := snapshot.Open(vfs.OS, info.Path)
 //	defer r.Close()
 //	for {
 //		record, err := r.Next()

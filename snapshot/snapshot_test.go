@@ -14,12 +14,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/snapshot"
 )
 
 func write(tb testing.TB, dir string, h snapshot.Header, records ...[]byte) snapshot.Info {
 	tb.Helper()
-	info, err := snapshot.Create(dir, h, func(add func([]byte) error) error {
+	info, err := snapshot.Create(vfs.OS, dir, h, func(add func([]byte) error) error {
 		for _, r := range records {
 			if err := add(r); err != nil {
 				return err
@@ -33,7 +34,7 @@ func write(tb testing.TB, dir string, h snapshot.Header, records ...[]byte) snap
 
 func read(t *testing.T, path string) [][]byte {
 	t.Helper()
-	r, err := snapshot.Open(path)
+	r, err := snapshot.Open(vfs.OS, path)
 	require.NoError(t, err)
 	defer r.Close()
 	var records [][]byte
@@ -89,14 +90,14 @@ func TestRecordsComeBackInOrder(t *testing.T) {
 				Records: uint64(len(records)), RawBytes: uint64(raw), Digest: info.Digest,
 			}, info)
 
-			verified, err := snapshot.Verify(info.Path)
+			verified, err := snapshot.Verify(vfs.OS, info.Path)
 			require.NoError(t, err)
 			require.Equal(t, info, verified)
-			newest, ok, err := snapshot.Newest(dir)
+			newest, ok, err := snapshot.Newest(vfs.OS, dir)
 			require.NoError(t, err)
 			require.True(t, ok)
 			require.Equal(t, info, newest)
-			r, err := snapshot.Open(info.Path)
+			r, err := snapshot.Open(vfs.OS, info.Path)
 			require.NoError(t, err)
 			require.Equal(t, header, r.Header())
 			require.Equal(t, info, r.Info())
@@ -114,7 +115,7 @@ func TestOneValueTakesLittleSpace(t *testing.T) {
 
 func TestAddCopiesTheRecord(t *testing.T) {
 	buf := []byte("first")
-	info, err := snapshot.Create(t.TempDir(), header, func(add func([]byte) error) error {
+	info, err := snapshot.Create(vfs.OS, t.TempDir(), header, func(add func([]byte) error) error {
 		err := add(buf)
 		copy(buf, "XXXXX")
 		return err
@@ -143,7 +144,7 @@ func TestCreateRefusesAndLeavesNothing(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			_, err := snapshot.Create(dir, snapshot.Header{Slot: 1, State: tt.state}, tt.write)
+			_, err := snapshot.Create(vfs.OS, dir, snapshot.Header{Slot: 1, State: tt.state}, tt.write)
 			require.ErrorIs(t, err, tt.want)
 			requireNames(t, dir)
 		})
@@ -151,13 +152,13 @@ func TestCreateRefusesAndLeavesNothing(t *testing.T) {
 	t.Run("write panics", func(t *testing.T) {
 		dir := t.TempDir()
 		require.Panics(t, func() {
-			_, _ = snapshot.Create(dir, header, func(func([]byte) error) error { panic("mine") })
+			_, _ = snapshot.Create(vfs.OS, dir, header, func(func([]byte) error) error { panic("mine") })
 		})
 		requireNames(t, dir)
 	})
 	t.Run("add called too late", func(t *testing.T) {
 		var late func([]byte) error
-		_, err := snapshot.Create(t.TempDir(), header, func(add func([]byte) error) error {
+		_, err := snapshot.Create(vfs.OS, t.TempDir(), header, func(add func([]byte) error) error {
 			late = add
 			return nil
 		})
@@ -165,7 +166,7 @@ func TestCreateRefusesAndLeavesNothing(t *testing.T) {
 		require.ErrorContains(t, late([]byte("x")), "add was called after")
 	})
 	t.Run("no directory", func(t *testing.T) {
-		_, err := snapshot.Create(filepath.Join(t.TempDir(), "missing"), header, func(func([]byte) error) error { return nil })
+		_, err := snapshot.Create(vfs.OS, filepath.Join(t.TempDir(), "missing"), header, func(func([]byte) error) error { return nil })
 		require.ErrorIs(t, err, fs.ErrNotExist)
 	})
 }
@@ -184,7 +185,7 @@ func requireNames(t *testing.T, dir string, want ...string) {
 func TestReaderKeepsItsFileWhenTheSnapshotIsReplacedOrRemoved(t *testing.T) {
 	dir := t.TempDir()
 	info := write(t, dir, header, []byte("old"))
-	r, err := snapshot.Open(info.Path)
+	r, err := snapshot.Open(vfs.OS, info.Path)
 	require.NoError(t, err)
 	defer r.Close()
 	write(t, dir, header, []byte("new"))
@@ -201,7 +202,7 @@ func TestReaderKeepsItsFileWhenTheSnapshotIsReplacedOrRemoved(t *testing.T) {
 func TestReaderCanBeClosedInTheMiddle(t *testing.T) {
 	info := write(t, t.TempDir(), header, noise(1, 10<<20), noise(2, 10<<20))
 	for _, steps := range []int{0, 1} {
-		r, err := snapshot.Open(info.Path)
+		r, err := snapshot.Open(vfs.OS, info.Path)
 		require.NoError(t, err)
 		for range steps {
 			_, err := r.Next()
@@ -219,7 +220,7 @@ func TestVerifyNeedsLittleMemory(t *testing.T) {
 	info := write(t, t.TempDir(), header, record)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_, err := snapshot.Verify(info.Path)
+	_, err := snapshot.Verify(vfs.OS, info.Path)
 	require.NoError(t, err)
 	runtime.ReadMemStats(&after)
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(1<<20))
@@ -227,10 +228,10 @@ func TestVerifyNeedsLittleMemory(t *testing.T) {
 
 func TestNewest(t *testing.T) {
 	dir := t.TempDir()
-	_, ok, err := snapshot.Newest(dir)
+	_, ok, err := snapshot.Newest(vfs.OS, dir)
 	require.NoError(t, err)
 	require.False(t, ok)
-	_, _, err = snapshot.Newest(filepath.Join(dir, "missing"))
+	_, _, err = snapshot.Newest(vfs.OS, filepath.Join(dir, "missing"))
 	require.ErrorIs(t, err, fs.ErrNotExist)
 
 	for _, slot := range []uint64{9, 100, 20} {
@@ -242,11 +243,11 @@ func TestNewest(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, leftover), []byte("half of"), 0o600))
 	}
 	require.NoError(t, os.Mkdir(snapshot.Path(dir, 901), 0o700))
-	info, ok, err := snapshot.Newest(dir)
+	info, ok, err := snapshot.Newest(vfs.OS, dir)
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.EqualValues(t, 100, info.Header.Slot)
-	slots, err := snapshot.List(dir)
+	slots, err := snapshot.List(vfs.OS, dir)
 	require.NoError(t, err)
 	require.Equal(t, []uint64{9, 20, 100}, slots)
 
@@ -260,14 +261,14 @@ func TestNewest(t *testing.T) {
 		good, err := os.ReadFile(info.Path)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(info.Path, change(bytes.Clone(good)), 0o600))
-		_, _, err = snapshot.Newest(dir)
+		_, _, err = snapshot.Newest(vfs.OS, dir)
 		require.ErrorAs(t, err, &damaged, name)
 		require.Equal(t, info.Path, damaged.File)
 		require.NoError(t, os.WriteFile(info.Path, good, 0o600))
 	}
 
 	require.NoError(t, os.Rename(info.Path, snapshot.Path(dir, 101)))
-	_, _, err = snapshot.Newest(dir)
+	_, _, err = snapshot.Newest(vfs.OS, dir)
 	require.ErrorAs(t, err, &damaged)
 	require.ErrorContains(t, err, "the name has slot 101, the header has slot 100")
 }
@@ -278,18 +279,15 @@ func TestClean(t *testing.T) {
 	temp := func(slot int) string { return fmt.Sprintf("%020d.snap.tmp", slot) }
 	all := []string{part(10), snap(10), temp(10), snap(20), snap(30), temp(30), part(40), snap(40), "other.txt"}
 	tests := map[string]struct {
-		keep    uint64
-		options []snapshot.CleanOption
-		want    []string
-		err     error
+		keep uint64
+		want []string
+		err  error
 	}{
-		"lowest":    {10, nil, []string{snap(10), snap(20), snap(30), part(40), snap(40), "other.txt"}, nil},
-		"middle":    {30, nil, []string{snap(30), part(40), snap(40), "other.txt"}, nil},
-		"newest":    {40, nil, []string{snap(40), "other.txt"}, nil},
-		"pinned":    {30, []snapshot.CleanOption{snapshot.Pinned(10, 5)}, []string{snap(10), snap(30), part(40), snap(40), "other.txt"}, nil},
-		"transfers": {30, []snapshot.CleanOption{snapshot.DropTransfers()}, []string{snap(30), snap(40), "other.txt"}, nil},
-		"missing":   {25, nil, all, fs.ErrNotExist},
-		"nothing":   {0, nil, []string{snap(10), snap(20), snap(30), part(40), snap(40), part(10), "other.txt"}, nil},
+		"lowest":  {10, []string{snap(10), snap(20), snap(30), part(40), snap(40), "other.txt"}, nil},
+		"middle":  {30, []string{snap(30), part(40), snap(40), "other.txt"}, nil},
+		"newest":  {40, []string{snap(40), "other.txt"}, nil},
+		"missing": {25, all, fs.ErrNotExist},
+		"nothing": {0, []string{snap(10), snap(20), snap(30), part(40), snap(40), part(10), "other.txt"}, nil},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -297,7 +295,7 @@ func TestClean(t *testing.T) {
 			for _, f := range all {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, f), nil, 0o600))
 			}
-			require.ErrorIs(t, snapshot.Clean(dir, tt.keep, tt.options...), tt.err)
+			require.ErrorIs(t, snapshot.Clean(vfs.OS, dir, tt.keep), tt.err)
 			entries, err := os.ReadDir(dir)
 			require.NoError(t, err)
 			var names []string

@@ -3,10 +3,11 @@ package snapshot
 import (
 	"errors"
 	"fmt"
-	"io/fs"
+	"os"
 	"path/filepath"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 )
 
 // ReadChunk returns up to limit bytes of a file, starting at off. It returns fewer only at
@@ -14,16 +15,17 @@ import (
 //
 // The sender of a transfer calls it with increasing offsets. ReadChunk keeps no file open
 // between calls, so the error for a removed file matches fs.ErrNotExist.
-func ReadChunk(path string, off int64, limit int) ([]byte, error) {
-	f, err := osDisk{}.open(path)
+func ReadChunk(fsys vfs.FS, path string, off int64, limit int) ([]byte, error) {
+	f, err := vfs.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot chunk: %w", err)
 	}
 	defer f.Close()
-	size, err := f.size()
+	info, err := f.Stat()
 	if err != nil {
 		return nil, fmt.Errorf("snapshot chunk: %w", err)
 	}
+	size := info.Size()
 	if off < 0 || off > size || limit < 0 {
 		return nil, fmt.Errorf("snapshot chunk: offset %d, limit %d: not in %s, which has %d bytes", off, limit, path, size)
 	}
@@ -38,10 +40,10 @@ func ReadChunk(path string, off int64, limit int) ([]byte, error) {
 // name, so the transfer can resume after [Incoming.Close], a restart or a crash. Only one
 // goroutine may use it at a time. Each directory has at most one Incoming.
 type Incoming struct {
-	d      disk
+	fsys   vfs.FS
 	dir    string
 	part   string
-	f      file // nil when closed
+	f      vfs.File // nil when closed
 	pace   pacer
 	slot   uint64
 	digest [32]byte
@@ -52,58 +54,36 @@ type Incoming struct {
 // Receive starts or resumes the transfer of the snapshot at slot, identified by its digest
 // and its size in bytes. It keeps the valid blocks of an earlier attempt. It removes
 // transfers of other snapshots at or below slot, because this one supersedes them.
-func Receive(dir string, slot uint64, digest [32]byte, size int64) (*Incoming, error) {
-	return receive(osDisk{}, dir, slot, digest, size)
-}
-
-func receive(d disk, dir string, slot uint64, digest [32]byte, size int64) (*Incoming, error) {
+func Receive(fsys vfs.FS, dir string, slot uint64, digest [32]byte, size int64) (*Incoming, error) {
+	in := &Incoming{fsys: fsys, dir: dir, part: partPath(dir, slot, digest, size), slot: slot, digest: digest, size: size}
 	if size < minFile {
-		return nil, fmt.Errorf("receive snapshot at slot %d: a size of %d bytes was announced; the shortest snapshot has %d", slot, size, minFile)
+		return nil, in.fail(fmt.Errorf("a size of %d bytes was announced; the shortest snapshot has %d", size, minFile))
 	}
-	part := partPath(dir, slot, digest, size)
-	if err := dropOthers(d, dir, slot, filepath.Base(part)); err != nil {
-		return nil, fmt.Errorf("receive snapshot at slot %d: %w", slot, err)
+	err := removeIf(fsys, dir, func(name string) bool { return isPart(name, slot) && name != filepath.Base(in.part) })
+	if err == nil {
+		in.f, err = fsys.OpenFile(in.part, os.O_RDWR|os.O_CREATE)
 	}
-	f, err := d.edit(part)
+	if err == nil {
+		err = in.resume()
+	}
 	if err != nil {
-		return nil, fmt.Errorf("receive snapshot at slot %d: %w", slot, err)
-	}
-	in := &Incoming{d: d, dir: dir, part: part, f: f, slot: slot, digest: digest, size: size}
-	if err := in.resume(); err != nil {
-		_ = f.Close() // the file is unchanged
-		return nil, fmt.Errorf("receive snapshot at slot %d: %w", slot, err)
+		return nil, in.fail(errors.Join(err, in.Close()))
 	}
 	return in, nil
 }
 
-// dropOthers removes the transfers at or below slot, except the file but.
-func dropOthers(d disk, dir string, slot uint64, but string) error {
-	names, err := d.list(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if other, ok := partSlot(name); ok && other <= slot && name != but {
-			if err := d.remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // resume finds the offset at which the transfer continues.
 func (in *Incoming) resume() error {
-	have, err := in.f.size()
+	have, err := in.f.Stat()
 	if err != nil {
 		return err
 	}
-	body := min(have, in.size-footerSize)
+	body := min(have.Size(), in.size-footerSize)
 	in.off, err = intactFront(in.part, in.f, body)
 	if err != nil {
 		return err
 	}
-	if in.off == in.size-footerSize && have >= in.size {
+	if in.off == in.size-footerSize && have.Size() >= in.size {
 		tail := make([]byte, footerSize)
 		if err := readAt(in.part, in.f, tail, in.off); err != nil {
 			return err
@@ -113,17 +93,11 @@ func (in *Incoming) resume() error {
 		}
 	}
 	in.pace = pacer{f: in.f, started: in.off}
-	return in.f.truncate(in.off)
+	return in.f.Truncate(in.off)
 }
-
-// Slot returns the slot of the incoming snapshot.
-func (in *Incoming) Slot() uint64 { return in.slot }
 
 // Offset returns the number of bytes received. The next Write must start there.
 func (in *Incoming) Offset() int64 { return in.off }
-
-// Size returns the announced size of the file.
-func (in *Incoming) Size() int64 { return in.size }
 
 // Write appends b and does not retain it. It refuses bytes that do not start at
 // [Incoming.Offset], such as a repeated chunk, with [ErrNotContiguous] and changes nothing.
@@ -150,7 +124,7 @@ func (in *Incoming) Write(off int64, b []byte) error {
 }
 
 // Finish verifies the complete file, makes it durable and gives it its final name. Before
-// Offset reaches Size it returns [ErrIncomplete] and changes nothing.
+// the last byte it returns [ErrIncomplete] and changes nothing.
 //
 // If the file is not the announced snapshot, Finish removes it and returns a
 // [*CorruptionError]. The transfer must then start again. In both cases the Incoming is
@@ -162,36 +136,26 @@ func (in *Incoming) Finish() (Info, error) {
 	if in.off != in.size {
 		return Info{}, in.fail(fmt.Errorf("%d of %d bytes are here: %w", in.off, in.size, ErrIncomplete))
 	}
-	if err := in.f.sync(); err != nil {
+	if err := in.f.Sync(); err != nil {
 		return Info{}, in.fail(errors.Join(err, in.discard()))
 	}
-	in.f.forget()
-	info, err := in.verify()
+	info, err := readBack(in.part, in.f, in.digest)
+	if err == nil {
+		err = checkSlot(in.part, info, in.slot)
+	}
 	var damaged *CorruptionError
 	if errors.As(err, &damaged) || errors.Is(err, release.ErrOther) {
 		return Info{}, in.fail(errors.Join(err, in.discard()))
 	}
 	if err == nil {
 		info.Path = Path(in.dir, in.slot)
-		err = publish(in.d, in.part, info.Path)
+		err = vfs.Move(in.fsys, in.part, info.Path)
 	}
 	err = errors.Join(err, in.Close())
 	if err != nil {
 		return Info{}, in.fail(err)
 	}
 	return info, nil
-}
-
-func (in *Incoming) verify() (Info, error) {
-	info, err := verify(in.part, in.f)
-	if err != nil {
-		return Info{}, err
-	}
-	if info.Digest != in.digest {
-		return Info{}, &CorruptionError{File: in.part, Offset: info.Size - footerSize + digestOffset,
-			Reason: fmt.Sprintf("digest %x was received, %x announced", info.Digest, in.digest)}
-	}
-	return info, checkSlot(in.part, info, in.slot)
 }
 
 // Close ends the transfer and keeps the received bytes, so that it can resume later.
@@ -205,20 +169,8 @@ func (in *Incoming) Close() error {
 	return err
 }
 
-// Abort ends the transfer and removes the received bytes. After Finish or Close it does
-// nothing.
-func (in *Incoming) Abort() error {
-	if in.f == nil {
-		return nil
-	}
-	if err := in.discard(); err != nil {
-		return in.fail(err)
-	}
-	return nil
-}
-
 func (in *Incoming) discard() error {
-	return errors.Join(in.Close(), in.d.remove(in.part))
+	return errors.Join(in.Close(), in.fsys.Remove(in.part))
 }
 
 func (in *Incoming) fail(err error) error {

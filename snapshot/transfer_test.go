@@ -8,14 +8,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/snapshot"
 )
 
 // pull copies up to limit bytes in chunks.
 func pull(t *testing.T, in *snapshot.Incoming, path string, chunk int, limit int64) {
 	t.Helper()
-	for limit > 0 && in.Offset() < in.Size() {
-		b, err := snapshot.ReadChunk(path, in.Offset(), chunk)
+	source, err := os.Stat(path)
+	require.NoError(t, err)
+	for limit > 0 && in.Offset() < source.Size() {
+		b, err := snapshot.ReadChunk(vfs.OS, path, in.Offset(), chunk)
 		require.NoError(t, err)
 		require.NoError(t, in.Write(in.Offset(), b))
 		limit -= int64(len(b))
@@ -27,11 +30,11 @@ func TestTransfer(t *testing.T) {
 	records := [][]byte{noise(1, 300_000), []byte("x"), noise(2, 6<<20)}
 	info := write(t, from, header, records...)
 
-	in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
+	in, err := snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 	require.NoError(t, err)
 	require.Zero(t, in.Offset())
 	pull(t, in, info.Path, 64<<10, 1<<40)
-	_, ok, err := snapshot.Newest(to)
+	_, ok, err := snapshot.Newest(vfs.OS, to)
 	require.NoError(t, err)
 	require.False(t, ok, "a snapshot that is still being received counts already")
 	got, err := in.Finish()
@@ -43,21 +46,21 @@ func TestTransfer(t *testing.T) {
 	require.Equal(t, records, read(t, got.Path))
 	requireNames(t, to, "00000000000000000042.snap")
 	require.NoError(t, in.Close())
-	require.NoError(t, in.Abort())
+	require.NoError(t, in.Close())
 	require.FileExists(t, got.Path)
 }
 
 func TestTransferResumes(t *testing.T) {
 	from, to := t.TempDir(), t.TempDir()
 	info := write(t, from, header, noise(1, 3<<20))
-	in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
+	in, err := snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 	require.NoError(t, err)
 	pull(t, in, info.Path, 100_000, 2_000_000)
 	stopped := in.Offset()
 	require.NoError(t, in.Close())
 	require.ErrorIs(t, in.Write(stopped, []byte("x")), snapshot.ErrClosed)
 
-	in, err = snapshot.Receive(to, 42, info.Digest, info.Size)
+	in, err = snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 	require.NoError(t, err)
 	require.LessOrEqual(t, in.Offset(), stopped)
 	require.Greater(t, in.Offset(), stopped-(256<<10)-20, "more than the block that was cut was given up")
@@ -65,7 +68,7 @@ func TestTransferResumes(t *testing.T) {
 	require.NoError(t, in.Close())
 
 	// Receive again with all bytes present.
-	in, err = snapshot.Receive(to, 42, info.Digest, info.Size)
+	in, err = snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 	require.NoError(t, err)
 	require.Equal(t, info.Size, in.Offset())
 	_, err = in.Finish()
@@ -95,14 +98,14 @@ func TestTransferDiscardsDamagedBlocks(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			to := t.TempDir()
-			in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
+			in, err := snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 			require.NoError(t, err)
 			require.NoError(t, in.Close())
 			entries, err := os.ReadDir(to)
 			require.NoError(t, err)
 			require.NoError(t, os.WriteFile(to+"/"+entries[0].Name(), tt.part, 0o600))
 
-			in, err = snapshot.Receive(to, 42, info.Digest, info.Size)
+			in, err = snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 			require.NoError(t, err)
 			require.LessOrEqual(t, in.Offset(), tt.most)
 			if tt.all {
@@ -123,7 +126,7 @@ func TestTransferRefuses(t *testing.T) {
 	start := func(t *testing.T) (*snapshot.Incoming, string) {
 		t.Helper()
 		to := t.TempDir()
-		in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
+		in, err := snapshot.Receive(vfs.OS, to, 42, info.Digest, info.Size)
 		require.NoError(t, err)
 		return in, to
 	}
@@ -134,12 +137,12 @@ func TestTransferRefuses(t *testing.T) {
 		require.ErrorIs(t, in.Write(0, make([]byte, 100)), snapshot.ErrNotContiguous)
 		require.ErrorIs(t, in.Write(101, make([]byte, 100)), snapshot.ErrNotContiguous)
 		require.EqualValues(t, 100, in.Offset())
-		require.NoError(t, in.Abort())
+		require.NoError(t, in.Close())
 	})
 	t.Run("more bytes than announced", func(t *testing.T) {
 		in, _ := start(t)
 		require.ErrorIs(t, in.Write(0, make([]byte, info.Size+1)), snapshot.ErrTooLarge)
-		require.NoError(t, in.Abort())
+		require.NoError(t, in.Close())
 	})
 	t.Run("an end before the end", func(t *testing.T) {
 		in, _ := start(t)
@@ -161,7 +164,7 @@ func TestTransferRefuses(t *testing.T) {
 	})
 	t.Run("another slot than announced", func(t *testing.T) {
 		to := t.TempDir()
-		in, err := snapshot.Receive(to, 43, info.Digest, info.Size)
+		in, err := snapshot.Receive(vfs.OS, to, 43, info.Digest, info.Size)
 		require.NoError(t, err)
 		pull(t, in, info.Path, 1<<20, 1<<40)
 		_, err = in.Finish()
@@ -183,31 +186,19 @@ func TestTransferRefuses(t *testing.T) {
 		require.ErrorIs(t, err, snapshot.ErrClosed)
 	})
 	t.Run("an impossible size", func(t *testing.T) {
-		_, err := snapshot.Receive(t.TempDir(), 42, info.Digest, 10)
+		_, err := snapshot.Receive(vfs.OS, t.TempDir(), 42, info.Digest, 10)
 		require.ErrorContains(t, err, "a size of 10 bytes was announced")
 	})
-}
-
-func TestAbortRemovesWhatWasReceived(t *testing.T) {
-	info := write(t, t.TempDir(), header, noise(1, 1000))
-	to := t.TempDir()
-	in, err := snapshot.Receive(to, 42, info.Digest, info.Size)
-	require.NoError(t, err)
-	require.Equal(t, info.Size, in.Size())
-	require.EqualValues(t, 42, in.Slot())
-	pull(t, in, info.Path, 100, 500)
-	require.NoError(t, in.Abort())
-	requireNames(t, to)
 }
 
 func TestNewTransferRemovesTheUselessOnes(t *testing.T) {
 	to := t.TempDir()
 	for slot := uint64(1); slot <= 3; slot++ {
-		in, err := snapshot.Receive(to, slot, [32]byte{byte(slot)}, 1000)
+		in, err := snapshot.Receive(vfs.OS, to, slot, [32]byte{byte(slot)}, 1000)
 		require.NoError(t, err)
 		require.NoError(t, in.Close())
 	}
-	in, err := snapshot.Receive(to, 2, [32]byte{2}, 1000)
+	in, err := snapshot.Receive(vfs.OS, to, 2, [32]byte{2}, 1000)
 	require.NoError(t, err)
 	require.NoError(t, in.Close())
 	entries, err := os.ReadDir(to)
@@ -233,15 +224,15 @@ func TestReadChunk(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, err := snapshot.ReadChunk(info.Path, tt.off, tt.limit)
+			got, err := snapshot.ReadChunk(vfs.OS, info.Path, tt.off, tt.limit)
 			require.NoError(t, err)
 			require.Equal(t, tt.want, got)
 		})
 	}
-	_, err = snapshot.ReadChunk(info.Path, info.Size+1, 1)
+	_, err = snapshot.ReadChunk(vfs.OS, info.Path, info.Size+1, 1)
 	require.ErrorContains(t, err, "not in")
-	_, err = snapshot.ReadChunk(info.Path, -1, 1)
+	_, err = snapshot.ReadChunk(vfs.OS, info.Path, -1, 1)
 	require.Error(t, err)
-	_, err = snapshot.ReadChunk(info.Path+"x", 0, 1)
+	_, err = snapshot.ReadChunk(vfs.OS, info.Path+"x", 0, 1)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 }

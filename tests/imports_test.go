@@ -47,9 +47,9 @@ var arrows = map[string][]string{
 	},
 	"server/node": {
 		"server/config", "server/transport",
-		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release",
+		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/release",
 	},
-	"server/config": {"server/transport", "replica", "paxos"},
+	"server/config": {"server/transport", "replica", "paxos", "internal/vfs"},
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/vfs"
 	"diskv/tests/crashstates"
-	"diskv/tests/powerloss"
 )
 
 // rebuild has the flags for rebuilding one state.
@@ -72,7 +72,7 @@ func (r *rebuild) build() error {
 	if r.out == "" {
 		return cli.Usage("--rebuild needs --out, a directory that does not exist")
 	}
-	v, err := powerloss.ParseVariant(r.variant)
+	v, err := vfs.ParseVariant(r.variant)
 	if err != nil {
 		return cli.Usage("--variant: %w", err)
 	}

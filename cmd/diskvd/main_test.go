@@ -305,7 +305,7 @@ func TestShardmaster(t *testing.T) {
 	other := runNow(t, noEnv, "--dir", dir, "--listen", addr)
 	require.Equal(t, cli.ExitFailure, other.status)
 	require.Equal(t, "diskvd: data directory "+dir+
-		" belongs to a shardmaster, this is to be a group that owns every shard: give the right --dir, or start it with diskvd shardmaster\n", other.stderr)
+		" belongs to a shardmaster, not to a group that owns every shard: give the right --dir, or start it with diskvd shardmaster\n", other.stderr)
 	start(t, args...)
 	config := shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}}}
 	for i := range config.Owner {

@@ -89,7 +89,7 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 		out.Cut = &repairedCut{File: c.File, Offset: c.Offset, Bytes: c.Bytes, Index: c.Index, Reason: c.Reason}
 	}
 	switch r.Found {
-	case datadir.FoundWell, datadir.FoundNothing:
+	case datadir.FoundOK, datadir.FoundNothing:
 		out.Action += ": there is nothing to repair"
 		return out, nil
 	case datadir.FoundDamaged:

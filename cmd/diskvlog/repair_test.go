@@ -105,7 +105,7 @@ func TestRepairOfATornEnd(t *testing.T) {
 		require.NoError(t, os.Chown(id, 1, -1))
 		foreign := call("", "repair", dir)
 		require.Equal(t, cli.ExitFailure, foreign.status)
-		require.Contains(t, foreign.stderr, "belongs to user 1, and diskvd could not read what user 0 writes into it: run this as that user")
+		require.Contains(t, foreign.stderr, "belongs to user 1, and diskvd could not read the files of user 0: run this as that user")
 		require.NoError(t, os.Chown(id, 0, -1))
 	}
 

@@ -181,7 +181,7 @@ func addSnapshot(tb testing.TB, dir string, slot uint64, h paxos.HardState) stri
 		c := kv.Command{Args: [][]byte{[]byte("set"), []byte("key"), []byte("value")}}
 		s.Apply(nil, c.Append(nil))
 	}
-	info, err := snapshot.Create(filepath.Join(dir, "snapshot"), snapshot.Header{
+	info, err := snapshot.Create(vfs.OS, filepath.Join(dir, "snapshot"), snapshot.Header{
 		Cluster: testCluster, Group: 1, Slot: slot, LogTime: s.LogTime(), WallOffset: wallOffset, State: paxos.AppendHardState(nil, h),
 	}, s.Image().Records)
 	require.NoError(tb, err)
@@ -201,12 +201,12 @@ func start(tb testing.TB, dir string) Verdict {
 		return Damaged
 	}
 	cfg := replica.Config{Identity: id, Machine: machine{kv.New()}, Rand: rand.New(rand.NewPCG(1, 2))}
-	info, ok, err := snapshot.Newest(filepath.Join(to, "snapshot"))
+	info, ok, err := snapshot.Newest(vfs.OS, filepath.Join(to, "snapshot"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Damaged
 	}
 	if ok {
-		r, err := snapshot.Open(info.Path)
+		r, err := snapshot.Open(vfs.OS, info.Path)
 		require.NoError(tb, err)
 		s, err := kv.Restore(r.Next)
 		require.NoError(tb, r.Close())

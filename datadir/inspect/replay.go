@@ -11,6 +11,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -112,7 +113,7 @@ var (
 // bases returns the snapshots up to a moment, newest first, and finally an empty Info for a
 // start without a snapshot. broken is the error of an unreadable snapshot.
 func (d *Directory) bases(to Target) (all []snapshot.Info, broken, err error) {
-	slots, err := snapshot.List(d.snapshotPath())
+	slots, err := snapshot.List(vfs.OS, d.snapshotPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
 	}

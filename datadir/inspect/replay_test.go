@@ -337,7 +337,7 @@ func TestWriteSnapshotAndReadIt(t *testing.T) {
 	require.Len(t, names, 1, "nothing else is left")
 	require.Equal(t, before, golden.Tree(t, dir), "the directory is only read")
 
-	_, err = snapshot.Verify(file)
+	_, err = snapshot.Verify(vfs.OS, file)
 	require.NoError(t, err)
 	told := lines(t, file, Filter{ValueBytes: -1})
 	require.Contains(t, told[0], "snapshot slot 4 group 1 cluster c1c2c3c4c5c6c7c8 at 1970-01-01T00:00:04.000Z")

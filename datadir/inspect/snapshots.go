@@ -13,6 +13,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/shard"
@@ -55,7 +56,7 @@ func openSnapshot(path string) (*snapshot.Reader, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, &snapshot.CorruptionError{File: path, Reason: "not a regular file: " + info.Mode().String()}
 	}
-	return snapshot.Open(path)
+	return snapshot.Open(vfs.OS, path)
 }
 
 // snapshots describes the complete snapshots, the newest last. It also counts the files of

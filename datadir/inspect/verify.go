@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"diskv/internal/release"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -120,7 +121,7 @@ func (c *Check) run(progress Progress) error {
 
 // checkSnapshots reads every snapshot.
 func (c *Check) checkSnapshots(progress Progress) error {
-	slots, err := snapshot.List(c.dir.snapshotPath())
+	slots, err := snapshot.List(vfs.OS, c.dir.snapshotPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -154,7 +155,7 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 	case r.Header().Slot != slot:
 		return &Fault{File: path, Reason: fmt.Sprintf("the name has slot %d, the header has slot %d", slot, r.Header().Slot)}
 	case !newest:
-		_, err := snapshot.Verify(path)
+		_, err := snapshot.Verify(vfs.OS, path)
 		return err
 	}
 	_, err = c.dir.load(r, progress)

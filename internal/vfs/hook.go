@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// Hook injects faults. It runs before each operation, in the caller's goroutine, and may
+// Hook injects faults or delays. It runs before each operation, in the caller's goroutine, and may
 // block. Its error becomes the error of the operation, which then has no effect. A Hook
 // causes a short write by shortening op.Data.
 //

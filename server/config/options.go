@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/transport"
@@ -73,7 +74,9 @@ type Options struct {
 	Replica replica.Options // settings of the replica
 	Logger  *slog.Logger    // default: slog.Default
 
-	Free func(dir string) (int64, error) // returns the free disk space, if a test replaces it
+	// Only tests set these.
+	FS     vfs.FS               // default: the real file system
+	OnSend func(paxos.Envelope) // sees each message to a peer before it leaves
 }
 
 // Bounds of MaxValueBytes.

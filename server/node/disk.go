@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"diskv/replica"
-	"diskv/snapshot"
 	"diskv/wal"
 )
 
@@ -95,7 +94,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	for _, task := range out.SnapshotReads {
 		n.disk.do(func() {
-			data, err := snapshot.ReadChunk(snapshot.Path(n.dir.SnapshotPath(), uint64(task.Slot)), task.Offset, task.Limit)
+			data, err := n.dir.ReadSnapshot(task)
 			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
 		})
 	}
@@ -114,7 +113,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if slot := out.DropSnapshots; slot != 0 {
 		n.saver.do(func() {
-			err := snapshot.Clean(n.dir.SnapshotPath(), uint64(slot))
+			err := n.dir.DropSnapshots(slot)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				n.logger.Warn("old snapshots could not be removed; the next snapshot tries again", "error", err)
 			}

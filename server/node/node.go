@@ -95,7 +95,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 	o := n.opts
 	return datadir.Options{
 		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: len(o.Peers),
-		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, Free: o.Free, Replica: o.Replica, Logger: n.logger,
+		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: o.Replica, Logger: n.logger,
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
 			OnDurable:    func(index uint64) { n.inbox.put(func(r *replica.Replica) { n.logDurable(r, index) }) },

@@ -65,6 +65,9 @@ func (n *Node) warnDropped(from uint8, err error) {
 // sendAll queues messages for the next Dispatch.
 func (n *Node) sendAll(messages []paxos.Envelope) {
 	for _, e := range messages {
+		if n.opts.OnSend != nil {
+			n.opts.OnSend(e)
+		}
 		lane := transport.LaneControl
 		if paxos.Bulk(e.Message) {
 			lane = transport.LaneBulk

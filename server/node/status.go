@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"time"
 
 	"diskv/datadir"
@@ -11,7 +10,6 @@ import (
 	"diskv/server/transport"
 	"diskv/shard"
 	"diskv/shard/master"
-	"diskv/snapshot"
 )
 
 // Status describes a node for its operator.
@@ -125,7 +123,7 @@ func ConfigsOf(r *replica.Replica) *master.Machine { return r.Machine().(datadir
 // LastSaved returns the time of the newest snapshot, or the start time of the node
 // without a snapshot.
 func (n *Node) LastSaved(s Status) time.Time {
-	if info, err := os.Stat(snapshot.Path(n.dir.SnapshotPath(), uint64(s.Snapshot.Slot))); err == nil {
+	if info, err := n.dir.StatSnapshot(s.Snapshot.Slot); err == nil {
 		return info.ModTime()
 	}
 	return n.started

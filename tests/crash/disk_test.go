@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/faultfs"
-	"diskv/tests/powerloss"
 	"diskv/tests/process"
 )
 
@@ -174,7 +173,7 @@ func TestDiskThatFailsEndsTheProcess(t *testing.T) {
 			more := requireThere(t, m, n)
 			disk.PowerCut(0)
 			require.NoError(t, m.Kill())
-			disk.PowerOnWith(powerloss.Variant{Kind: powerloss.Dropped})
+			disk.PowerOn()
 			require.NoError(t, m.Start())
 			assert.Equal(t, more, requireThere(t, m, n), "what was read once is there for good")
 			t.Logf("%d values were acknowledged; then: %s", n, last)

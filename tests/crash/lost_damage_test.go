@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/snapshot"
 	"diskv/tests/process"
 )
@@ -48,7 +49,7 @@ func writtenOf(b []byte) int { return len(bytes.TrimRight(b, "\x00")) }
 func newestSnapshot(t *testing.T, m *process.Member) string {
 	t.Helper()
 	dir := filepath.Join(m.Dir, "snapshot")
-	slots, err := snapshot.List(dir)
+	slots, err := snapshot.List(vfs.OS, dir)
 	require.NoError(t, err)
 	require.NotEmpty(t, slots)
 	return snapshot.Path(dir, slots[len(slots)-1])

@@ -1,15 +1,12 @@
 package crashstates_test
 
 import (
-	"errors"
 	"flag"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/crashstates"
-	"diskv/tests/faultfs"
 )
 
 var (
@@ -19,17 +16,16 @@ var (
 )
 
 // enumerate runs a workload and tests a part of the possible states.
-func enumerate(t *testing.T, workload string) crashstates.Report {
+func enumerate(t *testing.T, workload string) {
 	t.Helper()
-	r, err := crashstates.Run(t.Context(), crashstates.Options{
-		Seed: *seed, Workloads: []string{workload}, Rounds: *rounds, States: *states,
-	}, nil)
-	if errors.Is(err, faultfs.ErrUnavailable) && os.Getenv("CI") != "true" {
-		t.Skip(err)
+	t.Parallel()
+	o := crashstates.Options{Seed: *seed, Workloads: []string{workload}, Rounds: *rounds, States: *states}
+	if testing.Short() {
+		o.Rounds, o.States = 1, 40
 	}
+	r, err := crashstates.Run(t.Context(), o, nil)
 	require.NoError(t, err)
 	t.Log(r)
-	return r
 }
 
 func TestSingleNode(t *testing.T) {

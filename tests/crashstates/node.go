@@ -5,21 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"diskv/internal/vfs"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/wal"
 )
 
 // patience is the time limit for every event that must happen.
 const patience = 30 * time.Second
 
+const logDir = "data/wal"
+
 // options returns the options of all nodes. Small limits make snapshots and new segments
 // frequent.
-func options() server.Options {
+func options(listen string) server.Options {
 	return server.Options{
+		FS: vfs.NewMem(), Dir: "data", Listen: listen,
 		Group: 1, Bootstrap: true, MinFreeBytes: 1, SegmentBytes: 6 << 10, ShutdownTimeout: 300 * time.Millisecond,
 		Logger:  slog.New(slog.DiscardHandler),
 		Replica: replica.Options{SnapshotMinBytes: 12 << 10},
@@ -29,8 +32,7 @@ func options() server.Options {
 // running is a running node.
 type running struct {
 	*server.Node
-	cancel context.CancelFunc
-	done   chan error
+	stop func() error // stops the node cleanly; further calls return the same error
 }
 
 // start opens a node and runs it.
@@ -40,20 +42,16 @@ func start(o server.Options) (*running, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{Node: n, cancel: cancel, done: make(chan error, 1)}
-	go func() { r.done <- server.Run(ctx, n) }()
-	return r, nil
-}
-
-// stop stops the node cleanly.
-func (r *running) stop() error {
-	r.cancel()
-	return <-r.done
+	done := parallel(1, func(int) error { return server.Run(ctx, n) })
+	return &running{n, sync.OnceValue(func() error {
+		cancel()
+		return <-done
+	})}, nil
 }
 
 // ready waits until the node is ready.
 func (r *running) ready() error {
-	return await("the node is ready", func() (bool, error) {
+	return await("a ready node", func() (bool, error) {
 		s, err := r.Status()
 		return err == nil && s.Ready, err
 	})
@@ -68,17 +66,23 @@ func await(what string, done func() (bool, error)) error {
 			return nil
 		}
 		if time.Now().After(end) {
-			return fmt.Errorf("waited %v until %s: %w", patience, what, errors.Join(errLate, err))
+			return errors.Join(fmt.Errorf("waited %v for %s", patience, what), err)
 		}
 		time.Sleep(pause)
 	}
 }
 
-var errLate = errors.New("it did not happen")
-
-// asStopped reports whether the log in a directory is in the state after a clean stop,
-// without need for repair.
-func asStopped(dir string) bool {
-	r, err := wal.Scan(vfs.OS, dir+"/wal", func(uint64, wal.Record, int64) error { return nil })
-	return err == nil && r.CleanClose && r.Cut == nil && !r.Suspect
+// parallel starts n calls of f. The channel receives their errors when all have ended.
+func parallel(n int, f func(i int) error) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		errs := make([]error, n)
+		var wg sync.WaitGroup
+		for i := range n {
+			wg.Go(func() { errs[i] = f(i) })
+		}
+		wg.Wait()
+		done <- errors.Join(errs...)
+	}()
+	return done
 }

@@ -1,10 +1,12 @@
 package crashstates
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -23,18 +25,12 @@ type Options struct {
 	States int
 	// Chances is the number of random variants of each kind per prefix. 0 means 2.
 	Chances int
-	// Workers is the number of parallel recoveries. 0 means 16, because a starting node
-	// mostly waits.
-	Workers int
 	// Failures is the directory for a failed state. Empty means a new directory.
 	Failures string
 }
 
-// Report summarises the test.
-type Report struct {
-	Workloads []WorkloadReport
-	Took      time.Duration
-}
+// Report summarises the workloads.
+type Report []WorkloadReport
 
 // WorkloadReport summarises one workload.
 type WorkloadReport struct {
@@ -45,36 +41,21 @@ type WorkloadReport struct {
 	States     int // different states, each recovered once
 	Acks       int // all acknowledgements
 	Marks      map[string]int
-	Ran        time.Duration // duration of the workload itself
-	Took       time.Duration // total duration
-}
-
-// States returns the number of recovered states.
-func (r Report) States() int {
-	n := 0
-	for _, w := range r.Workloads {
-		n += w.States
-	}
-	return n
+	Took       time.Duration
 }
 
 // String returns one line for each workload.
 func (r Report) String() string {
 	var b strings.Builder
-	for _, w := range r.Workloads {
-		fmt.Fprintf(&b, "%s: %d operations, %d prefixes, %d variants, %d states recovered, %d acknowledged, %.0f s of which it ran %.0f s (%s)\n",
-			w.Name, w.Operations, w.Prefixes, w.Variants, w.States, w.Acks, w.Took.Seconds(), w.Ran.Seconds(), w.marks())
+	for _, w := range r {
+		var marks []string
+		for _, name := range slices.Sorted(maps.Keys(w.Marks)) {
+			marks = append(marks, fmt.Sprintf("%s %d", name, w.Marks[name]))
+		}
+		fmt.Fprintf(&b, "%s: OK, %d operations, %d prefixes, %d variants, %d states recovered, %d acknowledged, %.0f s (%s)\n",
+			w.Name, w.Operations, w.Prefixes, w.Variants, w.States, w.Acks, w.Took.Seconds(), strings.Join(marks, ", "))
 	}
-	fmt.Fprintf(&b, "%d states in %.0f s, all right\n", r.States(), r.Took.Seconds())
 	return b.String()
-}
-
-func (w WorkloadReport) marks() string {
-	var out []string
-	for _, name := range slices.Sorted(maps.Keys(w.Marks)) {
-		out = append(out, fmt.Sprintf("%s %d", name, w.Marks[name]))
-	}
-	return strings.Join(out, ", ")
 }
 
 // Progress reports the progress of a workload: tested prefixes, operations, and different
@@ -82,7 +63,7 @@ func (w WorkloadReport) marks() string {
 type Progress func(workload string, prefix, operations, states int)
 
 // workloads maps names to workloads.
-var workloads = map[string]func(ctx context.Context, o Options, dir string) (*trace, error){
+var workloads = map[string]func(context.Context, *run) ([]*trace, error){
 	"single": runSingle,
 	"member": runMember,
 }
@@ -90,71 +71,51 @@ var workloads = map[string]func(ctx context.Context, o Options, dir string) (*tr
 // Names returns the names of the workloads.
 func Names() []string { return slices.Sorted(maps.Keys(workloads)) }
 
-func (o *Options) setDefaults() error {
+// Run runs the workloads and tests the states that they may leave. It stops at the first
+// wrong recovery with an error that wraps a *[Failure].
+func Run(ctx context.Context, o Options, progress Progress) (Report, error) {
+	o.Rounds, o.Chances = cmp.Or(o.Rounds, 5), cmp.Or(o.Chances, 2)
 	if len(o.Workloads) == 0 {
 		o.Workloads = Names()
 	}
+	sockets, err := os.MkdirTemp("", "diskv-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(sockets) }()
+	var report Report
 	for _, name := range o.Workloads {
 		if workloads[name] == nil {
-			return fmt.Errorf("there is no workload %q: there are %s", name, strings.Join(Names(), ", "))
+			return nil, fmt.Errorf("there is no workload %q: there are %s", name, strings.Join(Names(), ", "))
 		}
-	}
-	if o.Rounds == 0 {
-		o.Rounds = 5
-	}
-	if o.Chances == 0 {
-		o.Chances = 2
-	}
-	if o.Workers == 0 {
-		o.Workers = 16
-	}
-	return nil
-}
-
-// Run runs the workloads and tests the states that they may leave. It stops at the first
-// wrong recovery with an error of type *[Failure]. Without FUSE the error is
-// faultfs.ErrUnavailable.
-func Run(ctx context.Context, o Options, progress Progress) (Report, error) {
-	var report Report
-	if err := o.setDefaults(); err != nil {
-		return report, err
-	}
-	begun := time.Now()
-	for _, name := range o.Workloads {
-		w, err := run(ctx, o, name, progress)
+		r := &run{Options: o, progress: progress, sockets: sockets, report: WorkloadReport{Name: name, Marks: map[string]int{}}}
+		begun := time.Now()
+		traces, err := workloads[name](ctx, r)
+		for _, t := range traces {
+			r.report.Operations += t.Position()
+			t.count(r.report.Marks)
+		}
+		for i := 0; err == nil && i < len(traces); i++ {
+			err = r.enumerate(ctx, traces[i])
+		}
 		if err != nil {
 			return report, fmt.Errorf("workload %s: %w", name, err)
 		}
-		report.Workloads = append(report.Workloads, w)
+		r.report.Took = time.Since(begun)
+		report = append(report, r.report)
 	}
-	report.Took = time.Since(begun)
 	return report, nil
 }
 
-func run(ctx context.Context, o Options, name string, progress Progress) (WorkloadReport, error) {
-	begun := time.Now()
-	dir, err := scratch()
-	if err != nil {
-		return WorkloadReport{}, err
-	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	t, err := workloads[name](ctx, o, dir)
-	if err != nil {
-		return WorkloadReport{}, err
-	}
-	t.workload = name
-	ran := time.Since(begun)
-	r, err := enumerate(ctx, o, t, dir, progress)
-	r.Ran, r.Took = ran, time.Since(begun)
-	return r, err
+// run is the test of one workload.
+type run struct {
+	Options
+	progress Progress
+	sockets  string // a real directory
+	report   WorkloadReport
 }
 
-// scratch creates a directory, in memory if possible. Its path is short, because paths of
-// sockets must be short.
-func scratch() (string, error) {
-	const memory = "/dev/shm"
-	if _, err := os.Stat(memory); err == nil {
-		return os.MkdirTemp(memory, "diskv-")
-	}
-	return os.MkdirTemp("", "diskv-")
-}
+func (r *run) socket(name string) string { return "unix:" + filepath.Join(r.sockets, name) }
+
+// cutSeed returns the seed for the power cut of a round.
+func (r *run) cutSeed(round int) uint64 { return 1 + r.Seed*uint64(r.Rounds) + uint64(round) }

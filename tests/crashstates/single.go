@@ -4,30 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"diskv/server"
-	"diskv/tests/faultfs"
 	"diskv/tests/process"
 )
 
 // perRound is the number of commands of each writer in a round.
 const perRound = 40
 
-// syncDelay makes every sync last long enough for a client to note the position after a
-// reply. The test therefore detects a reply that comes before the end of its sync.
-const syncDelay = 300 * time.Microsecond
-
 // version is one value of a key over time.
 type version struct {
-	value       string
-	absent      bool
-	sent, acked int // positions in the recording; acked is -1 without a reply
+	value       string // empty for a missing key
+	sent, acked int    // positions in the recording; acked is -1 without a reply
 }
 
 // writer sends a sequence of commands on one key. Each of them creates a version.
@@ -36,7 +26,6 @@ type writer struct {
 	session  string // empty without a session
 	versions []version
 	next     func(n int, v version) (command []string, after version)
-	found    map[string][]int // versions by value; "" for a missing key
 }
 
 // appends returns a writer whose command n appends "n " in a session.
@@ -51,7 +40,7 @@ func appends(key string) *writer {
 func registers(key string, longest int) *writer {
 	return &writer{key: key, next: func(n int, _ version) ([]string, version) {
 		if n%7 == 6 {
-			return []string{"DEL", key}, version{absent: true}
+			return []string{"DEL", key}, version{}
 		}
 		value := fmt.Sprintf("%s %d %s", key, n, strings.Repeat(string(rune('a'+n%26)), n*397%longest))
 		return []string{"SET", key, value}, version{value: value}
@@ -59,73 +48,35 @@ func registers(key string, longest int) *writer {
 }
 
 // single is the workload for a single node.
-type single struct {
-	fs      *faultfs.FS
-	writers []*writer
-}
+type single []*writer
 
-func runSingle(ctx context.Context, o Options, dir string) (t *trace, err error) {
-	mount := filepath.Join(dir, "disk")
-	if err := os.Mkdir(mount, 0o700); err != nil {
-		return nil, err
-	}
-	w := &single{writers: []*writer{
-		appends("a0"), appends("a1"), appends("a2"), registers("small", 300), registers("large", 4000),
-	}}
-	if w.fs, err = faultfs.Mount(mount, faultfs.Options{Record: true}); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, w.fs.Unmount()) }()
-	w.fs.Fault(faultfs.Fault{Op: faultfs.OpSync | faultfs.OpSyncDir, Delay: syncDelay})
-
-	l := life{name: "single", dir: "data", options: options()}
-	at := l.options
-	at.Dir, at.Listen = filepath.Join(mount, l.dir), "unix:"+filepath.Join(dir, "node")
-	for i := range o.Rounds {
-		if err := w.round(ctx, at, 0); err != nil {
+func runSingle(ctx context.Context, r *run) ([]*trace, error) {
+	w := single{appends("a0"), appends("a1"), appends("a2"), registers("small", 300), registers("large", 4000)}
+	t := newTrace(options(r.socket("node")))
+	t.recover = w.recover
+	for i := range 2 * r.Rounds { // clean stops and power cuts alternate
+		n, err := start(t.options)
+		if err != nil {
 			return nil, err
 		}
-		l.cleans = append(l.cleans, w.fs.Position())
-		if err := w.round(ctx, at, 1+o.Seed*uint64(o.Rounds)+uint64(i)); err != nil {
+		if err := n.ready(); err != nil {
+			return nil, errors.Join(err, n.stop())
+		}
+		load := parallel(len(w), func(i int) error { return w[i].write(ctx, t.options.Listen, t.Position) })
+		if i%2 == 0 {
+			err = errors.Join(<-load, t.stop(n))
+		} else {
+			err = t.cut(n, perRound, r.cutSeed(i/2), load) // after about half of the writes
+			<-load
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
-	t = &trace{recording: w.fs.Recorded(), lives: []life{l}, recover: w.recover}
-	for _, x := range w.writers {
-		x.index()
-		t.acks += len(x.versions) - 1
+	for _, x := range w {
+		r.report.Acks += len(x.versions) - 1
 	}
-	t.note()
-	return t, nil
-}
-
-// round starts the node and runs all writers. If cut is 0, it then stops the node cleanly.
-// Otherwise it cuts the power during the writes, with cut as the seed.
-func (w *single) round(ctx context.Context, o server.Options, cut uint64) error {
-	n, err := start(o)
-	if err != nil {
-		return err
-	}
-	if err := n.ready(); err != nil {
-		return errors.Join(err, n.stop())
-	}
-	begun := w.fs.Position()
-	errs := make([]error, len(w.writers))
-	var wg sync.WaitGroup
-	for i, x := range w.writers {
-		wg.Go(func() { errs[i] = x.write(ctx, o.Listen, w.fs.Position) })
-	}
-	if cut != 0 {
-		// About half of the writes need this number of operations.
-		err := await("there is something to lose", func() (bool, error) { return w.fs.Position() > begun+perRound+int(cut%17), nil })
-		w.fs.PowerCut(cut)
-		wg.Wait()
-		_ = n.stop() // the node has failed, so ignore its error
-		w.fs.PowerOn()
-		return err
-	}
-	wg.Wait()
-	return errors.Join(errors.Join(errs...), n.stop())
+	return []*trace{t}, nil
 }
 
 // write sends the commands of a round until one fails. It first repeats a session command
@@ -137,7 +88,7 @@ func (x *writer) write(ctx context.Context, addr string, position func() int) er
 	}
 	defer c.Close()
 	if len(x.versions) == 0 {
-		x.versions = []version{{absent: true, sent: -1, acked: 0}}
+		x.versions = []version{{sent: -1, acked: 0}}
 		if x.key[0] == 'a' {
 			v, err := c.Do("DISKV.SESSION")
 			if err != nil {
@@ -176,74 +127,50 @@ func (x *writer) once(n int, command []string) []string {
 	return slices.Concat([]string{"DISKV.ONCE", x.key, x.session, fmt.Sprint(n)}, command)
 }
 
-// index indexes the versions by value.
-func (x *writer) index() {
-	x.found = map[string][]int{}
-	for i, v := range x.versions {
-		x.found[v.value] = append(x.found[v.value], i)
-	}
-}
-
-// singleSeen is the recovered state: the possible versions of each writer's key.
-type singleSeen struct {
-	w        *single
-	versions [][]int
-	clean    bool // the log needed no repair
-}
-
-// recover starts a node on a directory and reads all keys.
-func (w *single) recover(l *life, dir, socket string) (observation, error) {
-	seen := &singleSeen{w: w, clean: asStopped(dir)}
-	o := l.options
-	o.Dir, o.Listen = dir, "unix:"+socket
+// recover starts a node and reads all keys.
+func (w single) recover(o server.Options) (_ check, err error) {
 	n, err := start(o)
 	if err != nil {
 		return nil, err
 	}
-	err = n.ready()
-	if err == nil {
-		err = w.ask(o.Listen, seen)
-	}
-	if err := errors.Join(err, n.stop()); err != nil {
+	defer func() { err = errors.Join(err, n.stop()) }()
+	if err := n.ready(); err != nil {
 		return nil, err
 	}
-	if !asStopped(dir) {
-		return nil, errors.New("a clean stop behind the recovery leaves a log that is to be repaired")
-	}
-	return seen, nil
-}
-
-func (w *single) ask(addr string, seen *singleSeen) error {
-	c, err := process.Dial(addr)
+	c, err := process.Dial(o.Listen)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer c.Close()
 	keys := 0
-	for _, x := range w.writers {
+	found := make([][]int, len(w)) // for each writer, the versions with the recovered value
+	for i, x := range w {
 		v, err := c.Do("GET", x.key)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if !v.IsNull() {
 			keys++
 		}
-		versions := x.found[string(v.Str)]
-		if len(versions) == 0 {
-			return fmt.Errorf("key %s has a value that it was never given: %.100q", x.key, v.Str)
+		for n, version := range x.versions {
+			if version.value == string(v.Str) {
+				found[i] = append(found[i], n)
+			}
 		}
-		seen.versions = append(seen.versions, versions)
-		if n := versions[0]; x.session != "" && n > 0 {
+		if len(found[i]) == 0 {
+			return nil, fmt.Errorf("key %s has a value that was never written: %.100q", x.key, v.Str)
+		}
+		if n := found[i][0]; x.session != "" && n > 0 {
 			if err := x.again(c, n); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
 	v, err := c.Do("DBSIZE")
 	if err == nil && v.Int != int64(keys) {
-		return fmt.Errorf("there are %d keys, and not %d: some were never written", v.Int, keys)
+		err = fmt.Errorf("the node has %d keys, not %d: some were never written", v.Int, keys)
 	}
-	return err
+	return func(prefix int) error { return w.check(found, prefix) }, err
 }
 
 // again repeats the last executed operation of a session. The reply must be the same.
@@ -259,11 +186,9 @@ func (x *writer) again(c *process.Conn, n int) error {
 	return nil
 }
 
-func (s *singleSeen) check(l *life, prefix int) error {
-	if slices.Contains(l.cleans, prefix) && !s.clean {
-		return errors.New("behind a clean stop the log is to be repaired")
-	}
-	for i, x := range s.w.writers {
+// check requires a version between the last acknowledged and the last sent one.
+func (w single) check(found [][]int, prefix int) error {
+	for i, x := range w {
 		low, high := 0, 0
 		for j, v := range x.versions {
 			if v.acked >= 0 && v.acked <= prefix {
@@ -273,9 +198,9 @@ func (s *singleSeen) check(l *life, prefix int) error {
 				high = j
 			}
 		}
-		ok := slices.ContainsFunc(s.versions[i], func(n int) bool { return low <= n && n <= high })
+		ok := slices.ContainsFunc(found[i], func(n int) bool { return low <= n && n <= high })
 		if !ok {
-			return fmt.Errorf("key %s has version %v: %d versions were acknowledged, %d sent", x.key, s.versions[i], low, high)
+			return fmt.Errorf("key %s has version %v: %d versions were acknowledged, %d sent", x.key, found[i], low, high)
 		}
 	}
 	return nil

@@ -1,98 +1,84 @@
 package crashstates
 
 import (
-	"slices"
-	"strings"
+	"cmp"
+	"path"
+	"time"
 
+	"diskv/internal/vfs"
 	"diskv/server"
-	"diskv/tests/faultfs"
-	"diskv/tests/powerloss"
 )
 
-// trace is the result of a workload, for the enumeration of states.
+// syncDelay makes every sync last long enough for a client to note the position after a
+// reply. The test therefore detects a reply that comes before the end of its sync.
+const syncDelay = 300 * time.Microsecond
+
+// trace is the history of one disk in a workload.
 type trace struct {
-	workload  string
-	recording faultfs.Recording
-	lives     []life // in chronological order
-	acks      int
-	marks     map[string]int // number of events by name
-	// recover starts a node from a directory with the given socket, and returns its state.
-	// The error reports a fault that is wrong at every prefix.
-	recover func(l *life, dir, socket string) (observation, error)
-}
-
-// observation is a recovered state.
-type observation interface {
-	// check compares the state with the acknowledgements before a power cut at prefix.
-	check(l *life, prefix int) error
-}
-
-// life is the period during which a workload uses one data directory.
-type life struct {
-	from    int            // number of operations before it
-	dir     string         // relative to the mount
-	options server.Options // options of a start, without directory and address
+	*vfs.Mem
+	options server.Options // of a node on the disk
 	cleans  []int          // positions right after clean stops
+	// recover starts a node, examines it and stops it. Its error holds for every prefix.
+	recover func(server.Options) (check, error)
+}
+
+// check compares a recovered state with the acknowledgements before a power cut at prefix.
+type check func(prefix int) error
+
+func newTrace(o server.Options) *trace {
+	t := &trace{Mem: vfs.NewRecorder(), options: o}
+	t.options.FS = vfs.Hook(func(op *vfs.Op) error {
+		if op.Kind&(vfs.OpSync|vfs.OpSyncDir) != 0 {
+			time.Sleep(syncDelay)
+		}
+		return nil
+	}).FS(t.Mem)
+	return t
+}
+
+// stop stops the node on the disk cleanly.
+func (t *trace) stop(n *running) error {
+	err := n.stop()
+	t.cleans = append(t.cleans, t.Position())
+	return err
+}
+
+// cut cuts the power of the node on the disk, after some more operations or the end of the
+// load.
+func (t *trace) cut(n *running, operations int, seed uint64, load <-chan error) error {
+	due := t.Position() + operations + int(seed%17)
+	err := await("the load to write", func() (bool, error) { return len(load) > 0 || t.Position() > due, nil })
+	t.PowerCut(seed)
+	_ = n.stop() // the node has failed
+	t.PowerOn()
+	return err
+}
+
+// events are the operations that a workload should cause. The pattern matches the path, or
+// the old path of a rename.
+var events = []struct {
 	name    string
+	kind    vfs.Kind
+	pattern string
+}{
+	{"power cuts", vfs.OpPowerCut, ""},
+	{"segments begun", vfs.OpMkdir, "*/wal/0*"},
+	{"segments dropped", vfs.OpRemove, "*/wal/0*"},
+	{"tails rewritten", vfs.OpRename, "*/wal/0*/*"},
+	{"snapshots", vfs.OpRename, "*/snapshot/*"},
+	{"snapshots received", vfs.OpRename, "*/snapshot/*.part"},
+	{"identities", vfs.OpRename, "*/IDENTITY*"},
+	{"peers noted", vfs.OpRename, "*/PEERS*"},
 }
 
-// lifeAt returns the index of the life at a prefix, or -1 before the first one.
-func (t *trace) lifeAt(prefix int) int {
-	at := -1
-	for i, l := range t.lives {
-		if l.from <= prefix {
-			at = i
-		}
-	}
-	return at
-}
-
-func (t *trace) isClean(prefix int) bool {
-	return slices.ContainsFunc(t.lives, func(l life) bool { return slices.Contains(l.cleans, prefix) })
-}
-
-// of returns the files of a state in the directory of this life.
-func (l *life) of(s powerloss.State) powerloss.State {
-	var out powerloss.State
-	for _, e := range s {
-		if e.Path == l.dir || strings.HasPrefix(e.Path, l.dir+"/") {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// note counts the events for which the workload exists, from the recorded operations.
-func (t *trace) note() {
-	t.marks = map[string]int{}
-	segments := map[powerloss.Inode]bool{}
-	logs := map[powerloss.Inode]bool{}
-	for _, op := range t.recording.Ops {
-		switch {
-		case op.Kind == powerloss.PowerCut:
-			t.marks["power cuts"]++
-		case op.Kind == powerloss.Mkdir && op.Name == "wal":
-			logs[op.Inode] = true
-		case op.Kind == powerloss.Mkdir && logs[op.Dir]:
-			segments[op.Inode] = true
-			t.marks["segments begun"]++
-		case op.Kind == powerloss.Remove && logs[op.Dir] && len(op.Name) == 20:
-			t.marks["segments dropped"]++
-		case op.Kind == powerloss.Rename && strings.HasSuffix(op.ToName, ".snap"):
-			t.marks["snapshots"]++
-			if strings.HasSuffix(op.Name, ".part") {
-				t.marks["snapshots received"]++
+// count adds the events of the trace to marks.
+func (t *trace) count(marks map[string]int) {
+	marks["clean stops"] += len(t.cleans)
+	for _, op := range t.Recording() {
+		for _, e := range events {
+			if ok, _ := path.Match(e.pattern, cmp.Or(op.From, op.Path)); ok && op.Kind == e.kind {
+				marks[e.name]++
 			}
-		case op.Kind == powerloss.Rename && op.ToName == "IDENTITY":
-			t.marks["identities"]++
-		case op.Kind == powerloss.Rename && op.ToName == "PEERS":
-			t.marks["peers noted"]++
-		case op.Kind == powerloss.Rename && segments[op.Dir]:
-			t.marks["tails rewritten"]++
 		}
 	}
-	for _, l := range t.lives {
-		t.marks["clean stops"] += len(l.cleans)
-	}
-	t.marks["lives"] = len(t.lives)
 }

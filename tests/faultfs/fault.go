@@ -2,6 +2,8 @@ package faultfs
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path"
@@ -11,32 +13,14 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/tests/powerloss"
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"diskv/internal/vfs"
 )
-
-// Op is a set of operations.
-type Op uint16
-
-// The operations that can fail.
-const (
-	OpRead Op = 1 << iota
-	OpWrite
-	OpTruncate // also by an open with O_TRUNC
-	OpSync     // of a file
-	OpSyncDir
-	OpOpen // of an existing file
-	OpCreate
-	OpMkdir
-	OpRename
-	OpRemove // of a file or a directory
-)
-
-// OpAny has all operations.
-const OpAny = OpRemove<<1 - 1
 
 // Fault is a fault of certain operations.
 type Fault struct {
-	Op Op
+	Op vfs.Kind // a set of kinds
 	// Path selects the files by their path below the mount. "" selects all files.
 	// "data/wal/", with a final slash, selects a directory and everything below it. Any
 	// other string is a pattern of [path.Match]. It applies to the whole path if it
@@ -60,9 +44,8 @@ type Fault struct {
 // Armed is an active fault.
 type Armed struct {
 	Fault
-	seen  int // number of matching operations; guarded by the mutex of the file system
-	short bool
-	hits  atomic.Int64
+	seen int // number of matching operations; guarded by the mutex of the file system
+	hits atomic.Int64
 }
 
 // Hits returns the number of affected operations.
@@ -80,15 +63,20 @@ func (f *FS) Fault(fault Fault) *Armed {
 	return a
 }
 
-// Clear removes all faults, but not the limit of [FS.Free].
+// Clear removes all faults, but not the limit of [vfs.Mem.SetFree].
 func (f *FS) Clear() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.faults = nil
-	f.wake()
+	f.endDelays()
 }
 
-func (a *Armed) matches(op Op, p string) bool {
+func (f *FS) endDelays() {
+	close(f.changed)
+	f.changed = make(chan struct{})
+}
+
+func (a *Armed) matches(op vfs.Kind, p string) bool {
 	if a.Op&op == 0 {
 		return false
 	}
@@ -105,57 +93,49 @@ func (a *Armed) matches(op Op, p string) bool {
 	return ok
 }
 
-// limit is the limit of a partial write.
-type limit struct {
-	bytes int
-	err   syscall.Errno // reason for the limit; 0 for none
-}
-
-// of returns how many of n bytes at an offset are written.
-func (l limit) of(off int64, n int) int {
-	if n <= l.bytes || l.err == 0 {
-		return min(n, l.bytes)
-	}
-	const sector = powerloss.SectorSize
-	return max(0, int((off+int64(l.bytes))/sector*sector-off))
-}
-
-// before runs before every operation, with the mutex held. It releases the mutex during a
-// delay. It returns the error of the operation, and the limit of a write.
-func (f *FS) before(op Op, p string, pid uint32) (syscall.Errno, limit) {
-	if f.down {
-		return syscall.EIO, limit{}
-	}
-	var err syscall.Errno
-	var delay time.Duration
-	short := limit{bytes: 1 << 30}
-	for _, a := range f.faults {
-		if !a.matches(op, p) {
-			continue
+// hook returns the hook that applies the faults to a request of the kernel.
+func (f *FS) hook(ctx context.Context) vfs.Hook {
+	return func(op *vfs.Op) (err error) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if _, err := f.Stat(""); err != nil { // the power is off
+			return err
 		}
-		a.seen++
-		if a.seen <= a.After || (a.Count > 0 && a.seen > a.After+a.Count) {
-			continue
-		}
-		a.hits.Add(1)
-		delay += a.Delay
-		switch {
-		case a.Short > 0 && (a.Err == 0 || !a.short):
-			a.short = true
-			if a.Short < short.bytes {
-				short = limit{a.Short, a.Err}
+		var delay time.Duration
+		for _, a := range f.faults {
+			if !a.matches(op.Kind, op.Path) {
+				continue
 			}
-		case err == 0:
-			err = a.Err
+			if a.seen++; a.seen <= a.After || a.Count > 0 && a.seen > a.After+a.Count {
+				continue
+			}
+			a.hits.Add(1)
+			delay += a.Delay
+			err = cmp.Or(err, a.inject(op))
+		}
+		if caller, _ := fuse.FromContext(ctx); delay > 0 && !f.wait(delay, caller.Pid) {
+			return syscall.EINTR
+		}
+		return err
+	}
+}
+
+// inject shortens op or returns its error.
+func (a *Armed) inject(op *vfs.Op) error {
+	keep := len(op.Data)
+	if a.Short > 0 {
+		keep = min(keep, a.Short)
+	}
+	if a.Err != 0 {
+		if keep < len(op.Data) {
+			keep -= int((op.Off + int64(keep)) % vfs.SectorSize)
+		}
+		if a.Short == 0 || a.Hits() > 1 || keep <= 0 {
+			return a.Err
 		}
 	}
-	if delay > 0 && !f.wait(delay, pid) {
-		return syscall.EINTR, limit{}
-	}
-	if f.down {
-		return syscall.EIO, limit{}
-	}
-	return err, short
+	op.Data = op.Data[:keep]
+	return nil
 }
 
 // wait waits for d without the mutex. It ends early if the faults change or the process is

@@ -1,8 +1,6 @@
 package faultfs_test
 
 import (
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -14,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/vfs"
 	"diskv/tests/faultfs"
-	"diskv/tests/powerloss"
 )
 
 func TestFailedSyncIsSeenAndNotOnTheDisk(t *testing.T) {
@@ -23,7 +21,7 @@ func TestFailedSyncIsSeenAndNotOnTheDisk(t *testing.T) {
 	d.write("f", 0, "old")
 	d.sync("f")
 	d.sync(".")
-	a := d.Fault(faultfs.Fault{Op: faultfs.OpSync, Path: "f", Err: syscall.EIO, Count: 1})
+	a := d.Fault(faultfs.Fault{Op: vfs.OpSync, Path: "f", Err: syscall.EIO, Count: 1})
 	f := d.open("f", os.O_RDWR)
 	_, err := f.WriteAt([]byte("new"), 0)
 	require.NoError(t, err)
@@ -38,7 +36,7 @@ func TestFailedSyncIsSeenAndNotOnTheDisk(t *testing.T) {
 
 func TestWritesFail(t *testing.T) {
 	d := newDisk(t)
-	d.Fault(faultfs.Fault{Op: faultfs.OpWrite, Path: "dir/f*", Err: syscall.EIO, Short: 700, After: 1})
+	d.Fault(faultfs.Fault{Op: vfs.OpWrite, Path: "dir/f*", Err: syscall.EIO, Short: 700, After: 1})
 	require.NoError(t, os.Mkdir(d.path("dir"), 0o700))
 	f := d.open("dir/f1", os.O_RDWR|os.O_CREATE)
 	_, err := f.Write([]byte("first "))
@@ -48,12 +46,12 @@ func TestWritesFail(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EIO)
 	assert.Equal(t, 512-len("first "), n, "to the end of a sector")
 	assert.Equal(t, "first "+second[:n], d.read("dir/f1"))
-	d.write("dir/g", 0, "other files are well")
+	d.write("dir/g", 0, "other files work")
 	d.Clear()
 	_, err = f.Write([]byte(second[n:]))
 	require.NoError(t, err)
 	assert.Equal(t, "first "+second, d.read("dir/f1"))
-	d.Fault(faultfs.Fault{Op: faultfs.OpWrite, Err: syscall.ENOSPC, Short: 3})
+	d.Fault(faultfs.Fault{Op: vfs.OpWrite, Err: syscall.ENOSPC, Short: 3})
 	n, err = f.Write([]byte(second))
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	assert.Zero(t, n, "no sector is whole")
@@ -64,27 +62,27 @@ func TestOtherOperationsFail(t *testing.T) {
 	d.write("f", 0, "f")
 	require.NoError(t, os.Mkdir(d.path("dir"), 0o700))
 	for _, c := range []struct {
-		op faultfs.Op
+		op vfs.Kind
 		do func() error
 	}{
-		{faultfs.OpCreate, func() error { return os.WriteFile(d.path("g"), nil, 0o600) }},
-		{faultfs.OpMkdir, func() error { return os.Mkdir(d.path("e"), 0o700) }},
-		{faultfs.OpRename, func() error { return os.Rename(d.path("f"), d.path("h")) }},
-		{faultfs.OpRemove, func() error { return os.Remove(d.path("f")) }},
-		{faultfs.OpTruncate, func() error { return os.Truncate(d.path("f"), 0) }},
-		{faultfs.OpOpen, func() error { _, err := os.ReadFile(d.path("f")); return err }},
-		{faultfs.OpRead, func() error { _, err := os.ReadFile(d.path("f")); return err }},
-		{faultfs.OpSyncDir, func() error {
+		{vfs.OpCreate, func() error { return os.WriteFile(d.path("g"), nil, 0o600) }},
+		{vfs.OpMkdir, func() error { return os.Mkdir(d.path("e"), 0o700) }},
+		{vfs.OpRename, func() error { return os.Rename(d.path("f"), d.path("h")) }},
+		{vfs.OpRemove, func() error { return os.Remove(d.path("f")) }},
+		{vfs.OpTruncate, func() error { return os.Truncate(d.path("f"), 0) }},
+		{vfs.OpOpen, func() error { _, err := os.ReadFile(d.path("f")); return err }},
+		{vfs.OpRead, func() error { _, err := os.ReadFile(d.path("f")); return err }},
+		{vfs.OpSyncDir, func() error {
 			f, err := os.Open(d.path("dir"))
 			require.NoError(t, err)
 			defer func() { _ = f.Close() }()
 			return f.Sync()
 		}},
 	} {
-		before := describe(d.State())
+		before := treeOf(t, d.Mem, "/")
 		d.Fault(faultfs.Fault{Op: c.op, Err: syscall.ENOSPC})
 		require.ErrorIs(t, c.do(), syscall.ENOSPC, "operation %b", c.op)
-		assert.Equal(t, before, describe(d.State()), "operation %b", c.op)
+		assert.Equal(t, before, treeOf(t, d.Mem, "/"), "operation %b", c.op)
 		d.Clear()
 	}
 }
@@ -92,7 +90,7 @@ func TestOtherOperationsFail(t *testing.T) {
 func TestFullDisk(t *testing.T) {
 	d := newDisk(t)
 	d.write("f", 0, "four")
-	d.Free(1024)
+	d.SetFree(1024)
 	var st unix.Statfs_t
 	require.NoError(t, unix.Statfs(d.Dir(), &st))
 	assert.EqualValues(t, 1024, int64(st.Bavail)*st.Bsize)
@@ -105,7 +103,7 @@ func TestFullDisk(t *testing.T) {
 	require.NoError(t, os.Remove(d.path("f")))
 	_, err = f.WriteAt([]byte("four"), 1024)
 	require.NoError(t, err)
-	d.Free(-1)
+	d.SetFree(-1)
 	_, err = f.WriteAt(make([]byte, 4000), 2000)
 	require.NoError(t, err)
 }
@@ -113,7 +111,7 @@ func TestFullDisk(t *testing.T) {
 func TestSyncThatIsSlow(t *testing.T) {
 	d := newDisk(t)
 	d.write("f", 0, "x")
-	a := d.Fault(faultfs.Fault{Op: faultfs.OpSync, Delay: time.Hour})
+	a := d.Fault(faultfs.Fault{Op: vfs.OpSync, Delay: time.Hour})
 	f := d.open("f", os.O_RDWR)
 	done := make(chan error)
 	go func() { done <- f.Sync() }()
@@ -129,7 +127,7 @@ func TestSyncThatIsSlow(t *testing.T) {
 
 	go func() { done <- f.Sync() }()
 	require.NoError(t, <-done)
-	b := d.Fault(faultfs.Fault{Op: faultfs.OpSync, Delay: time.Hour})
+	b := d.Fault(faultfs.Fault{Op: vfs.OpSync, Delay: time.Hour})
 	go func() { done <- f.Sync() }()
 	require.Eventually(t, func() bool { return b.Hits() == 1 }, 5*time.Second, time.Millisecond)
 	d.PowerCut(0)
@@ -138,7 +136,7 @@ func TestSyncThatIsSlow(t *testing.T) {
 
 func TestProcessThatWaitsCanBeKilled(t *testing.T) {
 	d := newDisk(t)
-	a := d.Fault(faultfs.Fault{Op: faultfs.OpRead, Delay: time.Hour})
+	a := d.Fault(faultfs.Fault{Op: vfs.OpRead, Delay: time.Hour})
 	d.write("f", 0, "x")
 	cmd := exec.Command("cat", d.path("f"))
 	require.NoError(t, cmd.Start())
@@ -170,39 +168,19 @@ func TestOpenFilesAreDeadAfterACut(t *testing.T) {
 	assert.Equal(t, "x", d.read("f"))
 }
 
-func TestLocksAndSockets(t *testing.T) {
+func TestLocks(t *testing.T) {
 	d := newDisk(t)
 	f, g := d.open("LOCK", os.O_RDWR|os.O_CREATE), d.open("LOCK", os.O_RDWR|os.O_CREATE)
 	require.NoError(t, unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB))
 	require.ErrorIs(t, unix.Flock(int(g.Fd()), unix.LOCK_EX|unix.LOCK_NB), syscall.EWOULDBLOCK)
 	require.NoError(t, f.Close())
 	require.NoError(t, unix.Flock(int(g.Fd()), unix.LOCK_EX|unix.LOCK_NB))
-
-	l, err := net.Listen("unix", d.path("s"))
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		if c, err := l.Accept(); err == nil {
-			_, _ = c.Write([]byte("hello"))
-			_ = c.Close()
-		}
-	}()
-	c, err := net.Dial("unix", d.path("s"))
-	require.NoError(t, err)
-	b, err := io.ReadAll(c)
-	require.NoError(t, err)
-	assert.Equal(t, "hello", string(b))
-	require.NoError(t, c.Close())
 }
 
 func TestFilesThatWereRemovedLiveWhileTheyAreOpen(t *testing.T) {
 	d := newDisk(t)
 	f := d.open("f", os.O_RDWR|os.O_CREATE)
 	require.NoError(t, os.Remove(d.path("f")))
-	for range 600 { // enough removals to free memory
-		d.write("g", 0, "g")
-		require.NoError(t, os.Remove(d.path("g")))
-	}
 	_, err := f.WriteAt([]byte("alive"), 0)
 	require.NoError(t, err)
 	b := make([]byte, 5)
@@ -213,16 +191,4 @@ func TestFilesThatWereRemovedLiveWhileTheyAreOpen(t *testing.T) {
 	info, err := f.Stat()
 	require.NoError(t, err)
 	assert.EqualValues(t, 10, info.Size())
-}
-
-func TestRecordingBegins(t *testing.T) {
-	d := newDisk(t)
-	d.write("f", 0, "before")
-	d.Record()
-	assert.Zero(t, d.Position())
-	d.write("f", 0, "behind")
-	assert.Equal(t, 1, d.Position())
-	r := d.Recorded()
-	assert.Equal(t, "before", string(r.Start.Seen()[0].Data))
-	assert.Equal(t, powerloss.Write, r.Ops[0].Kind)
 }

@@ -18,7 +18,7 @@ type disk struct {
 
 func newDisk(t *testing.T) *disk {
 	t.Helper()
-	return &disk{faultfs.New(t, faultfs.Options{Record: true}), t}
+	return &disk{faultfs.New(t), t}
 }
 
 func (d *disk) path(name string) string { return filepath.Join(d.Dir(), name) }

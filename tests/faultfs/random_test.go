@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -14,24 +13,18 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
 var steps = flag.Int("faultfs.steps", 2000, "operations of the comparison with a real directory")
 
-// walk calls f for every path in a tree, parents first.
-func walk(root fs.FS, f func(path string, isDir bool, data []byte)) error {
-	return fs.WalkDir(root, ".", func(path string, e fs.DirEntry, err error) error {
-		if err != nil || path == "." {
-			return err
-		}
-		if e.IsDir() {
-			f(path, true, nil)
-			return nil
-		}
-		data, err := fs.ReadFile(root, path)
-		f(path, false, data)
-		return err
-	})
+// treeOf reads everything below dir.
+func treeOf(t *testing.T, fsys vfs.FS, dir string) vfs.Tree {
+	t.Helper()
+	tree, err := vfs.ReadTree(fsys, dir)
+	require.NoError(t, err)
+	return tree
 }
 
 // errText returns an error without its path.
@@ -165,15 +158,13 @@ func TestSameAsARealDirectory(t *testing.T) {
 			for i := range *steps / 4 {
 				w.step()
 				if i%50 == 0 {
-					require.Equal(t, onDisk(t, w.dirs[1]), onDisk(t, w.dirs[0]))
+					require.Equal(t, treeOf(t, vfs.OS, w.dirs[1]), treeOf(t, vfs.OS, w.dirs[0]))
 				}
 			}
-			require.Equal(t, onDisk(t, w.dirs[1]), onDisk(t, w.dirs[0]))
-			r := d.Recorded()
-			for _, op := range r.Ops {
-				r.Start.Apply(op)
-			}
-			assert.Equal(t, r.Start.Seen().Digest(), d.State().Digest(), "what was recorded is what was done")
+			require.Equal(t, treeOf(t, vfs.OS, w.dirs[1]), treeOf(t, vfs.OS, w.dirs[0]))
+			d.PowerCut(seed + 2)
+			d.PowerOn()
+			assert.Equal(t, treeOf(t, d.Mem, "/"), treeOf(t, vfs.OS, d.Dir()), "the mount shows the state after a power cut")
 		})
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/vfs"
 )
 
 func TestCreateAs(t *testing.T) {
@@ -17,7 +19,7 @@ func TestCreateAs(t *testing.T) {
 	info, err := CreateAs(file, false, Header{Slot: 7}, one)
 	require.NoError(t, err)
 	require.Equal(t, file, info.Path)
-	read, err := Verify(file)
+	read, err := Verify(vfs.OS, file)
 	require.NoError(t, err)
 	require.Equal(t, uint64(7), read.Header.Slot)
 
@@ -26,12 +28,12 @@ func TestCreateAs(t *testing.T) {
 	broken := errors.New("broken")
 	_, err = CreateAs(file, true, Header{Slot: 8}, func(func([]byte) error) error { return broken })
 	require.ErrorIs(t, err, broken)
-	read, err = Verify(file)
+	read, err = Verify(vfs.OS, file)
 	require.NoError(t, err)
-	require.Equal(t, uint64(7), read.Header.Slot, "what is there stays")
+	require.Equal(t, uint64(7), read.Header.Slot, "the old file stays")
 	_, err = CreateAs(file, true, Header{Slot: 9}, one)
 	require.NoError(t, err)
-	read, err = Verify(file)
+	read, err = Verify(vfs.OS, file)
 	require.NoError(t, err)
 	require.Equal(t, uint64(9), read.Header.Slot)
 	names, err := os.ReadDir(dir)
