@@ -65,3 +65,7 @@ func (b *budget) overdrawn() bool { return b.left < 0 }
 
 // spent returns the work of the command so far.
 func (b *budget) spent() int { return b.given - max(b.left, 0) }
+
+// Work returns the work of this process on the store so far. It includes expiry and
+// shard migration, which have bounds of their own instead of a budget.
+func (s *Store) Work() int64 { return s.work }

@@ -153,6 +153,7 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 	var memory slab
 	now := s.sessionNow()
 	for r := wire.NewReader(entries); r.Len() > 0; {
+		s.work += workKey
 		e := readEntry(r)
 		if e.at.kind != behindSession && !in.awaited.has(e.at.shard) {
 			continue // a shard for another group, in a redirected stream
@@ -195,6 +196,9 @@ func (s *Store) merge(e session) {
 	}
 	if !known && e.id.birth <= s.mark.birth {
 		return
+	}
+	if !known {
+		s.makeRoom()
 	}
 	e.reply = bytes.Clone(e.reply)
 	e.used = max(s.sessionNow(), int64(e.id.birth))

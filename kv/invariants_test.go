@@ -307,6 +307,12 @@ func TestSessionsMakeRoomForOthers(t *testing.T) {
 	require.Equal(t, ":5\r\n", incr(busy, 3))
 	require.Equal(t, ":4\r\n", incr(NewSessionID(now, 1), 1))
 	require.Equal(t, idle.birth, s.mark.birth)
+
+	migrated := NewSessionID(now, 2)
+	s.merge(session{id: migrated, seq: 1, reply: reply})
+	require.Equal(t, MaxSessions, s.Sessions(), "a session from another group needs room too")
+	require.Equal(t, string(reply), incr(migrated, 1))
+	require.Contains(t, incr(NewSessionID(now-second, 0), 1), "-"+CodeSessionExpired+" ")
 }
 
 // Forget makes a store forget a session, as it does to make room for others.

@@ -69,6 +69,7 @@ func (e *session) size() int64 { return int64(len(e.reply)) + sessionOverhead }
 //  3. A new operation is executed. The group remembers it only if no check
 //     refused it.
 func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string) []byte {
+	s.work += workKey
 	now := s.sessionNow()
 	if cmd.Session.expired(now) {
 		return resp.AppendError(dst, fmt.Sprintf("%s session %s is older than %s: begin another one",
@@ -87,6 +88,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 		return resp.AppendError(dst, fmt.Sprintf("%s operation %d of session %s was executed; its reply is not remembered",
 			CodeReplyNotKept, cmd.Seq, cmd.Session))
 	case known && cmd.Seq == last.seq:
+		s.work += workReply * int64(len(last.reply))
 		return append(dst, last.reply...)
 	case known && int64(cmd.Session.birth) <= s.closed:
 		return resp.AppendError(dst, fmt.Sprintf("%s session %s: another group has forgotten it; begin another one", CodeSessionExpired, cmd.Session))

@@ -140,6 +140,7 @@ func (s *Store) reap(n int) {
 	}
 	s.reaping = true
 	for ; n > 0; n-- {
+		s.work += workKey
 		if oldest, ok := s.sessions.Min(); ok && oldest.id.expired(sessionNow) {
 			s.forget(oldest.id)
 			continue
@@ -173,8 +174,10 @@ func (s *Store) nextDue() int64 {
 // afterwards, because the store copies the data that it keeps. A malformed or
 // forbidden command gets an error reply, the same on every replica.
 func (s *Store) Apply(dst, command []byte) []byte {
+	s.work += int64(len(command)) // a refused command takes time too
 	s.reap(reapPerCommand)
 	if len(command) > 0 && command[0] == handoverVersion {
+		s.work += workShard * shard.Count
 		return s.applyHandover(dst, command)
 	}
 	defer s.decoded.release()

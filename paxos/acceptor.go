@@ -138,7 +138,7 @@ func (c *Core) onAccept(from ReplicaID, m Accept) {
 	}
 	if m.First > c.held+1 {
 		if c.votes() {
-			c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Gap: true})
+			c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Gap: true, Busy: c.busy()})
 		} else {
 			c.sendProgress(from, true)
 		}
@@ -163,7 +163,7 @@ func (c *Core) onAccept(from ReplicaID, m Accept) {
 		return
 	}
 	if m.Round != 0 {
-		c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held})
+		c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Busy: c.busy()})
 	}
 	c.sendAccepted(from)
 }
@@ -198,7 +198,7 @@ func (c *Core) onHeartbeat(from ReplicaID, m Heartbeat) {
 		c.learned(from)
 		return
 	}
-	c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held})
+	c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Busy: c.busy()})
 	if c.now >= c.acceptedAt+c.cfg.Heartbeat {
 		c.sendAccepted(from) // the last Accepted may have been lost
 	}

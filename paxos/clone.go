@@ -21,7 +21,6 @@ func (c *Core) Clone() *Core {
 	n.out.Entries = slices.Clone(c.out.Entries)
 	n.out.Messages = slices.Clone(c.out.Messages)
 	n.out.AfterSync = slices.Clone(c.out.AfterSync)
-	n.out.Committed = slices.Clone(c.out.Committed)
 	n.out.Reads = slices.Clone(c.out.Reads)
 	n.out.LogReads = slices.Clone(c.out.LogReads)
 	n.out.NeedSnapshot = slices.Clone(c.out.NeedSnapshot)

@@ -138,6 +138,7 @@ func (c *cluster) lose(n *node, nonce uint64) {
 
 // drain performs the actions that n requests, except syncs and log reads.
 func (c *cluster) drain(n *node) {
+	committed := n.core.TakeCommitted()
 	rd := n.core.Ready()
 	if r := n.core.Role(); r != n.role {
 		n.role = r
@@ -171,7 +172,7 @@ func (c *cluster) drain(n *node) {
 		}
 		last.after = append(last.after, rd.AfterSync...)
 	}
-	c.apply(n, rd.Committed)
+	c.apply(n, committed)
 	if rd.Readmitted != nil {
 		n.readmitted = &diskIdentity{sync: rd.Sync, life: *rd.Readmitted}
 	}

@@ -99,7 +99,7 @@ type Core struct {
 	life     Life   // of this replica's disk
 	window   window
 	commit   Slot
-	applied  Slot // last slot handed out in Ready.Committed
+	applied  Slot // last slot that the caller has applied
 	logStart Slot // first slot that the log on disk still holds
 
 	lives      Vector // newest applied life of every member
@@ -123,6 +123,7 @@ type Core struct {
 	leader ReplicaID // the leader of term; valid if hasLeader
 
 	acceptedAt time.Duration // when the last Accepted was queued
+	busyAt     time.Duration // when the backlog makes this replica busy; 0: no backlog
 	page       largePage     // the last large page sent
 
 	hasLeader  bool
@@ -161,8 +162,7 @@ type Ready struct {
 	Messages  []Envelope // may leave at once
 	AfterSync []Envelope // may leave after sync number Sync
 
-	Committed []Entry     // to apply in slot order, before answering Reads
-	Reads     []ReadState // reads that are confirmed or have failed
+	Reads []ReadState // reads that are confirmed or have failed
 
 	// Readmitted is the life with which this replica may vote again. Sync
 	// number Sync must have ended and IDENTITY must contain the life first; see
@@ -253,6 +253,7 @@ func (c *Core) RestoreEntry(e Entry) error {
 		return fmt.Errorf("entry of slot %d behind slot %d", e.Slot, c.window.last())
 	}
 	c.restorePromise(e.Ballot) // accepting implies promising
+	c.window.trim(c.applied, c.cfg.WindowBytes)
 	c.window.put(heldEntry{Entry: e})
 	return c.takeRejoin(e)
 }
@@ -264,16 +265,6 @@ func (c *Core) restorePromise(b Ballot) {
 		c.promised = b
 	}
 	c.seen(b)
-}
-
-// TakeCommitted returns, during a restore, the chosen entries that are not
-// applied yet.
-func (c *Core) TakeCommitted() []Entry {
-	c.emitCommitted()
-	out := c.out.Committed
-	c.out.Committed = nil
-	c.window.trim(c.applied, c.cfg.WindowBytes)
-	return out
 }
 
 // Start ends the restore and sets the clock. now is monotonic, with any origin.
@@ -400,7 +391,7 @@ func (c *Core) Ready() Ready {
 	if c.role == Leader {
 		c.flush()
 	}
-	c.emitCommitted()
+	c.noteBacklog()
 	c.releaseReads()
 	rd := c.out
 	c.out = Ready{}
@@ -435,22 +426,6 @@ func (c *Core) HardState() HardState {
 // treats them as chosen.
 func (c *Core) SnapshotState() HardState {
 	return HardState{Promised: c.promised, Commit: c.applied, Vector: c.lives}
-}
-
-// emitCommitted hands out chosen entries that are durable in this replica's own
-// log. With others applied, the state would go back after a restart.
-func (c *Core) emitCommitted() {
-	for c.applied < c.commit {
-		e := c.window.get(c.applied + 1)
-		if e.sync > c.durable {
-			return
-		}
-		c.out.Committed = append(c.out.Committed, e.Entry)
-		c.applied++
-		if e.Kind == KindRejoin {
-			c.applyRejoin(e.Entry)
-		}
-	}
 }
 
 // send queues a message that may leave at once.
@@ -499,7 +474,7 @@ func (c *Core) Promised() Ballot { return c.promised }
 // Commit returns the commit index. All slots up to it are chosen.
 func (c *Core) Commit() Slot { return c.commit }
 
-// Applied returns the highest slot that was handed out for application.
+// Applied returns the last slot that the caller has applied.
 func (c *Core) Applied() Slot { return c.applied }
 
 // Last returns the highest slot with an accepted value.

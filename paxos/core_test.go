@@ -96,7 +96,7 @@ func TestCommitCoversWhatIsHeld(t *testing.T) {
 	step(c, 2, Accept{Ballot: Ballot{2, 2}, Commit: 3, First: 1, Entries: entries(1, "new")})
 	require.Equal(t, Slot(1), c.Commit())
 	c.Durable(c.Ready().Sync)
-	applied := c.Ready().Committed
+	applied := c.TakeCommitted()
 	require.Len(t, applied, 1)
 	require.Equal(t, "new", string(applied[0].Value))
 	step(c, 2, Accept{Ballot: Ballot{2, 2}, Commit: 3, First: 1, Entries: entries(3, "new")})

@@ -12,11 +12,11 @@
 // resulting actions in a [Ready]:
 //
 //	c.Step(envelope)             // or Tick, Propose, Read, Durable, ...
+//	apply(c.TakeCommitted())     // or some of them: NextCommitted, MarkApplied
 //	rd := c.Ready()
 //	log.Append(rd.Entries, rd.HardState)   // one batch; asks for sync number rd.Sync
 //	send(rd.Messages)                      // may leave now
 //	pending.Add(rd.Sync, rd.AfterSync)     // may leave once sync rd.Sync has ended
-//	apply(rd.Committed)                    // in slot order
 //	answer(rd.Reads)
 //	...
 //	c.Durable(rd.Sync)                     // later, when the sync has ended

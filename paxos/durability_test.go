@@ -149,10 +149,10 @@ func TestOwnVoteWaitsForOwnSync(t *testing.T) {
 		require.True(t, ok)
 		rd := c.Ready()
 		require.Zero(t, c.Commit())
-		require.Empty(t, rd.Committed)
+		require.Empty(t, c.TakeCommitted())
 		c.Durable(rd.Sync)
 		require.Equal(t, Slot(1), c.Commit())
-		require.Len(t, c.Ready().Committed, 1)
+		require.Len(t, c.TakeCommitted(), 1)
 	})
 	t.Run("with one follower of two", func(t *testing.T) {
 		c := testCore(t, 3)
@@ -190,9 +190,9 @@ func TestOwnVoteWaitsForOwnSync(t *testing.T) {
 		step(c, 1, Accepted{Ballot: Ballot{1, 0}, Through: 1})
 		step(c, 2, Accepted{Ballot: Ballot{1, 0}, Through: 1})
 		require.Equal(t, Slot(1), c.Commit())
-		require.Empty(t, c.Ready().Committed)
+		require.Empty(t, c.TakeCommitted())
 		c.Durable(rd.Sync)
-		require.Len(t, c.Ready().Committed, 1)
+		require.Len(t, c.TakeCommitted(), 1)
 	})
 	t.Run("as a candidate", func(t *testing.T) {
 		c := testCore(t, 3)
@@ -211,10 +211,10 @@ func TestFollowerAppliesWhatIsDurable(t *testing.T) {
 	step(c, 1, Accept{Ballot: Ballot{1, 1}, Commit: 1, Round: 1, First: 1, Entries: []Entry{{Kind: KindNoop, Slot: 1}}})
 	rd := c.Ready()
 	require.Equal(t, Slot(1), c.Commit())
-	require.Empty(t, rd.Committed)
+	require.Empty(t, c.TakeCommitted())
 	require.Equal(t, Slot(1), rd.HardState.Commit, "true of the log that ends with this batch")
 	c.Durable(rd.Sync)
-	require.Len(t, c.Ready().Committed, 1)
+	require.Len(t, c.TakeCommitted(), 1)
 }
 
 // Messages without a promise leave at once, even during a sync.

@@ -168,6 +168,7 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, m.Round)
 		dst = le.AppendUint64(dst, uint64(m.Held))
 		dst = wire.AppendBool(dst, m.Gap)
+		dst = wire.AppendBool(dst, m.Busy)
 	case Handover:
 		dst = AppendBallot(dst, m.Ballot)
 	case SnapshotChunk:
@@ -196,6 +197,7 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = AppendBallot(dst, m.Ballot)
 		dst = le.AppendUint64(dst, uint64(m.Held))
 		dst = wire.AppendBool(dst, m.Gap)
+		dst = wire.AppendBool(dst, m.Busy)
 	case RejoinNotice:
 		dst = AppendBallot(dst, m.Ballot)
 		dst = le.AppendUint64(dst, m.Epoch)
@@ -259,7 +261,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 	case kindHeartbeat:
 		return Heartbeat{Ballot: ReadBallot(r), Commit: Slot(r.Uint64()), Round: r.Uint64()}
 	case kindHeartbeatAck:
-		return HeartbeatAck{Ballot: ReadBallot(r), Round: r.Uint64(), Held: Slot(r.Uint64()), Gap: r.Bool()}
+		return HeartbeatAck{Ballot: ReadBallot(r), Round: r.Uint64(), Held: Slot(r.Uint64()), Gap: r.Bool(), Busy: r.Bool()}
 	case kindHandover:
 		return Handover{Ballot: ReadBallot(r)}
 	case kindSnapshotChunk:
@@ -279,7 +281,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 	case kindFormStored:
 		return FormStored{}
 	case kindProgress:
-		return Progress{Ballot: ReadBallot(r), Held: Slot(r.Uint64()), Gap: r.Bool()}
+		return Progress{Ballot: ReadBallot(r), Held: Slot(r.Uint64()), Gap: r.Bool(), Busy: r.Bool()}
 	case kindRejoinNotice:
 		return RejoinNotice{Ballot: ReadBallot(r), Epoch: r.Uint64(), Chosen: readLife(r)}
 	case kindRejoinRequest:

@@ -103,6 +103,7 @@ var goldenMessages = []struct {
 		0400000000000000 // round
 		0900000000000000 // held
 		01               // gap
+		00               // busy
 	`},
 	{"0a", Handover{Ballot: testBallot}, false, hexBallot},
 	{"0b", SnapshotChunk{Ballot: testBallot, Slot: 9, Digest: digest, Size: 100, Offset: 50, Data: []byte("hi")}, false, hexBallot + `
@@ -127,6 +128,7 @@ var goldenMessages = []struct {
 	{"10", Progress{Ballot: testBallot, Held: 9, Gap: true}, false, hexBallot + `
 		0900000000000000 // held
 		01               // gap
+		00               // busy
 	`},
 	{"11", RejoinNotice{Ballot: testBallot, Epoch: 3, Chosen: Life{Epoch: 2, Nonce: 0x1111}}, false, hexBallot + `
 		0300000000000000                  // epoch

@@ -38,6 +38,7 @@ type progress struct {
 	backoff    time.Duration // wait before the next rewind
 
 	snapshot bool // it needs a snapshot, and no entries meanwhile
+	busy     bool // it has a backlog to apply, and wants no entries meanwhile
 	spared   bool // see Spare
 
 	life    Life          // incarnation to which match and ackRound belong
@@ -148,6 +149,7 @@ func (c *Core) onHeartbeatAck(env Envelope, m HeartbeatAck) {
 		p.ackRound = m.Round
 		c.confirmRounds()
 	}
+	p.busy = m.Busy
 	c.resend(p, m.Held, m.Gap)
 }
 
@@ -295,7 +297,7 @@ func (c *Core) catchUpTime(bytes int) time.Duration {
 const maxStall = 3
 
 func (c *Core) sendEntries(id ReplicaID, p *progress) {
-	if c.spares(id) {
+	if p.busy || c.spares(id) {
 		return
 	}
 	end, room := c.held, c.cfg.InflightBytes

@@ -140,7 +140,7 @@ func recoveringCore(t *testing.T) *Core {
 	step(c, 1, Accept{Ballot: Ballot{5, 1}, Commit: 1, Round: 1, First: 1, Entries: []Entry{{Slot: 1, Kind: KindRejoin, Value: value}}})
 	require.Empty(t, votesIn(c.Ready()))
 	c.Durable(c.issued)
-	require.Len(t, c.Ready().Committed, 1)
+	require.Len(t, c.TakeCommitted(), 1)
 	return c
 }
 
@@ -206,7 +206,7 @@ func TestLateRequestToRejoin(t *testing.T) {
 	rejoin(t, c)
 	c.Durable(c.Ready().Sync)
 	step(c, 2, Accepted{Ballot: c.Promised(), Through: 1})
-	c.Ready()
+	c.TakeCommitted()
 	require.Equal(t, newLife, c.Lives()[1])
 
 	stepAs(c, 1, lateLife, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 0})

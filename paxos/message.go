@@ -95,6 +95,7 @@ type HeartbeatAck struct {
 	Round  uint64
 	Held   Slot // last slot received under Ballot without a gap, durable or not
 	Gap    bool // an Accept began after Held+1, so the leader must resend from there
+	Busy   bool // the sender has a backlog to apply, and wants no more entries
 }
 
 // Handover asks the receiver to start an election at once.
@@ -157,6 +158,7 @@ type Progress struct {
 	Ballot Ballot
 	Held   Slot // last chosen entry held without a gap
 	Gap    bool // an Accept began after Held+1, so the leader must resend from there
+	Busy   bool // the sender has a backlog to apply, and wants no more entries
 }
 
 // RejoinNotice tells a replica without a valid vote what the leader knows about

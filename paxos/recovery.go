@@ -183,7 +183,7 @@ func (c *Core) discardDead() {
 // sendProgress tells the leader which entries this recovering replica holds. It
 // is not a vote and waits for no sync.
 func (c *Core) sendProgress(to ReplicaID, gap bool) {
-	c.send(to, Progress{Ballot: c.term, Held: c.held, Gap: gap})
+	c.send(to, Progress{Ballot: c.term, Held: c.held, Gap: gap, Busy: c.busy()})
 }
 
 // learned finishes the handling of a leader's message at a recovering replica.
@@ -192,7 +192,6 @@ func (c *Core) learned(leader ReplicaID) {
 		return
 	}
 	c.sendProgress(leader, false)
-	c.emitCommitted()
 	if c.readmitted.Nonce != 0 || c.lives[c.cfg.ID].Nonce != c.life.Nonce {
 		return
 	}
@@ -238,7 +237,7 @@ func (c *Core) onProgress(env Envelope, m Progress) {
 		p.learner, p.life, p.backoff, p.paid = true, env.Life, 0, 0
 		p.rewind(min(m.Held, c.held) + 1)
 	}
-	p.heardAt = c.now
+	p.heardAt, p.busy = c.now, m.Busy
 	for len(p.inflight) > 0 && p.inflight[0].through <= m.Held {
 		p.inflightBytes -= p.inflight[0].bytes
 		p.inflight = p.inflight[1:]
@@ -298,11 +297,9 @@ func (c *Core) holdsRejoin(j Rejoin) bool {
 	return false
 }
 
-// AcceptAll treats every accepted entry as chosen during a restore, and returns
-// the unapplied ones. It is only for a new group that starts with the data of
-// one survivor.
-func (c *Core) AcceptAll() []Entry {
+// AcceptAll treats every accepted entry as chosen during a restore. It is only
+// for a new group that starts with the data of one survivor.
+func (c *Core) AcceptAll() {
 	c.commit = c.window.last()
 	c.held = c.commit
-	return c.TakeCommitted()
 }

@@ -80,7 +80,7 @@ func TestSnapshotInstalled(t *testing.T) {
 	}
 	c.Durable(c.Ready().Sync)
 	c.Step(Envelope{From: 2, Message: Accepted{Ballot: c.Promised(), Through: 3}})
-	require.Len(t, c.Ready().Committed, 3)
+	require.Len(t, c.TakeCommitted(), 3)
 	c.Ready() // drops the applied entries from memory
 	c.Truncated(3)
 	c.Step(Envelope{From: 1, Message: HeartbeatAck{Ballot: c.Promised(), Round: 1, Held: 0, Gap: true}})

@@ -226,9 +226,9 @@ func (r *Replica) reloads(s paxos.Slot) bool {
 	return l != nil && s >= l.from && r.snapshots.taking == nil
 }
 
-// replaceState replaces a contradicted state by a snapshot, and applies the
-// later entries again. The core has applied them already.
-func (r *Replica) replaceState(loaded *LoadedSnapshot) error {
+// replaceState replaces a contradicted state by a snapshot. The next turns apply
+// the later entries again. The core has applied them already.
+func (r *Replica) replaceState(loaded *LoadedSnapshot) {
 	entries := r.digests.reload.entries
 	for len(entries) > 0 && entries[0].Slot <= loaded.Header.Slot {
 		entries = entries[1:]
@@ -237,7 +237,10 @@ func (r *Replica) replaceState(loaded *LoadedSnapshot) error {
 	r.clock.offset = loaded.Header.WallOffset
 	r.machine.SetWallOffset(r.clock.offset)
 	r.digests = digests{chain: loaded.Header.Digest, retryAt: r.now.Mono + reloadPause}
-	return r.apply(entries)
+	if r.exec.open {
+		r.forgetThrough(r.core.Applied() + 1) // this entry begins again
+	}
+	r.exec = execution{redo: entries}
 }
 
 // StateDiffers reports whether the state of this member is known to be wrong, or the states

@@ -15,6 +15,9 @@ type StateMachine interface {
 	// time, at or above log time. ok is false, and dst unchanged, if the answer
 	// depends on a key that expires between log time and now.
 	Query(dst []byte, now int64, query []byte) (reply []byte, ok bool)
+	// Work returns a count that grows with the time spent in Begin, Apply and
+	// Query, by about one for each nanosecond. It need not be equal on all members.
+	Work() int64
 	// Memory returns the logical size of the state in bytes, the same on every
 	// member.
 	Memory() int64
@@ -37,8 +40,8 @@ type Witnessed interface {
 // Attributed is a state machine that wants the tokens of the commands proposed
 // by this replica. The tokens must not affect the state.
 type Attributed interface {
-	// Executing is called with nil before a batch, and reports whether the
-	// machine wants tokens. If it does, and the tokens are known, each command
+	// Executing is called with nil before each turn of a batch. It reports whether
+	// the machine wants tokens. If it does, and the tokens are known, each command
 	// is preceded by a call with its token.
 	Executing(token any) (wanted bool)
 }

@@ -23,6 +23,8 @@ type testMachine struct {
 	times    []int64 // log time of every batch
 	limit    int64   // of the last batch
 	offset   int64   // of wall time
+	cost     int64   // work of each command and query
+	work     int64
 }
 
 type testItem struct {
@@ -55,10 +57,12 @@ func (m *testMachine) Apply(dst, command []byte) []byte {
 	}
 	m.items[f[1]] = it
 	m.commands++
+	m.work += m.cost
 	return strconv.AppendInt(dst, int64(m.commands), 10)
 }
 
 func (m *testMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
+	m.work += m.cost
 	it, ok := m.items[strings.Fields(string(query))[1]]
 	switch {
 	case !ok:
@@ -68,6 +72,8 @@ func (m *testMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) 
 	}
 	return append(dst, it.value...), true
 }
+
+func (m *testMachine) Work() int64 { return m.work }
 
 func (m *testMachine) Memory() int64 { return m.Bytes() }
 

@@ -78,6 +78,10 @@ type Output struct {
 
 	// Events are for the operator's log, one line each.
 	Events []Event
+
+	// More means that commands or queries wait for the next turn. The driver
+	// should pass its pending inputs and call Output again without waiting.
+	More bool
 }
 
 // RecordKind is the kind of a log record. On disk, in the frame's type.

@@ -10,9 +10,10 @@ import (
 
 // proposals holds the commands that are not applied yet.
 type proposals struct {
-	queue   []command                // without a slot
-	waiting map[paxos.Slot]*proposal // with a slot, but not applied
-	bytes   int                      // total size of queue and waiting
+	queue     []command                // without a slot
+	waiting   map[paxos.Slot]*proposal // with a slot, but not applied
+	bytes     int                      // total size of queue and waiting
+	backlogAt time.Duration            // last time at which requests waited for a backlog
 }
 
 // command is a command that waits for a slot.
@@ -25,7 +26,7 @@ type command struct {
 // proposal is the batch that this replica has proposed in a slot.
 type proposal struct {
 	origin   paxos.Ballot
-	tokens   []Token
+	tokens   []Token       // of the commands without a reply
 	since    time.Duration // arrival of the first command
 	proposed time.Duration
 	bytes    int
@@ -47,8 +48,12 @@ func (r *Replica) Propose(t Token, cmd []byte) {
 }
 
 // proposeQueue proposes the queued commands in batches. It needs no timer:
-// during the sync of one batch the commands of the next one gather.
+// during the sync of one batch the commands of the next one gather. They also wait
+// while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
+	if _, backlog := r.nextEntry(); backlog {
+		return
+	}
 	p := &r.proposals
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		n, size := 0, 0
@@ -87,25 +92,23 @@ func (r *Replica) proposeBatch(cmds [][]byte) (paxos.Slot, bool) {
 	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), b))
 }
 
-// settle answers the commands that this replica had proposed in an applied
-// slot. If another value was chosen there, the commands were not executed and
-// never will be, because they were proposed in no other slot.
-func (r *Replica) settle(s paxos.Slot, b Batch, replies [][]byte) {
-	p := r.proposals.waiting[s]
-	if p == nil {
-		return
+// noteChosen refuses the commands that this replica had proposed in a slot, if
+// another value was chosen there. They were not executed and never will be,
+// because they were proposed in no other slot.
+func (r *Replica) noteChosen(s paxos.Slot, origin paxos.Ballot) {
+	if p := r.proposals.waiting[s]; p != nil && p.origin != origin {
+		r.endProposal(s, NotLeader)
 	}
+}
+
+// endProposal removes the proposal of a slot. Its commands without a reply get
+// the outcome o.
+func (r *Replica) endProposal(s paxos.Slot, o Outcome) {
+	p := r.proposals.waiting[s]
 	delete(r.proposals.waiting, s)
 	r.proposals.bytes -= p.bytes
-	if p.origin == b.Origin {
-		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: len(p.tokens), Bytes: p.bytes})
-	}
-	for i, t := range p.tokens {
-		if p.origin == b.Origin {
-			r.out.Replies = append(r.out.Replies, Reply{Token: t, Outcome: Done, Data: replies[i], Slot: s})
-		} else {
-			r.reply(t, NotLeader, nil)
-		}
+	for _, t := range p.tokens {
+		r.reply(t, o, nil)
 	}
 }
 
@@ -125,9 +128,16 @@ func (r *Replica) refuseQueue(n int) {
 	p.queue = p.queue[n:]
 }
 
-// expireRequests ends the requests that have waited for too long.
+// expireRequests ends the requests that have waited for too long. A backlog is no
+// reason for that: the group makes progress, and each request gets its turn.
 func (r *Replica) expireRequests() {
 	limit := r.now.Mono - r.opts.RequestTimeout
+	if r.core.Backlogged() {
+		r.proposals.backlogAt = r.now.Mono
+	}
+	if r.proposals.backlogAt >= limit {
+		return
+	}
 	old := 0
 	for old < len(r.proposals.queue) && r.proposals.queue[old].since < limit {
 		old++
@@ -154,12 +164,7 @@ func (r *Replica) forget(f func(paxos.Slot, *proposal) bool) {
 	}
 	slices.Sort(slots)
 	for _, s := range slots {
-		p := r.proposals.waiting[s]
-		delete(r.proposals.waiting, s)
-		r.proposals.bytes -= p.bytes
-		for _, t := range p.tokens {
-			r.reply(t, Unknown, nil)
-		}
+		r.endProposal(s, Unknown)
 	}
 }
 

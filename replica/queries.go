@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -11,41 +12,11 @@ type reads struct {
 	next    []query            // gather for the next confirmation
 	groups  map[uint64][]query // wait for the confirmation with that number
 	lastID  uint64
-	expired []query    // confirmed, but wait for a time entry
-	want    bool       // a time entry is needed
-	slot    paxos.Slot // of the time entry that expired waits for; zero if none
-}
-
-// Allowance limits the total size of the replies to some queries. It belongs to
-// the replica until all of them have their outcome.
-type Allowance struct {
-	Bytes int // left for replies
-	// Shared also limits the large replies of further queries; nil means no
-	// such limit.
-	Shared *Allowance
-	// Refused means that a large reply was refused, because Shared is spent.
-	Refused bool
-	held    bool // a query waits for a time entry, and all queries after it wait, too
-}
-
-// smallReply is the largest reply that is allowed although Shared is spent.
-const smallReply = 64 << 10
-
-// Spent reports whether the allowance is used up.
-func (a *Allowance) Spent() bool { return a.Bytes <= 0 }
-
-// Take deducts the bytes of a reply. It returns false if it refuses the reply,
-// and then refuses all further ones.
-func (a *Allowance) Take(bytes int) bool {
-	if a.Shared != nil && a.Shared.Spent() && bytes > smallReply {
-		a.Bytes, a.Refused = 0, true
-		return false
-	}
-	a.Bytes -= bytes
-	if a.Shared != nil {
-		a.Shared.Bytes -= bytes
-	}
-	return true
+	ready   []query      // wait for their turn
+	parked  []*Allowance // whose queries wait for room in the shared allowance
+	expired []query      // confirmed, but wait for a time entry
+	want    bool         // a time entry is needed
+	slot    paxos.Slot   // of the time entry that expired waits for; zero if none
 }
 
 // query is a read that waits.
@@ -53,13 +24,15 @@ type query struct {
 	token Token
 	bytes []byte
 	since time.Duration
-	allow *Allowance // nil: none
+	allow *Allowance
 	at    int64      // time of the answer; zero until confirmed
+	after paxos.Slot // entries up to this slot have their turn first
+	stale bool       // needs no confirmation
 }
 
 // Read requests a linearizable answer to a query. The caller must not change
 // the query afterwards.
-func (r *Replica) Read(t Token, q []byte) { r.ReadWithin(t, q, nil) }
+func (r *Replica) Read(t Token, q []byte) { r.ReadWithin(t, q, &Allowance{Bytes: 1}) }
 
 // ReadWithin is Read with a limit on the memory for replies, which several
 // queries may share. The reply that exceeds the limit is still given. All
@@ -72,17 +45,17 @@ func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
 	r.reads.next = append(r.reads.next, query{token: t, bytes: q, since: r.now.Mono, allow: allow})
 }
 
-// ReadApplied answers a query at once from the applied state, which may lag
+// ReadStale is ReadWithin for the applied state of this replica, which may lag
 // behind the leader's. Expiry follows the log time of the last applied slot.
-// The state never goes back as long as the process lives.
 //
-// ok is false if this replica follows no leader, has not recovered from the
-// loss of its disk, or is replacing a wrong state.
-func (r *Replica) ReadApplied(q []byte) (reply []byte, ok bool) {
+// The outcome is NotLeader if this replica follows no leader, has not recovered
+// from the loss of its disk, or is replacing a wrong state.
+func (r *Replica) ReadStale(t Token, q []byte, allow *Allowance) {
 	if r.core == nil || r.hasLostDisk() || !r.hasLeader || r.digests.reload != nil {
-		return nil, false
+		r.reply(t, NotLeader, nil)
+		return
 	}
-	return r.machine.Query(nil, r.logTime, q)
+	r.reads.ready = append(r.reads.ready, query{token: t, bytes: q, allow: allow, after: r.core.Commit(), stale: true})
 }
 
 // confirmQueries requests one confirmation for all queries that have gathered.
@@ -97,62 +70,90 @@ func (r *Replica) confirmQueries() {
 	r.core.Read(rs.lastID)
 }
 
-// answerReads answers the queries whose confirmation has arrived or failed.
-func (r *Replica) answerReads(states []paxos.ReadState) {
+// admitReads handles the queries whose confirmation has arrived or failed.
+func (r *Replica) admitReads(states []paxos.ReadState) {
 	rs := &r.reads
 	for _, st := range states {
 		group := rs.groups[st.ID]
 		delete(rs.groups, st.ID)
-		for _, q := range group {
-			if !st.OK {
-				r.reply(q.token, NotLeader, nil)
-				continue
-			}
-			q.at = r.time()
-			r.answer(q)
+		if !st.OK {
+			r.refuseQueries(group)
+			continue
 		}
-	}
-	if rs.slot != 0 && r.core.Applied() >= rs.slot {
-		waiting := rs.expired
-		rs.expired, rs.slot = nil, 0
-		for _, q := range waiting {
-			if q.allow != nil {
-				q.allow.held = false
-			}
+		for i := range group {
+			group[i].at, group[i].after = r.time(), r.core.Commit()
 		}
-		for _, q := range waiting {
-			r.answer(q)
+		if len(rs.ready) == 0 {
+			rs.ready = group // saves a copy
+		} else {
+			rs.ready = append(rs.ready, group...)
 		}
 	}
 }
 
-// answer answers a confirmed query, or keeps it until the next time entry.
-func (r *Replica) answer(q query) {
-	if q.allow != nil && q.allow.held {
-		r.reads.expired = append(r.reads.expired, q)
+// releaseExpired gives the next turn to the queries whose time entry is applied.
+func (r *Replica) releaseExpired() {
+	rs := &r.reads
+	if rs.slot == 0 || r.core.Applied() < rs.slot {
 		return
 	}
-	if q.allow != nil && q.allow.Spent() {
-		r.reply(q.token, Deferred, nil)
-		return
+	for _, q := range rs.expired {
+		q.allow.held = false
 	}
-	start := len(r.arena)
-	reply, ok := r.machine.Query(r.arena, max(q.at, r.logTime), q.bytes)
-	if !ok {
-		if q.allow != nil {
-			q.allow.held = true
+	rs.ready, rs.expired, rs.slot = slices.Insert(rs.ready, 0, rs.expired...), nil, 0
+}
+
+// answerNext gives the next query its turn, unless that has to wait for the entry of
+// slot next; 0 means no entry. It reports whether there was such a query.
+func (r *Replica) answerNext(next paxos.Slot) bool {
+	rs := &r.reads
+	if rs.unparks() {
+		for _, q := range rs.unpark() {
+			r.answer(q)
 		}
-		r.reads.expired = append(r.reads.expired, q)
-		r.reads.want = r.reads.slot == 0
-		return
+		return true
 	}
-	if q.allow != nil && !q.allow.Take(len(reply)-start) {
-		r.arena = reply[:start]
+	if len(rs.ready) == 0 || next != 0 && next <= rs.ready[0].after {
+		return false
+	}
+	q := rs.ready[0]
+	rs.ready[0] = query{}
+	rs.ready = rs.ready[1:]
+	r.answer(q)
+	return true
+}
+
+// answer answers a query, or keeps it until it has a time entry or room for its reply.
+func (r *Replica) answer(q query) {
+	rs, a := &r.reads, q.allow
+	q.since = r.now.Mono // the wait for a turn does not count toward the timeout
+	switch {
+	case a.held:
+		rs.expired = append(rs.expired, q)
+		return
+	case len(a.parked) > 0:
+		a.parked = append(a.parked, q)
+		return
+	case a.spent():
 		r.reply(q.token, Deferred, nil)
 		return
 	}
-	r.arena = reply
-	r.reply(q.token, Done, reply[start:len(reply):len(reply)])
+	start, before := len(r.arena), r.machine.Work()
+	reply, ok := r.machine.Query(r.arena, max(q.at, r.logTime), q.bytes)
+	r.charge(before)
+	r.arena = reply[:start]
+	switch {
+	case !ok:
+		a.held, rs.expired, rs.want = true, append(rs.expired, q), rs.slot == 0
+	case a.take(len(reply) - start):
+		r.arena = reply
+		r.reply(q.token, Done, reply[start:len(reply):len(reply)])
+	case a.taken: // the earlier replies must leave to make room
+		a.Bytes = 0
+		r.reply(q.token, Deferred, nil)
+	default:
+		a.parked, rs.parked = []query{q}, append(rs.parked, a)
+	}
 }
 
 // proposeTime proposes an empty batch if one is needed, so that log time
@@ -165,9 +166,7 @@ func (r *Replica) proposeTime() bool {
 	rs.want = false
 	slot, ok := r.proposeBatch(nil)
 	if !ok {
-		for _, q := range rs.expired {
-			r.reply(q.token, NotLeader, nil)
-		}
+		r.refuseQueries(rs.expired)
 		rs.expired = nil
 		return false
 	}
@@ -183,16 +182,32 @@ func (r *Replica) AdvanceTime() {
 	}
 }
 
-// dropQueries refuses every query, because this replica no longer leads. The
-// outcome of a confirmation under way refuses its own queries.
+// dropQueries refuses the linearizable queries, because this replica no longer leads.
+// The outcome of a confirmation under way refuses its own queries.
 func (r *Replica) dropQueries() {
 	rs := &r.reads
-	for _, qs := range [][]query{rs.next, rs.expired} {
-		for _, q := range qs {
+	r.refuseQueries(rs.next)
+	r.refuseQueries(rs.expired)
+	refused := func(q query) bool {
+		if !q.stale {
 			r.reply(q.token, NotLeader, nil)
 		}
+		return !q.stale
 	}
+	rs.parked = slices.DeleteFunc(rs.parked, func(a *Allowance) bool {
+		a.parked = slices.DeleteFunc(a.parked, refused)
+		return len(a.parked) == 0
+	})
+	rs.ready = slices.DeleteFunc(rs.ready, refused)
 	rs.next, rs.expired, rs.slot, rs.want = nil, nil, 0, false
+}
+
+// refuseQueries ends queries without an answer. Later ones no longer wait for them.
+func (r *Replica) refuseQueries(qs []query) {
+	for _, q := range qs {
+		q.allow.held = false
+		r.reply(q.token, NotLeader, nil)
+	}
 }
 
 // expireQueries refuses the queries that arrived before limit. A later
@@ -202,9 +217,9 @@ func (r *Replica) expireQueries(limit time.Duration) {
 	keep := func(qs []query) []query {
 		n := 0
 		for n < len(qs) && qs[n].since < limit {
-			r.reply(qs[n].token, NotLeader, nil)
 			n++
 		}
+		r.refuseQueries(qs[:n])
 		return qs[n:]
 	}
 	for id := rs.oldest(); id <= rs.lastID && id != 0; id++ {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -130,17 +131,19 @@ func TestAllowanceDefersTheLastQueries(t *testing.T) {
 
 // Every member with a leader answers from its last applied slot. A member
 // without a leader or without its disk does not answer.
-func TestReadApplied(t *testing.T) {
+func TestReadStale(t *testing.T) {
 	g := formed(t, 3, Options{})
 	g.set("set a 1")
 	g.run(time.Second)
 	lead, follower := g.leader(), g.followers()[0]
 	read := func(m *member) string {
-		reply, ok := m.r.ReadApplied([]byte("get a"))
-		if !ok {
+		allow := &Allowance{Bytes: 1}
+		m.r.ReadStale(allow, []byte("get a"), allow)
+		m.carryOut()
+		if m.replies[allow].Outcome == NotLeader {
 			return "refused"
 		}
-		return string(reply)
+		return string(m.replies[allow].Data)
 	}
 	require.Equal(t, "1", read(follower))
 	require.Equal(t, "1", read(lead))
@@ -186,4 +189,24 @@ func TestSharedAllowanceRefusesLargeReplies(t *testing.T) {
 	second := Allowance{Bytes: 1 << 20, Shared: &shared}
 	require.True(t, second.Take(5))
 	require.False(t, second.Refused)
+}
+
+func TestLargeRepliesWaitForTheSharedAllowance(t *testing.T) {
+	g := formed(t, 1, Options{})
+	g.set("set large " + strings.Repeat("v", smallReply+1))
+	m, shared := g.leader(), &Allowance{}
+	read := func(query string, tokens ...string) {
+		allow := &Allowance{Bytes: 1 << 20, Shared: shared}
+		for _, token := range tokens {
+			m.r.ReadWithin(token, []byte(query), allow)
+		}
+	}
+	read("get large", "first of two", "second of two")
+	read("get large", "single")
+	read("get small", "small")
+	for _, want := range [][]Outcome{{Done, 0, 0, 0}, {Done, Done, 0, 0}, {Done, Done, Done, Deferred}} {
+		g.run(2 * DefaultRequestTimeout)
+		require.Equal(t, want, []Outcome{m.outcome("small"), m.outcome("single"), m.outcome("first of two"), m.outcome("second of two")})
+		shared.Bytes = 1
+	}
 }

@@ -196,6 +196,7 @@ func (r *Replica) missing() string {
 // state of one survivor. The caller uses it after the replay, instead of Start,
 // and must not start the replica any more.
 func (r *Replica) AcceptAll() (int, error) {
-	entries := r.core.AcceptAll()
-	return len(entries), r.apply(entries)
+	r.core.AcceptAll()
+	undecided := int(r.core.Commit() - r.core.Applied())
+	return undecided, r.applyAll()
 }

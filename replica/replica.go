@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -25,8 +26,12 @@ type Options struct {
 	// 128 MiB.
 	MaxQueueBytes int
 	// RequestTimeout is the longest time for which a request may stay without
-	// an outcome. Default DefaultRequestTimeout.
+	// an outcome. It begins anew while the group works through a backlog. Default
+	// DefaultRequestTimeout.
 	RequestTimeout time.Duration
+	// TurnWork is the work of the state machine after which Output begins no
+	// further command or query; see StateMachine.Work. Default 8 Mi, about 8 ms.
+	TurnWork int64
 
 	// SnapshotMinBytes is the size below which the log is not worth a
 	// snapshot. Default 32 MiB.
@@ -54,30 +59,15 @@ type Options struct {
 const DefaultRequestTimeout = 5 * time.Second
 
 func (o *Options) setDefaults() {
-	if o.MaxBatchBytes == 0 {
-		o.MaxBatchBytes = 1 << 20
-	}
-	if o.MaxUnsynced == 0 {
-		o.MaxUnsynced = 1
-	}
-	if o.MaxQueueBytes == 0 {
-		o.MaxQueueBytes = 128 << 20
-	}
-	if o.RequestTimeout == 0 {
-		o.RequestTimeout = DefaultRequestTimeout
-	}
-	if o.SnapshotMinBytes == 0 {
-		o.SnapshotMinBytes = 32 << 20
-	}
-	if o.Level == 0 {
-		o.Level = release.Current
-	}
-	if o.UpgradeDelay == 0 {
-		o.UpgradeDelay = 24 * time.Hour
-	}
-	if o.IdleTime == 0 {
-		o.IdleTime = 250 * time.Millisecond
-	}
+	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<20)
+	o.MaxUnsynced = cmp.Or(o.MaxUnsynced, 1)
+	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 128<<20)
+	o.RequestTimeout = cmp.Or(o.RequestTimeout, DefaultRequestTimeout)
+	o.TurnWork = cmp.Or(o.TurnWork, 8<<20)
+	o.SnapshotMinBytes = cmp.Or(o.SnapshotMinBytes, 32<<20)
+	o.Level = cmp.Or(o.Level, release.Current)
+	o.UpgradeDelay = cmp.Or(o.UpgradeDelay, 24*time.Hour)
+	o.IdleTime = cmp.Or(o.IdleTime, 250*time.Millisecond)
 }
 
 // Config configures a Replica.
@@ -102,7 +92,8 @@ type Config struct {
 // Replica is one member of a group.
 //
 // Invariants:
-//  1. the state machine has applied exactly the slots up to core.Applied
+//  1. the state machine has applied the slots up to core.Applied, except for exec.redo,
+//     and at most a part of the next one
 //  2. a slot in waiting is above applied, and was proposed by this replica
 //  3. the replica requests a snapshot of slot s only when the machine is at s
 type Replica struct {
@@ -120,6 +111,7 @@ type Replica struct {
 	reports   reports
 	levels    levels
 	digests   digests
+	exec      execution
 	proposals proposals
 	reads     reads
 	snapshots snapshots
@@ -224,7 +216,7 @@ func (r *Replica) Replay(rec Record) error {
 	default:
 		return fmt.Errorf("log record of unknown kind %d: start the release that wrote it", rec.Kind)
 	}
-	if err := r.apply(r.core.TakeCommitted()); err != nil {
+	if err := r.applyAll(); err != nil {
 		return err
 	}
 	r.snapshots.applied(r.core.Applied())
@@ -383,7 +375,8 @@ func (r *Replica) noteLeader() {
 	}
 }
 
-// Output returns the work that has come up since the last call.
+// Output gives the state machine one turn, and returns the work for the driver
+// that has come up since the last call.
 func (r *Replica) Output() Output {
 	if r.outdated != nil {
 		return Output{Outdated: r.outdated}
@@ -393,29 +386,42 @@ func (r *Replica) Output() Output {
 		r.out = Output{}
 		return out
 	}
-	r.proposeQueue()
-	r.confirmQueries()
-	for {
-		rd := r.core.Ready()
-		r.takeReady(rd)
-		if r.outdated != nil {
-			return Output{Outdated: r.outdated}
-		}
-		// The applied entries may have released a query that needs a time
-		// entry. Nothing else changes the core here.
-		if !r.proposeTime() {
-			break
-		}
+	switch err := r.turn(); {
+	case errors.Is(err, release.ErrOther):
+		r.outdated = err
+		return Output{Outdated: err}
+	case err != nil:
+		// A chosen entry cannot be skipped. It was decoded once before its
+		// proposal.
+		panic(fmt.Sprintf("replica %d: %v", r.id.Index, err))
 	}
+	r.considerSnapshot()
 	r.noteLeader()
 	out := r.out
-	r.out = Output{}
-	r.arena = nil
+	out.More = r.hasWork()
+	r.out, r.arena = Output{}, nil
 	return out
 }
 
-// takeReady moves the requests of the core into the output, and applies chosen
-// entries.
+// turn lets the machine work, and passes the waiting requests to the core.
+func (r *Replica) turn() error {
+	r.exec.left = r.opts.TurnWork
+	if err := r.work(); err != nil {
+		return err
+	}
+	r.proposeQueue()
+	r.confirmQueries()
+	for {
+		r.takeReady(r.core.Ready())
+		// The core may have confirmed queries, and these may need a time entry.
+		// Nothing else changes the core here.
+		if err := r.work(); err != nil || !r.proposeTime() {
+			return err
+		}
+	}
+}
+
+// takeReady moves the requests of the core into the output.
 func (r *Replica) takeReady(rd paxos.Ready) {
 	if rd.MustSync {
 		for i, e := range rd.Entries {
@@ -440,21 +446,11 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 	r.noteAcknowledged(rd.Messages)
 	r.noteAcknowledged(rd.AfterSync)
 	r.out.LogReads = append(r.out.LogReads, rd.LogReads...)
-	switch err := r.apply(rd.Committed); {
-	case errors.Is(err, release.ErrOther):
-		r.outdated = err
-		return
-	case err != nil:
-		// A chosen entry cannot be skipped. It was decoded once before its
-		// proposal.
-		panic(fmt.Sprintf("replica %d: %v", r.id.Index, err))
-	}
-	r.answerReads(rd.Reads)
+	r.admitReads(rd.Reads)
 	r.noteRecovery(rd)
 	for _, id := range rd.NeedSnapshot {
 		r.startTransfer(id)
 	}
-	r.considerSnapshot()
 }
 
 func (r *Replica) record(rec Record) {
@@ -462,76 +458,6 @@ func (r *Replica) record(rec Record) {
 	r.snapshots.appended(rec)
 	r.snapshots.activeAt = r.now.Mono
 	r.out.Records = append(r.out.Records, rec)
-}
-
-// apply executes chosen entries. It answers the commands that wait here.
-func (r *Replica) apply(entries []paxos.Entry) error {
-	for _, e := range entries {
-		if e.Kind == paxos.KindLevel {
-			l, err := ReadLevel(e.Value)
-			if err == nil {
-				err = r.setLevel(l)
-			}
-			if err != nil {
-				return fmt.Errorf("slot %d: %w", e.Slot, err)
-			}
-		}
-		if e.Kind != paxos.KindBatch {
-			r.whose(e.Slot, paxos.Ballot{})
-			r.machine.Begin(uint64(e.Slot), r.logTime)
-			r.digests.noteSlot(e, r.machine)
-			r.settle(e.Slot, Batch{}, nil)
-			continue
-		}
-		b, err := ReadBatch(e.Value)
-		if err != nil {
-			return fmt.Errorf("slot %d: %w", e.Slot, err)
-		}
-		r.followClock(b)
-		whose := r.whose(e.Slot, b.Origin)
-		r.machine.SetWallOffset(b.WallOffset)
-		r.machine.Begin(uint64(e.Slot), r.logTime)
-		r.machine.LimitMemory(b.MemoryLimit)
-		r.batchLimit = b.MemoryLimit
-		waiting := r.proposals.waiting[e.Slot] != nil
-		var replies [][]byte
-		anticipating, ok := r.machine.(Anticipating)
-		for i, c := range b.Commands {
-			if ok && i%anticipated == 0 && len(b.Commands)-i > 1 {
-				anticipating.Anticipate(b.Commands[i:min(i+anticipated, len(b.Commands))])
-			}
-			if whose != nil {
-				whose(i)
-			}
-			start := len(r.arena)
-			r.arena = r.machine.Apply(r.arena, c)
-			r.digests.noteReply(r.arena[start:])
-			if waiting {
-				replies = append(replies, r.arena[start:len(r.arena):len(r.arena)])
-			} else {
-				r.arena = r.arena[:start]
-			}
-		}
-		r.digests.noteSlot(e, r.machine)
-		r.settle(e.Slot, b, replies)
-	}
-	return nil
-}
-
-// whose returns a function that passes the token of the i-th command of a batch
-// to the machine. It returns nil if the machine does not want tokens, or if
-// another replica proposed the batch.
-func (r *Replica) whose(s paxos.Slot, origin paxos.Ballot) func(i int) {
-	m, ok := r.machine.(Attributed)
-	if !ok {
-		return nil
-	}
-	wanted := m.Executing(nil)
-	p := r.proposals.waiting[s]
-	if !wanted || p == nil || p.origin != origin {
-		return nil
-	}
-	return func(i int) { m.Executing(p.tokens[i]) }
 }
 
 // send adds a message for another member to the output.

@@ -121,7 +121,7 @@ func (r *Replica) considerSnapshot() {
 	s := &r.snapshots
 	s.applied(r.core.Applied())
 	if s.taking != nil || s.incoming != nil || r.digests.reload != nil || r.core.Applied() <= s.newest.Slot ||
-		s.failed && r.now.Mono < s.failedAt+snapshotRetry {
+		!r.exec.whole() || s.failed && r.now.Mono < s.failedAt+snapshotRetry {
 		return
 	}
 	idle := r.now.Mono >= s.activeAt+r.opts.IdleTime
@@ -378,9 +378,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		return
 	}
 	if in.info.Slot <= r.core.Applied() && r.reloads(in.info.Slot) {
-		if err := r.replaceState(loaded); err != nil {
-			panic(fmt.Sprintf("replica %d: entries that were applied before: %v", r.id.Index, err))
-		}
+		r.replaceState(loaded)
 		r.event("the state was replaced by the leader's", "slot", in.info.Slot)
 		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
 	} else if r.core.InstallSnapshot(in.info.Slot, in.ballot, h.Vector) {
@@ -392,6 +390,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.logTime = max(r.logTime, loaded.Header.LogTime)
 		r.clock.offset = loaded.Header.WallOffset
 		r.machine.SetWallOffset(r.clock.offset)
+		r.exec = execution{}
 		r.forgetThrough(in.info.Slot)
 		r.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
 		r.snapshots.applied(in.info.Slot)

@@ -95,6 +95,9 @@ func (n *Node) carryOut(out replica.Output) {
 	if len(out.Decided) > 0 {
 		n.hooks.Decided(out.Decided, n.Uptime())
 	}
+	if out.More {
+		n.Post(func(*replica.Replica) {}) // the next turn begins at once
+	}
 	if out.Identity != nil {
 		n.storeIdentity(out.Identity)
 	}

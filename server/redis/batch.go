@@ -86,14 +86,12 @@ const maxHeld = 64 << 20
 // submit passes the batch to the replica.
 func (b *batch) submit(r *replica.Replica) {
 	b.left, b.replyBytes = len(b.reqs), 0
-	if b.kind != writes || b.held > 0 {
-		unsent := &b.client.server.unsent
-		if unsent.parks(b) {
-			unsent.parked = append(unsent.parked, b)
-			return
-		}
-		b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
+	unsent := &b.client.server.unsent
+	if b.held > 0 && unsent.overdrawn() {
+		unsent.parked = append(unsent.parked, b)
+		return
 	}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
 	for i := range b.reqs {
 		req := &b.reqs[i]
 		for _, key := range req.keys {
@@ -105,31 +103,11 @@ func (b *batch) submit(r *replica.Replica) {
 		case writes:
 			r.Propose(req, req.encoded)
 		case staleReads:
-			req.readApplied(r)
+			r.ReadStale(req, req.encoded, &b.allow)
 		default:
 			r.ReadWithin(req, req.encoded, &b.allow)
 		}
 	}
-}
-
-// readApplied answers a stale read at once. The output of all applied commands was
-// carried out before.
-func (req *request) readApplied(r *replica.Replica) {
-	allow := &req.batch.allow
-	if allow.Spent() {
-		req.Finish(replica.Reply{Outcome: replica.Deferred})
-		return
-	}
-	data, ok := r.ReadApplied(req.encoded)
-	if !ok {
-		req.Finish(replica.Reply{Outcome: replica.NotLeader})
-		return
-	}
-	if !allow.Take(len(data)) {
-		req.Finish(replica.Reply{Outcome: replica.Deferred})
-		return
-	}
-	req.Finish(replica.Reply{Outcome: replica.Done, Data: data})
 }
 
 // Finish stores the replica's reply. The last reply of a batch resumes the client.

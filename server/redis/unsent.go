@@ -11,8 +11,8 @@ import (
 
 // unsentReplies bounds the memory of replies that clients have not read yet.
 //
-// Large replies share an allowance. When it is spent, batches with large replies wait
-// in parked until other clients have read their replies. Small replies still pass. When
+// Large replies share an allowance. When it is spent, reads with large replies wait
+// in the replica until other clients have read their replies. Small replies still pass. When
 // most of the memory is taken, slow clients with large replies lose their connections.
 type unsentReplies struct {
 	limit int64
@@ -39,27 +39,14 @@ func (u *unsentReplies) turn(r *replica.Replica) {
 	}
 	parked := u.parked
 	u.parked = nil
-	slices.SortFunc(parked, func(a, b *batch) int { return cmp.Compare(a.due(), b.due()) })
 	for _, b := range parked {
 		b.submit(r)
 	}
 }
 
-// due orders the parked batches. Each of a batch's requests may block the memory for
-// slowTime, so a short batch overtakes longer ones that are a few seconds older.
-func (b *batch) due() time.Duration {
-	return b.reqs[0].begun + slowTime*time.Duration(min(len(b.reqs), 10))
-}
-
-// parks reports whether a batch has to wait. A batch of reads waits after a refused
-// large reply. The replies to writes cannot be refused, so such a batch waits when
-// unsent replies exceed twice the limit.
-func (u *unsentReplies) parks(b *batch) bool {
-	if b.kind == writes {
-		return int64(u.allow.Bytes) <= -u.limit
-	}
-	return b.allow.Refused && u.allow.Spent()
-}
+// overdrawn reports whether unsent replies exceed twice the limit. The replies to writes
+// cannot be refused, so writes that return values wait in parked then.
+func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.limit }
 
 // owes records the bytes of replies that the client has not read. Small replies do not
 // count, because the socket buffer soon takes them.

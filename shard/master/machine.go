@@ -44,7 +44,14 @@ type Machine struct {
 
 	slot    uint64
 	logTime int64 // ns since the Unix epoch
+	work    int64 // of this process; no part of the state
 }
+
+// workCommand is about the time of a command in ns. Most commands visit every shard.
+const workCommand = 16 * shard.Count
+
+// Work returns about the time that Apply and Query have taken so far, in ns.
+func (m *Machine) Work() int64 { return m.work }
 
 // New returns a machine with config 0.
 func New() *Machine {
@@ -80,6 +87,7 @@ func (m *Machine) Kept() int { return len(m.kept) }
 // to dst in RESP3. An invalid or refused command changes nothing and gets an
 // error reply, which is the same on every replica.
 func (m *Machine) Apply(dst, encoded []byte) []byte {
+	m.work += workCommand
 	c, err := decodeCommand(encoded)
 	if err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
@@ -102,6 +110,7 @@ func (m *Machine) Apply(dst, encoded []byte) []byte {
 // Query executes a read from [Prepare], and appends its reply to dst in RESP3.
 // ok is always true, because no reply depends on the time.
 func (m *Machine) Query(dst []byte, _ int64, query []byte) (reply []byte, ok bool) {
+	m.work += workCommand
 	c, err := decodeCommand(query)
 	switch {
 	case err != nil:

@@ -150,6 +150,7 @@ func (w *world) drain(m *member, fx *effects) {
 
 // take executes one Ready.
 func (w *world) take(m *member, fx *effects) {
+	committed := m.core.TakeCommitted()
 	rd := m.core.Ready()
 	if rd.MustSync {
 		b := batch{sync: rd.Sync}
@@ -178,13 +179,13 @@ func (w *world) take(m *member, fx *effects) {
 		}
 		last.after = w.send(last.after, rd.AfterSync)
 	}
-	for _, e := range rd.Committed {
+	for _, e := range committed {
 		held := func(r record) bool { return r.state == nil && sameEntry(r.entry, e) }
 		if !slices.ContainsFunc(m.log, held) {
 			fx.fail("%d applies %s before its own log holds it", m.id, showEntry(e))
 		}
 	}
-	fx.applied = append(fx.applied, rd.Committed...)
+	fx.applied = append(fx.applied, committed...)
 	if rd.Readmitted != nil {
 		m.letBack = &letBack{sync: rd.Sync, life: *rd.Readmitted}
 	}

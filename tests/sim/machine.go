@@ -21,6 +21,7 @@ type state interface {
 	Begin(slot uint64, logTime int64)
 	Apply(dst, command []byte) []byte
 	Query(dst []byte, now int64, query []byte) (reply []byte, ok bool)
+	Work() int64
 	Bytes() int64
 	Memory() int64
 	LimitMemory(bytes int64)

@@ -1,0 +1,64 @@
+package paxos
+
+// NextCommitted returns the next entry to apply, if it is chosen and durable in
+// this replica's own log. With other entries applied, the state would go back
+// after a restart. The caller may take any time until it calls MarkApplied.
+func (c *Core) NextCommitted() (Entry, bool) {
+	if c.applied == c.commit || c.window.get(c.applied+1).sync > c.durable {
+		return Entry{}, false
+	}
+	return c.window.get(c.applied + 1).Entry, true
+}
+
+// MarkApplied records that the entry of NextCommitted is applied.
+func (c *Core) MarkApplied() {
+	e, ok := c.NextCommitted()
+	if !ok {
+		c.invariant("slot %d is applied before it is chosen and durable", c.applied+1)
+	}
+	c.applied++
+	if e.Kind == KindRejoin {
+		c.applyRejoin(e)
+	}
+}
+
+// TakeCommitted returns all entries that can be applied, and marks them as
+// applied.
+func (c *Core) TakeCommitted() []Entry {
+	var out []Entry
+	for e, ok := c.NextCommitted(); ok; e, ok = c.NextCommitted() {
+		out = append(out, e)
+		c.MarkApplied()
+	}
+	return out
+}
+
+// busyHeartbeats is the time for which a member may have a backlog before it is
+// busy, in heartbeat intervals. The leader learns only from a heartbeat that the
+// backlog is gone, so a short backlog is not worth a report.
+const busyHeartbeats = 4
+
+// noteBacklog records whether the caller has left entries that it could apply.
+func (c *Core) noteBacklog() {
+	if _, backlog := c.NextCommitted(); !backlog {
+		c.busyAt = 0
+	} else if c.busyAt == 0 {
+		c.busyAt = c.now + busyHeartbeats*c.cfg.Heartbeat
+	}
+}
+
+// busy reports whether this replica asks the leader to send no more entries.
+// Otherwise the backlog of a slow member would grow without a bound.
+func (c *Core) busy() bool { return c.busyAt != 0 && c.now >= c.busyAt }
+
+// Backlogged reports whether progress may wait for a processor, instead of a
+// disk or the network. Either this replica has a backlog of entries to apply, or
+// it leads and a voter is busy.
+func (c *Core) Backlogged() bool {
+	for id := range c.cfg.Size {
+		if p := &c.lead.peers[id]; p.busy && c.now-p.votedAt < c.cfg.ElectionTimeout {
+			return true
+		}
+	}
+	return c.busyAt != 0
+}

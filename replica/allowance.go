@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Allowance limits the total size of the replies to some queries. It belongs to
+// the replica until all of them have their outcome.
+type Allowance struct {
+	Bytes int // left for replies
+	// Shared also limits the large replies of all other queries; nil means no
+	// such limit. The driver has only one, and refills it when replies have left.
+	Shared *Allowance
+
+	taken  bool    // a reply was given
+	held   bool    // a query waits for a time entry, and all queries after it wait, too
+	parked []query // the first query waits for room in Shared, and the others follow it
+}
+
+// smallReply is the largest reply that is allowed although Shared is spent.
+const smallReply = 64 << 10
+
+func (a *Allowance) spent() bool { return a.Bytes <= 0 }
+
+// take deducts the bytes of a reply. It returns false if Shared has no room for it.
+func (a *Allowance) take(bytes int) bool {
+	if a.Shared != nil {
+		if a.Shared.spent() && bytes > smallReply {
+			return false
+		}
+		a.Shared.Bytes -= bytes
+	}
+	a.Bytes, a.taken = a.Bytes-bytes, true
+	return true
+}
+
+// due orders the allowances with parked queries. A client that does not read may block
+// the memory for a second with each reply. So a few queries overtake many that are some
+// seconds older.
+func (a *Allowance) due() time.Duration {
+	return a.parked[0].since + time.Second*time.Duration(min(len(a.parked), 10))
+}
+
+// unparks reports whether there is room for the reply to a parked query.
+func (rs *reads) unparks() bool { return len(rs.parked) > 0 && !rs.parked[0].Shared.spent() }
+
+// unpark returns the parked queries that are due first. Room is scarce, so their
+// allowance shrinks to one reply.
+func (rs *reads) unpark() []query {
+	a := slices.MinFunc(rs.parked, func(a, b *Allowance) int { return cmp.Compare(a.due(), b.due()) })
+	i, queries := slices.Index(rs.parked, a), a.parked
+	rs.parked, a.parked, a.Bytes = slices.Delete(rs.parked, i, i+1), nil, 1
+	return queries
+}

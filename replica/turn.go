@@ -1,0 +1,166 @@
+package replica
+
+import (
+	"fmt"
+	"math"
+
+	"diskv/paxos"
+)
+
+// execution is the progress of the state machine. The machine works in turns, one
+// for each Output, so that heartbeats and votes leave between commands. The end
+// of a turn affects neither the state nor any reply.
+//
+// Entries and queries take their turns in the order of their arrival. Queries and
+// snapshots see only whole slots, because a slot names one state.
+type execution struct {
+	left int64 // work that the present turn may still do
+	// redo has entries that the core counts as applied, but the machine lacks. They
+	// precede the entries of the core.
+	redo  []paxos.Entry
+	open  bool  // the machine has begun the next entry
+	batch Batch // of that entry
+	next  int   // index of its next command
+}
+
+// whole reports whether the machine has exactly the state of the core's applied
+// slot.
+func (x *execution) whole() bool { return !x.open && len(x.redo) == 0 }
+
+// workCall is the work that every call of the machine costs in addition to its
+// own count. So a turn ends even if the machine counts nothing.
+const workCall = 128
+
+// charge deducts a call of the machine from the turn. before is the machine's
+// count of work before the call.
+func (r *Replica) charge(before int64) { r.exec.left -= workCall + r.machine.Work() - before }
+
+// nextEntry returns the entry that the machine applies now or next.
+func (r *Replica) nextEntry() (paxos.Entry, bool) {
+	if len(r.exec.redo) > 0 {
+		return r.exec.redo[0], true
+	}
+	return r.core.NextCommitted()
+}
+
+// hasWork reports whether an entry or a query waits for a turn.
+func (r *Replica) hasWork() bool {
+	_, ok := r.nextEntry()
+	return ok || len(r.reads.ready) > 0 || r.reads.unparks()
+}
+
+// work applies entries and answers queries until the turn ends or nothing is left.
+func (r *Replica) work() error {
+	for r.exec.left > 0 {
+		e, ok := r.nextEntry()
+		switch {
+		case r.exec.whole() && r.answerNext(e.Slot):
+		case !ok:
+			return nil
+		default:
+			if err := r.apply(e); err != nil {
+				return fmt.Errorf("slot %d: %w", e.Slot, err)
+			}
+		}
+	}
+	return nil
+}
+
+// applyAll applies all chosen entries in one turn. It serves before Start, when
+// nobody waits for heartbeats.
+func (r *Replica) applyAll() error {
+	r.exec.left = math.MaxInt64
+	return r.work()
+}
+
+// apply begins or continues the next entry, until it or the turn ends.
+func (r *Replica) apply(e paxos.Entry) error {
+	x := &r.exec
+	attributed, wanted := r.machine.(Attributed)
+	wanted = wanted && attributed.Executing(nil)
+	if !x.open {
+		if err := r.beginEntry(e); err != nil {
+			return err
+		}
+	}
+	commands, own := x.batch.Commands, r.proposals.waiting[e.Slot]
+	prefetcher, prefetches := r.machine.(Anticipating)
+	for ; x.next < len(commands); x.next++ {
+		if x.left <= 0 {
+			return nil
+		}
+		if rest := commands[x.next:]; prefetches && x.next%anticipated == 0 && len(rest) > 1 {
+			prefetcher.Anticipate(rest[:min(anticipated, len(rest))])
+		}
+		if wanted && own != nil {
+			attributed.Executing(own.tokens[0])
+		}
+		r.applyCommand(e.Slot, commands[x.next], own)
+	}
+	r.endEntry(e)
+	return nil
+}
+
+// beginEntry prepares the machine for the commands of an entry.
+func (r *Replica) beginEntry(e paxos.Entry) (err error) {
+	var b Batch
+	switch e.Kind {
+	case paxos.KindLevel:
+		l, err := ReadLevel(e.Value)
+		if err != nil {
+			return err
+		}
+		if err := r.setLevel(l); err != nil {
+			return err
+		}
+	case paxos.KindBatch:
+		if b, err = ReadBatch(e.Value); err != nil {
+			return err
+		}
+		r.followClock(b)
+		r.machine.SetWallOffset(b.WallOffset)
+		r.machine.LimitMemory(b.MemoryLimit)
+		r.batchLimit = b.MemoryLimit
+	default:
+	}
+	before := r.machine.Work()
+	r.machine.Begin(uint64(e.Slot), r.logTime)
+	r.charge(before)
+	r.exec.open, r.exec.batch = true, b
+	r.noteChosen(e.Slot, b.Origin)
+	return nil
+}
+
+// applyCommand executes a command. own is the proposal that waits for the reply,
+// or nil.
+func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
+	start, before := len(r.arena), r.machine.Work()
+	r.arena = r.machine.Apply(r.arena, command)
+	r.charge(before)
+	reply := r.arena[start:len(r.arena):len(r.arena)]
+	r.digests.noteReply(reply)
+	if own == nil {
+		r.arena = r.arena[:start]
+		return
+	}
+	r.out.Replies = append(r.out.Replies, Reply{Token: own.tokens[0], Outcome: Done, Data: reply, Slot: s})
+	own.tokens = own.tokens[1:]
+}
+
+// endEntry completes an entry after its last command.
+func (r *Replica) endEntry(e paxos.Entry) {
+	x := &r.exec
+	r.digests.noteSlot(e, r.machine)
+	if p := r.proposals.waiting[e.Slot]; p != nil {
+		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
+		r.endProposal(e.Slot, Done)
+	}
+	x.open, x.batch, x.next = false, Batch{}, 0
+	if len(x.redo) > 0 {
+		x.redo[0] = paxos.Entry{} // releases the value
+		x.redo = x.redo[1:]
+		return
+	}
+	r.core.MarkApplied()
+	r.releaseExpired()
+}
