@@ -44,6 +44,8 @@ func EnvelopeSize(e Envelope) int {
 		entries = m.Entries
 	case SnapshotChunk:
 		size += len(m.Data)
+	case Receipt:
+		size += len(m.Replies)
 	case FormGenesis:
 		size += MaxReplicas * 16
 	}
@@ -207,6 +209,11 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, m.Prev)
 	case Started:
 		dst = AppendHolding(dst, m.Holding)
+	case ReceiptRequest:
+		dst = AppendBallot(le.AppendUint64(dst, uint64(m.Slot)), m.Origin)
+	case Receipt:
+		dst = AppendBallot(le.AppendUint64(dst, uint64(m.Slot)), m.Origin)
+		dst = wire.AppendBytes(dst, m.Replies)
 	case Remembered:
 		dst = le.AppendUint64(dst, m.Nonce)
 		dst = AppendHolding(dst, m.Holding)
@@ -288,6 +295,10 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return RejoinRequest{Ballot: ReadBallot(r), Prev: r.Uint64()}
 	case kindStarted:
 		return Started{ReadHolding(r)}
+	case kindReceiptRequest:
+		return ReceiptRequest{Slot: Slot(r.Uint64()), Origin: ReadBallot(r)}
+	case kindReceipt:
+		return Receipt{Slot: Slot(r.Uint64()), Origin: ReadBallot(r), Replies: r.Bytes(MaxValueBytes)}
 	case kindRemembered:
 		return Remembered{Nonce: r.Uint64(), Holding: ReadHolding(r)}
 	case kindReport:

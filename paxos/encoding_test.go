@@ -155,6 +155,14 @@ var goldenMessages = []struct {
 		0700000000000000 // digest
 		0800000000000000 // reload
 	`},
+	{"16", ReceiptRequest{Slot: 9, Origin: testBallot}, false, `
+		0900000000000000 // slot
+	` + hexBallot},
+	{"17", Receipt{Slot: 9, Origin: testBallot, Replies: []byte("\x01\x00\x00\x00a")}, false, `
+		0900000000000000 // slot
+	` + hexBallot + `
+		05000000 01000000 61 // replies
+	`},
 }
 
 func goldenEnvelope(m Message, withVector bool) Envelope {
@@ -195,7 +203,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindReport), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindReceipt), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {

@@ -214,60 +214,79 @@ type Report struct {
 	Reload Slot
 }
 
+// ReceiptRequest asks for the outcome of a batch that the sender had proposed.
+type ReceiptRequest struct {
+	Slot   Slot
+	Origin Ballot // of the proposal
+}
+
+// Receipt answers a ReceiptRequest for a slot that the sender has applied.
+type Receipt struct {
+	Slot   Slot
+	Origin Ballot
+	// Replies has length u32 and bytes for each command. It is empty if another
+	// value was chosen.
+	Replies []byte
+}
+
 type messageKind uint8
 
 // Message kinds on the wire. Zero is invalid.
 const (
-	kindPreVote       messageKind = 1
-	kindPreVoteReply  messageKind = 2
-	kindPrepare       messageKind = 3
-	kindPromise       messageKind = 4
-	kindNack          messageKind = 5
-	kindAccept        messageKind = 6
-	kindAccepted      messageKind = 7
-	kindHeartbeat     messageKind = 8
-	kindHeartbeatAck  messageKind = 9
-	kindHandover      messageKind = 10
-	kindSnapshotChunk messageKind = 11
-	kindSnapshotAck   messageKind = 12
-	kindFormHello     messageKind = 13
-	kindFormGenesis   messageKind = 14
-	kindFormStored    messageKind = 15
-	kindProgress      messageKind = 16
-	kindRejoinNotice  messageKind = 17
-	kindRejoinRequest messageKind = 18
-	kindStarted       messageKind = 19
-	kindRemembered    messageKind = 20
-	kindReport        messageKind = 21
+	kindPreVote        messageKind = 1
+	kindPreVoteReply   messageKind = 2
+	kindPrepare        messageKind = 3
+	kindPromise        messageKind = 4
+	kindNack           messageKind = 5
+	kindAccept         messageKind = 6
+	kindAccepted       messageKind = 7
+	kindHeartbeat      messageKind = 8
+	kindHeartbeatAck   messageKind = 9
+	kindHandover       messageKind = 10
+	kindSnapshotChunk  messageKind = 11
+	kindSnapshotAck    messageKind = 12
+	kindFormHello      messageKind = 13
+	kindFormGenesis    messageKind = 14
+	kindFormStored     messageKind = 15
+	kindProgress       messageKind = 16
+	kindRejoinNotice   messageKind = 17
+	kindRejoinRequest  messageKind = 18
+	kindStarted        messageKind = 19
+	kindRemembered     messageKind = 20
+	kindReport         messageKind = 21
+	kindReceiptRequest messageKind = 22
+	kindReceipt        messageKind = 23
 )
 
-func (PreVote) kind() messageKind       { return kindPreVote }
-func (PreVoteReply) kind() messageKind  { return kindPreVoteReply }
-func (Prepare) kind() messageKind       { return kindPrepare }
-func (Promise) kind() messageKind       { return kindPromise }
-func (Nack) kind() messageKind          { return kindNack }
-func (Accept) kind() messageKind        { return kindAccept }
-func (Accepted) kind() messageKind      { return kindAccepted }
-func (Heartbeat) kind() messageKind     { return kindHeartbeat }
-func (HeartbeatAck) kind() messageKind  { return kindHeartbeatAck }
-func (Handover) kind() messageKind      { return kindHandover }
-func (SnapshotChunk) kind() messageKind { return kindSnapshotChunk }
-func (SnapshotAck) kind() messageKind   { return kindSnapshotAck }
-func (FormHello) kind() messageKind     { return kindFormHello }
-func (FormGenesis) kind() messageKind   { return kindFormGenesis }
-func (FormStored) kind() messageKind    { return kindFormStored }
-func (Progress) kind() messageKind      { return kindProgress }
-func (RejoinNotice) kind() messageKind  { return kindRejoinNotice }
-func (RejoinRequest) kind() messageKind { return kindRejoinRequest }
-func (Started) kind() messageKind       { return kindStarted }
-func (Remembered) kind() messageKind    { return kindRemembered }
-func (Report) kind() messageKind        { return kindReport }
+func (PreVote) kind() messageKind        { return kindPreVote }
+func (PreVoteReply) kind() messageKind   { return kindPreVoteReply }
+func (Prepare) kind() messageKind        { return kindPrepare }
+func (Promise) kind() messageKind        { return kindPromise }
+func (Nack) kind() messageKind           { return kindNack }
+func (Accept) kind() messageKind         { return kindAccept }
+func (Accepted) kind() messageKind       { return kindAccepted }
+func (Heartbeat) kind() messageKind      { return kindHeartbeat }
+func (HeartbeatAck) kind() messageKind   { return kindHeartbeatAck }
+func (Handover) kind() messageKind       { return kindHandover }
+func (SnapshotChunk) kind() messageKind  { return kindSnapshotChunk }
+func (SnapshotAck) kind() messageKind    { return kindSnapshotAck }
+func (FormHello) kind() messageKind      { return kindFormHello }
+func (FormGenesis) kind() messageKind    { return kindFormGenesis }
+func (FormStored) kind() messageKind     { return kindFormStored }
+func (Progress) kind() messageKind       { return kindProgress }
+func (RejoinNotice) kind() messageKind   { return kindRejoinNotice }
+func (RejoinRequest) kind() messageKind  { return kindRejoinRequest }
+func (Started) kind() messageKind        { return kindStarted }
+func (Remembered) kind() messageKind     { return kindRemembered }
+func (Report) kind() messageKind         { return kindReport }
+func (ReceiptRequest) kind() messageKind { return kindReceiptRequest }
+func (Receipt) kind() messageKind        { return kindReceipt }
 
 // Bulk reports whether m may be large. Large messages must not delay the small
 // ones that renew a leadership.
 func Bulk(m Message) bool {
 	switch m.(type) {
-	case Promise, Accept, SnapshotChunk:
+	case Promise, Accept, SnapshotChunk, Receipt:
 		return true
 	}
 	return false

@@ -237,10 +237,7 @@ func (r *Replica) replaceState(loaded *LoadedSnapshot) {
 	r.clock.offset = loaded.Header.WallOffset
 	r.machine.SetWallOffset(r.clock.offset)
 	r.digests = digests{chain: loaded.Header.Digest, retryAt: r.now.Mono + reloadPause}
-	if r.exec.open {
-		r.forgetThrough(r.core.Applied() + 1) // this entry begins again
-	}
-	r.exec = execution{redo: entries}
+	r.exec, r.receipts = execution{redo: entries}, receipts{}
 }
 
 // StateDiffers reports whether the state of this member is known to be wrong, or the states

@@ -6,7 +6,7 @@
 //
 //   - A driver can safely do the work in an [Output] in the order of its fields,
 //     whatever is lost, repeated or late.
-//   - A command is answered as done only after the replica has applied it from its
+//   - A command is answered as done only after a member has applied it from its
 //     own durable log.
 //   - The same inputs always give the same outputs.
 //

@@ -13,20 +13,23 @@ type proposals struct {
 	queue     []command                // without a slot
 	waiting   map[paxos.Slot]*proposal // with a slot, but not applied
 	bytes     int                      // total size of queue and waiting
+	refusal   Outcome                  // of the last call of Propose; 0: queued
 	backlogAt time.Duration            // last time at which requests waited for a backlog
 }
 
 // command is a command that waits for a slot.
 type command struct {
-	token Token
-	bytes []byte
-	since time.Duration
+	token   Token
+	bytes   []byte
+	since   time.Duration
+	follows bool // belongs into the slot of the command before it
 }
 
 // proposal is the batch that this replica has proposed in a slot.
 type proposal struct {
 	origin   paxos.Ballot
-	tokens   []Token       // of the commands without a reply
+	tokens   []Token
+	answered int           // number of commands with a reply
 	since    time.Duration // arrival of the first command
 	proposed time.Duration
 	bytes    int
@@ -38,13 +41,45 @@ func (r *Replica) Propose(t Token, cmd []byte) {
 	p := &r.proposals
 	switch {
 	case !r.leading || r.digests.reload != nil:
-		r.reply(t, NotLeader, nil)
+		p.refusal = NotLeader
 	case p.bytes > 0 && p.bytes+len(cmd) > r.opts.MaxQueueBytes:
-		r.reply(t, Overloaded, nil)
+		p.refusal = Overloaded
 	default:
-		p.queue = append(p.queue, command{token: t, bytes: cmd, since: r.now.Mono})
-		p.bytes += len(cmd)
+		p.refusal = 0
 	}
+	r.enqueue(command{token: t, bytes: cmd, since: r.now.Mono})
+}
+
+// ProposeNext continues a pipeline directly after Propose or ProposeNext. The caller
+// bounds its size. A pipeline gets one slot, so it is executed in order or not at all. Of
+// two slots, later leaders may choose only the second.
+func (r *Replica) ProposeNext(t Token, cmd []byte) {
+	r.enqueue(command{token: t, bytes: cmd, since: r.now.Mono, follows: true})
+}
+
+func (r *Replica) enqueue(c command) {
+	p := &r.proposals
+	if p.refusal != 0 {
+		r.reply(c.token, p.refusal, nil)
+		return
+	}
+	p.queue = append(p.queue, c)
+	p.bytes += len(c.bytes)
+}
+
+// nextBatch measures the first whole pipelines that fit into limit bytes. It takes at
+// least one.
+func (p *proposals) nextBatch(limit int) (commands, size int) {
+	sum := 0
+	for i, c := range p.queue {
+		if sum += len(c.bytes); sum > limit && commands > 0 {
+			break
+		}
+		if i+1 == len(p.queue) || !p.queue[i+1].follows {
+			commands, size = i+1, sum
+		}
+	}
+	return commands, size
 }
 
 // proposeQueue proposes the queued commands in batches. It needs no timer:
@@ -56,11 +91,7 @@ func (r *Replica) proposeQueue() {
 	}
 	p := &r.proposals
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
-		n, size := 0, 0
-		for n < len(p.queue) && (n == 0 || size+len(p.queue[n].bytes) <= r.opts.MaxBatchBytes) {
-			size += len(p.queue[n].bytes)
-			n++
-		}
+		n, size := p.nextBatch(r.opts.MaxBatchBytes)
 		tokens, cmds := make([]Token, n), make([][]byte, n)
 		for i, c := range p.queue[:n] {
 			tokens[i], cmds[i] = c.token, c.bytes
@@ -101,13 +132,21 @@ func (r *Replica) noteChosen(s paxos.Slot, origin paxos.Ballot) {
 	}
 }
 
+// answerCommand gives the i-th command of a proposal its reply, unless it has one.
+func (r *Replica) answerCommand(s paxos.Slot, p *proposal, i int, reply []byte) {
+	if i == p.answered {
+		p.answered++
+		r.out.Replies = append(r.out.Replies, Reply{Token: p.tokens[i], Outcome: Done, Data: reply, Slot: s})
+	}
+}
+
 // endProposal removes the proposal of a slot. Its commands without a reply get
 // the outcome o.
 func (r *Replica) endProposal(s paxos.Slot, o Outcome) {
 	p := r.proposals.waiting[s]
 	delete(r.proposals.waiting, s)
 	r.proposals.bytes -= p.bytes
-	for _, t := range p.tokens {
+	for _, t := range p.tokens[p.answered:] {
 		r.reply(t, o, nil)
 	}
 }
@@ -143,22 +182,9 @@ func (r *Replica) expireRequests() {
 		old++
 	}
 	r.refuseQueue(old)
-	r.forget(func(_ paxos.Slot, p *proposal) bool { return p.since < limit })
-	r.expireQueries(limit)
-}
-
-// forgetThrough gives up the proposals up to slot s. A snapshot has their
-// effects, but not their replies.
-func (r *Replica) forgetThrough(s paxos.Slot) {
-	r.forget(func(slot paxos.Slot, _ *proposal) bool { return slot <= s })
-}
-
-// forget gives up the proposals for which f holds, in slot order. Their outcome
-// is Unknown.
-func (r *Replica) forget(f func(paxos.Slot, *proposal) bool) {
 	var slots []paxos.Slot
 	for s, p := range r.proposals.waiting {
-		if f(s, p) {
+		if p.since < limit {
 			slots = append(slots, s)
 		}
 	}
@@ -166,6 +192,7 @@ func (r *Replica) forget(f func(paxos.Slot, *proposal) bool) {
 	for _, s := range slots {
 		r.endProposal(s, Unknown)
 	}
+	r.expireQueries(limit)
 }
 
 func (r *Replica) reply(t Token, o Outcome, data []byte) {

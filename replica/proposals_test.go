@@ -190,27 +190,6 @@ func TestTimeouts(t *testing.T) {
 	require.Empty(t, lead.r.reads.groups)
 }
 
-// A snapshot has the effects of commands, but not their replies.
-func TestSnapshotOverProposals(t *testing.T) {
-	g := formed(t, 3, Options{RequestTimeout: time.Minute, SnapshotMinBytes: 2000, WindowBytes: 1})
-	old := g.leader()
-	old.propose("set a slot")
-	g.network = nil
-	g.isolate(old)
-	g.run(2 * time.Second)
-	lead := g.leader()
-	for i := range 100 {
-		g.set(fmt.Sprintf("set k%d %d", i%5, i))
-	}
-	g.run(3 * time.Second)
-	require.Greater(t, lead.r.core.LogStart(), old.r.core.Last()+1)
-	g.heal()
-	g.run(2 * time.Second)
-	require.True(t, old.said("snapshot installed"))
-	require.Equal(t, Unknown, old.outcome("set a slot"))
-	g.requireConverged()
-}
-
 func TestHandOver(t *testing.T) {
 	g := formed(t, 3, Options{})
 	old := g.leader()

@@ -122,7 +122,7 @@ func TestAllowanceDefersTheLastQueries(t *testing.T) {
 	}
 	require.Equal(t, []Outcome{Done, Done, Deferred, Deferred}, ask("x", &Allowance{Bytes: 15}, "get a", "get a", "get a", "get b"),
 		"the reply that exceeds it is given")
-	require.Equal(t, []Outcome{Done, Done}, ask("y", nil, "get a", "get a"))
+	require.Equal(t, []Outcome{Done, Done}, ask("y", &Allowance{Bytes: 1 << 20}, "get a", "get a"))
 
 	g.run(1100 * time.Millisecond)
 	require.Equal(t, []Outcome{Done, Done, Done, Deferred}, ask("z", &Allowance{Bytes: 15}, "get a", "get short", "get a", "get a"))
@@ -181,14 +181,11 @@ func TestReadStale(t *testing.T) {
 func TestSharedAllowanceRefusesLargeReplies(t *testing.T) {
 	shared := Allowance{Bytes: 1}
 	first := Allowance{Bytes: 1 << 20, Shared: &shared}
-	require.True(t, first.Take(smallReply+1), "the reply that exceeds it")
-	require.True(t, first.Take(smallReply))
-	require.False(t, first.Take(smallReply+1))
-	require.True(t, first.Refused)
-	require.True(t, first.Spent(), "the queries behind are deferred, too")
+	require.True(t, first.take(smallReply+1), "the reply that exceeds it")
+	require.True(t, first.take(smallReply))
+	require.False(t, first.take(smallReply+1))
 	second := Allowance{Bytes: 1 << 20, Shared: &shared}
-	require.True(t, second.Take(5))
-	require.False(t, second.Refused)
+	require.True(t, second.take(5))
 }
 
 func TestLargeRepliesWaitForTheSharedAllowance(t *testing.T) {

@@ -136,7 +136,7 @@ func (r *Replica) noteMember(e paxos.Envelope) {
 		}
 	case paxos.Progress, paxos.RejoinRequest:
 		s.state = recovering
-	case paxos.SnapshotAck, paxos.FormStored, paxos.Report:
+	case paxos.SnapshotAck, paxos.FormStored, paxos.Report, paxos.Receipt:
 		return // voters and recovering members send it
 	}
 	r.roster[e.From] = s

@@ -16,7 +16,7 @@ type Options struct {
 	ElectionTimeout time.Duration // see paxos.Config
 	Heartbeat       time.Duration // see paxos.Config
 
-	// MaxBatchBytes limits the commands of one slot, unless a single command is
+	// MaxBatchBytes limits the commands of one slot, unless a single pipeline is
 	// larger. Default 1 MiB.
 	MaxBatchBytes int
 	// MaxUnsynced limits the slots of a leader that wait for its own sync. At
@@ -94,7 +94,7 @@ type Config struct {
 // Invariants:
 //  1. the state machine has applied the slots up to core.Applied, except for exec.redo,
 //     and at most a part of the next one
-//  2. a slot in waiting is above applied, and was proposed by this replica
+//  2. a slot in waiting was proposed by this replica, which has not applied it from its log
 //  3. the replica requests a snapshot of slot s only when the machine is at s
 type Replica struct {
 	opts    Options
@@ -113,6 +113,7 @@ type Replica struct {
 	digests   digests
 	exec      execution
 	proposals proposals
+	receipts  receipts
 	reads     reads
 	snapshots snapshots
 
@@ -250,6 +251,7 @@ func (r *Replica) Tick(now Time) {
 	r.noteLeader()
 	r.expireRequests()
 	r.tickSnapshots()
+	r.tickReceipts()
 	r.tickRecovery()
 	r.tickPeers()
 	r.tickClock()
@@ -301,6 +303,10 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.Report:
 		r.hearClock(e.From, m.Clock)
 		r.reports.of[e.From] = heardReport{Report: m, at: r.now.Mono, known: true}
+	case paxos.ReceiptRequest:
+		r.onReceiptRequest(e.From, m)
+	case paxos.Receipt:
+		r.onReceipt(m)
 	case paxos.FormStored:
 		r.event("member has stored the genesis", "peer", e.From)
 	case paxos.SnapshotChunk:
@@ -462,6 +468,15 @@ func (r *Replica) record(rec Record) {
 
 // send adds a message for another member to the output.
 func (r *Replica) send(to paxos.ReplicaID, m paxos.Message) { r.sendAs(r.id.Cluster, to, m) }
+
+// broadcast sends a message to every other member.
+func (r *Replica) broadcast(m paxos.Message) {
+	for id := range paxos.ReplicaID(r.id.Size) {
+		if id != r.id.Index {
+			r.send(id, m)
+		}
+	}
+}
 
 // sendAs is send with the given cluster. A hello has no cluster.
 func (r *Replica) sendAs(cluster paxos.ClusterID, to paxos.ReplicaID, m paxos.Message) {

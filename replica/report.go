@@ -41,11 +41,7 @@ func (r *Replica) tickReports() {
 	r.reports.sendAt = r.now.Mono + memberReportInterval
 	report := r.ownReport()
 	r.reports.of[r.id.Index] = heardReport{Report: report, at: r.now.Mono, known: true}
-	for id := range paxos.ReplicaID(r.id.Size) {
-		if id != r.id.Index {
-			r.send(id, report)
-		}
-	}
+	r.broadcast(report)
 	r.spareDisks()
 }
 

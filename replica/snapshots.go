@@ -390,8 +390,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.logTime = max(r.logTime, loaded.Header.LogTime)
 		r.clock.offset = loaded.Header.WallOffset
 		r.machine.SetWallOffset(r.clock.offset)
-		r.exec = execution{}
-		r.forgetThrough(in.info.Slot)
+		r.exec, r.receipts = execution{}, receipts{}
 		r.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
 		r.snapshots.applied(in.info.Slot)
 		r.snapshots.covered()

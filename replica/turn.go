@@ -92,8 +92,8 @@ func (r *Replica) apply(e paxos.Entry) error {
 		if rest := commands[x.next:]; prefetches && x.next%anticipated == 0 && len(rest) > 1 {
 			prefetcher.Anticipate(rest[:min(anticipated, len(rest))])
 		}
-		if wanted && own != nil {
-			attributed.Executing(own.tokens[0])
+		if wanted && own != nil && x.next >= own.answered {
+			attributed.Executing(own.tokens[x.next])
 		}
 		r.applyCommand(e.Slot, commands[x.next], own)
 	}
@@ -139,18 +139,19 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	r.charge(before)
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.noteReply(reply)
+	r.receipts.noteReply(reply)
 	if own == nil {
 		r.arena = r.arena[:start]
 		return
 	}
-	r.out.Replies = append(r.out.Replies, Reply{Token: own.tokens[0], Outcome: Done, Data: reply, Slot: s})
-	own.tokens = own.tokens[1:]
+	r.answerCommand(s, own, r.exec.next, reply)
 }
 
 // endEntry completes an entry after its last command.
 func (r *Replica) endEntry(e paxos.Entry) {
 	x := &r.exec
 	r.digests.noteSlot(e, r.machine)
+	r.receipts.noteSlot(e.Slot, x.batch.Origin)
 	if p := r.proposals.waiting[e.Slot]; p != nil {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
 		r.endProposal(e.Slot, Done)

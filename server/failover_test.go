@@ -108,3 +108,16 @@ func TestAFailoverIsAPause(t *testing.T) {
 	}
 	l.awaitMore()
 }
+
+// The forwarding member repeats a write with an unknown outcome. No later write of the
+// connection may overtake it.
+func TestUnknownOutcomeEndsAForwardedConnection(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 2, func(o *server.Options) { o.Replica.RequestTimeout = 50 * time.Millisecond })
+	c := g.dial(g.leader())
+	require.Equal(t, "OK", c.do("DISKV.FORWARDED"))
+	g.stop(g.follower())
+	reply := c.do("SET k 1")
+	require.Regexp(t, "UNKNOWNRESULT|TRYAGAIN", reply) // on a slow disk the write may get no slot in time
+	c.requireClosed()
+}

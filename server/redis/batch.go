@@ -46,7 +46,7 @@ func (b *batch) add(req *request, kind batchKind) bool {
 	if kind == writes || kind == forwards {
 		held = min(req.Values*c.server.opts.MaxValueBytes, maxHeld)
 	}
-	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes >= maxBatchBytes || b.held+held > maxHeld) {
+	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
 		return false
 	}
 	if req.encoded == nil && kind != forwards {
@@ -99,10 +99,12 @@ func (b *batch) submit(r *replica.Replica) {
 				b.client.server.tracking.note(b.tracker, key)
 			}
 		}
-		switch b.kind {
-		case writes:
+		switch {
+		case b.kind == writes && i == 0:
 			r.Propose(req, req.encoded)
-		case staleReads:
+		case b.kind == writes:
+			r.ProposeNext(req, req.encoded)
+		case b.kind == staleReads:
 			r.ReadStale(req, req.encoded, &b.allow)
 		default:
 			r.ReadWithin(req, req.encoded, &b.allow)

@@ -168,9 +168,11 @@ func (c *client) outcomes() int {
 		case req.outcome == replica.Overloaded:
 			req.stats.Reject()
 			c.fail(route.Overloaded)
+			c.endForwarded()
 		case !req.undone():
 			req.reply = replyUnknown
 			c.complete(req, now)
+			c.endForwarded()
 		case c.forwards():
 			i += c.forwardUndone(reqs[i:]) - 1
 			continue

@@ -19,8 +19,8 @@ func (c *client) forwards() bool {
 	return c.server.opts.Forward && !c.server.opts.Shardmaster() && !c.forwarded
 }
 
-// endForwarded closes a forwarded connection after a command that was not executed. The
-// other member repeats this command and all later ones in order, so none of them may be
+// endForwarded closes a forwarded connection after a command that may not be executed.
+// The other member repeats this command and all later ones in order, so none of them may be
 // executed now.
 func (c *client) endForwarded() { c.quit = c.quit || c.forwarded }
 

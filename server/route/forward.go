@@ -170,9 +170,29 @@ func unknownResult(why string) resp.Value {
 
 func errorValue(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
 
+// attemptContext returns the context of an attempt. It lasts beyond the deadline while
+// addr leads this group. A leader has a timeout of its own, and takes longer only while it
+// works through a backlog.
+func (d *delivery) attemptContext(addr string) (ctx context.Context, end func()) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	timer := time.AfterFunc(time.Until(d.until), func() {
+		for v := d.router.View(); v.Known && v.LeaderAddr == addr && ctx.Err() == nil; v = d.router.View() {
+			select {
+			case <-v.changed:
+			case <-ctx.Done():
+			}
+		}
+		cancel(context.DeadlineExceeded)
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
+}
+
 // attempt sends commands to a member and returns the final answers of the first ones.
 func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
-	ctx, cancel := context.WithDeadline(context.Background(), d.until)
+	ctx, cancel := d.attemptContext(addr)
 	defer cancel()
 	cmds, err := d.number(ctx, addr, cmds)
 	if err != nil {
@@ -231,8 +251,7 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value) (answer resp.Value
 	case verdict.Refused:
 		return v, !cmd.unsure
 	case verdict.Again:
-		// The member may have executed later commands of the client, so an overloaded
-		// one is not repeated.
+		// A repetition would only add to an overload.
 		return v, !cmd.unsure && string(v.Str) == Overloaded
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
