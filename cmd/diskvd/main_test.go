@@ -71,6 +71,7 @@ func TestWrongUsageIsToldInOneLine(t *testing.T) {
 		{"--log xml", `--log "xml": must be text or json`},
 		{"--snapshot-min-bytes 0", "--snapshot-min-bytes 0: must be above 0"},
 		{"--min-free-bytes -1", "--min-free-bytes -1: must be above 0"},
+		{"--election-timeout 10ms", "--election-timeout 10ms: must be between 150ms, which is three heartbeats, and 1m"},
 		{"--max-clients 0", "--max-clients 0: must be above 0"},
 		{"--max-value-bytes 10", "--max-value-bytes 10: must be between 1024 and 134217728"},
 		{"--pprof", "--pprof: profiles are served at the address of --http: give it as well"},
