@@ -40,8 +40,15 @@ func (r *Replica) memoryLimit() int64 {
 			limits = append(limits, int64(heard.MemoryLimit/stateShare))
 		}
 	}
-	return limitOf(limits, r.id.Size/2+1, r.machine.Memory())
+	limit := limitOf(limits, r.id.Size/2+1, r.machine.Memory())
+	if r.memoryCap != 0 && (limit == 0 || r.memoryCap < limit) {
+		return r.memoryCap
+	}
+	return limit
 }
+
+// CapMemory lowers the limit on the state while this member leads. 0 removes the cap.
+func (r *Replica) CapMemory(bytes int64) { r.memoryCap = bytes }
 
 // Outgrown reports whether the group has continued with a state that is too
 // large for this member. The group never does that to a member that the

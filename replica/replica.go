@@ -120,6 +120,7 @@ type Replica struct {
 	clock      clock
 	logTime    int64 // of the last batch applied
 	batchLimit int64 // memory limit of the last batch applied
+	memoryCap  int64 // see CapMemory
 	leading    bool  // as of the last input
 	leader     paxos.ReplicaID
 	hasLeader  bool

@@ -22,7 +22,7 @@ type Status struct {
 	WallTime  int64 // ns since the Unix epoch, at the same moment
 	LogBytes  int64 // appended since the newest snapshot
 	Snapshot  SnapshotInfo
-	Saving    bool // a new snapshot is being written
+	Saving    bool // a new snapshot is requested or being written
 	// SavingFailed means that the last snapshot could not be written. The
 	// replica tries again.
 	SavingFailed bool
@@ -71,7 +71,7 @@ func (r *Replica) Status() Status {
 	s := Status{
 		Identity: r.id, Role: "forming", LogTime: r.logTime, WallTime: r.logTime + r.clock.offset, LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
-		Saving: r.snapshots.taking != nil, SavingFailed: r.snapshots.failed,
+		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
 	if r.hasLostDisk() {

@@ -49,7 +49,12 @@ func TestClientListShowsWhatConnectionsAre(t *testing.T) {
 	require.Equal(t, "get", clientField(t, lines[0], "cmd"))
 	require.Equal(t, "ada", clientField(t, lines[0], "name"), "others see it")
 	require.Equal(t, "N", clientField(t, lines[1], "flags"))
-	require.Equal(t, lines[1], strings.TrimSpace(b.text("CLIENT LIST ID "+b.do("CLIENT ID")+" 999")))
+	id := b.do("CLIENT ID")
+	own := b.text("CLIENT LIST ID " + id + " 999")
+	require.Equal(t, 1, strings.Count(own, "\n"))
+	for _, name := range []string{"id", "addr", "fd", "flags", "cmd"} {
+		require.Equal(t, clientField(t, lines[1], name), clientField(t, own, name), name)
+	}
 	require.Empty(t, b.text("CLIENT LIST TYPE pubsub"))
 	require.Len(t, strings.Split(strings.TrimSpace(b.text("CLIENT LIST TYPE normal")), "\n"), 2)
 

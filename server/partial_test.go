@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -55,4 +56,18 @@ func TestLargeCommandsTakeTurns(t *testing.T) {
 		})
 	}
 	sending.Wait()
+}
+
+// redis-py and others send a whole pipeline before they read its first reply.
+func TestPipelineLargerThanTheSocketBuffers(t *testing.T) {
+	t.Parallel()
+	c := rawConn(t, startGroup(t, 1).nodes[0].Addr())
+	var commands, want []byte
+	for i := range 5000 {
+		commands = fmt.Appendf(commands, "ECHO %01000d\r\n", i)
+		want = fmt.Appendf(want, "$1000\r\n%01000d\r\n", i)
+	}
+	_, err := c.Write(commands)
+	require.NoError(t, err)
+	requireReplies(t, c, string(want))
 }

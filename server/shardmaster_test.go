@@ -131,7 +131,8 @@ func TestShardmastersDescribeTheClusterToClients(t *testing.T) {
 	}
 	_, metrics := g.get(0, "/metrics")
 	require.Contains(t, metrics, "diskv_config 3\n")
-	require.Contains(t, metrics, `diskv_commands_total{command="diskv.shards"} 3`)
+	require.Contains(t, metrics, `diskv_commands_total{command="diskv.shards|join"} 2`)
+	require.Contains(t, metrics, `diskv_commands_total{command="diskv.shards|move"} 1`)
 }
 
 // The test stops the leader, then all members, and finally removes one disk.

@@ -16,7 +16,8 @@ type Metrics struct {
 	SlowClients atomic.Int64 // connections closed to free that memory
 
 	table    *kv.Table
-	commands map[*kv.Spec]*CommandStats // one entry for every command
+	commands map[*kv.Spec]*CommandStats // one entry for every command and subcommand
+	ordered  []*CommandStats
 
 	syncTime    histogram // duration of one write and sync of the log
 	syncRecords histogram // records made durable by one sync
@@ -31,6 +32,7 @@ type Metrics struct {
 
 // CommandStats are the counts of one command.
 type CommandStats struct {
+	name     string // such as "get" or "client|id"
 	spec     *kv.Spec
 	latency  histogram     // executed commands, until the reply is ready
 	failed   atomic.Uint64 // executed commands with an error reply
@@ -43,8 +45,15 @@ type CommandStats struct {
 // slowSync counts as slow, unless that is 0.
 func NewMetrics(table *kv.Table, slowSync time.Duration) *Metrics {
 	m := &Metrics{slowSync: slowSync, table: table, commands: make(map[*kv.Spec]*CommandStats)}
+	add := func(name string, s *kv.Spec) {
+		m.commands[s] = &CommandStats{name: name, spec: s}
+		m.ordered = append(m.ordered, m.commands[s])
+	}
 	for _, s := range table.All() {
-		m.commands[s] = &CommandStats{spec: s}
+		add(s.Name, s)
+		for _, sub := range s.Subcommands {
+			add(s.Name+"|"+sub.Name, sub)
+		}
 	}
 	return m
 }
@@ -82,7 +91,7 @@ func (s *CommandStats) Reject() {
 
 // CommandReading holds the counts of one command at one time.
 type CommandReading struct {
-	Spec             *kv.Spec
+	Name             string
 	Latency          Distribution // of calls
 	Failed, Rejected uint64
 }
@@ -94,7 +103,7 @@ func (r *CommandReading) Calls() uint64 { return r.Latency.count }
 func (r *CommandReading) Time() time.Duration { return time.Duration(r.Latency.sum) }
 
 func (s *CommandStats) read() CommandReading {
-	return CommandReading{Spec: s.spec, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load()}
+	return CommandReading{Name: s.name, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load()}
 }
 
 // Reset makes Used count from zero. The counters of Prometheus continue.
@@ -108,8 +117,7 @@ func (m *Metrics) Reset() {
 // Used calls yield with the counts of every command that was tried since the last
 // reset, ordered by name.
 func (m *Metrics) Used(yield func(r CommandReading) bool) {
-	for _, spec := range m.table.All() {
-		s := m.commands[spec]
+	for _, s := range m.ordered {
 		r := s.read()
 		if zero := s.zero.Load(); zero != nil {
 			r.Latency = r.Latency.since(&zero.Latency)

@@ -20,7 +20,7 @@ import (
 // countsOf returns the counts of a command.
 func countsOf(m *Metrics, name string) (found CommandReading) {
 	for r := range m.Used {
-		if r.Spec.Name == name {
+		if r.Name == name {
 			found = r
 		}
 	}

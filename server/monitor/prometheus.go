@@ -92,7 +92,10 @@ func (e exporter) counts(m *Metrics) {
 	e.histogram("batch_commands", "Commands in a batch that the leader has had chosen.", m.batchCommands.read(), numbers)
 	e.histogram("batch_bytes", "Size of the commands in a batch that the leader has had chosen.", m.batchBytes.read(), sizes)
 	for _, s := range m.commands {
-		e, r := e.with("command", s.spec.Name), s.read()
+		e, r := e.with("command", s.name), s.read()
+		if s.name != s.spec.Name && r.Calls()+r.Rejected == 0 {
+			continue // most subcommands are never used
+		}
 		e.counter("commands_total", "Commands answered, by name.", r.Calls()+r.Rejected)
 		e.counter("command_failures_total", "Commands that were executed, or may have been, and answered with an error.", r.Failed)
 		e.counter("command_rejections_total", "Commands that were answered with an error and not executed: not used rightly, sent elsewhere, no leader.", r.Rejected)

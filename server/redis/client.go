@@ -52,6 +52,7 @@ type client struct {
 	shown       atomic.Pointer[clientState]
 	last        atomic.Pointer[string] // name of the last command
 	heard       atomic.Int64           // latest read, in ns since since
+	lastRead    atomic.Int64           // its bytes
 	unsent      atomic.Int64           // bytes of replies; see owes
 	writing     atomic.Int64           // uptime in ns at the start of a write that waits for the client; 0: none
 }
@@ -88,7 +89,7 @@ func (c *client) serve() {
 	defer c.release()
 	defer c.endPushes()
 	defer c.owes(0)
-	defer c.input.release()
+	defer c.input.close()
 	for !c.quit {
 		if !c.peek() {
 			if c.finishBatch(); !c.flush() || c.quit {
@@ -120,12 +121,14 @@ func (c *client) serve() {
 // endPushes ends all messages to a client that leaves.
 func (c *client) endPushes() {
 	c.closePushes()
+	c.setMonitor(false)
 	c.untrack()
 }
 
 // lendable reports whether a poller can serve the client in its present state.
 func (c *client) lendable() bool {
-	return !c.reader.Partial() && c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && c.mute == muteNothing && !c.loan.recalled.Load()
+	return !c.reader.Partial() && len(c.input.ahead) == 0 && len(c.server.monitoring()) == 0 &&
+		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && c.mute == muteNothing && !c.loan.recalled.Load()
 }
 
 // peek reports whether next holds a command. It takes one from the arrived bytes if
@@ -158,6 +161,7 @@ func (c *client) handle(cmd *command) {
 		c.finishBatch()
 		c.fail("ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http")
 		c.quit = true
+	case !c.awaitUnpause(cmd):
 	case c.mute == muteNothing:
 		c.command(cmd)
 	default:
@@ -174,8 +178,10 @@ func (c *client) command(cmd *command) {
 		c.ordinary = 0
 		c.finishBatch() // replies keep the order of the commands
 		c.answer(cmd)
+		c.trace(cmd)
 		c.show()
 	default:
+		c.trace(cmd)
 		c.execute(cmd)
 	}
 	if m := &c.state.tracking; m.caching && !c.tx.open && cmd.Named != clientSpec {

@@ -45,6 +45,10 @@ var clientSubcommands = []subcommand{
 		"NO-EVICT (ON|OFF)", "    Protect current client connection from eviction."}},
 	{name: "no-touch", arity: 3, since: "7.2.0", summary: "Keeps reads from counting as uses of a key.", run: clientNoTouch, usage: []string{
 		"NO-TOUCH (ON|OFF)", "    Will not touch LRU/LFU stats when this mode is on."}},
+	{name: "pause", flags: kv.Admin, arity: -3, since: "3.0.0", summary: "Holds back the commands of this member's clients.", run: clientPause, usage: []string{
+		"PAUSE <timeout> [WRITE|ALL]", "    Hold back writes, or all commands, for <timeout> milliseconds."}},
+	{name: "unpause", flags: kv.Admin, arity: 2, since: "6.2.0", summary: "Ends a pause.", run: clientUnpause, usage: []string{
+		"UNPAUSE", "    End the pause, and execute the waiting commands."}},
 	{name: "reply", arity: 3, since: "3.2.0", summary: "Turns replies on and off.", run: clientReply, usage: []string{
 		"REPLY (ON|OFF|SKIP)", "    Control the replies sent to the current connection."}},
 	{name: "setinfo", arity: 4, since: "7.2.0", summary: "Tells what library the client is.", run: clientSetInfo, usage: []string{

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"time"
+
+	"diskv/internal/resp"
 )
 
 // clientState holds the settings of a connection that commands have changed. CLIENT
@@ -14,6 +16,7 @@ type clientState struct {
 	libName, libVersion string
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
+	monitor             bool
 	noEvict, noTouch    bool
 	tracking            trackingMode
 	queued              int // commands since MULTI, which counts too; 0: no transaction
@@ -37,15 +40,15 @@ func (c *client) show() {
 	}
 }
 
-// describe returns the client's line of CLIENT LIST, without the line break. The line
-// lacks fields that diskv does not know, such as buffer sizes.
+// describe returns the client's line of CLIENT LIST, without the line break. Libraries
+// expect every field of Redis, so the sizes of buffers that diskv lacks are 0.
 func (c *client) describe(now time.Time) string {
 	s := c.shown.Load()
 	flags, proto := "", 2
 	for _, f := range []struct {
 		on   bool
 		flag string
-	}{{c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"}} {
+	}{{s.monitor, "O"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"}} {
 		if f.on {
 			flags += f.flag
 		}
@@ -62,9 +65,16 @@ func (c *client) describe(now time.Time) string {
 	}
 	idle := now.Sub(c.since) - time.Duration(c.heard.Load())
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=0 sub=0 psub=0 ssub=0 multi=%d"+
-		" cmd=%s user=default redir=%d resp=%d lib-name=%s lib-ver=%s",
+		" %s events=r cmd=%s user=default redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.queued-1,
-		cmd, s.tracking.redirect(), proto, s.libName, s.libVersion)
+		c.buffers(), cmd, s.tracking.redirect(), proto, s.libName, s.libVersion)
+}
+
+// buffers returns the fields of CLIENT LIST about memory.
+func (c *client) buffers() string {
+	in, out := min(c.lastRead.Load(), resp.DefaultBuffer), c.unsent.Load()+c.pushes.bytes.Load()
+	return fmt.Sprintf("qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d",
+		in, resp.DefaultBuffer-in, out, resp.DefaultBuffer+out)
 }
 
 // hangUp closes the connection. Any goroutine may call it.

@@ -31,7 +31,7 @@ type namedHandler struct {
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
 var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, upgradeHandlers,
-	infoHandlers, roleHandlers, clusterHandlers, formingHandlers)
+	infoHandlers, roleHandlers, clusterHandlers, formingHandlers, monitorHandlers, debugHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
@@ -74,8 +74,8 @@ func (c *client) answer(cmd *command) {
 	cmd.handler.run(c, cmd.Args)
 	took := c.server.node.Uptime() - begun
 	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
-	if cmd.Spec.Flags&kv.NoAuth == 0 { // the others may contain passwords
-		c.noteSlow(took, func() [][]byte { return cmd.Args })
+	if cmd.Spec != execSpec { // its commands have their own entries
+		c.noteSlow(took, cmd.shown)
 	}
 }
 

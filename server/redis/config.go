@@ -1,10 +1,12 @@
 package redis
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -43,6 +45,7 @@ var settings = []setting{
 	{name: "bootstrap", get: func(srv *Server) string { return yesNo(srv.opts.Bootstrap) }},
 	{name: "cluster-enabled", get: func(srv *Server) string { return yesNo(srv.clustered()) }},
 	{name: "command-timeout", get: func(srv *Server) string { return srv.opts.CommandTimeout.String() }},
+	{name: "daemonize", get: fixed("no")},
 	{name: "databases", get: fixed("1")},
 	{name: "dir", get: func(srv *Server) string { return srv.opts.Dir }},
 	{name: "election-timeout", get: func(srv *Server) string { return srv.opts.Replica.ElectionTimeout.String() }},
@@ -50,12 +53,18 @@ var settings = []setting{
 	{name: "group", get: func(srv *Server) string { return strconv.FormatUint(srv.opts.Group, 10) }},
 	{name: "http", get: func(srv *Server) string { return srv.opts.HTTP }},
 	{name: "index", get: func(srv *Server) string { return strconv.Itoa(srv.opts.Index) }},
+	{name: "latency-monitor-threshold",
+		get: func(srv *Server) string { return strconv.FormatInt(srv.latency.threshold.Load(), 10) },
+		set: number(0, math.MaxInt64, func(srv *Server, v int64) { srv.latency.threshold.Store(v) })},
 	{name: "listen", get: func(srv *Server) string { return srv.opts.Listen }},
 	{name: "max-clients", get: getMaxClients, set: setMaxClients},
 	{name: "max-memory", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MaxMemoryBytes, 10) }},
 	{name: "max-value-bytes", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
-	{name: "maxmemory", get: getStateLimit},
+	{name: "maxmemory", get: getStateLimit, set: setStateLimit},
+	{name: "maxmemory-clients", get: func(srv *Server) string {
+		return strconv.FormatInt(srv.partial.limit+srv.unsent.limit+srv.pushed.limit, 10)
+	}},
 	{name: "maxmemory-policy", get: fixed("noeviction")},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
 	{name: "peers", get: func(srv *Server) string {
@@ -68,7 +77,8 @@ var settings = []setting{
 	{name: "pprof", get: func(srv *Server) string { return yesNo(srv.opts.Pprof) }},
 	{name: "proto-max-bulk-len", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "reply-timeout", get: func(srv *Server) string { return srv.opts.ReplyTimeout.String() }},
-	{name: "save", get: fixed("")},
+	{name: "replicaof", get: fixed("")},
+	{name: "slaveof", get: fixed("")},
 	{name: "shardmasters", get: func(srv *Server) string { return strings.Join(srv.opts.Shardmasters, ",") }},
 	{name: "shutdown-timeout", get: func(srv *Server) string { return srv.opts.ShutdownTimeout.String() }},
 	{name: "upgrade-delay", get: func(srv *Server) string { return srv.opts.Replica.UpgradeDelay.String() }},
@@ -84,6 +94,24 @@ var settings = []setting{
 	{name: "tracking-table-max-keys",
 		get: func(srv *Server) string { return strconv.FormatInt(srv.tracking.limit.Load(), 10) },
 		set: number(0, math.MaxInt64, func(srv *Server, v int64) { srv.tracking.limit.Store(v) })},
+
+	inert("activedefrag", "no"), inert("busy-reply-threshold", "5000"), inert("hz", "10"), inert("lazyfree-lazy-expire", "no"),
+	inert("lazyfree-lazy-user-del", "no"), inert("lua-time-limit", "5000"), inert("maxmemory-samples", "5"),
+	inert("repl-backlog-size", "1048576"), inert("save", ""), inert("stop-writes-on-bgsave-error", "no"),
+}
+
+// inert returns a setting that tunes a mechanism of Redis which diskv lacks. A program
+// may set it and read it back. No promise to a client depends on it.
+func inert(name, initial string) setting {
+	return setting{name: name, get: func(srv *Server) string {
+		value, _ := srv.inert.LoadOrStore(name, initial)
+		return value.(string)
+	}, set: func(srv *Server, value []byte) (func(), string) {
+		if len(value) > maxName {
+			return nil, "argument is too long"
+		}
+		return func() { srv.inert.Store(name, string(value)) }, ""
+	}}
 }
 
 func fixed(value string) func(*Server) string { return func(*Server) string { return value } }
@@ -116,6 +144,20 @@ func getStateLimit(srv *Server) string {
 	var limit int64
 	_ = srv.node.Do(func(r *replica.Replica) { _, limit = r.Memory() })
 	return strconv.FormatInt(limit, 10)
+}
+
+// memoryUnits are the suffixes of sizes in the settings of Redis.
+var memoryUnits = map[string]int64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
+
+// setStateLimit lowers the limit that follows from --max-memory. 0 restores it.
+func setStateLimit(srv *Server, value []byte) (func(), string) {
+	digits := bytes.TrimRightFunc(value, unicode.IsLetter)
+	n, ok := resp.ParseInt(digits)
+	unit := memoryUnits[strings.ToLower(string(value[len(digits):]))]
+	if !ok || n < 0 || unit == 0 || n > math.MaxInt64/unit {
+		return nil, "argument must be a memory value"
+	}
+	return func() { _ = srv.node.Do(func(r *replica.Replica) { r.CapMemory(n * unit) }) }, ""
 }
 
 func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.maxClients.Load(), 10) }
@@ -174,6 +216,8 @@ func configSet(c *client, args [][]byte) {
 		case s == nil:
 			c.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'")
 			return
+		case s.set == nil && s.get(c.server) == string(args[i+1]):
+			continue
 		case s.set == nil:
 			refuse(name, "can't set immutable config")
 			return

@@ -100,6 +100,7 @@ func auth(c *client, args [][]byte) {
 }
 
 func reset(c *client, _ [][]byte) {
+	c.setMonitor(false)
 	c.untrack()
 	c.discardPushes()
 	c.state = clientState{libName: c.state.libName, libVersion: c.state.libVersion, noEvict: c.state.noEvict, noTouch: c.state.noTouch}

@@ -16,7 +16,7 @@ import (
 // every other case. Pollers call it, so it must not block.
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
-	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" &&
+	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
 		view.Locate(&req.Prepared).Here && c.server.tooFull(req) == "" && c.batch.add(req, req.kindHere())
 }
 

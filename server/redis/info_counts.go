@@ -104,7 +104,7 @@ func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
 		if r.Calls() > 0 {
 			each = float64(r.Time().Nanoseconds()) / 1e3 / float64(r.Calls())
 		}
-		field(w, "cmdstat_"+r.Spec.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+		field(w, "cmdstat_"+r.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			r.Calls(), us, each, r.Rejected, r.Failed))
 	}
 }
@@ -118,7 +118,7 @@ func infoErrorStats(w *strings.Builder, srv *Server, _ node.Status) {
 func infoLatencyStats(w *strings.Builder, srv *Server, _ node.Status) {
 	for r := range srv.metrics.Used {
 		if r.Calls() > 0 {
-			field(w, "latency_percentiles_usec_"+r.Spec.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
+			field(w, "latency_percentiles_usec_"+r.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
 				r.Latency.Quantile(0.5), r.Latency.Quantile(0.99), r.Latency.Quantile(0.999)))
 		}
 	}

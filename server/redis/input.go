@@ -1,7 +1,10 @@
 package redis
 
 import (
+	"bytes"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"sync/atomic"
 	"time"
@@ -42,10 +45,11 @@ func partialLimit(o *config.Options) int64 {
 // between two commands, but not in the middle of one.
 type input struct {
 	client    *client
-	timed     bool      // a deadline is set
-	held      int64     // this client's part of partialCommands.total
-	since     time.Time // start of the current command's part in held; zero: none
-	overdrawn bool      // this client has the overdraft
+	timed     bool        // a deadline is set
+	held      int64       // this client's part of partialCommands.total
+	since     time.Time   // start of the current command's part in held; zero: none
+	overdrawn bool        // this client has the overdraft
+	ahead     net.Buffers // see readAhead; it counts in partialCommands.total
 }
 
 // Read reads from the connection. It sets the deadline before it checks stopping, and
@@ -73,11 +77,52 @@ func (in *input) Read(b []byte) (int, error) {
 		if c.server.stopping.Load() {
 			return 0, node.ErrStopped
 		}
+		if len(in.ahead) > 0 {
+			n, _ := in.ahead.Read(b)
+			c.server.partial.total.Add(-int64(n))
+			return n, nil
+		}
 		if n, err := c.conn.Read(b); deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.noteRead(n)
 			return n, err
 		}
 	}
+}
+
+// readAhead reads commands into memory while a write waits for the client, until stop is
+// called. Many libraries send a whole pipeline before they read a reply. Both sides would
+// otherwise wait for each other.
+func (in *input) readAhead() (stop func()) {
+	c, all, done := in.client, &in.client.server.partial, make(chan struct{})
+	_ = c.conn.SetReadDeadline(time.Time{})
+	in.timed = true
+	timer := time.AfterFunc(20*time.Millisecond, func() {
+		defer close(done)
+		for buf := make([]byte, 16<<10); all.total.Load() < all.limit/2; {
+			n, err := io.ReadFull(c.conn, buf)
+			if n > 0 {
+				in.ahead = append(in.ahead, bytes.Clone(buf[:n]))
+				all.total.Add(int64(n))
+				c.noteRead(n)
+			}
+			if err != nil {
+				return
+			}
+		}
+	})
+	return func() {
+		if !timer.Stop() {
+			_ = c.conn.SetReadDeadline(time.Now())
+			<-done
+		}
+	}
+}
+
+// close frees the memory of a client that is gone.
+func (in *input) close() {
+	n, _ := in.ahead.WriteTo(io.Discard)
+	in.client.server.partial.total.Add(-n)
+	in.release()
 }
 
 // admit counts the client's memory, and waits until the client may read more.
@@ -136,6 +181,7 @@ func (in *input) release() {
 
 func (c *client) noteRead(n int) {
 	c.heard.Store(int64(time.Since(c.since)))
+	c.lastRead.Store(int64(n))
 	c.server.traffic.reads.Add(1)
 	c.server.traffic.bytesIn.Add(int64(n))
 }

@@ -2,39 +2,126 @@ package redis
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"diskv/internal/resp"
 	"diskv/kv"
 )
 
-// latencyHandlers implement LATENCY. diskv has histograms of commands, but samples no
-// events as Redis does. Only disk syncs stall diskv, and the metrics cover them.
+// latencyHandlers implement LATENCY.
 var latencyHandlers = container(&kv.Spec{Name: "latency", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
-	Complexity: "O(N) where N is the number of commands", Summary: "Describes how long commands take."}, nil,
-	subcommand{name: "doctor", arity: 2, since: "2.8.13", summary: "Says where to look.", usage: []string{
-		"DOCTOR", "    Return a human readable latency analysis report."},
-		run: func(c *client, _ [][]byte) {
-			c.reply(resp.AppendVerbatim(nil, "txt", "No events are sampled. See LATENCY HISTOGRAM for the commands and diskv_log_sync_seconds in /metrics for the disk.\n"))
-		}},
-	subcommand{name: "graph", arity: 3, since: "2.8.13", summary: "There are no events.", usage: []string{
-		"GRAPH <event>", "    Return an ASCII latency graph for the <event> class."},
-		run: func(c *client, args [][]byte) {
-			c.fail(fmt.Sprintf("ERR No samples available for event '%.128s'", args[2]))
-		}},
-	subcommand{name: "history", arity: 3, since: "2.8.13", summary: "There are no events.", run: noEvents, usage: []string{
-		"HISTORY <event>", "    Return time-latency samples for the <event> class."}},
-	subcommand{name: "latest", arity: 2, since: "2.8.13", summary: "There are no events.", run: noEvents, usage: []string{
-		"LATEST", "    Return the latest latency samples for all events."}},
-	subcommand{name: "reset", arity: -2, since: "2.8.13", summary: "There are no events.", usage: []string{
-		"RESET [<event> ...]", "    Reset latency data of one or more <event> classes.", "    (default: reset all data for all event classes)"},
-		run: func(c *client, _ [][]byte) { c.out = resp.AppendInt(c.out, 0) }},
-	subcommand{name: "histogram", arity: -2, since: "7.0.0", summary: "Returns how long commands took.", run: latencyHistogram, usage: []string{
-		"HISTOGRAM [COMMAND ...]", "    Return a cumulative distribution of latencies in the format of a histogram for the specified command names.",
-		"    If no commands are specified then all histograms are replied."}},
+	Complexity: "O(N) where N is the number of commands", Summary: "Describes the latency of commands."}, nil,
+	subcommand{name: "doctor", arity: 2, since: "2.8.13", summary: "Describes the latency spikes in words.", run: latencyDoctor, usage: []string{
+		"DOCTOR", "    Describe the latency spikes in words."}},
+	subcommand{name: "graph", arity: 3, since: "2.8.13", summary: "Draws the spikes of an event.", run: latencyGraph, usage: []string{
+		"GRAPH <event>", "    Draw the spikes of <event>."}},
+	subcommand{name: "history", arity: 3, since: "2.8.13", summary: "Returns the spikes of an event.", run: latencyHistory, usage: []string{
+		"HISTORY <event>", "    Return the time and the milliseconds of each spike of <event>."}},
+	subcommand{name: "latest", arity: 2, since: "2.8.13", summary: "Returns the newest spike of each event.", run: latencyLatest, usage: []string{
+		"LATEST", "    Return the newest and the highest spike of each event."}},
+	subcommand{name: "reset", arity: -2, since: "2.8.13", summary: "Forgets spikes.", run: latencyReset, usage: []string{
+		"RESET [<event> ...]", "    Forget the spikes of these events, or of all."}},
+	subcommand{name: "histogram", arity: -2, since: "7.0.0", summary: "Returns the distribution of latencies.", run: latencyHistogram, usage: []string{
+		"HISTOGRAM [<command> ...]", "    Return a cumulative histogram for each of these commands, or for all."}},
 )
 
-func noEvents(c *client, _ [][]byte) { c.out = resp.AppendArray(c.out, 0) }
+// latencyEvents keeps the slowest command of each second, if it reaches a threshold.
+type latencyEvents struct {
+	threshold atomic.Int64 // ms; 0: disabled
+
+	mu      sync.Mutex
+	spikes  []spike // oldest first
+	highest int64   // ms
+}
+
+type spike struct{ at, ms int64 } // at is in s since the Unix epoch
+
+const (
+	// commandEvent is the only event. The time of a command includes every other stall.
+	commandEvent = "command"
+	maxSpikes    = 160
+)
+
+// note records the latency of a command.
+func (l *latencyEvents) note(took time.Duration) {
+	ms := took.Milliseconds()
+	if least := l.threshold.Load(); least == 0 || ms < least {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.highest = max(l.highest, ms)
+	if n, now := len(l.spikes), time.Now().Unix(); n > 0 && l.spikes[n-1].at == now {
+		l.spikes[n-1].ms = max(l.spikes[n-1].ms, ms)
+	} else {
+		l.spikes = append(l.spikes[n/maxSpikes:], spike{now, ms})
+	}
+}
+
+// of returns the spikes of an event, and its highest latency in ms.
+func (l *latencyEvents) of(event string) (spikes []spike, highest int64) {
+	if event != commandEvent {
+		return nil, 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.spikes), l.highest
+}
+
+func latencyDoctor(c *client, _ [][]byte) {
+	text := "No spikes were recorded. CONFIG SET latency-monitor-threshold sets their minimum in ms."
+	if spikes, highest := c.server.latency.of(commandEvent); len(spikes) > 0 {
+		text = fmt.Sprintf("Commands were slow in %d seconds, and took up to %d ms. SLOWLOG GET names them.", len(spikes), highest)
+	}
+	c.reply(resp.AppendVerbatim(nil, "txt", text+" See LATENCY HISTOGRAM for all commands, and diskv_log_sync_seconds in /metrics for the disk.\n"))
+}
+
+func latencyGraph(c *client, args [][]byte) {
+	spikes, highest := c.server.latency.of(string(args[2]))
+	if len(spikes) == 0 {
+		c.fail(fmt.Sprintf("ERR No samples available for event '%.128s'", args[2]))
+		return
+	}
+	var w strings.Builder
+	for _, s := range spikes {
+		fmt.Fprintf(&w, "%s %6d ms %s\n", time.Unix(s.at, 0).Format(time.TimeOnly), s.ms, strings.Repeat("#", int(60*s.ms/highest)))
+	}
+	c.reply(resp.AppendVerbatim(nil, "txt", w.String()))
+}
+
+func latencyHistory(c *client, args [][]byte) {
+	spikes, _ := c.server.latency.of(string(args[2]))
+	c.out = resp.AppendArray(c.out, len(spikes))
+	for _, s := range spikes {
+		c.out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.out, 2), s.at), s.ms)
+	}
+}
+
+func latencyLatest(c *client, _ [][]byte) {
+	spikes, highest := c.server.latency.of(commandEvent)
+	if c.out = resp.AppendArray(c.out, min(len(spikes), 1)); len(spikes) == 0 {
+		return
+	}
+	last := spikes[len(spikes)-1]
+	c.out = resp.AppendBulkString(resp.AppendArray(c.out, 4), commandEvent)
+	for _, n := range []int64{last.at, last.ms, highest} {
+		c.out = resp.AppendInt(c.out, n)
+	}
+}
+
+func latencyReset(c *client, args [][]byte) {
+	l, events := &c.server.latency, 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(args) == 2 || slices.ContainsFunc(args[2:], func(event []byte) bool { return string(event) == commandEvent }) {
+		events, l.spikes, l.highest = min(len(l.spikes), 1), nil, 0
+	}
+	c.out = resp.AppendInt(c.out, int64(events))
+}
 
 // latencyHistogram implements LATENCY HISTOGRAM [command ...]. The time ends when the
 // reply is ready. Each bucket is named by its upper bound in us.
@@ -46,7 +133,7 @@ func latencyHistogram(c *client, args [][]byte) {
 	var out []byte
 	n := 0
 	for r := range c.server.metrics.Used {
-		if r.Calls() == 0 || len(wanted) > 0 && !wanted[r.Spec.Name] {
+		if word, _, _ := strings.Cut(r.Name, "|"); r.Calls() == 0 || len(wanted) > 0 && !wanted[r.Name] && !wanted[word] {
 			continue
 		}
 		n++
@@ -57,7 +144,7 @@ func latencyHistogram(c *client, args [][]byte) {
 			pairs = resp.AppendInt(pairs, int64(bound))
 			pairs = resp.AppendInt(pairs, int64(below))
 		}
-		out = resp.AppendBulkString(out, r.Spec.Name)
+		out = resp.AppendBulkString(out, r.Name)
 		out = resp.AppendMap(out, 2)
 		out = resp.AppendBulkString(out, "calls")
 		out = resp.AppendInt(out, int64(r.Calls()))

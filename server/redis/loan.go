@@ -144,7 +144,7 @@ func (l *loan) Read(b []byte) (int, error) {
 func (l *loan) send() bool {
 	c := l.client
 	if len(c.out) > 0 {
-		n, _ := l.call(l.writes, c.out) // the client's goroutine meets the error again
+		n, _ := l.call(l.writes, c.out) // the next write meets the error again
 		c.noteWrite(n)
 		c.out = c.out[:copy(c.out, c.out[n:])]
 	}

@@ -15,6 +15,7 @@ type message struct {
 	// optional keeps the message from a RESP2 client without subscriptions, which would
 	// take it for a reply.
 	optional bool
+	monitor  bool         // a line of MONITOR, which must not follow the reply to RESET
 	queues   atomic.Int32 // number of queues that hold the message
 }
 
@@ -141,6 +142,8 @@ func (c *client) appendPushes(out []byte) []byte {
 		}
 		left -= m.size()
 		switch {
+		case m.monitor && !c.shown.Load().monitor:
+			continue
 		case c.shown.Load().resp3:
 			out = append(out, m.head3...)
 		case m.optional && !c.subscribed():

@@ -61,7 +61,11 @@ func (srv *Server) resolve(cmd *command, args [][]byte) {
 			cmd.refusal = tooNew(req.Spec.Name, req.Level, srv.router.View().Level)
 		}
 	}
-	req.stats, req.begun = srv.metrics.Command(cmp.Or(req.Spec, cmd.Named)), srv.node.Uptime()
+	counted := cmp.Or(cmd.Spec, cmd.Named)
+	if req.Command.Session.IsValid() {
+		counted = req.Spec // the command inside DISKV.ONCE
+	}
+	req.stats, req.begun = srv.metrics.Command(counted), srv.node.Uptime()
 }
 
 // errorText returns the text of an error reply.

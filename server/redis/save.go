@@ -13,6 +13,8 @@ import (
 var saveHandlers = []handler{
 	{&kv.Spec{Name: "lastsave", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Returns the time of the newest snapshot."}, lastSave},
+	{&kv.Spec{Name: "save", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "server", Since: "1.0.0", Complexity: "O(N) where N is the number of keys.",
+		Summary: "Takes a snapshot and waits for it."}, save},
 	{&kv.Spec{Name: "bgsave", Arity: -1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Has a snapshot taken."}, bgSave},
 	{&kv.Spec{Name: "bgrewriteaof", Arity: 1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
@@ -26,6 +28,27 @@ func lastSave(c *client, _ [][]byte) {
 		return
 	}
 	c.out = resp.AppendInt(c.out, c.server.node.LastSaved(s).Unix())
+}
+
+// save implements SAVE. Only its own connection waits for the snapshot.
+func save(c *client, _ [][]byte) {
+	var first, now replica.Status
+	begun := false
+	c.waitWhile(0, func() bool {
+		err := c.server.node.Do(func(r *replica.Replica) {
+			if !begun { // an older snapshot may be under way
+				first = r.Status()
+				begun = first.Snapshot.Slot >= first.Applied || r.TakeSnapshot()
+			}
+			now = r.Status()
+		})
+		return err != nil || begun && (!now.Saving || now.Snapshot.Slot >= first.Applied)
+	})
+	if !begun || now.Snapshot.Slot < first.Applied {
+		c.fail("ERR the snapshot could not be written: see the log of this member")
+		return
+	}
+	c.ok()
 }
 
 // bgSave implements BGSAVE [SCHEDULE].

@@ -37,11 +37,15 @@ type Server struct {
 	pollers  []*poller
 	slowlog  *slowlog
 	tracking *tracking // used by the loop
+	latency  latencyEvents
 	traffic  traffic
 	unsent   unsentReplies
 	partial  partialCommands
 	pushed   pushMemory
 
+	pause      atomic.Pointer[pause]     // nil: none
+	monitors   atomic.Pointer[[]*client] // replaced under mu
+	inert      sync.Map                  // values of inert settings, by name
 	maxClients atomic.Int64
 	nextID     atomic.Uint64
 	blocked    atomic.Int64 // connections that are blocked in WAIT

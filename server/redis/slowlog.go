@@ -55,8 +55,9 @@ func newSlowlog() *slowlog {
 	return l
 }
 
-// noteSlow adds a slow command of the client to the slow log.
+// noteSlow adds a slow command of the client to the slow log and to the latency spikes.
 func (c *client) noteSlow(took time.Duration, words func() [][]byte) {
+	c.server.latency.note(took)
 	l := c.server.slowlog
 	if limit := l.threshold.Load(); limit < 0 || took.Microseconds() < limit {
 		return

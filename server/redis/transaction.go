@@ -244,6 +244,9 @@ func exec(c *client, _ [][]byte) {
 		return
 	}
 	c.forget()
+	for i := 0; i < len(tx.queue) && !tx.failed; i++ {
+		c.trace(&tx.queue[i])
+	}
 	switch {
 	case tx.failed:
 		c.fail(errAborted)

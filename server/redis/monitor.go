@@ -1,0 +1,106 @@
+package redis
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/kv"
+)
+
+var monitorHandlers = []handler{
+	{&kv.Spec{Name: "monitor", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale | kv.NoMulti, Group: "server", Since: "1.0.0",
+		Complexity: "O(1)", Summary: "Streams the commands that this member receives."}, func(c *client, _ [][]byte) {
+		c.setMonitor(true)
+		c.ok()
+	}},
+}
+
+// setMonitor starts or ends MONITOR for the client.
+func (c *client) setMonitor(on bool) {
+	if c.state.monitor == on {
+		return
+	}
+	c.state.monitor = on
+	srv := c.server
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	next := slices.DeleteFunc(slices.Clone(srv.monitoring()), func(other *client) bool { return other == c })
+	if on {
+		next = append(next, c)
+	}
+	srv.monitors.Store(&next)
+}
+
+// monitoring returns the clients of MONITOR.
+func (srv *Server) monitoring() []*client {
+	if all := srv.monitors.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// trace shows a command of the client to all monitors.
+func (c *client) trace(cmd *command) {
+	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 {
+		c.server.trace(c.addr, cmd.shown())
+	}
+}
+
+// maxTrace bounds a line of MONITOR in bytes.
+const maxTrace = 16 << 10
+
+// trace sends one line to all monitors. It never blocks.
+func (srv *Server) trace(origin string, args [][]byte) {
+	now := time.Now().UnixMicro()
+	line := fmt.Appendf(nil, "+%d.%06d [0 %s]", now/1e6, now%1e6, origin)
+	for _, arg := range args {
+		if len(line)+len(arg) > maxTrace {
+			line = append(line, ` "..."`...)
+			break
+		}
+		line = appendQuoted(append(line, ' '), arg)
+	}
+	m := &message{body: append(line, "\r\n"...), monitor: true}
+	for _, c := range srv.monitoring() {
+		c.push(m)
+	}
+}
+
+// appendQuoted appends an argument with the quoting of redis-cli.
+func appendQuoted(dst, arg []byte) []byte {
+	dst = append(dst, '"')
+	for _, b := range arg {
+		switch i := strings.IndexByte("\\\"\n\r\t\a\b", b); {
+		case i >= 0:
+			dst = append(dst, '\\', `\"nrtab`[i])
+		case b < ' ' || b > '~':
+			dst = hex.AppendEncode(append(dst, `\x`...), []byte{b})
+		default:
+			dst = append(dst, b)
+		}
+	}
+	return append(dst, '"')
+}
+
+// shown returns the arguments for MONITOR and the slow log: without the frame of
+// DISKV.ONCE, and without credentials.
+func (cmd *command) shown() [][]byte {
+	if cmd.handler == nil {
+		return cmd.req.Command.Args
+	}
+	if cmd.Spec.Flags&kv.NoAuth == 0 {
+		return cmd.Args
+	}
+	args, secret := slices.Clone(cmd.Args), false
+	for i, arg := range args {
+		if secret {
+			args[i] = []byte("(redacted)")
+		}
+		secret = secret || bytes.EqualFold(arg, []byte("AUTH"))
+	}
+	return args
+}
