@@ -192,7 +192,7 @@ func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 func NewGenesis(size int, slot paxos.Slot) (cluster uint64, state []byte) {
 	h := paxos.HardState{Commit: slot}
 	for i := range size {
-		h.Vector[i] = paxos.Life{Nonce: randomUint64()}
+		h.Vector[i] = paxos.Incarnation{Nonce: randomUint64()}
 	}
 	return randomUint64(), paxos.AppendHardState(nil, h)
 }
@@ -251,7 +251,7 @@ func InstallGenesis(file, dir string, index int) error {
 	return d.store(replica.Identity{
 		Cluster: paxos.ClusterID(info.Header.Cluster), Group: paxos.GroupID(info.Header.Group),
 		Index: paxos.ReplicaID(index), Size: size, Service: service,
-		Phase: replica.PhaseMember, Life: h.Vector[index], LogID: logID,
+		Phase: replica.PhaseMember, Incarnation: h.Vector[index], LogID: logID,
 	})
 }
 
@@ -269,7 +269,7 @@ func serviceOf(info snapshot.Info) (paxos.Service, error) {
 	if err != nil {
 		return 0, err
 	}
-	if store.Handover().Group != 0 {
+	if store.Migration().Group != 0 {
 		return paxos.ServiceSharded, nil
 	}
 	return paxos.ServicePlain, nil

@@ -105,7 +105,7 @@ func (d *Dir) format() error {
 	}
 	d.id = replica.Identity{
 		Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index), Size: d.o.Size, Service: d.o.Service,
-		Phase: replica.PhaseForming, Made: d.made, Life: paxos.Life{Nonce: randomUint64()},
+		Phase: replica.PhaseForming, Made: d.made, Incarnation: paxos.Incarnation{Nonce: randomUint64()},
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	if own, found := ownGroup(service, group), s.Handover().Group; found != own {
+	if own, found := ownGroup(service, group), s.Migration().Group; found != own {
 		return nil, fmt.Errorf("it belongs to group %d of a cluster, not to group %d (0: a plain group): put back the file that belongs here", found, own)
 	}
 	return Store{s}, nil

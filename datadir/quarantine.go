@@ -27,7 +27,7 @@ func (d *Dir) Reset(reason string) error {
 	err := d.store(replica.Identity{
 		Cluster: d.id.Cluster, Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index),
 		Size: d.o.Size, Service: d.o.Service,
-		Phase: replica.PhaseRecovering, Life: paxos.Life{Nonce: randomUint64()}, Boot: d.id.Boot, BootID: randomUint64(), Release: d.id.Release,
+		Phase: replica.PhaseRecovering, Incarnation: paxos.Incarnation{Nonce: randomUint64()}, Boot: d.id.Boot, BootID: randomUint64(), Release: d.id.Release,
 	})
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ func BenchmarkApplyBatch(b *testing.B) {
 					s.Begin(slot, int64(slot))
 					for i, c := range commands {
 						if i%50 == 0 {
-							s.Anticipate(commands[i:min(i+50, len(commands))])
+							s.Prefetch(commands[i:min(i+50, len(commands))])
 						}
 						s.Apply(nil, c)
 					}

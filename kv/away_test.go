@@ -31,9 +31,9 @@ func TestGroupThatWasAwayMissesConfigs(t *testing.T) {
 	require.Contains(t, a.take(c[5], nil), "STALECONFIG", "it has to know who had its shards")
 	require.Contains(t, a.take(c[5], c[3]), "STALECONFIG", "just before")
 	require.Equal(t, "+OK\r\n", a.take(c[5], c[4]))
-	require.Equal(t, uint64(4), a.store.Handover().Settled)
+	require.Equal(t, uint64(4), a.store.Migration().Settled)
 	a.pull(b, 1<<20)
-	require.Equal(t, uint64(5), a.store.Handover().Settled)
+	require.Equal(t, uint64(5), a.store.Migration().Settled)
 	require.Equal(t, "$1\r\n2\r\n", a.do("GET foo"))
 	require.Contains(t, a.take(c[2], c[1]), "STALECONFIG", "never back")
 }

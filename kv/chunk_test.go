@@ -92,7 +92,7 @@ func seal(chunk []byte) []byte {
 	return binary.LittleEndian.AppendUint32(chunk, crc32.Checksum(chunk, crc32.MakeTable(crc32.Castagnoli)))
 }
 
-func TestHandoverCommandsHaveGoldenBytes(t *testing.T) {
+func TestMigrationCommandsHaveGoldenBytes(t *testing.T) {
 	config, previous := &shard.Config{Num: 1}, &shard.Config{}
 	encode := func(c *shard.Config) string {
 		b := c.Append(nil)
@@ -169,11 +169,11 @@ func TestADamagedChunkChangesNothing(t *testing.T) {
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
 	install := func(chunk []byte) string { return b.apply(kv.AppendInstall(nil, 2, 1, chunk)) }
-	before := b.store.Handover()
+	before := b.store.Migration()
 	refused := func(reason string, chunk []byte) {
 		t.Helper()
 		require.Contains(t, install(chunk), "-"+kv.CodeBadChunk+" config 2, group 1: ", reason)
-		require.Equal(t, before, b.store.Handover(), reason)
+		require.Equal(t, before, b.store.Migration(), reason)
 		require.Equal(t, 0, b.store.Keys()+b.store.Sessions(), reason)
 	}
 	for n := range chunk {
@@ -231,7 +231,7 @@ func TestADamagedChunkChangesNothing(t *testing.T) {
 	bad := bytes.Clone(chunk[:len(chunk)-4])
 	bad[20]++
 	require.Contains(t, install(seal(bad)), "-"+kv.CodeStaleChunk+" ", "for another group")
-	require.Equal(t, before, b.store.Handover())
+	require.Equal(t, before, b.store.Migration())
 	require.Equal(t, "+OK\r\n", install(chunk))
 	require.Contains(t, install(chunk), "-"+kv.CodeStaleChunk+" ")
 	require.Equal(t, "$1\r\n2\r\n", b.do("GET foo"))

@@ -18,7 +18,7 @@ func NewSharded(group shard.GroupID) *Store {
 	s := New()
 	s.group = group
 	clear(s.states[:]) // Elsewhere
-	s.headBytes = s.handoverHeadBytes()
+	s.headBytes = s.migrationHeadBytes()
 	return s
 }
 
@@ -108,7 +108,7 @@ func (s *Store) take(config, previous *shard.Config) (refusal string) {
 	if s.detached {
 		s.freezeAll()
 	}
-	s.handoverChanged()
+	s.migrationChanged()
 	return ""
 }
 

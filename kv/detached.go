@@ -10,17 +10,17 @@ import (
 	"diskv/shard"
 )
 
-// batchesPerLife is the range of batch numbers of one incarnation of a group. A
+// batchesPerIncarnation is the range of batch numbers of one incarnation of a group. A
 // config needs fewer for a group, at most one for each shard. Each incarnation
 // has numbers of its own, so that a cursor from an earlier one matches no
 // batch.
-const batchesPerLife = 1 << 16
+const batchesPerIncarnation = 1 << 16
 
 // BatchIndex returns the index of a batch for its config and target group,
 // starting at 0.
-func BatchIndex(batch uint32) int { return int(batch % batchesPerLife) }
+func BatchIndex(batch uint32) int { return int(batch % batchesPerIncarnation) }
 
-func (s *Store) firstBatch() uint32 { return uint32(s.life) * batchesPerLife }
+func (s *Store) firstBatch() uint32 { return uint32(s.incarnation) * batchesPerIncarnation }
 
 const errDetached = "CLUSTERDOWN this group serves nothing until the shardmasters confirm what it holds"
 
@@ -39,7 +39,7 @@ func (s *Store) BeginAnew() {
 	if s.group == 0 {
 		return
 	}
-	s.life++
+	s.incarnation++
 	s.outgoing = slices.Clone(s.outgoing) // images share it
 	for i, o := range s.outgoing {
 		again := *o
@@ -52,7 +52,7 @@ func (s *Store) BeginAnew() {
 // AppendDetach appends the command that ends the service of a group because
 // another one has taken its place. Either the shardmasters gave up its shards,
 // or the group began anew elsewhere. The reply is OK.
-func AppendDetach(dst []byte) []byte { return appendHandover(dst, handoverDetach) }
+func AppendDetach(dst []byte) []byte { return appendMigration(dst, migrationDetach) }
 
 func (s *Store) detach(dst []byte) []byte {
 	if !s.detached {
@@ -67,7 +67,7 @@ func (s *Store) detach(dst []byte) []byte {
 // of its config. The shardmasters have confirmed that this config is the newest
 // one. The reply is OK or CodeStaleConfig.
 func AppendAttach(dst []byte, config uint64) []byte {
-	return binary.LittleEndian.AppendUint64(appendHandover(dst, handoverAttach), config)
+	return binary.LittleEndian.AppendUint64(appendMigration(dst, migrationAttach), config)
 }
 
 func (s *Store) attach(dst []byte, config uint64) []byte {
@@ -89,7 +89,7 @@ func (s *Store) setOwned(from, to ShardState) {
 		}
 	}
 	s.changedAll()
-	s.handoverChanged()
+	s.migrationChanged()
 }
 
 // AppendJump appends the command that takes a detached group to a later config.
@@ -97,7 +97,7 @@ func (s *Store) setOwned(from, to ShardState) {
 // keep no earlier one. The group keeps the shards that it holds and owns there.
 // The reply is OK or CodeStaleConfig.
 func AppendJump(dst []byte, config *shard.Config) []byte {
-	return wire.AppendBytes(appendHandover(dst, handoverJump), config.Append(nil))
+	return wire.AppendBytes(appendMigration(dst, migrationJump), config.Append(nil))
 }
 
 func (s *Store) jump(dst, encoded []byte) []byte {
@@ -128,6 +128,6 @@ func (s *Store) jump(dst, encoded []byte) []byte {
 			}
 		}
 	}
-	s.handoverChanged()
+	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }

@@ -34,7 +34,7 @@
 //	AppendRelease      drops shards that another group has installed
 //
 // A leader may propose each of them twice, late or out of order. A command that
-// does not fit the state changes nothing. [Store.Handover] lists the
+// does not fit the state changes nothing. [Store.Migration] lists the
 // outstanding work. A command on a shard that the group does not serve gets
 // [CodeWrongShard] and is not executed. docs/protocol.md, Shard migration,
 // explains why no key is lost, doubled or served twice.

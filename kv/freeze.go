@@ -65,7 +65,7 @@ func (s *Store) freeze(dst []byte, config uint64, to shard.GroupID, batch uint32
 	if l.waiting == (shardSet{}) {
 		s.leaving = slices.Delete(s.leaving, i, i+1)
 	}
-	s.handoverChanged()
+	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }
 

@@ -59,7 +59,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 		t.Helper()
 		require.Equal(t, []kv.Departure{{
 			Config: 2, To: groupOf(2), Batches: batches, Shards: shards, Waiting: waiting, Bytes: bytes,
-		}}, a.store.Handover().Outgoing)
+		}}, a.store.Migration().Outgoing)
 		kv.RequireInvariants(t, a.store)
 	}
 	require.Equal(t, "leaving leaving leaving leaving leaving", a.states(ids))
@@ -68,7 +68,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	require.Equal(t, "elsewhere elsewhere leaving leaving elsewhere", a.states(ids))
 	o, _ := a.store.Outgoing(2, 2, 0)
 	require.NotNil(t, o)
-	size := a.store.Handover().Outgoing[0].Bytes
+	size := a.store.Migration().Outgoing[0].Bytes
 	leaves(1, 3, 2, size)
 
 	// The group still serves the other shards. A repeated command, or one for
@@ -90,9 +90,9 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	require.Equal(t, "served served served served served", b.states(ids))
 	require.Equal(t, ":301\r\n", b.do("STRLEN "+tags[2]))
 	require.Contains(t, freeze(3, 0), "-"+kv.CodeStaleFreeze+" ")
-	require.Equal(t, 3, a.store.Handover().Outgoing[0].Batches)
+	require.Equal(t, 3, a.store.Migration().Outgoing[0].Batches)
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
-	require.Empty(t, a.store.Handover().Outgoing)
+	require.Empty(t, a.store.Migration().Outgoing)
 	kv.RequireInvariants(t, a.store)
 	require.Zero(t, a.store.Keys())
 }
@@ -115,7 +115,7 @@ func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
 	third := newGroup(t, 3)
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 250)))
 	require.Equal(t, "elsewhere leaving leaving leaving elsewhere", a.states(ids))
-	second := a.store.Handover().Config
+	second := a.store.Migration().Config
 	next := *second
 	next.Num++
 	give(3, ids[3], ids[3])(&next) // group 2 has to pass it on
@@ -125,7 +125,7 @@ func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
 	require.Equal(t, "elsewhere leaving leaving leaving elsewhere", a.states(ids))
 	require.Equal(t, ":401\r\n", a.do("APPEND "+tags[3]+" y"))
 	kv.RequireInvariants(t, a.store)
-	out := a.store.Handover().Outgoing
+	out := a.store.Migration().Outgoing
 	require.Equal(t, []kv.Departure{
 		{Config: 2, To: groupOf(2), Batches: 1, Shards: 2, Waiting: 3, Bytes: out[0].Bytes},
 		{Config: 3, To: groupOf(3), Waiting: 1},
@@ -135,11 +135,11 @@ func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
 
 	b.pull(a, 100)
 	require.Equal(t, "served served served served served", b.states(ids))
-	require.Equal(t, uint64(2), b.store.Handover().Settled)
+	require.Equal(t, uint64(2), b.store.Migration().Settled)
 	require.Equal(t, "+OK\r\n", b.take(&next, nil))
 	third.pull(a, 100)
 	third.pull(b, 100)
-	require.Equal(t, uint64(3), third.store.Handover().Settled)
+	require.Equal(t, uint64(3), third.store.Migration().Settled)
 	require.Equal(t, ":401\r\n", third.do("STRLEN "+tags[3]))
 }
 
@@ -147,10 +147,10 @@ func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
 // shard only after the other group has had it.
 func TestAShardThatHasYetToLeaveDoesNotComeBack(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
-	next := *a.store.Handover().Config
+	next := *a.store.Migration().Config
 	next.Num++
 	give(1, ids[3], ids[3])(&next)
-	h := a.store.Handover()
+	h := a.store.Migration()
 	require.False(t, h.CanTake(&next))
 	require.Equal(t, fmt.Sprintf("-STALECONFIG shard %d, which config 3 gives back to this group, has yet to leave for another one\r\n", ids[3]),
 		a.take(&next, nil))
@@ -175,7 +175,7 @@ func TestSessionsGoOnBetweenBatches(t *testing.T) {
 	install := func(batch uint32) {
 		o, ok := a.store.Outgoing(2, 2, batch)
 		require.True(t, ok)
-		chunk, err := o.Chunk(b.store.Handover().Incoming[0].Cursor, 1<<20)
+		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 1<<20)
 		require.NoError(t, err)
 		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
 		require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, chunk)), "-"+kv.CodeStaleChunk+" ")
@@ -184,14 +184,14 @@ func TestSessionsGoOnBetweenBatches(t *testing.T) {
 	require.Equal(t, "served served served awaited served", b.states(ids))
 	require.Equal(t, shard.GroupID(1), b.store.AwaitedFrom(ids[3]))
 	require.Zero(t, b.store.AwaitedFrom(ids[0]))
-	require.Equal(t, golden.Hex("04 01000000"), b.store.Handover().Incoming[0].Cursor, "at the start of batch 1")
+	require.Equal(t, golden.Hex("04 01000000"), b.store.Migration().Incoming[0].Cursor, "at the start of batch 1")
 	require.Equal(t, ":101\r\n", b.do(op(1, small)), "a retry")
 
 	require.Equal(t, ":102\r\n", b.do(op(2, small)))
 	require.Equal(t, ":401\r\n", a.do(op(3, large)), "the other group's numbers are its own")
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 1, 0)))
 	install(1)
-	require.Equal(t, uint64(2), b.store.Handover().Settled)
+	require.Equal(t, uint64(2), b.store.Migration().Settled)
 	require.Equal(t, ":401\r\n", b.do(op(3, large)), "a retry, where the shard is now")
 	require.Contains(t, b.do(op(1, small)), "-"+kv.CodeStaleSeq+" ", "a late copy")
 	require.Contains(t, b.do(op(2, small)), "-"+kv.CodeStaleSeq+" ")
@@ -228,7 +228,7 @@ func TestBatchesAreInImages(t *testing.T) {
 	a.store = copyOf(t, a.store)
 	kv.RequireInvariants(t, a.store)
 	b.pull(a, 150)
-	require.Equal(t, uint64(2), b.store.Handover().Settled)
+	require.Equal(t, uint64(2), b.store.Migration().Settled)
 
 	change := func(record int, at int, to byte) {
 		bad := slices.Clone(all)

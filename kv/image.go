@@ -84,15 +84,15 @@ type Image struct {
 	logTime       int64
 	sessionOffset int64
 	bytes         int64
-	handover      handoverImage
+	migration     migrationImage
 }
 
 // Config returns the number of the group's config, or 0 if it has none.
 func (m *Image) Config() uint64 {
-	if m.handover.config == nil {
+	if m.migration.config == nil {
 		return 0
 	}
-	return m.handover.config.Num
+	return m.migration.config.Num
 }
 
 // Image returns the present state. It takes some microseconds, whatever the
@@ -109,7 +109,7 @@ func (s *Store) Image() *Image {
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
 		bytes:         s.Bytes(),
-		handover:      s.handoverImage(),
+		migration:     s.migrationImage(),
 	}
 }
 
@@ -133,9 +133,9 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.removals(&m.removed)
 	m.sessions.Ascend(w.session)
 	w.flush()
-	m.handover.write(&w)
+	m.migration.write(&w)
 
-	keys, sessions := m.handover.counts()
+	keys, sessions := m.migration.counts()
 	w.begin(recordEnd)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.keys+keys))
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.sessions.Len()+sessions))

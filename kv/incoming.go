@@ -83,7 +83,7 @@ func (s *Store) install(dst []byte, config uint64, from shard.GroupID, chunk []b
 		s.serveRest(in)
 		s.incoming = slices.Delete(s.incoming, i, i+1)
 	}
-	s.handoverChanged()
+	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }
 

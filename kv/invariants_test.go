@@ -69,7 +69,7 @@ func RequireInvariants(t *testing.T, s *Store) {
 	require.Equal(t, sessionBytes, s.sessionBytes)
 	requireIdle(t, s)
 	require.Equal(t, expires, s.expires)
-	require.Equal(t, bytes+sessionBytes+requireHandover(t, s), s.bytes)
+	require.Equal(t, bytes+sessionBytes+requireMigration(t, s), s.bytes)
 	require.LessOrEqual(t, s.due, due)
 	requireRestores(t, s)
 }
@@ -95,9 +95,9 @@ func requireIdle(t *testing.T, s *Store) {
 	require.LessOrEqual(t, replies, int64(MaxReplies))
 }
 
-// requireHandover checks the invariants of shard migration in the comment of
+// requireMigration checks the invariants of shard migration in the comment of
 // Store. It returns the size of the arriving and the leaving data.
-func requireHandover(t *testing.T, s *Store) int64 {
+func requireMigration(t *testing.T, s *Store) int64 {
 	t.Helper()
 	bytes := int64(0)
 	var awaited shardSet
@@ -195,7 +195,7 @@ func requireHandover(t *testing.T, s *Store) int64 {
 		require.Equal(t, sum, o.bytes)
 		bytes += sum
 	}
-	require.Equal(t, s.handoverHeadBytes(), s.headBytes)
+	require.Equal(t, s.migrationHeadBytes(), s.headBytes)
 	moving := s.moving
 	s.countMoving()
 	require.Equal(t, s.moving, moving)
@@ -223,7 +223,7 @@ func requireRestores(t *testing.T, s *Store) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, s.Digest(), back.Digest())
-	require.Equal(t, s.Handover(), back.Handover())
+	require.Equal(t, s.Migration(), back.Migration())
 	require.Equal(t, s.Memory(), back.Memory())
 	require.Equal(t, s.states, back.states)
 	require.Equal(t, s.removed, back.removed)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -174,7 +173,7 @@ func (w *world) newConfig() {
 }
 
 func (w *world) takeConfig(g *worldGroup) {
-	own := g.store().Handover().Config
+	own := g.store().Migration().Config
 	if own == nil {
 		// The group may start with any config before it owns its first shard.
 		for n := w.IntN(len(w.configs)); n > 0; n-- {
@@ -196,7 +195,7 @@ func (w *world) takeConfig(g *worldGroup) {
 	if n == 0 || n >= uint64(len(w.configs)) {
 		return
 	}
-	h := g.store().Handover()
+	h := g.store().Migration()
 	possible := n == own.Num+1 && h.CanTake(w.configs[n])
 	var previous *shard.Config
 	if n > own.Num+1 && !slices.ContainsFunc(w.configs[own.Num+1:n], func(c *shard.Config) bool { return c.Held(g.id) > 0 }) {
@@ -216,14 +215,14 @@ func (w *world) takeConfig(g *worldGroup) {
 
 // pull requests the next chunk of a stream from either replica of the source.
 func (w *world) pull(g *worldGroup) {
-	for _, in := range g.store().Handover().Incoming {
+	for _, in := range g.store().Migration().Incoming {
 		source := w.groups[in.From.ID-1]
 		limit := []int{1, 100, 1000, 10_000}[w.IntN(4)]
 		batch, err := kv.CursorBatch(in.Cursor)
 		require.NoError(w.t, err)
 		o, ok := source.replicas[w.IntN(2)].Outgoing(in.Config, g.id, batch)
 		if !ok {
-			h := source.store().Handover()
+			h := source.store().Migration()
 			i := slices.IndexFunc(h.Outgoing, func(d kv.Departure) bool { return d.Config == in.Config && d.To.ID == g.id })
 			if h.Settled >= in.Config {
 				require.GreaterOrEqual(w.t, i, 0, "it is there until it was installed")
@@ -247,7 +246,7 @@ func (w *world) pull(g *worldGroup) {
 
 // freeze makes a group freeze a batch, the next one or another, for any target.
 func (w *world) freeze(g *worldGroup) {
-	for _, out := range g.store().Handover().Outgoing {
+	for _, out := range g.store().Migration().Outgoing {
 		w.pool = append(w.pool, worldCommand{g, kv.AppendFreeze(nil, out.Config, out.To.ID, uint32(w.IntN(out.Batches+2)), w.Int64N(1500))})
 	}
 }
@@ -266,17 +265,17 @@ func (w *world) deliver() {
 	if w.IntN(10) == 0 {
 		return
 	}
-	version, digest := c.to.store().HandoverVersion(), c.to.store().Handover()
+	version, digest := c.to.store().MigrationVersion(), c.to.store().Migration()
 	switch reply := w.apply(c.to, c.encoded); {
 	case reply == "+OK\r\n":
 		w.moved++
-		for _, out := range c.to.store().Handover().Outgoing {
+		for _, out := range c.to.store().Migration().Outgoing {
 			w.batches = max(w.batches, out.Batches)
 		}
 	case strings.HasPrefix(reply, "-"+kv.CodeStaleChunk+" "), strings.HasPrefix(reply, "-"+kv.CodeStaleFreeze+" "):
 		w.stale++
-		require.Equal(w.t, version, c.to.store().HandoverVersion())
-		require.Equal(w.t, digest, c.to.store().Handover())
+		require.Equal(w.t, version, c.to.store().MigrationVersion())
+		require.Equal(w.t, digest, c.to.store().Migration())
 	default:
 		require.Fail(w.t, "a reply that cannot be", "%q", reply)
 	}
@@ -284,8 +283,8 @@ func (w *world) deliver() {
 
 // release makes a group drop shards that have arrived.
 func (w *world) release(g *worldGroup) {
-	for _, out := range g.store().Handover().Outgoing {
-		if w.groups[out.To.ID-1].store().Handover().Settled >= out.Config {
+	for _, out := range g.store().Migration().Outgoing {
+		if w.groups[out.To.ID-1].store().Migration().Settled >= out.Config {
 			w.pool = append(w.pool, worldCommand{g, kv.AppendRelease(nil, out.Config, out.To.ID)})
 		}
 	}
@@ -294,7 +293,7 @@ func (w *world) release(g *worldGroup) {
 // restore replaces a replica by one from an image, as after a restart.
 func (w *world) restore(g *worldGroup) {
 	from, to := w.IntN(2), w.IntN(2)
-	version := g.replicas[to].HandoverVersion()
+	version := g.replicas[to].MigrationVersion()
 	image := g.replicas[from].Image()
 	all := records(w.t, image)
 	store, err := restore(all)
@@ -304,7 +303,7 @@ func (w *world) restore(g *worldGroup) {
 		require.Equal(w.t, w.records, records(w.t, w.image), "an image stays as it was")
 	}
 	w.image, w.records = image, all
-	require.GreaterOrEqual(w.t, g.replicas[to].HandoverVersion(), version)
+	require.GreaterOrEqual(w.t, g.replicas[to].MigrationVersion(), version)
 	kv.RequireInvariants(w.t, g.replicas[to])
 	w.requireSame(g)
 	w.restored++
@@ -312,7 +311,7 @@ func (w *world) restore(g *worldGroup) {
 
 func (w *world) requireSame(g *worldGroup) {
 	require.Equal(w.t, g.replicas[0].Digest(), g.replicas[1].Digest())
-	require.Equal(w.t, g.replicas[0].Handover(), g.replicas[1].Handover())
+	require.Equal(w.t, g.replicas[0].Migration(), g.replicas[1].Migration())
 }
 
 // requireOneServes checks that at most one group serves a shard.
@@ -332,210 +331,6 @@ func (w *world) requireOneServes() {
 	}
 }
 
-func (w *world) key() string { return w.keys[w.IntN(len(w.keys))] }
-
-// neighbour returns the other key of the same shard.
-func (w *world) neighbour(key string) string {
-	i := slices.Index(w.keys, key)
-	return w.keys[i^1]
-}
-
-// line returns a command on the keys of one shard. The values record all
-// changes.
-func (w *world) line() string { return w.lineOn(w.key()) }
-
-func (w *world) lineOn(k string) string {
-	other := w.neighbour(k)
-	switch w.IntN(20) {
-	case 0:
-		return fmt.Sprintf("SET %s v%d PX %d", k, w.IntN(1000), 1+w.IntN(2000))
-	case 1:
-		return "DEL " + k
-	case 2:
-		return fmt.Sprintf("PEXPIRE %s %d", k, w.IntN(3000))
-	case 3, 14, 15:
-		return fmt.Sprintf("SET %s %s", k, strings.Repeat("x", 1+w.IntN(2000)))
-	case 4:
-		return fmt.Sprintf("SET %s v%d GET", k, w.IntN(1000))
-	case 5:
-		return "RENAME " + k + " " + other
-	case 6:
-		return "RENAMENX " + k + " " + other
-	case 7:
-		return fmt.Sprintf("COPY %s %s REPLACE", k, other)
-	case 8:
-		return fmt.Sprintf("SETRANGE %s %d abc", k, w.IntN(30))
-	case 9:
-		return fmt.Sprintf("GETEX %s PX %d", k, 1+w.IntN(3000))
-	case 10:
-		return fmt.Sprintf("MSETNX %s %d %s %d", k, w.IntN(1000), other, w.IntN(1000))
-	case 11:
-		return fmt.Sprintf("INCRBYFLOAT %s %d.25", k, w.IntN(1000))
-	case 12:
-		return []string{"GETDEL ", "UNLINK ", "PERSIST "}[w.IntN(3)] + k
-	case 13:
-		return fmt.Sprintf("SETNX %s %d", k, w.IntN(1000))
-	default:
-		return fmt.Sprintf("APPEND %s .%d", k, w.IntN(1000))
-	}
-}
-
-func (w *world) prepare(line string) (kv.Command, shard.ID) {
-	p, refusal := kv.Prepare(args(w.t, line))
-	require.Nil(w.t, refusal, line)
-	return p.Command, p.Shard
-}
-
-// serving returns a group to ask. In most cases that is the group that serves
-// the shard.
-func (w *world) serving(id shard.ID) *worldGroup {
-	for _, g := range w.groups {
-		if g.store().ShardState(id).Serves() && w.IntN(10) > 0 {
-			return g
-		}
-	}
-	return w.group()
-}
-
-// refused reports whether a reply refuses a command because the group does not
-// serve the shard. It checks that the refusal is right.
-func (w *world) refused(g *worldGroup, id shard.ID, reply string) bool {
-	h := g.store().Handover()
-	num := uint64(0)
-	if h.Config != nil {
-		num = h.Config.Num
-	}
-	want := !g.store().ShardState(id).Serves()
-	require.Equal(w.t, want, reply == fmt.Sprintf("-%s %d %d\r\n", kv.CodeWrongShard, id, num))
-	return want
-}
-
-// execute executes a command in the expected state, at the time of the group
-// that executed it.
-func (w *world) execute(g *worldGroup, id shard.ID, c kv.Command) string {
-	tr := w.truth[id]
-	if tr == nil {
-		tr = &truth{store: kv.New()}
-		w.truth[id] = tr
-	}
-	tr.by, tr.at = g, w.now
-	tr.slot++
-	tr.store.Begin(tr.slot, g.store().LogTime())
-	before := w.state(tr, id)
-	reply := string(tr.store.Apply(nil, c.Append(nil)))
-	for key, after := range w.state(tr, id) {
-		if after != before[key] {
-			w.touched[key]++
-		}
-	}
-	return reply
-}
-
-// arrived continues the expected state in the log time of another group. There,
-// a key has at least its time to live at the source, and at most the time to
-// live when it was last seen.
-func (w *world) arrived(tr *truth, g *worldGroup, id shard.ID) {
-	ask := func(s *kv.Store, now int64, name, key string) string {
-		c := kv.Command{Args: [][]byte{[]byte(name), []byte(key)}}
-		reply, ok := s.Query(nil, now, c.Append(nil))
-		require.True(w.t, ok)
-		return string(reply)
-	}
-	left := func(s *kv.Store, key string) (ms int64) {
-		_, err := fmt.Sscanf(ask(s, s.LogTime(), "PTTL", key), ":%d\r\n", &ms)
-		require.NoError(w.t, err)
-		return ms
-	}
-	now := g.store().LogTime() - g.ahead
-	next := kv.New()
-	next.Begin(1, g.store().LogTime())
-	for _, key := range w.keys {
-		if shard.Of([]byte(key)) != id {
-			continue
-		}
-		had, has := left(tr.store, key), left(g.store(), key)
-		passed := (now - tr.at) / int64(time.Millisecond)
-		switch {
-		case had < 0:
-			require.Equal(w.t, had, has, "%s: there for ever, or not at all", key)
-		case has == -2:
-			require.LessOrEqual(w.t, had, passed, "%s ends early", key)
-		default:
-			require.GreaterOrEqual(w.t, has, had-passed-1, "%s ends early", key)
-			require.LessOrEqual(w.t, has, had+1, "%s lives longer", key)
-		}
-		if has == -2 {
-			continue
-		}
-		value := ask(g.store(), g.store().LogTime(), "GET", key)
-		require.Equal(w.t, ask(tr.store, tr.store.LogTime(), "GET", key), value, key)
-		_, value, _ = strings.Cut(strings.TrimSuffix(value, "\r\n"), "\r\n")
-		set := kv.Command{Args: [][]byte{[]byte("SET"), []byte(key), []byte(value)}}
-		if has >= 0 {
-			set.Args = append(set.Args, []byte("PX"), strconv.AppendInt(nil, has, 10))
-		}
-		require.Equal(w.t, "+OK\r\n", string(next.Apply(nil, set.Append(nil))))
-	}
-	tr.store, tr.slot, tr.by, tr.at = next, 1, g, now
-}
-
-// state returns the values and the expiries of the keys of a shard.
-func (w *world) state(tr *truth, id shard.ID) map[string]string {
-	state := map[string]string{}
-	for _, key := range w.keys {
-		if shard.Of([]byte(key)) != id {
-			continue
-		}
-		for _, name := range []string{"GET", "PEXPIRETIME"} {
-			c := kv.Command{Args: [][]byte{[]byte(name), []byte(key)}}
-			reply, ok := tr.store.Query(nil, tr.store.LogTime(), c.Append(nil))
-			require.True(w.t, ok)
-			state[key] += string(reply)
-		}
-	}
-	return state
-}
-
-// worldWatch is a token of a key, with the state of the key at that time.
-type worldWatch struct {
-	kv.Watched
-	by      *worldGroup
-	touched int
-	there   bool
-}
-
-// query sends a read to one replica of a group that may serve the shard.
-func (w *world) query(g *worldGroup, line string) string {
-	c, _ := w.prepare(line)
-	s := g.replicas[w.IntN(2)]
-	reply, ok := s.Query(nil, s.LogTime(), c.Append(nil))
-	require.True(w.t, ok)
-	return string(reply)
-}
-
-func (w *world) command(line string) {
-	c, id := w.prepare(line)
-	g := w.serving(id)
-	if reply := w.apply(g, c.Append(nil)); !w.refused(g, id, reply) {
-		require.Equal(w.t, w.execute(g, id, c), reply)
-	}
-}
-
-// flush makes a group remove all keys of the shards that it serves. Other
-// shards keep their keys.
-func (w *world) flush(g *worldGroup) {
-	p, refusal := kv.Prepare(args(w.t, "FLUSHALL"))
-	require.Nil(w.t, refusal)
-	require.Equal(w.t, "+OK\r\n", w.apply(g, p.Command.Append(nil)))
-	require.Zero(w.t, g.store().Keys())
-	for i := 0; i < len(w.keys); i += 2 {
-		if id := shard.Of([]byte(w.keys[i])); g.store().ShardState(id).Serves() {
-			w.execute(g, id, p.Command)
-		}
-	}
-	w.flushed++
-}
-
 // settle waits until all shards have arrived, and checks that nothing is lost.
 func (w *world) settle() {
 	newest := uint64(len(w.configs) - 1)
@@ -543,7 +338,7 @@ func (w *world) settle() {
 		require.Less(w.t, round, 5000, "everybody arrives")
 		done := true
 		for _, g := range w.groups {
-			h := g.store().Handover()
+			h := g.store().Migration()
 			if h.Settled < newest || len(h.Outgoing) > 0 {
 				done = false
 			}

@@ -34,7 +34,7 @@ func (w *world) transact() {
 	p, refusal := kv.Prepare(kv.TransactionArgs(watch.Key, []kv.Watched{watch.Watched}, [][][]byte{args(w.t, "EXISTS "+key), args(w.t, w.lineOn(key))}))
 	require.Nil(w.t, refusal)
 	g := w.serving(p.Shard)
-	h := g.store().Handover()
+	h := g.store().Migration()
 	reply := w.apply(g, p.Command.Append(nil))
 	if w.refused(g, p.Shard, reply) {
 		return

@@ -117,7 +117,7 @@ func (s *Store) release(dst []byte, config uint64, to shard.GroupID) []byte {
 			s.bytes -= o.bytes + o.sessionBytes
 		}
 		s.outgoing = append(slices.Clone(s.outgoing[:first]), s.outgoing[end:]...) // images share the slice
-		s.handoverChanged()
+		s.migrationChanged()
 	}
 	return resp.AppendSimple(dst, "OK")
 }

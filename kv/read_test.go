@@ -8,46 +8,46 @@ import (
 	"diskv/shard"
 )
 
-func TestReadHandover(t *testing.T) {
+func TestReadMigration(t *testing.T) {
 	one := &shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}}}
 	for i := range one.Owner {
 		one.Owner[i] = 1
 	}
 	zero := &shard.Config{}
 	take := AppendTakeConfig(nil, one, zero)
-	require.True(t, IsHandover(take))
-	h, err := ReadHandover(take)
+	require.True(t, IsMigration(take))
+	h, err := ReadMigration(take)
 	require.NoError(t, err)
-	require.Equal(t, HandoverCommand{Name: "take", Config: 1, Taken: one, Previous: zero}, h)
-	h, err = ReadHandover(AppendTakeConfig(nil, one, nil))
+	require.Equal(t, MigrationCommand{Name: "take", Config: 1, Taken: one, Previous: zero}, h)
+	h, err = ReadMigration(AppendTakeConfig(nil, one, nil))
 	require.NoError(t, err)
 	require.Nil(t, h.Previous)
 
 	head := ChunkHead{Config: 3, From: 2, To: 1, LogTime: 5, Start: []byte{}, Next: []byte{}, Last: true}
 	chunk := appendChunk(nil, &head, []byte("x"))
-	h, err = ReadHandover(AppendInstall(nil, 3, 2, chunk))
+	h, err = ReadMigration(AppendInstall(nil, 3, 2, chunk))
 	require.NoError(t, err)
-	require.Equal(t, HandoverCommand{Name: "install", Config: 3, Group: 2, Chunk: &head, ChunkBytes: len(chunk)}, h)
-	h, err = ReadHandover(AppendInstall(nil, 3, 2, []byte("no chunk")))
+	require.Equal(t, MigrationCommand{Name: "install", Config: 3, Group: 2, Chunk: &head, ChunkBytes: len(chunk)}, h)
+	h, err = ReadMigration(AppendInstall(nil, 3, 2, []byte("no chunk")))
 	require.NoError(t, err, "it is refused when it is executed, by everybody alike")
 	require.Nil(t, h.Chunk)
 
-	h, err = ReadHandover(AppendRelease(nil, 3, 2))
+	h, err = ReadMigration(AppendRelease(nil, 3, 2))
 	require.NoError(t, err)
-	require.Equal(t, HandoverCommand{Name: "release", Config: 3, Group: 2}, h)
-	h, err = ReadHandover(AppendFreeze(nil, 3, 2, 5, 1<<20))
+	require.Equal(t, MigrationCommand{Name: "release", Config: 3, Group: 2}, h)
+	h, err = ReadMigration(AppendFreeze(nil, 3, 2, 5, 1<<20))
 	require.NoError(t, err)
-	require.Equal(t, HandoverCommand{Name: "freeze", Config: 3, Group: 2, Batch: 5, BatchBytes: 1 << 20}, h)
-	h, err = ReadHandover([]byte{handoverVersion, 99, 0, 0, 1, 2})
+	require.Equal(t, MigrationCommand{Name: "freeze", Config: 3, Group: 2, Batch: 5, BatchBytes: 1 << 20}, h)
+	h, err = ReadMigration([]byte{migrationVersion, 99, 0, 0, 1, 2})
 	require.NoError(t, err)
 	require.Equal(t, "kind 99", h.Name)
 
-	for _, bad := range [][]byte{nil, {handoverVersion}, take[:len(take)-1], append(take[:len(take):len(take)], 0), {1, 1, 0, 0}} {
-		_, err := ReadHandover(bad)
+	for _, bad := range [][]byte{nil, {migrationVersion}, take[:len(take)-1], append(take[:len(take):len(take)], 0), {1, 1, 0, 0}} {
+		_, err := ReadMigration(bad)
 		require.Error(t, err)
 	}
 	cmd := Command{Args: [][]byte{[]byte("get")}}
-	require.False(t, IsHandover(cmd.Append(nil)))
+	require.False(t, IsMigration(cmd.Append(nil)))
 }
 
 func TestReadImageRecord(t *testing.T) {
@@ -85,7 +85,7 @@ func FuzzReadForTools(f *testing.F) {
 		return nil
 	}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if h, err := ReadHandover(b); err == nil {
+		if h, err := ReadMigration(b); err == nil {
 			require.NotEmpty(t, h.Name)
 		}
 		if r, err := ReadImageRecord(b); err == nil {

@@ -26,7 +26,7 @@ type Source struct {
 //
 // The reply is OK, CodeStaleChunk or CodeStaleConfig.
 func AppendRedirect(dst []byte, config uint64, from, to shard.GroupID, sources []Source) []byte {
-	dst = appendHandover(dst, handoverRedirect)
+	dst = appendMigration(dst, migrationRedirect)
 	dst = binary.LittleEndian.AppendUint64(dst, config)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(from))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(to))
@@ -88,7 +88,7 @@ func (s *Store) redirect(dst []byte, old way, sources []Source) []byte {
 		s.comeFrom(&in.awaited, &sources[n])
 	}
 	s.serveRest(&in)
-	s.handoverChanged()
+	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }
 

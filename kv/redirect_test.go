@@ -48,7 +48,7 @@ func TestShardsOfAGroupThatIsGoneComeFromWhereTheyAre(t *testing.T) {
 	}
 	sources := []kv.Source{{Config: 2, From: groupOf(1), To: 2, Shards: theirs}}
 	redirect := func(m *machine) string {
-		return m.apply(kv.AppendRedirect(nil, 3, 2, m.store.Handover().Group, sources))
+		return m.apply(kv.AppendRedirect(nil, 3, 2, m.store.Migration().Group, sources))
 	}
 	require.Equal(t, "+OK\r\n", redirect(three))
 	require.Equal(t, kv.Served, three.store.ShardState(lost), "group 2 alone had it")
@@ -57,12 +57,12 @@ func TestShardsOfAGroupThatIsGoneComeFromWhereTheyAre(t *testing.T) {
 	three.pull(one, 1)
 	require.Equal(t, "served served elsewhere elsewhere", three.states(ids))
 	require.Equal(t, ":20\r\n", three.do("STRLEN "+tags[1]))
-	require.Equal(t, uint64(3), three.store.Handover().Settled)
+	require.Equal(t, uint64(3), three.store.Migration().Settled)
 	kv.RequireInvariants(t, three.store)
 	require.Contains(t, redirect(three), "-"+kv.CodeStaleChunk+" ")
 
 	// Group 1 also gets back shards that it still keeps itself.
-	for batch := 0; one.store.Handover().Outgoing[0].Waiting > 0; batch++ {
+	for batch := 0; one.store.Migration().Outgoing[0].Waiting > 0; batch++ {
 		one.freeze(2, 2, batch)
 	}
 	require.Equal(t, "+OK\r\n", one.take(c[3], nil))
@@ -92,7 +92,7 @@ func TestAGroupThatBeganAnewServesWhatItStillOwns(t *testing.T) {
 
 	again.store.BeginAnew()
 	kv.RequireInvariants(t, again.store)
-	require.True(t, again.store.Handover().Detached)
+	require.True(t, again.store.Migration().Detached)
 	for _, line := range []string{"GET foo", "SET foo x", "GET bar"} {
 		require.Contains(t, again.do(line), "-WRONGSHARD ", line)
 	}
@@ -131,7 +131,7 @@ func TestAGroupThatBeganAnewMissesConfigs(t *testing.T) {
 	kv.RequireInvariants(t, one.store)
 	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+kv.CodeStaleConfig+" ")
 	require.Equal(t, "+OK\r\n", one.apply(kv.AppendAttach(nil, 4)))
-	h := one.store.Handover()
+	h := one.store.Migration()
 	require.Equal(t, []any{uint64(4), 0, 0}, []any{h.Settled, len(h.Incoming), len(h.Outgoing)})
 	require.Equal(t, kv.Served, one.store.ShardState(0))
 	require.Contains(t, one.do("GET foo"), "-WRONGSHARD ")
@@ -149,7 +149,7 @@ func TestAStreamBeginsAnewWithItsGiver(t *testing.T) {
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 700)))
 	install := func(from *machine, entries int) {
 		for range entries {
-			in := b.store.Handover().Incoming[0]
+			in := b.store.Migration().Incoming[0]
 			batch, err := kv.CursorBatch(in.Cursor)
 			require.NoError(t, err)
 			o, ok := from.store.Outgoing(2, 2, batch)
@@ -164,7 +164,7 @@ func TestAStreamBeginsAnewWithItsGiver(t *testing.T) {
 	require.Equal(t, ":101\r\n", b.do("APPEND "+tags[0]+" y"))
 
 	again.store.BeginAnew()
-	cursor := b.store.Handover().Incoming[0].Cursor
+	cursor := b.store.Migration().Incoming[0].Cursor
 	batch, err := kv.CursorBatch(cursor)
 	require.NoError(t, err)
 	o, ok := again.store.Outgoing(2, 2, batch)

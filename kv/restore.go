@@ -297,7 +297,7 @@ func (r *restorer) finish() (*Store, error) {
 	if r.section != sectionEnd {
 		return nil, fmt.Errorf("restore: %w: the end record is missing", ErrRecord)
 	}
-	if err := r.finishHandover(); err != nil {
+	if err := r.finishMigration(); err != nil {
 		return nil, fmt.Errorf("restore: %w: %w", ErrRecord, err)
 	}
 	r.s.due = r.s.nextDue()

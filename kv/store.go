@@ -76,17 +76,17 @@ type Store struct {
 
 	// State of shard migration. Images share the slice outgoing and its
 	// batches.
-	group     shard.GroupID // 0: a plain group, which serves every shard
-	life      uint16        // incarnation: how often the group began anew from the state of one member
-	detached  bool          // the group serves nothing until the shardmasters confirm its shards
-	states    [shard.Count]ShardState
-	config    *shard.Config // nil before the first
-	incoming  []incoming    // by way
-	leaving   []leaving     // not frozen yet, by config and group
-	outgoing  []*Outgoing   // by config, group and batch
-	headBytes int64         // size of these records in an image, without keys and sessions
-	moving    int           // keys in incoming and outgoing
-	version   uint64        // of the result of Handover
+	group       shard.GroupID // 0: a plain group, which serves every shard
+	incarnation uint16        // how often the group began anew from the state of one member
+	detached    bool          // the group serves nothing until the shardmasters confirm its shards
+	states      [shard.Count]ShardState
+	config      *shard.Config // nil before the first
+	incoming    []incoming    // by way
+	leaving     []leaving     // not frozen yet, by config and group
+	outgoing    []*Outgoing   // by config, group and batch
+	headBytes   int64         // size of these records in an image, without keys and sessions
+	moving      int           // keys in incoming and outgoing
+	version     uint64        // of the result of Migration
 
 	// Fields of this process only, no part of the state.
 	observer Observer
@@ -97,12 +97,12 @@ type Store struct {
 	drawn   uint64  // number of draws by RANDOMKEY
 
 	// Scratch memory, so that a command allocates only the data that it stores.
-	work         int64    // of all commands so far
-	budget       budget   // of the present command
-	journal      []change // of the present command
-	decoded      Command
-	call         call
-	anticipation anticipation
+	work     int64    // of all commands so far
+	budget   budget   // of the present command
+	journal  []change // of the present command
+	decoded  Command
+	call     call
+	prefetch prefetch
 }
 
 // New returns an empty store of a plain group, which serves every shard.
@@ -176,9 +176,9 @@ func (s *Store) nextDue() int64 {
 func (s *Store) Apply(dst, command []byte) []byte {
 	s.work += int64(len(command)) // a refused command takes time too
 	s.reap(reapPerCommand)
-	if len(command) > 0 && command[0] == handoverVersion {
+	if len(command) > 0 && command[0] == migrationVersion {
 		s.work += workShard * shard.Count
-		return s.applyHandover(dst, command)
+		return s.applyMigration(dst, command)
 	}
 	defer s.decoded.release()
 	cmd := &s.decoded

@@ -231,9 +231,9 @@ func (c *Core) InstallSnapshot(s Slot, b Ballot, v Vector) bool {
 	}
 	for id, l := range v {
 		if l.Epoch >= c.vector[id].Epoch {
-			c.takeLife(ReplicaID(id), l)
+			c.takeIncarnation(ReplicaID(id), l)
 		}
-		c.applyLife(ReplicaID(id), l)
+		c.applyIncarnation(ReplicaID(id), l)
 	}
 	c.stateDirty = true
 	c.check()

@@ -36,16 +36,16 @@ type node struct {
 	logReads []diskRead
 	role     Role
 
-	paused     bool // the process is suspended: no ticks, and messages to it are lost
-	life       Life // in IDENTITY
-	recovering bool // in IDENTITY
-	readmitted *diskIdentity
+	paused      bool        // the process is suspended: no ticks, and messages to it are lost
+	incarnation Incarnation // in IDENTITY
+	recovering  bool        // in IDENTITY
+	readmitted  *diskIdentity
 }
 
-// diskIdentity is a new life that the disk stores after a sync.
+// diskIdentity is a new incarnation that the disk stores after a sync.
 type diskIdentity struct {
-	sync uint64
-	life Life
+	sync        uint64
+	incarnation Incarnation
 }
 
 // diskRead is a read of the log with its result. The log may change before the
@@ -85,9 +85,9 @@ func newCluster(t *testing.T, cfg Config) *cluster {
 	c := &cluster{t: t, cfg: cfg, cuts: map[[2]ReplicaID]bool{}, chosen: map[Slot]Entry{}}
 	genesis := &HardState{}
 	for id := range ReplicaID(cfg.Size) {
-		n := &node{id: id, life: Life{Nonce: uint64(id) + 1}}
+		n := &node{id: id, incarnation: Incarnation{Nonce: uint64(id) + 1}}
 		n.log = []diskRecord{{state: genesis}}
-		genesis.Vector[id] = n.life
+		genesis.Vector[id] = n.incarnation
 		c.nodes = append(c.nodes, n)
 	}
 	for _, n := range c.nodes {
@@ -100,7 +100,7 @@ func newCluster(t *testing.T, cfg Config) *cluster {
 func (c *cluster) start(n *node) {
 	cfg := c.cfg
 	cfg.Cluster, cfg.Group, cfg.ID = 1, 1, n.id
-	cfg.Life, cfg.Recovering = n.life, n.recovering
+	cfg.Incarnation, cfg.Recovering = n.incarnation, n.recovering
 	cfg.Rand = rand.New(fixedSource(n.id))
 	n.core = New(cfg)
 	n.role = Follower
@@ -132,7 +132,7 @@ func (c *cluster) crash(n *node) {
 // with another member's vector.
 func (c *cluster) lose(n *node, nonce uint64) {
 	vector := c.nodes[(int(n.id)+1)%len(c.nodes)].log[0].state.Vector
-	*n = node{id: n.id, life: Life{Nonce: nonce}, recovering: true}
+	*n = node{id: n.id, incarnation: Incarnation{Nonce: nonce}, recovering: true}
 	n.log = []diskRecord{{state: &HardState{Recovering: true, Vector: vector}}}
 }
 
@@ -174,7 +174,7 @@ func (c *cluster) drain(n *node) {
 	}
 	c.apply(n, committed)
 	if rd.Readmitted != nil {
-		n.readmitted = &diskIdentity{sync: rd.Sync, life: *rd.Readmitted}
+		n.readmitted = &diskIdentity{sync: rd.Sync, incarnation: *rd.Readmitted}
 	}
 	if rd.Lost != "" {
 		c.event("%d has lost its disk: %s", n.id, rd.Lost)
@@ -237,9 +237,9 @@ func (c *cluster) sync(n *node) bool {
 	c.network = append(c.network, b.after...)
 	n.core.Durable(b.sync)
 	if r := n.readmitted; r != nil && r.sync <= b.sync {
-		n.life, n.recovering, n.readmitted = r.life, false, nil
+		n.incarnation, n.recovering, n.readmitted = r.incarnation, false, nil
 		n.core.Readmit()
-		c.event("%d votes again, as %v", n.id, n.life)
+		c.event("%d votes again, as %v", n.id, n.incarnation)
 	}
 	c.drain(n)
 	return true
@@ -358,7 +358,7 @@ func show(e Entry) string {
 	}
 	if e.Kind == KindRejoin {
 		j, _ := DecodeRejoin(e.Value)
-		return fmt.Sprintf("%d=rejoin(%d,%v)", e.Slot, j.Replica, j.Life)
+		return fmt.Sprintf("%d=rejoin(%d,%v)", e.Slot, j.Replica, j.Incarnation)
 	}
 	name := strings.TrimRight(string(e.Value), "\x00")
 	if len(name) != len(e.Value) {
@@ -382,7 +382,7 @@ func showAll(entries []Entry, ballots bool) string {
 var kindNames = map[messageKind]string{
 	kindPreVote: "pre-vote", kindPreVoteReply: "pre-vote-reply", kindPrepare: "prepare", kindPromise: "promise",
 	kindNack: "nack", kindAccept: "accept", kindAccepted: "accepted", kindHeartbeat: "heartbeat",
-	kindHeartbeatAck: "heartbeat-ack", kindHandover: "handover",
+	kindHeartbeatAck: "heartbeat-ack", kindTakeover: "transfer",
 	kindProgress: "progress", kindRejoinNotice: "rejoin-notice", kindRejoinRequest: "rejoin-request",
 }
 
@@ -416,7 +416,7 @@ func showMessage(e Envelope) string {
 		if m.Gap {
 			rest += " gap"
 		}
-	case Handover:
+	case Takeover:
 		rest = m.Ballot.String()
 	case Progress:
 		rest = fmt.Sprintf("%v held %d", m.Ballot, m.Held)
@@ -426,7 +426,7 @@ func showMessage(e Envelope) string {
 	case RejoinNotice:
 		rest = fmt.Sprintf("%v epoch %d, chosen %v", m.Ballot, m.Epoch, m.Chosen)
 	case RejoinRequest:
-		rest = fmt.Sprintf("%v prev %d of %v", m.Ballot, m.Prev, e.Life)
+		rest = fmt.Sprintf("%v prev %d of %v", m.Ballot, m.Prev, e.Incarnation)
 	}
 	return fmt.Sprintf("%d->%d %s %s", e.From, e.To, kindNames[e.Message.kind()], rest)
 }

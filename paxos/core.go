@@ -23,11 +23,11 @@ func (r Role) String() string {
 
 // Config configures a Core. A zero duration or size selects the default.
 type Config struct {
-	Cluster ClusterID
-	Group   GroupID
-	ID      ReplicaID
-	Size    int  // members of the group, 1 to MaxReplicas
-	Life    Life // incarnation of this replica's disk
+	Cluster     ClusterID
+	Group       GroupID
+	ID          ReplicaID
+	Size        int         // members of the group, 1 to MaxReplicas
+	Incarnation Incarnation // incarnation of this replica's disk
 	// Recovering marks a replica that lost its disk and is not readmitted yet.
 	// It may have cast any vote before, so it must not vote.
 	Recovering bool
@@ -94,18 +94,18 @@ type Core struct {
 	now    time.Duration // monotonic, from the last Tick
 
 	// Durable state.
-	promised Ballot
-	vector   Vector // newest accepted life of every member
-	life     Life   // of this replica's disk
-	window   window
-	commit   Slot
-	applied  Slot // last slot that the caller has applied
-	logStart Slot // first slot that the log on disk still holds
+	promised    Ballot
+	vector      Vector      // newest accepted incarnation of every member
+	incarnation Incarnation // of this replica's disk
+	window      window
+	commit      Slot
+	applied     Slot // last slot that the caller has applied
+	logStart    Slot // first slot that the log on disk still holds
 
-	lives      Vector // newest applied life of every member
-	recovering bool   // this replica must not vote
-	readmitted Life   // the life with which a recovering replica is about to vote
-	lost       string // why this replica's disk counts as lost; if set, it does not vote
+	incarnations Vector      // newest applied incarnation of every member
+	recovering   bool        // this replica must not vote
+	readmitted   Incarnation // the incarnation with which a recovering replica is about to vote
+	lost         string      // why this replica's disk counts as lost; if set, it does not vote
 
 	// Output to the disk.
 	stateDirty bool    // promised or vector changed since the last Ready
@@ -164,10 +164,10 @@ type Ready struct {
 
 	Reads []ReadState // reads that are confirmed or have failed
 
-	// Readmitted is the life with which this replica may vote again. Sync
-	// number Sync must have ended and IDENTITY must contain the life first; see
+	// Readmitted is the incarnation with which this replica may vote again. Sync
+	// number Sync must have ended and IDENTITY must contain the incarnation first; see
 	// [Core.Readmit].
-	Readmitted *Life
+	Readmitted *Incarnation
 	// Lost is the reason why this replica's disk is not the one that it last
 	// voted with.
 	Lost string
@@ -199,7 +199,7 @@ func New(cfg Config) *Core {
 		panic(fmt.Sprintf("paxos: bad configuration: replica %d of %d", cfg.ID, cfg.Size))
 	}
 	return &Core{
-		cfg: cfg, quorum: cfg.Size/2 + 1, life: cfg.Life, recovering: cfg.Recovering,
+		cfg: cfg, quorum: cfg.Size/2 + 1, incarnation: cfg.Incarnation, recovering: cfg.Recovering,
 		window: window{first: 1}, logStart: 1,
 	}
 }
@@ -213,7 +213,7 @@ func (c *Core) RestoreSnapshot(s Slot, h HardState) {
 	c.promised, c.vector = h.Promised, h.Vector
 	c.seen(h.Promised)
 	for id, l := range h.Vector {
-		c.applyLife(ReplicaID(id), l)
+		c.applyIncarnation(ReplicaID(id), l)
 	}
 }
 
@@ -221,12 +221,12 @@ func (c *Core) RestoreSnapshot(s Slot, h HardState) {
 // precede it there. An error means that this package did not write the log.
 func (c *Core) RestoreHardState(h HardState) error {
 	if h.Promised.Less(c.logged) {
-		return fmt.Errorf("hard state with promise %v behind one of %v", h.Promised, c.logged)
+		return fmt.Errorf("hard state with promise %v after one of %v", h.Promised, c.logged)
 	}
 	c.logged = h.Promised
 	c.restorePromise(h.Promised)
 	for id, l := range h.Vector {
-		c.takeLife(ReplicaID(id), l)
+		c.takeIncarnation(ReplicaID(id), l)
 	}
 	c.stateDirty = false // the log already has it
 	return c.RestoreCommit(h.Commit)
@@ -250,7 +250,7 @@ func (c *Core) RestoreEntry(e Entry) error {
 		return nil
 	}
 	if e.Slot > c.window.last()+1 {
-		return fmt.Errorf("entry of slot %d behind slot %d", e.Slot, c.window.last())
+		return fmt.Errorf("entry of slot %d after slot %d", e.Slot, c.window.last())
 	}
 	c.restorePromise(e.Ballot) // accepting implies promising
 	c.window.trim(c.applied, c.cfg.WindowBytes)
@@ -271,9 +271,9 @@ func (c *Core) restorePromise(b Ballot) {
 func (c *Core) Start(now time.Duration) {
 	c.now = now
 	if !c.recovering {
-		c.noteOwnLife(c.vector)
-		if c.vector[c.cfg.ID].Epoch <= c.life.Epoch {
-			c.vector[c.cfg.ID] = c.life // IDENTITY has the life even if the log does not
+		c.noteOwnIncarnation(c.vector)
+		if c.vector[c.cfg.ID].Epoch <= c.incarnation.Epoch {
+			c.vector[c.cfg.ID] = c.incarnation // IDENTITY has the incarnation even if the log does not
 		}
 	}
 	// If a crash cut off the end of a batch, a promise may exist only in a
@@ -334,7 +334,7 @@ func (c *Core) Step(e Envelope) {
 	if e.Cluster != c.cfg.Cluster || e.Group != c.cfg.Group || e.To != c.cfg.ID || int(e.From) >= c.cfg.Size || e.From == c.cfg.ID {
 		panic(fmt.Sprintf("paxos: misdirected envelope: %+v", e))
 	}
-	c.noteOwnLife(e.Vector)
+	c.noteOwnIncarnation(e.Vector)
 	switch m := e.Message.(type) {
 	case PreVote:
 		c.onPreVote(e.From, m)
@@ -354,8 +354,8 @@ func (c *Core) Step(e Envelope) {
 		c.onHeartbeat(e.From, m)
 	case HeartbeatAck:
 		c.onHeartbeatAck(e, m)
-	case Handover:
-		c.onHandover(e.From, m)
+	case Takeover:
+		c.onTakeover(e.From, m)
 	case Progress:
 		c.onProgress(e, m)
 	case RejoinNotice:
@@ -422,10 +422,10 @@ func (c *Core) HardState() HardState {
 }
 
 // SnapshotState returns the hard state for a snapshot of the applied state. It
-// contains only lives from chosen entries, because the installing replica
+// contains only incarnations from chosen entries, because the installing replica
 // treats them as chosen.
 func (c *Core) SnapshotState() HardState {
-	return HardState{Promised: c.promised, Commit: c.applied, Vector: c.lives}
+	return HardState{Promised: c.promised, Commit: c.applied, Vector: c.incarnations}
 }
 
 // send queues a message that may leave at once.
@@ -442,7 +442,7 @@ func (c *Core) sendAfterSync(to ReplicaID, m Message) {
 func (c *Core) envelope(to ReplicaID, m Message) Envelope {
 	e := Envelope{
 		Cluster: c.cfg.Cluster, Group: c.cfg.Group,
-		From: c.cfg.ID, To: to, Life: c.life, Message: m,
+		From: c.cfg.ID, To: to, Incarnation: c.incarnation, Message: m,
 	}
 	if vote(m) {
 		e.Vector = c.vector

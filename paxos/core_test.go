@@ -21,11 +21,11 @@ func TestBallotOrder(t *testing.T) {
 
 func TestVectorOver(t *testing.T) {
 	v := Vector{{1, 9}}
-	require.True(t, v.over(0, Life{0, 8}), "a later life under another nonce")
-	require.False(t, v.over(0, Life{0, 9}), "the same life, which does not know its epoch yet")
-	require.False(t, v.over(0, Life{1, 8}), "equal epochs")
-	require.False(t, v.over(0, Life{2, 8}))
-	require.False(t, v.over(1, Life{0, 8}), "nothing known")
+	require.True(t, v.over(0, Incarnation{0, 8}), "a later incarnation under another nonce")
+	require.False(t, v.over(0, Incarnation{0, 9}), "the same incarnation, which does not know its epoch yet")
+	require.False(t, v.over(0, Incarnation{1, 8}), "equal epochs")
+	require.False(t, v.over(0, Incarnation{2, 8}))
+	require.False(t, v.over(1, Incarnation{0, 8}), "nothing known")
 }
 
 func TestWindow(t *testing.T) {
@@ -132,10 +132,10 @@ func TestRestoreRefuses(t *testing.T) {
 	c := testCore(t, 3)
 	require.NoError(t, c.RestoreEntry(entry(1, Ballot{2, 1})))
 	require.Equal(t, Ballot{2, 1}, c.Promised(), "to accept is to promise")
-	require.ErrorContains(t, c.RestoreEntry(entry(3, Ballot{2, 1})), "entry of slot 3 behind slot 1")
+	require.ErrorContains(t, c.RestoreEntry(entry(3, Ballot{2, 1})), "entry of slot 3 after slot 1")
 	require.ErrorContains(t, c.RestoreCommit(2), "commit index 2 above the last entry, 1")
 	require.NoError(t, c.RestoreHardState(HardState{Promised: Ballot{2, 1}}))
-	require.ErrorContains(t, c.RestoreHardState(HardState{Promised: Ballot{1, 1}}), "behind one of 2.1")
+	require.ErrorContains(t, c.RestoreHardState(HardState{Promised: Ballot{1, 1}}), "after one of 2.1")
 	require.NoError(t, c.RestoreHardState(HardState{Promised: Ballot{3, 1}, Commit: 1}))
 	require.Len(t, c.TakeCommitted(), 1)
 	require.NoError(t, c.RestoreEntry(entry(1, Ballot{3, 1})), "chosen already: ignored")
@@ -153,7 +153,7 @@ func TestRestoreSnapshot(t *testing.T) {
 	c.Start(0)
 	require.Equal(t, []Slot{5, 5, 6, 6}, []Slot{c.Applied(), c.Commit(), c.Last(), c.LogStart()})
 	require.Equal(t, Ballot{4, 1}, c.Promised())
-	require.Equal(t, Life{1, 2}, c.HardState().Vector[1], "the newer life wins")
+	require.Equal(t, Incarnation{1, 2}, c.HardState().Vector[1], "the newer incarnation wins")
 }
 
 // At most InflightBytes are on their way to a member without an answer. An

@@ -11,14 +11,14 @@ import (
 // testCore returns a started Core of replica 0.
 func testCore(t *testing.T, size int) *Core {
 	t.Helper()
-	c := New(Config{Cluster: 1, Group: 1, Size: size, Life: Life{Nonce: 1}, Rand: rand.New(fixedSource(0))})
+	c := New(Config{Cluster: 1, Group: 1, Size: size, Incarnation: Incarnation{Nonce: 1}, Rand: rand.New(fixedSource(0))})
 	c.Start(0)
 	return c
 }
 
 // step passes m to c as a message from another replica.
 func step(c *Core, from ReplicaID, m Message) {
-	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: 0, Life: Life{Nonce: uint64(from) + 1}, Message: m})
+	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: 0, Incarnation: Incarnation{Nonce: uint64(from) + 1}, Message: m})
 }
 
 func kinds(es []Envelope) []string {
@@ -107,11 +107,11 @@ func TestDurableBeforeItLeaves(t *testing.T) {
 			waits: "prepare", news: true,
 		},
 		{
-			name: "prepare after a hand-over",
+			name: "prepare after a transfer",
 			setup: func(_ *testing.T, c *Core) {
 				step(c, 1, Heartbeat{Ballot: Ballot{1, 1}, Round: 1})
 			},
-			act:   func(c *Core) { step(c, 1, Handover{Ballot: Ballot{1, 1}}) },
+			act:   func(c *Core) { step(c, 1, Takeover{Ballot: Ballot{1, 1}}) },
 			waits: "prepare", news: true,
 		},
 	}

@@ -15,11 +15,11 @@ type election struct {
 
 // ballotVote is one voter's part in an election.
 type ballotVote struct {
-	granted bool // the pre-vote was granted, or the promise is complete
-	next    Slot // first slot of the next expected page
-	commit  Slot // the voter's commit index
-	life    Life // of the voter's disk
-	vector  Vector
+	granted     bool        // the pre-vote was granted, or the promise is complete
+	next        Slot        // first slot of the next expected page
+	commit      Slot        // the voter's commit index
+	incarnation Incarnation // of the voter's disk
+	vector      Vector
 }
 
 func (e *election) count() int {
@@ -142,13 +142,13 @@ func (c *Core) onPromise(env Envelope, m Promise) {
 	if c.role != Candidate || m.Ballot != c.election.ballot || v.granted || m.From != v.next {
 		return
 	}
-	if v.life != (Life{}) && v.life.Nonce != env.Life.Nonce {
+	if v.incarnation != (Incarnation{}) && v.incarnation.Nonce != env.Incarnation.Nonce {
 		// The pages come from two incarnations of the replica, so together they
 		// are no promise.
 		*v = ballotVote{next: c.election.from}
 		return
 	}
-	v.life, v.vector = env.Life, env.Vector
+	v.incarnation, v.vector = env.Incarnation, env.Vector
 	if m.LogStart > m.From {
 		// The voter has applied and dropped slots that this replica lacks.
 		// Other voters cannot help, because their values for these slots need
@@ -183,7 +183,7 @@ func (c *Core) countPromises() {
 	if c.awaitsOwnPromise() {
 		return
 	}
-	c.election.votes[c.cfg.ID] = ballotVote{granted: true, commit: c.commit, life: c.life, vector: c.vector}
+	c.election.votes[c.cfg.ID] = ballotVote{granted: true, commit: c.commit, incarnation: c.incarnation, vector: c.vector}
 	if c.election.dead(c.cfg.ID) {
 		// This disk is an old copy. Its successor may have used the same
 		// ballot, so this replica must not propose anything under it.
@@ -205,7 +205,7 @@ func (c *Core) countPromises() {
 // the one that voted. The promise of a lost disk binds nobody.
 func (e *election) dead(id ReplicaID) bool {
 	for _, v := range e.votes {
-		if v.granted && v.vector.over(id, e.votes[id].life) {
+		if v.granted && v.vector.over(id, e.votes[id].incarnation) {
 			return true
 		}
 	}
@@ -255,7 +255,7 @@ func (c *Core) becomeLeader() {
 		p.next = chosenThrough + 1
 		if v := el.votes[id]; v.granted {
 			p.next = v.commit + 1
-			p.life, p.vector = v.life, v.vector
+			p.incarnation, p.vector = v.incarnation, v.vector
 		}
 		p.heardAt, p.votedAt, p.progressAt = c.now, c.now, c.now
 	}

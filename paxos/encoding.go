@@ -20,15 +20,15 @@ var le = binary.LittleEndian
 // AppendEnvelope appends the encoding of e:
 //
 //	version u8 | kind u8 | from u8 | to u8 | cluster u64 | group u64 |
-//	life: epoch u64, nonce u64 | vector | message
+//	incarnation: epoch u64, nonce u64 | vector | message
 //
-// The vector is a count byte and that many lives. It is empty in messages
+// The vector is a count byte and that many incarnations. It is empty in messages
 // without a vote.
 func AppendEnvelope(dst []byte, e Envelope) []byte {
 	dst = append(dst, EnvelopeVersion, byte(e.Message.kind()), byte(e.From), byte(e.To))
 	dst = le.AppendUint64(dst, uint64(e.Cluster))
 	dst = le.AppendUint64(dst, uint64(e.Group))
-	dst = appendLife(dst, e.Life)
+	dst = appendIncarnation(dst, e.Incarnation)
 	dst = AppendVector(dst, e.Vector)
 	return appendMessage(dst, e.Message)
 }
@@ -112,7 +112,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	e := Envelope{From: readReplica(r), To: readReplica(r)}
 	e.Cluster = ClusterID(r.Uint64())
 	e.Group = GroupID(r.Uint64())
-	e.Life = readLife(r)
+	e.Incarnation = readIncarnation(r)
 	e.Vector = ReadVector(r)
 	e.Message = readMessage(r, kind)
 	if err := r.Close(); err != nil {
@@ -171,7 +171,7 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, uint64(m.Held))
 		dst = wire.AppendBool(dst, m.Gap)
 		dst = wire.AppendBool(dst, m.Busy)
-	case Handover:
+	case Takeover:
 		dst = AppendBallot(dst, m.Ballot)
 	case SnapshotChunk:
 		dst = AppendBallot(dst, m.Ballot)
@@ -203,7 +203,7 @@ func appendMessage(dst []byte, m Message) []byte {
 	case RejoinNotice:
 		dst = AppendBallot(dst, m.Ballot)
 		dst = le.AppendUint64(dst, m.Epoch)
-		dst = appendLife(dst, m.Chosen)
+		dst = appendIncarnation(dst, m.Chosen)
 	case RejoinRequest:
 		dst = AppendBallot(dst, m.Ballot)
 		dst = le.AppendUint64(dst, m.Prev)
@@ -269,8 +269,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return Heartbeat{Ballot: ReadBallot(r), Commit: Slot(r.Uint64()), Round: r.Uint64()}
 	case kindHeartbeatAck:
 		return HeartbeatAck{Ballot: ReadBallot(r), Round: r.Uint64(), Held: Slot(r.Uint64()), Gap: r.Bool(), Busy: r.Bool()}
-	case kindHandover:
-		return Handover{Ballot: ReadBallot(r)}
+	case kindTakeover:
+		return Takeover{Ballot: ReadBallot(r)}
 	case kindSnapshotChunk:
 		m := SnapshotChunk{Ballot: ReadBallot(r), Slot: Slot(r.Uint64())}
 		copy(m.Digest[:], r.Fixed(len(m.Digest)))
@@ -290,7 +290,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 	case kindProgress:
 		return Progress{Ballot: ReadBallot(r), Held: Slot(r.Uint64()), Gap: r.Bool(), Busy: r.Bool()}
 	case kindRejoinNotice:
-		return RejoinNotice{Ballot: ReadBallot(r), Epoch: r.Uint64(), Chosen: readLife(r)}
+		return RejoinNotice{Ballot: ReadBallot(r), Epoch: r.Uint64(), Chosen: readIncarnation(r)}
 	case kindRejoinRequest:
 		return RejoinRequest{Ballot: ReadBallot(r), Prev: r.Uint64()}
 	case kindStarted:
@@ -348,12 +348,14 @@ func readKind(r *wire.Reader) Kind {
 	return k
 }
 
-func appendLife(dst []byte, l Life) []byte {
+func appendIncarnation(dst []byte, l Incarnation) []byte {
 	dst = le.AppendUint64(dst, l.Epoch)
 	return le.AppendUint64(dst, l.Nonce)
 }
 
-func readLife(r *wire.Reader) Life { return Life{Epoch: r.Uint64(), Nonce: r.Uint64()} }
+func readIncarnation(r *wire.Reader) Incarnation {
+	return Incarnation{Epoch: r.Uint64(), Nonce: r.Uint64()}
+}
 
 // AppendHolding appends boot u64 | boot id u64 | last slot u64 | promised ballot.
 func AppendHolding(dst []byte, h Holding) []byte {
@@ -368,16 +370,16 @@ func ReadHolding(r *wire.Reader) Holding {
 	return Holding{Boot: r.Uint64(), BootID: r.Uint64(), Last: Slot(r.Uint64()), Promised: ReadBallot(r)}
 }
 
-// AppendVector appends a count byte and the lives, without zero lives at the
+// AppendVector appends a count byte and the incarnations, without zero incarnations at the
 // end.
 func AppendVector(dst []byte, v Vector) []byte {
 	n := len(v)
-	for n > 0 && v[n-1] == (Life{}) {
+	for n > 0 && v[n-1] == (Incarnation{}) {
 		n--
 	}
 	dst = append(dst, byte(n))
 	for _, l := range v[:n] {
-		dst = appendLife(dst, l)
+		dst = appendIncarnation(dst, l)
 	}
 	return dst
 }
@@ -387,14 +389,14 @@ func ReadVector(r *wire.Reader) Vector {
 	var v Vector
 	n := int(r.Uint8())
 	if n > len(v) {
-		r.Fail(fmt.Errorf("%w: vector of %d lives, at most %d", wire.ErrBadValue, n, len(v)))
+		r.Fail(fmt.Errorf("%w: vector of %d incarnations, at most %d", wire.ErrBadValue, n, len(v)))
 		return v
 	}
 	for i := range n {
-		v[i] = readLife(r)
+		v[i] = readIncarnation(r)
 	}
-	if n > 0 && v[n-1] == (Life{}) {
-		r.Fail(fmt.Errorf("%w: vector of %d lives with nothing at its end", wire.ErrBadValue, n))
+	if n > 0 && v[n-1] == (Incarnation{}) {
+		r.Fail(fmt.Errorf("%w: vector of %d incarnations with nothing at its end", wire.ErrBadValue, n))
 	}
 	return v
 }

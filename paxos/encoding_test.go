@@ -20,7 +20,7 @@ const goldenHeader = `
 	02 01               // from, to
 	efcdab8967452301    // cluster
 	0700000000000000    // group
-	0100000000000000 1111111111111111  // life of the sender
+	0100000000000000 1111111111111111  // incarnation of the sender
 `
 
 const goldenNoVector = `00 // no vector`
@@ -105,7 +105,7 @@ var goldenMessages = []struct {
 		01               // gap
 		00               // busy
 	`},
-	{"0a", Handover{Ballot: testBallot}, false, hexBallot},
+	{"0a", Takeover{Ballot: testBallot}, false, hexBallot},
 	{"0b", SnapshotChunk{Ballot: testBallot, Slot: 9, Digest: digest, Size: 100, Offset: 50, Data: []byte("hi")}, false, hexBallot + `
 		0900000000000000 // slot
 		` + hexDigest + `
@@ -130,9 +130,9 @@ var goldenMessages = []struct {
 		01               // gap
 		00               // busy
 	`},
-	{"11", RejoinNotice{Ballot: testBallot, Epoch: 3, Chosen: Life{Epoch: 2, Nonce: 0x1111}}, false, hexBallot + `
+	{"11", RejoinNotice{Ballot: testBallot, Epoch: 3, Chosen: Incarnation{Epoch: 2, Nonce: 0x1111}}, false, hexBallot + `
 		0300000000000000                  // epoch
-		0200000000000000 1111000000000000 // chosen life
+		0200000000000000 1111000000000000 // chosen incarnation
 	`},
 	{"12", RejoinRequest{Ballot: testBallot, Prev: 3}, false, hexBallot + `
 		0300000000000000 // prev
@@ -168,7 +168,7 @@ var goldenMessages = []struct {
 func goldenEnvelope(m Message, withVector bool) Envelope {
 	e := Envelope{
 		Cluster: 0x0123456789abcdef, Group: 7, From: 2, To: 1,
-		Life: Life{Epoch: 1, Nonce: 0x1111111111111111}, Message: m,
+		Incarnation: Incarnation{Epoch: 1, Nonce: 0x1111111111111111}, Message: m,
 	}
 	if withVector {
 		e.Vector = testVector
@@ -278,14 +278,14 @@ func TestEntryGolden(t *testing.T) {
 }
 
 func TestRejoinGolden(t *testing.T) {
-	j := Rejoin{Replica: 2, Life: Life{Epoch: 3, Nonce: 0x1111}}
+	j := Rejoin{Replica: 2, Incarnation: Incarnation{Epoch: 3, Nonce: 0x1111}}
 	want := golden.Hex(`02 // replica
-		0300000000000000 1111000000000000 // life`)
+		0300000000000000 1111000000000000 // incarnation`)
 	require.Equal(t, want, encodeRejoin(j))
 	back, err := DecodeRejoin(want)
 	require.NoError(t, err)
 	require.Equal(t, j, back)
-	for _, bad := range []Rejoin{{Replica: 7, Life: j.Life}, {Replica: 1, Life: Life{Epoch: 1}}, {Replica: 1, Life: Life{Nonce: 1}}} {
+	for _, bad := range []Rejoin{{Replica: 7, Incarnation: j.Incarnation}, {Replica: 1, Incarnation: Incarnation{Epoch: 1}}, {Replica: 1, Incarnation: Incarnation{Nonce: 1}}} {
 		_, err := DecodeRejoin(encodeRejoin(bad))
 		require.ErrorIs(t, err, wire.ErrBadValue, "%+v", bad)
 	}
@@ -354,7 +354,7 @@ func FuzzDecodeHardState(f *testing.F) {
 }
 
 func FuzzDecodeRejoin(f *testing.F) {
-	f.Add(encodeRejoin(Rejoin{Replica: 2, Life: Life{Epoch: 3, Nonce: 0x1111}}))
+	f.Add(encodeRejoin(Rejoin{Replica: 2, Incarnation: Incarnation{Epoch: 3, Nonce: 0x1111}}))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		j, err := DecodeRejoin(b)

@@ -53,5 +53,5 @@ type HardState struct {
 	Promised   Ballot // the replica refuses all lower ballots
 	Commit     Slot   // all slots up to here are chosen and held
 	Recovering bool   // the replica lost its disk and may not vote yet
-	Vector     Vector // newest known life of every member
+	Vector     Vector // newest known incarnation of every member
 }

@@ -71,22 +71,22 @@ func (b Ballot) Less(o Ballot) bool { return b.Compare(o) < 0 }
 
 func (b Ballot) String() string { return fmt.Sprintf("%d.%d", b.Round, b.Replica) }
 
-// Life identifies one incarnation of a replica's disk. The recovery epoch
+// Incarnation identifies one incarnation of a replica's disk. The recovery epoch
 // orders the incarnations of a replica, and the nonce distinguishes any two
 // disks. A valid nonce is not zero.
-type Life struct {
+type Incarnation struct {
 	Epoch uint64
 	Nonce uint64
 }
 
-func (l Life) String() string { return fmt.Sprintf("%d/%016x", l.Epoch, l.Nonce) }
+func (l Incarnation) String() string { return fmt.Sprintf("%d/%016x", l.Epoch, l.Nonce) }
 
-// Vector holds the newest known life of each member, by index. Elements beyond
+// Vector holds the newest known incarnation of each member, by index. Elements beyond
 // the size of the group are zero.
-type Vector [MaxReplicas]Life
+type Vector [MaxReplicas]Incarnation
 
-// over reports whether v contains a later life of replica id than l, with
+// over reports whether v contains a later incarnation of replica id than l, with
 // another nonce. The same nonce with a higher epoch is the same incarnation.
-func (v *Vector) over(id ReplicaID, l Life) bool {
+func (v *Vector) over(id ReplicaID, l Incarnation) bool {
 	return v[id].Epoch > l.Epoch && v[id].Nonce != l.Nonce
 }

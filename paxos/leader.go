@@ -19,7 +19,7 @@ type leadership struct {
 	reads       []read
 	readRounds  [2]uint64 // rounds of the last two groups of reads
 
-	handover handover
+	transfer transfer
 }
 
 // progress is the leader's view of one member.
@@ -41,11 +41,11 @@ type progress struct {
 	busy     bool // it has a backlog to apply, and wants no entries meanwhile
 	spared   bool // see Spare
 
-	life    Life          // incarnation to which match and ackRound belong
-	vector  Vector        // newest vector in its votes
-	learner bool          // a recovering member, which gets only chosen entries
-	paid    time.Duration // time until which sent entries use up its rate; see paced
-	votedAt time.Duration // time of the last vote
+	incarnation Incarnation   // incarnation to which match and ackRound belong
+	vector      Vector        // newest vector in its votes
+	learner     bool          // a recovering member, which gets only chosen entries
+	paid        time.Duration // time until which sent entries use up its rate; see paced
+	votedAt     time.Duration // time of the last vote
 }
 
 // span is a range of sent entries.
@@ -57,7 +57,7 @@ type span struct {
 // Propose assigns a value to the next slot. It returns false if this replica is
 // not a leader that takes proposals. The value must not change afterwards.
 func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
-	if c.role != Leader || c.lead.handover.asked {
+	if c.role != Leader || c.lead.transfer.asked {
 		return 0, false
 	}
 	e := Entry{Slot: c.held + 1, Ballot: c.term, Kind: k, Value: value}
@@ -238,12 +238,12 @@ func (c *Core) tickLeader() {
 	if c.lead.own >= c.commit {
 		c.lead.ownAt = c.now
 	}
-	if c.now-c.lead.ownAt >= maxStall*c.cfg.ElectionTimeout && !c.lead.handover.asked {
+	if c.now-c.lead.ownAt >= maxStall*c.cfg.ElectionTimeout && !c.lead.transfer.asked {
 		// The other members continue without this disk, but no client gets an
 		// answer before this disk has synced.
-		c.HandOver()
+		c.TransferLeadership()
 	}
-	c.tickHandover()
+	c.tickTransfer()
 	if c.now >= c.lead.heartbeatAt {
 		c.lead.heartbeatAt = c.now + c.cfg.Heartbeat
 		c.startRound()
@@ -350,18 +350,18 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 	})
 }
 
-// handover is a leadership transfer in progress.
-type handover struct {
+// transfer is a leadership transfer in progress.
+type transfer struct {
 	asked  bool
 	to     ReplicaID
 	until  time.Duration // the deadline of the attempt
 	sendAt time.Duration
 }
 
-// HandOver transfers the leadership to the most advanced member that answers.
+// TransferLeadership transfers the leadership to the most advanced member that answers.
 // Until the transfer ends, this replica takes no proposals. Members in except do
 // not get the leadership.
-func (c *Core) HandOver(except ...ReplicaID) bool {
+func (c *Core) TransferLeadership(except ...ReplicaID) bool {
 	if c.role != Leader || c.cfg.Size == 1 {
 		return false
 	}
@@ -375,13 +375,13 @@ func (c *Core) HandOver(except ...ReplicaID) bool {
 	if !found {
 		return false
 	}
-	c.lead.handover = handover{asked: true, to: best, until: c.now + 2*c.cfg.ElectionTimeout, sendAt: c.now}
-	c.tickHandover()
+	c.lead.transfer = transfer{asked: true, to: best, until: c.now + 2*c.cfg.ElectionTimeout, sendAt: c.now}
+	c.tickTransfer()
 	return true
 }
 
-func (c *Core) tickHandover() {
-	h := &c.lead.handover
+func (c *Core) tickTransfer() {
+	h := &c.lead.transfer
 	if !h.asked {
 		return
 	}
@@ -391,11 +391,11 @@ func (c *Core) tickHandover() {
 	}
 	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held {
 		h.sendAt = c.now + c.cfg.Heartbeat
-		c.send(h.to, Handover{Ballot: c.term})
+		c.send(h.to, Takeover{Ballot: c.term})
 	}
 }
 
-func (c *Core) onHandover(from ReplicaID, m Handover) {
+func (c *Core) onTakeover(from ReplicaID, m Takeover) {
 	if c.votes() && c.role == Follower && c.hasLeader && c.leader == from && m.Ballot == c.term && c.promised == c.term {
 		c.campaign()
 	}

@@ -2,13 +2,13 @@ package paxos
 
 // Envelope carries one message from one replica to another.
 type Envelope struct {
-	Cluster ClusterID // zero only while a group forms
-	Group   GroupID
-	From    ReplicaID
-	To      ReplicaID
-	Life    Life   // incarnation of the sender's disk
-	Vector  Vector // the sender's vector, in messages with a vote; otherwise zero
-	Message Message
+	Cluster     ClusterID // zero only while a group forms
+	Group       GroupID
+	From        ReplicaID
+	To          ReplicaID
+	Incarnation Incarnation // incarnation of the sender's disk
+	Vector      Vector      // the sender's vector, in messages with a vote; otherwise zero
+	Message     Message
 }
 
 // Message is one of the message structs of this package.
@@ -98,8 +98,8 @@ type HeartbeatAck struct {
 	Busy   bool // the sender has a backlog to apply, and wants no more entries
 }
 
-// Handover asks the receiver to start an election at once.
-type Handover struct {
+// Takeover asks the receiver to start an election at once.
+type Takeover struct {
 	Ballot Ballot // the sender's
 }
 
@@ -138,7 +138,7 @@ type FormHello struct {
 }
 
 // FormGenesis answers a FormHello with the identity of the group. The envelope
-// has the cluster ID, and Vector the lives that the sender knows. A receiver
+// has the cluster ID, and Vector the incarnations that the sender knows. A receiver
 // with a nonce in Vector is a voter; any other has lost its disk.
 type FormGenesis struct {
 	Size    uint8
@@ -165,11 +165,11 @@ type Progress struct {
 // its disk.
 type RejoinNotice struct {
 	Ballot Ballot
-	Epoch  uint64 // newest epoch of the receiver that the leader knows
-	Chosen Life   // newest chosen life of the receiver
+	Epoch  uint64      // newest epoch of the receiver that the leader knows
+	Chosen Incarnation // newest chosen incarnation of the receiver
 }
 
-// RejoinRequest asks the leader to readmit the sender, whose life is in the
+// RejoinRequest asks the leader to readmit the sender, whose incarnation is in the
 // envelope. Prev is the epoch from the leader's notice. The leader drops a late
 // request, because its Prev no longer matches.
 type RejoinRequest struct {
@@ -242,7 +242,7 @@ const (
 	kindAccepted       messageKind = 7
 	kindHeartbeat      messageKind = 8
 	kindHeartbeatAck   messageKind = 9
-	kindHandover       messageKind = 10
+	kindTakeover       messageKind = 10
 	kindSnapshotChunk  messageKind = 11
 	kindSnapshotAck    messageKind = 12
 	kindFormHello      messageKind = 13
@@ -267,7 +267,7 @@ func (Accept) kind() messageKind         { return kindAccept }
 func (Accepted) kind() messageKind       { return kindAccepted }
 func (Heartbeat) kind() messageKind      { return kindHeartbeat }
 func (HeartbeatAck) kind() messageKind   { return kindHeartbeatAck }
-func (Handover) kind() messageKind       { return kindHandover }
+func (Takeover) kind() messageKind       { return kindTakeover }
 func (SnapshotChunk) kind() messageKind  { return kindSnapshotChunk }
 func (SnapshotAck) kind() messageKind    { return kindSnapshotAck }
 func (FormHello) kind() messageKind      { return kindFormHello }

@@ -7,21 +7,21 @@ import (
 )
 
 // Rejoin is the value of a KindRejoin entry. It records that replica Replica
-// continues with a new disk, identified by Life.
+// continues with a new disk, identified by Incarnation.
 type Rejoin struct {
-	Replica ReplicaID
-	Life    Life
+	Replica     ReplicaID
+	Incarnation Incarnation
 }
 
 // encodeRejoin returns replica u8 | epoch u64 | nonce u64.
-func encodeRejoin(r Rejoin) []byte { return appendLife([]byte{byte(r.Replica)}, r.Life) }
+func encodeRejoin(r Rejoin) []byte { return appendIncarnation([]byte{byte(r.Replica)}, r.Incarnation) }
 
 // DecodeRejoin decodes the value of a KindRejoin entry.
 func DecodeRejoin(value []byte) (Rejoin, error) {
 	r := wire.NewReader(value)
-	j := Rejoin{Replica: readReplica(r), Life: readLife(r)}
-	if r.Err() == nil && (j.Life.Nonce == 0 || j.Life.Epoch == 0) {
-		r.Fail(fmt.Errorf("%w: rejoin with life %v", wire.ErrBadValue, j.Life))
+	j := Rejoin{Replica: readReplica(r), Incarnation: readIncarnation(r)}
+	if r.Err() == nil && (j.Incarnation.Nonce == 0 || j.Incarnation.Epoch == 0) {
+		r.Fail(fmt.Errorf("%w: rejoin with incarnation %v", wire.ErrBadValue, j.Incarnation))
 	}
 	if err := r.Close(); err != nil {
 		return Rejoin{}, fmt.Errorf("rejoin: %w", err)
@@ -34,7 +34,7 @@ func DecodeRejoin(value []byte) (Rejoin, error) {
 // group without it must choose to readmit it first.
 func (c *Core) votes() bool { return !c.recovering && c.lost == "" }
 
-// takeRejoin adopts the life in an accepted Rejoin, in the same sync as the
+// takeRejoin adopts the incarnation in an accepted Rejoin, in the same sync as the
 // entry. Waiting until the entry is applied would be too late. A quorum that
 // holds the entry must not count votes of the previous incarnation.
 func (c *Core) takeRejoin(e Entry) error {
@@ -45,63 +45,63 @@ func (c *Core) takeRejoin(e Entry) error {
 	if err != nil {
 		return err
 	}
-	c.takeLife(j.Replica, j.Life)
+	c.takeIncarnation(j.Replica, j.Incarnation)
 	return nil
 }
 
-// takeLife adopts a life into the vector, unless the vector has a later one. At
+// takeIncarnation adopts an incarnation into the vector, unless the vector has a later one. At
 // equal epochs, the later accept determines the nonce.
-func (c *Core) takeLife(id ReplicaID, l Life) {
+func (c *Core) takeIncarnation(id ReplicaID, l Incarnation) {
 	if l.Epoch < c.vector[id].Epoch || l == c.vector[id] || l.Nonce == 0 {
 		return
 	}
 	c.vector[id] = l
 	c.stateDirty = true
 	if l.Epoch == 0 {
-		c.applyLife(id, l) // the initial life, from the genesis
+		c.applyIncarnation(id, l) // the initial incarnation, from the genesis
 	}
-	if id == c.cfg.ID && l.Nonce == c.life.Nonce && !c.recovering {
-		c.life.Epoch = max(c.life.Epoch, l.Epoch)
+	if id == c.cfg.ID && l.Nonce == c.incarnation.Nonce && !c.recovering {
+		c.incarnation.Epoch = max(c.incarnation.Epoch, l.Epoch)
 	}
 	c.discardDead()
 }
 
-// noteOwnLife adopts a higher epoch of this replica's own life from another
+// noteOwnIncarnation adopts a higher epoch of this replica's own incarnation from another
 // member's vector. It exists if the leader has executed a request to rejoin
 // twice.
-func (c *Core) noteOwnLife(v Vector) {
+func (c *Core) noteOwnIncarnation(v Vector) {
 	own := v[c.cfg.ID]
-	if !c.recovering && own.Nonce == c.life.Nonce && own.Epoch > c.life.Epoch {
-		c.life.Epoch = own.Epoch
-		c.takeLife(c.cfg.ID, own)
+	if !c.recovering && own.Nonce == c.incarnation.Nonce && own.Epoch > c.incarnation.Epoch {
+		c.incarnation.Epoch = own.Epoch
+		c.takeIncarnation(c.cfg.ID, own)
 	}
 }
 
-// applyRejoin records the life in a chosen entry.
+// applyRejoin records the incarnation in a chosen entry.
 func (c *Core) applyRejoin(e Entry) {
 	j, err := DecodeRejoin(e.Value)
 	if err != nil {
 		c.invariant("slot %d: %v", e.Slot, err) // it was valid when it was accepted
 	}
-	c.applyLife(j.Replica, j.Life)
+	c.applyIncarnation(j.Replica, j.Incarnation)
 }
 
-func (c *Core) applyLife(id ReplicaID, l Life) {
-	if l.Epoch < c.lives[id].Epoch || l.Nonce == 0 {
+func (c *Core) applyIncarnation(id ReplicaID, l Incarnation) {
+	if l.Epoch < c.incarnations[id].Epoch || l.Nonce == 0 {
 		return
 	}
-	c.lives[id] = l
+	c.incarnations[id] = l
 	if id == c.cfg.ID {
 		c.noteSuccessor(l)
 	}
 }
 
-// noteSuccessor handles a chosen life of this replica. A later life than its
+// noteSuccessor handles a chosen incarnation of this replica. A later incarnation than its
 // own means that this process runs on an old copy of its disk, so it stops
 // voting.
-func (c *Core) noteSuccessor(l Life) {
-	if l.Epoch > c.life.Epoch && l.Nonce != c.life.Nonce {
-		c.LoseDisk(fmt.Sprintf("the group has let this member back with another disk: %v, and this one is %v; it is an old copy", l, c.life))
+func (c *Core) noteSuccessor(l Incarnation) {
+	if l.Epoch > c.incarnation.Epoch && l.Nonce != c.incarnation.Nonce {
+		c.LoseDisk(fmt.Sprintf("the group has readmitted this member with another disk: %v, and this one is %v; it is an old copy", l, c.incarnation))
 	}
 }
 
@@ -119,7 +119,7 @@ func (c *Core) LoseDisk(why string) {
 
 // deadAt reports whether a later incarnation than l of replica id is known to
 // this leader, or to a member whose votes it holds.
-func (c *Core) deadAt(id ReplicaID, l Life) bool {
+func (c *Core) deadAt(id ReplicaID, l Incarnation) bool {
 	if c.vector.over(id, l) {
 		return true
 	}
@@ -132,25 +132,25 @@ func (c *Core) deadAt(id ReplicaID, l Life) bool {
 }
 
 // countable reports whether the vote in a message to the leader counts, and
-// records its sender's life. Votes of a new incarnation replace those of the
+// records its sender's incarnation. Votes of a new incarnation replace those of the
 // previous one.
 func (c *Core) countable(env Envelope) bool {
 	p := &c.lead.peers[env.From]
-	if p.life.Nonce != env.Life.Nonce && env.Life.Epoch < p.life.Epoch || c.deadAt(env.From, env.Life) {
+	if p.incarnation.Nonce != env.Incarnation.Nonce && env.Incarnation.Epoch < p.incarnation.Epoch || c.deadAt(env.From, env.Incarnation) {
 		c.sendNotice(env.From) // the member does not know that its disk is an old copy
 		return false
 	}
-	if p.life.Nonce != env.Life.Nonce {
+	if p.incarnation.Nonce != env.Incarnation.Nonce {
 		p.forget()
 	}
-	p.life = env.Life
+	p.incarnation = env.Incarnation
 	for id, l := range env.Vector {
 		if l.Epoch >= p.vector[id].Epoch {
 			p.vector[id] = l
 		}
 	}
 	c.discardDead()
-	if c.role != Leader || c.deadAt(env.From, env.Life) {
+	if c.role != Leader || c.deadAt(env.From, env.Incarnation) {
 		return false
 	}
 	p.learner = false
@@ -169,12 +169,12 @@ func (c *Core) discardDead() {
 	if c.role != Leader {
 		return
 	}
-	if c.deadAt(c.cfg.ID, c.life) {
+	if c.deadAt(c.cfg.ID, c.incarnation) {
 		c.becomeFollower()
 		return
 	}
 	for id := range c.cfg.Size {
-		if p := &c.lead.peers[id]; p.match+Slot(p.ackRound) > 0 && c.deadAt(ReplicaID(id), p.life) {
+		if p := &c.lead.peers[id]; p.match+Slot(p.ackRound) > 0 && c.deadAt(ReplicaID(id), p.incarnation) {
 			p.forget()
 		}
 	}
@@ -192,26 +192,26 @@ func (c *Core) learned(leader ReplicaID) {
 		return
 	}
 	c.sendProgress(leader, false)
-	if c.readmitted.Nonce != 0 || c.lives[c.cfg.ID].Nonce != c.life.Nonce {
+	if c.readmitted.Nonce != 0 || c.incarnations[c.cfg.ID].Nonce != c.incarnation.Nonce {
 		return
 	}
-	// Everything up to the chosen Rejoin of this life is applied, so it is
+	// Everything up to the chosen Rejoin of this incarnation is applied, so it is
 	// durable here. Each earlier vote of this replica was for a slot up to the
 	// Rejoin, or for a ballot up to this leader's. Those slots are chosen, and
 	// follow has promised this ballot.
-	l := c.lives[c.cfg.ID]
+	l := c.incarnations[c.cfg.ID]
 	c.vector[c.cfg.ID] = l
 	c.readmitted, c.stateDirty = l, true
 	c.out.Readmitted = &l
 }
 
 // Readmit lets this replica vote again. First the hard state of the Ready with
-// Readmitted must be durable, and then IDENTITY must contain the life. Later
+// Readmitted must be durable, and then IDENTITY must contain the incarnation. Later
 // messages carry the new epoch, which distinguishes votes from earlier
 // messages.
 func (c *Core) Readmit() {
-	c.life = c.readmitted
-	c.recovering, c.readmitted = false, Life{}
+	c.incarnation = c.readmitted
+	c.recovering, c.readmitted = false, Incarnation{}
 	c.resetElectionTimer()
 }
 
@@ -219,8 +219,8 @@ func (c *Core) Readmit() {
 // yet.
 func (c *Core) Recovering() bool { return c.recovering }
 
-// Lives returns the newest chosen life of every member.
-func (c *Core) Lives() Vector { return c.lives }
+// Lives returns the newest chosen incarnation of every member.
+func (c *Core) Incarnations() Vector { return c.incarnations }
 
 // onProgress keeps a recovering member up to date. It also sends the notice
 // that the member needs for its request to rejoin.
@@ -229,12 +229,12 @@ func (c *Core) onProgress(env Envelope, m Progress) {
 		return
 	}
 	p := &c.lead.peers[env.From]
-	if p.life.Nonce == env.Life.Nonce && env.Life.Epoch < p.life.Epoch {
+	if p.incarnation.Nonce == env.Incarnation.Nonce && env.Incarnation.Epoch < p.incarnation.Epoch {
 		return // a late message from before its readmission
 	}
-	if !p.learner || p.life.Nonce != env.Life.Nonce {
+	if !p.learner || p.incarnation.Nonce != env.Incarnation.Nonce {
 		p.forget()
-		p.learner, p.life, p.backoff, p.paid = true, env.Life, 0, 0
+		p.learner, p.incarnation, p.backoff, p.paid = true, env.Incarnation, 0, 0
 		p.rewind(min(m.Held, c.held) + 1)
 	}
 	p.heardAt, p.busy = c.now, m.Busy
@@ -243,13 +243,13 @@ func (c *Core) onProgress(env Envelope, m Progress) {
 		p.inflight = p.inflight[1:]
 	}
 	c.resend(p, m.Held, m.Gap)
-	if c.lives[env.From].Nonce != env.Life.Nonce {
+	if c.incarnations[env.From].Nonce != env.Incarnation.Nonce {
 		c.sendNotice(env.From)
 	}
 }
 
 func (c *Core) sendNotice(to ReplicaID) {
-	c.send(to, RejoinNotice{Ballot: c.term, Epoch: c.vector[to].Epoch, Chosen: c.lives[to]})
+	c.send(to, RejoinNotice{Ballot: c.term, Epoch: c.vector[to].Epoch, Chosen: c.incarnations[to]})
 }
 
 // onRejoinNotice asks the leader for readmission, or detects that this replica
@@ -264,14 +264,14 @@ func (c *Core) onRejoinNotice(from ReplicaID, m RejoinNotice) {
 // onRejoinRequest proposes to readmit a replica. A majority of the whole group
 // must choose the entry, and the requesting replica has no vote in it.
 func (c *Core) onRejoinRequest(env Envelope, m RejoinRequest) {
-	if c.role != Leader || m.Ballot != c.term || c.commit < c.lead.adopted || c.lead.handover.asked {
+	if c.role != Leader || m.Ballot != c.term || c.commit < c.lead.adopted || c.lead.transfer.asked {
 		return
 	}
-	next := Rejoin{Replica: env.From, Life: Life{Epoch: m.Prev + 1, Nonce: env.Life.Nonce}}
+	next := Rejoin{Replica: env.From, Incarnation: Incarnation{Epoch: m.Prev + 1, Nonce: env.Incarnation.Nonce}}
 	known := c.vector[env.From]
 	switch {
-	case known.Nonce == env.Life.Nonce:
-		next.Life = known
+	case known.Nonce == env.Incarnation.Nonce:
+		next.Incarnation = known
 		if c.holdsRejoin(next) {
 			return
 		}
@@ -284,7 +284,7 @@ func (c *Core) onRejoinRequest(env Envelope, m RejoinRequest) {
 // holdsRejoin reports whether a Rejoin is applied, or in the log above the
 // applied slots.
 func (c *Core) holdsRejoin(j Rejoin) bool {
-	if c.lives[j.Replica] == j.Life {
+	if c.incarnations[j.Replica] == j.Incarnation {
 		return true
 	}
 	for s := c.applied + 1; s <= c.held; s++ {

@@ -11,7 +11,7 @@ import (
 // soloLeader returns member 0 of three as the leader. Member 1 has elected it.
 func soloLeader(t *testing.T, cfg Config) *Core {
 	t.Helper()
-	cfg.Size, cfg.Life, cfg.Rand = 3, Life{Nonce: 1}, rand.New(rand.NewPCG(1, 1))
+	cfg.Size, cfg.Incarnation, cfg.Rand = 3, Incarnation{Nonce: 1}, rand.New(rand.NewPCG(1, 1))
 	c := New(cfg)
 	c.Start(0)
 	c.Tick(time.Second)
@@ -121,7 +121,7 @@ func TestCatchUpIsPaced(t *testing.T) {
 				more = n > 0
 				held += Slot(n)
 				sent += n * 1_000
-				c.Step(Envelope{From: 1, Life: lateLife, Message: Progress{Ballot: b, Held: held}})
+				c.Step(Envelope{From: 1, Incarnation: lateIncarnation, Message: Progress{Ballot: b, Held: held}})
 			}
 		}
 		return sent - before
@@ -131,7 +131,7 @@ func TestCatchUpIsPaced(t *testing.T) {
 	}
 	c.Durable(c.Ready().Sync)
 	c.Step(Envelope{From: 2, Message: Accepted{Ballot: b, Through: c.Last()}})
-	c.Step(Envelope{From: 1, Life: lateLife, Message: Progress{Ballot: b}})
+	c.Step(Envelope{From: 1, Incarnation: lateIncarnation, Message: Progress{Ballot: b}})
 
 	require.InEpsilon(t, 2_000_000, pass(1), 0.02)
 	require.InEpsilon(t, 4_000_000, pass(3), 0.02)

@@ -13,7 +13,7 @@ import (
 // batch.
 func TestTornBatch(t *testing.T) {
 	restart := func(records ...func(*Core) error) *Core {
-		c := New(Config{ID: 0, Size: 3, Life: Life{Nonce: 1}, Rand: rand.New(rand.NewPCG(1, 1))})
+		c := New(Config{ID: 0, Size: 3, Incarnation: Incarnation{Nonce: 1}, Rand: rand.New(rand.NewPCG(1, 1))})
 		for _, r := range records {
 			require.NoError(t, r(c))
 		}

@@ -38,7 +38,7 @@ import (
 //	install from=0 to=1 / snapshot-ended id=0 to=1 [through=3]
 //	log-read id=0       answers the oldest read of the log on disk
 //	lost id=0 to=1      reports a possible loss of messages from 0 to 1
-//	handover id=0
+//	transfer id=0
 //	state [0 1]
 //
 // Entries appear as slot=value@ballot, with ? while they are not durable.
@@ -167,8 +167,8 @@ func (c *cluster) nodeCommand(d *datadriven.TestData, n *node) string {
 		}
 	case "lost":
 		n.core.Lost(c.node(d, "to").id)
-	case "handover":
-		if !n.core.HandOver() {
+	case "transfer":
+		if !n.core.TransferLeadership() {
 			return "refused\n"
 		}
 	default:

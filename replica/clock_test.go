@@ -169,14 +169,14 @@ func TestTimeOfAnEarlierTerm(t *testing.T) {
 	awake := g.leader()
 	g.isolate(awake)
 	paused := g.followers()
-	var lives []*Replica
+	var incarnations []*Replica
 	for _, m := range paused {
-		lives = append(lives, m.r)
+		incarnations = append(incarnations, m.r)
 		m.r = nil
 	}
 	g.run(still)
 	for i, m := range paused {
-		m.r, m.still = lives[i], still
+		m.r, m.still = incarnations[i], still
 	}
 	g.run(3 * time.Second)
 	lead := g.leader()
@@ -202,13 +202,13 @@ func TestLeaderThatStoodStill(t *testing.T) {
 			lead, follower, awake := g.leader(), g.followers()[0], g.followers()[1]
 			g.isolate(awake)
 			paused := []*member{lead, follower}
-			lives := []*Replica{lead.r, follower.r}
+			incarnations := []*Replica{lead.r, follower.r}
 			for _, m := range paused {
 				m.r = nil
 			}
 			g.run(still)
 			for i, m := range paused {
-				m.r, m.still = lives[i], still
+				m.r, m.still = incarnations[i], still
 			}
 			g.run(500 * time.Millisecond)
 			g.set("set b 1")

@@ -162,7 +162,7 @@ func (r *Replica) tickDigests() {
 				wrong = append(wrong, i)
 			}
 		}
-		r.core.HandOver(wrong...)
+		r.core.TransferLeadership(wrong...)
 	}
 	if r.leading && d.reload == nil && settled {
 		d.compare(r.core.Applied()/digestSpacing*digestSpacing, r.now.Mono)

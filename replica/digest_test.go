@@ -39,7 +39,7 @@ func TestStateThatAMajorityContradicts(t *testing.T) {
 			if leads {
 				wrong = g.leader()
 			}
-			life := wrong.identity.Life
+			incarnation := wrong.identity.Incarnation
 			wrong.machine().commands += 100
 			wrong.machine().items["k1"] = testItem{value: "wrong"}
 			for range 8 {
@@ -48,7 +48,7 @@ func TestStateThatAMajorityContradicts(t *testing.T) {
 			require.True(t, wrong.said("differs from that of the majority"))
 			require.True(t, wrong.said("the state was replaced by the leader's"))
 			require.False(t, wrong.r.StateDiffers())
-			require.Equal(t, life, wrong.identity.Life)
+			require.Equal(t, incarnation, wrong.identity.Incarnation)
 			require.Equal(t, PhaseMember, wrong.identity.Phase)
 			g.requireConverged()
 

@@ -15,7 +15,7 @@ import (
 
 var testIdentity = Identity{
 	Cluster: 0x0123456789abcdef, Group: 7, Index: 2, Size: 3, Service: paxos.ServiceSharded, Phase: PhaseMember,
-	Life: paxos.Life{Epoch: 1, Nonce: 0x1111111111111111}, Boot: 4, BootID: 0x2222222222222222, LogID: 0x3333333333333333,
+	Incarnation: paxos.Incarnation{Epoch: 1, Nonce: 0x1111111111111111}, Boot: 4, BootID: 0x2222222222222222, LogID: 0x3333333333333333,
 }
 
 func TestIdentityGolden(t *testing.T) {
@@ -95,7 +95,7 @@ func TestIdentityRefuses(t *testing.T) {
 		{"unknown service 3", func(id *Identity) { id.Service = 3 }},
 		{"unknown phase 0", func(id *Identity) { id.Phase = 0 }},
 		{"unknown phase 4", func(id *Identity) { id.Phase = 4 }},
-		{"no nonce", func(id *Identity) { id.Life.Nonce = 0 }},
+		{"no nonce", func(id *Identity) { id.Incarnation.Nonce = 0 }},
 		{"a member without a cluster or a log", func(id *Identity) { id.Cluster = 0 }},
 		{"a member without a cluster or a log", func(id *Identity) { id.LogID = 0 }},
 	} {
@@ -207,7 +207,7 @@ func TestEntryRecordGolden(t *testing.T) {
 
 func FuzzDecodeIdentity(f *testing.F) {
 	f.Add(AppendIdentity(nil, testIdentity))
-	f.Add(AppendIdentity(nil, Identity{Size: 1, Phase: PhaseForming, Life: paxos.Life{Nonce: 1}}))
+	f.Add(AppendIdentity(nil, Identity{Size: 1, Phase: PhaseForming, Incarnation: paxos.Incarnation{Nonce: 1}}))
 	f.Add([]byte(identityMagic + "\x02"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if id, err := DecodeIdentity(in); err == nil {

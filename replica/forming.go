@@ -13,13 +13,13 @@ import (
 // forming is the state of a replica that has no group yet, or has lost it with
 // its disk.
 type forming struct {
-	helloAt time.Duration
-	lives   paxos.Vector            // incarnations of the disks that have said hello, and of the own one
-	echoed  [paxos.MaxReplicas]bool // members that know this replica's incarnation
-	told    [paxos.MaxReplicas]bool // members that an operator has told to form the group
-	pending *NewIdentity            // the identity that is being stored
-	genesis paxos.HardState         // first hard state of pending, if that has a log
-	wrong   string                  // the reason why this replica cannot join the existing group
+	helloAt      time.Duration
+	incarnations paxos.Vector            // incarnations of the disks that have said hello, and of the own one
+	echoed       [paxos.MaxReplicas]bool // members that know this replica's incarnation
+	told         [paxos.MaxReplicas]bool // members that an operator has told to form the group
+	pending      *NewIdentity            // the identity that is being stored
+	genesis      paxos.HardState         // first hard state of pending, if that has a log
+	wrong        string                  // the reason why this replica cannot join the existing group
 	// outlived means that a member of the existing group knows another disk in
 	// this one's place.
 	outlived bool
@@ -33,7 +33,7 @@ const helloInterval = 100 * time.Millisecond
 // with every member present. So a majority that has lost its disks can never
 // form it again while one survivor answers them.
 func (r *Replica) startForming() {
-	r.form.lives[r.id.Index] = r.id.Life
+	r.form.incarnations[r.id.Index] = r.id.Incarnation
 	r.tickForming()
 	r.mintGenesis()
 }
@@ -58,7 +58,7 @@ func (r *Replica) sayHello() {
 func (r *Replica) sendHello(to paxos.ReplicaID) {
 	r.sendAs(0, to, paxos.FormHello{
 		Size: uint8(r.id.Size), Service: r.id.Service, Recovering: r.hasLostDisk(),
-		Form: r.form.told[r.id.Index], Echo: r.form.lives[to].Nonce,
+		Form: r.form.told[r.id.Index], Echo: r.form.incarnations[to].Nonce,
 	})
 }
 
@@ -81,14 +81,14 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 		// others.
 		if r.id.Phase == PhaseMember {
 			r.send(e.From, paxos.FormGenesis{
-				Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Lives(),
+				Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Incarnations(),
 			})
 		}
 		return
 	}
 	if !m.Recovering {
-		r.form.lives[e.From], r.form.told[e.From] = e.Life, m.Form
-		r.form.echoed[e.From] = m.Echo == r.id.Life.Nonce
+		r.form.incarnations[e.From], r.form.told[e.From] = e.Incarnation, m.Form
+		r.form.echoed[e.From] = m.Echo == r.id.Incarnation.Nonce
 		if !r.form.echoed[e.From] {
 			r.sendHello(e.From)
 		}
@@ -180,7 +180,7 @@ func (r *Replica) mintGenesis() {
 	if !slices.Contains(r.form.told[:r.id.Size], true) {
 		return
 	}
-	r.join(paxos.ClusterID(r.nonzero()), PhaseMember, r.form.lives)
+	r.join(paxos.ClusterID(r.nonzero()), PhaseMember, r.form.incarnations)
 }
 
 func (r *Replica) nonzero() uint64 {
@@ -214,7 +214,7 @@ func (r *Replica) onFormGenesis(e paxos.Envelope, m paxos.FormGenesis) {
 	case r.id.Cluster != 0 && r.id.Cluster != e.Cluster:
 		r.refuseGroup("the members at these addresses are of another cluster: give the --peers of this one, or an empty --dir",
 			"cluster", e.Cluster.String(), "cluster here", r.id.Cluster.String())
-	case r.id.Phase == PhaseForming && m.Vector[r.id.Index] == r.id.Life:
+	case r.id.Phase == PhaseForming && m.Vector[r.id.Index] == r.id.Incarnation:
 		r.join(e.Cluster, PhaseMember, m.Vector)
 	case !m.Led:
 		r.form.outlived = true
@@ -243,7 +243,7 @@ func (r *Replica) IdentityStored() {
 	r.form = forming{}
 	if was.HasLog() {
 		r.core.Readmit()
-		r.event("this member votes again", "epoch", r.id.Life.Epoch, "slot", r.core.Applied())
+		r.event("this member votes again", "epoch", r.id.Incarnation.Epoch, "slot", r.core.Applied())
 		r.startPeers(false)
 		return
 	}

@@ -30,7 +30,7 @@ func TestForming(t *testing.T) {
 				logs[id.LogID] = true
 				require.True(t, m.said("group has formed"))
 				for i := range size {
-					require.Equal(t, paxos.Life{Nonce: uint64(i) + 1}, m.r.core.HardState().Vector[i])
+					require.Equal(t, paxos.Incarnation{Nonce: uint64(i) + 1}, m.r.core.HardState().Vector[i])
 				}
 				ok, why := m.r.Ready()
 				require.True(t, ok, why)
@@ -150,7 +150,7 @@ func TestFormedWithOtherSettings(t *testing.T) {
 	late.identity.Service = paxos.ServiceSharded
 	late.start()
 	g.network = append(g.network, paxos.Envelope{
-		Cluster: g.members[0].identity.Cluster, Group: 5, From: 0, To: 2, Life: g.members[0].identity.Life,
+		Cluster: g.members[0].identity.Cluster, Group: 5, From: 0, To: 2, Incarnation: g.members[0].identity.Incarnation,
 		Message: paxos.FormGenesis{Size: 3, Vector: g.members[0].r.core.HardState().Vector},
 	})
 	g.run(time.Second)
@@ -178,8 +178,8 @@ func TestSecondBeginning(t *testing.T) {
 				m := g.members[i]
 				if len(lost) == 1 {
 					require.True(t, m.said("this member has lost its disk"))
-					require.Equal(t, PhaseMember, m.identity.Phase, "let back")
-					require.EqualValues(t, 1, m.identity.Life.Epoch)
+					require.Equal(t, PhaseMember, m.identity.Phase, "readmitted")
+					require.EqualValues(t, 1, m.identity.Incarnation.Epoch)
 					require.Equal(t, cluster, m.identity.Cluster)
 					continue
 				}

@@ -45,12 +45,12 @@ type Identity struct {
 	Phase   Phase
 	// Made means that diskvd created the directory. An empty directory that
 	// already existed may be the mount point of a missing disk.
-	Made    bool
-	Life    paxos.Life
-	Boot    uint64        // count of process starts
-	BootID  uint64        // random, drawn at each start
-	LogID   uint64        // of the log in wal/; zero while forming
-	Release release.Level // of the newest release that has used the directory
+	Made        bool
+	Incarnation paxos.Incarnation
+	Boot        uint64        // count of process starts
+	BootID      uint64        // random, drawn at each start
+	LogID       uint64        // of the log in wal/; zero while forming
+	Release     release.Level // of the newest release that has used the directory
 }
 
 // identityMagic and identityVersion begin the file. On disk.
@@ -83,7 +83,7 @@ func AppendIdentity(dst []byte, id Identity) []byte {
 	dst = append(dst, identityVersion, byte(id.Phase), byte(id.Index), byte(id.Size), byte(id.Service))
 	dst = append(wire.AppendBool(dst, id.Made), 0, 0)
 	for _, v := range []uint64{
-		uint64(id.Cluster), uint64(id.Group), id.Life.Epoch, id.Life.Nonce, id.Boot, id.BootID, id.LogID, uint64(id.Release),
+		uint64(id.Cluster), uint64(id.Group), id.Incarnation.Epoch, id.Incarnation.Nonce, id.Boot, id.BootID, id.LogID, uint64(id.Release),
 	} {
 		dst = binary.LittleEndian.AppendUint64(dst, v)
 	}
@@ -116,7 +116,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	zero := r.Fixed(2)
 	id.Cluster = paxos.ClusterID(r.Uint64())
 	id.Group = paxos.GroupID(r.Uint64())
-	id.Life = paxos.Life{Epoch: r.Uint64(), Nonce: r.Uint64()}
+	id.Incarnation = paxos.Incarnation{Epoch: r.Uint64(), Nonce: r.Uint64()}
 	id.Boot, id.BootID, id.LogID = r.Uint64(), r.Uint64(), r.Uint64()
 	id.Release = release.Level(r.Uint16())
 	reserved := r.Fixed(6)
@@ -148,7 +148,7 @@ func (id Identity) valid() error {
 		return fmt.Errorf("unknown service %d", uint8(id.Service))
 	case id.Phase < PhaseForming || id.Phase > PhaseRecovering:
 		return fmt.Errorf("unknown phase %d", id.Phase)
-	case id.Life.Nonce == 0:
+	case id.Incarnation.Nonce == 0:
 		return errors.New("no nonce")
 	case id.Phase == PhaseMember && (id.Cluster == 0 || id.LogID == 0):
 		return errors.New("a member without a cluster or a log")

@@ -46,19 +46,19 @@ type Attributed interface {
 	Executing(token any) (wanted bool)
 }
 
-// Anticipating is a state machine that prefetches memory for the next commands.
+// Prefetcher is a state machine that prefetches memory for the next commands.
 // The prefetch must not affect the state.
-type Anticipating interface {
-	// Anticipate is called with the next few dozen commands, before each of
-	// them is applied. They follow the commands of the last call. Anticipate
+type Prefetcher interface {
+	// Prefetch is called with the next few dozen commands, before each of
+	// them is applied. They follow the commands of the last call. Prefetch
 	// does not keep them.
-	Anticipate(commands [][]byte)
+	Prefetch(commands [][]byte)
 }
 
-// anticipated is the number of commands in a call of Anticipate. It is large
+// prefetched is the number of commands in a call of Prefetch. It is large
 // enough to hide the waits for memory, and small enough for the processor's
 // cache.
-const anticipated = 64
+const prefetched = 64
 
 // Image is the state of a state machine at one slot.
 type Image interface {

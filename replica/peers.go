@@ -147,8 +147,8 @@ func (r *Replica) hearPeer(e paxos.Envelope, h paxos.Holding) {
 		return
 	}
 	d := &r.peers.memory[e.From]
-	if d.nonce != e.Life.Nonce {
-		*d = rememberedDisk{nonce: e.Life.Nonce}
+	if d.nonce != e.Incarnation.Nonce {
+		*d = rememberedDisk{nonce: e.Incarnation.Nonce}
 	}
 	if d.hear(h) {
 		r.peers.dirty = true
@@ -156,7 +156,7 @@ func (r *Replica) hearPeer(e paxos.Envelope, h paxos.Holding) {
 }
 
 func (r *Replica) isDiskOf(e paxos.Envelope) bool {
-	return r.core.Lives()[e.From].Nonce == e.Life.Nonce
+	return r.core.Incarnations()[e.From].Nonce == e.Incarnation.Nonce
 }
 
 // onStarted sends a started member the remembered state of its disk. If
@@ -212,7 +212,7 @@ func (r *Replica) PeersStored(err error) {
 // onRemembered compares a member's memory of this disk with the most that the
 // member can remember. If the member remembers more, this disk is an old copy.
 func (r *Replica) onRemembered(from paxos.ReplicaID, m paxos.Remembered) {
-	if r.id.Phase != PhaseMember || m.Nonce != r.id.Life.Nonce {
+	if r.id.Phase != PhaseMember || m.Nonce != r.id.Incarnation.Nonce {
 		return
 	}
 	r.peers.told[from] = true

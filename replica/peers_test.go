@@ -151,7 +151,7 @@ func TestGoodDiskIsNotCalledOld(t *testing.T) {
 	g.requireConverged()
 	for _, m := range g.members {
 		require.Empty(t, m.lost)
-		require.Zero(t, m.identity.Life.Epoch)
+		require.Zero(t, m.identity.Incarnation.Epoch)
 	}
 }
 

@@ -145,7 +145,7 @@ func TestDeposed(t *testing.T) {
 		require.Empty(t, old.machine().items)
 		g.requireConverged()
 	})
-	t.Run("the same command of another life is another value", func(t *testing.T) {
+	t.Run("the same command of another incarnation is another value", func(t *testing.T) {
 		g, old := setup(t, 2)
 		g.network = nil
 		lead := next(g, old)
@@ -190,25 +190,25 @@ func TestTimeouts(t *testing.T) {
 	require.Empty(t, lead.r.reads.groups)
 }
 
-func TestHandOver(t *testing.T) {
+func TestTransferLeadership(t *testing.T) {
 	g := formed(t, 3, Options{})
 	old := g.leader()
 	g.set("set a 1")
-	require.True(t, old.r.HandOver())
+	require.True(t, old.r.TransferLeadership())
 	old.propose("set b 2")
 	require.Equal(t, 1, old.r.Status().Queued, "no slot any more")
 	g.settle()
 	lead := g.leader()
 	require.NotSame(t, old, lead)
 	require.Equal(t, NotLeader, old.outcome("set b 2"), "safe to send to the next leader")
-	require.False(t, old.r.HandOver(), "it leads no more")
+	require.False(t, old.r.TransferLeadership(), "it leads no more")
 	g.set("set c 3")
 	g.requireConverged()
 	require.NotContains(t, lead.machine().items, "b")
 
 	forming := newRig(t, 3, Options{})
 	forming.startAll()
-	require.False(t, forming.members[0].r.HandOver())
+	require.False(t, forming.members[0].r.TransferLeadership())
 }
 
 // The test checks the status of a leader and of a follower.
@@ -273,7 +273,7 @@ func TestStatusOfALostDisk(t *testing.T) {
 	require.False(t, victim.r.Status().Disks[victim.index].Votes)
 	g.filter = nil
 	g.run(2 * time.Second)
-	require.False(t, lost(g.leader()), "it was let back")
+	require.False(t, lost(g.leader()), "it was readmitted")
 	require.False(t, lost(victim))
 	for _, m := range []*member{g.leader(), victim} {
 		d := m.r.Status().Disks[victim.index]

@@ -94,7 +94,7 @@ func TestTimeEntryOfDeposedLeader(t *testing.T) {
 	now, _ = lead.r.LeaderTime()
 	g.set(fmt.Sprintf("set b 1 %d", now+int64(time.Second)))
 	g.run(1100 * time.Millisecond)
-	require.True(t, lead.r.HandOver())
+	require.True(t, lead.r.TransferLeadership())
 	lead.read("q", "get b")
 	g.settle()
 	require.Equal(t, NotLeader, lead.outcome("q"))
@@ -167,7 +167,7 @@ func TestReadStale(t *testing.T) {
 	follower.start()
 	refused := false
 	for i := 0; follower.identity.Phase != PhaseMember; i++ {
-		require.Less(t, i, 500, "it is let back")
+		require.Less(t, i, 500, "it is readmitted")
 		require.Equal(t, "refused", read(follower), "it recovers: it may have applied less than it has shown")
 		refused = refused || follower.r.core != nil && follower.r.core.Applied() > 0
 		g.run(10 * time.Millisecond)

@@ -39,7 +39,7 @@ func TestReadmissionWaitsForItsState(t *testing.T) {
 		return false
 	}
 	for i := 0; !stored; i++ {
-		require.Less(t, i, 200, "it is never let back")
+		require.Less(t, i, 200, "it is never readmitted")
 		g.leader().propose(fmt.Sprintf("set a %d", i))
 		g.run(10 * time.Millisecond)
 		for len(m.pending) > 2 {
@@ -60,15 +60,15 @@ func TestOldHelloFormsNoGroup(t *testing.T) {
 	m.start()
 	hello := func(from paxos.ReplicaID, echo uint64) {
 		g.deliver(paxos.Envelope{
-			Group: 5, From: from, To: 0, Life: paxos.Life{Nonce: uint64(from) + 1},
+			Group: 5, From: from, To: 0, Incarnation: paxos.Incarnation{Nonce: uint64(from) + 1},
 			Message: paxos.FormHello{Size: 3, Echo: echo},
 		})
 		g.settle()
 	}
-	hello(1, m.identity.Life.Nonce)
+	hello(1, m.identity.Incarnation.Nonce)
 	hello(2, 99) // the nonce of the earlier disk
 	hello(2, 0)
 	require.Equal(t, PhaseForming, m.identity.Phase)
-	hello(2, m.identity.Life.Nonce)
+	hello(2, m.identity.Incarnation.Nonce)
 	require.Equal(t, PhaseMember, m.identity.Phase)
 }

@@ -10,12 +10,12 @@ import (
 
 // recovery is the readmission of a replica that has lost its disk.
 type recovery struct {
-	life   *paxos.Life // incarnation with which the replica votes again
-	sync   uint64      // makes the hard state with this incarnation durable
-	lookAt time.Duration
-	sayAt  time.Duration
-	said   string        // the last report
-	saidAt time.Duration // time of the last report
+	incarnation *paxos.Incarnation // incarnation with which the replica votes again
+	sync        uint64             // makes the hard state with this incarnation durable
+	lookAt      time.Duration
+	sayAt       time.Duration
+	said        string        // the last report
+	saidAt      time.Duration // time of the last report
 }
 
 // A replica that cannot serve, or does not vote, reports the reason. It reports
@@ -30,7 +30,7 @@ const (
 // noteRecovery handles the core's news about this replica's disk.
 func (r *Replica) noteRecovery(rd paxos.Ready) {
 	if rd.Readmitted != nil {
-		r.recovery.life, r.recovery.sync = rd.Readmitted, rd.Sync
+		r.recovery.incarnation, r.recovery.sync = rd.Readmitted, rd.Sync
 	}
 	if rd.Lost != "" {
 		r.warn("this member has lost its disk", "because", rd.Lost)
@@ -42,12 +42,12 @@ func (r *Replica) noteRecovery(rd paxos.Ready) {
 // readmission is durable. The order matters: first {promise, epoch} in the log,
 // then IDENTITY, then the first vote.
 func (r *Replica) readmitAfter(sync uint64) {
-	if r.recovery.life == nil || sync < r.recovery.sync || r.form.pending != nil {
+	if r.recovery.incarnation == nil || sync < r.recovery.sync || r.form.pending != nil {
 		return
 	}
 	id := r.id
-	id.Phase, id.Life = PhaseMember, *r.recovery.life
-	r.recovery.life = nil
+	id.Phase, id.Incarnation = PhaseMember, *r.recovery.incarnation
+	r.recovery.incarnation = nil
 	r.form.pending = &NewIdentity{Identity: id}
 	r.out.Identity = r.form.pending
 }
@@ -131,7 +131,7 @@ func (r *Replica) noteMember(e paxos.Envelope) {
 	switch m := e.Message.(type) {
 	case paxos.FormHello:
 		s.state = unformed
-		if m.Recovering || r.id.Phase == PhaseMember && r.core.Lives()[e.From].Nonce != e.Life.Nonce {
+		if m.Recovering || r.id.Phase == PhaseMember && r.core.Incarnations()[e.From].Nonce != e.Incarnation.Nonce {
 			s.state = recovering
 		}
 	case paxos.Progress, paxos.RejoinRequest:

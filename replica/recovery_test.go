@@ -21,8 +21,8 @@ func TestEachMemberInTurnLosesItsDisk(t *testing.T) {
 				g.set(fmt.Sprintf("set while%d 1", i))
 				m.start()
 				g.run(2 * time.Second)
-				require.Equal(t, PhaseMember, m.identity.Phase, "not let back: %v", m.events)
-				require.EqualValues(t, 1, m.identity.Life.Epoch)
+				require.Equal(t, PhaseMember, m.identity.Phase, "not readmitted: %v", m.events)
+				require.EqualValues(t, 1, m.identity.Incarnation.Epoch)
 				require.True(t, m.said("votes again"))
 			}
 			g.requireConverged()
@@ -116,14 +116,14 @@ func TestRecoveringMemberThatKeepsItsDiskGoesOn(t *testing.T) {
 	m.loseDisk()
 	m.start()
 	g.awaitLog(m)
-	life := m.identity.Life
+	incarnation := m.identity.Incarnation
 	require.Equal(t, PhaseRecovering, m.identity.Phase)
 	m.crash()
 	g.run(time.Second)
 	m.start()
 	g.run(2 * time.Second)
 	require.Equal(t, PhaseMember, m.identity.Phase)
-	require.Equal(t, life.Nonce, m.identity.Life.Nonce)
+	require.Equal(t, incarnation.Nonce, m.identity.Incarnation.Nonce)
 	g.requireConverged()
 }
 

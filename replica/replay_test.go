@@ -115,7 +115,7 @@ func TestReplayRefuses(t *testing.T) {
 
 	without := append(append([]Record{}, m.log[:entries[2]]...), m.log[entries[3]:]...)
 	_, err := m.replayed(without)
-	require.ErrorContains(t, err, "entry of slot 4 behind slot 2")
+	require.ErrorContains(t, err, "entry of slot 4 after slot 2")
 
 	_, err = m.replayed([]Record{{Kind: 9}})
 	require.ErrorContains(t, err, "unknown kind 9")
@@ -130,7 +130,7 @@ func TestReplayRefuses(t *testing.T) {
 }
 
 func TestNewRefuses(t *testing.T) {
-	good := Identity{Cluster: 1, LogID: 1, Size: 3, Phase: PhaseMember, Life: paxos.Life{Nonce: 1}}
+	good := Identity{Cluster: 1, LogID: 1, Size: 3, Phase: PhaseMember, Incarnation: paxos.Incarnation{Nonce: 1}}
 	tests := []struct {
 		name   string
 		change func(c *Config)
@@ -205,8 +205,8 @@ func TestChosenEntries(t *testing.T) {
 // disk, whatever other records the log has.
 func TestCatchUpFromLog(t *testing.T) {
 	g := formed(t, 3, Options{WindowBytes: 1})
-	behind := g.followers()[0]
-	g.isolate(behind)
+	lagging := g.followers()[0]
+	g.isolate(lagging)
 	for i := range 50 {
 		g.set(fmt.Sprintf("set k%d %d", i%3, i))
 	}

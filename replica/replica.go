@@ -178,7 +178,7 @@ func New(cfg Config) (*Replica, error) {
 func (r *Replica) newCore() {
 	r.digests.chain = firstDigest
 	r.core = paxos.New(paxos.Config{
-		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Life: r.id.Life,
+		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
 		Recovering:      r.id.Phase == PhaseRecovering,
 		Rand:            r.rand,
 		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
@@ -341,9 +341,9 @@ func (r *Replica) LogRead(to paxos.ReplicaID, entries []paxos.Entry) {
 	r.core.LogRead(to, entries)
 }
 
-// HandOver transfers the leadership to another member, if this replica leads
+// TransferLeadership transfers the leadership to another member, if this replica leads
 // and another member answers. It reports whether the transfer has begun.
-func (r *Replica) HandOver() bool { return r.core != nil && r.core.HandOver() }
+func (r *Replica) TransferLeadership() bool { return r.core != nil && r.core.TransferLeadership() }
 
 // noteLeader detects a change of leadership and reacts to it.
 func (r *Replica) noteLeader() {
@@ -482,7 +482,7 @@ func (r *Replica) broadcast(m paxos.Message) {
 // sendAs is send with the given cluster. A hello has no cluster.
 func (r *Replica) sendAs(cluster paxos.ClusterID, to paxos.ReplicaID, m paxos.Message) {
 	r.out.Messages = append(r.out.Messages, paxos.Envelope{
-		Cluster: cluster, Group: r.id.Group, From: r.id.Index, To: to, Life: r.id.Life, Message: m,
+		Cluster: cluster, Group: r.id.Group, From: r.id.Index, To: to, Incarnation: r.id.Incarnation, Message: m,
 	})
 }
 

@@ -100,7 +100,7 @@ func formed(t *testing.T, size int, opts Options) *rig {
 func (m *member) format(nonce uint64) {
 	m.identity = Identity{
 		Group: 5, Index: m.index, Size: m.identity.Size, Phase: PhaseForming,
-		Life: paxos.Life{Nonce: nonce}, Boot: 1, BootID: nonce,
+		Incarnation: paxos.Incarnation{Nonce: nonce}, Boot: 1, BootID: nonce,
 	}
 	m.log, m.snapshots, m.partial = nil, map[paxos.Slot]snapshotFile{}, map[[32]byte][]byte{}
 }

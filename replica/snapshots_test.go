@@ -139,25 +139,25 @@ func TestSnapshotFails(t *testing.T) {
 
 // laggard returns a group with an isolated follower. The logs of the others no
 // longer hold the entries that it lacks.
-func laggard(t *testing.T) (g *rig, lead, behind *member) {
+func laggard(t *testing.T) (g *rig, lead, lagging *member) {
 	t.Helper()
 	g = formed(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1})
 	g.fill(5)
-	behind = g.followers()[0]
-	g.isolate(behind)
+	lagging = g.followers()[0]
+	g.isolate(lagging)
 	g.fill(60)
 	lead = g.leader()
-	require.Greater(t, lead.r.core.LogStart(), behind.r.core.Last()+1)
-	return g, lead, behind
+	require.Greater(t, lead.r.core.LogStart(), lagging.r.core.Last()+1)
+	return g, lead, lagging
 }
 
 func TestTransfer(t *testing.T) {
-	g, lead, behind := laggard(t)
+	g, lead, lagging := laggard(t)
 	g.heal()
 	g.run(time.Second)
 	require.True(t, lead.said("sending a snapshot"))
 	require.True(t, lead.said("snapshot sent"))
-	require.True(t, behind.said("snapshot installed"))
+	require.True(t, lagging.said("snapshot installed"))
 	sent := 0
 	for _, e := range lead.events {
 		if e.Text == "sending a snapshot" {
@@ -166,28 +166,28 @@ func TestTransfer(t *testing.T) {
 	}
 	require.Equal(t, 1, sent, "once")
 	g.requireConverged()
-	require.Less(t, behind.logSize(), int64(6000), "what the snapshot covers is gone from its log too")
+	require.Less(t, lagging.logSize(), int64(6000), "what the snapshot covers is gone from its log too")
 
 	// It now restores from the snapshot and its own log.
-	state := behind.machine().state()
-	behind.crash()
-	behind.start()
+	state := lagging.machine().state()
+	lagging.crash()
+	lagging.start()
 	g.requireConverged()
-	require.Equal(t, state, behind.machine().state())
+	require.Equal(t, state, lagging.machine().state())
 }
 
 // A receiver that crashes during the transfer asks only for the rest.
 func TestTransferResumes(t *testing.T) {
 	g := formed(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1})
-	behind := g.followers()[0]
-	g.isolate(behind)
+	lagging := g.followers()[0]
+	g.isolate(lagging)
 	big := strings.Repeat("x", 3<<20) // several chunks
 	g.set("set big " + big)
 	g.run(3 * time.Second)
 	g.fill(20)
 	g.run(3 * time.Second)
 	lead := g.leader()
-	require.Greater(t, lead.r.core.LogStart(), behind.r.core.Last()+1)
+	require.Greater(t, lead.r.core.LogStart(), lagging.r.core.Last()+1)
 	g.heal()
 	var offsets []uint64
 	chunks := 0
@@ -202,11 +202,11 @@ func TestTransferResumes(t *testing.T) {
 	for chunks < 3 {
 		g.run(10 * time.Millisecond)
 	}
-	behind.crash()
+	lagging.crash()
 	g.run(200 * time.Millisecond)
-	behind.start()
+	lagging.start()
 	g.run(3 * time.Second)
-	require.True(t, behind.said("snapshot installed"))
+	require.True(t, lagging.said("snapshot installed"))
 	require.Equal(t, []uint64{0, chunkBytes, 2 * chunkBytes, 2 * chunkBytes, 3 * chunkBytes}, offsets, "nothing is sent twice but what was lost")
 	g.filter = nil
 	g.requireConverged()
@@ -217,14 +217,14 @@ func TestTransferResumes(t *testing.T) {
 func TestTransferPins(t *testing.T) {
 	for _, bound := range []string{"time", "bytes"} {
 		t.Run(bound, func(t *testing.T) {
-			g, lead, behind := laggard(t)
+			g, lead, lagging := laggard(t)
 			g.filter = func(e paxos.Envelope) bool {
 				ack, ok := e.Message.(paxos.SnapshotAck)
 				return !ok || ack.Installed // the receiver never answers
 			}
 			g.heal()
 			g.run(300 * time.Millisecond)
-			pinned := lead.r.snapshots.sending[behind.index]
+			pinned := lead.r.snapshots.sending[lagging.index]
 			require.NotNil(t, pinned)
 			slot := pinned.info.Slot
 			g.fill(20)
@@ -250,19 +250,19 @@ func TestTransferPins(t *testing.T) {
 // A sender that cannot read its file reports that, and offers the newest
 // snapshot again. A sender that loses the leadership stops.
 func TestTransferOfLostFile(t *testing.T) {
-	g, lead, behind := laggard(t)
+	g, lead, lagging := laggard(t)
 	lead.slowTasks = true
 	g.heal()
 	g.run(300 * time.Millisecond)
 	require.NotEmpty(t, lead.tasks)
 	lead.tasks = nil
-	task := SnapshotReadTask{For: behind.index, Slot: lead.r.snapshots.sending[behind.index].info.Slot}
+	task := SnapshotReadTask{For: lagging.index, Slot: lead.r.snapshots.sending[lagging.index].info.Slot}
 	lead.r.SnapshotRead(task, nil, errDiskFull)
 	lead.carryOut()
 	require.True(t, lead.said("snapshot could not be read"))
 	lead.slowTasks = false
 	g.run(3 * time.Second)
-	require.True(t, behind.said("snapshot installed"))
+	require.True(t, lagging.said("snapshot installed"))
 	g.requireConverged()
 
 	lead.r.SnapshotRead(task, nil, nil) // late: the request is gone
@@ -271,14 +271,14 @@ func TestTransferOfLostFile(t *testing.T) {
 
 // The next leader offers a snapshot of its own.
 func TestTransferEndsWithLeadership(t *testing.T) {
-	g, lead, behind := laggard(t)
+	g, lead, lagging := laggard(t)
 	g.filter = func(e paxos.Envelope) bool { _, chunk := e.Message.(paxos.SnapshotChunk); return !chunk }
 	g.heal()
 	g.run(300 * time.Millisecond)
-	require.NotNil(t, lead.r.snapshots.sending[behind.index])
+	require.NotNil(t, lead.r.snapshots.sending[lagging.index])
 	g.isolate(lead)
 	g.run(2 * time.Second)
-	require.Nil(t, lead.r.snapshots.sending[behind.index])
+	require.Nil(t, lead.r.snapshots.sending[lagging.index])
 	g.heal()
 	g.filter = nil
 	g.run(2 * time.Second)
@@ -288,21 +288,21 @@ func TestTransferEndsWithLeadership(t *testing.T) {
 // A receiver takes its own snapshots again after the sender has abandoned the
 // transfer.
 func TestAbandonedTransfer(t *testing.T) {
-	g, lead, behind := laggard(t)
+	g, lead, lagging := laggard(t)
 	g.heal()
 	g.filter = func(e paxos.Envelope) bool {
 		c, ok := e.Message.(paxos.SnapshotChunk)
 		return !ok || len(c.Data) == 0
 	}
 	g.run(300 * time.Millisecond)
-	require.NotNil(t, behind.r.snapshots.incoming)
-	lead.r.endTransfer(behind.index)
-	lead.r.snapshots.sending[behind.index] = nil
+	require.NotNil(t, lagging.r.snapshots.incoming)
+	lead.r.endTransfer(lagging.index)
+	lead.r.snapshots.sending[lagging.index] = nil
 	g.filter = func(e paxos.Envelope) bool { _, chunk := e.Message.(paxos.SnapshotChunk); return !chunk }
 	g.run(transferTimeout - time.Second)
-	require.NotNil(t, behind.r.snapshots.incoming)
+	require.NotNil(t, lagging.r.snapshots.incoming)
 	g.run(2 * time.Second)
-	require.Nil(t, behind.r.snapshots.incoming)
+	require.Nil(t, lagging.r.snapshots.incoming)
 }
 
 // A member never uses a received snapshot that differs from the offered one.
@@ -324,19 +324,19 @@ func TestBadSnapshot(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			g, _, behind := laggard(t)
-			behind.slowTasks = true
+			g, _, lagging := laggard(t)
+			lagging.slowTasks = true
 			g.heal()
 			g.run(300 * time.Millisecond)
-			in := behind.r.snapshots.incoming
+			in := lagging.r.snapshots.incoming
 			require.True(t, in != nil && in.busy)
-			state := behind.machine().state()
-			behind.tasks = nil
-			tt.write(behind, in)
-			behind.carryOut()
-			require.True(t, behind.said(tt.said))
-			require.Equal(t, state, behind.machine().state())
-			behind.slowTasks = false
+			state := lagging.machine().state()
+			lagging.tasks = nil
+			tt.write(lagging, in)
+			lagging.carryOut()
+			require.True(t, lagging.said(tt.said))
+			require.Equal(t, state, lagging.machine().state())
+			lagging.slowTasks = false
 			g.run(3 * time.Second)
 			g.requireConverged()
 		})

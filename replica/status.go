@@ -107,10 +107,10 @@ func (r *Replica) disks() []DiskStatus {
 			Boot: r.peers.memory[i].Boot,
 		}
 		if r.core != nil {
-			d.Epoch = r.core.Lives()[i].Epoch
+			d.Epoch = r.core.Incarnations()[i].Epoch
 		}
 		if i == int(r.id.Index) {
-			d.Epoch, d.Boot = r.id.Life.Epoch, r.id.Boot
+			d.Epoch, d.Boot = r.id.Incarnation.Epoch, r.id.Boot
 		}
 		out[i] = d
 	}

@@ -84,13 +84,13 @@ func (r *Replica) apply(e paxos.Entry) error {
 		}
 	}
 	commands, own := x.batch.Commands, r.proposals.waiting[e.Slot]
-	prefetcher, prefetches := r.machine.(Anticipating)
+	prefetcher, prefetches := r.machine.(Prefetcher)
 	for ; x.next < len(commands); x.next++ {
 		if x.left <= 0 {
 			return nil
 		}
-		if rest := commands[x.next:]; prefetches && x.next%anticipated == 0 && len(rest) > 1 {
-			prefetcher.Anticipate(rest[:min(anticipated, len(rest))])
+		if rest := commands[x.next:]; prefetches && x.next%prefetched == 0 && len(rest) > 1 {
+			prefetcher.Prefetch(rest[:min(prefetched, len(rest))])
 		}
 		if wanted && own != nil && x.next >= own.answered {
 			attributed.Executing(own.tokens[x.next])

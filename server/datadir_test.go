@@ -228,7 +228,7 @@ func (g *group) awaitRecovered(i int) {
 	g.t.Helper()
 	require.Eventually(g.t, func() bool {
 		s, err := g.nodes[i].Status()
-		return err == nil && s.Ready && s.Identity.Phase == replica.PhaseMember && s.Identity.Life.Epoch == 1
+		return err == nil && s.Ready && s.Identity.Phase == replica.PhaseMember && s.Identity.Incarnation.Epoch == 1
 	}, patience, 5*time.Millisecond)
 }
 

@@ -11,8 +11,10 @@ import (
 // Crash ends the node as if its disk had failed, without a transfer of the leadership.
 func (n *Node) Crash() { n.node.Fail(errors.New("a test has failed the disk")) }
 
-// HandOverLead transfers the leadership to another member, if this one leads.
-func (n *Node) HandOverLead() { _ = n.node.Do(func(r *replica.Replica) { r.HandOver() }) }
+// TransferLeadership transfers the leadership to another member, if this one leads.
+func (n *Node) TransferLeadership() {
+	_ = n.node.Do(func(r *replica.Replica) { r.TransferLeadership() })
+}
 
 // ApplyAlone executes a command on this member's state, without the log.
 func (n *Node) ApplyAlone(words ...string) error {

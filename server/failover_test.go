@@ -97,7 +97,7 @@ func TestAFailoverIsAPause(t *testing.T) {
 	for range 3 {
 		l.awaitMore()
 		if leader := g.leader(); leader == stays {
-			g.nodes[stays].HandOverLead()
+			g.nodes[stays].TransferLeadership()
 		} else {
 			g.nodes[leader].Crash()
 			require.ErrorContains(t, g.halt(leader), "a test has failed the disk")

@@ -92,9 +92,9 @@ func words(s string) (args []Text) {
 // command describes an encoded command.
 func (d *describer) command(encoded []byte) Command {
 	c := Command{Bytes: len(encoded)}
-	if kv.IsHandover(encoded) {
+	if kv.IsMigration(encoded) {
 		c.Name = "MIGRATION"
-		if h, err := kv.ReadHandover(encoded); err != nil {
+		if h, err := kv.ReadMigration(encoded); err != nil {
 			c.Problem = err.Error()
 		} else {
 			c.Args = words(describeMigration(&h))
@@ -142,7 +142,7 @@ func (d *describer) name(c *Command, args [][]byte) {
 }
 
 // describeMigration describes a command that moves shards.
-func describeMigration(h *kv.HandoverCommand) (s string) {
+func describeMigration(h *kv.MigrationCommand) (s string) {
 	switch {
 	case h.Taken != nil:
 		s = "take " + h.Taken.Summary()

@@ -45,7 +45,7 @@ func tempDir(tb testing.TB) string {
 func identity(i int) replica.Identity {
 	return replica.Identity{
 		Cluster: testCluster, Group: 1, Index: paxos.ReplicaID(i), Size: 3, Phase: replica.PhaseMember,
-		Life: paxos.Life{Nonce: uint64(100 + i)}, Boot: 3, BootID: 7, LogID: testLog,
+		Incarnation: paxos.Incarnation{Nonce: uint64(100 + i)}, Boot: 3, BootID: 7, LogID: testLog,
 	}
 }
 

@@ -71,7 +71,7 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 	info := &Info{
 		Dir: d.Path, InUse: d.InUse(), Service: serviceNames[id.Service], Cluster: id.Cluster.String(), Group: uint64(id.Group),
 		Member: uint8(id.Index), Members: id.Size, Phase: id.Phase.String(),
-		Epoch: id.Life.Epoch, Nonce: hex64(id.Life.Nonce), Boot: id.Boot, BootID: hex64(id.BootID),
+		Epoch: id.Incarnation.Epoch, Nonce: hex64(id.Incarnation.Nonce), Boot: id.Boot, BootID: hex64(id.BootID),
 	}
 	info.LogBytes = d.LogBytes()
 	info.SnapshotBytes, _ = sizeOf(d.snapshotPath())

@@ -96,7 +96,7 @@ func TestAfterALostDisk(t *testing.T) {
 		g.Options[lost].Bootstrap = false
 		g.Run(lost)
 		put()
-		for id := (replica.Identity{}); id.Phase != replica.PhaseMember || id.Life.Epoch != 1; {
+		for id := (replica.Identity{}); id.Phase != replica.PhaseMember || id.Incarnation.Epoch != 1; {
 			check := verify(t, g.Options[lost].Dir)
 			require.Equal(t, OK, check.Verdict, "%v", check.Fault)
 			id = check.dir.Identity

@@ -109,7 +109,7 @@ func (p *protocol) takeEntry(e *replica.AcceptedEntry, j paxos.Rejoin) error {
 	p.last = max(p.last, e.Slot)
 	delete(p.recent, p.last-min(p.last, recentSlots))
 	if e.Kind == paxos.KindRejoin && e.Slot > p.commit {
-		p.epochs[j.Replica] = max(p.epochs[j.Replica], j.Life.Epoch)
+		p.epochs[j.Replica] = max(p.epochs[j.Replica], j.Incarnation.Epoch)
 		p.rejoins = append(p.rejoins, rejoinAt{slot: e.Slot, Rejoin: j})
 	}
 	return p.takeCommit(e.Commit)
@@ -124,9 +124,9 @@ func (p *protocol) takeCommit(s paxos.Slot) error {
 }
 
 // successor returns a chosen Rejoin that replaced the given incarnation of a member's disk.
-func (p *protocol) successor(id paxos.ReplicaID, l paxos.Life) (rejoinAt, bool) {
+func (p *protocol) successor(id paxos.ReplicaID, l paxos.Incarnation) (rejoinAt, bool) {
 	for _, c := range p.rejoins {
-		if c.slot <= p.commit && c.Replica == id && c.Life.Epoch > l.Epoch && c.Life.Nonce != l.Nonce {
+		if c.slot <= p.commit && c.Replica == id && c.Incarnation.Epoch > l.Epoch && c.Incarnation.Nonce != l.Nonce {
 			return c, true
 		}
 	}

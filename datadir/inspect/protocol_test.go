@@ -14,7 +14,7 @@ import (
 )
 
 // rejoin returns an entry that readmits a member.
-func rejoin(slot paxos.Slot, b paxos.Ballot, commit paxos.Slot, member byte, l paxos.Life) wal.Record {
+func rejoin(slot paxos.Slot, b paxos.Ballot, commit paxos.Slot, member byte, l paxos.Incarnation) wal.Record {
 	value := []byte{member}
 	for _, n := range []uint64{l.Epoch, l.Nonce} {
 		for i := range 8 {
@@ -27,7 +27,7 @@ func rejoin(slot paxos.Slot, b paxos.Ballot, commit paxos.Slot, member byte, l p
 func TestWhatALogMustNotHold(t *testing.T) {
 	one, two := ballot(1, 0), ballot(2, 1)
 	later := vector()
-	later[2] = paxos.Life{Epoch: 1, Nonce: 500}
+	later[2] = paxos.Incarnation{Epoch: 1, Nonce: 500}
 	for what, c := range map[string]struct {
 		log  []wal.Record
 		slot uint64
@@ -65,7 +65,7 @@ func TestWhatALogMustNotHold(t *testing.T) {
 func TestWhatALogMayHold(t *testing.T) {
 	one, two := ballot(1, 0), ballot(2, 1)
 	later := vector()
-	later[2] = paxos.Life{Epoch: 1, Nonce: 500}
+	later[2] = paxos.Incarnation{Epoch: 1, Nonce: 500}
 	again := later
 	again[2].Nonce = 600
 	for what, log := range map[string][]wal.Record{
@@ -112,7 +112,7 @@ func TestSnapshotAndLogThatDoNotFit(t *testing.T) {
 func TestIdentityAndLogThatDoNotFit(t *testing.T) {
 	b := ballot(1, 0)
 	later := vector()
-	later[0] = paxos.Life{Epoch: 1, Nonce: 500}
+	later[0] = paxos.Incarnation{Epoch: 1, Nonce: 500}
 	log := []wal.Record{state(b, 0), rejoin(1, b, 0, 0, later[0]), stateOfVector(b, 1, later)}
 	dir := makeDir(t, identity(0), 0, log)
 	c := verify(t, dir)
@@ -200,7 +200,7 @@ func TestDump(t *testing.T) {
 	dir := makeDir(t, identity(0), 0, []wal.Record{
 		state(b, 0), set(1, b, 0, "greeting", "a rather long value that is cut"),
 		entry(2, b, 1, paxos.KindBatch, batch(b, 9e9, once.Append(nil), incr.Append(nil))),
-		entry(3, b, 2, paxos.KindNoop, nil), rejoin(4, b, 2, 2, paxos.Life{Epoch: 1, Nonce: 500}),
+		entry(3, b, 2, paxos.KindNoop, nil), rejoin(4, b, 2, 2, paxos.Incarnation{Epoch: 1, Nonce: 500}),
 		entry(5, b, 2, paxos.KindBatch, batch(b, 9e9, []byte("?"))),
 		entry(6, b, 2, paxos.KindBatch, batch(b, 9e9, transaction.Append(nil))),
 	})

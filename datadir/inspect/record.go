@@ -114,7 +114,7 @@ func (d *describer) record(f *frame) *Record {
 	case c.state != nil:
 		rec.Kind, rec.State = KindState, stateOf(*c.state)
 	case c.entry.Kind == paxos.KindRejoin:
-		rec.Kind, rec.Rejoin = KindRejoin, &Rejoin{Member: uint8(c.rejoin.Replica), Incarnation: c.rejoin.Life.String()}
+		rec.Kind, rec.Rejoin = KindRejoin, &Rejoin{Member: uint8(c.rejoin.Replica), Incarnation: c.rejoin.Incarnation.String()}
 	case c.entry.Kind == paxos.KindLevel:
 		rec.Kind, rec.Level = KindLevel, c.level.String()
 	case c.entry.Kind == paxos.KindBatch:
@@ -131,7 +131,7 @@ func (d *describer) record(f *frame) *Record {
 func stateOf(h paxos.HardState) *State {
 	s := &State{Promised: h.Promised.String(), Commit: uint64(h.Commit), Recovering: h.Recovering, Incarnations: []string{}}
 	n := len(h.Vector)
-	for n > 0 && h.Vector[n-1] == (paxos.Life{}) {
+	for n > 0 && h.Vector[n-1] == (paxos.Incarnation{}) {
 		n--
 	}
 	for _, l := range h.Vector[:n] {

@@ -231,10 +231,10 @@ func (c *Check) checkIncarnation(p *protocol) {
 		c.note("the member is %v: it lost its disk and does not vote until the others readmit it", id.Phase)
 		return
 	}
-	if j, ok := p.successor(id.Index, id.Life); ok {
+	if j, ok := p.successor(id.Index, id.Incarnation); ok {
 		c.fail(Damaged, &Fault{
 			File: c.dir.file("IDENTITY"), Other: c.dir.walPath(), Slot: uint64(j.slot),
-			Reason: fmt.Sprintf("the group has readmitted member %d with another disk, %v: this one, %v, is an old copy", id.Index, j.Life, id.Life),
+			Reason: fmt.Sprintf("the group has readmitted member %d with another disk, %v: this one, %v, is an old copy", id.Index, j.Incarnation, id.Incarnation),
 		})
 		return
 	}
@@ -244,7 +244,7 @@ func (c *Check) checkIncarnation(p *protocol) {
 			Reason: "IDENTITY marks the member as a voter, but the log marks it as recovering: the files are from different times",
 		})
 	}
-	if own := p.state.Vector[id.Index]; own.Epoch >= id.Life.Epoch && own.Nonce != 0 && own.Nonce != id.Life.Nonce {
-		c.note("the log names incarnation %v of this member, but this disk is %v; the readmission is not known to be chosen", own, id.Life)
+	if own := p.state.Vector[id.Index]; own.Epoch >= id.Incarnation.Epoch && own.Nonce != 0 && own.Nonce != id.Incarnation.Nonce {
+		c.note("the log names incarnation %v of this member, but this disk is %v; the readmission is not known to be chosen", own, id.Incarnation)
 	}
 }

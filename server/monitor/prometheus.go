@@ -31,7 +31,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("slot_applied", "Highest slot applied.", float64(s.Applied))
 	e.gauge("slot_last", "Highest slot accepted.", float64(s.Last))
 	e.gauge("ballot_round", "Round of the promised ballot.", float64(s.Ballot.Round))
-	e.gauge("epoch", "Recovery epoch.", float64(s.Identity.Life.Epoch))
+	e.gauge("epoch", "Recovery epoch.", float64(s.Identity.Incarnation.Epoch))
 	e.gauge("keys", "Keys held.", float64(s.Keys))
 	e.gauge("sessions", "Client sessions remembered.", float64(s.Sessions))
 	e.gauge("data_bytes", "Bytes of keys, values and sessions, about.", float64(s.Data))

@@ -33,8 +33,8 @@ func steppedNode(t *testing.T) *Node {
 	n.hooks.BeforeSend = func(*replica.Replica) {}
 	n.replica.Start(n.now())
 	n.replica.Receive(paxos.Envelope{
-		Cluster: 9, Group: 1, From: 1, Life: paxos.Life{Nonce: 2},
-		Message: paxos.FormGenesis{Size: 3, Vector: paxos.Vector{n.replica.Identity().Life, {Nonce: 2}, {Nonce: 3}}},
+		Cluster: 9, Group: 1, From: 1, Incarnation: paxos.Incarnation{Nonce: 2},
+		Message: paxos.FormGenesis{Size: 3, Vector: paxos.Vector{n.replica.Identity().Incarnation, {Nonce: 2}, {Nonce: 3}}},
 	})
 	n.carryOut(n.replica.Output())
 	takeInputs(t, n)
@@ -62,7 +62,7 @@ func queued(n *Node) int { return n.transport.Status()[0].QueuedBytes }
 // prepare delivers a Prepare from member 1.
 func prepare(n *Node) {
 	n.replica.Receive(paxos.Envelope{
-		Cluster: 9, Group: 1, From: 1, Life: paxos.Life{Nonce: 2},
+		Cluster: 9, Group: 1, From: 1, Incarnation: paxos.Incarnation{Nonce: 2},
 		Message: paxos.Prepare{Ballot: paxos.Ballot{Round: 3, Replica: 1}, From: 1},
 	})
 }
@@ -88,7 +88,7 @@ func TestNothingLeavesAfterAFailure(t *testing.T) {
 	before := queued(n)
 	n.Fail(errors.New("input/output error"))
 	n.replica.Receive(paxos.Envelope{
-		Cluster: 9, Group: 1, From: 1, Life: paxos.Life{Nonce: 2},
+		Cluster: 9, Group: 1, From: 1, Incarnation: paxos.Incarnation{Nonce: 2},
 		Message: paxos.PreVote{Ballot: paxos.Ballot{Round: 3, Replica: 1}},
 	})
 	out := n.replica.Output()

@@ -193,7 +193,7 @@ func (n *Node) TransferLeadership(deadline context.Context) {
 	begun := false
 	if n.Do(func(r *replica.Replica) {
 		_, _, leading := r.Leader()
-		begun = leading && r.HandOver()
+		begun = leading && r.TransferLeadership()
 	}) != nil || !begun {
 		return
 	}

@@ -33,7 +33,7 @@ type Status struct {
 	Outgoing    int    // moves to other groups, until their shards are dropped here
 
 	// Details of these numbers; read-only.
-	Moves     kv.Handover       // in a key/value group
+	Moves     kv.Migration      // in a key/value group
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
 
@@ -88,7 +88,7 @@ func (n *Node) Status() (Status, error) {
 
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
-	h := store.Handover()
+	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)
 	if h.Config != nil {

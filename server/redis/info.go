@@ -202,7 +202,7 @@ func infoDiskv(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "member", id.Index)
 	field(w, "members", id.Size)
 	field(w, "phase", id.Phase)
-	field(w, "epoch", id.Life.Epoch)
+	field(w, "epoch", id.Incarnation.Epoch)
 	field(w, "boot", id.Boot)
 	if len(srv.opts.Shardmasters) > 0 {
 		field(w, "shardmasters", strings.Join(srv.opts.Shardmasters, ","))

@@ -19,7 +19,7 @@ type shardMover struct {
 
 	store   *kv.Store // source of state
 	version uint64    // version of state
-	state   kv.Handover
+	state   kv.Migration
 	shown   bool // the published view matches state
 	problem string
 	saidAt  time.Duration // time of the last report of problem
@@ -36,8 +36,8 @@ type movedShards struct{}
 
 // observe updates state if it has changed.
 func (m *shardMover) observe(store *kv.Store) {
-	if v := store.HandoverVersion(); m.version != v || m.store != store {
-		m.state, m.store, m.version = store.Handover(), store, v
+	if v := store.MigrationVersion(); m.version != v || m.store != store {
+		m.state, m.store, m.version = store.Migration(), store, v
 		m.shown, m.due = false, true
 		m.router.cut.Store(nil)
 	}
@@ -128,8 +128,8 @@ func (m *shardMover) placed() *shard.Config {
 
 // Report describes the progress of a sharded group, and tells whether it serves a shard.
 func (rt *Router) Report(id shard.ID) (report migrate.Report, serves bool, err error) {
-	var h kv.Handover
-	if err := rt.node.Do(func(r *replica.Replica) { h = node.StoreOf(r).Handover() }); err != nil {
+	var h kv.Migration
+	if err := rt.node.Do(func(r *replica.Replica) { h = node.StoreOf(r).Migration() }); err != nil {
 		return report, false, err
 	}
 	v := rt.View()

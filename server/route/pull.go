@@ -32,7 +32,7 @@ func (rt *Router) Pull(dst []byte, config uint64, to shard.GroupID, cursor []byt
 				waits = false
 				return
 			}
-			h := store.Handover()
+			h := store.Migration()
 			applied = h.Config != nil && h.Config.Num >= config
 			waits = slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
 				return d.Config == config && d.To.ID == to && d.Waiting > 0

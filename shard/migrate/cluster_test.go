@@ -178,7 +178,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 			for range 3000 {
 				w.step()
 			}
-			require.True(t, two.store.Handover().Detached, "should it come back it serves nothing")
+			require.True(t, two.store.Migration().Detached, "should it come back it serves nothing")
 			require.Contains(t, two.mover.Problem(), "this group serves nothing any more")
 			require.Equal(t, map[string]int{"second": keys}, w.values())
 		})
@@ -216,7 +216,7 @@ func TestAGroupThatBeganAnewServesWhatItOwns(t *testing.T) {
 			old := *one
 			survivor.BeginAnew()
 			one.store, one.incarnation, one.mover = survivor, 77, migrate.New(migrate.Options{Group: 1, ChunkBytes: 600, BatchBytes: 100})
-			w.until("everything is served again", func() bool { return w.atRest() && !one.store.Handover().Detached })
+			w.until("everything is served again", func() bool { return w.atRest() && !one.store.Migration().Detached })
 			values := w.values()
 			require.Equal(t, keys, values["first"]+values["second"]+values["none"], "%v", values)
 			require.Positive(t, one.store.Keys())
@@ -227,7 +227,7 @@ func TestAGroupThatBeganAnewServesWhatItOwns(t *testing.T) {
 			old.mover = migrate.New(migrate.Options{Group: 1})
 			for range 3000 {
 				w.step()
-				out := old.mover.Step(w.now, true, old.incarnation, old.store.Handover())
+				out := old.mover.Step(w.now, true, old.incarnation, old.store.Migration())
 				for _, req := range out.Requests {
 					v := w.answer(req)
 					if v.Kind == 0 {
@@ -240,7 +240,7 @@ func TestAGroupThatBeganAnewServesWhatItOwns(t *testing.T) {
 					old.apply(cmd)
 				}
 			}
-			require.True(t, old.store.Handover().Detached)
+			require.True(t, old.store.Migration().Detached)
 			require.Equal(t, map[string]int{"third": keys}, w.values())
 		})
 	}

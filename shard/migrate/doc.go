@@ -8,7 +8,7 @@
 //	m := migrate.New(migrate.Options{Group: 7})
 //	for {                                        // on the goroutine of the replica
 //		m.Answered(id, reply, err)           // once for each request
-//		out := m.Step(now, leading, incarnation, store.Handover())
+//		out := m.Step(now, leading, incarnation, store.Migration())
 //		carry(out.Requests)
 //		propose(out.Propose)                 // through the group's own log
 //	}

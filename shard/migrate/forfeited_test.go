@@ -21,16 +21,16 @@ func TestForfeitedGroupReturns(t *testing.T) {
 			w.fill("first")
 			two.gone = false
 			w.join(2)
-			w.until("2 awaits", func() bool { return len(two.store.Handover().Incoming) > 0 })
+			w.until("2 awaits", func() bool { return len(two.store.Migration().Incoming) > 0 })
 			w.until("2 has nearly everything", func() bool {
-				in := two.store.Handover().Incoming
+				in := two.store.Migration().Incoming
 				return len(in) == 1 && in[0].Shards < 700
 			})
 			two.gone = true
 			for range 50 {
 				w.step()
 			}
-			left := two.store.Handover().Incoming
+			left := two.store.Migration().Incoming
 			require.NotEmpty(t, left)
 			require.NoError(t, w.ask("FORFEIT", "2").Err())
 			for range 5 {

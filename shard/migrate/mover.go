@@ -83,7 +83,7 @@ type Mover struct {
 	asker
 	opts        Options
 	incarnation uint64
-	state       kv.Handover
+	state       kv.Migration
 
 	standing standing // of the group, from the shardmasters' last answer
 	standAsk ask
@@ -110,7 +110,7 @@ func New(o Options) *Mover {
 // Step takes the time, the group's incarnation and its progress, and returns
 // new work. On a follower, it drops all state and returns no work. Time never
 // goes back.
-func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state kv.Handover) Output {
+func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state kv.Migration) Output {
 	if !leading {
 		m.reset()
 		*m = Mover{asker: m.asker, opts: m.opts}

@@ -129,7 +129,7 @@ func (w *world) step() {
 		if w.faults && w.rand.IntN(300) == 0 {
 			g.up = !g.up
 		}
-		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Handover())
+		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Migration())
 		require.True(w.t, g.up || len(out.Requests)+len(out.Propose) == 0, "who does not lead does nothing")
 		w.carry(out.Requests, g.mover.Answered)
 		store := g.store
@@ -239,7 +239,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		if g.gone {
 			return resp.Value{}
 		}
-		h := g.store.Handover()
+		h := g.store.Migration()
 		switch args[0] {
 		case "DISKV.SETTLED":
 			r := migrate.Report{
@@ -303,7 +303,7 @@ func (w *world) serving(key string) *group {
 // of its shards and keeps none for others.
 func (w *world) settled() bool {
 	for _, g := range w.groups {
-		h := g.store.Handover()
+		h := g.store.Migration()
 		if h.Config == nil || h.Settled != uint64(len(w.configs)-1) || len(h.Outgoing) > 0 {
 			return false
 		}
@@ -387,7 +387,7 @@ func TestGroupThatWasAwayMissesConfigs(t *testing.T) {
 	away.up = false
 	w.give(other.id)
 	w.give(other.id)
-	until("the others go on", func() bool { return other.store.Handover().Settled == 4 })
+	until("the others go on", func() bool { return other.store.Migration().Settled == 4 })
 	require.Equal(t, ":2\r\n", other.command("APPEND", "key", "y"))
 	w.kept, w.joined[away.id] = 4, 5
 	w.give(away.id)
@@ -431,7 +431,7 @@ func TestShardmastersOfAnotherClusterMoveNothing(t *testing.T) {
 		}
 		run(3000)
 		for _, g := range w.groups {
-			h := g.store.Handover()
+			h := g.store.Migration()
 			require.Equal(t, ours[3].Append(nil), h.Config.Append(nil))
 			require.Contains(t, g.mover.Problem(), tc.problem)
 		}
@@ -452,7 +452,7 @@ func TestGroupWithoutAConfigSaysWhy(t *testing.T) {
 	store := kv.NewSharded(9)
 	for range 500 {
 		w.step()
-		for _, req := range m.Step(w.now, true, incarnationOf(9), store.Handover()).Requests {
+		for _, req := range m.Step(w.now, true, incarnationOf(9), store.Migration()).Requests {
 			m.Answered(req.ID, w.answer(req), nil)
 		}
 	}
@@ -463,7 +463,7 @@ func TestGroupWithoutAConfigSaysWhy(t *testing.T) {
 // it had no effect.
 func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 	m := migrate.New(migrate.Options{Group: 1, BatchBytes: 77})
-	state := kv.Handover{Group: 1, Config: &shard.Config{Num: 5}, Settled: 5, Outgoing: []kv.Departure{
+	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 5}, Settled: 5, Outgoing: []kv.Departure{
 		{Config: 5, To: shard.Group{ID: 2}, Waiting: 10}, {Config: 5, To: shard.Group{ID: 3}, Waiting: 10},
 	}}
 	proposed := func(now time.Duration) [][]byte { return m.Step(now, true, 1, state).Propose }
@@ -490,7 +490,7 @@ func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 func TestALargeMoveIsHeldBack(t *testing.T) {
 	const megabyte = 1 << 20
 	m := migrate.New(migrate.Options{Group: 1, BatchBytes: megabyte, Rate: 10 * megabyte})
-	state := kv.Handover{Group: 1, Config: &shard.Config{Num: 3}, Settled: 3, Outgoing: []kv.Departure{
+	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 3}, Settled: 3, Outgoing: []kv.Departure{
 		{Config: 3, To: shard.Group{ID: 2, Servers: []string{addr(2)}}, Waiting: 1000},
 	}}
 	frozen := func(from, to time.Duration) int {
@@ -547,7 +547,7 @@ func TestFullGroupAsksForNoShards(t *testing.T) {
 	taker.mover.Full(true)
 	w.give(2)
 	steps(3000)
-	require.EqualValues(t, len(w.configs)-1, taker.store.Handover().Config.Num)
+	require.EqualValues(t, len(w.configs)-1, taker.store.Migration().Config.Num)
 	require.Equal(t, w.groups[0], w.serving("key"))
 	taker.mover.Full(false)
 	for i := 0; !w.settled(); i++ {

@@ -39,7 +39,7 @@ type member struct {
 // sent is a message of member 0 to another member.
 type sent struct {
 	position    int
-	incarnation paxos.Life
+	incarnation paxos.Incarnation
 	vote        bool // a Promise or an Accepted
 	stored      bool // reports that the genesis is stored
 	ballot      paxos.Ballot
@@ -133,7 +133,7 @@ func (m *member) see(t *trace, e paxos.Envelope) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := sent{incarnation: e.Life}
+	s := sent{incarnation: e.Incarnation}
 	switch msg := e.Message.(type) {
 	case paxos.Heartbeat:
 		m.commit = max(m.commit, msg.Commit)
@@ -284,14 +284,14 @@ func (s *memberSeen) check(prefix int) error {
 			break
 		}
 		switch {
-		case m.incarnation.Nonce != s.id.Life.Nonce:
-			return fmt.Errorf("its incarnation is %v, it spoke as %v", s.id.Life, m.incarnation)
+		case m.incarnation.Nonce != s.id.Incarnation.Nonce:
+			return fmt.Errorf("its incarnation is %v, it spoke as %v", s.id.Incarnation, m.incarnation)
 		case (m.vote || m.stored) && !s.id.HasLog():
 			return errors.New("it has voted, and has no log")
 		case m.vote && s.recovering:
 			return errors.New("it has voted, and recovers")
-		case m.vote && s.id.Life.Epoch < m.incarnation.Epoch:
-			return fmt.Errorf("its incarnation is %v, it voted as %v", s.id.Life, m.incarnation)
+		case m.vote && s.id.Incarnation.Epoch < m.incarnation.Epoch:
+			return fmt.Errorf("its incarnation is %v, it voted as %v", s.id.Incarnation, m.incarnation)
 		case m.vote && s.promised.Less(m.ballot):
 			return fmt.Errorf("its promise is %v, it has given %v", s.promised, m.ballot)
 		}

@@ -38,7 +38,7 @@ func (f fault) touch(e paxos.Envelope) paxos.Envelope {
 	}
 	switch e.Message.(type) {
 	case paxos.Promise, paxos.Accepted, paxos.HeartbeatAck:
-		e.Life = paxos.Life{Epoch: 1 << 62, Nonce: 1 << 62}
+		e.Incarnation = paxos.Incarnation{Epoch: 1 << 62, Nonce: 1 << 62}
 		e.Vector = paxos.Vector{}
 	}
 	return e

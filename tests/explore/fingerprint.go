@@ -22,9 +22,9 @@ func (w *world) fingerprint(m *member) [sha256.Size]byte {
 	d := &dumper{out: make([]byte, 0, 4096), plans: w.plans}
 	d.durable = m.durable
 	d.put(reflect.ValueOf(m.core).Elem())
-	d.number(m.life.Epoch, m.life.Nonce, bit(m.recovering), uint64(m.kept), bit(m.letBack != nil))
-	if m.letBack != nil {
-		d.sync(m.letBack.sync)
+	d.number(m.incarnation.Epoch, m.incarnation.Nonce, bit(m.recovering), uint64(m.kept), bit(m.readmission != nil))
+	if m.readmission != nil {
+		d.sync(m.readmission.sync)
 	}
 	for _, b := range m.pending {
 		d.sync(b.sync)

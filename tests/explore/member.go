@@ -22,15 +22,15 @@ type member struct {
 	core *paxos.Core
 
 	// The durable state.
-	life       paxos.Life // in IDENTITY
-	recovering bool       // in IDENTITY
-	log        []record
+	incarnation paxos.Incarnation // in IDENTITY
+	recovering  bool              // in IDENTITY
+	log         []record
 
 	// The state that is not durable yet.
-	kept    paxos.Slot // commit index in the log, including unsynced records
-	pending []batch
-	durable uint64   // number of the last completed sync
-	letBack *letBack // a new IDENTITY that waits for its sync
+	kept        paxos.Slot // commit index in the log, including unsynced records
+	pending     []batch
+	durable     uint64       // number of the last completed sync
+	readmission *readmission // a new IDENTITY that waits for its sync
 }
 
 // record is an entry with its commit index, or a hard state.
@@ -47,11 +47,11 @@ type batch struct {
 	after   []uint16
 }
 
-// letBack is the new incarnation of a readmitted member. It goes into IDENTITY after the
+// readmission is the new incarnation of a readmitted member. It goes into IDENTITY after the
 // sync.
-type letBack struct {
-	sync uint64
-	life paxos.Life
+type readmission struct {
+	sync        uint64
+	incarnation paxos.Incarnation
 }
 
 // The intervals of the core; see member.
@@ -79,7 +79,7 @@ type effects struct {
 func genesis(size int) paxos.HardState {
 	var h paxos.HardState
 	for id := range size {
-		h.Vector[id] = paxos.Life{Nonce: uint64(id) + 1}
+		h.Vector[id] = paxos.Incarnation{Nonce: uint64(id) + 1}
 	}
 	return h
 }
@@ -87,7 +87,7 @@ func genesis(size int) paxos.HardState {
 // newMember returns a member of a newly formed group.
 func (w *world) newMember(id paxos.ReplicaID, fx *effects) *member {
 	h := genesis(w.members)
-	m := &member{id: id, life: h.Vector[id], log: []record{{state: &h}}}
+	m := &member{id: id, incarnation: h.Vector[id], log: []record{{state: &h}}}
 	w.start(m, fx)
 	return m
 }
@@ -104,7 +104,7 @@ func (m *member) clone() *member {
 func (w *world) restored(m *member, fx *effects) *paxos.Core {
 	c := paxos.New(paxos.Config{
 		Cluster: cluster, Group: group, ID: m.id, Size: w.members,
-		Life: m.life, Recovering: m.recovering,
+		Incarnation: m.incarnation, Recovering: m.recovering,
 		Rand:            rand.New(rand.NewPCG(1, 1)), // has no effect, because election timeouts are steps
 		ElectionTimeout: electionTimeout, Heartbeat: heartbeat,
 	})
@@ -132,7 +132,7 @@ func (fx *effects) fail(format string, args ...any) {
 // start starts m from its disk.
 func (w *world) start(m *member, fx *effects) {
 	m.core = w.restored(m, fx)
-	m.pending, m.durable, m.letBack = nil, 0, nil
+	m.pending, m.durable, m.readmission = nil, 0, nil
 	m.kept = m.core.Commit()
 	m.core.Start(m.now)
 	w.drain(m, fx)
@@ -187,7 +187,7 @@ func (w *world) take(m *member, fx *effects) {
 	}
 	fx.applied = append(fx.applied, committed...)
 	if rd.Readmitted != nil {
-		m.letBack = &letBack{sync: rd.Sync, life: *rd.Readmitted}
+		m.readmission = &readmission{sync: rd.Sync, incarnation: *rd.Readmitted}
 	}
 	if len(rd.LogReads)+len(rd.NeedSnapshot) > 0 {
 		fx.fail("%d wants to read its log, or a snapshot: nothing was dropped from memory", m.id)
@@ -224,10 +224,10 @@ func (w *world) write(m *member, records []record, fx *effects) {
 // storeIdentity ends the recovery of m if its log is ready for that, and reports whether it
 // did.
 func (w *world) storeIdentity(m *member) bool {
-	if m.letBack == nil || m.durable < m.letBack.sync {
+	if m.readmission == nil || m.durable < m.readmission.sync {
 		return false
 	}
-	m.life, m.recovering, m.letBack = m.letBack.life, false, nil
+	m.incarnation, m.recovering, m.readmission = m.readmission.incarnation, false, nil
 	m.core.Readmit()
 	return true
 }
@@ -292,9 +292,9 @@ func (w *world) lose(m *member, nonce uint64, fx *effects) {
 	h.Recovering = w.fault != forgetful
 	m.recovering = h.Recovering
 	if m.recovering {
-		m.life = paxos.Life{Nonce: nonce}
+		m.incarnation = paxos.Incarnation{Nonce: nonce}
 	} else {
-		m.life = h.Vector[m.id]
+		m.incarnation = h.Vector[m.id]
 	}
 	m.log = []record{{state: &h}}
 	w.start(m, fx)

@@ -95,12 +95,12 @@ func showEntry(e paxos.Entry) string {
 		if err != nil {
 			return fmt.Sprintf("%d=%v", e.Slot, err)
 		}
-		return fmt.Sprintf("%d=rejoin(%d,%s)", e.Slot, j.Replica, showLife(j.Life))
+		return fmt.Sprintf("%d=rejoin(%d,%s)", e.Slot, j.Replica, showIncarnation(j.Incarnation))
 	}
 	return fmt.Sprintf("%d=%s", e.Slot, e.Value)
 }
 
-func showLife(l paxos.Life) string { return fmt.Sprintf("%d/%d", l.Epoch, l.Nonce) }
+func showIncarnation(l paxos.Incarnation) string { return fmt.Sprintf("%d/%d", l.Epoch, l.Nonce) }
 
 func showEntries(entries []paxos.Entry, ballots bool) string {
 	var b strings.Builder
@@ -129,27 +129,27 @@ func showMessage(e paxos.Envelope) string {
 	case paxos.Heartbeat:
 		s = fmt.Sprintf("heartbeat %v commit %d", m.Ballot, m.Commit)
 	case paxos.HeartbeatAck:
-		s = fmt.Sprintf("gap %v behind %d", m.Ballot, m.Held)
+		s = fmt.Sprintf("gap %v after %d", m.Ballot, m.Held)
 	case paxos.Progress:
 		s = fmt.Sprintf("progress %v held %d", m.Ballot, m.Held)
 		if m.Gap {
 			s += " gap"
 		}
 	case paxos.RejoinNotice:
-		s = fmt.Sprintf("rejoin-notice %v epoch %d, chosen %s", m.Ballot, m.Epoch, showLife(m.Chosen))
+		s = fmt.Sprintf("rejoin-notice %v epoch %d, chosen %s", m.Ballot, m.Epoch, showIncarnation(m.Chosen))
 	case paxos.RejoinRequest:
 		s = fmt.Sprintf("rejoin-request %v prev %d", m.Ballot, m.Prev)
 	default:
 		s = fmt.Sprintf("%T", m)
 	}
 	s = fmt.Sprintf("%d->%d %s", e.From, e.To, s)
-	if e.Life.Epoch != 0 || e.Life.Nonce != uint64(e.From)+1 {
-		s += " as " + showLife(e.Life)
+	if e.Incarnation.Epoch != 0 || e.Incarnation.Nonce != uint64(e.From)+1 {
+		s += " as " + showIncarnation(e.Incarnation)
 	}
 	if e.Vector != (paxos.Vector{}) {
 		for id, l := range e.Vector {
 			if l.Epoch != 0 {
-				s += fmt.Sprintf(" knows %d as %s", id, showLife(l))
+				s += fmt.Sprintf(" knows %d as %s", id, showIncarnation(l))
 			}
 		}
 	}

@@ -264,7 +264,7 @@ func (w *world) showState(s *state) string {
 // writing.
 func (m *member) show() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d: %v promised %v commit %d applied %d, life %s", m.id, m.core.Role(), m.core.Promised(), m.core.Commit(), m.core.Applied(), showLife(m.life))
+	fmt.Fprintf(&b, "%d: %v promised %v commit %d applied %d, incarnation %s", m.id, m.core.Role(), m.core.Promised(), m.core.Commit(), m.core.Applied(), showIncarnation(m.incarnation))
 	if m.recovering {
 		b.WriteString(", recovers")
 	}

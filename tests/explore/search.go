@@ -107,7 +107,7 @@ func (w *world) steps(s *state, f func(step) bool) {
 	for id, n := range s.members {
 		id, m := paxos.ReplicaID(id), w.locals[n]
 		if w.slow[id] && len(m.pending) > 0 && !f(step{id, sync, 0}) ||
-			w.slow[id] && m.letBack != nil && !f(step{id, identity, 0}) ||
+			w.slow[id] && m.readmission != nil && !f(step{id, identity, 0}) ||
 			w.candidates[id] && !f(step{id, timeout, 0}) ||
 			int(s.proposals) < w.proposals && !f(step{id, propose, uint16(s.proposals)}) {
 			return

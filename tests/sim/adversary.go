@@ -8,9 +8,9 @@ import (
 
 // keptMessage is a message that the adversary delays until its sender has forgotten it.
 type keptMessage struct {
-	from, to paxos.ReplicaID
-	life     paxos.Life
-	frame    []byte
+	from, to    paxos.ReplicaID
+	incarnation paxos.Incarnation
+	frame       []byte
 }
 
 // maxKept bounds the delayed messages of one sender.
@@ -35,7 +35,7 @@ func (n *network) keep(e paxos.Envelope, frame []byte) bool {
 	if !haunting(e.Message) || !n.dice.chance(n.w.plan.hoard) {
 		return false
 	}
-	k := append(n.kept[e.From], keptMessage{from: e.From, to: e.To, life: e.Life, frame: frame})
+	k := append(n.kept[e.From], keptMessage{from: e.From, to: e.To, incarnation: e.Incarnation, frame: frame})
 	n.kept[e.From] = k[max(0, len(k)-maxKept):]
 	if n.dice.chance(0.5) {
 		return false

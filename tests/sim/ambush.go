@@ -30,10 +30,10 @@ type ambush struct {
 
 	leader, usurper, voter *node
 
-	life      uint64 // nonce of the voter's new disk
-	witnesses map[paxos.ReplicaID]bool
-	rejoined  paxos.Slot // slot of the Rejoin
-	promise   []keptMessage
+	incarnation uint64 // nonce of the voter's new disk
+	witnesses   map[paxos.ReplicaID]bool
+	rejoined    paxos.Slot // slot of the Rejoin
+	promise     []keptMessage
 }
 
 type ambushPhase int
@@ -168,7 +168,7 @@ func (a *ambush) keeps(e paxos.Envelope, frame []byte) bool {
 	}
 	p, ok := e.Message.(paxos.Promise)
 	if ok && p.Ballot == a.ballot && !p.More {
-		a.promise = append(a.promise, keptMessage{from: e.From, to: e.To, life: e.Life, frame: frame})
+		a.promise = append(a.promise, keptMessage{from: e.From, to: e.To, incarnation: e.Incarnation, frame: frame})
 	}
 	return ok
 }
@@ -184,7 +184,7 @@ func (a *ambush) lose() {
 	a.set(a.usurper, a.voter, true)
 	a.voter.crash()
 	w.loseDisk(a.voter, w.faultDice.chance(w.plan.bootstrap))
-	a.life = a.voter.disk.id.Life.Nonce
+	a.incarnation = a.voter.disk.id.Incarnation.Nonce
 	a.witnesses = make(map[paxos.ReplicaID]bool)
 	voter := a.voter
 	w.after(w.faultDice.between(0, 5*time.Millisecond), func() { w.revive(voter) })
@@ -194,7 +194,7 @@ func (a *ambush) lose() {
 // held handles a Rejoin on a member's disk. The first members with it, apart from the
 // leader, become witnesses.
 func (a *ambush) held(n *node, s paxos.Slot, r paxos.Rejoin) {
-	if a.phase != ambushReturn || r.Life.Nonce != a.life {
+	if a.phase != ambushReturn || r.Incarnation.Nonce != a.incarnation {
 		return
 	}
 	a.rejoined = s
@@ -214,7 +214,7 @@ func (a *ambush) spring() {
 		return
 	}
 	w.mark(MarkAmbush)
-	w.printf("the promise of member %d for ballot %v is let go", a.voter.id, a.ballot)
+	w.printf("the promise of member %d for ballot %v is released", a.voter.id, a.ballot)
 	for id := range a.w.nodes {
 		n := w.nodes[id]
 		cut := !a.witnesses[n.id]

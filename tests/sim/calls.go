@@ -154,7 +154,7 @@ func (w *world) nodeAt(address string) *node {
 func (n *node) move() {
 	m := n.rep.Machine().(*machine)
 	_, _, leading := n.rep.Leader()
-	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.handover)
+	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.migration)
 	for _, req := range out.Requests {
 		n.carry(req, n.mover.Answered)
 	}
@@ -218,9 +218,9 @@ func (n *node) carry(req migrate.Request, answered func(uint64, resp.Value, erro
 	if n.w.verbose() {
 		n.w.printf("member %d asks %q of %q", n.id, req.Args, req.Servers)
 	}
-	life := n.life
+	process := n.process
 	n.w.ask(call{from: n.w, dice: n.dice, args: req.Args, queue: to, done: func(v resp.Value, err error) {
-		if n.life == life {
+		if n.process == process {
 			n.put(func(*replica.Replica) { answered(req.ID, v, err) })
 		}
 	}})
@@ -261,7 +261,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		return
 	}
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
-	waits := slices.ContainsFunc(m.store.Handover().Outgoing, func(d kv.Departure) bool {
+	waits := slices.ContainsFunc(m.store.Migration().Outgoing, func(d kv.Departure) bool {
 		return d.Config == uint64(config) && d.To.ID == shard.GroupID(to) && d.Waiting > 0
 	})
 	st := n.rep.Status()
@@ -303,7 +303,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 
 // standing returns the reply to DISKV.SETTLED.
 func (n *node) standing(m *machine) []byte {
-	h := &m.handover
+	h := &m.migration
 	r := migrate.Report{
 		Group: n.w.id, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Leads: n.led,
 		Incarnation: uint64(n.rep.Identity().Cluster), Detached: h.Detached,

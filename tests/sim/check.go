@@ -27,13 +27,13 @@ import (
 //   - A restarted member still has all its applied slots in its log.
 //   - Log time stays close to the clocks of the majority.
 type checker struct {
-	w       *group
-	slots   []slotFacts // indexed by slot
-	through paxos.Slot  // every slot up to here is chosen
-	highest paxos.Slot  // the highest slot that any member has applied
-	quorum  int
-	members []memberFacts
-	lives   livesFacts
+	w            *group
+	slots        []slotFacts // indexed by slot
+	through      paxos.Slot  // every slot up to here is chosen
+	highest      paxos.Slot  // the highest slot that any member has applied
+	quorum       int
+	members      []memberFacts
+	incarnations incarnationFacts
 }
 
 // slotFacts describes a slot.
@@ -77,7 +77,7 @@ type heldValue struct {
 }
 
 func newChecker(w *group) *checker {
-	return &checker{w: w, quorum: w.plan.size/2 + 1, members: make([]memberFacts, w.plan.size), lives: livesFacts{named: make(map[uint64]paxos.Rejoin)}}
+	return &checker{w: w, quorum: w.plan.size/2 + 1, members: make([]memberFacts, w.plan.size), incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)}}
 }
 
 // slot returns the facts of a slot. The pointer is valid until the next call.
@@ -238,8 +238,8 @@ func (c *checker) sent(e paxos.Envelope) {
 		}
 	case paxos.Nack:
 		c.w.mark(MarkNack)
-	case paxos.Handover:
-		c.w.mark(MarkHandover)
+	case paxos.Takeover:
+		c.w.mark(MarkTakeover)
 	case paxos.Remembered:
 		m.noted[e.To] = notedStart{nonce: msg.Nonce, boot: msg.Boot}
 	}
@@ -423,8 +423,8 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 			c.w.moves.made(m.masters)
 		}
 		return
-	case c.handsOver(command):
-		c.w.moves.handedOver(m, reply, first)
+	case c.migrates(command):
+		c.w.moves.migrated(m, reply, first)
 		return
 	case !first:
 		return

@@ -146,10 +146,10 @@ func TestChecksBite(t *testing.T) {
 			want: "has lost its disk and sends",
 		},
 		{
-			name: "a member let back with a life that was not chosen",
+			name: "a member readmitted with an incarnation that was not chosen",
 			wreck: func(o *replica.Output) {
 				if o.Identity != nil && o.Identity.State == nil {
-					o.Identity.Identity.Life.Epoch++
+					o.Identity.Identity.Incarnation.Epoch++
 				}
 			},
 			want: "which was never chosen",

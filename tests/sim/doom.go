@@ -136,7 +136,7 @@ func (w *group) victims() []*node {
 	victims := slices.Clone(w.nodes)
 	w.faultDice.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
 	slices.SortStableFunc(victims, func(a, b *node) int {
-		return int(a.disk.id.Life.Epoch) - int(b.disk.id.Life.Epoch)
+		return int(a.disk.id.Incarnation.Epoch) - int(b.disk.id.Incarnation.Epoch)
 	})
 	return victims[:(w.plan.size-1)/2]
 }

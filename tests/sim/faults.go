@@ -25,7 +25,7 @@ const (
 	faultIsolateLeader
 	faultDiskStall
 	faultClockStep
-	faultHandOver
+	faultTransferLeadership
 	faultFreeze
 	faultLose // this kind and the following ones change the content of a disk
 	faultLoseLeader
@@ -123,9 +123,9 @@ func (w *group) fault(k faultKind) {
 		n.disk.stalled = w.now + d.around(3*w.plan.replica.ElectionTimeout)
 	case faultClockStep:
 		n.clock.wall += d.between(-50*time.Millisecond, 50*time.Millisecond) / 4
-	case faultHandOver:
+	case faultTransferLeadership:
 		if leader != nil {
-			leader.put(func(r *replica.Replica) { r.HandOver() })
+			leader.put(func(r *replica.Replica) { r.TransferLeadership() })
 		}
 	case faultFreeze:
 		w.freeze(n, d.around(4*w.plan.replica.ElectionTimeout))
@@ -169,7 +169,7 @@ func (w *group) revive(n *node) {
 
 // stop ends a leader's process cleanly, after a leadership transfer.
 func (w *group) stop(n *node) {
-	n.put(func(r *replica.Replica) { r.HandOver() })
+	n.put(func(r *replica.Replica) { r.TransferLeadership() })
 	n.later(w.plan.replica.ElectionTimeout, func() {
 		if !w.calm {
 			w.mark(MarkCleanStop)

@@ -126,7 +126,7 @@ func (w *group) state() string {
 		}
 		s += fmt.Sprintf("\n  member %d: %s", n.id, n.describe())
 		if m := n.rep.Machine().(*machine); m.config != nil {
-			h := &m.handover
+			h := &m.migration
 			s += fmt.Sprintf("; config %d, settled %d, %d streams in, %d out", h.Config.Num, h.Settled, len(h.Incoming), len(h.Outgoing))
 		}
 	}

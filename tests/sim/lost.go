@@ -24,7 +24,7 @@ func (d *disk) format(phase replica.Phase) {
 	p := &d.w.plan
 	d.store(replica.Identity{
 		Group: paxos.GroupID(d.w.id), Index: d.node.id, Size: p.size, Service: d.w.service,
-		Phase: phase, Life: paxos.Life{Nonce: d.node.nonce()},
+		Phase: phase, Incarnation: paxos.Incarnation{Nonce: d.node.nonce()},
 	})
 }
 
@@ -62,7 +62,7 @@ func (d *disk) copy() *diskCopy {
 
 // putBack replaces the disk's content by an old copy while the member is down.
 func (d *disk) putBack(c *diskCopy) {
-	fork := c.id.Life.Nonce == d.id.Life.Nonce
+	fork := c.id.Incarnation.Nonce == d.id.Incarnation.Nonce
 	d.wipe()
 	d.store(c.id)
 	d.log, d.snapshots, d.peers, d.stale, d.fork, d.forkBoot = c.log, c.snapshots, c.peers, true, fork, c.id.Boot
@@ -98,7 +98,7 @@ func (w *group) mayPutBack(n *node) bool {
 	if n.image == nil || !n.intact() || !w.mayLose(n) {
 		return false
 	}
-	if n.image.id.Life.Nonce != n.disk.id.Life.Nonce {
+	if n.image.id.Incarnation.Nonce != n.disk.id.Incarnation.Nonce {
 		return true
 	}
 	for _, o := range w.nodes {
@@ -189,7 +189,7 @@ func (w *group) loseDisk(n *node, bootstrap bool) {
 
 // lost records that a member is about to lose its disk.
 func (w *group) lost(n *node) {
-	w.trace.note(w.now, noteLost, uint64(n.id), n.disk.id.Life.Nonce)
+	w.trace.note(w.now, noteLost, uint64(n.id), n.disk.id.Incarnation.Nonce)
 	w.mark(MarkDiskLost)
 	if w.service == paxos.ServiceSharded && w.moving() {
 		w.mark(MarkDiskLostInMove)
@@ -219,14 +219,14 @@ func (n *node) toldLost(why string) {
 	w.after(n.dice.between(0, 10*time.Millisecond), func() { w.revive(n) })
 }
 
-// letBack handles the readmission of a member.
-func (n *node) letBack() {
-	n.w.printf("member %d is let back as %v", n.id, n.disk.id.Life)
-	n.w.check.letBack(n)
+// readmitted handles the readmission of a member.
+func (n *node) readmitted() {
+	n.w.printf("member %d is readmitted as %v", n.id, n.disk.id.Incarnation)
+	n.w.check.readmitted(n)
 	if n.bySnap {
-		n.w.mark(MarkBackBySnapshot)
+		n.w.mark(MarkReadmittedBySnapshot)
 	} else {
-		n.w.mark(MarkBackByLog)
+		n.w.mark(MarkReadmittedByLog)
 	}
 	n.w.net.haunt(n)
 }

@@ -39,9 +39,9 @@ type machine struct {
 	node    *node
 
 	// The state of shard migration, as the store reports it.
-	handover kv.Handover
-	version  uint64
-	config   *shard.Config
+	migration kv.Migration
+	version   uint64
+	config    *shard.Config
 
 	slot    uint64
 	logTime int64
@@ -84,15 +84,15 @@ func (m *machine) observe() {
 
 // look updates the state of shard migration from the store.
 func (m *machine) look() {
-	m.handover, m.version = m.store.Handover(), m.store.HandoverVersion()
-	m.config = m.handover.Config
+	m.migration, m.version = m.store.Migration(), m.store.MigrationVersion()
+	m.config = m.migration.Config
 }
 
 // Begin implements replica.StateMachine.
 func (m *machine) Begin(slot uint64, logTime int64) {
 	m.close()
 	if slot != m.slot+1 {
-		m.node.w.fail("member %d applies slot %d behind slot %d", m.node.id, slot, m.slot)
+		m.node.w.fail("member %d applies slot %d after slot %d", m.node.id, slot, m.slot)
 	}
 	if logTime < m.logTime {
 		m.node.w.fail("member %d: log time goes back at slot %d, from %d to %d", m.node.id, slot, m.logTime, logTime)

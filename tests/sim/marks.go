@@ -10,81 +10,81 @@ type Mark int
 
 // The events that a run counts.
 const (
-	MarkFormed             Mark = iota // a member stored the genesis
-	MarkCrash                          // a process crashed
-	MarkCrashForming                   // ... before it was a member
-	MarkCrashInOutput                  // ... between two fields of an output
-	MarkCrashAll                       // every process died at once
-	MarkUnsyncedLost                   // a crash took records that were not synced
-	MarkUnsyncedKept                   // unsynced records survived a crash
-	MarkTornBatch                      // ... but only the first part of a batch
-	MarkCleanStop                      // a leader transferred its leadership and stopped
-	MarkPause                          // a process paused
-	MarkPartition                      // the network split into two parts
-	MarkOneWay                         // a link failed in one direction
-	MarkIsolated                       // a member was isolated from all others
-	MarkDiskStall                      // a disk stalled
-	MarkMessageLost                    // a message was lost
-	MarkMessageDoubled                 // a message arrived twice
-	MarkMessageLate                    // a message arrived much later
-	MarkElected                        // a member became leader
-	MarkStoodDown                      // a candidate lacked slots that its voter had dropped
-	MarkPreVoteRefused                 // a pre-vote was refused
-	MarkNack                           // a ballot was refused
-	MarkPromisePaged                   // a promise took more than one page
-	MarkReproposed                     // a value was accepted under a second ballot
-	MarkOverwritten                    // another value replaced an accepted one
-	MarkGap                            // an Accept began after a gap in the member's log
-	MarkHandover                       // a leader asked another member to take over
-	MarkLogRead                        // a leader read entries for a member from its disk
-	MarkLogReadEmpty                   // ... but the disk no longer held them
-	MarkSnapshotTaken                  // a snapshot was written
-	MarkSnapshotFailed                 // a snapshot could not be written
-	MarkLogDropped                     // a segment of the log was dropped
-	MarkTransfer                       // a snapshot was offered to a member
-	MarkTransferPieces                 // a part of a snapshot was written
-	MarkTransferResumed                // a transfer resumed an earlier one
-	MarkTransferFailed                 // a part could not be read or written
-	MarkTransferEnded                  // a transfer was abandoned
-	MarkSnapshotInstalled              // a snapshot replaced the state
-	MarkReplay                         // a member replayed its log
-	MarkReplayFromSnapshot             // ... after loading a snapshot
-	MarkWriteDone                      // a command was executed
-	MarkReadDone                       // a read was confirmed
-	MarkTimeEntry                      // a read advanced log time
-	MarkExpired                        // a client saw that a key had expired
-	MarkNotLeader                      // a follower refused a request
-	MarkOverloaded                     // a leader refused a request
-	MarkUnknown                        // a request had an unknown outcome
-	MarkClientTimeout                  // a client stopped waiting for an answer
-	MarkTransactionDone                // a transaction was executed
-	MarkTransactionFailed              // ... failed, because its key had changed
-	MarkRetryAnswered                  // a retry of a session operation was answered
-	MarkFrozen                         // a process froze together with its clock
-	MarkDiskLost                       // a member lost its disk
-	MarkDiskDamaged                    // ... because its start found damage
-	MarkLostAgain                      // ... during its recovery
-	MarkSecondLost                     // ... during the recovery of another member
-	MarkLostBootstrap                  // ... and started as a member of a new group
-	MarkOldCopy                        // an old copy of a disk was restored
-	MarkOldCopyFound                   // ... and recognised
-	MarkFork                           // an old copy of the current incarnation was restored
-	MarkForkFound                      // ... and recognised, because the others remembered the disk
-	MarkRejoinChosen                   // a Rejoin was chosen
-	MarkBackByLog                      // a recovering member was readmitted by its log
-	MarkBackBySnapshot                 // ... by a snapshot
-	MarkHeldBack                       // a message was delayed while its sender may lose its disk
-	MarkDeadPromise                    // a promise from a lost disk reached its candidate
-	MarkDeadVote                       // another vote from a lost disk reached its leader
-	MarkLateRequest                    // a request for readmission arrived too late
-	MarkAmbush                         // an ambush was completed
-	MarkMajorityLost                   // a majority lost its disks at once
-	MarkClockJump                      // a wall clock jumped by minutes to years
-	MarkTimeLeap                       // ... and advanced log time, as all voters had been down
-	MarkTimeLeft                       // a client saw the right time to live
-	MarkDateKept                       // ... of a key that ends at a date
-	MarkLocked                         // a client got a lock
-	MarkTolerated                      // the other members served after some had died at the end
+	MarkFormed               Mark = iota // a member stored the genesis
+	MarkCrash                            // a process crashed
+	MarkCrashForming                     // ... before it was a member
+	MarkCrashInOutput                    // ... between two fields of an output
+	MarkCrashAll                         // every process died at once
+	MarkUnsyncedLost                     // a crash took records that were not synced
+	MarkUnsyncedKept                     // unsynced records survived a crash
+	MarkTornBatch                        // ... but only the first part of a batch
+	MarkCleanStop                        // a leader transferred its leadership and stopped
+	MarkPause                            // a process paused
+	MarkPartition                        // the network split into two parts
+	MarkOneWay                           // a link failed in one direction
+	MarkIsolated                         // a member was isolated from all others
+	MarkDiskStall                        // a disk stalled
+	MarkMessageLost                      // a message was lost
+	MarkMessageDoubled                   // a message arrived twice
+	MarkMessageLate                      // a message arrived much later
+	MarkElected                          // a member became leader
+	MarkStoodDown                        // a candidate lacked slots that its voter had dropped
+	MarkPreVoteRefused                   // a pre-vote was refused
+	MarkNack                             // a ballot was refused
+	MarkPromisePaged                     // a promise took more than one page
+	MarkReproposed                       // a value was accepted under a second ballot
+	MarkOverwritten                      // another value replaced an accepted one
+	MarkGap                              // an Accept began after a gap in the member's log
+	MarkTakeover                         // a leader asked another member to take over
+	MarkLogRead                          // a leader read entries for a member from its disk
+	MarkLogReadEmpty                     // ... but the disk no longer held them
+	MarkSnapshotTaken                    // a snapshot was written
+	MarkSnapshotFailed                   // a snapshot could not be written
+	MarkLogDropped                       // a segment of the log was dropped
+	MarkTransfer                         // a snapshot was offered to a member
+	MarkTransferPieces                   // a part of a snapshot was written
+	MarkTransferResumed                  // a transfer resumed an earlier one
+	MarkTransferFailed                   // a part could not be read or written
+	MarkTransferEnded                    // a transfer was abandoned
+	MarkSnapshotInstalled                // a snapshot replaced the state
+	MarkReplay                           // a member replayed its log
+	MarkReplayFromSnapshot               // ... after loading a snapshot
+	MarkWriteDone                        // a command was executed
+	MarkReadDone                         // a read was confirmed
+	MarkTimeEntry                        // a read advanced log time
+	MarkExpired                          // a client saw that a key had expired
+	MarkNotLeader                        // a follower refused a request
+	MarkOverloaded                       // a leader refused a request
+	MarkUnknown                          // a request had an unknown outcome
+	MarkClientTimeout                    // a client stopped waiting for an answer
+	MarkTransactionDone                  // a transaction was executed
+	MarkTransactionFailed                // ... failed, because its key had changed
+	MarkRetryAnswered                    // a retry of a session operation was answered
+	MarkFrozen                           // a process froze together with its clock
+	MarkDiskLost                         // a member lost its disk
+	MarkDiskDamaged                      // ... because its start found damage
+	MarkLostAgain                        // ... during its recovery
+	MarkSecondLost                       // ... during the recovery of another member
+	MarkLostBootstrap                    // ... and started as a member of a new group
+	MarkOldCopy                          // an old copy of a disk was restored
+	MarkOldCopyFound                     // ... and recognised
+	MarkFork                             // an old copy of the current incarnation was restored
+	MarkForkFound                        // ... and recognised, because the others remembered the disk
+	MarkRejoinChosen                     // a Rejoin was chosen
+	MarkReadmittedByLog                  // a recovering member was readmitted by its log
+	MarkReadmittedBySnapshot             // ... by a snapshot
+	MarkHeldBack                         // a message was delayed while its sender may lose its disk
+	MarkDeadPromise                      // a promise from a lost disk reached its candidate
+	MarkDeadVote                         // another vote from a lost disk reached its leader
+	MarkLateRequest                      // a request for readmission arrived too late
+	MarkAmbush                           // an ambush was completed
+	MarkMajorityLost                     // a majority lost its disks at once
+	MarkClockJump                        // a wall clock jumped by minutes to years
+	MarkTimeLeap                         // ... and advanced log time, as all voters had been down
+	MarkTimeLeft                         // a client saw the right time to live
+	MarkDateKept                         // ... of a key that ends at a date
+	MarkLocked                           // a client got a lock
+	MarkTolerated                        // the other members served after some had died at the end
 
 	// In runs with several groups.
 
@@ -145,7 +145,7 @@ var markNames = [markCount]string{
 	MarkMessageDoubled: "message doubled", MarkMessageLate: "message late", MarkElected: "elected",
 	MarkStoodDown: "candidate stood down", MarkPreVoteRefused: "pre-vote refused", MarkNack: "nack",
 	MarkPromisePaged: "promise paged", MarkReproposed: "re-proposed", MarkOverwritten: "overwritten",
-	MarkGap: "gap", MarkHandover: "hand-over", MarkLogRead: "log read", MarkLogReadEmpty: "log read empty",
+	MarkGap: "gap", MarkTakeover: "takeover", MarkLogRead: "log read", MarkLogReadEmpty: "log read empty",
 	MarkSnapshotTaken: "snapshot taken", MarkSnapshotFailed: "snapshot failed", MarkLogDropped: "log dropped",
 	MarkTransfer: "transfer", MarkTransferPieces: "transfer in pieces", MarkTransferResumed: "transfer resumed",
 	MarkTransferFailed: "transfer failed", MarkTransferEnded: "transfer given up",
@@ -158,7 +158,7 @@ var markNames = [markCount]string{
 	MarkLostAgain: "lost while recovering", MarkSecondLost: "second disk lost",
 	MarkLostBootstrap: "lost with bootstrap", MarkOldCopy: "old copy put back", MarkOldCopyFound: "old copy found out",
 	MarkFork: "forked copy put back", MarkForkFound: "forked copy found out",
-	MarkRejoinChosen: "rejoin chosen", MarkBackByLog: "let back by log", MarkBackBySnapshot: "let back by snapshot",
+	MarkRejoinChosen: "rejoin chosen", MarkReadmittedByLog: "readmitted by log", MarkReadmittedBySnapshot: "readmitted by snapshot",
 	MarkHeldBack: "message held back", MarkDeadPromise: "dead promise", MarkDeadVote: "dead vote",
 	MarkLateRequest: "late request", MarkAmbush: "ambush", MarkMajorityLost: "majority lost", MarkClockJump: "clock jump", MarkTimeLeap: "log time leapt", MarkTimeLeft: "time left", MarkDateKept: "date kept", MarkLocked: "locked",
 	MarkTolerated:  "tolerated",

@@ -84,7 +84,7 @@ func (v *moves) made(m *master.Machine) {
 		v.w.mark(MarkConfigMade)
 		v.w.printf("config %d: %s", c.Num, describeConfig(c))
 	case c.Num > uint64(len(v.configs)):
-		v.w.fail("config %d comes behind config %d", c.Num, len(v.configs)-1)
+		v.w.fail("config %d comes after config %d", c.Num, len(v.configs)-1)
 	}
 }
 
@@ -149,9 +149,9 @@ func (v *moves) read(m *machine, op *operation) {
 	}
 }
 
-// handedOver checks a migration command when a member applies it. first is true for the
+// migrated checks a migration command when a member applies it. first is true for the
 // first member of the group.
-func (v *moves) handedOver(m *machine, reply []byte, first bool) {
+func (v *moves) migrated(m *machine, reply []byte, first bool) {
 	if first {
 		switch {
 		case bytes.HasPrefix(reply, []byte("-STALECHUNK")):
@@ -162,10 +162,10 @@ func (v *moves) handedOver(m *machine, reply []byte, first bool) {
 			v.w.mark(MarkStaleFreeze)
 		}
 	}
-	if m.version == m.store.HandoverVersion() {
+	if m.version == m.store.MigrationVersion() {
 		return
 	}
-	old := m.handover
+	old := m.migration
 	m.look()
 	if m.config != old.Config {
 		v.took(m, old, first)
@@ -178,7 +178,7 @@ func (v *moves) handedOver(m *machine, reply []byte, first bool) {
 }
 
 // took checks that a member has taken the next config of the shardmasters.
-func (v *moves) took(m *machine, old kv.Handover, first bool) {
+func (v *moves) took(m *machine, old kv.Migration, first bool) {
 	g, c := m.node.w, m.config
 	switch {
 	case c == nil || c.Num >= uint64(len(v.configs)):
@@ -195,7 +195,7 @@ func (v *moves) took(m *machine, old kv.Handover, first bool) {
 		return
 	}
 	v.w.mark(MarkConfigTaken)
-	g.printf("config %d is taken: %d streams in, %d out", c.Num, len(m.handover.Incoming), len(m.handover.Outgoing))
+	g.printf("config %d is taken: %d streams in, %d out", c.Num, len(m.migration.Incoming), len(m.migration.Outgoing))
 	if old.Config == nil {
 		v.w.mark(MarkFirstConfig)
 		return
@@ -208,7 +208,7 @@ func (v *moves) took(m *machine, old kv.Handover, first bool) {
 			}
 		}
 	}
-	for _, l := range m.handover.Outgoing {
+	for _, l := range m.migration.Outgoing {
 		id := streamID{l.Config, g.id, l.To.ID}
 		if l.Config < c.Num && v.comesBack(id, c) {
 			v.w.mark(MarkMovedBack)
@@ -217,8 +217,8 @@ func (v *moves) took(m *machine, old kv.Handover, first bool) {
 }
 
 // froze records the batches that a command has frozen.
-func (v *moves) froze(m *machine, old kv.Handover) {
-	for _, d := range m.handover.Outgoing {
+func (v *moves) froze(m *machine, old kv.Migration) {
+	for _, d := range m.migration.Outgoing {
 		before := kv.Departure{}
 		for _, o := range old.Outgoing {
 			if o.Config == d.Config && o.To.ID == d.To.ID {
@@ -252,9 +252,9 @@ func (v *moves) comesBack(id streamID, c *shard.Config) bool {
 }
 
 // received records the chunks that a command has installed.
-func (v *moves) received(m *machine, old kv.Handover) {
+func (v *moves) received(m *machine, old kv.Migration) {
 	for _, in := range old.Incoming {
-		at, open := cursorOf(m.handover.Incoming, in)
+		at, open := cursorOf(m.migration.Incoming, in)
 		if open && bytes.Equal(at, in.Cursor) {
 			continue
 		}
@@ -283,19 +283,19 @@ func cursorOf(incoming []kv.Incoming, in kv.Incoming) (cursor []byte, open bool)
 }
 
 // released checks that a group releases only shards that have arrived.
-func (v *moves) released(m *machine, old kv.Handover) {
+func (v *moves) released(m *machine, old kv.Migration) {
 	g := m.node.w
 	for _, l := range old.Outgoing {
-		if keeps(m.handover.Outgoing, l) {
+		if keeps(m.migration.Outgoing, l) {
 			continue
 		}
 		s := v.stream(streamID{l.Config, g.id, l.To.ID})
 		if !s.ended {
-			g.fail("what config %d moves to group %d is let go of, and has not arrived", l.Config, l.To.ID)
+			g.fail("what config %d moves to group %d is released, and has not arrived", l.Config, l.To.ID)
 			return
 		}
 		v.w.mark(MarkReleased)
-		g.printf("what config %d moved to group %d is let go of", l.Config, l.To.ID)
+		g.printf("what config %d moved to group %d is released", l.Config, l.To.ID)
 		if n := g.leader(); n != nil && n.began > s.frozen {
 			v.w.mark(MarkReleasedAfterRestart)
 		}
@@ -314,12 +314,12 @@ func keeps(outgoing []kv.Departure, l kv.Departure) bool {
 // died counts the death of a leader during a migration.
 func (v *moves) died(n *node) {
 	m := n.rep.Machine().(*machine)
-	for _, in := range m.handover.Incoming {
+	for _, in := range m.migration.Incoming {
 		if len(in.Cursor) > 0 {
 			v.w.mark(MarkTakerCrashed)
 		}
 	}
-	for _, l := range m.handover.Outgoing {
+	for _, l := range m.migration.Outgoing {
 		if s := v.stream(streamID{l.Config, n.w.id, l.To.ID}); s.chunks > 0 && !s.ended {
 			v.w.mark(MarkGiverCrashed)
 			if l.Waiting > 0 && l.Batches > 0 {
@@ -335,7 +335,7 @@ func (w *group) moving() bool {
 		if n.rep == nil {
 			continue
 		}
-		if m := n.rep.Machine().(*machine); len(m.handover.Incoming)+len(m.handover.Outgoing) > 0 {
+		if m := n.rep.Machine().(*machine); len(m.migration.Incoming)+len(m.migration.Outgoing) > 0 {
 			return true
 		}
 	}
@@ -353,7 +353,7 @@ func (v *moves) settled() bool {
 	for _, g := range v.w.stores {
 		for _, n := range g.nodes {
 			m := n.rep.Machine().(*machine)
-			h := &m.handover
+			h := &m.migration
 			if len(h.Incoming)+len(h.Outgoing) > 0 {
 				return false
 			}
@@ -426,8 +426,8 @@ func (c *checker) commandOf(command []byte) *operation {
 	return c.w.history[number]
 }
 
-// handsOver reports whether a command migrates shards.
-func (c *checker) handsOver(command []byte) bool {
+// migrates reports whether a command migrates shards.
+func (c *checker) migrates(command []byte) bool {
 	if c.w.service != paxos.ServiceSharded {
 		return false
 	}

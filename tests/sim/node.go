@@ -24,18 +24,18 @@ type node struct {
 	clock clock
 	dice  dice
 
-	rep    *replica.Replica // nil while the process is down
-	life   int              // counts processes; callbacks of earlier ones are void
-	inbox  []func(*replica.Replica)
-	awake  bool          // a step is scheduled
-	busy   bool          // in the middle of an output
-	paused time.Duration // the process stands still until this time
-	synced uint64        // the newest completed sync
-	held   []heldMessages
-	led    bool // was the leader after the last step
-	began  time.Duration
-	mover  *migrate.Mover  // migrates shards; nil without shardmasters
-	census *migrate.Census // of a shardmaster
+	rep     *replica.Replica // nil while the process is down
+	process int              // counts processes; callbacks of earlier ones are void
+	inbox   []func(*replica.Replica)
+	awake   bool          // a step is scheduled
+	busy    bool          // in the middle of an output
+	paused  time.Duration // the process stands still until this time
+	synced  uint64        // the newest completed sync
+	held    []heldMessages
+	led     bool // was the leader after the last step
+	began   time.Duration
+	mover   *migrate.Mover  // migrates shards; nil without shardmasters
+	census  *migrate.Census // of a shardmaster
 
 	frozen   bool // the process stands still together with its monotonic clock
 	frozenAt time.Duration
@@ -61,9 +61,9 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 
 // later calls do after d, if the process still runs.
 func (n *node) later(d time.Duration, do func()) {
-	life := n.life
+	process := n.process
 	n.w.after(d, func() {
-		if n.life == life {
+		if n.process == process {
 			do()
 		}
 	})
@@ -72,8 +72,8 @@ func (n *node) later(d time.Duration, do func()) {
 // start starts a process from the content of the disk.
 func (n *node) start() {
 	w := n.w
-	n.life++
-	w.trace.note(w.now, noteStart, uint64(n.id), uint64(n.life))
+	n.process++
+	w.trace.note(w.now, noteStart, uint64(n.id), uint64(n.process))
 	n.clock.restart(w.now, n.dice.between(0, 24*time.Hour))
 	id, err := replica.DecodeIdentity(n.disk.identity)
 	if err != nil {
@@ -161,8 +161,8 @@ func (n *node) crash() {
 	if !n.joined {
 		w.mark(MarkCrashForming)
 	}
-	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.life))
-	n.life++
+	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.process))
+	n.process++
 	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
 	n.paused, n.synced = 0, 0

@@ -200,7 +200,7 @@ func (n *node) storeIdentity(id replica.NewIdentity) {
 		if n.disk.id.Phase == replica.PhaseMember {
 			n.joined = true
 			if back {
-				n.letBack()
+				n.readmitted()
 			} else {
 				n.w.mark(MarkFormed)
 			}

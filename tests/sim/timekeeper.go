@@ -19,8 +19,8 @@ const (
 
 	// timedKeys is the number of the newest keys, about which timekeepers ask most.
 	timedKeys = 8
-	// mostLife is the longest time to live.
-	mostLife = 365 * 24 * time.Hour
+	// longestTTL is the longest time to live.
+	longestTTL = 365 * 24 * time.Hour
 	// timeTolerance covers the resolution of log time.
 	timeTolerance = 100 * time.Millisecond
 	// dateTolerance is for dates. The median of the wall clocks drifts with the monotonic ones,
@@ -66,7 +66,7 @@ func (w *world) timedOperation(c *client) *operation {
 		return op
 	default:
 		op.verb, op.key = verbPutFor, string(keyTimed)+strconv.Itoa(len(w.timed))
-		op.ttl = d.between(0, time.Second) + drawJump(d).Abs()%mostLife
+		op.ttl = d.between(0, time.Second) + drawJump(d).Abs()%longestTTL
 		op.ttl = max(op.ttl.Truncate(time.Millisecond), time.Millisecond)
 		if w.datesHold() && d.chance(0.5) {
 			op.verb, op.date = verbPutUntil, epoch+int64(w.now+op.ttl)

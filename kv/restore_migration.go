@@ -20,7 +20,7 @@ var (
 // group reads the record of the group and its config.
 func (r *restorer) group(in *wire.Reader) {
 	s := r.s
-	s.group, s.life, s.detached = shard.GroupID(in.Uint64()), in.Uint16(), in.Bool()
+	s.group, s.incarnation, s.detached = shard.GroupID(in.Uint64()), in.Uint16(), in.Bool()
 	encoded := in.Bytes(maxEncodedConfig)
 	if in.Err() == nil && s.group == 0 {
 		in.Fail(errEntry)
@@ -178,7 +178,7 @@ func (r *restorer) place(id shard.ID) (*shardData, error) {
 		return in.partial, nil
 	case sectionKept:
 		o := r.s.outgoing[len(r.s.outgoing)-1]
-		// The shards are in the order of their numbers until finishHandover
+		// The shards are in the order of their numbers until finishMigration
 		// sorts them.
 		i, ok := slices.BinarySearchFunc(o.shards, id, func(l leavingShard, id shard.ID) int { return cmp.Compare(l.id, id) })
 		if !ok {
@@ -192,9 +192,9 @@ func (r *restorer) place(id shard.ID) (*shardData, error) {
 	return r.s.mutable(id), nil
 }
 
-// finishHandover checks and completes the migration state after the last
+// finishMigration checks and completes the migration state after the last
 // record.
-func (r *restorer) finishHandover() error {
+func (r *restorer) finishMigration() error {
 	s := r.s
 	for id, d := range s.shards {
 		if d != nil && s.states[id] < Held {
@@ -235,6 +235,6 @@ func (r *restorer) finishHandover() error {
 		o.sort()
 	}
 	s.outgoing = slices.Clip(s.outgoing)
-	s.handoverChanged()
+	s.migrationChanged()
 	return nil
 }

@@ -53,23 +53,23 @@ const (
 //	attach       config u64
 //	jump         config u32 + bytes
 const (
-	handoverVersion = 0x81
+	migrationVersion = 0x81
 
-	handoverTake    = 1 // 0 is invalid
-	handoverInstall = 2
-	handoverRelease = 3
-	handoverFreeze  = 4
+	migrationTake    = 1 // 0 is invalid
+	migrationInstall = 2
+	migrationRelease = 3
+	migrationFreeze  = 4
 
-	handoverRedirect = 5
-	handoverDetach   = 6
-	handoverAttach   = 7
-	handoverJump     = 8
+	migrationRedirect = 5
+	migrationDetach   = 6
+	migrationAttach   = 7
+	migrationJump     = 8
 
 	// maxEncodedConfig is the largest size of an encoded config.
 	maxEncodedConfig = 4 << 20
 )
 
-func appendHandover(dst []byte, kind byte) []byte { return append(dst, handoverVersion, kind, 0, 0) }
+func appendMigration(dst []byte, kind byte) []byte { return append(dst, migrationVersion, kind, 0, 0) }
 
 // AppendTakeConfig appends the command that makes a group take the next config.
 // previous is the config before it, or nil.
@@ -80,7 +80,7 @@ func appendHandover(dst []byte, kind byte) []byte { return append(dst, handoverV
 //
 // The reply is OK or CodeStaleConfig.
 func AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
-	dst = appendHandover(dst, handoverTake)
+	dst = appendMigration(dst, migrationTake)
 	dst = wire.AppendBytes(dst, config.Append(nil))
 	if previous == nil {
 		return wire.AppendBytes(dst, nil)
@@ -92,7 +92,7 @@ func AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
 // from a group with a config. The reply is OK, CodeStaleChunk, CodeBadChunk, or
 // an OOM error if the group has no room.
 func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) []byte {
-	dst = appendHandover(dst, handoverInstall)
+	dst = appendMigration(dst, migrationInstall)
 	dst = binary.LittleEndian.AppendUint64(dst, config)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(from))
 	return wire.AppendBytes(dst, chunk)
@@ -106,7 +106,7 @@ func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) 
 // that is larger. Every batch also carries the sessions. Batch numbers start at
 // 0. The reply is OK or CodeStaleFreeze.
 func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, bytes int64) []byte {
-	dst = appendHandover(dst, handoverFreeze)
+	dst = appendMigration(dst, migrationFreeze)
 	dst = binary.LittleEndian.AppendUint64(dst, config)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(to))
 	dst = binary.LittleEndian.AppendUint32(dst, batch)
@@ -117,13 +117,13 @@ func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, byt
 // since a config. It may be proposed only after that group has installed all of
 // them. The reply is OK, even if there is nothing to drop, or CodeTooEarly.
 func AppendRelease(dst []byte, config uint64, to shard.GroupID) []byte {
-	dst = appendHandover(dst, handoverRelease)
+	dst = appendMigration(dst, migrationRelease)
 	dst = binary.LittleEndian.AppendUint64(dst, config)
 	return binary.LittleEndian.AppendUint64(dst, uint64(to))
 }
 
-// applyHandover executes a command of shard migration.
-func (s *Store) applyHandover(dst, command []byte) []byte {
+// applyMigration executes a command of shard migration.
+func (s *Store) applyMigration(dst, command []byte) []byte {
 	r := wire.NewReader(command)
 	r.Uint8()
 	kind := r.Uint8()
@@ -132,27 +132,27 @@ func (s *Store) applyHandover(dst, command []byte) []byte {
 	}
 	var apply func(dst []byte) []byte
 	switch kind {
-	case handoverTake:
+	case migrationTake:
 		config, previous := r.Bytes(maxEncodedConfig), r.Bytes(maxEncodedConfig)
 		apply = func(dst []byte) []byte { return s.decodeAndTake(dst, config, previous) }
-	case handoverInstall:
+	case migrationInstall:
 		config, from, chunk := r.Uint64(), shard.GroupID(r.Uint64()), r.Bytes(MaxChunkBytes)
 		apply = func(dst []byte) []byte { return s.install(dst, config, from, chunk) }
-	case handoverRelease:
+	case migrationRelease:
 		config, to := r.Uint64(), shard.GroupID(r.Uint64())
 		apply = func(dst []byte) []byte { return s.release(dst, config, to) }
-	case handoverFreeze:
+	case migrationFreeze:
 		config, to, batch, bytes := r.Uint64(), shard.GroupID(r.Uint64()), r.Uint32(), r.Int64()
 		apply = func(dst []byte) []byte { return s.freeze(dst, config, to, batch, bytes) }
-	case handoverRedirect:
+	case migrationRedirect:
 		old, sources := way{r.Uint64(), shard.GroupID(r.Uint64()), shard.GroupID(r.Uint64())}, readSources(r)
 		apply = func(dst []byte) []byte { return s.redirect(dst, old, sources) }
-	case handoverDetach:
+	case migrationDetach:
 		apply = s.detach
-	case handoverAttach:
+	case migrationAttach:
 		config := r.Uint64()
 		apply = func(dst []byte) []byte { return s.attach(dst, config) }
-	case handoverJump:
+	case migrationJump:
 		config := r.Bytes(maxEncodedConfig)
 		apply = func(dst []byte) []byte { return s.jump(dst, config) }
 	default:
@@ -200,8 +200,8 @@ func (st ShardState) String() string {
 	return [...]string{"elsewhere", "awaited", "held", "served", "leaving"}[st]
 }
 
-// Handover is the progress of a group's shard migrations.
-type Handover struct {
+// Migration is the progress of a group's shard migrations.
+type Migration struct {
 	Group  shard.GroupID
 	Config *shard.Config // nil before the first; never changed
 	// Settled is the newest config whose shards for this group are all
@@ -218,7 +218,7 @@ type Handover struct {
 // CanTake reports whether the group can take its next config now. It cannot
 // while it awaits a shard, nor if the config returns a shard that has yet to
 // leave.
-func (h *Handover) CanTake(next *shard.Config) bool {
+func (h *Migration) CanTake(next *shard.Config) bool {
 	_, found := h.leaving.returning(next, h.Group)
 	return len(h.Incoming) == 0 && !found
 }
@@ -244,10 +244,10 @@ type Departure struct {
 	Waiting int         // number of shards that are not frozen yet: this group serves them
 }
 
-// Handover returns the progress of the group's shard migrations. A plain group
-// has the zero Handover.
-func (s *Store) Handover() Handover {
-	h := Handover{Group: s.group, Config: s.config, Settled: s.configNum(), leaving: s.allLeaving(), Detached: s.detached}
+// Migration returns the progress of the group's shard migrations. A plain group
+// has the zero Migration.
+func (s *Store) Migration() Migration {
+	h := Migration{Group: s.group, Config: s.config, Settled: s.configNum(), leaving: s.allLeaving(), Detached: s.detached}
 	if len(s.incoming) > 0 {
 		h.Settled--
 	}
@@ -271,7 +271,7 @@ func (s *Store) Handover() Handover {
 
 // departure returns the departure for a config and a group. It adds one if
 // necessary.
-func (h *Handover) departure(config uint64, to shard.Group) *Departure {
+func (h *Migration) departure(config uint64, to shard.Group) *Departure {
 	i, ok := slices.BinarySearchFunc(h.Outgoing, to.ID, func(d Departure, to shard.GroupID) int {
 		return cmp.Or(cmp.Compare(d.Config, config), cmp.Compare(d.To.ID, to))
 	})
@@ -290,20 +290,20 @@ func (s *Store) newest(g shard.Group) shard.Group {
 	return g
 }
 
-// HandoverVersion returns a number that increases whenever [Store.Handover] or
+// MigrationVersion returns a number that increases whenever [Store.Migration] or
 // a [Store.ShardState] may have changed. It also increases when a store
 // restored from a later image replaces this one. Other processes have other
 // numbers.
-func (s *Store) HandoverVersion() uint64 { return s.version }
+func (s *Store) MigrationVersion() uint64 { return s.version }
 
 // changesPerSlot is the range of version numbers for the changes within one
 // slot.
 const changesPerSlot = 1 << 20
 
-// handoverChanged records a change of the result of [Store.Handover].
-func (s *Store) handoverChanged() {
+// migrationChanged records a change of the result of [Store.Migration].
+func (s *Store) migrationChanged() {
 	s.version = max(s.version+1, s.slot*changesPerSlot)
-	s.headBytes = s.handoverHeadBytes()
+	s.headBytes = s.migrationHeadBytes()
 	s.countMoving()
 }
 

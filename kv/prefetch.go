@@ -6,27 +6,27 @@ import (
 	"diskv/shard"
 )
 
-// anticipation holds the buffers that [Store.Anticipate] reuses.
-type anticipation struct {
+// prefetch holds the buffers that [Store.Prefetch] reuses.
+type prefetch struct {
 	ids    []shard.ID
 	shards []*shardData
 	sum    int64 // keeps the compiler from removing the loads
 }
 
-// smallShard is the largest number of keys of a shard that Anticipate reads
+// smallShard is the largest number of keys of a shard that Prefetch reads
 // completely. Of a larger shard it reads only the first key, which loads the
 // root of the tree.
 const smallShard = 16
 
-// Anticipate prefetches the memory that the next commands need. It changes
+// Prefetch prefetches the memory that the next commands need. It changes
 // nothing.
 //
 // Among many keys, a command waits for memory at every step towards its key.
-// Anticipate takes each step for all commands in one short loop, so that the
+// Prefetch takes each step for all commands in one short loop, so that the
 // processor loads their memory in parallel. A few dozen commands work best.
 // They may be malformed.
-func (s *Store) Anticipate(commands [][]byte) {
-	a := &s.anticipation
+func (s *Store) Prefetch(commands [][]byte) {
+	a := &s.prefetch
 	a.ids, a.shards = a.ids[:0], a.shards[:0]
 	for _, c := range commands {
 		if key, ok := likelyKey(c); ok {

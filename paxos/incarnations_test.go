@@ -8,24 +8,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newLife is the current life of a member that has lost its disk. lateLife is
+// newIncarnation is the current incarnation of a member that has lost its disk. lateIncarnation is
 // that of an earlier disk.
 var (
-	newLife  = Life{Epoch: 1, Nonce: 22}
-	lateLife = Life{Nonce: 21}
+	newIncarnation  = Incarnation{Epoch: 1, Nonce: 22}
+	lateIncarnation = Incarnation{Nonce: 21}
 )
 
-// stepAs passes m to c as a message from replica from, with a given life and
+// stepAs passes m to c as a message from replica from, with a given incarnation and
 // vector.
-func stepAs(c *Core, from ReplicaID, l Life, v Vector, m Message) {
-	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: 0, Life: l, Vector: v, Message: m})
+func stepAs(c *Core, from ReplicaID, l Incarnation, v Vector, m Message) {
+	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: 0, Incarnation: l, Vector: v, Message: m})
 }
 
 // rejoin makes the recovering member 1 ask the leader c for readmission.
 func rejoin(t *testing.T, c *Core) {
 	t.Helper()
 	last := c.Last()
-	recovers := Life{Nonce: newLife.Nonce}
+	recovers := Incarnation{Nonce: newIncarnation.Nonce}
 	stepAs(c, 1, recovers, Vector{}, Progress{Ballot: c.Promised()})
 	require.Contains(t, kinds(c.Ready().Messages), "rejoin-notice")
 	stepAs(c, 1, recovers, Vector{}, RejoinRequest{Ballot: c.Promised()})
@@ -35,7 +35,7 @@ func rejoin(t *testing.T, c *Core) {
 // A vote of a lost disk does not count, even if it arrives late or was already
 // counted. See "Losing a disk" in docs/protocol.md, rules 3 and 4.
 func TestDeadVotesDoNotCount(t *testing.T) {
-	old := Life{Nonce: 2} // of member 1
+	old := Incarnation{Nonce: 2} // of member 1
 	t.Run("a vote that comes late", func(t *testing.T) {
 		c := testCore(t, 3)
 		leader(t, c)
@@ -43,15 +43,15 @@ func TestDeadVotesDoNotCount(t *testing.T) {
 		c.Durable(c.Ready().Sync)
 		stepAs(c, 1, old, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
 		require.Zero(t, c.Commit())
-		stepAs(c, 2, Life{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
+		stepAs(c, 2, Incarnation{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
 		require.Equal(t, Slot(1), c.Commit())
 
 		c.Propose(KindBatch, []byte("a"))
 		c.Durable(c.Ready().Sync)
 		stepAs(c, 1, old, Vector{}, Accepted{Ballot: c.Promised(), Through: 2})
 		require.Equal(t, Slot(1), c.Commit())
-		stepAs(c, 1, newLife, Vector{}, Accepted{Ballot: c.Promised(), Through: 2})
-		require.Equal(t, Slot(2), c.Commit(), "the new life's vote counts")
+		stepAs(c, 1, newIncarnation, Vector{}, Accepted{Ballot: c.Promised(), Through: 2})
+		require.Equal(t, Slot(2), c.Commit(), "the new incarnation's vote counts")
 	})
 	t.Run("a confirmation that comes late", func(t *testing.T) {
 		c := testCore(t, 3)
@@ -60,10 +60,10 @@ func TestDeadVotesDoNotCount(t *testing.T) {
 		c.Read(7)
 		rd := c.Ready()
 		c.Durable(rd.Sync)
-		stepAs(c, 2, Life{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
+		stepAs(c, 2, Incarnation{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
 		stepAs(c, 1, old, Vector{}, HeartbeatAck{Ballot: c.Promised(), Round: c.lead.round, Held: 1})
 		require.Empty(t, c.Ready().Reads)
-		stepAs(c, 1, newLife, Vector{}, HeartbeatAck{Ballot: c.Promised(), Round: c.lead.round, Held: 1})
+		stepAs(c, 1, newIncarnation, Vector{}, HeartbeatAck{Ballot: c.Promised(), Round: c.lead.round, Held: 1})
 		require.Equal(t, []ReadState{{ID: 7, OK: true}}, c.Ready().Reads)
 	})
 	t.Run("a vote that was counted", func(t *testing.T) {
@@ -89,38 +89,38 @@ func TestDeadVotesDoNotCount(t *testing.T) {
 		c.Propose(KindBatch, []byte("a"))
 		sync := c.Ready().Sync
 		stepAs(c, 1, old, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
-		stepAs(c, 2, Life{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
-		stepAs(c, 3, Life{Nonce: 4}, Vector{1: newLife}, HeartbeatAck{Ballot: c.Promised()})
+		stepAs(c, 2, Incarnation{Nonce: 3}, Vector{}, Accepted{Ballot: c.Promised(), Through: 1})
+		stepAs(c, 3, Incarnation{Nonce: 4}, Vector{1: newIncarnation}, HeartbeatAck{Ballot: c.Promised()})
 		c.Durable(sync)
 		require.Zero(t, c.Commit())
 	})
 }
 
 // A quorum that holds a Rejoin must not count votes of the previous
-// incarnation. So its members learn the new life together with the entry, and a
+// incarnation. So its members learn the new incarnation together with the entry, and a
 // restart finds both or neither.
-func TestLifeIsTakenInTheSyncOfItsEntry(t *testing.T) {
+func TestIncarnationIsTakenInTheSyncOfItsEntry(t *testing.T) {
 	c := testCore(t, 3)
-	value := encodeRejoin(Rejoin{Replica: 1, Life: newLife})
+	value := encodeRejoin(Rejoin{Replica: 1, Incarnation: newIncarnation})
 	step(c, 2, Accept{Ballot: Ballot{1, 2}, Round: 1, First: 1, Entries: []Entry{{Slot: 1, Kind: KindRejoin, Value: value}}})
 	rd := c.Ready()
 	require.Zero(t, c.Commit(), "it is not known as chosen")
 	require.Len(t, rd.Entries, 1)
 	require.True(t, rd.StateChanged)
-	require.Equal(t, newLife, rd.HardState.Vector[1], "in the batch of the entry")
+	require.Equal(t, newIncarnation, rd.HardState.Vector[1], "in the batch of the entry")
 	require.Equal(t, []string{"accepted"}, kinds(rd.AfterSync))
-	require.Equal(t, newLife, rd.AfterSync[0].Vector[1], "the vote says so")
+	require.Equal(t, newIncarnation, rd.AfterSync[0].Vector[1], "the vote says so")
 
 	t.Run("later, in another ballot", func(t *testing.T) {
 		c := testCore(t, 3)
-		value := encodeRejoin(Rejoin{Replica: 1, Life: newLife})
+		value := encodeRejoin(Rejoin{Replica: 1, Incarnation: newIncarnation})
 		step(c, 2, Accept{Ballot: Ballot{1, 2}, Round: 1, First: 1, Entries: []Entry{{Slot: 1, Kind: KindNoop}}})
 		c.Ready()
 		// Only the vector changes the hard state now.
 		step(c, 2, Accept{Ballot: Ballot{1, 2}, Round: 1, First: 2, Entries: []Entry{{Slot: 2, Kind: KindRejoin, Value: value}}})
 		rd := c.Ready()
 		require.True(t, rd.StateChanged)
-		require.Equal(t, newLife, rd.HardState.Vector[1])
+		require.Equal(t, newIncarnation, rd.HardState.Vector[1])
 	})
 }
 
@@ -129,14 +129,14 @@ func TestLifeIsTakenInTheSyncOfItsEntry(t *testing.T) {
 func recoveringCore(t *testing.T) *Core {
 	t.Helper()
 	c := New(Config{
-		Cluster: 1, Group: 1, Size: 3, Life: Life{Nonce: newLife.Nonce}, Recovering: true,
+		Cluster: 1, Group: 1, Size: 3, Incarnation: Incarnation{Nonce: newIncarnation.Nonce}, Recovering: true,
 		Rand: rand.New(fixedSource(0)),
 	})
 	require.NoError(t, c.RestoreHardState(HardState{
 		Vector: Vector{{Nonce: 1}, {Nonce: 2}, {Nonce: 3}}, Recovering: true,
 	}))
 	c.Start(0)
-	value := encodeRejoin(Rejoin{Replica: 0, Life: newLife})
+	value := encodeRejoin(Rejoin{Replica: 0, Incarnation: newIncarnation})
 	step(c, 1, Accept{Ballot: Ballot{5, 1}, Commit: 1, Round: 1, First: 1, Entries: []Entry{{Slot: 1, Kind: KindRejoin, Value: value}}})
 	require.Empty(t, votesIn(c.Ready()))
 	c.Durable(c.issued)
@@ -161,11 +161,11 @@ func votesIn(rd Ready) []string {
 func TestRecoveringReplicaVotesOnNothing(t *testing.T) {
 	c := recoveringCore(t)
 	step(c, 1, Heartbeat{Ballot: Ballot{5, 1}, Commit: 1, Round: 2}) // shows it the readmission
-	require.Empty(t, votesIn(c.Ready()), "it is let back when that is in IDENTITY")
+	require.Empty(t, votesIn(c.Ready()), "it is readmitted when that is in IDENTITY")
 	c.Tick(10 * time.Second)
 	step(c, 2, PreVote{Ballot: Ballot{7, 2}, Commit: 1})
 	step(c, 2, Prepare{Ballot: Ballot{7, 2}, From: 1})
-	step(c, 1, Handover{Ballot: Ballot{5, 1}})
+	step(c, 1, Takeover{Ballot: Ballot{5, 1}})
 	step(c, 1, Accept{Ballot: Ballot{5, 1}, Commit: 1, Round: 3, First: 2, Entries: []Entry{{Slot: 2, Kind: KindNoop}}})
 	require.Equal(t, Slot(1), c.Last(), "it takes only what is chosen")
 	c.Durable(c.issued)
@@ -180,10 +180,10 @@ func TestPromiseFloor(t *testing.T) {
 	c := recoveringCore(t)
 	step(c, 1, Heartbeat{Ballot: Ballot{5, 1}, Commit: 1, Round: 2})
 	rd := c.Ready()
-	require.Equal(t, &newLife, rd.Readmitted)
+	require.Equal(t, &newIncarnation, rd.Readmitted)
 	require.True(t, rd.StateChanged)
 	require.Equal(t, Ballot{5, 1}, rd.HardState.Promised)
-	require.Equal(t, newLife, rd.HardState.Vector[0])
+	require.Equal(t, newIncarnation, rd.HardState.Vector[0])
 	require.False(t, rd.HardState.Recovering)
 	c.Durable(rd.Sync)
 	c.Readmit()
@@ -195,7 +195,7 @@ func TestPromiseFloor(t *testing.T) {
 	step(c, 2, Prepare{Ballot: Ballot{6, 2}, From: 1})
 	rd = c.Ready()
 	require.Equal(t, []string{"promise"}, votesIn(rd), "it votes")
-	require.Equal(t, newLife, rd.AfterSync[0].Life)
+	require.Equal(t, newIncarnation, rd.AfterSync[0].Incarnation)
 }
 
 // A late request from a disk that was lost later must not invalidate the
@@ -207,13 +207,13 @@ func TestLateRequestToRejoin(t *testing.T) {
 	c.Durable(c.Ready().Sync)
 	step(c, 2, Accepted{Ballot: c.Promised(), Through: 1})
 	c.TakeCommitted()
-	require.Equal(t, newLife, c.Lives()[1])
+	require.Equal(t, newIncarnation, c.Incarnations()[1])
 
-	stepAs(c, 1, lateLife, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 0})
+	stepAs(c, 1, lateIncarnation, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 0})
 	require.Equal(t, Slot(1), c.Last(), "it names an epoch that is past")
-	stepAs(c, 1, Life{Nonce: newLife.Nonce}, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 0})
+	stepAs(c, 1, Incarnation{Nonce: newIncarnation.Nonce}, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 0})
 	require.Equal(t, Slot(1), c.Last(), "the same once more changes nothing")
-	stepAs(c, 1, Life{Nonce: 23}, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 1})
+	stepAs(c, 1, Incarnation{Nonce: 23}, Vector{}, RejoinRequest{Ballot: c.Promised(), Prev: 1})
 	require.Equal(t, Slot(2), c.Last(), "a loss since then is told apart")
 }
 
@@ -222,7 +222,7 @@ func TestLateRequestToRejoin(t *testing.T) {
 func TestOldCopyVotesNoMore(t *testing.T) {
 	c := testCore(t, 3)
 	step(c, 1, Heartbeat{Ballot: Ballot{1, 1}, Round: 1})
-	step(c, 1, RejoinNotice{Ballot: Ballot{1, 1}, Epoch: 1, Chosen: Life{Epoch: 1, Nonce: 77}})
+	step(c, 1, RejoinNotice{Ballot: Ballot{1, 1}, Epoch: 1, Chosen: Incarnation{Epoch: 1, Nonce: 77}})
 	require.NotEmpty(t, c.Ready().Lost)
 	c.Tick(10 * time.Second)
 	step(c, 2, PreVote{Ballot: Ballot{2, 2}})
@@ -245,7 +245,7 @@ func TestRejoinWaitsForWhatWasAdopted(t *testing.T) {
 	require.Equal(t, Leader, c.Role())
 	c.Durable(c.Ready().Sync)
 
-	recovers := Life{Nonce: newLife.Nonce}
+	recovers := Incarnation{Nonce: newIncarnation.Nonce}
 	stepAs(c, 1, recovers, Vector{}, RejoinRequest{Ballot: b})
 	require.Equal(t, Slot(1), c.Last())
 	step(c, 2, Accepted{Ballot: b, Through: 1})
@@ -262,8 +262,8 @@ func TestLateProgress(t *testing.T) {
 	b := c.Promised()
 	c.Durable(c.Ready().Sync)
 	step(c, 2, Accepted{Ballot: b, Through: 1})
-	stepAs(c, 1, newLife, Vector{}, Accepted{Ballot: b, Through: 1})
-	stepAs(c, 1, Life{Nonce: newLife.Nonce}, Vector{}, Progress{Ballot: b, Held: 1})
+	stepAs(c, 1, newIncarnation, Vector{}, Accepted{Ballot: b, Through: 1})
+	stepAs(c, 1, Incarnation{Nonce: newIncarnation.Nonce}, Vector{}, Progress{Ballot: b, Held: 1})
 	match, _ := c.Match(1)
 	require.Equal(t, Slot(1), match, "its vote counts on")
 	c.Ready()
@@ -282,14 +282,14 @@ func TestRecoveringReplicaSpeaksWithoutAnEpoch(t *testing.T) {
 	}
 	for _, e := range rejoined(1) {
 		require.IsType(t, Progress{}, e.Message)
-		require.Equal(t, Life{Nonce: newLife.Nonce}, e.Life)
+		require.Equal(t, Incarnation{Nonce: newIncarnation.Nonce}, e.Incarnation)
 	}
 	c.Durable(c.issued)
 	c.Readmit()
 	votes := rejoined(1)
 	require.NotEmpty(t, votes)
 	for _, e := range votes {
-		require.Equal(t, newLife, e.Life)
+		require.Equal(t, newIncarnation, e.Incarnation)
 	}
 }
 

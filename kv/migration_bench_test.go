@@ -77,7 +77,7 @@ func BenchmarkFreeze(b *testing.B) {
 }
 
 // The benchmark moves half a million keys from one group to another, in chunks.
-func BenchmarkHandover(b *testing.B) {
+func BenchmarkMigration(b *testing.B) {
 	s, c := filledGroup(b, 1_000_000)
 	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendTakeConfig(nil, c[2], nil))))
 	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendFreeze(nil, 2, 2, 0, everything))))

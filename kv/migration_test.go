@@ -70,10 +70,10 @@ func (m *machine) freeze(config uint64, to shard.GroupID, batch int) string {
 func (m *machine) pull(from *machine, limit int) {
 	m.t.Helper()
 	for {
-		h := m.store.Handover()
+		h := m.store.Migration()
 		var in *kv.Incoming
 		for i := range h.Incoming {
-			if h.Incoming[i].From.ID == from.store.Handover().Group {
+			if h.Incoming[i].From.ID == from.store.Migration().Group {
 				in = &h.Incoming[i]
 			}
 		}
@@ -116,16 +116,16 @@ func TestShardsMove(t *testing.T) {
 
 	require.Equal(t, "+OK\r\n", b.take(c[2], c[1]))
 	require.Equal(t, kv.Awaited, b.store.ShardState(12182))
-	require.Equal(t, uint64(1), b.store.Handover().Settled)
+	require.Equal(t, uint64(1), b.store.Migration().Settled)
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", b.do("GET foo"))
 	b.pull(a, 1<<20)
-	require.Equal(t, uint64(2), b.store.Handover().Settled)
+	require.Equal(t, uint64(2), b.store.Migration().Settled)
 	require.Equal(t, kv.Served, b.store.ShardState(12182))
 	require.Equal(t, ":2\r\n", b.do(once(id, 1, "foo", "INCR foo")), "the reply has come along")
 	require.Equal(t, ":3\r\n", b.do(once(id, 2, "foo", "INCR foo")))
 
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
-	require.Empty(t, a.store.Handover().Outgoing)
+	require.Empty(t, a.store.Migration().Outgoing)
 }
 
 // The race detector also checks this test.
@@ -184,7 +184,7 @@ func TestPlainGroupsTakeNoConfigs(t *testing.T) {
 	} {
 		require.Equal(t, "-ERR this group has no configs: it serves every shard\r\n", m.apply(command))
 	}
-	require.Equal(t, kv.Handover{}, m.store.Handover())
+	require.Equal(t, kv.Migration{}, m.store.Migration())
 	require.Equal(t, kv.Served, m.store.ShardState(0))
 	require.PanicsWithValue(t, "kv: group 0 is nobody", func() { kv.NewSharded(0) })
 }
@@ -225,17 +225,17 @@ func TestConfigsThatAreRefused(t *testing.T) {
 	} {
 		m := newGroup(t, tc.group)
 		tc.before(m)
-		before, version := m.store.Handover(), m.store.HandoverVersion()
+		before, version := m.store.Migration(), m.store.MigrationVersion()
 		require.Equal(t, tc.want+"\r\n", m.take(tc.config, tc.previous), name)
-		require.Equal(t, tc.want == "+OK", m.store.HandoverVersion() > version, name)
+		require.Equal(t, tc.want == "+OK", m.store.MigrationVersion() > version, name)
 		if tc.want != "+OK" {
-			require.Equal(t, before, m.store.Handover(), name)
+			require.Equal(t, before, m.store.Migration(), name)
 		}
 		kv.RequireInvariants(t, m.store)
 	}
 }
 
-func TestMalformedHandoverCommands(t *testing.T) {
+func TestMalformedMigrationCommands(t *testing.T) {
 	m := newGroup(t, 1)
 	whole := kv.AppendRelease(nil, 1, 2)
 	for _, bad := range [][]byte{
@@ -265,7 +265,7 @@ func TestTheNewestAddressesAreTold(t *testing.T) {
 			a.freeze(2, 2, 0)
 		}
 		require.Equal(t, "+OK\r\n", a.take(c[n+1], nil))
-		for _, out := range a.store.Handover().Outgoing {
+		for _, out := range a.store.Migration().Outgoing {
 			want := []string{"host2:1"}
 			if n+1 == 3 {
 				want = []string{"elsewhere:1"}
@@ -275,7 +275,7 @@ func TestTheNewestAddressesAreTold(t *testing.T) {
 	}
 	require.Equal(t, []kv.Incoming{{
 		Config: 4, From: shard.Group{ID: 2, Servers: []string{"elsewhere:1"}}, To: 1, Shards: 100,
-	}}, a.store.Handover().Incoming, "one that has left is where it was")
+	}}, a.store.Migration().Incoming, "one that has left is where it was")
 }
 
 // A late first chunk of an old stream finds another stream from the same group
@@ -297,11 +297,11 @@ func TestAChunkOfAnOlderConfigIsStale(t *testing.T) {
 	a.pull(b, 1<<20)
 	a.take(c[4], nil)
 	b.take(c[4], nil)
-	require.Empty(t, b.store.Handover().Incoming[0].Cursor)
+	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
 	require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, first)), "-"+kv.CodeStaleChunk+" ")
-	require.Empty(t, b.store.Handover().Incoming[0].Cursor)
+	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
 	b.pull(a, 1<<20)
-	require.Equal(t, uint64(4), b.store.Handover().Settled)
+	require.Equal(t, uint64(4), b.store.Migration().Settled)
 }
 
 // The new owner of a shard must not execute a retry of a forgotten session,

@@ -5,7 +5,7 @@ import (
 	"diskv/replica"
 )
 
-// livesFacts describes the incarnations of the members' disks. The checker enforces these
+// incarnationFacts describes the incarnations of the members' disks. The checker enforces these
 // rules:
 //
 //   - A member that has lost its disk does not vote until its IDENTITY allows it.
@@ -13,24 +13,24 @@ import (
 //     its incarnation. Then it has durably promised a ballot under which the Rejoin was
 //     chosen, or a higher one.
 //   - The epochs of a member's chosen incarnations increase from slot to slot.
-type livesFacts struct {
+type incarnationFacts struct {
 	named  map[uint64]paxos.Rejoin // by the hash of the entry's value
-	chosen [paxos.MaxReplicas][]chosenLife
+	chosen [paxos.MaxReplicas][]chosenIncarnation
 }
 
-// chosenLife is a chosen Rejoin without an open slot before it.
-type chosenLife struct {
-	slot paxos.Slot
-	life paxos.Life
+// chosenIncarnation is a chosen Rejoin without an open slot before it.
+type chosenIncarnation struct {
+	slot        paxos.Slot
+	incarnation paxos.Incarnation
 }
 
 // newest returns the newest chosen incarnation of a member's disk. It is zero before the
 // first Rejoin.
-func (l *livesFacts) newest(id paxos.ReplicaID) paxos.Life {
+func (l *incarnationFacts) newest(id paxos.ReplicaID) paxos.Incarnation {
 	if c := l.chosen[id]; len(c) > 0 {
-		return c[len(c)-1].life
+		return c[len(c)-1].incarnation
 	}
-	return paxos.Life{}
+	return paxos.Incarnation{}
 }
 
 // rejoin records a durable Rejoin.
@@ -40,62 +40,62 @@ func (c *checker) rejoin(n *node, e paxos.Entry) {
 		c.w.fail("member %d: slot %d: %v", n.id, e.Slot, err)
 		return
 	}
-	c.lives.named[valueOf(e)] = r
+	c.incarnations.named[valueOf(e)] = r
 	c.w.ambush.held(n, e.Slot, r)
 }
 
 // chosenThrough handles the advance of the chosen prefix to a slot.
 func (c *checker) chosenThrough(s paxos.Slot) {
-	r, ok := c.lives.named[c.slot(s).value]
+	r, ok := c.incarnations.named[c.slot(s).value]
 	if !ok {
 		return
 	}
 	c.w.mark(MarkRejoinChosen)
-	old := c.lives.newest(r.Replica)
-	if r.Life != old && r.Life.Epoch <= old.Epoch {
-		c.w.fail("slot %d lets member %d back as %v, though it was let back as %v before", s, r.Replica, r.Life, old)
+	old := c.incarnations.newest(r.Replica)
+	if r.Incarnation != old && r.Incarnation.Epoch <= old.Epoch {
+		c.w.fail("slot %d readmits member %d as %v, though it was readmitted as %v before", s, r.Replica, r.Incarnation, old)
 	}
-	c.lives.chosen[r.Replica] = append(c.lives.chosen[r.Replica], chosenLife{slot: s, life: r.Life})
+	c.incarnations.chosen[r.Replica] = append(c.incarnations.chosen[r.Replica], chosenIncarnation{slot: s, incarnation: r.Incarnation})
 }
 
 // names reports whether the hard state of a snapshot contains the incarnation of a member's
 // disk. Such a snapshot readmits the member.
 func (c *checker) names(state []byte, n *node) bool {
 	h, err := paxos.DecodeHardState(state)
-	return err == nil && h.Vector[n.id].Nonce == n.disk.id.Life.Nonce
+	return err == nil && h.Vector[n.id].Nonce == n.disk.id.Incarnation.Nonce
 }
 
-// letBack checks the readmission of a member when its IDENTITY allows it to vote.
-func (c *checker) letBack(n *node) {
+// readmitted checks the readmission of a member when its IDENTITY allows it to vote.
+func (c *checker) readmitted(n *node) {
 	m := &c.members[n.id]
-	for _, l := range c.lives.chosen[n.id] {
-		if l.life != n.disk.id.Life {
+	for _, l := range c.incarnations.chosen[n.id] {
+		if l.incarnation != n.disk.id.Incarnation {
 			continue
 		}
 		if m.applied < l.slot {
-			c.w.fail("member %d votes again and has applied slot %d, what lets it back is slot %d", n.id, m.applied, l.slot)
+			c.w.fail("member %d votes again and has applied slot %d, its Rejoin is slot %d", n.id, m.applied, l.slot)
 		}
 		if b := c.slot(l.slot).ballot; m.promised.Less(b) {
-			c.w.fail("member %d votes again and has promised ballot %v, what lets it back was chosen under %v", n.id, m.promised, b)
+			c.w.fail("member %d votes again and has promised ballot %v, its Rejoin was chosen under %v", n.id, m.promised, b)
 		}
 		return
 	}
-	c.w.fail("member %d votes again as %v, which was never chosen", n.id, n.disk.id.Life)
+	c.w.fail("member %d votes again as %v, which was never chosen", n.id, n.disk.id.Incarnation)
 }
 
 // lived checks that a message has the incarnation of its sender's disk. It also checks that
 // a member without its disk casts no vote.
 func (c *checker) lived(e paxos.Envelope) {
 	id := c.w.nodes[e.From].disk.id
-	if e.Life.Nonce != id.Life.Nonce {
-		c.w.fail("member %d sends a %T as %v, its disk is %v", e.From, e.Message, e.Life, id.Life)
+	if e.Incarnation.Nonce != id.Incarnation.Nonce {
+		c.w.fail("member %d sends a %T as %v, its disk is %v", e.From, e.Message, e.Incarnation, id.Incarnation)
 	}
 	if id.Phase == replica.PhaseMember {
 		return
 	}
 	switch e.Message.(type) {
 	case paxos.PreVote, paxos.PreVoteReply, paxos.Prepare, paxos.Promise, paxos.Accept, paxos.Accepted,
-		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Handover, paxos.SnapshotChunk:
+		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Takeover, paxos.SnapshotChunk:
 		c.w.fail("member %d has lost its disk and sends a %T", e.From, e.Message)
 	}
 }
@@ -110,7 +110,7 @@ func (c *checker) replaced(n *node) { c.members[n.id] = memberFacts{} }
 // haunted counts messages from earlier incarnations that arrive where they could do harm.
 func (c *checker) haunted(e paxos.Envelope) {
 	from := c.w.nodes[e.From]
-	dead := e.Life.Nonce != from.disk.id.Life.Nonce || from.disk.stale
+	dead := e.Incarnation.Nonce != from.disk.id.Incarnation.Nonce || from.disk.stale
 	var ballot paxos.Ballot
 	mark := MarkDeadVote
 	switch m := e.Message.(type) {
@@ -123,7 +123,7 @@ func (c *checker) haunted(e paxos.Envelope) {
 	case paxos.RejoinRequest:
 		ballot, mark = m.Ballot, MarkLateRequest
 		// A leader of this ballot knows every chosen incarnation.
-		dead = m.Prev < c.lives.newest(e.From).Epoch
+		dead = m.Prev < c.incarnations.newest(e.From).Epoch
 	default:
 		return
 	}
@@ -146,5 +146,5 @@ type notedStart struct{ nonce, boot uint64 }
 // knows a later start of the same incarnation.
 func (c *checker) remembers(o *node, id replica.Identity) bool {
 	noted := c.members[o.id].noted[id.Index]
-	return noted.nonce == id.Life.Nonce && noted.boot > id.Boot
+	return noted.nonce == id.Incarnation.Nonce && noted.boot > id.Boot
 }

@@ -8,29 +8,29 @@ import (
 	"diskv/shard"
 )
 
-// handoverImage is the part of an image that only a sharded group has.
-type handoverImage struct {
-	group    shard.GroupID // 0 for a plain group, without any other field
-	life     uint16
-	detached bool
-	config   *shard.Config
-	incoming []incoming
-	leaving  []leaving
-	outgoing []*Outgoing
+// migrationImage is the part of an image that only a sharded group has.
+type migrationImage struct {
+	group       shard.GroupID // 0 for a plain group, without any other field
+	incarnation uint16
+	detached    bool
+	config      *shard.Config
+	incoming    []incoming
+	leaving     []leaving
+	outgoing    []*Outgoing
 }
 
-func (s *Store) handoverImage() handoverImage {
-	return handoverImage{
-		group: s.group, life: s.life, detached: s.detached, config: s.config, incoming: slices.Clone(s.incoming), leaving: slices.Clone(s.leaving), outgoing: s.outgoing,
+func (s *Store) migrationImage() migrationImage {
+	return migrationImage{
+		group: s.group, incarnation: s.incarnation, detached: s.detached, config: s.config, incoming: slices.Clone(s.incoming), leaving: slices.Clone(s.leaving), outgoing: s.outgoing,
 	}
 }
 
 // write adds the records of this part.
-func (m *handoverImage) write(w *recordWriter) {
+func (m *migrationImage) write(w *recordWriter) {
 	if m.group == 0 {
 		return
 	}
-	w.beginGroup(m.group, m.life, m.detached, m.config)
+	w.beginGroup(m.group, m.incarnation, m.detached, m.config)
 	w.flush()
 	for i := range m.incoming {
 		in := &m.incoming[i]
@@ -121,9 +121,9 @@ func (w *recordWriter) shards(t *shardSet) {
 	}
 }
 
-// handoverHeadBytes returns the size of these records without keys and
+// migrationHeadBytes returns the size of these records without keys and
 // sessions.
-func (s *Store) handoverHeadBytes() int64 {
+func (s *Store) migrationHeadBytes() int64 {
 	if s.group == 0 {
 		return 0
 	}
@@ -132,8 +132,8 @@ func (s *Store) handoverHeadBytes() int64 {
 		n += int64(len(record))
 		return nil
 	}}
-	m := s.handoverImage()
-	heads := handoverImage{group: m.group, life: m.life, detached: m.detached, config: m.config}
+	m := s.migrationImage()
+	heads := migrationImage{group: m.group, incarnation: m.incarnation, detached: m.detached, config: m.config}
 	heads.write(&w)
 	for i := range m.incoming {
 		w.beginIncoming(&m.incoming[i])
@@ -151,7 +151,7 @@ func (s *Store) handoverHeadBytes() int64 {
 }
 
 // counts returns the number of keys and sessions in the records.
-func (m *handoverImage) counts() (keys, sessions int) {
+func (m *migrationImage) counts() (keys, sessions int) {
 	for i := range m.incoming {
 		if d := m.incoming[i].partial; d != nil {
 			keys += d.items.Len()

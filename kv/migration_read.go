@@ -7,13 +7,13 @@ import (
 	"diskv/shard"
 )
 
-// IsHandover reports whether a command in the log belongs to shard migration,
+// IsMigration reports whether a command in the log belongs to shard migration,
 // and not to a client.
-func IsHandover(command []byte) bool { return len(command) > 0 && command[0] == handoverVersion }
+func IsMigration(command []byte) bool { return len(command) > 0 && command[0] == migrationVersion }
 
-// HandoverCommand is a decoded command of shard migration, for tools that read
+// MigrationCommand is a decoded command of shard migration, for tools that read
 // a log.
-type HandoverCommand struct {
+type MigrationCommand struct {
 	// Name is "take", "install", "release", "freeze", "redirect", or "kind N"
 	// for an unknown kind.
 	Name string
@@ -36,25 +36,25 @@ type HandoverCommand struct {
 	ChunkBytes int
 }
 
-// ReadHandover decodes a command of shard migration.
-func ReadHandover(command []byte) (HandoverCommand, error) {
+// ReadMigration decodes a command of shard migration.
+func ReadMigration(command []byte) (MigrationCommand, error) {
 	r := wire.NewReader(command)
-	if r.Uint8() != handoverVersion {
+	if r.Uint8() != migrationVersion {
 		r.Fail(errVersion)
 	}
 	kind := r.Uint8()
 	if r.Uint16() != 0 {
 		r.Fail(wire.ErrReserved)
 	}
-	h := HandoverCommand{}
+	h := MigrationCommand{}
 	switch kind {
-	case handoverTake:
+	case migrationTake:
 		h.Name = "take"
 		config, previous := r.Bytes(maxEncodedConfig), r.Bytes(maxEncodedConfig)
 		if r.Err() == nil {
 			h.readConfigs(r, config, previous)
 		}
-	case handoverInstall:
+	case migrationInstall:
 		h.Name, h.Config, h.Group = "install", r.Uint64(), shard.GroupID(r.Uint64())
 		chunk := r.Bytes(MaxChunkBytes)
 		h.ChunkBytes = len(chunk)
@@ -62,12 +62,12 @@ func ReadHandover(command []byte) (HandoverCommand, error) {
 		if head, err := ReadChunkHead(chunk); err == nil {
 			h.Chunk = &head
 		}
-	case handoverRelease:
+	case migrationRelease:
 		h.Name, h.Config, h.Group = "release", r.Uint64(), shard.GroupID(r.Uint64())
-	case handoverFreeze:
+	case migrationFreeze:
 		h.Name, h.Config, h.Group = "freeze", r.Uint64(), shard.GroupID(r.Uint64())
 		h.Batch, h.BatchBytes = r.Uint32(), r.Int64()
-	case handoverRedirect:
+	case migrationRedirect:
 		h.Name, h.Config, h.Group = "redirect", r.Uint64(), shard.GroupID(r.Uint64())
 		r.Uint64()
 		h.Sources = readSources(r)
@@ -76,12 +76,12 @@ func ReadHandover(command []byte) (HandoverCommand, error) {
 		r.Fixed(r.Len())
 	}
 	if err := r.Close(); err != nil {
-		return HandoverCommand{}, fmt.Errorf("hand-over command: %w", err)
+		return MigrationCommand{}, fmt.Errorf("hand-over command: %w", err)
 	}
 	return h, nil
 }
 
-func (h *HandoverCommand) readConfigs(r *wire.Reader, config, previous []byte) {
+func (h *MigrationCommand) readConfigs(r *wire.Reader, config, previous []byte) {
 	var err error
 	if h.Taken, err = shard.DecodeConfig(config); err != nil {
 		r.Fail(err)

@@ -11,9 +11,9 @@ import (
 	"diskv/kv"
 )
 
-func TestImagesOfTheHandoverHaveGoldenBytes(t *testing.T) {
+func TestImagesOfTheMigrationHaveGoldenBytes(t *testing.T) {
 	a, b, o := goldenMove(t)
-	config := a.store.Handover().Config.Append(nil)
+	config := a.store.Migration().Config.Append(nil)
 	group := func(id string) string {
 		return fmt.Sprintf("05000000 00000000 %s 0000 00 %02x%02x0000 %x", id, byte(len(config)), byte(len(config)>>8), config)
 	}
@@ -59,7 +59,7 @@ func requireRecords(t *testing.T, got [][]byte, want []string) {
 }
 
 // The records are valid, but no image has them together.
-func TestRestoreRefusesWhatIsNoHandover(t *testing.T) {
+func TestRestoreRefusesWhatIsNoMigration(t *testing.T) {
 	image := func(of int) [][]byte {
 		a, b, o := goldenMove(t)
 		if of == 1 {
@@ -115,7 +115,7 @@ func TestRestoreRefusesWhatIsNoHandover(t *testing.T) {
 }
 
 // The fuzzer restores the records of a sharded group's image.
-func FuzzRestoreHandover(f *testing.F) {
+func FuzzRestoreMigration(f *testing.F) {
 	a, b, o := goldenMove(&testing.T{})
 	b.installEntries(o, 4)
 	some, _, _, _ := batchesMove(&testing.T{})

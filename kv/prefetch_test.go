@@ -9,7 +9,7 @@ import (
 
 // A prefetch changes neither the state nor a reply, even if a command is
 // malformed.
-func TestAnticipatingChangesNothing(t *testing.T) {
+func TestPrefetchChangesNothing(t *testing.T) {
 	encode := func(session SessionID, args ...string) []byte {
 		c := Command{Session: session}
 		if session.IsValid() {
@@ -22,12 +22,12 @@ func TestAnticipatingChangesNothing(t *testing.T) {
 	}
 	session := NewSessionID(1, 2)
 	commands := [][]byte{
-		nil, {commandVersion}, {handoverVersion, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0},
+		nil, {commandVersion}, {migrationVersion, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0},
 		encode(SessionID{}, "PING"), encode(SessionID{}, "SET", "", ""), encode(SessionID{}, "GET", ""),
 		encode(session, "SET", "in a session", "1"), encode(SessionID{}, "MSET", "{a}1", "1", "{a}2", "2"),
 		encode(SessionID{}, "DEL", "not there"), encode(SessionID{}, "SET", "once", "x", "PX", "1"),
 	}
-	for i := range 500 { // more in one shard than Anticipate reads one by one
+	for i := range 500 { // more in one shard than Prefetch reads one by one
 		commands = append(commands, encode(SessionID{}, "SET", fmt.Sprintf("key:%d", i), "value"), encode(SessionID{}, "SET", fmt.Sprintf("{tag}%d", i%40), "value"))
 	}
 	whole := encode(session, "SET", "key", "value")
@@ -46,7 +46,7 @@ func TestAnticipatingChangesNothing(t *testing.T) {
 		plain.Begin(slot+1, int64(slot)*nanosPerMilli)
 		for i, c := range commands {
 			before := told.Digest()
-			told.Anticipate(commands[i:min(i+20, len(commands))])
+			told.Prefetch(commands[i:min(i+20, len(commands))])
 			require.Equal(t, before, told.Digest())
 			require.Equal(t, string(plain.Apply(nil, c)), string(told.Apply(nil, c)))
 		}
