@@ -22,11 +22,10 @@ func (c *Call) String(i int) string {
 	if s, ok := v.ref.(string); ok {
 		return s
 	}
-	s, ok := toText(v)
+	s, ok := c.vm.toText(v)
 	if !ok {
 		c.wrongType(i, "string")
 	}
-	c.vm.chargeText(len(s))
 	return s
 }
 
@@ -36,20 +35,18 @@ func (c *Call) Number(i int) float64 {
 	if v.isNumber() {
 		return v.num
 	}
-	if s, ok := v.ref.(string); ok {
-		c.vm.charge(len(s)>>6, 0)
-	}
-	n, ok := toNumber(v)
+	n, ok := c.vm.toNumber(v)
 	if !ok {
 		c.wrongType(i, "number")
 	}
 	return n
 }
 
-// Int returns a number without its fraction.
-func (c *Call) Int(i int) int { return int(truncate(c.Number(i))) }
+// Int returns a number without its fraction. It is at most 2^53 from zero, so that
+// sums and prices do not overflow.
+func (c *Call) Int(i int) int { return int(max(-1<<53, min(Truncate(c.Number(i)), 1<<53))) }
 
-// OptionalInt returns what Int does, or a default for nil.
+// OptionalInt is Int with a default for nil.
 func (c *Call) OptionalInt(i, otherwise int) int {
 	if c.Arg(i).IsNil() {
 		return otherwise
@@ -57,7 +54,7 @@ func (c *Call) OptionalInt(i, otherwise int) int {
 	return c.Int(i)
 }
 
-// OptionalString returns what String does, or a default for nil.
+// OptionalString is String with a default for nil.
 func (c *Call) OptionalString(i int, otherwise string) string {
 	if c.Arg(i).IsNil() {
 		return otherwise
@@ -104,22 +101,24 @@ func (c *Call) ArgError(i int, message string) {
 	name := "?"
 	if th := c.thread; th.depth > 1 && th.calls[th.depth-2].fn.proto != nil && c.fn.name != "" {
 		name = c.fn.name
+		if th.calls[th.depth-2].method {
+			i--
+		}
 	}
 	c.Errorf("bad argument #%d to '%s' (%s)", i, name, message)
 }
 
 // Errorf raises an error with the position of the caller. Scripts can catch it.
 func (c *Call) Errorf(format string, args ...any) {
-	c.thread.raise(c.vm.str(c.thread.where(1) + fmt.Sprintf(format, args...)))
+	message := fmt.Sprintf(format, args...)
+	c.Charge(32, 3*len(message))
+	c.thread.raise(c.vm.str(c.thread.where(1) + message))
 }
 
 // Raise raises a value as an error.
 func (c *Call) Raise(v Value) { c.thread.raise(v) }
 
-// Abort ends the whole run with an error that scripts cannot catch.
-func (c *Call) Abort(err error) { panic(abort{err}) }
-
-// Charge takes from the budget, before the work: one step for at most 100 ns, and
+// Charge takes from the budget, before the work: one step for about 12 ns, and
 // the bytes that the function is about to allocate. It does not return if the
 // budget is exhausted.
 func (c *Call) Charge(steps, bytes int) { c.vm.charge(steps, bytes) }
@@ -138,10 +137,11 @@ func (c *Call) PushString(s string) { c.thread.push(c.vm.str(s)) }
 // their own growth.
 func (c *Call) NewTable(array, other int) *Table { return c.vm.NewTable(array, other) }
 
-// Call calls a function. The results are valid until the next call or Push.
-func (c *Call) Call(f Value, args ...Value) []Value {
+// call calls a function. The results are valid until the next call or Push.
+func (c *Call) call(f Value, args ...Value) []Value {
 	th := c.thread
 	base := th.top
+	c.Charge(3, 0)
 	th.pushAll(args)
 	fn, ok := f.ref.(*Function)
 	if !ok {
@@ -151,3 +151,32 @@ func (c *Call) Call(f Value, args ...Value) []Value {
 	th.top = base
 	return r
 }
+
+// Invoke calls a function and returns its first result.
+func (c *Call) Invoke(f Value, args ...Value) Value {
+	if r := c.call(f, args...); len(r) > 0 {
+		return r[0]
+	}
+	return Nil
+}
+
+// Try calls f and returns the error that it raised, or nil.
+func (c *Call) Try(f func()) *Error { return c.thread.protect(f) }
+
+// Load returns the main function of a chunk.
+func (c *Call) Load(chunk *Chunk) Value {
+	c.Charge(1, functionBytes)
+	return (&Function{id: c.vm.nextID(), proto: chunk.main}).Value()
+}
+
+// UseGlobals makes a sealed table resolve all global names, for the rest of the run.
+func (c *Call) UseGlobals(t *Table) { c.vm.visible = t }
+
+// Text converts a string or a number to a string.
+func (c *Call) Text(v Value) (string, bool) { return c.vm.toText(v) }
+
+// FormatNumber formats a number like C's %g, with up to 17 digits.
+func (c *Call) FormatNumber(n float64, digits int) string { return c.vm.formatNumber(n, digits) }
+
+// ParseNumber converts a string like Lua's tonumber.
+func (c *Call) ParseNumber(s string) (float64, bool) { return c.vm.parseNumber(s) }

@@ -2,19 +2,15 @@ package lua
 
 import "errors"
 
-// Budget is the remaining allowance of a script, for work and for allocated
-// bytes. The caller shares it with the commands that the script calls. Garbage
-// is not given back, so that the end of a script never depends on the collector.
-type Budget struct {
-	Steps int64
-	Bytes int64
-}
-
 // ErrBudget is the error of a script that used up its budget. No script can
 // catch it.
 var ErrBudget = errors.New("script exceeded its budget")
 
-// Prices in bytes of what the interpreter allocates.
+// stepWork is the price of a step, such as a node of the syntax tree. An allocated
+// byte costs 1.
+const stepWork = 12
+
+// Prices of allocations, in bytes.
 const (
 	valueBytes    = 24
 	nodeBytes     = 56
@@ -24,26 +20,30 @@ const (
 	stringBytes   = 32 // without the text
 	threadBytes   = 16 << 10
 	callBytes     = 256
+	tokenBytes    = 192 // in the syntax tree and in the compiled form
 )
 
 // abort ends a run. Protected calls pass it on.
 type abort struct{ err error }
 
+// meter takes work from the caller's budget.
+type meter struct{ left *int }
+
 // charge takes steps and bytes from the budget before the work is done.
-func (vm *VM) charge(steps, bytes int) {
-	b := vm.budget
-	b.Steps -= int64(steps)
-	b.Bytes -= int64(bytes)
-	if b.Steps|b.Bytes < 0 {
+func (m meter) charge(steps, bytes int) {
+	if *m.left -= steps*stepWork + bytes; *m.left < 0 {
 		panic(abort{ErrBudget})
 	}
 }
 
-// chargeText charges a new string of n bytes and the work to build it.
-func (vm *VM) chargeText(n int) { vm.charge(1+n>>7, n+stringBytes) }
+// chargeText charges a new string of n bytes.
+func (m meter) chargeText(n int) { m.charge(4, n+stringBytes) }
+
+// chargeCompare charges the comparison of n bytes.
+func (m meter) chargeCompare(n int) { m.charge(1+n>>6, 0) }
 
 // str returns a new string as a value and charges it.
-func (vm *VM) str(s string) Value {
-	vm.chargeText(len(s))
+func (m meter) str(s string) Value {
+	m.chargeText(len(s))
 	return Value{ref: s}
 }

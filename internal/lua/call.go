@@ -1,9 +1,11 @@
 package lua
 
+import "strconv"
+
 // Function is a function of a script or of Go.
 type Function struct {
 	id    uint32
-	name  string
+	name  string      // of a Go function
 	run   func(*Call) // of Go
 	proto *proto      // of a script
 	up    []*Value
@@ -12,7 +14,6 @@ type Function struct {
 // proto is a compiled function of a source.
 type proto struct {
 	chunk    string // name of the source, in messages
-	line     int
 	params   int
 	vararg   bool
 	slots    int
@@ -26,11 +27,11 @@ type proto struct {
 // it, pushes its results, and charges its work.
 type Call struct {
 	vm      *VM
-	budget  *Budget
-	thread  *Thread
+	thread  *thread
 	fn      *Function
-	line    int // that the function has reached
-	tails   int // functions that ended in a tail call to this one
+	line    int  // that the function has reached
+	method  bool // its last call was that of a method
+	tails   int  // functions that ended in a tail call to this one
 	args    []Value
 	slots   []Value // the local variables
 	extra   []Value // the arguments of ...
@@ -38,33 +39,36 @@ type Call struct {
 	next    *Function // the function of a tail call
 }
 
-// Thread is a coroutine, or the main thread of a run.
-type Thread struct {
-	vm    *VM
-	id    uint32
-	stack []Value // local variables, arguments and results
-	top   int
-	calls []*Call
-	depth int
+// thread is a coroutine, or the main thread of a run.
+type thread struct {
+	vm     *VM
+	id     uint32
+	stack  []Value // local variables, arguments and results
+	top    int
+	calls  []*Call
+	depth  int
+	native int // bytes of Go's stack that the calls use, at most
+	paid   int // the highest native so far
 	coroutine
 }
 
 const (
-	firstStack = 1 << 10 // values
-	firstCalls = 16
-	maxNative  = 8 << 20 // bytes of Go's stack
-	goWeight   = 512
-	maxStack   = 1 << 18
+	firstStack  = 128 // values
+	firstCalls  = 8
+	maxNative   = 4 << 20 // bytes of Go's stack
+	firstNative = 8 << 10
+	goWeight    = 512
+	maxStack    = 1 << 18
 )
 
-func (vm *VM) newThread() *Thread {
-	th := &Thread{vm: vm, id: vm.nextID()}
+func (vm *VM) newThread() *thread {
+	th := &thread{vm: vm, id: vm.nextID()}
 	th.reset()
 	return th
 }
 
 // reset returns a thread to its first state, so that no run depends on earlier ones.
-func (th *Thread) reset() {
+func (th *thread) reset() {
 	if len(th.stack) != firstStack {
 		th.stack = make([]Value, firstStack)
 	} else {
@@ -79,10 +83,10 @@ func (th *Thread) reset() {
 	for _, c := range th.calls {
 		*c = Call{vm: th.vm, thread: th}
 	}
-	th.top, th.depth = 0, 0
+	th.top, th.depth, th.native, th.paid = 0, 0, 0, firstNative
 }
 
-func (th *Thread) push(v Value) {
+func (th *thread) push(v Value) {
 	if th.top == len(th.stack) {
 		th.room(1)
 	}
@@ -92,7 +96,7 @@ func (th *Thread) push(v Value) {
 
 // room makes the stack larger by n values at least. Older calls keep their part
 // of the old stack.
-func (th *Thread) room(n int) {
+func (th *thread) room(n int) {
 	size := max(2*len(th.stack), th.top+n+firstStack)
 	if size > maxStack {
 		th.throw("stack overflow")
@@ -103,43 +107,53 @@ func (th *Thread) room(n int) {
 	th.stack = next
 }
 
-// enter begins a call.
-func (th *Thread) enter(f *Function, weight int) *Call {
-	vm := th.vm
-	if vm.native += weight; vm.native > maxNative {
-		vm.native -= weight
-		th.throw("stack overflow")
+// descend reserves bytes of Go's stack. Growth is dear: Go doubles the stack and
+// adjusts every frame.
+func (th *thread) descend(weight int) {
+	if th.native += weight; th.native > th.paid {
+		if th.native > maxNative {
+			th.throw("stack overflow")
+		}
+		th.vm.charge(0, 6*(th.native-th.paid))
+		th.paid = th.native
 	}
+}
+
+// enter begins a call.
+func (th *thread) enter(f *Function, weight int) *Call {
+	vm := th.vm
+	th.descend(weight)
 	if th.depth == len(th.calls) {
 		vm.charge(1, callBytes)
 		th.calls = append(th.calls, &Call{vm: vm, thread: th})
 	}
 	c := th.calls[th.depth]
 	th.depth++
-	c.fn, c.tails, c.budget = f, 0, vm.budget
+	c.fn, c.tails, c.method = f, 0, false
 	return c
 }
 
-func (th *Thread) leave(weight int) {
+func (th *thread) leave(weight int) {
 	th.depth--
-	th.vm.native -= weight
+	th.native -= weight
 }
 
 // call calls f with the arguments on the stack from base on. The results stay
 // valid until the next push; the caller resets top.
-func (th *Thread) call(f *Function, base int) []Value {
+func (th *thread) call(f *Function, base int) []Value {
 	if f.run == nil {
 		return th.callScript(f, base)
 	}
 	c := th.enter(f, goWeight)
 	mark := th.top
 	c.args = th.stack[base:mark:mark]
+	th.vm.charge(2+len(c.args), 0)
 	f.run(c)
 	th.leave(goWeight)
 	return th.stack[mark:th.top]
 }
 
-func (th *Thread) callScript(f *Function, start int) []Value {
+func (th *thread) callScript(f *Function, start int) []Value {
 	p := f.proto
 	weight := p.weight
 	c := th.enter(f, weight)
@@ -177,7 +191,7 @@ func (th *Thread) callScript(f *Function, start int) []Value {
 			p = f.proto
 			c.fn = f
 			c.tails++
-			th.vm.native += p.weight - weight
+			th.descend(p.weight - weight)
 			weight = p.weight
 			th.top = start + copy(th.stack[start:], c.results)
 		default:
@@ -195,21 +209,33 @@ func (c *Call) cell(v Value) Value {
 	return Value{ref: p}
 }
 
-// thrown is the panic of an error that scripts can catch.
-type thrown struct {
-	value Value
-	line  int // of the innermost script function
+// Error is an error that scripts can catch.
+type Error struct {
+	Value Value
+	// Chunk and Line are the position in the innermost function of a script.
+	Chunk string
+	Line  int
+}
+
+func (e *Error) Error() string {
+	if s, ok := e.Value.Str(); ok {
+		return s
+	}
+	return "(error object is a " + e.Value.Kind().String() + " value)"
 }
 
 // throw raises an error with the position of the running function.
-func (th *Thread) throw(message string) { th.raise(th.vm.str(th.where(0) + message)) }
+func (th *thread) throw(message string) {
+	th.vm.charge(16, 3*len(message))
+	th.raise(th.vm.str(th.where(0) + message))
+}
 
-func (th *Thread) raise(v Value) {
-	th.vm.charge(16+2*th.depth, 64)
-	t := &thrown{value: v}
-	for i := th.depth - 1; i >= 0 && t.line == 0; i-- {
+func (th *thread) raise(v Value) {
+	th.vm.charge(64+th.depth, 64)
+	t := &Error{Value: v}
+	for i := th.depth - 1; i >= 0 && t.Line == 0; i-- {
 		if c := th.calls[i]; c.fn.proto != nil {
-			t.line = c.line
+			t.Chunk, t.Line = c.fn.proto.chunk, c.line
 		}
 	}
 	panic(t)
@@ -217,14 +243,14 @@ func (th *Thread) raise(v Value) {
 
 // where returns the position of a function, as messages begin: 0 is the running
 // one, 1 its caller. Go functions and functions that ended have none.
-func (th *Thread) where(level int) string {
+func (th *thread) where(level int) string {
 	for i := th.depth - 1; i >= 0; i-- {
 		c := th.calls[i]
 		if level == 0 {
 			if c.fn.proto == nil {
 				return ""
 			}
-			return c.fn.proto.chunk + ":" + formatNumber(float64(c.line)) + ": "
+			return c.fn.proto.chunk + ":" + strconv.Itoa(c.line) + ": "
 		}
 		if level--; c.fn.proto != nil {
 			if level -= c.tails; level < 0 {
@@ -237,13 +263,14 @@ func (th *Thread) where(level int) string {
 
 // protect calls f and returns the error that it raised, if any. The error of an
 // exhausted budget passes through.
-func (th *Thread) protect(f func()) *thrown {
-	depth, native := th.depth, th.vm.native
+func (th *thread) protect(f func()) *Error {
+	depth, native := th.depth, th.native
 	switch r := recovered(f).(type) {
 	case nil:
 		return nil
-	case *thrown:
-		th.depth, th.vm.native = depth, native
+	case *Error:
+		th.vm.charge(0, 2*(th.native-native)) // Go has visited every frame
+		th.depth, th.native = depth, native
 		return r
 	default:
 		panic(r)

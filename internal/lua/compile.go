@@ -22,7 +22,6 @@ const (
 )
 
 type compiler struct {
-	vm    *VM
 	chunk string
 	steps int // of the current block
 	depth int // of the tree, and so of Go's stack
@@ -35,22 +34,19 @@ const (
 	nodeWeight = 192 // bytes of Go's stack for a level of the tree
 )
 
-// compile turns a source into the main function's proto.
-func (vm *VM) compile(chunk, source string) (p *proto, err error) {
-	f, err := parse(chunk, source)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if r := recover(); r != nil {
-			e, ok := r.(syntaxError)
-			if !ok {
-				panic(r)
-			}
-			err = e
-		}
-	}()
-	return (&compiler{vm: vm, chunk: chunk}).function(f), nil
+// Chunk is a compiled source. It never changes, and any VM can load it.
+type Chunk struct{ main *proto }
+
+// Compile compiles a source and takes the work from the budget. The work is more
+// than the size of the chunk in bytes. Messages call the source by the name. The
+// error is [ErrBudget], [ErrInternal], or a syntax error with its position.
+func Compile(name, source string, budget *int) (chunk *Chunk, err error) {
+	err = errorOf(recovered(func() { chunk = compile(name, source, meter{budget}) }))
+	return chunk, err
+}
+
+func compile(name, source string, m meter) *Chunk {
+	return &Chunk{(&compiler{chunk: name}).function(parse(name, source, m))}
 }
 
 func (k *compiler) down(line int) {
@@ -68,9 +64,9 @@ func (k *compiler) down(line int) {
 func (k *compiler) up() { k.depth-- }
 
 func (k *compiler) function(f *function) *proto {
-	inner := &compiler{vm: k.vm, chunk: k.chunk, line: f.line}
+	inner := &compiler{chunk: k.chunk, line: f.line, depth: k.depth}
 	p := &proto{
-		chunk: k.chunk, line: f.line, params: len(f.params), vararg: f.vararg,
+		chunk: k.chunk, params: len(f.params), vararg: f.vararg,
 		slots: f.slots, upvalues: f.upvalues,
 	}
 	for _, v := range f.params {
@@ -78,8 +74,8 @@ func (k *compiler) function(f *function) *proto {
 			p.boxed = append(p.boxed, v.slot)
 		}
 	}
-	p.body = inner.block(f.body, 2)
-	p.weight = (inner.deep + 4) * nodeWeight
+	p.body = inner.block(f.body, 2+f.slots>>3)
+	p.weight = (inner.deep - k.depth + 4) * nodeWeight
 	return p
 }
 
@@ -94,21 +90,17 @@ func (k *compiler) block(b *block, extra int) execute {
 		list[i] = k.statement(s)
 	}
 	k.up()
-	steps := int64(k.steps)
+	steps := k.steps
 	k.steps = outer
 	if len(list) == 1 {
 		only := list[0]
 		return func(c *Call) signal {
-			if c.budget.Steps -= steps; c.budget.Steps < 0 {
-				c.vm.charge(0, 0)
-			}
+			c.vm.charge(steps, 0)
 			return only(c)
 		}
 	}
 	return func(c *Call) signal {
-		if c.budget.Steps -= steps; c.budget.Steps < 0 {
-			c.vm.charge(0, 0)
-		}
+		c.vm.charge(steps, 0)
 		for _, s := range list {
 			if r := s(c); r != proceed {
 				return r
@@ -166,7 +158,7 @@ func (k *compiler) statement(s statement) execute {
 	panic(fmt.Sprintf("lua: unknown statement %T", s))
 }
 
-// declare returns what gives a new variable its first value.
+// declare returns a function that gives a new variable its first value.
 func declare(v *variable) func(*Call, Value) {
 	slot := v.slot
 	if v.captured {
@@ -183,6 +175,7 @@ func (k *compiler) local(s *localStatement) execute {
 		}
 		return func(c *Call) signal { c.slots[slot] = c.cell(x(c)); return proceed }
 	}
+	k.steps += len(s.vars)
 	vars := make([]func(*Call, Value), len(s.vars))
 	for i, v := range s.vars {
 		vars[i] = declare(v)

@@ -11,6 +11,7 @@ func (k *compiler) assign(s *assignment) execute {
 		of          *indexed
 		set         func(*Call, Value)
 	}
+	k.steps += len(s.targets)
 	targets := make([]target, len(s.targets))
 	for i, e := range s.targets {
 		if of, ok := e.(*indexed); ok {
@@ -81,7 +82,7 @@ func (k *compiler) assignOne(target expression, x eval, line int) execute {
 			i := key(c)
 			v := x(c)
 			if t, ok := o.ref.(*Table); ok && i.isNumber() && t.meta == nil && !t.readOnly {
-				if n := int(truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
+				if n := int(Truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
 					t.array[n-1] = v
 					return proceed
 				}
@@ -94,7 +95,7 @@ func (k *compiler) assignOne(target expression, x eval, line int) execute {
 	return func(c *Call) signal { set(c, x(c)); return proceed }
 }
 
-// setter returns what changes a variable.
+// setter returns a function that changes a variable.
 func (k *compiler) setter(target expression, line int) func(*Call, Value) {
 	switch e := target.(type) {
 	case *localName:
@@ -108,7 +109,7 @@ func (k *compiler) setter(target expression, line int) func(*Call, Value) {
 		return func(c *Call, v Value) { *c.fn.up[i] = v }
 	case *globalName:
 		name := String(e.name)
-		return func(c *Call, v Value) { c.setIndex(c.vm.globals.Value(), name, v, nil, line) }
+		return func(c *Call, v Value) { c.setIndex(c.vm.visible.Value(), name, v, nil, line) }
 	}
 	panic("lua: assignment to something else than a variable")
 }

@@ -3,12 +3,12 @@ package lua
 // call compiles a call. The results lie on the stack above the caller's top.
 func (k *compiler) call(e *call) func(*Call) []Value {
 	prepare := k.callee(e)
-	line := e.line
+	line, method := e.line, e.method != ""
 	return func(c *Call) []Value {
 		th := c.thread
 		base := th.top
 		f := prepare(c)
-		c.line = line
+		c.line, c.method = line, method
 		return th.call(f, base)
 	}
 }
@@ -18,12 +18,12 @@ func (k *compiler) tailCall(e *call) execute {
 	k.down(e.line)
 	defer k.up()
 	prepare := k.callee(e)
-	line := e.line
+	line, method := e.line, e.method != ""
 	return func(c *Call) signal {
 		th := c.thread
 		base := th.top
 		f := prepare(c)
-		c.line = line
+		c.line, c.method = line, method
 		if f.run != nil {
 			c.results = th.call(f, base)
 			return returned
@@ -33,7 +33,7 @@ func (k *compiler) tailCall(e *call) execute {
 	}
 }
 
-// callee compiles what finds the function and pushes its arguments.
+// callee compiles the code that finds the function and pushes its arguments.
 func (k *compiler) callee(e *call) func(*Call) *Function {
 	k.steps += 2
 	object := k.expression(e.function)
@@ -108,7 +108,7 @@ func (c *Call) callable(v Value, base int, of expression) *Function {
 	}
 	th := c.thread
 	th.push(Nil)
-	c.vm.charge((th.top-base)>>4, 0)
+	c.vm.charge((th.top-base)>>2, 0)
 	copy(th.stack[base+1:th.top], th.stack[base:th.top-1])
 	th.stack[base] = v
 	return f

@@ -43,6 +43,13 @@ func (k *compiler) expression(e expression) eval {
 			}
 			return c.extra[0]
 		}
+	case *argTable:
+		return func(c *Call) Value {
+			t := c.vm.NewTable(len(c.extra), 1)
+			t.store(0, c.extra)
+			t.SetString("n", Int(len(c.extra)))
+			return t.Value()
+		}
 	case *function:
 		return k.closure(e)
 	case *constructor:
@@ -87,12 +94,12 @@ func (k *compiler) spread(e expression) spread {
 			th := c.thread
 			top := th.top
 			r := f(c)
+			c.vm.charge(len(r)>>2, 0)
 			th.top = top + copy(th.stack[top:], r)
 		}
 	case *varargs:
 		k.steps++
 		return func(c *Call) {
-			c.vm.charge(len(c.extra)>>4, 0)
 			c.thread.pushAll(c.extra)
 		}
 	}
@@ -103,7 +110,8 @@ func (k *compiler) spread(e expression) spread {
 	}
 }
 
-func (th *Thread) pushAll(values []Value) {
+func (th *thread) pushAll(values []Value) {
+	th.vm.charge(len(values)>>1, 0)
 	if th.top+len(values) > len(th.stack) {
 		th.room(len(values))
 	}
@@ -111,14 +119,12 @@ func (th *Thread) pushAll(values []Value) {
 }
 
 func (k *compiler) global(e *globalName) eval {
-	// The global table never changes its shape after the first compilation.
-	p := k.vm.globals.findString(e.name, hashString(e.name))
-	if p != nil && !p.IsNil() {
-		return func(*Call) Value { return *p }
-	}
-	name, line := String(e.name), e.line
+	name, hash := String(e.name), hashString(e.name)
 	return func(c *Call) Value {
-		return c.index(c.vm.globals.Value(), name, nil, line)
+		if p := c.vm.visible.findString(e.name, hash); p != nil && !p.IsNil() {
+			return *p
+		}
+		return c.index(c.vm.visible.Value(), name, nil, e.line)
 	}
 }
 
@@ -144,7 +150,7 @@ func (k *compiler) index(e *indexed) eval {
 		i := key(c)
 		if t, ok := o.ref.(*Table); ok {
 			if i.isNumber() {
-				if n := int(truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
+				if n := int(Truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
 					if v := t.array[n-1]; !v.IsNil() {
 						return v
 					}
@@ -163,8 +169,8 @@ func (k *compiler) closure(f *function) eval {
 	p := k.function(f)
 	sources := p.upvalues
 	return func(c *Call) Value {
-		c.vm.charge(1, functionBytes+8*len(sources))
-		fn := &Function{id: c.vm.nextID(), name: f.name, proto: p, up: make([]*Value, len(sources))}
+		c.vm.charge(3, functionBytes+8*len(sources))
+		fn := &Function{id: c.vm.nextID(), proto: p, up: make([]*Value, len(sources))}
 		for i, u := range sources {
 			if u.local != nil {
 				fn.up[i] = c.slots[u.local.slot].ref.(*Value)

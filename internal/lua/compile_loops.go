@@ -42,7 +42,7 @@ func (k *compiler) numericFor(s *numericFor) execute {
 	set, body, line := declare(s.v), k.block(s.body, 1), s.line
 	return func(c *Call) signal {
 		a, b, d := start(c), stop(c), step(c)
-		i := c.forNumber(a, "initial", line)
+		i := c.forNumber(a, "initial value", line)
 		last := c.forNumber(b, "limit", line)
 		by := c.forNumber(d, "step", line)
 		for ; by > 0 && i <= last || by <= 0 && last <= i; i += by {
@@ -59,13 +59,9 @@ func (k *compiler) numericFor(s *numericFor) execute {
 }
 
 func (c *Call) forNumber(v Value, what string, line int) float64 {
-	n, ok := toNumber(v)
+	n, ok := c.vm.toNumber(v)
 	if !ok {
-		end := "' initial value must be a number"
-		if what != "initial" {
-			end = "' " + what + " must be a number"
-		}
-		c.fail(line, "'for"+end)
+		c.fail(line, "'for' "+what+" must be a number")
 	}
 	return n
 }
@@ -76,7 +72,7 @@ func (k *compiler) genericFor(s *genericFor) execute {
 	for i, v := range s.vars {
 		vars[i] = declare(v)
 	}
-	body, line := k.block(s.body, 3), s.line
+	body, line := k.block(s.body, 2+len(vars)), s.line
 	return func(c *Call) signal {
 		th := c.thread
 		base := th.top

@@ -26,10 +26,6 @@ func (k *compiler) unary(e *unary) eval {
 		case *Table:
 			return Int(r.Len())
 		}
-		c.line = line
-		if f := c.vm.metamethod(v, "__len"); !f.IsNil() {
-			return c.invoke(f, v, v)
-		}
 		c.fail(line, "attempt to get length of "+describe(of, v))
 		return Nil
 	}
@@ -97,6 +93,7 @@ func (k *compiler) binary(e *binary) eval {
 			return slow(c, a, b)
 		}
 	}
+	k.steps++
 	slowly := slow(map[token]string{"/": "__div", "%": "__mod", "^": "__pow"}[e.op])
 	return func(c *Call) Value {
 		a := x(c)
@@ -119,8 +116,7 @@ func (vm *VM) calculate(event string, a, b float64) float64 {
 	case "__mod":
 		return modulo(a, b)
 	case "__pow":
-		vm.charge(1, 0)
-		return power(a, b)
+		return vm.power(a, b)
 	}
 	return -a
 }
@@ -134,14 +130,8 @@ func modulo(a, b float64) float64 {
 
 // arithmetic is the general form of all operators on numbers.
 func (c *Call) arithmetic(event string, a, b Value, x, y expression, line int) Value {
-	n, ok := toNumber(a)
-	m, ok2 := toNumber(b)
-	if s, isString := a.Str(); isString {
-		c.vm.charge(len(s)>>6, 0)
-	}
-	if s, isString := b.Str(); isString {
-		c.vm.charge(len(s)>>6, 0)
-	}
+	n, ok := c.vm.toNumber(a)
+	m, ok2 := c.vm.toNumber(b)
 	if ok && ok2 {
 		return Number(c.vm.calculate(event, n, m))
 	}
@@ -156,7 +146,7 @@ func (c *Call) arithmetic(event string, a, b Value, x, y expression, line int) V
 		c.fail(line, "attempt to perform arithmetic on "+describe(x, a))
 	}
 	c.line = line
-	return c.invoke(f, a, b)
+	return c.Invoke(f, a, b)
 }
 
 // concatenation compiles a chain of ".." as one operation, so that its time is

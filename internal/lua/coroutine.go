@@ -5,42 +5,42 @@ import "iter"
 // coroutine is the state of a thread that a script made. It runs on a Go coroutine:
 // resume and yield pass control directly, so the order of events is fixed.
 type coroutine struct {
-	status  string
-	resume  func() (struct{}, bool)
-	stop    func()
-	yield   func(struct{}) bool
-	passed  []Value // from resume to the coroutine, or back
-	fault   any     // the panic that ended it
-	resumer *Thread
+	status string
+	resume func() (struct{}, bool)
+	stop   func()
+	yield  func(struct{}) bool
+	passed []Value // from resume to the coroutine, or back
+	fault  any     // the panic that ended it
 }
 
 // killed unwinds a coroutine that never ended.
 type killed struct{}
 
 func (vm *VM) openCoroutine() {
-	vm.Register("coroutine", "create", func(c *Call) { c.Push(Value{ref: c.create()}) })
-	vm.Register("coroutine", "resume", func(c *Call) {
-		th, ok := c.Arg(1).ref.(*Thread)
+	lib := vm.Library("coroutine")
+	lib.Register("create", func(c *Call) { c.Push(Value{ref: c.create()}) })
+	lib.Register("resume", func(c *Call) {
+		th, ok := c.Arg(1).ref.(*thread)
 		if !ok {
 			c.ArgError(1, "coroutine expected")
 		}
 		results, fault := c.resume(th, c.args[1:])
 		c.Push(Bool(fault == nil))
 		if fault != nil {
-			c.Push(fault.value)
+			c.Push(fault.Value)
 			return
 		}
 		c.thread.pushAll(results)
 	})
-	vm.Register("coroutine", "running", func(c *Call) {
+	lib.Register("running", func(c *Call) {
 		if c.thread == c.vm.main {
 			c.Push(Nil)
 		} else {
 			c.Push(Value{ref: c.thread})
 		}
 	})
-	vm.Register("coroutine", "status", func(c *Call) {
-		th, ok := c.Arg(1).ref.(*Thread)
+	lib.Register("status", func(c *Call) {
+		th, ok := c.Arg(1).ref.(*thread)
 		if !ok {
 			c.ArgError(1, "coroutine expected")
 		}
@@ -50,25 +50,25 @@ func (vm *VM) openCoroutine() {
 			c.Push(String(th.status))
 		}
 	})
-	vm.Register("coroutine", "wrap", func(c *Call) {
+	lib.Register("wrap", func(c *Call) {
 		th := c.create()
-		c.Push((&Function{id: c.vm.nextID(), name: "wrap", run: func(c *Call) {
+		c.Push(c.vm.newFunction("", func(c *Call) {
 			results, fault := c.resume(th, c.args)
 			if fault != nil {
-				if s, ok := fault.value.Str(); ok {
-					fault.value = c.vm.str(c.thread.where(1) + s)
+				if s, ok := fault.Value.Str(); ok {
+					fault.Value = c.vm.str(c.thread.where(1) + s)
 				}
-				c.Raise(fault.value)
+				c.Raise(fault.Value)
 			}
 			c.thread.pushAll(results)
-		}}).Value())
+		}).Value())
 	})
-	vm.Register("coroutine", "yield", func(c *Call) {
+	lib.Register("yield", func(c *Call) {
 		th := c.thread
 		if th == c.vm.main {
-			c.Errorf("attempt to yield across metamethod/C-call boundary")
+			th.throw("attempt to yield across metamethod/C-call boundary")
 		}
-		c.Charge(8, 0)
+		c.Charge(16, len(c.args)*valueBytes)
 		th.passed = append([]Value(nil), c.args...)
 		th.status = "suspended"
 		if !th.yield(struct{}{}) {
@@ -78,13 +78,16 @@ func (vm *VM) openCoroutine() {
 	})
 }
 
-func (c *Call) create() *Thread {
-	f := c.Function(1)
+func (c *Call) create() *thread {
+	f, ok := c.Arg(1).ref.(*Function)
+	if !ok || f.proto == nil {
+		c.ArgError(1, "Lua function expected")
+	}
 	vm := c.vm
-	c.Charge(50, threadBytes+firstStack*valueBytes+firstCalls*callBytes)
+	c.Charge(1000, threadBytes+firstStack*valueBytes+firstCalls*callBytes)
 	th := vm.newThread()
 	th.status = "suspended"
-	th.coroutine.resume, th.stop = iter.Pull(func(yield func(struct{}) bool) {
+	th.resume, th.stop = iter.Pull(func(yield func(struct{}) bool) {
 		th.yield = yield
 		th.fault = recovered(func() {
 			th.pushAll(th.passed)
@@ -97,25 +100,22 @@ func (c *Call) create() *Thread {
 }
 
 // resume continues a coroutine until it yields or ends.
-func (c *Call) resume(th *Thread, args []Value) ([]Value, *thrown) {
-	c.Charge(8+len(args)>>4, len(args)*valueBytes)
+func (c *Call) resume(th *thread, args []Value) ([]Value, *Error) {
+	c.Charge(16, len(args)*valueBytes)
 	if th.status != "suspended" {
 		status := th.status
 		if th == c.thread {
 			status = "running"
 		}
-		return nil, &thrown{value: c.vm.str("cannot resume " + map[bool]string{true: "dead", false: "non-suspended"}[status == "dead"] + " coroutine")}
+		return nil, &Error{Value: c.vm.str("cannot resume " + status + " coroutine")}
 	}
 	th.passed = append([]Value(nil), args...)
 	th.status, c.thread.status = "normal", "normal"
-	native := c.vm.native
-	th.coroutine.resume()
-	c.vm.native = native
-	c.thread.status = "normal"
+	th.resume()
 	switch r := th.fault.(type) {
 	case nil:
 		return th.passed, nil
-	case *thrown:
+	case *Error:
 		th.fault = nil
 		return nil, r
 	default:

@@ -8,24 +8,16 @@ import (
 
 func Example() {
 	vm := lua.New()
-	store := map[string]string{"greeting": "hello"}
-	vm.Register("redis", "call", func(c *lua.Call) {
-		c.PushString(store[c.String(2)])
-	})
-	script, err := vm.Compile(`return redis.call('GET', KEYS[1]) .. ' ' .. ARGV[1]`)
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	budget := lua.Budget{Steps: 600_000, Bytes: 32 << 20}
-	result, err := vm.Run(script, lua.Input{Keys: []string{"greeting"}, Args: []string{"world"}}, &budget)
-	text, _ := result.Str()
-	fmt.Println(text, err)
+	vm.Library("log").Register("print", func(c *lua.Call) { fmt.Println(c.String(1)) })
+	vm.Seal()
 
-	script, _ = vm.Compile(`while true do end`)
-	_, err = vm.Run(script, lua.Input{}, &budget)
+	budget := 1 << 20
+	chunk, err := lua.Compile("example", `log.print('hello ' .. ...) while true do end`, &budget)
+	if err == nil {
+		err = vm.Run(&budget, 0, func(c *lua.Call) { c.Invoke(c.Load(chunk), lua.String("world")) })
+	}
 	fmt.Println(err)
 	// Output:
-	// hello world <nil>
+	// hello world
 	// script exceeded its budget
 }

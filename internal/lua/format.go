@@ -15,28 +15,30 @@ type directive struct {
 
 func stringFormat(c *Call) {
 	format := c.String(1)
-	b := builder{c: c}
+	b := c.NewBuffer()
 	arg := 1
 	for {
 		i := strings.IndexByte(format, '%')
 		if i < 0 {
-			b.add(format)
+			b.Add(format)
 			break
 		}
-		b.add(format[:i])
+		b.Add(format[:i])
 		format = format[i+1:]
 		if strings.HasPrefix(format, "%") {
-			b.add("%")
+			b.Add("%")
 			format = format[1:]
 			continue
 		}
 		var d directive
 		d, format = c.directive(format)
-		arg++
-		c.Charge(2, 0)
-		c.formatOne(&b, d, arg)
+		if arg++; arg > c.Len() {
+			c.ArgError(arg, "no value")
+		}
+		c.Charge(12, 3*(d.width+d.precision+8))
+		c.formatOne(b, d, arg)
 	}
-	c.PushString(string(b.text))
+	c.Push(b.Value())
 }
 
 // directive reads flags, width, precision and the verb.
@@ -83,16 +85,16 @@ func (c *Call) directive(f string) (directive, string) {
 	return d, f
 }
 
-func (c *Call) formatOne(b *builder, d directive, arg int) {
+func (c *Call) formatOne(b *Buffer, d directive, arg int) {
 	switch d.verb {
 	case 'c':
-		b.add(d.pad(string([]byte{byte(c.Int(arg))}), false))
+		b.Add(d.pad(string([]byte{byte(c.Int(arg))}), false))
 	case 'd', 'i':
-		n := truncate(c.Number(arg))
+		n := Truncate(c.Number(arg))
 		digits := strconv.FormatUint(magnitude(n), 10)
-		b.add(d.integer(digits, d.sign(n < 0)))
+		b.Add(d.integer(digits, d.sign(n < 0)))
 	case 'o', 'u', 'x', 'X':
-		n := unsigned(c.Number(arg))
+		n := Unsigned(c.Number(arg))
 		base, prefix := 10, ""
 		switch d.verb {
 		case 'o':
@@ -111,9 +113,14 @@ func (c *Call) formatOne(b *builder, d directive, arg int) {
 		} else if d.verb == 'o' {
 			d.precision = max(d.precision, len(digits)+1)
 		}
-		b.add(d.integer(digits, prefix))
+		b.Add(d.integer(digits, prefix))
 	case 'e', 'E', 'f', 'g', 'G':
-		b.add(d.float(c.Number(arg)))
+		n := c.Number(arg)
+		c.Charge(16, 0)
+		if n != 0 {
+			c.vm.chargeDigits(n, max(d.precision, 6))
+		}
+		b.Add(d.float(n))
 	case 'q':
 		c.quote(b, c.String(arg))
 	case 's':
@@ -121,7 +128,7 @@ func (c *Call) formatOne(b *builder, d directive, arg int) {
 		if d.precision >= 0 && d.precision < len(s) {
 			s = s[:d.precision]
 		}
-		b.add(d.pad(s, false))
+		b.Add(d.pad(s, false))
 	default:
 		c.Errorf("invalid option '%%%s' to 'format'", strings.TrimRight(string([]byte{d.verb}), "\x00"))
 	}
@@ -134,13 +141,13 @@ func magnitude(n int64) uint64 {
 	return uint64(n)
 }
 
-// unsigned converts as the reference does on x86-64, where negative numbers wrap
+// Unsigned converts as the reference does on x86-64, where negative numbers wrap
 // around.
-func unsigned(n float64) uint64 {
+func Unsigned(n float64) uint64 {
 	if n >= 1<<63 && n < 1<<64 {
 		return uint64(n-1<<63) + 1<<63
 	}
-	return uint64(truncate(n))
+	return uint64(Truncate(n))
 }
 
 func (d directive) sign(negative bool) string {
@@ -201,22 +208,20 @@ func (d directive) float(n float64) string {
 }
 
 // quote writes a string so that Lua reads it back.
-func (c *Call) quote(b *builder, s string) {
-	b.add(`"`)
+func (c *Call) quote(b *Buffer, s string) {
+	b.Add(`"`)
 	for i := range len(s) {
 		switch s[i] {
 		case '"', '\\', '\n':
-			b.add(`\` + s[i:i+1])
+			b.AddByte('\\')
+			b.AddByte(s[i])
 		case '\r':
-			b.add(`\r`)
+			b.Add(`\r`)
 		case 0:
-			b.add(`\000`)
+			b.Add(`\000`)
 		default:
-			b.add(s[i : i+1])
-		}
-		if i&15 == 0 {
-			c.Charge(1, 0)
+			b.AddByte(s[i])
 		}
 	}
-	b.add(`"`)
+	b.Add(`"`)
 }

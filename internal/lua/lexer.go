@@ -26,6 +26,7 @@ var keywords = func() map[string]token {
 
 // lexer splits a source into tokens. The field values describe the current token.
 type lexer struct {
+	meter
 	source string
 	name   string // of the source, in messages
 	at     int    // the next byte
@@ -85,6 +86,7 @@ func (l *lexer) peek() token {
 }
 
 func (l *lexer) scan() {
+	l.charge(16, tokenBytes)
 	l.text = ""
 	for l.at < len(l.source) {
 		l.start = l.at
@@ -181,7 +183,7 @@ func (l *lexer) scanNumber() {
 	for l.at < len(l.source) && (isLetter(l.source[l.at]) || isDigit(l.source[l.at]) || l.source[l.at] == '_') {
 		l.at++
 	}
-	n, ok := parseNumber(l.source[l.start:l.at])
+	n, ok := l.parseNumber(l.source[l.start:l.at])
 	if !ok {
 		l.failNear("malformed number", l.source[l.start:l.at])
 	}
@@ -254,7 +256,7 @@ func (l *lexer) scanString(quote byte) {
 	}
 }
 
-// escape reads what follows a backslash.
+// escape reads the text after a backslash.
 func (l *lexer) escape(b *strings.Builder) {
 	if l.at >= len(l.source) {
 		return // the caller reports the unfinished string

@@ -9,14 +9,14 @@ func (vm *VM) openBase() {
 	}{
 		{"assert", baseAssert}, {"collectgarbage", baseCollect}, {"error", baseError}, {"gcinfo", baseCollect},
 		{"getmetatable", baseGetMetatable}, {"ipairs", baseIpairs}, {"load", baseLoad}, {"loadstring", baseLoadString},
-		{"pairs", basePairs}, {"pcall", basePcall}, {"rawequal", baseRawEqual}, {"rawget", baseRawGet},
+		{"next", baseNext}, {"pairs", basePairs}, {"pcall", basePcall}, {"rawequal", baseRawEqual}, {"rawget", baseRawGet},
 		{"rawset", baseRawSet}, {"select", baseSelect}, {"setmetatable", baseSetMetatable}, {"tonumber", baseToNumber},
 		{"tostring", baseToString}, {"type", baseType}, {"unpack", baseUnpack}, {"xpcall", baseXpcall},
 	} {
-		vm.Register("", f.name, f.run)
+		vm.globals.Register(f.name, f.run)
 	}
-	vm.next = vm.Register("", "next", baseNext)
-	vm.step = &Function{id: vm.nextID(), name: "ipairs", run: baseStep}
+	vm.next = vm.newFunction("next", baseNext)
+	vm.step = vm.newFunction("ipairs", baseStep)
 }
 
 func baseAssert(c *Call) {
@@ -31,7 +31,7 @@ func baseCollect(c *Call) { c.PushNumber(0) }
 
 func baseError(c *Call) {
 	v, level := c.Arg(1), c.OptionalInt(2, 1)
-	if s, ok := toText(v); ok && level > 0 {
+	if s, ok := c.vm.toText(v); ok && level > 0 {
 		v = c.vm.str(c.thread.where(level) + s)
 	}
 	c.Raise(v)
@@ -57,10 +57,7 @@ func baseSetMetatable(c *Call) {
 	if t.meta != nil && !t.meta.GetString("__metatable").IsNil() {
 		c.Errorf("cannot change a protected metatable")
 	}
-	if t.readOnly {
-		c.Errorf("Attempt to modify a readonly table")
-	}
-	t.meta = m.Table()
+	c.writable(1).meta = m.Table()
 	c.Push(t.Value())
 }
 
@@ -91,7 +88,7 @@ func basePairs(c *Call) {
 func baseNext(c *Call) {
 	k, v, ok := c.Table(1).Next(c.Arg(2))
 	if !ok {
-		c.Errorf("invalid key to 'next'")
+		c.thread.throw("invalid key to 'next'")
 	}
 	c.Push(k)
 	if !k.IsNil() {
@@ -99,24 +96,13 @@ func baseNext(c *Call) {
 	}
 }
 
-func baseRawEqual(c *Call) {
-	a, b := c.Any(1), c.Any(2)
-	if s, ok := a.Str(); ok {
-		c.Charge(len(s)>>10, 0)
-	}
-	c.Push(Bool(rawEqual(a, b)))
-}
+func baseRawEqual(c *Call) { c.Push(Bool(c.vm.rawEqual(c.Any(1), c.Any(2)))) }
 
 func baseRawGet(c *Call) { c.Push(c.Table(1).Get(c.Any(2))) }
 
 func baseRawSet(c *Call) {
-	t, k, v := c.Table(1), c.Any(2), c.Any(3)
-	if t.readOnly {
-		c.Errorf("Attempt to modify a readonly table")
-	}
-	if k.IsNil() || k.isNumber() && k.num != k.num {
-		c.Errorf("table index is %s", map[bool]string{true: "nil", false: "NaN"}[k.IsNil()])
-	}
+	t, k, v := c.writable(1), c.Any(2), c.Any(3)
+	c.checkKey(k, 0)
 	t.Set(k, v)
 	c.Push(t.Value())
 }
@@ -135,7 +121,6 @@ func baseSelect(c *Call) {
 	if n < 1 {
 		c.ArgError(1, "index out of range")
 	}
-	c.Charge((c.Len()-n)>>4, 0)
 	c.thread.pushAll(c.args[n:])
 }
 
@@ -143,10 +128,7 @@ func baseToNumber(c *Call) {
 	base := c.OptionalInt(2, 10)
 	if base == 10 {
 		v := c.Any(1)
-		if s, ok := v.Str(); ok {
-			c.Charge(len(s)>>6, 0)
-		}
-		if n, ok := toNumber(v); ok {
+		if n, ok := c.vm.toNumber(v); ok {
 			c.PushNumber(n)
 		} else {
 			c.Push(Nil)
@@ -157,7 +139,7 @@ func baseToNumber(c *Call) {
 	if base < 2 || base > 36 {
 		c.ArgError(2, "base out of range")
 	}
-	c.Charge(len(s)>>6, 0)
+	c.Charge(4+len(s), 0)
 	if n, ok := parseBase(strings.Trim(s, " \t\n\v\f\r"), uint64(base)); ok {
 		c.PushNumber(n)
 	} else {
@@ -201,20 +183,24 @@ func parseBase(s string, base uint64) (float64, bool) {
 	return float64(n), s != ""
 }
 
-func baseToString(c *Call) { c.Push(c.tostring(c.Any(1))) }
+func baseToString(c *Call) { c.Push(c.ToString(c.Any(1))) }
 
-// tostring converts any value as Lua's function does.
-func (c *Call) tostring(v Value) Value {
+// ToString converts any value as Lua's function does.
+func (c *Call) ToString(v Value) Value {
 	if f := c.vm.metamethod(v, "__tostring"); !f.IsNil() {
-		return c.invoke(f, v)
+		return c.Invoke(f, v)
 	}
 	if _, ok := v.Str(); ok {
 		return v
 	}
+	if s, ok := c.vm.toText(v); ok {
+		return c.vm.str(s)
+	}
+	c.Charge(16, 0)
 	return c.vm.str(display(v))
 }
 
-func baseType(c *Call) { c.Push(String(c.Any(1).Kind().String())) }
+func baseType(c *Call) { c.PushString(c.Any(1).Kind().String()) }
 
 // maxResults is the largest number of values that unpack and string.byte return.
 const maxResults = 8000
@@ -234,12 +220,13 @@ func baseUnpack(c *Call) {
 	if n := uint(last) - uint(first); n >= maxResults {
 		c.Errorf("too many results to unpack")
 	}
-	c.Charge((last-first)>>3, 0)
+	c.Charge(last-first, 0)
 	for i := first; i <= last; i++ {
 		c.Push(t.GetInt(i))
 	}
 }
 
+// basePcall returns the text of an error reply instead of its table, as in Redis.
 func basePcall(c *Call) {
 	f := c.Any(1)
 	c.Charge(4, 0)
@@ -248,14 +235,17 @@ func basePcall(c *Call) {
 	c.Push(Bool(true))
 	if fault := th.protect(func() { c.callInPlace(f, c.args[1:]) }); fault != nil {
 		th.top = base
+		if t := fault.Value.Table(); t != nil && isText(t.GetString("err")) {
+			fault.Value = t.GetString("err")
+		}
 		c.Push(Bool(false))
-		c.Push(fault.value)
+		c.Push(fault.Value)
 	}
 }
 
 // callInPlace calls a function and leaves its results on the stack.
 func (c *Call) callInPlace(f Value, args []Value) {
-	r := c.Call(f, args...)
+	r := c.call(f, args...)
 	c.thread.pushAll(r)
 }
 
@@ -272,9 +262,9 @@ func baseXpcall(c *Call) {
 	}
 	th.top = base
 	c.Push(Bool(false))
-	if fault := th.protect(func() { c.Push(c.invoke(handler, fault.value)) }); fault != nil {
+	if fault := th.protect(func() { c.Push(c.Invoke(handler, fault.Value)) }); fault != nil {
 		th.top = base + 1
-		c.Push(fault.value)
+		c.Push(fault.Value)
 	}
 }
 
@@ -284,9 +274,9 @@ func baseLoadString(c *Call) {
 
 func baseLoad(c *Call) {
 	f := c.Function(1)
-	var b strings.Builder
+	b := c.NewBuffer()
 	for {
-		r := c.Call(f.Value())
+		r := c.call(f.Value())
 		if len(r) == 0 || r[0].IsNil() {
 			break
 		}
@@ -294,25 +284,26 @@ func baseLoad(c *Call) {
 		if !ok {
 			c.Errorf("reader function must return a string")
 		}
-		if s == "" || b.Len() > maxSource {
+		if s == "" || b.Len() > MaxSource {
 			break
 		}
-		c.Charge(1+len(s)>>7, 2*len(s))
-		b.WriteString(s)
+		b.Add(s)
 	}
-	c.load(b.String(), c.OptionalString(2, "=(load)"))
+	c.load(b.text.String(), c.OptionalString(2, "=(load)"))
 }
 
 // load compiles a source and pushes its function, or nil and the error.
 func (c *Call) load(source, name string) {
-	c.Charge(8+2*len(source), 512+64*len(source))
-	p, err := c.vm.compile(sourceName(source, name), source)
-	if err != nil {
+	var chunk *Chunk
+	switch r := recovered(func() { chunk = compile(sourceName(source, name), source, c.vm.meter) }).(type) {
+	case nil:
+		c.Push(c.Load(chunk))
+	case syntaxError:
 		c.Push(Nil)
-		c.PushString(err.Error())
-		return
+		c.PushString(r.text)
+	default:
+		panic(r)
 	}
-	c.Push((&Function{id: c.vm.nextID(), proto: p}).Value())
 }
 
 // sourceName shortens the name of a source for messages, as the reference does.
@@ -330,7 +321,7 @@ func sourceName(source, name string) string {
 		}
 		return name
 	}
-	line, _, cut := strings.Cut(name, "\n")
+	line, _, cut := strings.Cut(name[:min(len(name), most)], "\n")
 	if room := most - len(`[string "..."]`) - 1; len(line) > room {
 		line, cut = line[:room], true
 	}

@@ -1,43 +1,55 @@
 package lua
 
-import "math"
+import (
+	"math"
+
+	"diskv/internal/lua/portable"
+)
+
+// seriesSteps is the price of a function of package portable.
+const seriesSteps = 80
 
 func (vm *VM) openMath() {
+	lib := vm.Library("math")
 	for _, f := range []struct {
 		name string
 		run  func(float64) float64
 	}{
-		{"abs", math.Abs}, {"acos", math.Acos}, {"asin", math.Asin}, {"atan", math.Atan}, {"ceil", math.Ceil},
-		{"cos", math.Cos}, {"cosh", math.Cosh}, {"deg", func(x float64) float64 { return x / (math.Pi / 180) }},
-		{"exp", math.Exp}, {"floor", math.Floor}, {"log", math.Log}, {"log10", math.Log10},
-		{"rad", func(x float64) float64 { return x * (math.Pi / 180) }}, {"sin", math.Sin}, {"sinh", math.Sinh},
-		{"sqrt", math.Sqrt}, {"tan", math.Tan}, {"tanh", math.Tanh},
+		{"abs", math.Abs}, {"ceil", math.Ceil}, {"floor", math.Floor}, {"sqrt", math.Sqrt},
+		{"deg", func(x float64) float64 { return x / (math.Pi / 180) }},
+		{"rad", func(x float64) float64 { return x * (math.Pi / 180) }},
 	} {
-		run := f.run
-		vm.Register("math", f.name, func(c *Call) {
-			c.Charge(1, 0)
-			c.PushNumber(run(c.Number(1)))
+		lib.Register(f.name, func(c *Call) { c.PushNumber(f.run(c.Number(1))) })
+	}
+	for _, f := range []struct {
+		name string
+		run  func(float64) float64
+	}{
+		{"acos", portable.Acos}, {"asin", portable.Asin}, {"atan", portable.Atan}, {"cos", portable.Cos},
+		{"cosh", portable.Cosh}, {"exp", portable.Exp}, {"log", portable.Log}, {"log10", portable.Log10},
+		{"sin", portable.Sin}, {"sinh", portable.Sinh}, {"tan", portable.Tan}, {"tanh", portable.Tanh},
+	} {
+		lib.Register(f.name, func(c *Call) {
+			c.Charge(seriesSteps, 0)
+			c.PushNumber(f.run(c.Number(1)))
 		})
 	}
-	two := func(run func(x, y float64) float64) func(*Call) {
-		return func(c *Call) {
-			c.Charge(2, 0)
-			c.PushNumber(run(c.Number(1), c.Number(2)))
-		}
-	}
-	vm.Register("math", "atan2", two(math.Atan2))
-	vm.Register("math", "fmod", two(math.Mod))
-	vm.Register("math", "mod", two(math.Mod))
-	vm.Register("math", "pow", two(power))
-	vm.Register("math", "frexp", func(c *Call) {
+	lib.Register("atan2", func(c *Call) {
+		c.Charge(seriesSteps, 0)
+		c.PushNumber(portable.Atan2(c.Number(1), c.Number(2)))
+	})
+	lib.Register("fmod", mathFmod)
+	lib.Register("mod", mathFmod)
+	lib.Register("pow", func(c *Call) { c.PushNumber(c.vm.power(c.Number(1), c.Number(2))) })
+	lib.Register("frexp", func(c *Call) {
 		m, e := math.Frexp(c.Number(1))
 		c.PushNumber(m)
 		c.Push(Int(e))
 	})
-	vm.Register("math", "ldexp", func(c *Call) {
+	lib.Register("ldexp", func(c *Call) {
 		c.PushNumber(math.Ldexp(c.Number(1), int(int32(c.Int(2)))))
 	})
-	vm.Register("math", "modf", func(c *Call) {
+	lib.Register("modf", func(c *Call) {
 		n := c.Number(1)
 		whole, fraction := math.Trunc(n), 0.0
 		if !math.IsInf(n, 0) {
@@ -46,20 +58,31 @@ func (vm *VM) openMath() {
 		c.PushNumber(whole)
 		c.PushNumber(math.Copysign(fraction, n))
 	})
-	vm.Register("math", "max", func(c *Call) { c.extreme(func(a, b float64) bool { return a > b }) })
-	vm.Register("math", "min", func(c *Call) { c.extreme(func(a, b float64) bool { return a < b }) })
-	vm.Register("math", "random", mathRandom)
-	vm.Register("math", "randomseed", func(c *Call) { c.vm.seed(int32(c.Int(1))) })
-	vm.SetField("math", "pi", Number(math.Pi))
-	vm.SetField("math", "huge", Number(math.Inf(1)))
+	lib.Register("max", func(c *Call) { c.extreme(func(a, b float64) bool { return a > b }) })
+	lib.Register("min", func(c *Call) { c.extreme(func(a, b float64) bool { return a < b }) })
+	lib.Register("random", mathRandom)
+	lib.Register("randomseed", func(c *Call) { c.vm.seed(int32(c.Int(1))) })
+	lib.SetString("pi", Number(math.Pi))
+	lib.SetString("huge", Number(math.Inf(1)))
 }
 
 // power is the operator ^.
-func power(x, y float64) float64 { return math.Pow(x, y) }
+func (m meter) power(x, y float64) float64 {
+	m.charge(seriesSteps, 0)
+	return portable.Pow(x, y)
+}
+
+// mathFmod takes time for each bit of the quotient.
+func mathFmod(c *Call) {
+	x, y := c.Number(1), c.Number(2)
+	_, high := math.Frexp(x)
+	_, low := math.Frexp(y)
+	c.Charge(2+2*max(high-low, 0), 0)
+	c.PushNumber(math.Mod(x, y))
+}
 
 func (c *Call) extreme(better func(a, b float64) bool) {
 	best := c.Number(1)
-	c.Charge(c.Len()>>4, 0)
 	for i := 2; i <= c.Len(); i++ {
 		if n := c.Number(i); better(n, best) {
 			best = n

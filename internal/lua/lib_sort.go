@@ -18,11 +18,11 @@ func tableSort(c *Call) {
 
 func (s *sorter) before(a, b Value) bool {
 	if s.less == nil {
-		s.c.Charge(1, 0)
+		s.c.Charge(2, 0)
 		return s.c.less(a, b, s.c.line)
 	}
-	s.c.Charge(4, 0)
-	return s.c.invoke(s.less.Value(), a, b).Truth()
+	s.c.Charge(1, 0)
+	return s.c.Invoke(s.less.Value(), a, b).Truth()
 }
 
 func (s *sorter) swap(i, j int) {

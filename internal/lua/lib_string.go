@@ -3,6 +3,7 @@ package lua
 import "strings"
 
 func (vm *VM) openString() {
+	lib := vm.Library("string")
 	for _, f := range []struct {
 		name string
 		run  func(*Call)
@@ -12,10 +13,10 @@ func (vm *VM) openString() {
 		{"lower", stringLower}, {"match", stringMatch}, {"rep", stringRep}, {"reverse", stringReverse},
 		{"sub", stringSub}, {"upper", stringUpper},
 	} {
-		vm.Register("string", f.name, f.run)
+		lib.Register(f.name, f.run)
 	}
 	vm.strings = vm.NewTable(0, 1)
-	vm.strings.SetString("__index", vm.globals.GetString("string"))
+	vm.strings.SetString("__index", lib.Value())
 }
 
 func stringLen(c *Call) { c.Push(Int(len(c.String(1)))) }
@@ -46,14 +47,14 @@ func stringByte(c *Call) {
 	if last-first >= maxResults {
 		c.Errorf("string slice too long")
 	}
-	c.Charge((last-first)>>4, 0)
+	c.Charge(last-first, 0)
 	for _, b := range []byte(s[first-1 : last]) {
 		c.Push(Int(int(b)))
 	}
 }
 
 func stringChar(c *Call) {
-	c.Charge(c.Len()>>4, c.Len())
+	c.Charge(1, c.Len())
 	b := make([]byte, c.Len())
 	for i := range b {
 		n := c.Int(i + 1)
@@ -71,10 +72,8 @@ func stringRep(c *Call) {
 		c.Push(String(""))
 		return
 	}
-	if n > 1<<40/len(s) {
-		c.Abort(ErrBudget)
-	}
-	c.vm.chargeText(n * len(s))
+	c.Charge(4, n) // the product below cannot overflow after this
+	c.vm.chargeText(n * (len(s) - 1))
 	c.Push(String(strings.Repeat(s, n)))
 }
 
@@ -104,7 +103,7 @@ func stringUpper(c *Call) {
 }
 
 func (c *Call) mapBytes(s string, f func(int) byte) {
-	c.Charge(len(s)>>5, 2*len(s)+stringBytes)
+	c.Charge(4+len(s)>>3, 2*len(s)+stringBytes)
 	b := make([]byte, len(s))
 	for i := range b {
 		b[i] = f(i)
@@ -114,9 +113,8 @@ func (c *Call) mapBytes(s string, f func(int) byte) {
 
 func stringGmatch(c *Call) {
 	s, p := c.String(1), c.String(2)
-	c.Charge(1, functionBytes+256)
 	from := 0
-	c.Push((&Function{id: c.vm.nextID(), name: "gmatch", run: func(c *Call) {
+	c.Push(c.vm.newFunction("", func(c *Call) {
 		m := c.matcher(s, p)
 		for ; from <= len(s); from++ {
 			if end := m.begin(from, 0); end >= 0 {
@@ -128,8 +126,7 @@ func stringGmatch(c *Call) {
 				return
 			}
 		}
-		c.Push(Nil)
-	}}).Value())
+	}).Value())
 }
 
 func stringGsub(c *Call) {
@@ -146,19 +143,18 @@ func stringGsub(c *Call) {
 		first = 1
 	}
 	m := c.matcher(s, p)
-	var b builder
-	b.c = c
+	b := c.NewBuffer()
 	at, n := 0, 0
 	for n < most {
 		end := m.begin(at, first)
 		if end >= 0 {
 			n++
-			m.replace(&b, at, end, by)
+			m.replace(b, at, end, by)
 		}
 		if end > at {
 			at = end
 		} else if at < len(s) {
-			b.add(s[at : at+1])
+			b.Add(s[at : at+1])
 			at++
 		} else {
 			break
@@ -167,75 +163,56 @@ func stringGsub(c *Call) {
 			break
 		}
 	}
-	b.add(s[at:])
-	c.PushString(string(b.text))
+	b.Add(s[at:])
+	c.Push(b.Value())
 	c.Push(Int(n))
 }
 
-// builder is a growing text that charges its memory.
-type builder struct {
-	c    *Call
-	text []byte
-}
-
-func (b *builder) add(s string) {
-	if len(b.text)+len(s) > cap(b.text) {
-		size := 2*cap(b.text) + len(s) + 16
-		b.c.Charge(size>>8, size)
-		next := make([]byte, len(b.text), size)
-		copy(next, b.text)
-		b.text = next
-	}
-	b.c.vm.charge(len(s)>>8, 0)
-	b.text = append(b.text, s...)
-}
-
-// replace adds what stands for one match.
-func (m *matcher) replace(b *builder, start, end int, by Value) {
+// replace adds the replacement of one match.
+func (m *matcher) replace(b *Buffer, start, end int, by Value) {
 	c := m.c
 	var v Value
-	switch r := by.ref.(type) {
+	switch by.ref.(type) {
 	case *Function:
 		th := c.thread
 		base := th.top
 		m.push(start, end, true)
-		args := append([]Value(nil), th.stack[base:th.top]...)
+		args := th.stack[base:th.top]
 		th.top = base
-		v = c.invoke(by, args...)
+		v = c.Invoke(by, args...)
 	case *Table:
 		v = c.index(by, m.value(0, start, end), nil, c.line)
 	default:
-		text, _ := toText(by)
+		text, _ := c.vm.toText(by)
 		for i := 0; i < len(text); i++ {
 			next := strings.IndexByte(text[i:], '%')
 			if next < 0 {
-				b.add(text[i:])
+				b.Add(text[i:])
 				return
 			}
-			b.add(text[i : i+next])
+			b.Add(text[i : i+next])
 			i += next + 1
 			switch {
 			case i >= len(text):
-				b.add("\x00") // the reference adds the end of its string
+				b.Add("\x00") // the reference adds the end of its string
 			case !isDigit(text[i]):
-				b.add(text[i : i+1])
+				b.Add(text[i : i+1])
 			case text[i] == '0':
-				b.add(m.s[start:end])
+				b.Add(m.s[start:end])
 			default:
-				s, _ := toText(m.value(int(text[i]-'1'), start, end))
-				b.add(s)
+				s, _ := c.vm.toText(m.value(int(text[i]-'1'), start, end))
+				b.Add(s)
 			}
 		}
-		_ = r
 		return
 	}
 	if !v.Truth() {
-		b.add(m.s[start:end])
+		b.Add(m.s[start:end])
 		return
 	}
-	s, ok := toText(v)
+	s, ok := c.vm.toText(v)
 	if !ok {
 		c.Errorf("invalid replacement value (a %s)", v.Kind())
 	}
-	b.add(s)
+	b.Add(s)
 }

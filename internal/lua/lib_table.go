@@ -1,24 +1,23 @@
 package lua
 
-import "strings"
-
 func (vm *VM) openTable() {
-	vm.Register("table", "concat", tableConcat)
-	vm.Register("table", "foreach", tableForeach)
-	vm.Register("table", "foreachi", tableForeachi)
-	vm.Register("table", "getn", func(c *Call) { c.Push(Int(c.Table(1).Len())) })
-	vm.Register("table", "maxn", tableMaxn)
-	vm.Register("table", "insert", tableInsert)
-	vm.Register("table", "remove", tableRemove)
-	vm.Register("table", "setn", func(c *Call) { c.Table(1); c.Errorf("'setn' is obsolete") })
-	vm.Register("table", "sort", tableSort)
+	lib := vm.Library("table")
+	lib.Register("concat", tableConcat)
+	lib.Register("foreach", tableForeach)
+	lib.Register("foreachi", tableForeachi)
+	lib.Register("getn", func(c *Call) { c.Push(Int(c.Table(1).Len())) })
+	lib.Register("maxn", tableMaxn)
+	lib.Register("insert", tableInsert)
+	lib.Register("remove", tableRemove)
+	lib.Register("setn", func(c *Call) { c.Table(1); c.Errorf("'setn' is obsolete") })
+	lib.Register("sort", tableSort)
 }
 
 // writable returns a table argument that the function may change.
 func (c *Call) writable(i int) *Table {
 	t := c.Table(i)
 	if t.readOnly {
-		c.Errorf("Attempt to modify a readonly table")
+		c.thread.throw("Attempt to modify a readonly table")
 	}
 	return t
 }
@@ -30,16 +29,11 @@ func tableInsert(c *Call) {
 	case 2:
 		t.SetInt(end, c.Arg(2))
 	case 3:
-		at := c.Int(2)
+		at := int(int32(c.Int(2)))
 		end = max(end, at)
-		if at < end {
-			c.Charge((end-at)>>3, 0)
-		}
+		c.Charge((end-at)>>1, 0)
 		for i := end; i > at; i-- {
 			t.SetInt(i, t.GetInt(i-1))
-			if i&1023 == 0 {
-				c.Charge(100, 0) // a position far below 1
-			}
 		}
 		t.SetInt(at, c.Arg(3))
 	default:
@@ -55,7 +49,7 @@ func tableRemove(c *Call) {
 		return
 	}
 	c.Push(t.GetInt(at))
-	c.Charge((end-at)>>3, 0)
+	c.Charge((end-at)>>1, 0)
 	for ; at < end; at++ {
 		t.SetInt(at, t.GetInt(at+1))
 	}
@@ -70,37 +64,19 @@ func tableConcat(c *Call) {
 	} else {
 		last = c.Int(4)
 	}
-	// The first pass finds wrong values and the size, the second one joins.
-	size := 0
+	b := c.NewBuffer()
 	for i := first; i <= last; i++ {
 		v := t.GetInt(i)
-		s, ok := v.Str()
+		s, ok := c.vm.toText(v)
 		if !ok {
-			if !v.isNumber() {
-				c.Errorf("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
-			}
-			s = formatNumber(v.num)
-			c.Charge(2, 0)
+			c.Errorf("invalid value (%s) at index %d in table for 'concat'", v.Kind(), i)
 		}
-		size += len(s)
+		b.Add(s)
 		if i < last {
-			size += len(separator)
-		}
-		if i&15 == 0 {
-			c.Charge(1, 0)
+			b.Add(separator)
 		}
 	}
-	c.vm.chargeText(size)
-	var b strings.Builder
-	b.Grow(size)
-	for i := first; i <= last; i++ {
-		s, _ := toText(t.GetInt(i))
-		b.WriteString(s)
-		if i < last {
-			b.WriteString(separator)
-		}
-	}
-	c.Push(String(b.String()))
+	c.Push(b.Value())
 }
 
 func tableForeach(c *Call) {
@@ -114,7 +90,7 @@ func tableForeach(c *Call) {
 			return
 		}
 		c.Charge(3, 0)
-		if r := c.Call(f.Value(), k, v); len(r) > 0 && !r[0].IsNil() {
+		if r := c.call(f.Value(), k, v); len(r) > 0 && !r[0].IsNil() {
 			c.Push(r[0])
 			return
 		}
@@ -127,7 +103,7 @@ func tableForeachi(c *Call) {
 	n := t.Len()
 	for i := 1; i <= n; i++ {
 		c.Charge(3, 0)
-		if r := c.Call(f.Value(), Int(i), t.GetInt(i)); len(r) > 0 && !r[0].IsNil() {
+		if r := c.call(f.Value(), Int(i), t.GetInt(i)); len(r) > 0 && !r[0].IsNil() {
 			c.Push(r[0])
 			return
 		}
@@ -135,13 +111,8 @@ func tableForeachi(c *Call) {
 }
 
 func tableMaxn(c *Call) {
-	most, key := 0.0, Nil
-	for t := c.Table(1); ; {
-		key, _, _ = t.Next(key)
-		if key.IsNil() {
-			break
-		}
-		c.Charge(1, 0)
+	most := 0.0
+	for key := range c.Table(1).All() {
 		if key.isNumber() && key.num > most {
 			most = key.num
 		}

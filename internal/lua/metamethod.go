@@ -24,24 +24,6 @@ func (vm *VM) metamethod(v Value, event string) Value {
 	return Nil
 }
 
-// invoke calls a metamethod and returns its first result.
-func (c *Call) invoke(f Value, args ...Value) Value {
-	th := c.thread
-	base := th.top
-	th.pushAll(args)
-	fn, ok := f.ref.(*Function)
-	if !ok {
-		fn = c.callable(f, base, nil)
-	}
-	c.vm.charge(4, 0)
-	r := th.call(fn, base)
-	th.top = base
-	if len(r) == 0 {
-		return Nil
-	}
-	return r[0]
-}
-
 // fail raises an error at a line of the running function.
 func (c *Call) fail(line int, message string) {
 	c.line = line
@@ -65,7 +47,7 @@ func (c *Call) index(o, key Value, of expression, line int) Value {
 		c.vm.charge(1, 0)
 		if _, ok := h.ref.(*Function); ok {
 			c.line = line
-			return c.invoke(h, o, key)
+			return c.Invoke(h, o, key)
 		}
 		o, of = h, nil
 	}
@@ -99,7 +81,7 @@ func (c *Call) setIndex(o, key, v Value, of expression, line int) {
 		c.vm.charge(1, 0)
 		if _, ok := h.ref.(*Function); ok {
 			c.line = line
-			c.invoke(h, o, key, v)
+			c.Invoke(h, o, key, v)
 			return
 		}
 		o, of = h, nil
@@ -119,10 +101,7 @@ func (c *Call) checkKey(key Value, line int) {
 
 // equal is the operator ==.
 func (c *Call) equal(a, b Value, line int) bool {
-	if s, ok := a.ref.(string); ok {
-		c.vm.charge(len(s)>>10, 0)
-	}
-	if rawEqual(a, b) {
+	if c.vm.rawEqual(a, b) {
 		return true
 	}
 	t, u := a.Table(), b.Table()
@@ -130,11 +109,11 @@ func (c *Call) equal(a, b Value, line int) bool {
 		return false
 	}
 	f := t.meta.GetString("__eq")
-	if f.IsNil() || !rawEqual(f, u.meta.GetString("__eq")) {
+	if f.IsNil() || !c.vm.rawEqual(f, u.meta.GetString("__eq")) {
 		return false
 	}
 	c.line = line
-	return c.invoke(f, a, b).Truth()
+	return c.Invoke(f, a, b).Truth()
 }
 
 // less is the operator <.
@@ -144,7 +123,7 @@ func (c *Call) less(a, b Value, line int) bool {
 	}
 	if s, ok := a.ref.(string); ok {
 		if t, ok := b.ref.(string); ok {
-			c.vm.charge(min(len(s), len(t))>>10, 0)
+			c.vm.chargeCompare(min(len(s), len(t)))
 			return s < t
 		}
 	}
@@ -153,7 +132,7 @@ func (c *Call) less(a, b Value, line int) bool {
 		c.failCompare(a, b, line)
 	}
 	c.line = line
-	return c.invoke(f, a, b).Truth()
+	return c.Invoke(f, a, b).Truth()
 }
 
 // lessOrEqual is the operator <=, which falls back to not (b < a).
@@ -163,19 +142,19 @@ func (c *Call) lessOrEqual(a, b Value, line int) bool {
 	}
 	if s, ok := a.ref.(string); ok {
 		if t, ok := b.ref.(string); ok {
-			c.vm.charge(min(len(s), len(t))>>10, 0)
+			c.vm.chargeCompare(min(len(s), len(t)))
 			return s <= t
 		}
 	}
 	c.line = line
 	if f := c.order(a, b, "__le"); !f.IsNil() {
-		return c.invoke(f, a, b).Truth()
+		return c.Invoke(f, a, b).Truth()
 	}
 	f := c.order(b, a, "__lt")
 	if f.IsNil() {
 		c.failCompare(a, b, line)
 	}
-	return !c.invoke(f, b, a).Truth()
+	return !c.Invoke(f, b, a).Truth()
 }
 
 // order returns the metamethod that both values of one type share.
@@ -184,7 +163,7 @@ func (c *Call) order(a, b Value, event string) Value {
 		return Nil
 	}
 	f := c.vm.metamethod(a, event)
-	if f.IsNil() || !rawEqual(f, c.vm.metamethod(b, event)) {
+	if f.IsNil() || !c.vm.rawEqual(f, c.vm.metamethod(b, event)) {
 		return Nil
 	}
 	return f
@@ -204,21 +183,17 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 	for len(values) > 1 {
 		n := len(values)
 		first, size := n, 0
-		for first > 0 {
-			v := values[first-1]
-			s, ok := v.ref.(string)
-			if !ok {
-				if !v.isNumber() {
-					break
-				}
-				s = formatNumber(v.num)
-				c.vm.charge(1, 0)
-				values[first-1] = String(s)
-			}
-			size += len(s)
+		for first > 0 && isText(values[first-1]) {
 			first--
 		}
 		if n-first >= 2 {
+			for i := first; i < n; i++ {
+				s, _ := c.vm.toText(values[i])
+				if size += len(s); values[i].isNumber() {
+					values[i] = c.vm.str(s)
+				}
+			}
+			c.vm.charge(n-first, 0)
 			c.vm.chargeText(size)
 			var b strings.Builder
 			b.Grow(size)
@@ -236,7 +211,7 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 		if f.IsNil() {
 			x := a
 			i := n - 2
-			if _, ok := toText(a); ok {
+			if isText(a) {
 				x, i = b, n-1
 			}
 			var e expression
@@ -246,16 +221,20 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 			c.fail(line, "attempt to concatenate "+describe(e, x))
 		}
 		c.line = line
-		values = append(values[:n-2], c.invoke(f, a, b))
+		values = append(values[:n-2], c.Invoke(f, a, b))
 	}
 	return values[0]
 }
+
+func isText(v Value) bool { return v.isNumber() || v.Kind() == KindString }
 
 // describe names a value in a message by its variable, where there is one.
 func describe(of expression, v Value) string {
 	kind := "a " + v.Kind().String() + " value"
 	name := ""
 	switch e := of.(type) {
+	case *parenthesized:
+		return describe(e.x, v)
 	case *localName:
 		name = "local '" + e.v.name + "'"
 	case *upName:

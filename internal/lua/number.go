@@ -6,12 +6,34 @@ import (
 	"strings"
 )
 
-// formatNumber writes a number as Lua's tostring does, with %.14g.
-func formatNumber(n float64) string {
-	if i := int64(truncate(n)); float64(i) == n && i > -1e14 && i < 1e14 && (i != 0 || !math.Signbit(n)) {
+// formatNumber writes a number like C's %g, with up to 17 digits.
+func (m meter) formatNumber(n float64, digits int) string {
+	if i := Truncate(n); digits >= 14 && float64(i) == n && i > -1e14 && i < 1e14 && (i != 0 || !math.Signbit(n)) {
+		m.charge(4, 16)
 		return strconv.FormatInt(i, 10)
 	}
-	return string(appendFloat(nil, n, 'g', 14, false))
+	m.charge(16, 32)
+	return string(appendFloat(make([]byte, 0, 32), n, 'g', digits, false))
+}
+
+// chargeDigits charges an exact conversion between a number and decimal digits. Its
+// time grows with the square of the exponent.
+func (m meter) chargeDigits(n float64, digits int) {
+	exponent := int(math.Float64bits(n)>>52&0x7ff) - 1023
+	exponent = max(exponent, -exponent) + 64
+	m.charge(exponent*(exponent+4*digits)/256, 0)
+}
+
+// parseNumber reads a number and charges the work.
+func (m meter) parseNumber(s string) (float64, bool) {
+	m.charge(8+len(s), len(s))
+	n, ok := readNumber(s)
+	if !ok {
+		m.charge(8, 64)
+	} else if len(s) > 15 || strings.ContainsAny(s, "eE") {
+		m.chargeDigits(n, min(len(s), 800))
+	}
+	return n, ok
 }
 
 // appendFloat writes a number as C's printf does with %e, %f or %g. Alternate is
@@ -38,46 +60,19 @@ func appendFloat(b []byte, n float64, verb byte, precision int, alternate bool) 
 	if precision == 0 {
 		precision = 1
 	}
-	// %g writes the shorter of %e and %f, as the exponent decides.
-	e := strconv.AppendFloat(make([]byte, 0, 32), n, 'e', precision-1, 64)
-	at := len(e) - 1
-	for e[at] != 'e' {
-		at--
-	}
-	exponent, _ := strconv.Atoi(string(e[at+1:]))
-	if exponent < -4 || exponent >= precision {
-		digits := e[:at]
-		if !alternate {
-			digits = trimZeros(digits)
-		}
-		return append(append(b, digits...), e[at:]...)
-	}
-	f := strconv.AppendFloat(make([]byte, 0, 32), n, 'f', precision-1-exponent, 64)
 	if !alternate {
-		f = trimZeros(f)
+		return strconv.AppendFloat(b, n, 'g', precision, 64)
 	}
-	return append(b, f...)
+	// %#g keeps the zeros of %e or %f, as the exponent decides.
+	_, e, _ := strings.Cut(strconv.FormatFloat(n, 'e', precision-1, 64), "e")
+	if exponent, _ := strconv.Atoi(e); exponent >= -4 && exponent < precision {
+		return appendFloat(b, n, 'f', precision-1-exponent, true)
+	}
+	return appendFloat(b, n, 'e', precision-1, true)
 }
 
-// trimZeros removes the zeros at the end of a fraction.
-func trimZeros(b []byte) []byte {
-	for i := range b {
-		if b[i] == '.' {
-			end := len(b)
-			for b[end-1] == '0' {
-				end--
-			}
-			if end-1 == i {
-				end = i
-			}
-			return b[:end]
-		}
-	}
-	return b
-}
-
-// parseNumber reads a number as C's strtod does, with spaces around it.
-func parseNumber(s string) (float64, bool) {
+// readNumber reads a number as C's strtod does, with spaces around it.
+func readNumber(s string) (float64, bool) {
 	for s != "" && isSpace(s[0]) {
 		s = s[1:]
 	}
@@ -103,7 +98,7 @@ func parseNumber(s string) (float64, bool) {
 	default:
 		return 0, false
 	}
-	if len(digits) > 1 && (digits[1] == 'x' || digits[1] == 'X') {
+	if len(digits) > 1 && digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X') {
 		return parseHex(digits[2:], s[0] == '-')
 	}
 	if strings.IndexByte(digits, '_') >= 0 {

@@ -66,13 +66,13 @@ func (p *parser) simple() expression {
 		if !p.f.vararg {
 			p.fail("cannot use '...' outside a vararg function")
 		}
-		e = &varargs{}
+		e, p.f.arg = &varargs{}, nil
 	case "{":
 		return p.constructor()
 	case "function":
 		line := p.line
 		p.advance()
-		return p.functionBody("", false, line)
+		return p.functionBody(false, line)
 	default:
 		return p.suffixed()
 	}
@@ -168,27 +168,37 @@ func (p *parser) constructor() expression {
 }
 
 // functionBody reads the parameters and the body of a function.
-func (p *parser) functionBody(name string, method bool, line int) expression {
+func (p *parser) functionBody(method bool, line int) *function {
 	p.openFunction(line)
 	f := p.f
-	f.name = name
 	if method {
 		f.params = append(f.params, p.newVariable("self"))
 	}
 	p.require("(")
-	for p.token != ")" {
+	for more := p.token != ")"; more; more = p.accept(",") {
 		if p.accept("...") {
-			f.vararg = true
+			f.vararg, f.arg = true, p.newVariable("arg")
 			break
+		}
+		if p.token != tokenName {
+			p.fail("<name> or '...' expected")
 		}
 		f.params = append(f.params, p.newVariable(p.requireName()))
-		if !p.accept(",") {
-			break
-		}
 	}
 	p.require(")")
 	p.show(f.params...)
+	arg := f.arg
+	if arg != nil {
+		p.show(arg)
+	}
 	body := p.block()
+	if arg != nil && arg.used {
+		first := &localStatement{vars: []*variable{arg}}
+		if f.arg != nil {
+			first.values = []expression{&argTable{}}
+		}
+		body.list = append([]statement{first}, body.list...)
+	}
 	p.closing("end", "function", line)
 	return p.closeFunction(body)
 }

@@ -2,10 +2,11 @@ package lua
 
 import "fmt"
 
-// Limits of a source. Those of the reference are the same but for maxSource,
-// constants and the depth of the tree, which the reference need not limit.
+// MaxSource is the largest size of a source in bytes.
+const MaxSource = 1 << 20
+
+// Limits of a source, as in the reference.
 const (
-	maxSource   = 64 << 10
 	maxLevels   = 200
 	maxLocals   = 200
 	maxUpvalues = 60
@@ -28,23 +29,13 @@ type functionState struct {
 }
 
 // parse returns the main function of a source.
-func parse(name, source string) (f *function, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			e, ok := r.(syntaxError)
-			if !ok {
-				panic(r)
-			}
-			err = e
-		}
-	}()
-	if len(source) > maxSource {
-		return nil, syntaxError{fmt.Sprintf("%s: the script has %d bytes; at most %d are allowed", name, len(source), maxSource)}
+func parse(name, source string, m meter) *function {
+	m.charge(256, 0)
+	if len(source) > MaxSource {
+		panic(syntaxError{fmt.Sprintf("%s: the script has %d bytes; at most %d are allowed", name, len(source), MaxSource)})
 	}
-	p := &parser{lexer: lexer{source: source, name: name, line: 1}}
-	if source != "" && source[0] == '\x1b' {
-		return nil, syntaxError{name + ": precompiled scripts are not accepted"}
-	}
+	m.charge(len(source), 0)
+	p := &parser{lexer: lexer{meter: m, source: source, name: name, line: 1}}
 	p.openFunction(0)
 	p.f.vararg = true
 	p.advance()
@@ -52,7 +43,7 @@ func parse(name, source string) (f *function, err error) {
 	if p.token != tokenEnd {
 		p.expected(tokenEnd)
 	}
-	return p.closeFunction(body), nil
+	return p.closeFunction(body)
 }
 
 func (e syntaxError) Error() string { return e.text }
@@ -108,7 +99,7 @@ func (p *parser) requireName() string {
 // deeper counts the levels of nesting; the caller subtracts.
 func (p *parser) deeper() {
 	if p.levels++; p.levels > maxLevels {
-		p.fail("chunk has too many syntax levels")
+		p.failNear("chunk has too many syntax levels", "")
 	}
 }
 
@@ -129,7 +120,7 @@ func (p *parser) limit(what string, most int) {
 	if p.f.line > 0 {
 		where = fmt.Sprintf("function at line %d has", p.f.line)
 	}
-	p.fail(fmt.Sprintf("%s more than %d %s", where, most, what))
+	p.failNear(fmt.Sprintf("%s more than %d %s", where, most, what), "")
 }
 
 func (p *parser) show(vars ...*variable) { p.f.visible = append(p.f.visible, vars...) }
@@ -195,7 +186,7 @@ func (p *parser) statement() (s statement, last bool) {
 		if p.accept("function") {
 			v := p.newVariable(p.requireName())
 			p.show(v)
-			return &localFunction{v, p.functionBody(v.name, false, p.line).(*function)}, false
+			return &localFunction{v, p.functionBody(false, p.line)}, false
 		}
 		return p.parseLocal(), false
 	case "return":
@@ -318,16 +309,15 @@ func (p *parser) parseFunctionStatement(line int) statement {
 		method = p.token == ":"
 		p.advance()
 		key := p.requireName()
-		name += "." + key
 		target = &indexed{target, &constant{String(key)}, p.ended}
 	}
-	f := p.functionBody(name, method, line)
+	f := p.functionBody(method, line)
 	return &assignment{[]expression{target}, []expression{f}, line}
 }
 
 func (p *parser) parseExpressionStatement() statement {
 	e := p.suffixed()
-	if c, ok := e.(*call); ok && p.token != "=" && p.token != "," {
+	if c, ok := e.(*call); ok {
 		return &callStatement{c}
 	}
 	s := &assignment{}
@@ -354,7 +344,7 @@ func (p *parser) parseExpressionStatement() statement {
 
 // resolve finds the variable of a name.
 func (p *parser) resolve(name string) expression {
-	if v := p.f.local(name); v != nil {
+	if v := p.local(p.f, name); v != nil {
 		return &localName{v}
 	}
 	if i := p.upvalue(p.f, name); i >= 0 {
@@ -363,9 +353,11 @@ func (p *parser) resolve(name string) expression {
 	return &globalName{name, p.ended}
 }
 
-func (f *functionState) local(name string) *variable {
+func (p *parser) local(f *functionState, name string) *variable {
+	p.charge(1+(len(f.visible)+len(f.upvalues))*(1+len(name)>>6)/3, 0)
 	for i := len(f.visible) - 1; i >= 0; i-- {
 		if f.visible[i].name == name {
+			f.visible[i].used = true
 			return f.visible[i]
 		}
 	}
@@ -382,7 +374,7 @@ func (p *parser) upvalue(f *functionState, name string) int {
 			return i
 		}
 	}
-	u := upvalue{name: name, local: f.outer.local(name)}
+	u := upvalue{name: name, local: p.local(f.outer, name)}
 	if u.local != nil {
 		u.local.captured = true
 	} else if u.index = p.upvalue(f.outer, name); u.index < 0 {

@@ -6,7 +6,6 @@ import "strings"
 type matcher struct {
 	c        *Call
 	s, p     string
-	work     int
 	captures []capture
 	space    [4]capture
 }
@@ -22,17 +21,14 @@ const (
 )
 
 func (c *Call) matcher(s, p string) *matcher {
+	c.Charge(2, 128)
 	m := &matcher{c: c, s: s, p: p}
 	m.captures = m.space[:0]
 	return m
 }
 
-// tick charges a step for every 16 characters looked at.
-func (m *matcher) tick() {
-	if m.work++; m.work&15 == 0 {
-		m.c.vm.charge(1, 0)
-	}
-}
+// tick charges the look at one character, which is less than a step.
+func (m *matcher) tick() { m.c.vm.charge(0, stepWork*2/3) }
 
 // begin matches at a position of the subject and returns the end, or -1.
 func (m *matcher) begin(s, p int) int {
@@ -42,13 +38,10 @@ func (m *matcher) begin(s, p int) int {
 }
 
 func (m *matcher) match(s, p int) int {
-	vm := m.c.vm
-	if vm.native += matchWeight; vm.native > maxNative {
-		vm.native -= matchWeight
-		m.c.Errorf("pattern too complex")
-	}
+	m.tick()
+	m.c.thread.descend(matchWeight)
 	end := m.run(s, p)
-	vm.native -= matchWeight
+	m.c.thread.native -= matchWeight
 	return end
 }
 
@@ -182,6 +175,7 @@ func (m *matcher) open(s, p, kind int) int {
 
 func (m *matcher) close(s, p int) int {
 	for i := len(m.captures) - 1; i >= 0; i-- {
+		m.tick()
 		if m.captures[i].length == openCapture {
 			m.captures[i].length = s - m.captures[i].start
 			r := m.match(s, p)
@@ -202,8 +196,11 @@ func (m *matcher) repeated(s int, digit byte) int {
 		m.c.Errorf("invalid capture index")
 	}
 	k := m.captures[i]
-	n := max(k.length, 0)
-	m.c.vm.charge(n>>8, 0)
+	n := k.length
+	if n == positionCapture {
+		return -1
+	}
+	m.c.vm.chargeCompare(n)
 	if len(m.s)-s >= n && m.s[k.start:k.start+n] == m.s[s:s+n] {
 		return s + n
 	}
@@ -379,9 +376,9 @@ func (c *Call) find(positions bool) {
 	} else if from > len(s) {
 		from = len(s)
 	}
+	c.Charge(2+len(p)>>2, 0)
 	if positions && (c.Arg(4).Truth() || !strings.ContainsAny(p, "^$*+?.([%-")) {
-		c.Charge((len(s)-from+len(p))>>6, 0)
-		i := strings.Index(s[from:], p)
+		i := c.search(s[from:], p)
 		if i < 0 {
 			c.Push(Nil)
 			return
@@ -410,6 +407,25 @@ func (c *Call) find(positions bool) {
 		}
 	}
 	c.Push(Nil)
+}
+
+// search is strings.Index with a price for each attempt, because the worst case is
+// quadratic.
+func (c *Call) search(s, text string) int {
+	if text == "" {
+		return 0
+	}
+	for at := 0; ; at++ {
+		skip := strings.IndexByte(s[at:], text[0])
+		if skip < 0 {
+			c.vm.chargeCompare(len(s) - at)
+			return -1
+		}
+		c.vm.chargeCompare(skip + len(text))
+		if at += skip; strings.HasPrefix(s[at:], text) {
+			return at
+		}
+	}
 }
 
 // startOf turns a position that may count from the end into one from the start.

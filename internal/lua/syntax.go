@@ -8,6 +8,7 @@ type variable struct {
 	name     string
 	slot     int
 	captured bool
+	used     bool
 }
 
 // upvalue tells a new function where it finds a variable of an outer one.
@@ -17,11 +18,12 @@ type upvalue struct {
 	index int       // of that function's upvalue, if local is nil
 }
 
-type expression interface{}
+type expression any
 
 type (
 	constant  struct{ value Value }
 	varargs   struct{}
+	argTable  struct{} // the value of function.arg
 	localName struct{ v *variable }
 	upName    struct {
 		index int
@@ -58,10 +60,10 @@ type (
 		line  int
 	}
 	function struct {
-		name     string
 		line     int
 		params   []*variable
 		vararg   bool
+		arg      *variable // the table of the extra arguments, as in Lua 5.0; nil with ...
 		slots    int
 		upvalues []upvalue
 		body     *block
@@ -70,7 +72,7 @@ type (
 
 type block struct{ list []statement }
 
-type statement interface{}
+type statement any
 
 type (
 	localStatement struct {

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"iter"
 	"math"
 	"math/bits"
 )
@@ -28,7 +29,7 @@ const maxBits = 26 // of the size of each part
 
 // NewTable returns a table with room for an array and for other keys.
 func (vm *VM) NewTable(array, other int) *Table {
-	vm.charge(1, tableBytes)
+	vm.charge(3, tableBytes)
 	t := &Table{vm: vm, id: vm.nextID()}
 	if array > 0 || other > 0 {
 		t.resize(array, other)
@@ -46,6 +47,7 @@ func (t *Table) Get(key Value) Value {
 
 // GetString returns the value of a string key.
 func (t *Table) GetString(key string) Value {
+	t.vm.charge(1, 0)
 	if p := t.findString(key, hashString(key)); p != nil {
 		return *p
 	}
@@ -90,6 +92,7 @@ func (t *Table) find(key Value) *Value {
 	case nil:
 		return nil
 	case string:
+		t.vm.charge(1+min(len(r), 32)>>3, 0)
 		return t.findString(r, hashString(r))
 	case number:
 		if k, ok := whole(key.num); ok && uint(k-1) < uint(len(t.array)) {
@@ -104,6 +107,7 @@ func (t *Table) find(key Value) *Value {
 	for {
 		n := &t.nodes[i]
 		if n.key.ref == key.ref {
+			t.probed(probes+1, 0)
 			return &n.val
 		}
 		if probes++; n.next == 0 {
@@ -135,7 +139,7 @@ func (t *Table) findString(s string, hash uint32) *Value {
 }
 
 func (t *Table) findNumber(k float64) *Value {
-	if len(t.nodes) == 0 {
+	if len(t.nodes) == 0 || math.IsNaN(k) { // the bits of NaN depend on the processor
 		return nil
 	}
 	i, probes := t.positionOfNumber(k), 0
@@ -154,11 +158,10 @@ func (t *Table) findNumber(k float64) *Value {
 	}
 }
 
-// probed charges long chains and long keys. A script can build both.
+// probed charges a walk along a chain. A script can build long chains of long keys.
+// The nodes of a large table are seldom in the processor's cache.
 func (t *Table) probed(probes, length int) {
-	if probes > 4 || length > 1<<10 {
-		t.vm.charge(probes/4*(1+length>>9)+length>>10, 0)
-	}
+	t.vm.charge(probes*(1+length>>6+min(len(t.nodes)>>13, 3)), 0)
 }
 
 // position returns the node where a key belongs.
@@ -177,7 +180,7 @@ func (t *Table) position(key Value) int {
 		return t.modulo(r.id << 5)
 	case *Function:
 		return t.modulo(r.id << 5)
-	case *Thread:
+	case *thread:
 		return t.modulo(r.id << 5)
 	}
 	return 0
@@ -208,6 +211,7 @@ func (t *Table) insert(key Value) *Value {
 	if len(t.nodes) == 0 {
 		return t.grow(key)
 	}
+	t.vm.charge(4, 0)
 	at := t.position(key)
 	if main := &t.nodes[at]; !main.val.IsNil() {
 		free := t.freeNode()
@@ -250,7 +254,7 @@ func (t *Table) freeNode() int {
 // grow makes room for one more key: more than half of the array part is used,
 // all else is hashed.
 func (t *Table) grow(key Value) *Value {
-	t.vm.charge(1+(len(t.array)+len(t.nodes))>>4, 0)
+	t.vm.charge(8+(len(t.array)+len(t.nodes))>>1, 0)
 	var count [maxBits + 1]int // of the integer keys in (2^(i-1), 2^i]
 	integers, total := 0, 1
 	add := func(k Value) {
@@ -298,7 +302,7 @@ func (t *Table) resize(array, other int) {
 	lost := t.array[min(array, len(t.array)):]
 	kept := len(t.array) - len(lost)
 	if array != len(t.array) {
-		t.vm.charge(array>>5, array*valueBytes)
+		t.vm.charge(3, array*valueBytes)
 		next := make([]Value, array)
 		copy(next, t.array)
 		t.array = next
@@ -307,7 +311,7 @@ func (t *Table) resize(array, other int) {
 	t.nodes, t.lastFree = nil, 0
 	if other > 0 {
 		size := 1 << bits.Len(uint(other-1))
-		t.vm.charge(size>>3, size*nodeBytes)
+		t.vm.charge(3, size*nodeBytes)
 		t.nodes, t.lastFree = make([]node, size), size
 	}
 	for i, v := range lost {
@@ -344,6 +348,7 @@ func (t *Table) Len() int {
 
 // border searches between low, which has a value or is 0, and high, which has none.
 func (t *Table) border(low, high int) int {
+	t.vm.charge(bits.Len(uint(high-low))>>1, 0)
 	for high-low > 1 {
 		if m := int(uint(low+high) / 2); t.GetInt(m).IsNil() {
 			high = m
@@ -385,9 +390,23 @@ func (t *Table) after(i int) (k, v Value, ok bool) {
 	return Nil, Nil, true
 }
 
-func (t *Table) skipped(n int) {
-	if n > 8 {
-		t.vm.charge(n>>3, 0)
+func (t *Table) skipped(n int) { t.vm.charge(1+n>>2, 0) }
+
+// All returns the keys and values in the order of next. The caller must add no keys
+// meanwhile.
+func (t *Table) All() iter.Seq2[Value, Value] {
+	return func(yield func(k, v Value) bool) {
+		t.vm.charge(len(t.array)+len(t.nodes), 0)
+		for i, v := range t.array {
+			if !v.IsNil() && !yield(Int(i+1), v) {
+				return
+			}
+		}
+		for _, n := range t.nodes {
+			if !n.val.IsNil() && !yield(n.key, n.val) {
+				return
+			}
+		}
 	}
 }
 
@@ -398,15 +417,14 @@ func (t *Table) index(key Value) int {
 			return k
 		}
 	}
-	if len(t.nodes) == 0 {
+	if len(t.nodes) == 0 || math.IsNaN(key.num) {
 		return -1
 	}
-	i, probes := t.position(key), 0
-	for {
+	t.vm.charge(3, 0)
+	for i := t.position(key); ; {
 		n := &t.nodes[i]
-		probes++
-		if rawEqual(n.key, key) {
-			t.probed(probes, 0)
+		t.probed(1, 0)
+		if t.vm.rawEqual(n.key, key) {
 			return i + 1 + len(t.array)
 		}
 		if n.next == 0 {

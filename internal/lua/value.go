@@ -8,7 +8,7 @@ import (
 // Value is a Lua value. The zero Value is nil. Values are small and passed by
 // value; numbers need no allocation.
 type Value struct {
-	ref any // nil, bool, number, string, *Table, *Function, *Thread or null
+	ref any // nil, bool, number, string, *Table, *Function, *thread or null
 	num float64
 }
 
@@ -71,7 +71,7 @@ func (v Value) Kind() Kind {
 		return KindTable
 	case *Function:
 		return KindFunction
-	case *Thread:
+	case *thread:
 		return KindThread
 	default:
 		return KindUserdata
@@ -118,38 +118,46 @@ func (v Value) isNumber() bool {
 	return ok
 }
 
-// rawEqual compares without metamethods. The caller charges long strings.
-func rawEqual(a, b Value) bool {
+// rawEqual compares without metamethods.
+func (m meter) rawEqual(a, b Value) bool {
 	if a.isNumber() {
 		return b.isNumber() && a.num == b.num
+	}
+	if s, ok := a.ref.(string); ok {
+		t, ok := b.ref.(string)
+		if !ok || len(s) != len(t) {
+			return false
+		}
+		m.chargeCompare(len(s))
+		return s == t
 	}
 	return a.ref == b.ref
 }
 
 // toNumber converts as arithmetic does: numbers, and strings that hold one.
-func toNumber(v Value) (float64, bool) {
+func (m meter) toNumber(v Value) (float64, bool) {
 	switch r := v.ref.(type) {
 	case number:
 		return v.num, true
 	case string:
-		return parseNumber(r)
+		return m.parseNumber(r)
 	}
 	return 0, false
 }
 
 // toText converts as concatenation does: strings and numbers.
-func toText(v Value) (string, bool) {
+func (m meter) toText(v Value) (string, bool) {
 	switch r := v.ref.(type) {
 	case string:
 		return r, true
 	case number:
-		return formatNumber(v.num), true
+		return m.formatNumber(v.num, 14), true
 	}
 	return "", false
 }
 
-// display returns the text of any value. Tables and functions show their number:
-// an address would differ between members.
+// display returns the text of a value other than a string or a number. Tables and
+// functions show their id: an address would differ between members.
 func display(v Value) string {
 	switch r := v.ref.(type) {
 	case nil:
@@ -160,13 +168,10 @@ func display(v Value) string {
 		return fmt.Sprintf("table: 0x%014x", r.id)
 	case *Function:
 		return fmt.Sprintf("function: 0x%014x", r.id)
-	case *Thread:
+	case *thread:
 		return fmt.Sprintf("thread: 0x%014x", r.id)
-	case null:
-		return "userdata: (nil)"
 	}
-	s, _ := toText(v)
-	return s
+	return "userdata: (nil)"
 }
 
 // whole returns n as an int32 if it is one.
@@ -178,9 +183,9 @@ func whole(n float64) (int, bool) {
 	return 0, false
 }
 
-// truncate converts a number to an integer as the reference does on x86-64;
+// Truncate converts a number to an integer as the reference does on x86-64;
 // Go leaves the result for large numbers and NaN to the processor.
-func truncate(n float64) int64 {
+func Truncate(n float64) int64 {
 	if n >= -1<<63 && n < 1<<63 {
 		return int64(n)
 	}

@@ -1,36 +1,34 @@
 package lua
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+	"math"
+)
 
-// chunkName is the name of every script in messages, as in Redis.
-const chunkName = "user_script"
-
-// VM runs scripts, one at a time. It has Lua's own libraries; the caller registers
-// others before the first script. A script leaves nothing in it, so one VM serves
-// all scripts, and each result follows from the script and its input alone.
+// VM runs scripts, one at a time. It has Lua's own libraries; the caller adds
+// others and then calls Seal. A script leaves nothing in it, so one VM serves all
+// scripts.
 type VM struct {
-	budget  *Budget
+	meter
 	globals *Table
+	visible *Table    // resolves global names in this run
 	strings *Table    // the metatable of strings
 	next    *Function // of pairs
 	step    *Function // of ipairs
-	main    *Thread
-	native  int // bytes of Go's stack that calls use, at most
+	main    *thread
 	ids     uint32
 	firstID uint32 // of a run
 	random  uint64
-	started []*Thread // coroutines of this run
-	sealed  bool
+	started []*thread // coroutines of this run
 }
 
 // New returns a VM with Lua's own libraries.
 func New() *VM {
-	vm := &VM{budget: &Budget{Steps: 1 << 40, Bytes: 1 << 40}}
+	vm := &VM{meter: meter{new(math.MaxInt)}}
 	vm.globals = vm.NewTable(0, 64)
-	vm.SetGlobal("_G", vm.globals.Value())
-	vm.SetGlobal("_VERSION", String("Lua 5.1"))
-	vm.SetGlobal("KEYS", Bool(false)) // Run replaces both
-	vm.SetGlobal("ARGV", Bool(false))
+	vm.globals.SetString("_G", vm.globals.Value())
+	vm.globals.SetString("_VERSION", String("Lua 5.1"))
 	vm.openBase()
 	vm.openString()
 	vm.openTable()
@@ -40,64 +38,51 @@ func New() *VM {
 	return vm
 }
 
-// Register adds a Go function to a library, which is a global table. Without a
-// library the function is global itself.
-func (vm *VM) Register(library, name string, f func(*Call)) *Function {
-	fn := &Function{id: vm.nextID(), name: name, run: f}
-	vm.SetField(library, name, fn.Value())
-	return fn
+// Globals returns the table of the global variables. After Seal the caller may
+// still change the values of its keys.
+func (vm *VM) Globals() *Table { return vm.globals }
+
+// Library adds an empty global table.
+func (vm *VM) Library(name string) *Table {
+	t := vm.NewTable(0, 32)
+	vm.globals.SetString(name, t.Value())
+	return t
 }
 
-// SetField adds a value to a library.
-func (vm *VM) SetField(library, name string, v Value) {
-	if library == "" {
-		vm.SetGlobal(name, v)
-		return
-	}
-	t := vm.globals.GetString(library).Table()
-	if t == nil {
-		t = vm.NewTable(0, 1)
-		vm.SetGlobal(library, t.Value())
-	}
-	t.SetString(name, v)
+// Register adds a Go function to a table.
+func (t *Table) Register(name string, f func(*Call)) {
+	t.SetString(name, t.vm.newFunction(name, f).Value())
 }
 
-// SetGlobal adds a global value. It panics after the first Compile.
-func (vm *VM) SetGlobal(name string, v Value) {
-	if vm.sealed {
-		panic("lua: SetGlobal after the first Compile")
-	}
-	vm.globals.SetString(name, v)
+func (vm *VM) newFunction(name string, f func(*Call)) *Function {
+	vm.charge(4, 2*functionBytes)
+	return &Function{id: vm.nextID(), name: name, run: f}
 }
 
-// seal makes all that exists read-only, as Redis does.
-func (vm *VM) seal() {
-	if vm.sealed {
-		return
+// Seal makes the globals and the given tables read-only for scripts, with all
+// tables in them. Reading an absent key of one of them becomes an error.
+func (vm *VM) Seal(others ...*Table) {
+	strict := vm.NewTable(0, 1)
+	strict.Register("__index", func(c *Call) {
+		c.Errorf("Script attempted to access nonexistent global variable '%s'", c.String(2))
+	})
+	for _, t := range append(others, vm.globals) {
+		t.meta = strict
+		t.protect()
 	}
-	meta := vm.NewTable(0, 1)
-	meta.SetString("__index", (&Function{id: vm.nextID(), name: "__index", run: missingGlobal}).Value())
-	vm.globals.meta = meta
-	vm.protect(vm.globals)
-	vm.protect(vm.strings)
-	vm.sealed = true
+	strict.protect()
+	vm.strings.protect()
 	vm.firstID = vm.ids
 }
 
-func (vm *VM) protect(t *Table) {
+func (t *Table) protect() {
 	if t == nil || t.readOnly {
 		return
 	}
 	t.readOnly = true
-	vm.protect(t.meta)
 	for i := range t.nodes {
-		vm.protect(t.nodes[i].val.Table())
+		t.nodes[i].val.Table().protect()
 	}
-}
-
-func missingGlobal(c *Call) {
-	name, _ := toText(c.Arg(2))
-	c.Errorf("Script attempted to access nonexistent global variable '%s'", name)
 }
 
 func (vm *VM) nextID() uint32 {
@@ -105,69 +90,36 @@ func (vm *VM) nextID() uint32 {
 	return vm.ids
 }
 
-// Script is a compiled script. It belongs to the VM that compiled it.
-type Script struct{ main *proto }
+// ErrInternal wraps a panic during a run or a compilation. A crash would repeat on
+// every replica and at every restart, so the caller gets the choice.
+var ErrInternal = errors.New("internal error of the Lua evaluator")
 
-// Compile checks and compiles a script. The error is one line with the position.
-func (vm *VM) Compile(source string) (*Script, error) {
-	vm.seal()
-	p, err := vm.compile(chunkName, source)
-	if err != nil {
-		return nil, err
+// Run calls main, which may load and call scripts, and takes the work from the
+// budget. Seed is the seed of math.random. Tables and functions of a run must not
+// be used after it. The error is an [*Error], [ErrBudget] or [ErrInternal].
+func (vm *VM) Run(budget *int, seed int32, main func(*Call)) error {
+	if vm.firstID == 0 {
+		panic("lua: Run before Seal")
 	}
-	return &Script{p}, nil
+	vm.left, vm.ids, vm.visible = budget, vm.firstID, vm.globals
+	vm.seed(seed)
+	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
+	vm.endCoroutines()
+	vm.main.reset()
+	return errorOf(r)
 }
 
-// Input is what a script gets besides its source.
-type Input struct {
-	Keys, Args []string
-	Seed       int32 // of math.random
-}
-
-// Error is the error that ended a script: the value that it raised, and the line
-// of the script that was running.
-type Error struct {
-	Value Value
-	Line  int
-}
-
-func (e *Error) Error() string {
-	if s, ok := toText(e.Value); ok {
-		return s
-	}
-	return fmt.Sprintf("(error object is a %s value)", e.Value.Kind())
-}
-
-// Run runs a script and returns its first result. The error is an *Error, ErrBudget,
-// or the argument of Call.Abort.
-func (vm *VM) Run(s *Script, in Input, budget *Budget) (result Value, err error) {
-	vm.budget, vm.ids, vm.native = budget, vm.firstID, 0
-	vm.seed(in.Seed)
-	th := vm.main
-	defer th.reset()
-	r := recovered(func() {
-		defer vm.endCoroutines()
-		*vm.globals.findString("KEYS", hashString("KEYS")) = vm.texts(in.Keys)
-		*vm.globals.findString("ARGV", hashString("ARGV")) = vm.texts(in.Args)
-		if results := th.call(&Function{id: vm.nextID(), proto: s.main}, 0); len(results) > 0 {
-			result = results[0]
-		}
-	})
+// errorOf converts the result of recover.
+func errorOf(r any) error {
 	switch r := r.(type) {
 	case nil:
-		return result, nil
-	case *thrown:
-		return Nil, &Error{r.value, r.line}
+		return nil
+	case *Error:
+		return r
+	case syntaxError:
+		return r
 	case abort:
-		return Nil, r.err
+		return r.err
 	}
-	panic(r)
-}
-
-func (vm *VM) texts(list []string) Value {
-	t := vm.NewTable(len(list), 0)
-	for i, s := range list {
-		t.array[i] = String(s)
-	}
-	return t.Value()
+	return fmt.Errorf("%w: %v", ErrInternal, r)
 }
