@@ -118,7 +118,7 @@ func (c *Call) Errorf(format string, args ...any) {
 // Raise raises a value as an error.
 func (c *Call) Raise(v Value) { c.thread.raise(v) }
 
-// Charge takes from the budget, before the work: one step for about 12 ns, and
+// Charge takes from the budget, before the work: one step for about 16 ns, and
 // the bytes that the function is about to allocate. It does not return if the
 // budget is exhausted.
 func (c *Call) Charge(steps, bytes int) { c.vm.charge(steps, bytes) }
@@ -180,3 +180,18 @@ func (c *Call) FormatNumber(n float64, digits int) string { return c.vm.formatNu
 
 // ParseNumber converts a string like Lua's tonumber.
 func (c *Call) ParseNumber(s string) (float64, bool) { return c.vm.parseNumber(s) }
+
+// Nest calls f as a level of a recursion in Go. It raises an error before the stack
+// becomes too large.
+func (c *Call) Nest(f func()) {
+	c.Charge(2, 0)
+	c.thread.descend(goWeight)
+	f()
+	c.thread.native -= goWeight
+}
+
+// RawSet is [Table.Set] with an error for a key that is nil or NaN.
+func (c *Call) RawSet(t *Table, key, v Value) {
+	c.checkKey(key, 0)
+	t.Set(key, v)
+}

@@ -8,7 +8,7 @@ var ErrBudget = errors.New("script exceeded its budget")
 
 // stepWork is the price of a step, such as a node of the syntax tree. An allocated
 // byte costs 1.
-const stepWork = 12
+const stepWork = 16
 
 // Prices of allocations, in bytes.
 const (

@@ -23,7 +23,7 @@
 //     arguments.
 //   - Tables, buffers and the methods of Call charge themselves. [String] does not,
 //     so that constants are free.
-//   - A recursive function bounds its depth.
+//   - A recursive function uses [Call.Nest].
 //
 // Package script tests this package against recorded replies of Redis and with
 // hostile scripts. docs/scripts.md lists the differences from Redis.

@@ -102,8 +102,7 @@ func baseRawGet(c *Call) { c.Push(c.Table(1).Get(c.Any(2))) }
 
 func baseRawSet(c *Call) {
 	t, k, v := c.writable(1), c.Any(2), c.Any(3)
-	c.checkKey(k, 0)
-	t.Set(k, v)
+	c.RawSet(t, k, v)
 	c.Push(t.Value())
 }
 

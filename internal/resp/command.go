@@ -329,7 +329,7 @@ func (c *CommandReader) scanInline(in []byte) (bool, error) {
 	if end > c.opt.MaxInline {
 		return false, &ProtocolError{"too big inline request"}
 	}
-	args, ok := splitInline(in[:end])
+	args, ok := SplitInline(in[:end])
 	if !ok {
 		return false, &ProtocolError{"unbalanced quotes in request"}
 	}

@@ -1,12 +1,12 @@
 package resp
 
-// splitInline splits a line into arguments, with the quoting of redis-cli. Spaces separate
+// SplitInline splits a line into arguments, with the quoting of redis-cli. Spaces separate
 // arguments. Double quotes allow \n \r \t \b \a \xHH, and \ before any other byte. Single
 // quotes allow only \'.
 //
 // It returns false for an unclosed quote, and for a closing quote directly before another
 // character. The result does not alias line.
-func splitInline(line []byte) ([][]byte, bool) {
+func SplitInline(line []byte) ([][]byte, bool) {
 	s := splitter{in: line, arena: make([]byte, 0, len(line))}
 	var args [][]byte
 	for s.skipSpaces() {

@@ -22,6 +22,7 @@ const (
 	SessionLimit   = "SESSIONLIMIT"
 	StaleSeq       = "STALESEQ"
 	ReplyNotKept   = "REPLYNOTKEPT"
+	WrongShard     = "WRONGSHARD"
 )
 
 // Verdict is the fate of one copy of a command.
@@ -83,4 +84,15 @@ func CodeOf(err error) string {
 		return reply.Code()
 	}
 	return ""
+}
+
+// Reserved reports whether the text of an error makes a member or a client repeat the
+// command, or doubt its outcome.
+func Reserved(text []byte) bool {
+	v := resp.Value{Kind: resp.KindError, Str: text}
+	switch CodeOf(v.Err()) {
+	case SessionExpired, StaleSeq, ReplyNotKept, WrongShard:
+		return true
+	}
+	return Of(v) != Decided
 }

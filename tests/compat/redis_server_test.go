@@ -146,7 +146,7 @@ func (p *pair) run(step golden.Step) string {
 	return write(diskv)
 }
 
-var record = flag.Bool("compat.record", false, "write what the real Redis answers into kv/testdata/redis.txt")
+var record = flag.Bool("compat.record", false, "record the replies of the real Redis in testdata/redis.txt of kv and internal/script")
 
 // The scripts of package kv run on both servers, in both protocol versions. The
 // replies must equal each other and the recorded ones. Commands with several

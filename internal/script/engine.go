@@ -1,0 +1,163 @@
+// Package script runs the scripts and functions of Redis 7.0 on package lua. It has
+// the table redis, the libraries bit, cjson, cmsgpack and struct, and the
+// conversions between Lua values and replies.
+//
+// The package knows no command and stores no script: a [Host] executes commands,
+// and the caller keeps each [Script] and [Library]. Budgets are those of package
+// lua. After an overdrawn budget the caller must undo the script's commands.
+package script
+
+import (
+	"errors"
+	"fmt"
+
+	"diskv/internal/lua"
+)
+
+// Host is the database of a running script.
+type Host interface {
+	// Execute executes a command, takes its work from the run's budget, and appends
+	// the reply in RESP3. It must not keep the arguments.
+	Execute(dst []byte, args [][]byte) []byte
+	// Knows reports whether a command exists.
+	Knows(name string) bool
+	// Log receives a message of redis.log. Levels go from 0 (debug) to 3 (warning).
+	Log(level int, message string)
+}
+
+// Run is the input of one execution.
+type Run struct {
+	Host       Host
+	Keys, Args [][]byte
+	Seed       int32 // of math.random
+	Budget     *int
+}
+
+// Engine runs one script at a time. No run leaves a trace in it.
+type Engine struct {
+	vm      *lua.VM
+	loading *lua.Table // the globals for the body of a library
+	state
+}
+
+// state belongs to the present run.
+type state struct {
+	host     Host
+	inHost   bool
+	resp3    bool // after redis.setresp(3)
+	json     jsonOptions
+	register func(*lua.Call, Function, lua.Value) // nil outside the body of a library
+	reply    []byte                               // of the last command
+}
+
+// NewEngine returns an engine with all libraries.
+func NewEngine() *Engine {
+	e := &Engine{vm: lua.New()}
+	openBit(e.vm.Library("bit"))
+	openStruct(e.vm.Library("struct"))
+	openMsgpack(e.vm.Library("cmsgpack"))
+	e.json.open(e.vm.Library("cjson"))
+	e.openRedis(e.vm.Library("redis"))
+
+	redis := e.vm.NewTable(0, 8)
+	e.openLog(redis)
+	redis.Register("register_function", e.registerFunction)
+	e.loading = e.vm.NewTable(0, 1)
+	e.loading.SetString("redis", redis.Value())
+
+	e.setArguments(lua.Bool(false), lua.Bool(false)) // creates both keys
+	e.vm.Seal(e.loading, redis)
+	return e
+}
+
+func (e *Engine) setArguments(keys, args lua.Value) {
+	e.vm.Globals().SetString("KEYS", keys)
+	e.vm.Globals().SetString("ARGV", args)
+}
+
+// Eval runs a script and appends its reply in RESP3. An error that the script raises
+// is a reply too. After an error of Eval the caller must undo the script's commands.
+func (e *Engine) Eval(dst []byte, s *Script, r Run) ([]byte, error) {
+	return e.answer(dst, s.SHA, r, func(c *lua.Call) lua.Value {
+		e.setArguments(stringTable(c, r.Keys), stringTable(c, r.Args))
+		return c.Invoke(c.Load(s.chunk))
+	})
+}
+
+// Call is Eval for a function of a library. It first runs the library's body again:
+// variables that outlived a call would be state that no snapshot has.
+func (e *Engine) Call(dst []byte, f *Function, r Run) ([]byte, error) {
+	return e.answer(dst, f.Name, r, func(c *lua.Call) lua.Value {
+		var callback lua.Value
+		e.host = nil // the body has logged its messages before
+		e.runBody(c, f.Library, func(_ *lua.Call, registered Function, v lua.Value) {
+			if registered.Name == f.Name {
+				callback = v
+			}
+		})
+		e.host = r.Host
+		e.setArguments(lua.Nil, lua.Nil)
+		return c.Invoke(callback, stringTable(c, r.Keys), stringTable(c, r.Args))
+	})
+}
+
+// answer converts the result or the error of main to a reply.
+func (e *Engine) answer(dst []byte, name string, r Run, main func(*lua.Call) lua.Value) ([]byte, error) {
+	err := e.run(r, func(c *lua.Call) {
+		var result lua.Value
+		raised := c.Try(func() { result = main(c) })
+		w := replyWriter{c: c, out: dst, resp3: e.resp3}
+		if raised == nil {
+			w.value(result, 0)
+		} else {
+			w.failure(fmt.Sprintf("%s script: %s, on @%s:%d.", errorText(c, raised), name, raised.Chunk, raised.Line))
+		}
+		dst = w.out
+	})
+	return dst, err
+}
+
+func (e *Engine) run(r Run, main func(*lua.Call)) error {
+	e.state = state{host: r.Host, json: defaultJSON}
+	err := e.vm.Run(r.Budget, r.Seed, func(c *lua.Call) {
+		c.Charge(64, 0)
+		main(c)
+	})
+	if e.inHost {
+		panic(err) // the host has panicked, and its state is unknown
+	}
+	e.state = state{}
+	return err
+}
+
+// errorText returns the error reply for a raised value.
+func errorText(c *lua.Call, raised *lua.Error) string {
+	if t := raised.Value.Table(); t != nil {
+		if text, ok := c.Text(t.GetString("err")); ok {
+			return shorten(text)
+		}
+		return "ERR unknown error"
+	}
+	text, _ := c.ToString(raised.Value).Str()
+	return "ERR " + shorten(text)
+}
+
+// stringTable returns an array of strings.
+func stringTable(c *lua.Call, list [][]byte) lua.Value {
+	t := c.NewTable(len(list), 0)
+	for i, b := range list {
+		t.SetInt(i+1, newString(c, b))
+	}
+	return t.Value()
+}
+
+// newString charges a string and returns it.
+func newString[T string | []byte](c *lua.Call, text T) lua.Value {
+	c.Charge(4, 32+len(text))
+	return lua.String(string(text))
+}
+
+// refusal returns an error whose text is an error reply.
+func refusal(format string, args ...any) error {
+	return errors.New(shorten("ERR " + fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,192 @@
+package script_test
+
+import (
+	"bytes"
+	_ "embed"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"diskv/internal/golden"
+	"diskv/internal/lua"
+	"diskv/internal/resp"
+	"diskv/internal/script"
+	"diskv/internal/verdict"
+)
+
+const fullBudget = 64 << 20
+
+//go:embed testdata/redis.txt
+var recorded string
+
+// host answers every command with one reply.
+type host struct {
+	reply    string
+	messages []string
+}
+
+func (h *host) Execute(dst []byte, _ [][]byte) []byte { return append(dst, h.reply...) }
+func (h *host) Knows(string) bool                     { return true }
+func (h *host) Log(_ int, message string)             { h.messages = append(h.messages[:0], message) }
+
+// outcome is everything that replicas must agree on.
+type outcome struct {
+	reply string
+	err   error
+	work  int
+}
+
+func evalAt(h script.Host, e *script.Engine, source string, budget int, args ...[]byte) outcome {
+	left := budget
+	s, err := script.Compile(source, &left)
+	if err != nil {
+		return outcome{reply: string(resp.AppendError(nil, err.Error())), work: budget - left}
+	}
+	reply, err := e.Eval(nil, s, script.Run{Host: h, Args: args, Budget: &left})
+	return outcome{string(reply), err, budget - left}
+}
+
+func eval(e *script.Engine, source string, budget int, args ...[]byte) outcome {
+	return evalAt(&host{reply: "$1\r\nv\r\n"}, e, source, budget, args...)
+}
+
+// requireSound requires an exhausted budget, or one reply that a member can forward.
+func requireSound(t *testing.T, o outcome, source string) {
+	t.Helper()
+	if o.err != nil {
+		require.ErrorIs(t, o.err, lua.ErrBudget, source)
+		return
+	}
+	require.NotContains(t, o.reply, lua.ErrInternal.Error(), source)
+	r := resp.NewReplyReader(strings.NewReader("*1\r\n"+o.reply), resp.ReplyOptions{})
+	v, err := r.ReadReply()
+	require.NoError(t, err, source)
+	require.Equal(t, verdict.Decided, verdict.Of(v.Elems[0]), source)
+	_, err = r.ReadReply()
+	require.ErrorIs(t, err, io.EOF, source)
+}
+
+// The expected replies are recordings of Redis 7.0.15. To record again:
+//
+//	cd tests/compat && go test -run TestLuaOfARealRedis -compat.record
+func TestRepliesAreThoseThatRedisGave(t *testing.T) {
+	defer goleak.VerifyNone(t) // of coroutines
+	e, work := script.NewEngine(), 0
+	for _, section := range golden.ParseScripts(recorded) {
+		for _, step := range section.Steps {
+			o := eval(e, step.Line, fullBudget)
+			require.Equal(t, eval(script.NewEngine(), step.Line, fullBudget), o, "earlier scripts have no influence")
+			require.NoError(t, o.err, step.Line)
+			v, err := resp.NewReplyReader(strings.NewReader(o.reply), resp.ReplyOptions{}).ReadReply()
+			require.NoError(t, err, step.Line)
+			assert.Equal(t, step.Reply, golden.OneLine(string(resp.AppendValue(nil, v))), step.Line)
+			work += o.work
+		}
+	}
+	require.Equal(t, 36498931, work, "prices belong to the log format")
+}
+
+func TestScriptsLeaveNoTrace(t *testing.T) {
+	const probe = `return {tostring({}), math.random(1e6), cjson.encode(math.pi), true, #KEYS, ('x'):len()}`
+	e := script.NewEngine()
+	want := eval(e, probe, fullBudget)
+	for _, source := range []string{
+		`math.randomseed(5) cjson.encode_number_precision(2) redis.setresp(3) KEYS[1]={}`,
+		`getmetatable('').__index = {}`,
+		`local function f() return 1+f() end f()`,
+		`coroutine.wrap(function() while true do end end)()`,
+	} {
+		eval(e, source, 1<<20)
+		require.Equal(t, want, eval(e, probe, fullBudget), source)
+	}
+}
+
+func TestNaNHasOneForm(t *testing.T) {
+	const source = `local n=struct.unpack('>d',ARGV[1]) local t={[.1]=1,[.2]=2,[.3]=3,[.4]=4}
+		return {n, n..'', ('%f'):format(n), struct.pack('fdl',n,n,n), cmsgpack.pack(n), bit.tobit(n), t[n]}`
+	e := script.NewEngine()
+	want := eval(e, source, fullBudget, golden.Hex("7ff8000000000000"))
+	for _, bits := range []string{"fff8000000000000", "7ff8000000000001", "7fffffffffffffff"} {
+		require.Equal(t, want, eval(e, source, fullBudget, golden.Hex(bits)))
+	}
+}
+
+func TestScriptsCannotForgeRefusals(t *testing.T) {
+	e := script.NewEngine()
+	for _, text := range []string{"MOVED 1 a:1", "TRYAGAIN\nx", "WRONGSHARD 1 1", "SESSIONEXPIRED x", "ERR Protocol error"} {
+		for _, source := range []string{`return {err=ARGV[1]}`, `error({err=ARGV[1]})`} {
+			require.Regexp(t, "^-ERR script returned '", eval(e, source, fullBudget, []byte(text)).reply)
+		}
+	}
+}
+
+func TestRepliesOfCommandsBecomeValues(t *testing.T) {
+	h := &host{reply: "*7\r\n+a\r\n-E b\r\n:1\r\n,1.5\r\n%1\r\n$1\r\nk\r\n:2\r\n~1\r\n:3\r\n_\r\n"}
+	for version, want := range map[int]string{
+		2: `[{"ok":"a"},{"err":"E b"},1,"1.5",["k",2],[3],false]`,
+		3: `[{"ok":"a"},{"err":"E b"},1,{"double":1.5},{"map":{"k":2}},{"set":[null,null,true]}]`,
+	} {
+		source := fmt.Sprintf(`redis.setresp(%d) return {ok=cjson.encode(redis.call('x'))}`, version)
+		require.Equal(t, "+"+want+"\r\n", evalAt(h, script.NewEngine(), source, fullBudget).reply)
+	}
+}
+
+func TestOnlyPanicsOfTheHostEndTheProcess(t *testing.T) {
+	const source = `pcall(redis.call, 'x')`
+	require.ErrorIs(t, evalAt(&host{reply: "?\r\n"}, script.NewEngine(), source, fullBudget).err, lua.ErrInternal)
+	require.Panics(t, func() { evalAt((*host)(nil), script.NewEngine(), source, fullBudget) })
+}
+
+func TestVariablesOfALibraryDoNotOutliveACall(t *testing.T) {
+	e, h := script.NewEngine(), &host{}
+	l, err := e.Load("#!lua name=l\nlocal n=0 redis.log(3,'loaded',n) redis.register_function('f', function() n=n+1 return n end)", h, new(math.MaxInt))
+	require.NoError(t, err)
+	require.Equal(t, []string{"loaded 0"}, h.messages)
+	for range 2 {
+		reply, err := e.Call(nil, l.Functions[0], script.Run{Host: h, Budget: new(math.MaxInt)})
+		require.NoError(t, err)
+		require.Equal(t, ":1\r\n", string(reply))
+	}
+}
+
+func FuzzEval(f *testing.F) {
+	for _, section := range golden.ParseScripts(recorded) {
+		for _, step := range section.Steps {
+			f.Add(step.Line)
+		}
+	}
+	f.Add("#!lua flags=no-writes\nreturn 1")
+	f.Add("#!lua name=l\nredis.register_function{function_name='f', callback=function() end, flags={'allow-oom'}}")
+	used := script.NewEngine()
+	f.Fuzz(func(t *testing.T, source string) {
+		if _, err := used.Load(source, nil, new(1<<19)); err != nil {
+			require.NotContains(t, err.Error(), lua.ErrInternal.Error())
+		}
+		o := eval(used, source, 1<<19)
+		requireSound(t, o, source)
+		require.Equal(t, eval(script.NewEngine(), source, 1<<19), o)
+	})
+}
+
+// FuzzDecoders feeds all functions that parse strings.
+func FuzzDecoders(f *testing.F) {
+	const source = `for _, f in ipairs{cjson.decode, cmsgpack.unpack, struct.unpack, struct.pack, tonumber, string.format, string.gsub} do
+		pcall(f, ARGV[1]) pcall(f, ARGV[1], ARGV[2]) pcall(f, ARGV[2], ARGV[1], ARGV[2]) end
+		return cjson.decode(cjson.encode(ARGV[1])) == cmsgpack.unpack(cmsgpack.pack(ARGV[1]))`
+	for _, s := range []string{`{"a":[1e3,"\ud83d\ude00"]}`, "\x82\xa1a\xcd\x01\x02\x01\x91\xc0", "!4>bc0si3", "%-5.2f%q", "^(%b())[^%d-x]*%1%f[a]"} {
+		f.Add([]byte(s), bytes.Repeat([]byte{'1'}, 9))
+	}
+	e := script.NewEngine()
+	f.Fuzz(func(t *testing.T, a, b []byte) {
+		o := eval(e, source, 1<<20, a, b)
+		if requireSound(t, o, source); o.err == nil {
+			require.Equal(t, ":1\r\n", o.reply)
+		}
+	})
+}

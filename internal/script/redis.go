@@ -1,0 +1,194 @@
+package script
+
+import (
+	"strings"
+
+	"diskv/internal/lua"
+)
+
+// The version of Redis that scripts see.
+const (
+	redisVersion       = "7.0.0"
+	redisVersionNumber = 0x070000
+)
+
+// maxMessage is the largest size of a message of redis.log in bytes.
+const maxMessage = 1 << 10
+
+var logLevels = []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}
+
+// openLog adds the part of the table redis that the body of a library sees too.
+func (e *Engine) openLog(t *lua.Table) {
+	t.Register("log", e.log)
+	for level, name := range logLevels {
+		t.SetString(name, lua.Int(level))
+	}
+	t.SetString("REDIS_VERSION", lua.String(redisVersion))
+	t.SetString("REDIS_VERSION_NUM", lua.Int(redisVersionNumber))
+}
+
+func (e *Engine) openRedis(t *lua.Table) {
+	e.openLog(t)
+	t.Register("call", func(c *lua.Call) {
+		reply, failed := e.command(c)
+		if failed {
+			c.Raise(reply)
+		}
+		c.Push(reply)
+	})
+	t.Register("pcall", func(c *lua.Call) {
+		reply, _ := e.command(c)
+		c.Push(reply)
+	})
+	t.Register("setresp", e.setResp)
+	t.Register("acl_check_cmd", e.checkCommand)
+	t.Register("sha1hex", sha1Hex)
+	t.Register("status_reply", replyMaker(func(c *lua.Call, s string) lua.Value { return field(c, "ok", lua.String(s)) }))
+	t.Register("error_reply", replyMaker(errorReply))
+
+	// Every member executes all commands of a script, and there is no debugger.
+	t.Register("replicate_commands", func(c *lua.Call) { c.Push(lua.Bool(true)) })
+	t.Register("breakpoint", func(c *lua.Call) { c.Push(lua.Bool(false)) })
+	t.Register("debug", func(*lua.Call) {})
+	t.Register("set_repl", setRepl)
+	for flags, name := range []string{"REPL_NONE", "REPL_AOF", "REPL_REPLICA", "REPL_ALL"} {
+		t.SetString(name, lua.Int(flags))
+	}
+	t.SetString("REPL_SLAVE", t.GetString("REPL_REPLICA"))
+}
+
+const errNoCommand = "Please specify at least one argument for this redis lib call"
+
+// command executes the arguments of a call as a command.
+func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
+	if c.Len() == 0 {
+		return errorTable(c, errNoCommand), true
+	}
+	c.Charge(4, 24*c.Len())
+	args := make([][]byte, c.Len())
+	for i := range args {
+		s, ok := c.Arg(i + 1).Str()
+		if n, isNumber := c.Arg(i + 1).Number(); isNumber {
+			s = c.FormatNumber(n, 17)
+		} else if !ok {
+			return errorTable(c, "Lua redis lib command arguments must be strings or integers"), true
+		}
+		c.Charge(2, len(s))
+		args[i] = []byte(s)
+	}
+	e.inHost = true
+	e.reply = e.host.Execute(e.reply[:0], args)
+	e.inHost = false
+	c.Charge(0, 0) // the reply is incomplete if the command has overdrawn the budget
+	r := replyReader{c: c, rest: e.reply, resp3: e.resp3}
+	return r.value(), e.reply[0] == '-'
+}
+
+func (e *Engine) setResp(c *lua.Call) {
+	if c.Len() != 1 {
+		raise(c, "redis.setresp() requires one argument.")
+	}
+	version := c.Int(1)
+	if version != 2 && version != 3 {
+		raise(c, "RESP version must be 2 or 3.")
+	}
+	e.resp3 = version == 3
+}
+
+// checkCommand implements redis.acl_check_cmd. The only user may do everything.
+func (e *Engine) checkCommand(c *lua.Call) {
+	if c.Len() == 0 {
+		raise(c, errNoCommand)
+	}
+	name := c.String(1)
+	c.Charge(8, len(name))
+	if !e.host.Knows(name) {
+		raise(c, "Invalid command passed to redis.acl_check_cmd()")
+	}
+	c.Push(lua.Bool(true))
+}
+
+func (e *Engine) log(c *lua.Call) {
+	level, ok := c.Arg(1).Number()
+	switch {
+	case c.Len() < 2:
+		raise(c, "redis.log() requires two arguments or more.")
+	case !ok:
+		raise(c, "First argument must be a number (log level).")
+	case uint64(lua.Truncate(level)) >= uint64(len(logLevels)):
+		raise(c, "Invalid debug level.")
+	}
+	b := c.NewBuffer()
+	for i := 2; i <= c.Len() && b.Len() < maxMessage; i++ {
+		if s, ok := c.Text(c.Arg(i)); ok {
+			if i > 2 {
+				b.AddByte(' ')
+			}
+			b.Add(s[:min(len(s), maxMessage-b.Len())])
+		}
+	}
+	if message, _ := b.Value().Str(); e.host != nil {
+		e.host.Log(int(level), message)
+	}
+}
+
+func setRepl(c *lua.Call) {
+	if c.Len() != 1 {
+		raise(c, "redis.set_repl() requires two arguments.")
+	}
+	if c.Int(1)&^3 != 0 {
+		raise(c, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+	}
+}
+
+func sha1Hex(c *lua.Call) {
+	if c.Len() != 1 {
+		raise(c, "wrong number of arguments")
+	}
+	s, _ := c.Text(c.Arg(1))
+	c.Charge(24+len(s)>>3, len(s))
+	c.PushString(SHA([]byte(s)))
+}
+
+// replyMaker returns a function that makes a table from one string.
+func replyMaker(table func(*lua.Call, string) lua.Value) func(*lua.Call) {
+	return func(c *lua.Call) {
+		if s, ok := c.Arg(1).Str(); ok && c.Len() == 1 {
+			c.Push(table(c, s))
+		} else {
+			c.Push(errorTable(c, "wrong number or type of arguments"))
+		}
+	}
+}
+
+// errorReply takes the first of several words for the code of the error.
+func errorReply(c *lua.Call, s string) lua.Value {
+	c.Charge(len(s)>>3, len(s))
+	code, message, ok := strings.Cut(strings.TrimPrefix(s, "-"), " ")
+	if !ok {
+		code, message = "ERR", code
+	}
+	return field(c, "err", newString(c, code+" "+strings.Trim(message, "\r\n")))
+}
+
+// field returns a table with one key.
+func field(c *lua.Call, key string, v lua.Value) lua.Value {
+	t := c.NewTable(0, 1)
+	t.SetString(key, v)
+	return t.Value()
+}
+
+func errorTable(c *lua.Call, message string) lua.Value {
+	return field(c, "err", newString(c, "ERR "+message))
+}
+
+func raise(c *lua.Call, message string) { c.Raise(errorTable(c, message)) }
+
+// textOr returns the text of a string or a number, or raises an error.
+func textOr(c *lua.Call, v lua.Value, message string) string {
+	s, ok := c.Text(v)
+	if !ok {
+		raise(c, message)
+	}
+	return s
+}
