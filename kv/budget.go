@@ -17,7 +17,8 @@ const (
 	workVisit   = 256     // to step to the next key of a shard
 	workMatch   = 1       // a step of a pattern
 	workCell    = 4       // a cell of the table of LCS
-	workShard   = 64      // to empty a shard
+	workShard   = 64      // to empty or search a shard
+	workSkip    = 16      // to pass an empty shard
 	workDigit   = 16      // a digit, or a bit of the exponent, of a number with a fraction
 
 	// maxArgs is the largest number of arguments of a command, its name
@@ -33,6 +34,7 @@ type budget struct {
 	given, left int
 	found       []byte // the key of the last look-up
 	appended    []byte // the key of the last change, if that was an APPEND
+	refusal     string // replaces errBudget
 }
 
 // budgetFor returns the budget of a command for values of up to maxValue bytes.
@@ -59,6 +61,21 @@ func (b *budget) spend(work int) bool {
 	b.left -= work
 	return b.left >= 0
 }
+
+// limit withholds all work above n, until the caller calls release. So a large limit on
+// values does not prolong an endless script.
+func (b *budget) limit(n int) (release func()) {
+	withheld := max(b.left-n, 0)
+	b.left -= withheld
+	return func() {
+		if !b.overdrawn() {
+			b.left += withheld
+		}
+	}
+}
+
+// abandon ends the command like an overdrawn budget, with another error.
+func (b *budget) abandon(refusal string) { b.left, b.refusal = -1, refusal }
 
 // overdrawn reports whether the command needs more work than its budget allows.
 func (b *budget) overdrawn() bool { return b.left < 0 }

@@ -2,7 +2,9 @@ package kv
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"runtime"
 	"slices"
 	"strings"
@@ -12,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/script"
+	"diskv/internal/wire"
 	"diskv/shard"
 )
 
@@ -19,6 +23,9 @@ const (
 	largest  = 8 << 20         // the default of --max-value-bytes
 	longest  = largest + 1<<20 // size of a command in bytes
 	mostArgs = maxArgs - 1
+
+	endless       = "while true do redis.pcall(unpack(ARGV)) end"
+	manyFunctions = "#!lua name=l\nfor i=1,1000 do redis.register_function('f'..i, function() end) end"
 )
 
 // costliest has the most expensive arguments for each command. The store has
@@ -35,12 +42,27 @@ var costliest = map[string][]func() [][]byte{
 	"del":                     {distinct(15 << 11), distinct(mostArgs)},
 	"diskv.range":             {words("{a} {a}~ LIMIT 1000000"), words("{a}v {a}x LIMIT 1000000 REV")},
 	"diskv.watch":             {distinct(mostArgs)},
+	"eval":                    {words("$endless 0"), words("$source 0"), words("return(KEYS) 0 $value")},
+	"eval_ro":                 {words("$source 0")},
+	"evalsha":                 {words("$sha 0")},
+	"evalsha_ro":              {words("$value 0")},
 	"exists":                  {distinct(15 << 11), distinct(mostArgs)},
 	"expire":                  {words("{a}v 100")},
 	"expireat":                {words("{a}v 100000000000")},
 	"expiretime":              {words("{a}v")},
+	"fcall":                   {words("f1 0")},
+	"fcall_ro":                {words("$value 0")},
 	"flushall":                {words("")},
 	"flushdb":                 {words("")},
+	"function|delete":         {words("l")},
+	"function|dump":           {words("")},
+	"function|flush":          {words("")},
+	"function|help":           {words("")},
+	"function|kill":           {words("")},
+	"function|list":           {words("WITHCODE")},
+	"function|load":           {words("REPLACE $library")},
+	"function|restore":        {words("$dump REPLACE")},
+	"function|stats":          {words("")},
 	"get":                     {words("{a}v")},
 	"getdel":                  {words("{a}v")},
 	"getex":                   {words("{a}v EX 100")},
@@ -70,6 +92,11 @@ var costliest = map[string][]func() [][]byte{
 	"rename":                  {words("{a}v {a}w")},
 	"renamenx":                {words("{a}v {a}x")},
 	"scan":                    {words("0 COUNT 1000000"), words("0 COUNT 1000000 MATCH *0*1*2*" + strings.Repeat("[^a-z]", 1000))},
+	"script|exists":           {distinct(15 << 11)},
+	"script|flush":            {words("")},
+	"script|help":             {words("")},
+	"script|kill":             {words("")},
+	"script|load":             {words("$source"), words("$endless")},
 	"set":                     {words("{a}v $value GET")},
 	"setex":                   {words("{a}v 100 $value")},
 	"setnx":                   {words("{a}x $value")},
@@ -92,6 +119,17 @@ func words(line string) func() [][]byte {
 				args = append(args, make([]byte, largest))
 			case "$half":
 				args = append(args, make([]byte, largest/2))
+			case "$endless":
+				args = append(args, []byte(endless))
+			case "$sha":
+				args = append(args, []byte(script.SHA([]byte(endless))))
+			case "$source":
+				args = append(args, bytes.Repeat([]byte("a=a "), 30_000))
+			case "$library":
+				args = append(args, []byte(manyFunctions))
+			case "$dump":
+				dump := wire.AppendBytes([]byte{dumpVersion, 1, 0, 0, 0}, []byte(manyFunctions))
+				args = append(args, binary.LittleEndian.AppendUint32(dump, crc32.Checksum(dump, castagnoli)))
 			case "$slot":
 				args = append(args, fmt.Append(nil, shard.Of([]byte("{a}"))))
 			default:
@@ -154,6 +192,10 @@ func (h *hostile) restock() {
 	put("{a}r", large[:1400])
 	h.s.remove(shard.Of([]byte("{a}")), []byte("{a}x"))
 	h.s.commit()
+	h.s.Apply(nil, h.prepare(words("SCRIPT LOAD $endless")()))
+	if h.s.programs.library("l") == nil {
+		h.s.Apply(nil, h.prepare(words("FUNCTION LOAD $library")()))
+	}
 	h.slot++
 	h.s.Begin(h.slot, int64(h.slot)*nanosPerMilli)
 }
@@ -204,7 +246,7 @@ func processorTime(tb testing.TB) time.Duration {
 }
 
 // attacks calls visit with each of the costliest commands: alone, in a session,
-// and in a transaction that is full of them.
+// in an endless script, and in a transaction that is full of them.
 func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 	eachExecuted(func(name string, spec *Spec) {
 		for i, args := range costliest[name] {
@@ -215,6 +257,10 @@ func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 			command = append(command, args()...)
 			name := fmt.Sprintf("%s/%d", name, i)
 			visit(name, spec, command)
+			if spec.Flags&NoScript == 0 && len(command) < 100 && !testing.Short() {
+				eval, _ := Lookup([]byte("eval"))
+				visit(name+"/script", eval, append(words("EVAL $endless 0")(), command...))
+			}
 			if !spec.InTransactions() {
 				continue
 			}

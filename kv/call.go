@@ -46,6 +46,7 @@ const (
 // state.
 type call struct {
 	s     *Store // nil during a check
+	spec  *Spec
 	args  [][]byte
 	out   []byte   // the reply is appended here
 	shard shard.ID // the shard of all keys
@@ -58,8 +59,18 @@ type call struct {
 	maxValue int
 	budget   *budget // nil during a check
 	// wrongType is set by the first value of a wrong type. The command then
-	// changes nothing more, and [Store.run] replaces its reply.
+	// changes nothing more, and [call.run] replaces its reply.
 	wrongType bool
+}
+
+// run executes or checks a command.
+func (c *call) run(spec *Spec) {
+	before := len(c.out)
+	c.spec = spec
+	spec.run(c)
+	if c.wrongType {
+		c.out, c.wrongType = resp.AppendError(c.out[:before], errWrongType), false
+	}
 }
 
 // checking reports whether c only checks the arguments.

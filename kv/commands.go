@@ -61,10 +61,19 @@ var commands = NewTable(
 
 	&Spec{"diskv.range", -3, ReadOnly | ranges, 1, 2, 1, "RO access", manyValues, "generic", "0.1.0", "O(log(N)+M) where N is the number of keys and M of those that are returned", "Return the keys of one hash tag from one up to another, with their values, in order", nil, rangeKeys},
 
+	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "That of the script.", "Run a Lua script", nil, eval},
+	&Spec{"eval_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a Lua script that only reads", nil, eval},
+	&Spec{"evalsha", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "That of the script.", "Run a stored script", nil, evalSHA},
+	&Spec{"evalsha_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a stored script that only reads", nil, evalSHA},
+	&Spec{"fcall", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "That of the script.", "Run a function of a library", nil, fcall},
+	&Spec{"fcall_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a function that only reads", nil, fcall},
+
 	// Containers.
 	&Spec{"cluster", -2, 0, 0, 0, 0, "", short, "cluster", "3.0.0", "Depends on subcommand.", "A container for cluster commands", clusterSubcommands, nil},
+	&Spec{"function", -2, 0, 0, 0, 0, "", short, "scripting", "7.0.0", "Depends on subcommand.", "A container for commands on libraries", functionSubcommands, nil},
 	&Spec{"memory", -2, 0, 0, 0, 0, "", short, "server", "4.0.0", "Depends on subcommand.", "A container for memory diagnostics commands", memorySubcommands, nil},
 	&Spec{"object", -2, 0, 0, 0, 0, "", short, "generic", "2.2.3", "Depends on subcommand.", "A container for object introspection commands", objectSubcommands, nil},
+	&Spec{"script", -2, 0, 0, 0, 0, "", short, "scripting", "2.6.0", "Depends on subcommand.", "A container for commands on stored scripts", scriptSubcommands, nil},
 
 	// Prepare unwraps DISKV.ONCE key session number command ...
 	&Spec{onceName, -5, Write | DenyOOM | NoMulti, 1, 1, 1, "RW access update", short, "generic", "0.1.0", "That of the command.", "Execute a command exactly once, however often it is sent", nil, nil},

@@ -1,5 +1,5 @@
 // Package kv is the key/value state machine: the keys of each shard in a
-// B-tree, the commands on them, exactly-once sessions, and expiry. The log
+// B-tree, the commands on them, scripts, exactly-once sessions, and expiry. The log
 // alone decides every result.
 //
 // A caller drives a store in log order. Replies are RESP3:

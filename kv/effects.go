@@ -14,9 +14,11 @@ func (s *Store) noteChange(it *item, removed uint64) {
 		from = len(it.data) - maxWitnessed
 	}
 	sum := uint64(crc32.Checksum(it.data[from:], castagnoli))
-	s.effects = (s.effects^sum^uint64(len(it.data))<<32^uint64(it.expiry)^uint64(it.kind)<<1^removed)*0x9e3779b97f4a7c15 + 1
+	s.noteEffect(sum ^ uint64(len(it.data))<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ removed)
 }
 
-// Effects returns a digest of all changes of keys since the last Begin. Members
+func (s *Store) noteEffect(bits uint64) { s.effects = (s.effects^bits)*0x9e3779b97f4a7c15 + 1 }
+
+// Effects returns a digest of all changes since the last Begin. Members
 // that execute the same batch on the same state get the same digest.
 func (s *Store) Effects() uint64 { return s.effects }

@@ -13,7 +13,7 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state
+//  1. state; then programs: scripts by kind and age, libraries by name
 //  2. keys, by shard and key
 //  3. removals, by shard
 //  4. sessions, by id
@@ -28,13 +28,14 @@ import (
 //
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
-//	4  count     4 bytes: entries of a keys, removals or sessions record; shards of an
+//	4  count     4 bytes: entries of a programs, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format, 3, of a state record;
 //	             otherwise zero
 //
 // The rest depends on the kind:
 //
 //	state     slot u64, log time i64 (ns), session offset i64 (ms)
+//	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	keys      count times: changed u64 (slot), expiry i64 (ms, 0: never), type u8,
 //	          key u32 + bytes, value u32 + bytes
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -62,6 +63,7 @@ const (
 	recordOutgoing = 8
 
 	recordRemovals = 9
+	recordPrograms = 10
 
 	imageFormat     = 3
 	replyNotKept    = 1                            // flag of a session
@@ -80,6 +82,7 @@ type Image struct {
 	removed       removals
 	keys          int
 	sessions      *btree.BTreeG[session]
+	programs      *programs
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
@@ -105,6 +108,7 @@ func (s *Store) Image() *Image {
 		removed:       s.removed,
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
+		programs:      s.programs,
 		slot:          s.slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
@@ -128,6 +132,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.count = imageFormat
 	w.flush()
 
+	m.programs.write(&w)
 	m.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
 	w.flush()
 	w.removals(&m.removed)
@@ -221,7 +226,7 @@ func (w *recordWriter) flush() {
 }
 
 // Digest returns a fingerprint of the whole state: keys, values, expiries,
-// sessions, slot and log time. Replicas that have applied the same slots have
+// sessions, scripts, slot and log time. Replicas that have applied the same slots have
 // the same digest. It reads the whole state.
 func (s *Store) Digest() [sha256.Size]byte {
 	return record.Digest(s.Image().Records)

@@ -12,7 +12,7 @@ import (
 // ImageRecord is a decoded record of an [Image], for tools that inspect a
 // snapshot. Only [Restore] checks a whole image.
 type ImageRecord struct {
-	// Kind is "state", "keys", "removals", "sessions", "end", or another word
+	// Kind is "state", "programs", "keys", "removals", "sessions", "end", or another word
 	// for a record of shard migration.
 	Kind string
 	// Count is the number in the head of the record, such as the number of its
@@ -25,6 +25,8 @@ type ImageRecord struct {
 	// sessions record.
 	Items    []ImageItem
 	Sessions []ImageSession
+	// Programs are the sources of scripts and libraries. They alias the record.
+	Programs [][]byte
 }
 
 // ImageItem is a key with its value. Both alias the record.
@@ -56,8 +58,8 @@ type ImageSession struct {
 
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end",
-	recordRemovals: "removals",
-	recordGroup:    "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
+	recordRemovals: "removals", recordPrograms: "programs",
+	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 
 var errNoSession = errors.New("session that cannot be")
@@ -75,6 +77,14 @@ func ReadImageRecord(b []byte) (ImageRecord, error) {
 	case recordState:
 		rec.Slot, rec.LogTime = in.Uint64(), in.Int64()
 		_ = in.Int64() // session offset
+	case recordPrograms:
+		for range rec.Count {
+			_, source := readProgram(in)
+			if in.Err() != nil {
+				break
+			}
+			rec.Programs = append(rec.Programs, source)
+		}
 	case recordKeys:
 		for range rec.Count {
 			changed := in.Uint64()

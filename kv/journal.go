@@ -4,11 +4,12 @@ import "diskv/shard"
 
 // change is one change by the present command, with the state before it.
 type change struct {
-	before  item       // the previous item; only the key itself if it was absent
-	existed bool       // the key was there
-	shard   shard.ID   // of the key
-	removed uint64     // the shard's entry in removals before
-	emptied *shardData // all keys of the shard, if they were removed together
+	before   item       // the previous item; only the key itself if it was absent
+	existed  bool       // the key was there
+	shard    shard.ID   // of the key
+	removed  uint64     // the shard's entry in removals before
+	emptied  *shardData // all keys of the shard, if they were removed together
+	programs *programs  // if set, only they have changed
 }
 
 const maxRetainedChanges = 1024
@@ -22,7 +23,7 @@ func (s *Store) commit() {
 		for i := range s.journal {
 			if c := &s.journal[i]; c.emptied != nil {
 				s.observer.ChangedAll()
-			} else {
+			} else if c.programs == nil {
 				s.observer.Changed(c.before.key(), s.reaping)
 			}
 		}
@@ -36,6 +37,9 @@ func (s *Store) rollBack() {
 	for i := len(s.journal) - 1; i >= 0; i-- {
 		c := &s.journal[i]
 		switch {
+		case c.programs != nil:
+			s.programs = c.programs
+			continue
 		case c.emptied != nil:
 			s.refill(c.shard, c.emptied)
 		case c.existed:

@@ -68,6 +68,7 @@ func keys(c *call) {
 		first = shard.Of(prefix) // the shard of all keys with this prefix
 		last = first
 	}
+	c.spend(workShard * int(last-first))
 	var found []byte // encoded
 	n := 0
 	g := glob{pattern: pattern, budget: c.budget}

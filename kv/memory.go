@@ -8,10 +8,10 @@ const sessionMemory = 120
 const errOOM = "OOM command not allowed when used memory > 'maxmemory'."
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
-// and their replies, and a fixed cost for each. It depends on the state alone.
+// and their replies, scripts, and a fixed cost for each. It depends on the state alone.
 // So it is the same on every member, and the same after a restore.
 func (s *Store) Memory() int64 {
-	return s.bytes + s.headBytes +
+	return s.bytes + s.headBytes + total(s.programs.weight) +
 		(itemMemory-entryOverhead)*int64(s.keys+s.moving) +
 		deadlineMemory*int64(s.expires) +
 		sessionMemory*int64(s.sessions.Len())

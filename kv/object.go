@@ -72,35 +72,20 @@ func objectIdleTime(c *call) {
 }
 
 // objectHelp implements OBJECT HELP.
-func objectHelp(c *call) {
-	if c.checking() {
-		return
-	}
-	lines := []string{
-		"OBJECT <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
-		"ENCODING <key>",
-		"    Return the kind of internal representation used in order to store the value",
-		"    associated with a <key>.",
-		"FREQ <key>",
-		"    Return the access frequency index of the <key>. The returned integer is",
-		"    proportional to the logarithm of the recent access frequency of the key.",
-		"IDLETIME <key>",
-		"    Return the idle time of the <key>, that is the approximated number of",
-		"    seconds elapsed since the last access to the key.",
-		"REFCOUNT <key>",
-		"    Return the number of references of the value associated with the specified",
-		"    <key>.",
-		"HELP",
-		"    Prints this help.",
-	}
-	if !c.room(1 << 10) {
-		return
-	}
-	c.out = resp.AppendArray(c.out, len(lines))
-	for _, line := range lines {
-		c.out = resp.AppendSimple(c.out, line)
-	}
-}
+var objectHelp = help("OBJECT",
+	"ENCODING <key>",
+	"    Return the kind of internal representation used in order to store the value",
+	"    associated with a <key>.",
+	"FREQ <key>",
+	"    Return the access frequency index of the <key>. The returned integer is",
+	"    proportional to the logarithm of the recent access frequency of the key.",
+	"IDLETIME <key>",
+	"    Return the idle time of the <key>, that is the approximated number of",
+	"    seconds elapsed since the last access to the key.",
+	"REFCOUNT <key>",
+	"    Return the number of references of the value associated with the specified",
+	"    <key>.",
+)
 
 // memorySubcommands are the subcommands of MEMORY that need the state. The
 // server has the others.

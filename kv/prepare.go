@@ -52,9 +52,9 @@ func (p *Prepared) Words() [][]byte {
 func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	loose = p.Command.Session.IsValid()
 	add := func(s *Spec, args [][]byte) {
-		if s.Flags&(ReadOnly|queryOnly) == ReadOnly {
+		if s.Flags&(ReadOnly|queryOnly) == ReadOnly || s.Flags&runsScript != 0 {
 			keys = append(keys, s.Keys(args)...)
-			loose = loose || s.Flags&ranges != 0
+			loose = loose || s.Flags&ranges != 0 || s.IsWrite()
 		}
 	}
 	if p.transaction != nil {
@@ -93,7 +93,7 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 		return prepareOnce(args, a.shard)
 	default:
 		c := call{args: args, shard: a.shard, maxValue: hardMaxValue}
-		a.spec.run(&c)
+		c.run(a.spec)
 		refusal = c.out
 	}
 	if len(refusal) > 0 {
@@ -103,7 +103,7 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 		Spec:    r.Named,
 		Command: Command{Args: args},
 		Write:   a.write,
-		Grows:   a.grows,
+		Grows:   a.grows || a.mayGrow,
 		Keyed:   a.keyed,
 		Shard:   a.shard,
 		Level:   a.level(),
@@ -150,13 +150,14 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 // admission describes a command with a valid name, number of arguments and
 // keys.
 type admission struct {
-	spec   *Spec
-	key    []byte // the first one
-	values int    // see [Prepared]
-	keyed  bool
-	shard  shard.ID
-	write  bool // the command must go through the log
-	grows  bool // the command may need more memory or disk
+	spec    *Spec
+	key     []byte // the first one
+	values  int    // see [Prepared]
+	keyed   bool
+	shard   shard.ID
+	write   bool // the command must go through the log
+	grows   bool // the command may need more memory or disk
+	mayGrow bool // the same for a script, which checks the memory itself
 
 	transaction *transaction // nil for other commands
 }
@@ -199,18 +200,24 @@ func admit(args [][]byte) (admission, string) {
 }
 
 func (r Resolved) admit() (admission, string) {
-	spec, args := r.Spec, r.Args
+	if len(r.Args) > maxArgs || !r.Spec.isTransaction() {
+		return r.Spec.admit(r.Args)
+	}
+	a := admission{spec: r.Spec}
+	if refusal := admitTransaction(&a, r.Args); refusal != "" {
+		return admission{}, refusal
+	}
+	return a, ""
+}
+
+// admit checks the keys of a command that is no transaction.
+func (s *Spec) admit(args [][]byte) (admission, string) {
 	if len(args) > maxArgs {
 		return admission{}, errBudget
 	}
-	a := admission{spec: spec, write: spec.IsWrite(), grows: spec.Flags&DenyOOM != 0, values: spec.reply.values(args)}
-	if spec.Flags&MovableKeys != 0 {
-		if refusal := admitTransaction(&a, args); refusal != "" {
-			return admission{}, refusal
-		}
-		return a, ""
-	}
-	from, last, step := spec.keyRange(len(args))
+	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: s.reply.values(args)}
+	a.mayGrow = a.write && s.Flags&runsScript != 0
+	from, last, step := s.keyRange(args)
 	for i := from; i <= last; i += step {
 		if refusal := a.take(args[i]); refusal != "" {
 			return admission{}, refusal

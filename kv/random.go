@@ -14,8 +14,7 @@ const (
 	randomTries = 16 // before it takes the first key that has not expired
 )
 
-// randomKey implements RANDOMKEY. It is only a query, so it may use random
-// numbers. Their seed is the time of the query and the number of earlier draws.
+// randomKey implements RANDOMKEY.
 func randomKey(c *call) {
 	if c.checking() {
 		return
@@ -32,8 +31,7 @@ func randomKey(c *call) {
 // expired, because RANDOMKEY may leave out any key.
 func (c *call) random() (found item, ok bool) {
 	live := func(it item) bool { return it.expiry == 0 || it.expiry > c.now }
-	c.s.drawn++
-	chance := rand.New(rand.NewPCG(uint64(c.now), c.s.drawn))
+	chance := c.chance()
 	for range randomTries {
 		if c.s.keys == 0 || !c.spend(shard.Count*workShard) {
 			return item{}, false

@@ -73,6 +73,12 @@ func (r *restorer) record(b []byte) error {
 		r.s.slot = in.Uint64()
 		r.s.logTime = in.Int64()
 		r.s.sessionOffset = in.Int64()
+	case recordPrograms:
+		for range count {
+			if err := r.program(in); err != nil {
+				return err
+			}
+		}
 	case recordKeys:
 		for range count {
 			if !r.item(in) {
@@ -143,6 +149,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	switch kind {
 	case recordState:
 		return sectionKeys, in(sectionNone)
+	case recordPrograms:
+		return sectionKeys, in(sectionKeys) && r.items == 0
 	case recordKeys:
 		if in(sectionOutgoing) {
 			return sectionKept, true

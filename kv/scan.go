@@ -18,7 +18,8 @@ const (
 )
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It returns
-// keys in the order of (shard, key), starting at the cursor.
+// keys in the order of (shard, key), starting at the cursor. In a logged script it
+// returns whole shards, because members remember different cursors.
 func scan(c *call) {
 	o, ok := c.scanOptions()
 	if !ok || c.checking() {
@@ -29,9 +30,12 @@ func scan(c *call) {
 	next := uint64(0)
 	last := shard.ID(0)
 	from, key := c.s.cursors.position(o.cursor)
+	if c.logged {
+		key = nil
+	}
 	g := glob{pattern: o.pattern, budget: c.budget}
 	c.s.shards.ascend(from, key, func(id shard.ID, it item) bool {
-		if looked == o.count || len(keys) > scanMaxReply {
+		if (looked >= o.count || len(keys) > scanMaxReply) && (id != last || !c.logged) {
 			if id != last {
 				next = shardCursor(id)
 			} else {
@@ -57,6 +61,11 @@ func scan(c *call) {
 		}
 		return true
 	})
+	reached := shard.Count
+	if next != 0 {
+		reached = int(next % shard.Count)
+	}
+	c.spend(workSkip * (reached - int(from)))
 	c.out = resp.AppendArray(c.out, 2)
 	c.out = resp.AppendBulkString(c.out, strconv.FormatUint(next, 10))
 	c.out = resp.AppendArray(c.out, n)

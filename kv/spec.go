@@ -26,6 +26,11 @@ const (
 	NoMulti                       // not in transactions
 	MovableKeys                   // FirstKey, LastKey and Step do not name all keys
 
+	// counted means that the argument before FirstKey is the number of keys. runsScript
+	// marks a command whose script decides on its keys and its need for memory.
+	counted    Flags = 1 << 25
+	runsScript Flags = 1 << 26
+	scripted         = runsScript | counted | MovableKeys | NoScript
 	// Immediate marks a command that MULTI does not queue, and ranges one that also
 	// reads the keys between its keys. COMMAND lists neither.
 	Immediate Flags = 1 << 27
@@ -111,6 +116,9 @@ func (s *Spec) of(args [][]byte) *Spec {
 // IsWrite reports whether the command goes through the log.
 func (s *Spec) IsWrite() bool { return s.Flags&Write != 0 }
 
+// isTransaction reports whether the command has its keys in other commands.
+func (s *Spec) isTransaction() bool { return s.Flags&(MovableKeys|counted) == MovableKeys }
+
 // fits reports whether the command may have n arguments, including the name.
 func (s *Spec) fits(n int) bool {
 	if s.Arity < 0 {
@@ -121,7 +129,15 @@ func (s *Spec) fits(n int) bool {
 
 // keyRange returns the positions of the keys: from, from+step, ... up to and
 // including last. For a command without keys, last is before from.
-func (s *Spec) keyRange(n int) (from, last, step int) {
+func (s *Spec) keyRange(args [][]byte) (from, last, step int) {
+	n := len(args)
+	if s.Flags&counted != 0 && n >= s.FirstKey {
+		keys, _ := resp.ParseInt(args[s.FirstKey-1])
+		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
+			keys = 0 // the command reports the error
+		}
+		return s.FirstKey, s.FirstKey + (int(keys)-1)*s.Step, s.Step
+	}
 	if s.FirstKey == 0 {
 		return 0, -1, 1
 	}
@@ -135,11 +151,11 @@ func (s *Spec) keyRange(n int) (from, last, step int) {
 // Keys returns the keys among the arguments of a command. The number of
 // arguments must be right. The keys alias args.
 func (s *Spec) Keys(args [][]byte) [][]byte {
-	if s.Flags&MovableKeys != 0 {
+	if s.isTransaction() {
 		return transactionKeys(args)
 	}
 	var keys [][]byte
-	from, last, step := s.keyRange(len(args))
+	from, last, step := s.keyRange(args)
 	for i := from; i <= last; i += step {
 		keys = append(keys, args[i])
 	}
@@ -164,9 +180,12 @@ func (s *Spec) appendInfo(dst []byte, fullName string) []byte {
 	dst = resp.AppendBulkString(dst, fullName)
 	dst = resp.AppendInt(dst, int64(s.Arity))
 	dst = appendWords(dst, s.Flags.Words())
-	dst = resp.AppendInt(dst, int64(s.FirstKey))
-	dst = resp.AppendInt(dst, int64(s.LastKey))
-	dst = resp.AppendInt(dst, int64(s.Step))
+	for _, position := range []int{s.FirstKey, s.LastKey, s.Step} {
+		if s.Flags&counted != 0 {
+			position = 0 // only the key specification can describe these keys
+		}
+		dst = resp.AppendInt(dst, int64(position))
+	}
 	dst = appendWords(dst, s.Categories())
 	dst = resp.AppendArray(dst, 0)
 	dst = s.appendKeySpecs(dst)
@@ -198,7 +217,7 @@ func (s *Spec) Categories() []string {
 		if len(s.Subcommands) == 0 { // a container does nothing itself
 			names = append(names, "@keyspace")
 		}
-	case "string", "connection":
+	case "string", "connection", "scripting":
 		names = append(names, "@"+s.Group)
 	case "transactions":
 		names = append(names, "@transaction")
@@ -234,26 +253,23 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 	} else {
 		dst = appendWords(dst, []string{"RO", "ACCESS"})
 	}
-	dst = resp.AppendBulkString(dst, "begin_search")
-	dst = resp.AppendMap(dst, 2)
-	dst = resp.AppendBulkString(dst, "type")
-	dst = resp.AppendBulkString(dst, "index")
-	dst = resp.AppendBulkString(dst, "spec")
-	dst = resp.AppendMap(dst, 1)
-	dst = resp.AppendBulkString(dst, "index")
-	dst = resp.AppendInt(dst, int64(s.FirstKey))
-	dst = resp.AppendBulkString(dst, "find_keys")
-	dst = resp.AppendMap(dst, 2)
-	dst = resp.AppendBulkString(dst, "type")
-	dst = resp.AppendBulkString(dst, "range")
-	dst = resp.AppendBulkString(dst, "spec")
-	dst = resp.AppendMap(dst, 3)
-	dst = resp.AppendBulkString(dst, "lastkey")
-	dst = resp.AppendInt(dst, int64(last))
-	dst = resp.AppendBulkString(dst, "keystep")
-	dst = resp.AppendInt(dst, int64(s.Step))
-	dst = resp.AppendBulkString(dst, "limit")
-	return resp.AppendInt(dst, 0)
+	if s.Flags&counted != 0 {
+		dst = appendSearch(dst, "begin_search", "index", []string{"index"}, s.FirstKey-1)
+		return appendSearch(dst, "find_keys", "keynum", []string{"keynumidx", "firstkey", "keystep"}, 0, 1, s.Step)
+	}
+	dst = appendSearch(dst, "begin_search", "index", []string{"index"}, s.FirstKey)
+	return appendSearch(dst, "find_keys", "range", []string{"lastkey", "keystep", "limit"}, last, s.Step, 0)
+}
+
+// appendSearch appends one step of a key specification, with its named numbers.
+func appendSearch(dst []byte, step, kind string, names []string, numbers ...int) []byte {
+	dst = resp.AppendMap(resp.AppendBulkString(dst, step), 2)
+	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "type"), kind)
+	dst = resp.AppendMap(resp.AppendBulkString(dst, "spec"), len(names))
+	for i, name := range names {
+		dst = resp.AppendInt(resp.AppendBulkString(dst, name), int64(numbers[i]))
+	}
+	return dst
 }
 
 // AppendDocs appends the command's name and its documentation. They are one

@@ -35,7 +35,7 @@ func TestLookupKnowsEveryCommandInAnyCase(t *testing.T) {
 		if len(s.Subcommands) > 0 {
 			require.False(t, s.IsWrite())
 			for _, sub := range s.Subcommands {
-				require.NotZero(t, sub.Flags&kv.ReadOnly, sub.Name)
+				require.NotEqual(t, sub.IsWrite(), sub.Flags&kv.ReadOnly != 0, "%s is a read or a write", sub.Name)
 			}
 			continue
 		}
@@ -50,6 +50,7 @@ func TestLookupKnowsEveryCommandInAnyCase(t *testing.T) {
 func TestKeysAreFoundByTheTable(t *testing.T) {
 	for line, want := range map[string][]string{
 		"GET a": {"a"}, "SET a v EX 1": {"a"}, "DEL a b c": {"a", "b", "c"}, "MSET a 1 b 2": {"a", "b"}, "DBSIZE": nil, "SCAN 0": nil,
+		"EVAL s 2 a b c": {"a", "b"}, "FCALL f 0 a": nil, "EVAL s 2 a": nil, "EVAL s": nil,
 	} {
 		a := args(t, line)
 		s, ok := kv.Lookup(a[0])

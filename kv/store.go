@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/google/btree"
@@ -10,8 +11,8 @@ import (
 )
 
 // The number of expired keys and sessions that each batch and each command
-// removes. A command makes at most one key that expires, so removal keeps up
-// with any load. A million keys with the same deadline delay nobody. The
+// removes. A command that adds more expiring keys removes as many, so removal keeps
+// up with any load. A million keys with the same deadline delay nobody. The
 // numbers belong to the log format, because every replica must use the same.
 const (
 	reapPerBatch   = 512
@@ -22,7 +23,7 @@ const (
 // ms.
 const nanosPerMilli = 1_000_000
 
-// Store holds the keys and sessions of a group.
+// Store holds the keys, sessions and scripts of a group.
 //
 // Invariants:
 //
@@ -59,6 +60,8 @@ type Store struct {
 	keys      int                        // in all shards
 	expires   int                        // keys with an expiry
 
+	programs *programs
+
 	generation uint64 // increases with every image
 	empty      empty
 
@@ -92,9 +95,11 @@ type Store struct {
 	observer Observer
 	reaping  bool // the present removals are expiries
 
-	effects uint64  // digest of the changes of the batch
-	cursors cursors // of SCAN
-	drawn   uint64  // number of draws by RANDOMKEY
+	effects      uint64  // digest of the changes of the batch
+	cursors      cursors // of SCAN
+	drawn        uint64  // sources of random numbers for queries so far
+	drawnInBatch uint64  // the same for the commands of this batch
+	scripting    scripting
 
 	// Scratch memory, so that a command allocates only the data that it stores.
 	work     int64    // of all commands so far
@@ -112,6 +117,8 @@ func New() *Store {
 		sessions:  newSessions(),
 		idle:      newIdle(),
 		due:       math.MaxInt64,
+		programs:  newPrograms(),
+		scripting: scripting{commands: scriptCommands},
 		empty:     newEmpty(),
 	}
 	for id := range s.states {
@@ -124,7 +131,7 @@ func New() *Store {
 // commands execute. If it is before the time of the last batch, the last time
 // counts. Begin also removes some expired keys and sessions.
 func (s *Store) Begin(slot uint64, logTime int64) {
-	s.slot, s.effects = slot, 0
+	s.slot, s.effects, s.drawnInBatch = slot, 0, 0
 	s.logTime = max(s.logTime, logTime)
 	s.reap(reapPerBatch)
 }
@@ -216,8 +223,11 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
 	}
-	now := s.now()
+	now, expires := s.now(), s.expires
 	c := s.start(call{s: s, args: cmd.Args, out: dst, shard: a.shard, logged: true, log: now, now: now, maxValue: cmd.limit()}, a)
+	if added := s.expires - expires; added > reapPerCommand {
+		s.reap(added)
+	}
 	return c.out, true
 }
 
@@ -235,7 +245,7 @@ func (s *Store) start(c call, a admission) call {
 	}
 	if s.budget.overdrawn() {
 		s.rollBack()
-		c.out = resp.AppendError(c.out[:before], errBudget)
+		c.out = resp.AppendError(c.out[:before], cmp.Or(s.budget.refusal, errBudget))
 	} else {
 		s.commit()
 	}
@@ -246,14 +256,10 @@ func (s *Store) start(c call, a admission) call {
 
 // run executes c in memory that all calls reuse.
 func (s *Store) run(c call, spec *Spec) call {
-	before := len(c.out)
 	s.call = c
-	spec.run(&s.call)
+	s.call.run(spec)
 	c = s.call
 	s.call = call{}
-	if c.wrongType {
-		c.out, c.wrongType = resp.AppendError(c.out[:before], errWrongType), false
-	}
 	return c
 }
 
@@ -318,7 +324,7 @@ func (s *Store) KeysIn(id shard.ID) int {
 
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
-func (s *Store) Bytes() int64 { return s.bytes + s.headBytes + imageOverhead }
+func (s *Store) Bytes() int64 { return s.bytes + s.headBytes + total(s.programs.bytes) + imageOverhead }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
 // something. ok is false if nothing ever expires. An idle leader may choose a

@@ -128,7 +128,7 @@ type admitted struct {
 // As with admit, the execution relies on its checks.
 func admitTransaction(a *admission, args [][]byte) (refusal string) {
 	t := &transaction{}
-	a.transaction, a.write, a.grows = t, false, false
+	a.transaction = t
 	if key := args[1]; len(key) > 0 {
 		if refusal = a.take(key); refusal != "" {
 			return refusal
@@ -179,6 +179,7 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		}
 		a.values = min(a.values+part.values, maxArgs)
 		a.write, a.grows = a.write || part.write, a.grows || part.grows
+		a.mayGrow = a.mayGrow || part.mayGrow
 		t.commands = append(t.commands, admitted{admission: part, args: command})
 	}
 	return ""
@@ -197,7 +198,7 @@ func (s *Spec) InTransactions() bool {
 func (t *transaction) check(dst []byte, in shard.ID) []byte {
 	for i := range t.commands {
 		c := call{args: t.commands[i].args, out: dst, shard: in, maxValue: hardMaxValue}
-		if t.commands[i].spec.run(&c); len(c.out) > len(dst) {
+		if c.run(t.commands[i].spec); len(c.out) > len(dst) {
 			return c.out
 		}
 	}

@@ -53,6 +53,8 @@ func (r *Record) words(p *palette) []string {
 		}
 	case r.Item != nil:
 		return r.Item.words()
+	case r.Source != nil:
+		return []string{r.Source.String()}
 	case r.Image != "":
 		out = append(out, r.Image)
 		if r.Count > 1 {

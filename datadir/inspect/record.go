@@ -20,13 +20,14 @@ const (
 	KindSnapshot = "snapshot" // the header of a snapshot file
 	KindKey      = "key"      // a key in a snapshot
 	KindSession  = "session"  // a session in a snapshot
+	KindScript   = "script"   // a script or library in a snapshot
 	KindImage    = "image"    // any other record of a snapshot
 	KindUnknown  = "unknown"  // valid checksum, but it does not decode
 )
 
 // Kinds lists all kinds in the order of their explanations.
 var Kinds = []string{
-	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindSnapshot, KindKey, KindSession, KindImage, KindUnknown,
+	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindSnapshot, KindKey, KindSession, KindScript, KindImage, KindUnknown,
 }
 
 // Record describes one record of a log or a snapshot.
@@ -52,6 +53,7 @@ type Record struct {
 	Level    string    `json:"level,omitempty"`
 	Snapshot *Snapshot `json:"snapshot,omitempty"`
 	Item     *Item     `json:"item,omitempty"`
+	Source   *Text     `json:"source,omitempty"` // of a script or library
 	// Image is the kind of any other snapshot record, and Count its count.
 	Image string `json:"image,omitempty"`
 	Count uint32 `json:"count,omitempty"`

@@ -148,7 +148,12 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 			return err
 		}
 	}
-	if len(rec.Items)+len(rec.Sessions) > 0 {
+	for _, source := range rec.Programs {
+		if err := visit(&Record{Kind: KindScript, Index: n, Bytes: len(source), Source: new(d.text(source))}); err != nil {
+			return err
+		}
+	}
+	if len(rec.Items)+len(rec.Sessions)+len(rec.Programs) > 0 {
 		return nil
 	}
 	out := &Record{Kind: KindImage, Index: n, Bytes: len(b), Image: rec.Kind, Count: rec.Count}

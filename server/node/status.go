@@ -20,6 +20,7 @@ type Status struct {
 	Keys     int
 	Expires  int
 	Sessions int
+	Programs kv.ProgramCounts
 	Data     int64 // approximate bytes of keys, values and sessions, or of configs
 
 	Config      uint64 // number of the newest config, if the group has configs
@@ -88,6 +89,7 @@ func (n *Node) Status() (Status, error) {
 
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
+	s.Programs = store.Programs()
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -127,6 +127,10 @@ func infoMemory(w *strings.Builder, _ *Server, s node.Status) {
 	if unix.Sysinfo(&system) == nil {
 		size("total_system_memory", uint64(system.Totalram)*uint64(system.Unit)) //nolint:unconvert // not of this size everywhere
 	}
+	size("used_memory_scripts", uint64(s.Programs.Memory))
+	field(w, "number_of_cached_scripts", s.Programs.Scripts)
+	field(w, "number_of_functions", s.Programs.Functions)
+	field(w, "number_of_libraries", s.Programs.Libraries)
 	size("maxmemory", uint64(s.MemoryLimit))
 	field(w, "maxmemory_policy", "noeviction")
 	field(w, "mem_allocator", "go")

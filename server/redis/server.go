@@ -99,6 +99,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 		p.endRound()
 	}
 	srv.tracking.expire(r, now)
+	srv.logScripts(r)
 }
 
 // clients returns the served clients, the oldest first.

@@ -1,0 +1,207 @@
+package kv
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/internal/script"
+	"diskv/shard"
+)
+
+// Limits of scripts. They belong to the log format.
+const (
+	// scriptReserve is the divisor of the memory limit that gives a reserve above it.
+	// Scripts may fill the reserve where Redis ignores the limit.
+	scriptReserve = 8
+	// replySlack is the number of bytes by which a reply may exceed the largest value.
+	replySlack = 64 << 10
+)
+
+// scripting holds the means of this process to run scripts. It is no part of the state.
+type scripting struct {
+	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
+	started  *script.Engine
+	messages []ScriptMessage
+}
+
+func (s *scripting) engine() *script.Engine {
+	if s.started == nil {
+		s.started = script.NewEngine()
+	}
+	return s.started
+}
+
+// ScriptMessage is a message of redis.log.
+type ScriptMessage struct {
+	Level int // from 0 (debug) to 3 (warning)
+	Text  string
+}
+
+// maxMessages is the number of messages that a store keeps.
+const maxMessages = 16
+
+// TakeMessages returns the first messages of scripts since the last call.
+func (s *Store) TakeMessages() (messages []ScriptMessage) {
+	messages, s.scripting.messages = s.scripting.messages, nil
+	return messages
+}
+
+// runProgram runs a script or function with the keys and arguments of the call.
+func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Run) ([]byte, error)) {
+	_, last, _ := c.spec.keyRange(c.args)
+	keys, args := c.args[3:last+1], c.args[last+1:]
+	h := &scriptHost{
+		outer: c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
+		full: c.s.full(0), overfull: c.s.full(c.s.memoryLimit / scriptReserve),
+	}
+	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
+	case flags&script.NoCluster != 0 && c.s.group != 0:
+		c.fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+	case writes && !c.spec.IsWrite():
+		c.fail("ERR Can not execute a script with write flag using *_ro command.")
+	case writes && h.full && flags&script.AllowOOM == 0:
+		c.fail(errOOM)
+	default:
+		out, err := run(c.s.scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.chance().Int32(), Budget: &c.budget.left})
+		if size := len(out) - len(c.out); err == nil && size > c.maxValue+replySlack {
+			err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
+		}
+		if err != nil {
+			c.budget.abandon("ERR not executed: " + err.Error() + "; nothing has changed")
+			return
+		}
+		c.out = out
+	}
+}
+
+// chance returns a new source of random numbers. For a logged command it follows from
+// the log alone.
+func (c *call) chance() *rand.Rand {
+	draws := &c.s.drawn
+	if c.logged {
+		draws = &c.s.drawnInBatch
+	}
+	*draws++
+	return rand.New(rand.NewPCG(uint64(c.now)^c.s.slot<<32, *draws))
+}
+
+// scriptHost executes the commands of one script. They share its time, its budget and
+// its journal.
+type scriptHost struct {
+	outer *call
+	inner call
+	flags script.Flags
+
+	// The memory at the start decides, so that a script does not stop halfway.
+	full, overfull bool
+	wrote          bool
+
+	keyed bool // the script has declared or used a key, of shard
+	shard shard.ID
+}
+
+// Execute implements [script.Host].
+func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
+	work := workCommand
+	for _, arg := range args {
+		work += workArg + 2*min(len(arg), MaxKey) // it may be a key to hash
+	}
+	if !h.outer.spend(work) {
+		return dst
+	}
+	a, refusal := h.admit(args)
+	if refusal != "" {
+		return resp.AppendError(dst, refusal)
+	}
+	h.wrote = h.wrote || a.write
+	h.inner = *h.outer
+	h.inner.args, h.inner.out, h.inner.shard = args, dst, a.shard
+	h.inner.run(a.spec)
+	h.outer.open = h.inner.open
+	return h.inner.out
+}
+
+// admit checks a command of the script.
+func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
+	s := h.outer.s
+	spec, ok := s.scripting.commands.Find(args)
+	switch {
+	case !ok || !h.knows(spec):
+		return a, "ERR Unknown Redis command called from script"
+	case !spec.fits(len(args)):
+		return a, "ERR Wrong number of args calling Redis command from script"
+	case spec.run == nil || spec.Flags&(NoScript|NoMulti) != 0:
+		return a, "ERR This Redis command is not allowed from script"
+	}
+	switch a, refusal = spec.admit(args); {
+	case refusal != "":
+	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.spec.IsWrite()):
+		refusal = "ERR Write commands are not allowed from read-only scripts."
+	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
+		refusal = errOOM
+	case !a.keyed || s.group == 0:
+	case !s.states[a.shard].Serves():
+		refusal = "ERR Script attempted to access a non local key in a cluster node"
+	case h.keyed && a.shard != h.shard && h.flags&(script.Undeclared|script.AllowCrossSlotKeys) == 0:
+		refusal = "ERR Script attempted to access keys that do not hash to the same slot"
+	default:
+		h.keyed, h.shard = true, a.shard
+	}
+	return a, refusal
+}
+
+// knows hides commands of a higher feature level than the script's own command. Other
+// members may lack them.
+func (h *scriptHost) knows(spec *Spec) bool { return spec.Level() <= h.outer.spec.Level() }
+
+// Knows implements [script.Host].
+func (h *scriptHost) Knows(name string) bool {
+	spec, ok := h.outer.s.scripting.commands.Lookup([]byte(name))
+	return ok && h.knows(spec)
+}
+
+// Log implements [script.Host].
+func (h *scriptHost) Log(level int, text string) {
+	if s := &h.outer.s.scripting; len(s.messages) < maxMessages {
+		s.messages = append(s.messages, ScriptMessage{level, text})
+	}
+}
+
+// scriptCommands are the commands that scripts can name. Outside scripts the server
+// answers the additional ones itself.
+var scriptCommands = commands.With(
+	&Spec{Name: "echo", Arity: 2, run: ping},
+	&Spec{Name: "ping", Arity: -1, run: ping},
+	&Spec{Name: "select", Arity: 2, run: selectDatabase},
+	&Spec{Name: "time", Arity: 1, run: logDate},
+)
+
+// ping implements PING [message] and ECHO message.
+func ping(c *call) {
+	switch len(c.args) {
+	case 1:
+		c.out = resp.AppendSimple(c.out, "PONG")
+	case 2:
+		c.bytes(c.args[1])
+	default:
+		c.fail(wrongArguments(c.spec.Name))
+	}
+}
+
+// selectDatabase implements SELECT 0.
+func selectDatabase(c *call) {
+	if n, ok := c.integer(1); ok && n == 0 {
+		c.ok()
+	} else if ok {
+		c.fail(errDBIndex)
+	}
+}
+
+// logDate implements TIME with the time of the command, in whole ms.
+func logDate(c *call) {
+	date := c.s.dateOf(c.now)
+	c.out = resp.AppendArray(c.out, 2)
+	c.texts(strconv.FormatInt(date/1000, 10), strconv.FormatInt(date%1000*1000, 10))
+}

@@ -1,0 +1,25 @@
+package redis
+
+import (
+	"context"
+	"log/slog"
+
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// scriptLevels are the levels of redis.log: debug, verbose, notice and warning.
+var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
+
+// logScripts writes the messages of redis.log. Only the leader does, so that neither
+// followers nor restarts repeat them.
+func (srv *Server) logScripts(r *replica.Replica) {
+	if srv.opts.Shardmaster() {
+		return
+	}
+	for _, m := range node.StoreOf(r).TakeMessages() {
+		if _, _, leading := r.Leader(); leading {
+			srv.node.Logger().Log(context.Background(), scriptLevels[m.Level], "script", "text", m.Text)
+		}
+	}
+}
