@@ -65,7 +65,8 @@ var writes = map[string]bool{
 	"FLUSHALL": true, "FLUSHDB": true, "GETDEL": true, "GETEX": true, "GETSET": true, "INCR": true, "INCRBY": true,
 	"INCRBYFLOAT": true, "MSET": true, "MSETNX": true, "PERSIST": true, "PEXPIRE": true, "PEXPIREAT": true,
 	"PSETEX": true, "RENAME": true, "RENAMENX": true, "SET": true, "SETEX": true, "SETNX": true, "SETRANGE": true,
-	"UNLINK": true, "EVAL": true, "EVALSHA": true, "FCALL": true, "DISKV.EXEC": true, "DISKV.ONCE": true,
+	"UNLINK": true, "DELIFEQ": true, "MSETEX": true, "EVAL": true, "EVALSHA": true, "FCALL": true,
+	"DISKV.EXEC": true, "DISKV.ONCE": true,
 }
 
 func (c *Command) check() error {

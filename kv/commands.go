@@ -13,6 +13,7 @@ var commands = NewTable(
 	&Spec{"decr", 2, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by one", nil, decr},
 	&Spec{"decrby", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by the given number", nil, decrBy},
 	&Spec{"del", -2, Write, 1, -1, 1, "RM delete", short, "generic", "1.0.0", "O(N) where N is the number of keys that will be removed.", "Delete a key", nil, del},
+	&Spec{"delifeq", 3, Write | Fast, 1, 1, 1, "RW access delete", short, "string", "9.0.0", "O(1)", "Delete a key if it has the given value", nil, delIfEqual},
 	&Spec{"exists", -2, ReadOnly | Fast, 1, -1, 1, "RO", short, "generic", "1.0.0", "O(N) where N is the number of keys to check.", "Determine if a key exists", nil, exists},
 	&Spec{"expire", -3, Write | Fast, 1, 1, 1, "RW update", short, "generic", "1.0.0", "O(1)", "Set a key's time to live in seconds", nil, expire},
 	&Spec{"expireat", -3, Write | Fast, 1, 1, 1, "RW update", short, "generic", "1.2.0", "O(1)", "Set the expiration for a key as a UNIX timestamp", nil, expireAt},
@@ -31,6 +32,7 @@ var commands = NewTable(
 	&Spec{"lcs", -3, ReadOnly, 1, 2, 1, "RO access", oneValue, "string", "7.0.0", "O(N*M) where N and M are the lengths of the values.", "Find longest common substring", nil, lcs},
 	&Spec{"mget", -2, ReadOnly | Fast, 1, -1, 1, "RO access", valuePerKey, "string", "1.0.0", "O(N) where N is the number of keys to retrieve.", "Get the values of all the given keys", nil, mget},
 	&Spec{"mset", -3, Write | DenyOOM, 1, -1, 2, "OW update", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values", nil, mset},
+	&Spec{"msetex", -4, Write | DenyOOM | MovableKeys | counted, 2, 0, 2, "OW update", short, "string", "8.4.0", "O(N) where N is the number of keys to set.", "Set several keys with one expiry", nil, msetEX},
 	&Spec{"msetnx", -3, Write | DenyOOM, 1, -1, 2, "OW insert", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values, only if none of the keys exist", nil, msetNX},
 	&Spec{"persist", 2, Write | Fast, 1, 1, 1, "RW update", short, "generic", "2.2.0", "O(1)", "Remove the expiration from a key", nil, persist},
 	&Spec{"pexpire", -3, Write | Fast, 1, 1, 1, "RW update", short, "generic", "2.6.0", "O(1)", "Set a key's time to live in milliseconds", nil, pexpire},
@@ -60,6 +62,7 @@ var commands = NewTable(
 	&Spec{"diskv.exec", -3, Write | DenyOOM | NoMulti | MovableKeys, 1, 1, 1, "RW access update", short, "transactions", "0.1.0", "That of the commands.", "Execute commands in one go if watched keys have not changed", nil, nil},
 
 	&Spec{"diskv.range", -3, ReadOnly | ranges, 1, 2, 1, "RO access", manyValues, "generic", "0.1.0", "O(log(N)+M) where N is the number of keys and M of those that are returned", "Return the keys of one hash tag from one up to another, with their values, in order", nil, rangeKeys},
+	&Spec{"diskv.slot", 2, ReadOnly | Fast, 1, 1, 1, "RO", short, "generic", "0.1.0", "O(1)", "Return the log slot of the last change of a key", nil, lastChange},
 
 	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "That of the script.", "Run a Lua script", nil, eval},
 	&Spec{"eval_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a Lua script that only reads", nil, eval},

@@ -42,3 +42,15 @@ func typeOf(c *call) {
 	}
 	c.out = resp.AppendSimple(c.out, name)
 }
+
+// lastChange implements DISKV.SLOT key.
+func lastChange(c *call) {
+	if c.checking() {
+		return
+	}
+	if it, found := c.get(c.args[1]); found {
+		c.out = resp.AppendInt(c.out, int64(it.changed))
+	} else {
+		c.out = resp.AppendNull(c.out)
+	}
+}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"fmt"
 
 	"diskv/internal/resp"
@@ -8,13 +9,23 @@ import (
 
 // setOptions are the options of SET key value and GETEX key.
 type setOptions struct {
-	nx, xx, get, keep, persist bool
+	nx, xx, get, keep, persist, ifEqual bool
+
+	expected []byte // of IFEQ
 
 	unit  string // of the given time: EX, PX, EXAT or PXAT; empty: no time
 	given []byte
 }
 
-// set implements SET key value [NX | XX] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
+// allow reports whether the present state of a key meets the conditions.
+func (o *setOptions) allow(old item, found bool) bool {
+	if !found {
+		return !o.xx && !o.ifEqual
+	}
+	return !o.nx && (!o.ifEqual || bytes.Equal(old.value(), o.expected))
+}
+
+// set implements SET key value [NX | XX | IFEQ old] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
 func set(c *call) {
 	o, ok := c.setOptions(3, false)
 	if !ok {
@@ -33,7 +44,7 @@ func set(c *call) {
 	var old item
 	var found bool
 	switch {
-	case o.get:
+	case o.get || o.ifEqual:
 		old, found = c.getString(key)
 	case o.nx || o.xx || o.keep:
 		old, found = c.get(key)
@@ -41,7 +52,7 @@ func set(c *call) {
 	if o.get {
 		c.bulk(old, found)
 	}
-	if o.nx && found || o.xx && !found {
+	if !o.allow(old, found) {
 		if !o.get {
 			c.out = resp.AppendNull(c.out)
 		}
@@ -68,10 +79,10 @@ func (c *call) setOptions(from int, getex bool) (o setOptions, ok bool) {
 			return is(arg, word) && !o.keep && !o.persist && (o.unit == "" || o.unit == word)
 		}
 		switch {
-		case is(arg, "NX") && !o.xx && !getex:
+		case is(arg, "NX") && !o.xx && !o.ifEqual && !getex:
 			o.nx = true
 			continue
-		case is(arg, "XX") && !o.nx && !getex:
+		case is(arg, "XX") && !o.nx && !o.ifEqual && !getex:
 			o.xx = true
 			continue
 		case is(arg, "GET") && !getex:
@@ -86,6 +97,10 @@ func (c *call) setOptions(from int, getex bool) (o setOptions, ok bool) {
 		case i+1 == len(c.args):
 			c.fail(errSyntax)
 			return o, false
+		case is(arg, "IFEQ") && !o.nx && !o.xx && !o.ifEqual && !getex:
+			i++
+			o.ifEqual, o.expected = true, c.args[i]
+			continue
 		case free("EX"):
 			o.unit = "EX"
 		case free("PX"):
@@ -180,6 +195,14 @@ func getDel(c *call) {
 	c.remove(c.args[1])
 }
 
+// delIfEqual implements DELIFEQ key value.
+func delIfEqual(c *call) {
+	if !c.checking() {
+		old, found := c.getString(c.args[1])
+		c.yes(found && bytes.Equal(old.value(), c.args[2]) && c.remove(c.args[1]))
+	}
+}
+
 // getEX implements GETEX key [EX n | PX n | EXAT n | PXAT n | PERSIST]. As in
 // Redis, a wrong time is an error only if the key exists.
 func getEX(c *call) {
@@ -228,6 +251,50 @@ func msetNX(c *call) {
 	}
 	c.storePairs()
 	c.yes(true)
+}
+
+// msetEX implements MSETEX numkeys key value ... [NX | XX] [EX n | PX n | EXAT n |
+// PXAT n | KEEPTTL]. It sets all keys or none.
+func msetEX(c *call) {
+	first, last, _ := c.spec.keyRange(c.args)
+	if n, _ := resp.ParseInt(c.args[1]); n <= 0 {
+		c.fail("ERR invalid numkeys value")
+		return
+	} else if last < first {
+		c.fail("ERR wrong number of key-value pairs")
+		return
+	}
+	o, ok := c.setOptions(last+2, false)
+	if !ok {
+		return
+	}
+	if o.get || o.ifEqual {
+		c.fail(errSyntax)
+		return
+	}
+	at, ok := c.timeOf("msetex", o.unit, o.given)
+	for i := first; ok && i <= last; i += 2 {
+		ok = c.fits(len(c.args[i+1]))
+	}
+	if !ok || c.checking() {
+		return
+	}
+	expiry, ok := c.expiry(at)
+	if !ok {
+		c.fail(badExpireTime("msetex"))
+		return
+	}
+	for i := first; ok && i <= last; i += 2 {
+		ok = o.allow(c.get(c.args[i]))
+	}
+	for i := first; ok && i <= last; i += 2 {
+		if o.keep {
+			old, _ := c.get(c.args[i])
+			expiry = old.expiry
+		}
+		c.store(c.args[i], c.args[i+1], expiry)
+	}
+	c.yes(ok)
 }
 
 // pairs reports whether the arguments are keys and values. If not, it fails the
