@@ -42,6 +42,14 @@ class Store:
     def incr(self, key):
         return self.db.incr(key)
 
+    def incr_locked(self, key):
+        with self.db.lock("lock:" + key, timeout=3600, sleep=0.01) as lock:
+            n = int(self.db.get(key) or 0) + 1
+            lock.extend(60)
+            lock.reacquire()
+            self.db.set(key, n)
+        return n
+
     def incrall(self, keys):
         pipeline = self.db.pipeline() if self.clustered else self.db.pipeline(transaction=False)
         for key in keys:
@@ -121,8 +129,6 @@ def first_expiry(db, _):
 def first_lock(db, clustered):
     if clustered:
         return SKIPPED
-    # What redis-py calls a lock is freed by a script, which there is not: the plain
-    # form, as in the documentation of SET.
     assert db.set("{py}mutex", "me", nx=True, px=10_000) is True
     assert db.set("{py}mutex", "you", nx=True, px=10_000) is None
     assert db.getdel("{py}mutex") == "me"

@@ -1,0 +1,42 @@
+// Libraries that need scripts, as stores of driver.mjs. Each counts in its own way.
+import { once } from 'node:events';
+import express from 'express';
+import { rateLimit } from 'express-rate-limit';
+import Redis from 'ioredis';
+import { RedisStore } from 'rate-limit-redis';
+import Redlock from 'redlock';
+
+const hour = 3_600_000;
+
+export function redlock([node]) {
+  const db = new Redis(node);
+  const locks = new Redlock([db], { retryCount: -1, retryDelay: 10, retryJitter: 5 });
+  return {
+    async incr(key) {
+      const lock = await locks.lock(`lock:${key}`, hour);
+      const n = Number(await db.get(key)) + 1;
+      await lock.extend(hour);
+      await db.set(key, n);
+      await lock.unlock();
+      return n;
+    },
+    close: () => db.quit(),
+  };
+}
+
+export async function rateLimitRedis([node]) {
+  const db = new Redis(node);
+  const store = new RedisStore({ sendCommand: (command, ...args) => db.call(command, ...args) });
+  const server = express()
+    .use(rateLimit({ windowMs: hour, limit: 1000, store }))
+    .get('/', (request, response) => response.set('Connection', 'close').json(request.rateLimit.used))
+    .listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  return {
+    incr: async () => (await fetch(`http://127.0.0.1:${server.address().port}/`)).json(),
+    close() {
+      server.close();
+      return db.quit();
+    },
+  };
+}
