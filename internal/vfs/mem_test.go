@@ -90,7 +90,7 @@ func randomOperations(t *testing.T, fsys FS, dir string, seed uint64) (results [
 		}
 		tree, treeErr := ReadTree(fsys, dir)
 		require.NoError(t, treeErr)
-		results = append(results, fmt.Sprintln(op, a, b[:n], cmp.Or(errors.Unwrap(err), err), tree))
+		results = append(results, fmt.Sprintln(op, a, string(b[:n]), cmp.Or(errors.Unwrap(err), err), tree))
 	}
 	for _, f := range files {
 		require.NoError(t, f.Close())

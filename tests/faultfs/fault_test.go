@@ -18,7 +18,7 @@ import (
 
 func TestFailedSyncIsSeenAndNotOnTheDisk(t *testing.T) {
 	d := newDisk(t)
-	d.write("f", 0, "old")
+	d.write("f", "old")
 	d.sync("f")
 	d.sync(".")
 	a := d.Fault(faultfs.Fault{Op: vfs.OpSync, Path: "f", Err: syscall.EIO, Count: 1})
@@ -46,7 +46,7 @@ func TestWritesFail(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EIO)
 	assert.Equal(t, 512-len("first "), n, "to the end of a sector")
 	assert.Equal(t, "first "+second[:n], d.read("dir/f1"))
-	d.write("dir/g", 0, "other files work")
+	d.write("dir/g", "other files work")
 	d.Clear()
 	_, err = f.Write([]byte(second[n:]))
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestWritesFail(t *testing.T) {
 
 func TestOtherOperationsFail(t *testing.T) {
 	d := newDisk(t)
-	d.write("f", 0, "f")
+	d.write("f", "f")
 	require.NoError(t, os.Mkdir(d.path("dir"), 0o700))
 	for _, c := range []struct {
 		op vfs.Kind
@@ -89,7 +89,7 @@ func TestOtherOperationsFail(t *testing.T) {
 
 func TestFullDisk(t *testing.T) {
 	d := newDisk(t)
-	d.write("f", 0, "four")
+	d.write("f", "four")
 	d.SetFree(1024)
 	var st unix.Statfs_t
 	require.NoError(t, unix.Statfs(d.Dir(), &st))
@@ -110,13 +110,13 @@ func TestFullDisk(t *testing.T) {
 
 func TestSyncThatIsSlow(t *testing.T) {
 	d := newDisk(t)
-	d.write("f", 0, "x")
+	d.write("f", "x")
 	a := d.Fault(faultfs.Fault{Op: vfs.OpSync, Delay: time.Hour})
 	f := d.open("f", os.O_RDWR)
 	done := make(chan error)
 	go func() { done <- f.Sync() }()
 	require.Eventually(t, func() bool { return a.Hits() == 1 }, 5*time.Second, time.Millisecond)
-	d.write("g", 0, "others go on meanwhile")
+	d.write("g", "others go on meanwhile")
 	select {
 	case err := <-done:
 		t.Fatal("the sync has ended: ", err)
@@ -137,7 +137,7 @@ func TestSyncThatIsSlow(t *testing.T) {
 func TestProcessThatWaitsCanBeKilled(t *testing.T) {
 	d := newDisk(t)
 	a := d.Fault(faultfs.Fault{Op: vfs.OpRead, Delay: time.Hour})
-	d.write("f", 0, "x")
+	d.write("f", "x")
 	cmd := exec.Command("cat", d.path("f"))
 	require.NoError(t, cmd.Start())
 	require.Eventually(t, func() bool { return a.Hits() == 1 }, 5*time.Second, time.Millisecond)
@@ -147,7 +147,7 @@ func TestProcessThatWaitsCanBeKilled(t *testing.T) {
 
 func TestOpenFilesAreDeadAfterACut(t *testing.T) {
 	d := newDisk(t)
-	d.write("f", 0, "x")
+	d.write("f", "x")
 	d.sync("f")
 	d.sync(".")
 	f := d.open("f", os.O_RDWR)

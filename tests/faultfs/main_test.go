@@ -32,11 +32,11 @@ func (d *disk) open(name string, flags int) *os.File {
 	return f
 }
 
-// write writes at an offset of a file, and creates the file if necessary.
-func (d *disk) write(name string, off int64, content string) {
+// write writes to the start of a file, and creates the file if necessary.
+func (d *disk) write(name, content string) {
 	d.t.Helper()
 	f := d.open(name, os.O_RDWR|os.O_CREATE)
-	_, err := f.WriteAt([]byte(content), off)
+	_, err := f.WriteAt([]byte(content), 0)
 	require.NoError(d.t, err)
 	require.NoError(d.t, f.Close())
 }
