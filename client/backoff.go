@@ -37,14 +37,10 @@ func (b *backoff) moved(ctx context.Context) {
 }
 
 func (b *backoff) pause(ctx context.Context) {
-	if b.next == 0 {
-		b.next = firstWait
-	}
-	t := time.NewTimer(b.next/2 + rand.N(b.next))
-	defer t.Stop()
-	b.next = min(2*b.next, longestWait)
+	d := max(b.next, firstWait)
+	b.next = min(2*d, longestWait)
 	select {
 	case <-ctx.Done():
-	case <-t.C:
+	case <-time.After(d/2 + rand.N(d)):
 	}
 }

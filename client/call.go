@@ -25,9 +25,9 @@ type call struct {
 	// target returns the group that serves the command, or nil while the client
 	// does not know it.
 	target func() *group
-	// moved records a redirect. learn refreshes the routes, preferably from
-	// members of the group; the group may be nil.
-	moved func(reply string) bool
+	// moved records a redirect, or returns false if it cannot be followed. learn refreshes
+	// the routes, preferably from members of the group; the group may be nil.
+	moved func(addr string) bool
 	learn func(*group)
 	// moving records a sign that the shard is migrating (true) or has arrived
 	// (false). It is nil for a command without a shard.
@@ -45,14 +45,14 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 	var wait backoff
 	for {
 		if ctx.Err() != nil {
-			return Value{}, c.over(ended(ctx))
+			return Value{}, c.failure(ended(ctx))
 		}
 		if n.ctx.Err() != nil {
-			return Value{}, c.over(ErrClosed)
+			return Value{}, c.failure(ErrClosed)
 		}
 		g := c.target()
 		if g == nil {
-			c.note("", errNoRoute)
+			c.last = errNoRoute
 			c.learn(nil)
 			wait.wait(ctx)
 			continue
@@ -66,7 +66,7 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 		if err != nil {
 			c.unsure = c.unsure || sent && c.write
 			if errors.Is(err, ErrClosed) || errors.As(err, new(*resp.LimitError)) && !c.write {
-				return Value{}, c.over(err) // a retry would fail in the same way
+				return Value{}, c.failure(err) // a retry would fail in the same way
 			}
 			if ctx.Err() == nil { // the member is not to blame when ctx ends
 				c.note(addr, err)
@@ -76,54 +76,40 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 			}
 			continue
 		}
-		is := verdict.Of(v)
-		if c.moving != nil && (is == verdict.Decided || verdict.CodeOf(v.Err()) == verdict.TryAgain) {
-			c.moving(is != verdict.Decided)
+		outcome := verdict.Of(v)
+		if c.moving != nil && (outcome == verdict.Decided || verdict.CodeOf(v.Err()) == verdict.TryAgain) {
+			c.moving(outcome != verdict.Decided)
 		}
-		switch is {
-		case verdict.Decided:
+		if outcome == verdict.Decided || outcome == verdict.Refused && !c.unsure {
 			return v, v.Err()
-		case verdict.Refused:
-			if !c.unsure {
-				return v, v.Err()
-			}
-			c.note(addr, v.Err())
-			wait.wait(ctx)
-		case verdict.Again:
-			c.note(addr, v.Err())
-			if verdict.CodeOf(v.Err()) != verdict.TryAgain {
-				g.suspect(addr) // another member may know the leader
-				c.learn(g)
-			}
-			wait.wait(ctx)
-		case verdict.Elsewhere:
-			c.note(addr, v.Err())
-			if !c.moved(string(v.Str)) {
+		}
+		c.note(addr, v.Err())
+		switch {
+		case outcome == verdict.Elsewhere:
+			if to, ok := parseMoved(string(v.Str)); !ok || !c.moved(to) {
 				g.suspect(addr)
 			}
 			wait.moved(ctx)
-		case verdict.Unknown:
-			c.note(addr, v.Err())
+			continue
+		case outcome == verdict.Again && verdict.CodeOf(v.Err()) != verdict.TryAgain:
+			g.suspect(addr) // another member may know the leader
+			c.learn(g)
+		case outcome == verdict.Unknown:
 			c.unsure = c.unsure || c.write
 			c.learn(g)
-			wait.wait(ctx)
 		}
+		wait.wait(ctx)
 	}
 }
 
-func (c *call) note(addr string, err error) {
-	if addr != "" {
-		err = fmt.Errorf("%s: %w", addr, err)
-	}
-	c.last = err
-}
+func (c *call) note(addr string, err error) { c.last = fmt.Errorf("%s: %w", addr, err) }
 
-// over returns the error of a call without a final reply. It quotes the last
+// failure returns the error of a call without a final reply. It quotes the last
 // failure as plain text, because an error reply in it does not answer this
 // call.
-func (c *call) over(err error) error {
+func (c *call) failure(err error) error {
 	if c.last != nil {
-		err = fmt.Errorf("%w; before that: %v", err, c.last) //nolint:errorlint // see above
+		err = fmt.Errorf("%w; last error: %v", err, c.last) //nolint:errorlint // see above
 	}
 	switch {
 	case c.unsure:

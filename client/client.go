@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,30 +40,20 @@ func (o *Options) setDefaults() {
 	if o.Dial == nil {
 		o.Dial = dialAddress
 	}
-	if o.Connections <= 0 {
-		o.Connections = 2
-	}
-	if o.MaxWrites <= 0 {
-		o.MaxWrites = 1024
-	}
-	if o.MaxReplyBytes <= 0 {
-		o.MaxReplyBytes = 256 << 20
-	}
-	if o.DialTimeout <= 0 {
-		o.DialTimeout = 2 * time.Second
-	}
-	if o.StallTimeout <= 0 {
-		o.StallTimeout = 10 * time.Second
-	}
+	o.Connections = cmp.Or(max(o.Connections, 0), 2)
+	o.MaxWrites = cmp.Or(max(o.MaxWrites, 0), 1024)
+	o.MaxReplyBytes = cmp.Or(max(o.MaxReplyBytes, 0), 256<<20)
+	o.DialTimeout = cmp.Or(max(o.DialTimeout, 0), 2*time.Second)
+	o.StallTimeout = cmp.Or(max(o.StallTimeout, 0), 10*time.Second)
 }
 
 // Client is a client of a cluster. It is safe for concurrent use.
 type Client struct {
-	net      *network
-	routes   *routes
-	learner  *learner
-	sessions sessions
-	writing  chan struct{} // a semaphore with MaxWrites places
+	net       *network
+	routes    *routes
+	refresher *refresher
+	sessions  sessions
+	writing   chan struct{} // a semaphore with MaxWrites places
 }
 
 // Open connects to a cluster through any of its members, given as "host:port"
@@ -84,12 +75,12 @@ func (o Options) Open(ctx context.Context, addrs ...string) (*Client, error) {
 		sessions: sessions{use: sessionUse, stop: sessionStop},
 		writing:  make(chan struct{}, o.MaxWrites),
 	}
-	c.learner = &learner{net: n, routes: c.routes, seeds: addrs, kick: make(chan struct{}, 1)}
-	if err := o.reach(ctx, c.learner.describe); err != nil {
+	c.refresher = &refresher{net: n, routes: c.routes, seeds: addrs, kick: make(chan struct{}, 1)}
+	if err := o.reach(ctx, c.refresher.describe); err != nil {
 		n.close()
 		return nil, err
 	}
-	n.start(c.learner.run)
+	n.start(c.refresher.run)
 	return c, nil
 }
 
@@ -136,14 +127,13 @@ func (c *Client) call(what string, lane int, encoded []byte, id shard.ID) *call 
 		what: what, encoded: encoded,
 		lane:   func() int { return c.routes.lane(id, lane) },
 		target: func() *group { return c.routes.group(id) },
-		moved: func(reply string) bool {
-			addr, ok := parseMoved(reply)
-			if ok && c.routes.moved(id, addr) {
-				c.learner.learn(nil)
+		moved: func(addr string) bool {
+			if c.routes.moved(id, addr) {
+				c.refresher.learn(nil)
 			}
-			return ok
+			return true
 		},
-		learn:  c.learner.learn,
+		learn:  c.refresher.learn,
 		moving: func(is bool) { c.routes.setMoving(id, is) },
 	}
 }
@@ -190,9 +180,9 @@ type Group struct {
 // Groups asks the cluster for its groups and returns them in the order of their
 // first shard.
 func (c *Client) Groups(ctx context.Context) ([]Group, error) {
-	// A separate learner, because the turn of the client's own one belongs to
+	// A separate refresher, because the turn of the client's own one belongs to
 	// its goroutine.
-	fresh := &learner{net: c.net, routes: c.routes, seeds: c.learner.seeds}
+	fresh := &refresher{net: c.net, routes: c.routes, seeds: c.refresher.seeds}
 	if err := fresh.describe(ctx); err != nil {
 		return nil, fmt.Errorf("no member answers: %w", err)
 	}

@@ -13,14 +13,6 @@ import (
 // Value is a reply. [Client.Do] returns error replies as errors.
 type Value = resp.Value
 
-// Reply kinds that the client checks.
-const (
-	kindSimple = resp.KindSimple
-	kindBulk   = resp.KindBulk
-	kindInt    = resp.KindInt
-	kindArray  = resp.KindArray
-)
-
 // Command is a command with its routing: the position of its key, and whether
 // it writes.
 type Command struct {
@@ -71,16 +63,16 @@ var writes = map[string]bool{
 
 func (c *Command) check() error {
 	if len(c.Args) == 0 || len(c.Args[0]) == 0 {
-		return errors.New("an empty command")
+		return errors.New("empty command")
 	}
 	name := strings.ToUpper(string(c.Args[0]))
 	switch {
 	case c.Key < 0 || c.Key >= len(c.Args):
-		return fmt.Errorf("%s: its key is said to be argument %d of %d", name, c.Key, len(c.Args)-1)
+		return fmt.Errorf("%s: Key is %d, but the last argument is %d", name, c.Key, len(c.Args)-1)
 	case c.Write && c.Key == 0:
-		return fmt.Errorf("%s: a write without a key cannot be executed exactly once: say which argument is its key", name)
+		return fmt.Errorf("%s: a write without a key cannot be executed exactly once: set Command.Key", name)
 	case c.Write && strings.HasPrefix(name, "DISKV."):
-		return fmt.Errorf("%s cannot be sent as a write: the client has sessions of its own", name)
+		return fmt.Errorf("%s cannot be sent as a write: the client manages sessions itself", name)
 	case !c.Write && writes[name]:
 		return fmt.Errorf("%s is a write, which must not be sent as a read: it might be executed twice", name)
 	}
@@ -94,14 +86,14 @@ func (c *Client) Do(ctx context.Context, cmd Command) (Value, error) {
 	if err := cmd.check(); err != nil {
 		return Value{}, err
 	}
+	return c.execute(ctx, cmd)
+}
+
+// execute is Do for a checked command.
+func (c *Client) execute(ctx context.Context, cmd Command) (Value, error) {
 	if cmd.Write {
 		return c.write(ctx, cmd)
 	}
-	return c.read(ctx, cmd)
-}
-
-// read executes a command that is safe to repeat.
-func (c *Client) read(ctx context.Context, cmd Command) (Value, error) {
 	id := c.anyShard()
 	if cmd.Key > 0 {
 		id = shard.Of(cmd.key())
@@ -118,7 +110,7 @@ func (c *Client) Get(ctx context.Context, key string) (value []byte, ok bool, er
 		return nil, false, err
 	case v.IsNull():
 		return nil, false, nil
-	case v.Kind != kindBulk:
+	case v.Kind != resp.KindBulk:
 		return nil, false, unexpected("GET", v)
 	}
 	return v.Str, true, nil
@@ -126,7 +118,7 @@ func (c *Client) Get(ctx context.Context, key string) (value []byte, ok bool, er
 
 // Put sets the value of a key.
 func (c *Client) Put(ctx context.Context, key string, value []byte) error {
-	_, err := c.update(ctx, kindSimple, "SET", key, value)
+	_, err := c.update(ctx, resp.KindSimple, "SET", key, value)
 	if errors.Is(err, ErrReplyNotKept) {
 		return nil // the lost reply was OK
 	}
@@ -135,13 +127,13 @@ func (c *Client) Put(ctx context.Context, key string, value []byte) error {
 
 // Append appends to the value of a key and returns its new length.
 func (c *Client) Append(ctx context.Context, key string, value []byte) (length int64, err error) {
-	v, err := c.update(ctx, kindInt, "APPEND", key, value)
+	v, err := c.update(ctx, resp.KindInt, "APPEND", key, value)
 	return v.Int, err
 }
 
 // Delete removes a key and reports whether it existed.
-func (c *Client) Delete(ctx context.Context, key string) (was bool, err error) {
-	v, err := c.update(ctx, kindInt, "DEL", key)
+func (c *Client) Delete(ctx context.Context, key string) (existed bool, err error) {
+	v, err := c.update(ctx, resp.KindInt, "DEL", key)
 	return v.Int > 0, err
 }
 

@@ -1,6 +1,8 @@
 package client
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +18,7 @@ import (
 const (
 	// queueLength limits the requests of a connection that wait to be written.
 	queueLength = 256
-	// batchBytes limits the requests that one write combines. A larger request
-	// is written alone.
+	// batchBytes is the size of the buffer that combines requests into one write.
 	batchBytes = 64 << 10
 )
 
@@ -38,7 +39,6 @@ type conn struct {
 
 	mu      sync.Mutex
 	pending []*request // in order: written, or being written
-	head    int        // index in pending of the first request without a reply
 	armed   time.Time  // time of the last change of the read deadline
 }
 
@@ -67,7 +67,7 @@ const (
 // methods, each on a goroutine.
 func newConn(nc net.Conn, opt *Options) *conn {
 	c := &conn{nc: nc, stall: opt.StallTimeout, queue: make(chan *request, queueLength), done: make(chan struct{})}
-	c.in = resp.NewReplyReader(source{c}, resp.ReplyOptions{MaxReply: opt.MaxReplyBytes})
+	c.in = resp.NewReplyReader(timedConn{c}, resp.ReplyOptions{MaxReply: opt.MaxReplyBytes})
 	return c
 }
 
@@ -92,14 +92,14 @@ func (c *conn) broken() bool {
 func (c *conn) idle() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.head == len(c.pending) && len(c.queue) == 0
+	return len(c.pending) == 0 && len(c.queue) == 0
 }
 
 // exchange sends an encoded command and returns its reply. Nobody may change
-// encoded afterwards. While there is no reply, exchange calls impatient at
+// encoded afterwards. While there is no reply, exchange calls giveUp at
 // intervals, and gives up when that returns true. On an error, sent tells
 // whether the server may have received the command.
-func (c *conn) exchange(ctx context.Context, encoded []byte, impatient func() bool) (v Value, sent bool, err error) {
+func (c *conn) exchange(ctx context.Context, encoded []byte, giveUp func() bool) (v Value, sent bool, err error) {
 	req := &request{encoded: encoded, reply: make(chan answer, 1)}
 	select {
 	case c.queue <- req:
@@ -124,7 +124,7 @@ func (c *conn) exchange(ctx context.Context, encoded []byte, impatient func() bo
 		case <-ctx.Done():
 			return Value{}, !req.withdraw(), ended(ctx)
 		case <-t.C:
-			if impatient != nil && impatient() {
+			if giveUp != nil && giveUp() {
 				return Value{}, !req.withdraw(), errSlow
 			}
 			t.Reset(slowAfter)
@@ -136,69 +136,38 @@ func (c *conn) exchange(ctx context.Context, encoded []byte, impatient func() bo
 // request.
 func (r *request) withdraw() bool { return r.state.CompareAndSwap(stateWaiting, stateWithdrawn) }
 
-// write is the writer goroutine.
+// write is the writer goroutine. It flushes whenever the queue is empty.
 func (c *conn) write() {
-	var buf []byte
-	var batch []*request
+	out := bufio.NewWriterSize(timedConn{c}, batchBytes)
 	for {
-		var req *request
 		select {
-		case req = <-c.queue:
+		case req := <-c.queue:
+			var err error
+			if req.state.CompareAndSwap(stateWaiting, stateSent) {
+				c.expect(req)
+				_, err = out.Write(req.encoded)
+			}
+			if err == nil && len(c.queue) == 0 {
+				err = out.Flush()
+			}
+			if err != nil {
+				c.fail(fmt.Errorf("write: %w", err))
+				return
+			}
 		case <-c.done:
 			return
 		}
-		buf, batch = buf[:0], batch[:0]
-		for req != nil {
-			if req.state.CompareAndSwap(stateWaiting, stateSent) {
-				batch = append(batch, req)
-				if len(buf) == 0 && len(req.encoded) > batchBytes {
-					break // without a copy
-				}
-				buf = append(buf, req.encoded...)
-			}
-			req = nil
-			if len(buf) < batchBytes {
-				select {
-				case req = <-c.queue:
-				default:
-				}
-			}
-		}
-		if len(batch) == 0 {
-			continue
-		}
-		out := buf
-		if len(buf) == 0 {
-			out = batch[0].encoded
-		}
-		c.expect(batch)
-		clear(batch)
-		if err := c.writeOut(out); err != nil {
-			c.fail(fmt.Errorf("write: %w", err))
-			return
-		}
-		if cap(buf) > 4*batchBytes {
-			buf = nil
-		}
 	}
 }
 
-func (c *conn) writeOut(b []byte) error {
-	if err := c.nc.SetWriteDeadline(time.Now().Add(c.stall)); err != nil {
-		return err
-	}
-	_, err := c.nc.Write(b)
-	return err
-}
-
-// expect appends requests to pending, just before they are written.
-func (c *conn) expect(batch []*request) {
+// expect appends a request to pending, just before it is written.
+func (c *conn) expect(req *request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.head == len(c.pending) {
+	if len(c.pending) == 0 {
 		c.arm()
 	}
-	c.pending = append(c.pending, batch...)
+	c.pending = append(c.pending, req)
 }
 
 // arm sets the read deadline for the next bytes. The caller holds c.mu.
@@ -225,11 +194,7 @@ func (c *conn) read() {
 		}
 		req := c.answered()
 		if req == nil {
-			err = errUnasked
-			if said := v.Err(); said != nil {
-				err = said // an error such as "max number of clients reached"
-			}
-			c.fail(err)
+			c.fail(cmp.Or(v.Err(), errUnsolicited)) // such as "max number of clients reached"
 			return
 		}
 		req.reply <- answer{value: v}
@@ -241,35 +206,34 @@ func (c *conn) read() {
 func (c *conn) answered() *request {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.head == len(c.pending) {
+	if len(c.pending) == 0 {
 		return nil
 	}
-	req := c.pending[c.head]
-	c.pending[c.head] = nil
-	c.head++
-	if c.head == len(c.pending) {
-		c.pending, c.head = c.pending[:0], 0
+	req := c.pending[0]
+	c.pending[0] = nil
+	if c.pending = c.pending[1:]; len(c.pending) == 0 {
 		_ = c.nc.SetReadDeadline(time.Time{}) // an idle connection has no deadline
-	} else if c.head > 1024 && c.head > len(c.pending)/2 {
-		n := copy(c.pending, c.pending[c.head:])
-		clear(c.pending[n:])
-		c.pending, c.head = c.pending[:n], 0
 	}
 	return req
 }
 
-// source reads from a connection and extends its deadline. Every byte shows
+// timedConn reads and writes with the stall timeout. Every byte read shows
 // that the server is alive.
-type source struct{ c *conn }
+type timedConn struct{ c *conn }
 
-func (s source) Read(b []byte) (int, error) {
+func (s timedConn) Read(b []byte) (int, error) {
 	n, err := s.c.nc.Read(b)
 	if n > 0 {
 		s.c.mu.Lock()
-		if s.c.head < len(s.c.pending) && time.Since(s.c.armed) > s.c.stall/8 {
+		if len(s.c.pending) > 0 && time.Since(s.c.armed) > s.c.stall/8 {
 			s.c.arm()
 		}
 		s.c.mu.Unlock()
 	}
 	return n, err
+}
+
+func (s timedConn) Write(b []byte) (int, error) {
+	_ = s.c.nc.SetWriteDeadline(time.Now().Add(s.c.stall)) // the write reports an error
+	return s.c.nc.Write(b)
 }

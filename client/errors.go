@@ -19,7 +19,7 @@ var (
 	// other error except [ErrReplyNotKept] the write was not executed and never
 	// will be. An [ErrorReply] can also be the command's own answer, such as
 	// for INCR on a text.
-	ErrUnknownOutcome = errors.New("outcome unknown: the write may have been executed, or may yet be")
+	ErrUnknownOutcome = errors.New("outcome unknown: the write may have been executed, or may still be")
 	// ErrReplyNotKept means that the write was executed once, but its reply was
 	// lost. The reply is larger than 64 KiB, so the group did not keep it for a
 	// retry.
@@ -30,12 +30,12 @@ var (
 
 // Causes of failures other than error replies.
 var (
-	errNoRoute     = errors.New("nobody is known to serve it yet: no member leads (diskvctl status says why), or no group has its shard")
-	errUnwanted    = errors.New("the connection was not needed any more")
-	errSlow        = errors.New("no reply, and another member leads by now")
-	errStalled     = errors.New("nothing was heard on the connection")
-	errUnasked     = errors.New("a reply that nobody asked for")
-	errSessionOver = errors.New("its session is about to expire")
+	errNoRoute         = errors.New("no route to the shard: it is unassigned, or its group has no leader (see diskvctl status)")
+	errUnwanted        = errors.New("unused connection closed")
+	errSlow            = errors.New("no reply, and the leader has changed")
+	errStalled         = errors.New("no data received")
+	errUnsolicited     = errors.New("unsolicited reply")
+	errSessionExpiring = errors.New("its session is about to expire")
 )
 
 // codeConfigChanged is an error code of the shardmasters.
@@ -46,12 +46,10 @@ func unexpected(what string, v Value) error {
 	return fmt.Errorf("%s: unexpected reply of kind %q", what, byte(v.Kind))
 }
 
-// several combines errors in one line.
-type several []error
+// multiError combines errors in one line.
+type multiError []error
 
-func allOf(errs []error) error { return several(errs) }
-
-func (s several) Error() string {
+func (s multiError) Error() string {
 	texts := make([]string, len(s))
 	for i, err := range s {
 		texts[i] = err.Error()
@@ -59,4 +57,4 @@ func (s several) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-func (s several) Unwrap() []error { return s }
+func (s multiError) Unwrap() []error { return s }

@@ -106,11 +106,11 @@ func TestErrorsOfCommandsAreReturned(t *testing.T) {
 	require.ErrorContains(t, err, "ERR unknown command")
 
 	for want, cmd := range map[string]client.Command{
-		"an empty command": {},
+		"empty command": {},
 		"FLUSHALL: a write without a key cannot be executed exactly once":   client.Update("FLUSHALL"),
 		"SET is a write, which must not be sent as a read":                  client.Query("set", "k", "v"),
-		"GET: its key is said to be argument 2 of 1":                        {Args: [][]byte{[]byte("GET"), []byte("k")}, Key: 2},
-		"DISKV.ONCE cannot be sent as a write: the client has sessions":     client.Update("DISKV.ONCE", "k", "x", "1", "INCR", "k"),
+		"GET: Key is 2, but the last argument is 1":                         {Args: [][]byte{[]byte("GET"), []byte("k")}, Key: 2},
+		"DISKV.ONCE cannot be sent as a write: the client manages sessions": client.Update("DISKV.ONCE", "k", "x", "1", "INCR", "k"),
 		"DISKV.ONCE is a write, which must not be sent as a read: it might": client.Query("DISKV.ONCE", "k", "x", "1", "INCR", "k"),
 	} {
 		_, err := c.Do(ctx, cmd)

@@ -26,7 +26,6 @@ type network struct {
 // order, so slow commands have their own connections. A read never waits for
 // the sync of another goroutine's write.
 type node struct {
-	addr  string
 	lanes [lanes]lane
 }
 
@@ -98,7 +97,7 @@ func (n *network) node(addr string) *node {
 	}
 	nd := n.nodes[addr]
 	if nd == nil {
-		nd = &node{addr: addr}
+		nd = new(node)
 		for i := range nd.lanes {
 			nd.lanes[i].slots = make([]slot, n.opt.Connections)
 		}
@@ -156,7 +155,7 @@ func (nd *node) close() {
 }
 
 // exchange sends a command to a member once. See [conn.exchange].
-func (n *network) exchange(ctx context.Context, addr string, lane int, encoded []byte, impatient func() bool) (v Value, sent bool, err error) {
+func (n *network) exchange(ctx context.Context, addr string, lane int, encoded []byte, giveUp func() bool) (v Value, sent bool, err error) {
 	for {
 		nd := n.node(addr)
 		if nd == nil {
@@ -167,7 +166,7 @@ func (n *network) exchange(ctx context.Context, addr string, lane int, encoded [
 		if err != nil {
 			return Value{}, false, err
 		}
-		v, sent, err = c.exchange(ctx, encoded, impatient)
+		v, sent, err = c.exchange(ctx, encoded, giveUp)
 		if err == nil || sent || !errors.Is(err, errUnwanted) {
 			return v, sent, err
 		}

@@ -22,8 +22,8 @@ const (
 
 var clusterSlots = resp.AppendCommand(nil, []byte("CLUSTER"), []byte("SLOTS"))
 
-// learner refreshes the routes on demand, by asking the members.
-type learner struct {
+// refresher refreshes the routes on demand, by asking the members.
+type refresher struct {
 	net    *network
 	routes *routes
 	seeds  []string
@@ -34,8 +34,8 @@ type learner struct {
 }
 
 // learn requests a refresh of the routes. The members of g know its leader
-// best, so the learner asks them first. g may be nil.
-func (l *learner) learn(g *group) {
+// best, so the refresher asks them first. g may be nil.
+func (l *refresher) learn(g *group) {
 	if g != nil {
 		l.about.Store(g)
 	}
@@ -45,8 +45,8 @@ func (l *learner) learn(g *group) {
 	}
 }
 
-// run is the learner's goroutine.
-func (l *learner) run() {
+// run is the refresher's goroutine.
+func (l *refresher) run() {
 	for {
 		select {
 		case <-l.kick:
@@ -64,7 +64,7 @@ func (l *learner) run() {
 
 // describe refreshes the routes for a waiting caller. If no member answered in
 // time, it asks again with a longer limit.
-func (l *learner) describe(ctx context.Context) error {
+func (l *refresher) describe(ctx context.Context) error {
 	err := l.refresh(ctx, learnTimeout)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = l.refresh(ctx, l.net.opt.StallTimeout)
@@ -75,7 +75,7 @@ func (l *learner) describe(ctx context.Context) error {
 // refresh asks one member after the other until one describes the cluster. Each
 // has the given time at most. refresh also returns nil if members answered but
 // none of them knows a group that serves.
-func (l *learner) refresh(ctx context.Context, each time.Duration) error {
+func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	var ask []string
 	if g := l.about.Swap(nil); g != nil {
 		ask = rotated(g.members, l.turn)
@@ -111,7 +111,7 @@ func (l *learner) refresh(ctx context.Context, each time.Duration) error {
 	if answered {
 		return nil
 	}
-	return allOf(failures)
+	return multiError(failures)
 }
 
 // rotated returns a copy that starts at a different element each turn.
@@ -120,7 +120,7 @@ func rotated(addrs []string, turn int) []string {
 	return slices.Concat(addrs[at:], addrs[:at])
 }
 
-func (l *learner) ask(ctx context.Context, addr string, limit time.Duration) ([]slotRange, error) {
+func (l *refresher) ask(ctx context.Context, addr string, limit time.Duration) ([]slotRange, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	v, _, err := l.net.exchange(ctx, addr, laneRead, clusterSlots, nil)

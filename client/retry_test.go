@@ -319,7 +319,7 @@ func TestWritesAtOnceAreBounded(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return len(f.commands()) == 2 }, patience, time.Millisecond)
 	err := c.Put(briefly(t), "k", nil)
-	require.ErrorContains(t, err, "not executed: 2 writes are under way")
+	require.ErrorContains(t, err, "not executed: 2 writes are in flight")
 	close(release)
 	require.NoError(t, <-done)
 	require.NoError(t, <-done)
@@ -351,7 +351,7 @@ func TestNobodyServesYet(t *testing.T) {
 	f := newFake(t, replies(ok))
 	f.peers = nil
 	c := open(t, f.addr)
-	const nobody = "nobody is known to serve it yet"
+	const nobody = "no route to the shard"
 	err := overtime(saying(nobody), func(ctx context.Context) error { return c.Put(ctx, "k", nil) })
 	require.ErrorContains(t, err, nobody)
 	f.change(func() { f.peers = []string{f.addr} })

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/shard"
 )
@@ -143,17 +145,17 @@ func parseSlots(v Value, addr string) ([]slotRange, error) {
 	if err := v.Err(); err != nil {
 		return nil, err
 	}
-	if v.Kind != kindArray {
+	if v.Kind != resp.KindArray {
 		return nil, unexpected("CLUSTER SLOTS", v)
 	}
 	var out []slotRange
 	for _, e := range v.Elems {
-		if e.Kind != kindArray || len(e.Elems) < 3 || !isShard(e.Elems[0]) || !isShard(e.Elems[1]) || e.Elems[0].Int > e.Elems[1].Int {
+		if e.Kind != resp.KindArray || len(e.Elems) < 3 || !isShard(e.Elems[0]) || !isShard(e.Elems[1]) || e.Elems[0].Int > e.Elems[1].Int {
 			return nil, unexpected("CLUSTER SLOTS", e)
 		}
 		sr := slotRange{first: shard.ID(e.Elems[0].Int), last: shard.ID(e.Elems[1].Int)}
 		for _, m := range e.Elems[2:] {
-			if m.Kind != kindArray || len(m.Elems) < 2 || m.Elems[1].Kind != kindInt {
+			if m.Kind != resp.KindArray || len(m.Elems) < 2 || m.Elems[1].Kind != resp.KindInt {
 				return nil, unexpected("CLUSTER SLOTS", m)
 			}
 			member := memberAddress(string(m.Elems[0].Str), m.Elems[1].Int, addr)
@@ -162,14 +164,14 @@ func parseSlots(v Value, addr string) ([]slotRange, error) {
 			}
 		}
 		if len(sr.members) == 0 {
-			return nil, fmt.Errorf("CLUSTER SLOTS: nobody that could be reached serves shard %d", sr.first)
+			return nil, fmt.Errorf("CLUSTER SLOTS: no usable address for shard %d", sr.first)
 		}
 		out = append(out, sr)
 	}
 	return out, nil
 }
 
-func isShard(v Value) bool { return v.Kind == kindInt && v.Int >= 0 && v.Int < shard.Count }
+func isShard(v Value) bool { return v.Kind == resp.KindInt && v.Int >= 0 && v.Int < shard.Count }
 
 // memberAddress joins a host and a port. If the host is missing or unspecified
 // (0.0.0.0), it uses the address at which the client asked.
@@ -179,14 +181,11 @@ func memberAddress(host string, port int64, asked string) string {
 	}
 	host = strings.Trim(host, "[]")
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		if i := strings.LastIndexByte(asked, ':'); i > 0 && !strings.HasPrefix(asked, "unix:") {
-			host = strings.Trim(asked[:i], "[]")
+		if h, _, err := net.SplitHostPort(asked); err == nil && h != "unix" {
+			host = h
 		}
 	}
-	if strings.Contains(host, ":") {
-		host = "[" + host + "]"
-	}
-	return host + ":" + strconv.FormatInt(port, 10)
+	return net.JoinHostPort(host, strconv.FormatInt(port, 10))
 }
 
 // parseMoved parses "MOVED shard address".

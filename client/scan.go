@@ -45,13 +45,10 @@ func (c *Client) scanGroup(ctx context.Context, g *group, match string, yield fu
 		v, err := c.net.perform(ctx, &call{
 			what: "SCAN", lane: onLaneRead, encoded: resp.AppendCommand(nil, Query(words...).Args...),
 			target: func() *group { return g },
-			moved: func(reply string) bool {
-				addr, ok := parseMoved(reply)
-				return ok && g.lead(addr)
-			},
-			learn: c.learner.learn,
+			moved:  g.lead,
+			learn:  c.refresher.learn,
 		})
-		if err == nil && (v.Kind != kindArray || len(v.Elems) != 2) {
+		if err == nil && (v.Kind != resp.KindArray || len(v.Elems) != 2) {
 			err = unexpected("SCAN", v)
 		}
 		if err != nil {

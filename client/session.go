@@ -25,9 +25,9 @@ const (
 // its number. Once the group has executed a later write of the session, it
 // refuses all copies of earlier ones.
 type session struct {
-	id   string
-	born time.Time // local time, not later than the actual creation
-	seq  uint64    // number of the last write
+	id      string
+	created time.Time // local time, not later than the actual creation
+	seq     uint64    // number of the last write
 }
 
 // sessions is the pool of idle sessions. It grows to the highest number of
@@ -47,7 +47,7 @@ func (p *sessions) take() *session {
 		s := p.idle[len(p.idle)-1]
 		p.idle[len(p.idle)-1] = nil
 		p.idle = p.idle[:len(p.idle)-1]
-		if time.Since(s.born) < p.use {
+		if time.Since(s.created) < p.use {
 			return s
 		}
 	}
@@ -69,12 +69,12 @@ func (c *Client) session(ctx context.Context, id shard.ID) (*session, error) {
 	if s := c.sessions.take(); s != nil {
 		return s, nil
 	}
-	s := &session{born: time.Now()}
+	s := &session{created: time.Now()}
 	v, err := c.net.perform(ctx, c.call("DISKV.SESSION", laneRead, newSession, id))
 	if err != nil {
 		return nil, fmt.Errorf("begin a session: %w", err)
 	}
-	if v.Kind != kindBulk || len(v.Str) == 0 {
+	if v.Kind != resp.KindBulk || len(v.Str) == 0 {
 		return nil, unexpected("DISKV.SESSION", v)
 	}
 	s.id = string(v.Str)
@@ -92,7 +92,7 @@ func (c *Client) write(ctx context.Context, cmd Command) (Value, error) {
 	case c.writing <- struct{}{}:
 		defer func() { <-c.writing }()
 	case <-ctx.Done():
-		return Value{}, fmt.Errorf("%s: not executed: %d writes are under way: %w", what, cap(c.writing), ended(ctx))
+		return Value{}, fmt.Errorf("%s: not executed: %d writes are in flight: %w", what, cap(c.writing), ended(ctx))
 	}
 	var wait backoff
 	for {
@@ -104,7 +104,7 @@ func (c *Client) write(ctx context.Context, cmd Command) (Value, error) {
 		args := append(make([][]byte, 0, 4+len(cmd.Args)), once, key, []byte(s.id), strconv.AppendUint(nil, s.seq, 10))
 		call := c.call(what, laneWrite, resp.AppendCommand(nil, append(args, cmd.Args...)...), id)
 		call.write = true
-		opCtx, cancel := context.WithDeadlineCause(ctx, s.born.Add(c.sessions.stop), errSessionOver)
+		opCtx, cancel := context.WithDeadlineCause(ctx, s.created.Add(c.sessions.stop), errSessionExpiring)
 		v, err := c.net.perform(opCtx, call)
 		cancel()
 		switch verdict.CodeOf(err) {
@@ -116,7 +116,7 @@ func (c *Client) write(ctx context.Context, cmd Command) (Value, error) {
 				return Value{}, fmt.Errorf("%s: %w: %v", what, ErrUnknownOutcome, err) //nolint:errorlint // not the reply of the command
 			}
 			if wait.wait(ctx); ctx.Err() != nil {
-				return Value{}, fmt.Errorf("%s: not executed: %w; before that: %v", what, ended(ctx), err) //nolint:errorlint // as above
+				return Value{}, fmt.Errorf("%s: not executed: %w; last error: %v", what, ended(ctx), err) //nolint:errorlint // as above
 			}
 			continue
 		}

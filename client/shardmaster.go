@@ -58,7 +58,7 @@ func (o Options) OpenShardmaster(ctx context.Context, addrs ...string) (*Shardma
 			}
 		}
 		if len(failures) == len(addrs) {
-			return allOf(failures)
+			return multiError(failures)
 		}
 		return nil
 	})
@@ -81,26 +81,26 @@ func (s *Shardmaster) If(num uint64) *Shardmaster { return &Shardmaster{s.master
 // group that is already a member, it updates the addresses. It returns the
 // number of the newest config.
 func (s *Shardmaster) Join(ctx context.Context, id shard.GroupID, servers []string) (uint64, error) {
-	return s.change(ctx, append([]string{"JOIN", groupWord(id)}, servers...)...)
+	return s.change(ctx, append([]string{"JOIN", fmt.Sprint(id)}, servers...)...)
 }
 
 // Leave assigns all shards of a group to the other groups. The group's
 // processes must run until it is drained.
 func (s *Shardmaster) Leave(ctx context.Context, id shard.GroupID) (uint64, error) {
-	return s.change(ctx, "LEAVE", groupWord(id))
+	return s.change(ctx, "LEAVE", fmt.Sprint(id))
 }
 
 // Forfeit gives up a lost group, with all data that only this group has. The
 // other groups take over its shards. If the group comes back, it serves
 // nothing.
 func (s *Shardmaster) Forfeit(ctx context.Context, id shard.GroupID) (uint64, error) {
-	return s.change(ctx, "FORFEIT", groupWord(id))
+	return s.change(ctx, "FORFEIT", fmt.Sprint(id))
 }
 
 // Move assigns shards to a group. The next Join, Leave or Balance may move them
 // again.
 func (s *Shardmaster) Move(ctx context.Context, shards shard.Range, to shard.GroupID) (uint64, error) {
-	return s.change(ctx, "MOVE", shards.String(), groupWord(to))
+	return s.change(ctx, "MOVE", shards.String(), fmt.Sprint(to))
 }
 
 // Balance evens out the numbers of shards of the groups with as few moves as
@@ -138,7 +138,7 @@ func (s *Shardmaster) Groups(ctx context.Context) ([]GroupState, error) {
 	var out []GroupState
 	for _, e := range v.Elems {
 		f := e.Elems
-		if len(f) < 5 || f[0].Kind != kindInt || f[2].Kind != kindInt || f[3].Kind != kindInt || f[4].Kind != kindInt {
+		if len(f) < 5 || f[0].Kind != resp.KindInt || f[2].Kind != resp.KindInt || f[3].Kind != resp.KindInt || f[4].Kind != resp.KindInt {
 			return nil, unexpected("DISKV.SHARDS GROUPS", e)
 		}
 		g := GroupState{
@@ -158,7 +158,7 @@ func (s *Shardmaster) query(ctx context.Context, num ...string) (*shard.Config, 
 	if err != nil {
 		return nil, err
 	}
-	if v.Kind != kindBulk {
+	if v.Kind != resp.KindBulk {
 		return nil, unexpected("DISKV.SHARDS QUERY", v)
 	}
 	return shard.DecodeConfig(v.Str)
@@ -169,7 +169,7 @@ func (s *Shardmaster) change(ctx context.Context, words ...string) (uint64, erro
 		words = append(words, "IF", strconv.FormatUint(s.num, 10))
 	}
 	v, err := s.do(ctx, true, words...)
-	if err == nil && v.Kind != kindInt {
+	if err == nil && v.Kind != resp.KindInt {
 		err = unexpected("DISKV.SHARDS "+words[0], v)
 	}
 	return uint64(v.Int), err
@@ -200,11 +200,7 @@ func (m *masters) target() *group {
 
 // moved records a redirect. The new leader may be a member that the client did
 // not know.
-func (m *masters) moved(reply string) bool {
-	addr, ok := parseMoved(reply)
-	if !ok {
-		return false
-	}
+func (m *masters) moved(addr string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.all.lead(addr) {
@@ -213,5 +209,3 @@ func (m *masters) moved(reply string) bool {
 	}
 	return true
 }
-
-func groupWord(id shard.GroupID) string { return strconv.FormatUint(uint64(id), 10) }

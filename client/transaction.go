@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
+	"diskv/internal/resp"
 	"diskv/shard"
 )
 
@@ -32,7 +34,7 @@ type Txn struct {
 
 var (
 	errTxnKeys  = errors.New("a transaction needs a key: watch one, or add a command that has one")
-	errTxnShard = errors.New("all keys of a transaction have to be in one shard: use a {tag} in them")
+	errTxnShard = errors.New("all keys of a transaction must be in one shard: use a common {hash tag}")
 )
 
 // Watch begins a transaction that executes only if none of the keys changes
@@ -47,7 +49,7 @@ func (c *Client) Watch(ctx context.Context, keys ...string) (*Txn, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case v.Kind != kindBulk:
+	case v.Kind != resp.KindBulk:
 		return nil, unexpected("DISKV.WATCH", v)
 	}
 	t.token = v.Str
@@ -68,18 +70,13 @@ func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err err
 	if err != nil {
 		return nil, false, fmt.Errorf("transaction: not executed: %w", err)
 	}
-	var v Value
-	if cmd.Write {
-		v, err = t.c.write(ctx, cmd)
-	} else {
-		v, err = t.c.read(ctx, cmd)
-	}
+	v, err := t.c.execute(ctx, cmd)
 	switch {
 	case err != nil:
 		return nil, false, err
 	case v.IsNull():
 		return nil, false, nil
-	case v.Kind != kindArray || len(v.Elems) != len(t.commands):
+	case v.Kind != resp.KindArray || len(v.Elems) != len(t.commands):
 		return nil, false, unexpected("DISKV.EXEC", v)
 	}
 	return v.Elems, true, nil
@@ -89,37 +86,26 @@ func (t *Txn) Exec(ctx context.Context) (replies []Value, executed bool, err err
 // [token key ...], and for each command numargs name [arg ...].
 func (t *Txn) command() (Command, error) {
 	whole := Command{Key: 1, Args: [][]byte{[]byte("DISKV.EXEC"), nil, strconv.AppendInt(nil, int64(len(t.keys)), 10)}}
-	has := false
-	take := func(key []byte) error {
-		if has && shard.Of(key) != shard.Of(whole.Args[1]) {
-			return errTxnShard
-		}
-		if !has {
-			has, whole.Args[1] = true, key
-		}
-		return nil
-	}
+	keys := slices.Clone(t.keys)
 	for _, key := range t.keys {
-		if err := take([]byte(key)); err != nil {
-			return Command{}, err
-		}
 		whole.Args = append(whole.Args, t.token, []byte(key))
 	}
-	for i := range t.commands {
-		cmd := &t.commands[i]
+	for _, cmd := range t.commands {
 		if err := cmd.check(); err != nil {
 			return Command{}, err
 		}
 		if cmd.Key > 0 {
-			if err := take(cmd.key()); err != nil {
-				return Command{}, err
-			}
+			keys = append(keys, string(cmd.key()))
 		}
 		whole.Write = whole.Write || cmd.Write
 		whole.Args = append(append(whole.Args, strconv.AppendInt(nil, int64(len(cmd.Args)), 10)), cmd.Args...)
 	}
-	if !has {
+	if len(keys) == 0 {
 		return Command{}, errTxnKeys
+	}
+	whole.Args[1] = []byte(keys[0])
+	if slices.ContainsFunc(keys, func(k string) bool { return shard.Of([]byte(k)) != shard.Of(whole.Args[1]) }) {
+		return Command{}, errTxnShard
 	}
 	return whole, nil
 }

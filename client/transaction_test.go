@@ -93,7 +93,7 @@ func TestWhatATransactionTellsOfItsCommands(t *testing.T) {
 
 	for want, cmds := range map[string][]client.Command{
 		"needs a key":                  nil,
-		"have to be in one shard":      {client.Update("SET", "a", "1"), client.Update("SET", "b", "1")},
+		"must be in one shard":         {client.Update("SET", "a", "1"), client.Update("SET", "b", "1")},
 		"must not be sent as a read":   {client.Query("SET", "a", "1")},
 		"DISKV.EXEC cannot be sent as": {client.Update("DISKV.EXEC", "a", "0")},
 		"SCAN is not allowed":          {client.Query("GET", "a"), {Args: [][]byte{[]byte("SCAN"), []byte("0")}}},

@@ -50,7 +50,7 @@ func TestShardmastersAgreeOnConfigs(t *testing.T) {
 	require.Equal(t, "4", c.do("DISKV.SHARDS BALANCE"), "nothing to do")
 	require.Equal(t, "5", c.do("DISKV.SHARDS LEAVE 2"))
 	require.Equal(t, "-ERR the shardmasters ask the groups themselves how far they are", c.do("DISKV.SHARDS PASSED 1 5 1"))
-	require.Equal(t, "-CONFIGCHANGED the newest config is 5, not 1: look again and decide anew", c.do("DISKV.SHARDS LEAVE 1 IF 1"))
+	require.Equal(t, "-CONFIGCHANGED the newest config is 5, not 1: query the config and retry", c.do("DISKV.SHARDS LEAVE 1 IF 1"))
 	require.Equal(t, `[[1 "member" 1 0 0 "127.0.0.1:7001" "127.0.0.1:7002"] [2 "leaving" 2 0 0 "unix:/run/two"]]`, c.do("DISKV.SHARDS GROUPS"))
 	require.EqualValues(t, 5, c.config("QUERY").Num)
 
@@ -80,7 +80,7 @@ func TestShardmastersRefuseNonsense(t *testing.T) {
 	for line, want := range map[string]string{
 		"GET k":                "-ERR this is a shardmaster, which holds no keys: no group has joined yet; DISKV.SHARDS JOIN adds one",
 		"DISKV.SHARDS":         "-ERR wrong number of arguments for 'diskv.shards' command",
-		"DISKV.SHARDS SHUFFLE": "-ERR unknown subcommand 'SHUFFLE': there are JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS and STANDING",
+		"DISKV.SHARDS SHUFFLE": "-ERR unknown subcommand 'SHUFFLE': must be JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS or STANDING",
 		"DISKV.SHARDS BALANCE": "-ERR there is no group yet: JOIN one first",
 		"NOSUCH x":             "-ERR unknown command 'NOSUCH', with args beginning with: 'x' ",
 		"GET":                  "-ERR wrong number of arguments for 'get' command",

@@ -1,17 +1,19 @@
 package shard
 
 import (
-	"errors"
+	"encoding/binary"
 	"fmt"
 	"strconv"
 	"strings"
+
+	"diskv/internal/wire"
 )
 
 // CheckServers validates the addresses of a group's members: 1 to [MaxServers],
 // without duplicates.
 func CheckServers(servers []string) error {
 	if len(servers) == 0 || len(servers) > MaxServers {
-		return fmt.Errorf("%d servers, 1 to %d are possible", len(servers), MaxServers)
+		return fmt.Errorf("%d servers, must be 1 to %d", len(servers), MaxServers)
 	}
 	for i, a := range servers {
 		if err := CheckAddress(a); err != nil {
@@ -30,16 +32,16 @@ func CheckServers(servers []string) error {
 // with at most [MaxAddress] printable bytes.
 func CheckAddress(address string) error {
 	if len(address) > MaxAddress {
-		return fmt.Errorf("address of %d bytes, at most %d are possible", len(address), MaxAddress)
+		return fmt.Errorf("address of %d bytes, at most %d are allowed", len(address), MaxAddress)
 	}
 	for _, b := range []byte(address) {
 		if b <= ' ' || b >= 0x7f || b == ',' { // addresses appear in lines and comma-separated lists
-			return fmt.Errorf("address %q holds the character %q", address, b)
+			return fmt.Errorf("address %q contains the character %q", address, b)
 		}
 	}
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		if !strings.HasPrefix(path, "/") || path == "/" {
-			return fmt.Errorf("address %q has no path from the root on; write unix:/path", address)
+			return fmt.Errorf("address %q needs an absolute path; write unix:/path", address)
 		}
 		return nil
 	}
@@ -47,8 +49,8 @@ func CheckAddress(address string) error {
 	if i <= 0 || !validHost(address[:i]) {
 		return fmt.Errorf("address %q is neither host:port nor unix:/path", address)
 	}
-	if err := checkPort(address[i+1:]); err != nil {
-		return fmt.Errorf("address %q: %w", address, err)
+	if port, err := strconv.ParseUint(address[i+1:], 10, 16); err != nil || port == 0 {
+		return fmt.Errorf("address %q: its port is not a number from 1 to 65535", address)
 	}
 	return nil
 }
@@ -62,10 +64,24 @@ func validHost(host string) bool {
 	return !strings.ContainsAny(host, ":[]/")
 }
 
-func checkPort(port string) error {
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || n == 0 {
-		return errors.New("its port is not a number from 1 to 65535")
+// AppendServers appends the number of addresses (4 bytes), and each address with its length.
+func AppendServers(dst []byte, servers []string) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(servers)))
+	for _, a := range servers {
+		dst = wire.AppendBytes(dst, []byte(a))
 	}
-	return nil
+	return dst
+}
+
+// ReadServers is the inverse of [AppendServers].
+func ReadServers(r *wire.Reader) (servers []string) {
+	n := r.Count(4)
+	if n > MaxServers {
+		r.Fail(fmt.Errorf("%w: %d servers, at most %d", wire.ErrTooLong, n, MaxServers))
+		return nil
+	}
+	for range n {
+		servers = append(servers, string(r.Bytes(MaxAddress)))
+	}
+	return servers
 }

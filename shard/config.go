@@ -124,7 +124,7 @@ const (
 
 var (
 	errConfigVersion = errors.New("unknown version")
-	errRuns          = errors.New("runs of owners do not fit")
+	errRuns          = errors.New("invalid shard ranges")
 )
 
 // Append appends the encoding of c to dst. All numbers are little-endian:
@@ -145,10 +145,7 @@ func (c *Config) Append(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Groups)))
 	for _, g := range c.Groups {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(g.ID))
-		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(g.Servers)))
-		for _, a := range g.Servers {
-			dst = wire.AppendBytes(dst, []byte(a))
-		}
+		dst = AppendServers(dst, g.Servers)
 	}
 	at, n := len(dst), 0
 	dst = binary.LittleEndian.AppendUint32(dst, 0)
@@ -193,16 +190,7 @@ func readGroups(r *wire.Reader) []Group {
 	}
 	groups := make([]Group, 0, n)
 	for range n {
-		g := Group{ID: GroupID(r.Uint64())}
-		servers := r.Count(4)
-		if servers > MaxServers {
-			r.Fail(fmt.Errorf("%w: %d servers, at most %d", wire.ErrTooLong, servers, MaxServers))
-			return nil
-		}
-		for range servers {
-			g.Servers = append(g.Servers, string(r.Bytes(MaxAddress)))
-		}
-		groups = append(groups, g)
+		groups = append(groups, Group{ID: GroupID(r.Uint64()), Servers: ReadServers(r)})
 	}
 	return groups
 }
@@ -231,7 +219,7 @@ func (c *Config) readOwners(r *wire.Reader) {
 // Check returns the first violation of a config's rules.
 func (c *Config) Check() error {
 	if len(c.Groups) > MaxGroups {
-		return fmt.Errorf("%d groups, at most %d are possible", len(c.Groups), MaxGroups)
+		return fmt.Errorf("%d groups, at most %d are allowed", len(c.Groups), MaxGroups)
 	}
 	if c.Num == 0 && len(c.Groups) > 0 {
 		return errors.New("config 0 has groups")
@@ -253,7 +241,7 @@ func (c *Config) Check() error {
 	}
 	for r, owner := range c.Rows() {
 		if _, ok := c.find(owner); owner != 0 && !ok {
-			return fmt.Errorf("shard %d is of group %d, which the config does not have", r.First, owner)
+			return fmt.Errorf("shard %d belongs to unknown group %d", r.First, owner)
 		}
 	}
 	return nil

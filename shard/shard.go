@@ -8,7 +8,7 @@
 //
 // The hash never changes, because keys are stored in (shard, key) order and
 // groups own whole shards. A decoded Config is always valid. Package
-// shardmaster decides the order of configs, and package kv how a group adopts
+// master decides the order of configs, and package kv how a group adopts
 // one.
 package shard
 

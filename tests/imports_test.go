@@ -33,7 +33,7 @@ var arrows = map[string][]string{
 	"shard":         {"internal/wire"},
 	"kv":            {"shard", "internal/script", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
-	"shard/migrate": {"kv", "shard", "shard/master", "internal/resp"},
+	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
 	"server/redis": {

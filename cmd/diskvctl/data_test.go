@@ -69,7 +69,7 @@ func TestUnknownOutcome(t *testing.T) {
 	got := do("append", "k", "x", "--timeout", "1s")
 	require.Contains(t, []int{exitUnknown, cli.ExitFailure}, got.status, "it may not even have begun")
 	if got.status == exitUnknown {
-		require.Contains(t, got.stderr, "outcome unknown: the write may have been executed, or may yet be")
+		require.Contains(t, got.stderr, "outcome unknown: the write may have been executed, or may still be")
 	} else {
 		require.Contains(t, got.stderr, "not executed")
 	}

@@ -87,7 +87,7 @@ func TestWhatCannotWorkIsRefusedAtOnce(t *testing.T) {
 	refused("is a member of a plain group: start it with --shardmasters "+masters.Addrs[0], join("1", plain.Addrs...)...)
 	refused("is a member of a shardmaster group", join("1", masters.Addrs...)...)
 	require.Equal(t, cli.ExitOK, do(append(join("1", one.Addrs...), "--wait", "0")...).status)
-	refused("group 1 is the last one: nobody could take its shards", "shard", "leave", "1")
+	refused("group 1 is the last one: no group could take its shards", "shard", "leave", "1")
 	refused("group 5 is not in config 1 (groups: 1)", "shard", "move", "0", "5")
 
 	// The command tolerates a missing minority, but not a missing majority.

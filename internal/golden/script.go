@@ -42,7 +42,7 @@ func ParseScripts(text string) []Script {
 		case begins:
 			all = append(all, Script{Name: name})
 		case len(all) == 0:
-			panic(fmt.Sprintf("%q is in front of the first script", line))
+			panic(fmt.Sprintf("%q precedes the first script", line))
 		case replies:
 			steps := all[len(all)-1].Steps
 			steps[len(steps)-1].Reply = reply

@@ -290,7 +290,7 @@ func (c *CommandReader) scan() (bool, error) {
 
 func checkCRLF(b []byte) error {
 	if b[0] != '\r' || b[1] != '\n' {
-		return &ProtocolError{"expected CRLF behind a bulk string"}
+		return &ProtocolError{"expected CRLF after a bulk string"}
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func TestReadCommandNamesWhatIsWrongAsRedisDoes(t *testing.T) {
 		"no length":             {"*1\r\n$a\r\n", "invalid bulk length"},
 		"endless length":        {"*1\r\n$" + strings.Repeat("9", 100), "invalid bulk length"},
 		"length above Redis'":   {"*1\r\n$536870913\r\n", "invalid bulk length"},
-		"no CRLF behind a bulk": {"*1\r\n$1\r\nxyz", "expected CRLF behind a bulk string"},
+		"no CRLF behind a bulk": {"*1\r\n$1\r\nxyz", "expected CRLF after a bulk string"},
 		"open double quote":     {"SET \"a\r\n", "unbalanced quotes in request"},
 		"open single quote":     {"SET 'a\r\n", "unbalanced quotes in request"},
 		"text behind a quote":   {"SET \"a\"b\r\n", "unbalanced quotes in request"},

@@ -1,5 +1,7 @@
 package resp
 
+import "strings"
+
 // Kind is the type of a [Value], the first byte of its frame. The zero Kind is invalid.
 type Kind byte
 
@@ -56,12 +58,8 @@ func (e ErrorReply) Error() string { return string(e) }
 
 // Code returns the first word of the error, such as "MOVED".
 func (e ErrorReply) Code() string {
-	for i := range len(e) {
-		if e[i] == ' ' {
-			return string(e[:i])
-		}
-	}
-	return string(e)
+	code, _, _ := strings.Cut(string(e), " ")
+	return code
 }
 
 // AppendValue appends v as RESP3.

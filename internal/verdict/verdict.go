@@ -1,5 +1,5 @@
-// Package verdict tells from a reply what has become of the command that it answers.
-// Whoever repeats commands, a client or a member that forwards them, decides by it.
+// Package verdict classifies a reply by the outcome of its command. Clients and forwarding
+// members use it to decide on a retry.
 package verdict
 
 import (
@@ -25,11 +25,11 @@ const (
 	WrongShard     = "WRONGSHARD"
 )
 
-// Verdict is the fate of one copy of a command.
+// Verdict is the outcome of one copy of a command.
 type Verdict int
 
 const (
-	// Decided means that the command was executed, or is refused for good.
+	// Decided means that the command was executed, or is refused permanently.
 	Decided Verdict = iota
 	// Refused means that this copy was not executed, and that another one now would not
 	// be. Earlier copies may have been.
@@ -42,9 +42,8 @@ const (
 	Unknown
 )
 
-// strayErrors are the beginnings of errors that say nothing of the command: the
-// first two are said of a connection, which is closed then; the third by a
-// shardmaster that was asked in error.
+// strayErrors are prefixes of errors that do not concern the command. The first two precede
+// the close of a connection, and the third comes from a shardmaster.
 var strayErrors = []string{"ERR max number of clients reached", "ERR Protocol error", "ERR this is a shardmaster"}
 
 // Of returns the verdict of a reply.
@@ -69,8 +68,7 @@ func Of(v resp.Value) Verdict {
 			return Again
 		}
 	}
-	// Members may differ in what they take: one may have executed what another
-	// refuses.
+	// Members may have different limits or releases, so another one may have executed the command.
 	if strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR unknown command") {
 		return Refused
 	}

@@ -25,7 +25,7 @@ import (
 // The errors of a [Reader], which wraps them with the offset.
 var (
 	ErrShort    = errors.New("input ends inside a field")
-	ErrTrailing = errors.New("bytes left over behind the last field")
+	ErrTrailing = errors.New("trailing bytes after the last field")
 	ErrTooLong  = errors.New("length above the limit")
 	ErrBadValue = errors.New("value not allowed here")
 	ErrReserved = errors.New("reserved bytes are not zero")
@@ -58,9 +58,6 @@ func NewReader(b []byte) *Reader { return &Reader{in: b} }
 
 // Len returns the number of unread bytes.
 func (r *Reader) Len() int { return len(r.in) - r.off }
-
-// Offset returns the number of bytes read.
-func (r *Reader) Offset() int { return r.off }
 
 // Err returns the first error so far.
 func (r *Reader) Err() error { return r.err }

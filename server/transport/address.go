@@ -1,8 +1,10 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 )
@@ -43,18 +45,13 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 
 // Prepend returns conn with bytes put back in front that were already read from it.
 // [Transport.Accept] needs all bytes of a connection.
-func Prepend(conn net.Conn, first []byte) net.Conn { return &prepended{Conn: conn, first: first} }
+func Prepend(conn net.Conn, first []byte) net.Conn {
+	return prepended{conn, io.MultiReader(bytes.NewReader(first), conn)}
+}
 
 type prepended struct {
 	net.Conn
-	first []byte
+	in io.Reader
 }
 
-func (c *prepended) Read(b []byte) (int, error) {
-	if len(c.first) > 0 && len(b) > 0 {
-		n := copy(b, c.first)
-		c.first = c.first[n:]
-		return n, nil
-	}
-	return c.Conn.Read(b)
-}
+func (c prepended) Read(b []byte) (int, error) { return c.in.Read(b) }

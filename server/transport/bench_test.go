@@ -21,7 +21,7 @@ func benchmarkSend(b *testing.B, size int) {
 	require.NoError(b, err)
 	window := make(chan struct{}, max(4, min(4096, (8<<20)/size)))
 	o := Options{
-		Self: 1, Size: 2, Peers: []string{l.Addr().String(), l.Addr().String()},
+		Self: 1, Peers: []string{l.Addr().String(), l.Addr().String()},
 		Cluster: func() uint64 { return 0 }, Lost: func(uint8) {},
 		Receive: func(uint8, []byte) { <-window },
 	}

@@ -40,11 +40,11 @@ func IsPeer(first byte) bool { return first == Magic[0] }
 type kind uint8
 
 const (
-	kindHello   kind = 1 // the first frame, sent by the dialler
-	kindReply   kind = 2 // the answer to the hello
-	kindAlive   kind = 3 // an empty body, in either direction, on a connection without other traffic
-	kindControl kind = 4 // a payload of LaneControl, or a part of one
-	kindBulk    kind = 5 // a payload of LaneBulk, or a part of one
+	kindHello     kind = 1 // the first frame, sent by the dialler
+	kindReply     kind = 2 // the answer to the hello
+	kindKeepalive kind = 3 // an empty body, in either direction, on a connection without other traffic
+	kindControl   kind = 4 // a payload of LaneControl, or a part of one
+	kindBulk      kind = 5 // a payload of LaneBulk, or a part of one
 )
 
 func kindOf(lane Lane) kind {
@@ -121,23 +121,17 @@ type payloads struct {
 
 	head  [frameHeadSize]byte
 	parts [2][]byte // unfinished payload of each lane; nil between payloads
-	body  bodyReader
 }
 
 func newPayloads(in io.Reader, limit int, arrived func()) *payloads {
-	return &payloads{in: in, limit: limit, arrived: arrived, body: bodyReader{in, arrived}}
+	return &payloads{in: in, limit: limit, arrived: arrived}
 }
 
-// bodyReader calls arrived after every read that returned bytes.
-type bodyReader struct {
-	in      io.Reader
-	arrived func()
-}
-
-func (r bodyReader) Read(b []byte) (int, error) {
-	n, err := r.in.Read(b)
+// Read reads the body of a frame, and calls arrived after every read that returned bytes.
+func (p *payloads) Read(b []byte) (int, error) {
+	n, err := p.in.Read(b)
 	if n > 0 {
-		r.arrived()
+		p.arrived()
 	}
 	return n, err
 }
@@ -145,13 +139,13 @@ func (r bodyReader) Read(b []byte) (int, error) {
 // next returns the next whole payload, which belongs to the caller.
 func (p *payloads) next() ([]byte, error) {
 	for {
-		h, err := p.readHead()
+		h, err := readHead(p.in, p.head[:])
 		if err != nil {
 			return nil, err
 		}
 		switch h.kind {
-		case kindAlive:
-			if err := checkAlive(p.head[:], h); err != nil {
+		case kindKeepalive:
+			if err := checkKeepalive(p.head[:], h); err != nil {
 				return nil, err
 			}
 		case kindControl, kindBulk:
@@ -166,16 +160,17 @@ func (p *payloads) next() ([]byte, error) {
 				return whole, nil
 			}
 		default:
-			return nil, fmt.Errorf("frame of kind %d after the greeting: %w", h.kind, errProtocol)
+			return nil, fmt.Errorf("frame of kind %d after the handshake: %w", h.kind, errProtocol)
 		}
 	}
 }
 
-func (p *payloads) readHead() (frameHead, error) {
-	if _, err := io.ReadFull(p.in, p.head[:]); err != nil {
+// readHead reads the head of a frame into buf and decodes it.
+func readHead(in io.Reader, buf []byte) (frameHead, error) {
+	if _, err := io.ReadFull(in, buf); err != nil {
 		return frameHead{}, err
 	}
-	return decodeFrameHead(p.head[:])
+	return decodeFrameHead(buf)
 }
 
 // extend appends the body of a frame to the unfinished payload. It allocates memory for
@@ -198,7 +193,7 @@ func (p *payloads) extend(part []byte, h frameHead) ([]byte, error) {
 		part = grown
 	}
 	part = part[:have+h.length]
-	if _, err := io.ReadFull(p.body, part[have:]); err != nil {
+	if _, err := io.ReadFull(p, part[have:]); err != nil {
 		return nil, err
 	}
 	if frameSum(p.head[:], part[have:]) != h.sum {
@@ -207,13 +202,13 @@ func (p *payloads) extend(part []byte, h frameHead) ([]byte, error) {
 	return part, nil
 }
 
-// checkAlive checks a frame whose body is empty.
-func checkAlive(head []byte, h frameHead) error {
+// checkKeepalive checks a frame whose body is empty.
+func checkKeepalive(head []byte, h frameHead) error {
 	switch {
-	case h.kind != kindAlive || h.length != 0 || !h.last:
-		return fmt.Errorf("frame of kind %d with %d bytes where only signs of life are sent: %w", h.kind, h.length, errProtocol)
+	case h.kind != kindKeepalive || h.length != 0 || !h.last:
+		return fmt.Errorf("frame of kind %d with %d bytes instead of a keepalive: %w", h.kind, h.length, errProtocol)
 	case frameSum(head, nil) != h.sum:
-		return fmt.Errorf("sign of life: %w", errChecksum)
+		return fmt.Errorf("keepalive: %w", errChecksum)
 	}
 	return nil
 }

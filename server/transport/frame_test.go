@@ -28,9 +28,9 @@ const (
 
 func TestGoldenBytes(t *testing.T) {
 	hello := Hello{Cluster: 0x1122334455667788, Group: 7, From: 1, To: 0, Size: 3, Version: 1, BootID: 0x0807060504030201}
-	ok := HelloReply{Accepted: true, Version: 1, Cluster: 0x1122334455667788}
-	refusal := HelloReply{Cluster: 5, Reason: "why!"}
-	inUse := HelloReply{InUse: true, Cluster: 5, Reason: "why!"}
+	ok := helloReply{Accepted: true, Version: 1, Cluster: 0x1122334455667788}
+	refusal := helloReply{Cluster: 5, Reason: "why!"}
+	inUse := helloReply{InUse: true, Cluster: 5, Reason: "why!"}
 	tests := map[string]struct {
 		golden string
 		bytes  []byte
@@ -39,7 +39,7 @@ func TestGoldenBytes(t *testing.T) {
 		"ok":      {goldenOK, encodeReply(ok)},
 		"refusal": {goldenRefusal, encodeReply(refusal)},
 		"in use":  {goldenInUse, encodeReply(inUse)},
-		"alive":   {goldenAlive, appendFrame(nil, kindAlive, true, nil)},
+		"alive":   {goldenAlive, appendFrame(nil, kindKeepalive, true, nil)},
 		"control": {goldenControl, appendFrame(nil, kindOf(LaneControl), true, []byte("urgent"))},
 		"bulk":    {goldenBulk, appendFrame(nil, kindOf(LaneBulk), false, []byte("part"))},
 	}
@@ -52,7 +52,7 @@ func TestGoldenBytes(t *testing.T) {
 	gotHello, err := decodeHello(body)
 	require.NoError(t, err)
 	require.Equal(t, hello, gotHello)
-	for text, want := range map[string]HelloReply{goldenOK: ok, goldenRefusal: refusal, goldenInUse: inUse} {
+	for text, want := range map[string]helloReply{goldenOK: ok, goldenRefusal: refusal, goldenInUse: inUse} {
 		body, err := readGreeting(bytes.NewReader(golden.Hex(text)), kindReply, maxReplySize)
 		require.NoError(t, err)
 		got, err := decodeReply(body)
@@ -130,7 +130,7 @@ func TestGreetingIsChecked(t *testing.T) {
 }
 
 func TestLongReasonIsCut(t *testing.T) {
-	b := encodeReply(HelloReply{Reason: strings.Repeat("x", 2*maxReason)})
+	b := encodeReply(helloReply{Reason: strings.Repeat("x", 2*maxReason)})
 	body, err := readGreeting(bytes.NewReader(b), kindReply, maxReplySize)
 	require.NoError(t, err)
 	reply, err := decodeReply(body)
@@ -141,14 +141,14 @@ func TestLongReasonIsCut(t *testing.T) {
 func TestPayloadTakesMemoryForWhatArrives(t *testing.T) {
 	// Only the head of the longest frame arrives.
 	b := appendFrame(nil, kindBulk, true, make([]byte, maxBody))
-	in := newPayloads(bytes.NewReader(b[:frameHeadSize]), LargestPayload, func() {})
+	in := newPayloads(bytes.NewReader(b[:frameHeadSize]), 1<<30, func() {})
 	_, err := in.next()
 	require.ErrorIs(t, err, io.EOF)
 	require.LessOrEqual(t, cap(in.parts[1]), maxBody)
 
 	b = binary.LittleEndian.AppendUint32(nil, maxBody+1)
 	b = append(b, 1, byte(kindBulk), 0, 0, 0, 0, 0, 0)
-	_, err = newPayloads(bytes.NewReader(b), LargestPayload, func() {}).next()
+	_, err = newPayloads(bytes.NewReader(b), 1<<30, func() {}).next()
 	require.ErrorIs(t, err, wire.ErrTooLong)
 }
 

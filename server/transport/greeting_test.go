@@ -52,10 +52,10 @@ func TestRefusalIsReported(t *testing.T) {
 	peers := addresses(t, "tcp", 2)
 	b := start(t, peers, 1, func(o *Options) { o.Group = 8 })
 	a := start(t, peers, 0, nil)
-	require.Eventually(t, func() bool { return a.refusals() != "" }, patience, often)
-	require.Contains(t, a.refusals(), "group 8, not of group 7")
+	require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
+	require.Contains(t, a.refusal(), "group 8, not of group 7")
 	require.Contains(t, a.Status()[0].Problem, "refused")
-	require.Contains(t, a.logged(), "peer refused the connection")
+	require.Eventually(t, func() bool { return strings.Contains(a.logged(), "peer refused the connection") }, patience, often)
 	require.Eventually(t, func() bool { return strings.Contains(b.logged(), "connection to the peer port refused") }, patience, often)
 	require.False(t, a.Status()[0].Connected)
 }
@@ -73,10 +73,10 @@ func TestPeerOfAnotherClusterIsRefusedByTheOneWhoDialsToo(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 	// This peer accepts every hello.
-	_, err = conn.Write(encodeReply(HelloReply{Accepted: true, Version: 1, Cluster: 6}))
+	_, err = conn.Write(encodeReply(helloReply{Accepted: true, Version: 1, Cluster: 6}))
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return a.refusals() != "" }, patience, often)
-	require.Contains(t, a.refusals(), "cluster 0000000000000006")
+	require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
+	require.Contains(t, a.refusal(), "cluster 0000000000000006")
 }
 
 func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
@@ -105,7 +105,7 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 		"frame with a wrong sum":   after(badSum),
 		"frame of version 2":       after(version2),
 		"hello once more":          after(hello[len(Magic):]),
-		"sign of life with a body": after(appendFrame(nil, kindAlive, true, []byte("x"))),
+		"sign of life with a body": after(appendFrame(nil, kindKeepalive, true, []byte("x"))),
 		"empty frame in between":   after(appendFrame(nil, kindBulk, false, nil)),
 		"payload too long":         after(appendFrame(nil, kindBulk, true, make([]byte, 2001))),
 		"payload too long in two":  after(appendFrame(appendFrame(nil, kindControl, false, make([]byte, 1500)), kindControl, true, make([]byte, 501))),

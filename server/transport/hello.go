@@ -72,8 +72,8 @@ func decodeHello(body []byte) (Hello, error) {
 	return h, nil
 }
 
-// HelloReply is the answer to a [Hello].
-type HelloReply struct {
+// helloReply is the answer to a [Hello].
+type helloReply struct {
 	Accepted bool
 	InUse    bool   // refused: another process with this index is connected
 	Version  uint8  // version of the later frames; 0 if refused
@@ -81,7 +81,7 @@ type HelloReply struct {
 	Reason   string // reason for a refusal, at most 512 bytes; empty if accepted
 }
 
-func encodeReply(r HelloReply) []byte {
+func encodeReply(r helloReply) []byte {
 	status := byte(statusRefused)
 	switch {
 	case r.Accepted:
@@ -95,10 +95,10 @@ func encodeReply(r HelloReply) []byte {
 	return appendFrame(nil, kindReply, true, body)
 }
 
-func decodeReply(body []byte) (HelloReply, error) {
+func decodeReply(body []byte) (helloReply, error) {
 	r := wire.NewReader(body)
 	status := r.Uint8()
-	v := HelloReply{Accepted: status == statusAccepted, InUse: status == statusInUse, Version: r.Uint8()}
+	v := helloReply{Accepted: status == statusAccepted, InUse: status == statusInUse, Version: r.Uint8()}
 	reserved := r.Uint16()
 	v.Cluster = r.Uint64()
 	v.Reason = string(r.Bytes(maxReason))
@@ -107,7 +107,7 @@ func decodeReply(body []byte) (HelloReply, error) {
 		r.Fail(wire.ErrBadValue)
 	}
 	if err := r.Close(); err != nil {
-		return HelloReply{}, fmt.Errorf("reply to hello: %w", err)
+		return helloReply{}, fmt.Errorf("reply to hello: %w", err)
 	}
 	return v, nil
 }
@@ -115,22 +115,19 @@ func decodeReply(body []byte) (HelloReply, error) {
 // readGreeting reads exactly one frame of the greeting.
 func readGreeting(in io.Reader, want kind, limit int) ([]byte, error) {
 	var head [frameHeadSize]byte
-	if _, err := io.ReadFull(in, head[:]); err != nil {
-		return nil, err
-	}
-	h, err := decodeFrameHead(head[:])
+	h, err := readHead(in, head[:])
 	if err != nil {
 		return nil, err
 	}
 	if h.kind != want || !h.last || h.length > limit {
-		return nil, fmt.Errorf("frame of kind %d with %d bytes in the place of the greeting: %w", h.kind, h.length, errProtocol)
+		return nil, fmt.Errorf("frame of kind %d with %d bytes instead of the handshake: %w", h.kind, h.length, errProtocol)
 	}
 	body := make([]byte, h.length)
 	if _, err := io.ReadFull(in, body); err != nil {
 		return nil, err
 	}
 	if frameSum(head[:], body) != h.sum {
-		return nil, fmt.Errorf("greeting: %w", errChecksum)
+		return nil, fmt.Errorf("handshake: %w", errChecksum)
 	}
 	return body, nil
 }
@@ -139,7 +136,7 @@ func readGreeting(in io.Reader, want kind, limit int) ([]byte, error) {
 func (t *Transport) hello(to uint8) Hello {
 	return Hello{
 		Cluster: t.o.Cluster(), Group: t.o.Group,
-		From: t.o.Self, To: to, Size: uint8(t.o.Size), Version: Version, BootID: t.o.BootID,
+		From: t.o.Self, To: to, Size: uint8(len(t.peers)), Version: Version, BootID: t.o.BootID,
 	}
 }
 
@@ -148,8 +145,8 @@ func (t *Transport) refusal(h Hello, cluster uint64) string {
 	switch {
 	case h.Group != t.o.Group:
 		return fmt.Sprintf("this is a member of group %d, not of group %d; check --peers and --group", t.o.Group, h.Group)
-	case int(h.Size) != t.o.Size:
-		return fmt.Sprintf("this group has %d members, not %d; check --peers", t.o.Size, h.Size)
+	case int(h.Size) != len(t.peers):
+		return fmt.Sprintf("this group has %d members, not %d; check --peers", len(t.peers), h.Size)
 	case h.To != t.o.Self:
 		return fmt.Sprintf("this is member %d, not %d; check the order of --peers and --index", t.o.Self, h.To)
 	case !sameCluster(h.Cluster, cluster):

@@ -9,12 +9,12 @@ import (
 
 // The logger writes the first logBurst lines of each kind of event. While the events go
 // on, it writes another line after logPause, then at intervals that double up to
-// logRepeat. After logCalm without an event, the kind counts as new.
+// logRepeat. After logQuiet without an event, the kind counts as new.
 const (
 	logBurst  = 5
 	logPause  = 10 * time.Second
 	logRepeat = time.Hour
-	logCalm   = time.Minute
+	logQuiet  = time.Minute
 )
 
 // logLimiter limits the log lines for each kind of event, so that an attacker at the
@@ -64,7 +64,7 @@ func (l *logLimiter) allow(event string) (int, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := l.kinds[event]
-	if k == nil || now.Sub(k.last) >= logCalm {
+	if k == nil || now.Sub(k.last) >= logQuiet {
 		k = &logKind{pause: logPause}
 		l.kinds[event] = k
 	}
@@ -84,8 +84,8 @@ func (l *logLimiter) allow(event string) (int, bool) {
 	return suppressed, true
 }
 
-// over makes the next event of this kind count as new.
-func (l *logLimiter) over(event string) {
+// reset makes the next event of this kind count as new.
+func (l *logLimiter) reset(event string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.kinds, event)

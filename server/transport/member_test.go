@@ -33,7 +33,6 @@ type member struct {
 	payloads [][]byte // in order of arrival
 	heard    int
 	lost     int
-	refused  []string
 	inUse    []string
 	cluster  uint64
 	log      bytes.Buffer
@@ -61,9 +60,16 @@ func (m *member) first() []byte {
 	return get(m, func(m *member) []byte { return m.payloads[0] })
 }
 
-// refusals returns the reasons of all refusals, one per line.
-func (m *member) refusals() string {
-	return get(m, func(m *member) string { return strings.Join(m.refused, "\n") })
+// refusal returns the reason why the first peer refuses the connection, or "".
+func (m *member) refusal() string {
+	_, reason, _ := strings.Cut(m.Status()[0].Problem, "peer refused the connection: ")
+	return reason
+}
+
+// Send queues one payload and dispatches it.
+func (t *Transport) Send(to uint8, lane Lane, payload []byte) error {
+	defer t.Dispatch()
+	return t.Queue(to, lane, payload)
 }
 
 func (m *member) losses() int { return get(m, func(m *member) int { return m.lost }) }
@@ -95,7 +101,7 @@ func start(t *testing.T, peers []string, self uint8, with func(o *Options)) *mem
 	t.Helper()
 	m := &member{}
 	o := Options{
-		Group: 7, Self: self, Size: len(peers), Peers: peers,
+		Group: 7, Self: self, Peers: peers,
 		Cluster: func() uint64 { return get(m, func(m *member) uint64 { return m.cluster }) },
 		Receive: func(_ uint8, payload []byte) {
 			m.mu.Lock()
@@ -111,11 +117,6 @@ func start(t *testing.T, peers []string, self uint8, with func(o *Options)) *mem
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			m.lost++
-		},
-		Refused: func(_ uint8, reason string) {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.refused = append(m.refused, reason)
 		},
 		InUse: func(_ uint8, reason string) {
 			m.mu.Lock()
@@ -204,7 +205,7 @@ func dialRaw(t *testing.T, m *member, first []byte) raw {
 // greeted connects to m, which is member 0, as member 1.
 func greeted(t *testing.T, m *member) raw {
 	t.Helper()
-	h := Hello{Group: m.o.Group, From: 1, To: 0, Size: uint8(m.o.Size), Version: 1}
+	h := Hello{Group: m.o.Group, From: 1, To: 0, Size: uint8(len(m.o.Peers)), Version: 1}
 	r := dialRaw(t, m, appendHello([]byte(Magic), h))
 	require.True(t, r.reply().Accepted)
 	return r
@@ -216,7 +217,7 @@ func (r raw) send(b []byte) {
 	require.NoError(r.t, err)
 }
 
-func (r raw) reply() HelloReply {
+func (r raw) reply() helloReply {
 	r.t.Helper()
 	body, err := readGreeting(r, kindReply, maxReplySize)
 	require.NoError(r.t, err)
@@ -277,7 +278,7 @@ func piped(t *testing.T) (with func(o *Options), accept func() raw) {
 		require.Equal(t, Magic, string(magic))
 		_, err = readGreeting(r, kindHello, helloSize)
 		require.NoError(t, err)
-		r.send(encodeReply(HelloReply{Accepted: true, Version: 1}))
+		r.send(encodeReply(helloReply{Accepted: true, Version: 1}))
 		return r
 	}
 	return with, accept

@@ -17,10 +17,7 @@ type Frame struct {
 // ReadFrame reads one frame. It does not check the checksum: the receiving member does.
 func ReadFrame(in io.Reader) (Frame, error) {
 	head := make([]byte, frameHeadSize)
-	if _, err := io.ReadFull(in, head); err != nil {
-		return Frame{}, err
-	}
-	h, err := decodeFrameHead(head)
+	h, err := readHead(in, head)
 	if err != nil {
 		return Frame{}, err
 	}
@@ -34,7 +31,7 @@ func ReadFrame(in io.Reader) (Frame, error) {
 		f.Payload, f.Lane = true, LaneControl
 	case kindBulk:
 		f.Payload, f.Lane = true, LaneBulk
-	case kindHello, kindReply, kindAlive:
+	case kindHello, kindReply, kindKeepalive:
 	}
 	return f, nil
 }
@@ -43,16 +40,15 @@ func ReadFrame(in io.Reader) (Frame, error) {
 func ReadHello(in io.Reader) (Hello, []byte, error) {
 	first := make([]byte, len(Magic))
 	if _, err := io.ReadFull(in, first); err != nil {
-		return Hello{}, nil, err
+		return Hello{}, nil, fmt.Errorf("magic: %w", err)
 	}
 	if string(first) != Magic {
-		return Hello{}, nil, fmt.Errorf("connection starts with %q: %w", first, errProtocol)
+		return Hello{}, nil, fmt.Errorf("starts with %q, not with %q: neither a peer nor a client: %w", first, Magic, errProtocol)
 	}
-	var read bytes.Buffer
-	read.Write(first)
-	body, err := readGreeting(io.TeeReader(in, &read), kindHello, helloSize)
+	read := bytes.NewBuffer(first)
+	body, err := readGreeting(io.TeeReader(in, read), kindHello, helloSize)
 	if err != nil {
-		return Hello{}, nil, err
+		return Hello{}, nil, fmt.Errorf("hello: %w", err)
 	}
 	h, err := decodeHello(body)
 	return h, read.Bytes(), err

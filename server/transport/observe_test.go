@@ -15,7 +15,7 @@ func TestObserved(t *testing.T) {
 	greeting := appendHello([]byte(Magic), said)
 	frames := appendFrame(nil, kindControl, true, []byte("short"))
 	frames = appendFrame(frames, kindBulk, false, []byte("the first part"))
-	frames = appendFrame(frames, kindAlive, true, nil)
+	frames = appendFrame(frames, kindKeepalive, true, nil)
 	frames = appendFrame(frames, kindBulk, true, []byte("the last part"))
 	in := bytes.NewReader(append(bytes.Clone(greeting), frames...))
 

@@ -27,9 +27,9 @@ const (
 // with our index. A connection of a dead process ends after the first.
 const inUseTimeouts = 3
 
-// signsOfLife is the number of keepalive frames in each PeerTimeout, in either
+// keepalivesPerTimeout is the number of keepalive frames in each PeerTimeout, in either
 // direction.
-const signsOfLife = 5
+const keepalivesPerTimeout = 5
 
 // peer is the sending side of the stream to one peer.
 type peer struct {
@@ -59,7 +59,7 @@ func newPeer(t *Transport, index uint8) *peer {
 		t:       t,
 		index:   index,
 		address: t.o.Peers[index],
-		queue:   newQueue(t.o.MaxControlBytes, t.o.MaxQueueBytes),
+		queue:   newQueue(maxControlBytes, t.o.MaxQueueBytes),
 		kick:    make(chan struct{}, 1),
 	}
 }
@@ -85,8 +85,7 @@ func (p *peer) run() {
 				p.reportLost()
 			}
 			away = true
-			var refused *refusedError
-			isRefused := errors.As(err, &refused)
+			refused, isRefused := errors.AsType[*refusedError](err)
 			if !isRefused || !refused.inUse {
 				inUse = time.Time{}
 			} else if inUse.IsZero() {
@@ -94,7 +93,6 @@ func (p *peer) run() {
 			}
 			if isRefused {
 				p.t.log.warn(fmt.Sprint("refused by ", p.index), "peer refused the connection", "peer", p.index, "address", p.address, "reason", refused.reason)
-				p.t.o.Refused(p.index, refused.reason)
 				if !refused.inUse {
 					p.wait(refusedDelay, nil)
 					continue
@@ -103,14 +101,13 @@ func (p *peer) run() {
 					p.t.o.InUse(p.index, refused.reason)
 				}
 			} else {
-				p.t.log.warn(fmt.Sprint("unreachable ", p.index), "peer cannot be reached, trying on", "peer", p.index, "address", p.address, "error", err)
+				p.t.log.warn(fmt.Sprint("unreachable ", p.index), "peer is unreachable, retrying", "peer", p.index, "address", p.address, "error", err)
 			}
 			p.wait(delay, p.kick)
 			delay = min(2*delay, longestDelay)
 			continue
 		}
 
-		away = false
 		began := time.Now()
 		err = p.serve(conn)
 		p.queue.clear()
@@ -124,8 +121,8 @@ func (p *peer) run() {
 		away = true
 		if time.Since(began) >= steadyAfter {
 			delay = firstDelay
-			p.t.log.over(fmt.Sprint("broken ", p.index))
-			p.t.log.over(fmt.Sprint("unreachable ", p.index))
+			p.t.log.reset(fmt.Sprint("broken ", p.index))
+			p.t.log.reset(fmt.Sprint("unreachable ", p.index))
 		}
 		p.wait(delay, p.kick)
 		delay = min(2*delay, longestDelay)
@@ -135,10 +132,8 @@ func (p *peer) run() {
 // wait waits for about d. It returns early when early delivers a value or the transport
 // closes.
 func (p *peer) wait(d time.Duration, early <-chan struct{}) {
-	timer := time.NewTimer(d/2 + rand.N(d/2+1))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d/2 + rand.N(d/2+1)):
 	case <-early:
 	case <-p.t.ctx.Done():
 	}
@@ -190,9 +185,9 @@ func (p *peer) greet(conn net.Conn) error {
 	case !reply.Accepted:
 		return &refusedError{reply.Reason, reply.InUse}
 	case reply.Version > Version:
-		return fmt.Errorf("peer wants to speak version %d, this is version %d: %w", reply.Version, Version, errProtocol)
+		return fmt.Errorf("peer requires protocol version %d, this release supports %d: %w", reply.Version, Version, errProtocol)
 	case !sameCluster(reply.Cluster, cluster):
-		return &refusedError{reason: fmt.Sprintf("it is a member of cluster %016x, this is one of cluster %016x", reply.Cluster, cluster)}
+		return &refusedError{reason: fmt.Sprintf("the peer belongs to cluster %016x, this member to cluster %016x", reply.Cluster, cluster)}
 	}
 	return nil
 }
@@ -214,8 +209,8 @@ func (p *peer) serve(conn net.Conn) error {
 	if p.queue.takeDropped() {
 		p.reportLost()
 	}
-	p.queue.writeAtOnce(p.writesAtOnce(conn))
-	defer p.queue.writeAtOnce(nil)
+	p.queue.setDirect(p.directWriter(conn))
+	defer p.queue.setDirect(nil)
 	var err error
 	for running := true; running; {
 		select {
@@ -239,7 +234,7 @@ func (p *peer) serve(conn net.Conn) error {
 // write sends all waiting frames together. It sends a keepalive when the queue stays
 // empty.
 func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
-	quiet := p.t.o.PeerTimeout / signsOfLife
+	quiet := p.t.o.PeerTimeout / keepalivesPerTimeout
 	timer := time.NewTimer(quiet)
 	defer timer.Stop()
 	var pieces []piece
@@ -258,7 +253,7 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 				if !p.queue.claim() {
 					continue
 				}
-				buf = appendFrame(buf, kindAlive, true, nil)
+				buf = appendFrame(buf, kindKeepalive, true, nil)
 			}
 		}
 		if err := writeAll(conn, buf, p.t.o.PeerTimeout); err != nil {
@@ -270,10 +265,10 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 	}
 }
 
-// writesAtOnce returns a function that writes to conn without blocking, or nil if conn
+// directWriter returns a function that writes to conn without blocking, or nil if conn
 // does not support that. The function must not run during another write, which could
 // split a frame.
-func (p *peer) writesAtOnce(conn net.Conn) func(frame []byte) int {
+func (p *peer) directWriter(conn net.Conn) func(frame []byte) int {
 	sc, ok := conn.(syscall.Conn)
 	if !ok {
 		return nil
@@ -314,18 +309,14 @@ func (p *peer) watch(conn net.Conn) error {
 		if err := conn.SetReadDeadline(time.Now().Add(p.t.o.PeerTimeout)); err != nil {
 			return err
 		}
-		_, err := io.ReadFull(conn, head[:])
+		h, err := readHead(conn, head[:])
 		switch {
 		case errors.Is(err, io.EOF):
-			return errors.New("the peer closed it")
+			return errors.New("closed by the peer")
 		case errors.Is(err, os.ErrDeadlineExceeded):
-			return fmt.Errorf("no sign of life in %v", p.t.o.PeerTimeout)
-		case err != nil:
-			return err
-		}
-		h, err := decodeFrameHead(head[:])
-		if err == nil {
-			err = checkAlive(head[:], h)
+			return fmt.Errorf("no keepalive for %v", p.t.o.PeerTimeout)
+		case err == nil:
+			err = checkKeepalive(head[:], h)
 		}
 		if err != nil {
 			return err

@@ -11,12 +11,11 @@ type queue struct {
 	lanes   [2]lane
 	dropped bool // payloads were dropped since the last takeDropped
 	writing bool // the writer goroutine is writing
-	waiting []chan struct{}
 
-	// atOnce, if set, writes as many bytes as the connection accepts without blocking,
+	// direct, if set, writes as many bytes as the connection accepts without blocking,
 	// and returns their number. The writer goroutine finishes a partly written frame.
-	atOnce func(frames []byte) int
-	rest   []byte  // bytes that atOnce did not write
+	direct func(frames []byte) int
+	rest   []byte  // bytes that direct did not write
 	frames []byte  // scratch
 	pieces []piece // scratch
 }
@@ -75,7 +74,7 @@ func (q *queue) add(to Lane, payload []byte, rest ...[]byte) {
 	l := &q.lanes[to-LaneControl]
 	full := len(l.waiting) > 0 && l.bytes+size+perPayload > l.limit
 	if full {
-		l.dropUncut()
+		l.dropUnsent()
 		q.dropped = true
 	} else {
 		l.waiting = append(l.waiting, o)
@@ -83,12 +82,12 @@ func (q *queue) add(to Lane, payload []byte, rest ...[]byte) {
 	}
 	q.mu.Unlock()
 	if full {
-		poke(q.overflow)
+		notify(q.overflow)
 	}
 }
 
-// maxAtOnce is the maximum number of bytes that dispatch writes itself.
-const maxAtOnce = 64 << 10
+// maxDirect is the maximum number of bytes that dispatch writes itself.
+const maxDirect = 64 << 10
 
 // dispatch sends the added payloads. If the writer is idle and few bytes wait, dispatch
 // writes them itself, as far as the connection accepts them without blocking. That
@@ -97,24 +96,23 @@ func (q *queue) dispatch() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	waiting := q.lanes[0].bytes + q.lanes[1].bytes
-	if q.atOnce != nil && !q.writing && len(q.rest) == 0 && waiting > 0 && waiting <= maxAtOnce {
+	if q.direct != nil && !q.writing && len(q.rest) == 0 && waiting > 0 && waiting <= maxDirect {
 		q.pieces = q.take(q.pieces[:0])
 		q.frames = appendFrames(q.frames[:0], q.pieces)
 		clear(q.pieces)
-		q.rest = append(q.rest, q.frames[q.atOnce(q.frames):]...)
-		q.wakeIfIdle()
+		q.rest = append(q.rest, q.frames[q.direct(q.frames):]...)
 	}
 	if q.busy() {
-		poke(q.ready)
+		notify(q.ready)
 	}
 }
 
-// writeAtOnce sets the function for writes without the writer goroutine; nil disables
+// setDirect sets the function for writes without the writer goroutine; nil disables
 // them.
-func (q *queue) writeAtOnce(write func(frames []byte) int) {
+func (q *queue) setDirect(write func(frames []byte) int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.atOnce = write
+	q.direct = write
 }
 
 // busy reports whether anything is waiting or being written.
@@ -122,8 +120,8 @@ func (q *queue) busy() bool {
 	return q.writing || len(q.rest) > 0 || len(q.lanes[0].waiting) > 0 || len(q.lanes[1].waiting) > 0
 }
 
-// dropUncut drops all payloads except a partly sent one.
-func (l *lane) dropUncut() {
+// dropUnsent drops all payloads except a partly sent one.
+func (l *lane) dropUnsent() {
 	keep := 0
 	if len(l.waiting) > 0 && l.waiting[0].begun {
 		keep = 1
@@ -200,7 +198,6 @@ func (q *queue) wrote() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.writing = false
-	q.wakeIfIdle()
 }
 
 // clear drops everything, including the rest of a partly written frame.
@@ -215,7 +212,6 @@ func (q *queue) clear() {
 		q.dropped = q.dropped || len(l.waiting) > 0
 		l.waiting, l.bytes = nil, 0
 	}
-	q.wakeIfIdle()
 }
 
 // takeDropped reports whether anything was dropped since the last call.
@@ -234,28 +230,8 @@ func (q *queue) bytes() int {
 	return len(q.rest) + q.lanes[0].bytes + q.lanes[1].bytes
 }
 
-// idle returns a channel that closes when nothing is waiting or being written.
-func (q *queue) idle() <-chan struct{} {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	c := make(chan struct{})
-	q.waiting = append(q.waiting, c)
-	q.wakeIfIdle()
-	return c
-}
-
-func (q *queue) wakeIfIdle() {
-	if q.busy() {
-		return
-	}
-	for _, c := range q.waiting {
-		close(c)
-	}
-	q.waiting = nil
-}
-
-// poke puts a value into a channel of capacity 1 unless it holds one.
-func poke(c chan struct{}) {
+// notify puts a value into a channel of capacity 1 unless it holds one.
+func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:

@@ -13,20 +13,13 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	q := newQueue(1<<20, 1<<20)
 	var wire []byte // bytes that the connection has accepted
 	room, writes := 1<<20, 0
-	q.writeAtOnce(func(frames []byte) int {
+	q.setDirect(func(frames []byte) int {
 		n := min(room, len(frames))
 		wire, room = append(wire, frames[:n]...), room-n
 		writes++
 		return n
 	})
-	idle := func() bool {
-		select {
-		case <-q.idle():
-			return true
-		default:
-			return false
-		}
-	}
+	idle := func() bool { return !q.busy() }
 	send := func(to Lane, payload []byte) {
 		q.add(to, payload)
 		q.dispatch()
@@ -55,7 +48,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	require.False(t, idle())
 	room = 1 << 20
 	write()
-	send(LaneBulk, make([]byte, maxAtOnce+1))
+	send(LaneBulk, make([]byte, maxDirect+1))
 	write()
 	write()
 	require.False(t, idle())
@@ -69,10 +62,10 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	send(LaneControl, []byte("behind a sign of life"))
 	q.wrote()
 	room = 0
-	q.writeAtOnce(nil)
+	q.setDirect(nil)
 
 	var got []string
-	in := newPayloads(bytes.NewReader(wire), LargestPayload, func() {})
+	in := newPayloads(bytes.NewReader(wire), 1<<30, func() {})
 	for range 8 {
 		p, err := in.next()
 		require.NoError(t, err)

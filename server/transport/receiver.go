@@ -30,8 +30,8 @@ type receiver struct {
 	version uint8         // highest frame version that both sides support
 	done    chan struct{} // closed after the last delivery
 
-	lastHeard time.Time
-	lastAlive time.Time // time of the last keepalive sent
+	lastHeard     time.Time
+	lastKeepalive time.Time // time of the last keepalive sent
 }
 
 // Accept takes over a connection whose first byte satisfies [IsPeer], and returns at
@@ -43,7 +43,7 @@ func (t *Transport) Accept(conn net.Conn) {
 	if t.closed || t.greeting >= maxGreeting {
 		_ = conn.Close() // the peer has received no promise yet
 		if !t.closed {
-			t.log.warn("crowd", "too many connections that have not said who they are, closing one", "remote", remote(conn))
+			t.log.warn("crowd", "too many connections without a handshake, closing one", "remote", remote(conn))
 		}
 		return
 	}
@@ -60,7 +60,7 @@ func (t *Transport) Accept(conn net.Conn) {
 
 // receive serves an accepted connection until it ends.
 func (t *Transport) receive(conn net.Conn) {
-	h, err := t.welcome(conn)
+	h, err := t.checkHello(conn)
 	t.mu.Lock()
 	t.greeting--
 	t.mu.Unlock()
@@ -90,29 +90,18 @@ func isEnd(err error) bool {
 		errors.As(err, &op) && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// welcome reads a hello. It answers a hello that it refuses. The receiver's run accepts
+// checkHello reads a hello. It answers a hello that it refuses. The receiver's run accepts
 // the others, because frames may follow the answer at once.
-func (t *Transport) welcome(conn net.Conn) (Hello, error) {
+func (t *Transport) checkHello(conn net.Conn) (Hello, error) {
 	if err := conn.SetDeadline(time.Now().Add(t.o.PeerTimeout)); err != nil {
 		return Hello{}, err
 	}
-	var magic [len(Magic)]byte
-	if _, err := io.ReadFull(conn, magic[:]); err != nil {
-		return Hello{}, fmt.Errorf("magic: %w", err)
-	}
-	if string(magic[:]) != Magic {
-		return Hello{}, fmt.Errorf("starts with %q, not with %q: neither a peer nor a client", magic, Magic)
-	}
-	body, err := readGreeting(conn, kindHello, helloSize)
-	if err != nil {
-		return Hello{}, fmt.Errorf("hello: %w", err)
-	}
-	h, err := decodeHello(body)
+	h, _, err := ReadHello(conn)
 	if err != nil {
 		return Hello{}, err
 	}
 	cluster := t.o.Cluster()
-	reply := HelloReply{Cluster: cluster, Reason: t.refusal(h, cluster)}
+	reply := helloReply{Cluster: cluster, Reason: t.refusal(h, cluster)}
 	if reply.Reason == "" {
 		reply.Reason = t.inUse(h)
 		reply.InUse = reply.Reason != ""
@@ -159,12 +148,12 @@ func (r *receiver) retire() {
 }
 
 func (r *receiver) run() error {
-	reply := HelloReply{Accepted: true, Version: r.version, Cluster: r.t.o.Cluster()}
+	reply := helloReply{Accepted: true, Version: r.version, Cluster: r.t.o.Cluster()}
 	if err := writeAll(r.conn, encodeReply(reply), r.t.o.PeerTimeout); err != nil {
 		return err
 	}
-	poke(r.p.kick) // a peer that dials can be dialled
-	r.lastAlive = time.Now()
+	notify(r.p.kick) // a peer that dials can be dialled
+	r.lastKeepalive = time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
 	for {
 		payload, err := in.next()
@@ -186,14 +175,14 @@ func (r *receiver) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
 	if n == 0 {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			err = fmt.Errorf("no sign of life in %v: %w", timeout, err)
+			err = fmt.Errorf("no keepalive for %v: %w", timeout, err)
 		}
 		return n, err
 	}
 	r.p.received.Add(uint64(n))
-	if now := time.Now(); now.Sub(r.lastAlive) >= timeout/signsOfLife {
-		r.lastAlive = now
-		if err := writeAll(r.conn, appendFrame(nil, kindAlive, true, nil), timeout); err != nil {
+	if now := time.Now(); now.Sub(r.lastKeepalive) >= timeout/keepalivesPerTimeout {
+		r.lastKeepalive = now
+		if err := writeAll(r.conn, appendFrame(nil, kindKeepalive, true, nil), timeout); err != nil {
 			return n, err
 		}
 	}

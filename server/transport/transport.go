@@ -7,7 +7,7 @@
 //
 // Guarantees:
 //
-//   - [Transport.Send] never blocks. Each payload arrives whole, unchanged, once, and
+//   - [Transport.Queue] never blocks. Each payload arrives whole, unchanged, once, and
 //     in the order of its lane. Otherwise the payload was dropped, and a call of
 //     [Options.Lost] follows. Later payloads do not wait for that call. A payload that
 //     was being sent when its connection broke may have arrived or not.
@@ -26,22 +26,25 @@
 // reaches the port can pose as a member.
 //
 //	t, err := transport.New(transport.Options{
-//		Group: 1, Self: 0, Size: 3, Peers: []string{"a:7379", "b:7379", "unix:/run/c"},
+//		Group: 1, Self: 0, Peers: []string{"a:7379", "b:7379", "unix:/run/c"},
 //		Cluster: cluster, Receive: receive, Heard: heard, Lost: lost,
 //	})
 //	t.Start()
 //	defer t.Close()
-//	err = t.Send(1, transport.LaneControl, payload)
+//	err = t.Queue(1, transport.LaneControl, payload)
+//	t.Dispatch()
 //
 // A connection begins with [Magic] and a hello. Frames follow after the reply. The byte
 // diagrams are in frame.go and hello.go, and in docs/format.md.
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -58,20 +61,10 @@ const (
 	LaneBulk    Lane = 2 // everything else: values, pages, snapshot chunks
 )
 
-// Defaults and limits of [Options].
-const (
-	DefaultMaxQueueBytes   = 64 << 20
-	DefaultMaxControlBytes = 16 << 20
-	DefaultMaxPayload      = 64 << 20
-	DefaultPeerTimeout     = 5 * time.Second
+// maxControlBytes limits the waiting bytes on LaneControl for each peer.
+const maxControlBytes = 16 << 20
 
-	// MaxMembers is the largest group size that fits into a hello.
-	MaxMembers = 255
-	// LargestPayload is the upper limit of MaxPayload.
-	LargestPayload = 1 << 30
-)
-
-// Errors of [Transport.Send].
+// Errors of [Transport.Queue].
 var (
 	ErrTooLarge = errors.New("payload above the limit")
 	ErrNoPeer   = errors.New("no such peer")
@@ -79,16 +72,15 @@ var (
 	ErrClosed   = errors.New("transport is closed")
 )
 
-// Options configure a Transport. Group, Self, Size, Peers, Cluster, Receive and Lost
+// Options configure a Transport. Group, Self, Peers, Cluster, Receive and Lost
 // are required; the other fields have defaults.
 //
-// Goroutines of the Transport run the callbacks, never from within Send, and never
-// after Close has returned. A callback must not block for long, and must not call Close
-// or Flush. For one peer, only one goroutine at a time calls Receive and Heard.
+// Goroutines of the Transport run the callbacks, never from within Queue, and never
+// after Close has returned. A callback must not block for long, and must not call Close.
+// For one peer, only one goroutine at a time calls Receive and Heard.
 type Options struct {
 	Group  uint64   // number of the replica group; peers of other groups are refused
 	Self   uint8    // index of this process in Peers
-	Size   int      // number of members, the length of Peers
 	BootID uint64   // random number of this start of the process
 	Peers  []string // address of each member by index, "host:port" or "unix:/path"; the entry of Self is not used
 
@@ -107,19 +99,15 @@ type Options struct {
 	// payloads were dropped while the peer was unreachable, another call follows after
 	// the next connection.
 	Lost func(to uint8)
-	// Refused is called when a peer refuses the connection, with its reason. The
-	// Transport dials again every few seconds. May be nil.
-	Refused func(to uint8, reason string)
 	// InUse is called when a peer has refused this process for three times a PeerTimeout,
 	// because another process with the same index is connected, and no peer has accepted
 	// this one since Start. May be nil.
 	InUse func(to uint8, reason string)
 
-	Logger          *slog.Logger  // default: slog.Default()
-	MaxQueueBytes   int           // limit of waiting bytes on LaneBulk for each peer; a single payload always fits
-	MaxControlBytes int           // the same for LaneControl
-	MaxPayload      int           // longest payload in bytes, sent or received; should be the same on all members
-	PeerTimeout     time.Duration // silence after which the Transport gives up a connection; at least 50 ms
+	Logger        *slog.Logger  // default: slog.Default()
+	MaxQueueBytes int           // limit of waiting bytes on LaneBulk for each peer; a single payload always fits
+	MaxPayload    int           // longest payload in bytes, sent or received; should be the same on all members
+	PeerTimeout   time.Duration // silence after which the Transport gives up a connection; at least 50 ms
 
 	// Dial connects to an address of Peers. Default: [Dial].
 	Dial func(ctx context.Context, address string) (net.Conn, error)
@@ -127,58 +115,34 @@ type Options struct {
 
 // complete sets defaults and reports the first invalid option.
 func (o *Options) complete() error {
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
 	if o.Dial == nil {
 		o.Dial = Dial
 	}
 	if o.Heard == nil {
 		o.Heard = func(uint8) {}
 	}
-	if o.Refused == nil {
-		o.Refused = func(uint8, string) {}
-	}
 	if o.InUse == nil {
 		o.InUse = func(uint8, string) {}
 	}
-	setDefault(&o.MaxQueueBytes, DefaultMaxQueueBytes)
-	setDefault(&o.MaxControlBytes, DefaultMaxControlBytes)
-	setDefault(&o.MaxPayload, DefaultMaxPayload)
-	setDefault(&o.PeerTimeout, DefaultPeerTimeout)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
+	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 64<<20)
+	o.MaxPayload = cmp.Or(o.MaxPayload, 64<<20)
+	o.PeerTimeout = cmp.Or(o.PeerTimeout, 5*time.Second)
 	switch {
 	case o.Cluster == nil || o.Receive == nil || o.Lost == nil:
 		return errors.New("options Cluster, Receive and Lost must be set")
-	case o.Size < 1 || o.Size > MaxMembers || len(o.Peers) != o.Size:
-		return fmt.Errorf("%d addresses for a group of %d; there must be one for each member, at most %d", len(o.Peers), o.Size, MaxMembers)
-	case int(o.Self) >= o.Size:
-		return fmt.Errorf("index %d in a group of %d; the first member has index 0", o.Self, o.Size)
-	case o.MaxPayload < 1 || o.MaxPayload > LargestPayload:
-		return fmt.Errorf("MaxPayload of %d bytes; it must be between 1 and %d", o.MaxPayload, LargestPayload)
-	case o.MaxQueueBytes < 1 || o.MaxControlBytes < 1:
-		return fmt.Errorf("queues of %d and %d bytes; both must have room", o.MaxQueueBytes, o.MaxControlBytes)
-	case o.PeerTimeout < minPeerTimeout:
-		return fmt.Errorf("PeerTimeout of %v; it must be at least %v", o.PeerTimeout, minPeerTimeout)
+	case int(o.Self) >= len(o.Peers) || len(o.Peers) > math.MaxUint8:
+		return fmt.Errorf("index %d in a group of %d is out of range", o.Self, len(o.Peers))
+	case o.MaxPayload < 0 || o.MaxQueueBytes < 0 || o.PeerTimeout < 50*time.Millisecond:
+		return errors.New("MaxPayload and MaxQueueBytes must be positive, and PeerTimeout at least 50 ms")
 	}
 	for i, address := range o.Peers {
-		if i == int(o.Self) {
-			continue
-		}
-		if _, _, err := ParseAddress(address); err != nil {
+		if _, _, err := ParseAddress(address); err != nil && i != int(o.Self) {
 			return fmt.Errorf("peer %d: %w", i, err)
 		}
 	}
 	o.Peers = slices.Clone(o.Peers)
 	return nil
-}
-
-const minPeerTimeout = 50 * time.Millisecond
-
-func setDefault[T comparable](v *T, value T) {
-	var zero T
-	if *v == zero {
-		*v = value
-	}
 }
 
 // Transport is this process's end of all streams of its group. Any goroutine may call
@@ -202,18 +166,18 @@ type Transport struct {
 	receivers []*receiver           // current receiver by index
 }
 
-// New checks the options and returns a Transport. Until [Transport.Start], Send only
-// queues payloads.
+// New checks the options and returns a Transport. Until [Transport.Start], payloads
+// stay in their queues.
 func New(o Options) (*Transport, error) {
 	if err := o.complete(); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
 	t := &Transport{
 		o:         o,
-		peers:     make([]*peer, o.Size),
+		peers:     make([]*peer, len(o.Peers)),
 		log:       newLogLimiter(o.Logger),
 		accepted:  map[net.Conn]struct{}{},
-		receivers: make([]*receiver, o.Size),
+		receivers: make([]*receiver, len(o.Peers)),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.peers {
@@ -239,19 +203,9 @@ func (t *Transport) Start() {
 	}
 }
 
-// Send queues a payload for a peer and returns at once. Nobody may change payload
-// afterwards; it may go to several peers. An error means that the payload can never be
-// sent, or that the Transport is closed. An unreachable peer is not an error.
-func (t *Transport) Send(to uint8, lane Lane, payload []byte) error {
-	if err := t.Queue(to, lane, payload); err != nil {
-		return err
-	}
-	t.peers[to].queue.dispatch()
-	return nil
-}
-
-// Queue is like Send, but the payload leaves with the next [Transport.Dispatch]. It is
-// for several payloads that go together.
+// Queue adds a payload for a peer, which leaves with the next [Transport.Dispatch]. Nobody
+// may change payload afterwards; it may go to several peers. An error means that the payload
+// can never be sent, or that the Transport is closed. An unreachable peer is not an error.
 //
 // A payload may consist of several parts, which saves copying a large value. Only a
 // single part may be empty.
@@ -283,24 +237,6 @@ func (t *Transport) Dispatch() {
 			p.queue.dispatch()
 		}
 	}
-}
-
-// Flush waits until the queues of all connected peers are written or dropped, or until
-// ctx ends. It is for a clean stop, before [Transport.Close].
-func (t *Transport) Flush(ctx context.Context) error {
-	for _, p := range t.peers {
-		if p == nil || !p.connected.Load() {
-			continue
-		}
-		select {
-		case <-p.queue.idle():
-		case <-t.ctx.Done():
-			return fmt.Errorf("flush: %w", ErrClosed)
-		case <-ctx.Done():
-			return fmt.Errorf("flush: peer %d takes too long: %w", p.index, ctx.Err())
-		}
-	}
-	return nil
 }
 
 // Close closes every connection, drops all queued payloads, and returns after all

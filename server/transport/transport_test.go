@@ -89,7 +89,7 @@ func TestWhatIsSentBeforeThePeerIsThereArrives(t *testing.T) {
 	peers := addresses(t, "tcp", 2)
 	b := start(t, peers, 1, nil)
 	a, err := New(Options{
-		Self: 0, Size: 2, Peers: peers, Group: 7, Cluster: func() uint64 { return 0 },
+		Self: 0, Peers: peers, Group: 7, Cluster: func() uint64 { return 0 },
 		Receive: func(uint8, []byte) {}, Lost: func(uint8) {},
 	})
 	require.NoError(t, err)
@@ -221,7 +221,7 @@ func TestSilentPeerIsGivenUp(t *testing.T) {
 		conn := accept()
 		go func() { _, _ = io.Copy(io.Discard, conn) }() // reads everything and sends nothing
 		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-		require.Contains(t, a.logged(), "no sign of life")
+		require.Contains(t, a.logged(), "no keepalive")
 	})
 	t.Run("the one who is sent to and does not read", func(t *testing.T) {
 		with, accept := piped(t)
@@ -244,7 +244,7 @@ func TestSilentPeerIsGivenUp(t *testing.T) {
 	t.Run("the one who sends", func(t *testing.T) {
 		a := start(t, addresses(t, "tcp", 2), 0, short)
 		greeted(t, a).closedByPeer()
-		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no sign of life") }, patience, often)
+		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no keepalive") }, patience, often)
 		require.Eventually(t, func() bool { return !a.Status()[0].Receiving }, patience, often)
 	})
 	t.Run("the one who does not finish its hello", func(t *testing.T) {
@@ -258,7 +258,7 @@ func TestIdleConnectionStaysAndIsNotHeard(t *testing.T) {
 	const timeout = time.Second // a busy machine must not look like a dead peer
 	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = timeout })
 	sent := a.Status()[0].SentBytes
-	const signs = 2 * signsOfLife // two timeouts long
+	const signs = 2 * keepalivesPerTimeout // two timeouts long
 	require.Eventually(t, func() bool { return a.Status()[0].SentBytes >= sent+signs*frameHeadSize }, patience, often)
 	require.Zero(t, a.losses())
 	require.Zero(t, b.losses())
@@ -286,7 +286,7 @@ func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
 	require.Equal(t, payload, a.first())
 	require.Greater(t, get(a, func(m *member) int { return m.heard }), 10)
 	h, _ := conn.frame()
-	require.Equal(t, kindAlive, h.kind)
+	require.Equal(t, kindKeepalive, h.kind)
 }
 
 func TestSlowReaderIsNotGivenUp(t *testing.T) {
@@ -384,7 +384,6 @@ func TestSendRefusesWhatCanNeverBeSent(t *testing.T) {
 	require.ErrorIs(t, a.Send(1, LaneBulk, make([]byte, 101)), ErrTooLarge)
 	a.Close()
 	require.ErrorIs(t, a.Send(1, LaneBulk, nil), ErrClosed)
-	require.NoError(t, a.Flush(t.Context()))
 	ours, theirs := net.Pipe()
 	a.Accept(ours)
 	_, err := theirs.Read(make([]byte, 1))
@@ -393,36 +392,10 @@ func TestSendRefusesWhatCanNeverBeSent(t *testing.T) {
 	a.Start()
 }
 
-func TestFlushWaitsUntilEverythingIsWritten(t *testing.T) {
-	with, accept := piped(t)
-	a := start(t, addresses(t, "tcp", 2), 0, with)
-	conn := accept()
-	connected(t, a)
-	require.NoError(t, a.Flush(t.Context()), "nothing waits")
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 600<<10)))
-	short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	require.ErrorIs(t, a.Flush(short), context.DeadlineExceeded)
-
-	flushed := make(chan error, 1)
-	go func() { flushed <- a.Flush(context.Background()) }()
-	for h, _ := conn.frame(); !h.last || h.kind != kindBulk; h, _ = conn.frame() {
-		require.Empty(t, flushed, "not everything was written")
-	}
-	require.NoError(t, <-flushed)
-
-	// A broken connection ends the wait as well.
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 600<<10)))
-	go func() { flushed <- a.Flush(context.Background()) }()
-	conn.frame()
-	require.NoError(t, conn.Close())
-	require.NoError(t, <-flushed)
-}
-
 func TestOptionsAreChecked(t *testing.T) {
 	good := func() Options {
 		return Options{
-			Group: 1, Self: 1, Size: 3, Peers: []string{"a:1", "", "unix:/c"},
+			Group: 1, Self: 1, Peers: []string{"a:1", "", "unix:/c"},
 			Cluster: func() uint64 { return 0 }, Receive: func(uint8, []byte) {}, Lost: func(uint8) {},
 		}
 	}
@@ -433,13 +406,12 @@ func TestOptionsAreChecked(t *testing.T) {
 		change func(o *Options)
 		want   string
 	}{
-		"no callback":       {func(o *Options) { o.Lost = nil }, "must be set"},
-		"too few addresses": {func(o *Options) { o.Size = 4 }, "3 addresses for a group of 4"},
-		"index too high":    {func(o *Options) { o.Self = 3 }, "index 3 in a group of 3"},
-		"no port":           {func(o *Options) { o.Peers[0] = "a" }, `peer 0: address "a" is neither`},
-		"negative queue":    {func(o *Options) { o.MaxQueueBytes = -1 }, "both must have room"},
-		"payload too large": {func(o *Options) { o.MaxPayload = LargestPayload + 1 }, "MaxPayload"},
-		"no patience":       {func(o *Options) { o.PeerTimeout = 1 }, "PeerTimeout"},
+		"no callback":      {func(o *Options) { o.Lost = nil }, "must be set"},
+		"index too high":   {func(o *Options) { o.Self = 3 }, "index 3 in a group of 3"},
+		"no port":          {func(o *Options) { o.Peers[0] = "a" }, `peer 0: address "a" is neither`},
+		"negative queue":   {func(o *Options) { o.MaxQueueBytes = -1 }, "MaxQueueBytes"},
+		"negative payload": {func(o *Options) { o.MaxPayload = -1 }, "MaxPayload"},
+		"short timeout":    {func(o *Options) { o.PeerTimeout = 1 }, "PeerTimeout"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -492,7 +464,7 @@ func TestLogLinesAreLimitedAndCounted(t *testing.T) {
 	require.Equal(t, 100-logBurst, suppressed)
 	_, ok = l.allow("a")
 	require.False(t, ok)
-	l.over("a")
+	l.reset("a")
 	suppressed, ok = l.allow("a")
 	require.True(t, ok, "it is over, and begins again")
 	require.Zero(t, suppressed)

@@ -12,7 +12,7 @@ import (
 // refuses the change, it returns the text of the error.
 func (m *Machine) change(c command) (refusal string) {
 	if c.numbered && c.num != m.newest.Num {
-		return fmt.Sprintf("%s the newest config is %d, not %d: look again and decide anew", CodeConfigChanged, m.newest.Num, c.num)
+		return fmt.Sprintf("%s the newest config is %d, not %d: query the config and retry", CodeConfigChanged, m.newest.Num, c.num)
 	}
 	next := *m.newest // the owners are copied, the groups are shared
 	next.Num++
@@ -42,7 +42,7 @@ func (m *Machine) change(c command) (refusal string) {
 	// New addresses may allow a lagging group to catch up.
 	readdressed := m.newest.Owner == next.Owner && len(m.newest.Groups) == len(next.Groups)
 	if len(m.kept) >= MaxKept && !readdressed && c.op != opForfeit {
-		return fmt.Sprintf("ERR %d configs are kept already, because group %d needs those from %d on: start it, or see why it is behind",
+		return fmt.Sprintf("ERR %d configs are kept already, because group %d needs those from %d on: start it, or check why it lags",
 			len(m.kept), m.slowest(), m.first)
 	}
 	m.newest = &next
@@ -65,13 +65,13 @@ func (m *Machine) join(next *shard.Config, c command) (refusal string) {
 	for _, g := range m.groups {
 		switch {
 		case g.id == c.group && g.forfeited:
-			return fmt.Sprintf("ERR group %d was given up, and others still wait for its shards: give the new group another number, or wait", g.id)
+			return fmt.Sprintf("ERR group %d was forfeited, and its shards are still being reassigned: use another group number, or wait", g.id)
 		case g.id == c.group, g.forfeited:
 			continue
 		}
 		for _, a := range g.servers {
 			if slices.Contains(c.servers, a) {
-				return fmt.Sprintf("ERR address %s is in group %d (%s): every group has servers of its own", a, g.id, g.standing())
+				return fmt.Sprintf("ERR address %s is in group %d (%s): groups cannot share servers", a, g.id, g.standing())
 			}
 		}
 	}
@@ -83,7 +83,7 @@ func (m *Machine) join(next *shard.Config, c command) (refusal string) {
 		return ""
 	}
 	if _, leaving := m.find(c.group); !leaving && len(m.groups) >= shard.MaxGroups {
-		return fmt.Sprintf("ERR there are %d groups already, those that are leaving counted: more are not possible", len(m.groups))
+		return fmt.Sprintf("ERR there are %d groups already, including leaving ones: this is the maximum", len(m.groups))
 	}
 	next.Groups = slices.Insert(next.Groups, at, joining)
 	balance(next)
@@ -97,7 +97,7 @@ func (m *Machine) leave(next *shard.Config, c command) (refusal string) {
 		return ""
 	}
 	if len(next.Groups) == 1 {
-		return fmt.Sprintf("ERR group %d is the last one: nobody could take its shards; JOIN another group first", c.group)
+		return fmt.Sprintf("ERR group %d is the last one: no group could take its shards; JOIN another group first", c.group)
 	}
 	next.Groups = slices.Delete(slices.Clone(next.Groups), at, at+1)
 	balance(next)

@@ -92,7 +92,7 @@ func (c *command) encode() []byte {
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(c.shards.First))
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(c.shards.Last))
 	dst = binary.LittleEndian.AppendUint64(dst, c.incarnation)
-	return appendServers(dst, c.servers)
+	return shard.AppendServers(dst, c.servers)
 }
 
 // decodeCommand is the inverse of encode. It returns an error for an invalid
@@ -111,7 +111,7 @@ func decodeCommand(b []byte) (command, error) {
 	c.group, c.num = shard.GroupID(r.Uint64()), r.Uint64()
 	c.shards = shard.Range{First: shard.ID(r.Uint16()), Last: shard.ID(r.Uint16())}
 	c.incarnation = r.Uint64()
-	c.servers = readServers(r)
+	c.servers = shard.ReadServers(r)
 	err := r.Close()
 	if err == nil {
 		err = c.check()
@@ -122,32 +122,11 @@ func decodeCommand(b []byte) (command, error) {
 	return c, nil
 }
 
-func appendServers(dst []byte, servers []string) []byte {
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(servers)))
-	for _, a := range servers {
-		dst = wire.AppendBytes(dst, []byte(a))
-	}
-	return dst
-}
-
-func readServers(r *wire.Reader) []string {
-	n := r.Count(4)
-	if n > shard.MaxServers {
-		r.Fail(fmt.Errorf("%w: %d servers, at most %d", wire.ErrTooLong, n, shard.MaxServers))
-		return nil
-	}
-	var servers []string
-	for range n {
-		servers = append(servers, string(r.Bytes(shard.MaxAddress)))
-	}
-	return servers
-}
-
 // check validates a command independently of the state.
 func (c *command) check() error {
-	has := fields[c.op]
+	has := operations[c.op].fields
 	switch {
-	case has == 0:
+	case operations[c.op].name == "":
 		return fmt.Errorf("unknown operation %d", c.op)
 	case c.num > maxNumber:
 		return fmt.Errorf("config number %d is out of range", c.num)
@@ -155,9 +134,9 @@ func (c *command) check() error {
 		has&hasGroup == 0 && c.group != 0, (c.drained || c.anew) && c.op != opPassed,
 		has&hasIncarnation == 0 && c.incarnation != 0,
 		has&hasShards == 0 && c.shards != shard.Range{}, has&hasServers == 0 && c.servers != nil:
-		return errors.New("a field that the operation does not have, or lacks")
+		return errors.New("missing or unexpected field for this operation")
 	case has&hasGroup != 0 && c.group == 0:
-		return errors.New("group 0 is nobody: groups have numbers from 1 on")
+		return errors.New("group 0 is reserved: group numbers start at 1")
 	case c.group > maxNumber:
 		return fmt.Errorf("group %d: numbers go up to %d", c.group, uint64(maxNumber))
 	case c.shards.First > c.shards.Last || c.shards.Last >= shard.Count:
@@ -168,24 +147,27 @@ func (c *command) check() error {
 	return nil
 }
 
-// fields lists the fields of each operation.
-var fields = [...]uint8{
-	opJoin:    hasAny | hasNum | hasGroup | hasServers,
-	opLeave:   hasAny | hasNum | hasGroup,
-	opMove:    hasAny | hasNum | hasGroup | hasShards,
-	opBalance: hasAny | hasNum,
-	opPassed:  hasAny | hasNum | hasGroup | hasIncarnation,
-	opQuery:   hasAny | hasNum,
-	opGroups:  hasAny,
+// operation describes a subcommand.
+type operation struct {
+	name             string // empty for an invalid op
+	minArgs, maxArgs int    // without IF num
+	fields           uint8
+}
 
-	opForfeit:  hasAny | hasNum | hasGroup,
-	opStanding: hasAny | hasGroup | hasIncarnation,
-	255:        0,
+var operations = [256]operation{
+	opJoin:     {"JOIN", 2, math.MaxInt, hasNum | hasGroup | hasServers},
+	opLeave:    {"LEAVE", 1, 1, hasNum | hasGroup},
+	opMove:     {"MOVE", 2, 2, hasNum | hasGroup | hasShards},
+	opBalance:  {"BALANCE", 0, 0, hasNum},
+	opPassed:   {"PASSED", 3, 5, hasNum | hasGroup | hasIncarnation},
+	opQuery:    {"QUERY", 0, 1, hasNum},
+	opGroups:   {"GROUPS", 0, 0, 0},
+	opForfeit:  {"FORFEIT", 1, 1, hasNum | hasGroup},
+	opStanding: {"STANDING", 1, 2, hasGroup | hasIncarnation},
 }
 
 const (
-	hasAny uint8 = 1 << iota
-	hasNum
+	hasNum uint8 = 1 << iota
 	hasGroup
 	hasShards
 	hasServers

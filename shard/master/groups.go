@@ -42,19 +42,19 @@ func (g *group) needs() uint64 {
 	return g.settled
 }
 
-// clear reports whether a group holds all shards of the configs up to num and
+// finished reports whether a group holds all shards of the configs up to num and
 // keeps none for other groups.
-func (g *group) clear(num uint64) bool { return g.settled >= num && g.drained }
+func (g *group) finished(num uint64) bool { return g.settled >= num && g.drained }
 
-// over reports whether a group that has left is no longer needed. No group may
+// obsolete reports whether a group that has left is no longer needed. No group may
 // still fetch shards from it. No group may wait for its confirmation before
 // dropping shards that it has fetched.
-func (m *Machine) over(g *group) bool {
-	if g.left == 0 || !g.clear(g.left) {
+func (m *Machine) obsolete(g *group) bool {
+	if g.left == 0 || !g.finished(g.left) {
 		return false
 	}
 	for i := range m.groups {
-		if o := &m.groups[i]; o != g && o.joined <= g.left && !o.clear(g.left) {
+		if o := &m.groups[i]; o != g && o.joined <= g.left && !o.finished(g.left) {
 			return false
 		}
 	}
@@ -73,13 +73,10 @@ func (m *Machine) enter(c command) {
 	switch {
 	case c.op == opJoin && known:
 		g := &m.groups[at]
-		m.bytes -= g.size()
 		g.servers, g.left = c.servers, 0
-		m.bytes += g.size()
 	case c.op == opJoin:
 		g := group{id: c.group, servers: c.servers, joined: m.newest.Num}
 		m.groups = slices.Insert(m.groups, at, g)
-		m.bytes += g.size()
 	case c.op == opLeave:
 		m.groups[at].left = m.newest.Num
 	case c.op == opForfeit:
@@ -118,30 +115,24 @@ func (m *Machine) advance() {
 	m.check()
 }
 
-// forget drops the groups that are over.
+// forget drops the groups that are obsolete.
 func (m *Machine) forget() {
 	for i := 0; i < len(m.groups); {
-		if !m.over(&m.groups[i]) {
+		if !m.obsolete(&m.groups[i]) {
 			i++
 			continue
 		}
-		m.bytes -= m.groups[i].size()
 		m.groups = slices.Delete(m.groups, i, i+1)
 		i = 0 // other groups may have waited for this one
 	}
 }
 
 // keep appends a config to the kept ones.
-func (m *Machine) keep(c *shard.Config) {
-	encoded := c.Append(nil)
-	m.kept = append(m.kept, encoded)
-	m.bytes += keptSize(encoded)
-}
+func (m *Machine) keep(c *shard.Config) { m.kept = append(m.kept, c.Append(nil)) }
 
 // compact drops the configs that no group needs any more.
 func (m *Machine) compact() {
 	for n := min(m.oldestNeeded(), m.newest.Num); m.first < n; m.first++ {
-		m.bytes -= keptSize(m.kept[0])
 		m.kept = m.kept[1:]
 	}
 }
@@ -167,7 +158,7 @@ func (m *Machine) tableFault() error {
 	for i := range m.groups {
 		g := &m.groups[i]
 		num := m.newest.Num
-		if g.joined == 0 || g.joined > num || g.left > num || g.left != 0 && g.left <= g.joined || g.settled > num || m.over(g) ||
+		if g.joined == 0 || g.joined > num || g.left > num || g.left != 0 && g.left <= g.joined || g.settled > num || m.obsolete(g) ||
 			g.settled == 0 && g.drained || g.settled != 0 && g.settled < g.joined || i > 0 && m.groups[i-1].id >= g.id {
 			return fmt.Errorf("group %d: joined %d, left %d, settled %d, drained %t", g.id, g.joined, g.left, g.settled, g.drained)
 		}
@@ -175,7 +166,7 @@ func (m *Machine) tableFault() error {
 			continue
 		}
 		if len(members) == 0 || members[0].ID != g.id || !slices.Equal(members[0].Servers, g.servers) {
-			return fmt.Errorf("group %d is a member, but not as the newest config has it", g.id)
+			return fmt.Errorf("group %d differs from its entry in the newest config", g.id)
 		}
 		members = members[1:]
 	}

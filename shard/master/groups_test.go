@@ -38,7 +38,7 @@ func TestAGroupThatLeftIsKnownUntilNobodyNeedsIt(t *testing.T) {
 		PASSED 2 2 1 -> 2
 		LEAVE 2 -> 3
 		GROUPS -> [[1 member 1 0 0 a:1] [2 leaving 2 2 1 b:1]]
-		JOIN 3 b:1 -> ERR address b:1 is in group 2 (leaving): every group has servers of its own
+		JOIN 3 b:1 -> ERR address b:1 is in group 2 (leaving): groups cannot share servers
 		PASSED 2 3 0 -> 3
 		GROUPS -> [[1 member 1 0 0 a:1] [2 leaving 2 3 0 b:1]]
 		PASSED 2 3 1 -> 3
@@ -121,7 +121,7 @@ func TestALateReportFromBeforeAGroupCameBack(t *testing.T) {
 		PASSED 2 3 1 -> 4
 		PASSED 2 0 1 -> 4
 		GROUPS -> [[1 member 1 4 1 a:1] [2 member 4 0 0 b:1]]
-		QUERY 2 -> COMPACTED config 2 was dropped when every group had passed it; the oldest that is kept is 3`)
+		QUERY 2 -> COMPACTED config 2 was dropped when every group had passed it; the oldest retained config is 3`)
 	require.EqualValues(t, 3, config(t, m, "QUERY 3").Num)
 }
 
@@ -166,7 +166,7 @@ func TestConfigsForAGroupThatIsBehindAreBounded(t *testing.T) {
 		do(t, m, fmt.Sprintf("MOVE 0 %d", 2-i%2))
 	}
 	newest := m.Newest().Num
-	want := "ERR 1024 configs are kept already, because group 2 needs those from 1 on: start it, or see why it is behind"
+	want := "ERR 1024 configs are kept already, because group 2 needs those from 1 on: start it, or check why it lags"
 	require.Equal(t, want, do(t, m, "MOVE 100 2"))
 	require.Equal(t, want, do(t, m, "LEAVE 2"))
 	require.Equal(t, want, do(t, m, "JOIN 3 c:1"))
@@ -184,7 +184,7 @@ func TestThereAreAtMostSoManyGroups(t *testing.T) {
 		require.Equal(t, fmt.Sprint(g+1), do(t, m, fmt.Sprintf("JOIN %d a:%d", g+1, g+1)))
 		do(t, m, fmt.Sprintf("PASSED 1 %d 1", g+1))
 	}
-	const want = "ERR there are 1024 groups already, those that are leaving counted: more are not possible"
+	const want = "ERR there are 1024 groups already, including leaving ones: this is the maximum"
 	require.Equal(t, want, do(t, m, "JOIN 2000 b:1"))
 	require.Equal(t, 16, m.Newest().Held(1024))
 	do(t, m, "LEAVE 7 IF 1023")

@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/record"
 	"diskv/internal/wire"
+	"diskv/shard"
 )
 
 // An image consists of these records: state, one config record for each kept
@@ -65,24 +66,24 @@ func (m *Machine) Image() *Image {
 }
 
 // Bytes returns the approximate size of an image.
-func (m *Machine) Bytes() int64 { return m.bytes + imageOverhead }
+func (m *Machine) Bytes() int64 {
+	n := imageOverhead + len(m.retired)*retiredBytes + len(m.groups)*groupOverhead
+	for _, c := range m.kept {
+		n += record.HeadBytes + len(c)
+	}
+	for _, g := range m.groups {
+		for _, a := range g.servers {
+			n += 4 + len(a)
+		}
+	}
+	return int64(n)
+}
 
 // Memory returns the logical size of the state in bytes.
 func (m *Machine) Memory() int64 { return m.Bytes() }
 
 // LimitMemory does nothing, because MaxKept already limits the configs.
 func (m *Machine) LimitMemory(int64) {}
-
-func keptSize(encoded []byte) int64 { return record.HeadBytes + int64(len(encoded)) }
-
-// size returns the size of the group in an image.
-func (g *group) size() int64 {
-	n := int64(groupOverhead)
-	for _, a := range g.servers {
-		n += 4 + int64(len(a))
-	}
-	return n
-}
 
 // Records calls add for each record of the image in order, and returns its
 // first error. add must not keep the record without a copy.
@@ -125,7 +126,7 @@ func (g *group) append(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint64(dst, v)
 	}
 	dst = wire.AppendBool(wire.AppendBool(dst, g.drained), g.forfeited)
-	return appendServers(dst, g.servers)
+	return shard.AppendServers(dst, g.servers)
 }
 
 // Digest returns a hash of the whole state. Replicas that have applied the same

@@ -137,19 +137,19 @@ func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
 		"two in a record":     {change(config0, "22 000000 02000000 01 000000 0000000000000000 00000000 01000000 0040 0000000000000000"), "count not allowed"},
 		"not a config":        {change(config0, "22 000000 01000000 02"), "unknown version"},
 		"too many groups":     {change(3, "23 000000 01040000"), "count not allowed"},
-		"a member given up":   {change(3, "23 000000 01000000 0700000000000000 0100000000000000 0000000000000000 0000000000000000 0000000000000000 00 01 01000000 03000000 613a31"), "a member that is gone for good"},
+		"a member given up":   {change(3, "23 000000 01000000 0700000000000000 0100000000000000 0000000000000000 0000000000000000 0000000000000000 00 01 01000000 03000000 613a31"), "forfeited group is still a member"},
 		"group without servers": {
 			change(3, "23 000000 01000000 0700000000000000 0100000000000000 0000000000000000 0000000000000000 0000000000000000 00 00 00000000"), "0 servers",
 		},
 		"another group": {
 			change(3, "23 000000 01000000 0800000000000000 0100000000000000 0000000000000000 0000000000000000 0000000000000000 00 00 01000000 03000000 613a31"),
-			"group 8 is a member, but not as",
+			"group 8 differs from its entry",
 		},
 		"other servers": {
 			change(3, "23 000000 01000000 0700000000000000 0100000000000000 0000000000000000 0000000000000000 0000000000000000 00 00 01000000 03000000 613a32"),
-			"group 7 is a member, but not as",
+			"group 7 differs from its entry",
 		},
-		"a member that is not there": {change(3, "23 000000 00000000"), "not as many configs or groups"},
+		"a member that is not there": {change(3, "23 000000 00000000"), "config or group count differs"},
 		"settled too far": {
 			change(3, "23 000000 01000000 0700000000000000 0100000000000000 0000000000000000 0200000000000000 0000000000000000 00 00 01000000 03000000 613a31"),
 			"group 7: joined 1, left 0, settled 2",
@@ -161,7 +161,7 @@ func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
 		"no retired groups": {change(4, ""), "out of order"},
 		"too many retired":  {change(4, "25 000000 01100000"), "count not allowed"},
 		"end with a count":  {change(5, "24 000000 01000000 0200000000000000 0100000000000000"), "count not allowed"},
-		"wrong numbers":     {change(5, "24 000000 00000000 0300000000000000 0100000000000000"), "not as many configs or groups"},
+		"wrong numbers":     {change(5, "24 000000 00000000 0300000000000000 0100000000000000"), "config or group count differs"},
 		"behind the end":    {append(change(9, ""), golden.Hex(goldenImage[5])), "out of order"},
 		"empty record":      {[][]byte{{}}, "input ends inside a field"},
 		"a needed config is gone": {
@@ -184,7 +184,7 @@ func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
 	rs[4] = golden.Hex("24 000000 00000000 0100000000000000 0100000000000000")
 	_, err = restore(rs)
 	require.ErrorIs(t, err, master.ErrRecord)
-	require.ErrorContains(t, err, "config 0 is needed, the oldest that is kept is 1")
+	require.ErrorContains(t, err, "config 0 is needed, the oldest retained config is 1")
 
 	broken := errors.New("broken")
 	_, err = master.Restore(func() ([]byte, error) { return nil, broken })

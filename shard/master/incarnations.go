@@ -46,10 +46,8 @@ func (m *Machine) retire(g *group) {
 		return
 	}
 	m.retired = append(slices.Clone(m.retired), retired{g.id, g.incarnation})
-	m.bytes += retiredBytes
 	if len(m.retired) > maxRetired {
 		m.retired = m.retired[1:]
-		m.bytes -= retiredBytes
 	}
 }
 

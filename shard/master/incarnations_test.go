@@ -15,12 +15,12 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
-		FORFEIT 1 -> ERR group 1 is the last one: nobody could take its shards; JOIN another group first
+		FORFEIT 1 -> ERR group 1 is the last one: no group could take its shards; JOIN another group first
 		PASSED 1 1 1 11 -> 1
 		JOIN 2 b:1 -> 2
 		PASSED 1 2 0 11 -> 2
 		PASSED 2 2 1 22 -> 2
-		FORFEIT 2 IF 1 -> CONFIGCHANGED the newest config is 2, not 1: look again and decide anew
+		FORFEIT 2 IF 1 -> CONFIGCHANGED the newest config is 2, not 1: query the config and retry
 		FORFEIT 2 -> 3
 		FORFEIT 2 -> 3
 		FORFEIT 9 -> 3
@@ -28,7 +28,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 		STANDING 2 22 -> [retired 1 2 2 3 2]
 		STANDING 2 -> [forfeited 0 2 2 3 2]
 		PASSED 2 3 1 22 -> 3
-		JOIN 2 c:1 -> ERR group 2 was given up, and others still wait for its shards: give the new group another number, or wait
+		JOIN 2 c:1 -> ERR group 2 was forfeited, and its shards are still being reassigned: use another group number, or wait
 		JOIN 3 b:1 -> 4
 		PASSED 1 3 0 11 -> 4
 		GROUPS -> [[1 member 1 3 0 a:1] [2 forfeited 2 3 1 b:1] [3 member 4 0 0 b:1]]

@@ -40,7 +40,6 @@ type Machine struct {
 	// retired holds the replaced incarnations of groups, the newest last. If
 	// one comes back, it must serve nothing. Images share the slice.
 	retired []retired
-	bytes   int64 // size of kept and groups in an image
 
 	slot    uint64
 	logTime int64 // ns since the Unix epoch
@@ -148,7 +147,7 @@ func (m *Machine) config(dst []byte, c command) (reply []byte, ok bool) {
 	case c.num > m.newest.Num:
 		return dst, false
 	case c.num < m.first:
-		return resp.AppendError(dst, fmt.Sprintf("%s config %d was dropped when every group had passed it; the oldest that is kept is %d",
+		return resp.AppendError(dst, fmt.Sprintf("%s config %d was dropped when every group had passed it; the oldest retained config is %d",
 			CodeCompacted, c.num, m.first)), true
 	}
 	return resp.AppendBulk(dst, m.kept[c.num-m.first]), true
@@ -171,7 +170,7 @@ func (m *Machine) fault() error {
 		return err
 	}
 	if need := m.oldestNeeded(); need < m.first {
-		return fmt.Errorf("config %d is needed, the oldest that is kept is %d", need, m.first)
+		return fmt.Errorf("config %d is needed, the oldest retained config is %d", need, m.first)
 	}
 	if err := m.tableFault(); err != nil {
 		return err

@@ -183,37 +183,37 @@ func TestRefusals(t *testing.T) {
 		JOIN 1 a:1 -> 1`)
 	before := m.Digest()
 	story(t, m, `
-		JOIN 0 b:1 -> ERR group 0 is nobody: groups have numbers from 1 on
-		JOIN -1 b:1 -> ERR group number is not an integer from 1 on
-		JOIN x b:1 -> ERR group number is not an integer from 1 on
-		JOIN 9223372036854775808 b:1 -> ERR group number is not an integer from 1 on
+		JOIN 0 b:1 -> ERR group 0 is reserved: group numbers start at 1
+		JOIN -1 b:1 -> ERR group number must be a positive integer
+		JOIN x b:1 -> ERR group number must be a positive integer
+		JOIN 9223372036854775808 b:1 -> ERR group number must be a positive integer
 		JOIN 2 -> ERR wrong number of arguments for 'diskv.shards|join' command
 		JOIN 2 IF 1 -> ERR wrong number of arguments for 'diskv.shards|join' command
 		JOIN 2 here -> ERR address "here" is neither host:port nor unix:/path
 		JOIN 2 b:1 b:1 -> ERR members 0 and 1 have the same address, b:1
-		JOIN 2 b:1 b:2 b:3 b:4 b:5 b:6 b:7 b:8 -> ERR 8 servers, 1 to 7 are possible
-		JOIN 2 b:1 a:1 -> ERR address a:1 is in group 1 (member): every group has servers of its own
-		JOIN 2 b:1 IF 0 -> CONFIGCHANGED the newest config is 1, not 0: look again and decide anew
-		JOIN 2 b:1 IF x -> ERR config number is not an integer from 0 on
-		LEAVE 0 -> ERR group 0 is nobody: groups have numbers from 1 on
-		LEAVE 1 -> ERR group 1 is the last one: nobody could take its shards; JOIN another group first
+		JOIN 2 b:1 b:2 b:3 b:4 b:5 b:6 b:7 b:8 -> ERR 8 servers, must be 1 to 7
+		JOIN 2 b:1 a:1 -> ERR address a:1 is in group 1 (member): groups cannot share servers
+		JOIN 2 b:1 IF 0 -> CONFIGCHANGED the newest config is 1, not 0: query the config and retry
+		JOIN 2 b:1 IF x -> ERR config number must be a non-negative integer
+		LEAVE 0 -> ERR group 0 is reserved: group numbers start at 1
+		LEAVE 1 -> ERR group 1 is the last one: no group could take its shards; JOIN another group first
 		LEAVE -> ERR wrong number of arguments for 'diskv.shards|leave' command
 		LEAVE 1 2 -> ERR wrong number of arguments for 'diskv.shards|leave' command
 		MOVE 0 2 -> ERR group 2 is not in config 1: JOIN it first
 		MOVE 9-5 1 -> ERR shards 9-5: must be from 0 to 16383, the lower one first
 		MOVE 0-16384 1 -> ERR shards 0-16384: must be from 0 to 16383, the lower one first
-		MOVE 65536 1 -> ERR shards are not a number or a range: write 5, or 0-99
-		MOVE 1- 1 -> ERR shards are not a number or a range: write 5, or 0-99
-		MOVE 0 1 IF 7 -> CONFIGCHANGED the newest config is 1, not 7: look again and decide anew
+		MOVE 65536 1 -> ERR shards must be a number or a range, such as 5 or 0-99
+		MOVE 1- 1 -> ERR shards must be a number or a range, such as 5 or 0-99
+		MOVE 0 1 IF 7 -> CONFIGCHANGED the newest config is 1, not 7: query the config and retry
 		BALANCE 1 -> ERR wrong number of arguments for 'diskv.shards|balance' command
 		PASSED 1 2 0 -> ERR config 2 cannot have been passed: the newest is 1
 		PASSED 1 1 2 -> ERR drained must be 0 or 1
 		PASSED 1 1 -> ERR wrong number of arguments for 'diskv.shards|passed' command
-		QUERY x -> ERR config number is not an integer from 0 on
+		QUERY x -> ERR config number must be a non-negative integer
 		QUERY 0 1 -> ERR wrong number of arguments for 'diskv.shards|query' command
 		QUERY 9 -> NOTYET the newest config is 1, there is no config 9 yet
 		GROUPS 1 -> ERR wrong number of arguments for 'diskv.shards|groups' command
-		NONSENSE -> ERR unknown subcommand 'NONSENSE': there are JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS and STANDING`)
+		NONSENSE -> ERR unknown subcommand 'NONSENSE': must be JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS or STANDING`)
 	m.Begin(m.Slot(), epoch)
 	require.EqualValues(t, 1, m.Newest().Num)
 	story(t, m, `GROUPS -> [[1 member 1 0 0 a:1]]`)
@@ -221,7 +221,7 @@ func TestRefusals(t *testing.T) {
 	_, refusal := master.Prepare([][]byte{[]byte("diskv.shards")})
 	require.Equal(t, "-ERR wrong number of arguments for 'diskv.shards' command\r\n", string(refusal))
 	_, refusal = master.Prepare(words("JOIN 2 " + strings.Repeat("x", 70_000) + ":1"))
-	require.Equal(t, "-ERR address of 256 bytes, at most 255 are possible\r\n", string(refusal))
+	require.Equal(t, "-ERR address of 256 bytes, at most 255 are allowed\r\n", string(refusal))
 	require.NotEqual(t, before, m.Digest(), "slots count")
 }
 
@@ -248,7 +248,7 @@ func TestKnown(t *testing.T) {
 		PASSED 1 2 1 -> 2`)
 	for line, want := range map[string]string{
 		"QUERY 2": string(m.Newest().Append(nil)),
-		"QUERY 1": "COMPACTED config 1 was dropped when every group had passed it; the oldest that is kept is 2",
+		"QUERY 1": "COMPACTED config 1 was dropped when every group had passed it; the oldest retained config is 2",
 		"QUERY 3": "",
 		"QUERY":   "",
 		"GROUPS":  "",

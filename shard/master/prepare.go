@@ -3,6 +3,7 @@ package master
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,62 +58,33 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 
 // parse parses a subcommand, or returns the text of the error.
 func parse(sub []byte, args [][]byte) (c command, text string) {
-	name := strings.ToLower(string(sub[:min(len(sub), 32)]))
-	var ok bool
-	switch name {
-	case "join", "leave", "move", "balance", "forfeit":
-		if args, ok = c.condition(args); !ok {
+	i := slices.IndexFunc(operations[:], func(o operation) bool { return bytes.EqualFold(sub, []byte(o.name)) })
+	if i <= 0 {
+		return c, fmt.Sprintf("ERR unknown subcommand '%.128s': must be JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS or STANDING", sub)
+	}
+	c.op = op(i)
+	// A change may end with IF num. IF is never a valid address.
+	if n := len(args); c.op.isWrite() && c.op != opPassed && n >= 2 && bytes.EqualFold(args[n-2], []byte("if")) {
+		if !c.number(args[n-1]) {
 			return c, errNumber
 		}
+		args = args[:n-2]
 	}
-	n := len(args)
-	fits := false
-	switch name {
-	case "join":
-		c.op, fits = opJoin, n >= 2
-	case "leave":
-		c.op, fits = opLeave, n == 1
-	case "move":
-		c.op, fits = opMove, n == 2
-	case "balance":
-		c.op, fits = opBalance, n == 0
-	case "passed":
-		c.op, fits = opPassed, n >= 3 && n <= 5
-	case "forfeit":
-		c.op, fits = opForfeit, n == 1
-	case "standing":
-		c.op, fits = opStanding, n == 1 || n == 2
-	case "query":
-		c.op, fits = opQuery, n <= 1
-	case "groups":
-		c.op, fits = opGroups, n == 0
-	default:
-		return c, fmt.Sprintf("ERR unknown subcommand '%.128s': there are JOIN, LEAVE, MOVE, BALANCE, FORFEIT, QUERY, GROUPS and STANDING", sub)
+	if o := operations[i]; len(args) < o.minArgs || len(args) > o.maxArgs {
+		return c, fmt.Sprintf("ERR wrong number of arguments for '%s|%s' command", Name, strings.ToLower(o.name))
 	}
-	if !fits {
-		return c, fmt.Sprintf("ERR wrong number of arguments for '%s|%s' command", Name, name)
-	}
-	return c, c.arguments(args)
+	text = c.arguments(args)
+	return c, text
 }
 
 const (
-	errNumber = "ERR config number is not an integer from 0 on"
-	errGroup  = "ERR group number is not an integer from 1 on"
-	errShards = "ERR shards are not a number or a range: write 5, or 0-99"
+	errNumber = "ERR config number must be a non-negative integer"
+	errGroup  = "ERR group number must be a positive integer"
+	errShards = "ERR shards must be a number or a range, such as 5 or 0-99"
 	errDrain  = "ERR drained must be 0 or 1"
 
-	errIncarnation = "ERR incarnation of a group is not an integer from 0 on"
+	errIncarnation = "ERR incarnation must be a non-negative integer"
 )
-
-// condition removes a trailing IF num from the arguments. IF is never a valid
-// address.
-func (c *command) condition(args [][]byte) (rest [][]byte, ok bool) {
-	n := len(args)
-	if n < 2 || !bytes.EqualFold(args[n-2], []byte("if")) {
-		return args, true
-	}
-	return args[:n-2], c.number(args[n-1])
-}
 
 func (c *command) number(arg []byte) bool {
 	num, ok := resp.ParseInt(arg)

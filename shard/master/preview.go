@@ -21,11 +21,9 @@ func Preview(c *shard.Config, args [][]byte) (*shard.Config, error) {
 	if !p.Write || p.Internal {
 		return nil, errors.New("not a change of the config")
 	}
-	encoded := c.Append(nil)
-	m := &Machine{first: c.Num, kept: [][]byte{encoded}, newest: c, bytes: keptSize(encoded)}
+	m := &Machine{first: c.Num, kept: [][]byte{c.Append(nil)}, newest: c}
 	for _, g := range c.Groups {
 		m.groups = append(m.groups, group{id: g.ID, servers: g.Servers, joined: c.Num, settled: c.Num})
-		m.bytes += m.groups[len(m.groups)-1].size()
 	}
 	if err := m.fault(); err != nil {
 		return nil, err

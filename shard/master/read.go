@@ -17,11 +17,11 @@ func Words(encoded []byte) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	words := []string{opWords[c.op]}
-	if fields[c.op]&hasShards != 0 {
+	words := []string{operations[c.op].name}
+	if operations[c.op].fields&hasShards != 0 {
 		words = append(words, c.shards.String())
 	}
-	if fields[c.op]&hasGroup != 0 {
+	if operations[c.op].fields&hasGroup != 0 {
 		words = append(words, strconv.FormatUint(uint64(c.group), 10))
 	}
 	words = append(words, c.servers...)
@@ -41,11 +41,6 @@ func Words(encoded []byte) ([]string, error) {
 		words = append(words, "ANEW")
 	}
 	return words, nil
-}
-
-var opWords = map[op]string{
-	opJoin: "JOIN", opLeave: "LEAVE", opMove: "MOVE", opBalance: "BALANCE", opPassed: "PASSED",
-	opQuery: "QUERY", opGroups: "GROUPS", opForfeit: "FORFEIT", opStanding: "STANDING",
 }
 
 // ReadImageRecord describes a record of an [Image] in words, for tools that

@@ -13,7 +13,7 @@ import (
 // ErrRecord marks errors of [Restore] about invalid records. The image is
 // damaged, or does not belong to a shardmaster. Images of another release cause
 // other errors.
-var ErrRecord = errors.New("record of a shardmaster's image is not valid")
+var ErrRecord = errors.New("invalid record in a shardmaster image")
 
 // Restore creates a machine from the records of an [Image]. next returns the
 // records in order, and io.EOF after the last one. Each record is valid only
@@ -29,9 +29,9 @@ func Restore(next func() ([]byte, error)) (*Machine, error) {
 var (
 	errKind      = errors.New("unknown kind")
 	errOrder     = errors.New("out of order")
-	errIncorrect = errors.New("not as many configs or groups as the end record says")
+	errIncorrect = errors.New("config or group count differs from the end record")
 	errCount     = errors.New("count not allowed here")
-	errForfeited = errors.New("a member that is gone for good")
+	errForfeited = errors.New("forfeited group is still a member")
 )
 
 type restorer struct {
@@ -81,7 +81,6 @@ func (r *restorer) record(b []byte) error {
 				break
 			}
 			r.m.retired = append(r.m.retired, one)
-			r.m.bytes += retiredBytes
 		}
 	case recordEnd:
 		if count != 0 {
@@ -127,7 +126,6 @@ func (r *restorer) config(b []byte) error {
 	}
 	r.m.newest = c
 	r.m.kept = append(r.m.kept, slices.Clone(b))
-	r.m.bytes += keptSize(b)
 	return nil
 }
 
@@ -137,7 +135,7 @@ func (r *restorer) group(in *wire.Reader) bool {
 	if in.Err() == nil && g.forfeited && g.left == 0 {
 		in.Fail(errForfeited)
 	}
-	g.servers = readServers(in)
+	g.servers = shard.ReadServers(in)
 	if in.Err() == nil {
 		if err := shard.CheckServers(g.servers); err != nil {
 			in.Fail(err)
@@ -147,7 +145,6 @@ func (r *restorer) group(in *wire.Reader) bool {
 		return false
 	}
 	r.m.groups = append(r.m.groups, g)
-	r.m.bytes += g.size()
 	return true
 }
 

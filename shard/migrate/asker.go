@@ -53,8 +53,8 @@ type ask struct {
 // due reports whether the question may be sent now.
 func (m *asker) due(a *ask) bool { return a.id == 0 && m.now >= a.at }
 
-// put sends the question. The asker calls answer when the reply arrives.
-func (m *asker) put(a *ask, servers []string, answer func(resp.Value, error), args ...[]byte) {
+// send issues the question. The asker calls answer when the reply arrives.
+func (m *asker) send(a *ask, servers []string, answer func(resp.Value, error), args ...[]byte) {
 	m.lastID++
 	a.id, a.answer = m.lastID, answer
 	m.asked[a.id] = a
@@ -69,8 +69,8 @@ func (m *asker) forget(a *ask) {
 	}
 }
 
-// again schedules the question for a repetition after a fixed time.
-func (m *asker) again(a *ask, after time.Duration) { a.at, a.delay = m.now+after, 0 }
+// repeatAfter schedules the question for a repetition after a fixed time.
+func (m *asker) repeatAfter(a *ask, after time.Duration) { a.at, a.delay = m.now+after, 0 }
 
 // backOff schedules the question for a repetition. The pause doubles each time.
 func (m *asker) backOff(a *ask, least, most time.Duration) {

@@ -27,9 +27,9 @@ type survey struct {
 
 // Limits of the pause between two questions to a group.
 const (
-	surveyAgainFirst = 20 * time.Millisecond  // while other groups may wait for its report
-	surveyAgainMost  = 200 * time.Millisecond // the same, after reports without news
-	surveyAtRest     = time.Second
+	surveyBackoffMin   = 20 * time.Millisecond  // while other groups may wait for its report
+	surveyBackoffMax   = 200 * time.Millisecond // the same, after reports without news
+	surveyIdleInterval = time.Second
 )
 
 // NewCensus returns a census without any questions.
@@ -76,27 +76,27 @@ func (c *Census) Step(now time.Duration, leading bool, newest uint64, groups []m
 }
 
 func (c *Census) survey(s *survey, a *ask, address string) {
-	c.put(a, []string{address}, func(v resp.Value, err error) {
+	c.send(a, []string{address}, func(v resp.Value, err error) {
 		r, _, ok := ReadReport(v)
 		if err != nil || !ok || r.Group != s.standing.ID {
-			c.backOff(a, surveyAgainFirst, surveyAtRest)
+			c.backOff(a, surveyBackoffMin, surveyIdleInterval)
 			return
 		}
 		r.Leader, r.Leads = "", false // excluded from the comparison of reports
-		if s.isNews(&r) && (r != s.noted || c.now >= s.notedAt+effectTimeout) {
+		if s.changesTable(&r) && (r != s.noted || c.now >= s.notedAt+effectTimeout) {
 			s.noted, s.notedAt = r, c.now
 			c.propose(master.Passed(r.Group, r.Incarnation, r.Settled, r.Drained, r.Detached))
 		}
 		if st := &s.standing; st.Leaving || r.Detached || r.Settled < s.newest || !r.Drained || st.Settled < r.Settled {
-			c.backOff(a, surveyAgainFirst, surveyAgainMost)
+			c.backOff(a, surveyBackoffMin, surveyBackoffMax)
 			return
 		}
-		c.again(a, surveyAtRest)
+		c.repeatAfter(a, surveyIdleInterval)
 	}, word("DISKV.SETTLED"))
 }
 
-// isNews reports whether a report would change the shardmasters' table.
-func (s *survey) isNews(r *Report) bool {
+// changesTable reports whether a report would change the shardmasters' table.
+func (s *survey) changesTable(r *Report) bool {
 	st := &s.standing
 	switch {
 	case r.Incarnation == 0:

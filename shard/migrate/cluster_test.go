@@ -179,7 +179,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 				w.step()
 			}
 			require.True(t, two.store.Migration().Detached, "should it come back it serves nothing")
-			require.Contains(t, two.mover.Problem(), "this group serves nothing any more")
+			require.Contains(t, two.mover.Problem(), "this group is retired")
 			require.Equal(t, map[string]int{"second": keys}, w.values())
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/resp"
+	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"
@@ -31,18 +32,18 @@ func (m *Mover) stepConfig() {
 // shardmasters that started anew from a survivor may have lost it, or have
 // another config of that number.
 func (m *Mover) compareOwn(own *shard.Config) {
-	m.put(&m.config, nil, func(v resp.Value, err error) {
-		m.again(&m.config, m.opts.PollInterval)
+	m.send(&m.config, nil, func(v resp.Value, err error) {
+		m.repeatAfter(&m.config, m.opts.PollInterval)
 		switch {
 		case err == nil && bytes.Equal(v.Str, own.Append(nil)):
 			m.own, m.differs = own.Num, false
-			m.again(&m.config, 0)
-		case hasCode(err, master.CodeCompacted) && own.Held(m.opts.Group) == 0:
+			m.repeatAfter(&m.config, 0)
+		case verdict.CodeOf(err) == master.CodeCompacted && own.Held(m.opts.Group) == 0:
 			m.missed = own.Num + 1 // the group left and was forgotten
-		case err == nil, hasCode(err, master.CodeNotYet), hasCode(err, master.CodeCompacted):
+		case err == nil, verdict.CodeOf(err) == master.CodeNotYet, verdict.CodeOf(err) == master.CodeCompacted:
 			m.differs = true
 		}
-		m.problem = m.misfit()
+		m.problem = m.diagnose()
 	}, word("DISKV.SHARDS"), word("QUERY"), number(own.Num))
 }
 
@@ -60,7 +61,7 @@ func (m *Mover) stepFirst() {
 	default:
 		m.queryConfig(joined-1, func(c *shard.Config) {
 			m.previous = c
-			m.again(&m.config, 0)
+			m.repeatAfter(&m.config, 0)
 		})
 	}
 }
@@ -76,11 +77,11 @@ func (m *Mover) catchUp() {
 	case !m.trusted():
 	case at == m.standing.newest:
 		m.propose(kv.AppendAttach(nil, at))
-		m.again(&m.config, m.opts.PollInterval)
+		m.repeatAfter(&m.config, m.opts.PollInterval)
 	case at+1 < m.standing.oldest:
 		m.queryConfig(m.standing.oldest, func(c *shard.Config) {
 			m.propose(kv.AppendJump(nil, c))
-			m.again(&m.config, m.opts.PollInterval)
+			m.repeatAfter(&m.config, m.opts.PollInterval)
 		})
 	default:
 		m.queryConfig(at+1, func(c *shard.Config) { m.takeConfig(c, nil) })
@@ -89,15 +90,15 @@ func (m *Mover) catchUp() {
 
 // queryConfig asks the shardmasters for a config.
 func (m *Mover) queryConfig(num uint64, use func(*shard.Config)) {
-	m.put(&m.config, nil, func(v resp.Value, err error) {
+	m.send(&m.config, nil, func(v resp.Value, err error) {
 		if c := readConfig(v, err, num); c != nil {
 			use(c)
 			return
 		}
-		if hasCode(err, master.CodeCompacted) && m.state.Config != nil && m.state.Config.Held(m.opts.Group) == 0 {
+		if verdict.CodeOf(err) == master.CodeCompacted && m.state.Config != nil && m.state.Config.Held(m.opts.Group) == 0 {
 			m.missed = num
 		}
-		m.again(&m.config, m.opts.PollInterval)
+		m.repeatAfter(&m.config, m.opts.PollInterval)
 	}, word("DISKV.SHARDS"), word("QUERY"), number(num))
 }
 
@@ -115,7 +116,7 @@ func readConfig(v resp.Value, err error, num uint64) *shard.Config {
 // takeConfig proposes the next config to the group. The group's state shows
 // whether the proposal took effect. The pause leaves time for that.
 func (m *Mover) takeConfig(c, previous *shard.Config) {
-	m.again(&m.config, m.opts.PollInterval)
+	m.repeatAfter(&m.config, m.opts.PollInterval)
 	if m.blocked = !m.state.CanTake(c); !m.blocked {
 		m.propose(kv.AppendTakeConfig(nil, c, previous))
 	}

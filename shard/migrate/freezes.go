@@ -40,7 +40,7 @@ func (m *Mover) stepFreezes() {
 		if i < 0 {
 			return true
 		}
-		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= f.at && m.now >= m.frozenBy {
+		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= f.at && m.now >= m.nextFreeze {
 			m.pace()
 			m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, m.opts.BatchBytes))
 			f.at = m.now + effectTimeout
@@ -58,5 +58,5 @@ const burst = 500 * time.Millisecond
 // shards are frozen already.
 func (m *Mover) pace() {
 	took := time.Duration(float64(m.opts.BatchBytes) / float64(m.opts.Rate) * float64(time.Second))
-	m.frozenBy = max(m.frozenBy, m.now-burst) + took
+	m.nextFreeze = max(m.nextFreeze, m.now-burst) + took
 }

@@ -1,11 +1,10 @@
 package migrate
 
 import (
-	"errors"
+	"cmp"
 	"strconv"
 	"time"
 
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -32,24 +31,6 @@ type Options struct {
 	PollInterval time.Duration
 }
 
-func (o *Options) setDefaults() {
-	if o.ChunkBytes == 0 {
-		o.ChunkBytes = 256 << 10
-	}
-	if o.BatchBytes == 0 {
-		o.BatchBytes = 1 << 20
-	}
-	if o.Rate == 0 {
-		o.Rate = 8 << 20
-	}
-	if o.Window == 0 {
-		o.Window = 4
-	}
-	if o.PollInterval == 0 {
-		o.PollInterval = 100 * time.Millisecond
-	}
-}
-
 // Request is a command for another group, or for the shardmasters. Any
 // reachable member may execute it; a member that answers MOVED names the right
 // one. The driver must call [Mover.Answered] exactly once for each request, and
@@ -74,8 +55,8 @@ const (
 	// CodeNotYet means that the config is not applied there yet, or that the
 	// batch is not frozen.
 	CodeNotYet = "NOTYET"
-	// CodeGone means that the group no longer keeps the shards.
-	CodeGone = "GONE"
+	// codeGone means that the group no longer keeps the shards.
+	codeGone = "GONE"
 )
 
 // Mover migrates shards on the leader of a group.
@@ -85,25 +66,29 @@ type Mover struct {
 	incarnation uint64
 	state       kv.Migration
 
-	standing standing // of the group, from the shardmasters' last answer
-	standAsk ask
-	config   ask           // the next config
-	missed   uint64        // a requested config that is no longer kept
-	own      uint64        // the last config of the group that the shardmasters have confirmed
-	differs  bool          // their config of that number differs or does not exist
-	previous *shard.Config // the config before the group's first one
-	blocked  bool          // the next config returns shards that have not left yet
-	problem  string
-	full     bool // see Full
-	streams  []*stream
-	frozenBy time.Duration // the earliest time for the next batch at the configured rate
-	freezes  []*freeze
-	releases []*release
+	standing   standing // of the group, from the shardmasters' last answer
+	standAsk   ask
+	config     ask           // the next config
+	missed     uint64        // a requested config that is no longer kept
+	own        uint64        // the last config of the group that the shardmasters have confirmed
+	differs    bool          // their config of that number differs or does not exist
+	previous   *shard.Config // the config before the group's first one
+	blocked    bool          // the next config returns shards that have not left yet
+	problem    string
+	full       bool // see Full
+	streams    []*stream
+	nextFreeze time.Duration // the earliest time for the next batch at the configured rate
+	freezes    []*freeze
+	releases   []*release
 }
 
 // New returns a mover without any questions.
 func New(o Options) *Mover {
-	o.setDefaults()
+	o.ChunkBytes = cmp.Or(o.ChunkBytes, 256<<10)
+	o.BatchBytes = cmp.Or(o.BatchBytes, 1<<20)
+	o.Rate = cmp.Or(o.Rate, 8<<20)
+	o.Window = cmp.Or(o.Window, 4)
+	o.PollInterval = cmp.Or(o.PollInterval, 100*time.Millisecond)
 	return &Mover{asker: newAsker(), opts: o}
 }
 
@@ -132,12 +117,6 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 // Full records whether the group's data has reached its memory limit. A full
 // group asks for no further shards.
 func (m *Mover) Full(full bool) { m.full = full }
-
-// hasCode reports whether an error is an error reply with the given code.
-func hasCode(err error, code string) bool {
-	var reply resp.ErrorReply
-	return errors.As(err, &reply) && reply.Code() == code
-}
 
 func word(s string) []byte { return []byte(s) }
 

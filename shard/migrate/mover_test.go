@@ -404,8 +404,8 @@ func TestShardmastersOfAnotherClusterMoveNothing(t *testing.T) {
 		foreign bool
 		problem string
 	}{
-		{true, "the shardmasters are not those of this cluster, or know another group "},
-		{false, "the shardmasters do not have config 3, at which this group is, or have another one "},
+		{true, "the shardmasters belong to another cluster, or know another group "},
+		{false, "config 3 is missing or different on the shardmasters"},
 	} {
 		w := newWorld(t, 1, 2)
 		w.faults = false
@@ -512,13 +512,13 @@ func TestALargeMoveIsHeldBack(t *testing.T) {
 func TestAChunkGoesOnWhereTheConnectionBroke(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.faults = false
-	giver, taker := w.groups[0], w.groups[1]
-	w.give(giver.id)
+	source, taker := w.groups[0], w.groups[1]
+	w.give(source.id)
 	for !w.settled() {
 		w.step()
 	}
 	value := strings.Repeat("x", 5000)
-	require.Equal(t, "+OK\r\n", giver.command("SET", "key", value))
+	require.Equal(t, "+OK\r\n", source.command("SET", "key", value))
 	w.give(taker.id)
 	w.broken = make(map[string]bool)
 	for !w.settled() {

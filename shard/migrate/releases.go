@@ -12,20 +12,20 @@ import (
 
 // release tracks shards that the group keeps until their new owner has them.
 type release struct {
-	config  uint64
-	to      shard.GroupID
-	ask     ask
-	unheard int // consecutive questions without an answer
+	config     uint64
+	to         shard.GroupID
+	ask        ask
+	unanswered int // consecutive questions without an answer
 }
 
 // Limits of the pause between two questions to the new owner. The answer only
 // frees memory, so it is not urgent.
 const (
-	releaseAgainFirst = 20 * time.Millisecond
-	releaseAgainLast  = 500 * time.Millisecond
-	// unheardMost is the number of unanswered questions after which the mover
+	releaseBackoffMin = 20 * time.Millisecond
+	releaseBackoffMax = 500 * time.Millisecond
+	// maxUnanswered is the number of unanswered questions after which the mover
 	// asks the shardmasters instead. The group may have left and stopped.
-	unheardMost = 3
+	maxUnanswered = 3
 )
 
 // stepReleases asks the new owners whether they have received their shards.
@@ -51,7 +51,7 @@ func (m *Mover) stepReleases() {
 		case !m.due(&r.ask):
 		case l.Waiting > 0:
 			m.freezeForfeited(r, l.Batches)
-		case r.unheard >= unheardMost && m.trusted():
+		case r.unanswered >= maxUnanswered && m.trusted():
 			m.askShardmasters(r)
 		default:
 			m.askTarget(r, l.To.Servers)
@@ -64,13 +64,13 @@ func (r *release) is(l kv.Departure) bool { return r.config == l.Config && r.to 
 // askTarget asks the new owner for its settled config. It ignores an answer
 // from another group, which may have taken over the address.
 func (m *Mover) askTarget(r *release, servers []string) {
-	m.put(&r.ask, servers, func(v resp.Value, err error) {
+	m.send(&r.ask, servers, func(v resp.Value, err error) {
 		if err != nil || len(v.Elems) < 2 || shard.GroupID(v.Elems[0].Int) != r.to {
-			r.unheard++
-			m.backOff(&r.ask, releaseAgainFirst, releaseAgainLast)
+			r.unanswered++
+			m.backOff(&r.ask, releaseBackoffMin, releaseBackoffMax)
 			return
 		}
-		r.unheard = 0
+		r.unanswered = 0
 		settled, _, _ := ReadReport(v)
 		if settled.Settled < r.config && !settled.Detached {
 			m.settledAt(r, settled.Settled)
@@ -92,7 +92,7 @@ func (m *Mover) askTarget(r *release, servers []string) {
 // group proves nothing.
 func (m *Mover) askShardmasters(r *release) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
-		r.unheard = 0
+		r.unanswered = 0
 		m.settledAt(r, st.settled)
 	})
 }
@@ -102,7 +102,7 @@ func (m *Mover) askShardmasters(r *release) {
 // after they have left.
 func (m *Mover) freezeForfeited(r *release, batch int) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
-		m.again(&r.ask, standingInterval)
+		m.repeatAfter(&r.ask, standingInterval)
 		if m.trusted() && st.word == standingForfeited {
 			m.propose(kv.AppendFreeze(nil, r.config, r.to, uint32(batch), math.MaxInt64))
 		}
@@ -112,9 +112,9 @@ func (m *Mover) freezeForfeited(r *release, batch int) {
 // settledAt handles the settled config of the new owner.
 func (m *Mover) settledAt(r *release, settled uint64) {
 	if settled < r.config {
-		m.backOff(&r.ask, releaseAgainFirst, releaseAgainLast)
+		m.backOff(&r.ask, releaseBackoffMin, releaseBackoffMax)
 		return
 	}
 	m.propose(kv.AppendRelease(nil, r.config, r.to))
-	m.again(&r.ask, effectTimeout)
+	m.repeatAfter(&r.ask, effectTimeout)
 }

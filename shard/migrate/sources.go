@@ -8,7 +8,7 @@ import (
 	"diskv/shard"
 )
 
-// search finds the shards of a stream after its giver was forfeited. The giver
+// search finds the shards of a stream after its source was forfeited. The source
 // may not have fetched them yet from their former owners. The facts in a search
 // are immutable.
 type search struct {
@@ -37,20 +37,20 @@ func (m *Mover) stepSearch(s *stream, in *kv.Incoming) {
 		m.askConfig(&s.search, config)
 	default:
 		m.propose(kv.AppendRedirect(nil, in.Config, in.From.ID, in.To, sources))
-		m.again(&s.search.ask, effectTimeout)
+		m.repeatAfter(&s.search.ask, effectTimeout)
 	}
 }
 
 func (m *Mover) askGroup(s *search, id shard.GroupID) {
 	first := len(s.standings) == 0
 	m.askStanding(&s.ask, id, 0, func(st standing, ok bool) {
-		m.again(&s.ask, 0)
+		m.repeatAfter(&s.ask, 0)
 		switch {
 		case !ok:
-			m.again(&s.ask, m.opts.PollInterval)
+			m.repeatAfter(&s.ask, m.opts.PollInterval)
 		case first && st.word != standingForfeited:
-			s.standings = nil // the giver should answer eventually
-			m.again(&s.ask, sourceInterval)
+			s.standings = nil // the source should answer eventually
+			m.repeatAfter(&s.ask, sourceInterval)
 		default:
 			s.standings[id] = st
 		}
@@ -58,16 +58,16 @@ func (m *Mover) askGroup(s *search, id shard.GroupID) {
 }
 
 func (m *Mover) askConfig(s *search, num uint64) {
-	m.put(&s.ask, nil, func(v resp.Value, err error) {
-		m.again(&s.ask, 0)
+	m.send(&s.ask, nil, func(v resp.Value, err error) {
+		m.repeatAfter(&s.ask, 0)
 		if s.configs[num] = readConfig(v, err, num); s.configs[num] == nil {
 			delete(s.configs, num)
-			m.again(&s.ask, m.opts.PollInterval)
+			m.repeatAfter(&s.ask, m.opts.PollInterval)
 		}
 	}, word("DISKV.SHARDS"), word("QUERY"), number(num))
 }
 
-// trace returns the groups that may still have the shards of a stream's giver.
+// trace returns the groups that may still have the shards of a stream's source.
 // If it lacks a fact for that, it returns the group or the config to ask for.
 //
 // A shard that a forfeited group had settled is lost. Otherwise the previous

@@ -32,7 +32,7 @@ const (
 	// standing.
 	standingInterval = time.Second
 	// sourceInterval is the time without progress after which the mover asks
-	// the shardmasters whether a stream's giver was forfeited.
+	// the shardmasters whether a stream's source was forfeited.
 	sourceInterval = 2 * time.Second
 )
 
@@ -50,7 +50,7 @@ func readStanding(v resp.Value) (standing, bool) {
 // askStanding asks the shardmasters for the standing of a group. Incarnation 0
 // means none.
 func (m *Mover) askStanding(a *ask, id shard.GroupID, incarnation uint64, use func(st standing, ok bool)) {
-	m.put(a, nil, func(v resp.Value, err error) {
+	m.send(a, nil, func(v resp.Value, err error) {
 		st, ok := readStanding(v)
 		use(st, ok && err == nil)
 	}, word("DISKV.SHARDS"), word("STANDING"), number(id), number(incarnation))
@@ -62,14 +62,14 @@ func (m *Mover) stepStanding() {
 		return
 	}
 	m.askStanding(&m.standAsk, m.opts.Group, m.incarnation, func(st standing, ok bool) {
-		m.again(&m.standAsk, m.opts.PollInterval)
+		m.repeatAfter(&m.standAsk, m.opts.PollInterval)
 		if !ok {
 			return
 		}
 		if m.standing = st; m.trusted() && !m.state.Detached {
-			m.again(&m.standAsk, standingInterval)
+			m.repeatAfter(&m.standAsk, standingInterval)
 		}
-		m.problem = m.misfit()
+		m.problem = m.diagnose()
 	})
 }
 
@@ -78,23 +78,23 @@ func (m *Mover) stepStanding() {
 // named by mistake, must not move or delete this group's shards.
 func (m *Mover) trusted() bool { return m.standing.same == 1 }
 
-// misfit returns a message if the shardmasters and the group do not belong
+// diagnose returns a message if the shardmasters and the group do not belong
 // together.
-func (m *Mover) misfit() string {
+func (m *Mover) diagnose() string {
 	st, own := &m.standing, m.state.Config
 	switch {
 	case st.word == standingRetired:
-		return fmt.Sprintf("this group serves nothing any more: the shardmasters gave up group %d, or it began anew elsewhere; its data is still here, see docs/operations.md", m.opts.Group)
+		return fmt.Sprintf("this group is retired: group %d was forfeited, or replaced by a recovered one; its data is still on disk, see docs/operations.md", m.opts.Group)
 	case own == nil && st.word == standingUnknown:
 		return NoConfig(m.opts.Group)
 	case m.state.Detached && !m.trusted():
-		return fmt.Sprintf("group %d has begun anew and serves nothing yet: the shardmasters have to find it at the addresses of their config; if it has others now: diskvctl shard join %d ADDRESS...", m.opts.Group, m.opts.Group)
+		return fmt.Sprintf("group %d was recovered from a survivor and waits for the shardmasters to contact it; if its addresses have changed, run diskvctl shard join %d ADDRESS...", m.opts.Group, m.opts.Group)
 	case own == nil && st.same == 0:
-		return fmt.Sprintf("the shardmasters know group %d as one that has data of config %d, and this one has none: it is another group, give it another --group", m.opts.Group, st.settled)
+		return fmt.Sprintf("the shardmasters know another group %d, with data of config %d: start this empty group with a different --group", m.opts.Group, st.settled)
 	case own != nil && m.differs:
-		return fmt.Sprintf("the shardmasters do not have config %d, at which this group is, or have another one of that number: no shard moves until --shardmasters names the right ones", own.Num)
+		return fmt.Sprintf("this group's config %d is missing or different on the shardmasters: migrations are suspended; check --shardmasters", own.Num)
 	case own != nil && own.Held(m.opts.Group) > 0 && (st.word == standingUnknown || st.same == 0):
-		return fmt.Sprintf("the shardmasters are not those of this cluster, or know another group %d: this one is at config %d; no shard moves until --shardmasters names the right ones", m.opts.Group, own.Num)
+		return fmt.Sprintf("the shardmasters belong to another cluster, or know another group %d (this one is at config %d): migrations are suspended; check --shardmasters", m.opts.Group, own.Num)
 	}
 	return ""
 }
@@ -103,7 +103,7 @@ func (m *Mover) misfit() string {
 func (m *Mover) retire() {
 	if !m.state.Detached && m.due(&m.config) {
 		m.propose(kv.AppendDetach(nil))
-		m.again(&m.config, effectTimeout)
+		m.repeatAfter(&m.config, effectTimeout)
 	}
 }
 

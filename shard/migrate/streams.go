@@ -18,7 +18,7 @@ type stream struct {
 	from   shard.GroupID
 	to     shard.GroupID
 	ask    ask
-	search search // used if the giver was forfeited
+	search search // used if the source was forfeited
 
 	applied  []byte        // the stream's cursor in the group's log
 	movedAt  time.Duration // time of its last change
@@ -32,8 +32,8 @@ type stream struct {
 // pause is short, because nobody serves the shards of a frozen batch until they
 // arrive.
 const (
-	pullAgainFirst = 5 * time.Millisecond
-	pullAgainLast  = 200 * time.Millisecond
+	pullBackoffMin = 5 * time.Millisecond
+	pullBackoffMax = 200 * time.Millisecond
 )
 
 // stepStreams asks for further chunks of each stream, up to the window.
@@ -94,19 +94,19 @@ func (s *stream) observe(now time.Duration, cursor []byte) {
 // members.
 func (m *Mover) pull(s *stream, servers []string) {
 	start, offset := s.next, len(s.parts)
-	m.put(&s.ask, servers, func(v resp.Value, err error) {
+	m.send(&s.ask, servers, func(v resp.Value, err error) {
 		if gone(err, s.from) {
-			m.beginAgain(s, servers)
+			m.restartStream(s, servers)
 			return
 		}
 		if err != nil || !bytes.Equal(start, s.next) || offset != len(s.parts) {
-			m.backOff(&s.ask, pullAgainFirst, pullAgainLast)
+			m.backOff(&s.ask, pullBackoffMin, pullBackoffMax)
 			return
 		}
 		part, more, ok := readPart(v, offset)
 		if ok && more {
 			s.parts = append(s.parts, part...)
-			m.again(&s.ask, 0)
+			m.repeatAfter(&s.ask, 0)
 			return
 		}
 		chunk := part
@@ -115,10 +115,10 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 		head, err := kv.ReadChunkHead(chunk)
 		if err != nil || head.Config != s.config || head.From != s.from || head.To != s.to || !bytes.Equal(head.Start, start) {
-			m.backOff(&s.ask, pullAgainLast, effectTimeout)
+			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
 		}
-		m.again(&s.ask, 0)
+		m.repeatAfter(&s.ask, 0)
 		m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
 		if len(s.proposed) == 0 {
 			s.movedAt = m.now
@@ -130,18 +130,18 @@ func (m *Mover) pull(s *stream, servers []string) {
 
 // Gone returns the error text of a group that no longer keeps a batch.
 func Gone(id shard.GroupID) string {
-	return fmt.Sprintf("%s %d keeps nothing there", CodeGone, id)
+	return fmt.Sprintf("%s %d no longer has these shards", codeGone, id)
 }
 
 // gone reports whether an error is that of [Gone] from the expected group.
 // Another group may have taken over the address.
 func gone(err error, id shard.GroupID) bool { return err != nil && err.Error() == Gone(id) }
 
-// beginAgain restarts a stream when the giver does not know its cursor. One of
-// the two groups has started anew from a survivor. If the giver does not know
+// restartStream restarts a stream when the source does not know its cursor. One of
+// the two groups has started anew from a survivor. If the source does not know
 // the stream at all, the shards are lost and restart empty.
-func (m *Mover) beginAgain(s *stream, servers []string) {
-	m.again(&s.ask, effectTimeout)
+func (m *Mover) restartStream(s *stream, servers []string) {
+	m.repeatAfter(&s.ask, effectTimeout)
 	s.next, s.ended, s.proposed, s.parts = s.applied, false, nil, nil
 	var sources []kv.Source
 	if len(s.applied) > 0 {
