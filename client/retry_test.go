@@ -228,6 +228,9 @@ func TestMalformedRedirectIsNoEnd(t *testing.T) {
 // A frozen leader keeps its connections open. The client believes another
 // member that names a new leader.
 func TestSilentLeaderIsLeft(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	t.Parallel()
 	old := newFake(t, replies(silent))
 	successor := newFake(t, replies(ok))
@@ -245,6 +248,9 @@ func TestSilentLeaderIsLeft(t *testing.T) {
 }
 
 func TestSilentConnectionIsLost(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	t.Parallel()
 	options := client.Options{StallTimeout: time.Second}
 	f := newFake(t, replies(silent, ok))
@@ -319,8 +325,8 @@ func TestWritesAtOnceAreBounded(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return len(f.commands()) == 2 }, patience, time.Millisecond)
 	err := c.Put(briefly(t), "k", nil)
-	require.ErrorContains(t, err, "not executed: 2 writes are in flight")
 	close(release)
+	require.ErrorContains(t, err, "not executed: 2 writes are in flight")
 	require.NoError(t, <-done)
 	require.NoError(t, <-done)
 	require.Equal(t, 2, f.sessions())

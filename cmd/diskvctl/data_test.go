@@ -12,6 +12,7 @@ import (
 )
 
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	g := inproc.Start(t, 3)
 	do := at(t, g.Addrs[0])
 	require.Equal(t, outcome{cli.ExitOK, "OK\n", ""}, do("set", "k", "v"))
@@ -36,6 +37,7 @@ func TestKeys(t *testing.T) {
 }
 
 func TestScan(t *testing.T) {
+	t.Parallel()
 	g := inproc.Start(t, 1)
 	do := at(t, g.Addrs...)
 	require.Equal(t, outcome{cli.ExitOK, "", ""}, do("scan"))
@@ -60,6 +62,7 @@ func TestNobodyAnswers(t *testing.T) {
 // The leader of a group without a majority has logged the write, and cannot
 // know its outcome.
 func TestUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	g := inproc.Start(t, 3)
 	do := at(t, g.Addrs...)
 	require.Equal(t, cli.ExitOK, do("set", "k", "v").status)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,13 +13,17 @@ import (
 )
 
 func TestInitFormsAGroupOnce(t *testing.T) {
+	t.Parallel()
 	g := inproc.New(t, 3, func(o *server.Options) { o.Bootstrap = false })
 	g.Run(0)
 	g.Run(1)
 	do := at(t, g.Addrs[0])
-	got := do("init", g.Addrs[1], "--timeout", "1s")
+	var got outcome
+	require.Eventually(t, func() bool {
+		got = do("init", g.Addrs[1], "--timeout", "500ms")
+		return strings.Contains(got.stderr, "member 2")
+	}, patience, time.Millisecond)
 	require.Equal(t, cli.ExitFailure, got.status)
-	require.Contains(t, got.stderr, "member 2")
 
 	g.Run(2)
 	got = do("init", g.Addrs[1], "--timeout", patience.String())

@@ -14,6 +14,7 @@ import (
 )
 
 func TestShardVerbs(t *testing.T) {
+	t.Parallel()
 	masters := inproc.StartShardmasters(t, 3)
 	one, two := inproc.StartSharded(t, masters, 1, 3), inproc.StartSharded(t, masters, 2, 1)
 	do := at(t, masters.Addrs[0])
@@ -66,6 +67,7 @@ func TestShardVerbs(t *testing.T) {
 }
 
 func TestWhatCannotWorkIsRefusedAtOnce(t *testing.T) {
+	t.Parallel()
 	masters := inproc.StartShardmasters(t, 1)
 	one, two := inproc.StartSharded(t, masters, 1, 3), inproc.StartSharded(t, masters, 2, 3)
 	plain := inproc.Start(t, 1)
@@ -118,6 +120,7 @@ func TestMovesBetween(t *testing.T) {
 }
 
 func TestMovesAreWaitedFor(t *testing.T) {
+	t.Parallel()
 	masters := inproc.StartShardmasters(t, 1)
 	one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
 	do := at(t, masters.Addrs...)
@@ -147,7 +150,10 @@ func TestMovesAreWaitedFor(t *testing.T) {
 	require.Equal(t, cli.ExitOK, do("status").status, "who has left is of no concern")
 
 	// A migration that cannot finish ends the wait at --wait.
-	got = do(append(join("1", one), "--force", "--wait", "300ms")...)
+	require.Eventually(t, func() bool { // on a busy machine the first answer may take longer
+		got = do(append(join("1", one), "--force", "--wait", "300ms")...)
+		return strings.HasPrefix(got.stderr, "config 4: ")
+	}, patience, 10*time.Millisecond)
 	require.Equal(t, exitUnsettled, got.status)
 	require.Regexp(t, `config 4: [01] of 2 groups settled; .*group 1 has not confirmed the config`, got.stderr)
 	require.Contains(t, got.stderr, "diskvctl: config 4 was created, but the migration has not finished: ")

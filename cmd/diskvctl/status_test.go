@@ -25,6 +25,7 @@ func healthy(t *testing.T, do func(args ...string) outcome) (got outcome) {
 }
 
 func TestStatusOfAPlainGroup(t *testing.T) {
+	t.Parallel()
 	g := inproc.StartSteady(t, 3)
 	leader := g.Leader()
 	do := at(t, g.Addrs[leader])
@@ -58,6 +59,7 @@ func TestStatusOfAPlainGroup(t *testing.T) {
 }
 
 func TestStatusOfAGroupThatHasNotFormed(t *testing.T) {
+	t.Parallel()
 	g := inproc.New(t, 3)
 	g.Run(0)
 	g.Run(1)
@@ -69,6 +71,7 @@ func TestStatusOfAGroupThatHasNotFormed(t *testing.T) {
 }
 
 func TestStatusOfAGroupThatHasStopped(t *testing.T) {
+	t.Parallel()
 	g := inproc.Start(t, 3)
 	do := at(t, g.Addrs[0])
 	require.Equal(t, cli.ExitOK, do("set", "k", "v").status)
@@ -94,6 +97,7 @@ func TestStatusOfAGroupThatHasStopped(t *testing.T) {
 // The member follows the leader and reports that it is ready, but the leader
 // does not hear its votes.
 func TestStatusOfAMemberThatTheLeaderDoesNotHear(t *testing.T) {
+	t.Parallel()
 	g := inproc.StartSteady(t, 3)
 	leader := g.Leader()
 	mute := (leader + 1) % 3
@@ -117,6 +121,7 @@ func TestStatusOfAMemberThatTheLeaderDoesNotHear(t *testing.T) {
 }
 
 func TestStatusOfACluster(t *testing.T) {
+	t.Parallel()
 	masters := inproc.StartShardmasters(t, 3)
 	do := at(t, masters.Addrs[1])
 	got := healthy(t, do)

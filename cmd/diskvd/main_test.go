@@ -316,6 +316,9 @@ func TestShardmaster(t *testing.T) {
 }
 
 func TestDevRunsAGroup(t *testing.T) {
+	if testing.Short() {
+		t.Skip("an election takes seconds")
+	}
 	port := freePort(t, 3)
 	dir := t.TempDir()
 	args := []string{"dev", "--replicas", "3", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
@@ -356,6 +359,9 @@ func TestDevRunsAGroup(t *testing.T) {
 // A plain client can use any member of either group. All data survives a
 // restart.
 func TestDevRunsACluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("an election takes seconds")
+	}
 	port := freePort(t, 9)
 	dir := t.TempDir()
 	args := []string{"dev", "--groups", "2", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}

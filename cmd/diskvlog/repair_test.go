@@ -180,6 +180,7 @@ func TestRepairOfASuspectEnd(t *testing.T) {
 // Repair truncates nothing in a damaged log. The commands that it names must let the node
 // continue with the readable part.
 func TestADamagedSingleNode(t *testing.T) {
+	t.Parallel()
 	g := inproc.Start(t, 1)
 	c := dialed(t, g.Addrs[0])
 	for n := range 10 {
@@ -259,6 +260,7 @@ func stoppedGroup(t *testing.T, changes ...func(*server.Options)) *inproc.Group 
 // Repair accepts no suspect end of a group member. The remedy that it names must work: a
 // normal start, while the other members are intact.
 func TestRepairInAGroup(t *testing.T) {
+	t.Parallel()
 	g := stoppedGroup(t)
 	dir := g.Options[1].Dir
 	spoil(t, dir, strings.Repeat(garbage, 30))
@@ -287,6 +289,7 @@ func TestRepairInAGroup(t *testing.T) {
 // All members have suspect ends, and diskvd has started on each of them. A new group can
 // begin from a directory in the quarantine, without the loss of an acknowledged write.
 func TestNoMajorityIsIntact(t *testing.T) {
+	t.Parallel()
 	g := stoppedGroup(t)
 	for i := range g.Nodes {
 		spoil(t, g.Options[i].Dir, strings.Repeat(garbage, 30))

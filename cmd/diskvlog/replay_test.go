@@ -106,6 +106,7 @@ func TestReplayGetsBackWhatWasDeleted(t *testing.T) {
 
 // Replay restores a whole group as a new one.
 func TestReplayBeginsANewGroup(t *testing.T) {
+	t.Parallel()
 	g := stoppedGroup(t, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 40 })
 	for i := range g.Nodes {
 		g.Run(i)
@@ -148,6 +149,7 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 // The test runs the backup commands of docs/operations.md. A backup can be restored more
 // than once, each time as a new cluster.
 func TestBackup(t *testing.T) {
+	t.Parallel()
 	g := stoppedGroup(t)
 	backup := filepath.Join(t.TempDir(), "backup")
 	for i := range g.Nodes {

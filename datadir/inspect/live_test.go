@@ -20,6 +20,9 @@ import (
 // TestUnderLoad reads the directories of a running group. The group accepts writes, takes
 // snapshots and drops segments, and one member loses its disk.
 func TestUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads a directory many times")
+	}
 	g := inproc.Start(t, 3, func(o *server.Options) { o.Replica.SnapshotMinBytes = 64 << 10 })
 	c, err := client.Open(t.Context(), g.Addrs...)
 	require.NoError(t, err)

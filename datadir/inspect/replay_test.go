@@ -130,6 +130,9 @@ func untidy(o *server.Options) { o.Replica.IdleTime = time.Hour }
 // Members with snapshots and dropped segments must replay each slot that they cover. The
 // state must equal that of a machine that applied everything from slot 1.
 func TestReplayIsWhatAReplicaHeld(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads a directory many times")
+	}
 	g := inproc.Start(t, 3, untidy, func(o *server.Options) {
 		if o.Replica.SnapshotMinBytes = 24 << 10; o.Index == 0 {
 			o.Replica.SnapshotMinBytes = 1 << 40

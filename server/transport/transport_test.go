@@ -214,6 +214,9 @@ func TestOverflowDropsTheLaneAndIsReportedOnce(t *testing.T) {
 }
 
 func TestSilentPeerIsGivenUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	short := func(o *Options) { o.PeerTimeout = 200 * time.Millisecond }
 	t.Run("the one who is sent to", func(t *testing.T) {
 		with, accept := piped(t)
@@ -254,6 +257,9 @@ func TestSilentPeerIsGivenUp(t *testing.T) {
 }
 
 func TestIdleConnectionStaysAndIsNotHeard(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	t.Parallel()
 	const timeout = time.Second // a busy machine must not look like a dead peer
 	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = timeout })
@@ -266,6 +272,9 @@ func TestIdleConnectionStaysAndIsNotHeard(t *testing.T) {
 }
 
 func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	t.Parallel()
 	const timeout = time.Second // a busy machine must not look like a dead peer
 	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.PeerTimeout = timeout })
@@ -290,6 +299,9 @@ func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
 }
 
 func TestSlowReaderIsNotGivenUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	t.Parallel()
 	const timeout = 500 * time.Millisecond
 	ours, theirs := net.Pipe()
@@ -323,6 +335,9 @@ func TestNewerConnectionOfAPeerWins(t *testing.T) {
 
 // TestSecondProcessWithAnIndexIsRefused: both are member 1, at different addresses.
 func TestSecondProcessWithAnIndexIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = patience })
 	elsewhere := []string{a.o.Peers[0], addresses(t, "tcp", 1)[0]}
 	second := start(t, elsewhere, 1, func(o *Options) { o.PeerTimeout = 300 * time.Millisecond })
@@ -338,6 +353,9 @@ func TestSecondProcessWithAnIndexIsRefused(t *testing.T) {
 
 // TestNewProcessWaitsForTheConnectionOfADeadOne: the machine of the dead one closed nothing.
 func TestNewProcessWaitsForTheConnectionOfADeadOne(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
 	peers := addresses(t, "tcp", 2)
 	a := start(t, peers, 0, func(o *Options) { o.PeerTimeout = time.Second })
 	dead := greeted(t, a)

@@ -60,6 +60,9 @@ func randomLine(rnd *rand.Rand, m *master.Machine) string {
 }
 
 func TestGroupsAreBalancedWithTheFewestMoves(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs many random changes")
+	}
 	checked := 0
 	for seed := range uint64(30) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
@@ -111,4 +114,12 @@ func TestRowsOfShardsStayLong(t *testing.T) {
 		rows += len(m.Newest().Ranges(shard.GroupID(g)))
 	}
 	require.Less(t, rows, 16*32)
+}
+
+// seeds returns the number of random runs: n, or one with -short.
+func seeds(n uint64) uint64 {
+	if testing.Short() {
+		return 1
+	}
+	return n
 }

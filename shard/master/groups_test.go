@@ -179,6 +179,9 @@ func TestConfigsForAGroupThatIsBehindAreBounded(t *testing.T) {
 }
 
 func TestThereAreAtMostSoManyGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("creates a thousand groups")
+	}
 	m := master.New()
 	for g := range shard.MaxGroups {
 		require.Equal(t, fmt.Sprint(g+1), do(t, m, fmt.Sprintf("JOIN %d a:%d", g+1, g+1)))
@@ -208,7 +211,7 @@ type follower struct {
 // A group always finds the next config, regardless of its speed and of late or
 // repeated reports.
 func TestNoGroupMissesAConfig(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seeds(20) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
 		m := master.New()
 		groups := make(map[int]*follower)

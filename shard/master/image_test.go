@@ -42,7 +42,7 @@ func restored(tb testing.TB, m *master.Machine) *master.Machine {
 }
 
 func TestTheSameLogGivesTheSameStateAlsoFromAnImage(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range seeds(20) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		m := master.New()
 		var other *master.Machine

@@ -137,7 +137,7 @@ func copyOf(t *testing.T, s *kv.Store) *kv.Store {
 // has the shards that the group had not fetched. The other shards restart
 // empty, and nobody waits for the lost group.
 func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range seeds(4) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			w := newCluster(t, seed, 3)
@@ -188,7 +188,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 // Group 1 continues with an old state of one member. Since then, it has given
 // away some shards and received others.
 func TestAGroupThatBeganAnewServesWhatItOwns(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seeds(6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			w := newCluster(t, seed, 3)

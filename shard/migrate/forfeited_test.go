@@ -10,7 +10,7 @@ import (
 )
 
 func TestForfeitedGroupReturns(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range seeds(6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			w := newCluster(t, seed, 3)
 			two := w.groups[1]

@@ -315,7 +315,7 @@ func (w *world) settled() bool {
 // delayed, and leaders change. Afterwards every shard must be at its owner in
 // the last config, and no write may be lost or duplicated.
 func TestShardsArriveWhateverIsLost(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range seeds(10) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, seed, 3)
@@ -555,4 +555,12 @@ func TestFullGroupAsksForNoShards(t *testing.T) {
 		w.step()
 	}
 	require.Equal(t, taker, w.serving("key"))
+}
+
+// seeds returns the number of random runs: n, or one with -short.
+func seeds(n uint64) uint64 {
+	if testing.Short() {
+		return 1
+	}
+	return n
 }
