@@ -26,7 +26,7 @@ const (
 	maxArgs = 1 << 17
 )
 
-const errBudget = "ERR not executed: this would search, copy or answer too much at once; split it up, or use SCAN"
+const errBudget = "ERR not executed: the command exceeds its work budget; split it up, or use SCAN"
 
 // budget bounds the work of one command. Each step spends its work before it
 // begins, and does nothing once the budget is overdrawn.

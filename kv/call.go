@@ -17,10 +17,10 @@ const (
 	errOffset        = "ERR offset is out of range"
 	errNoSuchKey     = "ERR no such key"
 	errSameKey       = "ERR source and destination objects are the same"
-	errRangeLimit    = "ERR LIMIT has to be positive"
+	errRangeLimit    = "ERR LIMIT must be positive"
 	errShard         = "ERR Invalid slot"
 	errShardOrCount  = "ERR Invalid slot or number of keys"
-	errNoIdleTime    = "ERR idle time is not tracked: reads leave nothing behind"
+	errNoIdleTime    = "ERR idle time is not tracked: reads do not modify keys"
 	errNoLFU         = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
 	errLCSOptions    = "ERR If you want both the length and indexes, please just use IDX."
 	errLCSMemory     = "ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes"
@@ -35,11 +35,11 @@ const (
 	errExpireGTLT    = "ERR GT and LT options at the same time are not compatible"
 	errKeyTooLarge   = "ERR key exceeds maximum allowed size (65536 bytes)"
 	errNested        = "ERR DISKV.ONCE cannot be nested"
-	errOnceNotLogged = "ERR DISKV.ONCE cannot have a command that does not go through the log"
+	errOnceNotLogged = "ERR DISKV.ONCE cannot wrap a command that bypasses the log"
 	errQueryOnly     = "ERR internal error: this command cannot go through the log"
 	errNotARead      = "ERR internal error: not a read"
 	errOnceKeyless   = "ERR DISKV.ONCE needs a write, or a command with keys"
-	errOnceSeq       = "ERR DISKV.ONCE needs an operation number from 1 on"
+	errOnceSeq       = "ERR DISKV.ONCE needs a positive operation number"
 )
 
 // call is one execution of a command, or a check of its arguments without the

@@ -79,7 +79,7 @@ const (
 var (
 	errChecksum        = errors.New("checksum does not match")
 	errCursorKind      = errors.New("unknown kind of cursor")
-	errCursorElsewhere = errors.New("cursor is not one of this batch")
+	errCursorElsewhere = errors.New("cursor belongs to another batch")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -244,7 +244,7 @@ func readChunk(chunk []byte) (ChunkHead, []byte, error) {
 		r.Fail(errChecksum)
 	}
 	if err := r.Close(); err != nil {
-		return ChunkHead{}, nil, fmt.Errorf("chunk of a shard hand-over: %w", err)
+		return ChunkHead{}, nil, fmt.Errorf("migration chunk: %w", err)
 	}
 	return h, entries, nil
 }

@@ -53,7 +53,7 @@ var (
 	errFlags    = errors.New("unknown flags")
 	errNoArgs   = errors.New("no arguments")
 	errManyArgs = errors.New("too many arguments")
-	errSession  = errors.New("no session or number where one is due")
+	errSession  = errors.New("missing session id or operation number")
 )
 
 // Size returns the length of the encoding in bytes.

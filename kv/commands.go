@@ -7,7 +7,7 @@ const onceName = "diskv.once"
 //
 //	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function
 var commands = NewTable(
-	&Spec{"append", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(N) where N is the length of the value, every now and then; else O(1).", "Append a value to a key", nil, appendValue},
+	&Spec{"append", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue},
 	&Spec{"copy", -3, Write | DenyOOM, 1, 2, 1, "RO access, OW update", short, "generic", "6.2.0", "O(N) where N is the length of the value.", "Copy a key", nil, copyKey},
 	&Spec{"dbsize", 1, ReadOnly | Fast | keyspace, 0, 0, 0, "", short, "server", "1.0.0", "O(N) where N is the number of keys that have expired and are not yet removed.", "Return the number of keys in the selected database", nil, dbsize},
 	&Spec{"decr", 2, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by one", nil, decr},
@@ -28,7 +28,7 @@ var commands = NewTable(
 	&Spec{"incr", 2, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by one", nil, incr},
 	&Spec{"incrby", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by the given amount", nil, incrBy},
 	&Spec{"incrbyfloat", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW access update", short, "string", "2.6.0", "O(1)", "Increment the float value of a key by the given amount", nil, incrByFloat},
-	&Spec{"keys", 2, ReadOnly | dangerous, 0, 0, 0, "", manyValues, "generic", "1.0.0", "O(N) where N is the number of keys that begin like the pattern.", "Find all keys matching the given pattern", nil, keys},
+	&Spec{"keys", 2, ReadOnly | dangerous, 0, 0, 0, "", manyValues, "generic", "1.0.0", "O(N) where N is the number of keys with the literal prefix of the pattern.", "Find all keys matching the given pattern", nil, keys},
 	&Spec{"lcs", -3, ReadOnly, 1, 2, 1, "RO access", oneValue, "string", "7.0.0", "O(N*M) where N and M are the lengths of the values.", "Find longest common substring", nil, lcs},
 	&Spec{"mget", -2, ReadOnly | Fast, 1, -1, 1, "RO access", valuePerKey, "string", "1.0.0", "O(N) where N is the number of keys to retrieve.", "Get the values of all the given keys", nil, mget},
 	&Spec{"mset", -3, Write | DenyOOM, 1, -1, 2, "OW update", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values", nil, mset},
@@ -59,17 +59,17 @@ var commands = NewTable(
 
 	// DISKV.EXEC key numwatched [token key ...] and for each command numargs name
 	// [arg ...]: see admitTransaction.
-	&Spec{"diskv.exec", -3, Write | DenyOOM | NoMulti | MovableKeys, 1, 1, 1, "RW access update", short, "transactions", "0.1.0", "That of the commands.", "Execute commands in one go if watched keys have not changed", nil, nil},
+	&Spec{"diskv.exec", -3, Write | DenyOOM | NoMulti | MovableKeys, 1, 1, 1, "RW access update", short, "transactions", "0.1.0", "Depends on the commands.", "Execute commands atomically if watched keys have not changed", nil, nil},
 
-	&Spec{"diskv.range", -3, ReadOnly | ranges, 1, 2, 1, "RO access", manyValues, "generic", "0.1.0", "O(log(N)+M) where N is the number of keys and M of those that are returned", "Return the keys of one hash tag from one up to another, with their values, in order", nil, rangeKeys},
+	&Spec{"diskv.range", -3, ReadOnly | ranges, 1, 2, 1, "RO access", manyValues, "generic", "0.1.0", "O(log(N)+M) where N is the number of keys and M the number returned", "Return an ordered range of keys with one hash tag, and their values", nil, rangeKeys},
 	&Spec{"diskv.slot", 2, ReadOnly | Fast, 1, 1, 1, "RO", short, "generic", "0.1.0", "O(1)", "Return the log slot of the last change of a key", nil, lastChange},
 
-	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "That of the script.", "Run a Lua script", nil, eval},
-	&Spec{"eval_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a Lua script that only reads", nil, eval},
-	&Spec{"evalsha", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "That of the script.", "Run a stored script", nil, evalSHA},
-	&Spec{"evalsha_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a stored script that only reads", nil, evalSHA},
-	&Spec{"fcall", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "That of the script.", "Run a function of a library", nil, fcall},
-	&Spec{"fcall_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "That of the script.", "Run a function that only reads", nil, fcall},
+	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a Lua script", nil, eval},
+	&Spec{"eval_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a Lua script that only reads", nil, eval},
+	&Spec{"evalsha", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a stored script", nil, evalSHA},
+	&Spec{"evalsha_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a stored script that only reads", nil, evalSHA},
+	&Spec{"fcall", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall},
+	&Spec{"fcall_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall},
 
 	// Containers.
 	&Spec{"cluster", -2, 0, 0, 0, 0, "", short, "cluster", "3.0.0", "Depends on subcommand.", "A container for cluster commands", clusterSubcommands, nil},
@@ -79,5 +79,5 @@ var commands = NewTable(
 	&Spec{"script", -2, 0, 0, 0, 0, "", short, "scripting", "2.6.0", "Depends on subcommand.", "A container for commands on stored scripts", scriptSubcommands, nil},
 
 	// Prepare unwraps DISKV.ONCE key session number command ...
-	&Spec{onceName, -5, Write | DenyOOM | NoMulti, 1, 1, 1, "RW access update", short, "generic", "0.1.0", "That of the command.", "Execute a command exactly once, however often it is sent", nil, nil},
+	&Spec{onceName, -5, Write | DenyOOM | NoMulti, 1, 1, 1, "RW access update", short, "generic", "0.1.0", "Depends on the command.", "Execute a command exactly once, however often it is sent", nil, nil},
 )

@@ -13,7 +13,7 @@ import (
 // shard until it takes a config.
 func NewSharded(group shard.GroupID) *Store {
 	if group == 0 {
-		panic("kv: group 0 is nobody")
+		panic("kv: group 0 is reserved")
 	}
 	s := New()
 	s.group = group
@@ -84,11 +84,11 @@ func (s *Store) take(config, previous *shard.Config) (refusal string) {
 	}
 	for id, owner := range config.Owner {
 		if owner == 0 && previous.Owner[id] != 0 {
-			return fmt.Sprintf("ERR config %d gives shard %d of group %d to nobody", config.Num, id, previous.Owner[id])
+			return fmt.Sprintf("ERR config %d leaves shard %d of group %d unassigned", config.Num, id, previous.Owner[id])
 		}
 	}
 	if id, found := s.allLeaving().returning(config, s.group); found {
-		return fmt.Sprintf("%s shard %d, which config %d gives back to this group, has yet to leave for another one", CodeStaleConfig, id, config.Num)
+		return fmt.Sprintf("%s shard %d, which config %d returns to this group, has not migrated away yet", CodeStaleConfig, id, config.Num)
 	}
 	s.config = config
 	for i, owner := range config.Owner {
@@ -125,15 +125,15 @@ func (s *Store) before(config, previous *shard.Config) (*shard.Config, string) {
 	case own != nil && (config.Num <= own.Num || previous == nil):
 		return nil, fmt.Sprintf("%s this group has config %d; the next one is not %d", CodeStaleConfig, own.Num, config.Num)
 	case own != nil && own.Held(s.group) > 0:
-		return nil, fmt.Sprintf("%s this group owns shards in config %d; it has to take the one that follows, not %d", CodeStaleConfig, own.Num, config.Num)
+		return nil, fmt.Sprintf("%s this group owns shards in config %d; it must adopt the next config, not %d", CodeStaleConfig, own.Num, config.Num)
 	case previous == nil && config.Num == 1:
 		return &shard.Config{}, ""
 	case previous == nil:
-		return nil, fmt.Sprintf("%s this group has no config; with its first, %d, has to come the one before", CodeStaleConfig, config.Num)
+		return nil, fmt.Sprintf("%s this group has no config; its first config, %d, must come with its predecessor", CodeStaleConfig, config.Num)
 	case config.Num == 0 || previous.Num != config.Num-1:
 		return nil, fmt.Sprintf("%s config %d is not the one before %d", CodeStaleConfig, previous.Num, config.Num)
 	case previous.Held(s.group) > 0:
-		return nil, fmt.Sprintf("%s this group owned shards in config %d; it has to begin with an older one", CodeStaleConfig, previous.Num)
+		return nil, fmt.Sprintf("%s this group owned shards in config %d; it must start from an older config", CodeStaleConfig, previous.Num)
 	}
 	return previous, ""
 }

@@ -22,7 +22,7 @@ func BatchIndex(batch uint32) int { return int(batch % batchesPerIncarnation) }
 
 func (s *Store) firstBatch() uint32 { return uint32(s.incarnation) * batchesPerIncarnation }
 
-const errDetached = "CLUSTERDOWN this group serves nothing until the shardmasters confirm what it holds"
+const errDetached = "CLUSTERDOWN this group serves nothing until the shardmasters confirm its shards"
 
 // owned returns the state of an installed shard of this group.
 func (s *Store) owned() ShardState {
@@ -72,7 +72,7 @@ func AppendAttach(dst []byte, config uint64) []byte {
 
 func (s *Store) attach(dst []byte, config uint64) []byte {
 	if config != s.configNum() || len(s.incoming) > 0 {
-		return resp.AppendError(dst, fmt.Sprintf("%s this group has config %d, and %d streams to await", CodeStaleConfig, s.configNum(), len(s.incoming)))
+		return resp.AppendError(dst, fmt.Sprintf("%s this group has config %d and %d incoming migrations", CodeStaleConfig, s.configNum(), len(s.incoming)))
 	}
 	if s.detached {
 		s.detached = false
@@ -106,7 +106,7 @@ func (s *Store) jump(dst, encoded []byte) []byte {
 		return resp.AppendError(dst, "ERR malformed config in the log: "+err.Error())
 	}
 	if !s.detached || config.Num <= s.configNum() {
-		return resp.AppendError(dst, fmt.Sprintf("%s this group has config %d, and goes to no later one than the next", CodeStaleConfig, s.configNum()))
+		return resp.AppendError(dst, fmt.Sprintf("%s this group has config %d and cannot skip configs", CodeStaleConfig, s.configNum()))
 	}
 	for i := range s.incoming {
 		s.serveRest(&s.incoming[i])

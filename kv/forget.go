@@ -120,13 +120,13 @@ func (s *Store) refuseSession(id SessionID, now int64) (refusal string) {
 	full := s.idle.Len() >= MaxSessions
 	switch {
 	case s.mark.IsValid() && id.birth <= s.mark.birth, full && id.birth <= s.longestIdle().birth:
-		return fmt.Sprintf("%s session %s is not remembered: the group remembers the %d that were used last; begin another one",
+		return fmt.Sprintf("%s session %s was evicted: the group keeps the %d most recently used sessions; start a new session",
 			CodeSessionExpired, id, MaxSessions)
 	case int64(id.birth) > now && s.idle.Len() >= MaxSessions/2:
 		// So at least half of the sessions were born by now, and the mark never
 		// gets ahead of the time. A client that sends births from the future
 		// cannot keep others out.
-		return fmt.Sprintf("%s the group remembers many sessions, and session %s was born ahead of its time: try again later",
+		return fmt.Sprintf("%s the group has too many sessions to accept session %s, whose timestamp is in the future: try again later",
 			CodeSessionLimit, id)
 	}
 	return ""

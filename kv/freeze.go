@@ -55,7 +55,7 @@ func (s *Store) allLeaving() *shardSet {
 func (s *Store) freeze(dst []byte, config uint64, to shard.GroupID, batch uint32, target int64) []byte {
 	i, ok := s.findLeaving(config, to)
 	if !ok {
-		return resp.AppendError(dst, fmt.Sprintf("%s nothing has yet to leave for group %d with config %d", CodeStaleFreeze, to, config))
+		return resp.AppendError(dst, fmt.Sprintf("%s no shards are waiting to migrate to group %d in config %d", CodeStaleFreeze, to, config))
 	}
 	l := &s.leaving[i]
 	if next := s.nextBatch(config, to); BatchIndex(batch) != BatchIndex(next) {

@@ -78,7 +78,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 		require.Equal(t, fmt.Sprintf("-STALEFREEZE the next batch for group 2 is 1, not %d\r\n", batch), freeze(batch, 400))
 	}
 	for _, other := range [][]byte{kv.AppendFreeze(nil, 1, 2, 1, 0), kv.AppendFreeze(nil, 2, 3, 1, 0)} {
-		require.Contains(t, a.apply(other), "-"+kv.CodeStaleFreeze+" nothing has yet to leave")
+		require.Contains(t, a.apply(other), "-"+kv.CodeStaleFreeze+" no shards are waiting to migrate")
 	}
 	leaves(1, 3, 2, size)
 
@@ -152,7 +152,7 @@ func TestAShardThatHasYetToLeaveDoesNotComeBack(t *testing.T) {
 	give(1, ids[3], ids[3])(&next)
 	h := a.store.Migration()
 	require.False(t, h.CanTake(&next))
-	require.Equal(t, fmt.Sprintf("-STALECONFIG shard %d, which config 3 gives back to this group, has yet to leave for another one\r\n", ids[3]),
+	require.Equal(t, fmt.Sprintf("-STALECONFIG shard %d, which config 3 returns to this group, has not migrated away yet\r\n", ids[3]),
 		a.take(&next, nil))
 	require.Equal(t, ":401\r\n", a.do("APPEND "+tags[3]+" y"))
 	b.pull(a, 100)

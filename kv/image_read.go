@@ -62,7 +62,7 @@ var recordWords = map[byte]string{
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 
-var errNoSession = errors.New("session that cannot be")
+var errNoSession = errors.New("invalid session")
 
 // ReadImageRecord decodes one record of an image. It returns only the kind and
 // count of a record of shard migration.

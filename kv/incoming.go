@@ -43,7 +43,7 @@ var (
 	errNotAwaited = errors.New("shard is not awaited from this group")
 	errNext       = errors.New("entries do not end where the next chunk begins")
 	errMissing    = errors.New("shards are missing at the end of the stream")
-	errNoEnd      = errors.New("every shard is there and it is not the end of the stream")
+	errNoEnd      = errors.New("the stream continues after its last shard")
 	errHead       = errors.New("chunk of another stream")
 )
 
@@ -57,14 +57,14 @@ func (s *Store) install(dst []byte, config uint64, from shard.GroupID, chunk []b
 	}
 	i, ok := s.findIncoming(way{config, from, to})
 	if !ok {
-		return resp.AppendError(dst, fmt.Sprintf("%s this group awaits nothing of group %d with config %d", CodeStaleChunk, from, config))
+		return resp.AppendError(dst, fmt.Sprintf("%s this group expects no shards from group %d in config %d", CodeStaleChunk, from, config))
 	}
 	in := &s.incoming[i]
 	if err == nil && (h.Config != config || h.From != from) {
 		err = errHead
 	}
 	if err == nil && !bytes.Equal(h.Start, in.cursor) {
-		return resp.AppendError(dst, fmt.Sprintf("%s the stream of config %d from group %d stands elsewhere", CodeStaleChunk, config, from))
+		return resp.AppendError(dst, fmt.Sprintf("%s the stream of config %d from group %d is at another cursor", CodeStaleChunk, config, from))
 	}
 	if err == nil {
 		err = in.check(&h, entries)

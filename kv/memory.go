@@ -54,5 +54,5 @@ const arrivalReserve = 4
 // refuseArrival refuses a chunk for lack of memory. The leader proposes it
 // again later.
 func refuseArrival(dst []byte) []byte {
-	return resp.AppendError(dst, "OOM shards of another group need more memory than the group has left")
+	return resp.AppendError(dst, "OOM incoming shards need more memory than the group has left")
 }

@@ -68,7 +68,7 @@ func TestArrivingShardsWaitForRoom(t *testing.T) {
 
 	before := b.store.Memory()
 	b.store.LimitMemory(before / 2)
-	require.Equal(t, "-OOM shards of another group need more memory than the group has left\r\n", b.apply(install))
+	require.Equal(t, "-OOM incoming shards need more memory than the group has left\r\n", b.apply(install))
 	require.Equal(t, before, b.store.Memory())
 	b.store.LimitMemory(before * 9 / 10)
 	require.Equal(t, "+OK\r\n", b.apply(install), "a part of the limit is reserved for them")

@@ -159,7 +159,7 @@ func (s *Store) applyMigration(dst, command []byte) []byte {
 		r.Fail(errKind)
 	}
 	if err := r.Close(); err != nil {
-		return resp.AppendError(dst, "ERR malformed hand-over command in the log: "+err.Error())
+		return resp.AppendError(dst, "ERR malformed migration command in the log: "+err.Error())
 	}
 	if s.group == 0 {
 		return resp.AppendError(dst, "ERR this group has no configs: it serves every shard")

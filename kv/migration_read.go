@@ -76,7 +76,7 @@ func ReadMigration(command []byte) (MigrationCommand, error) {
 		r.Fixed(r.Len())
 	}
 	if err := r.Close(); err != nil {
-		return MigrationCommand{}, fmt.Errorf("hand-over command: %w", err)
+		return MigrationCommand{}, fmt.Errorf("migration command: %w", err)
 	}
 	return h, nil
 }

@@ -107,7 +107,7 @@ func TestShardsMove(t *testing.T) {
 	require.Equal(t, kv.Leaving, a.store.ShardState(12182))
 	require.Equal(t, ":2\r\n", a.do(once(id, 1, "foo", "INCR foo")), "nothing stands still yet")
 	require.Equal(t, ":2\r\n", a.do("DBSIZE"))
-	require.Equal(t, "-TOOEARLY shards have yet to leave for group 2 with config 2\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "-TOOEARLY shards are still waiting to migrate to group 2 in config 2\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
 	require.Equal(t, "+OK\r\n", a.freeze(2, 2, 0))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", a.do("GET foo"))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", a.do(once(id, 1, "foo", "INCR foo")))
@@ -186,7 +186,7 @@ func TestPlainGroupsTakeNoConfigs(t *testing.T) {
 	}
 	require.Equal(t, kv.Migration{}, m.store.Migration())
 	require.Equal(t, kv.Served, m.store.ShardState(0))
-	require.PanicsWithValue(t, "kv: group 0 is nobody", func() { kv.NewSharded(0) })
+	require.PanicsWithValue(t, "kv: group 0 is reserved", func() { kv.NewSharded(0) })
 }
 
 func TestConfigsThatAreRefused(t *testing.T) {
@@ -210,18 +210,18 @@ func TestConfigsThatAreRefused(t *testing.T) {
 		"the first":                        {1, fresh, c[1], c[0], "+OK"},
 		"the first, alone":                 {1, fresh, c[1], nil, "+OK"},
 		"config 0":                         {1, fresh, c[0], c[0], "-STALECONFIG config 0 is not the one before 0"},
-		"a later one, alone":               {2, fresh, c[2], nil, "-STALECONFIG this group has no config; with its first, 2, has to come the one before"},
+		"a later one, alone":               {2, fresh, c[2], nil, "-STALECONFIG this group has no config; its first config, 2, must come with its predecessor"},
 		"a later one, after another":       {2, fresh, c[2], c[0], "-STALECONFIG config 0 is not the one before 2"},
 		"a later one":                      {2, fresh, c[2], c[1], "+OK"},
-		"one after it owned something":     {1, fresh, c[2], c[1], "-STALECONFIG this group owned shards in config 1; it has to begin with an older one"},
+		"one after it owned something":     {1, fresh, c[2], c[1], "-STALECONFIG this group owned shards in config 1; it must start from an older config"},
 		"the same again":                   {1, one, c[1], nil, "-STALECONFIG this group has config 1; the next one is not 1"},
 		"one in between is missing":        {1, one, c[3], nil, "-STALECONFIG this group has config 1; the next one is not 3"},
 		"the next":                         {1, one, c[2], nil, "+OK"},
 		"the next, with the one before":    {1, one, c[2], c[1], "+OK"},
-		"a shard for nobody":               {1, one, &nobody, nil, "-ERR config 2 gives shard 7 of group 1 to nobody"},
+		"a shard for nobody":               {1, one, &nobody, nil, "-ERR config 2 leaves shard 7 of group 1 unassigned"},
 		"the next, while one is awaited":   {1, awaiting, c[4], nil, "-STALECONFIG this group still awaits shards of config 3"},
-		"a config that is none":            {1, fresh, &shard.Config{Num: 1, Owner: [shard.Count]shard.GroupID{9}}, nil, "-ERR malformed config in the log: decode config: shard 0 is of group 9, which the config does not have"},
-		"a config before one that is none": {1, fresh, c[1], &shard.Config{Owner: [shard.Count]shard.GroupID{9}}, "-ERR malformed config in the log: decode config: shard 0 is of group 9, which the config does not have"},
+		"a config that is none":            {1, fresh, &shard.Config{Num: 1, Owner: [shard.Count]shard.GroupID{9}}, nil, "-ERR malformed config in the log: decode config: shard 0 belongs to unknown group 9"},
+		"a config before one that is none": {1, fresh, c[1], &shard.Config{Owner: [shard.Count]shard.GroupID{9}}, "-ERR malformed config in the log: decode config: shard 0 belongs to unknown group 9"},
 	} {
 		m := newGroup(t, tc.group)
 		tc.before(m)
@@ -242,7 +242,7 @@ func TestMalformedMigrationCommands(t *testing.T) {
 		whole[:1], whole[:len(whole)-1], append(slices.Clone(whole), 0), {0x81, 0, 0, 0}, {0x81, 5, 0, 0},
 		append([]byte{0x81, 3, 1, 0}, whole[4:]...), {0x81, 1, 0, 0, 0xff, 0xff, 0xff, 0xff},
 	} {
-		require.Contains(t, m.apply(bad), "-ERR malformed hand-over command in the log: ", "%x", bad)
+		require.Contains(t, m.apply(bad), "-ERR malformed migration command in the log: ", "%x", bad)
 	}
 	_, ok := m.store.Query(nil, 0, whole)
 	require.True(t, ok)

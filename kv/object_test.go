@@ -16,7 +16,7 @@ import (
 func TestObjectSaysOnlyWhatIsSo(t *testing.T) {
 	m := newMachine(t)
 	m.do("SET k v")
-	require.Equal(t, "-ERR idle time is not tracked: reads leave nothing behind\r\n", m.do("OBJECT IDLETIME k"))
+	require.Equal(t, "-ERR idle time is not tracked: reads do not modify keys\r\n", m.do("OBJECT IDLETIME k"))
 	// Redis reports raw after an APPEND.
 	m.do("APPEND k w")
 	require.Equal(t, "$6\r\nembstr\r\n", m.do("OBJECT ENCODING k"))

@@ -110,7 +110,7 @@ func compareOutgoing(a, b *Outgoing) int {
 // release drops the shards that are kept for a group since a config.
 func (s *Store) release(dst []byte, config uint64, to shard.GroupID) []byte {
 	if _, waiting := s.findLeaving(config, to); waiting {
-		return resp.AppendError(dst, fmt.Sprintf("%s shards have yet to leave for group %d with config %d", CodeTooEarly, to, config))
+		return resp.AppendError(dst, fmt.Sprintf("%s shards are still waiting to migrate to group %d in config %d", CodeTooEarly, to, config))
 	}
 	if first, end := s.batches(config, to); first < end {
 		for _, o := range s.outgoing[first:end] {

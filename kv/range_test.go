@@ -41,7 +41,7 @@ func TestRangeReturnsKeysInOrder(t *testing.T) {
 		"DISKV.RANGE {a}1":                  "-ERR wrong number of arguments for 'diskv.range' command|",
 		"DISKV.RANGE {a}1 {a}3 LIMIT":       syntax,
 		"DISKV.RANGE {a}1 {a}3 LIMIT x":     "-ERR value is not an integer or out of range|",
-		"DISKV.RANGE {a}1 {a}3 LIMIT 0":     "-ERR LIMIT has to be positive|",
+		"DISKV.RANGE {a}1 {a}3 LIMIT 0":     "-ERR LIMIT must be positive|",
 		"DISKV.RANGE {a}1 {a}3 WITHVALUES":  syntax,
 		"DISKV.RANGE other other":           "*2|_|*0|",
 		"DISKV.RANGE {none}1 {none}3":       "*2|_|*0|",

@@ -74,7 +74,7 @@ func readSources(r *wire.Reader) []Source {
 func (s *Store) redirect(dst []byte, old way, sources []Source) []byte {
 	i, ok := s.findIncoming(old)
 	if !ok {
-		return resp.AppendError(dst, fmt.Sprintf("%s this group awaits nothing of group %d with config %d", CodeStaleChunk, old.from, old.config))
+		return resp.AppendError(dst, fmt.Sprintf("%s this group expects no shards from group %d in config %d", CodeStaleChunk, old.from, old.config))
 	}
 	for n := range sources {
 		if sources[n].Config > s.config.Num {

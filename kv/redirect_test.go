@@ -170,7 +170,7 @@ func TestAStreamBeginsAnewWithItsGiver(t *testing.T) {
 	o, ok := again.store.Outgoing(2, 2, batch)
 	require.True(t, ok, "batch 0 is the first one")
 	_, err = o.Chunk(cursor, 0)
-	require.ErrorContains(t, err, "cursor is not one of this batch")
+	require.ErrorContains(t, err, "cursor belongs to another batch")
 	restart := []kv.Source{{Config: 2, From: groupOf(1), To: 2, Shards: allShards}}
 	require.Equal(t, "+OK\r\n", b.apply(kv.AppendRedirect(nil, 2, 1, 2, restart)))
 	kv.RequireInvariants(t, b.store)

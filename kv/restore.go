@@ -12,7 +12,7 @@ import (
 
 // ErrRecord means that a record of an image is invalid. [Restore] wraps it in
 // its errors. The image was damaged, and the caller needs another one.
-var ErrRecord = errors.New("record of an image is not valid")
+var ErrRecord = errors.New("invalid image record")
 
 // Restore creates a store from the records of an [Image]. next returns one
 // record after the other, and io.EOF after the last. Restore does not use a
@@ -28,7 +28,7 @@ func Restore(next func() ([]byte, error)) (*Store, error) {
 var (
 	errKind      = errors.New("unknown kind")
 	errOrder     = errors.New("out of order")
-	errIncorrect = errors.New("not as many keys or sessions as the end record says")
+	errIncorrect = errors.New("key or session count differs from the end record")
 	errEntry     = errors.New("value not allowed in an entry")
 )
 

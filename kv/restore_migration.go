@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	errGroup   = errors.New("group that the config does not have in this place")
-	errShards  = errors.New("shards that the config does not have in this place")
+	errGroup   = errors.New("group does not match the config")
+	errShards  = errors.New("shards do not match the config")
 	errPartial = errors.New("keys of an incoming shard do not end at the cursor")
 )
 

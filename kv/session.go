@@ -72,11 +72,11 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	s.work += workKey
 	now := s.sessionNow()
 	if cmd.Session.expired(now) {
-		return resp.AppendError(dst, fmt.Sprintf("%s session %s is older than %s: begin another one",
+		return resp.AppendError(dst, fmt.Sprintf("%s session %s is older than %s: start a new session",
 			CodeSessionExpired, cmd.Session, SessionLifetime))
 	}
 	if int64(cmd.Session.birth) > now+sessionAhead.Milliseconds() {
-		return resp.AppendError(dst, fmt.Sprintf("%s session %s was born more than %s ahead of the group's time",
+		return resp.AppendError(dst, fmt.Sprintf("%s session %s was created more than %s ahead of the group's time",
 			CodeSessionInvalid, cmd.Session, sessionAhead))
 	}
 	last, known := s.sessions.Get(session{id: cmd.Session})
@@ -85,13 +85,13 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 		return resp.AppendError(dst, fmt.Sprintf("%s operation %d is older than the last of session %s, %d",
 			CodeStaleSeq, cmd.Seq, cmd.Session, last.seq))
 	case known && cmd.Seq == last.seq && last.reply == nil:
-		return resp.AppendError(dst, fmt.Sprintf("%s operation %d of session %s was executed; its reply is not remembered",
+		return resp.AppendError(dst, fmt.Sprintf("%s operation %d of session %s was executed; its reply was not kept",
 			CodeReplyNotKept, cmd.Seq, cmd.Session))
 	case known && cmd.Seq == last.seq:
 		s.work += workReply * int64(len(last.reply))
 		return append(dst, last.reply...)
 	case known && int64(cmd.Session.birth) <= s.closed:
-		return resp.AppendError(dst, fmt.Sprintf("%s session %s: another group has forgotten it; begin another one", CodeSessionExpired, cmd.Session))
+		return resp.AppendError(dst, fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeSessionExpired, cmd.Session))
 	case !known:
 		if refusal := s.refuseSession(cmd.Session, now); refusal != "" {
 			return resp.AppendError(dst, refusal)

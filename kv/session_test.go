@@ -101,16 +101,16 @@ func TestASessionIsNamedRight(t *testing.T) {
 	for line, want := range map[string]string{
 		"DISKV.ONCE k":                               "-ERR wrong number of arguments for 'diskv.once' command\r\n",
 		"DISKV.ONCE k abc 1 INCR k":                  "-ERR session id has 3 characters instead of 32\r\n",
-		"DISKV.ONCE k " + id.String() + " 0 INCR k":  "-ERR DISKV.ONCE needs an operation number from 1 on\r\n",
-		"DISKV.ONCE k " + id.String() + " -1 INCR k": "-ERR DISKV.ONCE needs an operation number from 1 on\r\n",
-		"DISKV.ONCE k " + id.String() + " x INCR k":  "-ERR DISKV.ONCE needs an operation number from 1 on\r\n",
+		"DISKV.ONCE k " + id.String() + " 0 INCR k":  "-ERR DISKV.ONCE needs a positive operation number\r\n",
+		"DISKV.ONCE k " + id.String() + " -1 INCR k": "-ERR DISKV.ONCE needs a positive operation number\r\n",
+		"DISKV.ONCE k " + id.String() + " x INCR k":  "-ERR DISKV.ONCE needs a positive operation number\r\n",
 	} {
 		require.Equal(t, want, m.do(line), line)
 	}
 	zeros := strings.Repeat("0", 32)
-	require.Equal(t, "-ERR session id "+zeros+" was never given out\r\n", m.do("DISKV.ONCE k "+zeros+" 1 INCR k"))
+	require.Equal(t, "-ERR session id "+zeros+" was never issued\r\n", m.do("DISKV.ONCE k "+zeros+" 1 INCR k"))
 	require.Contains(t, m.do("DISKV.ONCE k "+strings.Repeat("g", 32)+" 1 INCR k"), "-ERR session id: ")
-	require.Contains(t, m.do("DISKV.ONCE k "+strings.Repeat("f", 32)+" 1 INCR k"), "was never given out")
+	require.Contains(t, m.do("DISKV.ONCE k "+strings.Repeat("f", 32)+" 1 INCR k"), "was never issued")
 }
 
 func TestSessionIDsReadBack(t *testing.T) {
@@ -136,7 +136,7 @@ func TestASessionIsOverAtTheEndOfItsLifetimeAndNotBefore(t *testing.T) {
 	require.Equal(t, 1, m.store.Sessions())
 
 	m.sleep(time.Millisecond)
-	want := fmt.Sprintf("-SESSIONEXPIRED session %s is older than 1h0m0s: begin another one\r\n", id)
+	want := fmt.Sprintf("-SESSIONEXPIRED session %s is older than 1h0m0s: start a new session\r\n", id)
 	require.Equal(t, want, m.do(once(id, 1, "n", "INCR n")))
 	require.Equal(t, want, m.do(once(id, 2, "n", "INCR n")))
 	require.Zero(t, m.store.Sessions(), "and the memory is free")
@@ -149,7 +149,7 @@ func TestASessionFromTheFutureIsRefused(t *testing.T) {
 	ahead := kv.NewSessionID(m.now+int64(20*time.Minute), 7)
 	require.Equal(t, ":1\r\n", m.do(once(ahead, 1, "n", "INCR n")), "clocks of members differ a little")
 	far := kv.NewSessionID(m.now+int64(20*time.Minute+time.Millisecond), 7)
-	require.Equal(t, fmt.Sprintf("-SESSIONINVALID session %s was born more than 20m0s ahead of the group's time\r\n", far),
+	require.Equal(t, fmt.Sprintf("-SESSIONINVALID session %s was created more than 20m0s ahead of the group's time\r\n", far),
 		m.do(once(far, 1, "n", "INCR n")))
 	require.Equal(t, 1, m.store.Sessions())
 }
@@ -161,7 +161,7 @@ func TestALargeReplyIsNotKeptButTheOperationIsNotRepeated(t *testing.T) {
 	m.doArgs([][]byte{[]byte("SET"), []byte("k"), []byte(old)})
 	require.Equal(t, fmt.Sprintf("$%d\r\n%s\r\n", len(old), old), m.do(once(id, 1, "k", "SET k new GET")))
 	m.do("SET k newer")
-	want := fmt.Sprintf("-REPLYNOTKEPT operation 1 of session %s was executed; its reply is not remembered\r\n", id)
+	want := fmt.Sprintf("-REPLYNOTKEPT operation 1 of session %s was executed; its reply was not kept\r\n", id)
 	require.Equal(t, want, m.do(once(id, 1, "k", "SET k new GET")))
 	require.Equal(t, "$5\r\nnewer\r\n", m.do("GET k"))
 

@@ -73,7 +73,7 @@ func ParseSessionID(s []byte) (SessionID, error) {
 	}
 	id := SessionID{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint64(b[8:])}
 	if !id.IsValid() || id.isMark() || id.birth > maxBirth {
-		return SessionID{}, fmt.Errorf("session id %s was never given out", id)
+		return SessionID{}, fmt.Errorf("session id %s was never issued", id)
 	}
 	return id, nil
 }

@@ -20,8 +20,8 @@ const (
 )
 
 var (
-	errTransactionForm = "ERR DISKV.EXEC wants: key numwatched [token key ...] and for each command: numargs name [arg ...]"
-	errToken           = "ERR DISKV.EXEC wants for each watched key a token that DISKV.WATCH has returned"
+	errTransactionForm = "ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]"
+	errToken           = "ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key"
 	errTooManyWatched  = fmt.Sprintf("ERR a transaction can watch %d keys at most", MaxWatched)
 	errTooManyCommands = fmt.Sprintf("ERR a transaction can have %d commands at most", MaxTransaction)
 )

@@ -146,8 +146,8 @@ func TestAWatchedKeyHasExpiredBeforeItIsRemoved(t *testing.T) {
 }
 
 func TestWhatIsNoTransactionIsRefused(t *testing.T) {
-	const form = "-ERR DISKV.EXEC wants: key numwatched [token key ...] and for each command: numargs name [arg ...]\r\n"
-	const token = "-ERR DISKV.EXEC wants for each watched key a token that DISKV.WATCH has returned\r\n"
+	const form = "-ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]\r\n"
+	const token = "-ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key\r\n"
 	for line, want := range map[string]string{
 		"DISKV.EXEC k":                             "-ERR wrong number of arguments for 'diskv.exec' command\r\n",
 		"DISKV.EXEC k x":                           form,
@@ -211,7 +211,7 @@ func TestATransactionIsBounded(t *testing.T) {
 }
 
 // tooMuch is the reply to a command that overdraws its budget.
-const tooMuch = "-ERR not executed: this would search, copy or answer too much at once; split it up, or use SCAN\r\n"
+const tooMuch = "-ERR not executed: the command exceeds its work budget; split it up, or use SCAN\r\n"
 
 // The store undoes all changes of a command or transaction that overdraws its
 // budget.
@@ -276,7 +276,7 @@ func TestATransactionOfASessionIsExecutedOnce(t *testing.T) {
 	require.Equal(t, "*2\r\n:3\r\n:4\r\n", m.do(once(id, 3, "n", fmt.Sprintf(line, m.watch("n")))))
 	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", m.do(once(id, 4, "x", first)))
 	require.Equal(t, "-ERR DISKV.ONCE needs a write, or a command with keys\r\n", m.do(once(id, 4, "x", `DISKV.EXEC "" 0 1 DBSIZE`)))
-	require.Equal(t, "-ERR DISKV.ONCE cannot have a command that does not go through the log\r\n", m.do(once(id, 4, "x", "DISKV.WATCH x")))
+	require.Equal(t, "-ERR DISKV.ONCE cannot wrap a command that bypasses the log\r\n", m.do(once(id, 4, "x", "DISKV.WATCH x")))
 	require.Equal(t, "*1\r\n:1\r\n", m.do(`DISKV.EXEC "" 0 1 DBSIZE`), "without keys")
 }
 

@@ -54,7 +54,7 @@ diskv_ready 1
 # HELP diskv_keys Keys held.
 # TYPE diskv_keys gauge
 diskv_keys 2
-# HELP diskv_sessions Client sessions remembered.
+# HELP diskv_sessions Client sessions in the state.
 # TYPE diskv_sessions gauge
 diskv_sessions 1
 # HELP diskv_client_connections Open connections of clients.

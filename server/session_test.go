@@ -42,7 +42,7 @@ func TestOperationOfASessionIsAppliedOnce(t *testing.T) {
 	require.Equal(t, `"5x"`, c.do("GET n"))
 
 	for line, want := range map[string]string{
-		"DISKV.ONCE n " + session + " 0 INCR n":                              "-ERR DISKV.ONCE needs an operation number",
+		"DISKV.ONCE n " + session + " 0 INCR n":                              "-ERR DISKV.ONCE needs a positive operation number",
 		"DISKV.ONCE other " + session + " 3 INCR n":                          "-CROSSSLOT",
 		"DISKV.ONCE n " + session + " 3 DBSIZE":                              "-ERR DISKV.ONCE needs a write, or a command with keys",
 		"DISKV.ONCE n " + session + " 3 PING":                                "-ERR unknown command 'PING'",

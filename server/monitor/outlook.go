@@ -34,13 +34,13 @@ func outlookOf(s *node.Status, leader string) outlook {
 	size, leads := s.Identity.Size, s.Members != nil
 	switch {
 	case s.Role == "forming":
-		return outlook{State: groupStopped, Text: "Nothing is answered yet. " + sentence(s.Why)}
+		return outlook{State: groupStopped, Text: "The group is not serving yet. " + sentence(s.Why)}
 	case !s.HasLeader:
-		return outlook{State: groupStopped, Text: "Stopped: nothing is answered. " + sentence(s.Why)}
+		return outlook{State: groupStopped, Text: "The group cannot serve requests. " + sentence(s.Why)}
 	case !leads:
-		return outlook{State: groupUnknown, Text: fmt.Sprintf("Member %d leads, at %s. It hears all members and knows what the group can still lose.", s.Leader, leader)}
+		return outlook{State: groupUnknown, Text: fmt.Sprintf("Member %d leads, at %s. Its page shows the health of the group.", s.Leader, leader)}
 	case size == 1:
-		return outlook{State: groupAtRisk, CanLose: new(int), Text: "A single node: while it is down nothing is answered, and its disk holds the only copy."}
+		return outlook{State: groupAtRisk, CanLose: new(int), Text: "A single node has no failover, and its disk holds the only copy."}
 	}
 	voting := 0
 	var others []string
@@ -58,14 +58,14 @@ func outlookOf(s *node.Status, leader string) outlook {
 	switch {
 	case voting < needed:
 		o.State = groupStopped
-		o.Text += "Nothing can be written until more are heard. "
+		o.Text += "Writes fail until a majority is reachable. "
 	case canLose == 0:
 		o.State = groupAtRisk
-		o.Text += "No other may fail: the group would stop until one is back. "
+		o.Text += "One more failure stops the group. "
 	case canLose == 1:
-		o.Text += "One more may fail, its machine or its disk, and the group goes on. "
+		o.Text += "The group survives the loss of one member. "
 	default:
-		o.Text += fmt.Sprintf("%d more may fail, their machines or their disks, and the group goes on. ", canLose)
+		o.Text += fmt.Sprintf("The group survives the loss of %d members. ", canLose)
 	}
 	o.Text = strings.TrimSpace(o.Text + strings.Join(others, " "))
 	return o
@@ -75,11 +75,11 @@ func outlookOf(s *node.Status, leader string) outlook {
 func absence(member int, d replica.DiskStatus) string {
 	switch {
 	case d.Lost:
-		return fmt.Sprintf("Member %d has lost its disk and gets everything back; it does not vote yet.", member)
+		return fmt.Sprintf("Member %d is recovering from a disk loss and does not vote yet.", member)
 	case !d.Heard:
-		return fmt.Sprintf("Member %d has not been heard since this one was started.", member)
+		return fmt.Sprintf("Member %d has been unreachable since this member started.", member)
 	default:
-		return fmt.Sprintf("Member %d has not been heard for %v.", member, d.Silence.Round(time.Second))
+		return fmt.Sprintf("Member %d has been unreachable for %v.", member, d.Silence.Round(time.Second))
 	}
 }
 

@@ -23,21 +23,21 @@ func TestWhatTheGroupCanStillLose(t *testing.T) {
 		text    string
 	}{
 		{"all of three", []replica.DiskStatus{voter, voter, voter}, groupSafe, 1,
-			"3 of 3 members vote, and 2 are needed. One more may fail, its machine or its disk, and the group goes on."},
+			"3 of 3 members vote, and 2 are needed. The group survives the loss of one member."},
 		{"one of three is down", []replica.DiskStatus{voter, down, voter}, groupAtRisk, 0,
-			"2 of 3 members vote, and 2 are needed. No other may fail: the group would stop until one is back. Member 1 has not been heard for 12s."},
+			"2 of 3 members vote, and 2 are needed. One more failure stops the group. Member 1 has been unreachable for 12s."},
 		{"two of three are down", []replica.DiskStatus{voter, down, never}, groupStopped, 0,
-			"1 of 3 members vote, and 2 are needed. Nothing can be written until more are heard." +
-				" Member 1 has not been heard for 12s. Member 2 has not been heard since this one was started."},
+			"1 of 3 members vote, and 2 are needed. Writes fail until a majority is reachable." +
+				" Member 1 has been unreachable for 12s. Member 2 has been unreachable since this member started."},
 		{"all of five", []replica.DiskStatus{voter, voter, voter, voter, voter}, groupSafe, 2,
-			"5 of 5 members vote, and 3 are needed. 2 more may fail, their machines or their disks, and the group goes on."},
+			"5 of 5 members vote, and 3 are needed. The group survives the loss of 2 members."},
 		{"a disk of five is lost", []replica.DiskStatus{voter, voter, lost, voter, voter}, groupSafe, 1,
-			"4 of 5 members vote, and 3 are needed. One more may fail, its machine or its disk, and the group goes on." +
-				" Member 2 has lost its disk and gets everything back; it does not vote yet."},
+			"4 of 5 members vote, and 3 are needed. The group survives the loss of one member." +
+				" Member 2 is recovering from a disk loss and does not vote yet."},
 		{"two of two", []replica.DiskStatus{voter, voter}, groupAtRisk, 0,
-			"2 of 2 members vote, and 2 are needed. No other may fail: the group would stop until one is back."},
+			"2 of 2 members vote, and 2 are needed. One more failure stops the group."},
 		{"one", []replica.DiskStatus{voter}, groupAtRisk, 0,
-			"A single node: while it is down nothing is answered, and its disk holds the only copy."},
+			"A single node has no failover, and its disk holds the only copy."},
 	} {
 		var s node.Status
 		s.Identity.Size, s.HasLeader, s.Disks = len(tt.disks), true, tt.disks
@@ -48,10 +48,10 @@ func TestWhatTheGroupCanStillLose(t *testing.T) {
 	var s node.Status
 	s.Identity.Size, s.Disks = 3, []replica.DiskStatus{voter, voter, voter}
 	s.Why = "no leader: fewer than 2 of 3 members can be reached"
-	require.Equal(t, outlook{State: groupStopped, Text: "Stopped: nothing is answered. No leader: fewer than 2 of 3 members can be reached."}, outlookOf(&s, ""))
+	require.Equal(t, outlook{State: groupStopped, Text: "The group cannot serve requests. No leader: fewer than 2 of 3 members can be reached."}, outlookOf(&s, ""))
 	s.Role, s.Why = "forming", "the group has not formed, and all its members are empty"
-	require.Equal(t, "Nothing is answered yet. The group has not formed, and all its members are empty.", outlookOf(&s, "").Text)
+	require.Equal(t, "The group is not serving yet. The group has not formed, and all its members are empty.", outlookOf(&s, "").Text)
 	s.Role = "follower"
 	s.HasLeader, s.Leader = true, 2
-	require.Equal(t, outlook{State: groupUnknown, Text: "Member 2 leads, at c:3. It hears all members and knows what the group can still lose."}, outlookOf(&s, "c:3"))
+	require.Equal(t, outlook{State: groupUnknown, Text: "Member 2 leads, at c:3. Its page shows the health of the group."}, outlookOf(&s, "c:3"))
 }

@@ -56,7 +56,7 @@ func (m *monitor) status(w http.ResponseWriter, r *http.Request) {
 	if text := r.URL.Query().Get("after"); text != "" {
 		var err error
 		if after, err = strconv.ParseInt(text, 10, 64); err != nil {
-			http.Error(w, "after: not a time in milliseconds since 1970", http.StatusBadRequest)
+			http.Error(w, "after: must be a Unix time in milliseconds", http.StatusBadRequest)
 			return
 		}
 	}

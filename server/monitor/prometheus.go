@@ -27,36 +27,36 @@ func (m *monitor) Collect(ch chan<- prometheus.Metric) {
 func (e exporter) status(s *node.Status) {
 	e.gauge("ready", "1 if the member leads or follows a leader.", flag(s.Ready))
 	e.gauge("leading", "1 if the member is the leader.", flag(s.HasLeader && s.Leader == s.Identity.Index))
-	e.gauge("slot_commit", "Highest slot known as chosen.", float64(s.Commit))
+	e.gauge("slot_commit", "Highest slot known to be chosen.", float64(s.Commit))
 	e.gauge("slot_applied", "Highest slot applied.", float64(s.Applied))
 	e.gauge("slot_last", "Highest slot accepted.", float64(s.Last))
 	e.gauge("ballot_round", "Round of the promised ballot.", float64(s.Ballot.Round))
 	e.gauge("epoch", "Recovery epoch.", float64(s.Identity.Incarnation.Epoch))
 	e.gauge("keys", "Keys held.", float64(s.Keys))
-	e.gauge("sessions", "Client sessions remembered.", float64(s.Sessions))
-	e.gauge("data_bytes", "Bytes of keys, values and sessions, about.", float64(s.Data))
-	e.gauge("config", "Number of the newest config, where there are configs.", float64(s.Config))
-	e.gauge("config_settled", "Newest config of which the group has every shard.", float64(s.Settled))
-	e.gauge("shards_served", "Shards that the group answers for.", float64(s.Served))
-	e.gauge("shards_awaited", "Shards that come from other groups.", float64(s.Awaited))
+	e.gauge("sessions", "Client sessions in the state.", float64(s.Sessions))
+	e.gauge("data_bytes", "Approximate size of keys, values and sessions.", float64(s.Data))
+	e.gauge("config", "Number of the newest config, in a sharded cluster.", float64(s.Config))
+	e.gauge("config_settled", "Newest config whose shards have all arrived.", float64(s.Settled))
+	e.gauge("shards_served", "Shards that the group serves.", float64(s.Served))
+	e.gauge("shards_awaited", "Shards that have yet to arrive from other groups.", float64(s.Awaited))
 	e.gauge("shards_leaving", "Shards that the group serves until another group fetches them.", float64(s.Leaving))
-	e.gauge("handovers_outgoing", "Configs and groups for which shards leave, or are kept that have left.", float64(s.Outgoing))
+	e.gauge("handovers_outgoing", "Outgoing migrations that the target group has not confirmed.", float64(s.Outgoing))
 	e.gauge("state_differs", "1 if the members' states differ, or this member's is being replaced.", flag(s.StateDiffers))
-	e.gauge("boot", "How often the member was started on this disk.", float64(s.Identity.Boot))
+	e.gauge("boot", "Process starts on this disk.", float64(s.Identity.Boot))
 	e.gauge("members", "Members of the group.", float64(s.Identity.Size))
 	e.gauge("snapshot_bytes", "Size of the newest snapshot.", float64(s.Snapshot.Size))
 	e.gauge("snapshot_slot", "Slot of the newest snapshot.", float64(s.Snapshot.Slot))
 	e.gauge("commands_queued", "Commands that wait for a slot.", float64(s.Queued))
 	e.gauge("slots_undecided", "Slots proposed by this member and not applied.", float64(s.Undecided))
 	e.gauge("log_bytes", "Size of the log's files.", float64(s.LogSize))
-	e.gauge("memory_used_bytes", "Account of the keys, values and sessions.", float64(s.Memory))
-	e.gauge("memory_limit_bytes", "Limit of the account: above it growing writes are refused.", float64(s.MemoryLimit))
+	e.gauge("memory_used_bytes", "Memory charged to keys, values and sessions.", float64(s.Memory))
+	e.gauge("memory_limit_bytes", "Memory limit above which growing writes are refused.", float64(s.MemoryLimit))
 	e.gauge("disk_free_bytes", "Free space of the data directory's disk.", float64(s.FreeDisk))
 	e.gauge("disk_low", "1 if writes are refused for lack of disk space.", flag(s.LowDisk))
-	e.counter("elections_total", "Elections that this member has begun.", s.Elections)
-	e.counter("leader_changes_total", "How often this member saw a leader that it did not know.", s.LeaderChanges)
+	e.counter("elections_total", "Elections started by this member.", s.Elections)
+	e.counter("leader_changes_total", "Leader changes seen by this member.", s.LeaderChanges)
 	if o := outlookOf(s, ""); o.CanLose != nil {
-		e.gauge("can_lose_members", "On the leader: members that may still fail, machine or disk, before the group stops.", float64(*o.CanLose))
+		e.gauge("can_lose_members", "On the leader: further member failures that the group can survive.", float64(*o.CanLose))
 	}
 	for i, m := range s.Members {
 		if i == int(s.Identity.Index) {
@@ -66,8 +66,8 @@ func (e exporter) status(s *node.Status) {
 		if lag, known := s.LagOf(i); known {
 			e.gauge("peer_lag_slots", "On the leader: slots that a member has yet to accept.", float64(lag))
 		}
-		e.gauge("peer_silence_seconds", "On the leader: time since a member was last heard.", m.Silence.Seconds())
-		e.gauge("peer_votes", "On the leader: 1 if a member votes and was heard lately.", flag(s.Disks[i].Votes))
+		e.gauge("peer_silence_seconds", "On the leader: time since the last message from a member.", m.Silence.Seconds())
+		e.gauge("peer_votes", "On the leader: 1 if a member votes and is reachable.", flag(s.Disks[i].Votes))
 	}
 	for _, p := range s.Peers {
 		e := e.with("peer", strconv.Itoa(int(p.Peer)))
@@ -88,9 +88,9 @@ func (e exporter) counts(m *Metrics) {
 	e.histogram("log_sync_records", "Records made durable by one sync of the log.", m.syncRecords.read(), numbers)
 	e.counter("log_slow_syncs_total", "Writes and syncs of the log that took longer than --slow-sync.", m.slowSyncs.Load())
 	e.counter("log_written_bytes_total", "Bytes appended to the log.", m.logWritten.Load())
-	e.histogram("commit_seconds", "Time of a batch of the leader's from its proposal until it is chosen, durable here and applied.", m.commitTime.read(), fineTimes)
-	e.histogram("batch_commands", "Commands in a batch that the leader has had chosen.", m.batchCommands.read(), numbers)
-	e.histogram("batch_bytes", "Size of the commands in a batch that the leader has had chosen.", m.batchBytes.read(), sizes)
+	e.histogram("commit_seconds", "On the leader: time from the proposal of a batch until it is chosen, durable and applied.", m.commitTime.read(), fineTimes)
+	e.histogram("batch_commands", "On the leader: commands per chosen batch.", m.batchCommands.read(), numbers)
+	e.histogram("batch_bytes", "On the leader: bytes of commands per chosen batch.", m.batchBytes.read(), sizes)
 	for _, s := range m.commands {
 		e, r := e.with("command", s.name), s.read()
 		if s.name != s.spec.Name && r.Calls()+r.Rejected == 0 {
@@ -98,9 +98,9 @@ func (e exporter) counts(m *Metrics) {
 		}
 		e.counter("commands_total", "Commands answered, by name.", r.Calls()+r.Rejected)
 		e.counter("command_failures_total", "Commands that were executed, or may have been, and answered with an error.", r.Failed)
-		e.counter("command_rejections_total", "Commands that were answered with an error and not executed: not used rightly, sent elsewhere, no leader.", r.Rejected)
+		e.counter("command_rejections_total", "Commands rejected without execution: invalid, redirected, or without a leader.", r.Rejected)
 		if r.Calls() > 0 {
-			e.histogram("command_seconds", "Time from a command that was read to its reply, of those that were executed.", r.Latency, coarseTimes)
+			e.histogram("command_seconds", "Latency of executed commands, from request to reply.", r.Latency, coarseTimes)
 		}
 	}
 }

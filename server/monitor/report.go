@@ -270,14 +270,14 @@ func (r *report) addProblems(m *monitor, s *node.Status) {
 		r.Problems = append(r.Problems, "The states of the members differ: see docs/operations.md, Members that differ.")
 	}
 	if r.Disk.Low {
-		r.Problems = append(r.Problems, fmt.Sprintf("The disk of %s is nearly full: %d bytes are free, and below %d commands that need more are refused. Make room; writes resume by themselves.",
+		r.Problems = append(r.Problems, fmt.Sprintf("The disk of %s is nearly full: %d bytes are free, and below %d growing writes are refused. Free some space; writes then resume.",
 			m.node.Options().Dir, r.Disk.FreeBytes, r.Disk.MinFreeBytes))
 	}
 	if r.Disk.SlowSyncs {
-		r.Problems = append(r.Problems, fmt.Sprintf("Syncs of the log in %s are slow: more than one in a hundred takes longer than %v, and every write waits for them.",
+		r.Problems = append(r.Problems, fmt.Sprintf("Syncs of the log in %s are slow: the 99th percentile exceeds %v, and every write waits for them.",
 			m.node.Options().Dir, m.node.Options().SlowSync))
 	}
 	if c := r.Config; c != nil && c.Settled != nil && *c.Settled < c.Number {
-		r.Problems = append(r.Problems, fmt.Sprintf("Shards are moving: of config %d not every shard has arrived.", c.Number))
+		r.Problems = append(r.Problems, fmt.Sprintf("Shards are migrating: config %d is not complete yet.", c.Number))
 	}
 }

@@ -27,7 +27,7 @@ var transactionHandlers = []handler{
 }
 
 var execSpec = &kv.Spec{Name: "exec", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale, Group: "transactions", Since: "1.2.0",
-	Complexity: "That of the commands.", Summary: "Executes the commands that were queued, in one go."}
+	Complexity: "Depends on the commands.", Summary: "Executes the commands that were queued, in one go."}
 
 const (
 	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"

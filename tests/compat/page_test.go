@@ -64,7 +64,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	require.NoError(t, err)
 	p := pages[leader.Index]
 	p.awaitText("#what", "leader")
-	p.awaitText("#outlook", "The group can lose a member. 3 of 3 members vote")
+	p.awaitText("#outlook", "Healthy. 3 of 3 members vote")
 	require.Equal(t, "3", p.eval("document.querySelectorAll('#members tbody tr').length"))
 	for _, m := range g.Members {
 		require.Contains(t, p.text("#members"), m.Addr)
@@ -103,8 +103,8 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	require.NotEqual(t, leader.Index, next.Index)
 	after := pages[next.Index]
 	after.awaitText("#what", "leader")
-	after.awaitText("#outlook", "The group can lose no other member. 2 of 3 members vote")
-	after.awaitText("#outlook", fmt.Sprintf("Member %d has not been heard", leader.Index))
+	after.awaitText("#outlook", "At risk. 2 of 3 members vote")
+	after.awaitText("#outlook", fmt.Sprintf("Member %d has been unreachable", leader.Index))
 	after.shoot("at-risk-light")
 	after.dark(true)
 	after.shoot("at-risk-dark")
@@ -113,7 +113,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	require.NoError(t, leader.Start())
 	p.awaitText("#fresh", "live")
 	require.Equal(t, "true", p.eval("document.querySelector('#gone').hidden"))
-	after.awaitText("#outlook", "The group can lose a member. 3 of 3 members vote")
+	after.awaitText("#outlook", "Healthy. 3 of 3 members vote")
 }
 
 // Two of three members have lost their disks, so no majority can readmit them.
@@ -126,7 +126,7 @@ func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 	for _, m := range g.Members[1:] {
 		require.NoError(t, m.Start())
 	}
-	pages[0].awaitText("#outlook", "The group does not serve. Stopped: nothing is answered.")
+	pages[0].awaitText("#outlook", "Unavailable. The group cannot serve requests.")
 	pages[0].awaitText("#outlook", "members 1 and 2 lost their disks")
 	pages[1].awaitText("#outlook", "members 1 and 2 lost their disks")
 	pages[1].awaitText("#members", "recovering")
@@ -150,7 +150,7 @@ func TestStatusPageShowsTextAsText(t *testing.T) {
 	p.awaitText("#problems", evil)
 	p.awaitText("#problems", "is nearly full")
 	require.Equal(t, "0", p.eval("document.querySelectorAll('#problems b').length"))
-	require.Contains(t, p.text("#outlook"), "No copy elsewhere. A single node")
+	require.Contains(t, p.text("#outlook"), "Not replicated. A single node")
 	p.requireQuiet()
 	p.shoot("low-disk-light")
 }
