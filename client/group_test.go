@@ -163,7 +163,7 @@ func TestScan(t *testing.T) {
 	require.ElementsMatch(t, want, have)
 }
 
-func TestOpenRefusesWhatCannotWork(t *testing.T) {
+func TestOpenRejectsBadAddresses(t *testing.T) {
 	t.Parallel()
 	ctx := patiently(t)
 	for want, addrs := range map[string][]string{
@@ -202,7 +202,7 @@ func TestOpenWaitsForAMember(t *testing.T) {
 }
 
 // The leader restarts again and again under load.
-func TestEveryAppendIsThereOnce(t *testing.T) {
+func TestAppendsExecuteExactlyOnce(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 3)
 	ctx := patiently(t)

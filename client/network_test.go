@@ -9,7 +9,7 @@ import (
 
 // A goroutine that connects locks a slot first and the network second. Closing
 // unwanted connections must not lock in the opposite order.
-func TestUnwantedNodesAreLookedAtWithoutTheNetworksLock(t *testing.T) {
+func TestClosingIdleNodesKeepsLockOrder(t *testing.T) {
 	n := newNetwork(Options{Connections: 1})
 	t.Cleanup(n.close)
 	s := &n.node("unwanted").lanes[0].slots[0]

@@ -54,7 +54,7 @@ func saying(text string) func(err error) bool {
 
 // Each line is one reaction to a write, with the sequence numbers that the
 // client must send.
-func TestWriteIsSentUntilItIsDecided(t *testing.T) {
+func TestWriteIsRetriedUntilFinalReply(t *testing.T) {
 	t.Parallel()
 	const s1, s2 = "session-1", "session-2"
 	for name, tc := range map[string]struct {
@@ -111,7 +111,7 @@ func TestPutIsDoneWhenItsReplyWasNotKept(t *testing.T) {
 
 // The error of an expired write depends on whether a copy may have been
 // executed.
-func TestTimeIsOver(t *testing.T) {
+func TestDeadlineExceeded(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		script  []action
@@ -154,7 +154,7 @@ func TestTimeIsOver(t *testing.T) {
 	}
 }
 
-func TestWriteThatNeverLeftIsNotUnknown(t *testing.T) {
+func TestUnsentWriteHasKnownOutcome(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, replies(ok))
 	dialled := 0
@@ -207,7 +207,7 @@ func TestMovedIsFollowed(t *testing.T) {
 	require.Equal(t, numbers(follower)[0], numbers(leader)[0], "the same number")
 }
 
-func TestMembersThatNameEachOtherAreNotHurried(t *testing.T) {
+func TestRedirectLoopBacksOff(t *testing.T) {
 	t.Parallel()
 	a := newFake(t, nil)
 	b := newFake(t, replies(fails("MOVED 1 "+a.addr)))
@@ -219,7 +219,7 @@ func TestMembersThatNameEachOtherAreNotHurried(t *testing.T) {
 	require.Less(t, len(a.commands())+len(b.commands()), 40)
 }
 
-func TestMalformedRedirectIsNoEnd(t *testing.T) {
+func TestMalformedRedirectIsRetried(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, replies(fails("MOVED"), fails("MOVED x y"), fails("MOVED 1 nowhere"), fails("MOVED 99999 a:1"), ok))
 	require.NoError(t, open(t, f.addr).Put(patiently(t), "k", nil))
@@ -227,7 +227,7 @@ func TestMalformedRedirectIsNoEnd(t *testing.T) {
 
 // A frozen leader keeps its connections open. The client believes another
 // member that names a new leader.
-func TestSilentLeaderIsLeft(t *testing.T) {
+func TestFailoverFromSilentLeader(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real timeouts")
 	}
@@ -269,7 +269,7 @@ func TestSilentConnectionIsLost(t *testing.T) {
 	require.Len(t, numbers(f), 3)
 }
 
-func TestUnaskedReplyEndsTheConnection(t *testing.T) {
+func TestUnsolicitedReplyClosesConnection(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, replies(says("+OK\r\n+OK"), ok))
 	c := open(t, f.addr)
@@ -314,7 +314,7 @@ func TestWriteIsGivenUpBeforeItsSessionExpires(t *testing.T) {
 	require.ErrorContains(t, err, "its session is about to expire")
 }
 
-func TestWritesAtOnceAreBounded(t *testing.T) {
+func TestConcurrentWritesAreBounded(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
 	f := newFake(t, func(int, []string) action { return action{reply: "+OK\r\n", after: release} })
@@ -332,7 +332,7 @@ func TestWritesAtOnceAreBounded(t *testing.T) {
 	require.Equal(t, 2, f.sessions())
 }
 
-func TestCloseEndsWhatIsUnderWay(t *testing.T) {
+func TestCloseFailsPendingCalls(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, replies(silent))
 	c := open(t, f.addr)
@@ -352,7 +352,7 @@ func TestCloseEndsWhatIsUnderWay(t *testing.T) {
 	require.NotErrorIs(t, err, client.ErrUnknownOutcome)
 }
 
-func TestNobodyServesYet(t *testing.T) {
+func TestNoRouteYet(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, replies(ok))
 	f.peers = nil

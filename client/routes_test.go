@@ -67,7 +67,7 @@ func TestShardThatMoves(t *testing.T) {
 
 // A member delays commands for an arriving shard, and all later commands on the
 // same connection.
-func TestShardOnItsWayHoldsUpNoOther(t *testing.T) {
+func TestMigratingShardDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	low, high := twoGroups(t)
 	moving, other := keyIn(0, 8191), keyIn(8192, 16383)
@@ -91,7 +91,7 @@ func TestShardOnItsWayHoldsUpNoOther(t *testing.T) {
 }
 
 // A member of another group names an outdated leader. The client ignores it.
-func TestOthersKnowALeaderLessWell(t *testing.T) {
+func TestStaleLeaderFromOtherGroupIsIgnored(t *testing.T) {
 	t.Parallel()
 	low, high := twoGroups(t)
 	third := newFake(t, replies(ok))

@@ -60,7 +60,7 @@ func TestTransactionsCountExactly(t *testing.T) {
 	require.Equal(t, strconv.Itoa(goroutines*each), string(value))
 }
 
-func TestWhatATransactionTellsOfItsCommands(t *testing.T) {
+func TestTransactionRepliesAndErrors(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 1)
 	c := open(t, g.Addrs...)

@@ -10,7 +10,7 @@ import (
 
 // A group that has left comes back after the shardmasters have dropped the
 // configs in between.
-func TestGroupThatWasAwayMissesConfigs(t *testing.T) {
+func TestRejoiningGroupSkipsConfigs(t *testing.T) {
 	c := configs(
 		give(1, 0, shard.Count-1), give(2, 0, shard.Count-1), // 1 has left with 2
 		give(2, 0, 0), give(2, 1, 1), // 3 and 4: group 1 is away

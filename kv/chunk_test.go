@@ -109,7 +109,7 @@ func TestMigrationCommandsHaveGoldenBytes(t *testing.T) {
 	}
 }
 
-func TestAStreamIsTheSameHoweverItIsCut(t *testing.T) {
+func TestStreamIsIndependentOfChunkSize(t *testing.T) {
 	_, _, o := goldenMove(t)
 	whole := entriesOf(t, o, 1<<20)
 	for limit := range 400 {
@@ -238,7 +238,7 @@ func TestADamagedChunkChangesNothing(t *testing.T) {
 	require.Equal(t, ":1\r\n", a.do("DBSIZE"))
 }
 
-func TestALimitIsKept(t *testing.T) {
+func TestChunkSizeLimit(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
 	a, b := newGroup(t, 1), newGroup(t, 2)
 	a.take(c[1], c[0])
@@ -269,7 +269,7 @@ func TestALimitIsKept(t *testing.T) {
 }
 
 // A store copies the parts of a chunk that it keeps.
-func TestNothingHoldsTheMemoryOfAChunk(t *testing.T) {
+func TestChunkMemoryIsNotRetained(t *testing.T) {
 	_, b, o := goldenMove(t)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
@@ -336,7 +336,7 @@ func FuzzCursor(f *testing.F) {
 
 // Keys and sessions keep the time to live that they had at the freeze, however
 // long the chunk takes.
-func TestNothingExpiresOnItsWay(t *testing.T) {
+func TestNoExpiryDuringMigration(t *testing.T) {
 	_, b, o := goldenMove(t)
 	b.sleep(kv.SessionLifetime + time.Second)
 	chunk, err := o.Chunk(nil, 1<<20)

@@ -12,7 +12,7 @@ import (
 
 // The store keeps deadlines in log time, which may be years off. Commands take
 // and return dates by the wall clock of their batch.
-func TestDatesAreOfWallTime(t *testing.T) {
+func TestDatesUseWallTime(t *testing.T) {
 	for _, ahead := range []time.Duration{0, time.Hour, -time.Hour, 73 * 365 * 24 * time.Hour, -50 * 365 * 24 * time.Hour} {
 		t.Run(ahead.String(), func(t *testing.T) {
 			m := newMachine(t)

@@ -52,7 +52,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 	}
 }
 
-func TestDecodeCommandRefusesWhatIsNone(t *testing.T) {
+func TestDecodeCommandRejectsInvalidInput(t *testing.T) {
 	tests := map[string]struct {
 		in   string
 		want error

@@ -17,7 +17,7 @@ func query(tb testing.TB, s *kv.Store, now int64, line string) (string, bool) {
 	return string(reply), ok
 }
 
-func TestAKeyIsAbsentFromItsTimeOn(t *testing.T) {
+func TestKeyIsAbsentFromItsExpiry(t *testing.T) {
 	m := newMachine(t)
 	require.Equal(t, "+OK\r\n", m.do("SET k v PX 100"))
 
@@ -36,7 +36,7 @@ func TestAKeyIsAbsentFromItsTimeOn(t *testing.T) {
 	require.Equal(t, ":-1\r\n", m.do("TTL k"), "without the old time")
 }
 
-func TestAnAnswerIsOpenBetweenLogTimeAndTheClock(t *testing.T) {
+func TestQueryOfJustExpiredKeyWaitsForLogTime(t *testing.T) {
 	s := kv.New()
 	s.Begin(1, epoch)
 	set := kv.Command{Args: args(t, "SET k v PX 100")}
@@ -89,7 +89,7 @@ func TestLogTimeDoesNotGoBack(t *testing.T) {
 	require.EqualValues(t, 2, s.Slot())
 }
 
-func TestExpiredKeysAreRemovedALittleAtATime(t *testing.T) {
+func TestExpiredKeysAreRemovedIncrementally(t *testing.T) {
 	const n = 5000
 	m := newMachine(t)
 	for i := range n {
@@ -132,7 +132,7 @@ func TestRemovalKeepsUpWithTheLoadInOneBatch(t *testing.T) {
 	require.Less(t, s.Keys(), 3*2000, "keys of a few batches at most")
 }
 
-func TestTimesThatChangeLeaveNoTrace(t *testing.T) {
+func TestChangedExpiryLeavesNoTrace(t *testing.T) {
 	m := newMachine(t)
 	for _, line := range []string{
 		"SET k v EX 10", "EXPIRE k 20", "APPEND k w", "INCR n", "EXPIRE n 30", "INCR n", "SET k x KEEPTTL", "PEXPIRE k 5000", "SET n 1",
@@ -146,7 +146,7 @@ func TestTimesThatChangeLeaveNoTrace(t *testing.T) {
 	require.Equal(t, "$1\r\n1\r\n", m.do("GET n"))
 }
 
-func TestTheEndOfTimeIsFarAway(t *testing.T) {
+func TestLargestExpiry(t *testing.T) {
 	m := newMachine(t)
 	require.Equal(t, "+OK\r\n", m.do("SET k v PXAT 9223372036854775807"))
 	m.sleep(time.Hour)

@@ -99,7 +99,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 
 // A batch is at least as large as the sessions that every batch carries.
 // Otherwise the sessions would be most of the stream.
-func TestABatchIsAsLargeAsTheSessionsThatGoWithIt(t *testing.T) {
+func TestBatchGrowsWithItsSessions(t *testing.T) {
 	a, _, _, ids := batchesMove(t)
 	for i := range 20 {
 		a.do(once(kv.NewSessionID(epoch, uint64(i)), 1, "stays", "INCR stays"))
@@ -110,7 +110,7 @@ func TestABatchIsAsLargeAsTheSessionsThatGoWithIt(t *testing.T) {
 
 // The source serves each shard until it freezes the shard's batch, even if the
 // target has to pass the shard on.
-func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
+func TestUnfrozenShardsAreServedAcrossConfigs(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	third := newGroup(t, 3)
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 250)))
@@ -145,7 +145,7 @@ func TestShardsThatWaitAreServedWhicheverConfigsFollow(t *testing.T) {
 
 // The group still serves a leaving shard. It takes a config that returns the
 // shard only after the other group has had it.
-func TestAShardThatHasYetToLeaveDoesNotComeBack(t *testing.T) {
+func TestShardCannotReturnBeforeItLeaves(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	next := *a.store.Migration().Config
 	next.Num++
@@ -165,7 +165,7 @@ func TestAShardThatHasYetToLeaveDoesNotComeBack(t *testing.T) {
 
 // The second batch carries the operations since the first one. The target knows
 // them before it serves their shard.
-func TestSessionsGoOnBetweenBatches(t *testing.T) {
+func TestSessionsContinueBetweenBatches(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	small, large := tags[0], tags[3]
 	id := kv.NewSessionID(epoch, 7)

@@ -28,7 +28,7 @@ func TestMatchIsTheGlobOfRedis(t *testing.T) {
 	}
 }
 
-func TestMatchDoesNotRunAway(t *testing.T) {
+func TestMatchIsBounded(t *testing.T) {
 	pattern := []byte(strings.Repeat("a*", 100) + "b")
 	s := []byte(strings.Repeat("a", 20_000))
 	start := time.Now()

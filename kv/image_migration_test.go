@@ -59,7 +59,7 @@ func requireRecords(t *testing.T, got [][]byte, want []string) {
 }
 
 // The records are valid, but no image has them together.
-func TestRestoreRefusesWhatIsNoMigration(t *testing.T) {
+func TestRestoreRejectsInvalidMigration(t *testing.T) {
 	image := func(of int) [][]byte {
 		a, b, o := goldenMove(t)
 		if of == 1 {

@@ -61,7 +61,7 @@ func (r *randomLines) line(m *machine) string {
 	return once(r.sessions[i], r.seqs[i], k, line)
 }
 
-func TestTheSameLogGivesTheSameStateAlsoFromAnImage(t *testing.T) {
+func TestReplayAndRestoreAreDeterministic(t *testing.T) {
 	for seed := range uint64(20) {
 		m := newMachine(t)
 		rnd := &randomLines{Rand: rand.New(rand.NewPCG(seed, 1))}
@@ -126,7 +126,7 @@ func TestTheDigestCoversEverything(t *testing.T) {
 	require.NotEqual(t, before, s.Digest(), "log time")
 }
 
-func TestAnImageStaysAsItWas(t *testing.T) {
+func TestImageIsImmutable(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)
 	for i := range 2000 {
@@ -172,7 +172,7 @@ func TestAppendingToARestoredValueLeavesItsNeighboursAlone(t *testing.T) {
 	}
 }
 
-func TestBytesIsWhatAnImageTakes(t *testing.T) {
+func TestBytesMatchesImageSize(t *testing.T) {
 	m := newMachine(t)
 	check := func() {
 		t.Helper()
@@ -242,7 +242,7 @@ func TestImagesHaveGoldenBytes(t *testing.T) {
 	require.Equal(t, s.Digest(), back.Digest())
 }
 
-func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
+func TestRestoreRejectsInvalidImage(t *testing.T) {
 	with := func(change func(r [][]byte) [][]byte) [][]byte {
 		r, _ := goldenImage(t)
 		return change(r)
@@ -293,7 +293,7 @@ func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
 	}
 }
 
-func TestErrorsOfTheCallerComeThrough(t *testing.T) {
+func TestCallbackErrorsPropagate(t *testing.T) {
 	rs, s := goldenImage(t)
 	errDisk := errors.New("disk")
 	n := 0

@@ -270,7 +270,7 @@ func TestInvariantsHoldAfterEveryCommand(t *testing.T) {
 
 // At the limit, the store forgets the least recently used session. It never
 // executes an operation of that session again.
-func TestSessionsMakeRoomForOthers(t *testing.T) {
+func TestSessionEviction(t *testing.T) {
 	s := New()
 	const second = 1000 * nanosPerMilli
 	start := int64(1_700_000_000) * second

@@ -39,7 +39,7 @@ func TestFlushRemovesAllKeysAndNothingElse(t *testing.T) {
 	require.Equal(t, "$1\r\nw\r\n", m.do("GET k7"), "what was to expire has nothing to do with what comes after it")
 }
 
-func TestKeysAndShardsThatAreWatchedAreChangedByWhatMovesThem(t *testing.T) {
+func TestMovingAKeyInvalidatesWatches(t *testing.T) {
 	for line, changed := range map[string][]string{
 		"FLUSHALL":              {"{k}1", "{k}2"},
 		"RENAME {k}1 {k}2":      {"{k}1", "{k}2"},
@@ -108,7 +108,7 @@ func TestPatternsAreBounded(t *testing.T) {
 	require.Contains(t, m.do("KEYS *a"), "*20\r\n")
 }
 
-func TestKeysLooksOnlyAtWhatBeginsLikeThePattern(t *testing.T) {
+func TestKeysScansOnlyThePatternPrefix(t *testing.T) {
 	m := newMachine(t)
 	for i := range 500 {
 		m.do(fmt.Sprintf("SET {tag}%d v", i))

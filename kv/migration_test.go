@@ -129,7 +129,7 @@ func TestShardsMove(t *testing.T) {
 }
 
 // The race detector also checks this test.
-func TestAnOutgoingIsReadWhileTheStoreGoesOn(t *testing.T) {
+func TestOutgoingBatchIsReadDuringWrites(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, 8191), give(3, 8192, 12000))
 	a := newGroup(t, 1)
 	a.take(c[1], c[0])
@@ -252,7 +252,7 @@ func TestMalformedMigrationCommands(t *testing.T) {
 
 // A group with a newer config knows newer addresses than the config that moved
 // the shards.
-func TestTheNewestAddressesAreTold(t *testing.T) {
+func TestMigrationUsesNewestAddresses(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, 99), func(c *shard.Config) {
 		c.Groups = []shard.Group{groupOf(1), {ID: 2, Servers: []string{"elsewhere:1"}}}
 	}, func(c *shard.Config) {

@@ -380,7 +380,7 @@ func (w *world) settle() {
 	}
 }
 
-func TestShardsMoveAmongGroupsAndNothingIsLostOrDoneTwice(t *testing.T) {
+func TestMigrationLosesAndRepeatsNothing(t *testing.T) {
 	var sum world
 	for seed := range *modelSeeds {
 		w := newWorld(t, seed)

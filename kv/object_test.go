@@ -13,7 +13,7 @@ import (
 	"diskv/shard"
 )
 
-func TestObjectSaysOnlyWhatIsSo(t *testing.T) {
+func TestObjectSubcommands(t *testing.T) {
 	m := newMachine(t)
 	m.do("SET k v")
 	require.Equal(t, "-ERR idle time is not tracked: reads do not modify keys\r\n", m.do("OBJECT IDLETIME k"))
@@ -26,7 +26,7 @@ func TestObjectSaysOnlyWhatIsSo(t *testing.T) {
 }
 
 // The test compares the estimate with the growth of the heap.
-func TestMemoryUsageIsAboutWhatAKeyTakes(t *testing.T) {
+func TestMemoryUsageApproximatesKeySize(t *testing.T) {
 	const keys = 30_000
 	heap := func() int64 {
 		runtime.GC()

@@ -14,7 +14,7 @@ var allShards = []shard.Range{{First: 0, Last: shard.Count - 1}}
 
 // Group 2 is gone. It never fetched its shards from group 1, and had to pass
 // them on to groups 1 and 3.
-func TestShardsOfAGroupThatIsGoneComeFromWhereTheyAre(t *testing.T) {
+func TestForfeitedShardsComeFromEarlierOwners(t *testing.T) {
 	tags, ids := taggedShards(4)
 	lost := shard.ID(0) // group 2 had it and still keeps it
 	c := configs(give(1, 0, shard.Count-1), func(c *shard.Config) {
@@ -77,7 +77,7 @@ func TestShardsOfAGroupThatIsGoneComeFromWhereTheyAre(t *testing.T) {
 }
 
 // The survivor of group 1 had not yet learned that shards went to group 2.
-func TestAGroupThatBeganAnewServesWhatItStillOwns(t *testing.T) {
+func TestRecoveredGroupServesItsShards(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 12182, 12182), give(2, 0, 0))
 	one, two := newGroup(t, 1), newGroup(t, 2)
 	one.take(c[1], c[0])
@@ -116,7 +116,7 @@ func TestAGroupThatBeganAnewServesWhatItStillOwns(t *testing.T) {
 
 // The group keeps the shards that it holds and owns in the oldest config of the
 // shardmasters.
-func TestAGroupThatBeganAnewMissesConfigs(t *testing.T) {
+func TestRecoveredGroupSkipsConfigs(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, 4000), give(2, 12182, 12182), give(1, 0, 0))
 	one := newGroup(t, 1)
 	one.take(c[1], c[0])
@@ -142,7 +142,7 @@ func TestAGroupThatBeganAnewMissesConfigs(t *testing.T) {
 
 // After its source began anew, a stream restarts with other batches. Shards
 // that have already arrived stay as they are.
-func TestAStreamBeginsAnewWithItsGiver(t *testing.T) {
+func TestStreamRestartsWithRecoveredSource(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	again := newGroup(t, 1)
 	again.store = copyOf(t, a.store)

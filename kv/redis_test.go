@@ -19,7 +19,7 @@ var redisScripts string
 // Redis, or to record again after a change:
 //
 //	cd tests/compat && go test -run TestRepliesAreThoseOfARealRedis [-compat.record]
-func TestRepliesAreThoseThatRedisGave(t *testing.T) {
+func TestRepliesMatchRedisRecording(t *testing.T) {
 	for _, script := range golden.ParseScripts(redisScripts) {
 		t.Run(script.Name, func(t *testing.T) {
 			m := newMachine(t)

@@ -146,7 +146,7 @@ func TestValuesAreLimitedByTheLogAndNotByTheReplica(t *testing.T) {
 	require.Equal(t, ":9\r\n", m.do("APPEND k 9"))
 }
 
-func TestPrepareSaysWhereACommandGoes(t *testing.T) {
+func TestPrepareRoutesCommands(t *testing.T) {
 	p, refusal := kv.Prepare(args(t, "get {user}1"))
 	require.Nil(t, refusal)
 	require.False(t, p.Write)
@@ -167,7 +167,7 @@ func TestPrepareSaysWhereACommandGoes(t *testing.T) {
 	require.Equal(t, "-ERR syntax error\r\n", string(refusal))
 }
 
-func TestWhatPrepareRefusesIsRefusedInTheLogToo(t *testing.T) {
+func TestApplyRepeatsTheChecksOfPrepare(t *testing.T) {
 	// A replica of another version might have accepted these commands.
 	s := kv.New()
 	s.Begin(1, epoch)

@@ -82,7 +82,7 @@ func TestScanReturnsEveryKeyOnceInOrder(t *testing.T) {
 	require.True(t, slices.IsSorted(large))
 }
 
-func TestScanGoesOnWithAnotherLeader(t *testing.T) {
+func TestScanSurvivesLeaderChange(t *testing.T) {
 	s, keys := scanned(t)
 	follower := copyOf(t, s)
 	// After one leader change, SCAN omits no key. Only one shard may return

@@ -31,7 +31,7 @@ func TestARetryIsNotAppliedAgain(t *testing.T) {
 	require.Equal(t, 2, m.store.Sessions())
 }
 
-func TestARetryGetsTheReplyOfThatTime(t *testing.T) {
+func TestRetryGetsTheOriginalReply(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)
 	m.do("SET k old")
@@ -95,7 +95,7 @@ func TestAWriteWithoutKeysIsExecutedOnce(t *testing.T) {
 	}
 }
 
-func TestASessionIsNamedRight(t *testing.T) {
+func TestSessionArgumentsAreValidated(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)
 	for line, want := range map[string]string{
@@ -126,7 +126,7 @@ func TestSessionIDsReadBack(t *testing.T) {
 	require.Positive(t, id.Compare(kv.NewSessionID(epoch-int64(time.Second), 0xffffff)))
 }
 
-func TestASessionIsOverAtTheEndOfItsLifetimeAndNotBefore(t *testing.T) {
+func TestSessionExpiresAtItsLifetime(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)
 	require.Equal(t, ":1\r\n", m.do(once(id, 1, "n", "INCR n")))

@@ -128,7 +128,7 @@ func TestAServerAddsItsOwnCommands(t *testing.T) {
 		strings.ReplaceAll(string(docs), "latency|slots", "latency\r\nslots"))
 }
 
-func TestFlagsHaveTheWordsOfRedis(t *testing.T) {
+func TestFlagNamesMatchRedis(t *testing.T) {
 	require.Equal(t, []string{"write", "denyoom", "fast"}, (kv.Write | kv.DenyOOM | kv.Fast).Words())
 	require.Equal(t, []string{"movablekeys"}, kv.MovableKeys.Words())
 	s, _ := kv.Lookup([]byte("scan"))

@@ -54,7 +54,7 @@ func TestATransactionIsExecutedInOneSlot(t *testing.T) {
 	require.Equal(t, before, m.slot, "reads need no slot")
 }
 
-func TestATransactionDependsOnWhatWasWatched(t *testing.T) {
+func TestTransactionDependsOnWatchedKeys(t *testing.T) {
 	const done = "*2\r\n+OK\r\n$4\r\ndone\r\n"
 	for name, tc := range map[string]struct {
 		before, between []string
@@ -145,7 +145,7 @@ func TestAWatchedKeyHasExpiredBeforeItIsRemoved(t *testing.T) {
 	require.Greater(t, m.store.Keys(), 100)
 }
 
-func TestWhatIsNoTransactionIsRefused(t *testing.T) {
+func TestMalformedTransactionIsRefused(t *testing.T) {
 	const form = "-ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]\r\n"
 	const token = "-ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key\r\n"
 	for line, want := range map[string]string{
@@ -215,7 +215,7 @@ const tooMuch = "-ERR not executed: the command exceeds its work budget; split i
 
 // The store undoes all changes of a command or transaction that overdraws its
 // budget.
-func TestWhatIsTooMuchChangesNothing(t *testing.T) {
+func TestExceededBudgetChangesNothing(t *testing.T) {
 	m := newMachine(t)
 	m.doArgs([][]byte{[]byte("SET"), []byte("{a}large"), bytes.Repeat([]byte("v"), 8<<20)})
 	m.do("MSET {a}1 1 {a}2 2")
@@ -280,7 +280,7 @@ func TestATransactionOfASessionIsExecutedOnce(t *testing.T) {
 	require.Equal(t, "*1\r\n:1\r\n", m.do(`DISKV.EXEC "" 0 1 DBSIZE`), "without keys")
 }
 
-func TestATransactionTellsWhatItNeeds(t *testing.T) {
+func TestPrepareClassifiesTransactions(t *testing.T) {
 	for line, want := range map[string]kv.Prepared{
 		"DISKV.EXEC k 0 2 GET k":         {Keyed: true, Shard: shard.Of([]byte("k"))},
 		"DISKV.EXEC k 0 2 DEL k 2 GET k": {Keyed: true, Shard: shard.Of([]byte("k")), Write: true},
@@ -309,7 +309,7 @@ func TestATransactionTellsWhatItNeeds(t *testing.T) {
 
 // A shard moves to another group, changes there, and comes back. An old token
 // must not match.
-func TestATokenOutlivesNoMove(t *testing.T) {
+func TestMigrationInvalidatesWatchTokens(t *testing.T) {
 	foo := shard.Of([]byte("foo"))
 	c := configs(give(1, 0, shard.Count-1), give(2, foo, foo), give(1, foo, foo))
 	a, b := newGroup(t, 1), newGroup(t, 2)

@@ -7,7 +7,7 @@ import (
 )
 
 // A forwarded command has the same meaning as the original.
-func TestWordsAreWhatWasPrepared(t *testing.T) {
+func TestWordsMatchPreparedCommand(t *testing.T) {
 	id := NewSessionID(1_000_000_000, 7)
 	for _, words := range [][]string{
 		{"SET", "k", "v"},

@@ -63,7 +63,7 @@ func TestLargeValueGoesThroughAGroup(t *testing.T) {
 	require.Equal(t, sha256.Sum256([]byte(value)), sha256.Sum256([]byte(c.text("GET k"))))
 }
 
-func TestMalformedInputIsToldAndHungUp(t *testing.T) {
+func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 	g := startGroup(t, 1, func(o *server.Options) { o.CommandTimeout = 50 * time.Millisecond })
 	addr := g.nodes[0].Addr()
 	for send, want := range map[string]string{
@@ -137,7 +137,7 @@ func TestMaxClients(t *testing.T) {
 	}, patience, 5*time.Millisecond, "there is room again")
 }
 
-func TestPeersGetInHoweverManyClientsThereAre(t *testing.T) {
+func TestPeersBypassMaxClients(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, func(o *server.Options) { o.MaxClients = 2 })
 	leader, away := g.leader(), g.follower()
@@ -181,7 +181,7 @@ func TestManyIdleConnectionsDoNotDisturb(t *testing.T) {
 	require.Equal(t, before.Ballot, after.Ballot, "nobody ran for leader")
 }
 
-func TestSlowReaderHoldsUpNobodyAndIsHungUp(t *testing.T) {
+func TestSlowReaderIsIsolatedAndDisconnected(t *testing.T) {
 	g := startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = 100 * time.Millisecond })
 	c := g.dial(0)
 	require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 1<<20)))

@@ -26,7 +26,7 @@ func clientField(t *testing.T, line, name string) string {
 	return m[1]
 }
 
-func TestClientListShowsWhatConnectionsAre(t *testing.T) {
+func TestClientListDescribesConnections(t *testing.T) {
 	t.Parallel()
 	g := startOnPort(t)
 	a, b := g.dial(0), g.dial(0)

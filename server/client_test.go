@@ -140,7 +140,7 @@ func TestCommandDescribesEveryCommand(t *testing.T) {
 	require.Contains(t, c.do("COMMAND LIST"), `"cluster"`)
 }
 
-func TestInfoTellsHowTheNodeIs(t *testing.T) {
+func TestInfoDescribesTheNode(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3)
 	leader := g.leader()

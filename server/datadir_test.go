@@ -120,7 +120,7 @@ func segmentFile(t *testing.T, dir string) string {
 	return found
 }
 
-func TestDirectoryThatIsNotThisMembersIsRefused(t *testing.T) {
+func TestDirectoryOfAnotherMemberIsRefused(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name   string
@@ -192,7 +192,7 @@ func TestDirectoryThatIsNotThisMembersIsRefused(t *testing.T) {
 	}
 }
 
-func TestSnapshotThatIsNeededIsMissed(t *testing.T) {
+func TestMissingSnapshotIsDetected(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
@@ -349,7 +349,7 @@ func TestAddressInUseIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "--http: listen tcp "+o.HTTP+": bind: address already in use: another process has it: stop that one, or give another address")
 }
 
-func TestSocketOfAProcessThatDiedIsReplaced(t *testing.T) {
+func TestStaleSocketIsReplaced(t *testing.T) {
 	g := newGroup(t, 1)
 	l := rawListener(t, strings.TrimPrefix(g.opts[0].Listen, "unix:"))
 	l.SetUnlinkOnClose(false)
@@ -405,7 +405,7 @@ func TestBootstrapMayComeLater(t *testing.T) {
 	g.awaitReady()
 }
 
-func TestMembersThatBeginWithNothingFormNoGroup(t *testing.T) {
+func TestEmptyMembersDoNotFormAGroup(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 3, func(o *server.Options) { o.Bootstrap = false })
 	for i := range 3 {
@@ -441,7 +441,7 @@ func TestBootstrapIsHarmlessAfterwards(t *testing.T) {
 	require.Equal(t, "30", g.dial(g.leader()).do("DBSIZE"))
 }
 
-func TestMemberThatLostItsDirectoryVotesWhenItIsLetBack(t *testing.T) {
+func TestMemberVotesAfterReadmission(t *testing.T) {
 	t.Parallel()
 	g := stopped(t, 3)
 	require.NoError(t, os.RemoveAll(g.opts[0].Dir))

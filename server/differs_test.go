@@ -10,7 +10,7 @@ import (
 
 // A member executes a command that is not in the log. The others contradict its state,
 // and it loads their state. Its disk does not count as lost.
-func TestMemberWithAnotherStateLoadsIt(t *testing.T) {
+func TestDivergedMemberReloadsState(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3)
 	wrong := g.follower()

@@ -14,7 +14,7 @@ import (
 func forwarding(o *server.Options) { o.Forward = true }
 
 // A client without support for clusters can use any member.
-func TestFollowerPassesCommandsOn(t *testing.T) {
+func TestFollowerForwardsCommands(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	c := g.dial(g.follower())
@@ -64,7 +64,7 @@ func TestAForwardedCommandWaitsForALeader(t *testing.T) {
 }
 
 // Members that point at each other must not forward a command in circles.
-func TestWhatWasForwardedIsNotForwardedAgain(t *testing.T) {
+func TestCommandIsForwardedOnlyOnce(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	c := g.dial(g.follower())

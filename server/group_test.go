@@ -32,7 +32,7 @@ func TestSingleNodeFormatsItselfAndKeepsEverything(t *testing.T) {
 	require.Equal(t, "2", c.do("DBSIZE"))
 }
 
-func TestRestartGoesOnFromASnapshot(t *testing.T) {
+func TestRestartFromSnapshot(t *testing.T) {
 	g := startGroup(t, 1, func(o *server.Options) { o.Replica.SnapshotMinBytes = 4096 })
 	c := g.dial(0)
 	for i := range 100 {
@@ -51,7 +51,7 @@ func TestRestartGoesOnFromASnapshot(t *testing.T) {
 	require.Equal(t, `"one"`, c.do("GET last"))
 }
 
-func TestGroupFormsOnceAllAreThere(t *testing.T) {
+func TestGroupFormsWhenAllMembersRun(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 3)
 	g.start(0)
@@ -179,7 +179,7 @@ func TestWithoutAMajorityNothingIsAnswered(t *testing.T) {
 	require.Equal(t, value, c.do("GET k"))
 }
 
-func TestFollowerThatLostItsSnapshotsPlaceGetsOne(t *testing.T) {
+func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, func(o *server.Options) {
 		o.Replica.SnapshotMinBytes, o.Replica.WindowBytes = 4096, 4096

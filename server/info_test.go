@@ -29,7 +29,7 @@ func number(t *testing.T, text, name string) int64 {
 	return n
 }
 
-func TestInfoHasTheSectionsThatAreAskedFor(t *testing.T) {
+func TestInfoReturnsRequestedSections(t *testing.T) {
 	t.Parallel()
 	c := startGroup(t, 1).dial(0)
 	usual := strings.Fields("Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace Diskv")
@@ -48,7 +48,7 @@ func TestInfoHasTheSectionsThatAreAskedFor(t *testing.T) {
 	}
 }
 
-func TestInfoCountsWhatIsDone(t *testing.T) {
+func TestInfoCounters(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1)
 	c := g.dial(0)
@@ -99,7 +99,7 @@ func TestFollowersAreListedAsReplicas(t *testing.T) {
 	require.Regexp(t, `^\["slave" "`+regexp.QuoteMeta(g.nodes[g.leader()].Addr())+`" 0 "connected" \d+\]$`, g.dial(follower).do("ROLE"))
 }
 
-func TestSnapshotsCanBeAskedFor(t *testing.T) {
+func TestSnapshotOnRequest(t *testing.T) {
 	t.Parallel()
 	c := startGroup(t, 1).dial(0)
 	require.Equal(t, "OK", c.do("SET k v"))

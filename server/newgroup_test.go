@@ -69,7 +69,7 @@ func TestNewGroupFromASurvivor(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoGenesisIsNotInstalled(t *testing.T) {
+func TestInvalidGenesisIsNotInstalled(t *testing.T) {
 	t.Parallel()
 	g := stopped(t, 3, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 10 })
 	files, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "snapshot", "*"))

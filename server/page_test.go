@@ -167,7 +167,7 @@ func TestHistoryAfterATime(t *testing.T) {
 }
 
 // The page contains all its parts, and the browser may run nothing else.
-func TestThePageNeedsNobodyElse(t *testing.T) {
+func TestStatusPageIsSelfContained(t *testing.T) {
 	g := startGroup(t, 1)
 	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
 	r, err := c.Get("http://" + g.nodes[0].HTTPAddr() + "/")

@@ -115,7 +115,7 @@ func TestCommandsInPiecesOfAnySize(t *testing.T) {
 	})
 }
 
-func TestClientThatClosesItsHalfGetsItsReplies(t *testing.T) {
+func TestHalfClosedClientGetsReplies(t *testing.T) {
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
@@ -188,7 +188,7 @@ func TestFloodOfRefusedCommands(t *testing.T) {
 	})
 }
 
-func TestUrgentBytesHoldNothingUp(t *testing.T) {
+func TestUrgentDataDoesNotBlock(t *testing.T) {
 	g := startGroup(t, 1, overTCP)
 	c := lentConn(t, g.nodes[0].Addr())
 	_, err := io.WriteString(c, "SET k v\r\n")
@@ -235,7 +235,7 @@ func TestHalfACommandAndSilence(t *testing.T) {
 	requireReplies(t, slow, "$1\r\nv\r\n")
 }
 
-func TestKilledWhileItsRepliesAreNotTaken(t *testing.T) {
+func TestClientKilledWithUnreadReplies(t *testing.T) {
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change, func(o *server.Options) { o.ReplyTimeout = time.Hour })

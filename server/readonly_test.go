@@ -15,7 +15,7 @@ import (
 )
 
 // Only a connection after READONLY may get old values, and it cannot write.
-func TestReadOnlyConnectionsReadOfFollowers(t *testing.T) {
+func TestReadOnlyConnectionsReadFromFollowers(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3)
 	leader := g.leader()
@@ -42,7 +42,7 @@ func TestReadOnlyConnectionsReadOfFollowers(t *testing.T) {
 
 // A writer increments two keys in one command while another client reads them from a
 // follower. Each read must match a prefix of the log, and later reads must not go back.
-func TestReadOnlyReadsGoForward(t *testing.T) {
+func TestReadOnlyReadsAreMonotonic(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3)
 	leader := g.leader()

@@ -73,7 +73,7 @@ func TestShardmastersAgreeOnConfigs(t *testing.T) {
 	require.Equal(t, []string{"6", "7", "7"}, c.pipeline("DISKV.SHARDS JOIN 3 c:1", "DISKV.SHARDS MOVE 5 3", "DISKV.SHARDS LEAVE 9"))
 }
 
-func TestShardmastersRefuseNonsense(t *testing.T) {
+func TestShardmastersRejectInvalidCommands(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1, asShardmaster)
 	c := g.dial(0)
@@ -243,7 +243,7 @@ func TestDirectoryOfAnotherServiceIsRefused(t *testing.T) {
 	}
 }
 
-func TestOptionsOfAServiceHaveToFit(t *testing.T) {
+func TestServiceOptionsAreValidated(t *testing.T) {
 	good := server.Options{Dir: "d", Listen: "a:1", Group: 1}
 	for want, change := range map[string]func(*server.Options){
 		"--group 7: the shardmasters are group 0": func(o *server.Options) { o.Service, o.Group = paxos.ServiceShardmaster, 7 },
@@ -269,7 +269,7 @@ func TestOptionsOfAServiceHaveToFit(t *testing.T) {
 }
 
 // Shardmasters accept FORFEIT with a low disk, because it lets them drop configs.
-func TestLowDiskLetsShardmastersForget(t *testing.T) {
+func TestShardmastersCompactOnLowDisk(t *testing.T) {
 	t.Parallel()
 	var free atomic.Int64
 	free.Store(1000)

@@ -168,7 +168,7 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 
 // A client that follows redirects appends to a key while its shard moves back and
 // forth. Every write must take effect exactly once.
-func TestWritesGoOnWhileTheirShardMoves(t *testing.T) {
+func TestWritesContinueDuringMigration(t *testing.T) {
 	t.Parallel()
 	c := steadyCluster(t)
 	tag := tagIn(0, 16383)
@@ -207,7 +207,7 @@ func TestWritesGoOnWhileTheirShardMoves(t *testing.T) {
 
 // The new group lets clients wait for a while, then tells them that the shard is on its
 // way. It serves the shard after the old group returns.
-func TestShardWhoseGiverIsAwayIsAwaited(t *testing.T) {
+func TestMigrationWaitsForDownSource(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	tag := tagIn(0, 16383)
@@ -237,7 +237,7 @@ func TestShardWhoseGiverIsAwayIsAwaited(t *testing.T) {
 }
 
 // The old group serves the shard until the new group fetches it.
-func TestShardWhoseTakerIsAwayIsServed(t *testing.T) {
+func TestShardIsServedWhileTargetIsDown(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	tag := tagIn(0, 16383)
@@ -262,7 +262,7 @@ func TestShardWhoseTakerIsAwayIsServed(t *testing.T) {
 
 // While many large shards move, clients can write to each of them all the time, at
 // either group.
-func TestShardsOfALargeMoveAreAwayOneBatchAtATime(t *testing.T) {
+func TestLargeMigrationFreezesOneBatchAtATime(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	c.change("MOVE 0-16383 1")
@@ -371,7 +371,7 @@ func TestSnapshotNamesTheConfig(t *testing.T) {
 	}, patience, 5*time.Millisecond)
 }
 
-func TestGroupByItselfMovesNothing(t *testing.T) {
+func TestPlainGroupDoesNotMigrate(t *testing.T) {
 	t.Parallel()
 	m := startGroup(t, 1).dial(0)
 	require.Equal(t, "-ERR this group has no shardmasters: it serves every shard, and moves none", m.do("DISKV.SETTLED"))

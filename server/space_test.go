@@ -16,7 +16,7 @@ import (
 	"diskv/server"
 )
 
-func TestLowDiskRefusesWhatNeedsMoreOfIt(t *testing.T) {
+func TestLowDiskRefusesGrowingWrites(t *testing.T) {
 	var free atomic.Int64
 	free.Store(1 << 20)
 	g := startGroup(t, 1, func(o *server.Options) {
@@ -61,7 +61,7 @@ func TestLowDiskRefusesWhatNeedsMoreOfIt(t *testing.T) {
 
 // The node ends, because a restart would not find later writes. It must not write to
 // another directory in the same place.
-func TestDirectoryThatIsGoneEndsTheNode(t *testing.T) {
+func TestRemovedDirectoryStopsTheNode(t *testing.T) {
 	t.Parallel()
 	for what, take := range map[string]func(dir string) error{
 		"removed": func(dir string) error {
@@ -102,7 +102,7 @@ func TestDirectoryThatIsGoneEndsTheNode(t *testing.T) {
 
 // Two of three members have enough disk space, so one of them takes over the
 // leadership.
-func TestLeaderWithALowDiskHandsOver(t *testing.T) {
+func TestLeaderWithLowDiskTransfersLeadership(t *testing.T) {
 	t.Parallel()
 	low := make([]atomic.Bool, 3)
 	g := startGroup(t, 3, func(o *server.Options) {

@@ -98,7 +98,7 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 }
 
 // Any change of a key invalidates it, and only this key.
-func TestWhatWasReadIsInvalidatedWhenItChanges(t *testing.T) {
+func TestTrackedKeyIsInvalidatedOnChange(t *testing.T) {
 	g := startGroup(t, 1)
 	other := g.dial(0)
 	for _, change := range []string{
@@ -283,7 +283,7 @@ func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
 }
 
 // Another leader may change any key, so nothing that the client has read stays valid.
-func TestEverythingIsInvalidWhenTheLeaderIsAnother(t *testing.T) {
+func TestLeaderChangeInvalidatesAllKeys(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3)
 	leader := g.leader()
@@ -300,7 +300,7 @@ func TestEverythingIsInvalidWhenTheLeaderIsAnother(t *testing.T) {
 
 // This member does not track replies from other members, and a follower may return old
 // values.
-func TestReadsOfOthersAreInvalidatedAtOnce(t *testing.T) {
+func TestUntrackableReadsAreInvalidatedAtOnce(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
@@ -335,7 +335,7 @@ func TestReadsOfOthersAreInvalidatedAtOnce(t *testing.T) {
 }
 
 // Another group changes the keys of the shard from then on.
-func TestAShardThatLeavesIsInvalid(t *testing.T) {
+func TestMigrationInvalidatesTrackedKeys(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	first := c.groups[0].dial(0)
@@ -353,7 +353,7 @@ func TestAShardThatLeavesIsInvalid(t *testing.T) {
 }
 
 // Neither the group nor a shutdown waits for such a client.
-func TestAClientThatDoesNotReadIsNotWaitedFor(t *testing.T) {
+func TestInvalidationDoesNotWaitForSlowClient(t *testing.T) {
 	g := startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = 200 * time.Millisecond })
 	other := g.dial(0)
 	c := g.tracked(0, "")
@@ -398,7 +398,7 @@ func TestRangesAreNotCached(t *testing.T) {
 
 // Commands of one batch are executed together. Invalidations for their keys must follow
 // all of their replies, however large these are.
-func TestNothingIsToldBetweenTheRepliesOfARun(t *testing.T) {
+func TestNoPushBetweenRepliesOfARun(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1)
 	big := strings.Repeat("x", 5<<20)

@@ -319,7 +319,7 @@ func TestATransactionAcrossGroups(t *testing.T) {
 }
 
 // A follower may lag. Its value could be older than the state that the leader watches.
-func TestWhatIsWatchedIsNotReadOfAFollower(t *testing.T) {
+func TestWatchedKeysAreReadFromTheLeader(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3)
 	moved := "-MOVED 7629 " + g.nodes[g.leader()].Addr()
@@ -411,7 +411,7 @@ func TestRepliesOfATransactionAreBounded(t *testing.T) {
 
 // A command that exceeds every budget cannot be queued. A transaction that exceeds the
 // budget as a whole changes nothing.
-func TestWhatIsTooMuchAbortsTransaction(t *testing.T) {
+func TestExceededBudgetAbortsTransaction(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1)
 	c := g.dial(0)

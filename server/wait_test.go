@@ -10,7 +10,7 @@ import (
 	"diskv/tests/process"
 )
 
-func TestWaitCountsTheFollowersThatHoldWhatWasWritten(t *testing.T) {
+func TestWaitCountsFollowersWithTheWrite(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3)
 	leader := g.leader()

@@ -68,7 +68,7 @@ func TestConfigsHaveGoldenBytes(t *testing.T) {
 	}
 }
 
-func TestDecodeConfigRefusesWhatIsNone(t *testing.T) {
+func TestDecodeConfigRejectsInvalidInput(t *testing.T) {
 	const all = "01000000 0040 0100000000000000" // one run, of group 1
 	const one = "01000000 0100000000000000 01000000 03000000 613a31"
 	tests := map[string]struct {
@@ -125,7 +125,7 @@ func TestTheLargestConfigIsDecoded(t *testing.T) {
 	require.Equal(t, c, back)
 }
 
-func TestConfigAnswersWhoOwnsWhat(t *testing.T) {
+func TestConfigOwnership(t *testing.T) {
 	c := goldenConfigs["two groups"].config()
 	require.Equal(t, 1, c.Held(1))
 	require.Equal(t, 1, c.Held(0))

@@ -52,7 +52,7 @@ func TestScan(t *testing.T) {
 	require.Equal(t, "\"a\\nb\"\n", do("scan", "--match", "a*", "--json").stdout)
 }
 
-func TestNobodyAnswers(t *testing.T) {
+func TestUnreachableCluster(t *testing.T) {
 	got := at(t, "unix:/nonexistent/a")("set", "k", "v")
 	require.Equal(t, cli.ExitFailure, got.status)
 	require.Equal(t, "diskvctl: no member answers: unix:/nonexistent/a: dial unix /nonexistent/a: connect: no such file or directory (--addr unix:/nonexistent/a)\n", got.stderr)

@@ -12,7 +12,7 @@ import (
 )
 
 // After the confirmation, the other groups serve the shards of the lost one.
-func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
+func TestForfeitLostGroup(t *testing.T) {
 	t.Parallel()
 	masters := inproc.StartShardmasters(t, 1)
 	one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)

@@ -92,7 +92,7 @@ func TestHelp(t *testing.T) {
 	require.Equal(t, ctl(t, "shard", "--help"), ctl(t, "shard"))
 }
 
-func TestWrongUsageIsToldInOneLine(t *testing.T) {
+func TestUsageErrorsAreOneLine(t *testing.T) {
 	for line, want := range map[string]string{
 		"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, completion, del, get, init, scan, set, shard, status, upgrade, version`,
 		"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, forfeit, join, leave, move, query`,

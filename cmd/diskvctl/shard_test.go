@@ -13,7 +13,7 @@ import (
 	"diskv/tests/inproc"
 )
 
-func TestShardVerbs(t *testing.T) {
+func TestShardCommands(t *testing.T) {
 	t.Parallel()
 	masters := inproc.StartShardmasters(t, 3)
 	one, two := inproc.StartSharded(t, masters, 1, 3), inproc.StartSharded(t, masters, 2, 1)
@@ -66,7 +66,7 @@ func TestShardVerbs(t *testing.T) {
 	require.Contains(t, got.stdout, "1\t8189 shards\n")
 }
 
-func TestWhatCannotWorkIsRefusedAtOnce(t *testing.T) {
+func TestInvalidChangesAreRefused(t *testing.T) {
 	t.Parallel()
 	masters := inproc.StartShardmasters(t, 1)
 	one, two := inproc.StartSharded(t, masters, 1, 3), inproc.StartSharded(t, masters, 2, 3)
@@ -119,7 +119,7 @@ func TestMovesBetween(t *testing.T) {
 	require.Equal(t, "0 2 4 6 and 1 more", abbreviate(strings.Fields("0 2 4 6 8")))
 }
 
-func TestMovesAreWaitedFor(t *testing.T) {
+func TestChangesWaitForMigration(t *testing.T) {
 	t.Parallel()
 	masters := inproc.StartShardmasters(t, 1)
 	one, two := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)

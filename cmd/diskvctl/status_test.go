@@ -96,7 +96,7 @@ func TestStatusOfAGroupThatHasStopped(t *testing.T) {
 
 // The member follows the leader and reports that it is ready, but the leader
 // does not hear its votes.
-func TestStatusOfAMemberThatTheLeaderDoesNotHear(t *testing.T) {
+func TestStatusOfAOneWayPartition(t *testing.T) {
 	t.Parallel()
 	g := inproc.StartSteady(t, 3)
 	leader := g.Leader()

@@ -58,7 +58,7 @@ func runNow(t *testing.T, env func(string) (string, bool), args ...string) outco
 	return outcome{status, stdout.String(), stderr.String()}
 }
 
-func TestWrongUsageIsToldInOneLine(t *testing.T) {
+func TestUsageErrorsAreOneLine(t *testing.T) {
 	for _, tt := range []struct {
 		line string
 		want string
@@ -140,7 +140,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-func TestFlagsHaveTwinsInTheEnvironment(t *testing.T) {
+func TestFlagsFromEnvironment(t *testing.T) {
 	env := envOf(map[string]string{
 		"DISKV_DIR": "/from/env", "DISKV_MAX_CLIENTS": "5", "DISKV_PEERS": "a:1, b:2", "DISKV_INDEX": "1", "DISKV_ADVERTISE": "b:2", "DISKV_BOOTSTRAP": "true",
 		"DISKV_SNAPSHOT_MIN_BYTES": "4096", "DISKV_SHARDMASTERS": "m:1, m:2", "DISKV_HTTP": "127.0.0.1:0",

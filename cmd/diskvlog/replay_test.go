@@ -61,7 +61,7 @@ func accident(t *testing.T) (g *inproc.Group, slot uint64) {
 
 // Replay restores the deleted keys while the node runs, as commands that the test sends to
 // it.
-func TestReplayGetsBackWhatWasDeleted(t *testing.T) {
+func TestReplayRestoresDeletedKeys(t *testing.T) {
 	g, slot := accident(t)
 	dir, file := g.Options[0].Dir, filepath.Join(t.TempDir(), "commands")
 	until := fmt.Sprint(slot)

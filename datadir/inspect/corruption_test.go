@@ -179,7 +179,7 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 	}
 }
 
-func TestSuspicionLasts(t *testing.T) {
+func TestSuspectFlagPersists(t *testing.T) {
 	dir := rotten(t)
 	content := written(t, dir, seg3)
 	write(t, dir, seg3, flip(content, len(content)-3, 4))

@@ -24,7 +24,7 @@ func rejoin(slot paxos.Slot, b paxos.Ballot, commit paxos.Slot, member byte, l p
 	return entry(slot, b, commit, paxos.KindRejoin, value)
 }
 
-func TestWhatALogMustNotHold(t *testing.T) {
+func TestInvalidLogs(t *testing.T) {
 	one, two := ballot(1, 0), ballot(2, 1)
 	later := vector()
 	later[2] = paxos.Incarnation{Epoch: 1, Nonce: 500}
@@ -62,7 +62,7 @@ func TestWhatALogMustNotHold(t *testing.T) {
 	}
 }
 
-func TestWhatALogMayHold(t *testing.T) {
+func TestValidLogs(t *testing.T) {
 	one, two := ballot(1, 0), ballot(2, 1)
 	later := vector()
 	later[2] = paxos.Incarnation{Epoch: 1, Nonce: 500}
@@ -84,7 +84,7 @@ func TestWhatALogMayHold(t *testing.T) {
 	}
 }
 
-func TestSnapshotAndLogThatDoNotFit(t *testing.T) {
+func TestMismatchedSnapshotAndLog(t *testing.T) {
 	b := ballot(1, 0)
 	dir := makeDir(t, identity(0), 0, []wal.Record{state(b, 0), set(5, b, 4, "k", "v"), set(6, b, 5, "k", "v")})
 	require.Equal(t, Damaged, agree(t, dir, "no snapshot"))
@@ -109,7 +109,7 @@ func TestSnapshotAndLogThatDoNotFit(t *testing.T) {
 	require.Contains(t, verify(t, dir).Fault.Reason, "the snapshot belongs to group 1 of cluster")
 }
 
-func TestIdentityAndLogThatDoNotFit(t *testing.T) {
+func TestMismatchedIdentityAndLog(t *testing.T) {
 	b := ballot(1, 0)
 	later := vector()
 	later[0] = paxos.Incarnation{Epoch: 1, Nonce: 500}

@@ -129,7 +129,7 @@ func untidy(o *server.Options) { o.Replica.IdleTime = time.Hour }
 
 // Members with snapshots and dropped segments must replay each slot that they cover. The
 // state must equal that of a machine that applied everything from slot 1.
-func TestReplayIsWhatAReplicaHeld(t *testing.T) {
+func TestReplayMatchesReplicaState(t *testing.T) {
 	if testing.Short() {
 		t.Skip("reads a directory many times")
 	}
@@ -250,7 +250,7 @@ func TestReplayToATime(t *testing.T) {
 	require.ErrorContains(t, err, "1970-01-01T00:00:00.000Z is out of range: the directory covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6 (1970-01-01T00:00:08.000Z)")
 }
 
-func TestReplayOfWhatIsNotKnownAsChosen(t *testing.T) {
+func TestReplayOfUndecidedSlots(t *testing.T) {
 	dir := history(t)
 	_, err := reach(t, dir, Target{Slot: 7})
 	require.ErrorContains(t, err, "slot 7 is out of range: the directory covers slot 1 (1970-01-01T00:00:01.000Z) to slot 6")

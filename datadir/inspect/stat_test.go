@@ -74,7 +74,7 @@ func TestTimelineGrows(t *testing.T) {
 	require.LessOrEqual(t, len(l.Counts), maxIntervals)
 }
 
-func TestTallyFindsWhatIsFrequent(t *testing.T) {
+func TestTallyFindsFrequentNames(t *testing.T) {
 	c := tally{counts: map[string]uint64{}}
 	for i := range 5 * maxTally {
 		c.add(fmt.Appendf(nil, "rare %d", i))

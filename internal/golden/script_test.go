@@ -8,7 +8,7 @@ import (
 	"diskv/internal/golden"
 )
 
-func TestScriptsAreReadAsTheyAreWritten(t *testing.T) {
+func TestScriptsRoundTrip(t *testing.T) {
 	const text = "== first\nSET k v\n\t+OK\n~ TTL k\n\t:10\n\n== second\n? KEYS *\n\t*0\n"
 	scripts := golden.ParseScripts(text)
 	require.Equal(t, []golden.Script{

@@ -36,7 +36,7 @@ func TestHeadsHaveGoldenBytes(t *testing.T) {
 }
 
 // An error of the source differs from an error in a record.
-func TestEachSaysWhichRecord(t *testing.T) {
+func TestEachNamesTheFailedRecord(t *testing.T) {
 	invalid, broken := errors.New("invalid"), errors.New("broken")
 	source := func(records ...string) func() ([]byte, error) {
 		return func() ([]byte, error) {
@@ -72,7 +72,7 @@ func TestEachSaysWhichRecord(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "a", "a"}, seen)
 }
 
-func TestDigestIsOfAllRecords(t *testing.T) {
+func TestDigestCoversAllRecords(t *testing.T) {
 	got := record.Digest(func(add func([]byte) error) error {
 		return errors.Join(add([]byte("ab")), add([]byte("c")))
 	})

@@ -31,7 +31,7 @@ func readAll(r *resp.CommandReader) ([][]string, error) {
 	}
 }
 
-func TestReadCommandReadsWhatClientsSend(t *testing.T) {
+func TestReadCommandParsesValidInput(t *testing.T) {
 	tests := map[string]struct {
 		in   string
 		want [][]string
@@ -67,7 +67,7 @@ func TestReadCommandReadsWhatClientsSend(t *testing.T) {
 	}
 }
 
-func TestReadCommandNamesWhatIsWrongAsRedisDoes(t *testing.T) {
+func TestReadCommandErrorsMatchRedis(t *testing.T) {
 	tests := map[string]struct{ in, want string }{
 		"no number":             {"*x\r\n", "invalid multibulk length"},
 		"huge count":            {"*1048577\r\n", "invalid multibulk length"},
@@ -109,7 +109,7 @@ func TestReadCommandNamesWhatIsWrongAsRedisDoes(t *testing.T) {
 	}
 }
 
-func TestReadCommandWithinACommandAtTheEnd(t *testing.T) {
+func TestReadCommandTruncatedInput(t *testing.T) {
 	whole := "*2\r\n$3\r\nGET\r\n$200\r\n" + strings.Repeat("k", 200) + "\r\n"
 	for n := 1; n < len(whole); n++ {
 		_, err := resp.NewCommandReader(strings.NewReader(whole[:n]), resp.Options{Buffer: 64}).ReadCommand()
@@ -117,7 +117,7 @@ func TestReadCommandWithinACommandAtTheEnd(t *testing.T) {
 	}
 }
 
-func TestReadCommandGoesOnBehindAnArgumentThatIsTooLarge(t *testing.T) {
+func TestReadCommandSkipsOversizedArgument(t *testing.T) {
 	big := strings.Repeat("v", 5000)
 	in := fmt.Sprintf("*1\r\n$4\r\nPING\r\n*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s\r\n$2\r\nNX\r\n*1\r\n$4\r\nECHO\r\n", len(big), big)
 	for _, src := range []io.Reader{strings.NewReader(in), iotest.OneByteReader(strings.NewReader(in))} {
@@ -174,7 +174,7 @@ func (h *hostile) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-func TestALengthTakesNoMemory(t *testing.T) {
+func TestDeclaredLengthAllocatesNothing(t *testing.T) {
 	h := &hostile{head: "*1048576\r\n$536870912\r\nx"}
 	_, err := resp.NewCommandReader(h, resp.Options{}).ReadCommand()
 	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
@@ -209,7 +209,7 @@ func TestArgumentsAreNotTouchedAgain(t *testing.T) {
 	}
 }
 
-func TestReadyTellsWhetherAWholeCommandIsThere(t *testing.T) {
+func TestReadyDetectsCompleteCommand(t *testing.T) {
 	in, out := io.Pipe()
 	defer in.Close()
 	r := resp.NewCommandReader(in, resp.Options{})
@@ -254,7 +254,7 @@ func (f *flaky) Read(b []byte) (int, error) {
 	return f.src.Read(b[:1])
 }
 
-func TestReadCommandGoesOnAfterAnErrorThatPasses(t *testing.T) {
+func TestReadCommandResumesAfterTemporaryError(t *testing.T) {
 	in := resp.AppendCommand(nil, []byte("SET"), []byte("k"), bytes.Repeat([]byte("v"), 300))
 	r := resp.NewCommandReader(&flaky{src: bytes.NewReader(in)}, resp.Options{Buffer: 64})
 	for {

@@ -95,7 +95,7 @@ func TestAppendersWriteGoldenBytes(t *testing.T) {
 	}
 }
 
-func TestReadReplyTakesWhatOnlyServersSend(t *testing.T) {
+func TestReadReplyParsesServerOnlyFrames(t *testing.T) {
 	tests := map[string]struct{ in, want string }{
 		"null bulk of RESP2":    {"$-1\r\n", "_\r\n"},
 		"null array of RESP2":   {"*-1\r\n", "_\r\n"},
@@ -116,7 +116,7 @@ func TestReadReplyTakesWhatOnlyServersSend(t *testing.T) {
 	}
 }
 
-func TestReadReplyRefusesWhatIsMalformed(t *testing.T) {
+func TestReadReplyRejectsMalformedInput(t *testing.T) {
 	for name, in := range map[string]string{
 		"unknown type":      "?1\r\n",
 		"no CR":             "+OK\n",
@@ -156,7 +156,7 @@ func TestReadReplyKeepsItsLimits(t *testing.T) {
 	require.ErrorAs(t, err, &protocol)
 }
 
-func TestAReplyThatIsCut(t *testing.T) {
+func TestTruncatedReply(t *testing.T) {
 	in := "*2\r\n$3\r\nabc\r\n%1\r\n+a\r\n#t\r\n"
 	for n := 1; n < len(in); n++ {
 		_, err := resp.NewReplyReader(strings.NewReader(in[:n]), resp.ReplyOptions{}).ReadReply()

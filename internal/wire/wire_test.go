@@ -9,7 +9,7 @@ import (
 	"diskv/internal/wire"
 )
 
-func TestReaderReadsBackWhatWasAppended(t *testing.T) {
+func TestReaderRoundTrip(t *testing.T) {
 	b := []byte{7}
 	b = binary.LittleEndian.AppendUint16(b, 0x1234)
 	b = binary.LittleEndian.AppendUint32(b, 0xdeadbeef)

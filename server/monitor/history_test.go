@@ -12,7 +12,7 @@ import (
 	"diskv/server/node"
 )
 
-func TestSamplesAreWhatHappenedInBetween(t *testing.T) {
+func TestSamplesAreDeltas(t *testing.T) {
 	m := newTestMetrics()
 	spec := func(name string) *kv.Spec {
 		s, ok := m.table.Lookup([]byte(name))

@@ -59,7 +59,7 @@ func TestCountsOfACommand(t *testing.T) {
 	require.EqualValues(t, 3, m.commands[get].latency.read().count, "what Prometheus sees goes on")
 }
 
-func TestCountingTakesNoMemory(t *testing.T) {
+func TestCountingDoesNotAllocate(t *testing.T) {
 	m := newTestMetrics()
 	get, _ := kv.Lookup([]byte("get"))
 	decided := []replica.Decided{{Commands: 3, Bytes: 90}}

@@ -10,7 +10,7 @@ import (
 	"diskv/server/node"
 )
 
-func TestWhatTheGroupCanStillLose(t *testing.T) {
+func TestOutlook(t *testing.T) {
 	voter := replica.DiskStatus{Votes: true, Heard: true}
 	down := replica.DiskStatus{Heard: true, Silence: 12300 * time.Millisecond}
 	never := replica.DiskStatus{}

@@ -66,7 +66,7 @@ func TestSlowSyncsAreWarnedOfOnceAMinute(t *testing.T) {
 	require.Equal(t, said, d.warnings())
 }
 
-func TestSlowSyncsThatAreNoneOfIt(t *testing.T) {
+func TestSlowSyncsWithoutWarning(t *testing.T) {
 	d := newSlowDisk(100 * time.Millisecond)
 	d.run(29, 0, 0)
 	d.run(1, 0, 1)

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestClientsWithinTheFilesOfTheProcess(t *testing.T) {
+func TestMaxClientsFitsFileLimit(t *testing.T) {
 	require.EqualValues(t, 10_000, clientsWithin(1<<20, 10_000))
 	require.EqualValues(t, 1024-256-64, clientsWithin(1024, 10_000))
 	require.EqualValues(t, 64, clientsWithin(256, 10_000), "some, whatever happens")

@@ -10,7 +10,7 @@ import (
 
 // A new leader does not know the slots of writes that it forwarded to the previous
 // leader.
-func TestWhatWasPassedOnIsWaitedFor(t *testing.T) {
+func TestWaitCoversForwardedWrites(t *testing.T) {
 	s := replica.Status{Last: 9}
 	require.EqualValues(t, 1, (&client{}).written(&s))
 	require.EqualValues(t, 5, (&client{wrote: 5}).written(&s))

@@ -56,7 +56,7 @@ func newAnswering(t *testing.T, reply string) *answering {
 
 // Followers redirect a query to the leader, which has already refused it. ask then
 // returns the leader's refusal, and not a redirect.
-func TestNobodyIsAskedTwice(t *testing.T) {
+func TestRequestIsNotSentTwice(t *testing.T) {
 	leader := newAnswering(t, "-NOTYET no such config\r\n")
 	one := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
 	two := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
@@ -76,7 +76,7 @@ func TestNobodyIsAskedTwice(t *testing.T) {
 }
 
 // ask follows MOVED, and begins with the same address the next time.
-func TestAnswerIsFoundWhereMovedPoints(t *testing.T) {
+func TestRequestFollowsMoved(t *testing.T) {
 	leader := newAnswering(t, "+here\r\n")
 	follower := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
 	o := newOutbound(1 << 10)
@@ -91,7 +91,7 @@ func TestAnswerIsFoundWhereMovedPoints(t *testing.T) {
 }
 
 // A node that stops does not wait for replies.
-func TestCloseEndsCallsUnderWay(t *testing.T) {
+func TestCloseFailsPendingRequests(t *testing.T) {
 	silent := newAnswering(t, "")
 	o := newOutbound(1 << 10)
 	ended := make(chan error, 1)
@@ -129,7 +129,7 @@ func (c *trickle) Read(b []byte) (int, error) {
 }
 
 // Each piece of the reply has its own deadline.
-func TestAReplyMayTakeLongAsLongAsItArrives(t *testing.T) {
+func TestSlowReplyDoesNotTimeOut(t *testing.T) {
 	conn := &trickle{reply: "$10\r\n0123456789\r\n"}
 	l := &link{conn: conn, silence: time.Second}
 	l.in = resp.NewReplyReader(l, resp.ReplyOptions{})
@@ -140,7 +140,7 @@ func TestAReplyMayTakeLongAsLongAsItArrives(t *testing.T) {
 }
 
 // ask skips a silent member, even if this member gave the last answer.
-func TestASilentMemberIsPassedOver(t *testing.T) {
+func TestSilentMemberIsSkipped(t *testing.T) {
 	silent, other := newAnswering(t, ""), newAnswering(t, "+here\r\n")
 	o := newOutbound(1 << 10)
 	defer o.close()

@@ -138,7 +138,7 @@ func TestLongReasonIsCut(t *testing.T) {
 	require.Len(t, reply.Reason, maxReason)
 }
 
-func TestPayloadTakesMemoryForWhatArrives(t *testing.T) {
+func TestPayloadAllocatesOnlyForReceivedBytes(t *testing.T) {
 	// Only the head of the longest frame arrives.
 	b := appendFrame(nil, kindBulk, true, make([]byte, maxBody))
 	in := newPayloads(bytes.NewReader(b[:frameHeadSize]), 1<<30, func() {})

@@ -60,7 +60,7 @@ func TestRefusalIsReported(t *testing.T) {
 	require.False(t, a.Status()[0].Connected)
 }
 
-func TestPeerOfAnotherClusterIsRefusedByTheOneWhoDialsToo(t *testing.T) {
+func TestDiallerRefusesPeerOfAnotherCluster(t *testing.T) {
 	peers := addresses(t, "tcp", 2)
 	l, err := net.Listen("tcp", peers[1])
 	require.NoError(t, err)
@@ -126,7 +126,7 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestCrowdOfSilentConnectionsIsBounded(t *testing.T) {
+func TestPendingHandshakesAreBounded(t *testing.T) {
 	a := start(t, addresses(t, "tcp", 2), 0, nil)
 	conns := make([]raw, maxGreeting+10)
 	for i := range conns {

@@ -85,7 +85,7 @@ func TestEmptyPayloadArrives(t *testing.T) {
 	require.Empty(t, b.first())
 }
 
-func TestWhatIsSentBeforeThePeerIsThereArrives(t *testing.T) {
+func TestPayloadQueuedBeforeConnectArrives(t *testing.T) {
 	peers := addresses(t, "tcp", 2)
 	b := start(t, peers, 1, nil)
 	a, err := New(Options{
@@ -156,7 +156,7 @@ func TestPeerThatRestartsIsReachedAgain(t *testing.T) {
 	}
 }
 
-func TestWhatIsDroppedWhileThePeerIsAwayIsReportedWhenItIsBack(t *testing.T) {
+func TestDropsAreReportedAfterReconnect(t *testing.T) {
 	peers := addresses(t, "tcp", 2)
 	a := start(t, peers, 0, nil)
 	b := start(t, peers, 1, nil)
@@ -213,7 +213,7 @@ func TestOverflowDropsTheLaneAndIsReportedOnce(t *testing.T) {
 	require.Contains(t, a.logged(), "queue to peer is full")
 }
 
-func TestSilentPeerIsGivenUp(t *testing.T) {
+func TestSilentPeerTimesOut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real timeouts")
 	}
@@ -298,7 +298,7 @@ func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
 	require.Equal(t, kindKeepalive, h.kind)
 }
 
-func TestSlowReaderIsNotGivenUp(t *testing.T) {
+func TestSlowReaderDoesNotTimeOut(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for real timeouts")
 	}
@@ -393,7 +393,7 @@ func TestPayloadsOfOnePeerAreDeliveredOneAtATime(t *testing.T) {
 	<-entered
 }
 
-func TestSendRefusesWhatCanNeverBeSent(t *testing.T) {
+func TestQueueRejectsInvalidPayloads(t *testing.T) {
 	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.MaxPayload = 100 })
 	require.ErrorIs(t, a.Send(0, LaneBulk, nil), ErrNoPeer)
 	require.ErrorIs(t, a.Send(2, LaneBulk, nil), ErrNoPeer)
@@ -489,7 +489,7 @@ func TestLogLinesAreLimitedAndCounted(t *testing.T) {
 }
 
 // The transport dials the peer every second.
-func TestPeerThatStaysAwayIsLoggedOnceAnHour(t *testing.T) {
+func TestUnreachablePeerIsLoggedHourly(t *testing.T) {
 	now := time.Unix(1000, 0)
 	l := newLogLimiter(nil)
 	l.now = func() time.Time { return now }

@@ -100,7 +100,7 @@ func TestGroupsAreBalancedWithTheFewestMoves(t *testing.T) {
 }
 
 // Configs and replies of CLUSTER SLOTS stay small while groups join and leave.
-func TestRowsOfShardsStayLong(t *testing.T) {
+func TestBalanceKeepsRangesLong(t *testing.T) {
 	m := master.New()
 	for g := 1; g <= 16; g++ {
 		do(t, m, fmt.Sprintf("JOIN %d g:%d", g, g))

@@ -11,7 +11,7 @@ import (
 	"diskv/shard/master"
 )
 
-func TestGroupsSayHowFarTheyAre(t *testing.T) {
+func TestGroupsReportProgress(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 a:2 -> 1
@@ -30,7 +30,7 @@ func TestGroupsSayHowFarTheyAre(t *testing.T) {
 		GROUPS -> [[1 member 1 2 1 a:1 a:2] [2 member 2 2 1 b:1]]`)
 }
 
-func TestAGroupThatLeftIsKnownUntilNobodyNeedsIt(t *testing.T) {
+func TestDepartedGroupIsKeptWhileNeeded(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
@@ -54,7 +54,7 @@ func TestAGroupThatLeftIsKnownUntilNobodyNeedsIt(t *testing.T) {
 
 // A leaving group stays in the table until it is drained, even if all other
 // groups have their shards and keep none.
-func TestAGroupThatLeftIsKnownUntilItIsDrained(t *testing.T) {
+func TestDepartedGroupIsKeptUntilDrained(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
@@ -125,7 +125,7 @@ func TestALateReportFromBeforeAGroupCameBack(t *testing.T) {
 	require.EqualValues(t, 3, config(t, m, "QUERY 3").Num)
 }
 
-func TestConfigsThatNobodyNeedsAreDropped(t *testing.T) {
+func TestUnneededConfigsAreCompacted(t *testing.T) {
 	m := master.New()
 	oldest := func() uint64 { return m.Newest().Num - uint64(m.Kept()) + 1 }
 	for _, step := range []struct {
@@ -157,7 +157,7 @@ func TestConfigsThatNobodyNeedsAreDropped(t *testing.T) {
 	require.Equal(t, m.Newest(), config(t, m, "QUERY 6"))
 }
 
-func TestConfigsForAGroupThatIsBehindAreBounded(t *testing.T) {
+func TestConfigsForLaggingGroupAreBounded(t *testing.T) {
 	m := master.New()
 	do(t, m, "JOIN 1 a:1")
 	do(t, m, "JOIN 2 b:1")
@@ -178,7 +178,7 @@ func TestConfigsForAGroupThatIsBehindAreBounded(t *testing.T) {
 	require.Equal(t, fmt.Sprint(newest+2), do(t, m, "MOVE 100 2"))
 }
 
-func TestThereAreAtMostSoManyGroups(t *testing.T) {
+func TestGroupLimit(t *testing.T) {
 	if testing.Short() {
 		t.Skip("creates a thousand groups")
 	}

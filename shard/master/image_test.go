@@ -41,7 +41,7 @@ func restored(tb testing.TB, m *master.Machine) *master.Machine {
 	return back
 }
 
-func TestTheSameLogGivesTheSameStateAlsoFromAnImage(t *testing.T) {
+func TestReplayAndRestoreAreDeterministic(t *testing.T) {
 	for seed := range seeds(20) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		m := master.New()
@@ -69,7 +69,7 @@ func TestTheSameLogGivesTheSameStateAlsoFromAnImage(t *testing.T) {
 	}
 }
 
-func TestAnImageStaysAsItWas(t *testing.T) {
+func TestImageIsImmutable(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
@@ -108,7 +108,7 @@ func TestImagesHaveGoldenBytes(t *testing.T) {
 	require.Equal(t, m.Digest(), back.Digest())
 }
 
-func TestRestoreRefusesWhatIsNoImage(t *testing.T) {
+func TestRestoreRejectsInvalidImage(t *testing.T) {
 	change := func(at int, hex string) [][]byte {
 		var rs [][]byte
 		for i, r := range goldenImage {

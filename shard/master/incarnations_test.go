@@ -11,7 +11,7 @@ import (
 
 // The other groups take over the shards of a lost group, and then the
 // shardmasters forget it. If it comes back, it learns of its forfeit.
-func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
+func TestForfeitLostGroup(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
@@ -44,7 +44,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 
 // A group that has left can be forfeited too, even if it and another lost group
 // wait for each other.
-func TestAGroupThatLeftCanBeGivenUp(t *testing.T) {
+func TestForfeitDepartedGroup(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1

@@ -143,7 +143,7 @@ func TestJoinLeaveMove(t *testing.T) {
 	require.Equal(t, m.Newest(), config(t, m, "query 7"))
 }
 
-func TestWhatIsSoAlreadyChangesNothing(t *testing.T) {
+func TestChangesAreIdempotent(t *testing.T) {
 	m := master.New()
 	story(t, m, `
 		JOIN 1 a:1 -> 1
@@ -225,7 +225,7 @@ func TestRefusals(t *testing.T) {
 	require.NotEqual(t, before, m.Digest(), "slots count")
 }
 
-func TestWhatDoesNotBelongIntoTheLogIsRefused(t *testing.T) {
+func TestInvalidLogCommandsAreRefused(t *testing.T) {
 	m := master.New()
 	query, _ := master.Prepare(words("QUERY"))
 	change, _ := master.Prepare(words("BALANCE"))

@@ -11,7 +11,7 @@ import (
 	"diskv/shard/master"
 )
 
-func TestPreviewIsWhatTheChangeMakes(t *testing.T) {
+func TestPreviewMatchesChange(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	m := master.New()
 	for range 300 {

@@ -136,7 +136,7 @@ func copyOf(t *testing.T, s *kv.Store) *kv.Store {
 // A group loses its disks while it receives shards. The previous owner still
 // has the shards that the group had not fetched. The other shards restart
 // empty, and nobody waits for the lost group.
-func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
+func TestForfeitLostGroup(t *testing.T) {
 	for seed := range seeds(4) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
@@ -187,7 +187,7 @@ func TestAGroupThatIsGoneIsGivenUp(t *testing.T) {
 
 // Group 1 continues with an old state of one member. Since then, it has given
 // away some shards and received others.
-func TestAGroupThatBeganAnewServesWhatItOwns(t *testing.T) {
+func TestRecoveredGroupServesItsShards(t *testing.T) {
 	for seed := range seeds(6) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()

@@ -314,7 +314,7 @@ func (w *world) settled() bool {
 // Configs change while requests, answers and proposals are lost, duplicated and
 // delayed, and leaders change. Afterwards every shard must be at its owner in
 // the last config, and no write may be lost or duplicated.
-func TestShardsArriveWhateverIsLost(t *testing.T) {
+func TestMigrationSurvivesMessageLoss(t *testing.T) {
 	for seed := range seeds(10) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
@@ -367,7 +367,7 @@ func (w *world) give(to shard.GroupID) {
 
 // A group left, was forgotten and joins again. The shardmasters have dropped
 // the configs in between, and the group does not need them.
-func TestGroupThatWasAwayMissesConfigs(t *testing.T) {
+func TestRejoiningGroupSkipsConfigs(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.faults = false
 	until := func(what string, done func() bool) {
@@ -487,7 +487,7 @@ func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 
 // The first batches of a large migration freeze at once, and the others at the
 // configured rate.
-func TestALargeMoveIsHeldBack(t *testing.T) {
+func TestMigrationIsRateLimited(t *testing.T) {
 	const megabyte = 1 << 20
 	m := migrate.New(migrate.Options{Group: 1, BatchBytes: megabyte, Rate: 10 * megabyte})
 	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 3}, Settled: 3, Outgoing: []kv.Departure{
@@ -509,7 +509,7 @@ func TestALargeMoveIsHeldBack(t *testing.T) {
 }
 
 // After a lost connection, only the interrupted part of a chunk is sent again.
-func TestAChunkGoesOnWhereTheConnectionBroke(t *testing.T) {
+func TestChunkResumesAfterDisconnect(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	w.faults = false
 	source, taker := w.groups[0], w.groups[1]

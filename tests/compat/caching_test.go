@@ -52,7 +52,7 @@ func (v *versions) least(now time.Time) int64 {
 
 // Clients read through their caches while another one writes, leaders are
 // killed and shards move.
-func TestNobodyIsGivenWhatWasInvalidatedLongAgo(t *testing.T) {
+func TestInvalidatedValuesAreNotServed(t *testing.T) {
 	c := startCluster(t)
 	ctx, stop := context.WithTimeout(t.Context(), 5*patience)
 	defer stop()

@@ -120,7 +120,7 @@ func TestClusterErrorsOfARealRedis(t *testing.T) {
 
 // With the right options, the library sends reads to followers, and they answer
 // without a redirect to the leader.
-func TestGoRedisReadsOfFollowers(t *testing.T) {
+func TestGoRedisReadsFromFollowers(t *testing.T) {
 	c := startCluster(t)
 	ctx := t.Context()
 	for name, o := range map[string]redis.ClusterOptions{

@@ -13,7 +13,7 @@ import (
 )
 
 // Single-server clients use any member of a cluster that forwards commands.
-func TestClientsThatKnowNothingOfClusters(t *testing.T) {
+func TestNonClusterClients(t *testing.T) {
 	c := startCluster(t, "--forward")
 
 	t.Run("redis-cli", func(t *testing.T) {
