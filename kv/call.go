@@ -106,6 +106,9 @@ func (c *call) get(key []byte) (item, bool) {
 	}
 	it, ok := c.s.get(c.shard, key)
 	if !ok || !c.alive(it.expiry) {
+		if c.spec.Flags&ReadOnly != 0 {
+			c.notify(missEvents, "keymiss", key)
+		}
 		return item{}, false
 	}
 	return it, true
@@ -138,16 +141,23 @@ func (c *call) alive(expiry int64) bool {
 	return false
 }
 
-// store sets a key to a string. If the expiry has already passed, it removes the
-// key.
+// store sets a key to a string. The expiry must not have passed.
 func (c *call) store(key, value []byte, expiry int64) { c.storeAs(TypeString, key, value, expiry) }
+
+// assign is store with the events of SET. If the expiry has passed, it removes the key.
+func (c *call) assign(key, value []byte, expiry int64) {
+	if expiry != 0 && expiry <= c.now {
+		c.del(key)
+		return
+	}
+	c.store(key, value, expiry)
+	if c.notify(stringEvents, "set", key); expiry != 0 {
+		c.notify(genericEvents, "expire", key)
+	}
+}
 
 // storeAs sets a key to a value of any type, like store.
 func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
-	if expiry != 0 && expiry <= c.now {
-		c.remove(key)
-		return
-	}
 	if c.spend(c.budget.find(key) + len(value)) {
 		c.put(newItem(kind, key, value, expiry))
 	}
@@ -157,6 +167,7 @@ func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
 func (c *call) put(it item) {
 	c.s.put(c.shard, it)
 	c.budget.appended = nil
+	c.notifyPut(it.key())
 }
 
 // remove removes a key and reports whether the key existed.
@@ -166,15 +177,33 @@ func (c *call) remove(key []byte) bool {
 	}
 	c.budget.appended = nil
 	old, existed := c.s.remove(c.shard, key)
-	return existed && c.alive(old.expiry)
+	if existed && !c.alive(old.expiry) {
+		c.notify(expiredEvents, "expired", key)
+		return false
+	}
+	return existed
+}
+
+// del is remove with the event of DEL.
+func (c *call) del(key []byte) bool {
+	existed := c.remove(key)
+	if existed {
+		c.notify(genericEvents, "del", key)
+	}
+	return existed
 }
 
 // live gives an item a new expiry; 0 means never. If the expiry has already
 // passed, it removes the key.
 func (c *call) live(it item, expiry int64) {
 	if expiry != 0 && expiry <= c.now {
-		c.remove(it.key())
+		c.del(it.key())
 		return
+	}
+	if expiry != 0 {
+		c.notify(genericEvents, "expire", it.key())
+	} else if it.expiry != 0 {
+		c.notify(genericEvents, "persist", it.key())
 	}
 	if c.spend(workAgain) {
 		it.expiry = expiry

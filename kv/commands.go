@@ -71,6 +71,10 @@ var commands = NewTable(
 	&Spec{"fcall", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall},
 	&Spec{"fcall_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall},
 
+	&Spec{"publish", 3, PubSub | Loading | Stale | Fast, 0, 0, 0, "", short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish},
+	&Spec{"spublish", 3, PubSub | Loading | Stale | Fast, 1, 1, 1, "not_key", short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish},
+	&Spec{"diskv.notify", 2, Write | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "pubsub", "0.1.0", "O(1)", "Set notify-keyspace-events for the group", nil, setEvents},
+
 	// Containers.
 	&Spec{"cluster", -2, 0, 0, 0, 0, "", short, "cluster", "3.0.0", "Depends on subcommand.", "A container for cluster commands", clusterSubcommands, nil},
 	&Spec{"function", -2, 0, 0, 0, 0, "", short, "scripting", "7.0.0", "Depends on subcommand.", "A container for commands on libraries", functionSubcommands, nil},

@@ -45,7 +45,7 @@ func (c *call) expire(command string, seconds, relative bool) {
 	it, found := c.get(c.args[1])
 	found = found && o.allow(it.expiry, ms)
 	if found && ms <= 0 {
-		c.remove(it.key()) // before the epoch; 0 would mean never
+		c.del(it.key()) // before the epoch; 0 would mean never
 	} else if found {
 		c.live(it, ms)
 	}

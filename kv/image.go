@@ -13,7 +13,7 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; then programs: scripts by kind and age, libraries by name
+//  1. state; events, unless there are none; then programs: scripts by kind and age, libraries by name
 //  2. keys, by shard and key
 //  3. removals, by shard
 //  4. sessions, by id
@@ -35,6 +35,7 @@ import (
 // The rest depends on the kind:
 //
 //	state     slot u64, log time i64 (ns), session offset i64 (ms)
+//	events    the bits of [Events] u32, not 0
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	keys      count times: changed u64 (slot), expiry i64 (ms, 0: never), type u8,
 //	          key u32 + bytes, value u32 + bytes
@@ -64,6 +65,7 @@ const (
 
 	recordRemovals = 9
 	recordPrograms = 10
+	recordEvents   = 11
 
 	imageFormat     = 3
 	replyNotKept    = 1                            // flag of a session
@@ -83,6 +85,7 @@ type Image struct {
 	keys          int
 	sessions      *btree.BTreeG[session]
 	programs      *programs
+	events        Events
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
@@ -109,6 +112,7 @@ func (s *Store) Image() *Image {
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
 		programs:      s.programs,
+		events:        s.events,
 		slot:          s.slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
@@ -132,6 +136,11 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.count = imageFormat
 	w.flush()
 
+	if m.events != 0 {
+		w.begin(recordEvents)
+		w.buf = binary.LittleEndian.AppendUint32(w.buf, uint32(m.events))
+		w.flush()
+	}
 	m.programs.write(&w)
 	m.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
 	w.flush()

@@ -12,7 +12,7 @@ import (
 // ImageRecord is a decoded record of an [Image], for tools that inspect a
 // snapshot. Only [Restore] checks a whole image.
 type ImageRecord struct {
-	// Kind is "state", "programs", "keys", "removals", "sessions", "end", or another word
+	// Kind is "state", "events", "programs", "keys", "removals", "sessions", "end", or another word
 	// for a record of shard migration.
 	Kind string
 	// Count is the number in the head of the record, such as the number of its
@@ -58,7 +58,7 @@ type ImageSession struct {
 
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end",
-	recordRemovals: "removals", recordPrograms: "programs",
+	recordRemovals: "removals", recordPrograms: "programs", recordEvents: "events",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 

@@ -17,8 +17,11 @@ const maxRetainedChanges = 1024
 // note adds a change to the journal of the present command.
 func (s *Store) note(c change) { s.journal = append(s.journal, c) }
 
-// commit ends the changes of a command and reports them to the observer.
+// commit ends the changes of a command and reports them to the observer and the listener.
 func (s *Store) commit() {
+	for _, p := range s.published {
+		s.listener(p)
+	}
 	if s.observer != nil {
 		for i := range s.journal {
 			if c := &s.journal[i]; c.emptied != nil {
@@ -54,6 +57,7 @@ func (s *Store) rollBack() {
 
 // forgetChanges empties the journal, so that it keeps no old values in memory.
 func (s *Store) forgetChanges() {
+	s.published = nil
 	clear(s.journal)
 	s.journal = s.journal[:0]
 	if cap(s.journal) > maxRetainedChanges {

@@ -9,7 +9,7 @@ func del(c *call) {
 	}
 	n := int64(0)
 	for _, key := range c.args[1:] {
-		if c.remove(key) {
+		if c.del(key) {
 			n++
 		}
 	}

@@ -51,6 +51,9 @@ func flush(c *call) {
 			c.s.removeAll(shard.ID(id))
 		}
 	}
+	if len(c.s.journal) == 0 {
+		c.s.changedAll() // as in Redis, even without keys
+	}
 	c.budget.appended = nil
 	c.ok()
 }

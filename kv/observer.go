@@ -11,6 +11,9 @@ type Observer interface {
 	// ChangedAll replaces Changed when any keys may have changed, because a
 	// shard was emptied, or has left or arrived.
 	ChangedAll()
+	// Read reports a key on which the reply of a script may depend. It precedes the
+	// changes of the script.
+	Read(key []byte)
 }
 
 // Observe sets the observer of all further changes; nil removes it. A restored

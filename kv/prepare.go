@@ -54,7 +54,7 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	add := func(s *Spec, args [][]byte) {
 		if s.Flags&(ReadOnly|queryOnly) == ReadOnly || s.Flags&runsScript != 0 {
 			keys = append(keys, s.Keys(args)...)
-			loose = loose || s.Flags&ranges != 0 || s.IsWrite()
+			loose = loose || s.Flags&ranges != 0
 		}
 	}
 	if p.transaction != nil {

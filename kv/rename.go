@@ -43,6 +43,8 @@ func (c *call) rename(it item) {
 	if to := c.args[2]; !bytes.Equal(to, it.key()) {
 		c.storeAs(it.kind, to, it.value(), it.expiry)
 		c.remove(it.key())
+		c.notify(genericEvents, "rename_from", it.key())
+		c.notify(genericEvents, "rename_to", to)
 	}
 }
 
@@ -68,6 +70,7 @@ func copyKey(c *call) {
 	}
 	if found {
 		c.storeAs(it.kind, to, it.value(), it.expiry)
+		c.notify(genericEvents, "copy_to", to)
 	}
 	c.yes(found)
 }

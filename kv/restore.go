@@ -103,7 +103,7 @@ func (r *restorer) record(b []byte) error {
 		r.leaving(in, count)
 	case recordOutgoing:
 		r.outgoing(in, count)
-	case recordGroup, recordEnd:
+	case recordEvents, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -117,6 +117,10 @@ func (r *restorer) record(b []byte) error {
 // uncounted reads a record without a count.
 func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 	switch kind {
+	case recordEvents:
+		if r.s.events = Events(in.Uint32()); r.s.events == 0 || r.s.events > allEvents {
+			in.Fail(errEntry)
+		}
 	case recordGroup:
 		r.group(in)
 	case recordEnd:
@@ -149,6 +153,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	switch kind {
 	case recordState:
 		return sectionKeys, in(sectionNone)
+	case recordEvents:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.events == 0 && total(r.s.programs.bytes) == 0
 	case recordPrograms:
 		return sectionKeys, in(sectionKeys) && r.items == 0
 	case recordKeys:

@@ -96,7 +96,7 @@ type scriptHost struct {
 
 	// The memory at the start decides, so that a script does not stop halfway.
 	full, overfull bool
-	wrote          bool
+	read, wrote    bool
 
 	keyed bool // the script has declared or used a key, of shard
 	shard shard.ID
@@ -116,11 +116,25 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 		return resp.AppendError(dst, refusal)
 	}
 	h.wrote = h.wrote || a.write
+	if o := h.outer.s.observer; o != nil && a.spec.Flags&ReadOnly != 0 {
+		h.reportRead(o, a.spec.Keys(args))
+	}
 	h.inner = *h.outer
 	h.inner.args, h.inner.out, h.inner.shard = args, dst, a.shard
 	h.inner.run(a.spec)
 	h.outer.open = h.inner.open
 	return h.inner.out
+}
+
+// reportRead reports the keys of a read. As in Redis, the first read also counts for all
+// declared keys.
+func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
+	if !h.read {
+		h.read, keys = true, append(keys, h.outer.spec.Keys(h.outer.args)...)
+	}
+	for _, key := range keys {
+		o.Read(key)
+	}
 }
 
 // admit checks a command of the script.

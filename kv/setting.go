@@ -59,9 +59,11 @@ func set(c *call) {
 		return
 	}
 	if o.keep {
-		expiry = old.expiry
+		c.store(key, c.args[2], old.expiry)
+		c.notify(stringEvents, "set", key)
+	} else {
+		c.assign(key, c.args[2], expiry)
 	}
-	c.store(key, c.args[2], expiry)
 	if !o.get {
 		c.ok()
 	}
@@ -149,7 +151,7 @@ func setNX(c *call) {
 	}
 	_, found := c.get(c.args[1])
 	if !found {
-		c.store(c.args[1], c.args[2], 0)
+		c.assign(c.args[1], c.args[2], 0)
 	}
 	c.yes(!found)
 }
@@ -171,7 +173,7 @@ func (c *call) setFor(command, unit string) {
 		c.fail(badExpireTime(command))
 		return
 	}
-	c.store(c.args[1], c.args[3], expiry)
+	c.assign(c.args[1], c.args[3], expiry)
 	c.ok()
 }
 
@@ -182,7 +184,7 @@ func getSet(c *call) {
 	}
 	old, found := c.getString(c.args[1])
 	c.bulk(old, found)
-	c.store(c.args[1], c.args[2], 0)
+	c.assign(c.args[1], c.args[2], 0)
 }
 
 // getDel implements GETDEL key.
@@ -192,14 +194,14 @@ func getDel(c *call) {
 	}
 	old, found := c.getString(c.args[1])
 	c.bulk(old, found)
-	c.remove(c.args[1])
+	c.del(c.args[1])
 }
 
 // delIfEqual implements DELIFEQ key value.
 func delIfEqual(c *call) {
 	if !c.checking() {
 		old, found := c.getString(c.args[1])
-		c.yes(found && bytes.Equal(old.value(), c.args[2]) && c.remove(c.args[1]))
+		c.yes(found && bytes.Equal(old.value(), c.args[2]) && c.del(c.args[1]))
 	}
 }
 
@@ -290,9 +292,11 @@ func msetEX(c *call) {
 	for i := first; ok && i <= last; i += 2 {
 		if o.keep {
 			old, _ := c.get(c.args[i])
-			expiry = old.expiry
+			c.store(c.args[i], c.args[i+1], old.expiry)
+			c.notify(stringEvents, "set", c.args[i])
+		} else {
+			c.assign(c.args[i], c.args[i+1], expiry)
 		}
-		c.store(c.args[i], c.args[i+1], expiry)
 	}
 	c.yes(ok)
 }
@@ -314,6 +318,6 @@ func (c *call) pairs(command string) bool {
 
 func (c *call) storePairs() {
 	for i := 1; i < len(c.args); i += 2 {
-		c.store(c.args[i], c.args[i+1], 0)
+		c.assign(c.args[i], c.args[i+1], 0)
 	}
 }

@@ -31,6 +31,8 @@ const (
 	counted    Flags = 1 << 25
 	runsScript Flags = 1 << 26
 	scripted         = runsScript | counted | MovableKeys | NoScript
+	// WhileSubscribed marks a command that a RESP2 client with subscriptions may send.
+	WhileSubscribed Flags = 1 << 20
 	// Immediate marks a command that MULTI does not queue, and ranges one that also
 	// reads the keys between its keys. COMMAND lists neither.
 	Immediate Flags = 1 << 27
@@ -113,8 +115,11 @@ func (s *Spec) of(args [][]byte) *Spec {
 	return s
 }
 
-// IsWrite reports whether the command goes through the log.
-func (s *Spec) IsWrite() bool { return s.Flags&Write != 0 }
+// IsWrite reports whether the store executes the command only through the log.
+func (s *Spec) IsWrite() bool { return s.Flags&Write != 0 || s.Flags&PubSub != 0 && s.run != nil }
+
+// RunsScript reports whether the command runs a script or a function.
+func (s *Spec) RunsScript() bool { return s.Flags&runsScript != 0 }
 
 // isTransaction reports whether the command has its keys in other commands.
 func (s *Spec) isTransaction() bool { return s.Flags&(MovableKeys|counted) == MovableKeys }
@@ -248,9 +253,12 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 	dst = resp.AppendArray(dst, 1)
 	dst = resp.AppendMap(dst, 3)
 	dst = resp.AppendBulkString(dst, "flags")
-	if s.IsWrite() {
+	switch {
+	case s.Flags&PubSub != 0:
+		dst = appendWords(dst, []string{"not_key"})
+	case s.IsWrite():
 		dst = appendWords(dst, []string{"RW", "UPDATE"})
-	} else {
+	default:
 		dst = appendWords(dst, []string{"RO", "ACCESS"})
 	}
 	if s.Flags&counted != 0 {

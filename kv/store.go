@@ -61,6 +61,7 @@ type Store struct {
 	expires   int                        // keys with an expiry
 
 	programs *programs
+	events   Events
 
 	generation uint64 // increases with every image
 	empty      empty
@@ -94,6 +95,9 @@ type Store struct {
 	// Fields of this process only, no part of the state.
 	observer Observer
 	reaping  bool // the present removals are expiries
+
+	listener  func(Publication)
+	published []Publication // by the present command
 
 	effects      uint64  // digest of the changes of the batch
 	cursors      cursors // of SCAN
@@ -158,6 +162,7 @@ func (s *Store) reap(n int) {
 		}
 		first, _ := s.shards[next.shard].deadlines.Min()
 		s.remove(next.shard, first.key)
+		s.notify(expiredEvents, "expired", first.key)
 	}
 	s.due = s.nextDue()
 	s.commit()
@@ -242,6 +247,9 @@ func (s *Store) start(c call, a admission) call {
 		c = s.transact(c, a.transaction)
 	} else {
 		c = s.run(c, a.spec)
+	}
+	if c.open {
+		s.published = nil // the query will be repeated
 	}
 	if s.budget.overdrawn() {
 		s.rollBack()

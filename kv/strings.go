@@ -79,6 +79,7 @@ func appendValue(c *call) {
 	} else {
 		c.store(key, more, 0)
 	}
+	c.notify(stringEvents, "append", key)
 	c.out = resp.AppendInt(c.out, int64(n))
 }
 
@@ -160,6 +161,7 @@ func setRange(c *call) {
 		copy(value, old.value())
 		copy(value[offset:], more)
 		c.put(it)
+		c.notify(stringEvents, "setrange", key)
 	}
 	c.out = resp.AppendInt(c.out, n)
 }

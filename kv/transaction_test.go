@@ -262,6 +262,7 @@ func TestExceededBudgetChangesNothing(t *testing.T) {
 type seen []string
 
 func (s *seen) Changed(key []byte, _ bool) { *s = append(*s, string(key)) }
+func (s *seen) Read([]byte)                {}
 func (s *seen) ChangedAll()                { *s = append(*s, "all") }
 
 func TestATransactionOfASessionIsExecutedOnce(t *testing.T) {

@@ -42,7 +42,7 @@ type Witnessed interface {
 type Attributed interface {
 	// Executing is called with nil before each turn of a batch. It reports whether
 	// the machine wants tokens. If it does, and the tokens are known, each command
-	// is preceded by a call with its token.
+	// is preceded by a call with its token. So is each confirmed query.
 	Executing(token any) (wanted bool)
 }
 

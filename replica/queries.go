@@ -139,6 +139,9 @@ func (r *Replica) answer(q query) {
 		return
 	}
 	start, before := len(r.arena), r.machine.Work()
+	if attributed, ok := r.machine.(Attributed); ok {
+		attributed.Executing(q.token)
+	}
 	reply, ok := r.machine.Query(r.arena, max(q.at, r.logTime), q.bytes)
 	r.charge(before)
 	r.arena = reply[:start]

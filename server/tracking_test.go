@@ -478,3 +478,18 @@ func TestRedirectedInvalidations(t *testing.T) {
 	c.awaitPush(">tracking-redir-broken " + id)
 	require.Contains(t, c.do("CLIENT TRACKINGINFO"), "broken_redirect")
 }
+
+func TestReadsOfScriptsAreTracked(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	c, other := g.tracked(0, ""), g.dial(0)
+	other.do("FLUSHALL")
+	c.awaitPush(">invalidate nil")
+	for _, eval := range []string{"EVAL", "EVAL_RO"} {
+		require.Equal(t, "1", c.do(eval+" return(1) 1 unread"))
+		require.Equal(t, "nil", c.do(eval+" redis.call('get','read') 1 declared"))
+		other.pipeline("SET unread v", "SET read v", "SET declared v")
+		c.awaitPush(`>invalidate ["read"]`)
+		c.awaitPush(`>invalidate ["declared"]`)
+	}
+}

@@ -40,6 +40,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 // storeFlags defines the flags for members that store keys.
 func (o *serveOptions) storeFlags(f *pflag.FlagSet, forward bool) {
 	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 8<<20, "maximum size of a key or value in `bytes`")
+	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
 	f.BoolVar(&o.opts.Forward, "forward", forward, "forward commands to the responsible leader instead of replying MOVED")
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/internal/vfs"
@@ -37,6 +38,9 @@ type Options struct {
 	// Forward makes this member forward commands to the member that must execute them.
 	// It is for clients that do not follow redirects.
 	Forward bool
+	// SentinelName is the name of the group for Sentinel clients. Default
+	// [DefaultSentinelName].
+	SentinelName string
 	// Bootstrap forms the group without diskvctl init. It needs a data directory that
 	// diskvd created, now or at an earlier start. It is for development and tests.
 	Bootstrap bool
@@ -86,10 +90,14 @@ const (
 	defaultMaxValue = 8 << 20
 )
 
+// DefaultSentinelName is the name in the examples of most client libraries.
+const DefaultSentinelName = "mymaster"
+
 // minMaxMemory is the lower limit of MaxMemoryBytes.
 const minMaxMemory = 1 << 20
 
 func (o *Options) setDefaults() {
+	o.SentinelName = cmp.Or(o.SentinelName, DefaultSentinelName)
 	o.MaxValueBytes = cmp.Or(o.MaxValueBytes, defaultMaxValue)
 	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
@@ -133,6 +141,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("--max-memory %d: must be at least %d bytes", o.MaxMemoryBytes, minMaxMemory)
 	case o.Pprof && o.HTTP == "":
 		return errors.New("--pprof: profiles are served at the address of --http: give it as well")
+	case strings.Contains(o.SentinelName, " "):
+		return fmt.Errorf("--sentinel-name %q: must be one word", o.SentinelName)
 	case o.SlowSync < 0:
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}

@@ -44,14 +44,15 @@ type Node struct {
 	watching  sync.WaitGroup
 
 	// Used by the loop only.
-	replica    *replica.Replica
-	log        *wal.Log // nil until the group has formed
-	hooks      Hooks
-	syncs      []pendingSync   // in order
-	outbox     []heldBack      // in order
-	seen       []chan struct{} // callers of Do that wait for the next output
-	fullMemory bool            // the state has reached its memory limit
-	lowLeading int             // see lowLeadingTurns
+	replica      *replica.Replica
+	log          *wal.Log // nil until the group has formed
+	hooks        Hooks
+	syncs        []pendingSync   // in order
+	outbox       []heldBack      // in order
+	seen         []chan struct{} // callers of Do that wait for the next output
+	fullMemory   bool            // the state has reached its memory limit
+	leaderCommit paxos.Slot      // see LeaderCommit
+	lowLeading   int             // see lowLeadingTurns
 
 	lowDisk   atomic.Bool
 	lowMember atomic.Int64                    // the member that is low on disk space

@@ -49,8 +49,20 @@ func (n *Node) receive(from uint8, payload []byte) {
 		n.warnDropped(from, err)
 		return
 	}
-	n.inbox.put(func(r *replica.Replica) { r.Receive(e) })
+	n.inbox.put(func(r *replica.Replica) {
+		switch m := e.Message.(type) {
+		case paxos.Accept:
+			n.leaderCommit = m.Commit
+		case paxos.Heartbeat:
+			n.leaderCommit = m.Commit
+		}
+		r.Receive(e)
+	})
 }
+
+// LeaderCommit returns the commit index in the last message of a leader. Only the loop
+// may call it.
+func (n *Node) LeaderCommit() paxos.Slot { return n.leaderCommit }
 
 // warnDropped logs a message that this release cannot read. It logs at most once a
 // minute for each member, because a newer release may send such a message with every

@@ -28,7 +28,9 @@ const (
 	reads      batchKind = iota
 	staleReads           // from the applied state of this member
 	writes
-	forwards // any commands for other members
+	forwards          // any commands for other members
+	publications      // PUBLISH outside the log
+	shardPublications // SPUBLISH outside the log
 )
 
 const (
@@ -49,11 +51,11 @@ func (b *batch) add(req *request, kind batchKind) bool {
 	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
 		return false
 	}
-	if req.encoded == nil && kind != forwards {
+	if req.encoded == nil && kind < forwards {
 		req.encoded = req.Command.Append(make([]byte, 0, size))
 	}
-	if c.tracker != nil {
-		req.keys, req.loose = c.cached(&req.Prepared)
+	if req.tracked = c.tracks(&req.Prepared); req.tracked {
+		req.keys, req.loose = req.Reads()
 		req.loose = req.loose || kind == staleReads
 	}
 	c.last.Store(&req.Spec.Name)
@@ -95,7 +97,7 @@ func (b *batch) submit(r *replica.Replica) {
 	for i := range b.reqs {
 		req := &b.reqs[i]
 		for _, key := range req.keys {
-			if !req.loose {
+			if !req.loose && !req.Spec.RunsScript() { // a script reports its reads
 				b.client.server.tracking.note(b.tracker, key)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/node"
 )
@@ -44,6 +45,7 @@ type client struct {
 	asking    bool // the current reply is not for the client, or not in its final form
 	tracker   *tracker
 	pushes    pushQueue
+	subs      subscriptions
 
 	// Read by other goroutines.
 	since       time.Time
@@ -123,12 +125,13 @@ func (c *client) endPushes() {
 	c.closePushes()
 	c.setMonitor(false)
 	c.untrack()
+	c.unsubscribeAll()
 }
 
 // lendable reports whether a poller can serve the client in its present state.
 func (c *client) lendable() bool {
 	return !c.reader.Partial() && len(c.input.ahead) == 0 && len(c.server.monitoring()) == 0 &&
-		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && c.mute == muteNothing && !c.loan.recalled.Load()
+		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && !c.subscribed() && c.mute == muteNothing && !c.loan.recalled.Load()
 }
 
 // peek reports whether next holds a command. It takes one from the arrived bytes if
@@ -172,6 +175,8 @@ func (c *client) handle(cmd *command) {
 // command answers one command, or adds it to the transaction or to the batch.
 func (c *client) command(cmd *command) {
 	switch {
+	case c.onlyListens() && cmd.refusal == "" && cmd.Spec.Flags&kv.WhileSubscribed == 0:
+		c.reject(&cmd.req, errOnlyListens(cmd))
 	case c.queues(cmd):
 		c.queue(cmd)
 	case cmd.handler != nil:

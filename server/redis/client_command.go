@@ -168,16 +168,21 @@ func clientInfo(c *client, _ [][]byte) {
 	c.reply(resp.AppendVerbatim(nil, "txt", c.describe(time.Now())+"\n"))
 }
 
-// kinds are the values of TYPE. Every connection is of the first kind.
-var kinds = []string{"normal", "master", "replica", "slave", "pubsub"}
-
 // kindOf parses a TYPE, or answers with an error.
-func (c *client) kindOf(arg []byte) (normal, ok bool) {
-	i := slices.Index(kinds, strings.ToLower(string(arg)))
-	if i < 0 {
+func (c *client) kindOf(arg []byte) (kind string, ok bool) {
+	kind = strings.ToLower(string(arg))
+	if ok = slices.Contains([]string{"normal", "master", "replica", "slave", "pubsub"}, kind); !ok {
 		c.fail("ERR Unknown client type '" + string(arg[:min(len(arg), 128)]) + "'")
 	}
-	return i == 0, i >= 0
+	return kind, ok
+}
+
+// kind returns the TYPE of the connection.
+func (c *client) kind() string {
+	if c.subscribed() {
+		return "pubsub"
+	}
+	return "normal"
 }
 
 func clientList(c *client, args [][]byte) {
@@ -185,11 +190,11 @@ func clientList(c *client, args [][]byte) {
 	switch {
 	case len(args) == 2:
 	case len(args) == 4 && strings.EqualFold(string(args[2]), "TYPE"):
-		normal, ok := c.kindOf(args[3])
+		kind, ok := c.kindOf(args[3])
 		if !ok {
 			return
 		}
-		wanted = func(*client) bool { return normal }
+		wanted = func(o *client) bool { return o.kind() == kind }
 	case len(args) > 3 && strings.EqualFold(string(args[2]), "ID"):
 		ids := make(map[uint64]bool)
 		for _, a := range args[3:] {
@@ -221,7 +226,7 @@ func clientList(c *client, args [][]byte) {
 type victims struct {
 	id          uint64 // zero: any
 	addr, laddr string
-	none        bool // no connection matches TYPE
+	kind        string
 	skipMe      bool
 	maxAge      time.Duration
 }
@@ -272,11 +277,11 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 			}
 			v.id = uint64(n)
 		case "TYPE":
-			normal, ok := c.kindOf(value)
+			kind, ok := c.kindOf(value)
 			if !ok {
 				return false
 			}
-			v.none = v.none || !normal
+			v.kind = kind
 		case "ADDR":
 			v.addr = string(value)
 		case "LADDR":
@@ -314,6 +319,6 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 // includes reports whether a CLIENT KILL by one client closes the connection of
 // another.
 func (v *victims) includes(by, o *client) bool {
-	return !v.none && (v.id == 0 || v.id == o.id) && (v.addr == "" || v.addr == o.addr) &&
+	return (v.kind == "" || v.kind == o.kind()) && (v.id == 0 || v.id == o.id) && (v.addr == "" || v.addr == o.addr) &&
 		(v.laddr == "" || v.laddr == o.laddr) && (!v.skipMe || o != by) && time.Since(o.since) >= v.maxAge
 }

@@ -48,7 +48,10 @@ func (c *client) describe(now time.Time) string {
 	for _, f := range []struct {
 		on   bool
 		flag string
-	}{{s.monitor, "O"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"}} {
+	}{
+		{s.monitor, "O"}, {c.subscribed(), "P"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"},
+		{s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"},
+	} {
 		if f.on {
 			flags += f.flag
 		}
@@ -64,9 +67,10 @@ func (c *client) describe(now time.Time) string {
 		cmd = *p
 	}
 	idle := now.Sub(c.since) - time.Duration(c.heard.Load())
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=0 sub=0 psub=0 ssub=0 multi=%d"+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=0 sub=%d psub=%d ssub=%d multi=%d"+
 		" %s events=r cmd=%s user=default redir=%d resp=%d lib-name=%s lib-ver=%s",
-		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.queued-1,
+		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags,
+		c.subs.counts[channels].Load(), c.subs.counts[patterns].Load(), c.subs.counts[shardChannels].Load(), s.queued-1,
 		c.buffers(), cmd, s.tracking.redirect(), proto, s.libName, s.libVersion)
 }
 

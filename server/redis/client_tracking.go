@@ -217,18 +217,14 @@ func (c *client) untrack() {
 	}
 }
 
-// cached returns the keys that the client may cache with the reply to a command. loose
-// means that tracking them is useless: the reply may be old, or may depend on keys that
-// the command does not name.
-func (c *client) cached(p *kv.Prepared) (keys [][]byte, loose bool) {
+// tracks reports whether the client may cache the reply to a command, and needs its keys
+// to be tracked.
+func (c *client) tracks(p *kv.Prepared) bool {
 	m := &c.state.tracking
-	if !m.on || m.optIn && !m.caching || m.optOut && m.caching {
-		return nil, false
+	if m.broadcast { // every member sees all changes in its own group
+		return p.Keyed && !c.server.router.View().Serves(p.Shard)
 	}
-	if m.broadcast && (!p.Keyed || c.server.router.View().Serves(p.Shard)) {
-		return nil, false // every member sees all changes in its group
-	}
-	return p.Reads()
+	return m.on && (!m.optIn || m.caching) && (!m.optOut || !m.caching)
 }
 
 // untracked invalidates keys directly after a reply that is ready to be sent. The reply

@@ -35,7 +35,8 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHa
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
-	keyValueCommands    = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers))
+	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers,
+		subscribeHandlers, pubsubHandlers, sentinelHandlers))
 	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), commonHandlers)
 )
 

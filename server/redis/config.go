@@ -34,6 +34,8 @@ type setting struct {
 	// set checks a value. It returns a function that applies the value, or the reason
 	// for a refusal. It is nil for a setting that cannot change while the process runs.
 	set func(srv *Server, value []byte) (apply func(), wrong string)
+	// replicate, if not nil, sends a checked value through the log, and returns the reply.
+	replicate func(c *client, value []byte) resp.Value
 }
 
 // settings are in the order of CONFIG GET.
@@ -67,6 +69,7 @@ var settings = []setting{
 	}},
 	{name: "maxmemory-policy", get: fixed("noeviction")},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
+	{name: "notify-keyspace-events", get: getEvents, set: checkEvents, replicate: replicateEvents},
 	{name: "peers", get: func(srv *Server) string {
 		if srv.opts.Single() {
 			return ""
@@ -79,6 +82,7 @@ var settings = []setting{
 	{name: "reply-timeout", get: func(srv *Server) string { return srv.opts.ReplyTimeout.String() }},
 	{name: "replicaof", get: fixed("")},
 	{name: "slaveof", get: fixed("")},
+	{name: "sentinel-name", get: func(srv *Server) string { return srv.opts.SentinelName }},
 	{name: "shardmasters", get: func(srv *Server) string { return strings.Join(srv.opts.Shardmasters, ",") }},
 	{name: "shutdown-timeout", get: func(srv *Server) string { return srv.opts.ShutdownTimeout.String() }},
 	{name: "upgrade-delay", get: func(srv *Server) string { return srv.opts.Replica.UpgradeDelay.String() }},
@@ -203,6 +207,7 @@ func configSet(c *client, args [][]byte) {
 		c.fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, why))
 	}
 	var changes []func()
+	var replicated []func() resp.Value
 	seen := make(map[string]bool)
 	for i := 2; i < len(args); i += 2 {
 		name := strings.ToLower(string(args[i][:min(len(args[i]), 128)]))
@@ -232,6 +237,15 @@ func configSet(c *client, args [][]byte) {
 			return
 		}
 		changes = append(changes, apply)
+		if s.replicate != nil {
+			replicated = append(replicated, func() resp.Value { return s.replicate(c, args[i+1]) })
+		}
+	}
+	for _, replicate := range replicated { // first, because only they can still fail
+		if reply := replicate(); reply.Err() != nil {
+			c.fail(string(reply.Str))
+			return
+		}
 	}
 	for _, apply := range changes {
 		apply()

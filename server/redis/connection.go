@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
@@ -12,15 +13,15 @@ import (
 
 // connectionHandlers are the commands about their own connection.
 var connectionHandlers = []handler{
-	{&kv.Spec{Name: "ping", Arity: -1, Flags: kv.Fast, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "ping", Arity: -1, Flags: kv.WhileSubscribed | kv.Fast, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Returns the server's liveliness response."}, ping},
 	{&kv.Spec{Name: "echo", Arity: 2, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Returns the given string."}, echo},
-	{&kv.Spec{Name: "quit", Arity: -1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "quit", Arity: -1, Flags: kv.WhileSubscribed | kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Closes the connection."}, quit},
 	{&kv.Spec{Name: "auth", Arity: -2, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "1.0.0",
 		Complexity: "O(1)", Summary: "Logs in; there are no passwords, and one user."}, auth},
-	{&kv.Spec{Name: "reset", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "6.2.0",
+	{&kv.Spec{Name: "reset", Arity: 1, Flags: kv.WhileSubscribed | kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "6.2.0",
 		Complexity: "O(1)", Summary: "Makes the connection as good as new."}, reset},
 	{&kv.Spec{Name: "time", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "2.6.0", Complexity: "O(1)",
 		Summary: "Returns the time of the member that is asked."}, timeCommand},
@@ -37,10 +38,12 @@ var connectionHandlers = []handler{
 }
 
 func ping(c *client, args [][]byte) {
-	switch len(args) {
-	case 1:
+	switch {
+	case len(args) <= 2 && c.onlyListens():
+		c.out = appendStrings(resp.AppendArray(c.out, 2), "pong", string(bytes.Join(args[1:], nil)))
+	case len(args) == 1:
 		c.out = resp.AppendSimple(c.out, "PONG")
-	case 2:
+	case len(args) == 2:
 		c.out = resp.AppendBulk(c.out, args[1])
 	default:
 		c.fail("ERR wrong number of arguments for 'ping' command")
@@ -102,6 +105,7 @@ func auth(c *client, args [][]byte) {
 func reset(c *client, _ [][]byte) {
 	c.setMonitor(false)
 	c.untrack()
+	c.unsubscribeAll()
 	c.discardPushes()
 	c.state = clientState{libName: c.state.libName, libVersion: c.state.libVersion, noEvict: c.state.noEvict, noTouch: c.state.noTouch}
 	c.mute = muteNothing

@@ -17,7 +17,7 @@ import (
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
-		view.Locate(&req.Prepared).Here && c.server.tooFull(req) == "" && c.batch.add(req, req.kindHere())
+		!req.publishes() && view.Locate(&req.Prepared).Here && c.server.tooFull(req) == "" && c.batch.add(req, req.kindHere())
 }
 
 // kindHere returns the kind of the request's batch at a leader.
@@ -39,6 +39,9 @@ func (c *client) execute(cmd *command) {
 	if d.Arriving {
 		c.finishBatch() // the commands before it need not wait
 		d = c.server.router.Await(&req.Prepared)
+	}
+	if req.publishes() && c.publishHere(req) {
+		return
 	}
 	if !d.Here {
 		c.elsewhere(req, d)
@@ -115,6 +118,10 @@ func (c *client) finishBatch() {
 	defer b.reset()
 	if c.hold(); b.kind == forwards {
 		c.forward(b.reqs)
+		return
+	}
+	if b.kind == publications || b.kind == shardPublications {
+		c.publish(b)
 		return
 	}
 	for start := len(c.out); !c.quit; b.polled = false {

@@ -54,6 +54,8 @@ func (c *client) paused(cmd *command) bool {
 	switch {
 	case p == nil || cmd.refusal != "" || c.server.node.Uptime() >= p.until:
 		return false
+	case c.forwarded && cmd.handler == nil && cmd.req.publishes():
+		return false // another member has published it
 	case p.all:
 		return cmd.Spec.Flags&kv.Admin == 0 && (cmd.handler == nil || cmd.Spec.Group != "server")
 	case cmd.Spec == execSpec:

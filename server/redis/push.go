@@ -229,5 +229,3 @@ func (srv *Server) closeBacklogged() {
 		}
 	}
 }
-
-func (c *client) subscribed() bool { return false }

@@ -34,9 +34,10 @@ type request struct {
 	stats *monitor.CommandStats
 	begun time.Duration // uptime
 
-	batch *batch
-	keys  [][]byte // keys that the client may cache with the reply
-	loose bool     // tracking the keys is useless; see client.cached
+	batch   *batch
+	tracked bool     // see client.tracks
+	keys    [][]byte // keys that the client may cache with the reply
+	loose   bool     // tracking the keys is useless; see kv.Prepared.Reads
 
 	outcome replica.Outcome // zero: the node ended before an outcome
 	reply   []byte          // RESP3

@@ -43,6 +43,11 @@ type Server struct {
 	partial  partialCommands
 	pushed   pushMemory
 
+	broker   *broker
+	outgoing *feed // logged messages for other groups
+	listener listener
+	expired  time.Duration // uptime at the last search for expired keys; used by the loop
+
 	pause      atomic.Pointer[pause]     // nil: none
 	monitors   atomic.Pointer[[]*client] // replaced under mu
 	inert      sync.Map                  // values of inert settings, by name
@@ -68,7 +73,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
-		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
+		broker:  newBroker(o.MaxMemoryBytes), outgoing: newFeed(o.MaxMemoryBytes),
+		conns: make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	most := fittingClients(int64(o.MaxClients))
 	srv.maxClients.Store(most)
@@ -84,6 +90,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		srv.pollers = append(srv.pollers, p)
 	}
 	srv.sweeping.Go(srv.sweep)
+	srv.sweeping.Go(srv.dispatch)
 	return srv, nil
 }
 
@@ -91,14 +98,17 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 func (srv *Server) BeginRound(r *replica.Replica) { srv.unsent.turn(r) }
 
 // BeforeReplies runs on the event loop, before it finishes requests.
-func (srv *Server) BeforeReplies(r *replica.Replica) { srv.tracking.endRound(r) }
+func (srv *Server) BeforeReplies(r *replica.Replica) {
+	srv.tracking.endRound(r)
+	srv.listen(r)
+}
 
 // EndRound runs on the event loop, after it has finished requests.
 func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	for _, p := range srv.pollers {
 		p.endRound()
 	}
-	srv.tracking.expire(r, now)
+	srv.expire(r, now)
 	srv.logScripts(r)
 }
 

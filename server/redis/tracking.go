@@ -3,7 +3,6 @@ package redis
 import (
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -25,11 +24,11 @@ type tracking struct {
 	prefixes prefixTable
 	clients  map[*tracker]struct{}
 	origin   *tracker // client of the current command, if known
+	tracked  bool     // origin may cache the reply to the current command
 	store    *kv.Store
 	leading  bool
-	led      bool          // a leader is known
-	expired  time.Duration // latest time at which expire advanced the log time
-	emptied  bool          // all keys have become invalid in this round
+	led      bool // a leader is known
+	emptied  bool // all keys have become invalid in this round
 
 	// limit is the maximum number of keys in the table. Above it, some keys are
 	// invalidated early. 0 means only the memory limit. Other goroutines also use it
@@ -71,6 +70,7 @@ const evictionsPerRound = 1000
 
 // endRound sends the invalidations that a round of the loop has collected.
 func (t *tracking) endRound(r *replica.Replica) {
+	t.Executing(nil)
 	if len(t.clients) > 0 {
 		t.observe(r)
 		t.evict(evictionsPerRound)
@@ -109,23 +109,6 @@ func (t *tracking) observe(r *replica.Replica) {
 	}
 }
 
-// expiryInterval is the shortest interval between two expiries by a leader with tracked
-// keys.
-const expiryInterval = 20 * time.Millisecond
-
-// expire removes expired keys at a leader, so that clients get their invalidations.
-// Without it an expired key stays until the next write or read of the key.
-func (t *tracking) expire(r *replica.Replica, now time.Duration) {
-	if t.store == nil || now-t.expired < expiryInterval {
-		return
-	}
-	at, ok := t.store.NextExpiry()
-	if clock, leading := r.LeaderTime(); ok && leading && at <= clock {
-		t.expired = now
-		r.AdvanceTime()
-	}
-}
-
 // note records that a client is about to read a key.
 func (t *tracking) note(tr *tracker, key []byte) {
 	old, there := t.keys[string(key)]
@@ -153,6 +136,13 @@ func (t *tracking) evict(n int) {
 			t.invalidate([]byte(key), nil)
 			break
 		}
+	}
+}
+
+// Read implements kv.Observer.
+func (t *tracking) Read(key []byte) {
+	if t.tracked {
+		t.note(t.origin, key)
 	}
 }
 
@@ -191,9 +181,9 @@ func (t *tracking) ChangedAll() {
 
 // Executing implements replica.Attributed.
 func (t *tracking) Executing(token any) (wanted bool) {
-	t.origin = nil
+	t.origin, t.tracked = nil, false
 	if req, ok := token.(*request); ok {
-		t.origin = req.batch.tracker
+		t.origin, t.tracked = req.batch.tracker, req.tracked
 	}
 	return true
 }

@@ -30,6 +30,7 @@ type Router struct {
 	forwardLinks *outbound
 	errandLinks  *outbound // for migrations
 	queryLinks   *outbound // for short questions
+	relays       relays
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
 
@@ -48,6 +49,7 @@ func New(n *node.Node, addr string) *Router {
 		node: n, opts: n.Options(), addr: addr, sessions: newOnceSessions(),
 		forwardLinks: newForwardLinks(), errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
 	}
+	rt.relays.links, rt.relays.byAddr = newForwardLinks(), make(map[string]*relay)
 	rt.errandLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
 	rt.view.Store(&View{
@@ -95,6 +97,7 @@ func (rt *Router) Close() {
 	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks} {
 		links.close()
 	}
+	rt.relays.close()
 	rt.tasks.Wait()
 }
 

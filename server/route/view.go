@@ -77,6 +77,9 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	return Destination{Refusal: fmt.Sprintf("CLUSTERDOWN Hash slot not served: no group has shard %d in config %d", p.Shard, v.Placed.Num)}
 }
 
+// Replaced returns a channel that is closed when there is a newer view.
+func (v *View) Replaced() <-chan struct{} { return v.changed }
+
 // Serves reports whether this member's group serves a shard.
 func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }
 

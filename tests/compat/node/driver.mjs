@@ -1,6 +1,6 @@
 // Carries out what the scenarios want with a client of Node.js, as
 //
-//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis cluster|plain HOST:PORT...
+//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis cluster|plain|sentinel HOST:PORT...
 //
 // One request in JSON a line comes on standard input, and a reply goes to standard
 // output for each, in the order in which they are done:
@@ -21,7 +21,7 @@ const nodes = addrs.map((addr) => {
   return { host: addr.slice(0, colon), port: Number(addr.slice(colon + 1)) };
 });
 
-const store = await open(nodes, mode === 'cluster');
+const store = await open(nodes, mode === 'cluster', mode === 'sentinel');
 const operations = {
   set: ({ key, value }) => store.set(key, value),
   get: ({ key }) => store.get(key),

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { Redis, Cluster } from 'ioredis';
 
-export async function ioredis(nodes, clustered) {
-  const db = clustered ? new Cluster(nodes.slice(0, 1)) : new Redis(nodes[0].port, nodes[0].host);
+export async function ioredis(nodes, clustered, sentinel) {
+  const server = sentinel ? { sentinels: nodes, name: 'mymaster' } : nodes[0];
+  const db = clustered ? new Cluster(nodes.slice(0, 1)) : new Redis(server);
   db.on('error', () => {}); // calls fail, or are repeated by the client
   await db.ping();
   return {

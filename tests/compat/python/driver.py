@@ -1,6 +1,6 @@
 """Carries out what the scenarios want with redis-py, as
 
-    python3 driver.py cluster|plain HOST:PORT...
+    python3 driver.py cluster|plain|sentinel HOST:PORT...
 
 One request in JSON a line comes on standard input, and a reply goes to standard
 output for each, in the order in which they are done:
@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import redis
 from redis.cluster import ClusterNode, RedisCluster
+from redis.sentinel import Sentinel
 
 
 class Store:
@@ -29,6 +30,9 @@ class Store:
         nodes = [addr.rsplit(":", 1) for addr in addrs]
         if self.clustered:
             self.db = RedisCluster(startup_nodes=[ClusterNode(host, int(port)) for host, port in nodes], decode_responses=True)
+        elif mode == "sentinel":
+            self.db = Sentinel([(host, int(port)) for host, port in nodes]).master_for("mymaster", decode_responses=True)
+            return
         else:
             self.db = redis.Redis(host=nodes[0][0], port=int(nodes[0][1]), decode_responses=True)
         assert self.db.ping()

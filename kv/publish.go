@@ -1,0 +1,50 @@
+package kv
+
+import (
+	"bytes"
+
+	"diskv/internal/resp"
+)
+
+// Publication is a message for the subscribers of a channel.
+type Publication struct {
+	Scope            Scope
+	Channel, Payload []byte
+}
+
+// Scope selects the subscribers that a publication can reach.
+type Scope uint8
+
+// The scopes.
+const (
+	ToCluster Scope = iota // PUBLISH: channels and patterns in all groups
+	ToGroup                // a notification: channels and patterns in this group
+	ToShard                // SPUBLISH: shard channels in this group
+)
+
+// workPublish is the work of a publication beside its bytes.
+const workPublish = 256
+
+// Listen sets the receiver of all further publications, which may keep them. It gets them
+// after the success of their command. It is no part of the state.
+func (s *Store) Listen(listener func(Publication)) { s.listener = listener }
+
+// publish implements PUBLISH and SPUBLISH channel message in transactions and scripts.
+// Subscribers are no part of the state, so the reply is always 0.
+func publish(c *call) {
+	channel, payload, scope := c.args[1], c.args[2], ToCluster
+	if len(channel) > MaxKey {
+		c.fail("ERR channel exceeds maximum allowed size (65536 bytes)")
+		return
+	}
+	if !c.fits(len(payload)) || c.checking() {
+		return
+	}
+	if c.spec.FirstKey != 0 {
+		scope = ToShard
+	}
+	if c.spend(workPublish+len(channel)+len(payload)) && c.s.listener != nil {
+		c.s.published = append(c.s.published, Publication{scope, bytes.Clone(channel), bytes.Clone(payload)})
+	}
+	c.out = resp.AppendInt(c.out, 0)
+}

@@ -1,0 +1,233 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/resp"
+	"diskv/server"
+)
+
+// subscriber returns a RESP2 connection with one subscription.
+func (g *group) subscriber(i int, command string) *conn {
+	g.t.Helper()
+	c := g.dial(i)
+	require.Regexp(g.t, `subscribe" .* 1]$`, c.do(command))
+	return c
+}
+
+// awaitPayload requires the payload of the next message.
+func (c *conn) awaitPayload(want string) {
+	c.t.Helper()
+	v := c.message()
+	require.Equal(c.t, want, string(v.Elems[len(v.Elems)-1].Str))
+}
+
+func TestSubscriptionsAnswerAsRedisDoes(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	c, other := g.dial(0), g.dial(0)
+	c.script(`
+		UNSUBSCRIBE => ["unsubscribe" nil 0]
+		SUBSCRIBE a => ["subscribe" "a" 1]
+		SUBSCRIBE a => ["subscribe" "a" 1]
+		PSUBSCRIBE a* => ["psubscribe" "a*" 2]
+		SSUBSCRIBE a => ["ssubscribe" "a" 1]
+		PING => ["pong" ""]
+		GET k => -ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context
+	`)
+	require.Contains(t, other.text("CLIENT LIST TYPE pubsub"), "sub=1 psub=1 ssub=1")
+	require.Equal(t, []string{"2", "1", "0"}, other.pipeline("PUBLISH a 1", "SPUBLISH a 2", "PUBLISH b 3"))
+	c.awaitPush(`["message" "a" "1"]`)
+	c.awaitPush(`["pmessage" "a*" "a" "1"]`)
+	c.awaitPush(`["smessage" "a" "2"]`)
+	require.Equal(t, []string{`["punsubscribe" "a*" 1]`, "RESET", "nil", "0"}, c.pipeline("PUNSUBSCRIBE", "RESET", "GET k", "PUBLISH a 4"))
+
+	c.do("HELLO 3")
+	require.NoError(t, c.SendRaw("SUBSCRIBE a\r\nGET k\r\nPUBLISH a 5\r\n", 0))
+	for _, want := range []string{`>subscribe "a"`, "nil", "1", `>message "a"`} {
+		c.awaitPush(want)
+	}
+	c.Close()
+	require.Eventually(t, func() bool { return other.do("PUBSUB CHANNELS") == "[]" }, patience, time.Millisecond)
+}
+
+func TestMessagesReachEveryMemberInOrder(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, forwarding)
+	subscribers := []*conn{g.subscriber(0, "SUBSCRIBE a"), g.subscriber(1, "PSUBSCRIBE ?"), g.subscriber(2, "PSUBSCRIBE ?")}
+	hear := func(payload string) {
+		for _, s := range subscribers {
+			s.awaitPayload(payload)
+		}
+	}
+	var lines []string
+	for n := range 1500 {
+		lines = append(lines, fmt.Sprint("PUBLISH a ", n))
+	}
+	for i := range 3 {
+		c := g.dial(i)
+		for n, reply := range c.pipeline(lines...) {
+			require.Equal(t, "3", reply)
+			hear(fmt.Sprint(n))
+		}
+		c.script(`
+			PUBSUB NUMSUB a b => ["a" 1 "b" 0]
+			PUBSUB NUMPAT => 1
+			PUBSUB CHANNELS a* => ["a"]
+			MULTI => OK
+			PUBLISH a transaction => QUEUED
+			EXEC => [0]
+			EVAL return(redis.call('publish','a','script')) 0 => 0
+		`)
+		hear("transaction")
+		hear("script")
+	}
+}
+
+func TestMessagesCrossGroups(t *testing.T) {
+	t.Parallel()
+	c := steadyCluster(t)
+	first, second := c.groups[0], c.groups[1]
+	publisher := first.dial(first.leader())
+	id := publisher.do("CLUSTER KEYSLOT a")
+	c.change("MOVE " + id + " 1")
+	c.settle()
+	first.AwaitEven()
+	far, near := second.subscriber(second.follower(), "SUBSCRIBE a"), first.subscriber(first.follower(), "SSUBSCRIBE a")
+	require.Contains(t, second.dial(second.leader()).do("SSUBSCRIBE a"), "-MOVED "+id)
+	require.Contains(t, publisher.do("SSUBSCRIBE a b"), "-CROSSSLOT")
+
+	publisher.pipeline("MULTI", "PUBLISH a logged", "SPUBLISH a logged", "EXEC")
+	far.awaitPayload("logged")
+	near.awaitPayload("logged")
+	require.Equal(t, []string{"0", "0"}, publisher.pipeline("PUBLISH a all", "SPUBLISH a shard"), "as in Redis Cluster, only local receivers count")
+	far.awaitPayload("all")
+	near.awaitPayload("shard")
+
+	c.change("MOVE " + id + " 2")
+	near.awaitPush(`["sunsubscribe" "a" 0]`)
+}
+
+// The member accepts connections and never answers.
+func TestASilentMemberDelaysPublishersOnce(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3)
+	g.stop(2)
+	defer rawListener(t, strings.TrimPrefix(g.opts[2].Listen, "unix:")).Close()
+	s, c, begun := g.subscriber(1, "SUBSCRIBE a"), g.dial(0), time.Now()
+	const messages = 1000
+	for range messages {
+		c.do("PUBLISH a x")
+		s.awaitPayload("x")
+	}
+	require.Less(t, time.Since(begun), patience, "each delay takes up to half a second")
+}
+
+func TestSlowSubscribersAreDisconnected(t *testing.T) {
+	t.Parallel()
+	for memory, most := range map[int64]int{32 << 20: 30, 8 << 30: 300} { // the member's limit, and the client's
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.MaxValueBytes = memory, 128<<10 })
+		g.subscriber(0, "SUBSCRIBE a")
+		quick, c, payload := g.subscriber(0, "SUBSCRIBE a"), g.dial(0), strings.Repeat("x", 128<<10)
+		for sent, receivers := 0, ""; receivers != "1"; sent++ {
+			require.Less(t, sent, most)
+			receivers = c.args("PUBLISH", "a", payload)
+			quick.awaitPayload(payload)
+		}
+		require.Eventually(t, func() bool { return c.do("PUBSUB NUMSUB a") == `["a" 1]` }, patience, time.Millisecond)
+	}
+}
+
+func TestSubscriptionsAreBounded(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0)
+	require.Contains(t, c.do("PSUBSCRIBE "+strings.Repeat("*", 1025)), "1024 bytes at most")
+	long := strings.Repeat("x", 200<<10)
+	require.Contains(t, c.do("SUBSCRIBE a"+long), "subscribe")
+	require.Contains(t, c.do("SUBSCRIBE b"+long), "-OOM")
+	c.do("UNSUBSCRIBE")
+	require.Contains(t, c.do("SUBSCRIBE b"+long), "subscribe")
+}
+
+func TestKeyspaceNotificationsOnAnIdleGroup(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3)
+	g.dial(g.follower()).script(`
+		CONFIG SET notify-keyspace-events KA => OK
+		CONFIG GET notify-keyspace-events => ["notify-keyspace-events" "AK"]
+	`)
+	var subscribers []*conn
+	for i := range 3 {
+		subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE __keyspace@0__:k"))
+	}
+	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v PX 20"))
+	for _, s := range subscribers {
+		for _, event := range []string{"set", "expire", "expired"} {
+			s.awaitPayload(event)
+		}
+	}
+}
+
+// The member has a subscriber before it gets the entries that it has missed.
+func TestARestartedMemberRepeatsNoMessage(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, forwarding)
+	publish := func(payload string) {
+		require.Equal(t, "0", g.dial(0).do("EVAL return(redis.call('publish','a','"+payload+"')) 0"))
+	}
+	g.stop(2)
+	publish("old")
+	require.Equal(t, "OK", g.dial(0).do("SET k v"))
+	g.stop(1)
+	g.stop(0)
+	g.start(2)
+	s := g.subscriber(2, "SUBSCRIBE a")
+	g.start(0)
+	g.start(1)
+	g.awaitReady()
+	g.AwaitEven()
+	publish("new")
+	s.awaitPayload("new")
+}
+
+func TestSentinelNamesTheNextLeader(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, func(o *server.Options) { o.SentinelName = "jobs" })
+	var subscribers []*conn
+	for i := range 3 {
+		subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE +switch-master"))
+	}
+	old := g.leader()
+	asked := (old + 1) % 3
+	c := g.dial(asked)
+	await := func(question string, want func() string) {
+		require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL "+question), want()) }, patience, time.Millisecond, question)
+	}
+	leader := func() string { return g.opts[g.leader()].Listen }
+	c.script(`
+		SENTINEL GET-MASTER-ADDR-BY-NAME other => nil
+		SENTINEL MASTER other => -ERR No such master with that name
+	`)
+	for _, list := range []string{"REPLICAS", "SLAVES", "SENTINELS"} {
+		require.Equal(t, 2, strings.Count(c.do("SENTINEL "+list+" jobs"), `"runid"`))
+	}
+	await("MASTERS", leader)
+
+	g.stop(old)
+	v := subscribers[asked].message()
+	require.Equal(t, resp.KindArray, v.Kind)
+	require.Regexp(t, `^jobs unix:\S+ 0 unix:\S+ 0$`, string(v.Elems[2].Str))
+	await("GET-MASTER-ADDR-BY-NAME jobs", leader)
+	await("REPLICAS jobs", func() string { return "s_down,slave" })
+	await("CKQUORUM jobs", func() string { return "OK 2 usable" })
+
+	g.stop((old + 2) % 3)
+	await("CKQUORUM jobs", func() string { return "-NOQUORUM 1 usable" })
+	await("GET-MASTER-ADDR-BY-NAME jobs", func() string { return "-CLUSTERDOWN" })
+	await("MASTER jobs", func() string { return "s_down,master" })
+}

@@ -1,0 +1,135 @@
+package redis
+
+import (
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// listener passes the publications of logged commands to the broker. It belongs to the
+// loop.
+type listener struct {
+	store *kv.Store // nil until the member knows its first leader
+	// missed is the last slot of the group at that moment. Up to it, the member only
+	// catches up. Its subscribers may have got these messages from another member.
+	missed paxos.Slot
+	// inherited is the last slot of earlier leaders, while this member leads.
+	inherited paxos.Slot
+	leading   bool
+}
+
+// listen follows the replica's store and role.
+func (srv *Server) listen(r *replica.Replica) {
+	l := &srv.listener
+	_, known, leading := r.Leader()
+	if leading && !l.leading {
+		l.inherited = r.Status().Last
+	}
+	if l.leading = leading; !known || srv.opts.Shardmaster() {
+		return
+	}
+	if l.store == nil {
+		l.missed = max(l.inherited, srv.node.LeaderCommit())
+	}
+	if store := node.StoreOf(r); store != l.store {
+		l.store = store
+		store.Listen(func(p kv.Publication) { srv.publishLogged(r, p) })
+	}
+}
+
+// publishLogged delivers a publication of the store. Each member serves its own
+// subscribers. Only the leader that proposed the command tells the other groups.
+func (srv *Server) publishLogged(r *replica.Replica, p kv.Publication) {
+	l := &srv.listener
+	slot := paxos.Slot(l.store.Slot())
+	if slot <= l.missed {
+		return
+	}
+	if srv.broker.bytes.Load() > 0 {
+		srv.broker.feed.post(p)
+	}
+	if _, _, leading := r.Leader(); p.Scope != kv.ToCluster || !leading || !l.leading || slot <= l.inherited {
+		return
+	}
+	if srv.opts.Service == paxos.ServiceSharded {
+		srv.outgoing.post(p)
+	}
+}
+
+// dispatch does the work for subscribers that must not run on the event loop, until the
+// server closes.
+func (srv *Server) dispatch() {
+	for view := srv.router.View(); ; {
+		select {
+		case <-srv.broker.feed.filled:
+			srv.broker.do(func() {})
+		case <-srv.outgoing.filled:
+			others := srv.router.View().Strangers()
+			for _, p := range srv.outgoing.take() {
+				srv.router.RelayLater(others, resp.AppendCommand(nil, []byte("PUBLISH"), p.Channel, p.Payload))
+			}
+		case <-view.Replaced():
+			old := view
+			if view = srv.router.View(); old.HadLeader && old.Leader != view.Leader {
+				srv.announceLeader(old.Leader, view.Leader)
+			}
+			srv.unsubscribeMigrated()
+		case <-srv.closed:
+			return
+		}
+	}
+}
+
+// expiryInterval is the shortest interval between two batches that only remove expired
+// keys.
+const expiryInterval = 20 * time.Millisecond
+
+// expire removes expired keys at a leader. In an idle group they would otherwise stay, and
+// clients at any member would wait for their invalidations and notifications.
+func (srv *Server) expire(r *replica.Replica, now time.Duration) {
+	if now-srv.expired < expiryInterval || srv.opts.Shardmaster() {
+		return
+	}
+	srv.expired = now
+	if clock, leading := r.LeaderTime(); leading {
+		if at, ok := node.StoreOf(r).NextExpiry(); ok && at <= clock {
+			r.AdvanceTime()
+		}
+	}
+}
+
+// getEvents returns notify-keyspace-events from the applied state.
+func getEvents(srv *Server) string {
+	var events kv.Events
+	if !srv.opts.Shardmaster() {
+		_ = srv.node.Do(func(r *replica.Replica) { events = node.StoreOf(r).Events() })
+	}
+	return events.String()
+}
+
+func checkEvents(srv *Server, letters []byte) (apply func(), wrong string) {
+	if srv.opts.Shardmaster() {
+		return nil, "a shardmaster holds no keys"
+	}
+	_, wrong = kv.ParseEvents(letters)
+	return func() {}, wrong
+}
+
+// replicateEvents sets notify-keyspace-events for the group. Clients of a cluster send
+// CONFIG SET to every member, so a follower always forwards it.
+func replicateEvents(c *client, letters []byte) (reply resp.Value) {
+	srv, args := c.server, [][]byte{[]byte("DISKV.NOTIFY"), letters}
+	if srv.router.View().Leading {
+		return c.ask(args)
+	}
+	p, _ := kv.Prepare(args) // checkEvents has accepted the letters
+	srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
+	if want, _ := kv.ParseEvents(letters); reply.Err() == nil { // the next CONFIG GET must show it
+		c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { return getEvents(srv) == want.String() })
+	}
+	return reply
+}

@@ -1,0 +1,146 @@
+package redis
+
+import (
+	"maps"
+	"slices"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+)
+
+// publishes reports whether a request is a PUBLISH or SPUBLISH that bypasses the log.
+func (req *request) publishes() bool {
+	return req.Spec.Flags&kv.PubSub != 0 && !req.Command.Session.IsValid()
+}
+
+// publishHere adds such a request to the batch, unless its channel belongs to another
+// group. It needs no leader.
+func (c *client) publishHere(req *request) bool {
+	switch {
+	case !req.Keyed:
+		c.enqueue(req, publications)
+	case c.forwarded || c.server.router.View().Serves(req.Shard):
+		c.enqueue(req, shardPublications)
+	default:
+		return false
+	}
+	c.ordinary = 0
+	return true
+}
+
+// countsGroup reports whether the client's replies count the subscribers of all members.
+// A plain group appears as one server. Clients of a cluster ask each member themselves.
+func (c *client) countsGroup() bool {
+	return c.server.opts.Service == paxos.ServicePlain && !c.forwarded
+}
+
+// publish delivers the messages of a batch here and at the other members, and answers them.
+func (c *client) publish(b *batch) {
+	srv, scope, others := c.server, kv.ToShard, c.server.router.Siblings()
+	if b.kind == publications {
+		scope, others = kv.ToCluster, append(others, srv.router.View().Strangers()...)
+	}
+	receivers := make([]int64, len(b.reqs))
+	for i := range b.reqs {
+		args := b.reqs[i].Command.Args
+		srv.broker.do(func() {
+			receivers[i] = srv.broker.deliver(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
+		})
+	}
+	if len(others) > 0 && !c.forwarded {
+		commands := make([][]byte, len(b.reqs))
+		for i := range b.reqs {
+			commands[i] = resp.AppendCommand(nil, b.reqs[i].Command.Args...)
+		}
+		for i, n := range srv.router.Relay(others, commands) {
+			if c.countsGroup() {
+				receivers[i] += n
+			}
+		}
+	}
+	now := srv.node.Uptime()
+	for i, n := range receivers {
+		b.reqs[i].reply = resp.AppendInt(nil, n)
+		c.complete(&b.reqs[i], now)
+	}
+}
+
+// pubsubHandlers implement PUBSUB.
+var pubsubHandlers = container(&kv.Spec{Name: "pubsub", Arity: -2, Flags: kv.PubSub | kv.Loading | kv.Stale, Group: "pubsub", Since: "2.8.0",
+	Complexity: "O(N) where N is the number of channels or patterns", Summary: "Describes subscriptions."}, nil,
+	subcommand{name: "channels", arity: -2, since: "2.8.0", summary: "Lists the channels with subscribers.", run: channels.list, usage: []string{
+		"CHANNELS [<pattern>]", "    List the channels with subscribers, or those of them that match."}},
+	subcommand{name: "numpat", arity: 2, since: "2.8.0", summary: "Counts the patterns with subscribers.", run: countPatterns, usage: []string{
+		"NUMPAT", "    Count the different patterns with subscribers."}},
+	subcommand{name: "numsub", arity: -2, since: "2.8.0", summary: "Counts the subscribers of channels.", run: channels.countSubscribers, usage: []string{
+		"NUMSUB [<channel> ...]", "    Count the subscribers of each channel, without those of patterns."}},
+	subcommand{name: "shardchannels", arity: -2, since: "7.0.0", summary: "Lists the shard channels with subscribers.", run: shardChannels.list, usage: []string{
+		"SHARDCHANNELS [<pattern>]", "    Like CHANNELS, for shard channels."}},
+	subcommand{name: "shardnumsub", arity: -2, since: "7.0.0", summary: "Counts the subscribers of shard channels.", run: shardChannels.countSubscribers, usage: []string{
+		"SHARDNUMSUB [<shardchannel> ...]", "    Like NUMSUB, for shard channels."}},
+)
+
+// askGroup returns the replies of the other members that count for the client.
+func (c *client) askGroup(args [][]byte) []resp.Value {
+	if !c.countsGroup() {
+		return nil
+	}
+	return c.server.router.AskSiblings(args)
+}
+
+// names returns the sorted topics for a PUBSUB command with an optional pattern.
+func (k topicKind) names(c *client, args [][]byte) (names []string) {
+	c.server.broker.do(func() { names = slices.Collect(maps.Keys(c.server.broker.topics[k])) })
+	if len(args) > 2 {
+		names = slices.DeleteFunc(names, func(name string) bool { return !kv.Match(args[2], []byte(name)) })
+	}
+	for _, reply := range c.askGroup(args) {
+		for _, name := range reply.Elems {
+			names = append(names, string(name.Str))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (k topicKind) list(c *client, args [][]byte) {
+	switch {
+	case len(args) > 3:
+		c.fail("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try PUBSUB HELP.")
+	case len(args) == 3 && len(args[2]) > maxPattern:
+		c.fail(errLongPattern)
+	default:
+		names := k.names(c, args)
+		c.out = appendStrings(resp.AppendArray(c.out, len(names)), names...)
+	}
+}
+
+// countPatterns implements PUBSUB NUMPAT. Another member gets the patterns themselves, to
+// count each one once.
+func countPatterns(c *client, args [][]byte) {
+	if c.forwarded {
+		patterns.list(c, args)
+		return
+	}
+	c.out = resp.AppendInt(c.out, int64(len(patterns.names(c, args))))
+}
+
+func (k topicKind) countSubscribers(c *client, args [][]byte) {
+	names, others := args[2:], c.askGroup(args)
+	c.out = resp.AppendArray(c.out, 2*len(names))
+	c.server.broker.do(func() {
+		for i, name := range names {
+			n := int64(0)
+			if t := c.server.broker.topics[k][string(name)]; t != nil {
+				n = int64(len(t.clients))
+			}
+			for _, reply := range others {
+				if len(reply.Elems) == 2*len(names) {
+					n += reply.Elems[2*i+1].Int
+				}
+			}
+			c.out = resp.AppendInt(resp.AppendBulk(c.out, name), n)
+		}
+	})
+}

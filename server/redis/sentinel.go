@@ -1,0 +1,147 @@
+package redis
+
+import (
+	"fmt"
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/server/route"
+	"diskv/shard"
+)
+
+// sentinelHandlers implement the questions of SENTINEL. Each member appears as a sentinel
+// that watches its own group. The leader is the master, and the followers are its replicas.
+var sentinelHandlers = container(&kv.Spec{Name: "sentinel", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale, Group: "sentinel", Since: "2.8.4",
+	Complexity: "O(N) where N is the number of members", Summary: "Describes the group as Redis Sentinel does."}, nil,
+	subcommand{name: "ckquorum", arity: 3, since: "2.8.4", summary: "Checks that a majority is reachable.", run: asSentinel((*sentinel).checkQuorum), usage: []string{
+		"CKQUORUM <name>", "    Check that this member reaches enough members for an election."}},
+	subcommand{name: "get-master-addr-by-name", arity: 3, since: "2.8.4", summary: "Returns the address of the leader.", run: sentinelAddress, usage: []string{
+		"GET-MASTER-ADDR-BY-NAME <name>", "    Return the host and the port of the leader."}},
+	subcommand{name: "master", arity: 3, since: "2.8.4", summary: "Describes the leader.", run: asSentinel((*sentinel).master), usage: []string{
+		"MASTER <name>", "    Describe the leader."}},
+	subcommand{name: "masters", arity: 2, since: "2.8.4", summary: "Describes the leader in a list.", run: asSentinel((*sentinel).masters), usage: []string{
+		"MASTERS", "    Describe the leader, in a list of one."}},
+	subcommand{name: "myid", arity: 2, since: "6.2.0", summary: "Returns the id of this member.", run: asSentinel((*sentinel).id), usage: []string{
+		"MYID", "    Return the id of this member."}},
+	subcommand{name: "replicas", arity: 3, since: "5.0.0", summary: "Describes the followers.", run: asSentinel((*sentinel).replicas), usage: []string{
+		"REPLICAS <name>", "    Describe the followers."}},
+	subcommand{name: "sentinels", arity: 3, since: "2.8.4", summary: "Describes the other members.", run: asSentinel((*sentinel).others), usage: []string{
+		"SENTINELS <name>", "    Describe the other members."}},
+	subcommand{name: "slaves", arity: 3, since: "2.8.0", summary: "Describes the followers.", run: asSentinel((*sentinel).replicas)},
+)
+
+// sentinel is this member's knowledge of its group at one moment. Its methods return
+// replies in RESP3.
+type sentinel struct {
+	server *Server
+	view   *route.View
+	addrs  []string
+	down   map[int]bool // members without a connection
+}
+
+// asSentinel returns the handler of a subcommand whose optional argument names the group.
+func asSentinel(answer func(*sentinel) []byte) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		srv := c.server
+		if len(args) > 2 && string(args[2]) != srv.opts.SentinelName {
+			c.fail("ERR No such master with that name")
+			return
+		}
+		s := &sentinel{server: srv, view: srv.router.View(), addrs: srv.router.OwnGroup().Servers, down: make(map[int]bool)}
+		for _, p := range srv.node.Peers() {
+			if !p.Connected {
+				s.down[int(p.Peer)] = true
+			}
+		}
+		c.reply(answer(s))
+	}
+}
+
+// sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member without a leader
+// may be cut off from the others. Its error makes the client ask the next member.
+func sentinelAddress(c *client, args [][]byte) {
+	switch view := c.server.router.View(); {
+	case string(args[2]) != c.server.opts.SentinelName:
+		c.nothing(resp.Value{Kind: resp.KindNull})
+	case !view.Known:
+		c.fail("CLUSTERDOWN " + view.Why)
+	default:
+		host, port := hostPort(c.server.router.PeerAddr(view.Leader))
+		c.out = appendStrings(resp.AppendArray(c.out, 2), host, strconv.Itoa(port))
+	}
+}
+
+func (s *sentinel) quorum() int { return len(s.addrs)/2 + 1 }
+
+func (s *sentinel) id() []byte { return resp.AppendBulkString(nil, s.server.ownID()) }
+
+func (s *sentinel) idOf(member int) string {
+	return s.server.nodeID(shard.GroupID(s.server.opts.Group), member)
+}
+
+func (s *sentinel) checkQuorum() []byte {
+	usable := len(s.addrs) - len(s.down)
+	if usable < s.quorum() {
+		return resp.AppendError(nil, fmt.Sprintf("NOQUORUM %d usable Sentinels. An election needs %d members", usable, s.quorum()))
+	}
+	return resp.AppendSimple(nil, fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", usable))
+}
+
+// describe appends the common fields of a member, and more names and values.
+func (s *sentinel) describe(dst []byte, member int, name, flags string, more ...string) []byte {
+	if s.down[member] {
+		flags = "s_down," + flags + ",disconnected"
+	}
+	host, port := hostPort(s.addrs[member])
+	fields := append([]string{"name", name, "ip", host, "port", strconv.Itoa(port), "runid", s.idOf(member), "flags", flags}, more...)
+	return appendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
+}
+
+// master describes the leader. Without one, it describes the last leader as down.
+func (s *sentinel) master() []byte {
+	leader, others := int(s.view.Leader), strconv.Itoa(len(s.addrs)-1)
+	if !s.view.Known {
+		s.down[leader] = true
+	}
+	return s.describe(nil, leader, s.server.opts.SentinelName, "master",
+		"role-reported", "master", "num-slaves", others, "num-other-sentinels", others, "quorum", strconv.Itoa(s.quorum()))
+}
+
+func (s *sentinel) masters() []byte { return append(resp.AppendArray(nil, 1), s.master()...) }
+
+func (s *sentinel) replicas() []byte {
+	host, port := hostPort(s.addrs[s.view.Leader])
+	out, link := resp.AppendArray(nil, len(s.addrs)-1), "err"
+	if s.view.Known {
+		link = "ok"
+	}
+	for i, addr := range s.addrs {
+		if i != int(s.view.Leader) {
+			out = s.describe(out, i, addr, "slave",
+				"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", strconv.Itoa(port), "slave-priority", "100")
+		}
+	}
+	return out
+}
+
+func (s *sentinel) others() []byte {
+	out := resp.AppendArray(nil, len(s.addrs)-1)
+	for i := range s.addrs {
+		if i != s.server.opts.Index {
+			out = s.describe(out, i, s.idOf(i), "sentinel")
+		}
+	}
+	return out
+}
+
+// announceLeader tells the subscribers at this member of a new leader.
+func (srv *Server) announceLeader(old, next paxos.ReplicaID) {
+	oldHost, oldPort := hostPort(srv.router.PeerAddr(old))
+	host, port := hostPort(srv.router.PeerAddr(next))
+	text := fmt.Appendf(nil, "%s %s %d %s %d", srv.opts.SentinelName, oldHost, oldPort, host, port)
+	srv.broker.do(func() {
+		srv.broker.deliver(kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text})
+	})
+}

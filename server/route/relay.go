@@ -1,0 +1,225 @@
+package route
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+)
+
+// relays carry published messages to other members, outside the log. They use
+// connections of their own, so they never delay a heartbeat.
+//
+// Invariants:
+//  1. A member gets each message at most once, and in the order of the calls.
+//  2. A publisher waits for the members that answer in time. So it cannot outrun them.
+//  3. Messages without a waiting publisher have a memory limit for each member.
+type relays struct {
+	links   *outbound
+	dropped atomic.Int64
+
+	mu     sync.Mutex
+	byAddr map[string]*relay
+	closed bool
+}
+
+// relay is the queue for one member.
+type relay struct {
+	queue   []relayed
+	bytes   int64
+	running bool // a goroutine empties the queue
+	late    bool // publishers do not wait for this member
+}
+
+// relayed is one encoded command. Without a receipt nobody waits for its reply.
+type relayed struct {
+	command []byte
+	receipt *receipt
+	index   int // in the receipt
+}
+
+// receipt collects the replies to the commands of one call.
+type receipt struct {
+	receivers []int64 // for each command
+	missing   int     // replies
+	done      chan struct{}
+}
+
+const (
+	// relayShare is the divisor of --max-memory for the queue of one member.
+	relayShare = 64
+	// relayedBytes is the memory of a queued command beside its bytes.
+	relayedBytes = 256
+	// relayWindow bounds the commands in one exchange, so that their replies fit into the
+	// socket's buffer.
+	relayWindow = 256 << 10
+	// relayPause is the time between two attempts to reach a member.
+	relayPause = 50 * time.Millisecond
+)
+
+func (m *relayed) size() int64 { return int64(relayedBytes + len(m.command)) }
+
+// settle records the reply of a member.
+func (m *relayed) settle(receivers int64) {
+	if r := m.receipt; r != nil {
+		r.receivers[m.index] += receivers
+		if r.missing--; r.missing == 0 {
+			close(r.done)
+		}
+	}
+}
+
+// relayPatience is the longest time that a client waits for a silent member.
+func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.RequestTimeout / 10 }
+
+// Siblings returns the addresses of the other members of this group.
+func (rt *Router) Siblings() []string {
+	return slices.Delete(slices.Clone(rt.opts.Peers), rt.opts.Index, rt.opts.Index+1)
+}
+
+// Strangers returns the addresses of the members of all other groups.
+func (v *View) Strangers() (addrs []string) {
+	if v.Placed != nil {
+		for _, g := range v.Placed.Groups {
+			if g.ID != v.group {
+				addrs = append(addrs, g.Servers...)
+			}
+		}
+	}
+	return addrs
+}
+
+// Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
+// It returns the number of receivers of each message at the members that answer in time.
+func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
+	r := &receipt{receivers: make([]int64, len(commands)), done: make(chan struct{})}
+	if rt.queueRelayed(addrs, commands, r) {
+		select {
+		case <-r.done:
+		case <-time.After(rt.relayPatience()):
+		}
+	}
+	rt.relays.mu.Lock()
+	defer rt.relays.mu.Unlock()
+	for _, addr := range addrs {
+		if to := rt.relays.byAddr[addr]; r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r }) {
+			to.late = true
+		}
+	}
+	return slices.Clone(r.receivers)
+}
+
+// RelayLater is like [Router.Relay] for one command, but does not wait.
+func (rt *Router) RelayLater(addrs []string, command []byte) {
+	rt.queueRelayed(addrs, [][]byte{command}, nil)
+}
+
+// Unrelayed returns the number of messages that may have missed another member.
+func (rt *Router) Unrelayed() int64 { return rt.relays.dropped.Load() }
+
+// queueRelayed queues commands, and reports whether the receipt expects replies.
+func (rt *Router) queueRelayed(addrs []string, commands [][]byte, r *receipt) bool {
+	all := &rt.relays
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.closed {
+		return false
+	}
+	for _, addr := range addrs {
+		if all.byAddr[addr] == nil {
+			all.byAddr[addr] = &relay{}
+		}
+		to := all.byAddr[addr]
+		for i, command := range commands {
+			m := relayed{command: command, index: i}
+			if r != nil && !to.late {
+				m.receipt = r
+				r.missing++
+			} else if to.bytes >= rt.opts.MaxMemoryBytes/relayShare {
+				all.dropped.Add(1)
+				continue
+			}
+			to.queue, to.bytes = append(to.queue, m), to.bytes+m.size()
+		}
+		if !to.running {
+			to.running = true
+			rt.tasks.Go(func() { rt.runRelay(addr, to) })
+		}
+	}
+	return r != nil && r.missing > 0
+}
+
+// runRelay sends the commands for a member until none is left.
+func (rt *Router) runRelay(addr string, to *relay) {
+	for commands := rt.relays.next(to); len(commands) > 0; commands = rt.relays.next(to) {
+		begun := time.Now()
+		ctx, cancel := context.WithTimeout(rt.ctx, rt.opts.Replica.RequestTimeout)
+		replies, err := rt.relays.links.exchange(ctx, addr, commands)
+		cancel()
+		if rt.relays.finish(to, replies, err != nil, time.Since(begun) < rt.relayPatience()); err != nil {
+			select {
+			case <-time.After(relayPause):
+			case <-rt.ctx.Done():
+			}
+		}
+	}
+}
+
+// next returns the commands for the next exchange. Without any, the goroutine must end.
+func (all *relays) next(to *relay) (commands [][]byte) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for i, size := 0, int64(0); i < len(to.queue) && size < relayWindow; i++ {
+		commands, size = append(commands, to.queue[i].command), size+to.queue[i].size()
+	}
+	if len(commands) == 0 {
+		to.queue, to.running = nil, false
+	}
+	return commands
+}
+
+// finish removes the answered commands from the queue, and after a failure all others.
+func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	remove := func(receivers int64) {
+		to.queue[0].settle(receivers)
+		to.bytes -= to.queue[0].size()
+		to.queue[0], to.queue = relayed{}, to.queue[1:]
+	}
+	for i := range replies {
+		if remove(replies[i].Int); replies[i].Kind != resp.KindInt {
+			all.dropped.Add(1)
+		}
+	}
+	for failed && len(to.queue) > 0 {
+		remove(0)
+		all.dropped.Add(1)
+	}
+	to.late = failed || !timely || to.late && to.bytes > relayWindow
+}
+
+func (all *relays) close() {
+	all.mu.Lock()
+	all.closed = true
+	all.mu.Unlock()
+	all.links.close()
+}
+
+// AskSiblings sends a PUBSUB command to the other members of the group, about their own
+// subscribers. A member that does not answer in time has a zero reply.
+func (rt *Router) AskSiblings(args [][]byte) []resp.Value {
+	ctx, cancel := context.WithTimeout(rt.ctx, rt.relayPatience())
+	defer cancel()
+	addrs := rt.Siblings()
+	replies := make([]resp.Value, len(addrs))
+	var asking sync.WaitGroup
+	for i, addr := range addrs {
+		asking.Go(func() { replies[i], _ = rt.relays.links.call(ctx, addr, args) })
+	}
+	asking.Wait()
+	return replies
+}
