@@ -10,8 +10,8 @@ import (
 
 	"diskv/client"
 	"diskv/shard"
-	"diskv/tests/appending"
 	"diskv/tests/inproc"
+	"diskv/tests/process/workload"
 )
 
 // settled waits until every group holds all shards that config num gives it.
@@ -49,7 +49,7 @@ func TestAppendsWhileShardsMove(t *testing.T) {
 
 	c := open(t, masters.Addrs...)
 	const writers = 16
-	load := appending.Start(ctx, t, c, writers)
+	load := workload.StartTest(t, c, writers)
 	halt := func(g *inproc.Group) {
 		leader := g.Leader()
 		g.Stop(leader)
@@ -68,17 +68,15 @@ func TestAppendsWhileShardsMove(t *testing.T) {
 		require.NoError(t, err)
 		halt(groups[i%len(groups)])
 		settled(t, s, num)
-		load.AwaitMore(50)
+		load.AwaitWrites(50)
 	}
-	appends := load.Stop()
-	load.RequireAllThereOnce()
+	want := load.Verify().Existing
 	keys := 0
-	for _, err := range c.Scan(ctx, appending.Pattern) {
+	for _, err := range c.Scan(ctx, "*-*") {
 		require.NoError(t, err)
 		keys++
 	}
-	require.Equal(t, writers, keys, "in all groups")
-	t.Logf("%d appends", appends)
+	require.Equal(t, want, keys, "in all groups")
 }
 
 func TestShardmastersWhoseLeaderStops(t *testing.T) {

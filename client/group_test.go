@@ -14,8 +14,8 @@ import (
 	"diskv/client"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/appending"
 	"diskv/tests/inproc"
+	"diskv/tests/process/workload"
 )
 
 func open(tb testing.TB, addrs ...string) *client.Client {
@@ -205,19 +205,17 @@ func TestOpenWaitsForAMember(t *testing.T) {
 func TestAppendsExecuteExactlyOnce(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 3)
-	ctx := patiently(t)
 	c := open(t, g.Addrs...)
 	const writers = 8
-	load := appending.Start(ctx, t, c, writers)
+	load := workload.StartTest(t, c, writers)
 	for range 3 {
-		load.AwaitMore(100)
+		load.AwaitWrites(100)
 		leader := g.Leader()
 		g.Stop(leader)
 		g.Run(leader)
 		g.AwaitReady()
 	}
-	load.Stop()
-	load.RequireAllThereOnce()
+	load.Verify()
 	require.LessOrEqual(t, c.IdleSessions(), writers)
 }
 

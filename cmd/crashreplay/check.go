@@ -2,35 +2,39 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
-	"time"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
 	"diskv/tests/process/replay"
+	"diskv/tests/process/workload"
 )
-
-// keyPatience is the time limit for the check of one key.
-const keyPatience = 2 * time.Minute
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{
-		Use: "check DIR", Short: "Check the history of a run that was kept again, key by key", Args: cli.Arguments(1, 1),
+		Use: "check DIR", Short: "Check the history of a saved run again, key by key", Args: cli.Arguments(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			r, err := replay.CheckHistory(replay.HistoryOf(args[0]), keyPatience)
+			history, err := replay.ReadHistory(args[0])
 			if err != nil {
 				return err
 			}
-			_, _ = fmt.Fprintf(a.out, "%d operations on %d keys: %d violations, %d undecided\n", r.Operations, r.Keys, len(r.Findings), len(r.Undecided))
-			for i, f := range r.Findings {
-				picture := filepath.Join(args[0], fmt.Sprintf("picture-%d.html", i+1))
-				if err := f.WritePicture(picture); err != nil {
-					return err
+			operations, violations := 0, 0
+			for _, key := range slices.Sorted(maps.Keys(history)) {
+				operations += len(history[key])
+				if v := workload.Check(history[key]); v != nil {
+					violations++
+					picture := filepath.Join(args[0], fmt.Sprintf("picture-%d.html", violations))
+					if err := v.WritePicture(picture); err != nil {
+						return err
+					}
+					_, _ = fmt.Fprintf(a.out, "%s  picture: %s\n\n", v.Details(), picture)
 				}
-				_, _ = fmt.Fprintf(a.out, "\n%v  picture: %s\n", f, picture)
 			}
-			if len(r.Findings)+len(r.Undecided) > 0 {
+			_, _ = fmt.Fprintf(a.out, "%d operations on %d keys: %d violations\n", operations, len(history), violations)
+			if violations > 0 {
 				return errViolation
 			}
 			return nil
@@ -50,8 +54,8 @@ func (a *app) list() *cobra.Command {
 				return err
 			}
 			rows = nil
-			for _, k := range replay.Kinds() {
-				rows = append(rows, []string{string(k), k.Text()})
+			for _, k := range slices.Sorted(maps.Keys(replay.Kinds)) {
+				rows = append(rows, []string{k, replay.Kinds[k].Text})
 			}
 			_, _ = fmt.Fprintln(a.out)
 			return cli.Table(a.out, []string{"FAULT", ""}, rows)

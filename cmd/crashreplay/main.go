@@ -64,12 +64,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 func (a *app) root() *cobra.Command {
 	root := cli.Root(&cobra.Command{
 		Use:   "crashreplay",
-		Short: "Run real diskvd processes into real crashes, and check what their clients saw",
-		Long: `crashreplay runs real diskvd processes into real crashes, checks everything that
-their clients saw, and says what it found on one page.
+		Short: "Run diskvd processes under faults, and check the histories of their clients",
+		Long: `crashreplay runs diskvd processes under crashes and other faults, checks the
+histories of their clients, and prints a report of one page.
 
-Exit status: 0 passed, 1 the run could not be made, 2 wrong usage, 3 something was
-found that must not be.`,
+Exit status: 0 passed, 1 the run was impossible, 2 wrong usage, 3 a violation.`,
 	})
 	root.AddCommand(a.runCommand(), a.replay(), a.check(), a.enumerate(), a.list())
 	return root

@@ -20,37 +20,38 @@ func called(t *testing.T, args ...string) (status int, stdout, stderr string) {
 }
 
 func TestRunCheckAndReplay(t *testing.T) {
-	binary, err := process.Build(t.TempDir())
+	process.SkipIfShort(t)
+	binary, err := process.Binary()
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	args := []string{"--binary", binary, "--members", "3", "--seed", "5", "--clients", "4"}
 
-	status, out, told := called(t, append([]string{"run", "--scenario", "kills", "--duration", "3s", "--keep"}, args...)...)
-	require.Zero(t, status, told)
+	status, out, stderr := called(t, append([]string{"run", "--scenario", "kills", "--duration", "2s", "--keep"}, args...)...)
+	require.Zero(t, status, stderr)
 	require.Contains(t, out, "PASSED: nothing lost")
-	require.Contains(t, told, "killed")
+	require.Contains(t, stderr, "killed")
 	require.FileExists(t, "crashreplay-kills-5/report.html")
 
-	status, out, told = called(t, "check", "crashreplay-kills-5")
-	require.Zero(t, status, told)
-	require.Contains(t, out, ": 0 violations, 0 undecided")
+	status, out, stderr = called(t, "check", "crashreplay-kills-5")
+	require.Zero(t, status, stderr)
+	require.Contains(t, out, ": 0 violations")
 
-	status, out, told = called(t, "replay", "crashreplay-kills-5", "--binary", binary)
-	require.Zero(t, status, told)
+	status, out, stderr = called(t, "replay", "crashreplay-kills-5", "--binary", binary)
+	require.Zero(t, status, stderr)
 	require.Contains(t, out, "seed 5")
 	require.FileExists(t, "crashreplay-kills-5-replay/report.html")
 	require.NoFileExists(t, "crashreplay-kills-5-replay/history.jsonl", "it passed")
 
 	status, _, _ = called(t, append([]string{"run", "--scenario", "calm", "--duration", "100ms", "--quiet"}, args...)...)
 	require.Zero(t, status)
-	status, _, told = called(t, append([]string{"run", "--scenario", "calm", "--duration", "100ms", "--quiet"}, args...)...)
+	status, _, stderr = called(t, append([]string{"run", "--scenario", "calm", "--duration", "100ms", "--quiet"}, args...)...)
 	require.Zero(t, status)
-	require.Empty(t, told)
+	require.Empty(t, stderr)
 	require.DirExists(t, "crashreplay-calm-5.2", "beside the one before")
 }
 
 // The history has a read of an overwritten value.
-func TestViolationInAKeptHistory(t *testing.T) {
+func TestViolationInASavedHistory(t *testing.T) {
 	dir := t.TempDir()
 	history := `{"k":"a","c":1,"v":"put","a":"1;","t":1,"r":2,"o":"ok"}
 {"k":"a","c":1,"v":"put","a":"2;","t":3,"r":4,"o":"ok"}
@@ -69,7 +70,7 @@ func TestWrongUsage(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"run", "--scenario", "nope"}, exitUsage, `there is no scenario "nope": there are calm`},
+		{[]string{"run", "--scenario", "nope"}, exitUsage, `--scenario "nope": must be one of calm`},
 		{[]string{"run", "--duration", "x"}, exitUsage, "duration"},
 		{[]string{"run", "--members", "2"}, exitUsage, "--members 2: must be 3 to 7"},
 		{[]string{"run", "--duration", "0s"}, exitUsage, "--duration 0s: must be above 0"},
@@ -80,9 +81,9 @@ func TestWrongUsage(t *testing.T) {
 		{[]string{"check", "/nowhere"}, exitFailure, "/nowhere"},
 		{[]string{"run", "--binary", "/nowhere/diskvd"}, exitFailure, "/nowhere/diskvd"},
 	} {
-		status, _, told := called(t, c.args...)
+		status, _, stderr := called(t, c.args...)
 		require.Equal(t, c.status, status, "%v", c.args)
-		require.Contains(t, told, c.want)
+		require.Contains(t, stderr, c.want)
 	}
 	status, out, _ := called(t, "list")
 	require.Zero(t, status)

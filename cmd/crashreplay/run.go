@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -25,48 +26,38 @@ type settings struct {
 func (s *settings) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&s.dir, "dir", "", "`directory` for everything; it must not exist (default crashreplay-SCENARIO-SEED)")
-	f.StringVar(&s.binary, "binary", "", "`path` of diskvd (default: beside this program, else it is built)")
+	f.StringVar(&s.dir, "dir", "", "new `directory` for all files of the run (default crashreplay-SCENARIO-SEED)")
+	f.StringVar(&s.binary, "binary", "", "`path` of diskvd (default: beside this program, or a new build)")
 	f.BoolVar(&s.keep, "keep", false, "keep the history and the data directories of a run that passed, too")
-	f.BoolVar(&s.quiet, "quiet", false, "do not tell each fault")
+	f.BoolVar(&s.quiet, "quiet", false, "print only the report")
 }
 
 func (a *app) runCommand() *cobra.Command {
 	var (
-		s        settings
-		o        replay.Options
-		scenario string
+		s settings
+		o replay.Options
 	)
 	cmd := &cobra.Command{
 		Use: "run", Short: "Run a scenario", Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var err error
-			if o.Scenario, err = replay.Find(scenario); err != nil {
-				return cli.Usage("--scenario: %w", err)
-			}
-			switch {
-			case o.Members < 3 || o.Members > 7:
-				return cli.Usage("--members %d: must be 3 to 7", o.Members)
-			case o.Duration <= 0:
-				return cli.Usage("--duration %v: must be above 0", o.Duration)
-			case o.Clients < 1:
-				return cli.Usage("--clients %d: must be above 0", o.Clients)
+			if err := o.Check(); err != nil {
+				return cli.Usage("%w", err)
 			}
 			if !cmd.Flags().Changed("seed") {
 				o.Seed = uint64(rand.Uint32())
 			}
 			if s.dir == "" {
-				s.dir = free(fmt.Sprintf("crashreplay-%s-%d", o.Scenario.Name, o.Seed))
+				s.dir = free(fmt.Sprintf("crashreplay-%s-%d", o.Scenario, o.Seed))
 			}
 			return a.execute(cmd, s, o)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&scenario, "scenario", "mixed", "`name` of the scenario, see crashreplay list")
-	f.DurationVar(&o.Duration, "duration", time.Minute, "for how long there are faults; the last checks come on top")
-	f.Uint64Var(&o.Seed, "seed", 0, "`number` from which the faults follow (default: another one each time)")
+	f.StringVar(&o.Scenario, "scenario", "mixed", "`name` of the scenario, see crashreplay list")
+	f.DurationVar(&o.Duration, "duration", time.Minute, "time with faults; the last checks follow")
+	f.Uint64Var(&o.Seed, "seed", 0, "`number` that determines the faults (default: random)")
 	f.IntVar(&o.Members, "members", 5, "`number` of members of each group")
-	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; half as many plain ones come on top")
+	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; the run adds half as many plain clients")
 	s.flags(cmd)
 	return cmd
 }
@@ -74,10 +65,10 @@ func (a *app) runCommand() *cobra.Command {
 func (a *app) replay() *cobra.Command {
 	var s settings
 	cmd := &cobra.Command{
-		Use: "replay DIR", Short: "Inject the faults of a run that was kept again, into the same members at the same times",
+		Use: "replay DIR", Short: "Repeat the faults of a saved run, with the same members and intervals",
 		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o, err := replay.Kept(args[0])
+			o, err := replay.ReadOptions(args[0])
 			if err != nil {
 				return err
 			}
@@ -110,24 +101,18 @@ func (a *app) execute(cmd *cobra.Command, s settings, o replay.Options) error {
 	if o.Dir, err = filepath.Abs(s.dir); err != nil {
 		return err
 	}
-	if !s.quiet {
-		o.Log = a.err
-	} else {
+	if o.Log = a.err; s.quiet {
 		o.Log = io.Discard
 	}
-	binary, remove, err := a.diskvd(s.binary)
-	if err != nil {
-		return err
+	if o.Binary, err = findServer(s.binary); err != nil {
+		return fmt.Errorf("%w: name diskvd with --binary", err)
 	}
-	defer remove()
-	o.Binary = binary
 	result, err := replay.Run(cmd.Context(), o)
 	if err != nil {
 		return fmt.Errorf("%w (see %s)", err, o.Dir)
 	}
-	result.WriteText(a.out)
-	_, _ = fmt.Fprintf(a.out, "\nAs a page: %s\n", filepath.Join(o.Dir, "report.html"))
-	if !result.Passed() {
+	_, _ = fmt.Fprint(a.out, "\n", result)
+	if result.Violation != nil {
 		return errViolation
 	}
 	if s.keep {
@@ -136,27 +121,15 @@ func (a *app) execute(cmd *cobra.Command, s settings, o replay.Options) error {
 	return result.Tidy()
 }
 
-// diskvd finds the server program or builds it. remove deletes a program that it built.
-func (a *app) diskvd(named string) (binary string, remove func(), err error) {
+// findServer returns the named diskvd, the one beside this program, or a new build.
+func findServer(named string) (string, error) {
 	if named != "" {
-		_, err := os.Stat(named)
-		return named, func() {}, err
+		return exec.LookPath(named)
 	}
 	if self, err := os.Executable(); err == nil {
-		beside := filepath.Join(filepath.Dir(self), "diskvd")
-		if _, err := os.Stat(beside); err == nil {
-			return beside, func() {}, nil
+		if beside, err := exec.LookPath(filepath.Join(filepath.Dir(self), "diskvd")); err == nil {
+			return beside, nil
 		}
 	}
-	dir, err := os.MkdirTemp("", "crashreplay-")
-	if err != nil {
-		return "", nil, err
-	}
-	remove = func() { _ = os.RemoveAll(dir) }
-	binary, err = process.Build(dir)
-	if err != nil {
-		remove()
-		return "", nil, errors.Join(err, errors.New("name the program: --binary"))
-	}
-	return binary, remove, nil
+	return process.Binary()
 }

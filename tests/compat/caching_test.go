@@ -62,7 +62,7 @@ func TestInvalidatedValuesAreNotServed(t *testing.T) {
 	var working sync.WaitGroup
 	var reads, hits, writes atomic.Int64
 
-	writer := valkeyGo{newValkey(t, c.addrs()...)}
+	writer := valkeyGo{newValkey(t, c.Addrs()...)}
 	working.Go(func() {
 		for n := int64(1); ctx.Err() == nil; n++ {
 			i := int(n*7) % len(keys)
@@ -78,7 +78,7 @@ func TestInvalidatedValuesAreNotServed(t *testing.T) {
 		}
 	})
 	for range 3 {
-		db := newValkey(t, c.addrs()...)
+		db := newValkey(t, c.Addrs()...)
 		working.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				i := n % len(keys)
@@ -105,11 +105,11 @@ func TestInvalidatedValuesAreNotServed(t *testing.T) {
 		leader, err := c.Groups[round%2].Leader(patiently(t))
 		require.NoError(t, err)
 		before := writes.Load()
-		require.NoError(t, leader.Kill())
+		leader.Kill()
 		require.Eventually(t, func() bool { return writes.Load() > before+100 }, patience, 10*time.Millisecond, "the others go on")
 		require.NoError(t, leader.Start())
 		require.NoError(t, leader.Ready(patiently(t)))
-		moved, err := c.masters.Move(patiently(t), shard.Range{First: 0, Last: 8000}, shard.GroupID(2-round%2))
+		moved, err := c.Masters.Move(patiently(t), shard.Range{First: 0, Last: 8000}, shard.GroupID(2-round%2))
 		require.NoError(t, err)
 		c.settle(t, moved)
 		last := writes.Load()

@@ -128,7 +128,7 @@ func TestGoRedisReadsFromFollowers(t *testing.T) {
 		"RouteByLatency": {RouteByLatency: true, RouteByLatencyTolerance: time.Minute}, // otherwise the leader may be the closest member
 	} {
 		t.Run(name, func(t *testing.T) {
-			o.Addrs = c.addrs()
+			o.Addrs = c.Addrs()
 			db := redis.NewClusterClient(&o)
 			t.Cleanup(func() { _ = db.Close() })
 			require.NoError(t, db.Set(ctx, "stale", name, 0).Err())

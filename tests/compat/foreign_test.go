@@ -184,7 +184,7 @@ func TestOtherLanguagesCluster(t *testing.T) {
 	c := startCluster(t)
 	for _, d := range drivers {
 		t.Run(d.name, func(t *testing.T) {
-			s := startForeign(t, append(append(d.command, "cluster"), c.addrs()...)...)
+			s := startForeign(t, append(append(d.command, "cluster"), c.Addrs()...)...)
 			t.Run("first", func(t *testing.T) {
 				done := s.first(t)
 				require.Subset(t, done, d.onlyCluster)
@@ -198,7 +198,7 @@ func TestOtherLanguagesCluster(t *testing.T) {
 				// never recovers from the death of that member, and fails in
 				// the same way with Redis Cluster.
 				t.Run("a leader is killed and stays away", func(t *testing.T) {
-					config, err := c.masters.Newest(patiently(t))
+					config, err := c.Masters.Newest(patiently(t))
 					require.NoError(t, err)
 					first := config.Owner[0] // CLUSTER SLOTS lists its leader first
 					c.outliveLeaderOf(t, c.Groups[2-first], s, false)

@@ -45,7 +45,7 @@ func TestGoRedisCluster(t *testing.T) {
 	c := startCluster(t)
 	ctx := t.Context()
 	// One address is enough to discover the others.
-	db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.addrs()[1:2]})
+	db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.Addrs()[1:2]})
 	t.Cleanup(func() { _ = db.Close() })
 	require.NoError(t, db.Ping(ctx).Err())
 
@@ -163,7 +163,7 @@ func TestGoRedisCluster(t *testing.T) {
 
 	t.Run("reads of replicas", func(t *testing.T) {
 		for _, o := range []redis.ClusterOptions{{ReadOnly: true}, {RouteByLatency: true}, {RouteRandomly: true}} {
-			o.Addrs = c.addrs()
+			o.Addrs = c.Addrs()
 			db := redis.NewClusterClient(&o)
 			for i := range 30 {
 				require.NoError(t, db.Set(ctx, keys[i], i, 0).Err())
@@ -227,7 +227,7 @@ func TestGoRedisCluster(t *testing.T) {
 	t.Run("a leader is killed and stays away", func(t *testing.T) {
 		// go-redis does not look for a new master when one is unreachable. It
 		// reloads the cluster state once a minute, or after a redirect.
-		db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.addrs(), ClusterStateReloadInterval: time.Second})
+		db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.Addrs(), ClusterStateReloadInterval: time.Second})
 		t.Cleanup(func() { _ = db.Close() })
 		c.outliveALeader(t, goRedis{db}, false)
 	})

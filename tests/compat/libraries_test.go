@@ -106,10 +106,9 @@ func TestLibrariesWithScriptsOutliveTheLeader(t *testing.T) {
 		}
 	}
 	halfway.Wait()
-	err = leader.Kill()
+	leader.Kill()
 	close(killed)
 	done.Wait()
-	require.NoError(t, err)
 
 	for name, got := range numbers {
 		slices.Sort(got)

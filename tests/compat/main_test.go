@@ -10,8 +10,6 @@
 package compat
 
 import (
-	"context"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,89 +18,40 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/client"
 	"diskv/shard"
 	"diskv/tests/process"
 )
 
-// binary is the path of the tested diskvd.
-var binary string
+const patience = process.Patience
 
-func TestMain(m *testing.M) {
-	os.Exit(process.WithBinary(func(built string) int {
-		binary = built
-		return m.Run()
-	}))
-}
-
-// patience limits the wait for an event that must happen.
-const patience = 60 * time.Second
-
-func patiently(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+var patiently = process.Patiently
 
 // startGroup starts a group of three members. It returns the leader and a
 // follower.
 func startGroup(t *testing.T, args ...string) (leader, follower *process.Member) {
 	t.Helper()
-	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: args})
-	require.NoError(t, err)
-	t.Cleanup(g.Close)
-	require.NoError(t, g.Start())
-	require.NoError(t, g.Ready(patiently(t)))
-	leader, err = g.Leader(patiently(t))
+	g := process.StartGroup(t, process.Options{Size: 3, Args: args})
+	leader, err := g.Leader(patiently(t))
 	require.NoError(t, err)
 	return leader, g.Members[(leader.Index+1)%len(g.Members)]
 }
 
 // cluster is two groups of three members that share the shards.
-type cluster struct {
-	*process.Cluster
-	masters *client.Shardmaster
-}
+type cluster struct{ *process.Cluster }
 
 // startCluster starts a cluster and waits until every member knows all leaders.
 func startCluster(t *testing.T, args ...string) *cluster {
 	t.Helper()
-	c, err := process.NewCluster(process.ClusterOptions{
-		Binary: binary, Dir: t.TempDir(), Shardmasters: 1, Groups: 2, Size: 3, StoreArgs: args,
-	})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		c.Close()
-		if t.Failed() {
-			for i, g := range c.All() {
-				for _, m := range g.Members {
-					t.Logf("group %d, member %d:\n%s", i, m.Index, m.Output())
-				}
-			}
-		}
-	})
-	require.NoError(t, c.Start())
-	out := &cluster{Cluster: c}
-	require.Eventually(t, func() bool {
-		out.masters, err = client.OpenShardmaster(patiently(t), c.Shardmasters.Public...)
-		return err == nil
-	}, patience, 50*time.Millisecond)
-	t.Cleanup(out.masters.Close)
-	var config uint64
-	for id := range c.Groups {
-		config, err = out.masters.Join(patiently(t), shard.GroupID(id+1), c.Groups[id].Public)
-		require.NoError(t, err)
-	}
-	out.settle(t, config)
-	out.agree(t)
-	return out
+	c := &cluster{process.StartCluster(t, process.Options{Shardmasters: 1, Groups: 2, StoreArgs: args})}
+	require.NoError(t, c.JoinAll(patiently(t)))
+	c.agree(t)
+	return c
 }
 
 // settle waits until the groups serve a config.
 func (c *cluster) settle(t *testing.T, config uint64) {
 	t.Helper()
-	require.NoError(t, c.Settled(patiently(t), c.masters, config))
+	require.NoError(t, c.Settled(patiently(t), config))
 }
 
 // agree waits until all members name the same leader for each group. They ask
@@ -139,15 +88,6 @@ func (c *cluster) members() []*process.Member {
 	var all []*process.Member
 	for _, g := range c.Groups {
 		all = append(all, g.Members...)
-	}
-	return all
-}
-
-// addrs returns the addresses of all members.
-func (c *cluster) addrs() []string {
-	var all []string
-	for _, g := range c.Groups {
-		all = append(all, g.Public...)
 	}
 	return all
 }
@@ -192,7 +132,7 @@ func keysOf(prefix string, n int) []string {
 // config.
 func (c *cluster) owners(t *testing.T, keys []string) map[shard.GroupID]int {
 	t.Helper()
-	config, err := c.masters.Newest(patiently(t))
+	config, err := c.Masters.Newest(patiently(t))
 	require.NoError(t, err)
 	n := make(map[shard.GroupID]int)
 	for _, key := range keys {

@@ -16,11 +16,7 @@ import (
 // newPages starts a group of three members and opens the status page of each.
 func newPages(t *testing.T) (*process.Group, []*page) {
 	t.Helper()
-	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3})
-	require.NoError(t, err)
-	t.Cleanup(g.Close)
-	require.NoError(t, g.Start())
-	require.NoError(t, g.Ready(patiently(t)))
+	g := process.StartGroup(t, process.Options{Size: 3})
 	b := startBrowser(t)
 	var pages []*page
 	for _, m := range g.Members {
@@ -93,7 +89,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	p.resize(1100)
 	other.shoot("follower-light")
 
-	require.NoError(t, leader.Kill())
+	leader.Kill()
 	p.awaitText("#gone", "has not answered since")
 	require.Equal(t, "stale", p.text("#fresh"))
 	require.Contains(t, p.text("#members"), leader.Addr, "what was known stays")
@@ -120,7 +116,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 	g, pages := newPages(t)
 	for _, m := range g.Members[1:] {
-		require.NoError(t, m.Kill())
+		m.Kill()
 		require.NoError(t, m.LoseDisk())
 	}
 	for _, m := range g.Members[1:] {
@@ -139,13 +135,9 @@ func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 // about a full disk.
 func TestStatusPageShowsTextAsText(t *testing.T) {
 	const evil = `<b onclick=alert(1)>&amp;'"`
-	g, err := process.NewGroup(process.Options{
-		Binary: binary, Dir: filepath.Join(t.TempDir(), evil), Size: 1, Args: []string{"--min-free-bytes", "4611686018427387904"},
+	g := process.StartGroup(t, process.Options{
+		Dir: filepath.Join(t.TempDir(), evil), Size: 1, Args: []string{"--min-free-bytes", "4611686018427387904"},
 	})
-	require.NoError(t, err)
-	t.Cleanup(g.Close)
-	require.NoError(t, g.Start())
-	require.NoError(t, g.Ready(patiently(t)))
 	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
 	p.awaitText("#problems", evil)
 	p.awaitText("#problems", "is nearly full")
@@ -166,7 +158,7 @@ func TestStatusPagesOfACluster(t *testing.T) {
 	master.awaitText("#who", "shardmaster 0")
 	master.awaitText("#groups", "8,192")
 	master.awaitText("#groups", c.Groups[0].Public[2])
-	_, err := c.masters.Leave(patiently(t), 2)
+	_, err := c.Masters.Leave(patiently(t), 2)
 	require.NoError(t, err)
 	group.awaitText("#shards", "This group serves 16,384 shards of 16,384.")
 	master.await("document.querySelectorAll('#groups tbody tr').length === 1")

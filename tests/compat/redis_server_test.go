@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,22 +26,18 @@ import (
 // startRedis starts a redis-server for this test and returns its address.
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := process.FreePorts(1)
 	require.NoError(t, err)
-	addr := listener.Addr().String()
-	require.NoError(t, listener.Close())
+	addr := free[0]
 	_, port, err := net.SplitHostPort(addr)
 	require.NoError(t, err)
 	args = append([]string{
 		"--port", port, "--bind", "127.0.0.1", "--save", "", "--databases", "1", "--dir", t.TempDir(),
 		"--proto-max-bulk-len", strconv.Itoa(8 << 20), // the default of diskvd
 	}, args...)
-	cmd := exec.Command("redis-server", args...)
-	require.NoError(t, cmd.Start(), "Debian's redis-server is needed")
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	redis, err := process.Spawn(exec.Command("redis-server", args...), filepath.Join(t.TempDir(), "redis.log"))
+	require.NoError(t, err, "Debian's redis-server is needed")
+	t.Cleanup(redis.Kill)
 	require.Eventually(t, func() bool {
 		c, err := process.Dial(addr)
 		if err != nil {
@@ -66,11 +63,7 @@ type pair struct {
 func startPair(t *testing.T, options ...string) func(t *testing.T, version string) *pair {
 	t.Helper()
 	redis := startRedis(t, options...)
-	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 1})
-	require.NoError(t, err)
-	t.Cleanup(g.Close)
-	require.NoError(t, g.Start())
-	require.NoError(t, g.Ready(patiently(t)))
+	g := process.StartGroup(t, process.Options{Size: 1})
 	return func(t *testing.T, version string) *pair {
 		t.Helper()
 		p := &pair{t: t}

@@ -55,7 +55,7 @@ func (c *cluster) countWhileShardsMove(t *testing.T, s store) {
 	}
 	moved := 0
 	for enough := false; !enough && ctx.Err() == nil; moved++ {
-		config, err := c.masters.Move(patiently(t), shard.Range{First: 2000, Last: 6095}, shard.GroupID(2-moved%2))
+		config, err := c.Masters.Move(patiently(t), shard.Range{First: 2000, Last: 6095}, shard.GroupID(2-moved%2))
 		require.NoError(t, err)
 		c.settle(t, config)
 		enough = moved >= moves
@@ -106,7 +106,7 @@ func (c *cluster) outliveLeaderOf(t *testing.T, g *process.Group, s store, super
 	}
 	leader, err := g.Leader(ctx)
 	require.NoError(t, err)
-	require.NoError(t, leader.Kill())
+	leader.Kill()
 	if supervised {
 		require.NoError(t, leader.Start())
 	}
@@ -143,7 +143,7 @@ func (c *cluster) useEveryMember(t *testing.T, name string, open func(addr strin
 	ctx := t.Context()
 	keys := keysOf(name+":", 30)
 	require.Len(t, c.owners(t, keys), 2, "the keys are in both groups")
-	for i, addr := range c.addrs() {
+	for i, addr := range c.Addrs() {
 		s := open(addr)
 		for _, key := range keys {
 			written := fmt.Sprint(key, " through ", addr)
@@ -156,5 +156,5 @@ func (c *cluster) useEveryMember(t *testing.T, name string, open func(addr strin
 			require.EqualValues(t, i+1, n)
 		}
 	}
-	c.countWhileShardsMove(t, open(c.addrs()[0]))
+	c.countWhileShardsMove(t, open(c.Addrs()[0]))
 }

@@ -15,11 +15,7 @@ import (
 // Each client starts at the leader, which never returns.
 func TestSentinelClientsFindTheNextLeader(t *testing.T) {
 	ctx := patiently(t)
-	g, err := process.NewGroup(process.Options{Binary: binary, Dir: t.TempDir(), Size: 3, Args: []string{"--forward"}})
-	require.NoError(t, err)
-	t.Cleanup(g.Close)
-	require.NoError(t, g.Start())
-	require.NoError(t, g.Ready(ctx))
+	g := process.StartGroup(t, process.Options{Args: []string{"--forward"}})
 
 	failover := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: g.Public})
 	defer failover.Close()
@@ -44,6 +40,6 @@ func TestSentinelClientsFindTheNextLeader(t *testing.T) {
 	writeAll("start")
 	leader, err := g.Leader(ctx)
 	require.NoError(t, err)
-	require.NoError(t, leader.Kill())
+	leader.Kill()
 	writeAll("kill")
 }

@@ -56,7 +56,7 @@ func newValkey(t *testing.T, addrs ...string) valkey.Client {
 func TestValkeyGoCluster(t *testing.T) {
 	c := startCluster(t)
 	ctx := t.Context()
-	db := newValkey(t, c.addrs()[1])
+	db := newValkey(t, c.Addrs()[1])
 	require.NoError(t, db.Do(ctx, db.B().Ping().Build()).Error())
 	require.Equal(t, valkey.ClientModeCluster, db.Mode())
 	keys := keysOf("valkey:", 100)
@@ -170,7 +170,7 @@ func TestValkeyGoCluster(t *testing.T) {
 
 	t.Run("reads of replicas", func(t *testing.T) {
 		db, err := valkey.NewClient(valkey.ClientOption{
-			InitAddress:    c.addrs(),
+			InitAddress:    c.Addrs(),
 			SendToReplicas: func(cmd valkey.Completed) bool { return cmd.IsReadOnly() },
 		})
 		require.NoError(t, err)

@@ -1,47 +1,48 @@
 package process
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 )
 
-// Build compiles diskvd into dir and returns the path of the program. Call it inside the
-// module diskv, or inside a module that depends on it.
-func Build(dir string) (string, error) {
-	bin, err := filepath.Abs(filepath.Join(dir, "diskvd"))
+// Binary builds diskvd and returns its path. The program stays in Go's build cache, so all
+// test packages share one build. The working directory must be in a module that uses diskv.
+var Binary = sync.OnceValues(func() (string, error) {
+	root, err := goCommand("list", "-m", "-f", "{{.Dir}}", "diskv")
 	if err != nil {
 		return "", err
 	}
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "diskv").Output()
+	// go test caches a result until a directory changes that the test has read.
+	_ = filepath.WalkDir(root, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() && (e.Name() == ".git" || e.Name() == "tests") {
+			return filepath.SkipDir
+		}
+		return nil
+	})
+	// A concurrent build would write to the cached file, which prevents its execution.
+	lock, err := os.Open(root)
 	if err != nil {
-		return "", fmt.Errorf("find the module diskv: %w", err)
+		return "", err
 	}
-	cmd := exec.Command("go", "build", "-o", bin, "./cmd/diskvd")
-	cmd.Dir = strings.TrimSpace(string(root)) // use the dependency versions of the module diskv
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("build diskvd: %w\n%s", err, out)
+	defer func() { _ = lock.Close() }()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return "", fmt.Errorf("lock %s: %w", root, err)
 	}
-	return bin, nil
-}
+	return goCommand("-C", root, "tool", "-n", "diskvd")
+})
 
-// WithBinary compiles diskvd, calls run with the path of the program, and deletes the
-// program. It returns the result of run, for use in TestMain. If the build fails, it prints
-// the error and returns 1.
-func WithBinary(run func(binary string) int) int {
-	dir, err := os.MkdirTemp("", "diskv-tests-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
+// goCommand runs the Go tool and returns its output.
+func goCommand(args ...string) (string, error) {
+	out, err := exec.Command("go", args...).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), err, exit.Stderr)
 	}
-	defer func() { _ = os.RemoveAll(dir) }()
-	binary, err := Build(dir)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return run(binary)
+	return strings.TrimSpace(string(out)), err
 }

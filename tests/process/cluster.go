@@ -1,9 +1,9 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,54 +12,91 @@ import (
 	"diskv/shard"
 )
 
-// ClusterOptions configures a [Cluster].
-type ClusterOptions struct {
-	Binary       string   // path of diskvd
-	Dir          string   // for all files of the processes
-	Shardmasters int      // members of the shardmaster group; 0 means no such group, and every group owns every shard
-	Groups       int      // number of groups with keys
-	Size         int      // number of members in each group
-	Args         []string // additional flags for all members of all groups
-	StoreArgs    []string // additional flags for the groups with keys only
-	// Network carries all traffic to the shardmasters, from clients, and between groups.
-	// nil means direct connections. The cluster does not close the network.
-	Network *Network
+// Options configures a [Cluster]. By default it is one plain group of three members.
+type Options struct {
+	Dir          string   // for the members' directories and logs
+	Binary       string   // path of diskvd; the default is the result of [Binary]
+	Size         int      // members of each group with keys
+	Shardmasters int      // number of shardmasters
+	Groups       int      // number of groups with keys, if there are shardmasters
+	Args         []string // additional flags for every process
+	StoreArgs    []string // additional flags for the groups with keys
+	// BootstrapOnce passes --bootstrap only to the first start of a member. By default
+	// every start has the flag, which is also correct.
+	BootstrapOnce bool
+	Network       Network
+	Seed          uint64 // for the faults of the network
+	// Prepare may change each member before its first start.
+	Prepare func(*Member) error
 }
 
-// Cluster is a sharded store: groups numbered from 1, and the shardmasters that assign
-// shards to them.
+// Cluster is one plain group, or sharded groups with their shardmasters.
 type Cluster struct {
-	Shardmasters *Group // nil if there are none
 	Groups       []*Group
+	Shardmasters *Group              // nil for a plain group
+	Masters      *client.Shardmaster // a client of the shardmasters
 }
 
-// NewCluster chooses the addresses. It starts no process, and no group is in a config yet.
-func NewCluster(o ClusterOptions) (*Cluster, error) {
+// Start starts a cluster and waits until all members are ready. No group has joined yet.
+func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c := &Cluster{}
-	args := o.Args
-	if o.Shardmasters > 0 {
-		masters, err := NewGroup(Options{
-			Binary: o.Binary, Dir: filepath.Join(o.Dir, "shardmasters"), Size: o.Shardmasters,
-			Command: "shardmaster", Args: o.Args, Network: o.Network,
-		})
-		if err != nil {
-			return nil, err
-		}
-		c.Shardmasters = masters
-		args = append([]string{"--shardmasters", strings.Join(masters.Public, ",")}, args...)
-	}
-	for i := range o.Groups {
-		number := strconv.Itoa(i + 1)
-		g, err := NewGroup(Options{
-			Binary: o.Binary, Dir: filepath.Join(o.Dir, "group-"+number), Size: o.Size,
-			Args: slices.Concat([]string{"--group", number}, args, o.StoreArgs), Network: o.Network,
-		})
-		if err != nil {
-			return nil, err
-		}
-		c.Groups = append(c.Groups, g)
+	if err := c.start(ctx, o); err != nil {
+		c.Close()
+		return nil, err
 	}
 	return c, nil
+}
+
+func (c *Cluster) start(ctx context.Context, o Options) (err error) {
+	o.Size = cmp.Or(o.Size, 3)
+	if o.Binary == "" {
+		if o.Binary, err = Binary(); err != nil {
+			return err
+		}
+	}
+	if o.Shardmasters == 0 {
+		o.Groups = 1
+	} else {
+		c.Shardmasters = &Group{options: o, args: append([]string{"shardmaster"}, o.Args...)}
+		c.Shardmasters.options.Size = o.Shardmasters
+		if err := c.Shardmasters.create("masters"); err != nil {
+			return err
+		}
+	}
+	for i := range o.Groups {
+		o.Seed++
+		g, name := &Group{options: o, args: slices.Concat(o.Args, o.StoreArgs)}, ""
+		c.Groups = append(c.Groups, g)
+		if c.Shardmasters != nil {
+			name = fmt.Sprint("group-", i+1)
+			g.args = append(g.args, "--group", strconv.Itoa(i+1), "--shardmasters", strings.Join(c.Shardmasters.Public, ","))
+		}
+		if err := g.create(name); err != nil {
+			return err
+		}
+	}
+	for _, g := range c.All() {
+		if err := g.form(ctx); err != nil {
+			return err
+		}
+	}
+	if c.Shardmasters != nil {
+		c.Masters, err = client.OpenShardmaster(ctx, c.Shardmasters.Public...)
+	}
+	return err
+}
+
+// Close kills all processes and removes the networks.
+func (c *Cluster) Close() {
+	if c.Masters != nil {
+		c.Masters.Close()
+	}
+	for _, g := range c.All() {
+		g.Kill()
+		if g.network != nil {
+			g.network.close()
+		}
+	}
 }
 
 // All returns every group, the shardmasters first.
@@ -70,39 +107,45 @@ func (c *Cluster) All() []*Group {
 	return append([]*Group{c.Shardmasters}, c.Groups...)
 }
 
-// Group returns the group with the given number.
+// Group returns the group with the given number. Numbers start at 1.
 func (c *Cluster) Group(id shard.GroupID) *Group { return c.Groups[id-1] }
 
-// Start starts all members that are not running.
-func (c *Cluster) Start() error {
+// Members returns the members of all groups, the shardmasters first.
+func (c *Cluster) Members() (all []*Member) {
 	for _, g := range c.All() {
-		if err := g.Start(); err != nil {
+		all = append(all, g.Members...)
+	}
+	return all
+}
+
+// Addrs returns the public addresses of all members with keys.
+func (c *Cluster) Addrs() (all []string) {
+	for _, g := range c.Groups {
+		all = append(all, g.Public...)
+	}
+	return all
+}
+
+// JoinAll adds all groups to the config, and waits until they serve their shards.
+func (c *Cluster) JoinAll(ctx context.Context) (err error) {
+	var config uint64
+	for i, g := range c.Groups {
+		if config, err = c.Masters.Join(ctx, shard.GroupID(i+1), g.Public); err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.Settled(ctx, config)
 }
 
-// Close kills all running processes.
-func (c *Cluster) Close() {
-	for _, g := range c.All() {
-		g.Close()
-	}
-}
-
-// Settled waits until every group serves all its shards in the config, and no group is
-// leaving.
-func (c *Cluster) Settled(ctx context.Context, masters *client.Shardmaster, config uint64) error {
-	return wait(ctx, fmt.Sprintf("config %d", config), func() error {
-		groups, err := masters.Groups(ctx)
-		if err != nil {
-			return err
-		}
+// Settled waits until every group serves all its shards in a config, and no group is leaving.
+func (c *Cluster) Settled(ctx context.Context, config uint64) error {
+	return Await(ctx, fmt.Sprint("config ", config), func() error {
+		groups, err := c.Masters.Groups(ctx)
 		for _, g := range groups {
 			if g.Leaving || g.Settled < config {
 				return fmt.Errorf("group %d: leaving %t, settled %d, drained %t", g.ID, g.Leaving, g.Settled, g.Drained)
 			}
 		}
-		return nil
+		return err
 	})
 }

@@ -2,27 +2,27 @@ package process
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/resp"
 )
 
-// DefaultTimeout is the time limit of a command on a [Conn]. It is longer than the time
+// commandTimeout is the default time limit of a command on a [Conn]. It is longer than the time
 // after which a server reports an unknown outcome.
-const DefaultTimeout = 8 * time.Second
+const commandTimeout = 8 * time.Second
 
-// Conn is a plain RESP connection, without retries and redirects. Only one goroutine may
-// use it at a time.
+// Conn is a plain RESP connection, without retries and redirects. One goroutine may send
+// while another one receives.
 type Conn struct {
 	Timeout time.Duration // time limit of a command
 
 	conn  net.Conn
 	in    *resp.ReplyReader
 	out   []byte
-	sent  int // number of commands without a reply
+	sent  atomic.Int64 // number of commands without a reply
 	saved [][]byte
 }
 
@@ -35,7 +35,7 @@ func Dial(addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Timeout: DefaultTimeout, conn: conn, in: resp.NewReplyReader(conn, resp.ReplyOptions{})}, nil
+	return &Conn{Timeout: commandTimeout, conn: conn, in: resp.NewReplyReader(conn, resp.ReplyOptions{})}, nil
 }
 
 func dial(addr string) (net.Conn, error) {
@@ -53,34 +53,29 @@ func (c *Conn) Send(args ...string) error {
 		c.saved = append(c.saved, []byte(a))
 	}
 	c.out = resp.AppendCommand(c.out[:0], c.saved...)
-	if err := c.conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
-		return err
-	}
-	if _, err := c.conn.Write(c.out); err != nil {
-		return err
-	}
-	c.sent++
-	return nil
+	return c.write(c.out, 1)
 }
 
 // SendRaw sends bytes unchanged. The caller must receive the given number of replies.
-func (c *Conn) SendRaw(b string, replies int) error {
-	if err := c.conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
+func (c *Conn) SendRaw(b string, replies int) error { return c.write([]byte(b), replies) }
+
+func (c *Conn) write(b []byte, replies int) error {
+	if err := c.conn.SetWriteDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return err
 	}
-	c.sent += replies
-	_, err := io.WriteString(c.conn, b)
+	c.sent.Add(int64(replies))
+	_, err := c.conn.Write(b)
 	return err
 }
 
 // Receive returns the next reply. An error reply is a value. An error means that the
 // connection is unusable.
 func (c *Conn) Receive() (resp.Value, error) {
-	if c.sent == 0 {
+	if c.sent.Load() == 0 {
 		return resp.Value{}, fmt.Errorf("receive from %s: nothing was sent", c.conn.RemoteAddr())
 	}
-	c.sent--
-	if err := c.conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
+	c.sent.Add(-1)
+	if err := c.conn.SetReadDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return resp.Value{}, err
 	}
 	return c.in.ReadReply()

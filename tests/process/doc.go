@@ -1,23 +1,19 @@
-// Package process runs diskvd processes for tests and tools that kill them. It runs a group on
-// this machine, with a directory, addresses and an output file for each member. It also
-// runs clusters of groups and shardmasters, and provides an unreliable network in front of
-// them.
+// Package process runs groups and clusters of real diskvd processes on this machine.
 //
-//	bin, err := process.Build(dir)
-//	g, err := process.NewGroup(process.Options{Binary: bin, Dir: dir, Size: 3})
-//	defer g.Close()
-//	err = g.Start()
-//	leader, err := g.Leader(ctx)
-//	c, err := leader.Dial()
-//	v, err := c.Do("SET", "k", "v")
-//	err = leader.Kill()
+//	g := process.StartGroup(t, process.Options{})
+//	load := workload.StartTest(t, process.Client(t, g.Public), 8)
+//	load.AwaitWrites(100)
+//	g.Members[0].Kill()
+//	load.AwaitWrites(100)
+//	load.Verify()
 //
-// Guarantees:
+// Programs call [Start]. Tests call [StartGroup] or [StartCluster], which also clean up.
+// A member keeps its addresses and its directory over restarts. No process outlives the
+// program that started it, even after SIGKILL.
 //
-//   - When Close returns, all processes have ended. Close ends them by their process ids.
-//   - A member keeps its addresses and its directory over restarts.
-//   - A restarted member finds its ports free. They are below the system's ephemeral
-//     range, and no other test process uses the same block of ports.
+// Three packages build on this one:
 //
-// The callers decide on the faults and on the checks.
+//   - workload: clients, and the checker of their histories
+//   - replay: seeded schedules of random faults, for the program crashreplay
+//   - scenarios: a test for each scripted failure
 package process

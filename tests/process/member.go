@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -16,125 +19,55 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Member is one diskvd process, running or not. Only one goroutine may use a Member at a
-// time, except for methods that only send requests to the process.
+// Member is one member of a group. Only one goroutine may use a Member at a time, except
+// for methods that only send requests. Changes of its fields take effect at the next start.
 type Member struct {
-	Index int
-	Addr  string // for clients and peers
-	HTTP  string
-	Dir   string
+	*Child // the current or last process
 
-	binary string
-	wrap   []string
-	args   []string
-	output string
+	Name   string // such as member-0 or group-2/member-0
+	Index  int
+	Addr   string // for clients and peers
+	HTTP   string
+	Dir    string
+	Binary string
+	Wrap   []string // a command that runs diskvd, for instance with a limit
 
-	bootstrapOnce, awaitInit bool
-
-	cmd    *exec.Cmd
-	ended  chan struct{} // closed when cmd ends
-	err    error         // the result of cmd; valid after ended
-	paused bool
+	group     *Group
+	bootstrap bool
+	paused    bool
 }
 
-// These errors report that an operation needs the opposite state.
-var (
-	errRunning    = errors.New("the process runs")
-	errNotRunning = errors.New("the process does not run")
-)
-
-// Start starts the process, with additional flags for this start only. It does not wait
+// Start starts a process, with additional flags for this start only. It does not wait
 // until the process is ready.
 func (m *Member) Start(args ...string) error {
 	if m.Running() {
-		return fmt.Errorf("start member %d: %w", m.Index, errRunning)
+		return fmt.Errorf("start %s: it runs already", m.Name)
 	}
-	out, err := os.OpenFile(m.output, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = out.Close() }() // the process has its own copy
-	line := slices.Concat(m.wrap, []string{m.binary}, m.args)
-	if !m.awaitInit && (m.cmd == nil || !m.bootstrapOnce) {
+	g := m.group
+	line := slices.Concat(m.Wrap, []string{m.Binary}, g.args, []string{
+		"--dir", m.Dir, "--listen", m.Addr, "--http", m.HTTP, "--index", strconv.Itoa(m.Index),
+		"--peers", strings.Join(g.Public, ","), "--advertise", g.Public[m.Index],
+	}, args)
+	if m.bootstrap {
 		line = append(line, "--bootstrap")
 	}
-	line = append(line, args...)
-	cmd := exec.Command(line[0], line[1:]...)
-	cmd.Stdout, cmd.Stderr = out, out
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start member %d: %w", m.Index, err)
+	child, err := Spawn(exec.Command(line[0], line[1:]...), filepath.Join(g.options.Dir, m.Name+".log"))
+	if err != nil {
+		return fmt.Errorf("start %s: %w", m.Name, err)
 	}
-	ended := make(chan struct{})
-	m.cmd, m.ended, m.paused = cmd, ended, false
-	go func() {
-		m.err = cmd.Wait()
-		close(ended)
-	}()
+	m.Child, m.paused, m.bootstrap = child, false, m.bootstrap && !g.options.BootstrapOnce
 	return nil
 }
 
-// Running reports whether the process exists, paused or not.
-func (m *Member) Running() bool {
-	if m.cmd == nil {
-		return false
-	}
-	select {
-	case <-m.ended:
-		return false
-	default:
-		return true
-	}
-}
-
-// Unwrap disables [Options.Wrap] for later starts.
-func (m *Member) Unwrap() { m.wrap = nil }
-
-// PID returns the id of the current or last process.
-func (m *Member) PID() int { return m.cmd.Process.Pid }
-
-// Signal sends a signal to the process.
-func (m *Member) Signal(s os.Signal) error {
-	if !m.Running() {
-		return fmt.Errorf("signal member %d: %w", m.Index, errNotRunning)
-	}
-	return m.cmd.Process.Signal(s)
-}
-
-// Kill kills the process and waits for its end. It does nothing if no process runs.
-func (m *Member) Kill() error {
-	if !m.Running() {
-		return nil
-	}
-	if err := m.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return fmt.Errorf("kill member %d: %w", m.Index, err)
-	}
-	<-m.ended
-	return nil
-}
-
-// Stop sends SIGTERM and waits for the end of the process. It returns the exit status.
-func (m *Member) Stop(ctx context.Context) (int, error) {
-	if err := m.Signal(syscall.SIGTERM); err != nil {
-		return 0, err
-	}
-	return m.Wait(ctx)
-}
-
-// Wait waits until the process ends on its own. It returns the exit status, which is -1
-// after a signal.
-func (m *Member) Wait(ctx context.Context) (int, error) {
-	if m.cmd == nil {
-		return 0, fmt.Errorf("wait for member %d: %w", m.Index, errNotRunning)
-	}
-	select {
-	case <-m.ended:
-		var exit *exec.ExitError
-		if m.err != nil && !errors.As(m.err, &exit) {
-			return 0, m.err
+// Kill kills the processes of several members at nearly the same time.
+func Kill(members ...*Member) {
+	for _, m := range members {
+		if m.Running() {
+			_ = m.Signal(os.Kill)
 		}
-		return m.cmd.ProcessState.ExitCode(), nil
-	case <-ctx.Done():
-		return 0, fmt.Errorf("member %d has not ended: %w", m.Index, ctx.Err())
+	}
+	for _, m := range members {
+		m.Kill()
 	}
 }
 
@@ -159,35 +92,121 @@ func (m *Member) Resume() error {
 	return m.Signal(syscall.SIGCONT)
 }
 
-// Output returns the output of all processes of this member.
-func (m *Member) Output() string {
-	b, err := os.ReadFile(m.output)
-	if err != nil {
-		return err.Error()
-	}
-	return string(b)
+// LoseDisk kills the process and deletes its directory.
+func (m *Member) LoseDisk() error {
+	m.Kill()
+	return os.RemoveAll(m.Dir)
 }
 
-// Ready waits until the member is ready.
-func (m *Member) Ready(ctx context.Context) error {
-	return wait(ctx, fmt.Sprintf("member %d", m.Index), func() error {
-		if !m.Running() {
-			return errNotRunning
+// CopyDisk kills the process and copies its directory.
+func (m *Member) CopyDisk(to string) error {
+	m.Kill()
+	return os.CopyFS(to, os.DirFS(m.Dir))
+}
+
+// DiskUse returns the total length of the files below a directory, and their allocated
+// bytes. It ignores files that disappear meanwhile.
+func DiskUse(dir string) (length, allocated int64) {
+	_ = filepath.Walk(dir, func(_ string, file fs.FileInfo, err error) error {
+		if err == nil && file.Mode().IsRegular() {
+			length += file.Size()
+			allocated += file.Sys().(*syscall.Stat_t).Blocks * 512
 		}
-		_, err := m.Get("/readyz")
+		return nil
+	})
+	return length, allocated
+}
+
+// Alarm returns an error if a process of the member has ever reported a bug.
+func (m *Member) Alarm() error {
+	out := m.Output()
+	for _, alarm := range []string{"panic:", "invariant", "fatal error:", "DATA RACE"} {
+		if at := strings.Index(out, alarm); at >= 0 {
+			return fmt.Errorf("%s: %.3000s", m.Name, out[strings.LastIndexByte(out[:at], '\n')+1:])
+		}
+	}
+	return nil
+}
+
+// Ready waits until the member votes and its leader answers.
+func (m *Member) Ready(ctx context.Context) error {
+	return Await(ctx, m.Name, func() error {
+		_, err := m.readyInfo()
+		if err == nil {
+			_, err = m.Get("/readyz")
+		}
 		return err
 	})
 }
 
-var httpClient = &http.Client{
-	Timeout:   2 * time.Second,
-	Transport: &http.Transport{DisableKeepAlives: true}, // processes restart often
+// Readmitted waits until a member that lost its disk is ready in an epoch after the given one.
+func (m *Member) Readmitted(ctx context.Context, epoch uint64) error {
+	return Await(ctx, "the readmission of "+m.Name, func() error {
+		info, err := m.readyInfo()
+		if now, _ := strconv.ParseUint(info["epoch"], 10, 64); err == nil && now <= epoch {
+			err = fmt.Errorf("its epoch %d is not after %d", now, epoch)
+		}
+		return err
+	})
 }
 
-// Get sends a request to the member's HTTP address. For a status other than 200, the error
-// contains the response text.
-func (m *Member) Get(path string) (string, error) {
-	r, err := httpClient.Get("http://" + m.HTTP + path)
+// readyInfo returns the fields of INFO, or an error if the member is not ready.
+func (m *Member) readyInfo() (map[string]string, error) {
+	if err := m.Err(); err != nil {
+		return nil, err
+	}
+	info, err := m.Info()
+	if err == nil && (info["phase"] != "member" || info["ready"] != "1") {
+		err = fmt.Errorf("%s is not ready (%s): %s", m.Name, info["phase"], info["not_ready_because"])
+	}
+	return info, err
+}
+
+// Do sends one command over a new connection and returns the text of the reply.
+func (m *Member) Do(command ...string) (string, error) {
+	c, err := m.Dial()
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	v, err := c.Do(command...)
+	return string(v.Str), err
+}
+
+// Info returns the fields of the reply to INFO.
+func (m *Member) Info() (map[string]string, error) {
+	text, err := m.Do("INFO")
+	fields := make(map[string]string)
+	for line := range strings.SplitSeq(text, "\r\n") {
+		if name, value, ok := strings.Cut(line, ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields, err
+}
+
+// Number returns a numeric field of INFO.
+func (m *Member) Number(field string) (uint64, error) {
+	info, err := m.Info()
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseUint(info[field], 10, 64)
+}
+
+// Leads reports whether the member regards itself as the leader.
+func (m *Member) Leads() bool {
+	info, _ := m.Info()
+	return info["consensus_role"] == "leader"
+}
+
+// Get sends a request to the member's HTTP address, like the function [Get].
+func (m *Member) Get(path string) (string, error) { return Get("http://"+m.HTTP+path, commandTimeout) }
+
+// Get returns the content of a URL. For a status other than 200, the error contains it.
+func Get(url string, timeout time.Duration) (string, error) {
+	web := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	r, err := web.Get(url)
 	if err != nil {
 		return "", err
 	}
@@ -197,24 +216,4 @@ func (m *Member) Get(path string) (string, error) {
 		err = fmt.Errorf("%s: %s", r.Status, strings.TrimSpace(string(b)))
 	}
 	return string(b), err
-}
-
-// Info returns the fields of the reply to INFO.
-func (m *Member) Info() (map[string]string, error) {
-	c, err := m.Dial()
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	v, err := c.Do("INFO")
-	if err != nil {
-		return nil, err
-	}
-	fields := make(map[string]string)
-	for line := range strings.SplitSeq(string(v.Str), "\r\n") {
-		if name, value, ok := strings.Cut(line, ":"); ok {
-			fields[name] = value
-		}
-	}
-	return fields, nil
 }

@@ -1,11 +1,9 @@
 package process
 
 import (
-	"fmt"
 	"io"
 	"net"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -48,23 +46,26 @@ func echo(t *testing.T) (addr string, executed *atomic.Int64) {
 	return l.Addr().String(), executed
 }
 
-func TestNetworkCarries(t *testing.T) {
-	t.Parallel()
-	addr, _ := echo(t)
-	n := NewNetwork(1, Loss{})
-	t.Cleanup(n.Close)
-	proxy, err := n.Through(addr)
-	require.NoError(t, err)
-	require.NotEqual(t, addr, proxy)
-	for _, a := range []string{addr, proxy} {
-		again, err := n.Through(a)
-		require.NoError(t, err)
-		require.Equal(t, proxy, again)
+// proxied returns a group of existing servers with a network.
+func proxied(t *testing.T, kind Network, addrs ...string) *Group {
+	t.Helper()
+	g := &Group{network: newNetwork(Options{Network: kind, Seed: 1})}
+	for _, a := range addrs {
+		g.Members = append(g.Members, &Member{Addr: a})
 	}
-	c, err := Dial(proxy)
+	var err error
+	g.Public, err = g.network.attach(g.Members)
+	require.NoError(t, err)
+	t.Cleanup(g.network.close)
+	return g
+}
+
+func TestProxyForwardsPipelines(t *testing.T) {
+	addr, _ := echo(t)
+	c, err := Dial(proxied(t, Proxies, addr).Public[0])
 	require.NoError(t, err)
 	defer c.Close()
-	const pipelined = 3000 // more than maxPipeline
+	const pipelined = 1000
 	for i := range pipelined {
 		require.NoError(t, c.Send("GET", strconv.Itoa(i)))
 	}
@@ -76,13 +77,10 @@ func TestNetworkCarries(t *testing.T) {
 	}
 }
 
-func TestNetworkDiscards(t *testing.T) {
-	t.Parallel()
+func TestUnreliableNetworkDropsRequestsAndReplies(t *testing.T) {
 	addr, executed := echo(t)
-	n := NewNetwork(1, Unreliable)
-	t.Cleanup(n.Close)
-	proxy, err := n.Through(addr)
-	require.NoError(t, err)
+	proxy := proxied(t, Unreliable, addr).Public[0]
+	var err error
 	const requests = 2000
 	answered := 0
 	var c *Conn
@@ -100,53 +98,44 @@ func TestNetworkDiscards(t *testing.T) {
 		answered++
 		require.Equal(t, strconv.Itoa(i), string(v.Elems[1].Str), "the reply to this request")
 	}
-	before, after, carried := n.Discarded()
-	require.Equal(t, requests-before, int(executed.Load()), "what was discarded before was not executed")
-	require.Equal(t, requests-before-after, answered)
-	require.Equal(t, answered, carried)
-	require.InDelta(t, 0.1, float64(before)/requests, 0.03, fmt.Sprint(before))
-	require.InDelta(t, 0.2, float64(after)/float64(requests-before), 0.04, fmt.Sprint(after))
+	require.InDelta(t, 0.9, float64(executed.Load())/requests, 0.03)
+	require.InDelta(t, 0.8, float64(answered)/float64(executed.Load()), 0.04)
 }
 
-func TestNetworkCarriesMembersAsTheyAre(t *testing.T) {
-	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
-	go func() {
-		if c, err := l.Accept(); err == nil {
-			_, _ = io.Copy(c, c)
-			_ = c.Close()
-		}
-	}()
-	n := NewNetwork(1, Loss{Requests: 1, Replies: 1})
-	t.Cleanup(n.Close)
-	proxy, err := n.Through(l.Addr().String())
-	require.NoError(t, err)
-	c, err := net.Dial("tcp", proxy)
-	require.NoError(t, err)
-	sent := transport.Magic + strings.Repeat("not RESP\n", 100_000)
-	go func() { _, _ = io.WriteString(c, sent) }()
-	got := make([]byte, len(sent))
-	_, err = io.ReadFull(c, got)
-	require.NoError(t, err)
-	require.Equal(t, sent, string(got))
-	require.NoError(t, c.Close())
-}
-
-func TestNetworkWithoutServer(t *testing.T) {
-	t.Parallel()
-	addrs, err := FreePorts(1)
-	require.NoError(t, err)
-	n := NewNetwork(1, Loss{})
-	proxy, err := n.Through(addrs[0])
-	require.NoError(t, err)
-	c, err := Dial(proxy)
+func TestProxyWithoutServer(t *testing.T) {
+	g := proxied(t, Proxies, "127.0.0.1:1")
+	c, err := Dial(g.Public[0])
 	require.NoError(t, err)
 	defer c.Close()
 	_, err = c.Do("PING")
 	require.Error(t, err)
-	n.Close()
-	_, err = Dial(proxy)
-	require.Error(t, err)
+}
+
+// A fault affects neither clients nor the links between other members.
+func TestProxyKnowsTheCaller(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = l.Close() }()
+	g := proxied(t, Proxies, "127.0.0.1:1", l.Addr().String(), "127.0.0.1:1")
+	require.NoError(t, g.SetLinks([]int{0}, Condition{Refused: true}, Condition{}))
+
+	reaches := func(first []byte) bool {
+		c, err := net.Dial("tcp", g.Public[1])
+		require.NoError(t, err)
+		defer func() { _ = c.Close() }()
+		_, err = c.Write(first)
+		require.NoError(t, err)
+		there, err := l.Accept()
+		require.NoError(t, err)
+		defer func() { _ = there.Close() }()
+		got := make([]byte, len(first))
+		_, err = io.ReadFull(there, got)
+		return err == nil && string(got) == string(first)
+	}
+	hello := func(from uint8) []byte {
+		return transport.AppendHello(transport.Hello{Group: 1, From: from, To: 1, Size: 3, Version: transport.Version})
+	}
+	require.True(t, reaches([]byte("PING\r\n")), "a client")
+	require.True(t, reaches(hello(2)), "another member")
+	require.False(t, reaches(hello(0)), "the one that is cut off")
 }

@@ -18,73 +18,47 @@ const (
 	blockPorts  = 100
 	// maxBlocks is the maximum number of blocks of a process. Afterwards it reuses its
 	// ports, the oldest first.
-	maxBlocks = 10
+	maxBlocks = 20
 )
 
 // ports has the ports of this process.
 var ports struct {
 	sync.Mutex
-	blocks []net.Listener // listeners on the first port of each block; never closed
-	fresh  []int          // unused ports
-	given  []int          // used ports, the oldest first
+	blocks []net.Listener // on the first port of each block; never closed
+	next   int            // position among the ports of all blocks
 }
 
 // FreePorts returns addresses without a listener.
-func FreePorts(n int) ([]string, error) {
+func FreePorts(n int) (found []string, _ error) {
 	ports.Lock()
 	defer ports.Unlock()
-	var found []string
 	for range maxBlocks * blockPorts {
-		port, ok := nextPort()
-		if !ok {
+		ports.next = (ports.next + 1) % (maxBlocks * blockPorts)
+		block := ports.next / blockPorts
+		if block >= len(ports.blocks) && !reserveBlock() {
+			ports.next = 0
 			break
 		}
-		a := local(port)
-		l, err := net.Listen("tcp", a)
-		if err != nil {
-			continue
-		}
-		_ = l.Close()
-		if found = append(found, a); len(found) == n {
+		addr := local(ports.blocks[block].Addr().(*net.TCPAddr).Port + ports.next%blockPorts)
+		// A trial listener would be wrong: a concurrent fork could keep it open.
+		if c, err := dial(addr); err == nil {
+			_ = c.Close()
+		} else if found = append(found, addr); len(found) == n {
 			return found, nil
 		}
 	}
 	return nil, fmt.Errorf("no %d free ports between %d and %d", n, lowestPort, highestPort)
 }
 
-// nextPort returns an unused port, or else the port with the oldest use. The caller holds
-// the mutex.
-func nextPort() (port int, ok bool) {
-	if len(ports.fresh) == 0 && len(ports.blocks) < maxBlocks {
-		takeBlock()
-	}
-	from := &ports.fresh
-	if len(*from) == 0 {
-		from = &ports.given
-	}
-	if len(*from) == 0 {
-		return 0, false
-	}
-	port = (*from)[0]
-	*from = (*from)[1:]
-	ports.given = append(ports.given, port)
-	return port, true
-}
-
-// takeBlock takes a block that no other process uses, if there is one.
-func takeBlock() {
+// reserveBlock reserves a block that no other process uses, if there is one.
+func reserveBlock() bool {
 	for _, i := range rand.Perm((highestPort - lowestPort) / blockPorts) {
-		first := lowestPort + i*blockPorts
-		l, err := net.Listen("tcp", local(first))
-		if err != nil {
-			continue
+		if l, err := net.Listen("tcp", local(lowestPort+i*blockPorts)); err == nil {
+			ports.blocks = append(ports.blocks, l)
+			return true
 		}
-		ports.blocks = append(ports.blocks, l)
-		for port := first + 1; port < first+blockPorts; port++ {
-			ports.fresh = append(ports.fresh, port)
-		}
-		return
 	}
+	return false
 }
 
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -1,85 +1,130 @@
 package process
 
 import (
-	"errors"
+	"bufio"
+	"bytes"
+	"context"
+	"io"
+	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
+
+	"diskv/internal/resp"
+	"diskv/server/transport"
 )
 
-// Proxies manages listeners on the loopback interface and their connections. Its methods
-// are safe for concurrent use, and the zero value is usable.
-type Proxies struct {
-	mu        sync.Mutex
-	closed    bool
-	listeners []net.Listener
-	conns     map[net.Conn]bool
-	made      uint64 // number of connections
-	running   sync.WaitGroup
+// proxies is a network with a proxy in front of every member. The seed and the order of the
+// connections determine its faults.
+type proxies struct {
+	seed                   uint64
+	requestLoss, replyLoss float64 // probabilities on RESP connections
+
+	links   map[[2]int]*link // by sender and receiver
+	streams atomic.Uint64    // number of random sources
+	stop    context.CancelFunc
+	running sync.WaitGroup
 }
 
-// ErrProxiesClosed reports a call after End.
-var ErrProxiesClosed = errors.New("the network is closed")
-
-// Listen opens a port and returns its address. It calls carry for every connection, each in
-// its own goroutine.
-func (p *Proxies) Listen(carry func(net.Conn)) (string, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return "", ErrProxiesClosed
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	p.listeners = append(p.listeners, l)
-	p.running.Go(func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return // the listener is closed
-			}
-			p.running.Go(func() { carry(c) })
+func (p *proxies) attach(members []*Member) (public []string, _ error) {
+	ctx, stop := context.WithCancel(context.Background())
+	p.stop, p.links = stop, make(map[[2]int]*link)
+	for from := range members {
+		for to := range members {
+			p.links[[2]int{from, to}] = newLink()
 		}
-	})
-	return l.Addr().String(), nil
+	}
+	for to, m := range members {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		closeWith(ctx, l)
+		public = append(public, l.Addr().String())
+		p.running.Go(func() {
+			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+				p.running.Go(func() { p.forward(ctx, c, to, m.Addr) })
+			}
+		})
+	}
+	return public, nil
 }
 
-// Hold registers a connection, which End then closes, and returns its number.
-func (p *Proxies) Hold(c net.Conn) (number uint64, err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		return 0, ErrProxiesClosed
-	}
-	if p.conns == nil {
-		p.conns = make(map[net.Conn]bool)
-	}
-	p.conns[c] = true
-	p.made++
-	return p.made, nil
+func closeWith(ctx context.Context, c io.Closer) { context.AfterFunc(ctx, func() { _ = c.Close() }) }
+
+func (p *proxies) set(from, to int, c Condition) error {
+	p.links[[2]int{from, to}].set(c)
+	return nil
 }
 
-// Drop closes a connection and removes its registration.
-func (p *Proxies) Drop(c net.Conn) {
-	_ = c.Close()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.conns, c)
+func (p *proxies) close() {
+	p.stop()
+	p.running.Wait()
 }
 
-// End closes all listeners and connections. Wait waits for their goroutines.
-func (p *Proxies) End() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closed = true
-	for _, l := range p.listeners {
-		_ = l.Close()
+func (p *proxies) random() *rand.Rand { return rand.New(rand.NewPCG(p.seed, p.streams.Add(1))) }
+
+// forward connects a caller with a member until either direction ends.
+func (p *proxies) forward(ctx context.Context, caller net.Conn, to int, addr string) {
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	closeWith(ctx, caller)
+	member, err := dial(addr)
+	if err != nil {
+		return
 	}
-	for c := range p.conns {
-		_ = c.Close()
+	closeWith(ctx, member)
+	in := bufio.NewReader(caller)
+	switch first, err := in.Peek(1); {
+	case err != nil:
+	case transport.IsPeer(first[0]):
+		hello, raw, err := transport.ReadHello(in)
+		out, back := p.links[[2]int{int(hello.From), to}], p.links[[2]int{to, int(hello.From)}]
+		if err != nil || out == nil || !out.accepts(ctx) || !back.accepts(ctx) {
+			return
+		}
+		if _, err := member.Write(raw); err != nil {
+			return
+		}
+		p.running.Go(func() {
+			defer hangUp()
+			back.forward(ctx, caller, bufio.NewReader(member), p.random())
+		})
+		out.forward(ctx, member, in, p.random())
+	case p.requestLoss > 0:
+		p.forwardCommands(caller, in, member)
+	default:
+		p.running.Go(func() {
+			defer hangUp()
+			_, _ = io.Copy(caller, member)
+		})
+		_, _ = in.WriteTo(member)
 	}
 }
 
-// Wait waits until all goroutines have ended.
-func (p *Proxies) Wait() { p.running.Wait() }
+// forwardCommands forwards one command and its reply at a time. It returns at the first
+// loss, so that the client sees a closed connection.
+func (p *proxies) forwardCommands(caller io.Writer, in io.Reader, member net.Conn) {
+	var raw bytes.Buffer
+	commands := resp.NewCommandReader(in, resp.Options{})
+	replies := resp.NewReplyReader(io.TeeReader(member, &raw), resp.ReplyOptions{})
+	for random := p.random(); ; {
+		args, err := commands.ReadCommand()
+		if err != nil || random.Float64() < p.requestLoss {
+			return
+		}
+		if _, err := member.Write(resp.AppendCommand(nil, args...)); err != nil {
+			return
+		}
+		v, err := replies.ReadReply()
+		for err == nil && v.Kind == resp.KindPush {
+			v, err = replies.ReadReply()
+		}
+		if err != nil || random.Float64() < p.replyLoss {
+			return
+		}
+		if _, err := caller.Write(raw.Next(raw.Len() - replies.Buffered())); err != nil {
+			return
+		}
+	}
+}

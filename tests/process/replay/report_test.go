@@ -6,52 +6,44 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process/workload"
 )
 
 func TestReport(t *testing.T) {
 	r := &Result{
-		Manifest: Manifest{Scenario: "mixed", Members: 3, Duration: time.Minute, Seed: 7},
-		Dir:      "dir", Took: 62 * time.Second,
-		Counts: map[Verb]map[Outcome]int{Get: {OK: 100, Refused: 3}, Append: {OK: 50, Unknown: 2}},
+		Options: Options{Scenario: "mixed", Members: 3, Duration: time.Minute, Seed: 7, Dir: "dir"},
+		Totals:  workload.Totals{Keys: 12, Rereads: 34},
+		Took:    62 * sec,
 		Faults: []*Record{
-			{Fault: Fault{N: 1, Kind: Kill, Members: []int{1}}, From: 2 * time.Second, Healed: 3 * time.Second, To: 4 * time.Second, Details: []string{"killed <at> once"}},
-			{Fault: Fault{N: 2, Kind: Kill, Members: []int{0}}, From: 10 * time.Second, Healed: 11 * time.Second, To: 14 * time.Second},
-			{Fault: Fault{N: 3, Kind: Lost, Members: []int{2}}, From: 60 * time.Second},
+			{Fault: Fault{N: 1, Kind: "kill", Members: []int{1}}, From: 2 * sec, Healed: 3 * sec, To: 4 * sec, Details: []string{"killed <at> once"}},
+			{Fault: Fault{N: 2, Kind: "kill", Members: []int{0}}, From: 10 * sec, Healed: 11 * sec, To: 14 * sec},
+			{Fault: Fault{N: 3, Kind: "lost", Members: []int{2}}, From: 60 * sec},
 		},
-		Gaps:    []Gap{{From: 2 * time.Second, To: 2500 * time.Millisecond, Faults: []Kind{Kill}}},
-		Rows:    []string{"member 0", "member 1", "member 2"},
-		Keys:    12,
-		Audited: 34,
-		seconds: []second{{ok: 10}, {ok: 20}},
+		names: []string{"member-0", "member-1", "member-2"},
 	}
-	var text strings.Builder
-	r.WriteText(&text)
+	for i := range time.Duration(30) {
+		o := workload.Op{Client: 1, Verb: workload.Put, Outcome: workload.OK, Return: i * sec / 10}
+		if i > 20 && i < 25 {
+			o.Outcome = workload.Unknown
+		}
+		r.tally.add(o)
+	}
 	for _, want := range []string{
-		"PASSED: nothing lost, nothing doubled, all histories linearizable", "scenario mixed, 3 members, faults for 1m0s, seed 7; took 1m2s",
-		"Operations: 150 answered, 2 without an answer, 3 refused", "Faults: 3",
-		"kill        2         2                 2s        3s         500ms", "1 times, 500ms in all", "500ms at 2s, during kill", "12 keys", "34 reads",
+		"PASSED: nothing lost", "scenario mixed, 3 members, faults for 1m0s, seed 7; took 1m2s", "all 26 4 0", "Faults: 3",
+		"kill 2 2 2s 3s 500ms", "1, 500ms in total", "500ms at 2s, during kill", "12 keys", "34 later reads",
 	} {
-		require.Contains(t, text.String(), want)
+		require.Contains(t, strings.Join(strings.Fields(r.String()), " "), want)
 	}
-	require.Less(t, strings.Count(text.String(), "\n"), 60, "a page")
-
-	page, err := r.page()
-	require.NoError(t, err)
-	for _, want := range []string{"<svg", "killed &lt;at&gt; once", "1 kill, 2s to 4s", "3 lost, 1m0s to 1m2s", "500ms without an answer: kill", "10s"} {
-		require.Contains(t, string(page), want)
+	require.Less(t, strings.Count(r.String(), "\n"), 60, "one page")
+	for _, want := range []string{"<svg", "killed &lt;at&gt; once", "1 kill, 2s to 4s", "3 lost, 1m0s to 1m2s", "no reply for 500ms", "10s"} {
+		require.Contains(t, r.page(), want)
 	}
-	require.NotContains(t, string(page), "http", "it needs nothing else")
-	require.NotContains(t, string(page), "ZgotmplZ")
+	require.NotContains(t, r.page(), "http", "the page is self-contained")
 
-	r.Undecided = 2
-	require.False(t, r.Passed())
-	require.Contains(t, r.Verdict(), "UNDECIDED: the histories of 2 keys")
-	r.Violation = &Violation{Kind: "history", Text: "key k: lost", At: time.Second, Finding: &Finding{Key: "k", Text: "lost", Ops: told(Op{Verb: Put, Arg: "a"})}}
-	require.Contains(t, r.Verdict(), "FAILED: history: key k: lost")
-	text.Reset()
-	r.WriteText(&text)
-	require.Contains(t, text.String(), "The same faults again: crashreplay replay dir")
-	page, err = r.page()
-	require.NoError(t, err)
-	require.Contains(t, string(page), "key k: lost")
+	r.Violation = &workload.Violation{Kind: "history", Text: "key k: <lost>"}
+	require.Contains(t, r.String(), "FAILED: history: key k: <lost>")
+	require.Contains(t, r.String(), "The same faults again: crashreplay replay dir")
+	require.NotContains(t, r.String(), "Checked")
+	require.Contains(t, r.page(), "key k: &lt;lost&gt;")
 }

@@ -1,296 +1,245 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
+	"log"
+	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"diskv/client"
+	"diskv/shard"
+	"diskv/tests/faultfs"
+	"diskv/tests/process"
+	"diskv/tests/process/workload"
 )
 
-// Options configures a run. Some fields have defaults for their zero values.
-type Options struct {
-	Binary   string // path of diskvd
-	Dir      string // a new directory for all files of the run
-	Scenario Scenario
-	Members  int
-	Duration time.Duration // duration of the faults, without the recovery and the last checks
-	Seed     uint64
-	Clients  int           // number of Go clients, 12 by default; a run adds plain clients and readers
-	Plan     []Fault       // the scenario's plan by default
-	Log      io.Writer     // receives the events of the run, line by line, unless nil
-	Patience time.Duration // time limit for the recovery of a member and for any reply; 90 s by default
-
-	tamper func(r *run) // injects an error for tests, after the start of the load
-}
-
-func (o *Options) setDefaults() error {
-	if o.Clients == 0 {
-		o.Clients = 12
-	}
-	if o.Patience == 0 {
-		o.Patience = 90 * time.Second
-	}
-	if o.Log == nil {
-		o.Log = io.Discard
-	}
-	if o.Plan == nil {
-		o.Plan = Plan(o.Scenario, o.Members, o.Duration, o.Seed)
-	}
-	switch {
-	case o.Members < 3:
-		return fmt.Errorf("%d members: a minority of them is nobody; give 3 or more", o.Members)
-	case o.Duration <= 0:
-		return fmt.Errorf("a duration of %v: must be above 0", o.Duration)
-	}
-	for _, f := range o.Plan {
-		if !f.fits(o.Members) || f.Group < 0 || f.Group >= o.Scenario.parts() {
-			return fmt.Errorf("fault %d of the schedule is for another size of group than %d: %d members, %v", f.N, o.Members, f.Count, f.Members)
-		}
-	}
-	if _, err := os.Stat(o.Dir); err == nil {
-		return fmt.Errorf("%s exists: name a directory that does not, or remove it", o.Dir)
-	}
-	return nil
-}
-
-// Violation is a violation of a guarantee.
-type Violation struct {
-	Kind    string // history, answer, lost data, process, recovery, service
-	Text    string
-	Finding *Finding // set for a history
-	At      time.Duration
-}
+const (
+	// opTimeout lets a Go client wait for several elections.
+	opTimeout     = 12 * time.Second
+	progressEvery = 20 * time.Second
+)
 
 // run is a run in progress.
 type run struct {
-	o       Options
-	begun   time.Time
-	parts   []*part // the groups; a cluster has its shardmasters first
-	client  *client.Client
-	masters *client.Shardmaster // only in a cluster
-	history *historyFile
-	book    *book
-	tally   *tally
-	records *records
-	checks  *checks
-	marks   atomic.Uint64
-	answers answers
-	moves   int    // number of shard movements; owned by one goroutine until the end of the load
-	without string // reason for the omission of disk faults, or empty
+	o        Options
+	scenario Scenario
+	ctx      context.Context // ends at the first violation, which is its cause
+	abort    context.CancelCauseFunc
+	log      *log.Logger
+	result   *Result
 
-	ctx  context.Context    //nolint:containedctx // of the run; stop ends it
-	stop context.CancelFunc // ends the run after a violation
+	cluster *process.Cluster
+	disks   map[*process.Member]*faultfs.FS // empty unless the plan needs them
+	budgets []*budget                       // in the order of cluster.All
+	damaged sync.Map                        // set of members with damage that they have not detected yet
+	load    *workload.Load
 
-	mu        sync.Mutex
-	violation *Violation
-}
-
-func (r *run) now() time.Duration { return time.Since(r.begun) }
-
-func (r *run) say(format string, args ...any) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, _ = fmt.Fprintf(r.o.Log, "%9.3f  "+format+"\n", append([]any{r.now().Seconds()}, args...)...)
-}
-
-// violate records the first violation and ends the run.
-func (r *run) violate(v Violation) {
-	r.mu.Lock()
-	first := r.violation == nil
-	if first {
-		v.At = r.now()
-		r.violation = &v
-	}
-	r.mu.Unlock()
-	if first {
-		r.say("VIOLATION: %s: %s", v.Kind, v.Text)
-		r.stop()
-	}
+	lastProgress time.Duration
 }
 
 // Run runs a scenario. The Result contains any violation. An error comes from the test
 // program or the machine. The directory remains; see [Result.Tidy].
 func Run(ctx context.Context, o Options) (*Result, error) {
-	if err := o.setDefaults(); err != nil {
+	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
-		return nil, err
-	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	r := &run{
-		o: o, begun: time.Now(), ctx: ctx, stop: stop, tally: newTally(),
-	}
-	if err := r.writeManifest(); err != nil {
-		return nil, err
-	}
-	var err error
-	if r.history, err = createHistory(filepath.Join(o.Dir, historyName)); err != nil {
-		return nil, err
-	}
-	if r.records, err = createRecords(filepath.Join(o.Dir, scheduleName)); err != nil {
-		return nil, err
-	}
-	if err = r.makeParts(); err == nil {
-		err = r.perform(ctx)
-	}
-	if fault := r.closeParts(); err == nil {
-		err = fault
-	}
-	if fault := errors.Join(r.history.close(), r.records.close()); err == nil {
-		err = fault
-	}
-	if err == nil && r.violation == nil && ctx.Err() != nil {
-		err = fmt.Errorf("interrupted: %w", context.Cause(ctx))
-	}
+	history, err := createDirectory(o)
 	if err != nil {
 		return nil, err
 	}
-	result := r.result()
-	return result, result.write()
+	r := &run{o: o, log: log.New(o.Log, "", 0), result: &Result{Options: o}, disks: make(map[*process.Member]*faultfs.FS)}
+	r.scenario, _ = find(o.Scenario) // Check has found it
+	if o.Plan == nil {
+		r.o.Plan = r.scenario.plan(o.Members, o.Duration, o.Seed)
+	}
+	r.ctx, r.abort = context.WithCancelCause(ctx)
+	defer r.abort(nil)
+	if err = r.startCluster(); err == nil {
+		err = r.perform(history)
+		r.cluster.Close()
+	}
+	if cause := context.Cause(r.ctx); cause != nil && !errors.As(cause, &r.result.Violation) {
+		err = fmt.Errorf("interrupted: %w", cause)
+	}
+	if err := errors.Join(err, r.unmount(), history.close(), writeLines(o.Dir, scheduleName, r.result.Faults...)); err != nil {
+		return nil, err
+	}
+	return r.result, r.result.save()
 }
 
-// perform executes the run. It leaves no process and no goroutine.
-func (r *run) perform(ctx context.Context) error {
-	defer r.killAll()
-	if err := r.start(ctx); err != nil {
-		return fmt.Errorf("start the group: %w", err)
-	}
-	defer r.client.Close()
-	r.say("%d members are ready: %s for %v, seed %d", r.members(), r.o.Scenario.Name, r.o.Duration, r.o.Seed)
-	r.checks = startChecks(r)
-	r.book = newBook(r.checks.sealed)
+func (r *run) logf(format string, args ...any) {
+	r.log.Printf("%9.3f  %s", r.load.Now().Seconds(), fmt.Sprintf(format, args...))
+}
 
-	var watching, loading sync.WaitGroup
-	loadCtx, endLoad := context.WithCancel(ctx)
-	defer endLoad()
-	watchCtx, endWatch := context.WithCancel(ctx)
-	defer endWatch()
-	r.tally.watch(r.now(), true)
-	for i := range r.o.Clients {
-		loading.Go(func() { r.goClient(loadCtx, i+1) })
+// violate ends the run with a violation, unless err is nil.
+func (r *run) violate(kind string, err error) {
+	if err != nil {
+		r.abort(&workload.Violation{Kind: kind, Text: err.Error()})
 	}
-	for i := range max(1, r.o.Clients/2) {
-		loading.Go(func() { r.plainClient(loadCtx, 1001+i, i%2 == 1) })
-	}
-	for i, addr := range r.addresses() {
-		loading.Go(func() { r.reader(loadCtx, 1501+i, addr) })
-	}
-	watching.Go(func() { r.watch(watchCtx) })
-	watching.Go(func() { r.audit(loadCtx) })
-	if r.masters != nil {
-		defer r.masters.Close()
-		loading.Go(func() { r.moveShards(loadCtx) })
-	}
-	if r.o.tamper != nil {
-		watching.Go(func() { r.o.tamper(r) })
-	}
+}
 
-	r.inject(ctx)
-
-	// All members are healthy from here on. The group must serve for another moment.
-	if ctx.Err() == nil {
-		r.say("no more faults; all members are whole")
+func (r *run) startCluster() (err error) {
+	o := process.Options{
+		Dir: filepath.Join(r.o.Dir, membersName), Binary: r.o.Binary, Size: r.o.Members, Groups: r.scenario.groups,
+		BootstrapOnce: true, Network: cmp.Or(r.scenario.network, process.Proxies), Seed: r.o.Seed,
+		// Snapshots and dropped segments are frequent, and a member can fill its disk.
+		Args: []string{"--snapshot-min-bytes", "65536", "--min-free-bytes", "32768"},
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(min(2*time.Second, r.o.Duration)):
+	if o.Groups > 0 {
+		o.Shardmasters = o.Size
 	}
-	r.tally.watch(r.now(), false)
-	endLoad()
-	loading.Wait()
-	r.book.closeAll()
-	r.checks.finish(ctx)
-	r.converge(ctx)
-	endWatch()
-	watching.Wait()
+	needsMount := func(f Fault) bool { return Kinds[f.Kind].layer == deviceLayer }
+	if slices.ContainsFunc(r.o.Plan, needsMount) {
+		o.Prepare = r.mount
+	}
+	if r.cluster, err = process.Start(r.ctx, o); err != nil {
+		return err
+	}
+	if r.result.NoFUSE != nil {
+		r.o.Plan = slices.DeleteFunc(slices.Clone(r.o.Plan), needsMount)
+	}
+	for range r.cluster.All() {
+		r.budgets = append(r.budgets, &budget{size: o.Size})
+	}
+	for _, m := range r.cluster.Members() {
+		r.result.names = append(r.result.names, m.Name)
+	}
 	return nil
 }
 
-// converge checks that all members have finally applied the same slots.
-func (r *run) converge(ctx context.Context) {
-	if ctx.Err() != nil {
-		return
-	}
-	within, cancel := context.WithTimeout(ctx, r.o.Patience)
+// perform runs the load, the faults and the last checks.
+func (r *run) perform(history *lineFile) error {
+	starting, cancel := context.WithTimeout(r.ctx, process.Patience)
 	defer cancel()
-	if err := r.settled(within); err != nil && ctx.Err() == nil {
-		r.violate(Violation{Kind: "recovery", Text: "the shards do not come to rest: " + err.Error()})
-	}
-	for _, p := range r.parts {
-		if err := p.group.Converged(within); err != nil && ctx.Err() == nil {
-			r.violate(Violation{Kind: "recovery", Text: p.called("the members do not end alike: ") + err.Error()})
+	if r.cluster.Masters != nil {
+		if err := r.cluster.JoinAll(starting); err != nil {
+			return err
 		}
 	}
+	c, err := process.ClientOptions.Open(starting, r.cluster.Addrs()...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	r.load = workload.Start(r.ctx, workload.Options{
+		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Seed: r.o.Seed,
+		Pause: 40 * time.Millisecond, Timeout: opTimeout,
+		Violate: func(v *workload.Violation) { r.abort(v) },
+		Record: func(o workload.Op) {
+			history.add(o)
+			r.result.tally.add(o)
+		},
+	})
+	r.logf("%d members are ready: %s for %v, seed %d", len(r.result.names), r.o.Scenario, r.o.Duration, r.o.Seed)
+	var active sync.WaitGroup
+	if r.cluster.Masters != nil {
+		active.Go(r.moveShards)
+	}
+	r.injectFaults(&active)
+	r.watchUntil(func() bool {
+		return r.over() && !slices.ContainsFunc(r.budgets, func(b *budget) bool { return len(b.healthy()) < b.size })
+	})
+	active.Wait()
+
+	// All members are healthy now, and the group must still accept writes.
+	want := r.load.Writes() + 10*int64(r.o.Clients)
+	r.watchUntil(func() bool { return r.load.Writes() >= want })
+	r.logf("end of the faults; reading all keys again")
+	r.result.Totals = r.load.Verify()
+	r.violate("recovery", r.converge())
+	for _, m := range r.cluster.Members() {
+		r.violate("process", m.Alarm())
+	}
+	r.result.Took = r.load.Now()
+	return nil
 }
 
-// inject injects the scheduled faults and returns after their end.
-func (r *run) inject(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var active sync.WaitGroup
-	defer active.Wait()
-	end := time.NewTimer(r.o.Duration)
-	defer end.Stop()
+// over reports whether the time for faults has passed.
+func (r *run) over() bool { return r.load.Now() >= r.o.Duration }
+
+// injectFaults starts each fault when it is due and the budget of its group allows it.
+func (r *run) injectFaults(active *sync.WaitGroup) {
 	for _, f := range r.o.Plan {
-		select {
-		case <-ctx.Done():
+		g, b, due := r.cluster.All()[f.Group], r.budgets[f.Group], r.load.Now()+f.After
+		var taken []int
+		r.watchUntil(func() bool {
+			if r.load.Now() >= due {
+				taken = b.take(f, func(m int) bool { return g.Members[m].Leads() })
+			}
+			return taken != nil || r.over()
+		})
+		if f.Members = taken; taken == nil {
 			return
-		case <-end.C:
-			return
-		case <-time.After(f.After):
 		}
-		members := r.take(ctx, f, end.C)
-		if members == nil {
-			return
+		in := &injection{run: r, Record: &Record{Fault: f, From: r.load.Now()}, group: g, random: rand.New(rand.NewPCG(f.Seed, 1))}
+		for _, m := range taken {
+			in.members = append(in.members, g.Members[m])
 		}
-		f.Members = members
-		rec := r.records.begin(f, r.now())
+		r.result.Faults = append(r.result.Faults, in.Record)
 		active.Go(func() {
-			err := r.suffer(ctx, f, rec)
-			if err == nil {
-				r.records.end(rec, r.now())
-				r.parts[f.Group].budget.give(members)
-				return
+			in.perform()
+			if r.o.tamper != nil {
+				r.o.tamper(r)
 			}
-			if ctx.Err() == nil {
-				r.violate(Violation{Kind: "recovery", Text: fmt.Sprintf("fault %d, %s of %s: %v", f.N, f.Kind, r.parts[f.Group].called(fmt.Sprint(members)), err)})
-			}
+			b.release(taken)
 		})
 	}
-	select {
-	case <-ctx.Done():
-	case <-end.C:
+}
+
+// watchUntil waits for a condition or the end of the run. Meanwhile healthy members must
+// keep running, and writes must succeed now and then.
+func (r *run) watchUntil(done func() bool) {
+	for process.Sleep(r.ctx, 10*time.Millisecond) && !done() {
+		for i, g := range r.cluster.All() {
+			for _, m := range r.budgets[i].healthy() {
+				r.violate("process", g.Members[m].Err())
+			}
+		}
+		now := r.load.Now()
+		if now-r.result.tally.lastWrite() > process.Patience {
+			r.violate("service", fmt.Errorf("no write has succeeded for %v", process.Patience))
+		}
+		if now >= r.lastProgress+progressEvery {
+			r.lastProgress = now
+			r.logf("%v of %v: %d faults, %d writes", now.Round(time.Second), r.o.Duration, len(r.result.Faults), r.load.Writes())
+		}
 	}
 }
 
-// take waits until enough members are available for a fault. It returns nil at the end of
-// the time.
-func (r *run) take(ctx context.Context, f Fault, over <-chan time.Time) []int {
-	p := r.parts[f.Group]
-	for {
-		leader := -1
-		if f.Leader && f.Members == nil {
-			leader = p.leader()
+// moveShards moves random ranges of up to a quarter of all shards. It ignores errors,
+// because another move follows.
+func (r *run) moveShards() {
+	random := rand.New(rand.NewPCG(r.o.Seed, 3000))
+	for !r.over() && process.Sleep(r.ctx, between(random, 300*time.Millisecond, 1500*time.Millisecond)) {
+		first := random.IntN(shard.Count)
+		shards := shard.Range{First: shard.ID(first), Last: shard.ID(min(shard.Count-1, first+random.IntN(shard.Count/4)))}
+		ctx, cancel := context.WithTimeout(r.ctx, opTimeout)
+		if _, err := r.cluster.Masters.Move(ctx, shards, shard.GroupID(1+random.IntN(r.scenario.groups))); err == nil {
+			r.result.moves++
 		}
-		members, again := p.budget.take(f, leader)
-		if members != nil {
-			return members
-		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-over:
-			return nil
-		case <-again:
+		cancel()
+	}
+}
+
+// converge waits until all shards have arrived, and all members have applied the same slots.
+func (r *run) converge() (err error) {
+	ctx, cancel := context.WithTimeout(r.ctx, process.Patience)
+	defer cancel()
+	if r.cluster.Masters != nil {
+		var newest *shard.Config
+		if newest, err = r.cluster.Masters.Newest(ctx); err == nil {
+			err = r.cluster.Settled(ctx, newest.Num)
 		}
 	}
+	for _, g := range r.cluster.All() {
+		if err == nil && r.ctx.Err() == nil { // after a violation, members may still be paused
+			err = g.Converged(ctx)
+		}
+	}
+	return err
 }

@@ -11,7 +11,7 @@ import (
 // members.
 type Fault struct {
 	N       int           `json:"n"`
-	Kind    Kind          `json:"kind"`
+	Kind    string        `json:"kind"`
 	After   time.Duration `json:"after"`             // since the start of the previous fault, in nanoseconds
 	Lasts   time.Duration `json:"lasts"`             // in nanoseconds, without the recovery
 	Group   int           `json:"group"`             // index of the group; a cluster has its shardmasters at 0
@@ -19,6 +19,15 @@ type Fault struct {
 	Leader  bool          `json:"leader"`            // include the leader
 	Seed    uint64        `json:"seed"`              // for all other random choices
 	Members []int         `json:"members,omitempty"` // the selected members
+}
+
+// Record is an injected fault. Each line of a saved schedule is a Record in JSON.
+type Record struct {
+	Fault
+	From    time.Duration `json:"from"`           // since the start of the run, in nanoseconds
+	Healed  time.Duration `json:"healed"`         // end of the injection
+	To      time.Duration `json:"to"`             // recovery of the members; 0 if they did not recover
+	Details []string      `json:"text,omitempty"` // description of the actions
 }
 
 // fits reports whether a group of the given size can have the fault.
@@ -34,37 +43,37 @@ func (f *Fault) fits(members int) bool {
 // minority returns the maximum number of faulty members in a group.
 func minority(members int) int { return (members - 1) / 2 }
 
-// Plan returns the faults of a run. They depend only on its arguments.
-func Plan(s Scenario, members int, d time.Duration, seed uint64) []Fault {
-	chance := rand.New(rand.NewPCG(seed, 0xc4a54))
+// plan returns the faults of a run. They depend only on its arguments.
+func (s Scenario) plan(members int, d time.Duration, seed uint64) []Fault {
+	random := rand.New(rand.NewPCG(seed, 0xc4a54))
 	var (
 		plan  []Fault
-		round []Kind
+		round []string
 		at    time.Duration
 	)
-	for len(s.Kinds) > 0 {
+	for len(s.kinds) > 0 {
 		if len(round) == 0 {
-			round = append(round, s.Kinds...)
-			chance.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
+			round = append(round, s.kinds...)
+			random.Shuffle(len(round), func(i, j int) { round[i], round[j] = round[j], round[i] })
 		}
-		f := Fault{N: len(plan) + 1, Kind: round[0], After: between(chance, s.Gap/2, s.Gap*3/2)}
+		f := Fault{N: len(plan) + 1, Kind: round[0], After: between(random, s.gap/2, s.gap*3/2)}
 		round = round[1:]
 		if at += f.After; at >= d {
 			break
 		}
-		k := kinds[f.Kind]
-		f.Lasts = between(chance, k.least, k.most)
-		f.Count = 1 + chance.IntN(max(1, min(k.members, minority(members))))
+		k := Kinds[f.Kind]
+		f.Lasts = between(random, k.least, k.most)
+		f.Count = 1 + random.IntN(max(1, min(k.members, minority(members))))
 		switch {
 		case k.members == everyone:
 			f.Count = members
-		case f.Kind == Swapped:
+		case f.Kind == "swapped":
 			f.Count = min(k.members, minority(members))
 		}
-		f.Leader = chance.IntN(2) == 0
-		f.Seed = chance.Uint64()
-		if n := s.parts(); n > 1 {
-			f.Group = chance.IntN(n)
+		f.Leader = random.IntN(2) == 0
+		f.Seed = random.Uint64()
+		if s.groups > 0 {
+			f.Group = random.IntN(s.groups + 1)
 		}
 		plan = append(plan, f)
 	}
@@ -73,6 +82,6 @@ func Plan(s Scenario, members int, d time.Duration, seed uint64) []Fault {
 
 // between returns a random duration of at least low and less than high, in whole
 // milliseconds.
-func between(chance *rand.Rand, low, high time.Duration) time.Duration {
-	return low + time.Duration(chance.Int64N(max(1, int64((high-low)/time.Millisecond))))*time.Millisecond
+func between(random *rand.Rand, low, high time.Duration) time.Duration {
+	return low + time.Duration(random.Int64N(max(1, int64((high-low)/time.Millisecond))))*time.Millisecond
 }

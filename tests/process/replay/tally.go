@@ -3,80 +3,64 @@ package replay
 import (
 	"sync"
 	"time"
+
+	"diskv/tests/process/workload"
 )
 
-// tally counts the operations of the clients, and records times without a successful reply.
+// tally counts the operations of the clients, and records periods without a successful reply.
 type tally struct {
-	mu       sync.Mutex
-	counts   map[Verb]map[Outcome]int
-	seconds  []second
-	lastOK   time.Duration
-	gaps     []Gap
-	watching bool
+	mu        sync.Mutex
+	counts    map[category]int
+	perSecond []int // successful operations
+	gaps      []gap
+	lastOK    time.Duration
+	written   time.Duration // time of the last successful write
 }
 
-// second counts the outcomes in one second of a run.
-type second struct{ ok, unknown, refused int }
-
-// Gap is a period without a successful reply to any client.
-type Gap struct {
-	From, To time.Duration // since the start of the run
-	Faults   []Kind        // faults in this period
+// category is a cell in the table of operations.
+type category struct {
+	verb    workload.Verb
+	outcome workload.Outcome
 }
+
+// allVerbs is the verb of the totals.
+const allVerbs workload.Verb = "all"
+
+// gap is a period without a successful reply to any client.
+type gap struct{ from, length time.Duration }
 
 // shortestGap is the minimum length of a reported gap.
 const shortestGap = 250 * time.Millisecond
 
-func newTally() *tally { return &tally{counts: make(map[Verb]map[Outcome]int)} }
-
-func (t *tally) add(o Op) {
+func (t *tally) add(o workload.Op) {
+	if o.Client == workload.Auditor {
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.counts[o.Verb] == nil {
-		t.counts[o.Verb] = make(map[Outcome]int)
+	if t.counts == nil {
+		t.counts = make(map[category]int)
 	}
-	t.counts[o.Verb][o.Outcome]++
-	s := int(o.Return / time.Second)
-	for len(t.seconds) <= s {
-		t.seconds = append(t.seconds, second{})
+	t.counts[category{o.Verb, o.Outcome}]++
+	t.counts[category{allVerbs, o.Outcome}]++
+	if o.Outcome != workload.OK {
+		return
 	}
-	switch o.Outcome {
-	case OK:
-		t.seconds[s].ok++
-		t.served(o.Return)
-	case Unknown:
-		t.seconds[s].unknown++
-	case Refused:
-		t.seconds[s].refused++
+	for len(t.perSecond) <= int(o.Return/time.Second) {
+		t.perSecond = append(t.perSecond, 0)
+	}
+	t.perSecond[o.Return/time.Second]++
+	if o.Return-t.lastOK >= shortestGap {
+		t.gaps = append(t.gaps, gap{t.lastOK, o.Return - t.lastOK})
+	}
+	t.lastOK = max(t.lastOK, o.Return)
+	if o.Verb != workload.Get {
+		t.written = t.lastOK
 	}
 }
 
-// served records a successful reply. The caller holds mu.
-func (t *tally) served(at time.Duration) {
-	if t.watching && at-t.lastOK >= shortestGap {
-		t.gaps = append(t.gaps, Gap{From: t.lastOK, To: at})
-	}
-	t.lastOK = max(t.lastOK, at)
-}
-
-// watch starts or ends the recording of gaps.
-func (t *tally) watch(at time.Duration, on bool) {
+func (t *tally) lastWrite() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if on {
-		t.lastOK = at
-	} else {
-		t.served(at)
-	}
-	t.watching = on
-}
-
-// silent returns the time since the last successful reply.
-func (t *tally) silent(now time.Duration) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if !t.watching {
-		return 0
-	}
-	return now - t.lastOK
+	return t.written
 }

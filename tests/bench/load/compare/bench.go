@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,7 +16,7 @@ import (
 	"time"
 
 	"diskv/tests/bench/load/loop"
-	proc "diskv/tests/process"
+	"diskv/tests/process"
 )
 
 // bench is a comparison in progress.
@@ -82,7 +81,11 @@ func compare(ctx context.Context, s settings, parent, profiles string, say io.Wr
 // build builds the programs and reads their versions.
 func (b *bench) build(ctx context.Context) error {
 	b.printf("building diskvd, etcd and load\n")
-	if _, err := proc.Build(b.dir); err != nil {
+	diskvd, err := process.Binary()
+	if err != nil {
+		return err
+	}
+	if err := os.Symlink(diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
 		return err
 	}
 	for name, pkg := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "load": "diskv/tests/bench/load"} {
@@ -122,8 +125,7 @@ func (b *bench) build(ctx context.Context) error {
 
 // output runs a command and returns its output.
 func output(ctx context.Context, dir string, line ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Env = dir, plainEnvironment()
+	cmd := plainCommand(ctx, dir, line)
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
@@ -138,7 +140,7 @@ func (b *bench) begin(ctx context.Context, s *system) error {
 	if err := s.start(ctx, b.dir); err != nil {
 		return err
 	}
-	for _, p := range s.processes {
+	for _, p := range s.servers {
 		b.results.Servers = append(b.results.Servers, command{p.name, commandLine(p.line)})
 	}
 	r, err := b.load(ctx, s, "--fill", "--clients", "256")
@@ -157,9 +159,9 @@ func (b *bench) load(ctx context.Context, s *system, args ...string) (loop.Repor
 		return r, err
 	}
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		return r, fmt.Errorf("what load prints: %w", err)
+		return r, fmt.Errorf("output of load: %w", err)
 	}
-	return r, s.running()
+	return r, nil
 }
 
 func (b *bench) loadLine(s *system, args []string) []string {
@@ -198,12 +200,8 @@ const settling = time.Second
 // settle waits until the machine is idle.
 func (b *bench) settle(ctx context.Context) error {
 	syscall.Sync() // no system pays for the writes of another
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(settling):
-		return nil
-	}
+	process.Sleep(ctx, settling)
+	return ctx.Err()
 }
 
 // args returns the arguments of the load program.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // machine describes the machine of the measurements.
@@ -24,49 +27,31 @@ type machine struct {
 // thisMachine describes this machine and the file system of a directory.
 func thisMachine(dir string) (machine, error) {
 	m := machine{Cores: runtime.NumCPU(), Processor: runtime.GOARCH}
-	info, err := os.ReadFile("/proc/cpuinfo")
+	proc, err := procfs.NewDefaultFS()
 	if err != nil {
 		return m, err
 	}
-	for line := range strings.Lines(string(info)) {
-		if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
-			m.Processor = strings.TrimSpace(value)
-			break
-		}
+	if cpus, _ := proc.CPUInfo(); len(cpus) > 0 {
+		m.Processor = cmp.Or(cpus[0].ModelName, m.Processor)
 	}
-	mem, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
+	memory, memoryErr := proc.Meminfo()
+	release, releaseErr := proc.SysctlStrings("kernel.osrelease")
+	mounts, mountsErr := procfs.GetMounts()
+	if err := errors.Join(memoryErr, releaseErr, mountsErr); err != nil {
 		return m, err
 	}
-	if m.Memory, err = kibField(string(mem), "MemTotal:"); err != nil {
-		return m, fmt.Errorf("/proc/meminfo: %w", err)
-	}
-	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
-	if err != nil {
-		return m, err
-	}
-	m.Kernel = strings.TrimSpace(string(release))
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return m, err
-	}
-	m.FileSystem, err = fileSystem(string(mounts), dir)
+	m.Memory, m.Kernel = int64(*memory.MemTotalBytes), strings.Join(release, " ")
+	m.FileSystem, err = fileSystem(mounts, dir)
 	return m, err
 }
 
 // fileSystem returns the type of the file system for an absolute path.
-func fileSystem(mountinfo, path string) (string, error) {
+func fileSystem(mounts []*procfs.MountInfo, path string) (string, error) {
 	kind, longest := "", -1
-	for line := range strings.Lines(mountinfo) {
-		before, after, ok := strings.Cut(line, " - ")
-		f, g := strings.Fields(before), strings.Fields(after)
-		if !ok || len(f) < 5 || len(g) < 1 {
-			continue
-		}
-		point := f[4]
-		inside := point == "/" || path == point || strings.HasPrefix(path, point+"/")
-		if inside && len(point) >= longest { // a later mount hides an earlier one
-			kind, longest = g[0], len(point)
+	for _, m := range mounts {
+		inside := m.MountPoint == "/" || strings.HasPrefix(path+"/", m.MountPoint+"/")
+		if inside && len(m.MountPoint) >= longest { // a later mount hides an earlier one
+			kind, longest = m.FSType, len(m.MountPoint)
 		}
 	}
 	switch kind {

@@ -30,14 +30,11 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"syscall"
 	"time"
 )
 
 func main() {
-	// Pdeathsig kills the processes when the thread that started them ends.
-	runtime.LockOSThread()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, os.Args[1:], os.Stderr)
 	stop()
@@ -54,8 +51,8 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	out := f.String("out", "", "`directory` of performance.json, .md and .svg")
 	dir := f.String("dir", ".", "`directory` below which the systems keep their data; on a disk")
 	f.IntVar(&s.Rounds, "rounds", 5, "`number` of rounds")
-	f.DurationVar(&s.Duration, "duration", 10*time.Second, "how `long` each load is measured")
-	f.DurationVar(&s.Warmup, "warmup", 2*time.Second, "how `long` each load is there before")
+	f.DurationVar(&s.Duration, "duration", 10*time.Second, "`duration` of each measurement")
+	f.DurationVar(&s.Warmup, "warmup", 2*time.Second, "`duration` of the load before each measurement")
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	profiles := f.String("profiles", "", "`directory` for processor profiles of diskvd under each load, taken after the rounds; none: no profiles")

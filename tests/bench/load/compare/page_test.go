@@ -120,14 +120,14 @@ func TestDownload(t *testing.T) {
 	}))
 	t.Cleanup(web.Close)
 	path := filepath.Join(t.TempDir(), "x")
-	require.NoError(t, download(t.Context(), web.URL+"/profile?seconds=1", path))
+	require.NoError(t, download(web.URL+"/profile", 1, path))
 	got, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, "samples", string(got))
-	require.ErrorContains(t, download(t.Context(), web.URL+"/other", path), "profiles are off")
+	require.ErrorContains(t, download(web.URL+"/other", 1, path), "profiles are off")
 }
 
-func TestLoadsAreWhatTheirTitlesSay(t *testing.T) {
+func TestLoadsMatchTheirTitles(t *testing.T) {
 	s := settings{Duration: 10e9, Warmup: 2e9}
 	require.Equal(t, "--clients 50 --pipeline 16 --reads 0 --duration 10s --warmup 2s", commandLine(workloads[2].args(s)))
 	require.Equal(t, "--clients 256 --pipeline 1 --reads 1 --duration 10s --warmup 2s", commandLine(workloads[3].args(s)))

@@ -2,15 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
+
+	"diskv/tests/process"
 )
 
 // profiles repeats every load on diskv, without a measurement, and writes a processor
@@ -26,48 +26,28 @@ func (b *bench) profiles(ctx context.Context, dir string) error {
 		if err := b.settle(ctx); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithCancel(ctx)
 		errs := make([]error, len(s.profiles))
-		var wg sync.WaitGroup
+		var downloads sync.WaitGroup
 		for i, url := range s.profiles {
-			wg.Go(func() {
-				path := filepath.Join(dir, fmt.Sprintf("%s-%d.pprof", w.name, i))
-				errs[i] = download(ctx, url+"?seconds="+strconv.Itoa(seconds), path)
+			downloads.Go(func() {
+				errs[i] = download(url, seconds, filepath.Join(dir, fmt.Sprintf("%s-%d.pprof", w.name, i)))
 			})
 		}
 		_, err := b.load(ctx, s, w.args(set)...)
-		if err != nil {
-			cancel() // the profiles are useless without a load
-		}
-		wg.Wait()
-		cancel()
-		for _, e := range append([]error{err}, errs...) {
-			if e != nil {
-				return fmt.Errorf("profile %s: %w", w.title, e)
-			}
+		downloads.Wait()
+		if err := errors.Join(append(errs, err)...); err != nil {
+			return fmt.Errorf("profile %s: %w", w.title, err)
 		}
 		b.printf("profile %-34s go tool pprof -top %s\n", w.title, filepath.Join(dir, w.name+"-*.pprof"))
 	}
 	return nil
 }
 
-// download writes the response of a URL to a file.
-func download(ctx context.Context, url, path string) error {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+// download writes a profile of some seconds to a file.
+func download(url string, seconds int, path string) error {
+	profile, err := process.Get(fmt.Sprint(url, "?seconds=", seconds), time.Duration(seconds)*time.Second+process.Patience)
 	if err != nil {
 		return err
 	}
-	r, err := http.DefaultClient.Do(q)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = r.Body.Close() }()
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		return err
-	}
-	if r.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s: %s", url, r.Status, body)
-	}
-	return os.WriteFile(path, body, 0o644)
+	return os.WriteFile(path, []byte(profile), 0o644)
 }

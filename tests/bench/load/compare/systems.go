@@ -2,16 +2,18 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	proc "diskv/tests/process"
+	"diskv/tests/process"
 )
 
 // The systems in the order of the tables.
@@ -28,18 +30,24 @@ const members = 3
 
 // system has the processes of one system.
 type system struct {
-	name      string
-	processes []*process
-	ready     []func() error // indexed by process
-	loadArgs  []string       // arguments of the load program for this system
-	dirs      []string       // data directories
-	profiles  []string       // URLs of the profiles by process; only for diskv with profiles
+	name     string
+	servers  []*server
+	loadArgs []string // arguments of the load program for this system
+	profiles []string // URLs of the profiles by process; only for diskv with profiles
+}
+
+// server is one process of a system.
+type server struct {
+	*process.Child
+	name  string   // also names its data directory and its log
+	line  []string // relative to the directory of the bench
+	ready func() error
 }
 
 // newSystems chooses the addresses. It starts no process. profiles enables the profiles of
 // diskv.
 func newSystems(profiles bool) ([]*system, error) {
-	a, err := proc.FreePorts(2*members + 2*members + 1)
+	a, err := process.FreePorts(2*members + 2*members + 1)
 	if err != nil {
 		return nil, err
 	}
@@ -102,72 +110,65 @@ func newRedis(addr string) *system {
 }
 
 func (s *system) add(dir string, ready func() error, line func(dir string) []string) {
-	s.processes = append(s.processes, &process{name: dir, line: line(dir)})
-	s.ready = append(s.ready, ready)
-	s.dirs = append(s.dirs, dir)
+	s.servers = append(s.servers, &server{name: dir, line: line(dir), ready: ready})
+}
+
+// tuning lists prefixes of environment variables that would affect the measurements.
+var tuning = []string{"DISKV_", "ETCD_", "GOGC=", "GOMAXPROCS=", "GOMEMLIMIT=", "GODEBUG="}
+
+// plainCommand returns a command without these variables.
+func plainCommand(ctx context.Context, dir string, line []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+	cmd.Dir = dir
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return slices.ContainsFunc(tuning, func(s string) bool { return strings.HasPrefix(v, s) })
+	})
+	return cmd
 }
 
 // start starts the processes and waits until they are ready.
-func (s *system) start(ctx context.Context, dir string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for i, p := range s.processes {
-		if s.name != diskv { // diskvd forms a new group only in directories that it creates
-			if err := os.MkdirAll(filepath.Join(dir, s.dirs[i]), 0o700); err != nil {
+func (s *system) start(ctx context.Context, dir string) (err error) {
+	for _, p := range s.servers {
+		if s.name == redis { // the others create their directories
+			if err := os.Mkdir(filepath.Join(dir, p.name), 0o700); err != nil {
 				return err
 			}
 		}
-		if err := p.start(dir); err != nil {
+		if p.Child, err = process.Spawn(plainCommand(ctx, dir, p.line), filepath.Join(dir, p.name+".log")); err != nil {
 			return err
 		}
 	}
-	for i, p := range s.processes {
-		if err := p.await(ctx, s.ready[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return process.Await(ctx, s.name, s.check)
 }
 
-// running returns an error if a process has ended.
-func (s *system) running() error {
-	for _, p := range s.processes {
-		if err := p.running(); err != nil {
-			return err
-		}
+// check returns an error if a process has ended or is not ready.
+func (s *system) check() (err error) {
+	for _, p := range s.servers {
+		err = errors.Join(err, p.Err(), p.ready())
 	}
-	return nil
+	return err
 }
 
 func (s *system) kill() {
-	for _, p := range s.processes {
-		p.kill()
+	for _, p := range s.servers {
+		p.Kill()
 	}
 }
-
-var httpClient = &http.Client{Timeout: 2 * time.Second}
 
 // answers returns a function that fails until a URL returns status 200.
 func answers(url string) func() error {
 	return func() error {
-		r, err := httpClient.Get(url)
-		if err != nil {
-			return err
-		}
-		_ = r.Body.Close()
-		if r.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: %s", url, r.Status)
-		}
-		return nil
+		_, err := process.Get(url, 2*time.Second)
+		return err
 	}
 }
 
 // listens returns a function that fails until an address accepts connections.
 func listens(addr string) func() error {
 	return func() error {
-		c, err := net.DialTimeout("tcp", addr, 2*time.Second)
+		c, err := process.Dial(addr)
 		if err == nil {
-			_ = c.Close()
+			c.Close()
 		}
 		return err
 	}

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# Runs every fuzz target for the given time. Each package is built once.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+go=${GO:-go}
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+
+for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u); do
+  "$go" test -c -fuzz . -o "$work/fuzz.test" "$dir"
+  corpus=$("$go" env GOCACHE)/fuzz/diskv/$dir
+  for target in $(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-); do
+    echo "$dir $target"
+    for attempt in 1 2 3; do
+      env -C "$dir" "$work/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$1" \
+        -test.fuzzcachedir "$corpus" >"$work/log" 2>&1 && break
+      # Go sometimes reports the end of the time as a failure. That is no finding.
+      if ((attempt == 3)) || grep -q 'Failing input' "$work/log" || ! grep -qx ' *context deadline exceeded' "$work/log"; then
+        cat "$work/log"
+        exit 1
+      fi
+    done
+  done
+done

@@ -1,0 +1,61 @@
+package scenarios
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"math/rand/v2"
+	"runtime"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
+)
+
+var (
+	seed  = flag.Uint64("scenarios.seed", 0, "seed of all random choices; 0 selects a random one")
+	kills = flag.Int("scenarios.kills", 3, "number of times that a test kills the leader")
+)
+
+func TestMain(m *testing.M) {
+	// The scenarios mostly wait for elections, so several can share a processor.
+	_ = flag.Set("test.parallel", strconv.Itoa(min(3*runtime.GOMAXPROCS(0), 16)))
+	m.Run()
+}
+
+const patience = process.Patience
+
+var patiently = process.Patiently
+
+// newRandom returns a random source, and logs its seed.
+func newRandom(t *testing.T) *rand.Rand {
+	t.Helper()
+	s := cmp.Or(*seed, rand.Uint64())
+	t.Logf("-scenarios.seed=%d", s)
+	return rand.New(rand.NewPCG(s, 0))
+}
+
+// below returns a random duration below a limit.
+func below(random *rand.Rand, limit time.Duration) time.Duration {
+	return time.Duration(random.Int64N(int64(limit)))
+}
+
+// atOnce runs functions concurrently and returns their joined errors.
+func atOnce(fs ...func() error) error {
+	var running sync.WaitGroup
+	errs := make([]error, len(fs))
+	for i, f := range fs {
+		running.Go(func() { errs[i] = f() })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func together(t *testing.T, fs ...func() error) {
+	t.Helper()
+	require.NoError(t, atOnce(fs...))
+}

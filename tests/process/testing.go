@@ -1,0 +1,74 @@
+package process
+
+import (
+	"cmp"
+	"context"
+	"testing"
+	"time"
+
+	"diskv/client"
+)
+
+// Patiently returns a context that ends after [Patience], or with the test.
+func Patiently(tb testing.TB) context.Context {
+	tb.Helper()
+	ctx, cancel := context.WithTimeout(tb.Context(), Patience)
+	tb.Cleanup(cancel)
+	return ctx
+}
+
+// SkipIfShort skips a test of real processes under go test -short.
+func SkipIfShort(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("-short starts no diskvd processes")
+	}
+}
+
+// StartCluster starts a cluster that ends with the test. A panic of any process fails the
+// test, and a failed test shows the logs of all members.
+func StartCluster(tb testing.TB, o Options) *Cluster {
+	tb.Helper()
+	SkipIfShort(tb)
+	binary, err := Binary() // the build has no time limit
+	if err != nil {
+		tb.Fatal(err)
+	}
+	o.Binary, o.Dir = cmp.Or(o.Binary, binary), cmp.Or(o.Dir, tb.TempDir())
+	c, err := Start(Patiently(tb), o)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		c.Close()
+		for _, m := range c.Members() {
+			if err := m.Alarm(); err != nil {
+				tb.Error(err)
+			}
+			if tb.Failed() {
+				tb.Logf("%s:\n%s", m.Name, m.Tail())
+			}
+		}
+	})
+	return c
+}
+
+// StartGroup is [StartCluster] for one plain group.
+func StartGroup(tb testing.TB, o Options) *Group {
+	tb.Helper()
+	return StartCluster(tb, o).Groups[0]
+}
+
+// ClientOptions let a Go client leave a paused member sooner than by default.
+var ClientOptions = client.Options{StallTimeout: 6 * time.Second}
+
+// Client opens a Go client that ends with the test.
+func Client(tb testing.TB, addrs []string) *client.Client {
+	tb.Helper()
+	c, err := ClientOptions.Open(Patiently(tb), addrs...)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(c.Close)
+	return c
+}

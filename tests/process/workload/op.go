@@ -1,0 +1,116 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"diskv/internal/resp"
+)
+
+// Outcome is a client's knowledge about an operation.
+type Outcome string
+
+// The outcomes.
+const (
+	OK      Outcome = "ok"      // the client got a reply
+	Unknown Outcome = "unknown" // executed, or executed later, or never
+	Refused Outcome = "refused" // never executed
+)
+
+// Verb is the kind of an operation.
+type Verb string
+
+// The verbs.
+const (
+	Get    Verb = "get"
+	Put    Verb = "put"
+	Append Verb = "append"
+	Delete Verb = "delete"
+	Incr   Verb = "incr"
+)
+
+// Op is one operation from the view of its client. Each line of a history is an Op in JSON.
+type Op struct {
+	Key     string        `json:"k"`
+	Client  int           `json:"c"`
+	Verb    Verb          `json:"v"`
+	Arg     string        `json:"a,omitempty"` // the value to put or append
+	Call    time.Duration `json:"t"`           // since the start of the run, in nanoseconds
+	Return  time.Duration `json:"r"`           // end of the operation, for every outcome
+	Outcome Outcome       `json:"o"`
+	Null    bool          `json:"n,omitempty"` // get: the key had no value
+	Text    string        `json:"s,omitempty"` // get: the value
+	Number  int64         `json:"i,omitempty"` // append: the length; delete: 1 if there was a value; incr: the new number
+	Why     string        `json:"e,omitempty"` // reason for a refused or unknown outcome
+}
+
+func (o *Op) String() string {
+	text := string(o.Verb)
+	if o.Arg != "" {
+		text += fmt.Sprintf(" %q", o.Arg)
+	}
+	if o.Outcome != OK {
+		return fmt.Sprintf("%s: %s (%s)", text, o.Outcome, o.Why)
+	}
+	switch o.Verb {
+	case Get:
+		if o.Null {
+			return text + " -> nothing"
+		}
+		return fmt.Sprintf("%s -> %q", text, o.Text)
+	case Put:
+		return text
+	case Append, Delete, Incr:
+	}
+	return fmt.Sprintf("%s -> %d", text, o.Number)
+}
+
+var commandNames = map[Verb]string{Get: "GET", Put: "SET", Append: "APPEND", Delete: "DEL", Incr: "INCR"}
+
+// command returns the Redis command of an operation.
+func (o *Op) command() []string {
+	if o.Arg == "" {
+		return []string{commandNames[o.Verb], o.Key}
+	}
+	return []string{commandNames[o.Verb], o.Key, o.Arg}
+}
+
+// refusals are the error codes that guarantee that a command was not executed.
+var refusals = []string{"MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF"}
+
+// setResult records a member's reply, or the failure of its connection. It returns an error
+// for a reply that the operation must never get.
+func (o *Op) setResult(v resp.Value, broken error) error {
+	if broken != nil {
+		o.setFailure(Unknown, broken)
+		return nil
+	}
+	o.Outcome = OK
+	reply, failed := errors.AsType[resp.ErrorReply](v.Err())
+	switch {
+	case failed && slices.Contains(refusals, reply.Code()):
+		o.setFailure(Refused, reply)
+	case failed && reply.Code() == "UNKNOWNRESULT":
+		o.setFailure(Unknown, reply)
+	case o.Verb == Get && (v.IsNull() || v.Kind == resp.KindBulk):
+		o.Null, o.Text = v.IsNull(), string(v.Str)
+	case o.Verb == Put && v.Kind == resp.KindSimple && string(v.Str) == "OK":
+	case o.Verb != Get && o.Verb != Put && v.Kind == resp.KindInt:
+		o.Number = v.Int
+	default:
+		err := fmt.Errorf("%q got the reply %c%q", o.command(), byte(v.Kind), v.Str)
+		o.setFailure(Unknown, err)
+		return err
+	}
+	return nil
+}
+
+// setFailure records a failure. A failed read has no effect, so it counts as refused.
+func (o *Op) setFailure(outcome Outcome, reason error) {
+	if o.Verb == Get {
+		outcome = Refused
+	}
+	o.Outcome, o.Why = outcome, fmt.Sprintf("%.160s", reason)
+}
