@@ -27,19 +27,18 @@ func (a *app) enumerate() *cobra.Command {
 		quiet bool
 	)
 	cmd := &cobra.Command{
-		Use: "enumerate", Short: "Recover from every state that a power cut may leave of a disk",
-		Long: `enumerate runs workloads on nodes in this process, whose disk is a file system that
-records every operation. Then it builds each state that a power cut may have left,
-behind every operation and with what was not synced dropped, kept or torn, starts a
-node on it, and checks that all that had been acknowledged is there and nothing else.
+		Use: "enumerate", Short: "Recover from every state that a power cut may leave on a disk",
+		Long: `enumerate runs workloads on nodes in this process and records every disk operation.
+After each operation it builds the states that a power cut may leave: unsynced data is
+dropped, kept or torn. A node must start from each state with all acknowledged writes.
 
-A state that is not right ends it. It is kept, with the command that builds it again.`,
+The first bad state ends the run. It is saved with the command that rebuilds it.`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.recording != "" {
 				return r.build()
 			}
-			report, err := crashstates.Run(cmd.Context(), o, a.enumerated(quiet))
+			report, err := crashstates.Run(cmd.Context(), o, a.progress(quiet))
 			if errors.As(err, new(*crashstates.Failure)) {
 				_, _ = fmt.Fprintln(a.out, err)
 				return errViolation
@@ -54,16 +53,16 @@ A state that is not right ends it. It is kept, with the command that builds it a
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringSliceVar(&o.Workloads, "workload", nil, "`names`: "+strings.Join(crashstates.Names(), ", ")+" (default all)")
-	f.IntVar(&o.Rounds, "rounds", 5, "`number` of rounds of each workload: how long it is")
-	f.IntVar(&o.Chances, "chances", 2, "`number` of variants by chance of each kind, behind each operation")
-	f.IntVar(&o.States, "states", 0, "about what `number` of states of each workload is recovered; 0: all")
-	f.Uint64Var(&o.Seed, "seed", 1, "`number` from which the variants follow")
-	f.StringVar(&o.Failures, "keep", "", "`directory` for a state that is not right (default: a new one)")
-	f.BoolVar(&quiet, "quiet", false, "do not tell how far it is")
+	f.IntVar(&o.Rounds, "rounds", 5, "`number` of rounds of each workload")
+	f.IntVar(&o.Chances, "chances", 2, "`number` of random variants of each kind after each operation")
+	f.IntVar(&o.States, "states", 0, "approximate `number` of states for each workload; 0: all")
+	f.Uint64Var(&o.Seed, "seed", 1, "`number` that determines the variants")
+	f.StringVar(&o.Failures, "keep", "", "`directory` for a bad state (default: a new one)")
+	f.BoolVar(&quiet, "quiet", false, "print no progress")
 	f.StringVar(&r.recording, "rebuild", "", "`file` of a recording: build one state of it, and recover nothing")
 	f.IntVar(&r.prefix, "prefix", 0, "with --rebuild: the `number` of operations before the cut")
-	f.StringVar(&r.variant, "variant", "dropped", "with --rebuild: the `name` of what is left")
-	f.StringVar(&r.out, "out", "", "with --rebuild: the `directory` to be made")
+	f.StringVar(&r.variant, "variant", "dropped", "with --rebuild: the `name` of the variant")
+	f.StringVar(&r.out, "out", "", "with --rebuild: the new `directory`")
 	return cmd
 }
 
@@ -82,17 +81,17 @@ func (r *rebuild) build() error {
 	return crashstates.Rebuild(r.recording, r.prefix, v, r.out)
 }
 
-// enumerated returns a function that prints the progress every few seconds.
-func (a *app) enumerated(quiet bool) crashstates.Progress {
+// progress returns a function that prints the progress every few seconds.
+func (a *app) progress(quiet bool) crashstates.Progress {
 	if quiet {
 		return nil
 	}
-	var told time.Time
+	var printed time.Time
 	return func(workload string, prefix, operations, states int) {
-		if time.Since(told) < 5*time.Second {
+		if time.Since(printed) < 5*time.Second {
 			return
 		}
-		told = time.Now()
+		printed = time.Now()
 		_, _ = fmt.Fprintf(a.err, "%s: operation %d of %d, %d states\n", workload, prefix, operations, states)
 	}
 }

@@ -43,7 +43,7 @@ type FS struct {
 var ErrUnavailable = errors.New("FUSE is not available: it needs /dev/fuse and the right to mount")
 
 // Mount mounts an empty disk on an existing directory.
-func Mount(dir string, _ ...Options) (*FS, error) {
+func Mount(dir string) (*FS, error) {
 	if _, err := os.Stat("/dev/fuse"); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
@@ -61,7 +61,7 @@ func Mount(dir string, _ ...Options) (*FS, error) {
 
 // New mounts a file system for a test, and unmounts it at the end. Without FUSE, the test
 // fails in CI and is skipped elsewhere.
-func New(tb testing.TB, _ ...Options) *FS {
+func New(tb testing.TB) *FS {
 	tb.Helper()
 	f, err := Mount(tb.TempDir())
 	switch {

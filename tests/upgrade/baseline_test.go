@@ -49,7 +49,7 @@ func buildBaseline(t *testing.T) string {
 		}
 	}
 	binary := filepath.Join(dir, "diskvd")
-	build := exec.Command("go", "build", "-trimpath", "-o", binary, "./cmd/diskvd")
+	build := exec.Command("go", "build", "-o", binary, "./cmd/diskvd")
 	build.Dir = source
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "build the baseline: %s", out)

@@ -12,7 +12,7 @@ import (
 	"diskv/tests/inproc"
 )
 
-func TestItPrintsWhatItHasSeen(t *testing.T) {
+func TestReportIsPrinted(t *testing.T) {
 	g := inproc.Start(t, 1)
 	args := []string{"--addr", strings.Join(g.Addrs, ", "), "--clients", "2", "--keys", "50", "--requests", "200", "--warmup", "0", "--reads", "0.5"}
 	var out, errs bytes.Buffer
@@ -29,7 +29,7 @@ func TestItPrintsWhatItHasSeen(t *testing.T) {
 	}
 }
 
-func TestWrongFlagsAreToldInOneLine(t *testing.T) {
+func TestWrongFlagsAreReportedInOneLine(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		want string

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"diskv/internal/vfs"
 	"diskv/tests/faultfs"
 	"diskv/tests/process"
 )
@@ -62,7 +63,7 @@ func cutPower(in *injection) {
 func failSync(in *injection) {
 	m, after := in.members[0], in.random.IntN(20)
 	in.describe("a sync of the log fails (EIO) after %d more", after)
-	armed := in.disks[m].Fault(faultfs.Fault{Op: faultfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: after, Count: 1})
+	armed := in.disks[m].Fault(faultfs.Fault{Op: vfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: after, Count: 1})
 	failed := in.within(in.Lasts, func() bool { return armed.Hits() > 0 })
 	if failed && !in.within(10*time.Second, func() bool { return !m.Running() }) {
 		in.must(errors.New("the process continues after a failed sync of its log"))
@@ -72,7 +73,7 @@ func failSync(in *injection) {
 
 func failOperations(in *injection) {
 	f := faultfs.Fault{
-		Op:   pick(in, faultfs.OpAny, faultfs.OpWrite|faultfs.OpCreate|faultfs.OpRename|faultfs.OpSyncDir),
+		Op:   pick(in, vfs.OpAny, vfs.OpWrite|vfs.OpCreate|vfs.OpRename|vfs.OpSyncDir),
 		Path: pick(in, "", "data/", "data/snapshot/", "data/wal/", "data/PEERS*", "data/IDENTITY*"),
 		Err:  syscall.EIO, After: in.random.IntN(30), Count: pick(in, 1, 2, 3),
 	}
@@ -82,7 +83,7 @@ func failOperations(in *injection) {
 
 func shortenWrite(in *injection) {
 	f := faultfs.Fault{
-		Op: faultfs.OpWrite, Path: "data/wal/", Short: 1 + in.random.IntN(600),
+		Op: vfs.OpWrite, Path: "data/wal/", Short: 1 + in.random.IntN(600),
 		Err: pick(in, syscall.EIO, syscall.ENOSPC), After: in.random.IntN(20), Count: 2,
 	}
 	in.describe("a write to the log ends after %d bytes (%v)", f.Short, f.Err)
@@ -92,7 +93,7 @@ func shortenWrite(in *injection) {
 func slowDisks(in *injection) {
 	each := pick(in, in.millis(20, 250), in.millis(250, 500), 3*time.Second)
 	in.describe("each sync takes %v for %v", each, in.Lasts)
-	in.failDisks(faultfs.Fault{Op: faultfs.OpSync, Delay: each})
+	in.failDisks(faultfs.Fault{Op: vfs.OpSync, Delay: each})
 }
 
 func (in *injection) failDisks(f faultfs.Fault) {
@@ -106,7 +107,7 @@ func fillDisks(in *injection) {
 	free := in.random.Int64N(128 << 10)
 	in.describe("%d bytes of the disk are free for %v", free, in.Lasts)
 	for _, m := range in.members {
-		in.disks[m].Free(free)
+		in.disks[m].SetFree(free)
 	}
 	in.repairAfter(in.Lasts)
 }
@@ -118,7 +119,7 @@ func (in *injection) repairAfter(d time.Duration) {
 	in.sleep(d)
 	for _, m := range in.members {
 		in.disks[m].Clear()
-		in.disks[m].Free(-1)
+		in.disks[m].SetFree(-1)
 	}
 	in.sleep(time.Second) // a process may just have got an error
 	for _, m := range in.members {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/vfs"
 	"diskv/tests/faultfs"
 	"diskv/tests/process"
 )
@@ -129,13 +130,13 @@ func TestDiskThatFailsEndsTheProcess(t *testing.T) {
 		fault faultfs.Fault
 		says  syscall.Errno
 	}{
-		{"a sync", faultfs.Fault{Op: faultfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: 150, Count: 1}, syscall.EIO},
-		{"a write", faultfs.Fault{Op: faultfs.OpWrite, Path: "data/wal/", Err: syscall.EIO, After: 150}, syscall.EIO},
-		{"a write that is cut short", faultfs.Fault{Op: faultfs.OpWrite, Path: "data/wal/", Err: syscall.EIO, Short: 1000, After: 150}, syscall.EIO},
-		{"no space for an append", faultfs.Fault{Op: faultfs.OpWrite, Path: "data/wal/", Err: syscall.ENOSPC, Short: 700, After: 150}, syscall.ENOSPC},
-		{"no space for a segment", faultfs.Fault{Op: faultfs.OpMkdir, Path: "data/wal/", Err: syscall.ENOSPC}, syscall.ENOSPC},
-		{"no space for the name of a segment", faultfs.Fault{Op: faultfs.OpSyncDir, Path: "data/wal/", Err: syscall.ENOSPC}, syscall.ENOSPC},
-		{"no space for MANIFEST", faultfs.Fault{Op: faultfs.OpWrite | faultfs.OpCreate, Path: "MANIFEST.new", Err: syscall.ENOSPC}, syscall.ENOSPC},
+		{"a sync", faultfs.Fault{Op: vfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: 150, Count: 1}, syscall.EIO},
+		{"a write", faultfs.Fault{Op: vfs.OpWrite, Path: "data/wal/", Err: syscall.EIO, After: 150}, syscall.EIO},
+		{"a write that is cut short", faultfs.Fault{Op: vfs.OpWrite, Path: "data/wal/", Err: syscall.EIO, Short: 1000, After: 150}, syscall.EIO},
+		{"no space for an append", faultfs.Fault{Op: vfs.OpWrite, Path: "data/wal/", Err: syscall.ENOSPC, Short: 700, After: 150}, syscall.ENOSPC},
+		{"no space for a segment", faultfs.Fault{Op: vfs.OpMkdir, Path: "data/wal/", Err: syscall.ENOSPC}, syscall.ENOSPC},
+		{"no space for the name of a segment", faultfs.Fault{Op: vfs.OpSyncDir, Path: "data/wal/", Err: syscall.ENOSPC}, syscall.ENOSPC},
+		{"no space for MANIFEST", faultfs.Fault{Op: vfs.OpWrite | vfs.OpCreate, Path: "MANIFEST.new", Err: syscall.ENOSPC}, syscall.ENOSPC},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -172,9 +173,9 @@ func TestDiskThatFailsEndsTheProcess(t *testing.T) {
 func TestSnapshotThatFailsIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]faultfs.Fault{
-		"no space": {Op: faultfs.OpWrite, Path: "data/snapshot/", Err: syscall.ENOSPC, Short: 100, Count: 2},
-		"a sync":   {Op: faultfs.OpSync, Path: "data/snapshot/", Err: syscall.EIO, Count: 1},
-		"a name":   {Op: faultfs.OpRename, Path: "data/snapshot/", Err: syscall.EIO, Count: 1},
+		"no space": {Op: vfs.OpWrite, Path: "data/snapshot/", Err: syscall.ENOSPC, Short: 100, Count: 2},
+		"a sync":   {Op: vfs.OpSync, Path: "data/snapshot/", Err: syscall.EIO, Count: 1},
+		"a name":   {Op: vfs.OpRename, Path: "data/snapshot/", Err: syscall.EIO, Count: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -208,7 +209,7 @@ func TestShortWritesAreFinished(t *testing.T) {
 	t.Parallel()
 	d := newMountedGroup(t, 1)
 	m, disk := d.Members[0], d.disks[0]
-	armed := disk.Fault(faultfs.Fault{Op: faultfs.OpWrite, Path: "data/wal/", Short: 61})
+	armed := disk.Fault(faultfs.Fault{Op: vfs.OpWrite, Path: "data/wal/", Short: 61})
 	c := newClerk(t, d.Public)
 	const writes = 15
 	for n := range writes {
@@ -227,7 +228,7 @@ func TestLeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	leader := leaderOf(t, d.Group)
 	disk := d.disks[leader.Index]
 	begun := time.Now()
-	disk.Fault(faultfs.Fault{Op: faultfs.OpSync | faultfs.OpSyncDir, Delay: time.Hour})
+	disk.Fault(faultfs.Fault{Op: vfs.OpSync | vfs.OpSyncDir, Delay: time.Hour})
 	var next *process.Member
 	require.Eventually(t, func() bool {
 		next = leaderOf(t, d.Group)
@@ -247,7 +248,7 @@ func TestSlowDiskOfAFollowerDelaysNoWrite(t *testing.T) {
 	leader := leaderOf(t, d.Group)
 	slow := d.Members[(leader.Index+1)%3]
 	const delay = time.Second
-	armed := d.disks[slow.Index].Fault(faultfs.Fault{Op: faultfs.OpSync, Delay: delay})
+	armed := d.disks[slow.Index].Fault(faultfs.Fault{Op: vfs.OpSync, Delay: delay})
 	c := newClerk(t, d.Public)
 	begun := time.Now()
 	const writes = 100

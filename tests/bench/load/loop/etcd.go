@@ -26,7 +26,7 @@ type etcdStore struct {
 func openEtcd(ctx context.Context, o Options) (*etcdStore, error) {
 	leader, err := etcdLeader(ctx, o)
 	if err != nil {
-		return nil, fmt.Errorf("find who leads: %w", err)
+		return nil, fmt.Errorf("find the leader: %w", err)
 	}
 	s := &etcdStore{timeout: o.Timeout}
 	for range max(1, o.Conns) {
@@ -66,7 +66,7 @@ func etcdLeader(ctx context.Context, o Options) (string, error) {
 		}
 	}
 	if err == nil {
-		err = fmt.Errorf("none of %v says that it does", o.Addrs)
+		err = fmt.Errorf("none of %v leads", o.Addrs)
 	}
 	return "", err
 }

@@ -33,7 +33,7 @@ func TestPercentilesAreOfAllTallies(t *testing.T) {
 	require.InEpsilon(t, 9999, r.WriteLatency.Max, 0.001)
 }
 
-func TestWhatIsCountedWhere(t *testing.T) {
+func TestOutcomesAreCounted(t *testing.T) {
 	sent := time.Now()
 	later := sent.Add(time.Millisecond)
 	rs := []request{{}, {read: true}, {}, {}, {}}
@@ -53,7 +53,7 @@ func TestWhatIsCountedWhere(t *testing.T) {
 	require.EqualValues(t, 2, r.Failed(), "but its errors are not kept quiet")
 }
 
-func TestTimesBeyondTheRangeAreItsEnd(t *testing.T) {
+func TestLongLatenciesAreClamped(t *testing.T) {
 	sent := time.Now()
 	tl := newTally()
 	tl.add([]request{{}}, []answer{{at: sent.Add(time.Hour)}}, sent, true, nil)
@@ -61,7 +61,7 @@ func TestTimesBeyondTheRangeAreItsEnd(t *testing.T) {
 	require.InEpsilon(t, float64(longest.Microseconds()), r.Latency.Max, 0.001)
 }
 
-func TestReportsJSONHasTheWordsOfTheManual(t *testing.T) {
+func TestReportHasTheDocumentedFields(t *testing.T) {
 	b, err := json.Marshal(Report{Errors: map[string]int64{}})
 	require.NoError(t, err)
 	var m map[string]any
@@ -74,7 +74,7 @@ func TestReportsJSONHasTheWordsOfTheManual(t *testing.T) {
 	}
 }
 
-func TestOptionsThatAreWrong(t *testing.T) {
+func TestInvalidOptions(t *testing.T) {
 	good := Options{
 		Addrs: []string{"a:1"}, Clients: 1, Pipeline: 1, Keys: 1, Duration: time.Second, Timeout: time.Second,
 	}

@@ -22,7 +22,7 @@ type respStore struct {
 }
 
 // errSeveral reports a group without a leader, or a cluster of several groups.
-var errSeveral = errors.New("redirected again and again: nobody leads, or several groups have the keys, and this load is for one")
+var errSeveral = errors.New("endless redirections: the group has no leader, or the keys belong to several groups")
 
 // openRESP finds the leader.
 func openRESP(ctx context.Context, o Options) (*respStore, error) {
@@ -43,7 +43,7 @@ func openRESP(ctx context.Context, o Options) (*respStore, error) {
 		case as[0].redirected:
 			last = errSeveral
 		case as[0].failed != "":
-			last = fmt.Errorf("%s answers GET with %s", s.whom(), as[0].failed)
+			last = fmt.Errorf("%s answers GET with %s", s.target(), as[0].failed)
 			s.turn()
 		default:
 			return s, nil
@@ -52,7 +52,7 @@ func openRESP(ctx context.Context, o Options) (*respStore, error) {
 			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("find who leads of %s: %w", strings.Join(o.Addrs, ", "), last)
+	return nil, fmt.Errorf("find the leader of %s: %w", strings.Join(o.Addrs, ", "), last)
 }
 
 // pause waits a little before the next attempt.
@@ -65,7 +65,7 @@ func pause(ctx context.Context) error {
 	}
 }
 
-func (s *respStore) whom() string {
+func (s *respStore) target() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.leader
@@ -118,7 +118,7 @@ func (s *respStore) connect(ctx context.Context, _ int) (asker, error) {
 
 func (a *respAsker) dial(ctx context.Context) error {
 	a.close()
-	addr := a.store.whom()
+	addr := a.store.target()
 	network, path := "tcp", addr
 	if p, ok := strings.CutPrefix(addr, "unix:"); ok {
 		network, path = "unix", p
@@ -132,7 +132,7 @@ func (a *respAsker) dial(ctx context.Context) error {
 }
 
 func (a *respAsker) ask(ctx context.Context, rs []request, as []answer) error {
-	if a.conn == nil || a.addr != a.store.whom() {
+	if a.conn == nil || a.addr != a.store.target() {
 		if err := a.dial(ctx); err != nil {
 			a.store.turn()
 			return err
@@ -140,7 +140,7 @@ func (a *respAsker) ask(ctx context.Context, rs []request, as []answer) error {
 	}
 	err := a.exchange(rs, as)
 	if err != nil {
-		if a.addr == a.store.whom() {
+		if a.addr == a.store.target() {
 			a.store.turn()
 		}
 		a.close()

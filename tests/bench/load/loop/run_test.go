@@ -74,7 +74,7 @@ func TestGroupIsFilledAndLoaded(t *testing.T) {
 	require.Nil(t, r.WriteLatency, "one distribution is enough")
 }
 
-func TestKeysThatAreNotThereAreCounted(t *testing.T) {
+func TestMissingKeysAreCounted(t *testing.T) {
 	g := inproc.Start(t, 1)
 	o := small(g.Addrs...)
 	o.Reads = 1
@@ -83,7 +83,7 @@ func TestKeysThatAreNotThereAreCounted(t *testing.T) {
 	require.Equal(t, r.Requests, r.Missing)
 }
 
-func TestLeaderThatStopsIsNotTheEnd(t *testing.T) {
+func TestLoadSurvivesAFailover(t *testing.T) {
 	g := inproc.Start(t, 3)
 	o := small(g.Addrs...)
 	o.Requests, o.Warmup, o.Pipeline = 20_000, 0, 1

@@ -39,7 +39,6 @@ type answer struct {
 // Every key has this form and 16 bytes.
 const (
 	keyPrefix = "key:"
-	keyDigits = 12
 	maxKeys   = 1_000_000_000_000
 )
 
