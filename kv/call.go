@@ -106,7 +106,7 @@ func (c *call) get(key []byte) (item, bool) {
 	}
 	it, ok := c.s.get(c.shard, key)
 	if !ok || !c.alive(it.expiry) {
-		if c.spec.Flags&ReadOnly != 0 {
+		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.reply.values(c.args) > 0) {
 			c.notify(missEvents, "keymiss", key)
 		}
 		return item{}, false

@@ -31,6 +31,7 @@ func TestEventsOfCommands(t *testing.T) {
 		{"SET off 1", ""},
 		{"DISKV.NOTIFY EAnm", ""},
 		{"GET k", "keymiss k"},
+		{"GETDEL k", "keymiss k"},
 		{"SET k 1 XX", ""},
 		{"SET k 1 EX 100", "new k, set k, expire k"},
 		{"SET k 2 KEEPTTL", "set k"},

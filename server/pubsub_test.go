@@ -231,3 +231,20 @@ func TestSentinelNamesTheNextLeader(t *testing.T) {
 	await("GET-MASTER-ADDR-BY-NAME jobs", func() string { return "-CLUSTERDOWN" })
 	await("MASTER jobs", func() string { return "s_down,master" })
 }
+
+// Matching all these notifications would take many minutes.
+func TestSlowPatternsDelayNeitherWritesNorAStop(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout = time.Millisecond })
+	s, c := g.dial(0), g.dial(0)
+	for i := range 500 {
+		s.do(fmt.Sprint("PSUBSCRIBE *", strings.Repeat("a", 1000), i))
+	}
+	require.Equal(t, "OK", c.do("CONFIG SET notify-keyspace-events KA"))
+	for range 40 {
+		require.Equal(t, "OK", c.do("SET "+strings.Repeat("a", 10_000)+" v"))
+	}
+	begun := time.Now()
+	g.stop(0)
+	require.Less(t, time.Since(begun), patience)
+}

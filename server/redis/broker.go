@@ -20,6 +20,7 @@ type broker struct {
 	bytes  atomic.Int64             // of the subscriptions; changes under mu
 	counts [topicKinds]atomic.Int64 // of the topics
 	feed   *feed
+	closed atomic.Bool // patterns match nothing, so that the member stops in time
 
 	mu     sync.Mutex
 	topics [topicKinds]map[string]*topic
@@ -134,7 +135,7 @@ func (b *broker) deliver(p kv.Publication) (receivers int64) {
 	}
 	send(b.topics[channels][string(p.Channel)], "message")
 	for name, t := range b.topics[patterns] {
-		if kv.Match(t.name, p.Channel) {
+		if !b.closed.Load() && kv.Match(t.name, p.Channel) {
 			send(t, "pmessage", name)
 		}
 	}

@@ -155,6 +155,7 @@ func (srv *Server) stop() {
 // Close sends the finished replies, closes every connection and waits for the clients'
 // goroutines. The event loop must not be running.
 func (srv *Server) Close() {
+	srv.broker.closed.Store(true)
 	srv.stop()
 	for _, p := range srv.pollers {
 		p.close()
