@@ -138,7 +138,7 @@ func TestDeadlineExceeded(t *testing.T) {
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 			require.ErrorContains(t, err, `SET "k": `)
 			require.ErrorContains(t, err, tc.text)
-			require.NotErrorAs(t, err, new(client.ErrorReply), "what was not the answer is words alone")
+			require.NotErrorAs(t, err, new(client.ErrorReply), "an earlier error reply is quoted, not wrapped")
 			if tc.unknown {
 				require.ErrorIs(t, err, client.ErrUnknownOutcome)
 			} else {

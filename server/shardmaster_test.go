@@ -269,7 +269,7 @@ func TestServiceOptionsAreValidated(t *testing.T) {
 }
 
 // Shardmasters accept FORFEIT with a low disk, because it lets them drop configs.
-func TestShardmastersCompactOnLowDisk(t *testing.T) {
+func TestShardmastersAcceptForfeitOnLowDisk(t *testing.T) {
 	t.Parallel()
 	var free atomic.Int64
 	free.Store(1000)

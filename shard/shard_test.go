@@ -25,8 +25,8 @@ func TestOfIsTheHashSlotOfRedisCluster(t *testing.T) {
 
 func TestOfHashesOnlyTheTag(t *testing.T) {
 	tests := map[string]struct{ key, same string }{
-		"tag in front":           {"{user1000}.following", "user1000"},
-		"tag behind":             {"following.{user1000}", "user1000"},
+		"tag at the start":       {"{user1000}.following", "user1000"},
+		"tag at the end":         {"following.{user1000}", "user1000"},
 		"first closing brace":    {"foo{{bar}}zap", "{bar"},
 		"first tag of two":       {"foo{bar}{zap}", "bar"},
 		"brace closed before":    {"}a{b}", "b"},

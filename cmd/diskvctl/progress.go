@@ -98,7 +98,7 @@ func progressOf(g client.GroupState, members []member) groupProgress {
 		settled, config := m.number("config_settled"), m.number("config")
 		if m.number("group") == uint64(g.ID) && (settled > p.Settled || settled == p.Settled && config > p.config) {
 			p.Settled, p.config = settled, config
-			p.Drained, p.awaited = m.number("handovers_outgoing") == 0, m.number("shards_awaited")
+			p.Drained, p.awaited = m.number("migrations_outgoing") == 0, m.number("shards_awaited")
 		}
 	}
 	return p

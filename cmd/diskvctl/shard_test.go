@@ -147,7 +147,7 @@ func TestChangesWaitForMigration(t *testing.T) {
 	one.Stop(0)
 	require.Len(t, strings.Fields(do("scan").stdout), 100)
 	require.Equal(t, cli.ExitOK, do("get", "key-7").status)
-	require.Equal(t, cli.ExitOK, do("status").status, "who has left is of no concern")
+	require.Equal(t, cli.ExitOK, do("status").status, "a departed group does not affect health")
 
 	// A migration that cannot finish ends the wait at --wait.
 	require.Eventually(t, func() bool { // on a busy machine the first answer may take longer

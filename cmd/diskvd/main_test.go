@@ -162,7 +162,7 @@ func TestFlagsFromEnvironment(t *testing.T) {
 	require.EqualValues(t, 4096, opts.Replica.SnapshotMinBytes)
 	require.Equal(t, paxos.ServiceSharded, opts.Service)
 	require.Equal(t, []string{"m:1", "m:2"}, opts.Shardmasters)
-	require.Equal(t, "127.0.0.1:7379", opts.Listen, "what nobody sets has its default")
+	require.Equal(t, "127.0.0.1:7379", opts.Listen, "an unset flag has its default")
 
 	got := runNow(t, envOf(map[string]string{"DISKV_INDEX": "one", "DISKV_VERSION": "1.2"}))
 	require.Equal(t, cli.ExitUsage, got.status)

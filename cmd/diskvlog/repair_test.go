@@ -219,7 +219,7 @@ func TestADamagedSingleNode(t *testing.T) {
 	require.Len(t, aside, 1)
 	got, err = os.ReadFile(aside[0])
 	require.NoError(t, err)
-	require.Equal(t, whole, got, "what was there is put aside whole")
+	require.Equal(t, whole, got, "the old log is quarantined intact")
 }
 
 func TestRepairRefuses(t *testing.T) {

@@ -121,7 +121,7 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 		return st.LogTime
 	}
 	before := logTime()
-	require.Eventually(t, func() bool { return logTime() > before }, patience, tick, "what follows is of a later time")
+	require.Eventually(t, func() bool { return logTime() > before }, patience, tick, "log time advances")
 	require.Equal(t, "1", do(t, c, "DEL k"))
 	for i := range g.Nodes {
 		g.Stop(i)

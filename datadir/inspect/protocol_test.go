@@ -70,11 +70,11 @@ func TestValidLogs(t *testing.T) {
 	again[2].Nonce = 600
 	for what, log := range map[string][]wal.Record{
 		"nothing":                       {state(one, 0)},
-		"a slot accepted anew":          {state(one, 0), set(1, one, 0, "k", "v"), set(1, two, 0, "k", "w"), state(two, 1)},
+		"a slot accepted again":         {state(one, 0), set(1, one, 0, "k", "v"), set(1, two, 0, "k", "w"), state(two, 1)},
 		"a chosen slot sent once more":  {state(one, 0), entry(1, one, 0, paxos.KindNoop, nil), set(2, one, 1, "k", "v"), entry(1, two, 1, paxos.KindNoop, nil)},
 		"another nonce at one epoch":    {state(one, 0), rejoin(1, one, 0, 2, later[2]), stateOfVector(one, 0, later), rejoin(1, two, 0, 2, again[2]), stateOfVector(two, 1, again)},
 		"an empty batch, and a no-op":   {state(one, 0), entry(1, one, 0, paxos.KindBatch, batch(one, 5)), entry(2, one, 2, paxos.KindNoop, nil)},
-		"a command nobody understands":  {state(one, 0), entry(1, one, 1, paxos.KindBatch, batch(one, 5, []byte("what?")))},
+		"an unknown command":            {state(one, 0), entry(1, one, 1, paxos.KindBatch, batch(one, 5, []byte("what?")))},
 		"a hand-over of a later format": {state(one, 0), entry(1, one, 1, paxos.KindBatch, batch(one, 5, []byte{0x81, 99, 0, 0, 1}))},
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestMismatchedSnapshotAndLog(t *testing.T) {
 	require.Equal(t, Damaged, c.Verdict)
 	require.Contains(t, c.Fault.Reason, "slots 4 to 4 are missing before this record")
 	addSnapshot(t, dir, 4, h)
-	require.Equal(t, OK, agree(t, dir, "it goes on from the snapshot"))
+	require.Equal(t, OK, agree(t, dir, "it continues the snapshot"))
 	c = verify(t, dir)
 	require.Equal(t, 2, c.Snapshots)
 	require.Equal(t, uint64(4), c.SnapshotSlot)

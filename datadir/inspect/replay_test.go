@@ -272,7 +272,7 @@ func TestReplayOnOlderSnapshots(t *testing.T) {
 	path := addSnapshot(t, dir, 3, h) // a snapshot of another history, which has only "key"
 	r, err := reach(t, dir, Target{Slot: 2})
 	require.NoError(t, err)
-	require.Empty(t, r.Base, "the snapshot is behind the moment")
+	require.Empty(t, r.Base, "the snapshot is after the target")
 	r, err = reach(t, dir, Target{Slot: 4})
 	require.NoError(t, err)
 	require.Equal(t, path, r.Base)

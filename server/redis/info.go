@@ -243,8 +243,8 @@ func infoDiskv(w *strings.Builder, srv *Server, s node.Status) {
 		field(w, "config_settled", s.Settled)
 		field(w, "shards_served", s.Served)
 		field(w, "shards_awaited", s.Awaited)
-		field(w, "handovers_incoming", s.Incoming)
-		field(w, "handovers_outgoing", s.Outgoing)
+		field(w, "migrations_incoming", s.Incoming)
+		field(w, "migrations_outgoing", s.Outgoing)
 	case paxos.ServicePlain:
 		field(w, "sessions", s.Sessions)
 	}

@@ -101,7 +101,7 @@ func TestGreetingIsChecked(t *testing.T) {
 		"from outside":     hello(func(b []byte) { b[16] = 3 }),
 		"to outside":       hello(func(b []byte) { b[17] = 3 }),
 		"to oneself":       hello(func(b []byte) { b[17] = 1 }),
-		"group of nobody":  hello(func(b []byte) { b[18] = 0 }),
+		"group 0":          hello(func(b []byte) { b[18] = 0 }),
 		"nothing, at last": {},
 	} {
 		_, err := decodeHello(body)

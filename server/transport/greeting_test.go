@@ -97,7 +97,7 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 		"hello, flipped":           flipped(len(Magic) + 20),
 		"hello, wrong sum":         flipped(len(Magic) + 9),
 		"hello too long":           appendFrame([]byte(Magic), kindHello, true, make([]byte, helloSize+1)),
-		"hello of nobody":          appendHello([]byte(Magic), Hello{Group: 7, From: 2, To: 0, Size: 2, Version: 1}),
+		"hello of a non-member":    appendHello([]byte(Magic), Hello{Group: 7, From: 2, To: 0, Size: 2, Version: 1}),
 		"payload without hello":    appendFrame([]byte(Magic), kindBulk, true, []byte("x")),
 		"frame too long":           after([]byte{0xff, 0xff, 0xff, 0x7f, 1, 5, 1, 0, 0, 0, 0, 0}),
 		"frame of kind 0":          after(appendFrame(nil, 0, true, nil)),

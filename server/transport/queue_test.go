@@ -28,7 +28,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 		buf, pieces := q.next(nil, nil)
 		buf = appendFrames(buf, pieces)
 		require.False(t, q.claim(), "it is being written")
-		send(LaneControl, []byte("behind what is being written"))
+		send(LaneControl, []byte("after the current write"))
 		wire = append(wire, buf...)
 		q.wrote()
 	}
@@ -39,7 +39,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	require.Zero(t, writes)
 	q.dispatch()
 	require.True(t, idle(), "it is written")
-	require.Equal(t, 1, writes, "what goes together is one write")
+	require.Equal(t, 1, writes, "one dispatch is one write")
 	q.dispatch()
 	require.Equal(t, 1, writes, "of nothing there is none")
 	room = 20
@@ -59,7 +59,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 	q.wrote()
 	require.True(t, idle())
 	require.True(t, q.claim())
-	send(LaneControl, []byte("behind a sign of life"))
+	send(LaneControl, []byte("after a keepalive"))
 	q.wrote()
 	room = 0
 	q.setDirect(nil)
@@ -71,7 +71,7 @@ func TestQueueWritesAtOnce(t *testing.T) {
 		require.NoError(t, err)
 		got = append(got, string(p[:min(len(p), 30)]))
 	}
-	behind := "behind what is being written"
+	behind := "after the current write"
 	require.Equal(t, []string{
 		"first", "behind it", "a payload of which the connecti"[:30], "that is behind it", behind,
 		string(make([]byte, 30)), behind, behind,

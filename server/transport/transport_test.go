@@ -218,7 +218,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		t.Skip("waits for real timeouts")
 	}
 	short := func(o *Options) { o.PeerTimeout = 200 * time.Millisecond }
-	t.Run("the one who is sent to", func(t *testing.T) {
+	t.Run("receiver", func(t *testing.T) {
 		with, accept := piped(t)
 		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
 		conn := accept()
@@ -226,7 +226,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
 		require.Contains(t, a.logged(), "no keepalive")
 	})
-	t.Run("the one who is sent to and does not read", func(t *testing.T) {
+	t.Run("receiver that does not read", func(t *testing.T) {
 		with, accept := piped(t)
 		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
 		conn := accept()
@@ -234,7 +234,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
 		conn.closedByPeer()
 	})
-	t.Run("the one who answers no hello", func(t *testing.T) {
+	t.Run("acceptor that answers no hello", func(t *testing.T) {
 		peers := addresses(t, "tcp", 2)
 		mute, err := net.Listen("tcp", peers[1])
 		require.NoError(t, err)
@@ -244,13 +244,13 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
 		require.Contains(t, a.Status()[0].Problem, "no answer to the hello")
 	})
-	t.Run("the one who sends", func(t *testing.T) {
+	t.Run("sender", func(t *testing.T) {
 		a := start(t, addresses(t, "tcp", 2), 0, short)
 		greeted(t, a).closedByPeer()
 		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no keepalive") }, patience, often)
 		require.Eventually(t, func() bool { return !a.Status()[0].Receiving }, patience, often)
 	})
-	t.Run("the one who does not finish its hello", func(t *testing.T) {
+	t.Run("dialler that does not finish its hello", func(t *testing.T) {
 		a := start(t, addresses(t, "tcp", 2), 0, short)
 		dialRaw(t, a, []byte(Magic)).closedByPeer()
 	})

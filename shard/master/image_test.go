@@ -162,7 +162,7 @@ func TestRestoreRejectsInvalidImage(t *testing.T) {
 		"too many retired":  {change(4, "25 000000 01100000"), "count not allowed"},
 		"end with a count":  {change(5, "24 000000 01000000 0200000000000000 0100000000000000"), "count not allowed"},
 		"wrong numbers":     {change(5, "24 000000 00000000 0300000000000000 0100000000000000"), "config or group count differs"},
-		"behind the end":    {append(change(9, ""), golden.Hex(goldenImage[5])), "out of order"},
+		"after the end":     {append(change(9, ""), golden.Hex(goldenImage[5])), "out of order"},
 		"empty record":      {[][]byte{{}}, "input ends inside a field"},
 		"a needed config is gone": {
 			append(append([][]byte{}, change(9, "")[0]), change(9, "")[config1:]...)[:3], "the end record is missing",

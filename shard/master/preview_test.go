@@ -24,7 +24,7 @@ func TestPreviewMatchesChange(t *testing.T) {
 		before := m.Newest()
 		image := before.Append(nil)
 		previewed, err := master.Preview(before, words(line))
-		require.Equal(t, image, before.Append(nil), "what is given stays as it is")
+		require.Equal(t, image, before.Append(nil), "the input is unchanged")
 		reply := do(t, m, line)
 		if err != nil {
 			require.Equal(t, err.Error(), reply, line)

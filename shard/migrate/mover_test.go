@@ -130,7 +130,7 @@ func (w *world) step() {
 			g.up = !g.up
 		}
 		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Migration())
-		require.True(w.t, g.up || len(out.Requests)+len(out.Propose) == 0, "who does not lead does nothing")
+		require.True(w.t, g.up || len(out.Requests)+len(out.Propose) == 0, "a follower does nothing")
 		w.carry(out.Requests, g.mover.Answered)
 		store := g.store
 		for _, cmd := range out.Propose {
@@ -482,7 +482,7 @@ func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 1, 77)}, proposed(11*time.Second))
 	m.Wanted(5, 2, 1)
 	m.Step(12*time.Second, false, 1, state)
-	require.Empty(t, proposed(20*time.Second), "who does not lead forgets")
+	require.Empty(t, proposed(20*time.Second), "a follower drops its state")
 }
 
 // The first batches of a large migration freeze at once, and the others at the

@@ -92,7 +92,7 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	leader.Kill()
 	p.awaitText("#gone", "has not answered since")
 	require.Equal(t, "stale", p.text("#fresh"))
-	require.Contains(t, p.text("#members"), leader.Addr, "what was known stays")
+	require.Contains(t, p.text("#members"), leader.Addr, "the last data stays visible")
 	p.shoot("stale-light")
 	next, err := g.Leader(patiently(t))
 	require.NoError(t, err)

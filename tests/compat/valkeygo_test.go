@@ -199,7 +199,7 @@ func TestValkeyGoCluster(t *testing.T) {
 				got, err := cached().ToString()
 				require.NoError(t, err)
 				return got == want
-			}, time.Second, time.Millisecond, "what was cached is invalidated")
+			}, time.Second, time.Millisecond, "the cached value is invalidated")
 			require.Eventually(t, func() bool { v := cached(); return v.IsCacheHit() }, patience, time.Millisecond)
 		}
 		for range 2 {
