@@ -19,9 +19,9 @@ type Command struct {
 	// Args are the command's name and its arguments. The client does not use
 	// them after the call.
 	Args [][]byte
-	// Key is the index in Args of the key that selects the group. All other
-	// keys must be in the same shard. Zero means no key: any group answers, and
-	// the command must be a read.
+	// Key is the index in Args of the key that selects the group. In a sharded
+	// cluster all other keys must be in the same shard. Zero means no key: any
+	// group answers, and the command must be a read.
 	Key int
 	// Write marks a command that changes data. A session makes it execute
 	// exactly once. Without Write, the client may execute the command again
@@ -81,7 +81,7 @@ func (c *Command) check() error {
 
 // Do executes a command and returns its reply. It returns an error reply as an
 // error of type [ErrorReply]. Writes execute exactly once; the package comment
-// explains their errors. All keys of a command must be in one shard.
+// explains their errors. In a sharded cluster all keys must be in one shard.
 func (c *Client) Do(ctx context.Context, cmd Command) (Value, error) {
 	if err := cmd.check(); err != nil {
 		return Value{}, err

@@ -36,7 +36,7 @@
 // not changed.
 //
 // Two kinds of writes are refused, because sessions cannot carry them. The
-// client refuses writes without a key. The cluster refuses writes to several
+// client refuses writes without a key. A sharded cluster refuses writes to several
 // shards (CROSSSLOT): use a {tag} in the keys, or one call for each key.
 //
 // Goroutines share a few connections to each member, and their commands travel

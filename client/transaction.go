@@ -8,10 +8,9 @@ import (
 	"strconv"
 
 	"diskv/internal/resp"
-	"diskv/shard"
 )
 
-// Txn executes commands together, in one shard, if the watched keys have not
+// Txn executes commands together if the watched keys have not
 // changed:
 //
 //	for {
@@ -32,14 +31,11 @@ type Txn struct {
 	commands []Command
 }
 
-var (
-	errTxnKeys  = errors.New("a transaction needs a key: watch one, or add a command that has one")
-	errTxnShard = errors.New("all keys of a transaction must be in one shard: use a common {hash tag}")
-)
+var errTxnKeys = errors.New("a transaction needs a key: watch one, or add a command that has one")
 
 // Watch begins a transaction that executes only if none of the keys changes
 // from now on. Read the data that it depends on after Watch. Without keys, the
-// transaction always executes. All keys must be in one shard.
+// transaction always executes. In a sharded cluster all keys must be in one shard.
 func (c *Client) Watch(ctx context.Context, keys ...string) (*Txn, error) {
 	t := &Txn{c: c, keys: keys}
 	if len(keys) == 0 {
@@ -104,8 +100,5 @@ func (t *Txn) command() (Command, error) {
 		return Command{}, errTxnKeys
 	}
 	whole.Args[1] = []byte(keys[0])
-	if slices.ContainsFunc(keys, func(k string) bool { return shard.Of([]byte(k)) != shard.Of(whole.Args[1]) }) {
-		return Command{}, errTxnShard
-	}
 	return whole, nil
 }

@@ -93,7 +93,6 @@ func TestTransactionRepliesAndErrors(t *testing.T) {
 
 	for want, cmds := range map[string][]client.Command{
 		"needs a key":                  nil,
-		"must be in one shard":         {client.Update("SET", "a", "1"), client.Update("SET", "b", "1")},
 		"must not be sent as a read":   {client.Query("SET", "a", "1")},
 		"DISKV.EXEC cannot be sent as": {client.Update("DISKV.EXEC", "a", "0")},
 		"SCAN is not allowed":          {client.Query("GET", "a"), {Args: [][]byte{[]byte("SCAN"), []byte("0")}}},
@@ -106,6 +105,10 @@ func TestTransactionRepliesAndErrors(t *testing.T) {
 		_, _, err = txn.Exec(ctx)
 		require.ErrorContains(t, err, want)
 	}
-	_, err = c.Watch(ctx, "a", "b")
-	require.ErrorContains(t, err, "CROSSSLOT")
+	txn, err = c.Watch(ctx, "a", "b")
+	require.NoError(t, err)
+	txn.Do(client.Update("SET", "c", "1"))
+	_, executed, err = txn.Exec(ctx)
+	require.NoError(t, err)
+	require.True(t, executed, "a plain group takes any keys")
 }

@@ -19,6 +19,7 @@ const (
 	workCell    = 4       // a cell of the table of LCS
 	workShard   = 64      // to empty or search a shard
 	workSkip    = 16      // to pass an empty shard
+	workHash    = 3       // to hash a byte
 	workDigit   = 16      // a digit, or a bit of the exponent, of a number with a fraction
 
 	// maxArgs is the largest number of arguments of a command, its name

@@ -45,11 +45,12 @@ const (
 // call is one execution of a command, or a check of its arguments without the
 // state.
 type call struct {
-	s     *Store // nil during a check
-	spec  *Spec
-	args  [][]byte
-	out   []byte   // the reply is appended here
-	shard shard.ID // the shard of all keys
+	s       *Store // nil during a check
+	spec    *Spec
+	args    [][]byte
+	out     []byte   // the reply is appended here
+	shard   shard.ID // of the first key
+	crossed bool     // other keys are in other shards
 	// logged marks a command of the log. It is false for a query.
 	logged bool
 	// log is the log time. now decides which keys have expired. In a query it
@@ -98,13 +99,22 @@ func (c *call) room(n int) bool {
 	return true
 }
 
+// shardOf returns the shard of one of the command's keys.
+func (c *call) shardOf(key []byte) shard.ID {
+	if !c.crossed {
+		return c.shard
+	}
+	c.spend(workHash * len(key))
+	return shard.Of(key)
+}
+
 // get returns the item of a key, whatever its type, unless the key is absent or
 // expired.
 func (c *call) get(key []byte) (item, bool) {
 	if !c.spend(c.budget.find(key)) {
 		return item{}, false
 	}
-	it, ok := c.s.get(c.shard, key)
+	it, ok := c.s.get(c.shardOf(key), key)
 	if !ok || !c.alive(it.expiry) {
 		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.reply.values(c.args) > 0) {
 			c.notify(missEvents, "keymiss", key)
@@ -165,7 +175,7 @@ func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
 
 // put stores an item. The caller has already spent the work for it.
 func (c *call) put(it item) {
-	c.s.put(c.shard, it)
+	c.s.put(c.shardOf(it.key()), it)
 	c.budget.appended = nil
 	c.notifyPut(it.key())
 }
@@ -176,7 +186,7 @@ func (c *call) remove(key []byte) bool {
 		return false
 	}
 	c.budget.appended = nil
-	old, existed := c.s.remove(c.shard, key)
+	old, existed := c.s.remove(c.shardOf(key), key)
 	if existed && !c.alive(old.expiry) {
 		c.notify(expiredEvents, "expired", key)
 		return false
@@ -207,7 +217,7 @@ func (c *call) live(it item, expiry int64) {
 	}
 	if c.spend(workAgain) {
 		it.expiry = expiry
-		c.s.put(c.shard, it) // the bytes stay the same, so APPEND may still extend them
+		c.s.put(c.shardOf(it.key()), it) // the bytes stay the same, so APPEND may still extend them
 	}
 }
 

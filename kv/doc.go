@@ -22,7 +22,8 @@
 //   - The store executes an operation of a session once. See [SessionID].
 //   - An [Image] does not change while the store goes on.
 //
-// A store from [New] serves every shard, forever. A store from [NewSharded]
+// A store from [New] serves every shard, forever, and takes any keys in one
+// command. A store from [NewSharded]
 // belongs to one group of several. Its log also carries configs, which assign
 // the shards to groups. These commands migrate shards:
 //

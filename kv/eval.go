@@ -70,7 +70,6 @@ func (c *call) countsKeys(notInteger string) bool {
 // compile returns the script of a source, and whether the group has it already. It
 // returns nil if the call has failed.
 func (c *call) compile(source []byte) (s *script.Script, known bool) {
-	const workHash = 3 // for each byte
 	if !c.spend(workHash * len(source)) {
 		return nil, false
 	}

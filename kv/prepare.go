@@ -21,9 +21,10 @@ type Prepared struct {
 	Write bool
 	// Grows means that the command may need more memory or disk.
 	Grows bool
-	// Keyed means that the command has keys, all of them in Shard.
-	Keyed bool
-	Shard shard.ID
+	// Keyed means that the command has keys, the first of them in Shard. Crossed means
+	// that others are in other shards, which only a plain group accepts.
+	Keyed, Crossed bool
+	Shard          shard.ID
 	// Level is the feature level that the command needs.
 	Level release.Level
 	// Key is the first key. Clients route by it.
@@ -68,7 +69,7 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 }
 
 // Prepare checks a command without the state: its name, the number of its
-// arguments, its syntax, and that all its keys are in one shard. refusal is
+// arguments, its syntax and its keys. refusal is
 // nil, or the error reply in the words of Redis 7.0. Any goroutine may call
 // Prepare.
 func Prepare(args [][]byte) (p Prepared, refusal []byte) {
@@ -106,6 +107,7 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 		Grows:   a.grows || a.mayGrow,
 		Keyed:   a.keyed,
 		Shard:   a.shard,
+		Crossed: a.crossed,
 		Level:   a.level(),
 		Key:     a.key,
 		Values:  a.values,
@@ -139,7 +141,7 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 		return refuse(errOnceKeyless)
 	case p.Spec.Flags&queryOnly != 0:
 		return refuse(errOnceNotLogged)
-	case p.Keyed && p.Shard != in:
+	case p.Keyed && !p.Crossed && p.Shard != in:
 		return refuse(errCrossSlot)
 	}
 	p.Command.Session, p.Command.Seq = id, uint64(seq)
@@ -153,6 +155,7 @@ type admission struct {
 	spec    *Spec
 	key     []byte // the first one
 	values  int    // see [Prepared]
+	crossed bool
 	keyed   bool
 	shard   shard.ID
 	write   bool // the command must go through the log
@@ -181,7 +184,10 @@ func (a *admission) take(key []byte) (refusal string) {
 	}
 	id := shard.Of(key)
 	if a.keyed && id != a.shard {
-		return errCrossSlot
+		if a.spec.Flags&ranges != 0 {
+			return errCrossSlot // keys have an order only within a shard
+		}
+		a.crossed = true
 	}
 	if !a.keyed {
 		a.keyed, a.shard, a.key = true, id, key

@@ -14,18 +14,18 @@ import (
 // reply. The reply lacks its last CRLF and has | for every other CRLF.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	const (
-		null        = "_"
-		ok          = "+OK"
-		syntax      = "-ERR syntax error"
-		notInteger  = "-ERR value is not an integer or out of range"
-		badSet      = "-ERR invalid expire time in 'set' command"
-		badExpire   = "-ERR invalid expire time in 'expire' command"
-		badPexpire  = "-ERR invalid expire time in 'pexpire' command"
-		overflow    = "-ERR increment or decrement would overflow"
-		wrong       = "-ERR wrong number of arguments for '"
-		maxInt      = "9223372036854775807"
-		nxxx        = "-ERR NX and XX, GT or LT options at the same time are not compatible"
-		crossSlot   = "-CROSSSLOT Keys in request don't hash to the same slot"
+		null       = "_"
+		ok         = "+OK"
+		syntax     = "-ERR syntax error"
+		notInteger = "-ERR value is not an integer or out of range"
+		badSet     = "-ERR invalid expire time in 'set' command"
+		badExpire  = "-ERR invalid expire time in 'expire' command"
+		badPexpire = "-ERR invalid expire time in 'pexpire' command"
+		overflow   = "-ERR increment or decrement would overflow"
+		wrong      = "-ERR wrong number of arguments for '"
+		maxInt     = "9223372036854775807"
+		nxxx       = "-ERR NX and XX, GT or LT options at the same time are not compatible"
+
 		unixSeconds = "1700000100"    // 100 s after the epoch of the tests
 		unixMillis  = "1700000100000" // the same in ms
 	)
@@ -88,7 +88,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 			{"SET {a}1 v EX 10", ok}, {"MSET {a}1 w", ok}, {"TTL {a}1", ":-1"},
 		},
 		"keys of several shards": {
-			{"MGET a b", crossSlot}, {"MSET a 1 b 2", crossSlot}, {"DEL a b", crossSlot}, {"EXISTS a b", crossSlot}, {"MGET a a", "*2|_|_"},
+			{"MSET a 1 b 2", ok}, {"GET b", "$1|2"}, {"MGET b a", "*2|$1|2|$1|1"}, {"EXISTS a b", ":2"}, {"DEL a b", ":2"}, {"MGET a a", "*2|_|_"},
 		},
 		"times": {
 			{"TTL k", ":-2"}, {"PTTL k", ":-2"}, {"EXPIRE k 10", ":0"}, {"SET k v", ok}, {"TTL k", ":-1"}, {"PERSIST k", ":0"},
@@ -175,7 +175,6 @@ func TestApplyRepeatsTheChecksOfPrepare(t *testing.T) {
 	for line, want := range map[string]string{
 		"NOSUCH a":               "-ERR unknown command 'NOSUCH', with args beginning with: 'a' \r\n",
 		"GET":                    "-ERR wrong number of arguments for 'get' command\r\n",
-		"MSET a 1 b 2":           "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
 		"MSET a 1 a":             "-ERR wrong number of arguments for 'mset' command\r\n",
 		"INCRBY k x":             "-ERR value is not an integer or out of range\r\n",
 		"SCAN 0":                 "-ERR internal error: this command cannot go through the log\r\n",

@@ -106,7 +106,7 @@ type scriptHost struct {
 func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 	work := workCommand
 	for _, arg := range args {
-		work += workArg + 2*min(len(arg), MaxKey) // it may be a key to hash
+		work += workArg + workHash*min(len(arg), MaxKey) // it may be a key to hash
 	}
 	if !h.outer.spend(work) {
 		return dst
@@ -120,7 +120,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 		h.reportRead(o, a.spec.Keys(args))
 	}
 	h.inner = *h.outer
-	h.inner.args, h.inner.out, h.inner.shard = args, dst, a.shard
+	h.inner.args, h.inner.out, h.inner.shard, h.inner.crossed = args, dst, a.shard, a.crossed
 	h.inner.run(a.spec)
 	h.outer.open = h.inner.open
 	return h.inner.out
@@ -156,6 +156,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
 		refusal = errOOM
 	case !a.keyed || s.group == 0:
+	case a.crossed:
+		refusal = errCrossSlot
 	case !s.states[a.shard].Serves():
 		refusal = "ERR Script attempted to access a non local key in a cluster node"
 	case h.keyed && a.shard != h.shard && h.flags&(script.Undeclared|script.AllowCrossSlotKeys) == 0:

@@ -58,7 +58,6 @@ func TestARefusedOperationIsNotRemembered(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)
 	for line, want := range map[string]string{
-		"MSET a 1 b 2":             "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
 		"SET other v":              "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
 		"NOSUCH k":                 "-ERR unknown command 'NOSUCH', with args beginning with: 'k' \r\n",
 		"GET":                      "-ERR wrong number of arguments for 'get' command\r\n",
@@ -74,7 +73,7 @@ func TestARefusedOperationIsNotRemembered(t *testing.T) {
 	// The same holds if the store detects the error only when it applies the
 	// log.
 	m.begin()
-	for _, line := range []string{"MSET a 1 b 2", "DBSIZE", "NOSUCH", "SCAN 0"} {
+	for _, line := range []string{"DISKV.RANGE a b", "DBSIZE", "NOSUCH", "SCAN 0"} {
 		c := kv.Command{Session: id, Seq: 1, Args: args(t, line)}
 		require.Contains(t, m.apply(c.Append(nil)), "-")
 	}

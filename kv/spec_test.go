@@ -76,7 +76,7 @@ func TestSubcommandsAreCommands(t *testing.T) {
 	require.Equal(t, [][]byte{[]byte("{k}a")}, s.Keys(args(t, "OBJECT encoding {k}a")))
 	require.Equal(t, "*2\r\n+OK\r\n$3\r\nint\r\n", m.do("DISKV.EXEC {k} 0 3 SET {k}a 17 3 OBJECT ENCODING {k}a"))
 	require.Equal(t, "-ERR unknown subcommand 'NONE'. Try OBJECT HELP.\r\n", m.do("DISKV.EXEC {k} 0 3 OBJECT NONE {k}a"))
-	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", m.do("DISKV.EXEC {other} 0 3 OBJECT ENCODING {k}a"))
+	require.Equal(t, "*1\r\n"+m.do("OBJECT ENCODING {k}a"), m.do("DISKV.EXEC {other} 0 3 OBJECT ENCODING {k}a"))
 	p.Command.Session, p.Command.Seq = kv.NewSessionID(epoch, 1), 1
 	require.Equal(t, "{k}a", string(p.Words()[1]))
 

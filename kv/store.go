@@ -197,7 +197,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	if err := cmd.decode(command); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
-	a, refusal := admit(cmd.Args)
+	a, refusal := s.admit(cmd.Args)
 	if a.keyed && !s.states[a.shard].Serves() {
 		return s.wrongShard(dst, a.shard) // before the session's checks, so that the session records nothing
 	}
@@ -209,6 +209,15 @@ func (s *Store) Apply(dst, command []byte) []byte {
 		return dst
 	}
 	return s.applyOnce(dst, cmd, a, refusal)
+}
+
+// admit is the function admit with the rule of a sharded group: one shard for all keys.
+func (s *Store) admit(args [][]byte) (admission, string) {
+	a, refusal := admit(args)
+	if a.crossed && s.group != 0 {
+		return admission{}, errCrossSlot
+	}
+	return a, refusal
 }
 
 // execute runs a command that was decoded and admitted. executed is false if a
@@ -229,7 +238,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		return resp.AppendError(dst, refusal), false
 	}
 	now, expires := s.now(), s.expires
-	c := s.start(call{s: s, args: cmd.Args, out: dst, shard: a.shard, logged: true, log: now, now: now, maxValue: cmd.limit()}, a)
+	c := s.start(call{s: s, args: cmd.Args, out: dst, shard: a.shard, crossed: a.crossed, logged: true, log: now, now: now, maxValue: cmd.limit()}, a)
 	if added := s.expires - expires; added > reapPerCommand {
 		s.reap(added)
 	}
@@ -283,7 +292,7 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 	if err := s.decoded.decode(query); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), true
 	}
-	a, refusal := admit(s.decoded.Args)
+	a, refusal := s.admit(s.decoded.Args)
 	if refusal == "" && (a.spec.run == nil && a.transaction == nil || a.write) {
 		refusal = errNotARead
 	}
@@ -297,7 +306,7 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 		return resp.AppendError(dst, errDetached), true
 	}
 	c := s.start(call{
-		s: s, args: s.decoded.Args, out: dst, shard: a.shard,
+		s: s, args: s.decoded.Args, out: dst, shard: a.shard, crossed: a.crossed,
 		log: s.now(), now: max(s.logTime, now) / nanosPerMilli, maxValue: s.decoded.limit(),
 	}, a)
 	if c.open {

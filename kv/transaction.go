@@ -171,12 +171,10 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		if refusal != "" {
 			return refusal
 		}
-		if part.keyed && a.keyed && part.shard != a.shard {
-			return errCrossSlot
+		if part.keyed {
+			a.take(part.key)
 		}
-		if part.keyed && !a.keyed {
-			a.keyed, a.shard, a.key = true, part.shard, part.key
-		}
+		a.crossed = a.crossed || part.crossed
 		a.values = min(a.values+part.values, maxArgs)
 		a.write, a.grows = a.write || part.write, a.grows || part.grows
 		a.mayGrow = a.mayGrow || part.mayGrow
@@ -220,7 +218,7 @@ func (s *Store) transact(c call, t *transaction) call {
 		if !c.spend(workCommand) {
 			break
 		}
-		c.args = t.commands[i].args
+		c.args, c.shard, c.crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
 		c = s.run(c, t.commands[i].spec)
 	}
 	return c
@@ -235,8 +233,9 @@ func (s *Store) unchanged(c *call, watched []watchedKey) bool {
 		if !c.spend(workKey) || w.since.group != s.group || w.since.slot > s.slot {
 			return false
 		}
-		changed := s.removed[c.shard]
-		if it, ok := s.get(c.shard, w.key); ok {
+		id := c.shardOf(w.key)
+		changed := s.removed[id]
+		if it, ok := s.get(id, w.key); ok {
 			if !c.alive(it.expiry) {
 				return false // expired since the watch, or shortly before
 			}

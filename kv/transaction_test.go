@@ -164,9 +164,6 @@ func TestMalformedTransactionIsRefused(t *testing.T) {
 		"DISKV.EXEC k 0 3 GET k":                   form,
 		"DISKV.EXEC k 0 2 GET k 1":                 form,
 		"DISKV.EXEC k 0 9223372036854775807 GET k": form,
-		"DISKV.EXEC k 0 2 GET l":                   "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
-		"DISKV.EXEC k 1 0-1 l 2 GET k":             "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
-		"DISKV.EXEC k 0 2 GET k 3 MGET k l":        "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
 		"DISKV.EXEC k 0 1 GET":                     "-ERR wrong number of arguments for 'get' command\r\n",
 		"DISKV.EXEC k 0 1 NOSUCH":                  "-ERR unknown command 'NOSUCH', with args beginning with: \r\n",
 		"DISKV.EXEC k 0 2 GET k 3 INCRBY k x":      "-ERR value is not an integer or out of range\r\n",
@@ -175,7 +172,6 @@ func TestMalformedTransactionIsRefused(t *testing.T) {
 		"DISKV.EXEC k 0 2 SCAN 0":                  "-ERR SCAN is not allowed in transactions\r\n",
 		"DISKV.EXEC k 0 6 DISKV.ONCE k x 1 GET k":  "-ERR DISKV.ONCE is not allowed in transactions\r\n",
 		"DISKV.WATCH":                              "-ERR wrong number of arguments for 'diskv.watch' command\r\n",
-		"DISKV.WATCH k l":                          "-CROSSSLOT Keys in request don't hash to the same slot\r\n",
 	} {
 		m := newMachine(t)
 		before := m.store.Digest()

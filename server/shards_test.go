@@ -142,6 +142,17 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 	require.Equal(t, "501", two.do("DBSIZE"), "what is not served is not seen")
 	require.Equal(t, "500", one.do("DBSIZE"))
 	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot", one.do("MGET k1 k2"))
+	one.script(`
+		WATCH k l => -CROSSSLOT Keys in request don't hash to the same slot
+		WATCH k => OK
+		WATCH l => -CROSSSLOT Keys in request don't hash to the same slot
+		MULTI => OK
+		GET l => -CROSSSLOT Keys in request don't hash to the same slot
+		EXEC => -EXECABORT Transaction discarded because of previous errors.
+		MULTI => OK
+		GET k => QUEUED
+		GET l => -CROSSSLOT Keys in request don't hash to the same slot
+		EXEC => -EXECABORT Transaction discarded because of previous errors.`)
 
 	// All data survives a restart of every process.
 	for _, g := range append(c.groups, c.masters) {

@@ -123,17 +123,6 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		GET k => QUEUED
 		EXEC => ["y"]
 
-		WATCH k l => -CROSSSLOT Keys in request don't hash to the same slot
-		WATCH k => OK
-		WATCH l => -CROSSSLOT Keys in request don't hash to the same slot
-		MULTI => OK
-		GET l => -CROSSSLOT Keys in request don't hash to the same slot
-		EXEC => -EXECABORT Transaction discarded because of previous errors.
-		MULTI => OK
-		GET k => QUEUED
-		GET l => -CROSSSLOT Keys in request don't hash to the same slot
-		EXEC => -EXECABORT Transaction discarded because of previous errors.
-
 		MULTI => OK
 		DBSIZE => QUEUED
 		EXEC => [1]
@@ -427,4 +416,21 @@ func TestExceededBudgetAbortsTransaction(t *testing.T) {
 	}
 	require.Contains(t, c.do("EXEC"), "-ERR not executed")
 	require.Equal(t, "nil", c.do("GET k"))
+}
+
+func TestAPlainGroupTakesAnyKeys(t *testing.T) {
+	g := startGroup(t, 3, func(o *server.Options) { o.Forward = true })
+	g.dial(g.follower()).script(`
+		MSET a 1 b 2 => OK
+		WATCH a b => OK
+		WATCH c => OK
+		MULTI => OK
+		RENAME a c => QUEUED
+		EVAL return(redis.call('incr',KEYS[2])) 2 c b => QUEUED
+		EXEC => [OK 3]
+		WATCH a b => OK
+		DEL c b => 2
+		MULTI => OK
+		SET d 1 => QUEUED
+		EXEC => nil`)
 }

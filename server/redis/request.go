@@ -58,7 +58,9 @@ func (srv *Server) resolve(cmd *command, args [][]byte) {
 		var refusal []byte
 		req.Prepared, refusal = cmd.Prepare()
 		req.Command.MaxValue = uint32(srv.opts.MaxValueBytes)
-		if cmd.refusal = errorText(refusal); refusal == nil {
+		if req.Crossed && srv.sharded() {
+			cmd.refusal = errCrossSlot
+		} else if cmd.refusal = errorText(refusal); refusal == nil {
 			cmd.refusal = tooNew(req.Spec.Name, req.Level, srv.router.View().Level)
 		}
 	}
@@ -68,6 +70,9 @@ func (srv *Server) resolve(cmd *command, args [][]byte) {
 	}
 	req.stats, req.begun = srv.metrics.Command(counted), srv.node.Uptime()
 }
+
+// sharded reports whether all keys of a command or transaction must be in one shard.
+func (srv *Server) sharded() bool { return srv.opts.Service == paxos.ServiceSharded }
 
 // errorText returns the text of an error reply.
 func errorText(reply []byte) string {

@@ -52,6 +52,9 @@ func (srv *Server) holdsNoData(args [][]byte) string {
 	if refusal != nil {
 		return errorText(refusal) // not a valid command
 	}
+	if p.Crossed {
+		return errCrossSlot
+	}
 	where := "CLUSTER SLOTS says where the groups are"
 	if c := srv.router.View().Placed; c == nil || len(c.Groups) == 0 {
 		where = "no group has joined yet; DISKV.SHARDS JOIN adds one"

@@ -7,7 +7,6 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/shard"
 )
 
@@ -87,7 +86,7 @@ func subscribeShard(c *client, args [][]byte) {
 	switch d := srv.router.Await(&req.Prepared); {
 	case c.executing:
 		c.fail("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
-	case srv.opts.Service == paxos.ServiceSharded && slices.ContainsFunc(args[1:], elsewhere):
+	case srv.sharded() && slices.ContainsFunc(args[1:], elsewhere):
 		c.fail(errCrossSlot)
 	case !srv.router.View().Serves(req.Shard):
 		c.fail(redirect(&req, d))

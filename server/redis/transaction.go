@@ -46,7 +46,7 @@ type transaction struct {
 
 	watched []kv.Watched
 
-	keyed bool // the transaction has keys, all of them in shard
+	keyed bool // in a sharded group: the transaction has keys, all of them in shard
 	shard shard.ID
 	bytes int // approximate size of the DISKV.EXEC
 }
@@ -79,13 +79,13 @@ func (c *client) takes(args [][]byte) bool {
 	return true
 }
 
-// inShard adds a shard to the transaction. It returns false if the transaction has keys
-// in another shard.
+// inShard adds a shard to the transaction. It returns false if the transaction is bound
+// to another shard.
 func (c *client) inShard(id shard.ID) bool {
 	if c.tx.keyed && c.tx.shard != id {
 		return false
 	}
-	c.tx.keyed, c.tx.shard = true, id
+	c.tx.keyed, c.tx.shard = c.server.sharded(), id
 	return true
 }
 

@@ -142,9 +142,7 @@ func (p *pair) run(step golden.Step) string {
 var record = flag.Bool("compat.record", false, "record the replies of the real Redis in testdata/redis.txt of kv and internal/script")
 
 // The scripts of package kv run on both servers, in both protocol versions. The
-// replies must equal each other and the recorded ones. Commands with several
-// keys use one hash tag, which diskv requires always and Redis only in a
-// cluster.
+// replies must equal each other and the recorded ones.
 func TestRepliesAreThoseOfARealRedis(t *testing.T) {
 	const file = "../../kv/testdata/redis.txt"
 	text, err := os.ReadFile(file)
