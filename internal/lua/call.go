@@ -30,7 +30,7 @@ type Call struct {
 	thread  *thread
 	fn      *Function
 	line    int  // that the function has reached
-	method  bool // its last call was that of a method
+	method  bool // it has called a method last
 	tails   int  // functions that ended in a tail call to this one
 	args    []Value
 	slots   []Value // the local variables

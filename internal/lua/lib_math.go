@@ -91,7 +91,7 @@ func (c *Call) extreme(better func(a, b float64) bool) {
 	c.PushNumber(best)
 }
 
-// seed and draw are the generator of Redis, which is that of C's lrand48.
+// seed and draw are C's generator lrand48, as in Redis.
 func (vm *VM) seed(seed int32) { vm.random = uint64(uint32(seed))<<16 | 0x330E }
 
 func (vm *VM) draw() int32 {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +22,12 @@ import (
 var hostile string
 
 var sweeps = flag.Int("sweeps", 8, "argument lists for each function in TestOddArguments")
+
+// brief reports whether to save time. The race detector makes scripts ten times slower.
+func brief() bool {
+	info, ok := debug.ReadBuildInfo()
+	return testing.Short() || ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+}
 
 func processorTime(t *testing.T) time.Duration {
 	t.Helper()
@@ -68,7 +76,7 @@ func (b *bounds) check(t *testing.T, name, source string) {
 // With -v the test prints the cost of each script.
 func TestHostileScripts(t *testing.T) {
 	budget := fullBudget
-	if testing.Short() {
+	if brief() {
 		budget /= 16
 	}
 	b := newBounds(t, budget)
@@ -91,7 +99,7 @@ func TestOddArguments(t *testing.T) {
 	odd := strings.Fields(`nil true 0 1 -1 2 16 0.7 2^31 -2^31 2^53 -2^63 1e308 5e-324 0/0 1/0 '' 'x' '.-' '%s'
 		('x'):rep(1e5) ('1'):rep(1e5) ('\32'):rep(1e5) ('%'):rep(1e5) ('\0'):rep(1e5) {} {('x'):rep(5e3):byte(1,-1)} _G type loadstring('')`)
 	rounds := *sweeps
-	if testing.Short() {
+	if brief() {
 		rounds = 1
 	}
 	random := rand.New(rand.NewPCG(1, 2))

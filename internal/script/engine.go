@@ -3,8 +3,8 @@
 // conversions between Lua values and replies.
 //
 // The package knows no command and stores no script: a [Host] executes commands,
-// and the caller keeps each [Script] and [Library]. Budgets are those of package
-// lua. After an overdrawn budget the caller must undo the script's commands.
+// and the caller keeps each [Script] and [Library]. Package lua explains
+// budgets. After an overdrawn budget the caller must undo the script's commands.
 package script
 
 import (
@@ -157,7 +157,7 @@ func newString[T string | []byte](c *lua.Call, text T) lua.Value {
 	return lua.String(string(text))
 }
 
-// refusal returns an error whose text is an error reply.
+// refusal returns an error with the text of an error reply.
 func refusal(format string, args ...any) error {
 	return errors.New(shorten("ERR " + fmt.Sprintf(format, args...)))
 }
