@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/client"
 	"diskv/shard"
 	"diskv/tests/process"
 )
@@ -37,15 +36,16 @@ func keysIn(shards shard.Range, prefix string, n int) (keys []string) {
 	return keys
 }
 
-// fill sets every key. A repeated SET does no harm, so it needs no sessions.
+// fill sets every key.
 func fill(b *testing.B, g *process.Group, keys []string, valueBytes int) {
 	b.Helper()
-	c := process.Client(b, g.Public)
 	var filling sync.WaitGroup
-	for part := range slices.Chunk(keys, 1+len(keys)/1000) {
+	for part := range slices.Chunk(keys, 1+len(keys)/200) {
 		filling.Go(func() {
+			c := &leaderConn{members: g.Public}
+			defer c.disconnect()
 			for _, key := range part {
-				if _, err := c.Do(b.Context(), client.Query("SET", key, string(noise(valueBytes)))); !assert.NoError(b, err) {
+				if !assert.NoError(b, c.set(b.Context(), key, string(noise(valueBytes)))) {
 					return
 				}
 			}

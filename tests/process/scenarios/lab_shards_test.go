@@ -214,7 +214,7 @@ func (w *worker) key() string { return ownKey(w.number) }
 func ownKey(number int) string { return fmt.Sprint("of-", number) }
 
 func (w *worker) work(ctx context.Context) error {
-	for ctx.Err() == nil {
+	for process.Sleep(ctx, 10*time.Millisecond) { // leaves the processors to other scenarios
 		if err := w.k.append(sharedKey, piece(w.number, w.rounds)); err != nil {
 			return fmt.Errorf("worker %d: %w", w.number, err)
 		}

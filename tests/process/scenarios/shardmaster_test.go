@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
@@ -93,7 +92,10 @@ func changeConfigs(ctx context.Context, t *testing.T, c *process.Cluster, mu *sy
 		if err == nil {
 			config, err = c.Masters.Query(ctx, num)
 		}
-		if ctx.Err() != nil || !assert.NoError(t, err, "change %d", i) {
+		if err != nil {
+			if ctx.Err() == nil {
+				t.Errorf("change %d: %v", i, err)
+			}
 			return
 		}
 		mu.Lock()
