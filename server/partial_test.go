@@ -51,8 +51,9 @@ func TestLargeCommandsTakeTurns(t *testing.T) {
 		c := g.dial(0)
 		sending.Go(func() {
 			v, err := c.Do("ECHO", value)
-			assert.NoError(t, err)
-			assert.Len(t, v.Str, len(value))
+			if assert.NoError(t, err) {
+				assert.Len(t, v.Str, len(value))
+			}
 		})
 	}
 	sending.Wait()

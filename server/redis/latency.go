@@ -16,17 +16,18 @@ import (
 var latencyHandlers = container(&kv.Spec{Name: "latency", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
 	Complexity: "O(N) where N is the number of commands", Summary: "Describes the latency of commands."}, nil,
 	subcommand{name: "doctor", arity: 2, since: "2.8.13", summary: "Describes the latency spikes in words.", run: latencyDoctor, usage: []string{
-		"DOCTOR", "    Describe the latency spikes in words."}},
+		"DOCTOR", "    Return a human readable latency analysis report."}},
 	subcommand{name: "graph", arity: 3, since: "2.8.13", summary: "Draws the spikes of an event.", run: latencyGraph, usage: []string{
-		"GRAPH <event>", "    Draw the spikes of <event>."}},
+		"GRAPH <event>", "    Return an ASCII latency graph for the <event> class."}},
 	subcommand{name: "history", arity: 3, since: "2.8.13", summary: "Returns the spikes of an event.", run: latencyHistory, usage: []string{
-		"HISTORY <event>", "    Return the time and the milliseconds of each spike of <event>."}},
+		"HISTORY <event>", "    Return time-latency samples for the <event> class."}},
 	subcommand{name: "latest", arity: 2, since: "2.8.13", summary: "Returns the newest spike of each event.", run: latencyLatest, usage: []string{
-		"LATEST", "    Return the newest and the highest spike of each event."}},
+		"LATEST", "    Return the latest latency samples for all events."}},
 	subcommand{name: "reset", arity: -2, since: "2.8.13", summary: "Forgets spikes.", run: latencyReset, usage: []string{
-		"RESET [<event> ...]", "    Forget the spikes of these events, or of all."}},
+		"RESET [<event> ...]", "    Reset latency data of one or more <event> classes.", "    (default: reset all data for all event classes)"}},
 	subcommand{name: "histogram", arity: -2, since: "7.0.0", summary: "Returns the distribution of latencies.", run: latencyHistogram, usage: []string{
-		"HISTOGRAM [<command> ...]", "    Return a cumulative histogram for each of these commands, or for all."}},
+		"HISTOGRAM [COMMAND ...]", "    Return a cumulative distribution of latencies in the format of a histogram for the specified command names.",
+		"    If no commands are specified then all histograms are replied."}},
 )
 
 // latencyEvents keeps the slowest command of each second, if it reaches a threshold.
