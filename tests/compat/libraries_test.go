@@ -21,8 +21,8 @@ import (
 // protects a read and a write of the key.
 type counter func(ctx context.Context, key string) (int64, error)
 
-// scriptLibraries returns a counter for each library that needs scripts.
-func scriptLibraries(t *testing.T, db *redis.Client) map[string]counter {
+// libraryCounters returns a counter for each library.
+func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 	t.Helper()
 	const pause = 10 * time.Millisecond
 	addr := db.Options().Addr
@@ -34,7 +34,13 @@ func scriptLibraries(t *testing.T, db *redis.Client) map[string]counter {
 		return n + 1, db.Set(ctx, key, n+1, 0).Err()
 	}
 	python := startForeign(t, "/usr/bin/python3", "python/driver.py", "plain", addr)
+	require.NoError(t, python.do(patiently(t), foreignRequest{Op: "use_django", Key: "redis://" + addr}, new(any)))
 	return map[string]counter{
+		"django": func(ctx context.Context, key string) (n int64, err error) {
+			err = python.do(ctx, foreignRequest{Op: "incr_cached", Key: key}, &n)
+			return n, err
+		},
+		"connect-redis":    startForeign(t, "node", "node/driver.mjs", "connect-redis", "plain", addr).Incr,
 		"node-redlock":     startForeign(t, "node", "node/driver.mjs", "redlock", "plain", addr).Incr,
 		"rate-limit-redis": startForeign(t, "node", "node/driver.mjs", "rate-limit-redis", "plain", addr).Incr,
 		"redis-py": func(ctx context.Context, key string) (n int64, err error) {
@@ -74,14 +80,14 @@ func scriptLibraries(t *testing.T, db *redis.Client) map[string]counter {
 // see no error, and every number once.
 func TestLibrariesWithScriptsOutliveTheLeader(t *testing.T) {
 	const users, rounds = 2, 20
-	leader, follower := startGroup(t, "--forward")
+	leader, follower := startGroup(t)
 	db := redis.NewClient(&redis.Options{Addr: follower.Addr, ReadTimeout: patience})
 	defer db.Close()
 	ctx := patiently(t)
 	sha, err := db.ScriptLoad(ctx, "return 1").Result()
 	require.NoError(t, err)
 
-	libraries := scriptLibraries(t, db)
+	libraries := libraryCounters(t, db)
 	var halfway, done sync.WaitGroup
 	halfway.Add(users * len(libraries))
 	killed := make(chan struct{})

@@ -1,6 +1,6 @@
 // Carries out what the scenarios want with a client of Node.js, as
 //
-//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis cluster|plain|sentinel HOST:PORT...
+//   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis|connect-redis cluster|plain|sentinel HOST:PORT...
 //
 // One request in JSON a line comes on standard input, and a reply goes to standard
 // output for each, in the order in which they are done:
@@ -11,11 +11,11 @@
 // "first" runs what a user of the client writes first and replies with what it did.
 import { createInterface } from 'node:readline';
 import { ioredis } from './ioredis.mjs';
-import { rateLimitRedis, redlock } from './libraries.mjs';
+import { connectRedis, rateLimitRedis, redlock } from './libraries.mjs';
 import { nodeRedis } from './node-redis.mjs';
 
 const [name, mode, ...addrs] = process.argv.slice(2);
-const open = { ioredis, 'node-redis': nodeRedis, redlock, 'rate-limit-redis': rateLimitRedis }[name];
+const open = { ioredis, 'node-redis': nodeRedis, redlock, 'rate-limit-redis': rateLimitRedis, 'connect-redis': connectRedis }[name];
 const nodes = addrs.map((addr) => {
   const colon = addr.lastIndexOf(':');
   return { host: addr.slice(0, colon), port: Number(addr.slice(colon + 1)) };

@@ -1,9 +1,13 @@
-// Libraries that need scripts, as stores of driver.mjs. Each counts in its own way.
+// Libraries on top of a client, as stores of driver.mjs. Each counts in its own way.
+import assert from 'node:assert';
 import { once } from 'node:events';
+import { RedisStore as SessionStore } from 'connect-redis';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
+import session from 'express-session';
 import Redis from 'ioredis';
 import { RedisStore } from 'rate-limit-redis';
+import { createClient } from 'redis';
 import Redlock from 'redlock';
 
 const hour = 3_600_000;
@@ -37,6 +41,35 @@ export async function rateLimitRedis([node]) {
     close() {
       server.close();
       return db.quit();
+    },
+  };
+}
+
+export async function connectRedis([node]) {
+  const client = await createClient({ socket: node }).connect();
+  const store = new SessionStore({ client });
+  const app = express()
+    .use(session({ store, secret: 'test', resave: false, saveUninitialized: false }))
+    .get('/', (request, response) => {
+      request.session.visits = (request.session.visits ?? 0) + 1;
+      response.set('Connection', 'close').json(request.session.visits);
+    });
+  const server = app.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  let cookie = '';
+  let last = Promise.resolve(); // one browser: a visit follows the one before
+  async function visit() {
+    const response = await fetch(`http://127.0.0.1:${server.address().port}/`, { headers: { cookie } });
+    cookie ||= response.headers.get('set-cookie').split(';')[0];
+    const visits = await response.json();
+    assert.equal((await store.all()).length, 1);
+    return visits;
+  }
+  return {
+    incr: () => (last = last.then(visit)),
+    close() {
+      server.close();
+      return client.close();
     },
   };
 }

@@ -46,6 +46,24 @@ class Store:
     def incr(self, key):
         return self.db.incr(key)
 
+    def use_django(self, key):
+        from django.conf import settings
+
+        settings.configure(CACHES={"default": {"BACKEND": "django_redis.cache.RedisCache", "LOCATION": key}})
+
+    def incr_cached(self, key):
+        from django.core.cache import cache
+
+        cache.add(key, 0, timeout=None)
+        n = cache.incr(key)
+        pages = {f"page{n}-{i}": {"number": i} for i in range(3)}
+        cache.set_many(pages, timeout=3600)
+        assert cache.get_many(pages) == pages
+        assert cache.touch(f"page{n}-0")
+        cache.delete_many(pages)
+        assert cache.get_many(pages) == {}
+        return n
+
     def incr_locked(self, key):
         with self.db.lock("lock:" + key, timeout=3600, sleep=0.01) as lock:
             n = int(self.db.get(key) or 0) + 1
