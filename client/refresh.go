@@ -18,6 +18,9 @@ const (
 	// learnPause separates two refreshes. A hundred callers that are redirected
 	// at once need only one answer.
 	learnPause = 20 * time.Millisecond
+	// learnInterval is the longest time without a refresh. A former leader that forwards
+	// commands never reveals the next one.
+	learnInterval = 10 * time.Second
 )
 
 var clusterSlots = resp.AppendCommand(nil, []byte("CLUSTER"), []byte("SLOTS"))
@@ -50,6 +53,7 @@ func (l *refresher) run() {
 	for {
 		select {
 		case <-l.kick:
+		case <-time.After(learnInterval):
 		case <-l.net.ctx.Done():
 			return
 		}

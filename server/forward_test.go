@@ -18,6 +18,7 @@ func TestFollowerForwardsCommands(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	c := g.dial(g.follower())
+	require.Contains(t, c.text("INFO cluster"), "cluster_enabled:0")
 	require.Equal(t, "OK", c.do("SET k v"))
 	require.Equal(t, `"v"`, c.do("GET k"))
 	require.Equal(t, "-ERR value is not an integer or out of range", c.do("INCR k"))

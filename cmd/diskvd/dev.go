@@ -37,7 +37,7 @@ func devCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.tuningFlags(f)
-	o.storeFlags(f, true)
+	o.storeFlags(f)
 	f.StringVar(&o.dir, "dir", "./diskv-dev", "`directory` that holds the replicas' directories")
 	f.IntVar(&o.replicas, "replicas", 3, "`number` of replicas of each group, 1 to 7")
 	f.IntVar(&o.groups, "groups", 1, "`number` of groups; more than one also starts shardmasters")

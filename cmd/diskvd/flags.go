@@ -38,10 +38,10 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 }
 
 // storeFlags defines the flags for members that store keys.
-func (o *serveOptions) storeFlags(f *pflag.FlagSet, forward bool) {
+func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 8<<20, "maximum size of a key or value in `bytes`")
 	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
-	f.BoolVar(&o.opts.Forward, "forward", forward, "forward commands to the responsible leader instead of replying MOVED")
+	f.BoolVar(&o.opts.Forward, "forward", true, "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given")
 }
 
 // tuningFlags defines the flags that all replicas of a process share.
@@ -90,6 +90,7 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	out.Peers, out.Shardmasters = cli.List(o.peers), cli.List(o.shardmasters)
 	if len(out.Shardmasters) > 0 {
 		out.Service = paxos.ServiceSharded
+		out.Forward = out.Forward && cmd.Flags().Changed("forward") // clients of a cluster learn from MOVED
 	}
 	return out, findIndex(&out, cmd.Flags().Changed("index"))
 }

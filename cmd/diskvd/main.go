@@ -58,7 +58,7 @@ Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENT
 	}
 	f := cmd.Flags()
 	o.memberFlags(f, "./diskv-data", "127.0.0.1:7379")
-	o.storeFlags(f, false)
+	o.storeFlags(f)
 	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")
 	f.StringVar(&o.shardmasters, "shardmasters", "", "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
 	return cmd

@@ -192,7 +192,7 @@ func readOnly(c *client, _ [][]byte) { c.allowStale(true) }
 func readWrite(c *client, _ [][]byte) { c.allowStale(false) }
 
 func (c *client) allowStale(allow bool) {
-	if !c.server.clustered() {
+	if !c.server.clustered() && c.server.opts.Single() {
 		c.fail("ERR This instance has cluster support disabled")
 		return
 	}

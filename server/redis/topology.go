@@ -228,7 +228,8 @@ func (srv *Server) nodeID(group shard.GroupID, member int) string {
 
 func (srv *Server) ownID() string { return srv.nodeID(shard.GroupID(srv.opts.Group), srv.opts.Index) }
 
-// clustered reports whether Redis clients should treat the node as part of a cluster.
+// clustered reports whether Redis clients should treat the member as part of a cluster. A
+// plain group is one server to them, unless its followers redirect.
 func (srv *Server) clustered() bool {
-	return !srv.opts.Single() || srv.opts.Service != paxos.ServicePlain
+	return srv.opts.Service != paxos.ServicePlain || !srv.opts.Single() && !srv.opts.Forward
 }

@@ -107,7 +107,7 @@ func TestClusterErrorsOfARealRedis(t *testing.T) {
 	redis, err := process.Dial(startRedis(t, "--cluster-enabled", "yes", "--databases", "16"))
 	require.NoError(t, err)
 	t.Cleanup(redis.Close)
-	leader, _ := startGroup(t)
+	leader, _ := startGroup(t, "--forward=false")
 	diskv, err := leader.Dial()
 	require.NoError(t, err)
 	t.Cleanup(diskv.Close)

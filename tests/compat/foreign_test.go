@@ -211,7 +211,7 @@ func TestOtherLanguagesCluster(t *testing.T) {
 // Single-server clients use a follower of a group, and any member of a cluster.
 // Both forward commands.
 func TestOtherLanguagesPlain(t *testing.T) {
-	_, follower := startGroup(t, "--forward")
+	_, follower := startGroup(t)
 	c := startCluster(t, "--forward")
 	for _, d := range drivers {
 		t.Run(d.name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func program(t *testing.T, name string, args ...string) string {
 }
 
 func TestRedisCLI(t *testing.T) {
-	leader, follower := startGroup(t)
+	leader, follower := startGroup(t, "--forward=false")
 	require.Equal(t, "PONG", tool(t, follower, "redis-cli", "ping"))
 	require.Equal(t, "OK", tool(t, leader, "redis-cli", "set", "greeting", "hello"))
 	require.Equal(t, "hello", tool(t, follower, "redis-cli", "-c", "get", "greeting"), "redirected")

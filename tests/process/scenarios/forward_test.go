@@ -21,7 +21,7 @@ import (
 // member waits. The reply may then be an error, but never a wrong count.
 func TestForwardedWritesAreExecutedOnce(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t, "--forward")
+	g := newGroup(t)
 	for _, harm := range []struct {
 		name     string
 		do, undo func(*process.Member) error

@@ -98,7 +98,7 @@ func (c *counting) attempt(conn *process.Conn, who int, key string, pause func()
 // outlive the leader and some do not.
 func TestCountersAreExactWhileLeadersAreKilled(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t, "--forward")
+	g := newGroup(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &counting{acked: make(map[string]map[int]int), unknown: make(map[string]int)}
 	var killed sync.Mutex
