@@ -151,13 +151,13 @@ func (r *Replica) considerSnapshot() {
 
 // TakeSnapshot requests a snapshot whatever the size of the log. It returns
 // false if one is already under way. It does nothing if the newest snapshot
-// covers all applied slots.
+// covers all executed commands.
 func (r *Replica) TakeSnapshot() bool {
 	s := &r.snapshots
 	if s.taking != nil || s.wanted {
 		return false
 	}
-	s.wanted = r.core != nil && r.core.Applied() > s.newest.Slot
+	s.wanted = r.core != nil && r.begun() > s.newest.Slot
 	return true
 }
 

@@ -16,6 +16,7 @@ type Status struct {
 	Ballot    paxos.Ballot // promised
 	Commit    paxos.Slot
 	Applied   paxos.Slot
+	Begun     paxos.Slot // Applied, or the next slot if a part of it is applied
 	Last      paxos.Slot // highest accepted
 	LogStart  paxos.Slot
 	LogTime   int64 // ns
@@ -85,7 +86,7 @@ func (r *Replica) Status() Status {
 	}
 	s.Leader, s.HasLeader = r.core.LeaderID()
 	s.Ballot, s.Commit, s.Applied = r.core.Promised(), r.core.Commit(), r.core.Applied()
-	s.Last, s.LogStart = r.core.Last(), r.core.LogStart()
+	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
 	s.Queued, s.Undecided = len(r.proposals.queue), len(r.proposals.waiting)
 	if r.leading {
 		s.Members = make([]MemberStatus, 0, r.id.Size)

@@ -27,6 +27,14 @@ type execution struct {
 // slot.
 func (x *execution) whole() bool { return !x.open && len(x.redo) == 0 }
 
+// begun returns the last slot whose commands may have replies.
+func (r *Replica) begun() paxos.Slot {
+	if r.exec.open && len(r.exec.redo) == 0 {
+		return r.core.Applied() + 1
+	}
+	return r.core.Applied()
+}
+
 // workCall is the work that every call of the machine costs in addition to its
 // own count. So a turn ends even if the machine counts nothing.
 const workCall = 128

@@ -112,3 +112,19 @@ func TestSnapshotWaitsForTheEndOfTheSlot(t *testing.T) {
 	g.run(time.Second)
 	require.Equal(t, 11, m.machine().commands)
 }
+
+func TestRequestedSnapshotCoversEveryReply(t *testing.T) {
+	g := heavy(t, 1, Options{IdleTime: time.Hour})
+	m := g.leader()
+	g.set("set b 1")
+	require.True(t, m.r.TakeSnapshot())
+	g.run(time.Second)
+	m.propose(counting("a", 10)...)
+	g.settle()
+	require.Equal(t, Done, m.outcome("set a 1"))
+	require.Zero(t, m.outcome("set a 10"))
+	require.Equal(t, m.replies["set a 1"].Slot, m.r.Status().Begun)
+	require.True(t, m.r.TakeSnapshot())
+	g.run(time.Second)
+	require.Equal(t, m.replies["set a 1"].Slot, m.r.Status().Snapshot.Slot)
+}

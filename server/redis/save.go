@@ -38,13 +38,13 @@ func save(c *client, _ [][]byte) {
 		err := c.server.node.Do(func(r *replica.Replica) {
 			if !begun { // an older snapshot may be under way
 				first = r.Status()
-				begun = first.Snapshot.Slot >= first.Applied || r.TakeSnapshot()
+				begun = first.Snapshot.Slot >= first.Begun || r.TakeSnapshot()
 			}
 			now = r.Status()
 		})
-		return err != nil || begun && (!now.Saving || now.Snapshot.Slot >= first.Applied)
+		return err != nil || begun && (!now.Saving || now.Snapshot.Slot >= first.Begun)
 	})
-	if !begun || now.Snapshot.Slot < first.Applied {
+	if !begun || now.Snapshot.Slot < first.Begun {
 		c.fail("ERR the snapshot could not be written: see the log of this member")
 		return
 	}
