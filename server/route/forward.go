@@ -118,7 +118,7 @@ func (d *delivery) next(cmds []forwardedCommand) []resp.Value {
 func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, refusal string) {
 	first := d.router.Await(cmds[0].Prepared)
 	view := d.router.View()
-	for n = 1; n < len(cmds) && view.Locate(cmds[n].Prepared) == first; n++ {
+	for n = 1; n < len(cmds) && d.together(&cmds[n-1], &cmds[n]) && view.Locate(cmds[n].Prepared) == first; n++ {
 	}
 	hint := d.hint
 	d.hint = ""
@@ -133,6 +133,13 @@ func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, ref
 	default:
 		return first.Addr, n, first.Refusal
 	}
+}
+
+// together reports whether a command may leave before the one before it has its answer.
+// A write waits for a read, because a repetition of the read would see the write. A
+// command without keys follows no redirect of a key, which may lead to another group.
+func (d *delivery) together(before, cmd *forwardedCommand) bool {
+	return (before.Write || !cmd.Write) && (d.hint == "" || cmd.Keyed)
 }
 
 // wait waits for the pause before the next attempt, or for a change of the leader. It

@@ -1,0 +1,119 @@
+package route
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/node"
+)
+
+// fakeLeader returns the address of a member that passes the name of each forwarded
+// command to execute. It holds replies back while more commands have arrived. An empty
+// reply breaks the connection.
+func fakeLeader(t *testing.T, execute func(name string) (reply string)) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	var mu sync.Mutex
+	answer := func(args [][]byte) string {
+		mu.Lock()
+		defer mu.Unlock()
+		switch name := string(args[0]); name {
+		case "HELLO", "DISKV.FORWARDED", "DISKV.SESSION":
+			return fmt.Sprintf("+%s\r\n", kv.NewSessionID(0, 1))
+		case "DISKV.ONCE":
+			return execute(strings.ToUpper(string(args[4])))
+		default:
+			return execute(strings.ToUpper(name))
+		}
+	}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go func() {
+				defer func() { _ = conn.Close() }()
+				held := &heldReplies{conn: conn}
+				in := resp.NewCommandReader(held, resp.Options{})
+				for args, err := in.ReadCommand(); err == nil; args, err = in.ReadCommand() {
+					reply := answer(args)
+					if reply == "" {
+						return
+					}
+					held.replies.WriteString(reply)
+				}
+			}()
+		}
+	}()
+	return l.Addr().String()
+}
+
+// heldReplies sends its replies before it waits for more commands.
+type heldReplies struct {
+	conn    net.Conn
+	replies bytes.Buffer
+}
+
+func (h *heldReplies) Read(b []byte) (int, error) {
+	if _, err := h.replies.WriteTo(h.conn); err != nil {
+		return 0, err
+	}
+	return h.conn.Read(b)
+}
+
+// forwardTo forwards a pipeline as a follower of leader, and returns the replies.
+func forwardTo(t *testing.T, leader string, lines ...string) (replies []string) {
+	t.Helper()
+	rt := &Router{
+		node: &node.Node{}, opts: &config.Options{Replica: replica.Options{RequestTimeout: time.Minute}},
+		sessions: newOnceSessions(), forwardLinks: newForwardLinks(),
+	}
+	defer rt.forwardLinks.close()
+	rt.view.Store(&View{following: true, LeaderAddr: leader})
+	commands := make([]*kv.Prepared, len(lines))
+	for i, line := range lines {
+		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))
+		require.Empty(t, refusal)
+		commands[i] = &p
+	}
+	rt.Forward(commands, func(_ int, v resp.Value) { replies = append(replies, string(v.Str)) })
+	return replies
+}
+
+func TestRepeatedReadSeesNoLaterWrite(t *testing.T) {
+	value := "+old\r\n"
+	leader := fakeLeader(t, func(name string) string {
+		switch {
+		case name == "GET":
+			return value
+		case value == "+old\r\n":
+			value = "+new\r\n"
+			return ""
+		default:
+			return "+OK\r\n"
+		}
+	})
+	require.Equal(t, []string{"old", "OK"}, forwardTo(t, leader, "GET k", "SET k new"))
+}
+
+// The follower does not know yet that the shard has left its group.
+func TestCommandWithoutKeysStaysInItsGroup(t *testing.T) {
+	other := fakeLeader(t, func(string) string { return "+other\r\n" })
+	own := fakeLeader(t, func(name string) string {
+		if name == "SET" {
+			return "-MOVED 0 " + other + "\r\n"
+		}
+		return "+own\r\n"
+	})
+	require.Equal(t, []string{"other", "own"}, forwardTo(t, own, "SET k v", "FLUSHALL"))
+}
