@@ -21,6 +21,7 @@ const (
 	workSkip    = 16      // to pass an empty shard
 	workHash    = 3       // to hash a byte
 	workDigit   = 16      // a digit, or a bit of the exponent, of a number with a fraction
+	workNoFloat = 1 << 15 // to find that such a number is out of range
 
 	// maxArgs is the largest number of arguments of a command, its name
 	// included.

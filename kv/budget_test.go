@@ -319,6 +319,19 @@ func TestEveryCommandIsBounded(t *testing.T) {
 	})
 }
 
+func TestExtremeNumbersAreBounded(t *testing.T) {
+	eval, _ := Lookup([]byte("eval"))
+	for _, number := range []string{"1e4999", "1." + strings.Repeat("1", 5000)} {
+		h := &hostile{t: t, s: New()}
+		c, _ := h.run(eval, h.prepare(words("EVAL $endless 0 INCRBYFLOAT f "+number)()))
+		require.Less(t, c.allocated, uint64(minBudget))
+	}
+	tiny, _ := parseFloat([]byte("-1e-4900"))
+	text := make([]byte, 0, 32)
+	require.Zero(t, testing.AllocsPerRun(10, func() { text = appendFloat(text[:0], tiny) }))
+	require.Equal(t, "0", string(text))
+}
+
 // The benchmark shows the times of the costliest commands. None should take
 // more than 100 ms, because heartbeats and everything else wait meanwhile.
 func BenchmarkBudget(b *testing.B) {

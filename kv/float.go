@@ -173,6 +173,9 @@ func addFloats(a, b *big.Float) (sum *big.Float, ok bool) {
 // appendFloat appends a finite number as Redis formats it: 17 digits after the
 // point, without trailing zeros, and never with an exponent.
 func appendFloat(dst []byte, f *big.Float) []byte {
+	if f.MantExp(nil) < -4*floatDigits {
+		return append(dst, '0') // Append would compute thousands of digits first
+	}
 	start := len(dst)
 	dst = f.Append(dst, 'f', floatDigits)
 	dst = bytes.TrimRight(dst, "0")

@@ -53,7 +53,7 @@ func (g *glob) match(s []byte) bool {
 		from++
 		p, i = star, from
 	}
-	for p < len(pattern) && pattern[p] == '*' {
+	for p < len(pattern) && pattern[p] == '*' && g.budget.spend(workMatch) {
 		p++
 	}
 	return i == len(s) && p == len(pattern)

@@ -28,6 +28,12 @@ func TestMatchIsTheGlobOfRedis(t *testing.T) {
 	}
 }
 
+func TestStarsAfterTheEndOfAKeyCostWork(t *testing.T) {
+	g := glob{pattern: []byte("?" + strings.Repeat("*", 1000)), budget: &budget{left: 100}}
+	g.match([]byte("k"))
+	require.True(t, g.budget.overdrawn())
+}
+
 func TestMatchIsBounded(t *testing.T) {
 	pattern := []byte(strings.Repeat("a*", 100) + "b")
 	s := []byte(strings.Repeat("a", 20_000))

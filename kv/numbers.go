@@ -2,6 +2,7 @@ package kv
 
 import (
 	"math"
+	"math/big"
 	"strconv"
 
 	"diskv/internal/resp"
@@ -62,28 +63,31 @@ func (c *call) add(n int64) {
 	c.out = resp.AppendInt(c.out, old+n)
 }
 
+// float parses a number and spends the work for it. It returns false if the call has
+// failed or must stop.
+func (c *call) float(text []byte) (*big.Float, bool) {
+	f, ok := parseFloat(text)
+	work := 3 * workDigit * min(len(text), maxFloatText)
+	if ok {
+		work += floatWork(f)
+	} else {
+		work += workNoFloat
+		c.fail(errNotFloat)
+	}
+	return f, (c.checking() || c.spend(work)) && ok
+}
+
 // incrByFloat implements INCRBYFLOAT key increment.
 func incrByFloat(c *call) {
-	n, ok := parseFloat(c.args[2])
-	if !ok {
-		c.fail(errNotFloat)
-		return
-	}
-	if c.checking() {
+	n, ok := c.float(c.args[2])
+	if !ok || c.checking() {
 		return
 	}
 	key := c.args[1]
 	it, found := c.getString(key)
-	if !c.spend(floatWork(n) + workDigit*min(len(it.value()), maxFloatText)) {
-		return
-	}
 	if found {
-		old, ok := parseFloat(it.value())
+		old, ok := c.float(it.value())
 		if !ok {
-			c.fail(errNotFloat)
-			return
-		}
-		if !c.spend(floatWork(old)) {
 			return
 		}
 		if n, ok = addFloats(old, n); !ok {
