@@ -72,3 +72,25 @@ func TestPipelineLargerThanTheSocketBuffers(t *testing.T) {
 	require.NoError(t, err)
 	requireReplies(t, c, string(want))
 }
+
+// Messages fill the socket here, before the pipeline or in the middle of it.
+func TestLargePipelineOfASubscriber(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	payload := strings.Repeat("x", 100_000)
+	publish := fmt.Sprintf("*3\r\n$7\r\nPUBLISH\r\n$1\r\na\r\n$%d\r\n%s\r\n", len(payload), payload)
+	for _, unread := range []int{0, 20} {
+		c, other := g.dial(0), g.dial(0)
+		c.do("HELLO 3")
+		require.NoError(t, c.SendRaw("SUBSCRIBE a\r\n", 0))
+		c.awaitPush(`>subscribe "a"`)
+		for range unread {
+			other.args("PUBLISH", "a", payload)
+		}
+		require.NoError(t, c.SendRaw(strings.Repeat(publish, 40), 0))
+		for range unread + 2*40 {
+			c.message()
+		}
+		c.Close()
+	}
+}

@@ -109,7 +109,7 @@ func (c *client) serve() {
 			c.read()
 		}
 		c.hold()
-		c.out = c.appendPushes(c.out)
+		c.takePushes()
 		c.handle(&c.next)
 		c.next = command{}
 		if len(c.out) >= flushBytes && !c.flush() {

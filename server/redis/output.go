@@ -46,7 +46,7 @@ func (c *client) stopped() { c.fail("CLUSTERDOWN " + node.ErrStopped.Error()) }
 // flush sends the finished replies, and then the queued messages.
 func (c *client) flush() bool {
 	if c.hold(); !c.executing {
-		c.out = c.appendPushes(c.out)
+		c.takePushes()
 		defer c.release()
 	}
 	return c.send()

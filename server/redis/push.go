@@ -161,6 +161,15 @@ func (c *client) appendPushes(out []byte) []byte {
 	return out
 }
 
+// takePushes is appendPushes for the client's goroutine. The client may read nothing until
+// it has sent its pipeline.
+func (c *client) takePushes() {
+	if c.pushes.bytes.Load() > 0 {
+		defer c.input.readAhead()()
+		c.out = c.appendPushes(c.out)
+	}
+}
+
 // writePushes sends out and returns it emptied.
 func (c *client) writePushes(out []byte) []byte {
 	if !c.write(out) {
@@ -173,10 +182,12 @@ func (c *client) writePushes(out []byte) []byte {
 
 // hold keeps other goroutines from sending until the next flush.
 func (c *client) hold() {
-	if q := &c.pushes; !q.held {
+	q := &c.pushes
+	if !q.held && !q.sending.TryLock() {
+		defer c.input.readAhead()() // drain may wait for the client
 		q.sending.Lock()
-		q.held = true
 	}
+	q.held = true
 }
 
 func (c *client) release() {
