@@ -147,10 +147,13 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 	t.Parallel()
 	c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0)
 	require.Contains(t, c.do("PSUBSCRIBE "+strings.Repeat("*", 1025)), "1024 bytes at most")
-	long := strings.Repeat("x", 200<<10)
-	require.Contains(t, c.do("SUBSCRIBE a"+long), "subscribe")
+	require.Contains(t, c.do("SUBSCRIBE "+strings.Repeat("a", 70_000)), "exceeds maximum")
+	long := strings.Repeat("x", 60<<10)
+	for i := range 5 {
+		require.Contains(t, c.do(fmt.Sprint("SUBSCRIBE ", i, long)), "subscribe")
+	}
 	require.Contains(t, c.do("SUBSCRIBE b"+long), "-OOM")
-	c.do("UNSUBSCRIBE")
+	c.do("UNSUBSCRIBE 0" + long)
 	require.Contains(t, c.do("SUBSCRIBE b"+long), "subscribe")
 }
 
@@ -247,4 +250,18 @@ func TestSlowPatternsDelayNeitherWritesNorAStop(t *testing.T) {
 	begun := time.Now()
 	g.stop(0)
 	require.Less(t, time.Since(begun), patience)
+}
+
+// The search takes billions of steps.
+func TestASlowSearchForChannelsDelaysNoStop(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout, o.MaxMemoryBytes = time.Millisecond, 1<<30 })
+	s, c, other := g.dial(0), g.dial(0), g.dial(0)
+	for i := range 400 {
+		s.do(fmt.Sprint("SUBSCRIBE ", strings.Repeat("a", 20_000), i))
+	}
+	require.NoError(t, c.Send("PUBSUB", "CHANNELS", "*"+strings.Repeat("a", 1000)+"b"))
+	require.Eventually(t, func() bool { return strings.Contains(other.text("CLIENT LIST"), "cmd=pubsub") }, patience, time.Millisecond)
+	g.stop(0)
+	require.Contains(t, c.receive(), "-CLUSTERDOWN")
 }

@@ -93,7 +93,7 @@ func (c *client) askGroup(args [][]byte) []resp.Value {
 func (k topicKind) names(c *client, args [][]byte) (names []string) {
 	c.server.broker.do(func() { names = slices.Collect(maps.Keys(c.server.broker.topics[k])) })
 	if len(args) > 2 {
-		names = slices.DeleteFunc(names, func(name string) bool { return !kv.Match(args[2], []byte(name)) })
+		names = slices.DeleteFunc(names, func(name string) bool { return c.server.broker.closed.Load() || !kv.Match(args[2], []byte(name)) })
 	}
 	for _, reply := range c.askGroup(args) {
 		for _, name := range reply.Elems {
@@ -112,6 +112,10 @@ func (k topicKind) list(c *client, args [][]byte) {
 		c.fail(errLongPattern)
 	default:
 		names := k.names(c, args)
+		if c.server.broker.closed.Load() {
+			c.stopped()
+			return
+		}
 		c.out = appendStrings(resp.AppendArray(c.out, len(names)), names...)
 	}
 }

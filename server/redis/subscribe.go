@@ -32,6 +32,9 @@ var subscribeHandlers = []handler{
 // of both lengths.
 const maxPattern = 1024
 
+// maxChannel is the length of the longest channel that can get a message.
+const maxChannel = len("__keyspace@00__:") + kv.MaxKey
+
 var errLongPattern = fmt.Sprintf("ERR a pattern of channels can have %d bytes at most", maxPattern)
 
 // count returns the number of subscriptions in a confirmation.
@@ -63,6 +66,10 @@ func (k topicKind) subscribe(c *client, args [][]byte) {
 	for _, name := range args[1:] {
 		if size += subscriptionSize(len(name)); k == patterns && len(name) > maxPattern {
 			c.fail(errLongPattern)
+			return
+		}
+		if len(name) > maxChannel {
+			c.fail(fmt.Sprintf("ERR channel exceeds maximum allowed size (%d bytes)", kv.MaxKey))
 			return
 		}
 	}
