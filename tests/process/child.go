@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"runtime"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -24,7 +25,10 @@ type Child struct {
 var ErrEnded = errors.New("the process has ended")
 
 // Spawn starts a command and appends its output to the file log.
-func Spawn(cmd *exec.Cmd, log string) (*Child, error) {
+func Spawn(cmd *exec.Cmd, log string) (*Child, error) { return spawn(cmd, log, 0) }
+
+// spawn is Spawn with a timer slack for the child. 0 selects the default.
+func spawn(cmd *exec.Cmd, log string, slack time.Duration) (*Child, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
@@ -43,7 +47,9 @@ func Spawn(cmd *exec.Cmd, log string) (*Child, error) {
 		// go-fuse lets children inherit /dev/fuse. That would keep the mount of a dead parent
 		// alive, and even a killed child would wait for it forever.
 		_ = unix.CloseRange(3, math.MaxUint32, unix.CLOSE_RANGE_CLOEXEC)
+		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0) // the child inherits it
 		started <- cmd.Start()
+		_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0)
 		_ = cmd.Wait() // ProcessState has the result
 	}()
 	if err := <-started; err != nil {

@@ -37,6 +37,9 @@ type Member struct {
 	paused    bool
 }
 
+// timerSlack is the setting that docs/operations.md recommends. It saves processor time.
+const timerSlack = 500 * time.Microsecond
+
 // Start starts a process, with additional flags for this start only. It does not wait
 // until the process is ready.
 func (m *Member) Start(args ...string) error {
@@ -51,7 +54,7 @@ func (m *Member) Start(args ...string) error {
 	if m.bootstrap {
 		line = append(line, "--bootstrap")
 	}
-	child, err := Spawn(exec.Command(line[0], line[1:]...), filepath.Join(g.options.Dir, m.Name+".log"))
+	child, err := spawn(exec.Command(line[0], line[1:]...), filepath.Join(g.options.Dir, m.Name+".log"), timerSlack)
 	if err != nil {
 		return fmt.Errorf("start %s: %w", m.Name, err)
 	}

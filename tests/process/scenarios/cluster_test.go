@@ -17,6 +17,7 @@ type cluster struct{ *process.Cluster }
 // newCluster starts groups that have not joined yet.
 func newCluster(t *testing.T, groups int) *cluster {
 	t.Helper()
+	reserveProcessor(t)
 	return &cluster{process.StartCluster(t, process.Options{Shardmasters: 3, Groups: groups})}
 }
 

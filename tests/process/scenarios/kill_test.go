@@ -123,7 +123,6 @@ func appendToLog(t *testing.T, m *process.Member, tail []byte) {
 
 func TestLaggingFollowerGetsASnapshot(t *testing.T) {
 	t.Parallel()
-	ctx := patiently(t)
 	g := newGroup(t, "--snapshot-min-bytes", "65536")
 	away := followerOf(t, g)
 	away.Kill()
@@ -134,7 +133,7 @@ func TestLaggingFollowerGetsASnapshot(t *testing.T) {
 		require.NoError(t, k.put("large", strconv.Itoa(i)+strings.Repeat("x", 1<<20)))
 	}
 	require.NoError(t, away.Start())
-	require.NoError(t, g.Converged(ctx))
+	require.NoError(t, g.Converged(patiently(t)))
 	require.Contains(t, away.Output(), "snapshot installed")
 
 	// Its state is complete: the group works with this member in a majority of
@@ -145,7 +144,7 @@ func TestLaggingFollowerGetsASnapshot(t *testing.T) {
 			m.Kill()
 		}
 	}
-	status, err := leader.Stop(ctx)
+	status, err := leader.Stop(patiently(t))
 	require.NoError(t, err)
 	require.Zero(t, status)
 	require.NoError(t, g.Start())

@@ -160,6 +160,7 @@ func TestConcurrentPutsGetsAppendsAndMoves(t *testing.T) {
 func TestConcurrentPutsGetsAppendsAndMovesUnreliable(t *testing.T) {
 	t.Parallel()
 	random := newRandom(t)
+	reserveProcessor(t)
 	o := process.Options{Shardmasters: 3, Groups: 3, Network: process.Unreliable, Seed: random.Uint64()}
 	concurrentMoves(t, &cluster{process.StartCluster(t, o)}, random, 30)
 }

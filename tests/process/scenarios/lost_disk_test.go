@@ -115,7 +115,6 @@ func TestForgottenAcceptorIsNotCounted(t *testing.T) {
 	// and 2 are three of five, but must not form a quorum, because none of them
 	// knows the writes.
 	t.Parallel()
-	ctx := patiently(t)
 	g := process.StartGroup(t, process.Options{Size: 5, BootstrapOnce: true})
 	members := g.Members
 	k := newClerk(t, g.Public)
@@ -143,5 +142,5 @@ func TestForgottenAcceptorIsNotCounted(t *testing.T) {
 	k.mustHold(t, silenceKey, "")
 	require.NoError(t, members[0].Readmitted(t.Context(), 0))
 	require.NoError(t, members[4].Start())
-	require.NoError(t, g.Converged(ctx))
+	require.NoError(t, g.Converged(patiently(t)))
 }

@@ -27,6 +27,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// processors has a token for each running test that keeps a processor busy.
+var processors = make(chan struct{}, runtime.GOMAXPROCS(0))
+
+// reserveProcessor limits the number of heavy tests, which would starve each other.
+func reserveProcessor(t *testing.T) {
+	t.Helper()
+	processors <- struct{}{}
+	t.Cleanup(func() { <-processors })
+}
+
 const patience = process.Patience
 
 var patiently = process.Patiently

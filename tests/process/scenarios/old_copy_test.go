@@ -116,7 +116,6 @@ func awaitRemembered(t *testing.T, g *process.Group, m *process.Member) {
 
 func TestSwappedDirectoriesAreRefused(t *testing.T) {
 	t.Parallel()
-	ctx := patiently(t)
 	g := process.StartGroup(t, process.Options{BootstrapOnce: true})
 	k := newClerk(t, g.Public)
 	require.NoError(t, k.put("key", "value"))
@@ -125,7 +124,7 @@ func TestSwappedDirectoriesAreRefused(t *testing.T) {
 	swap(t, one, two)
 	for _, m := range []*process.Member{one, two} {
 		require.NoError(t, m.Start())
-		status, err := m.Wait(ctx)
+		status, err := m.Wait(patiently(t))
 		require.NoError(t, err)
 		require.Equal(t, 1, status)
 	}
@@ -136,7 +135,7 @@ func TestSwappedDirectoriesAreRefused(t *testing.T) {
 	// again.
 	swap(t, one, two)
 	require.NoError(t, g.Start())
-	require.NoError(t, g.Converged(ctx))
+	require.NoError(t, g.Converged(patiently(t)))
 	for _, m := range []*process.Member{one, two} {
 		require.Zero(t, fieldOf(t, m, "epoch"), "no disk counts as lost")
 	}

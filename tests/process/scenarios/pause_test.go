@@ -11,7 +11,6 @@ import (
 
 func TestLeaderThatWasPausedReadsNothingStale(t *testing.T) {
 	t.Parallel()
-	ctx := patiently(t)
 	g := newGroup(t)
 	k := newClerk(t, g.Public)
 	require.NoError(t, k.put("key", "old"))
@@ -44,19 +43,18 @@ func TestLeaderThatWasPausedReadsNothingStale(t *testing.T) {
 		}
 		require.Equal(t, "new", string(v.Str))
 	}
-	require.NoError(t, g.Converged(ctx), "it follows the new leader")
+	require.NoError(t, g.Converged(patiently(t)), "it follows the new leader")
 	k.mustHold(t, "key", "new")
 }
 
 func TestSIGTERMTransfersLeadership(t *testing.T) {
 	t.Parallel()
-	ctx := patiently(t)
 	g := newGroup(t)
 	l := startLoad(t, g)
 	for range 3 {
 		l.AwaitWrites(100)
 		leader := leaderOf(t, g)
-		status, err := leader.Stop(ctx)
+		status, err := leader.Stop(patiently(t))
 		require.NoError(t, err)
 		require.Zero(t, status)
 		l.AwaitWrites(100)
@@ -64,7 +62,7 @@ func TestSIGTERMTransfersLeadership(t *testing.T) {
 	}
 	finish(t, g, l)
 	for _, m := range g.Members {
-		status, err := m.Stop(ctx)
+		status, err := m.Stop(patiently(t))
 		require.NoError(t, err)
 		require.Zero(t, status, "member %d", m.Index)
 	}

@@ -36,6 +36,7 @@ func TestScenarios(t *testing.T) {
 	} {
 		t.Run(c.scenario, func(t *testing.T) {
 			t.Parallel()
+			reserveProcessor(t)
 			result, err := replay.Run(t.Context(), replay.Options{
 				Dir:      filepath.Join(t.TempDir(), c.scenario),
 				Scenario: c.scenario, Members: c.members, Duration: c.lasts, Seed: c.seed, Clients: 8, Log: t.Output(),

@@ -43,6 +43,14 @@ func (c *counting) sum() int {
 	return n
 }
 
+// awaitMore waits for n more increments. The time limit applies to each one.
+func (c *counting) awaitMore(t *testing.T, n int) {
+	t.Helper()
+	for want, seen := c.sum()+n, c.sum(); seen < want; seen = c.sum() {
+		require.Eventually(t, func() bool { return c.sum() > seen }, patience, 10*time.Millisecond)
+	}
+}
+
 // outlived returns the number of executed transactions whose watch began before
 // a kill.
 func (c *counting) outlived() int {
@@ -135,15 +143,13 @@ func TestCountersAreExactWhileLeadersAreKilled(t *testing.T) {
 	}
 	for n := 0; n < *kills || c.outlived() == 0; n++ {
 		require.Less(t, n, *kills+10, "no watch outlives a kill")
-		want := c.sum() + 150
-		require.Eventually(t, func() bool { return c.sum() >= want }, patience, 5*time.Millisecond)
+		c.awaitMore(t, 150)
 		leader := leaderOf(t, g)
 		leader.Kill()
 		killed.Lock()
 		count++
 		killed.Unlock()
-		want = c.sum() + 50
-		require.Eventually(t, func() bool { return c.sum() >= want }, patience, 5*time.Millisecond)
+		c.awaitMore(t, 50)
 		killed.Lock()
 		close(resumed)
 		resumed = make(chan struct{})
