@@ -323,7 +323,8 @@ func TestExtremeNumbersAreBounded(t *testing.T) {
 	eval, _ := Lookup([]byte("eval"))
 	for _, number := range []string{"1e4999", "1." + strings.Repeat("1", 5000)} {
 		h := &hostile{t: t, s: New()}
-		c, _ := h.run(eval, h.prepare(words("EVAL $endless 0 INCRBYFLOAT f "+number)()))
+		c, reply := h.run(eval, h.prepare(words("EVAL $endless 0 INCRBYFLOAT f "+number)()))
+		require.Contains(t, string(reply), "exceeded its budget")
 		require.Less(t, c.allocated, uint64(minBudget))
 	}
 	tiny, _ := parseFloat([]byte("-1e-4900"))
