@@ -64,10 +64,10 @@ func (b *budget) spend(work int) bool {
 	return b.left >= 0
 }
 
-// limit withholds all work above n, until the caller calls release. So a large limit on
+// limit withholds all work above minBudget until release. So a large limit on
 // values does not prolong an endless script.
-func (b *budget) limit(n int) (release func()) {
-	withheld := max(b.left-n, 0)
+func (b *budget) limit() (release func()) {
+	withheld := max(b.left-minBudget, 0)
 	b.left -= withheld
 	return func() {
 		if !b.overdrawn() {

@@ -23,7 +23,7 @@ func eval(c *call) {
 	if !c.countsKeys(errNotInteger) || c.checking() {
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	s, known := c.compile(c.args[1])
 	if s == nil {
 		return
@@ -39,7 +39,7 @@ func evalSHA(c *call) {
 	if !c.countsKeys(errNotInteger) || c.checking() {
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	if k, ok := c.s.programs.script(lowerName(c.args[1])); ok {
 		c.runScript(k.value)
 	} else {
@@ -107,7 +107,7 @@ func scriptLoad(c *call) {
 	if c.checking() {
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	if s, _ := c.compile(c.args[2]); s != nil {
 		c.keep(s, loaded)
 		c.out = resp.AppendBulkString(c.out, s.SHA)

@@ -140,7 +140,7 @@ func TestStoredProgramsAreBounded(t *testing.T) {
 func TestScriptsInAFullGroup(t *testing.T) {
 	m := newMachine(t)
 	m.expect("SETRANGE large 9999 x", ":10000")
-	m.store.LimitMemory(m.store.Memory() - 1)
+	m.store.LimitMemory(1)
 	m.expect(
 		`EVAL "return redis.call('strlen','large')" 0`, ":10000",
 		`EVAL "return redis.call('set','k',1)" 0`, "-OOM",
@@ -148,7 +148,7 @@ func TestScriptsInAFullGroup(t *testing.T) {
 		`SCRIPT LOAD ""`, "-OOM",
 		loadLibrary, "-OOM",
 		`EVAL "redis.call('del','k') return redis.call('set','k',1)" 0`, "+OK",
-		`EVAL "#!lua flags=allow-oom\nreturn redis.call('copy','large','{large}2')" 0`, ":1",
+		`EVAL "#!lua flags=allow-oom\nreturn redis.call('setrange','large',5e6,'x')" 0`, ":5000001",
 		`EVAL "#!lua flags=allow-oom\nreturn redis.call('set','k',1)" 0`, "-OOM", // the reserve is used up
 		`DISKV.EXEC "" 0 3 EVAL "return redis.call('del','large')" 0`, ":1",
 	)

@@ -41,7 +41,7 @@ func fcall(c *call) {
 		c.fail("ERR Function not found")
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	c.runProgram(f.value.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.out, f.value, r) })
 }
 
@@ -57,7 +57,7 @@ func functionLoad(c *call) {
 	if c.checking() {
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	l := c.loadLibrary(source)
 	if l != nil && c.changePrograms(func(p *programs) error {
 		if len(options) == 0 && p.library(l.Name) != nil {
@@ -255,7 +255,7 @@ func functionRestore(c *call) {
 	if !ok || c.checking() || !c.spend(workVisit*len(sources)) {
 		return
 	}
-	defer c.budget.limit(minBudget)()
+	defer c.budget.limit()()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
 		if libraries[i] = c.loadLibrary(source); libraries[i] == nil {

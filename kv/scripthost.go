@@ -14,7 +14,8 @@ import (
 const (
 	// scriptReserve is the divisor of the memory limit that gives a reserve above it.
 	// Scripts may fill the reserve where Redis ignores the limit.
-	scriptReserve = 8
+	scriptReserve    = 8
+	minScriptReserve = 4 << 20 // bytes
 	// replySlack is the number of bytes by which a reply may exceed the largest value.
 	replySlack = 64 << 10
 )
@@ -54,7 +55,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 	keys, args := c.args[3:last+1], c.args[last+1:]
 	h := &scriptHost{
 		outer: c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
-		full: c.s.full(0), overfull: c.s.full(c.s.memoryLimit / scriptReserve),
+		full: c.s.full(0), overfull: c.s.full(max(c.s.memoryLimit/scriptReserve, minScriptReserve)),
 	}
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
 	case flags&script.NoCluster != 0 && c.s.group != 0:

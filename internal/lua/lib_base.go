@@ -57,7 +57,7 @@ func baseSetMetatable(c *Call) {
 	if t.meta != nil && !t.meta.GetString("__metatable").IsNil() {
 		c.Errorf("cannot change a protected metatable")
 	}
-	c.writable(1).meta = m.Table()
+	c.writable().meta = m.Table()
 	c.Push(t.Value())
 }
 
@@ -101,7 +101,7 @@ func baseRawEqual(c *Call) { c.Push(Bool(c.vm.rawEqual(c.Any(1), c.Any(2)))) }
 func baseRawGet(c *Call) { c.Push(c.Table(1).Get(c.Any(2))) }
 
 func baseRawSet(c *Call) {
-	t, k, v := c.writable(1), c.Any(2), c.Any(3)
+	t, k, v := c.writable(), c.Any(2), c.Any(3)
 	c.RawSet(t, k, v)
 	c.Push(t.Value())
 }

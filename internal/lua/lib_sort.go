@@ -9,7 +9,7 @@ type sorter struct {
 }
 
 func tableSort(c *Call) {
-	s := sorter{c: c, t: c.writable(1)}
+	s := sorter{c: c, t: c.writable()}
 	if !c.Arg(2).IsNil() {
 		s.less = c.Function(2)
 	}

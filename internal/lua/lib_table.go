@@ -13,9 +13,9 @@ func (vm *VM) openTable() {
 	lib.Register("sort", tableSort)
 }
 
-// writable returns a table argument that the function may change.
-func (c *Call) writable(i int) *Table {
-	t := c.Table(i)
+// writable returns the first argument, a table that the function may change.
+func (c *Call) writable() *Table {
+	t := c.Table(1)
 	if t.readOnly {
 		c.thread.throw("Attempt to modify a readonly table")
 	}
@@ -23,7 +23,7 @@ func (c *Call) writable(i int) *Table {
 }
 
 func tableInsert(c *Call) {
-	t := c.writable(1)
+	t := c.writable()
 	end := t.Len() + 1
 	switch c.Len() {
 	case 2:
@@ -42,7 +42,7 @@ func tableInsert(c *Call) {
 }
 
 func tableRemove(c *Call) {
-	t := c.writable(1)
+	t := c.writable()
 	end := t.Len()
 	at := c.OptionalInt(2, end)
 	if at < 1 || at > end {
