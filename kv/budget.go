@@ -17,11 +17,13 @@ const (
 	workVisit   = 256     // to step to the next key of a shard
 	workMatch   = 1       // a step of a pattern
 	workCell    = 4       // a cell of the table of LCS
-	workShard   = 64      // to empty or search a shard
+	workShard   = 64      // to search a shard
 	workSkip    = 16      // to pass an empty shard
 	workHash    = 3       // to hash a byte
 	workDigit   = 16      // a digit, or a bit of the exponent, of a number with a fraction
 	workNoFloat = 1 << 15 // to find that such a number is out of range
+
+	workVacate = 768 << 10 // to take all keys out of a database
 
 	// maxArgs is the largest number of arguments of a command, its name
 	// included.
@@ -56,6 +58,9 @@ func (b *budget) find(key []byte) int {
 	}
 	return workKey + len(key)
 }
+
+// forgetKeys ends the lower prices for the last keys, which now name other items.
+func (b *budget) forgetKeys() { b.found, b.appended = nil, nil }
 
 // spend takes work from the budget. It returns false if the budget is
 // overdrawn. The command then stops, and [Store.start] undoes its changes.

@@ -78,6 +78,7 @@ var costliest = map[string][]func() [][]byte{
 	"lcs":                     {words("{a}r {a}r"), words("{a}r {a}r IDX WITHMATCHLEN")},
 	"memory|usage":            {words("{a}v")},
 	"mget":                    {repeated("{a}v", 7), repeated("{a}v", mostArgs-1), distinct(15 << 11), distinct(mostArgs)},
+	"move":                    {words("{a}v 1")},
 	"mset":                    {pairs(1 << 14), pairs(mostArgs / 2), words("{a}x $value")},
 	"msetex":                  {func() [][]byte { return slices.Concat(words("12000")(), pairs(12000)(), words("EX 100")()) }},
 	"msetnx":                  {pairs(1 << 14), words("{a}x $value")},
@@ -102,6 +103,7 @@ var costliest = map[string][]func() [][]byte{
 	"script|help":             {words("")},
 	"script|kill":             {words("")},
 	"script|load":             {words("$source"), words("$endless")},
+	"select":                  {words("1")},
 	"set":                     {words("{a}v $value GET")},
 	"setex":                   {words("{a}v 100 $value")},
 	"setnx":                   {words("{a}x $value")},
@@ -109,6 +111,7 @@ var costliest = map[string][]func() [][]byte{
 	"spublish":                {words("{a} $value")},
 	"strlen":                  {words("{a}v")},
 	"substr":                  {words("{a}v 0 -1")},
+	"swapdb":                  {words("0 1")},
 	"touch":                   {distinct(15 << 11), distinct(mostArgs)},
 	"ttl":                     {words("{a}v")},
 	"type":                    {words("{a}v")},
@@ -183,9 +186,9 @@ type hostile struct {
 // restock restores the data that the last command may have changed.
 func (h *hostile) restock() {
 	put := func(key string, value []byte) {
-		h.s.put(shard.Of([]byte("{a}")), newItem(TypeString, []byte(key), value, 0))
+		h.s.put(&h.s.dbs[0], shard.Of([]byte("{a}")), newItem(TypeString, []byte(key), value, 0))
 	}
-	if h.s.keys < h.keys || h.s.keys > 2*h.keys {
+	if h.s.dbs[0].keys < h.keys || h.s.keys > 2*h.keys {
 		h.s = New()
 		for i := range h.keys {
 			put(fmt.Sprintf("{a}%d", i), []byte("1"))
@@ -196,7 +199,8 @@ func (h *hostile) restock() {
 	put("{a}w", large)
 	put("{a}f", []byte("1e4900"))
 	put("{a}r", large[:1400])
-	h.s.remove(shard.Of([]byte("{a}")), []byte("{a}x"))
+	h.s.remove(&h.s.dbs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
+	h.s.remove(&h.s.dbs[1], shard.Of([]byte("{a}")), []byte("{a}v"))
 	h.s.commit()
 	h.s.Apply(nil, h.prepare(words("SCRIPT LOAD $endless")()))
 	if h.s.programs.library("l") == nil {

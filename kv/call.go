@@ -26,6 +26,8 @@ const (
 	errLCSMemory     = "ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes"
 	errNotInt32      = "ERR value is out of range, value must between -2147483648 and 2147483647"
 	errDBIndex       = "ERR DB index is out of range"
+	errSelectSharded = "ERR SELECT is not allowed in cluster mode"
+	errNestedDB      = "ERR DISKV.DB must be the outermost command"
 	errOverflow      = "ERR increment or decrement would overflow"
 	errDecrOverflow  = "ERR decrement would overflow"
 	errCursor        = "ERR invalid cursor"
@@ -45,7 +47,8 @@ const (
 // call is one execution of a command, or a check of its arguments without the
 // state.
 type call struct {
-	s       *Store // nil during a check
+	s       *Store    // nil during a check
+	db      *database // the selected one
 	spec    *Spec
 	args    [][]byte
 	out     []byte   // the reply is appended here
@@ -55,10 +58,11 @@ type call struct {
 	logged bool
 	// log is the log time. now decides which keys have expired. In a query it
 	// may be later than log, otherwise both are equal. Both are in ms.
-	log, now int64
-	open     bool // the answer depends on a key that expires between log and now
-	maxValue int
-	budget   *budget // nil during a check
+	log, now  int64
+	open      bool // the answer depends on a key that expires between log and now
+	maxValue  int
+	databases int     // the command may name databases below this number
+	budget    *budget // nil during a check
 	// wrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [call.run] replaces its reply.
 	wrongType bool
@@ -114,7 +118,7 @@ func (c *call) get(key []byte) (item, bool) {
 	if !c.spend(c.budget.find(key)) {
 		return item{}, false
 	}
-	it, ok := c.s.get(c.shardOf(key), key)
+	it, ok := c.db.get(c.shardOf(key), key)
 	if !ok || !c.alive(it.expiry) {
 		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.reply.values(c.args) > 0) {
 			c.notify(missEvents, "keymiss", key)
@@ -175,7 +179,7 @@ func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
 
 // put stores an item. The caller has already spent the work for it.
 func (c *call) put(it item) {
-	c.s.put(c.shardOf(it.key()), it)
+	c.s.put(c.db, c.shardOf(it.key()), it)
 	c.budget.appended = nil
 	c.notifyPut(it.key())
 }
@@ -186,7 +190,7 @@ func (c *call) remove(key []byte) bool {
 		return false
 	}
 	c.budget.appended = nil
-	old, existed := c.s.remove(c.shardOf(key), key)
+	old, existed := c.s.remove(c.db, c.shardOf(key), key)
 	if existed && !c.alive(old.expiry) {
 		c.notify(expiredEvents, "expired", key)
 		return false
@@ -217,7 +221,7 @@ func (c *call) live(it item, expiry int64) {
 	}
 	if c.spend(workAgain) {
 		it.expiry = expiry
-		c.s.put(c.shardOf(it.key()), it) // the bytes stay the same, so APPEND may still extend them
+		c.s.put(c.db, c.shardOf(it.key()), it) // the bytes stay the same, so APPEND may still extend them
 	}
 }
 

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,9 +19,10 @@ const hardMaxValue = 512 << 20
 // Its encoding, all numbers little-endian:
 //
 //	0  version   1 byte, 1
-//	1  flags     1 byte: 1 = in a session; the rest is zero
+//	1  flags     1 byte: 1 = in a session, 2 = with a database; the rest is zero
 //	2  maxValue  4 bytes
-//	6  session   16 bytes: birth, random; 8 bytes of seq     only in a session
+//	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
+//	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
 //	   count     4 bytes
 //	   args      count times: 4 bytes of length, bytes
 type Command struct {
@@ -32,18 +34,25 @@ type Command struct {
 	// The leader stamps its own limit, so that every replica decides alike. 0
 	// means 512 MiB.
 	MaxValue uint32
-	Args     [][]byte // name and arguments
+	// DB is the database in which the command starts.
+	DB uint8
+	// Databases is the number of databases that the command may name. The leader stamps
+	// it like MaxValue. 0 means [DefaultDatabases].
+	Databases uint8
+	Args      [][]byte // name and arguments
 }
 
 // Constants of the encoding.
 const (
-	commandVersion = 1
-	commandSession = 1 << 0 // flag
-	maxCommandArg  = hardMaxValue
-	minEncodedArg  = 4
+	commandVersion  = 1
+	commandSession  = 1 << 0 // flag
+	commandDatabase = 1 << 1 // flag
+	maxCommandArg   = hardMaxValue
+	minEncodedArg   = 4
 
-	commandHead         = 1 + 1 + 4 // version, flags, maxValue
-	commandSessionBytes = 16 + 8    // after the head, in a session
+	commandHead          = 1 + 1 + 4 // version, flags, maxValue
+	commandDatabaseBytes = 1 + 1
+	commandSessionBytes  = 16 + 8
 )
 
 const maxRetainedArgs = 1024
@@ -51,6 +60,7 @@ const maxRetainedArgs = 1024
 var (
 	errVersion  = errors.New("unknown version")
 	errFlags    = errors.New("unknown flags")
+	errDatabase = errors.New("invalid database")
 	errNoArgs   = errors.New("no arguments")
 	errManyArgs = errors.New("too many arguments")
 	errSession  = errors.New("missing session id or operation number")
@@ -59,6 +69,9 @@ var (
 // Size returns the length of the encoding in bytes.
 func (c *Command) Size() int {
 	size := commandHead + 4 + minEncodedArg*len(c.Args)
+	if c.hasDatabase() {
+		size += commandDatabaseBytes
+	}
 	if c.Session.IsValid() {
 		size += commandSessionBytes
 	}
@@ -74,8 +87,14 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.Session.IsValid() {
 		flags |= commandSession
 	}
+	if c.hasDatabase() {
+		flags |= commandDatabase
+	}
 	dst = append(dst, commandVersion, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
+	if flags&commandDatabase != 0 {
+		dst = append(dst, c.DB, byte(c.databases()))
+	}
 	if flags&commandSession != 0 {
 		dst = c.Session.append(dst)
 		dst = binary.LittleEndian.AppendUint64(dst, c.Seq)
@@ -104,10 +123,16 @@ func (c *Command) decode(b []byte) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^commandSession != 0 {
+	if flags&^(commandSession|commandDatabase) != 0 {
 		r.Fail(errFlags)
 	}
 	c.MaxValue = r.Uint32()
+	if flags&commandDatabase != 0 {
+		c.DB, c.Databases = r.Uint8(), r.Uint8()
+		if c.DB >= c.Databases || c.Databases > MaxDatabases || !c.hasDatabase() {
+			r.Fail(errDatabase)
+		}
+	}
 	if flags&commandSession != 0 {
 		c.Session = readSessionID(r)
 		c.Seq = r.Uint64()
@@ -148,3 +173,8 @@ func (c *Command) limit() int {
 	}
 	return int(c.MaxValue)
 }
+
+func (c *Command) databases() int { return int(cmp.Or(c.Databases, DefaultDatabases)) }
+
+// hasDatabase reports whether the encoding needs the field database.
+func (c *Command) hasDatabase() bool { return c.DB != 0 || c.databases() != DefaultDatabases }

@@ -1,6 +1,9 @@
 package kv
 
-const onceName = "diskv.once"
+const (
+	onceName     = "diskv.once"
+	databaseName = "diskv.db"
+)
 
 // commands is the command table, with one line for each command. The function
 // of a command is in the file named after its subject.
@@ -18,8 +21,8 @@ var commands = NewTable(
 	&Spec{"expire", -3, Write | Fast, 1, 1, 1, "RW update", short, "generic", "1.0.0", "O(1)", "Set a key's time to live in seconds", nil, expire},
 	&Spec{"expireat", -3, Write | Fast, 1, 1, 1, "RW update", short, "generic", "1.2.0", "O(1)", "Set the expiration for a key as a UNIX timestamp", nil, expireAt},
 	&Spec{"expiretime", 2, ReadOnly | Fast, 1, 1, 1, "RO access", short, "generic", "7.0.0", "O(1)", "Get the expiration Unix timestamp for a key", nil, expireTime},
-	&Spec{"flushall", -1, Write | keyspace | dangerous, 0, 0, 0, "", short, "server", "1.0.0", "O(1)", "Remove all keys of the group", nil, flush},
-	&Spec{"flushdb", -1, Write | keyspace | dangerous, 0, 0, 0, "", short, "server", "1.0.0", "O(1)", "Remove all keys of the group", nil, flush},
+	&Spec{"flushall", -1, Write | keyspace | dangerous, 0, 0, 0, "", short, "server", "1.0.0", "O(1)", "Remove all keys of the group", nil, flushAll},
+	&Spec{"flushdb", -1, Write | keyspace | dangerous, 0, 0, 0, "", short, "server", "1.0.0", "O(1)", "Remove all keys of the selected database", nil, flushDatabase},
 	&Spec{"get", 2, ReadOnly | Fast, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(1)", "Get the value of a key", nil, get},
 	&Spec{"getdel", 2, Write | Fast, 1, 1, 1, "RW access delete", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and delete the key", nil, getDel},
 	&Spec{"getex", -2, Write | Fast, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX},
@@ -31,6 +34,7 @@ var commands = NewTable(
 	&Spec{"keys", 2, ReadOnly | dangerous, 0, 0, 0, "", manyValues, "generic", "1.0.0", "O(N) where N is the number of keys with the literal prefix of the pattern.", "Find all keys matching the given pattern", nil, keys},
 	&Spec{"lcs", -3, ReadOnly, 1, 2, 1, "RO access", oneValue, "string", "7.0.0", "O(N*M) where N and M are the lengths of the values.", "Find longest common substring", nil, lcs},
 	&Spec{"mget", -2, ReadOnly | Fast, 1, -1, 1, "RO access", valuePerKey, "string", "1.0.0", "O(N) where N is the number of keys to retrieve.", "Get the values of all the given keys", nil, mget},
+	&Spec{"move", 3, Write | Fast, 1, 1, 1, "RW access update", short, "generic", "1.0.0", "O(N) where N is the length of the value.", "Move a key to another database", nil, move},
 	&Spec{"mset", -3, Write | DenyOOM, 1, -1, 2, "OW update", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values", nil, mset},
 	&Spec{"msetex", -4, Write | DenyOOM | MovableKeys | counted, 2, 0, 2, "OW update", short, "string", "8.4.0", "O(N) where N is the number of keys to set.", "Set several keys with one expiry", nil, msetEX},
 	&Spec{"msetnx", -3, Write | DenyOOM, 1, -1, 2, "OW insert", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values, only if none of the keys exist", nil, msetNX},
@@ -44,12 +48,14 @@ var commands = NewTable(
 	&Spec{"rename", 3, Write, 1, 2, 1, "RW access delete, OW update", short, "generic", "1.0.0", "O(N) where N is the length of the value.", "Rename a key", nil, rename},
 	&Spec{"renamenx", 3, Write | Fast, 1, 2, 1, "RW access delete, OW insert", short, "generic", "1.0.0", "O(N) where N is the length of the value.", "Rename a key, only if the new key does not exist", nil, renameNX},
 	&Spec{"scan", -2, ReadOnly | queryOnly, 0, 0, 0, "", manyValues, "generic", "2.8.0", "O(1) for every call. O(N) for a complete iteration, where N is the number of keys.", "Incrementally iterate the keys space", nil, scan},
+	&Spec{"select", 2, Loading | Stale | Fast, 0, 0, 0, "", short, "connection", "1.0.0", "O(1)", "Change the selected database", nil, selectDatabase},
 	&Spec{"set", -3, Write | DenyOOM, 1, 1, 1, "OW update", valueIfGet, "string", "1.0.0", "O(1)", "Set the string value of a key", nil, set},
 	&Spec{"setex", 4, Write | DenyOOM, 1, 1, 1, "OW update", short, "string", "2.0.0", "O(1)", "Set the value and expiration of a key", nil, setEX},
 	&Spec{"setnx", 3, Write | DenyOOM | Fast, 1, 1, 1, "OW insert", short, "string", "1.0.0", "O(1)", "Set the value of a key, only if the key does not exist", nil, setNX},
 	&Spec{"setrange", 4, Write | DenyOOM, 1, 1, 1, "RW update", short, "string", "2.2.0", "O(M) where M is the length of the new value.", "Overwrite part of a string at key starting at the specified offset", nil, setRange},
 	&Spec{"strlen", 2, ReadOnly | Fast, 1, 1, 1, "RO", short, "string", "2.2.0", "O(1)", "Get the length of the value stored in a key", nil, strlen},
 	&Spec{"substr", 4, ReadOnly, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(N) where N is the length of the returned string.", "Get a substring of the string stored at a key", nil, getRange},
+	&Spec{"swapdb", 3, Write | Fast | keyspace | dangerous, 0, 0, 0, "", short, "server", "4.0.0", "O(1)", "Exchange the keys of two databases", nil, swapDatabases},
 	&Spec{"touch", -2, ReadOnly | Fast, 1, -1, 1, "RO", short, "generic", "3.2.1", "O(N) where N is the number of keys to check.", "Count the keys that exist", nil, exists},
 	&Spec{"ttl", 2, ReadOnly | Fast, 1, 1, 1, "RO access", short, "generic", "1.0.0", "O(1)", "Get the time to live for a key in seconds", nil, ttl},
 	&Spec{"type", 2, ReadOnly | Fast, 1, 1, 1, "RO", short, "generic", "1.0.0", "O(1)", "Determine the type stored at key", nil, typeOf},
@@ -82,6 +88,7 @@ var commands = NewTable(
 	&Spec{"object", -2, 0, 0, 0, 0, "", short, "generic", "2.2.3", "Depends on subcommand.", "A container for object introspection commands", objectSubcommands, nil},
 	&Spec{"script", -2, 0, 0, 0, 0, "", short, "scripting", "2.6.0", "Depends on subcommand.", "A container for commands on stored scripts", scriptSubcommands, nil},
 
-	// Prepare unwraps DISKV.ONCE key session number command ...
+	// Prepare unwraps DISKV.ONCE key session number command ..., and DISKV.DB index command ...
+	&Spec{databaseName, -3, Write | NoMulti, 0, 0, 0, "", short, "generic", "0.1.0", "That of the command.", "Execute a command in a database", nil, nil},
 	&Spec{onceName, -5, Write | DenyOOM | NoMulti, 1, 1, 1, "RW access update", short, "generic", "0.1.0", "Depends on the command.", "Execute a command exactly once, however often it is sent", nil, nil},
 )

@@ -144,18 +144,18 @@ func (s *Store) takeOut(id shard.ID) *shardData {
 	if s.states[id] != Leaving {
 		panic(fmt.Sprintf("kv: shard %d of group %d is %s and is to be frozen", id, s.group, s.states[id]))
 	}
-	d := s.shards[id]
-	s.shards[id] = nil
-	s.setRemoved(id, 0)
+	db := s.dbs[0].allocate()
+	d := db.shards[id]
+	db.shards[id] = nil
+	s.setRemoved(db, id, 0)
 	s.changedAll()
 	s.states[id] = Elsewhere
 	if d == nil {
 		return nil
 	}
-	s.keys -= d.items.Len()
-	s.expires -= d.deadlines.Len()
+	s.count(db, -d.items.Len(), -d.deadlines.Len())
 	if d.earliest != 0 {
-		s.deadlines.Delete(shardDeadline{d.earliest, id})
+		db.deadlines.Delete(shardDeadline{d.earliest, id})
 	}
 	d.deadlines, d.earliest = nil, 0 // a frozen shard expires no keys
 	if d.items.Len() == 0 {
@@ -167,19 +167,19 @@ func (s *Store) takeOut(id shard.ID) *shardData {
 // serve starts the service of a shard with the data d, which is nil for an
 // empty shard. The store's bytes already include it.
 func (s *Store) serve(id shard.ID, d *shardData) {
-	if s.states[id] != Awaited || s.shards[id] != nil {
+	db := s.dbs[0].allocate()
+	if s.states[id] != Awaited || db.shards[id] != nil {
 		panic(fmt.Sprintf("kv: shard %d of group %d is %s and has been installed", id, s.group, s.states[id]))
 	}
 	s.states[id] = s.owned()
 	s.changedAll()
-	s.noteRemoved(id) // invalidates watches from an earlier time of the shard in this group
+	s.noteRemoved(db, id) // invalidates watches from an earlier time of the shard in this group
 	if d == nil {
 		return
 	}
-	s.shards[id] = d
-	s.keys += d.items.Len()
-	s.expires += d.deadlines.Len()
-	s.index(id, d)
+	db.shards[id] = d
+	s.count(db, d.items.Len(), d.deadlines.Len())
+	db.index(id, d)
 	if d.earliest != 0 {
 		s.due = min(s.due, d.earliest)
 	}

@@ -8,13 +8,13 @@ import "hash/crc32"
 const maxWitnessed = 64
 
 // noteChange adds a stored or removed key to the digest of the batch.
-func (s *Store) noteChange(it *item, removed uint64) {
+func (s *Store) noteChange(db *database, it *item, removed uint64) {
 	from := 0
 	if len(it.data) > 2*maxWitnessed {
 		from = len(it.data) - maxWitnessed
 	}
 	sum := uint64(crc32.Checksum(it.data[from:], castagnoli))
-	s.noteEffect(sum ^ uint64(len(it.data))<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ removed)
+	s.noteEffect(sum ^ uint64(len(it.data))<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ uint64(db.number)<<56 ^ removed)
 }
 
 func (s *Store) noteEffect(bits uint64) { s.effects = (s.effects^bits)*0x9e3779b97f4a7c15 + 1 }

@@ -88,7 +88,7 @@ func (s *Store) choose(l *leaving, target int64) []shard.ID {
 	candidates := make([]candidate, 0, l.waiting.len())
 	for id := range l.waiting.all {
 		c := candidate{id: id}
-		if d := s.shards[id]; d != nil {
+		if d := s.dbs[0].shards[id]; d != nil {
 			c.bytes = d.bytes
 		}
 		candidates = append(candidates, c)

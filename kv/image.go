@@ -14,13 +14,13 @@ import (
 // The records of an image have this order:
 //
 //  1. state; events, unless there are none; then programs: scripts by kind and age, libraries by name
-//  2. keys, by shard and key
-//  3. removals, by shard
-//  4. sessions, by id
-//  5. in a sharded group: the group; each incoming stream, with the received keys of
+//  2. for each database with keys, removals or a swap: database, which number 0 has only
+//     after a swap; keys, by shard and key; removals, by shard
+//  3. sessions, by id
+//  4. in a sharded group: the group; each incoming stream, with the received keys of
 //     its unfinished shard; the leaving shards; each outgoing batch, with its
 //     sessions and keys
-//  6. end
+//  5. end
 //
 // All numbers are little-endian.
 //
@@ -37,6 +37,7 @@ import (
 //	state     slot u64, log time i64 (ns), session offset i64 (ms)
 //	events    the bits of [Events] u32, not 0
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
+//	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), expiry i64 (ms, 0: never), type u8,
 //	          key u32 + bytes, value u32 + bytes
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -66,6 +67,7 @@ const (
 	recordRemovals = 9
 	recordPrograms = 10
 	recordEvents   = 11
+	recordDatabase = 12
 
 	imageFormat     = 3
 	replyNotKept    = 1                            // flag of a session
@@ -80,8 +82,7 @@ const (
 // store goes on. Data that the store replaces meanwhile stays in memory until
 // the image is dropped.
 type Image struct {
-	shards        shardArray
-	removed       removals
+	dbs           []database // copies of the used ones
 	keys          int
 	sessions      *btree.BTreeG[session]
 	programs      *programs
@@ -101,14 +102,20 @@ func (m *Image) Config() uint64 {
 	return m.migration.config.Num
 }
 
-// Image returns the present state. It takes some microseconds, whatever the
-// size of the state. From then on the store copies data once before it changes
+// Image returns the present state. It takes some microseconds for each used
+// database, whatever its size. From then on the store copies data once before it changes
 // it.
 func (s *Store) Image() *Image {
 	s.generation++
+	var dbs []database
+	for _, db := range &s.dbs {
+		if db.keys > 0 || db.swapped != 0 || db.removed != noRemovals && *db.removed != *noRemovals {
+			db.content, db.removed = &content{shards: db.shards}, new(*db.removed)
+			dbs = append(dbs, db)
+		}
+	}
 	return &Image{
-		shards:        s.shards,
-		removed:       s.removed,
+		dbs:           dbs,
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
 		programs:      s.programs,
@@ -142,9 +149,9 @@ func (m *Image) Records(add func(record []byte) error) error {
 		w.flush()
 	}
 	m.programs.write(&w)
-	m.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
-	w.flush()
-	w.removals(&m.removed)
+	for i := range m.dbs {
+		w.database(&m.dbs[i])
+	}
 	m.sessions.Ascend(w.session)
 	w.flush()
 	m.migration.write(&w)
@@ -179,6 +186,18 @@ func (w *recordWriter) entry(kind byte) {
 		w.begin(kind)
 	}
 	w.count++
+}
+
+// database adds the records of a database.
+func (w *recordWriter) database(db *database) {
+	if db.number != 0 || db.swapped != 0 {
+		w.begin(recordDatabase)
+		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.number), db.swapped)
+		w.flush()
+	}
+	db.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
+	w.flush()
+	w.removals(db.removed)
 }
 
 // item adds an item. It returns false after an error.

@@ -12,8 +12,8 @@ import (
 // ImageRecord is a decoded record of an [Image], for tools that inspect a
 // snapshot. Only [Restore] checks a whole image.
 type ImageRecord struct {
-	// Kind is "state", "events", "programs", "keys", "removals", "sessions", "end", or another word
-	// for a record of shard migration.
+	// Kind is "state", "events", "programs", "database", "keys", "removals", "sessions", "end",
+	// or another word for a record of shard migration.
 	Kind string
 	// Count is the number in the head of the record, such as the number of its
 	// keys or sessions.
@@ -21,6 +21,8 @@ type ImageRecord struct {
 	// Slot and LogTime (ns) are set for a state record.
 	Slot    uint64
 	LogTime int64
+	// DB is set for a database record. The following keys belong to that database.
+	DB uint8
 	// Items are the entries of a keys record, and Sessions the entries of a
 	// sessions record.
 	Items    []ImageItem
@@ -58,7 +60,7 @@ type ImageSession struct {
 
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end",
-	recordRemovals: "removals", recordPrograms: "programs", recordEvents: "events",
+	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordEvents: "events",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 
@@ -85,6 +87,9 @@ func ReadImageRecord(b []byte) (ImageRecord, error) {
 			}
 			rec.Programs = append(rec.Programs, source)
 		}
+	case recordDatabase:
+		rec.DB = in.Uint8()
+		_ = in.Uint64() // last swap
 	case recordKeys:
 		for range rec.Count {
 			changed := in.Uint64()

@@ -16,8 +16,34 @@ import (
 // RequireInvariants checks the invariants in the comment of Store.
 func RequireInvariants(t *testing.T, s *Store) {
 	t.Helper()
-	bytes, keys, expires, indexed, due := int64(0), 0, 0, 0, int64(math.MaxInt64)
-	for i, d := range s.shards {
+	bytes, keys, expires, due := int64(0), 0, 0, int64(math.MaxInt64)
+	require.True(t, noContent.keys == 0 && noContent.shards == shardArray{} && *noRemovals == removals{})
+	for i := range s.dbs {
+		if db := &s.dbs[i]; db.content != noContent || db.removed != noRemovals {
+			size, first := requireDatabase(t, s, db)
+			bytes, keys, expires, due = bytes+size, keys+db.keys, expires+db.expires, min(due, first)
+		}
+	}
+	require.Equal(t, keys, s.keys)
+	sessionBytes := int64(0)
+	s.sessions.Ascend(func(e session) bool {
+		sessionBytes += e.size()
+		due = min(due, e.id.end()-s.sessionOffset)
+		return true
+	})
+	require.Equal(t, sessionBytes, s.sessionBytes)
+	requireIdle(t, s)
+	require.Equal(t, expires, s.expires)
+	require.Equal(t, bytes+sessionBytes+requireMigration(t, s), s.bytes)
+	require.LessOrEqual(t, s.due, due)
+	requireRestores(t, s)
+}
+
+// requireDatabase checks a database, and returns its size and its first deadline.
+func requireDatabase(t *testing.T, s *Store, db *database) (bytes, due int64) {
+	t.Helper()
+	keys, expires, indexed, due := 0, 0, 0, int64(math.MaxInt64)
+	for i, d := range db.shards {
 		if d == nil {
 			continue
 		}
@@ -46,10 +72,10 @@ func RequireInvariants(t *testing.T, s *Store) {
 		require.LessOrEqual(t, d.generation, s.generation)
 		if first != 0 {
 			indexed++
-			require.True(t, s.deadlines.Has(shardDeadline{first, id}))
+			require.True(t, db.deadlines.Has(shardDeadline{first, id}))
 		}
 	}
-	for id, slot := range s.removed {
+	for id, slot := range db.removed {
 		if slot == 0 {
 			continue
 		}
@@ -58,20 +84,9 @@ func RequireInvariants(t *testing.T, s *Store) {
 			require.Fail(t, "removed", "shard %d at slot %d", id, slot)
 		}
 	}
-	require.Equal(t, indexed, s.deadlines.Len())
-	require.Equal(t, keys, s.keys)
-	sessionBytes := int64(0)
-	s.sessions.Ascend(func(e session) bool {
-		sessionBytes += e.size()
-		due = min(due, e.id.end()-s.sessionOffset)
-		return true
-	})
-	require.Equal(t, sessionBytes, s.sessionBytes)
-	requireIdle(t, s)
-	require.Equal(t, expires, s.expires)
-	require.Equal(t, bytes+sessionBytes+requireMigration(t, s), s.bytes)
-	require.LessOrEqual(t, s.due, due)
-	requireRestores(t, s)
+	require.Equal(t, indexed, db.deadlines.Len())
+	require.Equal(t, []int{keys, expires}, []int{db.keys, db.expires})
+	return bytes, due
 }
 
 // requireIdle checks the order in which a store forgets sessions.
@@ -154,7 +169,7 @@ func requireMigration(t *testing.T, s *Store) int64 {
 		case leaves.has(id):
 			want = Leaving
 		}
-		if s.states[id] != want || want < Held && s.shards[id] != nil {
+		if s.states[id] != want || want < Held && s.dbs[0].shards[id] != nil {
 			require.Equal(t, want, s.states[id], "shard %d", id)
 		}
 	}
@@ -226,7 +241,10 @@ func requireRestores(t *testing.T, s *Store) {
 	require.Equal(t, s.Migration(), back.Migration())
 	require.Equal(t, s.Memory(), back.Memory())
 	require.Equal(t, s.states, back.states)
-	require.Equal(t, s.removed, back.removed)
+	require.Equal(t, s.Databases(), back.Databases())
+	for i, db := range &s.dbs {
+		require.True(t, db.removed == back.dbs[i].removed || *db.removed == *back.dbs[i].removed)
+	}
 	require.Equal(t, []int64{s.bytes, s.sessionBytes, s.headBytes, int64(s.keys), int64(s.expires)},
 		[]int64{back.bytes, back.sessionBytes, back.headBytes, int64(back.keys), int64(back.expires)})
 	for i, o := range s.outgoing {
@@ -359,7 +377,7 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	images := make([]*Image, 0, 1000)
 	for range 1000 {
 		s.Apply(nil, encoded)
-		s.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+		s.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
 			if data != &it.data[0] {
 				data = &it.data[0]
 				moved++
@@ -370,7 +388,7 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	}
 	require.Less(t, moved, 40, "a value is not copied for every few bytes")
 	for i, image := range images {
-		image.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+		image.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
 			require.Len(t, it.value(), (i+1)*10)
 			return true
 		})

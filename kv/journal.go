@@ -4,12 +4,13 @@ import "diskv/shard"
 
 // change is one change by the present command, with the state before it.
 type change struct {
-	before   item       // the previous item; only the key itself if it was absent
-	existed  bool       // the key was there
-	shard    shard.ID   // of the key
-	removed  uint64     // the shard's entry in removals before
-	emptied  *shardData // all keys of the shard, if they were removed together
-	programs *programs  // if set, only they have changed
+	db       *database
+	before   item      // the previous item; only the key itself if it was absent
+	existed  bool      // the key was there
+	shard    shard.ID  // of the key
+	removed  uint64    // the shard's entry in removals before
+	vacated  *vacated  // if set, the database has lost all keys together
+	programs *programs // if set, only they have changed
 }
 
 const maxRetainedChanges = 1024
@@ -24,7 +25,7 @@ func (s *Store) commit() {
 	}
 	if s.observer != nil {
 		for i := range s.journal {
-			if c := &s.journal[i]; c.emptied != nil {
+			if c := &s.journal[i]; c.vacated != nil {
 				s.observer.ChangedAll()
 			} else if c.programs == nil {
 				s.observer.Changed(c.before.key(), s.reaping)
@@ -43,14 +44,15 @@ func (s *Store) rollBack() {
 		case c.programs != nil:
 			s.programs = c.programs
 			continue
-		case c.emptied != nil:
-			s.refill(c.shard, c.emptied)
+		case c.vacated != nil:
+			*c.db, s.keys, s.expires, s.bytes = c.vacated.db, c.vacated.keys, c.vacated.expires, c.vacated.bytes
+			continue
 		case c.existed:
-			s.replace(c.shard, c.before)
+			s.replace(c.db, c.shard, c.before)
 		default:
-			s.drop(c.shard, c.before.key())
+			s.drop(c.db, c.shard, c.before.key())
 		}
-		s.setRemoved(c.shard, c.removed)
+		s.setRemoved(c.db, c.shard, c.removed)
 	}
 	s.forgetChanges()
 }

@@ -49,7 +49,7 @@ func lastChange(c *call) {
 		return
 	}
 	if it, found := c.get(c.args[1]); found {
-		c.out = resp.AppendInt(c.out, int64(it.changed))
+		c.out = resp.AppendInt(c.out, int64(c.db.lastChange(it)))
 	} else {
 		c.out = resp.AppendNull(c.out)
 	}

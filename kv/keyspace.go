@@ -18,12 +18,12 @@ func dbsize(c *call) {
 // belongs to the log format, because every replica must use the same.
 const maxUncounted = 100_000
 
-// count returns the number of keys in the group. Expired keys beyond
+// count returns the number of keys in the database. Expired keys beyond
 // maxUncounted count until they are removed.
 func (c *call) count() int {
 	expired := 0
-	c.s.ascendExpired(c.now, func(d deadline) bool { return c.uncount(d, &expired) })
-	return c.s.keys - expired
+	c.db.ascendExpired(c.now, func(d deadline) bool { return c.uncount(d, &expired) })
+	return c.db.keys - expired
 }
 
 // uncount counts an expired key and reports whether to search for more.
@@ -33,10 +33,14 @@ func (c *call) uncount(d deadline, expired *int) bool {
 	return !c.open && *expired < maxUncounted && c.spend(workVisit)
 }
 
-// flush implements FLUSHALL [ASYNC | SYNC] and FLUSHDB. Both remove all keys of
-// the group. The time depends on the number of its shards, not on the number of
-// keys.
-func flush(c *call) {
+// flushAll implements FLUSHALL [ASYNC | SYNC].
+func flushAll(c *call) { c.flush(true) }
+
+// flushDatabase implements FLUSHDB [ASYNC | SYNC].
+func flushDatabase(c *call) { c.flush(false) }
+
+// flush empties the selected database, or all of them. Images keep the trees that they share.
+func (c *call) flush(all bool) {
 	if len(c.args) > 2 || len(c.args) == 2 && !is(c.args[1], "ASYNC") && !is(c.args[1], "SYNC") {
 		c.fail(errSyntax)
 		return
@@ -46,15 +50,19 @@ func flush(c *call) {
 	}
 	// Only served shards are emptied. Frozen shards belong to their target
 	// group, and arriving shards still belong to their source.
-	for id := range c.s.shards {
-		if c.spend(workShard) {
-			c.s.removeAll(shard.ID(id))
+	c.spend(workVacate) // for the observer
+	for i := range c.s.dbs {
+		if db := &c.s.dbs[i]; (all || db == c.db) && db.keys > 0 && c.spend(workVacate) {
+			old, bytes := c.s.vacate(db)
+			c.s.keys -= old.keys
+			c.s.expires -= old.expires
+			c.s.bytes -= bytes
 		}
 	}
 	if len(c.s.journal) == 0 {
 		c.s.changedAll() // as in Redis, even without keys
 	}
-	c.budget.appended = nil
+	c.budget.forgetKeys()
 	c.ok()
 }
 
@@ -75,7 +83,7 @@ func keys(c *call) {
 	var found []byte // encoded
 	n := 0
 	g := glob{pattern: pattern, budget: c.budget}
-	c.s.shards.ascendPrefix(first, last, prefix, func(it item) bool {
+	c.db.shards.ascendPrefix(first, last, prefix, func(it item) bool {
 		if !c.spend(workVisit) {
 			return false
 		}

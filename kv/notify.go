@@ -70,21 +70,23 @@ func setEvents(c *call) {
 
 // notify publishes an event of a command, if the setting has its class. The work does not
 // depend on the listener, which only some members have.
-func (c *call) notify(class Events, event string, key []byte) {
+func (c *call) notify(class Events, event string, key []byte) { c.notifyIn(c.db, class, event, key) }
+
+// notifyIn is notify for a key of any database.
+func (c *call) notifyIn(db *database, class Events, event string, key []byte) {
 	if c.s.events&class != 0 && c.spend(2*(workPublish+len(key))) {
-		c.s.notify(class, event, key)
+		c.s.notify(db, class, event, key)
 	}
 }
 
 // notify publishes an event of a key, if the setting has its class.
-func (s *Store) notify(class Events, event string, key []byte) {
-	const database = 0 // of the key
+func (s *Store) notify(db *database, class Events, event string, key []byte) {
 	if s.events&class == 0 || s.listener == nil {
 		return
 	}
 	add := func(space string, subject, payload []byte) {
 		b := append(make([]byte, 0, 24+len(subject)+len(payload)), space...)
-		b = append(append(strconv.AppendInt(b, database, 10), "__:"...), subject...)
+		b = append(append(strconv.AppendInt(b, int64(db.number), 10), "__:"...), subject...)
 		s.published = append(s.published, Publication{ToGroup, b[:len(b):len(b)], append(b[len(b):], payload...)})
 	}
 	if s.events&byKey != 0 {

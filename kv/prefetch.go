@@ -8,7 +8,7 @@ import (
 
 // prefetch holds the buffers that [Store.Prefetch] reuses.
 type prefetch struct {
-	ids    []shard.ID
+	places []**shardData
 	shards []*shardData
 	sum    int64 // keeps the compiler from removing the loads
 }
@@ -27,14 +27,14 @@ const smallShard = 16
 // They may be malformed.
 func (s *Store) Prefetch(commands [][]byte) {
 	a := &s.prefetch
-	a.ids, a.shards = a.ids[:0], a.shards[:0]
+	a.places, a.shards = a.places[:0], a.shards[:0]
 	for _, c := range commands {
-		if key, ok := likelyKey(c); ok {
-			a.ids = append(a.ids, shard.Of(key))
+		if db, key, ok := likelyKey(c); ok {
+			a.places = append(a.places, &s.dbs[db].shards[shard.Of(key)])
 		}
 	}
-	for _, id := range a.ids {
-		if d := s.shards[id]; d != nil {
+	for _, place := range a.places {
+		if d := *place; d != nil {
 			a.shards = append(a.shards, d)
 		}
 	}
@@ -58,36 +58,40 @@ func (s *Store) Prefetch(commands [][]byte) {
 		}
 	}
 	a.sum = sum
+	clear(a.places)
 	clear(a.shards) // the store may drop or clone these shards
 }
 
-// likelyKey returns the first argument of an encoded command. For most commands
-// that is the first key.
-func likelyKey(command []byte) (key []byte, ok bool) {
+// likelyKey returns the database and the first argument of an encoded command. For
+// most commands that is the first key.
+func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
 	if len(command) < commandHead || command[0] != commandVersion {
-		return nil, false
+		return 0, nil, false
 	}
 	rest := command[commandHead:]
+	if command[1]&commandDatabase != 0 && len(rest) >= commandDatabaseBytes {
+		db, rest = rest[0]%MaxDatabases, rest[commandDatabaseBytes:]
+	}
 	if command[1]&commandSession != 0 {
 		if len(rest) < commandSessionBytes {
-			return nil, false
+			return 0, nil, false
 		}
 		rest = rest[commandSessionBytes:]
 	}
 	if len(rest) < 4 {
-		return nil, false
+		return 0, nil, false
 	}
 	rest = rest[4:] // the number of arguments
 	for range 2 {
 		if len(rest) < 4 {
-			return nil, false
+			return 0, nil, false
 		}
 		n := binary.LittleEndian.Uint32(rest)
 		rest = rest[4:]
 		if uint64(n) > uint64(len(rest)) {
-			return nil, false
+			return 0, nil, false
 		}
 		key, rest = rest[:n], rest[n:]
 	}
-	return key, true
+	return db, key, true
 }

@@ -57,10 +57,10 @@ func TestPrefetchChangesNothing(t *testing.T) {
 func TestLikelyKeyIsTheFirstArgument(t *testing.T) {
 	for _, session := range []SessionID{{}, NewSessionID(1, 2)} {
 		c := Command{Session: session, Seq: 1, Args: [][]byte{[]byte("SET"), []byte("key"), []byte("value")}}
-		key, ok := likelyKey(c.Append(nil))
+		_, key, ok := likelyKey(c.Append(nil))
 		require.True(t, ok)
 		require.Equal(t, "key", string(key))
 	}
-	_, ok := likelyKey((&Command{Args: [][]byte{[]byte("PING")}}).Append(nil))
+	_, _, ok := likelyKey((&Command{Args: [][]byte{[]byte("PING")}}).Append(nil))
 	require.False(t, ok)
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -15,7 +16,7 @@ type Prepared struct {
 	// command, and for a subcommand its container.
 	Spec *Spec
 	// Command goes through the log, or, without Write, into a query. Its
-	// arguments alias the given ones. The caller sets MaxValue.
+	// arguments alias the given ones. The caller sets MaxValue and Databases.
 	Command Command
 	// Write means that the command must go through the log.
 	Write bool
@@ -45,6 +46,14 @@ func (p *Prepared) Words() [][]byte {
 	}
 	once := [][]byte{[]byte("DISKV.ONCE"), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
 	return slices.Concat(once, c.Args)
+}
+
+// WordsWithDatabase is like Words, for a connection that stays in database 0.
+func (p *Prepared) WordsWithDatabase() [][]byte {
+	if p.Command.DB == 0 {
+		return p.Words()
+	}
+	return append([][]byte{[]byte("DISKV.DB"), strconv.AppendUint(nil, uint64(p.Command.DB), 10)}, p.Words()...)
 }
 
 // Reads returns the keys that the command only reads. A client may cache the reply until
@@ -77,11 +86,18 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 	if text != "" {
 		return Prepared{}, resp.AppendError(nil, text)
 	}
-	return r.Prepare()
+	return r.Prepare(0)
 }
 
-// Prepare is like the function [Prepare], for a resolved command of this package.
-func (r Resolved) Prepare() (p Prepared, refusal []byte) {
+// Prepare is like the function [Prepare], for a resolved command of this package. db is
+// the selected database.
+func (r Resolved) Prepare(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, true) }
+
+// PrepareQueued is like Prepare, for a command after MULTI. It accepts wrong options,
+// because Redis reports them only in the reply to EXEC.
+func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, false) }
+
+func (r Resolved) prepare(db uint8, check bool) (p Prepared, refusal []byte) {
 	args := r.Args
 	a, text := r.admit()
 	if text != "" {
@@ -89,10 +105,13 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 	}
 	switch {
 	case a.transaction != nil:
-		refusal = a.transaction.check(nil, a.shard)
+	case a.spec.Name == databaseName:
+		return prepareIn(args)
 	case a.spec.run == nil:
-		return prepareOnce(args, a.shard)
-	default:
+		p, refusal = prepareOnce(args, a.shard)
+		p.Command.DB = db
+		return p, refusal
+	case check:
 		c := call{args: args, shard: a.shard, maxValue: hardMaxValue}
 		c.run(a.spec)
 		refusal = c.out
@@ -102,7 +121,7 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 	}
 	return Prepared{
 		Spec:    r.Named,
-		Command: Command{Args: args},
+		Command: Command{DB: db, Args: args},
 		Write:   a.write,
 		Grows:   a.grows || a.mayGrow,
 		Keyed:   a.keyed,
@@ -114,6 +133,19 @@ func (r Resolved) Prepare() (p Prepared, refusal []byte) {
 
 		spec: a.spec, transaction: a.transaction,
 	}, nil
+}
+
+// prepareIn unwraps DISKV.DB index command ...
+func prepareIn(args [][]byte) (Prepared, []byte) {
+	db, wrongIndex := ParseDatabase(args[1], MaxDatabases, false)
+	r, refusal := commands.Resolve(args[2:])
+	if refusal == "" && r.Spec.Name == databaseName {
+		refusal = errNestedDB
+	}
+	if refusal = cmp.Or(wrongIndex, refusal); refusal != "" {
+		return Prepared{}, resp.AppendError(nil, refusal)
+	}
+	return r.Prepare(db)
 }
 
 // prepareOnce unwraps DISKV.ONCE key session number command ..., whose key is
@@ -132,6 +164,8 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 	wrapped := args[4:]
 	if spec, ok := Lookup(wrapped[0]); ok && spec.Name == onceName {
 		return refuse(errNested)
+	} else if ok && spec.Name == databaseName {
+		return refuse(errNestedDB)
 	}
 	p, refusal := Prepare(wrapped)
 	switch {

@@ -33,14 +33,14 @@ func (c *call) random() (found item, ok bool) {
 	live := func(it item) bool { return it.expiry == 0 || it.expiry > c.now }
 	chance := c.chance()
 	for range randomTries {
-		if c.s.keys == 0 || !c.spend(shard.Count*workShard) {
+		if c.db.keys == 0 || !c.spend(shard.Count*workShard) {
 			return item{}, false
 		}
-		if it := c.s.random(chance); live(it) {
+		if it := c.db.random(chance); live(it) {
 			return it, true
 		}
 	}
-	c.s.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+	c.db.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
 		found, ok = it, live(it)
 		return !ok && c.spend(workVisit)
 	})
@@ -49,9 +49,9 @@ func (c *call) random() (found item, ok bool) {
 
 // random returns one of the keys. There must be at least one. The chance of a
 // shard is proportional to its number of keys.
-func (s *Store) random(chance *rand.Rand) item {
-	n := chance.IntN(s.keys)
-	for _, d := range s.shards {
+func (db *database) random(chance *rand.Rand) item {
+	n := chance.IntN(db.keys)
+	for _, d := range &db.shards {
 		if d == nil {
 			continue
 		}

@@ -59,7 +59,7 @@ func rangeKeys(c *call) {
 		}
 		return !c.open
 	}
-	if d := c.s.shards[c.shard]; d != nil {
+	if d := c.db.shards[c.shard]; d != nil {
 		d.visitRange(start, end, o.reverse, visit)
 	}
 	c.out = resp.AppendArray(c.out, 2)

@@ -1,11 +1,6 @@
 package kv
 
-import (
-	"bytes"
-	"math"
-
-	"diskv/internal/resp"
-)
+import "bytes"
 
 // rename implements RENAME key newkey. The new key has the old time to live.
 func rename(c *call) {
@@ -51,55 +46,47 @@ func (c *call) rename(it item) {
 // copyKey implements COPY source destination [DB n] [REPLACE]. The copy has the
 // same time to live.
 func copyKey(c *call) {
-	replace, ok := c.copyOptions()
-	if !ok {
-		return
-	}
-	from, to := c.args[1], c.args[2]
-	if bytes.Equal(from, to) {
-		c.fail(errSameKey)
-		return
-	}
-	if c.checking() {
-		return
-	}
-	it, found := c.get(from)
-	if found && !replace {
-		_, taken := c.get(to)
-		found = !taken
-	}
-	if found {
-		c.storeAs(it.kind, to, it.value(), it.expiry)
-		c.notify(genericEvents, "copy_to", to)
-	}
-	c.yes(found)
-}
-
-// copyOptions parses the options of COPY. If they are wrong, it fails the call
-// and returns false.
-func (c *call) copyOptions() (replace, ok bool) {
+	db, replace := c.db, false
 	for i := 3; i < len(c.args); i++ {
 		switch {
 		case is(c.args[i], "REPLACE"):
 			replace = true
 		case is(c.args[i], "DB") && i+1 < len(c.args):
 			i++
-			n, ok := resp.ParseInt(c.args[i])
-			switch {
-			case !ok:
-				c.fail(errNotInteger)
-				return false, false
-			case n < math.MinInt32 || n > math.MaxInt32:
-				c.fail(errNotInt32)
-				return false, false
-			case n != 0:
-				c.fail(errDBIndex)
-				return false, false
+			if db = c.database(i, "ERR Copying to another database is not allowed in cluster mode"); db == nil {
+				return
 			}
 		default:
 			c.fail(errSyntax)
-			return false, false
+			return
 		}
 	}
-	return replace, true
+	from, to := c.args[1], c.args[2]
+	if db == c.db && bytes.Equal(from, to) {
+		c.fail(errSameKey)
+		return
+	}
+	if c.checking() {
+		return
+	}
+	copied := c.copyTo(from, db, to, replace)
+	if copied {
+		c.notifyIn(db, genericEvents, "copy_to", to)
+	}
+	c.yes(copied)
+}
+
+// copyTo copies a key of the selected database into db, and reports whether it did.
+func (c *call) copyTo(from []byte, db *database, to []byte, replace bool) bool {
+	it, found := c.get(from)
+	defer c.use(c.db)
+	c.use(db)
+	if found && !replace {
+		_, taken := c.get(to)
+		found = !taken
+	}
+	if found {
+		c.storeAs(it.kind, to, it.value(), it.expiry)
+	}
+	return found
 }

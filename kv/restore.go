@@ -19,6 +19,7 @@ var ErrRecord = errors.New("invalid image record")
 // record after the next call.
 func Restore(next func() ([]byte, error)) (*Store, error) {
 	r := restorer{s: New()}
+	r.db = &r.s.dbs[0]
 	if err := record.Each(next, ErrRecord, r.record); err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
@@ -35,6 +36,7 @@ var (
 // restorer builds a store from records.
 type restorer struct {
 	s        *Store
+	db       *database // of the next keys and removals
 	section  int
 	items    int // in all sections
 	sessions int
@@ -103,7 +105,7 @@ func (r *restorer) record(b []byte) error {
 		r.leaving(in, count)
 	case recordOutgoing:
 		r.outgoing(in, count)
-	case recordEvents, recordGroup, recordEnd:
+	case recordEvents, recordDatabase, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -121,6 +123,8 @@ func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 		if r.s.events = Events(in.Uint32()); r.s.events == 0 || r.s.events > allEvents {
 			in.Fail(errEntry)
 		}
+	case recordDatabase:
+		r.database(in)
 	case recordGroup:
 		r.group(in)
 	case recordEnd:
@@ -128,6 +132,22 @@ func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 		if in.Err() == nil && (keys != uint64(r.items) || sessions != uint64(r.sessions)) {
 			in.Fail(errIncorrect)
 		}
+	}
+}
+
+// database reads the record that precedes the keys and removals of a database.
+func (r *restorer) database(in *wire.Reader) {
+	number, swapped := in.Uint8(), in.Uint64()
+	first := r.db.number == 0 && r.db.swapped == 0 && r.items == 0 && r.removals == 0
+	switch {
+	case in.Err() != nil:
+	case number >= MaxDatabases || swapped > r.s.slot || number == 0 && swapped == 0:
+		in.Fail(errEntry)
+	case number <= r.db.number && !first:
+		in.Fail(errOrder)
+	default:
+		r.db, r.removals = &r.s.dbs[number], 0
+		r.db.swapped = swapped
 	}
 }
 
@@ -167,6 +187,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 			return sectionOutgoing, true
 		}
 		return sectionSessions, in(sectionKeys, sectionRemovals, sectionSessions)
+	case recordDatabase:
+		return sectionKeys, in(sectionKeys, sectionRemovals)
 	case recordRemovals:
 		return sectionRemovals, in(sectionKeys, sectionRemovals)
 	case recordGroup:
@@ -250,7 +272,7 @@ func (r *restorer) removal(in *wire.Reader) bool {
 		return false
 	}
 	r.removals = int(id) + 1
-	r.s.setRemoved(id, slot)
+	r.s.setRemoved(r.db, id, slot)
 	return true
 }
 
@@ -265,9 +287,8 @@ func (r *restorer) finishShard() {
 		r.current.deadlines.ReplaceOrInsert(at)
 	}
 	if r.section == sectionKeys {
-		r.s.keys += r.current.items.Len()
-		r.s.expires += len(r.deadlines)
-		r.s.index(r.shard, r.current)
+		r.s.count(r.db, r.current.items.Len(), len(r.deadlines))
+		r.db.index(r.shard, r.current)
 	}
 	clear(r.deadlines)
 	r.deadlines, r.current = r.deadlines[:0], nil

@@ -22,7 +22,7 @@ func (r *restorer) group(in *wire.Reader) {
 	s := r.s
 	s.group, s.incarnation, s.detached = shard.GroupID(in.Uint64()), in.Uint16(), in.Bool()
 	encoded := in.Bytes(maxEncodedConfig)
-	if in.Err() == nil && s.group == 0 {
+	if in.Err() == nil && (s.group == 0 || r.db.number != 0 || r.db.swapped != 0) {
 		in.Fail(errEntry)
 	}
 	clear(s.states[:]) // Elsewhere
@@ -189,18 +189,18 @@ func (r *restorer) place(id shard.ID) (*shardData, error) {
 		}
 		return o.shards[i].data, nil
 	}
-	return r.s.mutable(id), nil
+	return r.s.mutable(r.db, id), nil
 }
 
 // finishMigration checks and completes the migration state after the last
 // record.
 func (r *restorer) finishMigration() error {
 	s := r.s
-	for id, d := range s.shards {
+	for id, d := range &s.dbs[0].shards {
 		if d != nil && s.states[id] < Held {
 			return fmt.Errorf("%w: shard %d has keys and is %s", errShards, id, s.states[id])
 		}
-		if s.removed[id] != 0 && s.states[id] < Held {
+		if s.dbs[0].removed[id] != 0 && s.states[id] < Held {
 			return fmt.Errorf("%w: shard %d has lost keys and is %s", errShards, id, s.states[id])
 		}
 	}

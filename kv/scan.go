@@ -18,7 +18,7 @@ const (
 )
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It returns
-// keys in the order of (shard, key), starting at the cursor. In a logged script it
+// keys in the order of (shard, key), starting at the cursor. In the log it
 // returns whole shards, because members remember different cursors.
 func scan(c *call) {
 	o, ok := c.scanOptions()
@@ -34,7 +34,7 @@ func scan(c *call) {
 		key = nil
 	}
 	g := glob{pattern: o.pattern, budget: c.budget}
-	c.s.shards.ascend(from, key, func(id shard.ID, it item) bool {
+	c.db.shards.ascend(from, key, func(id shard.ID, it item) bool {
 		if (looked >= o.count || len(keys) > scanMaxReply) && (id != last || !c.logged) {
 			if id != last {
 				next = shardCursor(id)

@@ -54,7 +54,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 	_, last, _ := c.spec.keyRange(c.args)
 	keys, args := c.args[3:last+1], c.args[last+1:]
 	h := &scriptHost{
-		outer: c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
+		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
 		full: c.s.full(0), overfull: c.s.full(max(c.s.memoryLimit/scriptReserve, minScriptReserve)),
 	}
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
@@ -66,6 +66,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 		c.fail(errOOM)
 	default:
 		out, err := run(c.s.scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.chance().Int32(), Budget: &c.budget.left})
+		h.inner.use(c.db)
 		if size := len(out) - len(c.out); err == nil && size > c.maxValue+replySlack {
 			err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
 		}
@@ -92,7 +93,7 @@ func (c *call) chance() *rand.Rand {
 // its journal.
 type scriptHost struct {
 	outer *call
-	inner call
+	inner call // has its own selected database
 	flags script.Flags
 
 	// The memory at the start decides, so that a script does not stop halfway.
@@ -120,7 +121,6 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 	if o := h.outer.s.observer; o != nil && a.spec.Flags&ReadOnly != 0 {
 		h.reportRead(o, a.spec.Keys(args))
 	}
-	h.inner = *h.outer
 	h.inner.args, h.inner.out, h.inner.shard, h.inner.crossed = args, dst, a.shard, a.crossed
 	h.inner.run(a.spec)
 	h.outer.open = h.inner.open
@@ -191,7 +191,6 @@ func (h *scriptHost) Log(level int, text string) {
 var scriptCommands = commands.With(
 	&Spec{Name: "echo", Arity: 2, run: ping},
 	&Spec{Name: "ping", Arity: -1, run: ping},
-	&Spec{Name: "select", Arity: 2, run: selectDatabase},
 	&Spec{Name: "time", Arity: 1, run: logDate},
 )
 
@@ -204,15 +203,6 @@ func ping(c *call) {
 		c.bytes(c.args[1])
 	default:
 		c.fail(wrongArguments(c.spec.Name))
-	}
-}
-
-// selectDatabase implements SELECT 0.
-func selectDatabase(c *call) {
-	if n, ok := c.integer(1); ok && n == 0 {
-		c.ok()
-	} else if ok {
-		c.fail(errDBIndex)
 	}
 }
 

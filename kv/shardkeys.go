@@ -28,7 +28,7 @@ func countKeysInShard(c *call) {
 		return
 	}
 	keys := 0
-	if d := c.s.shards[n]; d != nil {
+	if d := c.db.shards[n]; d != nil {
 		expired := 0
 		d.ascendExpired(c.now, func(d deadline) bool { return c.uncount(d, &expired) })
 		keys = d.items.Len() - expired
@@ -57,7 +57,7 @@ func keysInShard(c *call) {
 	var found []byte // encoded
 	keys := int64(0)
 	count = min(count, scanMaxKeys)
-	c.s.shards.ascendPrefix(shard.ID(n), shard.ID(n), nil, func(it item) bool {
+	c.db.shards.ascendPrefix(shard.ID(n), shard.ID(n), nil, func(it item) bool {
 		if keys == count || len(found) > scanMaxReply || c.open || !c.spend(workVisit) {
 			return false
 		}

@@ -22,7 +22,7 @@ type shardData struct {
 	items      btree.BTreeG[item]
 	deadlines  *btree.BTreeG[deadline] // of the items with an expiry
 	bytes      int64                   // total size of the items
-	earliest   int64                   // ms: the first of deadlines, as in the store's index; 0: not in the index
+	earliest   int64                   // ms: the first of deadlines, as in the database's index; 0: not in the index
 	generation uint64
 }
 
@@ -105,13 +105,14 @@ func (s *Store) newShard() *shardData {
 
 // mutable returns a shard for a change. The first change after an image costs a
 // clone, which copies only changed nodes.
-func (s *Store) mutable(id shard.ID) *shardData {
-	d := s.shards[id]
+func (s *Store) mutable(db *database, id shard.ID) *shardData {
+	d := db.shards[id]
 	if d == nil {
+		db.allocate()
 		d = s.newShard()
 	}
 	d = s.own(d)
-	s.shards[id] = d
+	db.shards[id] = d
 	return d
 }
 
@@ -129,8 +130,8 @@ func (s *Store) own(d *shardData) *shardData {
 }
 
 // get returns the item of a key, even if it has expired.
-func (s *Store) get(id shard.ID, key []byte) (item, bool) {
-	d := s.shards[id]
+func (db *database) get(id shard.ID, key []byte) (item, bool) {
+	d := db.shards[id]
 	if d == nil {
 		return item{}, false
 	}
@@ -138,34 +139,34 @@ func (s *Store) get(id shard.ID, key []byte) (item, bool) {
 }
 
 // put stores an item as changed now, and replaces the previous item of its key.
-func (s *Store) put(id shard.ID, it item) {
+func (s *Store) put(db *database, id shard.ID, it item) {
 	it.changed = s.slot
-	s.noteChange(&it, 0)
-	old, existed := s.replace(id, it)
+	s.noteChange(db, &it, 0)
+	old, existed := s.replace(db, id, it)
 	if !existed {
 		old = at(it.key())
 	}
-	s.note(change{before: old, existed: existed, shard: id, removed: s.removed[id]})
+	s.note(change{db: db, before: old, existed: existed, shard: id, removed: db.removed[id]})
 }
 
 // replace stores an item and returns the previous item of its key.
-func (s *Store) replace(id shard.ID, it item) (old item, existed bool) {
-	d := s.mutable(id)
+func (s *Store) replace(db *database, id shard.ID, it item) (old item, existed bool) {
+	d := s.mutable(db, id)
 	before := d.bytes
 	old, existed = d.put(it)
 	s.bytes += d.bytes - before
 	if !existed {
-		s.keys++
+		s.count(db, 1, 0)
 	}
 	if existed && old.expiry != 0 {
-		s.expires--
+		s.count(db, 0, -1)
 	}
 	if it.expiry != 0 {
-		s.expires++
+		s.count(db, 0, 1)
 		s.due = min(s.due, it.expiry)
 	}
 	if old.expiry != it.expiry {
-		s.index(id, d)
+		db.index(id, d)
 	}
 	return old, existed
 }
@@ -189,18 +190,18 @@ func (d *shardData) put(it item) (old item, replaced bool) {
 }
 
 // remove removes a key and returns its item.
-func (s *Store) remove(id shard.ID, key []byte) (old item, existed bool) {
-	if old, existed = s.drop(id, key); existed {
-		s.noteChange(&old, 1)
-		s.note(change{before: old, existed: true, shard: id, removed: s.removed[id]})
-		s.noteRemoved(id)
+func (s *Store) remove(db *database, id shard.ID, key []byte) (old item, existed bool) {
+	if old, existed = s.drop(db, id, key); existed {
+		s.noteChange(db, &old, 1)
+		s.note(change{db: db, before: old, existed: true, shard: id, removed: db.removed[id]})
+		s.noteRemoved(db, id)
 	}
 	return old, existed
 }
 
 // drop removes a key without a record in the journal, and returns its item.
-func (s *Store) drop(id shard.ID, key []byte) (old item, existed bool) {
-	d := s.shards[id]
+func (s *Store) drop(db *database, id shard.ID, key []byte) (old item, existed bool) {
+	d := db.shards[id]
 	if d == nil {
 		return item{}, false
 	}
@@ -208,7 +209,7 @@ func (s *Store) drop(id shard.ID, key []byte) (old item, existed bool) {
 		if !d.items.Has(at(key)) {
 			return item{}, false // no need to clone the shard
 		}
-		d = s.mutable(id)
+		d = s.mutable(db, id)
 	}
 	old, existed = d.items.Delete(at(key))
 	if !existed {
@@ -216,80 +217,53 @@ func (s *Store) drop(id shard.ID, key []byte) (old item, existed bool) {
 	}
 	d.bytes -= old.size()
 	s.bytes -= old.size()
-	s.keys--
+	s.count(db, -1, 0)
 	if old.expiry != 0 {
 		d.deadlines.Delete(old.deadline())
-		s.expires--
-		s.index(id, d)
+		s.count(db, 0, -1)
+		db.index(id, d)
 	}
 	return old, true
 }
 
 // noteRemoved records that the shard lost a key, or that the group began to
 // serve it. A watched key that is absent may then have changed.
-func (s *Store) noteRemoved(id shard.ID) { s.setRemoved(id, s.slot) }
+func (s *Store) noteRemoved(db *database, id shard.ID) { s.setRemoved(db, id, s.slot) }
 
 // setRemoved sets the slot of the last removal from a shard; 0 means never.
-func (s *Store) setRemoved(id shard.ID, slot uint64) {
-	if s.removed[id] != 0 {
+func (s *Store) setRemoved(db *database, id shard.ID, slot uint64) {
+	if db.removed == noRemovals {
+		db.removed = new(removals)
+	}
+	if db.removed[id] != 0 {
 		s.bytes -= removalBytes
 	}
 	if slot != 0 {
 		s.bytes += removalBytes
 	}
-	s.removed[id] = slot
+	db.removed[id] = slot
 }
 
-// removeAll removes all keys of a shard in constant time, because it drops the
-// whole tree. Images that share the tree keep it.
-func (s *Store) removeAll(id shard.ID) {
-	d := s.shards[id]
-	if d == nil || d.items.Len() == 0 {
-		return
-	}
-	s.bytes -= d.bytes
-	s.keys -= d.items.Len()
-	s.expires -= d.deadlines.Len()
-	if d.earliest != 0 {
-		s.deadlines.Delete(shardDeadline{d.earliest, id})
-	}
-	s.shards[id] = nil
-	s.note(change{shard: id, removed: s.removed[id], emptied: d})
-	s.noteRemoved(id)
-}
-
-// refill returns to an empty shard the data that [Store.removeAll] has removed.
-func (s *Store) refill(id shard.ID, d *shardData) {
-	s.shards[id] = d
-	s.bytes += d.bytes
-	s.keys += d.items.Len()
-	s.expires += d.deadlines.Len()
-	if d.earliest != 0 {
-		s.deadlines.ReplaceOrInsert(shardDeadline{d.earliest, id})
-		s.due = min(s.due, d.earliest)
-	}
-}
-
-// index updates the first deadline of a shard in the store's index.
-func (s *Store) index(id shard.ID, d *shardData) {
+// index updates the first deadline of a shard in the database's index.
+func (db *database) index(id shard.ID, d *shardData) {
 	first, _ := d.deadlines.Min() // 0 if there is none
 	if first.at == d.earliest {
 		return
 	}
 	if d.earliest != 0 {
-		s.deadlines.Delete(shardDeadline{d.earliest, id})
+		db.deadlines.Delete(shardDeadline{d.earliest, id})
 	}
 	if first.at != 0 {
-		s.deadlines.ReplaceOrInsert(shardDeadline{first.at, id})
+		db.deadlines.ReplaceOrInsert(shardDeadline{first.at, id})
 	}
 	d.earliest = first.at
 }
 
 // ascendExpired calls visit with every deadline at or before now, shard by
 // shard, until visit returns false.
-func (s *Store) ascendExpired(now int64, visit func(d deadline) bool) {
-	s.deadlines.Ascend(func(first shardDeadline) bool {
-		return first.at <= now && s.shards[first.shard].ascendExpired(now, visit)
+func (db *database) ascendExpired(now int64, visit func(d deadline) bool) {
+	db.deadlines.Ascend(func(first shardDeadline) bool {
+		return first.at <= now && db.shards[first.shard].ascendExpired(now, visit)
 	})
 }
 

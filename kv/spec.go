@@ -41,8 +41,8 @@ const (
 	// COMMAND does not list them as flags.
 	keyspace  Flags = 1 << 29
 	dangerous Flags = 1 << 30
-	// queryOnly means that the reply does not follow from the log alone. So the
-	// command may not go through the log. COMMAND does not list this flag.
+	// queryOnly means that the command goes through the log at most as part of a
+	// transaction or script. COMMAND does not list this flag.
 	queryOnly Flags = 1 << 31
 )
 

@@ -27,8 +27,8 @@ const nanosPerMilli = 1_000_000
 //
 // Invariants:
 //
-//  1. A shard's deadlines has exactly one entry for each item with an expiry. The
-//     store's deadlines has exactly one entry for each shard with deadlines: the
+//  1. A shard's deadlines has exactly one entry for each item with an expiry. A
+//     database's deadlines has exactly one entry for each shard with deadlines: the
 //     first of them.
 //  2. A shard's bytes is the total size of its items. The store's bytes is the total
 //     size of all items, sessions and removals, including leaving and arriving
@@ -48,17 +48,16 @@ const nanosPerMilli = 1_000_000
 //     firstBatch on. The last one is final if and only if no shard is leaving for
 //     that group with that config.
 //  10. A key that has changed since a slot, or was not here then, has a later slot in
-//     changed. If the key is absent, its shard has a later slot in removed.
+//     changed, or its database in swapped. If the key is absent, its shard has a later
+//     slot in removed.
 type Store struct {
-	shards    shardArray
-	removed   removals
-	deadlines *btree.BTreeG[shardDeadline]
-	sessions  *btree.BTreeG[session]
-	idle      *btree.BTreeG[idleSession] // the sessions in the order of eviction, without the mark
-	mark      SessionID                  // takes the place of the forgotten sessions; zero: none
-	closed    int64                      // ms: sessions born up to then take no new operation
-	keys      int                        // in all shards
-	expires   int                        // keys with an expiry
+	dbs      [MaxDatabases]database
+	sessions *btree.BTreeG[session]
+	idle     *btree.BTreeG[idleSession] // the sessions in the order of eviction, without the mark
+	mark     SessionID                  // takes the place of the forgotten sessions; zero: none
+	closed   int64                      // ms: sessions born up to then take no new operation
+	keys     int                        // in all databases
+	expires  int                        // keys with an expiry
 
 	programs *programs
 	events   Events
@@ -117,13 +116,15 @@ type Store struct {
 // New returns an empty store of a plain group, which serves every shard.
 func New() *Store {
 	s := &Store{
-		deadlines: btree.NewG(degree, shardDeadlineLess),
 		sessions:  newSessions(),
 		idle:      newIdle(),
 		due:       math.MaxInt64,
 		programs:  newPrograms(),
 		scripting: scripting{commands: scriptCommands},
 		empty:     newEmpty(),
+	}
+	for i := range s.dbs {
+		s.dbs[i] = database{content: noContent, removed: noRemovals, number: uint8(i)}
 	}
 	for id := range s.states {
 		s.states[id] = Served
@@ -156,13 +157,13 @@ func (s *Store) reap(n int) {
 			s.forget(oldest.id)
 			continue
 		}
-		next, ok := s.deadlines.Min()
-		if !ok || next.at > now {
+		db, next := s.firstDeadline()
+		if db == nil || next.at > now {
 			break
 		}
-		first, _ := s.shards[next.shard].deadlines.Min()
-		s.remove(next.shard, first.key)
-		s.notify(expiredEvents, "expired", first.key)
+		first, _ := db.shards[next.shard].deadlines.Min()
+		s.remove(db, next.shard, first.key)
+		s.notify(db, expiredEvents, "expired", first.key)
 	}
 	s.due = s.nextDue()
 	s.commit()
@@ -172,7 +173,7 @@ func (s *Store) reap(n int) {
 // nextDue returns the ms at which the next key or session expires.
 func (s *Store) nextDue() int64 {
 	due := int64(math.MaxInt64)
-	if first, ok := s.deadlines.Min(); ok {
+	if db, first := s.firstDeadline(); db != nil {
 		due = first.at
 	}
 	if oldest, ok := s.sessions.Min(); ok {
@@ -197,7 +198,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	if err := cmd.decode(command); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
-	a, refusal := s.admit(cmd.Args)
+	a, refusal := s.admit(cmd)
 	if a.keyed && !s.states[a.shard].Serves() {
 		return s.wrongShard(dst, a.shard) // before the session's checks, so that the session records nothing
 	}
@@ -211,9 +212,13 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	return s.applyOnce(dst, cmd, a, refusal)
 }
 
-// admit is the function admit with the rule of a sharded group: one shard for all keys.
-func (s *Store) admit(args [][]byte) (admission, string) {
-	a, refusal := admit(args)
+// admit is the function admit with the rules of a sharded group: one database, and one
+// shard for all keys.
+func (s *Store) admit(cmd *Command) (admission, string) {
+	if cmd.DB != 0 && s.group != 0 {
+		return admission{}, errSelectSharded
+	}
+	a, refusal := admit(cmd.Args)
 	if a.crossed && s.group != 0 {
 		return admission{}, errCrossSlot
 	}
@@ -238,7 +243,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		return resp.AppendError(dst, refusal), false
 	}
 	now, expires := s.now(), s.expires
-	c := s.start(call{s: s, args: cmd.Args, out: dst, shard: a.shard, crossed: a.crossed, logged: true, log: now, now: now, maxValue: cmd.limit()}, a)
+	c := s.start(call{out: dst, logged: true, log: now, now: now}, cmd, a)
 	if added := s.expires - expires; added > reapPerCommand {
 		s.reap(added)
 	}
@@ -247,7 +252,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 
 // start executes c: a command, or the commands of a transaction. If c overdraws
 // its budget, it changes nothing.
-func (s *Store) start(c call, a admission) call {
+func (s *Store) start(c call, cmd *Command, a admission) call {
+	c.s, c.db, c.databases = s, &s.dbs[cmd.DB], cmd.databases()
+	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	s.budget = budgetFor(c.maxValue)
 	c.budget = &s.budget
 	before := len(c.out)
@@ -292,7 +299,7 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 	if err := s.decoded.decode(query); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), true
 	}
-	a, refusal := s.admit(s.decoded.Args)
+	a, refusal := s.admit(&s.decoded)
 	if refusal == "" && (a.spec.run == nil && a.transaction == nil || a.write) {
 		refusal = errNotARead
 	}
@@ -305,10 +312,7 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 	if s.detached {
 		return resp.AppendError(dst, errDetached), true
 	}
-	c := s.start(call{
-		s: s, args: s.decoded.Args, out: dst, shard: a.shard, crossed: a.crossed,
-		log: s.now(), now: max(s.logTime, now) / nanosPerMilli, maxValue: s.decoded.limit(),
-	}, a)
+	c := s.start(call{out: dst, log: s.now(), now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
 	if c.open {
 		return dst, false
 	}
@@ -331,9 +335,9 @@ func (s *Store) Expires() int { return s.expires }
 // Sessions returns the number of remembered sessions.
 func (s *Store) Sessions() int { return s.idle.Len() }
 
-// KeysIn returns the number of keys of a shard, counted like [Store.Keys].
+// KeysIn returns the number of keys of a shard in database 0, counted like [Store.Keys].
 func (s *Store) KeysIn(id shard.ID) int {
-	if d := s.shards[id]; d != nil {
+	if d := s.dbs[0].shards[id]; d != nil {
 		return d.items.Len()
 	}
 	return 0

@@ -31,35 +31,48 @@ var (
 type token struct {
 	group shard.GroupID
 	slot  uint64
+	db    uint8 // of the key
 }
 
 // String returns the token in the form for clients.
 func (t token) String() string {
-	return strconv.FormatUint(uint64(t.group), 10) + "-" + strconv.FormatUint(t.slot, 10)
+	text := strconv.FormatUint(uint64(t.group), 10) + "-" + strconv.FormatUint(t.slot, 10)
+	if t.db != 0 {
+		text += "-" + strconv.Itoa(int(t.db))
+	}
+	return text
 }
 
 func parseToken(b []byte) (token, bool) {
-	const most = 2*20 + 1
+	const most = 2*20 + 4
 	if len(b) > most {
 		return token{}, false
 	}
-	group, slot, _ := strings.Cut(string(b), "-")
-	g, err := strconv.ParseUint(group, 10, 64)
-	if err != nil {
-		return token{}, false
-	}
-	s, err := strconv.ParseUint(slot, 10, 64)
-	t := token{group: shard.GroupID(g), slot: s}
-	return t, err == nil && t.String() == string(b)
+	group, rest, _ := strings.Cut(string(b), "-")
+	slot, db, _ := strings.Cut(rest, "-")
+	// A malformed number does not survive the comparison.
+	g, _ := strconv.ParseUint(group, 10, 64)
+	s, _ := strconv.ParseUint(slot, 10, 64)
+	n, _ := strconv.ParseUint(db, 10, 8)
+	t := token{group: shard.GroupID(g), slot: s, db: uint8(n)}
+	return t, n < MaxDatabases && t.String() == string(b)
 }
 
 // watch implements DISKV.WATCH key ... and returns a token of the present
 // state. It is only a query: a token from the middle of a slot would miss
 // changes by the rest of the slot.
 func watch(c *call) {
-	if !c.checking() {
-		c.out = resp.AppendBulkString(c.out, token{group: c.s.group, slot: c.s.slot}.String())
+	if c.checking() {
+		return
 	}
+	for _, key := range c.args[1:] {
+		if !c.spend(c.budget.find(key)) {
+			return
+		}
+		it, _ := c.db.get(c.shardOf(key), key)
+		c.alive(it.expiry) // a key that has just expired leaves before the watch begins
+	}
+	c.out = resp.AppendBulkString(c.out, token{group: c.s.group, slot: c.s.slot, db: c.db.number}.String())
 }
 
 // Watched is a watched key of a transaction.
@@ -68,6 +81,12 @@ type Watched struct {
 	// executed only if the key has not changed since.
 	Token []byte
 	Key   []byte
+}
+
+// DB returns the database of the key, which the token names.
+func (w *Watched) DB() uint8 {
+	t, _ := parseToken(w.Token)
+	return t.db
 }
 
 // TransactionArgs returns the arguments of a transaction: DISKV.EXEC key
@@ -184,23 +203,10 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 }
 
 // InTransactions reports whether the command may be part of a transaction. It
-// may not if it wraps other commands, or if its reply does not follow from the
-// log alone.
+// may not if it wraps other commands.
 func (s *Spec) InTransactions() bool {
 	executed := s.run != nil || len(s.Subcommands) > 0
-	return executed && s.Flags&(NoMulti|queryOnly) == 0
-}
-
-// check appends the first error that a command of the transaction would get in
-// every state.
-func (t *transaction) check(dst []byte, in shard.ID) []byte {
-	for i := range t.commands {
-		c := call{args: t.commands[i].args, out: dst, shard: in, maxValue: hardMaxValue}
-		if c.run(t.commands[i].spec); len(c.out) > len(dst) {
-			return c.out
-		}
-	}
-	return dst
+	return executed && s.Flags&NoMulti == 0
 }
 
 // transact executes a transaction. If a watched key may have changed, it
@@ -233,13 +239,13 @@ func (s *Store) unchanged(c *call, watched []watchedKey) bool {
 		if !c.spend(workKey) || w.since.group != s.group || w.since.slot > s.slot {
 			return false
 		}
-		id := c.shardOf(w.key)
-		changed := s.removed[id]
-		if it, ok := s.get(id, w.key); ok {
+		db, id := &s.dbs[w.since.db], c.shardOf(w.key)
+		changed := db.removed[id]
+		if it, ok := db.get(id, w.key); ok {
 			if !c.alive(it.expiry) {
 				return false // expired since the watch, or shortly before
 			}
-			changed = it.changed
+			changed = db.lastChange(it)
 		}
 		if changed > w.since.slot {
 			return false

@@ -61,8 +61,8 @@ var onOtherTypes = map[string]string{
 func otherType() *Store {
 	s := New()
 	s.Begin(1, 0)
-	s.put(shard.Of([]byte("{t}")), newItem(99, []byte("{t}k"), []byte("value"), 0))
-	s.put(shard.Of([]byte("{t}")), newItem(TypeString, []byte("{t}j"), []byte("j"), 0))
+	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newItem(99, []byte("{t}k"), []byte("value"), 0))
+	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newItem(TypeString, []byte("{t}j"), []byte("j"), 0))
 	s.commit()
 	s.Begin(2, 0)
 	return s
@@ -105,7 +105,7 @@ func TestCopiesKeepTheType(t *testing.T) {
 	for _, command := range []string{"COPY", "RENAME"} {
 		s := otherType()
 		executeLine(s, command, "{t}k", "{t}l")
-		it, ok := s.get(shard.Of([]byte("{t}")), []byte("{t}l"))
+		it, ok := s.dbs[0].get(shard.Of([]byte("{t}")), []byte("{t}l"))
 		require.True(t, ok)
 		require.Equal(t, Type(99), it.kind)
 		require.True(t, bytes.Equal([]byte("value"), it.value()))

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/internal/cli"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/config"
@@ -39,6 +40,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 
 // storeFlags defines the flags for members that store keys.
 func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
+	f.IntVar(&o.opts.Databases, "databases", kv.DefaultDatabases, "`number` of databases for SELECT; a sharded cluster has one")
 	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 8<<20, "maximum size of a key or value in `bytes`")
 	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
 	f.BoolVar(&o.opts.Forward, "forward", true, "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given")
@@ -80,6 +82,9 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	}
 	if o.opts.MinFreeBytes < 1 {
 		return out, fmt.Errorf("--min-free-bytes %d: must be above 0", o.opts.MinFreeBytes)
+	}
+	if o.opts.Databases == 0 && cmd.Flags().Changed("databases") {
+		return out, fmt.Errorf("--databases 0: must be between 1 and %d", kv.MaxDatabases)
 	}
 	if o.opts.MaxClients < 1 {
 		return out, fmt.Errorf("--max-clients %d: must be above 0", o.opts.MaxClients)

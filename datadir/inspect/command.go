@@ -22,6 +22,8 @@ type Command struct {
 	// Watched and Commands belong to a transaction, which has no Args.
 	Watched  []Watched `json:"watched,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
+	// DB is the database in which the command starts.
+	DB uint8 `json:"db,omitempty"`
 	// Session and Seq identify an exactly-once operation.
 	Session string `json:"session,omitempty"`
 	Seq     uint64 `json:"seq,omitempty"`
@@ -37,7 +39,7 @@ type Command struct {
 // Watched is a key that a transaction watches.
 type Watched struct {
 	Key   Text   `json:"key"`
-	Since string `json:"since"` // token of the last known change: group-slot
+	Since string `json:"since"` // token of the last known change: group-slot[-database]
 }
 
 // Text is a byte string for people and for JSON, possibly shortened.
@@ -112,6 +114,7 @@ func (d *describer) command(encoded []byte) Command {
 		return c
 	}
 	d.name(&c, cmd.Args)
+	c.DB = cmd.DB
 	if cmd.Session.IsValid() {
 		c.Session, c.Seq, c.session = cmd.Session.String(), cmd.Seq, cmd.Session
 	}

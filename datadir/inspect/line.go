@@ -99,6 +99,9 @@ func (i *Item) words() []string {
 		return []string{i.Session, fmt.Sprintf("seq %d shard %d reply", i.Seq, i.Shard), i.Value.String()}
 	}
 	out := []string{i.Key.String(), i.Value.String(), "type " + i.Type, fmt.Sprintf("shard %d", i.Shard)}
+	if i.DB != 0 {
+		out = append(out, fmt.Sprintf("db %d", i.DB))
+	}
 	if i.Changed != 0 {
 		out = append(out, fmt.Sprintf("since slot %d", i.Changed))
 	}
@@ -125,6 +128,9 @@ func (c *Command) line(p *palette) string {
 	}
 	if len(c.Commands) > 0 {
 		b.WriteString(" }")
+	}
+	if c.DB != 0 {
+		fmt.Fprintf(&b, " %s[db %d]%s", p.dim, c.DB, p.off)
 	}
 	if c.Session != "" {
 		fmt.Fprintf(&b, " %s[%s #%d]%s", p.dim, c.Session, c.Seq, p.off)

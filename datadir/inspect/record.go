@@ -81,6 +81,7 @@ type Rejoin struct {
 
 // Item describes a key or a session in a snapshot.
 type Item struct {
+	DB      uint8  `json:"db,omitempty"`
 	Key     *Text  `json:"key,omitempty"`
 	Type    string `json:"type,omitempty"` // of the value, as TYPE returns it
 	Value   *Text  `json:"value,omitempty"`
@@ -93,7 +94,8 @@ type Item struct {
 
 // describer converts records to their descriptions.
 type describer struct {
-	show int // visible bytes of a value; -1 means all
+	show int   // visible bytes of a value; -1 means all
+	db   uint8 // database of the next keys of an image
 }
 
 // record describes a frame of the log.

@@ -67,7 +67,8 @@ type Written struct {
 var errNoKeys = errors.New("a shardmaster holds no keys: omit --resp to write a snapshot")
 
 // WriteCommands writes the keys that clients could read at the moment. Each becomes the
-// RESP array of a SET command, with PXAT if the key expires.
+// RESP array of a SET command, with PXAT if the key expires. A SELECT precedes the keys
+// of each database after 0.
 //
 // Commands cannot express the remembered replies of sessions, so these are lost. Keys on
 // their way to another group are excluded, because that group has them.
@@ -79,14 +80,18 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	at := time.Unix(0, r.logTime).UnixMilli()
 	own := true // the records so far are the group's own, not shards that move in or out
 	var buf []byte
+	var db, selected uint8
 	err := r.image.Records(func(b []byte) error {
 		rec, err := kv.ReadImageRecord(b)
 		if err != nil {
 			return err
 		}
-		own = own && (rec.Kind == "state" || rec.Kind == "keys")
+		own = own && rec.Kind != "group"
 		if !own {
 			return nil
+		}
+		if rec.Kind == "database" {
+			db = rec.DB
 		}
 		for _, it := range rec.Items {
 			switch {
@@ -97,7 +102,10 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 				continue
 			}
 			out.Keys++
-			buf = appendSet(buf[:0], &it, r.wallOffset(), s.Missing)
+			if buf = buf[:0]; db != selected {
+				buf, selected = resp.AppendCommand(buf, []byte("SELECT"), strconv.AppendUint(nil, uint64(db), 10)), db
+			}
+			buf = appendSet(buf, &it, r.wallOffset(), s.Missing)
 			if _, err := w.Write(buf); err != nil {
 				return err
 			}

@@ -128,11 +128,14 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 		}
 		return visit(&Record{Kind: KindImage, Index: n, Bytes: len(b), Image: word})
 	}
+	if rec.Kind == "state" || rec.Kind == "database" {
+		d.db = rec.DB
+	}
 	for _, it := range rec.Items {
 		key, value := d.text(it.Key), d.text(it.Value)
 		err := visit(&Record{
 			Kind: KindKey, Index: n, Bytes: len(it.Key) + len(it.Value), key: it.Key,
-			Item: &Item{Key: &key, Type: it.Type.String(), Value: &value, Changed: it.Changed, Expiry: it.ExpiryDate(wallOffset), Shard: uint16(shard.Of(it.Key))},
+			Item: &Item{DB: d.db, Key: &key, Type: it.Type.String(), Value: &value, Changed: it.Changed, Expiry: it.ExpiryDate(wallOffset), Shard: uint16(shard.Of(it.Key))},
 		})
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/internal/vfs"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/transport"
@@ -51,6 +52,8 @@ type Options struct {
 	// warning.
 	SlowSync time.Duration
 
+	// Databases is the number of databases of a plain group. Default 16.
+	Databases int
 	// MaxValueBytes bounds keys, values and the results of commands. Default 8 MiB.
 	MaxValueBytes int
 	// MaxMemoryBytes is the memory limit of the process. The state of the group may
@@ -100,6 +103,7 @@ func (o *Options) setDefaults() {
 	o.SentinelName = cmp.Or(o.SentinelName, DefaultSentinelName)
 	o.MaxValueBytes = cmp.Or(o.MaxValueBytes, defaultMaxValue)
 	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
+	o.Databases = cmp.Or(o.Databases, kv.DefaultDatabases)
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
 	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
 	o.CommandTimeout = cmp.Or(o.CommandTimeout, time.Minute)
@@ -139,6 +143,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("--max-value-bytes %d: must be between %d and %d", o.MaxValueBytes, minMaxValue, MaxValueLimit)
 	case o.MaxMemoryBytes < minMaxMemory:
 		return fmt.Errorf("--max-memory %d: must be at least %d bytes", o.MaxMemoryBytes, minMaxMemory)
+	case o.Databases < 1 || o.Databases > kv.MaxDatabases:
+		return fmt.Errorf("--databases %d: must be between 1 and %d", o.Databases, kv.MaxDatabases)
 	case o.Pprof && o.HTTP == "":
 		return errors.New("--pprof: profiles are served at the address of --http: give it as well")
 	case strings.Contains(o.SentinelName, " "):

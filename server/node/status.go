@@ -15,13 +15,14 @@ import (
 // Status describes a node for its operator.
 type Status struct {
 	replica.Status
-	Ready    bool
-	Why      string // reason if not ready
-	Keys     int
-	Expires  int
-	Sessions int
-	Programs kv.ProgramCounts
-	Data     int64 // approximate bytes of keys, values and sessions, or of configs
+	Ready     bool
+	Why       string // reason if not ready
+	Keys      int
+	Expires   int
+	Databases []kv.DatabaseSize
+	Sessions  int
+	Programs  kv.ProgramCounts
+	Data      int64 // approximate bytes of keys, values and sessions, or of configs
 
 	Config      uint64 // number of the newest config, if the group has configs
 	Groups      int    // groups in that config
@@ -89,7 +90,7 @@ func (n *Node) Status() (Status, error) {
 
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
-	s.Programs = store.Programs()
+	s.Programs, s.Databases = store.Programs(), store.Databases()
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -150,7 +150,7 @@ func (c *client) peek() bool {
 func (c *client) read() {
 	args, err := c.reader.ReadCommand()
 	if c.next.err = err; err == nil {
-		c.server.resolve(&c.next, args)
+		c.resolve(&c.next, args)
 	}
 	c.input.complete(&c.next)
 }

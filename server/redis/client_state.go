@@ -14,6 +14,7 @@ import (
 type clientState struct {
 	name                string
 	libName, libVersion string
+	db                  uint8
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
 	monitor             bool
@@ -67,9 +68,9 @@ func (c *client) describe(now time.Time) string {
 		cmd = *p
 	}
 	idle := now.Sub(c.since) - time.Duration(c.heard.Load())
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=0 sub=%d psub=%d ssub=%d multi=%d"+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
 		" %s events=r cmd=%s user=default redir=%d resp=%d lib-name=%s lib-ver=%s",
-		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags,
+		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.db,
 		c.subs.counts[channels].Load(), c.subs.counts[patterns].Load(), c.subs.counts[shardChannels].Load(), s.queued-1,
 		c.buffers(), cmd, s.tracking.redirect(), proto, s.libName, s.libVersion)
 }

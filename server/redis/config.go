@@ -48,7 +48,7 @@ var settings = []setting{
 	{name: "cluster-enabled", get: func(srv *Server) string { return yesNo(srv.clustered()) }},
 	{name: "command-timeout", get: func(srv *Server) string { return srv.opts.CommandTimeout.String() }},
 	{name: "daemonize", get: fixed("no")},
-	{name: "databases", get: fixed("1")},
+	{name: "databases", get: func(srv *Server) string { return strconv.Itoa(srv.databases()) }},
 	{name: "dir", get: func(srv *Server) string { return srv.opts.Dir }},
 	{name: "election-timeout", get: func(srv *Server) string { return srv.opts.Replica.ElectionTimeout.String() }},
 	{name: "forward", get: func(srv *Server) string { return yesNo(srv.opts.Forward) }},

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 )
 
 // connectionHandlers are the commands about their own connection.
@@ -25,8 +26,7 @@ var connectionHandlers = []handler{
 		Complexity: "O(1)", Summary: "Makes the connection as good as new."}, reset},
 	{&kv.Spec{Name: "time", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "2.6.0", Complexity: "O(1)",
 		Summary: "Returns the time of the member that is asked."}, timeCommand},
-	{&kv.Spec{Name: "select", Arity: 2, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
-		Summary: "Changes the selected database; there is one, number 0."}, selectDB},
+	{selectSpec, selectDB},
 	{&kv.Spec{Name: "hello", Arity: -1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "6.0.0", Complexity: "O(1)",
 		Summary: "Chooses the version of the protocol."}, hello},
 	{&kv.Spec{Name: "readonly", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
@@ -57,18 +57,29 @@ func quit(c *client, _ [][]byte) {
 	c.quit = true
 }
 
+// selectSpec belongs to the store, which executes SELECT inside a transaction.
+var selectSpec, _ = kv.Lookup([]byte("select"))
+
 func selectDB(c *client, args [][]byte) {
-	n, ok := resp.ParseInt(args[1])
-	switch {
-	case !ok:
-		c.fail("ERR value is not an integer or out of range")
-	case n == 0:
-		c.ok()
-	case c.server.clustered():
-		c.fail("ERR SELECT is not allowed in cluster mode")
-	default:
-		c.fail("ERR DB index is out of range")
+	db, refusal := c.server.parseDatabase(args[1])
+	if refusal != "" {
+		c.fail(refusal)
+		return
 	}
+	c.state.db = db
+	c.ok()
+}
+
+func (srv *Server) parseDatabase(arg []byte) (db uint8, refusal string) {
+	return kv.ParseDatabase(arg, srv.databases(), srv.opts.Service != paxos.ServicePlain)
+}
+
+// databases returns the number of databases.
+func (srv *Server) databases() int {
+	if srv.opts.Service != paxos.ServicePlain {
+		return 1
+	}
+	return srv.opts.Databases
 }
 
 // timeCommand implements TIME. It returns the clock of this member, not the log's time.

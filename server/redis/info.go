@@ -193,8 +193,8 @@ func infoCluster(w *strings.Builder, srv *Server, _ node.Status) {
 }
 
 func infoKeyspace(w *strings.Builder, _ *Server, s node.Status) {
-	if s.Keys > 0 {
-		fmt.Fprintf(w, "db0:keys=%d,expires=%d,avg_ttl=0\r\n", s.Keys, s.Expires)
+	for _, db := range s.Databases {
+		fmt.Fprintf(w, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db.Number, db.Keys, db.Expires)
 	}
 }
 

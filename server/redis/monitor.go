@@ -46,7 +46,7 @@ func (srv *Server) monitoring() []*client {
 // trace shows a command of the client to all monitors.
 func (c *client) trace(cmd *command) {
 	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 {
-		c.server.trace(c.addr, cmd.shown())
+		c.server.trace(cmd.req.Command.DB, c.addr, cmd.shown())
 	}
 }
 
@@ -54,9 +54,9 @@ func (c *client) trace(cmd *command) {
 const maxTrace = 16 << 10
 
 // trace sends one line to all monitors. It never blocks.
-func (srv *Server) trace(origin string, args [][]byte) {
+func (srv *Server) trace(db uint8, origin string, args [][]byte) {
 	now := time.Now().UnixMicro()
-	line := fmt.Appendf(nil, "+%d.%06d [0 %s]", now/1e6, now%1e6, origin)
+	line := fmt.Appendf(nil, "+%d.%06d [%d %s]", now/1e6, now%1e6, db, origin)
 	for _, arg := range args {
 		if len(line)+len(arg) > maxTrace {
 			line = append(line, ` "..."`...)

@@ -46,29 +46,48 @@ type request struct {
 
 // resolve finds a command and checks it, into the zero cmd. No later step looks at its
 // name again. Pollers call resolve, so it must not block.
-func (srv *Server) resolve(cmd *command, args [][]byte) {
+func (c *client) resolve(cmd *command, args [][]byte) {
+	srv := c.server
 	cmd.Resolved, cmd.refusal = srv.commands.Resolve(args)
 	cmd.handler = srv.commands.handlers[cmd.Spec]
+	if c.tx.open && cmd.Spec == selectSpec {
+		cmd.handler = nil
+	}
 	req := &cmd.req
 	switch {
 	case cmd.handler != nil:
+		req.Command.DB = c.state.db
 	case srv.opts.Shardmaster():
 		cmd.refusal = srv.prepareShards(cmd)
 	case cmd.refusal == "":
-		var refusal []byte
-		req.Prepared, refusal = cmd.Prepare()
-		req.Command.MaxValue = uint32(srv.opts.MaxValueBytes)
-		if req.Crossed && srv.sharded() {
-			cmd.refusal = errCrossSlot
-		} else if cmd.refusal = errorText(refusal); refusal == nil {
-			cmd.refusal = tooNew(req.Spec.Name, req.Level, srv.router.View().Level)
-		}
+		cmd.refusal = c.prepare(cmd)
 	}
 	counted := cmp.Or(cmd.Spec, cmd.Named)
-	if req.Command.Session.IsValid() {
-		counted = req.Spec // the command inside DISKV.ONCE
+	if req.Spec != nil && req.Spec != cmd.Named {
+		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
 	}
 	req.stats, req.begun = srv.metrics.Command(counted), srv.node.Uptime()
+}
+
+// prepare prepares the request of a command for the store, or returns its refusal.
+func (c *client) prepare(cmd *command) string {
+	srv, req := c.server, &cmd.req
+	var refusal []byte
+	if c.tx.open {
+		req.Prepared, refusal = cmd.PrepareQueued(c.state.db)
+	} else {
+		req.Prepared, refusal = cmd.Prepare(c.state.db)
+	}
+	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)
+	switch {
+	case refusal != nil:
+		return errorText(refusal)
+	case req.Crossed && srv.sharded():
+		return errCrossSlot
+	case int(req.Command.DB) >= srv.databases():
+		return "ERR DB index is out of range"
+	}
+	return tooNew(req.Spec.Name, req.Level, srv.router.View().Level)
 }
 
 // sharded reports whether all keys of a command or transaction must be in one shard.

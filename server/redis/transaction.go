@@ -39,10 +39,11 @@ var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since th
 // transaction holds the queued commands and watched keys of a connection. Its memory
 // has the same limit as one command.
 type transaction struct {
-	open   bool      // after MULTI, until EXEC or DISCARD
-	failed bool      // a command could not be queued
-	queue  []command // in order
-	count  int       // commands for the store in queue
+	open    bool      // after MULTI, until EXEC or DISCARD
+	failed  bool      // a command could not be queued
+	selects bool      // queue has a SELECT
+	queue   []command // in order
+	count   int       // commands for the store in queue
 
 	watched []kv.Watched
 
@@ -113,6 +114,7 @@ func (c *client) queue(cmd *command) {
 	if cmd.handler == nil {
 		c.tx.count++
 	}
+	c.tx.selects = c.tx.selects || cmd.Spec == selectSpec
 	c.tx.queue = append(c.tx.queue, *cmd)
 	c.state.queued++
 	c.show()
@@ -137,7 +139,7 @@ func (c *client) admit(cmd *command) (refusal string) {
 	case cmd.refusal != "":
 		return cmd.refusal
 	case cmd.Spec.Flags&kv.NoMulti != 0, cmd.handler == nil && !cmd.Spec.InTransactions():
-		return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(cmd.Named.Name))
+		return "ERR Command not allowed inside a transaction"
 	case cmd.handler != nil:
 		return ""
 	}
@@ -222,7 +224,7 @@ func (c *client) watching(req *request) bool {
 
 func (c *client) watches(key []byte) bool {
 	for i := range c.tx.watched {
-		if bytes.Equal(c.tx.watched[i].Key, key) {
+		if bytes.Equal(c.tx.watched[i].Key, key) && c.tx.watched[i].DB() == c.state.db {
 			return true
 		}
 	}
@@ -244,15 +246,18 @@ func exec(c *client, _ [][]byte) {
 		return
 	}
 	c.forget()
-	for i := 0; i < len(tx.queue) && !tx.failed; i++ {
-		c.trace(&tx.queue[i])
+	for i, db := 0, c.state.db; i < len(tx.queue) && !tx.failed; i++ {
+		q := &tx.queue[i]
+		db = c.selectedAfter(q, db)
+		q.req.Command.DB = db
+		c.trace(q)
 	}
 	switch {
 	case tx.failed:
 		c.fail(errAborted)
 	case tx.count == 0 && len(tx.watched) == 0:
 		c.assemble(&tx, nil)
-	case tx.count == len(tx.queue):
+	case tx.count == len(tx.queue) && !tx.selects:
 		c.executeAll(&tx)
 	default:
 		v := c.ask(tx.args())
@@ -262,6 +267,16 @@ func exec(c *client, _ [][]byte) {
 		}
 		c.assemble(&tx, v.Elems)
 	}
+}
+
+// selectedAfter returns the selected database after a queued command that starts in db.
+func (c *client) selectedAfter(q *command, db uint8) uint8 {
+	if q.Spec == selectSpec {
+		if next, refusal := c.server.parseDatabase(q.Args[1]); refusal == "" {
+			return next
+		}
+	}
+	return db
 }
 
 // executeAll executes a transaction that has only commands for the store.
@@ -296,6 +311,9 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 	for _, q := range tx.queue {
 		if q.handler == nil {
 			c.reply(resp.AppendValue(nil, replies[0]))
+			if q.Spec == selectSpec && replies[0].Kind != resp.KindError {
+				c.state.db, _ = kv.ParseDatabase(q.Args[1], kv.MaxDatabases, false) // the leader has checked it
+			}
 			replies = replies[1:]
 			continue
 		}
@@ -343,7 +361,7 @@ func (tx *transaction) args() [][]byte {
 // executeArgs executes a command of the state machine in the name of the client.
 func (c *client) executeArgs(args [][]byte) {
 	var cmd command
-	c.server.resolve(&cmd, args)
+	c.resolve(&cmd, args)
 	c.execute(&cmd)
 }
 

@@ -173,5 +173,5 @@ func (f *forwardedCommand) encode() {
 		p.Command.Session, p.Command.Seq = s.id, s.seq
 	}
 
-	f.encoded = resp.AppendCommand(nil, p.Words()...)
+	f.encoded = resp.AppendCommand(nil, p.WordsWithDatabase()...)
 }
