@@ -20,7 +20,6 @@ const (
 	errRangeLimit    = "ERR LIMIT must be positive"
 	errShard         = "ERR Invalid slot"
 	errShardOrCount  = "ERR Invalid slot or number of keys"
-	errNoIdleTime    = "ERR idle time is not tracked: reads do not modify keys"
 	errNoLFU         = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
 	errLCSOptions    = "ERR If you want both the length and indexes, please just use IDX."
 	errLCSMemory     = "ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes"
@@ -55,7 +54,8 @@ type call struct {
 	shard   shard.ID // of the first key
 	crossed bool     // other keys are in other shards
 	// logged marks a command of the log. It is false for a query.
-	logged bool
+	logged  bool
+	noTouch bool // see [Command]
 	// log is the log time. now decides which keys have expired. In a query it
 	// may be later than log, otherwise both are equal. Both are in ms.
 	log, now  int64
@@ -125,6 +125,9 @@ func (c *call) get(key []byte) (item, bool) {
 		}
 		return item{}, false
 	}
+	if !c.noTouch && c.spec.Flags&noTouch == 0 {
+		it.touch(c.now)
+	}
 	return it, true
 }
 
@@ -179,6 +182,7 @@ func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
 
 // put stores an item. The caller has already spent the work for it.
 func (c *call) put(it item) {
+	it.touch(c.now)
 	c.s.put(c.db, c.shardOf(it.key()), it)
 	c.budget.appended = nil
 	c.notifyPut(it.key())

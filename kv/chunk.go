@@ -290,7 +290,7 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 }
 
 func (w *chunkWriter) item(id shard.ID, it *item) bool {
-	if !w.admit(1+8+1+4+4+len(it.data), position{kind: behindItem, shard: id, key: it.key()}) {
+	if !w.admit(1+8+1+4+4+it.length(), position{kind: behindItem, shard: id, key: it.key()}) {
 		return false
 	}
 	w.entries = append(w.entries, entryItem)

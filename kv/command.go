@@ -19,7 +19,7 @@ const hardMaxValue = 512 << 20
 // Its encoding, all numbers little-endian:
 //
 //	0  version   1 byte, 1
-//	1  flags     1 byte: 1 = in a session, 2 = with a database; the rest is zero
+//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch; the rest is zero
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
@@ -39,7 +39,9 @@ type Command struct {
 	// Databases is the number of databases that the command may name. The leader stamps
 	// it like MaxValue. 0 means [DefaultDatabases].
 	Databases uint8
-	Args      [][]byte // name and arguments
+	// NoTouch keeps the access times of the keys that the command reads.
+	NoTouch bool
+	Args    [][]byte // name and arguments
 }
 
 // Constants of the encoding.
@@ -47,6 +49,7 @@ const (
 	commandVersion  = 1
 	commandSession  = 1 << 0 // flag
 	commandDatabase = 1 << 1 // flag
+	commandNoTouch  = 1 << 2 // flag
 	maxCommandArg   = hardMaxValue
 	minEncodedArg   = 4
 
@@ -90,6 +93,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.hasDatabase() {
 		flags |= commandDatabase
 	}
+	if c.NoTouch {
+		flags |= commandNoTouch
+	}
 	dst = append(dst, commandVersion, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
@@ -123,10 +129,10 @@ func (c *Command) decode(b []byte) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^(commandSession|commandDatabase) != 0 {
+	if flags&^(commandSession|commandDatabase|commandNoTouch) != 0 {
 		r.Fail(errFlags)
 	}
-	c.MaxValue = r.Uint32()
+	c.MaxValue, c.NoTouch = r.Uint32(), flags&commandNoTouch != 0
 	if flags&commandDatabase != 0 {
 		c.DB, c.Databases = r.Uint8(), r.Uint8()
 		if c.DB >= c.Databases || c.Databases > MaxDatabases || !c.hasDatabase() {

@@ -2,20 +2,18 @@ package kv
 
 import "hash/crc32"
 
-// maxWitnessed limits the bytes at the end of a value that the digest of a
+// maxWitnessed limits the bytes at the end of a key or value that the digest of a
 // change covers. APPEND adds its bytes there. A long value costs no more than a
 // short one.
-const maxWitnessed = 64
+const maxWitnessed = 128
 
 // noteChange adds a stored or removed key to the digest of the batch.
 func (s *Store) noteChange(db *database, it *item, removed uint64) {
-	from := 0
-	if len(it.data) > 2*maxWitnessed {
-		from = len(it.data) - maxWitnessed
-	}
-	sum := uint64(crc32.Checksum(it.data[from:], castagnoli))
-	s.noteEffect(sum ^ uint64(len(it.data))<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ uint64(db.number)<<56 ^ removed)
+	sum := uint64(crc32.Update(crc32.Checksum(witnessed(it.key()), castagnoli), castagnoli, witnessed(it.value())))
+	s.noteEffect(sum ^ uint64(it.length())<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ uint64(db.number)<<56 ^ removed)
 }
+
+func witnessed(b []byte) []byte { return b[max(0, len(b)-maxWitnessed):] }
 
 func (s *Store) noteEffect(bits uint64) { s.effects = (s.effects^bits)*0x9e3779b97f4a7c15 + 1 }
 

@@ -166,6 +166,7 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 		case behindItem:
 			d := s.mutablePartial(in, e.at.shard)
 			it := memory.item(e.item.kind, e.item.key, e.item.value, s.converted(e.item.expiry, source))
+			it.touch(s.now())
 			it.changed = s.slot // the slots of the source belong to another log
 			if _, replaced := d.put(it); replaced {
 				panic(fmt.Sprintf("kv: a key of shard %d came twice from group %d", e.at.shard, in.from))

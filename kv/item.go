@@ -18,7 +18,7 @@ const degree = 32
 // with the key, so no two keys share memory. An image never reads beyond the
 // length that it knows.
 type item struct {
-	data    []byte // key, then value
+	data    []byte // key, access time (see accessBytes), value
 	expiry  int64  // ms of log time, > 0; 0: never
 	changed uint64 // slot of the group's log at which the item was stored here
 	keyLen  uint32
@@ -35,7 +35,7 @@ func newItem(kind Type, key, value []byte, expiry int64) item {
 // newItemOf copies key and adds a value of n zero bytes. The caller may write
 // the value until it stores the item.
 func newItemOf(kind Type, key []byte, n int, expiry int64) item {
-	data := make([]byte, len(key)+n)
+	data := make([]byte, len(key)+accessBytes+n)
 	copy(data, key)
 	return item{data: data, expiry: expiry, keyLen: uint32(len(key)), kind: kind}
 }
@@ -46,10 +46,13 @@ func at(key []byte) item {
 }
 
 func (it *item) key() []byte   { return it.data[:it.keyLen:it.keyLen] }
-func (it *item) value() []byte { return it.data[it.keyLen:] }
+func (it *item) value() []byte { return it.data[min(int(it.keyLen)+accessBytes, len(it.data)):] }
+
+// length returns the number of bytes of key and value.
+func (it *item) length() int { return len(it.data) - accessBytes }
 
 // size returns the size of the item in the records of an image.
-func (it *item) size() int64 { return int64(len(it.data)) + entryOverhead }
+func (it *item) size() int64 { return int64(it.length()) + entryOverhead }
 
 // deadline is an entry of the expiry index. Its key aliases the key of the
 // item.

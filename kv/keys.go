@@ -16,8 +16,7 @@ func del(c *call) {
 	c.out = resp.AppendInt(c.out, n)
 }
 
-// exists implements EXISTS key ..., and TOUCH, because the store keeps no
-// access times. A repeated key counts repeatedly.
+// exists implements EXISTS key ... A repeated key counts repeatedly.
 func exists(c *call) {
 	if c.checking() {
 		return

@@ -5,7 +5,8 @@ import "diskv/internal/resp"
 // sessionMemory is the memory of a session besides its record in an image.
 const sessionMemory = 120
 
-const errOOM = "OOM command not allowed when used memory > 'maxmemory'."
+// OutOfMemory is the error reply to a growing command above the memory limit.
+const OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
 // and their replies, scripts, and a fixed cost for each. It depends on the state alone.

@@ -10,7 +10,7 @@ import (
 	"diskv/shard"
 )
 
-const errOOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
+const OutOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
 
 // Above the limit of a batch, the store refuses commands that may grow the
 // state, and executes all others.
@@ -24,7 +24,7 @@ func TestMemoryLimit(t *testing.T) {
 	require.Equal(t, "+OK\r\n", m.do("SET {k}b 1"), "up to the limit")
 
 	for _, line := range []string{"SET {k}c 1", "INCR {k}b", "APPEND {k}a x", "MSET {k}a 1", "COPY {k}a {k}c", once(id, 1, "{k}b", "INCR {k}b"), "DISKV.EXEC {k} 0 2 incr {k}b"} {
-		require.Equal(t, errOOM, m.do(line), line)
+		require.Equal(t, OutOfMemory, m.do(line), line)
 	}
 	require.Zero(t, m.store.Sessions(), "a refused operation may be repeated")
 	require.Equal(t, "$1\r\n1\r\n", m.do("GET {k}b"))
@@ -73,6 +73,6 @@ func TestArrivingShardsWaitForRoom(t *testing.T) {
 	b.store.LimitMemory(before * 9 / 10)
 	require.Equal(t, "+OK\r\n", b.apply(install), "a part of the limit is reserved for them")
 	require.Greater(t, b.store.Memory(), before+10_000)
-	require.Equal(t, errOOM, b.do("SET k 1"))
+	require.Equal(t, OutOfMemory, b.do("SET k 1"))
 	require.Equal(t, ":1\r\n", b.do("DEL k"))
 }

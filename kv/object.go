@@ -4,11 +4,11 @@ import "diskv/internal/resp"
 
 // objectSubcommands are the subcommands of OBJECT.
 var objectSubcommands = []*Spec{
-	{"encoding", 3, ReadOnly, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding},
-	{"freq", 3, ReadOnly, 2, 2, 1, "RO access", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectFreq},
+	{"encoding", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding},
+	{"freq", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectFreq},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "generic", "6.2.0", "O(1)", "Show helpful text about the different subcommands", nil, objectHelp},
-	{"idletime", 3, ReadOnly, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectIdleTime},
-	{"refcount", 3, ReadOnly, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount},
+	{"idletime", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectIdleTime},
+	{"refcount", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount},
 }
 
 // How Redis keeps values: short strings beside their header, and each number
@@ -65,12 +65,6 @@ func objectFreq(c *call) {
 	c.object(func(item) { c.fail(errNoLFU) })
 }
 
-// objectIdleTime implements OBJECT IDLETIME key. It fails, because reads leave
-// no trace.
-func objectIdleTime(c *call) {
-	c.object(func(item) { c.fail(errNoIdleTime) })
-}
-
 // objectHelp implements OBJECT HELP.
 var objectHelp = help("OBJECT",
 	"ENCODING <key>",
@@ -90,7 +84,7 @@ var objectHelp = help("OBJECT",
 // memorySubcommands are the subcommands of MEMORY that need the state. The
 // server has the others.
 var memorySubcommands = []*Spec{
-	{"usage", -3, ReadOnly, 2, 2, 1, "RO access", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage},
+	{"usage", -3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage},
 }
 
 // Memory of a key besides its bytes: an item in a node of the tree, and an
@@ -117,7 +111,7 @@ func memoryUsage(c *call) {
 		}
 	}
 	c.object(func(it item) {
-		n := itemMemory + len(it.data)
+		n := itemMemory + it.length()
 		if it.expiry != 0 {
 			n += deadlineMemory
 		}

@@ -234,6 +234,7 @@ func (r *restorer) item(in *wire.Reader) bool {
 	id := shard.Of(e.key)
 	it := r.slab.item(e.kind, e.key, e.value, e.expiry)
 	it.changed = changed
+	it.touch(r.s.now())
 	switch {
 	case r.current == nil || id > r.shard:
 		r.finishShard()

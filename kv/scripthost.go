@@ -63,7 +63,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 	case writes && !c.spec.IsWrite():
 		c.fail("ERR Can not execute a script with write flag using *_ro command.")
 	case writes && h.full && flags&script.AllowOOM == 0:
-		c.fail(errOOM)
+		c.fail(OutOfMemory)
 	default:
 		out, err := run(c.s.scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.chance().Int32(), Budget: &c.budget.left})
 		h.inner.use(c.db)
@@ -155,7 +155,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
 	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
-		refusal = errOOM
+		refusal = OutOfMemory
 	case !a.keyed || s.group == 0:
 	case a.crossed:
 		refusal = errCrossSlot

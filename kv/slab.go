@@ -14,8 +14,8 @@ type slab []byte
 
 // item returns an item with copies of key and value.
 func (s *slab) item(kind Type, key, value []byte, expiry int64) item {
-	n := len(key) + len(value)
-	if n == 0 || n > slabMaxItem {
+	n := len(key) + accessBytes + len(value)
+	if n > slabMaxItem {
 		return newItem(kind, key, value, expiry)
 	}
 	if len(*s) < n {
@@ -23,6 +23,6 @@ func (s *slab) item(kind Type, key, value []byte, expiry int64) item {
 	}
 	data := (*s)[:n:n] // APPEND must not reach the neighbour
 	*s = (*s)[n:]
-	copy(data[copy(data, key):], value)
+	copy(data[copy(data, key)+accessBytes:], value)
 	return item{data: data, expiry: expiry, keyLen: uint32(len(key)), kind: kind}
 }

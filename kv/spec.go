@@ -31,6 +31,8 @@ const (
 	counted    Flags = 1 << 25
 	runsScript Flags = 1 << 26
 	scripted         = runsScript | counted | MovableKeys | NoScript
+	// noTouch marks a command that does not count as an access to its keys.
+	noTouch Flags = 1 << 21
 	// WhileSubscribed marks a command that a RESP2 client with subscriptions may send.
 	WhileSubscribed Flags = 1 << 20
 	// Immediate marks a command that MULTI does not queue, and ranges one that also

@@ -93,7 +93,8 @@ type Store struct {
 
 	// Fields of this process only, no part of the state.
 	observer Observer
-	reaping  bool // the present removals are expiries
+	reaping  bool  // the present removals are expiries
+	expired  int64 // see Expired
 
 	listener  func(Publication)
 	published []Publication // by the present command
@@ -237,7 +238,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
 		refusal = errOnceKeyless
 	case a.grows && s.full(0):
-		refusal = errOOM
+		refusal = OutOfMemory
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
@@ -253,7 +254,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 // start executes c: a command, or the commands of a transaction. If c overdraws
 // its budget, it changes nothing.
 func (s *Store) start(c call, cmd *Command, a admission) call {
-	c.s, c.db, c.databases = s, &s.dbs[cmd.DB], cmd.databases()
+	c.s, c.db, c.databases, c.noTouch = s, &s.dbs[cmd.DB], cmd.databases(), cmd.NoTouch
 	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	s.budget = budgetFor(c.maxValue)
 	c.budget = &s.budget
@@ -331,6 +332,12 @@ func (s *Store) Keys() int { return s.keys }
 
 // Expires returns the number of keys with a time to live.
 func (s *Store) Expires() int { return s.expires }
+
+// Expired returns the number of expired keys that this store has removed or replaced.
+func (s *Store) Expired() int64 { return s.expired }
+
+// ResetExpired sets [Store.Expired] to 0.
+func (s *Store) ResetExpired() { s.expired = 0 }
 
 // Sessions returns the number of remembered sessions.
 func (s *Store) Sessions() int { return s.idle.Len() }

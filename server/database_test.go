@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -42,4 +43,14 @@ func TestDatabasesAtEveryMember(t *testing.T) {
 		require.Equal(t, []string{"1", "1", `"1"`, "RESET", `["zero" nil]`}, c.pipeline(once, once, "GET n", "RESET", "MGET k n"))
 	}
 	require.Contains(t, g.dial(g.leader()).text("INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0\r\ndb19:keys=1,")
+}
+
+func TestExpiredKeysAreCounted(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	c.pipeline("SET deleted v EX 1000", "DEL deleted", "SET k v PX 1")
+	require.Eventually(t, func() bool { return c.do("EXISTS k") == "0" }, time.Minute, time.Millisecond)
+	require.EqualValues(t, 1, number(t, c.text("INFO stats"), "expired_keys"))
+	c.do("CONFIG RESETSTAT")
+	require.Zero(t, number(t, c.text("INFO stats"), "expired_keys"))
 }

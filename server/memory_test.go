@@ -45,3 +45,19 @@ func TestFullMemory(t *testing.T) {
 	}
 	require.Equal(t, "OK", c.do("SET k w"))
 }
+
+func TestTransactionsAtTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	c, operator := g.dial(0), g.dial(0)
+	c.pipeline("SET k v", "MULTI", "SET k w")
+	require.Equal(t, "OK", operator.do("CONFIG SET maxmemory 1"))
+	c.script(`
+		EXEC => -EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.
+		MULTI => OK
+		SET k w => -OOM command not allowed when used memory > 'maxmemory'.
+		DISCARD => OK
+		MULTI => OK
+		GETDEL k => QUEUED
+		EXEC => ["v"]`)
+}

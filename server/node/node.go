@@ -50,7 +50,7 @@ type Node struct {
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output
-	fullMemory   bool            // the state has reached its memory limit
+	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
 	lowLeading   int             // see lowLeadingTurns
 

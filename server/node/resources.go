@@ -88,12 +88,25 @@ func (n *Node) judgeDisk(r *replica.Replica, free int64) {
 // outgrown is the error of a member that is too small for the data of its group.
 type outgrown struct{ error }
 
+// CapMemory lowers the limit of the state while this member leads; 0 ends that.
+func (n *Node) CapMemory(bytes int64) {
+	_ = n.Do(func(r *replica.Replica) {
+		r.CapMemory(bytes)
+		n.judgeMemory(r)
+	})
+}
+
+// FullMemory reports whether the state is above its limit. It may notice that late, but
+// never reports an outdated true.
+func (n *Node) FullMemory() bool {
+	return n.fullMemory.Load() && n.Do(n.judgeMemory) == nil && n.fullMemory.Load()
+}
+
 // judgeMemory logs when the state reaches its memory limit. It ends a member that is
 // too small for the state. The loop calls it.
 func (n *Node) judgeMemory(r *replica.Replica) {
 	used, limit := r.Memory()
-	if full := limit != 0 && used > limit; full != n.fullMemory {
-		n.fullMemory = full
+	if full := limit != 0 && used > limit; full != n.fullMemory.Swap(full) {
 		if full {
 			n.logger.Warn("memory is full: commands that need more are refused until something is deleted",
 				"used", used, "limit", limit, "max memory", n.opts.MaxMemoryBytes)

@@ -19,6 +19,7 @@ type Status struct {
 	Why       string // reason if not ready
 	Keys      int
 	Expires   int
+	Expired   int64 // keys so far
 	Databases []kv.DatabaseSize
 	Sessions  int
 	Programs  kv.ProgramCounts
@@ -90,7 +91,7 @@ func (n *Node) Status() (Status, error) {
 
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
-	s.Programs, s.Databases = store.Programs(), store.Databases()
+	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/node"
 )
 
 // configHandlers implement CONFIG.
@@ -161,7 +162,7 @@ func setStateLimit(srv *Server, value []byte) (func(), string) {
 	if !ok || n < 0 || unit == 0 || n > math.MaxInt64/unit {
 		return nil, "argument must be a memory value"
 	}
-	return func() { _ = srv.node.Do(func(r *replica.Replica) { r.CapMemory(n * unit) }) }, ""
+	return func() { srv.node.CapMemory(n * unit) }, ""
 }
 
 func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.maxClients.Load(), 10) }
@@ -256,6 +257,9 @@ func configSet(c *client, args [][]byte) {
 func configResetStat(c *client, _ [][]byte) {
 	c.server.metrics.Reset()
 	c.server.traffic.reset()
+	if !c.server.opts.Shardmaster() {
+		_ = c.server.node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetExpired() })
+	}
 	c.ok()
 }
 

@@ -56,7 +56,7 @@ func (srv *Server) connectedFollowers(s *node.Status) []int {
 	return all
 }
 
-func infoStats(w *strings.Builder, srv *Server, _ node.Status) {
+func infoStats(w *strings.Builder, srv *Server, s node.Status) {
 	t := &srv.traffic
 	commands := uint64(0)
 	for r := range srv.metrics.Used {
@@ -71,6 +71,7 @@ func infoStats(w *strings.Builder, srv *Server, _ node.Status) {
 	field(w, "total_net_output_bytes", t.bytesOut.Load())
 	field(w, "rejected_connections", t.rejected.Load())
 	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
+	field(w, "expired_keys", s.Expired)
 	field(w, "evicted_keys", 0)
 	field(w, "evicted_clients", t.evicted.Load())
 	field(w, "pubsub_channels", srv.broker.counts[channels].Load())

@@ -79,6 +79,7 @@ func (c *client) prepare(cmd *command) string {
 		req.Prepared, refusal = cmd.Prepare(c.state.db)
 	}
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)
+	req.Command.NoTouch = c.state.noTouch
 	switch {
 	case refusal != nil:
 		return errorText(refusal)

@@ -31,6 +31,7 @@ var execSpec = &kv.Spec{Name: "exec", Arity: 1, Flags: kv.Immediate | kv.NoScrip
 
 const (
 	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
+	errDiscarded = "EXECABORT Transaction discarded because of: "
 	errAborted   = "EXECABORT Transaction discarded because of previous errors."
 )
 
@@ -41,6 +42,7 @@ var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since th
 type transaction struct {
 	open    bool      // after MULTI, until EXEC or DISCARD
 	failed  bool      // a command could not be queued
+	flags   kv.Flags  // of all commands in queue
 	selects bool      // queue has a SELECT
 	queue   []command // in order
 	count   int       // commands for the store in queue
@@ -115,6 +117,7 @@ func (c *client) queue(cmd *command) {
 		c.tx.count++
 	}
 	c.tx.selects = c.tx.selects || cmd.Spec == selectSpec
+	c.tx.flags |= cmd.Spec.Flags
 	c.tx.queue = append(c.tx.queue, *cmd)
 	c.state.queued++
 	c.show()
@@ -126,7 +129,7 @@ func (c *client) queue(cmd *command) {
 func (c *client) abort(cmd *command) string {
 	if cmd.Named == execSpec {
 		c.forget()
-		return "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(cmd.refusal, "ERR ")
+		return errDiscarded + strings.TrimPrefix(cmd.refusal, "ERR ")
 	}
 	c.tx.failed = c.tx.open
 	return cmd.refusal
@@ -149,7 +152,17 @@ func (c *client) admit(cmd *command) (refusal string) {
 	if req.Keyed && !c.inShard(req.Shard) {
 		return errCrossSlot
 	}
+	if c.lacksMemory(&c.tx, cmd.Spec.Flags) {
+		return kv.OutOfMemory
+	}
 	return c.server.tooFull(req)
+}
+
+// lacksMemory reports whether this member knows that the store would refuse commands of
+// the transaction with these flags. The store has the last word.
+func (c *client) lacksMemory(tx *transaction, flags kv.Flags) bool {
+	return flags&kv.DenyOOM != 0 && c.server.node.FullMemory() &&
+		c.server.router.View().Locate(&kv.Prepared{Keyed: tx.keyed, Shard: tx.shard}).Here
 }
 
 // forget ends the transaction and removes all watched keys.
@@ -255,6 +268,8 @@ func exec(c *client, _ [][]byte) {
 	switch {
 	case tx.failed:
 		c.fail(errAborted)
+	case c.lacksMemory(&tx, tx.flags):
+		c.fail(errDiscarded + kv.OutOfMemory)
 	case tx.count == 0 && len(tx.watched) == 0:
 		c.assemble(&tx, nil)
 	case tx.count == len(tx.queue) && !tx.selects:
