@@ -221,13 +221,16 @@ func requireMigration(t *testing.T, s *Store) int64 {
 func requireRestores(t *testing.T, s *Store) {
 	t.Helper()
 	var records [][]byte
-	total := 0
+	total, heads := 0, 0
 	require.NoError(t, s.Image().Records(func(record []byte) error {
 		records = append(records, append([]byte(nil), record...))
 		total += len(record)
+		if record[0] == recordDatabase {
+			heads += len(record) + 16 // with the heads of its keys and removals
+		}
 		return nil
 	}))
-	require.InDelta(t, total, s.Bytes(), float64(16+32*len(s.incoming)+64*len(s.outgoing)+total/100))
+	require.InDelta(t, total, s.Bytes(), float64(16+heads+32*len(s.incoming)+64*len(s.outgoing)+total/100))
 	back, err := Restore(func() ([]byte, error) {
 		if len(records) == 0 {
 			return nil, io.EOF

@@ -23,6 +23,9 @@ type item struct {
 	changed uint64 // slot of the group's log at which the item was stored here
 	keyLen  uint32
 	kind    Type // fits in the padding: see TestItemSize
+	// edited marks a result of APPEND or SETRANGE. Images lack it, so no logged command
+	// may depend on it.
+	edited bool
 }
 
 // newItem copies key and value into one piece of memory.

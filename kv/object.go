@@ -40,6 +40,7 @@ func objectEncoding(c *call) {
 		_, number := resp.ParseInt(it.value())
 		name := "raw"
 		switch {
+		case it.edited && !c.logged:
 		case number:
 			name = "int"
 		case len(it.value()) <= embeddedString:

@@ -16,10 +16,10 @@ import (
 func TestObjectSubcommands(t *testing.T) {
 	m := newMachine(t)
 	m.do("SET k v")
-	require.Equal(t, "-ERR idle time is not tracked: reads do not modify keys\r\n", m.do("OBJECT IDLETIME k"))
-	// Redis reports raw after an APPEND.
+	require.Equal(t, ":0\r\n", m.do("OBJECT IDLETIME k"))
 	m.do("APPEND k w")
-	require.Equal(t, "$6\r\nembstr\r\n", m.do("OBJECT ENCODING k"))
+	require.Equal(t, "$3\r\nraw\r\n", m.do("OBJECT ENCODING k"))
+	m.expect(`EVAL "return redis.call('object','encoding','k')" 0`, "embstr", "SETRANGE k 0 12", ":2", "OBJECT ENCODING k", "raw")
 	m.do("PEXPIRE k 10")
 	m.sleep(10 * time.Millisecond)
 	require.Equal(t, "_\r\n", m.do("OBJECT ENCODING k"))

@@ -39,7 +39,7 @@ func TestLookupKnowsEveryCommandInAnyCase(t *testing.T) {
 			}
 			continue
 		}
-		require.NotEqual(t, s.IsWrite(), s.Flags&kv.ReadOnly != 0, "%s is a read or a write", s.Name)
+		require.NotEqual(t, s.IsWrite(), s.Flags&kv.ReadOnly != 0 || s.Name == "select", "%s is a read or a write", s.Name)
 	}
 	_, ok := kv.Lookup([]byte(strings.Repeat("x", 1000)))
 	require.False(t, ok)

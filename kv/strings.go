@@ -73,7 +73,7 @@ func appendValue(c *call) {
 		}
 		// The new bytes go after the part of the value that images know, if
 		// there is room: see item.
-		it.data = append(it.data, more...)
+		it.data, it.edited = append(it.data, more...), true
 		c.put(it)
 		c.budget.appended = it.key()
 	} else {
@@ -157,6 +157,7 @@ func setRange(c *call) {
 			return
 		}
 		it := newItemOf(TypeString, key, int(n), old.expiry)
+		it.edited = true
 		value := it.value()
 		copy(value, old.value())
 		copy(value[offset:], more)

@@ -157,7 +157,7 @@ func TestMalformedTransactionIsRefused(t *testing.T) {
 		"DISKV.EXEC k 9223372036854775807 0-1 k":   "-ERR a transaction can watch 16384 keys at most\r\n",
 		"DISKV.EXEC k 1 01 k":                      token,
 		"DISKV.EXEC k 1 01-1 k":                    token,
-		"DISKV.EXEC k 1 0-1-1 k":                   token,
+		"DISKV.EXEC k 1 0-1-64 k":                  token,
 		"DISKV.EXEC k 1 0-+1 k":                    token,
 		"DISKV.EXEC k 1 0-18446744073709551616 k":  token,
 		"DISKV.EXEC k 0 0":                         form,
@@ -166,10 +166,9 @@ func TestMalformedTransactionIsRefused(t *testing.T) {
 		"DISKV.EXEC k 0 9223372036854775807 GET k": form,
 		"DISKV.EXEC k 0 1 GET":                     "-ERR wrong number of arguments for 'get' command\r\n",
 		"DISKV.EXEC k 0 1 NOSUCH":                  "-ERR unknown command 'NOSUCH', with args beginning with: \r\n",
-		"DISKV.EXEC k 0 2 GET k 3 INCRBY k x":      "-ERR value is not an integer or out of range\r\n",
 		"DISKV.EXEC k 0 4 diskv.exec k 0 0":        "-ERR DISKV.EXEC is not allowed in transactions\r\n",
 		"DISKV.EXEC k 0 2 DISKV.WATCH k":           "-ERR DISKV.WATCH is not allowed in transactions\r\n",
-		"DISKV.EXEC k 0 2 SCAN 0":                  "-ERR SCAN is not allowed in transactions\r\n",
+		"DISKV.EXEC k 0 3 DISKV.DB 1 DBSIZE":       "-ERR DISKV.DB is not allowed in transactions\r\n",
 		"DISKV.EXEC k 0 6 DISKV.ONCE k x 1 GET k":  "-ERR DISKV.ONCE is not allowed in transactions\r\n",
 		"DISKV.WATCH":                              "-ERR wrong number of arguments for 'diskv.watch' command\r\n",
 	} {
@@ -179,7 +178,7 @@ func TestMalformedTransactionIsRefused(t *testing.T) {
 		require.Equal(t, before, m.store.Digest(), line)
 
 		// A replica of another version might have accepted it.
-		if strings.HasPrefix(line, "DISKV.EXEC") && !strings.Contains(line, "INCRBY") {
+		if strings.HasPrefix(line, "DISKV.EXEC") {
 			c := kv.Command{Args: args(t, line)}
 			require.Equal(t, want, string(m.store.Apply(nil, c.Append(nil))), line)
 			require.Equal(t, before, m.store.Digest(), line)

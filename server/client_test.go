@@ -93,7 +93,7 @@ func TestConnectionCommands(t *testing.T) {
 		"PING a b":                  "-ERR wrong number of arguments for 'ping' command",
 		"ECHO":                      "-ERR wrong number of arguments for 'echo' command",
 		"SELECT 0":                  "OK",
-		"SELECT 1":                  "-ERR DB index is out of range",
+		"SELECT 16":                 "-ERR DB index is out of range",
 		"SELECT x":                  "-ERR value is not an integer or out of range",
 		"CLIENT SETINFO LIB-NAME a": "OK",
 		"CLIENT SETINFO LIB a":      "-ERR Unrecognized option 'LIB'",

@@ -127,9 +127,10 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		DBSIZE => QUEUED
 		EXEC => [1]
 		MULTI => OK
-		SCAN 0 => -ERR SCAN is not allowed in transactions
-		DISKV.SESSION => -ERR DISKV.SESSION is not allowed in transactions
-		DISKV.WATCH k => -ERR DISKV.WATCH is not allowed in transactions
+		SCAN 0 => QUEUED
+		SHUTDOWN => -ERR Command not allowed inside a transaction
+		DISKV.SESSION => -ERR Command not allowed inside a transaction
+		DISKV.WATCH k => -ERR Command not allowed inside a transaction
 		EXEC => -EXECABORT Transaction discarded because of previous errors.
 	`)
 	require.Contains(t, c.text("CLIENT INFO"), "multi=-1 ")

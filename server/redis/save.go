@@ -9,7 +9,7 @@ import (
 	"diskv/server/node"
 )
 
-// saveHandlers are commands about this member's own snapshots.
+// saveHandlers are commands about this member's own snapshots and its end.
 var saveHandlers = []handler{
 	{&kv.Spec{Name: "lastsave", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Returns the time of the newest snapshot."}, lastSave},
@@ -19,6 +19,12 @@ var saveHandlers = []handler{
 		Summary: "Has a snapshot taken."}, bgSave},
 	{&kv.Spec{Name: "bgrewriteaof", Arity: 1, Flags: kv.Admin | kv.NoScript, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Has a snapshot taken, which is what makes the log shorter."}, bgRewriteAOF},
+	{&kv.Spec{Name: "shutdown", Arity: -1, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Is refused: a signal stops a member."}, shutdown},
+}
+
+func shutdown(c *client, _ [][]byte) {
+	c.fail("ERR no client may stop a member: send SIGTERM to diskvd")
 }
 
 func lastSave(c *client, _ [][]byte) {

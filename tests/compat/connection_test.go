@@ -20,7 +20,7 @@ func TestConnectionCommandsOfARealRedis(t *testing.T) {
 	connect := startPair(t)
 	lines := `
 		PING / PING hello / PING a b / ECHO / ECHO x / ECHO x y / TIME x
-		SELECT 0 / SELECT 1 / SELECT x / SELECT -1 / SELECT 99999999999999999999
+		SELECT 1 / SELECT 0 / SELECT 16 / MOVE k 0 / MOVE k x / MOVE k 16 / SWAPDB 0 x / SWAPDB 0 16 / SELECT x / SELECT -1 / SELECT 99999999999999999999
 		AUTH x / AUTH default x / AUTH nobody x / AUTH a b c / AUTH
 		HELLO 4 / HELLO x / HELLO 3 AUTH nobody x / HELLO 3 WHAT / HELLO 3 SETNAME / HELLO 3 AUTH default
 		CLIENT / CLIENT NOSUCH / CLIENT ID x / CLIENT GETNAME / CLIENT SETNAME ada / CLIENT GETNAME / CLIENT GETNAME x
@@ -104,7 +104,7 @@ func TestSlowlogOfARealRedis(t *testing.T) {
 
 // The errors must equal those of a Redis in cluster mode.
 func TestClusterErrorsOfARealRedis(t *testing.T) {
-	redis, err := process.Dial(startRedis(t, "--cluster-enabled", "yes", "--databases", "16"))
+	redis, err := process.Dial(startRedis(t, "--cluster-enabled", "yes"))
 	require.NoError(t, err)
 	t.Cleanup(redis.Close)
 	leader, _ := startGroup(t, "--forward=false")

@@ -32,7 +32,7 @@ func startRedis(t *testing.T, args ...string) string {
 	_, port, err := net.SplitHostPort(addr)
 	require.NoError(t, err)
 	args = append([]string{
-		"--port", port, "--bind", "127.0.0.1", "--save", "", "--databases", "1", "--dir", t.TempDir(),
+		"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(),
 		"--proto-max-bulk-len", strconv.Itoa(8 << 20), // the default of diskvd
 	}, args...)
 	redis, err := process.Spawn(exec.Command("redis-server", args...), filepath.Join(t.TempDir(), "redis.log"))
