@@ -59,6 +59,7 @@ var writes = map[string]bool{
 	"PSETEX": true, "RENAME": true, "RENAMENX": true, "SET": true, "SETEX": true, "SETNX": true, "SETRANGE": true,
 	"UNLINK": true, "DELIFEQ": true, "MSETEX": true, "EVAL": true, "EVALSHA": true, "FCALL": true,
 	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.NOTIFY": true, "PUBLISH": true, "SPUBLISH": true,
+	"DISKV.DB": true, "MOVE": true, "SWAPDB": true,
 }
 
 func (c *Command) check() error {
@@ -67,6 +68,8 @@ func (c *Command) check() error {
 	}
 	name := strings.ToUpper(string(c.Args[0]))
 	switch {
+	case name == "SELECT":
+		return errors.New("SELECT would change a shared connection: this client uses only database 0")
 	case c.Key < 0 || c.Key >= len(c.Args):
 		return fmt.Errorf("%s: Key is %d, but the last argument is %d", name, c.Key, len(c.Args)-1)
 	case c.Write && c.Key == 0:
