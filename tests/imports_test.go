@@ -49,7 +49,7 @@ var arrows = map[string][]string{
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/release",
 	},
-	"server/config": {"server/transport", "replica", "paxos", "internal/vfs"},
+	"server/config": {"server/transport", "kv", "replica", "paxos", "internal/vfs"},
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
