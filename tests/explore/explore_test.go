@@ -81,7 +81,7 @@ func begin(t *testing.T, script string, b bounds) (*world, *state) {
 
 func TestSearch(t *testing.T) {
 	for _, tt := range searches {
-		if tt.deep && !*deep {
+		if tt.deep && !*deep || testing.Short() && tt.name != "3/crash of a voter" {
 			continue
 		}
 		t.Run(tt.name, func(t *testing.T) {
@@ -105,6 +105,9 @@ func TestSearch(t *testing.T) {
 // Each fault breaks a rule in the environment of the core (see fault.go). The search must
 // find the violation.
 func TestSearchFinds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs long searches")
+	}
 	for _, tt := range []struct {
 		name   string
 		fault  fault

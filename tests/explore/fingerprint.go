@@ -17,7 +17,7 @@ import (
 // The search treats members with equal fingerprints as identical.
 //
 // The digest includes the unexported fields of the Core, so new fields are included
-// automatically. skipped lists the exceptions with their reasons.
+// automatically. treatments lists the exceptions with their reasons.
 func (w *world) fingerprint(m *member) [sha256.Size]byte {
 	d := &dumper{out: make([]byte, 0, 4096), plans: w.plans}
 	d.durable = m.durable
@@ -48,23 +48,16 @@ func (w *world) fingerprint(m *member) [sha256.Size]byte {
 	return sha256.Sum256(d.out)
 }
 
-// skipped lists the fields of Core, and of its parts, that do not affect a member here. The
+// treatments lists the fields of Core, and of its parts, that do not count as they are. The
 // digest also omits all times (see member). It omits the backoff of resends, which is
 // shorter than the time between two inputs.
-var skipped = map[string]bool{
-	"Core.cfg": true, // constant for a member, apart from the values in IDENTITY
+var treatments = map[string]treatment{
+	"Core.cfg": leaveOut, // constant for a member, apart from the values in IDENTITY
 	// There are no reads, and the rounds in messages are zero: see carried.
-	"leadership.round": true, "leadership.confirmed": true, "leadership.rounds": true,
-	"leadership.readRounds": true, "progress.sentRound": true,
-}
+	"leadership.round": leaveOut, "leadership.confirmed": leaveOut, "leadership.readRounds": leaveOut, "progress.sentRound": leaveOut,
 
-// onlyRestoring lists the fields that the Core reads only until Start.
-var onlyRestoring = map[string]bool{"Core.logged": true}
-
-// syncNumbers lists the fields with the number of a sync. Only the distance to the last
-// completed sync matters.
-var syncNumbers = map[string]bool{
-	"Core.issued": true, "Core.durable": true, "heldEntry.sync": true, "election.sync": true, "Ready.Sync": true,
+	"Core.logged": whileRestoring,
+	"Core.issued": asSync, "Core.durable": asSync, "heldEntry.sync": asSync, "election.sync": asSync, "Ready.Sync": asSync,
 }
 
 type dumper struct {
@@ -80,25 +73,9 @@ type treatment uint8
 const (
 	whole treatment = iota
 	leaveOut
-	whileRestoring
-	asSync
+	whileRestoring // the Core reads the field only until Start
+	asSync         // only the distance to the last completed sync matters
 )
-
-// plan returns the treatment of each field of a struct.
-func plan(t reflect.Type) []treatment {
-	out := make([]treatment, t.NumField())
-	for i := range out {
-		switch name := t.Name() + "." + t.Field(i).Name; {
-		case skipped[name]:
-			out[i] = leaveOut
-		case onlyRestoring[name]:
-			out[i] = whileRestoring
-		case syncNumbers[name]:
-			out[i] = asSync
-		}
-	}
-	return out
-}
 
 func bit(b bool) uint64 {
 	if b {
@@ -155,9 +132,7 @@ func (d *dumper) put(v reflect.Value) {
 		if zero {
 			return
 		}
-		for i := range v.Len() {
-			d.put(v.Index(i))
-		}
+		fallthrough
 	case reflect.Slice:
 		d.number(uint64(v.Len()))
 		for i := range v.Len() {
@@ -190,7 +165,9 @@ func (d *dumper) put(v reflect.Value) {
 func (d *dumper) fields(v reflect.Value) {
 	p, ok := d.plans[v.Type()]
 	if !ok {
-		p = plan(v.Type())
+		for i := range v.NumField() {
+			p = append(p, treatments[v.Type().Name()+"."+v.Type().Field(i).Name])
+		}
 		d.plans[v.Type()] = p
 	}
 	for i, t := range p {

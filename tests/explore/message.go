@@ -146,11 +146,9 @@ func showMessage(e paxos.Envelope) string {
 	if e.Incarnation.Epoch != 0 || e.Incarnation.Nonce != uint64(e.From)+1 {
 		s += " as " + showIncarnation(e.Incarnation)
 	}
-	if e.Vector != (paxos.Vector{}) {
-		for id, l := range e.Vector {
-			if l.Epoch != 0 {
-				s += fmt.Sprintf(" knows %d as %s", id, showIncarnation(l))
-			}
+	for id, l := range e.Vector {
+		if l.Epoch != 0 {
+			s += fmt.Sprintf(" knows %d as %s", id, showIncarnation(l))
 		}
 	}
 	return s

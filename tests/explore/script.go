@@ -28,6 +28,11 @@ import (
 //
 // Empty lines and lines that begin with # are ignored.
 
+// kindNames has the first word of each kind of step.
+var kindNames = []string{
+	deliver: "deliver", sync: "sync", identity: "identity", timeout: "timeout", propose: "propose", crash: "crash", lose: "lose",
+}
+
 // player runs a script.
 type player struct {
 	w    *world
@@ -73,11 +78,8 @@ func (p *player) line(line string) error {
 
 // parse parses a step of one member.
 func (p *player) parse(word string, args []string) (step, error) {
-	kinds := map[string]kind{
-		"sync": sync, "identity": identity, "timeout": timeout, "propose": propose, "crash": crash, "lose": lose,
-	}
-	k, ok := kinds[word]
-	if !ok || len(args) == 0 {
+	k := kind(max(slices.Index(kindNames, word), 0))
+	if k == deliver || len(args) == 0 {
 		return step{}, fmt.Errorf("no such step")
 	}
 	who, err := p.members(args[:1])
@@ -212,20 +214,10 @@ func (w *world) showStep(st step) string {
 	switch st.kind {
 	case deliver:
 		return "deliver " + showMessage(w.messages[st.number])
-	case sync:
-		return fmt.Sprintf("sync %d", st.member)
-	case identity:
-		return fmt.Sprintf("identity %d", st.member)
-	case timeout:
-		return fmt.Sprintf("timeout %d", st.member)
-	case propose:
-		return fmt.Sprintf("propose %d", st.member)
 	case crash:
 		return fmt.Sprintf("crash %d keep %d", st.member, st.number)
-	case lose:
-		return fmt.Sprintf("lose %d", st.member)
 	}
-	return fmt.Sprintf("kind %d", st.kind)
+	return fmt.Sprintf("%s %d", kindNames[st.kind], st.member)
 }
 
 // story formats a violation as a script. Comments describe the changes at each member.

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"diskv/internal/wire"
 	"diskv/paxos"
 )
 
@@ -67,22 +68,17 @@ func (s *state) encode() []byte {
 }
 
 func (w *world) decode(b []byte) *state {
-	s := &state{proposals: b[0], crashes: b[1], losses: b[2], members: make([]int32, w.members)}
-	b = b[3:]
+	r := wire.NewReader(b)
+	s := &state{proposals: r.Uint8(), crashes: r.Uint8(), losses: r.Uint8(), members: make([]int32, w.members)}
 	for i := range s.members {
-		s.members[i] = int32(binary.LittleEndian.Uint32(b))
-		b = b[4:]
+		s.members[i] = int32(r.Uint32())
 	}
-	s.messages = make([]uint16, binary.LittleEndian.Uint16(b))
-	b = b[2:]
-	for i := range s.messages {
-		s.messages[i] = binary.LittleEndian.Uint16(b)
-		b = b[2:]
+	messages := r.Uint16()
+	numbers := make([]uint16, r.Len()/2)
+	for i := range numbers {
+		numbers[i] = r.Uint16()
 	}
-	s.votes = make([]uint16, len(b)/2)
-	for i := range s.votes {
-		s.votes[i] = binary.LittleEndian.Uint16(b[2*i:])
-	}
+	s.messages, s.votes = numbers[:messages], numbers[messages:]
 	return s
 }
 

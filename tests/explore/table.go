@@ -44,12 +44,8 @@ type outcome struct {
 type local struct {
 	*member
 	promised paxos.Ballot // the ballot promised on its disk
-	arrivals []*outcome   // by message; nil if not tried
 	outcomes map[step]*outcome
 }
-
-// untaken marks a step that was tried and is impossible.
-var untaken = &outcome{}
 
 // world has the tables of a search. They number every known state of a member, message and
 // vote.
@@ -129,36 +125,17 @@ func insert(set []uint16, n uint16) []uint16 {
 	if found {
 		return set
 	}
-	out := make([]uint16, 0, len(set)+4)
-	out = append(out, set[:i]...)
-	out = append(out, n)
-	return append(out, set[i:]...)
+	return slices.Insert(slices.Clip(set), i, n)
 }
 
 // outcome returns the outcome of a step in the member state id. It tries the step at first
 // use.
 func (w *world) outcome(id int32, s step) *outcome {
-	var o *outcome
-	l := &w.locals[id]
-	if s.kind == deliver && int(s.number) < len(l.arrivals) {
-		o = l.arrivals[s.number]
-	} else if s.kind != deliver {
-		o = l.outcomes[s]
-	}
-	if o == nil {
-		if o = w.try(l.member, s); o == nil {
-			o = untaken
-		}
-		l = &w.locals[id] // the table may have grown
-		if s.kind == deliver {
-			l.arrivals = append(l.arrivals, make([]*outcome, max(0, int(s.number)+1-len(l.arrivals)))...)
-			l.arrivals[s.number] = o
-		} else {
-			l.outcomes[s] = o
-		}
-	}
-	if o == untaken {
-		return nil
+	l := w.locals[id]
+	o, tried := l.outcomes[s]
+	if !tried {
+		o = w.try(l.member, s)
+		l.outcomes[s] = o
 	}
 	return o
 }

@@ -40,7 +40,7 @@ func (n *network) keep(e paxos.Envelope, frame []byte) bool {
 	if n.dice.chance(0.5) {
 		return false
 	}
-	n.w.mark(MarkHeldBack)
+	n.w.mark("message held back")
 	return true
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -85,11 +86,7 @@ func (a *ambush) next(p ambushPhase, within time.Duration) {
 // others calls f for every member except the given ones.
 func (a *ambush) others(f func(*node), but ...*node) {
 	for _, n := range a.w.nodes {
-		skip := false
-		for _, b := range but {
-			skip = skip || n == b
-		}
-		if !skip {
+		if !slices.Contains(but, n) {
 			f(n)
 		}
 	}
@@ -213,7 +210,7 @@ func (a *ambush) spring() {
 		a.end()
 		return
 	}
-	w.mark(MarkAmbush)
+	w.mark("ambush")
 	w.printf("the promise of member %d for ballot %v is released", a.voter.id, a.ballot)
 	for id := range a.w.nodes {
 		n := w.nodes[id]
@@ -241,6 +238,6 @@ func (w *group) freeze(n *node, d time.Duration) {
 	}
 	n.frozen, n.frozenAt = true, w.now
 	n.paused = w.now + d
-	w.mark(MarkFrozen)
+	w.mark("process and clock frozen")
 	w.printf("member %d and its clock stand still", n.id)
 }

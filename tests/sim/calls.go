@@ -64,19 +64,19 @@ func (c *call) next(v resp.Value, err error) {
 	copies := 1
 	if !w.calm && c.dice.chance(to.w.plan.double) {
 		copies = 2
-		w.mark(MarkCallDoubled)
+		w.mark("cluster: call doubled")
 	}
 	for range copies {
 		if c.lost(to) {
 			continue
 		}
-		w.after(c.delay(to), func() {
+		w.after(to.w.net.delay(), func() {
 			taken := to.serve(c.args, func(reply []byte) {
 				if c.lost(to) {
 					return
 				}
-				w.after(c.delay(to), func() {
-					w.trace.note(w.now, noteReply, uint64(to.w.id)<<8|uint64(to.id), fingerprint(reply))
+				w.after(to.w.net.delay(), func() {
+					w.trace.note(w.now, noteReply, uint64(to.w.id)<<8|uint64(to.id), hash(reply))
 					end(parseReply(reply))
 				})
 			})
@@ -94,18 +94,10 @@ func (c *call) lost(to *node) bool {
 		return false
 	}
 	if to.w.apart || c.from != nil && c.from.apart || c.dice.chance(to.w.plan.loss) {
-		w.mark(MarkCallLost)
+		w.mark("cluster: call lost")
 		return true
 	}
 	return false
-}
-
-func (c *call) delay(to *node) time.Duration {
-	t := to.w.net.clientDelay()
-	if !c.w.calm && c.dice.chance(to.w.plan.tail) {
-		t += c.dice.around(to.w.plan.late)
-	}
-	return t
 }
 
 // take handles an answer, and follows a redirection to another member.
@@ -152,7 +144,7 @@ func (w *world) nodeAt(address string) *node {
 // move runs one step of the leader's mover, which migrates shards, and executes its
 // requests.
 func (n *node) move() {
-	m := n.rep.Machine().(*machine)
+	m := n.machine()
 	_, _, leading := n.rep.Leader()
 	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.migration)
 	for _, req := range out.Requests {
@@ -162,14 +154,14 @@ func (n *node) move() {
 		n.rep.Propose(nil, command)
 		n.w.proposed = append(n.w.proposed[max(0, len(n.w.proposed)-maxProposed+1):], command)
 	}
-	if leading && !n.w.calm && n.dice.chance(n.w.stray) {
+	if leading && n.suffers(n.w.stray) {
 		n.propose()
 	}
 }
 
 // count has the leader of the shardmasters ask the groups how far they are.
 func (n *node) count() {
-	m := n.rep.Machine().(*machine).masters
+	m := n.machine().masters
 	_, _, leading := n.rep.Leader()
 	out := n.census.Step(n.clock.read(n.w.now).Mono, leading, m.Newest().Num, m.Groups())
 	for _, req := range out.Requests {
@@ -187,15 +179,15 @@ const maxProposed = 30
 // The state machine must reject both.
 func (n *node) propose() {
 	w := n.w
-	m := n.rep.Machine().(*machine)
+	m := n.machine()
 	switch {
 	case m.config != nil && n.dice.chance(0.3):
 		if next := m.config.Num + 1 + uint64(n.dice.IntN(2)); next < uint64(len(w.moves.configs)) {
-			w.mark(MarkStray)
+			w.mark("cluster: stray proposal")
 			n.rep.Propose(nil, kv.AppendTakeConfig(nil, w.moves.configs[next], nil))
 		}
 	case len(w.proposed) > 0:
-		w.mark(MarkStray)
+		w.mark("cluster: stray proposal")
 		n.rep.Propose(nil, w.proposed[n.dice.IntN(len(w.proposed))])
 	}
 }
@@ -210,11 +202,10 @@ func (n *node) carry(req migrate.Request, answered func(uint64, resp.Value, erro
 		node := n.w.nodeAt(s)
 		if node == nil {
 			n.w.fail("member %d asks %q, where nobody is", n.id, s)
-			return
 		}
 		to = append(to, node)
 	}
-	n.w.trace.note(n.w.now, noteAsk, uint64(n.w.id)<<8|uint64(n.id), fingerprint(resp.AppendCommand(nil, req.Args...)))
+	n.w.trace.note(n.w.now, noteAsk, uint64(n.w.id)<<8|uint64(n.id), hash(resp.AppendCommand(nil, req.Args...)))
 	if n.w.verbose() {
 		n.w.printf("member %d asks %q of %q", n.id, req.Args, req.Servers)
 	}
@@ -255,11 +246,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	config, _ := resp.ParseInt(args[1])
 	to, _ := resp.ParseInt(args[2])
 	limit, _ := resp.ParseInt(args[4])
-	batch, err := kv.CursorBatch(args[3])
-	if err != nil {
-		n.w.fail("member %d: cursor: %v", n.id, err)
-		return
-	}
+	batch := must(kv.CursorBatch(args[3]))
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
 	waits := slices.ContainsFunc(m.store.Migration().Outgoing, func(d kv.Departure) bool {
 		return d.Config == uint64(config) && d.To.ID == shard.GroupID(to) && d.Waiting > 0
@@ -267,7 +254,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	st := n.rep.Status()
 	switch {
 	case !ok && waits && n.led:
-		n.w.mark(MarkBatchWanted)
+		n.w.mark("cluster: batch wanted")
 		n.mover.Wanted(uint64(config), shard.GroupID(to), batch)
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && st.HasLeader && st.Leader != n.id:
@@ -276,27 +263,19 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		fail(migrate.CodeNotYet + " the batch is not frozen here")
 	case ok:
 		if !n.led {
-			n.w.mark(MarkPulledFromFollower)
+			n.w.mark("cluster: pulled from a follower")
 		}
 		n.later(n.dice.between(0, 2*time.Millisecond), func() {
-			chunk, err := frozen.Chunk(args[3], int(limit))
-			if err != nil {
-				n.w.fail("member %d: chunk: %v", n.id, err)
-				return
-			}
+			chunk := must(frozen.Chunk(args[3], int(limit)))
 			offset, _ := resp.ParseInt(args[5])
-			part, err := migrate.AppendPart(nil, chunk, offset, n.w.piece)
-			if err != nil {
-				n.w.fail("member %d: chunk: %v", n.id, err)
-				return
-			}
+			part := must(migrate.AppendPart(nil, chunk, offset, n.w.piece))
 			reply(part)
 		})
 	case m.config != nil && m.config.Num >= uint64(config):
-		n.w.mark(MarkPulledTooLate)
+		n.w.mark("cluster: pulled too late")
 		fail(migrate.Gone(n.w.id))
 	default:
-		n.w.mark(MarkPulledTooEarly)
+		n.w.mark("cluster: pulled too early")
 		fail(migrate.CodeNotYet + " the config has not been applied here")
 	}
 }
@@ -322,12 +301,11 @@ func (n *node) configure(m *master.Machine, args [][]byte, reply func([]byte)) {
 	p, refusal := master.Prepare(args)
 	if refusal != nil {
 		n.w.fail("member %d: %q: %s", n.id, args, refusal)
-		return
 	}
 	if p.Fixed {
 		if known, ok := m.Known(nil, p.Encoded); ok {
 			if !n.led {
-				n.w.mark(MarkConfigFromFollower)
+				n.w.mark("cluster: config from a follower")
 			}
 			reply(known)
 			return
@@ -350,7 +328,7 @@ func (n *node) answerCall(r replica.Reply, reply func([]byte)) {
 	case r.Outcome == replica.NotLeader:
 		reply(resp.AppendError(nil, "CLUSTERDOWN no leader"))
 	case r.Outcome == replica.Overloaded:
-		n.w.mark(MarkOverloaded)
+		n.w.mark("overloaded")
 		reply(resp.AppendError(nil, "TRYAGAIN too much is waiting"))
 	default:
 		reply(resp.AppendError(nil, "UNKNOWNRESULT"))
@@ -369,10 +347,7 @@ type groupFacts struct {
 func groupsOf(m *master.Machine) []groupFacts {
 	p, _ := master.Prepare(words(master.Name, "groups"))
 	b, _ := m.Query(nil, 0, p.Encoded)
-	v, err := parseReply(b)
-	if err != nil {
-		panic(fmt.Sprintf("sim: groups: %v", err))
-	}
+	v := must(parseReply(b))
 	var out []groupFacts
 	for _, g := range v.Elems {
 		out = append(out, groupFacts{

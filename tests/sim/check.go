@@ -105,9 +105,9 @@ func (c *checker) proposed(e paxos.Entry) *acceptance {
 	}
 	if n := len(f.accepted); n > 0 {
 		if f.accepted[n-1].value == value {
-			c.w.mark(MarkReproposed)
+			c.w.mark("re-proposed")
 		} else {
-			c.w.mark(MarkOverwritten)
+			c.w.mark("accepted value replaced")
 		}
 	}
 	if f.chosen && f.ballot.Less(e.Ballot) && f.value != value {
@@ -122,11 +122,7 @@ func (c *checker) entryOf(r replica.Record) (paxos.Entry, bool) {
 	if r.Kind != replica.RecordEntry {
 		return paxos.Entry{}, false
 	}
-	e, err := paxos.DecodeEntry(r.Payload[8:])
-	if err != nil || e.Slot != r.Slot {
-		c.w.fail("log record of slot %d: %v", r.Slot, err)
-	}
-	return e, true
+	return must(replica.ReadEntry(r)).Entry, true
 }
 
 // appended handles a record that a member appends to its log.
@@ -166,11 +162,7 @@ func (c *checker) durable(n *node, r replica.Record) {
 
 // promised handles a hard state that has become durable, in the log or in a snapshot.
 func (c *checker) promised(n *node, state []byte) {
-	h, err := paxos.DecodeHardState(state)
-	if err != nil {
-		c.w.fail("member %d: %v", n.id, err)
-		return
-	}
+	h := must(paxos.DecodeHardState(state))
 	if m := &c.members[n.id]; m.promised.Less(h.Promised) {
 		m.promised = h.Promised
 	}
@@ -214,7 +206,7 @@ func (c *checker) sent(e paxos.Envelope) {
 			c.w.fail("member %d sends a Promise of ballot %v, on its disk is one of %v", e.From, msg.Ballot, m.promised)
 		}
 		if msg.More {
-			c.w.mark(MarkPromisePaged)
+			c.w.mark("promise paged")
 		}
 		c.knowsChosen(e, msg.Commit)
 		c.reported(e.From, msg)
@@ -230,16 +222,16 @@ func (c *checker) sent(e paxos.Envelope) {
 		c.knowsChosen(e, msg.Commit)
 	case paxos.HeartbeatAck:
 		if msg.Gap {
-			c.w.mark(MarkGap)
+			c.w.mark("gap before an accept")
 		}
 	case paxos.PreVoteReply:
 		if !msg.Granted {
-			c.w.mark(MarkPreVoteRefused)
+			c.w.mark("pre-vote refused")
 		}
 	case paxos.Nack:
-		c.w.mark(MarkNack)
+		c.w.mark("nack")
 	case paxos.Takeover:
-		c.w.mark(MarkTakeover)
+		c.w.mark("takeover")
 	case paxos.Remembered:
 		m.noted[e.To] = notedStart{nonce: msg.Nonce, boot: msg.Boot}
 	}
@@ -286,7 +278,6 @@ func (c *checker) voted(id paxos.ReplicaID, m paxos.Accepted) {
 		}
 		if !held {
 			c.w.fail("member %d says that it has accepted slot %d under ballot %v, which is not on its disk", id, s, m.Ballot)
-			return
 		}
 	}
 	f.voted = max(f.voted, m.Through)
@@ -302,7 +293,7 @@ func (c *checker) knowsChosen(e paxos.Envelope, commit paxos.Slot) {
 func (c *checker) delivered(e paxos.Envelope) {
 	c.haunted(e)
 	if p, ok := e.Message.(paxos.Promise); ok && p.LogStart > p.From {
-		c.w.mark(MarkStoodDown)
+		c.w.mark("candidate stood down")
 	}
 }
 
@@ -333,15 +324,14 @@ func (c *checker) status(n *node, st *replica.Status) {
 	switch {
 	case st.Commit > c.through:
 		c.w.fail("member %d has commit index %d, chosen is everything up to %d", n.id, st.Commit, c.through)
-		return
 	case st.Commit < m.commit:
 		c.w.fail("member %d: the commit index went back from %d to %d", n.id, m.commit, st.Commit)
 	case st.Applied < m.appliedBy:
 		c.w.fail("member %d: applied went back from %d to %d", n.id, m.appliedBy, st.Applied)
 	case n.disk.id.HasLog() && st.Last < m.resumeAt:
 		c.w.fail("member %d came back with a log up to slot %d, it had applied slot %d", n.id, st.Last, m.resumeAt)
-	case st.Applied != paxos.Slot(n.rep.Machine().(*machine).slot):
-		c.w.fail("member %d says that it has applied slot %d, its state is of slot %d", n.id, st.Applied, n.rep.Machine().(*machine).slot)
+	case st.Applied != paxos.Slot(n.machine().slot):
+		c.w.fail("member %d says that it has applied slot %d, its state is of slot %d", n.id, st.Applied, n.machine().slot)
 	}
 	m.commit, m.appliedBy = st.Commit, st.Applied
 	m.applied = max(m.applied, st.Applied)
@@ -383,21 +373,6 @@ func (c *checker) logTimeOfJumping(n *node, logTime int64) {
 	}
 }
 
-// timed handles the events of an output, before the process can crash.
-func (c *checker) timed(events []replica.Event) {
-	for _, e := range events {
-		if e.Text != replica.EventWallClocks {
-			continue
-		}
-		by, err := time.ParseDuration(e.Attrs[1].(string))
-		if err != nil {
-			c.w.fail("%v", err)
-		}
-		c.w.mark(MarkTimeLeap)
-		c.w.leaps = append(c.w.leaps, timeLeap{at: c.w.now, by: by})
-	}
-}
-
 // applied compares a member's history with that of the first member at the same slot.
 func (c *checker) applied(n *node, s paxos.Slot, history uint64) {
 	f := c.slot(s)
@@ -433,14 +408,13 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	switch {
 	case op == nil:
 		c.w.fail("member %d applies in slot %d a command that no client sent", n.id, s)
-		return
 	case wrongShard(reply):
-		c.w.mark(MarkRefusedInLog)
+		c.w.mark("cluster: refused in the log")
 		return
 	case c.w.service == paxos.ServiceSharded:
 		c.w.moves.executed(m, op)
 		if op.verb == verbTransact && !strings.HasPrefix(op.token, number(c.w.id)+"-") {
-			c.w.mark(MarkTransactionMoved)
+			c.w.mark("cluster: transaction moved")
 		}
 	}
 	refused := isError(reply)
@@ -451,14 +425,14 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	case !op.once:
 		c.w.fail("member %d applies in slot %d %v, which was applied before, at %v", n.id, s, op, op.applied)
 	case refused:
-		c.w.mark(MarkLateRefused)
+		c.w.mark("cluster: late copy refused")
 		if op.by != c.w {
-			c.w.mark(MarkLateRefusedElsewhere)
+			c.w.mark("cluster: late copy refused elsewhere")
 		}
 	case op.outcome != string(reply):
 		c.w.fail("member %d applies in slot %d %v again, with the result %q; at %v it was %q", n.id, s, op, reply, op.applied, op.outcome)
 	case op.by != c.w:
-		c.w.mark(MarkRetryElsewhere)
+		c.w.mark("cluster: retry answered elsewhere")
 	}
 }
 
@@ -492,10 +466,13 @@ func (c *checker) event(n *node, e replica.Event) {
 		c.w.printf("member %d: %s %v", n.id, e.Text, e.Attrs)
 	}
 	switch e.Text {
+	case replica.EventWallClocks:
+		c.w.mark("log time leapt")
+		c.w.leaps = append(c.w.leaps, timeLeap{at: c.w.now, by: must(time.ParseDuration(e.Attrs[1].(string)))})
 	case "sending a snapshot":
-		c.w.mark(MarkTransfer)
+		c.w.mark("snapshot offered")
 	case "transfer of a snapshot given up":
-		c.w.mark(MarkTransferEnded)
+		c.w.mark("transfer given up")
 	}
 	if n.rep != nil && n.rep.StateDiffers() {
 		c.w.fail("member %d takes equal states for different ones: %s", n.id, e.Text)

@@ -35,11 +35,7 @@ func (l *incarnationFacts) newest(id paxos.ReplicaID) paxos.Incarnation {
 
 // rejoin records a durable Rejoin.
 func (c *checker) rejoin(n *node, e paxos.Entry) {
-	r, err := paxos.DecodeRejoin(e.Value)
-	if err != nil {
-		c.w.fail("member %d: slot %d: %v", n.id, e.Slot, err)
-		return
-	}
+	r := must(paxos.DecodeRejoin(e.Value))
 	c.incarnations.named[valueOf(e)] = r
 	c.w.ambush.held(n, e.Slot, r)
 }
@@ -50,7 +46,7 @@ func (c *checker) chosenThrough(s paxos.Slot) {
 	if !ok {
 		return
 	}
-	c.w.mark(MarkRejoinChosen)
+	c.w.mark("rejoin chosen")
 	old := c.incarnations.newest(r.Replica)
 	if r.Incarnation != old && r.Incarnation.Epoch <= old.Epoch {
 		c.w.fail("slot %d readmits member %d as %v, though it was readmitted as %v before", s, r.Replica, r.Incarnation, old)
@@ -104,24 +100,21 @@ func (c *checker) lived(e paxos.Envelope) {
 // belongs to an earlier incarnation, and a recovering member only receives chosen entries.
 func (c *checker) counts(n *node) bool { return n.intact() }
 
-// replaced resets the facts of a member whose disk has new content.
-func (c *checker) replaced(n *node) { c.members[n.id] = memberFacts{} }
-
 // haunted counts messages from earlier incarnations that arrive where they could do harm.
 func (c *checker) haunted(e paxos.Envelope) {
 	from := c.w.nodes[e.From]
 	dead := e.Incarnation.Nonce != from.disk.id.Incarnation.Nonce || from.disk.stale
 	var ballot paxos.Ballot
-	mark := MarkDeadVote
+	event := mark("vote of a lost disk")
 	switch m := e.Message.(type) {
 	case paxos.Promise:
-		ballot, mark = m.Ballot, MarkDeadPromise
+		ballot, event = m.Ballot, mark("promise of a lost disk")
 	case paxos.Accepted:
 		ballot = m.Ballot
 	case paxos.HeartbeatAck:
 		ballot = m.Ballot
 	case paxos.RejoinRequest:
-		ballot, mark = m.Ballot, MarkLateRequest
+		ballot, event = m.Ballot, mark("late request to rejoin")
 		// A leader of this ballot knows every chosen incarnation.
 		dead = m.Prev < c.incarnations.newest(e.From).Epoch
 	default:
@@ -132,7 +125,7 @@ func (c *checker) haunted(e paxos.Envelope) {
 	}
 	st := c.w.nodes[e.To].rep.Status()
 	if st.Ballot == ballot && (st.Role == "leader" || st.Role == "candidate") {
-		c.w.mark(mark)
+		c.w.mark(event)
 	}
 }
 

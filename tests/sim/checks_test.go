@@ -13,6 +13,9 @@ import (
 
 // The seed determines every event of a run. Tracing changes nothing.
 func TestSameSeedSameRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs many runs")
+	}
 	traces := make(map[uint64]uint64)
 	for seed := uint64(1); seed <= 10; seed++ {
 		var told bytes.Buffer
@@ -31,6 +34,9 @@ func TestSameSeedSameRun(t *testing.T) {
 // TestChecksBite breaks one rule of the driver, or one output of a member, at a time. The
 // checks must detect each violation.
 func TestChecksBite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs many runs")
+	}
 	tests := []struct {
 		name  string
 		wreck func(*replica.Output)
@@ -212,7 +218,7 @@ func TestChecksBite(t *testing.T) {
 
 // Events happen in the order of their times, and then of their creation.
 func TestSchedule(t *testing.T) {
-	var s schedule
+	s := newSchedule()
 	var got []int
 	note := func(n int) func() { return func() { got = append(got, n) } }
 	s.after(2*time.Second, note(4))
@@ -227,19 +233,4 @@ func TestSchedule(t *testing.T) {
 		require.LessOrEqual(t, s.now, 2*time.Second)
 	}
 	require.Equal(t, []int{1, 2, 3, 6, 4, 5}, got)
-}
-
-func TestMissing(t *testing.T) {
-	var m, all Marks
-	for i := range all {
-		all[i] = 1
-	}
-	all[MarkGap] = 0
-	require.Equal(t, []Mark{MarkGap}, all.Missing(true))
-	m[MarkGap]++
-	all.Add(&m)
-	require.Empty(t, all.Missing(true))
-	for i := range Mark(len(all)) {
-		require.NotEmpty(t, i.String())
-	}
 }

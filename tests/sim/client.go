@@ -84,7 +84,7 @@ func (c *client) begin(op *operation) {
 	if !c.w.calm && c.dice.chance(c.w.load.roam) {
 		c.target = paxos.ReplicaID(c.dice.IntN(c.at.plan.size))
 	}
-	c.w.trace.note(c.w.now, noteCall, uint64(c.id), fingerprint([]byte(op.key)))
+	c.w.trace.note(c.w.now, noteCall, uint64(c.id), hash([]byte(op.key)))
 	c.send()
 }
 
@@ -105,7 +105,7 @@ func (c *client) send() {
 	}
 	w.after(w.load.timeout, func() {
 		if !a.ended && c.try == a {
-			w.mark(MarkClientTimeout)
+			w.mark("client timeout")
 			c.noAnswer(a)
 		}
 	})
@@ -164,7 +164,7 @@ func (c *client) answer(a *attempt, r answer) {
 	if a.ended || c.try != a || !w.calm && c.dice.chance(a.at.plan.loss/2) {
 		return
 	}
-	w.trace.note(w.now, noteReturn, uint64(c.id)<<8|uint64(r.outcome), fingerprint(r.data))
+	w.trace.note(w.now, noteReturn, uint64(c.id)<<8|uint64(r.outcome), hash(r.data))
 	if r.wrong {
 		a.ended = true
 		c.redirected(a, r.owner)
@@ -177,7 +177,7 @@ func (c *client) answer(a *attempt, r answer) {
 		a.at.check.answered(a, r.applied, isError(r.data))
 		c.done(a, r.data, r.logTime)
 	case replica.NotLeader:
-		w.mark(MarkNotLeader)
+		w.mark("not leader")
 		a.ended = true
 		if r.known && r.leader != a.to {
 			c.target = r.leader
@@ -186,11 +186,11 @@ func (c *client) answer(a *attempt, r answer) {
 		}
 		c.again()
 	case replica.Overloaded:
-		w.mark(MarkOverloaded)
+		w.mark("overloaded")
 		a.ended = true
 		c.again()
 	case replica.Unknown:
-		w.mark(MarkUnknown)
+		w.mark("unknown outcome")
 		c.noAnswer(a)
 	}
 }
@@ -201,12 +201,12 @@ func (c *client) redirected(a *attempt, owner *group) {
 	id := a.op.shard()
 	switch owner {
 	case a.at:
-		c.w.mark(MarkAwaited)
+		c.w.mark("cluster: client awaits a shard")
 	case nil:
 		// That group has no config, but another one may.
 		c.turn(c.w.stores[(a.at.index+1)%len(c.w.stores)])
 	default:
-		c.w.mark(MarkRedirected)
+		c.w.mark("cluster: redirected")
 		c.places[id] = owner
 		c.turn(owner)
 	}
@@ -243,7 +243,7 @@ func (c *client) late(op *operation) {
 // operation. The client can repeat it in the new session unless an earlier attempt may have
 // succeeded.
 func (c *client) beginSession(op *operation, logTime int64) {
-	c.w.mark(MarkSessionAhead)
+	c.w.mark("cluster: session ahead")
 	c.session, c.seq = kv.NewSessionID(logTime, c.dice.Uint64()), 0
 	if op.unsure {
 		op.ret = never
@@ -259,17 +259,13 @@ func (c *client) beginSession(op *operation, logTime int64) {
 func (c *client) done(a *attempt, data []byte, logTime int64) {
 	w, op := c.w, a.op
 	w.printf("client %d: %v: %q", c.id, op, data)
-	if w.moves != nil && bytes.HasPrefix(data, []byte("-"+kv.CodeSessionInvalid)) {
+	if w.moves != nil && bytes.HasPrefix(data, []byte("-"+kv.CodeSessionInvalid)) ||
+		bytes.HasPrefix(data, []byte("-"+kv.CodeSessionExpired)) && w.mostLog(0, w.now) > kv.SessionLifetime {
 		c.beginSession(op, logTime)
 		return
 	}
-	if bytes.HasPrefix(data, []byte("-"+kv.CodeSessionExpired)) && w.mostLog(0, w.now) > kv.SessionLifetime {
-		c.beginSession(op, logTime)
-		return
-	}
-	if len(data) > 0 && data[0] == '-' {
+	if isError(data) {
 		w.fail("client %d: %v: %s", c.id, op, bytes.TrimSpace(data))
-		return
 	}
 	if op.verb == verbTransact && op.phase < phaseExec {
 		c.onward(op, data)
@@ -277,45 +273,36 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 	}
 	op.ret, op.reply = w.now, string(data)
 	if op.verb == verbTransact && op.changedNothing() {
-		w.mark(MarkTransactionFailed)
+		w.mark("transaction failed")
 	} else if op.verb == verbTransact {
-		w.mark(MarkTransactionDone)
+		w.mark("transaction done")
 	}
 	switch {
 	case op.once && op.unsure:
-		w.mark(MarkRetryAnswered)
+		w.mark("retry answered")
 		fallthrough
 	case !op.reads():
-		w.mark(MarkWriteDone)
+		w.mark("write done")
 	default:
-		w.mark(MarkReadDone)
+		w.mark("read done")
 	}
 	c.finish()
 }
 
 // onward starts the next phase of a transaction. Its key may have moved by then.
 func (c *client) onward(op *operation, data []byte) {
-	v, err := parseReply(data)
-	if err != nil {
-		c.w.fail("client %d: %v: %v", c.id, op, err)
-		return
-	}
+	v := must(parseReply(data))
 	if op.phase == phaseWatch {
 		op.token = string(v.Str)
 	} else {
 		op.arg = string(v.Str)
 	}
 	op.phase++
-	c.try = nil
 	wait := c.w.load.think / 4
 	if c.w.moves != nil && !c.w.calm && c.dice.chance(0.1) {
 		wait = 3 * c.w.load.change // the key moves away, and perhaps returns
 	}
-	c.w.after(c.dice.around(wait), func() {
-		if c.op == op {
-			c.send()
-		}
-	})
+	c.sendAfter(c.dice.around(wait))
 }
 
 // finish ends the current operation and schedules the next one.
@@ -331,10 +318,12 @@ func (c *client) finish() {
 }
 
 // again makes another attempt after a pause.
-func (c *client) again() {
+func (c *client) again() { c.sendAfter(c.dice.between(time.Millisecond, 40*time.Millisecond)) }
+
+func (c *client) sendAfter(pause time.Duration) {
 	op := c.op
 	c.try = nil
-	c.w.after(c.dice.between(time.Millisecond, 40*time.Millisecond), func() {
+	c.w.after(pause, func() {
 		if c.op == op {
 			c.send()
 		}

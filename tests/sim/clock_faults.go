@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// clockFaults has the parameters of jumping wall clocks and paused machines. They have
-// their own dice, so that a run without them is the same as before they existed.
+// clockFaults has the parameters of jumping wall clocks and paused machines.
 type clockFaults struct {
 	dice  dice
 	every time.Duration // mean interval between two faults; 0: there are none
@@ -28,8 +27,7 @@ const (
 func (w *group) watchWork() {
 	var since time.Duration
 	var last *node
-	var look func()
-	look = func() {
+	w.repeat(func() time.Duration { return workInterval }, func() {
 		leader := w.leader()
 		for _, n := range w.nodes {
 			if n.rep == nil || n.frozen || n.paused > w.now {
@@ -42,11 +40,7 @@ func (w *group) watchWork() {
 			w.clockFaults.works = append(w.clockFaults.works, w.now-workInterval)
 		}
 		last = leader
-		if !w.calm {
-			w.after(workInterval, look)
-		}
-	}
-	look()
+	})
 }
 
 // The jumps of wall clocks. The longest ones are those of machines that lost their date.
@@ -71,19 +65,13 @@ func (w *group) startClockFaults() {
 		}
 	}
 	w.watchWork()
-	var next func()
-	next = func() {
-		if w.calm {
-			return
-		}
+	w.sometimes(d, f.every, func() {
 		if d.chance(f.still) {
 			w.pauseMachines()
 		} else {
 			w.jump()
 		}
-		w.after(d.around(f.every), next)
-	}
-	w.after(d.around(f.every), next)
+	})
 }
 
 // jump changes the wall clocks of some members, whether they run or not.
@@ -108,7 +96,7 @@ func (w *group) jump() {
 }
 
 func (w *group) setWall(n *node, ahead time.Duration) {
-	w.mark(MarkClockJump)
+	w.mark("clock jump")
 	w.printf("the wall clock of member %d is %v ahead", n.id, ahead)
 	n.clock.wall = ahead
 }

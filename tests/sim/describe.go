@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"diskv/paxos"
-	"diskv/replica"
 )
 
 // describe formats a replica's status in one line.
-func describe(st *replica.Status) string {
+func (n *node) describe() string {
+	st := n.rep.Status()
 	leader := "no leader"
 	if st.HasLeader {
 		leader = fmt.Sprintf("leader %d", st.Leader)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"slices"
@@ -143,7 +144,7 @@ func (d *disk) carryOut(wr write) {
 		n := 0
 		for n < len(log.segments)-1 && log.segments[n].last <= wr.drop {
 			n++
-			d.w.mark(MarkLogDropped)
+			d.w.mark("log dropped")
 		}
 		log.segments = log.segments[n:]
 	}
@@ -183,14 +184,14 @@ func (d *disk) crash() {
 		switch n := len(wr.records); {
 		case left >= max(1, n):
 			if d.carryOut(wr); n > 0 {
-				d.w.mark(MarkUnsyncedKept)
+				d.w.mark("unsynced kept")
 			}
 		case left > 0:
 			d.carryOut(write{records: wr.records[:left]})
-			d.w.mark(MarkTornBatch)
-			d.w.mark(MarkUnsyncedLost)
+			d.w.mark("batch torn")
+			d.w.mark("unsynced lost")
 		case n > 0:
-			d.w.mark(MarkUnsyncedLost)
+			d.w.mark("unsynced lost")
 		}
 		left -= max(1, len(wr.records))
 	}
@@ -253,7 +254,7 @@ func (d *disk) newestSnapshot() paxos.Slot {
 func (d *disk) storeSnapshot(h replica.SnapshotHeader, file []byte) replica.SnapshotInfo {
 	d.snapshots[h.Slot] = file
 	d.w.check.promised(d.node, h.State)
-	return replica.SnapshotInfo{Slot: h.Slot, Digest: digestOf(file), Size: int64(len(file))}
+	return replica.SnapshotInfo{Slot: h.Slot, Digest: sha256.Sum256(file), Size: int64(len(file))}
 }
 
 // dropSnapshots removes the files below slot s.

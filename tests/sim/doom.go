@@ -43,19 +43,14 @@ func (w *group) startDoom() {
 // die. Otherwise a member that is about to be readmitted could complete a majority.
 func (w *group) doom() {
 	d := w.faultDice
-	w.mark(MarkMajorityLost)
+	w.mark("majority lost")
 	w.doomed, w.doomAt = true, w.now
 	for _, n := range w.nodes {
 		n.crash()
 	}
 	left := d.IntN(w.plan.size/2 + 1)
 	w.printf("a majority loses its disks, %d members keep theirs at most", left)
-	survivors := 0
-	for _, i := range d.Perm(len(w.nodes)) {
-		if n := w.nodes[i]; survivors < left && n.intact() {
-			survivors++
-		}
-	}
+	survivors := min(left, len(w.members((*node).intact)))
 	kept := 0
 	for _, i := range d.Perm(len(w.nodes)) {
 		n := w.nodes[i]
@@ -76,16 +71,11 @@ func (w *group) doom() {
 // standStill stops the faults in a group whose majority has lost its disks. The group must
 // not answer any client, and every member must report the reason.
 func (w *group) standStill() {
-	if w.err != nil {
-		return
-	}
 	w.stopFaults()
 	w.runUntil(maxSettle, func() bool { return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.busy }) })
 	w.runUntil(maxSpeech, func() bool { return false })
 	for _, n := range w.nodes {
-		if w.err == nil {
-			w.checkSpeech(n)
-		}
+		w.checkSpeech(n)
 	}
 	for _, c := range w.clients {
 		if c.op != nil {
@@ -100,7 +90,6 @@ func (w *group) checkSpeech(viewer *node) {
 	ok, why := viewer.rep.Ready()
 	if ok {
 		w.fail("member %d says that it is ready, though a majority has lost its disks", viewer.id)
-		return
 	}
 	var intact, lost []string
 	for _, n := range w.nodes {
@@ -146,7 +135,7 @@ func (w *group) victims() []*node {
 func (w *world) tolerate() {
 	var victims []*node
 	for _, g := range w.groups {
-		if w.err == nil && g.plan.size >= 3 {
+		if g.plan.size >= 3 {
 			victims = append(victims, g.victims()...)
 		}
 	}
@@ -171,9 +160,8 @@ func (w *world) tolerate() {
 	}
 	if !w.finish(ops, maxTakeOver, nil) {
 		w.fail("%v after %d members have died, the others do not serve: %s", maxTakeOver, len(victims), w.state())
-		return
 	}
-	w.mark(MarkTolerated)
+	w.mark("served without a minority")
 	for _, n := range victims {
 		n.w.revive(n)
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -36,6 +37,9 @@ const (
 	faultKinds
 )
 
+// leaderFaults hit the leader instead of a random member.
+var leaderFaults = []faultKind{faultCrashLeader, faultStop, faultPauseLeader, faultIsolateLeader, faultTransferLeadership}
+
 // startFaults injects faults until they stop.
 func (w *group) startFaults() {
 	total := 0.0
@@ -45,11 +49,7 @@ func (w *group) startFaults() {
 	if total == 0 {
 		return
 	}
-	var next func()
-	next = func() {
-		if w.calm {
-			return
-		}
+	w.sometimes(w.faultDice, w.plan.faultEvery, func() {
 		x := w.faultDice.Float64() * total
 		for k, weight := range w.plan.faults {
 			if x -= weight; x < 0 {
@@ -57,9 +57,7 @@ func (w *group) startFaults() {
 				break
 			}
 		}
-		w.after(w.faultDice.around(w.plan.faultEvery), next)
-	}
-	w.after(w.faultDice.around(w.plan.faultEvery), next)
+	})
 }
 
 // fault injects a fault.
@@ -67,17 +65,17 @@ func (w *group) fault(k faultKind) {
 	d := w.faultDice
 	n := w.nodes[d.IntN(len(w.nodes))]
 	w.trace.note(w.now, noteFault, uint64(k), uint64(n.id))
-	leader := w.leader()
-	switch k {
-	case faultCrash:
-		w.kill(n)
-	case faultCrashLeader:
-		if leader != nil {
-			w.kill(leader)
+	if slices.Contains(leaderFaults, k) {
+		if n = w.leader(); n == nil {
+			return
 		}
+	}
+	switch k {
+	case faultCrash, faultCrashLeader:
+		w.kill(n)
 	case faultCrashAll:
 		if d.chance(0.3) {
-			w.mark(MarkCrashAll)
+			w.mark("crash of all")
 			for _, n := range w.nodes {
 				w.kill(n)
 			}
@@ -92,41 +90,29 @@ func (w *group) fault(k faultKind) {
 			n.w.after(d.between(0, 5*time.Millisecond), func() { w.revive(n) })
 		}
 	case faultStop:
-		if leader != nil {
-			w.stop(leader)
-		}
-	case faultPause:
+		w.stop(n)
+	case faultPause, faultPauseLeader:
 		w.pause(n)
-	case faultPauseLeader:
-		if leader != nil {
-			w.pause(leader)
-		}
 	case faultSplit:
-		w.mark(MarkPartition)
+		w.mark("partition")
 		w.printf("the network is parted")
 		w.net.split(uint(d.Uint64()))
 		w.healLater()
 	case faultOneWay:
-		w.mark(MarkOneWay)
+		w.mark("one-way cut")
 		to := d.IntN(len(w.nodes))
 		w.printf("nothing gets from member %d to %d", n.id, to)
 		w.net.cut[n.id][to] = true
 		w.healLater()
-	case faultIsolate:
+	case faultIsolate, faultIsolateLeader:
 		w.isolate(n.id)
-	case faultIsolateLeader:
-		if leader != nil {
-			w.isolate(leader.id)
-		}
 	case faultDiskStall:
-		w.mark(MarkDiskStall)
+		w.mark("disk stall")
 		n.disk.stalled = w.now + d.around(3*w.plan.replica.ElectionTimeout)
 	case faultClockStep:
 		n.clock.wall += d.between(-50*time.Millisecond, 50*time.Millisecond) / 4
 	case faultTransferLeadership:
-		if leader != nil {
-			leader.put(func(r *replica.Replica) { r.TransferLeadership() })
-		}
+		n.put(func(r *replica.Replica) { r.TransferLeadership() })
 	case faultFreeze:
 		w.freeze(n, d.around(4*w.plan.replica.ElectionTimeout))
 	case faultLose, faultLoseLeader, faultLoseAgain, faultDamage, faultCopy, faultPutBack:
@@ -159,7 +145,7 @@ func (w *group) restartLater(n *node) {
 // revive starts a member that is down.
 func (w *group) revive(n *node) {
 	switch {
-	case n.rep != nil || w.err != nil:
+	case n.rep != nil:
 	case w.halted > w.now && !w.calm:
 		w.after(w.halted-w.now, func() { w.revive(n) })
 	default:
@@ -172,20 +158,20 @@ func (w *group) stop(n *node) {
 	n.put(func(r *replica.Replica) { r.TransferLeadership() })
 	n.later(w.plan.replica.ElectionTimeout, func() {
 		if !w.calm {
-			w.mark(MarkCleanStop)
+			w.mark("clean stop")
 			w.kill(n)
 		}
 	})
 }
 
 func (w *group) pause(n *node) {
-	w.mark(MarkPause)
+	w.mark("pause")
 	n.paused = max(n.paused, w.now+w.faultDice.around(4*w.plan.replica.ElectionTimeout))
 	w.printf("member %d stands still until %v", n.id, n.paused)
 }
 
 func (w *group) isolate(id paxos.ReplicaID) {
-	w.mark(MarkIsolated)
+	w.mark("isolated")
 	w.printf("member %d is cut off", id)
 	w.net.isolate(id)
 	w.healLater()

@@ -125,7 +125,7 @@ func (w *group) state() string {
 			continue
 		}
 		s += fmt.Sprintf("\n  member %d: %s", n.id, n.describe())
-		if m := n.rep.Machine().(*machine); m.config != nil {
+		if m := n.machine(); m.config != nil {
 			h := &m.migration
 			s += fmt.Sprintf("; config %d, settled %d, %d streams in, %d out", h.Config.Num, h.Settled, len(h.Incoming), len(h.Outgoing))
 		}

@@ -48,11 +48,7 @@ func (w *world) startApart(d dice) {
 	}
 	every := d.between(500*time.Millisecond, 4*time.Second)
 	halts := d.Float64() * 0.6
-	var next func()
-	next = func() {
-		if w.calm {
-			return
-		}
+	w.sometimes(d, every, func() {
 		g := w.groups[d.IntN(len(w.groups))]
 		if outside := w.outside(); outside != nil && halts > 0.2 {
 			outside.halt(d.around(4 * every)) // the shardmasters may create and drop configs meanwhile
@@ -61,9 +57,7 @@ func (w *world) startApart(d dice) {
 		} else {
 			g.cutOff(d.around(every / 2))
 		}
-		w.after(d.around(every), next)
-	}
-	w.after(d.around(every), next)
+	})
 }
 
 // outside returns a group that has left and that the shardmasters have forgotten, or nil.
@@ -72,7 +66,7 @@ func (w *world) outside() *group {
 	if leader == nil {
 		return nil
 	}
-	known := groupsOf(leader.rep.Machine().(*machine).masters)
+	known := groupsOf(leader.machine().masters)
 	for _, g := range w.stores {
 		if w.moves.had(g.id) && !slices.ContainsFunc(known, func(f groupFacts) bool { return f.id == g.id }) {
 			return g
@@ -83,7 +77,7 @@ func (w *world) outside() *group {
 
 // cutOff isolates a group from all others.
 func (w *group) cutOff(d time.Duration) {
-	w.mark(MarkApart)
+	w.mark("cluster: group cut off")
 	w.printf("cut off from the other groups")
 	w.apart = true
 	w.after(d, func() { w.apart = false })
@@ -91,7 +85,7 @@ func (w *group) cutOff(d time.Duration) {
 
 // halt stops every member of a group.
 func (w *group) halt(d time.Duration) {
-	w.mark(MarkHalted)
+	w.mark("cluster: group halted")
 	w.printf("halted for %v", d)
 	w.halted = w.now + d
 	for _, n := range w.nodes {

@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"hash/maphash"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -111,9 +110,6 @@ func (w *world) checkHistory() {
 		default:
 			w.checkKey(key, byKey[key])
 		}
-		if w.err != nil {
-			return
-		}
 	}
 }
 
@@ -136,17 +132,15 @@ func (w *world) checkKey(key string, ops []*operation) {
 			}
 		}
 		if op.reads() && op.call > set && op.reply == string(resp.AppendNull(nil)) {
-			w.mark(MarkExpired)
+			w.mark("expiry seen")
 		}
 		history = append(history, porcupine.Operation{ClientId: op.client, Input: op, Call: int64(op.call), Return: int64(ret)})
 	}
 	switch porcupine.CheckOperationsTimeout(model, history, time.Minute) {
 	case porcupine.Illegal:
 		w.fail("the history of key %s is not linearizable:\n%s", key, describeHistory(ops))
-		return
 	case porcupine.Unknown:
 		w.fail("the history of key %s could not be checked within a minute", key)
-		return
 	}
 	if key[0] == keyList {
 		w.checkMarkers(key, ops)
@@ -156,16 +150,13 @@ func (w *world) checkKey(key string, ops []*operation) {
 // checkMarkers counts the markers in the last read of a list. A marker must occur exactly
 // once if its append was executed, and not at all otherwise.
 func (w *world) checkMarkers(key string, ops []*operation) {
-	last := slices.MaxFunc(ops, func(a, b *operation) int {
-		if a.reads() != b.reads() {
-			if a.reads() {
-				return 1
-			}
-			return -1
+	var last *operation
+	for _, op := range ops { // in the order of their calls
+		if op.reads() {
+			last = op
 		}
-		return int(a.call - b.call)
-	})
-	if !last.reads() || last.ret == never {
+	}
+	if last == nil || last.ret == never {
 		return
 	}
 	_, text, _ := strings.Cut(last.reply, "\r\n")
@@ -177,7 +168,6 @@ func (w *world) checkMarkers(key string, ops []*operation) {
 		n := strings.Count(text, ","+op.arg)
 		if n > 1 || n == 0 && op.applied != 0 && op.applied < last.call {
 			w.fail("key %s: %v, which was applied at %v, is in the last read %d times", key, op, op.applied, n)
-			return
 		}
 	}
 }

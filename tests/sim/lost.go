@@ -46,9 +46,7 @@ func (d *disk) wipe() {
 	d.queue, d.log, d.partial, d.peers = nil, nil, partialFile{}, nil
 	d.snapshots = make(map[paxos.Slot][]byte)
 	d.node.bySnap = false
-	if d.w.check != nil {
-		d.w.check.replaced(d.node)
-	}
+	d.w.check.members[d.node.id] = memberFacts{}
 }
 
 // copy returns a copy of the disk's content.
@@ -80,12 +78,7 @@ func (n *node) forgetful() bool { return n.joined && !n.intact() }
 // mayLose reports whether a member may lose its disk. A majority must keep its disks.
 // Members that have not joined, or are not readmitted, count as lost.
 func (w *group) mayLose(n *node) bool {
-	left := 0
-	for _, o := range w.nodes {
-		if o != n && o.intact() {
-			left++
-		}
-	}
+	left := len(w.members(func(o *node) bool { return o != n && o.intact() }))
 	return left > w.plan.size/2 && !w.doomed && !w.calm &&
 		!slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.fork })
 }
@@ -109,14 +102,14 @@ func (w *group) mayPutBack(n *node) bool {
 	return true
 }
 
+// members returns the members that satisfy ok.
+func (w *group) members(ok func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return !ok(n) })
+}
+
 // choose returns a random member that satisfies ok, or nil.
 func (w *group) choose(ok func(*node) bool) *node {
-	var of []*node
-	for _, n := range w.nodes {
-		if ok(n) {
-			of = append(of, n)
-		}
-	}
+	of := w.members(ok)
 	if len(of) == 0 {
 		return nil
 	}
@@ -151,16 +144,16 @@ func (w *group) diskFault(k faultKind) {
 	n.crash()
 	switch {
 	case k == faultPutBack:
-		w.mark(MarkOldCopy)
+		w.mark("old copy put back")
 		w.printf("an old copy is put back in the place of the disk of member %d", n.id)
 		w.net.ghosts(n)
 		n.disk.putBack(n.image)
 		n.image = nil
 		if n.disk.fork {
-			w.mark(MarkFork)
+			w.mark("forked copy put back")
 		}
 	case k == faultDamage && n.intact():
-		w.mark(MarkDiskDamaged)
+		w.mark("disk damaged")
 		w.printf("the disk of member %d is damaged", n.id)
 		w.lost(n)
 		n.disk.damage()
@@ -181,7 +174,7 @@ func (w *group) loseDisk(n *node, bootstrap bool) {
 	w.lost(n)
 	phase := replica.PhaseRecovering
 	if bootstrap {
-		w.mark(MarkLostBootstrap)
+		w.mark("lost with bootstrap")
 		phase = replica.PhaseForming
 	}
 	n.disk.format(phase)
@@ -190,14 +183,14 @@ func (w *group) loseDisk(n *node, bootstrap bool) {
 // lost records that a member is about to lose its disk.
 func (w *group) lost(n *node) {
 	w.trace.note(w.now, noteLost, uint64(n.id), n.disk.id.Incarnation.Nonce)
-	w.mark(MarkDiskLost)
+	w.mark("disk lost")
 	if w.service == paxos.ServiceSharded && w.moving() {
-		w.mark(MarkDiskLostInMove)
+		w.mark("cluster: disk lost in a move")
 	}
 	if n.forgetful() {
-		w.mark(MarkLostAgain)
+		w.mark("lost while recovering")
 	} else if w.choose((*node).forgetful) != nil {
-		w.mark(MarkSecondLost)
+		w.mark("second disk lost")
 	}
 	w.net.ghosts(n)
 }
@@ -207,11 +200,10 @@ func (n *node) toldLost(why string) {
 	w := n.w
 	if !n.disk.stale {
 		w.fail("member %d is told that its disk is lost, which it is not: %s", n.id, why)
-		return
 	}
-	w.mark(MarkOldCopyFound)
+	w.mark("old copy found out")
 	if n.disk.fork {
-		w.mark(MarkForkFound)
+		w.mark("forked copy found out")
 	}
 	w.printf("member %d: %s", n.id, why)
 	n.crash()
@@ -224,9 +216,9 @@ func (n *node) readmitted() {
 	n.w.printf("member %d is readmitted as %v", n.id, n.disk.id.Incarnation)
 	n.w.check.readmitted(n)
 	if n.bySnap {
-		n.w.mark(MarkReadmittedBySnapshot)
+		n.w.mark("readmitted by snapshot")
 	} else {
-		n.w.mark(MarkReadmittedByLog)
+		n.w.mark("readmitted by log")
 	}
 	n.w.net.haunt(n)
 }

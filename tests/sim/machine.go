@@ -3,11 +3,11 @@ package sim
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"math/bits"
 
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv"
 	"diskv/paxos"
@@ -47,7 +47,6 @@ type machine struct {
 	logTime int64
 	history uint64 // hash of everything up to slot
 	open    bool   // the batch at slot may continue
-	empty   bool   // the batch has no commands so far
 }
 
 // Effects lets the members compare their changes.
@@ -97,7 +96,7 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 	if logTime < m.logTime {
 		m.node.w.fail("member %d: log time goes back at slot %d, from %d to %d", m.node.id, slot, m.logTime, logTime)
 	}
-	m.slot, m.logTime, m.open, m.empty = slot, logTime, true, true
+	m.slot, m.logTime, m.open = slot, logTime, true
 	m.mix(slot)
 	m.mix(uint64(logTime))
 	m.state.Begin(slot, logTime)
@@ -105,7 +104,6 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
-	m.empty = false
 	m.mix(hash(command))
 	start := len(dst)
 	dst = m.state.Apply(dst, command)
@@ -117,7 +115,7 @@ func (m *machine) Apply(dst, command []byte) []byte {
 func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 	reply, ok := m.state.Query(dst, now, query)
 	if !ok {
-		m.node.w.mark(MarkTimeEntry)
+		m.node.w.mark("time entry")
 	} else if m.node.w.service == paxos.ServiceSharded && !wrongShard(reply[len(dst):]) {
 		m.node.w.moves.read(m, m.check.commandOf(query))
 	}
@@ -164,56 +162,15 @@ type image struct {
 	history uint64
 }
 
-// Records implements replica.Image.
-func (i *image) Records(add func([]byte) error) error {
-	var head []byte
-	for _, v := range []uint64{i.slot, uint64(i.logTime), i.history} {
-		head = binary.LittleEndian.AppendUint64(head, v)
-	}
-	if err := add(head); err != nil {
-		return err
-	}
-	return i.Image.Records(add)
-}
-
-// restoreMachine is the inverse of image.Records.
-func restoreMachine(n *node, records [][]byte) (*machine, error) {
-	if len(records) == 0 {
-		return nil, errors.New("a snapshot without records")
-	}
-	r := wire.NewReader(records[0])
-	m := &machine{check: n.w.check, node: n, slot: r.Uint64(), logTime: r.Int64(), history: r.Uint64()}
-	if err := r.Close(); err != nil {
-		return nil, err
-	}
-	rest := records[1:]
-	next := func() ([]byte, error) {
-		if len(rest) == 0 {
-			return nil, io.EOF
-		}
-		first := rest[0]
-		rest = rest[1:]
-		return first, nil
-	}
-	var err error
-	if n.w.service == paxos.ServiceShardmaster {
-		m.masters, err = master.Restore(next)
-	} else {
-		m.store, err = kv.Restore(next)
-	}
-	if err != nil {
-		return nil, err
-	}
-	m.observe()
-	return m, nil
-}
-
 // encodeSnapshot encodes a snapshot file:
 //
-//	slot u64 | log time i64 | wall offset i64 | state | records
-func encodeSnapshot(h replica.SnapshotHeader, img replica.Image) ([]byte, error) {
+//	slot u64 | log time i64 | digest u64 | wall offset i64 | level u64 | history u64 | state | records
+func encodeSnapshot(h replica.SnapshotHeader, img *image) ([]byte, error) {
+	if img.slot != uint64(h.Slot) || img.logTime != h.LogTime {
+		return nil, fmt.Errorf("snapshot of slot %d at time %d has the header %+v", img.slot, img.logTime, h)
+	}
 	var b []byte
-	for _, v := range []uint64{uint64(h.Slot), uint64(h.LogTime), h.Digest, uint64(h.WallOffset)} {
+	for _, v := range []uint64{img.slot, uint64(h.LogTime), h.Digest, uint64(h.WallOffset), uint64(h.Level), img.history} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	b = wire.AppendBytes(b, h.State)
@@ -224,32 +181,30 @@ func encodeSnapshot(h replica.SnapshotHeader, img replica.Image) ([]byte, error)
 	return b, err
 }
 
-// maxField bounds a field of a snapshot file.
-const maxField = 1 << 28
-
-// decodeSnapshot is the inverse of encodeSnapshot.
-func decodeSnapshot(n *node, file []byte) (*replica.LoadedSnapshot, error) {
+// decodeSnapshot is the inverse of encodeSnapshot. It compares the state with those of the
+// other members.
+func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	r := wire.NewReader(file)
-	l := &replica.LoadedSnapshot{Header: replica.SnapshotHeader{
-		Slot: paxos.Slot(r.Uint64()), LogTime: r.Int64(), Digest: r.Uint64(), WallOffset: r.Int64(), State: r.Bytes(maxField),
-	}}
-	var records [][]byte
-	for r.Err() == nil && r.Len() > 0 {
-		records = append(records, r.Bytes(maxField))
+	h := replica.SnapshotHeader{
+		Slot: paxos.Slot(r.Uint64()), LogTime: r.Int64(), Digest: r.Uint64(), WallOffset: r.Int64(), Level: release.Level(r.Uint64()),
 	}
-	if err := r.Close(); err != nil {
-		return nil, fmt.Errorf("snapshot: %w", err)
+	m := &machine{check: n.w.check, node: n, slot: uint64(h.Slot), logTime: h.LogTime, history: r.Uint64()}
+	h.State = r.Bytes(len(file))
+	next := func() ([]byte, error) {
+		if r.Len() == 0 {
+			return nil, io.EOF
+		}
+		return r.Bytes(len(file)), r.Err()
 	}
-	m, err := restoreMachine(n, records)
-	if err != nil {
-		return nil, fmt.Errorf("snapshot of slot %d: %w", l.Header.Slot, err)
+	if n.w.service == paxos.ServiceShardmaster {
+		m.masters = must(master.Restore(next))
+	} else {
+		m.store = must(kv.Restore(next))
 	}
-	l.Machine = m
-	return l, nil
+	m.observe()
+	m.compare()
+	return &replica.LoadedSnapshot{Header: h, Machine: m}
 }
-
-// digestOf returns the digest of a file.
-func digestOf(file []byte) [sha256.Size]byte { return sha256.Sum256(file) }
 
 // hash returns a hash of b that is the same in every process. It becomes part of snapshots,
 // and so of the trace.

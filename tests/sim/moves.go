@@ -81,7 +81,7 @@ func (v *moves) made(m *master.Machine) {
 	switch {
 	case c.Num == uint64(len(v.configs)):
 		v.configs = append(v.configs, c)
-		v.w.mark(MarkConfigMade)
+		v.w.mark("cluster: config made")
 		v.w.printf("config %d: %s", c.Num, describeConfig(c))
 	case c.Num > uint64(len(v.configs)):
 		v.w.fail("config %d comes after config %d", c.Num, len(v.configs)-1)
@@ -106,18 +106,17 @@ func (v *moves) executed(m *machine, op *operation) {
 	since, ok := v.tenureOf(m, id)
 	if !ok {
 		v.w.fail("group %d executes %v and does not own shard %d", m.node.w.id, op, id)
-		return
 	}
 	now := tenure{since: since, group: m.node.w.id}
 	if m.store.ShardState(id) == kv.Leaving {
-		v.w.mark(MarkServedLeaving)
+		v.w.mark("cluster: served while leaving")
 	}
 	if old := v.tenures[id]; since < old.since {
 		v.w.fail("shard %d is served by two groups: group %d, which has had it since config %d, executes %v after group %d, which has had it since config %d",
 			id, now.group, now.since, op, old.group, old.since)
 	} else if old != now {
 		if old.group != 0 {
-			v.w.mark(MarkServedElsewhere)
+			v.w.mark("cluster: served elsewhere")
 		}
 		v.tenures[id] = now
 	}
@@ -155,11 +154,11 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 	if first {
 		switch {
 		case bytes.HasPrefix(reply, []byte("-STALECHUNK")):
-			v.w.mark(MarkStaleChunk)
+			v.w.mark("cluster: stale chunk")
 		case bytes.HasPrefix(reply, []byte("-STALECONFIG")):
-			v.w.mark(MarkStaleConfig)
+			v.w.mark("cluster: stale config")
 		case bytes.HasPrefix(reply, []byte("-STALEFREEZE")):
-			v.w.mark(MarkStaleFreeze)
+			v.w.mark("cluster: stale freeze")
 		}
 	}
 	if m.version == m.store.MigrationVersion() {
@@ -183,25 +182,22 @@ func (v *moves) took(m *machine, old kv.Migration, first bool) {
 	switch {
 	case c == nil || c.Num >= uint64(len(v.configs)):
 		g.fail("member %d takes a config that was never made", m.node.id)
-		return
 	case old.Config != nil && c.Num != old.Config.Num+1 && len(old.Outgoing) > 0:
 		g.fail("member %d goes from config %d to %d and still has shards of others", m.node.id, old.Config.Num, c.Num)
-		return
 	case !bytes.Equal(c.Append(nil), v.configs[c.Num].Append(nil)):
 		g.fail("member %d takes another config %d than the shardmasters made", m.node.id, c.Num)
-		return
 	}
 	if !first {
 		return
 	}
-	v.w.mark(MarkConfigTaken)
+	v.w.mark("cluster: config taken")
 	g.printf("config %d is taken: %d streams in, %d out", c.Num, len(m.migration.Incoming), len(m.migration.Outgoing))
 	if old.Config == nil {
-		v.w.mark(MarkFirstConfig)
+		v.w.mark("cluster: first config")
 		return
 	}
 	if old.Config.Num+1 != c.Num {
-		v.w.mark(MarkConfigsSkipped)
+		v.w.mark("cluster: configs skipped")
 		for num := old.Config.Num + 1; num < c.Num; num++ {
 			if v.configs[num].Held(g.id) > 0 {
 				g.fail("config %d is left out, which gave the group shards", num)
@@ -211,7 +207,7 @@ func (v *moves) took(m *machine, old kv.Migration, first bool) {
 	for _, l := range m.migration.Outgoing {
 		id := streamID{l.Config, g.id, l.To.ID}
 		if l.Config < c.Num && v.comesBack(id, c) {
-			v.w.mark(MarkMovedBack)
+			v.w.mark("cluster: moved back")
 		}
 	}
 }
@@ -219,22 +215,16 @@ func (v *moves) took(m *machine, old kv.Migration, first bool) {
 // froze records the batches that a command has frozen.
 func (v *moves) froze(m *machine, old kv.Migration) {
 	for _, d := range m.migration.Outgoing {
-		before := kv.Departure{}
-		for _, o := range old.Outgoing {
-			if o.Config == d.Config && o.To.ID == d.To.ID {
-				before = o
-			}
-		}
-		if d.Batches == before.Batches {
+		if before, _ := findDeparture(old.Outgoing, d); d.Batches == before.Batches {
 			continue
 		}
 		v.stream(streamID{d.Config, m.node.w.id, d.To.ID}).frozen = v.w.now
 		m.node.w.printf("batch %d of config %d for group %d is frozen; %d shards wait", d.Batches-1, d.Config, d.To.ID, d.Waiting)
 		if d.Batches > 1 {
-			v.w.mark(MarkFurtherBatch)
+			v.w.mark("cluster: further batch")
 		}
 		if d.Config < m.config.Num {
-			v.w.mark(MarkFrozenLater)
+			v.w.mark("cluster: frozen after the next config")
 		}
 	}
 }
@@ -261,13 +251,13 @@ func (v *moves) received(m *machine, old kv.Migration) {
 		id := streamID{in.Config, in.From.ID, m.node.w.id}
 		s := v.stream(id)
 		s.chunks++
-		v.w.mark(MarkChunk)
+		v.w.mark("cluster: chunk installed")
 		if !open {
 			s.ended = true
-			v.w.mark(MarkStreamEnded)
+			v.w.mark("cluster: stream ended")
 			m.node.w.printf("everything of config %d from group %d is here, in %d chunks", in.Config, in.From.ID, s.chunks)
 			if s.chunks > 1 {
-				v.w.mark(MarkStreamInPieces)
+				v.w.mark("cluster: stream in pieces")
 			}
 		}
 	}
@@ -286,44 +276,44 @@ func cursorOf(incoming []kv.Incoming, in kv.Incoming) (cursor []byte, open bool)
 func (v *moves) released(m *machine, old kv.Migration) {
 	g := m.node.w
 	for _, l := range old.Outgoing {
-		if keeps(m.migration.Outgoing, l) {
+		if _, kept := findDeparture(m.migration.Outgoing, l); kept {
 			continue
 		}
 		s := v.stream(streamID{l.Config, g.id, l.To.ID})
 		if !s.ended {
 			g.fail("what config %d moves to group %d is released, and has not arrived", l.Config, l.To.ID)
-			return
 		}
-		v.w.mark(MarkReleased)
+		v.w.mark("cluster: shards released")
 		g.printf("what config %d moved to group %d is released", l.Config, l.To.ID)
 		if n := g.leader(); n != nil && n.began > s.frozen {
-			v.w.mark(MarkReleasedAfterRestart)
+			v.w.mark("cluster: released after a restart")
 		}
 	}
 }
 
-func keeps(outgoing []kv.Departure, l kv.Departure) bool {
-	for _, o := range outgoing {
-		if o.Config == l.Config && o.To.ID == l.To.ID {
-			return true
+// findDeparture returns the state of the same stream as d in a list.
+func findDeparture(list []kv.Departure, d kv.Departure) (kv.Departure, bool) {
+	for _, o := range list {
+		if o.Config == d.Config && o.To.ID == d.To.ID {
+			return o, true
 		}
 	}
-	return false
+	return kv.Departure{}, false
 }
 
 // died counts the death of a leader during a migration.
 func (v *moves) died(n *node) {
-	m := n.rep.Machine().(*machine)
+	m := n.machine()
 	for _, in := range m.migration.Incoming {
 		if len(in.Cursor) > 0 {
-			v.w.mark(MarkTakerCrashed)
+			v.w.mark("cluster: taker crashed")
 		}
 	}
 	for _, l := range m.migration.Outgoing {
 		if s := v.stream(streamID{l.Config, n.w.id, l.To.ID}); s.chunks > 0 && !s.ended {
-			v.w.mark(MarkGiverCrashed)
+			v.w.mark("cluster: giver crashed")
 			if l.Waiting > 0 && l.Batches > 0 {
-				v.w.mark(MarkDiedBetweenBatches)
+				v.w.mark("cluster: died between batches")
 			}
 		}
 	}
@@ -331,15 +321,9 @@ func (v *moves) died(n *node) {
 
 // moving reports whether shards are in transit from or to a group.
 func (w *group) moving() bool {
-	for _, n := range w.nodes {
-		if n.rep == nil {
-			continue
-		}
-		if m := n.rep.Machine().(*machine); len(m.migration.Incoming)+len(m.migration.Outgoing) > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return n.rep != nil && len(n.machine().migration.Incoming)+len(n.machine().migration.Outgoing) > 0
+	})
 }
 
 // wrongShard reports whether a reply says that the group does not serve the shard. The
@@ -352,7 +336,7 @@ func (v *moves) settled() bool {
 	c := v.newest()
 	for _, g := range v.w.stores {
 		for _, n := range g.nodes {
-			m := n.rep.Machine().(*machine)
+			m := n.machine()
 			h := &m.migration
 			if len(h.Incoming)+len(h.Outgoing) > 0 {
 				return false
@@ -369,7 +353,7 @@ func (v *moves) settled() bool {
 // config, and no group is leaving.
 func (v *moves) allPassed() bool {
 	for _, n := range v.w.masters.nodes {
-		m := n.rep.Machine().(*machine).masters
+		m := n.machine().masters
 		for _, g := range groupsOf(m) {
 			if g.standing != "member" || g.settled != m.Newest().Num || !g.drained {
 				return false
@@ -383,13 +367,9 @@ func (v *moves) allPassed() bool {
 // config may serve a shard and hold its keys.
 func (v *moves) checkPlaces() {
 	c := v.newest()
-	keys := make(map[shard.ID]string)
-	for _, op := range v.w.history {
-		keys[op.shard()] = op.key
-	}
 	for _, g := range v.w.stores {
 		for _, n := range g.nodes {
-			store := n.rep.Machine().(*machine).store
+			store := n.machine().store
 			for id := range shard.ID(shard.Count) {
 				want := kv.Elsewhere
 				if c.Owner[id] == g.id {
@@ -397,11 +377,9 @@ func (v *moves) checkPlaces() {
 				}
 				if got := store.ShardState(id); got != want {
 					g.fail("member %d has shard %d as %v at the end, which group %d owns", n.id, id, got, c.Owner[id])
-					return
 				}
-				if key, used := keys[id]; used && want == kv.Elsewhere && store.KeysIn(id) > 0 {
-					g.fail("member %d has a key of shard %d at the end, that of %s, which group %d owns", n.id, id, key, c.Owner[id])
-					return
+				if want == kv.Elsewhere && store.KeysIn(id) > 0 {
+					g.fail("member %d has a key of shard %d at the end, which group %d owns", n.id, id, c.Owner[id])
 				}
 			}
 		}

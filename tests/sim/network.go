@@ -32,7 +32,7 @@ func (n *network) sendOne(e paxos.Envelope) {
 	w := n.w
 	n.scratch = paxos.AppendEnvelope(n.scratch[:0], e)
 	frame := bytes.Clone(n.scratch)
-	w.trace.note(w.now, noteSend, uint64(e.From)<<8|uint64(e.To), fingerprint(frame))
+	w.trace.note(w.now, noteSend, uint64(e.From)<<8|uint64(e.To), hash(frame))
 	if w.verbose() {
 		w.printf("member %d to %d: %s", e.From, e.To, describeMessage(e.Message))
 	}
@@ -47,13 +47,13 @@ func (n *network) sendOne(e paxos.Envelope) {
 		}
 		if n.cut[e.From][e.To] || n.trap[e.From][e.To] || n.dice.chance(w.plan.loss) {
 			w.printf("  lost")
-			w.mark(MarkMessageLost)
+			w.mark("message lost")
 			n.lost(e.From, e.To)
 			return
 		}
 		if n.dice.chance(w.plan.double) {
 			copies = 2
-			w.mark(MarkMessageDoubled)
+			w.mark("message doubled")
 		}
 	}
 	sent := w.now
@@ -86,7 +86,7 @@ func (n *network) delay() time.Duration {
 	t := n.dice.between(w.plan.delay/4, 2*w.plan.delay)
 	if !w.calm && n.dice.chance(w.plan.tail) {
 		t += n.dice.around(w.plan.late)
-		w.mark(MarkMessageLate)
+		w.mark("message late")
 	}
 	return t
 }
@@ -110,16 +110,12 @@ func (n *network) deliver(from, to paxos.ReplicaID, frame []byte) {
 	w := n.w
 	node := w.nodes[to]
 	if node.rep == nil || (n.cut[from][to] || n.trap[from][to]) && !w.calm {
-		w.mark(MarkMessageLost)
+		w.mark("message lost")
 		n.lost(from, to)
 		return
 	}
-	e, err := paxos.DecodeEnvelope(frame)
-	if err != nil {
-		w.fail("message of member %d to %d: %v", from, to, err)
-		return
-	}
-	w.trace.note(w.now, noteDeliver, uint64(from)<<8|uint64(to), fingerprint(frame))
+	e := must(paxos.DecodeEnvelope(frame))
+	w.trace.note(w.now, noteDeliver, uint64(from)<<8|uint64(to), hash(frame))
 	w.check.delivered(e)
 	node.put(func(r *replica.Replica) { r.Receive(e) })
 }

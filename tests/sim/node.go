@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"time"
 
 	"diskv/paxos"
@@ -59,6 +60,12 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 	return n
 }
 
+// machine returns the state machine of the running process.
+func (n *node) machine() *machine { return n.rep.Machine().(*machine) }
+
+// suffers returns true with probability p, until the faults stop.
+func (n *node) suffers(p float64) bool { return !n.w.calm && n.dice.chance(p) }
+
 // later calls do after d, if the process still runs.
 func (n *node) later(d time.Duration, do func()) {
 	process := n.process
@@ -75,11 +82,7 @@ func (n *node) start() {
 	n.process++
 	w.trace.note(w.now, noteStart, uint64(n.id), uint64(n.process))
 	n.clock.restart(w.now, n.dice.between(0, 24*time.Hour))
-	id, err := replica.DecodeIdentity(n.disk.identity)
-	if err != nil {
-		w.fail("member %d: %v", n.id, err)
-		return
-	}
+	id := must(replica.DecodeIdentity(n.disk.identity))
 	if n.disk.fork {
 		id.Boot = n.disk.forkBoot // otherwise the copy would look newer with every start that nobody hears of
 	}
@@ -87,47 +90,7 @@ func (n *node) start() {
 	id.BootID = n.dice.Uint64()
 	n.disk.store(id)
 
-	cfg := replica.Config{Options: w.plan.replica, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand}
-	m := newMachine(n)
-	if id.HasLog() {
-		if slot := n.disk.newestSnapshot(); slot != 0 {
-			file := n.disk.snapshots[slot]
-			loaded, err := decodeSnapshot(n, file)
-			if err != nil {
-				w.fail("member %d: %v", n.id, err)
-				return
-			}
-			m = loaded.Machine.(*machine)
-			m.compare()
-			cfg.Snapshot = replica.SnapshotInfo{Slot: slot, Digest: digestOf(file), Size: int64(len(file))}
-			cfg.Header = loaded.Header
-			w.check.promised(n, loaded.Header.State)
-			w.mark(MarkReplayFromSnapshot)
-		}
-	}
-	cfg.Machine = m
-	rep, err := replica.New(cfg)
-	if err != nil {
-		w.fail("member %d: %v", n.id, err)
-		return
-	}
-	if id.HasLog() {
-		w.mark(MarkReplay)
-		w.check.restarted(n, cfg.Snapshot.Slot)
-		if n.disk.log.id != id.LogID {
-			w.fail("member %d: the log is not the one that IDENTITY names", n.id)
-			return
-		}
-		for _, s := range n.disk.log.segments {
-			for _, rec := range s.records {
-				if err := rep.Replay(rec); err != nil {
-					w.fail("member %d: replay: %v", n.id, err)
-					return
-				}
-			}
-		}
-		m.compare()
-	}
+	rep := must(n.load(id))
 	n.rep, n.began = rep, w.now
 	switch w.service {
 	case paxos.ServiceSharded:
@@ -140,7 +103,37 @@ func (n *node) start() {
 	n.observe()
 	w.printf("member %d starts, boot %d: %s", n.id, id.Boot, n.describe())
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
-	n.perform(rep.Output(), firstField)
+	n.perform(rep.Output())
+}
+
+// load returns a replica with the snapshot and the log of the disk.
+func (n *node) load(id replica.Identity) (*replica.Replica, error) {
+	w := n.w
+	cfg := replica.Config{Options: w.plan.replica, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n)}
+	if slot := n.disk.newestSnapshot(); id.HasLog() && slot != 0 {
+		file := n.disk.snapshots[slot]
+		loaded := decodeSnapshot(n, file)
+		cfg.Snapshot, cfg.Header, cfg.Machine = n.disk.storeSnapshot(loaded.Header, file), loaded.Header, loaded.Machine
+		w.mark("replay from snapshot")
+	}
+	rep, err := replica.New(cfg)
+	if err != nil || !id.HasLog() {
+		return rep, err
+	}
+	w.mark("replay")
+	w.check.restarted(n, cfg.Snapshot.Slot)
+	if n.disk.log.id != id.LogID {
+		w.fail("member %d: the log is not the one that IDENTITY names", n.id)
+	}
+	for _, s := range n.disk.log.segments {
+		for _, rec := range s.records {
+			if err := rep.Replay(rec); err != nil {
+				return nil, fmt.Errorf("member %d: replay: %w", n.id, err)
+			}
+		}
+	}
+	cfg.Machine.(*machine).compare()
+	return rep, nil
 }
 
 func (n *node) ticker() {
@@ -154,12 +147,12 @@ func (n *node) crash() {
 	if n.rep == nil {
 		return
 	}
-	w.mark(MarkCrash)
+	w.mark("crash")
 	if n.led && n.mover != nil {
 		w.moves.died(n)
 	}
 	if !n.joined {
-		w.mark(MarkCrashForming)
+		w.mark("crash while forming")
 	}
 	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.process))
 	n.process++
@@ -221,26 +214,21 @@ func (n *node) step() {
 	out := n.rep.Output()
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
 	n.observe()
-	n.perform(out, firstField)
+	n.perform(out)
 }
 
 // observe checks the status of the replica.
 func (n *node) observe() {
-	m := n.rep.Machine().(*machine)
+	m := n.machine()
 	m.close()
 	st := n.rep.Status()
 	n.w.check.status(n, &st)
 	if leads := st.Role == "leader"; leads != n.led {
 		n.led = leads
 		if leads {
-			n.w.mark(MarkElected)
+			n.w.mark("elected")
 		}
 	}
-}
-
-func (n *node) describe() string {
-	st := n.rep.Status()
-	return describe(&st)
 }
 
 // durable handles the end of a sync.
@@ -290,7 +278,7 @@ func (n *node) redirect(a *attempt) bool {
 	if n.w.service != paxos.ServiceSharded || n.dice.chance(0.3) {
 		return false
 	}
-	m := n.rep.Machine().(*machine)
+	m := n.machine()
 	id := a.op.shard()
 	if m.store.ShardState(id).Serves() {
 		return false

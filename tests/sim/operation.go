@@ -119,9 +119,7 @@ func (o *operation) encode(phase int) []byte {
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq = o.session, o.seq
 	}
-	for _, a := range o.args(phase) {
-		cmd.Args = append(cmd.Args, []byte(a))
-	}
+	cmd.Args = words(o.args(phase)...)
 	return cmd.Append(nil)
 }
 

@@ -20,18 +20,12 @@ type operator struct {
 
 // start runs the operator until the faults stop. Group 1 joins first.
 func (o *operator) start() {
-	var next func()
-	next = func() {
-		if o.w.calm {
-			return
-		}
+	o.tell(o.join(o.w.stores[0]))
+	o.w.sometimes(o.dice, o.w.load.change, func() {
 		if !o.busy {
 			o.tell(o.draw())
 		}
-		o.w.after(o.dice.around(o.w.load.change), next)
-	}
-	o.tell(o.join(o.w.stores[0]))
-	o.w.after(o.dice.around(o.w.load.change), next)
+	})
 }
 
 // tell sends a command to the shardmasters.
@@ -40,18 +34,18 @@ func (o *operator) tell(args []string) {
 	o.busy = true
 	w.printf("operator: %s", strings.Join(args, " "))
 	all := words(append([]string{master.Name}, args...)...)
-	w.trace.note(w.now, noteAsk, 0, fingerprint(resp.AppendCommand(nil, all...)))
+	w.trace.note(w.now, noteAsk, 0, hash(resp.AppendCommand(nil, all...)))
 	w.ask(call{dice: o.dice, args: all, queue: append([]*node(nil), w.masters.nodes...), done: func(v resp.Value, err error) {
 		o.busy = false
 		w.printf("operator: %c%s%d %v", max(v.Kind, ' '), v.Str, v.Int, err)
 		switch {
 		case err == nil && v.Kind == resp.KindInt:
-			w.mark(MarkConfigured)
+			w.mark("cluster: configured")
 		case strings.HasPrefix(string(v.Str), master.CodeConfigChanged):
-			w.mark(MarkConfigChanged)
+			w.mark("cluster: config changed meanwhile")
 		case err != nil || strings.HasPrefix(string(v.Str), "UNKNOWNRESULT"):
 			if o.dice.chance(0.5) || len(w.moves.configs) == 1 {
-				w.mark(MarkConfigureAgain)
+				w.mark("cluster: configured again")
 				o.tell(args)
 			}
 		case !v.IsNull() && strings.HasPrefix(string(v.Str), "ERR group") && strings.Contains(string(v.Str), "the last one"):

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"crypto/sha256"
 	"errors"
 	"slices"
 	"time"
@@ -9,57 +10,59 @@ import (
 	"diskv/replica"
 )
 
-// field is a field of an output. The process executes the fields in this order.
-type field int
-
-const (
-	fieldRecords field = iota
-	fieldMessages
-	fieldAfterSync
-	fieldReplies
-	fieldIdentity
-	fieldPeers
-	fieldLogReads
-	fieldRoll
-	fieldSnapshot
-	fieldSnapshotReads
-	fieldSnapshotWrite
-	fieldDropLog
-	fieldDropSnapshots
-	fieldLost
-	fieldEvents
-	fieldEnd
-	firstField = fieldRecords
-)
-
-// perform executes an output, beginning with a field. The process may crash or pause
-// between two fields.
-func (n *node) perform(out replica.Output, from field) {
-	n.busy = true
-	if from == firstField {
-		n.w.check.timed(out.Events)
-	}
+// perform executes an output in the order of its fields.
+func (n *node) perform(out replica.Output) {
 	if n.w.sabotage != nil {
 		n.w.sabotage(&out)
 	}
-	for f := from; f < fieldEnd; f++ {
-		did := n.carryOut(&out, f)
-		if n.rep == nil {
-			return // the process has ended itself
+	for _, e := range out.Events {
+		n.w.check.event(n, e)
+	}
+	var actions []func()
+	add := func(set bool, action func()) {
+		if set {
+			actions = append(actions, action)
 		}
-		if !did || n.w.calm {
-			continue
-		}
-		if n.dice.chance(n.w.plan.fatal) {
-			n.w.mark(MarkCrashInOutput)
-			n.crash()
-			n.w.restartLater(n)
+	}
+	add(len(out.Records) > 0, func() { n.disk.ask(write{records: out.Records, sync: out.Sync}) })
+	add(len(out.Messages) > 0, func() { n.w.net.send(out.Messages) })
+	add(len(out.AfterSync) > 0, func() {
+		n.held = append(n.held, heldMessages{sync: out.Sync, messages: out.AfterSync})
+		n.release(0) // the sync may have ended meanwhile
+	})
+	add(len(out.Replies) > 0, func() { each(out.Replies, n.answer) })
+	add(out.Identity != nil, func() { n.storeIdentity(*out.Identity) })
+	add(out.Peers != nil, func() { n.storePeers(out.Peers) })
+	add(len(out.LogReads) > 0, func() { each(out.LogReads, n.readLog) })
+	add(out.Roll, func() { n.disk.ask(write{roll: true}) })
+	add(out.Snapshot != nil, func() { n.takeSnapshot(out.Snapshot) })
+	add(len(out.SnapshotReads) > 0, func() { each(out.SnapshotReads, n.readSnapshot) })
+	add(out.SnapshotWrite != nil, func() { n.writeSnapshot(*out.SnapshotWrite) })
+	add(out.DropLog != 0, func() { n.disk.ask(write{drop: out.DropLog}) })
+	add(out.DropSnapshots != 0, func() { n.disk.dropSnapshots(out.DropSnapshots) })
+	add(out.Lost != "", func() { n.toldLost(out.Lost) })
+	n.act(actions)
+}
+
+// act runs the actions of an output. The process may crash or pause between two of them.
+func (n *node) act(actions []func()) {
+	n.busy = true
+	if n.paused > n.w.now {
+		n.later(min(n.paused-n.w.now, maxNap), func() { n.act(actions) }) // the end of the faults may end the pause earlier
+		return
+	}
+	for i, action := range actions {
+		switch action(); {
+		case n.rep == nil: // the process has ended itself
 			return
-		}
-		if n.dice.chance(n.w.plan.stall) {
-			n.w.mark(MarkPause)
+		case n.suffers(n.w.plan.fatal):
+			n.w.mark("crash inside an output")
+			n.w.kill(n)
+			return
+		case n.suffers(n.w.plan.stall):
+			n.w.mark("pause")
 			n.paused = n.w.now + n.dice.around(4*n.w.plan.replica.ElectionTimeout)
-			n.goOn(out, f+1)
+			n.act(actions[i+1:])
 			return
 		}
 	}
@@ -69,100 +72,10 @@ func (n *node) perform(out replica.Output, from field) {
 	}
 }
 
-// goOn executes the rest of an output after a pause. The end of the faults may shorten the
-// pause.
-func (n *node) goOn(out replica.Output, from field) {
-	if n.paused <= n.w.now {
-		n.perform(out, from)
-		return
+func each[T any](all []T, do func(T)) {
+	for _, v := range all {
+		do(v)
 	}
-	n.later(min(n.paused-n.w.now, maxNap), func() { n.goOn(out, from) })
-}
-
-// carryOut executes one field, and reports whether it was set.
-func (n *node) carryOut(out *replica.Output, f field) bool {
-	d := n.disk
-	switch f {
-	case fieldRecords:
-		if len(out.Records) == 0 {
-			return false
-		}
-		d.ask(write{records: out.Records, sync: out.Sync})
-	case fieldMessages:
-		if len(out.Messages) == 0 {
-			return false
-		}
-		n.w.net.send(out.Messages)
-	case fieldAfterSync:
-		if len(out.AfterSync) == 0 {
-			return false
-		}
-		n.held = append(n.held, heldMessages{sync: out.Sync, messages: out.AfterSync})
-		n.release(0) // the sync may have ended meanwhile
-	case fieldReplies:
-		if len(out.Replies) == 0 {
-			return false
-		}
-		for _, r := range out.Replies {
-			n.answer(r)
-		}
-	case fieldIdentity:
-		if out.Identity == nil {
-			return false
-		}
-		n.storeIdentity(*out.Identity)
-	case fieldPeers:
-		if out.Peers == nil {
-			return false
-		}
-		n.storePeers(out.Peers)
-	case fieldLogReads:
-		for _, lr := range out.LogReads {
-			n.readLog(lr)
-		}
-		return len(out.LogReads) > 0
-	case fieldRoll:
-		if !out.Roll {
-			return false
-		}
-		d.ask(write{roll: true})
-	case fieldSnapshot:
-		if out.Snapshot == nil {
-			return false
-		}
-		n.takeSnapshot(out.Snapshot)
-	case fieldSnapshotReads:
-		for _, task := range out.SnapshotReads {
-			n.readSnapshot(task)
-		}
-		return len(out.SnapshotReads) > 0
-	case fieldSnapshotWrite:
-		if out.SnapshotWrite == nil {
-			return false
-		}
-		n.writeSnapshot(*out.SnapshotWrite)
-	case fieldDropLog:
-		if out.DropLog == 0 {
-			return false
-		}
-		d.ask(write{drop: out.DropLog})
-	case fieldDropSnapshots:
-		if out.DropSnapshots == 0 {
-			return false
-		}
-		d.dropSnapshots(out.DropSnapshots)
-	case fieldLost:
-		if out.Lost == "" {
-			return false
-		}
-		n.toldLost(out.Lost)
-	case fieldEvents:
-		for _, e := range out.Events {
-			n.w.check.event(n, e)
-		}
-		return false
-	}
-	return true
 }
 
 // answer sends a reply to the client.
@@ -179,7 +92,7 @@ func (n *node) answer(r replica.Reply) {
 		n.w.fail("member %d answers %v, though a majority has lost its disks", n.id, a.op)
 	}
 	st := n.rep.Status()
-	if m := n.rep.Machine().(*machine); m.store != nil {
+	if m := n.machine(); m.store != nil {
 		st.LogTime = m.store.SessionTime(st.LogTime)
 	}
 	ans := answer{
@@ -187,7 +100,7 @@ func (n *node) answer(r replica.Reply) {
 		logTime: st.LogTime, applied: st.Applied,
 	}
 	if r.Outcome == replica.Done && wrongShard(r.Data) {
-		ans = answer{wrong: true, owner: n.w.ownerOf(n.rep.Machine().(*machine).config, a.op.shard())}
+		ans = answer{wrong: true, owner: n.w.ownerOf(n.machine().config, a.op.shard())}
 	}
 	n.sendAnswer(a, ans)
 }
@@ -202,7 +115,7 @@ func (n *node) storeIdentity(id replica.NewIdentity) {
 			if back {
 				n.readmitted()
 			} else {
-				n.w.mark(MarkFormed)
+				n.w.mark("formed")
 			}
 		}
 		n.put((*replica.Replica).IdentityStored)
@@ -220,7 +133,7 @@ func (n *node) storeIdentity(id replica.NewIdentity) {
 // storePeers replaces PEERS. Some writes fail.
 func (n *node) storePeers(content []byte) {
 	n.later(n.disk.syncTime(), func() {
-		if !n.w.calm && n.dice.chance(n.w.plan.badSave) {
+		if n.suffers(n.w.plan.badSave) {
 			n.put(func(r *replica.Replica) { r.PeersStored(errDisk) })
 			return
 		}
@@ -231,15 +144,11 @@ func (n *node) storePeers(content []byte) {
 
 // readLog reads chosen entries for a slow member. The disk may have dropped them meanwhile.
 func (n *node) readLog(lr paxos.LogRead) {
-	n.w.mark(MarkLogRead)
+	n.w.mark("log read")
 	n.later(n.dice.around(15*time.Millisecond), func() {
-		entries, err := replica.ChosenEntries(n.disk.records(lr.From, lr.Through), lr.From, lr.Limit)
-		if err != nil {
-			n.w.fail("member %d: log read: %v", n.id, err)
-			return
-		}
+		entries := must(replica.ChosenEntries(n.disk.records(lr.From, lr.Through), lr.From, lr.Limit))
 		if len(entries) == 0 {
-			n.w.mark(MarkLogReadEmpty)
+			n.w.mark("log read empty")
 		}
 		n.put(func(r *replica.Replica) { r.LogRead(lr.For, entries) })
 	})
@@ -251,19 +160,15 @@ var errDisk = errors.New("input/output error")
 func (n *node) takeSnapshot(task *replica.SnapshotTask) {
 	w := n.w
 	n.later(n.dice.between(0, 20*time.Millisecond), func() {
-		if !w.calm && n.dice.chance(w.plan.badSave) {
-			w.mark(MarkSnapshotFailed)
+		if n.suffers(w.plan.badSave) {
+			w.mark("snapshot failed")
 			n.put(func(r *replica.Replica) { r.SnapshotSaved(replica.SnapshotInfo{}, errDisk) })
 			return
 		}
-		file, err := encodeSnapshot(task.Header, task.Image)
-		if err != nil {
-			w.fail("member %d: snapshot of slot %d: %v", n.id, task.Header.Slot, err)
-			return
-		}
+		file := must(encodeSnapshot(task.Header, task.Image.(*image)))
 		n.later(n.disk.syncTime(), func() {
 			info := n.disk.storeSnapshot(task.Header, file)
-			w.mark(MarkSnapshotTaken)
+			w.mark("snapshot taken")
 			n.put(func(r *replica.Replica) { r.SnapshotSaved(info, nil) })
 		})
 	})
@@ -277,11 +182,11 @@ func (n *node) readSnapshot(task replica.SnapshotReadTask) {
 			limit = min(limit, 1+n.dice.IntN(n.w.plan.piece))
 		}
 		data, err := n.disk.readSnapshot(task.Slot, task.Offset, limit)
-		if !n.w.calm && n.dice.chance(n.w.plan.badSave/4) {
+		if n.suffers(n.w.plan.badSave / 4) {
 			data, err = nil, errDisk
 		}
 		if err != nil {
-			n.w.mark(MarkTransferFailed)
+			n.w.mark("transfer failed")
 		}
 		n.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
 	})
@@ -292,8 +197,8 @@ func (n *node) readSnapshot(task replica.SnapshotReadTask) {
 func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 	n.later(n.disk.syncTime(), func() {
 		d := n.disk
-		if !n.w.calm && n.dice.chance(n.w.plan.badSave/4) {
-			n.w.mark(MarkTransferFailed)
+		if n.suffers(n.w.plan.badSave / 4) {
+			n.w.mark("transfer failed")
 			n.put(func(r *replica.Replica) { r.SnapshotWritten(0, nil, errDisk) })
 			return
 		}
@@ -303,32 +208,26 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		have := int64(len(d.partial.data))
 		switch {
 		case len(task.Data) == 0 && have > 0:
-			n.w.mark(MarkTransferResumed)
+			n.w.mark("transfer resumed")
 		case len(task.Data) > 0 && task.Offset == have:
 			d.partial.data = append(slices.Clip(d.partial.data), task.Data...)
 			have = int64(len(d.partial.data))
 		}
 		if have < task.Snapshot.Size {
-			n.w.mark(MarkTransferPieces)
+			n.w.mark("transfer in pieces")
 			n.put(func(r *replica.Replica) { r.SnapshotWritten(have, nil, nil) })
 			return
 		}
 		file := d.partial.data
 		d.partial = partialFile{}
-		if digestOf(file) != task.Snapshot.Digest {
+		if sha256.Sum256(file) != task.Snapshot.Digest {
 			n.w.fail("member %d: the snapshot of slot %d that was received is not the one that was sent", n.id, task.Snapshot.Slot)
-			return
 		}
-		loaded, err := decodeSnapshot(n, file)
-		if err != nil {
-			n.w.fail("member %d: %v", n.id, err)
-			return
-		}
-		loaded.Machine.(*machine).compare()
+		loaded := decodeSnapshot(n, file)
 		d.storeSnapshot(loaded.Header, file)
 		n.bySnap = n.bySnap || n.w.check.names(loaded.Header.State, n)
 		n.put(func(r *replica.Replica) {
-			n.w.mark(MarkSnapshotInstalled)
+			n.w.mark("snapshot installed")
 			n.w.check.installed(n, task.Snapshot.Slot)
 			r.SnapshotWritten(have, loaded, nil)
 		})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -26,7 +27,7 @@ type Result struct {
 	Seed   uint64
 	Plan   string        // description of the random parameters
 	Trace  uint64        // fingerprint of all events in order
-	Marks  Marks         // number of events of each kind
+	Marks  marks         // number of events of each kind
 	Time   time.Duration // virtual time
 	Events int
 	Slots  int // number of chosen slots
@@ -40,8 +41,7 @@ type world struct {
 	ops   int
 	load  load
 	trace trace
-	marks Marks
-	err   error // the first violation
+	marks marks
 
 	calm     bool // the faults have stopped
 	calmAt   time.Duration
@@ -86,7 +86,7 @@ const (
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
 	w := &world{
-		seed: o.Seed, ops: o.Ops,
+		schedule: newSchedule(), seed: o.Seed, ops: o.Ops, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}
@@ -100,12 +100,16 @@ func Run(o Options) (res Result) {
 		w.drawLoad(newDice(o.Seed, 8))
 	}
 	defer func() {
-		if p := recover(); p != nil {
-			w.fail("panic: %v\n%s", p, debug.Stack())
-		}
 		res = Result{
 			Seed: o.Seed, Plan: w.plans(), Trace: w.trace.sum, Marks: w.marks,
-			Time: w.now, Events: w.done, Slots: w.slots(), Err: w.err,
+			Time: w.now, Events: w.done, Slots: w.slots(),
+		}
+		switch p := recover().(type) {
+		case nil:
+		case violation:
+			res.Err = fmt.Errorf("seed %d, at %v: %s", w.seed, w.now, p)
+		default:
+			res.Err = fmt.Errorf("seed %d, at %v: panic: %v\n%s", w.seed, w.now, p, debug.Stack())
 		}
 	}()
 	w.printf("seed %d: %v", o.Seed, w.plans())
@@ -132,9 +136,7 @@ func Run(o Options) (res Result) {
 		w.finalOperations()
 		w.tolerate()
 	}
-	if w.err == nil {
-		w.checkHistory()
-	}
+	w.checkHistory()
 	return res
 }
 
@@ -195,7 +197,7 @@ func (w *world) addKeys() {
 // whether done returned true.
 func (w *world) runUntil(limit time.Duration, done func() bool) bool {
 	end := w.now + limit
-	for w.err == nil && w.now < end {
+	for w.now < end {
 		if done() {
 			return true
 		}
@@ -208,12 +210,9 @@ func (w *world) runUntil(limit time.Duration, done func() bool) bool {
 
 // settle stops the faults and waits until the groups have recovered.
 func (w *world) settle() {
-	if w.err != nil {
-		return
-	}
 	w.stopFaults()
 	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation
-	if !w.runUntil(limit, w.settled) && w.err == nil {
+	if !w.runUntil(limit, w.settled) {
 		w.fail("%v after the faults have stopped: %s", limit, w.state())
 	}
 }
@@ -241,23 +240,13 @@ func (w *world) settled() bool {
 }
 
 // whole reports whether every group agrees, and every shard is at its owner.
-func (w *world) whole() bool { return w.agreed() && (w.moves == nil || w.moves.settled()) }
-
-func (w *world) agreed() bool {
-	for _, g := range w.groups {
-		if !g.agreed() {
-			return false
-		}
-	}
-	return true
+func (w *world) whole() bool {
+	return !slices.ContainsFunc(w.groups, func(g *group) bool { return !g.agreed() }) && (w.moves == nil || w.moves.settled())
 }
 
 // finalOperations reads and writes every key once more. The groups have recovered, so each
 // operation must succeed quickly.
 func (w *world) finalOperations() {
-	if w.err != nil {
-		return
-	}
 	c := w.clients[0]
 	var ops []*operation
 	keys := make(map[string]bool)
@@ -286,14 +275,12 @@ func (w *world) finalOperations() {
 	if !w.finish(ops, maxFinal, check) || !w.runUntil(maxFinal, w.whole) {
 		w.fail("%v after the group has settled, operations are left, or members do not agree: %s", maxFinal, w.state())
 	}
-	if w.err == nil {
-		if w.moves != nil {
-			w.moves.checkPlaces()
-		}
-		for _, g := range w.groups {
-			for _, n := range g.nodes {
-				n.rep.Machine().(*machine).compare()
-			}
+	if w.moves != nil {
+		w.moves.checkPlaces()
+	}
+	for _, g := range w.groups {
+		for _, n := range g.nodes {
+			n.machine().compare()
 		}
 	}
 }
@@ -335,12 +322,31 @@ func (w *world) state() string {
 	return s
 }
 
-// fail records the first violation, which ends the run.
-func (w *world) fail(format string, args ...any) {
-	if w.err == nil {
-		w.err = fmt.Errorf("seed %d, at %v: "+format, append([]any{w.seed, w.now}, args...)...)
-		w.printf("%v", w.err)
+// violation is the panic that ends a run.
+type violation string
+
+// fail ends the run.
+func (w *world) fail(format string, args ...any) { panic(violation(fmt.Sprintf(format, args...))) }
+
+// must returns v. An error ends the run, because the simulation damages no bytes.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
 	}
+	return v
 }
 
-func (w *world) mark(m Mark) { w.marks[m]++ }
+// repeat calls do after each pause, until the faults stop.
+func (w *world) repeat(pause func() time.Duration, do func()) {
+	w.after(pause(), func() {
+		if !w.calm {
+			do()
+			w.repeat(pause, do)
+		}
+	})
+}
+
+// sometimes calls do at random times with the given mean interval, until the faults stop.
+func (w *world) sometimes(d dice, mean time.Duration, do func()) {
+	w.repeat(func() time.Duration { return d.around(mean) }, do)
+}

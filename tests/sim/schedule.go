@@ -3,13 +3,15 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/google/btree"
 )
 
 // schedule has the virtual clock and the future events. Events with the same time happen in
 // the order of their creation.
 type schedule struct {
 	now    time.Duration
-	events []event // a heap
+	events *btree.BTreeG[event]
 	asked  uint64
 	done   int
 }
@@ -20,53 +22,27 @@ type event struct {
 	do  func()
 }
 
-func (e *event) before(o *event) bool {
+func (e event) before(o event) bool {
 	return e.at < o.at || e.at == o.at && e.seq < o.seq
 }
+
+func newSchedule() schedule { return schedule{events: btree.NewG(8, event.before)} }
 
 // after schedules a call of do after d.
 func (s *schedule) after(d time.Duration, do func()) {
 	s.asked++
-	s.events = append(s.events, event{at: s.now + max(d, 0), seq: s.asked, do: do})
-	h := s.events
-	for i := len(h) - 1; i > 0; {
-		parent := (i - 1) / 2
-		if !h[i].before(&h[parent]) {
-			break
-		}
-		h[i], h[parent] = h[parent], h[i]
-		i = parent
-	}
+	s.events.ReplaceOrInsert(event{at: s.now + max(d, 0), seq: s.asked, do: do})
 }
 
 // next advances the clock to the next event and runs it. It reports false if there is none.
 func (s *schedule) next() bool {
-	h := s.events
-	if len(h) == 0 {
-		return false
+	first, ok := s.events.DeleteMin()
+	if ok {
+		s.now = first.at
+		s.done++
+		first.do()
 	}
-	first := h[0]
-	last := len(h) - 1
-	h[0], h[last] = h[last], event{}
-	h = h[:last]
-	s.events = h
-	for i := 0; ; {
-		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(h); child++ {
-			if h[child].before(&h[least]) {
-				least = child
-			}
-		}
-		if least == i {
-			break
-		}
-		h[i], h[least] = h[least], h[i]
-		i = least
-	}
-	s.now = first.at
-	s.done++
-	first.do()
-	return true
+	return ok
 }
 
 // dice is a random source. Each part of a simulation has its own, so that a change in one

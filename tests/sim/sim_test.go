@@ -1,18 +1,19 @@
-package sim_test
+package sim
 
 import (
 	"flag"
 	"os"
+	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"diskv/tests/sim"
 )
 
 var (
@@ -35,6 +36,9 @@ const (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if testing.Short() {
+		*seedsFlag, *groupSeedsFlag = 5, 1
+	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
 	debug.SetGCPercent(2000)
@@ -42,12 +46,12 @@ func TestMain(m *testing.M) {
 }
 
 // TestSim runs many seeds with one group each, and expects no violation.
-func TestSim(t *testing.T) { run(t, sim.Options{}, *seedsFlag) }
+func TestSim(t *testing.T) { run(t, Options{}, *seedsFlag) }
 
 // TestGroups does the same with several groups, between which shards move.
-func TestGroups(t *testing.T) { run(t, sim.Options{Groups: true}, *groupSeedsFlag) }
+func TestGroups(t *testing.T) { run(t, Options{Groups: true}, *groupSeedsFlag) }
 
-func run(t *testing.T, o sim.Options, seeds int) {
+func run(t *testing.T, o Options, seeds int) {
 	t.Helper()
 	o.Ops = *opsFlag
 	if *seedFlag != 0 {
@@ -55,13 +59,13 @@ func run(t *testing.T, o sim.Options, seeds int) {
 		if *verboseFlag {
 			o.Trace = os.Stdout
 		}
-		res := sim.Run(o)
-		t.Logf("%s\n%v virtual, %d events, %d slots, trace %016x\n%v", res.Plan, res.Time, res.Events, res.Slots, res.Trace, &res.Marks)
+		res := Run(o)
+		t.Logf("%s\n%v virtual, %d events, %d slots, trace %016x\n%v", res.Plan, res.Time, res.Events, res.Slots, res.Trace, res.Marks)
 		require.NoError(t, res.Err)
 		return
 	}
 	var (
-		marks  sim.Marks
+		seen   = marks{}
 		events int
 		vtime  time.Duration
 		slots  int
@@ -69,22 +73,28 @@ func run(t *testing.T, o sim.Options, seeds int) {
 		next   atomic.Int64
 		group  sync.WaitGroup
 	)
-	began := time.Now()
+	began, told := time.Now(), time.Now()
 	for range runtime.GOMAXPROCS(0) {
 		group.Go(func() {
 			for i := next.Add(1); i <= int64(seeds) && (*allFlag || !t.Failed()); i = next.Add(1) {
 				o := o
 				o.Seed = *firstFlag + uint64(i) - 1
-				res := sim.Run(o)
+				res := Run(o)
 				if res.Err != nil {
 					// The command reproduces the seed.
 					t.Errorf("%v\n%s\nreplay: go test ./tests/sim -run '^%s$' -v -sim.seed=%d -sim.ops=%d -sim.v", res.Err, res.Plan, t.Name(), o.Seed, o.Ops)
 				}
 				mu.Lock()
-				marks.Add(&res.Marks)
+				for m, n := range res.Marks {
+					seen[m] += n
+				}
 				events += res.Events
 				vtime += res.Time
 				slots += res.Slots
+				if time.Since(told) > 20*time.Second {
+					told = time.Now()
+					t.Logf("%d of %d seeds", i, seeds)
+				}
 				mu.Unlock()
 			}
 		})
@@ -92,12 +102,32 @@ func run(t *testing.T, o sim.Options, seeds int) {
 	group.Wait()
 	took := time.Since(began)
 	t.Logf("%d seeds of %d operations in %v (%.1f a second): %v virtual, %d events, %d slots\n%v",
-		seeds, *opsFlag, took.Round(time.Millisecond), float64(seeds)/took.Seconds(), vtime.Round(time.Second), events, slots, &marks)
+		seeds, *opsFlag, took.Round(time.Millisecond), float64(seeds)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
 	enough := defaultSeeds
 	if o.Groups {
 		enough = enoughGroups
 	}
 	if seeds >= enough && *opsFlag >= defaultOps && !t.Failed() {
-		require.Empty(t, marks.Missing(o.Groups), "what never happened in %d seeds was not tested", seeds)
+		require.Empty(t, missing(t, seen, o.Groups), "these events never happened in %d seeds", seeds)
 	}
+}
+
+// missing returns the marks in the source that no run has set.
+func missing(t *testing.T, seen marks, groups bool) (absent []string) {
+	t.Helper()
+	const rare = "cluster: configs skipped" // in one or two of a thousand runs
+	pattern, all := regexp.MustCompile(`\bmark\("([^"]+)"\)`), marks{}
+	for _, file := range must(filepath.Glob("*.go")) {
+		for _, match := range pattern.FindAllStringSubmatch(string(must(os.ReadFile(file))), -1) {
+			name := match[1]
+			all[mark(name)]++
+			if seen[mark(name)] == 0 && name != rare && (groups || !strings.HasPrefix(name, "cluster: ")) {
+				absent = append(absent, name)
+			}
+		}
+	}
+	for m := range seen {
+		require.Contains(t, all, m, "a mark must be a literal")
+	}
+	return absent
 }

@@ -138,22 +138,19 @@ func (w *world) checkTimed(ops []*operation) {
 		ms, err := strconv.ParseInt(strings.TrimSpace(op.reply[1:]), 10, 64)
 		if err != nil || ms == -1 {
 			w.fail("%v: %q, after %v", op, op.reply, set)
-			return
 		}
 		left := time.Duration(max(ms, 0)) * time.Millisecond
 		if least := set.ttl - w.mostLog(set.call, op.ret) - tolerance; left < least {
 			w.fail("at %v key %s has %v to live, and must have %v at least: %v, from %v to %v",
 				op.ret, op.key, left, least, set, set.call, set.ret)
-			return
 		}
 		if most := set.ttl - w.leastLog(set.ret, op.call) + tolerance; w.moves == nil && left > max(most, 0) {
 			w.fail("at %v key %s has %v to live, and must have %v at most: %v, from %v to %v",
 				op.call, op.key, left, most, set, set.call, set.ret)
-			return
 		}
-		w.mark(MarkTimeLeft)
+		w.mark("time left")
 		if set.verb == verbPutUntil {
-			w.mark(MarkDateKept)
+			w.mark("date kept")
 		}
 	}
 }
@@ -168,9 +165,8 @@ func (w *world) checkLock(ops []*operation) {
 		if held != nil && op.call > held.ret && w.mostLog(held.call, op.ret) < held.ttl {
 			w.fail("two clients hold a lock: %v, from %v to %v, and %v, from %v to %v",
 				held, held.call, held.ret, op, op.call, op.ret)
-			return
 		}
 		held = op
-		w.mark(MarkLocked)
+		w.mark("locked")
 	}
 }

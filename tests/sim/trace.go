@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"hash/crc32"
 	"io"
 	"time"
 )
@@ -48,10 +47,3 @@ func (w *world) printf(format string, args ...any) {
 // verbose reports whether the run has a description, so that callers can avoid formatting
 // in vain.
 func (w *world) verbose() bool { return w.trace.out != nil }
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// fingerprint returns the same value for the same bytes in every process.
-func fingerprint(b []byte) uint64 {
-	return uint64(crc32.Checksum(b, castagnoli)) | uint64(len(b))<<32
-}
