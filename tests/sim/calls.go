@@ -54,13 +54,13 @@ func (c *call) next(v resp.Value, err error) {
 	c.queue = c.queue[1:]
 	w := c.w
 	ended := false
-	end := func(v resp.Value, err error) {
+	end := func(rest time.Duration, v resp.Value, err error) { // a reply that has begun has no time limit
 		if !ended {
 			ended = true
-			c.take(v, err)
+			w.after(rest, func() { c.take(v, err) })
 		}
 	}
-	w.after(callTimeout, func() { end(resp.Value{}, errNoAnswer) })
+	w.after(callTimeout, func() { end(0, resp.Value{}, errNoAnswer) })
 	copies := 1
 	if !w.calm && c.dice.chance(to.w.plan.double) {
 		copies = 2
@@ -77,11 +77,12 @@ func (c *call) next(v resp.Value, err error) {
 				}
 				w.after(to.w.net.delay(), func() {
 					w.trace.note(w.now, noteReply, uint64(to.w.id)<<8|uint64(to.id), hash(reply))
-					end(parseReply(reply))
+					v, err := parseReply(reply)
+					end(to.w.transmit(len(reply)), v, err)
 				})
 			})
 			if !taken {
-				w.after(to.w.net.clientDelay(), func() { end(resp.Value{}, errNoAnswer) })
+				w.after(to.w.net.clientDelay(), func() { end(0, resp.Value{}, errNoAnswer) })
 			}
 		})
 	}

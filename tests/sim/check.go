@@ -43,10 +43,11 @@ type slotFacts struct {
 	ballot   paxos.Ballot // the lowest ballot under which the value was chosen
 	value    uint64       // the chosen value
 
-	applied bool
-	history uint64 // hash of the log up to this slot
-	stated  bool
-	state   [32]byte // digest of the state at this slot
+	commands int // the most that a member has applied
+	applied  bool
+	history  uint64 // hash of the log up to this slot
+	stated   bool
+	state    [32]byte // digest of the state at this slot
 }
 
 // acceptance is the value of one ballot in a slot.
@@ -220,7 +221,12 @@ func (c *checker) sent(e paxos.Envelope) {
 		}
 	case paxos.Heartbeat:
 		c.knowsChosen(e, msg.Commit)
+	case paxos.Receipt:
+		c.w.mark("receipt")
 	case paxos.HeartbeatAck:
+		if msg.Busy {
+			c.w.mark("member busy")
+		}
 		if msg.Gap {
 			c.w.mark("gap before an accept")
 		}
@@ -321,6 +327,10 @@ func (c *checker) installed(n *node, snapshot paxos.Slot) {
 // status checks the status of a replica.
 func (c *checker) status(n *node, st *replica.Status) {
 	m := &c.members[n.id]
+	whole := paxos.Slot(n.machine().slot)
+	if n.machine().open {
+		whole--
+	}
 	switch {
 	case st.Commit > c.through:
 		c.w.fail("member %d has commit index %d, chosen is everything up to %d", n.id, st.Commit, c.through)
@@ -330,7 +340,7 @@ func (c *checker) status(n *node, st *replica.Status) {
 		c.w.fail("member %d: applied went back from %d to %d", n.id, m.appliedBy, st.Applied)
 	case n.disk.id.HasLog() && st.Last < m.resumeAt:
 		c.w.fail("member %d came back with a log up to slot %d, it had applied slot %d", n.id, st.Last, m.resumeAt)
-	case st.Applied != paxos.Slot(n.machine().slot):
+	case st.Applied < whole || st.Applied > whole && !c.w.miscomputed: // a reload applies slots again
 		c.w.fail("member %d says that it has applied slot %d, its state is of slot %d", n.id, st.Applied, n.machine().slot)
 	}
 	m.commit, m.appliedBy = st.Commit, st.Applied
@@ -391,7 +401,8 @@ func (c *checker) applied(n *node, s paxos.Slot, history uint64) {
 // apply a slot determines the result.
 func (c *checker) executed(m *machine, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
-	first := !c.slot(s).applied
+	first := m.commands > c.slot(s).commands
+	c.slot(s).commands = max(c.slot(s).commands, m.commands)
 	switch {
 	case c.w.service == paxos.ServiceShardmaster:
 		if first {
@@ -422,6 +433,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	case refused && op.applied == 0:
 	case op.applied == 0:
 		op.applied, op.by, op.outcome = c.w.now, c.w, string(reply)
+		m.checkMemory(op, command)
 	case !op.once:
 		c.w.fail("member %d applies in slot %d %v, which was applied before, at %v", n.id, s, op, op.applied)
 	case refused:
@@ -469,12 +481,16 @@ func (c *checker) event(n *node, e replica.Event) {
 	case replica.EventWallClocks:
 		c.w.mark("log time leapt")
 		c.w.leaps = append(c.w.leaps, timeLeap{at: c.w.now, by: must(time.ParseDuration(e.Attrs[1].(string)))})
+	case "feature level raised":
+		c.w.mark("level raised")
+	case "the state was replaced by the leader's":
+		c.w.mark("state reloaded")
 	case "sending a snapshot":
 		c.w.mark("snapshot offered")
 	case "transfer of a snapshot given up":
 		c.w.mark("transfer given up")
 	}
-	if n.rep != nil && n.rep.StateDiffers() {
+	if n.rep.StateDiffers() && !c.w.miscomputed {
 		c.w.fail("member %d takes equal states for different ones: %s", n.id, e.Text)
 	}
 }

@@ -243,7 +243,7 @@ func (c *client) late(op *operation) {
 // operation. The client can repeat it in the new session unless an earlier attempt may have
 // succeeded.
 func (c *client) beginSession(op *operation, logTime int64) {
-	c.w.mark("cluster: session ahead")
+	c.w.mark("session refused")
 	c.session, c.seq = kv.NewSessionID(logTime, c.dice.Uint64()), 0
 	if op.unsure {
 		op.ret = never
@@ -262,6 +262,11 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 	if w.moves != nil && bytes.HasPrefix(data, []byte("-"+kv.CodeSessionInvalid)) ||
 		bytes.HasPrefix(data, []byte("-"+kv.CodeSessionExpired)) && w.mostLog(0, w.now) > kv.SessionLifetime {
 		c.beginSession(op, logTime)
+		return
+	}
+	if bytes.HasPrefix(data, []byte("-OOM ")) {
+		w.mark("out of memory")
+		c.again()
 		return
 	}
 	if isError(data) {

@@ -14,6 +14,8 @@
 //   - Processes stop, freeze and crash at any point.
 //   - Disks are slow, lose unsynced data, get lost, and return as old copies.
 //   - Clocks are wrong.
+//   - Commands take time, links have little bandwidth, and memory and disks run low.
+//   - Members differ in their builds and options.
 //
 // In the second phase the faults stop, and the group must agree and serve within a bounded
 // time. If a majority has lost its disks, the group must never answer again, and must

@@ -28,6 +28,9 @@ const (
 	faultClockStep
 	faultTransferLeadership
 	faultFreeze
+	faultShrink
+	faultRollOut
+	faultMiscompute
 	faultLose // this kind and the following ones change the content of a disk
 	faultLoseLeader
 	faultLoseAgain
@@ -115,6 +118,12 @@ func (w *group) fault(k faultKind) {
 		n.put(func(r *replica.Replica) { r.TransferLeadership() })
 	case faultFreeze:
 		w.freeze(n, d.around(4*w.plan.replica.ElectionTimeout))
+	case faultShrink:
+		w.shrink()
+	case faultRollOut:
+		w.rollOut()
+	case faultMiscompute:
+		w.miscompute(n)
 	case faultLose, faultLoseLeader, faultLoseAgain, faultDamage, faultCopy, faultPutBack:
 		w.diskFault(k)
 	}
@@ -145,7 +154,7 @@ func (w *group) restartLater(n *node) {
 // revive starts a member that is down.
 func (w *group) revive(n *node) {
 	switch {
-	case n.rep != nil:
+	case n.rep != nil || w.gone:
 	case w.halted > w.now && !w.calm:
 		w.after(w.halted-w.now, func() { w.revive(n) })
 	default:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/shard"
 	"diskv/shard/migrate"
 )
@@ -26,11 +27,13 @@ type group struct {
 
 	proposed [][]byte // the leaders' last proposals for shard migrations
 
-	apart  bool          // no messages pass between this group and others
-	halted time.Duration // all members stay down until this time
-	doomed bool          // a majority has lost its disks
-	doomAt time.Duration
-	ambush *ambush
+	apart       bool          // no messages pass between this group and others
+	halted      time.Duration // all members stay down until this time
+	doomed      bool          // a majority has lost its disks
+	gone        bool          // the operator has given the group up
+	miscomputed bool          // a member has reported a wrong state
+	doomAt      time.Duration
+	ambush      *ambush
 
 	clockFaults clockFaults
 	firstTime   int64 // the first log time that a member had
@@ -48,7 +51,7 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 	g.part = uint64(g.index) * partsOfGroup
 	g.plan = newPlan(g.newDice(1))
 	if service != paxos.ServicePlain {
-		g.plan.doom = 0 // the other groups would wait forever
+		g.plan.doom = 0 // the other groups would wait forever; see disaster
 		g.drawMover(g.newDice(5))
 	}
 	g.diskDice, g.faultDice = g.newDice(2), g.newDice(3)
@@ -80,7 +83,10 @@ func (w *group) calmDown() {
 	w.net.heal()
 	w.net.calm()
 	for _, n := range w.nodes {
-		n.disk.stalled = 0
+		n.disk.stalled, n.resources = 0, replica.Resources{}
+		if n.upgraded {
+			n.deploy(newBuild)
+		}
 		n.paused = min(n.paused, w.now)
 		w.revive(n)
 	}
@@ -92,7 +98,7 @@ func (w *group) agreed() bool {
 	leaders := 0
 	first := w.nodes[0]
 	if first.rep == nil {
-		return false
+		return w.gone
 	}
 	want := first.rep.Status()
 	for _, n := range w.nodes {
@@ -100,13 +106,14 @@ func (w *group) agreed() bool {
 			return false
 		}
 		st := n.rep.Status()
-		if !st.HasLeader || st.Leader != want.Leader || st.Applied != want.Applied {
+		if ready, _ := n.rep.Ready(); !ready || n.machine().open || paxos.Slot(n.machine().slot) != st.Applied ||
+			st.Leader != want.Leader || st.Applied != want.Applied {
 			return false
 		}
 		if n.led {
 			leaders++
 			// A follower may hold entries above this slot that were never chosen.
-			if st.Last != st.Applied {
+			if _, low := n.rep.LowDisk(); low || st.MemoryLimit != 0 || st.Last != st.Applied {
 				return false
 			}
 		}

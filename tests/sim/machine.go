@@ -21,7 +21,6 @@ type state interface {
 	Begin(slot uint64, logTime int64)
 	Apply(dst, command []byte) []byte
 	Query(dst []byte, now int64, query []byte) (reply []byte, ok bool)
-	Work() int64
 	Bytes() int64
 	Memory() int64
 	LimitMemory(bytes int64)
@@ -43,18 +42,30 @@ type machine struct {
 	version   uint64
 	config    *shard.Config
 
-	slot    uint64
-	logTime int64
-	history uint64 // hash of everything up to slot
-	open    bool   // the batch at slot may continue
+	slot     uint64
+	logTime  int64
+	history  uint64 // hash of everything up to slot
+	open     bool   // the batch at slot may continue
+	commands int    // applied in that batch
+
+	work      int64  // see cost
+	limit     int64  // on memory
+	deviation uint64 // see miscompute
 }
 
-// Effects lets the members compare their changes.
+// Effects implements replica.Witnessed. The call ends a slot, so the observer compares its
+// result with those of the other members.
 func (m *machine) Effects() uint64 {
-	if m.store == nil {
-		return 0
+	effects := m.deviation
+	m.open, m.commands, m.deviation = false, 0, 0
+	m.check.applied(m.node, paxos.Slot(m.slot), m.history)
+	if m.slot%32 == 0 {
+		m.compare()
 	}
-	return m.store.Effects()
+	if m.store != nil {
+		effects += m.store.Effects()
+	}
+	return effects
 }
 
 func newMachine(n *node) *machine {
@@ -89,7 +100,6 @@ func (m *machine) look() {
 
 // Begin implements replica.StateMachine.
 func (m *machine) Begin(slot uint64, logTime int64) {
-	m.close()
 	if slot != m.slot+1 {
 		m.node.w.fail("member %d applies slot %d after slot %d", m.node.id, slot, m.slot)
 	}
@@ -104,6 +114,8 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
+	m.commands++
+	m.cost(command)
 	m.mix(hash(command))
 	start := len(dst)
 	dst = m.state.Apply(dst, command)
@@ -113,6 +125,10 @@ func (m *machine) Apply(dst, command []byte) []byte {
 
 // Query implements replica.StateMachine.
 func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
+	m.cost(query)
+	if m.open {
+		m.node.w.fail("member %d reads in the middle of slot %d", m.node.id, m.slot)
+	}
 	reply, ok := m.state.Query(dst, now, query)
 	if !ok {
 		m.node.w.mark("time entry")
@@ -124,7 +140,6 @@ func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 
 // Image implements replica.StateMachine.
 func (m *machine) Image() replica.Image {
-	m.close()
 	i := &image{slot: m.slot, logTime: m.logTime, history: m.history}
 	if m.masters != nil {
 		i.Image = m.masters.Image()
@@ -136,21 +151,8 @@ func (m *machine) Image() replica.Image {
 
 func (m *machine) mix(v uint64) { m.history = scramble(m.history, v) }
 
-// close ends the last batch and compares its result with those of the other members.
-func (m *machine) close() {
-	if !m.open {
-		return
-	}
-	m.open = false
-	m.check.applied(m.node, paxos.Slot(m.slot), m.history)
-	if m.slot%32 == 0 {
-		m.compare()
-	}
-}
-
 // compare compares the state with those of the other members at the same slot.
 func (m *machine) compare() {
-	m.close()
 	m.check.state(m.node, paxos.Slot(m.slot), m.Digest())
 }
 

@@ -28,6 +28,7 @@ type moves struct {
 	configs []*shard.Config // indexed by number
 	tenures map[shard.ID]tenure
 	streams map[streamID]*stream
+	lossy   bool // a group has lost its majority, so streams need not end
 }
 
 // tenure is the uninterrupted time for which a group owns a shard.
@@ -166,6 +167,9 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 	}
 	old := m.migration
 	m.look()
+	if v.lossy {
+		return
+	}
 	if m.config != old.Config {
 		v.took(m, old, first)
 	}
@@ -335,10 +339,10 @@ func wrongShard(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-"+kv
 func (v *moves) settled() bool {
 	c := v.newest()
 	for _, g := range v.w.stores {
-		for _, n := range g.nodes {
+		for _, n := range g.members((*node).runs) {
 			m := n.machine()
 			h := &m.migration
-			if len(h.Incoming)+len(h.Outgoing) > 0 {
+			if len(h.Incoming)+len(h.Outgoing) > 0 || h.Detached {
 				return false
 			}
 			if _, member := c.Group(g.id); member && (h.Config == nil || h.Config.Num != c.Num || h.Settled != c.Num) {
@@ -368,7 +372,7 @@ func (v *moves) allPassed() bool {
 func (v *moves) checkPlaces() {
 	c := v.newest()
 	for _, g := range v.w.stores {
-		for _, n := range g.nodes {
+		for _, n := range g.members((*node).runs) {
 			store := n.machine().store
 			for id := range shard.ID(shard.Count) {
 				want := kv.Elsewhere

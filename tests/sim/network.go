@@ -14,6 +14,7 @@ type network struct {
 	dice dice
 	cut  [paxos.MaxReplicas][paxos.MaxReplicas]bool          // broken links, by sender and receiver
 	last [paxos.MaxReplicas][paxos.MaxReplicas]time.Duration // newest delivery on an ordered link
+	free [paxos.MaxReplicas][paxos.MaxReplicas]time.Duration // end of the last large message on a link
 	trap [paxos.MaxReplicas][paxos.MaxReplicas]bool          // links that an ambush has cut
 	kept [paxos.MaxReplicas][]keptMessage                    // the adversary's delayed messages, by sender
 
@@ -63,6 +64,10 @@ func (n *network) sendOne(e paxos.Envelope) {
 			last := &n.last[e.From][e.To]
 			at = max(at, *last)
 			*last = at
+		}
+		if free := &n.free[e.From][e.To]; paxos.Bulk(e.Message) && !w.calm { // small messages overtake it
+			*free = max(*free, w.now) + w.transmit(len(frame))
+			at += *free - w.now
 		}
 		w.after(at-w.now, func() {
 			// Older messages arrive only for a short time after the faults have stopped.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard/migrate"
@@ -24,6 +25,12 @@ type node struct {
 	disk  *disk
 	clock clock
 	dice  dice
+
+	opts      replica.Options // of the process
+	resources replica.Resources
+	speed     time.Duration // divides the time of heavy commands
+	build     release.Level
+	upgraded  bool // has ever had the new build
 
 	rep     *replica.Replica // nil while the process is down
 	process int              // counts processes; callbacks of earlier ones are void
@@ -53,12 +60,15 @@ type heldMessages struct {
 
 func newNode(w *group, id paxos.ReplicaID) *node {
 	n := &node{w: w, id: id, dice: w.newDice(100 + uint64(id))}
+	n.build, n.speed = oldBuild, n.dice.between(1, 4)
 	n.disk = newDisk(w, n)
 	n.clock.rate = 1 + (2*n.dice.Float64()-1)*w.plan.drift
 	n.clock.wall = n.dice.between(-20*time.Millisecond, 20*time.Millisecond)
 	n.disk.format(replica.PhaseForming)
 	return n
 }
+
+func (n *node) runs() bool { return n.rep != nil }
 
 // machine returns the state machine of the running process.
 func (n *node) machine() *machine { return n.rep.Machine().(*machine) }
@@ -90,7 +100,12 @@ func (n *node) start() {
 	id.BootID = n.dice.Uint64()
 	n.disk.store(id)
 
-	rep := must(n.load(id))
+	n.opts = n.drawOptions()
+	rep, err := n.load(id)
+	if err != nil {
+		n.refused(err)
+		return
+	}
 	n.rep, n.began = rep, w.now
 	switch w.service {
 	case paxos.ServiceSharded:
@@ -109,7 +124,7 @@ func (n *node) start() {
 // load returns a replica with the snapshot and the log of the disk.
 func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	w := n.w
-	cfg := replica.Config{Options: w.plan.replica, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n)}
+	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n)}
 	if slot := n.disk.newestSnapshot(); id.HasLog() && slot != 0 {
 		file := n.disk.snapshots[slot]
 		loaded := decodeSnapshot(n, file)
@@ -128,7 +143,7 @@ func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	for _, s := range n.disk.log.segments {
 		for _, rec := range s.records {
 			if err := rep.Replay(rec); err != nil {
-				return nil, fmt.Errorf("member %d: replay: %w", n.id, err)
+				return nil, fmt.Errorf("replay: %w", err)
 			}
 		}
 	}
@@ -201,6 +216,8 @@ func (n *node) step() {
 	}
 	inputs := n.inbox
 	n.inbox = nil
+	n.resources.LeastDisk = leastDisk
+	n.rep.SetResources(n.resources)
 	n.rep.Tick(n.clock.read(w.now))
 	for _, in := range inputs {
 		in(n.rep)
@@ -211,7 +228,11 @@ func (n *node) step() {
 	if n.mover != nil {
 		n.move()
 	}
-	out := n.rep.Output()
+	out := n.turn()
+	if out.Outdated != nil {
+		n.refused(out.Outdated)
+		return
+	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
 	n.observe()
 	n.perform(out)
@@ -219,10 +240,9 @@ func (n *node) step() {
 
 // observe checks the status of the replica.
 func (n *node) observe() {
-	m := n.machine()
-	m.close()
 	st := n.rep.Status()
 	n.w.check.status(n, &st)
+	n.w.checkLevel(st.Levels.Group)
 	if leads := st.Role == "leader"; leads != n.led {
 		n.led = leads
 		if leads {
@@ -264,6 +284,9 @@ func (n *node) request(a *attempt) bool {
 		}
 		if a.reads() {
 			r.Read(a, a.op.encode(a.phase))
+		} else if _, low := r.LowDisk(); low && n.led {
+			n.w.mark("write refused for low disks")
+			n.sendAnswer(a, answer{outcome: replica.Overloaded})
 		} else {
 			r.Propose(a, a.op.encode(a.phase))
 		}

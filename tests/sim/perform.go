@@ -41,6 +41,7 @@ func (n *node) perform(out replica.Output) {
 	add(out.DropLog != 0, func() { n.disk.ask(write{drop: out.DropLog}) })
 	add(out.DropSnapshots != 0, func() { n.disk.dropSnapshots(out.DropSnapshots) })
 	add(out.Lost != "", func() { n.toldLost(out.Lost) })
+	add(out.More, func() { n.put(func(*replica.Replica) {}) })
 	n.act(actions)
 }
 

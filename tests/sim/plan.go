@@ -19,6 +19,10 @@ type plan struct {
 	drift   float64       // maximum deviation of a clock rate from 1
 	wallOff time.Duration // error of one member's wall clock
 
+	heavy      uint64  // one in so many commands takes long; 0: none
+	ownOptions float64 // probability that a process has other options than the rest
+	bandwidth  int     // of a link in bytes a second; 0: no limit
+
 	ordered bool // links deliver messages in order, like a stream
 	delay   time.Duration
 	tail    float64 // probability of a late message
@@ -117,7 +121,7 @@ func newPlan(d dice) plan {
 	}
 	if d.chance(0.15) {
 		// Transfers are slow, and the log grows meanwhile.
-		p.piece, p.value = 20+d.IntN(50), 200+d.IntN(1000)
+		p.piece, p.value, p.hot = 5+d.IntN(30), 200+d.IntN(1000), 0.9
 		p.replica.SnapshotMinBytes = 256
 	}
 	if d.chance(0.5) {
@@ -150,10 +154,24 @@ func newPlan(d dice) plan {
 		p.stall = d.Float64() * 0.004
 	}
 	p.drawLosses(d)
+	p.drawResources(d)
 	if d.chance(0.5) {
 		p.replica.CatchUpBytes = 100<<10 + d.IntN(1<<20)
 	}
 	return p
+}
+
+// drawResources draws the speed of processors and links, and the differences of members.
+func (p *plan) drawResources(d dice) {
+	p.replica.TurnWork = 1 << d.IntN(24)
+	p.replica.UpgradeDelay = d.between(time.Millisecond, time.Second)
+	p.ownOptions = max(0, d.Float64()-0.5) * 2
+	if d.chance(0.3) {
+		p.heavy = 1 << d.IntN(5)
+	}
+	if d.chance(0.3) {
+		p.bandwidth = 16 << 10 << d.IntN(6)
+	}
 }
 
 // drawLosses draws the faults of disks. Groups of one or two members have none, because

@@ -137,6 +137,9 @@ func Run(o Options) (res Result) {
 		w.tolerate()
 	}
 	w.checkHistory()
+	if w.moves != nil {
+		w.disaster(newDice(o.Seed, 11))
+	}
 	return res
 }
 
@@ -268,7 +271,8 @@ func (w *world) finalOperations() {
 		most = len(w.stores) + 3
 	}
 	check := func(op *operation) {
-		if op.tries > most || op.ret == never {
+		// The group may find out only now that its leader has a wrong state.
+		if (op.tries > most || op.ret == never) && !c.at.miscomputed {
 			w.fail("after the faults have stopped, %v took %d attempts", op, op.tries)
 		}
 	}

@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/shard"
+)
+
+// disaster ends a run of several groups. One group loses its majority while shards move.
+// The operator gives up its shards, or begins a new group from an older state of a survivor.
+// Then exactly one group must serve each shard. Shards that the lost group did not own
+// meanwhile must keep their values.
+func (w *world) disaster(d dice) {
+	first := w.moves.newest()
+	if len(first.Groups) < 2 {
+		return
+	}
+	i := d.IntN(len(first.Groups))
+	victim, other := w.stores[first.Groups[i].ID-1], w.stores[first.Groups[(i+1)%len(first.Groups)].ID-1]
+	before := w.useKeys(verbGet)
+	w.moveAndWait(d)
+	survivor := victim.nodes[0]
+	w.runUntil(maxFinal, func() bool { return !survivor.machine().open })
+	state := survivor.machine().Image().(*image)
+	w.moveAndWait(d)
+
+	victim.printf("the majority is lost")
+	w.mark("majority lost")
+	each(victim.nodes, (*node).crash)
+	w.moves.lossy = true
+	if d.chance(0.5) {
+		w.mark("cluster: shards forfeited")
+		victim.gone = true
+		w.order([]string{"forfeit", number(victim.id)})
+	} else {
+		w.mark("cluster: group begun anew")
+		victim.beginAnew(state)
+	}
+	if !w.runUntil(maxSettle, w.whole) {
+		w.fail("%v after the loss of group %d: %s", maxSettle, victim.id, w.state())
+	}
+	w.moves.checkPlaces()
+	clear(w.clients[0].places)
+	w.clients[0].turn(other)
+	for k, op := range w.useKeys(verbGet) {
+		exposed := slices.ContainsFunc(w.moves.configs[first.Num:], func(c *shard.Config) bool { return c.Owner[op.shard()] == victim.id })
+		if !exposed && op.key[0] != keyVolatile && op.reply != before[k].reply {
+			w.fail("%v: %q, and %q before the loss of group %d", op, op.reply, before[k].reply, victim.id)
+		}
+	}
+	w.useKeys(verbPut)
+}
+
+// order sends a command of the operator, and waits for its end.
+func (w *world) order(args []string) {
+	w.operator.tell(args)
+	w.runUntil(maxFinal, func() bool { return !w.operator.busy })
+}
+
+// moveAndWait begins a migration, and lets it run for a random time.
+func (w *world) moveAndWait(d dice) {
+	w.order(w.operator.move(w.moves.newest()))
+	w.runUntil(d.around(100*time.Millisecond), func() bool { return false })
+}
+
+// useKeys runs one operation on each key.
+func (w *world) useKeys(v verb) []*operation {
+	ops := make([]*operation, len(w.keys))
+	for i, k := range w.keys {
+		ops[i] = &operation{key: k.name, verb: v}
+	}
+	if !w.finish(ops, maxTakeOver, nil) {
+		w.fail("keys are not served within %v: %s", maxTakeOver, w.state())
+	}
+	return ops
+}
+
+// beginAnew starts all members from a genesis, like diskvlog recover --force-new-group.
+func (w *group) beginAnew(state *image) {
+	hard := paxos.HardState{Commit: paxos.Slot(state.slot)}
+	for i, n := range w.nodes {
+		n.disk.format(replica.PhaseForming)
+		hard.Vector[i] = n.disk.id.Incarnation
+	}
+	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Digest: 1, State: paxos.AppendHardState(nil, hard)}
+	m := decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine.(*machine)
+	m.store.BeginAnew()
+	genesis := must(encodeSnapshot(h, m.Image().(*image)))
+	w.check = newChecker(w)
+	w.check.through = h.Slot
+	cluster := paxos.ClusterID(w.nodes[0].nonce())
+	for _, n := range w.nodes {
+		id := n.disk.id
+		id.Cluster, id.Phase, id.LogID = cluster, replica.PhaseMember, n.nonce()
+		n.disk.storeSnapshot(h, genesis)
+		n.disk.createLog(id.LogID, h.State)
+		n.disk.store(id)
+		n.start()
+	}
+}

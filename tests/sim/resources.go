@@ -1,0 +1,86 @@
+package sim
+
+import (
+	"time"
+
+	"diskv/kv"
+	"diskv/replica"
+)
+
+// cost adds the time of a command or query to the machine's work, in ns. A heavy command is
+// heavy on every member.
+func (m *machine) cost(command []byte) {
+	w := m.node.w
+	if !w.calm && w.plan.heavy > 0 && hash(command)%w.plan.heavy == 0 {
+		m.work += int64(w.plan.heavyTime())
+	}
+}
+
+func (p *plan) heavyTime() time.Duration { return p.replica.ElectionTimeout / 4 }
+
+// Work implements replica.StateMachine.
+func (m *machine) Work() int64 { return m.work }
+
+// turn returns the replica's output, and stops the process for the time that this took. No
+// turn may last long enough to endanger a leader.
+func (n *node) turn() replica.Output {
+	m := n.machine()
+	before := m.work
+	out := n.rep.Output()
+	took := time.Duration(m.work - before)
+	if took > time.Duration(n.opts.TurnWork)+n.w.plan.heavyTime() {
+		n.w.fail("member %d works for %v without a heartbeat", n.id, took)
+	}
+	n.paused = max(n.paused, n.w.now+took/n.speed)
+	if m.open {
+		n.w.mark("turn ends inside a batch")
+	}
+	return out
+}
+
+// LimitMemory implements replica.StateMachine.
+func (m *machine) LimitMemory(bytes int64) {
+	m.limit = bytes
+	m.state.LimitMemory(bytes)
+}
+
+// checkMemory checks an operation that has just been executed for the first time.
+func (m *machine) checkMemory(op *operation, command []byte) {
+	if m.limit == 0 {
+		return
+	}
+	// One command may pass the limit, by its data and by the costs of a key and a session.
+	const overhead = 1 << 10
+	if p, _ := kv.Prepare(words(op.args(phaseExec)...)); p.Grows && m.Memory() > m.limit+int64(len(command))+overhead {
+		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
+	}
+}
+
+// shrink gives some members a small memory or a nearly full disk for a while.
+func (w *group) shrink() {
+	d := w.faultDice
+	small := replica.Resources{FreeDisk: leastDisk - 1}
+	if leader := w.leader(); leader != nil && d.chance(0.5) {
+		small = replica.Resources{MemoryLimit: uint64(float64(leader.machine().Memory()) * (1 + 1.5*d.Float64()))}
+	}
+	for _, n := range w.members(func(*node) bool { return d.chance(0.5) }) {
+		w.printf("member %d has %+v", n.id, small)
+		n.resources = small
+		w.after(d.around(2*time.Second), func() { n.resources = replica.Resources{} })
+	}
+}
+
+// leastDisk is --min-free-bytes.
+const leastDisk = 1 << 20
+
+// transmit returns the time in which bytes pass a link.
+func (w *group) transmit(bytes int) time.Duration {
+	if w.calm || w.plan.bandwidth == 0 {
+		return 0
+	}
+	t := time.Duration(bytes) * time.Second / time.Duration(w.plan.bandwidth)
+	if t > w.plan.replica.Heartbeat {
+		w.mark("message takes longer than a heartbeat")
+	}
+	return t
+}
