@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"hash/crc32"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"diskv/internal/script"
 	"diskv/internal/wire"
@@ -213,7 +214,8 @@ func (h *hostile) restock() {
 // cost is the cost of a command.
 type cost struct {
 	processor time.Duration
-	allocated uint64 // bytes
+	counted   time.Duration // by Store.Work
+	allocated uint64        // bytes
 }
 
 // prepare returns the log entry of a command, or nil if the server refuses it.
@@ -232,11 +234,13 @@ func (h *hostile) run(spec *Spec, encoded []byte) (cost, []byte) {
 	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	start := processorTime(h.t)
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	start, work := processorTime(h.t), h.s.Work()
 	reply := h.execute(spec, encoded)
 	took := processorTime(h.t) - start
 	runtime.ReadMemStats(&after)
-	return cost{processor: took, allocated: after.TotalAlloc - before.TotalAlloc}, reply
+	return cost{processor: took, counted: time.Duration(h.s.Work() - work), allocated: after.TotalAlloc - before.TotalAlloc}, reply
 }
 
 func (h *hostile) execute(spec *Spec, encoded []byte) []byte {
@@ -248,11 +252,18 @@ func (h *hostile) execute(spec *Spec, encoded []byte) []byte {
 	return h.s.Apply(nil, encoded)
 }
 
+// processorTime returns the time for which this thread has run.
 func processorTime(tb testing.TB) time.Duration {
 	tb.Helper()
-	var u syscall.Rusage
-	require.NoError(tb, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	var ts unix.Timespec
+	require.NoError(tb, unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &ts))
+	return time.Duration(ts.Nano())
+}
+
+// instrumented reports whether the race detector or coverage slows the code down.
+func instrumented() bool {
+	info, _ := debug.ReadBuildInfo()
+	return testing.CoverMode() != "" || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 // attacks calls visit with each of the costliest commands: alone, in a session,
@@ -267,7 +278,7 @@ func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 			command = append(command, args()...)
 			name := fmt.Sprintf("%s/%d", name, i)
 			visit(name, spec, command)
-			if spec.Flags&NoScript == 0 && len(command) < 100 && !testing.Short() {
+			if spec.Flags&NoScript == 0 && len(command) < 100 {
 				eval, _ := Lookup([]byte("eval"))
 				visit(name+"/script", eval, append(words("EVAL $endless 0")(), command...))
 			}
@@ -301,26 +312,37 @@ func eachExecuted(visit func(name string, spec *Spec)) {
 }
 
 // No command, session or transaction takes much memory or time, whatever its
-// arguments. BenchmarkBudget shows the times.
+// arguments. Its counted work covers its time, because turns of the replica rely on that.
 func TestEveryCommandIsBounded(t *testing.T) {
 	eachExecuted(func(name string, _ *Spec) {
 		require.NotEmpty(t, costliest[name], "what costs most of %s? The table costliest has to say so", name)
 	})
-	const (
-		memory = 3 * minBudget
-		time   = 5 * time.Second // 50 times the intended limit, for a busy machine
-	)
+	if testing.Short() {
+		return
+	}
+	const intended = 100 * time.Millisecond
+	var slowest time.Duration
 	h := &hostile{t: t, s: New(), keys: 1 << 15}
 	attacks(func(name string, spec *Spec, args [][]byte) {
 		encoded := h.prepare(args)
 		if encoded == nil {
 			return
 		}
-		h.restock()
-		c, _ := h.run(spec, encoded)
-		require.Less(t, c.allocated, uint64(memory), name)
-		require.Less(t, c.processor, time, name)
+		best, limit := time.Hour, time.Duration(0)
+		for attempt := 0; attempt < 10 && best > min(limit, intended); attempt++ {
+			h.restock()
+			c, _ := h.run(spec, encoded)
+			require.Less(t, c.allocated, uint64(3*minBudget), name)
+			require.Less(t, c.counted, intended, name)
+			if instrumented() {
+				return
+			}
+			best, limit = min(best, c.processor), 4*c.counted+intended/2 // a margin for slow machines
+		}
+		require.LessOrEqual(t, best, limit, name)
+		slowest = max(slowest, best)
 	})
+	t.Logf("the slowest command takes %v", slowest)
 }
 
 func TestExtremeNumbersAreBounded(t *testing.T) {
