@@ -52,7 +52,8 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use half (default: 75% of RAM or of the cgroup limit)")
 	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")
 	f.Int64Var(&o.opts.MinFreeBytes, "min-free-bytes", 256<<20, "refuse writes when the disk has fewer free `bytes`")
-	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", paxos.DefaultElectionTimeout, "silence of the leader before an election; at least ten round trips between the members")
+	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", 0,
+		"silence of the leader before an election; at least ten round trips between the members (default 300ms, more for large values)")
 	f.DurationVar(&o.opts.SlowSync, "slow-sync", 100*time.Millisecond, "warn when the 99th percentile of fsync latency exceeds this; 0 disables the warning")
 	f.DurationVar(&o.upgradeDelay, "upgrade-delay", 24*time.Hour, "rollback window: how long an upgraded group waits before it uses new features")
 	f.StringVar(&o.logFormat, "log", "text", "`format` of the log on standard error: text or json")
@@ -71,7 +72,7 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	default:
 		return out, fmt.Errorf("--log %q: must be text or json", o.logFormat)
 	}
-	if t := out.Replica.ElectionTimeout; t < 150*time.Millisecond || t > time.Minute {
+	if t := out.Replica.ElectionTimeout; t != 0 && (t < 150*time.Millisecond || t > time.Minute) {
 		return out, fmt.Errorf("--election-timeout %v: must be between 150ms, which is three heartbeats, and 1m", t)
 	}
 	if o.upgradeDelay < 0 {

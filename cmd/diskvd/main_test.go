@@ -280,6 +280,8 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 			want = dir
 		case fl.Name == "listen":
 			want = addr
+		case fl.Name == "election-timeout":
+			want = "300ms" // follows from --max-value-bytes
 		case fl.Name == "max-memory":
 			want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
 		case want == "":

@@ -96,6 +96,10 @@ const (
 // DefaultSentinelName is the name in the examples of most client libraries.
 const DefaultSentinelName = "mymaster"
 
+// timeoutPerMiB raises the default election timeout with MaxValueBytes. The event loop
+// sends no heartbeat while it copies a value, and the budget of a command grows likewise.
+const timeoutPerMiB = 30 * time.Millisecond
+
 // minMaxMemory is the lower limit of MaxMemoryBytes.
 const minMaxMemory = 1 << 20
 
@@ -111,7 +115,7 @@ func (o *Options) setDefaults() {
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	r := &o.Replica
-	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, paxos.DefaultElectionTimeout)
+	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, max(paxos.DefaultElectionTimeout, time.Duration(o.MaxValueBytes>>20)*timeoutPerMiB))
 	r.RequestTimeout = cmp.Or(r.RequestTimeout, max(replica.DefaultRequestTimeout, 3*r.ElectionTimeout)) // a request outlasts an election
 	if len(o.Peers) == 0 {
 		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
