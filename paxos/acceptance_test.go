@@ -45,7 +45,7 @@ func TestAcceptedSpeaksOfOneBallot(t *testing.T) {
 	require.Equal(t, Accepted{Ballot: Ballot{2, 2}, Through: 1}, accepted(t, c.Ready()))
 	step(c, 2, Heartbeat{Ballot: Ballot{2, 2}, Commit: 3, Round: 2})
 	c.Ready()
-	require.Equal(t, Slot(1), c.Commit(), "b and c need not be what was chosen")
+	require.Equal(t, Slot(1), c.Commit(), "b and c need not be the chosen values")
 }
 
 // An acceptor takes the Accepts of a ballot only in slot order, even if an

@@ -52,7 +52,7 @@ func TestWindow(t *testing.T) {
 	w.trim(6, 0)
 	require.Equal(t, Slot(7), w.first, "nothing above applied is dropped")
 	w.trim(8, 100+entryOverhead)
-	require.Equal(t, Slot(8), w.first, "only what is above the budget")
+	require.Equal(t, Slot(8), w.first, "only entries above the budget")
 
 	w.dropThrough(6)
 	require.Equal(t, Slot(8), w.first)
@@ -81,7 +81,7 @@ func TestChosenValueIsDefended(t *testing.T) {
 
 // A commit index does not cover entries that were accepted under an older
 // ballot, such as slots 2 and 3 here.
-func TestCommitCoversWhatIsHeld(t *testing.T) {
+func TestCommitCoversHeldSlots(t *testing.T) {
 	entries := func(n int, v string) []Entry {
 		var out []Entry
 		for s := range Slot(n) {

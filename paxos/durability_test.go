@@ -130,7 +130,7 @@ func TestDurableBeforeItLeaves(t *testing.T) {
 			require.Equal(t, tt.news, rd.MustSync)
 			if tt.news {
 				require.Equal(t, before+1, rd.Sync)
-				require.Equal(t, c.Promised(), rd.HardState.Promised, "the promise is in what is to be synced")
+				require.Equal(t, c.Promised(), rd.HardState.Promised, "the sync includes the promise")
 			}
 			// Neither the end of an earlier sync nor time releases the message.
 			c.Durable(rd.Sync - 1)
@@ -206,7 +206,7 @@ func TestOwnVoteWaitsForOwnSync(t *testing.T) {
 }
 
 // A commit index may arrive before the entries that it covers are durable.
-func TestFollowerAppliesWhatIsDurable(t *testing.T) {
+func TestFollowerAppliesDurableEntries(t *testing.T) {
 	c := testCore(t, 3)
 	step(c, 1, Accept{Ballot: Ballot{1, 1}, Commit: 1, Round: 1, First: 1, Entries: []Entry{{Kind: KindNoop, Slot: 1}}})
 	rd := c.Ready()

@@ -29,12 +29,12 @@ func AppendEnvelope(dst []byte, e Envelope) []byte {
 	dst = le.AppendUint64(dst, uint64(e.Cluster))
 	dst = le.AppendUint64(dst, uint64(e.Group))
 	dst = appendIncarnation(dst, e.Incarnation)
-	dst = AppendVector(dst, e.Vector)
+	dst = appendVector(dst, e.Vector)
 	return appendMessage(dst, e.Message)
 }
 
-// EnvelopeSize returns an upper estimate for the length of the encoding of e.
-func EnvelopeSize(e Envelope) int {
+// envelopeSize returns an upper estimate for the length of the encoding of e.
+func envelopeSize(e Envelope) int {
 	size := 256
 	var entries []Entry
 	switch m := e.Message.(type) {
@@ -63,7 +63,7 @@ const largeValue = 64 << 10
 func EncodeEnvelope(e Envelope) (first []byte, rest [][]byte) {
 	m, ok := e.Message.(Accept)
 	if !ok || !slices.ContainsFunc(m.Entries, func(e Entry) bool { return len(e.Value) >= largeValue }) {
-		return AppendEnvelope(make([]byte, 0, EnvelopeSize(e)), e), nil
+		return AppendEnvelope(make([]byte, 0, envelopeSize(e)), e), nil
 	}
 	entries := m.Entries
 	m.Entries = nil
@@ -113,7 +113,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	e.Cluster = ClusterID(r.Uint64())
 	e.Group = GroupID(r.Uint64())
 	e.Incarnation = readIncarnation(r)
-	e.Vector = ReadVector(r)
+	e.Vector = readVector(r)
 	e.Message = readMessage(r, kind)
 	if err := r.Close(); err != nil {
 		return Envelope{}, fmt.Errorf("peer message of kind %d: %w", kind, err)
@@ -193,7 +193,7 @@ func appendMessage(dst []byte, m Message) []byte {
 	case FormGenesis:
 		dst = append(dst, m.Size, byte(m.Service))
 		dst = wire.AppendBool(dst, m.Led)
-		dst = AppendVector(dst, m.Vector)
+		dst = appendVector(dst, m.Vector)
 	case FormStored:
 	case Progress:
 		dst = AppendBallot(dst, m.Ballot)
@@ -284,7 +284,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 	case kindFormHello:
 		return FormHello{Size: r.Uint8(), Service: Service(r.Uint8()), Recovering: r.Bool(), Form: r.Bool(), Echo: r.Uint64()}
 	case kindFormGenesis:
-		return FormGenesis{Size: r.Uint8(), Service: Service(r.Uint8()), Led: r.Bool(), Vector: ReadVector(r)}
+		return FormGenesis{Size: r.Uint8(), Service: Service(r.Uint8()), Led: r.Bool(), Vector: readVector(r)}
 	case kindFormStored:
 		return FormStored{}
 	case kindProgress:
@@ -370,9 +370,9 @@ func ReadHolding(r *wire.Reader) Holding {
 	return Holding{Boot: r.Uint64(), BootID: r.Uint64(), Last: Slot(r.Uint64()), Promised: ReadBallot(r)}
 }
 
-// AppendVector appends a count byte and the incarnations, without zero incarnations at the
+// appendVector appends a count byte and the incarnations, without zero incarnations at the
 // end.
-func AppendVector(dst []byte, v Vector) []byte {
+func appendVector(dst []byte, v Vector) []byte {
 	n := len(v)
 	for n > 0 && v[n-1] == (Incarnation{}) {
 		n--
@@ -384,8 +384,8 @@ func AppendVector(dst []byte, v Vector) []byte {
 	return dst
 }
 
-// ReadVector is the inverse of AppendVector.
-func ReadVector(r *wire.Reader) Vector {
+// readVector is the inverse of appendVector.
+func readVector(r *wire.Reader) Vector {
 	var v Vector
 	n := int(r.Uint8())
 	if n > len(v) {
@@ -441,7 +441,7 @@ func AppendHardState(dst []byte, h HardState) []byte {
 	dst = AppendBallot(dst, h.Promised)
 	dst = le.AppendUint64(dst, uint64(h.Commit))
 	dst = wire.AppendBool(dst, h.Recovering)
-	return AppendVector(dst, h.Vector)
+	return appendVector(dst, h.Vector)
 }
 
 // DecodeHardState is the inverse of AppendHardState.
@@ -450,7 +450,7 @@ func DecodeHardState(b []byte) (HardState, error) {
 	if v := r.Uint8(); r.Err() == nil && v != hardStateVersion {
 		return HardState{}, release.Unreadable("hard state of version", v, hardStateVersion)
 	}
-	h := HardState{Promised: ReadBallot(r), Commit: Slot(r.Uint64()), Recovering: r.Bool(), Vector: ReadVector(r)}
+	h := HardState{Promised: ReadBallot(r), Commit: Slot(r.Uint64()), Recovering: r.Bool(), Vector: readVector(r)}
 	if err := r.Close(); err != nil {
 		return HardState{}, fmt.Errorf("hard state: %w", err)
 	}

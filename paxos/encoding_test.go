@@ -184,13 +184,13 @@ func TestEnvelopeGolden(t *testing.T) {
 			if g.vector {
 				vector = goldenVector
 			}
-			require.Equal(t, g.vector, vote(g.message), "who gives a vote carries the vector")
+			require.Equal(t, g.vector, vote(g.message), "a vote carries the vector")
 			want := golden.Hex("01 // version\n" + g.kind + goldenHeader + vector + "\n" + g.body)
 			e := goldenEnvelope(g.message, g.vector)
 			got := AppendEnvelope([]byte("before"), e)
 			require.Equal(t, "before", string(got[:6]), "it appends")
 			require.Equal(t, hex.EncodeToString(want), hex.EncodeToString(got[6:]))
-			require.GreaterOrEqual(t, EnvelopeSize(e), len(want))
+			require.GreaterOrEqual(t, envelopeSize(e), len(want))
 			back, err := DecodeEnvelope(want)
 			require.NoError(t, err)
 			require.Equal(t, e, back)
@@ -328,7 +328,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 			entries = len(m.Entries)
 		}
 		require.LessOrEqual(t, entries, len(in)/5, "memory is bounded by the input")
-		require.GreaterOrEqual(t, EnvelopeSize(e), len(in))
+		require.GreaterOrEqual(t, envelopeSize(e), len(in))
 		require.Equal(t, in, AppendEnvelope(nil, e))
 	})
 }

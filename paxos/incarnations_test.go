@@ -167,7 +167,7 @@ func TestRecoveringReplicaVotesOnNothing(t *testing.T) {
 	step(c, 2, Prepare{Ballot: Ballot{7, 2}, From: 1})
 	step(c, 1, Takeover{Ballot: Ballot{5, 1}})
 	step(c, 1, Accept{Ballot: Ballot{5, 1}, Commit: 1, Round: 3, First: 2, Entries: []Entry{{Slot: 2, Kind: KindNoop}}})
-	require.Equal(t, Slot(1), c.Last(), "it takes only what is chosen")
+	require.Equal(t, Slot(1), c.Last(), "it takes only chosen entries")
 	c.Durable(c.issued)
 	require.Empty(t, votesIn(c.Ready()))
 	require.Equal(t, Follower, c.Role())
@@ -234,7 +234,7 @@ func TestOldCopyVotesNoMore(t *testing.T) {
 
 // A leader readmits nobody until all entries that it adopted from earlier
 // leaders are chosen.
-func TestRejoinWaitsForWhatWasAdopted(t *testing.T) {
+func TestRejoinWaitsForAdoptedEntries(t *testing.T) {
 	c := testCore(t, 3)
 	step(c, 2, PreVoteReply{Promised: Ballot{3, 2}}) // raises its own next ballot above 3.2
 	c.Tick(time.Second)
@@ -268,7 +268,7 @@ func TestLateProgress(t *testing.T) {
 	require.Equal(t, Slot(1), match, "its vote counts on")
 	c.Ready()
 	c.Propose(KindBatch, nil)
-	require.Equal(t, 1, accepts(c.Ready()), "it is sent what is not chosen yet")
+	require.Equal(t, 1, accepts(c.Ready()), "it gets entries that are not chosen yet")
 }
 
 // Messages of a recovering replica carry no epoch until IDENTITY contains its

@@ -132,5 +132,5 @@ func TestLargePageIsNotSentWithEveryQuestion(t *testing.T) {
 	require.Equal(t, 1, sent(1, b, 1))
 	require.Equal(t, 3, sent(2, b, 3), "a small one costs nothing")
 	require.Equal(t, 1, sent(1, Ballot{3, 2}, 1), "another candidacy")
-	require.Equal(t, Follower, c.Role(), "and who is asked does not run for leader")
+	require.Equal(t, Follower, c.Role(), "the receiver starts no election")
 }

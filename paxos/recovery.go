@@ -219,7 +219,7 @@ func (c *Core) Readmit() {
 // yet.
 func (c *Core) Recovering() bool { return c.recovering }
 
-// Lives returns the newest chosen incarnation of every member.
+// Incarnations returns the newest chosen incarnation of every member.
 func (c *Core) Incarnations() Vector { return c.incarnations }
 
 // onProgress keeps a recovering member up to date. It also sends the notice

@@ -23,7 +23,7 @@ func TestForming(t *testing.T) {
 			logs := map[uint64]bool{}
 			for _, m := range g.members {
 				id := m.r.Identity()
-				require.Equal(t, m.identity, id, "what is in use is what was stored")
+				require.Equal(t, m.identity, id, "the stored identity is in use")
 				require.Equal(t, PhaseMember, id.Phase)
 				require.NotZero(t, id.Cluster)
 				require.Equal(t, g.members[0].r.Identity().Cluster, id.Cluster)

@@ -51,7 +51,7 @@ func TestFormNeedsEveryMember(t *testing.T) {
 	require.EqualError(t, g.members[1].form(), "a group forms with all its members, and member 2 is not heard: start it")
 	g.startAwaiting(g.members[2])
 	g.run(time.Minute)
-	require.Equal(t, PhaseForming, g.members[0].identity.Phase, "what was refused is forgotten")
+	require.Equal(t, PhaseForming, g.members[0].identity.Phase, "a refusal leaves no trace")
 	require.NoError(t, g.members[1].form())
 	g.run(2 * time.Second)
 	require.NotNil(t, g.leader())

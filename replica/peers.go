@@ -196,7 +196,7 @@ func (r *Replica) PeersStored(err error) {
 	p.storing = nil
 	if err != nil {
 		p.dirty, p.asked = true, members{}
-		r.warn("what is remembered of the other members' disks could not be noted", "error", err.Error())
+		r.warn("the record of the other members' disks could not be written", "error", err.Error())
 		return
 	}
 	for id, answer := range stored.answer {
@@ -306,7 +306,7 @@ func (r *Replica) restorePeers(content []byte) error {
 	case errors.Is(err, release.ErrOther):
 		return err
 	case err != nil:
-		r.warn("what was remembered of the other members' disks is lost", "error", err.Error())
+		r.warn("the record of the other members' disks is lost", "error", err.Error())
 	case cluster == r.id.Cluster:
 		r.peers.memory = m
 	}

@@ -210,7 +210,7 @@ func TestPeersOfAnotherClusterAreForgotten(t *testing.T) {
 	m.peers = []byte("no such file")
 	m.crash()
 	m.start()
-	require.True(t, m.said("what was remembered of the other members' disks is lost"))
+	require.True(t, m.said("the record of the other members' disks is lost"))
 	g.run(2 * time.Second)
 	g.leader().restart()
 	g.run(2 * time.Second)
@@ -227,7 +227,7 @@ func TestPeersThatCannotBeStored(t *testing.T) {
 	other.peers = nil
 	m.restart()
 	g.run(2 * time.Second)
-	require.True(t, other.said("could not be noted"))
+	require.True(t, other.said("could not be written"))
 	require.False(t, m.r.peers.told[other.index])
 	other.failPeers = false
 	g.run(2 * time.Second)
@@ -259,6 +259,6 @@ func TestReadmittedMemberTellsNoSlot(t *testing.T) {
 	m.restart()
 	told = nil
 	g.run(2 * time.Second)
-	require.NotZero(t, told[0].Last, "what was replayed is durable")
+	require.NotZero(t, told[0].Last, "replayed entries are durable")
 	require.Equal(t, m.r.core.Promised(), told[0].Promised)
 }

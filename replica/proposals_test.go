@@ -66,7 +66,7 @@ func TestOverloaded(t *testing.T) {
 	lead.propose("set b 3")
 	g.settle()
 	require.Equal(t, Done, lead.outcome("set b 3"), "room again")
-	require.Equal(t, "3", lead.machine().items["b"].value, "what was refused was not executed")
+	require.Equal(t, "3", lead.machine().items["b"].value, "a refused command was not executed")
 }
 
 func TestNotLeader(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"diskv/paxos"
 )
 
-func TestWhatToolsRead(t *testing.T) {
+func TestDecodersForTools(t *testing.T) {
 	b := paxos.Ballot{Round: 3, Replica: 1}
 	value := appendBatch(nil, Batch{Origin: b, Time: 77, Commands: [][]byte{[]byte("one"), []byte("two")}})
 	e := paxos.Entry{Slot: 9, Ballot: b, Kind: paxos.KindBatch, Value: value}

@@ -217,7 +217,7 @@ func (g *rig) awaitLog(m *member) {
 		m.r.Tick(m.time())
 		m.carryOut()
 	}
-	g.t.Fatalf("member %d was not told what group it is in", m.index)
+	g.t.Fatalf("member %d has not learned its group", m.index)
 }
 
 // A process with an empty disk in the place of the leader sends hellos all the

@@ -133,7 +133,7 @@ func TestSnapshotFails(t *testing.T) {
 	require.Equal(t, 1, warnings, "not tried again at once")
 	m.failSaves = false
 	g.run(snapshotRetry + time.Second)
-	require.Len(t, m.snapshots, 1, "what it would have covered still counts")
+	require.Len(t, m.snapshots, 1, "the uncovered log still counts")
 	require.Greater(t, m.r.core.LogStart(), paxos.Slot(1))
 }
 
@@ -166,7 +166,7 @@ func TestTransfer(t *testing.T) {
 	}
 	require.Equal(t, 1, sent, "once")
 	g.requireConverged()
-	require.Less(t, lagging.logSize(), int64(6000), "what the snapshot covers is gone from its log too")
+	require.Less(t, lagging.logSize(), int64(6000), "the snapshot's slots are gone from its log too")
 
 	// It now restores from the snapshot and its own log.
 	state := lagging.machine().state()
@@ -207,7 +207,7 @@ func TestTransferResumes(t *testing.T) {
 	lagging.start()
 	g.run(3 * time.Second)
 	require.True(t, lagging.said("snapshot installed"))
-	require.Equal(t, []uint64{0, chunkBytes, 2 * chunkBytes, 2 * chunkBytes, 3 * chunkBytes}, offsets, "nothing is sent twice but what was lost")
+	require.Equal(t, []uint64{0, chunkBytes, 2 * chunkBytes, 2 * chunkBytes, 3 * chunkBytes}, offsets, "only lost chunks are sent twice")
 	g.filter = nil
 	g.requireConverged()
 }

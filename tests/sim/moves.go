@@ -285,10 +285,10 @@ func (v *moves) released(m *machine, old kv.Migration) {
 		}
 		s := v.stream(streamID{l.Config, g.id, l.To.ID})
 		if !s.ended {
-			g.fail("what config %d moves to group %d is released, and has not arrived", l.Config, l.To.ID)
+			g.fail("the shards of config %d for group %d are released before their arrival", l.Config, l.To.ID)
 		}
 		v.w.mark("cluster: shards released")
-		g.printf("what config %d moved to group %d is released", l.Config, l.To.ID)
+		g.printf("the shards of config %d for group %d are released", l.Config, l.To.ID)
 		if n := g.leader(); n != nil && n.began > s.frozen {
 			v.w.mark("cluster: released after a restart")
 		}

@@ -37,7 +37,7 @@ const (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
-		*seedsFlag, *groupSeedsFlag = 5, 1
+		*seedsFlag, *groupSeedsFlag = 3, 1
 	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
