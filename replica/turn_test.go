@@ -19,18 +19,18 @@ func heavy(t *testing.T, size int, opts Options) *rig {
 	return g
 }
 
-// counting returns n commands that set the key a to 1, 2, ...
-func counting(n int) []string {
+// counting returns n commands that set a key to 1, 2, ...
+func counting(key string, n int) []string {
 	commands := make([]string, n)
 	for i := range commands {
-		commands[i] = fmt.Sprintf("set a %d", i+1)
+		commands[i] = fmt.Sprintf("set %s %d", key, i+1)
 	}
 	return commands
 }
 
 func TestOutputExecutesOneTurn(t *testing.T) {
 	m := heavy(t, 1, Options{}).leader()
-	m.propose(counting(3)...)
+	m.propose(counting("a", 3)...)
 	m.r.LogDurable(m.pending[0].sync)
 	for i, want := range []Token{"set a 1", "set a 2", "set a 3", "stale", "first", "second"} {
 		out := m.r.Output()
@@ -55,7 +55,7 @@ func TestBacklogEndsNoRequest(t *testing.T) {
 			lead.machine().cost = 0
 		}
 		ballot := lead.r.core.Promised()
-		lead.propose(counting(1000)...)
+		lead.propose(counting("a", 1000)...)
 		g.run(time.Second)
 		lead.propose("set b 1")
 		lead.read("read", "get a")
@@ -75,7 +75,7 @@ func TestBusyMemberGetsNoEntries(t *testing.T) {
 	g := formed(t, 3, Options{IdleTime: time.Hour})
 	slow := g.followers()[0]
 	slow.machine().cost = slow.r.opts.TurnWork
-	g.leader().propose(counting(500)...)
+	g.leader().propose(counting("a", 500)...)
 	g.run(time.Second)
 	last := slow.r.core.Last()
 	g.set("set b 1")
@@ -102,7 +102,7 @@ func TestSnapshotWaitsForTheEndOfTheSlot(t *testing.T) {
 	g := heavy(t, 1, Options{})
 	m := g.leader()
 	g.set("set b 1")
-	m.propose(counting(10)...)
+	m.propose(counting("a", 10)...)
 	g.settle()
 	require.True(t, m.r.TakeSnapshot())
 	g.run(time.Second)

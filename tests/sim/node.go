@@ -48,6 +48,7 @@ type node struct {
 	frozen   bool // the process stands still together with its monotonic clock
 	frozenAt time.Duration
 	image    *diskCopy // an earlier copy of the disk
+	dated    bool      // has applied a batch with the right date
 	joined   bool      // has been a member
 	bySnap   bool      // a snapshot contained the Rejoin that readmits the member
 }
@@ -242,6 +243,7 @@ func (n *node) step() {
 func (n *node) observe() {
 	st := n.rep.Status()
 	n.w.check.status(n, &st)
+	n.dated = n.dated || (time.Duration(st.WallTime-epoch)-n.w.now).Abs() < dateTolerance/2
 	n.w.checkLevel(st.Levels.Group)
 	if leads := st.Role == "leader"; leads != n.led {
 		n.led = leads

@@ -81,9 +81,12 @@ func (w *world) timedOperation(c *client) *operation {
 }
 
 // datesHold reports whether dates must be right: a majority of the wall clocks of every
-// group is right at any time.
+// group is right at any time, and every member has applied a right date. Before that, a
+// leader that hears one right clock and one wrong clock cannot tell them apart.
 func (w *world) datesHold() bool {
-	return !slices.ContainsFunc(w.stores, func(g *group) bool { return g.clockFaults.alone == nil })
+	return !slices.ContainsFunc(w.stores, func(g *group) bool {
+		return g.clockFaults.alone == nil || slices.ContainsFunc(g.nodes, func(n *node) bool { return !n.dated })
+	})
 }
 
 // timeLeap is an advance of log time by wall clocks, after all voters had been down.
