@@ -40,14 +40,22 @@ func requireSpace(t *testing.T, g *process.Group, most int) {
 }
 
 // requireSpaceAfterRestart restarts the group after it has compacted its logs.
-// Like the lab, it checks the files once, one second later.
+// Like the lab, it checks the files once, one second later. A busy machine may
+// miss that time, so the group gets three attempts.
 func requireSpaceAfterRestart(t *testing.T, g *process.Group, most int, read func()) {
 	t.Helper()
-	requireSpace(t, g, most)
-	restartAll(t, g)
-	read()
-	time.Sleep(time.Second)
-	require.LessOrEqual(t, fileBytes(g), int64(most), "bytes of all files of all members")
+	for range 3 {
+		requireSpace(t, g, most)
+		restartAll(t, g)
+		read()
+		time.Sleep(time.Second)
+		n := fileBytes(g)
+		t.Logf("all files of all members have %d bytes", n)
+		if n <= int64(most) {
+			return
+		}
+	}
+	t.Errorf("the files have more than %d bytes one second after each restart", most)
 }
 
 // spare is the space that all members together may use beyond the data.

@@ -43,7 +43,7 @@ var nonsenseFor = flag.Duration("scenarios.nonsense", 4*time.Second, "duration o
 // end, and memory and goroutines must return to normal. The test occupies all processors,
 // so it runs alone.
 func TestNonsense(t *testing.T) {
-	g := newGroup(t, "--max-value-bytes", strconv.Itoa(maxValue))
+	g := newGroup(t, "--pprof", "--max-value-bytes", strconv.Itoa(maxValue))
 	table, err := dial(t, g.Members[0]).Do("COMMAND")
 	require.NoError(t, err)
 	commands := commandsOf(table)
@@ -87,8 +87,13 @@ func TestNonsense(t *testing.T) {
 		resident := residentOf(t, m)
 		t.Logf("member %d: %d MiB, %d goroutines", i, resident>>20, goroutinesOf(t, m))
 		require.Less(t, resident, int64(maxResident), "member %d", i)
-		require.Eventually(t, func() bool { return goroutinesOf(t, m) <= goroutines[i]+10 }, patience, 50*time.Millisecond,
-			"member %d had %d goroutines before", i, goroutines[i])
+		require.NoError(t, process.Await(t.Context(), "the end of the clients' goroutines", func() error {
+			if goroutinesOf(t, m) <= goroutines[i]+10 {
+				return nil
+			}
+			stacks, _ := m.Get("/debug/pprof/goroutine?debug=1")
+			return fmt.Errorf("%s had %d goroutines before, and now:\n%s", m.Name, goroutines[i], stacks)
+		}))
 	}
 	require.Eventually(t, func() bool {
 		// The leader hides expired keys by its own clock, and followers by the

@@ -68,7 +68,7 @@ func (l *Load) execute(o *Op) error {
 // send begins an operation on a plain connection. After a failure, receive fails too.
 func (a *actor) send(conn *process.Conn, readOnly bool) *call {
 	c := a.begin(readOnly)
-	if conn.Send(c.command()...) != nil {
+	if c != nil && conn.Send(c.command()...) != nil {
 		conn.Close()
 	}
 	return c
@@ -148,6 +148,8 @@ func (a *actor) pipelineReads(conn *process.Conn) {
 		}
 	})
 	for a.pause() && connected.Err() == nil {
-		pending <- a.send(conn, true)
+		if c := a.send(conn, true); c != nil {
+			pending <- c
+		}
 	}
 }

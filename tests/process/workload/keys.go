@@ -35,9 +35,10 @@ var keyKinds = []struct {
 
 // key is one key with its history. Load.mu guards it until its check, and mu afterwards.
 type key struct {
-	name                     string
-	verbs                    []Verb
-	issued, pending, unknown int
+	name            string
+	verbs           []Verb
+	issued, unknown int
+	pending         []int // clients with an operation in progress
 
 	mu  sync.Mutex
 	ops []Op // ends with a read after the check; nil after the deletion of the key
@@ -50,6 +51,8 @@ type call struct {
 }
 
 // begin selects an open key and an operation. The caller must call end afterwards.
+// It returns nil if the client already waits for that key: the check of many overlapping
+// reads would take exponential time.
 func (a *actor) begin(readOnly bool) *call {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,7 +62,10 @@ func (a *actor) begin(readOnly bool) *call {
 		a.open = append(a.open, &key{name: fmt.Sprint(kind.name, "-", a.created), verbs: kind.verbs})
 	}
 	k := a.open[a.random.IntN(len(a.open))]
-	k.pending++
+	if slices.Contains(k.pending, a.id) {
+		return nil
+	}
+	k.pending = append(k.pending, a.id)
 	c := &call{Op{Key: k.name, Client: a.id, Verb: Get, Call: a.Now()}, k}
 	if !readOnly {
 		k.issued++
@@ -79,7 +85,7 @@ func (l *Load) end(c *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := c.key
-	k.pending--
+	k.pending = slices.DeleteFunc(k.pending, func(id int) bool { return id == c.Client })
 	if c.Verb != Get || c.Outcome == OK {
 		k.ops = append(k.ops, c.Op)
 	}
@@ -87,7 +93,7 @@ func (l *Load) end(c *call) {
 		k.unknown++
 		l.open = slices.DeleteFunc(l.open, (*key).closed)
 	}
-	if k.closed() && k.pending == 0 {
+	if k.closed() && len(k.pending) == 0 {
 		l.checkers.Go(func() { l.check(k) })
 	}
 }
