@@ -71,7 +71,7 @@ func selectDB(c *client, args [][]byte) {
 }
 
 func (srv *Server) parseDatabase(arg []byte) (db uint8, refusal string) {
-	return kv.ParseDatabase(arg, srv.databases(), srv.opts.Service != paxos.ServicePlain)
+	return kv.ParseDatabase(arg, srv.databases(), srv.clustered())
 }
 
 // databases returns the number of databases.

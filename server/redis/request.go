@@ -50,7 +50,7 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	srv := c.server
 	cmd.Resolved, cmd.refusal = srv.commands.Resolve(args)
 	cmd.handler = srv.commands.handlers[cmd.Spec]
-	if c.tx.open && cmd.Spec == selectSpec {
+	if c.tx.open && cmd.Spec == selectSpec && !srv.clustered() {
 		cmd.handler = nil
 	}
 	req := &cmd.req
