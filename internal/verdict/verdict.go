@@ -69,7 +69,7 @@ func Of(v resp.Value) Verdict {
 		}
 	}
 	// Members may have different limits or releases, so another one may have executed the command.
-	if strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR unknown command") {
+	if strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasSuffix(text, "see diskvctl upgrade status") || strings.HasPrefix(text, "ERR unknown command") {
 		return Refused
 	}
 	return Decided
