@@ -25,7 +25,12 @@ type scripting struct {
 	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
 	started  *script.Engine
 	messages []ScriptMessage
+	trace    func(db uint8, args [][]byte)
 }
+
+// TraceScripts shows each command of a script to trace, before its execution; nil ends
+// that. The arguments are valid only during the call.
+func (s *Store) TraceScripts(trace func(db uint8, args [][]byte)) { s.scripting.trace = trace }
 
 func (s *scripting) engine() *script.Engine {
 	if s.started == nil {
@@ -116,6 +121,9 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 	a, refusal := h.admit(args)
 	if refusal != "" {
 		return resp.AppendError(dst, refusal)
+	}
+	if trace := h.outer.s.scripting.trace; trace != nil {
+		trace(h.inner.db.number, args)
 	}
 	h.wrote = h.wrote || a.write
 	if o := h.outer.s.observer; o != nil && a.spec.Flags&ReadOnly != 0 {

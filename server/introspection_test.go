@@ -66,6 +66,10 @@ func TestMonitorShowsCommandsWithoutCredentials(t *testing.T) {
 	} {
 		require.Regexp(t, `^\d+\.\d{6} \[0 \S+\] `+regexp.QuoteMeta(want)+`$`, next(""))
 	}
+	c.args("EVAL", "redis.call('select', 2) redis.call('del', 'k')", "0")
+	require.Contains(t, next(""), `] "EVAL" `)
+	require.Contains(t, next(""), `[0 lua] "select" "2"`)
+	require.Contains(t, next(""), `[2 lua] "del" "k"`)
 	require.Equal(t, "RESET", next("RESET\r\n"))
 	c.do("GET k")
 	require.Equal(t, "PONG", next("PING\r\n"))

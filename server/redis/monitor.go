@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
 )
 
 var monitorHandlers = []handler{
@@ -50,11 +52,32 @@ func (c *client) trace(cmd *command) {
 	}
 }
 
+// traceScripts shows the commands of this round's scripts to all monitors. That happens on
+// the event loop, so it stops after maxTraceWork.
+func (srv *Server) traceScripts(r *replica.Replica) {
+	if srv.opts.Shardmaster() {
+		return
+	}
+	var trace func(uint8, [][]byte)
+	if monitors := len(srv.monitoring()); monitors > 0 {
+		work := 0
+		trace = func(db uint8, args [][]byte) {
+			if work < maxTraceWork {
+				work += srv.trace(db, "lua", args) + messageBytes*monitors
+			}
+		}
+	}
+	node.StoreOf(r).TraceScripts(trace)
+}
+
+// maxTraceWork is in bytes.
+const maxTraceWork = 1 << 20
+
 // maxTrace bounds a line of MONITOR in bytes.
 const maxTrace = 16 << 10
 
-// trace sends one line to all monitors. It never blocks.
-func (srv *Server) trace(db uint8, origin string, args [][]byte) {
+// trace sends one line to all monitors, and returns its length. It never blocks.
+func (srv *Server) trace(db uint8, origin string, args [][]byte) int {
 	now := time.Now().UnixMicro()
 	line := fmt.Appendf(nil, "+%d.%06d [%d %s]", now/1e6, now%1e6, db, origin)
 	for _, arg := range args {
@@ -68,6 +91,7 @@ func (srv *Server) trace(db uint8, origin string, args [][]byte) {
 	for _, c := range srv.monitoring() {
 		c.push(m)
 	}
+	return len(line)
 }
 
 // appendQuoted appends an argument with the quoting of redis-cli.

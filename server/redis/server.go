@@ -95,7 +95,10 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 }
 
 // BeginRound runs on the event loop, before it takes new batches.
-func (srv *Server) BeginRound(r *replica.Replica) { srv.unsent.turn(r) }
+func (srv *Server) BeginRound(r *replica.Replica) {
+	srv.traceScripts(r)
+	srv.unsent.turn(r)
+}
 
 // BeforeReplies runs on the event loop, before it finishes requests.
 func (srv *Server) BeforeReplies(r *replica.Replica) {

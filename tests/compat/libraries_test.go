@@ -34,7 +34,7 @@ func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 		return n + 1, db.Set(ctx, key, n+1, 0).Err()
 	}
 	python := startForeign(t, "/usr/bin/python3", "python/driver.py", "plain", addr)
-	require.NoError(t, python.do(patiently(t), foreignRequest{Op: "use_django", Key: "redis://" + addr}, new(any)))
+	require.NoError(t, python.do(patiently(t), foreignRequest{Op: "use_django", Key: "redis://" + addr + "/1"}, new(any)))
 	return map[string]counter{
 		"django": func(ctx context.Context, key string) (n int64, err error) {
 			err = python.do(ctx, foreignRequest{Op: "incr_cached", Key: key}, &n)
