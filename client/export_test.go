@@ -17,7 +17,7 @@ func (c *Client) IdleSessions() int {
 // Writes lists the commands that the client refuses as reads.
 var Writes = writes
 
-// ParseSlots returns the members that a reply of CLUSTER SLOTS names.
+// ParseSlots returns the members that a reply of DISKV.ROUTES names.
 func ParseSlots(v Value, asked string) ([]string, error) {
 	ranges, err := parseSlots(v, asked)
 	var all []string

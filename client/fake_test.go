@@ -19,9 +19,9 @@ import (
 type fake struct {
 	t       testing.TB
 	addr    string
-	peers   []string      // in CLUSTER SLOTS, the leader first; default: only itself
+	peers   []string      // in DISKV.ROUTES, the leader first; default: only itself
 	slots   []slots       // replaces peers if there are several groups
-	slow    chan struct{} // if not nil, CLUSTER SLOTS waits until it is closed
+	slow    chan struct{} // if not nil, DISKV.ROUTES waits until it is closed
 	mu      sync.Mutex
 	script  func(n int, args []string) action
 	got     [][]string // commands that reached the script, in order
@@ -140,7 +140,7 @@ func (f *fake) act(args []string) action {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch strings.Join(args, " ") {
-	case "CLUSTER SLOTS":
+	case "DISKV.ROUTES":
 		if f.slots != nil {
 			return action{reply: slotsReply(f.slots...), after: f.slow}
 		}
@@ -158,7 +158,7 @@ func (f *fake) act(args []string) action {
 	return f.script(len(f.got)-1, args)
 }
 
-// slots is an entry of CLUSTER SLOTS: a range of shards and the members of its
+// slots is an entry of DISKV.ROUTES: a range of shards and the members of its
 // group, the leader first.
 type slots struct {
 	first, last int64

@@ -23,7 +23,7 @@ const (
 	learnInterval = 10 * time.Second
 )
 
-var clusterSlots = resp.AppendCommand(nil, []byte("CLUSTER"), []byte("SLOTS"))
+var askRoutes = resp.AppendCommand(nil, []byte("DISKV.ROUTES"))
 
 // refresher refreshes the routes on demand, by asking the members.
 type refresher struct {
@@ -127,7 +127,7 @@ func rotated(addrs []string, turn int) []string {
 func (l *refresher) ask(ctx context.Context, addr string, limit time.Duration) ([]slotRange, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	v, _, err := l.net.exchange(ctx, addr, laneRead, clusterSlots, nil)
+	v, _, err := l.net.exchange(ctx, addr, laneRead, askRoutes, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -202,7 +202,7 @@ func TestMovedIsFollowed(t *testing.T) {
 	require.Less(t, time.Since(begun), patience/2)
 	require.Len(t, leader.commands(), 10)
 	// The client may return to the follower, because the follower claims to
-	// lead in CLUSTER SLOTS.
+	// lead in DISKV.ROUTES.
 	require.Less(t, len(follower.commands()), 10)
 	require.Equal(t, numbers(follower)[0], numbers(leader)[0], "the same number")
 }

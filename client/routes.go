@@ -82,7 +82,7 @@ func (r *routes) moved(id shard.ID, addr string) (news bool) {
 	return true
 }
 
-// slotRange is one entry of CLUSTER SLOTS: a range of shards and their members,
+// slotRange is one entry of DISKV.ROUTES: a range of shards and their members,
 // the leader first.
 type slotRange struct {
 	first, last shard.ID
@@ -140,23 +140,23 @@ func (r *routes) members() []string {
 	return all
 }
 
-// parseSlots parses the reply of CLUSTER SLOTS from the member at addr.
+// parseSlots parses the reply of DISKV.ROUTES from the member at addr.
 func parseSlots(v Value, addr string) ([]slotRange, error) {
 	if err := v.Err(); err != nil {
 		return nil, err
 	}
 	if v.Kind != resp.KindArray {
-		return nil, unexpected("CLUSTER SLOTS", v)
+		return nil, unexpected("DISKV.ROUTES", v)
 	}
 	var out []slotRange
 	for _, e := range v.Elems {
 		if e.Kind != resp.KindArray || len(e.Elems) < 3 || !isShard(e.Elems[0]) || !isShard(e.Elems[1]) || e.Elems[0].Int > e.Elems[1].Int {
-			return nil, unexpected("CLUSTER SLOTS", e)
+			return nil, unexpected("DISKV.ROUTES", e)
 		}
 		sr := slotRange{first: shard.ID(e.Elems[0].Int), last: shard.ID(e.Elems[1].Int)}
 		for _, m := range e.Elems[2:] {
 			if m.Kind != resp.KindArray || len(m.Elems) < 2 || m.Elems[1].Kind != resp.KindInt {
-				return nil, unexpected("CLUSTER SLOTS", m)
+				return nil, unexpected("DISKV.ROUTES", m)
 			}
 			member := memberAddress(string(m.Elems[0].Str), m.Elems[1].Int, addr)
 			if shard.CheckAddress(member) == nil { // skip addresses that this client cannot reach
@@ -164,7 +164,7 @@ func parseSlots(v Value, addr string) ([]slotRange, error) {
 			}
 		}
 		if len(sr.members) == 0 {
-			return nil, fmt.Errorf("CLUSTER SLOTS: no usable address for shard %d", sr.first)
+			return nil, fmt.Errorf("DISKV.ROUTES: no usable address for shard %d", sr.first)
 		}
 		out = append(out, sr)
 	}

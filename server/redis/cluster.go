@@ -46,12 +46,12 @@ func clusterSubcommands() []subcommand {
 			"REPLICAS <node-id>", "    Return <node-id> replicas."}},
 		{name: "shards", arity: 2, since: "7.0.0", summary: "Says which members have which shards.", usage: []string{
 			"SHARDS", "    Return information about slot range mappings and the nodes associated with them."},
-			run: func(c *client, _ [][]byte) { c.reply(c.server.topology().appendShards(nil, c.server)) }},
+			run: inCluster(clusterShards)},
 		{name: "slaves", flags: kv.Admin, arity: 3, since: "3.0.0", summary: "Is REPLICAS.", run: clusterReplicas},
 		{name: "slots", arity: 2, since: "3.0.0", summary: "Says which members have which shards.", usage: []string{
 			"SLOTS", "    Return information about slots range mappings. Each range is made of:",
 			"    start, end, master and replicas IP addresses, ports and ids"},
-			run: func(c *client, _ [][]byte) { c.reply(c.server.topology().appendSlots(nil, c.server)) }},
+			run: inCluster(clusterSlots)},
 	}
 	// These subcommands change a cluster of Redis. In diskv, groups form by themselves,
 	// and shards move on command of the shardmasters.
@@ -64,6 +64,30 @@ func clusterSubcommands() []subcommand {
 	slices.SortFunc(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
 	return subs
 }
+
+// routeHandlers implement DISKV.ROUTES.
+var routeHandlers = []handler{
+	{&kv.Spec{Name: "diskv.routes", Arity: 1, Flags: kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N) where N is the number of members",
+		Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, clusterSlots},
+}
+
+func clusterSlots(c *client, _ [][]byte) { c.reply(c.server.topology().appendSlots(nil, c.server)) }
+
+func clusterShards(c *client, _ [][]byte) { c.reply(c.server.topology().appendShards(nil, c.server)) }
+
+// inCluster refuses a command outside a cluster. Some libraries take any answer to it as
+// the sign of a cluster, and then refuse databases and keys of several shards.
+func inCluster(run func(*client, [][]byte)) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		if !c.server.clustered() {
+			c.fail(errNoCluster)
+			return
+		}
+		run(c, args)
+	}
+}
+
+const errNoCluster = "ERR This instance has cluster support disabled"
 
 // clusterRefuse refuses subcommands that change a cluster of Redis.
 func clusterRefuse(c *client, args [][]byte) {

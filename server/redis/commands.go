@@ -31,7 +31,7 @@ type namedHandler struct {
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
 var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, upgradeHandlers,
-	infoHandlers, roleHandlers, clusterHandlers, formingHandlers, monitorHandlers, debugHandlers)
+	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (

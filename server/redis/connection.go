@@ -204,7 +204,7 @@ func readWrite(c *client, _ [][]byte) { c.allowStale(false) }
 
 func (c *client) allowStale(allow bool) {
 	if !c.server.clustered() && c.server.opts.Single() {
-		c.fail("ERR This instance has cluster support disabled")
+		c.fail(errNoCluster)
 		return
 	}
 	c.state.readOnly = allow

@@ -92,3 +92,13 @@ func (p patient) IncrAll(ctx context.Context, keys []string) ([]int64, error) {
 func refused(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "CLUSTERDOWN the command was not executed")
 }
+
+// valkey-go finds out by itself whether a server belongs to a cluster.
+func TestValkeyGoSeesOneServer(t *testing.T) {
+	_, follower := startGroup(t)
+	db, err := valkey.NewClient(valkey.ClientOption{InitAddress: []string{follower.Addr}, SelectDB: 3, ConnWriteTimeout: patience})
+	require.NoError(t, err)
+	defer db.Close()
+	require.Equal(t, valkey.ClientModeStandalone, db.Mode())
+	require.NoError(t, db.Do(patiently(t), db.B().Mset().KeyValue().KeyValue("a", "1").KeyValue("b", "2").Build()).Error())
+}
