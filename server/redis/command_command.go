@@ -148,7 +148,7 @@ func (c *client) keysOf(args [][]byte) (*kv.Spec, [][]byte) {
 		return nil, nil
 	}
 	keys := r.Spec.Keys(cmd)
-	if len(keys) == 0 {
+	if len(keys) == 0 && r.Spec.Flags&kv.MovableKeys == 0 {
 		c.fail("ERR The command has no key arguments")
 		return nil, nil
 	}
