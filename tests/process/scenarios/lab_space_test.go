@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"diskv/tests/process"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
 )
 
 // text returns n random printable characters, which compress badly.
@@ -40,29 +40,21 @@ func requireSpace(t *testing.T, g *process.Group, most int) {
 }
 
 // requireSpaceAfterRestart restarts the group after it has compacted its logs.
-// Like the lab, it checks the files once, one second later. A busy machine may
-// miss that time, so the group gets three attempts.
+// Like the lab, it checks the files once, one second later. Its callers therefore do not
+// share the processors with other scenarios.
 func requireSpaceAfterRestart(t *testing.T, g *process.Group, most int, read func()) {
 	t.Helper()
-	for range 3 {
-		requireSpace(t, g, most)
-		restartAll(t, g)
-		read()
-		time.Sleep(time.Second)
-		n := fileBytes(g)
-		t.Logf("all files of all members have %d bytes", n)
-		if n <= int64(most) {
-			return
-		}
-	}
-	t.Errorf("the files have more than %d bytes one second after each restart", most)
+	requireSpace(t, g, most)
+	restartAll(t, g)
+	read()
+	time.Sleep(time.Second)
+	require.LessOrEqual(t, fileBytes(g), int64(most), "bytes of all files of all members")
 }
 
 // spare is the space that all members together may use beyond the data.
 const spare = 20_000
 
 func TestDiskUseIsSmallAfterManyPuts(t *testing.T) {
-	t.Parallel()
 	random := newRandom(t)
 	g := newGroup(t)
 	c := newClerk(t, g.Public)
@@ -83,7 +75,6 @@ func TestDiskUseIsSmallAfterManyPuts(t *testing.T) {
 }
 
 func TestDiskUseAfterAppends(t *testing.T) {
-	t.Parallel()
 	random := newRandom(t)
 	g := newGroup(t)
 	c := newClerk(t, g.Public)
