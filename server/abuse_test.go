@@ -78,7 +78,8 @@ func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 		"*2\r\n$3\r\nGET\r\n$1\r\n":  "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
 		"GET":                        "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
 		"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\nabc":            "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
-		"\x00garbage that no peer sends":                           "",
+		"\xffgarbage that no peer sends":                           "",
+		"\x00\"\r\n":                                               "-ERR Protocol error: unbalanced quotes in request\r\n",
 		transport.Magic + strings.Repeat("and then nonsense ", 10): "",
 	} {
 		require.Equal(t, want, hangUp(t, addr, send), "%.60q", send)

@@ -21,8 +21,8 @@ import (
 //	12  n  body
 const (
 	// Magic starts each connection between peers. On the wire. No client of the server
-	// sends a zero byte first.
-	Magic = "\x00diskv"
+	// sends its first byte, which is neither text nor TLS.
+	Magic = "\xffdiskv"
 
 	// Version is the highest frame version that this package supports. On the wire.
 	Version = 1

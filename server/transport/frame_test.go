@@ -17,7 +17,7 @@ import (
 
 // Another program computed the golden bytes.
 const (
-	goldenHello   = "006469736b76 20000000 01 01 01 00 09636f41 8877665544332211 0700000000000000 01 00 03 01 00000000 0102030405060708"
+	goldenHello   = "ff6469736b76 20000000 01 01 01 00 09636f41 8877665544332211 0700000000000000 01 00 03 01 00000000 0102030405060708"
 	goldenOK      = "10000000 01 02 01 00 f3d5fe35 01 01 0000 8877665544332211 00000000"
 	goldenRefusal = "14000000 01 02 01 00 3f6a6576 02 00 0000 0500000000000000 04000000 77687921"
 	goldenInUse   = "14000000 01 02 01 00 829d2641 03 00 0000 0500000000000000 04000000 77687921"
@@ -198,7 +198,7 @@ func FuzzPayloads(f *testing.F) {
 // FuzzGreeting reads arbitrary bytes as a hello and as a reply.
 func FuzzGreeting(f *testing.F) {
 	for _, text := range []string{goldenHello, goldenOK, goldenRefusal, goldenInUse, goldenAlive} {
-		f.Add(golden.Hex(strings.TrimPrefix(text, "006469736b76 ")))
+		f.Add(golden.Hex(strings.TrimPrefix(text, "ff6469736b76 ")))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = resum(b)

@@ -92,8 +92,8 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 	version2 := appendFrame(nil, kindBulk, true, []byte("payload"))
 	version2[4] = 2
 	tests := map[string][]byte{
-		"wrong magic":              []byte("\x00diskw" + strings.Repeat("x", 100)),
-		"zeros":                    make([]byte, 1000),
+		"wrong magic":              []byte("\xffdiskw" + strings.Repeat("x", 100)),
+		"zeros":                    append([]byte(Magic[:1]), make([]byte, 1000)...),
 		"hello, flipped":           flipped(len(Magic) + 20),
 		"hello, wrong sum":         flipped(len(Magic) + 9),
 		"hello too long":           appendFrame([]byte(Magic), kindHello, true, make([]byte, helloSize+1)),
