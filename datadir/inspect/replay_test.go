@@ -154,7 +154,14 @@ func TestReplayMatchesReplicaState(t *testing.T) {
 			g.Run(leader)
 			g.AwaitReady()
 		}
+		for i := 1; n == 380 && i < 3; i++ { // a later snapshot could pass the end of member 0's log
+			g.Stop(i)
+			g.Options[i].Replica.SnapshotMinBytes = 1 << 40
+			g.Run(i)
+			g.AwaitReady()
+		}
 	}
+	g.AwaitEven()
 	for i := range g.Nodes {
 		g.Stop(i)
 	}
