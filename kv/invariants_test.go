@@ -262,6 +262,9 @@ func requireRestores(t *testing.T, s *Store) {
 }
 
 func TestInvariantsHoldAfterEveryCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	s := New()
 	now := int64(1_700_000_000_000) * nanosPerMilli
 	id := NewSessionID(now, 1)

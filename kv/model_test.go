@@ -381,6 +381,9 @@ func (w *world) settle() {
 }
 
 func TestMigrationLosesAndRepeatsNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	var sum world
 	for seed := range *modelSeeds {
 		w := newWorld(t, seed)

@@ -10,6 +10,9 @@ import (
 // A prefetch changes neither the state nor a reply, even if a command is
 // malformed.
 func TestPrefetchChangesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	encode := func(session SessionID, args ...string) []byte {
 		c := Command{Session: session}
 		if session.IsValid() {

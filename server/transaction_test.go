@@ -380,6 +380,9 @@ func TestCommandTooLargeAbortsTransaction(t *testing.T) {
 
 // The limit includes replies of commands that the member answers itself.
 func TestRepliesOfATransactionAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	t.Parallel()
 	g := startGroup(t, 1)
 	c := g.dial(0)
