@@ -1,0 +1,68 @@
+package seq
+
+import (
+	"encoding/binary"
+	"math/bits"
+)
+
+// Entry is an element of a sequence. Either part may be empty.
+type Entry struct{ Key, Value []byte }
+
+// Size returns the length of the encoded entry.
+func (e Entry) Size() int {
+	return lengthSize(len(e.Key)) + lengthSize(len(e.Value)) + len(e.Key) + len(e.Value)
+}
+
+func lengthSize(n int) int { return (bits.Len(uint(n|1)) + 6) / 7 }
+
+// Append encodes the entry: both lengths as unsigned varints, the key, the value.
+func (e Entry) Append(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(e.Key)))
+	dst = binary.AppendUvarint(dst, uint64(len(e.Value)))
+	return append(append(dst, e.Key...), e.Value...)
+}
+
+// bounds returns the offsets of key, value and end of the valid entry at an offset.
+func bounds(b []byte, at int) (key, value, end int) {
+	k, v := int(b[at]), int(b[at+1])
+	if k|v < 0x80 {
+		return at + 2, at + 2 + k, at + 2 + k + v
+	}
+	keyLen, n := binary.Uvarint(b[at:])
+	valueLen, m := binary.Uvarint(b[at+n:])
+	key = at + n + m
+	return key, key + int(keyLen), key + int(keyLen+valueLen)
+}
+
+// entryAt returns the valid entry at an offset, and the offset of the next one.
+func entryAt(b []byte, at int) (Entry, int) {
+	key, value, end := bounds(b, at)
+	return Entry{b[key:value:value], b[value:end:end]}, end
+}
+
+// skip returns the offset n entries after another one.
+func skip(b []byte, at, n int) int {
+	for range n {
+		_, _, at = bounds(b, at)
+	}
+	return at
+}
+
+// Decode returns the entries of b, which they alias. It returns false unless [Entry.Append]
+// can have written b with at most limit calls.
+func Decode(b []byte, limit int) ([]Entry, bool) {
+	dst := make([]Entry, 0, min(len(b)/2, 16))
+	for len(b) > 0 {
+		keyLen, n := binary.Uvarint(b)
+		valueLen, m := binary.Uvarint(b[max(n, 0):])
+		if rest := uint64(len(b) - n - m); n <= 0 || m <= 0 || keyLen > rest || valueLen > rest-keyLen {
+			return nil, false
+		}
+		e, end := entryAt(b, 0)
+		if e.Size() != end || len(dst) == limit {
+			return nil, false
+		}
+		dst, b = append(dst, e), b[end:]
+	}
+	return dst, true
+}

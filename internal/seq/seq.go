@@ -1,0 +1,193 @@
+// Package seq has the immutable sequence that holds every hash, list, set, sorted set and
+// stream.
+//
+// A sequence is a B+tree with counts. Its leaves hold encoded entries without pointers. A
+// change copies one path and returns a new sequence, so the old one serves as snapshot and
+// as undo record. The shape of a tree depends on its history, and no function reveals it.
+//
+// Returned entries alias the sequence and stay valid. Nobody may change their bytes.
+package seq
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"sort"
+)
+
+const (
+	// A leaf stays within both limits, unless it has only one entry.
+	leafBytes   = 1024
+	leafEntries = 64
+	fanout      = 32
+)
+
+// Seq is a sequence of entries. The zero value is empty.
+type Seq struct {
+	root node
+	// Form belongs to the caller, which may keep the order of the entries in it.
+	Form uint8
+}
+
+// node is a leaf if it has no children. All leaves have the same depth.
+type node struct {
+	leaf         []byte // the entries; in an inner node those of its first leaf
+	children     []child
+	count, bytes int
+}
+
+// child repeats the count of its node, which saves a cache miss for each skipped child.
+type child struct {
+	node  *node
+	count int
+}
+
+// Len returns the number of entries.
+func (s *Seq) Len() int { return s.root.count }
+
+// Bytes returns the total [Entry.Size].
+func (s *Seq) Bytes() int { return s.root.bytes }
+
+// At returns the entry at an index.
+func (s *Seq) At(i int) Entry {
+	s.check(i, i+1)
+	n := &s.root
+	for n.children != nil {
+		var k int
+		k, i = n.locate(i)
+		n = n.children[k].node
+	}
+	e, _ := entryAt(n.leaf, skip(n.leaf, 0, i))
+	return e
+}
+
+func (s *Seq) check(from, to int) {
+	if from < 0 || from > to || to > s.Len() {
+		panic(fmt.Sprintf("seq: range %d to %d of %d entries", from, to, s.Len()))
+	}
+}
+
+// locate returns the child with an index, and the index within it. The end belongs to the
+// last child.
+func (n *node) locate(i int) (k, within int) {
+	for k < len(n.children)-1 && i >= n.children[k].count {
+		i -= n.children[k].count
+		k++
+	}
+	return k, i
+}
+
+// Search returns the index of the first entry at or after a key, in a sequence sorted by
+// [bytes.Compare]. If that entry has the key, Search also returns its value.
+func (s *Seq) Search(key []byte) (index int, value []byte, found bool) {
+	return s.SearchFunc(key, bytes.Compare)
+}
+
+// SearchFunc is Search for another order. No two keys may be equal in it.
+func (s *Seq) SearchFunc(key []byte, compare func(a, b []byte) int) (index int, value []byte, found bool) {
+	n := &s.root
+	for n.children != nil {
+		later := n.children[1:]
+		k := sort.Search(len(later), func(i int) bool {
+			first, _ := entryAt(later[i].node.leaf, 0)
+			return compare(first.Key, key) > 0
+		})
+		for _, c := range n.children[:k] {
+			index += c.count
+		}
+		n = n.children[k].node
+	}
+	for at := 0; at < len(n.leaf); index++ {
+		k, v, end := bounds(n.leaf, at)
+		switch order := compare(n.leaf[k:v], key); {
+		case order == 0:
+			return index, n.leaf[v:end:end], true
+		case order > 0:
+			return index, nil, false
+		}
+		at = end
+	}
+	return index, nil, false
+}
+
+// Forward yields the entries from index from up to, but not including, index to.
+func (s *Seq) Forward(from, to int) iter.Seq2[int, Entry] {
+	s.check(from, to)
+	return func(yield func(int, Entry) bool) { s.root.forward(0, from, to, yield) }
+}
+
+// Backward yields the same entries as Forward, the last one first.
+func (s *Seq) Backward(from, to int) iter.Seq2[int, Entry] {
+	s.check(from, to)
+	return func(yield func(int, Entry) bool) { s.root.backward(0, from, to, yield) }
+}
+
+// forward visits a node whose first entry has the index base.
+func (n *node) forward(base, from, to int, yield func(int, Entry) bool) bool {
+	if n.children != nil {
+		for _, c := range n.children {
+			if base < to && base+c.count > from && !c.node.forward(base, from, to, yield) {
+				return false
+			}
+			base += c.count
+		}
+		return true
+	}
+	for i, at := max(from, base), skip(n.leaf, 0, from-base); i < min(to, base+n.count); i++ {
+		var e Entry
+		if e, at = entryAt(n.leaf, at); !yield(i, e) {
+			return false
+		}
+	}
+	return true
+}
+
+func (n *node) backward(base, from, to int, yield func(int, Entry) bool) bool {
+	if n.children != nil {
+		base += n.count
+		for k := len(n.children) - 1; k >= 0; k-- {
+			c := n.children[k]
+			if base -= c.count; base < to && base+c.count > from && !c.node.backward(base, from, to, yield) {
+				return false
+			}
+		}
+		return true
+	}
+	var offsets [leafEntries]int
+	end := min(to-base, n.count)
+	for i := 1; i < end; i++ {
+		_, _, offsets[i] = bounds(n.leaf, offsets[i-1])
+	}
+	for i := end - 1; i >= max(from-base, 0); i-- {
+		if e, _ := entryAt(n.leaf, offsets[i]); !yield(base+i, e) {
+			return false
+		}
+	}
+	return true
+}
+
+// PackedHead is the size of a packed sequence besides [Seq.Bytes].
+const PackedHead = 2
+
+// Small reports whether the sequence can be packed.
+func (s *Seq) Small() bool { return fitsLeaf(s.Len(), s.Bytes()) }
+
+func fitsLeaf(count, size int) bool { return count <= leafEntries && size <= leafBytes }
+
+// Pack appends a small sequence as plain bytes.
+func (s *Seq) Pack(dst []byte) []byte { return s.root.pack(append(dst, s.Form, byte(s.Len()))) }
+
+func (n *node) pack(dst []byte) []byte {
+	if n.children == nil {
+		return append(dst, n.leaf...)
+	}
+	for _, c := range n.children {
+		dst = c.node.pack(dst)
+	}
+	return dst
+}
+
+// Unpack is the inverse of Pack. It trusts and aliases its input.
+func Unpack(b []byte) Seq {
+	return Seq{Form: b[0], root: node{leaf: b[PackedHead:], count: int(b[1]), bytes: len(b) - PackedHead}}
+}

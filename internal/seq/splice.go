@@ -1,0 +1,146 @@
+package seq
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Splice returns a sequence in which copies of add replace the entries from index from up
+// to, but not including, index to. Its time does not depend on the number of removed
+// entries.
+func (s *Seq) Splice(from, to int, add ...Entry) Seq {
+	s.check(from, to)
+	var room [4]child
+	roots := s.root.splice(room[:0], from, to, add)
+	for len(roots) > 1 {
+		roots = appendParents(nil, roots)
+	}
+	if len(roots) == 0 {
+		return Seq{Form: s.Form}
+	}
+	root := roots[0].node
+	for len(root.children) == 1 {
+		root = root.children[0].node
+	}
+	return Seq{root: *root, Form: s.Form}
+}
+
+// splice appends the nodes that replace n to dst. They have its height.
+func (n *node) splice(dst []child, from, to int, add []Entry) []child {
+	if n.children == nil {
+		return n.spliceLeaf(dst, from, to, add)
+	}
+	first, start := n.locate(from)
+	last, end := first, start
+	if to > from {
+		last, end = n.locate(to - 1)
+		end++
+	}
+	mark, old := len(dst), n.children[first].node
+	if first == last {
+		dst = old.splice(dst, start, end, add)
+	} else {
+		dst = old.splice(dst, start, old.count, add)
+		dst = n.children[last].node.splice(dst, 0, end, nil)
+	}
+	changed := dst[mark:]
+	children := slices.Concat(n.children[:first], changed, n.children[last+1:])
+	if len(changed) != 1 || first != last || to > from && mergeable(children, first) {
+		return appendParents(dst[:mark], merge(children))
+	}
+	// The usual change replaces one child, and need not read the others.
+	count, size := n.count-old.count+changed[0].count, n.bytes-old.bytes+changed[0].node.bytes
+	return append(dst[:mark], child{&node{children[0].node.leaf, children, count, size}, count})
+}
+
+func (n *node) spliceLeaf(dst []child, from, to int, add []Entry) []child {
+	start := len(n.leaf)
+	if from < n.count {
+		start = skip(n.leaf, 0, from)
+	}
+	head, tail := n.leaf[:start], n.leaf[skip(n.leaf, start, to-from):]
+	count, size := n.count-(to-from)+len(add), len(head)+len(tail)
+	for _, e := range add {
+		size += e.Size()
+	}
+	if fitsLeaf(count, size) {
+		return appendLeaf(dst, encode(size, head, add, tail), count)
+	}
+	mark := len(dst)
+	dst = appendLeaf(dst, detach(head), from)
+	for len(add) > 0 {
+		for count, size = 1, add[0].Size(); count < len(add) && fitsLeaf(count+1, size+add[count].Size()); count++ {
+			size += add[count].Size()
+		}
+		dst, add = appendLeaf(dst, encode(size, nil, add[:count], nil), count), add[count:]
+	}
+	dst = appendLeaf(dst, detach(tail), n.count-to)
+	return dst[:mark+len(merge(dst[mark:]))]
+}
+
+// detach copies a part of a leaf, so that it keeps no other memory alive. A large entry
+// already has memory of its own.
+func detach(b []byte) []byte {
+	if len(b) > leafBytes {
+		return b
+	}
+	return bytes.Clone(b)
+}
+
+func encode(size int, head []byte, entries []Entry, tail []byte) []byte {
+	b := append(make([]byte, 0, size), head...)
+	for _, e := range entries {
+		b = e.Append(b)
+	}
+	return append(b, tail...)
+}
+
+func appendLeaf(dst []child, b []byte, count int) []child {
+	if count == 0 {
+		return dst
+	}
+	return append(dst, child{&node{leaf: b, count: count, bytes: len(b)}, count})
+}
+
+// appendParents spreads children evenly over as few nodes as possible.
+func appendParents(dst, children []child) []child {
+	for left := (len(children) + fanout - 1) / fanout; left > 0; left-- {
+		n := &node{leaf: children[0].node.leaf, children: make([]child, len(children)/left)}
+		children = children[copy(n.children, children):]
+		for _, c := range n.children {
+			n.count += c.count
+			n.bytes += c.node.bytes
+		}
+		dst = append(dst, child{n, n.count})
+	}
+	return dst
+}
+
+// mergeable reports whether a child and one of its neighbours fit into one node.
+func mergeable(children []child, k int) bool {
+	return k > 0 && fit(children[k-1].node, children[k].node) || k+1 < len(children) && fit(children[k].node, children[k+1].node)
+}
+
+func fit(a, b *node) bool {
+	if a.children != nil {
+		return len(a.children)+len(b.children) <= fanout
+	}
+	return fitsLeaf(a.count+b.count, a.bytes+b.bytes)
+}
+
+// merge combines neighbours that fit into one node, so that nodes are half full on
+// average. It overwrites its argument.
+func merge(children []child) []child {
+	out := children[:0]
+	for _, c := range children {
+		switch last := len(out) - 1; {
+		case last < 0 || !fit(out[last].node, c.node):
+			out = append(out, c)
+		case c.node.children == nil:
+			out = appendLeaf(out[:last], slices.Concat(out[last].node.leaf, c.node.leaf), out[last].count+c.count)
+		default:
+			out = appendParents(out[:last], merge(slices.Concat(out[last].node.children, c.node.children)))
+		}
+	}
+	return out
+}
