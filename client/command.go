@@ -60,6 +60,8 @@ var writes = map[string]bool{
 	"UNLINK": true, "DELIFEQ": true, "MSETEX": true, "EVAL": true, "EVALSHA": true, "FCALL": true,
 	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.NOTIFY": true, "PUBLISH": true, "SPUBLISH": true,
 	"DISKV.DB": true, "MOVE": true, "SWAPDB": true,
+	"HDEL": true, "HINCRBY": true, "HINCRBYFLOAT": true, "HMSET": true, "HSET": true, "HSETNX": true,
+	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,
 }
 
 func (c *Command) check() error {

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ const (
 // costliest has the most expensive arguments for each command. The store has
 // the largest value at {a}v and {a}w, numbers with thousands of digits at {a}f,
 // and values of one byte at {a}0, {a}1, ...
-var costliest = map[string][]func() [][]byte{
+var costliest = attackTable{
 	"append":                  {words("{a}v x"), words("{a}new $half")},
 	"cluster|countkeysinslot": {words("$slot")},
 	"cluster|getkeysinslot":   {words("$slot 1000000000")},
@@ -119,6 +120,54 @@ var costliest = map[string][]func() [][]byte{
 	"unlink":                  {distinct(15 << 11), distinct(mostArgs)},
 }
 
+type attackTable = map[string][]func() [][]byte
+
+// typeAttacks adds the costliest commands of a type. They find the keys that stock has
+// written. Those have the tag {a}, and names that no other type uses.
+type typeAttacks struct {
+	stock     func(do func(args [][]byte))
+	costliest attackTable
+}
+
+var attackedTypes = []typeAttacks{
+	dictionaryAttacks,
+}
+
+func costliestOf(name string) []func() [][]byte {
+	for _, a := range attackedTypes {
+		if a.costliest[name] != nil {
+			return a.costliest[name]
+		}
+	}
+	return costliest[name]
+}
+
+// stockItems returns the items of all attacked types, and the large strings.
+var stockItems = sync.OnceValue(func() (items []item) {
+	s := New()
+	do := func(args [][]byte) {
+		c := Command{Args: args, MaxValue: largest}
+		if reply := s.Apply(nil, c.Append(nil)); reply[0] == '-' {
+			panic(fmt.Sprintf("%s: %s", args[0], reply))
+		}
+	}
+	large := strings.Repeat("v", largest)
+	do(words("MSET {a}f 1e4900 {a}r " + large[:1400] + " {a}v " + large + " {a}w " + large)())
+	for _, a := range attackedTypes {
+		a.stock(do)
+	}
+	s.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+		items = append(items, it)
+		return true
+	})
+	return items
+})
+
+// joined concatenates arguments.
+func joined(a, b func() [][]byte) func() [][]byte {
+	return func() [][]byte { return append(a(), b()...) }
+}
+
 // words returns a function that splits a line into words.
 func words(line string) func() [][]byte {
 	return func() [][]byte {
@@ -195,11 +244,9 @@ func (h *hostile) restock() {
 			put(fmt.Sprintf("{a}%d", i), []byte("1"))
 		}
 	}
-	large := bytes.Repeat([]byte("v"), largest)
-	put("{a}v", large)
-	put("{a}w", large)
-	put("{a}f", []byte("1e4900"))
-	put("{a}r", large[:1400])
+	for _, it := range stockItems() {
+		h.s.put(&h.s.dbs[0], shard.Of(it.key()), it)
+	}
 	h.s.remove(&h.s.dbs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
 	h.s.remove(&h.s.dbs[1], shard.Of([]byte("{a}")), []byte("{a}v"))
 	h.s.commit()
@@ -270,7 +317,7 @@ func instrumented() bool {
 // in an endless script, and in a transaction that is full of them.
 func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 	eachExecuted(func(name string, spec *Spec) {
-		for i, args := range costliest[name] {
+		for i, args := range costliestOf(name) {
 			var command [][]byte
 			for word := range strings.SplitSeq(name, "|") {
 				command = append(command, []byte(word))
@@ -315,7 +362,7 @@ func eachExecuted(visit func(name string, spec *Spec)) {
 // arguments. Its counted work covers its time, because turns of the replica rely on that.
 func TestEveryCommandIsBounded(t *testing.T) {
 	eachExecuted(func(name string, _ *Spec) {
-		require.NotEmpty(t, costliest[name], "what costs most of %s? The table costliest has to say so", name)
+		require.NotEmpty(t, costliestOf(name), "what costs most of %s? The table costliest has to say so", name)
 	})
 	if testing.Short() {
 		return
@@ -324,23 +371,26 @@ func TestEveryCommandIsBounded(t *testing.T) {
 	var slowest time.Duration
 	h := &hostile{t: t, s: New(), keys: 1 << 15}
 	attacks(func(name string, spec *Spec, args [][]byte) {
-		encoded := h.prepare(args)
-		if encoded == nil {
-			return
-		}
-		best, limit := time.Hour, time.Duration(0)
-		for attempt := 0; attempt < 10 && best > min(limit, intended); attempt++ {
-			h.restock()
-			c, _ := h.run(spec, encoded)
-			require.Less(t, c.allocated, uint64(3*minBudget), name)
-			require.Less(t, c.counted, intended, name)
-			if instrumented() {
+		t.Run(name, func(t *testing.T) {
+			h.t = t
+			encoded := h.prepare(args)
+			if encoded == nil {
 				return
 			}
-			best, limit = min(best, c.processor), 4*c.counted+intended/2 // a margin for slow machines
-		}
-		require.LessOrEqual(t, best, limit, name)
-		slowest = max(slowest, best)
+			best, limit := time.Hour, time.Duration(0)
+			for attempt := 0; attempt < 10 && best > min(limit, intended); attempt++ {
+				h.restock()
+				c, _ := h.run(spec, encoded)
+				require.Less(t, c.allocated, uint64(3*minBudget), name)
+				require.Less(t, c.counted, intended, name)
+				if instrumented() {
+					return
+				}
+				best, limit = min(best, c.processor), 4*c.counted+intended/2 // a margin for slow machines
+			}
+			require.LessOrEqual(t, best, limit, name)
+			slowest = max(slowest, best)
+		})
 	})
 	t.Logf("the slowest command takes %v", slowest)
 }

@@ -120,7 +120,7 @@ func (c *call) get(key []byte) (item, bool) {
 	}
 	it, ok := c.db.get(c.shardOf(key), key)
 	if !ok || !c.alive(it.expiry) {
-		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.reply.values(c.args) > 0) {
+		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.Group == "string" && c.spec.reply.values(c.args) > 0) {
 			c.notify(missEvents, "keymiss", key)
 		}
 		return item{}, false
@@ -159,7 +159,11 @@ func (c *call) alive(expiry int64) bool {
 }
 
 // store sets a key to a string. The expiry must not have passed.
-func (c *call) store(key, value []byte, expiry int64) { c.storeAs(TypeString, key, value, expiry) }
+func (c *call) store(key, value []byte, expiry int64) {
+	if c.spend(c.budget.find(key) + len(value)) {
+		c.put(newItem(TypeString, key, value, expiry))
+	}
+}
 
 // assign is store with the events of SET. If the expiry has passed, it removes the key.
 func (c *call) assign(key, value []byte, expiry int64) {
@@ -173,10 +177,12 @@ func (c *call) assign(key, value []byte, expiry int64) {
 	}
 }
 
-// storeAs sets a key to a value of any type, like store.
-func (c *call) storeAs(kind Type, key, value []byte, expiry int64) {
-	if c.spend(c.budget.find(key) + len(value)) {
-		c.put(newItem(kind, key, value, expiry))
+// storeCopy sets a key to the value and expiry of an item. Both share a large collection.
+func (c *call) storeCopy(key []byte, of item) {
+	if c.spend(c.budget.find(key) + len(of.value())) {
+		it := newItem(of.kind, key, of.value(), of.expiry)
+		it.large = of.large
+		c.put(it)
 	}
 }
 
@@ -231,6 +237,13 @@ func (c *call) live(it item, expiry int64) {
 
 func (c *call) ok() { c.out = resp.AppendSimple(c.out, "OK") }
 
+func (c *call) null() { c.out = resp.AppendNull(c.out) }
+
+func (c *call) number(n int) { c.out = resp.AppendInt(c.out, int64(n)) }
+
+// array appends the head of an array.
+func (c *call) array(n int) { c.out = resp.AppendArray(c.out, n) }
+
 // yes appends 1 for true and 0 for false.
 func (c *call) yes(answer bool) {
 	n := int64(0)
@@ -248,6 +261,28 @@ func (c *call) integer(i int) (int64, bool) {
 		c.fail(errNotInteger)
 	}
 	return n, ok
+}
+
+// atLeast is integer with a lower limit, and with one error for both faults.
+func (c *call) atLeast(i int, least int64, refusal string) (int64, bool) {
+	n, ok := resp.ParseInt(c.args[i])
+	if !ok || n < least {
+		c.fail(refusal)
+		return 0, false
+	}
+	return n, true
+}
+
+// optionalCount parses the arguments "key [count]". The count is 1 by default.
+func (c *call) optionalCount() (int64, bool) {
+	switch len(c.args) {
+	case 2:
+		return 1, true
+	case 3:
+		return c.atLeast(2, 0, "ERR value is out of range, must be positive")
+	}
+	c.fail(errSyntax)
+	return 0, false
 }
 
 // fits reports whether a value may have n bytes. If not, it fails the call.

@@ -38,7 +38,7 @@ const MaxChunkBytes = hardMaxValue + MaxChunk
 //
 //	session  birth u64 (ms), random u64, seq u64, shard u16, flags u8 (1: without
 //	         a reply); reply u32 + bytes unless that flag is set
-//	item     expiry i64 (ms, 0: never), type u8, key u32 + bytes, value u32 + bytes
+//	item     a part of an item (part.go)
 //	mark     shard u16: all items of the shard are sent; there may be none
 //
 // A cursor names the last entry that was sent. The empty cursor is the start of
@@ -47,6 +47,7 @@ const MaxChunkBytes = hardMaxValue + MaxChunk
 //
 //	after a session   birth u64, random u64
 //	after an item     shard u16, key: the rest
+//	within an item    sent entries u64, shard u16, key: the rest
 //	after a shard     shard u16
 //	start of a batch  nothing; never for batch 0
 const (
@@ -61,7 +62,7 @@ const (
 
 	withoutReply = 1 // flag of a session
 
-	maxCursor = cursorHead + 2 + MaxKey
+	maxCursor = cursorHead + 8 + 2 + MaxKey
 
 	cursorHead = 1 + 4
 )
@@ -74,6 +75,7 @@ const (
 	behindShard   = 3
 
 	batchStart = 4 // only on the wire: the start of a batch other than the first
+	withinItem = 5 // only on the wire: behindItem with sent entries
 )
 
 var (
@@ -91,6 +93,7 @@ type position struct {
 	session SessionID
 	shard   shard.ID
 	key     []byte
+	sent    int // entries of the key's collection so far; 0: the item is complete
 }
 
 func (p position) append(dst []byte) []byte {
@@ -101,8 +104,12 @@ func (p position) append(dst []byte) []byte {
 		}
 		kind = batchStart
 	}
-	dst = append(dst, kind)
-	dst = binary.LittleEndian.AppendUint32(dst, p.batch)
+	if p.sent > 0 {
+		dst = binary.LittleEndian.AppendUint32(append(dst, withinItem), p.batch)
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(p.sent))
+	} else {
+		dst = binary.LittleEndian.AppendUint32(append(dst, kind), p.batch)
+	}
 	switch kind {
 	case behindSession:
 		return p.session.append(dst)
@@ -120,7 +127,7 @@ func (p position) size() int {
 	if p.kind == behindSession {
 		return cursorHead + 16
 	}
-	return cursorHead + 2 + len(p.key)
+	return cursorHead + 8*min(p.sent, 1) + 2 + len(p.key)
 }
 
 // CursorBatch returns the number of the batch of a cursor.
@@ -142,6 +149,11 @@ func readCursor(cursor []byte) (position, error) {
 	}
 	r := wire.NewReader(cursor)
 	p := position{kind: r.Uint8(), batch: r.Uint32()}
+	if p.kind == withinItem {
+		if p.kind, p.sent = behindItem, int(r.Int64()); p.sent <= 0 {
+			r.Fail(wire.ErrBadValue)
+		}
+	}
 	switch p.kind {
 	case batchStart:
 		if p.kind = atStart; p.batch == 0 {
@@ -254,6 +266,7 @@ type chunkWriter struct {
 	limit   int
 	at      position // after the last entry
 	entries []byte
+	part    []byte // scratch memory
 }
 
 // admit reports whether an entry of the given size fits, together with the
@@ -289,13 +302,18 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 	return true
 }
 
+// item adds the remaining parts of an item, and reports whether all of them fitted.
 func (w *chunkWriter) item(id shard.ID, it *item) bool {
-	if !w.admit(1+8+1+4+4+it.length(), position{kind: behindItem, shard: id, key: it.key()}) {
-		return false
+	for {
+		next := position{kind: behindItem, shard: id, key: it.key()}
+		w.part, next.sent = appendPart(append(w.part[:0], entryItem), it, w.at.sent, min(w.limit/2, partBytes))
+		if !w.admit(len(w.part), next) {
+			return false
+		}
+		if w.entries = append(w.entries, w.part...); next.sent == 0 {
+			return true
+		}
 	}
-	w.entries = append(w.entries, entryItem)
-	w.entries = appendItem(w.entries, it)
-	return true
 }
 
 func (w *chunkWriter) mark(id shard.ID) bool {
@@ -311,7 +329,7 @@ func (w *chunkWriter) mark(id shard.ID) bool {
 type entry struct {
 	at      position // position after the entry, without the batch
 	session session  // a session; its reply aliases the chunk
-	item    encodedItem
+	item    itemPart
 }
 
 // readEntry reads one entry, which aliases the input.
@@ -331,8 +349,8 @@ func readEntry(r *wire.Reader) entry {
 		}
 		e.at = position{kind: behindSession, session: e.session.id}
 	case entryItem:
-		e.item = readItem(r)
-		e.at = position{kind: behindItem, shard: shard.Of(e.item.key), key: e.item.key}
+		e.item = readPart(r)
+		e.at = position{kind: behindItem, shard: shard.Of(e.item.key), key: e.item.key, sent: e.item.next}
 	case entryMark:
 		e.at = position{kind: behindShard, shard: shard.ID(r.Uint16())}
 		if e.at.shard >= shard.Count {

@@ -1,15 +1,23 @@
 package kv
 
+import "slices"
+
 const (
 	onceName     = "diskv.once"
 	databaseName = "diskv.db"
+)
+
+// typeCommands are the parts of the command table that stand in the files of their types.
+var typeCommands = slices.Concat(
+	hashCommands,
+	setCommands,
 )
 
 // commands is the command table, with one line for each command. The function
 // of a command is in the file named after its subject.
 //
 //	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function
-var commands = NewTable(
+var commands = NewTable(typeCommands...).With(
 	&Spec{"append", 3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue},
 	&Spec{"copy", -3, Write | DenyOOM, 1, 2, 1, "RO access, OW update", short, "generic", "6.2.0", "O(N) where N is the length of the value.", "Copy a key", nil, copyKey},
 	&Spec{"dbsize", 1, ReadOnly | Fast | keyspace, 0, 0, 0, "", short, "server", "1.0.0", "O(N) where N is the number of keys that have expired and are not yet removed.", "Return the number of keys in the selected database", nil, dbsize},

@@ -38,8 +38,7 @@ import (
 //	events    the bits of [Events] u32, not 0
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
-//	keys      count times: changed u64 (slot), expiry i64 (ms, 0: never), type u8,
-//	          key u32 + bytes, value u32 + bytes
+//	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
 //	sessions  count times: birth u64 (ms), random u64, seq u64, shard u16,
 //	          flags u8 (1: the reply was not kept), zero u8, used i64 (ms), reply u32 + bytes
@@ -202,9 +201,13 @@ func (w *recordWriter) database(db *database) {
 
 // item adds an item. It returns false after an error.
 func (w *recordWriter) item(it item) bool {
-	w.entry(recordKeys)
-	w.buf = binary.LittleEndian.AppendUint64(w.buf, it.changed)
-	w.buf = appendItem(w.buf, &it)
+	for next := 0; w.err == nil; {
+		w.entry(recordKeys)
+		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.changed)
+		if w.buf, next = appendPart(w.buf, &it, next, partBytes); next == 0 {
+			break
+		}
+	}
 	return w.err == nil
 }
 
@@ -218,14 +221,6 @@ func (w *recordWriter) removals(r *removals) {
 		}
 	}
 	w.flush()
-}
-
-// appendItem appends an item as in chunks. Images put its slot before it.
-func appendItem(dst []byte, it *item) []byte {
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry))
-	dst = append(dst, byte(it.kind))
-	dst = wire.AppendBytes(dst, it.key())
-	return wire.AppendBytes(dst, it.value())
 }
 
 // session adds a session. It returns false after an error.

@@ -93,7 +93,7 @@ func ReadImageRecord(b []byte) (ImageRecord, error) {
 	case recordKeys:
 		for range rec.Count {
 			changed := in.Uint64()
-			e := readItem(in)
+			e := readPart(in)
 			if in.Err() != nil {
 				break
 			}

@@ -103,7 +103,7 @@ func (in *incoming) check(h *ChunkHead, entries []byte) error {
 		e := readEntry(r)
 		switch {
 		case r.Err() != nil:
-		case !p.before(&e.at):
+		case e.item.first != p.sent || !p.before(&e.at):
 			r.Fail(errOrder)
 		case e.at.kind == behindSession:
 		case !awaited.has(e.at.shard) && !in.redirected:
@@ -138,6 +138,9 @@ func (p *position) next() position { return position{batch: p.batch + 1} }
 // before reports whether an entry that leads to next may follow p. It does not
 // detect a shard that comes twice.
 func (p *position) before(next *position) bool {
+	if p.sent > 0 {
+		return next.kind == behindItem && bytes.Equal(p.key, next.key)
+	}
 	switch next.kind {
 	case behindSession:
 		return p.kind == atStart || p.kind == behindSession && p.session.Compare(next.session) < 0
@@ -165,13 +168,13 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 			}
 		case behindItem:
 			d := s.mutablePartial(in, e.at.shard)
-			it := memory.item(e.item.kind, e.item.key, e.item.value, s.converted(e.item.expiry, source))
-			it.touch(s.now())
-			it.changed = s.slot // the slots of the source belong to another log
-			if _, replaced := d.put(it); replaced {
-				panic(fmt.Sprintf("kv: a key of shard %d came twice from group %d", e.at.shard, in.from))
+			e.item.expiry = s.converted(e.item.expiry, source)
+			it, grown := d.receive(&e.item, &memory, s.slot, s.now()) // the slots of the source belong to another log
+			if it.expiry != 0 {
+				d.deadlines.ReplaceOrInsert(it.deadline())
 			}
-			s.bytes += it.size()
+			s.bytes += grown
+			s.work += workEntry * int64(len(e.item.entries))
 		case behindShard:
 			d := in.partial
 			if d != nil {

@@ -1,5 +1,7 @@
 package kv
 
+import "diskv/internal/seq"
+
 // MaxKey is the largest size of a key in bytes. It bounds the data besides
 // values: index entries, scan positions, records. Every replica must use the
 // same number. It can only grow, with a new format.
@@ -18,9 +20,10 @@ const degree = 32
 // with the key, so no two keys share memory. An image never reads beyond the
 // length that it knows.
 type item struct {
-	data    []byte // key, access time (see accessBytes), value
-	expiry  int64  // ms of log time, > 0; 0: never
-	changed uint64 // slot of the group's log at which the item was stored here
+	data    []byte   // key, access time (see accessBytes), value
+	large   *seq.Seq // a collection that is too large to be packed into the value
+	expiry  int64    // ms of log time, > 0; 0: never
+	changed uint64   // slot of the group's log at which the item was stored here
 	keyLen  uint32
 	kind    Type // fits in the padding: see TestItemSize
 	// edited marks a result of APPEND or SETRANGE. Images lack it, so no logged command
@@ -43,6 +46,35 @@ func newItemOf(kind Type, key []byte, n int, expiry int64) item {
 	return item{data: data, expiry: expiry, keyLen: uint32(len(key)), kind: kind}
 }
 
+// newCollection returns an item with a copy of key.
+func newCollection(kind Type, key []byte, entries seq.Seq, expiry int64) item {
+	if entries.Small() {
+		it := newItemOf(kind, key, seq.PackedHead+entries.Bytes(), expiry)
+		entries.Pack(it.value()[:0])
+		return it
+	}
+	it := newItemOf(kind, key, 0, expiry)
+	it.large = new(entries)
+	return it
+}
+
+// entries returns the value of an item that is no string.
+func (it *item) entries() seq.Seq {
+	if it.large != nil {
+		return *it.large
+	}
+	return seq.Unpack(it.value())
+}
+
+// count returns the number of entries, which is 0 for a string.
+func (it *item) count() int {
+	if it.kind == TypeString {
+		return 0
+	}
+	entries := it.entries()
+	return entries.Len()
+}
+
 // at returns an item for look-ups of a key. It aliases key.
 func at(key []byte) item {
 	return item{data: key, keyLen: uint32(len(key))}
@@ -52,7 +84,12 @@ func (it *item) key() []byte   { return it.data[:it.keyLen:it.keyLen] }
 func (it *item) value() []byte { return it.data[min(int(it.keyLen)+accessBytes, len(it.data)):] }
 
 // length returns the number of bytes of key and value.
-func (it *item) length() int { return len(it.data) - accessBytes }
+func (it *item) length() int {
+	if it.large != nil {
+		return int(it.keyLen) + seq.PackedHead + it.large.Bytes()
+	}
+	return len(it.data) - accessBytes
+}
 
 // size returns the size of the item in the records of an image.
 func (it *item) size() int64 { return int64(it.length()) + entryOverhead }

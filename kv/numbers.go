@@ -65,28 +65,28 @@ func (c *call) add(n int64) {
 
 // float parses a number and spends the work for it. It returns false if the call has
 // failed or must stop.
-func (c *call) float(text []byte) (*big.Float, bool) {
+func (c *call) float(text []byte, refusal string) (*big.Float, bool) {
 	f, ok := parseFloat(text)
 	work := 3 * workDigit * min(len(text), maxFloatText)
 	if ok {
 		work += floatWork(f)
 	} else {
 		work += workNoFloat
-		c.fail(errNotFloat)
+		c.fail(refusal)
 	}
 	return f, (c.checking() || c.spend(work)) && ok
 }
 
 // incrByFloat implements INCRBYFLOAT key increment.
 func incrByFloat(c *call) {
-	n, ok := c.float(c.args[2])
+	n, ok := c.float(c.args[2], errNotFloat)
 	if !ok || c.checking() {
 		return
 	}
 	key := c.args[1]
 	it, found := c.getString(key)
 	if found {
-		old, ok := c.float(it.value())
+		old, ok := c.float(it.value(), errNotFloat)
 		if !ok {
 			return
 		}

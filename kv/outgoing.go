@@ -169,7 +169,11 @@ func (o *Outgoing) contains(p position) bool {
 	if !ok || p.kind == behindShard {
 		return ok
 	}
-	return o.shards[i].data != nil && o.shards[i].data.items.Has(at(p.key))
+	if o.shards[i].data == nil {
+		return false
+	}
+	it, ok := o.shards[i].data.items.Get(at(p.key))
+	return ok && (p.sent == 0 || p.sent < it.count())
 }
 
 // write writes the entries from w's position on. It reports whether all of them
@@ -211,7 +215,7 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 			after = w.at.key
 		}
 		l.data.items.AscendGreaterOrEqual(at(after), func(it item) bool {
-			if after == nil || itemLess(at(after), it) {
+			if after == nil || w.at.sent > 0 || itemLess(at(after), it) {
 				more = w.item(l.id, &it)
 			}
 			return more

@@ -1,7 +1,8 @@
 package kv_test
 
 import (
-	_ "embed"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,15 +13,25 @@ import (
 	"diskv/internal/resp"
 )
 
-//go:embed testdata/redis.txt
-var redisScripts string
+// recordings returns the scripts of all types.
+func recordings(tb testing.TB) (scripts []golden.Script) {
+	tb.Helper()
+	files, _ := filepath.Glob("testdata/redis/*.txt")
+	require.NotEmpty(tb, files)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(tb, err)
+		scripts = append(scripts, golden.ParseScripts(string(text))...)
+	}
+	return scripts
+}
 
 // The expected replies are recordings of Redis 7.0.15. To compare with a real
 // Redis, or to record again after a change:
 //
 //	cd tests/compat && go test -run TestRepliesAreThoseOfARealRedis [-compat.record]
 func TestRepliesMatchRedisRecording(t *testing.T) {
-	for _, script := range golden.ParseScripts(redisScripts) {
+	for _, script := range recordings(t) {
 		t.Run(script.Name, func(t *testing.T) {
 			m := newMachine(t)
 			m.maxValue = 8 << 20 // the setting of the recorded Redis
@@ -37,6 +48,7 @@ func TestRepliesMatchRedisRecording(t *testing.T) {
 					require.Equal(t, step.Reply, golden.OneLine(reply), step.Line)
 				}
 			}
+			require.Equal(t, m.store.Digest(), copyOf(t, m.store).Digest())
 		})
 	}
 }

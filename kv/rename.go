@@ -36,7 +36,7 @@ func renameNX(c *call) {
 // rename moves an item to the key in the second argument.
 func (c *call) rename(it item) {
 	if to := c.args[2]; !bytes.Equal(to, it.key()) {
-		c.storeAs(it.kind, to, it.value(), it.expiry)
+		c.storeCopy(to, it)
 		c.remove(it.key())
 		c.notify(genericEvents, "rename_from", it.key())
 		c.notify(genericEvents, "rename_to", to)
@@ -85,8 +85,12 @@ func (c *call) copyTo(from []byte, db *database, to []byte, replace bool) bool {
 		_, taken := c.get(to)
 		found = !taken
 	}
+	// A shared collection costs no work, but a restart gives each copy its own memory.
+	if found && it.large != nil && c.spec.Flags&DenyOOM != 0 && c.s.full(-it.size()) {
+		c.budget.abandon(OutOfMemory)
+	}
 	if found {
-		c.storeAs(it.kind, to, it.value(), it.expiry)
+		c.storeCopy(to, it)
 	}
 	return found
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,6 +46,7 @@ type restorer struct {
 	current   *shardData // shard of the last item; nil at the start of a section
 	shard     shard.ID   // of current
 	lastItem  item
+	nextEntry int        // of lastItem, if a part follows
 	deadlines []deadline // of current
 	lastID    SessionID  // zero at the start of a section
 	removals  int        // the number after the shard of the last removal
@@ -54,7 +56,7 @@ func (r *restorer) record(b []byte) error {
 	in := wire.NewReader(b)
 	kind, count := record.ReadHead(in)
 	section, ok := r.follows(kind)
-	if in.Err() == nil && !ok {
+	if in.Err() == nil && (!ok || r.nextEntry > 0 && kind != recordKeys) {
 		in.Fail(errOrder)
 	}
 	if in.Err() != nil {
@@ -205,26 +207,10 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	return r.section, true // record reports the unknown kind
 }
 
-// encodedItem is an item in an image or chunk. Key and value alias the record.
-type encodedItem struct {
-	expiry     int64
-	kind       Type
-	key, value []byte
-}
-
-// readItem is the inverse of appendItem.
-func readItem(in *wire.Reader) encodedItem {
-	e := encodedItem{expiry: in.Int64(), kind: Type(in.Uint8()), key: in.Bytes(MaxKey), value: in.Bytes(hardMaxValue)}
-	if in.Err() == nil && (e.expiry < 0 || e.kind.String() == "") {
-		in.Fail(errEntry)
-	}
-	return e
-}
-
 // item reads one entry of a keys record. It returns false after an error.
 func (r *restorer) item(in *wire.Reader) bool {
 	changed := in.Uint64()
-	e := readItem(in)
+	e := readPart(in)
 	if in.Err() == nil && changed > r.s.slot {
 		in.Fail(errEntry)
 	}
@@ -232,10 +218,11 @@ func (r *restorer) item(in *wire.Reader) bool {
 		return false
 	}
 	id := shard.Of(e.key)
-	it := r.slab.item(e.kind, e.key, e.value, e.expiry)
-	it.changed = changed
-	it.touch(r.s.now())
 	switch {
+	case e.first != r.nextEntry || e.first > 0 && !bytes.Equal(e.key, r.lastItem.key()):
+		in.Fail(errOrder)
+		return false
+	case e.first > 0:
 	case r.current == nil || id > r.shard:
 		r.finishShard()
 		d, err := r.place(id)
@@ -244,14 +231,15 @@ func (r *restorer) item(in *wire.Reader) bool {
 			return false
 		}
 		r.current, r.shard = d, id
-	case id < r.shard || !itemLess(r.lastItem, it):
+	case id < r.shard || !itemLess(r.lastItem, at(e.key)):
 		in.Fail(errOrder)
 		return false
 	}
-	r.lastItem = it
-	r.current.items.ReplaceOrInsert(it)
-	r.current.bytes += it.size()
-	r.s.bytes += it.size()
+	it, grown := r.current.receive(&e, &r.slab, changed, r.s.now())
+	r.s.bytes += grown
+	if r.lastItem, r.nextEntry = it, e.next; e.next > 0 {
+		return true
+	}
 	r.items++
 	if e.expiry != 0 && r.section != sectionKept {
 		r.deadlines = append(r.deadlines, it.deadline())

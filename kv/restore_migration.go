@@ -216,7 +216,7 @@ func (r *restorer) finishMigration() error {
 			}
 			continue
 		}
-		if last, _ := in.partial.items.Max(); !bytes.Equal(last.key(), at.key) {
+		if last, _ := in.partial.items.Max(); !bytes.Equal(last.key(), at.key) || at.sent > 0 && at.sent != last.count() {
 			return errPartial
 		}
 	}

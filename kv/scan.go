@@ -21,7 +21,7 @@ const (
 // keys in the order of (shard, key), starting at the cursor. In the log it
 // returns whole shards, because members remember different cursors.
 func scan(c *call) {
-	o, ok := c.scanOptions()
+	o, ok := c.scanOptions(1)
 	if !ok || c.checking() {
 		return
 	}
@@ -80,16 +80,26 @@ type scanOptions struct {
 	kind    Type // of the keys, if typed; 0: an unknown type, which no key has
 }
 
-// scanOptions parses the arguments of SCAN. If they are wrong, it fails the
-// call and returns false.
-func (c *call) scanOptions() (o scanOptions, ok bool) {
-	cursor, err := strconv.ParseUint(string(c.args[1]), 10, 64)
-	if err != nil {
+// cursor parses argument i, like [call.integer].
+func (c *call) cursor(i int) (uint64, bool) {
+	const longest = 32
+	cursor, err := strconv.ParseUint(string(cut(c.args[i], longest)), 10, 64)
+	if err != nil || len(c.args[i]) > longest {
 		c.fail(errCursor)
+		return 0, false
+	}
+	return cursor, true
+}
+
+// scanOptions parses the arguments of a scan from its cursor on. If they are wrong, it
+// fails the call and returns false.
+func (c *call) scanOptions(first int) (o scanOptions, ok bool) {
+	cursor, ok := c.cursor(first)
+	if !ok {
 		return o, false
 	}
 	o = scanOptions{cursor: cursor, count: scanDefaultCount}
-	for i := 2; i < len(c.args); i += 2 {
+	for i := first + 1; i < len(c.args); i += 2 {
 		if i+1 == len(c.args) {
 			c.fail(errSyntax)
 			return o, false
@@ -108,7 +118,7 @@ func (c *call) scanOptions() (o scanOptions, ok bool) {
 				return o, false
 			}
 			o.count = min(n, scanMaxKeys)
-		case is(c.args[i], "TYPE"):
+		case is(c.args[i], "TYPE") && first == 1:
 			o.typed, o.kind = true, typeNamed(value)
 		default:
 			c.fail(errSyntax)

@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 
 	"diskv/internal/resp"
@@ -110,7 +111,7 @@ type scriptHost struct {
 }
 
 // Execute implements [script.Host].
-func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
+func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	work := workCommand
 	for _, arg := range args {
 		work += workArg + workHash*min(len(arg), MaxKey) // it may be a key to hash
@@ -132,6 +133,9 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte) []byte {
 	h.inner.args, h.inner.out, h.inner.shard, h.inner.crossed = args, dst, a.shard, a.crossed
 	h.inner.run(a.spec)
 	h.outer.open = h.inner.open
+	if shape := a.spec.shape(args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.spend(2*workReply*len(h.inner.out)) {
+		h.inner.out, _ = resp.Reshape(h.inner.out[:len(dst)], slices.Clone(h.inner.out[len(dst):]), shape)
+	}
 	return h.inner.out
 }
 

@@ -48,7 +48,7 @@ const (
 	queryOnly Flags = 1 << 31
 )
 
-// levelShift is the position of the feature level in the flags.
+// levelShift is the position of the feature level in the flags. It has 16 bits.
 const levelShift = 32
 
 // since marks a command that a feature level introduced: Write | since(0<<8|2).
@@ -124,7 +124,7 @@ func (s *Spec) IsWrite() bool { return s.Flags&Write != 0 || s.Flags&PubSub != 0
 func (s *Spec) RunsScript() bool { return s.Flags&runsScript != 0 }
 
 // isTransaction reports whether the command has its keys in other commands.
-func (s *Spec) isTransaction() bool { return s.Flags&(MovableKeys|counted) == MovableKeys }
+func (s *Spec) isTransaction() bool { return s.Flags&MovableKeys != 0 && s.Group == "transactions" }
 
 // fits reports whether the command may have n arguments, including the name.
 func (s *Spec) fits(n int) bool {
@@ -224,8 +224,10 @@ func (s *Spec) Categories() []string {
 		if len(s.Subcommands) == 0 { // a container does nothing itself
 			names = append(names, "@keyspace")
 		}
-	case "string", "connection", "scripting":
+	case "string", "hash", "list", "set", "stream", "bitmap", "hyperloglog", "geo", "connection", "scripting":
 		names = append(names, "@"+s.Group)
+	case "sorted-set":
+		names = append(names, "@sortedset")
 	case "transactions":
 		names = append(names, "@transaction")
 	}

@@ -8,10 +8,18 @@ type Type uint8
 // The types. 0 is invalid.
 const (
 	TypeString Type = 1
+	TypeHash   Type = 2
+	TypeList   Type = 3
+	TypeSet    Type = 4
+	TypeZSet   Type = 5
+	TypeStream Type = 6
 )
 
 // typeNames are the replies of TYPE.
-var typeNames = [...]string{TypeString: "string"}
+var typeNames = [...]string{TypeString: "string", TypeHash: "hash", TypeList: "list", TypeSet: "set", TypeZSet: "zset", TypeStream: "stream"}
+
+// typeEvents are the classes of the types' notifications; see eventLetters.
+var typeEvents = [...]Events{TypeString: stringEvents, TypeList: 1 << 2, TypeSet: 1 << 3, TypeHash: 1 << 4, TypeZSet: 1 << 5, TypeStream: 1 << 8}
 
 // String returns the name of the type, or an empty string for an unknown type.
 func (t Type) String() string {

@@ -1,19 +1,19 @@
 package kv
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/seq"
 	"diskv/shard"
 )
 
 // Millions of items are in memory, so their size counts.
 func TestItemSize(t *testing.T) {
-	require.LessOrEqual(t, unsafe.Sizeof(item{}), uintptr(48))
+	require.LessOrEqual(t, unsafe.Sizeof(item{}), uintptr(56))
 }
 
 // onOtherTypes has a line for each command on strings, and its reply if the key
@@ -61,7 +61,7 @@ var onOtherTypes = map[string]string{
 func otherType() *Store {
 	s := New()
 	s.Begin(1, 0)
-	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newItem(99, []byte("{t}k"), []byte("value"), 0))
+	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newCollection(TypeSet, []byte("{t}k"), new(seq.Seq).Splice(0, 0, seq.Entry{Key: []byte("value")}), 0))
 	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newItem(TypeString, []byte("{t}j"), []byte("j"), 0))
 	s.commit()
 	s.Begin(2, 0)
@@ -107,8 +107,8 @@ func TestCopiesKeepTheType(t *testing.T) {
 		executeLine(s, command, "{t}k", "{t}l")
 		it, ok := s.dbs[0].get(shard.Of([]byte("{t}")), []byte("{t}l"))
 		require.True(t, ok)
-		require.Equal(t, Type(99), it.kind)
-		require.True(t, bytes.Equal([]byte("value"), it.value()))
+		require.Equal(t, TypeSet, it.kind)
+		require.Equal(t, "~1\r\n$5\r\nvalue\r\n", executeLine(s, "SMEMBERS", "{t}l"))
 	}
 }
 

@@ -17,8 +17,9 @@ import (
 // Host is the database of a running script.
 type Host interface {
 	// Execute executes a command, takes its work from the run's budget, and appends
-	// the reply in RESP3. It must not keep the arguments.
-	Execute(dst []byte, args [][]byte) []byte
+	// the reply in RESP3. Unless resp3 is set, pairs have their shape for RESP2. It must
+	// not keep the arguments.
+	Execute(dst []byte, args [][]byte, resp3 bool) []byte
 	// Knows reports whether a command exists.
 	Knows(name string) bool
 	// Log receives a message of redis.log. Levels go from 0 (debug) to 3 (warning).

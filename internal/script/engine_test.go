@@ -31,9 +31,9 @@ type host struct {
 	messages []string
 }
 
-func (h *host) Execute(dst []byte, _ [][]byte) []byte { return append(dst, h.reply...) }
-func (h *host) Knows(string) bool                     { return true }
-func (h *host) Log(_ int, message string)             { h.messages = append(h.messages[:0], message) }
+func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(dst, h.reply...) }
+func (h *host) Knows(string) bool                             { return true }
+func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }
 
 // outcome is everything that replicas must agree on.
 type outcome struct {

@@ -77,7 +77,7 @@ func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
 		args[i] = []byte(s)
 	}
 	e.inHost = true
-	e.reply = e.host.Execute(e.reply[:0], args)
+	e.reply = e.host.Execute(e.reply[:0], args, e.resp3)
 	e.inHost = false
 	c.Charge(0, 0) // the reply is incomplete if the command has overdrawn the budget
 	r := replyReader{c: c, rest: e.reply, resp3: e.resp3}

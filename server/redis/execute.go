@@ -203,6 +203,9 @@ var replyUnknown = resp.AppendError(nil, "UNKNOWNRESULT the command may have bee
 // complete appends the reply of a request, and counts the request. Pollers call it, so it
 // must not block.
 func (c *client) complete(req *request, now time.Duration) {
+	if !c.state.resp3 {
+		req.reply = req.Reshape(req.reply)
+	}
 	c.reply(req.reply)
 	req.stats.Done(now-req.begun, isError(req.reply))
 	c.noteSlow(now-req.begun, req.Words)

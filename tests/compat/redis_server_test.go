@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,12 +140,20 @@ func (p *pair) run(step golden.Step) string {
 	return write(diskv)
 }
 
-var record = flag.Bool("compat.record", false, "record the replies of the real Redis in testdata/redis.txt of kv and internal/script")
+var record = flag.Bool("compat.record", false, "record the replies of the real Redis in the testdata of kv and internal/script")
 
 // The scripts of package kv run on both servers, in both protocol versions. The
 // replies must equal each other and the recorded ones.
 func TestRepliesAreThoseOfARealRedis(t *testing.T) {
-	const file = "../../kv/testdata/redis.txt"
+	files, _ := filepath.Glob("../../kv/testdata/redis/*.txt")
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) { compareRecording(t, file) })
+	}
+}
+
+func compareRecording(t *testing.T, file string) {
+	t.Helper()
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	scripts := golden.ParseScripts(string(text))
@@ -253,11 +262,13 @@ func TestCommandsAreDescribedAsByARealRedis(t *testing.T) {
 			continue
 		}
 		redis, diskv := p.do("COMMAND", "INFO", string(name.Str))
-		if group := described[string(name.Str)]; group {
+		if described[string(name.Str)] || typeCategory.MatchString(show(diskv.Elems[0].Elems[6])) {
 			require.Equal(t, description(redis.Elems[0]), description(diskv.Elems[0]))
 		}
 	}
 }
+
+var typeCategory = regexp.MustCompile(`@(hash|list|set|sortedset|stream|bitmap|hyperloglog|geo)\b`)
 
 // described lists the commands on strings and keys.
 var described = func() map[string]bool {

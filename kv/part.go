@@ -1,0 +1,100 @@
+package kv
+
+import (
+	"encoding/binary"
+
+	"diskv/internal/seq"
+	"diskv/internal/wire"
+)
+
+// Images and chunks carry a string in one part, and a collection in any number of parts:
+//
+//	expiry i64 (ms, 0: never), type u8, key u32 + bytes, value u32 + bytes
+//
+// The value of a collection's part is:
+//
+//	form u8, place uvarint, at least one [seq.Entry]
+//
+// The place is twice the number of entries in earlier parts, plus 1 if a part follows.
+const (
+	partBytes = 64 << 10                                 // of the entries, unless there is only one
+	maxEntry  = hardMaxValue - 1 - binary.MaxVarintLen64 // fits into a part
+)
+
+// appendPart appends the part of an item that begins at an entry, with up to limit bytes of
+// entries. It returns the first entry of the next part, or 0 after the last part.
+func appendPart(dst []byte, it *item, first, limit int) (out []byte, next int) {
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry))
+	dst = wire.AppendBytes(append(dst, byte(it.kind)), it.key())
+	if it.kind == TypeString {
+		return wire.AppendBytes(dst, it.value()), 0
+	}
+	entries, start := it.entries(), len(dst)+4
+	dst = binary.AppendUvarint(append(dst, 0, 0, 0, 0, entries.Form), 2*uint64(first))
+	for i, e := range entries.Forward(first, entries.Len()) {
+		if limit -= e.Size(); limit < 0 && i > first {
+			dst[start+1] |= 1
+			next = i
+			break
+		}
+		dst = e.Append(dst)
+	}
+	binary.LittleEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
+	return dst, next
+}
+
+// itemPart is a decoded part. Its bytes alias the input.
+type itemPart struct {
+	expiry     int64
+	kind       Type
+	key, value []byte
+
+	form        uint8
+	first, next int // as in appendPart
+	entries     []seq.Entry
+}
+
+// readPart is the inverse of appendPart.
+func readPart(in *wire.Reader) itemPart {
+	p := itemPart{expiry: in.Int64(), kind: Type(in.Uint8()), key: in.Bytes(MaxKey), value: in.Bytes(hardMaxValue)}
+	if in.Err() == nil && (p.expiry < 0 || p.kind.String() == "" || p.kind != TypeString && !p.decodeEntries()) {
+		in.Fail(errEntry)
+	}
+	return p
+}
+
+func (p *itemPart) decodeEntries() (ok bool) {
+	place, n := binary.Uvarint(p.value[min(1, len(p.value)):])
+	if n <= 0 || place > 1<<62 {
+		return false
+	}
+	p.form, p.first = p.value[0], int(place/2)
+	body := p.value[1+n:]
+	if p.entries, ok = seq.Decode(body, partBytes/2); place&1 != 0 {
+		p.next = p.first + len(p.entries)
+	}
+	return ok && len(body) > 0
+}
+
+// receive adds a part to the shard, and returns the item so far and its growth in bytes. The
+// caller has checked the order of the parts, and indexes the deadline.
+func (d *shardData) receive(p *itemPart, memory *slab, changed uint64, now int64) (it item, grown int64) {
+	if p.kind == TypeString {
+		it = memory.item(p.kind, p.key, p.value, p.expiry)
+	} else {
+		entries := seq.Seq{Form: p.form}
+		if p.first > 0 {
+			before, _ := d.items.Max()
+			entries, p.kind, p.expiry, grown = before.entries(), before.kind, before.expiry, -before.size()
+		}
+		it = newCollection(p.kind, p.key, entries.Splice(p.first, p.first, p.entries...), p.expiry)
+	}
+	it.changed = changed
+	it.touch(now)
+	if _, replaced := d.items.ReplaceOrInsert(it); replaced != (p.first > 0) {
+		panic("kv: the parts of a shard are out of order")
+	}
+	grown += it.size()
+	d.bytes += grown
+	return it, grown
+}
