@@ -354,19 +354,27 @@ func TestMigrationInvalidatesTrackedKeys(t *testing.T) {
 
 // Neither the group nor a shutdown waits for such a client.
 func TestInvalidationDoesNotWaitForSlowClient(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = 200 * time.Millisecond })
-	other := g.dial(0)
-	c := g.tracked(0, "")
-	big := strings.Repeat("k", 60_000)
-	for i := range 200 {
-		key := fmt.Sprintf("%s%d", big, i)
-		if c.Send("GET", key) != nil {
-			break // both directions are closed
+	t.Parallel()
+	// stall sends a client more invalidations than its socket holds.
+	stall := func(timeout time.Duration) (g *group, connected func() bool) {
+		g = startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = timeout })
+		slow, other := g.tracked(0, ""), g.dial(0)
+		keys := make([]string, 100)
+		for i := range keys {
+			keys[i] = fmt.Sprint(strings.Repeat("k", 60_000), i)
+			require.Equal(t, "nil", slow.args("GET", keys[i]))
 		}
-		require.Eventually(t, func() bool { return strings.Contains(other.text("CLIENT LIST"), "cmd=get") }, patience, time.Millisecond)
-		require.Equal(t, "OK", other.args("SET", key, "x"))
+		for _, key := range keys {
+			require.Equal(t, "OK", other.args("SET", key, "x"))
+		}
+		return g, func() bool { return strings.Contains(other.text("CLIENT LIST"), "flags=Ut") }
 	}
-	require.Eventually(t, func() bool { return !strings.Contains(other.text("CLIENT LIST"), "flags=Ut") }, patience, 10*time.Millisecond)
+	g, connected := stall(time.Hour)
+	require.True(t, connected())
+	g.stop(0)
+
+	_, connected = stall(2 * time.Second)
+	require.Eventually(t, func() bool { return !connected() }, patience, 10*time.Millisecond)
 }
 
 // This member does not know the keys that the leader has read for the transaction.

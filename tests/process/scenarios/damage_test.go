@@ -2,6 +2,8 @@ package scenarios
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,7 +27,7 @@ func flipByte(t *testing.T, name string) {
 	require.NoError(t, os.WriteFile(name, b, 0o600))
 }
 
-// newestSegment returns the newest log segment with more than 4 KiB of data, or "".
+// newestSegment returns the last log segment with data. Earlier ones may be dropped already.
 func newestSegment(t *testing.T, m *process.Member) string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(m.Dir, "wal", "*", "*"))
@@ -34,11 +36,25 @@ func newestSegment(t *testing.T, m *process.Member) string {
 	for _, name := range slices.Backward(files) {
 		b, err := os.ReadFile(name)
 		require.NoError(t, err)
-		if writtenOf(b) > 4<<10 {
+		if writtenOf(b) > 0 {
 			return name
 		}
 	}
+	require.FailNow(t, "the log is empty", "%v", files)
 	return ""
+}
+
+// needsItsFiles reports whether a stopped member depends on its newest snapshot and its
+// newest segment. Just after a snapshot it does not: the older files still exist, or the
+// segment has hardly any records.
+func needsItsFiles(t *testing.T, m *process.Member) bool {
+	t.Helper()
+	slots, err := snapshot.List(vfs.OS, filepath.Join(m.Dir, "snapshot"))
+	require.NoError(t, err)
+	segment, err := os.ReadFile(newestSegment(t, m))
+	require.NoError(t, err)
+	_, err = os.Stat(filepath.Join(m.Dir, "wal", fmt.Sprintf("%020d", 1)))
+	return len(slots) == 1 && errors.Is(err, os.ErrNotExist) && writtenOf(segment) > 4<<10
 }
 
 // writtenOf returns the length of the written part of a file. Segments are
@@ -104,7 +120,7 @@ func TestMemberWithDamagedFilesIsReadmitted(t *testing.T) {
 			require.Greater(c, fieldOf(c, m, "slot_log_start"), uint64(1))
 		}, patience, 10*time.Millisecond)
 		before := fieldOf(t, m, "epoch")
-		for m.Kill(); newestSegment(t, m) == ""; m.Kill() { // a snapshot has just replaced the log
+		for m.Kill(); !needsItsFiles(t, m); m.Kill() {
 			restart(t, m)
 			l.AwaitWrites(100)
 		}
