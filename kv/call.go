@@ -119,7 +119,7 @@ func (c *call) get(key []byte) (item, bool) {
 		return item{}, false
 	}
 	it, ok := c.db.get(c.shardOf(key), key)
-	if !ok || !c.alive(it.expiry) {
+	if !ok || !c.alive(it.expiry()) {
 		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.Group == "string" && c.spec.reply.values(c.args) > 0) {
 			c.notify(missEvents, "keymiss", key)
 		}
@@ -136,7 +136,7 @@ func (c *call) get(key []byte) (item, bool) {
 // change.
 func (c *call) typed(key []byte, want Type) (item, bool) {
 	it, ok := c.get(key)
-	if ok && it.kind != want {
+	if ok && it.kind() != want {
 		c.wrongType = true
 		return item{}, false
 	}
@@ -180,7 +180,7 @@ func (c *call) assign(key, value []byte, expiry int64) {
 // storeCopy sets a key to the value and expiry of an item. Both share a large collection.
 func (c *call) storeCopy(key []byte, of item) {
 	if c.spend(c.budget.find(key) + len(of.value())) {
-		it := newItem(of.kind, key, of.value(), of.expiry)
+		it := newItem(of.kind(), key, of.value(), of.expiry())
 		it.large = of.large
 		c.put(it)
 	}
@@ -201,7 +201,7 @@ func (c *call) remove(key []byte) bool {
 	}
 	c.budget.appended = nil
 	old, existed := c.s.remove(c.db, c.shardOf(key), key)
-	if existed && !c.alive(old.expiry) {
+	if existed && !c.alive(old.expiry()) {
 		c.notify(expiredEvents, "expired", key)
 		return false
 	}
@@ -226,11 +226,11 @@ func (c *call) live(it item, expiry int64) {
 	}
 	if expiry != 0 {
 		c.notify(genericEvents, "expire", it.key())
-	} else if it.expiry != 0 {
+	} else if it.expiry() != 0 {
 		c.notify(genericEvents, "persist", it.key())
 	}
 	if c.spend(workAgain) {
-		it.expiry = expiry
+		it.expires = expiry
 		c.s.put(c.db, c.shardOf(it.key()), it) // the bytes stay the same, so APPEND may still extend them
 	}
 }

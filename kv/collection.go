@@ -42,7 +42,7 @@ func (c *call) collection(key []byte, kind Type) collection {
 
 // collectionOf returns the value of an item that is no string.
 func (c *call) collectionOf(it item) collection {
-	return collection{c: c, key: it.key(), kind: it.kind, expiry: it.expiry, existed: true, entries: it.entries()}
+	return collection{c: c, key: it.key(), kind: it.kind(), expiry: it.expiry(), existed: true, entries: it.entries()}
 }
 
 // replacement returns an empty value. Saving it replaces any value and expiry of the key.

@@ -46,7 +46,7 @@ func (db *database) allocate() *database {
 }
 
 // lastChange returns the slot since which the database has had an item.
-func (db *database) lastChange(it item) uint64 { return max(it.changed, db.swapped) }
+func (db *database) lastChange(it item) uint64 { return max(it.changed(), db.swapped) }
 
 // count adds to the numbers of keys, and of keys with an expiry.
 func (s *Store) count(db *database, keys, expires int) {

@@ -10,7 +10,7 @@ const maxWitnessed = 128
 // noteChange adds a stored or removed key to the digest of the batch.
 func (s *Store) noteChange(db *database, it *item, removed uint64) {
 	sum := witness(it.key(), it.value())
-	s.noteEffect(sum ^ uint64(it.length())<<32 ^ uint64(it.expiry) ^ uint64(it.kind)<<1 ^ uint64(db.number)<<56 ^ removed)
+	s.noteEffect(sum ^ uint64(it.length())<<32 ^ uint64(it.expiry()) ^ uint64(it.kind())<<1 ^ uint64(db.number)<<56 ^ removed)
 }
 
 func witness(key, value []byte) uint64 {

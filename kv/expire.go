@@ -43,7 +43,7 @@ func (c *call) expire(command string, seconds, relative bool) {
 		return
 	}
 	it, found := c.get(c.args[1])
-	found = found && o.allow(it.expiry, ms)
+	found = found && o.allow(it.expiry(), ms)
 	if found && ms <= 0 {
 		c.del(it.key()) // before the epoch; 0 would mean never
 	} else if found {
@@ -101,7 +101,7 @@ func persist(c *call) {
 		return
 	}
 	it, ok := c.get(c.args[1])
-	ok = ok && it.expiry != 0
+	ok = ok && it.expiry() != 0
 	if ok {
 		c.live(it, 0)
 	}
@@ -132,10 +132,10 @@ func (c *call) left(unit int64, relative bool) {
 	it, ok := c.get(c.args[1])
 	n := int64(-2)
 	switch {
-	case ok && it.expiry == 0:
+	case ok && it.expiry() == 0:
 		n = -1
 	case ok:
-		n = it.expiry
+		n = it.expiry()
 		if relative {
 			n -= c.now
 		} else {

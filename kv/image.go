@@ -203,7 +203,7 @@ func (w *recordWriter) database(db *database) {
 func (w *recordWriter) item(it item) bool {
 	for next := 0; w.err == nil; {
 		w.entry(recordKeys)
-		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.changed)
+		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.changed())
 		if w.buf, next = appendPart(w.buf, &it, next, partBytes); next == 0 {
 			break
 		}

@@ -170,7 +170,7 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 			d := s.mutablePartial(in, e.at.shard)
 			e.item.expiry = s.converted(e.item.expiry, source)
 			it, grown := d.receive(&e.item, &memory, s.slot, s.now()) // the slots of the source belong to another log
-			if it.expiry != 0 {
+			if it.expiry() != 0 {
 				d.deadlines.ReplaceOrInsert(it.deadline())
 			}
 			s.bytes += grown

@@ -52,17 +52,17 @@ func requireDatabase(t *testing.T, s *Store, db *database) (bytes, due int64) {
 		d.items.Ascend(func(it item) bool {
 			keys++
 			bytes += it.size()
-			require.LessOrEqual(t, it.changed, s.slot)
+			require.LessOrEqual(t, it.changed(), s.slot)
 			require.Equal(t, id, shard.Of(it.key()))
-			if it.expiry != 0 {
+			if it.expiry() != 0 {
 				expires++
 				at, ok := d.deadlines.Get(it.deadline())
 				require.True(t, ok)
 				require.Same(t, &it.data[:1][0], &at.key[:1][0], "the index holds no memory of its own")
-				if first == 0 || it.expiry < first {
-					first = it.expiry
+				if first == 0 || it.expiry() < first {
+					first = it.expiry()
 				}
-				due = min(due, it.expiry)
+				due = min(due, it.expiry())
 			}
 			return true
 		})
@@ -134,7 +134,7 @@ func requireMigration(t *testing.T, s *Store) int64 {
 			d.items.Ascend(func(it item) bool {
 				require.Equal(t, in.shard, shard.Of(it.key()))
 				sum += it.size()
-				require.Equal(t, it.expiry != 0, d.deadlines.Has(it.deadline()))
+				require.Equal(t, it.expiry() != 0, d.deadlines.Has(it.deadline()))
 				return true
 			})
 			require.Equal(t, sum, d.bytes)

@@ -22,13 +22,13 @@ const degree = 32
 type item struct {
 	data    []byte   // key, access time (see accessBytes), value
 	large   *seq.Seq // a collection that is too large to be packed into the value
-	expiry  int64    // ms of log time, > 0; 0: never
-	changed uint64   // slot of the group's log at which the item was stored here
+	expires int64    // ms of log time, > 0; 0: never
+	slot    uint64   // slot of the group's log at which the item was stored here
 	keyLen  uint32
-	kind    Type // fits in the padding: see TestItemSize
-	// edited marks a result of APPEND or SETRANGE. Images lack it, so no logged command
+	tag     Type // fits in the padding: see TestItemSize
+	// marked is set in a result of APPEND or SETRANGE. Images lack it, so no logged command
 	// may depend on it.
-	edited bool
+	marked bool
 }
 
 // newItem copies key and value into one piece of memory.
@@ -43,7 +43,7 @@ func newItem(kind Type, key, value []byte, expiry int64) item {
 func newItemOf(kind Type, key []byte, n int, expiry int64) item {
 	data := make([]byte, len(key)+accessBytes+n)
 	copy(data, key)
-	return item{data: data, expiry: expiry, keyLen: uint32(len(key)), kind: kind}
+	return item{data: data, expires: expiry, keyLen: uint32(len(key)), tag: kind}
 }
 
 // newCollection returns an item with a copy of key.
@@ -59,7 +59,7 @@ func newCollection(kind Type, key []byte, entries seq.Seq, expiry int64) item {
 }
 
 // entries returns the value of an item that is no string.
-func (it *item) entries() seq.Seq {
+func (it item) entries() seq.Seq {
 	if it.large != nil {
 		return *it.large
 	}
@@ -67,8 +67,8 @@ func (it *item) entries() seq.Seq {
 }
 
 // count returns the number of entries, which is 0 for a string.
-func (it *item) count() int {
-	if it.kind == TypeString {
+func (it item) count() int {
+	if it.kind() == TypeString {
 		return 0
 	}
 	entries := it.entries()
@@ -80,11 +80,11 @@ func at(key []byte) item {
 	return item{data: key, keyLen: uint32(len(key))}
 }
 
-func (it *item) key() []byte   { return it.data[:it.keyLen:it.keyLen] }
-func (it *item) value() []byte { return it.data[min(int(it.keyLen)+accessBytes, len(it.data)):] }
+func (it item) key() []byte   { return it.data[:it.keyLen:it.keyLen] }
+func (it item) value() []byte { return it.data[min(int(it.keyLen)+accessBytes, len(it.data)):] }
 
 // length returns the number of bytes of key and value.
-func (it *item) length() int {
+func (it item) length() int {
 	if it.large != nil {
 		return int(it.keyLen) + seq.PackedHead + it.large.Bytes()
 	}
@@ -92,7 +92,7 @@ func (it *item) length() int {
 }
 
 // size returns the size of the item in the records of an image.
-func (it *item) size() int64 { return int64(it.length()) + entryOverhead }
+func (it item) size() int64 { return int64(it.length()) + entryOverhead }
 
 // deadline is an entry of the expiry index. Its key aliases the key of the
 // item.
@@ -101,8 +101,8 @@ type deadline struct {
 	key []byte
 }
 
-func (it *item) deadline() deadline {
-	return deadline{at: it.expiry, key: it.key()}
+func (it item) deadline() deadline {
+	return deadline{at: it.expiry(), key: it.key()}
 }
 
 func compareDeadlines(a, b deadline) int {
@@ -114,3 +114,8 @@ func compareDeadlines(a, b deadline) int {
 	}
 	return 0
 }
+
+func (it item) kind() Type      { return it.tag }
+func (it item) expiry() int64   { return it.expires }
+func (it item) changed() uint64 { return it.slot }
+func (it item) edited() bool    { return it.marked }

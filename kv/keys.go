@@ -37,7 +37,7 @@ func typeOf(c *call) {
 	}
 	name := "none"
 	if it, ok := c.get(c.args[1]); ok {
-		name = it.kind.String()
+		name = it.kind().String()
 	}
 	c.out = resp.AppendSimple(c.out, name)
 }

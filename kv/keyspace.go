@@ -87,7 +87,7 @@ func keys(c *call) {
 		if !c.spend(workVisit) {
 			return false
 		}
-		if g.match(it.key()) && c.alive(it.expiry) && c.spend(2*workReply*len(it.key())) {
+		if g.match(it.key()) && c.alive(it.expiry()) && c.spend(2*workReply*len(it.key())) {
 			found = resp.AppendBulk(found, it.key())
 			n++
 		}

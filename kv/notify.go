@@ -101,7 +101,7 @@ func (s *Store) notify(db *database, class Events, event string, key []byte) {
 // key. The key may be new, or may replace an expired one that was not removed yet.
 func (c *call) notifyPut(key []byte) {
 	last := &c.s.journal[len(c.s.journal)-1]
-	if last.existed && c.alive(last.before.expiry) {
+	if last.existed && c.alive(last.before.expiry()) {
 		return
 	}
 	if last.existed {

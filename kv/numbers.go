@@ -58,7 +58,7 @@ func (c *call) add(n int64) {
 		return
 	}
 	var digits [20]byte
-	c.store(key, strconv.AppendInt(digits[:0], old+n, 10), it.expiry)
+	c.store(key, strconv.AppendInt(digits[:0], old+n, 10), it.expiry())
 	c.notify(stringEvents, "incrby", key)
 	c.out = resp.AppendInt(c.out, old+n)
 }
@@ -103,7 +103,7 @@ func incrByFloat(c *call) {
 	if !c.fits(len(sum)) {
 		return
 	}
-	c.store(key, sum, it.expiry)
+	c.store(key, sum, it.expiry())
 	c.notify(stringEvents, "incrbyfloat", key)
 	c.out = resp.AppendBulk(c.out, sum)
 }

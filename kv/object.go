@@ -40,7 +40,7 @@ func objectEncoding(c *call) {
 		_, number := resp.ParseInt(it.value())
 		name := "raw"
 		switch {
-		case it.edited && !c.logged:
+		case it.edited() && !c.logged:
 		case number:
 			name = "int"
 		case len(it.value()) <= embeddedString:
@@ -113,7 +113,7 @@ func memoryUsage(c *call) {
 	}
 	c.object(func(it item) {
 		n := itemMemory + it.length()
-		if it.expiry != 0 {
+		if it.expiry() != 0 {
 			n += deadlineMemory
 		}
 		c.out = resp.AppendInt(c.out, int64(n))

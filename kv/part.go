@@ -24,9 +24,9 @@ const (
 // appendPart appends the part of an item that begins at an entry, with up to limit bytes of
 // entries. It returns the first entry of the next part, or 0 after the last part.
 func appendPart(dst []byte, it *item, first, limit int) (out []byte, next int) {
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry))
-	dst = wire.AppendBytes(append(dst, byte(it.kind)), it.key())
-	if it.kind == TypeString {
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry()))
+	dst = wire.AppendBytes(append(dst, byte(it.kind())), it.key())
+	if it.kind() == TypeString {
 		return wire.AppendBytes(dst, it.value()), 0
 	}
 	entries, start := it.entries(), len(dst)+4
@@ -85,11 +85,11 @@ func (d *shardData) receive(p *itemPart, memory *slab, changed uint64, now int64
 		entries := seq.Seq{Form: p.form}
 		if p.first > 0 {
 			before, _ := d.items.Max()
-			entries, p.kind, p.expiry, grown = before.entries(), before.kind, before.expiry, -before.size()
+			entries, p.kind, p.expiry, grown = before.entries(), before.kind(), before.expiry(), -before.size()
 		}
 		it = newCollection(p.kind, p.key, entries.Splice(p.first, p.first, p.entries...), p.expiry)
 	}
-	it.changed = changed
+	it.slot = changed
 	it.touch(now)
 	if _, replaced := d.items.ReplaceOrInsert(it); replaced != (p.first > 0) {
 		panic("kv: the parts of a shard are out of order")

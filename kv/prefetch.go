@@ -44,7 +44,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 	}
 	for _, d := range a.shards {
 		first, _ := d.items.Min()
-		sum += first.expiry
+		sum += first.expiry()
 	}
 	compared := func(it item) bool {
 		if len(it.data) > 0 {

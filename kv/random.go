@@ -30,7 +30,7 @@ func randomKey(c *call) {
 // random returns one of the keys, if there are any. It skips keys that may have
 // expired, because RANDOMKEY may leave out any key.
 func (c *call) random() (found item, ok bool) {
-	live := func(it item) bool { return it.expiry == 0 || it.expiry > c.now }
+	live := func(it item) bool { return it.expiry() == 0 || it.expiry() > c.now }
 	chance := c.chance()
 	for range randomTries {
 		if c.db.keys == 0 || !c.spend(shard.Count*workShard) {

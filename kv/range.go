@@ -52,7 +52,7 @@ func rangeKeys(c *call) {
 		if !bytes.Equal(shard.Tag(it.key()), tag) {
 			return true // another tag of the same shard
 		}
-		if c.alive(it.expiry) && c.spend(2*workReply*it.length()) {
+		if c.alive(it.expiry()) && c.spend(2*workReply*it.length()) {
 			found = resp.AppendBulk(found, it.key())
 			found = resp.AppendBulk(found, it.value())
 			n++

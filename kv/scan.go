@@ -51,10 +51,10 @@ func scan(c *call) {
 		// A key that expires between log time and now would leave the answer of
 		// a look-up open. SCAN promises nothing about keys that change while it
 		// runs.
-		if it.expiry != 0 && it.expiry <= c.now {
+		if it.expiry() != 0 && it.expiry() <= c.now {
 			return true
 		}
-		if (!o.typed || it.kind == o.kind) && (o.pattern == nil || g.match(it.key())) {
+		if (!o.typed || it.kind() == o.kind) && (o.pattern == nil || g.match(it.key())) {
 			c.spend(2 * workReply * len(it.key()))
 			keys = resp.AppendBulk(keys, it.key())
 			n++

@@ -59,7 +59,7 @@ func set(c *call) {
 		return
 	}
 	if o.keep {
-		c.store(key, c.args[2], old.expiry)
+		c.store(key, c.args[2], old.expiry())
 		c.notify(stringEvents, "set", key)
 	} else {
 		c.assign(key, c.args[2], expiry)
@@ -292,7 +292,7 @@ func msetEX(c *call) {
 	for i := first; ok && i <= last; i += 2 {
 		if o.keep {
 			old, _ := c.get(c.args[i])
-			c.store(c.args[i], c.args[i+1], old.expiry)
+			c.store(c.args[i], c.args[i+1], old.expiry())
 			c.notify(stringEvents, "set", c.args[i])
 		} else {
 			c.assign(c.args[i], c.args[i+1], expiry)

@@ -61,7 +61,7 @@ func keysInShard(c *call) {
 		if keys == count || len(found) > scanMaxReply || c.open || !c.spend(workVisit) {
 			return false
 		}
-		if c.alive(it.expiry) && c.spend(2*workReply*len(it.key())) {
+		if c.alive(it.expiry()) && c.spend(2*workReply*len(it.key())) {
 			found = resp.AppendBulk(found, it.key())
 			keys++
 		}

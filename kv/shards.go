@@ -140,7 +140,7 @@ func (db *database) get(id shard.ID, key []byte) (item, bool) {
 
 // put stores an item as changed now, and replaces the previous item of its key.
 func (s *Store) put(db *database, id shard.ID, it item) {
-	it.changed = s.slot
+	it.slot = s.slot
 	s.noteChange(db, &it, 0)
 	old, existed := s.replace(db, id, it)
 	if !existed {
@@ -158,14 +158,14 @@ func (s *Store) replace(db *database, id shard.ID, it item) (old item, existed b
 	if !existed {
 		s.count(db, 1, 0)
 	}
-	if existed && old.expiry != 0 {
+	if existed && old.expiry() != 0 {
 		s.count(db, 0, -1)
 	}
-	if it.expiry != 0 {
+	if it.expiry() != 0 {
 		s.count(db, 0, 1)
-		s.due = min(s.due, it.expiry)
+		s.due = min(s.due, it.expiry())
 	}
-	if old.expiry != it.expiry {
+	if old.expiry() != it.expiry() {
 		db.index(id, d)
 	}
 	return old, existed
@@ -176,12 +176,12 @@ func (d *shardData) put(it item) (old item, replaced bool) {
 	old, replaced = d.items.ReplaceOrInsert(it)
 	if replaced {
 		d.bytes -= old.size()
-		if old.expiry != 0 && old.expiry != it.expiry {
+		if old.expiry() != 0 && old.expiry() != it.expiry() {
 			d.deadlines.Delete(old.deadline())
 		}
 	}
 	d.bytes += it.size()
-	if it.expiry != 0 {
+	if it.expiry() != 0 {
 		// This also replaces an equal deadline, which would keep the memory of
 		// the old item.
 		d.deadlines.ReplaceOrInsert(it.deadline())
@@ -218,7 +218,7 @@ func (s *Store) drop(db *database, id shard.ID, key []byte) (old item, existed b
 	d.bytes -= old.size()
 	s.bytes -= old.size()
 	s.count(db, -1, 0)
-	if old.expiry != 0 {
+	if old.expiry() != 0 {
 		d.deadlines.Delete(old.deadline())
 		s.count(db, 0, -1)
 		db.index(id, d)

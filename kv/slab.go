@@ -24,5 +24,5 @@ func (s *slab) item(kind Type, key, value []byte, expiry int64) item {
 	data := (*s)[:n:n] // APPEND must not reach the neighbour
 	*s = (*s)[n:]
 	copy(data[copy(data, key)+accessBytes:], value)
-	return item{data: data, expiry: expiry, keyLen: uint32(len(key)), kind: kind}
+	return item{data: data, expires: expiry, keyLen: uint32(len(key)), tag: kind}
 }

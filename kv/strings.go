@@ -52,7 +52,7 @@ func mget(c *call) {
 	c.out = resp.AppendArray(c.out, len(c.args)-1)
 	for _, key := range c.args[1:] {
 		it, ok := c.get(key)
-		c.bulk(it, ok && it.kind == TypeString)
+		c.bulk(it, ok && it.kind() == TypeString)
 	}
 }
 
@@ -73,7 +73,7 @@ func appendValue(c *call) {
 		}
 		// The new bytes go after the part of the value that images know, if
 		// there is room: see item.
-		it.data, it.edited = append(it.data, more...), true
+		it.data, it.marked = append(it.data, more...), true
 		c.put(it)
 		c.budget.appended = it.key()
 	} else {
@@ -156,8 +156,8 @@ func setRange(c *call) {
 		if !c.spend(workAgain + len(key) + int(n)) {
 			return
 		}
-		it := newItemOf(TypeString, key, int(n), old.expiry)
-		it.edited = true
+		it := newItemOf(TypeString, key, int(n), old.expiry())
+		it.marked = true
 		value := it.value()
 		copy(value, old.value())
 		copy(value[offset:], more)

@@ -70,7 +70,7 @@ func watch(c *call) {
 			return
 		}
 		it, _ := c.db.get(c.shardOf(key), key)
-		c.alive(it.expiry) // a key that has just expired leaves before the watch begins
+		c.alive(it.expiry()) // a key that has just expired leaves before the watch begins
 	}
 	c.out = resp.AppendBulkString(c.out, token{group: c.s.group, slot: c.s.slot, db: c.db.number}.String())
 }
@@ -242,7 +242,7 @@ func (s *Store) unchanged(c *call, watched []watchedKey) bool {
 		db, id := &s.dbs[w.since.db], c.shardOf(w.key)
 		changed := db.removed[id]
 		if it, ok := db.get(id, w.key); ok {
-			if !c.alive(it.expiry) {
+			if !c.alive(it.expiry()) {
 				return false // expired since the watch, or shortly before
 			}
 			changed = db.lastChange(it)

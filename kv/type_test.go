@@ -107,7 +107,7 @@ func TestCopiesKeepTheType(t *testing.T) {
 		executeLine(s, command, "{t}k", "{t}l")
 		it, ok := s.dbs[0].get(shard.Of([]byte("{t}")), []byte("{t}l"))
 		require.True(t, ok)
-		require.Equal(t, TypeSet, it.kind)
+		require.Equal(t, TypeSet, it.kind())
 		require.Equal(t, "~1\r\n$5\r\nvalue\r\n", executeLine(s, "SMEMBERS", "{t}l"))
 	}
 }
