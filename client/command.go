@@ -58,7 +58,7 @@ var writes = map[string]bool{
 	"INCRBYFLOAT": true, "MSET": true, "MSETNX": true, "PERSIST": true, "PEXPIRE": true, "PEXPIREAT": true,
 	"PSETEX": true, "RENAME": true, "RENAMENX": true, "SET": true, "SETEX": true, "SETNX": true, "SETRANGE": true,
 	"UNLINK": true, "DELIFEQ": true, "MSETEX": true, "EVAL": true, "EVALSHA": true, "FCALL": true,
-	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.NOTIFY": true, "PUBLISH": true, "SPUBLISH": true,
+	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.SETTINGS": true, "PUBLISH": true, "SPUBLISH": true,
 	"DISKV.DB": true, "MOVE": true, "SWAPDB": true,
 	"HDEL": true, "HINCRBY": true, "HINCRBYFLOAT": true, "HMSET": true, "HSET": true, "HSETNX": true,
 	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,

@@ -20,8 +20,11 @@ type Machine interface {
 // Store is the key/value store as the state machine of a replica.
 type Store struct{ *kv.Store }
 
-// Image returns the present state.
-func (s Store) Image() replica.Image { return s.Store.Image() }
+// Image returns the present state, for a snapshot.
+func (s Store) Image() replica.Image {
+	s.ResetUnsaved()
+	return s.Store.Image()
+}
 
 // Summary returns the contents in numbers.
 func (s Store) Summary() string { return fmt.Sprintf("%d keys, %d sessions", s.Keys(), s.Sessions()) }

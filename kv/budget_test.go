@@ -43,7 +43,7 @@ var costliest = attackTable{
 	"decrby":                  {words("{a}1 9")},
 	"del":                     {distinct(15 << 11), distinct(mostArgs)},
 	"delifeq":                 {words("{a}v $value")},
-	"diskv.notify":            {words("KEA")},
+	"diskv.settings":          {words("notify-keyspace-events KEA")},
 	"diskv.range":             {words("{a} {a}~ LIMIT 1000000"), words("{a}v {a}x LIMIT 1000000 REV")},
 	"diskv.slot":              {words("{a}v")},
 	"diskv.watch":             {distinct(mostArgs)},

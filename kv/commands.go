@@ -87,7 +87,7 @@ var commands = NewTable(typeCommands...).With(
 
 	&Spec{"publish", 3, PubSub | Loading | Stale | Fast, 0, 0, 0, "", short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish},
 	&Spec{"spublish", 3, PubSub | Loading | Stale | Fast, 1, 1, 1, "not_key", short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish},
-	&Spec{"diskv.notify", 2, Write | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "pubsub", "0.1.0", "O(1)", "Set notify-keyspace-events for the group", nil, setEvents},
+	&Spec{"diskv.settings", -3, Write | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(1)", "Change settings of the group", nil, changeSettings},
 
 	// Containers.
 	&Spec{"cluster", -2, 0, 0, 0, 0, "", short, "cluster", "3.0.0", "Depends on subcommand.", "A container for cluster commands", clusterSubcommands, nil},

@@ -53,7 +53,7 @@ func TestWatchAcrossDatabases(t *testing.T) {
 func TestEventsNameTheDatabase(t *testing.T) {
 	m := newMachine(t)
 	do := m.listen()
-	m.expect("SET k v PX 5", "+OK", "DISKV.NOTIFY EA", "+OK")
+	m.expect("SET k v PX 5", "+OK", "DISKV.SETTINGS notify-keyspace-events EA", "+OK")
 	require.Equal(t, "move_from k, __keyevent@1__:move_to k", do("MOVE k 1"))
 	require.Equal(t, "__keyevent@2__:copy_to c", do("DISKV.DB 1 COPY k c DB 2"))
 	do("SWAPDB 1 7")

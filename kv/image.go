@@ -13,7 +13,7 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; events, unless there are none; then programs: scripts by kind and age, libraries by name
+//  1. state; settings, unless all are initial; then programs: scripts by kind and age, libraries by name
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id
@@ -28,14 +28,14 @@ import (
 //
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
-//	4  count     4 bytes: entries of a programs, keys, removals or sessions record; shards of an
+//	4  count     4 bytes: entries of a settings, programs, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format, 3, of a state record;
 //	             otherwise zero
 //
 // The rest depends on the kind:
 //
 //	state     slot u64, log time i64 (ns), session offset i64 (ms)
-//	events    the bits of [Events] u32, not 0
+//	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
@@ -65,7 +65,7 @@ const (
 
 	recordRemovals = 9
 	recordPrograms = 10
-	recordEvents   = 11
+	recordSettings = 11
 	recordDatabase = 12
 
 	imageFormat     = 3
@@ -85,7 +85,7 @@ type Image struct {
 	keys          int
 	sessions      *btree.BTreeG[session]
 	programs      *programs
-	events        Events
+	settings      groupSettings
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
@@ -118,7 +118,7 @@ func (s *Store) Image() *Image {
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
 		programs:      s.programs,
-		events:        s.events,
+		settings:      s.groupSettings,
 		slot:          s.slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
@@ -142,11 +142,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.count = imageFormat
 	w.flush()
 
-	if m.events != 0 {
-		w.begin(recordEvents)
-		w.buf = binary.LittleEndian.AppendUint32(w.buf, uint32(m.events))
-		w.flush()
-	}
+	w.settings(&m.settings)
 	m.programs.write(&w)
 	for i := range m.dbs {
 		w.database(&m.dbs[i])

@@ -12,7 +12,7 @@ import (
 // ImageRecord is a decoded record of an [Image], for tools that inspect a
 // snapshot. Only [Restore] checks a whole image.
 type ImageRecord struct {
-	// Kind is "state", "events", "programs", "database", "keys", "removals", "sessions", "end",
+	// Kind is "state", "settings", "programs", "database", "keys", "removals", "sessions", "end",
 	// or another word for a record of shard migration.
 	Kind string
 	// Count is the number in the head of the record, such as the number of its
@@ -60,7 +60,7 @@ type ImageSession struct {
 
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end",
-	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordEvents: "events",
+	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 

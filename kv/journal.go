@@ -20,6 +20,7 @@ func (s *Store) note(c change) { s.journal = append(s.journal, c) }
 
 // commit ends the changes of a command and reports them to the observer and the listener.
 func (s *Store) commit() {
+	s.unsaved += int64(len(s.journal))
 	for i := range s.journal {
 		if at := s.journal[i].before.expiry(); at != 0 && at <= s.now() {
 			s.expired++

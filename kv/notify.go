@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// Events is the setting notify-keyspace-events. It is part of the state. Its bits have
-// the order of eventLetters, and belong to the format of images.
-type Events uint32
+// Events is the setting notify-keyspace-events. Its bits have the order of eventLetters.
+type Events int64
 
 const eventLetters = "g$lshzxetdnKEm"
 
@@ -20,18 +19,15 @@ const (
 	byKey         Events = 1 << 11
 	byEvent       Events = 1 << 12
 	missEvents    Events = 1 << 13
-	allEvents     Events = 1<<len(eventLetters) - 1
 )
 
-// ParseEvents parses the letters of the setting. The refusal is empty for valid ones.
-func ParseEvents(letters []byte) (e Events, refusal string) {
-	const maxLetters = 256
+func parseEvents(letters []byte) (e int64, refusal string) {
 	for n, letter := range letters {
 		switch i := strings.IndexByte(eventLetters, letter); {
-		case n == maxLetters || i < 0 && letter != 'A':
+		case n == maxSettingText || i < 0 && letter != 'A':
 			return 0, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 		case i < 0:
-			e |= usualEvents
+			e |= int64(usualEvents)
 		default:
 			e |= 1 << i
 		}
@@ -39,8 +35,8 @@ func ParseEvents(letters []byte) (e Events, refusal string) {
 	return e, ""
 }
 
-// String returns the letters of the setting.
-func (e Events) String() string {
+func formatEvents(value int64) string {
+	e := Events(value)
 	var letters []byte
 	if e&usualEvents == usualEvents {
 		letters, e = append(letters, 'A'), e&^usualEvents
@@ -51,21 +47,6 @@ func (e Events) String() string {
 		}
 	}
 	return string(letters)
-}
-
-// Events returns the events that the group publishes.
-func (s *Store) Events() Events { return s.events }
-
-// setEvents implements DISKV.NOTIFY letters. It always runs alone, so it needs no entry in
-// the journal.
-func setEvents(c *call) {
-	if e, refusal := ParseEvents(c.args[1]); refusal != "" {
-		c.fail("ERR " + refusal)
-	} else if !c.checking() {
-		c.s.events = e
-		c.s.noteEffect(uint64(e))
-		c.ok()
-	}
 }
 
 // notify publishes an event of a command, if the setting has its class. The work does not

@@ -1,7 +1,6 @@
 package kv_test
 
 import (
-	"encoding/hex"
 	"fmt"
 	"strings"
 	"testing"
@@ -29,7 +28,7 @@ func TestEventsOfCommands(t *testing.T) {
 	do := newMachine(t).listen()
 	for _, step := range [][2]string{
 		{"SET off 1", ""},
-		{"DISKV.NOTIFY EAnm", ""},
+		{"DISKV.SETTINGS notify-keyspace-events EAnm", ""},
 		{"GET k", "keymiss k"},
 		{"GETDEL k", "keymiss k"},
 		{"SET k 1 XX", ""},
@@ -51,7 +50,7 @@ func TestEventsOfCommands(t *testing.T) {
 		{"DEL k {k}2", "del {k}2"},
 		{"MSETEX 1 k v EX 100", "new k, set k, expire k"},
 		{"DELIFEQ k v", "del k"},
-		{"DISKV.NOTIFY Kg", ""},
+		{"DISKV.SETTINGS notify-keyspace-events Kg", ""},
 		{"SETEX k 100 v", "__keyspace@0__:k expire"},
 	} {
 		require.Equal(t, step[1], do(step[0]), step[0])
@@ -62,7 +61,7 @@ func TestEventsOfCommands(t *testing.T) {
 func TestExpiredEvents(t *testing.T) {
 	m := newMachine(t)
 	do := m.listen()
-	do("DISKV.NOTIFY Ex")
+	do("DISKV.SETTINGS notify-keyspace-events Ex")
 	for i := range 1500 {
 		do(fmt.Sprintf("SET early%d v PX 10", i))
 	}
@@ -78,21 +77,9 @@ func TestExpiredEvents(t *testing.T) {
 func TestOnlySuccessfulScriptsPublish(t *testing.T) {
 	m := newMachine(t)
 	do := m.listen()
-	do("DISKV.NOTIFY EA")
+	do("DISKV.SETTINGS notify-keyspace-events EA")
 	const calls = "redis.call('set', 'k', 'v') redis.call('publish', 'news', 'x')"
 	require.Empty(t, do(`EVAL "`+calls+` while true do end" 0`))
 	require.Equal(t, "set k, news x", do(`EVAL "`+calls+`" 0`))
 	require.Contains(t, m.do(`EVAL_RO "return redis.call('publish', 'news', 'x')" 0`), "Write commands are not allowed")
-}
-
-func TestImagesKeepTheEvents(t *testing.T) {
-	m := newMachine(t)
-	require.Contains(t, m.do("DISKV.NOTIFY q"), "Invalid event class")
-	m.do("DISKV.NOTIFY KA")
-	require.Equal(t, "AK", copyOf(t, m.store).Events().String())
-	all := records(t, m.store.Image())
-	require.Equal(t, "0b00000000000000ff0b0000", hex.EncodeToString(all[1]))
-	all[1][11] = 1
-	_, err := restore(all)
-	require.ErrorIs(t, err, kv.ErrRecord)
 }

@@ -107,7 +107,9 @@ func (r *restorer) record(b []byte) error {
 		r.leaving(in, count)
 	case recordOutgoing:
 		r.outgoing(in, count)
-	case recordEvents, recordDatabase, recordGroup, recordEnd:
+	case recordSettings:
+		r.settings(in, count)
+	case recordDatabase, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -121,10 +123,6 @@ func (r *restorer) record(b []byte) error {
 // uncounted reads a record without a count.
 func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 	switch kind {
-	case recordEvents:
-		if r.s.events = Events(in.Uint32()); r.s.events == 0 || r.s.events > allEvents {
-			in.Fail(errEntry)
-		}
 	case recordDatabase:
 		r.database(in)
 	case recordGroup:
@@ -175,8 +173,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	switch kind {
 	case recordState:
 		return sectionKeys, in(sectionNone)
-	case recordEvents:
-		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.events == 0 && total(r.s.programs.bytes) == 0
+	case recordSettings:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.groupSettings == initialSettings() && total(r.s.programs.bytes) == 0
 	case recordPrograms:
 		return sectionKeys, in(sectionKeys) && r.items == 0
 	case recordKeys:

@@ -60,7 +60,7 @@ type Store struct {
 	expires  int                        // keys with an expiry
 
 	programs *programs
-	events   Events
+	groupSettings
 
 	generation uint64 // increases with every image
 	empty      empty
@@ -95,6 +95,7 @@ type Store struct {
 	observer Observer
 	reaping  bool  // the present removals are expiries
 	expired  int64 // see Expired
+	unsaved  int64 // see Unsaved
 
 	listener  func(Publication)
 	published []Publication // by the present command
@@ -124,6 +125,7 @@ func New() *Store {
 		scripting: scripting{commands: scriptCommands},
 		empty:     newEmpty(),
 	}
+	s.groupSettings = initialSettings()
 	for i := range s.dbs {
 		s.dbs[i] = database{content: noContent, removed: noRemovals, number: uint8(i)}
 	}
@@ -338,6 +340,12 @@ func (s *Store) Expired() int64 { return s.expired }
 
 // ResetExpired sets [Store.Expired] to 0.
 func (s *Store) ResetExpired() { s.expired = 0 }
+
+// Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].
+func (s *Store) Unsaved() int64 { return s.unsaved }
+
+// ResetUnsaved sets [Store.Unsaved] to 0.
+func (s *Store) ResetUnsaved() { s.unsaved = 0 }
 
 // Sessions returns the number of remembered sessions.
 func (s *Store) Sessions() int { return s.idle.Len() }

@@ -79,7 +79,7 @@ func TestMaxmemoryIsLoweredWhileRunning(t *testing.T) {
 	t.Parallel()
 	c := startGroup(t, 1).dial(0)
 	require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 2000)))
-	require.Contains(t, c.do("CONFIG SET maxmemory 1kb appendonly no"), "immutable")
+	require.Contains(t, c.do("CONFIG SET maxmemory 1kb daemonize yes"), "immutable")
 	require.Equal(t, "1", c.do("INCR n"), "a refused CONFIG SET changes nothing")
 	require.Equal(t, "OK", c.do("CONFIG SET maxmemory 1kb appendonly yes hz 50"))
 	require.Equal(t, `["maxmemory" "1024" "hz" "50"]`, c.do("CONFIG GET maxmemory hz"))

@@ -43,6 +43,7 @@ func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.opts.Databases, "databases", kv.DefaultDatabases, "`number` of databases for SELECT; a sharded cluster has one")
 	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 8<<20, "maximum size of a key or value in `bytes`")
 	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
+	f.StringVar(&o.opts.DebugCommand, "enable-debug-command", "local", "`clients` that may use DEBUG on the data: no, local or yes")
 	f.BoolVar(&o.opts.Forward, "forward", true, "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given")
 }
 

@@ -14,7 +14,7 @@ func TestDatabasesInDumpsAndCommands(t *testing.T) {
 	store, d := kv.New(), describer{show: -1}
 	store.Begin(1, 1)
 	var lines []string
-	for _, line := range []string{"DISKV.NOTIFY KA", "SCRIPT LOAD return", "MSET a 1 gone 1", "DEL gone", "DISKV.DB 3 SET b 2"} {
+	for _, line := range []string{"DISKV.SETTINGS notify-keyspace-events KA", "SCRIPT LOAD return", "MSET a 1 gone 1", "DEL gone", "DISKV.DB 3 SET b 2"} {
 		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))
 		require.Nil(t, refusal)
 		encoded := p.Command.Append(nil)

@@ -47,6 +47,9 @@ type Options struct {
 	Bootstrap bool
 	HTTP      string // address of the status page, /metrics and the health checks; empty for none
 	Pprof     bool   // serve profiles at the same address
+	// DebugCommand names the clients that may use DEBUG on the state: "yes" for all, "no",
+	// or by default "local".
+	DebugCommand string
 	// SlowSync is the duration above which a sync of the log counts as slow. The node
 	// logs a warning when more than one sync in a hundred is slow. 0 disables the
 	// warning.
@@ -105,6 +108,7 @@ const minMaxMemory = 1 << 20
 
 func (o *Options) setDefaults() {
 	o.SentinelName = cmp.Or(o.SentinelName, DefaultSentinelName)
+	o.DebugCommand = cmp.Or(o.DebugCommand, "local")
 	o.MaxValueBytes = cmp.Or(o.MaxValueBytes, defaultMaxValue)
 	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
 	o.Databases = cmp.Or(o.Databases, kv.DefaultDatabases)
@@ -153,6 +157,8 @@ func (o *Options) check() error {
 		return errors.New("--pprof: profiles are served at the address of --http: give it as well")
 	case strings.Contains(o.SentinelName, " "):
 		return fmt.Errorf("--sentinel-name %q: must be one word", o.SentinelName)
+	case !slices.Contains([]string{"no", "local", "yes"}, o.DebugCommand):
+		return fmt.Errorf("--enable-debug-command %q: must be no, local or yes", o.DebugCommand)
 	case o.SlowSync < 0:
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}

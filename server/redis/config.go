@@ -1,12 +1,11 @@
 package redis
 
 import (
-	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -30,20 +29,21 @@ var configHandlers = container(&kv.Spec{Name: "config", Arity: -2, Flags: kv.Adm
 // setting is a parameter of CONFIG GET. Parameters have the names of diskvd's flags,
 // and the names that Redis gives to the same settings.
 type setting struct {
-	name string
-	get  func(srv *Server) string
+	name, alias string
+	hidden      bool // no pattern matches it
+	get         func(srv *Server) string
 	// set checks a value. It returns a function that applies the value, or the reason
 	// for a refusal. It is nil for a setting that cannot change while the process runs.
 	set func(srv *Server, value []byte) (apply func(), wrong string)
-	// replicate, if not nil, sends a checked value through the log, and returns the reply.
-	replicate func(c *client, value []byte) resp.Value
+	// group, if not nil, replaces set: the value goes through the log.
+	group *kv.GroupSetting
 }
 
 // settings are in the order of CONFIG GET.
-var settings = []setting{
+var settings = slices.Concat(memberSettings, groupSettings(), inertSettings)
+
+var memberSettings = []setting{
 	{name: "advertise", get: func(srv *Server) string { return srv.opts.Advertise }},
-	{name: "appendfsync", get: fixed("always")},
-	{name: "appendonly", get: fixed("yes")},
 	{name: "bind", get: func(srv *Server) string { host, _ := hostPort(srv.router.Addr()); return host }},
 	{name: "bootstrap", get: func(srv *Server) string { return yesNo(srv.opts.Bootstrap) }},
 	{name: "cluster-enabled", get: func(srv *Server) string { return yesNo(srv.clustered()) }},
@@ -52,6 +52,7 @@ var settings = []setting{
 	{name: "databases", get: func(srv *Server) string { return strconv.Itoa(srv.databases()) }},
 	{name: "dir", get: func(srv *Server) string { return srv.opts.Dir }},
 	{name: "election-timeout", get: func(srv *Server) string { return srv.opts.Replica.ElectionTimeout.String() }},
+	{name: "enable-debug-command", get: func(srv *Server) string { return srv.opts.DebugCommand }},
 	{name: "forward", get: func(srv *Server) string { return yesNo(srv.opts.Forward) }},
 	{name: "group", get: func(srv *Server) string { return strconv.FormatUint(srv.opts.Group, 10) }},
 	{name: "http", get: func(srv *Server) string { return srv.opts.HTTP }},
@@ -70,7 +71,6 @@ var settings = []setting{
 	}},
 	{name: "maxmemory-policy", get: fixed("noeviction")},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
-	{name: "notify-keyspace-events", get: getEvents, set: checkEvents, replicate: replicateEvents},
 	{name: "peers", get: func(srv *Server) string {
 		if srv.opts.Single() {
 			return ""
@@ -99,24 +99,6 @@ var settings = []setting{
 	{name: "tracking-table-max-keys",
 		get: func(srv *Server) string { return strconv.FormatInt(srv.tracking.limit.Load(), 10) },
 		set: number(0, math.MaxInt64, func(srv *Server, v int64) { srv.tracking.limit.Store(v) })},
-
-	inert("activedefrag", "no"), inert("busy-reply-threshold", "5000"), inert("hz", "10"), inert("lazyfree-lazy-expire", "no"),
-	inert("lazyfree-lazy-user-del", "no"), inert("lua-time-limit", "5000"), inert("maxmemory-samples", "5"),
-	inert("repl-backlog-size", "1048576"), inert("save", ""), inert("stop-writes-on-bgsave-error", "no"),
-}
-
-// inert returns a setting that tunes a mechanism of Redis which diskv lacks. A program
-// may set it and read it back. No promise to a client depends on it.
-func inert(name, initial string) setting {
-	return setting{name: name, get: func(srv *Server) string {
-		value, _ := srv.inert.LoadOrStore(name, initial)
-		return value.(string)
-	}, set: func(srv *Server, value []byte) (func(), string) {
-		if len(value) > maxName {
-			return nil, "argument is too long"
-		}
-		return func() { srv.inert.Store(name, string(value)) }, ""
-	}}
 }
 
 func fixed(value string) func(*Server) string { return func(*Server) string { return value } }
@@ -128,20 +110,17 @@ func yesNo(b bool) string {
 	return "no"
 }
 
-const errNoInteger = "argument couldn't be parsed into an integer"
+// parsed returns the set function of a setting with a syntax.
+func parsed(syntax kv.Syntax, apply func(srv *Server, v int64)) func(*Server, []byte) (func(), string) {
+	return func(srv *Server, value []byte) (func(), string) {
+		v, wrong := syntax.Parse(value)
+		return func() { apply(srv, v) }, wrong
+	}
+}
 
 // number returns the set function of an integer setting with bounds.
 func number(low, high int64, apply func(srv *Server, v int64)) func(*Server, []byte) (func(), string) {
-	return func(srv *Server, value []byte) (func(), string) {
-		v, ok := resp.ParseInt(value)
-		switch {
-		case !ok:
-			return nil, errNoInteger
-		case v < low || v > high:
-			return nil, fmt.Sprintf("argument must be between %d and %d inclusive", low, high)
-		}
-		return func() { apply(srv, v) }, ""
-	}
+	return parsed(kv.IntegerSyntax(low, high), apply)
 }
 
 // getStateLimit returns the memory limit of the state in bytes, as INFO does.
@@ -151,19 +130,8 @@ func getStateLimit(srv *Server) string {
 	return strconv.FormatInt(limit, 10)
 }
 
-// memoryUnits are the suffixes of sizes in the settings of Redis.
-var memoryUnits = map[string]int64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
-
 // setStateLimit lowers the limit that follows from --max-memory. 0 restores it.
-func setStateLimit(srv *Server, value []byte) (func(), string) {
-	digits := bytes.TrimRightFunc(value, unicode.IsLetter)
-	n, ok := resp.ParseInt(digits)
-	unit := memoryUnits[strings.ToLower(string(value[len(digits):]))]
-	if !ok || n < 0 || unit == 0 || n > math.MaxInt64/unit {
-		return nil, "argument must be a memory value"
-	}
-	return func() { srv.node.CapMemory(n * unit) }, ""
-}
+var setStateLimit = parsed(anySize, func(srv *Server, v int64) { srv.node.CapMemory(v) })
 
 func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.maxClients.Load(), 10) }
 
@@ -183,20 +151,39 @@ func configGet(c *client, args [][]byte) {
 	var out []byte
 	n := 0
 	for _, s := range settings {
-		for _, pattern := range args[2:] {
-			if kv.Match([]byte(strings.ToLower(string(pattern))), []byte(s.name)) {
-				name := s.name
-				if strings.EqualFold(string(pattern), name) {
-					name = string(pattern) // as Redis does
-				}
-				out = resp.AppendBulkString(out, name)
-				out = resp.AppendBulkString(out, s.get(c.server))
+		for _, name := range []string{s.name, s.alias} {
+			if shown, ok := s.matches(name, args[2:]); ok && (s.group == nil || !c.server.opts.Shardmaster()) {
+				out = resp.AppendBulkString(resp.AppendBulkString(out, shown), s.get(c.server))
 				n++
-				break
 			}
 		}
 	}
 	c.reply(append(resp.AppendMap(nil, n), out...))
+}
+
+// matches reports whether a pattern selects one of the setting's names. As in Redis, an
+// exact name keeps the client's spelling.
+func (s *setting) matches(name string, patterns [][]byte) (shown string, ok bool) {
+	for _, pattern := range patterns {
+		switch lower := strings.ToLower(string(pattern)); {
+		case name == "":
+		case lower == name:
+			return string(pattern), true
+		case !s.hidden && kv.Match([]byte(lower), []byte(name)):
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// findSetting returns the setting with a name or alias, or nil.
+func findSetting(name string) *setting {
+	for i := range settings {
+		if s := &settings[i]; name != "" && (s.name == name || s.alias == name) {
+			return s
+		}
+	}
+	return nil
 }
 
 func configSet(c *client, args [][]byte) {
@@ -204,46 +191,35 @@ func configSet(c *client, args [][]byte) {
 		c.fail(errSyntax)
 		return
 	}
-	refuse := func(name, why string) {
-		c.fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, why))
-	}
 	var changes []func()
-	var replicated []func() resp.Value
-	seen := make(map[string]bool)
+	replicated := make(map[*kv.GroupSetting]int64)
+	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
-		name := strings.ToLower(string(args[i][:min(len(args[i]), 128)]))
-		var s *setting
-		for j := range settings {
-			if settings[j].name == name {
-				s = &settings[j]
-			}
-		}
+		name, value := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), args[i+1]
+		s, apply, wrong := findSetting(name), func() {}, ""
 		switch {
 		case s == nil:
 			c.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'")
 			return
-		case s.set == nil && s.get(c.server) == string(args[i+1]):
-			continue
-		case s.set == nil:
-			refuse(name, "can't set immutable config")
-			return
-		case seen[name]:
-			refuse(name, "duplicate parameter")
-			return
+		case seen[s]:
+			wrong = "duplicate parameter"
+		case s.group != nil && c.server.opts.Shardmaster():
+			wrong = "a shardmaster holds no keys"
+		case s.group != nil:
+			replicated[s.group], wrong = s.group.Parse(value)
+		case s.set != nil:
+			apply, wrong = s.set(c.server, value)
+		case s.get(c.server) != string(value):
+			wrong = "can't set immutable config"
 		}
-		seen[name] = true
-		apply, wrong := s.set(c.server, args[i+1])
 		if wrong != "" {
-			refuse(name, wrong)
+			c.fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, wrong))
 			return
 		}
-		changes = append(changes, apply)
-		if s.replicate != nil {
-			replicated = append(replicated, func() resp.Value { return s.replicate(c, args[i+1]) })
-		}
+		seen[s], changes = true, append(changes, apply)
 	}
-	for _, replicate := range replicated { // first, because only they can still fail
-		if reply := replicate(); reply.Err() != nil {
+	if len(replicated) > 0 { // first, because only they can still fail
+		if reply := c.replicateSettings(replicated); reply.Err() != nil {
 			c.fail(string(reply.Str))
 			return
 		}

@@ -142,11 +142,13 @@ func infoMemory(w *strings.Builder, _ *Server, s node.Status) {
 func infoPersistence(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "loading", 0)
 	field(w, "async_loading", 0)
+	field(w, "rdb_changes_since_last_save", s.Unsaved)
 	field(w, "rdb_bgsave_in_progress", boolInt(s.Saving))
 	field(w, "rdb_last_save_time", srv.node.LastSaved(s).Unix())
 	field(w, "rdb_last_bgsave_status", okOr(!s.SavingFailed))
 	field(w, "aof_enabled", 1)
 	field(w, "aof_rewrite_in_progress", boolInt(s.Saving))
+	field(w, "aof_rewrite_scheduled", 0)
 	field(w, "aof_last_bgrewrite_status", okOr(!s.SavingFailed))
 	field(w, "aof_last_write_status", "ok") // the process ends after a failed write
 	field(w, "wal_bytes", s.LogSize)

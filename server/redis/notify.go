@@ -91,7 +91,7 @@ const expiryInterval = 20 * time.Millisecond
 // expire removes expired keys at a leader. In an idle group they would otherwise stay, and
 // clients at any member would wait for their invalidations and notifications.
 func (srv *Server) expire(r *replica.Replica, now time.Duration) {
-	if now-srv.expired < expiryInterval || srv.opts.Shardmaster() {
+	if now-srv.expired < expiryInterval || srv.opts.Shardmaster() || srv.lazyExpiry.Load() {
 		return
 	}
 	srv.expired = now
@@ -100,36 +100,4 @@ func (srv *Server) expire(r *replica.Replica, now time.Duration) {
 			r.AdvanceTime()
 		}
 	}
-}
-
-// getEvents returns notify-keyspace-events from the applied state.
-func getEvents(srv *Server) string {
-	var events kv.Events
-	if !srv.opts.Shardmaster() {
-		_ = srv.node.Do(func(r *replica.Replica) { events = node.StoreOf(r).Events() })
-	}
-	return events.String()
-}
-
-func checkEvents(srv *Server, letters []byte) (apply func(), wrong string) {
-	if srv.opts.Shardmaster() {
-		return nil, "a shardmaster holds no keys"
-	}
-	_, wrong = kv.ParseEvents(letters)
-	return func() {}, wrong
-}
-
-// replicateEvents sets notify-keyspace-events for the group. Clients of a cluster send
-// CONFIG SET to every member, so a follower always forwards it.
-func replicateEvents(c *client, letters []byte) (reply resp.Value) {
-	srv, args := c.server, [][]byte{[]byte("DISKV.NOTIFY"), letters}
-	if srv.router.View().Leading {
-		return c.ask(args)
-	}
-	p, _ := kv.Prepare(args) // checkEvents has accepted the letters
-	srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
-	if want, _ := kv.ParseEvents(letters); reply.Err() == nil { // the next CONFIG GET must show it
-		c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { return getEvents(srv) == want.String() })
-	}
-	return reply
 }

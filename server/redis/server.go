@@ -56,6 +56,9 @@ type Server struct {
 	blocked    atomic.Int64 // connections that are blocked in WAIT
 	stopping   atomic.Bool  // set before the deadlines of all connections
 
+	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
+	inspecting sync.Mutex  // held while DEBUG reads an image
+
 	mu      sync.Mutex
 	conns   map[net.Conn]*client // nil before the first byte
 	serving sync.WaitGroup

@@ -1,0 +1,173 @@
+package kv
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/internal/wire"
+)
+
+// groupSettings are the settings of CONFIG SET on which logged commands depend. They are
+// part of the state.
+type groupSettings struct {
+	events Events
+
+	// Limits of Redis' compact encodings. They affect only OBJECT ENCODING.
+	hashEntries, hashValue int64
+	zsetEntries, zsetValue int64
+	intsetEntries          int64
+
+	streamNodeEntries, streamNodeBytes int64 // 0: no limit
+	hllSparseBytes                     int64
+}
+
+// GroupSetting describes a setting that holds for a whole group.
+type GroupSetting struct {
+	Name, Alias string
+	Syntax
+	initial int64
+	field   func(*groupSettings) *int64
+}
+
+// GroupSettings are in the order of their names. Names and initial values belong to the
+// log format.
+var GroupSettings = []*GroupSetting{
+	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *groupSettings) *int64 { return &g.hashEntries }},
+	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.hashValue }},
+	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *groupSettings) *int64 { return &g.hllSparseBytes }},
+	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *groupSettings) *int64 { return (*int64)(&g.events) }},
+	{"set-max-intset-entries", "", anyCount, 512, func(g *groupSettings) *int64 { return &g.intsetEntries }},
+	{"stream-node-max-bytes", "", anySize, 4096, func(g *groupSettings) *int64 { return &g.streamNodeBytes }},
+	{"stream-node-max-entries", "", anyCount, 100, func(g *groupSettings) *int64 { return &g.streamNodeEntries }},
+	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *groupSettings) *int64 { return &g.zsetEntries }},
+	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.zsetValue }},
+}
+
+func initialSettings() (all groupSettings) {
+	for _, g := range GroupSettings {
+		*g.field(&all) = g.initial
+	}
+	return all
+}
+
+// Setting returns the present value of a setting.
+func (s *Store) Setting(g *GroupSetting) int64 { return *g.field(&s.groupSettings) }
+
+// setSetting parses and stores one setting. The refusal is empty after success.
+func (all *groupSettings) setSetting(name, text []byte) (value int64, refusal string) {
+	for _, g := range GroupSettings {
+		if g.Name == string(name) {
+			value, refusal = g.Parse(text)
+			*g.field(all) = value
+			return value, refusal
+		}
+	}
+	return 0, "unknown setting of a group"
+}
+
+// changeSettings implements DISKV.SETTINGS name value ... It always runs alone, so it needs
+// no entry in the journal.
+func changeSettings(c *call) {
+	if len(c.args)%2 == 0 || len(c.args)/2 > len(GroupSettings) {
+		c.fail(errSyntax)
+		return
+	}
+	var next groupSettings
+	if !c.checking() {
+		next = c.s.groupSettings
+	}
+	for i := 1; i < len(c.args); i += 2 {
+		value, refusal := next.setSetting(c.args[i], c.args[i+1])
+		if refusal != "" {
+			c.fail("ERR " + refusal)
+			return
+		}
+		if !c.checking() {
+			c.s.noteEffect(uint64(value))
+		}
+	}
+	if !c.checking() {
+		c.s.groupSettings = next
+		c.ok()
+	}
+}
+
+// settings adds the settings that differ from their initial values.
+func (w *recordWriter) settings(all *groupSettings) {
+	for _, g := range GroupSettings {
+		if value := *g.field(all); value != g.initial {
+			w.entry(recordSettings)
+			w.buf = wire.AppendBytes(wire.AppendBytes(w.buf, []byte(g.Name)), []byte(g.Format(value)))
+		}
+	}
+	w.flush()
+}
+
+// settings reads a settings record.
+func (r *restorer) settings(in *wire.Reader, count uint32) {
+	for ; count > 0 && in.Err() == nil; count-- {
+		if _, refusal := r.s.setSetting(in.Bytes(maxSettingText), in.Bytes(maxSettingText)); refusal != "" {
+			in.Fail(errEntry)
+		}
+	}
+}
+
+// maxSettingText bounds the name and the value of a setting in bytes.
+const maxSettingText = 256
+
+// Syntax converts between the text of a setting and its value.
+type Syntax struct {
+	// Parse returns an empty refusal for a valid text. Its time has a fixed bound.
+	Parse  func(text []byte) (value int64, refusal string)
+	Format func(value int64) string
+}
+
+var anyCount, anySize = IntegerSyntax(0, math.MaxInt64), SizeSyntax(0, math.MaxInt64)
+
+// IntegerSyntax accepts integers from low to high.
+func IntegerSyntax(low, high int64) Syntax {
+	return rangeSyntax(low, high, resp.ParseInt, "argument couldn't be parsed into an integer")
+}
+
+// SizeSyntax accepts low to high bytes, with an optional unit such as mb.
+func SizeSyntax(low, high int64) Syntax {
+	return rangeSyntax(low, high, parseSize, "argument must be a memory value")
+}
+
+func rangeSyntax(low, high int64, parse func([]byte) (int64, bool), malformed string) Syntax {
+	return Syntax{func(text []byte) (int64, string) {
+		switch value, ok := parse(cut(text, maxSettingText)); {
+		case !ok:
+			return 0, malformed
+		case value < low || value > high:
+			return 0, fmt.Sprintf("argument must be between %d and %d inclusive", low, high)
+		default:
+			return value, ""
+		}
+	}, func(value int64) string { return strconv.FormatInt(value, 10) }}
+}
+
+var sizeUnits = map[string]int64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
+
+func parseSize(text []byte) (int64, bool) {
+	digits := bytes.TrimRight(text, "bkmgBKMG")
+	n, ok := resp.ParseInt(digits)
+	unit := sizeUnits[strings.ToLower(string(text[len(digits):]))]
+	return n * unit, ok && n >= 0 && unit != 0 && n <= math.MaxInt64/unit
+}
+
+// ChoiceSyntax accepts one of the words in any case. The value is the index of the word.
+func ChoiceSyntax(words ...string) Syntax {
+	return Syntax{func(text []byte) (int64, string) {
+		for i, word := range words {
+			if is(text, strings.ToUpper(word)) {
+				return int64(i), ""
+			}
+		}
+		return 0, "argument(s) must be one of the following: " + strings.Join(words, ", ")
+	}, func(value int64) string { return words[value] }}
+}

@@ -1,0 +1,48 @@
+package redis
+
+import (
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// groupSettings returns the settings that are part of the state.
+func groupSettings() (all []setting) {
+	for _, g := range kv.GroupSettings {
+		all = append(all, setting{name: g.Name, alias: g.Alias, group: g, get: func(srv *Server) string { return g.Format(srv.applied(g)) }})
+	}
+	return all
+}
+
+// applied returns a setting from the applied state of this member.
+func (srv *Server) applied(g *kv.GroupSetting) (value int64) {
+	_ = srv.node.Do(func(r *replica.Replica) { value = node.StoreOf(r).Setting(g) })
+	return value
+}
+
+// replicateSettings changes settings of the group with one command. Clients of a cluster
+// send CONFIG SET to every member, so a follower always forwards it.
+func (c *client) replicateSettings(values map[*kv.GroupSetting]int64) (reply resp.Value) {
+	srv, args := c.server, [][]byte{[]byte("DISKV.SETTINGS")}
+	for g, value := range values {
+		args = append(args, []byte(g.Name), []byte(g.Format(value)))
+	}
+	if srv.router.View().Leading {
+		return c.ask(args)
+	}
+	p, _ := kv.Prepare(args) // the values are valid
+	srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
+	if reply.Err() != nil {
+		return reply
+	}
+	c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { // the next CONFIG GET must show them
+		for g, value := range values {
+			if srv.applied(g) != value {
+				return false
+			}
+		}
+		return true
+	})
+	return reply
+}
