@@ -61,6 +61,9 @@ var writes = map[string]bool{
 	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.SETTINGS": true, "PUBLISH": true, "SPUBLISH": true,
 	"DISKV.DB": true, "MOVE": true, "SWAPDB": true,
 	"HDEL": true, "HINCRBY": true, "HINCRBYFLOAT": true, "HMSET": true, "HSET": true, "HSETNX": true,
+	"BLMOVE": true, "BLMPOP": true, "BLPOP": true, "BRPOP": true, "BRPOPLPUSH": true, "LINSERT": true, "LMOVE": true,
+	"LMPOP": true, "LPOP": true, "LPUSH": true, "LPUSHX": true, "LREM": true, "LSET": true, "LTRIM": true, "RPOP": true,
+	"RPOPLPUSH": true, "RPUSH": true, "RPUSHX": true,
 	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,
 }
 

@@ -131,6 +131,7 @@ type typeAttacks struct {
 
 var attackedTypes = []typeAttacks{
 	dictionaryAttacks,
+	listAttacks,
 }
 
 func costliestOf(name string) []func() [][]byte {
