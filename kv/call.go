@@ -66,6 +66,8 @@ type call struct {
 	// wrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [call.run] replaces its reply.
 	wrongType bool
+	// fewReplicas is [Command.FewReplicas].
+	fewReplicas bool
 }
 
 // run executes or checks a command.

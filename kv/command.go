@@ -19,7 +19,7 @@ const hardMaxValue = 512 << 20
 // Its encoding, all numbers little-endian:
 //
 //	0  version   1 byte, 1
-//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch; the rest is zero
+//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas; the rest is zero
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
@@ -39,6 +39,9 @@ type Command struct {
 	// Databases is the number of databases that the command may name. The leader stamps
 	// it like MaxValue. 0 means [DefaultDatabases].
 	Databases uint8
+	// FewReplicas refuses changes of data. The leader stamps it while min-replicas-to-write
+	// is not met.
+	FewReplicas bool
 	// NoTouch keeps the access times of the keys that the command reads.
 	NoTouch bool
 	Args    [][]byte // name and arguments
@@ -52,6 +55,8 @@ const (
 	commandNoTouch  = 1 << 2 // flag
 	maxCommandArg   = hardMaxValue
 	minEncodedArg   = 4
+
+	commandFewReplicas = 1 << 5 // flag
 
 	commandHead          = 1 + 1 + 4 // version, flags, maxValue
 	commandDatabaseBytes = 1 + 1
@@ -93,6 +98,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.hasDatabase() {
 		flags |= commandDatabase
 	}
+	if c.FewReplicas {
+		flags |= commandFewReplicas
+	}
 	if c.NoTouch {
 		flags |= commandNoTouch
 	}
@@ -129,10 +137,11 @@ func (c *Command) decode(b []byte) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^(commandSession|commandDatabase|commandNoTouch) != 0 {
+	if flags&^(commandSession|commandDatabase|commandNoTouch|commandFewReplicas) != 0 {
 		r.Fail(errFlags)
 	}
 	c.MaxValue, c.NoTouch = r.Uint32(), flags&commandNoTouch != 0
+	c.FewReplicas = flags&commandFewReplicas != 0
 	if flags&commandDatabase != 0 {
 		c.DB, c.Databases = r.Uint8(), r.Uint8()
 		if c.DB >= c.Databases || c.Databases > MaxDatabases || !c.hasDatabase() {

@@ -1,11 +1,19 @@
 package kv
 
 import (
+	"crypto/sha1"
+	"crypto/subtle"
 	"errors"
+	"fmt"
 	"io"
 	"iter"
+	"maps"
+	"slices"
+	"strings"
 
 	"diskv/internal/record"
+	"diskv/internal/resp"
+	"diskv/shard"
 )
 
 // Verify restores a second store from the image, and compares both states. It needs as much
@@ -31,3 +39,101 @@ func (m *Image) Verify() error {
 	}
 	return err
 }
+
+// DataDigest returns a fingerprint of all keys and values, without slots and times. It is
+// zero without keys.
+func (m *Image) DataDigest() []byte {
+	all := make([]byte, sha1.Size)
+	for _, db := range m.dbs {
+		db.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+			mixDigest(all, append(append(valueDigest(it), db.number), it.key()...))
+			return true
+		})
+	}
+	return all
+}
+
+// ValueDigest returns a fingerprint of a key's value. It is zero for an absent key.
+func (m *Image) ValueDigest(db uint8, key []byte) []byte {
+	if it, ok := m.get(db, key); ok {
+		return valueDigest(it)
+	}
+	return make([]byte, sha1.Size)
+}
+
+// valueDigest covers the type, the value, and whether it expires. Equal hashes and sets have
+// equal digests in any form and order.
+func valueDigest(it item) []byte {
+	h := sha1.New()
+	h.Write([]byte{byte(it.kind()), byte(min(it.expiry(), 1))})
+	if it.kind() == TypeString {
+		h.Write(it.value())
+		return h.Sum(nil)
+	}
+	d, unordered := dictionary{collection{entries: it.entries()}}, make([]byte, sha1.Size)
+	for _, e := range d.entries.Forward(0, d.len()) {
+		if it.kind() == TypeHash || it.kind() == TypeSet {
+			e.Key = d.name(e)
+			mixDigest(unordered, e.Append(nil))
+		} else {
+			h.Write(e.Append(nil))
+		}
+	}
+	h.Write(unordered)
+	return h.Sum(nil)
+}
+
+// mixDigest adds an element to the digest of a set.
+func mixDigest(digest, element []byte) {
+	sum := sha1.Sum(element)
+	subtle.XORBytes(digest, digest, sum[:])
+}
+
+// AppendDescription appends the reply of DEBUG OBJECT. Libraries parse the fields of Redis,
+// so the address and the access times are there, as 0.
+func (m *Image) AppendDescription(dst []byte, db uint8, key []byte) []byte {
+	it, ok := m.get(db, key)
+	if !ok {
+		return resp.AppendError(dst, errNoSuchKey)
+	}
+	return resp.AppendSimple(dst, fmt.Sprintf("Value at:0x0 refcount:1 encoding:%s serializedlength:%d lru:0 lru_seconds_idle:0 slot:%d",
+		m.settings.encodingOf(it, false), it.length()-len(key), it.changed()))
+}
+
+func (m *Image) get(number uint8, key []byte) (it item, ok bool) {
+	for _, db := range m.dbs {
+		if db.number == number && len(key) <= MaxKey {
+			return db.get(shard.Of(key), key)
+		}
+	}
+	return it, false
+}
+
+// protocolSamples are the replies of DEBUG PROTOCOL. Tests of clients expect these bytes.
+var protocolSamples = map[string]string{
+	"string":   "$11\r\nHello World\r\n",
+	"integer":  ":12345\r\n",
+	"double":   ",3.141\r\n",
+	"bignum":   "(1234567999999999999999999999999999999\r\n",
+	"null":     "_\r\n",
+	"array":    "*3\r\n:0\r\n:1\r\n:2\r\n",
+	"set":      "~3\r\n:0\r\n:1\r\n:2\r\n",
+	"map":      "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n",
+	"attrib":   "|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
+	"verbatim": "=29\r\ntxt:This is a verbatim\nstring\r\n",
+	"true":     "#t\r\n",
+	"false":    "#f\r\n",
+}
+
+var errNoSample = "ERR unknown type: use one of " + strings.Join(slices.Sorted(maps.Keys(protocolSamples)), ", ")
+
+// AppendProtocolSample appends the reply of DEBUG PROTOCOL for a type of RESP3.
+func AppendProtocolSample(dst, name []byte) []byte {
+	if sample, ok := protocolSamples[strings.ToLower(string(cut(name, maxName)))]; ok {
+		return append(dst, sample...)
+	}
+	return resp.AppendError(dst, errNoSample)
+}
+
+// debugProtocol implements DEBUG PROTOCOL type in scripts.
+func debugProtocol(c *call) { c.out = AppendProtocolSample(c.out, c.args[2]) }

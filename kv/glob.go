@@ -13,6 +13,9 @@ func match(pattern, s []byte) bool {
 	return g.match(s)
 }
 
+// maxStars is the number of separate stars above which a pattern matches nothing, as in Redis.
+const maxStars = 1000
+
 // glob is a pattern, with a budget for the steps of its matches.
 //
 // A match usually takes time in proportion to the sum of the lengths, and at
@@ -27,13 +30,19 @@ type glob struct {
 // the budget is overdrawn.
 func (g *glob) match(s []byte) bool {
 	pattern := g.pattern
-	p, i := 0, 0
+	p, i, stars := 0, 0, 0
 	star, from := -1, 0 // position after the last *, and the end of its match in s
 	for i < len(s) && g.budget.spend(workMatch) {
 		if p < len(pattern) && pattern[p] == '*' {
 			p++
 			if p == len(pattern) {
 				return true
+			}
+			if star != p-1 {
+				stars++
+			}
+			if stars > maxStars {
+				return false
 			}
 			star, from = p, i
 			continue

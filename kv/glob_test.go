@@ -67,3 +67,9 @@ func FuzzMatch(f *testing.F) {
 		require.Equal(t, slowMatch(pattern, s), match(pattern, s), "%q against %q", pattern, s)
 	})
 }
+
+func TestPatternWithTooManyStarsMatchesNothing(t *testing.T) {
+	s := []byte(strings.Repeat("a", 2*maxStars))
+	require.True(t, match([]byte(strings.Repeat("**?", maxStars)), s))
+	require.False(t, match([]byte(strings.Repeat("*?", maxStars+1)), s))
+}

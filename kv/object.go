@@ -33,28 +33,11 @@ func (c *call) object(say func(it item)) {
 	say(it)
 }
 
-// objectEncoding implements OBJECT ENCODING key. It names the encoding that
-// Redis would choose for the value.
-func objectEncoding(c *call) {
-	c.object(func(it item) {
-		_, number := resp.ParseInt(it.value())
-		name := "raw"
-		switch {
-		case it.edited() && !c.logged:
-		case number:
-			name = "int"
-		case len(it.value()) <= embeddedString:
-			name = "embstr"
-		}
-		c.out = resp.AppendBulkString(c.out, name)
-	})
-}
-
 // objectRefCount implements OBJECT REFCOUNT key.
 func objectRefCount(c *call) {
 	c.object(func(it item) {
 		count := int64(1)
-		if n, number := resp.ParseInt(it.value()); number && n >= 0 && n < sharedNumbers {
+		if n, number := resp.ParseInt(it.value()); it.kind() == TypeString && number && n >= 0 && n < sharedNumbers {
 			count = sharedReference
 		}
 		c.out = resp.AppendInt(c.out, count)

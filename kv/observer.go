@@ -1,5 +1,7 @@
 package kv
 
+import "slices"
+
 // Observer receives the changes of a store while it applies its log. The server
 // uses one to notify clients that cache keys. An observer is no part of the
 // state and cannot change it.
@@ -12,7 +14,7 @@ type Observer interface {
 	// shard was emptied, or has left or arrived.
 	ChangedAll()
 	// Read reports a key on which the reply of a script may depend. It precedes the
-	// changes of the script.
+	// changes of the script. It also reports [Prepared.FinalReads], after the changes.
 	Read(key []byte)
 }
 
@@ -28,3 +30,35 @@ func (s *Store) changedAll() {
 		s.observer.ChangedAll()
 	}
 }
+
+// FinalReads returns the number of keys at the end of [Prepared.Reads] that a transaction
+// reads after its last write. Its own changes do not outdate these replies.
+func (p *Prepared) FinalReads() int {
+	if p.transaction == nil {
+		return 0
+	}
+	return len(p.transaction.finalReads())
+}
+
+func (t *transaction) finalReads() (keys [][]byte) {
+	for _, c := range slices.Backward(t.commands) {
+		if c.write {
+			return keys
+		}
+		if c.spec.cacheable() {
+			keys = append(keys, c.spec.Keys(c.args)...)
+		}
+	}
+	return nil
+}
+
+func (s *Store) reportFinalReads(t *transaction) {
+	if t != nil && s.observer != nil {
+		for _, key := range t.finalReads() {
+			s.observer.Read(key)
+		}
+	}
+}
+
+// cacheable reports whether a client may cache the reply until one of the keys changes.
+func (s *Spec) cacheable() bool { return s.Flags&(ReadOnly|queryOnly) == ReadOnly || s.RunsScript() }

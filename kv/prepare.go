@@ -62,7 +62,7 @@ func (p *Prepared) WordsWithDatabase() [][]byte {
 func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	loose = p.Command.Session.IsValid()
 	add := func(s *Spec, args [][]byte) {
-		if s.Flags&(ReadOnly|queryOnly) == ReadOnly || s.Flags&runsScript != 0 {
+		if s.cacheable() {
 			keys = append(keys, s.Keys(args)...)
 			loose = loose || s.Flags&ranges != 0
 		}

@@ -68,6 +68,8 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 		c.fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case writes && !c.spec.IsWrite():
 		c.fail("ERR Can not execute a script with write flag using *_ro command.")
+	case writes && c.fewReplicas:
+		c.fail(errNoReplicas)
 	case writes && h.full && flags&script.AllowOOM == 0:
 		c.fail(OutOfMemory)
 	default:
@@ -79,6 +81,9 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 		if err != nil {
 			c.budget.abandon("ERR not executed: " + err.Error() + "; nothing has changed")
 			return
+		}
+		if !failedAt(out, len(c.out)) {
+			h.countCaught()
 		}
 		c.out = out
 	}
@@ -108,6 +113,8 @@ type scriptHost struct {
 
 	keyed bool // the script has declared or used a key, of shard
 	shard shard.ID
+
+	lastError []byte // see noteError
 }
 
 // Execute implements [script.Host].
@@ -121,7 +128,10 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	a, refusal := h.admit(args)
 	if refusal != "" {
-		return resp.AppendError(dst, refusal)
+		out := resp.AppendError(dst, refusal)
+		h.countRejected(args)
+		h.noteError(out, len(dst))
+		return out
 	}
 	if trace := h.outer.s.scripting.trace; trace != nil {
 		trace(h.inner.db.number, args)
@@ -132,6 +142,8 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	h.inner.args, h.inner.out, h.inner.shard, h.inner.crossed = args, dst, a.shard, a.crossed
 	h.inner.run(a.spec)
+	h.inner.countInner(a.spec, len(dst))
+	h.noteError(h.inner.out, len(dst))
 	h.outer.open = h.inner.open
 	if shape := a.spec.shape(args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.spend(2*workReply*len(h.inner.out)) {
 		h.inner.out, _ = resp.Reshape(h.inner.out[:len(dst)], slices.Clone(h.inner.out[len(dst):]), shape)
@@ -166,6 +178,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case refusal != "":
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
+	case h.outer.fewReplicas && spec.needsReplicas():
+		refusal = errNoReplicas
 	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
 		refusal = OutOfMemory
 	case !a.keyed || s.group == 0:
@@ -201,6 +215,7 @@ func (h *scriptHost) Log(level int, text string) {
 // scriptCommands are the commands that scripts can name. Outside scripts the server
 // answers the additional ones itself.
 var scriptCommands = commands.With(
+	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{{Name: "protocol", Arity: 3, Flags: Admin, run: debugProtocol}}},
 	&Spec{Name: "echo", Arity: 2, run: ping},
 	&Spec{Name: "ping", Arity: -1, run: ping},
 	&Spec{Name: "time", Arity: 1, run: logDate},

@@ -93,6 +93,7 @@ type Store struct {
 
 	// Fields of this process only, no part of the state.
 	observer Observer
+	tally    Tally
 	reaping  bool  // the present removals are expiries
 	expired  int64 // see Expired
 	unsaved  int64 // see Unsaved
@@ -241,6 +242,8 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		refusal = errOnceKeyless
 	case a.grows && s.full(0):
 		refusal = OutOfMemory
+	case cmd.FewReplicas:
+		refusal = a.withFewReplicas()
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
@@ -259,7 +262,7 @@ func (s *Store) start(c call, cmd *Command, a admission) call {
 	c.s, c.db, c.databases, c.noTouch = s, &s.dbs[cmd.DB], cmd.databases(), cmd.NoTouch
 	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	s.budget = budgetFor(c.maxValue)
-	c.budget = &s.budget
+	c.budget, c.fewReplicas = &s.budget, cmd.FewReplicas
 	before := len(c.out)
 	c.spend(workCommand + workArg*len(c.args))
 	if a.transaction != nil {
@@ -275,6 +278,7 @@ func (s *Store) start(c call, cmd *Command, a admission) call {
 		c.out = resp.AppendError(c.out[:before], cmp.Or(s.budget.refusal, errBudget))
 	} else {
 		s.commit()
+		s.reportFinalReads(a.transaction)
 	}
 	s.work += int64(s.budget.spent())
 	s.budget = budget{}

@@ -225,7 +225,9 @@ func (s *Store) transact(c call, t *transaction) call {
 			break
 		}
 		c.args, c.shard, c.crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
+		start := len(c.out)
 		c = s.run(c, t.commands[i].spec)
+		c.countInner(t.commands[i].spec, start)
 	}
 	return c
 }

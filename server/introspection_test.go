@@ -3,12 +3,15 @@ package server_test
 import (
 	"bufio"
 	"io"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/server"
 )
 
 func (c *conn) awaitBlocked(clients string) {
@@ -106,4 +109,71 @@ func TestSaveWaitsForItsSnapshot(t *testing.T) {
 	applied := number(t, c.text("INFO"), "slot_applied")
 	require.Equal(t, "OK", c.do("SAVE"))
 	require.GreaterOrEqual(t, number(t, c.text("INFO"), "snapshot_slot"), applied)
+}
+
+func TestScriptsWithoutWritesPassAPause(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	c, writer := g.dial(0), g.dial(0)
+	const source = "#!lua flags=no-writes\nreturn 7"
+	c.args("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function{function_name='f', callback=function() return 8 end, flags={'no-writes'}}")
+	c.do("CLIENT PAUSE 600000 WRITE")
+	require.Equal(t, "7", c.args("EVAL", source, "0"))
+	sha := strings.Trim(c.args("SCRIPT", "LOAD", source), `"`)
+	require.Equal(t, "[7 8]", c.pipeline("MULTI", "EVALSHA "+sha+" 0", "FCALL f 0", "EXEC")[3])
+	require.NoError(t, writer.Send("EVAL", "return 9", "0"))
+	c.awaitBlocked("1")
+	c.do("CLIENT UNPAUSE")
+	require.Equal(t, "9", writer.receive())
+}
+
+func TestStatisticsCountInnerCommands(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	c.pipeline("SET k v", "CONFIG RESETSTAT", "MULTI", "INCR n", "EXEC")
+	c.args("EVAL", "redis.pcall('incr') redis.call('incr', 'k')", "0")
+	stats := c.text("INFO commandstats errorstats")
+	require.Regexp(t, `cmdstat_incr:calls=2,.*rejected_calls=1,failed_calls=1`, stats)
+	require.Contains(t, stats, "errorstat_ERR:count=2")
+	c.do("CONFIG RESETSTAT")
+	require.NotContains(t, c.text("INFO commandstats"), "incr")
+}
+
+func TestMinReplicasToWrite(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	require.Equal(t, []string{"1", "OK"}, c.pipeline("INCR n", "CONFIG SET min-slaves-to-write 1"))
+	require.Contains(t, c.do("INCR n"), "-NOREPLICAS")
+	require.Regexp(t, "-EXECABORT.*NOREPLICAS", c.pipeline("MULTI", "INCR n", "EXEC")[2])
+	require.Contains(t, c.args("EVAL", "return redis.call('incr', 'n')", "0"), "-NOREPLICAS")
+	require.Equal(t, `"1"`, c.args("EVAL", "return redis.call('get', 'n')", "0"))
+	require.Equal(t, []string{"OK", "2"}, c.pipeline("CONFIG SET min-replicas-max-lag 0", "INCR n"))
+}
+
+func TestSettingsLimitTheBuffersOfClients(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"client-query-buffer-limit", "maxmemory-clients"} {
+		g := startGroup(t, 1)
+		c, large := g.dial(0), rawConn(t, g.nodes[0].Addr())
+		require.Equal(t, "OK", c.do("CONFIG SET "+name+" 1mb"))
+		_, _ = io.WriteString(large, "*2\r\n$4\r\nECHO\r\n$4000000\r\n"+strings.Repeat("v", 2<<20))
+		_, err := io.ReadAll(large)
+		require.NotErrorIs(t, err, os.ErrDeadlineExceeded, name)
+		require.Equal(t, "PONG", c.do("PING"))
+	}
+}
+
+func TestDebugReadsTheStateWhereAllowed(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	c.pipeline("HSET h f v", "CONFIG SET hash-max-ziplist-entries 0 appendonly no")
+	require.Equal(t, `["appendonly" "yes"]`, c.do("CONFIG GET appendonly"))
+	require.Equal(t, "OK", c.do("DEBUG RELOAD"))
+	require.Contains(t, c.do("DEBUG OBJECT h"), "encoding:hashtable")
+	require.Contains(t, c.text("INFO persistence"), "rdb_changes_since_last_save:1\r")
+	require.Equal(t, "OK", c.do("SAVE"))
+	require.Contains(t, c.text("INFO persistence"), "rdb_changes_since_last_save:0\r")
+
+	c = startGroup(t, 1, func(o *server.Options) { o.DebugCommand = "no" }).dial(0)
+	require.Contains(t, c.do("DEBUG RELOAD"), "--enable-debug-command")
 }

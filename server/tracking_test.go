@@ -501,3 +501,12 @@ func TestReadsOfScriptsAreTracked(t *testing.T) {
 		c.awaitPush(`>invalidate ["declared"]`)
 	}
 }
+
+func TestTransactionInvalidatesOnlyItsEarlierReads(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).tracked(0, "")
+	c.pipeline("MULTI", "GET early", "MSET late 1 early 1", "GET late", "EXEC")
+	c.awaitPush(`>invalidate ["early"]`)
+	require.Equal(t, "1", c.do("DEL late"))
+	c.awaitPush(`>invalidate ["late"]`)
+}

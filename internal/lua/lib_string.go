@@ -21,9 +21,14 @@ func (vm *VM) openString() {
 
 func stringLen(c *Call) { c.Push(Int(len(c.String(1)))) }
 
+// stringDump returns the signature of a binary chunk and the function's address. There is no
+// bytecode to add, and Redis loads no binary chunk either.
 func stringDump(c *Call) {
-	c.Function(1)
-	c.Errorf("unable to dump given function")
+	if c.Function(1).proto == nil {
+		c.Errorf("unable to dump given function")
+	}
+	address, _ := c.ToString(c.Arg(1)).Str()
+	c.PushString("\x1bLuaQ" + address)
 }
 
 func stringSub(c *Call) {

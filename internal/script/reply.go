@@ -196,6 +196,32 @@ func (r *replyReader) value() lua.Value {
 	case resp.KindArray, resp.KindSet, resp.KindMap:
 		return r.aggregate(kind, int(n))
 	}
+	return r.rare(kind, line, int(n))
+}
+
+// rare converts the remaining kinds of RESP3, after their first line.
+func (r *replyReader) rare(kind resp.Kind, line []byte, n int) lua.Value {
+	switch c := r.c; {
+	case kind == resp.KindAttribute:
+		r.aggregate(resp.KindArray, 2*n)
+		return r.value()
+	case kind == resp.KindBool && r.resp3:
+		return lua.Bool(line[0] == 't')
+	case kind == resp.KindBool:
+		return lua.Int(strings.IndexByte("ft", line[0]))
+	case kind == resp.KindBigNumber && r.resp3:
+		return field(c, "big_number", newString(c, line))
+	case kind == resp.KindBigNumber:
+		return newString(c, line)
+	case kind == resp.KindVerbatim:
+		format, text, _ := bytes.Cut(r.rest[:n], []byte(":"))
+		if r.rest = r.rest[n+2:]; !r.resp3 {
+			return newString(c, text)
+		}
+		both := field(c, "string", newString(c, text))
+		both.Table().SetString("format", newString(c, format))
+		return field(c, "verbatim_string", both)
+	}
 	panic("script: no conversion for a reply of kind " + string(kind))
 }
 

@@ -86,11 +86,22 @@ func Compile(source string, budget *int) (*Script, error) {
 	return s, nil
 }
 
+// DeclaredFlags returns the flags in the first line of a script, or none if it is malformed.
+func DeclaredFlags(source []byte) (flags Flags) {
+	if words, _ := cutShebang(string(source[:min(len(source), maxShebang)]), new(int)); words != nil {
+		flags, _ = scriptFlags(words)
+	}
+	return flags
+}
+
+// maxShebang bounds the first line in bytes.
+const maxShebang = 1 << 10
+
 // cutShebang returns the words of the first line, or nil if it is malformed. The
 // body begins with the line break, so that its lines keep their numbers.
 func cutShebang(source string, budget *int) (words []string, body string) {
-	const maxLength, workPerByte = 1 << 10, 64
-	end := strings.IndexByte(source[:min(len(source), maxLength)], '\n')
+	const workPerByte = 64
+	end := strings.IndexByte(source[:min(len(source), maxShebang)], '\n')
 	if end < 0 {
 		return nil, ""
 	}

@@ -38,6 +38,9 @@ type CommandStats struct {
 	failed   atomic.Uint64 // executed commands with an error reply
 	rejected atomic.Uint64 // commands with an error reply that were certainly not executed
 
+	// Counts inside transactions and scripts, since the last reset. They have no times.
+	inner, innerFailed, innerRejected atomic.Uint64
+
 	zero atomic.Pointer[CommandReading] // INFO subtracts these counts
 }
 
@@ -89,14 +92,32 @@ func (s *CommandStats) Reject() {
 	}
 }
 
+// DoneInside counts an execution in a transaction or script.
+func (s *CommandStats) DoneInside(failed bool) {
+	if s == nil {
+		return
+	}
+	if s.inner.Add(1); failed {
+		s.innerFailed.Add(1)
+	}
+}
+
+// RejectInside counts a refusal in a script.
+func (s *CommandStats) RejectInside() {
+	if s != nil {
+		s.innerRejected.Add(1)
+	}
+}
+
 // CommandReading holds the counts of one command at one time.
 type CommandReading struct {
 	Name             string
 	Latency          Distribution // of calls
 	Failed, Rejected uint64
+	Inner            uint64 // further executions, in transactions and scripts
 }
 
-// Calls returns the number of executions.
+// Calls returns the number of timed executions.
 func (r *CommandReading) Calls() uint64 { return r.Latency.count }
 
 // Time returns the total time of all executions.
@@ -111,6 +132,9 @@ func (m *Metrics) Reset() {
 	for _, s := range m.commands {
 		r := s.read()
 		s.zero.Store(&r)
+		s.inner.Store(0)
+		s.innerFailed.Store(0)
+		s.innerRejected.Store(0)
 	}
 }
 
@@ -124,7 +148,10 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 			r.Failed -= zero.Failed
 			r.Rejected -= zero.Rejected
 		}
-		if r.Calls()+r.Rejected > 0 && !yield(r) {
+		r.Inner = s.inner.Load()
+		r.Failed += s.innerFailed.Load()
+		r.Rejected += s.innerRejected.Load()
+		if r.Calls()+r.Inner+r.Rejected > 0 && !yield(r) {
 			return
 		}
 	}

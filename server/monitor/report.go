@@ -171,7 +171,7 @@ func (m *monitor) report(after int64) (*report, error) {
 	r.addProblems(m, &s)
 	for c := range m.metrics.Used {
 		r.Commands = append(r.Commands, reportCommand{
-			Name: c.Name, Calls: c.Calls(), Failed: c.Failed, Rejected: c.Rejected,
+			Name: c.Name, Calls: c.Calls() + c.Inner, Failed: c.Failed, Rejected: c.Rejected,
 			P50: c.Latency.time(0.5).Seconds(), P99: c.Latency.time(0.99).Seconds(),
 		})
 	}

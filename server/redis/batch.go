@@ -96,8 +96,8 @@ func (b *batch) submit(r *replica.Replica) {
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
 	for i := range b.reqs {
 		req := &b.reqs[i]
-		for _, key := range req.keys {
-			if !req.loose && !req.Spec.RunsScript() { // a script reports its reads
+		if req.tracked && !req.loose && !req.Spec.RunsScript() { // the store reports the other reads
+			for _, key := range req.keys[:len(req.keys)-req.FinalReads()] {
 				b.client.server.tracking.note(b.tracker, key)
 			}
 		}

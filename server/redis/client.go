@@ -244,6 +244,8 @@ func (c *client) refuse(err error) bool {
 		c.fail("ERR " + protocol.Error())
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.server.stopping.Load():
 		c.fail(fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", c.server.opts.CommandTimeout))
+	case errors.Is(err, errQueryBuffer):
+		c.fail("ERR " + errQueryBuffer.Error())
 	case errors.Is(err, errEvicted):
 		c.fail("TRYAGAIN " + errEvicted.Error())
 	}

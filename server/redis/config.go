@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -46,6 +47,7 @@ var memberSettings = []setting{
 	{name: "advertise", get: func(srv *Server) string { return srv.opts.Advertise }},
 	{name: "bind", get: func(srv *Server) string { host, _ := hostPort(srv.router.Addr()); return host }},
 	{name: "bootstrap", get: func(srv *Server) string { return yesNo(srv.opts.Bootstrap) }},
+	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(srv *Server) *atomic.Int64 { return &srv.limits.queryBuffer }),
 	{name: "cluster-enabled", get: func(srv *Server) string { return yesNo(srv.clustered()) }},
 	{name: "command-timeout", get: func(srv *Server) string { return srv.opts.CommandTimeout.String() }},
 	{name: "daemonize", get: fixed("no")},
@@ -57,27 +59,25 @@ var memberSettings = []setting{
 	{name: "group", get: func(srv *Server) string { return strconv.FormatUint(srv.opts.Group, 10) }},
 	{name: "http", get: func(srv *Server) string { return srv.opts.HTTP }},
 	{name: "index", get: func(srv *Server) string { return strconv.Itoa(srv.opts.Index) }},
-	{name: "latency-monitor-threshold",
-		get: func(srv *Server) string { return strconv.FormatInt(srv.latency.threshold.Load(), 10) },
-		set: number(0, math.MaxInt64, func(srv *Server, v int64) { srv.latency.threshold.Store(v) })},
+	variable("latency-monitor-threshold", anyCount, func(srv *Server) *atomic.Int64 { return &srv.latency.threshold }),
 	{name: "listen", get: func(srv *Server) string { return srv.opts.Listen }},
 	{name: "max-clients", get: getMaxClients, set: setMaxClients},
 	{name: "max-memory", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MaxMemoryBytes, 10) }},
 	{name: "max-value-bytes", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
 	{name: "maxmemory", get: getStateLimit, set: setStateLimit},
-	{name: "maxmemory-clients", get: func(srv *Server) string {
-		return strconv.FormatInt(srv.partial.limit+srv.unsent.limit+srv.pushed.limit, 10)
-	}},
+	{name: "maxmemory-clients", get: func(srv *Server) string { return anySize.Format(srv.limits.clientMemory.Load()) }, set: setClientMemory},
 	{name: "maxmemory-policy", get: fixed("noeviction")},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
+	variable("min-replicas-max-lag", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.maxLag }).or("min-slaves-max-lag"),
+	variable("min-replicas-to-write", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.minReplicas }).or("min-slaves-to-write"),
 	{name: "peers", get: func(srv *Server) string {
 		if srv.opts.Single() {
 			return ""
 		}
 		return strings.Join(srv.opts.Peers, ",")
 	}},
-	{name: "port", get: func(srv *Server) string { _, port := hostPort(srv.router.Addr()); return strconv.Itoa(port) }},
+	{name: "port", get: getPort, set: setPort},
 	{name: "pprof", get: func(srv *Server) string { return yesNo(srv.opts.Pprof) }},
 	{name: "proto-max-bulk-len", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "reply-timeout", get: func(srv *Server) string { return srv.opts.ReplyTimeout.String() }},
@@ -88,17 +88,13 @@ var memberSettings = []setting{
 	{name: "shutdown-timeout", get: func(srv *Server) string { return srv.opts.ShutdownTimeout.String() }},
 	{name: "upgrade-delay", get: func(srv *Server) string { return srv.opts.Replica.UpgradeDelay.String() }},
 	{name: "slow-sync", get: func(srv *Server) string { return srv.opts.SlowSync.String() }},
-	{name: "slowlog-log-slower-than",
-		get: func(srv *Server) string { return strconv.FormatInt(srv.slowlog.threshold.Load(), 10) },
-		set: number(-1, math.MaxInt64, func(srv *Server, v int64) { srv.slowlog.threshold.Store(v) })},
+	variable("slowlog-log-slower-than", kv.IntegerSyntax(-1, math.MaxInt64), func(srv *Server) *atomic.Int64 { return &srv.slowlog.threshold }),
 	{name: "slowlog-max-len",
 		get: func(srv *Server) string { return strconv.FormatInt(srv.slowlog.most.Load(), 10) },
 		set: number(0, maxSlowlog, func(srv *Server, v int64) { srv.slowlog.resize(v) })},
 	{name: "snapshot-min-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.Replica.SnapshotMinBytes, 10) }},
 	{name: "timeout", get: fixed("0")},
-	{name: "tracking-table-max-keys",
-		get: func(srv *Server) string { return strconv.FormatInt(srv.tracking.limit.Load(), 10) },
-		set: number(0, math.MaxInt64, func(srv *Server, v int64) { srv.tracking.limit.Store(v) })},
+	variable("tracking-table-max-keys", anyCount, func(srv *Server) *atomic.Int64 { return &srv.tracking.limit }),
 }
 
 func fixed(value string) func(*Server) string { return func(*Server) string { return value } }
@@ -118,6 +114,12 @@ func parsed(syntax kv.Syntax, apply func(srv *Server, v int64)) func(*Server, []
 	}
 }
 
+// variable returns a setting that is one number of the server.
+func variable(name string, syntax kv.Syntax, of func(*Server) *atomic.Int64) setting {
+	return setting{name: name, get: func(srv *Server) string { return syntax.Format(of(srv).Load()) },
+		set: parsed(syntax, func(srv *Server, v int64) { of(srv).Store(v) })}
+}
+
 // number returns the set function of an integer setting with bounds.
 func number(low, high int64, apply func(srv *Server, v int64)) func(*Server, []byte) (func(), string) {
 	return parsed(kv.IntegerSyntax(low, high), apply)
@@ -132,6 +134,18 @@ func getStateLimit(srv *Server) string {
 
 // setStateLimit lowers the limit that follows from --max-memory. 0 restores it.
 var setStateLimit = parsed(anySize, func(srv *Server, v int64) { srv.node.CapMemory(v) })
+
+func getPort(srv *Server) string {
+	_, port := hostPort(srv.router.Addr())
+	return strconv.Itoa(port)
+}
+
+func setPort(srv *Server, value []byte) (func(), string) {
+	if string(value) != getPort(srv) {
+		return nil, "Unable to listen on this port, because a member is known by its address: restart it with --listen"
+	}
+	return func() {}, ""
+}
 
 func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.maxClients.Load(), 10) }
 
@@ -227,6 +241,7 @@ func configSet(c *client, args [][]byte) {
 	for _, apply := range changes {
 		apply()
 	}
+	_ = c.server.node.Do(c.server.countReplicas) // this round of the loop also enforces the other new limits
 	c.ok()
 }
 

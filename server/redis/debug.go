@@ -1,12 +1,12 @@
 package redis
 
 import (
-	"maps"
+	"encoding/hex"
 	"net"
-	"slices"
 	"strings"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -20,12 +20,18 @@ var debugHandlers = container(&kv.Spec{Name: "debug", Arity: -2, Flags: kv.Admin
 		"PROTOCOL <type>", "    Return a sample of a RESP3 type."}},
 	subcommand{name: "sleep", arity: 3, since: "1.0.0", summary: "Delays the reply.", run: debugSleep, usage: []string{
 		"SLEEP <seconds>", "    Answer after <seconds>. Other connections do not wait."}},
-	subcommand{name: "reload", arity: 2, since: "1.0.0", summary: "Checks that the state survives a snapshot.", run: restricted(debugReload), usage: []string{
+	subcommand{name: "reload", arity: -2, since: "1.0.0", summary: "Checks that the state survives a snapshot.", run: restricted(debugReload), usage: []string{
 		"RELOAD", "    Restore a copy of the state from its image, and compare both."}},
 	subcommand{name: "loadaof", arity: 2, since: "1.0.0", summary: "Is the same as DEBUG RELOAD.", run: restricted(debugReload), usage: []string{
 		"LOADAOF", "    The same as RELOAD."}},
 	subcommand{name: "set-active-expire", arity: 3, since: "2.6.0", summary: "Turns expiry in an idle group off or on.", run: restricted(debugActiveExpire), usage: []string{
 		"SET-ACTIVE-EXPIRE <0|1>", "    With 0, this member removes expired keys only on behalf of commands."}},
+	subcommand{name: "digest", arity: 2, since: "1.0.0", summary: "Returns a fingerprint of all keys.", run: restricted(debugDigest), usage: []string{
+		"DIGEST", "    Return a fingerprint of all keys and values at this member."}},
+	subcommand{name: "digest-value", arity: -2, since: "5.0.0", summary: "Returns fingerprints of values.", run: restricted(debugDigestValue), usage: []string{
+		"DIGEST-VALUE <key> [<key> ...]", "    Return a fingerprint of each value at this member."}},
+	subcommand{name: "object", arity: 3, since: "1.0.0", summary: "Describes a stored value.", run: restricted(debugObject), usage: []string{
+		"OBJECT <key>", "    Describe a value at this member, even an expired one."}},
 	subcommand{name: "log", arity: 3, since: "5.0.0", summary: "Writes a message to the member's log.", run: restricted(debugLog), usage: []string{
 		"LOG <message>", "    Write <message> to the log on standard error."}},
 	inertDebug("quicklist-packed-threshold"), inertDebug("set-disable-deny-scripts"), inertDebug("pause-cron"),
@@ -65,7 +71,21 @@ func (c *client) inspect(read func(image *kv.Image, memory int64)) {
 	read(image, memory)
 }
 
-func debugReload(c *client, _ [][]byte) {
+// debugReload implements DEBUG RELOAD [NOSAVE] [NOFLUSH] [MERGE]. The disk always has the whole
+// state, so the options cannot change the result.
+func debugReload(c *client, args [][]byte) {
+	options := make(map[string]bool)
+	for _, arg := range args[2:] {
+		option := strings.ToUpper(string(arg))
+		if options[option] = true; option != "NOSAVE" && option != "NOFLUSH" && option != "MERGE" {
+			c.fail(errSyntax)
+			return
+		}
+	}
+	if options["NOFLUSH"] && !options["MERGE"] {
+		c.fail("ERR Error trying to load the RDB dump: with NOFLUSH all data would exist twice: add MERGE")
+		return
+	}
 	c.inspect(func(image *kv.Image, memory int64) {
 		if memory > c.server.opts.MaxMemoryBytes/4 {
 			c.fail("ERR no room for a copy of the state, which takes over a quarter of --max-memory: check a snapshot with diskvlog")
@@ -75,6 +95,29 @@ func debugReload(c *client, _ [][]byte) {
 			c.ok()
 		}
 	})
+}
+
+func debugDigest(c *client, _ [][]byte) {
+	c.inspect(func(image *kv.Image, _ int64) {
+		c.out = resp.AppendSimple(c.out, hex.EncodeToString(image.DataDigest()))
+	})
+}
+
+func debugDigestValue(c *client, args [][]byte) {
+	c.inspect(func(image *kv.Image, _ int64) {
+		c.out = resp.AppendArray(c.out, len(args)-2)
+		for _, key := range args[2:] {
+			if c.server.stopping.Load() {
+				c.stopped()
+			} else {
+				c.out = resp.AppendSimple(c.out, hex.EncodeToString(image.ValueDigest(c.state.db, key)))
+			}
+		}
+	})
+}
+
+func debugObject(c *client, args [][]byte) {
+	c.inspect(func(image *kv.Image, _ int64) { c.reply(image.AppendDescription(nil, c.state.db, args[2])) })
 }
 
 func debugActiveExpire(c *client, args [][]byte) {
@@ -87,30 +130,7 @@ func debugLog(c *client, args [][]byte) {
 	c.ok()
 }
 
-// protocolSamples are the replies of DEBUG PROTOCOL. Tests of clients expect these bytes.
-var protocolSamples = map[string]string{
-	"string":   "$11\r\nHello World\r\n",
-	"integer":  ":12345\r\n",
-	"double":   ",3.141\r\n",
-	"bignum":   "(1234567999999999999999999999999999999\r\n",
-	"null":     "_\r\n",
-	"array":    "*3\r\n:0\r\n:1\r\n:2\r\n",
-	"set":      "~3\r\n:0\r\n:1\r\n:2\r\n",
-	"map":      "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n",
-	"attrib":   "|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
-	"verbatim": "=29\r\ntxt:This is a verbatim\nstring\r\n",
-	"true":     "#t\r\n",
-	"false":    "#f\r\n",
-}
-
-func debugProtocol(c *client, args [][]byte) {
-	sample, ok := protocolSamples[strings.ToLower(string(args[2]))]
-	if !ok {
-		c.fail("ERR unknown type: use one of " + strings.Join(slices.Sorted(maps.Keys(protocolSamples)), ", "))
-		return
-	}
-	c.reply([]byte(sample))
-}
+func debugProtocol(c *client, args [][]byte) { c.reply(kv.AppendProtocolSample(nil, args[2])) }
 
 func debugSleep(c *client, args [][]byte) {
 	duration, err := time.ParseDuration(string(args[2]) + "s")

@@ -10,7 +10,7 @@ import (
 // forwarded implements DISKV.FORWARDED: another member forwards its clients' commands
 // on this connection.
 func forwarded(c *client, _ [][]byte) {
-	c.forwarded = true
+	c.forwarded, c.state.noEvict = true, true
 	c.out = resp.AppendSimple(c.out, "OK")
 }
 

@@ -137,6 +137,8 @@ func infoMemory(w *strings.Builder, _ *Server, s node.Status) {
 	field(w, "allocator_allocated", m.heap)
 	field(w, "active_defrag_running", 0)
 	field(w, "lazyfree_pending_objects", 0)
+	field(w, "lazyfreed_objects", 0)
+	field(w, "mem_not_counted_for_evict", 0)
 }
 
 func infoPersistence(w *strings.Builder, srv *Server, s node.Status) {

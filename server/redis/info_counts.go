@@ -60,7 +60,7 @@ func infoStats(w *strings.Builder, srv *Server, s node.Status) {
 	t := &srv.traffic
 	commands := uint64(0)
 	for r := range srv.metrics.Used {
-		commands += r.Calls()
+		commands += r.Calls() + r.Inner
 	}
 	field(w, "total_connections_received", t.connections.Load())
 	field(w, "total_commands_processed", commands)
@@ -108,7 +108,7 @@ func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
 			each = float64(r.Time().Nanoseconds()) / 1e3 / float64(r.Calls())
 		}
 		field(w, "cmdstat_"+r.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			r.Calls(), us, each, r.Rejected, r.Failed))
+			r.Calls()+r.Inner, us, each, r.Rejected, r.Failed))
 	}
 }
 

@@ -36,6 +36,8 @@ const (
 
 var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
 
+var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, and was not executed")
+
 // partialLimit returns the limit. One client alone never reaches it.
 func partialLimit(o *config.Options) int64 {
 	return max(o.MaxMemoryBytes/partialShare, 4*int64(o.MaxValueBytes+commandOverhead))
@@ -45,11 +47,11 @@ func partialLimit(o *config.Options) int64 {
 // between two commands, but not in the middle of one.
 type input struct {
 	client    *client
-	timed     bool        // a deadline is set
-	held      int64       // this client's part of partialCommands.total
-	since     time.Time   // start of the current command's part in held; zero: none
-	overdrawn bool        // this client has the overdraft
-	ahead     net.Buffers // see readAhead; it counts in partialCommands.total
+	timed     bool         // a deadline is set
+	held      atomic.Int64 // this client's part of partialCommands.total
+	since     time.Time    // start of the current command's part in held; zero: none
+	overdrawn bool         // this client has the overdraft
+	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
 }
 
 // Read reads from the connection. It sets the deadline before it checks stopping, and
@@ -65,7 +67,7 @@ func (in *input) Read(b []byte) (int, error) {
 			return 0, err
 		}
 		deadline := due
-		if in.held > 0 && (due.IsZero() || time.Until(due) > time.Second) {
+		if in.held.Load() > 0 && (due.IsZero() || time.Until(due) > time.Second) {
 			deadline = time.Now().Add(time.Second) // to look at the limit again
 		}
 		if in.timed || !deadline.IsZero() {
@@ -133,8 +135,11 @@ func (in *input) admit() error {
 		in.release()
 		return nil
 	}
-	all.total.Add(held - in.held)
-	if in.held = held; in.since.IsZero() {
+	if int64(c.reader.Held()) > c.server.limits.queryBuffer.Load() && !c.forwarded {
+		return errQueryBuffer
+	}
+	all.total.Add(held - in.held.Swap(held))
+	if in.since.IsZero() {
 		in.since = time.Now()
 	}
 	for all.total.Load() > all.limit && !c.server.stopping.Load() {
@@ -172,9 +177,8 @@ func (in *input) endTurn() {
 
 // release removes the client from the account.
 func (in *input) release() {
-	if in.held != 0 {
-		in.client.server.partial.total.Add(-in.held)
-		in.held = 0
+	if in.held.Load() != 0 {
+		in.client.server.partial.total.Add(-in.held.Swap(0))
 		in.endTurn()
 	}
 }

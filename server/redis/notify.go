@@ -36,17 +36,29 @@ func (srv *Server) listen(r *replica.Replica) {
 		l.missed = max(l.inherited, srv.node.LeaderCommit())
 	}
 	if store := node.StoreOf(r); store != l.store {
-		l.store = store
+		l.follow(store)
 		store.Listen(func(p kv.Publication) { srv.publishLogged(r, p) })
 	}
 }
+
+// follow changes the store. The replacement of a wrong state applies slots again whose
+// messages have left already.
+func (l *listener) follow(store *kv.Store) {
+	if l.store != nil {
+		l.missed = max(l.missed, paxos.Slot(l.store.Slot()))
+	}
+	l.store = store
+}
+
+// fresh reports whether subscribers may get the messages of the store's present slot.
+func (l *listener) fresh() bool { return paxos.Slot(l.store.Slot()) > l.missed }
 
 // publishLogged delivers a publication of the store. Each member serves its own
 // subscribers. Only the leader that proposed the command tells the other groups.
 func (srv *Server) publishLogged(r *replica.Replica, p kv.Publication) {
 	l := &srv.listener
 	slot := paxos.Slot(l.store.Slot())
-	if slot <= l.missed {
+	if !l.fresh() {
 		return
 	}
 	if srv.broker.bytes.Load() > 0 {
@@ -91,7 +103,7 @@ const expiryInterval = 20 * time.Millisecond
 // expire removes expired keys at a leader. In an idle group they would otherwise stay, and
 // clients at any member would wait for their invalidations and notifications.
 func (srv *Server) expire(r *replica.Replica, now time.Duration) {
-	if now-srv.expired < expiryInterval || srv.opts.Shardmaster() || srv.lazyExpiry.Load() {
+	if now-srv.expired < expiryInterval || srv.opts.Shardmaster() || srv.lazyExpiry.Load() || srv.pause.Load().lasts(now) {
 		return
 	}
 	srv.expired = now

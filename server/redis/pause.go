@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
 )
 
 // pause holds back the commands of clients at this member (CLIENT PAUSE). It never
@@ -14,6 +16,8 @@ type pause struct {
 	until time.Duration // uptime
 	all   bool          // otherwise only writes
 }
+
+func (p *pause) lasts(now time.Duration) bool { return p != nil && now < p.until }
 
 // clientPause implements CLIENT PAUSE timeout [WRITE | ALL]. As in Redis, it never shortens
 // or narrows a pause. Commands that are under way still finish.
@@ -35,7 +39,7 @@ func clientPause(c *client, args [][]byte) {
 	defer srv.mu.Unlock()
 	now := srv.node.Uptime()
 	next := pause{until: now + timeout, all: mode == "ALL"}
-	if old := srv.pause.Load(); old != nil && old.until > now {
+	if old := srv.pause.Load(); old.lasts(now) {
 		next = pause{until: max(next.until, old.until), all: next.all || old.all}
 	}
 	srv.pause.Store(&next)
@@ -47,7 +51,7 @@ func clientUnpause(c *client, _ [][]byte) {
 	c.ok()
 }
 
-// paused reports whether a command must wait. Commands of operators and of other members
+// paused reports whether a command may have to wait. Commands of operators and of other members
 // never wait, so that a pause can always be ended and stops no migration.
 func (c *client) paused(cmd *command) bool {
 	p := c.server.pause.Load()
@@ -59,10 +63,33 @@ func (c *client) paused(cmd *command) bool {
 	case p.all:
 		return cmd.Spec.Flags&kv.Admin == 0 && (cmd.handler == nil || cmd.Spec.Group != "server")
 	case cmd.Spec == execSpec:
-		return slices.ContainsFunc(c.tx.queue, func(q command) bool { return q.req.Write })
+		return slices.ContainsFunc(c.tx.queue, func(q command) bool { return q.req.Write || q.readsToWrite() })
 	default:
-		return cmd.req.Write && !c.queues(cmd)
+		return (cmd.req.Write || cmd.readsToWrite()) && !c.queues(cmd)
 	}
+}
+
+// readsToWrite reports whether a read changes its key in Redis, like PFCOUNT.
+func (cmd *command) readsToWrite() bool {
+	return cmd.Spec.Flags&kv.ReadOnly != 0 && strings.HasPrefix(cmd.Spec.KeyUse, "RW")
+}
+
+// passesPause reports whether a command goes through the log without being a write. Only the
+// state knows the flags of a stored script.
+func (c *client) passesPause(cmd *command) (passes bool) {
+	if p := c.server.pause.Load(); p != nil && p.all || c.server.opts.Shardmaster() {
+		return false
+	}
+	all := []command{*cmd}
+	if cmd.Spec == execSpec {
+		all = c.tx.queue
+	}
+	_ = c.server.node.Do(func(r *replica.Replica) {
+		passes = !slices.ContainsFunc(all, func(q command) bool {
+			return q.readsToWrite() || q.req.Write && (q.handler != nil || node.StoreOf(r).MayWrite(&q.req.Prepared))
+		})
+	})
+	return passes
 }
 
 // awaitUnpause waits while a command is paused. It returns false if the client or the
@@ -71,7 +98,9 @@ func (c *client) awaitUnpause(cmd *command) bool {
 	if !c.paused(cmd) {
 		return true
 	}
-	c.finishBatch()
+	if c.finishBatch(); c.passesPause(cmd) {
+		return !c.quit
+	}
 	resumed := false
 	c.waitWhile(0, func() bool {
 		resumed = !c.paused(cmd)

@@ -42,6 +42,7 @@ type Server struct {
 	unsent   unsentReplies
 	partial  partialCommands
 	pushed   pushMemory
+	limits   limits
 
 	broker   *broker
 	outgoing *feed // logged messages for other groups
@@ -79,6 +80,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		broker:  newBroker(o.MaxMemoryBytes), outgoing: newFeed(o.MaxMemoryBytes),
 		conns: make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
+	srv.limits.queryBuffer.Store(defaultQueryBuffer)
+	srv.limits.maxLag.Store(defaultMaxLag)
 	most := fittingClients(int64(o.MaxClients))
 	srv.maxClients.Store(most)
 	if most < int64(o.MaxClients) {
@@ -99,6 +102,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 
 // BeginRound runs on the event loop, before it takes new batches.
 func (srv *Server) BeginRound(r *replica.Replica) {
+	srv.countInner(r)
 	srv.traceScripts(r)
 	srv.unsent.turn(r)
 }

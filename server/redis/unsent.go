@@ -59,12 +59,16 @@ func (c *client) owes(bytes int) {
 	}
 }
 
-// sweep looks for slow clients until the server closes.
+// sweep enforces the limits of clients until the server closes.
 func (srv *Server) sweep() {
 	for tick := time.Tick(slowTime); ; {
 		select {
 		case <-tick:
 			srv.closeSlow(srv.node.Uptime())
+			srv.evictClients()
+			if srv.limits.minReplicas.Load() > 0 {
+				srv.node.Post(srv.countReplicas)
+			}
 		case <-srv.pushed.tight:
 			srv.closeBacklogged()
 		case <-srv.closed:

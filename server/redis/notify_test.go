@@ -1,0 +1,22 @@
+package redis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
+)
+
+func TestReplacedStateRepeatsNoMessages(t *testing.T) {
+	var l listener
+	wrong, reloaded := kv.New(), kv.New()
+	l.follow(wrong)
+	wrong.Begin(9, 1)
+	require.True(t, l.fresh())
+	l.follow(reloaded)
+	reloaded.Begin(9, 1)
+	require.False(t, l.fresh())
+	reloaded.Begin(10, 1)
+	require.True(t, l.fresh())
+}
