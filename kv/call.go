@@ -179,12 +179,14 @@ func (c *call) assign(key, value []byte, expiry int64) {
 	}
 }
 
-// storeCopy sets a key to the value and expiry of an item. Both share a large collection.
+// storeCopy sets a key to the value and expiry of an item. Both share a large value.
 func (c *call) storeCopy(key []byte, of item) {
-	if c.spend(c.budget.find(key) + len(of.value())) {
-		it := newItem(of.kind(), key, of.value(), of.expiry())
-		it.large = of.large
-		c.put(it)
+	switch {
+	case !c.spend(c.budget.find(key) + len(of.flat())):
+	case of.large() != nil:
+		c.put(newLarge(of.kind(), key, of.large(), of.expiry()))
+	default:
+		c.put(newItem(of.kind(), key, of.flat(), of.expiry()))
 	}
 }
 
@@ -232,8 +234,7 @@ func (c *call) live(it item, expiry int64) {
 		c.notify(genericEvents, "persist", it.key())
 	}
 	if c.spend(workAgain) {
-		it.expires = expiry
-		c.s.put(c.db, c.shardOf(it.key()), it) // the bytes stay the same, so APPEND may still extend them
+		c.s.put(c.db, c.shardOf(it.key()), it.withExpiry(expiry)) // APPEND keeps its room
 	}
 }
 

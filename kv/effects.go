@@ -8,8 +8,13 @@ import "hash/crc32"
 const maxWitnessed = 128
 
 // noteChange adds a stored or removed key to the digest of the batch.
-func (s *Store) noteChange(db *database, it *item, removed uint64) {
-	sum := witness(it.key(), it.value())
+func (s *Store) noteChange(db *database, it item, removed uint64) {
+	value := it.flat()
+	if it.paged() {
+		n := it.valueLen()
+		value = it.slice(n-maxWitnessed, n)
+	}
+	sum := witness(it.key(), value)
 	s.noteEffect(sum ^ uint64(it.length())<<32 ^ uint64(it.expiry()) ^ uint64(it.kind())<<1 ^ uint64(db.number)<<56 ^ removed)
 }
 

@@ -39,7 +39,7 @@ func stringEncoding(it item, logged bool) string {
 	if it.edited() && !logged || it.length()-len(it.key()) > embeddedString {
 		return "raw"
 	}
-	if _, number := resp.ParseInt(it.value()); number {
+	if _, number := resp.ParseInt(it.flat()); number {
 		return "int"
 	}
 	return "embstr"

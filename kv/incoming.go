@@ -153,7 +153,6 @@ func (p *position) before(next *position) bool {
 // installEntries applies verified entries to the state. source is the log time
 // of the other group at the freeze.
 func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
-	var memory slab
 	now := s.sessionNow()
 	for r := wire.NewReader(entries); r.Len() > 0; {
 		s.work += workKey
@@ -169,7 +168,7 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 		case behindItem:
 			d := s.mutablePartial(in, e.at.shard)
 			e.item.expiry = s.converted(e.item.expiry, source)
-			it, grown := d.receive(&e.item, &memory, s.slot, s.now()) // the slots of the source belong to another log
+			it, grown := d.receive(&e.item, s.slot, s.now()) // the slots of the source belong to another log
 			if it.expiry() != 0 {
 				d.deadlines.ReplaceOrInsert(it.deadline())
 			}

@@ -58,7 +58,7 @@ func requireDatabase(t *testing.T, s *Store, db *database) (bytes, due int64) {
 				expires++
 				at, ok := d.deadlines.Get(it.deadline())
 				require.True(t, ok)
-				require.Same(t, &it.data[:1][0], &at.key[:1][0], "the index holds no memory of its own")
+				require.Same(t, &it.access()[0], &at.item.access()[0], "the index holds no memory of its own")
 				if first == 0 || it.expiry() < first {
 					first = it.expiry()
 				}
@@ -384,8 +384,8 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	for range 1000 {
 		s.Apply(nil, encoded)
 		s.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
-			if data != &it.data[0] {
-				data = &it.data[0]
+			if data != &it.flat()[0] {
+				data = &it.flat()[0]
 				moved++
 			}
 			return true

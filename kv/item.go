@@ -1,6 +1,10 @@
 package kv
 
-import "diskv/internal/seq"
+import (
+	"diskv/internal/paged"
+	"diskv/internal/piece"
+	"diskv/internal/seq"
+)
 
 // MaxKey is the largest size of a key in bytes. It bounds the data besides
 // values: index entries, scan positions, records. Every replica must use the
@@ -12,58 +16,82 @@ const MaxKey = 64 << 10
 // look-up.
 const degree = 32
 
-// item is a key with its value. An item in the tree never changes, because
-// images share it. A new item replaces it.
+// item is a key with its value. An item in the tree never changes, because images share it.
+// A new item replaces it. The zero item reads as an empty string without an expiry.
 //
-// APPEND is no exception. It may write after the value of the item that it
-// replaces. Only the newest item of a key can reach that memory. data begins
-// with the key, so no two keys share memory. An image never reads beyond the
-// length that it knows.
-type item struct {
-	data    []byte   // key, access time (see accessBytes), value
-	large   *seq.Seq // a collection that is too large to be packed into the value
-	expires int64    // ms of log time, > 0; 0: never
-	slot    uint64   // slot of the group's log at which the item was stored here
-	keyLen  uint32
-	tag     Type // fits in the padding: see TestItemSize
-	// marked is set in a result of APPEND or SETRANGE. Images lack it, so no logged command
-	// may depend on it.
-	marked bool
-}
+// APPEND is no exception. It may write after the value of the item that it replaces. Only
+// the newest item of a key can reach that memory, and no two keys share it.
+type item struct{ piece piece.Piece }
 
-// newItem copies key and value into one piece of memory.
+// newItem copies key and value.
 func newItem(kind Type, key, value []byte, expiry int64) item {
+	if len(value) > maxFlat {
+		return newLarge(kind, key, paged.Write(new(seq.Seq), 0, value), expiry)
+	}
 	it := newItemOf(kind, key, len(value), expiry)
-	copy(it.value(), value)
+	copy(it.flat(), value)
 	return it
 }
 
-// newItemOf copies key and adds a value of n zero bytes. The caller may write
-// the value until it stores the item.
+// newItemOf copies key and adds a flat value of n zero bytes. The caller may write the value
+// until it stores the item.
 func newItemOf(kind Type, key []byte, n int, expiry int64) item {
-	data := make([]byte, len(key)+accessBytes+n)
-	copy(data, key)
-	return item{data: data, expires: expiry, keyLen: uint32(len(key)), tag: kind}
+	if n > maxFlat {
+		panic("kv: a long string must have pages")
+	}
+	return item{piece.New(uint8(kind), key, n, expiry)}
+}
+
+// newLarge copies key and shares the value.
+func newLarge(kind Type, key []byte, value *seq.Seq, expiry int64) item {
+	return item{piece.NewTree(uint8(kind), key, value, expiry)}
 }
 
 // newCollection returns an item with a copy of key.
 func newCollection(kind Type, key []byte, entries seq.Seq, expiry int64) item {
-	if entries.Small() {
-		it := newItemOf(kind, key, seq.PackedHead+entries.Bytes(), expiry)
-		entries.Pack(it.value()[:0])
-		return it
+	if !entries.Small() {
+		return newLarge(kind, key, new(entries), expiry)
 	}
-	it := newItemOf(kind, key, 0, expiry)
-	it.large = new(entries)
+	it := newItemOf(kind, key, seq.PackedHead+entries.Bytes(), expiry)
+	entries.Pack(it.flat()[:0])
 	return it
 }
 
+// at returns an item for look-ups of a key. It aliases key.
+func at(key []byte) item { return item{piece.At(key)} }
+
+// at is the function at without an allocation. The item is valid until the next call.
+func (db *database) at(key []byte) item { return item{db.probe.At(key)} }
+
+func (it item) key() []byte { return it.piece.Key() }
+func (it item) kind() Type  { return Type(it.piece.Kind()) }
+
+// expiry is in ms of log time; 0 means never.
+func (it item) expiry() int64 { return it.piece.Expiry() }
+
+func (it item) withExpiry(expiry int64) item { return item{it.piece.WithExpiry(expiry)} }
+
+// changed returns the slot of the group's log at which the item was stored here.
+func (it item) changed() uint64 { return it.piece.Slot() }
+
+func (it item) changedAt(slot uint64) item { return item{it.piece.Stamp(slot)} }
+
+// edited reports a string that a command has changed in part. Images lack the mark, so no
+// logged command may depend on it.
+func (it item) edited() bool { return it.piece.Edited() }
+
+// large returns the pages of a long string or the entries of a large collection, or nil.
+func (it item) large() *seq.Seq { return it.piece.Tree() }
+
+// flat returns a short string or a packed collection. It is empty for a large value.
+func (it item) flat() []byte { return it.piece.Value() }
+
 // entries returns the value of an item that is no string.
 func (it item) entries() seq.Seq {
-	if it.large != nil {
-		return *it.large
+	if large := it.large(); large != nil {
+		return *large
 	}
-	return seq.Unpack(it.value())
+	return seq.Unpack(it.flat())
 }
 
 // count returns the number of entries, which is 0 for a string.
@@ -75,35 +103,32 @@ func (it item) count() int {
 	return entries.Len()
 }
 
-// at returns an item for look-ups of a key. It aliases key.
-func at(key []byte) item {
-	return item{data: key, keyLen: uint32(len(key))}
+// valueLen returns the number of bytes of the value.
+func (it item) valueLen() int {
+	switch large := it.large(); {
+	case large == nil:
+		return len(it.flat())
+	case it.kind() == TypeString:
+		return paged.Len(large)
+	default:
+		return seq.PackedHead + large.Bytes()
+	}
 }
-
-func (it item) key() []byte   { return it.data[:it.keyLen:it.keyLen] }
-func (it item) value() []byte { return it.data[min(int(it.keyLen)+accessBytes, len(it.data)):] }
 
 // length returns the number of bytes of key and value.
-func (it item) length() int {
-	if it.large != nil {
-		return int(it.keyLen) + seq.PackedHead + it.large.Bytes()
-	}
-	return len(it.data) - accessBytes
-}
+func (it item) length() int { return len(it.key()) + it.valueLen() }
 
 // size returns the size of the item in the records of an image.
 func (it item) size() int64 { return int64(it.length()) + entryOverhead }
 
-// deadline is an entry of the expiry index. Its key aliases the key of the
-// item.
+// deadline is an entry of the expiry index. It repeats the expiry, which saves a cache miss
+// for each comparison.
 type deadline struct {
-	at  int64 // ms of log time
-	key []byte
+	at   int64 // ms of log time
+	item item
 }
 
-func (it item) deadline() deadline {
-	return deadline{at: it.expiry(), key: it.key()}
-}
+func (it item) deadline() deadline { return deadline{it.expiry(), it} }
 
 func compareDeadlines(a, b deadline) int {
 	if deadlineLess(a, b) {
@@ -114,8 +139,3 @@ func compareDeadlines(a, b deadline) int {
 	}
 	return 0
 }
-
-func (it item) kind() Type      { return it.tag }
-func (it item) expiry() int64   { return it.expires }
-func (it item) changed() uint64 { return it.slot }
-func (it item) edited() bool    { return it.marked }

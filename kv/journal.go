@@ -5,7 +5,7 @@ import "diskv/shard"
 // change is one change by the present command, with the state before it.
 type change struct {
 	db       *database
-	before   item      // the previous item; only the key itself if it was absent
+	before   item      // the previous item; the new one if the key was absent
 	existed  bool      // the key was there
 	shard    shard.ID  // of the key
 	removed  uint64    // the shard's entry in removals before
@@ -22,7 +22,7 @@ func (s *Store) note(c change) { s.journal = append(s.journal, c) }
 func (s *Store) commit() {
 	s.unsaved += int64(len(s.journal))
 	for i := range s.journal {
-		if at := s.journal[i].before.expiry(); at != 0 && at <= s.now() {
+		if at := s.journal[i].before.expiry(); s.journal[i].existed && at != 0 && at <= s.now() {
 			s.expired++
 		}
 	}

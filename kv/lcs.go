@@ -18,15 +18,16 @@ func lcs(c *call) {
 	}
 	first, _ := c.getString(c.args[1])
 	second, _ := c.getString(c.args[2])
-	t := lcsTable{a: first.value(), b: second.value()}
 	// Values have at most 512 MiB: the product does not overflow.
-	if cells := int64(len(t.a)+1) * int64(len(t.b)+1); cells > int64(min(c.maxValue, maxTable))/4 {
+	cells := int64(first.valueLen()+1) * int64(second.valueLen()+1)
+	if cells > int64(min(c.maxValue, maxTable))/4 {
 		c.fail(errLCSMemory)
 		return
 	}
-	if !c.spend((len(t.a) + 1) * (len(t.b) + 1) * workCell) {
+	if !c.spend(int(cells) * workCell) {
 		return
 	}
+	t := lcsTable{a: first.value(), b: second.value()}
 	t.fill()
 	switch {
 	case o.ranges:

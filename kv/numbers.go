@@ -48,7 +48,7 @@ func (c *call) add(n int64) {
 	it, found := c.getString(key)
 	if found {
 		var ok bool
-		if old, ok = resp.ParseInt(it.value()); !ok {
+		if old, ok = resp.ParseInt(it.flat()); !ok {
 			c.fail(errNotInteger)
 			return
 		}
@@ -86,7 +86,7 @@ func incrByFloat(c *call) {
 	key := c.args[1]
 	it, found := c.getString(key)
 	if found {
-		old, ok := c.float(it.value(), errNotFloat)
+		old, ok := c.float(it.flat(), errNotFloat)
 		if !ok {
 			return
 		}

@@ -37,7 +37,7 @@ func (c *call) object(say func(it item)) {
 func objectRefCount(c *call) {
 	c.object(func(it item) {
 		count := int64(1)
-		if n, number := resp.ParseInt(it.value()); it.kind() == TypeString && number && n >= 0 && n < sharedNumbers {
+		if n, number := resp.ParseInt(it.flat()); it.kind() == TypeString && number && n >= 0 && n < sharedNumbers {
 			count = sharedReference
 		}
 		c.out = resp.AppendInt(c.out, count)
@@ -71,11 +71,11 @@ var memorySubcommands = []*Spec{
 	{"usage", -3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage},
 }
 
-// Memory of a key besides its bytes: an item in a node of the tree, and an
-// entry in the index of deadlines. Nodes are two thirds full on average.
+// Memory of a key besides its bytes. An item has a head of 12 bytes, takes up to 19 in its
+// tree, and is rounded up by the allocator. An expiry takes 8 bytes and an index entry.
 const (
-	itemMemory     = 80
-	deadlineMemory = 48
+	itemMemory     = 40
+	deadlineMemory = 40
 )
 
 // memoryUsage implements MEMORY USAGE key [SAMPLES n].

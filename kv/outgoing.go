@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -215,7 +216,7 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 			after = w.at.key
 		}
 		l.data.items.AscendGreaterOrEqual(at(after), func(it item) bool {
-			if after == nil || w.at.sent > 0 || itemLess(at(after), it) {
+			if after == nil || w.at.sent > 0 || !bytes.Equal(after, it.key()) {
 				more = w.item(l.id, &it)
 			}
 			return more

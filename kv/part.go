@@ -2,6 +2,7 @@ package kv
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"diskv/internal/seq"
 	"diskv/internal/wire"
@@ -27,7 +28,8 @@ func appendPart(dst []byte, it *item, first, limit int) (out []byte, next int) {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry()))
 	dst = wire.AppendBytes(append(dst, byte(it.kind())), it.key())
 	if it.kind() == TypeString {
-		return wire.AppendBytes(dst, it.value()), 0
+		n := it.valueLen()
+		return it.appendRange(slices.Grow(binary.LittleEndian.AppendUint32(dst, uint32(n)), n), 0, n), 0
 	}
 	entries, start := it.entries(), len(dst)+4
 	dst = binary.AppendUvarint(append(dst, 0, 0, 0, 0, entries.Form), 2*uint64(first))
@@ -78,9 +80,9 @@ func (p *itemPart) decodeEntries() (ok bool) {
 
 // receive adds a part to the shard, and returns the item so far and its growth in bytes. The
 // caller has checked the order of the parts, and indexes the deadline.
-func (d *shardData) receive(p *itemPart, memory *slab, changed uint64, now int64) (it item, grown int64) {
+func (d *shardData) receive(p *itemPart, changed uint64, now int64) (it item, grown int64) {
 	if p.kind == TypeString {
-		it = memory.item(p.kind, p.key, p.value, p.expiry)
+		it = newItem(p.kind, p.key, p.value, p.expiry)
 	} else {
 		entries := seq.Seq{Form: p.form}
 		if p.first > 0 {
@@ -89,7 +91,7 @@ func (d *shardData) receive(p *itemPart, memory *slab, changed uint64, now int64
 		}
 		it = newCollection(p.kind, p.key, entries.Splice(p.first, p.first, p.entries...), p.expiry)
 	}
-	it.slot = changed
+	it = it.changedAt(changed)
 	it.touch(now)
 	if _, replaced := d.items.ReplaceOrInsert(it); replaced != (p.first > 0) {
 		panic("kv: the parts of a shard are out of order")

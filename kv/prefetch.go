@@ -44,12 +44,12 @@ func (s *Store) Prefetch(commands [][]byte) {
 	}
 	for _, d := range a.shards {
 		first, _ := d.items.Min()
-		sum += first.expiry()
+		if first != (item{}) {
+			sum++
+		}
 	}
 	compared := func(it item) bool {
-		if len(it.data) > 0 {
-			sum += int64(it.data[0])
-		}
+		sum += int64(it.kind())
 		return true
 	}
 	for _, d := range a.shards {

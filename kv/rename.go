@@ -85,8 +85,8 @@ func (c *call) copyTo(from []byte, db *database, to []byte, replace bool) bool {
 		_, taken := c.get(to)
 		found = !taken
 	}
-	// A shared collection costs no work, but a restart gives each copy its own memory.
-	if found && it.large != nil && c.spec.Flags&DenyOOM != 0 && c.s.full(-it.size()) {
+	// A shared value costs no work, but a restart gives each copy its own memory.
+	if found && it.large() != nil && c.spec.Flags&DenyOOM != 0 && c.s.full(-it.size()) {
 		c.budget.abandon(OutOfMemory)
 	}
 	if found {

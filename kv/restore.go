@@ -42,7 +42,6 @@ type restorer struct {
 	items    int // in all sections
 	sessions int
 
-	slab      slab
 	current   *shardData // shard of the last item; nil at the start of a section
 	shard     shard.ID   // of current
 	lastItem  item
@@ -229,11 +228,11 @@ func (r *restorer) item(in *wire.Reader) bool {
 			return false
 		}
 		r.current, r.shard = d, id
-	case id < r.shard || !itemLess(r.lastItem, at(e.key)):
+	case id < r.shard || bytes.Compare(r.lastItem.key(), e.key) >= 0:
 		in.Fail(errOrder)
 		return false
 	}
-	it, grown := r.current.receive(&e, &r.slab, changed, r.s.now())
+	it, grown := r.current.receive(&e, changed, r.s.now())
 	r.s.bytes += grown
 	if r.lastItem, r.nextEntry = it, e.next; e.next > 0 {
 		return true

@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"bytes"
 	"fmt"
 
 	"diskv/internal/resp"
@@ -22,7 +21,7 @@ func (o *setOptions) allow(old item, found bool) bool {
 	if !found {
 		return !o.xx && !o.ifEqual
 	}
-	return !o.nx && (!o.ifEqual || bytes.Equal(old.value(), o.expected))
+	return !o.nx && (!o.ifEqual || old.equals(o.expected))
 }
 
 // set implements SET key value [NX | XX | IFEQ old] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
@@ -201,7 +200,7 @@ func getDel(c *call) {
 func delIfEqual(c *call) {
 	if !c.checking() {
 		old, found := c.getString(c.args[1])
-		c.yes(found && bytes.Equal(old.value(), c.args[2]) && c.del(c.args[1]))
+		c.yes(found && old.equals(c.args[2]) && c.del(c.args[1]))
 	}
 }
 

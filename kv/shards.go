@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/piece"
 	"diskv/shard"
 )
 
@@ -32,10 +33,11 @@ type shardArray [shard.Count]*shardData
 // ascend calls visit with items in the order of (shard, key), starting at a key
 // of a shard, until visit returns false.
 func (a *shardArray) ascend(from shard.ID, key []byte, visit func(id shard.ID, it item) bool) {
+	start, lowest := at(key), at(nil)
 	for id := from; id < shard.Count; id++ {
 		if d := a[id]; d != nil {
 			more := true
-			d.items.AscendGreaterOrEqual(at(key), func(it item) bool {
+			d.items.AscendGreaterOrEqual(start, func(it item) bool {
 				more = visit(id, it)
 				return more
 			})
@@ -43,7 +45,7 @@ func (a *shardArray) ascend(from shard.ID, key []byte, visit func(id shard.ID, i
 				return
 			}
 		}
-		key = nil
+		start = lowest
 	}
 }
 
@@ -55,12 +57,12 @@ type removals [shard.Count]uint64
 // order of (shard, key), until visit returns false. It covers the shards from
 // first to last.
 func (a *shardArray) ascendPrefix(first, last shard.ID, prefix []byte, visit func(it item) bool) {
-	more := true
+	more, start := true, at(prefix)
 	for id := first; more && id <= last; id++ {
 		if a[id] == nil {
 			continue
 		}
-		a[id].items.AscendGreaterOrEqual(at(prefix), func(it item) bool {
+		a[id].items.AscendGreaterOrEqual(start, func(it item) bool {
 			if !bytes.HasPrefix(it.key(), prefix) {
 				return false
 			}
@@ -135,16 +137,16 @@ func (db *database) get(id shard.ID, key []byte) (item, bool) {
 	if d == nil {
 		return item{}, false
 	}
-	return d.items.Get(at(key))
+	return d.items.Get(db.at(key))
 }
 
 // put stores an item as changed now, and replaces the previous item of its key.
 func (s *Store) put(db *database, id shard.ID, it item) {
-	it.slot = s.slot
-	s.noteChange(db, &it, 0)
+	it = it.changedAt(s.slot)
+	s.noteChange(db, it, 0)
 	old, existed := s.replace(db, id, it)
 	if !existed {
-		old = at(it.key())
+		old = it
 	}
 	s.note(change{db: db, before: old, existed: existed, shard: id, removed: db.removed[id]})
 }
@@ -192,7 +194,7 @@ func (d *shardData) put(it item) (old item, replaced bool) {
 // remove removes a key and returns its item.
 func (s *Store) remove(db *database, id shard.ID, key []byte) (old item, existed bool) {
 	if old, existed = s.drop(db, id, key); existed {
-		s.noteChange(db, &old, 1)
+		s.noteChange(db, old, 1)
 		s.note(change{db: db, before: old, existed: true, shard: id, removed: db.removed[id]})
 		s.noteRemoved(db, id)
 	}
@@ -206,12 +208,12 @@ func (s *Store) drop(db *database, id shard.ID, key []byte) (old item, existed b
 		return item{}, false
 	}
 	if d.generation != s.generation {
-		if !d.items.Has(at(key)) {
+		if !d.items.Has(db.at(key)) {
 			return item{}, false // no need to clone the shard
 		}
 		d = s.mutable(db, id)
 	}
-	old, existed = d.items.Delete(at(key))
+	old, existed = d.items.Delete(db.at(key))
 	if !existed {
 		return item{}, false
 	}
@@ -282,11 +284,11 @@ func (d *shardData) ascendExpired(now int64, visit func(d deadline) bool) bool {
 }
 
 // itemLess and deadlineLess define the order within a shard.
-func itemLess(a, b item) bool { return bytes.Compare(a.data[:a.keyLen], b.data[:b.keyLen]) < 0 }
+func itemLess(a, b item) bool { return piece.Less(a.piece, b.piece) }
 
 func deadlineLess(a, b deadline) bool {
 	if a.at != b.at {
 		return a.at < b.at
 	}
-	return bytes.Compare(a.key, b.key) < 0
+	return itemLess(a.item, b.item)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/piece"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -128,7 +129,7 @@ func New() *Store {
 	}
 	s.groupSettings = initialSettings()
 	for i := range s.dbs {
-		s.dbs[i] = database{content: noContent, removed: noRemovals, number: uint8(i)}
+		s.dbs[i] = database{content: noContent, removed: noRemovals, probe: new(piece.Probe), number: uint8(i)}
 	}
 	for id := range s.states {
 		s.states[id] = Served
@@ -166,8 +167,8 @@ func (s *Store) reap(n int) {
 			break
 		}
 		first, _ := db.shards[next.shard].deadlines.Min()
-		s.remove(db, next.shard, first.key)
-		s.notify(db, expiredEvents, "expired", first.key)
+		s.remove(db, next.shard, first.item.key())
+		s.notify(db, expiredEvents, "expired", first.item.key())
 	}
 	s.due = s.nextDue()
 	s.commit()

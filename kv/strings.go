@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"strconv"
 
 	"diskv/internal/resp"
 )
@@ -21,13 +22,25 @@ func (c *call) bulk(it item, ok bool) {
 		c.out = resp.AppendNull(c.out)
 		return
 	}
-	c.bytes(it.value())
+	c.substring(it, 0, it.valueLen())
+}
+
+// bulkFrame is room for the length and the line ends of a bulk string.
+const bulkFrame = 16
+
+// substring appends a range of a string.
+func (c *call) substring(it item, from, to int) {
+	if !it.paged() {
+		c.bytes(it.flat()[from:to])
+	} else if c.room(to - from + bulkFrame) {
+		c.out = append(strconv.AppendInt(append(c.out, '$'), int64(to-from), 10), "\r\n"...)
+		c.out = append(it.appendRange(c.out, from, to), "\r\n"...)
+	}
 }
 
 // bytes appends a bulk string.
 func (c *call) bytes(b []byte) {
-	const head = 16 // for the length and the line ends
-	if c.room(len(b) + head) {
+	if c.room(len(b) + bulkFrame) {
 		c.out = resp.AppendBulk(c.out, b)
 	}
 }
@@ -39,7 +52,7 @@ func strlen(c *call) {
 	}
 	n := 0
 	if it, ok := c.getString(c.args[1]); ok {
-		n = len(it.value())
+		n = it.valueLen()
 	}
 	c.out = resp.AppendInt(c.out, int64(n))
 }
@@ -63,27 +76,24 @@ func appendValue(c *call) {
 	}
 	key, more := c.args[1], c.args[2]
 	it, ok := c.getString(key)
-	n := len(it.value()) + len(more)
+	n := it.valueLen() + len(more)
 	if !c.fits(n) {
 		return
 	}
-	if ok {
-		if !c.spend(c.appendWork(key, n, len(more))) {
-			return
-		}
-		// The new bytes go after the part of the value that images know, if
-		// there is room: see item.
-		it.data, it.marked = append(it.data, more...), true
-		c.put(it)
-		c.budget.appended = it.key()
-	} else {
+	switch {
+	case !ok:
 		c.store(key, more, 0)
+	case n > maxFlat:
+		c.overwrite(key, it, n-len(more), more)
+	case c.spend(c.appendWork(key, n, len(more))):
+		c.put(item{it.piece.Append(more)})
+		c.budget.appended = it.key()
 	}
 	c.notify(stringEvents, "append", key)
 	c.out = resp.AppendInt(c.out, int64(n))
 }
 
-// appendWork returns the work to append more bytes to a value, which then has n
+// appendWork returns the work to append more bytes to a flat value, which then has n
 // bytes. Members differ in the free room after the value, so the value counts
 // as copied. Only the first of several APPENDs in a row to one key counts in
 // this way: the copy leaves room in proportion to its length.
@@ -108,26 +118,26 @@ func getRange(c *call) {
 		return
 	}
 	it, _ := c.getString(c.args[1])
-	c.bytes(part(it.value(), start, end))
+	from, to := stringRange(start, end, int64(it.valueLen()))
+	if start < 0 && start > end {
+		to = from
+	}
+	c.substring(it, int(from), int(to))
 }
 
-// part returns the bytes of b from start up to and including end.
-func part(b []byte, start, end int64) []byte {
-	if start < 0 && end < 0 && start > end {
-		return nil
-	}
-	n := int64(len(b))
+// stringRange is indexRange for n bytes or bits. Here an end before the first position counts
+// as that position.
+func stringRange(start, end, n int64) (from, to int64) {
 	if start < 0 {
 		start = max(start+n, 0)
 	}
 	if end < 0 {
 		end = max(end+n, 0)
 	}
-	end = min(end, n-1)
-	if start > end {
-		return nil
+	if end = min(end, n-1); start > end {
+		return 0, 0
 	}
-	return b[start : end+1]
+	return start, end + 1
 }
 
 // setRange implements SETRANGE key offset value. Zero bytes fill a gap between
@@ -146,22 +156,14 @@ func setRange(c *call) {
 	}
 	key, more := c.args[1], c.args[3]
 	old, _ := c.getString(key)
-	n := int64(len(old.value()))
+	n := int64(old.valueLen())
 	if len(more) > 0 {
 		if offset > int64(c.maxValue-len(more)) {
 			c.fail(errValueTooLarge)
 			return
 		}
 		n = max(n, offset+int64(len(more)))
-		if !c.spend(workAgain + len(key) + int(n)) {
-			return
-		}
-		it := newItemOf(TypeString, key, int(n), old.expiry())
-		it.marked = true
-		value := it.value()
-		copy(value, old.value())
-		copy(value[offset:], more)
-		c.put(it)
+		c.overwrite(key, old, int(offset), more)
 		c.notify(stringEvents, "setrange", key)
 	}
 	c.out = resp.AppendInt(c.out, n)

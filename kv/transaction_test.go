@@ -225,7 +225,7 @@ func TestExceededBudgetChangesNothing(t *testing.T) {
 		"SET {a}1 x", "SET {a}new x EX 10", "DEL {a}2", "APPEND {a}3 xyz", "PERSIST {a}3", "GETDEL {a}3", "RENAME {a}1 {a}3",
 		"EXPIRE {a}3 5", "INCR {a}2", "APPEND {a}new more",
 	}
-	tooLong := slices.Repeat([]string{"SETRANGE {a}long 8388607 x"}, 10)
+	tooLong := slices.Repeat([]string{"SETRANGE {a}large 5 x", "DEL {a}long", "SETRANGE {a}long 8388607 x"}, 10)
 	for i, between := range [][]string{nil, {"FLUSHALL"}, {"FLUSHALL", "SET {a}1 again EX 3", "FLUSHDB"}} {
 		m.begin()
 		before := m.store.Digest()

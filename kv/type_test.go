@@ -13,7 +13,7 @@ import (
 
 // Millions of items are in memory, so their size counts.
 func TestItemSize(t *testing.T) {
-	require.LessOrEqual(t, unsafe.Sizeof(item{}), uintptr(56))
+	require.LessOrEqual(t, unsafe.Sizeof(item{}), uintptr(8))
 }
 
 // onOtherTypes has a line for each command on strings, and its reply if the key

@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/lua", "internal/script", "internal/seq"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/lua", "internal/script", "internal/seq", "internal/paged"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -31,7 +31,7 @@ var arrows = map[string][]string{
 	"paxos":         {"internal/release", "internal/wire"},
 	"replica":       {"paxos", "internal/release", "internal/wire"},
 	"shard":         {"internal/wire"},
-	"kv":            {"shard", "internal/script", "internal/seq", "internal/release", "internal/record", "internal/wire", "internal/resp"},
+	"kv":            {"shard", "internal/piece", "internal/script", "internal/seq", "internal/paged", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/resp", "internal/verdict"},
@@ -54,6 +54,8 @@ var arrows = map[string][]string{
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
 	"internal/lua":     {"internal/lua"},
+	"internal/piece":   {"internal/seq"},
+	"internal/paged":   {"internal/seq"},
 	"internal/cli":     {"internal/release"},
 	"internal/script":  {"internal/lua", "internal/resp", "internal/verdict"},
 	"internal/record":  {"internal/release", "internal/wire"},

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/collector"
 	"diskv/paxos"
 	"diskv/server"
 )
@@ -54,7 +55,7 @@ func (o *devOptions) run(cmd *cobra.Command, _ []string) error {
 	if err = cmp.Or(o.check(), err); err != nil {
 		return cli.UsageError{Err: err}
 	}
-	limitMemory(opts.MaxMemoryBytes)
+	collector.Configure(opts.MaxMemoryBytes)
 	opts.MaxMemoryBytes /= int64(o.nodes())
 	members := o.members(opts)
 	for i := range members {

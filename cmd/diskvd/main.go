@@ -17,12 +17,12 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/collector"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
@@ -87,17 +87,10 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 		return cli.UsageError{Err: err}
 	}
 	signal.Ignore(syscall.SIGHUP) // sent by log rotation or a closed terminal; by default it ends the process
-	limitMemory(opts.MaxMemoryBytes)
+	collector.Configure(opts.MaxMemoryBytes)
 	n, err := server.Open(opts)
 	if err != nil {
 		return err
 	}
 	return server.Run(cmd.Context(), n)
-}
-
-// limitMemory sets Go's soft memory limit, unless GOMEMLIMIT is set.
-func limitMemory(bytes int64) {
-	if _, set := os.LookupEnv("GOMEMLIMIT"); !set {
-		debug.SetMemoryLimit(bytes)
-	}
 }

@@ -1,0 +1,51 @@
+// Package collector adapts Go's garbage collector to a heap that consists mostly of stored data.
+//
+// By default the heap doubles between two collections. But the cost of a collection follows
+// from the pointers in the heap, and keys and values have none. So the room for garbage
+// follows from the memory with pointers here.
+package collector
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+)
+
+const (
+	minRoom        = 32 << 20 // bytes of garbage between two collections
+	roomPerScanned = 2        // bytes of garbage for each byte of memory with pointers
+	minPercent     = 5        // sweeping takes time even without pointers
+	maxPercent     = 400
+)
+
+var adapting sync.Once
+
+// Configure sets the soft memory limit of the process in bytes, and adapts the collector's
+// target from now on. GOMEMLIMIT and GOGC in the environment override one of these each.
+func Configure(limit int64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(limit)
+	}
+	if os.Getenv("GOGC") == "" {
+		adapting.Do(func() { adapt(0) })
+	}
+}
+
+// adapt replaces the current target, and runs again after the next collection.
+func adapt(current int) {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	metrics.Read(samples)
+	next := percent(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+	if next != current { // the call stops all goroutines
+		debug.SetGCPercent(next)
+	}
+	runtime.AddCleanup(new(*byte), adapt, next) // with a pointer, it shares no allocation
+}
+
+// percent returns GOGC for the bytes that are live, and those that a collection scans.
+func percent(live, scanned uint64) int {
+	room := max(minRoom, min(roomPerScanned*scanned, live))
+	return int(min(max(100*room/max(live, 1), minPercent), maxPercent))
+}

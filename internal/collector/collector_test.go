@@ -1,0 +1,51 @@
+package collector
+
+import (
+	"math"
+	"runtime"
+	"runtime/metrics"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPercent(t *testing.T) {
+	const mib = 1 << 20
+	require.Equal(t, maxPercent, percent(0, 0), "before the first collection")
+	require.Equal(t, 200, percent(16*mib, 4*mib), "a small heap")
+	require.Equal(t, 20, percent(1000*mib, 100*mib), "small values")
+	require.Equal(t, minPercent, percent(10_000*mib, mib), "large values")
+	require.Equal(t, 100, percent(1000*mib, 1000*mib), "only pointers")
+}
+
+func setting(name string) uint64 {
+	sample := []metrics.Sample{{Name: name}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
+func TestConfigure(t *testing.T) {
+	const target, limit = "/gc/gogc:percent", "/gc/gomemlimit:bytes"
+	t.Setenv("GOGC", "100")
+	t.Setenv("GOMEMLIMIT", "off")
+	before := []uint64{setting(target), setting(limit)}
+	Configure(1 << 40)
+	require.Equal(t, before, []uint64{setting(target), setting(limit)}, "the environment wins")
+
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	Configure(math.MaxInt64 - 1)
+	require.Equal(t, uint64(math.MaxInt64-1), setting(limit))
+	await := func(low, high uint64) {
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			now := setting(target)
+			return low <= now && now <= high
+		}, time.Minute, time.Millisecond)
+	}
+	data := make([]byte, 4*minRoom)
+	await(20, 25)
+	runtime.KeepAlive(data)
+	await(maxPercent, maxPercent)
+}

@@ -1,0 +1,270 @@
+// Package piece keeps a key, its value and their attributes behind one pointer.
+//
+// A small piece is one allocation without pointers, which the collector need not scan:
+//
+//	word u64, access 4 bytes, key, [expiry i64], value, [slot u64]
+//
+// From its lowest bit on, the word has:
+//
+//	key length 8, value length 11, kind 3, has an expiry 1, edited 1, stamp 40
+//
+// Any other piece is a box, a struct that begins with the same word and access bytes.
+//
+// Only pointer.go uses package unsafe. It relies on one rule: the fields of the word that
+// give the size of a piece never change after the allocation.
+package piece
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"diskv/internal/seq"
+)
+
+const (
+	accessBytes = 4
+	headBytes   = 8 + accessBytes
+
+	boxed      = 1<<8 - 1 // in place of the key length
+	valueShift = 8
+	maxValue   = 1<<11 - 1
+	kindShift  = 19
+	maxKind    = 1<<3 - 1
+	hasExpiry  = 1 << 22
+	edited     = 1 << 23
+	attributes = maxKind<<kindShift | edited
+
+	// The stamp is 0 in a new piece, and later the slot plus 1. With longStamp, the slot has
+	// a field of its own.
+	stampShift = 24
+	longStamp  = 1<<40 - 1
+
+	// minGrowing is the length from which Append keeps room after a value.
+	minGrowing = 128
+)
+
+type head struct {
+	word   [8]byte // an array, because small pieces need not be aligned
+	access [accessBytes]byte
+}
+
+type box struct {
+	head
+	key, value []byte
+	tree       *seq.Seq
+	expiry     int64
+	slot       uint64
+}
+
+// Piece is a key with its value. After [Piece.Stamp] only its access bytes may change, so
+// other goroutines can read the rest. The zero Piece is empty, and has no access bytes.
+type Piece struct{ head *head }
+
+// word describes the layout of a piece.
+type word uint64
+
+func (w word) boxed() bool   { return uint8(w) == boxed }
+func (w word) keyEnd() int   { return headBytes + int(uint8(w)) }
+func (w word) valueAt() int  { return w.keyEnd() + int(w/hasExpiry&1)*8 }
+func (w word) valueEnd() int { return w.valueAt() + int(w>>valueShift&maxValue) }
+
+func (p Piece) word() word {
+	if p.head == nil {
+		return 0
+	}
+	return word(binary.LittleEndian.Uint64(p.head.word[:]))
+}
+
+func (h *head) set(w word) { binary.LittleEndian.PutUint64(h.word[:], uint64(w)) }
+
+// New returns a piece with a copy of key and a value of n zero bytes, which the caller may
+// fill. The kind is at most 7.
+func New(kind uint8, key []byte, n int, expiry int64) Piece {
+	if len(key) >= boxed || uint(n) > maxValue {
+		return newBox(kindWord(kind), box{key: bytes.Clone(key), value: make([]byte, n), expiry: expiry})
+	}
+	return newSmall(kindWord(kind), key, n, expiry)
+}
+
+// NewTree returns a piece with a copy of key, and a tree in place of a value.
+func NewTree(kind uint8, key []byte, tree *seq.Seq, expiry int64) Piece {
+	return newBox(kindWord(kind), box{key: bytes.Clone(key), tree: tree, expiry: expiry})
+}
+
+func kindWord(kind uint8) word {
+	if kind > maxKind {
+		panic("piece: the kind is out of range")
+	}
+	return word(kind) << kindShift
+}
+
+func newSmall(w word, key []byte, n int, expiry int64) Piece {
+	if w |= word(len(key)) | word(n)<<valueShift; expiry != 0 {
+		w |= hasExpiry
+	}
+	size := w.valueEnd()
+	if w>>stampShift == longStamp {
+		size += 8
+	}
+	b := make([]byte, size)
+	if copy(b[headBytes:], key); expiry != 0 {
+		binary.LittleEndian.PutUint64(b[w.keyEnd():], uint64(expiry))
+	}
+	return small(b, w)
+}
+
+func newBox(w word, b box) Piece {
+	b.set(w | boxed)
+	return Piece{&b.head}
+}
+
+// Key returns the key.
+func (p Piece) Key() []byte {
+	if p.head == nil {
+		return nil
+	}
+	key := p.key()
+	return key[:len(key):len(key)]
+}
+
+func (p Piece) key() []byte {
+	if n := p.head.word[0]; n != boxed {
+		return p.bytes(headBytes + int(n))[headBytes:]
+	}
+	return p.box().key
+}
+
+// Less compares the keys of two pieces, neither of which is the zero Piece.
+func Less(a, b Piece) bool { return bytes.Compare(a.key(), b.key()) < 0 }
+
+// Value returns the value. It is empty in a piece with a tree.
+func (p Piece) Value() []byte {
+	switch w := p.word(); {
+	case p.head == nil:
+		return nil
+	case w.boxed():
+		value := p.box().value
+		return value[:len(value):len(value)]
+	default:
+		return p.bytes(w.valueEnd())[w.valueAt():]
+	}
+}
+
+// Tree returns the tree, or nil.
+func (p Piece) Tree() *seq.Seq {
+	if p.word().boxed() {
+		return p.box().tree
+	}
+	return nil
+}
+
+// Kind returns the kind.
+func (p Piece) Kind() uint8 { return uint8(p.word() >> kindShift & maxKind) }
+
+// Expiry returns the expiry. An expiry of 0 takes no memory.
+func (p Piece) Expiry() int64 {
+	switch w := p.word(); {
+	case w.boxed():
+		return p.box().expiry
+	case w&hasExpiry != 0:
+		return int64(binary.LittleEndian.Uint64(p.bytes(w.valueAt())[w.keyEnd():]))
+	}
+	return 0
+}
+
+// Slot returns the argument of [Piece.Stamp], or 0 for a new piece.
+func (p Piece) Slot() uint64 {
+	switch w := p.word(); {
+	case w>>stampShift != longStamp:
+		return max(uint64(w>>stampShift), 1) - 1
+	case w.boxed():
+		return p.box().slot
+	default:
+		return binary.LittleEndian.Uint64(p.bytes(w.valueEnd() + 8)[w.valueEnd():])
+	}
+}
+
+// Access returns 4 bytes that the owner of the piece may change at any time. Only the owner
+// may derive other pieces, which inherit them.
+func (p Piece) Access() []byte { return p.head.access[:] }
+
+// Edited reports whether the piece comes from MarkEdited or Append.
+func (p Piece) Edited() bool { return p.word()&edited != 0 }
+
+// MarkEdited marks a new piece.
+func (p Piece) MarkEdited() {
+	if p.word()>>stampShift != 0 {
+		panic("piece: change of a stamped piece")
+	}
+	p.head.set(p.word() | edited)
+}
+
+// Stamp returns the piece with a slot. It copies a piece that already has one.
+func (p Piece) Stamp(slot uint64) Piece {
+	if slot < longStamp-1 {
+		if p.word()>>stampShift != 0 {
+			p = p.derive(0, 0, p.Expiry())
+		}
+		p.head.set(p.word() | word(slot+1)<<stampShift)
+		return p
+	}
+	p = p.derive(longStamp<<stampShift, 0, p.Expiry())
+	if w := p.word(); w.boxed() {
+		p.box().slot = slot
+	} else {
+		binary.LittleEndian.PutUint64(p.bytes(w.valueEnd() + 8)[w.valueEnd():], slot)
+	}
+	return p
+}
+
+// WithExpiry returns a new piece with another expiry. Both share a value of 2 KiB or more.
+func (p Piece) WithExpiry(expiry int64) Piece { return p.derive(0, 0, expiry) }
+
+// derive returns a copy with further bits in its word. A small value grows by extra bytes.
+func (p Piece) derive(w word, extra int, expiry int64) Piece {
+	w |= p.word() & attributes
+	if p.word().boxed() {
+		b := *p.box()
+		b.expiry = expiry
+		return newBox(w, b)
+	}
+	value := p.Value()
+	q := newSmall(w, p.key(), len(value)+extra, expiry)
+	q.head.access = p.head.access
+	copy(q.Value(), value)
+	return q
+}
+
+// Append returns a new, edited piece with a longer value. Like the built-in append, it may
+// use room after the old value. That leaves p intact, but not an earlier result for p.
+func (p Piece) Append(more []byte) Piece {
+	var b box
+	switch value := p.Value(); {
+	case p.word().boxed():
+		b = *p.box()
+	case len(value)+len(more) < minGrowing || len(more) == 0:
+		q := p.derive(edited, len(more), p.Expiry())
+		copy(q.Value()[len(value):], more)
+		return q
+	default:
+		b = box{head: *p.head, key: bytes.Clone(p.key()), value: value, expiry: p.Expiry()}
+	}
+	b.value = append(b.value, more...)
+	return newBox(p.word()&attributes|edited, b)
+}
+
+// At returns a piece for comparisons with a key, which it aliases.
+func At(key []byte) Piece { return newBox(0, box{key: key}) }
+
+// Probe is memory for one comparison key at a time.
+type Probe struct{ memory [headBytes + boxed]byte }
+
+// At is the function At, without an allocation for a short key. The result is valid until
+// the next call.
+func (p *Probe) At(key []byte) Piece {
+	if len(key) >= boxed {
+		return At(key)
+	}
+	copy(p.memory[headBytes:], key)
+	return small(p.memory[:], word(len(key)))
+}
