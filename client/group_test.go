@@ -36,7 +36,7 @@ func TestCallsOnAGroup(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			t.Parallel()
-			g := inproc.Start(t, size)
+			g := inproc.StartSteady(t, size)
 			ctx := patiently(t)
 			c := open(t, g.Addrs[size-1])
 

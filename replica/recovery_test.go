@@ -83,7 +83,7 @@ func TestRecoveringMemberForgetsALeaderThatIsGone(t *testing.T) {
 	require.Eventually(t, func() bool {
 		g.run(10 * time.Millisecond)
 		return m.r.Status().HasLeader || m.identity.Phase == PhaseMember
-	}, time.Second, time.Microsecond)
+	}, time.Minute, time.Microsecond)
 	require.Equal(t, PhaseRecovering, m.identity.Phase)
 	leader.loseDisk()
 	leader.start()

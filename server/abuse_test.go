@@ -64,8 +64,10 @@ func TestLargeValueGoesThroughAGroup(t *testing.T) {
 }
 
 func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.CommandTimeout = 50 * time.Millisecond })
+	t.Parallel()
+	g := startGroup(t, 1)
 	addr := g.nodes[0].Addr()
+	hurried := startGroup(t, 1, func(o *server.Options) { o.CommandTimeout = 500 * time.Millisecond }).nodes[0].Addr()
 	for send, want := range map[string]string{
 		"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$999999999999\r\n": "-ERR Protocol error: invalid bulk length\r\n",
 		"*1\r\n$-5\r\n":              "-ERR Protocol error: invalid bulk length\r\n",
@@ -74,15 +76,19 @@ func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 		"*1\r\n$4\r\nPINGxx":         "-ERR Protocol error: expected CRLF after a bulk string\r\n",
 		"SET k \"unbalanced\r\n":     "-ERR Protocol error: unbalanced quotes in request\r\n",
 		strings.Repeat("x", 100_000): "-ERR Protocol error: too big inline request\r\n",
-		"PING\r\n*1\r\n$4\r\nGET":    "+PONG\r\n-ERR Protocol error: half a command and then nothing for 50ms\r\n",
-		"*2\r\n$3\r\nGET\r\n$1\r\n":  "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
-		"GET":                        "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
-		"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\nabc":            "-ERR Protocol error: half a command and then nothing for 50ms\r\n",
+		"PING\r\n*1\r\n$4\r\nGET":    "+PONG\r\n-ERR Protocol error: half a command and then nothing for 500ms\r\n",
+		"*2\r\n$3\r\nGET\r\n$1\r\n":  "-ERR Protocol error: half a command and then nothing for 500ms\r\n",
+		"GET":                        "-ERR Protocol error: half a command and then nothing for 500ms\r\n",
+		"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\nabc":            "-ERR Protocol error: half a command and then nothing for 500ms\r\n",
 		"\xffgarbage that no peer sends":                           "",
 		"\x00\"\r\n":                                               "-ERR Protocol error: unbalanced quotes in request\r\n",
 		transport.Magic + strings.Repeat("and then nonsense ", 10): "",
 	} {
-		require.Equal(t, want, hangUp(t, addr, send), "%.60q", send)
+		to := addr
+		if strings.Contains(want, "half a command") {
+			to = hurried
+		}
+		require.Equal(t, want, hangUp(t, to, send), "%.60q", send)
 	}
 	const noHTTP = "-ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http\r\n"
 	binary := hangUp(t, addr, "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\n\r\n\xff\xfe\x80\nQUIT\r\n")
@@ -101,7 +107,8 @@ func TestInlineCommands(t *testing.T) {
 }
 
 func TestSilenceBetweenCommandsIsAllowed(t *testing.T) {
-	const limit = 30 * time.Millisecond
+	t.Parallel()
+	const limit = time.Second
 	g := startGroup(t, 1, func(o *server.Options) { o.CommandTimeout = limit })
 	idle, slow := g.dial(0), g.dial(0)
 	require.Equal(t, "PONG", idle.do("PING"))
@@ -116,6 +123,7 @@ func TestSilenceBetweenCommandsIsAllowed(t *testing.T) {
 }
 
 func TestMaxClients(t *testing.T) {
+	t.Parallel()
 	g := startGroup(t, 1, func(o *server.Options) { o.MaxClients = 3 })
 	addr := g.nodes[0].Addr()
 	var conns []*conn
@@ -183,10 +191,11 @@ func TestManyIdleConnectionsDoNotDisturb(t *testing.T) {
 }
 
 func TestSlowReaderIsIsolatedAndDisconnected(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = 100 * time.Millisecond })
+	t.Parallel()
+	g := startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = time.Second })
 	c := g.dial(0)
 	require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 1<<20)))
-	slow := rawConn(t, g.nodes[0].Addr())
+	slow := lentConn(t, g.nodes[0].Addr())
 	_, err := io.WriteString(slow, strings.Repeat("GET k\r\n", 16))
 	require.NoError(t, err)
 	require.Equal(t, "OK", c.do("SET other v"))

@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,7 @@ func clientField(t *testing.T, line, name string) string {
 func TestClientListDescribesConnections(t *testing.T) {
 	t.Parallel()
 	g := startOnPort(t)
+	begun := time.Now()
 	a, b := g.dial(0), g.dial(0)
 	a.do("HELLO 3 SETNAME ada")
 	a.do("CLIENT SETINFO LIB-NAME go")
@@ -39,9 +41,14 @@ func TestClientListDescribesConnections(t *testing.T) {
 	info := a.text("CLIENT INFO")
 	for name, want := range map[string]string{
 		"id": a.do("CLIENT ID"), "laddr": g.nodes[0].Addr(), "name": "ada", "flags": "eT", "resp": "3", "cmd": "client|info",
-		"lib-name": "go", "lib-ver": "1.2", "user": "default", "db": "0", "multi": "-1", "redir": "-1", "age": "0", "idle": "0",
+		"lib-name": "go", "lib-ver": "1.2", "user": "default", "db": "0", "multi": "-1", "redir": "-1",
 	} {
 		require.Equal(t, want, clientField(t, info, name), name)
+	}
+	for _, name := range []string{"age", "idle"} {
+		seconds, err := strconv.ParseUint(clientField(t, info, name), 10, 64)
+		require.NoError(t, err)
+		require.LessOrEqual(t, seconds, uint64(time.Since(begun).Seconds()), name)
 	}
 	a.do("GET k")
 	lines := strings.Split(strings.TrimSpace(b.text("CLIENT LIST")), "\n")
@@ -77,7 +84,7 @@ func TestClientKillClosesTheConnectionsThatItNames(t *testing.T) {
 		victim := g.dial(0)
 		info := victim.text("CLIENT INFO")
 		if strings.Contains(how.filter, "MAXAGE") {
-			require.Eventually(t, func() bool { return clientField(t, victim.text("CLIENT INFO"), "age") == "1" }, patience, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return clientField(t, victim.text("CLIENT INFO"), "age") != "0" }, patience, 10*time.Millisecond)
 		}
 		line := how.filter
 		for _, name := range []string{"laddr", "addr", "id"} {

@@ -28,11 +28,19 @@ import (
 // stopped returns a group that has written keys on every member and is stopped.
 func stopped(t *testing.T, size int, changes ...func(*server.Options)) *group {
 	t.Helper()
-	g := startGroup(t, size, changes...)
+	g := startGroup(t, size, append(slices.Clone(changes), func(o *server.Options) {
+		if o.Replica.SnapshotMinBytes == 0 {
+			o.Replica.IdleTime = time.Hour // the keys stay in the log
+		}
+	})...)
 	for i := range 30 {
 		g.untilAnswered("OK", fmt.Sprintf("SET k%d %s", i, strings.Repeat("v", 100)))
 	}
 	g.AwaitEven()
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Join(g.opts[0].Dir, "PEERS"))
+		return size == 1 || err == nil
+	}, patience, time.Millisecond)
 	if least := g.opts[0].Replica.SnapshotMinBytes; 0 < least && least < 1<<20 {
 		for _, n := range g.nodes {
 			require.Eventually(t, func() bool {
@@ -198,7 +206,7 @@ func TestMissingSnapshotIsDetected(t *testing.T) {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			t.Parallel()
 			g := startGroup(t, size, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 })
-			c := g.dial(g.leader())
+			c := g.dialLeader()
 			require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 4000)))
 			n := g.nodes[0]
 			// The log must end at the snapshot's slot. Without the snapshot, such a log
@@ -274,7 +282,7 @@ func TestDamagedFilesOfAMemberAreALostDisk(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			g := startGroup(t, 3)
-			require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
+			require.Equal(t, "OK", g.dialLeader().do("SET k v"))
 			g.AwaitEven()
 			require.NoError(t, g.halt(0))
 			tt.change(t, g.opts[0].Dir)
@@ -324,7 +332,11 @@ func TestDirectoryInUseIsRefused(t *testing.T) {
 
 func TestSecondProcessWithAnIndexEnds(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3)
+	g := steadyGroup(t, 3)
+	require.Eventually(t, func() bool { // a process that any member has admitted keeps running
+		s, err := g.nodes[1].Status()
+		return err == nil && s.Peers[0].Connected && s.Peers[1].Connected
+	}, patience, time.Millisecond)
 	o := g.opts[1]
 	o.Dir, o.Listen = t.TempDir(), "127.0.0.1:0"
 	second, err := server.Open(o)
@@ -438,7 +450,7 @@ func TestBootstrapIsHarmlessAfterwards(t *testing.T) {
 		g.start(i)
 	}
 	g.awaitReady()
-	require.Equal(t, "30", g.dial(g.leader()).do("DBSIZE"))
+	require.Equal(t, "30", g.dialLeader().do("DBSIZE"))
 }
 
 func TestMemberVotesAfterReadmission(t *testing.T) {
@@ -462,7 +474,7 @@ func TestMemberVotesAfterReadmission(t *testing.T) {
 
 	g.start(2)
 	require.Eventually(t, func() bool { return strings.HasPrefix(g.dial(2).do("CLUSTER SLOTS"), "[[0 ") }, patience, 5*time.Millisecond)
-	c := g.dial(g.leader())
+	c := g.dialLeader()
 	require.Equal(t, "30", c.do("DBSIZE"), "the other two go on without it")
 	g.awaitRecovered(0)
 }
@@ -478,10 +490,10 @@ func TestDirectoriesOfTwoClustersSwapped(t *testing.T) {
 		_, why := one.get(0, "/readyz")
 		return strings.Contains(why, "this is a member of cluster") && strings.Contains(why, "another group's data directory")
 	}, patience, 5*time.Millisecond, "the one that is alone is told why")
-	require.Contains(t, one.logs[1].String(), "another group's data directory")
+	one.awaitLog(1, "another group's data directory")
 	leader := one.leader()
 	require.NotZero(t, leader, "the two others are a majority")
-	require.Equal(t, "30", one.dial(leader).do("DBSIZE"))
+	require.Equal(t, "30", one.dialLeader().do("DBSIZE"))
 }
 
 func TestTornEndOfTheLogIsCutAndReported(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // and it loads their state. Its disk does not count as lost.
 func TestDivergedMemberReloadsState(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3)
+	g := steadyGroup(t, 3)
 	wrong := g.follower()
 	g.dial(g.leader()).do("INCR n")
 	g.AwaitEven()

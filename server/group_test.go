@@ -68,7 +68,7 @@ func TestGroupFormsWhenAllMembersRun(t *testing.T) {
 
 	g.start(2)
 	g.awaitReady()
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
+	require.Equal(t, "OK", g.dialLeader().do("SET k v"))
 }
 
 func TestFollowersSendClientsToTheLeader(t *testing.T) {
@@ -140,8 +140,8 @@ func TestLeaderStopsAndAnotherTakesOverAtOnce(t *testing.T) {
 
 func TestWithoutAMajorityNothingIsAnswered(t *testing.T) {
 	t.Parallel()
-	const limit = 4 * time.Second // the leader steps down earlier
-	g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout = limit })
+	const limit = 7 * time.Second // the leader steps down earlier
+	g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout, o.Replica.ElectionTimeout = limit, 2*time.Second })
 	leader := g.leader()
 	writer, reader := g.dial(leader), g.dial(leader)
 	require.Equal(t, "OK", writer.do("SET k old"))
@@ -173,7 +173,7 @@ func TestWithoutAMajorityNothingIsAnswered(t *testing.T) {
 		}
 	}
 	g.awaitReady()
-	c := g.dial(g.leader())
+	c := g.dialLeader()
 	value := c.do("GET k")
 	require.Contains(t, []string{`"old"`, `"new"`}, value)
 	require.Equal(t, value, c.do("GET k"))
@@ -190,6 +190,7 @@ func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
 	for i := range 200 {
 		require.Equal(t, "OK", c.do(fmt.Sprintf("SET k%d %s", i%10, strings.Repeat("v", 200))))
 	}
+	require.Equal(t, "OK", c.do("SAVE"))
 	g.start(away)
 	want, err := g.nodes[g.leader()].Status()
 	require.NoError(t, err)

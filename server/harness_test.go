@@ -79,10 +79,20 @@ func (g *group) dial(i int) *conn {
 	return dial(g.t, g.nodes[i].Addr())
 }
 
+// dialLeader returns a client whose method do follows the leader. Outside a steady group the
+// leader may change at any time.
+func (g *group) dialLeader() *conn {
+	g.t.Helper()
+	c := g.dial(g.leader())
+	c.follows = g
+	return c
+}
+
 // conn is a client that fails the test on errors.
 type conn struct {
 	*process.Conn
-	t testing.TB
+	t       testing.TB
+	follows *group // see dialLeader
 }
 
 func dial(tb testing.TB, addr string) *conn {
@@ -98,7 +108,15 @@ func dial(tb testing.TB, addr string) *conn {
 // of redis-cli.
 func (c *conn) do(words string) string {
 	c.t.Helper()
-	return c.args(strings.Fields(words)...)
+	for end := time.Now().Add(patience); ; {
+		reply := c.args(strings.Fields(words)...)
+		undone := strings.HasPrefix(reply, "-MOVED ") || strings.HasPrefix(reply, "-CLUSTERDOWN ") || strings.HasPrefix(reply, "-TRYAGAIN ")
+		if c.follows == nil || !undone || time.Now().After(end) {
+			return reply
+		}
+		c.Close()
+		c.Conn = c.follows.dialLeader().Conn
+	}
 }
 
 // text sends a command and returns the text of its reply.
@@ -215,4 +233,10 @@ func rawListener(t *testing.T, path string) *net.UnixListener {
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	require.NoError(t, err)
 	return l
+}
+
+// awaitLog waits until a node has logged a text.
+func (g *group) awaitLog(i int, text string) {
+	g.t.Helper()
+	require.Eventually(g.t, func() bool { return strings.Contains(g.logs[i].String(), text) }, patience, time.Millisecond, text)
 }

@@ -21,6 +21,7 @@ func TestMetricsParseAndHaveTheirNames(t *testing.T) {
 	require.Contains(t, c.do("SET k v nonsense"), "-ERR")
 	require.Contains(t, c.do("INCR k"), "-ERR")
 	require.Equal(t, "1", c.do("DISKV.ONCE n "+strings.Trim(c.do("DISKV.SESSION"), `"`)+" 1 INCR n"))
+	g.AwaitEven() // the loop counts a commit after its reply
 	status, text := g.get(0, "/metrics")
 	require.Equal(t, 200, status)
 	problems, err := promlint.New(strings.NewReader(text)).Lint()
@@ -67,6 +68,7 @@ diskv_client_connections 1
 }
 
 func TestMetricsOfPeers(t *testing.T) {
+	t.Parallel()
 	g := steadyGroup(t, 3)
 	lead, follower := g.leader(), g.follower()
 	require.Equal(t, "OK", g.dial(lead).do("SET k v"))

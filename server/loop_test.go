@@ -15,6 +15,7 @@ import (
 // After a caller of do has seen the member lead, clients must be served, and not
 // redirected.
 func TestViewIsCurrentAfterDo(t *testing.T) {
+	t.Parallel()
 	for range 30 {
 		n, err := Open(Options{
 			Dir: filepath.Join(t.TempDir(), "d"), Listen: "127.0.0.1:0", Group: 1, MinFreeBytes: 1,

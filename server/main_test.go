@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "6") // most tests wait for timers; the command line overrides it
+	_ = flag.Set("test.parallel", "10") // most tests wait for timers; the command line overrides it
 	goleak.VerifyTestMain(m)
 }

@@ -52,7 +52,7 @@ func TestNewGroupFromASurvivor(t *testing.T) {
 				g.start(i)
 			}
 			g.awaitReady()
-			c := g.dial(g.leader())
+			c := g.dialLeader()
 			require.Equal(t, "30", c.do("DBSIZE"))
 			require.Equal(t, "OK", c.do("SET after new"))
 
@@ -63,7 +63,7 @@ func TestNewGroupFromASurvivor(t *testing.T) {
 				status, why := g.get(1, "/readyz")
 				return status == 503 && why != ""
 			}, patience, 5*time.Millisecond)
-			require.Equal(t, `"new"`, g.dial(g.leader()).do("GET after"))
+			require.Equal(t, `"new"`, g.dialLeader().do("GET after"))
 			require.Contains(t, g.dial(1).do("GET after"), "-CLUSTERDOWN")
 		})
 	}

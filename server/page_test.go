@@ -72,7 +72,8 @@ func status(t *testing.T, n *inproc.Node) (s statusOf) {
 }
 
 func TestStatusOfAGroup(t *testing.T) {
-	g := startGroup(t, 3)
+	t.Parallel()
+	g := startGroup(t, 3, func(o *server.Options) { o.Replica.ElectionTimeout = 3 * time.Second })
 	lead := g.leader()
 	require.Equal(t, "OK", g.dial(lead).do("SET k v"))
 	var s statusOf
@@ -113,10 +114,10 @@ func TestStatusOfAGroup(t *testing.T) {
 	g.stop((lead + 1) % 3)
 	require.Eventually(t, func() bool {
 		s = status(t, g.nodes[lead])
-		return s.Outlook.State == "at-risk"
+		return s.Outlook.State == "at-risk" && s.Members[(lead+1)%3].Role == "silent"
 	}, patience, 50*time.Millisecond)
 	require.Zero(t, *s.Outlook.CanLose)
-	require.Equal(t, "silent", s.Members[(lead+1)%3].Role)
+
 	g.stop((lead + 2) % 3)
 	require.Eventually(t, func() bool {
 		s = status(t, g.nodes[lead])
@@ -157,6 +158,7 @@ func TestStatusOfACluster(t *testing.T) {
 }
 
 func TestHistoryAfterATime(t *testing.T) {
+	t.Parallel()
 	g := startGroup(t, 1)
 	require.Eventually(t, func() bool { return len(status(t, g.nodes[0]).History) > 0 }, patience, 50*time.Millisecond)
 	code, text := g.get(0, "/status.json?after=99999999999999")

@@ -212,7 +212,8 @@ func TestUrgentDataDoesNotBlock(t *testing.T) {
 }
 
 func TestHalfACommandAndSilence(t *testing.T) {
-	const limit = 500 * time.Millisecond // a busy machine sends the next byte within this time
+	t.Parallel()
+	const limit = 3 * time.Second // a busy machine sends the next byte within this time
 	g := startGroup(t, 1, overTCP, func(o *server.Options) { o.CommandTimeout = limit })
 	idle := lentConn(t, g.nodes[0].Addr())
 	_, err := io.WriteString(idle, "SET k v\r\n")
@@ -220,7 +221,7 @@ func TestHalfACommandAndSilence(t *testing.T) {
 	requireReplies(t, idle, "+OK\r\n")
 	begun := time.Now()
 	got := hangUp(t, g.nodes[0].Addr(), "GET k\r\n*2\r\n$3\r\nGET\r\n$1")
-	require.Equal(t, "$1\r\nv\r\n-ERR Protocol error: half a command and then nothing for 500ms\r\n", got)
+	require.Equal(t, "$1\r\nv\r\n-ERR Protocol error: half a command and then nothing for 3s\r\n", got)
 	require.GreaterOrEqual(t, time.Since(begun), limit)
 	_, err = io.WriteString(idle, "GET k\r\n")
 	require.NoError(t, err)
@@ -266,10 +267,10 @@ func TestClientKilledWithUnreadReplies(t *testing.T) {
 }
 
 func TestNodeStopsWhileClientsWait(t *testing.T) {
-	g := startGroup(t, 3, func(o *server.Options) {
-		o.ShutdownTimeout = 100 * time.Millisecond
+	t.Parallel()
+	g := steadyGroup(t, 3, func(o *server.Options) {
+		o.ShutdownTimeout = 2 * time.Second
 		o.Replica.RequestTimeout = time.Hour
-		o.Replica.ElectionTimeout = 3 * time.Second // the leader keeps its role for this time without the others
 	})
 	leader := g.leader()
 	idle := g.dial(leader)

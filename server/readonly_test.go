@@ -91,7 +91,7 @@ func TestRecoveringMemberAnswersNoReads(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3)
 	leader := g.leader()
-	require.Equal(t, "OK", g.dial(leader).do("SET foo bar"))
+	require.Equal(t, "OK", g.dialLeader().do("SET foo bar"))
 	follower := (leader + 1) % 3
 	g.stop(follower)
 	require.NoError(t, os.RemoveAll(g.opts[follower].Dir))
@@ -116,6 +116,7 @@ func TestRepliesOfWritesTakeBoundedMemory(t *testing.T) {
 	const size, times = 256 << 10, 1000 // small enough to forward a batch before its timeout
 	require.Equal(t, "OK", g.dial(leader).args("SET", "k", strings.Repeat("v", size)))
 	for at, line := range map[int]string{leader: "GETEX k PERSIST\r\n", (leader + 1) % 3: "GET k\r\n"} {
+		runtime.GC() // of earlier garbage
 		c := g.dial(at)
 		require.NoError(t, c.SendRaw(strings.Repeat(line, times), times))
 		most := uint64(0)
@@ -142,6 +143,7 @@ func TestRepliesOfOneRunTakeBoundedMemory(t *testing.T) {
 	value := strings.Repeat("v", size)
 	require.Equal(t, "OK", g.dial(leader).args("SET", "k", value))
 	for _, at := range []int{leader, (leader + 1) % 3} {
+		runtime.GC() // of earlier garbage
 		c := g.dial(at)
 		require.Equal(t, "OK", c.do("READONLY"))
 		require.Eventually(t, func() bool { return c.do("STRLEN k") == strconv.Itoa(size) }, patience, time.Millisecond)

@@ -11,19 +11,19 @@ func TestOperationOfASessionIsAppliedOnce(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3)
 	leader := g.leader()
-	c := g.dial(leader)
+	c := g.dialLeader()
 	session := strings.Trim(c.do("DISKV.SESSION"), `"`)
 	require.Len(t, session, 32)
 	first := "DISKV.ONCE n " + session + " 1 INCRBY n 5"
 	require.Equal(t, "5", c.do(first))
 	require.Equal(t, "5", c.do(first), "a retry gets the same reply")
-	require.Equal(t, "5", g.dial(leader).do(first), "on another connection too")
+	require.Equal(t, "5", g.dialLeader().do(first), "on another connection too")
 	second := "DISKV.ONCE n " + session + " 2 APPEND n x"
 	require.Equal(t, "2", c.do(second))
 
 	// The leader changes, so another process answers.
 	g.stop(leader)
-	c = g.dial(g.leader())
+	c = g.dialLeader()
 	require.Equal(t, "2", c.do(second))
 	require.Equal(t, `"5x"`, c.do("GET n"))
 	require.Contains(t, c.do(first), "-STALESEQ")
@@ -36,7 +36,7 @@ func TestOperationOfASessionIsAppliedOnce(t *testing.T) {
 	for i := range 3 {
 		g.start(i)
 	}
-	c = g.dial(g.leader())
+	c = g.dialLeader()
 	require.Equal(t, "2", c.do(second), "after all were restarted too")
 	require.Contains(t, c.do(first), "-STALESEQ")
 	require.Equal(t, `"5x"`, c.do("GET n"))

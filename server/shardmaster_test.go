@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,9 +25,10 @@ func asShardmaster(o *server.Options) { o.Service, o.Group = paxos.ServiceShardm
 // config returns a config from the reply of a shardmaster.
 func (c *conn) config(query string) *shard.Config {
 	c.t.Helper()
-	v, err := c.Do(strings.Fields("DISKV.SHARDS " + query)...)
-	require.NoError(c.t, err)
-	config, err := shard.DecodeConfig(v.Str)
+	reply := c.do("DISKV.SHARDS " + query)
+	encoded, err := strconv.Unquote(reply)
+	require.NoError(c.t, err, reply)
+	config, err := shard.DecodeConfig([]byte(encoded))
 	require.NoError(c.t, err)
 	return config
 }
@@ -34,7 +36,7 @@ func (c *conn) config(query string) *shard.Config {
 // threeConfigs creates three configs with two groups.
 func threeConfigs(g *group) {
 	g.t.Helper()
-	c := g.dial(g.leader())
+	c := g.dialLeader()
 	require.Equal(g.t, "1", c.do("DISKV.SHARDS JOIN 1 127.0.0.1:7001 127.0.0.1:7002"))
 	require.Equal(g.t, "2", c.do("diskv.shards join 2 unix:/run/two if 1"))
 	require.Equal(g.t, "3", c.do("DISKV.SHARDS MOVE 0-99 2"))
@@ -143,11 +145,11 @@ func TestShardmastersOutliveTheirLeader(t *testing.T) {
 			t.Parallel()
 			g := startGroup(t, 3, asShardmaster, func(o *server.Options) { o.Replica.SnapshotMinBytes = snapshots })
 			threeConfigs(g)
-			want := g.dial(g.leader()).config("QUERY")
+			want := g.dialLeader().config("QUERY")
 
 			gone := g.leader()
 			require.NoError(t, g.halt(gone))
-			c := g.dial(g.leader())
+			c := g.dialLeader()
 			require.Eventually(t, func() bool { return !strings.HasPrefix(c.do("DISKV.SHARDS QUERY"), "-") }, patience, 5*time.Millisecond)
 			require.Equal(t, want, c.config("QUERY"))
 			require.Equal(t, "4", c.do("DISKV.SHARDS JOIN 3 c:1"))
@@ -158,7 +160,7 @@ func TestShardmastersOutliveTheirLeader(t *testing.T) {
 				g.start(i)
 			}
 			g.awaitReady()
-			c = g.dial(g.leader())
+			c = g.dialLeader()
 			require.Equal(t, "4", c.do("DISKV.SHARDS JOIN 3 c:1"))
 			require.Equal(t, want, c.config("QUERY 3"))
 
@@ -167,7 +169,7 @@ func TestShardmastersOutliveTheirLeader(t *testing.T) {
 			require.NoError(t, os.RemoveAll(g.opts[lost].Dir))
 			g.start(lost)
 			g.awaitRecovered(lost)
-			require.Equal(t, "5", g.dial(g.leader()).do("DISKV.SHARDS LEAVE 3"))
+			require.Equal(t, "5", g.dialLeader().do("DISKV.SHARDS LEAVE 3"))
 			l := g.dial(lost)
 			require.Eventually(t, func() bool { return !strings.HasPrefix(l.do("DISKV.SHARDS QUERY 5"), "-") }, patience, 5*time.Millisecond)
 			require.Equal(t, want, l.config("QUERY 3"))
@@ -181,7 +183,7 @@ func TestNewShardmastersFromASurvivor(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3, asShardmaster)
 	threeConfigs(g)
-	want := g.dial(g.leader()).config("QUERY")
+	want := g.dialLeader().config("QUERY")
 	survivor := g.leader()
 	g.AwaitEven()
 	for i := range 3 {
@@ -199,7 +201,7 @@ func TestNewShardmastersFromASurvivor(t *testing.T) {
 		g.start(i)
 	}
 	g.awaitReady()
-	c := g.dial(g.leader())
+	c := g.dialLeader()
 	require.Equal(t, want, c.config("QUERY"))
 	require.Equal(t, "4", c.do("DISKV.SHARDS BALANCE"))
 }

@@ -71,17 +71,14 @@ func (c *cluster) addrs(g *group) []string {
 // change changes the config and returns its number.
 func (c *cluster) change(words string) int {
 	c.t.Helper()
-	n, err := strconv.Atoi(c.masters.dial(c.masters.leader()).do("DISKV.SHARDS " + words))
+	n, err := strconv.Atoi(c.masters.dialLeader().do("DISKV.SHARDS " + words))
 	require.NoError(c.t, err, words)
 	return n
 }
 
 func (c *cluster) newest() uint64 {
 	c.t.Helper()
-	m := c.masters.dial(c.masters.leader())
-	config, err := shard.DecodeConfig([]byte(m.text("DISKV.SHARDS QUERY")))
-	require.NoError(c.t, err)
-	return config.Num
+	return c.masters.dialLeader().config("QUERY").Num
 }
 
 // settle waits until every running group has all shards of the newest config, and keeps
@@ -137,8 +134,9 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, ttl, 3_500_000)
 	moved := fmt.Sprintf("-MOVED %d %s", id, c.groups[1].opts[c.groups[1].leader()].Listen)
-	require.Equal(t, moved, one.do("GET "+tag+"7"), "to the leader of the group")
-	require.Equal(t, moved, c.groups[0].dial(c.groups[0].follower()).do("GET "+tag+"7"), "from a follower too")
+	for _, m := range []*conn{one, c.groups[0].dial(c.groups[0].follower())} {
+		require.Eventually(t, func() bool { return m.do("GET "+tag+"7") == moved }, patience, time.Millisecond, "each member learns the other leader")
+	}
 	require.Equal(t, "501", two.do("DBSIZE"), "what is not served is not seen")
 	require.Equal(t, "500", one.do("DBSIZE"))
 	require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot", one.do("MGET k1 k2"))
@@ -162,17 +160,16 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 	}
 	for _, g := range append(c.groups, c.masters) {
 		for i := range g.nodes {
-			g.opts[i].Replica.ElectionTimeout = 0 // allows elections, because every group needs a new leader
+			g.opts[i].Replica.ElectionTimeout = time.Second // allows elections, because every group needs a new leader
 			g.start(i)
 		}
-		g.awaitReady()
 	}
-	two = c.groups[1].dial(c.groups[1].leader())
+	two = c.groups[1].dialLeader()
 	require.Equal(t, `"7"`, two.do("GET "+tag+"7"))
 	require.Equal(t, "1", two.do(once))
 	c.change(fmt.Sprintf("MOVE %d 1", id))
 	c.settle()
-	one = c.groups[0].dial(c.groups[0].leader())
+	one = c.groups[0].dialLeader()
 	require.Equal(t, `"7"`, one.do("GET "+tag+"7"))
 	require.Equal(t, "1", one.do(once))
 }
@@ -187,7 +184,7 @@ func TestWritesContinueDuringMigration(t *testing.T) {
 	at := c.groups[0].opts[0].Listen
 	m := dial(t, at)
 	send := func(words string) string {
-		for range 1000 {
+		for end := time.Now().Add(patience); time.Now().Before(end); {
 			reply := m.do(words)
 			switch {
 			case strings.HasPrefix(reply, "-MOVED"):

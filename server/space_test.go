@@ -3,6 +3,7 @@ package server_test
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +18,7 @@ import (
 )
 
 func TestLowDiskRefusesGrowingWrites(t *testing.T) {
+	t.Parallel()
 	var free atomic.Int64
 	free.Store(1 << 20)
 	g := startGroup(t, 1, func(o *server.Options) {
@@ -49,11 +51,11 @@ func TestLowDiskRefusesGrowingWrites(t *testing.T) {
 	require.Equal(t, "1", c.do("DISKV.ONCE {k}a "+session+" 1 DEL {k}a"))
 	require.Equal(t, "0", c.do("EXISTS {k}a {k}b"))
 	require.Contains(t, c.text("INFO persistence"), "disk_low:1\r\n")
-	require.Contains(t, g.logs[0].String(), "disk space is low")
+	g.awaitLog(0, "disk space is low")
 
 	free.Store(1000)
 	require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, 10*time.Millisecond, "writes resume by themselves")
-	require.Contains(t, g.logs[0].String(), "disk space is sufficient again")
+	g.awaitLog(0, "disk space is sufficient again")
 	free.Store(-1)
 	require.Eventually(t, func() bool { return strings.Contains(g.logs[0].String(), "cannot be known") }, patience, 10*time.Millisecond)
 	require.Equal(t, "OK", c.do("SET k w"), "what is not known stops nothing")
@@ -84,6 +86,10 @@ func TestRemovedDirectoryStopsTheNode(t *testing.T) {
 			g := startGroup(t, 1)
 			dir := g.opts[0].Dir
 			require.Equal(t, "OK", g.dial(0).do("SET k v"))
+			require.Eventually(t, func() bool { // the log has prepared its second segment, and rests
+				manifest, err := os.ReadFile(filepath.Join(dir, "wal", "MANIFEST"))
+				return err == nil && manifest[32] == 2
+			}, patience, time.Millisecond)
 			require.NoError(t, take(dir))
 			var before map[string]string
 			if what == "replaced" {

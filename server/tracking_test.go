@@ -128,9 +128,12 @@ func TestTrackedKeyIsInvalidatedOnChange(t *testing.T) {
 	}
 
 	// Expiry also invalidates a key.
-	c := g.tracked(0, "NOLOOP")
-	c.do("SET k v PX 30")
-	c.do("GET k")
+	var c *conn
+	for ms, read := 30, ""; read != `"v"`; ms *= 2 { // the key must outlive its sync
+		c = g.tracked(0, "NOLOOP")
+		require.Equal(t, "OK", c.do(fmt.Sprint("SET k v PX ", ms)))
+		read = c.do("GET k")
+	}
 	c.awaitPush(`>invalidate ["k"]`)
 	require.Equal(t, "nil", c.do("GET k"))
 
@@ -277,7 +280,7 @@ func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
 			held, ok := c.held[name(n)]
 			return !ok || held == fmt.Sprint(n)
 		}
-		require.Eventually(t, fresh, 5*time.Second, time.Millisecond, "round %d: %s is held", n, name(n))
+		require.Eventually(t, fresh, patience, time.Millisecond, "round %d: %s is held", n, name(n))
 	}
 	require.Greater(t, c.pushes, rounds/2)
 }
@@ -285,7 +288,7 @@ func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
 // Another leader may change any key, so nothing that the client has read stays valid.
 func TestLeaderChangeInvalidatesAllKeys(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3)
+	g := startGroup(t, 3, func(o *server.Options) { o.Replica.ElectionTimeout = 2 * time.Second })
 	leader := g.leader()
 	require.Equal(t, "OK", g.dial(leader).do("SET k v"))
 	c := g.tracked(leader, "")

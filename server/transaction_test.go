@@ -423,7 +423,8 @@ func TestExceededBudgetAbortsTransaction(t *testing.T) {
 }
 
 func TestAPlainGroupTakesAnyKeys(t *testing.T) {
-	g := startGroup(t, 3, func(o *server.Options) { o.Forward = true })
+	t.Parallel()
+	g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
 	g.dial(g.follower()).script(`
 		MSET a 1 b 2 => OK
 		WATCH a b => OK

@@ -31,7 +31,7 @@ func TestClientsThatDoNotRead(t *testing.T) {
 	require.Less(t, liveHeap()-before, int64(100<<20), "200 clients have asked for 1.6 GiB")
 	require.Eventually(t, func() bool { return number(t, c.text("INFO stats"), "client_output_buffer_limit_disconnections") > 0 },
 		patience, 10*time.Millisecond)
-	require.Contains(t, g.logs[0].String(), "clients that do not read their replies were disconnected")
+	g.awaitLog(0, "clients that do not read their replies were disconnected")
 }
 
 func liveHeap() int64 {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -163,9 +164,9 @@ func TestDropTriesAgainAfterAFullDisk(t *testing.T) {
 	dir := tempDir(t)
 	o := quiet()
 	o.SegmentBytes = 1
-	full := false
+	var full atomic.Bool
 	o.FS = hooked(func(c *vfs.Op) error {
-		if full && c.Kind == vfs.OpCreate {
+		if full.Load() && c.Kind == vfs.OpCreate {
 			return syscall.ENOSPC
 		}
 		return nil
@@ -178,9 +179,9 @@ func TestDropTriesAgainAfterAFullDisk(t *testing.T) {
 		a.wait(l.Append([]Record{data(i, "x")}))
 	}
 	ready(t, l)
-	full = true
+	full.Store(true)
 	require.ErrorIs(t, l.DropThrough(2), syscall.ENOSPC)
-	full = false
+	full.Store(false)
 	require.True(t, a.wait(l.Append([]Record{data(9, "it goes on")})))
 	require.NoError(t, l.DropThrough(2))
 	require.EqualValues(t, 4, firstIndex(l))

@@ -135,6 +135,7 @@ func TestSegmentsRollBySizeAndDrop(t *testing.T) {
 	for i := range uint64(40) {
 		require.True(t, a.wait(l.Append([]Record{data(i+1, strings.Repeat("v", 300)), state(fmt.Sprint("s", i+1))})))
 	}
+	ready(t, l) // no temporary MANIFEST remains
 	require.Greater(t, segmentCount(l), 4)
 	require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
 
@@ -159,7 +160,7 @@ func TestSegmentsRollBySizeAndDrop(t *testing.T) {
 
 func TestRollFreesAllEarlierSegments(t *testing.T) {
 	dir := tempDir(t)
-	o := Options{}
+	o := ahead()
 	a := watch(&o)
 	l, err := Create(dir, testID, []byte("s"), o)
 	require.NoError(t, err)

@@ -47,5 +47,5 @@ func TestForfeitLostGroup(t *testing.T) {
 		require.Equal(t, cli.ExitOK, do("set", "key-"+strconv.Itoa(i), "v").status)
 	}
 	require.Len(t, strings.Fields(do("scan").stdout), keys)
-	require.Equal(t, cli.ExitOK, do("status").status)
+	healthy(t, do)
 }

@@ -94,6 +94,8 @@ func TestInvalidChangesAreRefused(t *testing.T) {
 
 	// The command tolerates a missing minority, but not a missing majority.
 	two.Stop(0)
+	two.Leader()
+	two.AwaitReady()
 	require.Equal(t, cli.ExitOK, do(append(join("2", two.Addrs...), "--wait", "0")...).status)
 	two.Stop(1)
 	refused("group 2 has no quorum, so shards cannot migrate: ", "shard", "move", "0", "2")

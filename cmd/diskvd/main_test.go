@@ -345,7 +345,8 @@ func TestDevRunsAGroup(t *testing.T) {
 		return addr
 	}
 	await(t, leader(), "OK", "SET", "k", "v")
-	require.Contains(t, p.stdout.String(), fmt.Sprintf("redis-cli -c -p %d set greeting hello", port))
+	hint := fmt.Sprintf("redis-cli -c -p %d set greeting hello", port)
+	require.Eventually(t, func() bool { return strings.Contains(p.stdout.String(), hint) }, patience, time.Millisecond)
 	for i := range 3 {
 		require.FileExists(t, filepath.Join(dir, fmt.Sprint("replica-", i), "IDENTITY"))
 	}

@@ -79,7 +79,7 @@ func formatted(tb testing.TB) string {
 		defer c.Close()
 		v, err := c.Do("SET", "k", "v")
 		return err == nil && string(v.Str) == "OK"
-	}, 10*time.Second, 5*time.Millisecond)
+	}, patience, 5*time.Millisecond)
 	cancel()
 	require.NoError(tb, <-ended)
 	return dir

@@ -243,7 +243,7 @@ func TestRepairRefuses(t *testing.T) {
 // stoppedGroup returns a stopped group of three. Each member holds ten keys.
 func stoppedGroup(t *testing.T, changes ...func(*server.Options)) *inproc.Group {
 	t.Helper()
-	g := inproc.Start(t, 3, changes...)
+	g := inproc.Start(t, 3, append(slices.Clone(changes), func(o *server.Options) { o.Forward = true })...) // the leader may change
 	c, err := client.Open(t.Context(), g.Addrs...)
 	require.NoError(t, err)
 	defer c.Close()

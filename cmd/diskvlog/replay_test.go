@@ -48,11 +48,13 @@ func accident(t *testing.T) (g *inproc.Group, slot uint64) {
 	for n := range 8 {
 		require.Equal(t, "OK", do(t, c, fmt.Sprintf("SET key:%d value-%d", n, n)))
 	}
-	require.Equal(t, "OK", do(t, c, fmt.Sprintf("SET year y PXAT %d", time.Now().AddDate(1, 0, 0).UnixMilli())))
-	require.Equal(t, "OK", do(t, c, "SET moment m PX 60"))
-	st, err := g.Nodes[0].Status()
-	require.NoError(t, err)
-	slot = uint64(st.Applied)
+	require.Equal(t, "OK", do(t, c, fmt.Sprintf("SET year y PXAT %d", time.Now().Add(365*24*time.Hour).UnixMilli())))
+	for ms, keys := 60, 0; keys < 10; ms *= 2 { // the key must outlive its sync
+		require.Equal(t, "OK", do(t, c, fmt.Sprint("SET moment m PX ", ms)))
+		st, err := g.Nodes[0].Status()
+		require.NoError(t, err)
+		slot, keys = uint64(st.Applied), st.Keys
+	}
 	require.Eventually(t, func() bool { return do(t, c, "EXISTS moment") == "0" }, patience, tick, "the moment is over")
 	require.Equal(t, "OK", do(t, c, "FLUSHALL"))
 	require.Equal(t, "0", do(t, c, "DBSIZE"))
@@ -118,11 +120,12 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 		require.Equal(t, "0", do(t, c, "DEL none"))
 		st, err := g.Nodes[leader].Status()
 		require.NoError(t, err)
-		return st.LogTime
+		return st.WallTime
 	}
 	before := logTime()
 	require.Eventually(t, func() bool { return logTime() > before }, patience, tick, "log time advances")
 	require.Equal(t, "1", do(t, c, "DEL k"))
+	g.AwaitEven()
 	for i := range g.Nodes {
 		g.Stop(i)
 	}

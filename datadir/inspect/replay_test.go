@@ -148,6 +148,9 @@ func TestReplayMatchesReplicaState(t *testing.T) {
 			_, err := c.Delete(t.Context(), key)
 			require.NoError(t, err)
 		}
+		if n%20 == 0 {
+			g.AwaitEven() // member 0 must never need a snapshot
+		}
 		if n == 200 {
 			leader := g.Leader()
 			g.Stop(leader)

@@ -65,10 +65,7 @@ func TestDiallerRefusesPeerOfAnotherCluster(t *testing.T) {
 	l, err := net.Listen("tcp", peers[1])
 	require.NoError(t, err)
 	defer l.Close()
-	a := start(t, peers, 0, nil)
-	a.mu.Lock()
-	a.cluster = 5
-	a.mu.Unlock()
+	a := start(t, peers, 0, func(o *Options) { o.Cluster = func() uint64 { return 5 } })
 	conn, err := l.Accept()
 	require.NoError(t, err)
 	defer conn.Close()

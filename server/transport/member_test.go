@@ -2,9 +2,11 @@ package transport
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -77,7 +79,11 @@ func (m *member) logged() string {
 	return get(m, func(m *member) string { return m.log.String() })
 }
 
-// addresses returns n free addresses.
+// hosts counts the loopback addresses of this process.
+var hosts atomic.Uint32
+
+// addresses returns n free addresses. Each has its own IP address, so that no other socket
+// takes the port before a member listens.
 func addresses(t *testing.T, network string, n int) []string {
 	t.Helper()
 	var all []string
@@ -86,7 +92,7 @@ func addresses(t *testing.T, network string, n int) []string {
 			all = append(all, "unix:"+filepath.Join(t.TempDir(), "s"))
 			continue
 		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()/256%250, os.Getpid()%256, 1+hosts.Add(1)%250))
 		require.NoError(t, err)
 		defer l.Close()
 		all = append(all, l.Addr().String())

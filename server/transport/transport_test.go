@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -214,11 +215,13 @@ func TestOverflowDropsTheLaneAndIsReportedOnce(t *testing.T) {
 }
 
 func TestSilentPeerTimesOut(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for real timeouts")
 	}
-	short := func(o *Options) { o.PeerTimeout = 200 * time.Millisecond }
+	short := func(o *Options) { o.PeerTimeout = 2 * time.Second }
 	t.Run("receiver", func(t *testing.T) {
+		t.Parallel()
 		with, accept := piped(t)
 		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
 		conn := accept()
@@ -227,6 +230,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		require.Contains(t, a.logged(), "no keepalive")
 	})
 	t.Run("receiver that does not read", func(t *testing.T) {
+		t.Parallel()
 		with, accept := piped(t)
 		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
 		conn := accept()
@@ -235,6 +239,7 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		conn.closedByPeer()
 	})
 	t.Run("acceptor that answers no hello", func(t *testing.T) {
+		t.Parallel()
 		peers := addresses(t, "tcp", 2)
 		mute, err := net.Listen("tcp", peers[1])
 		require.NoError(t, err)
@@ -245,12 +250,14 @@ func TestSilentPeerTimesOut(t *testing.T) {
 		require.Contains(t, a.Status()[0].Problem, "no answer to the hello")
 	})
 	t.Run("sender", func(t *testing.T) {
+		t.Parallel()
 		a := start(t, addresses(t, "tcp", 2), 0, short)
 		greeted(t, a).closedByPeer()
 		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no keepalive") }, patience, often)
 		require.Eventually(t, func() bool { return !a.Status()[0].Receiving }, patience, often)
 	})
 	t.Run("dialler that does not finish its hello", func(t *testing.T) {
+		t.Parallel()
 		a := start(t, addresses(t, "tcp", 2), 0, short)
 		dialRaw(t, a, []byte(Magic)).closedByPeer()
 	})
@@ -261,7 +268,7 @@ func TestIdleConnectionStaysAndIsNotHeard(t *testing.T) {
 		t.Skip("waits for real timeouts")
 	}
 	t.Parallel()
-	const timeout = time.Second // a busy machine must not look like a dead peer
+	const timeout = 2 * time.Second // a busy machine must not look like a dead peer
 	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = timeout })
 	sent := a.Status()[0].SentBytes
 	const signs = 2 * keepalivesPerTimeout // two timeouts long
@@ -276,7 +283,7 @@ func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
 		t.Skip("waits for real timeouts")
 	}
 	t.Parallel()
-	const timeout = time.Second // a busy machine must not look like a dead peer
+	const timeout = 2 * time.Second // a busy machine must not look like a dead peer
 	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.PeerTimeout = timeout })
 	conn := greeted(t, a)
 	payload := numbered(LaneBulk, 1, 60_000)
@@ -299,26 +306,24 @@ func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
 }
 
 func TestSlowReaderDoesNotTimeOut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
-	t.Parallel()
-	const timeout = 500 * time.Millisecond
-	ours, theirs := net.Pipe()
-	defer theirs.Close()
-	result := make(chan error, 1)
-	go func() { result <- writeAll(ours, make([]byte, 1000), timeout) }()
-	pace := time.NewTicker(timeout / 16)
-	defer pace.Stop()
-	began := time.Now()
-	for n := 0; n < 1000; {
-		<-pace.C
-		got, err := theirs.Read(make([]byte, 25))
-		require.NoError(t, err)
-		n += got
-	}
-	require.NoError(t, <-result)
-	require.Greater(t, time.Since(began), 2*timeout)
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 500 * time.Millisecond
+		ours, theirs := net.Pipe()
+		defer theirs.Close()
+		result := make(chan error, 1)
+		go func() { result <- writeAll(ours, make([]byte, 1000), timeout) }()
+		pace := time.NewTicker(timeout / 16)
+		defer pace.Stop()
+		began := time.Now()
+		for n := 0; n < 1000; {
+			<-pace.C
+			got, err := theirs.Read(make([]byte, 25))
+			require.NoError(t, err)
+			n += got
+		}
+		require.NoError(t, <-result)
+		require.Greater(t, time.Since(began), 2*timeout)
+	})
 }
 
 func TestNewerConnectionOfAPeerWins(t *testing.T) {

@@ -26,11 +26,15 @@ const patience = process.Patience
 
 var patiently = process.Patiently
 
+// steady keeps a leader while the clients occupy the processors. Several clients report an
+// election as an error.
+const steady = "--election-timeout=1s"
+
 // startGroup starts a group of three members. It returns the leader and a
 // follower.
 func startGroup(t *testing.T, args ...string) (leader, follower *process.Member) {
 	t.Helper()
-	g := process.StartGroup(t, process.Options{Size: 3, Args: args})
+	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}, StoreArgs: args})
 	leader, err := g.Leader(patiently(t))
 	require.NoError(t, err)
 	return leader, g.Members[(leader.Index+1)%len(g.Members)]
@@ -42,7 +46,7 @@ type cluster struct{ *process.Cluster }
 // startCluster starts a cluster and waits until every member knows all leaders.
 func startCluster(t *testing.T, args ...string) *cluster {
 	t.Helper()
-	c := &cluster{process.StartCluster(t, process.Options{Shardmasters: 1, Groups: 2, StoreArgs: args})}
+	c := &cluster{process.StartCluster(t, process.Options{Shardmasters: 1, Groups: 2, Args: []string{steady}, StoreArgs: args})}
 	require.NoError(t, c.JoinAll(patiently(t)))
 	c.agree(t)
 	return c

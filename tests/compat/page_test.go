@@ -16,7 +16,7 @@ import (
 // newPages starts a group of three members and opens the status page of each.
 func newPages(t *testing.T) (*process.Group, []*page) {
 	t.Helper()
-	g := process.StartGroup(t, process.Options{Size: 3})
+	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{"--election-timeout=3s"}}) // a browser starts beside it
 	b := startBrowser(t)
 	var pages []*page
 	for _, m := range g.Members {

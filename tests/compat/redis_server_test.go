@@ -184,7 +184,7 @@ func compareRecording(t *testing.T, file string) {
 // INCRBYFLOAT must format random fractions as Redis does.
 func TestNumbersOfARealRedis(t *testing.T) {
 	p := startPair(t)(t, "3")
-	rnd := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1))
+	rnd := rand.New(rand.NewPCG(*commandSeed, 1))
 	digits := func(n int) string {
 		var b strings.Builder
 		for range n {
@@ -224,7 +224,7 @@ func TestNumbersOfARealRedis(t *testing.T) {
 // same results as in Redis.
 func TestStringsOfARealRedis(t *testing.T) {
 	p := startPair(t)(t, "3")
-	rnd := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 2))
+	rnd := rand.New(rand.NewPCG(*commandSeed, 2))
 	text := func(n int, letters string) string {
 		b := make([]byte, rnd.IntN(n))
 		for i := range b {

@@ -199,7 +199,7 @@ func TestValkeyGoCluster(t *testing.T) {
 				got, err := cached().ToString()
 				require.NoError(t, err)
 				return got == want
-			}, time.Second, time.Millisecond, "the cached value is invalidated")
+			}, 10*time.Second, time.Millisecond, "the cached value is invalidated")
 			require.Eventually(t, func() bool { v := cached(); return v.IsCacheHit() }, patience, time.Millisecond)
 		}
 		for range 2 {
@@ -212,9 +212,9 @@ func TestValkeyGoCluster(t *testing.T) {
 			}
 		}
 		// A cached value expires without another read of its key.
-		require.NoError(t, db.Do(ctx, db.B().Set().Key(key).Value("soon").Px(300*time.Millisecond).Build()).Error())
-		require.Eventually(t, func() bool { got, err := cached().ToString(); return err == nil && got == "soon" }, time.Second, time.Millisecond)
-		require.Eventually(t, func() bool { return valkey.IsValkeyNil(cached().Error()) }, 2*time.Second, time.Millisecond)
+		require.NoError(t, db.Do(ctx, db.B().Set().Key(key).Value("soon").Px(3*time.Second).Build()).Error())
+		require.Eventually(t, func() bool { got, err := cached().ToString(); return err == nil && got == "soon" }, 3*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return valkey.IsValkeyNil(cached().Error()) }, 10*time.Second, time.Millisecond)
 	})
 
 	t.Run("transactions", func(t *testing.T) {

@@ -152,6 +152,7 @@ func StartSteady(tb testing.TB, size int, changes ...func(*server.Options)) *Gro
 	g.Options[0] = steady
 	g.Run(0)
 	g.AwaitReady()
+	g.AwaitEven()
 	return g
 }
 
@@ -245,21 +246,27 @@ func (g *Group) AwaitEven() {
 	}, patience, 2*time.Millisecond, "every node holds everything")
 }
 
-// Leader waits for a leader and returns its index.
+// Leader waits for a leader that no running member has outbid, and returns its index. When
+// two candidates compete, the first one may lead for a moment.
 func (g *Group) Leader() int {
 	g.t.Helper()
 	found := -1
 	require.Eventually(g.t, func() bool {
+		var highest paxos.Ballot
+		found = -1
 		for i, n := range g.Nodes {
 			if n == nil {
 				continue
 			}
-			if s, err := n.Status(); err == nil && s.Role == "leader" {
+			s, err := n.Status()
+			if err != nil || s.Role != "leader" && s.Role != "candidate" || s.Ballot.Less(highest) {
+				continue
+			}
+			if highest, found = s.Ballot, -1; s.Role == "leader" {
 				found = i
-				return true
 			}
 		}
-		return false
+		return found >= 0
 	}, patience, 2*time.Millisecond, "a leader")
 	return found
 }

@@ -247,6 +247,7 @@ func TestSlowDiskOfAFollowerDelaysNoWrite(t *testing.T) {
 	d := newMountedGroup(t, 3)
 	leader := leaderOf(t, d.Group)
 	slow := d.Members[(leader.Index+1)%3]
+	restart(t, slow, "--election-timeout", "1m") // it stays a follower
 	const delay = time.Second
 	armed := d.disks[slow.Index].Fault(faultfs.Fault{Op: vfs.OpSync, Delay: delay})
 	c := newClerk(t, d.Public)
@@ -257,7 +258,7 @@ func TestSlowDiskOfAFollowerDelaysNoWrite(t *testing.T) {
 	}
 	took := time.Since(begun)
 	assert.Less(t, took, writes*delay/2, "no write waits for the slow disk")
-	assert.NotZero(t, armed.Hits())
+	require.Eventually(t, func() bool { return armed.Hits() > 0 }, patience, time.Millisecond)
 	t.Logf("%d writes, one after the other, took %v beside a disk that takes %v for a sync", writes, round(took), delay)
 	require.NoError(t, d.Converged(patiently(t)), "the slow one keeps up")
 	for n := range writes {

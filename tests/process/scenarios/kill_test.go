@@ -85,6 +85,7 @@ func TestAllAreKilledAtOnceUnderLoad(t *testing.T) {
 	l := startLoad(t, g)
 	for round := range len(tails) {
 		l.AwaitWrites(200)
+		require.NoError(t, g.Ready(patiently(t)), "each has cut the previous tail")
 		g.Kill()
 		for i, m := range g.Members {
 			appendToLog(t, m, tails[(round+i)%len(tails)])

@@ -82,11 +82,17 @@ func TestShardsReallyMove(t *testing.T) {
 
 	// One of two groups stops, so about half of the keys are reachable.
 	c.Group(1).Kill()
+	config, err := c.Masters.Newest(patiently(t))
+	require.NoError(t, err)
 	reached := make(chan string, len(d))
 	var asking []func() error
 	for key, value := range d {
 		asking = append(asking, func() error {
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			limit := 2 * time.Second
+			if config.Owner[shard.Of([]byte(key))] == 2 {
+				limit = patience
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			got, err := k.getWithin(ctx, key)
 			if err != nil {

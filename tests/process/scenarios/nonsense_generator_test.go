@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"math/rand/v2"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -16,16 +17,22 @@ type command struct {
 	subcommands []string
 }
 
-// commandsOf parses the reply of COMMAND. It omits commands that change keys
-// without naming them.
+// disruptive matches commands whose purpose would disturb the workload. They change keys
+// without naming them, hold up or lock out other clients, or connect to other machines.
+var disruptive = regexp.MustCompile(`^(flush.*|swapdb|migrate|debug|client\|pause|acl\|(setuser|deluser|load))$`)
+
+// commandsOf parses the reply of COMMAND. It omits disruptive commands.
 func commandsOf(v resp.Value) []command {
 	var all []command
 	for _, e := range v.Elems {
 		c := command{name: string(e.Elems[0].Str), arity: int(e.Elems[1].Int)}
-		if strings.HasPrefix(c.name, "flush") {
+		if disruptive.MatchString(c.name) {
 			continue
 		}
 		for _, sub := range e.Elems[9].Elems {
+			if disruptive.Match(sub.Elems[0].Str) {
+				continue
+			}
 			_, word, _ := strings.Cut(string(sub.Elems[0].Str), "|")
 			c.subcommands = append(c.subcommands, word)
 		}

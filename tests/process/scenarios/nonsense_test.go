@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/datadir/inspect"
+	"diskv/internal/resp"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
 )
@@ -183,7 +184,7 @@ func digest(m *process.Member) (string, error) {
 			return "", errors.New("no reply of SCAN")
 		}
 		for _, key := range v.Elems[1].Elems {
-			value, err := c.Do("GET", string(key.Str))
+			value, err := contentOf(c, string(key.Str))
 			if err != nil {
 				return "", err
 			}
@@ -191,7 +192,7 @@ func digest(m *process.Member) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			lines = append(lines, fmt.Sprintf("%q %q %v", key.Str, value.Str, ttl.Int >= 0))
+			lines = append(lines, fmt.Sprintf("%q %q %v", key.Str, resp.AppendValue(nil, value), ttl.Int >= 0))
 		}
 		if cursor = string(v.Elems[0].Str); cursor == "0" {
 			break
@@ -199,4 +200,20 @@ func digest(m *process.Member) (string, error) {
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%d keys, %x", len(slices.Compact(lines)), sha256.Sum256(fmt.Append(nil, slices.Compact(lines)))), nil
+}
+
+// contentOf returns the whole value of a key of any type.
+func contentOf(c *process.Conn, key string) (resp.Value, error) {
+	kind, err := c.Do("TYPE", key)
+	if err != nil {
+		return kind, err
+	}
+	read, collection := map[string][]string{
+		"hash": {"HGETALL", key}, "set": {"SMEMBERS", key}, "list": {"LRANGE", key, "0", "-1"},
+		"zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", key, "-", "+"},
+	}[string(kind.Str)]
+	if !collection {
+		read = []string{"GET", key}
+	}
+	return c.Do(read...)
 }

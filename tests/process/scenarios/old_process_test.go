@@ -76,12 +76,19 @@ func moveAway(t *testing.T, m *process.Member) {
 
 func deleteAll(t *testing.T, m *process.Member) {
 	t.Helper()
-	require.NoError(t, os.RemoveAll(m.Dir))
+	// The process may create a file meanwhile.
+	require.NoError(t, process.Await(t.Context(), "the removal", func() error { return os.RemoveAll(m.Dir) }))
 }
 
 // requireNoWrite checks that a process refuses a write, or has ended.
 func requireNoWrite(t *testing.T, m *process.Member) {
 	t.Helper()
-	_, err := m.Do("SET", silenceKey, "broken")
+	c, err := m.Dial()
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	_, _ = c.Do("DISKV.FORWARDED") // otherwise it may pass the write to the real leader
+	_, err = c.Do("SET", silenceKey, "broken")
 	require.Error(t, err)
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"diskv/tests/process"
 
@@ -44,6 +45,10 @@ func TestUsageOfASystem(t *testing.T) {
 	s := &system{name: redis, servers: []*server{{name: "data", line: []string{"sleep", "600"}, ready: func() error { return nil }}}}
 	require.NoError(t, s.start(t.Context(), dir))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "data", "x"), make([]byte, 100_000), 0o600))
+	require.Eventually(t, func() bool { // a new process has no pages yet
+		f, err := s.footprint(dir)
+		return err == nil && f.Memory > 0
+	}, process.Patience, time.Millisecond)
 	f, err := s.footprint(dir)
 	require.NoError(t, err)
 	require.Positive(t, f.Memory)

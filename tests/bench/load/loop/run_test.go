@@ -34,7 +34,7 @@ func requireOrder(t *testing.T, l Latency) {
 }
 
 func TestGroupIsFilledAndLoaded(t *testing.T) {
-	g := inproc.Start(t, 3)
+	g := inproc.StartSteady(t, 3)
 	leader := g.Leader()
 	// The first address is a follower, which redirects to the leader.
 	o := small(g.Addrs[(leader+1)%3], g.Addrs[(leader+2)%3], g.Addrs[leader])
@@ -67,7 +67,7 @@ func TestGroupIsFilledAndLoaded(t *testing.T) {
 	requireOrder(t, *r.ReadLatency)
 	requireOrder(t, *r.WriteLatency)
 
-	o.Requests, o.Duration, o.Reads = 0, 50*time.Millisecond, 1
+	o.Requests, o.Duration, o.Reads = 0, 500*time.Millisecond, 1
 	r, err = Run(t.Context(), o)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, r.Seconds, o.Duration.Seconds())
