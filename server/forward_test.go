@@ -72,3 +72,20 @@ func TestCommandIsForwardedOnlyOnce(t *testing.T) {
 	require.Equal(t, "OK", c.do("DISKV.FORWARDED"))
 	require.Contains(t, c.do("SET k v"), "-MOVED ")
 }
+
+// The forwarding member repeats a refused write if the reply is lost.
+func TestNoForwardedWriteOvertakesOneThatALowDiskRefuses(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 2, forwarding, func(o *server.Options) { o.MinFreeBytes = 1 << 62 })
+	member := g.dial(g.leader())
+	require.Eventually(t, func() bool { return number(t, member.text("INFO"), "disk_low") == 1 }, patience, time.Millisecond)
+	codes := func(c *conn, lines ...string) (words []string) {
+		for _, reply := range c.pipeline(lines...) {
+			words = append(words, strings.Fields(reply)[0])
+		}
+		return words
+	}
+	require.Equal(t, []string{"OK", "-MISCONF", "-TRYAGAIN", "OK", "0"},
+		codes(member, "DISKV.FORWARDED", "SET k v", "DEL k", "DISKV.FORWARDED", "DEL k"))
+	require.Equal(t, []string{"-MISCONF", "0", "-MISCONF", "0"}, codes(g.dial(g.follower()), "SET k v", "DEL k", "SET k v", "DEL k"))
+}

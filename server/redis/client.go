@@ -37,6 +37,7 @@ type client struct {
 	batch     batch
 	submit    node.Input // submits batch
 	forwarded bool       // another member forwards the client's commands
+	refusing  bool       // see refuseWrite
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	wroteAway bool       // another member has executed writes of this connection
 

@@ -17,7 +17,7 @@ import (
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
-		!req.publishes() && view.Locate(&req.Prepared).Here && c.server.tooFull(req) == "" && c.batch.add(req, req.kindHere())
+		!req.publishes() && view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
 }
 
 // kindHere returns the kind of the request's batch at a leader.
@@ -45,7 +45,8 @@ func (c *client) execute(cmd *command) {
 	}
 	if !d.Here {
 		c.elsewhere(req, d)
-	} else if refusal := c.server.tooFull(req); refusal != "" {
+	} else if refusal := c.refuseWrite(req); refusal != "" {
+		c.refusing = c.forwarded
 		c.reject(req, refusal)
 	} else {
 		c.enqueue(req, req.kindHere())

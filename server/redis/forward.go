@@ -11,6 +11,7 @@ import (
 // on this connection.
 func forwarded(c *client, _ [][]byte) {
 	c.forwarded, c.state.noEvict = true, true
+	c.refusing = false
 	c.out = resp.AppendSimple(c.out, "OK")
 }
 
@@ -23,6 +24,18 @@ func (c *client) forwards() bool {
 // The other member repeats this command and all later ones in order, so none of them may be
 // executed now.
 func (c *client) endForwarded() { c.quit = c.quit || c.forwarded }
+
+// refuseWrite returns the error for a write that the state of the disks forbids, or "".
+// After such a refusal a forwarded connection executes no write until the next
+// DISKV.FORWARDED. The other member may repeat the refused write, and no later one may
+// overtake it. Pollers call it, so it must not block.
+func (c *client) refuseWrite(req *request) string {
+	refusal := c.server.tooFull(req)
+	if refusal == "" && c.refusing && req.Write {
+		return "TRYAGAIN an earlier write of this connection was refused; this one was not executed"
+	}
+	return refusal
+}
 
 // forwardsTo reports whether this member forwards a command with that destination.
 func (c *client) forwardsTo(d route.Destination) bool {

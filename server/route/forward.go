@@ -32,6 +32,12 @@ func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.
 // Overloaded is the error reply of a leader whose queue is full.
 const Overloaded = "TRYAGAIN too many commands are waiting to be executed; this one was not"
 
+// stopsWrites reports whether the other member executes no write of the connection after
+// this reply, until the next greeting.
+func stopsWrites(reply resp.Value) bool {
+	return reply.Kind == resp.KindError && verdict.CodeOf(reply.Err()) == verdict.Misconf
+}
+
 // forwardedCommand is a command on its way to the member that executes it.
 type forwardedCommand struct {
 	*kv.Prepared
@@ -214,9 +220,21 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 	if err != nil {
 		d.last = err.Error()
 	}
+	// executed reports whether this attempt may have executed a write.
+	executed := func(i int) bool {
+		if i >= len(replies) {
+			return cmds[i].Write && !errors.Is(err, errNotSent)
+		}
+		is := verdict.Of(replies[i])
+		return cmds[i].Write && (is == verdict.Decided || is == verdict.Unknown) && !cmds[i].losesSession(replies[i])
+	}
+	lastWrite := len(cmds) - 1
+	for lastWrite > 0 && !executed(lastWrite) {
+		lastWrite--
+	}
 	answers := make([]resp.Value, 0, len(replies))
 	for i := range replies {
-		answer, final := d.judge(&cmds[i], replies[i])
+		answer, final := d.judge(&cmds[i], replies[i], i < lastWrite)
 		if !final {
 			break
 		}
@@ -226,36 +244,29 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		answers = append(answers, errorValue("ERR the reply of "+addr+" cannot be passed on: "+limit.Error()))
 	}
 	for i := len(answers); i < len(cmds); i++ {
-		executed := false // perhaps
-		if i < len(replies) && i > len(answers) {
-			is := verdict.Of(replies[i])
-			executed = is == verdict.Decided || is == verdict.Unknown
-		}
-		lost := i >= len(replies) && !errors.Is(err, errNotSent)
-		cmds[i].unsure = cmds[i].unsure || cmds[i].Write && (executed || lost)
+		cmds[i].unsure = cmds[i].unsure || executed(i)
 	}
 	return answers
 }
 
-// judge reports whether a reply is the final answer to a command.
-func (d *delivery) judge(cmd *forwardedCommand, v resp.Value) (answer resp.Value, final bool) {
+// judge reports whether a reply is the final answer to a command. overtaken means that a
+// later write may have been executed. A repetition of a refused write would then swap the two.
+func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (answer resp.Value, final bool) {
 	d.last = string(v.Str)
-	if cmd.session != nil {
-		switch verdict.CodeOf(v.Err()) {
-		case verdict.SessionExpired, verdict.StaleSeq, verdict.SessionInvalid:
-			// The group rejects the session, for example because clocks differ too
-			// much.
-			*cmd.session, cmd.encoded = onceSession{}, nil
-			if cmd.unsure {
-				return unknownResult(d.last), true
-			}
-			return resp.Value{}, false
+	if cmd.losesSession(v) {
+		*cmd.session, cmd.encoded = onceSession{}, nil
+		if cmd.unsure {
+			return unknownResult(d.last), true
 		}
+		return errorValue("TRYAGAIN the command was not executed: " + d.last), overtaken
 	}
 	switch verdict.Of(v) {
 	case verdict.Decided:
 		return v, true
 	case verdict.Refused:
+		if cmd.unsure && overtaken {
+			return unknownResult(d.last), true
+		}
 		return v, !cmd.unsure
 	case verdict.Again:
 		// A repetition would only add to an overload.
@@ -263,7 +274,6 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value) (answer resp.Value
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
 	case verdict.Unknown:
-		cmd.unsure = cmd.unsure || cmd.Write
 	}
 	return resp.Value{}, false
 }

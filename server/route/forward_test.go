@@ -117,3 +117,21 @@ func TestCommandWithoutKeysStaysInItsGroup(t *testing.T) {
 	})
 	require.Equal(t, []string{"other", "own"}, forwardTo(t, own, "SET k v", "FLUSHALL"))
 }
+
+func TestRefusedWriteDoesNotFollowALaterOne(t *testing.T) {
+	const ok, expired, limit, lost = "+OK\r\n", "-SESSIONEXPIRED x\r\n", "-SESSIONLIMIT x\r\n", ""
+	for first, script := range map[string]map[string][]string{
+		"TRYAGAIN":      {"SET": {expired, ok}, "DEL": {ok}},
+		"UNKNOWNRESULT": {"SET": {lost, limit, ok}, "DEL": {ok}},
+		"OK":            {"SET": {expired, ok}, "DEL": {expired, expired, ok}},
+	} {
+		leader := fakeLeader(t, func(name string) string {
+			replies := script[name]
+			script[name] = replies[min(1, len(replies)-1):]
+			return replies[0]
+		})
+		replies := forwardTo(t, leader, "SET k v", "DEL k")
+		require.Regexp(t, "^"+first, replies[0])
+		require.Equal(t, "OK", replies[1])
+	}
+}

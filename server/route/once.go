@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/internal/verdict"
 	"diskv/kv"
 	"diskv/server/node"
 )
@@ -160,6 +161,16 @@ var newSession = resp.AppendCommand(nil, []byte("DISKV.SESSION"))
 // lacksSession reports whether the command is a write that still needs a session.
 func (f *forwardedCommand) lacksSession() bool {
 	return f.Write && f.session == nil && !f.Command.Session.IsValid()
+}
+
+// losesSession reports whether a reply rejects this member's session, for example because
+// the group has evicted it.
+func (f *forwardedCommand) losesSession(reply resp.Value) bool {
+	if f.session == nil || reply.Kind != resp.KindError {
+		return false
+	}
+	code := verdict.CodeOf(reply.Err())
+	return code == verdict.SessionExpired || code == verdict.StaleSeq || code == verdict.SessionInvalid
 }
 
 // encode encodes the command once, for all attempts.

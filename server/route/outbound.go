@@ -24,12 +24,13 @@ import (
 type outbound struct {
 	maxReply int64
 	silence  time.Duration // longest silence of a node that owes a reply; 0: unlimited
+	deafness time.Duration // see dial
 	maxIdle  int           // most idle connections to one address
 	greeting [][][]byte    // first commands on each connection
 
 	mu     sync.Mutex
 	open   map[*link]struct{} // all connections
-	idle   map[string][]*link // unused connections by address
+	idle   map[string][]*link // unused connections by address, the oldest first
 	good   map[string]string  // the address that last answered, by list of servers
 	closed bool
 }
@@ -40,6 +41,7 @@ type link struct {
 	conn    net.Conn
 	in      *resp.ReplyReader
 	silence time.Duration   // see outbound
+	used    time.Time       // end of its last command
 	ctx     context.Context //nolint:containedctx // of the current command
 }
 
@@ -60,6 +62,11 @@ func (l *link) Read(b []byte) (int, error) {
 const (
 	// maxIdleLinks is the default of outbound.maxIdle.
 	maxIdleLinks = 4
+	// maxIdleTime is the time after which an unused connection closes. It takes the place
+	// of a client at the other node.
+	maxIdleTime = 5 * time.Second
+	// maxDeafness is the default of outbound.deafness.
+	maxDeafness = 5 * time.Second
 	// dialTimeout limits the time in which a node must accept a connection.
 	dialTimeout = time.Second
 	// maxHops is the maximum number of MOVED redirects that a command follows.
@@ -68,7 +75,7 @@ const (
 
 func newOutbound(maxReply int64) *outbound {
 	return &outbound{
-		maxReply: maxReply, maxIdle: maxIdleLinks,
+		maxReply: maxReply, maxIdle: maxIdleLinks, deafness: maxDeafness,
 		open: make(map[*link]struct{}), idle: make(map[string][]*link), good: make(map[string]string),
 	}
 }
@@ -87,12 +94,7 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 		return l, nil
 	}
 	o.mu.Unlock()
-	network, address, err := transport.ParseAddress(addr)
-	if err != nil {
-		return nil, err
-	}
-	dialer := net.Dialer{Timeout: dialTimeout}
-	conn, err := dialer.DialContext(ctx, network, address)
+	conn, err := o.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -106,17 +108,62 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 		o.drop(l)
 		return nil, node.ErrStopped
 	}
+	if err := o.greet(ctx, l); err != nil {
+		o.drop(l)
+		return nil, fmt.Errorf("%s does not speak diskv: %w", addr, err)
+	}
+	return l, nil
+}
+
+// greet sends the greeting.
+func (o *outbound) greet(ctx context.Context, l *link) error {
 	for _, args := range o.greeting {
 		v, err := l.roundTrip(ctx, [][]byte{resp.AppendCommand(nil, args...)})
 		if err == nil {
 			err = v[0].Err()
 		}
 		if err != nil {
-			o.drop(l)
-			return nil, fmt.Errorf("%s does not speak diskv: %w", addr, err)
+			return err
 		}
 	}
-	return l, nil
+	return nil
+}
+
+// dial connects to a node. A node may take any time for a reply, but its machine must
+// acknowledge bytes and probes within deafness. By default TCP waits for many minutes.
+func (o *outbound) dial(ctx context.Context, addr string) (net.Conn, error) {
+	network, address, err := transport.ParseAddress(addr)
+	if err != nil {
+		return nil, err
+	}
+	dialer := net.Dialer{Timeout: dialTimeout}
+	if network == "tcp" {
+		dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: o.deafness / 2, Interval: time.Second}
+		dialer.Control = func(_, _ string, raw syscall.RawConn) error {
+			return raw.Control(func(fd uintptr) {
+				// Without the option the connection still works.
+				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(o.deafness.Milliseconds()))
+			})
+		}
+	}
+	return dialer.DialContext(ctx, network, address)
+}
+
+// closeIdle closes the connections that were last used before a time.
+func (o *outbound) closeIdle(before time.Time) {
+	var old []*link
+	o.mu.Lock()
+	for addr, links := range o.idle {
+		n, _ := slices.BinarySearchFunc(links, before, func(l *link, t time.Time) int { return l.used.Compare(t) })
+		old = append(old, links[:n]...)
+		if o.idle[addr] = slices.Delete(links, 0, n); n == len(links) {
+			delete(o.idle, addr)
+		}
+	}
+	o.mu.Unlock()
+	for _, l := range old {
+		o.drop(l)
+	}
 }
 
 // put keeps a connection for later commands.
@@ -124,6 +171,7 @@ func (o *outbound) put(addr string, l *link) {
 	o.mu.Lock()
 	keep := !o.closed && len(o.idle[addr]) < o.maxIdle
 	if keep {
+		l.used = time.Now()
 		o.idle[addr] = append(o.idle[addr], l)
 	}
 	o.mu.Unlock()
@@ -190,7 +238,11 @@ func (o *outbound) exchange(ctx context.Context, addr string, cmds [][]byte) ([]
 			o.drop(l)
 			return replies, fmt.Errorf("%s: %w", addr, err)
 		}
-		o.put(addr, l)
+		if slices.ContainsFunc(replies, stopsWrites) && o.greet(ctx, l) != nil {
+			o.drop(l)
+		} else {
+			o.put(addr, l)
+		}
 		return replies, nil
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"diskv/internal/resp"
 	"diskv/server/node"
@@ -152,4 +153,52 @@ func TestSilentMemberIsSkipped(t *testing.T) {
 		return err == nil && string(v.Str) == "here"
 	}, time.Minute, time.Millisecond)
 	require.Positive(t, silent.asked.Load())
+}
+
+func TestIdleLinksClose(t *testing.T) {
+	addr, o := newAnswering(t, "+OK\r\n").addr, newOutbound(1<<10)
+	defer o.close()
+	var links [3]*link
+	for i := range links {
+		var err error
+		links[i], err = o.link(t.Context(), addr)
+		require.NoError(t, err)
+	}
+	old, recent, busy := links[0], links[1], links[2]
+	o.put(addr, old)
+	o.put(addr, recent)
+	old.used = old.used.Add(-time.Hour)
+	o.closeIdle(recent.used)
+	require.Equal(t, []bool{true, false, false}, []bool{old.dead(), recent.dead(), busy.dead()})
+	require.Equal(t, []*link{recent}, o.idle[addr])
+}
+
+// A filter drops all packets of a connection, before a command or while its reply is due.
+func TestLinkThatLosesAllPacketsFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for real timeouts")
+	}
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	require.NoError(t, err)
+	defer listener.Close()
+	o := newOutbound(1 << 10)
+	o.deafness = time.Second
+	for _, unacknowledged := range []string{"PING\r\n", ""} {
+		ours, err := o.dial(t.Context(), listener.Addr().String())
+		require.NoError(t, err)
+		theirs, err := listener.AcceptTCP()
+		require.NoError(t, err)
+		t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
+		raw, err := theirs.SyscallConn()
+		require.NoError(t, err)
+		dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
+		require.NoError(t, raw.Control(func(fd uintptr) {
+			require.NoError(t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll))
+		}))
+		require.NoError(t, ours.SetDeadline(time.Now().Add(time.Minute)))
+		if _, err = ours.Write([]byte(unacknowledged)); err == nil {
+			_, err = ours.Read(make([]byte, 1))
+		}
+		require.ErrorIs(t, err, unix.ETIMEDOUT)
+	}
 }

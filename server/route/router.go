@@ -66,8 +66,13 @@ func New(n *node.Node, addr string) *Router {
 	return rt
 }
 
-// Start begins to follow the other groups of a cluster.
+// Start begins to close idle connections, and to follow the other groups of a cluster.
 func (rt *Router) Start() {
+	rt.every(time.Second, func(context.Context) {
+		for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.relays.links} {
+			links.closeIdle(time.Now().Add(-maxIdleTime))
+		}
+	})
 	if rt.opts.Service != paxos.ServicePlain {
 		rt.every(leadersInterval, rt.findLeaders)
 		rt.every(levelInterval, rt.followLevel)

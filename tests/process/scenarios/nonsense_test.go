@@ -44,8 +44,7 @@ var nonsenseFor = flag.Duration("scenarios.nonsense", 4*time.Second, "duration o
 // end, and memory and goroutines must return to normal. The test occupies all processors,
 // so it runs alone.
 func TestNonsense(t *testing.T) {
-	// Forwarding members keep idle connections to the leader, which would look like a leak.
-	g := newGroup(t, "--pprof", "--forward=false", "--max-value-bytes", strconv.Itoa(maxValue))
+	g := newGroup(t, "--pprof", "--max-value-bytes", strconv.Itoa(maxValue))
 	table, err := dial(t, g.Members[0]).Do("COMMAND")
 	require.NoError(t, err)
 	commands := commandsOf(table)
