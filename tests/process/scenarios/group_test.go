@@ -127,6 +127,9 @@ func awaitReason(tb testing.TB, m *process.Member, reasons ...string) {
 // observed is the time for which a test watches a group that must not act.
 const observed = 3 * time.Second
 
+// refuseAtOnce has the flags of members that do not hold a command for 10 s without a leader.
+var refuseAtOnce = []string{"--forward=false"}
+
 // silenceKey is the key of writes that must fail.
 const silenceKey = "silence"
 

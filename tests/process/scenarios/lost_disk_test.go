@@ -115,7 +115,7 @@ func TestForgottenAcceptorIsNotCounted(t *testing.T) {
 	// and 2 are three of five, but must not form a quorum, because none of them
 	// knows the writes.
 	t.Parallel()
-	g := process.StartGroup(t, process.Options{Size: 5, BootstrapOnce: true})
+	g := process.StartGroup(t, process.Options{Args: refuseAtOnce, Size: 5, BootstrapOnce: true})
 	members := g.Members
 	k := newClerk(t, g.Public)
 	for _, m := range members[1:3] {

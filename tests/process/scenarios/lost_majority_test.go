@@ -25,7 +25,7 @@ func TestTwoOfThreeLoseTheirDisks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			g := process.StartGroup(t, process.Options{BootstrapOnce: c.once})
+			g := process.StartGroup(t, process.Options{Args: refuseAtOnce, BootstrapOnce: c.once})
 			k := newClerk(t, g.Public)
 			require.NoError(t, k.put("key", "value"))
 			survivor, lost := g.Members[2], g.Members[:2]
@@ -60,7 +60,7 @@ func TestTwoOfThreeLoseTheirDisks(t *testing.T) {
 
 func TestAllLoseTheirDisks(t *testing.T) {
 	t.Parallel()
-	g := process.StartGroup(t, process.Options{BootstrapOnce: true})
+	g := process.StartGroup(t, process.Options{Args: refuseAtOnce, BootstrapOnce: true})
 	loseAll(t, g.Members...)
 	startAll(t, g.Members...)
 	for _, m := range g.Members {
