@@ -130,6 +130,7 @@ type typeAttacks struct {
 }
 
 var attackedTypes = []typeAttacks{
+	streamAttacks,
 	dictionaryAttacks,
 	listAttacks,
 }

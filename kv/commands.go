@@ -12,6 +12,7 @@ var typeCommands = slices.Concat(
 	hashCommands,
 	listCommands,
 	setCommands,
+	streamCommands,
 )
 
 // commands is the command table, with one line for each command. The function

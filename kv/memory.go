@@ -29,6 +29,10 @@ func (s *Store) full(reserve int64) bool {
 	return s.memoryLimit > 0 && s.Memory() > s.memoryLimit+reserve
 }
 
+// overfull reports whether the state has also used up the reserve for the growth that Redis
+// allows above its limit.
+func (s *Store) overfull() bool { return s.full(max(s.memoryLimit/scriptReserve, minScriptReserve)) }
+
 // countMoving counts the keys of arriving shards and of shards kept for other
 // groups.
 func (s *Store) countMoving() {

@@ -61,7 +61,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 	keys, args := c.args[3:last+1], c.args[last+1:]
 	h := &scriptHost{
 		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
-		full: c.s.full(0), overfull: c.s.full(max(c.s.memoryLimit/scriptReserve, minScriptReserve)),
+		full: c.s.full(0), overfull: c.s.overfull(),
 	}
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
 	case flags&script.NoCluster != 0 && c.s.group != 0:
@@ -182,6 +182,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 		refusal = errNoReplicas
 	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
 		refusal = OutOfMemory
+	case spec.hasBlockOption(args):
+		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case !a.keyed || s.group == 0:
 	case a.crossed:
 		refusal = errCrossSlot

@@ -138,6 +138,10 @@ func (s *Spec) fits(n int) bool {
 // including last. For a command without keys, last is before from.
 func (s *Spec) keyRange(args [][]byte) (from, last, step int) {
 	n := len(args)
+	if s.Flags&afterStreams != 0 {
+		r, _ := s.streamRead(args) // the command reports the error
+		return n - 2*len(r.keys), n - len(r.keys) - 1, 1
+	}
 	if s.Flags&counted != 0 && n >= s.FirstKey {
 		keys, _ := resp.ParseInt(args[s.FirstKey-1])
 		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
@@ -188,7 +192,7 @@ func (s *Spec) appendInfo(dst []byte, fullName string) []byte {
 	dst = resp.AppendInt(dst, int64(s.Arity))
 	dst = appendWords(dst, s.Flags.Words())
 	for _, position := range []int{s.FirstKey, s.LastKey, s.Step} {
-		if s.Flags&counted != 0 {
+		if s.Flags&(counted|afterStreams) != 0 {
 			position = 0 // only the key specification can describe these keys
 		}
 		dst = resp.AppendInt(dst, int64(position))
@@ -225,7 +229,9 @@ func (s *Spec) Categories() []string {
 			names = append(names, "@keyspace")
 		}
 	case "string", "hash", "list", "set", "stream", "bitmap", "hyperloglog", "geo", "connection", "scripting":
-		names = append(names, "@"+s.Group)
+		if s.Group != "stream" || len(s.Subcommands) == 0 {
+			names = append(names, "@"+s.Group)
+		}
 	case "sorted-set":
 		names = append(names, "@sortedset")
 	case "transactions":
@@ -265,6 +271,10 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 	default:
 		dst = appendWords(dst, []string{"RO", "ACCESS"})
 	}
+	if s.Flags&afterStreams != 0 {
+		dst = appendKeywordSearch(dst, "STREAMS", s.FirstKey)
+		return appendSearch(dst, "find_keys", "range", []string{"lastkey", "keystep", "limit"}, last, s.Step, 2)
+	}
 	if s.Flags&counted != 0 {
 		dst = appendSearch(dst, "begin_search", "index", []string{"index"}, s.FirstKey-1)
 		return appendSearch(dst, "find_keys", "keynum", []string{"keynumidx", "firstkey", "keystep"}, 0, 1, s.Step)
@@ -282,6 +292,15 @@ func appendSearch(dst []byte, step, kind string, names []string, numbers ...int)
 		dst = resp.AppendInt(resp.AppendBulkString(dst, name), int64(numbers[i]))
 	}
 	return dst
+}
+
+// appendKeywordSearch appends the first step of a key specification whose keys follow a word.
+func appendKeywordSearch(dst []byte, word string, from int) []byte {
+	dst = resp.AppendMap(resp.AppendBulkString(dst, "begin_search"), 2)
+	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "type"), "keyword")
+	dst = resp.AppendMap(resp.AppendBulkString(dst, "spec"), 2)
+	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "keyword"), word)
+	return resp.AppendInt(resp.AppendBulkString(dst, "startfrom"), int64(from))
 }
 
 // AppendDocs appends the command's name and its documentation. They are one

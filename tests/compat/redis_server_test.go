@@ -258,7 +258,7 @@ func TestCommandsAreDescribedAsByARealRedis(t *testing.T) {
 	_, list := p.do("COMMAND", "LIST")
 	require.NotEmpty(t, list.Elems)
 	for _, name := range list.Elems {
-		if strings.HasPrefix(string(name.Str), "diskv.") {
+		if strings.HasPrefix(string(name.Str), "diskv.") || strings.HasSuffix(string(name.Str), "|help") { // see description
 			continue
 		}
 		redis, diskv := p.do("COMMAND", "INFO", string(name.Str))

@@ -1,0 +1,51 @@
+package stream
+
+import "math"
+
+// Unknown is the value of a counter that deletions have made uncertain.
+const Unknown = -1
+
+// Increment adds 1 to a counter, unless a client has set it to the largest value.
+func Increment(n int64) int64 { return min(n, math.MaxInt64-1) + 1 }
+
+// Extent has the facts from which Redis 7.0 derives the counters of consumer groups.
+type Extent struct {
+	Head
+	Length int64
+	First  ID // zero without entries
+}
+
+// deletedFrom reports whether the entries from an ID on may have a gap.
+func (x Extent) deletedFrom(id ID) bool {
+	return x.Length > 0 && !x.MaxDeleted.Less(x.First) && !x.MaxDeleted.Less(id)
+}
+
+// addedUpTo returns the number of entries ever added up to an ID, or Unknown.
+func (x Extent) addedUpTo(id ID) int64 {
+	switch {
+	case x.Added == 0, id == x.Last, x.Length == 0 && id.Less(x.Last):
+		return x.Added
+	case x.First.Less(id), x.deletedFrom(x.First):
+		return Unknown
+	case id == x.First:
+		return x.Added - x.Length + 1
+	}
+	return x.Added - x.Length
+}
+
+// Advance moves a group to its next entry.
+func (x Extent) Advance(g *Group, id ID) {
+	if g.Last = id; g.Read == Unknown || x.deletedFrom(id) {
+		g.Read = x.addedUpTo(id)
+	} else {
+		g.Read = Increment(g.Read)
+	}
+}
+
+// Lag returns the number of entries that a group has not received.
+func (x Extent) Lag(g Group) (lag int64, known bool) {
+	if g.Read == Unknown || x.Added == 0 || x.deletedFrom(g.Last) {
+		g.Read = x.addedUpTo(g.Last)
+	}
+	return x.Added - g.Read, g.Read != Unknown
+}
