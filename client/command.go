@@ -66,6 +66,9 @@ var writes = map[string]bool{
 	"BLMOVE": true, "BLMPOP": true, "BLPOP": true, "BRPOP": true, "BRPOPLPUSH": true, "LINSERT": true, "LMOVE": true,
 	"LMPOP": true, "LPOP": true, "LPUSH": true, "LPUSHX": true, "LREM": true, "LSET": true, "LTRIM": true, "RPOP": true,
 	"RPOPLPUSH": true, "RPUSH": true, "RPUSHX": true,
+	"BZMPOP": true, "BZPOPMAX": true, "BZPOPMIN": true, "ZADD": true, "ZDIFFSTORE": true, "ZINCRBY": true,
+	"ZINTERSTORE": true, "ZMPOP": true, "ZPOPMAX": true, "ZPOPMIN": true, "ZRANGESTORE": true, "ZREM": true,
+	"ZREMRANGEBYLEX": true, "ZREMRANGEBYRANK": true, "ZREMRANGEBYSCORE": true, "ZUNIONSTORE": true,
 	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,
 }
 

@@ -132,6 +132,7 @@ type typeAttacks struct {
 var attackedTypes = []typeAttacks{
 	streamAttacks,
 	dictionaryAttacks,
+	sortedSetAttacks,
 	listAttacks,
 }
 

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"iter"
+	"slices"
 
 	"diskv/internal/seq"
 )
@@ -38,6 +39,16 @@ func (c *call) collection(key []byte, kind Type) collection {
 		return c.collectionOf(it)
 	}
 	return collection{c: c, key: key, kind: kind}
+}
+
+// collectionAmong is collection for any of several types. An absent key has the first one.
+func (c *call) collectionAmong(key []byte, kinds ...Type) collection {
+	if it, ok := c.get(key); ok && slices.Contains(kinds, it.kind()) {
+		return c.collectionOf(it)
+	} else if ok {
+		c.wrongType = true
+	}
+	return collection{c: c, key: key, kind: kinds[0]}
 }
 
 // collectionOf returns the value of an item that is no string.
@@ -90,16 +101,21 @@ func (v *collection) splice(from, to int, add ...seq.Entry) {
 	}
 	c, work := v.c, workEdit
 	for _, e := range add {
-		if e.Size() > min(c.maxValue+MaxKey, maxEntry) {
-			c.budget.abandon(errValueTooLarge)
-		}
+		c.noteEntry(e, from)
 		work += workEntry + e.Size()
-		if c.logged {
-			c.s.noteEffect(witness(e.Key, e.Value) ^ uint64(from)<<32)
-		}
 	}
 	c.spend(work)
 	v.entries, v.changed = v.entries.Splice(from, to, add...), true
+}
+
+// noteEntry checks the size of a new entry, and adds it to the effects of the command.
+func (c *call) noteEntry(e seq.Entry, position int) {
+	if e.Size() > min(c.maxValue+MaxKey, maxEntry) {
+		c.budget.abandon(errValueTooLarge)
+	}
+	if c.logged {
+		c.s.noteEffect(witness(e.Key, e.Value) ^ uint64(position)<<32)
+	}
 }
 
 // save stores the draft if it has changed, and publishes the events. An empty draft removes

@@ -13,6 +13,7 @@ var typeCommands = slices.Concat(
 	listCommands,
 	setCommands,
 	streamCommands,
+	sortedSetCommands,
 )
 
 // commands is the command table, with one line for each command. The function

@@ -257,8 +257,7 @@ func (s *Spec) admit(args [][]byte) (admission, string) {
 	}
 	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: s.reply.values(args)}
 	a.mayGrow = a.write && s.Flags&runsScript != 0
-	from, last, step := s.keyRange(args)
-	for i := from; i <= last; i += step {
+	for i := range s.keyPositions(args) {
 		if refusal := a.take(args[i]); refusal != "" {
 			return admission{}, refusal
 		}

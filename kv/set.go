@@ -188,14 +188,7 @@ func sinterCard(c *call) {
 		c.fail("ERR Number of keys can't be greater than number of args")
 		return
 	}
-	limit := int64(0)
-	for i := 2 + int(keys); i < len(c.args) && ok; i += 2 {
-		if !is(c.args[i], "LIMIT") || i+1 == len(c.args) {
-			c.fail(errSyntax)
-			return
-		}
-		limit, ok = c.atLeast(i+1, 0, "ERR LIMIT can't be negative")
-	}
+	limit, ok := c.countLimit(2 + int(keys))
 	if !ok || c.checking() {
 		return
 	}
@@ -205,4 +198,16 @@ func sinterCard(c *call) {
 		return int64(n) != limit
 	})
 	c.number(n)
+}
+
+// countLimit parses the arguments "[LIMIT n]" from argument i on. 0 means no limit.
+func (c *call) countLimit(i int) (limit int64, ok bool) {
+	for ok = true; i < len(c.args) && ok; i += 2 {
+		if !is(c.args[i], "LIMIT") || i+1 == len(c.args) {
+			c.fail(errSyntax)
+			return 0, false
+		}
+		limit, ok = c.atLeast(i+1, 0, "ERR LIMIT can't be negative")
+	}
+	return limit, ok
 }

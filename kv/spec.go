@@ -166,8 +166,7 @@ func (s *Spec) Keys(args [][]byte) [][]byte {
 		return transactionKeys(args)
 	}
 	var keys [][]byte
-	from, last, step := s.keyRange(args)
-	for i := from; i <= last; i += step {
+	for i := range s.keyPositions(args) {
 		keys = append(keys, args[i])
 	}
 	return keys
@@ -191,10 +190,7 @@ func (s *Spec) appendInfo(dst []byte, fullName string) []byte {
 	dst = resp.AppendBulkString(dst, fullName)
 	dst = resp.AppendInt(dst, int64(s.Arity))
 	dst = appendWords(dst, s.Flags.Words())
-	for _, position := range []int{s.FirstKey, s.LastKey, s.Step} {
-		if s.Flags&(counted|afterStreams) != 0 {
-			position = 0 // only the key specification can describe these keys
-		}
+	for _, position := range s.fixedKeys() {
 		dst = resp.AppendInt(dst, int64(position))
 	}
 	dst = appendWords(dst, s.Categories())
@@ -248,59 +244,6 @@ func (s *Spec) Categories() []string {
 		return append(names, "@fast")
 	}
 	return append(names, "@slow")
-}
-
-// appendKeySpecs appends FirstKey, LastKey and Step as a key specification of
-// Redis 7.
-func (s *Spec) appendKeySpecs(dst []byte) []byte {
-	if s.FirstKey == 0 {
-		return resp.AppendArray(dst, 0)
-	}
-	last := s.LastKey
-	if last > 0 {
-		last -= s.FirstKey // counted from the first key
-	}
-	dst = resp.AppendArray(dst, 1)
-	dst = resp.AppendMap(dst, 3)
-	dst = resp.AppendBulkString(dst, "flags")
-	switch {
-	case s.Flags&PubSub != 0:
-		dst = appendWords(dst, []string{"not_key"})
-	case s.IsWrite():
-		dst = appendWords(dst, []string{"RW", "UPDATE"})
-	default:
-		dst = appendWords(dst, []string{"RO", "ACCESS"})
-	}
-	if s.Flags&afterStreams != 0 {
-		dst = appendKeywordSearch(dst, "STREAMS", s.FirstKey)
-		return appendSearch(dst, "find_keys", "range", []string{"lastkey", "keystep", "limit"}, last, s.Step, 2)
-	}
-	if s.Flags&counted != 0 {
-		dst = appendSearch(dst, "begin_search", "index", []string{"index"}, s.FirstKey-1)
-		return appendSearch(dst, "find_keys", "keynum", []string{"keynumidx", "firstkey", "keystep"}, 0, 1, s.Step)
-	}
-	dst = appendSearch(dst, "begin_search", "index", []string{"index"}, s.FirstKey)
-	return appendSearch(dst, "find_keys", "range", []string{"lastkey", "keystep", "limit"}, last, s.Step, 0)
-}
-
-// appendSearch appends one step of a key specification, with its named numbers.
-func appendSearch(dst []byte, step, kind string, names []string, numbers ...int) []byte {
-	dst = resp.AppendMap(resp.AppendBulkString(dst, step), 2)
-	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "type"), kind)
-	dst = resp.AppendMap(resp.AppendBulkString(dst, "spec"), len(names))
-	for i, name := range names {
-		dst = resp.AppendInt(resp.AppendBulkString(dst, name), int64(numbers[i]))
-	}
-	return dst
-}
-
-// appendKeywordSearch appends the first step of a key specification whose keys follow a word.
-func appendKeywordSearch(dst []byte, word string, from int) []byte {
-	dst = resp.AppendMap(resp.AppendBulkString(dst, "begin_search"), 2)
-	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "type"), "keyword")
-	dst = resp.AppendMap(resp.AppendBulkString(dst, "spec"), 2)
-	dst = resp.AppendBulkString(resp.AppendBulkString(dst, "keyword"), word)
-	return resp.AppendInt(resp.AppendBulkString(dst, "startfrom"), int64(from))
 }
 
 // AppendDocs appends the command's name and its documentation. They are one

@@ -51,6 +51,7 @@ func TestKeysAreFoundByTheTable(t *testing.T) {
 	for line, want := range map[string][]string{
 		"GET a": {"a"}, "SET a v EX 1": {"a"}, "DEL a b c": {"a", "b", "c"}, "MSET a 1 b 2": {"a", "b"}, "DBSIZE": nil, "SCAN 0": nil,
 		"EVAL s 2 a b c": {"a", "b"}, "FCALL f 0 a": nil, "EVAL s 2 a": nil, "EVAL s": nil,
+		"ZUNIONSTORE d 2 a b WEIGHTS 1 2": {"d", "a", "b"}, "ZDIFFSTORE d 2 a": {"d"},
 	} {
 		a := args(t, line)
 		s, ok := kv.Lookup(a[0])
@@ -97,7 +98,7 @@ func TestCommandInfoHasTheShapeOfRedis7(t *testing.T) {
 	}
 	s, _ := kv.Lookup([]byte("mset"))
 	require.Equal(t, strings.ReplaceAll("*10|$4|mset|:-3|~2|+write|+denyoom|:1|:-1|:2|~3|+@string|+@write|+@slow|*0|"+
-		"*1|%3|$5|flags|~2|+RW|+UPDATE|$12|begin_search|%2|$4|type|$5|index|$4|spec|%1|$5|index|:1|"+
+		"*1|%3|$5|flags|~2|+OW|+update|$12|begin_search|%2|$4|type|$5|index|$4|spec|%1|$5|index|:1|"+
 		"$9|find_keys|%2|$4|type|$5|range|$4|spec|%3|$7|lastkey|:-1|$7|keystep|:2|$5|limit|:0|*0|", "|", "\r\n"),
 		string(s.AppendInfo(nil)))
 }

@@ -78,21 +78,24 @@ func AppendBool(dst []byte, v bool) []byte {
 	return append(dst, "#f\r\n"...)
 }
 
-// AppendDouble appends a floating-point number as the shortest decimal that parses to the
-// same number, or as inf, -inf or nan.
+// AppendDouble appends a floating-point number.
 func AppendDouble(dst []byte, f float64) []byte {
-	dst = append(dst, ',')
-	switch {
+	return append(AppendDoubleText(append(dst, ','), f), '\r', '\n')
+}
+
+// AppendDoubleText appends only the text of a number. Like Redis 7.0, it follows C's %.17g.
+func AppendDoubleText(dst []byte, f float64) []byte {
+	switch size := math.Abs(f); {
 	case math.IsInf(f, 1):
-		dst = append(dst, "inf"...)
+		return append(dst, "inf"...)
 	case math.IsInf(f, -1):
-		dst = append(dst, "-inf"...)
+		return append(dst, "-inf"...)
 	case math.IsNaN(f):
-		dst = append(dst, "nan"...)
-	default:
-		dst = strconv.AppendFloat(dst, f, 'g', -1, 64)
+		return append(dst, "nan"...)
+	case size >= 1 && size < 1e17 && size == math.Trunc(size):
+		return strconv.AppendInt(dst, int64(f), 10) // faster
 	}
-	return append(dst, '\r', '\n')
+	return strconv.AppendFloat(dst, f, 'g', 17, 64)
 }
 
 // AppendBigNumber appends an integer of any size, given in decimal digits.

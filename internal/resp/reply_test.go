@@ -85,7 +85,7 @@ func TestAppendersWriteGoldenBytes(t *testing.T) {
 		"push head":                     {resp.AppendPush(nil, 2), ">2\r\n"},
 		"infinity":                      {resp.AppendDouble(nil, math.Inf(1)), ",inf\r\n"},
 		"not a number":                  {resp.AppendDouble(nil, math.NaN()), ",nan\r\n"},
-		"large double":                  {resp.AppendDouble(nil, 1e300), ",1e+300\r\n"},
+		"large double":                  {resp.AppendDouble(nil, 1e300), ",1.0000000000000001e+300\r\n"},
 		"verbatim":                      {resp.AppendVerbatim(nil, "txt", "a"), "=5\r\ntxt:a\r\n"},
 		"big number":                    {resp.AppendBigNumber(nil, "-7"), "(-7\r\n"},
 		"command":                       {resp.AppendCommand(nil, []byte("GET"), []byte("k")), "*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"},

@@ -1,0 +1,126 @@
+package kv
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strings"
+
+	"diskv/internal/resp"
+)
+
+// Two bits of the flags say where a command has keys outside its [Spec.keyRange].
+const (
+	destinationFirst Flags = 1 << 50 // in the first argument, before counted keys
+	storeOptions     Flags = 2 << 50 // after STORE or STOREDIST
+	sortOptions      Flags = 3 << 50 // in the options of SORT
+	otherKeys        Flags = 3 << 50
+)
+
+// keyPositions yields the positions of all keys, in ascending order.
+func (s *Spec) keyPositions(args [][]byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if s.Flags&otherKeys == destinationFirst && len(args) > 1 && !yield(1) {
+			return
+		}
+		from, last, step := s.keyRange(args)
+		for i := from; i <= last; i += step {
+			if !yield(i) {
+				return
+			}
+		}
+		if store, _ := s.optionKeys(args); store != 0 {
+			yield(store)
+		}
+	}
+}
+
+// optionKeys returns the position of the last destination among the options, or 0. It
+// also reports whether patterns name further keys.
+func (s *Spec) optionKeys(args [][]byte) (store int, patterns bool) {
+	if kind := s.Flags & otherKeys; kind != storeOptions && kind != sortOptions {
+		return 0, false
+	}
+	for i := -s.Arity; i+1 < len(args); i++ {
+		switch arg := args[i]; {
+		case s.IsWrite() && (is(arg, "STORE") || is(arg, "STOREDIST")):
+			i++
+			store = i
+		case is(arg, "BY") || is(arg, "GET"):
+			i++
+			patterns = patterns || bytes.IndexByte(args[i][:min(len(args[i]), MaxKey+1)], '*') >= 0
+		}
+	}
+	return store, patterns
+}
+
+// fixedKeys returns the first key, the last key and the step for COMMAND INFO. Only the key
+// specifications can describe the other keys.
+func (s *Spec) fixedKeys() [3]int {
+	switch {
+	case s.Flags&otherKeys == destinationFirst:
+		return [3]int{1, 1, 1}
+	case s.Flags&(counted|afterStreams) != 0:
+		return [3]int{}
+	}
+	return [3]int{s.FirstKey, s.LastKey, s.Step}
+}
+
+// appendKeySpecs appends the key specifications of Redis 7.
+func (s *Spec) appendKeySpecs(dst []byte) []byte {
+	if s.FirstKey == 0 {
+		return resp.AppendArray(dst, 0)
+	}
+	uses := strings.Split(s.KeyUse, ",")
+	var specs [][]byte
+	add := func(use int, begin, find []byte) {
+		spec := resp.AppendBulkString(resp.AppendMap(nil, 3), "flags")
+		spec = appendWords(spec, strings.Fields(uses[min(use, len(uses)-1)]))
+		spec = append(resp.AppendBulkString(spec, "begin_search"), begin...)
+		specs = append(specs, append(resp.AppendBulkString(spec, "find_keys"), find...))
+	}
+	index := func(i int) []byte { return keySearch("index", "index", i) }
+	upTo := func(last int) []byte { return keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 0) }
+	switch first, last := s.FirstKey, s.LastKey; {
+	case s.Flags&afterStreams != 0:
+		add(0, keySearch("keyword", "keyword", "STREAMS", "startfrom", first), keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 2))
+	case s.Flags&counted != 0:
+		if s.Flags&otherKeys == destinationFirst {
+			add(0, index(1), upTo(0))
+		}
+		add(len(specs), index(first-1), keySearch("keynum", "keynumidx", 0, "firstkey", 1, "keystep", s.Step))
+	default:
+		for ; len(specs) < len(uses)-1 && first != last; first += s.Step {
+			add(len(specs), index(first), upTo(0))
+		}
+		if last > 0 {
+			last -= first // counted from the first key
+		}
+		add(len(specs), index(first), upTo(last))
+	}
+	switch s.Flags & otherKeys {
+	case storeOptions:
+		for _, keyword := range []string{"STORE", "STOREDIST"} {
+			add(1, keySearch("keyword", "keyword", keyword, "startfrom", -s.Arity), upTo(0))
+		}
+	case sortOptions:
+		for use := range uses {
+			add(use, keySearch("unknown"), keySearch("unknown"))
+		}
+	}
+	return append(resp.AppendArray(dst, len(specs)), slices.Concat(specs...)...)
+}
+
+// keySearch encodes one step of a key specification, with pairs of names and values.
+func keySearch(kind string, pairs ...any) []byte {
+	b := resp.AppendBulkString(resp.AppendBulkString(resp.AppendMap(nil, 2), "type"), kind)
+	b = resp.AppendMap(resp.AppendBulkString(b, "spec"), len(pairs)/2)
+	for _, v := range pairs {
+		if n, ok := v.(int); ok {
+			b = resp.AppendInt(b, int64(n))
+		} else {
+			b = resp.AppendBulkString(b, v.(string))
+		}
+	}
+	return b
+}

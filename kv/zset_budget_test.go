@@ -1,0 +1,63 @@
+package kv
+
+import (
+	"fmt"
+	"slices"
+)
+
+// scoredMembers returns n members. Each follows the words of a format for its number.
+func scoredMembers(format string, n int) func() [][]byte {
+	return func() (args [][]byte) {
+		for i, member := range distinct(n)() {
+			args = append(append(args, words(fmt.Sprintf(format, i))()...), member)
+		}
+		return args
+	}
+}
+
+var sortedSetAttacks = typeAttacks{
+	stock: func(do func([][]byte)) {
+		for part := range slices.Chunk(scoredMembers("%d.1", 40_000)(), 40_000) {
+			do(append(words("ZADD {a}zset")(), part...))
+		}
+		do(words("ZADD {a}bigzset 1 $value")())
+		do(joined(words("ZADD {a}smallzset"), scoredMembers("%de-300", smallSortedSet))())
+	},
+	costliest: attackTable{
+		"bzmpop":           {words("0 1 {a}zset MAX COUNT 300")},
+		"bzpopmax":         {words("{a}bigzset 0")},
+		"bzpopmin":         {words("{a}zset 0")},
+		"zadd":             {joined(words("{a}x"), scoredMembers("%d", 35_000)), joined(words("{a}zset"), scoredMembers("1.%de-320", 9000))},
+		"zcard":            {words("{a}zset")},
+		"zcount":           {words("{a}zset 1e-329 1e309")},
+		"zdiff":            {words("2 {a}zset {a}bigzset WITHSCORES")},
+		"zdiffstore":       {words("{a}x 1 {a}zset")},
+		"zincrby":          {words("{a}zset 1.5 m")},
+		"zinter":           {words("2 {a}zset {a}set")},
+		"zintercard":       {joined(words("20000"), repeated("{a}smallzset", 20_000))},
+		"zinterstore":      {words("{a}x 1 {a}bigzset")},
+		"zlexcount":        {words("{a}zset [a (~")},
+		"zmpop":            {words("1 {a}zset MIN COUNT 1000")},
+		"zmscore":          {joined(words("{a}smallzset"), distinct(60_000))},
+		"zpopmax":          {words("{a}zset 39000")},
+		"zpopmin":          {words("{a}zset")},
+		"zrandmember":      {words("{a}zset -40000 WITHSCORES")},
+		"zrange":           {words("{a}zset 0 -1 WITHSCORES")},
+		"zrangebylex":      {words("{a}bigzset - +")},
+		"zrangebyscore":    {words("{a}smallzset 0 1 WITHSCORES")},
+		"zrangestore":      {words("{a}x {a}zset 1 -2")},
+		"zrank":            {words("{a}bigzset $value")},
+		"zrem":             {joined(words("{a}zset"), distinct(20_000))},
+		"zremrangebylex":   {words("{a}zset - +")},
+		"zremrangebyrank":  {words("{a}zset 0 700")},
+		"zremrangebyscore": {words("{a}zset 0 20000")},
+		"zrevrange":        {words("{a}zset 0 -1")},
+		"zrevrangebylex":   {words("{a}zset + -")},
+		"zrevrangebyscore": {words("{a}zset inf 0 LIMIT 30000 1")},
+		"zrevrank":         {words("{a}zset {a}7")},
+		"zscan":            {words("{a}zset 0 COUNT 1000000")},
+		"zscore":           {words("{a}bigzset $value")},
+		"zunion":           {joined(words("1000"), repeated("{a}zset", 1000))},
+		"zunionstore":      {words("{a}x 2 {a}zset {a}smallzset")},
+	},
+}
