@@ -131,6 +131,7 @@ type typeAttacks struct {
 
 var attackedTypes = []typeAttacks{
 	streamAttacks,
+	hyperLogLogAttacks,
 	dictionaryAttacks,
 	sortedSetAttacks,
 	listAttacks,

@@ -11,6 +11,7 @@ const (
 var typeCommands = slices.Concat(
 	hashCommands,
 	listCommands,
+	hyperLogLogCommands,
 	setCommands,
 	streamCommands,
 	sortedSetCommands,

@@ -36,7 +36,7 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHa
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
 	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers,
-		subscribeHandlers, pubsubHandlers, sentinelHandlers))
+		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers))
 	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), commonHandlers)
 )
 

@@ -1,0 +1,85 @@
+package hll
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+)
+
+// Count estimates the number of elements. It uses the improved raw estimator of Otmar Ertl,
+// "New cardinality estimation algorithms for HyperLogLog sketches" (2017).
+//
+// Each product has a conversion, which forbids a fused multiply-add. Square roots are
+// correctly rounded on every processor.
+func (r *Registers) Count() int64 {
+	const m = registers
+	var histogram [64]int32
+	for i := 0; i < m; i += 8 {
+		if binary.LittleEndian.Uint64(r[i:]) == 0 {
+			histogram[0] += 8
+			continue
+		}
+		for _, rank := range r[i : i+8] {
+			histogram[rank&63]++
+		}
+	}
+	if histogram[0] == m {
+		return 0
+	}
+	sum := float64(m * tau(float64(m-histogram[maxRank])/m))
+	for rank := maxRank - 1; rank > 0; rank-- {
+		sum = float64((sum + float64(histogram[rank])) / 2)
+	}
+	sum += float64(m * sigma(float64(histogram[0])/m))
+	if estimate := math.Round(m * m / (2 * math.Ln2) / sum); estimate < 1<<63 {
+		return int64(estimate)
+	}
+	return math.MaxInt64
+}
+
+// sigma is the paper's correction for the share x of empty registers. x is below 1.
+func sigma(x float64) float64 {
+	sum := x
+	for weight, before := 1.0, -1.0; sum != before; weight *= 2 {
+		x = float64(x * x)
+		before, sum = sum, sum+float64(x*weight)
+	}
+	return sum
+}
+
+// tau is the paper's correction for the share 1-x of saturated registers.
+func tau(x float64) float64 {
+	if x == 0 {
+		return 0
+	}
+	sum := 1 - x
+	for weight, before := 0.5, -1.0; sum != before; weight /= 2 {
+		x = math.Sqrt(x)
+		before, sum = sum, sum-float64((1-x)*(1-x)*weight)
+	}
+	return sum / 3
+}
+
+// SelfTest checks that both encodings agree, and that estimates are close, up to 65,536
+// elements.
+func SelfTest() error {
+	var want Registers
+	var element [8]byte
+	for n := int64(1); n <= 1<<16; n++ {
+		binary.LittleEndian.PutUint64(element[:], uint64(n))
+		i, rank := locate(element[:])
+		if want[i] = max(want[i], rank); n&(n-1) != 0 {
+			continue
+		}
+		for _, sparseLimit := range []int{0, MaxSize} {
+			var got Registers
+			if !got.Merge(want.Encode(New(), sparseLimit)) || got != want {
+				return fmt.Errorf("encoding changes the registers of %d elements", n)
+			}
+		}
+		if count := want.Count(); max(count-n, n-count) > 1+n/25 {
+			return fmt.Errorf("the estimate for %d elements is %d", n, count)
+		}
+	}
+	return nil
+}

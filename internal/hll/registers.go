@@ -1,0 +1,146 @@
+package hll
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strconv"
+)
+
+// Registers is a decoded sketch. Each value is below 64. The zero value has no elements.
+type Registers [registers]uint8
+
+// A sparse sketch consists of runs of equal registers. Lengths and values are stored less one.
+//
+//	00llllll           zeros
+//	01llllll llllllll  zeros
+//	1vvvvvll           another value
+const (
+	longZeros = 0x40
+	valueRun  = 0x80
+
+	maxShortZeros = 64
+	maxRunValue   = 32
+	maxRunLength  = 4
+)
+
+// run is a number of registers with one value. Its encoding has size bytes.
+type run struct {
+	value        uint8
+	length, size int
+}
+
+// runs visits the runs of a sparse sketch. It reports whether they cover exactly all registers.
+func (s Sketch) runs(visit func(first int, r run)) bool {
+	first := 0
+	for b := s[headSize:]; len(b) > 0; {
+		r := run{length: int(b[0]) + 1, size: 1}
+		if b[0] >= valueRun {
+			r.value, r.length = b[0]>>2&31+1, int(b[0]&3)+1
+		} else if b[0] >= longZeros {
+			if len(b) < 2 {
+				return false
+			}
+			r.length, r.size = int(binary.BigEndian.Uint16(b)%registers)+1, 2
+		}
+		if first+r.length > registers {
+			return false
+		}
+		visit(first, r)
+		first, b = first+r.length, b[r.size:]
+	}
+	return first == registers
+}
+
+// Describe returns the runs of a sparse sketch in the words of PFDEBUG DECODE.
+func (s Sketch) Describe() (text []byte, ok bool) {
+	ok = s.runs(func(_ int, r run) {
+		switch {
+		case r.value > 0:
+			text = append(strconv.AppendInt(append(text, " v:"...), int64(r.value), 10), ',')
+		case r.size == 1:
+			text = append(text, " z:"...)
+		default:
+			text = append(text, " Z:"...)
+		}
+		text = strconv.AppendInt(text, int64(r.length), 10)
+	})
+	return bytes.TrimSpace(text), ok
+}
+
+// Merge adds the elements of a sketch. It returns false if the sketch is corrupt.
+func (r *Registers) Merge(s Sketch) bool {
+	if !s.Dense() {
+		return s.runs(func(first int, next run) {
+			for i := first; next.value > 0 && i < first+next.length; i++ {
+				r[i] = max(r[i], next.value)
+			}
+		})
+	}
+	for i, b := 0, s[headSize:]; i < registers; i, b = i+4, b[3:] {
+		quad := readQuad(b)
+		r[i] = uint8(max(uint32(r[i]), quad&63))
+		r[i+1] = uint8(max(uint32(r[i+1]), quad>>6&63))
+		r[i+2] = uint8(max(uint32(r[i+2]), quad>>12&63))
+		r[i+3] = uint8(max(uint32(r[i+3]), quad>>18))
+	}
+	return true
+}
+
+// readQuad returns four dense registers, the first one in the lowest bits.
+func readQuad(b []byte) uint32 { return uint32(b[2])<<16 | uint32(b[1])<<8 | uint32(b[0]) }
+
+func writeQuad(b []byte, quad uint32) { b[2], b[1], b[0] = byte(quad>>16), byte(quad>>8), byte(quad) }
+
+// Encode returns the sketch that replaces old. It is sparse if that is possible within
+// sparseLimit bytes.
+func (r *Registers) Encode(old Sketch, sparseLimit int) Sketch {
+	s := append(make(Sketch, 0, min(len(old), denseSize)+8), old[:headSize]...)
+	s[headSize-1] |= staleBit
+	if short, ok := r.appendSparse(s, sparseLimit); ok {
+		short[encodingAt] = sparse
+		return short
+	}
+	s = append(s, make([]byte, denseSize-headSize)...)
+	s[encodingAt] = dense
+	for i, b := 0, s[headSize:]; i < registers; i, b = i+4, b[3:] {
+		writeQuad(b, uint32(r[i])|uint32(r[i+1])<<6|uint32(r[i+2])<<12|uint32(r[i+3])<<18)
+	}
+	return s
+}
+
+func (r *Registers) appendSparse(dst []byte, limit int) ([]byte, bool) {
+	for i := 0; i < registers && len(dst) <= limit; {
+		first, value := i, r[i]
+		switch {
+		case value > maxRunValue:
+			return nil, false
+		case value == 0:
+			i = r.skipZeros(i)
+			dst = appendZeros(dst, i-first)
+		default:
+			for i < min(registers, first+maxRunLength) && r[i] == value {
+				i++
+			}
+			dst = append(dst, valueRun|(value-1)<<2|byte(i-first-1))
+		}
+	}
+	return dst, len(dst) <= limit
+}
+
+// skipZeros returns the end of the zeros that begin at register i.
+func (r *Registers) skipZeros(i int) int {
+	for i+8 <= registers && binary.LittleEndian.Uint64(r[i:]) == 0 {
+		i += 8
+	}
+	for i < registers && r[i] == 0 {
+		i++
+	}
+	return i
+}
+
+func appendZeros(dst []byte, n int) []byte {
+	if n <= maxShortZeros {
+		return append(dst, byte(n-1))
+	}
+	return binary.BigEndian.AppendUint16(dst, longZeros<<8|uint16(n-1))
+}
