@@ -61,8 +61,8 @@ func (m *Image) ValueDigest(db uint8, key []byte) []byte {
 	return make([]byte, sha1.Size)
 }
 
-// valueDigest covers the type, the value, and whether it expires. Equal hashes and sets have
-// equal digests in any form and order.
+// valueDigest covers the type, the value, and whether it expires. Equal values have equal
+// digests in any form.
 func valueDigest(it item) []byte {
 	h := sha1.New()
 	h.Write([]byte{byte(it.kind()), byte(min(it.expiry(), 1))})
@@ -71,7 +71,11 @@ func valueDigest(it item) []byte {
 		return h.Sum(nil)
 	}
 	d, unordered := dictionary{collection{entries: it.entries()}}, make([]byte, sha1.Size)
-	for _, e := range d.entries.Forward(0, d.len()) {
+	first := 0
+	if it.kind() == TypeZSet {
+		first = firstRank(&d.entries)
+	}
+	for _, e := range d.entries.Forward(first, d.len()) {
 		if it.kind() == TypeHash || it.kind() == TypeSet {
 			e.Key = d.name(e)
 			mixDigest(unordered, e.Append(nil))

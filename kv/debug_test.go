@@ -15,6 +15,7 @@ func TestEncodingsFollowTheSettings(t *testing.T) {
 	for line, want := range map[string]string{
 		"HSET k abc def g h": "listpack", "HSET k abcd e": "hashtable", "HSET k a bcde": "hashtable", "HSET k a 1 b 2 c 3": "hashtable",
 		"SADD k 1 -2": "intset", "SADD k 1 02": "hashtable", "SADD k 1 2 3": "hashtable", "RPUSH k a": "quicklist",
+		"ZADD k 1 " + strings.Repeat("m", 64): "listpack", "ZADD k 1 " + strings.Repeat("m", 65): "skiplist",
 	} {
 		m.do("DEL k")
 		m.do(line)

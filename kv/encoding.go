@@ -58,8 +58,8 @@ func (all *groupSettings) dictionaryEncoding(d *dictionary) string {
 }
 
 func (all *groupSettings) sortedSetEncoding(entries seq.Seq) string {
-	brief := func(e seq.Entry) bool { return int64(len(e.Key)) <= all.zsetValue }
-	if allCompact(entries, entries.Len(), all.zsetEntries, brief) {
+	brief := func(e seq.Entry) bool { return int64(len(scoredOf(e).member)) <= all.zsetValue }
+	if allCompact(entries, entries.Len()-firstRank(&entries), all.zsetEntries, brief) {
 		return "listpack"
 	}
 	return "skiplist"
