@@ -68,6 +68,9 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 			if errors.Is(err, ErrClosed) || errors.As(err, new(*resp.LimitError)) && !c.write {
 				return Value{}, c.failure(err) // a retry would fail in the same way
 			}
+			if refusesLogin(err) {
+				return Value{}, c.failure(fmt.Errorf("%w: %w", ErrLogin, err))
+			}
 			if ctx.Err() == nil { // the member is not to blame when ctx ends
 				c.note(addr, err)
 				g.suspect(addr)
@@ -75,6 +78,9 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 				wait.wait(ctx)
 			}
 			continue
+		}
+		if c.unsure && (refusesLogin(v.Err()) || verdict.CodeOf(v.Err()) == codeNoPermission) {
+			return Value{}, c.failure(errors.New(string(v.Str))) // an earlier copy may have had the permission
 		}
 		outcome := verdict.Of(v)
 		if c.moving != nil && (outcome == verdict.Decided || verdict.CodeOf(v.Err()) == verdict.TryAgain) {

@@ -14,6 +14,8 @@ import (
 
 // Options are the settings of a client. A zero value selects the default.
 type Options struct {
+	// User and Password log each connection in. An empty User means the default user.
+	User, Password string
 	// Dial connects to "host:port" or "unix:/path". The default uses net.Dialer.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Connections is the number of connections to each member for reads. The
@@ -93,6 +95,9 @@ func (o *Options) reach(ctx context.Context, ask func(context.Context) error) er
 		err := ask(ctx)
 		if err == nil {
 			return nil
+		}
+		if refusesLogin(err) {
+			return fmt.Errorf("%w: %w", ErrLogin, err)
 		}
 		if failure == nil || ctx.Err() == nil {
 			failure = err

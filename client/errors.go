@@ -24,6 +24,8 @@ var (
 	// lost. The reply is larger than 64 KiB, so the group did not keep it for a
 	// retry.
 	ErrReplyNotKept = errors.New("the write was executed, but its reply is lost")
+	// ErrLogin means that a member has refused the user and password of the [Options].
+	ErrLogin = errors.New("login failed")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
 )

@@ -207,6 +207,12 @@ func (n *network) dial(addr string, s *slot, d *dialing) {
 	if err == nil {
 		d.conn, err = n.serve(nc)
 	}
+	if err == nil {
+		if err = n.logIn(ctx, d.conn); err != nil {
+			d.conn.fail(err)
+			d.conn = nil
+		}
+	}
 	if n.ctx.Err() != nil {
 		err = ErrClosed
 	}

@@ -3,6 +3,7 @@ package kv
 import (
 	"math"
 
+	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -46,13 +47,15 @@ const (
 // call is one execution of a command, or a check of its arguments without the
 // state.
 type call struct {
-	s       *Store    // nil during a check
-	db      *database // the selected one
-	spec    *Spec
-	args    [][]byte
-	out     []byte   // the reply is appended here
-	shard   shard.ID // of the first key
-	crossed bool     // other keys are in other shards
+	s          *Store    // nil during a check
+	db         *database // the selected one
+	spec       *Spec
+	args       [][]byte
+	out        []byte    // the reply is appended here
+	shard      shard.ID  // of the first key
+	crossed    bool      // other keys are in other shards
+	user       *acl.User // nil if it was deleted
+	restricted bool      // commands need a check against user
 	// logged marks a command of the log. It is false for a query.
 	logged  bool
 	noTouch bool // see [Command]

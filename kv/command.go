@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/acl"
 	"diskv/internal/wire"
 )
 
@@ -19,10 +20,12 @@ const hardMaxValue = 512 << 20
 // Its encoding, all numbers little-endian:
 //
 //	0  version   1 byte, 1
-//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas; the rest is zero
+//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas,
+//	             128 = with a user; the rest is zero
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
+//	   user      4 bytes of length, name                     unless it is the default user
 //	   count     4 bytes
 //	   args      count times: 4 bytes of length, bytes
 type Command struct {
@@ -44,7 +47,9 @@ type Command struct {
 	FewReplicas bool
 	// NoTouch keeps the access times of the keys that the command reads.
 	NoTouch bool
-	Args    [][]byte // name and arguments
+	// User names the user whose rules apply. It is empty for the default user, or [Member].
+	User string
+	Args [][]byte // name and arguments
 }
 
 // Constants of the encoding.
@@ -53,6 +58,7 @@ const (
 	commandSession  = 1 << 0 // flag
 	commandDatabase = 1 << 1 // flag
 	commandNoTouch  = 1 << 2 // flag
+	commandUser     = 1 << 7 // flag
 	maxCommandArg   = hardMaxValue
 	minEncodedArg   = 4
 
@@ -83,6 +89,9 @@ func (c *Command) Size() int {
 	if c.Session.IsValid() {
 		size += commandSessionBytes
 	}
+	if c.User != "" {
+		size += minEncodedArg + len(c.User)
+	}
 	for _, arg := range c.Args {
 		size += len(arg)
 	}
@@ -104,6 +113,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.NoTouch {
 		flags |= commandNoTouch
 	}
+	if c.User != "" {
+		flags |= commandUser
+	}
 	dst = append(dst, commandVersion, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
@@ -112,6 +124,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if flags&commandSession != 0 {
 		dst = c.Session.append(dst)
 		dst = binary.LittleEndian.AppendUint64(dst, c.Seq)
+	}
+	if c.User != "" {
+		dst = wire.AppendBytes(dst, []byte(c.User))
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Args)))
 	for _, arg := range c.Args {
@@ -137,7 +152,7 @@ func (c *Command) decode(b []byte) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^(commandSession|commandDatabase|commandNoTouch|commandFewReplicas) != 0 {
+	if flags&^(commandSession|commandDatabase|commandNoTouch|commandUser|commandFewReplicas) != 0 {
 		r.Fail(errFlags)
 	}
 	c.MaxValue, c.NoTouch = r.Uint32(), flags&commandNoTouch != 0
@@ -153,6 +168,11 @@ func (c *Command) decode(b []byte) error {
 		c.Seq = r.Uint64()
 		if !c.Session.IsValid() || c.Seq == 0 {
 			r.Fail(errSession)
+		}
+	}
+	if flags&commandUser != 0 {
+		if c.User = string(r.Bytes(acl.MaxName)); c.User == "" {
+			r.Fail(errFlags)
 		}
 	}
 	n := r.Count(minEncodedArg)

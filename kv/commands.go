@@ -91,7 +91,8 @@ var commands = NewTable(typeCommands...).With(
 
 	&Spec{"publish", 3, PubSub | Loading | Stale | Fast, 0, 0, 0, "", short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish},
 	&Spec{"spublish", 3, PubSub | Loading | Stale | Fast, 1, 1, 1, "not_key", short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish},
-	&Spec{"diskv.settings", -3, Write | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(1)", "Change settings of the group", nil, changeSettings},
+	&Spec{"diskv.acl", -3, Write | noData | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(N) where N is the number of users.", "Change the users of the group; only members send it", nil, editUsers},
+	&Spec{"diskv.settings", -3, Write | noData | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(1)", "Change settings of the group", nil, changeSettings},
 
 	// Containers.
 	&Spec{"cluster", -2, 0, 0, 0, 0, "", short, "cluster", "3.0.0", "Depends on subcommand.", "A container for cluster commands", clusterSubcommands, nil},

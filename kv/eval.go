@@ -8,14 +8,14 @@ import (
 // scriptSubcommands are the subcommands of SCRIPT.
 var scriptSubcommands = []*Spec{
 	{"exists", -3, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists},
-	{"flush", -2, Write | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush},
+	{"flush", -2, Write | noData | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, help("SCRIPT",
 		"EXISTS <sha1> [<sha1> ...]", "    Tell which scripts the group has.",
 		"FLUSH [ASYNC|SYNC]", "    Remove all scripts of the group.",
 		"KILL", "    Answer NOTBUSY: its budget ends every script.",
 		"LOAD <script>", "    Store a script for EVALSHA.")},
 	{"kill", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Answer that no script is running", nil, kill},
-	{"load", 3, Write | DenyOOM | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad},
+	{"load", 3, Write | noData | DenyOOM | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad},
 }
 
 // eval implements EVAL and EVAL_RO script numkeys [key ...] [arg ...].

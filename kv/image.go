@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/acl"
 	"diskv/internal/record"
 	"diskv/internal/wire"
 	"diskv/shard"
@@ -13,7 +14,7 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; settings, unless all are initial; then programs: scripts by kind and age, libraries by name
+//  1. state; users, unless nobody has edited them; settings, unless all are initial; then programs: scripts by kind and age, libraries by name
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id
@@ -35,6 +36,7 @@ import (
 // The rest depends on the kind:
 //
 //	state     slot u64, log time i64 (ns), session offset i64 (ms)
+//	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
@@ -67,6 +69,7 @@ const (
 	recordPrograms = 10
 	recordSettings = 11
 	recordDatabase = 12
+	recordUsers    = 15
 
 	imageFormat     = 3
 	replyNotKept    = 1                            // flag of a session
@@ -86,6 +89,7 @@ type Image struct {
 	sessions      *btree.BTreeG[session]
 	programs      *programs
 	settings      groupSettings
+	users         *acl.Users
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
@@ -119,6 +123,7 @@ func (s *Store) Image() *Image {
 		sessions:      s.sessions.Clone(),
 		programs:      s.programs,
 		settings:      s.groupSettings,
+		users:         s.users,
 		slot:          s.slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
@@ -142,6 +147,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.count = imageFormat
 	w.flush()
 
+	w.users(m.users)
 	w.settings(&m.settings)
 	m.programs.write(&w)
 	for i := range m.dbs {

@@ -59,7 +59,7 @@ type ImageSession struct {
 }
 
 var recordWords = map[byte]string{
-	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end",
+	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users",
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }

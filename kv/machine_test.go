@@ -22,6 +22,7 @@ type machine struct {
 	slot     uint64
 	now      int64
 	maxValue uint32
+	user     string
 	log      []batch // the applied batches
 }
 
@@ -56,7 +57,7 @@ func (m *machine) doArgs(a [][]byte) string {
 	if refusal != nil {
 		return string(refusal)
 	}
-	p.Command.MaxValue = m.maxValue
+	p.Command.MaxValue, p.Command.User = m.maxValue, m.user
 	encoded := p.Command.Append(nil)
 	if p.Write {
 		return m.apply(encoded)

@@ -4,11 +4,11 @@ import "diskv/internal/resp"
 
 // objectSubcommands are the subcommands of OBJECT.
 var objectSubcommands = []*Spec{
-	{"encoding", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding},
-	{"freq", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectFreq},
+	{"encoding", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding},
+	{"freq", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectFreq},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "generic", "6.2.0", "O(1)", "Show helpful text about the different subcommands", nil, objectHelp},
-	{"idletime", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectIdleTime},
-	{"refcount", 3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount},
+	{"idletime", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectIdleTime},
+	{"refcount", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount},
 }
 
 // How Redis keeps values: short strings beside their header, and each number
@@ -68,7 +68,7 @@ var objectHelp = help("OBJECT",
 // memorySubcommands are the subcommands of MEMORY that need the state. The
 // server has the others.
 var memorySubcommands = []*Spec{
-	{"usage", -3, ReadOnly | noTouch, 2, 2, 1, "RO access", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage},
+	{"usage", -3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage},
 }
 
 // Memory of a key besides its bytes. An item has a head of 12 bytes, takes up to 19 in its

@@ -108,6 +108,8 @@ func (r *restorer) record(b []byte) error {
 		r.outgoing(in, count)
 	case recordSettings:
 		r.settings(in, count)
+	case recordUsers:
+		r.users(in, count)
 	case recordDatabase, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
@@ -172,6 +174,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	switch kind {
 	case recordState:
 		return sectionKeys, in(sectionNone)
+	case recordUsers:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.users.Version == 0
 	case recordSettings:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.groupSettings == initialSettings() && total(r.s.programs.bytes) == 0
 	case recordPrograms:

@@ -26,6 +26,7 @@ type scripting struct {
 	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
 	started  *script.Engine
 	messages []ScriptMessage
+	denials  []ScriptDenial
 	trace    func(db uint8, args [][]byte)
 }
 
@@ -174,6 +175,9 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case spec.run == nil || spec.Flags&(NoScript|NoMulti) != 0:
 		return a, "ERR This Redis command is not allowed from script"
 	}
+	if refusal = h.permit(spec, args); refusal != "" {
+		return a, refusal
+	}
 	switch a, refusal = spec.admit(args); {
 	case refusal != "":
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.spec.IsWrite()):
@@ -201,12 +205,6 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 // members may lack them.
 func (h *scriptHost) knows(spec *Spec) bool { return spec.Level() <= h.outer.spec.Level() }
 
-// Knows implements [script.Host].
-func (h *scriptHost) Knows(name string) bool {
-	spec, ok := h.outer.s.scripting.commands.Lookup([]byte(name))
-	return ok && h.knows(spec)
-}
-
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {
 	if s := &h.outer.s.scripting; len(s.messages) < maxMessages {
@@ -218,9 +216,9 @@ func (h *scriptHost) Log(level int, text string) {
 // answers the additional ones itself.
 var scriptCommands = commands.With(
 	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{{Name: "protocol", Arity: 3, Flags: Admin, run: debugProtocol}}},
-	&Spec{Name: "echo", Arity: 2, run: ping},
-	&Spec{Name: "ping", Arity: -1, run: ping},
-	&Spec{Name: "time", Arity: 1, run: logDate},
+	&Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection, run: ping},
+	&Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection, run: ping},
+	&Spec{Name: "time", Arity: 1, Flags: Fast, run: logDate},
 )
 
 // ping implements PING [message] and ECHO message.

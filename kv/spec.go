@@ -33,6 +33,11 @@ const (
 	scripted         = runsScript | counted | MovableKeys | NoScript
 	// noTouch marks a command that does not count as an access to its keys.
 	noTouch Flags = 1 << 21
+	// AnyUser marks a command that needs a login, but no permission. The arguments of a
+	// command with Subscribes are channels, and with SubscribesPatterns patterns.
+	AnyUser            Flags = 1 << 16
+	Subscribes         Flags = 1 << 17
+	SubscribesPatterns Flags = 1 << 18
 	// WhileSubscribed marks a command that a RESP2 client with subscriptions may send.
 	WhileSubscribed Flags = 1 << 20
 	// Immediate marks a command that MULTI does not queue, and ranges one that also
@@ -209,41 +214,6 @@ func appendWords(dst []byte, words []string) []byte {
 		dst = resp.AppendSimple(dst, word)
 	}
 	return dst
-}
-
-// Categories returns the ACL categories of the command.
-func (s *Spec) Categories() []string {
-	var names []string
-	add := func(f Flags, name string) {
-		if s.Flags&f != 0 {
-			names = append(names, name)
-		}
-	}
-	switch s.Group {
-	case "generic":
-		if len(s.Subcommands) == 0 { // a container does nothing itself
-			names = append(names, "@keyspace")
-		}
-	case "string", "hash", "list", "set", "stream", "bitmap", "hyperloglog", "geo", "connection", "scripting":
-		if s.Group != "stream" || len(s.Subcommands) == 0 {
-			names = append(names, "@"+s.Group)
-		}
-	case "sorted-set":
-		names = append(names, "@sortedset")
-	case "transactions":
-		names = append(names, "@transaction")
-	}
-	add(keyspace, "@keyspace")
-	add(Write, "@write")
-	add(ReadOnly, "@read")
-	add(Admin, "@admin")
-	add(Admin|dangerous, "@dangerous")
-	add(PubSub, "@pubsub")
-	add(Blocking, "@blocking")
-	if s.Flags&Fast != 0 {
-		return append(names, "@fast")
-	}
-	return append(names, "@slow")
 }
 
 // AppendDocs appends the command's name and its documentation. They are one

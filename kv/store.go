@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/acl"
 	"diskv/internal/piece"
 	"diskv/internal/resp"
 	"diskv/shard"
@@ -61,6 +62,7 @@ type Store struct {
 	expires  int                        // keys with an expiry
 
 	programs *programs
+	users    *acl.Users
 	groupSettings
 
 	generation uint64 // increases with every image
@@ -124,6 +126,7 @@ func New() *Store {
 		idle:      newIdle(),
 		due:       math.MaxInt64,
 		programs:  newPrograms(),
+		users:     acl.New(),
 		scripting: scripting{commands: scriptCommands},
 		empty:     newEmpty(),
 	}
@@ -264,10 +267,14 @@ func (s *Store) start(c call, cmd *Command, a admission) call {
 	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	s.budget = budgetFor(c.maxValue)
 	c.budget, c.fewReplicas = &s.budget, cmd.FewReplicas
+	c.user = s.users.Get(cmd.User)
+	c.restricted = !c.user.Unrestricted() && cmd.User != Member
 	before := len(c.out)
 	c.spend(workCommand + workArg*len(c.args))
 	if a.transaction != nil {
 		c = s.transact(c, a.transaction)
+	} else if d := c.deny(a.spec, c.args); d.Reason != acl.Allowed {
+		c.fail(d.Reply())
 	} else {
 		c = s.run(c, a.spec)
 	}
@@ -365,7 +372,9 @@ func (s *Store) KeysIn(id shard.ID) int {
 
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
-func (s *Store) Bytes() int64 { return s.bytes + s.headBytes + total(s.programs.bytes) + imageOverhead }
+func (s *Store) Bytes() int64 {
+	return s.bytes + s.headBytes + total(s.programs.bytes) + s.users.Bytes() + imageOverhead
+}
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
 // something. ok is false if nothing ever expires. An idle leader may choose a

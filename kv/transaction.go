@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -225,6 +226,10 @@ func (s *Store) transact(c call, t *transaction) call {
 			break
 		}
 		c.args, c.shard, c.crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
+		if d := c.deny(t.commands[i].spec, c.args); d.Reason != acl.Allowed {
+			c.fail(d.InTransaction())
+			continue
+		}
 		start := len(c.out)
 		c = s.run(c, t.commands[i].spec)
 		c.countInner(t.commands[i].spec, start)

@@ -111,7 +111,7 @@ func (n *Node) run(ctx context.Context) error {
 	n.router.Start()
 	var serving sync.WaitGroup
 	serving.Go(n.acceptLoop)
-	serving.Go(func() { monitor.Run(n.node, n.router, n.metrics, n.http) })
+	serving.Go(func() { monitor.Run(n.node, n.router, n.metrics, n.http, n.redis.Admits) })
 
 	select {
 	case <-ctx.Done():

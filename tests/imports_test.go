@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/lua", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/lua", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -31,14 +31,14 @@ var arrows = map[string][]string{
 	"paxos":         {"internal/release", "internal/wire"},
 	"replica":       {"paxos", "internal/release", "internal/wire"},
 	"shard":         {"internal/wire"},
-	"kv":            {"shard", "internal/piece", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/release", "internal/record", "internal/wire", "internal/resp"},
+	"kv":            {"shard", "internal/acl", "internal/piece", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
 	"server/redis": {
 		"server/config", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/hll", "internal/release", "internal/resp",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/hll", "internal/release", "internal/resp",
 	},
 	"server/monitor": {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
 	"server/route": {
@@ -53,6 +53,7 @@ var arrows = map[string][]string{
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
+	"internal/acl":     {"internal/resp", "internal/wire"},
 	"internal/lua":     {"internal/lua"},
 	"internal/piece":   {"internal/seq"},
 	"internal/paged":   {"internal/seq"},

@@ -22,7 +22,10 @@ func (a *app) addrs() []string {
 func (a *app) withClient(ctx context.Context, f func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %v (--timeout)", a.timeout))
 	defer cancel()
-	if a.client, err = (client.Options{FailFast: !a.retryConnect}).Open(ctx, a.addrs()...); err != nil {
+	if a.client, err = (client.Options{User: a.user, Password: a.password, FailFast: !a.retryConnect}).Open(ctx, a.addrs()...); err != nil {
+		if errors.Is(err, client.ErrLogin) {
+			return fmt.Errorf("%w (check --user, and --password-file or DISKV_PASSWORD)", err)
+		}
 		return fmt.Errorf("%w (--addr %s)", err, a.addr)
 	}
 	defer a.client.Close()
@@ -43,7 +46,7 @@ func (a *app) withMasters(ctx context.Context, f func(context.Context) error) er
 		if a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs())); err != nil {
 			return err
 		}
-		if a.masters, err = (client.Options{FailFast: true}).OpenShardmaster(ctx, a.masterAddrs...); err != nil {
+		if a.masters, err = (client.Options{User: a.user, Password: a.password, FailFast: true}).OpenShardmaster(ctx, a.masterAddrs...); err != nil {
 			return fmt.Errorf("shardmasters: %w", err)
 		}
 		defer a.masters.Close()

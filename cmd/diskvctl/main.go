@@ -55,9 +55,11 @@ type app struct {
 	cli.Program
 	env func(string) (string, bool)
 
-	addr         string
-	timeout      time.Duration
-	retryConnect bool // wait for members that do not listen yet
+	addr           string
+	user, password string
+	passwordFile   string
+	timeout        time.Duration
+	retryConnect   bool // wait for members that do not listen yet
 
 	client      *client.Client      // set within withClient
 	masters     *client.Shardmaster // set within withMasters
@@ -75,6 +77,8 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 	})
 	f := root.PersistentFlags()
 	f.StringVar(&a.addr, "addr", "127.0.0.1:7379", "comma-separated `addresses` of any members, host:port or unix:/path (DISKV_ADDR)")
+	f.StringVar(&a.user, "user", "", "`name` of the user, unless it is the default user (DISKV_USER)")
+	f.StringVar(&a.passwordFile, "password-file", "", "`file` with the password (or the password itself in DISKV_PASSWORD)")
 	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
 	root.AddCommand(a.init(), a.status(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.completion(), a.VersionCommand())
@@ -84,6 +88,9 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 // environment completes the common flags from the environment, and validates them.
 func (a *app) environment(cmd *cobra.Command) error {
 	err := cli.Environment(cmd.Root().PersistentFlags(), a.env)
+	if err == nil {
+		a.password, err = cli.Secret("password", a.passwordFile, a.env)
+	}
 	if err == nil && a.timeout <= 0 {
 		err = cli.Usage("--timeout %v: must be above 0", a.timeout)
 	}

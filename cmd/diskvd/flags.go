@@ -13,6 +13,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/config"
+	"diskv/server/transport"
 )
 
 // serveOptions holds the flags of a replica.
@@ -23,6 +24,8 @@ type serveOptions struct {
 	logFormat    string
 	snapshot     int64
 	upgradeDelay time.Duration
+	protected    bool
+	env          func(string) (string, bool)
 }
 
 // memberFlags defines the flags for a member of any group.
@@ -34,6 +37,9 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
+	f.StringVar(&o.opts.PasswordFile, "password-file", "", "`file` with the first password of the default user (default: DISKV_PASSWORD)")
+	f.StringVar(&o.opts.ClusterSecretFile, "cluster-secret-file", "", "`file` with the secret by which members know each other (default: DISKV_CLUSTER_SECRET)")
+	f.BoolVar(&o.protected, "protected-mode", true, "without a password, accept only connections from this machine")
 	f.StringVar(&o.opts.HTTP, "http", "", "`address` for the status page, /metrics, /livez and /readyz (default: no HTTP)")
 	f.BoolVar(&o.opts.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/; requires --http")
 }
@@ -100,4 +106,15 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 		out.Forward = out.Forward && cmd.Flags().Changed("forward") // clients of a cluster learn from MOVED
 	}
 	return out, findIndex(&out, cmd.Flags().Changed("index"))
+}
+
+// readAccess completes the options about access.
+func (o *serveOptions) readAccess() error {
+	secret, err := cli.Secret("cluster-secret", o.opts.ClusterSecretFile, o.env)
+	if err != nil {
+		return err
+	}
+	o.opts.ClusterSecret, o.opts.Unprotected = transport.Secret(secret), !o.protected
+	o.opts.Password, err = cli.Secret("password", o.opts.PasswordFile, o.env)
+	return err
 }

@@ -37,9 +37,9 @@ func main() {
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) int {
 	p := &cli.Program{Out: stdout, Err: stderr}
-	root := cli.Root(serveCommand(new(serveOptions)))
+	root := cli.Root(serveCommand(&serveOptions{env: env}))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return cli.Environment(cmd.Flags(), env) }
-	root.AddCommand(shardmasterCommand(), devCommand(), p.VersionCommand())
+	root.AddCommand(shardmasterCommand(env), devCommand(), p.VersionCommand())
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
 	return p.Exit(p.Execute(ctx, root, args))
@@ -64,8 +64,8 @@ Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENT
 	return cmd
 }
 
-func shardmasterCommand() *cobra.Command {
-	o := &serveOptions{opts: server.Options{Service: paxos.ServiceShardmaster}}
+func shardmasterCommand(env func(string) (string, bool)) *cobra.Command {
+	o := &serveOptions{env: env, opts: server.Options{Service: paxos.ServiceShardmaster}}
 	cmd := &cobra.Command{
 		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
 		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
@@ -79,6 +79,9 @@ addresses to the other groups as --shardmasters. Manage the cluster with diskvct
 
 // run runs one node until the context of cmd ends.
 func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
+	if err := o.readAccess(); err != nil {
+		return err
+	}
 	opts, err := o.options(cmd)
 	if err == nil {
 		err = opts.Validate()

@@ -60,8 +60,9 @@ func (o Options) withDefaults() Options {
 //  2. args[:spilled] are in arena or large, args[spilled:] in buf, from r on
 //  3. want < 0 between commands; then bulk < 0, crlf is false and args is empty
 type CommandReader struct {
-	src io.Reader
-	opt Options
+	src        io.Reader
+	opt        Options
+	restricted bool // see Restrict
 
 	buf  []byte
 	r, w int // buf[r:w] has arrived and is not consumed
@@ -94,6 +95,15 @@ func NewCommandReader(src io.Reader, opt Options) *CommandReader {
 	opt = opt.withDefaults()
 	return &CommandReader{src: src, opt: opt, buf: make([]byte, opt.Buffer), want: -1, bulk: -1}
 }
+
+// Limits of a client that has not logged in, as in Redis.
+const (
+	restrictedArgs = 10
+	restrictedBulk = 16 << 10
+)
+
+// Restrict turns the small limits before a login on or off.
+func (c *CommandReader) Restrict(on bool) { c.restricted = on }
 
 // ReadCommand returns the next command, which has at least one argument. The first argument
 // is its name. The caller owns the result.
@@ -311,6 +321,9 @@ func (c *CommandReader) scanHead() (bool, error) {
 	if n > int64(c.opt.MaxArgs) {
 		return false, &ProtocolError{"invalid multibulk length"}
 	}
+	if c.restricted && n > restrictedArgs {
+		return false, &ProtocolError{"unauthenticated multibulk length"}
+	}
 	c.want = int(max(n, 0))
 	c.pos = length
 	return true, nil
@@ -333,7 +346,7 @@ func (c *CommandReader) scanInline(in []byte) (bool, error) {
 	if !ok {
 		return false, &ProtocolError{"unbalanced quotes in request"}
 	}
-	if len(args) > c.opt.MaxArgs {
+	if len(args) > c.opt.MaxArgs || c.restricted && len(args) > restrictedArgs {
 		return false, &ProtocolError{"too big inline request"}
 	}
 	c.inline = args
@@ -357,6 +370,9 @@ func (c *CommandReader) scanBulkHead() (bool, error) {
 	}
 	if n < 0 || n > DefaultMaxBulk {
 		return false, &ProtocolError{"invalid bulk length"}
+	}
+	if c.restricted && n > restrictedBulk {
+		return false, &ProtocolError{"unauthenticated bulk length"}
 	}
 	c.pos += length
 	c.bulk = n

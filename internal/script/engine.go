@@ -20,8 +20,9 @@ type Host interface {
 	// the reply in RESP3. Unless resp3 is set, pairs have their shape for RESP2. It must
 	// not keep the arguments.
 	Execute(dst []byte, args [][]byte, resp3 bool) []byte
-	// Knows reports whether a command exists.
-	Knows(name string) bool
+	// Permits reports whether the user may execute a command, and whether it exists. It
+	// takes its work from the budget.
+	Permits(args [][]byte) (permitted, known bool)
 	// Log receives a message of redis.log. Levels go from 0 (debug) to 3 (warning).
 	Log(level int, message string)
 }

@@ -32,7 +32,7 @@ type host struct {
 }
 
 func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(dst, h.reply...) }
-func (h *host) Knows(string) bool                             { return true }
+func (h *host) Permits([][]byte) (bool, bool)                 { return true, true }
 func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }
 
 // outcome is everything that replicas must agree on.

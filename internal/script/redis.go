@@ -59,10 +59,10 @@ func (e *Engine) openRedis(t *lua.Table) {
 
 const errNoCommand = "Please specify at least one argument for this redis lib call"
 
-// command executes the arguments of a call as a command.
-func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
+// commandOf converts the arguments of a call to a command, or names their fault.
+func commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	if c.Len() == 0 {
-		return errorTable(c, errNoCommand), true
+		return nil, errNoCommand
 	}
 	c.Charge(4, 24*c.Len())
 	args := make([][]byte, c.Len())
@@ -71,10 +71,19 @@ func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
 		if n, isNumber := c.Arg(i + 1).Number(); isNumber {
 			s = c.FormatNumber(n, 17)
 		} else if !ok {
-			return errorTable(c, "Lua redis lib command arguments must be strings or integers"), true
+			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 		c.Charge(2, len(s))
 		args[i] = []byte(s)
+	}
+	return args, ""
+}
+
+// command executes the arguments of a call as a command.
+func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
+	args, fault := commandOf(c)
+	if fault != "" {
+		return errorTable(c, fault), true
 	}
 	e.inHost = true
 	e.reply = e.host.Execute(e.reply[:0], args, e.resp3)
@@ -95,17 +104,17 @@ func (e *Engine) setResp(c *lua.Call) {
 	e.resp3 = version == 3
 }
 
-// checkCommand implements redis.acl_check_cmd. The only user may do everything.
+// checkCommand implements redis.acl_check_cmd.
 func (e *Engine) checkCommand(c *lua.Call) {
-	if c.Len() == 0 {
-		raise(c, errNoCommand)
+	args, fault := commandOf(c)
+	if fault != "" {
+		raise(c, fault)
 	}
-	name := c.String(1)
-	c.Charge(8, len(name))
-	if !e.host.Knows(name) {
+	permitted, known := e.host.Permits(args)
+	if c.Charge(8, 0); !known {
 		raise(c, "Invalid command passed to redis.acl_check_cmd()")
 	}
-	c.Push(lua.Bool(true))
+	c.Push(lua.Bool(permitted))
 }
 
 func (e *Engine) log(c *lua.Call) {

@@ -3,6 +3,7 @@ package config
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -54,6 +55,16 @@ type Options struct {
 	// logs a warning when more than one sync in a hundred is slow. 0 disables the
 	// warning.
 	SlowSync time.Duration
+
+	// Password becomes the password of the default user while that has the flag nopass.
+	Password string
+	// ClusterSecret authenticates the members of all groups to each other. A node without
+	// other members makes its own.
+	ClusterSecret transport.Secret
+	// PasswordFile and ClusterSecretFile name the sources of both for CONFIG GET.
+	PasswordFile, ClusterSecretFile string
+	// Unprotected accepts connections from other machines without a password or a secret.
+	Unprotected bool
 
 	// Databases is the number of databases of a plain group. Default 16.
 	Databases int
@@ -124,6 +135,9 @@ func (o *Options) setDefaults() {
 	if len(o.Peers) == 0 {
 		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
 	}
+	if o.alone() && o.ClusterSecret == "" {
+		o.ClusterSecret = transport.Secret(rand.Text())
+	}
 }
 
 // Complete fills in the defaults, and reports the first invalid setting. It does not look
@@ -163,6 +177,9 @@ func (o *Options) check() error {
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}
 	if err := o.checkService(); err != nil {
+		return err
+	}
+	if err := o.checkAccess(); err != nil {
 		return err
 	}
 	if err := o.checkBootstrap(); err != nil {

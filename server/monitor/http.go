@@ -2,7 +2,11 @@ package monitor
 
 import (
 	"fmt"
+	"net"
 	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,7 +26,34 @@ func (m *monitor) httpServer() *http.Server {
 	mux.HandleFunc("GET /readyz", m.readyz)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	handlePprof(mux, m.node.Options().Pprof)
-	return &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
+	return &http.Server{Handler: m.guard(mux), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
+}
+
+// Admits reports whether a user at a remote address may run a command.
+type Admits func(remote net.Addr, user, password, command string) bool
+
+// may checks the credentials of a request.
+func (m *monitor) may(r *http.Request, command string) bool {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address counts as another machine
+	user, password, _ := r.BasicAuth()
+	return m.admits(net.TCPAddrFromAddrPort(remote), user, password, command)
+}
+
+// guard demands the permission for INFO, and for profiles that for MONITOR. Only the health
+// checks are public.
+func (m *monitor) guard(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		command := "info"
+		if strings.HasPrefix(r.URL.Path, "/debug/") {
+			command = "monitor"
+		}
+		if slices.Contains([]string{"/livez", "/healthz", "/readyz"}, r.URL.Path) || m.may(r, command) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("WWW-Authenticate", `Basic realm="diskv"`)
+		http.Error(w, "log in as a user with +"+command+"; without a password, protected mode admits only this machine", http.StatusUnauthorized)
+	})
 }
 
 // livez reports whether the loop responds.
@@ -42,6 +73,8 @@ func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 		err = m.router.AskLeader(r.Context(), s.Leader)
 	}
 	switch {
+	case (err != nil || !s.Ready) && !m.may(r, "info"):
+		http.Error(w, "not ready", http.StatusServiceUnavailable)
 	case err != nil:
 		http.Error(w, "not ready: "+err.Error(), http.StatusServiceUnavailable)
 	case !s.Ready:

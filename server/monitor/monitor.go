@@ -19,14 +19,15 @@ type monitor struct {
 	router  *route.Router
 	metrics *Metrics
 	history history
+	admits  Admits
 	slow    slowSyncs
 }
 
 // Run watches a member until its event loop ends. It serves HTTP on the listener, unless
 // that is nil.
-func Run(n *node.Node, router *route.Router, metrics *Metrics, listener net.Listener) {
+func Run(n *node.Node, router *route.Router, metrics *Metrics, listener net.Listener, admits Admits) {
 	m := &monitor{
-		node: n, router: router, metrics: metrics,
+		node: n, router: router, metrics: metrics, admits: admits,
 		history: history{metrics: metrics, last: metrics.read(time.Now())},
 		slow:    slowSyncs{limit: metrics.slowSync, dir: n.Dir().LogPath(), logger: n.Logger()},
 	}

@@ -64,6 +64,9 @@ func (s *Status) LagOf(member int) (lag uint64, known bool) {
 // before Run.
 func (n *Node) Recovered() replica.Status { return n.replica.Status() }
 
+// RecoveredStore returns the store that Open has restored. Call it before Start.
+func (n *Node) RecoveredStore() *kv.Store { return StoreOf(n.replica) }
+
 // Status describes the node. It fails when the node is stopping.
 func (n *Node) Status() (Status, error) {
 	var s Status

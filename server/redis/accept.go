@@ -19,6 +19,8 @@ const (
 	// crowdTimeout limits the wait for the first byte on such a connection. A peer
 	// sends it at once.
 	crowdTimeout = time.Second
+	// refusalTimeout limits the life of a refused connection.
+	refusalTimeout = 5 * time.Second
 	// stopTimeout limits the time in which a client can read its last replies when the
 	// node stops.
 	stopTimeout = time.Second
@@ -74,6 +76,22 @@ func (srv *Server) greet(conn net.Conn) {
 	}
 	var first [1]byte
 	_, err := io.ReadFull(conn, first[:])
+	member := err == nil && transport.IsChallenge(first[0])
+	if member {
+		if !srv.opts.ClusterSecret.Verify(conn, srv.opts.Peers[srv.opts.Index]) {
+			srv.traffic.rejected.Add(1)
+			_ = conn.Close()
+			return
+		}
+		_, err = io.ReadFull(conn, first[:])
+	}
+	if err == nil && !member {
+		if refusal := srv.refuseStranger(conn, first[0]); refusal != "" {
+			srv.traffic.rejected.Add(1)
+			turnAway(conn, first[:], refusal)
+			return
+		}
+	}
 	if err == nil && transport.IsPeer(first[0]) {
 		_ = conn.SetReadDeadline(time.Time{})
 		srv.node.AcceptPeer(transport.Prepend(conn, first[:]))
@@ -87,10 +105,36 @@ func (srv *Server) greet(conn net.Conn) {
 		_, _ = conn.Write(resp.AppendError(nil, "ERR max number of clients reached"))
 	case err == nil:
 		c := newClient(srv, conn, first[:])
+		c.login.member = member
+		c.become(srv.roster(), nil)
 		srv.traffic.connections.Add(1)
 		srv.mu.Lock()
 		srv.conns[conn] = c
 		srv.mu.Unlock()
 		c.serve()
 	}
+}
+
+// refuseStranger returns the reason against a connection without a proof of the secret, or
+// an empty string.
+func (srv *Server) refuseStranger(conn net.Conn, first byte) string {
+	if transport.IsPeer(first) && srv.opts.ClusterSecret != "" {
+		return "this node accepts only members with its secret; check --cluster-secret-file and --peers"
+	}
+	if srv.opts.Single() { // it elects itself in a moment
+		srv.awaitRoster(srv.opts.Replica.RequestTimeout, func(r *roster) bool { return r.loaded })
+	}
+	return srv.shutsOut(conn.RemoteAddr())
+}
+
+// turnAway sends a refusal and closes the connection.
+func turnAway(conn net.Conn, first []byte, refusal string) {
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(refusalTimeout))
+	if transport.IsPeer(first[0]) {
+		transport.Refuse(transport.Prepend(conn, first), refusal)
+		return
+	}
+	_, _ = conn.Write(resp.AppendError(nil, refusal))
+	_, _ = conn.Read(make([]byte, resp.DefaultBuffer)) // a close with unread bytes could destroy the refusal
 }

@@ -30,6 +30,7 @@ type client struct {
 	quit   bool
 	mute   mute
 	state  clientState
+	login  login
 
 	loan     *loan
 	ordinary int // rounds since the last one that a poller could not have served
@@ -52,6 +53,7 @@ type client struct {
 	since       time.Time
 	addr, laddr string
 	fd          int
+	editing     atomic.Bool // the client awaits the reply to its edit of the users
 	shown       atomic.Pointer[clientState]
 	last        atomic.Pointer[string] // name of the last command
 	heard       atomic.Int64           // latest read, in ns since since
@@ -131,7 +133,7 @@ func (c *client) endPushes() {
 
 // lendable reports whether a poller can serve the client in its present state.
 func (c *client) lendable() bool {
-	return !c.reader.Partial() && len(c.input.ahead) == 0 && len(c.server.monitoring()) == 0 &&
+	return c.login.user != nil && !c.reader.Partial() && len(c.input.ahead) == 0 && len(c.server.monitoring()) == 0 &&
 		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && !c.subscribed() && c.mute == muteNothing && !c.loan.recalled.Load()
 }
 
@@ -175,6 +177,7 @@ func (c *client) handle(cmd *command) {
 
 // command answers one command, or adds it to the transaction or to the batch.
 func (c *client) command(cmd *command) {
+	c.authorize(cmd)
 	switch {
 	case c.onlyListens() && cmd.refusal == "" && cmd.Spec.Flags&kv.WhileSubscribed == 0:
 		c.reject(&cmd.req, errOnlyListens(cmd))
@@ -186,6 +189,7 @@ func (c *client) command(cmd *command) {
 		c.answer(cmd)
 		c.trace(cmd)
 		c.show()
+		c.followRoster() // an edit of the users may have missed a new login or subscription
 	default:
 		c.trace(cmd)
 		c.execute(cmd)

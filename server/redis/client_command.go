@@ -226,7 +226,7 @@ func clientList(c *client, args [][]byte) {
 type victims struct {
 	id          uint64 // zero: any
 	addr, laddr string
-	kind        string
+	kind, user  string
 	skipMe      bool
 	maxAge      time.Duration
 }
@@ -287,7 +287,7 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 		case "LADDR":
 			v.laddr = string(value)
 		case "USER":
-			if !isUser(value) {
+			if v.user = string(value); c.server.roster().Named(v.user) == nil {
 				c.fail("ERR No such user '" + string(value[:min(len(value), 128)]) + "'")
 				return false
 			}
@@ -320,5 +320,6 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 // another.
 func (v *victims) includes(by, o *client) bool {
 	return (v.kind == "" || v.kind == o.kind()) && (v.id == 0 || v.id == o.id) && (v.addr == "" || v.addr == o.addr) &&
+		(v.user == "" || v.user == o.shown.Load().userName()) &&
 		(v.laddr == "" || v.laddr == o.laddr) && (!v.skipMe || o != by) && time.Since(o.since) >= v.maxAge
 }

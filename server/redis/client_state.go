@@ -1,10 +1,12 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"time"
 
+	"diskv/internal/acl"
 	"diskv/internal/resp"
 )
 
@@ -14,6 +16,8 @@ import (
 type clientState struct {
 	name                string
 	libName, libVersion string
+	user                string // empty: the default user
+	userBorn            uint64 // see acl.User
 	db                  uint8
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
@@ -22,6 +26,8 @@ type clientState struct {
 	tracking            trackingMode
 	queued              int // commands since MULTI, which counts too; 0: no transaction
 }
+
+func (s *clientState) userName() string { return cmp.Or(s.user, acl.Default) }
 
 // mute selects the replies that the client does not get.
 type mute uint8
@@ -69,10 +75,10 @@ func (c *client) describe(now time.Time) string {
 	}
 	idle := now.Sub(c.since) - time.Duration(c.heard.Load())
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
-		" %s events=r cmd=%s user=default redir=%d resp=%d lib-name=%s lib-ver=%s",
+		" %s events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.db,
 		c.subs.counts[channels].Load(), c.subs.counts[patterns].Load(), c.subs.counts[shardChannels].Load(), s.queued-1,
-		c.buffers(), cmd, s.tracking.redirect(), proto, s.libName, s.libVersion)
+		c.buffers(), cmd, s.userName(), s.tracking.redirect(), proto, s.libName, s.libVersion)
 }
 
 // buffers returns the fields of CLIENT LIST about memory.

@@ -67,7 +67,7 @@ func clusterSubcommands() []subcommand {
 
 // routeHandlers implement DISKV.ROUTES.
 var routeHandlers = []handler{
-	{&kv.Spec{Name: "diskv.routes", Arity: 1, Flags: kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N) where N is the number of members",
+	{&kv.Spec{Name: "diskv.routes", Arity: 1, Flags: kv.AnyUser | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N) where N is the number of members",
 		Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, clusterSlots},
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // commandHandlers implement COMMAND.
-var commandHandlers = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
+var commandHandlers = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.InConnection | kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
 	Complexity: "O(N) where N is the number of commands", Summary: "Describes the commands."},
 	func(c *client, _ [][]byte) { c.reply(appendInfos(nil, c.commands().All())) },
 	subcommand{name: "count", arity: 2, since: "2.8.13", summary: "Counts the commands.", run: commandCount, usage: []string{

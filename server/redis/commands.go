@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/config"
@@ -19,6 +20,7 @@ type handler struct {
 // Both can have subcommands of the same command.
 type commandTable struct {
 	*kv.Table
+	catalog  acl.Catalog
 	handlers map[*kv.Spec]*namedHandler
 }
 
@@ -31,7 +33,7 @@ type namedHandler struct {
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
 var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, upgradeHandlers,
-	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers)
+	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers, aclHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
@@ -55,6 +57,7 @@ func newCommandTable(machine *kv.Table, hs []handler) *commandTable {
 		t.handlers[h.spec] = &namedHandler{prefix + h.spec.Name, h.run}
 	}
 	t.Table = machine.With(specs...)
+	t.catalog = t.Catalog()
 	return t
 }
 
@@ -118,7 +121,7 @@ func container(spec *kv.Spec, alone func(*client, [][]byte), subs ...subcommand)
 	for _, s := range subs {
 		flags := all | s.flags
 		if s.name == "help" {
-			flags = s.flags
+			flags = s.flags | all&kv.InConnection
 		}
 		spec.Subcommands = append(spec.Subcommands, &kv.Spec{
 			Name: s.name, Arity: s.arity, Flags: flags, Group: spec.Group, Since: s.since,

@@ -38,10 +38,13 @@ type setting struct {
 	set func(srv *Server, value []byte) (apply func(), wrong string)
 	// group, if not nil, replaces set: the value goes through the log.
 	group *kv.GroupSetting
+	// edit, if not nil, returns the edit of the users for a value that set has accepted.
+	edit   func(value string) [][]byte
+	secret bool // the slow log hides the value
 }
 
 // settings are in the order of CONFIG GET.
-var settings = slices.Concat(memberSettings, groupSettings(), inertSettings)
+var settings = slices.Concat(memberSettings, accessSettings, groupSettings(), inertSettings)
 
 var memberSettings = []setting{
 	{name: "advertise", get: func(srv *Server) string { return srv.opts.Advertise }},
@@ -206,6 +209,7 @@ func configSet(c *client, args [][]byte) {
 		return
 	}
 	var changes []func()
+	var edits [][][]byte
 	replicated := make(map[*kv.GroupSetting]int64)
 	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
@@ -231,8 +235,17 @@ func configSet(c *client, args [][]byte) {
 			return
 		}
 		seen[s], changes = true, append(changes, apply)
+		if s.edit != nil {
+			edits = append(edits, s.edit(string(value)))
+		}
 	}
-	if len(replicated) > 0 { // first, because only they can still fail
+	for _, edit := range edits {
+		if reply := c.editUsers(edit); reply.Err() != nil {
+			c.fail(string(reply.Str))
+			return
+		}
+	}
+	if len(replicated) > 0 { // before the settings of the member, which cannot fail
 		if reply := c.replicateSettings(replicated); reply.Err() != nil {
 			c.fail(string(reply.Str))
 			return

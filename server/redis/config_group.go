@@ -21,19 +21,13 @@ func (srv *Server) applied(g *kv.GroupSetting) (value int64) {
 	return value
 }
 
-// replicateSettings changes settings of the group with one command. Clients of a cluster
-// send CONFIG SET to every member, so a follower always forwards it.
+// replicateSettings changes settings of the group with one command.
 func (c *client) replicateSettings(values map[*kv.GroupSetting]int64) (reply resp.Value) {
 	srv, args := c.server, [][]byte{[]byte("DISKV.SETTINGS")}
 	for g, value := range values {
 		args = append(args, []byte(g.Name), []byte(g.Format(value)))
 	}
-	if srv.router.View().Leading {
-		return c.ask(args)
-	}
-	p, _ := kv.Prepare(args) // the values are valid
-	srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
-	if reply.Err() != nil {
+	if reply = c.askLeader(args); reply.Err() != nil || srv.router.View().Leading {
 		return reply
 	}
 	c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { // the next CONFIG GET must show them

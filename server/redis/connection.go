@@ -21,7 +21,7 @@ var connectionHandlers = []handler{
 	{&kv.Spec{Name: "quit", Arity: -1, Flags: kv.WhileSubscribed | kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Closes the connection."}, quit},
 	{&kv.Spec{Name: "auth", Arity: -2, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "1.0.0",
-		Complexity: "O(1)", Summary: "Logs in; there are no passwords, and one user."}, auth},
+		Complexity: "O(1)", Summary: "Logs in as a user."}, auth},
 	{&kv.Spec{Name: "reset", Arity: 1, Flags: kv.WhileSubscribed | kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "6.2.0",
 		Complexity: "O(1)", Summary: "Makes the connection as good as new."}, reset},
 	{&kv.Spec{Name: "time", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "2.6.0", Complexity: "O(1)",
@@ -29,9 +29,9 @@ var connectionHandlers = []handler{
 	{selectSpec, selectDB},
 	{&kv.Spec{Name: "hello", Arity: -1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast | kv.NoAuth, Group: "connection", Since: "6.0.0", Complexity: "O(1)",
 		Summary: "Chooses the version of the protocol."}, hello},
-	{&kv.Spec{Name: "readonly", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "readonly", Arity: 1, Flags: kv.InConnection | kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
 		Summary: "Allows reads of a follower, which may lag."}, readOnly},
-	{&kv.Spec{Name: "readwrite", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "readwrite", Arity: 1, Flags: kv.InConnection | kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
 		Summary: "Takes READONLY back."}, readWrite},
 	{&kv.Spec{Name: "diskv.forwarded", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Tells that another member forwards its clients' commands on this connection."}, forwarded},
@@ -90,29 +90,6 @@ func timeCommand(c *client, _ [][]byte) {
 	c.out = resp.AppendBulkString(c.out, strconv.FormatInt(now%1e6, 10))
 }
 
-// Login errors. The only user is "default", without a password.
-const (
-	errNoPassword = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
-	errWrongUser  = "WRONGPASS invalid username-password pair or user is disabled."
-)
-
-// isUser reports whether a user exists.
-func isUser(name []byte) bool { return string(name) == "default" }
-
-// auth implements AUTH [username] password.
-func auth(c *client, args [][]byte) {
-	switch {
-	case len(args) > 3:
-		c.fail("ERR syntax error")
-	case len(args) == 2:
-		c.fail(errNoPassword)
-	case !isUser(args[1]):
-		c.fail(errWrongUser)
-	default:
-		c.ok()
-	}
-}
-
 func reset(c *client, _ [][]byte) {
 	c.setMonitor(false)
 	c.untrack()
@@ -120,6 +97,7 @@ func reset(c *client, _ [][]byte) {
 	c.discardPushes()
 	c.state = clientState{libName: c.state.libName, libVersion: c.state.libVersion, noEvict: c.state.noEvict, noTouch: c.state.noTouch}
 	c.mute = muteNothing
+	c.become(c.server.roster(), nil)
 	c.forget()
 	c.out = resp.AppendSimple(c.out, "RESET")
 }
@@ -142,8 +120,7 @@ func hello(c *client, args [][]byte) {
 	for i := 2; i < len(args); {
 		switch opt := strings.ToUpper(string(args[i])); {
 		case opt == "AUTH" && i+2 < len(args):
-			if !isUser(args[i+1]) {
-				c.fail(errWrongUser)
+			if !c.logIn(args[0], args[i+1:i+3]) {
 				return
 			}
 			i += 3
@@ -158,6 +135,10 @@ func hello(c *client, args [][]byte) {
 			c.fail(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", args[i]))
 			return
 		}
+	}
+	if c.login.user == nil {
+		c.fail(errHelloAuth)
+		return
 	}
 	c.state.resp3, c.state.name = resp3, name
 	proto, role := int64(2), "replica"

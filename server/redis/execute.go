@@ -17,7 +17,7 @@ import (
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
-		!req.publishes() && view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
+		c.permitted(cmd) && !req.publishes() && view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
 }
 
 // kindHere returns the kind of the request's batch at a leader.
@@ -209,7 +209,9 @@ func (c *client) complete(req *request, now time.Duration) {
 	}
 	c.reply(req.reply)
 	req.stats.Done(now-req.begun, isError(req.reply))
-	c.noteSlow(now-req.begun, req.Words)
+	if req.Spec != usersSpec { // the command of the client has its own entry, without hashes
+		c.noteSlow(now-req.begun, req.Words)
+	}
 	if req.reply = nil; req.Write {
 		c.wrote = max(c.wrote, req.slot)
 	}

@@ -10,6 +10,10 @@ import (
 // forwarded implements DISKV.FORWARDED: another member forwards its clients' commands
 // on this connection.
 func forwarded(c *client, _ [][]byte) {
+	if !c.isMember() {
+		c.fail(errNoMember)
+		return
+	}
 	c.forwarded, c.state.noEvict = true, true
 	c.refusing = false
 	c.out = resp.AppendSimple(c.out, "OK")
@@ -68,4 +72,19 @@ func (c *client) forwardUndone(reqs []request) int {
 	}
 	c.forward(reqs[:n])
 	return n
+}
+
+// askLeader executes a write of this member at its leader, even without --forward.
+// Clients of a cluster send CONFIG SET and ACL SETUSER to every member.
+func (c *client) askLeader(args [][]byte) (reply resp.Value) {
+	if c.server.router.View().Leading {
+		return c.ask(args)
+	}
+	p, refusal := kv.Prepare(args)
+	if refusal != nil {
+		return resp.Value{Kind: resp.KindError, Str: []byte(errorText(refusal))}
+	}
+	p.Command.User = kv.Member
+	c.server.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
+	return reply
 }

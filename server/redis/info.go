@@ -19,7 +19,7 @@ import (
 
 // infoHandlers implement INFO.
 var infoHandlers = []handler{
-	{&kv.Spec{Name: "info", Arity: -1, Flags: kv.Loading | kv.Stale, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "info", Arity: -1, Flags: kv.InDangerous | kv.Loading | kv.Stale, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Describes the server in numbers."}, info},
 }
 

@@ -30,6 +30,10 @@ func pull(c *client, args [][]byte) {
 		c.fail(errNotSharded)
 		return
 	}
+	if !c.isMember() {
+		c.fail(errNoMember)
+		return
+	}
 	var refusal string
 	if c.out, refusal = c.server.router.Pull(c.out, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
 		c.fail(refusal)

@@ -116,6 +116,9 @@ func (cmd *command) shown() [][]byte {
 	if cmd.handler == nil {
 		return cmd.req.Command.Args
 	}
+	if from := secretsFrom(cmd); from < len(cmd.Args) {
+		return slices.Concat(cmd.Args[:from], slices.Repeat(arguments("(redacted)"), len(cmd.Args)-from))
+	}
 	if cmd.Spec.Flags&kv.NoAuth == 0 {
 		return cmd.Args
 	}

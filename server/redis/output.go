@@ -55,7 +55,9 @@ func (c *client) flush() bool {
 func (c *client) send() bool {
 	if len(c.out) >= flushBytes || !c.loan.send() {
 		c.ordinary = 0
-		defer c.input.readAhead()()
+		if c.login.user != nil { // a stranger gets no more memory
+			defer c.input.readAhead()()
+		}
 	}
 	ok := c.write(c.out)
 	c.owes(0)

@@ -6,10 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/acl"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/monitor"
+	"diskv/server/route"
 )
 
 // command is one input of a client after all checks that need no state. It has exactly
@@ -47,7 +49,10 @@ type request struct {
 // resolve finds a command and checks it, into the zero cmd. No later step looks at its
 // name again. Pollers call resolve, so it must not block.
 func (c *client) resolve(cmd *command, args [][]byte) {
-	srv := c.server
+	srv, user := c.server, c.state.user
+	if c.forwarded && len(args) > 2 && string(args[0]) == route.AsUser && len(args[1]) <= acl.MaxName {
+		user, args = string(args[1]), args[2:]
+	}
 	cmd.Resolved, cmd.refusal = srv.commands.Resolve(args)
 	cmd.handler = srv.commands.handlers[cmd.Spec]
 	if c.tx.open && cmd.Spec == selectSpec && !srv.clustered() {
@@ -62,6 +67,7 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	case cmd.refusal == "":
 		cmd.refusal = c.prepare(cmd)
 	}
+	req.Command.User = user
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
 		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB

@@ -10,7 +10,7 @@ import (
 
 // roleHandlers implement ROLE.
 var roleHandlers = []handler{
-	{&kv.Spec{Name: "role", Arity: 1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "2.8.12", Complexity: "O(1)",
+	{&kv.Spec{Name: "role", Arity: 1, Flags: kv.InAdmin | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "2.8.12", Complexity: "O(1)",
 		Summary: "Tells whether the member leads or follows."}, role},
 }
 

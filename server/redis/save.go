@@ -11,7 +11,7 @@ import (
 
 // saveHandlers are commands about this member's own snapshots and its end.
 var saveHandlers = []handler{
-	{&kv.Spec{Name: "lastsave", Arity: 1, Flags: kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "lastsave", Arity: 1, Flags: kv.InAdmin | kv.Loading | kv.Stale | kv.Fast, Group: "server", Since: "1.0.0", Complexity: "O(1)",
 		Summary: "Returns the time of the newest snapshot."}, lastSave},
 	{&kv.Spec{Name: "save", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "server", Since: "1.0.0", Complexity: "O(N) where N is the number of keys.",
 		Summary: "Takes a snapshot and waits for it."}, save},

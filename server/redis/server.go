@@ -44,6 +44,10 @@ type Server struct {
 	pushed   pushMemory
 	limits   limits
 
+	users       users
+	denials     denials
+	unprotected atomic.Bool
+
 	broker   *broker
 	outgoing *feed // logged messages for other groups
 	listener listener
@@ -82,6 +86,11 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.limits.queryBuffer.Store(defaultQueryBuffer)
 	srv.limits.maxLag.Store(defaultMaxLag)
+	if err := srv.openUsers(); err != nil {
+		return nil, err
+	}
+	srv.denials.most.Store(defaultDenials)
+	srv.unprotected.Store(o.Unprotected)
 	most := fittingClients(int64(o.MaxClients))
 	srv.maxClients.Store(most)
 	if most < int64(o.MaxClients) {
@@ -97,6 +106,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.sweeping.Go(srv.sweep)
 	srv.sweeping.Go(srv.dispatch)
+	srv.sweeping.Go(srv.watchUsers)
 	return srv, nil
 }
 
@@ -105,12 +115,14 @@ func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.countInner(r)
 	srv.traceScripts(r)
 	srv.unsent.turn(r)
+	srv.seedPassword(r)
 }
 
 // BeforeReplies runs on the event loop, before it finishes requests.
 func (srv *Server) BeforeReplies(r *replica.Replica) {
 	srv.tracking.endRound(r)
 	srv.listen(r)
+	srv.followUsers(r)
 }
 
 // EndRound runs on the event loop, after it has finished requests.

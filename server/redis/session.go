@@ -9,7 +9,7 @@ import (
 	"diskv/server/node"
 )
 
-var sessionSpec = &kv.Spec{Name: "diskv.session", Arity: 1, Flags: kv.Fast | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
+var sessionSpec = &kv.Spec{Name: "diskv.session", Arity: 1, Flags: kv.Fast | kv.AnyUser | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 	Summary: "Returns a fresh session id for DISKV.ONCE."}
 
 var sessionHandlers = []handler{{sessionSpec, session}}

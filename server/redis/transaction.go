@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -20,7 +21,7 @@ var transactionHandlers = []handler{
 	{execSpec, exec},
 	{&kv.Spec{Name: "discard", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.0.0",
 		Complexity: "O(N), when N is the number of queued commands.", Summary: "Forgets the commands that were queued."}, discard},
-	{&kv.Spec{Name: "watch", Arity: -2, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "RO access", Group: "transactions",
+	{&kv.Spec{Name: "watch", Arity: -2, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "RO", Group: "transactions",
 		Since: "2.2.0", Complexity: "O(N) where N is the number of watched keys.", Summary: "Has the next EXEC depend on keys."}, watch},
 	{&kv.Spec{Name: "unwatch", Arity: 1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.2.0", Complexity: "O(1)",
 		Summary: "Forgets what is watched."}, unwatch},
@@ -28,6 +29,8 @@ var transactionHandlers = []handler{
 
 var execSpec = &kv.Spec{Name: "exec", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale, Group: "transactions", Since: "1.2.0",
 	Complexity: "Depends on the commands.", Summary: "Executes the commands that were queued, in one go."}
+
+var transactionSpec, _ = kv.Lookup([]byte("diskv.exec"))
 
 const (
 	errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
@@ -264,6 +267,11 @@ func exec(c *client, _ [][]byte) {
 		db = c.selectedAfter(q, db)
 		q.req.Command.DB = db
 		c.trace(q)
+		if q.handler == nil {
+			c.executing = true
+			c.deny(q) // only for ACL LOG: the store decides
+			c.executing = false
+		}
 	}
 	switch {
 	case tx.failed:
@@ -333,6 +341,10 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 			continue
 		}
 		start := len(c.out)
+		if d := c.deny(&q); d.Reason != acl.Allowed {
+			c.fail(d.InTransaction())
+			continue
+		}
 		c.answer(&q)
 		c.finishBatch()
 		if len(c.out) == start {
@@ -373,10 +385,14 @@ func (tx *transaction) args() [][]byte {
 	return kv.TransactionArgs(key, tx.watched, commands)
 }
 
-// executeArgs executes a command of the state machine in the name of the client.
+// executeArgs executes a command of the state machine for a handler, which has its own
+// permission. Only the commands of a transaction need that of the user.
 func (c *client) executeArgs(args [][]byte) {
 	var cmd command
 	c.resolve(&cmd, args)
+	if cmd.Named != transactionSpec {
+		cmd.req.Command.User = kv.Member
+	}
 	c.execute(&cmd)
 }
 

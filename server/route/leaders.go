@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -73,6 +74,7 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	link := newOutbound(1 << 20)
+	link.secret = rt.opts.ClusterSecret
 	defer link.close()
 	role, err := link.call(ctx, rt.PeerAddr(leader), [][]byte{[]byte("ROLE")})
 	switch {
@@ -83,6 +85,17 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
 		return fmt.Errorf("member %d does not lead any more, and an election is under way", leader)
 	}
 	return nil
+}
+
+// QueryLeader sends a question of a follower to its leader, once. Without an answer in time
+// the reply is zero.
+func (rt *Router) QueryLeader(limit time.Duration, args [][]byte) (reply resp.Value) {
+	if v := rt.View(); v.following {
+		ctx, cancel := context.WithTimeout(rt.ctx, limit)
+		defer cancel()
+		reply, _ = rt.queryLinks.call(ctx, v.LeaderAddr, args)
+	}
+	return reply
 }
 
 // timeToAnswer is the time that a deposed leader gets to answer.

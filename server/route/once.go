@@ -183,6 +183,12 @@ func (f *forwardedCommand) encode() {
 		s.seq++
 		p.Command.Session, p.Command.Seq = s.id, s.seq
 	}
-
-	f.encoded = resp.AppendCommand(nil, p.WordsWithDatabase()...)
+	words := p.WordsWithDatabase()
+	if user := p.Command.User; user != "" {
+		words = append([][]byte{[]byte(AsUser), []byte(user)}, words...)
+	}
+	f.encoded = resp.AppendCommand(nil, words...)
 }
+
+// AsUser and a name precede a forwarded command, except that of the default user.
+const AsUser = "DISKV.AS"

@@ -23,6 +23,7 @@ import (
 // outcome; a caller may do so if that is safe.
 type outbound struct {
 	maxReply int64
+	secret   transport.Secret
 	silence  time.Duration // longest silence of a node that owes a reply; 0: unlimited
 	deafness time.Duration // see dial
 	maxIdle  int           // most idle connections to one address
@@ -95,6 +96,9 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 	}
 	o.mu.Unlock()
 	conn, err := o.dial(ctx, addr)
+	if err == nil {
+		err = o.secret.Prove(ctx, conn, addr)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -50,6 +50,9 @@ func New(n *node.Node, addr string) *Router {
 		forwardLinks: newForwardLinks(), errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
 	}
 	rt.relays.links, rt.relays.byAddr = newForwardLinks(), make(map[string]*relay)
+	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.relays.links} {
+		links.secret = rt.opts.ClusterSecret
+	}
 	rt.errandLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
 	rt.view.Store(&View{

@@ -149,6 +149,9 @@ func (p *peer) connect() (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.t.ctx, p.t.o.PeerTimeout)
 	defer cancel()
 	conn, err := p.t.o.Dial(ctx, p.address)
+	if err == nil {
+		err = p.t.o.Secret.Prove(ctx, conn, p.address)
+	}
 	if err != nil {
 		return nil, err
 	}

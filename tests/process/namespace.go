@@ -32,7 +32,7 @@ func (n *namespaces) attach(members []*Member) (public []string, _ error) {
 	for i, m := range members {
 		name, host := fmt.Sprint(n.bridge, "n", i), fmt.Sprint(subnet, ".", i+10)
 		n.names, n.hosts = append(n.names, name), append(n.hosts, host)
-		m.Addr, m.HTTP, m.Wrap = host+":7379", host+":7380", []string{"ip", "netns", "exec", name}
+		m.Addr, m.HTTP, m.Wrap = host+":7379", host+":7380", []string{"ip", "netns", "exec", name, "env", "DISKV_PROTECTED_MODE=false"}
 		public = append(public, m.Addr)
 		commands = append(commands,
 			"netns add "+name,

@@ -1,0 +1,152 @@
+package acl
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Command is an entry of a command table.
+type Command struct {
+	Name, Sub  string   // in lower case; Sub is empty except for a subcommand
+	Categories []string // each with its @
+}
+
+// String returns a name such as "get" or "client|id".
+func (c *Command) String() string { return fullName(c.Name, c.Sub) }
+
+// Request describes the needs of one call of a command.
+type Request struct {
+	Command
+	AnyCommand bool   // only the keys and channels need a permission
+	First      []byte // the first argument
+	Keys       []Key
+	ReadsAll   bool // the call may read keys that it does not name
+	Channels   [][]byte
+	Patterns   bool // the channels are patterns, which a rule must have literally
+}
+
+// Key is a key with its use.
+type Key struct {
+	Name   []byte
+	Access Access
+}
+
+// Reason is the missing permission. A higher one is closer to success.
+type Reason uint8
+
+// The reasons.
+const (
+	Allowed Reason = iota
+	NoCommand
+	NoKey
+	NoChannel
+	NoLogin
+)
+
+// String returns the word of ACL LOG.
+func (r Reason) String() string { return [...]string{"", "command", "key", "channel", "auth"}[r] }
+
+// Denial is the result of a check. The zero value allows the request.
+type Denial struct {
+	Reason Reason
+	Object string // the name of the command, key or channel
+}
+
+// Matcher matches patterns within a bound on its work.
+type Matcher interface {
+	// Match reports whether a name matches a pattern. It returns false after the bound.
+	Match(pattern, name []byte) bool
+	// Visit accounts for a look at n rules. It returns false after the bound.
+	Visit(n int) bool
+}
+
+// Check decides a request. It reports the selector that came closest. A nil user may do
+// nothing.
+func (u *User) Check(r *Request, m Matcher) Denial {
+	reason, at := NoCommand, 0
+	for i := 0; u != nil && i < len(u.selectors); i++ {
+		next, nextAt := u.selectors[i].check(r, m)
+		if next == Allowed {
+			return Denial{}
+		}
+		if next > reason || next == reason && nextAt > at {
+			reason, at = next, nextAt
+		}
+	}
+	switch {
+	case reason == NoCommand:
+		return Denial{reason, r.String()}
+	case reason == NoChannel:
+		return Denial{reason, string(r.Channels[at])}
+	case at == len(r.Keys):
+		return Denial{reason, "*"}
+	default:
+		return Denial{reason, string(r.Keys[at].Name)}
+	}
+}
+
+// check returns the first missing permission, and the position of its key or channel.
+func (s *selector) check(r *Request, m Matcher) (Reason, int) {
+	if !m.Visit(1+len(s.commands)+len(s.keys)) || !r.AnyCommand && !s.runs(&r.Command, r.First) {
+		return NoCommand, 0
+	}
+	for i := 0; !s.allKeys && i < len(r.Keys); i++ {
+		key := &r.Keys[i]
+		covers := func(k keyPattern) bool { return key.Access&^k.access == 0 && m.Match(k.pattern, key.Name) }
+		if !m.Visit(len(s.keys)) || !slices.ContainsFunc(s.keys, covers) {
+			return NoKey, i
+		}
+	}
+	readsAll := func(k keyPattern) bool { return k.access&Read != 0 && string(k.pattern) == "*" }
+	if r.ReadsAll && !s.allKeys && !slices.ContainsFunc(s.keys, readsAll) {
+		return NoKey, len(r.Keys)
+	}
+	for i := 0; !s.allChannels && i < len(r.Channels); i++ {
+		covers := func(pattern []byte) bool {
+			return r.Patterns && bytes.Equal(pattern, r.Channels[i]) || !r.Patterns && m.Match(pattern, r.Channels[i])
+		}
+		if !m.Visit(len(s.channels)) || !slices.ContainsFunc(s.channels, covers) {
+			return NoChannel, i
+		}
+	}
+	return Allowed, 0
+}
+
+// runs reports whether the selector allows a command with this first argument.
+func (s *selector) runs(c *Command, first []byte) bool {
+	for _, r := range slices.Backward(s.commands) {
+		if r.name == c.Name && (r.word == "" || r.word == c.Sub || isWord(first, r.word)) || slices.Contains(c.Categories, r.name) {
+			return r.allow
+		}
+	}
+	return s.allCommands
+}
+
+func isWord(arg []byte, word string) bool { return len(arg) == len(word) && lower(string(arg)) == word }
+
+// Reply returns the error for a denied command of a client.
+func (d Denial) Reply() string {
+	if d.Reason == NoCommand {
+		return "NOPERM this user has no permissions to run the '" + d.Object + "' command"
+	}
+	return "NOPERM this user has no permissions to access one of the " + d.Reason.String() + "s used as arguments"
+}
+
+// InTransaction returns the error for a command that was allowed when MULTI queued it.
+func (d Denial) InTransaction() string {
+	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+		"This command is no longer allowed for the following reason: no permission to " + [...]string{
+		NoCommand: "execute the command or subcommand",
+		NoKey:     "touch the specified keys",
+		NoChannel: "access one of the channels used as arguments",
+	}[d.Reason]
+}
+
+// InScript returns the error for a denied command of a script.
+func (d Denial) InScript() string {
+	return "ERR The user executing the script can't " + [...]string{
+		NoCommand: "run this command or subcommand",
+		NoKey:     "access at least one of the keys mentioned in the command arguments",
+		NoChannel: "publish to the channel mentioned in the command",
+	}[d.Reason]
+}

@@ -1,0 +1,67 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/golden"
+	"diskv/kv"
+)
+
+// as gives the user u new rules, and executes further commands in its name.
+func (m *machine) as(rules string) *machine {
+	m.t.Helper()
+	m.user = kv.Member
+	require.Contains(m.t, m.do("DISKV.ACL SETUSER u reset "+rules), "*2\r\n")
+	m.user = "u"
+	return m
+}
+
+func TestStoreChecksTheUserOfACommand(t *testing.T) {
+	for _, c := range []struct{ rules, command, reply string }{
+		{"+@all %W~k", "SET k v", "+OK"},
+		{"+@all %W~k", "SET k v GET", "NOPERM"},
+		{"+@all %W~k", "STRLEN k", ":0"},
+		{"+@all %R~k", "DISKV.DB 1 DEL k", "NOPERM"},
+		{"+@all -@read ~*", "GET k", "the 'get' command"},
+		{"+object -object|freq ~*", "OBJECT FREQ k", "the 'object|freq' command"},
+		{"+mget ~a (+mget ~b)", "MGET b", "*1"},
+		{"+mget ~a (+mget ~b)", "MGET a b", "one of the keys"},
+		{"+@all ~{t}a ~{t}z", "DISKV.RANGE {t}a {t}z", "one of the keys"},
+		{"+@all %R~*", "DISKV.RANGE {t}a {t}z", "*"},
+		{"+@all ~a", "DISKV.EXEC a 0 2 INCR a 2 INCR b", "*2\r\n:1\r\n-NOPERM"},
+		{"+@all &a", "DISKV.EXEC a 0 3 SPUBLISH a m 3 PUBLISH b m", "*2\r\n:0\r\n-NOPERM"},
+		{"+@all ~a", `EVAL "return redis.call('incr','b')" 0`, "can't access at least one of the keys"},
+		{"+eval_ro ~*", `EVAL_RO "return redis.call('get','b')" 0`, "can't run this command"},
+		{"+eval +get ~a", `EVAL "local may=redis.acl_check_cmd return {may('get','a'),may('get','b'),may('get')}" 0`, "*3\r\n:1\r\n_\r\n:1"},
+	} {
+		m := newMachine(t).as(c.rules)
+		m.store = copyOf(t, m.store)
+		require.Contains(t, m.do(c.command), c.reply, "%s: %s", c.rules, c.command)
+	}
+}
+
+func TestRepeatedWriteKeepsItsReplyAfterARevocation(t *testing.T) {
+	m, once := newMachine(t).as("+@all ~*"), "DISKV.ONCE k "+kv.NewSessionID(epoch, 1).String()
+	require.Equal(t, ":1\r\n", m.do(once+" 1 INCR k"))
+	m.do("DISKV.ACL DELUSER u")
+	require.Equal(t, ":1\r\n", m.do(once+" 1 INCR k"))
+	require.Contains(t, m.do(once+" 2 INCR k"), "-NOPERM")
+}
+
+func TestSlowPatternOfAUserEndsWithTheBudget(t *testing.T) {
+	m := newMachine(t).as("+@all ~*[" + strings.Repeat("b", 30<<10) + "]")
+	require.Contains(t, m.do("INCR "+strings.Repeat("a", 30<<10)+"b"), "work budget")
+	require.Zero(t, m.store.Keys())
+}
+
+func TestGoldenCommandWithAUser(t *testing.T) {
+	c, encoded := kv.Command{User: "u", Args: args(t, "x")}, golden.Hex("01 80 00000000 01000000 75 01000000 01000000 78")
+	require.Equal(t, encoded, c.Append(nil))
+	require.Len(t, encoded, c.Size())
+	decoded, err := kv.DecodeCommand(encoded)
+	require.NoError(t, err)
+	require.Equal(t, c, decoded)
+}

@@ -1,0 +1,216 @@
+package redis
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+)
+
+// aclHandlers implement ACL.
+var aclHandlers = append(container(&kv.Spec{Name: "acl", Arity: -2, Flags: kv.NoScript | kv.Loading | kv.Stale, Group: "server", Since: "6.0.0",
+	Complexity: "O(N) where N is the number of rules", Summary: "Shows and changes the users of the group."}, nil,
+	subcommand{name: "cat", arity: -2, since: "6.0.0", summary: "Lists categories, or their commands.", run: aclCat, usage: []string{
+		"CAT [<category>]", "    List the categories, or the commands of one."}},
+	subcommand{name: "deluser", flags: kv.Admin, arity: -3, since: "6.0.0", summary: "Deletes users.", run: aclDelUser, usage: []string{
+		"DELUSER <username> [<username> ...]", "    Delete users, and close their connections at all members."}},
+	subcommand{name: "dryrun", flags: kv.Admin, arity: -4, since: "7.0.0", summary: "Checks a command for a user.", run: aclDryRun, usage: []string{
+		"DRYRUN <username> <command> [<arg> ...]", "    Tell whether the rules of the user allow the command."}},
+	subcommand{name: "genpass", arity: -2, since: "6.0.0", summary: "Makes a random password.", run: aclGenPass, usage: []string{
+		"GENPASS [<bits>]", "    Return a random password, by default of 256 bits."}},
+	subcommand{name: "getuser", flags: kv.Admin, arity: 3, since: "6.0.0", summary: "Describes a user.", run: aclGetUser, usage: []string{
+		"GETUSER <username>", "    Return the flags, password hashes and permissions of a user."}},
+	subcommand{name: "list", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the rules of all users.", run: aclList, usage: []string{
+		"LIST", "    Return one line of rules for each user."}},
+	subcommand{name: "load", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile},
+	subcommand{name: "log", flags: kv.Admin, arity: -2, since: "6.0.0", summary: "Shows denied commands and logins.", run: aclLog, usage: []string{
+		"LOG [<count> | RESET]", "    Return or drop the newest denials at this member."}},
+	subcommand{name: "save", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile},
+	subcommand{name: "setuser", flags: kv.Admin, arity: -3, since: "6.0.0", summary: "Creates or changes a user.", run: aclSetUser, usage: []string{
+		"SETUSER <username> [<rule> ...]", "    Apply rules to a user, durably and at all members."}},
+	subcommand{name: "users", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the names of all users.", run: aclUsers, usage: []string{
+		"USERS", "    Return the names of all users."}},
+	subcommand{name: "whoami", arity: 2, since: "6.0.0", summary: "Returns the user of the connection.", run: aclWhoAmI, usage: []string{
+		"WHOAMI", "    Return the name of this connection's user."}},
+), handler{&kv.Spec{Name: "diskv.users", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
+	Summary: "Returns the version of the leader's users."}, usersVersion})
+
+// takesOne answers with an error if a subcommand has more than one argument.
+func (c *client) takesOne(args [][]byte) bool {
+	if len(args) > 3 {
+		c.fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try ACL HELP.", args[1]))
+	}
+	return len(args) <= 3
+}
+
+func aclCat(c *client, args [][]byte) {
+	if !c.takesOne(args) {
+		return
+	}
+	if len(args) == 2 {
+		c.out = appendStrings(resp.AppendArray(c.out, len(acl.Categories)), acl.Categories...)
+		return
+	}
+	category := strings.ToLower(string(args[2]))
+	if !slices.Contains(acl.Categories, category) {
+		c.fail(fmt.Sprintf("ERR Unknown category '%.128s'", args[2]))
+		return
+	}
+	commands := c.server.commands.catalog.In(category)
+	c.out = resp.AppendArray(c.out, len(commands))
+	for _, command := range commands {
+		c.out = resp.AppendBulkString(c.out, command.String())
+	}
+}
+
+func aclSetUser(c *client, args [][]byte) {
+	c.server.syncUsers()
+	if refusal := c.server.checkEdit(args[1:]); refusal != "" { // the error quotes the client's own words
+		c.fail(refusal)
+		return
+	}
+	edit := slices.Clone(args[1:3])
+	for _, rule := range args[3:] {
+		edit = append(edit, []byte(acl.Conceal(string(rule))))
+	}
+	if reply := c.editUsers(edit); reply.Err() != nil {
+		c.fail(string(reply.Str))
+	} else {
+		c.ok()
+	}
+}
+
+func aclDelUser(c *client, args [][]byte) { c.reply(resp.AppendValue(nil, c.editUsers(args[1:]))) }
+
+// newestUsers returns the users after all acknowledged edits.
+func (srv *Server) newestUsers() *acl.Users {
+	srv.syncUsers()
+	return srv.roster().Users
+}
+
+func aclGetUser(c *client, args [][]byte) {
+	if u := c.server.newestUsers().Named(string(args[2])); u != nil {
+		c.reply(u.AppendReply(nil, c.server.commands.catalog))
+	} else {
+		c.reply(resp.AppendNull(nil))
+	}
+}
+
+func aclList(c *client, _ [][]byte) {
+	c.listUsers(func(u *acl.User) string { return u.Line(c.server.commands.catalog) })
+}
+
+func aclUsers(c *client, _ [][]byte) { c.listUsers(func(u *acl.User) string { return u.Name }) }
+
+func (c *client) listUsers(line func(*acl.User) string) {
+	all := c.server.newestUsers().All()
+	c.out = resp.AppendArray(c.out, len(all))
+	for _, u := range all {
+		c.out = resp.AppendBulkString(c.out, line(u))
+	}
+}
+
+func aclWhoAmI(c *client, _ [][]byte) { c.out = resp.AppendBulkString(c.out, c.state.userName()) }
+
+func aclFile(c *client, _ [][]byte) {
+	c.fail("ERR This Redis instance is not configured to use an ACL file. ACL SETUSER already stores users durably at all members.")
+}
+
+func aclDryRun(c *client, args [][]byte) {
+	u := c.server.newestUsers().Named(string(args[2]))
+	var cmd command
+	c.resolve(&cmd, args[3:])
+	switch {
+	case u == nil:
+		c.fail(fmt.Sprintf("ERR User '%.256s' not found", args[2]))
+		return
+	case cmd.Named == nil || strings.HasPrefix(cmd.refusal, "ERR unknown subcommand"):
+		c.fail(fmt.Sprintf("ERR Command '%.128s' not found", args[3]))
+		return
+	case cmd.Spec == nil:
+		c.fail(cmd.refusal)
+		return
+	}
+	switch d := cmd.check(u, checkWork); d.Reason {
+	case acl.Allowed:
+		c.ok()
+	case acl.NoCommand:
+		c.out = resp.AppendBulkString(c.out, "This user has no permissions to run the '"+d.Object+"' command")
+	default:
+		c.out = resp.AppendBulkString(c.out, "This user has no permissions to access the '"+d.Object+"' "+d.Reason.String())
+	}
+}
+
+// optionalNumber returns the only argument of a subcommand, or answers with an error.
+func (c *client) optionalNumber(args [][]byte, otherwise int64) (n int64, ok bool) {
+	if len(args) != 3 {
+		return otherwise, c.takesOne(args)
+	}
+	if n, ok = resp.ParseInt(args[2]); !ok {
+		c.fail("ERR value is not an integer or out of range")
+	}
+	return n, ok
+}
+
+func aclGenPass(c *client, args [][]byte) {
+	const most = 4096
+	switch bits, ok := c.optionalNumber(args, 256); {
+	case !ok:
+	case bits < 1 || bits > most:
+		c.fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", most))
+	default:
+		random := make([]byte, (bits+7)/8)
+		_, _ = rand.Read(random) // never fails
+		c.out = resp.AppendBulkString(c.out, hex.EncodeToString(random)[:(bits+3)/4])
+	}
+}
+
+// accessSettings are the settings about users. The group keeps only the hash of requirepass,
+// and members need no masterauth.
+var accessSettings = []setting{
+	{name: "aclfile", get: fixed("")},
+	{name: "acllog-max-len",
+		get: func(srv *Server) string { return anyCount.Format(srv.denials.most.Load()) },
+		set: parsed(kv.IntegerSyntax(0, maxDenials), func(srv *Server, v int64) { srv.denials.most.Store(v) })},
+	{name: "acl-pubsub-default",
+		get:  func(srv *Server) string { return defaultChannels.Format(int64(boolInt(!srv.roster().AllChannels))) },
+		set:  parsed(defaultChannels, func(*Server, int64) {}),
+		edit: func(value string) [][]byte { return arguments("CHANNELS", value) }},
+	{name: "cluster-secret-file", get: func(srv *Server) string { return srv.opts.ClusterSecretFile }},
+	{name: "masterauth", secret: true, get: fixed(""), set: anyValue},
+	{name: "password-file", get: func(srv *Server) string { return srv.opts.PasswordFile }},
+	{name: "protected-mode",
+		get: func(srv *Server) string { return yesNo(!srv.unprotected.Load()) },
+		set: parsed(noOrYes, func(srv *Server, v int64) { srv.unprotected.Store(v == 0) })},
+	{name: "requirepass", secret: true, get: fixed(""), set: anyValue, edit: func(password string) [][]byte {
+		if password == "" {
+			return arguments("SETUSER", acl.Default, "nopass")
+		}
+		return arguments("SETUSER", acl.Default, "resetpass", "#"+acl.Hash(password))
+	}},
+}
+
+var defaultChannels = kv.ChoiceSyntax("allchannels", "resetchannels")
+
+func anyValue(*Server, []byte) (apply func(), wrong string) { return func() {}, "" }
+
+// secretsFrom returns the position from which the slow log hides the arguments of an
+// operator's command.
+func secretsFrom(cmd *command) int {
+	switch cmd.handler.name {
+	case "acl|setuser", "acl|dryrun":
+		return 2
+	case "config|set":
+		for i, arg := range cmd.Args {
+			if slices.ContainsFunc(accessSettings, func(s setting) bool { return s.secret && strings.EqualFold(s.name, string(arg)) }) {
+				return i + 1
+			}
+		}
+	}
+	return len(cmd.Args)
+}

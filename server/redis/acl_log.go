@@ -1,0 +1,97 @@
+package redis
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+)
+
+// denials keeps the newest denied commands and logins of this member for ACL LOG.
+type denials struct {
+	most atomic.Int64 // entries
+
+	mu      sync.Mutex
+	entries []*denialEntry // newest first
+}
+
+// denialEntry counts equal denials.
+type denialEntry struct {
+	acl.Denial
+	context, user string
+
+	count  int64
+	at     time.Time // of the last one
+	client string    // its line of CLIENT LIST
+}
+
+const (
+	defaultDenials = 128
+	maxDenials     = 10_000
+	// A denial joins an equal one among the newest joinEntries, within joinTime.
+	joinEntries = 10
+	joinTime    = time.Minute
+)
+
+func (c *client) logDenial(d acl.Denial, user string) {
+	context := "toplevel"
+	if c.tx.open || c.executing {
+		context = "multi"
+	}
+	c.server.denials.add(denialEntry{Denial: d, context: context, user: user, client: c.describe(time.Now())})
+}
+
+// addScript adds a denial in a script. The log does not name its connection, but libraries
+// expect all fields of one.
+func (l *denials) addScript(d kv.ScriptDenial) {
+	const nobody = "id=0 addr= laddr= fd=-1 name= age=0 idle=0 flags=N db=0 sub=0 psub=0 ssub=0 multi=-1 " +
+		"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 obl=0 oll=0 omem=0 tot-mem=0"
+	l.add(denialEntry{Denial: d.Denial, context: "lua", user: d.User, client: nobody + " cmd=" + d.Script + " user=" + d.User})
+}
+
+func (l *denials) add(e denialEntry) {
+	short := func(s string) string { return strings.Clone(s[:min(len(s), maxName)]) }
+	e.Object, e.user, e.at, e.count = short(e.Object), short(e.user), time.Now(), 1
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i := slices.IndexFunc(l.entries[:min(len(l.entries), joinEntries)], func(old *denialEntry) bool {
+		return old.Denial == e.Denial && old.context == e.context && old.user == e.user && e.at.Sub(old.at) <= joinTime
+	}); i >= 0 {
+		e.count += l.entries[i].count
+		l.entries = slices.Delete(l.entries, i, i+1)
+	}
+	l.entries = slices.Insert(l.entries, 0, &e)
+	l.entries = slices.Delete(l.entries, min(len(l.entries), int(l.most.Load())), len(l.entries))
+}
+
+// aclLog implements ACL LOG [count | RESET].
+func aclLog(c *client, args [][]byte) {
+	l := &c.server.denials
+	if len(args) == 3 && strings.EqualFold(string(args[2]), "RESET") {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.entries = nil
+		c.ok()
+		return
+	}
+	count, ok := c.optionalNumber(args, 10)
+	if !ok {
+		return
+	}
+	l.mu.Lock()
+	entries := slices.Clone(l.entries[:min(max(count, 0), int64(len(l.entries)))])
+	l.mu.Unlock()
+	out := resp.AppendArray(nil, len(entries))
+	for _, e := range entries {
+		out = resp.AppendInt(appendStrings(resp.AppendMap(out, 7), "count"), e.count)
+		out = appendStrings(out, "reason", e.Reason.String(), "context", e.context, "object", e.Object, "username", e.user, "age-seconds")
+		out = resp.AppendDouble(out, float64(time.Since(e.at).Milliseconds())/1000)
+		out = appendStrings(out, "client-info", e.client)
+	}
+	c.reply(out)
+}

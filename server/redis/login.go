@@ -1,0 +1,227 @@
+package redis
+
+import (
+	"net"
+	"slices"
+
+	"diskv/internal/acl"
+	"diskv/kv"
+)
+
+// login holds the rights of a connection. The name of its user is in clientState.
+type login struct {
+	roster *roster   // source of user and free
+	user   *acl.User // nil: not logged in
+	hash   string    // of the password, for a second check when the users are loaded
+	member bool      // another member is connected, which has checked its own clients
+	free   bool      // no command needs a check
+}
+
+const (
+	errNoPassword = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
+	errWrongUser  = "WRONGPASS invalid username-password pair or user is disabled."
+	errNoAuth     = "NOAUTH Authentication required."
+	errHelloAuth  = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
+		"option can be used to authenticate the client and select the RESP protocol version at the same time"
+	errNoUsers   = "LOADING this member waits for a leader to learn the users of its group"
+	errNoMember  = "NOPERM only members of the cluster may send this command"
+	errProtected = "DENIED diskv is in protected mode: without a password it accepts only connections from its own machine. " +
+		"Start it with --password-file, and a group also with --cluster-secret-file. In a trusted network, --protected-mode=false accepts everybody."
+)
+
+// Bounds on the work of one check, in about ns.
+const (
+	checkWork  = 64 << 20
+	pollerWork = 64 << 10
+)
+
+// unloadedCommands work before the users are loaded. An operator needs them to form a group,
+// and to examine a group without a leader.
+var unloadedCommands = []string{"ping", "info", "role", "diskv.routes", "diskv.init"}
+
+// shutsOut returns the error of protected mode for a connection, or an empty string.
+func (srv *Server) shutsOut(remote net.Addr) string {
+	tcp, ok := remote.(*net.TCPAddr)
+	switch r := srv.roster(); {
+	case !ok || tcp.IP.IsLoopback() || srv.unprotected.Load() || !r.Get("").Accepts(""):
+		return ""
+	case !r.loaded:
+		return errNoUsers
+	default:
+		return errProtected
+	}
+}
+
+// isMember reports whether the client may send the commands of members. Without a secret
+// anybody may do everything.
+func (c *client) isMember() bool { return c.login.member || c.server.opts.ClusterSecret == "" }
+
+// become gives the connection a user of the roster. With nil it gets the default user, if
+// that needs no password.
+func (c *client) become(r *roster, u *acl.User) {
+	l := &c.login
+	if u == nil && (l.member || r.Get("").Accepts("") && c.server.shutsOut(c.conn.RemoteAddr()) == "") {
+		u, l.hash = r.Get(""), ""
+	}
+	l.roster, l.user, l.free = r, u, l.member || r.loaded && u.Unrestricted()
+	c.state.user, c.state.userBorn = "", 0
+	if u != nil && u.Name != acl.Default {
+		c.state.user, c.state.userBorn = u.Name, u.Born
+	}
+	c.editing.Store(false)
+	c.reader.Restrict(u == nil)
+	c.show()
+}
+
+// followRoster applies the newest rules to the connection.
+func (c *client) followRoster() {
+	l, r := &c.login, c.server.roster()
+	switch {
+	case r == l.roster:
+	case c.revoked():
+		c.finishBatch()
+		l.user, l.free, c.quit = nil, false, true
+	case l.user == nil:
+		c.become(r, nil)
+	case l.roster.loaded || l.member || r.Get(c.state.user).Accepts(l.hash):
+		c.become(r, r.Get(c.state.user))
+	default: // the login had only the approval of outdated users
+		c.become(r, nil)
+	}
+}
+
+// permitted reports whether an ordinary command passes a quick check. Pollers call it, so it
+// must not block.
+func (c *client) permitted(cmd *command) bool {
+	l := &c.login
+	return l.roster == c.server.roster() && cmd.req.Spec != usersSpec &&
+		(l.free || l.roster.loaded && cmd.check(l.user, pollerWork).Reason == acl.Allowed)
+}
+
+// databaseSpec is a wrapper that needs the permission for SELECT.
+var databaseSpec, _ = kv.Lookup([]byte("diskv.db"))
+
+// check decides whether a user may send a command with the right number of arguments.
+func (cmd *command) check(u *acl.User, work int) acl.Denial {
+	if cmd.Named == databaseSpec {
+		if d := selectSpec.Check(u, [][]byte{[]byte(selectSpec.Name), cmd.Args[1]}, kv.NewMatcher(work)); d.Reason != acl.Allowed {
+			return d
+		}
+	}
+	if cmd.req.Spec != nil {
+		return cmd.req.Check(u, kv.NewMatcher(work))
+	}
+	return cmd.Spec.Check(u, cmd.Args, kv.NewMatcher(work))
+}
+
+// authorize gives a command a refusal unless the client may send it.
+func (c *client) authorize(cmd *command) {
+	c.followRoster()
+	refusal := ""
+	if !c.login.free {
+		refusal = c.forbids(cmd)
+	}
+	if refusal == "" && cmd.req.Spec == usersSpec {
+		if refusal = errNoMember; c.forwarded {
+			refusal = c.server.checkForwardedEdit(cmd.req.Command.Args[1:])
+		}
+	}
+	if refusal != "" {
+		cmd.refusal, cmd.handler = refusal, nil
+	}
+	if !c.forwarded {
+		cmd.req.Command.User = c.state.user // followRoster may have changed it
+	}
+}
+
+// checkForwardedEdit protects a group without a secret from an edit that would stop it.
+func (srv *Server) checkForwardedEdit(args [][]byte) (refusal string) {
+	if next, _ := kv.EditUsers(srv.roster().Users, args, nil); next != nil && srv.exposes(next) {
+		return errNoMember
+	}
+	return ""
+}
+
+// forbids returns the error for a command that the client may not send.
+func (c *client) forbids(cmd *command) (refusal string) {
+	srv, l := c.server, &c.login
+	switch {
+	case cmd.Spec == nil && !srv.opts.Shardmaster(), cmd.Spec != nil && cmd.Spec.Flags&kv.NoAuth != 0:
+		return "" // as in Redis, an error about the name or the number of arguments comes first
+	case !l.roster.loaded && !slices.Contains(unloadedCommands, cmd.Named.Name):
+		srv.syncUsers()
+		if c.followRoster(); !l.roster.loaded {
+			return errNoUsers
+		}
+	}
+	if l.user == nil {
+		return errNoAuth
+	}
+	if cmd.check(l.user, checkWork).Reason == acl.Allowed {
+		return ""
+	}
+	srv.syncUsers() // the leader may just have granted the permission
+	if d := c.deny(cmd); d.Reason != acl.Allowed {
+		return d.Reply()
+	}
+	return ""
+}
+
+// deny checks a command against the newest rules, and records a denial in ACL LOG.
+func (c *client) deny(cmd *command) (d acl.Denial) {
+	if c.followRoster(); !c.login.free {
+		if d = cmd.check(c.login.user, checkWork); d.Reason != acl.Allowed {
+			if !c.executing {
+				c.last.Store(&cmd.Named.Name)
+			}
+			c.logDenial(d, c.state.userName())
+		}
+	}
+	return d
+}
+
+// auth implements AUTH [username] password.
+func auth(c *client, args [][]byte) {
+	switch {
+	case len(args) > 3:
+		c.fail(errSyntax)
+	case c.logIn(args[0], args[1:]):
+		c.ok()
+	}
+}
+
+// logIn checks a password, or a name and a password. It answers only a failure.
+func (c *client) logIn(command []byte, credentials [][]byte) bool {
+	c.server.syncUsers()
+	r, name, hash := c.server.roster(), acl.Default, acl.Hash(string(credentials[len(credentials)-1]))
+	if len(credentials) == 2 {
+		name = string(credentials[0])
+	}
+	u := r.Named(name)
+	needless := len(credentials) == 1 && u.NoPassword()
+	switch shut := c.server.shutsOut(c.conn.RemoteAddr()); {
+	case shut != "" && c.login.user == nil:
+		c.fail(shut)
+	case u.Accepts(hash) && !needless:
+		c.login.hash = hash
+		c.become(r, u)
+		return true
+	case !r.loaded:
+		c.fail(errNoUsers)
+	case needless:
+		c.fail(errNoPassword)
+	default:
+		c.logDenial(acl.Denial{Reason: acl.NoLogin, Object: string(command)}, name)
+		c.fail(errWrongUser)
+	}
+	return false
+}
+
+// Admits reports whether an HTTP request with these credentials may see as much as a command
+// shows. An empty name means the default user.
+func (srv *Server) Admits(remote net.Addr, name, password, command string) bool {
+	u := srv.roster().Get(name)
+	spec, _ := srv.commands.Lookup([]byte(command))
+	return srv.shutsOut(remote) == "" && u.Accepts(acl.Hash(password)) &&
+		spec.Check(u, arguments(command), kv.NewMatcher(checkWork)).Reason == acl.Allowed
+}

@@ -1,0 +1,251 @@
+package redis
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// roster shows the users at one moment, as far as this member knows. It never changes.
+type roster struct {
+	*acl.Users            // with the first password, even before the log has it
+	applied    *acl.Users // in the store
+	// loaded means that the member has caught up with a leader's users since its start.
+	// Before that, the group may have a password that this member lacks.
+	loaded   bool
+	replaced chan struct{} // closed when there is a newer roster
+}
+
+// users follows the users of the group.
+type users struct {
+	roster  atomic.Pointer[roster] // replaced by the loop
+	leading atomic.Bool            // this member leads, and has applied all edits of earlier leaders
+	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
+
+	syncing sync.Mutex
+	synced  time.Time // start of the last question to the leader
+}
+
+var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
+	"start all members with the same --cluster-secret-file")
+
+// usersSpec is the command of the store that edits the users.
+var usersSpec, _ = kv.Lookup([]byte("diskv.acl"))
+
+func (srv *Server) roster() *roster { return srv.users.roster.Load() }
+
+// publishUsers replaces the roster.
+func (srv *Server) publishUsers(applied *acl.Users, loaded bool) {
+	next := &roster{Users: applied, applied: applied, loaded: loaded, replaced: make(chan struct{})}
+	if srv.opts.Password != "" {
+		next.Users = applied.WithFirstPassword(acl.Hash(srv.opts.Password))
+	}
+	if old := srv.users.roster.Swap(next); old != nil {
+		close(old.replaced)
+	}
+}
+
+// openUsers publishes the users from the data directory. A shardmaster stores none, and a
+// group without a secret has no password to miss.
+func (srv *Server) openUsers() error {
+	applied := acl.New()
+	if !srv.opts.Shardmaster() {
+		applied = srv.node.RecoveredStore().Users()
+	}
+	if srv.exposes(applied) {
+		return errNoSecret
+	}
+	srv.publishUsers(applied, srv.opts.Shardmaster() || srv.opts.ClusterSecret == "")
+	return nil
+}
+
+// exposes reports whether the protocols of members would be a way around these users.
+func (srv *Server) exposes(users *acl.Users) bool {
+	return srv.opts.ClusterSecret == "" && !users.Open()
+}
+
+// followUsers publishes the users of the store. It runs on the loop, after listen.
+func (srv *Server) followUsers(r *replica.Replica) {
+	if srv.opts.Shardmaster() {
+		return
+	}
+	store, old := node.StoreOf(r), srv.roster()
+	leading := srv.listener.leading && (srv.users.leading.Load() || r.Status().Applied >= srv.listener.inherited)
+	if applied := store.Users(); applied.Version >= old.applied.Version && (applied != old.applied || leading && !old.loaded) {
+		if srv.publishUsers(applied, old.loaded || leading); srv.exposes(applied) {
+			srv.node.Fail(errNoSecret)
+		}
+	}
+	if leading != srv.users.leading.Load() {
+		srv.users.leading.Store(leading)
+	}
+	for _, d := range store.TakeDenials() {
+		if srv.listener.store != nil && paxos.Slot(store.Slot()) >= srv.listener.missed {
+			srv.denials.addScript(d)
+		}
+	}
+}
+
+// seedPassword lets a leader write the first password to the log. It then also holds at
+// members that start without it.
+func (srv *Server) seedPassword(r *replica.Replica) {
+	if now := srv.roster(); now.Users == now.applied || !srv.users.leading.Load() || srv.node.Uptime() < srv.users.seeded {
+		return
+	}
+	srv.users.seeded = srv.node.Uptime() + time.Second
+	cmd := kv.Command{User: kv.Member, Args: arguments(usersSpec.Name, "FIRST", acl.Hash(srv.opts.Password))}
+	r.Propose(struct{}{}, cmd.Append(nil))
+}
+
+func arguments(words ...string) (args [][]byte) {
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	return args
+}
+
+// awaitRoster waits for a limited time until the roster meets a condition.
+func (srv *Server) awaitRoster(limit time.Duration, done func(*roster) bool) bool {
+	deadline := time.Now().Add(limit)
+	for r := srv.roster(); !done(r); r = srv.roster() {
+		select {
+		case <-r.replaced:
+		case <-time.After(time.Until(deadline)):
+			return false
+		case <-srv.node.Done():
+			return false
+		case <-srv.closed:
+			return false
+		}
+	}
+	return true
+}
+
+// usersPatience is the longest time that a client waits for newer users.
+func (srv *Server) usersPatience() time.Duration { return srv.opts.Replica.RequestTimeout / 4 }
+
+func (srv *Server) awaitVersion(version int64) bool {
+	return srv.awaitRoster(srv.usersPatience(), func(r *roster) bool { return r.applied.Version >= uint64(version) })
+}
+
+// syncUsers waits until a follower has all edits of the users that were acknowledged before
+// the call. Without an answer of the leader, the applied users stay in force. Callers share
+// one question, so that strangers cannot flood the leader.
+func (srv *Server) syncUsers() {
+	if srv.opts.Shardmaster() || srv.users.leading.Load() {
+		return
+	}
+	called := time.Now()
+	srv.users.syncing.Lock()
+	defer srv.users.syncing.Unlock()
+	if srv.users.synced.After(called) {
+		return
+	}
+	srv.users.synced = time.Now()
+	v := srv.router.QueryLeader(srv.usersPatience(), arguments("DISKV.USERS"))
+	if v.Kind == resp.KindInt && srv.awaitVersion(v.Int) && !srv.roster().loaded {
+		_ = srv.node.Do(func(*replica.Replica) { srv.publishUsers(srv.roster().applied, true) })
+	}
+}
+
+// usersVersion implements DISKV.USERS.
+func usersVersion(c *client, _ [][]byte) {
+	if !c.server.users.leading.Load() {
+		c.fail("TRYAGAIN this member does not lead")
+		return
+	}
+	c.out = resp.AppendInt(c.out, int64(c.server.roster().applied.Version))
+}
+
+// watchUsers loads the users, and enforces each edit, until the server closes.
+func (srv *Server) watchUsers() {
+	const askEvery = 20 * time.Millisecond
+	for {
+		r := srv.roster()
+		var again <-chan time.Time
+		if r.loaded {
+			srv.closeRevoked()
+		} else {
+			srv.syncUsers()
+			again = time.After(askEvery)
+		}
+		select {
+		case <-r.replaced:
+		case <-again:
+		case <-srv.closed:
+			return
+		}
+	}
+}
+
+// closeRevoked closes the connections that have lost their user or a subscribed channel.
+func (srv *Server) closeRevoked() {
+	for _, c := range srv.clients() {
+		if c.revoked() && !c.editing.Load() {
+			c.hangUp()
+		}
+	}
+}
+
+// revoked reports whether the connection must end. Any goroutine may call it.
+func (c *client) revoked() (revoked bool) {
+	state := c.shown.Load() // first, so that the roster is at least as new as the login
+	u := c.server.roster().Get(state.user)
+	if u == nil || u.Born != state.userBorn {
+		return true
+	}
+	if u.Unrestricted() || !c.subscribed() {
+		return false
+	}
+	c.server.broker.do(func() {
+		m := kv.NewMatcher(checkWork)
+		for kind := range topicKinds {
+			for name := range c.subs.names[kind] {
+				r := acl.Request{AnyCommand: true, Channels: arguments(name), Patterns: kind == patterns}
+				revoked = revoked || u.Check(&r, m).Reason != acl.Allowed
+			}
+		}
+	})
+	return revoked
+}
+
+// checkEdit returns the error for DISKV.ACL with these arguments, if there is one.
+func (srv *Server) checkEdit(args [][]byte) (refusal string) {
+	next, refusal := kv.EditUsers(srv.roster().Users, args, srv.commands.catalog)
+	if refusal == "" && srv.exposes(next) {
+		return "ERR the default user can be restricted only if members authenticate each other: start all of them with the same --cluster-secret-file"
+	}
+	return refusal
+}
+
+// editUsers sends an edit through the log, and waits until it holds at this member. The
+// reply is an error, or the number of deleted users. The words must have no password.
+func (c *client) editUsers(args [][]byte) resp.Value {
+	srv := c.server
+	refusal := srv.checkEdit(args)
+	if srv.opts.Shardmaster() {
+		refusal = "ERR a shardmaster has only the default user, with the password of --password-file"
+	}
+	if refusal != "" {
+		return resp.Value{Kind: resp.KindError, Str: []byte(refusal)}
+	}
+	c.editing.Store(true)
+	reply := c.askLeader(append(arguments(usersSpec.Name), args...))
+	if len(reply.Elems) == 2 {
+		srv.awaitVersion(reply.Elems[0].Int)
+		srv.closeRevoked()
+		reply = reply.Elems[1]
+	}
+	if !c.revoked() { // otherwise followRoster ends the connection after the reply
+		c.editing.Store(false)
+	}
+	return reply
+}

@@ -1,0 +1,124 @@
+package transport
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+)
+
+// Secret is the shared secret of a cluster's members. The empty one means none.
+//
+// With a secret, a mutual challenge precedes the protocol of each connection:
+//
+//	dialler   fe, 32 random bytes
+//	acceptor  fe, 32 random bytes
+//	dialler   proof("D" + dialled address), proof("D" + remote address of its socket)
+//	acceptor  proof("A")
+//
+// A proof is the HMAC-SHA256 of both challenges and its text. The acceptor proves nothing
+// to a stranger, who could otherwise test guesses offline. It must have one of the two
+// addresses. So a stranger at the address of a stopped member cannot relay a challenge.
+type Secret string
+
+const (
+	challengeMark = 0xfe // on the wire; neither text nor TLS
+	challengeSize = 1 + 32
+	// challengeTimeout limits the whole exchange.
+	challengeTimeout = 5 * time.Second
+)
+
+var errProof = errors.New("no proof of the cluster secret")
+
+// IsChallenge reports whether a connection with this first byte needs [Secret.Verify].
+func IsChallenge(first byte) bool { return first == challengeMark }
+
+func newChallenge() []byte {
+	b := make([]byte, challengeSize)
+	_, _ = rand.Read(b) // never fails
+	b[0] = challengeMark
+	return b
+}
+
+func (s Secret) proof(dialler, acceptor []byte, text string) []byte {
+	mac := hmac.New(sha256.New, []byte(s))
+	mac.Write(slices.Concat(dialler, acceptor, []byte(text)))
+	return mac.Sum(nil)
+}
+
+// exchange sends bytes, and then reads exactly n.
+func exchange(conn net.Conn, out []byte, n int) ([]byte, error) {
+	if _, err := conn.Write(out); err != nil {
+		return nil, err
+	}
+	in := make([]byte, n)
+	_, err := io.ReadFull(conn, in)
+	return in, err
+}
+
+// Prove is the dialler's part of the challenge on a new connection to address. It closes
+// the connection after an error. Without a secret it does nothing.
+func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error {
+	if s == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, challengeTimeout)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	err := s.prove(conn, address)
+	if !stop() {
+		return fmt.Errorf("authentication at %s: %w", address, context.Cause(ctx))
+	}
+	if err != nil {
+		_ = conn.Close()
+		return fmt.Errorf("authentication at %s: %w; both members need the same --cluster-secret-file", address, err)
+	}
+	return nil
+}
+
+func (s Secret) prove(conn net.Conn, address string) error {
+	own := newChallenge()
+	other, err := exchange(conn, own, challengeSize)
+	if err != nil {
+		return err
+	}
+	proofs := append(s.proof(own, other, "D"+address), s.proof(own, other, "D"+conn.RemoteAddr().String())...)
+	answer, err := exchange(conn, proofs, sha256.Size)
+	if err == nil && !hmac.Equal(answer, s.proof(own, other, "A")) {
+		return errProof
+	}
+	return err
+}
+
+// Verify is the acceptor's part of the challenge, after the first byte. address is the
+// acceptor's entry among its peers. Verify reports whether the dialler is a member.
+func (s Secret) Verify(conn net.Conn, address string) bool {
+	defer time.AfterFunc(challengeTimeout, func() { _ = conn.Close() }).Stop()
+	own, other := newChallenge(), newChallenge()
+	if s == "" {
+		return false
+	}
+	if _, err := io.ReadFull(conn, other[1:]); err != nil {
+		return false
+	}
+	proofs, err := exchange(conn, own, 2*sha256.Size)
+	if err != nil || !hmac.Equal(proofs[:sha256.Size], s.proof(other, own, "D"+address)) &&
+		!hmac.Equal(proofs[sha256.Size:], s.proof(other, own, "D"+conn.LocalAddr().String())) {
+		return false
+	}
+	_, err = conn.Write(s.proof(other, own, "A"))
+	return err == nil
+}
+
+// Refuse answers the hello of a process that may not be a member. It reveals only the reason.
+func Refuse(conn net.Conn, reason string) {
+	if _, _, err := ReadHello(conn); err == nil {
+		_, _ = conn.Write(encodeReply(helloReply{Reason: reason}))
+	}
+}

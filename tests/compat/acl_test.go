@@ -1,0 +1,75 @@
+package compat
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"diskv/internal/resp"
+)
+
+func TestUsersOfARealRedis(t *testing.T) {
+	lines := `
+		ACL / ACL NOSUCH / ACL WHOAMI / ACL WHOAMI x / ACL USERS / ACL LIST / ACL GETUSER default / ACL GETUSER nobody
+		ACL CAT / ACL CAT nosuch / ACL CAT all / ACL CAT a b / ACL GENPASS 0 / ACL GENPASS x / ACL GENPASS 4097 / ACL GENPASS 1 2
+		ACL LOG x / ACL LOG -1 / ACL LOG 1 2 / ACL DELUSER default / ACL DELUSER nobody / ACL SETUSER / ACL SETUSER u / ACL LIST
+		ACL SETUSER u what / ACL SETUSER u +nosuch / ACL SETUSER u +@nosuch / ACL SETUSER u -get|x / ACL SETUSER u +get| / ACL SETUSER u +
+		ACL SETUSER u +client|nosuch / ACL SETUSER u +client|id|x / ACL SETUSER u +get|a|b / ACL SETUSER u #abc / ACL SETUSER u <none
+		ACL SETUSER u ~* ~a / ACL SETUSER u &* &a / ACL SETUSER u %X~a / ACL SETUSER u %RR~a / ACL SETUSER u (+get / ACL SETUSER u (on)
+		ACL SETUSER u ON >p >q <q %R~a %w~a %R~r* %W~w* &c* +select|0 (+@hash ~h) / ACL GETUSER u / ACL LIST
+		ACL SETUSER v reset +@all -@hash +hget / ACL GETUSER v / ACL SETUSER v -@all +slowlog -slowlog|len skip-sanitize-payload / ACL LIST
+		CONFIG SET acl-pubsub-default x / CONFIG SET acl-pubsub-default allchannels / ACL SETUSER v reset () / ACL LIST / CONFIG GET acl-p*
+		ACL DRYRUN nobody get a / ACL DRYRUN u nosuch / ACL DRYRUN u get / ACL DRYRUN u client nosuch / ACL DRYRUN u client id
+		ACL SETUSER u +@string +@pubsub +@transaction +eval +acl / ACL DRYRUN u mget a b c / ACL DRYRUN u publish x m / ACL DRYRUN u get a
+		AUTH v x / AUTH u q / AUTH u p / ACL WHOAMI / SELECT 0 / SELECT 1 / PING / PING / NOSUCH / DEL / DEL a / SET b 1 WRONG
+		SET w 1 / SET w 1 GET / GET w / STRLEN w / GET r / HSET h f v / HSET a f v / WATCH b / WATCH w / UNWATCH
+		PUBLISH c m / PUBLISH x m / SPUBLISH c m / SPUBLISH x m / SUBSCRIBE c x / PSUBSCRIBE cc* / SSUBSCRIBE x
+		MULTI / SET a 1 / GET b / EXEC / MULTI / INCR a / ACL WHOAMI / EXEC
+		EVAL return(1) 1 r / EVAL return(redis.call('get','b')) 0 / EVAL return(redis.pcall('ping')) 0 / EVAL return(redis.call('publish','x','m')) 0
+		EVAL return{redis.acl_check_cmd('get','a')} 0 / EVAL return(redis.acl_check_cmd('nosuch')) 0
+		ACL SETUSER u -exec / MULTI / EXEC / ACL LOG 100 / ACL LOG RESET / ACL LOG
+		AUTH default x / ACL DELUSER u v u / CONFIG SET requirepass p / ACL LIST / PING / RESET
+		PING / GET / NOSUCH / HELLO 3 / HELLO 3 AUTH default x / AUTH x / AUTH p / PING / ACL LOG
+	`
+	for _, version := range []string{"2", "3"} {
+		p := startPair(t)(t, version)
+		for line := range strings.SplitSeq(strings.ReplaceAll(strings.TrimSpace(lines), "\n", "/"), "/") {
+			redis, diskv := p.do(strings.Fields(line)...)
+			if strings.Contains(line, "ACL LOG") {
+				for _, entry := range slices.Concat(redis.Elems, diskv.Elems) {
+					entry.Elems[11], entry.Elems[13] = entry.Elems[10], entry.Elems[12] // the age and the client
+				}
+			}
+			assert.Equal(t, show(redis), show(diskv), line)
+		}
+	}
+}
+
+// Each command of both servers must have the same categories, and need the same access to
+// its keys.
+func TestPermissionsOfARealRedis(t *testing.T) {
+	p := startPair(t)(t, "2")
+	users := []string{"%R~*", "%W~*", "~none"}
+	for _, keys := range users {
+		p.same("ACL", "SETUSER", keys, "+@all", keys)
+	}
+	_, names := p.do("COMMAND", "LIST")
+	for _, name := range names.Elems {
+		redis, diskv := p.do("COMMAND", "INFO", string(name.Str))
+		if redis.Elems[0].Kind != resp.KindArray {
+			continue
+		}
+		if redis, diskv = redis.Elems[0], diskv.Elems[0]; len(diskv.Elems[9].Elems) > 0 {
+			continue
+		}
+		assert.Equal(t, sorted(redis.Elems[6]), sorted(diskv.Elems[6]), string(name.Str))
+		args, arity := strings.Split(string(name.Str), "|"), int(redis.Elems[1].Int)
+		args = append(args, slices.Repeat([]string{"1"}, max(arity, -arity)-len(args))...)
+		for _, user := range users {
+			redis, diskv := p.do(append([]string{"ACL", "DRYRUN", user}, args...)...)
+			assert.Equal(t, show(redis), show(diskv), "%s: %s", user, args)
+		}
+	}
+}
