@@ -62,6 +62,7 @@ var writes = map[string]bool{
 	"DISKV.DB": true, "DISKV.ACL": true, "MOVE": true, "SWAPDB": true,
 	"XACK": true, "XADD": true, "XAUTOCLAIM": true, "XCLAIM": true, "XDEL": true, "XGROUP": true, "XREADGROUP": true,
 	"XSETID": true, "XTRIM": true,
+	"BITFIELD": true, "BITOP": true, "SETBIT": true,
 	"PFADD": true, "PFDEBUG": true, "PFMERGE": true,
 	"HDEL": true, "HINCRBY": true, "HINCRBYFLOAT": true, "HMSET": true, "HSET": true, "HSETNX": true,
 	"BLMOVE": true, "BLMPOP": true, "BLPOP": true, "BRPOP": true, "BRPOPLPUSH": true, "LINSERT": true, "LMOVE": true,

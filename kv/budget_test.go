@@ -133,6 +133,7 @@ type typeAttacks struct {
 var attackedTypes = []typeAttacks{
 	streamAttacks,
 	hyperLogLogAttacks,
+	bitmapAttacks,
 	dictionaryAttacks,
 	sortedSetAttacks,
 	listAttacks,

@@ -9,6 +9,7 @@ const (
 
 // typeCommands are the parts of the command table that stand in the files of their types.
 var typeCommands = slices.Concat(
+	bitmapCommands,
 	hashCommands,
 	listCommands,
 	hyperLogLogCommands,

@@ -36,7 +36,7 @@ func (all *groupSettings) encodingOf(it item, logged bool) string {
 }
 
 func stringEncoding(it item, logged bool) string {
-	if it.edited() && !logged || it.length()-len(it.key()) > embeddedString {
+	if it.edited() && !logged || it.valueLen() > embeddedString {
 		return "raw"
 	}
 	if _, number := resp.ParseInt(it.flat()); number {
