@@ -81,7 +81,7 @@ func TestProgramsInImagesAndDumps(t *testing.T) {
 		00 01000000 20    // of EVAL
 		01 02000000 2d2d  // of SCRIPT LOAD
 		02`+library), all[1])
-	described, err := kv.ReadImageRecord(all[1])
+	described, err := new(kv.ImageReader).Read(all[1])
 	require.NoError(t, err)
 	require.Len(t, described.Programs, 3)
 	m.store, err = restore(all)

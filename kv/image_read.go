@@ -1,10 +1,12 @@
 package kv
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
 	"diskv/internal/record"
+	"diskv/internal/seq"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -23,7 +25,7 @@ type ImageRecord struct {
 	LogTime int64
 	// DB is set for a database record. The following keys belong to that database.
 	DB uint8
-	// Items are the entries of a keys record, and Sessions the entries of a
+	// Items are the keys that end in a keys record, and Sessions the entries of a
 	// sessions record.
 	Items    []ImageItem
 	Sessions []ImageSession
@@ -31,12 +33,13 @@ type ImageRecord struct {
 	Programs [][]byte
 }
 
-// ImageItem is a key with its value. Both alias the record.
+// ImageItem is a key with its value. Key and Value alias the record.
 type ImageItem struct {
 	Type       Type
 	Key, Value []byte
-	Changed    uint64 // slot of its last change
-	Expiry     int64  // ms of log time, 0: never
+	Collection *Collection // replaces Value unless the type is string
+	Changed    uint64      // slot of its last change
+	Expiry     int64       // ms of log time, 0: never
 }
 
 // ExpiryDate returns the expiry date of the key in ms since the Unix epoch, or
@@ -66,9 +69,35 @@ var recordWords = map[byte]string{
 
 var errNoSession = errors.New("invalid session")
 
-// ReadImageRecord decodes one record of an image. It returns only the kind and
-// count of a record of shard migration.
-func ReadImageRecord(b []byte) (ImageRecord, error) {
+var errPartOrder = errors.New("the parts of a collection are out of order")
+
+// ImageReader decodes the records of an image in their order, and joins the parts of
+// collections. The zero value is ready.
+type ImageReader struct {
+	unfinished *Collection
+	key        []byte // of unfinished
+}
+
+// join adds a part. It returns the collection so far, or nil for a string.
+func (r *ImageReader) join(p *itemPart) (*Collection, error) {
+	v := r.unfinished
+	switch r.unfinished = nil; {
+	case v == nil && p.kind == TypeString:
+		return nil, nil
+	case v == nil && p.first == 0:
+		v, r.key = &Collection{p.kind, seq.Seq{Form: p.form}}, append(r.key[:0], p.key...)
+	case v == nil || p.first != v.entries.Len() || p.kind != v.kind || !bytes.Equal(p.key, r.key):
+		return nil, errPartOrder
+	}
+	if v.entries = v.entries.Splice(p.first, p.first, p.entries...); p.next != 0 {
+		r.unfinished = v
+	}
+	return v, nil
+}
+
+// Read decodes the next record. It returns only the kind and count of a record of shard
+// migration.
+func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 	in := wire.NewReader(b)
 	kind, count := record.ReadHead(in)
 	rec := ImageRecord{Kind: recordWords[kind], Count: count}
@@ -97,7 +126,16 @@ func ReadImageRecord(b []byte) (ImageRecord, error) {
 			if in.Err() != nil {
 				break
 			}
-			rec.Items = append(rec.Items, ImageItem{Type: e.kind, Key: e.key, Value: e.value, Changed: changed, Expiry: e.expiry})
+			it := ImageItem{Type: e.kind, Key: e.key, Changed: changed, Expiry: e.expiry}
+			if e.kind == TypeString {
+				it.Value = e.value
+			}
+			var err error
+			if it.Collection, err = r.join(&e); err != nil {
+				in.Fail(err)
+			} else if e.next == 0 {
+				rec.Items = append(rec.Items, it)
+			}
 		}
 	case recordSessions:
 		for range rec.Count {

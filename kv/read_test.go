@@ -59,7 +59,7 @@ func TestReadImageRecord(t *testing.T) {
 	s.Apply(nil, once.Append(nil))
 	var got []ImageRecord
 	require.NoError(t, s.Image().Records(func(b []byte) error {
-		rec, err := ReadImageRecord(append([]byte(nil), b...))
+		rec, err := new(ImageReader).Read(append([]byte(nil), b...))
 		got = append(got, rec)
 		return err
 	}))
@@ -70,7 +70,7 @@ func TestReadImageRecord(t *testing.T) {
 		{Kind: "end"},
 	}, got)
 	for _, bad := range [][]byte{nil, {99, 0, 0, 0, 0, 0, 0, 0}, {recordKeys, 0, 0, 0, 9, 0, 0, 0}, {recordState, 0, 0, 0, 1, 0, 0, 0}} {
-		_, err := ReadImageRecord(bad)
+		_, err := new(ImageReader).Read(bad)
 		require.Error(t, err)
 	}
 }
@@ -88,7 +88,7 @@ func FuzzReadForTools(f *testing.F) {
 		if h, err := ReadMigration(b); err == nil {
 			require.NotEmpty(t, h.Name)
 		}
-		if r, err := ReadImageRecord(b); err == nil {
+		if r, err := new(ImageReader).Read(b); err == nil {
 			require.NotEmpty(t, r.Kind)
 			require.LessOrEqual(t, len(r.Items)+len(r.Sessions), len(b))
 		}

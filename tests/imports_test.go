@@ -52,7 +52,7 @@ var arrows = map[string][]string{
 	"server/config": {"server/transport", "kv", "replica", "paxos", "internal/vfs"},
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp"},
+	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":     {"internal/resp", "internal/wire"},
 	"internal/lua":     {"internal/lua"},
 	"internal/piece":   {"internal/seq"},

@@ -64,7 +64,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
-	f.BoolVar(&r.missing, "nx", false, "with --resp: write SET ... NX, which keeps existing keys")
+	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys that exist in the target")
 	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
 	f.StringArrayVar(&r.snapshots, "snapshot", nil, "additional snapshot `file` of the group to start from (repeatable)")
 	f.BoolVar(&r.accepted, "accepted", false, "also apply accepted entries that are not known to be chosen")
@@ -141,7 +141,10 @@ func (a *app) replayDirectory(dir string, to inspect.Target, r *replayFlags) err
 	if r.toStdout {
 		a.Out = a.Err
 	}
-	return a.Result(done, func() { a.printReplay(dir, done) })
+	if err := a.Result(done, func() { a.printReplay(dir, done) }); err != nil || !r.resp || len(done.Written.Inconsistent) == 0 {
+		return err
+	}
+	return fmt.Errorf("the output lacks %s: try an earlier point, or another member", cli.Count(len(done.Written.Inconsistent), "inconsistent key"))
 }
 
 // inside reports whether a file is in a directory.
@@ -165,7 +168,7 @@ func (a *app) writeCommands(state *inspect.Replayed, r *replayFlags) (*inspect.W
 		if w, err = state.WriteCommands(out, s); err != nil {
 			return err
 		}
-		if w.Keys == 0 && len(r.keys)+len(r.prefixes) > 0 {
+		if w.Keys+len(w.Inconsistent) == 0 && len(r.keys)+len(r.prefixes) > 0 {
 			return fmt.Errorf("at slot %d no key matched%s: nothing was written", state.Slot, w.ExpiredNote())
 		}
 		return out.Flush()
@@ -194,7 +197,10 @@ func (a *app) printReplay(dir string, d *replayed) {
 	}
 	switch d.Format {
 	case "resp":
-		a.Printf("%s: %s%s; sessions are not included\n", name, cli.Count(d.Written.Keys, "SET"), d.Written.ExpiredNote())
+		for _, key := range d.Written.Inconsistent {
+			a.Printf("skipped: %s\n", key)
+		}
+		a.Printf("%s: %s%s; sessions are not included\n", name, cli.Count(d.Written.Keys, "key"), d.Written.ExpiredNote())
 	case "genesis":
 		a.Printf("%s: the genesis of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
 			name, d.Snapshot.Cluster, d.Snapshot.Bytes, name)

@@ -25,7 +25,8 @@ func (a *app) verify() *cobra.Command {
 		Use: "verify DIR...", Short: "Check the integrity of data directories", Args: cli.Arguments(1, -1),
 		Long: `Check all checksums and the invariants of the protocol: no value accepted below a promise,
 no missing slot, no decreasing epoch, and a log that continues its snapshot. Given several
-members of a group, also check that they agree on every chosen slot.
+members of a group, also check that they agree on every chosen slot. In the newest snapshot,
+check the consistency of each hash, list, set, sorted set and stream.
 
 The output shows the first fault, its position, a hex dump and the next step.
 Exit status: 0 OK, 3 torn, 4 suspect, 5 damaged.`,

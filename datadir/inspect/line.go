@@ -98,7 +98,14 @@ func (i *Item) words() []string {
 	if i.Session != "" {
 		return []string{i.Session, fmt.Sprintf("seq %d shard %d reply", i.Seq, i.Shard), i.Value.String()}
 	}
-	out := []string{i.Key.String(), i.Value.String(), "type " + i.Type, fmt.Sprintf("shard %d", i.Shard)}
+	out := []string{i.Key.String()}
+	if i.Value != nil {
+		out = append(out, i.Value.String())
+	}
+	for _, word := range i.Element {
+		out = append(out, word.String())
+	}
+	out = append(out, "type "+i.Type, fmt.Sprintf("shard %d", i.Shard))
 	if i.DB != 0 {
 		out = append(out, fmt.Sprintf("db %d", i.DB))
 	}

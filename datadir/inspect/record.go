@@ -18,7 +18,7 @@ const (
 	KindRejoin   = "rejoin"   // accepted: the group readmits a member with another disk
 	KindLevel    = "level"    // accepted: the feature level of the group rises
 	KindSnapshot = "snapshot" // the header of a snapshot file
-	KindKey      = "key"      // a key in a snapshot
+	KindKey      = "key"      // a string, or an element of a collection, in a snapshot
 	KindSession  = "session"  // a session in a snapshot
 	KindScript   = "script"   // a script or library in a snapshot
 	KindImage    = "image"    // any other record of a snapshot
@@ -85,6 +85,7 @@ type Item struct {
 	Key     *Text  `json:"key,omitempty"`
 	Type    string `json:"type,omitempty"` // of the value, as TYPE returns it
 	Value   *Text  `json:"value,omitempty"`
+	Element []Text `json:"element,omitempty"`    // replaces Value in a collection
 	Changed uint64 `json:"changed,omitempty"`    // slot of the key's last change
 	Expiry  int64  `json:"expires_ms,omitempty"` // milliseconds since the Unix epoch
 	Session string `json:"session,omitempty"`
@@ -94,8 +95,10 @@ type Item struct {
 
 // describer converts records to their descriptions.
 type describer struct {
-	show int   // visible bytes of a value; -1 means all
-	db   uint8 // database of the next keys of an image
+	show     int   // visible bytes of a value; -1 means all
+	db       uint8 // database of the next keys of an image
+	arriving bool  // they belong to an unfinished shard
+	reader   kv.ImageReader
 }
 
 // record describes a frame of the log.

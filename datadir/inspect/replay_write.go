@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/snapshot"
@@ -46,7 +44,7 @@ type Selection struct {
 	// Keys selects exact keys, and Prefixes the keys that begin with a prefix. If both are
 	// empty, all keys are selected.
 	Keys, Prefixes []string
-	// Missing keeps existing keys of the target: SET ... NX.
+	// Missing keeps existing keys of the target.
 	Missing bool
 	// Now excludes keys that have expired by then. It is in milliseconds since the Unix
 	// epoch.
@@ -62,13 +60,14 @@ func (s *Selection) has(key string) bool {
 type Written struct {
 	Keys    int `json:"keys"`
 	Expired int `json:"expired"` // alive at the moment, but expired since
+	// Inconsistent describes the collections that were skipped for a fault.
+	Inconsistent []string `json:"inconsistent,omitempty"`
 }
 
 var errNoKeys = errors.New("a shardmaster holds no keys: omit --resp to write a snapshot")
 
-// WriteCommands writes the keys that clients could read at the moment. Each becomes the
-// RESP array of a SET command, with PXAT if the key expires. A SELECT precedes the keys
-// of each database after 0.
+// WriteCommands writes the keys that clients could read at the moment. A string becomes one
+// SET, and a collection several commands. A SELECT precedes the keys of each database after 0.
 //
 // Commands cannot express the remembered replies of sessions, so these are lost. Keys on
 // their way to another group are excluded, because that group has them.
@@ -79,10 +78,11 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	}
 	at := time.Unix(0, r.logTime).UnixMilli()
 	own := true // the records so far are the group's own, not shards that move in or out
-	var buf []byte
+	commands := rebuilder{out: w, missing: s.Missing}
+	var reader kv.ImageReader
 	var db, selected uint8
 	err := r.image.Records(func(b []byte) error {
-		rec, err := kv.ReadImageRecord(b)
+		rec, err := reader.Read(b)
 		if err != nil {
 			return err
 		}
@@ -101,29 +101,23 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 				out.Expired++
 				continue
 			}
+			if db != selected {
+				commands.command("SELECT ?", db)
+				selected = db
+			}
+			if it.Collection == nil {
+				commands.string(&it, it.ExpiryDate(r.wallOffset()))
+			} else if err := it.Collection.Check(); err == nil {
+				commands.collection(&it, it.ExpiryDate(r.wallOffset()))
+			} else {
+				out.Inconsistent = append(out.Inconsistent, fmt.Sprintf("%v %.200q in database %d: %v", it.Type, it.Key, db, err))
+				continue
+			}
 			out.Keys++
-			if buf = buf[:0]; db != selected {
-				buf, selected = resp.AppendCommand(buf, []byte("SELECT"), strconv.AppendUint(nil, uint64(db), 10)), db
-			}
-			buf = appendSet(buf, &it, r.wallOffset(), s.Missing)
-			if _, err := w.Write(buf); err != nil {
-				return err
-			}
 		}
-		return nil
+		return commands.err
 	})
 	return out, err
-}
-
-func appendSet(dst []byte, it *kv.ImageItem, wallOffset int64, missing bool) []byte {
-	args := [][]byte{[]byte("SET"), it.Key, it.Value}
-	if it.Expiry != 0 {
-		args = append(args, []byte("PXAT"), strconv.AppendInt(nil, it.ExpiryDate(wallOffset), 10))
-	}
-	if missing {
-		args = append(args, []byte("NX"))
-	}
-	return resp.AppendCommand(dst, args...)
 }
 
 // ExpiredNote describes the number of expired keys, for the end of a message about the written

@@ -14,9 +14,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
-	"diskv/kv"
 	"diskv/paxos"
-	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/snapshot"
 )
@@ -120,7 +118,7 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 // image describes the content of one snapshot record and passes it to visit. wallOffset, in
 // ns, turns its times into dates.
 func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Record) error) error {
-	rec, err := kv.ReadImageRecord(b)
+	rec, err := d.reader.Read(b)
 	if err != nil {
 		word, own := master.ReadImageRecord(b)
 		if own != nil {
@@ -131,13 +129,9 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 	if rec.Kind == "state" || rec.Kind == "database" {
 		d.db = rec.DB
 	}
+	d.arriving = rec.Kind == "incoming" || d.arriving && rec.Kind == "keys"
 	for _, it := range rec.Items {
-		key, value := d.text(it.Key), d.text(it.Value)
-		err := visit(&Record{
-			Kind: KindKey, Index: n, Bytes: len(it.Key) + len(it.Value), key: it.Key,
-			Item: &Item{DB: d.db, Key: &key, Type: it.Type.String(), Value: &value, Changed: it.Changed, Expiry: it.ExpiryDate(wallOffset), Shard: uint16(shard.Of(it.Key))},
-		})
-		if err != nil {
+		if err := d.item(n, &it, wallOffset, visit); err != nil {
 			return err
 		}
 	}
@@ -156,7 +150,7 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 			return err
 		}
 	}
-	if len(rec.Items)+len(rec.Sessions)+len(rec.Programs) > 0 {
+	if rec.Kind == "keys" || len(rec.Sessions)+len(rec.Programs) > 0 {
 		return nil
 	}
 	out := &Record{Kind: KindImage, Index: n, Bytes: len(b), Image: rec.Kind, Count: rec.Count}

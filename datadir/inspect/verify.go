@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"diskv/datadir"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -142,7 +143,7 @@ func (c *Check) checkSnapshots(progress Progress) error {
 }
 
 // checkSnapshot reads one file. It also loads the newest one into a state machine, like a
-// starting diskvd.
+// starting diskvd, and checks the collections in it.
 func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Progress) error {
 	r, err := openSnapshot(path)
 	if err != nil {
@@ -158,7 +159,12 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 		_, err := snapshot.Verify(vfs.OS, path)
 		return err
 	}
-	_, err = c.dir.load(r, progress)
+	m, err := c.dir.load(r, progress)
+	if s, ok := m.(datadir.Store); ok {
+		if err := s.CheckCollections(); err != nil {
+			return &Fault{File: path, Reason: err.Error(), Remedy: "diskvd does not notice this fault: copy the file for a bug report, then DEL the key or restore it with diskvlog replay"}
+		}
+	}
 	return err
 }
 
