@@ -16,7 +16,7 @@ const (
 
 // rangeKeys implements DISKV.RANGE start end [LIMIT n] [REV]. It returns the
 // keys of one hash tag from start to end, without end, in ascending or
-// descending order, with their values.
+// descending order, with their values. As in MGET, the value of a collection is null.
 //
 // The reply has two elements. The first is the key from which to continue, or
 // null after the last key. The second alternates keys and values. It is a flat
@@ -52,10 +52,14 @@ func rangeKeys(c *call) {
 		if !bytes.Equal(shard.Tag(it.key()), tag) {
 			return true // another tag of the same shard
 		}
-		if c.alive(it.expiry()) && c.spend(2*workReply*it.length()) {
-			found = resp.AppendBulk(found, it.key())
-			found = resp.AppendBulk(found, it.value())
-			n++
+		switch {
+		case !c.alive(it.expiry()):
+		case it.kind() != TypeString:
+			if c.spend(2 * workReply * len(it.key())) {
+				found, n = resp.AppendNull(resp.AppendBulk(found, it.key())), n+1
+			}
+		case c.spend(2 * workReply * it.length()):
+			found, n = resp.AppendBulk(resp.AppendBulk(found, it.key()), it.value()), n+1
 		}
 		return !c.open
 	}

@@ -163,3 +163,10 @@ func TestRangeLeavesNothingOpen(t *testing.T) {
 	m.sleep(20 * time.Millisecond)
 	require.Equal(t, "*2\r\n_\r\n*0\r\n", m.do("DISKV.RANGE {t}0 {t}9"))
 }
+
+func TestRangeHasNullForACollection(t *testing.T) {
+	m := newMachine(t)
+	m.do("HSET {t}a f v")
+	m.do("SET {t}b v")
+	require.Equal(t, "*2\r\n_\r\n*4\r\n$4\r\n{t}a\r\n_\r\n$4\r\n{t}b\r\n$1\r\nv\r\n", m.do("DISKV.RANGE {t} {t}~"))
+}
