@@ -50,6 +50,7 @@ func TestLookupKnowsEveryCommandInAnyCase(t *testing.T) {
 func TestKeysAreFoundByTheTable(t *testing.T) {
 	for line, want := range map[string][]string{
 		"GET a": {"a"}, "SET a v EX 1": {"a"}, "DEL a b c": {"a", "b", "c"}, "MSET a 1 b 2": {"a", "b"}, "DBSIZE": nil, "SCAN 0": nil,
+		"XREADGROUP GROUP STREAMS STREAMS COUNT 1 STREAMS a b 0 0": {"a", "b"}, "XREAD STREAMS a b 0": nil,
 		"EVAL s 2 a b c": {"a", "b"}, "FCALL f 0 a": nil, "EVAL s 2 a": nil, "EVAL s": nil,
 		"ZUNIONSTORE d 2 a b WEIGHTS 1 2": {"d", "a", "b"}, "ZDIFFSTORE d 2 a": {"d"},
 	} {

@@ -138,12 +138,12 @@ func (b *rowBatch) add(c *call, row seq.Entry) {
 	*b = append(*b, row)
 }
 
-func (s *streamDraft) putRows(rows rowBatch)    { s.merge(rows, true) }
-func (s *streamDraft) removeRows(rows rowBatch) { s.merge(rows, false) }
+func (s *streamDraft) putRows(rows rowBatch)    { s.editRuns(rows, true) }
+func (s *streamDraft) removeRows(rows rowBatch) { s.editRuns(rows, false) }
 
-// merge puts or removes rows. Neighbours share a splice, if copying the rows between them
+// editRuns puts or removes rows. Neighbours share a splice, if copying the rows between them
 // costs less than another one.
-func (s *streamDraft) merge(rows rowBatch, put bool) {
+func (s *streamDraft) editRuns(rows rowBatch, put bool) {
 	byKey := func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) }
 	if !slices.IsSortedFunc(rows, byKey) && s.c.spend(workOrder*len(rows)) {
 		slices.SortFunc(rows, byKey)
