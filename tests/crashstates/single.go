@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"diskv/server"
+	"diskv/tests/bag"
 	"diskv/tests/process"
 )
 
@@ -17,12 +18,14 @@ const perRound = 40
 // version is one value of a key over time.
 type version struct {
 	value       string // empty for a missing key
+	reply       int64  // to an append
 	sent, acked int    // positions in the recording; acked is -1 without a reply
 }
 
 // writer sends a sequence of commands on one key. Each of them creates a version.
 type writer struct {
 	key      string
+	appends  bool
 	session  string // empty without a session
 	versions []version
 	next     func(n int, v version) (command []string, after version)
@@ -30,9 +33,10 @@ type writer struct {
 
 // appends returns a writer whose command n appends "n " in a session.
 func appends(key string) *writer {
-	return &writer{key: key, next: func(n int, v version) ([]string, version) {
+	return &writer{key: key, appends: true, next: func(n int, v version) ([]string, version) {
 		item := fmt.Sprint(n, " ")
-		return []string{"APPEND", key, item}, version{value: v.value + item}
+		value, reply := bag.Of(key).Added(v.value, item)
+		return bag.Of(key).Add(key, item), version{value: value, reply: reply}
 	}}
 }
 
@@ -51,7 +55,7 @@ func registers(key string, longest int) *writer {
 type single []*writer
 
 func runSingle(ctx context.Context, r *run) ([]*trace, error) {
-	w := single{appends("a0"), appends("a1"), appends("a2"), registers("small", 300), registers("large", 4000)}
+	w := single{appends("a0"), appends("list-0"), appends("set-0"), appends("zset-0"), registers("small", 300), registers("large", 4000)}
 	t := newTrace(options(r.socket("node")))
 	t.recover = w.recover
 	for i := range 2 * r.Rounds { // clean stops and power cuts alternate
@@ -89,7 +93,7 @@ func (x *writer) write(ctx context.Context, addr string, position func() int) er
 	defer c.Close()
 	if len(x.versions) == 0 {
 		x.versions = []version{{sent: -1, acked: 0}}
-		if x.key[0] == 'a' {
+		if x.appends {
 			v, err := c.Do("DISKV.SESSION")
 			if err != nil {
 				return err
@@ -145,7 +149,8 @@ func (w single) recover(o server.Options) (_ check, err error) {
 	keys := 0
 	found := make([][]int, len(w)) // for each writer, the versions with the recovered value
 	for i, x := range w {
-		v, err := c.Do("GET", x.key)
+		v, err := c.Do(bag.Of(x.key).Read(x.key)...)
+		v = bag.Of(x.key).AsString(v)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +185,7 @@ func (x *writer) again(c *process.Conn, n int) error {
 	if err != nil {
 		return fmt.Errorf("operation %d of the session of %s, again: %w", n, x.key, err)
 	}
-	if want := len(x.versions[n].value); v.Int != int64(want) {
+	if want := x.versions[n].reply; v.Int != want {
 		return fmt.Errorf("operation %d of the session of %s, again: the answer is %d, it was %d", n, x.key, v.Int, want)
 	}
 	return nil

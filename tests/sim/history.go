@@ -10,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"diskv/internal/resp"
+	"diskv/tests/bag"
 )
 
 // value is the expected value of a key.
@@ -32,9 +33,9 @@ func (o *operation) step(v value) (bool, value) {
 	case verbPutFor:
 		return is(resp.AppendSimple(b[:0], "OK")), value{text: o.arg, there: true, volatile: true}
 	case verbAppend:
-		v.text += o.arg
-		v.there = true
-		return is(resp.AppendInt(b[:0], int64(len(v.text)))), v
+		text, n := o.bag.Added(v.text, o.arg)
+		v.text, v.there = text, true
+		return is(resp.AppendInt(b[:0], n)), v
 	case verbDelete:
 		n := int64(0)
 		if v.there {
@@ -120,6 +121,10 @@ func (w *world) checkKey(key string, ops []*operation) {
 	for _, op := range ops {
 		if op.verb == verbPutFor {
 			set = min(set, op.ret)
+		}
+		if op.bag != bag.String && op.reads() && op.ret != never {
+			v := must(resp.NewReplyReader(strings.NewReader(op.reply), resp.ReplyOptions{}).ReadReply())
+			op.reply = string(resp.AppendValue(nil, op.bag.AsString(v)))
 		}
 	}
 	for _, op := range ops {

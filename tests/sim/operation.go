@@ -8,6 +8,7 @@ import (
 
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/tests/bag"
 )
 
 // verb is the kind of an operation.
@@ -35,6 +36,7 @@ type operation struct {
 	client int
 	verb   verb
 	key    string
+	bag    bag.Kind // type of the key
 	arg    string
 	ttl    time.Duration // for verbs with a time to live
 	date   int64         // for verbPutUntil, in ns
@@ -99,13 +101,13 @@ func (o *operation) args(phase int) []string {
 	case verbLeft:
 		return []string{"PTTL", o.key}
 	case verbAppend:
-		return []string{"APPEND", o.key, o.arg}
+		return o.bag.Add(o.key, o.arg)
 	case verbDelete:
 		return []string{"DEL", o.key}
 	case verbIncr:
 		return []string{"INCR", o.key}
 	}
-	return []string{"GET", o.key}
+	return o.bag.Read(o.key)
 }
 
 // minLimit is the limit on the value size in the first operation's command. Every later
@@ -135,7 +137,7 @@ func (o *operation) String() string {
 const (
 	keyRegister = 'r' // put, append, delete, get
 	keyCounter  = 'c' // incr, transact, delete, get
-	keyList     = 'l' // append of unique markers, get
+	keyList     = 'l' // append of unique markers to any type, get
 	keyVolatile = 'v' // put with a time to live, get
 )
 
@@ -218,6 +220,9 @@ func (w *world) nextOperation(c *client) *operation {
 // record adds an operation to the history.
 func (w *world) record(op *operation) {
 	op.number = len(w.history)
+	if op.key[0] == keyList {
+		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
+	}
 	w.history = append(w.history, op)
 }
 

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,7 +20,7 @@ import (
 // listScript executes the steps of a transaction. An empty argument means a read.
 const listScript = `local replies = {}
 for i, key in ipairs(KEYS) do
-  replies[i] = ARGV[i] == '' and (redis.call('GET', key) or '') or redis.call('APPEND', key, ARGV[i] .. ' ')
+  replies[i] = ARGV[i] == '' and redis.call('LRANGE', key, 0, -1) or redis.call('RPUSH', key, ARGV[i])
 end
 return replies`
 
@@ -32,9 +31,9 @@ func (tx *listTransaction) run(c *process.Conn, scripted bool) (err error) {
 	for _, s := range tx.steps {
 		keys, elements = append(keys, s.key), append(elements, s.element)
 		if s.element == "" {
-			commands = append(commands, []string{"GET", s.key})
+			commands = append(commands, []string{"LRANGE", s.key, "0", "-1"})
 		} else {
-			commands = append(commands, []string{"APPEND", s.key, s.element + " "})
+			commands = append(commands, []string{"RPUSH", s.key, s.element})
 		}
 	}
 	if commands = append(commands, []string{"EXEC"}); scripted {
@@ -47,13 +46,15 @@ func (tx *listTransaction) run(c *process.Conn, scripted bool) (err error) {
 	tx.refused = err != nil && executedNothing(err)
 	tx.unknown = err != nil && !tx.refused
 	for i, reply := range v.Elems {
-		tx.steps[i].read = strings.Fields(string(reply.Str))
+		for _, e := range reply.Elems {
+			tx.steps[i].read = append(tx.steps[i].read, string(e.Str))
+		}
 	}
 	return err
 }
 
 // Clients of all members run transactions and scripts on keys of several shards, while
-// leaders fail in every way.
+// leaders fail in every way. This is the workload of Jepsen's test of Redis.
 func TestTransactionsAreStrictlySerializable(t *testing.T) {
 	t.Parallel()
 	random := newRandom(t)
@@ -115,15 +116,14 @@ func TestTransactionsAreStrictlySerializable(t *testing.T) {
 	working.Wait()
 
 	// One command reads all lists, because an unknown transaction may still take effect.
-	mget := []string{"MGET"}
+	var last listTransaction
 	for i := range elements.Load()/32 + 4 {
-		mget = append(mget, fmt.Sprint("list", i))
+		last.steps = append(last.steps, listStep{key: fmt.Sprint("list", i)})
 	}
-	lists, err := dial(t, leaderOf(t, g)).Do(mget...)
-	require.NoError(t, err)
+	require.NoError(t, last.run(dial(t, leaderOf(t, g)), true))
 	final := make(map[string][]string)
-	for i, list := range lists.Elems {
-		final[mget[1+i]] = strings.Fields(string(list.Str))
+	for _, s := range last.steps {
+		final[s.key] = s.read
 	}
 	history := slices.Concat(histories...)
 	require.NoError(t, checkLists(history, final))

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"diskv/tests/bag"
 )
 
 // content is the value of a key.
@@ -29,8 +31,8 @@ func (o *Op) step(c content) (bool, content) {
 	case Put:
 		return true, content{o.Arg, true}
 	case Append:
-		c = content{c.text + o.Arg, true}
-		return !known || o.Number == int64(len(c.text)), c
+		text, n := bag.Of(o.Key).Added(c.text, o.Arg)
+		return !known || o.Number == n, content{text, true}
 	case Delete:
 		return !known || o.Number == 1 == c.exists, content{}
 	case Incr:

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/tests/bag"
 	"diskv/tests/process"
 )
 
@@ -28,10 +29,16 @@ var keyKinds = []struct {
 	name  string
 	verbs []Verb
 }{
-	{"log", []Verb{Append, Append, Append, Get, Get}},
+	{"log", bagVerbs},
 	{"register", []Verb{Put, Put, Get, Get, Get, Delete}},
 	{"count", []Verb{Incr, Incr, Get}},
+	{bag.List.String(), bagVerbs},
+	{bag.Set.String(), bagVerbs},
+	{bag.SortedSet.String(), bagVerbs},
+	{bag.ScriptedHash.String(), bagVerbs},
 }
+
+var bagVerbs = []Verb{Append, Append, Append, Get, Get}
 
 // key is one key with its history. Load.mu guards it until its check, and mu afterwards.
 type key struct {

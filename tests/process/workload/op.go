@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/tests/bag"
 )
 
 // Outcome is a client's knowledge about an operation.
@@ -67,11 +68,16 @@ func (o *Op) String() string {
 	return fmt.Sprintf("%s -> %d", text, o.Number)
 }
 
-var commandNames = map[Verb]string{Get: "GET", Put: "SET", Append: "APPEND", Delete: "DEL", Incr: "INCR"}
+var commandNames = map[Verb]string{Put: "SET", Delete: "DEL", Incr: "INCR"}
 
 // command returns the Redis command of an operation.
 func (o *Op) command() []string {
-	if o.Arg == "" {
+	switch {
+	case o.Verb == Get:
+		return bag.Of(o.Key).Read(o.Key)
+	case o.Verb == Append:
+		return bag.Of(o.Key).Add(o.Key, o.Arg)
+	case o.Arg == "":
 		return []string{commandNames[o.Verb], o.Key}
 	}
 	return []string{commandNames[o.Verb], o.Key, o.Arg}
@@ -87,7 +93,7 @@ func (o *Op) setResult(v resp.Value, broken error) error {
 		o.setFailure(Unknown, broken)
 		return nil
 	}
-	o.Outcome = OK
+	o.Outcome, v = OK, bag.Of(o.Key).AsString(v)
 	reply, failed := errors.AsType[resp.ErrorReply](v.Err())
 	switch {
 	case failed && slices.Contains(refusals, reply.Code()):
