@@ -2,30 +2,74 @@ package kv
 
 import (
 	"encoding/binary"
+	"math/rand/v2"
 
 	"diskv/internal/resp"
 )
 
-// access returns the 4 bytes of an item's access time, in seconds of log time. The time
-// precedes the key in memory, so a look-up has already loaded its cache line.
+// An item has 4 bytes about its use: the second of its last access in 24 bits, and a
+// logarithmic counter of accesses in 8. They precede the key in memory, so a look-up has
+// already loaded their cache line.
 //
-// Members see different reads, so the time is no part of the state. Only this file uses
-// it, and no logged command learns it. Images never read it, so it may change in place.
-func (it item) access() []byte { return it.piece.Access() }
+// Members see different reads, so these bytes are no part of the state. No logged command
+// learns them. Images never read them, so they may change in place.
+const (
+	accessSeconds = 1 << 24 // the time wraps after 194 days
+	accessAhead   = 1 << 12 // seconds by which the time of a query may be ahead of log time
+	newFrequency  = 5       // lets a new key outlive unused ones
+	maxFrequency  = 255
+)
 
-// touch sets the access time. now is in ms.
-func (it item) touch(now int64) {
-	binary.LittleEndian.PutUint32(it.access(), uint32(now/1000))
+// setAccess sets the time, in ms, and the counter.
+func (it item) setAccess(at, frequency int64) {
+	binary.LittleEndian.PutUint32(it.piece.Access(), uint32(at/1000<<8|frequency))
 }
 
-// objectIdleTime implements OBJECT IDLETIME key. In the log it returns 0.
-func objectIdleTime(c *call) {
-	c.object(func(it item) {
-		idle := int32(0)
-		if !c.logged {
-			idle = int32(uint32(c.now/1000) - binary.LittleEndian.Uint32(it.access()))
+// touch marks an item as new. now is in ms.
+func (it item) touch(now int64) { it.setAccess(now, newFrequency) }
+
+// idle returns the seconds since the last access.
+func (it item) idle(now int64) int64 {
+	last := int64(binary.LittleEndian.Uint32(it.piece.Access()) >> 8)
+	return max((now/1000-last+accessAhead)&(accessSeconds-1)-accessAhead, 0)
+}
+
+// frequency returns the counter of an item, less its decay since the last access.
+func (s *Store) frequency(it item, now int64) int64 {
+	n := int64(it.piece.Access()[0])
+	if s.lfuDecayMinutes > 0 {
+		period := 60 * s.lfuDecayMinutes
+		n -= now/1000/period - (now/1000-it.idle(now))/period
+	}
+	return max(n, 0)
+}
+
+// access counts an access to it. The counter continues that of the item before.
+func (c *call) access(it, before item) {
+	n := int64(newFrequency)
+	if s := c.s; s.policy.lfu() {
+		n = s.frequency(before, c.now)
+		odds := max(n-newFrequency, 0)*s.lfuLogFactor + 1
+		if n < maxFrequency && rand.NewPCG(uint64(s.work), uint64(c.budget.left)).Uint64()%uint64(odds) == 0 {
+			n++
 		}
-		c.out = resp.AppendInt(c.out, int64(max(idle, 0)))
+	}
+	it.setAccess(c.now, n)
+}
+
+// objectUse implements OBJECT IDLETIME and OBJECT FREQ key. In the log both return 0.
+func objectUse(c *call) {
+	c.object(func(it item) {
+		switch freq := c.spec.Name == "freq"; {
+		case freq && !c.s.policy.lfu():
+			c.fail(errNoLFU)
+		case c.logged:
+			c.number(0)
+		case freq:
+			c.out = resp.AppendInt(c.out, c.s.frequency(it, c.now))
+		default:
+			c.out = resp.AppendInt(c.out, it.idle(c.now))
+		}
 	})
 }
 

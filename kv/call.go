@@ -131,7 +131,7 @@ func (c *call) get(key []byte) (item, bool) {
 		return item{}, false
 	}
 	if !c.noTouch && c.spec.Flags&noTouch == 0 {
-		it.touch(c.now)
+		c.access(it, it)
 	}
 	return it, true
 }
@@ -195,7 +195,13 @@ func (c *call) storeCopy(key []byte, of item) {
 
 // put stores an item. The caller has already spent the work for it.
 func (c *call) put(it item) {
-	it.touch(c.now)
+	if !c.s.policy.lfu() {
+		it.touch(c.now)
+	} else if before, ok := c.db.get(c.shardOf(it.key()), it.key()); ok {
+		c.access(it, before)
+	} else {
+		it.touch(c.now)
+	}
 	c.s.put(c.db, c.shardOf(it.key()), it)
 	c.budget.appended = nil
 	c.notifyPut(it.key())

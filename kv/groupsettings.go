@@ -16,6 +16,9 @@ import (
 type groupSettings struct {
 	events Events
 
+	policy                        policy
+	lfuDecayMinutes, lfuLogFactor int64
+
 	// Limits of Redis' compact encodings. They affect only OBJECT ENCODING.
 	hashEntries, hashValue int64
 	zsetEntries, zsetValue int64
@@ -39,6 +42,9 @@ var GroupSettings = []*GroupSetting{
 	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *groupSettings) *int64 { return &g.hashEntries }},
 	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.hashValue }},
 	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *groupSettings) *int64 { return &g.hllSparseBytes }},
+	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *groupSettings) *int64 { return &g.lfuDecayMinutes }},
+	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *groupSettings) *int64 { return &g.lfuLogFactor }},
+	{"maxmemory-policy", "", policySyntax, int64(noEviction), func(g *groupSettings) *int64 { return (*int64)(&g.policy) }},
 	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *groupSettings) *int64 { return (*int64)(&g.events) }},
 	{"set-max-intset-entries", "", anyCount, 512, func(g *groupSettings) *int64 { return &g.intsetEntries }},
 	{"stream-node-max-bytes", "", anySize, 4096, func(g *groupSettings) *int64 { return &g.streamNodeBytes }},

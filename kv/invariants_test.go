@@ -58,7 +58,7 @@ func requireDatabase(t *testing.T, s *Store, db *database) (bytes, due int64) {
 				expires++
 				at, ok := d.deadlines.Get(it.deadline())
 				require.True(t, ok)
-				require.Same(t, &it.access()[0], &at.item.access()[0], "the index holds no memory of its own")
+				require.Same(t, &it.piece.Access()[0], &at.item.piece.Access()[0], "the index holds no memory of its own")
 				if first == 0 || it.expiry() < first {
 					first = it.expiry()
 				}

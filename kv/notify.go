@@ -14,6 +14,7 @@ const (
 	genericEvents Events = 1 << 0
 	stringEvents  Events = 1 << 1
 	expiredEvents Events = 1 << 6
+	evictedEvents Events = 1 << 7
 	usualEvents   Events = 1<<10 - 1 // the letter A
 	newEvents     Events = 1 << 10
 	byKey         Events = 1 << 11

@@ -5,9 +5,9 @@ import "diskv/internal/resp"
 // objectSubcommands are the subcommands of OBJECT.
 var objectSubcommands = []*Spec{
 	{"encoding", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding},
-	{"freq", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectFreq},
+	{"freq", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectUse},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "generic", "6.2.0", "O(1)", "Show helpful text about the different subcommands", nil, objectHelp},
-	{"idletime", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectIdleTime},
+	{"idletime", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectUse},
 	{"refcount", 3, ReadOnly | noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount},
 }
 
@@ -42,11 +42,6 @@ func objectRefCount(c *call) {
 		}
 		c.out = resp.AppendInt(c.out, count)
 	})
-}
-
-// objectFreq implements OBJECT FREQ key.
-func objectFreq(c *call) {
-	c.object(func(item) { c.fail(errNoLFU) })
 }
 
 // objectHelp implements OBJECT HELP.

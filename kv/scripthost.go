@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -80,7 +81,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 			err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
 		}
 		if err != nil {
-			c.budget.abandon("ERR not executed: " + err.Error() + "; nothing has changed")
+			c.budget.abandon(cmp.Or(c.budget.refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
 			return
 		}
 		if !failedAt(out, len(c.out)) {

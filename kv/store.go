@@ -97,8 +97,10 @@ type Store struct {
 	// Fields of this process only, no part of the state.
 	observer Observer
 	tally    Tally
-	reaping  bool  // the present removals are expiries
+	reaping  bool  // the present removals are expiries or evictions
 	expired  int64 // see Expired
+	evicted  int64
+	sweep    sweep // of the leader's eviction
 	unsaved  int64 // see Unsaved
 
 	listener  func(Publication)
@@ -236,6 +238,9 @@ func (s *Store) admit(cmd *Command) (admission, string) {
 // execute runs a command that was decoded and admitted. executed is false if a
 // refusal came first.
 func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (reply []byte, executed bool) {
+	if a.grows || a.mayGrow {
+		s.evictAtLimit()
+	}
 	switch {
 	case refusal != "":
 	case a.spec.run == nil && a.transaction == nil:
@@ -350,8 +355,8 @@ func (s *Store) Expires() int { return s.expires }
 // Expired returns the number of expired keys that this store has removed or replaced.
 func (s *Store) Expired() int64 { return s.expired }
 
-// ResetExpired sets [Store.Expired] to 0.
-func (s *Store) ResetExpired() { s.expired = 0 }
+// ResetCounts sets [Store.Expired] and [Store.Evicted] to 0.
+func (s *Store) ResetCounts() { s.expired, s.evicted = 0, 0 }
 
 // Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].
 func (s *Store) Unsaved() int64 { return s.unsaved }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -60,4 +61,26 @@ func TestTransactionsAtTheMemoryLimit(t *testing.T) {
 		MULTI => OK
 		GETDEL k => QUEUED
 		EXEC => ["v"]`)
+}
+
+func TestCacheEvictsInsteadOfRefusing(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 4 << 20 })
+	c, value := g.dial(0), strings.Repeat("v", 30_000)
+	require.Equal(t, "OK", c.do("CONFIG SET maxmemory-policy allkeys-lru"))
+	for i := range 150 {
+		require.Equal(t, "OK", c.do("MULTI"))
+		require.Equal(t, "QUEUED", c.args("SET", fmt.Sprint("k", i), value))
+		require.Equal(t, "[OK]", c.do("EXEC"))
+	}
+	require.Equal(t, "OK", c.do("CONFIG SET maxmemory 100000"))
+	require.Eventually(t, func() bool { return c.do("DBSIZE") == "3" }, patience, time.Millisecond, "an idle leader evicts too")
+	require.EqualValues(t, 147, number(t, c.text("INFO stats"), "evicted_keys"))
+
+	g.stop(0)
+	g.start(0)
+	g.awaitReady()
+	c = g.dial(0)
+	require.Equal(t, "3", c.do("DBSIZE"))
+	require.Contains(t, c.text("INFO memory"), "maxmemory_policy:allkeys-lru")
 }

@@ -33,6 +33,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("ballot_round", "Round of the promised ballot.", float64(s.Ballot.Round))
 	e.gauge("epoch", "Recovery epoch.", float64(s.Identity.Incarnation.Epoch))
 	e.gauge("keys", "Keys held.", float64(s.Keys))
+	e.counter("evicted_keys_total", "Keys evicted by maxmemory-policy.", uint64(s.Evicted))
 	e.gauge("sessions", "Client sessions in the state.", float64(s.Sessions))
 	e.gauge("data_bytes", "Approximate size of keys, values and sessions.", float64(s.Data))
 	e.gauge("config", "Number of the newest config, in a sharded cluster.", float64(s.Config))

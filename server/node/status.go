@@ -20,7 +20,9 @@ type Status struct {
 	Keys      int
 	Expires   int
 	Expired   int64 // keys so far
-	Unsaved   int64 // changes since the last snapshot began
+	Evicted   int64
+	Policy    string // of eviction
+	Unsaved   int64  // changes since the last snapshot began
 	Databases []kv.DatabaseSize
 	Sessions  int
 	Programs  kv.ProgramCounts
@@ -96,6 +98,7 @@ func (n *Node) Status() (Status, error) {
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
+	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved = store.Unsaved()
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config

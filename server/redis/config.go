@@ -70,7 +70,6 @@ var memberSettings = []setting{
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
 	{name: "maxmemory", get: getStateLimit, set: setStateLimit},
 	{name: "maxmemory-clients", get: func(srv *Server) string { return anySize.Format(srv.limits.clientMemory.Load()) }, set: setClientMemory},
-	{name: "maxmemory-policy", get: fixed("noeviction")},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
 	variable("min-replicas-max-lag", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.maxLag }).or("min-slaves-max-lag"),
 	variable("min-replicas-to-write", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.minReplicas }).or("min-slaves-to-write"),
@@ -262,7 +261,7 @@ func configResetStat(c *client, _ [][]byte) {
 	c.server.metrics.Reset()
 	c.server.traffic.reset()
 	if !c.server.opts.Shardmaster() {
-		_ = c.server.node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetExpired() })
+		_ = c.server.node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetCounts() })
 	}
 	c.ok()
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -132,7 +133,7 @@ func infoMemory(w *strings.Builder, _ *Server, s node.Status) {
 	field(w, "number_of_functions", s.Programs.Functions)
 	field(w, "number_of_libraries", s.Programs.Libraries)
 	size("maxmemory", uint64(s.MemoryLimit))
-	field(w, "maxmemory_policy", "noeviction")
+	field(w, "maxmemory_policy", cmp.Or(s.Policy, "noeviction"))
 	field(w, "mem_allocator", "go")
 	field(w, "allocator_allocated", m.heap)
 	field(w, "active_defrag_running", 0)

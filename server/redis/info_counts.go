@@ -72,7 +72,7 @@ func infoStats(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "rejected_connections", t.rejected.Load())
 	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
 	field(w, "expired_keys", s.Expired)
-	field(w, "evicted_keys", 0)
+	field(w, "evicted_keys", s.Evicted)
 	field(w, "evicted_clients", t.evicted.Load())
 	field(w, "pubsub_channels", srv.broker.counts[channels].Load())
 	field(w, "pubsub_patterns", srv.broker.counts[patterns].Load())

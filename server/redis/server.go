@@ -50,6 +50,7 @@ type Server struct {
 
 	broker   *broker
 	outgoing *feed // logged messages for other groups
+	eviction eviction
 	listener listener
 	expired  time.Duration // uptime at the last search for expired keys; used by the loop
 
@@ -114,6 +115,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.countInner(r)
 	srv.traceScripts(r)
+	srv.evict(r)
 	srv.unsent.turn(r)
 	srv.seedPassword(r)
 }

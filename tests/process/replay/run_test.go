@@ -31,7 +31,7 @@ func TestViolationIsFoundAndSaved(t *testing.T) {
 	o := oneKill(t)
 	o.tamper = func(r *run) {
 		c := process.Client(t, r.cluster.Addrs())
-		for n := 1; n < 100; n += 3 {
+		for n := 1; n < 240; n += 7 {
 			_ = c.Put(r.ctx, fmt.Sprint("log-", n), []byte("tampered"))
 		}
 	}

@@ -28,7 +28,7 @@ func TestChangeOfAClosedKeyIsLostData(t *testing.T) {
 	l.reread(retired)
 	require.Empty(t, found, "the auditor may still select a deleted key")
 
-	require.NoError(t, c.Put(t.Context(), changed.name, []byte("tampered")))
+	require.NoError(t, l.execute(&Op{Key: changed.name, Verb: Append, Arg: "tampered" + markEnd}))
 	l.Verify()
 	require.Len(t, found, 1)
 	require.ErrorContains(t, <-found, "lost data: closed key "+changed.name)

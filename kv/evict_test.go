@@ -1,0 +1,102 @@
+package kv_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// cache returns a machine with 300 keys of each kind: kept has no expiry, often and recent
+// were read, soon expires first.
+func cache(t *testing.T, policy string) *machine {
+	t.Helper()
+	m := newMachine(t)
+	require.Equal(t, "+OK\r\n", m.do("DISKV.SETTINGS maxmemory-policy "+policy))
+	each := func(format string) {
+		for i := range 300 {
+			m.do(fmt.Sprintf(format, i))
+		}
+		m.sleep(2 * time.Second)
+	}
+	each("SET recent%d v EX 2000")
+	each("SET kept%d v")
+	each("SET often%d v EX 2000")
+	each("GET often%d")
+	each("SET soon%d v EX 1000")
+	each("GET recent%d")
+	return m
+}
+
+func TestLeaderEvictsByPolicy(t *testing.T) {
+	for policy, want := range map[string]string{
+		"noeviction": "", "allkeys-lru": "kept", "volatile-lru": "often", "allkeys-lfu": "kept", "volatile-lfu": "soon",
+		"volatile-ttl": "soon", "volatile-random": "often recent soon", "allkeys-random": "kept often recent soon",
+	} {
+		m := cache(t, policy)
+		limit := m.store.Memory()
+		m.store.LimitMemory(limit)
+		for m.store.Eviction(limit, m.now) != nil {
+			require.NotEqual(t, ":0\r\n", m.apply(m.store.Eviction(limit, m.now)))
+		}
+		var evicted []string
+		for kind := range strings.FieldsSeq("kept often recent soon") {
+			if !strings.HasPrefix(m.do("KEYS "+kind+"*"), "*300") {
+				evicted = append(evicted, kind)
+			}
+		}
+		require.Equal(t, want, strings.Join(evicted, " "), policy)
+		require.Greater(t, m.store.Memory(), limit*95/100)
+	}
+}
+
+func TestEvictionSparesAKeyThatChangedMeanwhile(t *testing.T) {
+	for _, change := range []string{"PERSIST k", "EXPIRE k 50", "DISKV.SETTINGS maxmemory-policy noeviction"} {
+		m := newMachine(t)
+		m.do("DISKV.SETTINGS maxmemory-policy volatile-lru")
+		m.do("SET k v EX 100")
+		m.store.LimitMemory(1)
+		command := m.store.Eviction(1, m.now)
+		m.do(change)
+		require.Equal(t, ":0\r\n", m.apply(command))
+	}
+}
+
+// The restored member has seen no read.
+func TestMembersEvictTheSameKeysAtTheLimit(t *testing.T) {
+	for _, policy := range []string{"allkeys-lfu", "allkeys-random", "volatile-lru"} {
+		m := cache(t, policy)
+		other, slot, limit := copyOf(t, m.store), m.slot, m.store.Memory()
+		m.store.LimitMemory(limit)
+		other.LimitMemory(limit)
+		for i := range 500 {
+			require.Equal(t, "+OK\r\n", m.do(fmt.Sprintf("DISKV.DB %d SET {new}%d v EX 100", i%3, i)))
+			require.Less(t, m.store.Memory(), limit+200)
+		}
+		replay(other, slot, m.log[slot:])
+		require.Equal(t, m.store.Digest(), other.Digest())
+	}
+}
+
+func TestVolatilePolicyRefusesWritesWithoutVictims(t *testing.T) {
+	m := cache(t, "volatile-ttl")
+	m.store.LimitMemory(1)
+	require.Contains(t, m.do("SET k v"), "-OOM")
+	require.Equal(t, ":300\r\n", m.do("DBSIZE"))
+}
+
+func TestFrequencySurvivesWritesAndDecays(t *testing.T) {
+	m := newMachine(t)
+	m.do("DISKV.SETTINGS maxmemory-policy allkeys-lfu")
+	m.do("SET k v")
+	require.Equal(t, ":5\r\n", m.do("OBJECT FREQ k"))
+	for range 1000 {
+		m.do("SET k v")
+	}
+	n := read(t, []byte(m.do("OBJECT FREQ k"))).Int
+	require.InDelta(t, 19, n, 7)
+	m.sleep(3 * time.Minute)
+	require.Equal(t, fmt.Sprintf(":%d\r\n", n-3), m.do("OBJECT FREQ k"))
+}
