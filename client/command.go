@@ -71,6 +71,7 @@ var writes = map[string]bool{
 	"BZMPOP": true, "BZPOPMAX": true, "BZPOPMIN": true, "ZADD": true, "ZDIFFSTORE": true, "ZINCRBY": true,
 	"ZINTERSTORE": true, "ZMPOP": true, "ZPOPMAX": true, "ZPOPMIN": true, "ZRANGESTORE": true, "ZREM": true,
 	"ZREMRANGEBYLEX": true, "ZREMRANGEBYRANK": true, "ZREMRANGEBYSCORE": true, "ZUNIONSTORE": true,
+	"GEOADD": true, "GEORADIUS": true, "GEORADIUSBYMEMBER": true, "GEOSEARCHSTORE": true, "SORT": true,
 	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,
 }
 

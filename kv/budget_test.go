@@ -137,6 +137,8 @@ var attackedTypes = []typeAttacks{
 	bitmapAttacks,
 	dictionaryAttacks,
 	sortedSetAttacks,
+	geoAttacks,
+	sortAttacks,
 	listAttacks,
 }
 

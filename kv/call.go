@@ -69,6 +69,8 @@ type call struct {
 	// wrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [call.run] replaces its reply.
 	wrongType bool
+	// inScript marks a command that a script has called.
+	inScript bool
 	// fewReplicas is [Command.FewReplicas].
 	fewReplicas bool
 }

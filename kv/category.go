@@ -24,7 +24,9 @@ func (s *Spec) Categories() []string {
 			names = append(names, name)
 		}
 	}
-	if name := groupCategories[s.Group]; name != "" && s.Flags&InConnection == 0 && len(s.Subcommands) == 0 {
+	if s.Flags&otherKeys == sortOptions {
+		names = append(names, "@set", "@sortedset", "@list")
+	} else if name := groupCategories[s.Group]; name != "" && s.Flags&InConnection == 0 && len(s.Subcommands) == 0 {
 		names = append(names, name) // a container does nothing itself
 	}
 	add(InConnection, "@connection")

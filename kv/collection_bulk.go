@@ -9,7 +9,7 @@ import (
 )
 
 // sortWork returns the work to sort n elements with size bytes in all.
-func sortWork(n, size int) int { return bits.Len(uint(n)) * (16*n + size/16) }
+func sortWork(n, size int) int { return bits.Len(uint(n)) * (24*n + size/16) }
 
 // edit sets or removes the entry of a key, in a collection sorted by keys.
 type edit struct {

@@ -16,6 +16,8 @@ var typeCommands = slices.Concat(
 	setCommands,
 	streamCommands,
 	sortedSetCommands,
+	geoCommands,
+	sortCommands,
 )
 
 // commands is the command table, with one line for each command. The function

@@ -37,7 +37,7 @@ func (b *budget) Visit(rules int) bool { return b.spend(workRule * rules) }
 func NewMatcher(work int) acl.Matcher { return &budget{left: work} }
 
 // needs returns the permissions for a call of a command that wraps no others.
-func (s *Spec) needs(args [][]byte) acl.Request {
+func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
 	r := acl.Request{
 		Command:    acl.Command{Name: s.Name, Categories: s.Categories()},
 		AnyCommand: s.Flags&(NoAuth|AnyUser) != 0, ReadsAll: s.Flags&ranges != 0,
@@ -53,7 +53,7 @@ func (s *Spec) needs(args [][]byte) acl.Request {
 	case s.Flags&(Subscribes|SubscribesPatterns) != 0:
 		r.Channels, r.Patterns = args[1:], s.Flags&SubscribesPatterns != 0
 	case s.Flags&PubSub == 0:
-		for i, key := range s.Keys(args) {
+		for i, key := range keysOf(args) {
 			r.Keys = append(r.Keys, acl.Key{Name: key, Access: accessOf(s.KeyFlags(args, i))})
 		}
 	case s.IsWrite():
@@ -80,7 +80,7 @@ func (s *Spec) Check(u *acl.User, args [][]byte, m acl.Matcher) acl.Denial {
 	if !m.Visit((workCommand + workVisit*len(args)) / workRule) {
 		return acl.Denial{Reason: acl.NoCommand, Object: s.Name}
 	}
-	r := s.needs(args)
+	r := s.needs(args, s.Keys)
 	return u.Check(&r, m)
 }
 
@@ -110,6 +110,16 @@ func (c *call) deny(spec *Spec, args [][]byte) acl.Denial {
 		return acl.Denial{}
 	}
 	return spec.Check(c.user, args, c.budget)
+}
+
+// mayReadAll reports whether the command may read keys that it does not name.
+func (c *call) mayReadAll() bool {
+	if !c.restricted {
+		return true
+	}
+	r := c.spec.needs(c.args, c.spec.ownKeys)
+	r.ReadsAll = true
+	return c.spend(workCommand+workArg*len(c.args)) && c.user.Check(&r, c.budget).Reason == acl.Allowed
 }
 
 // ScriptDenial is a command that a script could not execute for lack of a permission.

@@ -64,7 +64,8 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	add := func(s *Spec, args [][]byte) {
 		if s.cacheable() {
 			keys = append(keys, s.Keys(args)...)
-			loose = loose || s.Flags&ranges != 0
+			_, patterns := s.optionKeys(args)
+			loose = loose || s.Flags&ranges != 0 || patterns
 		}
 	}
 	if p.transaction != nil {

@@ -65,6 +65,7 @@ func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Ru
 		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
 		full: c.s.full(0), overfull: c.s.overfull(),
 	}
+	h.inner.inScript = true
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
 	case flags&script.NoCluster != 0 && c.s.group != 0:
 		c.fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")

@@ -139,53 +139,6 @@ func (s *Spec) fits(n int) bool {
 	return n == s.Arity
 }
 
-// keyRange returns the positions of the keys: from, from+step, ... up to and
-// including last. For a command without keys, last is before from.
-func (s *Spec) keyRange(args [][]byte) (from, last, step int) {
-	n := len(args)
-	if s.Flags&afterStreams != 0 {
-		r, _ := s.streamRead(args) // the command reports the error
-		return n - 2*len(r.keys), n - len(r.keys) - 1, 1
-	}
-	if s.Flags&counted != 0 && n >= s.FirstKey {
-		keys, _ := resp.ParseInt(args[s.FirstKey-1])
-		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
-			keys = 0 // the command reports the error
-		}
-		return s.FirstKey, s.FirstKey + (int(keys)-1)*s.Step, s.Step
-	}
-	if s.FirstKey == 0 {
-		return 0, -1, 1
-	}
-	last = s.LastKey
-	if last < 0 {
-		last += n
-	}
-	return s.FirstKey, min(last, n-1), max(s.Step, 1)
-}
-
-// Keys returns the keys among the arguments of a command. The number of
-// arguments must be right. The keys alias args.
-func (s *Spec) Keys(args [][]byte) [][]byte {
-	if s.isTransaction() {
-		return transactionKeys(args)
-	}
-	var keys [][]byte
-	for i := range s.keyPositions(args) {
-		keys = append(keys, args[i])
-	}
-	return keys
-}
-
-// KeyFlags returns Redis' flags for the n-th key of a command.
-func (s *Spec) KeyFlags(args [][]byte, n int) []string {
-	if s.reply == valueIfGet && s.reply.values(args) > 0 {
-		return []string{"RW", "access", "update"}
-	}
-	uses := strings.Split(s.KeyUse, ",")
-	return strings.Fields(uses[min(n, len(uses)-1)])
-}
-
 // AppendInfo appends the reply of COMMAND INFO for the command: name, arity,
 // flags, key positions, categories, tips, key specifications, subcommands.
 func (s *Spec) AppendInfo(dst []byte) []byte { return s.appendInfo(dst, s.Name) }

@@ -53,6 +53,8 @@ func TestKeysAreFoundByTheTable(t *testing.T) {
 		"XREADGROUP GROUP STREAMS STREAMS COUNT 1 STREAMS a b 0 0": {"a", "b"}, "XREAD STREAMS a b 0": nil,
 		"EVAL s 2 a b c": {"a", "b"}, "FCALL f 0 a": nil, "EVAL s 2 a": nil, "EVAL s": nil,
 		"ZUNIONSTORE d 2 a b WEIGHTS 1 2": {"d", "a", "b"}, "ZDIFFSTORE d 2 a": {"d"},
+		"SORT a STORE b STORE store GET store ALPHA": {"a", "store"}, "SORT_RO a STORE b": {"a"}, "SORT a STORE": {"a"},
+		"GEORADIUS a 0 0 1 m STORE b STOREDIST c": {"a", "c"}, "GEORADIUSBYMEMBER a store 1 m": {"a"},
 	} {
 		a := args(t, line)
 		s, ok := kv.Lookup(a[0])

@@ -61,3 +61,29 @@ var sortedSetAttacks = typeAttacks{
 		"zunionstore":      {words("{a}x 2 {a}zset {a}smallzset")},
 	},
 }
+
+var geoAttacks = typeAttacks{
+	stock: func(do func([][]byte)) {
+		do(joined(words("GEOADD {a}geo"), scoredMembers("1.%[1]d 2.%05[1]d", 20_000))())
+	},
+	costliest: attackTable{
+		"geoadd":               {words("{a}geo 1e308 1e308 m")},
+		"geodist":              {words("{a}geo {a}1 {a}2")},
+		"geohash":              {joined(words("{a}geo"), distinct(20_000))},
+		"geopos":               {joined(words("{a}geo"), distinct(20_000))},
+		"georadius":            {words("{a}geo 1 2 500 km STOREDIST {a}x")},
+		"georadius_ro":         {words("{a}geo 1e-300 0 200 km")},
+		"georadiusbymember":    {words("{a}geo {a}1 inf m DESC WITHCOORD WITHDIST")},
+		"georadiusbymember_ro": {words("{a}geo {a}1 0 m")},
+		"geosearch":            {words("{a}geo FROMLONLAT 1 2 BYBOX 500 500 km COUNT 1")},
+		"geosearchstore":       {words("{a}x {a}bigzset FROMLONLAT 0 0 BYRADIUS inf m")},
+	},
+}
+
+var sortAttacks = typeAttacks{
+	stock: func(func([][]byte)) {},
+	costliest: attackTable{
+		"sort":    {words("{a}set ALPHA STORE {a}x"), joined(words("{a}set ALPHA STORE {a}x"), repeated("GET", 60_000))},
+		"sort_ro": {words("{a}geo BY * GET #"), joined(words("{a}set BY nosort"), repeated("GET", 60_000))},
+	},
+}

@@ -39,3 +39,36 @@ func TestSortedSetsOfARealRedis(t *testing.T) {
 		ZRANDMEMBER $z 0|100 |WITHSCORES
 		ZSCAN names 0 |MATCH,a*`)
 }
+
+// The last bit of a stored distance depends on the C library, so only the order is compared.
+func TestGeoOfARealRedis(t *testing.T) {
+	compareRandomly(t, 2000, map[string]string{
+		"$g": "g|g|g|g|g|g|g|none|text", "$m": "a|b|c|d|e|f",
+		"$point": "0|13.361389|15.087|13.4|-122.27|179.9|-179.53|180|-180|181 0.3|38.115|37.5|38.2|-33.9|67|-81|85.05112878|inf",
+		"$size":  "0|20|200|200|1500|5000|9000|30000|-1|x", "$unit": "km|km|km|KM|mi|m|ft|yd",
+		"$area":   "FROMMEMBER,$m|FROMLONLAT,$point BYRADIUS,$size|BYBOX,$size,$size $unit",
+		"$option": "|||ASC|DESC|WITHDIST|WITHHASH|WITHCOORD|COUNT,2|COUNT,2,ANY|$rare", "$rare": "ANY|COUNT,0|COUNT,x|STOREDIST|FROMMEMBER,a",
+	}, `
+		SET text v
+		GEOADD g|g|g|text ||NX|XX|CH|NX,XX $point $m |$point,$m
+		GEOPOS|GEOHASH $g |$m $m
+		GEODIST $g $m $m |$unit
+		GEORADIUS|GEORADIUS_RO $g $point $size $unit $option ||STORE,out|STOREDIST,out
+		GEORADIUSBYMEMBER|GEORADIUSBYMEMBER_RO $g $m $size $unit $option
+		GEOSEARCH|GEOSEARCH|GEOSEARCHSTORE,out $g $area $option $option
+		GEOSEARCH $g FROMMEMBER,a|BYRADIUS,1,m ASC ASC ASC
+		ZRANGE out 0 -1`)
+}
+
+func TestSortOfARealRedis(t *testing.T) {
+	compareRandomly(t, 1000, map[string]string{
+		"$n": "1|2|3|10|20", "$i": "0|1|2|-1|100|x", "$pattern": "#|w*|w*|h*->f|h*->|h*|w*->f|nosort",
+		"$option": "|ASC|DESC|LIMIT,$i,$i|GET,$pattern|GET,$pattern|STORE,out",
+	}, `
+		RPUSH,l|LREM,l,0|SADD,s|SREM,s|ZADD,z,$n $n
+		SET w1|w2|w10|h2 $n|$n|1.5|""|x
+		HSET h1|h3|h20 f $n
+		SORT|SORT_RO l|s|z|none|w1 |ALPHA|BY,$pattern|BY,$pattern $option $option $option
+		SORT l BY h*->f ALPHA |DESC
+		LRANGE out 0 -1`)
+}

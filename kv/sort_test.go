@@ -1,0 +1,71 @@
+package kv_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
+	"diskv/shard"
+)
+
+func TestSortStaysInItsShard(t *testing.T) {
+	m, c := newGroup(t, 1), configs(give(1, 0, shard.Count-1))
+	m.take(c[1], c[0])
+	m.do("RPUSH l 2 1")
+	require.Contains(t, m.do("SORT l BY w*"), "BY option of SORT denied in Cluster mode")
+	require.Contains(t, m.do("SORT_RO l GET #"), "GET option of SORT denied in Cluster mode")
+	require.Contains(t, m.do("SORT l STORE other"), "CROSSSLOT")
+	require.Equal(t, ":2\r\n", m.do("SORT l BY nosort STORE {l}2"))
+}
+
+func TestSortWaitsForTheExpiryOfAPatternsKey(t *testing.T) {
+	m := newMachine(t)
+	m.do("RPUSH l 1")
+	m.do("SET w1 v PX 10")
+	m.sleep(time.Second)
+	before := m.slot
+	require.Equal(t, "*1\r\n_\r\n", m.do("SORT_RO l GET w*"))
+	require.Equal(t, before+1, m.slot, "the log records the time first")
+}
+
+type patternReads struct {
+	seen
+	read []string
+}
+
+func (r *patternReads) Read(key []byte) { r.read = append(r.read, string(key)) }
+
+func TestCachesLearnOfSortPatterns(t *testing.T) {
+	for line, want := range map[string]bool{"SORT_RO l BY nosort GET #": false, "SORT_RO l BY w*": true, "SORT_RO l LIMIT 0 1 GET w*": true} {
+		p, _ := kv.Prepare(args(t, line))
+		_, loose := p.Reads()
+		require.Equal(t, want, loose, line)
+	}
+	m, r := newMachine(t), &patternReads{}
+	m.do("RPUSH l 1")
+	m.store.Observe(r)
+	m.do(`EVAL_RO "return redis.call('sort_ro','l','by','w*')" 0`)
+	require.Equal(t, []string{"l", "w1"}, r.read)
+}
+
+func TestEventsOfSortedSetsAndSort(t *testing.T) {
+	do := newMachine(t).listen()
+	for _, step := range [][2]string{
+		{"DISKV.SETTINGS notify-keyspace-events EA", ""},
+		{"ZADD z 1 a 2 b", "zadd z"},
+		{"ZADD z 1 a", ""},
+		{"ZINCRBY z 1 a", "zincr z"},
+		{"GEOADD z 1 1 c", "zadd z"},
+		{"GEORADIUS z 1 1 1 km STORE y", "georadiusstore y"},
+		{"SORT z ALPHA STORE y", "sortstore y"},
+		{"ZUNIONSTORE y 1 z", "zunionstore y"},
+		{"ZRANGESTORE y z 5 6", "del y"},
+		{"ZREMRANGEBYRANK z 5 6", ""},
+		{"ZREM z a", "zrem z"},
+		{"ZMPOP 1 z MAX COUNT 9", "zpopmax z, del z"},
+	} {
+		require.Equal(t, step[1], do(step[0]), step[0])
+	}
+}
