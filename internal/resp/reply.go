@@ -131,7 +131,13 @@ func (r *ReplyReader) frame(depth int) (Value, error) {
 		return r.bulk(v, text)
 	case KindArray, KindSet, KindPush, KindMap, KindAttribute:
 		return r.aggregate(v, text, depth)
-	case KindInt, KindDouble, KindBool, KindNull:
+	case KindDouble:
+		if err := r.account(int64(len(text))); err != nil {
+			return v, err
+		}
+		v.Str = bytes.Clone(text)
+		return scalar(v, text)
+	case KindInt, KindBool, KindNull:
 		return scalar(v, text)
 	}
 	return v, &ProtocolError{fmt.Sprintf("unexpected reply type '%s'", printable(line[0]))}

@@ -30,7 +30,7 @@ type Value struct {
 	Int    int64   // KindInt; KindBool: 1 or 0
 	Double float64 // KindDouble
 	// Str is the text of KindSimple, KindError, KindBulk, KindVerbatim (without
-	// its format) and KindBigNumber. The Value owns it.
+	// its format), KindBigNumber and a parsed KindDouble. The Value owns it.
 	Str []byte
 	// Format has the three letters before the text of a KindVerbatim.
 	Format string
@@ -74,6 +74,9 @@ func AppendValue(dst []byte, v Value) []byte {
 	case KindBulk:
 		return AppendBulk(dst, v.Str)
 	case KindDouble:
+		if v.Str != nil { // a forwarded reply keeps its digits
+			return append(append(append(dst, ','), v.Str...), '\r', '\n')
+		}
 		return AppendDouble(dst, v.Double)
 	case KindBool:
 		return AppendBool(dst, v.Int != 0)
