@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -16,6 +17,9 @@ import (
 type Options struct {
 	// User and Password log each connection in. An empty User means the default user.
 	User, Password string
+	// TLS, if not nil, encrypts each connection. Without a ServerName it expects the host of
+	// the member's address.
+	TLS *tls.Config
 	// Dial connects to "host:port" or "unix:/path". The default uses net.Dialer.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Connections is the number of connections to each member for reads. The

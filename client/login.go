@@ -3,7 +3,10 @@ package client
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"net"
 
+	"diskv/internal/certs"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 )
@@ -27,4 +30,14 @@ func (n *network) logIn(ctx context.Context, c *conn) error {
 func refusesLogin(err error) bool {
 	code := verdict.CodeOf(err)
 	return code == "NOAUTH" || code == "WRONGPASS" || code == "DENIED"
+}
+
+// encrypt begins TLS on a new connection, or closes it.
+func (n *network) encrypt(ctx context.Context, socket net.Conn, addr string) (net.Conn, error) {
+	c := tls.Client(socket, certs.For(n.opt.TLS, addr))
+	if err := c.HandshakeContext(ctx); err != nil {
+		_ = socket.Close()
+		return nil, err
+	}
+	return c, nil
 }

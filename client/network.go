@@ -204,6 +204,9 @@ func (n *network) dial(addr string, s *slot, d *dialing) {
 	ctx, cancel := context.WithTimeout(n.ctx, n.opt.DialTimeout)
 	defer cancel()
 	nc, err := n.opt.Dial(ctx, addr)
+	if err == nil && n.opt.TLS != nil {
+		nc, err = n.encrypt(ctx, nc, addr)
+	}
 	if err == nil {
 		d.conn, err = n.serve(nc)
 	}

@@ -91,7 +91,8 @@ func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 		require.Equal(t, want, hangUp(t, to, send), "%.60q", send)
 	}
 	const noHTTP = "-ERR this port speaks the Redis protocol and not HTTP: the status page and /metrics are at the address of --http\r\n"
-	binary := hangUp(t, addr, "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\n\r\n\xff\xfe\x80\nQUIT\r\n")
+	require.Contains(t, hangUp(t, addr, "\x16\x03\x01\x02\x00"), "-DENIED this member has no TLS")
+	binary := hangUp(t, addr, "\x17\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03\n\r\n\xff\xfe\x80\nQUIT\r\n")
 	require.Contains(t, binary, "-ERR unknown command")
 	http := hangUp(t, addr, "GET / HTTP/1.1\r\nHost: x\r\n\r\nQUIT\r\n")
 	require.Equal(t, "-ERR wrong number of arguments for 'get' command\r\n"+noHTTP, http)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
@@ -32,6 +33,9 @@ type Node struct {
 // Every error names the faulty option or file.
 func Open(o Options) (*Node, error) {
 	err := o.Complete()
+	if err == nil {
+		err = o.LoadTLS()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -54,6 +58,9 @@ func (n *Node) connect() (err error) {
 	if n.opts.HTTP != "" {
 		if n.http, err = net.Listen("tcp", n.opts.HTTP); err != nil {
 			return listenError("--http", err)
+		}
+		if config := n.opts.ServerTLS(); config != nil {
+			n.http = tls.NewListener(n.http, config)
 		}
 	}
 	n.router = route.New(n.node, n.Addr())

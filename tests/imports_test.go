@@ -35,7 +35,7 @@ var arrows = map[string][]string{
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
-	"client":        {"shard", "internal/resp", "internal/verdict"},
+	"client":        {"shard", "internal/certs", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
 	"server/redis": {
 		"server/config", "server/monitor", "server/node", "server/route", "server/transport",
@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/release",
 	},
-	"server/config": {"server/transport", "kv", "replica", "paxos", "internal/vfs"},
+	"server/config": {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/vfs"},
 	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
@@ -64,7 +64,7 @@ var arrows = map[string][]string{
 	"internal/stream":  {"internal/seq"},
 	"internal/verdict": {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
-	"server/transport": {"internal/wire"},
+	"server/transport": {"internal/certs", "internal/wire"},
 }
 
 // impure are packages, with all below them, that no package that decides may

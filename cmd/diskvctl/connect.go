@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/internal/certs"
 	"diskv/internal/cli"
 )
 
@@ -22,9 +23,15 @@ func (a *app) addrs() []string {
 func (a *app) withClient(ctx context.Context, f func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %v (--timeout)", a.timeout))
 	defer cancel()
-	if a.client, err = (client.Options{User: a.user, Password: a.password, FailFast: !a.retryConnect}).Open(ctx, a.addrs()...); err != nil {
+	if a.tls || a.tlsFiles != (certs.Files{}) {
+		if a.options.TLS, err = a.tlsFiles.Load(); err != nil {
+			return cli.UsageError{Err: err}
+		}
+	}
+	a.options.FailFast = !a.retryConnect
+	if a.client, err = a.options.Open(ctx, a.addrs()...); err != nil {
 		if errors.Is(err, client.ErrLogin) {
-			return fmt.Errorf("%w (check --user, and --password-file or DISKV_PASSWORD)", err)
+			return fmt.Errorf("%w (check --tls, --user, and --password-file or DISKV_PASSWORD)", err)
 		}
 		return fmt.Errorf("%w (--addr %s)", err, a.addr)
 	}
@@ -46,7 +53,7 @@ func (a *app) withMasters(ctx context.Context, f func(context.Context) error) er
 		if a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs())); err != nil {
 			return err
 		}
-		if a.masters, err = (client.Options{User: a.user, Password: a.password, FailFast: true}).OpenShardmaster(ctx, a.masterAddrs...); err != nil {
+		if a.masters, err = a.options.OpenShardmaster(ctx, a.masterAddrs...); err != nil {
 			return fmt.Errorf("shardmasters: %w", err)
 		}
 		defer a.masters.Close()

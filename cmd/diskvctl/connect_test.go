@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/certs"
 	"diskv/server"
 	"diskv/tests/inproc"
 )
@@ -22,4 +23,14 @@ func TestLogin(t *testing.T) {
 	require.Contains(t, run("--password-file", file, "--user", "ada", "get", "k").stderr, "WRONGPASS")
 	env := func(name string) (string, bool) { return "sesame", name == "DISKV_PASSWORD" }
 	require.Equal(t, exitNotFound, ctlWith(t, env, "", "--addr", g.Addrs[0], "get", "k").status)
+}
+
+func TestOwnCertificatesConnect(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "tls")
+	require.Contains(t, ctl(t, "cert", dir, "db1", "10.0.0.1").stdout, "--tls-cert-file")
+	require.Contains(t, ctl(t, "cert", dir).stderr, "exists")
+	g := inproc.Start(t, 1, func(o *server.Options) { o.TLS, o.TLSAuthClients = certs.In(dir, "member"), true })
+	run, c := at(t, g.Addrs...), certs.In(dir, "client")
+	require.Contains(t, run("get", "k").stderr, "only TLS")
+	require.Equal(t, exitNotFound, run("--tls-ca-file", c.CA, "--tls-cert-file", c.Cert, "--tls-key-file", c.Key, "get", "k").status)
 }

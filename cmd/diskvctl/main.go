@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/client"
+	"diskv/internal/certs"
 	"diskv/internal/cli"
 )
 
@@ -55,11 +56,13 @@ type app struct {
 	cli.Program
 	env func(string) (string, bool)
 
-	addr           string
-	user, password string
-	passwordFile   string
-	timeout        time.Duration
-	retryConnect   bool // wait for members that do not listen yet
+	addr         string
+	options      client.Options
+	tls          bool
+	tlsFiles     certs.Files
+	passwordFile string
+	timeout      time.Duration
+	retryConnect bool // wait for members that do not listen yet
 
 	client      *client.Client      // set within withClient
 	masters     *client.Shardmaster // set within withMasters
@@ -77,11 +80,15 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 	})
 	f := root.PersistentFlags()
 	f.StringVar(&a.addr, "addr", "127.0.0.1:7379", "comma-separated `addresses` of any members, host:port or unix:/path (DISKV_ADDR)")
-	f.StringVar(&a.user, "user", "", "`name` of the user, unless it is the default user (DISKV_USER)")
+	f.StringVar(&a.options.User, "user", "", "`name` of the user, unless it is the default user (DISKV_USER)")
 	f.StringVar(&a.passwordFile, "password-file", "", "`file` with the password (or the password itself in DISKV_PASSWORD)")
+	f.BoolVar(&a.tls, "tls", false, "connect with TLS; each --tls-... flag implies it (DISKV_TLS)")
+	f.StringVar(&a.tlsFiles.CA, "tls-ca-file", "", "PEM `file` with the authority of the members (DISKV_TLS_CA_FILE)")
+	f.StringVar(&a.tlsFiles.Cert, "tls-cert-file", "", "PEM `file` with a client certificate (DISKV_TLS_CERT_FILE)")
+	f.StringVar(&a.tlsFiles.Key, "tls-key-file", "", "PEM `file` with its key (DISKV_TLS_KEY_FILE)")
 	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
-	root.AddCommand(a.init(), a.status(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.completion(), a.VersionCommand())
+	root.AddCommand(a.init(), a.status(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.cert(), a.completion(), a.VersionCommand())
 	return root
 }
 
@@ -89,7 +96,7 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 func (a *app) environment(cmd *cobra.Command) error {
 	err := cli.Environment(cmd.Root().PersistentFlags(), a.env)
 	if err == nil {
-		a.password, err = cli.Secret("password", a.passwordFile, a.env)
+		a.options.Password, err = cli.Secret("password", a.passwordFile, a.env)
 	}
 	if err == nil && a.timeout <= 0 {
 		err = cli.Usage("--timeout %v: must be above 0", a.timeout)

@@ -1,10 +1,13 @@
 package config
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 
+	"diskv/internal/certs"
 	"diskv/paxos"
+	"diskv/server/transport"
 )
 
 // minSecret is the length of the shortest cluster secret.
@@ -16,6 +19,12 @@ func (o *Options) alone() bool { return o.Single() && o.Service == paxos.Service
 // checkAccess refuses settings that leave a way around a password.
 func (o *Options) checkAccess() error {
 	switch {
+	case o.TLS != (certs.Files{}) && (o.TLS.Cert == "" || o.TLS.Key == ""):
+		return errors.New("TLS needs both --tls-cert-file and --tls-key-file; diskvctl cert makes them for a test")
+	case o.TLSAuthClients && o.TLS.CA == "":
+		return errors.New("--tls-auth-clients needs the authority of the clients: give --tls-ca-file")
+	case o.ClusterSecret == "" && o.TLS.Cert != "":
+		return errors.New("TLS does not tell members from clients: give all members the same --cluster-secret-file")
 	case o.ClusterSecret == "" && o.Password != "":
 		return errors.New("a password needs a cluster secret, or any process could pose as a member: give all members the same --cluster-secret-file")
 	case o.ClusterSecret == "":
@@ -27,4 +36,25 @@ func (o *Options) checkAccess() error {
 		return errors.New("a sharded cluster with a secret needs --password-file at every member, because one open group would open the others")
 	}
 	return nil
+}
+
+// LoadTLS loads the TLS files of complete options, if there are any.
+func (o *Options) LoadTLS() (err error) {
+	if o.TLS.Cert != "" {
+		o.certificates, err = o.TLS.Follow(o.Logger)
+	}
+	return err
+}
+
+// Credentials identify this member to others, after LoadTLS.
+func (o *Options) Credentials() transport.Credentials {
+	return transport.Credentials{Secret: o.ClusterSecret, Certificates: o.certificates}
+}
+
+// ServerTLS returns the settings of both listeners after LoadTLS, or nil without TLS.
+func (o *Options) ServerTLS() *tls.Config {
+	if o.certificates == nil {
+		return nil
+	}
+	return o.certificates.Server(o.TLSAuthClients)
 }

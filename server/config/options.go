@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/certs"
 	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -65,6 +66,11 @@ type Options struct {
 	PasswordFile, ClusterSecretFile string
 	// Unprotected accepts connections from other machines without a password or a secret.
 	Unprotected bool
+	// TLS, with a certificate, encrypts all connections of clients, members and HTTP.
+	TLS certs.Files
+	// TLSAuthClients demands a certificate from the authority of TLS on each connection.
+	TLSAuthClients bool
+	certificates   *certs.Source // see LoadTLS
 
 	// Databases is the number of databases of a plain group. Default 16.
 	Databases int

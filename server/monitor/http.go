@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
@@ -26,7 +27,8 @@ func (m *monitor) httpServer() *http.Server {
 	mux.HandleFunc("GET /readyz", m.readyz)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	handlePprof(mux, m.node.Options().Pprof)
-	return &http.Server{Handler: m.guard(mux), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
+	quiet := slog.NewLogLogger(m.node.Logger().Handler(), slog.LevelDebug) // strangers cause failed handshakes at will
+	return &http.Server{Handler: m.guard(mux), ErrorLog: quiet, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
 }
 
 // Admits reports whether a user at a remote address may run a command.

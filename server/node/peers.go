@@ -20,14 +20,14 @@ func (n *Node) connect() error {
 	var err error
 	n.transport, err = transport.New(transport.Options{
 		Group: n.opts.Group, Self: uint8(n.opts.Index), Peers: n.opts.Peers, BootID: n.dir.Identity().BootID,
-		Secret:     n.opts.ClusterSecret,
-		Cluster:    n.dir.Cluster,
-		Receive:    n.receive,
-		Heard:      func(from uint8) { n.inbox.put(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
-		Lost:       func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
-		InUse:      n.indexInUse,
-		Logger:     n.logger,
-		MaxPayload: config.MaxValueLimit + peerOverhead, // members may have different limits
+		Credentials: n.opts.Credentials(),
+		Cluster:     n.dir.Cluster,
+		Receive:     n.receive,
+		Heard:       func(from uint8) { n.inbox.put(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
+		Lost:        func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
+		InUse:       n.indexInUse,
+		Logger:      n.logger,
+		MaxPayload:  config.MaxValueLimit + peerOverhead, // members may have different limits
 	})
 	return err
 }

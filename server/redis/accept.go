@@ -76,19 +76,10 @@ func (srv *Server) greet(conn net.Conn) {
 	}
 	var first [1]byte
 	_, err := io.ReadFull(conn, first[:])
-	member := err == nil && transport.IsChallenge(first[0])
-	if member {
-		if !srv.opts.ClusterSecret.Verify(conn, srv.opts.Peers[srv.opts.Index]) {
+	member := false
+	if err == nil {
+		if conn, member = srv.admit(conn, first[:]); conn == nil {
 			srv.traffic.rejected.Add(1)
-			_ = conn.Close()
-			return
-		}
-		_, err = io.ReadFull(conn, first[:])
-	}
-	if err == nil && !member {
-		if refusal := srv.refuseStranger(conn, first[0]); refusal != "" {
-			srv.traffic.rejected.Add(1)
-			turnAway(conn, first[:], refusal)
 			return
 		}
 	}
@@ -109,10 +100,51 @@ func (srv *Server) greet(conn net.Conn) {
 		c.become(srv.roster(), nil)
 		srv.traffic.connections.Add(1)
 		srv.mu.Lock()
-		srv.conns[conn] = c
+		srv.conns[transport.Socket(conn)] = c
 		srv.mu.Unlock()
 		c.serve()
 	}
+}
+
+// admit passes TLS and the challenge of a member. It replaces first by the first byte after
+// them. It returns nil after it has closed the connection.
+func (srv *Server) admit(conn net.Conn, first []byte) (_ net.Conn, member bool) {
+	var err error
+	refusal := ""
+	switch config := srv.opts.ServerTLS(); {
+	case config == nil && transport.IsTLS(first[0]):
+		refusal = "DENIED this member has no TLS: see --tls-cert-file"
+	case transport.IsTLS(first[0]):
+		if conn, err = transport.AcceptTLS(conn, config); err != nil {
+			return nil, false
+		}
+		_, err = io.ReadFull(conn, first)
+	case config != nil && (!transport.IsChallenge(first[0]) || !sameMachine(conn)): // a member dials itself without TLS
+		refusal = "DENIED this member accepts only TLS"
+	}
+	switch {
+	case err != nil || refusal != "":
+	case !transport.IsChallenge(first[0]):
+		refusal = srv.refuseStranger(conn, first[0])
+	case srv.opts.ClusterSecret.Verify(conn, srv.opts.Peers[srv.opts.Index]):
+		member = true
+		_, err = io.ReadFull(conn, first)
+	default:
+		err = net.ErrClosed
+	}
+	if refusal != "" {
+		turnAway(conn, first, refusal)
+	}
+	if err != nil || refusal != "" {
+		_ = conn.Close()
+		return nil, false
+	}
+	return conn, member
+}
+
+func sameMachine(conn net.Conn) bool {
+	remote, tcp := conn.RemoteAddr().(*net.TCPAddr)
+	return !tcp || remote.IP.IsLoopback() || remote.IP.Equal(conn.LocalAddr().(*net.TCPAddr).IP)
 }
 
 // refuseStranger returns the reason against a connection without a proof of the secret, or
@@ -127,9 +159,8 @@ func (srv *Server) refuseStranger(conn net.Conn, first byte) string {
 	return srv.shutsOut(conn.RemoteAddr())
 }
 
-// turnAway sends a refusal and closes the connection.
+// turnAway sends a refusal before the close of a connection.
 func turnAway(conn net.Conn, first []byte, refusal string) {
-	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(refusalTimeout))
 	if transport.IsPeer(first[0]) {
 		transport.Refuse(transport.Prepend(conn, first), refusal)

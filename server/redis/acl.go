@@ -170,7 +170,7 @@ func aclGenPass(c *client, args [][]byte) {
 	}
 }
 
-// accessSettings are the settings about users. The group keeps only the hash of requirepass,
+// accessSettings are the settings about access. The group keeps only the hash of requirepass,
 // and members need no masterauth.
 var accessSettings = []setting{
 	{name: "aclfile", get: fixed("")},
@@ -187,6 +187,10 @@ var accessSettings = []setting{
 	{name: "protected-mode",
 		get: func(srv *Server) string { return yesNo(!srv.unprotected.Load()) },
 		set: parsed(noOrYes, func(srv *Server, v int64) { srv.unprotected.Store(v == 0) })},
+	{name: "tls-auth-clients", get: func(srv *Server) string { return yesNo(srv.opts.TLSAuthClients) }},
+	{name: "tls-ca-file", get: func(srv *Server) string { return srv.opts.TLS.CA }},
+	{name: "tls-cert-file", get: func(srv *Server) string { return srv.opts.TLS.Cert }},
+	{name: "tls-key-file", get: func(srv *Server) string { return srv.opts.TLS.Key }},
 	{name: "requirepass", secret: true, get: fixed(""), set: anyValue, edit: func(password string) [][]byte {
 		if password == "" {
 			return arguments("SETUSER", acl.Default, "nopass")

@@ -14,6 +14,7 @@ import (
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/node"
+	"diskv/server/transport"
 )
 
 // client serves one connection of a RESP client.
@@ -65,7 +66,7 @@ type client struct {
 // newClient returns the client of a socket. first holds the bytes that were already read.
 func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	c := &client{server: srv, conn: conn, id: srv.nextID.Add(1), since: time.Now()}
-	c.raw, _ = conn.(syscall.Conn).SyscallConn() // fails only for a nil connection
+	c.raw, _ = transport.Socket(conn).(syscall.Conn).SyscallConn() // fails only for a nil connection
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.addr, c.laddr = addresses(conn)
 	c.show()

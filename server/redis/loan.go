@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
+
+	"diskv/server/transport"
 )
 
 // loan lends a client to a poller. Most clients send one small command now and then, and
@@ -58,6 +60,7 @@ const (
 func newLoan(c *client, p *poller) *loan {
 	l := &loan{client: c, poller: p, back: make(chan struct{}, 1)}
 	_, l.tcp = c.conn.(*net.TCPConn)
+	l.recalled.Store(transport.IsEncrypted(c.conn)) // a poller uses the socket directly
 	l.reads = func(fd uintptr) { l.n, l.err = readNow(fd, l.buf) }
 	l.writes = func(fd uintptr) { l.n, l.err = writeNow(fd, l.buf) }
 	return l
@@ -143,7 +146,7 @@ func (l *loan) Read(b []byte) (int, error) {
 // send reports whether the socket took all replies at once.
 func (l *loan) send() bool {
 	c := l.client
-	if len(c.out) > 0 {
+	if len(c.out) > 0 && !transport.IsEncrypted(c.conn) {
 		n, _ := l.call(l.writes, c.out) // the next write meets the error again
 		c.noteWrite(n)
 		c.out = c.out[:copy(c.out, c.out[n:])]

@@ -74,7 +74,7 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	link := newOutbound(1 << 20)
-	link.secret = rt.opts.ClusterSecret
+	link.present = rt.present
 	defer link.close()
 	role, err := link.call(ctx, rt.PeerAddr(leader), [][]byte{[]byte("ROLE")})
 	switch {

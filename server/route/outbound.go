@@ -23,11 +23,11 @@ import (
 // outcome; a caller may do so if that is safe.
 type outbound struct {
 	maxReply int64
-	secret   transport.Secret
-	silence  time.Duration // longest silence of a node that owes a reply; 0: unlimited
-	deafness time.Duration // see dial
-	maxIdle  int           // most idle connections to one address
-	greeting [][][]byte    // first commands on each connection
+	present  func(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) // see Router.present
+	silence  time.Duration                                                           // longest silence of a node that owes a reply; 0: unlimited
+	deafness time.Duration                                                           // see dial
+	maxIdle  int                                                                     // most idle connections to one address
+	greeting [][][]byte                                                              // first commands on each connection
 
 	mu     sync.Mutex
 	open   map[*link]struct{} // all connections
@@ -76,7 +76,7 @@ const (
 
 func newOutbound(maxReply int64) *outbound {
 	return &outbound{
-		maxReply: maxReply, maxIdle: maxIdleLinks, deafness: maxDeafness,
+		maxReply: maxReply, present: transport.Credentials{}.Present, maxIdle: maxIdleLinks, deafness: maxDeafness,
 		open: make(map[*link]struct{}), idle: make(map[string][]*link), good: make(map[string]string),
 	}
 }
@@ -97,7 +97,7 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 	o.mu.Unlock()
 	conn, err := o.dial(ctx, addr)
 	if err == nil {
-		err = o.secret.Prove(ctx, conn, addr)
+		conn, err = o.present(ctx, conn, addr)
 	}
 	if err != nil {
 		return nil, err
@@ -264,6 +264,9 @@ func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, erro
 	stop := context.AfterFunc(ctx, func() { _ = l.conn.SetDeadline(time.Now()) })
 	defer stop()
 	buffers := net.Buffers(slices.Clone(cmds))
+	if transport.IsEncrypted(l.conn) && len(cmds) > 1 {
+		buffers = net.Buffers{slices.Concat(cmds...)} // otherwise each command takes a system call
+	}
 	if _, err := buffers.WriteTo(l.conn); err != nil {
 		return nil, err
 	}
@@ -284,7 +287,7 @@ func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, erro
 // dead reports whether the other side has closed an unused connection, or has sent
 // unexpected bytes.
 func (l *link) dead() bool {
-	sc, ok := l.conn.(syscall.Conn)
+	sc, ok := transport.Socket(l.conn).(syscall.Conn)
 	if !ok {
 		return true
 	}

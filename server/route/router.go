@@ -8,6 +8,7 @@ package route
 
 import (
 	"context"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -51,7 +52,7 @@ func New(n *node.Node, addr string) *Router {
 	}
 	rt.relays.links, rt.relays.byAddr = newForwardLinks(), make(map[string]*relay)
 	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.relays.links} {
-		links.secret = rt.opts.ClusterSecret
+		links.present = rt.present
 	}
 	rt.errandLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
@@ -67,6 +68,16 @@ func New(n *node.Node, addr string) *Router {
 		rt.census = newCensus(rt)
 	}
 	return rt
+}
+
+// present identifies this member on a new connection. A connection to itself needs no TLS,
+// and its certificate may lack the address of the listener.
+func (rt *Router) present(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
+	credentials := rt.opts.Credentials()
+	if addr == rt.addr {
+		credentials.Certificates = nil
+	}
+	return credentials.Present(ctx, conn, addr)
 }
 
 // Start begins to close idle connections, and to follow the other groups of a cluster.

@@ -150,7 +150,7 @@ func (p *peer) connect() (net.Conn, error) {
 	defer cancel()
 	conn, err := p.t.o.Dial(ctx, p.address)
 	if err == nil {
-		err = p.t.o.Secret.Prove(ctx, conn, p.address)
+		conn, err = p.t.o.Credentials.Present(ctx, conn, p.address)
 	}
 	if err != nil {
 		return nil, err
@@ -296,7 +296,11 @@ func writeAll(conn net.Conn, b []byte, timeout time.Duration) error {
 		if err := conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			return err
 		}
-		n, err := conn.Write(b)
+		size := len(b)
+		if IsEncrypted(conn) {
+			size = min(size, maxEncryptedWrite)
+		}
+		n, err := conn.Write(b[:size])
 		b = b[n:]
 		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
 			return err

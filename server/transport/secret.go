@@ -30,8 +30,8 @@ type Secret string
 const (
 	challengeMark = 0xfe // on the wire; neither text nor TLS
 	challengeSize = 1 + 32
-	// challengeTimeout limits the whole exchange.
-	challengeTimeout = 5 * time.Second
+	// handshakeTimeout limits the challenge, and the handshake of TLS.
+	handshakeTimeout = 5 * time.Second
 )
 
 var errProof = errors.New("no proof of the cluster secret")
@@ -68,7 +68,7 @@ func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error 
 	if s == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, challengeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	err := s.prove(conn, address)
@@ -77,7 +77,7 @@ func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error 
 	}
 	if err != nil {
 		_ = conn.Close()
-		return fmt.Errorf("authentication at %s: %w; both members need the same --cluster-secret-file", address, err)
+		return fmt.Errorf("authentication at %s: %w; both members need the same --cluster-secret-file, and matching TLS options", address, err)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (s Secret) prove(conn net.Conn, address string) error {
 // Verify is the acceptor's part of the challenge, after the first byte. address is the
 // acceptor's entry among its peers. Verify reports whether the dialler is a member.
 func (s Secret) Verify(conn net.Conn, address string) bool {
-	defer time.AfterFunc(challengeTimeout, func() { _ = conn.Close() }).Stop()
+	defer time.AfterFunc(handshakeTimeout, func() { _ = conn.Close() }).Stop()
 	own, other := newChallenge(), newChallenge()
 	if s == "" {
 		return false

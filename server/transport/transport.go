@@ -21,7 +21,7 @@
 //     log line names the fault, and the connection is closed.
 //
 // The package leaves four things to its user: the meaning of payloads, retransmission,
-// secrecy and the listening socket. Clients share that socket, and [Transport.Accept]
+// admission and the listening socket. Clients share that socket, and [Transport.Accept]
 // takes over the connections whose first byte satisfies [IsPeer]. The user of the package
 // first calls [Secret.Verify], or any process that reaches the port can pose as a member.
 //
@@ -84,7 +84,7 @@ type Options struct {
 	BootID uint64   // random number of this start of the process
 	Peers  []string // address of each member by index, "host:port" or "unix:/path"; the entry of Self is not used
 
-	Secret Secret // proved to each dialled peer
+	Credentials Credentials // presented to each dialled peer
 
 	// Cluster returns the cluster id, 0 while the group is forming. The Transport
 	// refuses a peer of another cluster, unless one of the two ids is still 0. Several

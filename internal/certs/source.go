@@ -1,0 +1,126 @@
+// Package certs loads the files for TLS, follows their changes, and makes certificates for
+// tests.
+package certs
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+	"sync"
+)
+
+// Files are the paths of PEM files. Without CA the authorities of the system apply.
+type Files struct{ Cert, Key, CA string }
+
+// contents has the content of each of the [Files].
+type contents struct{ cert, key, ca string }
+
+func (f Files) read() (c contents, failure error) {
+	read := func(flag, path string) string {
+		if path == "" {
+			return ""
+		}
+		b, err := os.ReadFile(path)
+		if err != nil {
+			failure = fmt.Errorf("%s: %w", flag, err)
+		}
+		return string(b)
+	}
+	c = contents{read("--tls-cert-file", f.Cert), read("--tls-key-file", f.Key), read("--tls-ca-file", f.CA)}
+	return c, failure
+}
+
+// parse returns settings for both ends of a connection. Without session tickets, each
+// connection meets the current certificates.
+func (f Files) parse(c contents) (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}
+	if f.Cert != "" || f.Key != "" {
+		pair, err := tls.X509KeyPair([]byte(c.cert), []byte(c.key))
+		if err != nil {
+			return nil, fmt.Errorf("--tls-cert-file %q and --tls-key-file %q: %w", f.Cert, f.Key, err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	if f.CA != "" {
+		config.RootCAs = x509.NewCertPool()
+		if config.ClientCAs = config.RootCAs; !config.RootCAs.AppendCertsFromPEM([]byte(c.ca)) {
+			return nil, errors.New("--tls-ca-file " + f.CA + ": no certificate in PEM format")
+		}
+	}
+	return config, nil
+}
+
+// Load reads the files once.
+func (f Files) Load() (*tls.Config, error) {
+	c, err := f.read()
+	if err != nil {
+		return nil, err
+	}
+	return f.parse(c)
+}
+
+// Source follows the files. Any goroutine may use it.
+type Source struct {
+	files  Files
+	logger *slog.Logger
+
+	mu     sync.Mutex
+	seen   contents
+	config *tls.Config // from the last valid contents
+}
+
+// Follow loads the files, and returns their source.
+func (f Files) Follow(logger *slog.Logger) (*Source, error) {
+	c, err := f.read()
+	if err != nil {
+		return nil, err
+	}
+	config, err := f.parse(c)
+	return &Source{files: f, logger: logger, seen: c, config: config}, err
+}
+
+// Config returns settings for one connection, which the caller may change. It reads the
+// files each time, because that costs far less than a handshake.
+func (s *Source) Config() *tls.Config {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c, unread := s.files.read(); c != s.seen {
+		s.seen = c
+		if config, err := s.files.parse(c); err != nil {
+			s.logger.Warn("the TLS files are invalid, and the previous ones stay in use: correct them", "error", cmp.Or(unread, err))
+		} else {
+			s.config = config
+			s.logger.Info("loaded new TLS files")
+		}
+	}
+	return s.config.Clone()
+}
+
+// Server returns the settings of a listener. With authClients each client needs a certificate.
+func (s *Source) Server(authClients bool) *tls.Config {
+	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		config := s.Config()
+		if authClients {
+			config.ClientAuth = tls.RequireAndVerifyClientCert
+		}
+		return config, nil
+	}}
+}
+
+// For returns a copy of settings that expects the host of "host:port", or localhost for
+// "unix:/path". A ServerName in the settings has precedence.
+func For(config *tls.Config, address string) *tls.Config {
+	host, _, _ := net.SplitHostPort(address)
+	if strings.HasPrefix(address, "unix:") {
+		host = ""
+	}
+	config = config.Clone()
+	config.ServerName = cmp.Or(config.ServerName, host, "localhost")
+	return config
+}

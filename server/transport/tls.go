@@ -1,0 +1,76 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+
+	"diskv/internal/certs"
+)
+
+// IsTLS reports whether a connection with this first byte needs [AcceptTLS].
+func IsTLS(first byte) bool { return first == tlsHandshake }
+
+const (
+	tlsHandshake = 0x16
+	// maxEncryptedWrite keeps a write on a slow line within its deadline. TLS cannot continue
+	// a write after a timeout.
+	maxEncryptedWrite = 16 << 10
+)
+
+// encrypted is a TLS connection whose Close never waits for the other side. All protocols
+// inside detect a truncated message themselves.
+type encrypted struct {
+	*tls.Conn
+	socket net.Conn
+}
+
+func (c *encrypted) Close() error { return c.socket.Close() }
+
+// Socket returns the connection below TLS, or conn itself.
+func Socket(conn net.Conn) net.Conn {
+	if c, ok := conn.(*encrypted); ok {
+		return c.socket
+	}
+	return conn
+}
+
+// IsEncrypted reports whether the bytes of a connection differ from those of its socket.
+func IsEncrypted(conn net.Conn) bool {
+	_, ok := conn.(*encrypted)
+	return ok
+}
+
+func (c *encrypted) handshake(ctx context.Context) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	if err := c.HandshakeContext(ctx); err != nil {
+		_ = c.Close()
+		return nil, fmt.Errorf("TLS with %s: %w", remote(c), err)
+	}
+	return c, nil
+}
+
+// AcceptTLS is the acceptor's handshake, after the first byte. It closes the socket after an
+// error.
+func AcceptTLS(socket net.Conn, config *tls.Config) (net.Conn, error) {
+	return (&encrypted{tls.Server(Prepend(socket, []byte{tlsHandshake}), config), socket}).handshake(context.Background())
+}
+
+// Credentials identify a member to the members that it dials. Both parts are optional.
+type Credentials struct {
+	Secret       Secret
+	Certificates *certs.Source
+}
+
+// Present encrypts a new connection to address, and proves the secret. It closes the
+// connection after an error.
+func (c Credentials) Present(ctx context.Context, conn net.Conn, address string) (_ net.Conn, err error) {
+	if c.Certificates != nil {
+		if conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn}).handshake(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return conn, c.Secret.Prove(ctx, conn, address)
+}
