@@ -12,8 +12,17 @@ const (
 	errTimeoutNotFloat = "ERR timeout is not a float or out of range"
 )
 
-// timeout parses argument i, a timeout in seconds. It returns ms; 0 means no limit.
-func (c *call) timeout(i int) (ms int64, ok bool) {
+// timeout checks argument i, the timeout of a blocking command.
+func (c *call) timeout(i int) bool {
+	ms, ok := c.seconds(i)
+	if c.wait != nil {
+		c.wait.Timeout = ms
+	}
+	return ok
+}
+
+// seconds parses argument i, a timeout in seconds, and rounds it up.
+func (c *call) seconds(i int) (ms int64, ok bool) {
 	if n, whole := resp.ParseInt(c.args[i]); whole && n >= 0 && n <= math.MaxInt32 {
 		return n * 1000, true
 	}
@@ -68,7 +77,10 @@ func (c *call) multiPop(first, last string) (keys [][]byte, atLast bool, count i
 		count, ok = c.atLeast(i+1, 1, "ERR count should be greater than 0")
 	}
 	if ok && c.spec.Flags&Blocking != 0 {
-		_, ok = c.timeout(1)
+		ok = c.timeout(1)
+	}
+	if c.wait != nil {
+		c.wait.demand, c.wait.atLast = max(count, 1), atLast
 	}
 	return c.args[from:end], atLast, max(count, 1), ok
 }
@@ -79,6 +91,7 @@ func (c *call) firstFilled(keys [][]byte, kind Type) (collection, bool) {
 		if v := c.collection(key, kind); v.existed {
 			return v, true
 		}
+		c.wrongType = c.wrongType && !c.waiting
 	}
 	c.null()
 	return collection{}, false

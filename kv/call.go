@@ -58,11 +58,13 @@ type call struct {
 	restricted bool      // commands need a check against user
 	// logged marks a command of the log. It is false for a query.
 	logged  bool
-	noTouch bool // see [Command]
+	noTouch bool  // see [Command]
+	waiting bool  // see [Command]
+	wait    *Wait // if set, the check of a blocking command describes it here
 	// log is the log time. now decides which keys have expired. In a query it
 	// may be later than log, otherwise both are equal. Both are in ms.
 	log, now  int64
-	open      bool // the answer depends on a key that expires between log and now
+	open      bool // the answer depends on a key that expires between log and now, or that waiters are due
 	maxValue  int
 	databases int     // the command may name databases below this number
 	budget    *budget // nil during a check
@@ -125,6 +127,7 @@ func (c *call) get(key []byte) (item, bool) {
 	if !c.spend(c.budget.find(key)) {
 		return item{}, false
 	}
+	c.open = c.open || !c.logged && c.s.waiters.withholds(c.db.number, key)
 	it, ok := c.db.get(c.shardOf(key), key)
 	if !ok || !c.alive(it.expiry()) {
 		if c.s.events&missEvents != 0 && (c.spec.Flags&ReadOnly != 0 || c.spec.Group == "string" && c.spec.reply.values(c.args) > 0) {

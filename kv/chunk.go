@@ -343,7 +343,7 @@ func readEntry(r *wire.Reader) entry {
 			r.Fail(errEntry)
 		}
 		if flags == 0 {
-			if e.session.reply = r.Bytes(MaxSessionReply); r.Err() == nil && len(e.session.reply) == 0 {
+			if e.session.reply = r.Bytes(maxPoppedReply); r.Err() == nil && len(e.session.reply) == 0 {
 				r.Fail(errEntry)
 			}
 		}

@@ -21,7 +21,7 @@ const hardMaxValue = 512 << 20
 //
 //	0  version   1 byte, 1
 //	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas,
-//	             128 = with a user; the rest is zero
+//	             64 = waiting, 128 = with a user; the rest is zero
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
@@ -49,7 +49,10 @@ type Command struct {
 	NoTouch bool
 	// User names the user whose rules apply. It is empty for the default user, or [Member].
 	User string
-	Args [][]byte // name and arguments
+	// Waiting marks an attempt of a [Waiter]. It skips sources of a wrong type, and its
+	// session does not remember a null.
+	Waiting bool
+	Args    [][]byte // name and arguments
 }
 
 // Constants of the encoding.
@@ -59,6 +62,7 @@ const (
 	commandDatabase = 1 << 1 // flag
 	commandNoTouch  = 1 << 2 // flag
 	commandUser     = 1 << 7 // flag
+	commandWaiting  = 1 << 6 // flag
 	maxCommandArg   = hardMaxValue
 	minEncodedArg   = 4
 
@@ -110,6 +114,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.FewReplicas {
 		flags |= commandFewReplicas
 	}
+	if c.Waiting {
+		flags |= commandWaiting
+	}
 	if c.NoTouch {
 		flags |= commandNoTouch
 	}
@@ -152,9 +159,10 @@ func (c *Command) decode(b []byte) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^(commandSession|commandDatabase|commandNoTouch|commandUser|commandFewReplicas) != 0 {
+	if flags&^(commandSession|commandDatabase|commandNoTouch|commandWaiting|commandUser|commandFewReplicas) != 0 {
 		r.Fail(errFlags)
 	}
+	c.Waiting = flags&commandWaiting != 0
 	c.MaxValue, c.NoTouch = r.Uint32(), flags&commandNoTouch != 0
 	c.FewReplicas = flags&commandFewReplicas != 0
 	if flags&commandDatabase != 0 {

@@ -142,7 +142,7 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 			s := ImageSession{ID: readSessionID(in), Seq: in.Uint64(), Shard: shard.ID(in.Uint16())}
 			in.Fixed(2)
 			s.Used = in.Int64()
-			s.Reply = in.Bytes(MaxSessionReply)
+			s.Reply = in.Bytes(maxPoppedReply)
 			if in.Err() == nil && !s.ID.IsValid() {
 				in.Fail(errNoSession)
 			}

@@ -26,6 +26,7 @@ func (s *Store) commit() {
 			s.expired++
 		}
 	}
+	s.waiters.noteChanges(s.journal)
 	for _, p := range s.published {
 		s.listener(p)
 	}

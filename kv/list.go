@@ -20,7 +20,7 @@ var listCommands = []*Spec{
 	{"lmpop", -4, Write | MovableKeys | counted | nullArrays, 2, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "O(K+log(N)+M) for K keys and M returned elements.", "Take elements from the first existing list", nil, lmpop},
 	{"lpop", -2, Write | Fast | nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Take elements from the head", nil, popList(atHead)},
 	{"lpos", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "6.0.6", "O(M) for M visited elements.", "Find the indexes of an element", nil, lpos},
-	{"lpush", -3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "list", "1.0.0", "O(log(N)+M) for M new elements.", "Add elements at the head", nil, pushList(atHead, true)},
+	{"lpush", -3, Write | DenyOOM | Fast | feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "O(log(N)+M) for M new elements.", "Add elements at the head", nil, pushList(atHead, true)},
 	{"lpushx", -3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the head of an existing list", nil, pushList(atHead, false)},
 	{"lrange", 4, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Return the elements between two indexes", nil, lrange},
 	{"lrem", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(M) for M visited elements.", "Remove occurrences of an element", nil, lrem},
@@ -28,7 +28,7 @@ var listCommands = []*Spec{
 	{"ltrim", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(log(N))", "Keep only the elements between two indexes", nil, ltrim},
 	{"rpop", -2, Write | Fast | nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "That of LPOP.", "Take elements from the tail", nil, popList(atTail)},
 	{"rpoplpush", 3, Write | DenyOOM, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "1.2.0", "O(log(N))", "Move the last element of a list to the head of another", nil, rpopLPush},
-	{"rpush", -3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "list", "1.0.0", "That of LPUSH.", "Add elements at the tail", nil, pushList(atTail, true)},
+	{"rpush", -3, Write | DenyOOM | Fast | feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "That of LPUSH.", "Add elements at the tail", nil, pushList(atTail, true)},
 	{"rpushx", -3, Write | DenyOOM | Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the tail of an existing list", nil, pushList(atTail, false)},
 }
 
@@ -136,7 +136,10 @@ func popList(tail bool) func(*call) {
 func popAnyList(tail bool) func(*call) {
 	return func(c *call) {
 		last := len(c.args) - 1
-		if _, ok := c.timeout(last); ok && !c.checking() {
+		if c.wait != nil {
+			c.wait.atLast = tail
+		}
+		if c.timeout(last) && !c.checking() {
 			c.popFirstList(c.args[1:last], tail, 1, false)
 		}
 	}
@@ -170,11 +173,10 @@ func lmove(c *call) {
 func rpopLPush(c *call) { c.moveElement(atTail, atHead) }
 
 func (c *call) moveElement(fromTail, toTail bool) {
-	ok := true
-	if c.spec.Flags&Blocking != 0 {
-		_, ok = c.timeout(len(c.args) - 1)
+	if c.wait != nil {
+		c.wait.keys, c.wait.target = c.args[1:2], c.args[2:3]
 	}
-	if !ok || c.checking() {
+	if c.spec.Flags&Blocking != 0 && !c.timeout(len(c.args)-1) || c.checking() {
 		return
 	}
 	v, ok := c.firstFilled(c.args[1:2], TypeList)

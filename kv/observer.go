@@ -26,6 +26,9 @@ func (s *Store) Observe(o Observer) { s.observer = o }
 func (s *Store) Observed() Observer { return s.observer }
 
 func (s *Store) changedAll() {
+	if s.waiters != nil {
+		s.waiters.all = true
+	}
 	if s.observer != nil {
 		s.observer.ChangedAll()
 	}

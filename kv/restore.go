@@ -290,7 +290,7 @@ func (r *restorer) session(in *wire.Reader) bool {
 	e := session{id: readSessionID(in), seq: in.Uint64(), shard: shard.ID(in.Uint16())}
 	flags, reserved := in.Uint8(), in.Uint8()
 	e.used = in.Int64()
-	reply := in.Bytes(MaxSessionReply)
+	reply := in.Bytes(maxPoppedReply)
 	if in.Err() == nil && (!e.id.IsValid() || e.seq == 0 || e.shard >= shard.Count ||
 		flags&^replyNotKept != 0 || reserved != 0 || (flags != 0) != (len(reply) == 0)) {
 		in.Fail(errEntry)

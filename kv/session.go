@@ -2,6 +2,7 @@ package kv
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/google/btree"
 
@@ -37,6 +38,8 @@ const (
 	// MaxSessionReply is the largest reply, in bytes, that a group remembers
 	// for a retry.
 	MaxSessionReply = 64 << 10
+	// maxPoppedReply replaces it for a reply that may hold the only copy of an element.
+	maxPoppedReply = MaxReplies / 2
 	// MaxReplies limits the total size of the remembered replies, in bytes.
 	// Small replies do not count.
 	MaxReplies = 64 << 20
@@ -99,16 +102,21 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	}
 	start := len(dst)
 	dst, executed := s.execute(dst, cmd, a, refusal)
-	if !executed {
+	if !executed || cmd.Waiting && StillWaits(dst[start:]) {
 		return dst
 	}
 	if !known {
 		s.makeRoom()
 	}
 	e := session{id: cmd.Session, seq: cmd.Seq, shard: a.shard, used: max(now, int64(cmd.Session.birth))}
-	if reply := dst[start:]; len(reply) <= MaxSessionReply {
+	if reply := dst[start:]; len(reply) <= MaxSessionReply || a.mayPop() && len(reply) <= min(cmd.limit()+2*MaxKey, maxPoppedReply) {
 		e.reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	s.remember(e)
 	return dst
+}
+
+// mayPop reports whether the command may hand out data that nobody can read again.
+func (a *admission) mayPop() bool {
+	return a.transaction != nil || a.spec.Flags&(Blocking|runsScript) != 0 || strings.Contains(a.spec.KeyUse, "access delete")
 }

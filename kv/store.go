@@ -96,6 +96,7 @@ type Store struct {
 
 	// Fields of this process only, no part of the state.
 	observer Observer
+	waiters  *Waiters // nil: none
 	tally    Tally
 	reaping  bool  // the present removals are expiries or evictions
 	expired  int64 // see Expired
@@ -249,7 +250,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		refusal = errQueryOnly
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
 		refusal = errOnceKeyless
-	case a.grows && s.full(0):
+	case a.grows && !cmd.Waiting && s.full(0):
 		refusal = OutOfMemory
 	case cmd.FewReplicas:
 		refusal = a.withFewReplicas()
@@ -270,6 +271,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 func (s *Store) start(c call, cmd *Command, a admission) call {
 	c.s, c.db, c.databases, c.noTouch = s, &s.dbs[cmd.DB], cmd.databases(), cmd.NoTouch
 	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
+	c.waiting = cmd.Waiting
 	s.budget = budgetFor(c.maxValue)
 	c.budget, c.fewReplicas = &s.budget, cmd.FewReplicas
 	c.user = s.users.Get(cmd.User)
@@ -314,6 +316,7 @@ func (s *Store) run(c call, spec *Spec) call {
 // ok is false, and dst unchanged, if the answer depends on a key that expires
 // between log time and now. A time entry of at least now must then be chosen
 // and applied. After that, the same query with the same now succeeds.
+// ok is also false until the attempts of [Waiters] have settled the keys.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
 	defer s.decoded.release()
 	if err := s.decoded.decode(query); err != nil {

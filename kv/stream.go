@@ -11,7 +11,7 @@ import (
 
 var streamCommands = []*Spec{
 	{"xack", -4, Write | Fast, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Acknowledge pending entries", nil, xack},
-	{"xadd", -5, Write | DenyOOM | Fast, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Add an entry at the end of a stream", nil, xadd},
+	{"xadd", -5, Write | DenyOOM | Fast | feeds, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Add an entry at the end of a stream", nil, xadd},
 	{"xautoclaim", -6, Write | Fast, 1, 1, 1, "RW delete", manyValues, "stream", "6.2.0", "O(log(N)) for each visited entry.", "Give the next idle pending entries to a consumer", nil, xautoClaim},
 	{"xclaim", -6, Write | Fast, 1, 1, 1, "RW update", valuePerKey, "stream", "5.0.0", "O(log(N)) for each ID.", "Give pending entries to a consumer", nil, xclaim},
 	{"xdel", -3, Write | Fast, 1, 1, 1, "RW delete", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Remove entries by their IDs", nil, xdel},

@@ -125,8 +125,15 @@ type streamSource struct {
 
 // source resolves the i-th key and ID of a read. It changes nothing.
 func (r *streamRead) source(c *call, i int) (s streamSource, refusal string) {
-	if s.streamDraft = c.stream(r.keys[i]); r.grouped {
-		if s.group = s.findGroup(r.group); s.group == nil {
+	s.streamDraft = c.stream(r.keys[i])
+	if c.wrongType = c.wrongType && !c.waiting; r.grouped {
+		switch s.group = s.findGroup(r.group); {
+		case s.group != nil:
+		case c.waiting && s.existed:
+			return s, "NOGROUP the consumer group this client was blocked on no longer exists"
+		case c.waiting:
+			return s, "UNBLOCKED the stream key no longer exists"
+		default:
 			return s, noKeyOrGroup(r.keys[i], r.group) + " in XREADGROUP with GROUP option"
 		}
 	}
@@ -177,6 +184,8 @@ func xread(c *call) {
 		c.out = resp.AppendError(c.out[:start], refusal)
 	case served > 0:
 		c.out = slices.Insert(c.out, start, resp.AppendMap(nil, served)...)
+	case c.waiting && !r.grouped:
+		c.replyPins(&r)
 	case !c.checking():
 		c.null()
 	}

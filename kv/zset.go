@@ -10,7 +10,7 @@ var sortedSetCommands = []*Spec{
 	{"bzmpop", -5, Write | Blocking | MovableKeys | counted | nullArrays, 3, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "ZMPOP that waits for a member", nil, zmpop},
 	{"bzpopmax", -3, Write | NoScript | Fast | Blocking | nullArrays, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the last member, or wait for one", nil, bzpop(true)},
 	{"bzpopmin", -3, Write | NoScript | Fast | Blocking | nullArrays, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the first member, or wait for one", nil, bzpop(false)},
-	{"zadd", -4, Write | DenyOOM | Fast, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{})},
+	{"zadd", -4, Write | DenyOOM | Fast | feeds, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{})},
 	{"zcard", 2, ReadOnly | Fast, 1, 1, 1, "RO", short, "sorted-set", "1.2.0", "O(1)", "Count the members", nil, zcard},
 	{"zcount", 4, ReadOnly | Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members between two scores", nil, zcount(byScore)},
 	{"zdiff", -3, ReadOnly | MovableKeys | counted | flatPairs, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the difference of sorted sets", nil, combineScores(scoreDifference, false)},

@@ -40,7 +40,7 @@ func zpop(last bool) func(*call) {
 func bzpop(last bool) func(*call) {
 	return func(c *call) {
 		end := len(c.args) - 1
-		if _, ok := c.timeout(end); !ok || c.checking() {
+		if !c.timeout(end) || c.checking() {
 			return
 		}
 		if v, ok := c.firstFilled(c.args[1:end], TypeZSet); ok {

@@ -13,7 +13,8 @@ type StateMachine interface {
 	Apply(dst []byte, command []byte) []byte
 	// Query answers a read from the state. now is the leader's estimate of the
 	// time, at or above log time. ok is false, and dst unchanged, if the answer
-	// depends on a key that expires between log time and now.
+	// depends on a key that expires between log time and now, or on proposed commands.
+	// The replica repeats the query after a later slot.
 	Query(dst []byte, now int64, query []byte) (reply []byte, ok bool)
 	// Work returns a count that grows with the time spent in Begin, Apply and
 	// Query, by about one for each nanosecond. It need not be equal on all members.

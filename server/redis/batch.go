@@ -88,7 +88,12 @@ const maxHeld = 64 << 20
 // submit passes the batch to the replica.
 func (b *batch) submit(r *replica.Replica) {
 	b.left, b.replyBytes = len(b.reqs), 0
-	unsent := &b.client.server.unsent
+	srv := b.client.server
+	if b.kind == writes && srv.waiters.Draining() {
+		srv.held = append(srv.held, b.client.submit)
+		return
+	}
+	unsent := &srv.unsent
 	if b.held > 0 && unsent.overdrawn() {
 		unsent.parked = append(unsent.parked, b)
 		return
@@ -110,6 +115,9 @@ func (b *batch) submit(r *replica.Replica) {
 			r.ReadStale(req, req.encoded, &b.allow)
 		default:
 			r.ReadWithin(req, req.encoded, &b.allow)
+		}
+		if b.kind == writes {
+			srv.waiters.Proposed(&req.Prepared, i == len(b.reqs)-1)
 		}
 	}
 }

@@ -43,6 +43,7 @@ type client struct {
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	wroteAway bool       // another member has executed writes of this connection
 
+	nextWait  forwardedWait
 	tx        transaction
 	executing bool // EXEC is assembling its reply
 	asking    bool // the current reply is not for the client, or not in its final form
@@ -54,7 +55,8 @@ type client struct {
 	since       time.Time
 	addr, laddr string
 	fd          int
-	editing     atomic.Bool // the client awaits the reply to its edit of the users
+	editing     atomic.Bool                  // the client awaits the reply to its edit of the users
+	blocking    atomic.Pointer[blockingCall] // nil unless the client waits for keys
 	shown       atomic.Pointer[clientState]
 	last        atomic.Pointer[string] // name of the last command
 	heard       atomic.Int64           // latest read, in ns since since
@@ -193,7 +195,12 @@ func (c *client) command(cmd *command) {
 		c.followRoster() // an edit of the users may have missed a new login or subscription
 	default:
 		c.trace(cmd)
-		c.execute(cmd)
+		if c.waits(cmd) {
+			c.block(&cmd.req)
+		} else {
+			c.execute(cmd)
+		}
+		c.nextWait = forwardedWait{}
 	}
 	if m := &c.state.tracking; m.caching && !c.tx.open && cmd.Named != clientSpec {
 		m.caching = false // it applied to this command only

@@ -47,6 +47,8 @@ var clientSubcommands = []subcommand{
 		"NO-TOUCH (ON|OFF)", "    Will not touch LRU/LFU stats when this mode is on."}},
 	{name: "pause", flags: kv.Admin, arity: -3, since: "3.0.0", summary: "Holds back the commands of this member's clients.", run: clientPause, usage: []string{
 		"PAUSE <timeout> [WRITE|ALL]", "    Hold back writes, or all commands, for <timeout> milliseconds."}},
+	{name: "unblock", flags: kv.Admin, arity: -3, since: "5.0.0", summary: "Ends a connection's wait for keys.", run: clientUnblock, usage: []string{
+		"UNBLOCK <client-id> [TIMEOUT|ERROR]", "    End the blocking command of a client, with null or with an error."}},
 	{name: "unpause", flags: kv.Admin, arity: 2, since: "6.2.0", summary: "Ends a pause.", run: clientUnpause, usage: []string{
 		"UNPAUSE", "    End the pause, and execute the waiting commands."}},
 	{name: "reply", arity: 3, since: "3.2.0", summary: "Turns replies on and off.", run: clientReply, usage: []string{

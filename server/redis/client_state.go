@@ -21,6 +21,7 @@ type clientState struct {
 	db                  uint8
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
+	blocked             bool
 	monitor             bool
 	noEvict, noTouch    bool
 	tracking            trackingMode
@@ -57,7 +58,7 @@ func (c *client) describe(now time.Time) string {
 		flag string
 	}{
 		{s.monitor, "O"}, {c.subscribed(), "P"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"},
-		{s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"},
+		{s.blocked, "b"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"},
 	} {
 		if f.on {
 			flags += f.flag

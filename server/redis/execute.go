@@ -17,7 +17,8 @@ import (
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
-		c.permitted(cmd) && !req.publishes() && view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
+		c.permitted(cmd) && !req.publishes() && !c.waits(cmd) &&
+		view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
 }
 
 // kindHere returns the kind of the request's batch at a leader.

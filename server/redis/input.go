@@ -120,6 +120,25 @@ func (in *input) readAhead() (stop func()) {
 	}
 }
 
+// watchEnd calls ended when either side closes the connection, when the server stops, or at
+// the latest in stop. It reads nothing.
+func (in *input) watchEnd(ended func()) (stop func()) {
+	c, done := in.client, make(chan struct{})
+	_ = c.conn.SetReadDeadline(time.Time{})
+	in.timed = true
+	go func() {
+		defer close(done)
+		if !c.server.stopping.Load() { // checked last, as in Read
+			_ = c.raw.Read(hungUp)
+		}
+		ended()
+	}()
+	return func() {
+		_ = c.conn.SetReadDeadline(time.Now())
+		<-done
+	}
+}
+
 // close frees the memory of a client that is gone.
 func (in *input) close() {
 	n, _ := in.ahead.WriteTo(io.Discard)

@@ -121,6 +121,7 @@ func (c *client) drain() {
 	c.loan.recall()
 	var out []byte
 	for q, more := &c.pushes, true; more; {
+		c.yieldToReply()
 		q.sending.Lock()
 		out = c.writePushes(c.appendPushes(out))
 		q.sending.Unlock()

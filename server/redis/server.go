@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/monitor"
@@ -48,6 +49,9 @@ type Server struct {
 	denials     denials
 	unprotected atomic.Bool
 
+	waiters *kv.Waiters  // used by the loop, like held
+	held    []node.Input // writes that wait for the end of [kv.Waiters.Draining]
+
 	broker   *broker
 	outgoing *feed // logged messages for other groups
 	eviction eviction
@@ -59,7 +63,7 @@ type Server struct {
 	inert      sync.Map                  // values of inert settings, by name
 	maxClients atomic.Int64
 	nextID     atomic.Uint64
-	blocked    atomic.Int64 // connections that are blocked in WAIT
+	blocked    atomic.Int64 // see setBlocked
 	stopping   atomic.Bool  // set before the deadlines of all connections
 
 	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
@@ -83,7 +87,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
 		broker:  newBroker(o.MaxMemoryBytes), outgoing: newFeed(o.MaxMemoryBytes),
-		conns: make(map[net.Conn]*client), closed: make(chan struct{}),
+		waiters: kv.NewWaiters(o.MaxMemoryBytes / waitersShare),
+		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	srv.limits.queryBuffer.Store(defaultQueryBuffer)
 	srv.limits.maxLag.Store(defaultMaxLag)
@@ -125,6 +130,7 @@ func (srv *Server) BeforeReplies(r *replica.Replica) {
 	srv.tracking.endRound(r)
 	srv.listen(r)
 	srv.followUsers(r)
+	srv.followWaiters(r)
 }
 
 // EndRound runs on the event loop, after it has finished requests.
@@ -132,6 +138,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	for _, p := range srv.pollers {
 		p.endRound()
 	}
+	srv.serveWaiters(r)
 	srv.expire(r, now)
 	srv.logScripts(r)
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
@@ -106,12 +107,17 @@ func (srv *Server) followersWith(slot paxos.Slot) (count int64, leading bool) {
 // remain.
 func (c *client) gone() bool {
 	closed := false
-	err := c.raw.Control(func(fd uintptr) {
-		poll := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-		n, err := unix.Poll(poll, 0)
-		closed = err == nil && n > 0 // the poll asks for no other event
-	})
+	err := c.raw.Control(func(fd uintptr) { closed = hungUp(fd) })
 	return err != nil || closed
+}
+
+func hungUp(fd uintptr) bool {
+	for {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+		if !errors.Is(err, unix.EINTR) {
+			return err == nil && n > 0 // the poll asks for no other event
+		}
+	}
 }
 
 // waitWhile polls done until it returns true, the timeout passes, or the client or the
@@ -122,8 +128,8 @@ func (c *client) waitWhile(timeout time.Duration, done func() bool) {
 		c.quit = true
 		return
 	}
-	c.server.blocked.Add(1)
-	defer c.server.blocked.Add(-1)
+	c.setBlocked(true)
+	defer c.setBlocked(false)
 	begun, every := time.Now(), often
 	for !done() && !c.server.stopping.Load() {
 		left := every

@@ -63,27 +63,37 @@ func (p *onceSessions) take(n int, patient bool, stop <-chan struct{}) []*onceSe
 		}
 	}
 	taken := make([]*onceSession, 0, free)
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	for range free {
-		s := &onceSession{}
-		if last := len(p.idle) - 1; last >= 0 {
-			s, p.idle[last] = p.idle[last], nil
-			p.idle = p.idle[:last]
-		}
-		if time.Since(s.born) > maxSessionAge {
-			*s = onceSession{}
-		}
-		taken = append(taken, s)
+		taken = append(taken, p.borrow())
 	}
 	return taken
 }
 
+// borrow returns a free session, without regard to room.
+func (p *onceSessions) borrow() *onceSession {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := &onceSession{}
+	if last := len(p.idle) - 1; last >= 0 {
+		s, p.idle[last] = p.idle[last], nil
+		p.idle = p.idle[:last]
+	}
+	if time.Since(s.born) > maxSessionAge {
+		*s = onceSession{}
+	}
+	return s
+}
+
+// keep undoes borrow.
+func (p *onceSessions) keep(s *onceSession) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, s)
+}
+
 // put returns a session after the final answer to its write.
 func (p *onceSessions) put(s *onceSession) {
-	p.mu.Lock()
-	p.idle = append(p.idle, s)
-	p.mu.Unlock()
+	p.keep(s)
 	<-p.room
 }
 

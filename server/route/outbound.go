@@ -228,26 +228,34 @@ func (o *outbound) call(ctx context.Context, addr string, args [][]byte) (resp.V
 // exchange is like call for several encoded commands that are sent together. With an
 // error it also returns the replies that have arrived.
 func (o *outbound) exchange(ctx context.Context, addr string, cmds [][]byte) ([]resp.Value, error) {
+	l, err := o.liveLink(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	replies, err := l.roundTrip(ctx, cmds)
+	if err != nil {
+		o.drop(l)
+		return replies, fmt.Errorf("%s: %w", addr, err)
+	}
+	if slices.ContainsFunc(replies, stopsWrites) && o.greet(ctx, l) != nil {
+		o.drop(l)
+	} else {
+		o.put(addr, l)
+	}
+	return replies, nil
+}
+
+// liveLink is like link, but skips connections that the other side closed while they were idle.
+func (o *outbound) liveLink(ctx context.Context, addr string) (*link, error) {
 	for {
 		l, err := o.link(ctx, addr)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errNotSent, err)
 		}
-		if l.in.Buffered() > 0 || l.dead() {
-			o.drop(l) // the other side closed it while it was idle
-			continue
+		if l.in.Buffered() == 0 && !l.dead() {
+			return l, nil
 		}
-		replies, err := l.roundTrip(ctx, cmds)
-		if err != nil {
-			o.drop(l)
-			return replies, fmt.Errorf("%s: %w", addr, err)
-		}
-		if slices.ContainsFunc(replies, stopsWrites) && o.greet(ctx, l) != nil {
-			o.drop(l)
-		} else {
-			o.put(addr, l)
-		}
-		return replies, nil
+		o.drop(l)
 	}
 }
 

@@ -1,0 +1,210 @@
+package kv
+
+import (
+	"bytes"
+	"math"
+	"slices"
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/internal/stream"
+	"diskv/shard"
+)
+
+// feeds marks a command that normally adds elements to its first key.
+const feeds Flags = 1 << 48
+
+// plenty is a supply that meets the demand of all waiters, and maxDemand the largest demand
+// of one.
+const plenty, maxDemand = math.MaxInt64, math.MaxInt32
+
+// Wait describes the condition for which a blocking command waits.
+type Wait struct {
+	Timeout int64 // ms; 0: none
+
+	keys   [][]byte
+	source source
+	demand int64    // the most elements that the command takes
+	target [][]byte // the key that gets the element, if there is one
+	atLast bool     // it takes from the tail of a list
+}
+
+// source is the kind of elements that waiters expect in a key.
+type source struct {
+	kind   Type
+	group  string // of XREADGROUP
+	shared bool   // XREAD takes nothing away
+}
+
+// Blocks reports whether the command asks to wait instead of answering null.
+func (p *Prepared) Blocks() bool {
+	s := p.spec
+	return s != nil && s.Flags&Blocking != 0 && (s.Flags&afterStreams == 0 || s.hasBlockOption(p.Command.Args))
+}
+
+// elementType returns the type of the keys of a command that blocks or feeds.
+func (s *Spec) elementType() Type {
+	if s.Group == "sorted-set" {
+		return TypeZSet
+	}
+	return typeNamed([]byte(s.Group))
+}
+
+// Wait describes a command that [Prepared.Blocks].
+func (p *Prepared) Wait() Wait {
+	s, args := p.spec, p.Command.Args
+	w := Wait{keys: s.Keys(args), source: source{kind: s.elementType()}, demand: 1}
+	if s.Flags&afterStreams == 0 {
+		(&call{args: args, wait: &w}).run(s)
+	} else {
+		r, _ := s.streamRead(args)
+		w.Timeout, w.demand = r.timeout, r.count
+		w.source.group, w.source.shared = string(r.group), !r.grouped
+	}
+	if w.demand < 1 || w.demand > maxDemand {
+		w.demand = maxDemand
+	}
+	return w
+}
+
+// Refund returns the command that puts the elements of a reply back, for a client that has
+// gone. It returns nil if they are still in the state, as after BLMOVE and XREADGROUP.
+func (w *Wait) Refund(reply resp.Value) (args [][]byte) {
+	if w.source.kind == TypeStream || len(reply.Elems) < 2 {
+		return nil
+	}
+	key := reply.Elems[0].Str
+	switch {
+	case w.source.kind == TypeZSet:
+		args = [][]byte{[]byte("ZADD"), key, []byte("NX")}
+	case w.atLast:
+		args = [][]byte{[]byte("RPUSH"), key}
+	default:
+		args = [][]byte{[]byte("LPUSH"), key}
+	}
+	return appendBackward(args, reply.Elems[1:]) // which also puts each score before its member
+}
+
+func appendBackward(args [][]byte, values []resp.Value) [][]byte {
+	for _, v := range slices.Backward(values) {
+		switch v.Kind {
+		case resp.KindArray:
+			args = appendBackward(args, v.Elems)
+		case resp.KindDouble:
+			args = append(args, strconv.AppendFloat(nil, v.Double, 'g', -1, 64))
+		default:
+			args = append(args, v.Str)
+		}
+	}
+	return args
+}
+
+// Pin replaces the IDs of an XREAD by those of [WaitingClient.Blocked], if there are any.
+func (p *Prepared) Pin(ids []byte) {
+	args := p.Command.Args
+	if pinned := bytes.Fields(ids); len(pinned) > 0 && len(pinned) < len(args) {
+		p.Command.Args = slices.Concat(args[:len(args)-len(pinned)], pinned)
+	}
+}
+
+// replyPins answers a waiting XREAD without entries. A status has its IDs, with $ resolved.
+func (c *call) replyPins(r *streamRead) {
+	var ids []byte
+	for i := 0; i < len(r.keys) && c.going(); i++ {
+		s, _ := r.source(c, i)
+		ids = append(s.last.Append(ids), ' ')
+	}
+	c.out = resp.AppendSimple(c.out, string(ids))
+}
+
+// StillWaits reports whether the reply to an attempt means that the command found nothing.
+func StillWaits(reply []byte) bool {
+	return resp.Kind(reply[0]) == resp.KindNull || resp.Kind(reply[0]) == resp.KindSimple
+}
+
+// inspection returns a call that looks at a database without any effect.
+func (s *Store) inspection(db uint8) *call {
+	return &call{
+		s: s, db: &s.dbs[db], spec: &inspectionSpec, crossed: true, logged: true, noTouch: true,
+		log: s.now(), now: s.now(), budget: new(budgetFor(0)),
+	}
+}
+
+var inspectionSpec Spec
+
+// mayWait reports whether only a lack of elements can keep a new waiter from succeeding.
+// Otherwise it needs an ordinary execution, which reports its error or reads a history.
+func (s *Store) mayWait(w *Waiter) bool {
+	if w.Write && w.Command.FewReplicas || w.Grows && s.full(0) {
+		return false
+	}
+	c := s.inspection(w.Command.DB)
+	if w.source.kind != TypeStream {
+		for _, key := range w.keys {
+			c.typed(key, w.source.kind)
+		}
+		return c.going()
+	}
+	r, _ := w.spec.streamRead(w.Command.Args)
+	for i := range r.keys {
+		if from, refusal := r.source(c, i); refusal != "" || from.history || !c.going() {
+			return false
+		}
+	}
+	return true
+}
+
+// supply returns the number of elements that the waiters of a source can take from a key. It
+// is plenty if all of them must get an error.
+func (s *Store) supply(db uint8, key []byte, from source) int64 {
+	c := s.inspection(db)
+	switch {
+	case !s.states[shard.Of(key)].Serves():
+		return 0 // the waiters follow the shard
+	case from.kind == TypeList:
+		l := c.list(key)
+		return int64(l.len())
+	case from.kind == TypeZSet:
+		z := c.sortedSet(key)
+		return int64(z.len())
+	}
+	if g := c.stream(key).findGroup([]byte(from.group)); g != nil {
+		return int64(g.after(stream.Entries, g.Last).len())
+	}
+	return plenty
+}
+
+// feed is a forecast of new elements in a key.
+type feed struct {
+	db    uint8
+	key   []byte
+	kind  Type
+	count int64
+}
+
+// appendFeeds appends the elements that a command or transaction will probably add.
+func (p *Prepared) appendFeeds(dst []feed) []feed {
+	db := p.Command.DB
+	add := func(s *Spec, args [][]byte) {
+		if s.Flags&feeds == 0 {
+			return
+		}
+		f := feed{db, args[1], s.elementType(), int64(len(args) - 2)}
+		switch f.kind {
+		case TypeZSet:
+			f.count /= 2
+		case TypeStream:
+			f.count = 1
+		default:
+		}
+		dst = append(dst, f)
+	}
+	if p.transaction == nil {
+		add(p.spec, p.Command.Args)
+		return dst
+	}
+	for _, c := range p.transaction.commands {
+		add(c.spec, c.args)
+	}
+	return dst
+}

@@ -1,0 +1,399 @@
+package kv
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/google/btree"
+
+	"diskv/internal/resp"
+)
+
+// WaitingClient carries out the decisions of [Waiters] about one waiter. Its methods must
+// not call back.
+type WaitingClient interface {
+	// Attempt executes an encoded command through the log, or an XREAD as a query. follows
+	// puts it into the slot of the last proposal. [Waiters.Finish] must get the outcome.
+	Attempt(command []byte, follows bool)
+	// Blocked reports, at most once, that the command waits. A repetition at another leader
+	// needs the ticket, and the IDs for [Prepared.Pin].
+	Blocked(ids []byte)
+	// Answer ends the wait with the reply of the last attempt, or with nil.
+	Answer(reply []byte)
+	// Gone reports whether the client has closed its connection.
+	Gone() bool
+}
+
+// Waiter is a blocking command at a leader.
+type Waiter struct {
+	Prepared
+	Wait
+	Client WaitingClient
+	// Ticket is the place in the order of arrival. It is 0 unless the command has blocked before.
+	Ticket int64
+
+	lines      []*line // nil after the answer
+	claim      *line   // from which the attempt probably takes
+	serial     uint64  // of the arrival; for XREAD, of the last attempt
+	size       int64
+	attempting bool
+	blocked    bool
+	leaving    bool
+	late       bool // the attempt counts in Waiters.targets
+}
+
+func compareWaiters(a, b *Waiter) int {
+	return cmp.Or(cmp.Compare(a.Ticket, b.Ticket), cmp.Compare(a.serial, b.serial))
+}
+
+// line holds the waiters for one source in one key.
+type line struct {
+	source
+	key              *awaitedKey
+	idle             *btree.BTreeG[*Waiter] // without an attempt, in order
+	members, blocked int
+	claimed          int64 // total demand of the attempts
+}
+
+type databaseKey struct {
+	db   uint8
+	name string
+}
+
+// awaitedKey is a key with at least one line.
+type awaitedKey struct {
+	databaseKey
+	lines   []*line
+	changed uint64 // serial of the last change
+	queued  bool   // in Waiters.pending
+}
+
+// Waiters holds the blocked commands of a leader. It is no part of the state. It only decides
+// when a command is attempted, so a wrong forecast costs one null reply and never an element.
+//
+// Invariants:
+//  1. A waiter has at most one attempt under way, and gets no answer before its outcome.
+//  2. A line attempts its waiters in the order of their tickets.
+//  3. A key is pending while a line with idle waiters has more supply than claims.
+//  4. No query reads a key while a blocked waiter is due to take from it, or to add to it.
+type Waiters struct {
+	store   *Store
+	leading bool
+	keys    map[databaseKey]*awaitedKey
+	pending []*awaitedKey
+	all     bool                // any key may have changed
+	targets map[databaseKey]int // of moves that follow their push in a later slot
+	nodes   *btree.FreeListG[*Waiter]
+
+	ticket       int64
+	serial       uint64
+	bytes, limit int64
+	writes       int  // attempts in the log
+	draining     bool // see Draining
+
+	chosen []*Waiter // their attempts start together
+	feeds  []feed
+	effort int64 // sizes of the waiters and lines that this step has handled
+}
+
+const (
+	// waiterBytes is the memory of a waiter, and placeBytes that of each of its keys.
+	waiterBytes, placeBytes = 512, 320
+	// maxWaiterBytes bounds the time to handle one waiter, and stepBytes that of one step.
+	maxWaiterBytes, stepBytes = 4 << 20, 1 << 20
+
+	errWaitersFull = "OOM blocked clients take too much memory (--max-memory): wait for fewer keys"
+)
+
+// NewWaiters returns an empty set that may take limit bytes. It needs [Waiters.Follow] first.
+func NewWaiters(limit int64) *Waiters {
+	return &Waiters{
+		keys: make(map[databaseKey]*awaitedKey), targets: make(map[databaseKey]int),
+		nodes: btree.NewFreeListG[*Waiter](btree.DefaultFreeListSize), limit: limit,
+	}
+}
+
+// Follow sets the member's present store and role.
+func (ws *Waiters) Follow(s *Store, leading bool) {
+	ws.all = ws.all || s != ws.store
+	ws.store, ws.leading, s.waiters = s, leading, ws
+}
+
+// Enter adds a waiter. Tickets follow the date now, so that those of an earlier leader come first.
+func (ws *Waiters) Enter(w *Waiter, now int64) {
+	w.size = int64(waiterBytes + placeBytes*len(w.keys) + 2*w.Command.Size())
+	switch {
+	case w.size > maxWaiterBytes:
+		w.Client.Answer(resp.AppendError(nil, errBudget))
+		return
+	case ws.bytes+w.size > ws.limit:
+		w.Client.Answer(resp.AppendError(nil, errWaitersFull))
+		return
+	}
+	ws.bytes += w.size
+	w.Command.Waiting = w.Ticket != 0 || ws.store.mayWait(w)
+	if w.source.shared {
+		w.Ticket = 1 // readers do not compete
+	}
+	w.Ticket, w.serial = cmp.Or(w.Ticket, max(ws.ticket+1, now)), ws.nextSerial()
+	ws.ticket = max(ws.ticket, w.Ticket)
+	for _, key := range w.keys {
+		l := ws.line(databaseKey{w.Command.DB, string(key)}, w.source)
+		if _, repeated := l.idle.ReplaceOrInsert(w); !repeated {
+			l.members++
+			w.lines = append(w.lines, l)
+			ws.review(l.key)
+		}
+	}
+	if w.source.shared || !w.Command.Waiting {
+		ws.choose(w, w.lines[0])
+	}
+	if ws.Step(); !w.attempting {
+		w.block(nil)
+	}
+}
+
+func (ws *Waiters) nextSerial() uint64 {
+	ws.serial++
+	return ws.serial
+}
+
+// line finds or creates a line.
+func (ws *Waiters) line(at databaseKey, from source) *line {
+	k := ws.keys[at]
+	if k == nil {
+		k = &awaitedKey{databaseKey: at}
+		ws.keys[at] = k
+	}
+	for _, l := range k.lines {
+		if l.source == from {
+			return l
+		}
+	}
+	less := func(a, b *Waiter) bool { return compareWaiters(a, b) < 0 }
+	l := &line{source: from, key: k, idle: btree.NewWithFreeListG(degree, less, ws.nodes)}
+	k.lines = append(k.lines, l)
+	return l
+}
+
+func (w *Waiter) block(ids []byte) {
+	if w.blocked {
+		return
+	}
+	w.blocked = true
+	for _, l := range w.lines {
+		l.blocked++
+	}
+	ids = bytes.Clone(ids)
+	w.Pin(ids)
+	w.Client.Blocked(ids)
+}
+
+// Leave ends a wait. If an attempt is under way, its outcome decides the answer.
+func (ws *Waiters) Leave(w *Waiter) {
+	if w.leaving = true; w.lines != nil && !w.attempting {
+		ws.answer(w, nil)
+	}
+}
+
+func (ws *Waiters) answer(w *Waiter, reply []byte) {
+	for _, l := range w.lines {
+		if l.idle.Delete(w); w.blocked {
+			l.blocked--
+		}
+		if l.members--; l.members == 0 {
+			l.key.lines = slices.DeleteFunc(l.key.lines, func(other *line) bool { return other == l })
+		}
+		if len(l.key.lines) == 0 {
+			delete(ws.keys, l.key.databaseKey)
+		}
+	}
+	ws.bytes -= w.size
+	w.lines = nil
+	w.Client.Answer(reply)
+}
+
+// Finish takes the reply to an attempt, or nil if the attempt has failed.
+func (ws *Waiters) Finish(w *Waiter, reply []byte) {
+	if w.claim.claimed -= w.demand; w.Write {
+		ws.writes--
+	}
+	if w.late {
+		if ws.targets[w.targetKey()]--; ws.targets[w.targetKey()] == 0 {
+			delete(ws.targets, w.targetKey())
+		}
+	}
+	w.attempting, w.late = false, false
+	for _, l := range w.lines {
+		ws.review(l.key)
+	}
+	switch {
+	case reply == nil || !w.Command.Waiting || !StillWaits(reply):
+		ws.answer(w, reply)
+	case w.leaving:
+		ws.answer(w, nil)
+	default:
+		for _, l := range w.lines {
+			l.idle.ReplaceOrInsert(w)
+		}
+		w.block(bytes.TrimSpace(reply[1:]))
+	}
+}
+
+func (w *Waiter) targetKey() databaseKey { return databaseKey{w.Command.DB, string(w.target[0])} }
+
+func (ws *Waiters) review(k *awaitedKey) {
+	if !k.queued {
+		k.queued, ws.pending = true, append(ws.pending, k)
+	}
+}
+
+func (ws *Waiters) empty() bool { return ws == nil || len(ws.keys) == 0 }
+
+// noteChanges takes the journal of a successful command.
+func (ws *Waiters) noteChanges(journal []change) {
+	for i := 0; i < len(journal) && !ws.empty(); i++ {
+		if c := &journal[i]; c.vacated != nil {
+			ws.all = true
+		} else if c.db != nil {
+			if k := ws.keys[databaseKey{c.db.number, string(c.before.key())}]; k != nil {
+				k.changed = ws.nextSerial()
+				ws.review(k)
+			}
+		}
+	}
+}
+
+// Step attempts the waiters whose elements are in the state. Its work is bounded. It reports
+// whether it has started attempts or left work for the next step.
+func (ws *Waiters) Step() (busy bool) {
+	if ws.all {
+		ws.all = false
+		for _, k := range slices.SortedFunc(maps.Values(ws.keys), func(a, b *awaitedKey) int {
+			return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.name, b.name))
+		}) {
+			k.changed = ws.nextSerial()
+			ws.review(k)
+		}
+	}
+	for len(ws.pending) > 0 && ws.effort < stepBytes {
+		k := ws.pending[0]
+		ws.pending[0], ws.pending, k.queued = nil, ws.pending[1:], false
+		for _, l := range slices.Clone(k.lines) {
+			if l.shared {
+				ws.serve(l, plenty)
+			} else if l.idle.Len() > 0 {
+				ws.serve(l, ws.store.supply(k.db, []byte(k.name), l.source)-l.claimed)
+			}
+		}
+		ws.effort += placeBytes * int64(len(k.lines))
+	}
+	busy = ws.start(false) || len(ws.pending) > 0
+	ws.effort = 0
+	ws.draining = ws.draining && ws.leading && (busy || ws.writes > 0)
+	return busy
+}
+
+// Proposed follows the proposal of each other write. It attempts waiters in the same slot,
+// for the elements that the write will probably add. A pipeline shares the bound of one step.
+func (ws *Waiters) Proposed(p *Prepared, endsPipeline bool) {
+	if !ws.empty() {
+		ws.feeds = p.appendFeeds(ws.feeds)
+		ws.start(true)
+	}
+	if endsPipeline {
+		ws.effort = 0
+	}
+}
+
+// serve chooses the first waiters of a line, until their demand covers a supply.
+func (ws *Waiters) serve(l *line, supply int64) {
+	for supply > 0 {
+		switch w, ok := l.idle.Min(); {
+		case !ok || l.shared && w.serial > l.key.changed:
+			return
+		case ws.effort >= stepBytes:
+			ws.review(l.key)
+			return
+		case w.blocked && w.Write && w.Client.Gone():
+			ws.effort += w.size
+			ws.answer(w, nil)
+		default:
+			ws.choose(w, l)
+			supply -= w.demand
+		}
+	}
+}
+
+func (ws *Waiters) choose(w *Waiter, claim *line) {
+	for _, l := range w.lines {
+		l.idle.Delete(w)
+	}
+	if w.Write {
+		ws.writes++
+	} else {
+		w.serial = ws.nextSerial()
+	}
+	w.attempting, w.claim = true, claim
+	claim.claimed += w.demand
+	ws.effort += w.size
+	ws.chosen = append(ws.chosen, w)
+}
+
+// start starts the attempts of the chosen waiters, and of those that the feeds reach. A move
+// feeds its target, so a whole chain of moves shares one slot.
+func (ws *Waiters) start(withPush bool) (started bool) {
+	for follows := withPush; len(ws.chosen)+len(ws.feeds) > 0; {
+		for _, f := range ws.feeds {
+			ws.serveFeed(f)
+		}
+		chosen := ws.chosen
+		ws.chosen, ws.feeds = nil, nil
+		slices.SortFunc(chosen, compareWaiters)
+		for _, w := range chosen {
+			if w.target != nil {
+				ws.feeds = append(ws.feeds, feed{w.Command.DB, w.target[0], TypeList, 1})
+				if w.late = w.blocked && !withPush; w.late {
+					ws.targets[w.targetKey()]++
+				}
+			}
+			w.Client.Attempt(w.Command.Append(make([]byte, 0, w.Command.Size())), follows)
+			follows, started = follows || w.Write, true
+		}
+	}
+	return started
+}
+
+func (ws *Waiters) serveFeed(f feed) {
+	k := ws.keys[databaseKey{f.db, string(f.key)}]
+	if k == nil || ws.effort >= stepBytes {
+		return
+	}
+	for _, l := range slices.Clone(k.lines) {
+		if ws.effort++; l.kind == f.kind && !l.shared {
+			ws.serve(l, f.count)
+		}
+	}
+}
+
+// withholds reports whether a query must wait for attempts before it reads a key.
+func (ws *Waiters) withholds(db uint8, key []byte) bool {
+	if ws.empty() || !ws.leading {
+		return false
+	}
+	due := ws.targets[databaseKey{db, string(key)}] > 0
+	if k := ws.keys[databaseKey{db, string(key)}]; k != nil && !due {
+		due = slices.ContainsFunc(k.lines, func(l *line) bool {
+			unsettled := k.queued || ws.all || l.idle.Len() < l.members
+			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.spend(workKey) && ws.store.supply(db, key, l.source) > 0
+		})
+	}
+	ws.draining = ws.draining || due
+	return due
+}
+
+// Draining reports whether a query waits for attempts. New writes and waiters must then wait
+// too, or a steady flow of them could starve the query.
+func (ws *Waiters) Draining() bool { return ws.draining }

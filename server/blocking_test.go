@@ -1,0 +1,137 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/shard"
+)
+
+// awaitReply repeats a command until its reply contains a text.
+func (c *conn) awaitReply(words, text string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool { return strings.Contains(c.text(words), text) }, patience, time.Millisecond, "%s has %q", words, text)
+}
+
+func (c *conn) awaitBlockedClients(n int) {
+	c.t.Helper()
+	c.awaitReply("INFO clients", fmt.Sprintf("\nblocked_clients:%d\r", n))
+}
+
+// blockAt returns a new client of a member, and its id, when its command has blocked.
+func (g *group) blockAt(i int, words string) (c *conn, id string) {
+	g.t.Helper()
+	c = g.dial(i)
+	id = c.do("CLIENT ID")
+	require.NoError(g.t, c.Send(strings.Fields(words)...))
+	g.dial(i).awaitReply("CLIENT LIST ID "+id, "flags=Ub")
+	return c, id
+}
+
+func TestBlockingOnEveryMember(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, forwarding)
+	leader := g.dial(g.leader())
+	var clients []*conn
+	for i := range 6 {
+		c, _ := g.blockAt(i%3, "BLPOP other k 0")
+		clients = append(clients, c)
+	}
+	require.Equal(t, []string{"3", "nil"}, leader.pipeline("RPUSH k 0 1 2", "LPOP k"))
+	require.Equal(t, []string{"nil", "0"}, leader.pipeline("EVAL redis.call('RPUSH','k',3,4,5) 0", "LLEN k"))
+	for i, c := range clients {
+		require.Equal(t, fmt.Sprintf(`["k" "%d"]`, i), c.receive())
+	}
+	for _, i := range []int{g.leader(), g.follower()} {
+		admin := g.dial(i)
+		require.Equal(t, "*-1\r\n+PONG\r\n", exchange(t, g.nodes[i].Addr(), "BRPOPLPUSH k j 0.001\r\nPING\r\n", 12))
+		for how, want := range map[string]string{"TIMEOUT": "nil", "ERROR": "-UNBLOCKED"} {
+			c, id := g.blockAt(i, "BZPOPMIN k 0")
+			require.Equal(t, "1", admin.do("CLIENT UNBLOCK "+id+" "+how))
+			require.Contains(t, c.receive(), want)
+			require.Equal(t, "0", c.do("CLIENT UNBLOCK "+id))
+		}
+		_, id := g.blockAt(i, "BLPOP k 0")
+		require.Equal(t, "1", admin.do("CLIENT KILL ID "+id))
+		admin.awaitBlockedClients(0)
+		for range 10 { // the push races with the news of the close
+			c, _ := g.blockAt(i, "BLPOP k 0")
+			c.Close()
+			require.Equal(t, []string{"1", `["k" "job"]`}, leader.pipeline("RPUSH k job", "BLPOP k 0"))
+		}
+	}
+	c, _ := g.blockAt(g.follower(), "BLPOP k 0")
+	g.stop(g.follower())
+	c.requireClosed()
+	leader.awaitBlockedClients(0)
+}
+
+// The link breaks before, during or after the pop of an element beyond kv.MaxSessionReply.
+func TestBlockingSurvivesABrokenLink(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 2, forwarding)
+	leader := g.dial(g.leader())
+	for i := range 6 {
+		c, _ := g.blockAt(g.follower(), "BLPOP k 0")
+		job := strings.Repeat(fmt.Sprint(i), 1<<20)
+		steps := []string{"RPUSH k " + job + " next", "CLIENT KILL TYPE normal"}
+		leader.pipeline(steps[i%2], steps[1-i%2])
+		v, err := c.Receive()
+		require.NoError(t, err)
+		require.NoError(t, v.Err())
+		require.Equal(t, job, string(v.Elems[1].Str))
+		require.Equal(t, `["next"]`, leader.do("LPOP k 9"))
+	}
+}
+
+func TestBlockingSurvivesFailovers(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = patience })
+	stays := g.leader()
+	writer := g.dial(stays)
+	for _, id := range []string{"1-0", "2-0"} {
+		popper, _ := g.blockAt(stays, "BLPOP k 0")
+		reader, _ := g.blockAt(stays, "XREAD BLOCK 0 STREAMS s $")
+		if leader := g.leader(); leader == stays || id == "1-0" {
+			g.nodes[leader].TransferLeadership()
+		} else {
+			g.nodes[leader].Crash()
+			require.Error(t, g.halt(leader))
+		}
+		writer.pipeline("XADD s "+id+" f v", "RPUSH k a b")
+		require.Equal(t, `["k" "a"]`, popper.receive())
+		require.Equal(t, `[["s" [["`+id+`" ["f" "v"]]]]]`, reader.receive())
+		require.Equal(t, `["b"]`, writer.do("LPOP k 9"))
+	}
+}
+
+func TestBlockingFollowsItsShard(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2, func(o *server.Options) { o.Forward, o.Replica.RequestTimeout = o.Group == 1, patience })
+	move := func(to int) {
+		c.change(fmt.Sprintf("MOVE %d %d", shard.Of([]byte("k")), to))
+		c.settle()
+	}
+	move(1)
+	one, two := c.groups[0], c.groups[1]
+	var clients []*conn
+	for range 4 {
+		client, _ := one.blockAt(0, "BLPOP k 0")
+		clients = append(clients, client)
+	}
+	move(2)
+	two.dial(0).awaitBlockedClients(4)
+	two.dial(0).do("RPUSH k 0 1 2")
+	redirected, _ := two.blockAt(0, "BLPOP k 0")
+	move(1)
+	require.Regexp(t, "^-(MOVED|TRYAGAIN)", redirected.receive())
+	one.dial(0).do("RPUSH k 3")
+	for i, client := range clients {
+		require.Equal(t, fmt.Sprintf(`["k" "%d"]`, i), client.receive())
+	}
+}

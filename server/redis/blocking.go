@@ -1,0 +1,258 @@
+package redis
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// blockingCall is a blocking command at the member with the client's connection. It waits at
+// one leader after another, until it has an answer or ctx ends.
+type blockingCall struct {
+	route.Blocking
+	client *client
+	req    *request
+	wait   kv.Wait
+	words  [][]byte // as the client sent them
+
+	ctx          context.Context //nolint:containedctx // lasts as long as the call
+	cancel       context.CancelCauseFunc
+	stopWatching func() // nil until the command has blocked
+
+	served    atomic.Bool   // this member has the reply
+	done      chan struct{} // closed when the reply is in the client's output
+	unblocked bool          // by CLIENT UNBLOCK; valid after done
+}
+
+// Reasons for the end of a wait.
+var (
+	errUnblocked   = errors.New("UNBLOCKED client unblocked via CLIENT UNBLOCK")
+	errUnblockNull = errors.New("unblocked as by a timeout")
+	errClientGone  = errors.New("the client is gone")
+)
+
+var (
+	replyNull      = resp.AppendNull(nil)
+	replyNullArray = resp.AppendNullArray(nil)
+)
+
+var blockingHandlers = []handler{
+	{&kv.Spec{Name: "diskv.block", Arity: 3, Flags: kv.Admin | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
+		Summary: "Lets the next forwarded command wait."}, blockNext},
+}
+
+// forwardedWait holds the arguments of DISKV.BLOCK for the next command. Zero means none.
+type forwardedWait struct{ timeout, ticket int64 }
+
+// blockNext implements DISKV.BLOCK timeout ticket; see [route.Blocking].
+func blockNext(c *client, args [][]byte) {
+	timeout, _ := resp.ParseInt(args[1])
+	ticket, ok := resp.ParseInt(args[2])
+	if !c.forwarded || timeout <= 0 || !ok {
+		c.fail("ERR DISKV.BLOCK needs the connection of a member, a timeout and a ticket")
+		return
+	}
+	c.nextWait = forwardedWait{timeout, ticket}
+	c.ok()
+}
+
+// waits reports whether a command may wait. An operation of the client's own session never
+// does, because a repetition could not end the first wait. Pollers call it.
+func (c *client) waits(cmd *command) bool {
+	return cmd.refusal == "" && cmd.req.Blocks() && (!cmd.req.Command.Session.IsValid() || c.nextWait.timeout > 0)
+}
+
+// block answers a command that may wait.
+func (c *client) block(req *request) {
+	c.ordinary = 0
+	if c.finishBatch(); c.quit {
+		return
+	}
+	c.last.Store(&req.Spec.Name)
+	b := &blockingCall{client: c, req: req, wait: req.Wait(), words: req.Command.Args, done: make(chan struct{})}
+	b.Blocking = route.Blocking{Prepared: &req.Prepared, Ticket: c.nextWait.ticket, Blocked: b.blocked}
+	if c.nextWait.timeout > 0 {
+		b.wait.Timeout = c.nextWait.timeout
+	}
+	if ms := b.wait.Timeout; ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		b.Deadline = time.Now().Add(time.Duration(ms) * time.Millisecond)
+	}
+	b.ctx, b.cancel = context.WithCancelCause(context.Background())
+	defer b.cancel(nil)
+	defer close(b.done)
+	reply, refusal := b.run()
+	if b.stopWatching != nil {
+		b.stopWatching()
+		defer c.blocking.Store(nil)
+		c.setBlocked(false)
+		req.begun = c.server.node.Uptime() // waiting is no latency
+	}
+	if c.hold(); refusal != "" {
+		c.reject(req, refusal)
+		c.endForwarded()
+		return
+	}
+	b.finish(reply)
+}
+
+// run returns the reply or a refusal. It returns neither if the call was cancelled.
+func (b *blockingCall) run() (reply []byte, refusal string) {
+	c, srv := b.client, b.client.server
+	for b.ctx.Err() == nil {
+		switch d := srv.router.Await(b.Prepared); {
+		case d.Here:
+			reply, refusal = b.waitHere()
+		case !c.forwardsTo(d):
+			refusal = redirect(b.req, d)
+		default:
+			c.wroteAway = c.wroteAway || b.Write
+			if v, ok := srv.router.ForwardBlocking(b.ctx, &b.Blocking); ok {
+				reply = resp.AppendValue(nil, v)
+			}
+		}
+		// A null may have used up the number in the session of a forwarding member.
+		last := c.forwarded || !b.Deadline.IsZero() && !time.Now().Before(b.Deadline)
+		if refusal != "" || reply != nil && (last || !kv.StillWaits(reply)) {
+			return reply, refusal
+		}
+		if reply = nil; c.gone() {
+			b.cancel(errClientGone)
+		}
+	}
+	return nil, ""
+}
+
+// blocked notes that the command waits at a leader. Only then do other clients see it as blocked.
+func (b *blockingCall) blocked(ticket int64, ids []byte) {
+	c := b.client
+	b.Ticket = ticket
+	if b.Pin(ids); b.stopWatching != nil {
+		return
+	}
+	if c.nextWait.timeout > 0 {
+		c.out = resp.AppendBulk(resp.AppendInt(resp.AppendPush(c.out, 2), ticket), ids)
+	}
+	c.blocking.Store(b)
+	if c.mute == muteNothing && !c.flush() {
+		b.cancel(errClientGone)
+	}
+	c.setBlocked(true)
+	b.stopWatching = c.input.watchEnd(func() { b.cancel(errClientGone) })
+}
+
+// finish gives the client its reply; nil means that the call was cancelled.
+func (b *blockingCall) finish(reply []byte) {
+	c, req := b.client, b.req
+	switch cause := context.Cause(b.ctx); {
+	case reply != nil && b.stopWatching != nil && !c.forwarded && c.gone():
+		b.refund(reply)
+		c.quit = true
+		return
+	case reply != nil:
+	case errors.Is(cause, errUnblocked):
+		reply, b.unblocked = resp.AppendError(nil, cause.Error()), true
+	case errors.Is(cause, errUnblockNull):
+		reply, b.unblocked = replyNull, true
+	default:
+		if c.quit = true; c.forwarded {
+			c.out = resp.AppendError(c.out, "TRYAGAIN the wait has ended; the command was not executed")
+		}
+		return
+	}
+	if kv.StillWaits(reply) && !c.state.resp3 {
+		reply = replyNullArray // even for BLMOVE
+	}
+	req.reply, req.Command.Args = reply, b.words
+	c.complete(req, c.server.node.Uptime())
+	if c.tracks(b.Prepared) {
+		keys, _ := b.Reads()
+		c.untracked(keys)
+	}
+}
+
+// refund puts elements back that the group has popped while their client was leaving.
+func (b *blockingCall) refund(reply []byte) {
+	srv := b.client.server
+	popped, _ := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply()
+	args := b.wait.Refund(popped)
+	if args == nil {
+		return
+	}
+	p, refusal := kv.Prepare(args)
+	if refusal == nil {
+		p.Command.DB, p.Command.User = b.Command.DB, kv.Member
+		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { refusal = v.Str })
+	}
+	if len(refusal) > 0 {
+		srv.node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", b.client.addr, "error", errorText(refusal))
+	}
+}
+
+// yieldToReply delays the messages to a blocked client whose reply is ready. As in Redis,
+// the invalidations of a pop follow its reply.
+func (c *client) yieldToReply() {
+	if b := c.blocking.Load(); b != nil && c.server.node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
+		<-b.done
+	}
+}
+
+// setBlocked shows the start or the end of a wait in INFO and CLIENT LIST.
+func (c *client) setBlocked(blocked bool) {
+	c.state.blocked = blocked
+	if c.show(); blocked {
+		c.server.blocked.Add(1)
+	} else {
+		c.server.blocked.Add(-1)
+	}
+}
+
+// clientUnblock implements CLIENT UNBLOCK id [TIMEOUT | ERROR]. It answers 0 if a pop was
+// under way and has succeeded.
+func clientUnblock(c *client, args [][]byte) {
+	cause := errUnblockNull
+	switch {
+	case len(args) > 4:
+		c.fail("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try CLIENT HELP.")
+		return
+	case len(args) == 3 || strings.EqualFold(string(args[3]), "TIMEOUT"):
+	case strings.EqualFold(string(args[3]), "ERROR"):
+		cause = errUnblocked
+	default:
+		c.fail("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+		return
+	}
+	id, ok := resp.ParseInt(args[2])
+	if !ok {
+		c.fail("ERR value is not an integer or out of range")
+		return
+	}
+	n := int64(0)
+	for _, other := range c.server.clients() {
+		if b := other.blocking.Load(); b != nil && other.id == uint64(id) {
+			b.cancel(cause)
+			if <-b.done; b.unblocked {
+				n = 1
+			}
+		}
+	}
+	c.out = resp.AppendInt(c.out, n)
+}
+
+// pause precedes a repetition at this member.
+func (b *blockingCall) pause(view *route.View) {
+	select {
+	case <-view.Replaced():
+	case <-time.After(node.TickInterval):
+	case <-b.ctx.Done():
+	}
+}

@@ -1,0 +1,170 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+	"diskv/kv"
+)
+
+// Blocking is a blocking command on its way to the leader at which it waits. It has a
+// connection to itself:
+//
+//	-> DISKV.BLOCK timeout ticket    <- +OK
+//	-> the command                   <- a push of ticket and IDs, only if it has to wait
+//	-> end of input, only to cancel  <- the reply
+type Blocking struct {
+	*kv.Prepared
+	Deadline time.Time // zero: none
+	Ticket   int64     // see [kv.Waiter]
+	// Blocked must set the ticket and pin the IDs; see [kv.WaitingClient].
+	Blocked func(ticket int64, ids []byte)
+}
+
+// maxForwardedWait ends a wait long before its session expires. The ticket keeps its place.
+const maxForwardedWait = 10 * time.Minute
+
+// ForwardBlocking has a command wait at another member until its reply, or until the end of
+// ctx. A null may come before the deadline. ok is false if the command has no answer and has
+// taken nothing, so that the caller may route it again.
+func (rt *Router) ForwardBlocking(ctx context.Context, b *Blocking) (reply resp.Value, ok bool) {
+	cmds := []forwardedCommand{{Prepared: b.Prepared}}
+	if b.Write {
+		cmds[0].session = rt.sessions.borrow() // without room, which waiters would exhaust
+		defer rt.sessions.keep(cmds[0].session)
+	}
+	d := delivery{router: rt}
+	for d.progress(); ctx.Err() == nil; {
+		view := rt.View()
+		if view.Locate(b.Prepared).Here {
+			break
+		}
+		addr, _, refusal := d.destination(cmds)
+		if refusal != "" {
+			return errorValue(refusal), true
+		}
+		if addr != "" {
+			answer, final, blocked := d.attemptBlocking(ctx, addr, b, cmds)
+			switch {
+			case final:
+				return answer, true
+			case cmds[0].unsure:
+				return d.revoke(&cmds[0])
+			case blocked:
+				return resp.Value{}, false
+			}
+		}
+		if d.hint != "" && d.hops < maxHops {
+			d.hops++
+		} else if !d.wait(view) {
+			return d.giveUp(cmds)[0], true
+		}
+	}
+	return resp.Value{}, false
+}
+
+// attemptBlocking sends the only command of cmds to a member, and waits for its reply.
+func (d *delivery) attemptBlocking(ctx context.Context, addr string, b *Blocking, cmds []forwardedCommand) (answer resp.Value, final, blocked bool) {
+	rt, cmd := d.router, &cmds[0]
+	setup, cancel := d.attemptContext(addr)
+	var l *link
+	_, err := d.number(setup, addr, cmds)
+	if err == nil {
+		l, err = rt.forwardLinks.liveLink(setup, addr)
+	}
+	if cancel(); err != nil {
+		d.last = err.Error()
+		return resp.Value{}, false, false
+	}
+	timeout := maxForwardedWait
+	if !b.Deadline.IsZero() {
+		timeout = min(max(time.Until(b.Deadline), 0), timeout)
+	}
+	head := resp.AppendCommand(nil, []byte("DISKV.BLOCK"), strconv.AppendInt(nil, timeout.Milliseconds()+1, 10), strconv.AppendInt(nil, b.Ticket, 10))
+	_ = l.conn.SetDeadline(time.Now().Add(timeout + 2*rt.opts.Replica.RequestTimeout))
+	stop := rt.cancelWhenMoved(ctx, *b.Prepared, l)
+	answer, blocked, err = l.block(slices.Concat(head, cmd.encoded), b)
+	if cancelled := stop(); cancelled || err != nil || answer.Err() != nil {
+		rt.forwardLinks.drop(l)
+	} else {
+		_ = l.conn.SetDeadline(time.Time{})
+		rt.forwardLinks.put(addr, l)
+	}
+	if limit, ok := errors.AsType[*resp.LimitError](err); ok {
+		return errorValue("ERR the reply of " + addr + " cannot be passed on: " + limit.Error()), true, blocked
+	}
+	if err != nil {
+		d.last, cmd.unsure = fmt.Sprintf("%s: %v", addr, err), cmd.Write
+		return resp.Value{}, false, blocked
+	}
+	cmd.unsure = cmd.Write && verdict.Of(answer) == verdict.Unknown
+	answer, final = d.judge(cmd, answer, false)
+	return answer, final, blocked
+}
+
+// block sends DISKV.BLOCK with its command, and reads their replies.
+func (l *link) block(commands []byte, b *Blocking) (reply resp.Value, blocked bool, err error) {
+	if _, err = l.conn.Write(commands); err == nil {
+		reply, err = l.in.ReadReply()
+	}
+	if err == nil {
+		err = reply.Err()
+	}
+	if err == nil {
+		reply, err = l.in.ReadReply()
+	}
+	if err != nil || reply.Kind != resp.KindPush || len(reply.Elems) != 2 {
+		return reply, false, err
+	}
+	b.Blocked(reply.Elems[0].Int, reply.Elems[1].Str)
+	reply, err = l.in.ReadReply()
+	return reply, true, err
+}
+
+// cancelWhenMoved cancels the wait on a link when ctx ends, or when the command gets another
+// destination. A member that does not answer then loses the link.
+func (rt *Router) cancelWhenMoved(ctx context.Context, p kv.Prepared, l *link) (stop func() (cancelled bool)) {
+	stopped, result, view := make(chan struct{}), make(chan bool, 1), rt.View()
+	first := view.Locate(&p).Addr
+	go func() {
+		for d := view.Locate(&p); ctx.Err() == nil && !d.Here && (d.Addr == "" || d.Addr == first || d.Addr == l.addr); d = view.Locate(&p) {
+			select {
+			case <-stopped:
+				result <- false
+				return
+			case <-ctx.Done():
+			case <-view.changed:
+				view = rt.View()
+			}
+		}
+		if conn, ok := l.conn.(interface{ CloseWrite() error }); ok {
+			_ = conn.CloseWrite()
+		}
+		_ = l.conn.SetDeadline(time.Now().Add(rt.opts.Replica.RequestTimeout))
+		result <- true
+	}()
+	return func() bool {
+		close(stopped)
+		return <-result
+	}
+}
+
+// revoke resolves a pop with an unknown outcome. It sends EXISTS with the pop's session and
+// number. The group then repeats the pop's reply, or never executes the pop.
+func (d *delivery) revoke(pop *forwardedCommand) (reply resp.Value, executed bool) {
+	p, _ := kv.Prepare([][]byte{[]byte("EXISTS"), pop.Key})
+	p.Write, p.Command.Session, p.Command.Seq = true, pop.session.id, pop.session.seq
+	p.Command.User = kv.Member
+	d.progress()
+	reply = d.next([]forwardedCommand{{Prepared: &p, unsure: true}})[0]
+	if code := verdict.CodeOf(reply.Err()); code == verdict.SessionExpired || code == verdict.StaleSeq {
+		reply = unknownResult(string(reply.Str))
+	}
+	return reply, reply.Kind != resp.KindInt
+}
