@@ -2,6 +2,7 @@ package redis
 
 import (
 	"maps"
+	"runtime"
 	"slices"
 
 	"diskv/internal/resp"
@@ -41,6 +42,9 @@ func (c *client) publish(b *batch) {
 	if b.kind == publications {
 		scope, others = kv.ToCluster, append(others, srv.router.View().Strangers()...)
 	}
+	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
+	// should usually win, as in Redis.
+	runtime.Gosched()
 	receivers := make([]int64, len(b.reqs))
 	for i := range b.reqs {
 		args := b.reqs[i].Command.Args
