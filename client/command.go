@@ -63,7 +63,7 @@ var writes = map[string]bool{
 	"XACK": true, "XADD": true, "XAUTOCLAIM": true, "XCLAIM": true, "XDEL": true, "XGROUP": true, "XREADGROUP": true,
 	"XSETID": true, "XTRIM": true,
 	"BITFIELD": true, "BITOP": true, "SETBIT": true,
-	"PFADD": true, "PFDEBUG": true, "PFMERGE": true,
+	"PFADD": true, "PFDEBUG": true, "PFMERGE": true, "RESTORE": true, "RESTORE-ASKING": true,
 	"HDEL": true, "HINCRBY": true, "HINCRBYFLOAT": true, "HMSET": true, "HSET": true, "HSETNX": true,
 	"BLMOVE": true, "BLMPOP": true, "BLPOP": true, "BRPOP": true, "BRPOPLPUSH": true, "LINSERT": true, "LMOVE": true,
 	"LMPOP": true, "LPOP": true, "LPUSH": true, "LPUSHX": true, "LREM": true, "LSET": true, "LTRIM": true, "RPOP": true,

@@ -57,6 +57,16 @@ func (c *call) access(it, before item) {
 	it.setAccess(c.now, n)
 }
 
+// restoreAccess applies the options of RESTORE to the key that it has just stored.
+func (c *call) restoreAccess(key []byte, o restoreOptions) {
+	switch it, _ := c.db.get(c.shardOf(key), key); {
+	case o.frequency >= 0:
+		it.setAccess(c.now, o.frequency)
+	case o.idle > 0 && !c.s.policy.lfu():
+		it.touch((c.now/1000 - min(o.idle, accessSeconds/2)) * 1000)
+	}
+}
+
 // objectUse implements OBJECT IDLETIME and OBJECT FREQ key. In the log both return 0.
 func objectUse(c *call) {
 	c.object(func(it item) {

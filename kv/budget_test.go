@@ -135,6 +135,7 @@ var attackedTypes = []typeAttacks{
 	streamAttacks,
 	hyperLogLogAttacks,
 	bitmapAttacks,
+	dumpAttacks,
 	dictionaryAttacks,
 	sortedSetAttacks,
 	geoAttacks,

@@ -13,6 +13,7 @@ var typeCommands = slices.Concat(
 	hashCommands,
 	listCommands,
 	hyperLogLogCommands,
+	dumpCommands,
 	setCommands,
 	streamCommands,
 	sortedSetCommands,

@@ -25,6 +25,10 @@ func (s *Spec) keyRange(args [][]byte) (from, last, step int) {
 		r, _ := s.streamRead(args) // the command reports the error
 		return n - 2*len(r.keys), n - len(r.keys) - 1, 1
 	}
+	if s.Flags&keysOption != 0 {
+		o, _ := ParseMigrate(args)
+		return o.firstKey, o.lastKey, 1
+	}
 	if s.Flags&counted != 0 && n >= s.FirstKey {
 		keys, _ := resp.ParseInt(args[s.FirstKey-1])
 		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
@@ -134,6 +138,10 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 	index := func(i int) []byte { return keySearch("index", "index", i) }
 	upTo := func(last int) []byte { return keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 0) }
 	switch first, last := s.FirstKey, s.LastKey; {
+	case s.Flags&keysOption != 0:
+		uses = append(uses, s.KeyUse+" incomplete") // a key may be named KEYS
+		add(0, index(first), upTo(0))
+		add(1, keySearch("keyword", "keyword", "KEYS", "startfrom", -2), upTo(-1))
 	case s.Flags&afterStreams != 0:
 		add(0, keySearch("keyword", "keyword", "STREAMS", "startfrom", first), keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 2))
 	case s.Flags&counted != 0:

@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/geo", "internal/lua", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -31,7 +31,7 @@ var arrows = map[string][]string{
 	"paxos":         {"internal/release", "internal/wire"},
 	"replica":       {"paxos", "internal/release", "internal/wire"},
 	"shard":         {"internal/wire"},
-	"kv":            {"shard", "internal/acl", "internal/geo", "internal/piece", "internal/hll", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
+	"kv":            {"shard", "internal/acl", "internal/geo", "internal/piece", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
@@ -59,6 +59,7 @@ var arrows = map[string][]string{
 	"internal/piece":   {"internal/seq"},
 	"internal/paged":   {"internal/seq"},
 	"internal/cli":     {"internal/release"},
+	"internal/rdb":     {"internal/resp", "internal/stream"},
 	"internal/script":  {"internal/lua", "internal/resp", "internal/verdict"},
 	"internal/record":  {"internal/release", "internal/wire"},
 	"internal/stream":  {"internal/seq"},

@@ -47,6 +47,7 @@ type client struct {
 	tx        transaction
 	executing bool // EXEC is assembling its reply
 	asking    bool // the current reply is not for the client, or not in its final form
+	migrating bool // the current commands are steps of MIGRATE
 	tracker   *tracker
 	pushes    pushQueue
 	subs      subscriptions

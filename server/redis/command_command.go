@@ -152,6 +152,10 @@ func (c *client) keysOf(args [][]byte) (*kv.Spec, [][]byte) {
 		c.fail("ERR The command has no key arguments")
 		return nil, nil
 	}
+	if len(keys) == 0 && !r.Spec.RunsScript() && r.Spec != transactionSpec {
+		c.fail("ERR Invalid arguments specified for command")
+		return nil, nil
+	}
 	return r.Spec, keys
 }
 

@@ -38,7 +38,7 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHa
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
 	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers, blockingHandlers,
-		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers))
+		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers, migrateHandlers))
 	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), commonHandlers)
 )
 

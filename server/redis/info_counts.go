@@ -71,6 +71,7 @@ func infoStats(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "total_net_output_bytes", t.bytesOut.Load())
 	field(w, "rejected_connections", t.rejected.Load())
 	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
+	field(w, "migrate_cached_sockets", 0) // each MIGRATE has its own connection
 	field(w, "expired_keys", s.Expired)
 	field(w, "evicted_keys", s.Evicted)
 	field(w, "evicted_clients", t.evicted.Load())

@@ -119,6 +119,9 @@ func (cmd *command) shown() [][]byte {
 	if from := secretsFrom(cmd); from < len(cmd.Args) {
 		return slices.Concat(cmd.Args[:from], slices.Repeat(arguments("(redacted)"), len(cmd.Args)-from))
 	}
+	if cmd.Spec == migrateSpec {
+		return redactMigrate(cmd.Args)
+	}
 	if cmd.Spec.Flags&kv.NoAuth == 0 {
 		return cmd.Args
 	}

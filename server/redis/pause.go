@@ -65,7 +65,7 @@ func (c *client) paused(cmd *command) bool {
 	case cmd.Spec == execSpec:
 		return slices.ContainsFunc(c.tx.queue, func(q command) bool { return q.req.Write || q.readsToWrite() })
 	default:
-		return (cmd.req.Write || cmd.readsToWrite()) && !c.queues(cmd)
+		return (cmd.req.Write || cmd.Spec == migrateSpec || cmd.readsToWrite()) && !c.queues(cmd)
 	}
 }
 

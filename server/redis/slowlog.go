@@ -59,7 +59,7 @@ func newSlowlog() *slowlog {
 func (c *client) noteSlow(took time.Duration, words func() [][]byte) {
 	c.server.latency.note(took)
 	l := c.server.slowlog
-	if limit := l.threshold.Load(); limit < 0 || took.Microseconds() < limit {
+	if limit := l.threshold.Load(); limit < 0 || took.Microseconds() < limit || c.migrating {
 		return
 	}
 	e := slowEntry{at: time.Now().Unix(), took: took.Microseconds(), args: shorten(words()), addr: c.addr, name: c.state.name}

@@ -386,11 +386,11 @@ func (tx *transaction) args() [][]byte {
 }
 
 // executeArgs executes a command of the state machine for a handler, which has its own
-// permission. Only the commands of a transaction need that of the user.
+// permission. Only the commands after MULTI need that of the user.
 func (c *client) executeArgs(args [][]byte) {
 	var cmd command
 	c.resolve(&cmd, args)
-	if cmd.Named != transactionSpec {
+	if cmd.Named != transactionSpec || c.migrating {
 		cmd.req.Command.User = kv.Member
 	}
 	c.execute(&cmd)

@@ -275,7 +275,7 @@ var described = func() map[string]bool {
 	all := map[string]bool{}
 	for _, name := range strings.Fields(`append copy dbsize decr decrby del exists expire expireat expiretime flushall flushdb get
 		getdel getex getrange getset incr incrby incrbyfloat keys lcs mget mset msetnx object persist pexpire pexpireat pexpiretime
-		psetex pttl randomkey rename renamenx scan set setex setnx setrange strlen substr touch ttl type unlink`) {
+		psetex pttl randomkey rename renamenx scan set setex setnx setrange strlen substr touch ttl type unlink dump restore`) {
 		all[name] = true
 	}
 	return all

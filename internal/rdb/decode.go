@@ -1,0 +1,128 @@
+package rdb
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// Decode returns the value of a payload, which it may alias. It calls spend before each piece
+// of work, and stops if that returns false.
+func Decode(payload []byte, spend func(work int) bool) (Value, error) {
+	if !spend(ChecksumWork(len(payload))) {
+		return Value{}, ErrBudget
+	}
+	end := len(payload) - footerSize
+	if end < 0 || binary.LittleEndian.Uint16(payload[end:]) > newestVersion ||
+		binary.LittleEndian.Uint64(payload[end+2:]) != checksum(payload[:end+2]) {
+		return Value{}, ErrFooter
+	}
+	r := reader{&decoding{budget: spend}, payload[:end]}
+	v := r.value()
+	r.require(len(v.Strings) > 0 || v.Kind == KindStream)
+	switch v.Kind {
+	case KindSet, KindZSet:
+		r.distinct(v.Strings, 1)
+	case KindHash:
+		r.distinct(v.Strings, 2)
+	}
+	r.require(!slices.ContainsFunc(v.Scores, math.IsNaN))
+	if !r.require(len(r.rest) == 0) {
+		return Value{}, r.err
+	}
+	return v, nil
+}
+
+func (r *reader) value() Value {
+	switch encoding := Kind(r.byte()); encoding {
+	case KindString:
+		return Value{Kind: KindString, Strings: [][]byte{r.string()}}
+	case KindList, KindSet, KindHash, KindZSet:
+		return r.plain(encoding)
+	case listZiplists, listListpacks:
+		return Value{Kind: KindList, Strings: r.quicklist(encoding)}
+	case setIntset:
+		return Value{Kind: KindSet, Strings: r.intset()}
+	case setListpack:
+		return Value{Kind: KindSet, Strings: r.listpack(nil)}
+	case hashZiplist:
+		return Value{Kind: KindHash, Strings: r.ziplist(nil)}
+	case hashListpack:
+		return Value{Kind: KindHash, Strings: r.listpack(nil)}
+	case zsetZiplist:
+		return r.scored(r.ziplist(nil))
+	case zsetListpack:
+		return r.scored(r.listpack(nil))
+	case streamRedis5, KindStream, streamRedis72:
+		return Value{Kind: KindStream, Stream: r.stream(encoding)}
+	}
+	r.require(false)
+	return Value{}
+}
+
+// distinct requires complete tuples of a width, whose first strings differ.
+func (d *decoding) distinct(strings [][]byte, width int) {
+	n := len(strings) / width
+	if !d.require(len(strings)%width == 0) || !d.spend(workDistinct*n) {
+		return
+	}
+	seen := make(map[string]struct{}, n)
+	for i := 0; i < len(strings) && d.spend(len(strings[i])); i += width {
+		seen[string(strings[i])] = struct{}{}
+	}
+	d.require(len(seen) == n)
+}
+
+// push is append, but doubles even a long slice, which copies it less often.
+func push[T any](s []T, element T) []T {
+	if len(s) == cap(s) {
+		s = append(make([]T, 0, 2*len(s)+1), s...)
+	}
+	return append(s, element)
+}
+
+func (r *reader) plain(kind Kind) Value {
+	v := Value{Kind: kind}
+	for range r.repeat(r.number(), workElement) {
+		v.Strings = push(v.Strings, r.string())
+		if kind == KindHash && r.spend(workElement) {
+			v.Strings = push(v.Strings, r.string())
+		} else if kind == KindZSet {
+			v.Scores = push(v.Scores, math.Float64frombits(r.little(8)))
+		}
+	}
+	return v
+}
+
+// quicklist reads a list in several nodes.
+func (r *reader) quicklist(encoding Kind) (elements [][]byte) {
+	const single, packed = 1, 2
+	for range r.repeat(r.number(), workRecord) {
+		if encoding == listZiplists {
+			elements = r.ziplist(elements)
+		} else if node := r.number(); node == single {
+			elements = push(elements, r.string())
+		} else if r.require(node == packed) {
+			elements = r.listpack(elements)
+		}
+	}
+	return elements
+}
+
+// scored makes a sorted set of members and decimal scores in turn.
+func (d *decoding) scored(pairs [][]byte) Value {
+	const maxDigits = 128
+	v := Value{Kind: KindZSet, Strings: pairs[:0]}
+	for ; len(pairs) > 0 && d.require(len(pairs) > 1 && len(pairs[1]) <= maxDigits); pairs = pairs[2:] {
+		score, err := strconv.ParseFloat(string(pairs[1]), 64)
+		d.require(err == nil)
+		_, exponent := math.Frexp(score)
+		if score == 0 && len(pairs[1]) > len("-0") {
+			exponent = -1074 // it may have underflowed
+		}
+		d.spend(workScore * (len(pairs[1]) + max(exponent, -exponent)))
+		v.Strings, v.Scores = append(v.Strings, pairs[0]), push(v.Scores, score)
+	}
+	return v
+}

@@ -1,0 +1,163 @@
+package rdb
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
+
+const (
+	packedEnd    = 0xff   // the last byte of a ziplist or listpack
+	unknownCount = 0xffff // in their heads
+
+	listpackHead = 4 + 2
+)
+
+// intset reads a string with: width (4) | count (4) | numbers.
+func (r *reader) intset() (members [][]byte) {
+	p := r.nested()
+	width, count := p.little(4), p.little(4)
+	p.require((width == 2 || width == 4 || width == 8) && width*count == uint64(len(p.rest)))
+	for range p.repeat(count, workElement) {
+		members = push(members, decimal(p.signed(width)))
+	}
+	return members
+}
+
+// packed reads a string with: size (4) | skipped bytes | count (2) | elements | ff. It appends
+// the elements.
+func (r *reader) packed(dst [][]byte, skipped uint64, element func(*reader) []byte) [][]byte {
+	p, before := r.nested(), len(dst)
+	size := uint64(len(p.rest))
+	p.require(p.little(4) == size)
+	p.take(skipped)
+	count := int(p.little(2))
+	for len(p.rest) > 1 && p.spend(workElement) {
+		dst = push(dst, element(&p))
+	}
+	p.require(p.byte() == packedEnd && (count == len(dst)-before || count == unknownCount))
+	return dst
+}
+
+// ziplist ignores the offsets for reading backwards.
+func (r *reader) ziplist(dst [][]byte) [][]byte { return r.packed(dst, 4, (*reader).ziplistElement) }
+
+func (r *reader) listpack(dst [][]byte) [][]byte { return r.packed(dst, 0, (*reader).listpackElement) }
+
+// ziplistWidths has the sizes of the integers that follow a tag.
+var ziplistWidths = [256]uint8{0xfe: 1, 0xc0: 2, 0xf0: 3, 0xd0: 4, 0xe0: 8}
+
+// ziplistElement reads: size of the previous element (1, or fe and 4) | tag | content.
+func (r *reader) ziplistElement() []byte {
+	if previous := r.byte(); r.require(previous != packedEnd) && previous == 0xfe {
+		r.take(4)
+	}
+	tag := r.byte()
+	if tag <= number32 {
+		return r.take(r.numberAfter(tag))
+	}
+	if width := ziplistWidths[tag]; width > 0 {
+		return decimal(r.signed(uint64(width)))
+	}
+	const zero, twelve = 0xf1, 0xfd
+	r.require(tag >= zero && tag <= twelve)
+	return decimal(int64(tag) - zero)
+}
+
+// The tags of a listpack's elements. Lower ones are the numbers 0 to 127. The bits between two
+// tags belong to the length or integer.
+const (
+	tagString6  = 0x80
+	tagInt13    = 0xc0
+	tagString12 = 0xe0
+	tagString32 = 0xf0
+	tagInt16    = 0xf1 // the next two have 24 and 32 bits
+	tagInt64    = 0xf4
+)
+
+// listpackElement reads: tag | content | size of both.
+func (r *reader) listpackElement() (element []byte) {
+	before := len(r.rest)
+	switch tag := r.byte(); {
+	case tag < tagString6:
+		element = decimal(int64(tag))
+	case tag < tagInt13:
+		element = r.take(tag - tagString6)
+	case tag < tagString12:
+		element = decimal(extendSign(tag<<8|r.byte(), 13))
+	case tag < tagString32:
+		element = r.take((tag-tagString12)<<8 | r.byte())
+	case tag == tagString32:
+		element = r.take(r.little(4))
+	case tag < tagInt64:
+		element = decimal(r.signed(2 + tag - tagInt16))
+	case r.require(tag == tagInt64):
+		element = decimal(r.signed(8))
+	}
+	size := appendBackSize(make([]byte, 0, 5), before-len(r.rest))
+	r.require(bytes.Equal(r.take(uint64(len(size))), size))
+	return element
+}
+
+// appendBackSize appends a varint for reading backwards. From two bytes on, Redis never uses
+// the largest number of a width.
+func appendBackSize(dst []byte, size int) []byte {
+	shift := 0
+	for size > 127 && (size+1)>>shift > 127 {
+		shift += 7
+	}
+	dst = append(dst, byte(size>>shift))
+	for shift -= 7; shift >= 0; shift -= 7 {
+		dst = append(dst, byte(size>>shift)|0x80)
+	}
+	return dst
+}
+
+// listpackWriter builds one listpack after each call of begin.
+type listpackWriter struct {
+	b     []byte
+	count int
+}
+
+func (w *listpackWriter) begin() { w.b, w.count = append(w.b[:0], make([]byte, listpackHead)...), 0 }
+
+func (w *listpackWriter) integers(numbers ...int64) {
+	for _, n := range numbers {
+		start := len(w.b)
+		switch {
+		case n >= 0 && n < tagString6:
+			w.b = append(w.b, byte(n))
+		case n == int64(int16(n)):
+			w.b = binary.LittleEndian.AppendUint16(append(w.b, tagInt16), uint16(n))
+		default:
+			w.b = binary.LittleEndian.AppendUint64(append(w.b, tagInt64), uint64(n))
+		}
+		w.endElement(start)
+	}
+}
+
+// strings adds every step-th string.
+func (w *listpackWriter) strings(all [][]byte, step int) {
+	for part := range slices.Chunk(all, step) {
+		s, start := part[0], len(w.b)
+		if len(s) < 1<<6 {
+			w.b = append(w.b, tagString6|byte(len(s)))
+		} else {
+			w.b = binary.LittleEndian.AppendUint32(append(w.b, tagString32), uint32(len(s)))
+		}
+		w.b = append(w.b, s...)
+		w.endElement(start)
+	}
+}
+
+func (w *listpackWriter) endElement(start int) {
+	w.b = appendBackSize(w.b, len(w.b)-start)
+	w.count++
+}
+
+func (w *listpackWriter) finish() []byte {
+	w.b = append(w.b, packedEnd)
+	binary.LittleEndian.PutUint32(w.b, uint32(len(w.b)))
+	binary.LittleEndian.PutUint16(w.b[4:], uint16(min(w.count, unknownCount)))
+	return w.b
+}

@@ -1,0 +1,149 @@
+package rdb
+
+import (
+	"iter"
+	"math"
+	"strconv"
+)
+
+// Work is in nanoseconds, roughly. The prices belong to the log format.
+const (
+	workElement  = 64
+	workRecord   = 256 // a node, entry, group, consumer or pending entry
+	workToken    = 4   // a compressed byte
+	workDistinct = 128 // to remember a member or field
+	workScore    = 32  // a digit of a score, or a step of its binary exponent
+)
+
+// decoding is the state of one call of [Decode]. After its first error all reads return zero,
+// and all loops end.
+type decoding struct {
+	budget func(work int) bool
+	err    error
+}
+
+// require fails the decoding unless the condition holds. It reports whether there is no error.
+func (d *decoding) require(condition bool) bool {
+	if !condition && d.err == nil {
+		d.err = ErrFormat
+	}
+	return d.err == nil
+}
+
+func (d *decoding) spend(work int) bool {
+	if d.err == nil && !d.budget(work) {
+		d.err = ErrBudget
+	}
+	return d.err == nil
+}
+
+// repeat counts to an untrusted number, and spends work before each step.
+func (d *decoding) repeat(n uint64, work int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := 0; uint64(i) < n; i++ {
+			if !d.spend(work) || !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+// reader reads a payload, or a string inside of it.
+type reader struct {
+	*decoding
+	rest []byte
+}
+
+func (r *reader) take(n uint64) (b []byte) {
+	if r.require(n <= uint64(len(r.rest))) {
+		b, r.rest = r.rest[:n:n], r.rest[n:]
+	}
+	return b
+}
+
+func (r *reader) byte() uint64 { return r.big(1) }
+
+// big reads a big-endian number.
+func (r *reader) big(size uint64) (n uint64) {
+	for _, b := range r.take(size) {
+		n = n<<8 | uint64(b)
+	}
+	return n
+}
+
+// little reads a little-endian number.
+func (r *reader) little(size uint64) (n uint64) {
+	for i, b := range r.take(size) {
+		n |= uint64(b) << (8 * i)
+	}
+	return n
+}
+
+// signed reads a little-endian number in two's complement.
+func (r *reader) signed(size uint64) int64 { return extendSign(r.little(size), 8*size) }
+
+func extendSign(n, bits uint64) int64 { return int64(n<<(64-bits)) >> (64 - bits) }
+
+func decimal(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
+
+func (r *reader) number() uint64 { return r.numberAfter(r.byte()) }
+
+func (r *reader) numberAfter(first uint64) uint64 {
+	switch {
+	case first < number14:
+		return first
+	case first < number32:
+		return (first-number14)<<8 | r.byte()
+	case first == number32:
+		return r.big(4)
+	}
+	r.require(first == number64)
+	return r.big(8)
+}
+
+func (r *reader) string() []byte {
+	switch first := r.byte(); {
+	case first == stringLZF:
+		compressed, size := r.number(), r.number()
+		input := reader{r.decoding, r.take(compressed)}
+		return input.inflate(size)
+	case first >= stringInt8 && first < stringLZF:
+		return decimal(r.signed(1 << (first - stringInt8)))
+	default:
+		return r.take(r.numberAfter(first))
+	}
+}
+
+// nested returns a reader of the next string.
+func (r *reader) nested() reader { return reader{r.decoding, r.string()} }
+
+// inflate decompresses LZF, which consists of these tokens:
+//
+//	000lllll bytes              l+1 literal bytes
+//	lllddddd dddddddd           l+2 bytes from the distance d+1
+//	111ddddd llllllll dddddddd  l+9 bytes from the distance d+1
+func (r *reader) inflate(size uint64) []byte {
+	if !r.require(size <= math.MaxInt32) || !r.spend(workToken*len(r.rest)) || !r.spend(int(size)) {
+		return nil
+	}
+	out := make([]byte, 0, size)
+	for len(r.rest) > 0 && r.err == nil {
+		token, room := r.byte(), cap(out)-len(out)
+		length := int(token >> 5)
+		if length == 0 {
+			r.require(int(token) < room)
+			out = append(out, r.take(token+1)...)
+			continue
+		}
+		if length == 7 {
+			length += int(r.byte())
+		}
+		from := len(out) - 1 - int(token&31<<8|r.byte())
+		for length += 2; length > 0 && r.require(from >= 0 && length <= room); {
+			n := min(length, len(out)-from) // the source may overlap its copy
+			out, length = append(out, out[from:from+n]...), length-n
+		}
+	}
+	r.require(len(out) == cap(out))
+	return out
+}

@@ -1,0 +1,130 @@
+package rdb
+
+import (
+	"slices"
+
+	"diskv/internal/resp"
+	"diskv/internal/stream"
+)
+
+func (r *reader) id() stream.ID { return stream.ID{Millis: r.number(), Seq: r.number()} }
+
+func (r *reader) rawID() stream.ID { return stream.ID{Millis: r.big(8), Seq: r.big(8)} }
+
+func (r *reader) date() int64 { return max(r.signed(8), 0) }
+
+func (r *reader) stream(encoding Kind) *stream.Content {
+	s := &stream.Content{}
+	var elements [][]byte
+	for range r.repeat(r.number(), workRecord) {
+		base := r.nested()
+		r.require(len(base.rest) == idSize)
+		elements = r.listpack(elements[:0])
+		node := nodeReader{r.decoding, elements}
+		s.Entries = node.entries(s.Entries, base.rawID())
+	}
+	x := stream.Extent{Length: int64(r.number())}
+	if r.require(x.Length == int64(len(s.Entries))) && x.Length > 0 {
+		x.First = s.Entries[0].ID
+	}
+	x.Last, x.Added = r.id(), x.Length
+	if encoding != streamRedis5 {
+		r.id() // of the first entry
+		x.MaxDeleted, x.Added = r.id(), int64(r.number())
+	}
+	s.Head = x.Head
+	for range r.repeat(r.number(), 2*workRecord) {
+		g := stream.GroupContent{Group: stream.Group{Name: r.string(), Last: r.id(), Read: stream.Unknown}}
+		if encoding != streamRedis5 {
+			g.Read = int64(r.number())
+		} else {
+			x.Advance(&g.Group, g.Last) // estimates the counter
+		}
+		r.deliveries(&g, encoding)
+		s.Groups = push(s.Groups, g)
+	}
+	return s
+}
+
+// deliveries reads the pending entries and the consumers of a group. Exactly one consumer
+// must own each entry.
+func (r *reader) deliveries(g *stream.GroupContent, encoding Kind) {
+	unowned := map[stream.ID]int{}
+	for i := range r.repeat(r.number(), 2*workRecord) {
+		g.Pending = push(g.Pending, stream.Pending{ID: r.rawID(), Delivered: r.date(), Deliveries: int64(r.number())})
+		unowned[g.Pending[i].ID] = i
+	}
+	r.require(len(unowned) == len(g.Pending))
+	for range r.repeat(r.number(), workRecord) {
+		consumer := stream.Consumer{Name: r.string(), Seen: r.date()}
+		g.Consumers = push(g.Consumers, consumer)
+		if encoding == streamRedis72 {
+			r.date() // of the last successful read
+		}
+		for range r.repeat(r.number(), workElement+len(consumer.Name)) {
+			id := r.rawID()
+			if i, found := unowned[id]; r.require(found) {
+				g.Pending[i].Consumer = consumer.Name
+				delete(unowned, id)
+			}
+		}
+	}
+	r.require(len(unowned) == 0)
+}
+
+// nodeReader reads the elements of a node's listpack.
+type nodeReader struct {
+	*decoding
+	rest [][]byte
+}
+
+// take returns n times width elements.
+func (r *nodeReader) take(n, width int64) (elements [][]byte) {
+	if r.require(n >= 0 && n <= int64(len(r.rest))/width) {
+		elements, r.rest = r.rest[:n*width], r.rest[n*width:]
+	}
+	return elements
+}
+
+func (r *nodeReader) integer() int64 {
+	text := r.take(1, 1)
+	if text == nil {
+		return 0
+	}
+	n, ok := resp.ParseInt(text[0])
+	r.require(ok)
+	return n
+}
+
+// entries appends the live entries of the node.
+func (r *nodeReader) entries(dst []stream.Entry, base stream.ID) []stream.Entry {
+	live, deleted, fields := r.integer(), r.integer(), r.take(r.integer(), 1)
+	r.require(r.integer() == 0)
+	var pairs [][]byte
+	for len(r.rest) > 0 && r.spend(workRecord) {
+		before := len(r.rest)
+		flags := r.integer()
+		id := stream.ID{Millis: base.Millis + uint64(r.integer()), Seq: base.Seq + uint64(r.integer())}
+		if flags&flagHeadFields == 0 {
+			pairs = append(pairs[:0], r.take(r.integer(), 2)...)
+		} else {
+			pairs = slices.Grow(pairs[:0], 2*len(fields))
+			for i, value := range r.take(int64(len(fields)), 1) {
+				pairs = append(pairs, fields[i], value)
+			}
+		}
+		for _, s := range pairs {
+			r.spend(workElement/4 + len(s)) // each entry gets a copy of the head's fields
+		}
+		if used := int64(before - len(r.rest)); !r.require(r.integer() == used && len(pairs) > 0) {
+			break
+		}
+		if flags&flagDeleted != 0 {
+			deleted--
+		} else {
+			dst, live = push(dst, stream.Entry{ID: id, Fields: stream.NewFields(pairs)}), live-1
+		}
+	}
+	r.require(live == 0 && deleted == 0)
+	return dst
+}

@@ -1,0 +1,67 @@
+package redis
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"diskv/internal/resp"
+)
+
+// migrateTarget is the connection of one MIGRATE. Its failures are error replies in the words
+// of Redis.
+type migrateTarget struct {
+	addr    string
+	timeout time.Duration // without progress
+
+	conn    net.Conn
+	replies *resp.ReplyReader
+	cancel  context.CancelFunc
+}
+
+// dial connects. Closing stop interrupts it and all later calls.
+func (t *migrateTarget) dial(stop <-chan struct{}) (failure string) {
+	ctx, cancel := context.WithCancel(context.Background())
+	t.cancel = cancel
+	go func() {
+		select {
+		case <-stop:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	conn, err := (&net.Dialer{Timeout: t.timeout}).DialContext(ctx, "tcp", t.addr)
+	if err != nil {
+		return "IOERR error or timeout connecting to the client"
+	}
+	// Many commands in a row would otherwise leave all local ports in TIME_WAIT.
+	_ = conn.(*net.TCPConn).SetLinger(0)
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	t.conn, t.replies = conn, resp.NewReplyReader(conn, resp.ReplyOptions{MaxReply: 4 << 10, MaxElems: 1})
+	return ""
+}
+
+// call executes a command whose reply must be OK. A broken connection takes no further call.
+func (t *migrateTarget) call(args ...[]byte) (failure string, broken bool) {
+	for part := range slices.Chunk(resp.AppendCommand(nil, args...), flushBytes) {
+		_ = t.conn.SetWriteDeadline(time.Now().Add(t.timeout))
+		if _, err := t.conn.Write(part); err != nil {
+			return "IOERR error or timeout writing to target instance", true
+		}
+	}
+	_ = t.conn.SetReadDeadline(time.Now().Add(t.timeout))
+	switch reply, err := t.replies.ReadReply(); {
+	case err == nil && reply.Kind == resp.KindError:
+		return "ERR Target instance replied with error: " + string(reply.Str), false
+	case err != nil || reply.Kind != resp.KindSimple || string(reply.Str) != "OK":
+		return "IOERR error or timeout reading to target instance", true
+	}
+	return "", false
+}
+
+func (t *migrateTarget) close() {
+	if t.cancel != nil {
+		t.cancel()
+	}
+}
