@@ -195,3 +195,18 @@ func nearFields(ops []fieldOp) (n, from, to int) {
 	}
 	return n, from, to
 }
+
+// fieldKeyFlags returns the use of BITFIELD's key. Only GET and OVERFLOW change nothing.
+func fieldKeyFlags(args [][]byte) []string {
+	for rest := args[2:]; len(rest) > 0; {
+		switch {
+		case is(rest[0], "GET") && len(rest) >= 3:
+			rest = rest[3:]
+		case is(rest[0], "OVERFLOW") && len(rest) >= 2:
+			rest = rest[2:]
+		default:
+			return []string{"RW", "access", "update"}
+		}
+	}
+	return []string{"RO", "access"}
+}

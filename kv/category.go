@@ -1,5 +1,7 @@
 package kv
 
+import "strings"
+
 // Flags for the categories that follow from no other property. COMMAND does not list them
 // as flags.
 const (
@@ -33,7 +35,7 @@ func (s *Spec) Categories() []string {
 	add(keyspace, "@keyspace")
 	if s.Flags&(noData|runsScript) == 0 {
 		add(Write, "@write")
-		if s.Group != "scripting" && s.Group != "cluster" && s.Name != "help" {
+		if s.Group != "scripting" && s.Group != "cluster" && !strings.HasSuffix(s.Name, "help") {
 			add(ReadOnly, "@read")
 		}
 	}

@@ -69,6 +69,9 @@ func (s *Spec) KeyFlags(args [][]byte, n int) []string {
 	if s.reply == valueIfGet && s.reply.values(args) > 0 {
 		return []string{"RW", "access", "update"}
 	}
+	if s.Group == "bitmap" && strings.HasSuffix(s.KeyUse, "variable_flags") {
+		return fieldKeyFlags(args)
+	}
 	uses := strings.Split(s.KeyUse, ",")
 	return strings.Fields(uses[min(n, len(uses)-1)])
 }

@@ -25,6 +25,8 @@ func TestStoreChecksTheUserOfACommand(t *testing.T) {
 		{"+@all %W~k", "SET k v GET", "NOPERM"},
 		{"+@all %W~k", "STRLEN k", ":0"},
 		{"+@all %R~k", "DISKV.DB 1 DEL k", "NOPERM"},
+		{"+@all %R~k", "BITFIELD k GET u8 0", "*1"},
+		{"+@all %R~k", "BITFIELD k GET u8 0 SET u8 0 1", "NOPERM"},
 		{"+@all -@read ~*", "GET k", "the 'get' command"},
 		{"+object -object|freq ~*", "OBJECT FREQ k", "the 'object|freq' command"},
 		{"+sort %R~*", "SORT k BY w*", "*0"},

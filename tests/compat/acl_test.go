@@ -67,6 +67,9 @@ func TestPermissionsOfARealRedis(t *testing.T) {
 		assert.Equal(t, sorted(redis.Elems[6]), sorted(diskv.Elems[6]), string(name.Str))
 		args, arity := strings.Split(string(name.Str), "|"), int(redis.Elems[1].Int)
 		args = append(args, slices.Repeat([]string{"1"}, max(arity, -arity)-len(args))...)
+		if args[0] == "pfmerge" {
+			args = append(args, "1") // without a source, Redis 7.0 checks no key at all
+		}
 		for _, user := range users {
 			redis, diskv := p.do(append([]string{"ACL", "DRYRUN", user}, args...)...)
 			assert.Equal(t, show(redis), show(diskv), "%s: %s", user, args)
