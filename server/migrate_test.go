@@ -1,6 +1,9 @@
 package server_test
 
 import (
+	"crypto/tls"
+	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -8,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/certs"
 	"diskv/internal/resp"
 	"diskv/server"
 )
@@ -76,6 +80,26 @@ func TestMigrateNeedsOnlyItsOwnPermission(t *testing.T) {
 	require.Contains(t, c.args("MIGRATE", "host", "1", "", "0", "0", "KEYS", "k", "other"), "-NOPERM")
 	c.migrate(t, "k 0 600000").expect("SELECT").answer("+OK").expect("RESTORE k").answer("+OK")
 	require.Equal(t, "OK", c.receive())
+}
+
+func TestMigrateUsesTheTLSOfItsMember(t *testing.T) {
+	t.Parallel()
+	dir, client := newAuthority(t)
+	member, err := certs.In(dir, "member").Load()
+	require.NoError(t, err)
+	l, err := tls.Listen("tcp", "127.0.0.1:0", member)
+	require.NoError(t, err)
+	defer l.Close()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			defer conn.Close()
+			_, _ = io.WriteString(conn, "+OK\r\n+OK\r\n")
+			_, _ = io.Copy(io.Discard, conn)
+		}
+	}()
+	g := steadyGroup(t, 1, withTLS(dir))
+	request := fmt.Sprintf("SET k v\r\nMIGRATE 127.0.0.1 %d k 0 600000\r\n", l.Addr().(*net.TCPAddr).Port)
+	require.Equal(t, "+OK\r\n+OK\r\n", overTLS(g.Addrs[g.leader()], client, request))
 }
 
 func TestMigrateKeepsTheKeyIfTheTargetFails(t *testing.T) {

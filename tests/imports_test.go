@@ -39,7 +39,7 @@ var arrows = map[string][]string{
 	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
 	"server/redis": {
 		"server/config", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/hll", "internal/release", "internal/resp",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/hll", "internal/release", "internal/resp",
 	},
 	"server/monitor": {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
 	"server/route": {

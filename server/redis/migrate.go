@@ -51,8 +51,9 @@ func migrate(c *client, args [][]byte) {
 		millis = 1000
 	}
 	t := keyTransfer{MigrateOptions: options, client: c, database: args[4], target: migrateTarget{
-		addr:    net.JoinHostPort(string(args[1]), string(args[2])),
-		timeout: time.Duration(min(millis, time.Hour.Milliseconds())) * time.Millisecond,
+		addr:         net.JoinHostPort(string(args[1]), string(args[2])),
+		timeout:      time.Duration(min(millis, time.Hour.Milliseconds())) * time.Millisecond,
+		certificates: c.server.opts.Credentials().Certificates,
 	}}
 	defer t.target.close()
 	c.migrating = true

@@ -2,18 +2,21 @@ package redis
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"slices"
 	"time"
 
+	"diskv/internal/certs"
 	"diskv/internal/resp"
 )
 
 // migrateTarget is the connection of one MIGRATE. Its failures are error replies in the words
 // of Redis.
 type migrateTarget struct {
-	addr    string
-	timeout time.Duration // without progress
+	addr         string
+	timeout      time.Duration // without progress
+	certificates *certs.Source // nil without TLS
 
 	conn    net.Conn
 	replies *resp.ReplyReader
@@ -38,14 +41,17 @@ func (t *migrateTarget) dial(stop <-chan struct{}) (failure string) {
 	// Many commands in a row would otherwise leave all local ports in TIME_WAIT.
 	_ = conn.(*net.TCPConn).SetLinger(0)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	t.conn, t.replies = conn, resp.NewReplyReader(conn, resp.ReplyOptions{MaxReply: 4 << 10, MaxElems: 1})
+	if t.conn = conn; t.certificates != nil {
+		t.conn = tls.Client(conn, certs.For(t.certificates.Config(), t.addr))
+	}
+	t.replies = resp.NewReplyReader(t.conn, resp.ReplyOptions{MaxReply: 4 << 10, MaxElems: 1})
 	return ""
 }
 
 // call executes a command whose reply must be OK. A broken connection takes no further call.
 func (t *migrateTarget) call(args ...[]byte) (failure string, broken bool) {
 	for part := range slices.Chunk(resp.AppendCommand(nil, args...), flushBytes) {
-		_ = t.conn.SetWriteDeadline(time.Now().Add(t.timeout))
+		_ = t.conn.SetDeadline(time.Now().Add(t.timeout)) // the handshake of TLS also reads
 		if _, err := t.conn.Write(part); err != nil {
 			return "IOERR error or timeout writing to target instance", true
 		}
