@@ -41,6 +41,7 @@ func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 			return n, err
 		},
 		"connect-redis":    startForeign(t, "node", "node/driver.mjs", "connect-redis", "plain", addr).Incr,
+		"redis-sessions":   startForeign(t, "node", "node/driver.mjs", "redis-sessions", "plain", addr).Incr,
 		"node-redlock":     startForeign(t, "node", "node/driver.mjs", "redlock", "plain", addr).Incr,
 		"rate-limit-redis": startForeign(t, "node", "node/driver.mjs", "rate-limit-redis", "plain", addr).Incr,
 		"redis-py": func(ctx context.Context, key string) (n int64, err error) {

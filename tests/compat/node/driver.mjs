@@ -11,11 +11,11 @@
 // "first" runs what a user of the client writes first and replies with what it did.
 import { createInterface } from 'node:readline';
 import { ioredis } from './ioredis.mjs';
-import { connectRedis, rateLimitRedis, redlock } from './libraries.mjs';
+import { connectRedis, rateLimitRedis, redisSessions, redlock } from './libraries.mjs';
 import { nodeRedis } from './node-redis.mjs';
 
 const [name, mode, ...addrs] = process.argv.slice(2);
-const open = { ioredis, 'node-redis': nodeRedis, redlock, 'rate-limit-redis': rateLimitRedis, 'connect-redis': connectRedis }[name];
+const open = { ioredis, 'node-redis': nodeRedis, redlock, 'rate-limit-redis': rateLimitRedis, 'connect-redis': connectRedis, 'redis-sessions': redisSessions }[name];
 const nodes = addrs.map((addr) => {
   const colon = addr.lastIndexOf(':');
   return { host: addr.slice(0, colon), port: Number(addr.slice(colon + 1)) };

@@ -8,6 +8,7 @@ import session from 'express-session';
 import Redis from 'ioredis';
 import { RedisStore } from 'rate-limit-redis';
 import { createClient } from 'redis';
+import RedisSessions from 'redis-sessions';
 import Redlock from 'redlock';
 
 const hour = 3_600_000;
@@ -72,4 +73,19 @@ export async function connectRedis([node]) {
       return client.close();
     },
   };
+}
+
+// A session is a hash, and sets and sorted sets find it.
+export async function redisSessions([node]) {
+  const sessions = new RedisSessions.default({ ...node, wipe: 0 });
+  const app = 'shop';
+  const { token } = await sessions.create({ app, id: 'ada', ip: '127.0.0.1', ttl: 3600, d: { visits: 0 } });
+  let last = Promise.resolve();
+  async function visit() {
+    const visits = (await sessions.get({ app, token })).d.visits + 1;
+    await sessions.set({ app, token, d: { visits } });
+    assert.equal((await sessions.soid({ app, id: 'ada' })).sessions.length, 1);
+    return visits;
+  }
+  return { incr: () => (last = last.then(visit)), close: () => sessions.quit() };
 }

@@ -1,0 +1,15 @@
+# The chains of queues_test.go on Sidekiq: REDIS_URL=... CHAINS=n sidekiq -r ./jobs.rb
+require "sidekiq"
+
+class Step
+  include Sidekiq::Worker
+
+  def perform(chain, n)
+    Sidekiq.redis { |db| db.rpush("sidekiq:#{chain}", n) }
+    Step.perform_async(chain, n + 1)
+  end
+end
+
+# After a timeout the client repeats its command, and a busy machine would double a job.
+Sidekiq.configure_server { |config| config.redis = {network_timeout: 60} }
+Integer(ENV["CHAINS"]).times { |chain| Step.perform_async(chain, 0) }
