@@ -121,8 +121,11 @@ func (c *call) noteEntry(e seq.Entry, position int) {
 // save stores the draft if it has changed, and publishes the events. An empty draft removes
 // its key.
 func (v *collection) save(events ...string) {
-	c := v.c
-	if !v.changed || !c.spend(workAgain+len(v.key)+min(v.entries.Bytes(), workSeek)) {
+	c, work := v.c, workAgain+len(v.key)
+	if v.entries.Small() {
+		work += v.entries.Bytes() // to pack it
+	}
+	if !v.changed || !c.spend(work) {
 		return
 	}
 	if v.len() > 0 {

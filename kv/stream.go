@@ -38,7 +38,8 @@ type streamDraft struct {
 
 func (c *call) stream(key []byte) *streamDraft {
 	s := &streamDraft{collection: c.collection(key, TypeStream)}
-	length, head, _ := s.search(stream.HeadKey)
+	c.spend(workSeek / 4) // every command takes this path, so it is in the cache
+	length, head, _ := s.entries.Search(stream.HeadKey)
 	s.length, s.head, s.storedBytes = length, stream.ReadHead(head), s.entries.Bytes()
 	return s
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
 )
 
 // addEntries adds the IDs from first to last to the stream x.
@@ -90,7 +92,9 @@ func TestLargeStreamFitsTheBudget(t *testing.T) {
 		t.Skip("adds 100,000 entries")
 	}
 	m := newMachine(t)
-	m.addEntries(1, 100_000)
+	m.addEntries(1, 90_000)
+	adds := slices.Repeat([][][]byte{args(t, "XADD x * field value other value")}, 10_000)
+	require.Equal(t, "*10000", m.doArgs(kv.TransactionArgs([]byte("x"), nil, adds))[:6])
 	_, ids := idList(1, 1, 20_000)
 	for _, line := range []string{
 		"XRANGE x - +", "XGROUP CREATE x g 0",

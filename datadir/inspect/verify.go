@@ -162,7 +162,7 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 	m, err := c.dir.load(r, progress)
 	if s, ok := m.(datadir.Store); ok {
 		if err := s.CheckCollections(); err != nil {
-			return &Fault{File: path, Reason: err.Error(), Remedy: "diskvd does not notice this fault: copy the file for a bug report, then DEL the key or restore it with diskvlog replay"}
+			return &Fault{File: path, Reason: err.Error(), Remedy: "diskvd does not notice this fault: keep the file for a bug report, and DEL the key or restore it with diskvlog replay"}
 		}
 	}
 	return err
