@@ -90,8 +90,8 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 	other.shoot("follower-light")
 
 	leader.Kill()
+	p.awaitText("#fresh", "stale")
 	p.awaitText("#gone", "has not answered since")
-	require.Equal(t, "stale", p.text("#fresh"))
 	require.Contains(t, p.text("#members"), leader.Addr, "the last data stays visible")
 	p.shoot("stale-light")
 	next, err := g.Leader(patiently(t))
