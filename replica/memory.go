@@ -55,7 +55,7 @@ func (r *Replica) CapMemory(bytes int64) { r.memoryCap = bytes }
 // majority needs.
 func (r *Replica) Outgrown() bool {
 	own := int64(r.reports.resources.MemoryLimit / stateShare)
-	return own != 0 && r.core != nil && r.hasLeader && r.batchLimit > own && outgrown(r.machine.Memory(), own)
+	return own != 0 && r.core != nil && r.hasLeader && min(r.batchLimit, r.memoryLimit()) > own && outgrown(r.machine.Memory(), own)
 }
 
 // Memory returns the logical size of the state and its limit, in bytes. The

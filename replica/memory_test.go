@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -45,4 +46,21 @@ func TestMemoryLimitIsThatOfEveryMember(t *testing.T) {
 		require.EqualValues(t, 1000, m.machine().limit)
 		require.False(t, m.r.Outgrown())
 	}
+}
+
+// The last batch may come from a time when the members had more memory.
+func TestOnlyADispensableMemberIsOutgrown(t *testing.T) {
+	g := formed(t, 3, Options{})
+	report := func(limits ...uint64) {
+		for i, m := range g.members {
+			m.r.SetResources(Resources{MemoryLimit: limits[i]})
+		}
+		g.run(2 * memberReportInterval)
+	}
+	report(2000, 2000, 2000)
+	g.set("set a " + strings.Repeat("v", 100))
+	report(20, 2000, 2000)
+	require.True(t, g.members[0].r.Outgrown())
+	report(20, 20, 2000)
+	require.False(t, g.members[0].r.Outgrown(), "the majority needs it")
 }
