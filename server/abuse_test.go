@@ -55,7 +55,6 @@ func TestValuesUpToTheLimit(t *testing.T) {
 }
 
 func TestLargeValueGoesThroughAGroup(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3)
 	c := g.dial(g.leader())
 	value := strings.Repeat("0123456789abcdef", 8<<20/16)

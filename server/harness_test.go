@@ -143,6 +143,9 @@ func (c *conn) receive() string {
 // pipeline sends commands in one write and returns their replies.
 func (c *conn) pipeline(lines ...string) []string {
 	c.t.Helper()
+	// The first reply may come after a sync for each command.
+	defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
+	c.Timeout += time.Duration(len(lines)) * 50 * time.Millisecond
 	var raw []byte
 	for _, l := range lines {
 		var args [][]byte

@@ -129,7 +129,6 @@ func TestASilentMemberDelaysPublishersOnce(t *testing.T) {
 }
 
 func TestSlowSubscribersAreDisconnected(t *testing.T) {
-	t.Parallel()
 	for memory, most := range map[int64]int{32 << 20: 30, 8 << 30: 300} { // the member's limit, and the client's
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.MaxValueBytes = memory, 128<<10 })
 		g.subscriber(0, "SUBSCRIBE a")
@@ -237,7 +236,6 @@ func TestSentinelNamesTheNextLeader(t *testing.T) {
 
 // Matching all these notifications would take many minutes.
 func TestSlowPatternsDelayNeitherWritesNorAStop(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout = time.Millisecond })
 	s, c := g.dial(0), g.dial(0)
 	for i := range 500 {
@@ -254,7 +252,6 @@ func TestSlowPatternsDelayNeitherWritesNorAStop(t *testing.T) {
 
 // The search takes billions of steps.
 func TestASlowSearchForChannelsDelaysNoStop(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout, o.MaxMemoryBytes = time.Millisecond, 1<<30 })
 	s, c, other := g.dial(0), g.dial(0), g.dial(0)
 	for i := range 400 {

@@ -271,7 +271,6 @@ func TestShardIsServedWhileTargetIsDown(t *testing.T) {
 // While many large shards move, clients can write to each of them all the time, at
 // either group.
 func TestLargeMigrationFreezesOneBatchAtATime(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, 2)
 	c.change("MOVE 0-16383 1")
 	c.settle()

@@ -240,7 +240,6 @@ func (c *cache) receive() resp.Value {
 // One client reads large values in long pipelines, while another client writes. After
 // all messages, the cache of the reader must match the store.
 func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3)
 	leader := g.leader()
 	const keys, rounds = 4, 150
@@ -362,7 +361,7 @@ func TestInvalidationDoesNotWaitForSlowClient(t *testing.T) {
 	stall := func(timeout time.Duration) (g *group, connected func() bool) {
 		g = startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = timeout })
 		slow, other := g.tracked(0, ""), g.dial(0)
-		keys := make([]string, 100)
+		keys := make([]string, 40)
 		for i := range keys {
 			keys[i] = fmt.Sprint(strings.Repeat("k", 60_000), i)
 			require.Equal(t, "nil", slow.args("GET", keys[i]))

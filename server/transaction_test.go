@@ -336,7 +336,6 @@ func TestWatchedKeysAreReadFromTheLeader(t *testing.T) {
 
 // The replies exceed the limit for one batch.
 func TestTransactionsWithLongReplies(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	value := strings.Repeat("x", 1<<20)
 	require.Equal(t, "OK", g.dial(g.leader()).args("SET", "k", value))
@@ -383,7 +382,6 @@ func TestRepliesOfATransactionAreBounded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	t.Parallel()
 	g := startGroup(t, 1)
 	c := g.dial(0)
 	for range 20 {
@@ -405,7 +403,6 @@ func TestRepliesOfATransactionAreBounded(t *testing.T) {
 // A command that exceeds every budget cannot be queued. A transaction that exceeds the
 // budget as a whole changes nothing.
 func TestExceededBudgetAbortsTransaction(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 1)
 	c := g.dial(0)
 	require.Equal(t, "OK", c.do("MULTI"))
