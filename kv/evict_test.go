@@ -100,3 +100,10 @@ func TestFrequencySurvivesWritesAndDecays(t *testing.T) {
 	m.sleep(3 * time.Minute)
 	require.Equal(t, fmt.Sprintf(":%d\r\n", n-3), m.do("OBJECT FREQ k"))
 }
+
+func TestWriteAcrossTheLimitEvictsBeforeTheNextRead(t *testing.T) {
+	m := newMachine(t)
+	m.expect("DISKV.SETTINGS maxmemory-policy volatile-random", "+OK", "SET k v EX 100", "+OK")
+	m.store.LimitMemory(m.store.Memory() + 1000)
+	m.expect("SETRANGE large 1999 v", ":2000", "EXISTS k", ":0")
+}

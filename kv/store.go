@@ -263,6 +263,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	if added := s.expires - expires; added > reapPerCommand {
 		s.reap(added)
 	}
+	if a.grows || a.mayGrow {
+		s.evictAtLimit() // as in Redis, before the next read
+	}
 	return c.out, true
 }
 
