@@ -84,7 +84,7 @@ var commands = NewTable(typeCommands...).With(
 	&Spec{"diskv.exec", -3, Write | DenyOOM | NoMulti | MovableKeys, 1, 1, 1, "RW access update", short, "transactions", "0.1.0", "Depends on the commands.", "Execute commands atomically if watched keys have not changed", nil, nil},
 
 	&Spec{"diskv.range", -3, ReadOnly | ranges, 1, 2, 1, "RO access", manyValues, "generic", "0.1.0", "O(log(N)+M) where N is the number of keys and M the number returned", "Return an ordered range of keys with one hash tag, and their values", nil, rangeKeys},
-	&Spec{"diskv.evict", -4, Write | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(N)", "Evict the keys that the leader has chosen", nil, evictChosen},
+	&Spec{"diskv.evict", -4, Write | noData | Admin | NoScript | NoMulti, 0, 0, 0, "", short, "server", "0.1.0", "O(N)", "Evict the keys that the leader has chosen", nil, evictChosen},
 	&Spec{"diskv.slot", 2, ReadOnly | Fast | noTouch, 1, 1, 1, "RO", short, "generic", "0.1.0", "O(1)", "Return the log slot of the last change of a key", nil, lastChange},
 
 	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a Lua script", nil, eval},

@@ -27,6 +27,7 @@ func TestStoreChecksTheUserOfACommand(t *testing.T) {
 		{"+@all %R~k", "DISKV.DB 1 DEL k", "NOPERM"},
 		{"+@all %R~k", "BITFIELD k GET u8 0", "*1"},
 		{"+@all %R~k", "BITFIELD k GET u8 0 SET u8 0 1", "NOPERM"},
+		{"+@write ~a", "DISKV.EVICT 1 0 b", "NOPERM"},
 		{"+@all -@read ~*", "GET k", "the 'get' command"},
 		{"+object -object|freq ~*", "OBJECT FREQ k", "the 'object|freq' command"},
 		{"+sort %R~*", "SORT k BY w*", "*0"},

@@ -99,7 +99,7 @@ func (srv *Server) serveWaiters(r *replica.Replica) {
 // confirmation receives whether this member still leads and has applied all acknowledged writes.
 type confirmation chan bool
 
-var emptyQuery = (&kv.Command{Args: [][]byte{[]byte("SELECT"), []byte("0")}}).Append(nil)
+var emptyQuery = (&kv.Command{User: kv.Member, Args: [][]byte{[]byte("SELECT"), []byte("0")}}).Append(nil)
 
 func (c confirmation) ask(r *replica.Replica) { r.Read(c, emptyQuery) }
 
