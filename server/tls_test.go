@@ -63,6 +63,16 @@ func TestGroupWorksOverTLS(t *testing.T) {
 	reply := "+OK\r\n" + string(resp.AppendBulk(nil, value))
 	require.Equal(t, strings.Repeat(reply, 3), overTLS(follower, config, strings.Repeat(request, 3)))
 	require.Contains(t, overTLS(follower, config, "HELLO 3\r\nSUBSCRIBE c\r\nPUBLISH c news\r\nPING\r\n"), "news")
+
+	waiter, err := tls.Dial("unix", strings.TrimPrefix(follower, "unix:"), certs.For(config, follower))
+	require.NoError(t, err)
+	_, err = io.WriteString(waiter, "BLPOP queue 0\r\n")
+	require.NoError(t, err)
+	leader := g.Addrs[g.leader()]
+	blocked := func() bool { return strings.Contains(overTLS(leader, config, "INFO clients\r\n"), "blocked_clients:1") }
+	require.Eventually(t, blocked, patience, 10*time.Millisecond)
+	require.NoError(t, waiter.Close())
+	require.Eventually(t, func() bool { return !blocked() }, patience/2, 10*time.Millisecond, "the wait ends before the request timeout")
 }
 
 func TestTLSAdmitsOnlyCertifiedClients(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/kv"
+	"diskv/server/transport"
 )
 
 // Blocking is a blocking command on its way to the leader at which it waits. It has a
@@ -143,7 +144,7 @@ func (rt *Router) cancelWhenMoved(ctx context.Context, p kv.Prepared, l *link) (
 				view = rt.View()
 			}
 		}
-		if conn, ok := l.conn.(interface{ CloseWrite() error }); ok {
+		if conn, ok := transport.Socket(l.conn).(interface{ CloseWrite() error }); ok { // the leader watches only the socket
 			_ = conn.CloseWrite()
 		}
 		_ = l.conn.SetDeadline(time.Now().Add(rt.opts.Replica.RequestTimeout))
