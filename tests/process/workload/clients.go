@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,6 +52,7 @@ func (l *Load) execute(o *Op) error {
 	defer cancel()
 	command := client.Query(o.command()...)
 	command.Write = o.Verb != Get
+	command.Key = slices.Index(o.command(), o.Key) // a script has it later
 	v, err := l.o.Client.Do(ctx, command)
 	var impossible error
 	switch {
