@@ -13,8 +13,7 @@ import (
 const (
 	defaultSegmentBytes = 3 << 20
 	// maxWrite bounds the bytes of one write and sync, unless a single Append has more. A
-	// larger batch would increase latency, and the memory of the tail, which tidwall/wal
-	// keeps in memory.
+	// larger batch would increase latency, and the buffers of the tail.
 	maxWrite = 1 << 20
 	// defaultIdle is the idle time before the writer adds a sync mark. It is much longer
 	// than the pause of a client that waits for each reply, so such a client never pays for

@@ -94,6 +94,7 @@ type tail struct {
 	// tidwall/wal writes the entries through a descriptor of its own. It can only open real
 	// files, so on other file systems log is nil, and flush writes the same bytes from raw.
 	log   *tidwall.Log
+	cache *[]byte // see cacheOf
 	batch tidwall.Batch
 	raw   []byte
 
@@ -161,6 +162,7 @@ func (t *tail) openLog() (err error) {
 	if err != nil {
 		return err
 	}
+	t.cache = cacheOf(t.log)
 	info, err := t.file.Stat()
 	if err != nil {
 		return err
@@ -239,6 +241,7 @@ func (t *tail) flush(ahead int64) error {
 	var err error
 	if t.log != nil {
 		err = t.log.WriteBatch(&t.batch)
+		*t.cache = (*t.cache)[:0]
 	} else {
 		_, err = t.file.WriteAt(t.raw, t.size)
 		t.raw = nil
