@@ -114,6 +114,33 @@ func (d *dictionary) put(name, value []byte) bool {
 	return !found
 }
 
+// putPairs sets fields of a hash. It rebuilds a hash of few fields once, not for each pair.
+func (d *dictionary) putPairs(pairs [][]byte) {
+	const fewFields, fewBytes = 32, 2 << 10
+	size := d.entries.Bytes()
+	for _, word := range pairs {
+		size += len(word)
+	}
+	if len(pairs) == 2 || d.hashed() || d.len()+len(pairs)/2 > fewFields || size > fewBytes {
+		for ; len(pairs) > 0 && d.c.going(); pairs = pairs[2:] {
+			d.put(pairs[0], pairs[1])
+		}
+		return
+	}
+	entries := make([]seq.Entry, 0, fewFields)
+	for _, e := range d.entries.Forward(0, d.len()) {
+		entries = append(entries, e)
+	}
+	for ; len(pairs) > 0; pairs = pairs[2:] {
+		if i := slices.IndexFunc(entries, func(e seq.Entry) bool { return bytes.Equal(e.Key, pairs[0]) }); i >= 0 {
+			entries[i].Value = pairs[1]
+		} else {
+			entries = append(entries, seq.Entry{Key: pairs[0], Value: pairs[1]})
+		}
+	}
+	d.splice(0, d.len(), entries...)
+}
+
 // remove removes a name, and reports whether it existed.
 func (d *dictionary) remove(name []byte) bool {
 	i, _, found := d.find(name)

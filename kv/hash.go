@@ -38,9 +38,7 @@ func hset(c *call) {
 	}
 	h := c.dictionary(c.args[1], TypeHash)
 	before := h.len()
-	for i := 2; i < len(c.args) && c.going(); i += 2 {
-		h.put(c.args[i], c.args[i+1])
-	}
+	h.putPairs(c.args[2:])
 	if h.save("hset"); c.spec.Name == "hmset" {
 		c.ok()
 	} else {

@@ -87,18 +87,22 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 	if text != "" {
 		return Prepared{}, resp.AppendError(nil, text)
 	}
-	return r.Prepare(0)
+	return r.Prepare(0, new(Scratch))
 }
+
+// Scratch is memory for one [Resolved.Prepare] at a time.
+type Scratch struct{ call call }
 
 // Prepare is like the function [Prepare], for a resolved command of this package. db is
 // the selected database.
-func (r Resolved) Prepare(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, true) }
+func (r Resolved) Prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) { return r.prepare(db, s) }
 
 // PrepareQueued is like Prepare, for a command after MULTI. It accepts wrong options,
 // because Redis reports them only in the reply to EXEC.
-func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, false) }
+func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, nil) }
 
-func (r Resolved) prepare(db uint8, check bool) (p Prepared, refusal []byte) {
+// prepare checks the options only if it has memory for that.
+func (r Resolved) prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) {
 	args := r.Args
 	a, text := r.admit()
 	if text != "" {
@@ -112,10 +116,10 @@ func (r Resolved) prepare(db uint8, check bool) (p Prepared, refusal []byte) {
 		p, refusal = prepareOnce(args, a.shard)
 		p.Command.DB = db
 		return p, refusal
-	case check:
-		c := call{args: args, shard: a.shard, maxValue: hardMaxValue}
-		c.run(a.spec)
-		refusal = c.out
+	case s != nil:
+		s.call = call{args: args, shard: a.shard, maxValue: hardMaxValue}
+		s.call.run(a.spec)
+		refusal, s.call = s.call.out, call{}
 	}
 	if len(refusal) > 0 {
 		return Prepared{}, refusal
@@ -146,7 +150,7 @@ func prepareIn(args [][]byte) (Prepared, []byte) {
 	if refusal = cmp.Or(wrongIndex, refusal); refusal != "" {
 		return Prepared{}, resp.AppendError(nil, refusal)
 	}
-	return r.Prepare(db)
+	return r.Prepare(db, new(Scratch))
 }
 
 // prepareOnce unwraps DISKV.ONCE key session number command ..., whose key is

@@ -36,7 +36,7 @@ type proposal struct {
 }
 
 // Propose requests the execution of a command through the log. The caller must
-// not change the command afterwards.
+// not change the command before its reply.
 func (r *Replica) Propose(t Token, cmd []byte) {
 	p := &r.proposals
 	switch {
@@ -65,6 +65,16 @@ func (r *Replica) enqueue(c command) {
 	}
 	p.queue = append(p.queue, c)
 	p.bytes += len(c.bytes)
+}
+
+// dequeue removes the first n commands.
+func (p *proposals) dequeue(n int) {
+	if n == len(p.queue) {
+		p.queue = emptied(p.queue)
+		return
+	}
+	clear(p.queue[:n])
+	p.queue = p.queue[n:]
 }
 
 // nextBatch measures the first whole pipelines that fit into limit bytes. It takes at
@@ -106,8 +116,7 @@ func (r *Replica) proposeQueue() {
 		p.waiting[slot] = &proposal{
 			origin: r.core.Promised(), tokens: tokens, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
 		}
-		clear(p.queue[:n])
-		p.queue = p.queue[n:]
+		p.dequeue(n)
 	}
 }
 
@@ -163,8 +172,7 @@ func (r *Replica) refuseQueue(n int) {
 		r.reply(c.token, NotLeader, nil)
 		p.bytes -= len(c.bytes)
 	}
-	clear(p.queue[:n])
-	p.queue = p.queue[n:]
+	p.dequeue(n)
 }
 
 // expireRequests ends the requests that have waited for too long. A backlog is no

@@ -13,6 +13,8 @@ type reads struct {
 	groups  map[uint64][]query // wait for the confirmation with that number
 	lastID  uint64
 	ready   []query      // wait for their turn
+	lent    []query      // the list whose memory ready uses
+	spare   []query      // memory for next
 	parked  []*Allowance // whose queries wait for room in the shared allowance
 	expired []query      // confirmed, but wait for a time entry
 	want    bool         // a time entry is needed
@@ -66,7 +68,7 @@ func (r *Replica) confirmQueries() {
 	}
 	rs.lastID++
 	rs.groups[rs.lastID] = rs.next
-	rs.next = nil
+	rs.next, rs.spare = rs.spare, nil
 	r.core.Read(rs.lastID)
 }
 
@@ -84,7 +86,7 @@ func (r *Replica) admitReads(states []paxos.ReadState) {
 			group[i].at, group[i].after = r.time(), r.core.Commit()
 		}
 		if len(rs.ready) == 0 {
-			rs.ready = group // saves a copy
+			rs.ready, rs.lent = group, group // saves a copy
 		} else {
 			rs.ready = append(rs.ready, group...)
 		}
@@ -118,7 +120,9 @@ func (r *Replica) answerNext(next paxos.Slot) bool {
 	}
 	q := rs.ready[0]
 	rs.ready[0] = query{}
-	rs.ready = rs.ready[1:]
+	if rs.ready = rs.ready[1:]; len(rs.ready) == 0 {
+		rs.ready, rs.lent, rs.spare = nil, nil, emptied(rs.lent)
+	}
 	r.answer(q)
 	return true
 }
@@ -138,6 +142,7 @@ func (r *Replica) answer(q query) {
 		r.reply(q.token, Deferred, nil)
 		return
 	}
+	r.reserveReply()
 	start, before := len(r.arena), r.machine.Work()
 	if attributed, ok := r.machine.(Attributed); ok {
 		attributed.Executing(q.token)

@@ -177,12 +177,16 @@ func New(cfg Config) (*Replica, error) {
 
 func (r *Replica) newCore() {
 	r.digests.chain = firstDigest
+	window := r.opts.WindowBytes
+	if r.id.Size == 1 {
+		window = 1 // no member can lag
+	}
 	r.core = paxos.New(paxos.Config{
 		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
 		Recovering:      r.id.Phase == PhaseRecovering,
 		Rand:            r.rand,
 		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
-		WindowBytes: r.opts.WindowBytes, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
+		WindowBytes: window, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})
 }
@@ -406,7 +410,10 @@ func (r *Replica) Output() Output {
 	r.noteLeader()
 	out := r.out
 	out.More = r.hasWork()
-	r.out, r.arena = Output{}, nil
+	r.out = Output{}
+	if cap(r.arena) > arenaBytes {
+		r.arena = nil
+	}
 	return out
 }
 

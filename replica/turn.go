@@ -142,6 +142,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 // applyCommand executes a command. own is the proposal that waits for the reply,
 // or nil.
 func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
+	r.reserveReply()
 	start, before := len(r.arena), r.machine.Work()
 	r.arena = r.machine.Apply(r.arena, command)
 	r.charge(before)

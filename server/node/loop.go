@@ -92,6 +92,7 @@ func (n *Node) carryOut(out replica.Output) {
 			req.Finish(reply)
 		}
 	}
+	n.replica.Recycle(out.Replies)
 	if len(out.Decided) > 0 {
 		n.hooks.Decided(out.Decided, n.Uptime())
 	}

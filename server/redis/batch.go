@@ -1,6 +1,10 @@
 package redis
 
-import "diskv/replica"
+import (
+	"sync"
+
+	"diskv/replica"
+)
 
 // batch holds requests of one client and of one kind, which are executed together. A
 // client has only one batch at a time. So a read sees all earlier writes of its
@@ -9,9 +13,9 @@ type batch struct {
 	client  *client
 	tracker *tracker // of the client; nil without tracking
 	kind    batchKind
-	reqs    []request // must not move while the loop uses it
-	bytes   int       // size of the commands
-	held    int       // largest possible size of the replies; see maxHeld
+	batchMemory
+	bytes int // size of the commands
+	held  int // largest possible size of the replies; see maxHeld
 
 	polled bool          // a poller has submitted the batch, and nobody waits for done
 	done   chan struct{} // capacity 1
@@ -21,6 +25,15 @@ type batch struct {
 	replyBytes int
 	allow      replica.Allowance
 }
+
+// batchMemory is reused by later batches.
+type batchMemory struct {
+	reqs     []request // must not move while the loop uses it
+	commands []byte    // the encoding of small writes
+}
+
+// spareMemory holds each *batchMemory that is too large for an idle client.
+var spareMemory sync.Pool
 
 type batchKind uint8
 
@@ -39,6 +52,8 @@ const (
 	maxBatchBytes = 4 << 20
 	// keptBatch is the capacity for requests that a client keeps between two batches.
 	keptBatch = 64
+	// keptCommands is the same for the bytes of encoded writes.
+	keptCommands = 4 << 10
 )
 
 // add adds a request, and returns false if it needs another batch. An empty batch takes
@@ -51,8 +66,18 @@ func (b *batch) add(req *request, kind batchKind) bool {
 	if len(b.reqs) > 0 && (kind != b.kind || len(b.reqs) >= maxBatch || b.bytes+size > maxBatchBytes || b.held+held > maxHeld) {
 		return false
 	}
-	if req.encoded == nil && kind < forwards {
-		req.encoded = req.Command.Append(make([]byte, 0, size))
+	if b.reqs == nil {
+		if spare, ok := spareMemory.Get().(*batchMemory); ok {
+			b.batchMemory = *spare
+		}
+	}
+	switch start := len(b.commands); {
+	case kind >= forwards || req.encoded != nil && !req.borrowed:
+	case kind == writes && size <= keptCommands:
+		b.commands = req.Command.Append(b.commands)
+		req.encoded, req.borrowed = b.commands[start:], true
+	default:
+		req.encoded, req.borrowed = req.Command.Append(make([]byte, 0, size)), false
 	}
 	if req.tracked = c.tracks(&req.Prepared); req.tracked {
 		req.keys, req.loose = req.Reads()
@@ -70,8 +95,10 @@ func (b *batch) add(req *request, kind batchKind) bool {
 func (b *batch) reset() {
 	clear(b.reqs)
 	b.reqs, b.bytes, b.held, b.polled = b.reqs[:0], 0, 0, false
-	if cap(b.reqs) > keptBatch {
-		b.reqs = nil
+	b.commands = b.commands[:0]
+	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands {
+		spareMemory.Put(new(b.batchMemory))
+		b.batchMemory = batchMemory{}
 	}
 }
 

@@ -33,6 +33,8 @@ type client struct {
 	state  clientState
 	login  login
 
+	scratch kv.Scratch
+
 	loan     *loan
 	ordinary int // rounds since the last one that a poller could not have served
 

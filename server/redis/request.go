@@ -29,7 +29,8 @@ type command struct {
 // batch is done.
 type request struct {
 	kv.Prepared
-	encoded []byte // as a log entry or as a query; nil: not yet
+	encoded  []byte // as a log entry or as a query
+	borrowed bool   // encoded belongs to the batch, and ends with it
 	// fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
 	fixed bool
@@ -82,7 +83,7 @@ func (c *client) prepare(cmd *command) string {
 	if c.tx.open {
 		req.Prepared, refusal = cmd.PrepareQueued(c.state.db)
 	} else {
-		req.Prepared, refusal = cmd.Prepare(c.state.db)
+		req.Prepared, refusal = cmd.Prepare(c.state.db, &c.scratch)
 	}
 	req.Command.FewReplicas = srv.limits.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)

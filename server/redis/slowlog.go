@@ -2,7 +2,7 @@ package redis
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,12 +32,13 @@ type slowlog struct {
 
 	mu      sync.Mutex
 	next    int64       // id
-	entries []slowEntry // newest last
+	entries []slowEntry // a ring: under load every command is slow, and must leave no garbage
+	oldest  int         // index; 0 until the ring is full
 }
 
 type slowEntry struct {
-	id, at, took int64 // at in s since the Unix epoch, took in us
-	args         [][]byte
+	id, at, took int64  // at in s since the Unix epoch, took in us
+	args         []byte // as a reply
 	addr, name   string
 }
 
@@ -62,46 +63,51 @@ func (c *client) noteSlow(took time.Duration, words func() [][]byte) {
 	if limit := l.threshold.Load(); limit < 0 || took.Microseconds() < limit || c.migrating {
 		return
 	}
-	e := slowEntry{at: time.Now().Unix(), took: took.Microseconds(), args: shorten(words()), addr: c.addr, name: c.state.name}
+	at, args := time.Now().Unix(), words()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	e.id = l.next
 	l.next++
-	l.entries = append(l.entries, e)
-	l.trim()
-}
-
-// trim drops the oldest entries above the limit.
-func (l *slowlog) trim() {
-	if n := len(l.entries) - int(l.most.Load()); n > 0 {
-		clear(l.entries[:n])
-		l.entries = l.entries[n:]
+	switch most := int(l.most.Load()); {
+	case most == 0:
+		return
+	case len(l.entries) < most:
+		l.entries = append(l.entries, slowEntry{})
+	default:
+		l.oldest = (l.oldest + 1) % most
 	}
+	e := l.newest(0)
+	*e = slowEntry{id: l.next - 1, at: at, took: took.Microseconds(), args: appendShortened(e.args[:0], args), addr: c.addr, name: c.state.name}
 }
 
-// resize changes the limit of entries.
+// newest returns the entry that has i newer ones.
+func (l *slowlog) newest(i int) *slowEntry {
+	return &l.entries[(l.oldest+len(l.entries)-1-i)%len(l.entries)]
+}
+
+// resize changes the limit of entries, and drops the oldest ones above it.
 func (l *slowlog) resize(most int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.most.Store(most)
-	l.trim()
+	ordered := slices.Concat(l.entries[l.oldest:], l.entries[:l.oldest])
+	l.entries, l.oldest = slices.Delete(ordered, 0, max(len(ordered)-int(most), 0)), 0
 }
 
-// shorten copies the part of a command that the slow log keeps.
-func shorten(words [][]byte) [][]byte {
+// appendShortened appends the part of a command that the slow log keeps, as an array.
+func appendShortened(dst []byte, words [][]byte) []byte {
 	n := min(len(words), slowArgs)
-	out := make([][]byte, n)
+	dst = resp.AppendArray(dst, n)
+	var room [2 * slowArgBytes]byte
 	for i, w := range words[:n] {
 		switch {
 		case i == slowArgs-1 && len(words) > slowArgs:
-			out[i] = fmt.Appendf(nil, "... (%d more arguments)", len(words)-slowArgs+1)
+			w = fmt.Appendf(room[:0], "... (%d more arguments)", len(words)-slowArgs+1)
 		case len(w) > slowArgBytes:
-			out[i] = fmt.Appendf(nil, "%s... (%d more bytes)", w[:slowArgBytes], len(w)-slowArgBytes)
-		default:
-			out[i] = []byte(strings.Clone(string(w)))
+			w = fmt.Appendf(append(room[:0], w[:slowArgBytes]...), "... (%d more bytes)", len(w)-slowArgBytes)
 		}
+		dst = resp.AppendBulk(dst, w)
 	}
-	return out
+	return dst
 }
 
 func slowlogGet(c *client, args [][]byte) {
@@ -126,12 +132,12 @@ func slowlogGet(c *client, args [][]byte) {
 	}
 	c.out = resp.AppendArray(c.out, n)
 	for i := range n {
-		e := &l.entries[len(l.entries)-1-i]
+		e := l.newest(i)
 		c.out = resp.AppendArray(c.out, 6)
 		c.out = resp.AppendInt(c.out, e.id)
 		c.out = resp.AppendInt(c.out, e.at)
 		c.out = resp.AppendInt(c.out, e.took)
-		c.out = resp.AppendCommand(c.out, e.args...)
+		c.out = append(c.out, e.args...)
 		c.out = resp.AppendBulkString(c.out, e.addr)
 		c.out = resp.AppendBulkString(c.out, e.name)
 	}
@@ -148,6 +154,6 @@ func slowlogReset(c *client, _ [][]byte) {
 	l := c.server.slowlog
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries = nil
+	l.entries, l.oldest = nil, 0
 	c.ok()
 }

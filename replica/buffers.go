@@ -1,0 +1,33 @@
+package replica
+
+// A collection of a large heap is expensive, so requests leave as little garbage as possible.
+const (
+	// keptRequests is the largest capacity of a list of requests or replies that is reused.
+	keptRequests = 8 << 10
+	// arenaBytes is the size of the memory that small replies share.
+	arenaBytes = 8 << 10
+)
+
+// emptied returns an empty list, with the memory of a used one unless that is large.
+func emptied[T any](used []T) []T {
+	if cap(used) > keptRequests {
+		return nil
+	}
+	clear(used)
+	return used[:0]
+}
+
+// Recycle lets a later [Output] reuse the list of replies of an earlier one. Their data
+// stays valid. The call is optional.
+func (r *Replica) Recycle(replies []Reply) {
+	if len(r.out.Replies) == 0 {
+		r.out.Replies = emptied(replies)
+	}
+}
+
+// reserveReply makes room for a small reply, so that the arena rarely copies earlier ones.
+func (r *Replica) reserveReply() {
+	if cap(r.arena)-len(r.arena) < arenaBytes/16 {
+		r.arena = make([]byte, 0, arenaBytes)
+	}
+}
