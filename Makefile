@@ -27,7 +27,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare lint fmt tidy clean
+.PHONY: help build test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -77,6 +77,10 @@ tests/compat/node/node_modules: tests/compat/node/package-lock.json
 bench-compare: ## write docs/performance.md: diskv, etcd and Redis under load, ROUNDS (5) times; PROFILES=dir
 	@command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
 	cd tests/bench/load && $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --rounds $(ROUNDS) --duration $(EACH) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+
+bench-memory: ## write the table of memory per key in docs/performance.md: diskv and Redis
+	@command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
+	cd tests/bench/load && $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --memory 3000000
 
 bench: ## run the Go benchmarks
 	$(PROGRESS) $(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client

@@ -3,6 +3,7 @@
 // rounds.
 //
 //	go run ./compare --out ../../../docs                           # make bench-compare
+//	go run ./compare --out ../../../docs --memory 3000000          # make bench-memory
 //	go run ./compare --out /tmp --rounds 1 --duration 2s           # a short trial
 //	go run ./compare --out ../../../docs --render                  # recreate the page from the numbers
 //	go run ./compare --out /tmp --rounds 1 --profiles /tmp/where   # also write profiles of diskvd
@@ -56,6 +57,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	profiles := f.String("profiles", "", "`directory` for processor profiles of diskvd under each load, taken after the rounds; none: no profiles")
+	memory := f.Int("memory", 0, "measure only the memory per key, with this `number` of keys, and add it to performance.json")
 	render := f.Bool("render", false, "measure nothing: make the page and the chart from performance.json")
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -67,8 +69,11 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	case s.Rounds < 1 || s.Duration <= 0 || s.Warmup < 0:
 		return errors.New("--rounds and --duration must be above 0, --warmup must not be negative")
 	}
-	if *render {
+	if *render || *memory > 0 {
 		r, err := readResults(*out)
+		if err == nil && !*render {
+			r.PerKey, err = compareMemory(ctx, *memory, *dir, say)
+		}
 		if err != nil {
 			return err
 		}
@@ -80,6 +85,9 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	}
 	r, err := compare(ctx, s, *dir, *profiles, say)
 	if r != nil {
+		if earlier, err := readResults(*out); err == nil {
+			r.PerKey = earlier.PerKey
+		}
 		err = errors.Join(err, r.write(*out))
 	}
 	return err

@@ -20,6 +20,8 @@ type results struct {
 	Syncs      []syncs     `json:"syncs"` // latencies of the disk before each round
 	Measured   []measured  `json:"measured"`
 	Footprints []footprint `json:"footprints"`
+
+	PerKey *memoryResults `json:"per_key,omitempty"` // from a run of its own
 }
 
 // settings are the parameters of all rounds.
