@@ -11,7 +11,7 @@ var listAttacks = typeAttacks{
 		"blmove":     {words("{a}biglist {a}list LEFT RIGHT 1e-4900")},
 		"blmpop":     {words("0 1 {a}list RIGHT COUNT 400000")},
 		"blpop":      {joined(repeated("{a}none", 60_000), words("0"))},
-		"brpop":      {words("{a}biglist 1e4900")},
+		"brpop":      {words("{a}biglist 0")},
 		"brpoplpush": {words("{a}list {a}list 0.1")},
 		"lindex":     {words("{a}biglist 0")},
 		"linsert":    {words("{a}list AFTER none x")},

@@ -110,6 +110,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	}
 	e := session{id: cmd.Session, seq: cmd.Seq, shard: a.shard, used: max(now, int64(cmd.Session.birth))}
 	if reply := dst[start:]; len(reply) <= MaxSessionReply || a.mayPop() && len(reply) <= min(cmd.limit()+2*MaxKey, maxPoppedReply) {
+		s.work += int64(len(reply))
 		e.reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	s.remember(e)

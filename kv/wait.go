@@ -99,7 +99,7 @@ func appendBackward(args [][]byte, values []resp.Value) [][]byte {
 	return args
 }
 
-// Pin replaces the IDs of an XREAD by those of [WaitingClient.Blocked], if there are any.
+// Pin gives an XREAD the IDs from [WaitingClient.Blocked], if there are any.
 func (p *Prepared) Pin(ids []byte) {
 	args := p.Command.Args
 	if pinned := bytes.Fields(ids); len(pinned) > 0 && len(pinned) < len(args) {

@@ -99,9 +99,9 @@ type Waiters struct {
 }
 
 const (
-	// waiterBytes is the memory of a waiter, and placeBytes that of each of its keys.
+	// waiterBytes is the memory of a waiter. Each of its keys adds placeBytes.
 	waiterBytes, placeBytes = 512, 320
-	// maxWaiterBytes bounds the time to handle one waiter, and stepBytes that of one step.
+	// maxWaiterBytes bounds the time to handle one waiter. stepBytes bounds one step.
 	maxWaiterBytes, stepBytes = 4 << 20, 1 << 20
 
 	errWaitersFull = "OOM blocked clients take too much memory (--max-memory): wait for fewer keys"
@@ -121,7 +121,7 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 	ws.store, ws.leading, s.waiters = s, leading, ws
 }
 
-// Enter adds a waiter. Tickets follow the date now, so that those of an earlier leader come first.
+// Enter adds a waiter. Tickets follow the date now, so an earlier leader's tickets come first.
 func (ws *Waiters) Enter(w *Waiter, now int64) {
 	w.size = int64(waiterBytes + placeBytes*len(w.keys) + 2*w.Command.Size())
 	switch {

@@ -291,3 +291,8 @@ func TestWaitRefundRestoresTheKey(t *testing.T) {
 		require.Equal(t, "a 0.1 b 2 c +Inf", l.query("ZRANGE z 0 -1 WITHSCORES"), line)
 	}
 }
+
+func TestWaitingCommandGoldenBytes(t *testing.T) {
+	c := kv.Command{Waiting: true, Args: [][]byte{[]byte("x")}}
+	require.Equal(t, []byte{1, 64, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 'x'}, c.Append(nil))
+}

@@ -67,8 +67,28 @@ func TestBlockingOnEveryMember(t *testing.T) {
 	}
 	c, _ := g.blockAt(g.follower(), "BLPOP k 0")
 	g.stop(g.follower())
+	if v, err := c.Receive(); err == nil { // the stop has run out of time
+		require.Error(t, v.Err())
+	}
 	c.requireClosed()
 	leader.awaitBlockedClients(0)
+}
+
+func TestBlockingRefundsAClientThatLeft(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 2, forwarding)
+	leader, follower := g.leader(), g.follower()
+	c, _ := g.blockAt(leader, "DISKV.DB 1 BLPOP k 0")
+	pusher, admin := g.dial(leader), g.dial(leader)
+	require.Equal(t, "OK", pusher.do("SELECT 1"))
+	g.stop(follower) // no slot can be chosen
+	require.NoError(t, pusher.Send("RPUSH", "k", "job"))
+	admin.awaitReply("CLIENT LIST", "cmd=rpush")
+	admin.do("INFO") // a round of the loop
+	c.Close()
+	g.start(follower)
+	require.Equal(t, "1", pusher.receive())
+	require.Equal(t, `["k" "job"]`, pusher.do("BLPOP k 0"))
 }
 
 // The link breaks before, during or after the pop of an element beyond kv.MaxSessionReply.

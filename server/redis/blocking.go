@@ -182,19 +182,25 @@ func (b *blockingCall) finish(reply []byte) {
 
 // refund puts elements back that the group has popped while their client was leaving.
 func (b *blockingCall) refund(reply []byte) {
-	srv := b.client.server
+	c, srv := b.client, b.client.server
 	popped, _ := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply()
 	args := b.wait.Refund(popped)
 	if args == nil {
 		return
 	}
-	p, refusal := kv.Prepare(args)
-	if refusal == nil {
-		p.Command.DB, p.Command.User = b.Command.DB, kv.Member
-		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { refusal = v.Str })
+	p, outcome := kv.Prepare(args)
+	p.Command.DB, p.Command.Databases, p.Command.User = b.Command.DB, b.Command.Databases, kv.Member
+	switch before := len(c.out); {
+	case outcome != nil:
+	case srv.router.View().Locate(&p).Here: // a single node with a password cannot forward to itself
+		c.enqueue(&request{Prepared: p, begun: srv.node.Uptime()}, writes)
+		c.finishBatch()
+		c.out, outcome = c.out[:before], c.out[before:]
+	default:
+		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { outcome = resp.AppendValue(nil, v) })
 	}
-	if len(refusal) > 0 {
-		srv.node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", b.client.addr, "error", errorText(refusal))
+	if isError(outcome) {
+		srv.node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", c.addr, "error", errorText(outcome))
 	}
 }
 
