@@ -145,3 +145,25 @@ func TestCopiesOfACollectionStayWithinTheMemoryLimit(t *testing.T) {
 	require.Equal(t, ":1\r\n", m.do("DBSIZE"))
 	require.Equal(t, ":1\r\n", m.do("COPY h c"))
 }
+
+func TestManyElementsInOneCommand(t *testing.T) {
+	m := newMachine(t)
+	numbers := func(line string, n int) [][]byte {
+		command := args(t, line)
+		for i := range n {
+			command = append(command, fmt.Append(nil, i))
+		}
+		return command
+	}
+	require.Equal(t, ":100000\r\n", m.doArgs(numbers("SADD s 7", 100_000)))
+	m.doArgs(numbers("SADD few", 1000))
+	slot := m.do("DISKV.SLOT few")
+	require.Equal(t, ":0\r\n", m.doArgs(numbers("SADD few", 1000)))
+	require.Equal(t, slot, m.do("DISKV.SLOT few"))
+
+	// Each name ends with its own CRC32C, so both have the same hash.
+	const a, b = ` "a\x30\x43\xd0\xc1" `, ` "b\xc4\xb0\x80\xd2" `
+	m.do("HSET h 0 old kept k")
+	require.Equal(t, ":1001\r\n", m.doArgs(numbers("HSET h 2 early"+b+"x"+a+"a"+b+"b", 2000)))
+	require.Equal(t, strings.Fields("*5 $1 1 $1 3 $1 k $1 a $1 b"), strings.Fields(m.do("HMGET h 0 2 kept"+a+b)))
+}

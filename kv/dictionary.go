@@ -114,18 +114,16 @@ func (d *dictionary) put(name, value []byte) bool {
 	return !found
 }
 
-// putPairs sets fields of a hash. It rebuilds a hash of few fields once, not for each pair.
-func (d *dictionary) putPairs(pairs [][]byte) {
+// putFew rebuilds a hash of few fields once, not for each pair. It returns false for any other
+// hash.
+func (d *dictionary) putFew(pairs [][]byte) bool {
 	const fewFields, fewBytes = 32, 2 << 10
 	size := d.entries.Bytes()
 	for _, word := range pairs {
 		size += len(word)
 	}
 	if len(pairs) == 2 || d.hashed() || d.len()+len(pairs)/2 > fewFields || size > fewBytes {
-		for ; len(pairs) > 0 && d.c.going(); pairs = pairs[2:] {
-			d.put(pairs[0], pairs[1])
-		}
-		return
+		return false
 	}
 	entries := make([]seq.Entry, 0, fewFields)
 	for _, e := range d.entries.Forward(0, d.len()) {
@@ -139,6 +137,7 @@ func (d *dictionary) putPairs(pairs [][]byte) {
 		}
 	}
 	d.splice(0, d.len(), entries...)
+	return true
 }
 
 // remove removes a name, and reports whether it existed.
@@ -179,35 +178,89 @@ func (d *dictionary) enlarge() {
 }
 
 // fill puts names and values into an empty dictionary, faster than put. It overwrites the
-// slice. A repeated name counts once, with one of its values.
+// slice. A repeated name has its last value.
 func (d *dictionary) fill(entries []seq.Entry) {
 	size := 0
 	for _, e := range entries {
 		size += e.Size()
 	}
-	if !d.c.spend(workOrder*len(entries) + size) {
-		return
-	}
-	compare := compareAsNumbers
 	switch {
+	case !d.c.spend(workOrder/2*len(entries) + size):
 	case d.hashed() || !d.fitsSmall(len(entries), size):
-		d.entries.Form, compare = hashedForm, bytes.Compare
-		for i := range entries {
-			entries[i].Key = appendHashed(nil, entries[i].Key)
-		}
+		d.entries.Form = hashedForm
+		d.splice(0, 0, d.c.sortHashed(entries)...)
 	case d.kind == TypeHash:
 		for _, e := range entries {
 			d.put(e.Key, e.Value)
 		}
-		return
+	default:
+		slices.SortFunc(entries, func(a, b seq.Entry) int { return compareAsNumbers(a.Key, b.Key) })
+		d.splice(0, 0, slices.CompactFunc(entries, sameKey)...)
 	}
-	slices.SortFunc(entries, func(a, b seq.Entry) int {
-		if order := compare(a.Key, b.Key); order != 0 {
-			return order
+}
+
+func sameKey(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) }
+
+// sortHashed returns the last entry of each name, hashed and in order. It sorts numbers, and
+// compares names only if their hashes are equal.
+func (c *call) sortHashed(entries []seq.Entry) []seq.Entry {
+	order := make([]uint64, len(entries))
+	for i := range entries {
+		entries[i].Key = appendHashed(nil, entries[i].Key)
+		order[i] = uint64(binary.BigEndian.Uint32(entries[i].Key))<<32 | uint64(^uint32(i))
+	}
+	slices.Sort(order)
+	sorted, first := make([]seq.Entry, 0, len(entries)), 0
+	for i, n := range order {
+		if i > 0 && n>>32 != order[i-1]>>32 {
+			first = len(sorted)
 		}
-		return bytes.Compare(a.Value, b.Value)
-	})
-	d.splice(0, 0, slices.CompactFunc(entries, func(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) })...)
+		e := entries[^uint32(n)]
+		if !c.spend((len(sorted) - first) * (workStep + len(e.Key))) {
+			return nil
+		}
+		at, repeated := slices.BinarySearchFunc(sorted[first:], e, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
+		if !repeated {
+			sorted = slices.Insert(sorted, first+at, e)
+		}
+	}
+	return sorted
+}
+
+// putAll puts members, or fields with their values, and returns the number of new names. If
+// that is cheaper, it rebuilds the dictionary.
+func (d *dictionary) putAll(args [][]byte) int {
+	step, before := 1, d.len()
+	if d.kind == TypeHash {
+		if step = 2; d.putFew(args) {
+			return d.len() - before
+		}
+	}
+	n := len(args) / step
+	var entries []seq.Entry
+	if n > smallSet && before*workOrder+2*d.entries.Bytes() < n*workEdit {
+		entries = make([]seq.Entry, 0, before+n)
+		for name, value := range d.all() {
+			entries = append(entries, seq.Entry{Key: name, Value: value})
+		}
+	}
+	for i := 0; i < len(args) && d.c.going(); i += step {
+		e := seq.Entry{Key: args[i]}
+		if step == 2 {
+			e.Value = args[i+1]
+		}
+		if entries == nil {
+			d.put(e.Key, e.Value)
+		} else {
+			entries = append(entries, e)
+		}
+	}
+	if entries != nil {
+		d.entries = seq.Seq{}
+		d.fill(entries)
+		d.changed = d.kind == TypeHash || d.len() > before
+	}
+	return d.len() - before
 }
 
 // removeNames returns the command that removes names of a type, such as HDEL key field ...

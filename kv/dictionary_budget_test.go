@@ -30,7 +30,7 @@ var dictionaryAttacks = typeAttacks{
 		"hsetnx":       {words("{a}hash $value v")},
 		"hstrlen":      {words("{a}hash big")},
 		"hvals":        {words("{a}hash")},
-		"sadd":         {joined(words("{a}x"), distinct(60_000))},
+		"sadd":         {joined(words("{a}x"), distinct(105_000)), joined(words("{a}set"), pairs(10_000))},
 		"scard":        {words("{a}set")},
 		"sdiff":        {words("{a}set {a}set2")},
 		"sdiffstore":   {words("{a}x {a}set {a}bigset")},

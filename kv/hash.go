@@ -37,12 +37,11 @@ func hset(c *call) {
 		return
 	}
 	h := c.dictionary(c.args[1], TypeHash)
-	before := h.len()
-	h.putPairs(c.args[2:])
+	added := h.putAll(c.args[2:])
 	if h.save("hset"); c.spec.Name == "hmset" {
 		c.ok()
 	} else {
-		c.number(h.len() - before)
+		c.number(added)
 	}
 }
 

@@ -35,12 +35,8 @@ func sadd(c *call) {
 		return
 	}
 	s := c.dictionary(c.args[1], TypeSet)
-	before := s.len()
-	for i := 2; i < len(c.args) && c.going(); i++ {
-		s.put(c.args[i], nil)
-	}
+	c.number(s.putAll(c.args[2:]))
 	s.save("sadd")
-	c.number(s.len() - before)
 }
 
 // smembers implements SMEMBERS key.
