@@ -89,7 +89,7 @@ func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 			work += o.work
 		}
 	}
-	require.Equal(t, 36498931, work, "prices belong to the log format")
+	require.Equal(t, 36499108, work, "prices belong to the log format")
 }
 
 func TestScriptsLeaveNoTrace(t *testing.T) {
