@@ -19,6 +19,13 @@ func (c *conn) awaitBlocked(clients string) {
 	require.Eventually(c.t, func() bool { return strings.Contains(c.text("INFO clients"), "blocked_clients:"+clients+"\r") }, patience, time.Millisecond)
 }
 
+func TestPauseOfWritesDelaysMigrate(t *testing.T) {
+	t.Parallel()
+	c, start := steadyGroup(t, 1).dial(0), time.Now()
+	require.Equal(t, []string{"OK", "NOKEY"}, c.pipeline("CLIENT PAUSE 200 WRITE", "MIGRATE localhost 1 k 0 1"))
+	require.GreaterOrEqual(t, time.Since(start), 200*time.Millisecond)
+}
+
 func TestPauseHoldsBackWrites(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1)

@@ -86,7 +86,7 @@ func (c *client) passesPause(cmd *command) (passes bool) {
 	}
 	_ = c.server.node.Do(func(r *replica.Replica) {
 		passes = !slices.ContainsFunc(all, func(q command) bool {
-			return q.readsToWrite() || q.req.Write && (q.handler != nil || node.StoreOf(r).MayWrite(&q.req.Prepared))
+			return q.Spec == migrateSpec || q.readsToWrite() || q.req.Write && (q.handler != nil || node.StoreOf(r).MayWrite(&q.req.Prepared))
 		})
 	})
 	return passes
