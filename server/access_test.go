@@ -130,6 +130,7 @@ func TestWrappersAreNoWayAroundRules(t *testing.T) {
 	for _, line := range []string{
 		"GET b", once + "SET b 1", once + "PUBLISH b m", "DISKV.DB 0 GET b", "DISKV.DB 0 PUBLISH b m", "DISKV.DB 1 GET a",
 		"DISKV.EXEC a 0 2 GET b", "DISKV.EXEC a 1 0-0 b", "DISKV.WATCH b", "DISKV.SLOT b", "DISKV.RANGE a{t} a{t}z",
+		"DISKV.EVICT 1 0 b", "DISKV.SETTINGS maxmemory-policy allkeys-lru",
 	} {
 		for range 5 { // a poller takes the connection
 			require.Equal(t, "nil", c.do("DISKV.DB 0 GET a"))
@@ -164,6 +165,22 @@ func TestPasswordsLeaveNoTrace(t *testing.T) {
 	g.start(0)
 	require.Contains(t, g.dial(0).do("AUTH "+firstPassword), "-WRONGPASS", "the first password does not return")
 	g.logIn(0, "sesame4")
+}
+
+func TestObserversLearnNoSessionsAndNoHashes(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, secured)
+	c, monitor := g.logIn(g.leader(), firstPassword), g.logIn(g.leader(), firstPassword)
+	session := c.text("DISKV.SESSION")
+	require.Equal(t, []string{"OK", "1"}, c.pipeline("CONFIG SET slowlog-log-slower-than 0", "DISKV.ONCE k "+session+" 1 INCR k"))
+	require.NotContains(t, c.do("SLOWLOG GET -1"), session, "the id opens the replies of a session")
+
+	require.Equal(t, "OK", monitor.do("MONITOR"))
+	require.Equal(t, "OK", g.logIn(g.follower(), firstPassword).do("ACL SETUSER ada >a"))
+	c.do("ECHO end")
+	for line := ""; !strings.Contains(line, `"end"`); line = show(monitor.message()) {
+		require.NotContains(t, line, "#")
+	}
 }
 
 func TestUsersHoldAtEveryMember(t *testing.T) {

@@ -28,7 +28,10 @@ func (m *monitor) httpServer() *http.Server {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	handlePprof(mux, m.node.Options().Pprof)
 	quiet := slog.NewLogLogger(m.node.Logger().Handler(), slog.LevelDebug) // strangers cause failed handshakes at will
-	return &http.Server{Handler: m.guard(mux), ErrorLog: quiet, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute}
+	return &http.Server{
+		Handler: m.guard(mux), ErrorLog: quiet, ConnState: new(connections).follow,
+		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+	}
 }
 
 // Admits reports whether a user at a remote address may run a command.

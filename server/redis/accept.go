@@ -52,19 +52,29 @@ func fittingClients(want int64) int64 {
 func (srv *Server) Accept(conn net.Conn) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
+	srv.displaceStrangers()
 	if srv.stopping.Load() || int64(len(srv.conns)) >= srv.maxClients.Load()+crowd {
 		_ = conn.Close()
 		return
 	}
 	srv.conns[conn] = nil
 	srv.metrics.Clients.Add(1)
+	if srv.opts.TLSAuthClients || !srv.needsNoLogin(srv.roster(), conn.RemoteAddr()) {
+		srv.strangers.add(conn)
+	}
 	srv.serving.Go(func() {
 		srv.greet(conn)
 		srv.mu.Lock()
 		defer srv.mu.Unlock()
-		delete(srv.conns, conn)
-		srv.metrics.Clients.Add(-1)
+		srv.dropSocket(conn)
 	})
+}
+
+// dropSocket frees the place of a socket, if it still has one. The caller holds mu.
+func (srv *Server) dropSocket(socket net.Conn) {
+	delete(srv.conns, socket)
+	srv.strangers.remove(socket)
+	srv.metrics.Clients.Store(int64(len(srv.conns)))
 }
 
 // greet reads the first byte of a connection. It passes a member to the transport, and
@@ -100,7 +110,11 @@ func (srv *Server) greet(conn net.Conn) {
 		c.become(srv.roster(), nil)
 		srv.traffic.connections.Add(1)
 		srv.mu.Lock()
-		srv.conns[transport.Socket(conn)] = c
+		if _, open := srv.conns[transport.Socket(conn)]; open {
+			srv.conns[transport.Socket(conn)] = c
+		} else {
+			c.quit = true // displaced
+		}
 		srv.mu.Unlock()
 		c.serve()
 	}

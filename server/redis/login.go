@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/kv"
+	"diskv/server/transport"
 )
 
 // login holds the rights of a connection. The name of its user is in clientState.
@@ -25,7 +26,7 @@ const (
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	errNoUsers   = "LOADING this member waits for a leader to learn the users of its group"
 	errNoMember  = "NOPERM only members of the cluster may send this command"
-	errProtected = "DENIED diskv is in protected mode: without a password it accepts only connections from its own machine. " +
+	errProtected = "DENIED diskv is in protected mode: without a password it accepts only loopback addresses and unix sockets. " +
 		"Start it with --password-file, and a group also with --cluster-secret-file. In a trusted network, --protected-mode=false accepts everybody."
 )
 
@@ -52,6 +53,11 @@ func (srv *Server) shutsOut(remote net.Addr) string {
 	}
 }
 
+// needsNoLogin reports whether a new connection gets the default user at once.
+func (srv *Server) needsNoLogin(r *roster, remote net.Addr) bool {
+	return r.Get("").Accepts("") && srv.shutsOut(remote) == ""
+}
+
 // isMember reports whether the client may send the commands of members. Without a secret
 // anybody may do everything.
 func (c *client) isMember() bool { return c.login.member || c.server.opts.ClusterSecret == "" }
@@ -60,8 +66,11 @@ func (c *client) isMember() bool { return c.login.member || c.server.opts.Cluste
 // that needs no password.
 func (c *client) become(r *roster, u *acl.User) {
 	l := &c.login
-	if u == nil && (l.member || r.Get("").Accepts("") && c.server.shutsOut(c.conn.RemoteAddr()) == "") {
+	if u == nil && (l.member || c.server.needsNoLogin(r, c.conn.RemoteAddr())) {
 		u, l.hash = r.Get(""), ""
+	}
+	if l.user == nil && u != nil {
+		c.server.recognize(transport.Socket(c.conn))
 	}
 	l.roster, l.user, l.free = r, u, l.member || r.loaded && u.Unrestricted()
 	c.state.user, c.state.userBorn = "", 0
@@ -94,8 +103,20 @@ func (c *client) followRoster() {
 // must not block.
 func (c *client) permitted(cmd *command) bool {
 	l := &c.login
-	return l.roster == c.server.roster() && cmd.req.Spec != usersSpec &&
+	return l.roster == c.server.roster() && !cmd.internal() &&
 		(l.free || l.roster.loaded && cmd.check(l.user, pollerWork).Reason == acl.Allowed)
+}
+
+var (
+	settingsSpec, _ = kv.Lookup([]byte("diskv.settings"))
+	evictSpec, _    = kv.Lookup([]byte("diskv.evict"))
+)
+
+// internal reports whether only members may send a command of the store. It would be a way
+// around the rules for ACL, CONFIG or keys.
+func (cmd *command) internal() bool {
+	s := cmd.req.Spec
+	return s == usersSpec || s == settingsSpec || s == evictSpec
 }
 
 // databaseSpec is a wrapper that needs the permission for SELECT.
@@ -121,10 +142,12 @@ func (c *client) authorize(cmd *command) {
 	if !c.login.free {
 		refusal = c.forbids(cmd)
 	}
-	if refusal == "" && cmd.req.Spec == usersSpec {
-		if refusal = errNoMember; c.forwarded {
-			refusal = c.server.checkForwardedEdit(cmd.req.Command.Args[1:])
-		}
+	switch {
+	case refusal != "" || !cmd.internal():
+	case !c.forwarded:
+		refusal = errNoMember
+	case cmd.req.Spec == usersSpec:
+		refusal = c.server.checkForwardedEdit(cmd.req.Command.Args[1:])
 	}
 	if refusal != "" {
 		cmd.refusal, cmd.handler = refusal, nil

@@ -47,7 +47,7 @@ func (srv *Server) monitoring() []*client {
 
 // trace shows a command of the client to all monitors.
 func (c *client) trace(cmd *command) {
-	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 {
+	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 && !cmd.internal() {
 		c.server.trace(cmd.req.Command.DB, c.addr, cmd.shown())
 	}
 }

@@ -69,9 +69,10 @@ type Server struct {
 	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
 	inspecting sync.Mutex  // held while DEBUG reads an image
 
-	mu      sync.Mutex
-	conns   map[net.Conn]*client // nil before the first byte
-	serving sync.WaitGroup
+	mu        sync.Mutex
+	conns     map[net.Conn]*client // nil before the first byte
+	strangers strangers
+	serving   sync.WaitGroup
 
 	closed   chan struct{}
 	sweeping sync.WaitGroup

@@ -1,0 +1,37 @@
+package server_test
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+)
+
+func TestStrangersCannotTakeAllConnections(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 1, secured, func(o *server.Options) { o.MaxClients = 8 })
+	old := g.logIn(0, firstPassword)
+	for range 40 {
+		_ = rawConn(t, g.nodes[0].Addr())
+		require.Equal(t, noAuth, g.dial(0).do("PING"))
+	}
+	require.Equal(t, "OK", g.dial(0).do("AUTH "+firstPassword))
+	require.Equal(t, "PONG", old.do("PING"))
+}
+
+func TestHTTPConnectionsCannotTakeAllFiles(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 1, secured)
+	oldest := rawConn(t, g.nodes[0].HTTPAddr())
+	for range 100 {
+		_ = rawConn(t, g.nodes[0].HTTPAddr())
+	}
+	require.Equal(t, http.StatusOK, g.httpStatus(new(net.Dialer), "", "/livez"))
+	_, _ = io.WriteString(oldest, "GET /livez HTTP/1.0\r\n\r\n")
+	answer, _ := io.ReadAll(oldest)
+	require.Empty(t, string(answer))
+}
