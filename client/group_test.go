@@ -121,7 +121,7 @@ func TestTableOfWrites(t *testing.T) {
 	t.Parallel()
 	var want, have []string
 	for _, s := range kv.Commands().All() {
-		if s.IsWrite() {
+		if s.IsWrite() || slices.ContainsFunc(s.Subcommands, func(sub *kv.Spec) bool { return sub.IsWrite() && sub.FirstKey > 0 }) {
 			want = append(want, strings.ToUpper(s.Name))
 		}
 	}
