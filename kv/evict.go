@@ -91,9 +91,10 @@ func (w *sweep) next(s *Store, n int) []candidate {
 	for ; ; w.db, w.shard, w.from = (w.db+1)%MaxDatabases, 0, nil {
 		db := &s.dbs[w.db]
 		for ; w.shard < shard.Count && s.policy.candidates(db.keys, db.expires) > 0; w.shard, w.from = w.shard+1, nil {
-			if s.work++; db.shards[w.shard] == nil {
+			if s.work += workSkip; db.shards[w.shard] == nil {
 				continue
 			}
+			s.work += workShard
 			for it := range db.shards[w.shard].candidates(s.policy, w.from) {
 				if len(pool) == n {
 					w.from = new(newItem(TypeString, it.key(), nil, it.expiry()))

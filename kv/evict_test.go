@@ -107,3 +107,13 @@ func TestWriteAcrossTheLimitEvictsBeforeTheNextRead(t *testing.T) {
 	m.store.LimitMemory(m.store.Memory() + 1000)
 	m.expect("SETRANGE large 1999 v", ":2000", "EXISTS k", ":0")
 }
+
+// Uncounted work would let a batch of such writes delay the heartbeats.
+func TestEvictionCountsTheSearchForRareVictims(t *testing.T) {
+	m := newMachine(t)
+	m.expect("DISKV.SETTINGS maxmemory-policy volatile-lru", "+OK", "SET k v EX 100", "+OK")
+	m.store.LimitMemory(1)
+	before := m.store.Work()
+	m.do("SET j v")
+	require.Greater(t, m.store.Work()-before, int64(200_000))
+}
