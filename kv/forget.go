@@ -90,14 +90,38 @@ func (s *Store) uncountSession(old *session) {
 	}
 }
 
-// dropReply forgets the oldest reply that counts toward MaxReplies.
-func (s *Store) dropReply() {
-	var oldest idleSession
+// Bounds of old replies under a memory limit. They belong to the log format.
+const (
+	repliesShare   = 4       // divisor of the limit
+	minReplies     = 1 << 20 // bytes that every limit allows
+	retryMillis    = 60_000  // a younger reply stays
+	trimPerCommand = 16
+)
+
+// trimReplies drops some old replies beyond their share of the memory limit. Popped elements
+// could otherwise fill a small group until their sessions expire.
+func (s *Store) trimReplies() {
+	for range trimPerCommand {
+		if s.memoryLimit == 0 || s.replyBytes <= max(s.memoryLimit/repliesShare, minReplies) || s.oldestReply().used > s.sessionNow()-retryMillis {
+			return
+		}
+		s.work += workKey
+		s.dropReply()
+	}
+}
+
+// oldestReply returns the session with the oldest reply that counts toward MaxReplies.
+func (s *Store) oldestReply() (oldest idleSession) {
 	s.idle.AscendGreaterOrEqual(idleSession{large: true, used: math.MinInt64}, func(i idleSession) bool {
 		oldest = i
 		return false
 	})
-	e, _ := s.sessions.Get(session{id: oldest.id})
+	return oldest
+}
+
+// dropReply forgets the oldest reply.
+func (s *Store) dropReply() {
+	e, _ := s.sessions.Get(session{id: s.oldestReply().id})
 	e.reply = nil
 	s.remember(e)
 }

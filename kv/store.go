@@ -200,6 +200,7 @@ func (s *Store) nextDue() int64 {
 func (s *Store) Apply(dst, command []byte) []byte {
 	s.work += int64(len(command)) // a refused command takes time too
 	s.reap(reapPerCommand)
+	s.trimReplies()
 	if len(command) > 0 && command[0] == migrationVersion {
 		s.work += workShard * shard.Count
 		return s.applyMigration(dst, command)

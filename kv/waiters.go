@@ -75,7 +75,7 @@ type awaitedKey struct {
 //
 // Invariants:
 //  1. A waiter has at most one attempt under way, and gets no answer before its outcome.
-//  2. A line attempts its waiters in the order of their tickets.
+//  2. A line attempts its waiters in the order of their tickets, except in [Waiters.Expire].
 //  3. A key is pending while a line with idle waiters has more supply than claims.
 //  4. No query reads a key while a blocked waiter is due to take from it, or to add to it.
 type Waiters struct {
@@ -196,6 +196,19 @@ func (ws *Waiters) Leave(w *Waiter) {
 	if w.leaving = true; w.lines != nil && !w.attempting {
 		ws.answer(w, nil)
 	}
+}
+
+// Expire is Leave after a timeout, whose null states that the keys are empty. Other attempts
+// may not take the elements that they have claimed, so a last attempt decides in that case.
+func (ws *Waiters) Expire(w *Waiter) {
+	filled := func(l *line) bool { return ws.store.supply(l.key.db, []byte(l.key.name), l.source) > 0 }
+	if w.Write && !w.attempting {
+		if i := slices.IndexFunc(w.lines, filled); i >= 0 {
+			ws.choose(w, w.lines[i])
+			ws.Step()
+		}
+	}
+	ws.Leave(w)
 }
 
 func (ws *Waiters) answer(w *Waiter, reply []byte) {

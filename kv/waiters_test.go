@@ -296,3 +296,35 @@ func TestWaitingCommandGoldenBytes(t *testing.T) {
 	c := kv.Command{Waiting: true, Args: [][]byte{[]byte("x")}}
 	require.Equal(t, []byte{1, 64, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 'x'}, c.Append(nil))
 }
+
+// The first client claims the element of k, but takes that of j.
+func TestWaitersTimeOutOnlyOnEmptyKeys(t *testing.T) {
+	l := newWaitingLeader(t)
+	l.settle("RPUSH k a")
+	l.propose("RPUSH j b")
+	first, second, third := l.enter("BLPOP j k 0"), l.enter("BLPOP k 1"), l.enter("BLPOP none 1")
+	l.Expire(&second.Waiter)
+	l.Expire(&third.Waiter)
+	l.settle()
+	require.Equal(t, []string{"j b", "k a", "left"}, []string{first.state, second.state, third.state})
+	require.Equal(t, 2, l.attempts)
+}
+
+func TestOldPoppedRepliesLeaveRoomForWrites(t *testing.T) {
+	m := newMachine(t)
+	m.maxValue = 1 << 20
+	born := m.now
+	pop := func(i uint64) string {
+		return m.do(fmt.Sprintf("DISKV.ONCE k %s 1 LPOP k", kv.NewSessionID(born, 1+i)))
+	}
+	m.store.LimitMemory(2 << 20)
+	for i := range uint64(4) {
+		m.do(`EVAL "redis.call('RPUSH', 'k', string.rep('j', 2^19))" 0`)
+		pop(i)
+	}
+	require.Contains(t, m.do("SET k v"), "-OOM")
+	require.Greater(t, len(pop(0)), 1<<19, "a retry may still need it")
+	m.sleep(2 * time.Minute)
+	m.expect("SET k v", "+OK")
+	require.Greater(t, len(pop(3)), 1<<19)
+}

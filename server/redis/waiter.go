@@ -37,6 +37,8 @@ func (w *waiter) enter(r *replica.Replica) {
 
 func (w *waiter) leave(*replica.Replica) { w.call.client.server.waiters.Leave(&w.Waiter) }
 
+func (w *waiter) expire(*replica.Replica) { w.call.client.server.waiters.Expire(&w.Waiter) }
+
 // Attempt implements [kv.WaitingClient].
 func (w *waiter) Attempt(command []byte, follows bool) {
 	switch {
@@ -143,8 +145,11 @@ func (b *blockingCall) await(w *waiter) (answered, timedOut bool) {
 	var cancelled, moved <-chan struct{}
 	var timeout <-chan time.Time
 	leave := func() {
-		cancelled, moved, timeout = nil, nil, nil
-		srv.node.Post(w.leave)
+		if cancelled, moved, timeout, confirmed = nil, nil, nil, nil; timedOut {
+			srv.node.Post(w.expire)
+		} else {
+			srv.node.Post(w.leave)
+		}
 	}
 	locate := func() {
 		view := srv.router.View()
