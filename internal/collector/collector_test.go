@@ -29,9 +29,10 @@ func TestConfigure(t *testing.T) {
 	const target, limit = "/gc/gogc:percent", "/gc/gomemlimit:bytes"
 	t.Setenv("GOGC", "100")
 	t.Setenv("GOMEMLIMIT", "off")
-	before := []uint64{setting(target), setting(limit)}
+	want, wantLimit := setting(target), setting(limit)
 	Configure(1 << 40)
-	require.Equal(t, before, []uint64{setting(target), setting(limit)}, "the environment wins")
+	require.Equal(t, want, setting(target), "the environment wins")
+	require.Equal(t, wantLimit, setting(limit))
 
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
