@@ -33,6 +33,14 @@ func (s *Store) full(reserve int64) bool {
 // allows above its limit.
 func (s *Store) overfull() bool { return s.full(max(s.memoryLimit/scriptReserve, minScriptReserve)) }
 
+// limitGrowth ends a command that has grown the state from an earlier [Store.Memory] to
+// beyond the reserve.
+func (c *call) limitGrowth(before int64) {
+	if c.going() && c.s.Memory() > before && c.s.overfull() {
+		c.budget.abandon(OutOfMemory)
+	}
+}
+
 // countMoving counts the keys of arriving shards and of shards kept for other
 // groups.
 func (s *Store) countMoving() {

@@ -36,6 +36,7 @@ func renameNX(c *call) {
 // rename moves an item to the key in the second argument.
 func (c *call) rename(it item) {
 	if to := c.args[2]; !bytes.Equal(to, it.key()) {
+		defer c.limitGrowth(c.s.Memory())
 		c.storeCopy(to, it)
 		c.remove(it.key())
 		c.notify(genericEvents, "rename_from", it.key())

@@ -78,6 +78,7 @@ func smove(c *call) {
 	}
 	to, moved := c.dictionary(c.args[2], TypeSet), from.remove(member)
 	if moved {
+		defer c.limitGrowth(c.s.Memory())
 		to.put(member, nil)
 		from.save("srem")
 		to.save("sadd")

@@ -221,6 +221,8 @@ func (c *call) storeRanks(z *sortedSet, from, to int) {
 		result.splice(0, z.base()+from)
 		result.buildIndex()
 	}
+	// Shared entries cost no work, but a restart gives each copy its own memory.
+	defer c.limitGrowth(c.s.Memory())
 	result.save(c.spec.Name)
 	c.number(to - from)
 }
