@@ -2,6 +2,7 @@ package kv
 
 import (
 	"iter"
+	"math/bits"
 	"slices"
 
 	"diskv/internal/seq"
@@ -66,14 +67,28 @@ func (c *call) going() bool { return c.spend(0) }
 
 func (v *collection) len() int { return v.entries.Len() }
 
+// scaled returns the work of a seek or an edit in this value. From 65,536 entries on, each
+// doubling adds a quarter, because more of a path lies outside the processor's cache.
+func (v *collection) scaled(work int) int {
+	n := v.len() >> 16
+	if v.kind == TypeStream {
+		n /= 8 // its commands visit rows in their order
+	}
+	return work + work/4*bits.Len(uint(n))
+}
+
+// stepWork returns the work to pass an entry. Fewer long ones share a leaf, and each leaf
+// costs cache misses.
+func stepWork(e seq.Entry) int { return workStep * (1 + min((len(e.Key)+len(e.Value))/192, 3)) }
+
 func (v *collection) at(i int) seq.Entry {
-	v.c.spend(workSeek)
+	v.c.spend(v.scaled(workSeek))
 	return v.entries.At(i)
 }
 
 // search is [seq.Seq.Search].
 func (v *collection) search(key []byte) (index int, value []byte, found bool) {
-	v.c.spend(workSeek + len(key))
+	v.c.spend(v.scaled(workSeek) + len(key))
 	return v.entries.Search(key)
 }
 
@@ -83,8 +98,8 @@ func (v *collection) forward(from, to int) iter.Seq2[int, seq.Entry] { return v.
 // walk is forward, or its reverse.
 func (v *collection) walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] {
 	return func(yield func(int, seq.Entry) bool) {
-		v.c.spend(workSeek)
-		paid := func(i int, e seq.Entry) bool { return v.c.spend(workStep) && yield(i, e) }
+		v.c.spend(v.scaled(workSeek))
+		paid := func(i int, e seq.Entry) bool { return v.c.spend(stepWork(e)) && yield(i, e) }
 		if entries := v.entries; reverse {
 			entries.Backward(from, to)(paid)
 		} else {
@@ -99,7 +114,7 @@ func (v *collection) splice(from, to int, add ...seq.Entry) {
 	if from == to && len(add) == 0 {
 		return
 	}
-	c, work := v.c, workEdit
+	c, work := v.c, v.scaled(workEdit)
 	for _, e := range add {
 		c.noteEntry(e, from)
 		work += workEntry + e.Size()

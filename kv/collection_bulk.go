@@ -28,12 +28,12 @@ func (v *collection) apply(edits []edit) {
 		return
 	}
 	slices.SortFunc(edits, func(a, b edit) int { return bytes.Compare(a.Key, b.Key) })
-	if len(edits) > 2 && len(edits)*(workSeek+workEdit) > copyWork(v.len(), v.entries.Bytes()) {
+	if len(edits) > 2 && len(edits)*v.scaled(workSeek+workEdit) > copyWork(v.len(), v.entries.Bytes()) {
 		v.merge(edits, size)
 		return
 	}
 	for _, e := range edits {
-		if !v.c.spend(workSeek + len(e.Key)/8) {
+		if !v.c.spend(v.scaled(workSeek) + len(e.Key)/8) {
 			return
 		}
 		from, _, found := v.entries.Search(e.Key)

@@ -7,15 +7,15 @@ const errCountRange = "ERR value is out of range, value must between -9223372036
 // sample returns random indexes below n. A positive count gives up to that many distinct
 // ones. A negative count gives exactly that many, with repeats. The budget covers a seek for
 // each index.
-func (c *call) sample(n int, count int64) []int {
+func (v *collection) sample(n int, count int64) []int {
 	size := int(min(max(count, -count), math.MaxInt32))
 	if count > 0 || n == 0 {
 		size = min(size, n)
 	}
-	if !c.spend(size * (workEntry + min(n*workStep, workSeek))) {
+	if !v.c.spend(size * (workEntry + min(n*workStep, v.scaled(workSeek)))) {
 		return nil
 	}
-	indexes, chance := make([]int, size), c.chance()
+	indexes, chance := make([]int, size), v.c.chance()
 	moved := map[int]int{} // a shuffle of 0 to n-1, as the distance of each number from its place
 	for i := range indexes {
 		switch {
@@ -65,7 +65,7 @@ func randomNames(kind Type) func(*call) {
 			return
 		}
 		d := c.dictionary(c.args[1], kind)
-		indexes := c.sample(d.len(), count)
+		indexes := d.sample(d.len(), count)
 		if len(c.args) > 2 {
 			c.array(len(indexes))
 		} else if len(indexes) == 0 {

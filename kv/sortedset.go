@@ -204,7 +204,7 @@ func (z *sortedSet) removeRanks(from, to int) {
 	}
 	n := z.len()
 	kept, size := n-(to-from), z.entries.Bytes()/(2*n)
-	each, filter, rebuild := (to-from)*(workSeek+workEdit+size), copyWork(n, kept*size), kept*(workOrder+4*size)
+	each, filter, rebuild := (to-from)*(z.scaled(workSeek+workEdit)+size), copyWork(n, kept*size), kept*(workOrder+4*size)
 	switch min(each, filter, rebuild) {
 	case each:
 		edits := z.indexEdits(n+from, n+to, true)

@@ -257,7 +257,7 @@ func zrandMember(c *call) {
 		return
 	}
 	z := c.sortedSet(c.args[1])
-	ranks := c.sample(z.len(), count)
+	ranks := z.sample(z.len(), count)
 	if len(c.args) > 2 {
 		c.array(len(ranks))
 	} else if len(ranks) == 0 {
