@@ -167,3 +167,61 @@ func TestManyElementsInOneCommand(t *testing.T) {
 	require.Equal(t, ":1001\r\n", m.doArgs(numbers("HSET h 2 early"+b+"x"+a+"a"+b+"b", 2000)))
 	require.Equal(t, strings.Fields("*5 $1 1 $1 3 $1 k $1 a $1 b"), strings.Fields(m.do("HMGET h 0 2 kept"+a+b)))
 }
+
+func TestSharedRangesStayWithinTheMemoryLimit(t *testing.T) {
+	m := newMachine(t)
+	m.do(`EVAL "for i=1,200 do redis.call('ZADD', 'z', i, i..('v'):rep(999)) end" 0`)
+	m.store.LimitMemory(3 * m.store.Memory())
+	require.Contains(t, m.do(`EVAL "for i=1,999 do redis.call('ZRANGESTORE', i, 'z', 0, -1) end" 0`), "OOM")
+	require.Equal(t, ":1\r\n", m.do("DBSIZE"))
+	require.Equal(t, ":200\r\n", m.do("ZRANGESTORE c z 0 -1"))
+}
+
+func TestMovesToLongKeysStayWithinTheReserve(t *testing.T) {
+	m := newMachine(t)
+	m.do(`EVAL "for i=1,99 do redis.call('SADD', 's', i) redis.call('SET', i, i) end" 0`)
+	m.store.LimitMemory(1)
+	for _, move := range []string{"'SMOVE', 's', long..i, i", "'RENAME', i, long..i"} {
+		require.Contains(t, m.do(`EVAL "local long=('k'):rep(60000) for i=1,99 do redis.call(`+move+`) end" 0`), "OOM")
+	}
+	require.Equal(t, ":1\r\n+OK\r\n", m.do("SMOVE s t 1")+m.do("RENAME 1 one"))
+}
+
+func TestLargeValuesCostMoreWork(t *testing.T) {
+	m := newMachine(t)
+	m.do(`EVAL "for i=1,99 do redis.call('RPUSH', 'a', i) redis.call('RPUSH', 'b', ('v'):rep(600)) end" 0`)
+	m.doArgs(append(args(t, "RPUSH c"), slices.Repeat(args(t, "1"), 1<<16)...))
+	work := func(line string) int64 {
+		before := m.store.Work()
+		m.do(line)
+		return m.store.Work() - before
+	}
+	require.Greater(t, work("LPOS b x"), 2*work("LPOS a x"))
+	require.Greater(t, work("LINDEX c 0"), work("LINDEX a 0"))
+}
+
+func TestEveryTypeMigratesInParts(t *testing.T) {
+	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
+	a, b := newGroup(t, 1), newGroup(t, 2)
+	a.take(c[1], c[0])
+	a.do("XGROUP CREATE {t}empty g 7 MKSTREAM")
+	a.do("XGROUP CREATE {t}x g 0 MKSTREAM")
+	for i := range 200 {
+		for _, line := range []string{"XADD {t}x * f %d", "XREADGROUP GROUP g %d STREAMS {t}x >", "ZADD {t}z 1 %d", `RPUSH {t}l "" %d`, "SADD {t}s %d", "SETBIT {t}b 1%d00 1"} {
+			require.NotRegexp(t, "^-", a.do(fmt.Sprintf(line, i)))
+		}
+	}
+	digest, info := a.store.Image().DataDigest(), a.do("XINFO STREAM {t}x FULL COUNT 0")
+	a.take(c[2], nil)
+	a.freeze(2, 2, 0)
+	b.now *= 2
+	b.take(c[2], c[1])
+	o, _ := a.store.Outgoing(2, 2, 0)
+	for ; len(b.store.Migration().Incoming) > 0; b.store = copyOf(t, b.store) {
+		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 2<<10)
+		require.NoError(t, err)
+		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+	}
+	require.Equal(t, digest, b.store.Image().DataDigest())
+	require.Equal(t, info, b.do("XINFO STREAM {t}x FULL COUNT 0"))
+}
