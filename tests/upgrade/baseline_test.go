@@ -18,7 +18,7 @@ import (
 
 // baseline is the commit from which the older build is made: the previous release. Before
 // the first release it is the last commit that changed a format.
-const baseline = "ffd9c9a66a8580902434935de54fe3020f5a5f1a"
+const baseline = "3a984e2fa61120007ae1e383eb84cc685d174480"
 
 // root is the directory of the module.
 const root = "../.."
