@@ -8,6 +8,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
+	"diskv/tests/bag"
 )
 
 // client runs one operation after the other. It follows the redirections of members. It
@@ -266,6 +267,9 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 	}
 	if bytes.HasPrefix(data, []byte("-OOM ")) {
 		w.mark("out of memory")
+		if op.once && op.bag == bag.ScriptedHash {
+			c.once(op) // the script has run, so the session keeps its error
+		}
 		c.again()
 		return
 	}
