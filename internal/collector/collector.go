@@ -15,8 +15,8 @@ import (
 
 const (
 	minRoom        = 32 << 20 // bytes of garbage between two collections
-	roomPerScanned = 2        // bytes of garbage for each byte of memory with pointers
-	minPercent     = 5        // sweeping takes time even without pointers
+	roomPerScanned = 1.5      // bytes of garbage for each byte of memory with pointers
+	minPercent     = 4        // sweeping takes time even without pointers
 	maxPercent     = 400
 )
 
@@ -46,6 +46,6 @@ func adapt(current int) {
 
 // percent returns GOGC for the bytes that are live, and those that a collection scans.
 func percent(live, scanned uint64) int {
-	room := max(minRoom, min(roomPerScanned*scanned, live))
+	room := max(minRoom, min(uint64(roomPerScanned*float64(scanned)), live))
 	return int(min(max(100*room/max(live, 1), minPercent), maxPercent))
 }

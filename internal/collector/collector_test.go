@@ -14,7 +14,7 @@ func TestPercent(t *testing.T) {
 	const mib = 1 << 20
 	require.Equal(t, maxPercent, percent(0, 0), "before the first collection")
 	require.Equal(t, 200, percent(16*mib, 4*mib), "a small heap")
-	require.Equal(t, 20, percent(1000*mib, 100*mib), "small values")
+	require.Equal(t, 15, percent(1000*mib, 100*mib), "small values")
 	require.Equal(t, minPercent, percent(10_000*mib, mib), "large values")
 	require.Equal(t, 100, percent(1000*mib, 1000*mib), "only pointers")
 }
