@@ -267,9 +267,13 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 			n.w.mark("cluster: pulled from a follower")
 		}
 		n.later(n.dice.between(0, 2*time.Millisecond), func() {
-			chunk := must(frozen.Chunk(args[3], int(limit)))
+			chunk, err := frozen.Chunk(args[3], int(limit))
+			if err != nil && batch == 0 && n.w.moves.lossy { // a cursor of the lost incarnation
+				fail(migrate.Gone(n.w.id))
+				return
+			}
 			offset, _ := resp.ParseInt(args[5])
-			part := must(migrate.AppendPart(nil, chunk, offset, n.w.piece))
+			part := must(migrate.AppendPart(nil, must(chunk, err), offset, n.w.piece))
 			reply(part)
 		})
 	case m.config != nil && m.config.Num >= uint64(config):
