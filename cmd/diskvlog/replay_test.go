@@ -109,7 +109,7 @@ func TestReplayRestoresDeletedKeys(t *testing.T) {
 // Replay restores a whole group as a new one.
 func TestReplayBeginsANewGroup(t *testing.T) {
 	t.Parallel()
-	g := stoppedGroup(t, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 40 })
+	g := stoppedGroup(t, func(o *server.Options) { o.Replica.SnapshotMinBytes, o.Replica.IdleTime = 1<<40, time.Hour }) // the log stays
 	for i := range g.Nodes {
 		g.Run(i)
 	}
