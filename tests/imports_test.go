@@ -59,6 +59,7 @@ var arrows = map[string][]string{
 	"internal/piece":   {"internal/seq"},
 	"internal/paged":   {"internal/seq"},
 	"internal/cli":     {"internal/release"},
+	"internal/blob":    {"internal/blob", "internal/vfs"},
 	"internal/rdb":     {"internal/resp", "internal/stream"},
 	"internal/script":  {"internal/lua", "internal/resp", "internal/verdict"},
 	"internal/record":  {"internal/release", "internal/wire"},

@@ -1,0 +1,181 @@
+package blob
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+const (
+	s3Scheme = "s3://"
+
+	// An upload holds one part in memory. S3 takes 10,000 parts, so they grow after 73 GiB.
+	smallParts     = 5000
+	smallPartBytes = 15 << 20
+	largePartBytes = 255 << 20
+
+	abortTimeout = 5 * time.Second
+)
+
+type bucket struct {
+	client *minio.Core
+	name   string
+	prefix string // empty, or ends with a slash
+}
+
+// openBucket takes BUCKET/PREFIX.
+func openBucket(location string) (Store, error) {
+	name, prefix, _ := strings.Cut(location, "/")
+	if err := s3utils.CheckValidBucketName(name); err != nil {
+		return nil, fmt.Errorf("%s%s: %w: use s3://BUCKET/PREFIX", s3Scheme, location, err)
+	}
+	client, err := newClient()
+	if err != nil {
+		return nil, fmt.Errorf("%s%s: %w", s3Scheme, location, err)
+	}
+	return bucket{client: client, name: name}.Sub(prefix), nil
+}
+
+func (b bucket) String() string { return strings.TrimSuffix(s3Scheme+b.name+"/"+b.prefix, "/") }
+
+func (b bucket) Sub(dir string) Store {
+	if dir = strings.Trim(dir, "/"); dir != "" {
+		b.prefix += dir + "/"
+	}
+	return b
+}
+
+func (b bucket) Put(ctx context.Context, name string, content io.Reader) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	p := &parts{content: cancelable{ctx, content}}
+	if err := p.next(); err != nil {
+		return err
+	}
+	if !p.last {
+		return b.explain("write", name, b.putParts(ctx, b.prefix+name, p))
+	}
+	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(p.Bytes()), int64(p.Len()), p.checksum(), "",
+		minio.PutObjectOptions{DisableContentSha256: true})
+	return b.explain("write", name, err)
+}
+
+// putParts replaces the streaming upload of minio, which takes io.ErrUnexpectedEOF for the
+// end of the content.
+func (b bucket) putParts(ctx context.Context, key string, p *parts) (err error) {
+	id, err := b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+			defer cancel()
+			_ = b.client.AbortMultipartUpload(ctx, b.name, key, id)
+		}
+	}()
+	var sent []minio.CompletePart
+	for p.Len() > 0 {
+		part, err := b.client.PutObjectPart(ctx, b.name, key, id, p.number, bytes.NewReader(p.Bytes()), int64(p.Len()),
+			minio.PutObjectPartOptions{Md5Base64: p.checksum(), DisableContentSha256: true})
+		if err != nil {
+			return err
+		}
+		sent = append(sent, minio.CompletePart{PartNumber: p.number, ETag: part.ETag})
+		if err := p.next(); err != nil {
+			return err
+		}
+	}
+	_, err = b.client.CompleteMultipartUpload(ctx, b.name, key, id, sent, minio.PutObjectOptions{})
+	return err
+}
+
+// parts splits the content of an upload. The buffer holds the current part.
+type parts struct {
+	bytes.Buffer
+	content io.Reader
+	number  int
+	last    bool
+}
+
+// next reads a part. The buffer is empty after the end of the content.
+func (p *parts) next() error {
+	p.Reset()
+	if p.last {
+		return nil
+	}
+	size := int64(smallPartBytes)
+	if p.number++; p.number > smallParts {
+		size = largePartBytes
+	}
+	n, err := p.ReadFrom(io.LimitReader(p.content, size))
+	p.last = n < size
+	return err
+}
+
+// checksum returns Content-MD5, the one checksum that all S3 servers verify.
+func (p *parts) checksum() string {
+	sum := md5.Sum(p.Bytes())
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+func (b bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	body, _, _, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	return body, b.explain("read", name, err)
+}
+
+func (b bucket) List(ctx context.Context, prefix string) ([]Object, error) {
+	var objects []Object
+	var err error
+	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
+		if err = o.Err; err != nil {
+			break
+		}
+		if name, ok := strings.CutPrefix(o.Key, b.prefix); ok && checkName(name) == nil {
+			objects = append(objects, Object{name, o.Size})
+		}
+	}
+	if err = cmp.Or(err, ctx.Err()); err != nil { // a canceled iterator may just end
+		return nil, b.explain("list", prefix, err)
+	}
+	slices.SortFunc(objects, byName)
+	return objects, nil
+}
+
+func (b bucket) Delete(ctx context.Context, name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	return ignoreMissing(b.explain("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})))
+}
+
+// explain adds the object and the remedy to err, unless err is nil.
+func (b bucket) explain(op, name string, err error) error {
+	switch reply := minio.ToErrorResponse(err); {
+	case err == nil:
+		return nil
+	case reply.Code == minio.NoSuchKey:
+		err = fs.ErrNotExist
+	case reply.Code == minio.NoSuchBucket:
+		err = fmt.Errorf("%s has no such bucket: create it, or check AWS_ENDPOINT_URL", b.client.EndpointURL().Host)
+	case reply.StatusCode == http.StatusForbidden:
+		err = fmt.Errorf("%w (%s): check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket", fs.ErrPermission, reply.Code)
+	}
+	return &fs.PathError{Op: op, Path: b.String() + "/" + name, Err: err}
+}

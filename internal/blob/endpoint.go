@@ -1,0 +1,83 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+// stallTimeout ends a connection that carries no bytes. A large transfer has no other deadline.
+const stallTimeout = time.Minute
+
+// newClient returns a client for the endpoint that the environment names. Its credentials
+// come from the environment, the files in ~/.aws, or the role of the pod or machine.
+func newClient() (*minio.Core, error) {
+	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
+		return nil, errors.New("invalid endpoint: set AWS_ENDPOINT_URL to https://HOST[:PORT] or http://HOST[:PORT]")
+	}
+	transport, err := newTransport()
+	if err != nil {
+		return nil, err
+	}
+	return minio.NewCore(endpoint.Host, &minio.Options{
+		Secure:    endpoint.Scheme == "https",
+		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Transport: transport,
+		Creds: credentials.NewChainCredentials([]credentials.Provider{
+			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
+		}),
+	})
+}
+
+func newTransport() (*http.Transport, error) {
+	transport, err := minio.DefaultTransport(true)
+	if err != nil {
+		return nil, err
+	}
+	if path := os.Getenv("AWS_CA_BUNDLE"); path != "" {
+		pem, err := os.ReadFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+		}
+		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s holds no certificate: name a PEM file", path)
+		}
+	}
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return watchedConn{conn}, nil
+	}
+	transport.IdleConnTimeout = stallTimeout / 2
+	return transport, nil
+}
+
+// watchedConn applies stallTimeout. Traffic in either direction extends both deadlines,
+// because the HTTP client waits for the reply during an upload.
+type watchedConn struct{ net.Conn }
+
+func (c watchedConn) Read(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(stallTimeout))
+	return c.Conn.Read(b)
+}
+
+func (c watchedConn) Write(b []byte) (int, error) {
+	_ = c.SetDeadline(time.Now().Add(stallTimeout))
+	return c.Conn.Write(b)
+}
