@@ -123,6 +123,14 @@ func (r *Replica) Leader() (id paxos.ReplicaID, known, leading bool) {
 	return r.leader, r.hasLeader, r.leading
 }
 
+// Commit returns the highest slot that this replica knows as chosen.
+func (r *Replica) Commit() paxos.Slot {
+	if r.core == nil {
+		return 0
+	}
+	return r.core.Commit()
+}
+
 // LeaderTime returns the estimate of log time, in ns, and whether this replica
 // leads. Only a leader's estimate is meaningful.
 func (r *Replica) LeaderTime() (int64, bool) { return r.time(), r.leading }

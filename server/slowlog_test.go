@@ -1,12 +1,16 @@
 package server_test
 
 import (
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/resp"
 	"diskv/server"
 )
 
@@ -37,4 +41,35 @@ func TestSlowlogKeepsTheNewestSlowCommands(t *testing.T) {
 	require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0 slowlog-max-len 100"))
 	require.Equal(t, "OK", c.args("SET", "k", strings.Repeat("v", 200)))
 	require.Contains(t, c.do("SLOWLOG GET 1"), `["SET" "k" "`+strings.Repeat("v", 128)+`... (72 more bytes)"]`)
+}
+
+func TestSlowlogNamesTheStages(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
+	stagesOfSet := func(member int) (slowest string, us map[string]int64) {
+		c := g.dial(member)
+		require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
+		require.Equal(t, "OK", c.do("SET k v"))
+		v, err := c.Do("DISKV.SLOWLOG", "-1")
+		require.NoError(t, err)
+		e := v.Elems[slices.IndexFunc(v.Elems, func(e resp.Value) bool { return show(e.Elems[3]) == `["SET" "k" "v"]` })].Elems
+		require.Contains(t, c.do("SLOWLOG GET -1"), show(resp.Value{Kind: resp.KindArray, Elems: e[:6]}))
+		us, sum := make(map[string]int64), int64(0)
+		for pair := range strings.SplitSeq(string(e[7].Str), ",") {
+			stage, number, _ := strings.Cut(pair, "=")
+			us[stage], err = strconv.ParseInt(number, 10, 64)
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, us[stage], int64(0), stage)
+			sum += us[stage]
+		}
+		require.InDelta(t, e[2].Int, sum, float64(len(us)))
+		return string(e[6].Str), us
+	}
+	slowest, us := stagesOfSet(g.leader())
+	require.Zero(t, us["forward"])
+	require.Equal(t, slices.Max(slices.Collect(maps.Values(us))), us[slowest])
+	slowest, _ = stagesOfSet(g.follower())
+	require.Equal(t, "forward", slowest)
+	_, metrics := g.get(g.follower(), "/metrics")
+	require.Contains(t, metrics, `diskv_slow_commands_total{stage="forward"} 1`)
 }

@@ -14,6 +14,7 @@ type Metrics struct {
 	Clients     atomic.Int64 // open connections
 	UnsentBytes atomic.Int64 // replies that clients have not read
 	SlowClients atomic.Int64 // connections closed to free that memory
+	SlowLog     SlowLog
 
 	table    *kv.Table
 	commands map[*kv.Spec]*CommandStats // one entry for every command and subcommand
@@ -48,6 +49,8 @@ type CommandStats struct {
 // slowSync counts as slow, unless that is 0.
 func NewMetrics(table *kv.Table, slowSync time.Duration) *Metrics {
 	m := &Metrics{slowSync: slowSync, table: table, commands: make(map[*kv.Spec]*CommandStats)}
+	m.SlowLog.Threshold.Store(slowThreshold.Microseconds())
+	m.SlowLog.Resize(slowEntries)
 	add := func(name string, s *kv.Spec) {
 		m.commands[s] = &CommandStats{name: name, spec: s}
 		m.ordered = append(m.ordered, m.commands[s])

@@ -92,6 +92,9 @@ func (e exporter) counts(m *Metrics) {
 	e.histogram("commit_seconds", "On the leader: time from the proposal of a batch until it is chosen, durable and applied.", m.commitTime.read(), fineTimes)
 	e.histogram("batch_commands", "On the leader: commands per chosen batch.", m.batchCommands.read(), numbers)
 	e.histogram("batch_bytes", "On the leader: bytes of commands per chosen batch.", m.batchBytes.read(), sizes)
+	for stage, n := range m.SlowLog.byStage() {
+		e.with("stage", Stage(stage).String()).counter("slow_commands_total", "Commands in the slow log, by their slowest stage.", n)
+	}
 	for _, s := range m.commands {
 		e, r := e.with("command", s.name), s.read()
 		if s.name != s.spec.Name && r.Calls()+r.Rejected == 0 {

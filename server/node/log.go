@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/replica"
@@ -11,6 +13,8 @@ import (
 type pendingSync struct {
 	index uint64 // of its last record in the log
 	sync  uint64 // the replica's number for it
+	slots slotRange
+	begun time.Duration // uptime at the start of its round
 }
 
 // heldBack holds messages that must not leave before a sync has finished.
@@ -46,6 +50,7 @@ func (n *Node) appendRecords(records []replica.Record) uint64 {
 func (n *Node) logDurable(r *replica.Replica, index uint64) {
 	done := 0
 	for done < len(n.syncs) && n.syncs[done].index <= index {
+		n.stopwatch.noteDurable(n.syncs[done].slots)
 		done++
 	}
 	if done == 0 {

@@ -45,6 +45,7 @@ func (n *Node) loop() {
 		}
 		inputs := n.inbox.take(spare[:0])
 		now := n.now()
+		n.stopwatch.beginWork(now.Mono)
 		n.replica.Tick(now)
 		n.hooks.BeforeInputs(n.replica)
 		for _, in := range inputs {
@@ -76,7 +77,9 @@ func (n *Node) carryOut(out replica.Output) {
 		return
 	}
 	if len(out.Records) > 0 {
-		n.syncs = append(n.syncs, pendingSync{index: n.appendRecords(out.Records), sync: out.Sync})
+		n.syncs = append(n.syncs, pendingSync{
+			index: n.appendRecords(out.Records), sync: out.Sync, slots: slotsOf(out.Records), begun: n.stopwatch.now,
+		})
 	}
 	if n.failure.Load() != nil {
 		return
@@ -87,6 +90,7 @@ func (n *Node) carryOut(out replica.Output) {
 	if len(out.AfterSync) > 0 {
 		n.outbox = append(n.outbox, heldBack{sync: out.Sync, messages: out.AfterSync})
 	}
+	n.stopwatch.endWork(n.Uptime())
 	for _, reply := range out.Replies {
 		if req, ok := reply.Token.(Request); ok { // the shard mover reads the state instead of replies
 			req.Finish(reply)
@@ -94,7 +98,7 @@ func (n *Node) carryOut(out replica.Output) {
 	}
 	n.replica.Recycle(out.Replies)
 	if len(out.Decided) > 0 {
-		n.hooks.Decided(out.Decided, n.Uptime())
+		n.hooks.Decided(out.Decided, n.stopwatch.now)
 	}
 	if out.More {
 		n.Post(func(*replica.Replica) {}) // the next turn begins at once

@@ -47,6 +47,7 @@ type Node struct {
 	replica      *replica.Replica
 	log          *wal.Log // nil until the group has formed
 	hooks        Hooks
+	stopwatch    stopwatch
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output

@@ -3,7 +3,9 @@ package redis
 import (
 	"sync"
 
+	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/node"
 )
 
 // batch holds requests of one client and of one kind, which are executed together. A
@@ -24,6 +26,8 @@ type batch struct {
 	left       int // requests without an outcome
 	replyBytes int
 	allow      replica.Allowance
+	timing     node.Timing
+	awaited    paxos.Slot // the batch waits at least for this slot
 }
 
 // batchMemory is reused by later batches.
@@ -126,6 +130,10 @@ func (b *batch) submit(r *replica.Replica) {
 		return
 	}
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
+	b.timing, b.awaited = srv.node.BeginTiming(), r.Commit()
+	if b.kind == writes {
+		b.awaited++
+	}
 	for i := range b.reqs {
 		req := &b.reqs[i]
 		if req.tracked && !req.loose && !req.Spec.RunsScript() { // the store reports the other reads
@@ -157,6 +165,7 @@ func (req *request) Finish(reply replica.Reply) {
 	if req.batch.left > 0 {
 		return
 	}
+	req.batch.client.server.node.EndTiming(&req.batch.timing, max(req.batch.awaited, reply.Slot))
 	if req.batch.replyBytes >= flushBytes {
 		req.batch.client.owes(req.batch.replyBytes)
 	}

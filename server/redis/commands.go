@@ -8,6 +8,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/config"
+	"diskv/server/monitor"
 )
 
 // handler is a command that the server answers itself, without the log.
@@ -78,8 +79,8 @@ func (c *client) answer(cmd *command) {
 	cmd.handler.run(c, cmd.Args)
 	took := c.server.node.Uptime() - begun
 	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
-	if cmd.Spec != execSpec { // its commands have their own entries
-		c.noteSlow(took, cmd.shown)
+	if cmd.Spec != execSpec && c.noteLatency(took) { // the commands of EXEC have their own entries
+		c.logSlow(cmd.shown(), monitor.Stages{monitor.StageExecute: took})
 	}
 }
 

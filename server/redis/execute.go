@@ -210,8 +210,8 @@ func (c *client) complete(req *request, now time.Duration) {
 	}
 	c.reply(req.reply)
 	req.stats.Done(now-req.begun, isError(req.reply))
-	if req.Spec != usersSpec { // the command of the client has its own entry, without hashes
-		c.noteSlow(now-req.begun, func() [][]byte { return req.Command.Args }) // the id of a session is a secret
+	if req.Spec != usersSpec && c.noteLatency(now-req.begun) { // an ACL command has its own entry, without hashes
+		c.logSlow(req.Command.Args, req.stages(now)) // the id of a session is a secret
 	}
 	if req.reply = nil; req.Write {
 		c.wrote = max(c.wrote, req.slot)

@@ -54,7 +54,7 @@ func (c *client) forward(reqs []request) {
 	}
 	c.server.router.Forward(commands, func(i int, reply resp.Value) {
 		req := &reqs[i]
-		req.reply = resp.AppendValue(nil, reply)
+		req.reply, req.away = resp.AppendValue(nil, reply), true
 		c.wroteAway = c.wroteAway || req.Write
 		c.complete(req, c.server.node.Uptime())
 		c.untracked(req.keys)

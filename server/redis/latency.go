@@ -76,7 +76,7 @@ func (l *latencyEvents) of(event string) (spikes []spike, highest int64) {
 func latencyDoctor(c *client, _ [][]byte) {
 	text := "No spikes were recorded. CONFIG SET latency-monitor-threshold sets their minimum in ms."
 	if spikes, highest := c.server.latency.of(commandEvent); len(spikes) > 0 {
-		text = fmt.Sprintf("Commands were slow in %d seconds, and took up to %d ms. SLOWLOG GET names them.", len(spikes), highest)
+		text = fmt.Sprintf("Commands were slow in %d seconds, and took up to %d ms. DISKV.SLOWLOG names them and their slowest stages.", len(spikes), highest)
 	}
 	c.reply(resp.AppendVerbatim(nil, "txt", text+" See LATENCY HISTOGRAM for all commands, and diskv_log_sync_seconds in /metrics for the disk.\n"))
 }

@@ -34,6 +34,7 @@ type request struct {
 	// fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
 	fixed bool
+	away  bool // the reply is from another member
 	stats *monitor.CommandStats
 	begun time.Duration // uptime
 

@@ -36,7 +36,6 @@ type Server struct {
 
 	commands *commandTable
 	pollers  []*poller
-	slowlog  *slowlog
 	tracking *tracking // used by the loop
 	latency  latencyEvents
 	traffic  traffic
@@ -83,7 +82,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	o := n.Options()
 	srv := &Server{
 		opts: o, node: n, router: router, metrics: metrics,
-		commands: commandsOf(o), slowlog: newSlowlog(), tracking: newTracking(),
+		commands: commandsOf(o), tracking: newTracking(),
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
