@@ -118,6 +118,8 @@ func (s *Store) take(config, previous *shard.Config) (refusal string) {
 // shard.
 func (s *Store) before(config, previous *shard.Config) (*shard.Config, string) {
 	switch own := s.config; {
+	case own != nil && own.Lineage != config.Lineage:
+		return nil, fmt.Sprintf("%s config %d belongs to another copy of this cluster", CodeStaleConfig, config.Num)
 	case len(s.incoming) > 0:
 		return nil, fmt.Sprintf("%s this group still awaits shards of config %d", CodeStaleConfig, own.Num)
 	case own != nil && config.Num == own.Num+1:

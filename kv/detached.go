@@ -105,7 +105,7 @@ func (s *Store) jump(dst, encoded []byte) []byte {
 	if err != nil {
 		return resp.AppendError(dst, "ERR malformed config in the log: "+err.Error())
 	}
-	if !s.detached || config.Num <= s.configNum() {
+	if !s.detached || config.Num <= s.configNum() || s.Foreign(config.Lineage) {
 		return resp.AppendError(dst, fmt.Sprintf("%s this group has config %d and cannot skip configs", CodeStaleConfig, s.configNum()))
 	}
 	for i := range s.incoming {

@@ -357,8 +357,8 @@ func TestGroupThatHasNotJoinedSaysSo(t *testing.T) {
 	_, err := m.Do("DISKV.PULL", "1", "1", "", "100", "0")
 	require.ErrorContains(t, err, "NOTYET ")
 	require.Contains(t, m.do("DISKV.PULL x 1 x 100 0"), "-ERR DISKV.PULL needs")
-	require.Regexp(t, `^\[9 0 1 0 "`+regexp.QuoteMeta(g.opts[0].Listen)+`" 1 -?\d+ 0]$`, m.do("DISKV.SETTLED"))
-	require.Regexp(t, `^\[9 0 1 0 "`+regexp.QuoteMeta(g.opts[0].Listen)+`" 1 -?\d+ 0 0]$`, m.do("DISKV.SETTLED 16383"))
+	require.Regexp(t, `^\[9 0 1 0 "`+regexp.QuoteMeta(g.opts[0].Listen)+`" 1 -?\d+ 0 0]$`, m.do("DISKV.SETTLED"))
+	require.Regexp(t, `^\[9 0 1 0 "`+regexp.QuoteMeta(g.opts[0].Listen)+`" 1 -?\d+ 0 0 0]$`, m.do("DISKV.SETTLED 16383"))
 	for _, bad := range []string{"DISKV.SETTLED 16384", "DISKV.SETTLED -1", "DISKV.SETTLED x", "DISKV.SETTLED 1 2"} {
 		require.Contains(t, m.do(bad), "-ERR DISKV.SETTLED takes the number of a shard", bad)
 	}

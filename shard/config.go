@@ -36,6 +36,9 @@ type Config struct {
 	// Num is the number of the config. Config 0 is the initial one, without
 	// groups.
 	Num uint64
+	// Lineage distinguishes the restored copies of a cluster. It is 0 in the
+	// original. Groups of different lineages exchange no shards.
+	Lineage uint64
 	// Owner is the group of each shard, or 0 while there are no groups.
 	Owner [Count]GroupID
 	// Groups ascend by ID. A group may own no shards.
@@ -124,15 +127,18 @@ const (
 
 var (
 	errConfigVersion = errors.New("unknown version")
+	errLineage       = errors.New("restored config without a lineage")
 	errRuns          = errors.New("invalid shard ranges")
 )
 
 // Append appends the encoding of c to dst. All numbers are little-endian:
 //
 //	0   version   1 byte, 1
-//	1   reserved  3 bytes, zero
+//	1   restored  1 byte, 0 or 1
+//	2   reserved  2 bytes, zero
 //	4   num       8 bytes
-//	12  groups    4 bytes, their number; for each group:
+//	12  lineage   8 bytes, not zero; only if restored
+//	    groups    4 bytes, their number; for each group:
 //	                id 8 bytes, number of servers 4 bytes; for each: address 4 bytes + bytes
 //	    runs      4 bytes, the number of ranges with one owner; for each range:
 //	                number of shards 2 bytes, owner 8 bytes
@@ -140,8 +146,11 @@ var (
 // Each config has exactly one encoding, because adjacent runs have different
 // owners.
 func (c *Config) Append(dst []byte) []byte {
-	dst = append(dst, configVersion, 0, 0, 0)
-	dst = binary.LittleEndian.AppendUint64(dst, c.Num)
+	dst = wire.AppendBool(append(dst, configVersion), c.Lineage != 0)
+	dst = binary.LittleEndian.AppendUint64(append(dst, 0, 0), c.Num)
+	if c.Lineage != 0 {
+		dst = binary.LittleEndian.AppendUint64(dst, c.Lineage)
+	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Groups)))
 	for _, g := range c.Groups {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(g.ID))
@@ -164,10 +173,16 @@ func DecodeConfig(b []byte) (*Config, error) {
 	if r.Uint8() != configVersion {
 		r.Fail(errConfigVersion)
 	}
-	if string(r.Fixed(3)) != "\x00\x00\x00" {
+	restored := r.Bool()
+	if r.Uint16() != 0 {
 		r.Fail(wire.ErrReserved)
 	}
 	c := &Config{Num: r.Uint64()}
+	if restored {
+		if c.Lineage = r.Uint64(); c.Lineage == 0 {
+			r.Fail(errLineage)
+		}
+	}
 	c.Groups = readGroups(r)
 	c.readOwners(r)
 	err := r.Close()

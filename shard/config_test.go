@@ -79,6 +79,7 @@ func TestDecodeConfigRejectsInvalidInput(t *testing.T) {
 		"trailing byte":       {"01000000 0100000000000000" + one + all + "00", wire.ErrTrailing, ""},
 		"unknown version":     {"02000000 0100000000000000" + one + all, nil, "unknown version"},
 		"reserved":            {"01000100 0100000000000000" + one + all, nil, "reserved bytes are not zero"},
+		"no lineage":          {"01010000 0100000000000000 0000000000000000" + one + all, nil, "without a lineage"},
 		"hostile groups":      {"01000000 0100000000000000 ffffffff", wire.ErrShort, ""},
 		"too many groups":     {"01000000 0100000000000000 01040000" + strings.Repeat("00", 1025*12), wire.ErrTooLong, "1025 groups"},
 		"too many servers":    {"01000000 0100000000000000 01000000 0100000000000000 08000000" + strings.Repeat("00", 32), wire.ErrTooLong, "8 servers"},

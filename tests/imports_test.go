@@ -34,6 +34,7 @@ var arrows = map[string][]string{
 	"kv":            {"shard", "internal/acl", "internal/geo", "internal/piece", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
+	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},

@@ -40,7 +40,7 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHa
 var (
 	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers, blockingHandlers,
 		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers, migrateHandlers))
-	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), commonHandlers)
+	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), slices.Concat(commonHandlers, []handler{positionHandler}))
 )
 
 func newCommandTable(machine *kv.Table, hs []handler) *commandTable {

@@ -1,28 +1,42 @@
 package redis
 
 import (
+	"bytes"
+	"strconv"
+
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/shard"
+	"diskv/shard/mark"
 )
 
 var migrationHandlers = []handler{
-	{&kv.Spec{Name: "diskv.pull", Arity: 6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
+	{&kv.Spec{Name: "diskv.pull", Arity: -6, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N)",
 		Summary: "Returns a piece of the shards that a config moves to another group."}, pull},
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Tells how far the group has come in taking configs."}, settled},
+	positionHandler,
 }
+
+// positionHandler also exists on shardmasters.
+var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags: kv.Admin | kv.NoMulti, Group: "diskv", Since: "0.2.0", Complexity: "O(1)",
+	Summary: "Returns the group's slot and a digest of its migrations, for a backup of the cluster."}, position}
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset.
+// pull implements DISKV.PULL config group cursor limit offset [lineage].
 func pull(c *client, args [][]byte) {
 	config, ok1 := resp.ParseInt(args[1])
 	to, ok2 := resp.ParseInt(args[2])
 	limit, ok3 := resp.ParseInt(args[4])
 	offset, ok4 := resp.ParseInt(args[5])
-	if !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
+	var lineage uint64
+	var err error
+	if len(args) > 6 {
+		lineage, err = strconv.ParseUint(string(args[6]), 10, 64)
+	}
+	if len(args) > 7 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
 		c.fail("ERR DISKV.PULL needs the numbers of a config and of a group, a cursor, a size above 0, and an offset")
 		return
 	}
@@ -35,7 +49,7 @@ func pull(c *client, args [][]byte) {
 		return
 	}
 	var refusal string
-	if c.out, refusal = c.server.router.Pull(c.out, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
+	if c.out, refusal = c.server.router.Pull(c.out, lineage, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
 		c.fail(refusal)
 	}
 }
@@ -64,5 +78,25 @@ func settled(c *client, args [][]byte) {
 	c.out = report.Append(c.out, len(args)-1)
 	if len(args) == 2 {
 		c.out = resp.AppendInt(c.out, int64(boolInt(serves)))
+	}
+}
+
+// position implements DISKV.POSITION [HOLD|RESUME].
+func position(c *client, args [][]byte) {
+	order := mark.Look
+	if len(args) == 2 {
+		order = mark.Order(bytes.ToUpper(args[1]))
+	}
+	switch {
+	case c.server.opts.Service == paxos.ServicePlain:
+		c.fail(errNotSharded)
+	case len(args) > 2 || order != mark.Look && order != mark.Hold && order != mark.Resume:
+		c.fail("ERR DISKV.POSITION takes HOLD, RESUME or nothing")
+	default:
+		if p, refusal := c.server.router.Position(order); refusal != "" {
+			c.fail(refusal)
+		} else {
+			c.out = p.Append(c.out)
+		}
 	}
 }

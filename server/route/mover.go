@@ -133,15 +133,10 @@ func (rt *Router) Report(id shard.ID) (report migrate.Report, serves bool, err e
 		return report, false, err
 	}
 	v := rt.View()
-	report = migrate.Report{
-		Group: h.Group, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Leads: v.Leading,
-		Incarnation: rt.node.Dir().Cluster(), Detached: h.Detached,
-	}
+	report = migrate.NewReport(h, rt.node.Dir().Cluster())
+	report.Leads = v.Leading
 	if v.Known {
 		report.Leader = v.LeaderAddr
-	}
-	if h.Config != nil {
-		report.Config = h.Config.Num
 	}
 	return report, v.shards != nil && v.shards[id].Serves(), nil
 }

@@ -17,17 +17,20 @@ import (
 //
 // A frozen batch never changes, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
-func (rt *Router) Pull(dst []byte, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
 	batch, err := kv.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
 	}
 	var frozen *kv.Outgoing
-	var found, waits, leading, applied bool
+	var foreign, found, waits, leading, applied bool
 	for deadline := time.Now().Add(pullWait); ; {
 		shown := rt.View()
 		if rt.node.Do(func(r *replica.Replica) {
 			store := node.StoreOf(r)
+			if foreign = store.Foreign(lineage); foreign {
+				return
+			}
 			if frozen, found = store.Outgoing(config, to, batch); found {
 				waits = false
 				return
@@ -52,6 +55,8 @@ func (rt *Router) Pull(dst []byte, config uint64, to shard.GroupID, cursor []byt
 		}
 	}
 	switch v := rt.View(); {
+	case foreign:
+		return dst, "ERR this group belongs to another copy of the cluster: restore all groups to the same mark"
 	case waits && v.following:
 		return dst, "MOVED 0 " + v.LeaderAddr // the leader freezes it
 	case waits:

@@ -186,6 +186,7 @@ type Standing struct {
 
 	Incarnation uint64 // of the current group with this ID; 0: unknown
 	Forfeited   bool   // permanently lost
+	Lineage     uint64 // of the cluster
 }
 
 // Groups returns the progress of all groups in order of their IDs. It includes
@@ -194,7 +195,10 @@ func (m *Machine) Groups() []Standing {
 	out := make([]Standing, len(m.groups))
 	for i := range m.groups {
 		g := &m.groups[i]
-		out[i] = Standing{ID: g.id, Servers: g.servers, Leaving: g.left != 0, Settled: g.settled, Drained: g.drained, Incarnation: g.incarnation, Forfeited: g.forfeited}
+		out[i] = Standing{
+			ID: g.id, Servers: g.servers, Leaving: g.left != 0, Settled: g.settled, Drained: g.drained,
+			Incarnation: g.incarnation, Forfeited: g.forfeited, Lineage: m.newest.Lineage,
+		}
 	}
 	return out
 }

@@ -78,7 +78,7 @@ func (c *Census) Step(now time.Duration, leading bool, newest uint64, groups []m
 func (c *Census) survey(s *survey, a *ask, address string) {
 	c.send(a, []string{address}, func(v resp.Value, err error) {
 		r, _, ok := ReadReport(v)
-		if err != nil || !ok || r.Group != s.standing.ID {
+		if err != nil || !ok || !r.describes(s.standing.ID, s.standing.Lineage) {
 			c.backOff(a, surveyBackoffMin, surveyIdleInterval)
 			return
 		}

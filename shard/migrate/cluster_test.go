@@ -114,21 +114,30 @@ func (w *world) values() map[string]int {
 	return count
 }
 
-func copyOf(t *testing.T, s *kv.Store) *kv.Store {
+type image interface {
+	Records(add func([]byte) error) error
+}
+
+func recordsOf(t *testing.T, of image) (next func() ([]byte, error)) {
 	t.Helper()
 	var records [][]byte
-	require.NoError(t, s.Image().Records(func(b []byte) error {
+	require.NoError(t, of.Records(func(b []byte) error {
 		records = append(records, append([]byte(nil), b...))
 		return nil
 	}))
-	back, err := kv.Restore(func() ([]byte, error) {
+	return func() ([]byte, error) {
 		if len(records) == 0 {
 			return nil, io.EOF
 		}
 		first := records[0]
 		records = records[1:]
 		return first, nil
-	})
+	}
+}
+
+func copyOf(t *testing.T, s *kv.Store) *kv.Store {
+	t.Helper()
+	back, err := kv.Restore(recordsOf(t, s.Image()))
 	require.NoError(t, err)
 	return back
 }

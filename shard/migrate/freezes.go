@@ -30,6 +30,18 @@ func (m *Mover) Wanted(config uint64, to shard.GroupID, batch uint32) {
 	}
 }
 
+// maxHold limits a hold whose end is lost.
+const maxHold = 2 * time.Second
+
+// Hold suspends or resumes the freezing of batches, so that a mark finds the
+// group at rest. The group serves the waiting shards meanwhile.
+func (m *Mover) Hold(hold bool) {
+	m.heldUntil = 0
+	if hold {
+		m.heldUntil = m.now + maxHold
+	}
+}
+
 // stepFreezes proposes to freeze each wanted batch. It repeats a proposal
 // without effect.
 func (m *Mover) stepFreezes() {
@@ -40,7 +52,7 @@ func (m *Mover) stepFreezes() {
 		if i < 0 {
 			return true
 		}
-		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= f.at && m.now >= m.nextFreeze {
+		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= max(f.at, m.nextFreeze, m.heldUntil) {
 			m.pace()
 			m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, m.opts.BatchBytes))
 			f.at = m.now + effectTimeout

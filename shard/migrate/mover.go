@@ -78,6 +78,7 @@ type Mover struct {
 	full       bool // see Full
 	streams    []*stream
 	nextFreeze time.Duration // the earliest time for the next batch at the configured rate
+	heldUntil  time.Duration // see Hold
 	freezes    []*freeze
 	releases   []*release
 }

@@ -35,6 +35,7 @@ type world struct {
 	faults  bool
 	masters *master.Machine // a real shardmaster; nil: configs replaces it
 	census  *migrate.Census
+	network string // prefix of all addresses
 	foreign bool   // the shardmasters belong to another cluster with the same group numbers
 	batches uint32 // the highest batch number in a request
 	// broken holds the parts of chunks whose first transfer was lost. If it is
@@ -233,7 +234,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		}
 	}
 	for _, g := range w.groups {
-		if len(req.Servers) != 1 || addr(g.id) != req.Servers[0] {
+		if len(req.Servers) != 1 || w.network+addr(g.id) != req.Servers[0] {
 			continue
 		}
 		if g.gone {
@@ -242,14 +243,12 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		h := g.store.Migration()
 		switch args[0] {
 		case "DISKV.SETTLED":
-			r := migrate.Report{
-				Group: g.id, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Incarnation: g.incarnation, Detached: h.Detached,
-			}
-			if h.Config != nil {
-				r.Config = h.Config.Num
-			}
+			r := migrate.NewReport(h, g.incarnation)
 			return read(w.t, r.Append(nil, 0))
 		case "DISKV.PULL":
+			if g.store.Foreign(num(6)) {
+				return fail("ERR another lineage")
+			}
 			batch, err := kv.CursorBatch([]byte(args[3]))
 			require.NoError(w.t, err)
 			out, ok := g.store.Outgoing(num(1), shard.GroupID(num(2)), batch)

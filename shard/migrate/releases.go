@@ -61,17 +61,16 @@ func (m *Mover) stepReleases() {
 
 func (r *release) is(l kv.Departure) bool { return r.config == l.Config && r.to == l.To.ID }
 
-// askTarget asks the new owner for its settled config. It ignores an answer
-// from another group, which may have taken over the address.
+// askTarget asks the new owner for its settled config.
 func (m *Mover) askTarget(r *release, servers []string) {
 	m.send(&r.ask, servers, func(v resp.Value, err error) {
-		if err != nil || len(v.Elems) < 2 || shard.GroupID(v.Elems[0].Int) != r.to {
+		settled, _, ok := ReadReport(v)
+		if err != nil || !ok || !settled.describes(r.to, m.state.Config.Lineage) {
 			r.unanswered++
 			m.backOff(&r.ask, releaseBackoffMin, releaseBackoffMax)
 			return
 		}
 		r.unanswered = 0
-		settled, _, _ := ReadReport(v)
 		if settled.Settled < r.config && !settled.Detached {
 			m.settledAt(r, settled.Settled)
 			return

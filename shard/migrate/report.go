@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/shard"
 )
 
@@ -16,9 +17,25 @@ type Report struct {
 	Leads       bool   // the answering member is the leader
 	Incarnation uint64 // identifies the group since it formed or started anew
 	Detached    bool   // it started anew and serves nothing yet
+	Lineage     uint64 // of the adopted config
 }
 
-const reportFields = 8
+const reportFields = 9
+
+// NewReport returns the report of a group, without its leader.
+func NewReport(h kv.Migration, incarnation uint64) Report {
+	r := Report{Group: h.Group, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Incarnation: incarnation, Detached: h.Detached}
+	if h.Config != nil {
+		r.Config, r.Lineage = h.Config.Num, h.Config.Lineage
+	}
+	return r
+}
+
+// describes reports whether r comes from the expected group. Another group, or
+// another copy of the cluster, may have taken over an address.
+func (r *Report) describes(id shard.GroupID, lineage uint64) bool {
+	return r.Group == id && (r.Config == 0 || r.Lineage == lineage)
+}
 
 // Append appends the reply. more is the number of fields that the caller
 // appends after it.
@@ -31,7 +48,8 @@ func (r *Report) Append(dst []byte, more int) []byte {
 	dst = resp.AppendBulkString(dst, r.Leader)
 	dst = appendBool(dst, r.Leads)
 	dst = resp.AppendInt(dst, int64(r.Incarnation))
-	return appendBool(dst, r.Detached)
+	dst = appendBool(dst, r.Detached)
+	return resp.AppendInt(dst, int64(r.Lineage))
 }
 
 func appendBool(dst []byte, v bool) []byte {
@@ -51,5 +69,6 @@ func ReadReport(v resp.Value) (r Report, more []resp.Value, ok bool) {
 	return Report{
 		Group: shard.GroupID(e[0].Int), Settled: uint64(e[1].Int), Drained: e[2].Int != 0, Config: uint64(e[3].Int),
 		Leader: string(e[4].Str), Leads: e[5].Int != 0, Incarnation: uint64(e[6].Int), Detached: e[7].Int != 0,
+		Lineage: uint64(e[8].Int),
 	}, e[reportFields:], true
 }

@@ -125,7 +125,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 		s.proposed = append(s.proposed, head.Next)
 		s.next, s.ended = head.Next, head.Last
-	}, word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset))
+	}, word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset), number(m.state.Config.Lineage))
 }
 
 // Gone returns the error text of a group that no longer keeps a batch.

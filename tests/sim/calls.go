@@ -287,14 +287,8 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 
 // standing returns the reply to DISKV.SETTLED.
 func (n *node) standing(m *machine) []byte {
-	h := &m.migration
-	r := migrate.Report{
-		Group: n.w.id, Settled: h.Settled, Drained: len(h.Outgoing) == 0, Leads: n.led,
-		Incarnation: uint64(n.rep.Identity().Cluster), Detached: h.Detached,
-	}
-	if h.Config != nil {
-		r.Config = h.Config.Num
-	}
+	r := migrate.NewReport(m.migration, uint64(n.rep.Identity().Cluster))
+	r.Group, r.Leads = n.w.id, n.led
 	if st := n.rep.Status(); st.HasLeader {
 		r.Leader = n.w.nodes[st.Leader].address(false)
 	}

@@ -1,0 +1,47 @@
+package route
+
+import (
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard/mark"
+)
+
+// barrier is the token of a read that only waits for all chosen slots.
+type barrier chan replica.Outcome
+
+func (b barrier) Finish(r replica.Reply) { b <- r.Outcome }
+
+// Position returns the position of a sharded group or of the shardmasters, after every
+// slot that was chosen before the call. The refusal is empty, or an error reply.
+func (rt *Router) Position(order mark.Order) (p mark.Position, refusal string) {
+	read := make(barrier, 1)
+	rt.node.Post(func(r *replica.Replica) {
+		if rt.mover != nil && order != mark.Look {
+			rt.mover.mover.Hold(order == mark.Hold)
+		}
+		r.Read(read, nil)
+	})
+	current := false
+	select {
+	case outcome := <-read:
+		current = outcome == replica.Done
+	case <-rt.node.Done():
+	}
+	err := rt.node.Do(func(r *replica.Replica) {
+		if incarnation := uint64(r.Identity().Cluster); rt.mover != nil {
+			p = mark.OfStore(node.StoreOf(r), incarnation)
+		} else {
+			p = mark.OfMasters(node.ConfigsOf(r), incarnation)
+		}
+		current = current && p.Slot >= uint64(r.Status().Applied) // a reloaded state may lag
+	})
+	switch v := rt.View(); {
+	case err != nil:
+		return mark.Position{}, "CLUSTERDOWN " + err.Error()
+	case current:
+		return p, ""
+	case v.following:
+		return p, "MOVED 0 " + v.LeaderAddr
+	}
+	return p, "CLUSTERDOWN the group has no leader"
+}
