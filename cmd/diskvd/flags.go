@@ -22,6 +22,7 @@ type serveOptions struct {
 	peers        string
 	shardmasters string
 	logFormat    string
+	log          logFile
 	snapshot     int64
 	upgradeDelay time.Duration
 	protected    bool
@@ -37,6 +38,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
+	f.StringVar(&o.log.path, "log-file", "", "`file` for the log instead of standard error; SIGHUP reopens it")
 	f.StringVar(&o.opts.PasswordFile, "password-file", "", "`file` with the first password of the default user (default: DISKV_PASSWORD)")
 	f.StringVar(&o.opts.ClusterSecretFile, "cluster-secret-file", "", "`file` with the secret by which members know each other (default: DISKV_CLUSTER_SECRET)")
 	f.StringVar(&o.opts.TLS.Cert, "tls-cert-file", "", "PEM `file` with this member's certificate; clients, members and HTTP then need TLS")
@@ -75,11 +77,15 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	out := o.opts
 	out.Replica.SnapshotMinBytes, out.Replica.UpgradeDelay = o.snapshot, max(o.upgradeDelay, 1)
+	log := cmd.ErrOrStderr()
+	if o.log.path != "" {
+		log = &o.log
+	}
 	switch o.logFormat {
 	case "text":
-		out.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+		out.Logger = slog.New(slog.NewTextHandler(log, nil))
 	case "json":
-		out.Logger = slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil))
+		out.Logger = slog.New(slog.NewJSONHandler(log, nil))
 	default:
 		return out, fmt.Errorf("--log %q: must be text or json", o.logFormat)
 	}

@@ -39,7 +39,7 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), st
 	p := &cli.Program{Out: stdout, Err: stderr}
 	root := cli.Root(serveCommand(&serveOptions{env: env}))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return cli.Environment(cmd.Flags(), env) }
-	root.AddCommand(shardmasterCommand(env), devCommand(), p.VersionCommand())
+	root.AddCommand(shardmasterCommand(env), devCommand(), cli.CompletionCommand("diskvd"), p.VersionCommand())
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
 	return p.Exit(p.Execute(ctx, root, args))
@@ -89,11 +89,25 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return cli.UsageError{Err: err}
 	}
-	signal.Ignore(syscall.SIGHUP) // sent by log rotation or a closed terminal; by default it ends the process
+	if err := o.log.reopen(); err != nil {
+		return cli.UsageError{Err: err}
+	}
+	defer o.log.close()
+	defer onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
+	if err = o.serve(cmd.Context(), opts); err != nil && o.log.path != "" {
+		opts.Logger.Error("failed", "error", err)
+	}
+	return err
+}
+
+func (o *serveOptions) serve(ctx context.Context, opts server.Options) error {
 	collector.Configure(opts.MaxMemoryBytes)
 	n, err := server.Open(opts)
 	if err != nil {
 		return err
 	}
-	return server.Run(cmd.Context(), n)
+	if err := notifyStarted(o.env); err != nil {
+		opts.Logger.Warn("cannot report the start to systemd: check NOTIFY_SOCKET", "error", err)
+	}
+	return server.Run(ctx, n)
 }

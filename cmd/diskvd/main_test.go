@@ -63,11 +63,11 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		line string
 		want string
 	}{
-		{"serve", `unknown command "serve" for diskvd: must be one of dev, help, shardmaster, version`},
+		{"serve", `unknown command "serve" for diskvd: must be one of completion, dev, help, shardmaster, version`},
 		{"--nosuch", "unknown flag: --nosuch"},
 		{"--index", "flag needs an argument: --index"},
 		{"--index one", `--index "one": must be an integer without a unit`},
-		{"--dir d extra", `unknown command "extra" for diskvd: must be one of dev, help, shardmaster, version`},
+		{"--dir d extra", `unknown command "extra" for diskvd: must be one of completion, dev, help, shardmaster, version`},
 		{"--log xml", `--log "xml": must be text or json`},
 		{"--snapshot-min-bytes 0", "--snapshot-min-bytes 0: must be above 0"},
 		{"--min-free-bytes -1", "--min-free-bytes -1: must be above 0"},
@@ -244,6 +244,7 @@ func TestSingleNode(t *testing.T) {
 	require.Contains(t, p.stderr.String(), `"msg":"serving"`)
 
 	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "reloaded") }, patience, 5*time.Millisecond)
 	await(t, addr, "v", "GET", "k")
 
 	second := runNow(t, noEnv, "--dir", dir, "--listen", addr+"2")
@@ -268,7 +269,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
-		if fl.Name == "log" {
+		if fl.Name == "log" || fl.Name == "log-file" {
 			return // a setting of the process, not of the node
 		}
 		v, err := c.Do("CONFIG", "GET", fl.Name)

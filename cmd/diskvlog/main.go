@@ -78,6 +78,6 @@ Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repair
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,
 	})
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
-	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), a.VersionCommand())
+	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), cli.CompletionCommand("diskvlog"), a.VersionCommand())
 	return root
 }

@@ -29,7 +29,7 @@ func Usage(format string, args ...any) error { return UsageError{Err: fmt.Errorf
 // Root completes the root command of a program. Every error in the command line becomes a
 // UsageError, and only the program prints errors.
 func Root(root *cobra.Command) *cobra.Command {
-	Parent(root)
+	Parent(root, manualCommand())
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.CompletionOptions = cobra.CompletionOptions{DisableDefaultCmd: true}
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})

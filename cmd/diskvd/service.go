@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+
+	"diskv/internal/certs"
+)
+
+// logFile is the file of --log-file. Without a path, reopen and close do nothing.
+type logFile struct {
+	path string
+
+	mu   sync.Mutex
+	file *os.File
+}
+
+// reopen opens the path. After an error the previous file stays in use.
+func (l *logFile) reopen() error {
+	if l.path == "" {
+		return nil
+	}
+	file, err := os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	if err != nil {
+		return fmt.Errorf("--log-file: %w", err)
+	}
+	l.replace(file)
+	return nil
+}
+
+func (l *logFile) close() { l.replace(nil) }
+
+func (l *logFile) replace(file *os.File) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_ = l.file.Close() // a nil file only returns an error
+	l.file = file
+}
+
+func (l *logFile) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.file.Write(line)
+}
+
+// onHangup calls f after each SIGHUP, until stop returns.
+func onHangup(f func()) (stop func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	var handler sync.WaitGroup
+	handler.Go(func() {
+		for range signals {
+			f()
+		}
+	})
+	return func() {
+		signal.Stop(signals)
+		close(signals)
+		handler.Wait()
+	}
+}
+
+// reload reopens the log file, and logs the state of the TLS files. Each new connection
+// reads them anyway.
+func reload(logger *slog.Logger, log *logFile, files certs.Files) {
+	if err := log.reopen(); err != nil {
+		logger.Warn("the previous log file stays in use: correct the path and send SIGHUP again", "error", err)
+	}
+	switch config, err := files.Load(); {
+	case err != nil:
+		logger.Warn("new connections keep the previous certificate: correct the TLS files", "error", err)
+	case files.Cert != "":
+		logger.Info("reloaded", "certificate_expires", config.Certificates[0].Leaf.NotAfter)
+	default:
+		logger.Info("reloaded")
+	}
+}
+
+// notifyStarted tells systemd, if it started the process, that the member has loaded its
+// data and listens. See sd_notify(3).
+func notifyStarted(env func(string) (string, bool)) error {
+	socket, _ := env("NOTIFY_SOCKET")
+	if socket == "" {
+		return nil
+	}
+	conn, err := net.Dial("unixgram", socket)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = io.WriteString(conn, "READY=1")
+	return err
+}
