@@ -2,6 +2,7 @@
 
 GO      ?= go
 BIN     := $(CURDIR)/bin
+DIST    := $(CURDIR)/dist
 SEEDS   ?= 1000
 OPS     ?= 500
 FUZZTIME ?= 10s
@@ -27,13 +28,19 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
+.PHONY: help build static deb packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
 
 build: ## build the programs into bin/
 	$(GO) build -o $(BIN)/ ./cmd/...
+
+static: ## build static programs, man pages and completions into dist/; GOARCH=arm64
+	GO=$(GO) $(PROGRESS) packaging/static.sh $(DIST)
+
+deb: static ## build the Debian package into dist/
+	packaging/deb/build.sh $(DIST)
 
 test: ## run all tests
 	$(PROGRESS) $(GO) test -timeout 30m ./...
@@ -74,6 +81,9 @@ compat: tests/compat/node/node_modules ## try the users' clients on real process
 tests/compat/node/node_modules: tests/compat/node/package-lock.json
 	cd tests/compat/node && npm ci && touch node_modules
 
+packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dependencies.md); RUN=regexp
+	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -count=$(TIMES)
+
 bench-compare: ## write docs/performance.md: diskv, etcd and Redis under load, ROUNDS (5) times; PROFILES=dir
 	@command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
 	cd tests/bench/load && $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --rounds $(ROUNDS) --duration $(EACH) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
@@ -106,5 +116,5 @@ tidy: ## tidy every go.mod and go.sum
 	$(GO) mod tidy
 	for m in $(MODULES); do (cd $$m && $(GO) mod tidy) || exit 1; done
 
-clean: ## remove bin/
-	rm -rf $(BIN)
+clean: ## remove bin/ and dist/
+	rm -rf $(BIN) $(DIST)

@@ -19,7 +19,7 @@ func TestDocumentedTestsExist(t *testing.T) {
 	err := filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
 		isPage := strings.HasSuffix(path, ".md")
 		switch {
-		case err == nil && e.IsDir() && (e.Name() == ".git" || e.Name() == "node_modules"):
+		case err == nil && e.IsDir() && (e.Name() == ".git" || e.Name() == "dist" || e.Name() == "node_modules"):
 			return filepath.SkipDir
 		case !isPage && !strings.HasSuffix(path, "_test.go"):
 			return err

@@ -1,0 +1,116 @@
+//go:build packages
+
+package packages
+
+import (
+	"debug/elf"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+)
+
+const debFile = `"$dist"/diskv_` + release.Version + `-1_$(cat "$dist/architecture").deb`
+
+// checkCommonFiles checks the files of every package, in the directory root.
+func checkCommonFiles(s shell) {
+	s.t.Helper()
+	for _, name := range []string{"diskvd", "diskvctl", "diskvlog"} {
+		program, err := elf.Open(s.dir + "/root/usr/bin/" + name)
+		require.NoError(s.t, err)
+		require.Nil(s.t, program.Section(".interp"), "%s is static", name)
+		require.NoError(s.t, program.Close())
+		require.Equal(s.t, name+" "+release.Version, s.run("root/usr/bin/"+name+" version"))
+	}
+	s.run(`cmp "$repository/LICENSE" root/usr/share/doc/diskv/LICENSE
+		for module in Go $(go version -m root/usr/bin | awk '$1 == "dep" {print $2 "@" $3}'); do
+			grep -F "== $module: " root/usr/share/doc/diskv/NOTICES
+		done`)
+}
+
+func TestDebContents(t *testing.T) {
+	s := newShell(t)
+	s.run("dpkg-deb --extract " + debFile + " root")
+	checkCommonFiles(s)
+	for program, flag := range map[string]string{"diskvd": "--peers", "diskvctl": "--dry-run", "diskvlog": "--force-new-group"} {
+		s := s.with("cd root/usr/share; p=" + program)
+		require.Empty(t, s.run("zcat man/man1/$p.1.gz | groff -man -Tascii -ww -z 2>&1"))
+		require.Contains(t, s.run("zcat man/man1/$p.1.gz | groff -man -Tascii -P-cbu"), flag)
+		s.run(`. bash-completion/completions/$p; complete -p $p
+			test -s zsh/vendor-completions/_$p; test -s fish/vendor_completions.d/$p.fish`)
+	}
+}
+
+// boot starts three machines with systemd. Their shells see the files of s.
+func boot(s shell) (machines []shell) {
+	s.t.Helper()
+	s.run("podman network create --disable-dns --subnet 10.0.0.0/24 --gateway 10.0.0.254 machines")
+	for i := 1; i <= 3; i++ {
+		m := shell{t: s.t, container: fmt.Sprint("machine-", i), prelude: fmt.Sprint("cd /mnt; ADDRESS=10.0.0.", i)}
+		// Without SYS_ADMIN, systemd would ignore the unit's protection of the file system.
+		s.run(fmt.Sprintf(`podman run -d --name %s --network machines --ip 10.0.0.%d --cap-add SYS_ADMIN \
+			-v "$PWD:/mnt:ro" --rootfs %s:O /sbin/init`, m.container, i, debianRoot))
+		m.onFailure("journalctl -n 30")
+		machines = append(machines, m)
+	}
+	for _, m := range machines {
+		m.await("systemctl is-active multi-user.target", "active")
+	}
+	return machines
+}
+
+func TestDebFromInstallationToPurge(t *testing.T) {
+	s, page := newShell(t), blocks(t, "Debian and Ubuntu", 4)
+	secrets, install, form, upgrade := page[0], page[1], page[2], page[3]
+	s.needContainers()
+	s.run(secrets + "cp " + debFile + " .")
+	machines := boot(s)
+	variables, _, _ := strings.Cut(form, "\n")
+	first := machines[0].with(variables).with("pid() { systemctl show -P MainPID diskv; }")
+
+	first.run("dpkg -i diskv_*.deb")
+	first.refuses("systemctl is-active diskv", "inactive")
+	first.refuses("systemctl start diskv", "control process exited") // without a password
+	first.run("systemctl stop diskv")
+	for _, m := range machines {
+		m.run(install)
+	}
+	first.run(form)
+
+	t.Log("the service is confined")
+	require.Empty(t, first.run("systemd-analyze verify --man=no diskv.service diskv-shardmaster.service 2>&1"))
+	t.Log(first.run("systemd-analyze security --offline=yes --threshold=20 /lib/systemd/system/diskv.service | tail -1"))
+	require.Equal(t, "diskv", first.run("stat -c %U /var/lib/diskv/IDENTITY"))
+	require.Regexp(t, `(?m) / ro,`, first.run("cat /proc/$(pid)/mountinfo"))
+
+	t.Log("a crash restarts it, but a reload or a new package does not")
+	first.run("kill -9 $(pid)")
+	first.await("systemctl show -P NRestarts diskv | grep -vx 0; diskvctl get greeting; systemctl is-active diskv", "hello")
+	pid := first.run("pid; systemctl reload diskv")
+	first.await("journalctl -u diskv", "msg=reloaded")
+	s.run(`rm *.deb; cp -R "$dist"/{usr,version,architecture} .
+		echo '# A new comment.' >> packaging/systemd/diskv.env; REVISION=2 packaging/deb/build.sh .`)
+	require.Contains(t, first.run("dpkg -i --force-confold diskv_*.deb"), "still runs the previous release")
+	require.Equal(t, pid, first.run("pid"))
+
+	t.Log("rolling upgrade")
+	for _, m := range machines {
+		m.with(variables).run(upgrade + "diskvctl append greeting +")
+		require.Equal(t, "diskv\t"+release.Version+"-2", m.run("dpkg-query -W diskv"))
+	}
+	require.Equal(t, "hello+++", first.run("diskvctl get greeting"))
+
+	t.Log("a shardmaster runs beside the member")
+	first.run("systemctl enable --now diskv-shardmaster; diskvctl init 127.0.0.1:7378")
+
+	t.Log("removal stops both, and a purge keeps their data")
+	first.run("dpkg --remove diskv; test -e /etc/diskv/diskv.env")
+	first.refuses("systemctl is-active diskv diskv-shardmaster", "inactive\ninactive")
+	first.run("dpkg --purge diskv; ls /var/lib/diskv{,-shardmaster}/IDENTITY /etc/diskv/{password,secret}")
+	require.Equal(t, "/etc/diskv", first.run("find /etc /usr /lib/ -name '*diskv*'"))
+	first.run(install)
+	first.await("diskvctl status; diskvctl get greeting", "hello+++")
+}
