@@ -46,13 +46,13 @@ func TestSlowlogKeepsTheNewestSlowCommands(t *testing.T) {
 func TestSlowlogNamesTheStages(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
-	stagesOfSet := func(member int) (slowest string, us map[string]int64) {
+	stagesOf := func(member int, command string) (slowest string, us map[string]int64) {
 		c := g.dial(member)
 		require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
-		require.Equal(t, "OK", c.do("SET k v"))
+		require.NotContains(t, c.do(command), "-")
 		v, err := c.Do("DISKV.SLOWLOG", "-1")
 		require.NoError(t, err)
-		e := v.Elems[slices.IndexFunc(v.Elems, func(e resp.Value) bool { return show(e.Elems[3]) == `["SET" "k" "v"]` })].Elems
+		e := v.Elems[slices.IndexFunc(v.Elems, func(e resp.Value) bool { return strings.HasPrefix(command, string(e.Elems[3].Elems[0].Str)) })].Elems
 		require.Contains(t, c.do("SLOWLOG GET -1"), show(resp.Value{Kind: resp.KindArray, Elems: e[:6]}))
 		us, sum := make(map[string]int64), int64(0)
 		for pair := range strings.SplitSeq(string(e[7].Str), ",") {
@@ -65,11 +65,14 @@ func TestSlowlogNamesTheStages(t *testing.T) {
 		require.InDelta(t, e[2].Int, sum, float64(len(us)))
 		return string(e[6].Str), us
 	}
-	slowest, us := stagesOfSet(g.leader())
-	require.Zero(t, us["forward"])
-	require.Equal(t, slices.Max(slices.Collect(maps.Values(us))), us[slowest])
-	slowest, _ = stagesOfSet(g.follower())
-	require.Equal(t, "forward", slowest)
+	for _, command := range []string{"RPUSH k v", "LLEN k", "BLPOP k 0"} {
+		slowest, us := stagesOf(g.leader(), command)
+		require.Zero(t, us["forward"], command)
+		require.Positive(t, us["queue"]+us["disk"]+us["quorum"]+us["reply"], command)
+		require.Equal(t, slices.Max(slices.Collect(maps.Values(us))), us[slowest], command)
+		slowest, _ = stagesOf(g.follower(), command)
+		require.Equal(t, "forward", slowest, command)
+	}
 	_, metrics := g.get(g.follower(), "/metrics")
-	require.Contains(t, metrics, `diskv_slow_commands_total{stage="forward"} 1`)
+	require.Contains(t, metrics, `diskv_slow_commands_total{stage="forward"} 3`)
 }

@@ -30,8 +30,8 @@ type Stages [numStages]time.Duration
 
 // StagesOf divides the time of a command that passed the event loop. Both times are uptimes.
 func StagesOf(arrived time.Duration, t node.Timing, answered time.Duration) Stages {
-	if t.Ended < arrived { // the loop ended before it saw the command
-		return Stages{StageQueue: answered - arrived}
+	if t.Begun < arrived { // the time of a blocked command begins after its wait
+		return Stages{StageReply: answered - arrived}
 	}
 	return Stages{
 		StageQueue: t.Begun - arrived, StageDisk: t.Disk, StageQuorum: t.Quorum,

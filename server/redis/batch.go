@@ -160,6 +160,7 @@ func (b *batch) submit(r *replica.Replica) {
 // Finish stores the replica's reply. The last reply of a batch resumes the client.
 func (req *request) Finish(reply replica.Reply) {
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
+	req.timing = &req.batch.timing
 	req.batch.left--
 	req.batch.replyBytes += len(reply.Data)
 	if req.batch.left > 0 {

@@ -117,7 +117,7 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 		default:
 			c.wroteAway = c.wroteAway || b.Write
 			if v, ok := srv.router.ForwardBlocking(b.ctx, &b.Blocking); ok {
-				reply = resp.AppendValue(nil, v)
+				reply, b.req.away = resp.AppendValue(nil, v), true
 			}
 		}
 		// A null may have used up the number in the session of a forwarding member.

@@ -11,6 +11,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/monitor"
+	"diskv/server/node"
 	"diskv/server/route"
 )
 
@@ -33,10 +34,11 @@ type request struct {
 	borrowed bool   // encoded belongs to the batch, and ends with it
 	// fixed marks a query whose answer never changes once a member has it. A member
 	// that does not lead may answer it.
-	fixed bool
-	away  bool // the reply is from another member
-	stats *monitor.CommandStats
-	begun time.Duration // uptime
+	fixed  bool
+	away   bool // the reply is from another member
+	stats  *monitor.CommandStats
+	begun  time.Duration // uptime
+	timing *node.Timing  // nil unless the event loop has finished the request
 
 	batch   *batch
 	tracked bool     // see client.tracks

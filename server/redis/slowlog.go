@@ -42,8 +42,8 @@ func (req *request) stages(now time.Duration) monitor.Stages {
 	switch {
 	case req.away:
 		return monitor.Stages{monitor.StageForward: now - req.begun}
-	case req.batch != nil && req.batch.kind < forwards:
-		return monitor.StagesOf(req.begun, req.batch.timing, now)
+	case req.timing != nil:
+		return monitor.StagesOf(req.begun, *req.timing, now)
 	default:
 		return monitor.Stages{monitor.StageExecute: now - req.begun}
 	}

@@ -19,8 +19,9 @@ type waiter struct {
 	call    *blockingCall
 	replica *replica.Replica
 
-	ids   []byte
-	reply replica.Reply // of the last attempt
+	ids    []byte
+	reply  replica.Reply // of the last attempt
+	timing node.Timing   // the same
 	// events carries false when the command blocks, and true when it has its answer.
 	events chan bool
 }
@@ -41,6 +42,7 @@ func (w *waiter) expire(*replica.Replica) { w.call.client.server.waiters.Expire(
 
 // Attempt implements [kv.WaitingClient].
 func (w *waiter) Attempt(command []byte, follows bool) {
+	w.timing = w.call.client.server.node.BeginTiming()
 	switch {
 	case !w.Write:
 		w.replica.ReadWithin(w, command, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.client.server.unsent.allow})
@@ -54,6 +56,7 @@ func (w *waiter) Attempt(command []byte, follows bool) {
 // Finish takes the outcome of an attempt.
 func (w *waiter) Finish(reply replica.Reply) {
 	w.reply = reply
+	w.call.client.server.node.EndTiming(&w.timing, reply.Slot)
 	w.call.client.server.waiters.Finish(&w.Waiter, reply.Data)
 }
 
@@ -126,7 +129,7 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 		return replyUnknown, ""
 	case !answered:
 	case data != nil && !wrongShard(data):
-		b.req.slot = w.reply.Slot
+		b.req.slot, b.req.timing, b.req.away = w.reply.Slot, &w.timing, false
 		return data, ""
 	case outcome == replica.Overloaded && b.Ticket == 0:
 		return nil, route.Overloaded
