@@ -23,7 +23,8 @@ const (
 // inside detect a truncated message themselves.
 type encrypted struct {
 	*tls.Conn
-	socket net.Conn
+	socket  net.Conn
+	records *recordSource // nil on the side that dials
 }
 
 func (c *encrypted) Close() error { return c.socket.Close() }
@@ -55,7 +56,8 @@ func (c *encrypted) handshake(ctx context.Context) (net.Conn, error) {
 // AcceptTLS is the acceptor's handshake, after the first byte. It closes the socket after an
 // error.
 func AcceptTLS(socket net.Conn, config *tls.Config) (net.Conn, error) {
-	return (&encrypted{tls.Server(Prepend(socket, []byte{tlsHandshake}), config), socket}).handshake(context.Background())
+	records := newRecordSource(socket)
+	return (&encrypted{tls.Server(records, config), socket, records}).handshake(context.Background())
 }
 
 // Credentials identify a member to the members that it dials. Both parts are optional.
@@ -68,7 +70,7 @@ type Credentials struct {
 // connection after an error.
 func (c Credentials) Present(ctx context.Context, conn net.Conn, address string) (_ net.Conn, err error) {
 	if c.Certificates != nil {
-		if conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn}).handshake(ctx); err != nil {
+		if conn, err = (&encrypted{tls.Client(conn, certs.For(c.Certificates.Config(), address)), conn, nil}).handshake(ctx); err != nil {
 			return nil, err
 		}
 	}

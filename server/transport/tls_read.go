@@ -1,0 +1,55 @@
+package transport
+
+import (
+	"net"
+	"os"
+	"syscall"
+)
+
+// Read returns all arrived records of an accepted connection, although crypto/tls returns
+// one at a time. Many clients send a record for each command of a pipeline. Each would
+// otherwise wait for a sync of its own.
+func (c *encrypted) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err != nil || c.records == nil {
+		return n, err
+	}
+	c.records.onlyArrived = true
+	for more := 0; n < len(b) && err == nil; n += more {
+		more, err = c.Conn.Read(b[n:]) // the next read meets a lasting error again
+	}
+	c.records.onlyArrived = false
+	return n, nil
+}
+
+// recordSource is the connection below TLS.
+type recordSource struct {
+	net.Conn
+	raw         syscall.RawConn // nil if it is no socket
+	onlyArrived bool            // a read times out instead of waiting, which TLS survives
+	drained     bool            // the last read has emptied the socket
+}
+
+// newRecordSource takes a socket whose first byte was read.
+func newRecordSource(socket net.Conn) *recordSource {
+	s := &recordSource{Conn: Prepend(socket, []byte{tlsHandshake})}
+	if c, ok := socket.(syscall.Conn); ok {
+		s.raw, _ = c.SyscallConn()
+	}
+	return s
+}
+
+func (s *recordSource) Read(b []byte) (int, error) {
+	if s.onlyArrived && (s.drained || s.raw == nil || !hasInput(s.raw)) {
+		return 0, os.ErrDeadlineExceeded
+	}
+	n, err := s.Conn.Read(b)
+	s.drained = n < len(b)
+	return n, err
+}
+
+func hasInput(socket syscall.RawConn) bool {
+	n := 0
+	_ = socket.Control(func(fd uintptr) { n, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) })
+	return n > 0
+}
