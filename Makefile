@@ -21,7 +21,7 @@ GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 PROGRESS := $(CURDIR)/tests/progress.sh
 
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
-RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
+RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
 	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
 
 # Modules of their own, which keep their dependencies out of go.mod.

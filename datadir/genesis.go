@@ -190,11 +190,15 @@ func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 // NewGenesis returns the parts that turn a snapshot into the genesis of a new group: a
 // cluster id, and the hard state with the nonces of all members.
 func NewGenesis(size int, slot paxos.Slot) (cluster uint64, state []byte) {
+	return drawGenesis(size, slot, randomUint64)
+}
+
+func drawGenesis(size int, slot paxos.Slot, draw func() uint64) (cluster uint64, state []byte) {
 	h := paxos.HardState{Commit: slot}
 	for i := range size {
-		h.Vector[i] = paxos.Incarnation{Nonce: randomUint64()}
+		h.Vector[i] = paxos.Incarnation{Nonce: draw()}
 	}
-	return randomUint64(), paxos.AppendHardState(nil, h)
+	return draw(), paxos.AppendHardState(nil, h)
 }
 
 // Close unlocks the directory.
@@ -212,15 +216,8 @@ func InstallGenesis(file, dir string, index int) error {
 	if err != nil {
 		return fmt.Errorf("genesis %s: %w", file, err)
 	}
-	size := 0
-	for size < len(h.Vector) && h.Vector[size].Nonce != 0 {
-		size++
-	}
-	if h.Promised.Valid() || size == 0 {
+	if h.Promised.Valid() || Members(h) == 0 {
 		return fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
-	}
-	if index < 0 || index >= size {
-		return fmt.Errorf("--index %d: the genesis has members 0 to %d", index, size-1)
 	}
 	service, err := serviceOf(info)
 	if err != nil {
@@ -234,14 +231,30 @@ func InstallGenesis(file, dir string, index int) error {
 		return err
 	}
 	defer func() { _ = d.Close() }()
-	if err := d.forget(info.Header.Cluster); err != nil {
+	return d.install(info.Header, service, index, func() error { return d.copySnapshot(info) })
+}
+
+// install replaces the content of a locked directory by a genesis. IDENTITY comes last.
+func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, writeSnapshot func() error) error {
+	h, err := paxos.DecodeHardState(header.State)
+	if err != nil {
 		return err
 	}
-	if err := d.copySnapshot(info); err != nil {
+	size := Members(h)
+	if index < 0 || index >= size {
+		return fmt.Errorf("--index %d: the genesis has members 0 to %d", index, size-1)
+	}
+	if err := d.forget(header.Cluster); err != nil {
+		return err
+	}
+	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
+		return err
+	}
+	if err := writeSnapshot(); err != nil {
 		return fmt.Errorf("install genesis: %w", err)
 	}
 	logID := randomUint64()
-	log, err := wal.Create(d.LogPath(), logID, info.Header.State, d.logOptions())
+	log, err := wal.Create(d.LogPath(), logID, header.State, d.logOptions())
 	if err != nil {
 		return fmt.Errorf("make log: %w", err)
 	}
@@ -249,7 +262,7 @@ func InstallGenesis(file, dir string, index int) error {
 		return fmt.Errorf("make log: %w", err)
 	}
 	return d.store(replica.Identity{
-		Cluster: paxos.ClusterID(info.Header.Cluster), Group: paxos.GroupID(info.Header.Group),
+		Cluster: paxos.ClusterID(header.Cluster), Group: paxos.GroupID(header.Group),
 		Index: paxos.ReplicaID(index), Size: size, Service: service,
 		Phase: replica.PhaseMember, Incarnation: h.Vector[index], LogID: logID,
 	})
@@ -286,7 +299,7 @@ func (d *Dir) forget(cluster uint64) error {
 		return fmt.Errorf("read identity: %w", err)
 	}
 	if id, err := replica.DecodeIdentity(b); err == nil && uint64(id.Cluster) == cluster {
-		return fmt.Errorf("data directory %s already belongs to the group of this genesis: nothing to do; to restore the same data again, make another genesis of it (docs/operations.md, Backups)", d.o.Path)
+		return fmt.Errorf("data directory %s %w: nothing to do; to restore the same data again, make another genesis of it", d.o.Path, ErrInstalled)
 	}
 	why := "replaced by the genesis of a new group"
 	to, err := d.newQuarantine(why)
@@ -301,9 +314,6 @@ func (d *Dir) forget(cluster uint64) error {
 
 // copySnapshot durably copies a verified snapshot into the directory.
 func (d *Dir) copySnapshot(info snapshot.Info) error {
-	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
-		return err
-	}
 	in, err := snapshot.Receive(d.fs, d.snapshotPath(), info.Header.Slot, info.Digest, info.Size)
 	if err != nil {
 		return err

@@ -25,11 +25,7 @@ func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (r
 	if err := d.roomFor(task.Image); err != nil {
 		return replica.SnapshotInfo{}, err
 	}
-	h := task.Header
-	info, err := snapshot.Create(snapshot.Throttled(d.fs), d.snapshotPath(), snapshot.Header{
-		Cluster: d.Cluster(), Group: d.o.Group,
-		Slot: uint64(h.Slot), Config: task.Image.(image).Config(), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: uint16(h.Level), StateDigest: h.Digest,
-	}, func(add func([]byte) error) error {
+	info, err := snapshot.Create(snapshot.Throttled(d.fs), d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
 		return task.Image.Records(func(record []byte) error {
 			select {
 			case <-ended:
@@ -143,11 +139,21 @@ func readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string)
 	if err != nil {
 		return nil, fmt.Errorf("load snapshot %s: %w", path, err)
 	}
-	h := rd.Header()
-	return &replica.LoadedSnapshot{
-		Header:  replica.SnapshotHeader{Slot: paxos.Slot(h.Slot), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: release.Level(h.Level), Digest: h.StateDigest},
-		Machine: m,
-	}, nil
+	return &replica.LoadedSnapshot{Header: ReplicaHeader(rd.Header()), Machine: m}, nil
+}
+
+// FileHeader returns the header of the snapshot file for a member's state.
+func FileHeader(member replica.Identity, state *replica.SnapshotTask) snapshot.Header {
+	h := state.Header
+	return snapshot.Header{
+		Cluster: uint64(member.Cluster), Group: uint64(member.Group), Slot: uint64(h.Slot), Config: state.Image.(image).Config(),
+		LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: uint16(h.Level), StateDigest: h.Digest,
+	}
+}
+
+// ReplicaHeader converts the header of a snapshot file.
+func ReplicaHeader(h snapshot.Header) replica.SnapshotHeader {
+	return replica.SnapshotHeader{Slot: paxos.Slot(h.Slot), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: release.Level(h.Level), Digest: h.StateDigest}
 }
 
 func snapshotInfo(i snapshot.Info) replica.SnapshotInfo {

@@ -49,6 +49,9 @@ type Options struct {
 	// and than 2 KiB. Default 250 ms.
 	IdleTime time.Duration
 
+	// OnApplied, if not nil, sees each applied entry, also during the replay. It must not block.
+	OnApplied func(e paxos.Entry, after Position)
+
 	WindowBytes   int // see paxos.Config
 	MessageBytes  int // see paxos.Config
 	InflightBytes int // see paxos.Config
@@ -116,6 +119,7 @@ type Replica struct {
 	receipts  receipts
 	reads     reads
 	snapshots snapshots
+	captures  []capture // by slot
 
 	clock      clock
 	logTime    int64 // of the last batch applied
@@ -382,6 +386,7 @@ func (r *Replica) noteLeader() {
 		r.leaveClock()
 		r.dropQueue()
 		r.dropQueries()
+		r.dropCaptures()
 		r.endTransfers()
 	}
 }

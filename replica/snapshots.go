@@ -134,14 +134,7 @@ func (r *Replica) considerSnapshot() {
 	// commit index shows that the log is incomplete.
 	r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, h)})
 	r.commitKept = h.Commit
-	s.taking = &SnapshotTask{
-		Header: SnapshotHeader{
-			Slot: r.core.Applied(), LogTime: r.logTime, WallOffset: r.clock.offset,
-			State: paxos.AppendHardState(nil, r.core.SnapshotState()),
-			Level: r.levels.group, Digest: r.digests.chain,
-		},
-		Image: r.machine.Image(),
-	}
+	s.taking = r.snapshotTask()
 	s.covers = s.logBytes
 	s.covered()
 	s.covers -= s.logBytes

@@ -160,6 +160,10 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 func (r *Replica) endEntry(e paxos.Entry) {
 	x := &r.exec
 	r.digests.noteSlot(e, r.machine)
+	if r.opts.OnApplied != nil {
+		h := r.headerAt(e.Slot)
+		r.opts.OnApplied(e, h.Position())
+	}
 	r.receipts.noteSlot(e.Slot, x.batch.Origin)
 	if p := r.proposals.waiting[e.Slot]; p != nil {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
@@ -172,5 +176,6 @@ func (r *Replica) endEntry(e paxos.Entry) {
 		return
 	}
 	r.core.MarkApplied()
+	r.finishCapture()
 	r.releaseExpired()
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/crc32"
+	"io"
 
 	"github.com/klauspost/compress/s2"
 
@@ -54,12 +55,24 @@ func CreateAs(file string, replace bool, h Header, write func(add func(record []
 
 // fill writes a complete snapshot to an empty file, and reads it back from the disk.
 func fill(f vfs.File, path string, h Header, write func(add func(record []byte) error) error) (Info, error) {
-	if len(h.State) > MaxState {
-		return Info{}, fmt.Errorf("state of %d bytes, at most %d: %w", len(h.State), MaxState, ErrTooLarge)
+	digest, err := encode(&pacedFile{pacer: pacer{f: f}}, h, write)
+	if err == nil {
+		err = f.Sync()
 	}
-	w := &writer{f: f, pace: pacer{f: f}, sum: sha256.New()}
-	if err := w.write(appendHeader(nil, h)); err != nil {
+	if err != nil {
 		return Info{}, err
+	}
+	return readBack(path, f, digest)
+}
+
+// encode writes a complete snapshot.
+func encode(to io.Writer, h Header, write func(add func(record []byte) error) error) (digest [32]byte, _ error) {
+	if len(h.State) > MaxState {
+		return digest, fmt.Errorf("state of %d bytes, at most %d: %w", len(h.State), MaxState, ErrTooLarge)
+	}
+	w := &writer{to: to, sum: sha256.New()}
+	if err := w.write(appendHeader(nil, h)); err != nil {
+		return digest, err
 	}
 	err := write(w.add)
 	if err == nil {
@@ -71,14 +84,8 @@ func fill(f vfs.File, path string, h Header, write func(add func(record []byte) 
 	if err == nil {
 		err = w.end()
 	}
-	if err == nil {
-		err = f.Sync()
-	}
 	w.err = errAddLate
-	if err != nil {
-		return Info{}, err
-	}
-	return readBack(path, f, w.foot.digest)
+	return w.foot.digest, err
 }
 
 // readBack verifies a synced file before it gets its final name.
@@ -99,8 +106,7 @@ var errAddLate = errors.New("add was called after write returned")
 
 // writer packs records into blocks.
 type writer struct {
-	f    vfs.File
-	pace pacer
+	to   io.Writer
 	sum  hash.Hash // of all bytes written
 	off  int64     // bytes written
 	raw  []byte    // whole records for the next block, uncompressed
@@ -185,9 +191,7 @@ func (w *writer) end() error {
 
 func (w *writer) write(b []byte) error {
 	w.sum.Write(b)
-	if _, err := w.f.WriteAt(b, w.off); err != nil {
-		return err
-	}
 	w.off += int64(len(b))
-	return w.pace.wrote(w.off)
+	_, err := w.to.Write(b)
+	return err
 }

@@ -26,6 +26,20 @@ func (p *pacer) wrote(end int64) error {
 	return p.f.StartFlush(from, end)
 }
 
+// pacedFile writes a file from its start.
+type pacedFile struct {
+	pacer
+	size int64
+}
+
+func (p *pacedFile) Write(b []byte) (int, error) {
+	n, err := p.f.WriteAt(b, p.size)
+	if p.size += int64(n); err != nil {
+		return n, err
+	}
+	return n, p.wrote(p.size)
+}
+
 const (
 	// restFor is the ratio of sleep to work.
 	restFor = 2

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"diskv/internal/vfs"
 	"diskv/internal/wire"
@@ -11,7 +12,7 @@ import (
 // Reader reads the records of one snapshot. Only one goroutine may use it at a time. An
 // internal goroutine reads, checks and decompresses ahead.
 type Reader struct {
-	f    vfs.File
+	f    io.Closer
 	scan *scanner
 	info Info
 

@@ -25,6 +25,8 @@ type scanner struct {
 	sum  hash.Hash
 	body []byte // buffer for the stored bytes of a compressed block
 
+	streamed bool // foot is unknown until finish
+
 	blocks   uint64
 	records  uint64
 	rawBytes uint64
@@ -211,6 +213,11 @@ func (s *scanner) count(kind blockType, raw []byte) error {
 
 // finish compares the totals with the footer.
 func (s *scanner) finish() error {
+	if s.streamed {
+		if err := s.readFooter(); err != nil {
+			return err
+		}
+	}
 	s.sum.Write(appendFooterCounts(nil, s.foot))
 	var digest [32]byte
 	s.sum.Sum(digest[:0])

@@ -49,10 +49,11 @@ var arrows = map[string][]string{
 	},
 	"server/node": {
 		"server/config", "server/transport",
-		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/release",
+		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release",
 	},
-	"server/config": {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/vfs"},
-	"datadir":       {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs"},
+	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/vfs"},
+	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/vfs"},
+	"datadir/archive": {"datadir", "replica", "paxos", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":     {"internal/resp", "internal/wire"},

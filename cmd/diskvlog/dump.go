@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -84,11 +83,11 @@ func (a *app) dumpPath(ctx context.Context, path string, d *dumpFlags, keyed boo
 		defer stop()
 		err = inspect.Follow(following, path, filter, visit)
 	} else {
-		draw, remove := a.progress()
+		draw, remove := a.Progress()
 		if terminal {
 			draw, remove = nil, func() {}
 		}
-		err = inspect.Dump(path, filter, draw, visit)
+		err = dumpSource(ctx, path, filter, draw, visit)
 		remove()
 	}
 	return cmp.Or(err, out.Flush())
@@ -117,10 +116,10 @@ func (d *dumpFlags) filter(keyed bool) (inspect.Filter, error) {
 	if !slices.Contains([]string{"auto", "always", "never"}, d.colour) {
 		return f, cli.Usage("--colour %q: must be auto, always or never", d.colour)
 	}
-	if f.Since, err = parseTime("since", d.since); err != nil {
+	if f.Since, err = cli.Time("since", d.since); err != nil {
 		return f, err
 	}
-	f.Until, err = parseTime("until", d.until)
+	f.Until, err = cli.Time("until", d.until)
 	return f, err
 }
 
@@ -139,16 +138,4 @@ func slotRange(s string) (first, last uint64, err error) {
 		return 0, 0, cli.Usage("--slots %q: FIRST is greater than LAST", s)
 	}
 	return first, last, nil
-}
-
-func parseTime(flag, s string) (time.Time, error) {
-	if s == "" {
-		return time.Time{}, nil
-	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02"} {
-		if t, err := time.Parse(layout, s); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, cli.Usage("--%s %q: must be a time such as 2006-01-02T15:04:05Z or a date; the default zone is UTC", flag, s)
 }

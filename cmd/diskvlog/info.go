@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -16,8 +17,11 @@ func (a *app) info() *cobra.Command {
 		Use: "info DIR", Short: "Summarise a data directory", Args: cli.Arguments(1, 1),
 		Long: `Print the identity of the member, the range of its log, its snapshots, its promise and the
 number of records of each kind. Exit status 5: part of the directory is unreadable.`,
-		RunE: func(_ *cobra.Command, args []string) error {
-			info, err := examine(a, args[0], (*inspect.Directory).Info)
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if inspect.IsArchive(args[0]) {
+				return a.archiveInfo(cmd.Context(), args[0])
+			}
+			info, err := examineDirectory(a, args[0], (*inspect.Directory).Info)
 			if err != nil {
 				return err
 			}
@@ -27,6 +31,15 @@ number of records of each kind. Exit status 5: part of the directory is unreadab
 			return cli.ExitError{Status: exitDamaged, Err: fmt.Errorf("%s (run diskvlog verify for details)", info.Problem)}
 		},
 	}
+}
+
+func (a *app) archiveInfo(ctx context.Context, location string) error {
+	archive, err := inspect.OpenArchive(ctx, location)
+	if err != nil {
+		return err
+	}
+	summary := archive.Summary()
+	return a.Result(summary, func() { a.Printf("%v", summary) })
 }
 
 const screenTime = "2006-01-02 15:04:05.000 MST"
@@ -55,7 +68,7 @@ func (a *app) printInfo(i *inspect.Info) {
 			a.row("snapshot", "%s CANNOT BE READ: %s", s.File, s.Problem)
 			continue
 		}
-		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, size(s.Bytes), s.Records, s.Time.Format(screenTime))
+		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, cli.Size(s.Bytes), s.Records, s.Time.Format(screenTime))
 	}
 	if len(i.Snapshots) == 0 {
 		a.row("snapshot", "none")
@@ -63,7 +76,7 @@ func (a *app) printInfo(i *inspect.Info) {
 	if i.Unfinished > 0 {
 		a.row("", "%s from unfinished transfers or writes", cli.Count(i.Unfinished, "file"))
 	}
-	a.row("bytes", "on disk: log %s, snapshots %s, quarantine %s in %s", size(i.LogBytes), size(i.SnapshotBytes), size(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
+	a.row("bytes", "on disk: log %s, snapshots %s, quarantine %s in %s", cli.Size(i.LogBytes), cli.Size(i.SnapshotBytes), cli.Size(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
 }
 
 func (a *app) printLogInfo(l *inspect.LogInfo) {
@@ -78,7 +91,7 @@ func (a *app) printLogInfo(l *inspect.LogInfo) {
 	case l.CleanClose:
 		end = "closed cleanly"
 	}
-	a.row("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, size(l.Bytes))
+	a.row("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, cli.Size(l.Bytes))
 	a.row("", "%s", end)
 	if l.FirstSlot == 0 {
 		a.row("slots", "none in the log; commit index %d", l.Commit)

@@ -72,7 +72,7 @@ func (a *app) root() *cobra.Command {
 		Long: `diskvlog inspects and repairs the data directories of diskv, without a server.
 
 Only repair and recover modify a directory. The other commands take no lock and are safe
-while diskvd is running.
+while diskvd is running. They also read backups: DIR may be an archive or s3://BUCKET/PREFIX.
 
 Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repairs it at
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,

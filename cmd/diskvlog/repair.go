@@ -65,7 +65,7 @@ With status 3 to 5 nothing was changed.`,
 
 // repairDirectory repairs a directory as far as possible.
 func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
-	r, err := examine(a, dir, func(d *inspect.Directory, p inspect.Progress) (*datadir.Repair, error) {
+	r, err := examineDirectory(a, dir, func(d *inspect.Directory, p inspect.Progress) (*datadir.Repair, error) {
 		done, total := int64(0), d.LogBytes()
 		return datadir.OpenRepair(dir, func(bytes int) {
 			done += int64(bytes)
@@ -150,7 +150,7 @@ func remedy(r *datadir.Repair, dir string) string {
 // suggestSalvage explains how a single node can continue with the readable part of a damaged
 // directory, and the resulting loss. It adds nothing if no part is readable.
 func (a *app) suggestSalvage(out *repaired) {
-	state, err := examine(a, out.Dir, func(d *inspect.Directory, p inspect.Progress) (*inspect.Replayed, error) {
+	state, err := examineDirectory(a, out.Dir, func(d *inspect.Directory, p inspect.Progress) (*inspect.Replayed, error) {
 		return d.Replay(inspect.Target{}, p)
 	})
 	if err != nil {

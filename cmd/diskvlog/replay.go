@@ -3,13 +3,13 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -48,13 +48,13 @@ includes sessions.
 --until takes a slot (1234), a leader time (2026-01-02T15:04:05Z), an age (10m), or "end"
 for all readable records, even of a damaged log. The point must not precede the oldest
 snapshot in DIR or in --snapshot.`,
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			r.toStdout = r.out == "-"
 			to, err := r.check()
 			if err != nil {
 				return err
 			}
-			return a.replayDirectory(args[0], to, &r)
+			return a.replayDirectory(cmd.Context(), args[0], to, &r)
 		},
 	}
 	f := cmd.Flags()
@@ -87,38 +87,19 @@ func (r *replayFlags) check() (inspect.Target, error) {
 	case r.resp && r.newGroup:
 		return to, cli.Usage("--new-group and --resp are mutually exclusive")
 	}
-	if r.until == "end" {
-		return to, nil
-	}
-	if slot, err := strconv.ParseUint(r.until, 10, 64); err == nil {
-		if slot == 0 {
-			return to, cli.Usage("--until 0: slots are numbered from 1")
-		}
-		to.Slot = slot
-		return to, nil
-	}
-	if ago, err := time.ParseDuration(r.until); err == nil {
-		if ago < 0 {
-			return to, cli.Usage("--until %s: an age must not be negative", r.until)
-		}
-		to.Time = time.Now().Add(-ago)
-		return to, nil
-	}
 	var err error
-	if to.Time, err = parseTime("until", r.until); err != nil {
-		return to, cli.Usage("--until %q: must be a slot, a time such as 2006-01-02T15:04:05Z, a duration such as 10m, or end", r.until)
-	}
-	return to, nil
+	to.Slot, to.Time, err = cli.Moment("until", r.until)
+	return to, err
 }
 
-func (a *app) replayDirectory(dir string, to inspect.Target, r *replayFlags) error {
+func (a *app) replayDirectory(ctx context.Context, dir string, to inspect.Target, r *replayFlags) error {
 	if inside(dir, r.out) {
 		return cli.Usage("--out %s: must be outside the data directory", r.out)
 	}
 	if _, err := os.Lstat(r.out); err == nil && !r.force && !r.toStdout {
 		return existsError(r.out) // fail before the long replay
 	}
-	state, err := examine(a, dir, func(d *inspect.Directory, p inspect.Progress) (*inspect.Replayed, error) { return d.Replay(to, p) })
+	state, err := examine(ctx, a, dir, func(d source, p inspect.Progress) (*inspect.Replayed, error) { return d.Replay(to, p) })
 	if err != nil {
 		return err
 	}

@@ -149,8 +149,7 @@ func TestReplayBeginsANewGroup(t *testing.T) {
 	require.Equal(t, "v", string(v))
 }
 
-// The test runs the backup commands of docs/operations.md. A backup can be restored more
-// than once, each time as a new cluster.
+// A genesis from a running leader can be installed more than once, each time as a new cluster.
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	g := stoppedGroup(t)

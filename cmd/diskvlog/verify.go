@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,8 +32,8 @@ check the consistency of each hash, list, set, sorted set and stream.
 
 The output shows the first fault, its position, a hex dump and the next step.
 Exit status: 0 OK, 3 torn, 4 suspect, 5 damaged.`,
-		RunE: func(_ *cobra.Command, args []string) error {
-			v, err := a.verifyAll(args)
+		RunE: func(cmd *cobra.Command, args []string) error {
+			v, err := a.verifyAll(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
@@ -40,12 +42,15 @@ Exit status: 0 OK, 3 torn, 4 suspect, 5 damaged.`,
 	}
 }
 
-func (a *app) verifyAll(dirs []string) (*verified, error) {
+func (a *app) verifyAll(ctx context.Context, dirs []string) (*verified, error) {
+	if len(dirs) > 1 && slices.ContainsFunc(dirs, inspect.IsArchive) {
+		return nil, cli.Usage("verify: an archive must be the only argument")
+	}
 	v := &verified{Verdict: inspect.OK}
-	draw, remove := a.progress()
+	draw, remove := a.Progress()
 	defer remove()
 	for _, dir := range dirs {
-		c, err := inspect.Verify(dir, draw)
+		c, err := verifySource(ctx, dir, draw)
 		if err != nil {
 			return nil, err
 		}

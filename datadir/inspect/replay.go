@@ -172,7 +172,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if base.Header.Slot > 0 {
 		r.state, _ = paxos.DecodeHardState(base.Header.State) // bases has checked it
 		cfg.Snapshot = replica.SnapshotInfo{Slot: paxos.Slot(base.Header.Slot), Digest: base.Digest, Size: base.Size}
-		cfg.Header = replica.SnapshotHeader{Slot: paxos.Slot(base.Header.Slot), LogTime: base.Header.LogTime, WallOffset: base.Header.WallOffset, State: base.Header.State, Level: release.Level(base.Header.Level), Digest: base.Header.StateDigest}
+		cfg.Header = datadir.ReplicaHeader(base.Header)
 	}
 	rep, err := replica.New(cfg)
 	if err != nil {
@@ -222,7 +222,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 		return nil, d.outside(m, rep.Status(), to, err)
 	}
 	r.level = rep.Level()
-	r.take(m, machine)
+	r.take(machine, m.slot, m.logTime, m.wallOffset)
 	return r, nil
 }
 
@@ -283,8 +283,8 @@ func (d *Directory) covers(upTo uint64) string {
 	return fmt.Sprintf("the directory covers %s%s%s to slot %d%s", alone, from, at, upTo, until)
 }
 
-func (r *Replayed) take(m *boundedMachine, machine replica.StateMachine) {
-	r.Slot, r.logTime, r.Time = m.slot, m.logTime, time.Unix(0, m.logTime+m.wallOffset).UTC()
+func (r *Replayed) take(machine replica.StateMachine, slot uint64, logTime, wallOffset int64) {
+	r.Slot, r.logTime, r.Time = slot, logTime, time.Unix(0, logTime+wallOffset).UTC()
 	r.image = machine.Image().(stateImage)
 	if s, ok := machine.(datadir.Store); ok {
 		r.Keys, r.Sessions = s.Keys(), s.Sessions()

@@ -160,17 +160,26 @@ const topKeys = 10
 // Stat summarises the commands in the log of a data directory. It reports damage as a
 // *Fault.
 func (d *Directory) Stat(progress Progress) (*Stats, error) {
+	return statsOf(func(visit func(frame) error) error {
+		if _, _, err := scanLog(d.walPath(), progress, visit); !isNoLog(err) {
+			return d.explainError(err)
+		}
+		return nil
+	})
+}
+
+func statsOf(scan func(visit func(frame) error) error) (*Stats, error) {
 	s := &Stats{Timeline: Timeline{Counts: []uint64{}}}
 	names, keys := tally{counts: map[string]uint64{}}, tally{counts: map[string]uint64{}}
 	describe := describer{show: nameBytes}
-	_, _, err := scanLog(d.walPath(), progress, func(f frame) error {
+	err := scan(func(f frame) error {
 		if rec := describe.record(&f); rec.Kind == KindBatch {
 			s.batch(rec, &names, &keys)
 		}
 		return nil
 	})
-	if err != nil && !isNoLog(err) {
-		return nil, d.explainError(err)
+	if err != nil {
+		return nil, err
 	}
 	s.Names, s.Keys = names.top(maxTally), keys.top(topKeys)
 	s.Exact, s.Missed = keys.missed == 0, keys.missed

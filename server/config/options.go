@@ -57,6 +57,11 @@ type Options struct {
 	// warning.
 	SlowSync time.Duration
 
+	// Archive is the location of a continuous backup: a directory or s3://BUCKET/PREFIX.
+	Archive string
+	// ArchiveRetention is the age up to which its moments stay restorable. 0 keeps everything.
+	ArchiveRetention time.Duration
+
 	// Password becomes the password of the default user while that has the flag nopass.
 	Password string
 	// ClusterSecret authenticates the members of all groups to each other. A node without
@@ -179,6 +184,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("--sentinel-name %q: must be one word", o.SentinelName)
 	case !slices.Contains([]string{"no", "local", "yes"}, o.DebugCommand):
 		return fmt.Errorf("--enable-debug-command %q: must be no, local or yes", o.DebugCommand)
+	case o.ArchiveRetention < 0:
+		return fmt.Errorf("--archive-retention %v: must be 0, for no limit, or above", o.ArchiveRetention)
 	case o.SlowSync < 0:
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}

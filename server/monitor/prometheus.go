@@ -54,6 +54,13 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("memory_limit_bytes", "Memory limit above which growing writes are refused.", float64(s.MemoryLimit))
 	e.gauge("disk_free_bytes", "Free space of the data directory's disk.", float64(s.FreeDisk))
 	e.gauge("disk_low", "1 if writes are refused for lack of disk space.", flag(s.LowDisk))
+	if a := s.Archive; a != nil {
+		e.gauge("archive_lag_seconds", "Age of the oldest applied slot that the archive lacks.", a.Lag.Seconds())
+		e.gauge("archive_slot", "Last slot in the archive.", float64(a.Slot))
+		e.gauge("archive_backlog_bytes", "Entries that wait in memory for the archive.", float64(a.BacklogBytes))
+		e.counter("archive_gaps_total", "Gaps that this member has left in the archive.", a.Gaps)
+		e.counter("archive_failures_total", "Failed attempts to read or write the archive.", a.Failures)
+	}
 	e.counter("elections_total", "Elections started by this member.", s.Elections)
 	e.counter("leader_changes_total", "Leader changes seen by this member.", s.LeaderChanges)
 	if o := outlookOf(s, ""); o.CanLose != nil {

@@ -56,6 +56,9 @@ func (n *Node) loop() {
 		n.hooks.BeforeOutput(n.replica, now.Mono)
 		n.carryOut(n.replica.Output())
 		n.hooks.AfterOutput(n.replica, now.Mono)
+		if n.archive != nil {
+			n.archive.Follow(n.replica)
+		}
 		for _, done := range n.seen {
 			close(done)
 		}

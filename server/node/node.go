@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/datadir/archive"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
@@ -40,7 +41,8 @@ type Node struct {
 	transport *transport.Transport
 	inbox     *inbox
 	disk      *diskWorker
-	saver     *diskWorker // writes and removes snapshots
+	saver     *diskWorker     // writes and removes snapshots
+	archive   *archive.Writer // nil without --archive
 	watching  sync.WaitGroup
 
 	// Used by the loop only.
@@ -75,7 +77,10 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		inbox: newInbox(), stopping: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.stop = sync.OnceFunc(func() { close(n.stopping) })
-	var err error
+	err := n.openArchive()
+	if err != nil {
+		return nil, err
+	}
 	if n.dir, err = datadir.Open(n.dirOptions(onSync)); err != nil {
 		return nil, err
 	}
@@ -97,7 +102,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 	o := n.opts
 	return datadir.Options{
 		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: len(o.Peers),
-		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: o.Replica, Logger: n.logger,
+		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
 			OnDurable:    func(index uint64) { n.inbox.put(func(r *replica.Replica) { n.logDurable(r, index) }) },
@@ -129,6 +134,9 @@ func (n *Node) Start(hooks Hooks) {
 	resources, _ := n.measure()
 	n.replica.SetResources(resources)
 	n.transport.Start()
+	if n.archive != nil {
+		n.archive.Start()
+	}
 	go n.loop()
 	n.watching.Go(n.watchResources)
 }
@@ -141,6 +149,9 @@ func (n *Node) Stop() {
 	n.watching.Wait()
 	n.disk.close()
 	n.saver.close()
+	if n.archive != nil {
+		n.archive.Stop()
+	}
 }
 
 // Close undoes Open. It returns the failure that ended the event loop, if any.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/datadir/archive"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/transport"
@@ -47,6 +48,7 @@ type Status struct {
 	LowDisk  bool  // growing writes are refused
 	LogSize  int64 // bytes of the log's files
 	Peers    []transport.PeerStatus
+	Archive  *archive.Status // nil without --archive
 }
 
 // Lag returns the number of slots that a member has yet to accept.
@@ -85,6 +87,9 @@ func (n *Node) Status() (Status, error) {
 		}
 	})
 	s.Peers, s.FreeDisk, s.LowDisk = n.Peers(), n.freeDisk.Load(), n.lowDisk.Load()
+	if n.archive != nil {
+		s.Archive = new(n.archive.Status())
+	}
 	if err == nil && !s.Ready {
 		for _, p := range s.Peers {
 			if p.Problem != "" {

@@ -53,6 +53,7 @@ type client struct {
 	tracker   *tracker
 	pushes    pushQueue
 	subs      subscriptions
+	backup    *backup
 
 	// Read by other goroutines.
 	since       time.Time
@@ -99,6 +100,7 @@ const lendAfter = 2
 func (c *client) serve() {
 	defer c.release()
 	defer c.endPushes()
+	defer c.endBackup()
 	defer c.owes(0)
 	defer c.input.close()
 	for !c.quit {

@@ -33,7 +33,7 @@ type namedHandler struct {
 
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
-var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, upgradeHandlers,
+var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, backupHandlers, upgradeHandlers,
 	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers, aclHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.

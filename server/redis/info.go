@@ -159,6 +159,7 @@ func infoPersistence(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "snapshot_slot", s.Snapshot.Slot)
 	field(w, "snapshot_bytes", s.Snapshot.Size)
 	field(w, "disk_low", boolInt(s.LowDisk))
+	infoArchive(w, s)
 }
 
 func infoReplication(w *strings.Builder, srv *Server, s node.Status) {

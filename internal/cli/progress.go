@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"cmp"
@@ -6,9 +6,6 @@ import (
 	"io"
 	"strings"
 	"time"
-
-	"diskv/datadir/inspect"
-	"diskv/internal/cli"
 )
 
 const (
@@ -19,28 +16,16 @@ const (
 	progressLineEvery = 20 * time.Second
 )
 
-// progress returns a function that shows progress on standard error, and one that removes
+// Progress returns a function that shows progress on standard error, and one that removes
 // the progress bar.
-func (a *app) progress() (inspect.Progress, func()) {
-	b := &bar{out: a.Err, begun: time.Now()}
-	width, ok := cli.TerminalWidth(a.Err)
+func (p *Program) Progress() (draw func(done, total int64), remove func()) {
+	b := &bar{out: p.Err, begun: time.Now()}
+	width, ok := TerminalWidth(p.Err)
 	if !ok {
 		return b.line, func() {}
 	}
 	b.width = min(max(width-24, 10), 60)
 	return b.draw, b.remove
-}
-
-// examine opens a directory and calls read with a progress bar.
-func examine[T any](a *app, dir string, read func(*inspect.Directory, inspect.Progress) (T, error)) (T, error) {
-	d, err := inspect.Open(dir)
-	if err != nil {
-		var nothing T
-		return nothing, err
-	}
-	draw, remove := a.progress()
-	defer remove()
-	return read(d, draw)
 }
 
 type bar struct {
@@ -57,13 +42,13 @@ func (b *bar) draw(done, total int64) {
 	}
 	b.drawn = now
 	full := int(int64(b.width) * done / total)
-	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, size(total))
+	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, Size(total))
 }
 
 func (b *bar) line(done, total int64) {
 	if time.Since(cmp.Or(b.drawn, b.begun)) >= progressLineEvery && total > 0 {
 		b.drawn = time.Now()
-		_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*done/total, size(total))
+		_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*done/total, Size(total))
 	}
 }
 
@@ -73,8 +58,8 @@ func (b *bar) remove() {
 	}
 }
 
-// size formats a number of bytes.
-func size(n int64) string {
+// Size formats a number of bytes.
+func Size(n int64) string {
 	switch {
 	case n >= 10<<30:
 		return fmt.Sprintf("%d GiB", n>>30)

@@ -1,0 +1,176 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"diskv/client"
+	"diskv/datadir/archive"
+	"diskv/internal/blob"
+	"diskv/internal/cli"
+)
+
+// backedUp is the JSON output of backup.
+type backedUp struct {
+	Location string `json:"location"`
+	archive.Point
+	Bytes   int64 `json:"bytes"`
+	Deleted int   `json:"deleted"` // objects, by --retention
+}
+
+func (a *app) backup() *cobra.Command {
+	var to string
+	var retention time.Duration
+	cmd := &cobra.Command{
+		Use: "backup --to DIR|s3://BUCKET/PREFIX", Short: "Make, list and verify backups",
+		Long: `Copy the state of a running group to a directory or a bucket, and read it back. The backup
+has every write that was acknowledged before the command, with all sessions and users.
+
+S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and outside AWS also AWS_ENDPOINT_URL.
+For a continuous backup, see diskvd --archive.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			store, err := blob.Open(to)
+			switch {
+			case to == "":
+				return cli.Usage("backup: --to is required")
+			case err != nil:
+				return cli.Usage("--to: %w", err)
+			case retention < 0:
+				return cli.Usage("--retention %v: must not be negative", retention)
+			}
+			a.options.Connections = 1 // a backup belongs to its connection
+			return a.withClient(cmd.Context(), func(context.Context) error {
+				done, err := a.backUpGroup(cmd.Context(), a.addrs(), store, retention)
+				if err != nil {
+					return err
+				}
+				return a.Line(done, "%s: backup of %v, %s, verified; %s deleted", done.Location, done.Point, cli.Size(done.Bytes), cli.Count(done.Deleted, "old object"))
+			})
+		},
+	}
+	cmd.Flags().StringVar(&to, "to", "", "`location` of the backup: a directory or s3://BUCKET/PREFIX")
+	cmd.Flags().DurationVar(&retention, "retention", 0, "afterwards delete the backups that no moment within this age needs (default: keep all)")
+	return cli.Parent(cmd,
+		a.overHistories("list", "Show the moments that can be restored, and the gaps", func(context.Context, *archive.History) error { return nil }),
+		a.overHistories("verify", "Restore every moment in memory, and check all checksums and digests", func(ctx context.Context, h *archive.History) error {
+			draw, remove := a.Progress()
+			defer remove()
+			return h.Verify(ctx, draw)
+		}))
+}
+
+// overHistories returns a command that checks the histories at a location, and describes them.
+func (a *app) overHistories(name, short string, check func(context.Context, *archive.History) error) *cobra.Command {
+	return &cobra.Command{
+		Use: name + " LOCATION", Short: short, Args: cli.Arguments(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			histories, err := archive.FindAll(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			var all []archive.Summary
+			for _, h := range histories {
+				if err := check(cmd.Context(), h); err != nil {
+					return err
+				}
+				all = append(all, h.Summary())
+			}
+			return a.Result(all, func() {
+				for _, s := range all {
+					a.Printf("%v", s)
+				}
+			})
+		},
+	}
+}
+
+// backUpGroup copies the state of the group of some members to a store.
+func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store, retention time.Duration) (backedUp, error) {
+	leader, key, err := a.beginBackup(ctx, addrs)
+	if err != nil {
+		return backedUp{}, err
+	}
+	draw, remove := a.Progress()
+	defer remove()
+	var received int64
+	h, o, err := archive.Import(ctx, store, key, &chunks{next: func() ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, a.timeout)
+		defer cancel()
+		v, err := a.client.Ask(ctx, leader.address, "DISKV.BACKUP", "READ")
+		if err != nil { // not wrapped, because an EOF of the connection is not the end of the backup
+			return nil, errors.New("the backup was interrupted, run it again: " + err.Error())
+		}
+		received += int64(len(v.Str))
+		draw(received, max(received, int64(leader.number("snapshot_bytes")))) // an estimate
+		return v.Str, nil
+	}}, draw)
+	if err != nil {
+		return backedUp{}, err
+	}
+	done := backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size}
+	if retention > 0 {
+		done.Deleted, err = h.Prune(ctx, o.Last.Time.Add(-retention))
+	}
+	return done, err
+}
+
+// beginBackup finds the leader of a group, which captures its state.
+func (a *app) beginBackup(ctx context.Context, addrs []string) (leader member, key string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	state, done := a.poll(ctx, "waiting", func() string {
+		if leader = a.findLeader(ctx, addrs); leader.err != nil {
+			return leader.err.Error()
+		}
+		var v client.Value
+		v, err = a.client.Ask(ctx, leader.address, "DISKV.BACKUP", "BEGIN")
+		if reply, ok := errors.AsType[client.ErrorReply](err); err != nil && (!ok || reply.Code() == "TRYAGAIN") {
+			return err.Error()
+		}
+		key = string(v.Str)
+		return ""
+	})
+	if !done {
+		err = fmt.Errorf("no backup was made: %s: see diskvctl status", state)
+	}
+	return leader, key, err
+}
+
+// findLeader returns the leader of the first member that answers.
+func (a *app) findLeader(ctx context.Context, addrs []string) (failed member) {
+	for _, m := range a.probe(ctx, addrs) {
+		if failed = m; m.err != nil {
+			continue
+		}
+		for _, peer := range a.probe(ctx, m.peers()) {
+			if peer.role() == "leader" {
+				return peer
+			}
+		}
+		return member{err: fmt.Errorf("the group of %s has no reachable leader", m.address)}
+	}
+	return failed
+}
+
+// chunks reads the results of next, until one is empty.
+type chunks struct {
+	next func() ([]byte, error)
+	rest []byte
+	err  error
+}
+
+func (c *chunks) Read(b []byte) (int, error) {
+	if len(c.rest) == 0 && c.err == nil {
+		if c.rest, c.err = c.next(); len(c.rest) == 0 && c.err == nil {
+			c.err = io.EOF
+		}
+	}
+	n := copy(b, c.rest)
+	c.rest = c.rest[n:]
+	return n, c.err
+}

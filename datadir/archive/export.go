@@ -1,0 +1,71 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"diskv/datadir"
+	"diskv/internal/blob"
+	"diskv/replica"
+	"diskv/snapshot"
+)
+
+func snapshotObject(h replica.SnapshotHeader) Object {
+	return Object{Last: pointOf(h.Position()), digest: h.Digest}
+}
+
+// Export returns the key of a state in an archive, and the bytes of its snapshot. It encodes
+// them on demand, with a small share of one processor. The caller must close the content.
+func Export(id ID, state *replica.SnapshotTask) (key string, content io.ReadCloser) {
+	return id.key(snapshotObject(state.Header).name()), piped(func(to io.Writer) error {
+		return snapshot.Write(&resting{to: to, begun: time.Now()}, datadir.FileHeader(id.Identity(0), state), state.Image.Records)
+	})
+}
+
+// piped returns the output of a function. After Close its next write fails.
+func piped(write func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(write(w)) }()
+	return r
+}
+
+const (
+	restRatio   = 12 // of sleep to work
+	longestRest = 100 * time.Millisecond
+)
+
+// resting is a writer that sleeps in proportion to the caller's work between two writes.
+type resting struct {
+	to    io.Writer
+	begun time.Time
+}
+
+func (r *resting) Write(b []byte) (int, error) {
+	time.Sleep(min(restRatio*time.Since(r.begun), longestRest))
+	n, err := r.to.Write(b)
+	r.begun = time.Now()
+	return n, err
+}
+
+// Import stores the result of [Export], and reads it back.
+func Import(ctx context.Context, store blob.Store, key string, content io.Reader, progress Progress) (*History, Object, error) {
+	id, o, ok := parseKey(key)
+	if !ok {
+		return nil, o, fmt.Errorf("%q is not the name of a snapshot: use the release of the group", key)
+	}
+	if err := store.Put(ctx, key, content); err != nil {
+		return nil, o, err
+	}
+	h, err := Open(ctx, store, id)
+	if err != nil {
+		return nil, o, err
+	}
+	i := slices.IndexFunc(h.Snapshots, func(s Object) bool { return s.name() == o.name() })
+	if i < 0 {
+		return nil, o, fmt.Errorf("%s is missing after its upload: check the store", h.file(o))
+	}
+	return h, h.Snapshots[i], h.Check(ctx, h.Snapshots[i], progress)
+}

@@ -1,0 +1,162 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"sync"
+
+	"diskv/datadir"
+	"diskv/paxos"
+	"diskv/snapshot"
+)
+
+// Damage reports an object with wrong content.
+type Damage struct {
+	File   string
+	Offset int64
+	Reason string
+}
+
+// Remedy is the next step after a [Damage].
+const Remedy = "restore a moment that does not need this object, and make a new backup"
+
+const misnamed = "the content does not match the name"
+
+func (d *Damage) Error() string {
+	return fmt.Sprintf("%s is damaged: %s; %s", d.File, d.Reason, Remedy)
+}
+
+func asDamage(err error) error {
+	if c, ok := errors.AsType[*snapshot.CorruptionError](err); ok {
+		return &Damage{c.File, c.Offset, c.Reason}
+	}
+	return err
+}
+
+// Progress receives the number of bytes read so far and in total. It may be nil.
+type Progress func(done, total int64)
+
+// meter counts the bytes of concurrent downloads, and reports them one call at a time.
+type meter struct {
+	mu          sync.Mutex
+	done, total int64
+	progress    Progress
+}
+
+func (m *meter) Write(b []byte) (int, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.done += int64(len(b)); m.progress != nil {
+		m.progress(min(m.done, m.total), m.total)
+	}
+	return len(b), nil
+}
+
+func (h *History) file(o Object) string { return h.Location() + "/" + o.name() }
+
+// open opens an object, and compares its header with its name.
+func (h *History) open(ctx context.Context, o Object, m *meter) (*snapshot.Reader, error) {
+	body, err := h.store.Get(ctx, h.key(o.name()))
+	if err != nil {
+		return nil, err
+	}
+	r, err := snapshot.OpenStream(h.file(o), struct {
+		io.Reader
+		io.Closer
+	}{io.TeeReader(body, m), body}, o.Size)
+	if err != nil {
+		return nil, asDamage(err)
+	}
+	head := r.Header()
+	if head.Cluster != uint64(h.Cluster) || head.Group != uint64(h.Group) ||
+		!o.isSegment() && snapshotObject(datadir.ReplicaHeader(head)).name() != o.name() {
+		_ = r.Close()
+		return nil, &Damage{File: h.file(o), Reason: misnamed}
+	}
+	return r, nil
+}
+
+// Check verifies the checksums of one object, in bounded memory.
+func (h *History) Check(ctx context.Context, o Object, progress Progress) error {
+	r, err := h.open(ctx, o, &meter{total: o.Size, progress: progress})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = r.Close() }()
+	for err == nil {
+		_, err = r.Next()
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return asDamage(err)
+}
+
+// download is a segment on its way from the store.
+type download struct {
+	Object
+	segment
+	err  error
+	done chan struct{}
+}
+
+// prefetched is the number of concurrent downloads. They hide the latency of the store.
+const prefetched = 8
+
+// fetch yields verified segments in order.
+func (h *History) fetch(ctx context.Context, segments []Object, m *meter) iter.Seq[*download] {
+	return func(yield func(*download) bool) {
+		var running sync.WaitGroup
+		defer running.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var ring [prefetched]*download
+		for i := range len(segments) + prefetched {
+			if i >= prefetched {
+				d := ring[i%prefetched]
+				if <-d.done; !yield(d) {
+					return
+				}
+			}
+			if i < len(segments) {
+				d := &download{Object: segments[i], done: make(chan struct{})}
+				ring[i%prefetched] = d
+				running.Go(func() {
+					defer close(d.done)
+					d.segment, d.err = h.segment(ctx, d.Object, m)
+				})
+			}
+		}
+	}
+}
+
+func (h *History) segment(ctx context.Context, o Object, m *meter) (segment, error) {
+	r, err := h.open(ctx, o, m)
+	if err != nil {
+		return segment{}, err
+	}
+	defer func() { _ = r.Close() }()
+	return readSegment(r, o)
+}
+
+// Entries visits each slot in some of the history's segments once, in order. It passes over gaps.
+func (h *History) Entries(ctx context.Context, segments []Object, progress Progress, visit func(Entry) error) error {
+	var last paxos.Slot
+	for d := range h.fetch(ctx, segments, &meter{total: sizeOf(segments), progress: progress}) {
+		if d.err != nil {
+			return d.err
+		}
+		for _, e := range d.entries {
+			if e.Slot > last {
+				if err := visit(e); err != nil {
+					return err
+				}
+				last = e.Slot
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+package archive
+
+import (
+	"bytes"
+	"encoding/hex"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/datadir"
+	"diskv/internal/golden"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/snapshot"
+)
+
+// archived returns twelve slots in segments of three, with a snapshot of slot 5.
+func archived(t *testing.T, value string) *rig {
+	t.Helper()
+	r := newRig(t)
+	r.value = value
+	w := r.writer(leading)
+	for slot := 1; slot <= 12; slot++ {
+		if r.choose(1); slot == 5 {
+			r.backUp()
+		} else if slot%3 == 0 {
+			r.work(w)
+		}
+	}
+	return r
+}
+
+func TestEveryMomentIsRestored(t *testing.T) {
+	r := archived(t, "v")
+	for slot := paxos.Slot(2); slot <= 12; slot++ {
+		r.restores(Target{Slot: slot}, slot)
+		r.restores(Target{Time: dateOf(slot)}, slot)
+		r.restores(Target{Time: dateOf(slot).Add(-1)}, slot-1)
+	}
+	require.Equal(t, "12 keys, 0 sessions", r.restores(Target{}, 12).Machine.Summary())
+	r.refuses(Target{Time: dateOf(0)}, "begins at")
+	r.refuses(Target{Time: dateOf(13)}, "ends at")
+	r.refuses(Target{Slot: 13}, "ends at")
+}
+
+func TestDamagedObjects(t *testing.T) {
+	r := archived(t, "v")
+	h := r.history()
+	r.spoil(h.Snapshots[0])
+	require.ErrorAs(t, h.Verify(t.Context(), nil), new(*Damage))
+	require.NotEmpty(t, r.restores(Target{}, 12).Notes)
+	r.spoil(h.Segments[3])
+	r.refuses(Target{}, "checksum")
+	r.restores(Target{Time: dateOf(9).Add(time.Second / 2)}, 9)
+	r.put(h.Segments[2].name(), r.get(h.Segments[1].name()))
+	r.refuses(Target{Slot: 9}, "is damaged")
+}
+
+func TestEveryByteOfASegmentIsChecked(t *testing.T) {
+	r := archived(t, "v")
+	o := r.history().Segments[0]
+	sound := r.get(o.name())
+	for i := range sound {
+		flipped := bytes.Clone(sound)
+		flipped[i] ^= 4
+		for _, b := range [][]byte{flipped, sound[:i]} {
+			_, err := decodeSegment(b, o)
+			require.ErrorAs(t, err, new(*Damage), "byte %d", i)
+		}
+	}
+}
+
+func TestMixedHistoriesAreRefused(t *testing.T) {
+	r, copied := archived(t, "v"), archived(t, "other")
+	require.NoError(t, r.store.Delete(t.Context(), r.id.key(r.history().Segments[3].name())))
+	name := copied.history().Segments[3].name()
+	r.put(name, copied.get(name))
+	r.refuses(Target{}, "slot 10 does not follow")
+}
+
+func TestClusterIDFollowsFromTheState(t *testing.T) {
+	r := archived(t, "v")
+	id := func(r *rig, slot paxos.Slot, members int, label string) paxos.ClusterID {
+		s := r.restores(Target{Slot: slot}, slot)
+		return datadir.DeriveGenesis(s.Identity(members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label).Cluster()
+	}
+	want := id(r, 8, 3, "")
+	require.NotContains(t, []paxos.ClusterID{r.id.Cluster, id(r, 9, 3, ""), id(r, 8, 5, ""), id(r, 8, 3, "again"), id(archived(t, "w"), 8, 3, "")}, want)
+	r.spoil(r.history().Snapshots[0])
+	require.Equal(t, want, id(r, 8, 3, ""), "from another base")
+}
+
+var sample = segment{3, []Entry{{
+	paxos.Entry{Slot: 7, Ballot: paxos.Ballot{Round: 2, Replica: 1}, Kind: paxos.KindLevel, Value: []byte{1, 0}},
+	replica.Position{Slot: 7, Date: 0x0102030405060708, Digest: 0xd1},
+}}}
+
+func decodeSegment(b []byte, o Object) (segment, error) {
+	r, err := snapshot.OpenStream("segment", io.NopCloser(bytes.NewReader(b)), int64(len(b)))
+	if err != nil {
+		return segment{}, asDamage(err)
+	}
+	defer func() { _ = r.Close() }()
+	return readSegment(r, o)
+}
+
+func TestGoldenFormats(t *testing.T) {
+	e := sample.entries[0]
+	require.Equal(t, hex.EncodeToString(golden.Hex("0807060504030201 d100000000000000 0700000000000000 0200000000000000 01 04 0100")),
+		hex.EncodeToString(appendEntry(nil, e)))
+	require.Equal(t, "00000000000000000007 00000000000000d1 28944402\n", string(encodeHead(e.After)))
+	const point = "00000000000000000007-19720420T131739.791Z-"
+	require.Equal(t, "log/"+point+point+"00000000000000d1.seg", sample.object().name())
+	require.Equal(t, "snapshot/"+point+"00000000000000d1.snap", Object{Last: pointOf(e.After), digest: 0xd1}.name())
+	require.Equal(t, "shardmaster-0-00000000000000c1", ID{paxos.ServiceShardmaster, 0, 0xc1}.String())
+}
+
+func FuzzDecoders(f *testing.F) {
+	var file bytes.Buffer
+	require.NoError(f, sample.write(&file, ID{}))
+	f.Add(file.Bytes())
+	f.Add(appendEntry(nil, sample.entries[0]))
+	f.Add(encodeHead(sample.entries[0].After))
+	f.Add([]byte(ID{}.key(sample.object().name())))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if s, err := decodeSegment(b, sample.object()); err == nil {
+			require.Equal(t, sample, s)
+		}
+		if e, err := decodeEntry(b); err == nil {
+			require.Equal(t, b, appendEntry(nil, e))
+		}
+		if id, o, ok := parseKey(string(b)); ok {
+			require.Equal(t, string(b), id.key(o.name()))
+		}
+		decodeHead(b)
+	})
+}

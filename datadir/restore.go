@@ -1,0 +1,66 @@
+package datadir
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"diskv/internal/record"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/snapshot"
+)
+
+// Genesis is the first state of a group that begins with restored data.
+type Genesis struct {
+	header  snapshot.Header
+	image   replica.Image
+	service paxos.Service
+}
+
+// DeriveGenesis returns the genesis of a new group with the given state. old has the cluster,
+// group and service of that state, and the size of the new group.
+//
+// The cluster id is a hash of the label and of every byte of the state. So members can derive
+// their genesis separately: unless they have the same one, they refuse each other.
+func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label string) *Genesis {
+	h := FileHeader(old, state)
+	seed := fmt.Appendf(nil, "%d %d %d %d %d %d %d %x %q", h.Cluster, h.Group, old.Size, h.Slot, h.LogTime, h.WallOffset, h.Level,
+		record.Digest(state.Image.Records), label)
+	cluster, hardState := drawGenesis(old.Size, state.Header.Slot, func() uint64 {
+		sum := sha256.Sum256(seed)
+		seed = sum[:]
+		return max(binary.LittleEndian.Uint64(seed), 1)
+	})
+	h.Cluster, h.State, h.StateDigest = cluster, hardState, 1
+	return &Genesis{header: h, image: state.Image, service: old.Service}
+}
+
+// Cluster returns the id of the new group.
+func (g *Genesis) Cluster() paxos.ClusterID { return paxos.ClusterID(g.header.Cluster) }
+
+// ErrInstalled reports a genesis that a directory has received before.
+var ErrInstalled = errors.New("already belongs to the group of this genesis")
+
+// Claim creates and locks a directory for [Dir.Install]. It refuses one with unknown files.
+func Claim(path string) (*Dir, error) {
+	d := newDir(Options{Path: path})
+	return d, d.makeAndLock()
+}
+
+// Install is [InstallGenesis] for a genesis in memory.
+func (d *Dir) Install(g *Genesis, index int) error {
+	return d.install(g.header, g.service, index, func() error {
+		_, err := snapshot.Create(d.fs, d.snapshotPath(), g.header, g.image.Records)
+		return err
+	})
+}
+
+// Members returns the size of the group in which a hard state was written.
+func Members(h paxos.HardState) (size int) {
+	for size < len(h.Vector) && h.Vector[size].Nonce != 0 {
+		size++
+	}
+	return size
+}

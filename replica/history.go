@@ -1,0 +1,109 @@
+package replica
+
+import (
+	"math"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// Position names the state of a group after a slot.
+type Position struct {
+	Slot   paxos.Slot
+	Date   int64  // ns since the Unix epoch
+	Digest uint64 // of all replies and changes so far; 0: not known
+}
+
+// Contradicts reports whether two positions prove different states at one slot.
+func (p Position) Contradicts(q Position) bool {
+	return p.Slot == q.Slot && p.Digest != q.Digest && p.Digest != 0 && q.Digest != 0
+}
+
+// Position returns the position of the snapshot.
+func (h *SnapshotHeader) Position() Position {
+	return Position{Slot: h.Slot, Date: h.LogTime + h.WallOffset, Digest: h.Digest}
+}
+
+// Position returns the position of the state. ok is false in the middle of a slot, and
+// before the group has formed.
+func (r *Replica) Position() (p Position, ok bool) {
+	if r.core == nil || !r.exec.whole() {
+		return Position{}, false
+	}
+	h := r.headerAt(r.core.Applied())
+	return h.Position(), true
+}
+
+// headerAt describes the machine, which has just applied a slot. It omits the hard state.
+func (r *Replica) headerAt(s paxos.Slot) SnapshotHeader {
+	return SnapshotHeader{Slot: s, LogTime: r.logTime, WallOffset: r.clock.offset, Level: r.levels.group, Digest: r.digests.chain}
+}
+
+// snapshotTask returns the present state, which must be that of a whole slot.
+func (r *Replica) snapshotTask() *SnapshotTask {
+	task := &SnapshotTask{Header: r.headerAt(r.core.Applied()), Image: r.machine.Image()}
+	task.Header.State = paxos.AppendHardState(nil, r.core.SnapshotState())
+	return task
+}
+
+// capture is a call of Capture that waits for its slot.
+type capture struct {
+	slot paxos.Slot
+	done func(*SnapshotTask)
+}
+
+// Capture requests a state with every write that was acknowledged before the call. It
+// proposes an empty batch, which proves the leadership and dates the state. The replica
+// calls done once, with nil unless it leads until that batch is applied.
+func (r *Replica) Capture(done func(*SnapshotTask)) {
+	if r.leading && r.digests.reload == nil {
+		if slot, ok := r.proposeBatch(nil); ok {
+			r.captures = append(r.captures, capture{slot, done})
+			return
+		}
+	}
+	done(nil)
+}
+
+// finishCapture answers the capture of the slot that was just applied.
+func (r *Replica) finishCapture() {
+	if len(r.captures) > 0 && r.captures[0].slot <= r.core.Applied() {
+		r.captures[0].done(r.snapshotTask())
+		r.captures[0].done, r.captures = nil, r.captures[1:]
+	}
+}
+
+func (r *Replica) dropCaptures() {
+	for _, c := range r.captures {
+		c.done(nil)
+	}
+	r.captures = nil
+}
+
+// Player applies chosen entries exactly as a replica does, but without a group.
+type Player struct {
+	r    Replica
+	slot paxos.Slot
+}
+
+// NewPlayer returns a player for the machine of a snapshot. An empty machine has the zero header.
+func NewPlayer(m StateMachine, h SnapshotHeader) (*Player, error) {
+	p := &Player{slot: h.Slot}
+	r := &p.r
+	r.opts.setDefaults()
+	r.machine, r.logTime, r.clock.offset, r.digests.chain = m, h.LogTime, h.WallOffset, h.Digest
+	if h.Slot == 0 {
+		r.digests.chain = firstDigest
+	}
+	m.SetWallOffset(h.WallOffset)
+	return p, r.setLevel(max(h.Level, release.First))
+}
+
+// Apply applies the entry of the next slot.
+func (p *Player) Apply(e paxos.Entry) error {
+	p.slot, p.r.exec = e.Slot, execution{left: math.MaxInt64, redo: []paxos.Entry{e}}
+	return p.r.apply(e)
+}
+
+// Header describes the present state. It has no hard state.
+func (p *Player) Header() SnapshotHeader { return p.r.headerAt(p.slot) }

@@ -1,0 +1,43 @@
+package scenarios
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/datadir"
+	"diskv/datadir/archive"
+	"diskv/tests/process"
+)
+
+// The killed members had acknowledged writes that were not archived yet.
+func TestArchiveSurvivesKills(t *testing.T) {
+	t.Parallel()
+	location := t.TempDir()
+	g := process.StartGroup(t, process.Options{Args: []string{"--archive", location, "--snapshot-min-bytes", "2000"}})
+	c, ctx, keys := process.Client(t, g.Public), process.Patiently(t), 0
+	write := func() {
+		for range 40 {
+			keys++
+			require.NoError(t, c.Put(ctx, fmt.Sprint(keys), []byte("value")))
+		}
+	}
+	write()
+	leader, err := g.Leader(ctx)
+	require.NoError(t, err)
+	process.Kill(leader)
+	write()
+	g.Kill()
+	require.NoError(t, g.Start())
+	var h *archive.History
+	require.Eventually(t, func() bool {
+		if h, err = archive.Find(ctx, location); err != nil {
+			return false
+		}
+		state, err := h.Replay(ctx, archive.Target{}, nil)
+		return err == nil && state.Machine.(datadir.Store).Keys() == keys
+	}, process.Patience, 50*time.Millisecond)
+	require.NoError(t, h.Verify(ctx, nil))
+}
