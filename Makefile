@@ -17,6 +17,10 @@ OUT     ?= $(CURDIR)/docs
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 
+# The S3 server of tests/compat.
+VERSITYGW_VERSION := v1.8.0
+VERSITYGW_DIR     := $(BIN)/versitygw-$(VERSITYGW_VERSION)
+
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
 
@@ -75,8 +79,11 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION) $(if $(SEED),-scenarios.seed=$(SEED))
 
-compat: tests/compat/node/node_modules ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, chromium; Node.js)
-	cd tests/compat && $(PROGRESS) $(GO) test -count=1 -v ./...
+compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, chromium; Node.js)
+	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" $(PROGRESS) $(GO) test -count=1 -v ./...
+
+$(VERSITYGW_DIR)/versitygw:
+	GOBIN=$(VERSITYGW_DIR) $(PROGRESS) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
 
 tests/compat/node/node_modules: tests/compat/node/package-lock.json
 	cd tests/compat/node && npm ci && touch node_modules

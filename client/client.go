@@ -160,8 +160,11 @@ func (c *Client) anyShard() shard.ID {
 
 // Ask sends one command to one member, once, and returns the reply. Use it for
 // questions about that member, such as INFO. It follows no redirects and is not
-// for writes.
+// for writes. The client keeps its connections to that member, even outside its routes.
 func (c *Client) Ask(ctx context.Context, addr string, words ...string) (Value, error) {
+	if nd := c.net.node(addr); nd != nil {
+		nd.asked.Store(true)
+	}
 	return c.net.ask(ctx, addr, Query(words...))
 }
 

@@ -27,6 +27,7 @@ type network struct {
 // the sync of another goroutine's write.
 type node struct {
 	lanes [lanes]lane
+	asked atomic.Bool // by Client.Ask, which may leave state on a connection
 }
 
 // The lanes of a node. Each has its own connections.
@@ -111,7 +112,7 @@ func (n *network) node(addr string) *node {
 func (n *network) keep(wanted func(addr string) bool) {
 	n.mu.Lock()
 	unwanted := maps.Clone(n.nodes)
-	maps.DeleteFunc(unwanted, func(addr string, _ *node) bool { return wanted(addr) })
+	maps.DeleteFunc(unwanted, func(addr string, nd *node) bool { return nd.asked.Load() || wanted(addr) })
 	n.mu.Unlock()
 	for addr, nd := range unwanted {
 		if !nd.idle() { // without n.mu: connect locks the slot first, then n.mu

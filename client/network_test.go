@@ -31,3 +31,14 @@ func TestClosingIdleNodesKeepsLockOrder(t *testing.T) {
 	<-kept
 	require.Empty(t, n.nodes)
 }
+
+// A backup belongs to its connection, and no route names a shardmaster or a leaving group.
+func TestRefreshKeepsAskedMembers(t *testing.T) {
+	c := &Client{net: &network{nodes: make(map[string]*node)}}
+	asked, other := c.net.node("asked:1"), c.net.node("other:1")
+	_, err := c.Ask(t.Context(), "asked:1") // an empty command needs no connection
+	require.Error(t, err)
+	c.net.keep(func(string) bool { return false })
+	require.Same(t, asked, c.net.node("asked:1"))
+	require.NotSame(t, other, c.net.node("other:1"))
+}

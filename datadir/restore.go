@@ -40,6 +40,9 @@ func DeriveGenesis(old replica.Identity, state *replica.SnapshotTask, label stri
 // Cluster returns the id of the new group.
 func (g *Genesis) Cluster() paxos.ClusterID { return paxos.ClusterID(g.header.Cluster) }
 
+// SetCluster replaces the id of the new group by one that also determines its state.
+func (g *Genesis) SetCluster(id paxos.ClusterID) { g.header.Cluster = uint64(id) }
+
 // ErrInstalled reports a genesis that a directory has received before.
 var ErrInstalled = errors.New("already belongs to the group of this genesis")
 

@@ -53,7 +53,7 @@ var arrows = map[string][]string{
 	},
 	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/vfs"},
-	"datadir/archive": {"datadir", "replica", "paxos", "snapshot", "internal/blob", "internal/release", "internal/wire"},
+	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":     {"internal/resp", "internal/wire"},

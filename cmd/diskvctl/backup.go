@@ -30,6 +30,7 @@ func (a *app) backup() *cobra.Command {
 		Use: "backup --to DIR|s3://BUCKET/PREFIX", Short: "Make, list and verify backups",
 		Long: `Copy the state of a running group to a directory or a bucket, and read it back. The backup
 has every write that was acknowledged before the command, with all sessions and users.
+In a sharded cluster it has all groups and the shardmasters, at one mark.
 
 S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and outside AWS also AWS_ENDPOINT_URL.
 For a continuous backup, see diskvd --archive.`,
@@ -45,6 +46,11 @@ For a continuous backup, see diskvd --archive.`,
 			}
 			a.options.Connections = 1 // a backup belongs to its connection
 			return a.withClient(cmd.Context(), func(context.Context) error {
+				if masters, err := a.mastersOrNone(cmd.Context()); err != nil {
+					return err
+				} else if masters != nil {
+					return a.backUpCluster(cmd.Context(), masters, store, retention)
+				}
 				done, err := a.backUpGroup(cmd.Context(), a.addrs(), store, retention)
 				if err != nil {
 					return err
@@ -97,18 +103,7 @@ func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store,
 	}
 	draw, remove := a.Progress()
 	defer remove()
-	var received int64
-	h, o, err := archive.Import(ctx, store, key, &chunks{next: func() ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, a.timeout)
-		defer cancel()
-		v, err := a.client.Ask(ctx, leader.address, "DISKV.BACKUP", "READ")
-		if err != nil { // not wrapped, because an EOF of the connection is not the end of the backup
-			return nil, errors.New("the backup was interrupted, run it again: " + err.Error())
-		}
-		received += int64(len(v.Str))
-		draw(received, max(received, int64(leader.number("snapshot_bytes")))) // an estimate
-		return v.Str, nil
-	}}, draw)
+	h, o, err := a.copyCapture(ctx, capture{leader, key}, store, draw)
 	if err != nil {
 		return backedUp{}, err
 	}
@@ -117,6 +112,22 @@ func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store,
 		done.Deleted, err = h.Prune(ctx, o.Last.Time.Add(-retention))
 	}
 	return done, err
+}
+
+// copyCapture stores the snapshot that a leader has captured, and verifies it.
+func (a *app) copyCapture(ctx context.Context, c capture, store blob.Store, draw archive.Progress) (*archive.History, archive.Object, error) {
+	var received int64
+	return archive.Import(ctx, store, c.key, &chunks{next: func() ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, a.timeout)
+		defer cancel()
+		v, err := a.client.Ask(ctx, c.leader.address, "DISKV.BACKUP", "READ")
+		if err != nil { // not wrapped, because an EOF of the connection is not the end of the backup
+			return nil, errors.New("the backup was interrupted, run it again: " + err.Error())
+		}
+		received += int64(len(v.Str))
+		draw(received, max(received, int64(c.leader.number("snapshot_bytes")))) // an estimate
+		return v.Str, nil
+	}}, draw)
 }
 
 // beginBackup finds the leader of a group, which captures its state.
@@ -136,7 +147,7 @@ func (a *app) beginBackup(ctx context.Context, addrs []string) (leader member, k
 		return ""
 	})
 	if !done {
-		err = fmt.Errorf("no backup was made: %s: see diskvctl status", state)
+		err = errNoBackup(state)
 	}
 	return leader, key, err
 }

@@ -197,7 +197,7 @@ func TestArchiveOfShardmasters(t *testing.T) {
 	defer masters.Close()
 	_, err = masters.Join(t.Context(), 1, []string{"127.0.0.1:1"})
 	require.NoError(t, err)
-	parse[backedUp](t, at(t, g.Addrs...)("backup", "--json", "--to", location))
+	require.NotZero(t, at(t, g.Addrs...)("backup", "--timeout=100ms", "--to", location).status, "a mark needs group 1")
 	g.Stop(0)
 	parse[[]archive.Summary](t, ctl(t, "backup", "verify", "--json", location))
 	require.Contains(t, parse[restored](t, restoreInto(t, g, 0, location)).Holds, "of 1 groups")

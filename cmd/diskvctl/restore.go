@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,8 @@ import (
 type restoreFlags struct {
 	from, at, dir, label string
 	index, members       int
+	group                uint64
+	addresses            []string
 }
 
 // restored is the JSON output of restore.
@@ -29,6 +32,9 @@ type restored struct {
 	Member  int      `json:"member"`
 	Members int      `json:"members"`
 	Notes   []string `json:"notes,omitempty"`
+	// Only in a sharded cluster:
+	Mark    archive.MarkNumber `json:"mark,omitempty"`
+	Lineage string             `json:"lineage,omitempty"`
 }
 
 func (a *app) restore() *cobra.Command {
@@ -39,7 +45,10 @@ func (a *app) restore() *cobra.Command {
 as the user of diskvd, and then start them all. Old data in DIR moves to DIR/quarantine.
 
 The new cluster id is a hash of the restored state and --label. Members with different
-states refuse each other, and so do members of the old group.`,
+states refuse each other, and so do members of the old group.
+
+A sharded cluster returns to one mark as a whole. Run the command for every member of every
+group and of the shardmasters, with its --group, and with equal --at, --addresses and --label.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			slot, at, err := cli.Moment("at", r.at)
 			switch {
@@ -47,6 +56,8 @@ states refuse each other, and so do members of the old group.`,
 				return err
 			case r.from == "" || r.dir == "" || !cmd.Flags().Changed("index"):
 				return cli.Usage("restore: --from, --dir and --index are required")
+			case cmd.Flags().Changed("group") != (len(r.addresses) > 0):
+				return cli.Usage("restore: a sharded cluster needs both --group and --addresses")
 			case r.members < 0 || r.members > paxos.MaxReplicas:
 				return cli.Usage("--members %d: must be between 1 and %d", r.members, paxos.MaxReplicas)
 			}
@@ -60,22 +71,39 @@ states refuse each other, and so do members of the old group.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&r.from, "from", "", "`location` of the backup: a directory or s3://BUCKET/PREFIX, or one history in it")
-	f.StringVar(&r.at, "at", "end", "`moment` to restore: a time such as 2026-01-02T15:04:05Z, or a slot")
+	f.StringVar(&r.at, "at", "end", "`moment` to restore: a time such as 2026-01-02T15:04:05Z, a slot, or the number of a mark")
 	f.StringVar(&r.dir, "dir", "", "data `directory` of the member")
 	f.IntVar(&r.index, "index", 0, "the member's `position` in --peers, from 0")
 	f.IntVar(&r.members, "members", 0, "`number` of members of the new group (default: as in the old one)")
 	f.StringVar(&r.label, "label", "", "any `text` that tells this restore from others of the same moment")
+	f.Uint64Var(&r.group, "group", 0, "in a sharded cluster: `number` of the member's group, 0 for the shardmasters")
+	f.StringArrayVar(&r.addresses, "addresses", nil, "in a sharded cluster: same, or once for each group its new --peers as `GROUP=ADDRESS,...`")
 	return cmd
 }
 
 func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {
-	h, err := archive.Find(ctx, r.from)
+	if len(r.addresses) > 0 {
+		return a.restoreClusterMember(ctx, r, to)
+	}
+	all, err := archive.FindAll(ctx, r.from)
 	if err != nil {
 		return nil, err
 	}
-	if h.Service == paxos.ServiceSharded {
-		return nil, fmt.Errorf("%s belongs to a sharded cluster, whose groups cannot go back alone: see docs/backups.md", h.Location())
+	has := func(s paxos.Service) bool {
+		return slices.ContainsFunc(all, func(h *archive.History) bool { return h.Service == s })
 	}
+	if has(paxos.ServiceSharded) && !has(paxos.ServicePlain) {
+		return nil, fmt.Errorf("%s belongs to a sharded cluster, whose groups cannot go back alone: give --group and --addresses", r.from)
+	}
+	h, err := archive.Only(r.from, all)
+	if err != nil {
+		return nil, err
+	}
+	return a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) })
+}
+
+// install fills the member's directory with the result of replay.
+func (a *app) install(ctx context.Context, r *restoreFlags, replay func(archive.Progress) (*archive.State, error)) (*restored, error) {
 	dir, err := datadir.Claim(r.dir) // before the long download
 	if err != nil {
 		return nil, err
@@ -83,15 +111,15 @@ func (a *app) restoreMember(ctx context.Context, r *restoreFlags, to archive.Tar
 	defer func() { _ = dir.Close() }()
 	draw, remove := a.Progress()
 	defer remove()
-	state, err := h.Replay(ctx, to, draw)
+	state, err := replay(draw)
 	if err != nil {
 		return nil, err
 	}
 	state.Members = cmp.Or(r.members, state.Members)
 	cluster, err := state.Install(ctx, dir, r.index, r.label)
 	return &restored{
-		Location: h.Location(), Point: state.Point(), Holds: state.Machine.Summary(), Notes: state.Notes,
-		Cluster: cluster.String(), Group: uint64(h.Group), Member: r.index, Members: state.Members,
+		Location: state.Location(), Point: state.Point(), Holds: state.Machine.Summary(), Notes: state.Notes,
+		Cluster: cluster.String(), Group: uint64(state.Group), Member: r.index, Members: state.Members,
 	}, err
 }
 
@@ -101,7 +129,10 @@ func (a *app) printRestored(r *restoreFlags, done *restored) {
 		a.Printf("note: %s\n", note)
 	}
 	a.Printf("%s is member %d of %d of group %d in the new cluster %s\n", r.dir, done.Member, done.Members, done.Group, done.Cluster)
-	if done.Members > 1 {
+	if done.Mark != 0 {
+		a.Printf("The whole cluster returns to %v, with the lineage %s.\n", done.Mark, done.Lineage)
+		a.Printf("Every member of every group must show this lineage; --at %d selects the same mark. Then start them all.\n", done.Mark)
+	} else if done.Members > 1 {
 		a.Printf("Every member must show this cluster; --at %d selects the same state. Then start them all.\n", done.Slot)
 	}
 }

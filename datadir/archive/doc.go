@@ -4,6 +4,7 @@
 //	LOCATION/plain-1-CLUSTER/                     one [History]
 //	    snapshot/SLOT-DATE-DIGEST.snap            the state after a slot
 //	    log/SLOT-DATE-SLOT-DATE-DIGEST.seg        consecutive chosen entries
+//	    mark/NUMBER                               of shardmasters: a [Mark] of their [Cluster]
 //	    HEAD                                      the slot after which writers continue
 //
 // Writers need no lock. Each object appears atomically, and holds only chosen entries or

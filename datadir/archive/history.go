@@ -16,8 +16,9 @@ import (
 // History is a listing of the objects of one group.
 type History struct {
 	ID
-	Snapshots []Object // by slot
-	Segments  []Object // by first slot
+	Snapshots []Object     // by slot
+	Segments  []Object     // by first slot
+	Marks     []MarkNumber // of shardmasters; ascending
 
 	store blob.Store // the whole archive
 }
@@ -37,6 +38,10 @@ func List(ctx context.Context, store blob.Store, prefix string) ([]*History, err
 	var all []*History
 	for _, stored := range objects {
 		id, o, ok := parseKey(stored.Name)
+		var mark MarkNumber
+		if !ok {
+			id, mark, ok = parseMarkKey(stored.Name)
+		}
 		if !ok {
 			continue
 		}
@@ -44,9 +49,12 @@ func List(ctx context.Context, store blob.Store, prefix string) ([]*History, err
 			all = append(all, &History{ID: id, store: store})
 		}
 		h := all[len(all)-1]
-		if o.Size = stored.Size; o.isSegment() {
+		switch o.Size = stored.Size; {
+		case mark != 0:
+			h.Marks = append(h.Marks, mark)
+		case o.isSegment():
 			h.Segments = append(h.Segments, o)
-		} else {
+		default:
 			h.Snapshots = append(h.Snapshots, o)
 		}
 	}
@@ -100,6 +108,11 @@ func Find(ctx context.Context, location string) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
+	return Only(location, all)
+}
+
+// Only returns the only one of the histories at a location.
+func Only(location string, all []*History) (*History, error) {
 	if len(all) == 1 {
 		return all[0], nil
 	}
@@ -215,17 +228,18 @@ func (h *History) Prune(ctx context.Context, keep time.Time) (deleted int, err e
 
 // Summary describes a history for an operator.
 type Summary struct {
-	Location  string `json:"location"`
-	Snapshots int    `json:"snapshots"`
-	Segments  int    `json:"segments"`
-	Bytes     int64  `json:"bytes"`
-	Spans     []Span `json:"spans"`
-	Newest    Point  `json:"newest"`
+	Location  string       `json:"location"`
+	Snapshots int          `json:"snapshots"`
+	Segments  int          `json:"segments"`
+	Bytes     int64        `json:"bytes"`
+	Spans     []Span       `json:"spans"`
+	Newest    Point        `json:"newest"`
+	Marks     []MarkNumber `json:"marks,omitempty"`
 }
 
 // Summary describes the history.
 func (h *History) Summary() Summary {
-	return Summary{h.Location(), len(h.Snapshots), len(h.Segments), h.Bytes(), h.Spans(), h.Newest()}
+	return Summary{h.Location(), len(h.Snapshots), len(h.Segments), h.Bytes(), h.Spans(), h.Newest(), h.Marks}
 }
 
 // String returns a heading, and a line for each span and each gap.
@@ -244,6 +258,9 @@ func (s Summary) String() string {
 	}
 	if s.Newest.Slot > end.Slot {
 		text += fmt.Sprintf("  GAP         the entries up to %v have no snapshot yet\n", s.Newest)
+	}
+	if n := len(s.Marks); n > 0 {
+		text += fmt.Sprintf("  marks       %d, from %v to %v\n", n, s.Marks[0], s.Marks[n-1])
 	}
 	return text
 }

@@ -40,9 +40,13 @@ type State struct {
 	BaseSlot paxos.Slot
 	Notes    []string // for the operator
 
-	history *History
-	player  *replica.Player
+	history   *History
+	player    *replica.Player
+	successor paxos.ClusterID // of the restored group; 0: a hash of the state
 }
+
+// Location returns the place of the state's history.
+func (s *State) Location() string { return s.history.Location() }
 
 // Point returns the moment of the state.
 func (s *State) Point() Point { return pointOf(s.Header.Position()) }
@@ -202,7 +206,7 @@ func (h *History) Verify(ctx context.Context, progress Progress) error {
 			return err
 		}
 	}
-	return nil
+	return h.verifyMarks(ctx)
 }
 
 // Install turns a directory into that of a member of a new group, and returns its cluster id.
@@ -210,6 +214,9 @@ func (h *History) Verify(ctx context.Context, progress Progress) error {
 func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label string) (paxos.ClusterID, error) {
 	const again = "to restore the same moment again, give every member a new --label"
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
+	if s.successor != 0 {
+		genesis.SetCluster(s.successor)
+	}
 	// A second group with this id would count the votes of the first one.
 	successor, err := Open(ctx, s.history.store, ID{s.Service, s.Group, genesis.Cluster()})
 	if err != nil {

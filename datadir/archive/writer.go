@@ -15,6 +15,7 @@ import (
 	"diskv/internal/blob"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/shard/mark"
 )
 
 const (
@@ -56,6 +57,8 @@ type Writer struct {
 	flushNow, tendNow chan struct{}
 	cancel            context.CancelFunc
 	running           sync.WaitGroup
+	cluster           func(context.Context) mark.Cluster // only on a shardmaster
+	marker            marker
 
 	mu        sync.Mutex // never held during a call of the store
 	id        ID         // zero until the group has formed
@@ -69,6 +72,9 @@ type Writer struct {
 	failures  uint64
 	flushErr  error
 	tendErr   error
+	markErr   error
+	// unmarkedAt is the time since which the marks may lack writes, or zero. Only the marker changes it.
+	unmarkedAt time.Time
 }
 
 // NewWriter returns a writer that collects entries until Start.
@@ -127,6 +133,9 @@ func (w *Writer) Start() {
 	w.cancel = cancel
 	w.running.Go(func() { w.repeat(ctx, w.flushNow, time.Tick(flushInterval), w.flush, &w.flushErr) })
 	w.running.Go(func() { w.repeat(ctx, w.tendNow, nil, w.tend, &w.tendErr) })
+	if w.cluster != nil {
+		w.running.Go(func() { w.repeat(ctx, nil, time.Tick(markInterval), w.mark, &w.markErr) })
+	}
 }
 
 // repeat runs a job at each signal or tick, and keeps its last result.
@@ -298,7 +307,7 @@ func (w *Writer) wrote(s segment, end paxos.Slot) {
 type Status struct {
 	Slot paxos.Slot // the last one in the archive
 	// Lag is the age of the oldest applied slot that the archive lacks. A leader also counts
-	// the slots that await a snapshot after a gap.
+	// the slots that await a snapshot after a gap, and the writes that await a mark.
 	Lag            time.Duration
 	BacklogBytes   int64
 	Gaps, Failures uint64 // since the start
@@ -309,9 +318,12 @@ type Status struct {
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Err: cmp.Or(w.flushErr, w.tendErr)}
+	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Err: cmp.Or(w.flushErr, w.tendErr, w.markErr)}
 	if since := cmp.Or(w.upkeep.exposedAt, w.backlog.oldest()); !since.IsZero() {
 		s.Lag = max(time.Since(since), time.Millisecond)
+	}
+	if !w.unmarkedAt.IsZero() {
+		s.Lag = max(s.Lag, time.Since(w.unmarkedAt))
 	}
 	return s
 }

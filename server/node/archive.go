@@ -9,6 +9,7 @@ import (
 	"diskv/datadir/archive"
 	"diskv/internal/blob"
 	"diskv/replica"
+	"diskv/shard/mark"
 )
 
 // The entries that wait for the archive may take a share of the memory limit.
@@ -31,6 +32,13 @@ func (n *Node) openArchive() error {
 		BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
 	})
 	return nil
+}
+
+// MarkWith is [archive.Writer.MarkWith] for a member with --archive.
+func (n *Node) MarkWith(cluster func(context.Context) mark.Cluster) {
+	if n.archive != nil {
+		n.archive.MarkWith(cluster)
+	}
 }
 
 // replicaOptions connects the replica to the archive, also for the replay of its log.

@@ -1,8 +1,13 @@
 package route
 
 import (
+	"context"
+	"sync"
+	"time"
+
 	"diskv/replica"
 	"diskv/server/node"
+	"diskv/shard"
 	"diskv/shard/mark"
 )
 
@@ -33,7 +38,10 @@ func (rt *Router) Position(order mark.Order) (p mark.Position, refusal string) {
 		} else {
 			p = mark.OfMasters(node.ConfigsOf(r), incarnation)
 		}
-		current = current && p.Slot >= uint64(r.Status().Applied) // a reloaded state may lag
+		s := r.Status()
+		now, _ := r.LeaderTime()
+		p.Date = time.Unix(0, now+s.WallTime-s.LogTime).UnixMilli() + 1
+		current = current && p.Slot >= uint64(s.Applied) // a reloaded state may lag
 	})
 	switch v := rt.View(); {
 	case err != nil:
@@ -44,4 +52,26 @@ func (rt *Router) Position(order mark.Order) (p mark.Position, refusal string) {
 		return p, "MOVED 0 " + v.LeaderAddr
 	}
 	return p, "CLUSTERDOWN the group has no leader"
+}
+
+// markTimeout limits a question for a position. It leaves time to pass over silent members.
+const markTimeout = 4 * maxSilence
+
+// markedCluster gives the archive of a shardmaster access to all groups.
+func (rt *Router) markedCluster(ctx context.Context) mark.Cluster {
+	return mark.Cluster{Masters: rt.OwnGroup().Servers, Ask: func(groups []shard.Group, command ...string) []mark.Answer {
+		ctx, cancel := context.WithTimeout(ctx, markTimeout)
+		defer cancel()
+		var args [][]byte
+		for _, word := range command {
+			args = append(args, []byte(word))
+		}
+		answers := make([]mark.Answer, len(groups))
+		var asking sync.WaitGroup
+		for i, g := range groups {
+			asking.Go(func() { answers[i].Reply, answers[i].Err = rt.errandLinks.ask(ctx, g.Servers, args) })
+		}
+		asking.Wait()
+		return answers
+	}}
 }

@@ -66,6 +66,7 @@ func New(n *node.Node, addr string) *Router {
 		rt.mover = newShardMover(rt)
 	case paxos.ServiceShardmaster:
 		rt.census = newCensus(rt)
+		n.MarkWith(rt.markedCluster)
 	}
 	return rt
 }

@@ -41,8 +41,11 @@ type Cluster struct {
 // maxAttempts limits one call of Take. During a hold, each migration has only a few steps left.
 const maxAttempts = 16
 
-// ErrMoving means that the cluster changed during every attempt. A later call may succeed.
-var ErrMoving = errors.New("the cluster is changing its config")
+// errMoving means that the cluster changed during every attempt. A later call may succeed.
+var errMoving = errors.New("the cluster is changing its config")
+
+// ErrEmpty means that the cluster has nothing to mark.
+var ErrEmpty = errors.New("no group has joined the cluster")
 
 // Take returns the positions of a new mark, that of the shardmasters first. It needs an
 // answer of every group that is not forfeited.
@@ -51,10 +54,10 @@ var ErrMoving = errors.New("the cluster is changing its config")
 // are chosen when it returns.
 func (c Cluster) Take(pin func([]Position) error) ([]Position, error) {
 	positions, err := c.attempt(Look, pin)
-	if !errors.Is(err, ErrMoving) {
+	if !errors.Is(err, errMoving) {
 		return positions, err
 	}
-	for n := 1; n < maxAttempts && errors.Is(err, ErrMoving); n++ {
+	for n := 1; n < maxAttempts && errors.Is(err, errMoving); n++ {
 		positions, err = c.attempt(Hold, pin)
 	}
 	if err == nil { // otherwise the holds expire
@@ -69,13 +72,16 @@ func (c Cluster) attempt(order Order, pin func([]Position) error) ([]Position, e
 		return nil, errs[0]
 	}
 	table := masters[0].groups
+	if len(table) == 0 {
+		return nil, ErrEmpty
+	}
 	groups, errs := c.survey(table, order)
 	if err := cmp.Or(errs...); err != nil {
 		return nil, err
 	}
 	for i, g := range groups {
-		if g.Incarnation != table[i].Incarnation {
-			return nil, fmt.Errorf("%w: the shardmasters have not confirmed group %d: see diskvctl status", ErrMoving, g.ID)
+		if g.Incarnation != table[i].Incarnation || g.Slot == 0 {
+			return nil, fmt.Errorf("%w: the shardmasters have not confirmed group %d", errMoving, g.ID)
 		}
 	}
 	before := slices.Concat(masters, groups)
@@ -89,24 +95,27 @@ func (c Cluster) attempt(order Order, pin func([]Position) error) ([]Position, e
 		return nil, err
 	}
 	if !slices.EqualFunc(before, after, Position.agrees) {
-		return nil, ErrMoving
+		return nil, errMoving
+	}
+	for i := range before {
+		before[i].Date = after[i].Date // not before a pinned slot
 	}
 	return before, nil
 }
 
 // Advance derives a mark from an earlier one, for times when Take fails. Each group that
-// has taken no step of a migration since gets its present slot, and is current. The other
+// has taken no step of a migration since gets its present slot. The other
 // groups keep their slots, and so do those without an answer.
-func (c Cluster) Advance(earlier []Position) (positions []Position, current []bool) {
-	positions, current = slices.Clone(earlier), make([]bool, len(earlier))
+func (c Cluster) Advance(earlier []Position) []Position {
+	positions := slices.Clone(earlier)
 	before, first := c.survey(earlier, Look)
 	after, second := c.survey(earlier, Look) // the first answer may precede the end of its slot
 	for i, p := range earlier {
 		if first[i] == nil && second[i] == nil && !p.Awaiting && p.agrees(before[i]) && p.agrees(after[i]) {
-			positions[i], current[i] = before[i], true
+			positions[i] = before[i]
 		}
 	}
-	return positions, current
+	return positions
 }
 
 // survey returns the present position or an error for each group.

@@ -17,6 +17,7 @@ type Position struct {
 	shard.Group // 0: the shardmasters
 	Incarnation uint64
 	Slot        uint64
+	Date        int64 // of the answer, in ms since the Unix epoch, rounded up
 	// Digest covers every fact about migrations that the group tells other groups.
 	// Commands of clients do not change it.
 	Digest uint64
@@ -60,7 +61,7 @@ func (p Position) agrees(q Position) bool {
 	return p.ID == q.ID && p.Incarnation == q.Incarnation && p.Digest == q.Digest
 }
 
-const positionFields = 5
+const positionFields = 6
 
 // Append appends the reply to DISKV.POSITION.
 func (p Position) Append(dst []byte) []byte {
@@ -69,7 +70,7 @@ func (p Position) Append(dst []byte) []byte {
 		awaiting = 1
 	}
 	dst = resp.AppendArray(dst, positionFields+len(p.groups))
-	for _, n := range [positionFields]uint64{uint64(p.ID), p.Incarnation, p.Slot, p.Digest, awaiting} {
+	for _, n := range [positionFields]uint64{uint64(p.ID), p.Incarnation, p.Slot, p.Digest, awaiting, uint64(p.Date)} {
 		dst = resp.AppendInt(dst, int64(n))
 	}
 	for _, g := range p.groups {
@@ -91,7 +92,7 @@ func readPosition(v resp.Value) (Position, error) {
 		return Position{}, errMalformed
 	}
 	p := Position{Incarnation: uint64(e[1].Int), Slot: uint64(e[2].Int), Digest: uint64(e[3].Int), Awaiting: e[4].Int != 0}
-	p.ID = shard.GroupID(e[0].Int)
+	p.ID, p.Date = shard.GroupID(e[0].Int), e[5].Int
 	for _, entry := range e[positionFields:] {
 		if len(entry.Elems) < 3 {
 			return Position{}, errMalformed

@@ -164,15 +164,14 @@ func TestMarksAdvanceWhileAGroupIsDown(t *testing.T) {
 	_, err := m.cluster().Take(nil)
 	require.EqualError(t, err, "group 1 at [group:1]: silence")
 
-	_, current := m.cluster().Advance(earlier)
-	require.NotContains(t, current, true, "all have another config")
+	require.Equal(t, earlier, m.cluster().Advance(earlier), "all have another config")
 	for key := range keys {
 		if m.serving(strconv.Itoa(key)) == m.groups[2] {
 			before[key] = m.counts[key]
 		}
 	}
-	positions, current := m.cluster().Advance(during)
-	require.Equal(t, []bool{false, false, true}, current[1:])
+	positions := m.cluster().Advance(during)
+	require.Equal(t, during[1:3], positions[1:3], "source and target keep their slots")
 	m.restore(positions, "new-").requireCounts(before, m.counts)
 
 	require.NoError(t, m.ask("FORFEIT", "1").Err())

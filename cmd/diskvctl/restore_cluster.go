@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/datadir/archive"
+	"diskv/internal/cli"
+	"diskv/shard"
+)
+
+// parseAddresses parses --addresses. It returns nil for the original addresses, which the
+// operator must ask for: a copy with them sends its clients to an original that still runs.
+func parseAddresses(values []string) (map[shard.GroupID][]string, error) {
+	if slices.Equal(values, []string{"same"}) {
+		return nil, nil
+	}
+	servers := make(map[shard.GroupID][]string)
+	for _, value := range values {
+		number, list, ok := strings.Cut(value, "=")
+		id, err := strconv.ParseUint(number, 10, 63)
+		if !ok || err != nil || id == 0 || servers[shard.GroupID(id)] != nil {
+			return nil, cli.Usage("--addresses %q: must be same, or GROUP=ADDRESS,... once for each group except the shardmasters", value)
+		}
+		servers[shard.GroupID(id)] = cli.List(list)
+	}
+	return servers, nil
+}
+
+// restoreClusterMember is restoreMember for a sharded cluster. The slot of the target is the
+// number of a mark.
+func (a *app) restoreClusterMember(ctx context.Context, r *restoreFlags, to archive.Target) (*restored, error) {
+	servers, err := parseAddresses(r.addresses)
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := archive.FindCluster(ctx, r.from)
+	if err != nil {
+		return nil, err
+	}
+	m, notes, err := cluster.Choose(ctx, archive.MarkNumber(to.Slot), to.Time)
+	if err != nil {
+		return nil, err
+	}
+	if servers == nil {
+		servers = m.Addresses()
+	}
+	relocation, err := m.Relocation(servers, r.label)
+	if err != nil {
+		return nil, cli.Usage("--addresses: %w", err)
+	}
+	done, err := a.install(ctx, r, func(progress archive.Progress) (*archive.State, error) {
+		return cluster.Replay(ctx, m, shard.GroupID(r.group), relocation, progress)
+	})
+	if err != nil {
+		return nil, err
+	}
+	done.Mark, done.Lineage, done.Notes = m.Number(), fmt.Sprintf("%016x", relocation.Lineage), append(notes, done.Notes...)
+	return done, nil
+}

@@ -1,0 +1,177 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/datadir"
+	"diskv/paxos"
+	"diskv/shard"
+	"diskv/shard/mark"
+)
+
+// Cluster is a listing of the histories of a sharded cluster.
+type Cluster struct {
+	masters   *History
+	histories map[ID]*History
+	spans     map[ID][]Span
+}
+
+// newCluster lists each history at its first use. A listing from before that of the marks
+// could lack their slots.
+func newCluster(masters *History) *Cluster {
+	return &Cluster{masters, make(map[ID]*History), make(map[ID][]Span)}
+}
+
+// FindCluster returns the only cluster at a location: an archive, or the history of shardmasters.
+func FindCluster(ctx context.Context, location string) (*Cluster, error) {
+	all, err := FindAll(ctx, location)
+	if err != nil {
+		return nil, err
+	}
+	var masters *History
+	var choices []string
+	for _, h := range all {
+		if n := len(h.Marks); n > 0 {
+			masters, choices = h, append(choices, fmt.Sprintf("%s (until %s)", h.Location(), h.Marks[n-1].Time().Format(shownTime)))
+		}
+	}
+	switch len(choices) {
+	case 0:
+		return nil, fmt.Errorf("%s holds no mark of a sharded cluster: name the whole archive; the shardmasters and all groups need the same --archive", location)
+	case 1:
+		return newCluster(masters), nil
+	}
+	return nil, fmt.Errorf("%s holds %d clusters: name one of %s", location, len(choices), strings.Join(choices, ", "))
+}
+
+var errIncomplete = errors.New("is incomplete")
+
+// complete reads a mark, and checks that all its slots can be restored.
+func (c *Cluster) complete(ctx context.Context, n MarkNumber) (Mark, error) {
+	m, err := c.masters.readMark(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range m {
+		id, slot := historyOf(p), paxos.Slot(p.Slot)
+		if c.histories[id] == nil {
+			h, err := Open(ctx, c.masters.store, id)
+			if err != nil {
+				return nil, err
+			}
+			c.histories[id], c.spans[id] = h, h.Spans()
+		}
+		if !slices.ContainsFunc(c.spans[id], func(s Span) bool { return s.From.Slot <= slot && slot <= s.To.Slot }) {
+			return nil, fmt.Errorf("%v %w: %s lacks slot %d: see diskvctl backup list", n, errIncomplete, c.histories[id].Location(), slot)
+		}
+	}
+	return m, nil
+}
+
+// staleAfter is the age within a mark from which a position deserves a note.
+const staleAfter = 10 * time.Second
+
+// Choose returns the mark with a number, or else the newest complete one up to a time. Both
+// may be zero. The notes are for the operator.
+func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time) (m Mark, notes []string, err error) {
+	var skipped error
+	marks := c.masters.Marks
+	for _, n := range slices.Backward(marks) {
+		if number != 0 && n != number || !until.IsZero() && n.Time().After(until) {
+			continue
+		}
+		if m, err = c.complete(ctx, n); errors.Is(err, errIncomplete) || errors.As(err, new(*Damage)) {
+			skipped = cmp.Or(skipped, err)
+			continue
+		} else if err != nil {
+			return nil, nil, err
+		}
+		if skipped != nil {
+			notes = append(notes, "a newer mark was not used: "+skipped.Error())
+		}
+		for _, p := range m {
+			if date := MarkNumber(p.Date).Time(); n.Time().Sub(date) > staleAfter {
+				notes = append(notes, fmt.Sprintf("the state of %s is from %s, because a part of the cluster was down", mark.Name(p.ID), date.Format(shownTime)))
+			}
+		}
+		return m, notes, nil
+	}
+	return nil, nil, cmp.Or(skipped, fmt.Errorf("%s has no such mark: choose a time from %v to %v", c.masters.Location(), marks[0], marks[len(marks)-1]))
+}
+
+// verifyMarks checks the checksums of all marks, and that the newest one is complete. Older
+// ones may lie in gaps, or before the retention of a group.
+func (h *History) verifyMarks(ctx context.Context) (err error) {
+	for i, n := range h.Marks {
+		if i == len(h.Marks)-1 {
+			_, err = newCluster(h).complete(ctx, n)
+		} else if _, err = h.readMark(ctx, n); err != nil {
+			break
+		}
+	}
+	return err
+}
+
+// Addresses returns the original addresses of the groups.
+func (m Mark) Addresses() map[shard.GroupID][]string {
+	servers := make(map[shard.GroupID][]string)
+	for _, p := range m[1:] {
+		servers[p.ID] = p.Servers
+	}
+	return servers
+}
+
+// Relocation describes the copy of the cluster with these addresses and this label.
+func (m Mark) Relocation(servers map[shard.GroupID][]string, label string) (shard.Relocation, error) {
+	var ids []shard.GroupID
+	all := shard.Config{Num: 1}
+	for _, p := range m[1:] {
+		if ids = append(ids, p.ID); servers[p.ID] != nil {
+			all.Groups = append(all.Groups, shard.Group{ID: p.ID, Servers: servers[p.ID]})
+		}
+	}
+	if len(all.Groups) != len(ids) || len(servers) != len(ids) {
+		return shard.Relocation{}, fmt.Errorf("%v has the groups %v: give addresses for exactly these", m.Number(), ids)
+	}
+	return shard.Relocation{Lineage: derive("%s %v %q", m.encode(), all.Groups, label), Servers: servers}, all.Check()
+}
+
+// derive returns a hash that is not 0.
+func derive(format string, args ...any) uint64 {
+	sum := sha256.Sum256(fmt.Appendf(nil, format, args...))
+	return max(binary.LittleEndian.Uint64(sum[:]), 1)
+}
+
+// Replay rebuilds the state of one group at a mark from Choose, for a copy of the cluster.
+// Group 0 is the shardmasters.
+func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to shard.Relocation, progress Progress) (*State, error) {
+	i := slices.IndexFunc(m, func(p mark.Position) bool { return p.ID == group })
+	if i < 0 {
+		return nil, fmt.Errorf("%v has no group %d: start that group empty, and let it join", m.Number(), group)
+	}
+	s, err := c.histories[historyOf(m[i])].Replay(ctx, Target{Slot: paxos.Slot(m[i].Slot)}, progress)
+	if err != nil {
+		return nil, err
+	}
+	// The shardmasters must know the ids of the groups without loading their states.
+	incarnation := func(id shard.GroupID) uint64 { return derive("%d %d", to.Lineage, id) }
+	switch machine := s.Machine.(type) {
+	case datadir.Configs:
+		machine.Relocate(to, incarnation)
+	case datadir.Store:
+		machine.Relocate(to)
+		s.successor = paxos.ClusterID(incarnation(group))
+		if servers := to.Servers[group]; !slices.Equal(servers, m[i].Servers) {
+			s.Members = len(servers)
+		}
+	}
+	return s, nil
+}
