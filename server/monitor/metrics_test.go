@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"diskv/datadir/archive"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -78,11 +79,11 @@ func BenchmarkCounting(b *testing.B) {
 	}
 }
 
-// docs/monitoring.md must name exactly the existing metrics.
-func TestEveryMetricIsDescribed(t *testing.T) {
+// existingMetrics returns the names of a leader's metrics.
+func existingMetrics() []string {
 	m := newTestMetrics()
 	m.Command(m.table.All()[0]).Done(time.Millisecond, false)
-	leader := node.Status{Peers: make([]transport.PeerStatus, 1)}
+	leader := node.Status{Peers: make([]transport.PeerStatus, 1), Archive: &archive.Status{}}
 	leader.HasLeader, leader.Members, leader.Disks = true, []replica.MemberStatus{{}, {Match: 1}}, make([]replica.DiskStatus, 2)
 	exported := make(chan prometheus.Metric, 10_000)
 	exporter{ch: exported}.status(&leader)
@@ -92,6 +93,25 @@ func TestEveryMetricIsDescribed(t *testing.T) {
 	for metric := range exported {
 		there = append(there, regexp.MustCompile(`diskv_\w+`).FindString(metric.Desc().String()))
 	}
+	return there
+}
+
+func TestDashboardAndAlertsUseExistingMetrics(t *testing.T) {
+	there := existingMetrics()
+	for _, file := range []string{"alerts.yml", "dashboard.json"} {
+		text, err := os.ReadFile("../../packaging/monitoring/" + file)
+		require.NoError(t, err)
+		used := regexp.MustCompile(`(diskv_\w+?)(_bucket|_sum|_count)?\b`).FindAllStringSubmatch(string(text), -1)
+		require.NotEmpty(t, used)
+		for _, name := range used {
+			require.Contains(t, there, name[1], file)
+		}
+	}
+}
+
+// docs/monitoring.md must name exactly the existing metrics.
+func TestEveryMetricIsDescribed(t *testing.T) {
+	there := existingMetrics()
 	doc, err := os.ReadFile("../../docs/monitoring.md")
 	require.NoError(t, err)
 	var described []string

@@ -1,0 +1,122 @@
+# Alert rules for Prometheus. prometheus.yml shows the labels that they need.
+groups:
+  - name: diskv
+    rules:
+      - alert: DiskvNoLeader
+        expr: count by (job, group) (up{job=~".*diskv.*"}) unless on (job, group) diskv_leading == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader and answers nothing."
+          description: Run diskvctl status, and start the missing members.
+
+      - alert: DiskvGroupAtRisk
+        expr: max by (job, group) (diskv_can_lose_members and diskv_members > 1) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} stops after one more failure."
+          description: Run diskvctl status, and repair the members that it names.
+
+      - alert: DiskvStateDiffers
+        expr: diskv_state_differs == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reports that the states of members differ."
+          description: See docs/operations.md, Members that differ.
+
+      - alert: DiskvDiskFull
+        expr: diskv_disk_low == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses growing writes for lack of disk space."
+          description: Free space on the disk that diskvctl doctor names.
+
+      - alert: DiskvMemberDown
+        expr: up{job=~".*diskv.*"} == 0 or diskv_ready == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is down or not ready."
+          description: Run diskvctl status for the reason.
+
+      - alert: DiskvDiskFillsUp
+        expr: predict_linear(diskv_disk_free_bytes[6h], 86400) < 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within a day."
+          description: Free space on the disk, or enlarge it.
+
+      - alert: DiskvMemoryNearlyFull
+        expr: |
+          max by (job, group) (diskv_memory_used_bytes / (diskv_memory_limit_bytes > 0)) > 0.9
+          unless on (job, group) increase(diskv_evicted_keys_total[1d]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and has evicted nothing."
+          description: Delete keys, or raise --max-memory on every member.
+
+      - alert: DiskvSlowDisk
+        expr: rate(diskv_log_slow_syncs_total[5m]) / rate(diskv_log_sync_seconds_count[5m]) > 0.01
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The syncs of {{ $labels.instance }} are slow."
+          description: Remove other load from the disk, or move --dir to a local SSD.
+
+      - alert: DiskvSlowWrites
+        expr: histogram_quantile(0.99, sum by (job, group, le) (rate(diskv_commit_seconds_bucket[5m]))) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} takes over 250 ms for 1 % of its writes."
+          description: Run diskvctl top, which names the slowest stage.
+
+      - alert: DiskvFrequentElections
+        expr: max by (job, group) (increase(diskv_leader_changes_total[1h])) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} changed its leader more than 5 times in an hour."
+          description: Look for stalls of the network or a disk, or raise --election-timeout.
+
+      - alert: DiskvDiskWasLost
+        expr: diskv_epoch > min_over_time(diskv_epoch[1d])
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lost its data within the last day."
+          description: The member recovers by itself. Find the cause in its messages, and check the disk.
+
+      - alert: DiskvMigrationStuck
+        expr: count by (job, group) (diskv_shards_awaited > 0 and changes(diskv_shards_awaited[15m]) == 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} waits for shards that do not arrive."
+          description: Run diskvctl doctor. The sending group may be down, or the memory of this one full.
+
+      - alert: DiskvArchiveLags
+        expr: max by (job, group) (diskv_archive_lag_seconds and diskv_leading == 1) > 60
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has not archived its newest writes."
+          description: Run diskvctl doctor, which shows the error of the store.
+
+      - alert: DiskvArchiveFails
+        expr: increase(diskv_archive_failures_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to use the archive."
+          description: Check the store of --archive and its credentials.
+
+      - alert: DiskvArchiveGap
+        expr: increase(diskv_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has left a gap in the archive."
+          description: No restore reaches a time within the gap. Check why the store was slow or down.

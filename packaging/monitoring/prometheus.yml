@@ -1,0 +1,18 @@
+# An example for Prometheus. The alerts need "diskv" in the name of the job, and a different
+# job or label "group" for each group.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files: [alerts.yml]
+
+scrape_configs:
+  - job_name: diskv
+    # With a password, log in as a user with +info:
+    # basic_auth: {username: monitor, password_file: /etc/prometheus/diskv-password}
+    # With TLS:
+    # scheme: https
+    # tls_config: {ca_file: /etc/prometheus/diskv-ca.pem}
+    static_configs:
+      - targets: ["db1:7383", "db2:7383", "db3:7383"] # the addresses of --http
+        labels: {group: "1"}

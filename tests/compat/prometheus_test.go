@@ -1,0 +1,173 @@
+package compat
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
+)
+
+func monitoringFile(t *testing.T, name string) (path, text string) {
+	t.Helper()
+	path, err := filepath.Abs(filepath.Join("../../packaging/monitoring", name))
+	require.NoError(t, err)
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return path, string(content)
+}
+
+func promtool(t *testing.T, args ...string) {
+	t.Helper()
+	out, err := exec.CommandContext(patiently(t), "promtool", args...).CombinedOutput()
+	require.NoError(t, err, "promtool of Debian's prometheus: %s", out)
+}
+
+// series holds the values of metrics in the notation of promtool, one for each minute.
+type series map[string]string
+
+var healthyLeader = series{
+	"up": "1x70", "diskv_ready": "1x70", "diskv_leading": "1x70", "diskv_members": "3x70", "diskv_can_lose_members": "1x70",
+	"diskv_state_differs": "0x70", "diskv_disk_low": "0x70", "diskv_disk_free_bytes": "9000-1x70", "diskv_epoch": "1x70",
+	"diskv_memory_used_bytes": "50x70", "diskv_memory_limit_bytes": "100x70", "diskv_evicted_keys_total": "0x70",
+	"diskv_log_slow_syncs_total": "0+1x70", "diskv_log_sync_seconds_count": "0+1000x70",
+	`diskv_commit_seconds_bucket le="0.1"`: "0+9x70", `diskv_commit_seconds_bucket le="1"`: "0+9x70", `diskv_commit_seconds_bucket le="+Inf"`: "0+9x70",
+	"diskv_leader_changes_total": "9x70", "diskv_shards_awaited": "0x70",
+	"diskv_archive_lag_seconds": "5x70", "diskv_archive_failures_total": "0x65 1x5", "diskv_archive_gaps_total": "1x70",
+}
+
+func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
+	config, _ := monitoringFile(t, "prometheus.yml")
+	promtool(t, "check", "config", config)
+	type object = map[string]any
+	var tests []object
+	var tested []string
+	for _, c := range []struct {
+		alerts  string
+		changes series
+	}{
+		{"", nil},
+		{"NoLeader", series{"diskv_leading": "0x70"}},
+		{"NoLeader MemberDown", series{"up": "0x70", "diskv_leading": "1 stale", "diskv_ready": "1 stale"}},
+		{"MemberDown", series{"diskv_ready": "0x70"}},
+		{"GroupAtRisk", series{"diskv_can_lose_members": "0x70"}},
+		{"", series{"diskv_can_lose_members": "0x70", "diskv_members": "1x70"}},
+		{"StateDiffers", series{"diskv_state_differs": "1x70"}},
+		{"DiskFull", series{"diskv_disk_low": "1x70"}},
+		{"DiskFillsUp", series{"diskv_disk_free_bytes": "9000-10x70"}},
+		{"MemoryNearlyFull", series{"diskv_memory_used_bytes": "95x70"}},
+		{"", series{"diskv_memory_used_bytes": "95x70", "diskv_evicted_keys_total": "0+1x70"}},
+		{"SlowDisk", series{"diskv_log_slow_syncs_total": "0+20x70"}},
+		{"SlowWrites", series{`diskv_commit_seconds_bucket le="0.1"`: "0+8x70"}},
+		{"FrequentElections", series{"diskv_leader_changes_total": "0+1x70"}},
+		{"DiskWasLost", series{"diskv_epoch": "1x30 2x40"}},
+		{"ArchiveLags", series{"diskv_archive_lag_seconds": "0+60x70"}},
+		{"ArchiveFails", series{"diskv_archive_failures_total": "0+1x70"}},
+		{"ArchiveGap", series{"diskv_archive_gaps_total": "0x30 1x40"}},
+		{"MigrationStuck", series{"diskv_shards_awaited": "500x70"}},
+		{"", series{"diskv_shards_awaited": "500-1x70"}},
+	} {
+		var input, firing []object
+		for group, changes := range []series{nil, c.changes} { // a healthy group must hide nothing
+			all := maps.Clone(healthyLeader)
+			maps.Copy(all, changes)
+			for name, values := range all {
+				name, label, _ := strings.Cut(name, " ")
+				input = append(input, object{"values": values, "series": fmt.Sprintf(`%s{job="diskv",group="%d",instance="db%d",%s}`, name, group, group, label)})
+			}
+		}
+		for alert := range strings.FieldsSeq(c.alerts) {
+			firing = append(firing, object{"labels": `{group="1",alertname="Diskv` + alert + `"}`, "value": 1})
+			tested = append(tested, alert)
+		}
+		tests = append(tests, object{"interval": "1m", "input_series": input, "promql_expr_test": []object{
+			{"expr": `count by (group, alertname) (ALERTS{alertstate="firing"})`, "eval_time": "70m", "exp_samples": firing},
+		}})
+	}
+	rules, text := monitoringFile(t, "alerts.yml")
+	for _, alert := range regexp.MustCompile(`alert: Diskv(\w+)`).FindAllStringSubmatch(text, -1) {
+		require.Contains(t, tested, alert[1])
+	}
+	content, err := json.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "5m", "tests": tests})
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "tests.yml")
+	require.NoError(t, os.WriteFile(file, content, 0o600))
+	promtool(t, "test", "rules", file)
+}
+
+// startPrometheus scrapes a group with the example configuration, and returns its address.
+func startPrometheus(t *testing.T, g *process.Group) (addr string) {
+	t.Helper()
+	rules, _ := monitoringFile(t, "alerts.yml")
+	_, config := monitoringFile(t, "prometheus.yml")
+	var targets []string
+	for _, m := range g.Members {
+		targets = append(targets, m.HTTP)
+	}
+	config = regexp.MustCompile(`targets: .*`).ReplaceAllString(config, `targets: ["`+strings.Join(targets, `", "`)+`"]`)
+	config = strings.NewReplacer("15s", "1s", "alerts.yml", rules).Replace(config)
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o600))
+	log, err := os.Create(filepath.Join(dir, "log"))
+	require.NoError(t, err)
+	defer log.Close()
+	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file=config.yml", "--storage.tsdb.path=data", "--web.listen-address=127.0.0.1:0")
+	cmd.Dir, cmd.Stderr = dir, log
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		text, _ := os.ReadFile(log.Name())
+		found := regexp.MustCompile(`"Listening on".* address=(\S+)\s`).FindSubmatch(text)
+		require.NotNil(t, found, "%s", text)
+		addr = string(found[1])
+	}, patience, 50*time.Millisecond)
+	return addr
+}
+
+func TestEveryPanelOfTheDashboardHasData(t *testing.T) {
+	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady, "--archive=" + t.TempDir()}})
+	addr := startPrometheus(t, g)
+	load(t, g.Public)
+	var dashboard struct {
+		Panels []struct {
+			Title   string
+			Targets []struct{ Expr, LegendFormat string }
+		}
+	}
+	_, text := monitoringFile(t, "dashboard.json")
+	text = strings.NewReplacer("$job", "diskv", "$group", ".*", "$__rate_interval", "1m").Replace(text)
+	require.NoError(t, json.Unmarshal([]byte(text), &dashboard))
+	require.NotEmpty(t, dashboard.Panels)
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			require.EventuallyWithT(t, func(t *assert.CollectT) {
+				reply, err := http.PostForm("http://"+addr+"/api/v1/query", url.Values{"query": {target.Expr}})
+				require.NoError(t, err)
+				defer reply.Body.Close()
+				var answer struct {
+					Error string
+					Data  struct {
+						Result []struct{ Metric map[string]string }
+					}
+				}
+				require.NoError(t, json.NewDecoder(reply.Body).Decode(&answer))
+				require.NotEmpty(t, answer.Data.Result, answer.Error)
+				for _, label := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(target.LegendFormat, -1) {
+					require.Contains(t, answer.Data.Result[0].Metric, label[1])
+				}
+			}, patience, 100*time.Millisecond, panel.Title)
+		}
+	}
+}
