@@ -19,9 +19,14 @@ func (a *app) addrs() []string {
 	return slices.DeleteFunc(cli.List(a.addr), func(s string) bool { return s == "" })
 }
 
+// limited returns a context that ends after --timeout.
+func (a *app) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %v (--timeout)", a.timeout))
+}
+
 // withClient connects to the cluster and calls f. The context of f ends after --timeout.
 func (a *app) withClient(ctx context.Context, f func(context.Context) error) (err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, a.timeout, fmt.Errorf("timed out after %v (--timeout)", a.timeout))
+	ctx, cancel := a.limited(ctx)
 	defer cancel()
 	if a.tls || a.tlsFiles != (certs.Files{}) {
 		if a.options.TLS, err = a.tlsFiles.Load(); err != nil {

@@ -11,9 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/tests/inproc"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 )
@@ -57,6 +60,24 @@ func at(t *testing.T, addrs ...string) func(args ...string) outcome {
 	}
 }
 
+// retried repeats a run until its output matches. On a busy machine, a member may miss a probe.
+func retried(t *testing.T, pattern string, do func(...string) outcome, args ...string) (got outcome) {
+	t.Helper()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		got = do(args...)
+		assert.Regexp(t, pattern, got.stdout+got.stderr)
+	}, patience, 10*time.Millisecond)
+	return got
+}
+
+func openClient(t *testing.T, g *inproc.Group) *client.Client {
+	t.Helper()
+	c, err := client.Options{DialTimeout: patience, StallTimeout: patience}.Open(t.Context(), g.Addrs...)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
 // parse decodes the JSON output of a run.
 func parse[T any](t *testing.T, o outcome) T {
 	t.Helper()
@@ -94,7 +115,7 @@ func TestHelp(t *testing.T) {
 
 func TestUsageErrorsAreOneLine(t *testing.T) {
 	for line, want := range map[string]string{
-		"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, cert, completion, del, get, init, scan, set, shard, status, upgrade, version`,
+		"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, backup, bench, cert, completion, del, doctor, get, init, restore, scan, set, shard, status, top, upgrade, version`,
 		"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, forfeit, join, leave, move, query`,
 		"get":                      "0 arguments given; usage: diskvctl get KEY [flags]",
 		"get a b":                  "2 arguments given; usage: diskvctl get KEY [flags]",
@@ -102,6 +123,8 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		"get k --nosuch":           "unknown flag: --nosuch",
 		"get k --timeout soon":     `--timeout "soon": must be a duration such as 100ms or 5s`,
 		"get k --timeout 0s":       "--timeout 0s: must be above 0",
+		"top --interval 0s":        "--interval 0s: must be above 0",
+		"bench --keys 0":           "--duration, --clients, --keys and --value-bytes must be above 0",
 		"scan --limit -1":          "--limit -1: must not be negative",
 		"shard join x a:1":         `group "x": must be a positive integer`,
 		"shard join 0 a:1":         `group "0": must be a positive integer`,

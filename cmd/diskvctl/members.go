@@ -17,6 +17,8 @@ type member struct {
 	address string
 	err     error             // not nil: the member does not answer
 	info    map[string]string // the fields of INFO
+
+	asked, answered time.Time
 }
 
 // maxSilence is the time after which a member that its leader has not heard
@@ -31,8 +33,9 @@ func (a *app) probe(ctx context.Context, addrs []string) []member {
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
 		asking.Go(func() {
+			asked := time.Now()
 			v, err := a.client.Ask(ctx, addr, "INFO")
-			out[i] = member{address: addr, err: err, info: parseInfo(string(v.Str))}
+			out[i] = member{address: addr, err: err, info: parseInfo(string(v.Str)), asked: asked, answered: time.Now()}
 		})
 	}
 	asking.Wait()
@@ -54,6 +57,11 @@ func parseInfo(text string) map[string]string {
 func (m *member) number(field string) uint64 {
 	n, _ := strconv.ParseUint(m.info[field], 10, 64) // other releases may lack the field
 	return n
+}
+
+// micros returns a field in microseconds.
+func (m *member) micros(field string) time.Duration {
+	return time.Duration(m.number(field)) * time.Microsecond
 }
 
 func (m *member) ready() bool { return m.err == nil && m.info["ready"] == "1" }

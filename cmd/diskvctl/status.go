@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"diskv/client"
 	"diskv/internal/cli"
 	"diskv/shard"
 )
@@ -32,6 +31,8 @@ type groupStatus struct {
 	Serves   bool           `json:"serves"`
 	CanLose  int            `json:"can_lose"` // members that the group can lose and still serve
 	Members  []memberStatus `json:"members"`
+
+	probed []member // the sources of Members
 }
 
 // memberStatus describes one member.
@@ -54,7 +55,7 @@ func (a *app) status() *cobra.Command {
 with its role, recovery epoch, applied slot and lag. The last line recommends the next
 step. Exit status 6: the cluster is unhealthy.`,
 		RunE: a.connected(func(ctx context.Context, _ []string) error {
-			s, err := a.gather(ctx)
+			s, err := a.gather(ctx, a.addrs())
 			if err != nil {
 				return err
 			}
@@ -67,9 +68,9 @@ step. Exit status 6: the cluster is unhealthy.`,
 	}
 }
 
-// gather collects the status of all groups.
-func (a *app) gather(ctx context.Context) (*clusterStatus, error) {
-	named := a.probe(ctx, a.addrs())
+// gather collects the status of all groups, through any of these members.
+func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error) {
+	named := a.probe(ctx, seeds)
 	for _, m := range named {
 		if m.info["service"] == "plain" {
 			members := a.probe(ctx, m.peers())
@@ -86,7 +87,7 @@ func (a *app) gather(ctx context.Context) (*clusterStatus, error) {
 	if !s.Groups[0].Serves {
 		return s, nil // only the shardmasters know the groups
 	}
-	masters, err := client.Options{FailFast: true}.OpenShardmaster(ctx, addrs...)
+	masters, err := a.options.OpenShardmaster(ctx, addrs...)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func (a *app) gather(ctx context.Context) (*clusterStatus, error) {
 
 // statusOf describes a group from the INFO of its members.
 func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
-	g := groupStatus{Group: id, Standing: standing, Members: []memberStatus{}}
+	g := groupStatus{Group: id, Standing: standing, Members: []memberStatus{}, probed: members}
 	commit := uint64(0)
 	for i := range members {
 		commit = max(commit, members[i].number("slot_commit"))

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/server"
+	"diskv/server/transport"
 	"diskv/tests/inproc"
 )
 
@@ -152,4 +154,14 @@ func TestStatusOfACluster(t *testing.T) {
 	s = parse[clusterStatus](t, do("status", "--json"))
 	require.False(t, s.Healthy)
 	require.Contains(t, s.Next, "start member 0 of shardmasters at ")
+}
+
+func TestStatusLogsInAtTheShardmasters(t *testing.T) {
+	t.Parallel()
+	masters := inproc.StartShardmasters(t, 1, func(o *server.Options) {
+		o.Password, o.ClusterSecret = "sesame", transport.Secret(strings.Repeat("s", 32))
+	})
+	env := func(name string) (string, bool) { return "sesame", name == "DISKV_PASSWORD" }
+	do := func(args ...string) outcome { return ctlWith(t, env, "", args...) }
+	retried(t, "no group has joined yet", do, "status", "--addr", masters.Addrs[0])
 }

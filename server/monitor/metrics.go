@@ -22,6 +22,7 @@ type Metrics struct {
 
 	syncTime    histogram // duration of one write and sync of the log
 	syncRecords histogram // records made durable by one sync
+	recentSyncs recentSyncs
 	logWritten  atomic.Uint64
 	slowSync    time.Duration // 0: disabled
 	slowSyncs   atomic.Uint64
@@ -172,6 +173,7 @@ func (m *Metrics) ObserveDecided(batches []replica.Decided, now time.Duration) {
 // ObserveSync records a write and sync of the log.
 func (m *Metrics) ObserveSync(d time.Duration, records, bytes int) {
 	m.syncTime.observeTime(d)
+	m.recentSyncs.note(&m.syncTime)
 	m.syncRecords.observe(uint64(records))
 	m.logWritten.Add(uint64(bytes))
 	if m.slowSync > 0 && d > m.slowSync {

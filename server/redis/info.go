@@ -110,6 +110,7 @@ func infoClients(w *strings.Builder, srv *Server, _ node.Status) {
 	field(w, "connected_clients", srv.metrics.Clients.Load())
 	field(w, "cluster_connections", connectedPeers(srv))
 	field(w, "maxclients", srv.maxClients.Load())
+	field(w, "maxclients_lacking_files", int64(srv.opts.MaxClients)-fittingClients(int64(srv.opts.MaxClients)))
 	field(w, "blocked_clients", srv.blocked.Load())
 	field(w, "tracking_clients", srv.tracking.numClients.Load())
 }
@@ -159,7 +160,22 @@ func infoPersistence(w *strings.Builder, srv *Server, s node.Status) {
 	field(w, "snapshot_slot", s.Snapshot.Slot)
 	field(w, "snapshot_bytes", s.Snapshot.Size)
 	field(w, "disk_low", boolInt(s.LowDisk))
+	field(w, "disk_free_bytes", s.FreeDisk)
+	field(w, "disk_min_free_bytes", srv.opts.MinFreeBytes)
+	field(w, "disk_in_memory", boolInt(inMemory(srv.opts.Dir)))
+	syncs := srv.metrics.Syncs()
+	field(w, "wal_syncs", syncs.Count)
+	field(w, "wal_sync_usec", syncs.Time.Microseconds())
+	field(w, "wal_recent_syncs", syncs.Recent)
+	field(w, "wal_recent_sync_p50_usec", syncs.P50.Microseconds())
+	field(w, "wal_recent_sync_p99_usec", syncs.P99.Microseconds())
 	infoArchive(w, s)
+}
+
+// inMemory reports whether the file system of a directory has no disk.
+func inMemory(dir string) bool {
+	var fs unix.Statfs_t
+	return unix.Statfs(dir, &fs) == nil && (fs.Type == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC)
 }
 
 func infoReplication(w *strings.Builder, srv *Server, s node.Status) {

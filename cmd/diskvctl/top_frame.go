@@ -1,0 +1,196 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/cli"
+	"diskv/shard"
+)
+
+// topRows bounds the lists of commands and of slow commands.
+const topRows = 10
+
+// topFrame describes one interval. It is the JSON output of top.
+type topFrame struct {
+	Time     time.Time     `json:"time"`
+	Members  []topMember   `json:"members"`
+	Commands []commandLoad `json:"commands"` // at the leaders; the most frequent first
+	Slow     []slowCommand `json:"slow"`     // the newest first
+	Next     string        `json:"next"`
+}
+
+type topMember struct {
+	Group   shard.GroupID `json:"group"`
+	Address string        `json:"address"`
+	Role    string        `json:"role"`
+	Load    *memberLoad   `json:"load"` // nil: unknown
+	Lag     uint64        `json:"lag"`
+	Clients uint64        `json:"clients"`
+	Keys    int64         `json:"keys"`
+	Memory  int64         `json:"memory_bytes"`
+}
+
+type memberLoad struct {
+	Commands float64 `json:"commands_per_second"`
+	Errors   float64 `json:"errors_per_second"`
+	Sync     float64 `json:"sync_seconds"` // mean; 0: no syncs
+	Cores    float64 `json:"cores"`
+}
+
+type commandLoad struct {
+	Name      string  `json:"name"`
+	PerSecond float64 `json:"per_second"`
+	Mean      float64 `json:"mean_seconds"`
+}
+
+type slowCommand struct {
+	Time    time.Time `json:"time"`
+	Address string    `json:"address"` // of the member
+	Seconds float64   `json:"seconds"`
+	Stage   string    `json:"stage"`
+	Args    []string  `json:"args"`
+}
+
+// since returns the frame between an earlier INFO of members and this reading.
+func (r *topReading) since(before []member) *topFrame {
+	f := &topFrame{Time: time.Now(), Commands: []commandLoad{}, Slow: append([]slowCommand{}, r.slow...), Next: r.status.Next}
+	for _, g := range r.status.Groups {
+		for i, m := range g.probed {
+			row := topMember{
+				Group: g.Group, Address: m.address, Role: m.role(), Lag: g.Members[i].Lag,
+				Clients: m.number("connected_clients"), Keys: m.keys(), Memory: int64(m.number("used_memory")),
+			}
+			var commands []commandLoad
+			if at := slices.IndexFunc(before, func(b member) bool { return b.address == m.address }); at >= 0 {
+				row.Load, commands = loadBetween(&before[at], &m)
+			}
+			if row.Role == "leader" && g.Standing != "shardmasters" {
+				f.addCommands(commands)
+			}
+			f.Members = append(f.Members, row)
+		}
+	}
+	slices.SortFunc(f.Commands, func(a, b commandLoad) int {
+		return cmp.Or(cmp.Compare(b.PerSecond, a.PerSecond), cmp.Compare(a.Name, b.Name))
+	})
+	slices.SortStableFunc(f.Slow, func(a, b slowCommand) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(b.Seconds, a.Seconds)) })
+	f.Commands, f.Slow = f.Commands[:min(len(f.Commands), topRows)], f.Slow[:min(len(f.Slow), topRows)]
+	return f
+}
+
+func (f *topFrame) addCommands(commands []commandLoad) {
+	for _, c := range commands {
+		i := slices.IndexFunc(f.Commands, func(other commandLoad) bool { return other.Name == c.Name })
+		if i < 0 {
+			f.Commands = append(f.Commands, c)
+			continue
+		}
+		sum := &f.Commands[i]
+		sum.PerSecond += c.PerSecond
+		sum.Mean += (c.Mean - sum.Mean) * c.PerSecond / sum.PerSecond
+	}
+}
+
+// keys counts the keys in all databases.
+func (m *member) keys() (sum int64) {
+	for field := range m.info {
+		if strings.HasPrefix(field, "db") {
+			n, _ := strconv.ParseInt(m.attribute(field, "keys"), 10, 64)
+			sum += n
+		}
+	}
+	return sum
+}
+
+// topOverhead lists the commands that top itself and idle members send.
+var topOverhead = []string{"info", "diskv.slowlog", "diskv.routes", "diskv.settled"}
+
+// loadBetween returns the load of a member between two readings. The load is unknown after
+// a restart, and if a reading lacks the counts of commands.
+func loadBetween(before, now *member) (*memberLoad, []commandLoad) {
+	grown := func(field string) float64 { return growth(before.info[field], now.info[field]) }
+	seconds := grown("server_time_usec") / 1e6
+	if seconds == 0 || before.info["boot"] != now.info["boot"] || before.info["cmdstat_info"] == "" || now.info["cmdstat_info"] == "" {
+		return nil, nil
+	}
+	// Groups poll for the next config, and NOTYET is the usual reply.
+	polls := growth(before.attribute("errorstat_NOTYET", "count"), now.attribute("errorstat_NOTYET", "count"))
+	load := &memberLoad{
+		Errors: max(grown("total_error_replies")-polls, 0) / seconds,
+		Sync:   grown("wal_sync_usec") / 1e6 / max(grown("wal_syncs"), 1),
+		Cores:  (grown("used_cpu_sys") + grown("used_cpu_user")) / seconds,
+	}
+	var commands []commandLoad
+	for field := range now.info {
+		name, ok := strings.CutPrefix(field, "cmdstat_")
+		if !ok || slices.Contains(topOverhead, name) {
+			continue
+		}
+		if calls := growth(before.attribute(field, "calls"), now.attribute(field, "calls")); calls > 0 {
+			took := growth(before.attribute(field, "usec"), now.attribute(field, "usec")) / 1e6
+			commands = append(commands, commandLoad{Name: name, PerSecond: calls / seconds, Mean: took / calls})
+			load.Commands += calls / seconds
+		}
+	}
+	return load, commands
+}
+
+// growth returns the increase of a counter. A missing counter is 0, and a reset is no increase.
+func growth(before, now string) float64 {
+	from, _ := strconv.ParseFloat(before, 64)
+	to, _ := strconv.ParseFloat(now, 64)
+	return max(to-from, 0)
+}
+
+// lines returns the frame as text. The two lists share the lines that the members leave.
+func (f *topFrame) lines(height int) []string {
+	out := []string{f.Time.Format(time.TimeOnly) + "  next: " + strings.ReplaceAll(f.Next, "\n", "; ")}
+	const headLines = 2
+	table := func(rows [][]string, most int, head ...string) {
+		if most = min(most, len(rows)); most > 0 {
+			var text strings.Builder
+			_ = cli.Table(&text, head, rows[:most]) // a Builder never fails
+			out = append(out, strings.Split("\n"+strings.TrimSuffix(text.String(), "\n"), "\n")...)
+		}
+	}
+	var members, commands, slow [][]string
+	for _, m := range f.Members {
+		members = append(members, m.row())
+	}
+	for _, c := range f.Commands {
+		commands = append(commands, []string{c.Name, rate(c.PerSecond), latency(c.Mean)})
+	}
+	for _, c := range f.Slow {
+		slow = append(slow, c.row(f.Time))
+	}
+	table(members, len(members), "GROUP", "ADDRESS", "ROLE", "CMD/S", "ERR/S", "SYNC", "CPU", "LAG", "CONNS", "KEYS", "MEMORY")
+	left := height - len(out) - 2*headLines
+	table(commands, max(left/2, left-len(slow)), "COMMAND", "CMD/S", "MEAN")
+	table(slow, height-len(out)-headLines, "AGO", "ADDRESS", "TOOK", "STAGE", "SLOW COMMAND")
+	return out
+}
+
+func (m *topMember) row() []string {
+	load, state := []string{"-", "-", "-", "-"}, []string{"-", "-", "-", "-"}
+	if l := m.Load; l != nil {
+		load = []string{rate(l.Commands), rate(l.Errors), latency(l.Sync), fmt.Sprintf("%.0f%%", 100*l.Cores)}
+	}
+	if m.Role != "unreachable" {
+		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), cli.Size(m.Memory)}
+	}
+	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, m.Role}, load, state)
+}
+
+func (c *slowCommand) row(now time.Time) []string {
+	const most = 80
+	text := strconv.QuoteToASCII(strings.Join(c.Args, " ")) // a value must not control the terminal
+	if text = text[1 : len(text)-1]; len(text) > most {
+		text = text[:most] + "..."
+	}
+	return []string{max(now.Sub(c.Time), 0).Truncate(time.Second).String(), c.Address, latency(c.Seconds), c.Stage, text}
+}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/inproc"
+)
+
+func TestTopComputesRates(t *testing.T) {
+	const first = "cmdstat_info:calls=1 cmdstat_set:calls=100,usec=1000 "
+	const second = "server_time_usec:102000000 cmdstat_info:calls=9 cmdstat_set:calls=300,usec=401000 db0:keys=5 db3:keys=2 " +
+		"wal_syncs:10 wal_sync_usec:15000 used_cpu_user:0.5 total_error_replies:9 errorstat_NOTYET:count=8 "
+	const follower = "consensus_role:follower "
+	r := topReading{
+		status: groupWith(second+"cmdstat_get:calls=20,usec=2000", second+follower, second+follower+"boot:2"),
+		slow:   []slowCommand{{Address: "db0", Seconds: 0.25, Stage: "disk", Args: []string{"SET", "k", "\x1b[2J\n"}}},
+	}
+	r.status.assess()
+	f := r.since(groupWith(first, first, first).reachable())
+	f.Time = time.Time{}.Add(3 * time.Second)
+	require.Equal(t, `00:00:03  next: nothing to do
+
+GROUP  ADDRESS  ROLE      CMD/S  ERR/S  SYNC    CPU  LAG  CONNS  KEYS  MEMORY
+1      db0      leader    110    0.5    1.50ms  25%  0    1      7     100 bytes
+1      db1      follower  100    0.5    1.50ms  25%  0    1      7     100 bytes
+1      db2      follower  -      -      -       -    0    1      7     100 bytes
+
+COMMAND  CMD/S  MEAN
+set      100    2.00ms
+get      10     0.10ms
+
+AGO  ADDRESS  TOOK   STAGE  SLOW COMMAND
+3s   db0      250ms  disk   SET k \x1b[2J\n`, strings.Join(f.lines(24), "\n"))
+	for height := 6; height < 14; height++ {
+		require.LessOrEqual(t, len(f.lines(height)), height)
+	}
+}
+
+func TestTopShowsSlowCommands(t *testing.T) {
+	t.Parallel()
+	g := inproc.Start(t, 1)
+	c := openClient(t, g)
+	_, err := c.Ask(t.Context(), g.Addrs[0], "CONFIG", "SET", "slowlog-log-slower-than", "0")
+	require.NoError(t, err)
+	retried(t, `(?s)leader +\d.*execute +INFO`, at(t, g.Addrs...), "top", "--interval=1ms")
+}
