@@ -38,6 +38,7 @@ func TestArchiveReadsLikeADirectory(t *testing.T) {
 		require.Contains(t, got.stdout, want)
 	}
 	segments, _ := filepath.Glob(location + "/*/log/*")
+	require.Contains(t, call("", "dump", segments[0]).stderr, "belongs to a backup")
 	require.NoError(t, os.Truncate(segments[0], 100))
 	require.Equal(t, exitDamaged, call("", "verify", location).status)
 	require.Equal(t, exitDamaged, call("", "dump", location).status)

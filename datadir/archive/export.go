@@ -50,6 +50,17 @@ func (r *resting) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// checkRate limits the verification of a snapshot in a running member, in bytes a second.
+const checkRate = 32 << 20
+
+// paced returns a Progress that slows a download to checkRate.
+func paced() Progress {
+	begun := time.Now()
+	return func(done, _ int64) {
+		time.Sleep(time.Duration(done/(checkRate/1000))*time.Millisecond - time.Since(begun))
+	}
+}
+
 // Import stores the result of [Export], and reads it back.
 func Import(ctx context.Context, store blob.Store, key string, content io.Reader, progress Progress) (*History, Object, error) {
 	id, o, ok := parseKey(key)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -138,17 +139,17 @@ func (h *History) bases() []Object {
 	return h.Snapshots
 }
 
-// chain returns segments that continue a slot without a gap. Each one adds slots.
-func (h *History) chain(after paxos.Slot) (chain []Object) {
-	for _, s := range h.Segments {
-		if s.First.Slot > after+1 {
-			break
-		}
-		if s.Last.Slot > after {
-			chain, after = append(chain, s), s.Last.Slot
+// chain yields segments that continue a slot without a gap. Each one adds slots.
+func (h *History) chain(after paxos.Slot) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		end := after
+		for _, s := range h.Segments {
+			if s.First.Slot > end+1 || s.Last.Slot > end && !yield(s) {
+				return
+			}
+			end = max(end, s.Last.Slot)
 		}
 	}
-	return chain
 }
 
 // Spans returns the restorable ranges, oldest first. Entries are missing between them.
@@ -162,8 +163,8 @@ func (h *History) Spans() []Span {
 		if base.Last.Slot == 0 {
 			span.From = h.Segments[0].First
 		}
-		if chain := h.chain(base.Last.Slot); len(chain) > 0 {
-			span.To = chain[len(chain)-1].Last
+		for s := range h.chain(base.Last.Slot) {
+			span.To = s.Last
 		}
 		spans = append(spans, span)
 	}
@@ -211,7 +212,7 @@ func (h *History) Prune(ctx context.Context, keep time.Time) (deleted int, err e
 		if len(old) == 0 {
 			break
 		}
-		if err := h.Check(ctx, base, nil); errors.As(err, new(*Damage)) {
+		if err := h.Check(ctx, base, paced()); errors.As(err, new(*Damage)) {
 			continue
 		} else if err != nil {
 			return 0, err

@@ -95,7 +95,7 @@ func (h *History) spanOf(to Target) (Span, error) {
 	case len(spans) == 0:
 		problem = "has no snapshot yet: wait until the leader has written one"
 	case i < 0:
-		problem = fmt.Sprintf("ends at %v: choose that moment or an earlier one", spans[len(spans)-1].To)
+		problem = fmt.Sprintf("ends at %v, so the group was idle or not archived since: choose that moment or an earlier one", spans[len(spans)-1].To)
 	case !to.excludes(spans[i].From.Slot, spans[i].From.Time):
 		return spans[i], nil
 	case i == 0:
@@ -109,7 +109,7 @@ func (h *History) spanOf(to Target) (Span, error) {
 // chainTo returns the segments that lead from a base to a target.
 func (h *History) chainTo(base Object, to Target) (chain []Object, reached bool) {
 	end := base.Last
-	for _, s := range h.chain(end.Slot) {
+	for s := range h.chain(end.Slot) {
 		// The date in a name is up to a millisecond late.
 		if to.excludes(end.Slot+1, s.First.Time.Add(1-time.Millisecond)) {
 			return chain, true

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"diskv/paxos"
@@ -19,6 +20,8 @@ const (
 const (
 	tendInterval = time.Hour
 	minTendPause = 5 * time.Second
+	// listedObjectBytes of entries pay for the listing of one object. So a long history is listed less often.
+	listedObjectBytes = 32 << 10
 )
 
 // upkeep schedules the slow work of a leader. The zero value is due.
@@ -70,6 +73,7 @@ func (w *Writer) tend(ctx context.Context) error {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	u.credit += int64(len(h.Segments)) * listedObjectBytes
 	if u.running = false; !covered {
 		u.due, u.retryAt = time.Time{}, time.Now().Add(minTendPause)
 	}
@@ -125,7 +129,7 @@ func (w *Writer) logTooLong(h *History) bool {
 	if n := len(h.Snapshots); n > 0 {
 		base = h.Snapshots[n-1]
 	}
-	log := h.chain(base.Last.Slot)
+	log := slices.Collect(h.chain(base.Last.Slot))
 	return len(log) > maxLogSegments || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
 		len(log) > 0 && log[len(log)-1].Last.Time.Sub(log[0].First.Time) > w.logAge()
 }

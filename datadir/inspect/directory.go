@@ -140,6 +140,8 @@ func classify(path string) (source, error) {
 		return source{log: filepath.Clean(path)}, nil
 	case has(segmentData):
 		return source{segment: filepath.Join(path, segmentData)}, nil
+	case IsArchive(path), strings.HasSuffix(path, ".seg"):
+		return source{}, fmt.Errorf("%s belongs to a backup: pass its whole location, without --follow", path)
 	case has("."):
 		return source{}, fmt.Errorf("%s is not a diskv directory: pass a data directory, its wal/, a segment or a snapshot", path)
 	case err != nil:
