@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"diskv/internal/acl"
+	"diskv/internal/certs"
+	"diskv/internal/cli"
+	"diskv/internal/resp"
+	"diskv/server/transport"
+)
+
+func (a *app) resetPassword() *cobra.Command {
+	var secretFile string
+	cmd := &cobra.Command{
+		Use: "reset-password ADDRESS", Short: "Replace a lost password, with the cluster secret", Args: cli.Arguments(1, 1),
+		Long: `Give the default user all permissions, and the password of --password-file as its only one.
+The cluster secret replaces the login. ADDRESS is any member of the group, as in --peers.
+Restart a single node with --cluster-secret-file first.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if secretFile == "" {
+				secretFile, _ = a.env("DISKV_CLUSTER_SECRET_FILE")
+			}
+			secret, err := cli.Secret("cluster-secret", secretFile, a.env)
+			switch {
+			case err != nil:
+				return err
+			case secret == "" || a.options.Password == "" || secret == a.options.Password:
+				return cli.Usage("give the members' --cluster-secret-file, and a --password-file with the new password")
+			}
+			edit := "ACL SETUSER default on allkeys allchannels allcommands resetpass #" + acl.Hash(a.options.Password)
+			if err := a.sendAsMember(cmd.Context(), args[0], transport.Secret(secret), edit); err != nil {
+				return fmt.Errorf("reset the password: %w", err)
+			}
+			return a.Line(map[string]any{"ok": true}, "the default user of this group has the new password and all permissions")
+		},
+	}
+	cmd.Flags().StringVar(&secretFile, "cluster-secret-file", "", "`file` with the secret of the members (or the secret itself in DISKV_CLUSTER_SECRET)")
+	return cmd
+}
+
+// sendAsMember proves the secret to a member, and sends one inline command.
+func (a *app) sendAsMember(ctx context.Context, addr string, secret transport.Secret, line string) (err error) {
+	credentials := transport.Credentials{Secret: secret}
+	if a.tls || a.tlsFiles != (certs.Files{}) {
+		if credentials.Certificates, err = a.tlsFiles.Follow(slog.New(slog.DiscardHandler)); err != nil {
+			return cli.UsageError{Err: err}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	socket, err := transport.Dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = socket.Close() })
+	conn, err := credentials.Present(ctx, socket, addr)
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprint(conn, line, "\r\n"); err != nil {
+		return err
+	}
+	reply, err := resp.NewReplyReader(conn, resp.ReplyOptions{}).ReadReply()
+	if err != nil {
+		return cli.ExitError{Status: exitUnknown, Err: fmt.Errorf("no reply from %s, so repeat the command: %w", addr, err)}
+	}
+	return reply.Err()
+}
