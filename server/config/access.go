@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 
 	"diskv/internal/certs"
 	"diskv/paxos"
@@ -18,7 +19,7 @@ func (o *Options) alone() bool { return o.Single() && o.Service == paxos.Service
 
 // checkAccess refuses settings that leave a way around a password.
 func (o *Options) checkAccess() error {
-	switch {
+	switch secrets := o.ClusterSecret.Lines(); {
 	case o.TLS != (certs.Files{}) && (o.TLS.Cert == "" || o.TLS.Key == ""):
 		return errors.New("TLS needs both --tls-cert-file and --tls-key-file; diskvctl cert makes them for a test")
 	case o.TLSAuthClients && o.TLS.CA == "":
@@ -28,9 +29,11 @@ func (o *Options) checkAccess() error {
 	case o.ClusterSecret == "" && o.Password != "":
 		return errors.New("a password needs a cluster secret, or any process could pose as a member: give all members the same --cluster-secret-file")
 	case o.ClusterSecret == "":
-	case len(o.ClusterSecret) < minSecret:
+	case len(secrets) > 2:
+		return errors.New("--cluster-secret-file: the file must have one line, or two during a change of the secret")
+	case slices.ContainsFunc(secrets, func(s transport.Secret) bool { return len(s) < minSecret }):
 		return fmt.Errorf("--cluster-secret-file: the secret needs at least %d bytes; openssl rand -hex 32 makes one", minSecret)
-	case string(o.ClusterSecret) == o.Password:
+	case slices.Contains(secrets, transport.Secret(o.Password)):
 		return errors.New("--cluster-secret-file: the secret must differ from the password, or a client could pose as a member")
 	case o.Password == "" && o.Service != paxos.ServicePlain:
 		return errors.New("a sharded cluster with a secret needs --password-file at every member, because one open group would open the others")

@@ -10,10 +10,12 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"time"
 )
 
-// Secret is the shared secret of a cluster's members. The empty one means none.
+// Secret is the shared secret of a cluster's members. The empty one means none. During a
+// change it has two lines: a member proves the first one, and accepts both.
 //
 // With a secret, a mutual challenge precedes the protocol of each connection:
 //
@@ -38,6 +40,14 @@ var errProof = errors.New("no proof of the cluster secret")
 
 // IsChallenge reports whether a connection with this first byte needs [Secret.Verify].
 func IsChallenge(first byte) bool { return first == challengeMark }
+
+// Lines returns the accepted secrets.
+func (s Secret) Lines() (lines []Secret) {
+	for line := range strings.Lines(string(s)) {
+		lines = append(lines, Secret(strings.TrimRight(line, "\r\n")))
+	}
+	return lines
+}
 
 func newChallenge() []byte {
 	b := make([]byte, challengeSize)
@@ -71,7 +81,7 @@ func (s Secret) Prove(ctx context.Context, conn net.Conn, address string) error 
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	err := s.prove(conn, address)
+	err := s.Lines()[0].prove(conn, address)
 	if !stop() {
 		return fmt.Errorf("authentication at %s: %w", address, context.Cause(ctx))
 	}
@@ -108,12 +118,17 @@ func (s Secret) Verify(conn net.Conn, address string) bool {
 		return false
 	}
 	proofs, err := exchange(conn, own, 2*sha256.Size)
-	if err != nil || !hmac.Equal(proofs[:sha256.Size], s.proof(other, own, "D"+address)) &&
-		!hmac.Equal(proofs[sha256.Size:], s.proof(other, own, "D"+conn.LocalAddr().String())) {
+	if err != nil {
 		return false
 	}
-	_, err = conn.Write(s.proof(other, own, "A"))
-	return err == nil
+	for _, line := range s.Lines() {
+		if hmac.Equal(proofs[:sha256.Size], line.proof(other, own, "D"+address)) ||
+			hmac.Equal(proofs[sha256.Size:], line.proof(other, own, "D"+conn.LocalAddr().String())) {
+			_, err = conn.Write(line.proof(other, own, "A"))
+			return err == nil
+		}
+	}
+	return false
 }
 
 // Refuse answers the hello of a process that may not be a member. It reveals only the reason.
