@@ -27,10 +27,12 @@ var aclHandlers = append(container(&kv.Spec{Name: "acl", Arity: -2, Flags: kv.No
 		"GETUSER <username>", "    Return the flags, password hashes and permissions of a user."}},
 	subcommand{name: "list", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the rules of all users.", run: aclList, usage: []string{
 		"LIST", "    Return one line of rules for each user."}},
-	subcommand{name: "load", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile},
+	subcommand{name: "load", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile, usage: []string{
+		"LOAD", "    Is refused: there is no file of users."}},
 	subcommand{name: "log", flags: kv.Admin, arity: -2, since: "6.0.0", summary: "Shows denied commands and logins.", run: aclLog, usage: []string{
 		"LOG [<count> | RESET]", "    Return or drop the newest denials at this member."}},
-	subcommand{name: "save", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile},
+	subcommand{name: "save", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile, usage: []string{
+		"SAVE", "    Is refused: each edit is already durable."}},
 	subcommand{name: "setuser", flags: kv.Admin, arity: -3, since: "6.0.0", summary: "Creates or changes a user.", run: aclSetUser, usage: []string{
 		"SETUSER <username> [<rule> ...]", "    Apply rules to a user, durably and at all members."}},
 	subcommand{name: "users", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the names of all users.", run: aclUsers, usage: []string{

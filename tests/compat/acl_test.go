@@ -12,6 +12,7 @@ import (
 
 func TestUsersOfARealRedis(t *testing.T) {
 	lines := `
+		AUTH / AUTH x / AUTH a b c / AUTH default x / ACL HELP x / ACL LOAD x / ACL SAVE x
 		ACL / ACL NOSUCH / ACL WHOAMI / ACL WHOAMI x / ACL USERS / ACL LIST / ACL GETUSER default / ACL GETUSER nobody
 		ACL CAT / ACL CAT nosuch / ACL CAT all / ACL CAT a b / ACL GENPASS 0 / ACL GENPASS x / ACL GENPASS 4097 / ACL GENPASS 1 2
 		ACL LOG x / ACL LOG -1 / ACL LOG 1 2 / ACL DELUSER default / ACL DELUSER nobody / ACL SETUSER / ACL SETUSER u / ACL LIST
@@ -45,6 +46,33 @@ func TestUsersOfARealRedis(t *testing.T) {
 			assert.Equal(t, show(redis), show(diskv), line)
 		}
 	}
+}
+
+// These replies are random, or have diskv's own words.
+func TestOtherACLRepliesOfARealRedis(t *testing.T) {
+	p := startPair(t)(t, "2")
+	for _, line := range []string{"ACL GENPASS", "ACL GENPASS 1", "ACL GENPASS 5", "ACL GENPASS 4096"} {
+		redis, diskv := p.do(strings.Fields(line)...)
+		assert.Equal(t, redis.Kind, diskv.Kind, line)
+		assert.Len(t, diskv.Str, len(redis.Str), line)
+		assert.Regexp(t, "^[0-9a-f]+$", string(diskv.Str))
+	}
+	for _, name := range []string{"LOAD", "SAVE"} {
+		redis, diskv := p.do("ACL", name)
+		assert.Equal(t, strings.Split(show(redis), ".")[0], strings.Split(show(diskv), ".")[0], "the first sentence")
+	}
+	subcommands := func(help resp.Value) (names []string) {
+		for _, line := range help.Elems {
+			if name, _, _ := strings.Cut(string(line.Str), " "); name != "" {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	redis, diskv := p.do("ACL", "HELP")
+	assert.ElementsMatch(t, subcommands(redis), subcommands(diskv))
+	redis, diskv = p.do("ACL", "CAT", "bitmap")
+	assert.Equal(t, sorted(redis), sorted(diskv))
 }
 
 // Each command of both servers must have the same categories, and need the same access to

@@ -29,6 +29,7 @@ func TestClientsLogInOverTLS(t *testing.T) {
 
 	program(t, "/usr/bin/python3", "-c", "import redis, sys; redis.from_url(sys.argv[1], ssl_ca_certs=sys.argv[2]).incr('n')", url, files.CA)
 	program(t, "node", "node/tls.mjs", url, files.CA)
+	program(t, "ruby", "-r", "redis", "-e", "Redis.new(url: ARGV[0], timeout: 60, ssl_params: {ca_file: ARGV[1]}).incr('n')", url, files.CA)
 	config, err := certs.Files{CA: files.CA}.Load()
 	require.NoError(t, err)
 	goRedis := redis.NewClient(&redis.Options{Addr: m.Addr, Username: "app", Password: "sesame", TLSConfig: config, ReadTimeout: patience})
@@ -39,5 +40,5 @@ func TestClientsLogInOverTLS(t *testing.T) {
 	defer c.Close()
 	n, err := valkeyGo{c}.Incr(ctx, "n")
 	require.NoError(t, err)
-	require.EqualValues(t, 6, n)
+	require.EqualValues(t, 7, n)
 }
