@@ -57,7 +57,7 @@ func (r *Replica) sayHello() {
 
 func (r *Replica) sendHello(to paxos.ReplicaID) {
 	r.sendAs(0, to, paxos.FormHello{
-		Size: uint8(r.id.Size), Service: r.id.Service, Recovering: r.hasLostDisk(),
+		Size: uint8(r.id.Size), Service: r.id.Service, Recovering: r.HasLostDisk(),
 		Form: r.form.told[r.id.Index], Echo: r.form.incarnations[to].Nonce,
 	})
 }
@@ -119,7 +119,7 @@ func (r *Replica) Form() error {
 		return errors.New("the group has formed already: there is nothing to do")
 	case r.form.wrong != "":
 		return errors.New(r.form.wrong)
-	case r.hasLostDisk():
+	case r.HasLostDisk():
 		return errors.New("this member lost its disk, so the group has run before: see docs/operations.md, A lost disk")
 	}
 	if others := r.notUnformed(); len(others) > 0 {

@@ -53,7 +53,7 @@ func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
 // The outcome is NotLeader if this replica follows no leader, has not recovered
 // from the loss of its disk, or is replacing a wrong state.
 func (r *Replica) ReadStale(t Token, q []byte, allow *Allowance) {
-	if r.core == nil || r.hasLostDisk() || !r.hasLeader || r.digests.reload != nil {
+	if r.core == nil || r.HasLostDisk() || !r.hasLeader || r.digests.reload != nil {
 		r.reply(t, NotLeader, nil)
 		return
 	}

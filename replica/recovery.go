@@ -112,7 +112,7 @@ func (r *Replica) sightingOf(i int) sighting {
 		return s
 	case r.id.Phase == PhaseMember:
 		s.state = intact
-	case r.hasLostDisk():
+	case r.HasLostDisk():
 		s.state = recovering
 	default:
 		s.state = unformed
@@ -142,9 +142,9 @@ func (r *Replica) noteMember(e paxos.Envelope) {
 	r.roster[e.From] = s
 }
 
-// hasLostDisk reports whether this replica knows that it has lost its disk and
+// HasLostDisk reports whether this replica knows that it has lost its disk and
 // is not readmitted yet.
-func (r *Replica) hasLostDisk() bool { return r.id.Phase == PhaseRecovering || r.form.outlived }
+func (r *Replica) HasLostDisk() bool { return r.id.Phase == PhaseRecovering || r.form.outlived }
 
 // byState returns the numbers of the members, grouped by the state of their
 // disks.

@@ -75,7 +75,7 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
-	if r.hasLostDisk() {
+	if r.HasLostDisk() {
 		s.Role = "recovering"
 	}
 	if r.core == nil {
@@ -141,7 +141,7 @@ func (r *Replica) Ready() (ok bool, why string) {
 	switch {
 	case r.form.wrong != "":
 		return false, r.form.wrong
-	case r.core == nil && !r.hasLostDisk():
+	case r.core == nil && !r.HasLostDisk():
 		return false, r.unformedWhy()
 	case r.core == nil:
 		return false, "this member lost its disk and waits for a group with a leader: " + r.missing()

@@ -22,6 +22,7 @@ import (
 	"diskv/server/transport"
 	"diskv/shard"
 	"diskv/tests/inproc"
+	"diskv/tests/process"
 )
 
 const (
@@ -231,12 +232,54 @@ func TestMemberWithoutUsersServesOnlyOperators(t *testing.T) {
 	}
 }
 
+func TestLostDiskDoesNotReviveTheFirstPassword(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, secured)
+	admin := g.logIn(0, firstPassword)
+	require.Eventually(t, func() bool { return admin.do("CONFIG SET requirepass second") == "OK" }, patience, 10*time.Millisecond)
+	for i := range 3 {
+		g.stop(i)
+	}
+	require.NoError(t, os.RemoveAll(g.opts[0].Dir))
+	g.opts[0].Bootstrap = false
+	g.start(0)
+	early := g.dial(0)
+	require.Equal(t, "OK", early.do("AUTH "+firstPassword), "it cannot know yet that its group exists")
+	g.start(1) // no majority, so no leader
+	require.Eventually(t, func() bool { return strings.HasPrefix(early.do("INFO"), "-LOADING") }, patience, 2*time.Millisecond)
+	require.Contains(t, g.dial(0).do("AUTH "+firstPassword), "-LOADING this member lost its disk")
+	require.Equal(t, http.StatusUnauthorized, g.httpStatus(new(net.Dialer), "default:"+firstPassword+"@", "/metrics"))
+	g.start(2)
+	g.logIn(0, "second")
+	require.Equal(t, noAuth, early.do("INFO"))
+}
+
+func TestSecretChangesOneMemberAtATime(t *testing.T) {
+	process.SkipIfShort(t)
+	t.Parallel()
+	const next = "sesame-of-the-next-year"
+	g := startGroup(t, 3, secured)
+	for _, secret := range []transport.Secret{clusterSecret + "\n" + next, next + "\r\n" + clusterSecret, next} {
+		for i := range 3 {
+			g.stop(i)
+			g.opts[i].ClusterSecret = secret
+			g.start(i)
+			g.awaitReady()
+			c := g.logIn(i, firstPassword)
+			require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, 10*time.Millisecond)
+		}
+	}
+	require.Error(t, clusterSecret.Prove(t.Context(), rawConn(t, g.Addrs[0]), g.Addrs[0]))
+}
+
 func TestPasswordNeedsASecret(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 3)
 	for want, change := range map[string]func(*server.Options){
 		"needs a cluster secret": func(o *server.Options) { o.Password = firstPassword },
 		"at least 16 bytes":      func(o *server.Options) { o.ClusterSecret = "short" },
+		"secret needs at least":  func(o *server.Options) { o.ClusterSecret = "\n" + clusterSecret },
+		"must have one line":     func(o *server.Options) { o.ClusterSecret = clusterSecret + "\n\n" + clusterSecret },
 		"must differ":            func(o *server.Options) { o.ClusterSecret, o.Password = clusterSecret, string(clusterSecret) },
 		"needs --password-file": func(o *server.Options) {
 			o.ClusterSecret, o.Service, o.Group = clusterSecret, paxos.ServiceShardmaster, 0

@@ -12,6 +12,10 @@ import (
 	"diskv/server/transport"
 )
 
+// maxHTTPConnections bounds the connections of HTTP. Anybody can open them, and the log must
+// never lack a file. Each one may need a second file to ask the leader.
+const maxHTTPConnections = 64
+
 // listen opens the socket for clients and members.
 func listen(address string) (net.Listener, error) {
 	network, address, err := transport.ParseAddress(address)

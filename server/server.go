@@ -9,6 +9,7 @@ import (
 
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/redis"
@@ -59,6 +60,7 @@ func (n *Node) connect() (err error) {
 		if n.http, err = net.Listen("tcp", n.opts.HTTP); err != nil {
 			return listenError("--http", err)
 		}
+		n.http = lobby.Listen(n.http, maxHTTPConnections)
 		if config := n.opts.ServerTLS(); config != nil {
 			n.http = tls.NewListener(n.http, config)
 		}

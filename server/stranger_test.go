@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,4 +35,14 @@ func TestHTTPConnectionsCannotTakeAllFiles(t *testing.T) {
 	_, _ = io.WriteString(oldest, "GET /livez HTTP/1.0\r\n\r\n")
 	answer, _ := io.ReadAll(oldest)
 	require.Empty(t, string(answer))
+}
+
+func TestInputIsBoundedUntilALogin(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 1, secured)
+	g.awaitUsers(0)
+	chatter := strings.Repeat("GET "+strings.Repeat("k", 10_000)+"\r\n", 30) + "QUIT\r\n"
+	require.NotContains(t, hangUp(t, g.Addrs[0], chatter), "+OK")
+	require.Contains(t, hangUp(t, g.Addrs[0], "AUTH "+firstPassword+"\r\n"+chatter), "$-1\r\n+OK")
+	require.NotContains(t, hangUp(t, g.nodes[0].HTTPAddr(), "GET /livez HTTP/1.0\r\n"+strings.Repeat("a:\r\n", 10_000)+"\r\n"), "200 OK")
 }

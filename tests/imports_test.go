@@ -37,9 +37,9 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/resp", "internal/verdict"},
-	"server":        {"server/config", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
+	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "replica"},
 	"server/redis": {
-		"server/config", "server/monitor", "server/node", "server/route", "server/transport",
+		"server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/hll", "internal/release", "internal/resp",
 	},
 	"server/monitor": {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
@@ -68,6 +68,7 @@ var arrows = map[string][]string{
 	"internal/stream":  {"internal/seq"},
 	"internal/verdict": {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
+	"server/lobby":     {},
 	"server/transport": {"internal/certs", "internal/wire"},
 }
 

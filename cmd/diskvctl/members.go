@@ -68,6 +68,9 @@ func (m *member) ready() bool { return m.err == nil && m.info["ready"] == "1" }
 
 // role returns the member's role in one word.
 func (m *member) role() string {
+	if m.err != nil && strings.Contains(m.err.Error(), "LOADING this member lost its disk") {
+		return "recovering" // it refuses every login
+	}
 	if m.err != nil {
 		return "unreachable"
 	}

@@ -29,7 +29,7 @@ func (m *monitor) httpServer() *http.Server {
 	handlePprof(mux, m.node.Options().Pprof)
 	quiet := slog.NewLogLogger(m.node.Logger().Handler(), slog.LevelDebug) // strangers cause failed handshakes at will
 	return &http.Server{
-		Handler: m.guard(mux), ErrorLog: quiet, ConnState: new(connections).follow,
+		Handler: m.guard(mux), ErrorLog: quiet, MaxHeaderBytes: 32 << 10,
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 	}
 }

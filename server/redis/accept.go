@@ -57,11 +57,11 @@ func (srv *Server) Accept(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
+	if srv.opts.TLSAuthClients || !srv.needsNoLogin(srv.roster(), conn.RemoteAddr()) {
+		conn = srv.strangers.Enter(conn)
+	}
 	srv.conns[conn] = nil
 	srv.metrics.Clients.Add(1)
-	if srv.opts.TLSAuthClients || !srv.needsNoLogin(srv.roster(), conn.RemoteAddr()) {
-		srv.strangers.add(conn)
-	}
 	srv.serving.Go(func() {
 		srv.greet(conn)
 		srv.mu.Lock()
@@ -73,7 +73,6 @@ func (srv *Server) Accept(conn net.Conn) {
 // dropSocket frees the place of a socket, if it still has one. The caller holds mu.
 func (srv *Server) dropSocket(socket net.Conn) {
 	delete(srv.conns, socket)
-	srv.strangers.remove(socket)
 	srv.metrics.Clients.Store(int64(len(srv.conns)))
 }
 
@@ -95,6 +94,7 @@ func (srv *Server) greet(conn net.Conn) {
 	}
 	if err == nil && transport.IsPeer(first[0]) {
 		_ = conn.SetReadDeadline(time.Time{})
+		recognize(conn)
 		srv.node.AcceptPeer(transport.Prepend(conn, first[:]))
 		return
 	}
@@ -142,6 +142,7 @@ func (srv *Server) admit(conn net.Conn, first []byte) (_ net.Conn, member bool) 
 		refusal = srv.refuseStranger(conn, first[0])
 	case srv.opts.ClusterSecret.Verify(conn, srv.opts.Peers[srv.opts.Index]):
 		member = true
+		recognize(conn)
 		_, err = io.ReadFull(conn, first)
 	default:
 		err = net.ErrClosed

@@ -3,7 +3,6 @@ package redis
 import (
 	"errors"
 	"io"
-	"net"
 	"sync/atomic"
 
 	"golang.org/x/sys/unix"
@@ -59,7 +58,7 @@ const (
 
 func newLoan(c *client, p *poller) *loan {
 	l := &loan{client: c, poller: p, back: make(chan struct{}, 1)}
-	_, l.tcp = c.conn.(*net.TCPConn)
+	l.tcp = !c.unix()
 	l.recalled.Store(transport.IsEncrypted(c.conn)) // a poller uses the socket directly
 	l.reads = func(fd uintptr) { l.n, l.err = readNow(fd, l.buf) }
 	l.writes = func(fd uintptr) { l.n, l.err = writeNow(fd, l.buf) }

@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/kv"
-	"diskv/server/transport"
 )
 
 // login holds the rights of a connection. The name of its user is in clientState.
@@ -25,6 +24,7 @@ const (
 	errHelloAuth  = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	errNoUsers   = "LOADING this member waits for a leader to learn the users of its group"
+	errLostUsers = "LOADING this member lost its disk, and admits nobody until it has the users of its group"
 	errNoMember  = "NOPERM only members of the cluster may send this command"
 	errProtected = "DENIED diskv is in protected mode: without a password it accepts only loopback addresses and unix sockets. " +
 		"Start it with --password-file, and a group also with --cluster-secret-file. In a trusted network, --protected-mode=false accepts everybody."
@@ -70,7 +70,7 @@ func (c *client) become(r *roster, u *acl.User) {
 		u, l.hash = r.Get(""), ""
 	}
 	if l.user == nil && u != nil {
-		c.server.recognize(transport.Socket(c.conn))
+		recognize(c.conn)
 	}
 	l.roster, l.user, l.free = r, u, l.member || r.loaded && u.Unrestricted()
 	c.state.user, c.state.userBorn = "", 0
@@ -171,8 +171,10 @@ func (c *client) forbids(cmd *command) (refusal string) {
 	switch {
 	case cmd.Spec == nil && !srv.opts.Shardmaster(), cmd.Spec != nil && cmd.Spec.Flags&kv.NoAuth != 0:
 		return "" // as in Redis, an error about the name or the number of arguments comes first
+	case l.roster.lost:
+		return errLostUsers
 	case !l.roster.loaded && !slices.Contains(unloadedCommands, cmd.Named.Name):
-		srv.syncUsers()
+		srv.syncUsersUntil(c.standBack())
 		if c.followRoster(); !l.roster.loaded {
 			return errNoUsers
 		}
@@ -215,7 +217,14 @@ func auth(c *client, args [][]byte) {
 
 // logIn checks a password, or a name and a password. It answers only a failure.
 func (c *client) logIn(command []byte, credentials [][]byte) bool {
-	c.server.syncUsers()
+	if c.server.roster().lost {
+		c.fail(errLostUsers)
+		return false
+	}
+	if !c.server.syncUsersUntil(c.standBack()) {
+		c.fail(errNoUsers)
+		return false
+	}
 	r, name, hash := c.server.roster(), acl.Default, acl.Hash(string(credentials[len(credentials)-1]))
 	if len(credentials) == 2 {
 		name = string(credentials[0])

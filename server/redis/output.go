@@ -53,6 +53,9 @@ func (c *client) flush() bool {
 }
 
 func (c *client) send() bool {
+	if s := c.stranger(); s != nil {
+		s.Charge(len(c.out))
+	}
 	if len(c.out) >= flushBytes || !c.loan.send() {
 		c.ordinary = 0
 		if c.login.user != nil { // a stranger gets no more memory

@@ -22,6 +22,7 @@ import (
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -44,6 +45,7 @@ type Server struct {
 	pushed   pushMemory
 	limits   limits
 
+	strangers   *lobby.Lobby
 	users       users
 	denials     denials
 	unprotected atomic.Bool
@@ -68,10 +70,9 @@ type Server struct {
 	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
 	inspecting sync.Mutex  // held while DEBUG reads an image
 
-	mu        sync.Mutex
-	conns     map[net.Conn]*client // nil before the first byte
-	strangers strangers
-	serving   sync.WaitGroup
+	mu      sync.Mutex
+	conns   map[net.Conn]*client // nil before the first byte
+	serving sync.WaitGroup
 
 	closed   chan struct{}
 	sweeping sync.WaitGroup
@@ -90,6 +91,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		waiters: kv.NewWaiters(o.MaxMemoryBytes / waitersShare),
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
+	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
+	srv.users.syncing = make(chan struct{}, 1)
 	srv.limits.queryBuffer.Store(defaultQueryBuffer)
 	srv.limits.maxLag.Store(defaultMaxLag)
 	if err := srv.openUsers(); err != nil {

@@ -1,46 +1,53 @@
 package redis
 
 import (
-	"container/list"
 	"net"
+
+	"diskv/server/lobby"
+	"diskv/server/transport"
 )
 
-// strangers are the sockets that still owe a password or the secret. Server.mu guards them.
-type strangers struct {
-	order  list.List // the oldest first
-	places map[net.Conn]*list.Element
-}
+const (
+	// strangersShare is the divisor of --max-memory for the connections without a login.
+	strangersShare = 16
+	// minStrangersMemory allows about 500 logins at the same time.
+	minStrangersMemory = 32 << 20
+)
 
-func (s *strangers) add(socket net.Conn) {
-	if s.places == nil {
-		s.places = make(map[net.Conn]*list.Element)
-	}
-	s.places[socket] = s.order.PushBack(socket)
-}
-
-func (s *strangers) remove(socket net.Conn) {
-	if place := s.places[socket]; place != nil {
-		s.order.Remove(place)
-		delete(s.places, socket)
+// recognize ends the time of a connection as a stranger.
+func recognize(conn net.Conn) {
+	if s, ok := transport.Socket(conn).(*lobby.Conn); ok {
+		s.Admit()
 	}
 }
 
-// recognize ends the time of a socket as a stranger.
-func (srv *Server) recognize(socket net.Conn) {
-	srv.mu.Lock()
-	defer srv.mu.Unlock()
-	srv.strangers.remove(socket)
-}
-
-// displaceStrangers closes the oldest strangers until a new connection fits. Otherwise they
-// could lock out clients and members. The newest ones stay, because they may be logging in.
-// The caller holds mu.
+// displaceStrangers closes strangers until a new connection fits. Otherwise they could lock
+// out clients and members. Some stay, because they may be logging in. The caller holds mu.
 func (srv *Server) displaceStrangers() {
-	most := int(srv.maxClients.Load())
-	for len(srv.conns) >= most && srv.strangers.order.Len() > min(crowd, most)/2 {
-		socket := srv.strangers.order.Front().Value.(net.Conn)
-		_ = socket.Close()
+	for most := int(srv.maxClients.Load()); len(srv.conns) >= most; {
+		socket := srv.strangers.Displace(min(crowd, most) / 2)
+		if socket == nil {
+			return
+		}
 		srv.dropSocket(socket)
 		srv.traffic.rejected.Add(1)
 	}
+}
+
+// stranger returns the socket of a client without a login, or nil.
+func (c *client) stranger() (s *lobby.Conn) {
+	if c.login.user == nil {
+		s, _ = transport.Socket(c.conn).(*lobby.Conn)
+	}
+	return s
+}
+
+// standBack prepares a long wait. The result closes when a stranger is displaced.
+func (c *client) standBack() (displaced <-chan struct{}) {
+	s := c.stranger()
+	if s == nil {
+		return nil
+	}
+	s.EndTurn()
+	return s.Closed()
 }

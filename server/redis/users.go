@@ -2,7 +2,6 @@ package redis
 
 import (
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +19,10 @@ type roster struct {
 	applied    *acl.Users // in the store
 	// loaded means that the member has caught up with a leader's users since its start.
 	// Before that, the group may have a password that this member lacks.
-	loaded   bool
+	loaded bool
+	// lost means that the member lost its disk and is not loaded yet. Nobody can log in,
+	// because the group may have revoked the first password and each replayed one.
+	lost     bool
 	replaced chan struct{} // closed when there is a newer roster
 }
 
@@ -28,10 +30,11 @@ type roster struct {
 type users struct {
 	roster  atomic.Pointer[roster] // replaced by the loop
 	leading atomic.Bool            // this member leads, and has applied all edits of earlier leaders
+	lost    bool                   // the member has been without its disk since its start; used by the loop
 	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
 
-	syncing sync.Mutex
-	synced  time.Time // start of the last question to the leader
+	syncing chan struct{} // has an element during a question to the leader
+	synced  time.Time     // start of the last question to the leader
 }
 
 var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
@@ -45,7 +48,9 @@ func (srv *Server) roster() *roster { return srv.users.roster.Load() }
 // publishUsers replaces the roster.
 func (srv *Server) publishUsers(applied *acl.Users, loaded bool) {
 	next := &roster{Users: applied, applied: applied, loaded: loaded, replaced: make(chan struct{})}
-	if srv.opts.Password != "" {
+	if next.lost = srv.users.lost && !loaded; next.lost {
+		next.Users, _ = acl.New().Set(acl.Default, []string{"off"}, nil)
+	} else if srv.opts.Password != "" {
 		next.Users = applied.WithFirstPassword(acl.Hash(srv.opts.Password))
 	}
 	if old := srv.users.roster.Swap(next); old != nil {
@@ -63,6 +68,7 @@ func (srv *Server) openUsers() error {
 	if srv.exposes(applied) {
 		return errNoSecret
 	}
+	srv.users.lost = srv.node.Recovered().Identity.Phase == replica.PhaseRecovering
 	srv.publishUsers(applied, srv.opts.Shardmaster() || srv.opts.ClusterSecret == "")
 	return nil
 }
@@ -78,6 +84,10 @@ func (srv *Server) followUsers(r *replica.Replica) {
 		return
 	}
 	store, old := node.StoreOf(r), srv.roster()
+	if !srv.users.lost && r.HasLostDisk() {
+		srv.users.lost = true
+		srv.publishUsers(old.applied, old.loaded)
+	}
 	leading := srv.listener.leading && (srv.users.leading.Load() || r.Status().Applied >= srv.listener.inherited)
 	if applied := store.Users(); applied.Version >= old.applied.Version && (applied != old.applied || leading && !old.loaded) {
 		if srv.publishUsers(applied, old.loaded || leading); srv.exposes(applied) {
@@ -139,21 +149,29 @@ func (srv *Server) awaitVersion(version int64) bool {
 // syncUsers waits until a follower has all edits of the users that were acknowledged before
 // the call. Without an answer of the leader, the applied users stay in force. Callers share
 // one question, so that strangers cannot flood the leader.
-func (srv *Server) syncUsers() {
+func (srv *Server) syncUsers() { srv.syncUsersUntil(nil) }
+
+// syncUsersUntil is like syncUsers. It returns false if stop closes before the question.
+func (srv *Server) syncUsersUntil(stop <-chan struct{}) bool {
 	if srv.opts.Shardmaster() || srv.users.leading.Load() {
-		return
+		return true
 	}
 	called := time.Now()
-	srv.users.syncing.Lock()
-	defer srv.users.syncing.Unlock()
+	select {
+	case srv.users.syncing <- struct{}{}:
+		defer func() { <-srv.users.syncing }()
+	case <-stop:
+		return false
+	}
 	if srv.users.synced.After(called) {
-		return
+		return true
 	}
 	srv.users.synced = time.Now()
 	v := srv.router.QueryLeader(srv.usersPatience(), arguments("DISKV.USERS"))
 	if v.Kind == resp.KindInt && srv.awaitVersion(v.Int) && !srv.roster().loaded {
 		_ = srv.node.Do(func(*replica.Replica) { srv.publishUsers(srv.roster().applied, true) })
 	}
+	return true
 }
 
 // usersVersion implements DISKV.USERS.
