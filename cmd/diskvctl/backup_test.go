@@ -63,7 +63,8 @@ func startDatedLoad(t *testing.T, c *client.Client) *datedLoad {
 		writers.Go(func() {
 			for ctx.Err() == nil {
 				v, err := c.Do(t.Context(), write)
-				if !assert.NoError(t, err) {
+				if err != nil {
+					t.Error(err)
 					return
 				}
 				l.dates.Store(v.Elems[0].Int, v.Elems[1].Int)
@@ -112,9 +113,8 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 	g.Stop(leader)
 	g.Run(leader)
 	g.AwaitReady()
-	load.await(t, time.Now())
-	second := time.UnixMilli(load.newest.Load()).Add(time.Second).Truncate(time.Second)
-	const rounding = 2 * time.Millisecond // of TIME
+	second := time.Now().Add(1200 * time.Millisecond).Truncate(time.Second) // the dates of a group may be 200 ms ahead
+	const rounding = 2 * time.Millisecond                                   // of TIME
 	load.await(t, second.Add(50*rounding))
 	load.stop()
 	repeatable(t, g.Addrs[0], "ACL DELUSER in-snapshot in-log")
