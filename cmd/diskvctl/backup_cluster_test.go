@@ -22,6 +22,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard/mark"
+	"diskv/shard/migrate"
 	"diskv/tests/inproc"
 )
 
@@ -68,6 +69,24 @@ func (c *secured) client(group int) *client.Client {
 	return cl
 }
 
+// change changes the config, without waiting for the migration.
+func (c *secured) change(words ...string) (config uint64) {
+	c.t.Helper()
+	v, err := c.client(0).Ask(c.t.Context(), c.groups[0].Addrs[0], append([]string{"DISKV.SHARDS"}, words...)...)
+	require.NoError(c.t, err)
+	return uint64(v.Int)
+}
+
+func (c *secured) awaitSettled(group int, config uint64) {
+	c.t.Helper()
+	cl := c.client(group)
+	require.Eventually(c.t, func() bool {
+		v, _ := cl.Ask(c.t.Context(), c.groups[group].Addrs[0], "DISKV.SETTLED")
+		r, _, _ := migrate.ReadReport(v)
+		return r.Settled >= config
+	}, patience, 10*time.Millisecond)
+}
+
 func findMark(ctx context.Context, location string, number archive.MarkNumber) (archive.Mark, error) {
 	cluster, err := archive.FindCluster(ctx, location)
 	if err != nil {
@@ -111,7 +130,7 @@ func TestClusterRestoresToOneMarkDuringMigrations(t *testing.T) {
 		g.Run(0)
 		g.AwaitReady()
 	}
-	c.ctl("shard", "join", "--force", "1", c.groups[1].Addrs[0])
+	c.awaitSettled(1, c.change("join", "1", c.groups[1].Addrs[0]))
 	cl := c.client(1)
 	for _, err := range parallel(keys, func(i int) error { return cl.Put(t.Context(), fmt.Sprint(i), make([]byte, ballast)) }) {
 		require.NoError(t, err)
@@ -136,7 +155,7 @@ func TestClusterRestoresToOneMarkDuringMigrations(t *testing.T) {
 	}
 	var moments []moment
 	for _, change := range [][]string{{"join", "2", c.groups[2].Addrs[0]}, {"join", "3", c.groups[3].Addrs[0]}, {"leave", "1"}} {
-		c.ctl(slices.Concat([]string{"shard"}, change, []string{"--wait=0", "--force"})...)
+		c.change(change...)
 		if change[1] != "3" {
 			require.Eventually(t, func() bool {
 				s, err := c.groups[2].Nodes[0].Status()
@@ -157,7 +176,7 @@ func TestClusterRestoresToOneMarkDuringMigrations(t *testing.T) {
 	}
 	check := func(m moment) {
 		restored := restoreSecured(t, m.location, m.mark)
-		restored.ctl("shard", "move", "--force", "0-16383", "2") // waits for all migrations
+		restored.awaitSettled(2, restored.change("move", "0-16383", "2"))
 		cl := restored.client(2)
 		for i := range int64(keys) {
 			value, _, err := cl.Get(t.Context(), fmt.Sprint(i))

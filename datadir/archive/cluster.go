@@ -24,8 +24,8 @@ type Cluster struct {
 	spans     map[ID][]Span
 }
 
-// newCluster lists each history at its first use. A listing from before that of the marks
-// could lack their slots.
+// newCluster lists each history at its first use. An earlier listing could lack the slots of
+// the newest marks.
 func newCluster(masters *History) *Cluster {
 	return &Cluster{masters, make(map[ID]*History), make(map[ID][]Span)}
 }

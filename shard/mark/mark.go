@@ -47,7 +47,7 @@ var errMoving = errors.New("the cluster is changing its config")
 // ErrEmpty means that the cluster has nothing to mark.
 var ErrEmpty = errors.New("no group has joined the cluster")
 
-// Take returns the positions of a new mark, that of the shardmasters first. It needs an
+// Take returns the positions of a new mark, with the shardmasters first. It needs an
 // answer of every group that is not forfeited.
 //
 // Take calls pin, unless it is nil, in each attempt. pin may raise the slots to any that
