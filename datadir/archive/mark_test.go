@@ -25,7 +25,7 @@ import (
 func FuzzMark(f *testing.F) {
 	const line = `{"Version":1,"Positions":[{"ID":0,"Servers":["a:1"],"Incarnation":2,"Slot":3,"Date":4,"Digest":5,"Awaiting":false}]}`
 	text := Mark{{Group: shard.Group{Servers: []string{"a:1"}}, Incarnation: 2, Slot: 3, Date: 4, Digest: 5}}.encode()
-	require.Equal(f, line+"\ncec8c0b8\n", string(text))
+	require.Equal(f, []string{line, "cec8c0b8", ""}, strings.Split(string(text), "\n"))
 	for i := range text {
 		text[i] ^= 1
 		_, err := decodeMark("file", text)
@@ -118,11 +118,11 @@ func (c *scripted) history() *History {
 	return h
 }
 
-func (c *scripted) requireMark(until time.Time, one, two uint64) (notes string) {
+func (c *scripted) requireMark(until time.Time, slotOfOne uint64) (notes string) {
 	c.t.Helper()
 	m, all, err := newCluster(c.history()).Choose(c.t.Context(), 0, until)
 	require.NoError(c.t, err)
-	require.Equal(c.t, []uint64{one, two}, []uint64{m[1].Slot, m[2].Slot})
+	require.Equal(c.t, []uint64{slotOfOne, 1}, []uint64{m[1].Slot, m[2].Slot})
 	return strings.Join(all, "\n")
 }
 
@@ -138,7 +138,7 @@ func TestMarksWaitForTheArchivesOfAllGroups(t *testing.T) {
 		c.archive(2)
 		c.slots[2] = 2
 		require.NoError(t, c.run(1))
-		c.requireMark(time.Time{}, 1, 1)
+		c.requireMark(time.Time{}, 1)
 
 		c.archive(2)
 		require.NoError(t, c.run(10))
@@ -159,10 +159,10 @@ func TestMarksContinueWithoutALostGroup(t *testing.T) {
 			c.slots[1]++
 			c.archive(1)
 			require.ErrorContains(t, c.run(7), "group 2 at [a:2]: silence")
-			c.requireMark(time.Time{}, c.slots[1], 1)
+			c.requireMark(time.Time{}, c.slots[1])
 			c.elect()
 		}
-		require.Contains(t, c.requireMark(time.Time{}, 3, 1), "the state of group 2 is from ")
+		require.Contains(t, c.requireMark(time.Time{}, 3), "the state of group 2 is from ")
 	})
 }
 
@@ -176,14 +176,14 @@ func TestChoosePassesOverUnusableMarks(t *testing.T) {
 		}
 		h := c.history()
 		require.NoError(t, h.verifyMarks(t.Context()))
-		require.Empty(t, c.requireMark(h.Marks[1].Time(), 2, 1))
-		c.requireMark(h.Marks[1].Time().Add(-1), 1, 1)
+		require.Empty(t, c.requireMark(h.Marks[1].Time(), 2))
+		c.requireMark(h.Marks[1].Time().Add(-1), 1)
 
 		require.NoError(t, c.store.Delete(t.Context(), c.snapshotKey(1)))
-		require.Contains(t, c.requireMark(time.Time{}, 2, 1), "lacks slot 3")
+		require.Contains(t, c.requireMark(time.Time{}, 2), "lacks slot 3")
 		require.ErrorIs(t, h.verifyMarks(t.Context()), errIncomplete)
 		require.NoError(t, c.store.Put(t.Context(), h.key(h.Marks[1].name()), strings.NewReader("damage")))
-		c.requireMark(time.Time{}, 1, 1)
+		c.requireMark(time.Time{}, 1)
 		require.ErrorAs(t, h.verifyMarks(t.Context()), new(*Damage))
 	})
 }
