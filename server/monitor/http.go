@@ -74,8 +74,12 @@ func (m *monitor) livez(w http.ResponseWriter, _ *http.Request) {
 // answer.
 func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	s, err := m.node.Status()
+	commit := s.Commit
 	if err == nil && s.Ready && s.Leader != s.Identity.Index {
-		err = m.router.AskLeader(r.Context(), s.Leader)
+		commit, err = m.router.AskLeader(r.Context(), s.Leader)
+	}
+	if err == nil && s.Ready && r.URL.Query().Has("caught-up") {
+		err = m.catchUp.check(s.Applied, commit)
 	}
 	switch {
 	case (err != nil || !s.Ready) && !m.may(r, "info"):

@@ -21,6 +21,7 @@ type monitor struct {
 	history history
 	admits  Admits
 	slow    slowSyncs
+	catchUp catchUp
 }
 
 // Run watches a member until its event loop ends. It serves HTTP on the listener, unless

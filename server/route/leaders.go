@@ -70,7 +70,8 @@ const leaderTimeout = time.Second
 
 // AskLeader returns an error unless the other member confirms its leadership. A
 // follower otherwise notices a dead leader only after an election timeout.
-func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
+// commit is the leader's commit index, or 0 if it refuses the question.
+func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit paxos.Slot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	link := newOutbound(1 << 20)
@@ -79,12 +80,14 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) error {
 	role, err := link.call(ctx, rt.PeerAddr(leader), [][]byte{[]byte("ROLE")})
 	switch {
 	case err != nil:
-		return fmt.Errorf("the leader, member %d, does not answer: %w", leader, err)
+		return 0, fmt.Errorf("the leader, member %d, does not answer: %w", leader, err)
 	case role.Err() != nil: // the leader answers, for example with "too many clients"
-	case len(role.Elems) == 0 || string(role.Elems[0].Str) != "master":
-		return fmt.Errorf("member %d does not lead any more, and an election is under way", leader)
+	case len(role.Elems) < 2 || string(role.Elems[0].Str) != "master":
+		return 0, fmt.Errorf("member %d does not lead any more, and an election is under way", leader)
+	default:
+		commit = paxos.Slot(role.Elems[1].Int)
 	}
-	return nil
+	return commit, nil
 }
 
 // QueryLeader sends a question of a follower to its leader, once. Without an answer in time

@@ -1,0 +1,31 @@
+package monitor
+
+import (
+	"fmt"
+	"sync"
+
+	"diskv/paxos"
+)
+
+// catchUp decides whether a member has caught up with its group since its start. Until then,
+// the stop of another member may pause all writes.
+//
+// A follower of a busy group always lags, so the commit index of the previous check is enough.
+// The decision is final: load must not take members out of service.
+type catchUp struct {
+	mu       sync.Mutex
+	previous paxos.Slot // the leader's commit index at the previous check; 0: none
+	done     bool
+}
+
+// check compares the applied slot with the leader's commit index, which is 0 if unknown.
+func (c *catchUp) check(applied, commit paxos.Slot) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	reached := func(slot paxos.Slot) bool { return slot > 0 && applied >= slot }
+	c.done, c.previous = c.done || reached(commit) || reached(c.previous), commit
+	if !c.done {
+		return fmt.Errorf("this member is catching up: slot %d of %d", applied, commit)
+	}
+	return nil
+}

@@ -1,0 +1,19 @@
+package monitor
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCatchUp(t *testing.T) {
+	require.NoError(t, new(catchUp).check(7, 7), "an idle group")
+
+	var c catchUp
+	require.Error(t, c.check(5, 0), "the leader has not told its commit index")
+	require.EqualError(t, c.check(5, 100), "this member is catching up: slot 5 of 100")
+	require.Error(t, c.check(90, 200))
+	require.Error(t, c.check(199, 300))
+	require.NoError(t, c.check(300, 400))
+	require.NoError(t, c.check(301, 900), "a later lag")
+}
