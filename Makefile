@@ -3,6 +3,8 @@
 GO      ?= go
 BIN     := $(CURDIR)/bin
 DIST    := $(CURDIR)/dist
+ENGINE  ?= $(shell docker info >/dev/null 2>&1 && echo docker || command -v podman || command -v buildah || echo docker)
+IMAGE   ?= localhost/diskv:$$(cat $(DIST)/version)
 SEEDS   ?= 1000
 OPS     ?= 500
 FUZZTIME ?= 10s
@@ -32,7 +34,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -45,6 +47,11 @@ static: ## build static programs, man pages and completions into dist/; GOARCH=a
 
 deb: static ## build the Debian package into dist/
 	packaging/deb/build.sh $(DIST)
+
+image: static ## build the container image with docker, podman or buildah; ENGINE=program, IMAGE=name
+	packaging/image/context.sh $(DIST)
+	$(ENGINE) build --platform linux/$$(cat $(DIST)/architecture) --build-arg VERSION=$$(cat $(DIST)/version) \
+		-f $(DIST)/image/Containerfile -t $(IMAGE) $(DIST)/image
 
 test: ## run all tests
 	$(PROGRESS) $(GO) test -timeout 30m ./...

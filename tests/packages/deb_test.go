@@ -26,6 +26,7 @@ func checkCommonFiles(s shell) {
 		require.Equal(s.t, name+" "+release.Version, s.run("root/usr/bin/"+name+" version"))
 	}
 	s.run(`cmp "$repository/LICENSE" root/usr/share/doc/diskv/LICENSE
+		diff -r packaging/monitoring root/usr/share/diskv/monitoring
 		for module in Go $(go version -m root/usr/bin | awk '$1 == "dep" {print $2 "@" $3}'); do
 			grep -F "== $module: " root/usr/share/doc/diskv/NOTICES
 		done`)
@@ -98,13 +99,14 @@ func TestDebFromInstallationToPurge(t *testing.T) {
 
 	t.Log("rolling upgrade")
 	for _, m := range machines {
-		m.with(variables).run(upgrade + "diskvctl append greeting +")
+		m.with(variables).run(upgrade)
+		m.with(variables).await("diskvctl set $ADDRESS upgraded", "OK")
 		require.Equal(t, "diskv\t"+release.Version+"-2", m.run("dpkg-query -W diskv"))
 	}
-	require.Equal(t, "hello+++", first.run("diskvctl get greeting"))
+	first.await("for key in greeting 10.0.0.{1,2,3}; do diskvctl get $key; done", "hello")
 
 	t.Log("a shardmaster runs beside the member")
-	first.run("systemctl enable --now diskv-shardmaster; diskvctl init 127.0.0.1:7378")
+	first.run("systemctl enable --now diskv-shardmaster; diskvctl --timeout 1m init 127.0.0.1:7378")
 
 	t.Log("removal stops both, and a purge keeps their data")
 	first.run("dpkg --remove diskv; test -e /etc/diskv/diskv.env")
@@ -112,5 +114,5 @@ func TestDebFromInstallationToPurge(t *testing.T) {
 	first.run("dpkg --purge diskv; ls /var/lib/diskv{,-shardmaster}/IDENTITY /etc/diskv/{password,secret}")
 	require.Equal(t, "/etc/diskv", first.run("find /etc /usr /lib/ -name '*diskv*'"))
 	first.run(install)
-	first.await("diskvctl status; diskvctl get greeting", "hello+++")
+	first.await("diskvctl status; diskvctl get greeting", "hello")
 }

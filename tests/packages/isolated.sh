@@ -10,6 +10,7 @@ done
 ip link set lo up
 
 export CONTAINERS_CONF=/run/containers.conf TMPDIR=/run/tmp PACKAGES_ISOLATED=1
+export AARDVARK_NO_PROXY=1 # unknown names fail at once
 mkdir $TMPDIR
 cat >$CONTAINERS_CONF <<END
 [containers]

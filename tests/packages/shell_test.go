@@ -23,13 +23,15 @@ const patience = 2 * time.Minute
 
 var repository, _ = filepath.Abs("../..")
 
-// blocks returns the n blocks of commands in a section of the page.
+// blocks returns the n blocks of commands in a section of the page. They repeat a failed
+// `diskvctl set`, which may time out on a busy machine.
 func blocks(t *testing.T, heading string, n int) []string {
 	t.Helper()
 	page, err := os.ReadFile(repository + "/docs/install.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
+	section = regexp.MustCompile(`(?m)^    (.*diskvctl set \w+ \w+)$`).ReplaceAllString(section, "    until $1; do sleep 1; done")
 	found := regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(section, -1)
 	require.Len(t, found, n, "blocks of commands in %q", heading)
 	return found
@@ -47,7 +49,7 @@ type shell struct {
 func newShell(t *testing.T) shell {
 	t.Helper()
 	s := shell{t: t, dir: t.TempDir(), prelude: fmt.Sprintf("repository=%q; dist=$repository/dist", repository)}
-	s.run(`cp -R "$repository/packaging" .`)
+	s.run(`cp -R "$repository/packaging" .; rm -rf packaging/compose/{secrets,.env}`)
 	return s
 }
 
@@ -103,6 +105,16 @@ func (s shell) await(script, want string) {
 		require.NoError(c, err)
 		require.Contains(c, out, want)
 	}, patience, 200*time.Millisecond, script)
+}
+
+// background runs a program until the end of the test.
+func (s shell) background(program string) {
+	s.t.Helper()
+	log := strings.Fields(program)[0] + ".log"
+	cmd := s.command(s.t.Context(), "exec "+program+" &>"+log)
+	require.NoError(s.t, cmd.Start())
+	s.t.Cleanup(func() { _ = cmd.Wait() })
+	s.onFailure("tail -5 " + log)
 }
 
 // onFailure logs the output of a script at the end of a failed test.

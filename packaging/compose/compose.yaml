@@ -1,0 +1,45 @@
+# Three members on one machine. docs/install.md shows how to start them.
+name: diskv
+
+x-member: &member
+  image: ${DISKV_IMAGE:-localhost/diskv:0.1.0}
+  restart: unless-stopped
+  environment:
+    DISKV_PEERS: diskv-0:7379,diskv-1:7379,diskv-2:7379
+    DISKV_PASSWORD_FILE: /run/secrets/password
+    DISKV_CLUSTER_SECRET_FILE: /run/secrets/secret
+  secrets: [password, secret]
+  mem_limit: ${DISKV_MEMORY:-1g}
+  read_only: true
+  tmpfs: ["/tmp:mode=1777"]
+  cap_drop: [ALL]
+  security_opt: [no-new-privileges]
+  stop_grace_period: 30s
+
+services:
+  diskv-0:
+    <<: *member
+    command: [diskvd, --index=0]
+    volumes: ["data-0:/data"]
+    ports: ["127.0.0.1:7379:7379", "127.0.0.1:8379:8379"]
+  diskv-1:
+    <<: *member
+    command: [diskvd, --index=1]
+    volumes: ["data-1:/data"]
+    ports: ["127.0.0.1:7380:7379", "127.0.0.1:8380:8379"]
+  diskv-2:
+    <<: *member
+    command: [diskvd, --index=2]
+    volumes: ["data-2:/data"]
+    ports: ["127.0.0.1:7381:7379", "127.0.0.1:8381:8379"]
+
+volumes:
+  data-0:
+  data-1:
+  data-2:
+
+secrets:
+  password:
+    file: secrets/password
+  secret:
+    file: secrets/secret

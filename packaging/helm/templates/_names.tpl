@@ -1,0 +1,17 @@
+{{- define "diskv.name" -}}
+{{ .Release.Name }}{{ if not (contains "diskv" .Release.Name) }}-diskv{{ end }}
+{{- end }}
+
+{{- /* Selectors and volume claims use these labels too, so they must never change. */}}
+{{- define "diskv.labels" -}}
+{app.kubernetes.io/name: diskv, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+{{- end }}
+
+{{- /* The address of a member is the name of its pod and this suffix. */}}
+{{- define "diskv.suffix" -}}
+.{{ include "diskv.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:7379
+{{- end }}
+
+{{- define "diskv.peers" -}}
+{{ range $i := until (int .Values.members) }}{{ if $i }},{{ end }}{{ include "diskv.name" $ }}-{{ $i }}{{ include "diskv.suffix" $ }}{{ end }}
+{{- end }}
