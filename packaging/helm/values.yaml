@@ -26,6 +26,11 @@ storage:
   size: 10Gi # three times the data
   className: "" # default: that of the cluster
 
+# An existing ReadWriteMany claim, which all members mount at /backups. S3 needs none.
+backupClaim: ""
+# Flags of diskvctl restore, only for helm template: see docs/install.md.
+restore: []
+
 # The data may take three eighths of the memory limit.
 resources:
   requests: {cpu: 500m, memory: 2Gi}

@@ -5,7 +5,7 @@ set -euo pipefail
 umask 022
 context=$1/image
 rm -rf "$context"
-mkdir -p "$context"/{root/etc/ssl/certs,writable/{data,tmp}}
+mkdir -p "$context"/{root/etc/ssl/certs,writable/{backups,data,tmp}}
 cp "$(dirname "$0")/Containerfile" "$context/"
 cp -R "$1/usr" "$context/root/"
 root=$context/root

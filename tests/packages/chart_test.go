@@ -29,7 +29,7 @@ func TestChartContents(t *testing.T) {
 }
 
 func TestChartRunsAGroup(t *testing.T) {
-	k, page := startKubernetes(t), blocks(t, "Kubernetes", 3)
+	k, page := startKubernetes(t), blocks(t, "Kubernetes", 5)
 	require.NotContains(t, k.run("exec 2>&1\n"+page[0]), "PodSecurity")
 	require.Equal(t, `{"app.kubernetes.io/instance":"diskv","app.kubernetes.io/name":"diskv"}`, k.run(`{
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
@@ -47,12 +47,13 @@ func TestChartRunsAGroup(t *testing.T) {
 	k.awaitReady("diskv")
 
 	t.Log("rolling upgrade to new addresses; one member also loses its volume")
+	k.run("helm upgrade diskv packaging/helm --reuse-values --set backupClaim=backups")
 	k.await(page[2], "has been upgraded")
 	for i := 2; i >= 0; i-- {
 		k.deletePods(fmt.Sprint("diskv-", i))
 		k.await(fmt.Sprintf("kubectl exec diskv-%d -- diskvctl set without-%d written", (i+1)%3, i), "OK")
 		if i == 1 {
-			k.run("rm -r pods/diskv-1/data")
+			k.run("rm -r volumes/data-diskv-1")
 		}
 		k.startPod("diskv", i)
 		k.await(k.probes[fmt.Sprint("diskv-", i)], "ready")
@@ -60,12 +61,27 @@ func TestChartRunsAGroup(t *testing.T) {
 	require.Equal(t, "localhost/diskv:next", k.run("podman ps --format {{.Image}} | sort -u"))
 	const readAll = "for key in greeting without-{0,1,2}; do kubectl exec diskv-0 -- diskvctl get $key; done"
 	k.await(readAll, "hello")
+	k.await("kubectl exec diskv-0 -- diskvctl backup --to /backups", "")
 
 	t.Log("without volumes, no empty group forms")
 	k.deletePods("diskv-{0,1,2}")
-	k.run("rm -r pods")
+	k.run("rm -r volumes/data-*")
 	k.startPods("diskv")
 	k.await("kubectl exec diskv-0 -- diskvctl status || true", notFormed)
+
+	t.Log("a restore brings the data back")
+	k.refuses("helm upgrade diskv packaging/helm --set restore={--from=/backups}", "no setting of a release")
+	require.NotContains(t, k.run("exec 2>&1; LOCATION=/backups\n"+page[3]), "PodSecurity")
+	k.deletePods("diskv-{0,1,2}")
+	for i := range 3 {
+		var spec podSpec
+		k.get(fmt.Sprint("job/diskv-restore-", i), ".spec.template.spec", &spec)
+		k.runPod("restore", spec, "--rm")
+	}
+	k.run(page[4] + "helm upgrade diskv packaging/helm --reuse-values")
+	k.startPods("diskv")
+	k.awaitReady("diskv")
+	k.await(readAll, "hello")
 
 	t.Log("shardmasters with TLS form by the command in the notes")
 	notes := k.run(`"$dist/usr/bin/diskvctl" cert tls '*.masters-diskv-members.default.svc.cluster.local'

@@ -3,6 +3,7 @@
 package packages
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -65,8 +66,9 @@ type podSpec struct {
 	SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup int }
 	Containers      [1]container
 	Volumes         []struct {
-		Name   string
-		Secret struct {
+		Name                  string
+		PersistentVolumeClaim struct{ ClaimName string }
+		Secret                struct {
 			SecretName  string
 			DefaultMode os.FileMode
 		}
@@ -97,10 +99,17 @@ func (k *kubernetes) startPod(set string, ordinal int) {
 	}
 }
 
-// runPod runs the container of a pod. Its volumes are directories in pods/POD.
+// runPod runs the container of a pod. Each volume is a directory: volumes/CLAIM or volumes/NAME-POD.
 func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
 	k.t.Helper()
-	c, user, dir := spec.Containers[0], spec.SecurityContext, filepath.Join(k.dir, "pods", pod)
+	c, user := spec.Containers[0], spec.SecurityContext
+	claims := make(map[string]string)
+	for _, v := range spec.Volumes {
+		claims[v.Name] = v.PersistentVolumeClaim.ClaimName
+	}
+	dir := func(volume string) string {
+		return filepath.Join(k.dir, "volumes", cmp.Or(claims[volume], volume+"-"+pod))
+	}
 	env := make(map[string]string)
 	expand := func(s string) string {
 		return regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(s, func(name string) string { return env[strings.Trim(name, "$()")] })
@@ -112,8 +121,8 @@ func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
 		flags += fmt.Sprintf(" -e '%s=%s'", e.Name, env[e.Name])
 	}
 	for _, m := range c.VolumeMounts {
-		k.run(fmt.Sprintf("install -d -g %d -m 2775 %s/%s", user.FSGroup, dir, m.Name))
-		flags += fmt.Sprintf(" -v %s/%s:%s", dir, m.Name, m.MountPath)
+		k.run(fmt.Sprintf("install -d -g %d -m 2775 %s", user.FSGroup, dir(m.Name)))
+		flags += fmt.Sprintf(" -v %s:%s", dir(m.Name), m.MountPath)
 	}
 	for _, v := range spec.Volumes {
 		var files map[string][]byte
@@ -121,7 +130,7 @@ func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
 			k.get("secret/"+v.Secret.SecretName, ".data", &files)
 		}
 		for name, content := range files {
-			require.NoError(k.t, os.WriteFile(filepath.Join(dir, v.Name, name), content, v.Secret.DefaultMode))
+			require.NoError(k.t, os.WriteFile(filepath.Join(dir(v.Name), name), content, v.Secret.DefaultMode))
 		}
 	}
 	k.run(fmt.Sprintf("podman run --name %s --network pods --user %d:%d --read-only --read-only-tmpfs=false --cap-drop ALL %s %s '%s'",

@@ -34,17 +34,7 @@ spec:
       labels: {{ include "diskv.labels" . }}
       annotations: {{ toJson .Values.podAnnotations }}
     spec:
-      automountServiceAccountToken: false
-      # The variables of services would begin with DISKV_, like those of flags.
-      enableServiceLinks: false
-      # Resolve the full names of members without the search domains.
-      dnsConfig:
-        options: [{name: ndots, value: "3"}]
-      imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
-      priorityClassName: {{ quote .Values.priorityClassName }}
-      serviceAccountName: {{ quote .Values.serviceAccountName }}
+      {{- include "diskv.pod" . | nindent 6 }}
       {{- if .Values.spreadBy }}
       affinity:
         podAntiAffinity:
@@ -53,20 +43,11 @@ spec:
               labelSelector:
                 matchLabels: {{ include "diskv.labels" . }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: diskv
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "diskv.container" . | nindent 10 }}
           command: [diskvd{{ if .Values.shardmaster }}, shardmaster{{ end }}]
           args: {{ toJson .Values.flags }}
-          envFrom: {{ toJson .Values.envFrom }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: DISKV_ADVERTISE, value: "$(POD){{ include "diskv.suffix" . }}"}
@@ -98,21 +79,21 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
-          resources: {{ toJson .Values.resources }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.backupClaim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
             - {name: access, mountPath: /etc/diskv/access, readOnly: true}
             {{- if .Values.tlsSecret }}
             - {name: tls, mountPath: /etc/diskv/tls, readOnly: true}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- with .Values.backupClaim }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
         - name: access
           secret: {secretName: {{ .Values.secret | default $name | quote }}, defaultMode: 0440}
         {{- with .Values.tlsSecret }}
