@@ -14,18 +14,18 @@ import (
 // The decision is final: load must not take members out of service.
 type catchUp struct {
 	mu       sync.Mutex
-	previous paxos.Slot // the leader's commit index at the previous check; 0: none
+	previous *paxos.Slot // the leader's commit index at the previous check, if any
 	done     bool
 }
 
-// check compares the applied slot with the leader's commit index, which is 0 if unknown.
+// check compares the applied slot with the leader's commit index.
 func (c *catchUp) check(applied, commit paxos.Slot) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	reached := func(slot paxos.Slot) bool { return slot > 0 && applied >= slot }
-	c.done, c.previous = c.done || reached(commit) || reached(c.previous), commit
+	c.done = c.done || applied >= commit || c.previous != nil && applied >= *c.previous
+	c.previous = &commit
 	if !c.done {
-		return fmt.Errorf("this member is catching up: slot %d of %d", applied, commit)
+		return fmt.Errorf("this member is catching up, at slot %d", applied)
 	}
 	return nil
 }

@@ -8,10 +8,10 @@ import (
 
 func TestCatchUp(t *testing.T) {
 	require.NoError(t, new(catchUp).check(7, 7), "an idle group")
+	require.NoError(t, new(catchUp).check(0, 0), "a new group with an empty log")
 
 	var c catchUp
-	require.Error(t, c.check(5, 0), "the leader has not told its commit index")
-	require.EqualError(t, c.check(5, 100), "this member is catching up: slot 5 of 100")
+	require.EqualError(t, c.check(5, 100), "this member is catching up, at slot 5")
 	require.Error(t, c.check(90, 200))
 	require.Error(t, c.check(199, 300))
 	require.NoError(t, c.check(300, 400))

@@ -70,7 +70,7 @@ const leaderTimeout = time.Second
 
 // AskLeader returns an error unless the other member confirms its leadership. A
 // follower otherwise notices a dead leader only after an election timeout.
-// commit is the leader's commit index, or 0 if it refuses the question.
+// commit is the leader's commit index, or the largest slot if it refuses the question.
 func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit paxos.Slot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
@@ -82,6 +82,7 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit
 	case err != nil:
 		return 0, fmt.Errorf("the leader, member %d, does not answer: %w", leader, err)
 	case role.Err() != nil: // the leader answers, for example with "too many clients"
+		commit = ^paxos.Slot(0)
 	case len(role.Elems) < 2 || string(role.Elems[0].Str) != "master":
 		return 0, fmt.Errorf("member %d does not lead any more, and an election is under way", leader)
 	default:

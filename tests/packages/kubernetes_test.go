@@ -38,7 +38,7 @@ func startKubernetes(t *testing.T) *kubernetes {
 	s.background(`kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 10.1.0.1 \
 		--tls-cert-file api/member.crt --tls-private-key-file api/member.key --client-ca-file api/ca.crt \
 		--service-account-issuer test --service-account-key-file api/member.crt --service-account-signing-key-file api/member.key \
-		--service-cluster-ip-range 10.2.0.0/24`)
+		--service-cluster-ip-range 10.2.0.0/24 --watch-cache=false`)
 	s.await("kubectl get --raw /readyz; kubectl get service kubernetes", "ok")
 	s.run("kubectl label namespace default pod-security.kubernetes.io/warn=restricted")
 	return &kubernetes{shell: s, probes: make(map[string]string)}
