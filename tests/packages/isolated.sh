@@ -8,6 +8,8 @@ for dir in /run /dev/shm /var/lib/containers; do
   mount -t tmpfs -o mode=755 none $dir
 done
 ip link set lo up
+# A bridge changes its hardware address when a container leaves. The others must learn it to reach DNS.
+echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify
 
 export CONTAINERS_CONF=/run/containers.conf TMPDIR=/run/tmp PACKAGES_ISOLATED=1
 export AARDVARK_NO_PROXY=1 # unknown names fail at once
