@@ -45,15 +45,15 @@ func TestDebContents(t *testing.T) {
 	}
 }
 
-// boot starts three machines with systemd. Their shells see the files of s.
-func boot(s shell) (machines []shell) {
+// boot starts three machines with systemd, and more flags for podman. Their shells see the files of s.
+func boot(s shell, flags ...string) (machines []shell) {
 	s.t.Helper()
 	s.run("podman network create --disable-dns --subnet 10.0.0.0/24 --gateway 10.0.0.254 machines")
 	for i := 1; i <= 3; i++ {
 		m := shell{t: s.t, container: fmt.Sprint("machine-", i), prelude: fmt.Sprint("cd /mnt; ADDRESS=10.0.0.", i)}
 		// Without SYS_ADMIN, systemd would ignore the unit's protection of the file system.
 		s.run(fmt.Sprintf(`podman run -d --name %s --network machines --ip 10.0.0.%d --cap-add SYS_ADMIN \
-			-v "$PWD:/mnt:ro" --rootfs %s:O /sbin/init`, m.container, i, debianRoot))
+			-v "$PWD:/mnt:ro" %s --rootfs %s:O /sbin/init`, m.container, i, strings.Join(flags, " "), debianRoot))
 		m.onFailure("journalctl -n 30")
 		machines = append(machines, m)
 	}
