@@ -46,6 +46,8 @@ type memberStatus struct {
 	Lag     uint64 `json:"lag"`  // slots between its applied slot and the group's highest commit index
 	DiskLow bool   `json:"disk_low,omitempty"`
 	Problem string `json:"problem,omitempty"`
+
+	answers bool // the numbers are known
 }
 
 func (a *app) status() *cobra.Command {
@@ -128,7 +130,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	for i, m := range members {
 		ms := memberStatus{
 			Member: i, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
-			Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1",
+			Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1", answers: m.err == nil,
 		}
 		ms.Lag = commit - min(commit, ms.Slot)
 		leads = leads || ms.Role == "leader"
@@ -187,7 +189,7 @@ func (a *app) printStatus(s *clusterStatus) {
 				first[problem] = m.Member
 			}
 			row := []string{"  " + strconv.Itoa(m.Member), m.Address, m.Role, "-", "-", "-", problem}
-			if m.Role != "unreachable" {
+			if m.answers {
 				row[3], row[4], row[5] = fmt.Sprint(m.Epoch), fmt.Sprint(m.Slot), fmt.Sprint(m.Lag)
 			}
 			rows = append(rows, row)

@@ -180,7 +180,7 @@ func (m *topMember) row() []string {
 	if l := m.Load; l != nil {
 		load = []string{rate(l.Commands), rate(l.Errors), latency(l.Sync), fmt.Sprintf("%.0f%%", 100*l.Cores)}
 	}
-	if m.Role != "unreachable" {
+	if m.Role != "unreachable" && m.Role != "recovering" {
 		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), cli.Size(m.Memory)}
 	}
 	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, m.Role}, load, state)
