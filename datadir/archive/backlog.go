@@ -14,12 +14,16 @@ import (
 //  2. archived <= floor.Slot, and the slots between them are lost to this member since lostAt
 //  3. bytes <= limit, unless there is only one entry
 type backlog struct {
-	archived     paxos.Slot
-	floor        replica.Position
-	lostAt       time.Time
-	entries      []waiting
+	archived paxos.Slot
+	floor    replica.Position
+	lostAt   time.Time
+	count    int
+	// blocks has the entries by slot/blockSlots. The growth of one slice would stall the event loop.
+	blocks       map[paxos.Slot]*[blockSlots]waiting
 	bytes, limit int64
 }
+
+const blockSlots = 256
 
 type waiting struct {
 	Entry
@@ -28,15 +32,17 @@ type waiting struct {
 
 func (e *Entry) cost() int64 { return int64(len(e.Value)) + 128 }
 
-func (b *backlog) last() paxos.Slot { return b.floor.Slot + paxos.Slot(len(b.entries)) }
+func (b *backlog) last() paxos.Slot { return b.floor.Slot + paxos.Slot(b.count) }
+
+func (b *backlog) at(s paxos.Slot) *waiting { return &b.blocks[s/blockSlots][s%blockSlots] }
 
 // oldest returns the time since which the archive lacks a slot, or zero.
 func (b *backlog) oldest() time.Time {
 	switch {
 	case b.archived < b.floor.Slot:
 		return b.lostAt
-	case len(b.entries) > 0:
-		return b.entries[0].since
+	case b.count > 0:
+		return b.at(b.floor.Slot + 1).since
 	}
 	return time.Time{}
 }
@@ -44,8 +50,14 @@ func (b *backlog) oldest() time.Time {
 // add appends an entry. At the limit it drops the oldest ones.
 func (b *backlog) add(e Entry) {
 	b.reach(replica.Position{Slot: e.Slot - 1})
-	b.entries, b.bytes = append(b.entries, waiting{e, time.Now()}), b.bytes+e.cost()
-	for b.bytes > b.limit && len(b.entries) > 1 {
+	if b.blocks == nil {
+		b.blocks = make(map[paxos.Slot]*[blockSlots]waiting)
+	}
+	if b.blocks[e.Slot/blockSlots] == nil {
+		b.blocks[e.Slot/blockSlots] = new([blockSlots]waiting)
+	}
+	*b.at(e.Slot), b.count, b.bytes = waiting{e, time.Now()}, b.count+1, b.bytes+e.cost()
+	for b.bytes > b.limit && b.count > 1 {
 		b.lostAt = b.oldest()
 		b.dropFirst()
 	}
@@ -59,13 +71,15 @@ func (b *backlog) reach(p replica.Position) {
 	if b.lostAt = b.oldest(); b.lostAt.IsZero() {
 		b.lostAt = time.Now()
 	}
-	b.archived, b.floor, b.entries, b.bytes = min(b.archived, p.Slot), p, nil, 0
+	b.archived, b.floor, b.blocks, b.count, b.bytes = min(b.archived, p.Slot), p, nil, 0, 0
 }
 
 func (b *backlog) dropFirst() {
-	b.floor, b.bytes = b.entries[0].After, b.bytes-b.entries[0].cost()
-	b.entries[0] = waiting{}
-	b.entries = b.entries[1:]
+	first := b.at(b.floor.Slot + 1)
+	b.floor, b.count, b.bytes = first.After, b.count-1, b.bytes-first.cost()
+	if *first = (waiting{}); b.floor.Slot%blockSlots == blockSlots-1 {
+		delete(b.blocks, b.floor.Slot/blockSlots)
+	}
 }
 
 // release drops the entries up to a slot, because the archive needs them no longer.
@@ -81,13 +95,13 @@ func (b *backlog) position(s paxos.Slot) replica.Position {
 	if s <= b.floor.Slot || s > b.last() {
 		return b.floor
 	}
-	return b.entries[s-b.floor.Slot-1].After
+	return b.at(s).After
 }
 
 // front returns the oldest entries, until they reach a size.
 func (b *backlog) front(size int64) (entries []Entry) {
-	for i := 0; i < len(b.entries) && size > 0; i++ {
-		entries, size = append(entries, b.entries[i].Entry), size-b.entries[i].cost()
+	for s := b.floor.Slot + 1; s <= b.last() && size > 0; s++ {
+		entries, size = append(entries, b.at(s).Entry), size-b.at(s).cost()
 	}
 	return entries
 }

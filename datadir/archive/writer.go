@@ -20,7 +20,7 @@ import (
 
 const (
 	flushInterval = 2 * time.Second
-	// maxSegmentBytes of entries start a flush before its time.
+	// maxSegmentBytes of entries start a flush before its time. Only the last entry of a segment may pass it.
 	maxSegmentBytes = 8 << 20
 	// stopTimeout limits the last flush of a member.
 	stopTimeout = 5 * time.Second
@@ -175,7 +175,7 @@ func (w *Writer) Stop() {
 		w.running.Wait()
 		w.mu.Lock()
 		w.role = leaderless
-		idle := len(w.backlog.entries) == 0
+		idle := w.backlog.count == 0
 		w.mu.Unlock()
 		if idle {
 			done <- nil

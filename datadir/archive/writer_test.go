@@ -1,12 +1,16 @@
 package archive
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/paxos"
+	"diskv/replica"
 )
 
 func TestNextLeaderContinuesTheArchive(t *testing.T) {
@@ -16,7 +20,7 @@ func TestNextLeaderContinuesTheArchive(t *testing.T) {
 	r.work(old)
 	r.choose(2)
 	r.work(next)
-	require.Len(t, next.backlog.entries, 2)
+	require.Equal(t, 2, next.backlog.count)
 	r.covers(1, 3)
 	next.role = leaderless
 	r.work(next)
@@ -170,4 +174,23 @@ func TestStopWritesTheRest(t *testing.T) {
 		w.Stop()
 		r.covers(1, 2)
 	})
+}
+
+// The event loop adds the entries. During an outage it must not copy millions of them.
+func TestBacklogGrowsInPlace(t *testing.T) {
+	const slots = 50_000
+	b := backlog{limit: 1 << 30}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for s := paxos.Slot(1); s <= slots; s++ {
+		b.add(Entry{paxos.Entry{Slot: s}, replica.Position{Slot: s}})
+	}
+	runtime.ReadMemStats(&after)
+	require.Less(t, int64(after.TotalAlloc-before.TotalAlloc), 2*b.bytes)
+	for s := paxos.Slot(1); s <= slots; s++ {
+		require.Equal(t, s, b.position(s).Slot)
+		b.release(s)
+	}
+	require.Zero(t, b.bytes)
+	require.Len(t, b.blocks, 1)
 }
