@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/internal/blob"
@@ -201,7 +202,11 @@ func sizeOf(objects []Object) (size int64) {
 
 // Prune deletes the objects that no restore to the time keep or later needs, and returns their
 // number. It first verifies the snapshot that replaces them, and passes over damaged ones.
+// It also keeps the slot of the newest mark, however old.
 func (h *History) Prune(ctx context.Context, keep time.Time) (deleted int, err error) {
+	end := h.End().Time
+	wanted := func(o Object) bool { return o.Last.Time.After(keep) && !o.Last.Time.After(end) }
+	marked := sync.OnceValues(func() (paxos.Slot, error) { return h.markedSlot(ctx) })
 	for _, base := range slices.Backward(h.Snapshots) {
 		if base.Last.Time.After(keep) {
 			continue
@@ -211,6 +216,14 @@ func (h *History) Prune(ctx context.Context, keep time.Time) (deleted int, err e
 		})
 		if len(old) == 0 {
 			break
+		}
+		if slices.ContainsFunc(old, wanted) { // the dates went back
+			continue
+		}
+		if slot, err := marked(); err != nil {
+			return 0, err
+		} else if slot != 0 && slot < base.Last.Slot {
+			continue
 		}
 		if err := h.Check(ctx, base, paced()); errors.As(err, new(*Damage)) {
 			continue

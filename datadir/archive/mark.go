@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -127,6 +128,35 @@ func (h *History) readMark(ctx context.Context, n MarkNumber) (Mark, error) {
 		return nil, &Damage{File: file, Reason: misnamed}
 	}
 	return m, err
+}
+
+// pastMarks returns the marks without those that a wrong clock has dated in the future.
+func (h *History) pastMarks() []MarkNumber {
+	n, _ := slices.BinarySearch(h.Marks, MarkNumber(time.Now().UnixMilli()+1))
+	return h.Marks[:n]
+}
+
+// markedSlot returns the slot of the history in the newest mark of its cluster, or 0.
+func (h *History) markedSlot(ctx context.Context) (paxos.Slot, error) {
+	if h.Service == paxos.ServicePlain {
+		return 0, nil
+	}
+	clusters, err := List(ctx, h.store, paxos.ServiceShardmaster.String())
+	for _, masters := range clusters {
+		for _, n := range slices.Backward(masters.pastMarks()) {
+			m, err := masters.readMark(ctx, n)
+			if errors.As(err, new(*Damage)) {
+				continue
+			} else if err != nil {
+				return 0, err
+			}
+			if i := slices.IndexFunc(m, func(p mark.Position) bool { return historyOf(p) == h.ID }); i >= 0 {
+				return paxos.Slot(m[i].Slot), nil
+			}
+			break
+		}
+	}
+	return 0, err
 }
 
 // pruneMarks deletes the marks that no restore to the time keep or later needs.

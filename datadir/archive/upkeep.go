@@ -66,7 +66,7 @@ func (w *Writer) tend(ctx context.Context) error {
 	if covered && w.o.Retention > 0 {
 		// The dates of the archive come from the clocks of a majority. This member's may be wrong.
 		_, err = h.Prune(ctx, h.End().Time.Add(-w.o.Retention))
-		if n := len(h.Marks); err == nil && n > 0 {
+		if n := len(h.pastMarks()); err == nil && n > 0 {
 			_, err = h.pruneMarks(ctx, h.Marks[n-1].Time().Add(-w.o.Retention))
 		}
 	}
