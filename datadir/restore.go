@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"diskv/internal/record"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
@@ -52,8 +54,16 @@ func Claim(path string) (*Dir, error) {
 	return d, d.makeAndLock()
 }
 
-// Install is [InstallGenesis] for a genesis in memory.
+// Install is [InstallGenesis] for a genesis in memory. It also refuses the group of a
+// quarantined IDENTITY, in which the member may have voted.
 func (d *Dir) Install(g *Genesis, index int) error {
+	earlier, _ := d.fs.ReadDir(d.quarantinePath()) // most directories have none
+	for _, e := range earlier {
+		b, _ := vfs.ReadFile(d.fs, filepath.Join(d.quarantinePath(), e.Name(), "IDENTITY"))
+		if id, err := replica.DecodeIdentity(b); err == nil && id.Cluster == g.Cluster() {
+			return ErrInstalled
+		}
+	}
 	return d.install(g.header, g.service, index, func() error {
 		_, err := snapshot.Create(d.fs, d.snapshotPath(), g.header, g.image.Records)
 		return err

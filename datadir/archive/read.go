@@ -46,13 +46,27 @@ type meter struct {
 	progress    Progress
 }
 
-func (m *meter) Write(b []byte) (int, error) {
+func (m *meter) add(n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.done += int64(len(b)); m.progress != nil {
+	if m.done += int64(n); m.progress != nil {
 		m.progress(min(m.done, m.total), m.total)
 	}
-	return len(b), nil
+}
+
+// metered is the body of a download.
+type metered struct {
+	io.ReadCloser
+	meter *meter
+}
+
+func (m metered) Read(b []byte) (int, error) {
+	n, err := m.ReadCloser.Read(b)
+	m.meter.add(n)
+	if errors.Is(err, io.ErrUnexpectedEOF) { // a lost connection must not look like a truncated object
+		err = errors.New("the download was interrupted: try again")
+	}
+	return n, err
 }
 
 func (h *History) file(o Object) string { return h.Location() + "/" + o.name() }
@@ -63,10 +77,7 @@ func (h *History) open(ctx context.Context, o Object, m *meter) (*snapshot.Reade
 	if err != nil {
 		return nil, err
 	}
-	r, err := snapshot.OpenStream(h.file(o), struct {
-		io.Reader
-		io.Closer
-	}{io.TeeReader(body, m), body}, o.Size)
+	r, err := snapshot.OpenStream(h.file(o), metered{body, m}, o.Size)
 	if err != nil {
 		return nil, asDamage(err)
 	}

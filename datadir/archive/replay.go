@@ -226,7 +226,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 		return 0, fmt.Errorf("the restored group has already run, see %s: to join it, start this member with an empty directory; %s", successor.Location(), again)
 	}
 	if err = dir.Install(genesis, index); errors.Is(err, datadir.ErrInstalled) {
-		err = fmt.Errorf("%s already belongs to the restored group: %s", dir.Path(), again)
+		err = fmt.Errorf("%s is or was a member of the restored group: %s", dir.Path(), again)
 	}
 	return genesis.Cluster(), err
 }

@@ -2,14 +2,19 @@ package archive
 
 import (
 	"bytes"
+	"context"
+	"crypto/rand"
 	"encoding/hex"
 	"io"
+	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
+	"diskv/internal/blob"
 	"diskv/internal/golden"
 	"diskv/paxos"
 	"diskv/replica"
@@ -70,6 +75,58 @@ func TestEveryByteOfASegmentIsChecked(t *testing.T) {
 			require.ErrorAs(t, err, new(*Damage), "byte %d", i)
 		}
 	}
+}
+
+// disconnecting is a store whose downloads end as those of a lost HTTP connection do.
+type disconnecting struct{ blob.Store }
+
+func (d disconnecting) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, err := d.Store.Get(ctx, name)
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(io.LimitReader(body, 100<<10), iotest.ErrReader(io.ErrUnexpectedEOF)), body}, err
+}
+
+func TestLostConnectionIsNoDamage(t *testing.T) {
+	r := newRig(t)
+	var value strings.Builder
+	for value.Len() < 200<<10 {
+		value.WriteString(rand.Text())
+	}
+	r.value = value.String()
+	r.choose(1)
+	r.backUp()
+	r.store.Store = disconnecting{r.store.Store}
+	r.refuses(Target{}, "the download was interrupted")
+}
+
+// A small file of zeros could otherwise fill the memory.
+func TestOversizedSegmentIsRefused(t *testing.T) {
+	s, value := segment{members: 3}, make([]byte, maxSegmentBytes/2)
+	for slot := paxos.Slot(1); slot <= 3; slot++ {
+		e := sample.entries[0]
+		e.Slot, e.After.Slot, e.Kind, e.Value = slot, slot, paxos.KindBatch, value
+		s.entries = append(s.entries, e)
+		var file bytes.Buffer
+		require.NoError(t, s.write(&file, ID{}))
+		_, err := decodeSegment(file.Bytes(), s.object())
+		require.Equal(t, slot == 3, err != nil, "%d entries: %v", slot, err)
+	}
+}
+
+func TestMemberIsNotRestoredIntoItsFormerGroup(t *testing.T) {
+	s, path := archived(t, "v").restores(Target{}, 12), t.TempDir()
+	install := func(label string) error {
+		dir, err := datadir.Claim(path)
+		require.NoError(t, err)
+		defer func() { _ = dir.Close() }()
+		_, err = s.Install(t.Context(), dir, 0, label)
+		return err
+	}
+	require.NoError(t, install("first"))
+	require.NoError(t, install("second"))
+	require.ErrorContains(t, install("first"), "a new --label", "the member would forget its votes")
 }
 
 func TestMixedHistoriesAreRefused(t *testing.T) {

@@ -84,6 +84,7 @@ func readSegment(r *snapshot.Reader, o Object) (s segment, err error) {
 		return s, &Damage{File: file, Reason: "the header is not that of a segment"}
 	}
 	s.members = int(state[1])
+	var size int64
 	for slot := o.First.Slot; ; slot++ {
 		record, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -94,10 +95,10 @@ func readSegment(r *snapshot.Reader, o Object) (s segment, err error) {
 		e, err := decodeEntry(bytes.Clone(record))
 		if errors.Is(err, release.ErrOther) {
 			return s, fmt.Errorf("%s: %w", file, err)
-		} else if err != nil || e.Slot != slot {
+		} else if err != nil || e.Slot != slot || size >= maxSegmentBytes {
 			return s, &Damage{File: file, Reason: fmt.Sprintf("the entry of slot %d is invalid", slot)}
 		}
-		s.entries = append(s.entries, e)
+		s.entries, size = append(s.entries, e), size+e.cost()
 	}
 	if len(s.entries) == 0 || s.object().name() != o.name() {
 		return s, &Damage{File: file, Reason: misnamed}
