@@ -45,6 +45,7 @@ For a continuous backup, see diskvd --archive.`,
 				return cli.Usage("--retention %v: must not be negative", retention)
 			}
 			a.options.Connections = 1 // a backup belongs to its connection
+			a.options.DialTimeout, a.options.StallTimeout = a.timeout, a.timeout
 			return a.withClient(cmd.Context(), func(context.Context) error {
 				if masters, err := a.mastersOrNone(cmd.Context()); err != nil {
 					return err

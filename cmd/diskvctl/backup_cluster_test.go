@@ -63,7 +63,7 @@ func (c *secured) client(group int) *client.Client {
 	c.t.Helper()
 	tls, err := certs.In(c.dir, "client").Load()
 	require.NoError(c.t, err)
-	cl, err := client.Options{Password: securedPassword, TLS: tls}.Open(c.t.Context(), c.groups[group].Addrs...)
+	cl, err := client.Options{Password: securedPassword, TLS: tls, DialTimeout: patience, StallTimeout: patience}.Open(c.t.Context(), c.groups[group].Addrs...)
 	require.NoError(c.t, err)
 	c.t.Cleanup(cl.Close)
 	return cl

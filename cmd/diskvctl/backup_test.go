@@ -164,7 +164,7 @@ func TestBackupWithPasswordAndTLS(t *testing.T) {
 	g := inproc.Start(t, 1, func(o *server.Options) { o.Password, o.TLS = "sesame", certs.In(tls, "member") })
 	run := func(args ...string) outcome {
 		env := func(name string) (string, bool) { return "sesame", name == "DISKV_PASSWORD" }
-		return ctlWith(t, env, "", append(args, "--addr", g.Addrs[0], "--tls-ca-file", g.Options[0].TLS.CA)...)
+		return ctlWith(t, env, "", append(args, "--timeout=1m", "--addr", g.Addrs[0], "--tls-ca-file", g.Options[0].TLS.CA)...)
 	}
 	require.Contains(t, ctl(t, "backup", "list", location).stderr, "holds no backup")
 	parse[backedUp](t, run("backup", "--json", "--to", location))
@@ -172,10 +172,10 @@ func TestBackupWithPasswordAndTLS(t *testing.T) {
 	for value.Len() < 600<<10 { // several chunks
 		value.WriteString(rand.Text())
 	}
-	run("set", "k", value.String())
+	retried(t, "^OK", run, "set", "k", value.String())
 	made := parse[backedUp](t, run("backup", "--json", "--to", location))
 	require.Contains(t, restoreInto(t, g, 0, location).stderr, "in use")
-	run("del", "k")
+	retried(t, "^OK", run, "set", "k", "a mistake")
 	g.Stop(0)
 	require.Contains(t, restoreInto(t, g, 0, location, "--index", "1").stderr, "members 0 to 0")
 	require.Equal(t, made.Point, parse[restored](t, restoreInto(t, g, 0, location)).Point)
@@ -184,8 +184,8 @@ func TestBackupWithPasswordAndTLS(t *testing.T) {
 	g.Options[0].Password = ""
 	g.Run(0)
 	g.AwaitReady()
-	require.Equal(t, value.String(), strings.TrimSpace(run("get", "k").stdout))
-	require.Contains(t, at(t, g.Addrs...)("backup", "--to", location, "--tls-ca-file", g.Options[0].TLS.CA).stderr, "--password-file")
+	require.Equal(t, value.String(), strings.TrimSpace(retried(t, "^[A-Z2-7]{26}", run, "get", "k").stdout))
+	require.Contains(t, at(t, g.Addrs...)("backup", "--timeout=1m", "--to", location, "--tls-ca-file", g.Options[0].TLS.CA).stderr, "--password-file")
 }
 
 func TestArchiveOfShardmasters(t *testing.T) {
@@ -198,6 +198,14 @@ func TestArchiveOfShardmasters(t *testing.T) {
 	_, err = masters.Join(t.Context(), 1, []string{"127.0.0.1:1"})
 	require.NoError(t, err)
 	require.NotZero(t, at(t, g.Addrs...)("backup", "--timeout=100ms", "--to", location).status, "a mark needs group 1")
+	joined, err := g.Nodes[0].Status()
+	require.NoError(t, err)
+	g.Stop(0) // flushes at once, but gives up on a slow disk
+	g.Run(0)
+	require.Eventually(t, func() bool {
+		h, err := archive.Find(t.Context(), location)
+		return err == nil && h.End().Slot >= joined.Applied
+	}, patience, 10*time.Millisecond)
 	g.Stop(0)
 	parse[[]archive.Summary](t, ctl(t, "backup", "verify", "--json", location))
 	require.Contains(t, parse[restored](t, restoreInto(t, g, 0, location)).Holds, "of 1 groups")

@@ -31,13 +31,16 @@ func TestArchiveSurvivesKills(t *testing.T) {
 	write()
 	g.Kill()
 	require.NoError(t, g.Start())
-	var h *archive.History
 	require.Eventually(t, func() bool {
-		if h, err = archive.Find(ctx, location); err != nil {
+		h, err := archive.Find(ctx, location)
+		if err != nil {
 			return false
 		}
 		state, err := h.Replay(ctx, archive.Target{}, nil)
 		return err == nil && state.Machine.(datadir.Store).Keys() == keys
 	}, process.Patience, 50*time.Millisecond)
+	g.Kill() // a second writer may replace a listed segment by one of another size
+	h, err := archive.Find(ctx, location)
+	require.NoError(t, err)
 	require.NoError(t, h.Verify(ctx, nil))
 }
