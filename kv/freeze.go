@@ -78,6 +78,18 @@ func (s *Store) nextBatch(config uint64, to shard.GroupID) uint32 {
 	return s.firstBatch()
 }
 
+// WaitingBytes returns the size of a departure's shards that are not frozen yet.
+func (s *Store) WaitingBytes(of Departure) (bytes int64) {
+	if i, ok := s.findLeaving(of.Config, of.To.ID); ok {
+		for id := range s.leaving[i].waiting.all {
+			if d := s.dbs[0].shards[id]; d != nil {
+				bytes += d.bytes
+			}
+		}
+	}
+	return bytes
+}
+
 // choose returns the smallest shards for the next batch. Together they have at
 // most target bytes, but there is always at least one.
 func (s *Store) choose(l *leaving, target int64) []shard.ID {

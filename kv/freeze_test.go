@@ -52,6 +52,15 @@ func (m *machine) states(ids []shard.ID) string {
 	return strings.Join(s, " ")
 }
 
+func TestFreezeTakesItsBytesFromTheWaitingOnes(t *testing.T) {
+	a, _, _, _ := batchesMove(t)
+	total := a.store.WaitingBytes(a.store.Migration().Outgoing[0])
+	a.apply(kv.AppendFreeze(nil, 2, 2, 0, total/2))
+	d := a.store.Migration().Outgoing[0]
+	require.Positive(t, d.Bytes)
+	require.Equal(t, total, d.Bytes+a.store.WaitingBytes(d))
+}
+
 func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	freeze := func(batch uint32, bytes int64) string { return a.apply(kv.AppendFreeze(nil, 2, 2, batch, bytes)) }

@@ -31,6 +31,9 @@ type Status struct {
 	MemoryLimit  int64 // limit on Memory; 0: none
 	Queued       int   // commands without a slot
 	Undecided    int   // slots that this replica has proposed and not applied
+	// Receiving is the snapshot that arrives from the leader, if any. Received counts its bytes so far.
+	Receiving SnapshotInfo
+	Received  int64
 	// Members has a leader's view of each member, by index. It is empty on
 	// other replicas.
 	Members []MemberStatus
@@ -75,6 +78,9 @@ func (r *Replica) Status() Status {
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
+	if in := r.snapshots.incoming; in != nil {
+		s.Receiving, s.Received = in.info, max(in.offset, 0)
+	}
 	if r.HasLostDisk() {
 		s.Role = "recovering"
 	}

@@ -109,14 +109,14 @@ func TestStrangerFindsNoWayIn(t *testing.T) {
 	g.requireShut(t)
 	admin := g.logIn(0, firstPassword)
 	require.Equal(t, "OK", admin.do("ACL SETUSER watcher on >w +info"))
-	for _, path := range []string{"/", "/status.json", "/metrics", "/debug/pprof/cmdline"} {
+	for _, path := range []string{"/", "/status.json", "/cluster.json", "/charts.json?period=1h", "/metrics", "/debug/pprof/cmdline"} {
 		require.Equal(t, http.StatusUnauthorized, g.httpStatus(d, "", path))
 		require.Equal(t, http.StatusUnauthorized, g.httpStatus(d, "default:guess@", path))
 		require.Equal(t, http.StatusOK, g.httpStatus(d, "default:"+firstPassword+"@", path))
 		require.Equal(t, strings.HasPrefix(path, "/debug"), g.httpStatus(d, "watcher:w@", path) != http.StatusOK)
 	}
 	require.Equal(t, http.StatusOK, g.httpStatus(d, "", "/readyz"))
-	for _, line := range []string{"DISKV.FORWARDED", "DISKV.ACL DELUSER watcher", "DISKV.DB 0 DISKV.ACL DELUSER watcher"} {
+	for _, line := range []string{"DISKV.FORWARDED", "DISKV.REPORT state", "DISKV.ACL DELUSER watcher", "DISKV.DB 0 DISKV.ACL DELUSER watcher"} {
 		require.Contains(t, admin.do(line), "-NOPERM only members")
 	}
 }

@@ -120,7 +120,7 @@ func (n *Node) run(ctx context.Context) error {
 	n.router.Start()
 	var serving sync.WaitGroup
 	serving.Go(n.acceptLoop)
-	serving.Go(func() { monitor.Run(n.node, n.router, n.metrics, n.http, n.redis.Admits) })
+	serving.Go(func() { n.redis.Monitor().Run(n.http) })
 
 	select {
 	case <-ctx.Done():

@@ -16,7 +16,7 @@ const (
 	samplesKept = 300
 )
 
-// history samples a node's numbers every second for the charts of the status page.
+// history samples a node's numbers every second for /status.json.
 type history struct {
 	metrics *Metrics
 	last    reading
@@ -57,16 +57,17 @@ func (s *summary) up() *summary {
 
 // reading holds all counters at one time.
 type reading struct {
-	at                           time.Time
-	reads, writes, errors        uint64
-	commands, sync, commit, size Distribution
+	at                              time.Time
+	reads, writes, errors           uint64
+	forwardedReads, forwardedWrites uint64
+	commands, sync, commit, size    Distribution
 }
 
 func (m *Metrics) read(now time.Time) reading {
 	r := reading{at: now, sync: m.syncTime.read(), commit: m.commitTime.read(), size: m.batchCommands.read()}
 	for spec, s := range m.commands {
 		c := s.read()
-		if c.Calls()+c.Rejected == 0 {
+		if c.Calls()+c.Rejected == 0 || betweenMembers(spec) {
 			continue
 		}
 		r.commands.add(&c.Latency)
@@ -74,12 +75,17 @@ func (m *Metrics) read(now time.Time) reading {
 		switch {
 		case spec.IsWrite():
 			r.writes += c.Calls()
+			r.forwardedWrites += s.forwarded.Load()
 		case spec.Flags&kv.ReadOnly != 0:
 			r.reads += c.Calls()
+			r.forwardedReads += s.forwarded.Load()
 		}
 	}
 	return r
 }
+
+// betweenMembers reports whether a command belongs to members and tools, not to applications.
+func betweenMembers(s *kv.Spec) bool { return s.Group == "diskv" && s.Flags&kv.Admin != 0 }
 
 // since summarises the time since an earlier reading.
 func (r *reading) since(before *reading) sample {

@@ -16,12 +16,14 @@ import (
 )
 
 // httpServer returns the server for the status page, health checks and metrics.
-func (m *monitor) httpServer() *http.Server {
+func (m *Monitor) httpServer() *http.Server {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", m.page)
 	mux.HandleFunc("GET /status.json", m.status)
+	mux.HandleFunc("GET /cluster.json", m.serveCluster)
+	mux.HandleFunc("GET /charts.json", m.serveCharts)
 	mux.HandleFunc("GET /livez", m.livez)
 	mux.HandleFunc("GET /healthz", m.livez)
 	mux.HandleFunc("GET /readyz", m.readyz)
@@ -34,19 +36,16 @@ func (m *monitor) httpServer() *http.Server {
 	}
 }
 
-// Admits reports whether a user at a remote address may run a command.
-type Admits func(remote net.Addr, user, password, command string) bool
-
 // may checks the credentials of a request.
-func (m *monitor) may(r *http.Request, command string) bool {
+func (m *Monitor) may(r *http.Request, command string) bool {
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address counts as another machine
 	user, password, _ := r.BasicAuth()
-	return m.admits(net.TCPAddrFromAddrPort(remote), user, password, command)
+	return m.clients.Admits(net.TCPAddrFromAddrPort(remote), user, password, command)
 }
 
 // guard demands the permission for INFO, and for profiles that for MONITOR. Only the health
 // checks are public.
-func (m *monitor) guard(next http.Handler) http.Handler {
+func (m *Monitor) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		command := "info"
 		if strings.HasPrefix(r.URL.Path, "/debug/") {
@@ -62,7 +61,7 @@ func (m *monitor) guard(next http.Handler) http.Handler {
 }
 
 // livez reports whether the loop responds.
-func (m *monitor) livez(w http.ResponseWriter, _ *http.Request) {
+func (m *Monitor) livez(w http.ResponseWriter, _ *http.Request) {
 	if _, err := m.node.Status(); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -72,7 +71,7 @@ func (m *monitor) livez(w http.ResponseWriter, _ *http.Request) {
 
 // readyz reports whether the member can serve now. It must lead, or its leader must
 // answer.
-func (m *monitor) readyz(w http.ResponseWriter, r *http.Request) {
+func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	s, err := m.node.Status()
 	commit := s.Commit
 	if err == nil && s.Ready && s.Leader != s.Identity.Index {

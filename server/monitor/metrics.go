@@ -34,11 +34,12 @@ type Metrics struct {
 
 // CommandStats are the counts of one command.
 type CommandStats struct {
-	name     string // such as "get" or "client|id"
-	spec     *kv.Spec
-	latency  histogram     // executed commands, until the reply is ready
-	failed   atomic.Uint64 // executed commands with an error reply
-	rejected atomic.Uint64 // commands with an error reply that were certainly not executed
+	name      string // such as "get" or "client|id"
+	spec      *kv.Spec
+	latency   histogram     // executed commands, until the reply is ready
+	failed    atomic.Uint64 // executed commands with an error reply
+	rejected  atomic.Uint64 // commands with an error reply that were certainly not executed
+	forwarded atomic.Uint64 // executed commands that another member has counted too
 
 	// Counts inside transactions and scripts, since the last reset. They have no times.
 	inner, innerFailed, innerRejected atomic.Uint64
@@ -86,6 +87,13 @@ func (s *CommandStats) Done(took time.Duration, failed bool) {
 	s.latency.observeTime(took)
 	if failed {
 		s.failed.Add(1)
+	}
+}
+
+// Forwarded notes that another member has executed a call.
+func (s *CommandStats) Forwarded() {
+	if s != nil {
+		s.forwarded.Add(1)
 	}
 }
 

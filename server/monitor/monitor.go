@@ -1,4 +1,4 @@
-// Package monitor shows a member to its operator: counters, Prometheus metrics, health
+// Package monitor shows a member and its cluster to its operator: counters, Prometheus metrics, health
 // checks and the status page. It changes nothing in the member.
 package monitor
 
@@ -13,25 +13,37 @@ import (
 	"diskv/server/route"
 )
 
-// monitor watches one member.
-type monitor struct {
+// Monitor watches one member, and gathers the reports of the others for the status page.
+type Monitor struct {
 	node    *node.Node
 	router  *route.Router
 	metrics *Metrics
+	clients Clients
 	history history
-	admits  Admits
+	trends  trends
 	slow    slowSyncs
 	catchUp catchUp
+
+	own     cached[*memberReport]
+	cluster cached[*cluster]
+	charts  [len(periods)]cached[[]point]
 }
 
-// Run watches a member until its event loop ends. It serves HTTP on the listener, unless
-// that is nil.
-func Run(n *node.Node, router *route.Router, metrics *Metrics, listener net.Listener, admits Admits) {
-	m := &monitor{
-		node: n, router: router, metrics: metrics, admits: admits,
+// New returns the monitor of a member.
+func New(n *node.Node, router *route.Router, metrics *Metrics, clients Clients) *Monitor {
+	return &Monitor{
+		node: n, router: router, metrics: metrics, clients: clients,
 		history: history{metrics: metrics, last: metrics.read(time.Now())},
+		trends:  trends{keyless: n.Options().Shardmaster()},
 		slow:    slowSyncs{limit: metrics.slowSync, dir: n.Dir().LogPath(), logger: n.Logger()},
 	}
+}
+
+// Run watches the member until its event loop ends. It serves HTTP on the listener, unless
+// that is nil.
+func (m *Monitor) Run(listener net.Listener) {
+	n, metrics := m.node, m.metrics
+	m.trends.begin(&m.history.last)
 	if listener != nil {
 		server := m.httpServer()
 		var serving sync.WaitGroup
@@ -43,18 +55,16 @@ func Run(n *node.Node, router *route.Router, metrics *Metrics, listener net.List
 			}
 		})
 	}
-	for tick := time.Tick(sampleInterval); ; {
+	for {
 		m.slow.look(time.Now(), metrics.syncTime.read(), metrics.slowSyncs.Load())
 		select {
-		case <-tick:
+		case <-time.After(time.Until(time.Now().Truncate(sampleInterval).Add(sampleInterval))): // all members sample together
 		case <-n.Done():
 			return
 		}
-		if listener == nil {
-			continue // without the status page, nobody reads samples
-		}
 		if s, err := n.Status(); err == nil {
 			m.history.take(time.Now(), &s)
+			m.trends.take(&m.history.last, gaugesOf(&s, metrics))
 		}
 	}
 }

@@ -38,7 +38,7 @@ func outlookOf(s *node.Status, leader string) outlook {
 	case !s.HasLeader:
 		return outlook{State: groupStopped, Text: "The group cannot serve requests. " + sentence(s.Why)}
 	case !leads:
-		return outlook{State: groupUnknown, Text: fmt.Sprintf("Member %d leads, at %s. Its page shows the health of the group.", s.Leader, leader)}
+		return outlook{State: groupUnknown, Text: fmt.Sprintf("Member %d leads, at %s. The status page shows the health of the group.", s.Leader, leader)}
 	case size == 1:
 		return outlook{State: groupAtRisk, CanLose: new(int), Text: "A single node has no failover, and its disk holds the only copy."}
 	}
@@ -88,5 +88,7 @@ func sentence(text string) string {
 	if text == "" {
 		return ""
 	}
-	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
+	return strings.TrimSuffix(capital(text), ".") + "."
 }
+
+func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -53,5 +53,5 @@ func TestOutlook(t *testing.T) {
 	require.Equal(t, "The group is not serving yet. The group has not formed, and all its members are empty.", outlookOf(&s, "").Text)
 	s.Role = "follower"
 	s.HasLeader, s.Leader = true, 2
-	require.Equal(t, outlook{State: groupUnknown, Text: "Member 2 leads, at c:3. Its page shows the health of the group."}, outlookOf(&s, "c:3"))
+	require.Equal(t, outlook{State: groupUnknown, Text: "Member 2 leads, at c:3. The status page shows the health of the group."}, outlookOf(&s, "c:3"))
 }

@@ -9,28 +9,31 @@ import (
 	"net/http/pprof"
 	"strconv"
 	"strings"
+	"time"
+)
+
+var (
+	//go:embed page/status.html
+	pageMarkup string
+	//go:embed page/status.css
+	pageStyle string
+	//go:embed page/text.js
+	textScript string
+	//go:embed page/charts.js
+	chartsScript string
+	//go:embed page/status.js
+	statusScript string
+
+	pageScript = "'use strict';\n" + textScript + chartsScript + statusScript
 )
 
 // statusPage is the whole status page. It needs no other file or server.
-//
-//go:embed status.html
-var statusPage string
+var statusPage = strings.NewReplacer("<style>", "<style>"+pageStyle, "<script>", "<script>"+pageScript).Replace(pageMarkup)
 
 // pagePolicy lets a browser run only the page's own script and style, and connect only
 // to the node that served the page.
 var pagePolicy = "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'" +
-	"; script-src '" + hashOf(between(statusPage, "<script>", "</script>")) + "'" +
-	"; style-src '" + hashOf(between(statusPage, "<style>", "</style>")) + "'"
-
-// between returns the text between two markers.
-func between(text, begin, end string) string {
-	_, rest, _ := strings.Cut(text, begin)
-	inner, _, ok := strings.Cut(rest, end)
-	if !ok {
-		panic("monitor: the status page has no " + begin)
-	}
-	return inner
-}
+	"; script-src '" + hashOf(pageScript) + "'; style-src '" + hashOf(pageStyle) + "'"
 
 // hashOf returns the hash of an inline script or style for the Content-Security-Policy.
 func hashOf(text string) string {
@@ -39,7 +42,7 @@ func hashOf(text string) string {
 }
 
 // page serves the status page.
-func (m *monitor) page(w http.ResponseWriter, _ *http.Request) {
+func (m *Monitor) page(w http.ResponseWriter, _ *http.Request) {
 	head := w.Header()
 	head.Set("Content-Type", "text/html; charset=utf-8")
 	head.Set("Content-Security-Policy", pagePolicy)
@@ -49,9 +52,9 @@ func (m *monitor) page(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write([]byte(statusPage))
 }
 
-// status serves the data of the status page as JSON. ?after= leaves out the history up
+// status serves the report of this member as JSON. ?after= leaves out the history up
 // to a time, in ms since the Unix epoch.
-func (m *monitor) status(w http.ResponseWriter, r *http.Request) {
+func (m *Monitor) status(w http.ResponseWriter, r *http.Request) {
 	after := int64(0)
 	if text := r.URL.Query().Get("after"); text != "" {
 		var err error
@@ -61,6 +64,39 @@ func (m *monitor) status(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	report, err := m.report(after)
+	serveJSON(w, report, err)
+}
+
+// serveCluster serves the state of the cluster, with the report of the member at the
+// address in ?member=.
+func (m *Monitor) serveCluster(w http.ResponseWriter, r *http.Request) {
+	c, err := m.gather()
+	if err != nil {
+		serveJSON(w, nil, err)
+		return
+	}
+	user, password, _ := r.BasicAuth()
+	rights := rights{
+		Arguments: m.clients.Trusts(user, password, "slowlog", "get"),
+		Clients:   m.clients.Trusts(user, password, "client", "list"),
+	}
+	serveJSON(w, c.shownTo(rights, r.URL.Query().Get("member")), nil)
+}
+
+// serveCharts serves the charts of the cluster for the period in ?period=.
+func (m *Monitor) serveCharts(w http.ResponseWriter, r *http.Request) {
+	i, err := periodNamed(r.URL.Query().Get("period"))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	points, err := m.gatherCharts(i)
+	serveJSON(w, map[string]any{
+		"end": periods[i].end(time.Now()), "step": periods[i].step, "length": periods[i].length, "columns": columnNames, "points": points,
+	}, err)
+}
+
+func serveJSON(w http.ResponseWriter, value any, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -68,7 +104,7 @@ func (m *monitor) status(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	_ = json.NewEncoder(w).Encode(report)
+	_ = json.NewEncoder(w).Encode(value)
 }
 
 // handlePprof serves profiles if on is true.

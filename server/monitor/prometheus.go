@@ -11,10 +11,10 @@ import (
 
 // Describe implements prometheus.Collector. It announces nothing, because the metrics
 // depend on the member's role.
-func (*monitor) Describe(chan<- *prometheus.Desc) {}
+func (*Monitor) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (m *monitor) Collect(ch chan<- prometheus.Metric) {
+func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	e := exporter{ch: ch}
 	e.counts(m.metrics)
 	if s, err := m.node.Status(); err == nil {

@@ -48,16 +48,31 @@ type report struct {
 	Undecided int `json:"slots_undecided"`
 
 	Disk struct {
-		LogBytes      int64  `json:"log_bytes"`
-		SinceSnapshot int64  `json:"log_bytes_since_snapshot"`
-		SnapshotBytes int64  `json:"snapshot_bytes"`
-		SnapshotSlot  uint64 `json:"snapshot_slot"`
-		DataBytes     int64  `json:"data_bytes"`
-		FreeBytes     int64  `json:"free_bytes"`
-		MinFreeBytes  int64  `json:"min_free_bytes"`
-		Low           bool   `json:"low"`
-		SlowSyncs     bool   `json:"slow_syncs"`
+		Dir            string `json:"dir"`
+		LogBytes       int64  `json:"log_bytes"`
+		SinceSnapshot  int64  `json:"log_bytes_since_snapshot"`
+		SnapshotBytes  int64  `json:"snapshot_bytes"`
+		SnapshotSlot   uint64 `json:"snapshot_slot"`
+		DataBytes      int64  `json:"data_bytes"`
+		FreeBytes      int64  `json:"free_bytes"`
+		MinFreeBytes   int64  `json:"min_free_bytes"`
+		Low            bool   `json:"low"`
+		SlowSyncs      bool   `json:"slow_syncs"`
+		SnapshotFailed bool   `json:"snapshot_failed"`
 	} `json:"disk"`
+
+	Memory struct {
+		UsedBytes  int64 `json:"used_bytes"`
+		LimitBytes int64 `json:"limit_bytes"`
+		Full       bool  `json:"full"` // growing writes are refused
+	} `json:"memory"`
+	// Receiving is the progress of a snapshot from the leader; zero without one.
+	Receiving struct {
+		Bytes      int64 `json:"bytes"`
+		TotalBytes int64 `json:"total_bytes"`
+	} `json:"receiving"`
+	StateDiffers bool           `json:"state_differs"`
+	Archive      *reportArchive `json:"archive"` // null without --archive
 
 	Keys     int   `json:"keys"`
 	Expires  int   `json:"expires"`
@@ -70,6 +85,12 @@ type report struct {
 
 	Commands []reportCommand `json:"commands"` // called commands, the most frequent first
 	History  []sample        `json:"history"`
+}
+
+// reportArchive describes the continuous backup. Only the log has its errors, which name the store.
+type reportArchive struct {
+	Lag     float64 `json:"lag_seconds"`
+	Failing bool    `json:"failing"`
 }
 
 // reportMember describes a member of the group as this member sees it.
@@ -97,6 +118,8 @@ type reportShards struct {
 	Awaited int          `json:"awaited"`
 	Leaving int          `json:"leaving"`
 	Moves   []reportMove `json:"moves"`
+	// Detached means that the group serves nothing until the shardmasters confirm its shards.
+	Detached bool `json:"detached"`
 }
 
 // reportMove describes shards that move to or from another group.
@@ -107,6 +130,9 @@ type reportMove struct {
 	Shards int      `json:"shards"` // shards that have not moved yet
 	Kept   int      `json:"kept"`   // shards kept here until it is certain that the other group serves them
 	Peers  []string `json:"addresses"`
+	// The sizes of Shards and Kept. Only the source knows them.
+	Bytes     int64 `json:"bytes"`
+	KeptBytes int64 `json:"kept_bytes"`
 }
 
 // reportConfig is the newest config that the member has applied.
@@ -125,6 +151,7 @@ type reportGroup struct {
 	Leaving   bool     `json:"leaving"`
 	Settled   *uint64  `json:"settled"` // null: only the shardmasters know
 	Drained   *bool    `json:"drained"`
+	Forfeited bool     `json:"forfeited"`
 }
 
 // reportCommand holds the counts of a command since the start or CONFIG RESETSTAT.
@@ -139,7 +166,7 @@ type reportCommand struct {
 
 // report describes the node. The history begins after a time, in ms since the Unix
 // epoch.
-func (m *monitor) report(after int64) (*report, error) {
+func (m *Monitor) report(after int64) (*report, error) {
 	s, err := m.node.Status()
 	if err != nil {
 		return nil, err
@@ -165,7 +192,12 @@ func (m *monitor) report(after int64) (*report, error) {
 	d.LogBytes, d.SinceSnapshot, d.DataBytes = s.LogSize, s.LogBytes, s.Data
 	d.SnapshotBytes, d.SnapshotSlot = s.Snapshot.Size, uint64(s.Snapshot.Slot)
 	d.FreeBytes, d.MinFreeBytes, d.Low = s.FreeDisk, m.node.Options().MinFreeBytes, s.LowDisk
-	d.SlowSyncs = m.slow.are.Load()
+	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
+	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
+	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
+	if a := s.Archive; a != nil {
+		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil}
+	}
 	r.Members = m.reportMembers(&s)
 	r.addShards(&s)
 	r.addProblems(m, &s)
@@ -179,7 +211,7 @@ func (m *monitor) report(after int64) (*report, error) {
 	return r, nil
 }
 
-func (m *monitor) reportMembers(s *node.Status) []reportMember {
+func (m *Monitor) reportMembers(s *node.Status) []reportMember {
 	own := int(s.Identity.Index)
 	out := make([]reportMember, len(s.Disks))
 	for i, d := range s.Disks {
@@ -225,15 +257,16 @@ func (r *report) addShards(s *node.Status) {
 		r.Shards = &reportShards{Served: s.Served, Moves: []reportMove{}}
 		return
 	case paxos.ServiceSharded:
-		r.Shards = &reportShards{Served: s.Served, Awaited: s.Awaited, Leaving: s.Leaving, Moves: []reportMove{}}
+		r.Shards = &reportShards{Served: s.Served, Awaited: s.Awaited, Leaving: s.Leaving, Detached: s.Moves.Detached, Moves: []reportMove{}}
 		for _, in := range s.Moves.Incoming {
 			r.Shards.Moves = append(r.Shards.Moves, reportMove{
 				Way: "from", Group: uint64(in.From.ID), Config: in.Config, Shards: in.Shards, Peers: in.From.Servers,
 			})
 		}
-		for _, out := range s.Moves.Outgoing {
+		for i, out := range s.Moves.Outgoing {
 			r.Shards.Moves = append(r.Shards.Moves, reportMove{
 				Way: "to", Group: uint64(out.To.ID), Config: out.Config, Shards: out.Waiting, Kept: out.Shards, Peers: out.To.Servers,
+				Bytes: s.Waiting[i], KeptBytes: out.Bytes,
 			})
 		}
 	case paxos.ServiceShardmaster:
@@ -256,12 +289,13 @@ func (r *report) addShards(s *node.Status) {
 	for _, g := range s.Standings {
 		r.Config.Groups = append(r.Config.Groups, reportGroup{
 			Group: uint64(g.ID), Shards: c.Held(g.ID), Addresses: g.Servers, Leaving: g.Leaving, Settled: &g.Settled, Drained: &g.Drained,
+			Forfeited: g.Forfeited,
 		})
 	}
 }
 
 // addProblems describes the faults that need an operator.
-func (r *report) addProblems(m *monitor, s *node.Status) {
+func (r *report) addProblems(m *Monitor, s *node.Status) {
 	r.Problems = []string{}
 	if !s.Ready {
 		r.Problems = append(r.Problems, sentence(s.Why))

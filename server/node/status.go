@@ -41,6 +41,7 @@ type Status struct {
 
 	// Details of these numbers; read-only.
 	Moves     kv.Migration      // in a key/value group
+	Waiting   []int64           // bytes that each of Moves.Outgoing has yet to freeze
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
 
@@ -108,6 +109,9 @@ func (s *Status) describeStore(store *kv.Store) {
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)
+	for _, d := range h.Outgoing {
+		s.Waiting = append(s.Waiting, store.WaitingBytes(d))
+	}
 	if h.Config != nil {
 		s.Config, s.Groups = h.Config.Num, len(h.Config.Groups)
 	}

@@ -21,6 +21,7 @@ type clientState struct {
 	db                  uint8
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
+	member              bool // has sent a command of members; this grants no rights
 	blocked             bool
 	monitor             bool
 	noEvict, noTouch    bool

@@ -34,7 +34,7 @@ type namedHandler struct {
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
 var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, backupHandlers, upgradeHandlers,
-	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers, aclHandlers)
+	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers, aclHandlers, reportHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
@@ -79,7 +79,7 @@ func (c *client) answer(cmd *command) {
 	cmd.handler.run(c, cmd.Args)
 	took := c.server.node.Uptime() - begun
 	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
-	if cmd.Spec != execSpec && c.noteLatency(took) { // the commands of EXEC have their own entries
+	if cmd.Spec != execSpec && cmd.Spec != reportSpec && c.noteLatency(took) { // the commands of EXEC have their own entries
 		c.logSlow(cmd.shown(), monitor.Stages{monitor.StageExecute: took})
 	}
 }

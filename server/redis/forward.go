@@ -14,7 +14,7 @@ func forwarded(c *client, _ [][]byte) {
 		c.fail(errNoMember)
 		return
 	}
-	c.forwarded, c.state.noEvict = true, true
+	c.forwarded, c.state.noEvict, c.state.member = true, true, true
 	c.refusing = false
 	c.out = resp.AppendSimple(c.out, "OK")
 }
@@ -56,6 +56,7 @@ func (c *client) forward(reqs []request) {
 		req := &reqs[i]
 		req.reply, req.away = resp.AppendValue(nil, reply), true
 		c.wroteAway = c.wroteAway || req.Write
+		req.stats.Forwarded()
 		c.complete(req, c.server.node.Uptime())
 		c.untracked(req.keys)
 		c.relieve()

@@ -257,3 +257,13 @@ func (srv *Server) Admits(remote net.Addr, name, password, command string) bool 
 	return srv.shutsOut(remote) == "" && u.Accepts(acl.Hash(password)) &&
 		spec.Check(u, arguments(command), kv.NewMatcher(checkWork)).Reason == acl.Allowed
 }
+
+// Trusts reports whether an HTTP request proves the password of a user who may run a command.
+// A user without a password accepts any, and so proves nothing.
+func (srv *Server) Trusts(name, password string, command ...string) bool {
+	r, args := srv.roster(), arguments(command...)
+	u := r.Get(name)
+	spec, _ := srv.commands.Find(args)
+	return r.loaded && u.Accepts(acl.Hash(password)) && !u.NoPassword() &&
+		spec.Check(u, args, kv.NewMatcher(checkWork)).Reason == acl.Allowed
+}

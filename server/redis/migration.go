@@ -70,6 +70,7 @@ func settled(c *client, args [][]byte) {
 		c.fail("ERR DISKV.SETTLED takes the number of a shard, 0 to 16383, or nothing")
 		return
 	}
+	c.state.member = c.isMember()
 	report, serves, err := c.server.router.Report(shard.ID(id))
 	if err != nil {
 		c.stopped()

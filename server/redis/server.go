@@ -34,6 +34,7 @@ type Server struct {
 	node    *node.Node
 	router  *route.Router
 	metrics *monitor.Metrics
+	monitor *monitor.Monitor
 
 	commands *commandTable
 	pollers  []*poller
@@ -93,6 +94,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
 	srv.users.syncing = make(chan struct{}, 1)
+	srv.monitor = monitor.New(n, router, metrics, srv)
 	srv.limits.queryBuffer.Store(defaultQueryBuffer)
 	srv.limits.maxLag.Store(defaultMaxLag)
 	if err := srv.openUsers(); err != nil {

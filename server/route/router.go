@@ -29,8 +29,10 @@ type Router struct {
 	view atomic.Pointer[View]
 
 	forwardLinks *outbound
-	errandLinks  *outbound // for migrations
-	queryLinks   *outbound // for short questions
+	errandLinks  *outbound     // for migrations
+	queryLinks   *outbound     // for short questions
+	reportLinks  *outbound     // for the status page
+	reporting    chan struct{} // has a token for each request on reportLinks
 	relays       relays
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
@@ -49,9 +51,10 @@ func New(n *node.Node, addr string) *Router {
 	rt := &Router{
 		node: n, opts: n.Options(), addr: addr, sessions: newOnceSessions(),
 		forwardLinks: newForwardLinks(), errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
+		reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
 	rt.relays.links, rt.relays.byAddr = newForwardLinks(), make(map[string]*relay)
-	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.relays.links} {
+	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks, rt.relays.links} {
 		links.present = rt.present
 	}
 	rt.errandLinks.silence = maxSilence
@@ -84,7 +87,7 @@ func (rt *Router) present(ctx context.Context, conn net.Conn, addr string) (net.
 // Start begins to close idle connections, and to follow the other groups of a cluster.
 func (rt *Router) Start() {
 	rt.every(time.Second, func(context.Context) {
-		for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.relays.links} {
+		for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks, rt.relays.links} {
 			links.closeIdle(time.Now().Add(-maxIdleTime))
 		}
 	})
@@ -114,7 +117,7 @@ const queryTimeout = 2 * time.Second
 // Close ends all requests to other members. The event loop must not be running.
 func (rt *Router) Close() {
 	rt.cancel(node.ErrStopped)
-	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks} {
+	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks} {
 		links.close()
 	}
 	rt.relays.close()

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"path/filepath"
 	"sync"
@@ -16,7 +17,7 @@ import (
 // newPages starts a group of three members and opens the status page of each.
 func newPages(t *testing.T) (*process.Group, []*page) {
 	t.Helper()
-	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{"--election-timeout=3s"}}) // a browser starts beside it
+	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{"--election-timeout=3s", "--slow-sync=0"}}) // a browser starts beside it
 	b := startBrowser(t)
 	var pages []*page
 	for _, m := range g.Members {
@@ -50,66 +51,66 @@ func load(t *testing.T, addrs []string) {
 	})
 }
 
-// The page shows the members and draws its charts. After a kill, the leader's
-// page shows the time of its last answer, and another member leads. Everything
+// Every page shows the whole group and draws its charts. After a kill, the leader's
+// page shows the time of its last answer, and the others name the next step. Everything
 // returns to normal when the member is back.
 func TestStatusPageFollowsTheGroup(t *testing.T) {
 	g, pages := newPages(t)
 	load(t, g.Public)
 	leader, err := g.Leader(patiently(t))
 	require.NoError(t, err)
-	p := pages[leader.Index]
-	p.awaitText("#what", "leader")
-	p.awaitText("#outlook", "Healthy. 3 of 3 members vote")
-	require.Equal(t, "3", p.eval("document.querySelectorAll('#members tbody tr').length"))
-	for _, m := range g.Members {
-		require.Contains(t, p.text("#members"), m.Addr)
-	}
-	require.Equal(t, "6", p.eval("document.querySelectorAll('#charts figure').length"))
-	p.await("[...document.querySelectorAll('#charts figure')].every(f => f.querySelector('path.two').getAttribute('d').length > 20)")
-	p.await("[...document.querySelectorAll('#charts .empty')].every(e => e.textContent === '')")
-	require.Regexp(t, `append\s+[0-9,]+\s+0\s+0\s+[0-9.]+ (µs|ms)`, p.text("#commands"))
-	require.Equal(t, fmt.Sprintf("group 1, member %d · leader · diskv", leader.Index), p.eval("document.title"))
-	other := pages[(leader.Index+1)%3]
-	other.awaitText("#outlook", fmt.Sprintf("Member %d leads, at %s", leader.Index, leader.Addr))
 	for _, p := range pages {
-		for _, width := range []int{320, 390, 1100} {
-			p.resize(width)
-			p.await("document.documentElement.scrollWidth <= innerWidth")
+		p.awaitText("#summary", "The group survives the loss of one member.")
+		p.await("document.title === 'Healthy · diskv'")
+		p.awaitText("#groups", "3 of 3 vote, can lose 1")
+		p.awaitText("#groups", "leader")
+		require.Equal(t, "3", p.eval("document.querySelectorAll('.member').length"))
+		for _, m := range g.Members {
+			require.Contains(t, p.text("#groups"), m.Addr)
 		}
+		require.Equal(t, "9", p.eval("document.querySelectorAll('#charts figure').length"))
+		p.await("[...document.querySelectorAll('#charts path:not(.at)')].every(p => p.getAttribute('d').length > 20)")
+		p.await("[...document.querySelectorAll('#charts .empty')].every(e => e.textContent === '')")
+		p.awaitText("#clients", "Hosts, users and names are hidden")
+		p.eval(fmt.Sprintf("document.querySelectorAll('.member')[%d].click()", leader.Index))
+		p.awaitText("#details", leader.Dir)
+		p.await(`/append\s+[0-9,]+\s+\d+\s+\d+\s+[0-9.]+ [µm]?s/.test(document.querySelector('#details').innerText)`)
+		p.eval(`document.querySelector('button[value="6h"]').click()`)
+		p.awaitText("#charts", "6 h ago")
+		p.requireFit()
 		p.requireQuiet()
 	}
-	p.shoot("leader-light")
-	p.dark(true)
-	p.shoot("leader-dark")
-	p.resize(390)
-	p.shoot("leader-narrow-dark")
-	p.dark(false)
-	p.shoot("leader-narrow-light")
-	p.resize(1100)
-	other.shoot("follower-light")
 
+	p := pages[leader.Index]
 	leader.Kill()
 	p.awaitText("#fresh", "stale")
 	p.awaitText("#gone", "has not answered since")
-	require.Contains(t, p.text("#members"), leader.Addr, "the last data stays visible")
-	p.shoot("stale-light")
-	next, err := g.Leader(patiently(t))
-	require.NoError(t, err)
-	require.NotEqual(t, leader.Index, next.Index)
-	after := pages[next.Index]
-	after.awaitText("#what", "leader")
-	after.awaitText("#outlook", "At risk. 2 of 3 members vote")
-	after.awaitText("#outlook", fmt.Sprintf("Member %d has been unreachable", leader.Index))
-	after.shoot("at-risk-light")
-	after.dark(true)
-	after.shoot("at-risk-dark")
-	after.requireQuiet()
+	require.Contains(t, p.text("#groups"), leader.Addr, "the last data stays visible")
+	p.shoot("stale")
+	for _, other := range pages {
+		if other != p {
+			other.awaitText("#state", "At risk")
+			other.awaitText("#findings", fmt.Sprintf("Member %d is down", leader.Index))
+			other.awaitText("#findings", "Start diskvd at "+leader.Addr)
+			other.requireQuiet()
+		}
+	}
 
 	require.NoError(t, leader.Start())
 	p.awaitText("#fresh", "live")
-	require.Equal(t, "true", p.eval("document.querySelector('#gone').hidden"))
-	after.awaitText("#outlook", "Healthy. 3 of 3 members vote")
+	p.await("document.querySelector('#gone').hidden")
+	for _, p := range pages {
+		p.awaitText("#state", "Healthy")
+	}
+}
+
+// requireFit requires that no window needs a horizontal scroll bar.
+func (p *page) requireFit() {
+	p.b.t.Helper()
+	for _, width := range []int{320, 390, 1100} {
+		p.resize(width)
+		p.await("document.documentElement.scrollWidth <= innerWidth")
+	}
 }
 
 // Two of three members have lost their disks, so no majority can readmit them.
@@ -122,51 +123,78 @@ func TestStatusPageOfAGroupThatHasStopped(t *testing.T) {
 	for _, m := range g.Members[1:] {
 		require.NoError(t, m.Start())
 	}
-	pages[0].awaitText("#outlook", "Unavailable. The group cannot serve requests.")
-	pages[0].awaitText("#outlook", "members 1 and 2 lost their disks")
-	pages[1].awaitText("#outlook", "members 1 and 2 lost their disks")
-	pages[1].awaitText("#members", "recovering")
-	require.Contains(t, pages[0].eval("document.title"), "stopped")
-	pages[0].shoot("stopped-light")
-	pages[1].shoot("recovering-light")
+	for _, p := range pages {
+		p.awaitText("#summary", "The group cannot serve requests.")
+		p.awaitText("#findings", "Members 1 and 2 of the group lost their disks")
+		p.awaitText("#findings", "--force-new-group --dir "+g.Members[0].Dir)
+		p.awaitText("#groups", "disk lost")
+		p.await("document.title === 'Unavailable · diskv'")
+		p.requireFit()
+	}
 }
 
 // The page escapes text from outside. The directory name appears in the warning
-// about a full disk.
+// about a full disk, and a key in the slow log.
 func TestStatusPageShowsTextAsText(t *testing.T) {
 	const evil = `<b onclick=alert(1)>&amp;'"`
 	g := process.StartGroup(t, process.Options{
 		Dir: filepath.Join(t.TempDir(), evil), Size: 1, Args: []string{"--min-free-bytes", "4611686018427387904"},
 	})
+	for _, command := range [][]string{
+		{"ACL", "SETUSER", "ada", "on", ">sesame", "+@all"}, {"CONFIG", "SET", "slowlog-log-slower-than", "0"}, {"GET", evil},
+	} {
+		_, err := g.Members[0].Do(command...)
+		require.NoError(t, err)
+	}
 	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
-	p.awaitText("#problems", evil)
-	p.awaitText("#problems", "is nearly full")
-	require.Equal(t, "0", p.eval("document.querySelectorAll('#problems b').length"))
-	require.Contains(t, p.text("#outlook"), "Not replicated. A single node")
+	p.awaitText("#findings", evil)
+	p.awaitText("#findings", "is nearly full")
+	p.awaitText("#state", "Writes refused")
+	p.awaitText("#slow", "get")
+	require.NotContains(t, p.text("#slow"), "onclick")
+	p.logIn("ada:sesame")
+	p.awaitText("#slow", "<b onclick=alert(1)>&amp;")
+	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
 	p.requireQuiet()
-	p.shoot("low-disk-light")
 }
 
-// A group's page shows its shards and migrations. A shardmaster's page shows
-// all groups.
+// logIn adds credentials to all later requests.
+func (p *page) logIn(credentials string) {
+	p.b.t.Helper()
+	p.call("Network.enable", nil, nil)
+	header := "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+	p.call("Network.setExtraHTTPHeaders", map[string]any{"headers": map[string]string{"Authorization": header}}, nil)
+}
+
+// The pages of a group and of a shardmaster both show all groups, and a migration that
+// waits for its source.
 func TestStatusPagesOfACluster(t *testing.T) {
-	c := startCluster(t)
+	c := process.StartCluster(t, process.Options{Shardmasters: 1, Groups: 2, Size: 1, Args: []string{"--slow-sync=0"}})
+	require.NoError(t, c.JoinAll(patiently(t)))
 	b := startBrowser(t)
-	group, master := b.open("http://"+c.Groups[0].Members[0].HTTP+"/"), b.open("http://"+c.Shardmasters.Members[0].HTTP+"/")
-	group.awaitText("#shards", "This group serves 8,192 shards of 16,384.")
-	group.awaitText("#groups", c.Groups[1].Public[0])
-	master.awaitText("#who", "shardmaster 0")
-	master.awaitText("#groups", "8,192")
-	master.awaitText("#groups", c.Groups[0].Public[2])
+	pages := []*page{b.open("http://" + c.Groups[0].Members[0].HTTP + "/"), b.open("http://" + c.Shardmasters.Members[0].HTTP + "/")}
+	for _, p := range pages {
+		p.awaitText("#state", "Not replicated")
+		p.awaitText("#group-1", "8,192 shards")
+		p.awaitText("#group-2", "8,192 shards")
+		for _, m := range c.Members() {
+			p.awaitText("#groups", m.Addr)
+		}
+	}
+	c.Group(2).Kill()
 	_, err := c.Masters.Leave(patiently(t), 2)
 	require.NoError(t, err)
-	group.awaitText("#shards", "This group serves 16,384 shards of 16,384.")
-	master.await("document.querySelectorAll('#groups tbody tr').length === 1")
-	for name, p := range map[string]*page{"group-light": group, "shardmaster-light": master} {
-		p.resize(390)
-		p.await("document.documentElement.scrollWidth <= innerWidth")
-		p.resize(1100)
+	for _, p := range pages {
+		p.awaitText("#summary", "Requests for the keys of group 2 fail.")
+		p.awaitText("#tasks", "0 of 8,192 shards")
+		p.awaitText("#tasks", "Blocked: group 2 is unavailable")
+		p.requireFit()
+	}
+	pages[0].shoot("migration-blocked")
+	require.NoError(t, c.Group(2).Start())
+	for _, p := range pages {
+		p.awaitText("#group-1", "16,384 shards")
+		p.await("!document.querySelector('#group-2, .task')")
 		p.requireQuiet()
-		p.shoot(name)
 	}
 }

@@ -1,0 +1,92 @@
+package server_test
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/server"
+	"diskv/tests/inproc"
+)
+
+// awaitPage waits until the content of a URL contains all parts, and returns it.
+func awaitPage(t *testing.T, config *tls.Config, url string, parts ...string) (text string) {
+	t.Helper()
+	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: config}, Timeout: patience}
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		r, err := web.Get(url)
+		require.NoError(t, err)
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		require.NoError(t, err)
+		text = string(body)
+		for _, part := range parts {
+			require.Contains(t, text, part)
+		}
+	}, patience, 50*time.Millisecond)
+	return text
+}
+
+func TestPageGathersReportsWithSecretAndTLS(t *testing.T) {
+	t.Parallel()
+	dir, config := newAuthority(t)
+	g := steadyGroup(t, 3, withTLS(dir), secured, func(o *server.Options) { o.SlowSync = 0 })
+	for _, n := range g.nodes {
+		awaitPage(t, config, "https://default:"+firstPassword+"@"+n.HTTPAddr()+"/cluster.json", `"can_lose":1,"findings":[]`)
+	}
+}
+
+func TestPageShowsPrivateDataOnlyAfterALogin(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 2)
+	c, host := g.dialLeader(), g.nodes[g.follower()].HTTPAddr()
+	for _, line := range []string{
+		"ACL SETUSER admin on >a +@all", "ACL SETUSER watcher on >w +info", "ACL SETUSER slow on >s +info +slowlog|get",
+		"CLIENT SETNAME private-name", "CONFIG SET slowlog-log-slower-than 0", "SET private-key private-value", "CONFIG SET slowlog-log-slower-than -1",
+	} {
+		require.Equal(t, "OK", c.do(line))
+	}
+	awaitPage(t, nil, "http://admin:a@"+host+"/cluster.json", "private-key", "private-value", "private-name")
+	require.NotContains(t, awaitPage(t, nil, "http://slow:s@"+host+"/cluster.json", "private-key"), "private-name")
+	for _, visitor := range []string{"", "default:any@", "watcher:w@"} {
+		for path, part := range map[string]string{
+			"/cluster.json?member=" + g.Addrs[g.leader()]: `"command":"set"`, "/status.json": "slots", "/charts.json?period=5m": "points",
+		} {
+			require.NotRegexp(t, `private-|"client":|"host":`, awaitPage(t, nil, "http://"+visitor+host+path, part), visitor)
+		}
+	}
+	require.Equal(t, "OK", c.do("ACL SETUSER watcher +diskv.report"))
+	require.Equal(t, "OK", c.do("AUTH watcher w"))
+	require.Contains(t, c.do("DISKV.REPORT state"), "-NOPERM only members")
+}
+
+func TestChartsIncludeMembersWithoutHTTP(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for samples")
+	}
+	t.Parallel()
+	g := groupOf(t, inproc.StartSteady(t, 2, func(o *server.Options) {
+		if o.Index == 0 {
+			o.HTTP = "127.0.0.1:0"
+		}
+	}))
+	const connections = 30
+	for range connections {
+		require.Equal(t, "PONG", g.dial(1).do("PING"))
+	}
+	require.Eventually(t, func() bool {
+		_, text := g.get(0, "/charts.json?period=5m")
+		var charts struct{ Points [][]float64 }
+		_ = json.NewDecoder(strings.NewReader(text)).Decode(&charts)
+		return len(charts.Points) > 0 && charts.Points[len(charts.Points)-1][4] >= connections
+	}, patience, 100*time.Millisecond)
+	code, _ := g.get(0, "/charts.json?period=ever")
+	require.Equal(t, http.StatusBadRequest, code)
+}

@@ -1,0 +1,219 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+)
+
+// cluster is the state of all groups. It follows from the reports alone, so all members show the
+// same. Its exported fields hold no keys, arguments or identities of clients.
+type cluster struct {
+	Self      string    `json:"self"`   // address of the member that has gathered the reports
+	Config    *uint64   `json:"config"` // null: a plain group
+	Condition condition `json:"condition"`
+	Summary   string    `json:"summary"`
+	CanLose   int       `json:"can_lose"` // of the weakest group
+	Findings  []finding `json:"findings"` // the most urgent first
+	Tasks     []task    `json:"tasks"`
+	Groups    []*group  `json:"groups"`
+}
+
+type group struct {
+	ID         uint64         `json:"group"`
+	Name       string         `json:"name"` // inside a sentence
+	Condition  condition      `json:"condition"`
+	Serving    bool           `json:"serving"`
+	Voting     int            `json:"voting"`
+	Needed     int            `json:"needed"`
+	CanLose    int            `json:"can_lose"`
+	Leaving    bool           `json:"leaving"`
+	Shards     int            `json:"shards"`
+	Keys       int            `json:"keys"`
+	UsedBytes  int64          `json:"used_bytes"`
+	LimitBytes int64          `json:"limit_bytes"`
+	Archive    *reportArchive `json:"archive"`
+	Members    []*member      `json:"members"`
+
+	own    bool          // the gathering member belongs to it
+	leader *member       // nil: none
+	newest *memberReport // of the leader, or else with the highest slot; nil: nobody answers
+}
+
+type member struct {
+	Index   int      `json:"member"`
+	Name    string   `json:"name"` // inside a sentence
+	Address string   `json:"address"`
+	State   string   `json:"state"`
+	Votes   bool     `json:"votes"`
+	Silence *float64 `json:"silent_seconds"`  // of a member that is down; null: unknown
+	Cause   string   `json:"cause,omitempty"` // of a missing report; the following fields are then zero
+
+	Version   string  `json:"version"`
+	Uptime    float64 `json:"uptime_seconds"`
+	Lag       *uint64 `json:"lag"`
+	Rate      float64 `json:"rate"`
+	FreeBytes int64   `json:"free_bytes"`
+	LowDisk   bool    `json:"low_disk"`
+	Usage
+
+	report *memberReport // nil: no answer
+}
+
+// The states of a member.
+const (
+	stateLeader   = "leader"
+	stateFollower = "follower"
+	stateWaiting  = "waiting" // has its data, and waits for a majority
+	stateCutOff   = "cut off" // has its data, but no contact with the leader
+	stateLost     = "disk lost"
+	stateEmpty    = "empty" // waits for its group to form
+	stateDown     = "down"
+)
+
+// cluster evaluates the answers.
+func (s *survey) cluster() *cluster {
+	c := &cluster{Findings: []finding{}, Tasks: []task{}}
+	config := s.config()
+	if config != nil {
+		c.Config = &config.Number
+	}
+	for _, listed := range s.groups() {
+		g := s.group(listed)
+		if g.own {
+			c.Self = g.Members[s.own.Member].Address
+		}
+		c.Groups = append(c.Groups, g)
+	}
+	for _, g := range c.Groups {
+		c.examine(g)
+		c.addRecoveries(g)
+	}
+	if config != nil {
+		c.addMigrations()
+		c.examineConfig(config)
+	}
+	c.conclude()
+	return c
+}
+
+func (s *survey) group(listed reportGroup) *group {
+	g := &group{ID: listed.Group, Shards: listed.Shards, Leaving: listed.Leaving, Needed: len(listed.Addresses)/2 + 1, own: listed.Group == s.own.Group}
+	var memberName string
+	switch {
+	case s.own.Config == nil:
+		g.Name, memberName = "the group", "member %d"
+	case g.ID == shardmasters:
+		g.Name, memberName = "the shardmaster group", "shardmaster %d"
+	default:
+		g.Name = fmt.Sprintf("group %d", g.ID)
+		memberName = "member %d of " + g.Name
+	}
+	for i, addr := range listed.Addresses {
+		a := s.answerOf(g.ID, i, addr)
+		m := &member{Index: i, Name: fmt.Sprintf(memberName, i), Address: addr}
+		switch r := a.report; {
+		case r == nil:
+			m.Cause = cause(a.err)
+		case len(r.Members) != len(listed.Addresses):
+			m.Cause = "the process there has other --peers"
+		default:
+			m.report, m.Version, m.Uptime, m.Rate, m.Usage = r, r.Version, r.Uptime, r.Rate, r.Usage
+			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.Disk.FreeBytes < r.Disk.MinFreeBytes && (r.Disk.FreeBytes > 0 || r.Disk.Low) // 0 may mean unknown
+		}
+		g.Members = append(g.Members, m)
+	}
+	g.findLeader()
+	for _, m := range g.Members {
+		if g.classify(m); m.Votes {
+			g.Voting++
+		}
+	}
+	if g.Serving = g.leader != nil && g.Voting >= g.Needed; g.Serving {
+		g.CanLose = g.Voting - g.Needed
+	}
+	if g.newest != nil {
+		g.Archive = g.newest.Archive
+	}
+	if r := g.newest; r != nil && r.Shards != nil {
+		g.Shards, g.Keys, g.UsedBytes, g.LimitBytes = r.Shards.Served, r.Keys, r.Memory.UsedBytes, r.Memory.LimitBytes
+	}
+	return g
+}
+
+// answering yields the members with a report.
+func (g *group) answering(yield func(*member) bool) {
+	for _, m := range g.Members {
+		if m.report != nil && !yield(m) {
+			return
+		}
+	}
+}
+
+func (g *group) inState(state string) []*member {
+	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return m.State != state })
+}
+
+// findLeader takes the leader with the most followers. A deposed one may still claim the role.
+func (g *group) findLeader() {
+	followers := make(map[*member]int)
+	for m := range g.answering {
+		if g.newest == nil || m.report.Slots.Applied > g.newest.Slots.Applied {
+			g.newest = m.report
+		}
+		if m.report.Leader == nil {
+			continue
+		}
+		if named := g.Members[*m.report.Leader]; named.report == nil || named.report.Role == "leader" {
+			if followers[named]++; followers[named] > followers[g.leader] {
+				g.leader = named
+			}
+		}
+	}
+	if g.leader != nil && g.leader.report != nil {
+		g.newest = g.leader.report
+	}
+}
+
+// classify finds the state of a member. The leader decides whether it votes, because the way
+// from the gathering member may fail alone.
+func (g *group) classify(m *member) {
+	r := m.report
+	follows := g.leader != nil && r != nil && r.Leader != nil && *r.Leader == g.leader.Index
+	if g.leader != nil && g.leader.report != nil {
+		seen := g.leader.report.Members[m.Index]
+		follows, m.Lag = seen.Role == "follower", seen.Lag
+	}
+	switch {
+	case m == g.leader:
+		m.State, m.Votes = stateLeader, true
+	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.newest.Role != "forming" && g.newest.Members[m.Index].Role == "recovering"):
+		m.State = stateLost
+	case r != nil && r.Role == "forming":
+		m.State = stateEmpty
+	case follows:
+		m.State, m.Votes = stateFollower, true
+	case r == nil:
+		m.State, m.Silence = stateDown, g.silenceOf(m)
+	case g.leader == nil:
+		m.State, m.Votes = stateWaiting, true
+	default:
+		m.State = stateCutOff
+	}
+}
+
+// silenceOf returns the time since any member has heard this one.
+func (g *group) silenceOf(m *member) (least *float64) {
+	for other := range g.answering {
+		if s := other.report.Members[m.Index].Silence; s != nil && (least == nil || *s < *least) {
+			least = s
+		}
+	}
+	return least
+}
+
+func (c *cluster) group(id uint64) *group {
+	if i := slices.IndexFunc(c.Groups, func(g *group) bool { return g.ID == id }); i >= 0 {
+		return c.Groups[i]
+	}
+	return &group{ID: id, Name: fmt.Sprintf("group %d", id)}
+}

@@ -1,0 +1,205 @@
+package monitor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// world holds the reports of running members by address. "2:1" is member 1 of group 2.
+type world map[string]*memberReport
+
+// add adds a group with a letter for each member: L leads, f follows, w waits for a leader,
+// r lost its disk, e is empty, - is down.
+func (w world) add(group uint64, letters string) world {
+	for i, letter := range letters {
+		r := &memberReport{report: report{Group: group, Member: i, Ready: true, Shards: &reportShards{}}}
+		r.Role = map[rune]string{'L': "leader", 'f': "follower", 'w': "candidate", 'r': "recovering", 'e': "forming"}[letter]
+		r.Disk.Dir, r.Slots.Last = fmt.Sprint("/my data/", i), uint64(i)
+		if leader := strings.Index(letters, "L"); leader >= 0 && letter != 'w' {
+			r.Leader = &leader
+		}
+		for j, other := range letters {
+			r.Members = append(r.Members, reportMember{Address: fmt.Sprint(group, ":", j), Role: map[rune]string{'f': "follower"}[other]})
+		}
+		if letter != '-' {
+			w[r.Members[i].Address] = r
+		}
+	}
+	return w
+}
+
+// sharded returns shardmasters and two groups. Only the shardmasters list group 2.
+func sharded(masters, one, two string) world {
+	w := world{}.add(0, masters).add(1, one).add(2, two)
+	for _, r := range w {
+		r.Config = &reportConfig{Number: 3, Groups: []reportGroup{{Group: 1, Addresses: []string{"1:0", "1:1", "1:2"}}}}
+		if r.Group == shardmasters {
+			r.Config.Groups = append(r.Config.Groups, reportGroup{Group: 2, Addresses: []string{"2:0", "2:1", "2:2"}})
+		}
+	}
+	return w
+}
+
+func (w world) survey(self string) *survey {
+	s := &survey{own: w[self], answers: make(map[string]answer)}
+	if s.own.Config != nil {
+		s.shardmasters = []string{"0:2", "0:0"}
+	}
+	for addrs := s.unasked(); len(addrs) > 0; addrs = s.unasked() {
+		for _, addr := range addrs {
+			text, err := json.Marshal(w[addr])
+			if w[addr] == nil {
+				err = errors.New("dial: connection refused")
+			}
+			s.take(addr, text, err)
+		}
+	}
+	return s
+}
+
+// agreed requires that all members show the same, and returns it.
+func (w world) agreed(t *testing.T) (c *cluster) {
+	t.Helper()
+	shown := make(map[string]bool)
+	for self := range w {
+		c = w.survey(self).cluster()
+		require.Equal(t, self, c.Self)
+		c.Self = ""
+		text, err := json.Marshal(c)
+		require.NoError(t, err)
+		shown[string(text)] = true
+	}
+	require.Len(t, shown, 1)
+	return c
+}
+
+func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
+	plain := func(letters string) world { return world{}.add(1, letters) }
+	with := func(w world, addr string, change func(*memberReport)) world {
+		change(w[addr])
+		return w
+	}
+	low := func(r *memberReport) { r.Disk.Low, r.Disk.FreeBytes, r.Disk.MinFreeBytes = true, 1<<20, 3<<20 }
+	for _, tt := range []struct {
+		world     world
+		condition condition
+		canLose   int
+		text      string
+	}{
+		{plain("fLf"), healthy, 1, "The group survives the loss of one member"},
+		{plain("Lffff"), healthy, 2, "loss of 2 members"},
+		{plain("L"), unreplicated, 0, "only copy"},
+		{plain("Lf"), atRisk, 0, "One more failure stops the group"},
+		{plain("Lf-"), atRisk, 0, "Member 2 is down. Start diskvd at 1:2."},
+		{plain("Lf-ff"), degraded, 1, "Member 2 is down"},
+		{plain("Lfw"), atRisk, 0, "network between 1:2 and 1:0"},
+		{plain("Lrf"), atRisk, 0, "recovers by itself"},
+		{plain("L--"), unavailable, 0, "Start diskvd at 1:1 and 1:2"},
+		{plain("www"), unavailable, 0, "An election"},
+		{plain("wr-"), unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
+		{plain("w-rrr"), unavailable, 0, "Start diskvd at 1:1"},
+		{plain("wrrwr"), unavailable, 0, "--force-new-group --dir '/my data/3'"},
+		{plain("rrr"), unavailable, 0, "backup"},
+		{plain("eee"), unavailable, 0, "diskvctl init 1:0"},
+		{plain("ee-"), unavailable, 0, "Start diskvd at 1:2"},
+		{with(plain("Lff"), "1:1", low), degraded, 1, "2.0 MiB on the disk of /my data/1 at 1:1"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), degraded, 1, "nearly full"},
+		{with(plain("Lff"), "1:0", low), refusing, 1, "Reads and deletes work"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.Full = true }), refusing, 1, "--max-memory"},
+		{with(plain("wLf"), "1:0", func(r *memberReport) { r.Role, r.Leader = "leader", new(0) }), atRisk, 0, "Member 0 runs, but"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Archive = &reportArchive{Lag: 2} }), healthy, 1, "survives"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Archive = &reportArchive{Lag: 90} }), degraded, 1, "the last 1m30s"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Archive = &reportArchive{} }), degraded, 1, "the same --archive"},
+		{sharded("Lff", "fLf", "ffL"), healthy, 1, "Each group survives"},
+		{sharded("Lff", "fL-", "-fL"), atRisk, 0, "stops group 1 or group 2"},
+		{sharded("Lff", "fL-", "---"), unavailable, 0, "keys of group 2 fail"},
+		{sharded("w--", "fLf", "ffL"), atRisk, 0, "Reads and writes work. Without the shardmasters"},
+	} {
+		c := tt.world.agreed(t)
+		text := fmt.Sprint(c.Summary, c.Findings)
+		require.Contains(t, text, tt.text)
+		require.Equal(t, tt.condition, c.Condition, text)
+		require.Equal(t, tt.canLose, c.CanLose, text)
+		for _, dangerous := range []string{"--force-new-group", "diskvctl init"} {
+			require.Equal(t, strings.Contains(tt.text, dangerous), strings.Contains(text, dangerous), text)
+		}
+	}
+}
+
+func TestMemberThatOnlyItsLeaderHearsStillVotes(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	delete(w, "1:2")
+	c := w.survey("1:1").cluster()
+	require.Equal(t, 1, c.CanLose)
+	require.Contains(t, c.Findings[0].Next, "from 1:1 to 1:2")
+}
+
+func TestProgressOfRecoveriesAndMigrations(t *testing.T) {
+	w := sharded("Lff", "Lfr", "Lfr")
+	w["1:2"].Receiving.Bytes, w["1:2"].Receiving.TotalBytes = 10, 40
+	w["2:2"].Slots.Applied, w["2:0"].Slots.Commit = 5, 9
+	w["2:0"].Shards.Moves = []reportMove{{Way: "to", Group: 1, Config: 3, Shards: 60, Kept: 40, Bytes: 900, KeptBytes: 100}}
+	w["1:0"].Shards.Moves = []reportMove{{Way: "from", Group: 2, Config: 3, Shards: 70}}
+	require.Equal(t, []task{
+		{Title: "Member 2 of group 1 copies a snapshot from its leader", Done: 10, Total: 40, Unit: "bytes"},
+		{Title: "Member 2 of group 2 copies the log from its leader", Done: 5, Total: 9, Unit: "slots"},
+		{Title: "Shards move from group 2 to group 1", Done: 100, Total: 1000, Unit: "bytes"},
+	}, w.agreed(t).Tasks)
+}
+
+func TestLeavingGroupCountsUntilItIsDrained(t *testing.T) {
+	for settled, want := range map[uint64]condition{2: unavailable, 3: healthy} {
+		w := sharded("Lff", "Lff", "---")
+		for _, addr := range []string{"0:0", "0:1", "0:2"} {
+			g := &w[addr].Config.Groups[1]
+			g.Leaving, g.Drained, g.Settled = true, new(true), &settled
+		}
+		require.Equal(t, want, w.agreed(t).Condition)
+	}
+	w := sharded("---", "Lff", "---")
+	w["1:0"].Shards.Moves = []reportMove{{Way: "from", Group: 2, Peers: []string{"2:0"}}}
+	require.Equal(t, "group 2 is unavailable", w.agreed(t).Tasks[0].Blocked)
+}
+
+func TestRightsEndAtTheOwnGroup(t *testing.T) {
+	w := sharded("Lff", "Lff", "Lff")
+	for _, r := range w {
+		private := fmt.Sprint("private-", r.Group)
+		r.Slow, r.Programs = []reportSlow{{Arguments: private, Client: private}}, []program{{Origin: Origin{Name: private}}}
+	}
+	c := w.survey("1:1").cluster()
+	for granted, want := range map[rights]int{{}: 0, {Clients: true}: 1, {Arguments: true}: 6, {true, true}: 7} {
+		text, err := json.Marshal(c.shownTo(granted, "2:0"))
+		require.NoError(t, err)
+		require.Equal(t, want, strings.Count(string(text), "private-"))
+		require.Equal(t, want, strings.Count(string(text), "private-1"))
+	}
+}
+
+// Members of different releases exchange reports, so no field may change its name or type.
+func TestReportOfTheFirstReleaseIsUnderstood(t *testing.T) {
+	text, err := os.ReadFile("testdata/report.json")
+	require.NoError(t, err)
+	in := json.NewDecoder(strings.NewReader(string(text)))
+	in.DisallowUnknownFields()
+	require.NoError(t, in.Decode(new(memberReport)))
+}
+
+func FuzzReport(f *testing.F) {
+	w := sharded("Lff", "Lfr", "wrr")
+	for addr, r := range w {
+		text, _ := json.Marshal(r)
+		f.Add(addr, text)
+	}
+	f.Fuzz(func(_ *testing.T, addr string, text []byte) {
+		s := w.survey("1:1")
+		s.take(addr, text, nil)
+		s.cluster().shownTo(rights{}, addr)
+	})
+}

@@ -1,0 +1,266 @@
+package monitor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/paxos"
+)
+
+const (
+	// reportLifetime bounds the work that any number of visitors cause.
+	reportLifetime = 500 * time.Millisecond
+	// gatherTimeout limits the wait for all members together.
+	gatherTimeout = 5 * time.Second
+	// stateTopic asks for a memberReport. The other topics are the names of periods.
+	stateTopic = "state"
+	// shardmasters is the number of their group.
+	shardmasters = 0
+)
+
+// memberReport describes a member to another one. It holds private data; see [cluster.shownTo].
+type memberReport struct {
+	report
+	Rate     float64      `json:"rate"` // reads and writes in the last second
+	Usage    Usage        `json:"usage"`
+	Programs []program    `json:"programs"`
+	Slow     []reportSlow `json:"slow"`
+}
+
+// Report returns the JSON for another member's question: the state, or the points of a period.
+func (m *Monitor) Report(topic string) ([]byte, error) {
+	if topic != stateTopic {
+		i, err := periodNamed(topic)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(m.trends.points(i))
+	}
+	own, err := m.ownReport()
+	if err != nil {
+		return nil, err
+	}
+	r := *own
+	if r.Config != nil && r.Group != shardmasters { // the traffic would grow with the square of the groups
+		r.Config = &reportConfig{Number: r.Config.Number, Settled: r.Config.Settled}
+	}
+	return json.Marshal(r)
+}
+
+func (m *Monitor) ownReport() (*memberReport, error) {
+	return m.own.get(reportLifetime/2, func(*memberReport) (*memberReport, error) {
+		state, err := m.report(math.MaxInt64)
+		if err != nil {
+			return nil, err
+		}
+		r := &memberReport{report: *state}
+		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
+		if points := m.trends.points(0); len(points) > 0 {
+			r.Rate = points[len(points)-1][columnReads] + points[len(points)-1][columnWrites]
+		}
+		if r.Group != shardmasters { // their clients are the groups
+			r.addClients(m.clients)
+			r.addSlow(m.metrics)
+		}
+		return r, nil
+	})
+}
+
+func decodeReport(text []byte) (*memberReport, error) {
+	r := new(memberReport)
+	if err := json.Unmarshal(text, r); err != nil {
+		return nil, fmt.Errorf("malformed report: %w", err)
+	}
+	size := len(r.Members)
+	if size > paxos.MaxReplicas || r.Member < 0 || r.Member >= size || r.Leader != nil && (*r.Leader < 0 || *r.Leader >= size) {
+		return nil, errors.New("malformed report")
+	}
+	return r, nil
+}
+
+// survey holds the answers of the members at one time.
+type survey struct {
+	own          *memberReport
+	shardmasters []string          // from the options; they may be incomplete, or in any order
+	answers      map[string]answer // by address
+}
+
+// answer has a report, or the reason for its absence.
+type answer struct {
+	report *memberReport
+	err    error
+}
+
+// gather returns the state of the cluster. Members send reports only while somebody asks.
+func (m *Monitor) gather() (*cluster, error) {
+	return m.cluster.get(reportLifetime, func(*cluster) (*cluster, error) {
+		own, err := m.ownReport()
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), gatherTimeout)
+		defer cancel()
+		s := &survey{own: own, shardmasters: m.node.Options().Shardmasters, answers: make(map[string]answer)}
+		for addrs := s.unasked(); len(addrs) > 0; addrs = s.unasked() { // an answer may name further members
+			m.router.Reports(ctx, addrs, stateTopic, s.take)
+		}
+		return s.cluster(), nil
+	})
+}
+
+func (s *survey) take(addr string, text []byte, err error) {
+	a := answer{err: err}
+	if err == nil {
+		a.report, a.err = decodeReport(text)
+	}
+	s.answers[addr] = a
+}
+
+// unasked returns the known addresses without an answer.
+func (s *survey) unasked() (addrs []string) {
+	for _, g := range s.groups() {
+		for i, addr := range g.Addresses {
+			if s.answerOf(g.Group, i, addr) == (answer{}) {
+				addrs = append(addrs, addr)
+			}
+		}
+	}
+	return addrs
+}
+
+// answerOf returns the answer of a member.
+func (s *survey) answerOf(group uint64, member int, addr string) answer {
+	if group == s.own.Group && member == s.own.Member {
+		return answer{report: s.own}
+	}
+	a := s.answers[addr]
+	if r := a.report; r != nil && (r.Group != group || r.Member != member || r.Service != s.own.Service && group == s.own.Group) {
+		return answer{err: fmt.Errorf("member %d of group %d has this address", r.Member, r.Group)}
+	}
+	return a
+}
+
+// config returns the newest known config, or nil in a plain group. It prefers that of a
+// shardmaster, which also lists the leaving groups.
+func (s *survey) config() *reportConfig {
+	newest := s.own.Config
+	if newest == nil {
+		return nil
+	}
+	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
+		if r := s.answers[addr].report; r != nil && r.Group == shardmasters && r.Config != nil &&
+			(r.Config.Number > newest.Number || r.Config.Number == newest.Number && r.Ready) {
+			newest = r.Config
+		}
+	}
+	return newest
+}
+
+// groups returns all known groups by number, each with its addresses in the order of its members.
+func (s *survey) groups() (out []reportGroup) {
+	all := map[uint64]reportGroup{s.own.Group: {Group: s.own.Group, Addresses: s.own.addresses()}}
+	if s.own.Group != shardmasters && len(s.shardmasters) > 0 {
+		all[shardmasters] = reportGroup{Addresses: s.shardmasters}
+	}
+	if c := s.config(); c != nil {
+		for _, g := range slices.Concat(s.sources(), c.Groups) {
+			// Drained refers to the settled config, which may precede the leave.
+			drained := g.Leaving && g.Drained != nil && *g.Drained && g.Settled != nil && *g.Settled >= c.Number
+			if all[g.Group] = g; (drained || g.Forfeited) && g.Group != s.own.Group {
+				delete(all, g.Group)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		g := all[id]
+		if g.Addresses = s.addressesOf(g); len(g.Addresses) > 0 {
+			out = append(out, g)
+		}
+	}
+	return out
+}
+
+// sources returns the groups from which leaders await shards. The config may lack them.
+func (s *survey) sources() (out []reportGroup) {
+	for _, a := range append(slices.Collect(maps.Values(s.answers)), answer{report: s.own}) {
+		if r := a.report; r != nil && r.Role == "leader" && r.Shards != nil {
+			for _, move := range r.Shards.Moves {
+				if move.Way == "from" {
+					out = append(out, reportGroup{Group: move.Group, Addresses: move.Peers, Leaving: true})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// addressesOf returns the given addresses of a group, unless a member contradicts their
+// number or order. Then it returns the --peers of that member.
+func (s *survey) addressesOf(g reportGroup) []string {
+	if g.Group == s.own.Group && len(g.Addresses) != len(s.own.Members) {
+		return s.own.addresses()
+	}
+	for i, addr := range g.Addresses {
+		if r := s.answers[addr].report; r != nil && r.Config != nil && r.Group == g.Group && (r.Member != i || len(r.Members) != len(g.Addresses)) {
+			if g.Group == s.own.Group {
+				r = s.own
+			}
+			return r.addresses()
+		}
+	}
+	return g.Addresses
+}
+
+func (r *report) addresses() (addrs []string) {
+	for _, m := range r.Members {
+		addrs = append(addrs, m.Address)
+	}
+	return addrs
+}
+
+// cause returns the innermost reason of a failed request, such as "connection refused".
+func cause(err error) string {
+	text := fmt.Sprint(err)
+	if i := strings.LastIndex(text, ": "); i >= 0 && !strings.HasPrefix(text, "ERR") {
+		text = text[i+2:]
+	}
+	return shorten(text)
+}
+
+// gatherCharts returns the combined points of all members that answer.
+func (m *Monitor) gatherCharts(period int) ([]point, error) {
+	p := periods[period]
+	return m.charts[period].get(reportLifetime*time.Duration(min(p.step, 20)), func(earlier []point) ([]point, error) {
+		c, err := m.gather()
+		if err != nil {
+			return nil, err
+		}
+		var others []string
+		for _, g := range c.Groups {
+			for member := range g.answering {
+				if member.Address != c.Self {
+					others = append(others, member.Address)
+				}
+			}
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), gatherTimeout)
+		defer cancel()
+		chart := newChart(p, time.Now())
+		chart.add(m.trends.points(period))
+		m.router.Reports(ctx, others, p.name, func(_ string, text []byte, err error) {
+			var points []point
+			if err == nil && json.Unmarshal(text, &points) == nil {
+				chart.add(points)
+			}
+		})
+		chart.keep(earlier)
+		return chart.points(), nil
+	})
+}

@@ -1,0 +1,162 @@
+// The state of the cluster. The server judges it, and this script only shows the result.
+const conditions = {
+  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], migrating: ['Migrating', 'busy'], degraded: ['Needs attention', 'warn'],
+  'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
+};
+const headline = x => conditions[x.condition][0], tone = x => conditions[x.condition][1];
+const membersOf = c => c.groups.flatMap(g => g.members);
+const patience = 8000;
+let last = null, heardAt = Date.now(), failed = false, selected = '';
+
+function finding(f) {
+  return h('div', 'finding ' + tone(f), h('b', '', f.text), h('div', 'next', h('b', '', 'Next step'), h('p', '', f.next),
+    f.commands && h('pre', '', f.commands.map(text => h('span', text.startsWith('#') ? 'muted' : '', text)))));
+}
+
+// progress has the recent [time, remaining work] of each task, for the estimate of its end.
+let progress = new Map();
+
+function followTasks(tasks) {
+  const now = Date.now() / 1000;
+  progress = new Map(tasks.map(t => [t.title, [...(progress.get(t.title) || []).slice(-30), [now, t.total - t.done]]]));
+}
+
+function estimate(t) {
+  const seen = progress.get(t.title), [begun, before] = seen[0], [now, left] = seen.at(-1);
+  if (left >= before) return now - begun > 20 ? ' · no progress: see the logs of the members' : '';
+  return left > 0 ? ' · about ' + age(1 + left * (now - begun) / (before - left)) + ' left' : '';
+}
+
+function task(t) {
+  const share = t.total ? Math.min(t.done / t.total, .99) : 0; // a complete task disappears
+  const amount = t.unit === 'bytes' ? bytes(t.done) + ' of ' + bytes(t.total) : whole(t.done) + ' of ' + whole(t.total) + ' ' + t.unit;
+  return h('div', 'task ' + (t.blocked ? 'bad' : 'busy'),
+    h('p', 'bar', h('b', '', t.title), t.blocked && h('span', 'bad', 'Blocked: ' + t.blocked),
+      h('span', 'push', Math.floor(100 * share) + ' % · ' + amount + (t.blocked ? '' : estimate(t)))),
+    h('progress', { value: share, 'aria-label': t.title }));
+}
+
+function totals(c) {
+  const members = membersOf(c), voting = sum(c.groups, g => g.voting);
+  const total = (value, name, kind = '') => h('p', kind, h('b', '', value), h('span', 'muted', name));
+  const stopped = c.groups.some(g => !g.serving), alarm = stopped ? 'bad' : 'warn';
+  return [
+    total(voting + ' of ' + members.length, 'members vote', voting < members.length ? alarm : ''),
+    !stopped && total(c.can_lose ? plural(c.can_lose, 'member') : 'No member', c.config === null ? 'may fail' : 'may fail in the weakest group', c.can_lose ? '' : alarm),
+    total(whole(sum(c.groups, g => g.keys)), 'keys'), total(bytes(sum(c.groups, g => g.used_bytes)), 'data'),
+    total(rate(sum(members, m => m.rate)), 'commands/s'), total(whole(sum(members, m => m.connections)), 'clients'),
+  ];
+}
+
+function member(g, m, mixed) {
+  const recovers = m.state === 'disk lost' && g.serving;
+  const kind = m.low_disk || !m.votes && !recovers ? 'bad' : recovers || m.cause || !g.serving ? 'warn' : 'good';
+  const state = recovers ? 'recovering' : m.state === 'waiting' ? 'has its data' : m.low_disk && m.votes ? 'disk full' : m.state;
+  const lines = m.cause
+    ? [m.address, m.cause + (m.silent_seconds === null ? '' : ' · silent for ' + age(m.silent_seconds))]
+    : [m.address + (mixed ? ' · ' + m.version : '') + ' · up ' + age(m.uptime_seconds),
+      bytes(m.free_bytes) + ' free' + (m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
+  return h('a', { class: 'member ' + kind, href: '#details', 'data-address': m.address },
+    h('p', 'bar', h('b', '', 'Member ' + m.member), h('span', kind === 'good' && m.state !== 'leader' ? 'state' : 'state strong', state)),
+    lines.map(text => h('small', '', text)));
+}
+
+function group(c, g, mixed) {
+  const masters = c.config !== null && g.group === 0;
+  const reserve = g.serving ? 'can lose ' + (g.can_lose || 'none') : g.needed + ' needed';
+  const content = masters ? ['config ' + whole(c.config)] : [
+    g.members.every(m => m.cause) ? 'content unknown' : (c.config === null ? '' : plural(g.shards, 'shard') + ' · ') + plural(g.keys, 'key'),
+    g.limit_bytes && bytes(g.used_bytes) + ' of ' + bytes(g.limit_bytes) + ' memory'];
+  if (g.archive) content.push(g.archive.failing ? 'archive fails' : 'archive lags ' + age(g.archive.lag_seconds));
+  return h('section', { class: 'group', id: 'group-' + g.group },
+    h('div', '', h('h3', '', masters ? 'Shardmasters' : 'Group ' + g.group + (g.leaving ? ', leaving' : '')),
+      h('span', !g.serving ? 'bad' : g.can_lose ? '' : 'warn', g.voting + ' of ' + g.members.length + ' vote, ' + reserve),
+      content.map(text => h('small', '', text))),
+    h('div', 'members', g.members.map(m => member(g, m, mixed))));
+}
+
+// privacy explains the data that the visitor does not see.
+function privacy(c, granted, what, rule) {
+  if (!granted) return h('p', 'muted', what + ' are hidden. They need the login of a user with a password and ' + rule + '.');
+  return c.config !== null && h('p', 'muted', what + ' of other groups are on the pages of their members.');
+}
+
+function slow(c) {
+  if (c.slow.length === 0) return [h('p', 'muted', 'No recent command of a client was slow.')];
+  return [table([
+    ['time', '', s => Date.now() / 1000 - s.time < 43200 ? clock(s.time * 1000) : new Date(s.time * 1000).toLocaleString('en-GB')],
+    ['at', 'wide', s => s.member], ['duration', 'num', s => seconds(s.seconds)], ['slowest stage', 'apart', s => s.stage],
+    ['command', 'long', s => h('code', '', s.command + ' ' + (s.arguments || ''))], c.rights.arguments && ['client', 'wide', s => s.client],
+  ], c.slow), privacy(c, c.rights.arguments, 'Arguments', '+slowlog|get')];
+}
+
+function clients(c) {
+  const usage = [['connections', 'num', u => whole(u.connections)], ['blocked', 'num', u => whole(u.blocked)],
+    ['subscribed', 'num wide', u => whole(u.subscribed)], ['unread replies', 'num wide', u => bytes(u.unsent_bytes)]];
+  const busy = membersOf(c).filter(m => m.connections > 0);
+  if (busy.length === 0) return [h('p', 'muted', 'No client is connected.')];
+  return [table([['at', '', m => m.name], ...usage], busy),
+    c.programs.length > 0 && table([...['host', 'user', 'name', 'library'].map(name => [name, 'long', p => p[name] || '–']), ...usage], c.programs),
+    privacy(c, c.rights.clients, 'Hosts, users and names', '+client|list')];
+}
+
+const facts = s => [
+  { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
+  { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', data: bytes(s.disk.data_bytes), free: bytes(s.disk.free_bytes) },
+  { keys: whole(s.keys), 'with expiry': whole(s.expires), sessions: whole(s.sessions), connections: whole(s.clients), 'queued commands': whole(s.commands_queued) },
+  { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(s.members[s.member].epoch), starts: whole(s.members[s.member].boot) },
+];
+
+function details(c) {
+  const s = c.details, m = membersOf(c).find(m => m.address === c.selected);
+  const head = h('div', 'bar', h('h2', '', capital(m ? m.name : c.selected)), h('span', 'muted', 'click a member above for its details'));
+  if (!s) return [head, h('p', '', 'The member does not answer.')];
+  const notes = [s.address + ' · ' + s.disk.dir + ' · diskv ' + s.version + ' · cluster ' + s.cluster,
+    ...(s.why ? [capital(s.why)] : s.members.filter(peer => peer.problem).map(peer => 'Connection to member ' + peer.member + ': ' + peer.problem))];
+  return [head, ...notes.map(text => h('p', 'note', text)),
+    h('div', { id: 'facts' }, facts(s).map(list => h('dl', '', Object.entries(list).flatMap(([name, value]) => [h('dt', '', name), h('dd', '', value)])))),
+    s.commands.length > 0 && table([
+      ['command', '', x => x.name], ['calls', 'num', x => whole(x.calls)], ['failed', 'num', x => whole(x.failed)], ['refused', 'num', x => whole(x.rejected)],
+      ...['p50', 'p99'].map(q => [q, 'num', x => x.calls ? seconds(x[q]) : '–']),
+    ], s.commands)];
+}
+
+function show(c) {
+  const members = membersOf(c), versions = [...new Set(members.map(m => m.version).filter(Boolean))];
+  say($('what'), versions.join(' and ') + ' · seen from ' + members.find(m => m.address === c.self).name);
+  cls($('outlook'), 'banner ' + tone(c));
+  say($('state'), headline(c));
+  say($('summary'), c.summary);
+  render($('findings'), c.findings.map(finding));
+  followTasks(c.tasks);
+  render($('tasks'), c.tasks.map(task));
+  render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
+  for (const [id, describe] of Object.entries({ totals, slow, clients, details })) render($(id), describe(c));
+  $('main').hidden = false;
+}
+
+// showFresh marks the page as live or stale.
+function showFresh() {
+  const gone = failed || !document.hidden && Date.now() - heardAt > patience; // a hidden tab asks seldom
+  document.body.classList.toggle('stale', gone);
+  $('gone').hidden = !gone;
+  cls($('fresh'), 'push ' + (gone ? 'gone' : last ? 'live' : ''));
+  say($('fresh'), gone ? 'stale' : last ? 'live' : 'loading');
+  say($('gone-text'), location.host + ' has not answered since ' + clock(heardAt) + (last ? '. The data below is stale.' : '.'));
+  document.title = (gone ? 'No answer · ' : last ? headline(last) + ' · ' : '') + 'diskv';
+}
+
+const askCluster = poll(() => '/cluster.json?member=' + encodeURIComponent(selected), c => {
+  failed = !c;
+  if (c) {
+    heardAt = Date.now();
+    show(last = c);
+  }
+  showFresh();
+});
+setInterval(showFresh, 1000);
+document.addEventListener('visibilitychange', askCluster);
+$('groups').addEventListener('click', e => {
+  selected = e.target.closest('.member')?.dataset.address || selected;
+  askCluster();
+});
