@@ -49,6 +49,11 @@ func (c *Conn) Read(b []byte) (int, error) {
 	}
 	cost := n * byteCost
 	if !c.spoke.Swap(true) {
+		// Begun logins go first. Otherwise a burst would displace each one before its end.
+		if !c.take(c.host.beginning) {
+			return 0, net.ErrClosed
+		}
+		defer func() { <-c.host.beginning }()
 		cost += speakingCost
 	}
 	if c.Charge(cost); !c.awaitTurn() {

@@ -44,6 +44,7 @@ type host struct {
 	addr      netip.Addr
 	strangers list.List     // the oldest first
 	asking    chan struct{} // has an element while one of them waits at Lobby.turns
+	beginning chan struct{} // has an element while one of them waits for its first turn
 }
 
 func (h *host) oldest() *Conn { return h.strangers.Front().Value.(*Conn) }
@@ -69,7 +70,7 @@ func (l *Lobby) Enter(socket net.Conn) *Conn {
 	if c.host = l.hosts[addr]; c.host != nil {
 		l.ranking.Delete(c.host)
 	} else {
-		c.host = &host{addr: addr, asking: make(chan struct{}, 1)}
+		c.host = &host{addr: addr, asking: make(chan struct{}, 1), beginning: make(chan struct{}, 1)}
 		l.hosts[addr] = c.host
 	}
 	l.count++

@@ -2,6 +2,8 @@ package lobby
 
 import (
 	"net"
+	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,5 +96,26 @@ func TestHostsTakeTurns(t *testing.T) {
 		require.Zero(t, time.Since(start))
 		next(3)
 		require.Equal(t, turnTime, time.Since(start), "a blocked stranger loses its turn")
+	})
+}
+
+// After the failure of a member, all its clients connect at once.
+func TestBurstOfLoginsDisplacesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(2 * maxCost) // for 36 strangers that speak
+		l.turns = make(chan struct{}, 1)
+		var logins sync.WaitGroup
+		conns := enter(l, make([]byte, 150)...)
+		for _, c := range conns {
+			logins.Go(func() {
+				for range 4 {
+					_, _ = c.Read(make([]byte, 1))
+					time.Sleep(turnTime / 10)
+				}
+				c.Admit()
+			})
+		}
+		logins.Wait()
+		require.False(t, slices.ContainsFunc(conns, isClosed))
 	})
 }
