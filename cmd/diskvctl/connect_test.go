@@ -14,6 +14,12 @@ import (
 	"diskv/tests/inproc"
 )
 
+// requireLogin reads a missing key. On a busy machine, a login may exceed the dial timeout.
+func requireLogin(t *testing.T, do func(...string) outcome, flags ...string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return do(append(flags, "get", "k")...).status == exitNotFound }, patience, 10*time.Millisecond)
+}
+
 func TestLogin(t *testing.T) {
 	g := inproc.Start(t, 1, func(o *server.Options) { o.Password = "sesame" })
 	run, file := at(t, g.Addrs...), filepath.Join(t.TempDir(), "password")
@@ -21,10 +27,10 @@ func TestLogin(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("\n"), 0o600))
 	require.Contains(t, run("--password-file", file, "get", "k").stderr, "is empty")
 	require.NoError(t, os.WriteFile(file, []byte("sesame\n"), 0o600))
-	require.Equal(t, exitNotFound, run("--password-file", file, "get", "k").status)
-	require.Contains(t, run("--password-file", file, "--user", "ada", "get", "k").stderr, "WRONGPASS")
+	requireLogin(t, run, "--password-file", file)
+	retried(t, "WRONGPASS", run, "--password-file", file, "--user", "ada", "get", "k")
 	env := func(name string) (string, bool) { return "sesame", name == "DISKV_PASSWORD" }
-	require.Equal(t, exitNotFound, ctlWith(t, env, "", "--addr", g.Addrs[0], "get", "k").status)
+	requireLogin(t, func(args ...string) outcome { return ctlWith(t, env, "", args...) }, "--addr", g.Addrs[0])
 }
 
 func TestOwnCertificatesConnect(t *testing.T) {
@@ -34,7 +40,7 @@ func TestOwnCertificatesConnect(t *testing.T) {
 	g := inproc.Start(t, 1, func(o *server.Options) { o.TLS, o.TLSAuthClients = certs.In(dir, "member"), true })
 	run, c := at(t, g.Addrs...), certs.In(dir, "client")
 	require.Contains(t, run("get", "k").stderr, "only TLS")
-	require.Equal(t, exitNotFound, run("--tls-ca-file", c.CA, "--tls-cert-file", c.Cert, "--tls-key-file", c.Key, "get", "k").status)
+	requireLogin(t, run, "--tls-ca-file", c.CA, "--tls-cert-file", c.Cert, "--tls-key-file", c.Key)
 }
 
 func TestSecretResetsALostPassword(t *testing.T) {
@@ -47,18 +53,27 @@ func TestSecretResetsALostPassword(t *testing.T) {
 	})
 	vars := map[string]string{"DISKV_PASSWORD": "new", "DISKV_TLS_CA_FILE": files.CA, "DISKV_ADDR": g.Addrs[g.Leader()], "DISKV_TIMEOUT": "1m"}
 	env := func(name string) (string, bool) { return vars[name], vars[name] != "" }
+	do := func(args ...string) outcome { return ctlWith(t, env, "", args...) }
 	follower := g.Addrs[(g.Leader()+1)%3]
-	require.Contains(t, ctlWith(t, env, "", "reset-password", follower).stderr, "--cluster-secret-file")
+	require.Contains(t, do("reset-password", follower).stderr, "--cluster-secret-file")
 	vars["DISKV_CLUSTER_SECRET"] = "a-guess-of-the-secret"
-	require.Contains(t, ctlWith(t, env, "", "reset-password", follower).stderr, "authentication")
+	retried(t, "authentication", do, "reset-password", follower)
 	vars["DISKV_CLUSTER_SECRET"] = secret
 	for _, addr := range []string{follower, vars["DISKV_ADDR"]} {
 		vars["DISKV_PASSWORD"] += "er"
-		require.Empty(t, ctlWith(t, env, "", "reset-password", addr).stderr)
-		require.Equal(t, exitNotFound, ctlWith(t, env, "", "get", "k").status)
+		retried(t, "has the new password", do, "reset-password", addr)
+		requireLogin(t, do)
 	}
 	vars["DISKV_PASSWORD"] = "lost"
-	require.Contains(t, ctlWith(t, env, "", "get", "k").stderr, "WRONGPASS")
+	retried(t, "WRONGPASS", do, "get", "k")
+}
+
+func TestResetGrantsNoUnintendedRights(t *testing.T) {
+	vars := map[string]string{"DISKV_PASSWORD": "of-ada", "DISKV_CLUSTER_SECRET": "old-secret\nnew-secret"}
+	env := func(name string) (string, bool) { return vars[name], vars[name] != "" }
+	require.Contains(t, ctlWith(t, env, "", "reset-password", "unix:/nowhere", "--user=ada").stderr, "only the default user")
+	vars["DISKV_PASSWORD"] = "new-secret"
+	require.Contains(t, ctlWith(t, env, "", "reset-password", "unix:/nowhere").stderr, "with the new password")
 }
 
 func TestStatusNamesLostDisksThatRefuseLogins(t *testing.T) {

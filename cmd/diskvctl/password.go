@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +30,9 @@ Restart a single node with --cluster-secret-file first.`,
 			switch {
 			case err != nil:
 				return err
-			case secret == "" || a.options.Password == "" || secret == a.options.Password:
+			case a.options.User != "" && a.options.User != acl.Default:
+				return cli.Usage("--user %s: this command resets only the default user, which can then send ACL SETUSER", a.options.User)
+			case secret == "" || a.options.Password == "" || slices.Contains(transport.Secret(secret).Lines(), transport.Secret(a.options.Password)):
 				return cli.Usage("give the members' --cluster-secret-file, and a --password-file with the new password")
 			}
 			edit := "ACL SETUSER default on allkeys allchannels allcommands resetpass #" + acl.Hash(a.options.Password)
