@@ -38,8 +38,11 @@ func secured(o *server.Options) {
 // awaitUsers waits until a member has loaded users that demand a login.
 func (g *group) awaitUsers(i int) {
 	g.t.Helper()
-	c := g.dial(i)
-	require.Eventually(g.t, func() bool { return c.do("ECHO x") == noAuth }, patience, 2*time.Millisecond)
+	require.Eventually(g.t, func() bool {
+		c := g.dial(i) // a stranger that asks for long loses its connection
+		defer c.Close()
+		return c.do("ECHO x") == noAuth
+	}, patience, 5*time.Millisecond)
 }
 
 func (g *group) logIn(i int, credentials string) *conn {
