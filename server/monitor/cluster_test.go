@@ -140,6 +140,14 @@ func TestMemberThatOnlyItsLeaderHearsStillVotes(t *testing.T) {
 	require.Contains(t, c.Findings[0].Next, "from 1:1 to 1:2")
 }
 
+func TestFullDisksAreOneFinding(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	for _, r := range w {
+		r.Disk.Low, r.Disk.MinFreeBytes, r.Disk.SnapshotFailed = true, 1<<20, true
+	}
+	require.Len(t, w.agreed(t).Findings, 1)
+}
+
 func TestProgressOfRecoveriesAndMigrations(t *testing.T) {
 	w := sharded("Lff", "Lfr", "Lfr")
 	w["1:2"].Receiving.Bytes, w["1:2"].Receiving.TotalBytes = 10, 40

@@ -58,7 +58,7 @@ func (c *cluster) examine(g *group) {
 		if r.StateDiffers {
 			c.find(g, degraded, m.Name+" reports that the states of the members differ", "Read its log, and follow docs/operations.md, Members that differ.")
 		}
-		if r.Disk.SnapshotFailed {
+		if r.Disk.SnapshotFailed && !m.LowDisk { // a low disk has its own finding
 			c.find(g, degraded, m.Name+" cannot write a snapshot, so its log grows", "Check the disk of "+m.place()+". The log of the process has the error.")
 		}
 		if r.Disk.SlowSyncs {
