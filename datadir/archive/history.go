@@ -22,7 +22,8 @@ type History struct {
 	Segments  []Object     // by first slot
 	Marks     []MarkNumber // of shardmasters; ascending
 
-	store blob.Store // the whole archive
+	store   blob.Store // the whole archive
+	missing string     // describes slots that HEAD counts after the last object
 }
 
 // Location returns the place of the history, in the form that [Find] takes.
@@ -101,7 +102,25 @@ func FindAll(ctx context.Context, location string) ([]*History, error) {
 	if err == nil && len(all) == 0 {
 		err = fmt.Errorf("%s holds no backup: name the location of diskvd --archive or diskvctl backup --to", location)
 	}
+	for _, h := range all {
+		if err := h.checkEnd(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return all, err
+}
+
+// checkEnd compares the listing with HEAD. Nothing else reveals the loss of the last objects.
+func (h *History) checkEnd(ctx context.Context) error {
+	head, err := readHead(ctx, h.store, h.ID)
+	if err != nil || head.Slot <= h.Newest().Slot {
+		return err
+	}
+	now, err := Open(ctx, h.store, h.ID) // a leader may have written since the listing
+	if last := now.Newest().Slot; err == nil && last < head.Slot {
+		h.missing = fmt.Sprintf("slots %d to %d are missing at the end: if this is a copy, copy it again", last+1, head.Slot)
+	}
+	return err
 }
 
 // Find returns the only history at a location.
@@ -249,11 +268,12 @@ type Summary struct {
 	Spans     []Span       `json:"spans"`
 	Newest    Point        `json:"newest"`
 	Marks     []MarkNumber `json:"marks,omitempty"`
+	Missing   string       `json:"missing,omitempty"`
 }
 
 // Summary describes the history.
 func (h *History) Summary() Summary {
-	return Summary{h.Location(), len(h.Snapshots), len(h.Segments), h.Bytes(), h.Spans(), h.Newest(), h.Marks}
+	return Summary{h.Location(), len(h.Snapshots), len(h.Segments), h.Bytes(), h.Spans(), h.Newest(), h.Marks, h.missing}
 }
 
 // String returns a heading, and a line for each span and each gap.
@@ -272,6 +292,9 @@ func (s Summary) String() string {
 	}
 	if s.Newest.Slot > end.Slot {
 		text += fmt.Sprintf("  GAP         the entries up to %v have no snapshot yet\n", s.Newest)
+	}
+	if s.Missing != "" {
+		text += "  GAP         " + s.Missing + "\n"
 	}
 	if n := len(s.Marks); n > 0 {
 		text += fmt.Sprintf("  marks       %d, from %v to %v\n", n, s.Marks[0], s.Marks[n-1])

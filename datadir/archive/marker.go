@@ -65,7 +65,7 @@ func (w *Writer) savePending(ctx context.Context) (lacking *mark.Position, err e
 		if k.saved.reaches(p) {
 			continue
 		}
-		if head, err := w.readHead(ctx, historyOf(p)); err != nil || uint64(head.Slot) < p.Slot {
+		if head, err := readHead(ctx, w.o.Store, historyOf(p)); err != nil || uint64(head.Slot) < p.Slot {
 			return &p, err
 		}
 	}

@@ -55,6 +55,9 @@ func (s *State) Point() Point { return pointOf(s.Header.Position()) }
 // the group's state. If a snapshot is damaged, it starts from an older one.
 func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*State, error) {
 	var notes []string
+	if h.missing != "" {
+		notes = append(notes, h.missing)
+	}
 	if to.Slot == 0 && to.Time.IsZero() {
 		if to.Slot = h.End().Slot; to.Slot < h.Newest().Slot {
 			notes = append(notes, fmt.Sprintf("the group went on until %v, but that part of the archive follows a gap", h.Newest()))

@@ -63,6 +63,27 @@ func TestDamagedObjects(t *testing.T) {
 	r.refuses(Target{Slot: 9}, "is damaged")
 }
 
+func TestIncompleteCopyIsReported(t *testing.T) {
+	r, location := archived(t, "v"), t.TempDir()
+	copied, err := blob.Open(location)
+	require.NoError(t, err)
+	for _, name := range []string{headName, r.history().Segments[0].name()} {
+		require.NoError(t, copied.Put(t.Context(), r.id.key(name), bytes.NewReader(r.get(name))))
+	}
+	h, err := Find(t.Context(), location)
+	require.NoError(t, err)
+	require.Contains(t, h.Summary().String(), "slots 4 to 12 are missing")
+	s, err := h.Replay(t.Context(), Target{}, nil)
+	require.NoError(t, err)
+	require.Equal(t, []string{h.missing}, s.Notes)
+
+	live := r.history()
+	r.choose(1)
+	r.work(r.writers[0])
+	require.NoError(t, live.checkEnd(t.Context()))
+	require.Empty(t, live.missing, "the archive has only grown")
+}
+
 func TestEveryByteOfASegmentIsChecked(t *testing.T) {
 	r := archived(t, "v")
 	o := r.history().Segments[0]

@@ -202,7 +202,7 @@ func (w *Writer) flush(ctx context.Context) error {
 	if id == (ID{}) {
 		return nil
 	}
-	head, err := w.readHead(ctx, id)
+	head, err := readHead(ctx, w.o.Store, id)
 	if err != nil {
 		return err
 	}
@@ -231,8 +231,8 @@ func (w *Writer) flush(ctx context.Context) error {
 	}
 }
 
-func (w *Writer) readHead(ctx context.Context, id ID) (replica.Position, error) {
-	body, err := w.o.Store.Get(ctx, id.key(headName))
+func readHead(ctx context.Context, store blob.Store, id ID) (replica.Position, error) {
+	body, err := store.Get(ctx, id.key(headName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return replica.Position{}, nil
 	} else if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/internal/resp"
@@ -26,11 +27,14 @@ const (
 	backupChunkBytes = 512 << 10
 	// backupIdle ends the backup of a silent client, because it keeps overwritten data in memory.
 	backupIdle = 2 * time.Minute
+	// maxBackups limits the concurrent backups for the same reason.
+	maxBackups = 4
 )
 
 // backup is the snapshot that a connection reads.
 type backup struct {
-	content io.ReadCloser
+	content io.Reader
+	release func()
 	idle    *time.Timer
 }
 
@@ -43,7 +47,17 @@ func beginBackup(c *client, _ [][]byte) {
 		c.fail("TRYAGAIN " + err.Error())
 		return
 	}
-	c.backup = &backup{content, time.AfterFunc(backupIdle, func() { _ = content.Close() })}
+	running := &c.server.backups
+	release := sync.OnceFunc(func() {
+		_ = content.Close()
+		running.Add(-1)
+	})
+	if running.Add(1) > maxBackups {
+		release()
+		c.fail("ERR too many backups are running: wait until one has ended")
+		return
+	}
+	c.backup = &backup{content, release, time.AfterFunc(backupIdle, release)}
 	c.out = resp.AppendBulk(c.out, []byte(key))
 }
 
@@ -67,7 +81,7 @@ func readBackup(c *client, _ [][]byte) {
 func (c *client) endBackup() {
 	if b := c.backup; b != nil {
 		b.idle.Stop()
-		_ = b.content.Close()
+		b.release()
 		c.backup = nil
 	}
 }

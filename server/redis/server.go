@@ -66,6 +66,7 @@ type Server struct {
 	maxClients atomic.Int64
 	nextID     atomic.Uint64
 	blocked    atomic.Int64 // see setBlocked
+	backups    atomic.Int64 // running
 	stopping   atomic.Bool  // set before the deadlines of all connections
 
 	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
