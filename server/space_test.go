@@ -140,3 +140,21 @@ type freeSpace struct {
 }
 
 func (f freeSpace) FreeBytes(string) (int64, error) { return f.free() }
+
+// A large reserve takes many seconds to write.
+func TestLowDiskDoesNotWaitForTheReserve(t *testing.T) {
+	t.Parallel()
+	slow := vfs.Hook(func(op *vfs.Op) error {
+		if op.Kind != vfs.OpCreate || filepath.Base(op.Path) != "RESERVE" {
+			return nil
+		}
+		<-t.Context().Done()
+		return t.Context().Err()
+	})
+	g := steadyGroup(t, 1, func(o *server.Options) {
+		o.MinFreeBytes = 1 << 30
+		o.FS = freeSpace{slow.FS(vfs.OS), func() (int64, error) { return 1 << 29, nil }}
+	})
+	g.awaitLog(0, "disk space is low")
+	require.Contains(t, g.dial(0).do("SET k v"), "-MISCONF ")
+}

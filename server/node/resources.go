@@ -23,16 +23,16 @@ func (n *Node) watchResources() {
 			n.logger.Warn("free space is not known", "error", err)
 		}
 		known = err == nil
-		if known {
-			if err := n.dir.KeepReserve(int64(resources.FreeDisk)); err != nil {
-				n.logger.Warn("the reserve of disk space cannot be kept", "error", err)
-			}
-		}
 		n.inbox.put(func(r *replica.Replica) {
 			r.SetResources(resources)
 			n.judgeDisk(r, int64(resources.FreeDisk))
 			n.judgeMemory(r)
 		})
+		if known {
+			if err := n.dir.KeepReserve(int64(resources.FreeDisk)); err != nil {
+				n.logger.Warn("the reserve of disk space cannot be kept", "error", err)
+			}
+		}
 		select {
 		case <-ticker.C:
 		case <-n.ended:
