@@ -14,5 +14,5 @@ scrape_configs:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/diskv-ca.pem}
     static_configs:
-      - targets: ["db1:7383", "db2:7383", "db3:7383"] # the addresses of --http
+      - targets: ["db1:8379", "db2:8379", "db3:8379"] # the addresses of --http
         labels: {group: "1"}

@@ -31,7 +31,7 @@ func TestChartContents(t *testing.T) {
 func TestChartRunsAGroup(t *testing.T) {
 	k, page := startKubernetes(t), blocks(t, "Kubernetes", 5)
 	require.NotContains(t, k.run("exec 2>&1\n"+page[0]), "PodSecurity")
-	require.Equal(t, `{"app.kubernetes.io/instance":"diskv","app.kubernetes.io/name":"diskv"}`, k.run(`{
+	require.JSONEq(t, `{"app.kubernetes.io/instance":"diskv","app.kubernetes.io/name":"diskv"}`, k.run(`{
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
 		kubectl get statefulset,pdb -o jsonpath='{range .items[*]}{.spec.selector.matchLabels}{"\n"}{end}'
 	} | sort -u`))
