@@ -48,6 +48,8 @@ var settings = slices.Concat(memberSettings, accessSettings, groupSettings(), in
 
 var memberSettings = []setting{
 	{name: "advertise", get: func(srv *Server) string { return srv.opts.Advertise }},
+	{name: "archive", get: func(srv *Server) string { return srv.opts.Archive }},
+	{name: "archive-retention", get: func(srv *Server) string { return srv.opts.ArchiveRetention.String() }},
 	{name: "bind", get: func(srv *Server) string { host, _ := hostPort(srv.router.Addr()); return host }},
 	{name: "bootstrap", get: func(srv *Server) string { return yesNo(srv.opts.Bootstrap) }},
 	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(srv *Server) *atomic.Int64 { return &srv.limits.queryBuffer }),
