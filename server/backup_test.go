@@ -1,9 +1,15 @@
 package server_test
 
 import (
+	"fmt"
+	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/resp"
+	"diskv/server"
 )
 
 // Each backup keeps an old state in memory.
@@ -18,10 +24,32 @@ func TestConcurrentBackupsAreLimited(t *testing.T) {
 		require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
 	}
 	require.Contains(t, last.do("DISKV.BACKUP BEGIN"), "too many backups")
+	finishBackup(t, c)
+	require.Contains(t, last.do("DISKV.BACKUP BEGIN"), ".snap")
+}
+
+// Garbage starts collections, which the pauses of a backup do not limit.
+func TestBackupMakesLittleGarbage(t *testing.T) {
+	const size = 64 << 20
+	g := steadyGroup(t, 1, func(o *server.Options) { o.Replica.SnapshotMinBytes, o.Replica.IdleTime = 1<<40, time.Hour })
+	c := g.dialLeader()
+	for i := range size >> 20 {
+		require.Equal(t, "1048576", c.do(fmt.Sprintf("SETRANGE k%d 1048575 v", i)))
+	}
+	require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	finishBackup(t, c)
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(size/2))
+}
+
+func finishBackup(t *testing.T, c *conn) {
+	t.Helper()
 	for chunk := []byte{0}; len(chunk) > 0; {
 		v, err := c.Do("DISKV.BACKUP", "READ")
 		require.NoError(t, err)
+		require.Equal(t, resp.KindBulk, v.Kind)
 		chunk = v.Str
 	}
-	require.Contains(t, last.do("DISKV.BACKUP BEGIN"), ".snap")
 }

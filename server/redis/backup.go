@@ -34,6 +34,7 @@ const (
 // backup is the snapshot that a connection reads.
 type backup struct {
 	content io.Reader
+	chunk   []byte
 	release func()
 	idle    *time.Timer
 }
@@ -57,7 +58,7 @@ func beginBackup(c *client, _ [][]byte) {
 		c.fail("ERR too many backups are running: wait until one has ended")
 		return
 	}
-	c.backup = &backup{content, release, time.AfterFunc(backupIdle, release)}
+	c.backup = &backup{content, make([]byte, backupChunkBytes), release, time.AfterFunc(backupIdle, release)}
 	c.out = resp.AppendBulk(c.out, []byte(key))
 }
 
@@ -67,7 +68,7 @@ func readBackup(c *client, _ [][]byte) {
 		c.fail("ERR this connection has no backup, or was silent for too long: begin again")
 		return
 	}
-	chunk := make([]byte, backupChunkBytes)
+	chunk := c.backup.chunk
 	n, err := c.backup.content.Read(chunk)
 	if err != nil {
 		if c.endBackup(); !errors.Is(err, io.EOF) {

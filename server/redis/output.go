@@ -64,7 +64,7 @@ func (c *client) send() bool {
 	}
 	ok := c.write(c.out)
 	c.owes(0)
-	if cap(c.out) > flushBytes {
+	if cap(c.out) > flushBytes && (c.backup == nil || cap(c.out) > backupChunkBytes) { // a backup needs it again
 		c.out = nil
 	}
 	c.out = c.out[:0]

@@ -44,12 +44,20 @@ func BenchmarkBackup(b *testing.B) {
 	keys := keysIn(allShards, "key:", scaled(1_000_000))
 	fill(b, g, keys, 100)
 	w := startWriters(b, g, 64, keys, 100)
+	// Like a backup, the time without one must include garbage collections.
+	alone := func() float64 {
+		rate, _ := w.rateDuring(func() { time.Sleep(15 * time.Second) })
+		return rate
+	}
+	before := alone()
 	measure(b, func(int) figures {
-		before := steadyRate(w)
 		during, seconds := w.rateDuring(func() {
 			out, err := exec.Command(ctl, "backup", "--addr", g.Public[0], "--to", b.TempDir()).CombinedOutput()
 			require.NoError(b, err, "%s", out)
 		})
-		return figures{"writes/s-before": before, "ratio-during": during / before, "s-backup": seconds}
+		after := alone()
+		without := (before + after) / 2
+		before = after
+		return figures{"writes/s-without": without, "ratio-during": during / without, "s-backup": seconds}
 	})
 }
