@@ -33,8 +33,8 @@ func piped(write func(io.Writer) error) io.ReadCloser {
 }
 
 const (
-	restRatio   = 12 // of sleep to work
-	longestRest = 100 * time.Millisecond
+	restRatio   = 24 // of sleep to work
+	longestRest = 200 * time.Millisecond
 )
 
 // resting is a writer that sleeps in proportion to the caller's work between two writes.
