@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"diskv/internal/golden"
+)
+
+func recordScripts(r *recorder) {
+	for _, script := range golden.ParseScripts(string(must(os.ReadFile("internal/script/testdata/redis.txt")))) {
+		for _, step := range script.Steps {
+			r.do("EVAL", step.Line, "1", "key", "argument")
+		}
+		r.image()
+	}
+	sha := string(parse(r.do("SCRIPT LOAD", "return {KEYS[1], redis.call('get', KEYS[1])}")).Str)
+	for _, line := range []string{"EVALSHA % 1 a", "EVALSHA_RO % 1 a", "SCRIPT EXISTS % 0", "SCRIPT KILL", "SCRIPT HELP", "SCRIPT FLUSH", "EVALSHA % 1 a"} {
+		r.do(strings.ReplaceAll(line, "%", sha))
+	}
+	for _, source := range []string{
+		"#!lua flags=no-writes\nreturn redis.call('set', 'a', 1)",
+		"#!lua flags=allow-oom,no-cluster\nreturn redis.call('set', 'a', 1)",
+		"#!lua flags=other\nreturn 1",
+		"redis.call('set', 'a', 2) error('half done')",
+		"redis.call('select', 2) return redis.call('incr', 'a')",
+		"return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM, redis.acl_check_cmd('get', 'a')}",
+		"redis.call('set', 'a', 3) while true do end",
+		"local s = 'x' while true do s = s .. s end",
+		"local function f() return 1 + f() end return f()",
+	} {
+		r.do("EVAL", source, "0")
+	}
+	// A script reaches some commands of the server. Later releases add others.
+	for _, line := range []string{
+		"PING", "ECHO a", "TIME", "INFO", "INFO server", "INFO replication", "INFO cluster", "ROLE", "CLUSTER INFO", "CLUSTER KEYSLOT a", "CONFIG GET maxmemory",
+		"CLIENT ID", "COMMAND COUNT", "WAIT 0 0", "RANDOMKEY", "SCAN 0", "MULTI", "SUBSCRIBE a", "DEBUG DIGEST", "ACL WHOAMI", "LASTSAVE",
+		"HEXPIRE h 1 FIELDS 1 f", "HGETDEL h FIELDS 1 f", "XACKDEL x g IDS 1 1", "DISKV.ACL DELUSER a",
+	} {
+		r.do(`EVAL "return redis.pcall(unpack(ARGV))" 0 ` + line)
+	}
+}
+
+func library(name, function, body string) string {
+	return fmt.Sprintf("#!lua name=%s\nredis.register_function('%s', function(keys, args) %s end)\n"+
+		"redis.register_function{function_name='%[2]s_ro', callback=function(keys) return redis.call('get', keys[1]) end, flags={'no-writes'}}",
+		name, function, body)
+}
+
+func recordFunctions(r *recorder) {
+	r.expect("$", "FUNCTION LOAD", library("one", "add", "return redis.call('incrby', keys[1], args[1])"))
+	r.expect("$", "FUNCTION LOAD", library("two", "draw", "return math.random(1000)"))
+	r.expect("-", "FUNCTION LOAD", library("one", "add", "return 1"))
+	r.expect("-", "FUNCTION LOAD", library("three", "add", "return 1"))
+	r.expect("-", "FUNCTION LOAD", "#!lua name=empty\nlocal a")
+	dump := string(parse(r.do("FUNCTION DUMP")).Str)
+	for _, change := range [][]string{
+		{"HELP"}, {"KILL"}, {"LOAD", "REPLACE", library("one", "add", "return redis.call('append', keys[1], args[1])")},
+		{"DELETE", "two"}, {"RESTORE", dump}, {"RESTORE", dump, "REPLACE"}, {"FLUSH"}, {"RESTORE", dump[1:]}, {"RESTORE", dump, "FLUSH"},
+	} {
+		r.do("FUNCTION", change...)
+		r.image()
+		for _, line := range []string{
+			"FCALL add 1 n 5", "FCALL_RO add 1 n 5", "FCALL_RO add_ro 1 n", "FCALL draw 0", "FCALL draw 0",
+			"FUNCTION LIST WITHCODE", "FUNCTION LIST LIBRARYNAME o*", "FUNCTION STATS",
+		} {
+			r.do(line)
+		}
+	}
+}
