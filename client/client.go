@@ -17,6 +17,9 @@ import (
 type Options struct {
 	// User and Password log each connection in. An empty User means the default user.
 	User, Password string
+	// FallbackPassword, if not empty, is sent to a member that refuses Password. It bridges
+	// a change of the password.
+	FallbackPassword string
 	// TLS, if not nil, encrypts each connection. Without a ServerName it expects the host of
 	// the member's address.
 	TLS *tls.Config

@@ -18,12 +18,23 @@ func (n *network) logIn(ctx context.Context, c *conn) error {
 	if n.opt.User == "" && n.opt.Password == "" {
 		return nil
 	}
-	auth := resp.AppendCommand(nil, []byte("AUTH"), []byte(cmp.Or(n.opt.User, "default")), []byte(n.opt.Password))
-	v, _, err := c.exchange(ctx, auth, nil)
+	v, err := n.authenticate(ctx, c, n.opt.Password)
+	if err == nil && v.Err() != nil && n.opt.FallbackPassword != "" {
+		// A member that has just started answers a wrong password with LOADING, so any code counts.
+		if second, err := n.authenticate(ctx, c, n.opt.FallbackPassword); err == nil && second.Err() == nil {
+			v = second
+		}
+	}
 	if err != nil {
 		return err
 	}
 	return v.Err()
+}
+
+func (n *network) authenticate(ctx context.Context, c *conn, password string) (resp.Value, error) {
+	auth := resp.AppendCommand(nil, []byte("AUTH"), []byte(cmp.Or(n.opt.User, "default")), []byte(password))
+	v, _, err := c.exchange(ctx, auth, nil)
+	return v, err
 }
 
 // refusesLogin reports whether an error lasts as long as the credentials stay the same.
