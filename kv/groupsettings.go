@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
 )
@@ -26,6 +27,9 @@ type groupSettings struct {
 
 	streamNodeEntries, streamNodeBytes int64 // 0: no limit
 	hllSparseBytes                     int64
+
+	maxMemory         int64 // 0: only --max-memory limits the state
+	standaloneReplies int64 // 1: yes
 }
 
 // GroupSetting describes a setting that holds for a whole group.
@@ -34,23 +38,29 @@ type GroupSetting struct {
 	Syntax
 	initial int64
 	field   func(*groupSettings) *int64
+	level   release.Level
 }
+
+// Level returns the feature level that introduced the setting.
+func (g *GroupSetting) Level() release.Level { return g.level }
 
 // GroupSettings are in the order of their names. Names and initial values belong to the
 // log format.
 var GroupSettings = []*GroupSetting{
-	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *groupSettings) *int64 { return &g.hashEntries }},
-	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.hashValue }},
-	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *groupSettings) *int64 { return &g.hllSparseBytes }},
-	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *groupSettings) *int64 { return &g.lfuDecayMinutes }},
-	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *groupSettings) *int64 { return &g.lfuLogFactor }},
-	{"maxmemory-policy", "", policySyntax, int64(noEviction), func(g *groupSettings) *int64 { return (*int64)(&g.policy) }},
-	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *groupSettings) *int64 { return (*int64)(&g.events) }},
-	{"set-max-intset-entries", "", anyCount, 512, func(g *groupSettings) *int64 { return &g.intsetEntries }},
-	{"stream-node-max-bytes", "", anySize, 4096, func(g *groupSettings) *int64 { return &g.streamNodeBytes }},
-	{"stream-node-max-entries", "", anyCount, 100, func(g *groupSettings) *int64 { return &g.streamNodeEntries }},
-	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *groupSettings) *int64 { return &g.zsetEntries }},
-	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.zsetValue }},
+	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *groupSettings) *int64 { return &g.hashEntries }, release.First},
+	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.hashValue }, release.First},
+	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *groupSettings) *int64 { return &g.hllSparseBytes }, release.First},
+	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *groupSettings) *int64 { return &g.lfuDecayMinutes }, release.First},
+	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *groupSettings) *int64 { return &g.lfuLogFactor }, release.First},
+	{"maxmemory", "", anySize, 0, func(g *groupSettings) *int64 { return &g.maxMemory }, release.Second},
+	{"maxmemory-policy", "", policySyntax, int64(noEviction), func(g *groupSettings) *int64 { return (*int64)(&g.policy) }, release.First},
+	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *groupSettings) *int64 { return (*int64)(&g.events) }, release.First},
+	{"set-max-intset-entries", "", anyCount, 512, func(g *groupSettings) *int64 { return &g.intsetEntries }, release.First},
+	{"standalone-replies", "", ChoiceSyntax("no", "yes"), 0, func(g *groupSettings) *int64 { return &g.standaloneReplies }, release.Second},
+	{"stream-node-max-bytes", "", anySize, 4096, func(g *groupSettings) *int64 { return &g.streamNodeBytes }, release.First},
+	{"stream-node-max-entries", "", anyCount, 100, func(g *groupSettings) *int64 { return &g.streamNodeEntries }, release.First},
+	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *groupSettings) *int64 { return &g.zsetEntries }, release.First},
+	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.zsetValue }, release.First},
 }
 
 func initialSettings() (all groupSettings) {
@@ -63,10 +73,28 @@ func initialSettings() (all groupSettings) {
 // Setting returns the present value of a setting.
 func (s *Store) Setting(g *GroupSetting) int64 { return *g.field(&s.groupSettings) }
 
-// setSetting parses and stores one setting. The refusal is empty after success.
-func (all *groupSettings) setSetting(name, text []byte) (value int64, refusal string) {
+// MemoryCap returns the setting maxmemory in bytes; 0 means none. The leader includes it in
+// the limit of each batch.
+func (s *Store) MemoryCap() int64 { return s.maxMemory }
+
+// StandaloneReplies reports whether members answer probes as a standalone Redis does.
+func (s *Store) StandaloneReplies() bool { return s.standaloneReplies != 0 }
+
+// settingsAt returns the number of settings that a feature level has.
+func settingsAt(l release.Level) (n int) {
 	for _, g := range GroupSettings {
-		if g.Name == string(name) {
+		if g.level <= l {
+			n++
+		}
+	}
+	return n
+}
+
+// setSetting parses and stores one setting of a feature level. The refusal is empty after
+// success.
+func (all *groupSettings) setSetting(l release.Level, name, text []byte) (value int64, refusal string) {
+	for _, g := range GroupSettings {
+		if g.Name == string(name) && g.level <= l {
 			value, refusal = g.Parse(text)
 			*g.field(all) = value
 			return value, refusal
@@ -78,16 +106,16 @@ func (all *groupSettings) setSetting(name, text []byte) (value int64, refusal st
 // changeSettings implements DISKV.SETTINGS name value ... It always runs alone, so it needs
 // no entry in the journal.
 func changeSettings(c *call) {
-	if len(c.args)%2 == 0 || len(c.args)/2 > len(GroupSettings) {
+	next, level := groupSettings{}, release.Current
+	if !c.checking() {
+		next, level = c.s.groupSettings, c.s.level
+	}
+	if len(c.args)%2 == 0 || len(c.args)/2 > settingsAt(level) {
 		c.fail(errSyntax)
 		return
 	}
-	var next groupSettings
-	if !c.checking() {
-		next = c.s.groupSettings
-	}
 	for i := 1; i < len(c.args); i += 2 {
-		value, refusal := next.setSetting(c.args[i], c.args[i+1])
+		value, refusal := next.setSetting(level, c.args[i], c.args[i+1])
 		if refusal != "" {
 			c.fail("ERR " + refusal)
 			return
@@ -116,7 +144,7 @@ func (w *recordWriter) settings(all *groupSettings) {
 // settings reads a settings record.
 func (r *restorer) settings(in *wire.Reader, count uint32) {
 	for ; count > 0 && in.Err() == nil; count-- {
-		if _, refusal := r.s.setSetting(in.Bytes(maxSettingText), in.Bytes(maxSettingText)); refusal != "" {
+		if _, refusal := r.s.setSetting(r.s.level, in.Bytes(maxSettingText), in.Bytes(maxSettingText)); refusal != "" {
 			in.Fail(errEntry)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -30,12 +31,12 @@ import (
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, programs, keys, removals or sessions record; shards of an
-//	             incoming, leaving or outgoing record; the format, 3, of a state record;
-//	             otherwise zero
+//	             incoming, leaving or outgoing record; the format of a state record, which is
+//	             3 at feature level 0.1 and otherwise 4; otherwise zero
 //
 // The rest depends on the kind:
 //
-//	state     slot u64, log time i64 (ns), session offset i64 (ms)
+//	state     slot u64, log time i64 (ns), session offset i64 (ms); in format 4: level u16
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
@@ -71,7 +72,8 @@ const (
 	recordDatabase = 12
 	recordUsers    = 15
 
-	imageFormat     = 3
+	firstFormat     = 3                            // at feature level 0.1
+	imageFormat     = 4
 	replyNotKept    = 1                            // flag of a session
 	entryOverhead   = 25                           // bytes of an item besides its key and value
 	removalBytes    = 10                           // bytes of an entry of a removals record
@@ -90,6 +92,7 @@ type Image struct {
 	programs      *programs
 	settings      groupSettings
 	users         *acl.Users
+	level         release.Level
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
@@ -124,6 +127,7 @@ func (s *Store) Image() *Image {
 		programs:      s.programs,
 		settings:      s.groupSettings,
 		users:         s.users,
+		level:         s.level,
 		slot:          s.slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
@@ -144,7 +148,10 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, m.slot)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.logTime))
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.sessionOffset))
-	w.count = imageFormat
+	w.count = firstFormat
+	if m.level > release.First {
+		w.buf, w.count = binary.LittleEndian.AppendUint16(w.buf, uint16(m.level)), imageFormat
+	}
 	w.flush()
 
 	w.users(m.users)

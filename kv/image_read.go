@@ -106,8 +106,8 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 	}
 	switch kind {
 	case recordState:
-		rec.Slot, rec.LogTime = in.Uint64(), in.Int64()
-		_ = in.Int64() // session offset
+		state := readState(in, count)
+		rec.Slot, rec.LogTime = state.slot, state.logTime
 	case recordPrograms:
 		for range rec.Count {
 			_, source := readProgram(in)

@@ -64,7 +64,7 @@ func TestReadImageRecord(t *testing.T) {
 		return err
 	}))
 	require.Equal(t, []ImageRecord{
-		{Kind: "state", Count: imageFormat, Slot: 7, LogTime: 9e9},
+		{Kind: "state", Count: firstFormat, Slot: 7, LogTime: 9e9},
 		{Kind: "keys", Count: 1, Items: []ImageItem{{Type: TypeString, Key: []byte("k"), Value: []byte("vw"), Changed: 7, Expiry: 9500}}},
 		{Kind: "sessions", Count: 1, Sessions: []ImageSession{{ID: once.Session, Seq: 2, Shard: shard.Of([]byte("k")), Used: 9000, Reply: []byte(":2\r\n")}}},
 		{Kind: "end"},

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -70,12 +71,8 @@ func (r *restorer) record(b []byte) error {
 	r.section = section
 	switch kind {
 	case recordState:
-		if count != imageFormat {
-			in.Fail(record.ErrFormat)
-		}
-		r.s.slot = in.Uint64()
-		r.s.logTime = in.Int64()
-		r.s.sessionOffset = in.Int64()
+		state := readState(in, count)
+		r.s.slot, r.s.logTime, r.s.sessionOffset, r.s.level = state.slot, state.logTime, state.sessionOffset, state.level
 	case recordPrograms:
 		for range count {
 			if err := r.program(in); err != nil {
@@ -119,6 +116,27 @@ func (r *restorer) record(b []byte) error {
 		in.Fail(errKind)
 	}
 	return in.Close()
+}
+
+// stateRecord is the first record of an image.
+type stateRecord struct {
+	slot                   uint64
+	logTime, sessionOffset int64
+	level                  release.Level
+}
+
+func readState(in *wire.Reader, format uint32) stateRecord {
+	if format != firstFormat && format != imageFormat {
+		in.Fail(record.ErrFormat)
+	}
+	state := stateRecord{in.Uint64(), in.Int64(), in.Int64(), release.First}
+	if format == imageFormat {
+		state.level = release.Level(in.Uint16())
+		if state.level <= release.First {
+			in.Fail(errEntry)
+		}
+	}
+	return state
 }
 
 // uncounted reads a record without a count.

@@ -203,9 +203,8 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	return a, refusal
 }
 
-// knows hides commands of a higher feature level than the script's own command. Other
-// members may lack them.
-func (h *scriptHost) knows(spec *Spec) bool { return spec.Level() <= h.outer.spec.Level() }
+// knows hides commands above the feature level of the slot. Other members may lack them.
+func (h *scriptHost) knows(spec *Spec) bool { return h.outer.s.has(spec.Level()) }
 
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {

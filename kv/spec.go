@@ -56,7 +56,7 @@ const (
 // levelShift is the position of the feature level in the flags. It has 16 bits.
 const levelShift = 32
 
-// since marks a command that a feature level introduced: Write | since(0<<8|2).
+// since marks a command that a feature level introduced: Write | since(release.Second).
 // The log contains it only if the group has that level.
 func since(l release.Level) Flags { return Flags(l) << levelShift }
 

@@ -3,11 +3,13 @@ package kv
 import (
 	"cmp"
 	"math"
+	"strings"
 
 	"github.com/google/btree"
 
 	"diskv/internal/acl"
 	"diskv/internal/piece"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/shard"
 )
@@ -68,6 +70,7 @@ type Store struct {
 	generation uint64 // increases with every image
 	empty      empty
 
+	level   release.Level
 	slot    uint64
 	logTime int64 // ns
 	due     int64 // ms: nothing expires before it
@@ -122,9 +125,11 @@ type Store struct {
 	prefetch prefetch
 }
 
-// New returns an empty store of a plain group, which serves every shard.
+// New returns an empty store of a plain group, which serves every shard. It has the first
+// feature level.
 func New() *Store {
 	s := &Store{
+		level:     release.First,
 		sessions:  newSessions(),
 		idle:      newIdle(),
 		due:       math.MaxInt64,
@@ -224,15 +229,19 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	return s.applyOnce(dst, cmd, a, refusal)
 }
 
-// admit is the function admit with the rules of a sharded group: one database, and one
-// shard for all keys.
+// admit is the function admit with the feature level, and with the rules of a sharded
+// group: one database, and one shard for all keys.
 func (s *Store) admit(cmd *Command) (admission, string) {
 	if cmd.DB != 0 && s.group != 0 {
 		return admission{}, errSelectSharded
 	}
 	a, refusal := admit(cmd.Args)
-	if a.crossed && s.group != 0 {
+	switch {
+	case refusal != "":
+	case a.crossed && s.group != 0:
 		return admission{}, errCrossSlot
+	case !s.has(a.level()):
+		return admission{}, release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
 	}
 	return a, refusal
 }

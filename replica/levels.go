@@ -17,10 +17,13 @@ type levels struct {
 	group  release.Level // in force, by the log
 	all    release.Level // supported by every member
 	next   release.Level // all, but at most limit
-	since  time.Duration // when the members first supported next
+	since  time.Duration // when the members first supported all
 	finish bool          // the operator does not want to wait
 	asked  time.Duration // when the leader last proposed to raise the level
 	limit  release.Level // the highest that the rest of the cluster supports; 0: none
+
+	inherited bool          // release 0.1 was the last to run this member's log
+	ledAt     time.Duration // when this replica last became the leader
 }
 
 const (
@@ -69,12 +72,16 @@ func (r *Replica) LimitLevel(l release.Level) { r.levels.limit = l }
 func (r *Replica) tickLevels() {
 	l := &r.levels
 	next, fresh := r.supported()
-	l.all = next
+	if next != l.all {
+		l.all, l.since = next, r.now.Mono
+	}
 	if l.limit != 0 {
 		next = min(next, l.limit)
 	}
-	if next != l.next {
-		l.next, l.since = next, r.now.Mono
+	l.next = next
+	if r.unwritten() {
+		r.tickFounding()
+		return
 	}
 	if next <= l.group {
 		l.finish = false
@@ -84,8 +91,12 @@ func (r *Replica) tickLevels() {
 	if !r.leading || !fresh || !due || l.asked != 0 && r.now.Mono < l.asked+levelRetry {
 		return
 	}
-	if _, ok := r.core.Propose(paxos.KindLevel, binary.LittleEndian.AppendUint16(nil, uint16(next))); ok {
-		l.asked = r.now.Mono
+	r.proposeLevel(next)
+}
+
+func (r *Replica) proposeLevel(l release.Level) {
+	if _, ok := r.core.Propose(paxos.KindLevel, binary.LittleEndian.AppendUint16(nil, uint16(l))); ok {
+		r.levels.asked = r.now.Mono
 	}
 }
 
@@ -110,6 +121,23 @@ func ReadLevel(value []byte) (release.Level, error) {
 		return 0, fmt.Errorf("feature level of %d bytes, want 2", len(value))
 	}
 	return release.Level(binary.LittleEndian.Uint16(value)), nil
+}
+
+// applyLevel applies an entry of kind [paxos.KindLevel]. The digest restarts, because each
+// level may compute it in another way.
+func (r *Replica) applyLevel(value []byte) error {
+	l, err := ReadLevel(value)
+	if err != nil {
+		return err
+	}
+	if err := r.setLevel(l); err != nil {
+		return err
+	}
+	if m, ok := r.machine.(Levelled); ok {
+		m.RaiseLevel(l)
+	}
+	r.digests.chain = firstDigest
+	return nil
 }
 
 // setLevel adopts a level from the log or from a snapshot.

@@ -1,5 +1,7 @@
 package replica
 
+import "diskv/internal/release"
+
 // StateMachine executes the commands of the log. Its state must follow from the
 // log alone.
 type StateMachine interface {
@@ -36,6 +38,19 @@ type StateMachine interface {
 type Witnessed interface {
 	// Effects returns a digest of the changes of the last batch.
 	Effects() uint64
+}
+
+// Levelled is a state machine whose behaviour depends on the feature level. Its images
+// contain the level.
+type Levelled interface {
+	// RaiseLevel is called before Begin, for each slot with a level entry.
+	RaiseLevel(l release.Level)
+}
+
+// Capped is a state machine that can set a lower limit on its own memory.
+type Capped interface {
+	// MemoryCap returns the limit in bytes, or 0 for none.
+	MemoryCap() int64
 }
 
 // Attributed is a state machine that wants the tokens of the commands proposed

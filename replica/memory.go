@@ -41,11 +41,14 @@ func (r *Replica) memoryLimit() int64 {
 		}
 	}
 	limit := limitOf(limits, r.id.Size/2+1, r.machine.Memory())
-	if r.memoryCap != 0 && (limit == 0 || r.memoryCap < limit) {
-		return r.memoryCap
+	if m, ok := r.machine.(Capped); ok {
+		limit = lowerLimit(limit, m.MemoryCap())
 	}
-	return limit
+	return lowerLimit(limit, r.memoryCap)
 }
+
+// lowerLimit returns the lower of two limits, of which 0 means none.
+func lowerLimit(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // CapMemory lowers the limit on the state while this member leads. 0 removes the cap.
 func (r *Replica) CapMemory(bytes int64) { r.memoryCap = bytes }

@@ -120,8 +120,16 @@ func (r *Replica) proposeQueue() {
 	}
 }
 
-// proposeBatch proposes a batch with the leader's time.
+// proposeBatch proposes a batch, unless a new group waits for its first level.
 func (r *Replica) proposeBatch(cmds [][]byte) (paxos.Slot, bool) {
+	if r.Founding() {
+		return 0, false
+	}
+	return r.proposeAtOnce(cmds)
+}
+
+// proposeAtOnce proposes a batch with the leader's time.
+func (r *Replica) proposeAtOnce(cmds [][]byte) (paxos.Slot, bool) {
 	size := batchHeaderBytes
 	for _, c := range cmds {
 		size += 4 + len(c)

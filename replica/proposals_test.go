@@ -220,10 +220,10 @@ func TestStatus(t *testing.T) {
 	s := lead.r.Status()
 	require.Equal(t, "leader", s.Role)
 	require.Equal(t, lead.index, s.Leader)
-	require.Equal(t, []paxos.Slot{1, 1, 1, 1}, []paxos.Slot{s.Commit, s.Applied, s.Last, s.LogStart})
+	require.Equal(t, []paxos.Slot{2, 2, 2, 1}, []paxos.Slot{s.Commit, s.Applied, s.Last, s.LogStart}, "the level and one write")
 	require.Len(t, s.Members, 3)
 	for _, m := range s.Members {
-		require.Equal(t, paxos.Slot(1), m.Match)
+		require.Equal(t, paxos.Slot(2), m.Match)
 		require.Less(t, m.Silence, 100*time.Millisecond)
 	}
 	for _, d := range s.Disks {

@@ -168,7 +168,7 @@ func (r *Replica) answer(q query) {
 // catches up with the leader's clock. It reports whether it proposed one.
 func (r *Replica) proposeTime() bool {
 	rs := &r.reads
-	if !rs.want || !r.leading {
+	if !rs.want || !r.leading || r.Founding() {
 		return false
 	}
 	rs.want = false

@@ -90,12 +90,12 @@ func TestReplayAppliesTheChosenOnly(t *testing.T) {
 		m.propose(fmt.Sprintf("set x %d", i))
 		g.settle()
 	}
-	require.Equal(t, paxos.Slot(8), m.r.core.Last())
-	require.Equal(t, paxos.Slot(5), m.r.core.Applied())
+	require.Equal(t, paxos.Slot(9), m.r.core.Last(), "the level and eight writes")
+	require.Equal(t, paxos.Slot(6), m.r.core.Applied())
 	r, err := m.replayed(m.log)
 	require.NoError(t, err)
-	require.Equal(t, paxos.Slot(8), r.core.Last())
-	require.Equal(t, paxos.Slot(5), r.core.Applied())
+	require.Equal(t, paxos.Slot(9), r.core.Last())
+	require.Equal(t, paxos.Slot(6), r.core.Applied())
 	require.NotContains(t, r.machine.(*testMachine).items, "x")
 }
 
@@ -111,7 +111,7 @@ func TestReplayRefuses(t *testing.T) {
 			entries = append(entries, i)
 		}
 	}
-	require.Len(t, entries, 5)
+	require.Len(t, entries, 6)
 
 	without := append(append([]Record{}, m.log[:entries[2]]...), m.log[entries[3]:]...)
 	_, err := m.replayed(without)

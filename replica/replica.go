@@ -158,6 +158,7 @@ func New(cfg Config) (*Replica, error) {
 	if err := r.setLevel(max(cfg.Header.Level, release.First)); err != nil {
 		return nil, err
 	}
+	r.levels.inherited = r.id.HasLog() && r.id.Release == release.First
 	r.form.told[r.id.Index] = !cfg.AwaitInit
 	if !r.id.HasLog() {
 		return r, nil
@@ -365,6 +366,9 @@ func (r *Replica) noteLeader() {
 		if ok {
 			r.leaderChanges++
 			r.event("group has a leader", "leader", id, "ballot", r.core.Promised().String())
+			if r.logTime == 0 {
+				r.reports.sendAt = r.now.Mono // the leader of a new group waits for this member's level
+			}
 		} else {
 			r.event("group has no leader")
 		}
@@ -376,6 +380,7 @@ func (r *Replica) noteLeader() {
 	r.leading = leading
 	if leading {
 		r.leadClock()
+		r.levels.ledAt = r.now.Mono
 		// A new leader proposes one batch at once, even an empty one. It
 		// decides each slot that only an earlier leader had used. The clients
 		// of that leader then learn at once that nothing was executed.

@@ -158,6 +158,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:
 		return false, fmt.Sprintf("this member lost its disk and is recovering: slot %d of %d; it does not vote yet", r.core.Applied(), r.core.Commit())
+	case r.Founding():
+		return false, "the group is new, and its members agree on a feature level"
 	}
 	return true, ""
 }

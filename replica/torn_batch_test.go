@@ -52,7 +52,7 @@ func TestCommitIndexOfATornBatch(t *testing.T) {
 		require.NoError(t, err, "%d records of %d", n, len(records))
 		require.LessOrEqual(t, r.core.Commit(), r.core.Last())
 		if n == len(records) {
-			require.Equal(t, paxos.Slot(10), r.core.Applied())
+			require.Equal(t, paxos.Slot(11), r.core.Applied(), "the level and ten writes")
 		}
 	}
 }

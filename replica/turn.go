@@ -114,11 +114,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 	var b Batch
 	switch e.Kind {
 	case paxos.KindLevel:
-		l, err := ReadLevel(e.Value)
-		if err != nil {
-			return err
-		}
-		if err := r.setLevel(l); err != nil {
+		if err := r.applyLevel(e.Value); err != nil {
 			return err
 		}
 	case paxos.KindBatch:

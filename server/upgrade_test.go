@@ -17,7 +17,8 @@ import (
 func TestUpgradeIsFinished(t *testing.T) {
 	t.Parallel()
 	next := release.Current + 1
-	g := startGroup(t, 3, func(o *server.Options) { o.Replica.Level, o.Replica.IdleTime = next, time.Hour })
+	g := startGroup(t, 3, func(o *server.Options) { o.Replica.IdleTime = time.Hour })
+	g.Upgrade(next)
 	level := func(i int) release.Level {
 		s, err := g.nodes[i].Status()
 		if err != nil {
@@ -51,10 +52,12 @@ func TestUpgradeIsFinished(t *testing.T) {
 func TestUpgradeOfACluster(t *testing.T) {
 	t.Parallel()
 	next := release.Current + 1
-	upgraded := func(o *server.Options) { o.Replica.Level, o.Replica.UpgradeDelay = next, 1 }
-	masters := inproc.StartShardmasters(t, 1, upgraded)
-	group := inproc.StartSharded(t, masters, 7, 1, upgraded)
+	impatient := func(o *server.Options) { o.Replica.UpgradeDelay = 1 }
+	masters := inproc.StartShardmasters(t, 1, impatient)
+	group := inproc.StartSharded(t, masters, 7, 1, impatient)
 	require.Equal(t, "1", dial(t, masters.Addrs[0]).do("DISKV.SHARDS JOIN 7 "+group.Addrs[0]))
+	masters.Upgrade(next)
+	group.Upgrade(next)
 	level := func(n *inproc.Node) release.Level {
 		s, err := n.Status()
 		require.NoError(t, err)

@@ -9,13 +9,13 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/internal/release"
-	"diskv/server"
 	"diskv/tests/inproc"
 )
 
 func TestUpgrade(t *testing.T) {
 	next := release.Current + 1
-	g := inproc.Start(t, 3, func(o *server.Options) { o.Replica.Level = next })
+	g := inproc.Start(t, 3)
+	g.Upgrade(next)
 	do := at(t, g.Addrs[1])
 	says := func(want string) func() bool {
 		return func() bool {

@@ -8,18 +8,30 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // Level is a feature level. A release that adds a command, a record, a message or changed
 // behaviour introduces a new level. The level has the major and minor version of that
 // release, so an older release can name the release to start. On disk and on the wire.
 type Level uint16
 
-// The levels. A group begins at First, and its log uses what a later level introduced only
-// after the group has raised its level. Current is the highest that this release supports.
+// The levels, each with the behaviour that it switches on. Every log begins at First, and
+// an entry raises the level. The behaviour of a released level never changes.
 const (
-	First   Level = 0<<8 | 1
-	Current Level = 0<<8 | 1
+	// First is release 0.1.
+	First Level = 0<<8 | 1
+
+	// Second is release 0.2:
+	//
+	//   - The level entry restarts the digest of the state.
+	//   - Images have format 4, which names the level.
+	//   - Sessions have owners, and commands name the rights that the state checks.
+	//   - maxmemory and standalone-replies are settings of the group.
+	//   - The archive has only immutable objects.
+	Second Level = 0<<8 | 2
+
+	// Current is the highest level that this release supports.
+	Current = Second
 )
 
 func (l Level) String() string { return fmt.Sprintf("%d.%d", l>>8, l&0xff) }
@@ -44,3 +56,9 @@ func (e *LevelError) Error() string {
 
 // Unwrap returns [ErrOther].
 func (e *LevelError) Unwrap() error { return ErrOther }
+
+// TooNew returns the error reply for a feature that needs a higher level than the group has.
+func TooNew(feature string, needed, group Level) string {
+	return fmt.Sprintf("ERR %s needs feature level %v, and the group has %v: upgrade every member, and run diskvctl upgrade finish",
+		feature, needed, group)
+}

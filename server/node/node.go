@@ -197,6 +197,9 @@ func (n *Node) Fail(err error) {
 	})
 }
 
+// JudgeMemory renews [Node.FullMemory] at once, after a change of the limit.
+func (n *Node) JudgeMemory() { _ = n.Do(n.judgeMemory) }
+
 // TransferLeadership transfers the leadership to another member, if this one leads, and waits for
 // the end.
 func (n *Node) TransferLeadership(deadline context.Context) {

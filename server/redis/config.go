@@ -36,7 +36,7 @@ type setting struct {
 	// set checks a value. It returns a function that applies the value, or the reason
 	// for a refusal. It is nil for a setting that cannot change while the process runs.
 	set func(srv *Server, value []byte) (apply func(), wrong string)
-	// group, if not nil, replaces set: the value goes through the log.
+	// group, if not nil, replaces set from its feature level on: the value goes through the log.
 	group *kv.GroupSetting
 	// edit, if not nil, returns the edit of the users for a value that set has accepted.
 	edit   func(value string) [][]byte
@@ -70,7 +70,6 @@ var memberSettings = []setting{
 	{name: "max-memory", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MaxMemoryBytes, 10) }},
 	{name: "max-value-bytes", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
-	{name: "maxmemory", get: getStateLimit, set: setStateLimit},
 	{name: "maxmemory-clients", get: func(srv *Server) string { return anySize.Format(srv.limits.clientMemory.Load()) }, set: setClientMemory},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
 	variable("min-replicas-max-lag", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.maxLag }).or("min-slaves-max-lag"),
@@ -129,16 +128,6 @@ func number(low, high int64, apply func(srv *Server, v int64)) func(*Server, []b
 	return parsed(kv.IntegerSyntax(low, high), apply)
 }
 
-// getStateLimit returns the memory limit of the state in bytes, as INFO does.
-func getStateLimit(srv *Server) string {
-	var limit int64
-	_ = srv.node.Do(func(r *replica.Replica) { _, limit = r.Memory() })
-	return strconv.FormatInt(limit, 10)
-}
-
-// setStateLimit lowers the limit that follows from --max-memory. 0 restores it.
-var setStateLimit = parsed(anySize, func(srv *Server, v int64) { srv.node.CapMemory(v) })
-
 func getPort(srv *Server) string {
 	_, port := hostPort(srv.router.Addr())
 	return strconv.Itoa(port)
@@ -170,7 +159,7 @@ func configGet(c *client, args [][]byte) {
 	n := 0
 	for _, s := range settings {
 		for _, name := range []string{s.name, s.alias} {
-			if shown, ok := s.matches(name, args[2:]); ok && (s.group == nil || !c.server.opts.Shardmaster()) {
+			if shown, ok := s.matches(name, args[2:]); ok && (s.group == nil || s.set != nil || !c.server.opts.Shardmaster()) {
 				out = resp.AppendBulkString(resp.AppendBulkString(out, shown), s.get(c.server))
 				n++
 			}
@@ -212,6 +201,7 @@ func configSet(c *client, args [][]byte) {
 	var changes []func()
 	var edits [][][]byte
 	replicated := make(map[*kv.GroupSetting]int64)
+	unlogged := make(map[*setting][]byte)
 	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
 		name, value := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), args[i+1]
@@ -222,12 +212,13 @@ func configSet(c *client, args [][]byte) {
 			return
 		case seen[s]:
 			wrong = "duplicate parameter"
-		case s.group != nil && c.server.opts.Shardmaster():
-			wrong = "a shardmaster holds no keys"
-		case s.group != nil:
+		case s.group != nil && c.server.lacks(s.group) == "":
 			replicated[s.group], wrong = s.group.Parse(value)
 		case s.set != nil:
 			apply, wrong = s.set(c.server, value)
+			unlogged[s] = value
+		case s.group != nil:
+			wrong = c.server.lacks(s.group)
 		case s.get(c.server) != string(value):
 			wrong = "can't set immutable config"
 		}
@@ -249,6 +240,12 @@ func configSet(c *client, args [][]byte) {
 	if len(replicated) > 0 { // before the settings of the member, which cannot fail
 		if reply := c.replicateSettings(replicated); reply.Err() != nil {
 			c.fail(string(reply.Str))
+			return
+		}
+	}
+	if value, ok := unlogged[findSetting(maxMemory)]; ok {
+		if refusal := c.capLeader(value); refusal != "" {
+			c.fail(refusal)
 			return
 		}
 	}

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"strings"
+
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -10,9 +12,21 @@ import (
 // groupSettings returns the settings that are part of the state.
 func groupSettings() (all []setting) {
 	for _, g := range kv.GroupSettings {
-		all = append(all, setting{name: g.Name, alias: g.Alias, group: g, get: func(srv *Server) string { return g.Format(srv.applied(g)) }})
+		s := setting{name: g.Name, alias: g.Alias, group: g, get: func(srv *Server) string { return g.Format(srv.applied(g)) }}
+		if g.Name == maxMemory {
+			s.get, s.set = getStateLimit, parsed(anySize, (*Server).capMemory)
+		}
+		all = append(all, s)
 	}
 	return all
+}
+
+// lacks returns the reason why the group cannot log a setting, or an empty string.
+func (srv *Server) lacks(g *kv.GroupSetting) string {
+	if srv.opts.Shardmaster() {
+		return "a shardmaster holds no keys"
+	}
+	return strings.TrimPrefix(tooNew(g.Name, g.Level(), srv.router.View().Level), "ERR ")
 }
 
 // applied returns a setting from the applied state of this member.
@@ -27,7 +41,9 @@ func (c *client) replicateSettings(values map[*kv.GroupSetting]int64) (reply res
 	for g, value := range values {
 		args = append(args, []byte(g.Name), []byte(g.Format(value)))
 	}
-	if reply = c.askLeader(args); reply.Err() != nil || srv.router.View().Leading {
+	defer srv.node.JudgeMemory()
+	reply = c.askLeader(args)
+	if reply.Err() != nil || srv.router.View().Leading {
 		return reply
 	}
 	c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { // the next CONFIG GET must show them

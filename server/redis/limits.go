@@ -18,6 +18,8 @@ type limits struct {
 	minReplicas  atomic.Int64 // followers that writes need
 	maxLag       atomic.Int64 // s of silence after which a follower does not count; 0: no rule
 	fewReplicas  atomic.Bool  // this member leads, and lacks such followers
+
+	unloggedMemory atomic.Int64 // bytes; see maxMemory
 }
 
 // The defaults of Redis.

@@ -129,6 +129,7 @@ func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.evict(r)
 	srv.unsent.turn(r)
 	srv.seedPassword(r)
+	srv.logMemoryCap(r)
 }
 
 // BeforeReplies runs on the event loop, before it finishes requests.

@@ -25,9 +25,10 @@ func upgrade(c *client, args [][]byte) {
 		return
 	}
 	var l replica.Levels
-	leading := true
+	leading, founding := true, false
 	if c.server.node.Do(func(r *replica.Replica) {
-		if l = r.Levels(); finish {
+		l, founding = r.Levels(), r.Founding()
+		if finish {
 			leading = r.FinishUpgrade()
 		}
 	}) != nil {
@@ -39,6 +40,8 @@ func upgrade(c *client, args [][]byte) {
 		c.fail("ERR this member does not lead its group: ask the leader")
 	case finish:
 		c.ok()
+	case founding && c.server.opts.Shardmaster(): // a new group would begin at too low a level
+		c.fail("TRYAGAIN this shardmaster does not know the feature level of its cluster yet")
 	default:
 		c.out = resp.AppendArray(c.out, 2)
 		c.out = resp.AppendInt(c.out, int64(l.Group))
@@ -51,8 +54,7 @@ func tooNew(name string, needed, group release.Level) string {
 	if needed <= group {
 		return ""
 	}
-	return fmt.Sprintf("ERR %s needs feature level %v, and the group has %v until its upgrade is finished: see diskvctl upgrade status",
-		strings.ToUpper(name), needed, group)
+	return release.TooNew(strings.ToUpper(name), needed, group)
 }
 
 // infoUpgrade writes the INFO fields about the feature level.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -23,6 +24,8 @@ type shardMover struct {
 	shown   bool // the published view matches state
 	problem string
 	saidAt  time.Duration // time of the last report of problem
+
+	clusterLevel release.Level // of the shardmasters; 0: not known
 }
 
 func newShardMover(rt *Router) *shardMover {
@@ -50,8 +53,12 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 		return
 	}
 	_, _, leading := r.Leader()
+	if leading && m.state.Config == nil && (m.clusterLevel == 0 || !r.BeginAt(m.clusterLevel)) {
+		return
+	}
 	used, limit := r.Memory()
 	m.mover.Full(limit != 0 && used > limit)
+	m.mover.SetLevel(r.Level())
 	out := m.mover.Step(now, leading, uint64(r.Identity().Cluster), m.state)
 	m.report(now)
 	for _, req := range out.Requests {

@@ -37,6 +37,8 @@ type Router struct {
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
 
+	levelAsked time.Time // used by followLevel only
+
 	// Used by the loop only.
 	mover  *shardMover // only in a sharded group
 	census *census     // only in a shardmaster
@@ -93,7 +95,7 @@ func (rt *Router) Start() {
 	})
 	if rt.opts.Service != paxos.ServicePlain {
 		rt.every(leadersInterval, rt.findLeaders)
-		rt.every(levelInterval, rt.followLevel)
+		rt.every(firstLevelInterval, rt.followLevel)
 	}
 }
 
@@ -157,6 +159,9 @@ func (rt *Router) Publish(r *replica.Replica) {
 	old := rt.View()
 	next := *old
 	next.Level = r.Level()
+	if rt.opts.Service == paxos.ServicePlain {
+		next.StandaloneReplies = node.StoreOf(r).StandaloneReplies() || r.Founding() && !r.HasLostDisk()
+	}
 	_, next.Why = r.Ready()
 	var leader paxos.ReplicaID
 	if leader, next.Known, next.Leading = r.Leader(); next.Known {
@@ -168,7 +173,8 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if rt.census != nil {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
-	if next.Leadership == old.Leadership && next.Level == old.Level && next.Placed == old.Placed && next.shards == old.shards {
+	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies &&
+		next.Placed == old.Placed && next.shards == old.shards {
 		return
 	}
 	next.LeaderAddr = rt.PeerAddr(next.Leader)

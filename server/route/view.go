@@ -18,6 +18,9 @@ type View struct {
 	Leadership
 	LeaderAddr string        // address of Leader for clients
 	Level      release.Level // feature level of the group
+	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
+	// has it before its first entry.
+	StandaloneReplies bool
 	// Placed is the newest config, with each moving shard at the group that serves it.
 	// It is nil without a config.
 	Placed *shard.Config

@@ -1,9 +1,12 @@
 package migrate
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -14,6 +17,10 @@ type freeze struct {
 	to     shard.GroupID
 	batch  uint32
 	at     time.Duration // earliest time of the next proposal
+
+	level    release.Level // the highest that a member of the target has reported
+	levelAsk ask
+	asked    int // questions for the level so far
 }
 
 // Wanted records that a group has asked for a batch that is not frozen yet. The
@@ -50,7 +57,12 @@ func (m *Mover) stepFreezes() {
 			return d.Config == f.config && d.To.ID == f.to && d.Waiting > 0
 		})
 		if i < 0 {
+			m.forget(&f.levelAsk)
 			return true
+		}
+		if m.outranks(f) {
+			m.askLevel(f, m.state.Outgoing[i].To.Servers)
+			return false
 		}
 		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= max(f.at, m.nextFreeze, m.heldUntil) {
 			m.pace()
@@ -59,6 +71,39 @@ func (m *Mover) stepFreezes() {
 		}
 		return false
 	})
+}
+
+// SetLevel records the feature level of the group.
+func (m *Mover) SetLevel(l release.Level) { m.level = l }
+
+// outranks reports whether the target of a batch may have a lower feature level than this
+// group. It could not install the batch, and nobody would serve the frozen shards.
+func (m *Mover) outranks(f *freeze) bool { return max(f.level, release.First) < m.level }
+
+// askLevel asks the members of the target in turn, because any of them may lag.
+func (m *Mover) askLevel(f *freeze, servers []string) {
+	if !m.due(&f.levelAsk) {
+		return
+	}
+	i := f.asked % len(servers)
+	f.asked++
+	m.send(&f.levelAsk, servers[i:i+1], func(v resp.Value, err error) {
+		if err == nil && len(v.Elems) == 2 {
+			f.level = max(f.level, release.Level(v.Elems[0].Int))
+		}
+		m.backOff(&f.levelAsk, pullBackoffMin, pullBackoffMax)
+	}, word("DISKV.UPGRADE"))
+}
+
+// lowTarget returns a message if shards wait for the upgrade of their target.
+func (m *Mover) lowTarget() string {
+	for _, f := range m.freezes {
+		if f.level != 0 && m.outranks(f) {
+			return fmt.Sprintf("shards stay here, because group %d has feature level %v and this group %v: upgrade its members, and run diskvctl upgrade finish there",
+				f.to, f.level, m.level)
+		}
+	}
+	return ""
 }
 
 // burst is the time of unused rate that remains available after a pause: 4 MiB

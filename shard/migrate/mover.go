@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -65,6 +66,7 @@ type Mover struct {
 	opts        Options
 	incarnation uint64
 	state       kv.Migration
+	level       release.Level // see SetLevel
 
 	standing   standing // of the group, from the shardmasters' last answer
 	standAsk   ask
@@ -80,7 +82,7 @@ type Mover struct {
 	nextFreeze time.Duration // the earliest time for the next batch at the configured rate
 	heldUntil  time.Duration // see Hold
 	freezes    []*freeze
-	releases   []*release
+	releases   []*pendingRelease
 }
 
 // New returns a mover without any questions.

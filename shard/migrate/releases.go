@@ -10,8 +10,8 @@ import (
 	"diskv/shard"
 )
 
-// release tracks shards that the group keeps until their new owner has them.
-type release struct {
+// pendingRelease tracks shards that the group keeps until their new owner has them.
+type pendingRelease struct {
 	config     uint64
 	to         shard.GroupID
 	ask        ask
@@ -30,7 +30,7 @@ const (
 
 // stepReleases asks the new owners whether they have received their shards.
 func (m *Mover) stepReleases() {
-	m.releases = slices.DeleteFunc(m.releases, func(r *release) bool {
+	m.releases = slices.DeleteFunc(m.releases, func(r *pendingRelease) bool {
 		ended := !slices.ContainsFunc(m.state.Outgoing, r.is)
 		if ended {
 			m.forget(&r.ask)
@@ -41,10 +41,10 @@ func (m *Mover) stepReleases() {
 		if l.Waiting > 0 && !m.blocked {
 			continue // some shards have not left yet
 		}
-		i := slices.IndexFunc(m.releases, func(r *release) bool { return r.is(l) })
+		i := slices.IndexFunc(m.releases, func(r *pendingRelease) bool { return r.is(l) })
 		if i < 0 {
 			i = len(m.releases)
-			m.releases = append(m.releases, &release{config: l.Config, to: l.To.ID})
+			m.releases = append(m.releases, &pendingRelease{config: l.Config, to: l.To.ID})
 		}
 		r := m.releases[i]
 		switch {
@@ -59,10 +59,10 @@ func (m *Mover) stepReleases() {
 	}
 }
 
-func (r *release) is(l kv.Departure) bool { return r.config == l.Config && r.to == l.To.ID }
+func (r *pendingRelease) is(l kv.Departure) bool { return r.config == l.Config && r.to == l.To.ID }
 
 // askTarget asks the new owner for its settled config.
-func (m *Mover) askTarget(r *release, servers []string) {
+func (m *Mover) askTarget(r *pendingRelease, servers []string) {
 	m.send(&r.ask, servers, func(v resp.Value, err error) {
 		settled, _, ok := ReadReport(v)
 		if err != nil || !ok || !settled.describes(r.to, m.state.Config.Lineage) {
@@ -89,7 +89,7 @@ func (m *Mover) askTarget(r *release, servers []string) {
 
 // askShardmasters asks the shardmasters for the group's standing. An unknown
 // group proves nothing.
-func (m *Mover) askShardmasters(r *release) {
+func (m *Mover) askShardmasters(r *pendingRelease) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
 		r.unanswered = 0
 		m.settledAt(r, st.settled)
@@ -99,7 +99,7 @@ func (m *Mover) askShardmasters(r *release) {
 // freezeForfeited freezes all remaining shards for a group that was forfeited.
 // The next config may return some of them, and the group can adopt it only
 // after they have left.
-func (m *Mover) freezeForfeited(r *release, batch int) {
+func (m *Mover) freezeForfeited(r *pendingRelease, batch int) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
 		m.repeatAfter(&r.ask, standingInterval)
 		if m.trusted() && st.word == standingForfeited {
@@ -109,7 +109,7 @@ func (m *Mover) freezeForfeited(r *release, batch int) {
 }
 
 // settledAt handles the settled config of the new owner.
-func (m *Mover) settledAt(r *release, settled uint64) {
+func (m *Mover) settledAt(r *pendingRelease, settled uint64) {
 	if settled < r.config {
 		m.backOff(&r.ask, releaseBackoffMin, releaseBackoffMax)
 		return

@@ -96,7 +96,7 @@ func (m *Mover) diagnose() string {
 	case own != nil && own.Held(m.opts.Group) > 0 && (st.word == standingUnknown || st.same == 0):
 		return fmt.Sprintf("the shardmasters belong to another cluster, or know another group %d (this one is at config %d): migrations are suspended; check --shardmasters", m.opts.Group, own.Num)
 	}
-	return ""
+	return m.lowTarget()
 }
 
 // retire stops the group from serving, because another one has replaced it.
