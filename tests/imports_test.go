@@ -35,7 +35,7 @@ var arrows = map[string][]string{
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
-	"shard/migrate": {"kv", "shard", "shard/master", "internal/verdict", "internal/resp"},
+	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
