@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
+	"unicode/utf8"
 )
 
 // traffic counts the traffic on client connections since the start or CONFIG RESETSTAT.
@@ -26,7 +29,7 @@ const maxErrorCodes = 128
 func (t *traffic) countError(text []byte) {
 	t.errors.Add(1)
 	word, _, _ := bytes.Cut(text[:min(len(text), 64)], []byte(" "))
-	code := string(bytes.TrimRight(word, "\r\n"))
+	code := strings.Map(safeInName, string(bytes.TrimRight(word, "\r\n")))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if _, known := t.errorCodes[code]; !known && len(t.errorCodes) >= maxErrorCodes {
@@ -36,6 +39,15 @@ func (t *traffic) countError(text []byte) {
 		t.errorCodes = make(map[string]int64)
 	}
 	t.errorCodes[code]++
+}
+
+// safeInName replaces the characters that could break a line of INFO or control a terminal.
+// A script chooses its error codes freely. Redis replaces # and : likewise.
+func safeInName(r rune) rune {
+	if r == '#' || r == ':' || r == utf8.RuneError || !unicode.IsPrint(r) {
+		return '_'
+	}
+	return r
 }
 
 // codes calls yield with the number of errors of each code.
