@@ -13,6 +13,8 @@ import (
 	"os"
 	"strings"
 	"sync"
+
+	"diskv/internal/input"
 )
 
 // Files are the paths of PEM files. Without CA the authorities of the system apply.
@@ -41,19 +43,35 @@ func (f Files) read() (c contents, failure error) {
 func (f Files) parse(c contents) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}
 	if f.Cert != "" || f.Key != "" {
-		pair, err := tls.X509KeyPair([]byte(c.cert), []byte(c.key))
+		pair, err := tls.X509KeyPair(input.PEM([]byte(c.cert)), input.PEM([]byte(c.key)))
 		if err != nil {
-			return nil, fmt.Errorf("--tls-cert-file %q and --tls-key-file %q: %w", f.Cert, f.Key, err)
+			return nil, cmp.Or(fault("--tls-cert-file", f.Cert, c.cert), fault("--tls-key-file", f.Key, c.key),
+				fmt.Errorf("--tls-cert-file %q and --tls-key-file %q: %w", f.Cert, f.Key, err))
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
 	if f.CA != "" {
 		config.RootCAs = x509.NewCertPool()
-		if config.ClientCAs = config.RootCAs; !config.RootCAs.AppendCertsFromPEM([]byte(c.ca)) {
-			return nil, errors.New("--tls-ca-file " + f.CA + ": no certificate in PEM format")
+		if config.ClientCAs = config.RootCAs; !config.RootCAs.AppendCertsFromPEM(input.PEM([]byte(c.ca))) {
+			return nil, cmp.Or(fault("--tls-ca-file", f.CA, c.ca), errors.New("--tls-ca-file "+f.CA+": no certificate in PEM format"))
 		}
 	}
 	return config, nil
+}
+
+// fault returns the first fault in the content of a file, if the flag names one.
+func fault(flag, path, content string) error {
+	if err := input.CheckPEM([]byte(content)); err != nil && path != "" {
+		return fmt.Errorf("%s %s: %w", flag, path, err)
+	}
+	return nil
+}
+
+// warnOfDamage reports damaged certificates in files that also have sound ones.
+func (f Files) warnOfDamage(c contents, logger *slog.Logger) {
+	if err := cmp.Or(fault("--tls-cert-file", f.Cert, c.cert), fault("--tls-ca-file", f.CA, c.ca)); err != nil {
+		logger.Warn("a part of a TLS file is not in use", "error", err)
+	}
 }
 
 // Load reads the files once.
@@ -82,6 +100,9 @@ func (f Files) Follow(logger *slog.Logger) (*Source, error) {
 		return nil, err
 	}
 	config, err := f.parse(c)
+	if err == nil {
+		f.warnOfDamage(c, logger)
+	}
 	return &Source{files: f, logger: logger, seen: c, config: config}, err
 }
 
@@ -97,6 +118,7 @@ func (s *Source) Config() *tls.Config {
 		} else {
 			s.config = config
 			s.logger.Info("loaded new TLS files")
+			s.files.warnOfDamage(c, s.logger)
 		}
 	}
 	return s.config.Clone()

@@ -1,0 +1,31 @@
+package input
+
+import (
+	"errors"
+	"slices"
+	"strings"
+)
+
+// Addresses reads a list of addresses, and returns it with only commas between them. Blanks and
+// semicolons separate too, except in the path of a unix socket. Empty elements remain, because
+// a list that silently loses a member describes another group.
+func Addresses(s string) (string, error) {
+	var all []string
+	for element := range strings.SplitSeq(Clean(s), ",") {
+		element = Clean(element)
+		if element == "" || strings.HasPrefix(element, "unix:") {
+			all = append(all, element)
+			continue
+		}
+		for address := range strings.FieldsFuncSeq(element, func(r rune) bool { return r == ';' || isBlank(r) }) {
+			all = append(all, Clean(address))
+		}
+	}
+	stray := func(a string) bool {
+		return !strings.HasPrefix(a, "unix:") && strings.ContainsAny(a, `#$/"'“”‘’`)
+	}
+	if slices.ContainsFunc(all, stray) {
+		return "", errors.New("must have only addresses, as host:port or unix:/path, without a scheme, comment, variable or stray quote")
+	}
+	return strings.Join(all, ","), nil
+}

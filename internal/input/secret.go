@@ -1,0 +1,81 @@
+package input
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// Secret has the two readings of a password or a cluster secret.
+type Secret struct {
+	// Source is the file or the variable. It is empty if there is no secret.
+	Source string
+	// Meant has the values, one in each line. It is empty if Err is set.
+	Meant string
+	// Err is the reason why the content has no clear meaning. It quotes none of the content.
+	Err error
+	// Literal is the reading of release 0.1: every byte, except for the line ends at the end of
+	// a file. Groups that began with it keep it.
+	Literal string
+}
+
+// SecretOfFile reads the content of a file with at most the given number of values.
+func SecretOfFile(path, content string, most int) Secret {
+	return newSecret(path, content, strings.TrimRight(content, "\r\n"), most)
+}
+
+// SecretOfVariable is like [SecretOfFile] for an environment variable.
+func SecretOfVariable(name, content string, most int) Secret {
+	return newSecret(name, content, content, most)
+}
+
+func newSecret(source, content, literal string, most int) Secret {
+	s := Secret{Source: source, Meant: literal, Literal: literal}
+	text := decode(content)
+	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && !isBlank(r) }) {
+		if strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff") {
+			s.Meant, s.Err = "", fmt.Errorf("%s begins as UTF-16, but continues otherwise: save it as UTF-8", source)
+		}
+		return s // random bytes, of which each one counts
+	}
+	values, err := secretValues(text, most)
+	s.Meant = strings.Join(values, "\n")
+	if err != nil {
+		s.Err = fmt.Errorf("%s %w", source, err)
+	}
+	return s
+}
+
+// secretValues returns the lines that are neither empty nor comments. A generated password may
+// begin with #, so a single word with # is a value if the text has no other.
+func secretValues(text string, most int) ([]string, error) {
+	var values, words []string
+	var lastValue, firstWord int // numbers of lines
+	for i, line := range lines(text) {
+		value, quoted := unquote(line)
+		switch {
+		case value == "" || strings.Trim(line, "#") == "":
+		case line[0] == '#' && strings.ContainsFunc(line, isBlank):
+		case line[0] == '#':
+			if words = append(words, line); firstWord == 0 {
+				firstWord = i + 1
+			}
+		case !quoted && comment.MatchString(line):
+			return nil, fmt.Errorf("has a # after a blank in line %d: move a comment to a line of its own, or put the value in quotes", i+1)
+		default:
+			values, lastValue = append(values, value), i+1
+		}
+		if len(values) > most {
+			return nil, fmt.Errorf("has a value too many in line %d: remove the line, or begin it with # and a blank", lastValue)
+		}
+	}
+	switch {
+	case len(values) == 0 && len(words) == 0:
+		return nil, errors.New("is empty, or has only comments: put the value there")
+	case len(values) == 0 && len(words) == 1:
+		return words, nil
+	case len(values) < most && len(words) > 0:
+		return nil, fmt.Errorf("has a comment or a value in line %d: put a blank after the # of a comment, or put a value in quotes", firstWord)
+	}
+	return values, nil
+}
