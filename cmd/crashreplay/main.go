@@ -47,7 +47,8 @@ type app struct{ out, err io.Writer }
 // run is main without the global state of the process.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	a := &app{stdout, stderr}
-	err := cli.Execute(ctx, a.root(), args, nil, stdout, stderr)
+	p := cli.Program{Out: stdout, Err: stderr}
+	err := p.Execute(ctx, a.root(), args)
 	switch {
 	case err == nil:
 		return exitOK

@@ -24,14 +24,14 @@ func (a *app) get() *cobra.Command {
 			case !ok:
 				return fmt.Errorf("key %q: %w", args[0], errNotFound)
 			case raw && !a.JSON:
-				a.Printf("%s", value)
+				a.Printf("%s", a.Text(string(value)))
 				return nil
 			}
 			encoded := map[string]any{"base64": value}
 			if utf8.Valid(value) {
 				encoded = map[string]any{"text": string(value)}
 			}
-			return a.Line(map[string]any{"key": args[0], "value": encoded}, "%s", value)
+			return a.Line(map[string]any{"key": args[0], "value": encoded}, "%s", a.Text(string(value)))
 		}),
 	}
 	c.Flags().BoolVar(&raw, "raw", false, "omit the trailing newline")
@@ -118,7 +118,7 @@ func (a *app) scan() *cobra.Command {
 				n := 0
 				for key, err := range a.client.Scan(cmd.Context(), match) { // a scan may outlast --timeout
 					if err == nil {
-						err = a.Line(key, "%s", key)
+						err = a.Line(key, "%s", a.Text(key))
 					}
 					if n++; err != nil || n == limit {
 						return err

@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 	"diskv/client"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/internal/input"
 )
 
 // Exit statuses. They are documented and must not change.
@@ -61,6 +63,7 @@ type app struct {
 	tls          bool
 	tlsFiles     certs.Files
 	passwordFile string
+	password     input.Secret
 	timeout      time.Duration
 	retryConnect bool // wait for members that do not listen yet
 
@@ -94,12 +97,12 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 
 // environment completes the common flags from the environment, and validates them.
 func (a *app) environment(cmd *cobra.Command) error {
-	err := cli.Environment(cmd.Root().PersistentFlags(), a.env)
-	if err == nil {
-		a.options.Password, err = cli.Secret("password", a.passwordFile, a.env)
+	a.WarnOfVariables(slices.Concat(cli.ToolSettings, cli.ServerSettings), a.env)
+	if err := cli.Environment(cmd.Root().PersistentFlags(), a.env); err != nil {
+		return err
 	}
-	if err == nil && a.timeout <= 0 {
-		err = cli.Usage("--timeout %v: must be above 0", a.timeout)
+	if a.timeout <= 0 {
+		return cli.Usage("--timeout %v: must be above 0", a.timeout)
 	}
-	return err
+	return a.readPassword()
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -11,9 +13,26 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/internal/input"
 	"diskv/internal/resp"
 	"diskv/server/transport"
 )
+
+// readPassword lets the client try both readings of the password, because a group that
+// release 0.1 formed has the literal one.
+func (a *app) readPassword() (err error) {
+	if a.password, err = cli.Password(a.passwordFile, a.env); err != nil {
+		return err
+	}
+	if a.password.Err != nil {
+		a.Warnf("all of its content counts as the password, because %v", a.password.Err)
+	}
+	a.options.Password = cmp.Or(a.password.Meant, a.password.Literal)
+	if a.options.Password != a.password.Literal {
+		a.options.FallbackPassword = a.password.Literal
+	}
+	return nil
+}
 
 func (a *app) resetPassword() *cobra.Command {
 	var secretFile string
@@ -23,20 +42,22 @@ func (a *app) resetPassword() *cobra.Command {
 The cluster secret replaces the login. ADDRESS is any member of the group, as in --peers.
 Restart a single node with --cluster-secret-file first.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if secretFile == "" {
-				secretFile, _ = a.env("DISKV_CLUSTER_SECRET_FILE")
+			if err := cli.Environment(cmd.LocalFlags(), a.env); err != nil {
+				return err
 			}
-			secret, err := cli.Secret("cluster-secret", secretFile, a.env)
+			secret, err := cli.ClusterSecret(secretFile, a.env)
 			switch {
 			case err != nil:
 				return err
+			case a.password.Err != nil:
+				return cli.UsageError{Err: a.password.Err}
 			case a.options.User != "" && a.options.User != acl.Default:
 				return cli.Usage("--user %s: this command resets only the default user, which can then send ACL SETUSER", a.options.User)
-			case secret == "" || a.options.Password == "" || slices.Contains(transport.Secret(secret).Lines(), transport.Secret(a.options.Password)):
+			case secret.Source == "" || a.options.Password == "" || slices.Contains(transport.Secret(secret.Meant+"\n"+secret.Literal).Lines(), transport.Secret(a.options.Password)):
 				return cli.Usage("give the members' --cluster-secret-file, and a --password-file with the new password")
 			}
 			edit := "ACL SETUSER default on allkeys allchannels allcommands resetpass #" + acl.Hash(a.options.Password)
-			if err := a.sendAsMember(cmd.Context(), args[0], transport.Secret(secret), edit); err != nil {
+			if err := a.sendAsMember(cmd.Context(), args[0], secret, edit); err != nil {
 				return fmt.Errorf("reset the password: %w", err)
 			}
 			return a.Line(map[string]any{"ok": true}, "the default user of this group has the new password and all permissions")
@@ -47,8 +68,8 @@ Restart a single node with --cluster-secret-file first.`,
 }
 
 // sendAsMember proves the secret to a member, and sends one inline command.
-func (a *app) sendAsMember(ctx context.Context, addr string, secret transport.Secret, line string) (err error) {
-	credentials := transport.Credentials{Secret: secret}
+func (a *app) sendAsMember(ctx context.Context, addr string, secret input.Secret, line string) (err error) {
+	var credentials transport.Credentials
 	if a.tls || a.tlsFiles != (certs.Files{}) {
 		if credentials.Certificates, err = a.tlsFiles.Follow(slog.New(slog.DiscardHandler)); err != nil {
 			return cli.UsageError{Err: err}
@@ -56,13 +77,23 @@ func (a *app) sendAsMember(ctx context.Context, addr string, secret transport.Se
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	socket, err := transport.Dial(ctx, addr)
-	if err != nil {
-		return err
+	present := func(reading string) (net.Conn, error) {
+		socket, err := transport.Dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { _ = socket.Close() })
+		credentials.Secret = transport.Secret(reading)
+		return credentials.Present(ctx, socket, addr)
 	}
-	context.AfterFunc(ctx, func() { _ = socket.Close() })
-	conn, err := credentials.Present(ctx, socket, addr)
-	if err != nil {
+	first := cmp.Or(secret.Meant, secret.Literal)
+	conn, err := present(first)
+	if err != nil && first != secret.Literal {
+		conn, err = present(secret.Literal) // of a group that release 0.1 formed
+	}
+	if err != nil && secret.Err != nil {
+		return fmt.Errorf("%w; %w", err, secret.Err)
+	} else if err != nil {
 		return err
 	}
 	if _, err := fmt.Fprint(conn, line, "\r\n"); err != nil {

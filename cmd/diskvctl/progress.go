@@ -28,7 +28,7 @@ func (a *app) poll(ctx context.Context, prefix string, pending func() string) (l
 			return last, true
 		}
 		if ctx.Err() == nil && (state != last || time.Since(printed) >= reminderInterval) {
-			_, _ = fmt.Fprintf(a.Err, "%s: %s\n", prefix, state)
+			_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "%s: %s\n", prefix, state)
 			last, printed = state, time.Now()
 		}
 		select {

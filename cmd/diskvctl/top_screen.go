@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/term"
+
+	"diskv/internal/cli"
 )
 
 // screen is a terminal that top owns.
@@ -61,7 +63,7 @@ func (s *screen) draw(content func(height int) []string) error {
 	width, height = cmp.Or(width, 80), cmp.Or(height, 24)
 	lines, rows := content(height-1), make([]string, height)
 	for i, line := range lines[:min(len(lines), height-1)] {
-		if rows[i] = clip(line, width); i > 0 && lines[i-1] == "" {
+		if rows[i] = clip(cli.Escape(line), width); i > 0 && lines[i-1] == "" {
 			rows[i] = inverse + rows[i] + plainText
 		}
 	}

@@ -29,8 +29,8 @@ type devOptions struct {
 // maxDevGroups limits the groups in one process. Experiments need no more.
 const maxDevGroups = 16
 
-func devCommand() *cobra.Command {
-	o := new(devOptions)
+func devCommand(w *warnings) *cobra.Command {
+	o := &devOptions{serveOptions: serveOptions{warnings: w}}
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run a whole cluster in one process, for development", Args: cli.Arguments(0, 0), RunE: o.run,
 		Example: `  diskvd dev --replicas 3             one group
@@ -55,6 +55,7 @@ func (o *devOptions) run(cmd *cobra.Command, _ []string) error {
 	if err = cmp.Or(o.check(), err); err != nil {
 		return cli.UsageError{Err: err}
 	}
+	o.warnings.flush(opts.Logger)
 	collector.Configure(opts.MaxMemoryBytes)
 	opts.MaxMemoryBytes /= int64(o.nodes())
 	members := o.members(opts)

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,20 +15,21 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/config"
-	"diskv/server/transport"
 )
 
 // serveOptions holds the flags of a replica.
 type serveOptions struct {
 	opts         server.Options
-	peers        string
-	shardmasters string
+	peers        []string // a list for each occurrence of the flag
+	shardmasters []string
+	read         string
 	logFormat    string
 	log          logFile
 	snapshot     int64
 	upgradeDelay time.Duration
 	protected    bool
 	env          func(string) (string, bool)
+	warnings     *warnings
 }
 
 // memberFlags defines the flags for a member of any group.
@@ -34,10 +37,11 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.StringVar(&o.opts.Dir, "dir", dir, "data `directory`")
 	f.StringVar(&o.opts.Listen, "listen", listen, "`address` for clients and peers: host:port or unix:/path")
 	f.StringVar(&o.opts.Advertise, "advertise", "", "`address` at which others reach this member (default: --listen)")
-	f.StringVar(&o.peers, "peers", "", "comma-separated `addresses` of all members, in the same order everywhere (default: a single node)")
+	f.StringArrayVar(&o.peers, "peers", nil, "comma-separated `addresses` of all members, in the same order everywhere (default: a single node)")
 	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
+	cli.Verbatim(f, "archive") // see sharedSettings
 	f.StringVar(&o.log.path, "log-file", "", "`file` for the log instead of standard error; SIGHUP reopens it")
 	f.StringVar(&o.opts.PasswordFile, "password-file", "", "`file` with the first password of the default user (default: DISKV_PASSWORD)")
 	f.StringVar(&o.opts.ClusterSecretFile, "cluster-secret-file", "", "`file` with the secret by which members know each other (default: DISKV_CLUSTER_SECRET)")
@@ -72,6 +76,8 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.DurationVar(&o.opts.SlowSync, "slow-sync", 100*time.Millisecond, "warn when the 99th percentile of fsync latency exceeds this; 0 disables the warning")
 	f.DurationVar(&o.upgradeDelay, "upgrade-delay", 24*time.Hour, "rollback window: how long an upgraded group waits before it uses new features")
 	f.StringVar(&o.logFormat, "log", "text", "`format` of the log on standard error: text or json")
+	f.StringVar(&o.read, "read", "quorum", "quorum or lease; a quorum confirms every read in both cases")
+	f.Lookup("read").Hidden = true // only for the command lines from before release 0.1
 }
 
 // options converts the flags to server options, or returns an error for an
@@ -90,6 +96,9 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 		out.Logger = slog.New(slog.NewJSONHandler(log, nil))
 	default:
 		return out, fmt.Errorf("--log %q: must be text or json", o.logFormat)
+	}
+	if o.read != "quorum" && o.read != "lease" {
+		return out, fmt.Errorf("--read %q: must be quorum or lease", o.read)
 	}
 	if t := out.Replica.ElectionTimeout; t != 0 && (t < 150*time.Millisecond || t > time.Minute) {
 		return out, fmt.Errorf("--election-timeout %v: must be between 150ms, which is three heartbeats, and 1m", t)
@@ -112,21 +121,24 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	if out.MaxMemoryBytes == 0 {
 		out.MaxMemoryBytes = config.DefaultMaxMemory()
 	}
-	out.Peers, out.Shardmasters = cli.List(o.peers), cli.List(o.shardmasters)
+	if err := o.readMembers(&out, cmd.Flags().Changed("index")); err != nil {
+		return out, err
+	}
 	if len(out.Shardmasters) > 0 {
 		out.Service = paxos.ServiceSharded
 		out.Forward = out.Forward && cmd.Flags().Changed("forward") // clients of a cluster learn from MOVED
 	}
-	return out, findIndex(&out, cmd.Flags().Changed("index"))
+	return out, nil
 }
 
-// readAccess completes the options about access.
-func (o *serveOptions) readAccess() error {
-	secret, err := cli.Secret("cluster-secret", o.opts.ClusterSecretFile, o.env)
-	if err != nil {
-		return err
+// doubleDashes accepts -dir for --dir, as Go's package flag did before release 0.1.
+func doubleDashes(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		flag, _, _ := strings.Cut(arg, "=")
+		if name, ok := strings.CutPrefix(flag, "-"); ok && (name == "help" || slices.Contains(cli.ServerSettings, name)) {
+			args[i] = "-" + arg
+		}
 	}
-	o.opts.ClusterSecret, o.opts.Unprotected = transport.Secret(secret), !o.protected
-	o.opts.Password, err = cli.Secret("password", o.opts.PasswordFile, o.env)
-	return err
+	return args
 }

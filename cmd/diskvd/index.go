@@ -12,10 +12,7 @@ import (
 // findIndex finds the member's index in --peers, or reports a contradiction. given
 // tells whether --index is set.
 func findIndex(o *server.Options, given bool) error {
-	switch {
-	case len(o.Peers) == 0 && given:
-		return fmt.Errorf("--index %d requires --peers; omit both for a single node", o.Index)
-	case len(o.Peers) < 2 || given && (o.Index < 0 || o.Index >= len(o.Peers)):
+	if len(o.Peers) < 2 || given && (o.Index < 0 || o.Index >= len(o.Peers)) {
 		return nil // Validate checks the rest
 	}
 	flag, address := "--listen", o.Listen

@@ -14,12 +14,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"diskv/internal/cli"
 	"diskv/internal/collector"
@@ -36,13 +41,33 @@ func main() {
 
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) int {
-	p := &cli.Program{Out: stdout, Err: stderr}
-	root := cli.Root(serveCommand(&serveOptions{env: env}))
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return cli.Environment(cmd.Flags(), env) }
-	root.AddCommand(shardmasterCommand(env), devCommand(), cli.CompletionCommand("diskvd"), p.VersionCommand())
+	w := new(warnings)
+	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add}
+	root := cli.Root(serveCommand(&serveOptions{env: env, warnings: w}))
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Lookup("dir") != nil { // the command runs members
+			p.WarnOfVariables(settingsOf(cmd), env)
+		}
+		return cli.Environment(cmd.Flags(), env)
+	}
+	root.AddCommand(shardmasterCommand(env, w), devCommand(w), cli.CompletionCommand("diskvd"), p.VersionCommand())
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
-	return p.Exit(p.Execute(ctx, root, args))
+	err := p.Execute(ctx, root, doubleDashes(args))
+	w.flush(slog.New(slog.NewTextHandler(stderr, nil))) // they may explain a usage error
+	return p.Exit(err)
+}
+
+// settingsOf returns the settings whose variables may be in the environment of a command.
+func settingsOf(cmd *cobra.Command) []string {
+	names := slices.Clone(cli.ToolSettings)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		names = append(names, f.Name)
+		if f.Name == "cluster-secret-file" {
+			names = append(names, "cluster-secret")
+		}
+	})
+	return names
 }
 
 func serveCommand(o *serveOptions) *cobra.Command {
@@ -51,7 +76,8 @@ func serveCommand(o *serveOptions) *cobra.Command {
 		Long: `diskvd runs one member of diskv, a replicated, persistent key/value server that speaks
 the Redis protocol. It acknowledges a write once a majority has it on disk.
 
-Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.`,
+Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.
+Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.`,
 		Example: `  diskvd                                      a single node
   diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once
   diskvd --shardmasters M0,M1,M2 ...          a member of a group in a sharded cluster`,
@@ -60,12 +86,12 @@ Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENT
 	o.memberFlags(f, "./diskv-data", "127.0.0.1:7379")
 	o.storeFlags(f)
 	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")
-	f.StringVar(&o.shardmasters, "shardmasters", "", "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
+	f.StringArrayVar(&o.shardmasters, "shardmasters", nil, "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
 	return cmd
 }
 
-func shardmasterCommand(env func(string) (string, bool)) *cobra.Command {
-	o := &serveOptions{env: env, opts: server.Options{Service: paxos.ServiceShardmaster}}
+func shardmasterCommand(env func(string) (string, bool), w *warnings) *cobra.Command {
+	o := &serveOptions{env: env, warnings: w, opts: server.Options{Service: paxos.ServiceShardmaster}}
 	cmd := &cobra.Command{
 		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
 		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
@@ -79,11 +105,18 @@ addresses to the other groups as --shardmasters. Manage the cluster with diskvct
 
 // run runs one node until the context of cmd ends.
 func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
-	if err := o.readAccess(); err != nil {
+	opts, err := o.options(cmd)
+	if err != nil {
+		return cli.UsageError{Err: err}
+	}
+	opts.Unprotected = !o.protected
+	shared, err := o.sharedSettings(opts)
+	if err != nil {
 		return err
 	}
-	opts, err := o.options(cmd)
-	if err == nil {
+	q := newInquiry(shared, opts)
+	q.round(cmd.Context())
+	if err = shared.apply(&opts); err == nil {
 		err = opts.Validate()
 	}
 	if err != nil {
@@ -93,21 +126,47 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 		return cli.UsageError{Err: err}
 	}
 	defer o.log.close()
+	o.warnings.flush(opts.Logger)
 	defer onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
-	if err = o.serve(cmd.Context(), opts); err != nil && o.log.path != "" {
+	collector.Configure(opts.MaxMemoryBytes)
+	for again := true; again && err == nil; {
+		again, err = o.serve(cmd.Context(), opts, q)
+	}
+	if err != nil && o.log.path != "" {
 		opts.Logger.Error("failed", "error", err)
 	}
 	return err
 }
 
-func (o *serveOptions) serve(ctx context.Context, opts server.Options) error {
-	collector.Configure(opts.MaxMemoryBytes)
+// serve runs a node until ctx ends, or until it must start again with the literal reading of
+// a setting.
+func (o *serveOptions) serve(ctx context.Context, opts server.Options, q *inquiry) (again bool, err error) {
+	if err := q.all.apply(&opts); err != nil {
+		return false, err
+	}
+	q.all.warn(opts.Logger)
+	if usedByFirstRelease(opts.Dir) {
+		_ = q.all.note(opts.Dir) // before Open marks the directory; a full disk has room only afterwards
+	}
 	n, err := server.Open(opts)
 	if err != nil {
-		return err
+		return false, err
+	}
+	if err := q.all.note(opts.Dir); err != nil {
+		opts.Logger.Warn("cannot note the literal settings, so the next start asks the other members", "error", err)
 	}
 	if err := notifyStarted(o.env); err != nil {
 		opts.Logger.Warn("cannot report the start to systemd: check NOTIFY_SOCKET", "error", err)
 	}
-	return server.Run(ctx, n)
+	running, stop := context.WithCancelCause(ctx)
+	var asking sync.WaitGroup
+	asking.Go(func() {
+		if again = q.awaitChange(running); again {
+			stop(errors.New("another member takes a setting literally"))
+		}
+	})
+	err = server.Run(running, n)
+	stop(nil)
+	asking.Wait()
+	return again && ctx.Err() == nil, err
 }

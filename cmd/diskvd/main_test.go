@@ -269,7 +269,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 	require.NoError(t, err)
 	defer c.Close()
 	serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
-		if fl.Name == "log" || fl.Name == "log-file" {
+		if fl.Name == "log" || fl.Name == "log-file" || fl.Name == "read" {
 			return // a setting of the process, not of the node
 		}
 		v, err := c.Do("CONFIG", "GET", fl.Name)
@@ -285,7 +285,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 			want = "300ms" // follows from --max-value-bytes
 		case fl.Name == "max-memory":
 			want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
-		case want == "":
+		case want == "" && fl.DefValue != "[]":
 			want = fl.DefValue
 		}
 		require.Equal(t, want, string(v.Elems[1].Str), fl.Name)

@@ -1,20 +1,18 @@
 // Package cli has the shared parts of the programs' command lines: usage errors, exit
-// statuses, environment variables and output. It builds on github.com/spf13/cobra.
+// statuses, environment variables and output. It builds on github.com/spf13/cobra, and passes all
+// values through package input.
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/sys/unix"
 )
 
 // UsageError is an error in the command line.
@@ -35,15 +33,6 @@ func Root(root *cobra.Command) *cobra.Command {
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})
 	root.SetFlagErrorFunc(flagError)
 	return root
-}
-
-// Execute runs a program's root command with its arguments and streams.
-func Execute(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
-	root.SetArgs(append([]string{}, args...)) // cobra would read os.Args instead of nil
-	root.SetIn(stdin)
-	root.SetOut(stdout)
-	root.SetErr(stderr)
-	return root.ExecuteContext(ctx)
 }
 
 // Parent adds subcommands to cmd and makes it refuse unknown ones. Without an action of its
@@ -110,55 +99,10 @@ func Table(w io.Writer, head []string, rows [][]string) error {
 	return t.Flush()
 }
 
-// TerminalWidth returns the number of columns of the terminal w. ok is false if w is not a
-// terminal.
-func TerminalWidth(w io.Writer) (columns int, ok bool) {
-	f, isFile := w.(*os.File)
-	if !isFile {
-		return 0, false
-	}
-	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
-		return 0, false
-	}
-	return int(size.Col), true
-}
-
-// Environment sets each flag that the command line omits from its environment variable:
-// --max-clients from DISKV_MAX_CLIENTS. It skips --help and --version, because deployments
-// commonly set DISKV_VERSION for their own use.
-func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err error) {
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Changed || f.Name == "help" || f.Name == "version" {
-			return
-		}
-		name := "DISKV_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		if v, ok := env(name); ok && flags.Set(f.Name, v) != nil {
-			err = Usage("environment variable %s: invalid value %q: must be %s", name, v, accepted(f))
-		}
-	})
-	return err
-}
-
-// accepted describes the values of a flag that is not a string.
-func accepted(f *pflag.Flag) string {
-	switch f.Value.Type() {
-	case "bool":
-		return "true or false"
-	case "duration":
-		return "a duration such as 100ms or 5s"
-	case "stringSlice":
-		return "a comma-separated list"
-	case "float64":
-		return "a number"
-	}
-	return "an integer without a unit"
-}
-
 // flagError converts an error of the flag parser to a UsageError.
 func flagError(_ *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return Usage("--%s %q: must be %s", e.GetFlag().Name, e.GetValue(), accepted(e.GetFlag()))
+		return Usage("--%s %q: %w", e.GetFlag().Name, e.GetValue(), e.Unwrap())
 	}
 	return UsageError{Err: err}
 }

@@ -14,7 +14,7 @@ func TestManualHasNestedCommandsAndEscapesMarkup(t *testing.T) {
 	root := Root(&cobra.Command{Use: "tool"})
 	root.AddCommand(Parent(&cobra.Command{Use: "branch"}, leaf))
 	var page strings.Builder
-	require.NoError(t, Execute(t.Context(), root, []string{"manual", "a summary"}, nil, &page, &page))
+	require.NoError(t, (&Program{Out: &page, Err: &page}).Execute(t.Context(), root, []string{"manual", "a summary"}))
 	require.Contains(t, page.String(), `tool \- a summary`)
 	require.Contains(t, page.String(), `
 .SS tool branch leaf KEY [flags]

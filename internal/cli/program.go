@@ -31,11 +31,14 @@ type ExitError struct {
 func (e ExitError) Error() string { return fmt.Sprint(e.Err) }
 
 // Program is one run of a program. Its printing methods write to Out. They keep the first
-// write error for [Program.Exit], so callers need no checks.
+// write error for [Program.Exit], so callers need no checks. A terminal gets no control
+// characters from them.
 type Program struct {
 	In       io.Reader
 	Out, Err io.Writer
 	JSON     bool // print results as JSON
+	// OnWarning receives the warnings. By default they go to Err.
+	OnWarning func(text string)
 
 	name     string
 	writeErr error
@@ -44,7 +47,22 @@ type Program struct {
 // Execute runs the root command.
 func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []string) error {
 	p.name = root.Name()
-	return Execute(ctx, root, args, p.In, p.Out, p.Err)
+	p.readInput(root)
+	root.SetArgs(append([]string{}, args...)) // cobra would read os.Args instead of nil
+	root.SetIn(p.In)
+	root.SetOut(p.Out)
+	root.SetErr(p.Err)
+	return root.ExecuteContext(ctx)
+}
+
+// Warnf reports input that works, but probably not as its writer thinks.
+func (p *Program) Warnf(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if p.OnWarning != nil {
+		p.OnWarning(text)
+		return
+	}
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: warning: %s\n", p.name, text)
 }
 
 // Exit prints the error of Execute in one line, and returns the exit status.
@@ -59,26 +77,32 @@ func (p *Program) Exit(err error) int {
 	case errors.As(err, &exit) && exit.Err == nil:
 		return exit.Status
 	}
-	_, _ = fmt.Fprintf(p.Err, "%s: %v\n", p.name, err)
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: %v\n", p.name, err)
 	return exit.Status
 }
 
 // Printf prints formatted text.
 func (p *Program) Printf(format string, args ...any) {
-	_, err := fmt.Fprintf(p.Out, format, args...)
+	_, err := fmt.Fprintf(TextOnly(p.Out), format, args...)
 	p.writeErr = cmp.Or(p.writeErr, err)
 }
 
 // Table prints rows with aligned columns. A nil head omits the heading.
 func (p *Program) Table(head []string, rows [][]string) {
-	p.writeErr = cmp.Or(p.writeErr, Table(p.Out, head, rows))
+	shown := make([][]string, len(rows))
+	for i, row := range rows {
+		for _, cell := range row {
+			shown[i] = append(shown[i], p.Text(cell))
+		}
+	}
+	p.writeErr = cmp.Or(p.writeErr, Table(p.Out, head, shown))
 }
 
 // Result prints v if the output is JSON, and otherwise calls printText. It returns the first
 // write error.
 func (p *Program) Result(v any, printText func()) error {
 	if p.JSON {
-		return PrintJSON(p.Out, v)
+		return PrintJSON(TextOnly(p.Out), v)
 	}
 	printText()
 	return p.writeErr
@@ -91,7 +115,7 @@ func (p *Program) Line(v any, format string, args ...any) error {
 
 // Confirm writes a prompt to w, and returns an error unless the next input line is want.
 func (p *Program) Confirm(w io.Writer, prompt, want string) error {
-	if _, err := io.WriteString(w, prompt); err != nil {
+	if _, err := io.WriteString(TextOnly(w), prompt); err != nil {
 		return err
 	}
 	answer, err := bufio.NewReader(p.In).ReadString('\n')

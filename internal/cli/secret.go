@@ -1,25 +1,53 @@
 package cli
 
 import (
+	"io"
 	"os"
-	"strings"
+
+	"diskv/internal/input"
 )
 
-// Secret returns the content of the file that the flag NAME-file names, without the last
-// line break. Without a file it returns the variable DISKV_NAME. A secret is never the value
-// of a flag, because every user of a machine can read command lines.
-func Secret(name, path string, env func(string) (string, bool)) (string, error) {
-	source := "DISKV_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
-	secret, given := env(source)
+// maxSecretBytes stops the reading of a wrong file, such as /dev/urandom.
+const maxSecretBytes = 1 << 20
+
+// Password reads the file of --password-file, or without one DISKV_PASSWORD. A secret is never
+// the value of a flag, because every user of a machine can read command lines.
+func Password(path string, env func(string) (string, bool)) (input.Secret, error) {
+	return readSecret("password", path, 1, env)
+}
+
+// ClusterSecret is like [Password] for --cluster-secret-file and DISKV_CLUSTER_SECRET. They
+// have two values during a change of the secret.
+func ClusterSecret(path string, env func(string) (string, bool)) (input.Secret, error) {
+	return readSecret("cluster-secret", path, 2, env)
+}
+
+// readSecret returns an error only if no reading is possible.
+func readSecret(name, path string, most int, env func(string) (string, bool)) (s input.Secret, err error) {
 	if path != "" {
-		content, err := os.ReadFile(path)
+		content, err := readSmall(path)
 		if err != nil {
-			return "", Usage("--%s-file: %v", name, err)
+			return s, Usage("--%s-file: %w", name, err)
 		}
-		source, secret, given = path, strings.TrimRight(string(content), "\r\n"), true
+		s = input.SecretOfFile(path, content, most)
+	} else if content, given := env(variable(name)); given {
+		s = input.SecretOfVariable(variable(name), content, most)
 	}
-	if given && secret == "" {
-		return "", Usage("%s is empty: put the %s there", source, strings.ReplaceAll(name, "-", " "))
+	if s.Err != nil && s.Literal == "" {
+		return s, UsageError{Err: s.Err}
 	}
-	return secret, nil
+	return s, nil
+}
+
+func readSmall(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
+	if len(content) > maxSecretBytes {
+		return "", Usage("%s has more than %s: give the right file", path, Size(maxSecretBytes))
+	}
+	return string(content), err
 }

@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"diskv/internal/input"
+)
+
+const variablePrefix = "DISKV_"
+
+// variable returns the environment variable of a flag: DISKV_MAX_CLIENTS for max-clients.
+func variable(flag string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// Environment sets each flag that the command line omits from its environment variable. It
+// skips --help and --version, because deployments commonly set DISKV_VERSION for their own use.
+func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		v, ok := env(variable(f.Name))
+		if !ok || f.Changed || f.Name == "help" || f.Name == "version" {
+			return
+		}
+		if wrong := f.Value.Set(v); wrong != nil {
+			err = Usage("environment variable %s: invalid value %q: %w", variable(f.Name), v, wrong)
+		}
+		f.Changed = true
+	})
+	return err
+}
+
+// The settings that have variables. diskvd and diskvctl often share an environment, so each one
+// knows those of the other. Their tests compare these lists with their flags.
+var (
+	ServerSettings = strings.Fields(`advertise archive archive-retention bootstrap cluster-secret cluster-secret-file databases dir
+		election-timeout enable-debug-command forward group groups http http-port index listen log log-file max-clients max-memory
+		max-value-bytes min-free-bytes password password-file peers port pprof protected-mode read replicas sentinel-name shardmasters
+		slow-sync snapshot-min-bytes tls-auth-clients tls-ca-file tls-cert-file tls-key-file upgrade-delay`)
+	ToolSettings = strings.Fields(`addr json password password-file timeout tls tls-ca-file tls-cert-file tls-key-file user`)
+)
+
+// foreignVariable matches the variables of deployments, and those that Kubernetes sets for a
+// service whose name begins with diskv.
+var foreignVariable = regexp.MustCompile(`^DISKV_(VERSION|IMAGE)$|_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)`)
+
+// WarnOfVariables warns of each variable that resembles one of diskv, but belongs to none of the
+// settings. It never shows a value, which may be a password.
+func (p *Program) WarnOfVariables(settings []string, env func(string) (string, bool)) {
+	var known []string
+	for _, s := range settings {
+		known = append(known, variable(s))
+	}
+	for _, entry := range os.Environ() {
+		name, _, _ := strings.Cut(entry, "=")
+		value, set := env(name)
+		meant := strings.ToUpper(strings.ReplaceAll(input.Clean(name), "-", "_"))
+		switch {
+		case !set || !strings.HasPrefix(meant, variablePrefix) || slices.Contains(known, name):
+		case foreignVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.HasPrefix(value, "tcp://"):
+		case slices.ContainsFunc(ServerSettings, func(s string) bool { return variable(s) == name }):
+			p.Warnf("environment variable %s has no effect on this command: remove it", name)
+		default:
+			p.Warnf("environment variable %q is unknown and has no effect: %s", name, suggest(meant, known))
+		}
+	}
+}
+
+// suggest names the known variable that is nearest to name, if any is near.
+func suggest(name string, known []string) string {
+	nearest := slices.MinFunc(known, func(a, b string) int { return distance(name, a) - distance(name, b) })
+	if distance(name, nearest) > (len(name)-len(variablePrefix))/2 {
+		return "remove it, or correct its name"
+	}
+	return "did you mean " + nearest + "?"
+}
+
+// distance returns the number of inserted, deleted or replaced bytes between a and b.
+func distance(a, b string) int {
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0]++
+		for j := range len(b) {
+			if a[i] != b[j] {
+				diagonal++
+			}
+			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
