@@ -56,6 +56,9 @@ type Options struct {
 	// logs a warning when more than one sync in a hundred is slow. 0 disables the
 	// warning.
 	SlowSync time.Duration
+	// Lease has no effect, because a quorum confirms every read. Programs from before release
+	// 0.1 set it.
+	Lease bool
 
 	// Archive is the location of a continuous backup: a directory or s3://BUCKET/PREFIX.
 	Archive string
