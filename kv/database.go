@@ -17,7 +17,7 @@ const (
 // database is a numbered set of keys. FLUSHDB and SWAPDB replace its content. The
 // history that WATCH needs stays with the number.
 type database struct {
-	probe *piece.Probe // for look-ups by the store; images must not use it
+	probe *piece.Probe // scratch memory for look-ups
 	*content
 	removed *removals
 	swapped uint64 // slot of the last SWAPDB; 0: never

@@ -107,7 +107,7 @@ func (m *Image) AppendDescription(dst []byte, db uint8, key []byte) []byte {
 func (m *Image) get(number uint8, key []byte) (it item, ok bool) {
 	for _, db := range m.dbs {
 		if db.number == number && len(key) <= MaxKey {
-			return db.get(shard.Of(key), key)
+			return db.get(key)
 		}
 	}
 	return it, false

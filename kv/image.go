@@ -86,7 +86,7 @@ const (
 // store goes on. Data that the store replaces meanwhile stays in memory until
 // the image is dropped.
 type Image struct {
-	dbs           []database // copies of the used ones
+	dbs           []*databaseView // the used ones
 	keys          int
 	sessions      *btree.BTreeG[session]
 	programs      *programs
@@ -113,15 +113,8 @@ func (m *Image) Config() uint64 {
 // it.
 func (s *Store) Image() *Image {
 	s.generation++
-	var dbs []database
-	for _, db := range &s.dbs {
-		if db.keys > 0 || db.swapped != 0 || db.removed != noRemovals && *db.removed != *noRemovals {
-			db.content, db.removed = &content{shards: db.shards}, new(*db.removed)
-			dbs = append(dbs, db)
-		}
-	}
 	return &Image{
-		dbs:           dbs,
+		dbs:           s.views(),
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
 		programs:      s.programs,
@@ -157,8 +150,8 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.users(m.users)
 	w.settings(&m.settings)
 	m.programs.write(&w)
-	for i := range m.dbs {
-		w.database(&m.dbs[i])
+	for _, db := range m.dbs {
+		w.database(db)
 	}
 	m.sessions.Ascend(w.session)
 	w.flush()
@@ -197,7 +190,7 @@ func (w *recordWriter) entry(kind byte) {
 }
 
 // database adds the records of a database.
-func (w *recordWriter) database(db *database) {
+func (w *recordWriter) database(db *databaseView) {
 	if db.number != 0 || db.swapped != 0 {
 		w.begin(recordDatabase)
 		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.number), db.swapped)
@@ -205,7 +198,7 @@ func (w *recordWriter) database(db *database) {
 	}
 	db.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
 	w.flush()
-	w.removals(db.removed)
+	w.removals(&db.removed)
 }
 
 // item adds an item. It returns false after an error.
