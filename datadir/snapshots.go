@@ -67,7 +67,26 @@ func (d *Dir) StatSnapshot(slot paxos.Slot) (fs.FileInfo, error) {
 	return d.fs.Stat(snapshot.Path(d.snapshotPath(), uint64(slot)))
 }
 
-// DropSnapshots removes the snapshots below a slot.
+// StoreHolds durably replaces the holds on old snapshots.
+func (d *Dir) StoreHolds(holds []replica.Hold) error {
+	var files []snapshot.Hold
+	for _, h := range holds {
+		files = append(files, snapshot.Hold{Slot: uint64(h.Slot), Until: h.Until})
+	}
+	return snapshot.SetHolds(d.fs, d.snapshotPath(), files)
+}
+
+// Holds returns the stored holds, lowest slot first.
+func (d *Dir) Holds() ([]replica.Hold, error) {
+	files, err := snapshot.Holds(d.fs, d.snapshotPath())
+	var holds []replica.Hold
+	for _, h := range files {
+		holds = append(holds, replica.Hold{Slot: paxos.Slot(h.Slot), Until: h.Until})
+	}
+	return holds, err
+}
+
+// DropSnapshots removes the snapshots below a slot, except for those with a hold.
 func (d *Dir) DropSnapshots(keep paxos.Slot) error {
 	return snapshot.Clean(d.fs, d.snapshotPath(), uint64(keep))
 }

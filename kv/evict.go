@@ -214,7 +214,9 @@ func (s *Store) evictAtLimit() {
 }
 
 func (s *Store) evict(db *database, key []byte) {
-	s.remove(db, shard.Of(key), key)
+	if _, existed := s.remove(db, shard.Of(key), key); existed {
+		s.lastChange().loss = loss{}
+	}
 	s.notify(db, evictedEvents, "evicted", key)
 	s.evicted++
 }

@@ -11,6 +11,7 @@ type change struct {
 	removed  uint64    // the shard's entry in removals before
 	vacated  *vacated  // if set, the database has lost all keys together
 	programs *programs // if set, only they have changed
+	loss     loss      // counts toward a mass deletion
 }
 
 const maxRetainedChanges = 1024
@@ -24,6 +25,8 @@ func (s *Store) commit() {
 	for i := range s.journal {
 		if at := s.journal[i].before.expiry(); s.journal[i].existed && at != 0 && at <= s.now() {
 			s.expired++
+		} else {
+			s.noteLoss(&s.journal[i])
 		}
 	}
 	s.waiters.noteChanges(s.journal)

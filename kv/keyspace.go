@@ -54,6 +54,7 @@ func (c *call) flush(all bool) {
 	for i := range c.s.dbs {
 		if db := &c.s.dbs[i]; (all || db == c.db) && db.keys > 0 && c.spend(workVacate) {
 			old, bytes := c.s.vacate(db)
+			c.s.lastChange().loss = loss{int64(old.keys), bytes}
 			c.s.keys -= old.keys
 			c.s.expires -= old.expires
 			c.s.bytes -= bytes

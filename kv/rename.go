@@ -37,6 +37,7 @@ func renameNX(c *call) {
 func (c *call) rename(it item) {
 	if to := c.args[2]; !bytes.Equal(to, it.key()) {
 		defer c.limitGrowth(c.s.Memory())
+		defer c.s.netLosses(len(c.s.journal))
 		c.storeCopy(to, it)
 		c.remove(it.key())
 		c.notify(genericEvents, "rename_from", it.key())

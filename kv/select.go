@@ -77,6 +77,7 @@ func move(c *call) {
 		c.fail(errSameKey)
 		return
 	}
+	defer c.s.netLosses(len(c.s.journal))
 	key := c.args[1]
 	moved := c.copyTo(key, to, key, false)
 	if moved {

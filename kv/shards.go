@@ -148,7 +148,7 @@ func (s *Store) put(db *database, id shard.ID, it item) {
 	if !existed {
 		old = it
 	}
-	s.note(change{db: db, before: old, existed: existed, shard: id, removed: db.removed[id]})
+	s.note(change{db: db, before: old, existed: existed, shard: id, removed: db.removed[id], loss: lossOfPut(old, it, existed)})
 }
 
 // replace stores an item and returns the previous item of its key.
@@ -195,7 +195,7 @@ func (d *shardData) put(it item) (old item, replaced bool) {
 func (s *Store) remove(db *database, id shard.ID, key []byte) (old item, existed bool) {
 	if old, existed = s.drop(db, id, key); existed {
 		s.noteChange(db, old, 1)
-		s.note(change{db: db, before: old, existed: true, shard: id, removed: db.removed[id]})
+		s.note(change{db: db, before: old, existed: true, shard: id, removed: db.removed[id], loss: loss{1, old.size()}})
 		s.noteRemoved(db, id)
 	}
 	return old, existed

@@ -107,6 +107,8 @@ type Store struct {
 	sweep    sweep // of the leader's eviction
 	unsaved  int64 // see Unsaved
 
+	deletions deletions
+
 	listener  func(Publication)
 	published []Publication // by the present command
 

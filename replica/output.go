@@ -48,6 +48,10 @@ type Output struct {
 	// them.
 	LogReads []paxos.LogRead
 
+	// Holds, if not nil, must replace the stored holds durably, before this or a
+	// later Snapshot is written. [Replica.RestoreHolds] takes them after a restart.
+	Holds *[]Hold
+
 	// Roll requests a new segment, so that the old ones can be dropped.
 	Roll bool
 	// Snapshot requests a snapshot file. SnapshotSaved answers.
@@ -63,7 +67,7 @@ type Output struct {
 	// needed.
 	DropLog paxos.Slot
 	// DropSnapshots, if not zero, is the slot below which snapshots are no
-	// longer needed.
+	// longer needed, unless a stored hold names them.
 	DropSnapshots paxos.Slot
 
 	// Lost, if not empty, is the reason why this replica's disk is not the one

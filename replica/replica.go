@@ -48,6 +48,9 @@ type Options struct {
 	// snapshot for a smaller log. That log is larger than a quarter of the data
 	// and than 2 KiB. Default 250 ms.
 	IdleTime time.Duration
+	// UndoTime is the time for which the snapshot and the log from before a mass
+	// deletion stay. Default 1 h.
+	UndoTime time.Duration
 
 	// OnApplied, if not nil, sees each applied entry, also during the replay. It must not block.
 	OnApplied func(e paxos.Entry, after Position)
@@ -71,6 +74,7 @@ func (o *Options) setDefaults() {
 	o.Level = cmp.Or(o.Level, release.Current)
 	o.UpgradeDelay = cmp.Or(o.UpgradeDelay, 24*time.Hour)
 	o.IdleTime = cmp.Or(o.IdleTime, 250*time.Millisecond)
+	o.UndoTime = cmp.Or(o.UndoTime, time.Hour)
 }
 
 // Config configures a Replica.
@@ -150,7 +154,7 @@ func New(cfg Config) (*Replica, error) {
 		opts: cfg.Options, id: cfg.Identity, rand: cfg.Rand, machine: cfg.Machine,
 		proposals: proposals{waiting: make(map[paxos.Slot]*proposal)},
 		reads:     reads{groups: make(map[uint64][]query)},
-		snapshots: snapshots{newest: cfg.Snapshot},
+		snapshots: snapshots{newest: cfg.Snapshot, undo: undo{gapless: cfg.Snapshot.Slot}},
 	}
 	if err := r.restorePeers(cfg.Peers); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ type snapshots struct {
 	newest   SnapshotInfo // durable
 	taking   *SnapshotTask
 	covers   int64         // the part of logBytes that taking will cover
+	saves    int64         // the same for work
 	wanted   bool          // take a snapshot, whatever the size of the log
 	failedAt time.Duration // time of the last failed write
 	failed   bool
@@ -22,6 +23,10 @@ type snapshots struct {
 	logBytes  int64          // size of the records that the newest requested snapshot does not cover
 	unapplied []appendedSlot // their entries that are not applied, in the order of the log
 	activeAt  time.Duration  // time of the last record
+	work      int64          // of the machine on the entries that the newest requested snapshot does not cover
+
+	replayedInVain int64 // the part of logBytes in entries that the loaded snapshot covers
+	undo           undo
 
 	sending  [paxos.MaxReplicas]*transfer
 	incoming *incoming
@@ -56,7 +61,9 @@ type appendedSlot struct {
 // appended counts a record of the log.
 func (s *snapshots) appended(rec Record) {
 	s.logBytes += recordCost(rec)
-	if rec.Kind == RecordEntry {
+	if rec.Kind == RecordEntry && rec.Slot <= s.newest.Slot {
+		s.replayedInVain += recordCost(rec)
+	} else if rec.Kind == RecordEntry {
 		s.unapplied = append(s.unapplied, appendedSlot{slot: rec.Slot, bytes: recordCost(rec)})
 	}
 }
@@ -74,7 +81,7 @@ func (s *snapshots) applied(through paxos.Slot) {
 // covered records that a snapshot covers all applied entries. From now on only
 // later entries count.
 func (s *snapshots) covered() {
-	s.logBytes = 0
+	s.logBytes, s.work = 0, 0
 	for _, e := range s.unapplied {
 		s.logBytes += e.bytes
 	}
@@ -89,43 +96,17 @@ const (
 	transferTimeout = 30 * time.Second
 	// snapshotRetry is the pause after a failed write of a snapshot.
 	snapshotRetry = 10 * time.Second
-	// idleMinBytes is a size of the log that is small compared to any data.
-	idleMinBytes = 2 << 10
 	// maxPinnedLog limits the log during a transfer to a member, as a multiple
 	// of the size at which a snapshot is due.
 	maxPinnedLog = 4
 )
 
-// snapshotDue returns the size of the log at which a snapshot is due: the size
-// of the snapshot plus a minimum. It differs between the members, so that they
-// do not all write at once. The leader has the highest.
-func (r *Replica) snapshotDue() int64 {
-	due := r.machine.Bytes() + r.opts.SnapshotMinBytes
-	place := int64(r.id.Index)
-	if r.leading {
-		place += paxos.MaxReplicas // after every other member
-	}
-	return due + due/16*place
-}
-
-// idleDue returns the size of the log above which an idle replica takes a
-// snapshot. It is a quarter of the data. So a pause costs at most four times
-// the bytes written before it, and the disk holds little more than the data.
-func (r *Replica) idleDue() int64 {
-	return max(r.machine.Bytes()/4, min(r.opts.SnapshotMinBytes/4, idleMinBytes))
-}
-
-// considerSnapshot requests a snapshot when the log has outgrown the data. An
-// idle replica requests one for a smaller log.
+// considerSnapshot requests a snapshot if one is due.
 func (r *Replica) considerSnapshot() {
 	s := &r.snapshots
 	s.applied(r.core.Applied())
-	if s.taking != nil || s.incoming != nil || r.digests.reload != nil || r.core.Applied() <= s.newest.Slot ||
-		!r.exec.whole() || s.failed && r.now.Mono < s.failedAt+snapshotRetry {
-		return
-	}
-	idle := r.now.Mono >= s.activeAt+r.opts.IdleTime
-	if !s.wanted && s.logBytes < r.snapshotDue() && (!idle || s.logBytes <= r.idleDue()) {
+	r.considerHold()
+	if !r.maySnapshot() || !r.urgentSnapshot() && !r.idleSnapshot() {
 		return
 	}
 	s.wanted = false
@@ -135,7 +116,7 @@ func (r *Replica) considerSnapshot() {
 	r.record(Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, h)})
 	r.commitKept = h.Commit
 	s.taking = r.snapshotTask()
-	s.covers = s.logBytes
+	s.covers, s.saves = s.logBytes, s.work
 	s.covered()
 	s.covers -= s.logBytes
 	r.out.Snapshot = s.taking
@@ -163,6 +144,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 	if err != nil {
 		s.failed, s.failedAt = true, r.now.Mono
 		s.logBytes += s.covers
+		s.work += s.saves
 		r.warn("snapshot could not be written", "slot", task.Header.Slot, "error", err.Error())
 		return
 	}
@@ -178,7 +160,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 }
 
 // dropCovered drops the log and the snapshots that the newest snapshot covers.
-// For a running transfer it keeps the file, and the log above its slot.
+// For a running transfer or a hold it keeps the file, and the log above its slot.
 func (r *Replica) dropCovered() {
 	s := &r.snapshots
 	keep := s.newest.Slot
@@ -193,6 +175,9 @@ func (r *Replica) dropCovered() {
 	// After an install the core already starts at the snapshot, but the disk
 	// still has the earlier files.
 	r.out.DropLog, r.out.DropSnapshots = keep, keep
+	if holds := s.undo.holds; len(holds) > 0 {
+		r.out.DropLog = min(keep, holds[0].Slot)
+	}
 }
 
 // startTransfer offers the newest snapshot to a member that needs slots which
@@ -268,8 +253,9 @@ func (r *Replica) endTransfers() {
 	}
 }
 
-// tickSnapshots repeats lost chunks and ends dead transfers.
+// tickSnapshots repeats lost chunks, and ends dead transfers and old holds.
 func (r *Replica) tickSnapshots() {
+	r.tickHolds()
 	for id, t := range r.snapshots.sending {
 		switch {
 		case t == nil:
@@ -370,8 +356,13 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.outdated = err
 		return
 	}
+	r.considerHold()
+	// A replay from a hold would reach entries that the snapshot overrules, or start from a wrong state.
+	misleading := r.core.Last() >= in.info.Slot || r.digests.reload != nil
 	if in.info.Slot <= r.core.Applied() && r.reloads(in.info.Slot) {
 		r.replaceState(loaded)
+		r.snapshots.work = 0
+		r.interruptHolds(in.info.Slot, misleading)
 		r.event("the state was replaced by the leader's", "slot", in.info.Slot)
 		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
 	} else if r.core.InstallSnapshot(in.info.Slot, in.ballot, h.Vector) {
@@ -387,6 +378,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
 		r.snapshots.applied(in.info.Slot)
 		r.snapshots.covered()
+		r.interruptHolds(in.info.Slot, misleading)
 		r.out.Roll = true
 	}
 	if r.snapshots.newest.Slot < in.info.Slot {

@@ -39,9 +39,13 @@ func (r *Replica) begun() paxos.Slot {
 // own count. So a turn ends even if the machine counts nothing.
 const workCall = 128
 
-// charge deducts a call of the machine from the turn. before is the machine's
-// count of work before the call.
-func (r *Replica) charge(before int64) { r.exec.left -= workCall + r.machine.Work() - before }
+// charge deducts a call of the machine from the turn, and returns its work. before is
+// the machine's count of work before the call.
+func (r *Replica) charge(before int64) int64 {
+	work := workCall + r.machine.Work() - before
+	r.exec.left -= work
+	return work
+}
 
 // nextEntry returns the entry that the machine applies now or next.
 func (r *Replica) nextEntry() (paxos.Entry, bool) {
@@ -129,7 +133,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 	}
 	before := r.machine.Work()
 	r.machine.Begin(uint64(e.Slot), r.logTime)
-	r.charge(before)
+	r.snapshots.work += r.charge(before)
 	r.exec.open, r.exec.batch = true, b
 	r.noteChosen(e.Slot, b.Origin)
 	return nil
@@ -141,7 +145,7 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	r.reserveReply()
 	start, before := len(r.arena), r.machine.Work()
 	r.arena = r.machine.Apply(r.arena, command)
-	r.charge(before)
+	r.snapshots.work += r.charge(before)
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.noteReply(reply)
 	r.receipts.noteReply(reply)
@@ -174,4 +178,5 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.core.MarkApplied()
 	r.finishCapture()
 	r.releaseExpired()
+	r.yieldToSnapshot()
 }

@@ -19,10 +19,12 @@ import (
 //	00000000000000000042.snap                        complete
 //	00000000000000000042.snap.tmp                    being written by Create
 //	00000000000000000042-<digest>-<size>.part        being received from a peer
+//	00000000000000000042-<until>.hold                empty; see Hold
 const (
 	suffixSnapshot = ".snap"
 	suffixTemp     = ".snap.tmp"
 	suffixPart     = ".part"
+	suffixHold     = ".hold"
 	slotDigits     = 20
 )
 
@@ -106,9 +108,9 @@ func checkSlot(path string, info Info, slot uint64) error {
 	return nil
 }
 
-// Clean removes the snapshots below slot keep, the remains of interrupted writes, and
-// transfers at or below keep. Transfers above keep stay and can resume. Clean ignores files
-// of other packages.
+// Clean removes the snapshots below slot keep that have no [Hold], the remains of interrupted
+// writes, and transfers at or below keep. Transfers above keep stay and can resume. Clean
+// ignores files of other packages.
 //
 // If there are snapshots to remove but none at keep, Clean removes nothing. The error then
 // matches fs.ErrNotExist. Clean does not sync the directory: if a crash restores a file,
@@ -121,10 +123,15 @@ func Clean(fsys vfs.FS, dir string, keep uint64) error {
 	if len(slots) > 0 && slots[0] < keep && !slices.Contains(slots, keep) {
 		return fmt.Errorf("no snapshot was removed, because the one to keep is missing: %s: %w", Path(dir, keep), fs.ErrNotExist)
 	}
+	holds, err := Holds(fsys, dir)
+	if err != nil {
+		return err
+	}
 	return removeIf(fsys, dir, func(name string) bool {
 		slot, complete := slotOf(name, suffixSnapshot)
 		_, temp := slotOf(name, suffixTemp)
-		return complete && slot < keep || temp || isPart(name, keep)
+		held := slices.ContainsFunc(holds, func(h Hold) bool { return h.Slot == slot })
+		return complete && slot < keep && !held || temp || isPart(name, keep)
 	})
 }
 

@@ -83,6 +83,13 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			n.inbox.put(func(r *replica.Replica) { r.LogRead(task.For, entries) })
 		})
 	}
+	if holds := out.Holds; holds != nil {
+		n.saver.do(func() {
+			if err := n.dir.StoreHolds(*holds); err != nil {
+				n.logger.Warn(holdsLost, "error", err)
+			}
+		})
+	}
 	if out.Roll {
 		n.log.Roll()
 	}
@@ -119,6 +126,17 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			}
 		})
 	}
+}
+
+const holdsLost = "the state before a mass deletion may not stay for its time: copy the directory if you need that state"
+
+// restoreHolds tells the loaded replica which old files it has to keep.
+func (n *Node) restoreHolds() {
+	holds, err := n.dir.Holds()
+	if err != nil {
+		n.logger.Warn(holdsLost, "error", err)
+	}
+	n.replica.RestoreHolds(holds)
 }
 
 // failedRead ends the node after a failed read of its log. Damage makes the disk a lost

@@ -85,6 +85,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		return nil, err
 	}
 	if n.replica, n.log, err = n.dir.Load(); err == nil {
+		n.restoreHolds()
 		err = n.connect()
 	}
 	if err != nil {

@@ -1,0 +1,145 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"diskv/paxos"
+)
+
+// Undoable is a state machine that recognises mass deletions. The replica then keeps the
+// files from which an operator can rebuild the earlier state. Both results cover only the
+// commands that this instance has executed, and times are log time in ns.
+type Undoable interface {
+	// MassDeletion returns the last one. The slot is 0 if there was none.
+	MassDeletion() (slot uint64, logTime int64)
+	// Shrinking returns the time of the last deletion that may be the beginning of one, or 0.
+	Shrinking() (logTime int64)
+}
+
+// Hold keeps a snapshot, and the log after it, although a newer snapshot covers them.
+type Hold struct {
+	Slot  paxos.Slot // of the snapshot; 0: the log from its beginning
+	Until int64      // log time, ns
+}
+
+// undo is the state of a replica's holds.
+//
+// Invariants:
+//  1. the slots of holds ascend, and none is above that of the newest snapshot
+//  2. the log has no gap after the slot gapless
+type undo struct {
+	holds   []Hold     // never changed in place, because outputs share them
+	noted   uint64     // slot of the last mass deletion that was considered
+	gapless paxos.Slot // of the last snapshot that was loaded
+}
+
+const (
+	// holdsPerUndoTime limits the kept snapshots. The end of a hold is rounded up to this
+	// fraction of UndoTime, and deletions with the same end share a hold.
+	holdsPerUndoTime = 12
+	// holdReserve is the free space that holds leave for the writes between two measurements.
+	holdReserve = 128 << 20
+	// deletionPause is the longest pause within a mass deletion, as a multiple of IdleTime.
+	deletionPause = 20
+)
+
+// RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver
+// calls it after the replay and before Start.
+func (r *Replica) RestoreHolds(stored []Hold) {
+	s := &r.snapshots
+	for _, h := range stored {
+		s.undo.add(Hold{Slot: min(h.Slot, s.newest.Slot), Until: h.Until})
+	}
+	if len(stored) > 0 {
+		s.logBytes -= s.replayedInVain // another snapshot would not remove these records
+	}
+}
+
+// add adds a hold that is not before the last one, and reports whether that changed anything.
+func (u *undo) add(h Hold) bool {
+	kept := u.holds
+	if n := len(kept) - 1; n >= 0 {
+		last := kept[n]
+		if last.Until >= h.Until && (last.Slot == h.Slot || last.Slot >= u.gapless) {
+			return false
+		}
+		if last.Slot == h.Slot {
+			kept = kept[:n]
+		}
+	}
+	u.holds = append(slices.Clip(kept), h)
+	return true
+}
+
+// considerHold holds the newest snapshot if the machine has executed a mass deletion since
+// the last call. It must run before a snapshot can cover that deletion.
+func (r *Replica) considerHold() {
+	m, ok := r.machine.(Undoable)
+	if !ok {
+		return
+	}
+	s := &r.snapshots
+	slot, at := m.MassDeletion()
+	if slot <= s.undo.noted {
+		return
+	}
+	s.undo.noted = slot
+	span := int64(r.opts.UndoTime)
+	step := max(span/holdsPerUndoTime, 1)
+	h := Hold{Slot: s.newest.Slot, Until: (at + span + step - 1) / step * step}
+	switch {
+	case h.Until <= r.time():
+	case r.lacksRoomForHolds():
+		r.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
+	case s.undo.add(h):
+		r.out.Holds = new(s.undo.holds)
+		r.event("mass deletion: the earlier snapshot and log stay; see docs/operations.md, Undoing a mistake",
+			"slot", slot, "snapshot", h.Slot, "for", time.Duration(h.Until-r.time()).Round(time.Second))
+	}
+}
+
+// lacksRoomForHolds reports whether the next snapshot could make the disk low.
+func (r *Replica) lacksRoomForHolds() bool {
+	m := r.reports.resources
+	return m.FreeDisk != 0 && m.FreeDisk < m.LeastDisk+uint64(r.machine.Bytes())+holdReserve
+}
+
+// tickHolds ends the holds whose time has passed. A low disk ends all of them.
+func (r *Replica) tickHolds() {
+	holds := r.snapshots.undo.holds
+	over := func(h Hold) bool { return h.Until <= r.time() }
+	switch {
+	case len(holds) == 0:
+	case r.lacksRoomForHolds():
+		r.warn("the disk is low: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)
+		r.keepHolds(nil)
+	case slices.ContainsFunc(holds, over):
+		r.event("the time to undo a mass deletion has passed", "snapshot", holds[0].Slot)
+		r.keepHolds(slices.DeleteFunc(slices.Clone(holds), over))
+	}
+}
+
+// keepHolds ends all other holds, and drops their files.
+func (r *Replica) keepHolds(rest []Hold) {
+	r.snapshots.undo.holds, r.out.Holds = rest, &rest
+	r.dropCovered()
+}
+
+// interruptHolds records that the state continues from a received snapshot. The holds still
+// cover their deletions, but no later ones. Misleading holds end.
+func (r *Replica) interruptHolds(loaded paxos.Slot, misleading bool) {
+	u := &r.snapshots.undo
+	u.gapless, u.noted = loaded, uint64(loaded)
+	if misleading && len(u.holds) > 0 {
+		r.warn("the leader's snapshot replaces the state before a mass deletion: other members may still have it", "snapshot", u.holds[0].Slot)
+		u.holds, r.out.Holds = nil, new([]Hold)
+	}
+}
+
+// shrinking reports whether a mass deletion may have begun. A snapshot would then destroy
+// the keys that it has deleted so far.
+func (r *Replica) shrinking() bool {
+	m, ok := r.machine.(Undoable)
+	return ok && m.Shrinking() != 0 && r.time() < m.Shrinking()+int64(deletionPause*r.opts.IdleTime)
+}
