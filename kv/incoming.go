@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
 	"diskv/shard"
@@ -68,6 +69,11 @@ func (s *Store) install(dst []byte, config uint64, from shard.GroupID, chunk []b
 	}
 	if err == nil {
 		err = in.check(&h, entries)
+	}
+	if err == nil && s.has(release.Second) { // below it, only the leader checks, before it proposes
+		var work int64
+		work, err = in.checker().entries(entries)
+		s.work += work
 	}
 	if err != nil {
 		return resp.AppendError(dst, fmt.Sprintf("%s config %d, group %d: %s", CodeBadChunk, config, from, err))

@@ -124,26 +124,3 @@ func (g *GroupContent) read(table Prefix, row seq.Entry) {
 		g.Pending = append(g.Pending, ReadPending(table, row))
 	}
 }
-
-// Check returns an error unless the rows are exactly those of a possible stream.
-func Check(rows *seq.Seq) error {
-	c := Read(rows)
-	for _, e := range c.Entries {
-		if !bytes.Equal(e.Fields, NewFields(slices.Collect(e.Fields.All()))) {
-			return fmt.Errorf("entry %v has malformed fields", e.ID)
-		}
-	}
-	want, err := c.Rows()
-	if err != nil {
-		return err
-	}
-	if len(want) != rows.Len() {
-		return fmt.Errorf("it has %d rows, but its content needs %d", rows.Len(), len(want))
-	}
-	for i, row := range rows.Forward(0, rows.Len()) {
-		if !bytes.Equal(row.Key, want[i].Key) || !bytes.Equal(row.Value, want[i].Value) {
-			return fmt.Errorf("row %d is malformed, misplaced or contradicts another one", i)
-		}
-	}
-	return nil
-}

@@ -41,6 +41,7 @@ type world struct {
 	// broken holds the parts of chunks whose first transfer was lost. If it is
 	// nil, no parts are lost.
 	broken map[string]bool
+	spoil  func(chunk []byte) // if set, changes each chunk at its source
 }
 
 type group struct {
@@ -271,6 +272,9 @@ func (w *world) answer(req migrate.Request) resp.Value {
 				if part := strings.Join(args[3:], " "); w.broken != nil && !w.broken[part] {
 					w.broken[part] = true
 					return fail("ERR the connection broke")
+				}
+				if w.spoil != nil {
+					w.spoil(chunk)
 				}
 				reply, err := migrate.AppendPart(nil, chunk, int64(num(5)), 300)
 				require.NoError(w.t, err)

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -108,7 +109,7 @@ func (m *Mover) retire() {
 }
 
 // Problem returns the reason why the group takes no configs, if an operator has to act.
-func (m *Mover) Problem() string { return m.problem }
+func (m *Mover) Problem() string { return cmp.Or(m.problem, m.refusedChunk()) }
 
 // NoConfig returns the message of a group that has not joined yet.
 func NoConfig(id shard.GroupID) string {

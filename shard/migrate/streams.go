@@ -26,6 +26,9 @@ type stream struct {
 	parts    []byte        // the received parts of the next chunk
 	ended    bool          // the last chunk has been proposed
 	proposed [][]byte      // end cursors of the chunks that are proposed and not yet applied
+
+	checker kv.ChunkChecker
+	refusal error // of the last chunk
 }
 
 // Limits of the pause between two questions for a missing chunk. The first
@@ -118,6 +121,11 @@ func (m *Mover) pull(s *stream, servers []string) {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
 		}
+		// At level 0.1 the state installs any layout, and a replay must do the same.
+		if s.refusal = s.checker.Check(chunk); s.refusal != nil {
+			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
+			return
+		}
 		m.repeatAfter(&s.ask, 0)
 		m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
 		if len(s.proposed) == 0 {
@@ -126,6 +134,17 @@ func (m *Mover) pull(s *stream, servers []string) {
 		s.proposed = append(s.proposed, head.Next)
 		s.next, s.ended = head.Next, head.Last
 	}, word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset), number(m.state.Config.Lineage))
+}
+
+// refusedChunk describes a stream whose source sends a broken value, or returns "".
+func (m *Mover) refusedChunk() string {
+	for _, s := range m.streams {
+		if s.refusal != nil {
+			return fmt.Sprintf("the shards of config %d wait, because group %d sends an inconsistent value (%v): run diskvlog verify on its members, and stop a faulty one",
+				s.config, s.from, s.refusal)
+		}
+	}
+	return ""
 }
 
 // Gone returns the error text of a group that no longer keeps a batch.

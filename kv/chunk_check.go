@@ -1,0 +1,81 @@
+package kv
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"diskv/internal/seq"
+	"diskv/internal/wire"
+)
+
+var errPartDiffers = errors.New("a part has another type or form than the one before")
+
+// ChunkChecker checks the layout of the collections in the chunks of one stream. The zero
+// value is ready. It cannot check a collection whose earlier parts it has not seen.
+type ChunkChecker struct {
+	key        []byte // of unfinished
+	unfinished Collection
+}
+
+// Check checks the next chunk. An error leaves the checker unchanged.
+func (c *ChunkChecker) Check(chunk []byte) error {
+	_, entries, err := readChunk(chunk)
+	if err != nil {
+		return err
+	}
+	next := *c
+	if _, err := next.entries(entries); err != nil {
+		return err
+	}
+	*c = next
+	return nil
+}
+
+// checker returns a checker that has seen the received parts of the stream.
+func (in *incoming) checker() *ChunkChecker {
+	if in.partial != nil {
+		if it, ok := in.partial.items.Max(); ok && it.kind() != TypeString {
+			return &ChunkChecker{it.key(), Collection{it.kind(), it.entries()}}
+		}
+	}
+	return new(ChunkChecker)
+}
+
+// entries checks the entries of a chunk, and returns the work for that.
+func (c *ChunkChecker) entries(entries []byte) (work int64, err error) {
+	r := wire.NewReader(entries)
+	for r.Len() > 0 && r.Err() == nil {
+		e := readEntry(r)
+		if p := &e.item; r.Err() == nil && len(p.entries) > 0 {
+			work += workSeek * int64(len(p.entries))
+			if err := c.part(p); err != nil {
+				return work, fmt.Errorf("%v %.200q: %w", p.kind, p.key, err)
+			}
+		}
+	}
+	return work, r.Close()
+}
+
+// part checks the next part of a collection.
+func (c *ChunkChecker) part(p *itemPart) error {
+	v, continues := c.unfinished, p.first == c.unfinished.entries.Len() && bytes.Equal(p.key, c.key)
+	*c = ChunkChecker{}
+	switch {
+	case p.first == 0:
+		v = Collection{p.kind, seq.Seq{Form: p.form}}
+	case !continues:
+		return nil
+	case p.kind != v.kind || p.form != v.entries.Form:
+		return errPartDiffers
+	}
+	v.entries = v.entries.Splice(p.first, p.first, p.entries...)
+	if err := v.checkFrom(p.first); err != nil {
+		return err
+	}
+	if p.next == 0 {
+		return v.checkEnd()
+	}
+	*c = ChunkChecker{bytes.Clone(p.key), v}
+	return nil
+}

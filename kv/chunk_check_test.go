@@ -1,0 +1,141 @@
+package kv
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+	"diskv/shard"
+)
+
+// transfer moves the key k from group 1 to group 2.
+type transfer struct {
+	from   *Outgoing
+	to     *Store
+	leader ChunkChecker
+}
+
+func newTransfer(t testing.TB, level release.Level, v *Collection) *transfer {
+	t.Helper()
+	id := shard.Of([]byte("k"))
+	first := shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}, {ID: 2, Servers: []string{"b:1"}}}}
+	for i := range first.Owner {
+		first.Owner[i] = 1
+	}
+	second := first
+	second.Num, second.Owner[id] = 2, 2
+	a, b := NewSharded(1), NewSharded(2)
+	b.RaiseLevel(level)
+	for _, s := range []*Store{a, b} {
+		s.Begin(1, 1)
+		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &first, &shard.Config{}))))
+		if s == a {
+			s.replace(&s.dbs[0], id, newCollection(v.kind, []byte("k"), v.entries, 0))
+		}
+		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &second, nil))))
+	}
+	require.Equal(t, "+OK\r\n", string(a.Apply(nil, AppendFreeze(nil, 2, 2, 0, 1<<30))))
+	out, _ := a.Outgoing(2, 2, 0)
+	return &transfer{from: out, to: b}
+}
+
+// run installs chunks of a size until the end or a refusal, which must change nothing. It returns
+// the last reply, and the first objection of the leader's checker.
+func (x *transfer) run(t testing.TB, limit int) (reply string, objection error) {
+	t.Helper()
+	for reply = "+OK\r\n"; reply == "+OK\r\n" && len(x.to.incoming) > 0; {
+		cursor, memory := x.to.incoming[0].cursor, x.to.Memory()
+		chunk, err := x.from.Chunk(cursor, limit)
+		require.NoError(t, err)
+		if objection == nil {
+			if objection = x.leader.Check(chunk); objection != nil {
+				require.Equal(t, objection, x.leader.Check(chunk), "the same chunk again")
+			}
+		}
+		if reply = string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))); reply != "+OK\r\n" {
+			require.Equal(t, cursor, x.to.incoming[0].cursor)
+			require.Equal(t, memory, x.to.Memory())
+		}
+	}
+	return reply, objection
+}
+
+func TestChunksWithBrokenCollectionsAreRefused(t *testing.T) {
+	name := func(s string) seq.Entry { return seq.Entry{Key: []byte(s)} }
+	hashed := func(s string) seq.Entry { return seq.Entry{Key: appendHashed(nil, []byte(s))} }
+	rank := func(member string, score float64) seq.Entry {
+		return seq.Entry{Key: scored{[]byte(member), score}.rankKey()}
+	}
+	entry := stream.Entry{ID: stream.ID{Millis: 1}, Fields: stream.NewFields([][]byte{{'f'}, {'v'}})}.Row()
+	for i, v := range []*Collection{
+		collectionFrom(TypeList, hashedForm, name("a")),
+		collectionFrom(TypeList, 0, name("a"), seq.Entry{Value: []byte("v")}),
+		collectionFrom(TypeHash, 7, name("a")),
+		collectionFrom(TypeHash, smallForm, name("a"), name("b"), name("a")),
+		collectionFrom(TypeHash, hashedForm, name("f")),
+		collectionFrom(TypeSet, hashedForm, hashed("a"), hashed("a")),
+		collectionFrom(TypeSet, smallForm, name("10"), name("9")),
+		collectionFrom(TypeZSet, smallForm, name("short")),
+		collectionFrom(TypeZSet, smallForm, rank("a", 1), rank("b", math.NaN())),
+		collectionFrom(TypeZSet, smallForm, rank("a", 1), rank("a", 2)),
+		collectionFrom(TypeZSet, hashedForm, rank("a", 1)),
+		collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1))),
+		collectionFrom(TypeZSet, hashedForm, name(indexPrefix), indexEntry(rank("a", 1)), rank("a", 1)),
+		collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1)), rank("a", 2)),
+		collectionFrom(TypeStream, 0, entry),
+		collectionFrom(TypeStream, 0, entry, stream.Head{Added: 1}.Row()),
+	} {
+		for _, limit := range []int{0, MaxChunk} { // each entry in a chunk of its own, or all in one
+			x := newTransfer(t, release.Second, v)
+			reply, objection := x.run(t, limit)
+			require.ErrorContains(t, objection, fmt.Sprintf(`%v "k": `, v.kind), "value %d", i)
+			require.Equal(t, fmt.Sprintf("-%s config 2, group 1: %v\r\n", CodeBadChunk, objection), reply)
+			require.Zero(t, x.to.Keys())
+		}
+		reply, objection := newTransfer(t, release.First, v).run(t, 0)
+		require.Equal(t, "+OK\r\n", reply, "a log of release 0.1 replays as it ran")
+		require.Error(t, objection, "but no leader proposes it")
+	}
+}
+
+func TestAPartMustContinueItsCollection(t *testing.T) {
+	entries := []seq.Entry{{Key: []byte("1")}, {Key: []byte("2")}}
+	x := newTransfer(t, release.Second, collectionFrom(TypeSet, smallForm, entries...))
+	chunk, err := x.from.Chunk(nil, 0)
+	require.NoError(t, err)
+	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))))
+	x.from = newTransfer(t, release.Second, collectionFrom(TypeList, 0, entries...)).from
+	reply, _ := x.run(t, 0)
+	require.Contains(t, reply, errPartDiffers.Error())
+}
+
+// A collection arrives if and only if it is valid, and commands can then read it.
+func FuzzCollectionInChunks(f *testing.F) {
+	rank := seq.Entry{Key: scored{[]byte("a"), 1}.rankKey()}
+	f.Add(uint8(TypeZSet), uint8(hashedForm), rank.Append(indexEntry(rank).Append(nil)), 0)
+	f.Add(uint8(TypeStream), uint8(0), stream.Head{}.Row().Append(nil), 100)
+	f.Fuzz(func(t *testing.T, kind, form uint8, b []byte, limit int) {
+		entries, ok := seq.Decode(b, 100)
+		if !ok || len(entries) == 0 || Type(kind) == TypeString || Type(kind).String() == "" {
+			return
+		}
+		v := collectionFrom(Type(kind), form, entries...)
+		x := newTransfer(t, release.Second, v)
+		reply, objection := x.run(t, limit)
+		require.Equal(t, v.Check() == nil, reply == "+OK\r\n")
+		require.Equal(t, v.Check() == nil, objection == nil)
+		for _, line := range []string{"DUMP k", "HGETALL k", "SMEMBERS k", "ZRANGE k 0 -1 WITHSCORES", "ZPOPMIN k", "XINFO STREAM k FULL"} {
+			var cmd Command
+			for word := range strings.FieldsSeq(line) {
+				cmd.Args = append(cmd.Args, []byte(word))
+			}
+			require.NotEmpty(t, x.to.Apply(nil, cmd.Append(nil)))
+		}
+	})
+}

@@ -1,0 +1,141 @@
+package kv
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+)
+
+// Check returns the first violation of the invariants on which the commands of the type rely.
+func (v *Collection) Check() error {
+	if err := v.checkFrom(0); err != nil {
+		return err
+	}
+	return v.checkEnd()
+}
+
+// checkFrom checks the entries from an index on, which follow checked ones. An entry refers only
+// to earlier entries, so a collection that arrives in parts needs each entry checked once.
+func (v *Collection) checkFrom(first int) error {
+	if form := v.entries.Form; form > hashedForm || form != 0 && (v.kind == TypeList || v.kind == TypeStream) {
+		return fmt.Errorf("unknown form %d", form)
+	}
+	if v.kind == TypeStream {
+		return stream.CheckFrom(&v.entries, first)
+	}
+	var previous []byte
+	for i, e := range v.entries.Forward(max(first-1, 0), v.entries.Len()) {
+		if i >= first {
+			if i > 0 && !v.ordered(previous, e.Key) {
+				return fmt.Errorf("entry %d is out of order", i)
+			}
+			if err := v.checkEntry(e); err != nil {
+				return fmt.Errorf("entry %d %w", i, err)
+			}
+		}
+		previous = e.Key
+	}
+	return nil
+}
+
+// checkEnd checks the invariants that need all entries. Only the small form needs to read them.
+func (v *Collection) checkEnd() error {
+	switch small := v.entries.Form == smallForm; {
+	case v.kind == TypeStream:
+		return stream.CheckEnd(&v.entries)
+	case v.kind == TypeZSet && !small:
+		// Each rank entry has an index entry of its own, so equal numbers leave none over.
+		if ranks, _, _ := v.entries.Search([]byte("\x00\x01")); 2*ranks != v.entries.Len() {
+			return errors.New("the index of members disagrees with the ranks")
+		}
+	case v.kind == TypeZSet:
+		return v.checkNames(scoreBytes)
+	case v.kind == TypeHash && small:
+		return v.checkNames(0)
+	}
+	return nil
+}
+
+// checkNames finds repetitions that the order does not exclude. A name begins at an offset of its key.
+func (v *Collection) checkNames(offset int) error {
+	seen := make(map[string]bool, v.entries.Len())
+	for i, e := range v.entries.Forward(0, v.entries.Len()) {
+		if seen[string(e.Key[offset:])] {
+			return fmt.Errorf("entry %d repeats a name", i)
+		}
+		seen[string(e.Key[offset:])] = true
+	}
+	return nil
+}
+
+// ordered reports whether two keys may follow each other.
+func (v *Collection) ordered(a, b []byte) bool {
+	if v.entries.Form == hashedForm || v.kind == TypeZSet {
+		return bytes.Compare(a, b) < 0
+	}
+	return v.kind != TypeSet || compareAsNumbers(a, b) < 0
+}
+
+func (v *Collection) checkEntry(e seq.Entry) error {
+	switch hashed := v.entries.Form == hashedForm; {
+	case v.kind == TypeZSet && hashed && bytes.HasPrefix(e.Key, []byte(indexPrefix)):
+		return nil // its rank entry will check it
+	case v.kind != TypeHash && len(e.Value) > 0:
+		return errors.New("has a value")
+	case v.kind == TypeZSet:
+		return v.checkRank(e)
+	case hashed && (len(e.Key) < hashBytes || !bytes.Equal(e.Key, appendHashed(nil, e.Key[hashBytes:]))):
+		return errors.New("has a wrong hash")
+	}
+	return nil
+}
+
+func (v *Collection) checkRank(e seq.Entry) error {
+	if len(e.Key) < scoreBytes || math.IsNaN(readScore(e.Key)) || scoreOrder(readScore(e.Key)) != binary.BigEndian.Uint64(e.Key) {
+		return errors.New("has an invalid score")
+	}
+	if v.entries.Form == hashedForm {
+		want := indexEntry(e)
+		if _, score, _ := v.entries.Search(want.Key); !bytes.Equal(score, want.Value) {
+			return errors.New("disagrees with the index of members")
+		}
+	}
+	return nil
+}
+
+// CheckCollections applies [Collection.Check] to all keys, including those that the group
+// keeps for their next owner. It omits a shard whose arrival is not complete.
+func (s *Store) CheckCollections() (err error) {
+	check := func(db uint8, d *shardData) {
+		if d == nil || err != nil {
+			return
+		}
+		d.items.Ascend(func(it item) bool {
+			if it.kind() == TypeString {
+				return true
+			}
+			if err = (&Collection{it.kind(), it.entries()}).Check(); err != nil {
+				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.kind(), it.key(), db, err)
+			}
+			return err == nil
+		})
+	}
+	for i := range s.dbs {
+		if db := &s.dbs[i]; db.keys > 0 {
+			for _, d := range &db.shards {
+				check(db.number, d)
+			}
+		}
+	}
+	for _, o := range s.outgoing {
+		for _, l := range o.shards {
+			check(0, l.data)
+		}
+	}
+	return err
+}
