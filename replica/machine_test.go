@@ -13,6 +13,7 @@ import (
 //	set KEY VALUE [DEADLINE]    replies with the number of commands so far
 //	get KEY                     the value, or nil
 //
+// A set of the key flush counts as a mass deletion, and one of shrink as its beginning.
 // Deadlines are log time in ns. The machine panics if the log skips a slot or
 // if log time goes back.
 type testMachine struct {
@@ -25,6 +26,9 @@ type testMachine struct {
 	offset   int64   // of wall time
 	cost     int64   // work of each command and query
 	work     int64
+
+	massSlot            uint64
+	massAt, shrinkingAt int64
 }
 
 type testItem struct {
@@ -56,6 +60,12 @@ func (m *testMachine) Apply(dst, command []byte) []byte {
 		it.deadline, _ = strconv.ParseInt(f[3], 10, 64)
 	}
 	m.items[f[1]] = it
+	switch f[1] {
+	case "flush":
+		m.massSlot, m.massAt = m.slot, m.logTime
+	case "shrink":
+		m.shrinkingAt = m.logTime
+	}
 	m.commands++
 	m.work += m.cost
 	return strconv.AppendInt(dst, int64(m.commands), 10)
@@ -74,6 +84,10 @@ func (m *testMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) 
 }
 
 func (m *testMachine) Work() int64 { return m.work }
+
+func (m *testMachine) MassDeletion() (uint64, int64) { return m.massSlot, m.massAt }
+
+func (m *testMachine) Shrinking() int64 { return m.shrinkingAt }
 
 func (m *testMachine) Memory() int64 { return m.Bytes() }
 

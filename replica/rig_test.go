@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"crypto/sha256"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -44,6 +45,8 @@ type member struct {
 	slow      bool // syncs end only on the test's order
 	snapshots map[paxos.Slot]snapshotFile
 	partial   map[[32]byte][]byte // received parts of snapshots
+	holds     []Hold
+	cost      int64 // of each command, from the next start on
 
 	tasks     []func() // waiting reads and writes, apart from the log
 	slowTasks bool
@@ -136,11 +139,13 @@ func (m *member) start() {
 			cfg.Snapshot, cfg.Header, cfg.Machine = f.info, f.header, loadImage(f.data)
 		}
 	}
+	cfg.Machine.(*testMachine).cost = m.cost
 	r, err := New(cfg)
 	require.NoError(t, err)
 	for _, rec := range m.log {
 		require.NoError(t, r.Replay(rec))
 	}
+	r.RestoreHolds(m.holds)
 	m.r, m.replies, m.events = r, map[Token]Reply{}, nil
 	m.r.Start(m.time())
 	m.carryOut()
@@ -225,6 +230,9 @@ func (m *member) queueTasks(out Output) {
 			m.r.LogRead(lr.For, entries)
 		})
 	}
+	if holds := out.Holds; holds != nil {
+		task(func() { m.holds = *holds })
+	}
 	if s := out.Snapshot; s != nil {
 		task(func() { m.saveSnapshot(s) })
 	}
@@ -253,10 +261,12 @@ func (m *member) queueTasks(out Output) {
 		}
 		m.log = append(state, rest...)
 	}
-	for slot := range m.snapshots {
-		if slot < out.DropSnapshots {
-			delete(m.snapshots, slot)
-		}
+	if out.DropSnapshots != 0 {
+		task(func() {
+			maps.DeleteFunc(m.snapshots, func(slot paxos.Slot, _ snapshotFile) bool {
+				return slot < out.DropSnapshots && !slices.ContainsFunc(m.holds, func(h Hold) bool { return h.Slot == slot })
+			})
+		})
 	}
 }
 

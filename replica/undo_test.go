@@ -1,0 +1,157 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/paxos"
+)
+
+const undoTime = time.Minute
+
+// flush executes a mass deletion, and returns its slot.
+func (g *rig) flush() paxos.Slot {
+	g.t.Helper()
+	g.set(fmt.Sprint("set flush ", g.leader().machine().commands))
+	return paxos.Slot(g.leader().machine().massSlot)
+}
+
+// reaches reports whether the disk of m has a snapshot before a slot, and the log in between.
+func (m *member) reaches(slot paxos.Slot) bool {
+	for ; slot > 0; slot-- {
+		if !slices.ContainsFunc(m.log, func(rec Record) bool { return rec.Slot == slot }) {
+			return false
+		}
+		if _, ok := m.snapshots[slot-1]; ok {
+			break
+		}
+	}
+	return true
+}
+
+func TestMassDeletionStaysUndoableForItsTime(t *testing.T) {
+	for _, writes := range []int{1, 100} { // without and with an earlier snapshot
+		g := formed(t, 3, Options{SnapshotMinBytes: 4000, UndoTime: undoTime})
+		g.fill(writes)
+		slot, end := g.flush(), g.now+undoTime
+		for g.now < end-5*time.Second {
+			g.fill(50)
+			m := g.members[int(g.now/time.Second)%3]
+			m.crash()
+			m.start()
+			g.run(3 * time.Second)
+		}
+		g.run(end - g.now - time.Second)
+		for _, m := range g.members {
+			require.True(t, m.reaches(slot), "member %d", m.index)
+			require.Greater(t, m.r.Status().Snapshot.Slot, slot+100, "snapshots go on")
+			require.LessOrEqual(t, len(m.snapshots), 2, "only the held one and the newest stay")
+			require.Less(t, m.r.Status().LogBytes, int64(8000), "the held log asks for no snapshot")
+		}
+		g.run(undoTime/holdsPerUndoTime + 2*time.Second)
+		for _, m := range g.members {
+			require.Empty(t, m.holds)
+			require.Len(t, m.snapshots, 1)
+			require.Less(t, m.logSize(), int64(8000))
+		}
+	}
+}
+
+func TestReplayFindsAMassDeletionAgain(t *testing.T) {
+	g := formed(t, 1, Options{SnapshotMinBytes: 4000})
+	m := g.leader()
+	m.slowTasks = true
+	slot := g.flush()
+	m.crash()
+	require.Empty(t, m.holds)
+	m.slowTasks = false
+	m.start()
+	g.run(time.Second)
+	g.fill(100)
+	require.True(t, m.reaches(slot))
+}
+
+// Each deletion has its own time, and few snapshots serve all of them.
+func TestRepeatedMassDeletions(t *testing.T) {
+	g := formed(t, 1, Options{SnapshotMinBytes: 1000, UndoTime: undoTime})
+	m := g.leader()
+	var slots []paxos.Slot
+	for range 90 {
+		g.fill(10)
+		slots = append(slots, g.flush())
+		g.run(900 * time.Millisecond)
+		require.True(t, m.reaches(slots[max(len(slots)-59, 0)]))
+		require.LessOrEqual(t, len(m.snapshots), holdsPerUndoTime+2)
+	}
+	require.False(t, m.reaches(slots[15]))
+}
+
+func TestLowDiskEndsHolds(t *testing.T) {
+	g := formed(t, 1, Options{SnapshotMinBytes: 4000})
+	m := g.leader()
+	m.r.SetResources(Resources{FreeDisk: 2 << 30, LeastDisk: 1 << 30})
+	slot := g.flush()
+	g.fill(100)
+	require.True(t, m.reaches(slot))
+
+	m.r.SetResources(Resources{FreeDisk: 1<<30 + holdReserve, LeastDisk: 1 << 30}) // before writes are refused
+	g.run(time.Second)
+	require.False(t, m.reaches(slot))
+	require.True(t, m.said("no longer kept"))
+	g.flush()
+	require.Empty(t, m.holds)
+	require.True(t, m.said("too low to keep"))
+}
+
+// A snapshot from the leader leaves a gap in the log. A deletion after it needs another hold.
+func TestHoldsAroundAReceivedSnapshot(t *testing.T) {
+	g := formed(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1})
+	first := g.flush()
+	g.run(time.Second)
+	lagging := g.followers()[0]
+	g.isolate(lagging)
+	g.fill(60)
+	g.heal()
+	g.run(time.Second)
+	require.True(t, lagging.said("snapshot installed"))
+	second := g.flush()
+	g.fill(60)
+	require.True(t, lagging.reaches(first))
+	require.True(t, lagging.reaches(second))
+}
+
+// An old leader's log has entries that were never chosen. A replay must not reach them.
+func TestOverruledEntriesEndHolds(t *testing.T) {
+	g := formed(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1, MaxUnsynced: 100})
+	g.flush()
+	g.run(time.Second)
+	old := g.leader()
+	g.isolate(old)
+	for i := range 40 {
+		old.propose(fmt.Sprint("set never ", i))
+		g.settle()
+	}
+	g.run(3 * time.Second)
+	g.fill(30)
+	g.run(time.Second)
+	require.GreaterOrEqual(t, old.r.core.Last(), g.leader().r.Status().Snapshot.Slot)
+	g.heal()
+	g.requireConverged()
+	require.True(t, old.said("snapshot installed"))
+	require.Empty(t, old.holds)
+	require.NotEmpty(t, g.leader().holds)
+}
+
+func TestNoIdleSnapshotWithinADeletion(t *testing.T) {
+	g := formed(t, 1, Options{})
+	g.fill(30)
+	g.set("set shrink 1")
+	g.run(4 * time.Second)
+	require.Empty(t, g.leader().snapshots)
+	g.run(2 * time.Second)
+	require.Len(t, g.leader().snapshots, 1)
+}
