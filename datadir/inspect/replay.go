@@ -151,7 +151,6 @@ func (m *Target) end() bool { return m.Slot == 0 && m.Time.IsZero() }
 
 // excludes reports whether a slot with the given date, in ns, is after the moment.
 func (m *Target) excludes(slot uint64, date int64) bool {
-
 	if m.Slot != 0 {
 		return slot > m.Slot
 	}
@@ -167,6 +166,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 		return nil, fmt.Errorf("%s: %w: %w", base.Path, errNoBase, err)
 	}
 	m := &boundedMachine{StateMachine: machine, to: to, slot: base.Header.Slot, logTime: base.Header.LogTime, wallOffset: base.Header.WallOffset, nextOffset: base.Header.WallOffset}
+	m.level = max(release.Level(base.Header.Level), release.First)
 	cfg := replica.Config{Identity: id, Machine: m, Rand: rand.New(rand.NewPCG(0, 0))}
 	r := &Replayed{id: d.Identity, Base: base.Path, BaseSlot: base.Header.Slot}
 	if base.Header.Slot > 0 {
@@ -218,10 +218,10 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if f, damaged := faultOf(err); damaged && to.end() && m.slot > 0 {
 		r.Damage, err = d.explain(f), nil
 	}
-	if !m.done() && (to.Slot != 0 || err != nil) || m.slot == 0 {
+	if !m.done() && (to.Slot != 0 || err != nil) || m.slot == 0 || !to.Time.IsZero() && m.logTime == 0 { // only a batch has a date
 		return nil, d.outside(m, rep.Status(), to, err)
 	}
-	r.level = rep.Level()
+	r.level = m.level
 	r.take(machine, m.slot, m.logTime, m.wallOffset)
 	return r, nil
 }
@@ -315,6 +315,7 @@ type boundedMachine struct {
 
 	logTime, wallOffset int64 // of slot, in ns
 	nextOffset          int64
+	level, nextLevel    release.Level
 }
 
 // done reports whether the replay has reached its moment.
@@ -322,11 +323,19 @@ func (m *boundedMachine) done() bool { return m.stopped || m.to.Slot != 0 && m.s
 
 func (m *boundedMachine) SetWallOffset(ns int64) { m.nextOffset = ns }
 
+func (m *boundedMachine) RaiseLevel(l release.Level) { m.nextLevel = l }
+
 func (m *boundedMachine) Begin(slot uint64, logTime int64) {
 	if m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset); m.stopped {
 		return
 	}
 	m.slot, m.logTime, m.wallOffset = slot, logTime, m.nextOffset
+	if m.nextLevel > m.level {
+		m.level = m.nextLevel
+		if levelled, ok := m.StateMachine.(replica.Levelled); ok {
+			levelled.RaiseLevel(m.level)
+		}
+	}
 	m.StateMachine.SetWallOffset(m.nextOffset)
 	m.StateMachine.Begin(slot, logTime)
 }

@@ -60,6 +60,11 @@ func applied(tb testing.TB, dir string, machine replica.StateMachine) map[uint64
 			require.NoError(tb, err)
 			commands, logTime, offset = b.Commands, max(logTime, b.Time), b.WallOffset
 		}
+		if levelled, ok := machine.(replica.Levelled); ok && e.Kind == paxos.KindLevel {
+			level, err := replica.ReadLevel(e.Value)
+			require.NoError(tb, err)
+			levelled.RaiseLevel(level)
+		}
 		machine.SetWallOffset(offset)
 		machine.Begin(slot, logTime)
 		for _, c := range commands {
