@@ -42,8 +42,8 @@ func (a *app) replay() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "replay DIR --until SLOT|TIME --out FILE", Short: "Rebuild the state at a point in time", Args: cli.Arguments(1, 1),
 		Long: `Rebuild the state of a group at a point in time from the log of one member. The output is
-a snapshot, or with --resp a stream of commands for redis-cli --pipe. Only a snapshot
-includes sessions.
+a snapshot, or with --resp a stream of commands for redis-cli --pipe. The commands rebuild
+keys and functions. Only a snapshot includes sessions, users, settings and cached scripts.
 
 --until takes a slot (1234), a leader time (2026-01-02T15:04:05Z), an age (10m), or "end"
 for all readable records, even of a damaged log. The point must not precede the oldest
@@ -64,7 +64,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
-	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys that exist in the target")
+	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys and libraries that exist in the target")
 	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
 	f.StringArrayVar(&r.snapshots, "snapshot", nil, "additional snapshot `file` of the group to start from (repeatable)")
 	f.BoolVar(&r.accepted, "accepted", false, "also apply accepted entries that are not known to be chosen")
@@ -181,11 +181,23 @@ func (a *app) printReplay(dir string, d *replayed) {
 		for _, key := range d.Written.Inconsistent {
 			a.Printf("skipped: %s\n", key)
 		}
-		a.Printf("%s: %s%s; sessions are not included\n", name, cli.Count(d.Written.Keys, "key"), d.Written.ExpiredNote())
+		a.Printf("%s: %s%s%s; %s are not included\n", name, cli.Count(d.Written.Keys, "key"), d.Written.ExpiredNote(),
+			librariesNote(d.Written.Libraries), strings.Join(append([]string{"sessions"}, d.Written.Omitted...), ", "))
 	case "genesis":
 		a.Printf("%s: the genesis of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
 			name, d.Snapshot.Cluster, d.Snapshot.Bytes, name)
 	default:
 		a.Printf("%s: a snapshot, %d bytes, digest %s\n", name, d.Snapshot.Bytes, d.Snapshot.Digest)
 	}
+}
+
+// librariesNote describes the number of written libraries, for a message about the written keys.
+func librariesNote(n int) string {
+	switch n {
+	case 0:
+		return ""
+	case 1:
+		return " and 1 library of functions"
+	}
+	return fmt.Sprintf(" and %d libraries of functions", n)
 }

@@ -60,6 +60,18 @@ func (b *rebuilder) command(pattern string, values ...any) {
 	}
 }
 
+// libraries writes libraries of functions, and returns their number.
+func (b *rebuilder) libraries(sources []string) int {
+	pattern := "FUNCTION LOAD REPLACE ?"
+	if b.missing {
+		pattern = "FUNCTION LOAD ?"
+	}
+	for _, source := range sources {
+		b.command(pattern, source)
+	}
+	return len(sources)
+}
+
 // string writes a string. The expiry is a date in ms, or 0.
 func (b *rebuilder) string(it *kv.ImageItem, expiry int64) {
 	var options [][]byte

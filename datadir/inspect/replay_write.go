@@ -42,35 +42,41 @@ func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, 
 // Selection selects the keys to write. The zero Selection selects all of them.
 type Selection struct {
 	// Keys selects exact keys, and Prefixes the keys that begin with a prefix. If both are
-	// empty, all keys are selected.
+	// empty, all keys and all libraries of functions are selected.
 	Keys, Prefixes []string
-	// Missing keeps existing keys of the target.
+	// Missing keeps existing keys and libraries of the target.
 	Missing bool
 	// Now excludes keys that have expired by then. It is in milliseconds since the Unix
 	// epoch.
 	Now int64
 }
 
+func (s *Selection) all() bool { return len(s.Keys)+len(s.Prefixes) == 0 }
+
 func (s *Selection) has(key string) bool {
-	return len(s.Keys)+len(s.Prefixes) == 0 || slices.Contains(s.Keys, key) ||
+	return s.all() || slices.Contains(s.Keys, key) ||
 		slices.ContainsFunc(s.Prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
-// Written counts the keys of WriteCommands.
+// Written describes the output of WriteCommands.
 type Written struct {
 	Keys    int `json:"keys"`
 	Expired int `json:"expired"` // alive at the moment, but expired since
 	// Inconsistent describes the collections that were skipped for a fault.
 	Inconsistent []string `json:"inconsistent,omitempty"`
+	Libraries    int      `json:"libraries"`
+	// Omitted names the parts of the state that the commands lack. They always lack sessions.
+	Omitted []string `json:"omitted,omitempty"`
 }
 
 var errNoKeys = errors.New("a shardmaster holds no keys: omit --resp to write a snapshot")
 
 // WriteCommands writes the keys that clients could read at the moment. A string becomes one
 // SET, and a collection several commands. A SELECT precedes the keys of each database after 0.
+// The libraries of functions come first, unless s names keys.
 //
-// Commands cannot express the remembered replies of sessions, so these are lost. Keys on
-// their way to another group are excluded, because that group has them.
+// Sessions, users, settings and cached scripts are omitted. Keys on their way to another
+// group are excluded, because that group has them.
 func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	var out Written
 	if r.id.Service == paxos.ServiceShardmaster {
@@ -79,6 +85,12 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 	at := time.Unix(0, r.logTime).UnixMilli()
 	own := true // the records so far are the group's own, not shards that move in or out
 	commands := rebuilder{out: w, missing: s.Missing}
+	if image, ok := r.image.(*kv.Image); ok {
+		out.Omitted = omitted(image, &s)
+		if s.all() {
+			out.Libraries = commands.libraries(image.Libraries())
+		}
+	}
 	var reader kv.ImageReader
 	var db, selected uint8
 	err := r.image.Records(func(b []byte) error {
@@ -118,6 +130,23 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		return commands.err
 	})
 	return out, err
+}
+
+// omitted names the parts of a state that WriteCommands does not write, apart from sessions.
+func omitted(image *kv.Image, s *Selection) (parts []string) {
+	if !s.all() && len(image.Libraries()) > 0 {
+		parts = append(parts, "libraries of functions (only without --key and --prefix)")
+	}
+	if image.Scripts() > 0 {
+		parts = append(parts, "cached scripts")
+	}
+	if image.HasUsers() {
+		parts = append(parts, "users")
+	}
+	if names := image.ChangedSettings(); len(names) > 0 {
+		parts = append(parts, "settings ("+strings.Join(names, ", ")+")")
+	}
+	return parts
 }
 
 // ExpiredNote describes the number of expired keys, for the end of a message about the written
