@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/names"
 	"diskv/internal/resp"
 	"diskv/server/node"
 	"diskv/server/transport"
@@ -150,7 +151,7 @@ func (o *outbound) dial(ctx context.Context, addr string) (net.Conn, error) {
 			})
 		}
 	}
-	return dialer.DialContext(ctx, network, address)
+	return names.Shared.Dial(ctx, &dialer, network, address)
 }
 
 // closeIdle closes the connections that were last used before a time.

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"strings"
+
+	"diskv/internal/names"
 )
 
 // ParseAddress splits "host:port" or "unix:/path" into the arguments of net.Listen and
@@ -26,14 +28,13 @@ func ParseAddress(address string) (network, rest string, err error) {
 }
 
 // Dial connects to "host:port" or "unix:/path", with the socket options for a peer
-// connection.
+// connection. It uses the last addresses of a name while its lookup is slow or fails.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
 	network, rest, err := ParseAddress(address)
 	if err != nil {
 		return nil, err
 	}
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, network, rest)
+	conn, err := names.Shared.Dial(ctx, new(net.Dialer), network, rest)
 	if err != nil {
 		return nil, err
 	}
