@@ -35,9 +35,13 @@ type call struct {
 	// write marks a command that must not run twice. After it was sent, only a
 	// reply can show that it was not executed.
 	write bool
+	// ownGroup marks a command that another group would answer with its own data.
+	ownGroup bool
 
-	unsure bool  // a copy was sent and its outcome is unknown
-	last   error // the last failure, for the error
+	redirected bool     // the last reply has named the leader
+	detours    []string // the addresses tried in place of a leader that is down
+	unsure     bool     // a copy was sent and its outcome is unknown
+	last       error    // the last failure, for the error
 }
 
 // perform sends a call until a reply is final or ctx ends.
@@ -57,11 +61,12 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 			wait.wait(ctx)
 			continue
 		}
-		addr := g.leader()
+		leader := g.leader()
+		addr := n.choose(c, g, leader)
 		v, sent, err := n.exchange(ctx, addr, c.lane(), c.encoded, func() bool {
 			c.learn(g)
 			now := c.target()
-			return now != nil && now.leader() != addr
+			return now != nil && now.leader() != leader
 		})
 		if err != nil {
 			c.unsure = c.unsure || sent && c.write
@@ -73,7 +78,9 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 			}
 			if ctx.Err() == nil { // the member is not to blame when ctx ends
 				c.note(addr, err)
-				g.suspect(addr)
+				if !n.isDown(addr) { // otherwise choose finds the next address
+					g.suspect(addr)
+				}
 				c.learn(g)
 				wait.wait(ctx)
 			}
@@ -89,11 +96,17 @@ func (n *network) perform(ctx context.Context, c *call) (Value, error) {
 		if outcome == verdict.Decided || outcome == verdict.Refused && !c.unsure {
 			return v, v.Err()
 		}
+		earlier := c.last
 		c.note(addr, v.Err())
 		switch {
 		case outcome == verdict.Elsewhere:
-			if to, ok := parseMoved(string(v.Str)); !ok || !c.moved(to) {
+			to, ok := parseMoved(string(v.Str))
+			c.redirected = ok && c.moved(to)
+			if !c.redirected {
 				g.suspect(addr)
+			}
+			if c.redirected && earlier != nil && n.isDown(to) {
+				c.last = earlier // the reason why the redirect leads nowhere
 			}
 			wait.moved(ctx)
 			continue

@@ -23,7 +23,8 @@ type Options struct {
 	// TLS, if not nil, encrypts each connection. Without a ServerName it expects the host of
 	// the member's address.
 	TLS *tls.Config
-	// Dial connects to "host:port" or "unix:/path". The default uses net.Dialer.
+	// Dial connects to "host:port" or "unix:/path". The default uses net.Dialer, and
+	// keeps the last addresses of a name while its name server is silent.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Connections is the number of connections to each member for reads. The
 	// client opens as many again for writes, and for migrating shards. Default
@@ -46,9 +47,6 @@ type Options struct {
 }
 
 func (o *Options) setDefaults() {
-	if o.Dial == nil {
-		o.Dial = dialAddress
-	}
 	o.Connections = cmp.Or(max(o.Connections, 0), 2)
 	o.MaxWrites = cmp.Or(max(o.MaxWrites, 0), 1024)
 	o.MaxReplyBytes = cmp.Or(max(o.MaxReplyBytes, 0), 256<<20)
@@ -78,13 +76,13 @@ func (o Options) Open(ctx context.Context, addrs ...string) (*Client, error) {
 		return nil, err
 	}
 	o.setDefaults()
-	n := newNetwork(o)
+	n := newNetwork(o, newTrust(addrs))
 	c := &Client{
 		net: n, routes: newRoutes(),
 		sessions: sessions{use: sessionUse, stop: sessionStop},
 		writing:  make(chan struct{}, o.MaxWrites),
 	}
-	c.refresher = &refresher{net: n, routes: c.routes, seeds: addrs, kick: make(chan struct{}, 1)}
+	c.refresher = &refresher{net: n, routes: c.routes, kick: make(chan struct{}, 1)}
 	if err := o.reach(ctx, c.refresher.describe); err != nil {
 		n.close()
 		return nil, err
@@ -164,6 +162,7 @@ func (c *Client) anyShard() shard.ID {
 // Ask sends one command to one member, once, and returns the reply. Use it for
 // questions about that member, such as INFO. It follows no redirects and is not
 // for writes. The client keeps its connections to that member, even outside its routes.
+// For a server of another cluster it returns [ErrOtherCluster].
 func (c *Client) Ask(ctx context.Context, addr string, words ...string) (Value, error) {
 	if nd := c.net.node(addr); nd != nil {
 		nd.asked.Store(true)
@@ -175,7 +174,7 @@ func (n *network) ask(ctx context.Context, addr string, cmd Command) (Value, err
 	if err := cmd.check(); err != nil {
 		return Value{}, err
 	}
-	v, _, err := n.exchange(ctx, addr, laneRead, resp.AppendCommand(nil, cmd.Args...), nil)
+	v, _, err := n.send(ctx, addr, laneRead, true, resp.AppendCommand(nil, cmd.Args...), nil)
 	if err == nil {
 		err = v.Err()
 	}
@@ -197,7 +196,7 @@ type Group struct {
 func (c *Client) Groups(ctx context.Context) ([]Group, error) {
 	// A separate refresher, because the turn of the client's own one belongs to
 	// its goroutine.
-	fresh := &refresher{net: c.net, routes: c.routes, seeds: c.refresher.seeds}
+	fresh := &refresher{net: c.net, routes: c.routes}
 	if err := fresh.describe(ctx); err != nil {
 		return nil, fmt.Errorf("no member answers: %w", err)
 	}

@@ -29,6 +29,7 @@ const (
 // The first error of either goroutine ends the connection. Requests that were
 // written and not answered may have been executed.
 type conn struct {
+	addr  string // as dialled
 	nc    net.Conn
 	in    *resp.ReplyReader
 	stall time.Duration
@@ -36,6 +37,9 @@ type conn struct {
 	done  chan struct{} // closed at the first error
 	once  sync.Once
 	err   error // read after done
+
+	proven   atomic.Bool // the server is a member of the cluster
+	loggedIn atomic.Bool
 
 	mu      sync.Mutex
 	pending []*request // in order: written, or being written

@@ -39,6 +39,14 @@
 // client refuses writes without a key. A sharded cluster refuses writes to several
 // shards (CROSSSLOT): use a {tag} in the keys, or one call for each key.
 //
+// The addresses that Open gets define the cluster, and may be tunnels. The client
+// uses an advertised address only after it has checked the cluster id there, and
+// sends no password to another store ([ErrOtherCluster]). A server of release 0.1
+// with a password reveals its id only after the login. When it cannot reach a
+// leader, the client goes through other members and the given addresses. If
+// another cluster takes over a given address, as after a restore, the client
+// follows it once no member of the first one answers.
+//
 // Goroutines share a few connections to each member, and their commands travel
 // together. [Options.MaxReplyBytes] limits the memory for a reply.
 // [Client.Close] leaves no goroutine behind.

@@ -26,6 +26,9 @@ var (
 	ErrReplyNotKept = errors.New("the write was executed, but its reply is lost")
 	// ErrLogin means that a member has refused the user and password of the [Options].
 	ErrLogin = errors.New("login failed")
+	// ErrOtherCluster means that an address leads to a server outside the cluster of the
+	// addresses that Open got. The command was not sent there.
+	ErrOtherCluster = errors.New("the address leads to another store")
 	// ErrClosed means that Close was called.
 	ErrClosed = errors.New("the client is closed")
 )

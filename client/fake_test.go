@@ -17,17 +17,18 @@ import (
 // fake is a scripted member. It describes itself as the leader of all shards
 // and creates sessions; its script answers all other commands.
 type fake struct {
-	t       testing.TB
-	addr    string
-	peers   []string      // in DISKV.ROUTES, the leader first; default: only itself
-	slots   []slots       // replaces peers if there are several groups
-	slow    chan struct{} // if not nil, DISKV.ROUTES waits until it is closed
-	mu      sync.Mutex
-	script  func(n int, args []string) action
-	got     [][]string // commands that reached the script, in order
-	session int
-	conns   map[net.Conn]bool
-	wg      sync.WaitGroup
+	t        testing.TB
+	addr     string
+	peers    []string      // in DISKV.ROUTES, the leader first; default: only itself
+	slots    []slots       // replaces peers if there are several groups
+	slow     chan struct{} // if not nil, DISKV.ROUTES waits until it is closed
+	identity action        // reply of DISKV.ROUTES IDENTITY
+	mu       sync.Mutex
+	script   func(n int, args []string) action
+	got      [][]string // commands that reached the script, in order
+	session  int
+	conns    map[net.Conn]bool
+	wg       sync.WaitGroup
 }
 
 // action is a scripted reaction to a command.
@@ -58,7 +59,7 @@ func newFake(tb testing.TB, script func(n int, args []string) action) *fake {
 	dir, err := os.MkdirTemp("", "diskv")
 	require.NoError(tb, err)
 	path := filepath.Join(dir, "s")
-	f := &fake{t: tb, addr: "unix:" + path, script: script, conns: make(map[net.Conn]bool)}
+	f := &fake{t: tb, addr: "unix:" + path, script: script, identity: identityOf(1, "0.2"), conns: make(map[net.Conn]bool)}
 	f.peers = []string{f.addr}
 	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
 	require.NoError(tb, err)
@@ -148,6 +149,8 @@ func (f *fake) act(args []string) action {
 			return says("*0")
 		}
 		return action{reply: slotsReply(slots{0, 16383, f.peers}), after: f.slow}
+	case "DISKV.ROUTES IDENTITY":
+		return f.identity
 	case "PING":
 		return says("+PONG")
 	case "DISKV.SESSION":

@@ -11,11 +11,14 @@ import (
 	"diskv/internal/verdict"
 )
 
-const codeNoPermission = "NOPERM"
+const (
+	codeNoPermission = "NOPERM"
+	codeNoLogin      = "NOAUTH"
+)
 
-// logIn sends the credentials on a new connection, if there are any.
+// logIn sends the credentials on a connection once, if there are any.
 func (n *network) logIn(ctx context.Context, c *conn) error {
-	if n.opt.User == "" && n.opt.Password == "" {
+	if n.opt.User == "" && n.opt.Password == "" || c.loggedIn.Load() {
 		return nil
 	}
 	v, err := n.authenticate(ctx, c, n.opt.Password)
@@ -28,6 +31,7 @@ func (n *network) logIn(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
+	c.loggedIn.Store(v.Err() == nil)
 	return v.Err()
 }
 
@@ -40,7 +44,7 @@ func (n *network) authenticate(ctx context.Context, c *conn, password string) (r
 // refusesLogin reports whether an error lasts as long as the credentials stay the same.
 func refusesLogin(err error) bool {
 	code := verdict.CodeOf(err)
-	return code == "NOAUTH" || code == "WRONGPASS" || code == "DENIED"
+	return code == codeNoLogin || code == "WRONGPASS" || code == "DENIED"
 }
 
 // encrypt begins TLS on a new connection, or closes it.

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"diskv/internal/names"
 )
 
 // network holds a client's connections, by address, and its goroutines.
 type network struct {
 	opt    Options
+	trust  *trust
+	names  *names.Cache
 	ctx    context.Context // ends on close
 	cancel context.CancelFunc
 
@@ -28,6 +31,7 @@ type network struct {
 type node struct {
 	lanes [lanes]lane
 	asked atomic.Bool // by Client.Ask, which may leave state on a connection
+	down  atomic.Bool // the last dial has failed
 }
 
 // The lanes of a node. Each has its own connections.
@@ -63,8 +67,8 @@ type dialing struct {
 	err  error
 }
 
-func newNetwork(o Options) *network {
-	n := &network{opt: o, nodes: make(map[string]*node)}
+func newNetwork(o Options, t *trust) *network {
+	n := &network{opt: o, trust: t, names: names.New(), nodes: make(map[string]*node)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
@@ -87,6 +91,7 @@ func (n *network) close() {
 	n.mu.Unlock()
 	n.cancel() // ends every connection and every wait
 	n.running.Wait()
+	n.names.Close()
 }
 
 // node returns the node for an address, or nil after close.
@@ -155,95 +160,70 @@ func (nd *node) close() {
 	})
 }
 
-// exchange sends a command to a member once. See [conn.exchange].
+// exchange sends a command to a member of the cluster once. See [conn.exchange].
 func (n *network) exchange(ctx context.Context, addr string, lane int, encoded []byte, giveUp func() bool) (v Value, sent bool, err error) {
+	return n.send(ctx, addr, lane, false, encoded, giveUp)
+}
+
+// send is exchange, also for a question about the server itself: see [network.admit].
+func (n *network) send(ctx context.Context, addr string, lane int, question bool, encoded []byte, giveUp func() bool) (v Value, sent bool, err error) {
 	for {
-		nd := n.node(addr)
-		if nd == nil {
-			return Value{}, false, ErrClosed
+		c, err := n.connect(ctx, addr, lane, giveUp)
+		if err == nil {
+			err = n.admit(ctx, c, question)
 		}
-		l := &nd.lanes[lane]
-		c, err := n.connect(ctx, addr, &l.slots[l.next.Add(1)%uint32(len(l.slots))])
-		if err != nil {
-			return Value{}, false, err
+		if err == nil {
+			v, sent, err = c.exchange(ctx, encoded, giveUp)
 		}
-		v, sent, err = c.exchange(ctx, encoded, giveUp)
 		if err == nil || sent || !errors.Is(err, errUnwanted) {
 			return v, sent, err
 		}
 	}
 }
 
-// connect returns the connection of a slot. It dials if there is none.
-func (n *network) connect(ctx context.Context, addr string, s *slot) (*conn, error) {
+// connect returns the next connection of a lane. It dials if there is none, and calls
+// giveUp meanwhile, as [conn.exchange] does.
+func (n *network) connect(ctx context.Context, addr string, lane int, giveUp func() bool) (*conn, error) {
+	nd := n.node(addr)
+	if nd == nil {
+		return nil, ErrClosed
+	}
+	l := &nd.lanes[lane]
+	c, d := n.begin(addr, nd, &l.slots[l.next.Add(1)%uint32(len(l.slots))])
+	switch {
+	case c != nil:
+		return c, nil
+	case d == nil:
+		return nil, ErrClosed
+	}
+	for {
+		select {
+		case <-d.done:
+			return d.conn, d.err
+		case <-ctx.Done():
+			return nil, ended(ctx)
+		case <-time.After(slowAfter):
+			if giveUp != nil && giveUp() {
+				return nil, errSlow
+			}
+		}
+	}
+}
+
+// begin returns the connection of a slot, or an attempt to make one. After close it returns
+// neither.
+func (n *network) begin(addr string, nd *node, s *slot) (*conn, *dialing) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.conn != nil && !s.conn.broken() {
-		defer s.mu.Unlock()
 		return s.conn, nil
 	}
 	s.conn = nil
-	d := s.dialing
-	if d == nil {
-		d = &dialing{done: make(chan struct{})}
-		s.dialing = d
-		if !n.start(func() { n.dial(addr, s, d) }) {
-			s.dialing = nil
-			s.mu.Unlock()
-			return nil, ErrClosed
+	if s.dialing == nil {
+		d := &dialing{done: make(chan struct{})}
+		if n.start(func() { n.dial(addr, nd, s, d) }) {
+			s.dialing = d
 		}
 	}
-	s.mu.Unlock()
-	select {
-	case <-d.done:
-		return d.conn, d.err
-	case <-ctx.Done():
-		return nil, ended(ctx)
-	}
-}
-
-func (n *network) dial(addr string, s *slot, d *dialing) {
-	ctx, cancel := context.WithTimeout(n.ctx, n.opt.DialTimeout)
-	defer cancel()
-	nc, err := n.opt.Dial(ctx, addr)
-	if err == nil && n.opt.TLS != nil {
-		nc, err = n.encrypt(ctx, nc, addr)
-	}
-	if err == nil {
-		d.conn, err = n.serve(nc)
-	}
-	if err == nil {
-		if err = n.logIn(ctx, d.conn); err != nil {
-			d.conn.fail(err)
-			d.conn = nil
-		}
-	}
-	if n.ctx.Err() != nil {
-		err = ErrClosed
-	}
-	d.err = err
-	s.mu.Lock()
-	s.conn, s.dialing = d.conn, nil
-	s.mu.Unlock()
-	close(d.done)
-}
-
-// serve starts a connection over nc. It ends with the network.
-func (n *network) serve(nc net.Conn) (*conn, error) {
-	c := newConn(nc, &n.opt)
-	stop := context.AfterFunc(n.ctx, func() { c.fail(ErrClosed) })
-	if !n.start(c.write) || !n.start(func() { defer stop(); c.read() }) {
-		c.fail(ErrClosed)
-		return nil, ErrClosed
-	}
-	return c, nil
-}
-
-// dialAddress connects to host:port or unix:/path.
-func dialAddress(ctx context.Context, addr string) (net.Conn, error) {
-	network := "tcp"
-	if path, ok := strings.CutPrefix(addr, "unix:"); ok {
-		network, addr = "unix", path
-	}
-	var d net.Dialer
-	return d.DialContext(ctx, network, addr)
+	return nil, s.dialing
 }

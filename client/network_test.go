@@ -10,7 +10,7 @@ import (
 // A goroutine that connects locks a slot first and the network second. Closing
 // unwanted connections must not lock in the opposite order.
 func TestClosingIdleNodesKeepsLockOrder(t *testing.T) {
-	n := newNetwork(Options{Connections: 1})
+	n := newNetwork(Options{Connections: 1}, newTrust(nil))
 	t.Cleanup(n.close)
 	s := &n.node("unwanted").lanes[0].slots[0]
 	s.mu.Lock()

@@ -29,7 +29,6 @@ var askRoutes = resp.AppendCommand(nil, []byte("DISKV.ROUTES"))
 type refresher struct {
 	net    *network
 	routes *routes
-	seeds  []string
 	kick   chan struct{} // capacity 1
 	about  atomic.Pointer[group]
 
@@ -84,9 +83,7 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	if g := l.about.Swap(nil); g != nil {
 		ask = rotated(g.members, l.turn)
 	}
-	others := slices.Concat(l.routes.members(), l.seeds)
-	slices.Sort(others)
-	for _, addr := range rotated(slices.Compact(others), l.turn) {
+	for _, addr := range rotated(l.addresses(), l.turn) {
 		if !slices.Contains(ask, addr) {
 			ask = append(ask, addr)
 		}
@@ -100,9 +97,13 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 		case err != nil:
 			failures = append(failures, fmt.Errorf("%s: %w", addr, err))
 		case len(ranges) > 0:
-			l.routes.install(ranges, addr)
+			l.net.trust.locate(ranges)
+			l.routes.install(ranges, l.net.trust.advertised(addr))
+			for _, r := range ranges {
+				l.net.revive(r.members[0])
+			}
 			l.net.keep(func(addr string) bool {
-				return slices.Contains(l.seeds, addr) || slices.Contains(l.routes.members(), addr)
+				return l.net.trust.isGiven(addr) || slices.Contains(l.routes.members(), addr)
 			})
 			return nil
 		default:
@@ -115,7 +116,17 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	if answered {
 		return nil
 	}
+	if ctx.Err() == nil && l.net.startOver() {
+		return l.refresh(ctx, each)
+	}
 	return multiError(failures)
+}
+
+// addresses returns the given addresses in their order, and then the other members.
+func (l *refresher) addresses() []string {
+	others := slices.DeleteFunc(l.routes.members(), l.net.trust.isGiven)
+	slices.Sort(others)
+	return slices.Concat(l.net.trust.given, slices.Compact(others))
 }
 
 // rotated returns a copy that starts at a different element each turn.
@@ -130,6 +141,11 @@ func (l *refresher) ask(ctx context.Context, addr string, limit time.Duration) (
 	v, _, err := l.net.exchange(ctx, addr, laneRead, askRoutes, nil)
 	if err != nil {
 		return nil, err
+	}
+	if l.net.trust.doubts() {
+		if c, err := l.net.connect(ctx, addr, laneRead, nil); err == nil {
+			c.proven.Store(false) // its next use asks for its ids again
+		}
 	}
 	return parseSlots(v, addr)
 }

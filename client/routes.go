@@ -1,6 +1,8 @@
 package client
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"net"
 	"net/netip"
@@ -87,6 +89,25 @@ func (r *routes) moved(id shard.ID, addr string) (news bool) {
 type slotRange struct {
 	first, last shard.ID
 	members     []string
+	named       []namedMember // the members with a well-formed node id
+}
+
+// namedMember is a member with the content of its node id.
+type namedMember struct {
+	address string
+	cluster uint64 // 0 in a sharded cluster
+	place
+}
+
+// parseNodeID parses 40 hex digits: 6 for display, 2 for the member, 16 for the cluster id
+// and 16 for the group.
+func parseNodeID(id string) (n namedMember, ok bool) {
+	b, err := hex.DecodeString(id)
+	if err != nil || len(b) != 20 {
+		return n, false
+	}
+	n.member, n.cluster, n.group = uint64(b[3]), binary.BigEndian.Uint64(b[4:]), binary.BigEndian.Uint64(b[12:])
+	return n, true
 }
 
 // install updates the routes from a reply of the member from. A shard that the
@@ -159,8 +180,16 @@ func parseSlots(v Value, addr string) ([]slotRange, error) {
 				return nil, unexpected("DISKV.ROUTES", m)
 			}
 			member := memberAddress(string(m.Elems[0].Str), m.Elems[1].Int, addr)
-			if shard.CheckAddress(member) == nil { // skip addresses that this client cannot reach
-				sr.members = append(sr.members, member)
+			if shard.CheckAddress(member) != nil {
+				continue // this client cannot reach it
+			}
+			sr.members = append(sr.members, member)
+			if len(m.Elems) < 3 {
+				continue
+			}
+			if n, ok := parseNodeID(string(m.Elems[2].Str)); ok {
+				n.address = member
+				sr.named = append(sr.named, n)
 			}
 		}
 		if len(sr.members) == 0 {

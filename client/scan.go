@@ -44,9 +44,10 @@ func (c *Client) scanGroup(ctx context.Context, g *group, match string, yield fu
 		}
 		v, err := c.net.perform(ctx, &call{
 			what: "SCAN", lane: onLaneRead, encoded: resp.AppendCommand(nil, Query(words...).Args...),
-			target: func() *group { return g },
-			moved:  g.lead,
-			learn:  c.refresher.learn,
+			ownGroup: !c.net.trust.plain(),
+			target:   func() *group { return g },
+			moved:    g.lead,
+			learn:    c.refresher.learn,
 		})
 		if err == nil && (v.Kind != resp.KindArray || len(v.Elems) != 2) {
 			err = unexpected("SCAN", v)

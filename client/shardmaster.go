@@ -45,11 +45,21 @@ func OpenShardmaster(ctx context.Context, addrs ...string) (*Shardmaster, error)
 
 // OpenShardmaster is [OpenShardmaster] with settings.
 func (o Options) OpenShardmaster(ctx context.Context, addrs ...string) (*Shardmaster, error) {
+	o.setDefaults()
+	return o.openShardmaster(ctx, newTrust(addrs), addrs)
+}
+
+// OpenShardmaster connects to the shardmasters of c's cluster, with c's options. Use it for
+// addresses that the cluster has advertised: it refuses the shardmasters of another cluster.
+func (c *Client) OpenShardmaster(ctx context.Context, addrs ...string) (*Shardmaster, error) {
+	return c.net.opt.openShardmaster(ctx, c.net.trust, addrs)
+}
+
+func (o *Options) openShardmaster(ctx context.Context, t *trust, addrs []string) (*Shardmaster, error) {
 	if err := checkAddresses(addrs); err != nil {
 		return nil, err
 	}
-	o.setDefaults()
-	n := newNetwork(o)
+	n := newNetwork(*o, t)
 	err := o.reach(ctx, func(ctx context.Context) error {
 		var failures []error
 		for _, addr := range addrs {
@@ -180,7 +190,7 @@ func (s *Shardmaster) do(ctx context.Context, write bool, words ...string) (Valu
 	c := &call{
 		what: "DISKV.SHARDS " + words[0], lane: onLaneRead, write: write,
 		encoded: resp.AppendCommand(nil, Query(append([]string{"DISKV.SHARDS"}, words...)...).Args...),
-		target:  s.target, moved: s.moved, learn: func(*group) {},
+		target:  s.target, moved: s.moved, learn: s.learn, ownGroup: true,
 	}
 	v, err := s.net.perform(ctx, c)
 	if verdict.CodeOf(err) == codeConfigChanged {
@@ -196,6 +206,13 @@ func (m *masters) target() *group {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.all
+}
+
+// learn follows shardmasters that have started anew at the given addresses.
+func (m *masters) learn(g *group) {
+	if !slices.ContainsFunc(g.members, func(addr string) bool { return !m.net.isDown(addr) }) {
+		m.net.startOver()
+	}
 }
 
 // moved records a redirect. The new leader may be a member that the client did

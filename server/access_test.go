@@ -88,9 +88,11 @@ func (g *group) requireShut(t *testing.T) {
 	}
 	for _, s := range redis.Commands(&g.opts[0]).All() {
 		for _, sub := range s.Subcommands {
-			try(sub, s.Name, sub.Name)
+			if s.Name != "diskv.routes" || sub.Name != "identity" {
+				try(sub, s.Name, sub.Name)
+			}
 		}
-		if s.Subcommands == nil && s.Flags&kv.NoAuth == 0 {
+		if (s.Subcommands == nil || s.Arity == -1) && s.Flags&kv.NoAuth == 0 {
 			try(s, s.Name)
 		}
 	}

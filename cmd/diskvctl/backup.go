@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
@@ -160,11 +159,11 @@ func (a *app) findLeader(ctx context.Context, addrs []string) (failed member) {
 			continue
 		}
 		for _, peer := range a.probe(ctx, m.peers()) {
-			if peer.role() == "leader" {
+			if peer.leads(m) {
 				return peer
 			}
 		}
-		return member{err: fmt.Errorf("the group of %s has no reachable leader", m.address)}
+		return member{err: m.noLeader()}
 	}
 	return failed
 }

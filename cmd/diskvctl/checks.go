@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"diskv/client"
 	"diskv/shard"
 )
 
@@ -28,6 +30,9 @@ func checkGroup(c *shard.Config, id shard.GroupID) error {
 // the order of its members.
 func checkJoin(id shard.GroupID, members []member, masters []string) error {
 	for i, m := range members {
+		if errors.Is(m.err, client.ErrOtherCluster) {
+			return fmt.Errorf("%w: start the group with --shardmasters %s, and run diskvctl where its addresses are valid", m.err, strings.Join(masters, ","))
+		}
 		if m.err != nil {
 			continue // a minority may be down
 		}

@@ -58,7 +58,7 @@ func (a *app) withMasters(ctx context.Context, f func(context.Context) error) er
 		if a.masterAddrs, err = findMasters(a.probe(ctx, a.addrs())); err != nil {
 			return err
 		}
-		if a.masters, err = a.options.OpenShardmaster(ctx, a.masterAddrs...); err != nil {
+		if a.masters, err = a.client.OpenShardmaster(ctx, a.masterAddrs...); err != nil {
 			return fmt.Errorf("shardmasters: %w", err)
 		}
 		defer a.masters.Close()

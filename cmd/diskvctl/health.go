@@ -69,6 +69,8 @@ func (g *groupStatus) advise(consider func(rank int, format string, args ...any)
 			rank = rankDown
 		}
 		switch {
+		case m.hidden:
+			consider(rank, "run diskvctl where the members run, or add a tunnel to --addr: %s is connected to its group, but not reachable from here: %s", who, m.Problem)
 		case m.Role == "unreachable":
 			consider(rank, "start %s, or check why it is unreachable: %s", who, m.Problem)
 		case m.Role == "recovering":

@@ -39,7 +39,7 @@ func (a *app) form(ctx context.Context, addrs []string) (err error) {
 	}
 	for {
 		m := a.probe(ctx, addrs)[0]
-		if peers := m.peers(); m.ready() && readyCount(a.probe(ctx, peers)) == len(peers) {
+		if peers := m.peers(); m.ready() && allUp(a.probe(ctx, peers)) {
 			return a.Line(map[string]any{"cluster": m.info["cluster_id"], "members": len(peers)},
 				"the group has formed: %s, cluster %s", cli.Count(len(peers), "member"), m.info["cluster_id"])
 		}
@@ -49,4 +49,14 @@ func (a *app) form(ctx context.Context, addrs []string) (err error) {
 		case <-time.After(pollInterval):
 		}
 	}
+}
+
+// allUp reports whether each member is ready, as far as diskvctl can see it.
+func allUp(members []member) bool {
+	for i := range members {
+		if !members[i].ready() && !hidden(members, i) {
+			return false
+		}
+	}
+	return true
 }

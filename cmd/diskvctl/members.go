@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"diskv/client"
 )
 
 // probeTimeout limits the wait for one member's INFO.
@@ -77,6 +81,20 @@ func (m *member) role() string {
 	return m.info["consensus_role"]
 }
 
+// leads reports whether m leads the group of another member. A member without a cluster id
+// cannot tell its group from another one at the same addresses.
+func (m *member) leads(other member) bool {
+	return m.role() == "leader" && m.info["cluster_id"] == other.info["cluster_id"]
+}
+
+// noLeader returns the error of a command that has not found the leader of m's group.
+func (m *member) noLeader() error {
+	if leader := m.info["leader_address"]; leader != "" {
+		return fmt.Errorf("the group of %s has no reachable leader: --addr must lead to member %s, which its group knows as %s", m.address, m.info["leader"], leader)
+	}
+	return fmt.Errorf("the group of %s has no reachable leader", m.address)
+}
+
 // attribute returns one value from a field of the form name=value,name=value.
 func (m *member) attribute(field, name string) string {
 	_, value, _ := strings.Cut(","+m.info[field], ","+name+"=")
@@ -101,6 +119,18 @@ func (m *member) peers() []string {
 		}
 	}
 	return out
+}
+
+// hidden reports whether diskvctl cannot reach member i of a group, although a ready member is
+// connected to it. That is the view through a tunnel. Beside a reachable majority, a silent
+// member has more likely just failed.
+func hidden(members []member, i int) bool {
+	_, answers := errors.AsType[client.ErrorReply](members[i].err)
+	silent := members[i].role() == "unreachable" && !answers && readyCount(members) < quorum(len(members))
+	return (silent || errors.Is(members[i].err, client.ErrOtherCluster)) && slices.ContainsFunc(members, func(m member) bool {
+		peer := fmt.Sprint("peer", i)
+		return m.ready() && m.attribute(peer, "connected") == "1" && m.attribute(peer, "receiving") == "1"
+	})
 }
 
 // quorum returns the number of members that a group of n needs to serve.

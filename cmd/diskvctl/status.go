@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -48,6 +49,7 @@ type memberStatus struct {
 	Problem string `json:"problem,omitempty"`
 
 	answers bool // the numbers are known
+	hidden  bool // diskvctl cannot reach it, but its group can
 }
 
 func (a *app) status() *cobra.Command {
@@ -89,7 +91,7 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 	if !s.Groups[0].Serves {
 		return s, nil // only the shardmasters know the groups
 	}
-	masters, err := a.options.OpenShardmaster(ctx, addrs...)
+	masters, err := a.client.OpenShardmaster(ctx, addrs...)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +138,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		leads = leads || ms.Role == "leader"
 		switch {
 		case m.err != nil:
-			ms.Problem, ms.Lag = m.err.Error(), 0
+			ms.Problem, ms.Lag, ms.hidden = m.err.Error(), 0, hidden(members, i)
 		case !ms.Ready:
 			ms.Problem = m.info["not_ready_because"]
 		default:
@@ -212,9 +214,12 @@ func (g *groupStatus) headline(config *uint64) string {
 	if g.Settled != nil && config != nil && *g.Settled < *config {
 		parts = append(parts, fmt.Sprintf("settled up to config %d", *g.Settled))
 	}
-	if g.Serves {
+	switch {
+	case g.Serves:
 		parts = append(parts, "up", fmt.Sprintf("can lose %d more", g.CanLose))
-	} else {
+	case slices.ContainsFunc(g.Members, func(m memberStatus) bool { return m.hidden }):
+		parts = append(parts, "state unknown from this machine")
+	default:
 		parts = append(parts, "DOWN")
 	}
 	return g.name() + ": " + strings.Join(parts, ", ")

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -53,7 +52,7 @@ func (a *app) withGroup(f func(ctx context.Context, best member, members []membe
 				continue
 			}
 			members := a.probe(ctx, best.peers())
-			if i := slices.IndexFunc(members, func(m member) bool { return m.role() == "leader" }); i >= 0 {
+			if i := slices.IndexFunc(members, func(m member) bool { return m.leads(best) }); i >= 0 {
 				best = members[i]
 			}
 			return f(ctx, best, members)
@@ -83,7 +82,7 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 
 func (a *app) finishUpgrade(ctx context.Context, best member, _ []member) error {
 	if best.role() != "leader" {
-		return errors.New("the group has no leader: try again when diskvctl status shows one")
+		return fmt.Errorf("%w: see diskvctl status", best.noLeader())
 	}
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.UPGRADE", "FINISH"); err != nil {
 		return err

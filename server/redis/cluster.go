@@ -65,12 +65,6 @@ func clusterSubcommands() []subcommand {
 	return subs
 }
 
-// routeHandlers implement DISKV.ROUTES.
-var routeHandlers = []handler{
-	{&kv.Spec{Name: "diskv.routes", Arity: 1, Flags: kv.AnyUser | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(N) where N is the number of members",
-		Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, clusterSlots},
-}
-
 func clusterSlots(c *client, _ [][]byte) { c.reply(c.server.topology().appendSlots(nil, c.server)) }
 
 func clusterShards(c *client, _ [][]byte) { c.reply(c.server.topology().appendShards(nil, c.server)) }

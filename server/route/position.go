@@ -59,7 +59,11 @@ const markTimeout = 4 * maxSilence
 
 // markedCluster gives the archive of a shardmaster access to all groups.
 func (rt *Router) markedCluster(ctx context.Context) mark.Cluster {
-	return mark.Cluster{Masters: rt.OwnGroup().Servers, Ask: func(groups []shard.Group, command ...string) []mark.Answer {
+	masters := rt.opts.Peers
+	if rt.opts.Single() {
+		masters = []string{rt.addr} // --advertise may be valid only for other machines
+	}
+	return mark.Cluster{Masters: masters, Ask: func(groups []shard.Group, command ...string) []mark.Answer {
 		ctx, cancel := context.WithTimeout(ctx, markTimeout)
 		defer cancel()
 		var args [][]byte

@@ -36,6 +36,7 @@ type Router struct {
 	relays       relays
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
+	masters      atomic.Uint64            // see Masters
 
 	levelAsked time.Time // used by followLevel only
 
@@ -97,6 +98,9 @@ func (rt *Router) Start() {
 		rt.every(leadersInterval, rt.findLeaders)
 		rt.every(firstLevelInterval, rt.followLevel)
 	}
+	if rt.opts.Service == paxos.ServiceSharded {
+		rt.every(mastersInterval, rt.identifyMasters)
+	}
 }
 
 // every runs a task regularly until Close. Each run has queryTimeout for its questions.
@@ -135,7 +139,7 @@ func (rt *Router) PeerAddr(id paxos.ReplicaID) string { return rt.OwnGroup().Ser
 // OwnGroup returns this group with the addresses of its members.
 func (rt *Router) OwnGroup() shard.Group {
 	g := shard.Group{ID: shard.GroupID(rt.opts.Group), Servers: rt.opts.Peers}
-	if rt.opts.Single() {
+	if rt.opts.Single() && rt.opts.Advertise == "" {
 		g.Servers = []string{rt.addr} // the system may have chosen the port
 	}
 	return g

@@ -1,0 +1,34 @@
+package redis
+
+import (
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+)
+
+// routeHandlers implement DISKV.ROUTES. IDENTITY is a subcommand, because release 0.1
+// then refuses it with another error than Redis does.
+var routeHandlers = container(&kv.Spec{Name: "diskv.routes", Arity: -1, Flags: kv.AnyUser | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0",
+	Complexity: "O(N) where N is the number of members", Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, clusterSlots,
+	subcommand{name: "identity", arity: 2, flags: kv.NoAuth, since: "0.2.0", summary: "Names the group of the member, before a login.", run: identity, usage: []string{
+		"(no subcommand)", "    Return the members of each range of shards, the leader first.",
+		"IDENTITY", "    Return the cluster id and the place of this member."}},
+)
+
+// identity implements DISKV.ROUTES IDENTITY. It needs no login, so that a client can
+// recognise another store before it sends a password. It reveals no address.
+func identity(c *client, _ [][]byte) {
+	srv := c.server
+	id := srv.node.Dir().Identity()
+	fields := []string{
+		"cluster_id", id.Cluster.String(),
+		"shardmasters_id", srv.router.Masters().String(),
+		"service", id.Service.String(),
+		"group", strconv.FormatUint(srv.opts.Group, 10),
+		"member", strconv.Itoa(srv.opts.Index),
+		"members", strconv.Itoa(len(srv.opts.Peers)),
+		"feature_level", srv.router.View().Level.String(),
+	}
+	c.reply(appendStrings(resp.AppendMap(nil, len(fields)/2), fields...))
+}
