@@ -36,7 +36,7 @@ var arrows = map[string][]string{
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
-	"client":        {"shard", "internal/certs", "internal/names", "internal/resp", "internal/verdict"},
+	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
@@ -71,7 +71,7 @@ var arrows = map[string][]string{
 	"internal/verdict": {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {},
-	"server/transport": {"internal/certs", "internal/names", "internal/wire"},
+	"server/transport": {"internal/certs", "internal/names", "internal/names", "internal/wire"},
 }
 
 // impure are packages, with all below them, that no package that decides may
