@@ -3,7 +3,10 @@ package process
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,11 +27,16 @@ type Options struct {
 	// BootstrapOnce passes --bootstrap only to the first start of a member. By default
 	// every start has the flag, which is also correct.
 	BootstrapOnce bool
+	Formed        bool   // the directories exist, so no start has --bootstrap
+	Alone         bool   // the only member is a single node, without --peers
+	Password      string // of the default user; the members then get a cluster secret too
 	Network       Network
 	Seed          uint64 // for the faults of the network
 	// Prepare may change each member before its first start.
 	Prepare func(*Member) error
 }
+
+const clusterSecret = "the-secret-of-the-members-in-a-test"
 
 // Cluster is one plain group, or sharded groups with their shardmasters.
 type Cluster struct {
@@ -53,6 +61,14 @@ func (c *Cluster) start(ctx context.Context, o Options) (err error) {
 		if o.Binary, err = Binary(); err != nil {
 			return err
 		}
+	}
+	if o.Password != "" {
+		password, secret := filepath.Join(o.Dir, "password"), filepath.Join(o.Dir, "secret")
+		err := errors.Join(os.WriteFile(password, []byte(o.Password+"\n"), 0o600), os.WriteFile(secret, []byte(clusterSecret+"\n"), 0o600))
+		if err != nil {
+			return err
+		}
+		o.Args = slices.Concat(o.Args, []string{"--password-file", password, "--cluster-secret-file", secret})
 	}
 	if o.Shardmasters == 0 {
 		o.Groups = 1
@@ -81,7 +97,7 @@ func (c *Cluster) start(ctx context.Context, o Options) (err error) {
 		}
 	}
 	if c.Shardmasters != nil {
-		c.Masters, err = client.OpenShardmaster(ctx, c.Shardmasters.Public...)
+		c.Masters, err = client.Options{Password: o.Password}.OpenShardmaster(ctx, c.Shardmasters.Public...)
 	}
 	return err
 }

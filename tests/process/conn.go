@@ -26,8 +26,26 @@ type Conn struct {
 	saved [][]byte
 }
 
-// Dial connects to the member.
-func (m *Member) Dial() (*Conn, error) { return Dial(m.Addr) }
+// Dial connects to the member, and logs in if the default user has a password.
+func (m *Member) Dial() (*Conn, error) {
+	if password := m.group.options.Password; password != "" {
+		return DialAs(m.Addr, "default", password)
+	}
+	return Dial(m.Addr)
+}
+
+// DialAs connects to an address and logs in.
+func DialAs(addr, user, password string) (*Conn, error) {
+	c, err := Dial(addr)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Do("AUTH", user, password); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
 
 // Dial connects to host:port or unix:/path.
 func Dial(addr string) (*Conn, error) {

@@ -34,7 +34,7 @@ func (g *Group) create(name string) (err error) {
 		}
 		m := &Member{
 			Name: filepath.Join(name, fmt.Sprint("member-", i)), Index: i, Addr: addrs[0], HTTP: addrs[1],
-			Binary: o.Binary, group: g, bootstrap: o.Network != Namespaces,
+			Binary: o.Binary, group: g, bootstrap: o.Network != Namespaces && !o.Formed && !o.Alone,
 		}
 		m.Dir = filepath.Join(o.Dir, m.Name)
 		if o.Prepare != nil {
@@ -122,6 +122,32 @@ func (g *Group) Converged(ctx context.Context) error {
 			}
 			if info["slot_applied"] != last || info["slot_last"] != last {
 				return fmt.Errorf("%s has applied %s of %s slots, and member 0 has %s", m.Name, info["slot_applied"], info["slot_last"], last)
+			}
+		}
+		return nil
+	})
+}
+
+// Stop ends the members one after the other with SIGTERM. Each must exit with status 0.
+func (g *Group) Stop(ctx context.Context) error {
+	for _, m := range g.Members {
+		if status, err := m.Stop(ctx); err != nil || status != 0 {
+			return errors.Join(err, m.Err())
+		}
+	}
+	return nil
+}
+
+// AwaitField waits until a field of INFO has a value on all members.
+func (g *Group) AwaitField(ctx context.Context, field, value string) error {
+	return Await(ctx, field+":"+value, func() error {
+		for _, m := range g.Members {
+			info, err := m.readyInfo()
+			if err != nil {
+				return err
+			}
+			if info[field] != value {
+				return fmt.Errorf("%s has %s:%s", m.Name, field, info[field])
 			}
 		}
 		return nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,10 +48,11 @@ func (m *Member) Start(args ...string) error {
 		return fmt.Errorf("start %s: it runs already", m.Name)
 	}
 	g := m.group
-	line := slices.Concat(m.Wrap, []string{m.Binary}, g.args, []string{
-		"--dir", m.Dir, "--listen", m.Addr, "--http", m.HTTP, "--index", strconv.Itoa(m.Index),
-		"--peers", strings.Join(g.Public, ","), "--advertise", g.Public[m.Index],
-	}, args)
+	line := slices.Concat(m.Wrap, []string{m.Binary}, g.args, []string{"--dir", m.Dir, "--listen", m.Addr, "--http", m.HTTP})
+	if !g.options.Alone {
+		line = append(line, "--index", strconv.Itoa(m.Index), "--peers", strings.Join(g.Public, ","), "--advertise", g.Public[m.Index])
+	}
+	line = append(line, args...)
 	if m.bootstrap {
 		line = append(line, "--bootstrap")
 	}
@@ -204,12 +206,18 @@ func (m *Member) Leads() bool {
 }
 
 // Get sends a request to the member's HTTP address, like the function [Get].
-func (m *Member) Get(path string) (string, error) { return Get("http://"+m.HTTP+path, commandTimeout) }
+func (m *Member) Get(path string) (string, error) {
+	site := url.URL{Scheme: "http", Host: m.HTTP}
+	if password := m.group.options.Password; password != "" {
+		site.User = url.UserPassword("default", password)
+	}
+	return Get(site.String()+path, commandTimeout)
+}
 
 // Get returns the content of a URL. For a status other than 200, the error contains it.
-func Get(url string, timeout time.Duration) (string, error) {
+func Get(address string, timeout time.Duration) (string, error) {
 	web := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
-	r, err := web.Get(url)
+	r, err := web.Get(address)
 	if err != nil {
 		return "", err
 	}

@@ -69,7 +69,9 @@ func recordBudget(r *recorder) {
 
 	// A larger limit on values raises the budget, except for scripts.
 	r.stamp.MaxValue = 22 << 20
-	r.edge(maxValue, func(n int) [][]byte { return afterBallast("FLUSHDB", "FLUSHDB", "FLUSHDB", "FLUSHDB", "SET v "+text(n)) })
+	r.edge(maxValue, func(n int) [][]byte {
+		return afterBallast("FLUSHDB", "FLUSHDB", "FLUSHDB", "FLUSHDB", "SET v "+text(n))
+	})
 	r.do("DEL v")
 	r.do("EVAL", "while true do end", "0")
 }

@@ -25,11 +25,12 @@ var chapters = []struct {
 	{"sessions", recordSessions},
 	{"expiry", recordExpiry},
 	{"memory", recordMemory},
+	{"reserves", recordReserves},
 	{"migration", recordMigration},
 	{"budget", recordBudget},
 }
 
-// wrappers never appear in the log, and the other commands here are only queries.
+// unlogged names the wrappers, which the log stores as fields, and the pure queries.
 var unlogged = []string{"diskv.db", "diskv.once", "diskv.watch", "randomkey", "scan"}
 
 // recordLog writes the golden log, and checks that it has every command.

@@ -20,9 +20,11 @@ func main() {
 		record func(dir string)
 	}{
 		{"log", recordLog},
+		{"sites", recordSites},
+		{"programs", recordPrograms},
 	}
 	for _, part := range parts {
-		dir := filepath.Join(os.Args[1], part.name)
+		dir := must(filepath.Abs(filepath.Join(os.Args[1], part.name)))
 		if _, err := os.Stat(dir); err == nil {
 			log.Printf("%s exists and stays", dir)
 			continue

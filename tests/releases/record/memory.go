@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"log"
+	"sort"
 	"strings"
 	"time"
 
 	"diskv/kv"
+	"diskv/shard"
 )
 
 // recordExpiry lets more keys expire at once than one batch removes.
@@ -50,11 +53,54 @@ func recordMemory(r *recorder) {
 	for policy := range strings.FieldsSeq("volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random") {
 		recordEviction(r, policy)
 	}
+}
+
+// limitEdge logs an entry under the largest memory limit that refuses it, and then under the
+// next one.
+func (r *recorder) limitEdge(entry []byte) {
+	r.pass(time.Millisecond)
+	refused := func(reply []byte) bool { return bytes.Contains(reply, []byte("OOM")) }
+	r.next.MemoryLimit = int64(sort.Search(1<<27, func(limit int) bool {
+		trial, slot := must(r.machine.Restored()), r.next
+		slot.MemoryLimit = int64(limit + 1)
+		trial.Begin(&slot)
+		_, reply := trial.Apply(entry)
+		return !refused(reply)
+	}))
+	for _, want := range []bool{true, false} {
+		if reply := r.apply(entry); refused(reply) != want {
+			log.Panicf("no edge at a limit of %d: %.100q", r.next.MemoryLimit, reply)
+		}
+		r.pass(time.Millisecond)
+		r.next.MemoryLimit++
+	}
+	r.next.MemoryLimit = 0
+}
+
+// recordReserves finds the bounds that follow from the memory limit.
+func recordReserves(r *recorder) {
+	for i := range 5 {
+		r.do(fmt.Sprint("SETRANGE large", i, " 8000000 a"))
+		r.limitEdge(r.encode(words("EVAL", "#!lua flags=allow-oom\nreturn redis.call('incr', 'n')", "0")))
+	}
+	r.do("FLUSHALL")
 
 	// The scripts of EVAL get a share of the limit.
-	r.do("FLUSHALL")
-	for i := range 100 {
-		r.do("EVAL", fmt.Sprint("return ", i), "0")
+	r.next.MemoryLimit = 4 << 20
+	for i := range 300 {
+		r.do("EVAL", fmt.Sprint("return ", i, strings.Repeat(" + 1", 10)), "0")
+	}
+
+	c := configs([]shard.GroupID{1}, []shard.GroupID{2})
+	one, two := newRecorder(r.chapter, r.seen, 1), newRecorder(r.chapter, r.seen, 2)
+	one.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
+	one.repeat(200, "redis.call('set', '{t}' .. i, ('v'):rep(100))")
+	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
+	one.migrate(kv.AppendFreeze(nil, 2, 2, 0, 1<<30))
+	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
+	out, _ := one.machine.Store.Outgoing(2, 2, 0)
+	for range 2 {
+		two.limitEdge(kv.AppendInstall(nil, 2, 1, must(out.Chunk(two.machine.Store.Migration().Incoming[0].Cursor, 6000))))
 	}
 }
 

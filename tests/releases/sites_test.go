@@ -1,0 +1,240 @@
+package releases
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/golden"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/tests/process"
+	"diskv/tests/releases/site"
+)
+
+var buildPrograms func() (process.Programs, error)
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "programs")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	buildPrograms = sync.OnceValues(func() (process.Programs, error) { return process.BuildPrograms(dir) })
+	m.Run()
+}
+
+func programs(t *testing.T) process.Programs {
+	t.Helper()
+	process.SkipIfShort(t)
+	p, err := buildPrograms()
+	require.NoError(t, err)
+	return p
+}
+
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	require.NotEmpty(t, b)
+	return strings.TrimSuffix(string(b), "\n")
+}
+
+// requireNames checks that no line of names.txt is missing today.
+func requireNames(t *testing.T, dir string, today []string) {
+	t.Helper()
+	gone := slices.DeleteFunc(strings.Split(read(t, dir, "names.txt"), "\n"), func(name string) bool { return slices.Contains(today, name) })
+	assert.Empty(t, gone, "programs of users rely on these names")
+}
+
+func TestFlagsAndVariablesStillExist(t *testing.T) {
+	today, err := site.ProgramNames(t.Context(), programs(t))
+	require.NoError(t, err)
+	eachRelease(t, func(t *testing.T, dir string) { requireNames(t, filepath.Join(dir, "programs"), today) })
+}
+
+// opened is a copy of a site in the working directory.
+type opened struct {
+	site.Site
+	*process.Cluster
+	t        *testing.T
+	programs process.Programs
+	release  string
+	dir      string // has the recording
+	written  int64  // increments of the counter since then
+}
+
+func eachSite(t *testing.T, test func(*opened)) {
+	t.Helper()
+	p := programs(t)
+	eachRelease(t, func(t *testing.T, dir string) {
+		for _, s := range site.All {
+			t.Run(s.Name, func(t *testing.T) {
+				recording, err := filepath.Abs(filepath.Join(dir, "sites", s.Name))
+				require.NoError(t, err)
+				t.Chdir(t.TempDir())
+				out, err := exec.Command("tar", "--no-same-owner", "-xzf", filepath.Join(recording, "files.tar.gz")).CombinedOutput()
+				require.NoError(t, err, "%s", out)
+				test(&opened{Site: s, t: t, programs: p, release: filepath.Base(dir), dir: recording})
+			})
+		}
+	})
+}
+
+func TestToolsRebuildTheRecordedStates(t *testing.T) {
+	eachSite(t, func(o *opened) {
+		before := golden.Tree(o.t, ".")
+		today, err := o.Offline(o.t.Context(), o.programs)
+		require.NoError(o.t, err)
+		require.Equal(o.t, read(o.t, o.dir, "offline.txt"), strings.Join(today, "\n"))
+		require.Equal(o.t, before, golden.Tree(o.t, "."))
+	})
+}
+
+func TestServersContinueTheRecordedDirectories(t *testing.T) {
+	eachSite(t, func(o *opened) {
+		t, ctx := o.t, o.t.Context()
+		options := o.Options(o.programs)
+		options.Formed = true
+		o.Cluster = process.StartCluster(t, options)
+		o.awaitLevel(o.release)
+		o.use()
+		today, err := site.ServerNames(o.Cluster)
+		require.NoError(t, err)
+		requireNames(t, o.dir, today)
+
+		for _, g := range o.All() {
+			o.run(site.Control(g) + " upgrade finish")
+		}
+		o.awaitLevel(release.Current.String())
+		o.use()
+		o.restart(func() {})
+		o.use()
+
+		if o.Masters != nil {
+			config, err := o.Masters.Leave(ctx, 2)
+			require.NoError(t, err)
+			require.NoError(t, o.Settled(ctx, config))
+			o.count()
+			o.restart(func() { o.run("diskvctl backup verify " + site.Archive) })
+			return
+		}
+		o.restart(func() {
+			o.run("diskvctl backup verify " + site.Archive)
+			for _, m := range o.Members() {
+				o.run(fmt.Sprint("diskvctl restore --from ", site.Archive, " --dir ", m.Dir, " --index ", m.Index))
+			}
+		})
+		o.awaitLevel(release.Current.String())
+		o.use()
+	})
+}
+
+func (o *opened) run(line string) {
+	o.t.Helper()
+	_, err := o.programs.Run(o.t.Context(), line)
+	require.NoError(o.t, err)
+}
+
+func (o *opened) awaitLevel(level string) {
+	o.t.Helper()
+	for _, g := range o.All() {
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", level))
+	}
+}
+
+// restart stops all members when they have archived their entries, and starts them again.
+func (o *opened) restart(meanwhile func()) {
+	o.t.Helper()
+	ctx := process.Patiently(o.t)
+	for _, g := range o.All() {
+		require.NoError(o.t, g.Converged(ctx))
+		require.NoError(o.t, g.Stop(ctx))
+	}
+	meanwhile()
+	for _, g := range o.All() {
+		require.NoError(o.t, g.Start())
+	}
+	for _, g := range o.All() {
+		require.NoError(o.t, g.Ready(ctx))
+	}
+}
+
+func (o *opened) do(line string) (resp.Value, error) {
+	o.t.Helper()
+	c, err := o.Groups[0].Members[0].Dial()
+	require.NoError(o.t, err)
+	defer c.Close()
+	return site.Do(c, line)
+}
+
+// use compares the content with the recording, and writes.
+func (o *opened) use() {
+	o.t.Helper()
+	o.checkSession()
+	for i, script := range golden.ParseScripts(read(o.t, o.dir, "content.txt")) {
+		for _, m := range o.All()[i].Members {
+			today, err := site.Ask(m, script)
+			require.NoError(o.t, err)
+			require.Equal(o.t, script, today, m.Name)
+		}
+	}
+	o.checkExpiry()
+	o.checkReader()
+	o.count()
+}
+
+// checkSession repeats a recorded operation. The content shows that it has no effect, whether
+// or not the hour of its session has passed.
+func (o *opened) checkSession() {
+	o.t.Helper()
+	v, err := o.do(read(o.t, o.dir, "session.txt"))
+	if refusal, ok := errors.AsType[resp.ErrorReply](err); !ok || !strings.HasPrefix(string(refusal), kv.CodeSessionExpired) {
+		require.NoError(o.t, err)
+		require.EqualValues(o.t, 1, v.Int)
+	}
+}
+
+// checkExpiry allows for the age of the recording: a group counts at most a year of downtime.
+func (o *opened) checkExpiry() {
+	o.t.Helper()
+	session, err := kv.ParseSessionID([]byte(strings.Fields(read(o.t, o.dir, "session.txt"))[2]))
+	require.NoError(o.t, err)
+	age := time.Since(time.Unix(0, session.Birth()))
+	shift := max(age-365*24*time.Hour, 0) + min(age, 0)
+	v, err := o.do("EXPIRETIME {b}expiring")
+	require.NoError(o.t, err)
+	require.WithinDuration(o.t, time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).Add(shift), time.Unix(v.Int, 0), time.Hour)
+}
+
+func (o *opened) checkReader() {
+	o.t.Helper()
+	c, err := process.DialAs(o.Groups[0].Members[0].Addr, site.Reader, site.ReaderPW)
+	require.NoError(o.t, err)
+	defer c.Close()
+	_, err = c.Do("GET", "{b}string")
+	require.ErrorContains(o.t, err, "NOPERM")
+	_, err = c.Do("DEL", "{a}string")
+	require.ErrorContains(o.t, err, "NOPERM")
+}
+
+// count writes to the only key that the recorded reads omit.
+func (o *opened) count() {
+	o.t.Helper()
+	o.written++
+	v, err := o.do("INCR " + site.Later)
+	require.NoError(o.t, err)
+	require.Equal(o.t, o.written, v.Int)
+}
