@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Group is one replica group.
@@ -128,10 +129,15 @@ func (g *Group) Converged(ctx context.Context) error {
 	})
 }
 
-// Stop ends the members one after the other with SIGTERM. Each must exit with status 0.
+// Stop sends SIGTERM to all members at once. Each must exit with status 0.
 func (g *Group) Stop(ctx context.Context) error {
 	for _, m := range g.Members {
-		if status, err := m.Stop(ctx); err != nil || status != 0 {
+		if err := m.Signal(syscall.SIGTERM); err != nil {
+			return err
+		}
+	}
+	for _, m := range g.Members {
+		if status, err := m.Wait(ctx); err != nil || status != 0 {
 			return errors.Join(err, m.Err())
 		}
 	}

@@ -115,10 +115,7 @@ func TestServersContinueTheRecordedDirectories(t *testing.T) {
 		require.NoError(t, err)
 		requireNames(t, o.dir, today)
 
-		for _, g := range o.All() {
-			o.run(site.Control(g) + " upgrade finish")
-		}
-		o.awaitLevel(release.Current.String())
+		o.finishUpgrade()
 		o.use()
 		o.restart(func() {})
 		o.use()
@@ -152,6 +149,16 @@ func (o *opened) awaitLevel(level string) {
 	o.t.Helper()
 	for _, g := range o.All() {
 		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", level))
+	}
+}
+
+// finishUpgrade raises the level of each group, the shardmasters first.
+func (o *opened) finishUpgrade() {
+	o.t.Helper()
+	for _, g := range o.All() {
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level_next", release.Current.String()))
+		o.run(site.Control(g) + " upgrade finish")
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", release.Current.String()))
 	}
 }
 

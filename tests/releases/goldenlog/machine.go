@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -16,12 +17,14 @@ type Machine struct {
 	published []byte
 }
 
-// NewMachine returns the empty machine of a group.
-func NewMachine(group shard.GroupID) *Machine {
-	if group == 0 {
-		return machineOf(kv.New())
+// NewMachine returns the empty machine of a group that starts at a level.
+func NewMachine(group shard.GroupID, level release.Level) *Machine {
+	s := kv.New()
+	if group != 0 {
+		s = kv.NewSharded(group)
 	}
-	return machineOf(kv.NewSharded(group))
+	s.RaiseLevel(level)
+	return machineOf(s)
 }
 
 func machineOf(s *kv.Store) *Machine {

@@ -15,7 +15,7 @@ func Replay(c *Chapter) error {
 	for i := range c.Slots {
 		s := &c.Slots[i]
 		if machines[s.Group] == nil {
-			machines[s.Group] = NewMachine(s.Group)
+			machines[s.Group] = NewMachine(s.Group, c.Level)
 		}
 		err := machines[s.Group].replay(s)
 		if err == nil && s.Image != nil {

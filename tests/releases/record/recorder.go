@@ -35,7 +35,7 @@ func newRecorder(c *goldenlog.Chapter, seen map[*kv.Spec]bool, group shard.Group
 	return &recorder{
 		chapter: c,
 		seen:    seen,
-		machine: goldenlog.NewMachine(group),
+		machine: goldenlog.NewMachine(group, c.Level),
 		random:  rand.New(rand.NewPCG(uint64(group), uint64(len(c.Name)))),
 		next:    goldenlog.Slot{Group: group, Number: 1, LogTime: firstDate},
 		stamp:   kv.Command{MaxValue: maxValue},

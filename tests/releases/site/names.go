@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -127,16 +128,21 @@ func (n names) addHelp(ctx context.Context, p process.Programs, command string) 
 }
 
 // addVariables adds the variable of each flag of diskvd that has a visible effect. The help
-// names few of them. Every start fails at its HTTP address at the latest, and a wrong value
-// must change that error.
+// names few of them. Every start fails at the latest at its HTTP address, which is taken.
+// A wrong value must change that error.
 func (n names) addVariables(ctx context.Context, p process.Programs) error {
 	dir, err := os.MkdirTemp("", "variables")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = taken.Close() }()
 	lastWords := func(variables ...string) string {
-		base := []string{"DISKV_DIR=" + dir + "/data", "DISKV_LISTEN=unix:" + dir + "/socket", "DISKV_HTTP=/dev/null/http"}
+		base := []string{"DISKV_DIR=" + dir + "/data", "DISKV_LISTEN=unix:" + dir + "/socket", "DISKV_HTTP=" + taken.Addr().String()}
 		_, err := p.RunWith(ctx, append(base, variables...), "diskvd")
 		text := strings.TrimSpace(fmt.Sprint(err))
 		return text[strings.LastIndexByte(text, '\n')+1:]
