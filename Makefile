@@ -19,6 +19,13 @@ OUT     ?= $(CURDIR)/docs
 GOLANGCI_VERSION := v2.15.0
 GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
+APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
+
+# The commit of the previous release. tests/upgrade names it too.
+BASELINE     := 292a71a
+BASELINE_DIR := $(BIN)/release-$(BASELINE)
+
 # The S3 server of tests/compat.
 VERSITYGW_VERSION := v1.8.0
 VERSITYGW_DIR     := $(BIN)/versitygw-$(VERSITYGW_VERSION)
@@ -34,7 +41,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -61,6 +68,7 @@ test-short: ## run the quick tests, without real processes
 
 race: ## run the tests of concurrent packages under the race detector
 	$(PROGRESS) $(GO) test -race -timeout 30m $(RACE_PACKAGES)
+	$(PROGRESS) $(GO) test -race -run '^TestConcurrent' ./kv
 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	@GO=$(GO) $(PROGRESS) tests/fuzz.sh $(FUZZTIME)
@@ -114,6 +122,18 @@ load: ## build the load program, bin/load
 
 load-test: ## run the tests of the load program and of bench-compare
 	cd tests/bench/load && $(PROGRESS) $(GO) test ./...
+
+baseline: $(BASELINE_DIR) ## build the programs of the previous release, for tests/upgrade
+
+$(BASELINE_DIR):
+	tests/releases/in-checkout.sh $(BASELINE) $(GO) build -o $@.unfinished/ ./cmd/diskvctl ./cmd/diskvlog ./cmd/diskvd
+	mv $@.unfinished $@
+
+apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the previous release still compile
+	PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(BASELINE)
+
+$(APIDIFF_DIR)/apidiff:
+	GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 lint: $(GOLANGCI) ## run golangci-lint
 	$(PROGRESS) $(GOLANGCI) run ./...

@@ -1,5 +1,5 @@
-// Package upgrade runs two builds of diskvd in one group: the baseline, built from its
-// commit, and the present one.
+// Package upgrade runs two builds in one group: the previous release, built from its commit,
+// and the present one.
 package upgrade
 
 import (
@@ -7,32 +7,81 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
 )
 
-// TestRollingUpgradeAndRollBack replaces the program of one member after the other, from the
-// baseline to the present build, back, and forward again. Clients write all the time: no write
-// fails, and none is lost.
+// The members change their program one after the other: to the present build, back, and
+// forward again. No write is lost, and no client of another member sees an error.
 func TestRollingUpgradeAndRollBack(t *testing.T) {
-	process.SkipIfShort(t)
-	old := buildBaseline(t)
-	present, err := process.Binary()
+	t.Parallel()
+	old, present := builds(t)
+	g := startGroup(t, old, process.Options{})
+	options := process.ClientOptions
+	options.Password = password
+	c, err := options.Open(process.Patiently(t), g.Public...)
 	require.NoError(t, err)
-	g := process.StartGroup(t, process.Options{Binary: old})
-	load := workload.StartTest(t, process.Client(t, g.Public), 4)
-	for _, build := range []string{present, old, present} {
-		for _, m := range g.Members {
-			load.AwaitWrites(50)
-			status, err := m.Stop(process.Patiently(t))
-			require.NoError(t, err)
-			require.Zero(t, status)
-			m.Binary = build
-			require.NoError(t, m.Start())
-			require.NoError(t, g.Ready(t.Context()))
+	t.Cleanup(c.Close)
+	load := workload.StartTest(t, c, 4)
+	for _, to := range []process.Programs{present, old, present} {
+		for i, m := range g.followersFirst() {
+			load.AwaitWrites(20)
+			g.replace(m, to)
+			if i == 0 && to == old {
+				g.replaceDisk(m) // the present build sends its snapshot
+			}
 		}
+		g.awaitArchive()
+		g.control(old, "upgrade status")
+		g.control(present, "upgrade status")
 	}
-	load.AwaitWrites(50)
 	load.Verify()
-	require.NoError(t, g.Converged(t.Context()))
+	g.finish(old, present)
+}
+
+func TestSingleNodeUpgradesAndRollsBack(t *testing.T) {
+	t.Parallel()
+	old, present := builds(t)
+	g := startGroup(t, old, process.Options{Size: 1, Alone: true})
+	for _, to := range []process.Programs{present, old, present} {
+		g.replace(g.Members[0], to)
+		g.awaitArchive()
+	}
+	g.finish(old, present)
+}
+
+// finish raises the level. Before that the old release reads all files. Afterwards it refuses
+// each directory, and leaves it unchanged.
+func (g *group) finish(old, present process.Programs) {
+	t := g.t
+	require.NoError(t, g.AwaitField(t.Context(), "feature_level", baselineLevel))
+	g.stop()
+	g.verify(old)
+	g.verify(present)
+
+	g.start()
+	require.NoError(t, g.AwaitField(t.Context(), "feature_level_next", release.Current.String()))
+	g.control(present, "upgrade finish")
+	require.NoError(t, g.AwaitField(t.Context(), "feature_level", release.Current.String()))
+	g.use(g.Members[0])
+	g.do(g.Members[0], "SAVE") // the others may have the level only in their logs
+	g.stop()
+	for _, m := range g.Members {
+		before := golden.Tree(t, m.Dir)
+		m.Binary = old.Server()
+		require.NoError(t, m.Start())
+		status, err := m.Wait(process.Patiently(t))
+		require.NoError(t, err)
+		require.NotZero(t, status)
+		require.Contains(t, m.Tail(), "it is sound and was not changed")
+		require.Equal(t, before, golden.Tree(t, m.Dir))
+		m.Binary = present.Server()
+	}
+
+	g.start()
+	g.use(g.Members[0])
+	g.stop()
+	g.verify(present)
 }
