@@ -57,8 +57,9 @@ func (r *Replica) Levels() Levels {
 	return l
 }
 
-// FinishUpgrade makes the leader raise the level without waiting for the upgrade delay. It
-// reports false if this replica does not lead.
+// FinishUpgrade makes the leader raise the level as soon as all members support it, without
+// the upgrade delay. The order ends with the leadership. It reports false if this replica
+// does not lead.
 func (r *Replica) FinishUpgrade() bool {
 	r.levels.finish = r.leading
 	return r.leading
@@ -83,8 +84,10 @@ func (r *Replica) tickLevels() {
 		r.tickFounding()
 		return
 	}
-	if next <= l.group {
+	if !r.leading || r.opts.Level <= l.group {
 		l.finish = false
+	}
+	if next <= l.group {
 		return
 	}
 	due := l.finish || r.now.Mono >= l.since+r.opts.UpgradeDelay

@@ -97,3 +97,23 @@ func TestLevelAboveThatOfARunningMember(t *testing.T) {
 		require.Equal(t, slot, m.log[len(m.log)-1].Slot)
 	}
 }
+
+func TestOrderToFinishWaitsForTheLastMember(t *testing.T) {
+	g := formed(t, 3, Options{})
+	last := g.followers()[0]
+	for _, m := range g.members {
+		if m != last {
+			m.upgrade(nextLevel)
+		}
+	}
+	g.run(5 * time.Second)
+	for g.leader() == last {
+		last.r.TransferLeadership()
+		g.run(time.Second)
+	}
+	require.True(t, g.leader().r.FinishUpgrade())
+	g.run(5 * time.Second)
+	last.upgrade(nextLevel)
+	g.run(5 * time.Second)
+	require.Equal(t, sameLevels(nextLevel), g.levels())
+}

@@ -58,7 +58,8 @@ func (e *LevelError) Error() string {
 func (e *LevelError) Unwrap() error { return ErrOther }
 
 // TooNew returns the error reply for a feature that needs a higher level than the group has.
+// Members and clients of every release recognize it by its last four words.
 func TooNew(feature string, needed, group Level) string {
-	return fmt.Sprintf("ERR %s needs feature level %v, and the group has %v: upgrade every member, and run diskvctl upgrade finish",
+	return fmt.Sprintf("ERR %s needs feature level %v, and the group has %v until diskvctl upgrade finish: see diskvctl upgrade status",
 		feature, needed, group)
 }

@@ -97,7 +97,7 @@ func (m *Mover) diagnose() string {
 	case own != nil && own.Held(m.opts.Group) > 0 && (st.word == standingUnknown || st.same == 0):
 		return fmt.Sprintf("the shardmasters belong to another cluster, or know another group %d (this one is at config %d): migrations are suspended; check --shardmasters", m.opts.Group, own.Num)
 	}
-	return m.lowTarget()
+	return ""
 }
 
 // retire stops the group from serving, because another one has replaced it.
@@ -109,7 +109,7 @@ func (m *Mover) retire() {
 }
 
 // Problem returns the reason why the group takes no configs, if an operator has to act.
-func (m *Mover) Problem() string { return cmp.Or(m.problem, m.refusedChunk()) }
+func (m *Mover) Problem() string { return cmp.Or(m.problem, m.refusedChunk(), m.lowTarget()) }
 
 // NoConfig returns the message of a group that has not joined yet.
 func NoConfig(id shard.GroupID) string {

@@ -1,0 +1,80 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+func sameLevels(l release.Level) []release.Level { return []release.Level{l, l, l} }
+
+func TestNewGroupBeginsAtTheHighestCommonLevel(t *testing.T) {
+	for _, lowest := range []release.Level{release.First, release.Current, nextLevel} {
+		g := newRig(t, 3, Options{})
+		g.members[0].level, g.members[1].level, g.members[2].level = nextLevel, lowest, nextLevel
+		g.startAll()
+		g.run(2 * time.Second)
+		require.Equal(t, sameLevels(lowest), g.levels())
+		g.set("set k 1")
+
+		g.members[1].upgrade(nextLevel)
+		g.run(time.Minute)
+		require.Equal(t, sameLevels(lowest), g.levels(), "an upgrade waits for the delay")
+	}
+}
+
+func TestCommandsOfANewGroupWaitForItsLevel(t *testing.T) {
+	g := newRig(t, 3, Options{})
+	g.filter = func(e paxos.Envelope) bool {
+		_, report := e.Message.(paxos.Report)
+		return !report
+	}
+	g.startAll()
+	g.run(2 * time.Second)
+	lead := g.leader()
+	lead.propose("set k 1")
+	g.run(100 * time.Millisecond)
+	require.Zero(t, lead.r.core.Last())
+	ready, _ := lead.r.Ready()
+	require.False(t, ready)
+
+	g.run(foundingPatience)
+	require.True(t, lead.said("a member of the new group is silent"))
+	require.Contains(t, lead.r.machine.(*testMachine).items, "k")
+	g.filter = nil
+	g.run(time.Minute)
+	require.Equal(t, sameLevels(release.First), g.levels())
+}
+
+func TestUnusedGroupOfTheFirstReleaseIsNotNew(t *testing.T) {
+	g := newRig(t, 1, Options{})
+	m := g.members[0]
+	m.level, m.identity.Release = release.First, release.First
+	g.startAll()
+	g.run(2 * time.Second)
+	require.Zero(t, m.r.core.Last())
+	for range 2 {
+		m.upgrade(release.Current)
+		g.run(time.Minute)
+		require.Equal(t, release.First, m.r.Level())
+		m.identity.Release = release.Current
+	}
+}
+
+func TestLevelEntryRestartsTheDigest(t *testing.T) {
+	after := func(digest uint64) uint64 {
+		m := newTestMachine()
+		m.slot = 5
+		p, err := NewPlayer(m, SnapshotHeader{Slot: 5, Digest: digest})
+		require.NoError(t, err)
+		require.NoError(t, p.Apply(paxos.Entry{Slot: 6, Kind: paxos.KindLevel, Value: []byte{2, 0}}))
+		require.Equal(t, release.Second, p.Header().Level)
+		return p.Header().Digest
+	}
+	require.NotZero(t, after(0))
+	require.Equal(t, after(0), after(77))
+}
