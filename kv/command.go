@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"diskv/internal/acl"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 )
 
@@ -19,13 +20,14 @@ const hardMaxValue = 512 << 20
 //
 // Its encoding, all numbers little-endian:
 //
-//	0  version   1 byte, 1
+//	0  version   1 byte: 2 with an owner, a purpose or the user's birth, otherwise 1
 //	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas,
 //	             64 = waiting, 128 = with a user; the rest is zero
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
 //	   user      4 bytes of length, name                     unless it is the default user
+//	   rights    1 byte of owner, 1 of purpose, 8 of birth   only in version 2
 //	   count     4 bytes
 //	   args      count times: 4 bytes of length, bytes
 type Command struct {
@@ -49,6 +51,13 @@ type Command struct {
 	NoTouch bool
 	// User names the user whose rules apply. It is empty for the default user, or [Member].
 	User string
+	// UserBorn is [acl.User.Born] at the login, so that a new user of the same name passes
+	// no rights to the old one. 0 accepts any.
+	UserBorn uint64
+	// Owner is the one to whom the session belongs, and Purpose the client's command of which
+	// this one is a step. Like UserBorn, they need feature level 0.2.
+	Owner   Owner
+	Purpose Purpose
 	// Waiting marks an attempt of a [Waiter]. It skips sources of a wrong type, and its
 	// session does not remember a null.
 	Waiting bool
@@ -58,6 +67,7 @@ type Command struct {
 // Constants of the encoding.
 const (
 	commandVersion  = 1
+	rightsVersion   = 2
 	commandSession  = 1 << 0 // flag
 	commandDatabase = 1 << 1 // flag
 	commandNoTouch  = 1 << 2 // flag
@@ -71,6 +81,7 @@ const (
 	commandHead          = 1 + 1 + 4 // version, flags, maxValue
 	commandDatabaseBytes = 1 + 1
 	commandSessionBytes  = 16 + 8
+	commandRightsBytes   = 1 + 1 + 8
 )
 
 const maxRetainedArgs = 1024
@@ -81,6 +92,7 @@ var (
 	errDatabase = errors.New("invalid database")
 	errNoArgs   = errors.New("no arguments")
 	errManyArgs = errors.New("too many arguments")
+	errRights   = errors.New("invalid owner or purpose")
 	errSession  = errors.New("missing session id or operation number")
 )
 
@@ -95,6 +107,9 @@ func (c *Command) Size() int {
 	}
 	if c.User != "" {
 		size += minEncodedArg + len(c.User)
+	}
+	if c.hasRights() {
+		size += commandRightsBytes
 	}
 	for _, arg := range c.Args {
 		size += len(arg)
@@ -123,7 +138,11 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.User != "" {
 		flags |= commandUser
 	}
-	dst = append(dst, commandVersion, flags)
+	version := byte(commandVersion)
+	if c.hasRights() {
+		version = rightsVersion
+	}
+	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
 		dst = append(dst, c.DB, byte(c.databases()))
@@ -135,6 +154,9 @@ func (c *Command) Append(dst []byte) []byte {
 	if c.User != "" {
 		dst = wire.AppendBytes(dst, []byte(c.User))
 	}
+	if version == rightsVersion {
+		dst = binary.LittleEndian.AppendUint64(append(dst, byte(c.Owner), byte(c.Purpose)), c.UserBorn)
+	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Args)))
 	for _, arg := range c.Args {
 		dst = wire.AppendBytes(dst, arg)
@@ -145,17 +167,18 @@ func (c *Command) Append(dst []byte) []byte {
 // DecodeCommand is the inverse of [Command.Append]. The arguments alias b.
 func DecodeCommand(b []byte) (Command, error) {
 	var c Command
-	if err := c.decode(b); err != nil {
+	if err := c.decode(b, release.Current); err != nil {
 		return Command{}, fmt.Errorf("decode command: %w", err)
 	}
 	return c, nil
 }
 
-// decode sets c from its encoding. It reuses the memory of c.Args.
-func (c *Command) decode(b []byte) error {
+// decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
+func (c *Command) decode(b []byte, level release.Level) error {
 	*c = Command{Args: c.Args[:0]}
 	r := wire.NewReader(b)
-	if r.Uint8() != commandVersion {
+	version := r.Uint8()
+	if version != commandVersion && (version != rightsVersion || level < release.Second) {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
@@ -181,6 +204,12 @@ func (c *Command) decode(b []byte) error {
 	if flags&commandUser != 0 {
 		if c.User = string(r.Bytes(acl.MaxName)); c.User == "" {
 			r.Fail(errFlags)
+		}
+	}
+	if version == rightsVersion {
+		c.Owner, c.Purpose, c.UserBorn = Owner(r.Uint8()), Purpose(r.Uint8()), r.Uint64()
+		if !c.hasRights() || c.Owner > OwnedByMembers || !c.Purpose.IsValid() {
+			r.Fail(errRights)
 		}
 	}
 	n := r.Count(minEncodedArg)
@@ -221,3 +250,6 @@ func (c *Command) databases() int { return int(cmp.Or(c.Databases, DefaultDataba
 
 // hasDatabase reports whether the encoding needs the field database.
 func (c *Command) hasDatabase() bool { return c.DB != 0 || c.databases() != DefaultDatabases }
+
+// hasRights reports whether the encoding needs the field rights.
+func (c *Command) hasRights() bool { return c.Owner != Unowned || c.Purpose != 0 || c.UserBorn != 0 }

@@ -27,6 +27,13 @@ var goldenCommands = map[string]struct {
 		},
 		"01 01 00000000 0068e5cf8b010000 0807060504030201 2c01000000000000 02000000 04000000 494e4352 01000000 6e",
 	},
+	"with rights": {
+		kv.Command{
+			Session: kv.NewSessionID(epoch, 1), Seq: 2, User: "u", UserBorn: 7, Owner: kv.OwnedByMembers, Purpose: kv.ForMigrate,
+			Args: [][]byte{[]byte("DEL"), []byte("n")},
+		},
+		"02 81 00000000 0068e5cf8b010000 0100000000000000 0200000000000000 01000000 75 02 04 0700000000000000 02000000 03000000 44454c 01000000 6e",
+	},
 }
 
 func TestCommandsHaveGoldenBytes(t *testing.T) {
@@ -60,7 +67,10 @@ func TestDecodeCommandRejectsInvalidInput(t *testing.T) {
 		"trailing byte":    {"01 00 00000000 01000000 01000000 61 00", wire.ErrTrailing},
 		"count too large":  {"01 00 00000000 ffffffff 01000000 61", wire.ErrShort},
 		"length too large": {"01 00 00000000 01000000 ffffffff 61", wire.ErrTooLong},
-		"unknown version":  {"02 00 00000000 01000000 01000000 61", nil},
+		"unknown version":  {"03 00 00000000 01000000 01000000 61", nil},
+		"without rights":   {"02 00 00000000 00 00 0000000000000000 01000000 01000000 61", nil},
+		"unknown owner":    {"02 00 00000000 03 00 0000000000000000 01000000 01000000 61", nil},
+		"unknown purpose":  {"02 00 00000000 00 05 0000000000000000 01000000 01000000 61", nil},
 		"unknown flag":     {"01 02 00000000 01000000 01000000 61", nil},
 		"no arguments":     {"01 00 00000000 00000000", nil},
 		"no session":       {"01 01 00000000 0000000000000000 0000000000000000 0100000000000000 01000000 01000000 61", nil},

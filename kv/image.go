@@ -44,7 +44,8 @@ import (
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
 //	sessions  count times: birth u64 (ms), random u64, seq u64, shard u16,
-//	          flags u8 (1: the reply was not kept), zero u8, used i64 (ms), reply u32 + bytes
+//	          flags u8 (1: the reply was not kept; 2: with an owner, in format 4), zero u8,
+//	          used i64 (ms), reply u32 + bytes, owner u32 + bytes if there is one
 //	end       keys u64, sessions u64: total numbers
 //	group     group u64, incarnation u16, detached u8, config u32 + bytes (empty: none)
 //	incoming  config u64, target group u64, redirected u8, source, cursor u32 + bytes,
@@ -72,9 +73,10 @@ const (
 	recordDatabase = 12
 	recordUsers    = 15
 
-	firstFormat     = 3                            // at feature level 0.1
+	firstFormat     = 3 // at feature level 0.1
 	imageFormat     = 4
 	replyNotKept    = 1                            // flag of a session
+	withOwner       = 2                            // flag of a session, also in a chunk
 	entryOverhead   = 25                           // bytes of an item besides its key and value
 	removalBytes    = 10                           // bytes of an entry of a removals record
 	sessionOverhead = 40                           // bytes of a session besides its reply
@@ -232,12 +234,15 @@ func (w *recordWriter) session(e session) bool {
 	if e.reply == nil {
 		flags = replyNotKept
 	}
+	if e.owner != "" {
+		flags |= withOwner
+	}
 	w.buf = e.id.append(w.buf)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, e.seq)
 	w.buf = binary.LittleEndian.AppendUint16(w.buf, uint16(e.shard))
 	w.buf = append(w.buf, flags, 0)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(e.used))
-	w.buf = wire.AppendBytes(w.buf, e.reply)
+	w.buf = e.appendOwner(wire.AppendBytes(w.buf, e.reply))
 	return w.err == nil
 }
 

@@ -140,9 +140,10 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 	case recordSessions:
 		for range rec.Count {
 			s := ImageSession{ID: readSessionID(in), Seq: in.Uint64(), Shard: shard.ID(in.Uint16())}
-			in.Fixed(2)
+			flags, _ := in.Uint8(), in.Uint8()
 			s.Used = in.Int64()
 			s.Reply = in.Bytes(maxPoppedReply)
+			readOwner(in, flags)
 			if in.Err() == nil && !s.ID.IsValid() {
 				in.Fail(errNoSession)
 			}

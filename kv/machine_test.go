@@ -23,7 +23,8 @@ type machine struct {
 	now      int64
 	maxValue uint32
 	user     string
-	log      []batch // the applied batches
+	owner    kv.Owner // of sessions
+	log      []batch  // the applied batches
 }
 
 // batch is one slot of the log: a time and at most one command.
@@ -58,6 +59,9 @@ func (m *machine) doArgs(a [][]byte) string {
 		return string(refusal)
 	}
 	p.Command.MaxValue, p.Command.User = m.maxValue, m.user
+	if p.Command.Session.IsValid() {
+		p.Command.Owner = m.owner
+	}
 	encoded := p.Command.Append(nil)
 	if p.Write {
 		return m.apply(encoded)

@@ -10,6 +10,15 @@ import (
 // permission. No user can have this name.
 const Member = " member"
 
+// userOf returns the user of a command, or nil if it was deleted.
+func (s *Store) userOf(cmd *Command) *acl.User {
+	u := s.users.Get(cmd.User)
+	if u != nil && cmd.UserBorn != 0 && cmd.UserBorn != u.Born {
+		return nil
+	}
+	return u
+}
+
 // workRule is the work to look at one rule of a user.
 const workRule = 32
 

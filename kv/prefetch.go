@@ -65,7 +65,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 // likelyKey returns the database and the first argument of an encoded command. For
 // most commands that is the first key.
 func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
-	if len(command) < commandHead || command[0] != commandVersion {
+	if len(command) < commandHead || command[0] != commandVersion && command[0] != rightsVersion {
 		return 0, nil, false
 	}
 	rest := command[commandHead:]
@@ -78,20 +78,23 @@ func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
 		}
 		rest = rest[commandSessionBytes:]
 	}
-	if len(rest) < 4 {
-		return 0, nil, false
+	if command[1]&commandUser != 0 {
+		_, rest, _ = cutField(rest)
 	}
-	rest = rest[4:] // the number of arguments
-	for range 2 {
-		if len(rest) < 4 {
-			return 0, nil, false
-		}
-		n := binary.LittleEndian.Uint32(rest)
-		rest = rest[4:]
-		if uint64(n) > uint64(len(rest)) {
-			return 0, nil, false
-		}
-		key, rest = rest[:n], rest[n:]
+	skip := 4 // the number of arguments
+	if command[0] == rightsVersion {
+		skip += commandRightsBytes
 	}
-	return db, key, true
+	_, rest, _ = cutField(rest[min(skip, len(rest)):]) // the name
+	key, _, ok = cutField(rest)
+	return db, key, ok
+}
+
+// cutField splits off bytes with a length of 4 bytes before them. After a fault, rest is empty.
+func cutField(b []byte) (field, rest []byte, ok bool) {
+	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) > uint64(len(b)-4) {
+		return nil, nil, false
+	}
+	end := 4 + int(binary.LittleEndian.Uint32(b))
+	return b[4:end], b[end:], true
 }

@@ -28,6 +28,9 @@ type Prepared struct {
 	Shard          shard.ID
 	// Level is the feature level that the command needs.
 	Level release.Level
+	// FromMember means that DISKV.ONCE has the spelling for a session of members. The caller
+	// decides whether the sender is a member, and sets the Owner.
+	FromMember bool
 	// Key is the first key. Clients route by it.
 	Key []byte
 	// Values is the largest number of values in the reply.
@@ -44,7 +47,11 @@ func (p *Prepared) Words() [][]byte {
 	if !c.Session.IsValid() {
 		return c.Args
 	}
-	once := [][]byte{[]byte("DISKV.ONCE"), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
+	name := "DISKV.ONCE"
+	if c.Owner == OwnedByMembers {
+		name = memberOnce
+	}
+	once := [][]byte{[]byte(name), p.Key, []byte(c.Session.String()), strconv.AppendUint(nil, c.Seq, 10)}
 	return slices.Concat(once, c.Args)
 }
 
@@ -184,7 +191,7 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 		return refuse(errCrossSlot)
 	}
 	p.Command.Session, p.Command.Seq = id, uint64(seq)
-	p.Write = true
+	p.Write, p.FromMember = true, string(args[0]) == memberOnce
 	return p, nil
 }
 

@@ -309,6 +309,10 @@ func (r *restorer) session(in *wire.Reader) bool {
 	flags, reserved := in.Uint8(), in.Uint8()
 	e.used = in.Int64()
 	reply := in.Bytes(maxPoppedReply)
+	if r.s.has(release.Second) {
+		e.owner = readOwner(in, flags)
+		flags &^= withOwner
+	}
 	if in.Err() == nil && (!e.id.IsValid() || e.seq == 0 || e.shard >= shard.Count ||
 		flags&^replyNotKept != 0 || reserved != 0 || (flags != 0) != (len(reply) == 0)) {
 		in.Fail(errEntry)

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -19,7 +20,7 @@ const (
 	// CodeStaleSeq means that a later operation of the session was executed.
 	CodeStaleSeq = "STALESEQ"
 	// CodeSessionInvalid means that the session's birth is too far in the
-	// future. The operation was not executed.
+	// future, or that it has another owner. The operation was not executed.
 	CodeSessionInvalid = "SESSIONINVALID"
 	// CodeSessionLimit means that the session's birth is in the future while
 	// the group remembers many sessions. The operation was not executed.
@@ -38,7 +39,8 @@ const (
 	// MaxSessionReply is the largest reply, in bytes, that a group remembers
 	// for a retry.
 	MaxSessionReply = 64 << 10
-	// maxPoppedReply replaces it for a reply that may hold the only copy of an element.
+	// maxPoppedReply replaces it in the sessions of members, and for a reply that may hold
+	// the only copy of an element.
 	maxPoppedReply = MaxReplies / 2
 	// MaxReplies limits the total size of the remembered replies, in bytes.
 	// Small replies do not count.
@@ -53,6 +55,7 @@ type session struct {
 	reply []byte   // its reply, in RESP3; nil: not kept
 	shard shard.ID // shard of its keys, or 0; a copy of the reply moves with the shard
 	used  int64    // ms: time of the last use, or the birth if that is later
+	owner string   // see Command.sessionOwner
 }
 
 func sessionLess(a, b session) bool { return a.id.Compare(b.id) < 0 }
@@ -60,16 +63,17 @@ func sessionLess(a, b session) bool { return a.id.Compare(b.id) < 0 }
 func newSessions() *btree.BTreeG[session] { return btree.NewG(degree, sessionLess) }
 
 // size returns the size of the session in the records of an image.
-func (e *session) size() int64 { return int64(len(e.reply)) + sessionOverhead }
+func (e *session) size() int64 { return int64(len(e.reply)+len(e.owner)) + sessionOverhead }
 
 // applyOnce executes an operation of a session unless it was executed before.
 //
 // The order of the checks is part of the guarantee:
 //
 //  1. An expired session is refused, because the group may have forgotten it.
-//  2. A remembered operation gets its reply. No later check may refuse it now, if
+//  2. A session of another owner is refused, and reveals nothing.
+//  3. A remembered operation gets its reply. No later check may refuse it now, if
 //     none did when it was executed.
-//  3. A new operation is executed. The group remembers it only if no check
+//  4. A new operation is executed. The group remembers it only if no check
 //     refused it.
 func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string) []byte {
 	s.work += workKey
@@ -83,7 +87,10 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 			CodeSessionInvalid, cmd.Session, sessionAhead))
 	}
 	last, known := s.sessions.Get(session{id: cmd.Session})
+	owner := cmp.Or(cmd.sessionOwner(), last.owner)
 	switch {
+	case last.owner != "" && last.owner != owner:
+		return resp.AppendError(dst, errForeignSession)
 	case known && cmd.Seq < last.seq:
 		return resp.AppendError(dst, fmt.Sprintf("%s operation %d is older than the last of session %s, %d",
 			CodeStaleSeq, cmd.Seq, cmd.Session, last.seq))
@@ -102,14 +109,16 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	}
 	start := len(dst)
 	dst, executed := s.execute(dst, cmd, a, refusal)
-	if !executed || cmd.Waiting && StillWaits(dst[start:]) {
+	reply := dst[start:]
+	if !executed || cmd.Waiting && StillWaits(reply) || !s.needsMemory(cmd, reply) {
 		return dst
 	}
 	if !known {
 		s.makeRoom()
 	}
-	e := session{id: cmd.Session, seq: cmd.Seq, shard: a.shard, used: max(now, int64(cmd.Session.birth))}
-	if reply := dst[start:]; len(reply) <= MaxSessionReply || a.mayPop() && len(reply) <= min(cmd.limit()+2*MaxKey, maxPoppedReply) {
+	e := session{id: cmd.Session, seq: cmd.Seq, shard: a.shard, used: max(now, int64(cmd.Session.birth)), owner: owner}
+	keepsLarge := cmd.Owner == OwnedByMembers || a.mayPop() // the clients of a member know nothing of sessions
+	if len(reply) <= MaxSessionReply || keepsLarge && len(reply) <= min(cmd.limit()+2*MaxKey, maxPoppedReply) {
 		s.work += int64(len(reply))
 		e.reply = append(make([]byte, 0, len(reply)), reply...)
 	}

@@ -214,7 +214,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	}
 	defer s.decoded.release()
 	cmd := &s.decoded
-	if err := cmd.decode(command); err != nil {
+	if err := cmd.decode(command, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
 	a, refusal := s.admit(cmd)
@@ -289,11 +289,13 @@ func (s *Store) start(c call, cmd *Command, a admission) call {
 	c.waiting = cmd.Waiting
 	s.budget = budgetFor(c.maxValue)
 	c.budget, c.fewReplicas = &s.budget, cmd.FewReplicas
-	c.user = s.users.Get(cmd.User)
-	c.restricted = !c.user.Unrestricted() && cmd.User != Member
+	c.user = s.userOf(cmd)
+	c.restricted = !c.user.Unrestricted() && cmd.User != Member && cmd.Purpose == 0
 	before := len(c.out)
 	c.spend(workCommand + workArg*len(c.args))
-	if a.transaction != nil {
+	if d := cmd.Purpose.Check(c.user, a.key, c.budget); d.Reason != acl.Allowed {
+		c.fail(d.Reply())
+	} else if a.transaction != nil {
 		c = s.transact(c, a.transaction)
 	} else if d := c.deny(a.spec, c.args); d.Reason != acl.Allowed {
 		c.fail(d.Reply())
@@ -334,7 +336,7 @@ func (s *Store) run(c call, spec *Spec) call {
 // ok is also false until the attempts of [Waiters] have settled the keys.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
 	defer s.decoded.release()
-	if err := s.decoded.decode(query); err != nil {
+	if err := s.decoded.decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), true
 	}
 	a, refusal := s.admit(&s.decoded)

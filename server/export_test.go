@@ -2,6 +2,8 @@ package server
 
 import (
 	"errors"
+	"slices"
+	"sync"
 
 	"diskv/kv"
 	"diskv/replica"
@@ -23,4 +25,31 @@ func (n *Node) ApplyAlone(words ...string) error {
 		c.Args = append(c.Args, []byte(w))
 	}
 	return n.node.Do(func(r *replica.Replica) { node.StoreOf(r).Apply(nil, c.Append(nil)) })
+}
+
+// Stall stops the event loop until resume is called. The member then learns nothing of its
+// group, and its connections go on with the outdated state.
+func (n *Node) Stall() (resume func()) {
+	stalled, resumed := make(chan struct{}), make(chan struct{})
+	n.node.Post(func(*replica.Replica) {
+		close(stalled)
+		<-resumed
+	})
+	<-stalled
+	return sync.OnceFunc(func() { close(resumed) })
+}
+
+// Sessions returns the sessions in this member's state.
+func (n *Node) Sessions() (all []kv.ImageSession, err error) {
+	var image *kv.Image
+	if err := n.node.Do(func(r *replica.Replica) { image = node.StoreOf(r).Image() }); err != nil {
+		return nil, err
+	}
+	var reader kv.ImageReader
+	err = image.Records(func(record []byte) error {
+		r, err := reader.Read(slices.Clone(record))
+		all = append(all, r.Sessions...)
+		return err
+	})
+	return all, err
 }

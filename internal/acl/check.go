@@ -85,6 +85,17 @@ func (u *User) Check(r *Request, m Matcher) Denial {
 	}
 }
 
+// MayWriteWith reports whether the user may call a write command with any arguments at all.
+// A keyed command also needs a pattern of writable keys.
+func (u *User) MayWriteWith(c *Command, keyed bool) bool {
+	return u != nil && slices.ContainsFunc(u.selectors, func(s selector) bool {
+		writable := func(k keyPattern) bool { return k.access&Write != 0 }
+		firstArgument := func(r commandRule) bool { return r.allow && r.name == c.Name && r.word != "" && c.Sub == "" }
+		return (!keyed || s.allKeys || slices.ContainsFunc(s.keys, writable)) &&
+			(s.runs(c, nil) || slices.ContainsFunc(s.commands, firstArgument))
+	})
+}
+
 // check returns the first missing permission, and the position of its key or channel.
 func (s *selector) check(r *Request, m Matcher) (Reason, int) {
 	if !m.Visit(1+len(s.commands)+len(s.keys)) || !r.AnyCommand && !s.runs(&r.Command, r.First) {

@@ -106,7 +106,7 @@ func (srv *Server) greet(conn net.Conn) {
 		_, _ = conn.Write(resp.AppendError(nil, "ERR max number of clients reached"))
 	case err == nil:
 		c := newClient(srv, conn, first[:])
-		c.login.member = member
+		c.login.member, c.state.link = member, member
 		c.become(srv.roster(), nil)
 		srv.traffic.connections.Add(1)
 		srv.mu.Lock()
@@ -116,6 +116,7 @@ func (srv *Server) greet(conn net.Conn) {
 			c.quit = true // displaced
 		}
 		srv.mu.Unlock()
+		c.confirmAdmission()
 		c.serve()
 	}
 }

@@ -80,14 +80,16 @@ func aclSetUser(c *client, args [][]byte) {
 	for _, rule := range args[3:] {
 		edit = append(edit, []byte(acl.Conceal(string(rule))))
 	}
-	if reply := c.editUsers(edit); reply.Err() != nil {
+	if reply := c.editUsers(kv.ForSetUser, edit); reply.Err() != nil {
 		c.fail(string(reply.Str))
 	} else {
 		c.ok()
 	}
 }
 
-func aclDelUser(c *client, args [][]byte) { c.reply(resp.AppendValue(nil, c.editUsers(args[1:]))) }
+func aclDelUser(c *client, args [][]byte) {
+	c.reply(resp.AppendValue(nil, c.editUsers(kv.ForDelUser, args[1:])))
+}
 
 // newestUsers returns the users after all acknowledged edits.
 func (srv *Server) newestUsers() *acl.Users {

@@ -243,8 +243,8 @@ func clientUnblock(c *client, args [][]byte) {
 		return
 	}
 	n := int64(0)
-	for _, other := range c.server.clients() {
-		if b := other.blocking.Load(); b != nil && other.id == uint64(id) {
+	if other := c.server.addressed(id); other != nil {
+		if b := other.blocking.Load(); b != nil {
 			b.cancel(cause)
 			if <-b.done; b.unblocked {
 				n = 1

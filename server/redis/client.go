@@ -47,9 +47,10 @@ type client struct {
 
 	nextWait  forwardedWait
 	tx        transaction
-	executing bool // EXEC is assembling its reply
-	asking    bool // the current reply is not for the client, or not in its final form
-	migrating bool // the current commands are steps of MIGRATE
+	executing bool       // EXEC is assembling its reply
+	asking    bool       // the current reply is not for the client, or not in its final form
+	migrating bool       // the current commands are steps of MIGRATE
+	purpose   kv.Purpose // see pursue
 	tracker   *tracker
 	pushes    pushQueue
 	subs      subscriptions
@@ -62,6 +63,7 @@ type client struct {
 	editing     atomic.Bool                  // the client awaits the reply to its edit of the users
 	blocking    atomic.Pointer[blockingCall] // nil unless the client waits for keys
 	shown       atomic.Pointer[clientState]
+	doubt       atomic.Pointer[doubt]  // nil unless the login awaits its confirmation
 	last        atomic.Pointer[string] // name of the last command
 	heard       atomic.Int64           // latest read, in ns since since
 	lastRead    atomic.Int64           // its bytes

@@ -319,8 +319,11 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 }
 
 // includes reports whether a CLIENT KILL by one client closes the connection of
-// another.
+// another. No filter can single out the link of a member.
 func (v *victims) includes(by, o *client) bool {
+	if o.shown.Load().link && (v.id != 0 || v.addr != "") {
+		return false
+	}
 	return (v.kind == "" || v.kind == o.kind()) && (v.id == 0 || v.id == o.id) && (v.addr == "" || v.addr == o.addr) &&
 		(v.user == "" || v.user == o.shown.Load().userName()) &&
 		(v.laddr == "" || v.laddr == o.laddr) && (!v.skipMe || o != by) && time.Since(o.since) >= v.maxAge

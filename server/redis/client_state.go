@@ -22,6 +22,7 @@ type clientState struct {
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state
 	member              bool // has sent a command of members; this grants no rights
+	link                bool // the other end is a member, which takes all bytes for replies
 	blocked             bool
 	monitor             bool
 	noEvict, noTouch    bool
@@ -88,6 +89,17 @@ func (c *client) buffers() string {
 	in, out := min(c.lastRead.Load(), resp.DefaultBuffer), c.unsent.Load()+c.pushes.bytes.Load()
 	return fmt.Sprintf("qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d",
 		in, resp.DefaultBuffer-in, out, resp.DefaultBuffer+out)
+}
+
+// addressed returns the connection with an id, or nil. No client can address the link of a
+// member, which carries the commands of all its clients.
+func (srv *Server) addressed(id int64) *client {
+	for _, c := range srv.clients() {
+		if int64(c.id) == id && !c.shown.Load().link {
+			return c
+		}
+	}
+	return nil
 }
 
 // hangUp closes the connection. Any goroutine may call it.

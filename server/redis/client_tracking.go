@@ -87,12 +87,10 @@ func (c *client) parseTracking(args [][]byte) (o trackingOptions, refusal string
 			if !ok {
 				return o, "ERR value is not an integer or out of range"
 			}
-			all := c.server.clients()
-			at := slices.IndexFunc(all, func(other *client) bool { return int64(other.id) == id })
-			if at < 0 {
+			o.target, o.targetID = c.server.addressed(id), id
+			if o.target == nil {
 				return o, errRedirectTarget
 			}
-			o.target, o.targetID = all[at], id
 		}
 	}
 	var ok bool

@@ -77,6 +77,7 @@ func (c *client) answer(cmd *command) {
 	c.last.Store(&cmd.handler.name)
 	start, begun := len(c.out), c.server.node.Uptime()
 	cmd.handler.run(c, cmd.Args)
+	c.purpose = 0
 	took := c.server.node.Uptime() - begun
 	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
 	if cmd.Spec != execSpec && cmd.Spec != reportSpec && c.noteLatency(took) { // the commands of EXEC have their own entries

@@ -232,7 +232,7 @@ func configSet(c *client, args [][]byte) {
 		}
 	}
 	for _, edit := range edits {
-		if reply := c.editUsers(edit); reply.Err() != nil {
+		if reply := c.editUsers(kv.ForConfigSet, edit); reply.Err() != nil {
 			c.fail(string(reply.Str))
 			return
 		}

@@ -41,9 +41,12 @@ func (c *client) replicateSettings(values map[*kv.GroupSetting]int64) (reply res
 	for g, value := range values {
 		args = append(args, []byte(g.Name), []byte(g.Format(value)))
 	}
+	reply = c.askLeader(kv.ForConfigSet, args)
+	if reply.Err() != nil {
+		return reply
+	}
 	defer srv.node.JudgeMemory()
-	reply = c.askLeader(args)
-	if reply.Err() != nil || srv.router.View().Leading {
+	if srv.router.View().Leading {
 		return reply
 	}
 	c.waitWhile(srv.opts.Replica.RequestTimeout, func() bool { // the next CONFIG GET must show them

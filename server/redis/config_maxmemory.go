@@ -36,6 +36,9 @@ func (c *client) capLeader(value []byte) (refusal string) {
 	if srv.opts.Shardmaster() || srv.router.View().Leading || c.login.member {
 		return ""
 	}
+	if refusal = c.pursue(kv.ForConfigSet, nil); refusal != "" {
+		return refusal
+	}
 	reply := srv.router.QueryLeader(srv.opts.Replica.RequestTimeout, arguments("CONFIG", "SET", maxMemory, string(value)))
 	if reply.Kind != resp.KindSimple {
 		return "CLUSTERDOWN the leader has not confirmed maxmemory: try again"

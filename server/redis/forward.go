@@ -14,7 +14,7 @@ func forwarded(c *client, _ [][]byte) {
 		c.fail(errNoMember)
 		return
 	}
-	c.forwarded, c.state.noEvict, c.state.member = true, true, true
+	c.forwarded, c.state.noEvict, c.state.member, c.state.link = true, true, true, true
 	c.refusing = false
 	c.out = resp.AppendSimple(c.out, "OK")
 }
@@ -75,17 +75,22 @@ func (c *client) forwardUndone(reqs []request) int {
 	return n
 }
 
-// askLeader executes a write of this member at its leader, even without --forward.
+func errorValue(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
+
+// askLeader executes a step of the client's command at the leader, even without --forward.
 // Clients of a cluster send CONFIG SET and ACL SETUSER to every member.
-func (c *client) askLeader(args [][]byte) (reply resp.Value) {
+func (c *client) askLeader(purpose kv.Purpose, args [][]byte) (reply resp.Value) {
+	if refusal := c.pursue(purpose, nil); refusal != "" {
+		return errorValue(refusal)
+	}
 	if c.server.router.View().Leading {
 		return c.ask(args)
 	}
 	p, refusal := kv.Prepare(args)
 	if refusal != nil {
-		return resp.Value{Kind: resp.KindError, Str: []byte(errorText(refusal))}
+		return errorValue(errorText(refusal))
 	}
-	p.Command.User = kv.Member
+	c.sign(&p, c.stepSender())
 	c.server.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
 	return reply
 }

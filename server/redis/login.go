@@ -12,7 +12,6 @@ import (
 type login struct {
 	roster *roster   // source of user and free
 	user   *acl.User // nil: not logged in
-	hash   string    // of the password, for a second check when the users are loaded
 	member bool      // another member is connected, which has checked its own clients
 	free   bool      // no command needs a check
 }
@@ -66,8 +65,9 @@ func (c *client) isMember() bool { return c.login.member || c.server.opts.Cluste
 // that needs no password.
 func (c *client) become(r *roster, u *acl.User) {
 	l := &c.login
-	if u == nil && (l.member || c.server.needsNoLogin(r, c.conn.RemoteAddr())) {
-		u, l.hash = r.Get(""), ""
+	anonymous := u == nil
+	if anonymous && (l.member || c.server.needsNoLogin(r, c.conn.RemoteAddr())) {
+		u = r.Get("")
 	}
 	if l.user == nil && u != nil {
 		recognize(c.conn)
@@ -76,6 +76,12 @@ func (c *client) become(r *roster, u *acl.User) {
 	c.state.user, c.state.userBorn = "", 0
 	if u != nil && u.Name != acl.Default {
 		c.state.user, c.state.userBorn = u.Name, u.Born
+	}
+	if anonymous {
+		c.doubt.Store(nil)
+	}
+	if anonymous && u != nil {
+		c.doubtLogin(c.server.node.Uptime(), "")
 	}
 	c.editing.Store(false)
 	c.reader.Restrict(u == nil)
@@ -86,16 +92,14 @@ func (c *client) become(r *roster, u *acl.User) {
 func (c *client) followRoster() {
 	l, r := &c.login, c.server.roster()
 	switch {
-	case r == l.roster:
+	case r == l.roster && c.settle() != refuted:
 	case c.revoked():
 		c.finishBatch()
 		l.user, l.free, c.quit = nil, false, true
-	case l.user == nil:
-		c.become(r, nil)
-	case l.roster.loaded || l.member || r.Get(c.state.user).Accepts(l.hash):
+	case l.user == nil || c.settle() == refuted:
+		c.become(c.server.roster(), nil)
+	default:
 		c.become(r, r.Get(c.state.user))
-	default: // the login had only the approval of outdated users
-		c.become(r, nil)
 	}
 }
 
@@ -103,7 +107,7 @@ func (c *client) followRoster() {
 // must not block.
 func (c *client) permitted(cmd *command) bool {
 	l := &c.login
-	return l.roster == c.server.roster() && !cmd.internal() &&
+	return l.roster == c.server.roster() && c.doubt.Load() == nil && !cmd.internal() &&
 		(l.free || l.roster.loaded && cmd.check(l.user, pollerWork).Reason == acl.Allowed)
 }
 
@@ -137,11 +141,7 @@ func (cmd *command) check(u *acl.User, work int) acl.Denial {
 
 // authorize gives a command a refusal unless the client may send it.
 func (c *client) authorize(cmd *command) {
-	c.followRoster()
-	refusal := ""
-	if !c.login.free {
-		refusal = c.forbids(cmd)
-	}
+	refusal := c.checkLogin(cmd)
 	switch {
 	case refusal != "" || !cmd.internal():
 	case !c.forwarded:
@@ -153,7 +153,29 @@ func (c *client) authorize(cmd *command) {
 		cmd.refusal, cmd.handler = refusal, nil
 	}
 	if !c.forwarded {
-		cmd.req.Command.User = c.state.user // followRoster may have changed it
+		c.sign(&cmd.req.Prepared, c.sender()) // followRoster may have changed the user
+	}
+}
+
+// checkLogin returns the error for a command that the client's login does not allow.
+func (c *client) checkLogin(cmd *command) (refusal string) {
+	c.followRoster()
+	for {
+		if !c.login.free {
+			refusal = c.forbids(cmd)
+		}
+		if refusal != "" || c.doubt.Load() == nil {
+			return refusal
+		}
+		refusal = c.confirmLogin(cmd)
+		if c.doubted() || c.quit {
+			return refusal
+		}
+		refusal = ""
+		c.followRoster() // the command needs another check, with the confirmed users
+		if c.quit {
+			return errNoAuth
+		}
 	}
 }
 
@@ -174,7 +196,7 @@ func (c *client) forbids(cmd *command) (refusal string) {
 	case l.roster.lost:
 		return errLostUsers
 	case !l.roster.loaded && !slices.Contains(unloadedCommands, cmd.Named.Name):
-		srv.syncUsersUntil(c.standBack())
+		srv.confirmUsers(c.standBack())
 		if c.followRoster(); !l.roster.loaded {
 			return errNoUsers
 		}
@@ -221,7 +243,8 @@ func (c *client) logIn(command []byte, credentials [][]byte) bool {
 		c.fail(errLostUsers)
 		return false
 	}
-	if !c.server.syncUsersUntil(c.standBack()) {
+	begun := c.server.node.Uptime()
+	if !c.server.confirmUsers(c.standBack()) {
 		c.fail(errNoUsers)
 		return false
 	}
@@ -235,8 +258,9 @@ func (c *client) logIn(command []byte, credentials [][]byte) bool {
 	case shut != "" && c.login.user == nil:
 		c.fail(shut)
 	case u.Accepts(hash) && !needless:
-		c.login.hash = hash
 		c.become(r, u)
+		c.doubtLogin(begun, hash)
+		c.doubted()
 		return true
 	case !r.loaded:
 		c.fail(errNoUsers)

@@ -90,6 +90,9 @@ func redactMigrate(args [][]byte) [][]byte {
 func (t *keyTransfer) move(key []byte) (failure string, fatal bool) {
 	c := t.client
 	of := func(name string) [][]byte { return [][]byte{[]byte(name), key} }
+	if refusal := c.pursue(kv.ForMigrate, key); refusal != "" {
+		return t.sourceFailure(key, errorValue(refusal)), true
+	}
 	token := c.ask(of("DISKV.WATCH"))
 	if token.Kind != resp.KindBulk {
 		return t.sourceFailure(key, token), true

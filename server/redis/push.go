@@ -143,6 +143,8 @@ func (c *client) appendPushes(out []byte) []byte {
 		}
 		left -= m.size()
 		switch {
+		case c.shown.Load().link: // it became one after a client had chosen it for REDIRECT
+			continue
 		case m.monitor && !c.shown.Load().monitor:
 			continue
 		case c.shown.Load().resp3:

@@ -6,13 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/acl"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/monitor"
 	"diskv/server/node"
-	"diskv/server/route"
 )
 
 // command is one input of a client after all checks that need no state. It has exactly
@@ -53,9 +51,9 @@ type request struct {
 // resolve finds a command and checks it, into the zero cmd. No later step looks at its
 // name again. Pollers call resolve, so it must not block.
 func (c *client) resolve(cmd *command, args [][]byte) {
-	srv, user := c.server, c.state.user
-	if c.forwarded && len(args) > 2 && string(args[0]) == route.AsUser && len(args[1]) <= acl.MaxName {
-		user, args = string(args[1]), args[2:]
+	srv, by := c.server, c.sender()
+	if c.forwarded {
+		by, args = cutSender(args)
 	}
 	cmd.Resolved, cmd.refusal = srv.commands.Resolve(args)
 	cmd.handler = srv.commands.handlers[cmd.Spec]
@@ -71,7 +69,8 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	case cmd.refusal == "":
 		cmd.refusal = c.prepare(cmd)
 	}
-	req.Command.User = user
+	refusal := c.sign(&req.Prepared, by)
+	cmd.refusal = cmp.Or(cmd.refusal, refusal)
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
 		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB

@@ -94,7 +94,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
-	srv.users.syncing = make(chan struct{}, 1)
+	srv.users.syncing, srv.users.doubted = make(chan struct{}, 1), make(chan struct{}, 1)
 	srv.monitor = monitor.New(n, router, metrics, srv)
 	srv.limits.queryBuffer.Store(defaultQueryBuffer)
 	srv.limits.maxLag.Store(defaultMaxLag)

@@ -385,13 +385,13 @@ func (tx *transaction) args() [][]byte {
 	return kv.TransactionArgs(key, tx.watched, commands)
 }
 
-// executeArgs executes a command of the state machine for a handler, which has its own
-// permission. Only the commands after MULTI need that of the user.
+// executeArgs executes a command of the state machine as a step of a handler. Only the
+// commands after MULTI need a permission of their own.
 func (c *client) executeArgs(args [][]byte) {
 	var cmd command
 	c.resolve(&cmd, args)
 	if cmd.Named != transactionSpec || c.migrating {
-		cmd.req.Command.User = kv.Member
+		c.sign(&cmd.req.Prepared, c.stepSender())
 	}
 	c.execute(&cmd)
 }

@@ -33,8 +33,10 @@ type users struct {
 	lost    bool                   // the member has been without its disk since its start; used by the loop
 	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
 
-	syncing chan struct{} // has an element during a question to the leader
-	synced  time.Time     // start of the last question to the leader
+	syncing   chan struct{} // has an element during a question to the leader
+	asked     time.Duration // uptime at the start of the last question
+	confirmed atomic.Int64  // the same for the last question with an answer
+	doubted   chan struct{} // has an element if a login may await its confirmation
 }
 
 var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
@@ -122,82 +124,33 @@ func arguments(words ...string) (args [][]byte) {
 	return args
 }
 
-// awaitRoster waits for a limited time until the roster meets a condition.
-func (srv *Server) awaitRoster(limit time.Duration, done func(*roster) bool) bool {
-	deadline := time.Now().Add(limit)
-	for r := srv.roster(); !done(r); r = srv.roster() {
-		select {
-		case <-r.replaced:
-		case <-time.After(time.Until(deadline)):
-			return false
-		case <-srv.node.Done():
-			return false
-		case <-srv.closed:
-			return false
-		}
-	}
-	return true
-}
+// usersInterval is the time between two questions for the users.
+const usersInterval = 20 * time.Millisecond
 
-// usersPatience is the longest time that a client waits for newer users.
-func (srv *Server) usersPatience() time.Duration { return srv.opts.Replica.RequestTimeout / 4 }
-
-func (srv *Server) awaitVersion(version int64) bool {
-	return srv.awaitRoster(srv.usersPatience(), func(r *roster) bool { return r.applied.Version >= uint64(version) })
-}
-
-// syncUsers waits until a follower has all edits of the users that were acknowledged before
-// the call. Without an answer of the leader, the applied users stay in force. Callers share
-// one question, so that strangers cannot flood the leader.
-func (srv *Server) syncUsers() { srv.syncUsersUntil(nil) }
-
-// syncUsersUntil is like syncUsers. It returns false if stop closes before the question.
-func (srv *Server) syncUsersUntil(stop <-chan struct{}) bool {
-	if srv.opts.Shardmaster() || srv.users.leading.Load() {
-		return true
-	}
-	called := time.Now()
-	select {
-	case srv.users.syncing <- struct{}{}:
-		defer func() { <-srv.users.syncing }()
-	case <-stop:
-		return false
-	}
-	if srv.users.synced.After(called) {
-		return true
-	}
-	srv.users.synced = time.Now()
-	v := srv.router.QueryLeader(srv.usersPatience(), arguments("DISKV.USERS"))
-	if v.Kind == resp.KindInt && srv.awaitVersion(v.Int) && !srv.roster().loaded {
-		_ = srv.node.Do(func(*replica.Replica) { srv.publishUsers(srv.roster().applied, true) })
-	}
-	return true
-}
-
-// usersVersion implements DISKV.USERS.
-func usersVersion(c *client, _ [][]byte) {
-	if !c.server.users.leading.Load() {
-		c.fail("TRYAGAIN this member does not lead")
-		return
-	}
-	c.out = resp.AppendInt(c.out, int64(c.server.roster().applied.Version))
-}
-
-// watchUsers loads the users, and enforces each edit, until the server closes.
+// watchUsers loads the users, settles doubts about logins and enforces each edit, until the
+// server closes.
 func (srv *Server) watchUsers() {
-	const askEvery = 20 * time.Millisecond
+	var wanted time.Duration // uptime of the newest doubt
+	var enforced *roster
 	for {
 		r := srv.roster()
+		if !r.loaded || !srv.hasUsersOf(wanted) {
+			srv.confirmUsers(nil)
+		}
 		var again <-chan time.Time
-		if r.loaded {
+		doubted, settled := srv.users.doubted, r.loaded && srv.hasUsersOf(wanted)
+		if !settled {
+			again, doubted = time.After(usersInterval), nil
+		}
+		if r.loaded && (settled || r != enforced) {
+			enforced = r
 			srv.closeRevoked()
-		} else {
-			srv.syncUsers()
-			again = time.After(askEvery)
 		}
 		select {
 		case <-r.replaced:
 		case <-again:
+		case <-doubted:
+			wanted = srv.node.Uptime()
 		case <-srv.closed:
 			return
 		}
@@ -219,6 +172,9 @@ func (c *client) revoked() (revoked bool) {
 	u := c.server.roster().Get(state.user)
 	if u == nil || u.Born != state.userBorn {
 		return true
+	}
+	if c.settle() == refuted && (c.subscribed() || state.monitor || state.tracking.on) {
+		return true // any other connection only has to log in again
 	}
 	if u.Unrestricted() || !c.subscribed() {
 		return false
@@ -246,17 +202,17 @@ func (srv *Server) checkEdit(args [][]byte) (refusal string) {
 
 // editUsers sends an edit through the log, and waits until it holds at this member. The
 // reply is an error, or the number of deleted users. The words must have no password.
-func (c *client) editUsers(args [][]byte) resp.Value {
+func (c *client) editUsers(purpose kv.Purpose, args [][]byte) resp.Value {
 	srv := c.server
 	refusal := srv.checkEdit(args)
 	if srv.opts.Shardmaster() {
 		refusal = "ERR a shardmaster has only the default user, with the password of --password-file"
 	}
 	if refusal != "" {
-		return resp.Value{Kind: resp.KindError, Str: []byte(refusal)}
+		return errorValue(refusal)
 	}
 	c.editing.Store(true)
-	reply := c.askLeader(append(arguments(usersSpec.Name), args...))
+	reply := c.askLeader(purpose, append(arguments(usersSpec.Name), args...))
 	if len(reply.Elems) == 2 {
 		srv.awaitVersion(reply.Elems[0].Int)
 		srv.closeRevoked()

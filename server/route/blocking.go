@@ -161,7 +161,7 @@ func (rt *Router) cancelWhenMoved(ctx context.Context, p kv.Prepared, l *link) (
 func (d *delivery) revoke(pop *forwardedCommand) (reply resp.Value, executed bool) {
 	p, _ := kv.Prepare([][]byte{[]byte("EXISTS"), pop.Key})
 	p.Write, p.Command.Session, p.Command.Seq = true, pop.session.id, pop.session.seq
-	p.Command.User = kv.Member
+	p.Command.User, p.Command.Owner = kv.Member, kv.OwnedByMembers
 	d.progress()
 	reply = d.next([]forwardedCommand{{Prepared: &p, unsure: true}})[0]
 	if code := verdict.CodeOf(reply.Err()); code == verdict.SessionExpired || code == verdict.StaleSeq {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/kv"
@@ -252,7 +253,11 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 // judge reports whether a reply is the final answer to a command. overtaken means that a
 // later write may have been executed. A repetition of a refused write would then swap the two.
 func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (answer resp.Value, final bool) {
+	v = cmd.conceal(v)
 	d.last = string(v.Str)
+	if cmd.session != nil && verdict.CodeOf(v.Err()) == verdict.ReplyNotKept && d.router.View().Level < release.Second {
+		v.Str = append(v.Str, "; feature level 0.2 keeps large replies: run diskvctl upgrade finish"...)
+	}
 	if cmd.losesSession(v) {
 		*cmd.session, cmd.encoded = onceSession{}, nil
 		if cmd.unsure {

@@ -1,9 +1,11 @@
 package route
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -183,6 +185,23 @@ func (f *forwardedCommand) losesSession(reply resp.Value) bool {
 	return code == verdict.SessionExpired || code == verdict.StaleSeq || code == verdict.SessionInvalid
 }
 
+// conceal removes the id of a member's session from an error. At feature level 0.1 any user
+// who knows the id can use the session.
+func (f *forwardedCommand) conceal(reply resp.Value) resp.Value {
+	if reply.Kind != resp.KindError {
+		return reply
+	}
+	id := f.Command.Session
+	switch {
+	case f.session != nil:
+		id = f.session.id
+	case f.Command.Owner != kv.OwnedByMembers:
+		return reply
+	}
+	reply.Str = bytes.ReplaceAll(reply.Str, []byte(id.String()), []byte("(of this member)"))
+	return reply
+}
+
 // encode encodes the command once, for all attempts.
 func (f *forwardedCommand) encode() {
 	if f.encoded != nil {
@@ -191,14 +210,23 @@ func (f *forwardedCommand) encode() {
 	p := *f.Prepared
 	if s := f.session; s != nil {
 		s.seq++
-		p.Command.Session, p.Command.Seq = s.id, s.seq
+		p.Command.Session, p.Command.Seq, p.Command.Owner = s.id, s.seq, kv.OwnedByMembers
 	}
 	words := p.WordsWithDatabase()
+	if c := &p.Command; c.Purpose != 0 || c.UserBorn != 0 {
+		words = append([][]byte{[]byte(WithRights), strconv.AppendUint(nil, uint64(c.Purpose), 10), strconv.AppendUint(nil, c.UserBorn, 10)}, words...)
+	}
 	if user := p.Command.User; user != "" {
 		words = append([][]byte{[]byte(AsUser), []byte(user)}, words...)
 	}
 	f.encoded = resp.AppendCommand(nil, words...)
 }
 
-// AsUser and a name precede a forwarded command, except that of the default user.
-const AsUser = "DISKV.AS"
+// The prefixes of a forwarded command, in their order.
+const (
+	// AsUser and a name precede each command, except that of the default user.
+	AsUser = "DISKV.AS"
+	// WithRights precedes the purpose of a command and the birth of its user, unless both are
+	// 0. It needs feature level 0.2.
+	WithRights = "DISKV.FOR"
+)

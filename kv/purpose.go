@@ -1,0 +1,41 @@
+package kv
+
+import "diskv/internal/acl"
+
+// Purpose is a client's command that a member executes in steps of the store. The store
+// checks the user's permission for that command at the slot of each step, in place of the
+// permission for the step. The member's own copy of the users may be outdated. The numbers
+// belong to the log format, and 0 means none.
+type Purpose uint8
+
+// The purposes.
+const (
+	ForSetUser Purpose = 1 + iota
+	ForDelUser
+	ForConfigSet
+	ForMigrate
+)
+
+var adminCategories = []string{"@admin", "@dangerous", "@slow"}
+
+var purposes = [...]acl.Command{
+	ForSetUser:   {Name: "acl", Sub: "setuser", Categories: adminCategories},
+	ForDelUser:   {Name: "acl", Sub: "deluser", Categories: adminCategories},
+	ForConfigSet: {Name: "config", Sub: "set", Categories: adminCategories},
+	ForMigrate:   {Name: "migrate", Categories: []string{"@keyspace", "@write", "@dangerous", "@slow"}},
+}
+
+// IsValid reports whether p is a known purpose, or none.
+func (p Purpose) IsValid() bool { return int(p) < len(purposes) }
+
+// Check decides whether a user may pursue the purpose. key is the key of a step of MIGRATE.
+func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {
+	if p == 0 {
+		return acl.Denial{}
+	}
+	r := acl.Request{Command: purposes[p]}
+	if p == ForMigrate {
+		r.Keys = []acl.Key{{Name: key, Access: acl.Read | acl.Write}}
+	}
+	return u.Check(&r, m)
+}
