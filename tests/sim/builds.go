@@ -2,16 +2,18 @@ package sim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/replica"
 )
 
 // The feature levels of the two builds that members run.
 const (
 	oldBuild = release.First
-	newBuild = release.First + 1
+	newBuild = release.Current
 )
 
 // drawOptions returns the options of a member's next process.
@@ -26,6 +28,53 @@ func (n *node) drawOptions() replica.Options {
 	}
 	o.Level = n.build
 	return o
+}
+
+// drawBuilds lets a third of all worlds begin with the new build, on nine members in ten.
+func (w *group) drawBuilds() {
+	if !newDice(w.seed, 12).chance(0.33) {
+		return
+	}
+	d := w.newDice(60)
+	for _, n := range w.nodes {
+		if d.chance(0.9) {
+			n.build, n.upgraded = newBuild, true
+		}
+	}
+}
+
+// finishRollOut gives every member the new build, if any has had it. Shards would otherwise
+// wait for ever for a group of the old level.
+func (w *world) finishRollOut() {
+	var all []*node
+	for _, g := range w.groups {
+		all = append(all, g.nodes...)
+	}
+	begun := slices.ContainsFunc(all, func(n *node) bool { return n.upgraded })
+	for _, n := range all {
+		if n.upgraded || begun && w.moves != nil {
+			n.deploy(newBuild)
+		}
+	}
+}
+
+// sessionOwner returns the owner for a new operation. Every group must know owners.
+func (w *world) sessionOwner() kv.Owner {
+	if slices.ContainsFunc(w.stores, func(g *group) bool { return g.level < release.Second }) {
+		return kv.Unowned
+	}
+	w.mark("session with an owner")
+	return kv.OwnedByUser
+}
+
+// RaiseLevel implements replica.Levelled.
+func (m *machine) RaiseLevel(l release.Level) {
+	if m.logTime == 0 {
+		m.node.w.mark("group begins at the new level")
+	}
+	if m.store != nil {
+		m.store.RaiseLevel(l)
+	}
 }
 
 // rollOut restarts the members one after the other with the new build. One in ten gets the
@@ -65,6 +114,7 @@ func (n *node) refused(err error) {
 
 // checkLevel checks that the group has waited for the upgrade of every member.
 func (w *group) checkLevel(level release.Level) {
+	w.level = max(w.level, level)
 	for _, n := range w.nodes {
 		if level != oldBuild && !n.upgraded {
 			w.fail("the group has level %v, which member %d has never supported", level, n.id)

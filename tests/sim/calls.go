@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -147,6 +148,10 @@ func (w *world) nodeAt(address string) *node {
 func (n *node) move() {
 	m := n.machine()
 	_, _, leading := n.rep.Leader()
+	if leading && m.config == nil && !n.rep.BeginAt(max(n.w.masters.level, release.First)) {
+		return
+	}
+	n.mover.SetLevel(n.rep.Level())
 	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.migration)
 	for _, req := range out.Requests {
 		n.carry(req, n.mover.Answered)
@@ -234,6 +239,10 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 			n.pull(m, args, reply, fail)
 		case name == "DISKV.SETTLED":
 			reply(n.standing(m))
+		case name == "DISKV.UPGRADE":
+			n.w.mark("cluster: level asked")
+			l := r.Levels()
+			reply(resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), int64(l.Group)), int64(l.Supported)))
 		default:
 			fail("ERR unknown command " + name)
 		}

@@ -252,7 +252,7 @@ func (c *client) beginSession(op *operation, logTime int64) {
 		return
 	}
 	c.seq++
-	op.session, op.seq = c.session, c.seq
+	op.session, op.seq, op.owner = c.session, c.seq, c.w.sessionOwner()
 	c.again()
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -25,7 +26,8 @@ type group struct {
 	net     *network
 	check   *checker
 
-	proposed [][]byte // the leaders' last proposals for shard migrations
+	level    release.Level // the highest that a member has had
+	proposed [][]byte      // the leaders' last proposals for shard migrations
 
 	apart       bool          // no messages pass between this group and others
 	halted      time.Duration // all members stay down until this time
@@ -69,6 +71,7 @@ func (w *group) build() {
 	for id := range paxos.ReplicaID(w.plan.size) {
 		w.nodes = append(w.nodes, newNode(w, id))
 	}
+	w.drawBuilds()
 	if w.plan.size >= 3 {
 		w.nodes[w.faultDice.IntN(w.plan.size)].clock.wall += w.plan.wallOff
 	}
@@ -84,9 +87,6 @@ func (w *group) calmDown() {
 	w.net.calm()
 	for _, n := range w.nodes {
 		n.disk.stalled, n.resources = 0, replica.Resources{}
-		if n.upgraded {
-			n.deploy(newBuild)
-		}
 		n.paused = min(n.paused, w.now)
 		w.revive(n)
 	}

@@ -45,6 +45,7 @@ type operation struct {
 
 	once    bool // belongs to a session
 	session kv.SessionID
+	owner   kv.Owner
 	seq     uint64
 
 	call, ret time.Duration // ret is never if the outcome is unknown
@@ -119,7 +120,7 @@ const minLimit = 1 << 20
 func (o *operation) encode(phase int) []byte {
 	cmd := kv.Command{MaxValue: minLimit + uint32(o.number)}
 	if o.once && !o.phaseReads(phase) {
-		cmd.Session, cmd.Seq = o.session, o.seq
+		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}
 	cmd.Args = words(o.args(phase)...)
 	return cmd.Append(nil)
@@ -249,5 +250,5 @@ func (c *client) once(op *operation) {
 		c.session = kv.NewSessionID(c.logTime, c.dice.Uint64())
 	}
 	c.seq++
-	op.once, op.session, op.seq = true, c.session, c.seq
+	op.once, op.session, op.seq, op.owner = true, c.session, c.seq, c.w.sessionOwner()
 }

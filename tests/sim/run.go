@@ -224,6 +224,7 @@ func (w *world) settle() {
 func (w *world) stopFaults() {
 	w.printf("the faults stop")
 	w.calm, w.calmAt = true, w.now
+	w.finishRollOut()
 	for _, g := range w.groups {
 		g.calmDown()
 	}
