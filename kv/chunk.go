@@ -21,7 +21,7 @@ const MaxChunkBytes = hardMaxValue + MaxChunk
 // A chunk is a part of the stream that carries shards from one group to
 // another. All numbers are little-endian:
 //
-//	0   version   1 byte, 2
+//	0   version   1 byte: 3 if a session has an owner, otherwise 2
 //	1   flags     1 byte: 1 = last of the stream; the rest is zero
 //	2   reserved  2 bytes, zero
 //	4   config    8 bytes: number of the config that moves the shards
@@ -37,7 +37,8 @@ const MaxChunkBytes = hardMaxValue + MaxChunk
 // An entry begins with its kind, 1 byte:
 //
 //	session  birth u64 (ms), random u64, seq u64, shard u16, flags u8 (1: without
-//	         a reply); reply u32 + bytes unless that flag is set
+//	         a reply; 2: with an owner); reply u32 + bytes unless it has none;
+//	         owner u32 + bytes if it has one
 //	item     a part of an item (part.go)
 //	mark     shard u16: all items of the shard are sent; there may be none
 //
@@ -52,6 +53,7 @@ const MaxChunkBytes = hardMaxValue + MaxChunk
 //	start of a batch  nothing; never for batch 0
 const (
 	chunkVersion  = 2
+	ownersVersion = 3      // needs feature level 0.2
 	chunkLast     = 1 << 0 // flag
 	chunkChecksum = 4
 	chunkFixed    = 44 + 3*4 + chunkChecksum // without cursors and entries
@@ -192,6 +194,8 @@ type ChunkHead struct {
 	// They alias the chunk.
 	Start, Next []byte
 	Last        bool // no chunk and no batch follows
+
+	owners bool // sessions may have owners
 }
 
 // firstBatch returns the number of the batch of the first chunk of a stream,
@@ -214,8 +218,11 @@ func appendChunk(dst []byte, h *ChunkHead, entries []byte) []byte {
 	if h.Last {
 		flags |= chunkLast
 	}
-	start := len(dst)
-	dst = append(dst, chunkVersion, flags, 0, 0)
+	start, version := len(dst), byte(chunkVersion)
+	if h.owners {
+		version = ownersVersion
+	}
+	dst = append(dst, version, flags, 0, 0)
 	dst = binary.LittleEndian.AppendUint64(dst, h.Config)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.From))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.To))
@@ -237,7 +244,8 @@ func ReadChunkHead(chunk []byte) (ChunkHead, error) {
 // it.
 func readChunk(chunk []byte) (ChunkHead, []byte, error) {
 	r := wire.NewReader(chunk)
-	if r.Uint8() != chunkVersion {
+	version := r.Uint8()
+	if version != chunkVersion && version != ownersVersion {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
@@ -249,7 +257,7 @@ func readChunk(chunk []byte) (ChunkHead, []byte, error) {
 	}
 	h := ChunkHead{
 		Config: r.Uint64(), From: shard.GroupID(r.Uint64()), To: shard.GroupID(r.Uint64()), LogTime: r.Int64(), SessionTime: r.Int64(),
-		Start: r.Bytes(maxCursor), Next: r.Bytes(maxCursor), Last: flags&chunkLast != 0,
+		Start: r.Bytes(maxCursor), Next: r.Bytes(maxCursor), Last: flags&chunkLast != 0, owners: version == ownersVersion,
 	}
 	entries := r.Bytes(len(chunk))
 	if r.Err() == nil && r.Uint32() != crc32.Checksum(chunk[:max(len(chunk)-chunkChecksum, 0)], castagnoli) {
@@ -267,6 +275,7 @@ type chunkWriter struct {
 	at      position // after the last entry
 	entries []byte
 	part    []byte // scratch memory
+	owners  bool   // a session in entries has an owner
 }
 
 // admit reports whether an entry of the given size fits, together with the
@@ -288,6 +297,10 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 	} else {
 		size += 4 + len(e.reply)
 	}
+	if e.owner != "" {
+		flags |= withOwner
+		size += 4 + len(e.owner)
+	}
 	if !w.admit(size, position{kind: behindSession, session: e.id}) {
 		return false
 	}
@@ -296,9 +309,10 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 	w.entries = binary.LittleEndian.AppendUint64(w.entries, e.seq)
 	w.entries = binary.LittleEndian.AppendUint16(w.entries, uint16(e.shard))
 	w.entries = append(w.entries, flags)
-	if flags == 0 {
+	if flags&withoutReply == 0 {
 		w.entries = wire.AppendBytes(w.entries, e.reply)
 	}
+	w.entries, w.owners = e.appendOwner(w.entries), w.owners || e.owner != ""
 	return true
 }
 
@@ -339,14 +353,15 @@ func readEntry(r *wire.Reader) entry {
 	case entrySession:
 		e.session = session{id: readSessionID(r), seq: r.Uint64(), shard: shard.ID(r.Uint16())}
 		flags := r.Uint8()
-		if flags&^withoutReply != 0 || !e.session.id.IsValid() || e.session.seq == 0 || e.session.shard >= shard.Count {
+		if flags&^(withoutReply|withOwner) != 0 || !e.session.id.IsValid() || e.session.seq == 0 || e.session.shard >= shard.Count {
 			r.Fail(errEntry)
 		}
-		if flags == 0 {
+		if flags&withoutReply == 0 {
 			if e.session.reply = r.Bytes(maxPoppedReply); r.Err() == nil && len(e.session.reply) == 0 {
 				r.Fail(errEntry)
 			}
 		}
+		e.session.owner = readOwner(r, flags)
 		e.at = position{kind: behindSession, session: e.session.id}
 	case entryItem:
 		e.item = readPart(r)

@@ -64,6 +64,9 @@ func (s *Store) install(dst []byte, config uint64, from shard.GroupID, chunk []b
 	if err == nil && (h.Config != config || h.From != from) {
 		err = errHead
 	}
+	if err == nil && h.owners && !s.has(release.Second) {
+		err = errVersion
+	}
 	if err == nil && !bytes.Equal(h.Start, in.cursor) {
 		return resp.AppendError(dst, fmt.Sprintf("%s the stream of config %d from group %d is at another cursor", CodeStaleChunk, config, from))
 	}
@@ -111,6 +114,8 @@ func (in *incoming) check(h *ChunkHead, entries []byte) error {
 		case r.Err() != nil:
 		case e.item.first != p.sent || !p.before(&e.at):
 			r.Fail(errOrder)
+		case e.session.owner != "" && !h.owners:
+			r.Fail(errEntry)
 		case e.at.kind == behindSession:
 		case !awaited.has(e.at.shard) && !in.redirected:
 			r.Fail(errNotAwaited)
@@ -209,7 +214,7 @@ func (s *Store) merge(e session) {
 	if !known {
 		s.makeRoom()
 	}
-	e.reply = bytes.Clone(e.reply)
+	e.reply, e.owner = bytes.Clone(e.reply), cmp.Or(e.owner, own.owner)
 	e.used = max(s.sessionNow(), int64(e.id.birth))
 	s.remember(e)
 }

@@ -151,7 +151,7 @@ func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
 	}
 	head := ChunkHead{
 		Config: o.config, From: o.from, To: o.to.ID, LogTime: o.logTime, SessionTime: o.logTime + o.sessionOffset*nanosPerMilli,
-		Start: cursor, Next: w.at.append(nil), Last: complete && o.final,
+		Start: cursor, Next: w.at.append(nil), Last: complete && o.final, owners: w.owners,
 	}
 	return appendChunk(nil, &head, w.entries), nil
 }

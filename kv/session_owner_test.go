@@ -6,8 +6,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/shard"
 )
 
 const foreignSession = "-SESSIONINVALID the session belongs to another user: start a new session\r\n"
@@ -55,6 +57,30 @@ func TestSessionContinuesWhenTheLevelRises(t *testing.T) {
 	require.Equal(t, ":3\r\n", m.do(once(id, 3, "k", "INCR k")))
 	m.user, m.owner = "", kv.OwnedByUser
 	require.Equal(t, foreignSession, m.do(once(id, 3, "k", "INCR k")))
+}
+
+func TestOwnersMoveWithTheirShards(t *testing.T) {
+	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
+	a, b, id := newGroup(t, 1).raised(), newGroup(t, 2).raised().as("+@all ~*"), kv.NewSessionID(epoch, 1)
+	a.take(c[1], c[0])
+	require.Equal(t, ":1\r\n", a.do(once(id, 1, "k", "INCR k")))
+	a.take(c[2], nil)
+	b.take(c[2], c[1])
+	a.freeze(2, 2, 0)
+	a.store = copyOf(t, a.store)
+	o, _ := a.store.Outgoing(2, 2, 0)
+	chunk, err := o.Chunk(nil, 128)
+	require.NoError(t, err)
+	require.EqualValues(t, 3, chunk[0], "version")
+	require.Contains(t, string(chunk), string(golden.Hex("01 0068e5cf8b010000 0100000000000000 0100000000000000 cd1d 02 04000000 3a310d0a 07000000 64656661756c74")))
+	old := newGroup(t, 2)
+	old.take(c[2], c[1])
+	require.Contains(t, old.apply(kv.AppendInstall(nil, 2, 1, chunk)), "unknown version")
+
+	b.pull(a, 1<<20)
+	require.Equal(t, foreignSession, b.do(once(id, 1, "k", "INCR k")))
+	b.user = ""
+	require.Equal(t, ":1\r\n", b.do(once(id, 1, "k", "INCR k")))
 }
 
 func TestOnlyUsersWhoCanWriteTakeMemoryForSessions(t *testing.T) {
