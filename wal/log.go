@@ -145,6 +145,30 @@ func (l *Log) Roll() {
 	nudge(l.wake)
 }
 
+// ID returns the random number that Create was given.
+func (l *Log) ID() uint64 { return l.id }
+
+// FirstIndex returns the index of the oldest record, or of the next one if the log is empty.
+func (l *Log) FirstIndex() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.segments[0].prior + 1
+}
+
+// LastIndex returns the index of the last appended record, which need not be durable.
+func (l *Log) LastIndex() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last
+}
+
+// Segments returns the number of segments with durable frames.
+func (l *Log) Segments() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.segments)
+}
+
 // Durable returns the index up to which every record is durable.
 func (l *Log) Durable() uint64 {
 	l.mu.Lock()

@@ -39,6 +39,10 @@ type Options struct {
 	// Quarantine is the directory for bytes that Open truncates. Open creates it on demand.
 	// Empty means "quarantine" in the log's directory.
 	Quarantine string
+	// Guard, unless nil, runs before the log creates, renames or removes a file. Its error
+	// prevents that, for example because another directory has taken the path. Unlike the
+	// other functions, several goroutines call it.
+	Guard func() error
 	// OnDurable reports that every record up to and including index is durable. The index
 	// never decreases.
 	OnDurable func(index uint64)
@@ -67,6 +71,14 @@ func (o Options) withDefaults(dir string) (Options, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.idle, o.rest = cmp.Or(o.idle, defaultIdle), cmp.Or(o.rest, defaultRest)
 	o.FS = cmp.Or(o.FS, vfs.OS)
+	if guard := o.Guard; guard != nil {
+		o.FS = vfs.Hook(func(op *vfs.Op) error {
+			if op.Kind&(vfs.OpCreate|vfs.OpMkdir|vfs.OpRename|vfs.OpRemove) == 0 {
+				return nil
+			}
+			return guard()
+		}).FS(o.FS)
+	}
 	if o.OnDurable == nil {
 		o.OnDurable = func(uint64) {}
 	}

@@ -20,6 +20,8 @@ type SegmentReport struct {
 	// Bytes is the size of the valid part. Rest is the number of bytes after it, without
 	// the preallocated zeros at the end.
 	Bytes, Rest int64
+	// Behind is the same as Rest, under its name before release 0.1.
+	Behind int64
 	// Problem describes the first fault after the valid part. It is empty if there is none.
 	Problem string
 }
@@ -42,7 +44,7 @@ func ScanSegment(path string, visit func(r Record, offset int64) error) (Segment
 	}
 	id, number, ok := owner(data)
 	if !ok {
-		return SegmentReport{Rest: int64(len(data))}, &CorruptionError{File: file, Reason: "it does not begin with the header of a segment"}
+		return SegmentReport{Rest: int64(len(data)), Behind: int64(len(data))}, &CorruptionError{File: file, Reason: "it does not begin with the header of a segment"}
 	}
 	p := placeOf(id, number)
 	report := SegmentReport{LogID: id, Number: number}
@@ -60,6 +62,7 @@ func ScanSegment(path string, visit func(r Record, offset int64) error) (Segment
 			}
 			report.Problem = err.Error()
 			report.Rest = int64(p.intended(data, off)) - off
+			report.Behind = report.Rest
 			break
 		}
 		if err := visit(Record{Type: f.typ, Index: f.index, Tag: f.tag, Payload: f.payload}, off); err != nil {
