@@ -104,6 +104,9 @@ func Run(ctx context.Context, n *Node) error {
 	}
 }
 
+// Run is the function [Run] as a method.
+func (n *Node) Run(ctx context.Context) error { return Run(ctx, n) }
+
 // run serves until ctx ends or the disk fails. When ctx ends, run transfers the
 // leadership, closes the log and returns nil.
 func (n *Node) run(ctx context.Context) error {
