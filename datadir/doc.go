@@ -7,7 +7,7 @@
 //	LOCK          locked by the process that uses the directory
 //	wal/          the log
 //	snapshot/     snapshot files
-//	quarantine/   damaged data, and cut ends of the log
+//	quarantine/   damaged data, cut ends of the log, and the files from before a conversion
 //
 // A node opens the directory and loads its replica from it:
 //
@@ -18,6 +18,9 @@
 // everything from the other members, as after the loss of its disk. A single node refuses
 // to start. Its operator repairs the directory with [OpenRepair], or begins a new group
 // from it with [OpenSurvivor].
+//
+// A single node converts the data of the release before 0.1 when it starts. A larger group
+// of that release becomes a new one with [OpenOldGroup].
 //
 // Nothing in this package deletes data that was ever durable.
 package datadir

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/legacy"
 	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -35,7 +36,7 @@ type Survivor struct {
 	// It is empty for a sound log.
 	Suspect string
 
-	lock    *Dir
+	lock    *Dir // nil for a group of the release before 0.1
 	machine Machine
 	level   uint16 // feature level of the group
 	logTime int64
@@ -71,11 +72,18 @@ func OpenQuarantined(dir, quarantined string) (*Survivor, error) {
 	from.id = d.id
 	// Restore the member's phase from before the quarantine. Its vote counts nowhere.
 	from.id.Phase, from.id.LogID = replica.PhaseMember, 1
-	return survivorOf(d, from)
+	s, err := survivorOf(d, from)
+	if err != nil && from.hasOldFormats() {
+		return nil, legacy.Refusal(quarantined, from.id)
+	}
+	return s, err
 }
 
 // lockExisting locks a formatted directory and reads its IDENTITY.
 func lockExisting(dir string) (*Dir, error) {
+	if err := CheckConverted(dir); err != nil {
+		return nil, err
+	}
 	d := newDir(Options{Path: dir})
 	b, err := vfs.ReadFile(d.fs, d.identityPath())
 	if err != nil {
@@ -202,13 +210,20 @@ func drawGenesis(size int, slot paxos.Slot, draw func() uint64) (cluster uint64,
 }
 
 // Close unlocks the directory.
-func (s *Survivor) Close() { _ = s.lock.Close() }
+func (s *Survivor) Close() {
+	if s.lock != nil {
+		_ = s.lock.Close()
+	}
+}
 
 // InstallGenesis turns a directory into one of a member of the new group that begins
 // with a genesis file. It quarantines the directory's old data. Install each index only
 // once, because two directories with one index would vote twice.
 func InstallGenesis(file, dir string, index int) error {
 	info, err := snapshot.Verify(vfs.OS, file)
+	if err != nil && legacy.IsSnapshot(vfs.OS, file) {
+		return fmt.Errorf("%s has the format of the release before 0.1: install it with the diskvlog of that release, and then convert the directories", file)
+	}
 	if err != nil {
 		return fmt.Errorf("genesis: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"diskv/internal/legacy"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -18,6 +19,7 @@ import (
 // missing or damaged IDENTITY has lost its disk.
 func (d *Dir) identify() error {
 	b, err := vfs.ReadFile(d.fs, d.identityPath())
+	old, isOld := legacy.DecodeIdentity(b)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if err := d.format(); err != nil {
@@ -25,6 +27,11 @@ func (d *Dir) identify() error {
 		}
 	case err != nil:
 		return fmt.Errorf("read identity: %w", err)
+	case isOld:
+		d.id = old
+		if err := d.convert(b); err != nil {
+			return err
+		}
 	default:
 		d.id, err = replica.DecodeIdentity(b)
 		switch {
@@ -39,6 +46,9 @@ func (d *Dir) identify() error {
 		if err := d.checkOwner(); err != nil {
 			return err
 		}
+	}
+	if err := d.finishConversion(); err != nil {
+		return err
 	}
 	d.id.Boot++
 	d.id.BootID = randomUint64()
@@ -71,16 +81,16 @@ func (d *Dir) replaceIdentity(content []byte, damaged error) error {
 }
 
 // remains checks a directory without IDENTITY. Remains of diskv mean a lost disk, and
-// remains returns the reason. They are an error for a single node. Any unknown file is an
-// error.
+// remains returns the reason. They are an error for a single node. Any other entry is an
+// error, unless it is [foreign].
 func (d *Dir) remains() (lost string, err error) {
-	entries, err := d.fs.ReadDir(d.o.Path)
+	entries, _, err := d.content(d.o.Path)
 	if err != nil {
 		return "", fmt.Errorf("data directory: %w", err)
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == "LOCK", name == "RESERVE", name == "lost+found", strings.HasPrefix(name, "IDENTITY."):
+		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."):
 		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
 			if lost = "IDENTITY is missing"; d.o.Size == 1 {
 				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)

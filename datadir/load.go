@@ -80,7 +80,7 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 	if d.id.Phase == replica.PhaseForming {
 		// This log may come from an unfinished genesis. The genesis was never stored in
 		// IDENTITY, so the log never held a vote.
-		if err := vfs.RemoveAll(d.fs, d.LogPath()); err != nil {
+		if err := d.removeContent(d.LogPath()); err != nil {
 			return nil, fmt.Errorf("remove unused log: %w", err)
 		}
 	} else if err := d.quarantine("remains of a lost disk, after an interrupted start"); err != nil {

@@ -1,9 +1,7 @@
 package datadir
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -39,8 +37,8 @@ func (d *Dir) Reset(reason string) error {
 func (d *Dir) quarantine(reason string) error {
 	var left []string
 	for _, p := range []string{d.LogPath(), d.snapshotPath()} {
-		entries, err := d.fs.ReadDir(p)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		entries, _, err := d.content(p)
+		if err != nil {
 			return fmt.Errorf("quarantine %s: %w", p, err)
 		}
 		if len(entries) > 0 {
@@ -55,7 +53,7 @@ func (d *Dir) quarantine(reason string) error {
 		return err
 	}
 	for _, p := range left {
-		if err := vfs.Move(d.fs, p, filepath.Join(to, filepath.Base(p))); err != nil {
+		if err := d.moveContent(p, filepath.Join(to, filepath.Base(p))); err != nil {
 			return fmt.Errorf("quarantine %s: %w", p, err)
 		}
 	}

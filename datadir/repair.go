@@ -6,6 +6,8 @@ import (
 	"os"
 	"syscall"
 
+	"diskv/internal/legacy"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
@@ -58,7 +60,12 @@ func (f Finding) String() string {
 // record in bytes. An error comes from the system, or means that the directory cannot
 // be repaired.
 func OpenRepair(dir string, read func(bytes int)) (*Repair, error) {
-	d, err := lockExisting(dir)
+	lock := lockExisting
+	// An old single node may need a repair before its conversion.
+	if id, old := legacy.Identify(vfs.OS, dir); old && id.Size == 1 {
+		lock = lockOld
+	}
+	d, err := lock(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +82,7 @@ func (r *Repair) look(read func(bytes int)) error {
 		r.Found = FoundNothing
 		return nil
 	}
-	rep, report, err := r.dir.replay(read)
+	report, err := r.replay(read)
 	switch {
 	case errors.As(err, new(damage)):
 		r.Found, r.Why = FoundDamaged, err
@@ -85,13 +92,7 @@ func (r *Repair) look(read func(bytes int)) error {
 	case report.LogID != r.dir.id.LogID:
 		return r.dir.otherLog()
 	}
-	if r.Identity.Size == 1 { // a single node has chosen everything in its log
-		if _, err := rep.AcceptAll(); err != nil {
-			return err
-		}
-	}
-	st := rep.Status()
-	r.Found, r.End, r.Slot, r.Commit, r.Holds = FoundOK, report.Cut, st.Last, st.Commit, rep.Machine().(Machine).Summary()
+	r.Found, r.End = FoundOK, report.Cut
 	switch {
 	case report.Suspect:
 		r.Found, r.Why = FoundSuspect, r.dir.suspect(&report)
@@ -99,6 +100,27 @@ func (r *Repair) look(read func(bytes int)) error {
 		r.Found, r.Why = FoundTorn, fmt.Errorf("the log ends as a crash leaves it: %s", report.Cut)
 	}
 	return nil
+}
+
+// replay reads the directory, and notes its slots and its contents.
+func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
+	if r.Identity.Release == 0 {
+		member, state, err := r.dir.replayOld()
+		if err != nil {
+			return wal.Report{}, err
+		}
+		r.Slot, r.Commit, r.Holds = state.Slot, state.Slot, state.Holds
+		return member.Log, nil
+	}
+	rep, report, err := r.dir.replay(read)
+	if err == nil && r.Identity.Size == 1 { // a single node has chosen everything in its log
+		_, err = rep.AcceptAll()
+	}
+	if err == nil {
+		st := rep.Status()
+		r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
+	}
+	return report, err
 }
 
 // Acceptable reports whether an operator may accept a suspect end of the log. Nobody

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"syscall"
 
+	"diskv/datadir"
+	"diskv/internal/legacy"
+	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -26,7 +29,7 @@ type Directory struct {
 }
 
 // Open opens a data directory and reads its IDENTITY. If IDENTITY is missing or damaged,
-// the error is a *Fault. A newer format causes a different error.
+// the error is a *Fault. An older or newer format causes a different error.
 func Open(path string) (*Directory, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -36,6 +39,9 @@ func Open(path string) (*Directory, error) {
 		return nil, fmt.Errorf("%s is not a directory: pass the --dir of diskvd", path)
 	}
 	d := &Directory{Path: filepath.Clean(path)}
+	if err := datadir.CheckConverted(d.Path); err != nil {
+		return d, err
+	}
 	b, err := readSmall(d.file("IDENTITY"))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -129,6 +135,9 @@ type source struct {
 
 // classify determines the kind of a path from its content.
 func classify(path string) (source, error) {
+	if err := datadir.CheckConverted(dataDirectory(path)); err != nil {
+		return source{}, err
+	}
 	has := func(name string) bool {
 		_, err := os.Lstat(path + "/" + name)
 		return err == nil
@@ -146,10 +155,28 @@ func classify(path string) (source, error) {
 		return source{}, fmt.Errorf("%s is not a diskv directory: pass a data directory, its wal/, a segment or a snapshot", path)
 	case err != nil:
 		return source{}, err
+	case legacy.IsSnapshot(vfs.OS, path):
+		return source{}, fmt.Errorf("%s is a snapshot of the release before 0.1: read it with the diskvlog of that release", path)
 	case bytes.HasPrefix(head, []byte("diskvsnp")), strings.HasSuffix(path, ".snap"):
 		return source{snapshot: path}, nil
 	case bytes.Contains(head, []byte("\xf7dkv")), filepath.Base(path) == segmentData:
 		return source{segment: path}, nil
 	}
 	return source{}, fmt.Errorf("%s is neither a snapshot nor a log segment", path)
+}
+
+// dataDirectory returns the data directory of a log, a segment or a snapshot in its usual
+// place. It returns any other path as it is.
+func dataDirectory(path string) string {
+	if _, err := os.Stat(filepath.Join(path, "IDENTITY")); err == nil {
+		return path
+	}
+	part := filepath.Clean(path)
+	for range 3 { // wal/SEGMENT/FILE is the deepest
+		if name := filepath.Base(part); name == "wal" || name == "snapshot" {
+			return filepath.Dir(part)
+		}
+		part = filepath.Dir(part)
+	}
+	return path
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/internal/wire"
 	"diskv/kv"
@@ -45,7 +46,7 @@ func tempDir(tb testing.TB) string {
 func identity(i int) replica.Identity {
 	return replica.Identity{
 		Cluster: testCluster, Group: 1, Index: paxos.ReplicaID(i), Size: 3, Phase: replica.PhaseMember,
-		Incarnation: paxos.Incarnation{Nonce: uint64(100 + i)}, Boot: 3, BootID: 7, LogID: testLog,
+		Incarnation: paxos.Incarnation{Nonce: uint64(100 + i)}, Boot: 3, BootID: 7, LogID: testLog, Release: release.First,
 	}
 }
 
