@@ -10,6 +10,8 @@ import (
 
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/legacy"
+	"diskv/internal/vfs"
 )
 
 func (a *app) info() *cobra.Command {
@@ -20,6 +22,9 @@ number of records of each kind. Exit status 5: part of the directory is unreadab
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if inspect.IsArchive(args[0]) {
 				return a.archiveInfo(cmd.Context(), args[0])
+			}
+			if id, old := legacy.Identify(vfs.OS, args[0]); old {
+				return a.oldInfo(args[0], id)
 			}
 			info, err := examineDirectory(a, args[0], (*inspect.Directory).Info)
 			if err != nil {

@@ -7,9 +7,10 @@
 //	diskvlog replay DIR --until 10m --resp --out FILE
 //	diskvlog repair DIR
 //	diskvlog recover --force-new-group --dir DIR --out FILE
+//	diskvlog convert --out FILE DIR...
 //
-// Only repair and recover change anything. The other commands may run beside diskvd.
-// docs/diskvlog.md describes the commands and the exit statuses.
+// Only repair and recover change anything. Except for them and convert, the commands may run beside
+// diskvd. docs/diskvlog.md describes the commands and the exit statuses.
 package main
 
 import (
@@ -71,13 +72,13 @@ func (a *app) root() *cobra.Command {
 		Use: "diskvlog",
 		Long: `diskvlog inspects and repairs the data directories of diskv, without a server.
 
-Only repair and recover modify a directory. The other commands take no lock and are safe
-while diskvd is running. They also read backups: DIR may be an archive or s3://BUCKET/PREFIX.
+Only repair and recover modify a directory. They and convert need a stopped diskvd. The other
+commands take no lock. They also read backups: DIR may be an archive or s3://BUCKET/PREFIX.
 
 Exit status: 0 success, 1 failure, 2 usage error, 3 torn log tail (diskvd repairs it at
 startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`,
 	})
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print JSON")
-	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), cli.CompletionCommand("diskvlog"), a.VersionCommand())
+	root.AddCommand(a.info(), a.dump(), a.verify(), a.stat(), a.replay(), a.repair(), a.recover(), a.convert(), cli.CompletionCommand("diskvlog"), a.VersionCommand())
 	return root
 }

@@ -70,7 +70,7 @@ func formatted(tb testing.TB) string {
 	require.NoError(tb, err)
 	ctx, cancel := context.WithCancel(tb.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- server.Run(ctx, n) }()
+	go func() { ended <- n.Run(ctx) }()
 	require.Eventually(tb, func() bool {
 		c, err := process.Dial(n.Addr())
 		if err != nil {

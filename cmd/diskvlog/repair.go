@@ -8,6 +8,8 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/legacy"
+	"diskv/internal/vfs"
 )
 
 // repaired is the JSON output of repair.
@@ -63,15 +65,23 @@ With status 3 to 5 nothing was changed.`,
 	return cmd
 }
 
-// repairDirectory repairs a directory as far as possible.
-func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
-	r, err := examineDirectory(a, dir, func(d *inspect.Directory, p inspect.Progress) (*datadir.Repair, error) {
+// openRepair examines a directory with a progress bar.
+func (a *app) openRepair(dir string) (*datadir.Repair, error) {
+	if id, old := legacy.Identify(vfs.OS, dir); old && id.Size == 1 {
+		return datadir.OpenRepair(dir, nil)
+	}
+	return examineDirectory(a, dir, func(d *inspect.Directory, p inspect.Progress) (*datadir.Repair, error) {
 		done, total := int64(0), d.LogBytes()
 		return datadir.OpenRepair(dir, func(bytes int) {
 			done += int64(bytes)
 			p(min(done, total), total)
 		})
 	})
+}
+
+// repairDirectory repairs a directory as far as possible.
+func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
+	r, err := a.openRepair(dir)
 	if err != nil {
 		return nil, err
 	}

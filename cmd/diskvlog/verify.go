@@ -10,6 +10,8 @@ import (
 
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/legacy"
+	"diskv/internal/vfs"
 )
 
 // verified is the JSON output of verify.
@@ -49,8 +51,16 @@ func (a *app) verifyAll(ctx context.Context, dirs []string) (*verified, error) {
 	v := &verified{Verdict: inspect.OK}
 	draw, remove := a.Progress()
 	defer remove()
+	compare := len(dirs) > 1
 	for _, dir := range dirs {
-		c, err := verifySource(ctx, dir, draw)
+		var c *inspect.Check
+		var err error
+		if id, old := legacy.Identify(vfs.OS, dir); old {
+			compare = false
+			c, err = verifyOld(dir, id)
+		} else {
+			c, err = verifySource(ctx, dir, draw)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +69,7 @@ func (a *app) verifyAll(ctx context.Context, dirs []string) (*verified, error) {
 			v.Verdict = c.Verdict
 		}
 	}
-	if len(dirs) == 1 || v.Verdict == inspect.Damaged {
+	if !compare || v.Verdict == inspect.Damaged {
 		return v, nil
 	}
 	fault, shared, err := inspect.Compare(v.Checks, draw)
@@ -92,8 +102,10 @@ func (a *app) printVerified(v *verified) {
 	if v.Compared != nil {
 		a.Printf("compared: %d chosen slots held by at least two members\n", *v.Compared)
 		a.printFault(v.Fault)
-	} else if len(v.Checks) > 1 {
+	} else if len(v.Checks) > 1 && v.Verdict == inspect.Damaged {
 		a.Printf("not compared: a directory is damaged\n")
+	} else if len(v.Checks) > 1 {
+		a.Printf("not compared: a directory has the formats of the %s\n", oldFormat)
 	}
 }
 
