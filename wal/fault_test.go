@@ -23,6 +23,18 @@ func TestEveryFailure(t *testing.T) {
 	t.Run("ahead", func(t *testing.T) { everyFailure(t, true) })
 }
 
+// rollOrFail waits until a new segment has begun or the log has failed. Roll alone returns
+// at once, so the scheduler would decide how many segments a workload creates.
+func rollOrFail(t *testing.T, l *Log) {
+	t.Helper()
+	l.Roll()
+	require.Eventually(t, func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return !l.roll || l.failed != nil
+	}, waitFor, tick)
+}
+
 func everyFailure(t *testing.T, ahead bool) {
 	t.Helper()
 	for k := 0; ; k++ {
@@ -51,7 +63,7 @@ func everyFailure(t *testing.T, ahead bool) {
 			}
 			for range 3 {
 				a.append(2)
-				a.log.Roll()
+				rollOrFail(t, a.log)
 				a.story.dropped = 3
 				dropErr := a.log.DropThrough(3)
 				if dropErr != nil {
