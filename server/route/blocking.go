@@ -120,12 +120,15 @@ func (l *link) block(commands []byte, b *Blocking) (reply resp.Value, blocked bo
 	if err == nil {
 		reply, err = l.in.ReadReply()
 	}
-	if err != nil || reply.Kind != resp.KindPush || len(reply.Elems) != 2 {
-		return reply, false, err
+	if err == nil && reply.Kind == resp.KindPush && len(reply.Elems) == 2 && reply.Elems[0].Kind == resp.KindInt {
+		blocked = true
+		b.Blocked(reply.Elems[0].Int, reply.Elems[1].Str)
+		reply, err = l.in.ReadReply()
 	}
-	b.Blocked(reply.Elems[0].Int, reply.Elems[1].Str)
-	reply, err = l.in.ReadReply()
-	return reply, true, err
+	if err == nil && (reply.Kind == resp.KindPush || l.in.Buffered() > 0) {
+		err = errOutOfStep
+	}
+	return reply, blocked, err
 }
 
 // cancelWhenMoved cancels the wait on a link when ctx ends, or when the command gets another

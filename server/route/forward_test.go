@@ -30,13 +30,13 @@ func fakeLeader(t *testing.T, execute func(name string) (reply string)) string {
 	answer := func(args [][]byte) string {
 		mu.Lock()
 		defer mu.Unlock()
-		switch name := string(args[0]); name {
+		switch name := strings.ToUpper(string(args[0])); name {
 		case "HELLO", "DISKV.FORWARDED", "DISKV.SESSION":
 			return fmt.Sprintf("+%s\r\n", kv.NewSessionID(0, 1))
 		case "DISKV.ONCE":
 			return execute(strings.ToUpper(string(args[4])))
 		default:
-			return execute(strings.ToUpper(name))
+			return execute(name)
 		}
 	}
 	go func() {
@@ -133,5 +133,34 @@ func TestRefusedWriteDoesNotFollowALaterOne(t *testing.T) {
 		replies := forwardTo(t, leader, "SET k v", "DEL k")
 		require.Regexp(t, "^"+first, replies[0])
 		require.Equal(t, "OK", replies[1])
+	}
+}
+
+func TestLinkThatIsOutOfStepIsDropped(t *testing.T) {
+	for _, stray := range []string{">2\r\n+invalidate\r\n_\r\n", "+stray\r\n"} {
+		leader := fakeLeader(t, func(name string) string {
+			reply := stray + "+" + name + "\r\n"
+			stray = ""
+			return reply
+		})
+		require.Equal(t, []string{"GET", "TTL"}, forwardTo(t, leader, "GET k", "TTL k"))
+	}
+}
+
+func TestErrorsHideTheSessionOfAMember(t *testing.T) {
+	id := kv.NewSessionID(0, 1).String()
+	for _, code := range []string{"REPLYNOTKEPT", "SESSIONEXPIRED", "STALESEQ", "SESSIONLIMIT"} {
+		script := []string{"", "-" + code + " session " + id + "\r\n", "+OK\r\n"}
+		if code == "SESSIONLIMIT" {
+			script = script[1:]
+		}
+		leader := fakeLeader(t, func(string) string {
+			reply := script[0]
+			script = script[1:]
+			return reply
+		})
+		reply := forwardTo(t, leader, "GETSET k v")[0]
+		require.Contains(t, reply, code)
+		require.NotContains(t, reply, id)
 	}
 }

@@ -263,6 +263,9 @@ func (o *outbound) liveLink(ctx context.Context, addr string) (*link, error) {
 // errNotSent marks the error of a command that was not sent.
 var errNotSent = errors.New("cannot be reached")
 
+// errOutOfStep ends a link on which replies no longer match their commands.
+var errOutOfStep = errors.New("the member has sent bytes that answer no command")
+
 // roundTrip sends commands and reads their replies. After an error, or after the end of
 // ctx, the connection is unusable.
 func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, error) {
@@ -285,7 +288,13 @@ func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, erro
 		if err != nil {
 			return replies, err
 		}
+		if v.Kind == resp.KindPush {
+			return replies, errOutOfStep
+		}
 		replies = append(replies, v)
+	}
+	if l.in.Buffered() > 0 {
+		return nil, errOutOfStep // any of the replies may belong to an earlier command
 	}
 	if !stop() {
 		return replies, context.Cause(ctx) // the deadline may be set at any moment
