@@ -51,7 +51,7 @@ type Command struct {
 	NoTouch bool
 	// User names the user whose rules apply. It is empty for the default user, or [Member].
 	User string
-	// UserBorn is [acl.User.Born] at the login, so that a new user of the same name passes
+	// UserBorn is [BirthOf] the user at the login, so that a new user of the same name passes
 	// no rights to the old one. 0 accepts any.
 	UserBorn uint64
 	// Owner is the one to whom the session belongs, and Purpose the client's command of which

@@ -10,10 +10,19 @@ import (
 // permission. No user can have this name.
 const Member = " member"
 
+// BirthOf returns the number of the edit that created a user. It is 0 for the default user,
+// which nobody can delete, and for nil.
+func BirthOf(u *acl.User) uint64 {
+	if u == nil || u.Name == acl.Default {
+		return 0
+	}
+	return u.Born + 1
+}
+
 // userOf returns the user of a command, or nil if it was deleted.
 func (s *Store) userOf(cmd *Command) *acl.User {
 	u := s.users.Get(cmd.User)
-	if u != nil && cmd.UserBorn != 0 && cmd.UserBorn != u.Born {
+	if u != nil && cmd.UserBorn != 0 && cmd.UserBorn != BirthOf(u) {
 		return nil
 	}
 	return u

@@ -71,3 +71,11 @@ func TestGoldenCommandWithAUser(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, c, decoded)
 }
+
+func TestNewUserPassesNoRightsToADeletedOneOfItsName(t *testing.T) {
+	m := newMachine(t).raised().as("+@all ~*")
+	set := kv.Command{User: "u", UserBorn: kv.BirthOf(m.store.Users().Get("u")), Args: args(t, "SET k v")}
+	require.Equal(t, "+OK\r\n", m.apply(set.Append(nil)))
+	m.do("DISKV.ACL DELUSER u")
+	require.Contains(t, m.as("+@all ~*").apply(set.Append(nil)), "-NOPERM")
+}

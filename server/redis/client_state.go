@@ -17,7 +17,7 @@ type clientState struct {
 	name                string
 	libName, libVersion string
 	user                string // empty: the default user
-	userBorn            uint64 // see acl.User
+	userBorn            uint64 // see kv.BirthOf
 	db                  uint8
 	resp3               bool
 	readOnly            bool // READONLY: a follower may answer reads from its applied state

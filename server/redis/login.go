@@ -75,7 +75,7 @@ func (c *client) become(r *roster, u *acl.User) {
 	l.roster, l.user, l.free = r, u, l.member || r.loaded && u.Unrestricted()
 	c.state.user, c.state.userBorn = "", 0
 	if u != nil && u.Name != acl.Default {
-		c.state.user, c.state.userBorn = u.Name, u.Born
+		c.state.user, c.state.userBorn = u.Name, kv.BirthOf(u)
 	}
 	if anonymous {
 		c.doubt.Store(nil)

@@ -170,7 +170,7 @@ func (srv *Server) closeRevoked() {
 func (c *client) revoked() (revoked bool) {
 	state := c.shown.Load() // first, so that the roster is at least as new as the login
 	u := c.server.roster().Get(state.user)
-	if u == nil || u.Born != state.userBorn {
+	if u == nil || kv.BirthOf(u) != state.userBorn {
 		return true
 	}
 	if c.settle() == refuted && (c.subscribed() || state.monitor || state.tracking.on) {
