@@ -21,6 +21,9 @@ type Store interface {
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	// List returns the objects whose names start with prefix, at any depth, sorted by name.
 	List(ctx context.Context, prefix string) ([]Object, error)
+	// First returns the names of the first n objects directly in dir, sorted. Its cost in a
+	// bucket is one request, however many objects follow.
+	First(ctx context.Context, dir string, n int) ([]string, error)
 	// Delete durably removes an object. A missing one is no error.
 	Delete(ctx context.Context, name string) error
 	// Sub returns the store of the objects below dir.

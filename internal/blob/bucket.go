@@ -8,8 +8,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"io/fs"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -141,14 +139,31 @@ func (b bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (b bucket) List(ctx context.Context, prefix string) ([]Object, error) {
-	var objects []Object
-	var err error
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true}) {
+	return b.list(ctx, prefix, minio.ListObjectsOptions{Recursive: true})
+}
+
+func (b bucket) First(ctx context.Context, dir string, n int) (names []string, err error) {
+	objects, err := b.list(ctx, dir+"/", minio.ListObjectsOptions{MaxKeys: n})
+	for _, o := range objects {
+		names = append(names, o.Name)
+	}
+	return names, err
+}
+
+// list ends after options.MaxKeys objects, unless that is 0.
+func (b bucket) list(ctx context.Context, prefix string, options minio.ListObjectsOptions) (objects []Object, err error) {
+	options.Prefix = b.prefix + prefix
+	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
 		if err = o.Err; err != nil {
 			break
 		}
-		if name, ok := strings.CutPrefix(o.Key, b.prefix); ok && checkName(name) == nil {
-			objects = append(objects, Object{name, o.Size})
+		name, ok := strings.CutPrefix(o.Key, b.prefix)
+		if !ok || checkName(name) != nil {
+			continue
+		}
+		objects = append(objects, Object{name, o.Size})
+		if len(objects) == options.MaxKeys {
+			break
 		}
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil { // a canceled iterator may just end
@@ -163,19 +178,4 @@ func (b bucket) Delete(ctx context.Context, name string) error {
 		return err
 	}
 	return ignoreMissing(b.explain("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})))
-}
-
-// explain adds the object and the remedy to err, unless err is nil.
-func (b bucket) explain(op, name string, err error) error {
-	switch reply := minio.ToErrorResponse(err); {
-	case err == nil:
-		return nil
-	case reply.Code == minio.NoSuchKey:
-		err = fs.ErrNotExist
-	case reply.Code == minio.NoSuchBucket:
-		err = fmt.Errorf("%s has no such bucket: create it, or check AWS_ENDPOINT_URL", b.client.EndpointURL().Host)
-	case reply.StatusCode == http.StatusForbidden:
-		err = fmt.Errorf("%w (%s): check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the policy of the bucket", fs.ErrPermission, reply.Code)
-	}
-	return &fs.PathError{Op: op, Path: b.String() + "/" + name, Err: err}
 }

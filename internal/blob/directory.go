@@ -120,6 +120,19 @@ func (d directory) appendObjects(ctx context.Context, objects []Object, dir, pre
 	return objects, nil
 }
 
+func (d directory) First(ctx context.Context, dir string, n int) (names []string, err error) {
+	entries, err := d.fs.ReadDir(d.path(dir))
+	if err = cmp.Or(ctx.Err(), ignoreMissing(err)); err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if name := dir + "/" + e.Name(); len(names) < n && !e.IsDir() && checkName(name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
 func (d directory) Delete(ctx context.Context, name string) error {
 	if err := cmp.Or(ctx.Err(), checkName(name)); err != nil {
 		return err

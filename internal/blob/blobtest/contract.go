@@ -38,8 +38,16 @@ func Check(t *testing.T, s blob.Store, sizes ...int) {
 	require.Equal(t, names, list(s, ""))
 	require.Equal(t, names[1:3], list(s, "a/b"))
 	require.Equal(t, []string{"b/c", "bc", "d"}, list(s.Sub("a"), ""))
+	for n, want := range map[int][]string{1: {"a/bc"}, 2: {"a/bc", "a/d"}, 3: {"a/bc", "a/d"}} {
+		first, err := s.First(ctx, "a", n)
+		require.NoError(t, err)
+		require.Equal(t, want, first)
+	}
+	none, err := s.First(ctx, "missing", 1)
+	require.NoError(t, err)
+	require.Empty(t, none)
 	require.NoError(t, s.Delete(ctx, "a/d"))
-	_, err := s.Get(ctx, "a/d")
+	_, err = s.Get(ctx, "a/d")
 	require.ErrorIs(t, err, fs.ErrNotExist)
 
 	for _, name := range []string{"", "../x", "/x", "a/.x"} {
