@@ -34,6 +34,18 @@ func (r *Replica) Position() (p Position, ok bool) {
 	return h.Position(), true
 }
 
+// Doubted returns the last slot at which the state of some member is known to have differed
+// from that of others, or 0. The result lasts only until that member is repaired.
+func (r *Replica) Doubted() (s paxos.Slot) {
+	if r.StateDiffers() {
+		s = r.core.Applied()
+	}
+	for i := range r.id.Size {
+		s = max(s, r.reports.of[i].Reload)
+	}
+	return s
+}
+
 // headerAt describes the machine, which has just applied a slot. It omits the hard state.
 func (r *Replica) headerAt(s paxos.Slot) SnapshotHeader {
 	return SnapshotHeader{Slot: s, LogTime: r.logTime, WallOffset: r.clock.offset, Level: r.levels.group, Digest: r.digests.chain}

@@ -109,7 +109,7 @@ func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store,
 	}
 	done := backedUp{Location: h.Location(), Point: o.Last, Bytes: o.Size}
 	if retention > 0 {
-		done.Deleted, err = h.Prune(ctx, o.Last.Time.Add(-retention))
+		done.Deleted, err = h.Prune(ctx, h.RetainedSince(retention))
 	}
 	return done, err
 }

@@ -101,7 +101,7 @@ func examineArchive(m *member) finding {
 	lag := time.Duration(m.number("archive_lag_ms")) * time.Millisecond
 	f := finding{Text: fmt.Sprintf("lags by %v", lag.Round(time.Second)), strain: lag.Seconds()}
 	if failure := m.info["archive_error"]; failure != "" {
-		f.Text, f.Remedy = f.Text+"; "+failure, "check the store of --archive and its credentials"
+		f.Text, f.Remedy = f.Text+"; "+failure, "follow the advice of the error, or check the store of --archive"
 	} else if lag > maxArchiveLag {
 		f.Remedy = "check the speed of the store of --archive"
 	}

@@ -63,9 +63,9 @@ func (b *backlog) add(e Entry) {
 	}
 }
 
-// reach starts again at p, if a snapshot has moved the state there.
+// reach starts again at p, if a snapshot has moved or replaced the state.
 func (b *backlog) reach(p replica.Position) {
-	if p.Slot == b.last() {
+	if p.Slot == b.last() && !p.Contradicts(b.position(p.Slot)) {
 		return
 	}
 	if b.lostAt = b.oldest(); b.lostAt.IsZero() {
@@ -91,16 +91,23 @@ func (b *backlog) release(through paxos.Slot) {
 }
 
 // position returns the position of a slot, or that of another slot if it is not known.
-func (b *backlog) position(s paxos.Slot) replica.Position {
+func (b *backlog) position(s paxos.Slot) replica.Position { return b.entry(s).After }
+
+// entry returns the entry of a slot. For a slot that is not held, it has only the position of the floor.
+func (b *backlog) entry(s paxos.Slot) Entry {
 	if s <= b.floor.Slot || s > b.last() {
-		return b.floor
+		return Entry{After: b.floor}
 	}
-	return b.at(s).After
+	return b.at(s).Entry
 }
 
-// front returns the oldest entries, until they reach a size.
+// front returns the oldest entries, until they reach a size. The entries before the first batch
+// of a group have no date, and get a segment of their own.
 func (b *backlog) front(size int64) (entries []Entry) {
 	for s := b.floor.Slot + 1; s <= b.last() && size > 0; s++ {
+		if len(entries) > 0 && entries[0].After.Date == 0 && b.at(s).After.Date != 0 {
+			break
+		}
 		entries, size = append(entries, b.at(s).Entry), size-b.at(s).cost()
 	}
 	return entries

@@ -80,7 +80,7 @@ func (c *Cluster) complete(ctx context.Context, n MarkNumber) (Mark, error) {
 const staleAfter = 10 * time.Second
 
 // Choose returns the mark with a number, or else the newest complete one up to a time. Both
-// may be zero. The notes are for the operator.
+// may be zero, and then only the newest mark will do. The notes are for the operator.
 func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time) (m Mark, notes []string, err error) {
 	var skipped error
 	marks := c.masters.Marks
@@ -93,6 +93,9 @@ func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time
 			continue
 		} else if err != nil {
 			return nil, nil, err
+		}
+		if skipped != nil && until.IsZero() {
+			return nil, nil, fmt.Errorf("%w; to restore %v without the later writes, give --at %d", skipped, n, int64(n))
 		}
 		if skipped != nil {
 			notes = append(notes, "a newer mark was not used: "+skipped.Error())

@@ -2,17 +2,16 @@ package archive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"diskv/internal/blob"
 	"diskv/paxos"
+	"diskv/replica"
 )
 
 // History is a listing of the objects of one group.
@@ -22,8 +21,10 @@ type History struct {
 	Segments  []Object     // by first slot
 	Marks     []MarkNumber // of shardmasters; ascending
 
-	store   blob.Store // the whole archive
-	missing string     // describes slots that HEAD counts after the last object
+	store   blob.Store         // the whole archive
+	heads   []replica.Position // of version 2; the newest first
+	gaps    []gap              // that leaders have recorded
+	missing string             // describes slots that the head counts after the last object
 }
 
 // Location returns the place of the history, in the form that [Find] takes.
@@ -40,28 +41,38 @@ func List(ctx context.Context, store blob.Store, prefix string) ([]*History, err
 	}
 	var all []*History
 	for _, stored := range objects {
-		id, o, ok := parseKey(stored.Name)
-		var mark MarkNumber
-		if !ok {
-			id, mark, ok = parseMarkKey(stored.Name)
-		}
+		dir, name, _ := strings.Cut(stored.Name, "/")
+		id, ok := parseID(dir)
 		if !ok {
 			continue
 		}
-		if len(all) == 0 || all[len(all)-1].ID != id {
-			all = append(all, &History{ID: id, store: store})
-		}
-		h := all[len(all)-1]
-		switch o.Size = stored.Size; {
-		case mark != 0:
-			h.Marks = append(h.Marks, mark)
-		case o.isSegment():
-			h.Segments = append(h.Segments, o)
-		default:
-			h.Snapshots = append(h.Snapshots, o)
+		if len(all) > 0 && all[len(all)-1].ID == id {
+			all[len(all)-1].add(name, stored.Size)
+		} else if h := (&History{ID: id, store: store}); h.add(name, stored.Size) {
+			all = append(all, h)
 		}
 	}
 	return all, nil
+}
+
+// add adds an object to the listing, and reports whether its name is known.
+func (h *History) add(name string, size int64) bool {
+	o, isObject := parseObject(name)
+	o.Size = size
+	if isObject && o.isSegment() {
+		h.Segments = append(h.Segments, o)
+	} else if isObject {
+		h.Snapshots = append(h.Snapshots, o)
+	} else if n, ok := parseMark(name); ok {
+		h.Marks = append(h.Marks, n)
+	} else if p, ok := parseHead(name); ok {
+		h.heads = append(h.heads, p)
+	} else if g, ok := parseGap(name); ok {
+		h.gaps = append(h.gaps, g)
+	} else {
+		return false
+	}
+	return true
 }
 
 func parseKey(key string) (ID, Object, bool) {
@@ -108,19 +119,6 @@ func FindAll(ctx context.Context, location string) ([]*History, error) {
 		}
 	}
 	return all, err
-}
-
-// checkEnd compares the listing with HEAD. Nothing else reveals the loss of the last objects.
-func (h *History) checkEnd(ctx context.Context) error {
-	head, err := readHead(ctx, h.store, h.ID)
-	if err != nil || head.Slot <= h.Newest().Slot {
-		return err
-	}
-	now, err := Open(ctx, h.store, h.ID) // a leader may have written since the listing
-	if last := now.Newest().Slot; err == nil && last < head.Slot {
-		h.missing = fmt.Sprintf("slots %d to %d are missing at the end: if this is a copy, copy it again", last+1, head.Slot)
-	}
-	return err
 }
 
 // Find returns the only history at a location.
@@ -181,7 +179,7 @@ func (h *History) Spans() []Span {
 		}
 		span := Span{base.Last, base.Last}
 		if base.Last.Slot == 0 {
-			span.From = h.Segments[0].First
+			span.From = Point{1, firstDate(h.Segments)}
 		}
 		for s := range h.chain(base.Last.Slot) {
 			span.To = s.Last
@@ -189,6 +187,12 @@ func (h *History) Spans() []Span {
 		spans = append(spans, span)
 	}
 	return spans
+}
+
+// firstDate returns the date of the first batch in some segments. There is at least one segment.
+func firstDate(segments []Object) time.Time {
+	i := slices.IndexFunc(segments, func(s Object) bool { return s.First.Time.UnixNano() != 0 })
+	return segments[max(i, 0)].First.Time
 }
 
 // End returns the newest restorable point, or zero.
@@ -217,46 +221,6 @@ func sizeOf(objects []Object) (size int64) {
 		size += o.Size
 	}
 	return size
-}
-
-// Prune deletes the objects that no restore to the time keep or later needs, and returns their
-// number. It first verifies the snapshot that replaces them, and passes over damaged ones.
-// It also keeps the slot of the newest mark, however old.
-func (h *History) Prune(ctx context.Context, keep time.Time) (deleted int, err error) {
-	end := h.End().Time
-	wanted := func(o Object) bool { return o.Last.Time.After(keep) && !o.Last.Time.After(end) }
-	marked := sync.OnceValues(func() (paxos.Slot, error) { return h.markedSlot(ctx) })
-	for _, base := range slices.Backward(h.Snapshots) {
-		if base.Last.Time.After(keep) {
-			continue
-		}
-		old := slices.DeleteFunc(slices.Concat(h.Segments, h.Snapshots), func(o Object) bool {
-			return o.Last.Slot > base.Last.Slot || o.Last.Slot == base.Last.Slot && !o.isSegment()
-		})
-		if len(old) == 0 {
-			break
-		}
-		if slices.ContainsFunc(old, wanted) { // the dates went back
-			continue
-		}
-		if slot, err := marked(); err != nil {
-			return 0, err
-		} else if slot != 0 && slot < base.Last.Slot {
-			continue
-		}
-		if err := h.Check(ctx, base, paced()); errors.As(err, new(*Damage)) {
-			continue
-		} else if err != nil {
-			return 0, err
-		}
-		for i, o := range old {
-			if err := h.store.Delete(ctx, h.key(o.name())); err != nil {
-				return i, err
-			}
-		}
-		return len(old), nil
-	}
-	return 0, nil
 }
 
 // Summary describes a history for an operator.
@@ -294,7 +258,7 @@ func (s Summary) String() string {
 		text += fmt.Sprintf("  GAP         the entries up to %v have no snapshot yet\n", s.Newest)
 	}
 	if s.Missing != "" {
-		text += "  GAP         " + s.Missing + "\n"
+		text += "  GAP         " + s.Missing + ": if this is a copy, copy it again\n"
 	}
 	if n := len(s.Marks); n > 0 {
 		text += fmt.Sprintf("  marks       %d, from %v to %v\n", n, s.Marks[0], s.Marks[n-1])

@@ -35,14 +35,10 @@ func (n MarkNumber) String() string {
 
 func (n MarkNumber) name() string { return fmt.Sprintf("mark/%020d", int64(n)) }
 
-func parseMarkKey(key string) (ID, MarkNumber, bool) {
-	dir, digits, _ := strings.Cut(key, "/mark/")
-	n, err := strconv.ParseUint(digits, 10, 63)
-	if err != nil || n == 0 {
-		return ID{}, 0, false
-	}
-	id, ok := parseID(dir)
-	return id, MarkNumber(n), ok && id.key(MarkNumber(n).name()) == key
+// parseMark is the inverse of name. The final comparison covers all errors.
+func parseMark(name string) (MarkNumber, bool) {
+	n, _ := strconv.ParseUint(strings.TrimPrefix(name, "mark/"), 10, 63)
+	return MarkNumber(n), n != 0 && MarkNumber(n).name() == name
 }
 
 // Number returns the latest date of any position.
@@ -159,8 +155,13 @@ func (h *History) markedSlot(ctx context.Context) (paxos.Slot, error) {
 	return 0, err
 }
 
-// pruneMarks deletes the marks that no restore to the time keep or later needs.
-func (h *History) pruneMarks(ctx context.Context, keep time.Time) (deleted int, err error) {
+// pruneMarks deletes the marks that no restore within a retention before the newest mark needs.
+func (h *History) pruneMarks(ctx context.Context, newest MarkNumber, retention time.Duration) (deleted int, err error) {
+	var dates []time.Time
+	for _, n := range h.Marks {
+		dates = append(dates, n.Time())
+	}
+	keep := retainedSince(dates, newest.Time(), retention)
 	for ; len(h.Marks) > 1 && !h.Marks[1].Time().After(keep); h.Marks = h.Marks[1:] {
 		if err := h.store.Delete(ctx, h.key(h.Marks[0].name())); err != nil {
 			return deleted, err
@@ -176,7 +177,7 @@ func (m Mark) Prune(ctx context.Context, store blob.Store, retention time.Durati
 	if err != nil || len(masters.Marks) == 0 {
 		return 0, err
 	}
-	if deleted, err = masters.pruneMarks(ctx, m.Number().Time().Add(-retention)); err != nil {
+	if deleted, err = masters.pruneMarks(ctx, m.Number(), retention); err != nil {
 		return deleted, err
 	}
 	oldest, err := masters.readMark(ctx, masters.Marks[0])

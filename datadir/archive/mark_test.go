@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,7 +50,8 @@ type scripted struct {
 	t       *testing.T
 	store   blob.Store
 	masters *master.Machine
-	slots   [3]uint64 // by group; 0: down
+	slots   [3]uint64        // by group; 0: down
+	ahead   [3]time.Duration // the clocks of the groups
 	writer  *Writer
 }
 
@@ -69,7 +71,7 @@ func (c *scripted) position(id shard.GroupID) mark.Position {
 	if id == 0 {
 		p = mark.OfMasters(c.masters, 7)
 	}
-	p.Slot, p.Date = c.slots[id], time.Now().UnixMilli()
+	p.Slot, p.Date = c.slots[id], time.Now().Add(c.ahead[id]).UnixMilli()
 	return p
 }
 
@@ -94,11 +96,12 @@ func (c *scripted) snapshotKey(id shard.GroupID) string {
 	return historyOf(c.position(id)).key(Object{Last: Point{Slot: paxos.Slot(c.slots[id])}}.name())
 }
 
-// archive stores HEAD and the name of a snapshot for the present slots of groups.
+// archive stores the head and the name of a snapshot for the present slots of groups. Group 2
+// still has level 0.1.
 func (c *scripted) archive(groups ...shard.GroupID) {
 	for _, id := range groups {
-		head := encodeHead(replica.Position{Slot: paxos.Slot(c.slots[id])})
-		require.NoError(c.t, c.store.Put(c.t.Context(), historyOf(c.position(id)).key(headName), bytes.NewReader(head)))
+		level := []release.Level{release.Second, release.Second, release.First}[id]
+		require.NoError(c.t, writeHead(c.t.Context(), c.store, historyOf(c.position(id)), level, replica.Position{Slot: paxos.Slot(c.slots[id])}))
 		require.NoError(c.t, c.store.Put(c.t.Context(), c.snapshotKey(id), strings.NewReader("")))
 	}
 }
@@ -180,10 +183,30 @@ func TestChoosePassesOverUnusableMarks(t *testing.T) {
 		c.requireMark(h.Marks[1].Time().Add(-1), 1)
 
 		require.NoError(t, c.store.Delete(t.Context(), c.snapshotKey(1)))
-		require.Contains(t, c.requireMark(time.Time{}, 2), "lacks slot 3")
+		require.Contains(t, c.requireMark(time.Now(), 2), "lacks slot 3")
+		_, _, err := newCluster(h).Choose(t.Context(), 0, time.Time{})
+		require.ErrorContains(t, err, fmt.Sprint("give --at ", int64(h.Marks[1])))
 		require.ErrorIs(t, h.verifyMarks(t.Context()), errIncomplete)
 		require.NoError(t, c.store.Put(t.Context(), h.key(h.Marks[1].name()), strings.NewReader("damage")))
-		c.requireMark(time.Time{}, 1)
+		c.requireMark(time.Now(), 1)
 		require.ErrorAs(t, h.verifyMarks(t.Context()), new(*Damage))
+	})
+}
+
+func TestLostGroupWithAFastClockRepeatsNoMark(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newScripted(t)
+		c.ahead[2] = time.Hour
+		c.archive(0, 1, 2)
+		require.NoError(t, c.run(2))
+		c.slots[2] = 0
+		for range 3 {
+			c.slots[1]++
+			c.archive(1)
+			require.Error(t, c.run(7))
+			c.requireMark(time.Time{}, c.slots[1])
+			c.elect()
+		}
+		require.Len(t, c.history().Marks, 4)
 	})
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
+	"diskv/paxos"
 	"diskv/shard/mark"
 )
 
@@ -24,6 +26,7 @@ type marker struct {
 	// fullAt is the time of pending. It is zero if some group has kept an older slot.
 	fullAt   time.Time
 	loadedAt time.Time
+	archived map[ID]paxos.Slot // the heads of the groups, when they were last read
 }
 
 // MarkWith makes the writer of a shardmaster mark its cluster. The call must precede Start.
@@ -61,18 +64,25 @@ func (w *Writer) savePending(ctx context.Context) (lacking *mark.Position, err e
 	if k.pending == nil {
 		return nil, nil
 	}
+	if k.archived == nil {
+		k.archived = make(map[ID]paxos.Slot)
+	}
 	for _, p := range k.pending {
-		if k.saved.reaches(p) {
+		id, slot := historyOf(p), paxos.Slot(p.Slot)
+		if k.saved.reaches(p) || k.archived[id] >= slot {
 			continue
 		}
-		if head, err := readHead(ctx, w.o.Store, historyOf(p)); err != nil || uint64(head.Slot) < p.Slot {
+		head, err := readHead(ctx, w.o.Store, id, release.Current)
+		if err != nil || head.Slot < slot {
 			return &p, err
 		}
+		k.archived[id] = head.Slot
 	}
+	k.pending.avoid(k.saved)
 	if err := k.pending.Save(ctx, w.o.Store); err != nil {
 		return nil, err
 	}
-	k.saved, k.pending = k.pending, nil
+	k.saved, k.pending, k.archived = k.pending, nil, nil
 	w.setUnmarked(cmp.Or(k.fullAt, w.unmarkedAt))
 	return nil, nil
 }
@@ -95,6 +105,14 @@ func (w *Writer) takeMark(ctx context.Context, lacking *mark.Position) error {
 		k.pending, k.fullAt = next, fullAt
 	}
 	return err
+}
+
+// avoid gives a mark another number than the one before it. A group that is down keeps its
+// date, and dates every mark if its clock was ahead.
+func (m Mark) avoid(before Mark) {
+	if n := m.Number(); len(before) > 0 && (n == before.Number() || n == before[1:].Number()) {
+		m[0].Date = int64(before.Number()) + 1
+	}
 }
 
 // reaches reports whether a mark includes the slot of a position.

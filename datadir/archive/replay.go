@@ -13,7 +13,7 @@ import (
 	"diskv/replica"
 )
 
-// Target is a moment in a history. The zero Target is the newest restorable one.
+// Target is a moment in a history. The zero Target is the newest one.
 type Target struct {
 	Slot paxos.Slot // the last one to apply
 	Time time.Time  // without a Slot: excludes all entries from the first one with a later date
@@ -42,7 +42,10 @@ type State struct {
 
 	history   *History
 	player    *replica.Player
-	successor paxos.ClusterID // of the restored group; 0: a hash of the state
+	successor paxos.ClusterID           // of the restored group; 0: a hash of the state
+	doubt     error                     // the first contradiction since the archive last confirmed the state
+	confirmed Point                     // the last moment without a doubt
+	named     map[replica.Position]bool // built at the first doubt
 }
 
 // Location returns the place of the state's history.
@@ -54,18 +57,20 @@ func (s *State) Point() Point { return pointOf(s.Header.Position()) }
 // Replay rebuilds the state at a moment, in memory. It checks each slot against the digest of
 // the group's state. If a snapshot is damaged, it starts from an older one.
 func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*State, error) {
-	var notes []string
-	if h.missing != "" {
-		notes = append(notes, h.missing)
+	newest := to.Slot == 0 && to.Time.IsZero()
+	if err := h.checkNewest(); err != nil && (newest || to.after(h.End())) {
+		return nil, err
 	}
-	if to.Slot == 0 && to.Time.IsZero() {
-		if to.Slot = h.End().Slot; to.Slot < h.Newest().Slot {
-			notes = append(notes, fmt.Sprintf("the group went on until %v, but that part of the archive follows a gap", h.Newest()))
-		}
+	if newest {
+		to.Slot = h.End().Slot
 	}
 	span, err := h.spanOf(to)
 	if err != nil {
 		return nil, err
+	}
+	var notes []string
+	if h.missing != "" {
+		notes = append(notes, h.missing)
 	}
 	var damage error
 	for _, base := range slices.Backward(h.bases()) {
@@ -84,10 +89,31 @@ func (h *History) Replay(ctx context.Context, to Target, progress Progress) (*St
 		} else if err != nil {
 			return nil, err
 		}
+		if err := s.playTo(ctx, chain, to, m); err != nil {
+			return nil, s.withWayOut(err)
+		}
+		if s.doubt != nil {
+			// Only later entries can confirm the state. It is then built once more.
+			if err := s.settle(ctx); err != nil {
+				return nil, s.withWayOut(err)
+			}
+			notes = append(notes, "a member with a wrong state archived this moment: the restore has the right state, which later digests confirm")
+			if s, err = h.replayFrom(ctx, base, chain, to, &meter{}); err != nil {
+				return nil, err
+			}
+		}
 		s.Notes = notes
-		return s, s.play(ctx, chain, to, m)
+		return s, nil
 	}
 	return nil, cmp.Or(damage, fmt.Errorf("%s: the dates of the group went back: give a slot", h.Location()))
+}
+
+// withWayOut adds the last moment before a damage to its error.
+func (s *State) withWayOut(err error) error {
+	if errors.As(err, new(*Damage)) && s.confirmed.Slot != 0 {
+		return fmt.Errorf("%w; %s", err, onPurpose(s.confirmed))
+	}
+	return err
 }
 
 // spanOf returns the span of a target, or an error with the nearest restorable moments.
@@ -131,7 +157,7 @@ func (h *History) load(ctx context.Context, base Object, m *meter) (s *State, er
 		return nil, asDamage(fmt.Errorf("load %s: %w", h.file(base), err))
 	}
 	s.player, err = replica.NewPlayer(s.Machine, s.Header)
-	s.Header = s.player.Header()
+	s.Header, s.confirmed = s.player.Header(), base.Last
 	return s, err
 }
 
@@ -151,8 +177,22 @@ func (s *State) loadSnapshot(ctx context.Context, o Object, m *meter) error {
 	return err
 }
 
-// play applies a chain up to a target.
-func (s *State) play(ctx context.Context, chain []Object, to Target, m *meter) error {
+// replayFrom returns the state that a chain leads to from a base. It may be in doubt.
+func (h *History) replayFrom(ctx context.Context, base Object, chain []Object, to Target, m *meter) (*State, error) {
+	s, err := h.load(ctx, base, m)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.playTo(ctx, chain, to, m)
+}
+
+// playTo applies a chain up to a target.
+func (s *State) playTo(ctx context.Context, chain []Object, to Target, m *meter) error {
+	return s.play(ctx, chain, m, func(e Entry) bool { return to.excludes(e.Slot, time.Unix(0, e.After.Date)) })
+}
+
+// play applies a chain, until stop reports true for the next entry.
+func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(Entry) bool) error {
 	for d := range s.history.fetch(ctx, chain, m) {
 		if d.err != nil {
 			return d.err
@@ -160,56 +200,66 @@ func (s *State) play(ctx context.Context, chain []Object, to Target, m *meter) e
 		s.Members = d.members
 		for _, e := range d.entries {
 			if e.Slot > s.Header.Slot {
-				if to.excludes(e.Slot, time.Unix(0, e.After.Date)) {
+				if stop(e) {
 					return nil
 				}
+				if s.doubt != nil && e.Kind == paxos.KindLevel { // the digest starts again, so no later one can confirm the state
+					return s.doubt
+				}
 				if err := s.player.Apply(e.Entry); err != nil {
-					return fmt.Errorf("%s, slot %d: %w", s.history.file(d.Object), e.Slot, err)
+					return cmp.Or(s.doubt, fmt.Errorf("%s, slot %d: %w", s.history.file(d.Object), e.Slot, err))
 				}
 				s.Header = s.player.Header()
 			}
-			if err := s.agrees(e.After, d.Object); err != nil {
-				return err
-			}
+			s.compare(e.After, d.Object)
 		}
 	}
 	return nil
 }
 
-// agrees compares the state with a position from an object.
-func (s *State) agrees(p replica.Position, from Object) error {
-	if p.Contradicts(s.Header.Position()) {
-		return &Damage{File: s.history.file(from), Reason: fmt.Sprintf("its state at slot %d does not follow from the earlier objects", p.Slot)}
+// compare compares the state with a position from an object.
+//
+// A contradiction is only a doubt, because a member with a wrong state archives the right
+// entries with wrong digests. A digest covers all earlier slots, so an equal one ends the doubt.
+func (s *State) compare(p replica.Position, from Object) {
+	own := s.Header.Position()
+	switch {
+	case p.Slot != own.Slot:
+		return
+	case p.Digest == own.Digest:
+		s.doubt = nil
+	case s.doubt == nil && p.Contradicts(own):
+		s.doubt = &Damage{File: s.history.file(from), Reason: fmt.Sprintf("its state at slot %d does not follow from the earlier objects", p.Slot)}
 	}
-	return nil
+	if s.doubt != nil && s.isNamed() {
+		s.doubt = nil
+	}
+	if s.doubt == nil {
+		s.confirmed = pointOf(own)
+	}
 }
 
-// Verify proves that every moment of every span can be restored. It loads each snapshot, and
-// replays the entries up to the next one.
-func (h *History) Verify(ctx context.Context, progress Progress) error {
-	if _, err := h.spanOf(Target{Slot: h.End().Slot}); err != nil {
-		return err
+// settle applies further entries until the archive confirms the state. It returns the doubt that remains.
+func (s *State) settle(ctx context.Context) error {
+	if s.doubt == nil {
+		return nil
 	}
-	m, bases := &meter{total: h.Bytes(), progress: progress}, h.bases()
-	for i, base := range bases {
-		next := Object{Last: h.Newest()}
-		if i+1 < len(bases) {
-			next = bases[i+1]
-		}
-		s, err := h.load(ctx, base, m)
-		if err != nil {
-			return err
-		}
-		to := Target{Slot: next.Last.Slot}
-		chain, _ := h.chainTo(base, to)
-		if err := s.play(ctx, chain, to, m); err != nil {
-			return err
-		}
-		if err := s.agrees(replica.Position{Slot: to.Slot, Digest: next.digest}, next); err != nil {
-			return err
+	err := s.play(ctx, slices.Collect(s.history.chain(s.Header.Slot)), &meter{}, func(Entry) bool { return s.doubt == nil })
+	if s.doubt == nil {
+		return nil
+	}
+	return cmp.Or(err, s.doubt)
+}
+
+// isNamed reports whether the name of some object has the slot and the digest of the state.
+func (s *State) isNamed() bool {
+	if s.named == nil {
+		s.named = make(map[replica.Position]bool)
+		for _, o := range slices.Concat(s.history.Snapshots, s.history.Segments) {
+			s.named[replica.Position{Slot: o.Last.Slot, Digest: o.digest}] = true
 		}
 	}
-	return h.verifyMarks(ctx)
+	return s.named[replica.Position{Slot: s.Header.Slot, Digest: s.Header.Digest}]
 }
 
 // Install turns a directory into that of a member of a new group, and returns its cluster id.

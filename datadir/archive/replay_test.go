@@ -58,6 +58,7 @@ func TestDamagedObjects(t *testing.T) {
 	require.NotEmpty(t, r.restores(Target{}, 12).Notes)
 	r.spoil(h.Segments[3])
 	r.refuses(Target{}, "checksum")
+	r.refuses(Target{}, "give --at 9")
 	r.restores(Target{Time: dateOf(9).Add(time.Second / 2)}, 9)
 	r.put(h.Segments[2].name(), r.get(h.Segments[1].name()))
 	r.refuses(Target{Slot: 9}, "is damaged")
@@ -67,13 +68,16 @@ func TestIncompleteCopyIsReported(t *testing.T) {
 	r, location := archived(t, "v"), t.TempDir()
 	copied, err := blob.Open(location)
 	require.NoError(t, err)
-	for _, name := range []string{headName, r.history().Segments[0].name()} {
+	for _, name := range []string{nameOfHead(r.history().heads[0]), r.history().Segments[0].name()} {
 		require.NoError(t, copied.Put(t.Context(), r.id.key(name), bytes.NewReader(r.get(name))))
 	}
 	h, err := Find(t.Context(), location)
 	require.NoError(t, err)
 	require.Contains(t, h.Summary().String(), "slots 4 to 12 are missing")
-	s, err := h.Replay(t.Context(), Target{}, nil)
+	require.ErrorContains(t, h.Verify(t.Context(), nil), "slots 4 to 12 are missing")
+	_, err = h.Replay(t.Context(), Target{}, nil)
+	require.ErrorContains(t, err, "give --at 3")
+	s, err := h.Replay(t.Context(), Target{Slot: 3}, nil)
 	require.NoError(t, err)
 	require.Equal(t, []string{h.missing}, s.Notes)
 
@@ -189,6 +193,8 @@ func TestGoldenFormats(t *testing.T) {
 	require.Equal(t, hex.EncodeToString(golden.Hex("0807060504030201 d100000000000000 0700000000000000 0200000000000000 01 04 0100")),
 		hex.EncodeToString(appendEntry(nil, e)))
 	require.Equal(t, "00000000000000000007 00000000000000d1 28944402\n", string(encodeHead(e.After)))
+	require.Equal(t, "heads/fffffffffffffff8-00000000000000000007-00000000000000d1.v2", nameOfHead(e.After))
+	require.Equal(t, "gap/00000000000000000003-00000000000000000007.v1", gap{3, 7}.name())
 	const point = "00000000000000000007-19720420T131739.791Z-"
 	require.Equal(t, "log/"+point+point+"00000000000000d1.seg", sample.object().name())
 	require.Equal(t, "snapshot/"+point+"00000000000000d1.snap", Object{Last: pointOf(e.After), digest: 0xd1}.name())
@@ -202,6 +208,8 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(appendEntry(nil, sample.entries[0]))
 	f.Add(encodeHead(sample.entries[0].After))
 	f.Add([]byte(ID{}.key(sample.object().name())))
+	f.Add([]byte(nameOfHead(sample.entries[0].After)))
+	f.Add([]byte(gap{3, 7}.name()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := decodeSegment(b, sample.object()); err == nil {
 			require.Equal(t, sample, s)
@@ -211,6 +219,13 @@ func FuzzDecoders(f *testing.F) {
 		}
 		if id, o, ok := parseKey(string(b)); ok {
 			require.Equal(t, string(b), id.key(o.name()))
+		}
+		if p, ok := parseHead(string(b)); ok {
+			require.Equal(t, string(b), nameOfHead(p))
+		}
+		if g, ok := parseGap(string(b)); ok {
+			require.Equal(t, string(b), g.name())
+			require.LessOrEqual(t, g.first, g.last)
 		}
 		decodeHead(b)
 	})

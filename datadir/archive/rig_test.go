@@ -17,6 +17,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/blob"
 	"diskv/internal/record"
+	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/internal/wire"
 	"diskv/kv"
@@ -51,6 +52,7 @@ type rig struct {
 	machine datadir.Machine
 	player  *replica.Player
 	value   string
+	level   release.Level // of new writers
 	states  map[paxos.Slot][32]byte
 	writers []*Writer
 }
@@ -59,7 +61,7 @@ func newRig(t *testing.T) *rig {
 	t.Helper()
 	r := &rig{
 		t: t, id: ID{paxos.ServicePlain, 1, 0xc1}, store: &faulty{Store: blob.Dir(vfs.NewMem(), "/archive")},
-		machine: datadir.NewMachine(paxos.ServicePlain, 1), value: "v", states: map[paxos.Slot][32]byte{},
+		machine: datadir.NewMachine(paxos.ServicePlain, 1), value: "v", level: release.Current, states: map[paxos.Slot][32]byte{},
 	}
 	r.player, _ = replica.NewPlayer(r.machine, replica.SnapshotHeader{})
 	return r
@@ -73,7 +75,7 @@ func (r *rig) writer(as role) *Writer {
 		Store: r.store, BacklogBytes: 4 << 10, Logger: slog.New(slog.DiscardHandler),
 		Capture: func(context.Context) (*replica.SnapshotTask, error) { return r.state(), nil },
 	})
-	w.id, w.members, w.role = r.id, 3, as
+	w.id, w.members, w.role, w.level = r.id, 3, as, r.level
 	w.backlog.reach(r.state().Header.Position())
 	r.writers = append(r.writers, w)
 	return w
@@ -92,13 +94,48 @@ func (r *rig) choose(n int) {
 		command := kv.Command{Args: bytes.Fields(fmt.Appendf(nil, "SET k%d %s", e.Slot, r.value))}
 		e.Value = binary.LittleEndian.AppendUint64(paxos.AppendBallot([]byte{1}, e.Ballot), uint64(dateOf(e.Slot).UnixNano()))
 		e.Value = wire.AppendBytes(binary.LittleEndian.AppendUint32(append(e.Value, make([]byte, 16)...), 1), command.Append(nil))
-		require.NoError(r.t, r.player.Apply(e))
-		h := r.player.Header()
-		r.states[e.Slot] = record.Digest(r.machine.Image().Records)
-		for _, w := range r.writers {
-			w.Add(e, h.Position())
-		}
+		r.apply(e)
 	}
+}
+
+// raise applies the entry that raises the group to level 0.2.
+func (r *rig) raise() {
+	r.level = release.Second
+	r.apply(paxos.Entry{
+		Slot: r.player.Header().Slot + 1, Ballot: paxos.Ballot{Round: 1}, Kind: paxos.KindLevel,
+		Value: binary.LittleEndian.AppendUint16(nil, uint16(r.level)),
+	})
+}
+
+func (r *rig) apply(e paxos.Entry) {
+	require.NoError(r.t, r.player.Apply(e))
+	h := r.player.Header()
+	r.states[e.Slot] = record.Digest(r.machine.Image().Records)
+	for _, w := range r.writers {
+		w.Add(e, h.Position())
+	}
+}
+
+// atEachLevel runs a test with both versions of the head.
+func atEachLevel(t *testing.T, test func(*testing.T, *rig)) {
+	t.Helper()
+	for _, level := range []release.Level{release.First, release.Second} {
+		t.Run(level.String(), func(t *testing.T) {
+			r := newRig(t)
+			r.level = level
+			test(t, r)
+		})
+	}
+}
+
+func (r *rig) head() paxos.Slot {
+	p, err := readHead(r.t.Context(), r.store, r.id, r.level)
+	require.NoError(r.t, err)
+	return p.Slot
+}
+
+func (r *rig) delete(o Object) {
+	require.NoError(r.t, r.store.Delete(r.t.Context(), r.id.key(o.name())))
 }
 
 // work flushes, and tends the archive if the writer wants that.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 
 	"diskv/internal/release"
@@ -104,24 +103,4 @@ func readSegment(r *snapshot.Reader, o Object) (s segment, err error) {
 		return s, &Damage{File: file, Reason: misnamed}
 	}
 	return s, nil
-}
-
-// HEAD is one line of text: slot, digest, and a CRC32C of both.
-const (
-	headName  = "HEAD"
-	headBytes = 20 + 1 + 16 + 1 + 8 + 1
-)
-
-func encodeHead(p replica.Position) []byte {
-	text := fmt.Appendf(nil, "%020d %016x", p.Slot, p.Digest)
-	return fmt.Appendf(text, " %08x\n", crc32.Checksum(text, crc32.MakeTable(crc32.Castagnoli)))
-}
-
-// decodeHead returns zero for a damaged HEAD, which the leader then replaces.
-func decodeHead(text []byte) (p replica.Position) {
-	_, _ = fmt.Sscanf(string(text), "%d %x", &p.Slot, &p.Digest)
-	if !bytes.Equal(encodeHead(p), text) {
-		return replica.Position{}
-	}
-	return p
 }

@@ -3,10 +3,13 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
 	"diskv/paxos"
+	"diskv/replica"
 )
 
 // These limits on the log after the newest snapshot bound the time of a restore.
@@ -39,14 +42,13 @@ func (u *upkeep) expose(s paxos.Slot, since time.Time) {
 	u.exposed, u.exposedAt = max(u.exposed, s), cmp.Or(u.exposedAt, since)
 }
 
-// begin reports whether a run must begin.
-func (u *upkeep) begin() bool {
+// hasten makes the next run due.
+func (u *upkeep) hasten() { u.due = time.Time{} }
+
+// isDue reports whether a run must begin. An urgent one waits only for the pause after a failure.
+func (u *upkeep) isDue(urgent bool) bool {
 	now := time.Now()
-	if u.running || now.Before(u.retryAt) || now.Before(u.due) && u.credit > 0 && u.exposedAt.IsZero() {
-		return false
-	}
-	u.running = true
-	return true
+	return !u.running && !now.Before(u.retryAt) && (urgent || !now.Before(u.due) || u.credit <= 0 || !u.exposedAt.IsZero())
 }
 
 // tend adds a snapshot if one is due, and deletes old objects. Segments continue meanwhile.
@@ -63,28 +65,51 @@ func (w *Writer) tend(ctx context.Context) error {
 		err = w.cover(ctx, h, archived)
 	}
 	covered := err == nil
-	if covered && w.o.Retention > 0 {
-		// The dates of the archive come from the clocks of a majority. This member's may be wrong.
-		_, err = h.Prune(ctx, h.End().Time.Add(-w.o.Retention))
-		if n := len(h.pastMarks()); err == nil && n > 0 {
-			_, err = h.pruneMarks(ctx, h.Marks[n-1].Time().Add(-w.o.Retention))
-		}
+	if covered {
+		err = w.prune(ctx, h)
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	u.credit += int64(len(h.Segments)) * listedObjectBytes
-	if u.running = false; !covered {
+	u.running = false
+	if !covered {
 		u.due, u.retryAt = time.Time{}, time.Now().Add(minTendPause)
 	}
 	return err
 }
 
-// cover writes a snapshot if an archived slot cannot be restored, or only slowly.
+// prune deletes the objects that the retention does not need.
+func (w *Writer) prune(ctx context.Context, h *History) error {
+	if w.o.Retention == 0 {
+		if err := h.pruneHeads(ctx); !errors.Is(err, fs.ErrPermission) { // a bucket that keeps everything may forbid that
+			return err
+		}
+		return nil
+	}
+	if _, err := h.Prune(ctx, h.RetainedSince(w.o.Retention)); err != nil {
+		return err
+	}
+	if n := len(h.pastMarks()); n > 0 {
+		if _, err := h.pruneMarks(ctx, h.Marks[n-1], w.o.Retention); err != nil {
+			return err
+		}
+	}
+	return h.pruneHeads(ctx)
+}
+
+// cover writes a snapshot if an archived slot cannot be restored, or only slowly, or if a wrong
+// state may have reached the archive.
 func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) error {
 	end := h.End().Slot
 	w.noteRestorable(end, archived)
-	if end >= archived && !w.logTooLong(h) {
+	w.mu.Lock()
+	if n := len(h.Snapshots); n > 0 {
+		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
+	}
+	distrusts, head := w.distrusts(), w.head
+	w.mu.Unlock()
+	if end >= archived && !distrusts && !w.logTooLong(h) {
 		return nil
 	}
 	state, err := w.o.Capture(ctx)
@@ -100,8 +125,20 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 		return err
 	}
 	w.noteRestorable(state.Header.Slot, archived)
+	w.noteSnapshot(state.Header.Slot, head)
 	w.o.Logger.Info("snapshot archived", "slot", state.Header.Slot, "archive", h.Location())
 	return nil
+}
+
+// noteSnapshot records a snapshot that the member captured after it had read a head.
+func (w *Writer) noteSnapshot(s paxos.Slot, head replica.Position) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.snapshotSlot = s
+	if w.seam.needsSnapshot() && w.head == head {
+		w.seam = covered
+		signal(w.flushNow)
+	}
 }
 
 func (w *Writer) leads() bool {
@@ -131,5 +168,5 @@ func (w *Writer) logTooLong(h *History) bool {
 	}
 	log := slices.Collect(h.chain(base.Last.Slot))
 	return len(log) > maxLogSegments || sizeOf(log) > max(minLogBytes, logPerSnapshot*base.Size) ||
-		len(log) > 0 && log[len(log)-1].Last.Time.Sub(log[0].First.Time) > w.logAge()
+		len(log) > 0 && log[len(log)-1].Last.Time.Sub(firstDate(log)) > w.logAge()
 }

@@ -1,18 +1,16 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
 	"diskv/internal/blob"
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard/mark"
@@ -22,6 +20,10 @@ const (
 	flushInterval = 2 * time.Second
 	// maxSegmentBytes of entries start a flush before its time. Only the last entry of a segment may pass it.
 	maxSegmentBytes = 8 << 20
+	// From level 0.2 on, a read of the head costs as much as a write. A follower omits every second
+	// one, and a member without new entries all but one in idlePause.
+	followerPause = flushInterval * 3 / 2
+	idlePause     = time.Minute
 	// stopTimeout limits the last flush of a member.
 	stopTimeout = 5 * time.Second
 )
@@ -44,7 +46,7 @@ type role uint8
 const (
 	// leaderless members write their entries, because the group may never have a leader again.
 	leaderless role = iota
-	// following members keep their entries until HEAD passes them.
+	// following members keep their entries until the head passes them.
 	following
 	// leading members write entries and snapshots, and delete old objects.
 	leading
@@ -63,16 +65,25 @@ type Writer struct {
 	mu        sync.Mutex // never held during a call of the store
 	id        ID         // zero until the group has formed
 	members   int
+	level     release.Level
 	role      role
 	backlog   backlog
 	unflushed int64 // bytes added since the last early flush
-	foreign   bool  // HEAD belongs to another group with this id
-	upkeep    upkeep
-	gaps      uint64
-	failures  uint64
-	flushErr  error
-	tendErr   error
-	markErr   error
+
+	head    replica.Position // as last read or written
+	readAt  time.Time        // of the head, in the present role
+	seam    seam
+	differs bool // the state of the member may be wrong
+	// Some member's state may have been wrong up to the slot doubted, and so may its snapshots.
+	doubted      paxos.Slot
+	snapshotSlot paxos.Slot // of the newest snapshot that the member knows in the archive
+
+	upkeep   upkeep
+	gaps     uint64
+	failures uint64
+	flushErr error
+	tendErr  error
+	markErr  error
 	// unmarkedAt is the time since which the marks may lack writes, or zero. Only the marker changes it.
 	unmarkedAt time.Time
 }
@@ -97,6 +108,10 @@ func (w *Writer) Add(chosen paxos.Entry, after replica.Position) {
 	defer w.mu.Unlock()
 	e := Entry{chosen, after}
 	w.backlog.add(e)
+	if chosen.Kind == paxos.KindLevel { // a flush may come before the next call of Follow
+		level, _ := replica.ReadLevel(chosen.Value)
+		w.level = max(w.level, level)
+	}
 	if w.unflushed += e.cost(); w.unflushed >= w.segmentBytes() {
 		w.unflushed = 0
 		signal(w.flushNow)
@@ -117,12 +132,13 @@ func (w *Writer) Follow(r *replica.Replica) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.id, w.members = IDOf(member), member.Size
+	w.id, w.members, w.level = IDOf(member), member.Size, r.Level()
+	w.differs, w.doubted = r.StateDiffers(), max(w.doubted, r.Doubted())
 	if p, ok := r.Position(); ok {
 		w.backlog.reach(p)
 	}
 	if now != w.role {
-		w.role, w.upkeep, w.tendErr = now, upkeep{}, nil
+		w.role, w.upkeep, w.tendErr, w.readAt = now, upkeep{}, nil, time.Time{}
 		signal(w.flushNow)
 	}
 }
@@ -131,7 +147,7 @@ func (w *Writer) Follow(r *replica.Replica) {
 func (w *Writer) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
-	w.running.Go(func() { w.repeat(ctx, w.flushNow, time.Tick(flushInterval), w.flush, &w.flushErr) })
+	w.running.Go(func() { w.repeat(ctx, w.flushNow, time.Tick(flushInterval), w.poll, &w.flushErr) })
 	w.running.Go(func() { w.repeat(ctx, w.tendNow, nil, w.tend, &w.tendErr) })
 	if w.cluster != nil {
 		w.running.Go(func() { w.repeat(ctx, nil, time.Tick(markInterval), w.mark, &w.markErr) })
@@ -194,113 +210,134 @@ func (w *Writer) Stop() {
 	}
 }
 
-// flush reads HEAD, and archives the entries after it if the role demands that.
+// poll flushes, unless that can wait.
+func (w *Writer) poll(ctx context.Context) error {
+	w.mu.Lock()
+	waits := time.Since(w.readAt) < w.pause()
+	w.mu.Unlock()
+	if waits {
+		return nil
+	}
+	return w.flush(ctx)
+}
+
+// pause returns the time that may pass between two flushes.
+func (w *Writer) pause() time.Duration {
+	b := &w.backlog
+	switch {
+	case w.level < release.Second || w.flushErr != nil || w.role == leading && w.upkeep.isDue(w.distrusts()):
+		return 0
+	case b.oldest().IsZero() && w.head.Slot >= b.archived:
+		return idlePause
+	case w.role == following && b.bytes < w.segmentBytes():
+		return followerPause
+	}
+	return 0
+}
+
+// flush reads the head, and archives the entries after it if the role demands that.
 func (w *Writer) flush(ctx context.Context) error {
 	w.mu.Lock()
-	id, goal := w.id, w.backlog.last()
+	id, level, goal := w.id, w.level, w.backlog.last()
+	w.readAt = time.Now()
 	w.mu.Unlock()
 	if id == (ID{}) {
 		return nil
 	}
-	head, err := readHead(ctx, w.o.Store, id)
+	head, err := readHead(ctx, w.o.Store, id, level)
 	if err != nil {
 		return err
 	}
-	if ahead, err := w.adopt(head); ahead || err != nil {
+	if ahead, err := w.adopt(ctx, id, head); ahead || err != nil {
 		return err
 	}
 	for {
-		s, end, ok := w.nextSegment()
+		s, lost, end, ok := w.nextSegment()
 		if !ok {
 			return nil
 		}
-		if len(s.entries) > 0 {
-			content := piped(func(to io.Writer) error { return s.write(to, id) })
-			err = w.o.Store.Put(ctx, id.key(s.object().name()), content)
-			_ = content.Close()
-		}
-		if err == nil && end.Slot > head.Slot {
-			err = w.o.Store.Put(ctx, id.key(headName), bytes.NewReader(encodeHead(end)))
-		}
-		if err != nil {
+		if err := w.store(ctx, id, s, lost); err != nil {
 			return err
 		}
-		if w.wrote(s, end.Slot); end.Slot >= goal || len(s.entries) == 0 {
-			return nil
+		w.wrote(s, lost, end.Slot)
+		if end.Slot >= goal || len(s.entries) == 0 {
+			return w.advance(ctx, id, end)
 		}
 	}
 }
 
-func readHead(ctx context.Context, store blob.Store, id ID) (replica.Position, error) {
-	body, err := store.Get(ctx, id.key(headName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return replica.Position{}, nil
-	} else if err != nil {
-		return replica.Position{}, err
-	}
-	defer func() { _ = body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(body, headBytes))
-	return decodeHead(text), err
-}
-
-// adopt releases the entries that others have archived. It reports whether HEAD is ahead of the member.
-func (w *Writer) adopt(head replica.Position) (ahead bool, err error) {
+// nextSegment returns the entries to write, possibly none, the slots that are lost before them,
+// and their end. Only a leader continues after a gap or with a state that differs, because it
+// can add the snapshot.
+func (w *Writer) nextSegment() (s segment, lost gap, end replica.Position, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	b := &w.backlog
-	if own := b.position(head.Slot); own.Slot == head.Slot || head.Slot == 0 {
-		w.foreign = own.Contradicts(head)
+	if b.archived < b.floor.Slot {
+		lost = gap{b.archived + 1, b.floor.Slot}
 	}
-	ahead = head.Slot > b.last()
-	if w.foreign || ahead && w.role == leading {
-		return ahead, fmt.Errorf("%v has a slot %d that this member has not applied: if that lasts, a copy of this group wrote it: give another --archive",
-			w.o.Store.Sub(w.id.String()), head.Slot)
-	}
-	if head.Slot < b.archived {
-		w.upkeep.due = time.Time{} // other objects may be gone too
-	}
-	if !ahead || w.role == following {
-		b.release(head.Slot)
-	}
-	return ahead, nil
-}
-
-// nextSegment returns the entries to write, possibly none, and the new HEAD. Only a leader
-// continues after a gap, because it can add the snapshot.
-func (w *Writer) nextSegment() (s segment, end replica.Position, ok bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	b := &w.backlog
-	if w.role == following || w.role == leaderless && b.archived < b.floor.Slot {
-		return s, end, false
+	if w.role == following || w.role == leaderless && (lost != gap{} || w.differs) {
+		return s, lost, end, false
 	}
 	s = segment{w.members, b.front(w.segmentBytes())}
-	return s, b.position(b.floor.Slot + paxos.Slot(len(s.entries))), true
+	return s, lost, b.position(b.floor.Slot + paxos.Slot(len(s.entries))), true
 }
 
-// wrote records a segment that ends at a slot.
-func (w *Writer) wrote(s segment, end paxos.Slot) {
+// store writes a segment and the record of the gap before it. Either may be empty.
+func (w *Writer) store(ctx context.Context, id ID, s segment, lost gap) error {
+	if len(s.entries) > 0 {
+		content := piped(func(to io.Writer) error { return s.write(to, id) })
+		defer func() { _ = content.Close() }()
+		if err := w.o.Store.Put(ctx, id.key(s.object().name()), content); err != nil {
+			return err
+		}
+	}
+	if lost == (gap{}) {
+		return nil
+	}
+	return w.o.Store.Put(ctx, id.key(lost.name()), strings.NewReader(""))
+}
+
+// wrote records a segment that follows a gap, possibly none, and ends at a slot.
+func (w *Writer) wrote(s segment, lost gap, end paxos.Slot) {
 	w.mu.Lock()
 	b, u := &w.backlog, &w.upkeep
-	archived, before := b.archived, end-paxos.Slot(len(s.entries))
-	gap := archived < before && archived > 0
-	if archived < before && w.role == leading {
-		u.expose(before, b.oldest())
+	if lost != (gap{}) && w.role == leading {
+		u.expose(lost.last, b.oldest())
 	}
-	if gap {
+	interrupted := lost.first > 1 // otherwise the archive has begun late
+	if interrupted {
 		w.gaps++
 	}
 	b.release(end)
 	for _, e := range s.entries {
 		u.credit -= e.cost()
 	}
-	if w.role == leading && u.begin() {
+	if w.role == leading && u.isDue(w.distrusts()) {
+		u.running = true
 		signal(w.tendNow)
 	}
 	w.mu.Unlock()
-	if gap {
-		w.o.Logger.Warn("the archive has a gap: a new snapshot will end it", "after", archived, "through", before)
+	if interrupted {
+		w.o.Logger.Warn("the archive has a gap: a new snapshot will end it", "after", lost.first-1, "through", lost.last)
 	}
+}
+
+// advance moves the head to the end of the written entries, unless they await a snapshot.
+func (w *Writer) advance(ctx context.Context, id ID, end replica.Position) error {
+	w.mu.Lock()
+	level, stays := w.level, end.Slot <= w.head.Slot || w.seam.needsSnapshot()
+	w.mu.Unlock()
+	if stays {
+		return nil
+	}
+	if err := writeHead(ctx, w.o.Store, id, level, end); err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.head = replica.Position{Slot: end.Slot, Digest: end.Digest}
+	return nil
 }
 
 // Status describes the work of a [Writer].
@@ -311,14 +348,15 @@ type Status struct {
 	Lag            time.Duration
 	BacklogBytes   int64
 	Gaps, Failures uint64 // since the start
-	Err            error  // of the last attempt
+	Err            error  // of the last attempt, or the reason why the newest moment may not be restorable
 }
 
 // Status describes the work of the writer.
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Err: cmp.Or(w.flushErr, w.tendErr, w.markErr)}
+	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures}
+	s.Err = cmp.Or(w.flushErr, w.tendErr, w.markErr, w.unrestorable())
 	if since := cmp.Or(w.upkeep.exposedAt, w.backlog.oldest()); !since.IsZero() {
 		s.Lag = max(time.Since(since), time.Millisecond)
 	}

@@ -14,89 +14,96 @@ import (
 )
 
 func TestNextLeaderContinuesTheArchive(t *testing.T) {
-	r := newRig(t)
-	old, next := r.writer(leading), r.writer(following)
-	r.choose(3)
-	r.work(old)
-	r.choose(2)
-	r.work(next)
-	require.Equal(t, 2, next.backlog.count)
-	r.covers(1, 3)
-	next.role = leaderless
-	r.work(next)
-	r.covers(1, 5)
-	require.Equal(t, Status{Slot: 5}, next.Status())
+	atEachLevel(t, func(t *testing.T, r *rig) {
+		old, next := r.writer(leading), r.writer(following)
+		r.choose(3)
+		r.work(old)
+		r.choose(2)
+		r.work(next)
+		require.Equal(t, 2, next.backlog.count)
+		r.covers(1, 3)
+		next.role = leaderless
+		r.work(next)
+		r.covers(1, 5)
+		require.Equal(t, Status{Slot: 5}, next.Status())
+	})
 }
 
 func TestTwoWritersOverlap(t *testing.T) {
-	r := newRig(t)
-	slow, fast := r.writer(leading), r.writer(leading)
-	r.choose(2)
-	r.store.beforePut = func(string) error {
-		r.store.beforePut = nil
+	atEachLevel(t, func(t *testing.T, r *rig) {
+		slow, fast := r.writer(leading), r.writer(leading)
 		r.choose(2)
+		r.store.beforePut = func(string) error {
+			r.store.beforePut = nil
+			r.choose(2)
+			r.work(fast)
+			return nil
+		}
+		r.work(slow) // moves HEAD back at level 0.1
 		r.work(fast)
-		return nil
-	}
-	r.work(slow) // moves HEAD back
-	r.work(fast)
-	require.EqualValues(t, 4, decodeHead(r.get(headName)).Slot)
-	r.covers(1, 4)
-	visits, h := 0, r.history()
-	require.Len(t, h.Segments, 2)
-	require.NoError(t, h.Entries(t.Context(), h.Segments, nil, func(Entry) error { visits++; return nil }))
-	require.Equal(t, 4, visits)
+		require.EqualValues(t, 4, r.head())
+		r.covers(1, 4)
+		visits, h := 0, r.history()
+		require.Len(t, h.Segments, 2)
+		require.NoError(t, h.Entries(t.Context(), h.Segments, nil, func(Entry) error { visits++; return nil }))
+		require.Equal(t, 4, visits)
+	})
 }
 
 func TestCrashBeforeHead(t *testing.T) {
-	r := newRig(t)
-	killed, next := r.writer(leading), r.writer(leading)
-	r.choose(2)
-	r.store.beforePut = func(name string) error {
-		if strings.HasSuffix(name, headName) {
-			return errDown
+	atEachLevel(t, func(t *testing.T, r *rig) {
+		killed, next := r.writer(leading), r.writer(leading)
+		r.choose(2)
+		r.store.beforePut = func(name string) error {
+			if strings.HasSuffix(name, headName) || strings.Contains(name, headsDir) {
+				return errDown
+			}
+			return nil
 		}
-		return nil
-	}
-	require.ErrorIs(t, killed.flush(t.Context()), errDown)
-	r.store.beforePut = nil
-	r.put(headName, []byte("00000000000000000003 0000000000000000 00000000\n"))
-	r.choose(2)
-	r.work(next)
-	r.covers(1, 4)
+		require.ErrorIs(t, killed.flush(t.Context()), errDown)
+		r.store.beforePut = nil
+		r.put(headName, []byte("00000000000000000003 0000000000000000 00000000\n"))
+		r.choose(2)
+		r.work(next)
+		r.covers(1, 4)
+	})
 }
 
 func TestLongOutageLeavesAVisibleGap(t *testing.T) {
-	r := newRig(t)
-	w := r.writer(leading)
-	r.choose(2)
-	r.work(w)
-	r.choose(40)
-	require.LessOrEqual(t, w.Status().BacklogBytes, w.o.BacklogBytes)
-	require.NoError(t, w.flush(t.Context()))
-	require.Positive(t, w.Status().Lag, "until the snapshot")
-	require.Contains(t, r.history().Summary().String(), "have no snapshot yet")
-	require.NotEmpty(t, r.restores(Target{}, 2).Notes)
-	r.work(w)
-	require.Equal(t, Status{Slot: 42, Gaps: 1}, w.Status())
-	r.choose(1)
-	r.work(w)
-	r.covers(1, 2, 42, 43)
-	r.refuses(Target{Time: dateOf(40)}, "gap between 2026-01-02T03:00:02.001Z (slot 2) and")
-	require.Contains(t, r.history().Summary().String(), "GAP         40s")
+	atEachLevel(t, func(t *testing.T, r *rig) {
+		w := r.writer(leading)
+		r.choose(2)
+		r.work(w)
+		r.choose(40)
+		require.LessOrEqual(t, w.Status().BacklogBytes, w.o.BacklogBytes)
+		require.NoError(t, w.flush(t.Context()))
+		require.Positive(t, w.Status().Lag, "until the snapshot")
+		require.Contains(t, r.history().Summary().String(), "have no snapshot yet")
+		require.ErrorIs(t, w.Status().Err, errExposed)
+		r.refuses(Target{}, "give --at 2")
+		r.restores(Target{Slot: 2}, 2)
+		r.work(w)
+		require.Equal(t, Status{Slot: 42, Gaps: 1}, w.Status())
+		r.choose(1)
+		r.work(w)
+		r.covers(1, 2, 42, 43)
+		r.refuses(Target{Time: dateOf(40)}, "gap between 2026-01-02T03:00:02.001Z (slot 2) and")
+		require.Contains(t, r.history().Summary().String(), "GAP         40s")
+	})
 }
 
 func TestArchiveBeginsLateOrIsErased(t *testing.T) {
-	r := newRig(t)
-	r.choose(3)
-	w := r.writer(leading)
-	r.work(w)
-	r.covers(3, 3)
-	r.store.Store = newRig(t).store.Store
-	r.choose(1)
-	r.work(w)
-	r.covers(4, 4)
-	require.Equal(t, Status{Slot: 4}, w.Status())
+	atEachLevel(t, func(t *testing.T, r *rig) {
+		r.choose(3)
+		w := r.writer(leading)
+		r.work(w)
+		r.covers(3, 3)
+		r.store.Store = newRig(t).store.Store
+		r.choose(1)
+		r.work(w)
+		r.covers(4, 4)
+		require.Equal(t, Status{Slot: 4}, w.Status())
+	})
 }
 
 func TestOtherGroupsAtOneLocation(t *testing.T) {

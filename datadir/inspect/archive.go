@@ -81,7 +81,7 @@ func (a *Archive) Replay(to Target, progress Progress) (*Replayed, error) {
 	return r, nil
 }
 
-// Verify is like the function [Verify]. Gaps are notes.
+// Verify is like the function [Verify]. The gaps that a snapshot has ended are notes.
 func (a *Archive) Verify(progress Progress) (*Check, error) {
 	last := uint64(a.End().Slot)
 	c := &Check{Dir: a.Location(), Verdict: OK, Notes: []string{}, Snapshots: len(a.Snapshots), LastSlot: last, Commit: last}
@@ -95,6 +95,9 @@ func (a *Archive) Verify(progress Progress) (*Check, error) {
 		c.note("the history has gaps: diskvlog info shows them")
 	}
 	err := archiveFault(a.History.Verify(a.ctx, archive.Progress(progress)))
+	if e, ok := errors.AsType[*archive.Incomplete](err); ok {
+		err = &Fault{File: e.Location, Reason: e.Reason, Remedy: e.Remedy}
+	}
 	if f, ok := faultOf(err); ok {
 		c.Verdict, c.Fault, err = Damaged, f, nil
 	}

@@ -1,0 +1,128 @@
+package archive
+
+import (
+	"context"
+	"io/fs"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/blob"
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+func TestNoNameIsWrittenTwice(t *testing.T) {
+	r := newRig(t)
+	written := map[string]bool{}
+	r.store.beforePut = func(name string) error {
+		require.False(t, written[name], name)
+		written[name] = true
+		return nil
+	}
+	w, next := r.writer(leading), r.writer(following)
+	for range 2 * keptHeads {
+		r.choose(1)
+		r.work(w)
+		r.work(w)
+		r.work(next)
+		require.Zero(t, next.backlog.count)
+		w.role, next.role = next.role, w.role
+		w, next = next, w
+	}
+	require.NoError(t, w.tend(t.Context()))
+	require.Len(t, r.history().heads, keptHeads)
+	require.EqualValues(t, 2*keptHeads, r.head())
+	r.covers(1, 2*keptHeads)
+}
+
+func TestArchiveContinuesAcrossTheRiseOfTheLevel(t *testing.T) {
+	r := newRig(t)
+	r.level = release.First
+	old, next := r.writer(leading), r.writer(following)
+	r.choose(3)
+	r.work(old)
+	objects, err := r.store.List(t.Context(), "")
+	require.NoError(t, err)
+	require.Len(t, objects, 2, "release 0.1 knows a segment and HEAD")
+	r.raise()
+	r.choose(2)
+	next.role = leading
+	r.work(next)
+	require.Equal(t, Status{Slot: 6}, next.Status())
+	require.EqualValues(t, 3, decodeHead(r.get(headName)).Slot)
+	require.EqualValues(t, 6, r.head())
+	require.Len(t, r.history().Segments, 2)
+	require.Empty(t, r.history().Snapshots)
+	r.covers(1, 6)
+	for slot, level := range map[paxos.Slot]release.Level{3: release.First, 4: release.Second, 6: release.Second} {
+		require.Equal(t, level, r.restores(Target{Slot: slot}, slot).Header.Level)
+	}
+}
+
+// The first entry of a new group raises its level, and has no date.
+func TestNewGroupBeginsAtItsFirstDate(t *testing.T) {
+	r := newRig(t)
+	w := r.writer(leading)
+	r.raise()
+	r.choose(2)
+	r.work(w)
+	require.Equal(t, dateOf(2).Truncate(time.Second), r.history().Spans()[0].From.Time.Truncate(time.Second))
+	require.Empty(t, r.history().Snapshots, "the log is not decades old")
+	r.refuses(Target{Time: dateOf(1)}, "begins at")
+	r.restores(Target{Time: dateOf(3)}, 3)
+}
+
+// counting is a store that counts the listings of heads, and forbids deletions.
+type counting struct {
+	blob.Store
+	listings atomic.Int64
+}
+
+func (c *counting) First(ctx context.Context, dir string, n int) ([]string, error) {
+	c.listings.Add(1)
+	return c.Store.First(ctx, dir, n)
+}
+
+func (c *counting) Delete(context.Context, string) error { return fs.ErrPermission }
+
+// docs/backups.md states these numbers. The clock of this test is simulated.
+func TestListingsOfTenMinutes(t *testing.T) {
+	for as, busy := range map[role]int{leading: 300, following: 150} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			store := &counting{Store: r.store}
+			w := r.writer(as)
+			w.o.Store, w.o.BacklogBytes = store, 1<<20
+			if as == following {
+				leader := r.writer(leading)
+				leader.Start()
+				defer leader.Stop()
+			}
+			w.Start()
+			defer w.Stop()
+			for range 600 {
+				r.choose(1)
+				time.Sleep(time.Second)
+				require.LessOrEqual(t, w.Status().Lag, 3*flushInterval)
+			}
+			time.Sleep(4 * flushInterval)
+			require.InDelta(t, busy, store.listings.Swap(0), 3)
+			time.Sleep(10 * time.Minute)
+			require.InDelta(t, 10, store.listings.Load(), 1)
+			time.Sleep(tendInterval)
+			require.Equal(t, Status{Slot: 600}, w.Status(), "an archive that keeps everything needs no deletions")
+		})
+	}
+}
+
+func TestUnknownObjectsAmongTheHeads(t *testing.T) {
+	r := archived(t, "v")
+	r.put(headsDir+"/0-notes.txt", nil)
+	r.put(strings.Replace(nameOfHead(r.history().heads[0]), "12-", "13-", 1), nil)
+	require.EqualValues(t, 12, r.head())
+}

@@ -1,0 +1,52 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+
+	"diskv/internal/release"
+	"diskv/replica"
+)
+
+// Verify proves that every moment of every span can be restored, and that no segment is
+// missing. It loads each snapshot, and replays the entries up to the next one.
+func (h *History) Verify(ctx context.Context, progress Progress) error {
+	incomplete := h.checkNewest()
+	if _, err := h.spanOf(Target{Slot: h.End().Slot}); err != nil {
+		return cmp.Or(incomplete, err)
+	}
+	m, bases := &meter{total: h.Bytes(), progress: progress}, h.bases()
+	for i, base := range bases {
+		next := Object{Last: h.Newest()}
+		if i+1 < len(bases) {
+			next = bases[i+1]
+		}
+		to := Target{Slot: next.Last.Slot}
+		chain, reached := h.chainTo(base, to)
+		s, err := h.replayFrom(ctx, base, chain, to, m)
+		if err != nil {
+			return err
+		}
+		// Release 0.1 records no gaps.
+		if !reached && incomplete == nil && s.Header.Level >= release.Second {
+			incomplete = h.checkLog(s.Header.Slot, to.Slot)
+		}
+		if err := s.checkSnapshot(ctx, next); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(incomplete, h.verifyMarks(ctx))
+}
+
+// checkSnapshot settles the doubts about a state, and compares it with the snapshot of its slot.
+func (s *State) checkSnapshot(ctx context.Context, o Object) error {
+	recorded := replica.Position{Slot: o.Last.Slot, Digest: o.digest}
+	wrong := recorded.Contradicts(s.Header.Position())
+	if wrong {
+		s.compare(recorded, o)
+	}
+	if err := s.settle(ctx); err != nil || !wrong {
+		return err
+	}
+	return &Damage{File: s.history.file(o), Reason: "it has the state of a member that differed from the group: delete it"}
+}
