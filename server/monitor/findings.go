@@ -108,7 +108,7 @@ func (c *cluster) examineArchive(g *group) {
 	case a.Lag > maxArchiveLag:
 		c.find(g, degraded, fmt.Sprintf("the archive of %s lacks the writes of the last %v", g.Name, time.Duration(a.Lag)*time.Second), next)
 	case a.Failing:
-		c.find(g, degraded, "the last access to the archive of "+g.Name+" has failed", next)
+		c.find(g, degraded, "the archive of "+g.Name+" fails, or cannot restore its newest moment", "Run diskvctl doctor, which shows the cause.")
 	}
 }
 
