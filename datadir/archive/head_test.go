@@ -126,3 +126,23 @@ func TestUnknownObjectsAmongTheHeads(t *testing.T) {
 	r.put(strings.Replace(nameOfHead(r.history().heads[0]), "12-", "13-", 1), nil)
 	require.EqualValues(t, 12, r.head())
 }
+
+func TestFailedHeadIsWrittenLaterWithoutItsSegment(t *testing.T) {
+	r := newRig(t)
+	w, segments := r.writer(leading), 0
+	r.choose(2)
+	r.store.beforePut = func(name string) error {
+		if strings.Contains(name, headsDir) {
+			return errDown
+		}
+		segments++
+		return nil
+	}
+	for range 2 {
+		require.ErrorIs(t, w.flush(t.Context()), errDown)
+	}
+	require.Equal(t, 1, segments)
+	r.store.beforePut, w.cancel = nil, func() {}
+	w.Stop()
+	require.EqualValues(t, 2, r.head())
+}

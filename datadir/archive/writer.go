@@ -191,7 +191,7 @@ func (w *Writer) Stop() {
 		w.running.Wait()
 		w.mu.Lock()
 		w.role = leaderless
-		idle := w.backlog.count == 0
+		idle := w.backlog.count == 0 && w.head.Slot >= w.backlog.archived
 		w.mu.Unlock()
 		if idle {
 			done <- nil
