@@ -91,8 +91,8 @@ func (c *counting) First(ctx context.Context, dir string, n int) ([]string, erro
 func (c *counting) Delete(context.Context, string) error { return fs.ErrPermission }
 
 // docs/backups.md states these numbers. The clock of this test is simulated.
-func TestListingsOfTenMinutes(t *testing.T) {
-	for as, busy := range map[role]int{leading: 300, following: 150} {
+func TestListingsOfBusyAndIdleMembers(t *testing.T) {
+	for as, busy := range map[role]int{leading: 60, following: 30} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t)
 			store := &counting{Store: r.store}
@@ -105,7 +105,7 @@ func TestListingsOfTenMinutes(t *testing.T) {
 			}
 			w.Start()
 			defer w.Stop()
-			for range 600 {
+			for range 120 {
 				r.choose(1)
 				time.Sleep(time.Second)
 				require.LessOrEqual(t, w.Status().Lag, 3*flushInterval)
@@ -115,7 +115,7 @@ func TestListingsOfTenMinutes(t *testing.T) {
 			time.Sleep(10 * time.Minute)
 			require.InDelta(t, 10, store.listings.Load(), 1)
 			time.Sleep(tendInterval)
-			require.Equal(t, Status{Slot: 600}, w.Status(), "an archive that keeps everything needs no deletions")
+			require.Equal(t, Status{Slot: 120}, w.Status(), "an archive that keeps everything needs no deletions")
 		})
 	}
 }

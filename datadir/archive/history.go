@@ -191,7 +191,7 @@ func (h *History) Spans() []Span {
 
 // firstDate returns the date of the first batch in some segments. There is at least one segment.
 func firstDate(segments []Object) time.Time {
-	i := slices.IndexFunc(segments, func(s Object) bool { return s.First.Time.UnixNano() != 0 })
+	i := slices.IndexFunc(segments, func(s Object) bool { return s.First.dated() })
 	return segments[max(i, 0)].First.Time
 }
 

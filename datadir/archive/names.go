@@ -55,7 +55,15 @@ const (
 	shownTime = "2006-01-02T15:04:05.000Z"
 )
 
-func (p Point) String() string { return fmt.Sprintf("%s (slot %d)", p.Time.Format(shownTime), p.Slot) }
+// dated reports whether the point has a date. The slots before the first batch of a group have none.
+func (p Point) dated() bool { return p.Time.UnixNano() != 0 }
+
+func (p Point) String() string {
+	if !p.dated() {
+		return fmt.Sprintf("the empty group (slot %d)", p.Slot)
+	}
+	return fmt.Sprintf("%s (slot %d)", p.Time.Format(shownTime), p.Slot)
+}
 
 func (p Point) name() string { return fmt.Sprintf("%020d-%s", p.Slot, p.Time.Format(nameTime)) }
 

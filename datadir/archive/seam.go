@@ -47,7 +47,7 @@ func (w *Writer) adopt(ctx context.Context, id ID, head replica.Position) (ahead
 		}
 	case !own.After.Contradicts(head):
 		w.seam = joined
-	case head != w.head || w.seam != diverged && w.seam != foreign:
+	case w.seam != diverged && w.seam != foreign: // a contradiction lasts, and so does its cause
 		w.mu.Unlock()
 		found, err := w.explain(ctx, id, head, own)
 		w.mu.Lock()
