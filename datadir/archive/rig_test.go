@@ -117,13 +117,13 @@ func (r *rig) apply(e paxos.Entry) {
 }
 
 // atEachLevel runs a test with both versions of the head.
-func atEachLevel(t *testing.T, test func(*testing.T, *rig)) {
+func atEachLevel(t *testing.T, test func(*rig)) {
 	t.Helper()
 	for _, level := range []release.Level{release.First, release.Second} {
 		t.Run(level.String(), func(t *testing.T) {
 			r := newRig(t)
 			r.level = level
-			test(t, r)
+			test(r)
 		})
 	}
 }

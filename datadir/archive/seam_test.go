@@ -41,7 +41,8 @@ func (m misled) flush(r *rig) {
 }
 
 func TestArchiveHealsAfterAWrongLeader(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		wrong, killed, next := r.misled(3), r.writer(following), r.writer(following)
 		r.choose(4)
 		wrong.flush(r)
@@ -74,7 +75,8 @@ func TestArchiveHealsAfterAWrongLeader(t *testing.T) {
 
 // A member that starts from a snapshot does not know its earlier digests.
 func TestRestartedLeaderTrustsNoUnknownHead(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		wrong := r.misled(3)
 		r.choose(4)
 		wrong.flush(r)

@@ -14,7 +14,8 @@ import (
 )
 
 func TestNextLeaderContinuesTheArchive(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		old, next := r.writer(leading), r.writer(following)
 		r.choose(3)
 		r.work(old)
@@ -30,7 +31,8 @@ func TestNextLeaderContinuesTheArchive(t *testing.T) {
 }
 
 func TestTwoWritersOverlap(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		slow, fast := r.writer(leading), r.writer(leading)
 		r.choose(2)
 		r.store.beforePut = func(string) error {
@@ -51,7 +53,8 @@ func TestTwoWritersOverlap(t *testing.T) {
 }
 
 func TestCrashBeforeHead(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		killed, next := r.writer(leading), r.writer(leading)
 		r.choose(2)
 		r.store.beforePut = func(name string) error {
@@ -70,7 +73,8 @@ func TestCrashBeforeHead(t *testing.T) {
 }
 
 func TestLongOutageLeavesAVisibleGap(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		w := r.writer(leading)
 		r.choose(2)
 		r.work(w)
@@ -93,7 +97,8 @@ func TestLongOutageLeavesAVisibleGap(t *testing.T) {
 }
 
 func TestArchiveBeginsLateOrIsErased(t *testing.T) {
-	atEachLevel(t, func(t *testing.T, r *rig) {
+	atEachLevel(t, func(r *rig) {
+		t := r.t
 		r.choose(3)
 		w := r.writer(leading)
 		r.work(w)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -88,4 +89,16 @@ func TestFirstTakesOneRequest(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"dir/0", "dir/1"}, names)
 	require.EqualValues(t, 1, requests.Load())
+}
+
+func TestVariablesOfAnEnvFile(t *testing.T) {
+	signed := make(chan string, 1)
+	mockBucket(t, func(_ http.ResponseWriter, r *http.Request) { signed <- r.Header.Get("Authorization") })
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION"} {
+		t.Setenv(name, `"`+os.Getenv(name)+"\"\r")
+	}
+	s, err := blob.Open("s3://bucket")
+	require.NoError(t, err)
+	require.NoError(t, s.Put(t.Context(), "b", strings.NewReader("b")))
+	require.Regexp(t, `Credential=dummy/\d+/us-east-1/`, <-signed)
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"diskv/internal/input"
 )
 
 // stallTimeout ends a connection that carries no bytes. A large transfer has no other deadline.
@@ -23,7 +25,7 @@ const stallTimeout = time.Minute
 // newClient returns a client for the endpoint that the environment names. Its credentials
 // come from the environment, the files in ~/.aws, or the role of the pod or machine.
 func newClient() (*minio.Core, error) {
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
+	endpoint, err := url.Parse(cmp.Or(variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
 	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("invalid endpoint: set AWS_ENDPOINT_URL to https://HOST[:PORT] or http://HOST[:PORT]")
 	}
@@ -33,12 +35,24 @@ func newClient() (*minio.Core, error) {
 	}
 	return minio.NewCore(endpoint.Host, &minio.Options{
 		Secure:    endpoint.Scheme == "https",
-		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION")),
+		Region:    cmp.Or(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")),
 		Transport: transport,
 		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
+			&environment{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
 		}),
 	})
+}
+
+// variable returns an environment variable without the quotes and line ends of an env file.
+func variable(name string) string { return input.Clean(os.Getenv(name)) }
+
+// environment provides the credentials in the environment, read as by variable.
+type environment struct{ credentials.EnvAWS }
+
+func (e *environment) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	v, err := e.EnvAWS.RetrieveWithCredContext(c)
+	v.AccessKeyID, v.SecretAccessKey, v.SessionToken = input.Clean(v.AccessKeyID), input.Clean(v.SecretAccessKey), input.Clean(v.SessionToken)
+	return v, err
 }
 
 func newTransport() (*http.Transport, error) {
@@ -46,13 +60,13 @@ func newTransport() (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	if path := os.Getenv("AWS_CA_BUNDLE"); path != "" {
+	if path := variable("AWS_CA_BUNDLE"); path != "" {
 		pem, err := os.ReadFile(path)
 		if err != nil {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 		}
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(input.PEM(pem)) {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s holds no certificate: name a PEM file", path)
 		}
 	}
