@@ -57,9 +57,9 @@ func TestArchiveContinuesAcrossTheRiseOfTheLevel(t *testing.T) {
 	require.EqualValues(t, 3, decodeHead(r.get(headName)).Slot)
 	require.EqualValues(t, 6, r.head())
 	require.Len(t, r.history().Segments, 2)
-	require.Empty(t, r.history().Snapshots)
+	require.Len(t, r.history().Snapshots, 1, "the digest has started again")
 	r.covers(1, 6)
-	for slot, level := range map[paxos.Slot]release.Level{3: release.First, 4: release.Second, 6: release.Second} {
+	for slot, level := range map[paxos.Slot]release.Level{3: release.First, 4: release.Second, 5: release.Second, 6: release.Second} {
 		require.Equal(t, level, r.restores(Target{Slot: slot}, slot).Header.Level)
 	}
 }

@@ -107,7 +107,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	if n := len(h.Snapshots); n > 0 {
 		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
 	}
-	distrusts, head := w.distrusts(), w.head
+	distrusts, head := w.distrusts() || w.snapshotSlot < w.raised, w.head
 	w.mu.Unlock()
 	if end >= archived && !distrusts && !w.logTooLong(h) {
 		return nil

@@ -76,6 +76,7 @@ type Writer struct {
 	differs bool // the state of the member may be wrong
 	// Some member's state may have been wrong up to the slot doubted, and so may its snapshots.
 	doubted      paxos.Slot
+	raised       paxos.Slot // the last one that raised the level of a group with data
 	snapshotSlot paxos.Slot // of the newest snapshot that the member knows in the archive
 
 	upkeep   upkeep
@@ -108,13 +109,24 @@ func (w *Writer) Add(chosen paxos.Entry, after replica.Position) {
 	defer w.mu.Unlock()
 	e := Entry{chosen, after}
 	w.backlog.add(e)
-	if chosen.Kind == paxos.KindLevel { // a flush may come before the next call of Follow
-		level, _ := replica.ReadLevel(chosen.Value)
-		w.level = max(w.level, level)
+	if chosen.Kind == paxos.KindLevel {
+		w.noteLevel(e)
 	}
 	if w.unflushed += e.cost(); w.unflushed >= w.segmentBytes() {
 		w.unflushed = 0
 		signal(w.flushNow)
+	}
+}
+
+// noteLevel adopts the level of an entry, because a flush may come before the next call of Follow.
+// The entry restarts the digest, which would hide an earlier wrong state from the seam. So a
+// snapshot follows it, unless the group is new.
+func (w *Writer) noteLevel(e Entry) {
+	level, _ := replica.ReadLevel(e.Value) // the replica has read it
+	w.level = max(w.level, level)
+	if e.After.Date != 0 {
+		w.raised = e.Slot
+		w.upkeep.hasten()
 	}
 }
 
