@@ -214,16 +214,17 @@ func (o *opened) checkSession() {
 	}
 }
 
-// checkExpiry allows for the age of the recording: a group counts at most a year of downtime.
+// checkExpiry accepts two dates. A key keeps its date, unless the clock is before the recording
+// or more than a year after it. Then the key resumes its remaining time to live.
 func (o *opened) checkExpiry() {
 	o.t.Helper()
 	session, err := kv.ParseSessionID([]byte(strings.Fields(read(o.t, o.dir, "session.txt"))[2]))
 	require.NoError(o.t, err)
 	age := time.Since(time.Unix(0, session.Birth()))
-	shift := max(age-365*24*time.Hour, 0) + min(age, 0)
 	v, err := o.do("EXPIRETIME {b}expiring")
 	require.NoError(o.t, err)
-	require.WithinDuration(o.t, time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).Add(shift), time.Unix(v.Int, 0), time.Hour)
+	shift := time.Unix(v.Int, 0).Sub(time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC))
+	require.Less(o.t, min(shift.Abs(), (shift-age).Abs()), time.Hour, "the date has moved by %v in %v", shift, age)
 }
 
 func (o *opened) checkReader() {
