@@ -171,7 +171,7 @@ func TestGroupKeepsItsReading(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(g.dir(2)))
 	require.NoError(t, os.RemoveAll("archive\r")) // this machine has never written to it
-	g.start(2) // nobody answers yet
+	g.start(2)                                    // nobody answers yet
 	await(t, g.addrs[2], "OK", "AUTH", "sesame")
 	g.start(0, 1)
 	g.await(true, 0, 1, 2)

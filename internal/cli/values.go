@@ -24,14 +24,12 @@ var readings = map[string]reading{
 	"key": verbatim, "prefix": verbatim, "pattern": verbatim, "text": verbatim,
 	"file": path(input.Path), "directory": path(input.Path), "path": path(input.Path),
 	"location": path(input.Location), "dir": path(input.Location), // diskvlog takes a backup for DIR
-	"host": cleaned, "address": plain(input.Addresses), "addresses": plain(input.Addresses),
+	"host": plain(input.Word), "address": plain(input.Addresses), "addresses": plain(input.Addresses),
 	"bytes": plain(input.Size), "duration": plain(input.Duration), "bool": plain(input.Bool),
 	"int": plain(input.Integer), "int64": plain(input.Integer), "uint": plain(input.Integer), "uint64": plain(input.Integer),
 }
 
 func verbatim(_ *Program, _, typed string) (string, error) { return typed, nil }
-
-func cleaned(_ *Program, _, typed string) (string, error) { return input.Clean(typed), nil }
 
 func plain[T any](read func(string) (T, error)) reading {
 	return func(_ *Program, _, typed string) (string, error) {
@@ -75,7 +73,7 @@ func readingOf(f *pflag.Flag) reading {
 	case readings[placeholder] != nil:
 		return readings[placeholder]
 	}
-	return cleaned
+	return plain(input.Word)
 }
 
 // value is the value of a flag behind its reading.

@@ -48,7 +48,8 @@ func TestPlaceholderSelectsTheReading(t *testing.T) {
 	}, values)
 
 	for line, want := range map[string]string{
-		"--count -1": `--count "-1": is out of range`, "k s3:/b": `DIR "s3:/b": must be a directory or s3://BUCKET/PREFIX`,
+		"--name a\x1bb": "has a control character",
+		"--count -1":    `--count "-1": is out of range`, "k s3:/b": `DIR "s3:/b": must be a directory or s3://BUCKET/PREFIX`,
 	} {
 		values, stderr = parse(t, strings.Fields(line)...)
 		require.Nil(t, values)

@@ -69,6 +69,7 @@ func TestSecretValues(t *testing.T) {
 	}, map[string]string{
 		"": "is empty", " \n": "is empty", `""`: "is empty", "# put it here\n": "only comments", "a\n\nb": "too many in line 3",
 		"word # production": "# after a blank in line 1", "#a\n#b": "in line 1", "\xff\xfea\x00\n": "save it as UTF-8",
+		"\x1b[1mword\x1b[m": "colour code", "word\x00": "zero byte", "two\u00a0words": "invisible character in line 1",
 	})
 	check(t, reader(2), map[string]string{"\"#old\"\nnew": "#old\nnew"},
 		map[string]string{"#old\nnew": "a comment or a value in line 1", "a\nb\nc": "too many in line 3"})
@@ -132,7 +133,7 @@ func TestTime(t *testing.T) {
 	}, map[string]string{
 		"2026-01-02 12:00:00": "write 2026-01-02T12:00:00+01:00 for local time, or 2026-01-02T12:00:00Z for UTC", "2026-01-02": "no zone",
 		"2026-01-02 12:00 CST": "no unique zone", "01/02/2026": "must be a time", "2026-01-02-15": "must be a time",
-		"2026-13-02T00:00Z": "no such date", "-5m": "negative",
+		"2026-13-02T00:00Z": "no such date", "-5m": "negative", "0": "must be a time",
 	})
 	check(t, in(0), map[string]time.Duration{"2026-01-02 12:00:00": 0, "2026-01-02": -12 * time.Hour}, nil)
 }

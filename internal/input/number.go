@@ -97,7 +97,7 @@ func Duration(s string) (time.Duration, error) {
 		case m == nil || timeUnits[strings.ToLower(m[2])] == 0:
 			return 0, errDuration
 		case m[2] == "M":
-			return 0, errors.New("M may mean minutes or months: write m for minutes, or d for days")
+			return 0, errors.New("the unit M may mean minutes or months: write m for minutes, or d for days")
 		}
 		sum.Add(sum, scale(m[1], int64(timeUnits[strings.ToLower(m[2])])))
 		s = s[len(m[0]):]

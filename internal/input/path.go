@@ -43,7 +43,7 @@ func checkUnquoted(s string) error {
 	case quotes[first] != 0 || strings.HasSuffix(s, `"`):
 		return errors.New("has a stray quote: remove it")
 	case strings.ContainsFunc(s, unicode.IsControl):
-		return errors.New("has a control character: remove it")
+		return errControl
 	}
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Secret has the two readings of a password or a cluster secret.
@@ -30,21 +32,30 @@ func SecretOfVariable(name, content string, most int) Secret {
 }
 
 func newSecret(source, content, literal string, most int) Secret {
-	s := Secret{Source: source, Meant: literal, Literal: literal}
-	text := decode(content)
-	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && !isBlank(r) }) {
-		if strings.HasPrefix(content, "\xff\xfe") || strings.HasPrefix(content, "\xfe\xff") {
-			s.Meant, s.Err = "", fmt.Errorf("%s begins as UTF-16, but continues otherwise: save it as UTF-8", source)
-		}
-		return s // random bytes, of which each one counts
+	s := Secret{Source: source, Literal: literal}
+	var values []string
+	var err error
+	switch text := decode(content); {
+	case !strings.ContainsFunc(text, isControl):
+		values, err = secretValues(text, most)
+	case utf8.ValidString(text):
+		err = errors.New("has a control character, such as a colour code or a zero byte: remove it")
+	case strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff"):
+		err = errors.New("begins as UTF-16, but continues otherwise: save it as UTF-8")
+	default:
+		values = []string{literal} // random bytes, of which each one counts
 	}
-	values, err := secretValues(text, most)
 	s.Meant = strings.Join(values, "\n")
 	if err != nil {
 		s.Err = fmt.Errorf("%s %w", source, err)
 	}
 	return s
 }
+
+func isControl(r rune) bool { return r < ' ' && !isBlank(r) }
+
+// isHidden reports whether a reader would take a character for a blank, or not see it.
+func isHidden(r rune) bool { return r > unicode.MaxASCII && isBlank(r) }
 
 // secretValues returns the lines that are neither empty nor comments. A generated password may
 // begin with #, so a single word with # is a value if the text has no other.
@@ -62,6 +73,8 @@ func secretValues(text string, most int) ([]string, error) {
 			}
 		case !quoted && comment.MatchString(line):
 			return nil, fmt.Errorf("has a # after a blank in line %d: move a comment to a line of its own, or put the value in quotes", i+1)
+		case !quoted && strings.ContainsFunc(line, isHidden):
+			return nil, fmt.Errorf("has an invisible character in line %d, such as a no-break space: type the value again, or put it in quotes", i+1)
 		default:
 			values, lastValue = append(values, value), i+1
 		}

@@ -7,6 +7,7 @@ package input
 
 import (
 	"encoding/binary"
+	"errors"
 	"regexp"
 	"strings"
 	"unicode"
@@ -46,6 +47,17 @@ func Clean(s string) string {
 	s, _ = unquote(trim(s))
 	return s
 }
+
+// Word is [Clean] for a name or a keyword. It refuses a line end or another control character
+// within the value.
+func Word(s string) (string, error) {
+	if s = Clean(s); strings.ContainsFunc(s, unicode.IsControl) {
+		return "", errControl
+	}
+	return s, nil
+}
+
+var errControl = errors.New("has a control character: remove it")
 
 // encodings lists the wide encodings. The mark of UTF-32 begins like that of UTF-16, so it
 // comes first.

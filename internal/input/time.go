@@ -22,7 +22,7 @@ func Time(s string, now time.Time) (time.Time, error) {
 	if strings.EqualFold(s, "now") {
 		return now, nil
 	}
-	if age, err := Duration(strings.TrimSuffix(s, "ago")); err == nil {
+	if age, err := Duration(strings.TrimSuffix(s, "ago")); err == nil && s != "0" { // 0 may as well mean the beginning
 		if age < 0 {
 			return time.Time{}, errors.New("an age must not be negative")
 		}
