@@ -335,9 +335,9 @@ func TestDevRunsAGroup(t *testing.T) {
 				if err != nil {
 					continue
 				}
-				v, err := c.Do("INFO", "replication")
+				v, err := c.Do("INFO", "diskv")
 				c.Close()
-				if err == nil && strings.Contains(string(v.Str), "role:master") {
+				if err == nil && strings.Contains(string(v.Str), "consensus_role:leader") {
 					return true
 				}
 			}
