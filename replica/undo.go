@@ -44,6 +44,9 @@ const (
 	deletionPause = 20
 )
 
+// EventHoldsReplaced is the text of the event that a received snapshot has ended all holds.
+const EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
+
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver
 // calls it after the replay and before Start.
 func (r *Replica) RestoreHolds(stored []Hold) {
@@ -132,7 +135,7 @@ func (r *Replica) interruptHolds(loaded paxos.Slot, misleading bool) {
 	u := &r.snapshots.undo
 	u.gapless, u.noted = loaded, uint64(loaded)
 	if misleading && len(u.holds) > 0 {
-		r.warn("the leader's snapshot replaces the state before a mass deletion: other members may still have it", "snapshot", u.holds[0].Slot)
+		r.warn(EventHoldsReplaced, "snapshot", u.holds[0].Slot)
 		u.holds, r.out.Holds = nil, new([]Hold)
 	}
 }

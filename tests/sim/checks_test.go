@@ -141,6 +141,11 @@ func TestChecksBite(t *testing.T) {
 			want: "replay",
 		},
 		{
+			name:  "a hold that is not stored",
+			wreck: func(o *replica.Output) { o.Holds = nil },
+			want:  "cannot undo the mass deletion",
+		},
+		{
 			name: "a vote of a member that has lost its disk",
 			wreck: func(o *replica.Output) {
 				for i, e := range o.Messages {

@@ -29,6 +29,8 @@ type disk struct {
 	log       *logDir
 	snapshots map[paxos.Slot][]byte // complete files
 	partial   partialFile           // the newest partly received file
+	holds     []replica.Hold
+	owed      []deletion // see checkOwed
 
 	queue   []write // log writes that are not durable yet
 	syncing bool
@@ -46,6 +48,7 @@ type partialFile struct {
 type logDir struct {
 	id       uint64
 	segments []segment
+	dropped  paxos.Slot // the highest slot in a dropped segment
 }
 
 // segment is a part of the log that is dropped as a whole. It begins with the hard state
@@ -143,10 +146,12 @@ func (d *disk) carryOut(wr write) {
 	if wr.drop != 0 {
 		n := 0
 		for n < len(log.segments)-1 && log.segments[n].last <= wr.drop {
+			log.dropped = max(log.dropped, log.segments[n].last)
 			n++
 			d.w.mark("log dropped")
 		}
 		log.segments = log.segments[n:]
+		d.checkOwed()
 	}
 }
 
@@ -257,13 +262,14 @@ func (d *disk) storeSnapshot(h replica.SnapshotHeader, file []byte) replica.Snap
 	return replica.SnapshotInfo{Slot: h.Slot, Digest: sha256.Sum256(file), Size: int64(len(file))}
 }
 
-// dropSnapshots removes the files below slot s.
+// dropSnapshots removes the files below slot s that have no hold.
 func (d *disk) dropSnapshots(s paxos.Slot) {
 	for slot := range d.snapshots {
-		if slot < s {
+		if slot < s && !slices.ContainsFunc(d.holds, func(h replica.Hold) bool { return h.Slot == slot }) {
 			delete(d.snapshots, slot)
 		}
 	}
+	d.checkOwed()
 	if d.partial.info.Slot <= s {
 		d.partial = partialFile{}
 	}

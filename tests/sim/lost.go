@@ -45,13 +45,14 @@ func (d *disk) wipe() {
 	d.syncing, d.stale, d.fork = false, false, false
 	d.queue, d.log, d.partial, d.peers = nil, nil, partialFile{}, nil
 	d.snapshots = make(map[paxos.Slot][]byte)
+	d.holds, d.owed = nil, nil
 	d.node.bySnap = false
 	d.w.check.members[d.node.id] = memberFacts{}
 }
 
 // copy returns a copy of the disk's content.
 func (d *disk) copy() *diskCopy {
-	c := &diskCopy{id: d.id, log: &logDir{id: d.log.id}, peers: d.peers, snapshots: maps.Clone(d.snapshots)}
+	c := &diskCopy{id: d.id, log: &logDir{id: d.log.id, dropped: d.log.dropped}, peers: d.peers, snapshots: maps.Clone(d.snapshots)}
 	for _, s := range d.log.segments {
 		c.log.segments = append(c.log.segments, segment{records: slices.Clone(s.records), last: s.last})
 	}

@@ -51,6 +51,9 @@ type machine struct {
 	work      int64  // see cost
 	limit     int64  // on memory
 	deviation uint64 // see miscompute
+
+	unsaved  int64    // work of the commands since the last image
+	deletion deletion // the last mass deletion
 }
 
 // Effects implements replica.Witnessed. The call ends a slot, so the observer compares its
@@ -115,7 +118,8 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
 	m.commands++
-	m.cost(command)
+	m.unsaved += m.cost(command)
+	m.noteDeletion(command)
 	m.mix(hash(command))
 	start := len(dst)
 	dst = m.state.Apply(dst, command)
@@ -140,6 +144,7 @@ func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 
 // Image implements replica.StateMachine.
 func (m *machine) Image() replica.Image {
+	m.unsaved = 0
 	i := &image{slot: m.slot, logTime: m.logTime, history: m.history}
 	if m.masters != nil {
 		i.Image = m.masters.Image()

@@ -45,6 +45,8 @@ type node struct {
 	mover   *migrate.Mover  // migrates shards; nil without shardmasters
 	census  *migrate.Census // of a shardmaster
 
+	deletions []deletion // executed, and not yet owed by the disk
+
 	frozen   bool // the process stands still together with its monotonic clock
 	frozenAt time.Duration
 	image    *diskCopy // an earlier copy of the disk
@@ -101,7 +103,8 @@ func (n *node) start() {
 	id.BootID = n.dice.Uint64()
 	n.disk.store(id)
 
-	n.opts = n.drawOptions()
+	n.opts, n.deletions = n.drawOptions(), nil
+	n.opts.UndoTime = w.plan.replica.UndoTime
 	rep, err := n.load(id)
 	if err != nil {
 		n.refused(err)
@@ -115,11 +118,14 @@ func (n *node) start() {
 		n.census = migrate.NewCensus()
 	default:
 	}
+	rep.RestoreHolds(n.disk.holds)
 	rep.Start(n.clock.read(w.now))
 	n.observe()
 	w.printf("member %d starts, boot %d: %s", n.id, id.Boot, n.describe())
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
-	n.perform(rep.Output())
+	out := rep.Output()
+	n.forgiveDeletions(false)
+	n.perform(out)
 }
 
 // load returns a replica with the snapshot and the log of the disk.
@@ -220,6 +226,7 @@ func (n *node) step() {
 	n.resources.LeastDisk = leastDisk
 	n.rep.SetResources(n.resources)
 	n.rep.Tick(n.clock.read(w.now))
+	n.forgiveDeletions(false)
 	for _, in := range inputs {
 		in(n.rep)
 	}

@@ -34,6 +34,7 @@ func (n *node) perform(out replica.Output) {
 	add(out.Identity != nil, func() { n.storeIdentity(*out.Identity) })
 	add(out.Peers != nil, func() { n.storePeers(out.Peers) })
 	add(len(out.LogReads) > 0, func() { each(out.LogReads, n.readLog) })
+	add(out.Holds != nil || len(n.deletions) > 0, func() { n.storeHolds(out.Holds) })
 	add(out.Roll, func() { n.disk.ask(write{roll: true}) })
 	add(out.Snapshot != nil, func() { n.takeSnapshot(out.Snapshot) })
 	add(len(out.SnapshotReads) > 0, func() { each(out.SnapshotReads, n.readSnapshot) })

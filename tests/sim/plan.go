@@ -20,6 +20,7 @@ type plan struct {
 	wallOff time.Duration // error of one member's wall clock
 
 	heavy      uint64  // one in so many commands takes long; 0: none
+	massive    uint64  // one in so many commands is a mass deletion; 0: none
 	ownOptions float64 // probability that a process has other options than the rest
 	bandwidth  int     // of a link in bytes a second; 0: no limit
 
@@ -114,7 +115,7 @@ func newPlan(d dice) plan {
 		p.replica.MaxQueueBytes = 100 + d.IntN(400)
 	}
 	if d.chance(0.2) {
-		p.replica.SnapshotMinBytes = 1 << 20 // no snapshots, and so long replays
+		p.replica.SnapshotMinBytes = 1 << 30 // no snapshots, and so long replays
 	}
 	if d.chance(0.2) {
 		p.value = 400 + d.IntN(1000)
@@ -171,6 +172,10 @@ func (p *plan) drawResources(d dice) {
 	}
 	if d.chance(0.3) {
 		p.bandwidth = 16 << 10 << d.IntN(6)
+	}
+	p.replica.UndoTime = p.replica.RequestTimeout
+	if d.chance(0.3) {
+		p.massive = 8 << d.IntN(5)
 	}
 }
 

@@ -7,13 +7,15 @@ import (
 	"diskv/replica"
 )
 
-// cost adds the time of a command or query to the machine's work, in ns. A heavy command is
-// heavy on every member.
-func (m *machine) cost(command []byte) {
+// cost adds the time of a command or query to the machine's work, and returns it, in ns. A
+// heavy command is heavy on every member.
+func (m *machine) cost(command []byte) (work int64) {
 	w := m.node.w
 	if !w.calm && w.plan.heavy > 0 && hash(command)%w.plan.heavy == 0 {
-		m.work += int64(w.plan.heavyTime())
+		work = int64(w.plan.heavyTime())
 	}
+	m.work += work
+	return work
 }
 
 func (p *plan) heavyTime() time.Duration { return p.replica.ElectionTimeout / 4 }
@@ -27,6 +29,8 @@ func (n *node) turn() replica.Output {
 	m := n.machine()
 	before := m.work
 	out := n.rep.Output()
+	n.forgiveDeletions(false)
+	n.checkUnsavedWork(new(n.rep.Status()))
 	took := time.Duration(m.work - before)
 	if took > time.Duration(n.opts.TurnWork)+n.w.plan.heavyTime() {
 		n.w.fail("member %d works for %v without a heartbeat", n.id, took)
