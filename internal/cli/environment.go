@@ -51,10 +51,7 @@ var foreignVariable = regexp.MustCompile(`^DISKV_(VERSION|IMAGE)$|_SERVICE_(HOST
 // WarnOfVariables warns of each variable that resembles one of diskv, but belongs to none of the
 // settings. It never shows a value, which may be a password.
 func (p *Program) WarnOfVariables(settings []string, env func(string) (string, bool)) {
-	var known []string
-	for _, s := range settings {
-		known = append(known, variable(s))
-	}
+	known, ofServer := variables(settings), variables(ServerSettings)
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		value, set := env(name)
@@ -62,12 +59,19 @@ func (p *Program) WarnOfVariables(settings []string, env func(string) (string, b
 		switch {
 		case !set || !strings.HasPrefix(meant, variablePrefix) || slices.Contains(known, name):
 		case foreignVariable.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.HasPrefix(value, "tcp://"):
-		case slices.ContainsFunc(ServerSettings, func(s string) bool { return variable(s) == name }):
+		case slices.Contains(ofServer, name):
 			p.Warnf("environment variable %s has no effect on this command: remove it", name)
 		default:
-			p.Warnf("environment variable %q is unknown and has no effect: %s", name, suggest(meant, known))
+			p.Warnf("environment variable %q is unknown and has no effect: %s", name, suggest(meant, slices.Concat(known, ofServer)))
 		}
 	}
+}
+
+func variables(settings []string) (names []string) {
+	for _, s := range settings {
+		names = append(names, variable(s))
+	}
+	return names
 }
 
 // suggest names the known variable that is nearest to name, if any is near.

@@ -77,7 +77,7 @@ func TestUnknownVariablesWarn(t *testing.T) {
 	}
 	var got []string
 	p := Program{OnWarning: func(text string) { got = append(got, strings.TrimPrefix(text, "environment variable ")) }}
-	p.WarnOfVariables([]string{"dir", "peers", "password"}, func(name string) (string, bool) {
+	p.WarnOfVariables([]string{"dir", "user", "password"}, func(name string) (string, bool) {
 		value, ok := vars[name]
 		return value, ok
 	})
