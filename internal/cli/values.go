@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -120,10 +121,12 @@ func (p *Program) readInput(cmd *cobra.Command) {
 	}
 }
 
+// flagInUse matches a flag and its placeholder in a usage line.
+var flagInUse = regexp.MustCompile(` --\S+( [A-Z]\S*)?`)
+
 // readArguments replaces the arguments in place. The last placeholder may repeat.
 func (p *Program) readArguments(cmd *cobra.Command, args []string) error {
-	use, _, _ := strings.Cut(cmd.Use, " --")
-	placeholders := strings.Fields(use)[1:]
+	placeholders := strings.Fields(flagInUse.ReplaceAllString(cmd.Use, ""))[1:]
 	for i, typed := range args {
 		if len(placeholders) == 0 {
 			break

@@ -14,7 +14,7 @@ import (
 // parse runs a command with each kind of flag, and returns its values and its standard error.
 func parse(t *testing.T, args ...string) (values map[string]string, stderr string) {
 	t.Helper()
-	cmd := &cobra.Command{Use: "copy KEY DIR... --to LOCATION", Args: Arguments(0, -1)}
+	cmd := &cobra.Command{Use: "copy --to LOCATION KEY DIR...", Args: Arguments(0, -1)}
 	f := cmd.Flags()
 	f.String("to", "", "`location` of the copy")
 	f.String("key", "", "only this `key`")
