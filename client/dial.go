@@ -216,7 +216,7 @@ func (n *network) admit(ctx context.Context, c *conn, question bool) error {
 		return err
 	}
 	if !c.proven.Load() && !question && !n.trust.isGiven(c.addr) {
-		return fmt.Errorf("%w, or one of both groups has not formed yet", ErrOtherCluster)
+		return fmt.Errorf("%w, or it or the given member has no cluster id yet", ErrOtherCluster)
 	}
 	return nil
 }

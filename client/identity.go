@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,10 +20,6 @@ const (
 	serviceMasters = "shardmaster"
 )
 
-// firstLevel is the feature level of release 0.1, whose servers name themselves only after
-// a login.
-const firstLevel = "0.1"
-
 // place is the position of a member in its cluster. Group 0 is the shardmasters.
 type place struct{ group, member uint64 }
 
@@ -36,7 +33,8 @@ type identity struct {
 	placed  bool   // place is known
 	place
 
-	// old marks a server of release 0.1. All other fields come from [identity.examine].
+	// old marks a server of release 0.1, which names itself only after a login. All other
+	// fields come from [identity.examine].
 	old bool
 	// examined means that groups is known.
 	examined bool
@@ -150,6 +148,14 @@ func (id *identity) deduce(n namedMember, size int) {
 // forming reports whether the server has no group yet, and so no data.
 func (id *identity) forming() bool {
 	return id.cluster == 0 && (id.placed || id.service == "")
+}
+
+// nameless reports whether the server has no id that another one could share.
+func (id *identity) nameless() bool { return id.forming() && id.masters == 0 }
+
+// upgraded reports whether release 0.1 can no longer be part of the server's cluster.
+func (id *identity) upgraded() bool {
+	return !id.old && !id.forming() && !slices.Contains([]string{"", "0.0", "0.1"}, id.level)
 }
 
 func (id *identity) String() string {

@@ -68,10 +68,10 @@ func (t *trust) plain() bool {
 func (t *trust) judge(addr string, id *identity) (standing, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.isGiven(addr) && (t.anchor == nil || t.anchor.forming()) {
+	if t.isGiven(addr) && (t.anchor == nil || t.anchor.nameless()) {
 		anchor := *id
 		t.anchor = &anchor
-		if id.forming() {
+		if id.nameless() {
 			return unproven, nil
 		}
 		t.record(addr, id)
@@ -100,7 +100,7 @@ func (t *trust) judgeOld(addr string) error {
 	defer t.mu.Unlock()
 	switch a := t.anchor; {
 	case a == nil || a.forming():
-	case !a.old && a.level != firstLevel:
+	case a.upgraded():
 		return t.refuse(addr, "release 0.1, which cannot run feature level "+a.level)
 	case a.service == servicePlain && a.size == 1 && !t.isGiven(addr):
 		return fmt.Errorf("%w, or cannot prove otherwise: use %s", ErrOtherCluster, t.given[0])
@@ -136,8 +136,8 @@ func (t *trust) record(addr string, id *identity) {
 	if id.masters != 0 {
 		t.ids[id.masters], t.anchor.masters = true, id.masters
 	}
-	if !id.old && id.level != firstLevel {
-		t.anchor.old, t.anchor.level = false, id.level
+	if id.upgraded() {
+		t.anchor.level = id.level
 	}
 	if t.isGiven(addr) {
 		t.proven[addr] = true

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/inproc"
 )
@@ -199,6 +200,28 @@ func TestRedirectToAnotherClusterIsNotFollowed(t *testing.T) {
 		require.NoError(t, err)
 		s.Close()
 	})
+}
+
+func TestFormingGroupLeadsToItsShardmasters(t *testing.T) {
+	t.Parallel()
+	masters := inproc.StartShardmasters(t, 1)
+	g := inproc.New(t, 1, func(o *server.Options) {
+		o.Service, o.Shardmasters, o.Bootstrap = paxos.ServiceSharded, masters.Addrs, false
+	})
+	g.Run(0)
+	c := openWith(t, client.Options{FailFast: true}, g.Addrs...)
+	require.Eventually(t, func() bool {
+		if _, err := c.Groups(patiently(t)); err != nil {
+			return false
+		}
+		s, err := c.OpenShardmaster(patiently(t), masters.Addrs...)
+		if err != nil {
+			return false
+		}
+		defer s.Close()
+		_, err = s.Newest(briefly(t))
+		return err == nil
+	}, patience, 10*time.Millisecond)
 }
 
 func TestRedisGetsNoPassword(t *testing.T) {

@@ -106,9 +106,11 @@ func (t *topRun) next(ctx context.Context) (*topFrame, error) {
 	defer cancel()
 	seeds, before := t.app.addrs(), []member(nil)
 	if t.last != nil {
-		seeds, before = nil, t.last.status.reachable()
+		before = t.last.status.reachable()
 		for _, m := range t.last.status.Groups[0].Members { // the member in --addr may fail
-			seeds = append(seeds, m.Address)
+			if !slices.Contains(seeds, m.Address) {
+				seeds = append(seeds, m.Address)
+			}
 		}
 	}
 	s, err := t.app.gather(ctx, seeds)
