@@ -88,6 +88,7 @@ func TestNullsOnTheWire(t *testing.T) {
 func TestConnectionCommands(t *testing.T) {
 	g := startGroup(t, 1)
 	c := g.dial(0)
+	require.Equal(t, "OK", c.do("CONFIG SET standalone-replies no")) // for CLUSTER KEYSLOT
 	for line, want := range map[string]string{
 		"PING hello":                `"hello"`,
 		"PING a b":                  "-ERR wrong number of arguments for 'ping' command",

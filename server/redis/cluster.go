@@ -10,8 +10,10 @@ import (
 	"diskv/shard"
 )
 
+const clusterName = "cluster"
+
 // clusterHandlers implement CLUSTER.
-var clusterHandlers = container(&kv.Spec{Name: "cluster", Arity: -2, Flags: kv.Stale, Group: "cluster", Since: "3.0.0",
+var clusterHandlers = container(&kv.Spec{Name: clusterName, Arity: -2, Flags: kv.Stale, Group: "cluster", Since: "3.0.0",
 	Complexity: "O(N) where N is the number of members", Summary: "Describes the cluster."}, nil, clusterSubcommands()...)
 
 func clusterSubcommands() []subcommand {

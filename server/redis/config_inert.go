@@ -41,6 +41,9 @@ var inertSettings = []setting{
 	inert("rdbcompression", "yes", noOrYes),
 	inert("repl-backlog-size", "1048576", anySize),
 	inert("repl-ping-replica-period", "10", anyCount).or("repl-ping-slave-period"),
+	inert("replica-priority", "100", anyCount).or("slave-priority"),
+	inert("replica-read-only", "yes", noOrYes).or("slave-read-only"),
+	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
 	inert("stop-writes-on-bgsave-error", "no", noOrYes),
 	{name: "save", get: inertValue("save", ""), set: func(srv *Server, value []byte) (func(), string) {
 		if len(value) > maxName {

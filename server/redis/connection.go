@@ -33,6 +33,8 @@ var connectionHandlers = []handler{
 		Summary: "Allows reads of a follower, which may lag."}, readOnly},
 	{&kv.Spec{Name: "readwrite", Arity: 1, Flags: kv.InConnection | kv.Loading | kv.Stale | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
 		Summary: "Takes READONLY back."}, readWrite},
+	{&kv.Spec{Name: "asking", Arity: 1, Flags: kv.InConnection | kv.Fast, Group: "cluster", Since: "3.0.0", Complexity: "O(1)",
+		Summary: "Has no effect, because a shard moves as a whole."}, inCluster(asking)},
 	{&kv.Spec{Name: "diskv.forwarded", Arity: 1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Tells that another member forwards its clients' commands on this connection."}, forwarded},
 }
@@ -145,7 +147,7 @@ func hello(c *client, args [][]byte) {
 	if c.state.resp3 {
 		proto = 3
 	}
-	if c.server.router.View().Leading {
+	if c.server.router.View().Leading || c.server.standalone() {
 		role = "master"
 	}
 	out := resp.AppendMap(nil, 7)
@@ -177,8 +179,11 @@ func (srv *Server) redisMode() string {
 	return "standalone"
 }
 
+func asking(c *client, _ [][]byte) { c.ok() }
+
 // readOnly implements READONLY: from now on a follower answers reads from its applied
-// state.
+// state. A group accepts it also with standalone-replies, because a client asks for stale
+// reads with it, and deduces no topology from the answer.
 func readOnly(c *client, _ [][]byte) { c.allowStale(true) }
 
 func readWrite(c *client, _ [][]byte) { c.allowStale(false) }

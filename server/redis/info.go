@@ -108,7 +108,11 @@ func infoServer(w *strings.Builder, srv *Server, _ node.Status) {
 
 func infoClients(w *strings.Builder, srv *Server, _ node.Status) {
 	field(w, "connected_clients", srv.metrics.Clients.Load())
-	field(w, "cluster_connections", connectedPeers(srv))
+	peers := 0
+	if !srv.standalone() {
+		peers = connectedPeers(srv)
+	}
+	field(w, "cluster_connections", peers)
 	field(w, "maxclients", srv.maxClients.Load())
 	field(w, "maxclients_lacking_files", int64(srv.opts.MaxClients)-fittingClients(int64(srv.opts.MaxClients)))
 	field(w, "blocked_clients", srv.blocked.Load())
@@ -183,8 +187,15 @@ func infoReplication(w *strings.Builder, srv *Server, s node.Status) {
 	defer func() {
 		field(w, "master_failover_state", "no-failover")
 		field(w, "master_replid", srv.ownID())
+		field(w, "master_replid2", strings.Repeat("0", len(srv.ownID())))
 		field(w, "master_repl_offset", s.Commit)
+		field(w, "second_repl_offset", -1)
+		field(w, "repl_backlog_active", 0)
 	}()
+	if srv.standalone() {
+		infoLoneMaster(w)
+		return
+	}
 	if leading {
 		field(w, "role", "master")
 		srv.infoFollowers(w, s)

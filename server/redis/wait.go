@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 	"time"
@@ -60,16 +61,20 @@ func waitAOF(c *client, args [][]byte) {
 }
 
 // awaitFollowers waits until want followers durably hold all writes of this connection,
-// or until the timeout. It returns their number. It fails on a follower, which does not
-// know the state of the others.
+// or until the timeout. It returns their number. A follower asks its leader if it poses as
+// a standalone Redis, and otherwise fails as a replica of Redis does.
 func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok bool) {
 	var slot paxos.Slot
 	_ = c.server.node.Do(func(r *replica.Replica) { // followersWith reports the end of the node
 		s := r.Status()
 		slot = c.written(&s)
 	})
+	away := remoteCount{server: c.server, known: int64(len(c.server.opts.Peers) / 2)}
 	c.waitWhile(timeout, func() bool {
 		n, ok = c.server.followersWith(slot)
+		if !ok && c.server.standalone() {
+			n, ok = away.followers(want), true
+		}
 		return !ok || n >= want || c.executing // as in Redis, nothing waits in a transaction
 	})
 	if !ok {
@@ -101,6 +106,40 @@ func (srv *Server) followersWith(slot paxos.Slot) (count int64, leading bool) {
 		}
 	})
 	return count, leading && err == nil
+}
+
+// remoteCount counts at a follower the copies of all writes before a WAIT.
+type remoteCount struct {
+	server *Server
+	slot   int64 // the leader's commit index in its first answer
+	known  int64 // at first the followers of a majority, which has every answered write
+}
+
+// leaderPatience limits a question of WAIT to the leader, and so its delay beyond the timeout.
+const leaderPatience = 250 * time.Millisecond
+
+// followers returns the number of followers that are known to hold the writes. Below want,
+// it updates the number from the offsets in the leader's ROLE.
+func (r *remoteCount) followers(want int64) int64 {
+	if r.known >= want {
+		return r.known
+	}
+	role := r.server.router.QueryLeader(leaderPatience, arguments("ROLE")).Elems
+	if len(role) != 3 { // no answer, or that of a follower
+		return r.known
+	}
+	r.slot = cmp.Or(r.slot, role[1].Int)
+	var count int64
+	for _, follower := range role[2].Elems {
+		if len(follower.Elems) != 3 {
+			continue
+		}
+		if offset, ok := resp.ParseInt(follower.Elems[2].Str); ok && offset >= r.slot {
+			count++
+		}
+	}
+	r.known = max(r.known, count)
+	return r.known
 }
 
 // gone reports whether either side has closed the connection, even if unread bytes

@@ -1,0 +1,25 @@
+package redis
+
+import "strings"
+
+// standalone reports whether the member answers probes as a standalone Redis does. Clients
+// deduce the topology from them, and must see one server. Pollers call it, so it must not
+// block.
+func (srv *Server) standalone() bool {
+	return !srv.clustered() && srv.router.View().StandaloneReplies
+}
+
+// hideCluster gives every valid subcommand of CLUSTER the refusal of a standalone Redis. As
+// in Redis, a transaction queues it, and reports the error in its result.
+func (c *client) hideCluster(cmd *command) {
+	if cmd.Spec != nil && cmd.Named.Name == clusterName && !c.forwarded && c.server.standalone() {
+		cmd.handler = &namedHandler{clusterName + "|" + cmd.Spec.Name, func(c *client, _ [][]byte) { c.fail(errNoCluster) }}
+	}
+}
+
+// infoLoneMaster writes the replication section of a Redis without replicas. A client would
+// otherwise open connections of its own to them, which reorder its commands.
+func infoLoneMaster(w *strings.Builder) {
+	field(w, "role", "master")
+	field(w, "connected_slaves", 0)
+}
