@@ -60,6 +60,7 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	if c.tx.open && cmd.Spec == selectSpec && !srv.clustered() {
 		cmd.handler = nil
 	}
+	c.hideCluster(cmd)
 	req := &cmd.req
 	switch {
 	case cmd.handler != nil:
