@@ -45,6 +45,7 @@ var inertSettings = []setting{
 	inert("replica-read-only", "yes", noOrYes).or("slave-read-only"),
 	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
 	inert("stop-writes-on-bgsave-error", "no", noOrYes),
+	{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
 	{name: "save", get: inertValue("save", ""), set: func(srv *Server, value []byte) (func(), string) {
 		if len(value) > maxName {
 			return nil, "argument is too long"

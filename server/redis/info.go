@@ -256,6 +256,7 @@ func infoDiskv(w *strings.Builder, srv *Server, s node.Status) {
 		field(w, "leader_address", srv.router.PeerAddr(s.Leader))
 	}
 	field(w, "ballot", s.Ballot)
+	field(w, "read_mode", "quorum") // the release before 0.1 also had "lease"
 	field(w, "slot_commit", s.Commit)
 	field(w, "slot_applied", s.Applied)
 	field(w, "slot_last", s.Last)
@@ -278,6 +279,8 @@ func infoDiskv(w *strings.Builder, srv *Server, s node.Status) {
 		field(w, "shards_awaited", s.Awaited)
 		field(w, "migrations_incoming", s.Incoming)
 		field(w, "migrations_outgoing", s.Outgoing)
+		field(w, "handovers_incoming", s.Incoming) // the names of the release before 0.1
+		field(w, "handovers_outgoing", s.Outgoing)
 	case paxos.ServicePlain:
 		field(w, "sessions", s.Sessions)
 	}
