@@ -22,6 +22,7 @@ type report struct {
 	Group   uint64 `json:"group"`
 	Member  int    `json:"member"`
 	Address string `json:"address"`
+	Read    string `json:"read"` // always "quorum"; the release before 0.1 also had "lease"
 
 	Ready         bool    `json:"ready"`
 	Why           string  `json:"why,omitempty"`
@@ -176,7 +177,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 		Time: time.Now().UnixMilli(), Version: release.Version, Uptime: m.node.Uptime().Seconds(),
 		Cluster: fmt.Sprint(id.Cluster), Service: id.Service.String(), Group: uint64(id.Group), Member: int(id.Index),
 		Address: m.router.Addr(),
-		Ready:   s.Ready, Why: s.Why, Role: s.Role, Phase: id.Phase.String(), Ballot: s.Ballot.String(),
+		Ready:   s.Ready, Why: s.Why, Role: s.Role, Phase: id.Phase.String(), Ballot: s.Ballot.String(), Read: "quorum",
 		Elections: s.Elections, LeaderChanges: s.LeaderChanges,
 		Queued: s.Queued, Undecided: s.Undecided,
 		Keys: s.Keys, Expires: s.Expires, Sessions: s.Sessions, Clients: m.metrics.Clients.Load(),
