@@ -14,19 +14,12 @@ import (
 // recorded lists the releases in testdata. A test fails if the data of one is missing.
 var recorded = []string{"0.1"}
 
-func eachRelease(t *testing.T, test func(t *testing.T, dir string)) {
-	t.Helper()
-	for _, name := range recorded {
-		t.Run(name, func(t *testing.T) { test(t, filepath.Join("testdata", name)) })
-	}
-}
-
 func TestGoldenLogReplaysExactly(t *testing.T) {
-	eachRelease(t, func(t *testing.T, dir string) {
-		files, _ := filepath.Glob(filepath.Join(dir, "log", "*.gz"))
+	for _, name := range recorded {
+		files, _ := filepath.Glob(filepath.Join("testdata", name, "log", "*.gz"))
 		require.NotEmpty(t, files)
 		for _, file := range files {
-			t.Run(strings.TrimSuffix(filepath.Base(file), ".gz"), func(t *testing.T) {
+			t.Run(name+"/"+strings.TrimSuffix(filepath.Base(file), ".gz"), func(t *testing.T) {
 				t.Parallel()
 				f, err := os.Open(file)
 				require.NoError(t, err)
@@ -39,5 +32,5 @@ func TestGoldenLogReplaysExactly(t *testing.T) {
 				}
 			})
 		}
-	})
+	}
 }

@@ -62,7 +62,9 @@ func requireNames(t *testing.T, dir string, today []string) {
 func TestFlagsAndVariablesStillExist(t *testing.T) {
 	today, err := site.ProgramNames(t.Context(), programs(t))
 	require.NoError(t, err)
-	eachRelease(t, func(t *testing.T, dir string) { requireNames(t, filepath.Join(dir, "programs"), today) })
+	for _, name := range recorded {
+		requireNames(t, filepath.Join("testdata", name, "programs"), today)
+	}
 }
 
 // opened is a copy of a site in the working directory.
@@ -79,18 +81,18 @@ type opened struct {
 func eachSite(t *testing.T, test func(*opened)) {
 	t.Helper()
 	p := programs(t)
-	eachRelease(t, func(t *testing.T, dir string) {
+	for _, name := range recorded {
 		for _, s := range site.All {
-			t.Run(s.Name, func(t *testing.T) {
-				recording, err := filepath.Abs(filepath.Join(dir, "sites", s.Name))
+			t.Run(name+"/"+s.Name, func(t *testing.T) {
+				recording, err := filepath.Abs(filepath.Join("testdata", name, "sites", s.Name))
 				require.NoError(t, err)
 				t.Chdir(t.TempDir())
 				out, err := exec.Command("tar", "--no-same-owner", "-xzf", filepath.Join(recording, "files.tar.gz")).CombinedOutput()
 				require.NoError(t, err, "%s", out)
-				test(&opened{Site: s, t: t, programs: p, release: filepath.Base(dir), dir: recording})
+				test(&opened{Site: s, t: t, programs: p, release: name, dir: recording})
 			})
 		}
-	})
+	}
 }
 
 func TestToolsRebuildTheRecordedStates(t *testing.T) {

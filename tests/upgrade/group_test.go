@@ -32,8 +32,8 @@ func startGroup(t *testing.T, p process.Programs, o process.Options) *group {
 	o.Dir, o.Binary, o.Password, o.BootstrapOnce = g.dir, p.Server(), password, true
 	o.Args = []string{"--archive", g.archive, "--snapshot-min-bytes", "50000"}
 	g.Group = process.StartGroup(t, o)
-	g.do(g.Members[0], "ACL", "SETUSER", appUser, "on", ">"+appPassword, "~{app*", "+@all", "-@admin")
-	g.session = g.do(g.Members[0], "DISKV.SESSION")
+	send(g.t, g.Members[0], "ACL", "SETUSER", appUser, "on", ">"+appPassword, "~{app*", "+@all", "-@admin")
+	g.session = send(g.t, g.Members[0], "DISKV.SESSION")
 	require.NoError(t, g.Converged(t.Context()))
 	for _, m := range g.Members {
 		c := &plainClient{t: t, member: m}
@@ -43,14 +43,15 @@ func startGroup(t *testing.T, p process.Programs, o process.Options) *group {
 	return g
 }
 
-func (g *group) do(m *process.Member, command ...string) string {
-	g.t.Helper()
+// send returns the reply to a command that must succeed.
+func send(t *testing.T, m *process.Member, command ...string) string {
+	t.Helper()
 	c, err := m.Dial()
-	require.NoError(g.t, err)
+	require.NoError(t, err)
 	defer c.Close()
 	c.Timeout = process.Patience
 	v, err := c.Do(command...)
-	require.NoError(g.t, err, "%q at %s", command, m.Name)
+	require.NoError(t, err, "%q at %s", command, m.Name)
 	return text(v)
 }
 
@@ -62,9 +63,9 @@ func (g *group) run(p process.Programs, line string, more ...string) string {
 }
 
 // control runs diskvctl against the group.
-func (g *group) control(p process.Programs, line string) string {
+func (g *group) control(p process.Programs, line string) {
 	g.t.Helper()
-	return g.run(p, "diskvctl "+line, "--password-file", filepath.Join(g.dir, "password"), "--addr", strings.Join(g.Public, ","))
+	g.run(p, "diskvctl "+line, "--password-file", filepath.Join(g.dir, "password"), "--addr", strings.Join(g.Public, ","))
 }
 
 // use changes a session, a user, a setting and a library at one member, and checks the
@@ -74,13 +75,13 @@ func (g *group) use(at *process.Member) {
 	g.steps++
 	step := strconv.Itoa(g.steps)
 	once := []string{"DISKV.ONCE", "once", g.session, step, "INCR", "once"}
-	g.do(at, once...)
-	g.do(at, "ACL", "SETUSER", "visitor", "reset", "on", ">password-"+step, "~once", "+get")
-	g.do(at, "CONFIG", "SET", "lfu-log-factor", step)
-	g.do(at, "FUNCTION", "LOAD", "REPLACE", "#!lua name=steps\nredis.register_function('step', function() return "+step+" end)")
+	send(g.t, at, once...)
+	send(g.t, at, "ACL", "SETUSER", "visitor", "reset", "on", ">password-"+step, "~once", "+get")
+	send(g.t, at, "CONFIG", "SET", "lfu-log-factor", step)
+	send(g.t, at, "FUNCTION", "LOAD", "REPLACE", "#!lua name=steps\nredis.register_function('step', function() return "+step+" end)")
 	for _, m := range g.Members {
-		require.Equal(g.t, step, g.do(m, once...))
-		require.Equal(g.t, step, g.do(m, "FCALL", "step", "0"))
+		require.Equal(g.t, step, send(g.t, m, once...))
+		require.Equal(g.t, step, send(g.t, m, "FCALL", "step", "0"))
 		require.NoError(g.t, process.Await(g.t.Context(), "the new password", func() error {
 			c, err := process.DialAs(m.Addr, "visitor", "password-"+step)
 			if err != nil {
@@ -108,7 +109,7 @@ func (g *group) followersFirst() []*process.Member {
 func (g *group) replace(m *process.Member, p process.Programs) {
 	g.t.Helper()
 	c := g.clients[m.Index]
-	g.do(m, "SAVE")
+	send(g.t, m, "SAVE")
 	c.awaitRounds()
 	c.stop()
 	status, err := m.Stop(process.Patiently(g.t))

@@ -66,7 +66,7 @@ func (g *group) finish(old, present process.Programs) {
 	g.control(present, "upgrade finish")
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level", release.Current.String()))
 	g.use(g.Members[0])
-	g.do(g.Members[0], "SAVE") // the others may have the level only in their logs
+	send(t, g.Members[0], "SAVE") // the others may have the level only in their logs
 	g.stop()
 	for _, m := range g.Members {
 		before := golden.Tree(t, m.Dir)

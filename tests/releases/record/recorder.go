@@ -99,12 +99,11 @@ func (r *recorder) do(line string, more ...string) []byte {
 
 // expect is like do for a reply with a known beginning. It ensures that a chapter reaches
 // the case that it describes.
-func (r *recorder) expect(prefix, line string, more ...string) []byte {
+func (r *recorder) expect(prefix, line string, more ...string) {
 	reply := r.do(line, more...)
 	if !bytes.HasPrefix(reply, []byte(prefix)) {
 		log.Panicf("%.200s: got %.200q, want %q", line, reply, prefix)
 	}
-	return reply
 }
 
 // repeat executes the body of a Lua loop for i from 1 to n. The log stays small that way.

@@ -3,7 +3,6 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
-	"strings"
 	"time"
 
 	"diskv/kv"
@@ -11,10 +10,10 @@ import (
 
 func hashOf(password string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(password))) }
 
-func (r *recorder) as(user, line string, more ...string) []byte {
+func (r *recorder) as(user, line string) {
 	defer func(before string) { r.stamp.User = before }(r.stamp.User)
 	r.stamp.User = user
-	return r.do(line, more...)
+	r.do(line)
 }
 
 func recordUsers(r *recorder) {
@@ -49,9 +48,9 @@ func recordUsers(r *recorder) {
 }
 
 // once executes an operation of a session.
-func (r *recorder) once(id kv.SessionID, seq uint64, prefix, line string, more ...string) {
+func (r *recorder) once(id kv.SessionID, seq uint64, prefix, line string) {
 	r.stamp.Session, r.stamp.Seq = id, seq
-	r.expect(prefix, line, more...)
+	r.expect(prefix, line)
 	r.stamp.Session, r.stamp.Seq = kv.SessionID{}, 0
 }
 
@@ -136,7 +135,7 @@ func recordKeptReplies(r *recorder) {
 	r.next.MemoryLimit = 16 << 20
 	for range 3 {
 		r.once(ids[1], 1, "", "GETDEL big")
-		r.do("SET a " + strings.Repeat("b", 10))
+		r.do("SET a bbbbbbbbbb")
 		r.pass(40 * time.Second)
 	}
 	r.once(ids[len(ids)-1], 1, "-"+kv.CodeReplyNotKept, "GETDEL big")

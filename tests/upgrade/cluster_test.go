@@ -1,0 +1,55 @@
+package upgrade
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/shard"
+	"diskv/tests/process"
+	"diskv/tests/process/workload"
+)
+
+// Each group of a cluster is upgraded and rolled back in turn. After each step, shards move
+// between the two groups in both directions, with their collections and sessions.
+func TestShardsMoveBetweenReleases(t *testing.T) {
+	t.Parallel()
+	old, present := builds(t)
+	c := process.StartCluster(t, process.Options{Binary: old.Server(), Size: 1, Shardmasters: 1, Groups: 2, StoreArgs: []string{"--forward"}})
+	ctx := t.Context()
+	require.NoError(t, c.JoinAll(ctx))
+	first := c.Group(1).Members[0]
+	session := send(t, first, "DISKV.SESSION")
+	load := workload.StartTest(t, process.Client(t, c.Addrs()), 2)
+	const grow = `for i = 1, 200 do
+		local n = redis.call('rpush', KEYS[1], i)
+		redis.call('hset', KEYS[2], n, i) redis.call('zadd', KEYS[3], n, n) redis.call('xadd', KEYS[4], '*', 'f', n)
+	end
+	return {redis.call('hlen', KEYS[2]), redis.call('zcard', KEYS[3]), redis.call('xlen', KEYS[4])}`
+	step := 0
+	for _, to := range []process.Programs{present, old} {
+		for _, g := range c.All() {
+			require.NoError(t, g.Stop(process.Patiently(t)))
+			g.Members[0].Binary = to.Server()
+			require.NoError(t, g.Start())
+			require.NoError(t, g.Ready(ctx))
+
+			step++
+			n := strconv.Itoa(200 * step)
+			for _, tag := range []string{"{a}", "{b}"} {
+				require.Equal(t, "["+n+" "+n+" "+n+"]", send(t, first, "EVAL", grow, "4", tag+"list", tag+"hash", tag+"zset", tag+"stream"))
+			}
+			once := []string{"DISKV.ONCE", "{a}once", session, strconv.Itoa(step), "INCR", "{a}once"}
+			send(t, first, once...)
+			for _, id := range []shard.GroupID{1, 2} {
+				config, err := c.Masters.Move(ctx, shard.Range{First: 0, Last: shard.Count - 1}, id)
+				require.NoError(t, err)
+				require.NoError(t, c.Settled(ctx, config))
+				require.Equal(t, strconv.Itoa(step), send(t, first, once...))
+				load.AwaitWrites(5)
+			}
+		}
+	}
+	load.Verify()
+}
