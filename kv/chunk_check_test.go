@@ -21,7 +21,7 @@ type transfer struct {
 	leader ChunkChecker
 }
 
-func newTransfer(t testing.TB, level release.Level, v *Collection) *transfer {
+func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
 	t.Helper()
 	id := shard.Of([]byte("k"))
 	first := shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}, {ID: 2, Servers: []string{"b:1"}}}}
@@ -47,7 +47,7 @@ func newTransfer(t testing.TB, level release.Level, v *Collection) *transfer {
 
 // run installs chunks of a size until the end or a refusal, which must change nothing. It returns
 // the last reply, and the first objection of the leader's checker.
-func (x *transfer) run(t testing.TB, limit int) (reply string, objection error) {
+func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) {
 	t.Helper()
 	for reply = "+OK\r\n"; reply == "+OK\r\n" && len(x.to.incoming) > 0; {
 		cursor, memory := x.to.incoming[0].cursor, x.to.Memory()
