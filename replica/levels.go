@@ -17,8 +17,8 @@ type levels struct {
 	group  release.Level // in force, by the log
 	all    release.Level // supported by every member
 	next   release.Level // all, but at most limit
-	since  time.Duration // when the members first supported all
-	finish bool          // the operator does not want to wait
+	since  time.Duration // when the members first supported next
+	finish time.Duration // up to this time the operator does not want to wait
 	asked  time.Duration // when the leader last proposed to raise the level
 	limit  release.Level // the highest that the rest of the cluster supports; 0: none
 
@@ -31,6 +31,9 @@ const (
 	levelFresh = 3 * memberReportInterval
 	// levelRetry is the time between two proposals to raise the level.
 	levelRetry = 5 * time.Second
+	// finishPatience is the lifetime of an order to finish the upgrade. It outlasts the start
+	// of a member, and must not end the roll-back of a later upgrade.
+	finishPatience = 20 * time.Second
 )
 
 // Levels describes the feature level of a group.
@@ -48,8 +51,8 @@ func (r *Replica) Level() release.Level { return r.levels.group }
 // Levels returns the feature level of the group and of its members.
 func (r *Replica) Levels() Levels {
 	l := Levels{Group: r.levels.group, Supported: r.levels.all, Next: max(r.levels.next, r.levels.group), Members: make([]release.Level, r.id.Size)}
-	if l.Next > l.Group && !r.levels.finish {
-		l.Wait = max(r.levels.since+r.opts.UpgradeDelay-r.now.Mono, 0)
+	if l.Next > l.Group {
+		l.Wait = r.levelWait()
 	}
 	for i := range l.Members {
 		l.Members[i] = release.Level(r.reports.of[i].Level)
@@ -57,11 +60,22 @@ func (r *Replica) Levels() Levels {
 	return l
 }
 
-// FinishUpgrade makes the leader raise the level as soon as all members support it, without
-// the upgrade delay. The order ends with the leadership. It reports false if this replica
-// does not lead.
+// levelWait returns the rest of the upgrade delay. A sharded group has none, because its
+// shardmasters have waited for the whole cluster.
+func (r *Replica) levelWait() time.Duration {
+	l := &r.levels
+	if r.now.Mono < l.finish || l.limit != 0 && r.id.Service == paxos.ServiceSharded {
+		return 0
+	}
+	return max(l.since+r.opts.UpgradeDelay-r.now.Mono, 0)
+}
+
+// FinishUpgrade makes the leader raise the level without the upgrade delay, if all members
+// support it within 20 seconds. It reports false if this replica does not lead.
 func (r *Replica) FinishUpgrade() bool {
-	r.levels.finish = r.leading
+	if r.leading {
+		r.levels.finish = r.now.Mono + finishPatience
+	}
 	return r.leading
 }
 
@@ -73,25 +87,18 @@ func (r *Replica) LimitLevel(l release.Level) { r.levels.limit = l }
 func (r *Replica) tickLevels() {
 	l := &r.levels
 	next, fresh := r.supported()
-	if next != l.all {
-		l.all, l.since = next, r.now.Mono
-	}
+	l.all = next
 	if l.limit != 0 {
 		next = min(next, l.limit)
 	}
-	l.next = next
+	if next != l.next {
+		l.next, l.since = next, r.now.Mono
+	}
 	if r.unwritten() {
 		r.tickFounding()
 		return
 	}
-	if !r.leading || r.opts.Level <= l.group {
-		l.finish = false
-	}
-	if next <= l.group {
-		return
-	}
-	due := l.finish || r.now.Mono >= l.since+r.opts.UpgradeDelay
-	if !r.leading || !fresh || !due || l.asked != 0 && r.now.Mono < l.asked+levelRetry {
+	if !r.leading || next <= l.group || !fresh || r.levelWait() > 0 || l.asked != 0 && r.now.Mono < l.asked+levelRetry {
 		return
 	}
 	r.proposeLevel(next)

@@ -98,22 +98,24 @@ func TestLevelAboveThatOfARunningMember(t *testing.T) {
 	}
 }
 
-func TestOrderToFinishWaitsForTheLastMember(t *testing.T) {
-	g := formed(t, 3, Options{})
-	last := g.followers()[0]
-	for _, m := range g.members {
-		if m != last {
-			m.upgrade(nextLevel)
+func TestOrderToFinishWaitsBrieflyForTheLastMember(t *testing.T) {
+	for late, want := range map[time.Duration]release.Level{5 * time.Second: nextLevel, time.Minute: release.Current} {
+		g := formed(t, 3, Options{})
+		last := g.followers()[0]
+		for _, m := range g.members {
+			if m != last {
+				m.upgrade(nextLevel)
+			}
 		}
+		g.run(5 * time.Second)
+		for g.leader() == last {
+			last.r.TransferLeadership()
+			g.run(time.Second)
+		}
+		require.True(t, g.leader().r.FinishUpgrade())
+		g.run(late)
+		last.upgrade(nextLevel)
+		g.run(5 * time.Second)
+		require.Equal(t, sameLevels(want), g.levels())
 	}
-	g.run(5 * time.Second)
-	for g.leader() == last {
-		last.r.TransferLeadership()
-		g.run(time.Second)
-	}
-	require.True(t, g.leader().r.FinishUpgrade())
-	g.run(5 * time.Second)
-	last.upgrade(nextLevel)
-	g.run(5 * time.Second)
-	require.Equal(t, sameLevels(nextLevel), g.levels())
 }

@@ -24,7 +24,7 @@ func TestClientCannotAddressTheLinkOfAMember(t *testing.T) {
 	link, id := g.link(g.leader())
 	guest := g.dial(g.leader())
 	require.Equal(t, "OK", link.do("DISKV.BLOCK 60000 0"))
-	require.NoError(t, link.Send("BLPOP", "jobs", "0"))
+	require.NoError(t, link.SendRaw("BLPOP jobs 0\r\n", 2))
 	link.receive() // its ticket
 	require.Equal(t, []string{"-ERR The client ID you want redirect to does not exist", "0", "0", "1"},
 		guest.pipeline("CLIENT TRACKING ON BCAST REDIRECT "+id, "CLIENT UNBLOCK "+id, "CLIENT KILL ID "+id, "RPUSH jobs a"))

@@ -54,7 +54,7 @@ func TestUpgradeOfACluster(t *testing.T) {
 	next := release.Current + 1
 	impatient := func(o *server.Options) { o.Replica.UpgradeDelay = 1 }
 	masters := inproc.StartShardmasters(t, 1, impatient)
-	group := inproc.StartSharded(t, masters, 7, 1, impatient)
+	group := inproc.StartSharded(t, masters, 7, 1)
 	require.Equal(t, "1", dial(t, masters.Addrs[0]).do("DISKV.SHARDS JOIN 7 "+group.Addrs[0]))
 	masters.Upgrade(next)
 	group.Upgrade(next)
