@@ -33,7 +33,7 @@ func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {
 	if p == 0 {
 		return acl.Denial{}
 	}
-	r := acl.Request{Command: purposes[p]}
+	r := acl.Request{Command: purposes[p], AnyFirst: true} // the member has checked the host of MIGRATE
 	if p == ForMigrate {
 		r.Keys = []acl.Key{{Name: key, Access: acl.Read | acl.Write}}
 	}

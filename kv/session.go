@@ -110,7 +110,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	start := len(dst)
 	dst, executed := s.execute(dst, cmd, a, refusal)
 	reply := dst[start:]
-	if !executed || cmd.Waiting && StillWaits(reply) || !s.needsMemory(cmd, reply) {
+	if !executed || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
 		return dst
 	}
 	if !known {

@@ -64,11 +64,11 @@ func readOwner(r *wire.Reader, flags byte) string {
 	return string(owner)
 }
 
-// needsMemory reports whether the session must remember an executed operation. The
-// operations of a user who can change no data are safe to repeat. Remembering them would let
+// mustRemember reports whether the session must remember an executed operation. The
+// operations of a user who can change no key are safe to repeat. Remembering them would let
 // that user fill the memory, and evict keys and sessions. Members have few sessions, so
 // these still remember small replies, such as that of PUBLISH.
-func (s *Store) needsMemory(cmd *Command, reply []byte) bool {
+func (s *Store) mustRemember(cmd *Command, spec *Spec, reply []byte) bool {
 	switch {
 	case cmd.Owner == Unowned || cmd.User == Member || cmd.Purpose != 0:
 		return true
@@ -76,13 +76,18 @@ func (s *Store) needsMemory(cmd *Command, reply []byte) bool {
 		return true
 	}
 	u := s.userOf(cmd)
-	return u.Unrestricted() || slices.ContainsFunc(writeCommands, func(w writeCommand) bool {
+	return u.Unrestricted() || changesFunctions(spec) || slices.ContainsFunc(writeCommands, func(w writeCommand) bool {
 		s.work += workRule
 		return s.has(w.level) && u.MayWriteWith(&w.Command, w.keyed)
 	})
 }
 
-// writeCommand is a command of the category @write.
+// changesFunctions reports whether a command is FUNCTION LOAD or another write of its kind.
+func changesFunctions(s *Spec) bool {
+	return s.Group == "scripting" && slices.Contains(s.Categories(), "@write")
+}
+
+// writeCommand is a command that changes keys.
 type writeCommand struct {
 	acl.Command
 	keyed bool
@@ -92,7 +97,7 @@ type writeCommand struct {
 var writeCommands = func() (all []writeCommand) {
 	add := func(c acl.Command, s *Spec) {
 		c.Categories = s.Categories()
-		if s.run != nil && slices.Contains(c.Categories, "@write") {
+		if s.run != nil && slices.Contains(c.Categories, "@write") && !changesFunctions(s) {
 			all = append(all, writeCommand{c, s.FirstKey > 0, s.Level()})
 		}
 	}

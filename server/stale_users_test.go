@@ -93,7 +93,7 @@ func TestStepsNeedThePermissionOfTheirCommand(t *testing.T) {
 		"ACL SETUSER x on":            {"+acl", "+acl|setuser", "+@admin", "+@dangerous", "+@slow"},
 		"ACL DELUSER x":               {"+acl", "+acl|deluser", "+@admin", "+@dangerous", "+@slow"},
 		"CONFIG SET lfu-decay-time 2": {"+config", "+config|set", "+@admin", "+@dangerous", "+@slow"},
-		"MIGRATE " + host + " " + port + " k 0 60000 REPLACE": {"+migrate", "+@keyspace", "+@write", "+@dangerous", "+@slow"},
+		"MIGRATE " + host + " " + port + " k 0 60000 REPLACE": {"+migrate", "+migrate|" + host, "+@keyspace", "+@write", "+@dangerous", "+@slow"},
 	} {
 		for _, rule := range rules {
 			require.Equal(t, []string{"OK", "OK"}, root.pipeline("SET k v", "ACL SETUSER u reset on >pw ~k "+rule))
@@ -114,6 +114,7 @@ func TestLoginWithARevokedPasswordEnds(t *testing.T) {
 	require.Equal(t, "PONG", idle.do("PING"), "an operator can examine a member that is cut off")
 	listener.do("SUBSCRIBE news")
 	require.NoError(t, hasty.SendRaw("GET secret\r\nSET secret stolen\r\n", 2))
+	require.Contains(t, g.logIn(f, firstPassword).do("ACL GETUSER default"), "-CLUSTERDOWN")
 	require.Contains(t, hasty.receive(), "-CLUSTERDOWN no leader has confirmed the login")
 	hasty.requireClosed()
 
@@ -151,4 +152,17 @@ func TestFirstPasswordHoldsAtOnceAtEveryMember(t *testing.T) {
 	require.Eventually(t, func() bool { return stranger.do("ECHO x") == noAuth }, patience, time.Millisecond)
 	require.Equal(t, noAuth, stranger.do("GET secret"))
 	require.Equal(t, `"v"`, earlier.do("GET secret"))
+}
+
+func TestLoginDuringAnElectionNeedsNoForwarding(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, secured, func(o *server.Options) { o.Forward = false })
+	g.AwaitEven()
+	leader, f := g.leader(), g.follower()
+	g.awaitUsers(f)
+	g.nodes[leader].Crash()
+	require.Error(t, g.halt(leader))
+	c := g.logIn(f, firstPassword)
+	require.NotContains(t, c.do("GET k"), "confirmed", "a redirect reveals nothing")
+	require.Equal(t, "OK", c.do("ACL SETUSER ada on"))
 }

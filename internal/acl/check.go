@@ -19,6 +19,7 @@ type Request struct {
 	Command
 	AnyCommand bool   // only the keys and channels need a permission
 	First      []byte // the first argument
+	AnyFirst   bool   // a permission for some first argument is enough
 	Keys       []Key
 	ReadsAll   bool // the call may read keys that it does not name
 	Channels   [][]byte
@@ -90,15 +91,20 @@ func (u *User) Check(r *Request, m Matcher) Denial {
 func (u *User) MayWriteWith(c *Command, keyed bool) bool {
 	return u != nil && slices.ContainsFunc(u.selectors, func(s selector) bool {
 		writable := func(k keyPattern) bool { return k.access&Write != 0 }
-		firstArgument := func(r commandRule) bool { return r.allow && r.name == c.Name && r.word != "" && c.Sub == "" }
-		return (!keyed || s.allKeys || slices.ContainsFunc(s.keys, writable)) &&
-			(s.runs(c, nil) || slices.ContainsFunc(s.commands, firstArgument))
+		return (!keyed || s.allKeys || slices.ContainsFunc(s.keys, writable)) && (s.runs(c, nil) || s.runsWithSome(c))
+	})
+}
+
+// runsWithSome reports whether the selector allows a command with a certain first argument.
+func (s *selector) runsWithSome(c *Command) bool {
+	return c.Sub == "" && slices.ContainsFunc(s.commands, func(r commandRule) bool {
+		return r.name == c.Name && r.word != "" && s.runs(c, []byte(r.word))
 	})
 }
 
 // check returns the first missing permission, and the position of its key or channel.
 func (s *selector) check(r *Request, m Matcher) (Reason, int) {
-	if !m.Visit(1+len(s.commands)+len(s.keys)) || !r.AnyCommand && !s.runs(&r.Command, r.First) {
+	if !m.Visit(1+len(s.commands)+len(s.keys)) || !r.AnyCommand && !s.runs(&r.Command, r.First) && (!r.AnyFirst || !s.runsWithSome(&r.Command)) {
 		return NoCommand, 0
 	}
 	for i := 0; !s.allKeys && i < len(r.Keys); i++ {

@@ -116,7 +116,6 @@ func (srv *Server) greet(conn net.Conn) {
 			c.quit = true // displaced
 		}
 		srv.mu.Unlock()
-		c.confirmAdmission()
 		c.serve()
 	}
 }

@@ -167,7 +167,9 @@ func (c *client) checkLogin(cmd *command) (refusal string) {
 		if refusal != "" || c.doubt.Load() == nil {
 			return refusal
 		}
-		refusal = c.confirmLogin(cmd)
+		if c.settle() != nil {
+			refusal = c.confirmLogin(cmd)
+		}
 		if c.doubted() || c.quit {
 			return refusal
 		}

@@ -24,11 +24,13 @@ var refuted = new(doubt)
 const errUnconfirmed = "CLUSTERDOWN no leader has confirmed the login of this connection; the command was not executed"
 
 // doubtLogin records a new login that began at an uptime. A group without a secret has no
-// password to revoke, and a shardmaster has a fixed one.
+// password to revoke, a shardmaster has a fixed one, and a single node knows every edit.
 func (c *client) doubtLogin(since time.Duration, hash string) {
-	if !c.isMember() && !c.server.opts.Shardmaster() {
-		c.doubt.Store(&doubt{since, c.state.user, hash})
+	var d *doubt
+	if o := c.server.opts; !c.isMember() && !o.Shardmaster() && (!o.Single() || !c.login.roster.loaded) {
+		d = &doubt{since, c.state.user, hash}
 	}
+	c.doubt.Store(d)
 }
 
 // settle ends the doubt if the users are confirmed by now. It returns the remaining doubt: nil
@@ -47,39 +49,57 @@ func (c *client) settle() *doubt {
 // doubted reports whether the login still awaits its confirmation. The server then goes on
 // asking for the users, also while the client is idle.
 func (c *client) doubted() bool {
-	d := c.settle()
-	if d == nil || d == refuted {
+	if d := c.settle(); d == nil || d == refuted {
 		return false
 	}
+	c.server.users.doubtful.Store(c, nil)
 	signal(c.server.users.doubted)
 	return true
 }
 
-// confirmAdmission tries once to confirm that a new connection needs no password.
-func (c *client) confirmAdmission() {
-	if c.doubt.Load() != nil {
-		c.server.confirmUsers(nil)
-		c.doubted()
+// settleDoubts closes the listeners whose logins were refuted. It reports whether a
+// connection still awaits its confirmation.
+func (srv *Server) settleDoubts() (pending bool) {
+	for key := range srv.users.doubtful.Range {
+		c := key.(*client)
+		srv.users.doubtful.Delete(c)
+		switch d := c.settle(); {
+		case d == refuted && c.revoked():
+			c.hangUp()
+		case d != nil && d != refuted && !c.pushes.isClosed():
+			srv.users.doubtful.Store(c, nil)
+			pending = true
+		}
 	}
+	return pending
 }
 
-// confirmLogin settles a doubt before a command, and returns the refusal if that fails. Only a
-// command of the state waits for a leader.
+// confirmLogin tries to settle a doubt before a command. It returns the refusal of a command
+// that must not run in doubt.
 func (c *client) confirmLogin(cmd *command) (refusal string) {
 	switch {
-	case c.doubt.Load() == nil || cmd.Spec == nil || cmd.Spec.Flags&kv.NoAuth != 0:
-	case cmd.handler == nil && cmd.refusal == "":
-		return c.awaitLogin()
-	case c.doubted() && !slices.Contains(unloadedCommands, cmd.Named.Name):
+	case cmd.Spec == nil || cmd.refusal != "" || cmd.Spec.Flags&kv.NoAuth != 0 || slices.Contains(unloadedCommands, cmd.Named.Name):
+		return ""
+	case cmd.handler != nil && !readsState(cmd):
 		c.server.confirmUsers(nil)
+		return ""
+	case cmd.handler == nil && !c.forwards() && !c.state.readOnly && !c.tx.open && !cmd.req.publishes():
+		if d := c.server.router.View().Locate(&cmd.req.Prepared); !d.Here && !d.Arriving {
+			return redirect(&cmd.req, d)
+		}
 	}
-	return ""
+	return c.awaitLogin()
+}
+
+// readsState reports whether the handler of a command shows data or users of the group.
+func readsState(cmd *command) bool {
+	return cmd.Spec.Flags&kv.Admin != 0 && (cmd.Named.Name == "acl" || cmd.Named.Name == "debug")
 }
 
 // awaitLogin waits until the login is valid, and otherwise returns the refusal. Without a
 // leader the connection ends, so that no later command of its pipeline runs.
 func (c *client) awaitLogin() (refusal string) {
-	if d := c.settle(); d != nil && d != refuted && !c.awaitUsers(d.since) {
+	if d := c.settle(); d != nil && d != refuted && !c.server.awaitUsers(d.since) {
 		c.finishBatch()
 		c.quit = true
 		return errUnconfirmed
@@ -88,22 +108,4 @@ func (c *client) awaitLogin() (refusal string) {
 		return errNoAuth
 	}
 	return ""
-}
-
-// awaitUsers waits for the users of an uptime as long as a forwarded command waits for a leader.
-func (c *client) awaitUsers(uptime time.Duration) bool {
-	srv := c.server
-	deadline := time.Now().Add(2 * srv.opts.Replica.RequestTimeout)
-	for !srv.hasUsersOf(uptime) {
-		srv.confirmUsers(nil)
-		if srv.hasUsersOf(uptime) || !c.forwards() || time.Now().After(deadline) || srv.stopping.Load() {
-			break
-		}
-		select {
-		case <-time.After(usersInterval):
-		case <-srv.node.Done():
-			return false
-		}
-	}
-	return srv.hasUsersOf(uptime)
 }

@@ -207,6 +207,13 @@ func (c *client) discardPushes() {
 	}
 }
 
+// isClosed reports whether the client has left.
+func (q *pushQueue) isClosed() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.closed
+}
+
 // closePushes drops the queued messages and all later ones. It reports whether the queue
 // was open.
 func (c *client) closePushes() bool {

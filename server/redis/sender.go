@@ -81,9 +81,10 @@ func (c *client) sign(p *kv.Prepared, by sender) (refusal string) {
 	return ""
 }
 
-// pursue lets the handler of a command make steps for it, until the command ends. At feature
-// level 0.1 the state cannot check the permission for them. The member then checks it again,
-// with users that a leader has just confirmed. key is the next key of MIGRATE.
+// pursue gives the following steps of a handler the purpose of its command, so that the state
+// checks the user's permission. The state lacks that check at feature level 0.1. The member
+// then repeats its own, with users that a leader has just confirmed. key is the next key of
+// MIGRATE.
 func (c *client) pursue(p kv.Purpose, key []byte) (refusal string) {
 	if c.server.router.View().Level >= release.Second {
 		c.purpose = p
@@ -92,7 +93,7 @@ func (c *client) pursue(p kv.Purpose, key []byte) (refusal string) {
 	if c.isMember() {
 		return ""
 	}
-	if !c.awaitUsers(c.server.node.Uptime()) {
+	if !c.server.awaitUsers(c.server.node.Uptime()) {
 		return errUnconfirmed
 	}
 	c.followRoster()

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,8 @@ type users struct {
 	syncing   chan struct{} // has an element during a question to the leader
 	asked     time.Duration // uptime at the start of the last question
 	confirmed atomic.Int64  // the same for the last question with an answer
-	doubted   chan struct{} // has an element if a login may await its confirmation
+	doubtful  sync.Map      // its keys are the clients whose logins await their confirmation
+	doubted   chan struct{} // wakes watchUsers for them; capacity 1
 }
 
 var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
@@ -130,27 +132,24 @@ const usersInterval = 20 * time.Millisecond
 // watchUsers loads the users, settles doubts about logins and enforces each edit, until the
 // server closes.
 func (srv *Server) watchUsers() {
-	var wanted time.Duration // uptime of the newest doubt
 	var enforced *roster
 	for {
 		r := srv.roster()
-		if !r.loaded || !srv.hasUsersOf(wanted) {
-			srv.confirmUsers(nil)
-		}
-		var again <-chan time.Time
-		doubted, settled := srv.users.doubted, r.loaded && srv.hasUsersOf(wanted)
-		if !settled {
-			again, doubted = time.After(usersInterval), nil
-		}
-		if r.loaded && (settled || r != enforced) {
+		if r.loaded && r != enforced {
 			enforced = r
 			srv.closeRevoked()
+		}
+		doubted, again := srv.users.doubted, (<-chan time.Time)(nil)
+		if srv.settleDoubts() || !r.loaded {
+			srv.confirmUsers(nil)
+			if srv.settleDoubts() || !r.loaded {
+				doubted, again = nil, time.After(usersInterval)
+			}
 		}
 		select {
 		case <-r.replaced:
 		case <-again:
 		case <-doubted:
-			wanted = srv.node.Uptime()
 		case <-srv.closed:
 			return
 		}

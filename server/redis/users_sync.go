@@ -68,6 +68,22 @@ func (srv *Server) hasUsersOf(uptime time.Duration) bool {
 	return time.Duration(srv.users.confirmed.Load()) >= uptime
 }
 
+// awaitUsers waits until hasUsersOf holds, for as long as a forwarded command waits for a leader.
+func (srv *Server) awaitUsers(uptime time.Duration) bool {
+	deadline := time.Now().Add(2 * srv.opts.Replica.RequestTimeout)
+	for srv.confirmUsers(nil); !srv.hasUsersOf(uptime); srv.confirmUsers(nil) {
+		if time.Now().After(deadline) || srv.stopping.Load() {
+			return false
+		}
+		select {
+		case <-time.After(usersInterval):
+		case <-srv.node.Done():
+			return false
+		}
+	}
+	return true
+}
+
 // catchUpUsers asks the leader for its users once, and reports whether this member has them.
 func (srv *Server) catchUpUsers() bool {
 	if srv.users.leading.Load() {
