@@ -41,6 +41,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("shards_served", "Shards that the group serves.", float64(s.Served))
 	e.gauge("shards_awaited", "Shards that have yet to arrive from other groups.", float64(s.Awaited))
 	e.gauge("shards_leaving", "Shards that the group serves until another group fetches them.", float64(s.Leaving))
+	e.gauge("handovers_outgoing", "The same as diskv_migrations_outgoing, under its name before release 0.1.", float64(s.Outgoing))
 	e.gauge("migrations_outgoing", "Outgoing migrations that the target group has not confirmed.", float64(s.Outgoing))
 	e.gauge("state_differs", "1 if the members' states differ, or this member's is being replaced.", flag(s.StateDiffers))
 	e.gauge("boot", "Process starts on this disk.", float64(s.Identity.Boot))
