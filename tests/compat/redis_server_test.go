@@ -300,7 +300,9 @@ func description(v resp.Value) []string {
 // The replies about the keys of one hash slot must be equal.
 func TestKeysOfAShardAsOfARealRedis(t *testing.T) {
 	p := startPair(t, "--cluster-enabled", "yes")(t, "3")
-	_, err := p.redis.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	_, err := p.diskv.Do("CONFIG", "SET", "standalone-replies", "no")
+	require.NoError(t, err)
+	_, err = p.redis.Do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
 		_, err := p.redis.Do("SET", "{tag}1", "v")
