@@ -81,15 +81,8 @@ func (c tapped) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-func inBothReleases(t *testing.T, test func(t *testing.T, old bool)) {
-	t.Helper()
-	for name, old := range map[string]bool{"current": false, "0.1": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, old)
-		})
-	}
-}
+// releases are the values of elsewhere.old.
+var releases = map[string]bool{"current": false, "0.1": true}
 
 func guarded(o *server.Options) {
 	o.Password, o.ClusterSecret, o.Forward = "sesame", "sesame-of-the-members", true
@@ -107,20 +100,23 @@ func requireWriteArrives(t *testing.T, c *client.Client, password string, member
 func TestTunnelToASingleNodeNeedsNoOtherAddress(t *testing.T) {
 	t.Parallel()
 	ours, other := inproc.Start(t, 1, guarded), inproc.Start(t, 1, guarded)
-	inBothReleases(t, func(t *testing.T, old bool) {
-		e := newElsewhere(old, ours.Addrs[0])
-		e.lead(ours.Addrs, other.Addrs)
-		c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
-		requireWriteArrives(t, c, "sesame", ours.Addrs)
-		require.Empty(t, e.sentTo(other.Addrs...))
+	for name, old := range releases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := newElsewhere(old, ours.Addrs[0])
+			e.lead(ours.Addrs, other.Addrs)
+			c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
+			requireWriteArrives(t, c, "sesame", ours.Addrs)
+			require.Empty(t, e.sentTo(other.Addrs...))
 
-		e.lead([]string{tunnel}, []string{""})
-		require.Eventually(t, func() bool { // each lane has two connections
-			_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
-			return errors.Is(err, client.ErrOtherCluster)
-		}, patience, time.Millisecond)
-		require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
-	})
+			e.lead([]string{tunnel}, []string{""})
+			require.Eventually(t, func() bool { // each lane has two connections
+				_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
+				return errors.Is(err, client.ErrOtherCluster)
+			}, patience, time.Millisecond)
+			require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+		})
+	}
 }
 
 func TestTunnelToAFollowerServes(t *testing.T) {
@@ -130,26 +126,29 @@ func TestTunnelToAFollowerServes(t *testing.T) {
 	admin := openWith(t, client.Options{Password: "sesame"}, leader)
 	_, err := admin.Ask(patiently(t), leader, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-info")
 	require.NoError(t, err)
-	inBothReleases(t, func(t *testing.T, old bool) {
-		for _, stranger := range []string{"", other.Addrs[0]} {
-			for _, user := range []string{"default", "app"} {
-				e := newElsewhere(old, follower)
-				e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
-				c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
-				requireWriteArrives(t, c, "sesame", ours.Addrs)
-				var keys []string
-				for key, err := range c.Scan(patiently(t), "") {
-					require.NoError(t, err)
-					keys = append(keys, key)
-				}
-				require.Equal(t, []string{"written-key"}, keys)
-				require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
-				if !old {
-					require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+	for name, old := range releases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for _, stranger := range []string{"", other.Addrs[0]} {
+				for _, user := range []string{"default", "app"} {
+					e := newElsewhere(old, follower)
+					e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
+					c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
+					requireWriteArrives(t, c, "sesame", ours.Addrs)
+					var keys []string
+					for key, err := range c.Scan(patiently(t), "") {
+						require.NoError(t, err)
+						keys = append(keys, key)
+					}
+					require.Equal(t, []string{"written-key"}, keys)
+					require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
+					if !old {
+						require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+					}
 				}
 			}
-		}
-	})
+		})
+	}
 }
 
 func TestLeaderThatBecomesReachableIsUsed(t *testing.T) {
@@ -181,25 +180,28 @@ func TestRedirectToAnotherClusterIsNotFollowed(t *testing.T) {
 		return slices.Concat(masters.Addrs, g.Addrs)
 	}
 	ours, other := start(), start()
-	inBothReleases(t, func(t *testing.T, old bool) {
-		e := newElsewhere(old, ours[0])
-		e.lead(ours, other)
-		e.lead(other, other) // twins on two machines have equal addresses
-		c := openWith(t, client.Options{Dial: e.dial}, tunnel)
-		require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
-		require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
+	for name, old := range releases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := newElsewhere(old, ours[0])
+			e.lead(ours, other)
+			e.lead(other, other) // twins on two machines have equal addresses
+			c := openWith(t, client.Options{Dial: e.dial}, tunnel)
+			require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
+			require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
 
-		e.lead([]string{tunnel}, ours[1:])
-		c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
-		requireWriteArrives(t, c, "", ours)
-		_, err := c.OpenShardmaster(patiently(t), ours[0])
-		require.ErrorIs(t, err, client.ErrOtherCluster)
+			e.lead([]string{tunnel}, ours[1:])
+			c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
+			requireWriteArrives(t, c, "", ours)
+			_, err := c.OpenShardmaster(patiently(t), ours[0])
+			require.ErrorIs(t, err, client.ErrOtherCluster)
 
-		e.lead(ours, ours)
-		s, err := c.OpenShardmaster(patiently(t), ours[0])
-		require.NoError(t, err)
-		s.Close()
-	})
+			e.lead(ours, ours)
+			s, err := c.OpenShardmaster(patiently(t), ours[0])
+			require.NoError(t, err)
+			s.Close()
+		})
+	}
 }
 
 func TestFormingGroupLeadsToItsShardmasters(t *testing.T) {
