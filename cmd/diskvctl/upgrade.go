@@ -36,8 +36,9 @@ func (a *app) upgrade() *cobra.Command {
 		},
 		&cobra.Command{
 			Use: "finish", Short: "Raise the feature level now; the group cannot be rolled back afterwards", Args: cli.Arguments(0, 0),
-			Long: `Raise the feature level of a group as soon as every member supports a higher one,
-without waiting for --upgrade-delay. Older releases cannot run the group afterwards.`,
+			Long: `Raise the feature level of a group if every member supports a higher one, without
+waiting for --upgrade-delay. Older releases cannot run the group afterwards. In a sharded
+cluster, give the address of a shardmaster: the groups follow.`,
 			RunE: a.withGroup(a.finishUpgrade),
 		},
 	)
@@ -87,5 +88,5 @@ func (a *app) finishUpgrade(ctx context.Context, best member, _ []member) error 
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.UPGRADE", "FINISH"); err != nil {
 		return err
 	}
-	return a.Line(map[string]any{"finish": true}, "the leader raises the feature level as soon as every member supports it")
+	return a.Line(map[string]any{"finish": true}, "the leader raises the feature level if every member supports it within 20 s: see diskvctl upgrade status")
 }

@@ -99,7 +99,7 @@ func (m *Mover) askLevel(f *freeze, servers []string) {
 func (m *Mover) lowTarget() string {
 	for _, f := range m.freezes {
 		if f.level != 0 && m.outranks(f) {
-			return fmt.Sprintf("shards stay here, because group %d has feature level %v and this group %v: upgrade its members, and run diskvctl upgrade finish there",
+			return fmt.Sprintf("shards stay here, because group %d has feature level %v and this group %v: upgrade all its members",
 				f.to, f.level, m.level)
 		}
 	}
