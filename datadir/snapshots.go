@@ -71,7 +71,7 @@ func (d *Dir) StatSnapshot(slot paxos.Slot) (fs.FileInfo, error) {
 func (d *Dir) StoreHolds(holds []replica.Hold) error {
 	var files []snapshot.Hold
 	for _, h := range holds {
-		files = append(files, snapshot.Hold{Slot: uint64(h.Slot), Until: h.Until})
+		files = append(files, snapshot.Hold{Slot: uint64(h.Slot), Deletion: uint64(h.Deletion), Until: h.Until})
 	}
 	return snapshot.SetHolds(d.fs, d.snapshotPath(), files)
 }
@@ -81,7 +81,7 @@ func (d *Dir) Holds() ([]replica.Hold, error) {
 	files, err := snapshot.Holds(d.fs, d.snapshotPath())
 	var holds []replica.Hold
 	for _, h := range files {
-		holds = append(holds, replica.Hold{Slot: paxos.Slot(h.Slot), Until: h.Until})
+		holds = append(holds, replica.Hold{Slot: paxos.Slot(h.Slot), Deletion: paxos.Slot(h.Deletion), Until: h.Until})
 	}
 	return holds, err
 }

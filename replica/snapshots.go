@@ -61,6 +61,7 @@ type appendedSlot struct {
 // appended counts a record of the log.
 func (s *snapshots) appended(rec Record) {
 	s.logBytes += recordCost(rec)
+	s.undo.log.add(rec)
 	if rec.Kind == RecordEntry && rec.Slot <= s.newest.Slot {
 		s.replayedInVain += recordCost(rec)
 	} else if rec.Kind == RecordEntry {
@@ -178,6 +179,7 @@ func (r *Replica) dropCovered() {
 	if holds := s.undo.holds; len(holds) > 0 {
 		r.out.DropLog = min(keep, holds[0].Slot)
 	}
+	s.undo.log.drop(r.out.DropLog)
 }
 
 // startTransfer offers the newest snapshot to a member that needs slots which

@@ -19,8 +19,9 @@ type Undoable interface {
 
 // Hold keeps a snapshot, and the log after it, although a newer snapshot covers them.
 type Hold struct {
-	Slot  paxos.Slot // of the snapshot; 0: the log from its beginning
-	Until int64      // log time, ns
+	Slot     paxos.Slot // of the snapshot; 0: the log from its beginning
+	Deletion paxos.Slot // of the mass deletion that caused the hold
+	Until    int64      // log time, ns
 }
 
 // undo is the state of a replica's holds.
@@ -32,43 +33,59 @@ type undo struct {
 	holds   []Hold     // never changed in place, because outputs share them
 	noted   uint64     // slot of the last mass deletion that was considered
 	gapless paxos.Slot // of the last snapshot that was loaded
+	log     logRuler
 }
 
 const (
 	// holdsPerUndoTime limits the kept snapshots. The end of a hold is rounded up to this
 	// fraction of UndoTime, and deletions with the same end share a hold.
 	holdsPerUndoTime = 12
+	// A restart reads the held log. So a hold ends when the log after its deletion exceeds the sum
+	// of these multiples of SnapshotMinBytes and of the data.
+	heldPerMinBytes, heldPerData = 64, 4
 	// holdReserve is the free space that holds leave for the writes between two measurements.
 	holdReserve = 128 << 20
 	// deletionPause is the longest pause within a mass deletion, as a multiple of IdleTime.
 	deletionPause = 20
 )
 
-// EventHoldsReplaced is the text of the event that a received snapshot has ended all holds.
-const EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
+// The texts of the events that end holds before their time, although the disk has space.
+const (
+	EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
+	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because the log since then would delay a restart: --archive keeps every moment"
+)
 
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver
 // calls it after the replay and before Start.
 func (r *Replica) RestoreHolds(stored []Hold) {
 	s := &r.snapshots
 	for _, h := range stored {
-		s.undo.add(Hold{Slot: min(h.Slot, s.newest.Slot), Until: h.Until})
+		h.Slot = min(h.Slot, s.newest.Slot)
+		r.addHold(h)
 	}
 	if len(stored) > 0 {
 		s.logBytes -= s.replayedInVain // another snapshot would not remove these records
 	}
 }
 
-// add adds a hold that is not before the last one, and reports whether that changed anything.
-func (u *undo) add(h Hold) bool {
+// heldLogLimit returns the size of the log after a deletion that ends its hold.
+func (r *Replica) heldLogLimit() int64 {
+	return heldPerMinBytes*r.opts.SnapshotMinBytes + heldPerData*r.machine.Bytes()
+}
+
+// addHold adds a hold that is not before the last one, and reports whether that changed anything.
+// The last hold serves for both if it ends as late by time, and almost as late by the log.
+func (r *Replica) addHold(h Hold) bool {
+	u := &r.snapshots.undo
 	kept := u.holds
 	if n := len(kept) - 1; n >= 0 {
 		last := kept[n]
-		if last.Until >= h.Until && (last.Slot == h.Slot || last.Slot >= u.gapless) {
+		near := u.log.after(last.Deletion)-u.log.after(h.Deletion) <= r.heldLogLimit()/holdsPerUndoTime
+		if near && last.Until >= h.Until && (last.Slot == h.Slot || last.Slot >= u.gapless) {
 			return false
 		}
 		if last.Slot == h.Slot {
-			kept = kept[:n]
+			kept, h.Until = kept[:n], max(h.Until, last.Until)
 		}
 	}
 	u.holds = append(slices.Clip(kept), h)
@@ -90,12 +107,12 @@ func (r *Replica) considerHold() {
 	s.undo.noted = slot
 	span := int64(r.opts.UndoTime)
 	step := max(span/holdsPerUndoTime, 1)
-	h := Hold{Slot: s.newest.Slot, Until: (at + span + step - 1) / step * step}
+	h := Hold{Slot: s.newest.Slot, Deletion: paxos.Slot(slot), Until: (at + span + step - 1) / step * step}
 	switch {
 	case h.Until <= r.time():
 	case r.lacksRoomForHolds():
 		r.warn("mass deletion: the disk is too low to keep the earlier state", "slot", slot)
-	case s.undo.add(h):
+	case r.addHold(h):
 		r.out.Holds = new(s.undo.holds)
 		r.event("mass deletion: the earlier snapshot and log stay; see docs/operations.md, Undoing a mistake",
 			"slot", slot, "snapshot", h.Slot, "for", time.Duration(h.Until-r.time()).Round(time.Second))
@@ -108,7 +125,7 @@ func (r *Replica) lacksRoomForHolds() bool {
 	return m.FreeDisk != 0 && m.FreeDisk < m.LeastDisk+uint64(r.machine.Bytes())+holdReserve
 }
 
-// tickHolds ends the holds whose time has passed. A low disk ends all of them.
+// tickHolds ends the holds whose time has passed or whose log is too long. A low disk ends all of them.
 func (r *Replica) tickHolds() {
 	holds := r.snapshots.undo.holds
 	over := func(h Hold) bool { return h.Until <= r.time() }
@@ -120,6 +137,9 @@ func (r *Replica) tickHolds() {
 	case slices.ContainsFunc(holds, over):
 		r.event("the time to undo a mass deletion has passed", "snapshot", holds[0].Slot)
 		r.keepHolds(slices.DeleteFunc(slices.Clone(holds), over))
+	case r.snapshots.undo.log.after(holds[0].Deletion) > r.heldLogLimit():
+		r.warn(EventHoldOutgrown, "slot", holds[0].Deletion, "snapshot", holds[0].Slot, "limit", r.heldLogLimit())
+		r.keepHolds(holds[1:])
 	}
 }
 

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,7 +78,7 @@ func TestReplayFindsAMassDeletionAgain(t *testing.T) {
 
 // Each deletion has its own time, and few snapshots serve all of them.
 func TestRepeatedMassDeletions(t *testing.T) {
-	g := formed(t, 1, Options{SnapshotMinBytes: 1000, UndoTime: undoTime})
+	g := formed(t, 1, Options{SnapshotMinBytes: 3000, UndoTime: undoTime})
 	m := g.leader()
 	var slots []paxos.Slot
 	for range 90 {
@@ -88,6 +89,60 @@ func TestRepeatedMassDeletions(t *testing.T) {
 		require.LessOrEqual(t, len(m.snapshots), holdsPerUndoTime+2)
 	}
 	require.False(t, m.reaches(slots[15]))
+}
+
+// writeLog appends about n bytes to the log. The data stays small.
+func (g *rig) writeLog(n int64) {
+	g.t.Helper()
+	for range n / (4 << 10) {
+		g.set(fmt.Sprint("set busy ", g.leader().machine().commands, strings.Repeat("v", 4<<10)))
+	}
+	g.run(time.Second)
+}
+
+// Each deletion has its own share of the log, and restarts do not renew it.
+func TestHeldLogIsBounded(t *testing.T) {
+	const limit = heldPerMinBytes << 14
+	g := formed(t, 1, Options{SnapshotMinBytes: limit / heldPerMinBytes})
+	m := g.leader()
+	writeAndRestart := func() {
+		g.writeLog(limit * 2 / 5)
+		m.crash()
+		m.start()
+		g.run(time.Second)
+	}
+	first := g.flush()
+	writeAndRestart()
+	second := g.flush()
+	writeAndRestart()
+	require.True(t, m.reaches(first))
+
+	g.writeLog(limit * 2 / 5)
+	require.False(t, m.reaches(first))
+	require.True(t, m.said(EventHoldOutgrown))
+	require.True(t, m.reaches(second))
+
+	writeAndRestart()
+	require.Empty(t, m.holds)
+	require.Less(t, m.logSize(), int64(limit/8))
+	require.Less(t, len(m.r.snapshots.undo.log.ticks), 8)
+}
+
+// The log that wrote the deleted data does not count, however long it is.
+func TestLongLogBeforeADeletionStays(t *testing.T) {
+	const minBytes = 2 << 10
+	g := formed(t, 1, Options{SnapshotMinBytes: minBytes})
+	m := g.leader()
+	m.failSaves = true
+	g.writeLog(2 * heldPerMinBytes * minBytes)
+	slot := g.flush()
+	m.failSaves = false
+	g.run(snapshotRetry)
+	m.crash()
+	m.start()
+	g.run(time.Second)
+	require.GreaterOrEqual(t, m.r.Status().Snapshot.Slot, slot)
+	require.True(t, m.reaches(slot))
 }
 
 func TestLowDiskEndsHolds(t *testing.T) {

@@ -12,21 +12,24 @@ import (
 )
 
 // Hold protects the snapshot of a slot from [Clean]. On disk it is an empty file, whose name
-// has both numbers.
+// has all three numbers. Only the caller knows the meaning of the last two.
 type Hold struct {
-	Slot  uint64 // need not have a snapshot
-	Until int64  // positive; only the caller knows its meaning
+	Slot     uint64 // need not have a snapshot
+	Deletion uint64
+	Until    int64 // positive
 }
 
 func (h Hold) name() string {
-	return slotName(h.Slot) + "-" + strconv.FormatInt(h.Until, 10) + suffixHold
+	return slotName(h.Slot) + "-" + slotName(h.Deletion) + "-" + strconv.FormatInt(h.Until, 10) + suffixHold
 }
 
 // holdOf is the inverse of Hold.name.
 func holdOf(name string) (Hold, bool) {
-	slot, until, _ := strings.Cut(strings.TrimSuffix(name, suffixHold), "-")
+	slot, rest, _ := strings.Cut(strings.TrimSuffix(name, suffixHold), "-")
+	deletion, until, _ := strings.Cut(rest, "-")
 	var h Hold
 	h.Slot, _ = strconv.ParseUint(slot, 10, 64)
+	h.Deletion, _ = strconv.ParseUint(deletion, 10, 64)
 	h.Until, _ = strconv.ParseInt(until, 10, 64)
 	return h, h.Until > 0 && h.name() == name
 }

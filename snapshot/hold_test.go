@@ -25,16 +25,16 @@ func TestCleanSparesHeldSnapshots(t *testing.T) {
 		require.NoError(t, err)
 		return slots
 	}
-	require.Equal(t, []uint64{1, 3, 4}, remain(Hold{0, 7}, Hold{1, 8}, Hold{3, 9}))
-	require.Equal(t, []uint64{3, 4}, remain(Hold{3, 10}))
-	_, err := fsys.Stat(filepath.Join("dir", "00000000000000000003-10.hold"))
+	require.Equal(t, []uint64{1, 3, 4}, remain(Hold{0, 1, 7}, Hold{1, 2, 8}, Hold{3, 4, 9}))
+	require.Equal(t, []uint64{3, 4}, remain(Hold{3, 4, 10}))
+	_, err := fsys.Stat(filepath.Join("dir", "00000000000000000003-00000000000000000004-10.hold"))
 	require.NoError(t, err, "the name is part of the format")
 	require.Equal(t, []uint64{4}, remain())
 }
 
 func FuzzNameOfHold(f *testing.F) {
-	f.Add("00000000000000000003-10.hold")
-	f.Add("3-+10.hold")
+	f.Add("00000000000000000003-00000000000000000004-10.hold")
+	f.Add("3-4-+10.hold")
 	f.Fuzz(func(t *testing.T, name string) {
 		if h, ok := holdOf(name); ok {
 			require.Equal(t, name, h.name())

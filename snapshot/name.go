@@ -19,7 +19,7 @@ import (
 //	00000000000000000042.snap                        complete
 //	00000000000000000042.snap.tmp                    being written by Create
 //	00000000000000000042-<digest>-<size>.part        being received from a peer
-//	00000000000000000042-<until>.hold                empty; see Hold
+//	00000000000000000042-<deletion>-<until>.hold     empty; see Hold
 const (
 	suffixSnapshot = ".snap"
 	suffixTemp     = ".snap.tmp"

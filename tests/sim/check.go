@@ -485,7 +485,7 @@ func (c *checker) event(n *node, e replica.Event) {
 		c.w.mark("level raised")
 	case "the state was replaced by the leader's":
 		c.w.mark("state reloaded")
-	case replica.EventHoldsReplaced:
+	case replica.EventHoldsReplaced, replica.EventHoldOutgrown:
 		n.forgiveDeletions(true)
 	case "sending a snapshot":
 		c.w.mark("snapshot offered")
