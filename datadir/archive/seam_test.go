@@ -114,6 +114,22 @@ func TestSnapshotOfAWrongLeaderIsReplaced(t *testing.T) {
 	r.covers(1, 4)
 }
 
+// In an idle group, no snapshot can have a later slot than the doubted one.
+func TestOneSnapshotSettlesADoubtInAnIdleGroup(t *testing.T) {
+	r := newRig(t)
+	w := r.writer(leading)
+	r.choose(3)
+	r.work(w)
+	puts := 0
+	r.store.beforePut = func(string) error { puts++; return nil }
+	w.doubted = 3
+	for range 3 {
+		r.work(w)
+	}
+	require.Equal(t, 1, puts)
+	require.Equal(t, Status{Slot: 3}, w.Status())
+}
+
 func TestMemberThatDiffersSaysSoAndLeavesNoLastWord(t *testing.T) {
 	r := newRig(t)
 	w := r.writer(leaderless)

@@ -107,7 +107,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 	if n := len(h.Snapshots); n > 0 {
 		w.snapshotSlot = h.Snapshots[n-1].Last.Slot
 	}
-	distrusts, head := w.distrusts() || w.snapshotSlot < w.raised, w.head
+	distrusts, head, doubted := w.distrusts() || w.snapshotSlot < w.raised, w.head, w.doubted
 	w.mu.Unlock()
 	if end >= archived && !distrusts && !w.logTooLong(h) {
 		return nil
@@ -125,16 +125,20 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 		return err
 	}
 	w.noteRestorable(state.Header.Slot, archived)
-	w.noteSnapshot(state.Header.Slot, head)
+	w.noteSnapshot(state.Header.Slot, head, doubted)
 	w.o.Logger.Info("snapshot archived", "slot", state.Header.Slot, "archive", h.Location())
 	return nil
 }
 
-// noteSnapshot records a snapshot that the member captured after it had read a head.
-func (w *Writer) noteSnapshot(s paxos.Slot, head replica.Position) {
+// noteSnapshot records a snapshot that the member captured after it had read a head and doubted
+// a slot. The snapshot settles that doubt, because an idle group has no later slot.
+func (w *Writer) noteSnapshot(s paxos.Slot, head replica.Position, doubted paxos.Slot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.snapshotSlot = s
+	if !w.differs {
+		w.settled = doubted
+	}
 	if w.seam.needsSnapshot() && w.head == head {
 		w.seam = covered
 		signal(w.flushNow)

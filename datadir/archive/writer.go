@@ -76,6 +76,7 @@ type Writer struct {
 	differs bool // the state of the member may be wrong
 	// Some member's state may have been wrong up to the slot doubted, and so may its snapshots.
 	doubted      paxos.Slot
+	settled      paxos.Slot // the value of doubted before the last snapshot that the member captured from a right state
 	raised       paxos.Slot // the last one that raised the level of a group with data
 	snapshotSlot paxos.Slot // of the newest snapshot that the member knows in the archive
 
@@ -146,6 +147,9 @@ func (w *Writer) Follow(r *replica.Replica) {
 	defer w.mu.Unlock()
 	w.id, w.members, w.level = IDOf(member), member.Size, r.Level()
 	w.differs, w.doubted = r.StateDiffers(), max(w.doubted, r.Doubted())
+	if w.differs {
+		w.settled = 0
+	}
 	if p, ok := r.Position(); ok {
 		w.backlog.reach(p)
 	}
