@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -111,16 +112,18 @@ func (c *Cluster) Choose(ctx context.Context, number MarkNumber, until time.Time
 }
 
 // verifyMarks checks the checksums of all marks, and that the newest one is complete. Older
-// ones may lie in gaps, or before the retention of a group.
-func (h *History) verifyMarks(ctx context.Context) (err error) {
+// ones may lie in gaps or before the retention of a group, or the leader has pruned them since the listing.
+func (h *History) verifyMarks(ctx context.Context) error {
 	for i, n := range h.Marks {
 		if i == len(h.Marks)-1 {
-			_, err = newCluster(h).complete(ctx, n)
-		} else if _, err = h.readMark(ctx, n); err != nil {
-			break
+			_, err := newCluster(h).complete(ctx, n)
+			return err
+		}
+		if _, err := h.readMark(ctx, n); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // Addresses returns the original addresses of the groups.

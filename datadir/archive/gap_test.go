@@ -19,6 +19,19 @@ func TestMissingSegmentBeforeTheNewestMoment(t *testing.T) {
 	r.restores(Target{}, 12)
 }
 
+func TestVerifyTellsTheRetentionFromALoss(t *testing.T) {
+	r := archived(t, "v")
+	before := r.history()
+	_, err := r.history().Prune(t.Context(), dateOf(7))
+	require.NoError(t, err)
+	require.NoError(t, before.Verify(t.Context(), nil))
+	require.EqualValues(t, 5, before.Spans()[0].From.Slot)
+
+	before = r.history()
+	r.delete(before.Segments[1])
+	require.ErrorContains(t, before.Verify(t.Context(), nil), "slot 7 is missing")
+}
+
 func TestVerifyTellsALostSegmentFromAGap(t *testing.T) {
 	r := newRig(t)
 	r.raise()

@@ -193,6 +193,22 @@ func TestChoosePassesOverUnusableMarks(t *testing.T) {
 	})
 }
 
+func TestVerifyPassesOverPrunedMarks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newScripted(t)
+		for slot := range uint64(2) {
+			c.slots[1] = slot + 1
+			c.archive(0, 1, 2)
+			require.NoError(t, c.run(2))
+		}
+		before := c.history()
+		deleted, err := c.history().pruneMarks(t.Context(), before.Marks[1], 0)
+		require.NoError(t, err)
+		require.Equal(t, 1, deleted)
+		require.NoError(t, before.verifyMarks(t.Context()))
+	})
+}
+
 func TestLostGroupWithAFastClockRepeatsNoMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newScripted(t)

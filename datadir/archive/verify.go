@@ -3,14 +3,38 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 
 	"diskv/internal/release"
 	"diskv/replica"
 )
 
+// maxRelistings limits the repetitions of Verify.
+const maxRelistings = 2
+
 // Verify proves that every moment of every span can be restored, and that no segment is
-// missing. It loads each snapshot, and replays the entries up to the next one.
+// missing. A leader may prune the history meanwhile. So if a listed object is gone, Verify
+// renews the listing in h, and starts again.
 func (h *History) Verify(ctx context.Context, progress Progress) error {
+	for try := 0; ; try++ {
+		err := h.verifyListed(ctx, progress)
+		if !errors.Is(err, fs.ErrNotExist) || try == maxRelistings {
+			return err
+		}
+		now, err := Open(ctx, h.store, h.ID)
+		if err == nil {
+			err = now.checkEnd(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		*h = *now
+	}
+}
+
+// verifyListed loads each snapshot, and replays the entries up to the next one.
+func (h *History) verifyListed(ctx context.Context, progress Progress) error {
 	incomplete := h.checkNewest()
 	if _, err := h.spanOf(Target{Slot: h.End().Slot}); err != nil {
 		return cmp.Or(incomplete, err)

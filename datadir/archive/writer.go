@@ -20,8 +20,8 @@ const (
 	flushInterval = 2 * time.Second
 	// maxSegmentBytes of entries start a flush before its time. Only the last entry of a segment may pass it.
 	maxSegmentBytes = 8 << 20
-	// From level 0.2 on, a read of the head costs as much as a write. A follower omits every second
-	// one, and a member without new entries all but one in idlePause.
+	// From level 0.2 on, a read of the head is a listing, which a bucket bills like a write. So a
+	// follower reads it only at every second tick, and a member without new entries once in idlePause.
 	followerPause = flushInterval * 3 / 2
 	idlePause     = time.Minute
 	// stopTimeout limits the last flush of a member.
