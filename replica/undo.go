@@ -40,8 +40,11 @@ const (
 	// holdsPerUndoTime limits the kept snapshots. The end of a hold is rounded up to this
 	// fraction of UndoTime, and deletions with the same end share a hold.
 	holdsPerUndoTime = 12
-	// A restart reads the held log. So a hold ends when the log after its deletion exceeds the sum
-	// of these multiples of SnapshotMinBytes and of the data.
+	// surelyHeld is the number of the newest holds that last however long the log grows. More
+	// holds show a workload whose mass deletions are routine, such as a queue.
+	surelyHeld = 3
+	// A restart reads the held log. So an older hold ends when the log after its deletion exceeds
+	// the sum of these multiples of SnapshotMinBytes and of the data.
 	heldPerMinBytes, heldPerData = 64, 4
 	// holdReserve is the free space that holds leave for the writes between two measurements.
 	holdReserve = 128 << 20
@@ -52,7 +55,7 @@ const (
 // The texts of the events that end holds before their time, although the disk has space.
 const (
 	EventHoldsReplaced = "the leader's snapshot replaces the state before a mass deletion: other members may still have it"
-	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because the log since then would delay a restart: --archive keeps every moment"
+	EventHoldOutgrown  = "the state before a mass deletion is no longer kept, because more have followed and their log would delay a restart: --archive keeps every moment"
 )
 
 // RestoreHolds takes the holds that the driver has stored, lowest slot first. The driver
@@ -137,7 +140,7 @@ func (r *Replica) tickHolds() {
 	case slices.ContainsFunc(holds, over):
 		r.event("the time to undo a mass deletion has passed", "snapshot", holds[0].Slot)
 		r.keepHolds(slices.DeleteFunc(slices.Clone(holds), over))
-	case r.snapshots.undo.log.after(holds[0].Deletion) > r.heldLogLimit():
+	case len(holds) > surelyHeld && r.snapshots.undo.log.after(holds[0].Deletion) > r.heldLogLimit():
 		r.warn(EventHoldOutgrown, "slot", holds[0].Deletion, "snapshot", holds[0].Slot, "limit", r.heldLogLimit())
 		r.keepHolds(holds[1:])
 	}

@@ -100,29 +100,32 @@ func (g *rig) writeLog(n int64) {
 	g.run(time.Second)
 }
 
-// Each deletion has its own share of the log, and restarts do not renew it.
-func TestHeldLogIsBounded(t *testing.T) {
+// Each deletion has its own share of the log, and restarts do not renew it. The newest ones
+// stay for their time under any load.
+func TestHeldLogOfRoutineDeletionsIsBounded(t *testing.T) {
 	const limit = heldPerMinBytes << 14
-	g := formed(t, 1, Options{SnapshotMinBytes: limit / heldPerMinBytes})
+	g := formed(t, 1, Options{SnapshotMinBytes: limit / heldPerMinBytes, UndoTime: 5 * time.Minute})
 	m := g.leader()
-	writeAndRestart := func() {
-		g.writeLog(limit * 2 / 5)
+	var slots []paxos.Slot
+	for range surelyHeld + 2 {
+		slots = append(slots, g.flush())
+		g.writeLog(limit / 6)
 		m.crash()
 		m.start()
 		g.run(time.Second)
 	}
-	first := g.flush()
-	writeAndRestart()
-	second := g.flush()
-	writeAndRestart()
-	require.True(t, m.reaches(first))
+	require.True(t, m.reaches(slots[0]))
 
-	g.writeLog(limit * 2 / 5)
-	require.False(t, m.reaches(first))
+	g.writeLog(limit / 4)
+	require.False(t, m.reaches(slots[0]))
 	require.True(t, m.said(EventHoldOutgrown))
-	require.True(t, m.reaches(second))
+	require.True(t, m.reaches(slots[1]))
 
-	writeAndRestart()
+	g.writeLog(2 * limit)
+	require.False(t, m.reaches(slots[1]))
+	require.True(t, m.reaches(slots[2]))
+
+	g.run(6 * time.Minute)
 	require.Empty(t, m.holds)
 	require.Less(t, m.logSize(), int64(limit/8))
 	require.Less(t, len(m.r.snapshots.undo.log.ticks), 8)
