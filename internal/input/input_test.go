@@ -71,8 +71,13 @@ func TestSecretValues(t *testing.T) {
 		"word # production": "# after a blank in line 1", "#a\n#b": "in line 1", "\xff\xfea\x00\n": "save it as UTF-8",
 		"\x1b[1mword\x1b[m": "colour code", "word\x00": "zero byte", "two\u00a0words": "invisible character in line 1",
 	})
-	check(t, reader(2), map[string]string{"\"#old\"\nnew": "#old\nnew"},
-		map[string]string{"#old\nnew": "a comment or a value in line 1", "a\nb\nc": "too many in line 3"})
+	check(t, reader(2), map[string]string{
+		"\"#old\"\nnew": "#old\nnew", "a phrase": "a phrase", "'a phrase'\nnew": "a phrase\nnew",
+	}, map[string]string{
+		"#old\nnew": "a comment or a value in line 1", "a\nb\nc": "too many in line 3",
+		"; production\nword": "a second value in line 1", "word\n// production": "a second value in line 2",
+		"Our secret\n\nword": "a second value in line 1", "word\n=====": "a second value in line 2",
+	})
 }
 
 func TestPEMAsSaved(t *testing.T) {

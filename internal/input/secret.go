@@ -57,11 +57,18 @@ func isControl(r rune) bool { return r < ' ' && !isBlank(r) }
 // isHidden reports whether a reader would take a character for a blank, or not see it.
 func isHidden(r rune) bool { return r > unicode.MaxASCII && isBlank(r) }
 
+// isProse reports whether a line may be a title, a rule, or a comment with another sign than #.
+// Anybody could guess such a line, so it must not become a second secret by accident.
+func isProse(line string) bool {
+	isAlphanumeric := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	return strings.ContainsFunc(line, isBlank) || !strings.ContainsFunc(line, isAlphanumeric)
+}
+
 // secretValues returns the lines that are neither empty nor comments. A generated password may
 // begin with #, so a single word with # is a value if the text has no other.
 func secretValues(text string, most int) ([]string, error) {
 	var values, words []string
-	var lastValue, firstWord int // numbers of lines
+	var lastValue, firstWord, prose int // numbers of lines
 	for i, line := range lines(text) {
 		value, quoted := unquote(line)
 		switch {
@@ -77,6 +84,9 @@ func secretValues(text string, most int) ([]string, error) {
 			return nil, fmt.Errorf("has an invisible character in line %d, such as a no-break space: type the value again, or put it in quotes", i+1)
 		default:
 			values, lastValue = append(values, value), i+1
+			if prose == 0 && !quoted && isProse(line) {
+				prose = i + 1
+			}
 		}
 		if len(values) > most {
 			return nil, fmt.Errorf("has a value too many in line %d: remove the line, or begin it with # and a blank", lastValue)
@@ -87,6 +97,8 @@ func secretValues(text string, most int) ([]string, error) {
 		return nil, errors.New("is empty, or has only comments: put the value there")
 	case len(values) == 0 && len(words) == 1:
 		return words, nil
+	case len(values) > 1 && prose > 0:
+		return nil, fmt.Errorf("has a comment or a second value in line %d: begin a comment with # and a blank, or put a value in quotes", prose)
 	case len(values) < most && len(words) > 0:
 		return nil, fmt.Errorf("has a comment or a value in line %d: put a blank after the # of a comment, or put a value in quotes", firstWord)
 	}
