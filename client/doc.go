@@ -45,7 +45,10 @@
 // with a password reveals its id only after the login. When it cannot reach a
 // leader, the client goes through other members and the given addresses. If
 // another cluster takes over a given address, as after a restore, the client
-// follows it once no member of the first one answers.
+// follows it once no member of the first one answers. That includes an unrelated
+// store at the port of a closed tunnel. Groups of release 0.1 have no common id, so
+// in such a sharded cluster the client accepts a new group unless that group's
+// addresses of the known groups lead elsewhere.
 //
 // Goroutines share a few connections to each member, and their commands travel
 // together. [Options.MaxReplyBytes] limits the memory for a reply.
