@@ -200,3 +200,34 @@ func TestUnclearFileStartsOnlyInAnOldGroup(t *testing.T) {
 		await(t, g.addrs[i], "OK", "AUTH", "one\ntwo")
 	}
 }
+
+func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
+	o := &serveOptions{env: envOf(map[string]string{"DISKV_CLUSTER_SECRET": secret + "\r\n" + secret + "-2\r\n"})}
+	opts, _, err := optionsOf(t, "--dir", t.TempDir())
+	require.NoError(t, err)
+	all, err := o.sharedSettings(opts)
+	require.NoError(t, err)
+	require.False(t, all[0].possible, "a new group would take its own members for those of release 0.1")
+}
+
+func TestNewGroupAwaitsTheReadingOfItsShardmasters(t *testing.T) {
+	g := newOddGroup(t)
+	g.start(0)
+	await(t, g.addrs[0], "OK", "AUTH", "sesame")
+	g.stop(0)
+	g.age(0)
+	args := []string{
+		"--dir", "g", "--listen", "unix:g.sock", "--shardmasters", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
+		"--cluster-secret-file", "secret", "--password-file", "password",
+	}
+	waiting := func() *daemon {
+		d := start(t, args...)
+		require.Eventually(t, func() bool { return strings.Contains(d.stderr.String(), "waiting for a shardmaster") }, patience, 5*time.Millisecond)
+		require.NoDirExists(t, "g")
+		return d
+	}
+	require.Zero(t, waiting().end())
+	waiting()
+	g.start(0)
+	await(t, "unix:g.sock", "OK", "AUTH", "\ufeffsesame ")
+}

@@ -41,6 +41,7 @@ type setting struct {
 	set            func(o *server.Options, value string)
 	ask            question
 
+	stored   bool // a new group stores it for good, and must agree with its shardmasters
 	possible bool // the readings differ, and release 0.1 accepted the literal one
 	kept     bool // this member takes it literally
 }
@@ -60,6 +61,9 @@ func (o *serveOptions) sharedSettings(opts server.Options) (settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	if slices.Equal(transport.Secret(secret.Literal).Lines(), transport.Secret(secret.Meant).Lines()) {
+		secret.Literal = secret.Meant // release 0.1 also ignored the line ends of Windows
+	}
 	source := fmt.Sprintf("--archive %q", opts.Archive)
 	archive, unclear := input.Location(opts.Archive)
 	if unclear != nil {
@@ -74,7 +78,7 @@ func (o *serveOptions) sharedSettings(opts server.Options) (settings, error) {
 	}, {
 		name: "password", source: password.Source, meant: password.Meant, literal: password.Literal, unclear: password.Err,
 		set: func(o *server.Options, v string) { o.Password = v }, ask: askPassword,
-		possible: true,
+		stored: len(opts.Shardmasters) > 0, possible: true,
 	}, {
 		name: "archive", source: source, meant: archive, literal: opts.Archive, unclear: unclear,
 		set: func(o *server.Options, v string) { o.Archive = v }, ask: askArchive,

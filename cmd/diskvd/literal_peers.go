@@ -107,21 +107,21 @@ func askArchive(ctx context.Context, m otherMember, s *setting) answer {
 // inquiry tracks the members that still owe an answer about each setting.
 type inquiry struct {
 	all         settings
+	others      []string
 	owing       map[*setting][]string
 	credentials transport.Credentials
 }
 
 func newInquiry(all settings, o server.Options) *inquiry {
-	q := &inquiry{all: all, owing: map[*setting][]string{}}
-	others := slices.Clone(o.Shardmasters)
+	q := &inquiry{all: all, others: slices.Clone(o.Shardmasters), owing: map[*setting][]string{}}
 	for i, address := range o.Peers {
 		if i != o.Index {
-			others = append(others, address)
+			q.others = append(q.others, address)
 		}
 	}
 	for _, s := range all {
-		if s.possible && !s.kept && len(others) > 0 {
-			q.owing[s] = others
+		if s.possible && !s.kept && len(q.others) > 0 {
+			q.owing[s] = q.others
 		}
 	}
 	if o.TLS.Cert != "" && len(q.owing) > 0 {
@@ -163,15 +163,39 @@ func (q *inquiry) round(ctx context.Context) (changed bool) {
 // awaitChange repeats the rounds, and reports whether a setting has become literal. It returns
 // false when ctx ends or all members have answered.
 func (q *inquiry) awaitChange(ctx context.Context) bool {
-	for len(q.owing) > 0 {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(askEvery):
-		}
+	for len(q.owing) > 0 && pause(ctx) {
 		if q.round(ctx) {
 			return true
 		}
 	}
 	return false
+}
+
+// awaitStored repeats the rounds until each stored setting has one answer. A new group would
+// otherwise keep another password than the rest of its cluster. It returns false when ctx ends.
+func (q *inquiry) awaitStored(ctx context.Context, logger *slog.Logger) bool {
+	for _, s := range q.all {
+		unanswered := func() bool { return s.stored && len(q.owing[s]) == len(q.others) }
+		if unanswered() {
+			logger.Warn("waiting for a shardmaster, because release 0.1 reads a setting differently: "+
+				"start one with the same cluster secret, or leave only the value in the source", "setting", s.name, "source", s.source)
+		}
+		for unanswered() {
+			if !pause(ctx) {
+				return false
+			}
+			q.round(ctx)
+		}
+	}
+	return true
+}
+
+// pause waits between two rounds. It returns false when ctx ends.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(askEvery):
+		return true
+	}
 }

@@ -128,6 +128,9 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 	defer o.log.close()
 	o.warnings.flush(opts.Logger)
 	defer onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
+	if _, used := identityOf(opts.Dir); !used && !q.awaitStored(cmd.Context(), opts.Logger) {
+		return nil
+	}
 	collector.Configure(opts.MaxMemoryBytes)
 	for again := true; again && err == nil; {
 		again, err = o.serve(cmd.Context(), opts, q)
