@@ -15,7 +15,7 @@ import (
 )
 
 // migrateHandlers move keys to any server with RESTORE. Shard migration does not use them.
-var migrateHandlers = []handler{{migrateSpec, migrate}}
+var migrateHandlers = []handler{{migrateSpec, migrateKeys}}
 
 var migrateSpec = &kv.Spec{Name: "migrate", Arity: -6, Flags: kv.Migrates | kv.NoScript | kv.NoMulti, FirstKey: 3, LastKey: 3, Step: 1, KeyUse: "RW access delete",
 	Group: "generic", Since: "2.6.0", Complexity: "That of DUMP, RESTORE and DEL for each key.", Summary: "Moves or copies keys to another server."}
@@ -30,9 +30,9 @@ type keyTransfer struct {
 	sent     bool   // the target may have changed
 }
 
-// migrate implements MIGRATE host port key db timeout [COPY] [REPLACE] [AUTH password]
+// migrateKeys implements MIGRATE host port key db timeout [COPY] [REPLACE] [AUTH password]
 // [AUTH2 user password] [KEYS key ...].
-func migrate(c *client, args [][]byte) {
+func migrateKeys(c *client, args [][]byte) {
 	options, refusal := kv.ParseMigrate(args)
 	_, validDatabase := resp.ParseInt(args[4])
 	millis, validTimeout := resp.ParseInt(args[5])

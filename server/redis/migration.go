@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"strconv"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/shard"
 	"diskv/shard/mark"
+	"diskv/shard/migrate"
 )
 
 var migrationHandlers = []handler{
@@ -25,7 +27,7 @@ var positionHandler = handler{&kv.Spec{Name: "diskv.position", Arity: -1, Flags:
 
 const errNotSharded = "ERR this group has no shardmasters: it serves every shard, and moves none"
 
-// pull implements DISKV.PULL config group cursor limit offset [lineage].
+// pull implements DISKV.PULL config group cursor limit offset [lineage [level]].
 func pull(c *client, args [][]byte) {
 	config, ok1 := resp.ParseInt(args[1])
 	to, ok2 := resp.ParseInt(args[2])
@@ -36,8 +38,12 @@ func pull(c *client, args [][]byte) {
 	if len(args) > 6 {
 		lineage, err = strconv.ParseUint(string(args[6]), 10, 64)
 	}
-	if len(args) > 7 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
-		c.fail("ERR DISKV.PULL needs the numbers of a config and of a group, a cursor, a size above 0, and an offset")
+	level := uint64(release.First)
+	if len(args) > 7 && err == nil {
+		level, err = strconv.ParseUint(string(args[7]), 10, 16)
+	}
+	if len(args) > 8 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
+		c.fail(migrate.BadPull + " the numbers of a config and of a group, a cursor, a size above 0, and an offset")
 		return
 	}
 	if c.server.opts.Service != paxos.ServiceSharded {
@@ -49,7 +55,7 @@ func pull(c *client, args [][]byte) {
 		return
 	}
 	var refusal string
-	if c.out, refusal = c.server.router.Pull(c.out, lineage, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
+	if c.out, refusal = c.server.router.PullAt(c.out, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset); refusal != "" {
 		c.fail(refusal)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -12,12 +13,18 @@ import (
 	"diskv/shard/migrate"
 )
 
-// Pull appends the next chunk, or a part of it, of the shards that a config moves from
-// this group to another. The refusal is empty, or an error reply.
+// Pull is [Router.PullAt] for a group of the first feature level.
+func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+	return rt.PullAt(dst, release.First, lineage, config, to, cursor, limit, offset)
+}
+
+// PullAt appends the next chunk, or a part of it, of the shards that a config moves from
+// this group to another. level is that of the asking group. The refusal is empty, or an
+// error reply.
 //
 // A frozen batch never changes, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
-func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
 	batch, err := kv.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
@@ -42,7 +49,7 @@ func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cur
 			})
 			if _, _, leading = r.Leader(); waits && leading {
 				m := rt.mover
-				m.mover.Wanted(config, to, batch)
+				m.mover.WantedAt(level, config, to, batch)
 				m.due = true
 			}
 		}) != nil {

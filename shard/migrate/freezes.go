@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -17,22 +16,27 @@ type freeze struct {
 	to     shard.GroupID
 	batch  uint32
 	at     time.Duration // earliest time of the next proposal
-
-	level    release.Level // the highest that a member of the target has reported
-	levelAsk ask
-	asked    int // questions for the level so far
+	level  release.Level // of the asking group
 }
 
-// Wanted records that a group has asked for a batch that is not frozen yet. The
-// asking group is at that config and has all earlier batches, so the batch may
-// be frozen.
+// Wanted is [Mover.WantedAt] for a group of the first feature level.
 func (m *Mover) Wanted(config uint64, to shard.GroupID, batch uint32) {
+	m.WantedAt(release.First, config, to, batch)
+}
+
+// WantedAt records that a group of a feature level has asked for a batch that is not
+// frozen yet. The asking group is at that config and has all earlier batches. So the batch
+// may be frozen, unless the level is too low to install it. The asking group differs from
+// the target if that was forfeited.
+func (m *Mover) WantedAt(level release.Level, config uint64, to shard.GroupID, batch uint32) {
 	i := slices.IndexFunc(m.freezes, func(f *freeze) bool { return f.config == config && f.to == to })
 	if i < 0 {
 		i = len(m.freezes)
 		m.freezes = append(m.freezes, &freeze{config: config, to: to, batch: batch})
 	}
-	if f := m.freezes[i]; f.batch != batch {
+	f := m.freezes[i]
+	f.level = level
+	if f.batch != batch {
 		f.batch, f.at = batch, 0
 	}
 }
@@ -57,14 +61,9 @@ func (m *Mover) stepFreezes() {
 			return d.Config == f.config && d.To.ID == f.to && d.Waiting > 0
 		})
 		if i < 0 {
-			m.forget(&f.levelAsk)
 			return true
 		}
-		if m.outranks(f) {
-			m.askLevel(f, m.state.Outgoing[i].To.Servers)
-			return false
-		}
-		if kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= max(f.at, m.nextFreeze, m.heldUntil) {
+		if f.level >= m.level && kv.BatchIndex(f.batch) == m.state.Outgoing[i].Batches && m.now >= max(f.at, m.nextFreeze, m.heldUntil) {
 			m.pace()
 			m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, m.opts.BatchBytes))
 			f.at = m.now + effectTimeout
@@ -76,30 +75,11 @@ func (m *Mover) stepFreezes() {
 // SetLevel records the feature level of the group.
 func (m *Mover) SetLevel(l release.Level) { m.level = l }
 
-// outranks reports whether the target of a batch may have a lower feature level than this
-// group. It could not install the batch, and nobody would serve the frozen shards.
-func (m *Mover) outranks(f *freeze) bool { return max(f.level, release.First) < m.level }
-
-// askLevel asks the members of the target in turn, because any of them may lag.
-func (m *Mover) askLevel(f *freeze, servers []string) {
-	if !m.due(&f.levelAsk) {
-		return
-	}
-	i := f.asked % len(servers)
-	f.asked++
-	m.send(&f.levelAsk, servers[i:i+1], func(v resp.Value, err error) {
-		if err == nil && len(v.Elems) == 2 {
-			f.level = max(f.level, release.Level(v.Elems[0].Int))
-		}
-		m.backOff(&f.levelAsk, pullBackoffMin, pullBackoffMax)
-	}, word("DISKV.UPGRADE"))
-}
-
 // lowTarget returns a message if shards wait for the upgrade of their target.
 func (m *Mover) lowTarget() string {
 	for _, f := range m.freezes {
-		if f.level != 0 && m.outranks(f) {
-			return fmt.Sprintf("shards stay here, because group %d has feature level %v and this group %v: upgrade all its members",
+		if f.level < m.level {
+			return fmt.Sprintf("the shards for group %d stay here, because they are wanted at feature level %v and this group has %v: upgrade all members of the cluster",
 				f.to, f.level, m.level)
 		}
 	}

@@ -1,6 +1,7 @@
 package migrate_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -13,30 +14,33 @@ import (
 	"diskv/shard/migrate"
 )
 
+// The target has no servers: an heir asks for the shards of a forfeited group.
 func TestNoBatchIsFrozenForAGroupOfALowerLevel(t *testing.T) {
 	m := migrate.New(migrate.Options{Group: 1, BatchBytes: 77})
 	m.SetLevel(release.Second)
 	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 5}, Settled: 5, Outgoing: []kv.Departure{
-		{Config: 5, To: shard.Group{ID: 2, Servers: []string{"lags", "leads"}}, Waiting: 10},
+		{Config: 5, To: shard.Group{ID: 2}, Waiting: 10},
 	}}
-	levels := map[string]release.Level{"lags": release.First, "leads": release.First}
-	now := time.Duration(0)
-	run := func() (proposed [][]byte) {
-		for end := now + time.Second; now < end; now += 10 * time.Millisecond {
-			m.Wanted(5, 2, 0)
-			out := m.Step(now, true, 1, state)
-			proposed = append(proposed, out.Propose...)
-			for _, req := range out.Requests {
-				if string(req.Args[0]) == "DISKV.UPGRADE" {
-					m.Answered(req.ID, resp.Value{Elems: []resp.Value{{Int: int64(levels[req.Servers[0]])}, {Int: int64(release.Second)}}}, nil)
-				}
-			}
-		}
-		return proposed
-	}
-	require.Empty(t, run())
-	require.Contains(t, m.Problem(), "group 2 has feature level 0.1 and this group 0.2")
-	levels["leads"] = release.Second
-	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, run())
+	m.WantedAt(release.First, 5, 2, 0)
+	require.Empty(t, m.Step(0, true, 1, state).Propose)
+	require.Contains(t, m.Problem(), "wanted at feature level 0.1 and this group has 0.2")
+	m.WantedAt(release.Second, 5, 2, 0)
+	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, m.Step(1, true, 1, state).Propose)
 	require.Empty(t, m.Problem())
+}
+
+func TestPullOmitsTheLevelOnlyAfterARefusal(t *testing.T) {
+	m := migrate.New(migrate.Options{Group: 1})
+	m.SetLevel(release.Second)
+	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 5}, Incoming: []kv.Incoming{{Config: 5, From: shard.Group{ID: 2}, To: 1}}}
+	for i, step := range []struct {
+		args  int
+		reply string
+	}{{8, migrate.BadPull + " more"}, {7, migrate.CodeNotYet}, {8, migrate.CodeNotYet}, {8, ""}} {
+		requests := m.Step(time.Duration(i)*time.Second, true, 1, state).Requests
+		pull := requests[len(requests)-1]
+		require.Equal(t, "DISKV.PULL", string(pull.Args[0]))
+		require.Len(t, pull.Args, step.args)
+		m.Answered(pull.ID, resp.Value{}, errors.New(step.reply))
+	}
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -24,6 +26,7 @@ type stream struct {
 	movedAt  time.Duration // time of its last change
 	next     []byte        // cursor of the next question
 	parts    []byte        // the received parts of the next chunk
+	plain    bool          // the next question omits the feature level, which release 0.1 refuses
 	ended    bool          // the last chunk has been proposed
 	proposed [][]byte      // end cursors of the chunks that are proposed and not yet applied
 
@@ -97,7 +100,12 @@ func (s *stream) observe(now time.Duration, cursor []byte) {
 // members.
 func (m *Mover) pull(s *stream, servers []string) {
 	start, offset := s.next, len(s.parts)
+	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset), number(m.state.Config.Lineage)}
+	if m.level > release.First && !s.plain {
+		args = append(args, number(int(m.level)))
+	}
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
+		s.plain = err != nil && strings.HasPrefix(err.Error(), BadPull)
 		if gone(err, s.from) {
 			m.restartStream(s, servers)
 			return
@@ -133,8 +141,11 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 		s.proposed = append(s.proposed, head.Next)
 		s.next, s.ended = head.Next, head.Last
-	}, word("DISKV.PULL"), number(s.config), number(s.to), start, number(m.opts.ChunkBytes), number(offset), number(m.state.Config.Lineage))
+	}, args...)
 }
+
+// BadPull begins the error of every release for wrong arguments of DISKV.PULL.
+const BadPull = "ERR DISKV.PULL needs"
 
 // refusedChunk describes a stream whose source sends a broken value, or returns "".
 func (m *Mover) refusedChunk() string {

@@ -239,10 +239,6 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 			n.pull(m, args, reply, fail)
 		case name == "DISKV.SETTLED":
 			reply(n.standing(m))
-		case name == "DISKV.UPGRADE":
-			n.w.mark("cluster: level asked")
-			l := r.Levels()
-			reply(resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), int64(l.Group)), int64(l.Supported)))
 		default:
 			fail("ERR unknown command " + name)
 		}
@@ -256,6 +252,15 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	config, _ := resp.ParseInt(args[1])
 	to, _ := resp.ParseInt(args[2])
 	limit, _ := resp.ParseInt(args[4])
+	level := release.First
+	if len(args) > 7 {
+		if n.build == oldBuild {
+			n.w.mark("cluster: pulled from the old build")
+			fail(migrate.BadPull)
+			return
+		}
+		level = release.Level(must(strconv.Atoi(string(args[7]))))
+	}
 	batch := must(kv.CursorBatch(args[3]))
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
 	waits := slices.ContainsFunc(m.store.Migration().Outgoing, func(d kv.Departure) bool {
@@ -265,7 +270,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	switch {
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
-		n.mover.Wanted(uint64(config), shard.GroupID(to), batch)
+		n.mover.WantedAt(level, uint64(config), shard.GroupID(to), batch)
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && st.HasLeader && st.Leader != n.id:
 		fail("MOVED 0 " + n.w.nodes[st.Leader].address(false))

@@ -25,6 +25,7 @@ func (w *world) disaster(d dice) {
 	survivor := victim.nodes[0]
 	w.runUntil(maxFinal, func() bool { return !survivor.machine().open })
 	state := survivor.machine().Image().(*image)
+	state.level = survivor.rep.Level()
 	w.moveAndWait(d)
 
 	victim.printf("the majority is lost")
@@ -85,7 +86,7 @@ func (w *group) beginAnew(state *image) {
 		n.disk.format(replica.PhaseForming)
 		hard.Vector[i] = n.disk.id.Incarnation
 	}
-	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Digest: 1, State: paxos.AppendHardState(nil, hard)}
+	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Level: state.level, Digest: 1, State: paxos.AppendHardState(nil, hard)}
 	m := decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine.(*machine)
 	m.store.BeginAnew()
 	genesis := must(encodeSnapshot(h, m.Image().(*image)))

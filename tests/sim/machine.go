@@ -167,6 +167,7 @@ type image struct {
 	slot    uint64
 	logTime int64
 	history uint64
+	level   release.Level // only of a survivor's state
 }
 
 // encodeSnapshot encodes a snapshot file:
