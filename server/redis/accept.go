@@ -9,6 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/internal/resp"
+	"diskv/paxos"
+	"diskv/replica"
 	"diskv/server/transport"
 )
 
@@ -168,10 +170,20 @@ func (srv *Server) refuseStranger(conn net.Conn, first byte) string {
 	if transport.IsPeer(first) && srv.opts.ClusterSecret != "" {
 		return "this node accepts only members with its secret; check --cluster-secret-file and --peers"
 	}
-	if srv.opts.Single() { // it elects itself in a moment
+	if !srv.roster().loaded && srv.electsItself() {
 		srv.awaitRoster(srv.opts.Replica.RequestTimeout, func(r *roster) bool { return r.loaded })
 	}
 	return srv.shutsOut(conn.RemoteAddr())
+}
+
+// electsItself reports whether the member is a whole group, and leads a moment after its
+// start. In a sharded cluster, a new one first needs a connection from diskvctl init.
+func (srv *Server) electsItself() bool {
+	if o := srv.opts; !o.Single() || o.Service == paxos.ServicePlain || o.Bootstrap {
+		return o.Single()
+	}
+	s, err := srv.node.Status()
+	return err == nil && s.Identity.Phase != replica.PhaseForming
 }
 
 // turnAway sends a refusal before the close of a connection.
