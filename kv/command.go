@@ -54,8 +54,8 @@ type Command struct {
 	// UserBorn is [BirthOf] the user at the login, so that a new user of the same name passes
 	// no rights to the old one. 0 accepts any.
 	UserBorn uint64
-	// Owner is the one to whom the session belongs, and Purpose the client's command of which
-	// this one is a step. Like UserBorn, they need feature level 0.2.
+	// Owner claims the session. Purpose names the client's command for which a member has
+	// made this one. Like UserBorn, they need feature level 0.2.
 	Owner   Owner
 	Purpose Purpose
 	// Waiting marks an attempt of a [Waiter]. It skips sources of a wrong type, and its

@@ -201,7 +201,7 @@ func configSet(c *client, args [][]byte) {
 	var changes []func()
 	var edits [][][]byte
 	replicated := make(map[*kv.GroupSetting]int64)
-	unlogged := make(map[*setting][]byte)
+	var unloggedMemory []byte // the value of maxmemory, if the group cannot log it
 	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
 		name, value := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), args[i+1]
@@ -216,7 +216,9 @@ func configSet(c *client, args [][]byte) {
 			replicated[s.group], wrong = s.group.Parse(value)
 		case s.set != nil:
 			apply, wrong = s.set(c.server, value)
-			unlogged[s] = value
+			if s.name == maxMemory {
+				unloggedMemory = value
+			}
 		case s.group != nil:
 			wrong = c.server.lacks(s.group)
 		case s.get(c.server) != string(value):
@@ -243,8 +245,8 @@ func configSet(c *client, args [][]byte) {
 			return
 		}
 	}
-	if value, ok := unlogged[findSetting(maxMemory)]; ok {
-		if refusal := c.capLeader(value); refusal != "" {
+	if unloggedMemory != nil {
+		if refusal := c.capLeader(unloggedMemory); refusal != "" {
 			c.fail(refusal)
 			return
 		}
