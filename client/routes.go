@@ -217,16 +217,25 @@ func memberAddress(host string, port int64, asked string) string {
 	return net.JoinHostPort(host, strconv.FormatInt(port, 10))
 }
 
-// parseMoved parses "MOVED shard address".
+// parseMoved parses "MOVED shard address". An IPv6 host may lack its brackets, as in Redis.
 func parseMoved(text string) (addr string, ok bool) {
 	f := strings.Fields(text)
-	if len(f) != 3 || f[0] != verdict.Moved || shard.CheckAddress(f[2]) != nil {
+	if len(f) != 3 || f[0] != verdict.Moved {
 		return "", false
 	}
 	if n, err := strconv.ParseUint(f[1], 10, 16); err != nil || n >= shard.Count {
 		return "", false
 	}
-	return f[2], true
+	addr = f[2]
+	if i := strings.LastIndexByte(addr, ':'); i > 0 {
+		if _, err := netip.ParseAddr(addr[:i]); err == nil {
+			addr = net.JoinHostPort(addr[:i], addr[i+1:])
+		}
+	}
+	if shard.CheckAddress(addr) != nil {
+		return "", false
+	}
+	return addr, true
 }
 
 // describe returns the groups in the order of their first shard.

@@ -24,6 +24,11 @@ type client struct {
 	raw    syscall.RawConn
 	id     uint64
 
+	table    *commandTable // the commands of its port
+	sentinel bool          // the port is that of --sentinel-listen
+	native   bool          // has sent a command of diskv; see movedAddress
+	unwatch  func()        // ends MONITOR at the other members; nil: none
+
 	input  input
 	reader *resp.CommandReader
 	next   command // read, but not yet handled; zero: none
@@ -73,7 +78,8 @@ type client struct {
 
 // newClient returns the client of a socket. first holds the bytes that were already read.
 func newClient(srv *Server, conn net.Conn, first []byte) *client {
-	c := &client{server: srv, conn: conn, id: srv.nextID.Add(1), since: time.Now()}
+	number := srv.nextID.Add(1)
+	c := &client{server: srv, conn: conn, id: srv.clientID(number), table: srv.commands, since: time.Now()}
 	c.raw, _ = transport.Socket(conn).(syscall.Conn).SyscallConn() // fails only for a nil connection
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.addr, c.laddr = addresses(conn)
@@ -84,7 +90,7 @@ func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	})
 	_ = c.reader.Fill(bytes.NewReader(first))
 	c.noteRead(len(first))
-	c.loan = newLoan(c, srv.pollers[c.id%uint64(len(srv.pollers))])
+	c.loan = newLoan(c, srv.pollers[number%uint64(len(srv.pollers))])
 	c.batch.client, c.batch.done = c, make(chan struct{}, 1)
 	c.submit = c.batch.submit
 	return c

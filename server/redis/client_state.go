@@ -91,6 +91,17 @@ func (c *client) buffers() string {
 		in, resp.DefaultBuffer-in, out, resp.DefaultBuffer+out)
 }
 
+// idStride exceeds the size of every group. The last digit of a client's id is its member.
+const idStride = 10
+
+// clientID returns the id of this member's nth connection. It is unique in the group.
+func (srv *Server) clientID(n uint64) uint64 {
+	if srv.opts.Single() {
+		return n
+	}
+	return n*idStride + uint64(srv.opts.Index)
+}
+
 // addressed returns the connection with an id, or nil. No client can address the link of a
 // member, which carries the commands of all its clients.
 func (srv *Server) addressed(id int64) *client {

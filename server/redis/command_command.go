@@ -29,7 +29,7 @@ var commandHandlers = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.I
 		"GETKEYSANDFLAGS <full-command>", "    Return the keys and the access flags from a full Redis command."}},
 )
 
-func (c *client) commands() *kv.Table { return c.server.commands.Table }
+func (c *client) commands() *kv.Table { return c.table.Table }
 
 func commandCount(c *client, _ [][]byte) {
 	c.out = resp.AppendInt(c.out, int64(len(c.commands().All())))

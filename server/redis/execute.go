@@ -75,7 +75,7 @@ func redirect(req *request, d route.Destination) string {
 	case d.Here:
 		return "TRYAGAIN leadership or a shard has gone and come back; the command was not executed"
 	case d.Addr != "":
-		return "MOVED " + strconv.Itoa(int(req.Shard)) + " " + d.Addr
+		return "MOVED " + strconv.Itoa(int(req.Shard)) + " " + req.movedAddress(d.Addr)
 	default:
 		return d.Refusal
 	}

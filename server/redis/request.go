@@ -34,6 +34,7 @@ type request struct {
 	// that does not lead may answer it.
 	fixed  bool
 	away   bool // the reply is from another member
+	native bool // see client.native
 	stats  *monitor.CommandStats
 	begun  time.Duration // uptime
 	timing *node.Timing  // nil unless the event loop has finished the request
@@ -55,13 +56,15 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	if c.forwarded {
 		by, args = cutSender(args)
 	}
-	cmd.Resolved, cmd.refusal = srv.commands.Resolve(args)
-	cmd.handler = srv.commands.handlers[cmd.Spec]
+	cmd.Resolved, cmd.refusal = c.table.Resolve(args)
+	cmd.handler = c.table.handlers[cmd.Spec]
 	if c.tx.open && cmd.Spec == selectSpec && !srv.clustered() {
 		cmd.handler = nil
 	}
 	c.hideCluster(cmd)
 	req := &cmd.req
+	c.native = c.native || isNative(cmd.Named)
+	req.native = c.native
 	switch {
 	case cmd.handler != nil:
 		req.Command.DB = c.state.db

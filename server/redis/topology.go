@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/transport"
@@ -213,6 +214,19 @@ func hostPort(address string) (host string, port int) {
 	host, p, _ := net.SplitHostPort(address)
 	port, _ = strconv.Atoi(p)
 	return host, port
+}
+
+// isNative reports whether a command is one of diskv's own. Pollers call it.
+func isNative(s *kv.Spec) bool { return s != nil && strings.HasPrefix(s.Name, "diskv.") }
+
+// movedAddress returns an address for MOVED. Redis writes an IPv6 host without brackets. The
+// members, tools and Go clients of release 0.1 need them, and their commands reveal them.
+func (req *request) movedAddress(address string) string {
+	if req.native || !strings.HasPrefix(address, "[") {
+		return address
+	}
+	host, port := hostPort(address)
+	return host + ":" + strconv.Itoa(port)
 }
 
 // nodeID returns a member's id of 40 hex digits, as in Redis Cluster. Tools show the
