@@ -170,6 +170,8 @@ func (c *client) read() {
 	args, err := c.reader.ReadCommand()
 	if c.next.err = err; err == nil {
 		c.resolve(&c.next, args)
+		c.native = c.native || isNative(c.next.Named)
+		c.next.req.native = c.native
 	}
 	c.input.complete(&c.next)
 }

@@ -63,8 +63,6 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	}
 	c.hideCluster(cmd)
 	req := &cmd.req
-	c.native = c.native || isNative(cmd.Named)
-	req.native = c.native
 	switch {
 	case cmd.handler != nil:
 		req.Command.DB = c.state.db
