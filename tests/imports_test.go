@@ -39,10 +39,15 @@ var arrows = map[string][]string{
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
 	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
-		"server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
+		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/hll", "internal/release", "internal/resp",
 	},
-	"server/monitor": {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
+	// The parts of server/redis know neither its clients nor its Server.
+	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
+	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp"},
+	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},
+	"server/internal":          {},
+	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
 	"server/route": {
 		"server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/names", "internal/release", "internal/resp", "internal/verdict",

@@ -51,6 +51,14 @@ func AppendBulkString(dst []byte, s string) []byte {
 	return append(dst, '\r', '\n')
 }
 
+// AppendStrings appends each text as a bulk string.
+func AppendStrings(dst []byte, texts ...string) []byte {
+	for _, text := range texts {
+		dst = AppendBulkString(dst, text)
+	}
+	return dst
+}
+
 // AppendArray appends the head of an array. The caller appends its n elements.
 func AppendArray(dst []byte, n int) []byte { return appendHead(dst, KindArray, int64(n)) }
 

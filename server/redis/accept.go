@@ -55,7 +55,7 @@ func (srv *Server) Accept(conn net.Conn) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	srv.displaceStrangers()
-	if srv.stopping.Load() || int64(len(srv.conns)) >= srv.maxClients.Load()+crowd {
+	if srv.stopping.Load() || int64(len(srv.conns)) >= srv.settings.MaxClients.Load()+crowd {
 		_ = conn.Close()
 		return
 	}
@@ -81,7 +81,7 @@ func (srv *Server) dropSocket(socket net.Conn) {
 // greet reads the first byte of a connection. It passes a member to the transport, and
 // serves a client.
 func (srv *Server) greet(conn net.Conn) {
-	crowded := srv.metrics.Clients.Load() > srv.maxClients.Load()
+	crowded := srv.metrics.Clients.Load() > srv.settings.MaxClients.Load()
 	if crowded {
 		_ = conn.SetReadDeadline(time.Now().Add(crowdTimeout))
 	}
@@ -90,7 +90,7 @@ func (srv *Server) greet(conn net.Conn) {
 	member := false
 	if err == nil {
 		if conn, member = srv.admit(conn, first[:]); conn == nil {
-			srv.traffic.rejected.Add(1)
+			srv.traffic.Rejected.Add(1)
 			return
 		}
 	}
@@ -103,14 +103,14 @@ func (srv *Server) greet(conn net.Conn) {
 	defer conn.Close()
 	switch {
 	case crowded && !errors.Is(err, io.EOF):
-		srv.traffic.rejected.Add(1)
+		srv.traffic.Rejected.Add(1)
 		_ = conn.SetWriteDeadline(time.Now().Add(crowdTimeout))
 		_, _ = conn.Write(resp.AppendError(nil, "ERR max number of clients reached"))
 	case err == nil:
 		c := newClient(srv, conn, first[:])
 		c.login.member, c.state.link = member, member
 		c.become(srv.roster(), nil)
-		srv.traffic.connections.Add(1)
+		srv.traffic.Connections.Add(1)
 		srv.mu.Lock()
 		if _, open := srv.conns[transport.Socket(conn)]; open {
 			srv.conns[transport.Socket(conn)] = c

@@ -55,7 +55,7 @@ func aclCat(c *client, args [][]byte) {
 		return
 	}
 	if len(args) == 2 {
-		c.out = appendStrings(resp.AppendArray(c.out, len(acl.Categories)), acl.Categories...)
+		c.out = resp.AppendStrings(resp.AppendArray(c.out, len(acl.Categories)), acl.Categories...)
 		return
 	}
 	category := strings.ToLower(string(args[2]))
@@ -189,8 +189,8 @@ var accessSettings = []setting{
 	{name: "masterauth", secret: true, get: fixed(""), set: anyValue},
 	{name: "password-file", get: func(srv *Server) string { return srv.opts.PasswordFile }},
 	{name: "protected-mode",
-		get: func(srv *Server) string { return yesNo(!srv.unprotected.Load()) },
-		set: parsed(noOrYes, func(srv *Server, v int64) { srv.unprotected.Store(v == 0) })},
+		get: func(srv *Server) string { return yesNo(!srv.settings.Unprotected.Load()) },
+		set: parsed(noOrYes, func(srv *Server, v int64) { srv.settings.Unprotected.Store(v == 0) })},
 	{name: "tls-auth-clients", get: func(srv *Server) string { return yesNo(srv.opts.TLSAuthClients) }},
 	{name: "tls-ca-file", get: func(srv *Server) string { return srv.opts.TLS.CA }},
 	{name: "tls-cert-file", get: func(srv *Server) string { return srv.opts.TLS.Cert }},

@@ -14,7 +14,7 @@ import (
 
 // denials keeps the newest denied commands and logins of this member for ACL LOG.
 type denials struct {
-	most atomic.Int64 // entries
+	most *atomic.Int64 // entries
 
 	mu      sync.Mutex
 	entries []*denialEntry // newest first
@@ -31,8 +31,7 @@ type denialEntry struct {
 }
 
 const (
-	defaultDenials = 128
-	maxDenials     = 10_000
+	maxDenials = 10_000
 	// A denial joins an equal one among the newest joinEntries, within joinTime.
 	joinEntries = 10
 	joinTime    = time.Minute
@@ -88,10 +87,10 @@ func aclLog(c *client, args [][]byte) {
 	l.mu.Unlock()
 	out := resp.AppendArray(nil, len(entries))
 	for _, e := range entries {
-		out = resp.AppendInt(appendStrings(resp.AppendMap(out, 7), "count"), e.count)
-		out = appendStrings(out, "reason", e.Reason.String(), "context", e.context, "object", e.Object, "username", e.user, "age-seconds")
+		out = resp.AppendInt(resp.AppendStrings(resp.AppendMap(out, 7), "count"), e.count)
+		out = resp.AppendStrings(out, "reason", e.Reason.String(), "context", e.context, "object", e.Object, "username", e.user, "age-seconds")
 		out = resp.AppendDouble(out, float64(time.Since(e.at).Milliseconds())/1000)
-		out = appendStrings(out, "client-info", e.client)
+		out = resp.AppendStrings(out, "client-info", e.client)
 	}
 	c.reply(out)
 }

@@ -5,6 +5,7 @@ import (
 
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/internal/tracking"
 	"diskv/server/node"
 )
 
@@ -13,7 +14,7 @@ import (
 // connection, and no later ones.
 type batch struct {
 	client  *client
-	tracker *tracker // of the client; nil without tracking
+	tracker *tracking.Tracker // of the client; nil without tracking
 	kind    batchKind
 	batchMemory
 	bytes int // size of the commands
@@ -138,7 +139,7 @@ func (b *batch) submit(r *replica.Replica) {
 		req := &b.reqs[i]
 		if req.tracked && !req.loose && !req.Spec.RunsScript() { // the store reports the other reads
 			for _, key := range req.keys[:len(req.keys)-req.FinalReads()] {
-				b.client.server.tracking.note(b.tracker, key)
+				b.client.server.tracking.Note(b.tracker, key)
 			}
 		}
 		switch {

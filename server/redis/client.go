@@ -13,6 +13,8 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/pubsub"
+	"diskv/server/internal/tracking"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -56,9 +58,10 @@ type client struct {
 	asking    bool       // the current reply is not for the client, or not in its final form
 	migrating bool       // the current commands are steps of MIGRATE
 	purpose   kv.Purpose // see pursue
-	tracker   *tracker
+	tracker   *tracking.Tracker
 	pushes    pushQueue
-	subs      subscriptions
+	broker    *pubsub.Broker
+	subs      pubsub.Subscriber
 	backup    *backup
 
 	// Read by other goroutines.
@@ -79,12 +82,12 @@ type client struct {
 // newClient returns the client of a socket. first holds the bytes that were already read.
 func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	number := srv.nextID.Add(1)
-	c := &client{server: srv, conn: conn, id: srv.clientID(number), table: srv.commands, since: time.Now()}
+	c := &client{server: srv, broker: srv.broker, conn: conn, id: srv.clientID(number), table: srv.commands, since: time.Now()}
 	c.raw, _ = transport.Socket(conn).(syscall.Conn).SyscallConn() // fails only for a nil connection
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.addr, c.laddr = addresses(conn)
 	c.show()
-	c.input.client = c
+	c.input.client, c.subs.Receiver = c, c
 	c.reader = resp.NewCommandReader(&c.input, resp.Options{
 		MaxBulk: int64(srv.opts.MaxValueBytes), MaxCommand: int64(srv.opts.MaxValueBytes) + commandOverhead,
 	})

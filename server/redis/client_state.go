@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/resp"
+	"diskv/server/internal/pubsub"
 )
 
 // clientState holds the settings of a connection that commands have changed. CLIENT
@@ -80,7 +81,7 @@ func (c *client) describe(now time.Time) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
 		" %s events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.db,
-		c.subs.counts[channels].Load(), c.subs.counts[patterns].Load(), c.subs.counts[shardChannels].Load(), s.queued-1,
+		c.subs.Count(pubsub.Channels), c.subs.Count(pubsub.Patterns), c.subs.Count(pubsub.ShardChannels), s.queued-1,
 		c.buffers(), cmd, s.userName(), s.tracking.redirect(), proto, s.libName, s.libVersion)
 }
 

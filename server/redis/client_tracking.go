@@ -2,13 +2,13 @@ package redis
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/tracking"
 )
 
 // trackingMode holds a client's options from CLIENT TRACKING and CLIENT CACHING.
@@ -100,24 +100,6 @@ func (c *client) parseTracking(args [][]byte) (o trackingOptions, refusal string
 	return o, ""
 }
 
-// wrongPrefixes returns the error for new prefixes of a client, or an empty string.
-func wrongPrefixes(old, added []string) string {
-	const overlap = "ERR Prefix '%s' overlaps with %s prefix '%.256s'. Prefixes for a single client must not overlap."
-	for i, a := range added {
-		if len(a) > maxPrefix || len(old)+len(added) > maxOwnPrefixes {
-			return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
-		}
-		overlaps := func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
-		if j := slices.IndexFunc(old, overlaps); j >= 0 {
-			return fmt.Sprintf(overlap, a, "an existing", old[j])
-		}
-		if j := slices.IndexFunc(added[i+1:], overlaps); j >= 0 {
-			return fmt.Sprintf(overlap, a, "another provided", added[i+1+j])
-		}
-	}
-	return ""
-}
-
 // clientCaching implements CLIENT CACHING YES | NO. It applies to the next command or
 // transaction.
 func clientCaching(c *client, args [][]byte) {
@@ -139,7 +121,7 @@ func clientCaching(c *client, args [][]byte) {
 }
 
 func clientTrackingInfo(c *client, _ [][]byte) {
-	m, tr := c.state.tracking, cmp.Or(c.tracker, &tracker{})
+	m, tr := c.state.tracking, cmp.Or(c.tracker, new(tracking.Tracker))
 	flags := []string{"off"}
 	if m.on {
 		flags[0] = "on"
@@ -149,7 +131,7 @@ func clientTrackingInfo(c *client, _ [][]byte) {
 		flag string
 	}{
 		{m.broadcast, "bcast"}, {m.optIn, "optin"}, {m.caching && m.optIn, "caching-yes"}, {m.optOut, "optout"}, {m.caching && m.optOut, "caching-no"},
-		{m.noLoop, "noloop"}, {tr.broken.Load(), "broken_redirect"},
+		{m.noLoop, "noloop"}, {tr.Broken(), "broken_redirect"},
 	} {
 		if f.on {
 			flags = append(flags, f.flag)
@@ -158,11 +140,11 @@ func clientTrackingInfo(c *client, _ [][]byte) {
 	out := resp.AppendMap(nil, 3)
 	out = resp.AppendBulkString(out, "flags")
 	out = resp.AppendSet(out, len(flags))
-	out = appendStrings(out, flags...)
+	out = resp.AppendStrings(out, flags...)
 	out = resp.AppendBulkString(out, "redirect")
 	out = resp.AppendInt(out, m.redirect())
 	out = resp.AppendBulkString(out, "prefixes")
-	c.reply(appendStrings(resp.AppendArray(out, len(tr.prefixes)), tr.prefixes...))
+	c.reply(resp.AppendStrings(resp.AppendArray(out, len(tr.Prefixes())), tr.Prefixes()...))
 }
 
 func clientGetRedir(c *client, _ [][]byte) {
@@ -180,26 +162,18 @@ func (m trackingMode) redirect() int64 {
 
 // track starts tracking for the client, or changes its options.
 func (c *client) track(o trackingOptions) (refusal string) {
-	t, tr := c.server.tracking, cmp.Or(c.tracker, &tracker{client: c})
-	if refusal = wrongPrefixes(tr.prefixes, o.prefixes); refusal != "" {
+	tr, target := cmp.Or(c.tracker, tracking.NewTracker(c)), cmp.Or(o.target, c)
+	if refusal := tr.CheckPrefixes(o.prefixes); refusal != "" {
 		return refusal
 	}
-	if o.broadcast && len(o.prefixes) == 0 && !slices.Contains(tr.prefixes, "") {
+	if o.broadcast && len(o.prefixes) == 0 && !slices.Contains(tr.Prefixes(), "") {
 		o.prefixes = []string{""}
 	}
 	err := c.server.node.Do(func(r *replica.Replica) {
-		if t.prefixes.entries+len(o.prefixes) > maxPrefixes {
-			refusal = fmt.Sprintf("ERR the clients of a member can track %d prefixes at most", maxPrefixes)
-			return
+		refusal = c.server.tracking.Add(r, tr, tracking.Options{Target: target, TargetID: target.id, NoLoop: o.noLoop, Prefixes: o.prefixes})
+		if refusal == "" {
+			c.tracker, c.state.tracking = tr, o.trackingMode
 		}
-		for _, name := range o.prefixes {
-			t.prefixes.add(tr, name)
-		}
-		tr.target, tr.noLoop = cmp.Or(o.target, c), o.noLoop
-		tr.broken.Store(false)
-		t.clients[tr] = struct{}{}
-		t.observe(r)
-		c.tracker, c.state.tracking = tr, o.trackingMode
 	})
 	if err != nil {
 		return "CLUSTERDOWN " + err.Error()
@@ -210,7 +184,7 @@ func (c *client) track(o trackingOptions) (refusal string) {
 // untrack ends tracking. The client must then drop its cache.
 func (c *client) untrack() {
 	if c.tracker != nil {
-		_ = c.server.node.Do(func(*replica.Replica) { c.server.tracking.remove(c.tracker) })
+		_ = c.server.node.Do(func(*replica.Replica) { c.server.tracking.Remove(c.tracker) })
 		c.tracker, c.state.tracking = nil, trackingMode{}
 	}
 }
@@ -225,6 +199,11 @@ func (c *client) tracks(p *kv.Prepared) bool {
 	return m.on && (!m.optIn || m.caching) && (!m.optOut || !m.caching)
 }
 
+// Tracking implements [tracking.Request].
+func (req *request) Tracking() (tr *tracking.Tracker, cached bool) {
+	return req.batch.tracker, req.tracked
+}
+
 // untracked invalidates keys directly after a reply that is ready to be sent. The reply
 // came from another member, or from this one while it may lag. Neither can report later
 // changes of the keys.
@@ -233,6 +212,6 @@ func (c *client) untracked(keys [][]byte) {
 		return
 	}
 	for _, key := range keys {
-		c.tracker.send(invalidation(string(key)))
+		c.tracker.Invalidate(key)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/settings"
 	"diskv/server/node"
 )
 
@@ -43,8 +44,8 @@ type setting struct {
 	secret bool // the slow log hides the value
 }
 
-// settings are in the order of CONFIG GET.
-var settings = slices.Concat(memberSettings, accessSettings, groupSettings(), inertSettings)
+// allSettings are in the order of CONFIG GET.
+var allSettings = slices.Concat(memberSettings, accessSettings, groupSettings(), inertSettings)
 
 var memberSettings = []setting{
 	{name: "advertise", get: func(srv *Server) string { return srv.opts.Advertise }},
@@ -52,7 +53,7 @@ var memberSettings = []setting{
 	{name: "archive-retention", get: func(srv *Server) string { return srv.opts.ArchiveRetention.String() }},
 	{name: "bind", get: func(srv *Server) string { host, _ := hostPort(srv.router.Addr()); return host }},
 	{name: "bootstrap", get: func(srv *Server) string { return yesNo(srv.opts.Bootstrap) }},
-	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(srv *Server) *atomic.Int64 { return &srv.limits.queryBuffer }),
+	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(srv *Server) *atomic.Int64 { return &srv.settings.QueryBuffer }),
 	{name: "cluster-enabled", get: func(srv *Server) string { return yesNo(srv.clustered()) }},
 	{name: "command-timeout", get: func(srv *Server) string { return srv.opts.CommandTimeout.String() }},
 	{name: "daemonize", get: fixed("no")},
@@ -64,16 +65,16 @@ var memberSettings = []setting{
 	{name: "group", get: func(srv *Server) string { return strconv.FormatUint(srv.opts.Group, 10) }},
 	{name: "http", get: func(srv *Server) string { return srv.opts.HTTP }},
 	{name: "index", get: func(srv *Server) string { return strconv.Itoa(srv.opts.Index) }},
-	variable("latency-monitor-threshold", anyCount, func(srv *Server) *atomic.Int64 { return &srv.latency.threshold }),
+	variable("latency-monitor-threshold", anyCount, func(srv *Server) *atomic.Int64 { return &srv.latency.Threshold }),
 	{name: "listen", get: func(srv *Server) string { return srv.opts.Listen }},
 	{name: "max-clients", get: getMaxClients, set: setMaxClients},
 	{name: "max-memory", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MaxMemoryBytes, 10) }},
 	{name: "max-value-bytes", get: func(srv *Server) string { return strconv.Itoa(srv.opts.MaxValueBytes) }},
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
-	{name: "maxmemory-clients", get: func(srv *Server) string { return anySize.Format(srv.limits.clientMemory.Load()) }, set: setClientMemory},
+	{name: "maxmemory-clients", get: func(srv *Server) string { return anySize.Format(srv.settings.ClientMemory.Load()) }, set: setClientMemory},
 	{name: "min-free-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.MinFreeBytes, 10) }},
-	variable("min-replicas-max-lag", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.maxLag }).or("min-slaves-max-lag"),
-	variable("min-replicas-to-write", anyCount, func(srv *Server) *atomic.Int64 { return &srv.limits.minReplicas }).or("min-slaves-to-write"),
+	variable("min-replicas-max-lag", anyCount, func(srv *Server) *atomic.Int64 { return &srv.settings.MaxLag }).or("min-slaves-max-lag"),
+	variable("min-replicas-to-write", anyCount, func(srv *Server) *atomic.Int64 { return &srv.settings.MinReplicas }).or("min-slaves-to-write"),
 	{name: "peers", get: func(srv *Server) string {
 		if srv.opts.Single() {
 			return ""
@@ -97,7 +98,7 @@ var memberSettings = []setting{
 		set: number(0, maxSlowlog, func(srv *Server, v int64) { srv.metrics.SlowLog.Resize(int(v)) })},
 	{name: "snapshot-min-bytes", get: func(srv *Server) string { return strconv.FormatInt(srv.opts.Replica.SnapshotMinBytes, 10) }},
 	{name: "timeout", get: fixed("0")},
-	variable("tracking-table-max-keys", anyCount, func(srv *Server) *atomic.Int64 { return &srv.tracking.limit }),
+	variable("tracking-table-max-keys", anyCount, func(srv *Server) *atomic.Int64 { return &srv.settings.TrackedKeys }),
 }
 
 func fixed(value string) func(*Server) string { return func(*Server) string { return value } }
@@ -140,10 +141,10 @@ func setPort(srv *Server, value []byte) (func(), string) {
 	return func() {}, ""
 }
 
-func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.maxClients.Load(), 10) }
+func getMaxClients(srv *Server) string { return strconv.FormatInt(srv.settings.MaxClients.Load(), 10) }
 
 func setMaxClients(srv *Server, value []byte) (func(), string) {
-	apply, wrong := number(1, math.MaxUint32, func(srv *Server, v int64) { srv.maxClients.Store(v) })(srv, value)
+	apply, wrong := number(1, math.MaxUint32, func(srv *Server, v int64) { srv.settings.MaxClients.Store(v) })(srv, value)
 	if wrong != "" {
 		return nil, wrong
 	}
@@ -157,7 +158,7 @@ func setMaxClients(srv *Server, value []byte) (func(), string) {
 func configGet(c *client, args [][]byte) {
 	var out []byte
 	n := 0
-	for _, s := range settings {
+	for _, s := range allSettings {
 		for _, name := range []string{s.name, s.alias} {
 			if shown, ok := s.matches(name, args[2:]); ok && (s.group == nil || s.set != nil || !c.server.opts.Shardmaster()) {
 				out = resp.AppendBulkString(resp.AppendBulkString(out, shown), s.get(c.server))
@@ -185,8 +186,8 @@ func (s *setting) matches(name string, patterns [][]byte) (shown string, ok bool
 
 // findSetting returns the setting with a name or alias, or nil.
 func findSetting(name string) *setting {
-	for i := range settings {
-		if s := &settings[i]; name != "" && (s.name == name || s.alias == name) {
+	for i := range allSettings {
+		if s := &allSettings[i]; name != "" && (s.name == name || s.alias == name) {
 			return s
 		}
 	}
@@ -216,7 +217,7 @@ func configSet(c *client, args [][]byte) {
 			replicated[s.group], wrong = s.group.Parse(value)
 		case s.set != nil:
 			apply, wrong = s.set(c.server, value)
-			if s.name == maxMemory {
+			if s.name == settings.MaxMemory {
 				unloggedMemory = value
 			}
 		case s.group != nil:
@@ -260,7 +261,7 @@ func configSet(c *client, args [][]byte) {
 
 func configResetStat(c *client, _ [][]byte) {
 	c.server.metrics.Reset()
-	c.server.traffic.reset()
+	c.server.traffic.Reset()
 	if !c.server.opts.Shardmaster() {
 		_ = c.server.node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetCounts() })
 	}

@@ -6,6 +6,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/settings"
 	"diskv/server/node"
 )
 
@@ -13,7 +14,7 @@ import (
 func groupSettings() (all []setting) {
 	for _, g := range kv.GroupSettings {
 		s := setting{name: g.Name, alias: g.Alias, group: g, get: func(srv *Server) string { return g.Format(srv.applied(g)) }}
-		if g.Name == maxMemory {
+		if g.Name == settings.MaxMemory {
 			s.get, s.set = getStateLimit, parsed(anySize, (*Server).capMemory)
 		}
 		all = append(all, s)

@@ -42,7 +42,7 @@ var connectionHandlers = []handler{
 func ping(c *client, args [][]byte) {
 	switch {
 	case len(args) <= 2 && c.onlyListens():
-		c.out = appendStrings(resp.AppendArray(c.out, 2), "pong", string(bytes.Join(args[1:], nil)))
+		c.out = resp.AppendStrings(resp.AppendArray(c.out, 2), "pong", string(bytes.Join(args[1:], nil)))
 	case len(args) == 1:
 		c.out = resp.AppendSimple(c.out, "PONG")
 	case len(args) == 2:

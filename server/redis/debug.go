@@ -121,7 +121,7 @@ func debugObject(c *client, args [][]byte) {
 }
 
 func debugActiveExpire(c *client, args [][]byte) {
-	c.server.lazyExpiry.Store(string(args[2]) == "0")
+	c.server.settings.LazyExpiry.Store(string(args[2]) == "0")
 	c.ok()
 }
 

@@ -113,10 +113,10 @@ func infoClients(w *strings.Builder, srv *Server, _ node.Status) {
 		peers = connectedPeers(srv)
 	}
 	field(w, "cluster_connections", peers)
-	field(w, "maxclients", srv.maxClients.Load())
+	field(w, "maxclients", srv.settings.MaxClients.Load())
 	field(w, "maxclients_lacking_files", int64(srv.opts.MaxClients)-fittingClients(int64(srv.opts.MaxClients)))
 	field(w, "blocked_clients", srv.blocked.Load())
-	field(w, "tracking_clients", srv.tracking.numClients.Load())
+	field(w, "tracking_clients", srv.tracked.Clients.Load())
 }
 
 func infoMemory(w *strings.Builder, _ *Server, s node.Status) {

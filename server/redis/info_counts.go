@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/paxos"
+	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
 
@@ -62,26 +63,26 @@ func infoStats(w *strings.Builder, srv *Server, s node.Status) {
 	for r := range srv.metrics.Used {
 		commands += r.Calls() + r.Inner
 	}
-	field(w, "total_connections_received", t.connections.Load())
+	field(w, "total_connections_received", t.Connections.Load())
 	field(w, "total_commands_processed", commands)
-	field(w, "tracking_total_keys", srv.tracking.numKeys.Load())
-	field(w, "tracking_total_items", srv.tracking.numItems.Load())
-	field(w, "tracking_total_prefixes", srv.tracking.numPrefixes.Load())
-	field(w, "total_net_input_bytes", t.bytesIn.Load())
-	field(w, "total_net_output_bytes", t.bytesOut.Load())
-	field(w, "rejected_connections", t.rejected.Load())
+	field(w, "tracking_total_keys", srv.tracked.Keys.Load())
+	field(w, "tracking_total_items", srv.tracked.Items.Load())
+	field(w, "tracking_total_prefixes", srv.tracked.Prefixes.Load())
+	field(w, "total_net_input_bytes", t.BytesIn.Load())
+	field(w, "total_net_output_bytes", t.BytesOut.Load())
+	field(w, "rejected_connections", t.Rejected.Load())
 	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
 	field(w, "migrate_cached_sockets", 0) // each MIGRATE has its own connection
 	field(w, "expired_keys", s.Expired)
 	field(w, "evicted_keys", s.Evicted)
-	field(w, "evicted_clients", t.evicted.Load())
-	field(w, "pubsub_channels", srv.broker.counts[channels].Load())
-	field(w, "pubsub_patterns", srv.broker.counts[patterns].Load())
-	field(w, "pubsubshard_channels", srv.broker.counts[shardChannels].Load())
-	field(w, "pubsub_dropped_messages", srv.broker.feed.dropped.Load()+srv.outgoing.dropped.Load()+srv.router.Unrelayed())
-	field(w, "total_error_replies", t.errors.Load())
-	field(w, "total_reads_processed", t.reads.Load())
-	field(w, "total_writes_processed", t.writes.Load())
+	field(w, "evicted_clients", t.Evicted.Load())
+	field(w, "pubsub_channels", srv.broker.Count(pubsub.Channels))
+	field(w, "pubsub_patterns", srv.broker.Count(pubsub.Patterns))
+	field(w, "pubsubshard_channels", srv.broker.Count(pubsub.ShardChannels))
+	field(w, "pubsub_dropped_messages", srv.broker.Dropped()+srv.router.Unrelayed())
+	field(w, "total_error_replies", t.Errors.Load())
+	field(w, "total_reads_processed", t.Reads.Load())
+	field(w, "total_writes_processed", t.Writes.Load())
 }
 
 func infoCPU(w *strings.Builder, _ *Server, _ node.Status) {
@@ -114,7 +115,7 @@ func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
 }
 
 func infoErrorStats(w *strings.Builder, srv *Server, _ node.Status) {
-	for code, count := range srv.traffic.codes {
+	for code, count := range srv.traffic.Codes {
 		field(w, "errorstat_"+code, fmt.Sprintf("count=%d", count))
 	}
 }

@@ -154,7 +154,7 @@ func (in *input) admit() error {
 		in.release()
 		return nil
 	}
-	if int64(c.reader.Held()) > c.server.limits.queryBuffer.Load() && !c.forwarded {
+	if int64(c.reader.Held()) > c.server.settings.QueryBuffer.Load() && !c.forwarded {
 		return errQueryBuffer
 	}
 	all.total.Add(held - in.held.Swap(held))
@@ -165,7 +165,7 @@ func (in *input) admit() error {
 		switch {
 		case time.Since(in.since) > partialTime:
 			in.release()
-			c.server.traffic.evicted.Add(1)
+			c.server.traffic.Evicted.Add(1)
 			return errEvicted
 		case in.overdrawn || held <= largeCommand:
 			return nil
@@ -205,6 +205,6 @@ func (in *input) release() {
 func (c *client) noteRead(n int) {
 	c.heard.Store(int64(time.Since(c.since)))
 	c.lastRead.Store(int64(n))
-	c.server.traffic.reads.Add(1)
-	c.server.traffic.bytesIn.Add(int64(n))
+	c.server.traffic.Reads.Add(1)
+	c.server.traffic.BytesIn.Add(int64(n))
 }

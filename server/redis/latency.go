@@ -4,12 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/server/internal/stats"
 )
 
 // latencyHandlers implement LATENCY.
@@ -30,96 +29,62 @@ var latencyHandlers = container(&kv.Spec{Name: "latency", Arity: -2, Flags: kv.A
 		"    If no commands are specified then all histograms are replied."}},
 )
 
-// latencyEvents keeps the slowest command of each second, if it reaches a threshold.
-type latencyEvents struct {
-	threshold atomic.Int64 // ms; 0: disabled
+// commandEvent is the only event. The time of a command includes every other stall.
+const commandEvent = "command"
 
-	mu      sync.Mutex
-	spikes  []spike // oldest first
-	highest int64   // ms
-}
-
-type spike struct{ at, ms int64 } // at is in s since the Unix epoch
-
-const (
-	// commandEvent is the only event. The time of a command includes every other stall.
-	commandEvent = "command"
-	maxSpikes    = 160
-)
-
-// note records the latency of a command.
-func (l *latencyEvents) note(took time.Duration) {
-	ms := took.Milliseconds()
-	if least := l.threshold.Load(); least == 0 || ms < least {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.highest = max(l.highest, ms)
-	if n, now := len(l.spikes), time.Now().Unix(); n > 0 && l.spikes[n-1].at == now {
-		l.spikes[n-1].ms = max(l.spikes[n-1].ms, ms)
-	} else {
-		l.spikes = append(l.spikes[n/maxSpikes:], spike{now, ms})
-	}
-}
-
-// of returns the spikes of an event, and its highest latency in ms.
-func (l *latencyEvents) of(event string) (spikes []spike, highest int64) {
+// spikesOf returns the spikes of an event, and its highest latency in ms.
+func (srv *Server) spikesOf(event string) (spikes []stats.Spike, highest int64) {
 	if event != commandEvent {
 		return nil, 0
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.spikes), l.highest
+	return srv.latency.Spikes()
 }
 
 func latencyDoctor(c *client, _ [][]byte) {
 	text := "No spikes were recorded. CONFIG SET latency-monitor-threshold sets their minimum in ms."
-	if spikes, highest := c.server.latency.of(commandEvent); len(spikes) > 0 {
+	if spikes, highest := c.server.spikesOf(commandEvent); len(spikes) > 0 {
 		text = fmt.Sprintf("Commands were slow in %d seconds, and took up to %d ms. DISKV.SLOWLOG names them and their slowest stages.", len(spikes), highest)
 	}
 	c.reply(resp.AppendVerbatim(nil, "txt", text+" See LATENCY HISTOGRAM for all commands, and diskv_log_sync_seconds in /metrics for the disk.\n"))
 }
 
 func latencyGraph(c *client, args [][]byte) {
-	spikes, highest := c.server.latency.of(string(args[2]))
+	spikes, highest := c.server.spikesOf(string(args[2]))
 	if len(spikes) == 0 {
 		c.fail(fmt.Sprintf("ERR No samples available for event '%.128s'", args[2]))
 		return
 	}
 	var w strings.Builder
 	for _, s := range spikes {
-		fmt.Fprintf(&w, "%s %6d ms %s\n", time.Unix(s.at, 0).Format(time.TimeOnly), s.ms, strings.Repeat("#", int(60*s.ms/highest)))
+		fmt.Fprintf(&w, "%s %6d ms %s\n", time.Unix(s.At, 0).Format(time.TimeOnly), s.Millis, strings.Repeat("#", int(60*s.Millis/highest)))
 	}
 	c.reply(resp.AppendVerbatim(nil, "txt", w.String()))
 }
 
 func latencyHistory(c *client, args [][]byte) {
-	spikes, _ := c.server.latency.of(string(args[2]))
+	spikes, _ := c.server.spikesOf(string(args[2]))
 	c.out = resp.AppendArray(c.out, len(spikes))
 	for _, s := range spikes {
-		c.out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.out, 2), s.at), s.ms)
+		c.out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.out, 2), s.At), s.Millis)
 	}
 }
 
 func latencyLatest(c *client, _ [][]byte) {
-	spikes, highest := c.server.latency.of(commandEvent)
+	spikes, highest := c.server.spikesOf(commandEvent)
 	if c.out = resp.AppendArray(c.out, min(len(spikes), 1)); len(spikes) == 0 {
 		return
 	}
 	last := spikes[len(spikes)-1]
 	c.out = resp.AppendBulkString(resp.AppendArray(c.out, 4), commandEvent)
-	for _, n := range []int64{last.at, last.ms, highest} {
+	for _, n := range []int64{last.At, last.Millis, highest} {
 		c.out = resp.AppendInt(c.out, n)
 	}
 }
 
 func latencyReset(c *client, args [][]byte) {
-	l, events := &c.server.latency, 0
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	events := 0
 	if len(args) == 2 || slices.ContainsFunc(args[2:], func(event []byte) bool { return string(event) == commandEvent }) {
-		events, l.spikes, l.highest = min(len(l.spikes), 1), nil, 0
+		events = boolInt(c.server.latency.Reset())
 	}
 	c.out = resp.AppendInt(c.out, int64(events))
 }

@@ -4,40 +4,22 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"diskv/internal/resp"
 	"diskv/replica"
 )
 
-// limits are settings with which an operator tightens the rules of one member.
-type limits struct {
-	queryBuffer  atomic.Int64 // bytes of one incomplete command
-	clientMemory atomic.Int64 // bytes of all clients; 0: only the shares of --max-memory
-	minReplicas  atomic.Int64 // followers that writes need
-	maxLag       atomic.Int64 // s of silence after which a follower does not count; 0: no rule
-	fewReplicas  atomic.Bool  // this member leads, and lacks such followers
-
-	unloggedMemory atomic.Int64 // bytes; see maxMemory
-}
-
-// The defaults of Redis.
-const (
-	defaultQueryBuffer = 1 << 30
-	defaultMaxLag      = 10
-)
-
 // countReplicas renews fewReplicas. It runs on the loop, once a second as in Redis.
 func (srv *Server) countReplicas(r *replica.Replica) {
-	l, members := &srv.limits, r.Status().Members
-	good, lag := int64(0), l.maxLag.Load()
+	members := r.Status().Members
+	good, lag := int64(0), srv.settings.MaxLag.Load()
 	for i, m := range members {
 		if i != srv.opts.Index && m.Match > 0 && int64(m.Silence/time.Second) <= lag {
 			good++
 		}
 	}
-	l.fewReplicas.Store(len(members) > 0 && lag > 0 && good < l.minReplicas.Load())
+	srv.fewReplicas.Store(len(members) > 0 && lag > 0 && good < srv.settings.MinReplicas.Load())
 }
 
 // setClientMemory sets maxmemory-clients, in bytes or in percent of --max-memory.
@@ -50,13 +32,13 @@ func setClientMemory(srv *Server, value []byte) (apply func(), wrong string) {
 			size, wrong = srv.opts.MaxMemoryBytes/100*percent, ""
 		}
 	}
-	return func() { srv.limits.clientMemory.Store(size) }, wrong
+	return func() { srv.settings.ClientMemory.Store(size) }, wrong
 }
 
 // evictClients disconnects the clients with the largest buffers, until the rest fits into
 // maxmemory-clients.
 func (srv *Server) evictClients() {
-	limit := srv.limits.clientMemory.Load()
+	limit := srv.settings.ClientMemory.Load()
 	if limit == 0 {
 		return
 	}
@@ -70,7 +52,7 @@ func (srv *Server) evictClients() {
 	slices.SortFunc(clients, func(a, b *client) int { return cmp.Compare(memory[b], memory[a]) })
 	for i := 0; total > limit; i++ {
 		total -= memory[clients[i]]
-		srv.traffic.evicted.Add(1)
+		srv.traffic.Evicted.Add(1)
 		clients[i].hangUp()
 	}
 }

@@ -43,7 +43,7 @@ var unloadedCommands = []string{"ping", "info", "role", "diskv.routes", "diskv.i
 func (srv *Server) shutsOut(remote net.Addr) string {
 	tcp, ok := remote.(*net.TCPAddr)
 	switch r := srv.roster(); {
-	case !ok || tcp.IP.IsLoopback() || srv.unprotected.Load() || !r.Get("").Accepts(""):
+	case !ok || tcp.IP.IsLoopback() || srv.settings.Unprotected.Load() || !r.Get("").Accepts(""):
 		return ""
 	case !r.loaded:
 		return errNoUsers

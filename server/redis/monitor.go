@@ -10,6 +10,7 @@ import (
 
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/push"
 	"diskv/server/node"
 )
 
@@ -63,7 +64,7 @@ func (srv *Server) traceScripts(r *replica.Replica) {
 		work := 0
 		trace = func(db uint8, args [][]byte) {
 			if work < maxTraceWork {
-				work += srv.trace(db, "lua", args) + messageBytes*monitors
+				work += srv.trace(db, "lua", args) + push.Overhead*monitors
 			}
 		}
 	}
@@ -87,9 +88,9 @@ func (srv *Server) trace(db uint8, origin string, args [][]byte) int {
 		}
 		line = appendQuoted(append(line, ' '), arg)
 	}
-	m := &message{body: append(line, "\r\n"...), monitor: true}
+	m := &push.Message{Body: append(line, "\r\n"...), Monitor: true}
 	for _, c := range srv.monitoring() {
-		c.push(m)
+		c.Push(m)
 	}
 	return len(line)
 }

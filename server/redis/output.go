@@ -13,7 +13,7 @@ const flushBytes = 64 << 10
 // reply appends a RESP3 reply, converted to the client's protocol version.
 func (c *client) reply(resp3 []byte) {
 	if isError(resp3) {
-		c.server.traffic.countError(resp3[1:])
+		c.server.traffic.CountError(resp3[1:])
 	}
 	if c.state.resp3 {
 		c.out = append(c.out, resp3...)
@@ -22,19 +22,11 @@ func (c *client) reply(resp3 []byte) {
 	}
 }
 
-// appendStrings appends bulk strings.
-func appendStrings(dst []byte, texts ...string) []byte {
-	for _, text := range texts {
-		dst = resp.AppendBulkString(dst, text)
-	}
-	return dst
-}
-
 // isError reports whether replies begin with an error.
 func isError(replies []byte) bool { return len(replies) > 0 && replies[0] == '-' }
 
 func (c *client) fail(text string) {
-	c.server.traffic.countError([]byte(text))
+	c.server.traffic.CountError([]byte(text))
 	c.out = resp.AppendError(c.out, text)
 }
 
@@ -99,6 +91,6 @@ func (c *client) write(b []byte) bool {
 }
 
 func (c *client) noteWrite(n int) {
-	c.server.traffic.writes.Add(1)
-	c.server.traffic.bytesOut.Add(int64(n))
+	c.server.traffic.Writes.Add(1)
+	c.server.traffic.BytesOut.Add(int64(n))
 }

@@ -1,13 +1,13 @@
 package redis
 
 import (
-	"maps"
 	"runtime"
 	"slices"
 
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/pubsub"
 )
 
 // publishes reports whether a request is a PUBLISH or SPUBLISH that bypasses the log.
@@ -48,9 +48,7 @@ func (c *client) publish(b *batch) {
 	receivers := make([]int64, len(b.reqs))
 	for i := range b.reqs {
 		args := b.reqs[i].Command.Args
-		srv.broker.do(func() {
-			receivers[i] = srv.broker.deliver(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
-		})
+		receivers[i] = c.broker.Publish(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
 	}
 	if len(others) > 0 && !c.forwarded {
 		commands := make([][]byte, len(b.reqs))
@@ -70,18 +68,26 @@ func (c *client) publish(b *batch) {
 	}
 }
 
+// relayLogged sends the publications of logged commands to the members of all other groups.
+func (srv *Server) relayLogged(logged []kv.Publication) {
+	others := srv.router.View().Strangers()
+	for _, p := range logged {
+		srv.router.RelayLater(others, resp.AppendCommand(nil, []byte("PUBLISH"), p.Channel, p.Payload))
+	}
+}
+
 // pubsubHandlers implement PUBSUB.
 var pubsubHandlers = container(&kv.Spec{Name: "pubsub", Arity: -2, Flags: kv.PubSub | kv.Loading | kv.Stale, Group: "pubsub", Since: "2.8.0",
 	Complexity: "O(N) where N is the number of channels or patterns", Summary: "Describes subscriptions."}, nil,
-	subcommand{name: "channels", arity: -2, since: "2.8.0", summary: "Lists the channels with subscribers.", run: channels.list, usage: []string{
+	subcommand{name: "channels", arity: -2, since: "2.8.0", summary: "Lists the channels with subscribers.", run: listTopics(pubsub.Channels), usage: []string{
 		"CHANNELS [<pattern>]", "    List the channels with subscribers, or those of them that match."}},
 	subcommand{name: "numpat", arity: 2, since: "2.8.0", summary: "Counts the patterns with subscribers.", run: countPatterns, usage: []string{
 		"NUMPAT", "    Count the different patterns with subscribers."}},
-	subcommand{name: "numsub", arity: -2, since: "2.8.0", summary: "Counts the subscribers of channels.", run: channels.countSubscribers, usage: []string{
+	subcommand{name: "numsub", arity: -2, since: "2.8.0", summary: "Counts the subscribers of channels.", run: countSubscribers(pubsub.Channels), usage: []string{
 		"NUMSUB [<channel> ...]", "    Count the subscribers of each channel, without those of patterns."}},
-	subcommand{name: "shardchannels", arity: -2, since: "7.0.0", summary: "Lists the shard channels with subscribers.", run: shardChannels.list, usage: []string{
+	subcommand{name: "shardchannels", arity: -2, since: "7.0.0", summary: "Lists the shard channels with subscribers.", run: listTopics(pubsub.ShardChannels), usage: []string{
 		"SHARDCHANNELS [<pattern>]", "    Like CHANNELS, for shard channels."}},
-	subcommand{name: "shardnumsub", arity: -2, since: "7.0.0", summary: "Counts the subscribers of shard channels.", run: shardChannels.countSubscribers, usage: []string{
+	subcommand{name: "shardnumsub", arity: -2, since: "7.0.0", summary: "Counts the subscribers of shard channels.", run: countSubscribers(pubsub.ShardChannels), usage: []string{
 		"SHARDNUMSUB [<shardchannel> ...]", "    Like NUMSUB, for shard channels."}},
 )
 
@@ -93,11 +99,11 @@ func (c *client) askGroup(args [][]byte) []resp.Value {
 	return c.server.router.AskSiblings(args)
 }
 
-// names returns the sorted topics for a PUBSUB command with an optional pattern.
-func (k topicKind) names(c *client, args [][]byte) (names []string) {
-	c.server.broker.do(func() { names = slices.Collect(maps.Keys(c.server.broker.topics[k])) })
+// topics returns the sorted topics for a PUBSUB command with an optional pattern.
+func (c *client) topics(kind pubsub.Kind, args [][]byte) []string {
+	names := c.broker.Topics(kind)
 	if len(args) > 2 {
-		names = slices.DeleteFunc(names, func(name string) bool { return c.server.broker.closed.Load() || !kv.Match(args[2], []byte(name)) })
+		names = slices.DeleteFunc(names, func(name string) bool { return !c.broker.Match(args[2], []byte(name)) })
 	}
 	for _, reply := range c.askGroup(args) {
 		for _, name := range reply.Elems {
@@ -108,19 +114,21 @@ func (k topicKind) names(c *client, args [][]byte) (names []string) {
 	return slices.Compact(names)
 }
 
-func (k topicKind) list(c *client, args [][]byte) {
-	switch {
-	case len(args) > 3:
-		c.fail("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try PUBSUB HELP.")
-	case len(args) == 3 && len(args[2]) > maxPattern:
-		c.fail(errLongPattern)
-	default:
-		names := k.names(c, args)
-		if c.server.broker.closed.Load() {
-			c.stopped()
-			return
+func listTopics(kind pubsub.Kind) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		switch {
+		case len(args) > 3:
+			c.fail("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try PUBSUB HELP.")
+		case len(args) == 3 && pubsub.Patterns.Check(args[2]) != "":
+			c.fail(pubsub.Patterns.Check(args[2]))
+		default:
+			names := c.topics(kind, args)
+			if c.broker.Closed() {
+				c.stopped()
+				return
+			}
+			c.out = resp.AppendStrings(resp.AppendArray(c.out, len(names)), names...)
 		}
-		c.out = appendStrings(resp.AppendArray(c.out, len(names)), names...)
 	}
 }
 
@@ -128,27 +136,23 @@ func (k topicKind) list(c *client, args [][]byte) {
 // count each one once.
 func countPatterns(c *client, args [][]byte) {
 	if c.forwarded {
-		patterns.list(c, args)
+		listTopics(pubsub.Patterns)(c, args)
 		return
 	}
-	c.out = resp.AppendInt(c.out, int64(len(patterns.names(c, args))))
+	c.out = resp.AppendInt(c.out, int64(len(c.topics(pubsub.Patterns, args))))
 }
 
-func (k topicKind) countSubscribers(c *client, args [][]byte) {
-	names, others := args[2:], c.askGroup(args)
-	c.out = resp.AppendArray(c.out, 2*len(names))
-	c.server.broker.do(func() {
-		for i, name := range names {
-			n := int64(0)
-			if t := c.server.broker.topics[k][string(name)]; t != nil {
-				n = int64(len(t.clients))
-			}
+func countSubscribers(kind pubsub.Kind) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		names, others := args[2:], c.askGroup(args)
+		c.out = resp.AppendArray(c.out, 2*len(names))
+		for i, n := range c.broker.Subscribers(kind, names) {
 			for _, reply := range others {
 				if len(reply.Elems) == 2*len(names) {
 					n += reply.Elems[2*i+1].Int
 				}
 			}
-			c.out = resp.AppendInt(resp.AppendBulk(c.out, name), n)
+			c.out = resp.AppendInt(resp.AppendBulk(c.out, names[i]), n)
 		}
-	})
+	}
 }

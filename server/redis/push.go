@@ -5,34 +5,19 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"diskv/server/internal/push"
 )
 
-// message is sent to clients without a request: an invalidation, a published message or
-// a line of MONITOR. All receivers share its bytes, which never change.
-type message struct {
-	head2, head3 []byte // the beginning in RESP2 and in RESP3
-	body         []byte // the rest in both
-	// optional keeps the message from a RESP2 client without subscriptions, which would
-	// take it for a reply.
-	optional bool
-	monitor  bool         // a line of MONITOR, which must not follow the reply to RESET
-	queues   atomic.Int32 // number of queues that hold the message
-}
-
 const (
-	// messageBytes is the memory of an empty message, and entryBytes that of a place in a
-	// queue.
-	messageBytes, entryBytes = 96, 16
+	// entryBytes is the memory of a place in a queue.
+	entryBytes = 16
 	// maxBacklog is the size of unsent messages at which a client loses its connection. It
 	// is the default of Redis for subscribers.
 	maxBacklog = 32 << 20
 	// pushShare is the divisor of --max-memory for the unsent messages of all clients.
 	pushShare = 16
 )
-
-func (m *message) size() int64 {
-	return int64(messageBytes + len(m.head2) + len(m.head3) + len(m.body))
-}
 
 // pushMemory bounds the unsent messages of all clients. Above half of the limit, the
 // clients with the longest queues lose their connections. At the limit every client does
@@ -54,15 +39,14 @@ type pushQueue struct {
 	held    bool // by the client's goroutine, which alone uses this field
 
 	mu       sync.Mutex
-	messages []*message
+	messages []*push.Message
 	bytes    atomic.Int64 // of messages; changes under mu
 	draining bool         // the temporary goroutine runs
 	closed   bool
 }
 
-// push queues a message, and returns false if the client is gone. Any goroutine may call
-// it, and it never blocks.
-func (c *client) push(m *message) bool {
+// Push implements [push.Receiver].
+func (c *client) Push(m *push.Message) bool {
 	srv, q, all := c.server, &c.pushes, &c.server.pushed
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -75,11 +59,12 @@ func (c *client) push(m *message) bool {
 		return false
 	}
 	q.messages = append(q.messages, m)
-	q.bytes.Add(m.size())
-	if m.queues.Add(1) == 1 {
-		all.total.Add(m.size())
+	q.bytes.Add(m.Size())
+	if m.Queues.Add(1) == 1 {
+		all.total.Add(m.Size())
 	}
-	if all.total.Add(entryBytes) > all.limit/2 {
+	all.total.Add(entryBytes)
+	if all.total.Load() > all.limit/2 {
 		signal(all.tight)
 	}
 	if !q.draining {
@@ -98,7 +83,7 @@ func signal(wake chan<- struct{}) {
 }
 
 // pop removes the oldest message. It returns nil if there is none.
-func (c *client) pop() *message {
+func (c *client) pop() *push.Message {
 	q, all := &c.pushes, &c.server.pushed
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -106,12 +91,14 @@ func (c *client) pop() *message {
 		return nil
 	}
 	m := q.messages[0]
-	if q.messages[0], q.messages = nil, q.messages[1:]; len(q.messages) == 0 {
+	q.messages[0], q.messages = nil, q.messages[1:]
+	if len(q.messages) == 0 {
 		q.messages = nil
 	}
-	q.bytes.Add(-m.size())
-	if all.total.Add(-entryBytes); m.queues.Add(-1) == 0 {
-		all.total.Add(-m.size())
+	q.bytes.Add(-m.Size())
+	all.total.Add(-entryBytes)
+	if m.Queues.Add(-1) == 0 {
+		all.total.Add(-m.Size())
 	}
 	return m
 }
@@ -141,23 +128,26 @@ func (c *client) appendPushes(out []byte) []byte {
 		if m == nil {
 			break
 		}
-		left -= m.size()
+		left -= m.Size()
 		switch {
 		case c.shown.Load().link: // it became one after a client had chosen it for REDIRECT
 			continue
-		case m.monitor && !c.shown.Load().monitor:
+		case m.Monitor && !c.shown.Load().monitor:
 			continue
 		case c.shown.Load().resp3:
-			out = append(out, m.head3...)
-		case m.optional && !c.subscribed():
+			out = append(out, m.Head3...)
+		case m.Optional && !c.subscribed():
 			continue
 		default:
-			out = append(out, m.head2...)
+			out = append(out, m.Head2...)
 		}
-		if len(m.body) >= flushBytes { // too large to copy for each receiver
+		if len(m.Body) >= flushBytes { // too large to copy for each receiver
 			out = c.writePushes(out)
-			c.writePushes(m.body)
-		} else if out = append(out, m.body...); len(out) >= flushBytes {
+			c.writePushes(m.Body)
+			continue
+		}
+		out = append(out, m.Body...)
+		if len(out) >= flushBytes {
 			out = c.writePushes(out)
 		}
 	}
@@ -245,7 +235,8 @@ func (srv *Server) closeBacklogged() {
 		if backlog[c] == 0 || srv.pushed.total.Load() <= srv.pushed.limit/2 {
 			return
 		}
-		if c.hangUp(); c.closePushes() {
+		c.hangUp()
+		if c.closePushes() {
 			c.dropSlow()
 		}
 	}

@@ -89,7 +89,7 @@ func (c *client) prepare(cmd *command) string {
 	} else {
 		req.Prepared, refusal = cmd.Prepare(c.state.db, &c.scratch)
 	}
-	req.Command.FewReplicas = srv.limits.fewReplicas.Load()
+	req.Command.FewReplicas = srv.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)
 	req.Command.NoTouch = c.state.noTouch
 	switch {

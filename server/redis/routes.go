@@ -30,5 +30,5 @@ func identity(c *client, _ [][]byte) {
 		"members", strconv.Itoa(len(srv.opts.Peers)),
 		"feature_level", srv.router.View().Level.String(),
 	}
-	c.reply(appendStrings(resp.AppendMap(nil, len(fields)/2), fields...))
+	c.reply(resp.AppendStrings(resp.AppendMap(nil, len(fields)/2), fields...))
 }

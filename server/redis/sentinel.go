@@ -69,7 +69,7 @@ func sentinelAddress(c *client, args [][]byte) {
 		c.fail("CLUSTERDOWN " + view.Why)
 	default:
 		host, port := hostPort(c.server.router.PeerAddr(view.Leader))
-		c.out = appendStrings(resp.AppendArray(c.out, 2), host, strconv.Itoa(port))
+		c.out = resp.AppendStrings(resp.AppendArray(c.out, 2), host, strconv.Itoa(port))
 	}
 }
 
@@ -96,7 +96,7 @@ func (s *sentinel) describe(dst []byte, member int, name, flags string, more ...
 	}
 	host, port := hostPort(s.addrs[member])
 	fields := append([]string{"name", name, "ip", host, "port", strconv.Itoa(port), "runid", s.idOf(member), "flags", flags}, more...)
-	return appendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
+	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }
 
 // master describes the leader. Without one, it describes the last leader as down.
@@ -141,7 +141,5 @@ func (srv *Server) announceLeader(old, next paxos.ReplicaID) {
 	oldHost, oldPort := hostPort(srv.router.PeerAddr(old))
 	host, port := hostPort(srv.router.PeerAddr(next))
 	text := fmt.Appendf(nil, "%s %s %d %s %d", srv.opts.SentinelName, oldHost, oldPort, host, port)
-	srv.broker.do(func() {
-		srv.broker.deliver(kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text})
-	})
+	srv.broker.Publish(kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text})
 }

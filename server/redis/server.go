@@ -22,6 +22,11 @@ import (
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/duty"
+	"diskv/server/internal/pubsub"
+	"diskv/server/internal/settings"
+	"diskv/server/internal/stats"
+	"diskv/server/internal/tracking"
 	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
@@ -30,47 +35,46 @@ import (
 
 // Server holds the clients of one member.
 type Server struct {
-	opts    *config.Options
-	node    *node.Node
-	router  *route.Router
-	metrics *monitor.Metrics
-	monitor *monitor.Monitor
-
+	opts     *config.Options
+	node     *node.Node
+	router   *route.Router
+	metrics  *monitor.Metrics
+	monitor  *monitor.Monitor
 	commands *commandTable
 	pollers  []*poller
-	tracking *tracking // used by the loop
-	latency  latencyEvents
-	traffic  traffic
-	unsent   unsentReplies
-	partial  partialCommands
-	pushed   pushMemory
-	limits   limits
 
-	strangers   *lobby.Lobby
-	users       users
-	denials     denials
-	unprotected atomic.Bool
+	// Only the event loop uses these.
+	duties   *duty.Duties
+	listener *pubsub.Listener
+	tracking *tracking.Table
+	waiters  *kv.Waiters
+	held     []node.Input // writes that wait for the end of [kv.Waiters.Draining]
 
-	waiters *kv.Waiters  // used by the loop, like held
-	held    []node.Input // writes that wait for the end of [kv.Waiters.Draining]
+	settings *settings.Values
+	broker   *pubsub.Broker
+	tracked  tracking.Counts
+	latency  stats.Latency
+	traffic  stats.Traffic
 
-	broker   *broker
-	outgoing *feed // logged messages for other groups
-	eviction eviction
-	listener listener
-	expired  time.Duration // uptime at the last search for expired keys; used by the loop
+	// The memory of all connections.
+	unsent    unsentReplies
+	partial   partialCommands
+	pushed    pushMemory
+	strangers *lobby.Lobby
 
-	pause      atomic.Pointer[pause]     // nil: none
-	monitors   atomic.Pointer[[]*client] // replaced under mu
-	inert      sync.Map                  // values of inert settings, by name
-	maxClients atomic.Int64
-	nextID     atomic.Uint64
-	blocked    atomic.Int64 // see setBlocked
-	backups    atomic.Int64 // running
-	stopping   atomic.Bool  // set before the deadlines of all connections
+	users   users
+	denials denials
 
-	lazyExpiry atomic.Bool // DEBUG SET-ACTIVE-EXPIRE 0
-	inspecting sync.Mutex  // held while DEBUG reads an image
+	pause       atomic.Pointer[pause]     // nil: none
+	monitors    atomic.Pointer[[]*client] // replaced under mu
+	inert       sync.Map                  // values of inert settings, by name
+	nextID      atomic.Uint64
+	blocked     atomic.Int64 // see setBlocked
+	backups     atomic.Int64 // running
+	fewReplicas atomic.Bool  // this member leads, and lacks the followers of min-replicas-to-write
+	stopping    atomic.Bool  // set before the deadlines of all connections
+
+	inspecting sync.Mutex // held while DEBUG reads an image
 
 	mu      sync.Mutex
 	conns   map[net.Conn]*client // nil before the first byte
@@ -85,26 +89,26 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	o := n.Options()
 	srv := &Server{
 		opts: o, node: n, router: router, metrics: metrics,
-		commands: commandsOf(o), tracking: newTracking(),
+		commands: commandsOf(o), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
-		broker:  newBroker(o.MaxMemoryBytes), outgoing: newFeed(o.MaxMemoryBytes),
 		waiters: kv.NewWaiters(o.MaxMemoryBytes / waitersShare),
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
+	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
+	srv.listener = pubsub.NewListener(n, srv.broker)
+	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
 	srv.users.syncing, srv.users.doubted = make(chan struct{}, 1), make(chan struct{}, 1)
+	srv.denials.most = &srv.settings.Denials
 	srv.monitor = monitor.New(n, router, metrics, srv)
-	srv.limits.queryBuffer.Store(defaultQueryBuffer)
-	srv.limits.maxLag.Store(defaultMaxLag)
 	if err := srv.openUsers(); err != nil {
 		return nil, err
 	}
-	srv.denials.most.Store(defaultDenials)
-	srv.unprotected.Store(o.Unprotected)
+	srv.settings.Unprotected.Store(o.Unprotected)
 	most := fittingClients(int64(o.MaxClients))
-	srv.maxClients.Store(most)
+	srv.settings.MaxClients.Store(most)
 	if most < int64(o.MaxClients) {
 		n.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
 	}
@@ -117,25 +121,24 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		srv.pollers = append(srv.pollers, p)
 	}
 	srv.sweeping.Go(srv.sweep)
-	srv.sweeping.Go(srv.dispatch)
+	srv.sweeping.Go(func() { srv.broker.Run(srv.closed, srv.relayLogged) })
+	srv.sweeping.Go(srv.followViews)
 	srv.sweeping.Go(srv.watchUsers)
 	return srv, nil
 }
 
 // BeginRound runs on the event loop, before it takes new batches.
 func (srv *Server) BeginRound(r *replica.Replica) {
-	srv.countInner(r)
 	srv.traceScripts(r)
-	srv.evict(r)
+	srv.duties.BeginRound(r)
 	srv.unsent.turn(r)
 	srv.seedPassword(r)
-	srv.logMemoryCap(r)
 }
 
 // BeforeReplies runs on the event loop, before it finishes requests.
 func (srv *Server) BeforeReplies(r *replica.Replica) {
-	srv.tracking.endRound(r)
-	srv.listen(r)
+	srv.tracking.EndRound(r)
+	srv.listener.Follow(r)
 	srv.followUsers(r)
 	srv.followWaiters(r)
 }
@@ -146,8 +149,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 		p.endRound()
 	}
 	srv.serveWaiters(r)
-	srv.expire(r, now)
-	srv.logScripts(r)
+	srv.duties.EndRound(r, now)
 }
 
 // clients returns the served clients, the oldest first.
@@ -193,7 +195,7 @@ func (srv *Server) stop() {
 // Close sends the finished replies, closes every connection and waits for the clients'
 // goroutines. The event loop must not be running.
 func (srv *Server) Close() {
-	srv.broker.closed.Store(true)
+	srv.broker.Close()
 	srv.stop()
 	for _, p := range srv.pollers {
 		p.close()

@@ -29,7 +29,7 @@ const maxSlowlog = 10_000
 // noteLatency adds a command to the latency spikes. It reports whether the command belongs
 // into the slow log.
 func (c *client) noteLatency(took time.Duration) (slow bool) {
-	c.server.latency.note(took)
+	c.server.latency.Note(took)
 	return c.server.metrics.SlowLog.Wants(took) && !c.migrating
 }
 

@@ -24,13 +24,13 @@ func recognize(conn net.Conn) {
 // displaceStrangers closes strangers until a new connection fits. Otherwise they could lock
 // out clients and members. Some stay, because they may be logging in. The caller holds mu.
 func (srv *Server) displaceStrangers() {
-	for most := int(srv.maxClients.Load()); len(srv.conns) >= most; {
+	for most := int(srv.settings.MaxClients.Load()); len(srv.conns) >= most; {
 		socket := srv.strangers.Displace(min(crowd, most) / 2)
 		if socket == nil {
 			return
 		}
 		srv.dropSocket(socket)
-		srv.traffic.rejected.Add(1)
+		srv.traffic.Rejected.Add(1)
 	}
 }
 

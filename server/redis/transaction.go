@@ -330,7 +330,7 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 	c.out = resp.AppendArray(c.out, len(tx.queue))
 	c.executing = true
 	defer func() { c.executing = false }()
-	begin, tracking := len(c.out), c.state.tracking
+	begin, mode := len(c.out), c.state.tracking
 	for _, q := range tx.queue {
 		if q.handler == nil {
 			c.reply(resp.AppendValue(nil, replies[0]))
@@ -355,7 +355,7 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 			c.fail(errReplyDropped)
 		}
 	}
-	if c.state.tracking == tracking {
+	if c.state.tracking == mode {
 		return
 	}
 	for _, q := range tx.queue { // the store executed these commands before the tracking mode changed

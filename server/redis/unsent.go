@@ -66,7 +66,7 @@ func (srv *Server) sweep() {
 		case <-tick:
 			srv.closeSlow(srv.node.Uptime())
 			srv.evictClients()
-			if srv.limits.minReplicas.Load() > 0 {
+			if srv.settings.MinReplicas.Load() > 0 {
 				srv.node.Post(srv.countReplicas)
 			}
 		case <-srv.pushed.tight:

@@ -9,8 +9,8 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
 
@@ -52,7 +52,8 @@ func (srv *Server) roster() *roster { return srv.users.roster.Load() }
 // publishUsers replaces the roster.
 func (srv *Server) publishUsers(applied *acl.Users, loaded bool) {
 	next := &roster{Users: applied, applied: applied, loaded: loaded, replaced: make(chan struct{})}
-	if next.lost = srv.users.lost && !loaded; next.lost {
+	next.lost = srv.users.lost && !loaded
+	if next.lost {
 		next.Users, _ = acl.New().Set(acl.Default, []string{"off"}, nil)
 	} else if srv.opts.Password != "" {
 		next.Users = applied.WithFirstPassword(acl.Hash(srv.opts.Password))
@@ -82,7 +83,7 @@ func (srv *Server) exposes(users *acl.Users) bool {
 	return srv.opts.ClusterSecret == "" && !users.Open()
 }
 
-// followUsers publishes the users of the store. It runs on the loop, after listen.
+// followUsers publishes the users of the store. It runs on the loop, after the listener.
 func (srv *Server) followUsers(r *replica.Replica) {
 	if srv.opts.Shardmaster() {
 		return
@@ -92,9 +93,11 @@ func (srv *Server) followUsers(r *replica.Replica) {
 		srv.users.lost = true
 		srv.publishUsers(old.applied, old.loaded)
 	}
-	leading := srv.listener.leading && (srv.users.leading.Load() || r.Status().Applied >= srv.listener.inherited)
+	inherited, leading := srv.listener.Inherited()
+	leading = leading && (srv.users.leading.Load() || r.Status().Applied >= inherited)
 	if applied := store.Users(); applied.Version >= old.applied.Version && (applied != old.applied || leading && !old.loaded) {
-		if srv.publishUsers(applied, old.loaded || leading); srv.exposes(applied) {
+		srv.publishUsers(applied, old.loaded || leading)
+		if srv.exposes(applied) {
 			srv.node.Fail(errNoSecret)
 		}
 	}
@@ -102,7 +105,7 @@ func (srv *Server) followUsers(r *replica.Replica) {
 		srv.users.leading.Store(leading)
 	}
 	for _, d := range store.TakeDenials() {
-		if srv.listener.store != nil && paxos.Slot(store.Slot()) >= srv.listener.missed {
+		if srv.listener.CaughtUp(store) {
 			srv.denials.addScript(d)
 		}
 	}
@@ -178,14 +181,10 @@ func (c *client) revoked() (revoked bool) {
 	if u.Unrestricted() || !c.subscribed() {
 		return false
 	}
-	c.server.broker.do(func() {
-		m := kv.NewMatcher(checkWork)
-		for kind := range topicKinds {
-			for name := range c.subs.names[kind] {
-				r := acl.Request{AnyCommand: true, Channels: arguments(name), Patterns: kind == patterns}
-				revoked = revoked || u.Check(&r, m).Reason != acl.Allowed
-			}
-		}
+	m := kv.NewMatcher(checkWork)
+	c.broker.EachTopic(&c.subs, func(kind pubsub.Kind, name string) {
+		r := acl.Request{AnyCommand: true, Channels: arguments(name), Patterns: kind == pubsub.Patterns}
+		revoked = revoked || u.Check(&r, m).Reason != acl.Allowed
 	})
 	return revoked
 }

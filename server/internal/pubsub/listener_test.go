@@ -1,4 +1,4 @@
-package redis
+package pubsub
 
 import (
 	"testing"
@@ -9,12 +9,12 @@ import (
 )
 
 func TestReplacedStateRepeatsNoMessages(t *testing.T) {
-	var l listener
+	var l Listener
 	wrong, reloaded := kv.New(), kv.New()
-	l.follow(wrong)
+	l.replaceStore(wrong)
 	wrong.Begin(9, 1)
 	require.True(t, l.fresh())
-	l.follow(reloaded)
+	l.replaceStore(reloaded)
 	reloaded.Begin(9, 1)
 	require.False(t, l.fresh())
 	reloaded.Begin(10, 1)

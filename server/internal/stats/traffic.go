@@ -1,4 +1,6 @@
-package redis
+// Package stats counts what the clients of a member do, for INFO and LATENCY. Any goroutine
+// may use its types.
+package stats
 
 import (
 	"bytes"
@@ -11,23 +13,24 @@ import (
 	"unicode/utf8"
 )
 
-// traffic counts the traffic on client connections since the start or CONFIG RESETSTAT.
-type traffic struct {
-	connections, rejected atomic.Int64
-	evicted               atomic.Int64 // see partialCommands
-	reads, bytesIn        atomic.Int64
-	writes, bytesOut      atomic.Int64
-	errors                atomic.Int64 // error replies
-	mu                    sync.Mutex
-	errorCodes            map[string]int64 // error replies by their first word
+// Traffic counts the traffic on client connections since the start or CONFIG RESETSTAT.
+type Traffic struct {
+	Connections, Rejected atomic.Int64
+	Evicted               atomic.Int64 // clients that were disconnected to free memory
+	Reads, BytesIn        atomic.Int64
+	Writes, BytesOut      atomic.Int64
+	Errors                atomic.Int64 // error replies
+
+	mu         sync.Mutex
+	errorCodes map[string]int64 // error replies by their first word
 }
 
 // maxErrorCodes bounds errorCodes. diskv has about thirty codes.
 const maxErrorCodes = 128
 
-// countError counts an error reply. text lacks the leading '-'.
-func (t *traffic) countError(text []byte) {
-	t.errors.Add(1)
+// CountError counts an error reply. text lacks the leading '-'.
+func (t *Traffic) CountError(text []byte) {
+	t.Errors.Add(1)
 	word, _, _ := bytes.Cut(text[:min(len(text), 64)], []byte(" "))
 	code := strings.Map(safeInName, string(bytes.TrimRight(word, "\r\n")))
 	t.mu.Lock()
@@ -50,8 +53,8 @@ func safeInName(r rune) rune {
 	return r
 }
 
-// codes calls yield with the number of errors of each code.
-func (t *traffic) codes(yield func(code string, n int64) bool) {
+// Codes calls yield with the number of errors of each code.
+func (t *Traffic) Codes(yield func(code string, n int64) bool) {
 	t.mu.Lock()
 	all := maps.Clone(t.errorCodes)
 	t.mu.Unlock()
@@ -62,8 +65,9 @@ func (t *traffic) codes(yield func(code string, n int64) bool) {
 	}
 }
 
-func (t *traffic) reset() {
-	for _, n := range []*atomic.Int64{&t.connections, &t.rejected, &t.evicted, &t.reads, &t.bytesIn, &t.writes, &t.bytesOut, &t.errors} {
+// Reset sets all counts to zero.
+func (t *Traffic) Reset() {
+	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors} {
 		n.Store(0)
 	}
 	t.mu.Lock()

@@ -1,46 +1,57 @@
-package redis
+package tracking
 
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
+	"diskv/server/internal/push"
 )
 
-// addTracker adds a client whose messages stay in its queue.
-func addTracker(table *tracking) *tracker {
-	c := &client{server: &Server{pushed: pushMemory{limit: 1 << 30}}, pushes: pushQueue{draining: true}}
-	tr := &tracker{client: c, target: c}
+// inbox is a client that counts its messages.
+type inbox struct{ messages int }
+
+func (in *inbox) Push(*push.Message) bool {
+	in.messages++
+	return true
+}
+
+func newTable() *Table { return NewTable(new(atomic.Int64), new(Counts)) }
+
+func addTracker(table *Table) *Tracker {
+	tr := NewTracker(new(inbox))
+	tr.target = tr.client
 	table.clients[tr], table.store = struct{}{}, new(kv.Store)
 	return tr
 }
 
 // Above its limits the table invalidates keys early.
 func TestTheTrackingTableIsBounded(t *testing.T) {
-	table := newTracking()
+	table := newTable()
 	table.limit.Store(10)
 	tr, other, third := addTracker(table), addTracker(table), addTracker(table)
 	for i := range 30 {
-		table.note(tr, fmt.Appendf(nil, "key%d", i))
+		table.Note(tr, fmt.Appendf(nil, "key%d", i))
 		require.LessOrEqual(t, len(table.keys), 10)
 	}
-	require.Len(t, tr.client.pushes.messages, 20)
+	require.Equal(t, &inbox{20}, tr.client)
 
 	table.limit.Store(0)
-	table.note(other, []byte("key"))
-	table.note(tr, []byte("key"))
-	require.Equal(t, []*tracker{other, tr}, table.keys["key"])
-	table.remove(other)
-	table.note(third, []byte("key"))
-	require.Equal(t, []*tracker{tr, third}, table.keys["key"], "removed clients are forgotten")
+	table.Note(other, []byte("key"))
+	table.Note(tr, []byte("key"))
+	require.Equal(t, []*Tracker{other, tr}, table.keys["key"])
+	table.Remove(other)
+	table.Note(third, []byte("key"))
+	require.Equal(t, []*Tracker{tr, third}, table.keys["key"], "removed clients are forgotten")
 
 	large := make([]byte, 1<<20)
 	for i := range 140 {
 		large[0] = byte(i)
-		table.note(tr, large)
+		table.Note(tr, large)
 		require.LessOrEqual(t, table.bytes, maxTrackedBytes)
 	}
 	bytes, items := 0, 0
@@ -49,16 +60,14 @@ func TestTheTrackingTableIsBounded(t *testing.T) {
 	}
 	require.Equal(t, bytes, table.bytes)
 	require.Equal(t, items, table.items)
-	tr.client.discardPushes()
-	require.Zero(t, tr.client.pushes.bytes.Load())
-	table.remove(tr)
-	table.remove(third)
+	table.Remove(tr)
+	table.Remove(third)
 	require.Empty(t, table.keys)
 	require.Zero(t, table.bytes)
 }
 
 func TestTheWorkForPrefixesIsBounded(t *testing.T) {
-	table := newTracking()
+	table := newTable()
 	key := strings.Repeat("k", maxPrefix)
 	for i := range key {
 		table.prefixes.add(addTracker(table), key[:i])

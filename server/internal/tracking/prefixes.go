@@ -1,12 +1,14 @@
-package redis
+package tracking
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // prefixTable serves the clients that track all keys with a prefix (BCAST). Each prefix
-// gets one message for each round of the loop, to which the table belongs.
+// gets at most one message in a round of the loop.
 type prefixTable struct {
 	byName  map[string]*prefix
 	lengths []int     // of the names, ascending; may have unused ones
@@ -16,10 +18,10 @@ type prefixTable struct {
 }
 
 type prefix struct {
-	trackers map[*tracker]struct{}
+	trackers map[*Tracker]struct{}
 	// keys have changed in this round. The value is the NOLOOP client that alone has
 	// changed the key, or nil.
-	keys map[string]*tracker
+	keys map[string]*Tracker
 }
 
 const (
@@ -31,9 +33,27 @@ const (
 	maxPrefixWork, stepWork = 8 << 20, 64
 )
 
-func (t *prefixTable) add(tr *tracker, name string) {
+// CheckPrefixes returns the error for new prefixes of a client, or an empty string.
+func (tr *Tracker) CheckPrefixes(added []string) (refusal string) {
+	const overlap = "ERR Prefix '%s' overlaps with %s prefix '%.256s'. Prefixes for a single client must not overlap."
+	for i, a := range added {
+		if len(a) > maxPrefix || len(tr.prefixes)+len(added) > maxOwnPrefixes {
+			return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
+		}
+		overlaps := func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
+		if j := slices.IndexFunc(tr.prefixes, overlaps); j >= 0 {
+			return fmt.Sprintf(overlap, a, "an existing", tr.prefixes[j])
+		}
+		if j := slices.IndexFunc(added[i+1:], overlaps); j >= 0 {
+			return fmt.Sprintf(overlap, a, "another provided", added[i+1+j])
+		}
+	}
+	return ""
+}
+
+func (t *prefixTable) add(tr *Tracker, name string) {
 	if t.byName[name] == nil {
-		t.byName[name] = &prefix{trackers: make(map[*tracker]struct{})}
+		t.byName[name] = &prefix{trackers: make(map[*Tracker]struct{})}
 	}
 	if i, found := slices.BinarySearch(t.lengths, len(name)); !found {
 		t.lengths = slices.Insert(t.lengths, i, len(name))
@@ -43,14 +63,16 @@ func (t *prefixTable) add(tr *tracker, name string) {
 	t.entries++
 }
 
-func (t *prefixTable) remove(tr *tracker) {
+func (t *prefixTable) remove(tr *Tracker) {
 	for _, name := range tr.prefixes {
 		p := t.byName[name]
-		if delete(p.trackers, tr); len(p.trackers) == 0 {
+		delete(p.trackers, tr)
+		if len(p.trackers) == 0 {
 			delete(t.byName, name)
 		}
 	}
-	if t.entries -= len(tr.prefixes); t.entries == 0 {
+	t.entries -= len(tr.prefixes)
+	if t.entries == 0 {
 		t.lengths = nil
 	}
 }
@@ -62,7 +84,7 @@ func (t *prefixTable) spend(bytes int) bool {
 }
 
 // note records the change of a key. skip is the client that needs no message, or nil.
-func (t *prefixTable) note(key []byte, skip *tracker) {
+func (t *prefixTable) note(key []byte, skip *Tracker) {
 	for _, n := range t.lengths {
 		if n > len(key) || !t.spend(n) {
 			return
@@ -72,7 +94,7 @@ func (t *prefixTable) note(key []byte, skip *tracker) {
 			continue
 		}
 		if p.keys == nil {
-			p.keys, t.changed = make(map[string]*tracker), append(t.changed, p)
+			p.keys, t.changed = make(map[string]*Tracker), append(t.changed, p)
 		}
 		if other, again := p.keys[string(key)]; again && other != skip {
 			p.keys[string(key)] = nil
@@ -96,7 +118,7 @@ func (t *prefixTable) send() bool {
 }
 
 func (t *prefixTable) sendKeys(p *prefix) {
-	keys, writers := slices.Collect(maps.Keys(p.keys)), make(map[*tracker]bool)
+	keys, writers := slices.Collect(maps.Keys(p.keys)), make(map[*Tracker]bool)
 	for _, tr := range p.keys {
 		writers[tr] = true
 	}
@@ -104,7 +126,7 @@ func (t *prefixTable) sendKeys(p *prefix) {
 	for tr := range p.trackers {
 		if !writers[tr] {
 			tr.send(all)
-		} else if t.spend(len(all.body) + len(keys)*stepWork/8) {
+		} else if t.spend(len(all.Body) + len(keys)*stepWork/8) {
 			if others := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return p.keys[key] == tr }); len(others) > 0 {
 				tr.send(invalidation(others...))
 			}

@@ -1,4 +1,4 @@
-package redis
+package duty
 
 import (
 	"context"
@@ -13,13 +13,10 @@ var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelI
 
 // logScripts writes the messages of redis.log. Only the leader does, so that neither
 // followers nor restarts repeat them.
-func (srv *Server) logScripts(r *replica.Replica) {
-	if srv.opts.Shardmaster() {
-		return
-	}
+func (d *Duties) logScripts(r *replica.Replica) {
 	for _, m := range node.StoreOf(r).TakeMessages() {
 		if _, _, leading := r.Leader(); leading {
-			srv.node.Logger().Log(context.Background(), scriptLevels[m.Level], "script", "text", m.Text)
+			d.node.Logger().Log(context.Background(), scriptLevels[m.Level], "script", "text", m.Text)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package redis
+package stats
 
 import (
 	"maps"
@@ -8,9 +8,9 @@ import (
 )
 
 func TestErrorCodesKeepTheLinesOfInfo(t *testing.T) {
-	var counts traffic
+	var counts Traffic
 	for _, reply := range []string{"ERR no\r\n", "A:B#C x\r\n", "A\x1bB\vC\r\n", "A\u2028B\xffC x\r\n"} {
-		counts.countError([]byte(reply))
+		counts.CountError([]byte(reply))
 	}
-	require.Equal(t, map[string]int64{"ERR": 1, "A_B_C": 3}, maps.Collect(counts.codes))
+	require.Equal(t, map[string]int64{"ERR": 1, "A_B_C": 3}, maps.Collect(counts.Codes))
 }

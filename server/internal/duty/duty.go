@@ -1,0 +1,62 @@
+// Package duty does the work of the event loop that no command has asked for: eviction,
+// expiry, the statistics of inner commands, and the log of scripts.
+package duty
+
+import (
+	"strconv"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/settings"
+	"diskv/server/internal/stats"
+	"diskv/server/monitor"
+	"diskv/server/node"
+)
+
+// Duties holds the state of this work. Only the event loop uses it.
+type Duties struct {
+	node     *node.Node
+	settings *settings.Values
+	paused   func(uptime time.Duration) bool
+	tally    tally
+
+	eviction eviction
+	expired  time.Duration // uptime at the last search for expired keys
+}
+
+// New returns the duties of a member. While paused returns true, they remove no key.
+func New(n *node.Node, values *settings.Values, metrics *monitor.Metrics, traffic *stats.Traffic, paused func(uptime time.Duration) bool) *Duties {
+	return &Duties{node: n, settings: values, paused: paused, tally: tally{metrics, traffic}}
+}
+
+// BeginRound runs before the loop takes new batches.
+func (d *Duties) BeginRound(r *replica.Replica) {
+	if d.node.Options().Shardmaster() {
+		return
+	}
+	d.countInner(r)
+	d.evict(r)
+	d.logMemoryCap(r)
+}
+
+// EndRound runs after the loop has finished requests.
+func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
+	if d.node.Options().Shardmaster() {
+		return
+	}
+	d.expire(r, now)
+	d.logScripts(r)
+}
+
+// logMemoryCap moves maxmemory from the process into the state, when the level has risen.
+func (d *Duties) logMemoryCap(r *replica.Replica) {
+	if d.settings.UnloggedMemory.Load() == 0 || r.Level() < release.Second {
+		return
+	}
+	bytes := d.settings.UnloggedMemory.Swap(0)
+	r.CapMemory(0)
+	cmd := kv.Command{User: kv.Member, Args: [][]byte{[]byte("diskv.settings"), []byte(settings.MaxMemory), strconv.AppendInt(nil, bytes, 10)}}
+	r.Propose(struct{}{}, cmd.Append(nil)) // only the leader's proposal has an effect
+}

@@ -1,0 +1,172 @@
+// Package pubsub delivers published messages to the subscribers at one member.
+//
+// Any goroutine may use the [Broker]. The [Listener] belongs to the event loop, and passes
+// the publications of logged commands to the broker.
+package pubsub
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/internal/push"
+)
+
+// Broker holds the subscriptions of a member. All subscribers see the messages in the same
+// order.
+//
+// Patterns may take long to match, so the event loop never takes mu. It leaves its
+// messages in the feed. Every holder of mu delivers the feed first. So a message from the
+// log precedes all commands that follow the reply to its own command.
+type Broker struct {
+	limit    int64
+	bytes    atomic.Int64        // of the subscriptions; changes under mu
+	counts   [kinds]atomic.Int64 // of the topics
+	feed     *feed               // logged messages for this member
+	outgoing *feed               // logged messages for other groups
+	closed   atomic.Bool
+
+	mu     sync.Mutex
+	topics [kinds]map[string]*topic
+}
+
+// topic is a channel or a pattern with at least one subscriber.
+type topic struct {
+	name        []byte
+	subscribers map[*Subscriber]struct{}
+}
+
+// Kind is a kind of topic.
+type Kind uint8
+
+// The kinds of topics.
+const (
+	Channels Kind = iota
+	Patterns
+	ShardChannels
+	kinds
+)
+
+// word returns the name of a command or message for this kind, such as "pmessage".
+func (k Kind) word(stem string) string { return [...]string{"", "p", "s"}[k] + stem }
+
+// memoryShare is the divisor of --max-memory for the subscriptions, and for each feed.
+const memoryShare = 32
+
+// NewBroker returns the broker of a member with this --max-memory.
+func NewBroker(maxMemory int64) *Broker {
+	limit := maxMemory / memoryShare
+	return &Broker{limit: limit, topics: [...]map[string]*topic{{}, {}, {}}, feed: newFeed(limit), outgoing: newFeed(limit)}
+}
+
+// Run delivers the messages of the listener until done closes. It passes those for other
+// groups to relay.
+func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
+	for {
+		select {
+		case <-b.feed.filled:
+			b.flush()
+		case <-b.outgoing.filled:
+			relay(b.outgoing.take())
+		case <-done:
+			return
+		}
+	}
+}
+
+// Close makes all patterns match nothing, so that the member stops in time.
+func (b *Broker) Close() { b.closed.Store(true) }
+
+// Closed reports whether Close was called.
+func (b *Broker) Closed() bool { return b.closed.Load() }
+
+// lock takes mu and delivers the feed.
+func (b *Broker) lock() {
+	b.mu.Lock()
+	b.deliverFeed()
+}
+
+// flush delivers the feed.
+func (b *Broker) flush() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deliverFeed()
+}
+
+func (b *Broker) deliverFeed() {
+	for _, p := range b.feed.take() {
+		b.deliver(p)
+	}
+}
+
+// Publish queues a message for its subscribers, and returns their number.
+func (b *Broker) Publish(p kv.Publication) (receivers int64) {
+	b.lock()
+	defer b.mu.Unlock()
+	return b.deliver(p)
+}
+
+// deliver is Publish for a holder of mu.
+func (b *Broker) deliver(p kv.Publication) (receivers int64) {
+	var body []byte
+	send := func(t *topic, words ...string) {
+		if t == nil {
+			return
+		}
+		if body == nil {
+			body = resp.AppendBulk(resp.AppendBulk(make([]byte, 0, len(p.Channel)+len(p.Payload)+32), p.Channel), p.Payload)
+		}
+		m := &push.Message{Head3: resp.AppendStrings(resp.AppendPush(make([]byte, 0, 32), len(words)+2), words...), Body: body}
+		m.Head2 = bytes.Clone(m.Head3)
+		m.Head2[0] = byte(resp.KindArray)
+		for s := range t.subscribers {
+			if s.Receiver.Push(m) {
+				receivers++
+			}
+		}
+	}
+	if p.Scope == kv.ToShard {
+		send(b.topics[ShardChannels][string(p.Channel)], "smessage")
+		return receivers
+	}
+	send(b.topics[Channels][string(p.Channel)], "message")
+	for name, t := range b.topics[Patterns] {
+		if b.Match(t.name, p.Channel) {
+			send(t, "pmessage", name)
+		}
+	}
+	return receivers
+}
+
+// Match reports whether a name matches a pattern. After Close it returns false.
+func (b *Broker) Match(pattern, name []byte) bool { return !b.Closed() && kv.Match(pattern, name) }
+
+// Topics returns the names of the topics of one kind, in no order.
+func (b *Broker) Topics(kind Kind) []string {
+	b.lock()
+	defer b.mu.Unlock()
+	return slices.Collect(maps.Keys(b.topics[kind]))
+}
+
+// Count returns the number of topics of one kind. It never blocks.
+func (b *Broker) Count(kind Kind) int64 { return b.counts[kind].Load() }
+
+// Subscribers returns the number of subscribers of each named topic.
+func (b *Broker) Subscribers(kind Kind, names [][]byte) []int64 {
+	b.lock()
+	defer b.mu.Unlock()
+	counts := make([]int64, len(names))
+	for i, name := range names {
+		if t := b.topics[kind][string(name)]; t != nil {
+			counts[i] = int64(len(t.subscribers))
+		}
+	}
+	return counts
+}
+
+// Dropped returns the number of logged messages that were lost to a full feed.
+func (b *Broker) Dropped() int64 { return b.feed.dropped.Load() + b.outgoing.dropped.Load() }

@@ -1,0 +1,46 @@
+package pubsub
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"diskv/kv"
+	"diskv/server/internal/push"
+)
+
+// feed is a bounded queue of messages from the event loop.
+type feed struct {
+	limit   int64
+	dropped atomic.Int64  // messages that found the feed full
+	filled  chan struct{} // capacity 1
+
+	mu    sync.Mutex
+	queue []kv.Publication
+	bytes int64
+}
+
+func newFeed(limit int64) *feed { return &feed{limit: limit, filled: make(chan struct{}, 1)} }
+
+// post adds a message. It never blocks.
+func (f *feed) post(p kv.Publication) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.bytes >= f.limit {
+		f.dropped.Add(1)
+		return
+	}
+	f.queue = append(f.queue, p)
+	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
+	select {
+	case f.filled <- struct{}{}:
+	default:
+	}
+}
+
+// take removes and returns all messages.
+func (f *feed) take() (queue []kv.Publication) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	queue, f.queue, f.bytes = f.queue, nil, 0
+	return queue
+}

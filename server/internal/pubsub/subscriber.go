@@ -1,0 +1,180 @@
+package pubsub
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/internal/push"
+	"diskv/shard"
+)
+
+// Subscriber holds the topics of one client. They change under the broker's lock.
+type Subscriber struct {
+	Receiver push.Receiver // set before the first subscription
+
+	names  [kinds]map[string]struct{}
+	counts [kinds]atomic.Int64
+}
+
+// Count returns the number of subscriptions of one kind. Any goroutine may call it.
+func (s *Subscriber) Count(kind Kind) int64 { return s.counts[kind].Load() }
+
+// Subscribed reports whether the client has a subscription. Any goroutine may call it.
+func (s *Subscriber) Subscribed() bool {
+	return s.Count(Channels)+s.Count(Patterns)+s.Count(ShardChannels) > 0
+}
+
+// confirmation returns the message about a changed subscription. name is in RESP3.
+func (s *Subscriber) confirmation(kind Kind, change string, name []byte) *push.Message {
+	count := s.Count(Channels) + s.Count(Patterns)
+	if kind == ShardChannels {
+		count = s.Count(kind)
+	}
+	out := append(resp.AppendBulkString(resp.AppendPush(nil, 3), kind.word(change)), name...)
+	out = resp.AppendInt(out, count)
+	return &push.Message{Head2: resp.AppendRESP2(nil, out), Head3: out}
+}
+
+const (
+	// maxPattern bounds a pattern of channels. A match may take as many steps as the product
+	// of both lengths.
+	maxPattern = 1024
+	// maxChannel is the length of the longest channel that can get a message.
+	maxChannel = len("__keyspace@00__:") + kv.MaxKey
+	// subscriptionBytes is the memory of a subscription beside the copies of its name.
+	subscriptionBytes = 384
+)
+
+func subscriptionSize(name int) int64 { return int64(subscriptionBytes + 3*name) }
+
+// Check returns the error for a name that is too long for a topic of this kind, or an empty
+// string.
+func (k Kind) Check(name []byte) (refusal string) {
+	switch {
+	case k == Patterns && len(name) > maxPattern:
+		return fmt.Sprintf("ERR a pattern of channels can have %d bytes at most", maxPattern)
+	case len(name) > maxChannel:
+		return fmt.Sprintf("ERR channel exceeds maximum allowed size (%d bytes)", kv.MaxKey)
+	}
+	return ""
+}
+
+// Subscribe subscribes a client to all named topics, or to none. It calls confirm under the
+// lock, so that a confirmation precedes the messages of its topic.
+func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm func(*push.Message)) (refusal string) {
+	var size int64
+	for _, name := range names {
+		if refusal := kind.Check(name); refusal != "" {
+			return refusal
+		}
+		size += subscriptionSize(len(name))
+	}
+	b.lock()
+	defer b.mu.Unlock()
+	if b.bytes.Load()+size > b.limit {
+		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", b.limit)
+	}
+	for _, name := range names {
+		b.add(s, kind, string(name))
+		confirm(s.confirmation(kind, "subscribe", resp.AppendBulk(nil, name)))
+	}
+	return ""
+}
+
+// Unsubscribe ends the named subscriptions, or without names all of this kind. It calls
+// confirm under the lock.
+func (b *Broker) Unsubscribe(s *Subscriber, kind Kind, names [][]byte, confirm func(*push.Message)) {
+	b.lock()
+	defer b.mu.Unlock()
+	end := func(name string) {
+		b.remove(s, kind, name)
+		confirm(s.confirmation(kind, "unsubscribe", resp.AppendBulkString(nil, name)))
+	}
+	switch {
+	case len(names) > 0:
+		for _, name := range names {
+			end(string(name))
+		}
+	case len(s.names[kind]) == 0:
+		confirm(s.confirmation(kind, "unsubscribe", resp.AppendNull(nil)))
+	default:
+		for _, name := range slices.Sorted(maps.Keys(s.names[kind])) {
+			end(name)
+		}
+	}
+}
+
+// UnsubscribeAll ends all subscriptions of a client without confirmations.
+func (b *Broker) UnsubscribeAll(s *Subscriber) {
+	if s.Subscribed() {
+		b.EachTopic(s, func(kind Kind, name string) { b.remove(s, kind, name) })
+	}
+}
+
+// EachTopic calls visit for each subscription of a client, under the lock.
+func (b *Broker) EachTopic(s *Subscriber, visit func(kind Kind, name string)) {
+	b.lock()
+	defer b.mu.Unlock()
+	for kind := range kinds {
+		for name := range s.names[kind] {
+			visit(kind, name)
+		}
+	}
+}
+
+// UnsubscribeMigrated ends the subscriptions to channels whose shards have left the group.
+// The clients then subscribe again at the next group.
+func (b *Broker) UnsubscribeMigrated(served func(shard.ID) bool) {
+	b.lock()
+	defer b.mu.Unlock()
+	for name, t := range b.topics[ShardChannels] {
+		if served(shard.Of(t.name)) {
+			continue
+		}
+		for s := range t.subscribers {
+			b.remove(s, ShardChannels, name)
+			s.Receiver.Push(s.confirmation(ShardChannels, "unsubscribe", resp.AppendBulk(nil, t.name)))
+		}
+	}
+}
+
+// add subscribes a client to a topic. The caller holds the lock.
+func (b *Broker) add(s *Subscriber, kind Kind, name string) {
+	if _, there := s.names[kind][name]; there {
+		return
+	}
+	if b.topics[kind][name] == nil {
+		b.topics[kind][name] = &topic{name: []byte(name), subscribers: make(map[*Subscriber]struct{})}
+		b.counts[kind].Add(1)
+	}
+	if s.names[kind] == nil {
+		s.names[kind] = make(map[string]struct{})
+	}
+	b.topics[kind][name].subscribers[s] = struct{}{}
+	s.names[kind][name] = struct{}{}
+	s.counts[kind].Add(1)
+	b.bytes.Add(subscriptionSize(len(name)))
+}
+
+// remove ends a subscription, if the client has it. The caller holds the lock.
+func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
+	if _, there := s.names[kind][name]; !there {
+		return
+	}
+	t := b.topics[kind][name]
+	delete(t.subscribers, s)
+	if len(t.subscribers) == 0 {
+		delete(b.topics[kind], name)
+		b.counts[kind].Add(-1)
+	}
+	delete(s.names[kind], name)
+	s.counts[kind].Add(-1)
+	if len(s.names[kind]) == 0 {
+		s.names[kind] = nil
+	}
+	b.bytes.Add(-subscriptionSize(len(name)))
+}
