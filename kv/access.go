@@ -54,6 +54,9 @@ func (c *call) access(it, before item) {
 			n++
 		}
 	}
+	if c.s.samples.wanted && !c.logged {
+		c.sample(it, n)
+	}
 	it.setAccess(c.now, n)
 }
 

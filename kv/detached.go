@@ -36,6 +36,7 @@ func (s *Store) owned() ShardState {
 // The old group may have exchanged shards with others since. So the new one
 // starts detached.
 func (s *Store) BeginAnew() {
+	s.ForgetOrigins()
 	if s.group == 0 {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/btree"
 
 	"diskv/internal/acl"
+	"diskv/internal/origin"
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -18,7 +19,7 @@ import (
 //  1. state; users, unless nobody has edited them; settings, unless all are initial; then programs: scripts by kind and age, libraries by name
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
-//  3. sessions, by id
+//  3. sessions, by id; origins, by member
 //  4. in a sharded group: the group; each incoming stream, with the received keys of
 //     its unfinished shard; the leaving shards; each outgoing batch, with its
 //     sessions and keys
@@ -46,6 +47,7 @@ import (
 //	sessions  count times: birth u64 (ms), random u64, seq u64, shard u16,
 //	          flags u8 (1: the reply was not kept; 2: with an owner, in format 4), zero u8,
 //	          used i64 (ms), reply u32 + bytes, owner u32 + bytes if there is one
+//	origin    see [origin.Table.Append]; only in format 4
 //	end       keys u64, sessions u64: total numbers
 //	group     group u64, incarnation u16, detached u8, config u32 + bytes (empty: none)
 //	incoming  config u64, target group u64, redirected u8, source, cursor u32 + bytes,
@@ -72,6 +74,7 @@ const (
 	recordSettings = 11
 	recordDatabase = 12
 	recordUsers    = 15
+	recordOrigin   = 16
 
 	firstFormat     = 3 // at feature level 0.1
 	imageFormat     = 4
@@ -91,6 +94,7 @@ type Image struct {
 	dbs           []*databaseView // the used ones
 	keys          int
 	sessions      *btree.BTreeG[session]
+	origins       origin.Table
 	programs      *programs
 	settings      groupSettings
 	users         *acl.Users
@@ -119,6 +123,7 @@ func (s *Store) Image() *Image {
 		dbs:           s.views(),
 		keys:          s.keys,
 		sessions:      s.sessions.Clone(),
+		origins:       s.origins,
 		programs:      s.programs,
 		settings:      s.groupSettings,
 		users:         s.users,
@@ -157,6 +162,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	}
 	m.sessions.Ascend(w.session)
 	w.flush()
+	w.origins(&m.origins)
 	m.migration.write(&w)
 
 	keys, sessions := m.migration.counts()

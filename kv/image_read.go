@@ -62,7 +62,7 @@ type ImageSession struct {
 }
 
 var recordWords = map[byte]string{
-	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users",
+	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users", recordOrigin: "origin",
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }

@@ -3,6 +3,7 @@ package kv
 import (
 	"encoding/binary"
 
+	"diskv/internal/origin"
 	"diskv/shard"
 )
 
@@ -29,6 +30,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 	a := &s.prefetch
 	a.places, a.shards = a.places[:0], a.shards[:0]
 	for _, c := range commands {
+		_, c, _ = origin.Cut(c)
 		if db, key, ok := likelyKey(c); ok {
 			a.places = append(a.places, &s.dbs[db].shards[shard.Of(key)])
 		}

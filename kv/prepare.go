@@ -97,6 +97,21 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 	return r.Prepare(0, new(Scratch))
 }
 
+// PrepareEncoded is like [Prepare] for an encoded command, but does not check the options.
+func PrepareEncoded(command []byte) (p Prepared, ok bool) {
+	cmd, err := DecodeCommand(command)
+	if err != nil {
+		return Prepared{}, false
+	}
+	r, text := commands.Resolve(cmd.Args)
+	if text != "" {
+		return Prepared{}, false
+	}
+	p, refusal := r.PrepareQueued(cmd.DB)
+	p.Command = cmd
+	return p, refusal == nil
+}
+
 // Scratch is memory for one [Resolved.Prepare] at a time.
 type Scratch struct{ call call }
 

@@ -14,6 +14,9 @@ const (
 	ForDelUser
 	ForConfigSet
 	ForMigrate
+	// ForRefund returns elements that were popped for a client that has left. It needs no
+	// permission, and passes the memory limit.
+	ForRefund
 )
 
 var adminCategories = []string{"@admin", "@dangerous", "@slow"}
@@ -26,11 +29,11 @@ var purposes = [...]acl.Command{
 }
 
 // IsValid reports whether p is a known purpose, or none.
-func (p Purpose) IsValid() bool { return int(p) < len(purposes) }
+func (p Purpose) IsValid() bool { return p <= ForRefund }
 
 // Check decides whether a user may pursue the purpose. key is the key of a step of MIGRATE.
 func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {
-	if p == 0 {
+	if p == 0 || p == ForRefund {
 		return acl.Denial{}
 	}
 	r := acl.Request{Command: purposes[p], AnyFirst: true} // the member has checked the host of MIGRATE

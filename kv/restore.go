@@ -107,7 +107,7 @@ func (r *restorer) record(b []byte) error {
 		r.settings(in, count)
 	case recordUsers:
 		r.users(in, count)
-	case recordDatabase, recordGroup, recordEnd:
+	case recordDatabase, recordOrigin, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -144,6 +144,8 @@ func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 	switch kind {
 	case recordDatabase:
 		r.database(in)
+	case recordOrigin:
+		r.origin(in)
 	case recordGroup:
 		r.group(in)
 	case recordEnd:
@@ -177,6 +179,7 @@ const (
 	sectionKeys
 	sectionRemovals
 	sectionSessions
+	sectionOrigins
 	sectionGroup
 	sectionIncoming
 	sectionLeaving
@@ -212,8 +215,10 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys, sectionRemovals)
 	case recordRemovals:
 		return sectionRemovals, in(sectionKeys, sectionRemovals)
+	case recordOrigin:
+		return sectionOrigins, in(sectionKeys, sectionRemovals, sectionSessions, sectionOrigins)
 	case recordGroup:
-		return sectionGroup, in(sectionKeys, sectionRemovals, sectionSessions)
+		return sectionGroup, in(sectionKeys, sectionRemovals, sectionSessions, sectionOrigins)
 	case recordIncoming:
 		return sectionIncoming, in(sectionGroup, sectionIncoming)
 	case recordLeaving:
@@ -221,7 +226,7 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	case recordOutgoing:
 		return sectionOutgoing, in(sectionGroup, sectionIncoming, sectionLeaving, sectionOutgoing, sectionKept)
 	case recordEnd:
-		return sectionEnd, in(sectionKeys, sectionRemovals, sectionSessions, sectionGroup, sectionIncoming, sectionLeaving, sectionOutgoing, sectionKept)
+		return sectionEnd, in(sectionKeys, sectionRemovals, sectionSessions, sectionOrigins, sectionGroup, sectionIncoming, sectionLeaving, sectionOutgoing, sectionKept)
 	}
 	return r.section, true // record reports the unknown kind
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/btree"
 
 	"diskv/internal/acl"
+	"diskv/internal/origin"
 	"diskv/internal/piece"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -65,6 +66,7 @@ type Store struct {
 
 	programs *programs
 	users    *acl.Users
+	origins  origin.Table
 	groupSettings
 
 	generation uint64 // increases with every image
@@ -108,6 +110,7 @@ type Store struct {
 	unsaved  int64 // see Unsaved
 
 	deletions deletions
+	samples   samples
 
 	listener  func(Publication)
 	published []Publication // by the present command
@@ -200,11 +203,8 @@ func (s *Store) nextDue() int64 {
 	return due
 }
 
-// Apply executes one command in log order and appends its reply to dst, in
-// RESP3. [Command.Append] has encoded the command. The caller may change it
-// afterwards, because the store copies the data that it keeps. A malformed or
-// forbidden command gets an error reply, the same on every replica.
-func (s *Store) Apply(dst, command []byte) []byte {
+// apply executes a command without the head of an origin.
+func (s *Store) apply(dst, command []byte) []byte {
 	s.work += int64(len(command)) // a refused command takes time too
 	s.reap(reapPerCommand)
 	s.trimReplies()
@@ -262,7 +262,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		refusal = errQueryOnly
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
 		refusal = errOnceKeyless
-	case a.grows && !cmd.Waiting && s.full(0):
+	case a.grows && !cmd.Waiting && cmd.Purpose != ForRefund && s.full(0):
 		refusal = OutOfMemory
 	case cmd.FewReplicas:
 		refusal = a.withFewReplicas()
@@ -398,7 +398,7 @@ func (s *Store) KeysIn(id shard.ID) int {
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
 func (s *Store) Bytes() int64 {
-	return s.bytes + s.headBytes + total(s.programs.bytes) + s.users.Bytes() + imageOverhead
+	return s.bytes + s.headBytes + total(s.programs.bytes) + s.users.Bytes() + s.origins.Bytes() + imageOverhead
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove

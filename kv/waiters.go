@@ -41,7 +41,7 @@ type Waiter struct {
 	attempting bool
 	blocked    bool
 	leaving    bool
-	late       bool // the attempt counts in Waiters.targets
+	late       bool // the attempt follows the slot of its push
 }
 
 func compareWaiters(a, b *Waiter) int {
@@ -90,7 +90,7 @@ type Waiters struct {
 	ticket       int64
 	serial       uint64
 	bytes, limit int64
-	writes       int  // attempts in the log
+	writes, late int  // attempts in the log, and the late ones of them
 	draining     bool // see Draining
 
 	chosen []*Waiter // their attempts start together
@@ -234,6 +234,9 @@ func (ws *Waiters) Finish(w *Waiter, reply []byte) {
 		ws.writes--
 	}
 	if w.late {
+		ws.late--
+	}
+	if w.late && w.target != nil {
 		if ws.targets[w.targetKey()]--; ws.targets[w.targetKey()] == 0 {
 			delete(ws.targets, w.targetKey())
 		}
@@ -366,9 +369,12 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 		ws.chosen, ws.feeds = nil, nil
 		slices.SortFunc(chosen, compareWaiters)
 		for _, w := range chosen {
+			if w.late = w.Write && w.blocked && !withPush; w.late {
+				ws.late++
+			}
 			if w.target != nil {
 				ws.feeds = append(ws.feeds, feed{w.Command.DB, w.target[0], TypeList, 1})
-				if w.late = w.blocked && !withPush; w.late {
+				if w.late {
 					ws.targets[w.targetKey()]++
 				}
 			}
@@ -405,6 +411,12 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 	}
 	ws.draining = ws.draining || due
 	return due
+}
+
+// Waiting reports whether there are waiters. due means that the state may hold elements which
+// belong to blocked ones.
+func (ws *Waiters) Waiting() (some, due bool) {
+	return !ws.empty(), !ws.empty() && (ws.all || len(ws.pending) > 0 || ws.late > 0)
 }
 
 // Draining reports whether a query waits for attempts. New writes and waiters must then wait

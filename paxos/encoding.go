@@ -46,6 +46,10 @@ func envelopeSize(e Envelope) int {
 		size += len(m.Data)
 	case Receipt:
 		size += len(m.Replies)
+	case Requests:
+		for i := range m.List {
+			size += maxRequestHead + len(m.List[i].Command)
+		}
 	case FormGenesis:
 		size += MaxReplicas * 16
 	}
@@ -225,6 +229,16 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, uint64(m.DigestSlot))
 		dst = le.AppendUint64(dst, m.Digest)
 		dst = le.AppendUint64(dst, uint64(m.Reload))
+	case Requests:
+		dst = m.append(dst)
+	case Notices:
+		dst = m.append(dst)
+	case ReadRequest:
+		dst = m.append(dst)
+	case ReadIndex:
+		dst = le.AppendUint64(le.AppendUint64(m.append(dst), uint64(m.Slot)), uint64(m.Time))
+	case Samples:
+		dst = wire.AppendBytes(dst, m.List)
 	default:
 		panic(fmt.Sprintf("paxos: no encoding for %T", m))
 	}
@@ -306,6 +320,16 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			Level: r.Uint32(), Clock: readClock(r), FreeDisk: r.Uint64(), MemoryLimit: r.Uint64(),
 			DigestSlot: Slot(r.Uint64()), Digest: r.Uint64(), Reload: Slot(r.Uint64()),
 		}
+	case kindRequests:
+		return readRequests(r)
+	case kindNotices:
+		return readNotices(r)
+	case kindReadRequest:
+		return readReadRequest(r)
+	case kindReadIndex:
+		return ReadIndex{readReadRequest(r), Slot(r.Uint64()), r.Int64()}
+	case kindSamples:
+		return Samples{r.Bytes(maxChunkBytes)}
 	}
 	r.Fail(fmt.Errorf("message of kind %d: %w", k, release.ErrOther))
 	return nil

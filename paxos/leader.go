@@ -37,6 +37,9 @@ type progress struct {
 	progressAt time.Duration // last time when held grew or sending was rewound
 	backoff    time.Duration // wait before the next rewind
 
+	told    Slot // commit index that the member can take from the messages so far
+	awaited Slot // see Announce
+
 	snapshot bool // it needs a snapshot, and no entries meanwhile
 	busy     bool // it has a backlog to apply, and wants no entries meanwhile
 	spared   bool // see Spare
@@ -260,11 +263,19 @@ func (c *Core) flush() {
 	c.peers(func(id ReplicaID) {
 		p := &c.lead.peers[id]
 		c.sendEntries(id, p)
-		if p.sentRound < c.lead.round {
-			p.sentRound = c.lead.round
+		// A Heartbeat may overtake an Accept. The member then ignores the commit of those slots.
+		known := min(c.commit, p.match)
+		if p.sentRound < c.lead.round || p.told < min(known, p.awaited) {
+			p.sentRound, p.told = c.lead.round, max(p.told, known)
 			c.send(id, Heartbeat{Ballot: c.term, Commit: c.commit, Round: c.lead.round})
 		}
 	})
+}
+
+// Announce makes a leader tell a member at once when the slots up to s are chosen. Otherwise
+// the member learns that from the next Accept or regular heartbeat.
+func (c *Core) Announce(id ReplicaID, s Slot) {
+	c.lead.peers[id].awaited = max(c.lead.peers[id].awaited, s)
 }
 
 // learnerMessages limits the unanswered data on its way to a recovering member,
@@ -343,7 +354,7 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 	if p.learner && c.proposing() {
 		p.paid = c.paidSince(p) + c.catchUpTime(bytes)
 	}
-	p.sentRound = c.lead.round
+	p.sentRound, p.told = c.lead.round, max(p.told, min(c.commit, last))
 	c.send(id, Accept{
 		Ballot: c.term, Commit: c.commit, Round: c.lead.round,
 		First: entries[0].Slot, Entries: entries,

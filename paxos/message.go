@@ -19,7 +19,7 @@ type Message interface {
 // vote reports whether m is a vote, which carries the sender's vector.
 func vote(m Message) bool {
 	switch m.(type) {
-	case Promise, Accepted, HeartbeatAck:
+	case Promise, Accepted, HeartbeatAck, ReadRequest:
 		return true
 	}
 	return false
@@ -283,10 +283,10 @@ func (ReceiptRequest) kind() messageKind { return kindReceiptRequest }
 func (Receipt) kind() messageKind        { return kindReceipt }
 
 // Bulk reports whether m may be large. Large messages must not delay the small
-// ones that renew a leadership.
+// ones that renew a leadership. Requests and Notices share their lane to stay in order.
 func Bulk(m Message) bool {
 	switch m.(type) {
-	case Promise, Accept, SnapshotChunk, Receipt:
+	case Promise, Accept, SnapshotChunk, Receipt, Requests, Notices, Samples:
 		return true
 	}
 	return false

@@ -19,6 +19,23 @@ func (c *Core) Read(id uint64) {
 	c.lead.reads = append(c.lead.reads, read{id: id})
 }
 
+// AskRead sends a [ReadRequest] to the leader. It reports false if this replica follows none,
+// or must not vote.
+func (c *Core) AskRead(id uint64, settle bool) bool {
+	ok := c.role == Follower && c.hasLeader && c.promised == c.term && c.votes()
+	if ok {
+		c.send(c.leader, ReadRequest{Ballot: c.term, ID: id, Settle: settle})
+	}
+	return ok
+}
+
+// ConfirmedRead returns the read index for a [ReadRequest], if its sender and this leader are
+// a quorum. Both have held the ballot after the sender's reads arrived, so they need no round.
+func (c *Core) ConfirmedRead(env Envelope, m ReadRequest) (index Slot, ok bool) {
+	ok = c.quorum <= 2 && c.role == Leader && m.Ballot == c.term && c.countable(env)
+	return c.readIndex(), ok
+}
+
 // readIndex returns the slot that must be applied before a new read. It covers
 // every write that a client may have seen acknowledged. Entries chosen under
 // earlier ballots are below the commit index or were adopted in phase 1.

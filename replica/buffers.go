@@ -31,3 +31,12 @@ func (r *Replica) reserveReply() {
 		r.arena = make([]byte, 0, arenaBytes)
 	}
 }
+
+// dropFirst removes the first n elements of a queue.
+func dropFirst[T any](queue []T, n int) []T {
+	if n == len(queue) {
+		return emptied(queue)
+	}
+	clear(queue[:n])
+	return queue[n:]
+}

@@ -1,6 +1,9 @@
 package replica
 
-import "diskv/internal/release"
+import (
+	"diskv/internal/origin"
+	"diskv/internal/release"
+)
 
 // StateMachine executes the commands of the log. Its state must follow from the
 // log alone.
@@ -45,6 +48,20 @@ type Witnessed interface {
 type Levelled interface {
 	// RaiseLevel is called before Begin, for each slot with a level entry.
 	RaiseLevel(l release.Level)
+}
+
+// Numbering is a state machine that applies the commands of origins through its table.
+type Numbering interface {
+	Origins() *origin.Table
+}
+
+// Sampling is a state machine whose leader wants to know the reads at followers. The samples
+// must not affect the state.
+type Sampling interface {
+	// TakeSamples returns the samples since the last call. more asks for further ones.
+	TakeSamples(more bool) []byte
+	// NoteSamples takes the samples of a follower. now is log time, in ns.
+	NoteSamples(list []byte, now int64)
 }
 
 // Capped is a state machine that can set a lower limit on its own memory.

@@ -137,6 +137,12 @@ const (
 	// Deferred means that a query was not executed, because the replies of
 	// earlier queries have used up the allowance. See [Replica.ReadWithin].
 	Deferred
+	// NoLeader means that the request was not executed, and never will be. No
+	// leader has taken it in time.
+	NoLeader
+	// Blocked means that a [Wait] has reached the leader and found nothing. Its
+	// final outcome follows.
+	Blocked
 )
 
 // Reply answers a request.

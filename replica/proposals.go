@@ -19,11 +19,15 @@ type proposals struct {
 
 // command is a command that waits for a slot.
 type command struct {
-	token   Token
-	bytes   []byte
-	since   time.Duration
-	follows bool // belongs into the slot of the command before it
+	token     Token
+	bytes     []byte
+	since     time.Duration
+	follows   bool      // belongs into the slot of the command before it
+	awaitedBy memberSet // whose clients wait for the slot
 }
+
+// relayed is the token of an origin's command. The origin finds the reply in the log.
+type relayed struct{}
 
 // proposal is the batch that this replica has proposed in a slot.
 type proposal struct {
@@ -38,16 +42,21 @@ type proposal struct {
 // Propose requests the execution of a command through the log. The caller must
 // not change the command before its reply.
 func (r *Replica) Propose(t Token, cmd []byte) {
+	r.admitProposal(len(cmd))
+	r.enqueue(command{token: t, bytes: cmd, since: r.now.Mono})
+}
+
+// admitProposal decides on the pipeline that begins with a command of this size.
+func (r *Replica) admitProposal(size int) {
 	p := &r.proposals
 	switch {
 	case !r.leading || r.digests.reload != nil:
 		p.refusal = NotLeader
-	case p.bytes > 0 && p.bytes+len(cmd) > r.opts.MaxQueueBytes:
+	case p.bytes > 0 && p.bytes+size > r.opts.MaxQueueBytes:
 		p.refusal = Overloaded
 	default:
 		p.refusal = 0
 	}
-	r.enqueue(command{token: t, bytes: cmd, since: r.now.Mono})
 }
 
 // ProposeNext continues a pipeline directly after Propose or ProposeNext. The caller
@@ -65,16 +74,6 @@ func (r *Replica) enqueue(c command) {
 	}
 	p.queue = append(p.queue, c)
 	p.bytes += len(c.bytes)
-}
-
-// dequeue removes the first n commands.
-func (p *proposals) dequeue(n int) {
-	if n == len(p.queue) {
-		p.queue = emptied(p.queue)
-		return
-	}
-	clear(p.queue[:n])
-	p.queue = p.queue[n:]
 }
 
 // nextBatch measures the first whole pipelines that fit into limit bytes. It takes at
@@ -103,8 +102,10 @@ func (r *Replica) proposeQueue() {
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		n, size := p.nextBatch(r.opts.MaxBatchBytes)
 		tokens, cmds := make([]Token, n), make([][]byte, n)
+		var awaitedBy memberSet
 		for i, c := range p.queue[:n] {
 			tokens[i], cmds[i] = c.token, c.bytes
+			awaitedBy |= c.awaitedBy
 		}
 		slot, ok := r.proposeBatch(cmds)
 		if !ok {
@@ -116,7 +117,8 @@ func (r *Replica) proposeQueue() {
 		p.waiting[slot] = &proposal{
 			origin: r.core.Promised(), tokens: tokens, since: p.queue[0].since, proposed: r.now.Mono, bytes: size,
 		}
-		p.dequeue(n)
+		p.queue = dropFirst(p.queue, n)
+		r.announce(awaitedBy, slot)
 	}
 }
 
@@ -149,12 +151,22 @@ func (r *Replica) noteChosen(s paxos.Slot, origin paxos.Ballot) {
 	}
 }
 
-// answerCommand gives the i-th command of a proposal its reply, unless it has one.
-func (r *Replica) answerCommand(s paxos.Slot, p *proposal, i int, reply []byte) {
-	if i == p.answered {
-		p.answered++
-		r.out.Replies = append(r.out.Replies, Reply{Token: p.tokens[i], Outcome: Done, Data: reply, Slot: s})
+// answerCommand gives the i-th command of a proposal its reply, unless it has one. It
+// reports whether the reply has left.
+func (r *Replica) answerCommand(s paxos.Slot, p *proposal, i int, reply []byte) (used bool) {
+	if i != p.answered {
+		return false
 	}
+	p.answered++
+	switch t := p.tokens[i].(type) {
+	case relayed:
+		return false
+	case question:
+		r.sendIndex(t, s)
+		return false
+	}
+	r.out.Replies = append(r.out.Replies, Reply{Token: p.tokens[i], Outcome: Done, Data: reply, Slot: s})
+	return true
 }
 
 // endProposal removes the proposal of a slot. Its commands without a reply get
@@ -180,14 +192,18 @@ func (r *Replica) refuseQueue(n int) {
 		r.reply(c.token, NotLeader, nil)
 		p.bytes -= len(c.bytes)
 	}
-	p.dequeue(n)
+	p.queue = dropFirst(p.queue, n)
+	if n > 0 {
+		r.endStreams(everyStream) // their numbers may have a gap now
+	}
 }
 
 // expireRequests ends the requests that have waited for too long. A backlog is no
-// reason for that: the group makes progress, and each request gets its turn.
-func (r *Replica) expireRequests() {
+// reason for that: the group makes progress, and each request gets its turn. Neither is a
+// time in which this process stood still, because the outcomes may be about to arrive.
+func (r *Replica) expireRequests(sinceLastTick time.Duration) {
 	limit := r.now.Mono - r.opts.RequestTimeout
-	if r.core.Backlogged() {
+	if r.core.Backlogged() || sinceLastTick > r.opts.RequestTimeout/2 {
 		r.proposals.backlogAt = r.now.Mono
 	}
 	if r.proposals.backlogAt >= limit {
@@ -211,6 +227,11 @@ func (r *Replica) expireRequests() {
 	r.expireQueries(limit)
 }
 
+// reply gives a request its outcome. Origins and followers repeat their own requests.
 func (r *Replica) reply(t Token, o Outcome, data []byte) {
-	r.out.Replies = append(r.out.Replies, Reply{Token: t, Outcome: o, Data: data})
+	switch t.(type) {
+	case relayed, question:
+	default:
+		r.out.Replies = append(r.out.Replies, Reply{Token: t, Outcome: o, Data: data})
+	}
 }

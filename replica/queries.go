@@ -19,6 +19,9 @@ type reads struct {
 	expired []query      // confirmed, but wait for a time entry
 	want    bool         // a time entry is needed
 	slot    paxos.Slot   // of the time entry that expired waits for; zero if none
+
+	asked     map[uint64]question // of followers; wait for the confirmation with that number
+	confirmed []question
 }
 
 // query is a read that waits.
@@ -30,6 +33,8 @@ type query struct {
 	at    int64      // time of the answer; zero until confirmed
 	after paxos.Slot // entries up to this slot have their turn first
 	stale bool       // needs no confirmation
+	// question is the first question of a follower that was sent after the query arrived.
+	question uint64
 }
 
 // Read requests a linearizable answer to a query. The caller must not change
@@ -76,6 +81,13 @@ func (r *Replica) confirmQueries() {
 func (r *Replica) admitReads(states []paxos.ReadState) {
 	rs := &r.reads
 	for _, st := range states {
+		if q, ok := rs.asked[st.ID]; ok {
+			delete(rs.asked, st.ID)
+			if q.index = r.core.Commit(); st.OK {
+				rs.confirmed = append(rs.confirmed, q)
+			}
+			continue
+		}
 		group := rs.groups[st.ID]
 		delete(rs.groups, st.ID)
 		if !st.OK {
@@ -207,7 +219,7 @@ func (r *Replica) dropQueries() {
 		return len(a.parked) == 0
 	})
 	rs.ready = slices.DeleteFunc(rs.ready, refused)
-	rs.next, rs.expired, rs.slot, rs.want = nil, nil, 0, false
+	rs.next, rs.expired, rs.confirmed, rs.slot, rs.want = nil, nil, nil, 0, false
 }
 
 // refuseQueries ends queries without an answer. Later ones no longer wait for them.

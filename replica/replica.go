@@ -122,6 +122,10 @@ type Replica struct {
 	proposals proposals
 	receipts  receipts
 	reads     reads
+	origin    ownOrigin
+	intake    intake
+	questions questions
+	pace      pace
 	snapshots snapshots
 	captures  []capture // by slot
 
@@ -153,7 +157,8 @@ func New(cfg Config) (*Replica, error) {
 	r := &Replica{
 		opts: cfg.Options, id: cfg.Identity, rand: cfg.Rand, machine: cfg.Machine,
 		proposals: proposals{waiting: make(map[paxos.Slot]*proposal)},
-		reads:     reads{groups: make(map[uint64][]query)},
+		reads:     reads{groups: make(map[uint64][]query), asked: make(map[uint64]question)},
+		origin:    ownOrigin{waits: waits{all: make(map[uint64]*Wait)}},
 		snapshots: snapshots{newest: cfg.Snapshot, undo: undo{gapless: cfg.Snapshot.Slot}},
 	}
 	if err := r.restorePeers(cfg.Peers); err != nil {
@@ -256,6 +261,7 @@ func (r *Replica) Start(now Time) {
 
 // Tick sets the time. The driver must call it before every other input.
 func (r *Replica) Tick(now Time) {
+	passed := now.Mono - r.now.Mono
 	r.now = now
 	if r.core == nil {
 		r.tickForming()
@@ -263,7 +269,12 @@ func (r *Replica) Tick(now Time) {
 	}
 	r.core.Tick(now.Mono)
 	r.noteLeader()
-	r.expireRequests()
+	r.expireRequests(passed)
+	r.measurePace()
+	r.tickOrigin()
+	r.tickIntake()
+	r.tickQuestions()
+	r.tickSharing()
 	r.tickSnapshots()
 	r.tickReceipts()
 	r.tickRecovery()
@@ -285,6 +296,10 @@ func (r *Replica) Heard(from paxos.ReplicaID) {
 func (r *Replica) Lost(to paxos.ReplicaID) {
 	if r.core != nil {
 		r.core.Lost(to)
+		r.endStreams(func(s *stream) bool { return s.member == to })
+		if r.origin.link.Ballot.Replica == to {
+			r.closeLink()
+		}
 	}
 }
 
@@ -321,6 +336,18 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		r.onReceiptRequest(e.From, m)
 	case paxos.Receipt:
 		r.onReceipt(m)
+	case paxos.Requests:
+		r.onRequests(e.From, m)
+	case paxos.Notices:
+		r.onNotices(m)
+	case paxos.ReadRequest:
+		r.onReadRequest(e, m)
+	case paxos.ReadIndex:
+		r.onReadIndex(m)
+	case paxos.Samples:
+		if machine, ok := r.machine.(Sampling); ok {
+			machine.NoteSamples(m.List, r.time())
+		}
 	case paxos.FormStored:
 		r.event("member has stored the genesis", "peer", e.From)
 	case paxos.SnapshotChunk:
@@ -333,6 +360,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			r.hearClock(e.From, m.Clock)
 		case paxos.Accept:
 			r.hearBatches(m)
+			r.hearCommit(m.Commit)
+		case paxos.Heartbeat:
+			r.hearCommit(m.Commit)
 		}
 		r.core.Step(e)
 		r.noteLeader()
@@ -377,6 +407,7 @@ func (r *Replica) noteLeader() {
 			r.event("group has no leader")
 		}
 	}
+	r.followBallot()
 	leading := r.core.Role() == paxos.Leader
 	if leading == r.leading {
 		return
@@ -391,8 +422,11 @@ func (r *Replica) noteLeader() {
 		// Otherwise they would wait for the next write, or in vain. The first
 		// round has no earlier leader, and a single member has no other.
 		r.reads.want = r.core.Promised().Round > 1 && r.id.Size > 1
+		r.adoptQuestions()
+		r.measurePace()
 	} else {
 		r.leaveClock()
+		r.dropIntake()
 		r.dropQueue()
 		r.dropQueries()
 		r.dropCaptures()
@@ -407,6 +441,7 @@ func (r *Replica) Output() Output {
 		return Output{Outdated: r.outdated}
 	}
 	if r.core == nil {
+		r.takeIntake() // refuses the commands
 		out := r.out
 		r.out = Output{}
 		return out
@@ -434,9 +469,17 @@ func (r *Replica) Output() Output {
 // turn lets the machine work, and passes the waiting requests to the core.
 func (r *Replica) turn() error {
 	r.exec.left = r.opts.TurnWork
+	r.answerQuestions()
+	r.relay()
+	r.takeIntake()
+	r.releaseExpired()
+	r.releaseIndexed()
 	if err := r.work(); err != nil {
 		return err
 	}
+	r.measurePace()
+	r.sendNotices()
+	r.askLeader()
 	r.proposeQueue()
 	r.confirmQueries()
 	for {

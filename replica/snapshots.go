@@ -383,6 +383,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.interruptHolds(in.info.Slot, misleading)
 		r.out.Roll = true
 	}
+	r.recoverReplies()
 	if r.snapshots.newest.Slot < in.info.Slot {
 		r.snapshots.newest = in.info
 		r.dropCovered()

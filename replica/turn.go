@@ -55,10 +55,12 @@ func (r *Replica) nextEntry() (paxos.Entry, bool) {
 	return r.core.NextCommitted()
 }
 
-// hasWork reports whether an entry or a query waits for a turn.
+// hasWork reports whether an entry or a request waits for a turn.
 func (r *Replica) hasWork() bool {
 	_, ok := r.nextEntry()
-	return ok || len(r.reads.ready) > 0 || r.reads.unparks()
+	rs := &r.reads
+	answerable := len(rs.confirmed) > 0 && rs.confirmed[0].index <= r.core.Applied()
+	return ok || len(rs.ready) > 0 || rs.unparks() || answerable || r.relayDue() || r.HasRequests()
 }
 
 // work applies entries and answers queries until the turn ends or nothing is left.
@@ -104,13 +106,23 @@ func (r *Replica) apply(e paxos.Entry) error {
 		if rest := commands[x.next:]; prefetches && x.next%prefetched == 0 && len(rest) > 1 {
 			prefetcher.Prefetch(rest[:min(prefetched, len(rest))])
 		}
-		if wanted && own != nil && x.next >= own.answered {
-			attributed.Executing(own.tokens[x.next])
+		if wanted {
+			attributed.Executing(r.tokenOf(commands[x.next], own))
 		}
 		r.applyCommand(e.Slot, commands[x.next], own)
 	}
 	r.endEntry(e)
 	return nil
+}
+
+// tokenOf returns the token of the next command, or nil if no client of this member awaits it.
+func (r *Replica) tokenOf(command []byte, own *proposal) Token {
+	if next := r.exec.next; own != nil && next >= own.answered {
+		if _, numbered := own.tokens[next].(relayed); !numbered {
+			return own.tokens[next]
+		}
+	}
+	return r.ownToken(command)
 }
 
 // beginEntry prepares the machine for the commands of an entry.
@@ -149,11 +161,11 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.noteReply(reply)
 	r.receipts.noteReply(reply)
-	if own == nil {
+	proposed := own != nil && r.answerCommand(s, own, r.exec.next, reply)
+	submitted := r.noteApplied(s, command, reply)
+	if !proposed && !submitted {
 		r.arena = r.arena[:start]
-		return
 	}
-	r.answerCommand(s, own, r.exec.next, reply)
 }
 
 // endEntry completes an entry after its last command.
@@ -178,5 +190,6 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.core.MarkApplied()
 	r.finishCapture()
 	r.releaseExpired()
+	r.releaseIndexed()
 	r.yieldToSnapshot()
 }

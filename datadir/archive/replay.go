@@ -266,6 +266,9 @@ func (s *State) isNamed() bool {
 // Members with equal states and labels form one group.
 func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label string) (paxos.ClusterID, error) {
 	const again = "to restore the same moment again, give every member a new --label"
+	if keys, ok := s.Machine.(datadir.Store); ok {
+		keys.ForgetOrigins()
+	}
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
 	if s.successor != 0 {
 		genesis.SetCluster(s.successor)

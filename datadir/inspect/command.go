@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"diskv/internal/origin"
 	"diskv/kv"
 	"diskv/shard/master"
 )
@@ -15,7 +16,7 @@ import (
 // Command describes one command of a batch.
 type Command struct {
 	// Name is the name of a client's command, in capitals. A command that moves shards has
-	// the name MIGRATION, and one of a shardmaster DISKV.SHARDS.
+	// the name MIGRATION, one of a shardmaster DISKV.SHARDS, and the bookkeeping of an origin ORIGIN.
 	Name string `json:"name"`
 	// Args are the arguments after the name, shortened.
 	Args []Text `json:"args,omitempty"`
@@ -27,6 +28,9 @@ type Command struct {
 	// Session and Seq identify an exactly-once operation.
 	Session string `json:"session,omitempty"`
 	Seq     uint64 `json:"seq,omitempty"`
+	// Origin names the process of a member that sent the command, and its number there. A group
+	// skips a command with a number that it has executed before, or that leaves a gap.
+	Origin string `json:"origin,omitempty"`
 	// Bytes is the length of the encoded command.
 	Bytes int `json:"bytes"`
 	// Problem is the decoding error, if any.
@@ -94,6 +98,14 @@ func words(s string) (args []Text) {
 // command describes an encoded command.
 func (d *describer) command(encoded []byte) Command {
 	c := Command{Bytes: len(encoded)}
+	h, encoded, fromOrigin := origin.Cut(encoded)
+	if fromOrigin {
+		c.Origin = describeOrigin(h)
+	}
+	if word := originWords[h.Kind]; word != "" {
+		c.Name, c.Args = "ORIGIN", words(word)
+		return c
+	}
 	if kv.IsMigration(encoded) {
 		c.Name = "MIGRATION"
 		if h, err := kv.ReadMigration(encoded); err != nil {
@@ -122,6 +134,24 @@ func (d *describer) command(encoded []byte) Command {
 		c.keys = spec.Keys(cmd.Args)
 	}
 	return c
+}
+
+// originWords name the kinds of an origin's commands that hold no client's command.
+var originWords = map[origin.Kind]string{
+	origin.Refusal: "refusal", origin.Void: "void", origin.Fence: "fence", origin.Register: "register", origin.Mark: "mark",
+}
+
+func describeOrigin(h origin.Head) string {
+	switch h.Kind {
+	case origin.Mark:
+		return ""
+	case origin.Register:
+		return fmt.Sprintf("%016x member %d", h.Origin, h.Number)
+	case origin.Attempt:
+		return fmt.Sprintf("%016x wait %d", h.Origin, h.Number)
+	default:
+		return fmt.Sprintf("%016x #%d", h.Origin, h.Number)
+	}
 }
 
 // name describes the name and the arguments of a client's command.

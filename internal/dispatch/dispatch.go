@@ -1,0 +1,145 @@
+// Package dispatch connects the requests of origins with the blocked commands of a leader. It is
+// as deterministic as the replica, so that the server and the simulation share it.
+package dispatch
+
+import (
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+)
+
+// Dispatcher implements [replica.Dispatcher] for a key/value store. After each Output the driver
+// calls Follow, gives each token with a method Finish its reply, and calls Step.
+type Dispatcher struct {
+	// The rules of the leader for the commands of other members.
+	FewReplicas bool   // see [kv.Command]
+	NoRoom      string // the error for growing writes; empty: none
+
+	waiters *kv.Waiters
+	replica *replica.Replica
+	blocked int // waiters of other members
+}
+
+// New returns a dispatcher. The driver may add other waiters to the same set.
+func New(waiters *kv.Waiters) *Dispatcher { return &Dispatcher{waiters: waiters} }
+
+// Follow sets the replica and its present store.
+func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
+	_, _, leading := r.Leader()
+	d.replica = r
+	d.waiters.Follow(store, leading)
+}
+
+// Step attempts the waiters whose elements are in the state. busy means that the driver should
+// call Output again at once.
+func (d *Dispatcher) Step() (busy bool) { return d.waiters.Step() || d.replica.HasRequests() }
+
+// BlockedElsewhere returns the number of blocked clients of other members.
+func (d *Dispatcher) BlockedElsewhere() int { return d.blocked }
+
+// Holds implements [replica.Dispatcher].
+func (d *Dispatcher) Holds() bool { return d.waiters.Draining() }
+
+// Waiting implements [replica.Dispatcher].
+func (d *Dispatcher) Waiting() (some, due bool) { return d.waiters.Waiting() }
+
+// Screen implements [replica.Dispatcher].
+func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
+	if !d.FewReplicas && d.NoRoom == "" {
+		return nil, nil
+	}
+	switch p, ok := kv.PrepareEncoded(command); {
+	case !ok || p.Command.Purpose == kv.ForRefund:
+	case p.Grows && d.NoRoom != "":
+		refusal = resp.AppendError(nil, d.NoRoom)
+	case d.FewReplicas:
+		p.Command.FewReplicas = true
+		replacement = p.Command.Append(nil)
+	}
+	return replacement, refusal
+}
+
+// Proposed implements [replica.Dispatcher].
+func (d *Dispatcher) Proposed(command []byte, last bool) {
+	if some, _ := d.waiters.Waiting(); !some {
+		return
+	}
+	if p, ok := kv.PrepareEncoded(command); ok {
+		d.waiters.Proposed(&p, last)
+	}
+}
+
+// Enter implements [replica.Dispatcher].
+func (d *Dispatcher) Enter(at *replica.Waiter) {
+	w := &waiter{dispatcher: d, at: at, last: replica.Reply{Outcome: replica.Done}}
+	at.Entry = w
+	p, ok := kv.PrepareEncoded(at.Command)
+	switch {
+	case !ok || !p.Blocks() || !p.Write:
+		w.Answer(resp.AppendError(nil, "ERR the leader cannot wait for this command: run the same release on every member"))
+	case p.Grows && d.NoRoom != "" && at.Ticket == 0:
+		w.Answer(resp.AppendError(nil, d.NoRoom))
+	default:
+		p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
+		w.Waiter = kv.Waiter{Prepared: p, Wait: p.Wait(), Client: w, Ticket: at.Ticket}
+		now, _ := d.replica.LeaderTime()
+		d.waiters.Enter(&w.Waiter, Ticket(now))
+	}
+}
+
+// Ticket returns the time for [kv.Waiters.Enter] at a log time.
+func Ticket(logTime int64) int64 { return logTime / 1000 }
+
+// Leave implements [replica.Dispatcher].
+func (d *Dispatcher) Leave(at *replica.Waiter, expired bool) {
+	if w := &at.Entry.(*waiter).Waiter; expired {
+		d.waiters.Expire(w)
+	} else {
+		d.waiters.Leave(w)
+	}
+}
+
+// waiter is the [kv.WaitingClient] of an origin's wait, and the token of its attempts.
+type waiter struct {
+	kv.Waiter
+	dispatcher *Dispatcher
+	at         *replica.Waiter
+	last       replica.Reply // see [replica.Replica.EndWait]
+	counted    bool          // in Dispatcher.blocked
+}
+
+func (w *waiter) Attempt(command []byte, follows bool) {
+	w.dispatcher.replica.Attempt(w.at, w, command, follows)
+}
+
+// Finish takes the outcome of an attempt.
+func (w *waiter) Finish(reply replica.Reply) {
+	if len(reply.Data) == 0 {
+		reply.Data = nil
+	}
+	if reply.Data == nil || !w.Command.Waiting || !kv.StillWaits(reply.Data) {
+		w.last = reply
+	}
+	w.dispatcher.waiters.Finish(&w.Waiter, reply.Data)
+}
+
+func (w *waiter) Blocked([]byte) {
+	if w.counted = w.at.Token == nil; w.counted {
+		w.dispatcher.blocked++
+	}
+	w.dispatcher.replica.Block(w.at, w.Ticket)
+}
+
+func (w *waiter) Answer(reply []byte) {
+	if w.counted {
+		w.dispatcher.blocked--
+	}
+	w.last.Data = reply
+	w.dispatcher.replica.EndWait(w.at, w.last)
+}
+
+// Gone asks the token of a client at this member. Other members return the elements themselves.
+func (w *waiter) Gone() bool {
+	client, ok := w.at.Token.(interface{ Gone() bool })
+	return ok && client.Gone()
+}

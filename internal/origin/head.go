@@ -1,0 +1,83 @@
+// Package origin makes the commands of a member run once and in order.
+//
+// An origin is one process of a member. It registers a random id through the log, and numbers
+// the commands of its clients. The [Table] in the replicated state executes only the next
+// number, so the origin may repeat any command after a failover. docs/protocol.md has the
+// argument.
+package origin
+
+import "encoding/binary"
+
+// ID names an origin. 0 is invalid.
+type ID uint64
+
+// Kind is the meaning of a logged command with a [Head]. The numbers belong to the log format.
+type Kind uint8
+
+// The kinds. Those up to Fence use a number of the origin.
+const (
+	// Command precedes a command of the state machine.
+	Command Kind = 1 + iota
+	// Refusal precedes the error with which a leader has replaced a command.
+	Refusal
+	// Void does nothing. It replaces a command whose client no longer waits, or only confirms
+	// replies.
+	Void
+	// Fence prevents the attempts of all earlier waits of the origin.
+	Fence
+	// Register replaces the member's origin, unless that has changed after the slot Seen.
+	Register
+	// Attempt precedes a blocking command that the leader tries for a wait of the origin.
+	Attempt
+	// Mark belongs to no origin. Its slot tells a follower when to answer reads.
+	Mark
+)
+
+// Numbered reports whether the kind uses a number of the origin.
+func (k Kind) Numbered() bool { return k <= Fence }
+
+// Head precedes a logged command of an origin. Its encoding, all numbers little-endian:
+//
+//	 0  tag     1 byte: 0x4F
+//	 1  kind    1 byte
+//	 2  origin  8 bytes
+//	10  number  8 bytes
+//	18  seen    8 bytes
+type Head struct {
+	Kind   Kind
+	Origin ID
+	// Number counts the origin's commands from 1. In an Attempt it names the wait, and in a
+	// Register the member.
+	Number uint64
+	// Seen is a slot that the origin has applied, so it has the replies up to there. In an
+	// Attempt it is the number of the origin's last Fence, or 0.
+	Seen uint64
+}
+
+const (
+	// HeadBytes is the length of an encoded head.
+	HeadBytes = 26
+	tag       = 0x4F
+)
+
+var le = binary.LittleEndian
+
+// Append appends the head and its body.
+func (h Head) Append(dst, body []byte) []byte {
+	dst = le.AppendUint64(append(dst, tag, byte(h.Kind)), uint64(h.Origin))
+	dst = le.AppendUint64(le.AppendUint64(dst, h.Number), h.Seen)
+	return append(dst, body...)
+}
+
+// Cut splits a logged command into head and body. Without a valid head, ok is false and the
+// body is the whole command.
+func Cut(command []byte) (h Head, body []byte, ok bool) {
+	if len(command) < HeadBytes || command[0] != tag || Kind(command[1]) < Command || Kind(command[1]) > Mark {
+		return Head{}, command, false
+	}
+	h = Head{Kind(command[1]), ID(le.Uint64(command[2:])), le.Uint64(command[10:]), le.Uint64(command[18:])}
+	return h, command[HeadBytes:], true
+}
+
+// Missed reports whether the reply to an Attempt is a null, which leaves the wait open.
+func Missed(reply []byte) bool { return string(reply) == "_\r\n" }

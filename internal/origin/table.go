@@ -1,0 +1,173 @@
+package origin
+
+import (
+	"fmt"
+	"iter"
+
+	"diskv/internal/wire"
+)
+
+// Limits of a table. They belong to the log format.
+const (
+	// MaxMembers is the number of origins, one for each member.
+	MaxMembers = 7
+	// MaxReplies bounds the bytes that an origin has not confirmed. Of a reply beyond it, the
+	// table keeps only that its command was executed.
+	MaxReplies = 32 << 20
+)
+
+// Table is the replicated state of all origins. A copy is an image: the original never
+// changes bytes that the copy can read.
+type Table [MaxMembers]Entry
+
+// Entry is the state of one member's origin.
+type Entry struct {
+	ID    ID     // 0: none
+	Since uint64 // slot of the registration
+	Last  uint64 // number of the last executed command
+	Fence uint64 // number of the last Fence
+	// kept has the unconfirmed replies, the oldest first:
+	//
+	//	slot u64 | number u64 | of a wait u8 | reply u32 + bytes
+	kept []byte
+}
+
+const keptHeadBytes = 8 + 8 + 1 + 4
+
+// Reply is an unconfirmed reply. An origin needs it if a snapshot covers the slot.
+type Reply struct {
+	Slot   uint64
+	Number uint64
+	Wait   bool   // Number names a wait
+	Data   []byte // empty: not kept
+}
+
+const replyOK = "+OK\r\n"
+
+// Apply executes a command with a head at a slot, and appends its reply. execute runs a command
+// of the state machine. Apply appends nothing if it skips the command.
+func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func(dst, command []byte) []byte) []byte {
+	e := t.find(h.Origin)
+	switch {
+	case h.Kind == Register && e == nil && h.Origin != 0 && h.Number < MaxMembers && t[h.Number].Since <= h.Seen:
+		// The last condition stops a late copy, which would bring back an origin at number 0.
+		t[h.Number] = Entry{ID: h.Origin, Since: slot}
+		return append(dst, replyOK...)
+	case e == nil:
+		return dst
+	case h.Kind == Attempt && h.Seen == e.Fence:
+		out := execute(dst, body)
+		if reply := out[len(dst):]; !Missed(reply) {
+			e.keep(Reply{slot, h.Number, true, reply})
+		}
+		return out
+	case !h.Kind.Numbered() || h.Number != e.Last+1:
+		return dst
+	}
+	e.Last = h.Number
+	e.confirm(h.Seen)
+	var out []byte
+	switch h.Kind {
+	case Command:
+		out = execute(dst, body)
+	case Refusal:
+		out = append(dst, body...)
+	case Fence:
+		e.Fence = h.Number
+		return append(dst, replyOK...)
+	default:
+		return append(dst, replyOK...)
+	}
+	e.keep(Reply{slot, h.Number, false, out[len(dst):]})
+	return out
+}
+
+func (t *Table) find(id ID) *Entry {
+	for i := range t {
+		if t[i].ID == id && id != 0 {
+			return &t[i]
+		}
+	}
+	return nil
+}
+
+func (e *Entry) keep(r Reply) {
+	if len(e.kept)+len(r.Data) > MaxReplies {
+		r.Data = nil
+	}
+	e.kept = wire.AppendBool(le.AppendUint64(le.AppendUint64(e.kept, r.Slot), r.Number), r.Wait)
+	e.kept = wire.AppendBytes(e.kept, r.Data)
+}
+
+// confirm drops the replies up to a slot.
+func (e *Entry) confirm(slot uint64) {
+	before := len(e.kept)
+	for len(e.kept) > 0 && le.Uint64(e.kept) <= slot {
+		e.kept = e.kept[keptHeadBytes+le.Uint32(e.kept[keptHeadBytes-4:]):]
+	}
+	if dropped := before - len(e.kept); dropped > largeDrop && dropped > len(e.kept) {
+		e.kept = append([]byte(nil), e.kept...) // frees the large array
+	}
+}
+
+const largeDrop = 64 << 10
+
+// Unconfirmed returns the bytes of the kept replies.
+func (e *Entry) Unconfirmed() int { return len(e.kept) }
+
+// Replies yields the kept replies, the oldest first. Their data never changes.
+func (e *Entry) Replies() iter.Seq[Reply] {
+	return func(yield func(Reply) bool) {
+		for in := wire.NewReader(e.kept); in.Len() > 0 && yield(readReply(in)); {
+		}
+	}
+}
+
+func readReply(in *wire.Reader) Reply {
+	return Reply{in.Uint64(), in.Uint64(), in.Bool(), in.Bytes(MaxReplies)}
+}
+
+// Bytes returns the length of the encodings of all origins.
+func (t *Table) Bytes() (n int64) {
+	for i := range t {
+		if t[i].ID != 0 {
+			n += int64(entryBytes + len(t[i].kept))
+		}
+	}
+	return n
+}
+
+const entryBytes = 1 + 4*8 + 4
+
+// Append appends the origin of a member:
+//
+//	member u8 | id u64 | since u64 | last u64 | fence u64 | kept replies u32 + bytes
+func (t *Table) Append(dst []byte, member int) []byte {
+	e := &t[member]
+	dst = le.AppendUint64(le.AppendUint64(append(dst, byte(member)), uint64(e.ID)), e.Since)
+	return wire.AppendBytes(le.AppendUint64(le.AppendUint64(dst, e.Last), e.Fence), e.kept)
+}
+
+// Read is the inverse of [Table.Append], for the state of a slot. Members must ascend. Errors
+// stay in the reader.
+func (t *Table) Read(in *wire.Reader, slot uint64) {
+	member := int(in.Uint8())
+	e := Entry{ID(in.Uint64()), in.Uint64(), in.Uint64(), in.Uint64(), in.Bytes(in.Len())}
+	valid := member < MaxMembers && e.ID != 0 && t.find(e.ID) == nil && e.Since <= slot && e.Fence <= e.Last
+	for later := member; later < MaxMembers; later++ {
+		valid = valid && t[later].ID == 0
+	}
+	replies := wire.NewReader(e.kept)
+	for before := e.Since; valid && replies.Len() > 0; {
+		r := readReply(replies)
+		valid = replies.Err() == nil && before <= r.Slot && r.Slot <= slot
+		before = r.Slot
+	}
+	if !valid {
+		in.Fail(fmt.Errorf("%w: origin of member %d", wire.ErrBadValue, member))
+	}
+	if in.Err() == nil {
+		e.kept = append([]byte(nil), e.kept...)
+		t[member] = e
+	}
+}

@@ -1,0 +1,45 @@
+package kv
+
+import (
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/internal/wire"
+)
+
+// Origins returns the origins of the members. The caller must only read them.
+func (s *Store) Origins() *origin.Table { return &s.origins }
+
+// ForgetOrigins prepares the store for a new group, to which the old processes do not belong.
+func (s *Store) ForgetOrigins() { s.origins = origin.Table{} }
+
+// Apply executes one command in log order and appends its reply to dst, in
+// RESP3. [Command.Append] has encoded the command. The caller may change it
+// afterwards, because the store copies the data that it keeps. A malformed or
+// forbidden command gets an error reply, the same on every replica.
+//
+// From feature level 0.2 on, the head of an origin may precede the command. The store skips
+// such a command without a reply if it is not the origin's next one.
+func (s *Store) Apply(dst, command []byte) []byte {
+	if h, body, ok := origin.Cut(command); ok && s.has(release.Second) {
+		return s.origins.Apply(dst, s.slot, h, body, s.apply)
+	}
+	return s.apply(dst, command)
+}
+
+// origins adds one record for each origin.
+func (w *recordWriter) origins(t *origin.Table) {
+	for member := range t {
+		if t[member].ID != 0 {
+			w.begin(recordOrigin)
+			w.buf = t.Append(w.buf, member)
+			w.flush()
+		}
+	}
+}
+
+func (r *restorer) origin(in *wire.Reader) {
+	if !r.s.has(release.Second) {
+		in.Fail(errKind)
+	}
+	r.s.origins.Read(in, r.s.slot)
+}

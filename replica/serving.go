@@ -1,0 +1,95 @@
+package replica
+
+import (
+	"cmp"
+	"time"
+
+	"diskv/paxos"
+)
+
+// pace tells whether a follower applies the log promptly. Each measurement takes the time until
+// the follower has applied the leader's commit index of its beginning.
+type pace struct {
+	leaderCommit paxos.Slot
+	heard        bool // leaderCommit is known
+	target       paxos.Slot
+	since        time.Duration
+	overdue      bool // the present measurement has taken too long
+	prompt       bool
+
+	sharedAt time.Duration // see tickSharing
+}
+
+const (
+	// maxLag is the longest measurement of a prompt follower, in election timeouts.
+	maxLag = 3
+	// sharingInterval is the time between two calls of tickSharing.
+	sharingInterval = 10 * time.Millisecond
+)
+
+// Serves reports whether this member takes requests with [Replica.Submit], [Replica.ReadHere] and
+// [Replica.Await]. A follower does while it applies the log promptly, also during an election.
+func (r *Replica) Serves() bool {
+	if r.leading {
+		return true
+	}
+	return r.pace.prompt && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && r.snapshots.incoming == nil &&
+		!r.lacksRoom(r.reports.of[r.id.Index].Report)
+}
+
+func (r *Replica) electionTimeout() time.Duration {
+	return cmp.Or(r.opts.ElectionTimeout, paxos.DefaultElectionTimeout)
+}
+
+// hearCommit takes the commit index of a leader.
+func (r *Replica) hearCommit(commit paxos.Slot) {
+	p := &r.pace
+	p.leaderCommit = max(p.leaderCommit, commit)
+	if !p.heard {
+		p.heard, p.target, p.since = true, commit, r.now.Mono
+	}
+}
+
+func (r *Replica) measurePace() {
+	switch p := &r.pace; {
+	case r.leading:
+		p.heard, p.prompt, p.overdue, p.target, p.since = true, true, false, 0, r.now.Mono
+	case !p.heard:
+	case r.core.Applied() >= p.target:
+		p.prompt, p.overdue = !p.overdue, false
+		p.target, p.since = p.leaderCommit, r.now.Mono
+	case r.now.Mono > p.since+maxLag*r.electionTimeout():
+		p.prompt, p.overdue = false, true
+	}
+}
+
+// tickSharing sends news that no request waits for. A leader announces its commit index, so that
+// followers soon invalidate caches and wake readers. A follower reports samples of its reads.
+func (r *Replica) tickSharing() {
+	if r.now.Mono < r.pace.sharedAt+sharingInterval || !r.Numbers() {
+		return
+	}
+	r.pace.sharedAt = r.now.Mono
+	if r.leading {
+		r.announce(^memberBit(r.id.Index), r.core.Commit())
+	}
+	if m, ok := r.machine.(Sampling); ok {
+		if list := m.TakeSamples(!r.leading); len(list) > 0 && r.hasLeader && !r.leading {
+			r.send(r.leader, paxos.Samples{List: list})
+		}
+	}
+}
+
+// memberSet has one bit for each member.
+type memberSet uint8
+
+func memberBit(id paxos.ReplicaID) memberSet { return 1 << id }
+
+// announce makes a leader tell some members at once when a slot is chosen.
+func (r *Replica) announce(to memberSet, s paxos.Slot) {
+	for id := range paxos.ReplicaID(r.id.Size) {
+		if to&memberBit(id) != 0 {
+			r.core.Announce(id, s)
+		}
+	}
+}
