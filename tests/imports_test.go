@@ -43,6 +43,10 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/hll", "internal/release", "internal/resp",
 	},
 	// The parts of server/redis know neither its clients nor its Server.
+	"server/internal/admin": {
+		"server/internal", "server/config", "server/monitor", "server/node", "server/route",
+		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp",
+	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp"},
 	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/server/internal/admin"
 )
 
 // aclHandlers implement ACL.
@@ -174,39 +175,6 @@ func aclGenPass(c *client, args [][]byte) {
 	}
 }
 
-// accessSettings are the settings about access. The group keeps only the hash of requirepass,
-// and members need no masterauth.
-var accessSettings = []setting{
-	{name: "aclfile", get: fixed("")},
-	{name: "acllog-max-len",
-		get: func(srv *Server) string { return anyCount.Format(srv.denials.most.Load()) },
-		set: parsed(kv.IntegerSyntax(0, maxDenials), func(srv *Server, v int64) { srv.denials.most.Store(v) })},
-	{name: "acl-pubsub-default",
-		get:  func(srv *Server) string { return defaultChannels.Format(int64(boolInt(!srv.roster().AllChannels))) },
-		set:  parsed(defaultChannels, func(*Server, int64) {}),
-		edit: func(value string) [][]byte { return arguments("CHANNELS", value) }},
-	{name: "cluster-secret-file", get: func(srv *Server) string { return srv.opts.ClusterSecretFile }},
-	{name: "masterauth", secret: true, get: fixed(""), set: anyValue},
-	{name: "password-file", get: func(srv *Server) string { return srv.opts.PasswordFile }},
-	{name: "protected-mode",
-		get: func(srv *Server) string { return yesNo(!srv.settings.Unprotected.Load()) },
-		set: parsed(noOrYes, func(srv *Server, v int64) { srv.settings.Unprotected.Store(v == 0) })},
-	{name: "tls-auth-clients", get: func(srv *Server) string { return yesNo(srv.opts.TLSAuthClients) }},
-	{name: "tls-ca-file", get: func(srv *Server) string { return srv.opts.TLS.CA }},
-	{name: "tls-cert-file", get: func(srv *Server) string { return srv.opts.TLS.Cert }},
-	{name: "tls-key-file", get: func(srv *Server) string { return srv.opts.TLS.Key }},
-	{name: "requirepass", secret: true, get: fixed(""), set: anyValue, edit: func(password string) [][]byte {
-		if password == "" {
-			return arguments("SETUSER", acl.Default, "nopass")
-		}
-		return arguments("SETUSER", acl.Default, "resetpass", "#"+acl.Hash(password))
-	}},
-}
-
-var defaultChannels = kv.ChoiceSyntax("allchannels", "resetchannels")
-
-func anyValue(*Server, []byte) (apply func(), wrong string) { return func() {}, "" }
-
 // secretsFrom returns the position from which the slow log hides the arguments of an
 // operator's command.
 func secretsFrom(cmd *command) int {
@@ -215,7 +183,7 @@ func secretsFrom(cmd *command) int {
 		return 2
 	case "config|set":
 		for i, arg := range cmd.Args {
-			if slices.ContainsFunc(accessSettings, func(s setting) bool { return s.secret && strings.EqualFold(s.name, string(arg)) }) {
+			if admin.IsSecret(string(arg)) {
 				return i + 1
 			}
 		}

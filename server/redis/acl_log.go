@@ -31,7 +31,6 @@ type denialEntry struct {
 }
 
 const (
-	maxDenials = 10_000
 	// A denial joins an equal one among the newest joinEntries, within joinTime.
 	joinEntries = 10
 	joinTime    = time.Minute

@@ -13,6 +13,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/admin"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/tracking"
 	"diskv/server/node"
@@ -62,7 +63,7 @@ type client struct {
 	pushes    pushQueue
 	broker    *pubsub.Broker
 	subs      pubsub.Subscriber
-	backup    *backup
+	backup    admin.Backup
 
 	// Read by other goroutines.
 	since       time.Time
@@ -111,7 +112,7 @@ const lendAfter = 2
 func (c *client) serve() {
 	defer c.release()
 	defer c.endPushes()
-	defer c.endBackup()
+	defer c.backup.End()
 	defer c.owes(0)
 	defer c.input.close()
 	for !c.quit {

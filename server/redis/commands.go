@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"diskv/internal/acl"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/config"
@@ -33,8 +34,7 @@ type namedHandler struct {
 
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
-var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, commandHandlers, configHandlers, slowlogHandlers, latencyHandlers, memoryHandlers, saveHandlers, backupHandlers, upgradeHandlers,
-	infoHandlers, roleHandlers, clusterHandlers, routeHandlers, formingHandlers, monitorHandlers, debugHandlers, aclHandlers, reportHandlers)
+var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, adminHandlers, clusterHandlers, routeHandlers, monitorHandlers, aclHandlers, reportHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
@@ -132,4 +132,12 @@ func container(spec *kv.Spec, alone func(*client, [][]byte), subs ...subcommand)
 		hs = append(hs, handler{spec.Subcommands[len(hs)-1], s.run})
 	}
 	return hs
+}
+
+// tooNew returns the refusal of a command that needs a higher level than the group has.
+func tooNew(name string, needed, group release.Level) string {
+	if needed <= group {
+		return ""
+	}
+	return release.TooNew(strings.ToUpper(name), needed, group)
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/admin"
 )
 
 // connectionHandlers are the commands about their own connection.
@@ -154,7 +155,7 @@ func hello(c *client, args [][]byte) {
 	out = resp.AppendBulkString(out, "server")
 	out = resp.AppendBulkString(out, "redis")
 	out = resp.AppendBulkString(out, "version")
-	out = resp.AppendBulkString(out, redisVersion)
+	out = resp.AppendBulkString(out, admin.RedisVersion)
 	out = resp.AppendBulkString(out, "proto")
 	out = resp.AppendInt(out, proto)
 	out = resp.AppendBulkString(out, "id")
@@ -167,9 +168,6 @@ func hello(c *client, args [][]byte) {
 	out = resp.AppendArray(out, 0)
 	c.reply(out)
 }
-
-// redisVersion is the version of Redis that the server emulates.
-const redisVersion = "7.0.0"
 
 // redisMode returns the server's mode for Redis clients.
 func (srv *Server) redisMode() string {

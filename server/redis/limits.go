@@ -1,12 +1,10 @@
 package redis
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"time"
 
-	"diskv/internal/resp"
 	"diskv/replica"
 )
 
@@ -20,19 +18,6 @@ func (srv *Server) countReplicas(r *replica.Replica) {
 		}
 	}
 	srv.fewReplicas.Store(len(members) > 0 && lag > 0 && good < srv.settings.MinReplicas.Load())
-}
-
-// setClientMemory sets maxmemory-clients, in bytes or in percent of --max-memory.
-func setClientMemory(srv *Server, value []byte) (apply func(), wrong string) {
-	size, wrong := anySize.Parse(value)
-	if digits, ok := bytes.CutSuffix(value, []byte("%")); ok {
-		if percent, ok := resp.ParseInt(digits); ok && percent > 100 {
-			wrong = "percentage argument must be less or equal to 100"
-		} else if ok && percent >= 0 {
-			size, wrong = srv.opts.MaxMemoryBytes/100*percent, ""
-		}
-	}
-	return func() { srv.settings.ClientMemory.Store(size) }, wrong
 }
 
 // evictClients disconnects the clients with the largest buffers, until the rest fits into

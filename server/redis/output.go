@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/server/internal/admin"
 	"diskv/server/node"
 )
 
@@ -56,7 +57,7 @@ func (c *client) send() bool {
 	}
 	ok := c.write(c.out)
 	c.owes(0)
-	if cap(c.out) > flushBytes && (c.backup == nil || cap(c.out) > backupChunkBytes) { // a backup needs it again
+	if cap(c.out) > flushBytes && (!c.backup.Running() || cap(c.out) > admin.BackupChunkBytes) { // a backup needs it again
 		c.out = nil
 	}
 	c.out = c.out[:0]

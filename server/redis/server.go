@@ -2,7 +2,8 @@
 //
 // A client resolves each command once (request.go). Commands of the state machine reach
 // the event loop in batches (batch.go). Every other command has a handler in the file of
-// its topic (commands.go).
+// its topic (commands.go). The packages below server/internal hold the parts that need no
+// access to a client: pub/sub, tracking, the duties of the loop, and the commands of operators.
 //
 // Each client has a goroutine, which may block anywhere. While a client sends only small
 // commands for this member, its goroutine sleeps and a poller serves it (loan.go).
@@ -22,6 +23,7 @@ import (
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/admin"
 	"diskv/server/internal/duty"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/settings"
@@ -41,6 +43,7 @@ type Server struct {
 	metrics  *monitor.Metrics
 	monitor  *monitor.Monitor
 	commands *commandTable
+	admin    *admin.Service
 	pollers  []*poller
 
 	// Only the event loop uses these.
@@ -67,14 +70,10 @@ type Server struct {
 
 	pause       atomic.Pointer[pause]     // nil: none
 	monitors    atomic.Pointer[[]*client] // replaced under mu
-	inert       sync.Map                  // values of inert settings, by name
 	nextID      atomic.Uint64
 	blocked     atomic.Int64 // see setBlocked
-	backups     atomic.Int64 // running
 	fewReplicas atomic.Bool  // this member leads, and lacks the followers of min-replicas-to-write
 	stopping    atomic.Bool  // set before the deadlines of all connections
-
-	inspecting sync.Mutex // held while DEBUG reads an image
 
 	mu      sync.Mutex
 	conns   map[net.Conn]*client // nil before the first byte
@@ -99,6 +98,10 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
 	srv.listener = pubsub.NewListener(n, srv.broker)
 	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
+	srv.admin = admin.New(admin.Member{
+		Host: adminHost{srv}, Node: n, Router: router, Metrics: metrics,
+		Settings: srv.settings, Traffic: &srv.traffic, Latency: &srv.latency, Broker: srv.broker, Tracked: &srv.tracked,
+	})
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
 	srv.users.syncing, srv.users.doubted = make(chan struct{}, 1), make(chan struct{}, 1)
 	srv.denials.most = &srv.settings.Denials

@@ -1,7 +1,5 @@
 package redis
 
-import "strings"
-
 // standalone reports whether the member answers probes as a standalone Redis does. Clients
 // deduce the topology from them, and must see one server. Pollers call it, so it must not
 // block.
@@ -15,11 +13,4 @@ func (c *client) hideCluster(cmd *command) {
 	if cmd.Spec != nil && cmd.Named.Name == clusterName && !c.forwarded && c.server.standalone() {
 		cmd.handler = &namedHandler{clusterName + "|" + cmd.Spec.Name, func(c *client, _ [][]byte) { c.fail(errNoCluster) }}
 	}
-}
-
-// infoLoneMaster writes the replication section of a Redis without replicas. A client would
-// otherwise open connections of its own to them, which reorder its commands.
-func infoLoneMaster(w *strings.Builder) {
-	field(w, "role", "master")
-	field(w, "connected_slaves", 0)
 }

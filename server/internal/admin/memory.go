@@ -1,4 +1,4 @@
-package redis
+package admin
 
 import (
 	"fmt"
@@ -14,21 +14,20 @@ import (
 	"diskv/kv"
 )
 
-// memoryHandlers implement MEMORY.
-var memoryHandlers = container(&kv.Spec{Name: "memory", Arity: -2, Group: "server", Since: "4.0.0", Complexity: "O(1)",
+// memoryCommands implement MEMORY.
+var memoryCommands = container(&kv.Spec{Name: "memory", Arity: -2, Group: "server", Since: "4.0.0", Complexity: "O(1)",
 	Summary: "Describes what memory is used for."}, nil,
-	subcommand{name: "doctor", arity: 2, since: "4.0.0", summary: "Says in words what is wrong with the memory.", run: memoryDoctor, usage: []string{
+	Subcommand{Name: "doctor", Arity: 2, Since: "4.0.0", Summary: "Says in words what is wrong with the memory.", Run: (*Service).memoryDoctor, Usage: []string{
 		"DOCTOR", "    Return memory problems reports."}},
-	subcommand{name: "malloc-stats", arity: 2, since: "4.0.0", summary: "Describes the allocator, which is that of Go.", run: memoryMallocStats, usage: []string{
+	Subcommand{Name: "malloc-stats", Arity: 2, Since: "4.0.0", Summary: "Describes the allocator, which is that of Go.", Run: (*Service).memoryMallocStats, Usage: []string{
 		"MALLOC-STATS", "    Return internal statistics report from the memory allocator."}},
-	subcommand{name: "purge", arity: 2, since: "4.0.0", summary: "Gives memory that is not used back to the system.", run: memoryPurge, usage: []string{
+	Subcommand{Name: "purge", Arity: 2, Since: "4.0.0", Summary: "Gives memory that is not used back to the system.", Run: (*Service).memoryPurge, Usage: []string{
 		"PURGE", "    Attempt to purge dirty pages for reclamation by the allocator."}},
-	subcommand{name: "stats", arity: 2, since: "4.0.0", summary: "Describes what memory is used for in numbers.", run: memoryStats, usage: []string{
+	Subcommand{Name: "stats", Arity: 2, Since: "4.0.0", Summary: "Describes what memory is used for in numbers.", Run: (*Service).memoryStats, Usage: []string{
 		"STATS", "    Return information about the memory usage of the server."}},
-	subcommand{name: "usage", arity: -3, since: "4.0.0", summary: "Returns what memory a key takes.", usage: []string{
+	Subcommand{Name: "usage", Arity: -3, Since: "4.0.0", Summary: "Returns what memory a key takes.", Usage: []string{
 		"USAGE <key> [SAMPLES <count>]", "    Return memory in bytes used by <key> and its value. Nested values are",
-		"    sampled up to <count> times (default: 5, 0 means sample all)."},
-		run: noKeys},
+		"    sampled up to <count> times (default: 5, 0 means sample all)."}},
 )
 
 // memory is the memory usage of the process.
@@ -71,10 +70,10 @@ func human(n uint64) string {
 	return ""
 }
 
-func memoryDoctor(c *client, _ [][]byte) {
-	st, err := c.server.node.Status()
+func (s *Service) memoryDoctor(c Conn, _ [][]byte) {
+	st, err := s.Node.Status()
 	if err != nil {
-		c.fail("ERR " + err.Error())
+		c.Fail("ERR " + err.Error())
 		return
 	}
 	m := readMemory()
@@ -82,28 +81,28 @@ func memoryDoctor(c *client, _ [][]byte) {
 	if data := uint64(st.Data); data > 64<<20 && m.resident > 4*data {
 		text = "The process holds far more than its data. MEMORY PURGE gives back what is free; clients that ask for many large values at once are a usual cause: "
 	}
-	c.reply(resp.AppendVerbatim(nil, "txt", text+fmt.Sprintf("%s of data, %s used, %s resident.\n", human(uint64(st.Data)), human(m.heap), human(m.resident))))
+	replyText(c, text+fmt.Sprintf("%s of data, %s used, %s resident.\n", human(uint64(st.Data)), human(m.heap), human(m.resident)))
 }
 
-func memoryMallocStats(c *client, _ [][]byte) {
+func (s *Service) memoryMallocStats(c Conn, _ [][]byte) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	c.reply(resp.AppendVerbatim(nil, "txt", fmt.Sprintf(
+	replyText(c, fmt.Sprintf(
 		"Go %s\nheap: %d in use, %d idle, %d released, %d objects\nstacks: %d\ncollections: %d, paused for %d ns in all\n",
-		runtime.Version(), m.HeapInuse, m.HeapIdle, m.HeapReleased, m.HeapObjects, m.StackInuse, m.NumGC, m.PauseTotalNs)))
+		runtime.Version(), m.HeapInuse, m.HeapIdle, m.HeapReleased, m.HeapObjects, m.StackInuse, m.NumGC, m.PauseTotalNs))
 }
 
-func memoryPurge(c *client, _ [][]byte) {
+func (s *Service) memoryPurge(c Conn, _ [][]byte) {
 	debug.FreeOSMemory()
-	c.ok()
+	replyOK(c)
 }
 
 // memoryStats implements MEMORY STATS. It returns the fields of Redis that have a
 // meaning in diskv.
-func memoryStats(c *client, _ [][]byte) {
-	st, err := c.server.node.Status()
+func (s *Service) memoryStats(c Conn, _ [][]byte) {
+	st, err := s.Node.Status()
 	if err != nil {
-		c.fail("ERR " + err.Error())
+		c.Fail("ERR " + err.Error())
 		return
 	}
 	m := readMemory()
@@ -129,5 +128,5 @@ func memoryStats(c *client, _ [][]byte) {
 		out = resp.AppendBulkString(out, f.name)
 		out = resp.AppendInt(out, f.value)
 	}
-	c.reply(out)
+	c.Reply(out)
 }

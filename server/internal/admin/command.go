@@ -1,4 +1,4 @@
-package redis
+package admin
 
 import (
 	"slices"
@@ -8,83 +8,80 @@ import (
 	"diskv/kv"
 )
 
-// commandHandlers implement COMMAND.
-var commandHandlers = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.InConnection | kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
+// commandCommands implement COMMAND.
+var commandCommands = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.InConnection | kv.Loading | kv.Stale, Group: "server", Since: "2.8.13",
 	Complexity: "O(N) where N is the number of commands", Summary: "Describes the commands."},
-	func(c *client, _ [][]byte) { c.reply(appendInfos(nil, c.commands().All())) },
-	subcommand{name: "count", arity: 2, since: "2.8.13", summary: "Counts the commands.", run: commandCount, usage: []string{
+	(*Service).commandAll,
+	Subcommand{Name: "count", Arity: 2, Since: "2.8.13", Summary: "Counts the commands.", Run: (*Service).commandCount, Usage: []string{
 		"(no subcommand)", "    Return details about all Redis commands.",
 		"COUNT", "    Return the total number of commands in this Redis server."}},
-	subcommand{name: "list", arity: -2, since: "7.0.0", summary: "Names the commands.", run: commandList, usage: []string{
+	Subcommand{Name: "list", Arity: -2, Since: "7.0.0", Summary: "Names the commands.", Run: (*Service).commandList, Usage: []string{
 		"LIST", "    Return a list of all commands in this Redis server."}},
-	subcommand{name: "info", arity: -2, since: "2.8.13", summary: "Describes commands for programs.", run: commandInfo, usage: []string{
+	Subcommand{Name: "info", Arity: -2, Since: "2.8.13", Summary: "Describes commands for programs.", Run: (*Service).commandInfo, Usage: []string{
 		"INFO [<command-name> ...]", "    Return details about multiple Redis commands.",
 		"    If no command names are given, documentation details for all", "    commands are returned."}},
-	subcommand{name: "docs", arity: -2, since: "7.0.0", summary: "Describes commands for people.", run: commandDocs, usage: []string{
+	Subcommand{Name: "docs", Arity: -2, Since: "7.0.0", Summary: "Describes commands for people.", Run: (*Service).commandDocs, Usage: []string{
 		"DOCS [<command-name> ...]", "    Return documentation details about multiple Redis commands.",
 		"    If no command names are given, documentation details for all", "    commands are returned."}},
-	subcommand{name: "getkeys", arity: -4, since: "2.8.13", summary: "Finds the keys of a command.", run: commandGetKeys, usage: []string{
+	Subcommand{Name: "getkeys", Arity: -4, Since: "2.8.13", Summary: "Finds the keys of a command.", Run: (*Service).commandGetKeys, Usage: []string{
 		"GETKEYS <full-command>", "    Return the keys from a full Redis command."}},
-	subcommand{name: "getkeysandflags", arity: -4, since: "7.0.0", summary: "Finds the keys of a command and what it does to them.", run: commandGetKeysAndFlags, usage: []string{
+	Subcommand{Name: "getkeysandflags", Arity: -4, Since: "7.0.0", Summary: "Finds the keys of a command and what it does to them.", Run: (*Service).commandGetKeysAndFlags, Usage: []string{
 		"GETKEYSANDFLAGS <full-command>", "    Return the keys and the access flags from a full Redis command."}},
 )
 
-func (c *client) commands() *kv.Table { return c.table.Table }
+func (s *Service) commandAll(c Conn, _ [][]byte) { c.Reply(appendInfos(nil, c.Commands().All())) }
 
-func commandCount(c *client, _ [][]byte) {
-	c.out = resp.AppendInt(c.out, int64(len(c.commands().All())))
+func (s *Service) commandCount(c Conn, _ [][]byte) {
+	replyInt(c, int64(len(c.Commands().All())))
 }
 
 // commandList implements COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN
 // pattern].
-func commandList(c *client, args [][]byte) {
+func (s *Service) commandList(c Conn, args [][]byte) {
 	wanted := func(*kv.Spec, string) bool { return true }
 	switch {
 	case len(args) == 2:
 	case len(args) != 5 || !strings.EqualFold(string(args[2]), "FILTERBY"):
-		c.fail(errSyntax)
+		c.Fail(errSyntax)
 		return
 	case strings.EqualFold(string(args[3]), "MODULE"):
 		wanted = func(*kv.Spec, string) bool { return false } // diskv has no modules
 	case strings.EqualFold(string(args[3]), "ACLCAT"):
 		category := "@" + strings.ToLower(string(args[4]))
-		wanted = func(s *kv.Spec, _ string) bool { return slices.Contains(s.Categories(), category) }
+		wanted = func(spec *kv.Spec, _ string) bool { return slices.Contains(spec.Categories(), category) }
 	case strings.EqualFold(string(args[3]), "PATTERN"):
 		pattern := []byte(strings.ToLower(string(args[4])))
 		wanted = func(_ *kv.Spec, name string) bool { return kv.Match(pattern, []byte(name)) }
 	default:
-		c.fail(errSyntax)
+		c.Fail(errSyntax)
 		return
 	}
 	var names []string
-	for _, s := range c.commands().All() {
-		if wanted(s, s.Name) {
-			names = append(names, s.Name)
+	for _, spec := range c.Commands().All() {
+		if wanted(spec, spec.Name) {
+			names = append(names, spec.Name)
 		}
-		for _, sub := range s.Subcommands {
-			if full := s.Name + "|" + sub.Name; wanted(sub, full) {
+		for _, sub := range spec.Subcommands {
+			if full := spec.Name + "|" + sub.Name; wanted(sub, full) {
 				names = append(names, full)
 			}
 		}
 	}
-	c.out = resp.AppendArray(c.out, len(names))
-	for _, name := range names {
-		c.out = resp.AppendBulkString(c.out, name)
-	}
+	c.Reply(resp.AppendStrings(resp.AppendArray(nil, len(names)), names...))
 }
 
 // lookup finds a command or a subcommand by a name such as "get" or "client|id". It
 // returns nil for an unknown name.
 func lookup(t *kv.Table, name []byte) *kv.Spec {
 	word, sub, isSub := strings.Cut(strings.ToLower(string(name[:min(len(name), 64)])), "|")
-	s, ok := t.Lookup([]byte(word))
+	spec, ok := t.Lookup([]byte(word))
 	switch {
 	case !ok:
 		return nil
 	case !isSub:
-		return s
+		return spec
 	}
-	for _, candidate := range s.Subcommands {
+	for _, candidate := range spec.Subcommands {
 		if candidate.Name == sub {
 			named := *candidate
 			named.Name = word + "|" + sub
@@ -94,85 +91,88 @@ func lookup(t *kv.Table, name []byte) *kv.Spec {
 	return nil
 }
 
-func commandInfo(c *client, args [][]byte) {
-	specs := c.commands().All()
+func (s *Service) commandInfo(c Conn, args [][]byte) {
+	specs := c.Commands().All()
 	if len(args) > 2 {
 		specs = specs[:0:0]
 		for _, name := range args[2:] {
-			specs = append(specs, lookup(c.commands(), name)) // nil for an unknown name
+			specs = append(specs, lookup(c.Commands(), name)) // nil for an unknown name
 		}
 	}
-	c.reply(appendInfos(nil, specs))
+	c.Reply(appendInfos(nil, specs))
 }
 
-func commandDocs(c *client, args [][]byte) {
-	specs := c.commands().All()
+func (s *Service) commandDocs(c Conn, args [][]byte) {
+	specs := c.Commands().All()
 	if len(args) > 2 {
 		specs = specs[:0:0]
 		for _, name := range args[2:] {
-			if s := lookup(c.commands(), name); s != nil {
-				specs = append(specs, s)
+			if spec := lookup(c.Commands(), name); spec != nil {
+				specs = append(specs, spec)
 			}
 		}
 	}
 	out := resp.AppendMap(nil, len(specs))
-	for _, s := range specs {
-		out = s.AppendDocs(out)
+	for _, spec := range specs {
+		out = spec.AppendDocs(out)
 	}
-	c.reply(out)
+	c.Reply(out)
 }
 
 func appendInfos(dst []byte, specs []*kv.Spec) []byte {
 	dst = resp.AppendArray(dst, len(specs))
-	for _, s := range specs {
-		if s == nil {
+	for _, spec := range specs {
+		if spec == nil {
 			dst = resp.AppendNullArray(dst)
 		} else {
-			dst = s.AppendInfo(dst)
+			dst = spec.AppendInfo(dst)
 		}
 	}
 	return dst
 }
 
+var transactionSpec, _ = kv.Lookup([]byte("diskv.exec"))
+
 // keysOf returns the keys of the command that begins at the third argument, or answers
 // with an error.
-func (c *client) keysOf(args [][]byte) (*kv.Spec, [][]byte) {
+func keysOf(c Conn, args [][]byte) (*kv.Spec, [][]byte) {
 	cmd := args[2:]
-	r, refusal := c.commands().Resolve(cmd)
+	r, refusal := c.Commands().Resolve(cmd)
 	switch {
 	case r.Named == nil:
-		c.fail("ERR Invalid command specified")
+		c.Fail("ERR Invalid command specified")
 		return nil, nil
 	case refusal != "":
-		c.fail("ERR Invalid number of arguments specified for command")
+		c.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
 	keys := r.Spec.Keys(cmd)
 	if len(keys) == 0 && r.Spec.Flags&kv.MovableKeys == 0 {
-		c.fail("ERR The command has no key arguments")
+		c.Fail("ERR The command has no key arguments")
 		return nil, nil
 	}
 	if len(keys) == 0 && !r.Spec.RunsScript() && r.Spec != transactionSpec {
-		c.fail("ERR Invalid arguments specified for command")
+		c.Fail("ERR Invalid arguments specified for command")
 		return nil, nil
 	}
 	return r.Spec, keys
 }
 
-func commandGetKeys(c *client, args [][]byte) {
-	if s, keys := c.keysOf(args); s != nil {
-		c.out = resp.AppendCommand(c.out, keys...)
+func (s *Service) commandGetKeys(c Conn, args [][]byte) {
+	spec, keys := keysOf(c, args)
+	if spec != nil {
+		c.Reply(resp.AppendCommand(nil, keys...))
 	}
 }
 
-func commandGetKeysAndFlags(c *client, args [][]byte) {
-	s, keys := c.keysOf(args)
-	if s == nil {
+func (s *Service) commandGetKeysAndFlags(c Conn, args [][]byte) {
+	spec, keys := keysOf(c, args)
+	if spec == nil {
 		return
 	}
 	out := resp.AppendArray(nil, len(keys))
 	for i, key := range keys {
-		words := s.KeyFlags(args[2:], i)
+		words := spec.KeyFlags(args[2:], i)
 		out = resp.AppendArray(out, 2)
 		out = resp.AppendBulk(out, key)
 		out = resp.AppendSet(out, len(words))
@@ -180,5 +180,5 @@ func commandGetKeysAndFlags(c *client, args [][]byte) {
 			out = resp.AppendSimple(out, word)
 		}
 	}
-	c.reply(out)
+	c.Reply(out)
 }

@@ -1,4 +1,4 @@
-package redis
+package admin
 
 import (
 	"math"
@@ -13,8 +13,8 @@ var (
 	anySize  = kv.SizeSyntax(0, math.MaxInt64)
 )
 
-// inertSettings tune mechanisms of Redis which diskv lacks. A program may set them. No
-// promise to a client depends on them.
+// inertSettings tune mechanisms of Redis which diskv lacks. CONFIG SET accepts them, so that
+// programs keep working, but they have no effect.
 var inertSettings = []setting{
 	alwaysSafe("appendfsync", "always", kv.ChoiceSyntax("everysec", "always", "no")),
 	alwaysSafe("appendonly", "yes", noOrYes),
@@ -46,38 +46,38 @@ var inertSettings = []setting{
 	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
 	inert("stop-writes-on-bgsave-error", "no", noOrYes),
 	{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
-	{name: "save", get: inertValue("save", ""), set: func(srv *Server, value []byte) (func(), string) {
-		if len(value) > maxName {
+	{name: "save", get: inertValue("save", ""), set: func(s *Service, value []byte) (func(), string) {
+		if len(value) > maxText {
 			return nil, "argument is too long"
 		}
-		return func() { srv.inert.Store("save", string(value)) }, ""
+		return func() { s.inert.Store("save", string(value)) }, ""
 	}},
 }
 
 // alwaysSafe returns a setting with which Redis trades safety for speed. It accepts every
 // valid value, and keeps the safest one.
 func alwaysSafe(name, safest string, syntax kv.Syntax) setting {
-	return setting{name: name, get: fixed(safest), set: parsed(syntax, func(*Server, int64) {})}
+	return setting{name: name, get: fixed(safest), set: parsed(syntax, func(*Service, int64) {})}
 }
 
 // inert returns a setting that only remembers its value.
 func inert(name, initial string, syntax kv.Syntax) setting {
-	return setting{name: name, get: inertValue(name, initial), set: parsed(syntax, func(srv *Server, v int64) { srv.inert.Store(name, syntax.Format(v)) })}
+	return setting{name: name, get: inertValue(name, initial), set: parsed(syntax, func(s *Service, v int64) { s.inert.Store(name, syntax.Format(v)) })}
 }
 
-func inertValue(name, initial string) func(*Server) string {
-	return func(srv *Server) string {
-		value, _ := srv.inert.LoadOrStore(name, initial)
+func inertValue(name, initial string) func(*Service) string {
+	return func(s *Service) string {
+		value, _ := s.inert.LoadOrStore(name, initial)
 		return value.(string)
 	}
 }
 
-func (s setting) or(alias string) setting {
-	s.alias = alias
-	return s
+func (p setting) or(alias string) setting {
+	p.alias = alias
+	return p
 }
 
-func (s setting) hide() setting {
-	s.hidden = true
-	return s
+func (p setting) hide() setting {
+	p.hidden = true
+	return p
 }

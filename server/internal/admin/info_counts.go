@@ -1,4 +1,4 @@
-package redis
+package admin
 
 import (
 	"fmt"
@@ -22,9 +22,9 @@ func okOr(ok bool) string {
 }
 
 // connectedPeers counts the connections to and from the other members.
-func connectedPeers(srv *Server) int {
+func (s *Service) connectedPeers() int {
 	count := 0
-	for _, p := range srv.node.Peers() {
+	for _, p := range s.Node.Peers() {
 		count += boolInt(p.Connected) + boolInt(p.Receiving)
 	}
 	return count
@@ -32,60 +32,60 @@ func connectedPeers(srv *Server) int {
 
 // infoFollowers lists the other members in the format of Redis. offset is the last slot
 // that a member holds durably. lag is the time since its last answer in seconds.
-func (srv *Server) infoFollowers(w *strings.Builder, s node.Status) {
-	followers := srv.connectedFollowers(&s)
+func (s *Service) infoFollowers(w *strings.Builder, st node.Status) {
+	followers := connectedFollowers(&st)
 	field(w, "connected_slaves", len(followers))
 	for at, i := range followers {
-		m := s.Members[i]
-		host, port := hostPort(srv.router.PeerAddr(paxos.ReplicaID(i)))
+		m := st.Members[i]
+		host, port := s.Host.HostPort(s.Router.PeerAddr(paxos.ReplicaID(i)))
 		state := "online"
-		if m.Match < s.LogStart {
+		if m.Match < st.LogStart {
 			state = "wait_bgsave"
 		}
 		fmt.Fprintf(w, "slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d\r\n", at, host, port, state, m.Match, int64(m.Silence.Seconds()))
 	}
 }
 
-// connectedFollowers returns the connected members.
-func (srv *Server) connectedFollowers(s *node.Status) []int {
+// connectedFollowers returns the indexes of the members to which a leader has a connection.
+func connectedFollowers(st *node.Status) []int {
 	var all []int
-	for _, p := range s.Peers {
-		if p.Connected && int(p.Peer) < len(s.Members) {
+	for _, p := range st.Peers {
+		if p.Connected && int(p.Peer) < len(st.Members) {
 			all = append(all, int(p.Peer))
 		}
 	}
 	return all
 }
 
-func infoStats(w *strings.Builder, srv *Server, s node.Status) {
-	t := &srv.traffic
+func (s *Service) infoStats(w *strings.Builder, st node.Status) {
+	t := s.Traffic
 	commands := uint64(0)
-	for r := range srv.metrics.Used {
+	for r := range s.Metrics.Used {
 		commands += r.Calls() + r.Inner
 	}
 	field(w, "total_connections_received", t.Connections.Load())
 	field(w, "total_commands_processed", commands)
-	field(w, "tracking_total_keys", srv.tracked.Keys.Load())
-	field(w, "tracking_total_items", srv.tracked.Items.Load())
-	field(w, "tracking_total_prefixes", srv.tracked.Prefixes.Load())
+	field(w, "tracking_total_keys", s.Tracked.Keys.Load())
+	field(w, "tracking_total_items", s.Tracked.Items.Load())
+	field(w, "tracking_total_prefixes", s.Tracked.Prefixes.Load())
 	field(w, "total_net_input_bytes", t.BytesIn.Load())
 	field(w, "total_net_output_bytes", t.BytesOut.Load())
 	field(w, "rejected_connections", t.Rejected.Load())
-	field(w, "client_output_buffer_limit_disconnections", srv.metrics.SlowClients.Load())
+	field(w, "client_output_buffer_limit_disconnections", s.Metrics.SlowClients.Load())
 	field(w, "migrate_cached_sockets", 0) // each MIGRATE has its own connection
-	field(w, "expired_keys", s.Expired)
-	field(w, "evicted_keys", s.Evicted)
+	field(w, "expired_keys", st.Expired)
+	field(w, "evicted_keys", st.Evicted)
 	field(w, "evicted_clients", t.Evicted.Load())
-	field(w, "pubsub_channels", srv.broker.Count(pubsub.Channels))
-	field(w, "pubsub_patterns", srv.broker.Count(pubsub.Patterns))
-	field(w, "pubsubshard_channels", srv.broker.Count(pubsub.ShardChannels))
-	field(w, "pubsub_dropped_messages", srv.broker.Dropped()+srv.router.Unrelayed())
+	field(w, "pubsub_channels", s.Broker.Count(pubsub.Channels))
+	field(w, "pubsub_patterns", s.Broker.Count(pubsub.Patterns))
+	field(w, "pubsubshard_channels", s.Broker.Count(pubsub.ShardChannels))
+	field(w, "pubsub_dropped_messages", s.Broker.Dropped()+s.Router.Unrelayed())
 	field(w, "total_error_replies", t.Errors.Load())
 	field(w, "total_reads_processed", t.Reads.Load())
 	field(w, "total_writes_processed", t.Writes.Load())
 }
 
-func infoCPU(w *strings.Builder, _ *Server, _ node.Status) {
+func (s *Service) infoCPU(w *strings.Builder, _ node.Status) {
 	for _, who := range []struct {
 		suffix string
 		who    int
@@ -102,8 +102,8 @@ func seconds(t unix.Timeval) string { return fmt.Sprintf("%.6f", float64(t.Nano(
 
 // infoCommandStats writes the counts and times of each command. The time ends when the
 // reply is ready, and includes the sync of the log.
-func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
-	for r := range srv.metrics.Used {
+func (s *Service) infoCommandStats(w *strings.Builder, _ node.Status) {
+	for r := range s.Metrics.Used {
 		us := r.Time().Microseconds()
 		each := 0.0
 		if r.Calls() > 0 {
@@ -114,14 +114,14 @@ func infoCommandStats(w *strings.Builder, srv *Server, _ node.Status) {
 	}
 }
 
-func infoErrorStats(w *strings.Builder, srv *Server, _ node.Status) {
-	for code, count := range srv.traffic.Codes {
+func (s *Service) infoErrorStats(w *strings.Builder, _ node.Status) {
+	for code, count := range s.Traffic.Codes {
 		field(w, "errorstat_"+code, fmt.Sprintf("count=%d", count))
 	}
 }
 
-func infoLatencyStats(w *strings.Builder, srv *Server, _ node.Status) {
-	for r := range srv.metrics.Used {
+func (s *Service) infoLatencyStats(w *strings.Builder, _ node.Status) {
+	for r := range s.Metrics.Used {
 		if r.Calls() > 0 {
 			field(w, "latency_percentiles_usec_"+r.Name, fmt.Sprintf("p50=%.3f,p99=%.3f,p99.9=%.3f",
 				r.Latency.Quantile(0.5), r.Latency.Quantile(0.99), r.Latency.Quantile(0.999)))

@@ -1,0 +1,67 @@
+package admin
+
+import (
+	"strings"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/internal/settings"
+	"diskv/server/node"
+)
+
+// groupSettings returns the settings that are part of the state.
+func groupSettings() (all []setting) {
+	for _, g := range kv.GroupSettings {
+		p := setting{name: g.Name, alias: g.Alias, group: g, get: func(s *Service) string { return g.Format(s.applied(g)) }}
+		if g.Name == settings.MaxMemory {
+			p.get, p.set = getStateLimit, parsed(anySize, (*Service).capMemory)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// lacks returns the reason why the group cannot log a setting, or an empty string.
+func (s *Service) lacks(g *kv.GroupSetting) string {
+	if s.opts.Shardmaster() {
+		return "a shardmaster holds no keys"
+	}
+	level := s.Router.View().Level
+	if g.Level() <= level {
+		return ""
+	}
+	return strings.TrimPrefix(release.TooNew(strings.ToUpper(g.Name), g.Level(), level), "ERR ")
+}
+
+// applied returns a setting from the applied state of this member.
+func (s *Service) applied(g *kv.GroupSetting) (value int64) {
+	_ = s.Node.Do(func(r *replica.Replica) { value = node.StoreOf(r).Setting(g) })
+	return value
+}
+
+// replicateSettings changes settings of the group with one command.
+func (s *Service) replicateSettings(c Conn, values map[*kv.GroupSetting]int64) (reply resp.Value) {
+	args := [][]byte{[]byte("DISKV.SETTINGS")}
+	for g, value := range values {
+		args = append(args, []byte(g.Name), []byte(g.Format(value)))
+	}
+	reply = c.AskLeader(kv.ForConfigSet, args)
+	if reply.Err() != nil {
+		return reply
+	}
+	defer s.Node.JudgeMemory()
+	if s.Router.View().Leading {
+		return reply
+	}
+	c.Await(s.opts.Replica.RequestTimeout, func() bool { // the next CONFIG GET must show them
+		for g, value := range values {
+			if s.applied(g) != value {
+				return false
+			}
+		}
+		return true
+	})
+	return reply
+}

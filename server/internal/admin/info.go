@@ -1,0 +1,319 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"diskv/internal/release"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/server/node"
+)
+
+// infoCommands implement INFO.
+var infoCommands = []Command{
+	{Spec: &kv.Spec{Name: "info", Arity: -1, Flags: kv.InDangerous | kv.Loading | kv.Stale, Group: "server", Since: "1.0.0", Complexity: "O(1)",
+		Summary: "Describes the server in numbers."}, Run: (*Service).info},
+}
+
+// RedisVersion is the version of Redis that the server emulates.
+const RedisVersion = "7.0.0"
+
+// infoSections are the sections of INFO, in order.
+var infoSections = []struct {
+	name  string
+	write func(s *Service, w *strings.Builder, st node.Status)
+}{
+	{"Server", (*Service).infoServer},
+	{"Clients", (*Service).infoClients},
+	{"Memory", (*Service).infoMemory},
+	{"Persistence", (*Service).infoPersistence},
+	{"Stats", (*Service).infoStats},
+	{"Replication", (*Service).infoReplication},
+	{"CPU", (*Service).infoCPU},
+	{"Modules", func(*Service, *strings.Builder, node.Status) {}},
+	{"Commandstats", (*Service).infoCommandStats},
+	{"Errorstats", (*Service).infoErrorStats},
+	{"Latencystats", (*Service).infoLatencyStats},
+	{"Cluster", (*Service).infoCluster},
+	{"Keyspace", (*Service).infoKeyspace},
+	{"Diskv", (*Service).infoDiskv},
+}
+
+// info implements INFO [section ...].
+func (s *Service) info(c Conn, args [][]byte) {
+	var sections []string
+	for _, arg := range args[1:] {
+		sections = append(sections, string(arg))
+	}
+	text, err := s.Info(sections...)
+	if err != nil {
+		c.Fail("ERR " + err.Error())
+		return
+	}
+	replyText(c, text)
+}
+
+// Info returns the text of INFO with these arguments.
+func (s *Service) Info(sections ...string) (string, error) {
+	st, err := s.Node.Status()
+	if err != nil {
+		return "", err
+	}
+	var w strings.Builder
+	for _, section := range infoSections {
+		if !selects(sections, strings.ToLower(section.name)) {
+			continue
+		}
+		if w.Len() > 0 {
+			w.WriteString("\r\n")
+		}
+		w.WriteString("# " + section.name + "\r\n")
+		section.write(s, &w, st)
+	}
+	return w.String(), nil
+}
+
+// selects reports whether the arguments of INFO ask for a section.
+func selects(args []string, name string) bool {
+	usual := name != "commandstats" && name != "latencystats"
+	for _, arg := range args {
+		switch word := strings.ToLower(arg); {
+		case word == name, word == "everything", word == "all" && name != "modules", word == "default" && usual:
+			return true
+		}
+	}
+	return len(args) == 0 && usual
+}
+
+func field(w *strings.Builder, name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
+
+func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
+	field(w, "redis_version", RedisVersion)
+	field(w, "redis_git_sha1", "00000000")
+	field(w, "redis_git_dirty", 0)
+	field(w, "redis_mode", s.Host.Mode())
+	field(w, "diskv_version", release.Version)
+	field(w, "os", runtime.GOOS+" "+runtime.GOARCH)
+	field(w, "arch_bits", strconv.IntSize)
+	field(w, "process_supervised", "no")
+	field(w, "go_version", runtime.Version())
+	field(w, "process_id", os.Getpid())
+	field(w, "run_id", s.Host.ID())
+	field(w, "listen", s.Router.Addr())
+	_, port := s.Host.HostPort(s.Router.Addr())
+	field(w, "tcp_port", port)
+	field(w, "server_time_usec", time.Now().UnixMicro())
+	up := int64(s.Node.Uptime().Seconds())
+	field(w, "uptime_in_seconds", up)
+	field(w, "uptime_in_days", up/(24*60*60))
+	executable, _ := os.Executable()
+	field(w, "executable", executable)
+	field(w, "config_file", "")
+}
+
+func (s *Service) infoClients(w *strings.Builder, _ node.Status) {
+	field(w, "connected_clients", s.Metrics.Clients.Load())
+	peers := 0
+	if !s.Host.Standalone() {
+		peers = s.connectedPeers()
+	}
+	field(w, "cluster_connections", peers)
+	field(w, "maxclients", s.Settings.MaxClients.Load())
+	field(w, "maxclients_lacking_files", int64(s.opts.MaxClients)-s.Host.FittingClients(int64(s.opts.MaxClients)))
+	field(w, "blocked_clients", s.Host.BlockedClients())
+	field(w, "tracking_clients", s.Tracked.Clients.Load())
+}
+
+func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
+	m := readMemory()
+	size := func(name string, n uint64) {
+		field(w, name, n)
+		field(w, name+"_human", human(n))
+	}
+	size("used_memory", uint64(st.Memory))
+	size("used_memory_rss", m.resident)
+	size("used_memory_peak", m.peak)
+	field(w, "used_memory_dataset", st.Data)
+	var system unix.Sysinfo_t
+	if unix.Sysinfo(&system) == nil {
+		size("total_system_memory", uint64(system.Totalram)*uint64(system.Unit)) //nolint:unconvert // not of this size everywhere
+	}
+	size("used_memory_scripts", uint64(st.Programs.Memory))
+	field(w, "number_of_cached_scripts", st.Programs.Scripts)
+	field(w, "number_of_functions", st.Programs.Functions)
+	field(w, "number_of_libraries", st.Programs.Libraries)
+	size("maxmemory", uint64(st.MemoryLimit))
+	field(w, "maxmemory_policy", cmp.Or(st.Policy, "noeviction"))
+	field(w, "mem_allocator", "go")
+	field(w, "allocator_allocated", m.heap)
+	field(w, "active_defrag_running", 0)
+	field(w, "lazyfree_pending_objects", 0)
+	field(w, "lazyfreed_objects", 0)
+	field(w, "mem_not_counted_for_evict", 0)
+}
+
+func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
+	field(w, "loading", 0)
+	field(w, "async_loading", 0)
+	field(w, "rdb_changes_since_last_save", st.Unsaved)
+	field(w, "rdb_bgsave_in_progress", boolInt(st.Saving))
+	field(w, "rdb_last_save_time", s.Node.LastSaved(st).Unix())
+	field(w, "rdb_last_bgsave_status", okOr(!st.SavingFailed))
+	field(w, "aof_enabled", 1)
+	field(w, "aof_rewrite_in_progress", boolInt(st.Saving))
+	field(w, "aof_rewrite_scheduled", 0)
+	field(w, "aof_last_bgrewrite_status", okOr(!st.SavingFailed))
+	field(w, "aof_last_write_status", "ok") // the process ends after a failed write
+	field(w, "wal_bytes", st.LogSize)
+	field(w, "wal_bytes_since_snapshot", st.LogBytes)
+	field(w, "snapshot_slot", st.Snapshot.Slot)
+	field(w, "snapshot_bytes", st.Snapshot.Size)
+	field(w, "disk_low", boolInt(st.LowDisk))
+	field(w, "disk_free_bytes", st.FreeDisk)
+	field(w, "disk_min_free_bytes", s.opts.MinFreeBytes)
+	field(w, "disk_in_memory", boolInt(inMemory(s.opts.Dir)))
+	syncs := s.Metrics.Syncs()
+	field(w, "wal_syncs", syncs.Count)
+	field(w, "wal_sync_usec", syncs.Time.Microseconds())
+	field(w, "wal_recent_syncs", syncs.Recent)
+	field(w, "wal_recent_sync_p50_usec", syncs.P50.Microseconds())
+	field(w, "wal_recent_sync_p99_usec", syncs.P99.Microseconds())
+	infoArchive(w, st)
+}
+
+// inMemory reports whether the file system of a directory has no disk.
+func inMemory(dir string) bool {
+	var fs unix.Statfs_t
+	return unix.Statfs(dir, &fs) == nil && (fs.Type == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC)
+}
+
+func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
+	leading := st.HasLeader && int(st.Leader) == s.opts.Index
+	defer func() {
+		field(w, "master_failover_state", "no-failover")
+		field(w, "master_replid", s.Host.ID())
+		field(w, "master_replid2", strings.Repeat("0", len(s.Host.ID())))
+		field(w, "master_repl_offset", st.Commit)
+		field(w, "second_repl_offset", -1)
+		field(w, "repl_backlog_active", 0)
+	}()
+	if s.Host.Standalone() {
+		infoLoneMaster(w)
+		return
+	}
+	if leading {
+		field(w, "role", "master")
+		s.infoFollowers(w, st)
+		return
+	}
+	field(w, "role", "slave")
+	host, port := "", ""
+	if st.HasLeader {
+		var number int
+		host, number = s.Host.HostPort(s.Router.PeerAddr(st.Leader))
+		if !strings.HasPrefix(host, "unix:") {
+			port = strconv.Itoa(number)
+		}
+	}
+	field(w, "master_host", host)
+	field(w, "master_port", port)
+	status := "down"
+	if st.HasLeader {
+		status = "up"
+	}
+	field(w, "master_link_status", status)
+	field(w, "master_sync_in_progress", boolInt(st.Role == "recovering"))
+	field(w, "slave_repl_offset", st.Applied)
+	field(w, "slave_read_only", 1)
+}
+
+func (s *Service) infoCluster(w *strings.Builder, _ node.Status) {
+	field(w, "cluster_enabled", boolInt(s.Host.Clustered()))
+}
+
+func (s *Service) infoKeyspace(w *strings.Builder, st node.Status) {
+	for _, db := range st.Databases {
+		fmt.Fprintf(w, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db.Number, db.Keys, db.Expires)
+	}
+}
+
+func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
+	id := st.Identity
+	field(w, "cluster_id", id.Cluster)
+	field(w, "service", id.Service)
+	field(w, "group", id.Group)
+	field(w, "member", id.Index)
+	field(w, "members", id.Size)
+	field(w, "phase", id.Phase)
+	field(w, "epoch", id.Incarnation.Epoch)
+	field(w, "boot", id.Boot)
+	if len(s.opts.Shardmasters) > 0 {
+		field(w, "shardmasters", strings.Join(s.opts.Shardmasters, ","))
+	}
+	field(w, "ready", boolInt(st.Ready))
+	if !st.Ready {
+		field(w, "not_ready_because", st.Why)
+	}
+	field(w, "consensus_role", st.Role)
+	infoUpgrade(w, &st.Levels)
+	field(w, "state_differs", boolInt(st.StateDiffers))
+	if st.HasLeader {
+		field(w, "leader", st.Leader)
+		field(w, "leader_address", s.Router.PeerAddr(st.Leader))
+	}
+	field(w, "ballot", st.Ballot)
+	field(w, "read_mode", "quorum") // the release before 0.1 also had "lease"
+	field(w, "slot_commit", st.Commit)
+	field(w, "slot_applied", st.Applied)
+	field(w, "slot_last", st.Last)
+	field(w, "slot_log_start", st.LogStart)
+	field(w, "log_time_unix_ms", st.LogTime/int64(time.Millisecond))
+	field(w, "wall_time_unix_ms", st.WallTime/int64(time.Millisecond))
+	field(w, "commands_queued", st.Queued)
+	field(w, "slots_undecided", st.Undecided)
+	switch id.Service {
+	case paxos.ServiceShardmaster:
+		field(w, "config", st.Config)
+		field(w, "configs_kept", st.ConfigsKept)
+		field(w, "groups", st.Groups)
+	case paxos.ServiceSharded:
+		field(w, "sessions", st.Sessions)
+		field(w, "config", st.Config)
+		field(w, "groups", st.Groups)
+		field(w, "config_settled", st.Settled)
+		field(w, "shards_served", st.Served)
+		field(w, "shards_awaited", st.Awaited)
+		field(w, "migrations_incoming", st.Incoming)
+		field(w, "migrations_outgoing", st.Outgoing)
+		field(w, "handovers_incoming", st.Incoming) // the names of the release before 0.1
+		field(w, "handovers_outgoing", st.Outgoing)
+	case paxos.ServicePlain:
+		field(w, "sessions", st.Sessions)
+	}
+	for i, m := range st.Members {
+		fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d\r\n",
+			i, s.opts.Peers[i], m.Match, st.Lag(m), m.Silence.Milliseconds())
+	}
+	for _, p := range st.Peers {
+		fmt.Fprintf(w, "peer%d:address=%s,connected=%d,receiving=%d,queued_bytes=%d\r\n",
+			p.Peer, p.Address, boolInt(p.Connected), boolInt(p.Receiving), p.QueuedBytes)
+		if p.Problem != "" {
+			field(w, fmt.Sprintf("peer%d_problem", p.Peer), p.Problem)
+		}
+	}
+}
+
+// infoLoneMaster writes the replication section of a Redis without replicas. A client would
+// otherwise open connections of its own to them, which reorder its commands.
+func infoLoneMaster(w *strings.Builder) {
+	field(w, "role", "master")
+	field(w, "connected_slaves", 0)
+}

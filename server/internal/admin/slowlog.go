@@ -1,0 +1,100 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/server/monitor"
+)
+
+// slowlogCommands implement SLOWLOG and DISKV.SLOWLOG.
+var slowlogCommands = append(container(&kv.Spec{Name: "slowlog", Arity: -2, Flags: kv.Admin | kv.Loading | kv.Stale, Group: "server", Since: "2.2.12",
+	Complexity: "O(N) where N is the number of entries", Summary: "Shows commands that took long."}, nil,
+	Subcommand{Name: "get", Arity: -2, Since: "2.2.12", Summary: "Shows the newest entries.", Run: (*Service).slowlogGet, Usage: []string{
+		"GET [<count>]", "    Return top <count> entries from the slowlog (default: 10, -1 mean all).",
+		"    Entries are made of:", "    id, timestamp, time in microseconds, arguments array, client IP and port,", "    client name"}},
+	Subcommand{Name: "len", Arity: 2, Since: "2.2.12", Summary: "Counts the entries.", Run: (*Service).slowlogLen, Usage: []string{
+		"LEN", "    Return the length of the slowlog."}},
+	Subcommand{Name: "reset", Arity: 2, Since: "2.2.12", Summary: "Drops the entries.", Run: (*Service).slowlogReset, Usage: []string{
+		"RESET", "    Reset the slowlog."}},
+), Command{Spec: &kv.Spec{Name: "diskv.slowlog", Arity: -1, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0",
+	Complexity: "O(N) where N is the number of entries", Summary: "Shows the newest slow commands with their stages."}, Run: (*Service).slowlogWithStages})
+
+// maxSlowlog bounds the entries of the slow log.
+const maxSlowlog = 10_000
+
+func (s *Service) slowlogGet(c Conn, args [][]byte) {
+	if len(args) > 3 {
+		c.Fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try SLOWLOG HELP.", args[1]))
+		return
+	}
+	s.listSlow(c, args[2:], func(out []byte, e *monitor.SlowCommand) []byte {
+		return appendSlow(resp.AppendArray(out, slowFields), e)
+	})
+}
+
+// slowlogWithStages implements DISKV.SLOWLOG [count]. Client libraries accept no further
+// fields in SLOWLOG GET.
+func (s *Service) slowlogWithStages(c Conn, args [][]byte) {
+	if len(args) > 2 {
+		c.Fail(errSyntax)
+		return
+	}
+	s.listSlow(c, args[1:], func(out []byte, e *monitor.SlowCommand) []byte {
+		out = appendSlow(resp.AppendArray(out, slowFields+2), e)
+		out = resp.AppendBulkString(out, e.Stages.Slowest().String())
+		var times []string
+		for stage, took := range e.Stages {
+			times = append(times, fmt.Sprintf("%v=%d", monitor.Stage(stage), took.Microseconds()))
+		}
+		return resp.AppendBulkString(out, strings.Join(times, ","))
+	})
+}
+
+// listSlow answers with the newest entries. args may hold their number.
+func (s *Service) listSlow(c Conn, args [][]byte, appendEntry func([]byte, *monitor.SlowCommand) []byte) {
+	count := int64(10)
+	if len(args) > 0 {
+		var ok bool
+		count, ok = resp.ParseInt(args[0])
+		if !ok || count < -1 {
+			c.Fail("ERR count should be greater than or equal to -1")
+			return
+		}
+	}
+	if count < 0 || count > maxSlowlog {
+		count = maxSlowlog
+	}
+	entries := s.Metrics.SlowLog.Newest(int(count))
+	out := resp.AppendArray(nil, len(entries))
+	for i := range entries {
+		out = appendEntry(out, &entries[i])
+	}
+	c.Reply(out)
+}
+
+// slowFields is the number of fields that appendSlow appends.
+const slowFields = 6
+
+func appendSlow(out []byte, e *monitor.SlowCommand) []byte {
+	out = resp.AppendInt(out, e.ID)
+	out = resp.AppendInt(out, e.At.Unix())
+	out = resp.AppendInt(out, e.Stages.Total().Microseconds())
+	out = resp.AppendArray(out, len(e.Args))
+	for _, arg := range e.Args {
+		out = resp.AppendBulkString(out, arg)
+	}
+	return resp.AppendBulkString(resp.AppendBulkString(out, e.Addr), e.Name)
+}
+
+func (s *Service) slowlogLen(c Conn, _ [][]byte) {
+	entries, _ := s.Metrics.SlowLog.Size()
+	replyInt(c, int64(entries))
+}
+
+func (s *Service) slowlogReset(c Conn, _ [][]byte) {
+	s.Metrics.SlowLog.Reset()
+	replyOK(c)
+}
