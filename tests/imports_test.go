@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -29,9 +29,9 @@ var arrows = map[string][]string{
 	"wal":           {"internal/release", "internal/vfs", "internal/wire"},
 	"snapshot":      {"internal/release", "internal/vfs", "internal/wire"},
 	"paxos":         {"internal/release", "internal/wire"},
-	"replica":       {"paxos", "internal/release", "internal/wire"},
+	"replica":       {"paxos", "internal/origin", "internal/release", "internal/wire"},
 	"shard":         {"internal/wire"},
-	"kv":            {"shard", "internal/acl", "internal/geo", "internal/piece", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
+	"kv":            {"shard", "internal/acl", "internal/origin", "internal/geo", "internal/piece", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
@@ -40,7 +40,7 @@ var arrows = map[string][]string{
 	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/hll", "internal/release", "internal/resp",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/dispatch", "internal/hll", "internal/release", "internal/resp", "internal/verdict",
 	},
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
@@ -64,20 +64,22 @@ var arrows = map[string][]string{
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":  {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
-	"internal/acl":     {"internal/resp", "internal/wire"},
-	"internal/lua":     {"internal/lua"},
-	"internal/piece":   {"internal/seq"},
-	"internal/paged":   {"internal/seq"},
-	"internal/cli":     {"internal/input", "internal/release"},
-	"internal/certs":   {"internal/input"},
-	"internal/legacy":  {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
-	"internal/blob":    {"internal/blob", "internal/input", "internal/vfs"},
-	"internal/rdb":     {"internal/resp", "internal/stream"},
-	"internal/script":  {"internal/lua", "internal/resp", "internal/verdict"},
-	"internal/record":  {"internal/release", "internal/wire"},
-	"internal/stream":  {"internal/seq"},
-	"internal/verdict": {"internal/resp"},
+	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"internal/acl":      {"internal/resp", "internal/wire"},
+	"internal/origin":   {"internal/wire"},
+	"internal/dispatch": {"kv", "replica", "internal/resp"},
+	"internal/lua":      {"internal/lua"},
+	"internal/piece":    {"internal/seq"},
+	"internal/paged":    {"internal/seq"},
+	"internal/cli":      {"internal/input", "internal/release"},
+	"internal/certs":    {"internal/input"},
+	"internal/legacy":   {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
+	"internal/blob":     {"internal/blob", "internal/input", "internal/vfs"},
+	"internal/rdb":      {"internal/resp", "internal/stream"},
+	"internal/script":   {"internal/lua", "internal/resp", "internal/verdict"},
+	"internal/record":   {"internal/release", "internal/wire"},
+	"internal/stream":   {"internal/seq"},
+	"internal/verdict":  {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {},
 	"server/transport": {"internal/certs", "internal/names", "internal/names", "internal/wire"},
