@@ -29,11 +29,16 @@ type scripting struct {
 	messages []ScriptMessage
 	denials  []ScriptDenial
 	trace    func(db uint8, args [][]byte)
+	logged   bool // see TracesLogged
 }
 
 // TraceScripts shows each command of a script to trace, before its execution; nil ends
 // that. The arguments are valid only during the call.
 func (s *Store) TraceScripts(trace func(db uint8, args [][]byte)) { s.scripting.trace = trace }
+
+// TracesLogged reports, during a call of the trace, whether the script comes from the log.
+// Every member then runs it.
+func (s *Store) TracesLogged() bool { return s.scripting.logged }
 
 func (s *scripting) engine() *script.Engine {
 	if s.started == nil {
@@ -137,6 +142,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		return out
 	}
 	if trace := h.outer.s.scripting.trace; trace != nil {
+		h.outer.s.scripting.logged = h.outer.logged
 		trace(h.inner.db.number, args)
 	}
 	h.wrote = h.wrote || a.write

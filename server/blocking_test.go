@@ -96,11 +96,13 @@ func TestBlockingSurvivesABrokenLink(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 2, forwarding)
 	leader := g.dial(g.leader())
+	cut := g.intercept(g.leader())
 	for i := range 6 {
 		c, _ := g.blockAt(g.follower(), "BLPOP k 0")
 		job := strings.Repeat(fmt.Sprint(i), 1<<20)
-		steps := []string{"RPUSH k " + job + " next", "CLIENT KILL TYPE normal"}
-		leader.pipeline(steps[i%2], steps[1-i%2])
+		steps := []func(){func() { leader.do("RPUSH k " + job + " next") }, cut}
+		steps[i%2]()
+		steps[1-i%2]()
 		v, err := c.Receive()
 		require.NoError(t, err)
 		require.NoError(t, v.Err())

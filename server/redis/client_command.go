@@ -45,9 +45,9 @@ var clientSubcommands = []subcommand{
 		"NO-EVICT (ON|OFF)", "    Protect current client connection from eviction."}},
 	{name: "no-touch", arity: 3, since: "7.2.0", summary: "Keeps reads from counting as uses of a key.", run: clientNoTouch, usage: []string{
 		"NO-TOUCH (ON|OFF)", "    Will not touch LRU/LFU stats when this mode is on."}},
-	{name: "pause", flags: kv.Admin, arity: -3, since: "3.0.0", summary: "Holds back the commands of this member's clients.", run: clientPause, usage: []string{
+	{name: "pause", flags: kv.Admin, arity: -3, since: "3.0.0", summary: "Holds back the commands of clients.", run: clientPause, usage: []string{
 		"PAUSE <timeout> [WRITE|ALL]", "    Hold back writes, or all commands, for <timeout> milliseconds."}},
-	{name: "unblock", flags: kv.Admin, arity: -3, since: "5.0.0", summary: "Ends a connection's wait for keys.", run: clientUnblock, usage: []string{
+	{name: "unblock", flags: kv.Admin, arity: -3, since: "5.0.0", summary: "Ends a connection's wait for keys.", run: unblockInGroup, usage: []string{
 		"UNBLOCK <client-id> [TIMEOUT|ERROR]", "    End the blocking command of a client, with null or with an error."}},
 	{name: "unpause", flags: kv.Admin, arity: 2, since: "6.2.0", summary: "Ends a pause.", run: clientUnpause, usage: []string{
 		"UNPAUSE", "    End the pause, and execute the waiting commands."}},
@@ -215,13 +215,28 @@ func clientList(c *client, args [][]byte) {
 	c.show()
 	now := time.Now()
 	var w strings.Builder
-	for _, o := range c.server.clients() {
+	for _, o := range c.neighbours() {
 		if wanted(o) {
 			w.WriteString(o.describe(now))
 			w.WriteByte('\n')
 		}
 	}
+	for _, reply := range c.askOthers(args) {
+		if reply.Kind == resp.KindVerbatim {
+			w.Write(reply.Str)
+		}
+	}
 	c.reply(resp.AppendVerbatim(nil, "txt", w.String()))
+}
+
+// unblockInGroup implements CLIENT UNBLOCK for a client of any member.
+func unblockInGroup(c *client, args [][]byte) {
+	id, ok := resp.ParseInt(args[2])
+	if ok && c.server.addressed(id) == nil && slices.ContainsFunc(c.askOthers(args), func(v resp.Value) bool { return v.Int == 1 }) {
+		c.out = resp.AppendInt(c.out, 1)
+		return
+	}
+	clientUnblock(c, args)
 }
 
 // victims selects the connections that CLIENT KILL closes.
@@ -241,8 +256,8 @@ func clientKill(c *client, args [][]byte) {
 	} else if !c.readVictims(&v, args[2:]) {
 		return
 	}
-	n := 0
-	for _, o := range c.server.clients() {
+	n := int64(0)
+	for _, o := range c.neighbours() {
 		if !v.includes(c, o) {
 			continue
 		}
@@ -253,9 +268,14 @@ func clientKill(c *client, args [][]byte) {
 			o.hangUp()
 		}
 	}
+	if n == 0 || v.id == 0 {
+		for _, reply := range c.askOthers(args) {
+			n += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
+		}
+	}
 	switch {
 	case !old:
-		c.out = resp.AppendInt(c.out, int64(n))
+		c.out = resp.AppendInt(c.out, n)
 	case n == 0:
 		c.fail("ERR No such client")
 	default:
@@ -319,11 +339,8 @@ func (c *client) readVictims(v *victims, args [][]byte) bool {
 }
 
 // includes reports whether a CLIENT KILL by one client closes the connection of
-// another. No filter can single out the link of a member.
+// another.
 func (v *victims) includes(by, o *client) bool {
-	if o.shown.Load().link && (v.id != 0 || v.addr != "") {
-		return false
-	}
 	return (v.kind == "" || v.kind == o.kind()) && (v.id == 0 || v.id == o.id) && (v.addr == "" || v.addr == o.addr) &&
 		(v.user == "" || v.user == o.shown.Load().userName()) &&
 		(v.laddr == "" || v.laddr == o.laddr) && (!v.skipMe || o != by) && time.Since(o.since) >= v.maxAge

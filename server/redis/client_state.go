@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"diskv/internal/acl"
@@ -103,11 +104,17 @@ func (srv *Server) clientID(n uint64) uint64 {
 	return n*idStride + uint64(srv.opts.Index)
 }
 
+// neighbours returns the connections that CLIENT LIST and KILL cover at this member: those of
+// clients at the same port.
+func (c *client) neighbours() []*client {
+	return slices.DeleteFunc(c.server.clients(), func(o *client) bool { return o.sentinel != c.sentinel || o.fromMember() })
+}
+
 // addressed returns the connection with an id, or nil. No client can address the link of a
 // member, which carries the commands of all its clients.
 func (srv *Server) addressed(id int64) *client {
 	for _, c := range srv.clients() {
-		if int64(c.id) == id && !c.shown.Load().link {
+		if int64(c.id) == id && !c.sentinel && !c.fromMember() {
 			return c
 		}
 	}

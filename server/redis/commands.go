@@ -34,7 +34,7 @@ type namedHandler struct {
 
 // commonHandlers are the commands that every node answers itself. A new command needs
 // one entry in the table of its topic's file, and one function there.
-var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, adminHandlers, clusterHandlers, routeHandlers, monitorHandlers, aclHandlers, reportHandlers)
+var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, adminHandlers, clusterHandlers, routeHandlers, memberHandlers, monitorHandlers, aclHandlers, reportHandlers)
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (

@@ -8,18 +8,30 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/push"
 	"diskv/server/node"
 )
 
-var monitorHandlers = []handler{
-	{&kv.Spec{Name: "monitor", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale | kv.NoMulti, Group: "server", Since: "1.0.0",
-		Complexity: "O(1)", Summary: "Streams the commands that this member receives."}, func(c *client, _ [][]byte) {
-		c.setMonitor(true)
-		c.ok()
-	}},
+var monitorSpec = &kv.Spec{Name: "monitor", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.Loading | kv.Stale | kv.NoMulti, Group: "server", Since: "1.0.0",
+	Complexity: "O(1)", Summary: "Streams the commands of the group's clients."}
+
+var monitorHandlers = []handler{{monitorSpec, startMonitor}}
+
+// startMonitor implements MONITOR. Each member shows the commands of its own clients, so the
+// client gets a monitor at every other member too.
+func startMonitor(c *client, args [][]byte) {
+	c.setMonitor(true)
+	if srv := c.server; c.unwatch == nil && c.mayAskGroup() {
+		c.unwatch = srv.router.WatchGroup(c.delegated(args), srv.speaksForGroup, func(line resp.Value) {
+			if line.Kind == resp.KindSimple {
+				c.Push(&push.Message{Body: resp.AppendValue(nil, line), Monitor: true})
+			}
+		})
+	}
+	c.ok()
 }
 
 // setMonitor starts or ends MONITOR for the client.
@@ -28,6 +40,11 @@ func (c *client) setMonitor(on bool) {
 		return
 	}
 	c.state.monitor = on
+	c.show()
+	if c.unwatch != nil {
+		c.unwatch()
+		c.unwatch = nil
+	}
 	srv := c.server
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -48,9 +65,25 @@ func (srv *Server) monitoring() []*client {
 
 // trace shows a command of the client to all monitors.
 func (c *client) trace(cmd *command) {
-	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 && !cmd.internal() {
-		c.server.trace(cmd.req.Command.DB, c.addr, cmd.shown())
+	if len(c.server.monitoring()) > 0 && cmd.refusal == "" && cmd.Spec.Flags&kv.Admin == 0 && !cmd.internal() && c.traces(cmd) {
+		c.server.trace(cmd.req.Command.DB, c.addr, cmd.shown(), false)
 	}
+}
+
+// traces reports whether this member is the one of its group that shows a command. That is the
+// member with the client's connection, or the leader for a command from outside the group.
+func (c *client) traces(cmd *command) bool {
+	req, view := &cmd.req, c.server.router.View()
+	switch {
+	case c.sentinel || c.greets(cmd):
+		return false
+	case c.forwarded:
+		return view.Leading && c.state.name != c.server.router.LinkName()
+	case cmd.handler != nil || c.forwards() || req.publishes() || req.fixed:
+		return true
+	}
+	d := view.Locate(&req.Prepared)
+	return d.Addr == "" || d.Applied && c.state.readOnly && !req.Write // after MOVED the client sends it again
 }
 
 // traceScripts shows the commands of this round's scripts to all monitors. That happens on
@@ -64,7 +97,7 @@ func (srv *Server) traceScripts(r *replica.Replica) {
 		work := 0
 		trace = func(db uint8, args [][]byte) {
 			if work < maxTraceWork {
-				work += srv.trace(db, "lua", args) + push.Overhead*monitors
+				work += srv.trace(db, "lua", args, node.StoreOf(r).TracesLogged()) + push.Overhead*monitors
 			}
 		}
 	}
@@ -77,8 +110,9 @@ const maxTraceWork = 1 << 20
 // maxTrace bounds a line of MONITOR in bytes.
 const maxTrace = 16 << 10
 
-// trace sends one line to all monitors, and returns its length. It never blocks.
-func (srv *Server) trace(db uint8, origin string, args [][]byte) int {
+// trace sends one line to all monitors, and returns its length. Other members get no line
+// that they make themselves from the log. It never blocks.
+func (srv *Server) trace(db uint8, origin string, args [][]byte, logged bool) int {
 	now := time.Now().UnixMicro()
 	line := fmt.Appendf(nil, "+%d.%06d [%d %s]", now/1e6, now%1e6, db, origin)
 	for _, arg := range args {
@@ -90,7 +124,9 @@ func (srv *Server) trace(db uint8, origin string, args [][]byte) int {
 	}
 	m := &push.Message{Body: append(line, "\r\n"...), Monitor: true}
 	for _, c := range srv.monitoring() {
-		c.Push(m)
+		if !logged || !c.shown.Load().member {
+			c.Push(m)
+		}
 	}
 	return len(line)
 }

@@ -15,6 +15,7 @@ import (
 type pause struct {
 	until time.Duration // uptime
 	all   bool          // otherwise only writes
+	wide  bool          // this member has passed the pause on to the others
 }
 
 func (p *pause) lasts(now time.Duration) bool { return p != nil && now < p.until }
@@ -35,19 +36,31 @@ func clientPause(c *client, args [][]byte) {
 		return
 	}
 	srv := c.server
-	srv.mu.Lock()
-	defer srv.mu.Unlock()
-	now := srv.node.Uptime()
-	next := pause{until: now + timeout, all: mode == "ALL"}
-	if old := srv.pause.Load(); old.lasts(now) {
-		next = pause{until: max(next.until, old.until), all: next.all || old.all}
+	wide := c.mayAskGroup() && srv.speaksForGroup()
+	if wide {
+		srv.router.AskGroup(c.delegated(args))
 	}
-	srv.pause.Store(&next)
+	srv.extendPause(pause{until: srv.node.Uptime() + timeout, all: mode == "ALL", wide: wide})
 	c.ok()
 }
 
-func clientUnpause(c *client, _ [][]byte) {
-	c.server.pause.Store(nil)
+func (srv *Server) extendPause(next pause) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	if old := srv.pause.Load(); old.lasts(srv.node.Uptime()) {
+		next = pause{until: max(next.until, old.until), all: next.all || old.all, wide: next.wide || old.wide}
+	}
+	srv.pause.Store(&next)
+}
+
+// clientUnpause implements CLIENT UNPAUSE. A deposed leader still ends the pause that it has
+// passed on.
+func clientUnpause(c *client, args [][]byte) {
+	srv := c.server
+	old := srv.pause.Swap(nil)
+	if c.mayAskGroup() && (srv.speaksForGroup() || old != nil && old.wide) {
+		srv.router.AskGroup(c.delegated(args))
+	}
 	c.ok()
 }
 
@@ -57,6 +70,8 @@ func (c *client) paused(cmd *command) bool {
 	p := c.server.pause.Load()
 	switch {
 	case p == nil || cmd.refusal != "" || c.server.node.Uptime() >= p.until:
+		return false
+	case c.sentinel || c.greets(cmd):
 		return false
 	case c.forwarded && cmd.handler == nil && cmd.req.publishes():
 		return false // another member has published it

@@ -5,16 +5,25 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/server/route"
+	"diskv/shard"
 )
 
 // routeHandlers implement DISKV.ROUTES. IDENTITY is a subcommand, because release 0.1
 // then refuses it with another error than Redis does.
 var routeHandlers = container(&kv.Spec{Name: "diskv.routes", Arity: -1, Flags: kv.AnyUser | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0",
-	Complexity: "O(N) where N is the number of members", Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, clusterSlots,
+	Complexity: "O(N) where N is the number of members", Summary: "Answers like CLUSTER SLOTS, also in a plain group."}, routes,
 	subcommand{name: "identity", arity: 2, flags: kv.NoAuth, since: "0.2.0", summary: "Names the group of the member, before a login.", run: identity, usage: []string{
 		"(no subcommand)", "    Return the members of each range of shards, the leader first.",
 		"IDENTITY", "    Return the cluster id and the place of this member."}},
 )
+
+// routes implements DISKV.ROUTES. It includes failed members, because the Go client knows a
+// group by its members, and the tools report on each of them.
+func routes(c *client, _ [][]byte) {
+	unexamined := func(shard.GroupID) route.GroupHealth { return nil }
+	c.reply(c.server.topologyWith(unexamined).appendSlots(nil, c.server))
+}
 
 // identity implements DISKV.ROUTES IDENTITY. It needs no login, so that a client can
 // recognise another store before it sends a password. It reveals no address.

@@ -50,9 +50,9 @@ func asSentinel(answer func(*sentinel) []byte) func(*client, [][]byte) {
 			return
 		}
 		s := &sentinel{server: srv, view: srv.router.View(), addrs: srv.router.OwnGroup().Servers, down: make(map[int]bool)}
-		for _, p := range srv.node.Peers() {
-			if !p.Connected {
-				s.down[int(p.Peer)] = true
+		for i, health := range srv.router.Health(shard.GroupID(srv.opts.Group)) {
+			if health == route.Failed {
+				s.down[i] = true
 			}
 		}
 		c.reply(answer(s))

@@ -12,6 +12,7 @@ import (
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/route"
 	"diskv/server/transport"
 	"diskv/shard"
 )
@@ -21,8 +22,9 @@ import (
 type topology struct {
 	config *shard.Config
 	// leaders are the known leaders by group. For a group without a known leader, the
-	// first member takes the place and redirects clients.
+	// first living member takes the place and redirects clients.
 	leaders map[shard.GroupID]int
+	health  map[shard.GroupID]route.GroupHealth
 	epoch   uint64
 	// leaderless means that the own group has no leader now. leaders then holds the
 	// last one.
@@ -34,12 +36,21 @@ type topology struct {
 //
 // As in Redis Cluster, a dead leader keeps its shards until another one takes over.
 // Some clients never ask again after a reply without an owner.
-func (srv *Server) topology() *topology {
+func (srv *Server) topology() *topology { return srv.topologyWith(srv.router.Health) }
+
+// topologyWith is like topology, with another source for the health of members.
+func (srv *Server) topologyWith(health func(shard.GroupID) route.GroupHealth) *topology {
 	v, own := srv.router.View(), srv.router.OwnGroup()
 	t := &topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int)}
 	t.epoch = t.config.Num
+	t.health = map[shard.GroupID]route.GroupHealth{own.ID: health(own.ID)}
 	for _, g := range t.config.Groups {
-		t.leaders[g.ID] = max(slices.Index(g.Servers, v.Leaders[g.ID]), 0)
+		if g.ID != own.ID {
+			t.health[g.ID] = health(g.ID)
+		}
+		if t.leaders[g.ID] = slices.Index(g.Servers, v.Leaders[g.ID]); t.leaders[g.ID] < 0 {
+			t.leaders[g.ID] = max(slices.Index(t.health[g.ID][:min(len(g.Servers), len(t.health[g.ID]))], route.Online), 0)
+		}
 	}
 	if v.HadLeader {
 		t.leaders[own.ID], t.leaderless = int(v.Leader), !v.Known
@@ -65,7 +76,7 @@ func (t *topology) order(g shard.Group, yield func(member int, leads bool)) {
 	}
 }
 
-// appendSlots appends the reply of CLUSTER SLOTS.
+// appendSlots appends the reply of CLUSTER SLOTS. It omits the replicas that cannot serve reads.
 func (t *topology) appendSlots(dst []byte, srv *Server) []byte {
 	var rows []byte
 	count := 0
@@ -75,17 +86,23 @@ func (t *topology) appendSlots(dst []byte, srv *Server) []byte {
 			continue
 		}
 		count++
-		rows = resp.AppendArray(rows, 2+len(g.Servers))
+		var members []int
+		t.order(g, func(member int, leads bool) {
+			if leads || t.health[g.ID].Of(member) == route.Online {
+				members = append(members, member)
+			}
+		})
+		rows = resp.AppendArray(rows, 2+len(members))
 		rows = resp.AppendInt(rows, int64(r.First))
 		rows = resp.AppendInt(rows, int64(r.Last))
-		t.order(g, func(member int, _ bool) {
+		for _, member := range members {
 			host, port := hostPort(g.Servers[member])
 			rows = resp.AppendArray(rows, 4)
 			rows = resp.AppendBulkString(rows, host)
 			rows = resp.AppendInt(rows, int64(port))
 			rows = resp.AppendBulkString(rows, srv.nodeID(g.ID, member))
 			rows = resp.AppendArray(rows, 0)
-		})
+		}
 	}
 	return append(resp.AppendArray(dst, count), rows...)
 }
@@ -112,7 +129,8 @@ func (t *topology) appendShards(dst []byte, srv *Server) []byte {
 			}
 			dst = resp.AppendMap(dst, 7)
 			for _, pair := range [][2]string{
-				{"id", srv.nodeID(g.ID, member)}, {"ip", host}, {"endpoint", host}, {"role", role}, {"health", "online"},
+				{"id", srv.nodeID(g.ID, member)}, {"ip", host}, {"endpoint", host}, {"role", role},
+				{"health", string(t.health[g.ID].Of(member))},
 			} {
 				dst = resp.AppendBulkString(dst, pair[0])
 				dst = resp.AppendBulkString(dst, pair[1])
@@ -145,8 +163,12 @@ func (t *topology) nodes(srv *Server) string {
 		if g == own && member == srv.opts.Index {
 			role, shown = "myself,"+role, true
 		}
+		link := "connected"
+		if t.health[g].Of(member) == route.Failed {
+			role, link = role+",fail", "disconnected"
+		}
 		host, port := hostPort(address)
-		fmt.Fprintf(&w, "%s %s:%d@%d %s %s 0 0 %d connected", srv.nodeID(g, member), host, port, port, role, master, t.epoch)
+		fmt.Fprintf(&w, "%s %s:%d@%d %s %s 0 0 %d %s", srv.nodeID(g, member), host, port, port, role, master, t.epoch, link)
 		for _, r := range rows {
 			w.WriteString(" " + r.String())
 		}
@@ -170,25 +192,28 @@ func (t *topology) nodes(srv *Server) string {
 	return w.String()
 }
 
-// info returns the reply of CLUSTER INFO.
+// info returns the reply of CLUSTER INFO. The failure of another group leaves the state ok, as
+// in a Redis without cluster-require-full-coverage.
 func (t *topology) info(srv *Server) string {
 	assigned, failed, nodes, size := 0, 0, 0, 0
-	rows := t.rows()
+	rows, stuck := t.rows(), false
 	for _, g := range t.config.Groups {
 		nodes += len(g.Servers)
 		for _, r := range rows[g.ID] {
 			shards := int(r.Last-r.First) + 1
 			assigned += shards
-			if t.leaderless && uint64(g.ID) == srv.opts.Group {
+			leaderless := t.leaderless && uint64(g.ID) == srv.opts.Group
+			if leaderless || t.health[g.ID].Of(t.leaders[g.ID]) == route.Failed {
 				failed += shards
 			}
+			stuck = stuck || leaderless
 		}
 		if len(rows[g.ID]) > 0 {
 			size++
 		}
 	}
 	state := "fail"
-	if assigned == shard.Count && failed == 0 {
+	if assigned == shard.Count && !stuck {
 		state = "ok"
 	}
 	return fmt.Sprintf("cluster_enabled:%d\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\n"+

@@ -115,6 +115,7 @@ func (srv *Server) stillLeads() bool {
 
 // usersVersion implements DISKV.USERS.
 func usersVersion(c *client, _ [][]byte) {
+	c.state.member = c.isMember()
 	srv, called := c.server, c.server.node.Uptime()
 	if srv.users.leading.Load() {
 		srv.confirmUsers(nil)

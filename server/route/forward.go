@@ -51,9 +51,9 @@ type forwardedCommand struct {
 // newForwardLinks returns the connections for forwarded commands. They begin with
 // DISKV.FORWARDED. So a wrong member answers MOVED instead of forwarding the command in
 // circles.
-func newForwardLinks() *outbound {
+func newForwardLinks(name string) *outbound {
 	o := newOutbound(resp.DefaultMaxReply)
-	o.greeting = [][][]byte{{[]byte("HELLO"), []byte("3")}, {[]byte("DISKV.FORWARDED")}}
+	o.greeting = [][][]byte{{[]byte("HELLO"), []byte("3"), []byte("SETNAME"), []byte(name)}, {[]byte("DISKV.FORWARDED")}}
 	o.maxIdle = maxIdleForwardLinks
 	return o
 }

@@ -76,7 +76,7 @@ func forwardTo(t *testing.T, leader string, lines ...string) (replies []string) 
 	t.Helper()
 	rt := &Router{
 		node: &node.Node{}, opts: &config.Options{Replica: replica.Options{RequestTimeout: time.Minute}},
-		sessions: newOnceSessions(), forwardLinks: newForwardLinks(),
+		sessions: newOnceSessions(), forwardLinks: newForwardLinks(LinkPrefix),
 	}
 	defer rt.forwardLinks.close()
 	rt.view.Store(&View{following: true, LeaderAddr: leader})

@@ -37,6 +37,7 @@ type Router struct {
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
 	masters      atomic.Uint64            // see Masters
+	health       healthRecords
 
 	levelAsked time.Time // used by followLevel only
 
@@ -53,10 +54,11 @@ type Router struct {
 func New(n *node.Node, addr string) *Router {
 	rt := &Router{
 		node: n, opts: n.Options(), addr: addr, sessions: newOnceSessions(),
-		forwardLinks: newForwardLinks(), errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
+		errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
 		reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
-	rt.relays.links, rt.relays.byAddr = newForwardLinks(), make(map[string]*relay)
+	rt.forwardLinks = newForwardLinks(rt.LinkName())
+	rt.relays.links, rt.relays.byAddr = newForwardLinks(rt.LinkName()), make(map[string]*relay)
 	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks, rt.relays.links} {
 		links.present = rt.present
 	}
@@ -96,6 +98,7 @@ func (rt *Router) Start() {
 	})
 	if rt.opts.Service != paxos.ServicePlain {
 		rt.every(leadersInterval, rt.findLeaders)
+		rt.every(healthInterval, rt.examineGroups)
 		rt.every(firstLevelInterval, rt.followLevel)
 	}
 	if rt.opts.Service == paxos.ServiceSharded {

@@ -1,0 +1,103 @@
+package redis
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/server/route"
+)
+
+// memberHandlers implement DISKV.MEMBER, with which members ask each other about matters
+// outside the state. Release 0.1 refuses it, and then counts as a member without an answer.
+var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
+	Complexity: "O(N) where N is the number of connections", Summary: "Answers another member."}, nil,
+	subcommand{name: "for", arity: -5, since: "0.2.0", summary: "Applies CLIENT or MONITOR to this member's clients.", run: membersOnly(actFor), usage: []string{
+		"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
+	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
+		"HEALTH", "    Return the group, and at a leader the health of each member."}},
+)
+
+func membersOnly(run func(*client, [][]byte)) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		if !c.isMember() {
+			c.fail(errNoMember)
+			return
+		}
+		c.state.member = true
+		run(c, args)
+	}
+}
+
+func memberHealth(c *client, _ [][]byte) { c.out = c.server.router.AppendVerdict(c.out) }
+
+// fromMember reports whether a member has opened the connection. Any goroutine may call it.
+func (c *client) fromMember() bool {
+	s := c.shown.Load()
+	return s.link || s.member || c.isMember() && strings.HasPrefix(s.name, route.LinkPrefix)
+}
+
+// greets reports whether a command is the first one on the link of a member.
+func (c *client) greets(cmd *command) bool {
+	return cmd.Spec.Flags&kv.NoAuth != 0 && c.isMember() && strings.HasPrefix(string(cmd.Args[len(cmd.Args)-1]), route.LinkPrefix)
+}
+
+// mayAskGroup reports whether commands of this client may reach the clients of other members.
+// A login in doubt reaches only this member.
+func (c *client) mayAskGroup() bool {
+	return !c.forwarded && !c.sentinel && !c.server.opts.Single() && !c.server.opts.Shardmaster() && c.settle() == nil
+}
+
+// speaksForGroup reports whether a pause or a monitor at this member covers all members. Clients
+// of a cluster expect that of a master only. Any goroutine may call it.
+func (srv *Server) speaksForGroup() bool {
+	return srv.opts.Service == paxos.ServicePlain || srv.router.View().Leading
+}
+
+// delegated returns the command with which another member acts for this client.
+func (c *client) delegated(args [][]byte) [][]byte {
+	return slices.Concat(arguments("DISKV.MEMBER", "FOR", c.state.userName(), strconv.FormatUint(c.state.userBorn, 10)), args)
+}
+
+// askOthers has the other members of a plain group run a command on their clients, because
+// such a group appears as one server. It returns the replies.
+func (c *client) askOthers(args [][]byte) []resp.Value {
+	if c.server.opts.Service != paxos.ServicePlain || !c.mayAskGroup() {
+		return nil
+	}
+	return c.server.router.AskGroup(c.delegated(args))
+}
+
+// actFor implements DISKV.MEMBER FOR. It checks the user's permission again, because the other
+// member's copy of the users may be outdated.
+func actFor(c *client, args [][]byte) {
+	r, refusal := c.table.Resolve(args[4:])
+	born, err := strconv.ParseUint(string(args[3]), 10, 64)
+	if !c.forwarded || err != nil || refusal != "" || r.Named != clientSpec && r.Named != monitorSpec || r.Spec.Flags&kv.Admin == 0 {
+		c.fail("ERR DISKV.MEMBER FOR needs the link of a member, a user, its birth, and MONITOR or a CLIENT command of operators")
+		return
+	}
+	permitted := func(users *roster) bool {
+		u := users.Named(string(args[2]))
+		return users.loaded && u != nil && kv.BirthOf(u) == born && r.Spec.Check(u, r.Args, kv.NewMatcher(checkWork)).Reason == acl.Allowed
+	}
+	if !permitted(c.server.roster()) {
+		c.server.syncUsers() // the leader may just have granted the permission
+	}
+	switch users := c.server.roster(); {
+	case !permitted(users):
+		c.fail("NOPERM this member's users do not allow the command")
+	case c.gone(): // the other member has given up, and this command may have overtaken a later one
+		c.quit = true
+	case r.Named == monitorSpec:
+		c.state.link = false                          // the connection now carries messages
+		c.become(users, users.Named(string(args[2]))) // and ends with its user
+		fallthrough
+	default:
+		c.table.handlers[r.Spec].run(c, r.Args)
+	}
+}

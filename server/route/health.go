@@ -1,0 +1,210 @@
+package route
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/replica"
+	"diskv/shard"
+)
+
+// Health is the condition of a member, in the words of CLUSTER SHARDS. It only advises
+// clients, and no decision about a command depends on it.
+type Health string
+
+// The values of Health.
+const (
+	Online  Health = "online"
+	Loading Health = "loading" // the member recovers from a lost disk
+	Failed  Health = "fail"
+)
+
+// GroupHealth has the health of a group's members, by index. It never changes.
+type GroupHealth []Health
+
+// Of returns the health of a member. An unexamined member counts as online.
+func (g GroupHealth) Of(member int) Health {
+	if member < len(g) {
+		return g[member]
+	}
+	return Online
+}
+
+// healthRecords hold the latest answers of leaders about their members. Only a leader hears
+// every member regularly, so its verdict holds for all who ask.
+type healthRecords struct {
+	others atomic.Pointer[map[shard.GroupID]examination] // replaced by examineGroups
+
+	mu    sync.Mutex // held during a question, so that callers share it
+	asked time.Time
+	own   GroupHealth // nil: the leader has not answered
+}
+
+// examination is the result of one round of questions to another group.
+type examination struct {
+	health GroupHealth
+	silent []bool // by member; nil if the leader has answered
+}
+
+const (
+	// minFailAfter is the shortest silence after which a connected member has failed.
+	minFailAfter = 2 * time.Second
+	// healthInterval is the time between two examinations of the other groups.
+	healthInterval = 500 * time.Millisecond
+	// examineTimeout limits the wait for a member of another group.
+	examineTimeout = 900 * time.Millisecond
+	// ownHealthTimeout limits a client's wait for the leader's verdict, and the age of that verdict.
+	ownHealthTimeout = 200 * time.Millisecond
+)
+
+var askHealth = [][]byte{[]byte("DISKV.MEMBER"), []byte("HEALTH")}
+
+// Health returns the health of a group's members. For its own group a follower asks the
+// leader, and without an answer relies on its connections.
+func (rt *Router) Health(group shard.GroupID) GroupHealth {
+	if group != rt.View().group {
+		return rt.health.examined(group).health
+	}
+	if verdict := rt.leadersVerdict(); verdict != nil {
+		return verdict
+	}
+	health, _ := rt.observedHealth()
+	return health
+}
+
+func (h *healthRecords) examined(group shard.GroupID) examination {
+	if all := h.others.Load(); all != nil {
+		return (*all)[group]
+	}
+	return examination{}
+}
+
+// leadersVerdict returns the health of this group according to another member that leads it,
+// or nil.
+func (rt *Router) leadersVerdict() GroupHealth {
+	h, v := &rt.health, rt.View()
+	if !v.following {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.asked) >= ownHealthTimeout {
+		h.own = readVerdict(rt.QueryLeader(ownHealthTimeout, askHealth), v.group, len(rt.opts.Peers))
+		if rt.opts.Index < len(h.own) && h.own[rt.opts.Index] == Failed {
+			h.own[rt.opts.Index] = Online // no node of Redis calls itself failed
+		}
+		h.asked = time.Now()
+	}
+	return h.own
+}
+
+// observedHealth returns the health of this group from this member's own observations.
+func (rt *Router) observedHealth() (health GroupHealth, leading bool) {
+	var s replica.Status
+	_ = rt.node.Do(func(r *replica.Replica) { s = r.Status() })
+	v, failAfter := rt.View(), max(minFailAfter, rt.opts.Replica.ElectionTimeout)
+	health = slices.Repeat(GroupHealth{Online}, len(rt.opts.Peers))
+	for i, disk := range s.Disks {
+		silent := !disk.Heard || disk.Silence > failAfter
+		switch {
+		case silent && i < len(s.Members) && s.Members[i].Silence > failAfter:
+			health[i] = Failed
+		case silent && v.HadLeader && i == int(v.Leader):
+			health[i] = Failed // a follower expects messages only from its leader
+		case disk.Lost:
+			health[i] = Loading
+		}
+	}
+	for _, p := range rt.node.Peers() {
+		if !p.Connected && !p.Receiving {
+			health[p.Peer] = Failed
+		}
+	}
+	return health, s.Members != nil
+}
+
+// AppendVerdict appends the reply to DISKV.MEMBER HEALTH: the group, and at a leader the
+// health of each member.
+func (rt *Router) AppendVerdict(dst []byte) []byte {
+	health, leading := rt.observedHealth()
+	if !leading {
+		health = nil
+	}
+	dst = resp.AppendInt(resp.AppendArray(dst, 1+len(health)), int64(rt.opts.Group))
+	for _, h := range health {
+		dst = resp.AppendBulkString(dst, string(h))
+	}
+	return dst
+}
+
+// readVerdict returns the health in a reply of [Router.AppendVerdict]. It returns nil unless
+// the reply is from the leader of the expected group.
+func readVerdict(reply resp.Value, group shard.GroupID, members int) (health GroupHealth) {
+	if len(reply.Elems) != 1+members || reply.Elems[0].Int != int64(group) {
+		return nil
+	}
+	for _, e := range reply.Elems[1:] {
+		h := Health(e.Str)
+		if h != Online && h != Loading && h != Failed {
+			return nil
+		}
+		health = append(health, h)
+	}
+	return health
+}
+
+// examineGroups learns the health of all other groups, in parallel.
+func (rt *Router) examineGroups(ctx context.Context) {
+	v := rt.View()
+	if v.Placed == nil {
+		return
+	}
+	results := make([]examination, len(v.Placed.Groups))
+	var asking sync.WaitGroup
+	for i, g := range v.Placed.Groups {
+		if g.ID != v.group {
+			asking.Go(func() { results[i] = rt.examine(ctx, g, v.Leaders[g.ID]) })
+		}
+	}
+	asking.Wait()
+	all := make(map[shard.GroupID]examination)
+	for i, g := range v.Placed.Groups {
+		all[g.ID] = results[i]
+	}
+	rt.health.others.Store(&all)
+}
+
+// examine asks the leader of a group for its verdict. Without one, as from release 0.1, it asks
+// every member. A member has then failed if it misses two rounds in a row.
+func (rt *Router) examine(ctx context.Context, g shard.Group, leader string) examination {
+	ask := func(addr string) (verdict GroupHealth, silent bool) {
+		ctx, cancel := context.WithTimeout(ctx, examineTimeout)
+		defer cancel()
+		reply, err := rt.queryLinks.call(ctx, addr, askHealth)
+		stranger := len(reply.Elems) > 0 && reply.Elems[0].Int != int64(g.ID)
+		return readVerdict(reply, g.ID, len(g.Servers)), err != nil || stranger
+	}
+	if leader != "" {
+		if verdict, _ := ask(leader); verdict != nil {
+			return examination{health: verdict}
+		}
+	}
+	now := examination{health: make(GroupHealth, len(g.Servers)), silent: make([]bool, len(g.Servers))}
+	var asking sync.WaitGroup
+	for i, addr := range g.Servers {
+		asking.Go(func() { _, now.silent[i] = ask(addr) })
+	}
+	asking.Wait()
+	before := rt.health.examined(g.ID)
+	for i, silent := range now.silent {
+		now.health[i] = Online
+		if silent && (before.health.Of(i) == Failed || i < len(before.silent) && before.silent[i]) {
+			now.health[i] = Failed
+		}
+	}
+	return now
+}
