@@ -63,6 +63,14 @@ func (p *Prepared) WordsWithDatabase() [][]byte {
 	return append([][]byte{[]byte("DISKV.DB"), strconv.AppendUint(nil, uint64(p.Command.DB), 10)}, p.Words()...)
 }
 
+// NeedsLeader reports whether a query depends on the memory of one process, like a cursor of SCAN.
+func (p *Prepared) NeedsLeader() bool {
+	if p.transaction != nil {
+		return !p.Write && slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec.Flags&keepsCursors != 0 })
+	}
+	return p.spec != nil && p.spec.Flags&keepsCursors != 0
+}
+
 // Reads returns the keys that the command only reads. A client may cache the reply until
 // one of them changes, unless loose is set. A loose reply also depends on other keys, or
 // may be an old one of a session.

@@ -10,6 +10,9 @@ import (
 	"diskv/shard"
 )
 
+// keepsCursors marks a command whose cursors only the answering process knows.
+const keepsCursors Flags = 1 << 49
+
 // Limits of one SCAN, so that it does not delay other commands.
 const (
 	scanDefaultCount = 10

@@ -74,7 +74,7 @@ func (e *session) size() int64 { return int64(len(e.reply)+len(e.owner)) + sessi
 //  3. A remembered operation gets its reply. No later check may refuse it now, if
 //     none did when it was executed.
 //  4. A new operation is executed. The group remembers it only if no check
-//     refused it.
+//     refused it, or if a member's session got a refusal that depends on the state.
 func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string) []byte {
 	s.work += workKey
 	now := s.sessionNow()
@@ -110,7 +110,10 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 	start := len(dst)
 	dst, executed := s.execute(dst, cmd, a, refusal)
 	reply := dst[start:]
-	if !executed || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
+	// A member repeats a whole pipeline after a lost reply. A command that the state has refused
+	// must then stay refused, or it would run after the later ones.
+	final := executed || cmd.Owner == OwnedByMembers && refusal == ""
+	if !final || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
 		return dst
 	}
 	if !known {

@@ -67,6 +67,9 @@ func (p *Prepared) Wait() Wait {
 	return w
 }
 
+// Refundable reports whether [Wait.Refund] undoes the command completely.
+func (w *Wait) Refundable() bool { return w.source.kind != TypeStream && w.target == nil }
+
 // Refund returns the command that puts the elements of a reply back, for a client that has
 // gone. It returns nil if they are still in the state, as after BLMOVE and XREADGROUP.
 func (w *Wait) Refund(reply resp.Value) (args [][]byte) {

@@ -36,6 +36,7 @@ var (
 	testVector  = Vector{{Epoch: 0, Nonce: 0xaaaaaaaaaaaaaaaa}, {Epoch: 1, Nonce: 0x1111111111111111}}
 	testBallot  = Ballot{Round: 3, Replica: 2}
 	otherBallot = Ballot{Round: 0x0102030405060708, Replica: 6}
+	testStream  = Stream{Ballot: testBallot, Origin: 0x3333, Round: 2, Seq: 1}
 	testHolding = Holding{Boot: 4, BootID: 0x2222222222222222, Last: 9, Promised: testBallot}
 )
 
@@ -43,6 +44,7 @@ const (
 	hexBallot  = "0300000000000000 02 // ballot 3.2\n"
 	hexOther   = "0807060504030201 06 // another ballot\n"
 	hexHolding = "0400000000000000 2222222222222222 0900000000000000 // boot, boot id, last slot\n" + hexBallot
+	hexStream  = hexBallot + "3333000000000000 0200000000000000 0100000000000000 // origin, round, seq\n"
 	hexDigest  = "d0000000000000000000000000000000000000000000000000000000000000df // digest\n"
 )
 
@@ -163,6 +165,25 @@ var goldenMessages = []struct {
 	` + hexBallot + `
 		05000000 01000000 61 // replies
 	`},
+	{"18", Requests{Stream: testStream, List: []Request{
+		{Kind: RequestFirst, Command: []byte("a")}, {Kind: RequestWait, Wait: 4, Fence: 5, Ticket: 6, Command: []byte("b")},
+	}}, false, hexStream + `
+		02000000       // requests
+		01 01000000 61 // first command of a pipeline
+		03 0400000000000000 0500000000000000 0600000000000000 01000000 62 // wait, its fence and ticket
+	`},
+	{"19", Notices{Stream: testStream, Ended: true, List: []Notice{{Kind: NoticeLeft, Wait: 4, Ticket: 6, Reply: []byte("r")}}}, false, hexStream + `
+		01       // ended
+		01000000 // notices
+		02 0400000000000000 0600000000000000 01000000 72 // left, wait, ticket, reply
+	`},
+	{"1a", ReadRequest{Ballot: testBallot, ID: 7, Settle: true}, true, hexBallot + `0700000000000000 01 // id, settle`},
+	{"1b", ReadIndex{ReadRequest{Ballot: testBallot, ID: 7}, 9, 3}, false, hexBallot + `
+		0700000000000000 00 // id, settle
+		0900000000000000    // slot
+		0300000000000000    // log time
+	`},
+	{"1c", Samples{List: []byte("s")}, false, `01000000 73`},
 }
 
 func goldenEnvelope(m Message, withVector bool) Envelope {
@@ -203,7 +224,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindReceipt), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindSamples), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {

@@ -44,6 +44,9 @@ type Options struct {
 	// rolled back. Default 24 h.
 	UpgradeDelay time.Duration
 
+	// LeaderOnly makes a follower serve no requests, as if it lagged. Tests set it.
+	LeaderOnly bool
+
 	// IdleTime is the time without a new record after which a replica takes a
 	// snapshot for a smaller log. That log is larger than a quarter of the data
 	// and than 2 KiB. Default 250 ms.

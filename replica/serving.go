@@ -33,7 +33,7 @@ func (r *Replica) Serves() bool {
 	if r.leading {
 		return true
 	}
-	return r.pace.prompt && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && r.snapshots.incoming == nil &&
+	return r.pace.prompt && !r.opts.LeaderOnly && r.Numbers() && !r.HasLostDisk() && r.digests.reload == nil && r.snapshots.incoming == nil &&
 		!r.lacksRoom(r.reports.of[r.id.Index].Report)
 }
 

@@ -116,8 +116,9 @@ func TestUnknownOutcomeEndsAForwardedConnection(t *testing.T) {
 	g := steadyGroup(t, 2, func(o *server.Options) { o.Replica.RequestTimeout = 50 * time.Millisecond })
 	c := g.dial(g.leader())
 	require.Equal(t, "OK", c.do("DISKV.FORWARDED"))
+	require.Eventually(t, func() bool { return g.dial(g.leader()).do("SET k 0") == "OK" }, patience, time.Millisecond)
 	g.stop(g.follower())
 	reply := c.do("SET k 1")
-	require.Regexp(t, "UNKNOWNRESULT|TRYAGAIN", reply) // on a slow disk the write may get no slot in time
+	require.Contains(t, reply, "-UNKNOWNRESULT")
 	c.requireClosed()
 }

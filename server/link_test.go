@@ -62,7 +62,7 @@ func TestSessionsBelongToTheirUsersAtEveryMember(t *testing.T) {
 
 func TestSessionsOfMembersBelongToNoUser(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 2, secured)
+	g := steadyGroup(t, 2, secured, lagging)
 	root, forwarded := g.logIn(g.leader(), firstPassword), g.logIn(g.follower(), firstPassword)
 	large := strings.Repeat("v", 2*kv.MaxSessionReply)
 	require.Equal(t, "OK", forwarded.args("SET", "k", large))

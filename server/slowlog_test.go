@@ -45,7 +45,7 @@ func TestSlowlogKeepsTheNewestSlowCommands(t *testing.T) {
 
 func TestSlowlogNamesTheStages(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
+	g := steadyGroup(t, 3, lagging)
 	stagesOf := func(member int, command string) (slowest string, us map[string]int64) {
 		c := g.dial(member)
 		require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))

@@ -54,7 +54,7 @@ func TestOutdatedMemberGrantsNoRights(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g, target := steadyGroup(t, 3, secured, inproc.Supporting(c.level)), startOnPort(t)
+			g, target := steadyGroup(t, 3, secured, lagging, inproc.Supporting(c.level)), startOnPort(t)
 			f, root := g.impatient(), g.logIn(g.leader(), firstPassword)
 			require.Equal(t, []string{"OK", "OK", "OK"}, root.pipeline("SET secret v", "ACL SETUSER fired on >pw ~* +@all", "ACL SETUSER other on"))
 			host, port, err := net.SplitHostPort(target.nodes[0].Addr())

@@ -39,7 +39,6 @@ func requireOldReplies(t *testing.T, c *conn) {
 	require.Equal(t, "0", c.do("CLUSTER COUNTKEYSINSLOT 1"))
 	require.Contains(t, c.do("HELLO"), `"mode" "standalone" "role" "replica"`)
 	require.Contains(t, c.text("INFO replication"), "role:slave\r\nmaster_host:")
-	require.Contains(t, c.do("WAIT 1 0"), "-ERR WAIT cannot be used with replica instances.")
 }
 
 func TestEveryMemberIsOneStandaloneServer(t *testing.T) {
@@ -58,13 +57,16 @@ func TestEveryMemberIsOneStandaloneServer(t *testing.T) {
 	require.Equal(t, "OK", follower.do("CONFIG SET standalone-replies no"))
 	require.Eventually(t, func() bool { return strings.Contains(follower.text("INFO"), "role:slave") }, patience, time.Millisecond)
 	requireOldReplies(t, follower)
+	require.Regexp(t, "^[12]$", follower.do("WAIT 1 0"))
 	require.Contains(t, leader.text("INFO replication"), "slave0:ip=")
 }
 
 func TestGroupOfTheFirstReleaseKeepsItsReplies(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, withForwarding, inproc.Supporting(release.First))
-	requireOldReplies(t, g.dial(g.follower()))
+	c := g.dial(g.follower())
+	requireOldReplies(t, c)
+	require.Contains(t, c.do("WAIT 1 0"), "-ERR WAIT cannot be used with replica instances.")
 }
 
 func TestStandaloneFollowerAnswersWait(t *testing.T) {

@@ -304,7 +304,7 @@ func TestLeaderChangeInvalidatesAllKeys(t *testing.T) {
 // values.
 func TestUntrackableReadsAreInvalidatedAtOnce(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, forwarding)
+	g := steadyGroup(t, 3, lagging)
 	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
 	c := g.tracked(g.follower(), "")
 	for range 20 {
@@ -382,7 +382,7 @@ func TestInvalidationDoesNotWaitForSlowClient(t *testing.T) {
 // This member does not know the keys that the leader has read for the transaction.
 func TestForwardedTransactionsAreNotCached(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, forwarding)
+	g := steadyGroup(t, 3, lagging)
 	other := g.dial(g.leader())
 	require.Equal(t, "OK", other.do("SET k v"))
 	c := g.tracked(g.follower(), "")

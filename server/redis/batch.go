@@ -121,10 +121,6 @@ const maxHeld = 64 << 20
 func (b *batch) submit(r *replica.Replica) {
 	b.left, b.replyBytes = len(b.reqs), 0
 	srv := b.client.server
-	if b.kind == writes && srv.waiters.Draining() {
-		srv.held = append(srv.held, b.client.submit)
-		return
-	}
 	unsent := &srv.unsent
 	if b.held > 0 && unsent.overdrawn() {
 		unsent.parked = append(unsent.parked, b)
@@ -137,6 +133,7 @@ func (b *batch) submit(r *replica.Replica) {
 	}
 	for i := range b.reqs {
 		req := &b.reqs[i]
+		req.outcome = 0
 		if req.tracked && !req.loose && !req.Spec.RunsScript() { // the store reports the other reads
 			for _, key := range req.keys[:len(req.keys)-req.FinalReads()] {
 				b.client.server.tracking.Note(b.tracker, key)
@@ -144,17 +141,24 @@ func (b *batch) submit(r *replica.Replica) {
 		}
 		switch {
 		case b.kind == writes && i == 0:
-			r.Propose(req, req.encoded)
+			r.Submit(req, req.encoded)
 		case b.kind == writes:
-			r.ProposeNext(req, req.encoded)
+			r.SubmitNext(req, req.encoded)
 		case b.kind == staleReads:
 			r.ReadStale(req, req.encoded, &b.allow)
 		default:
-			r.ReadWithin(req, req.encoded, &b.allow)
+			b.client.query(r, req, req.encoded, &b.allow)
 		}
-		if b.kind == writes {
-			srv.waiters.Proposed(&req.Prepared, i == len(b.reqs)-1)
-		}
+	}
+}
+
+// query passes a linearizable read to the replica. A client that gets redirects has no use for
+// a follower's answer, which may wait for an election.
+func (c *client) query(r *replica.Replica, t replica.Token, q []byte, allow *replica.Allowance) {
+	if c.forwards() {
+		r.ReadHere(t, q, allow)
+	} else {
+		r.ReadWithin(t, q, allow)
 	}
 }
 

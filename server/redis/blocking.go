@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"math"
@@ -23,11 +22,13 @@ type blockingCall struct {
 	client *client
 	req    *request
 	wait   kv.Wait
+	db     uint8
 	words  [][]byte // as the client sent them
 
 	ctx          context.Context //nolint:containedctx // lasts as long as the call
 	cancel       context.CancelCauseFunc
-	stopWatching func() // nil until the command has blocked
+	stopWatching func() // nil until the command has blocked or is late; see watch
+	shown        bool   // other clients see it as blocked
 
 	served    atomic.Bool   // this member has the reply
 	done      chan struct{} // closed when the reply is in the client's output
@@ -75,11 +76,16 @@ func (c *client) waits(cmd *command) bool {
 // block answers a command that may wait.
 func (c *client) block(req *request) {
 	c.ordinary = 0
-	if c.finishBatch(); c.quit {
+	c.finishBatch()
+	if c.quit {
+		return
+	}
+	if c.halts(req) {
+		c.reject(req, c.halt.refusal)
 		return
 	}
 	c.last.Store(&req.Spec.Name)
-	b := &blockingCall{client: c, req: req, wait: req.Wait(), words: req.Command.Args, done: make(chan struct{})}
+	b := &blockingCall{client: c, req: req, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{})}
 	b.Blocking = route.Blocking{Prepared: &req.Prepared, Ticket: c.nextWait.ticket, Blocked: b.blocked}
 	if c.nextWait.timeout > 0 {
 		b.wait.Timeout = c.nextWait.timeout
@@ -93,6 +99,8 @@ func (c *client) block(req *request) {
 	reply, refusal := b.run()
 	if b.stopWatching != nil {
 		b.stopWatching()
+	}
+	if b.shown {
 		defer c.blocking.Store(nil)
 		c.setBlocked(false)
 		req.begun = c.server.node.Uptime() // waiting is no latency
@@ -110,11 +118,14 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 	c, srv := b.client, b.client.server
 	for b.ctx.Err() == nil {
 		switch d := srv.router.Await(b.Prepared); {
-		case d.Here:
+		case b.waitsHere(d):
 			reply, refusal = b.waitHere()
 		case !c.forwardsTo(d):
 			refusal = redirect(b.req, d)
 		default:
+			if d.Soon {
+				b.watch()
+			}
 			c.wroteAway = c.wroteAway || b.Write
 			if v, ok := srv.router.ForwardBlocking(b.ctx, &b.Blocking); ok {
 				reply, b.req.away = resp.AppendValue(nil, v), true
@@ -136,9 +147,11 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 func (b *blockingCall) blocked(ticket int64, ids []byte) {
 	c := b.client
 	b.Ticket = ticket
-	if b.Pin(ids); b.stopWatching != nil {
+	b.Pin(ids)
+	if b.shown {
 		return
 	}
+	b.shown = true
 	if c.nextWait.timeout > 0 {
 		c.out = resp.AppendBulk(resp.AppendInt(resp.AppendPush(c.out, 2), ticket), ids)
 	}
@@ -147,7 +160,21 @@ func (b *blockingCall) blocked(ticket int64, ids []byte) {
 		b.cancel(errClientGone)
 	}
 	c.setBlocked(true)
-	b.stopWatching = c.input.watchEnd(func() { b.cancel(errClientGone) })
+	b.watch()
+}
+
+// watch cancels the call when its client leaves. A call that is answered at once needs no watch,
+// and also serves a client that has only closed its sending side.
+func (b *blockingCall) watch() {
+	if b.stopWatching == nil {
+		b.stopWatching = b.client.input.watchEnd(func() { b.cancel(errClientGone) })
+	}
+}
+
+// waitsHere reports whether this member runs the wait. A follower never reads stale data for it.
+func (b *blockingCall) waitsHere(d route.Destination) bool {
+	d.Applied = false
+	return b.client.runsHere(b.req, d)
 }
 
 // finish gives the client its reply; nil means that the call was cancelled.
@@ -155,7 +182,7 @@ func (b *blockingCall) finish(reply []byte) {
 	c, req := b.client, b.req
 	switch cause := context.Cause(b.ctx); {
 	case reply != nil && b.stopWatching != nil && !c.forwarded && c.gone():
-		b.refund(reply)
+		c.server.serving.Go(func() { b.refund(reply) })
 		c.quit = true
 		return
 	case reply != nil:
@@ -177,30 +204,6 @@ func (b *blockingCall) finish(reply []byte) {
 	if c.tracks(b.Prepared) {
 		keys, _ := b.Reads()
 		c.untracked(keys)
-	}
-}
-
-// refund puts elements back that the group has popped while their client was leaving.
-func (b *blockingCall) refund(reply []byte) {
-	c, srv := b.client, b.client.server
-	popped, _ := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply()
-	args := b.wait.Refund(popped)
-	if args == nil {
-		return
-	}
-	p, outcome := kv.Prepare(args)
-	p.Command.DB, p.Command.Databases, p.Command.User = b.Command.DB, b.Command.Databases, kv.Member
-	switch before := len(c.out); {
-	case outcome != nil:
-	case srv.router.View().Locate(&p).Here: // a single node with a password cannot forward to itself
-		c.enqueue(&request{Prepared: p, begun: srv.node.Uptime()}, writes)
-		c.finishBatch()
-		c.out, outcome = c.out[:before], c.out[before:]
-	default:
-		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { outcome = resp.AppendValue(nil, v) })
-	}
-	if isError(outcome) {
-		srv.node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", c.addr, "error", errorText(outcome))
 	}
 }
 

@@ -49,6 +49,7 @@ type client struct {
 	batch     batch
 	submit    node.Input // submits batch
 	forwarded bool       // another member forwards the client's commands
+	halt      halt
 	refusing  bool       // see refuseWrite
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	wroteAway bool       // another member has executed writes of this connection
@@ -117,7 +118,11 @@ func (c *client) serve() {
 	defer c.input.close()
 	for !c.quit {
 		if !c.peek() {
-			if c.finishBatch(); !c.flush() || c.quit {
+			c.finishBatch()
+			if c.awaitPipeline() {
+				continue
+			}
+			if !c.flush() || c.quit {
 				return
 			}
 			if c.ordinary++; c.ordinary > lendAfter && c.lendable() {
@@ -154,7 +159,8 @@ func (c *client) endPushes() {
 // lendable reports whether a poller can serve the client in its present state.
 func (c *client) lendable() bool {
 	return c.login.user != nil && !c.reader.Partial() && len(c.input.ahead) == 0 && len(c.server.monitoring()) == 0 &&
-		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && !c.subscribed() && c.mute == muteNothing && !c.loan.recalled.Load()
+		c.tx.bytes == 0 && !c.tx.open && c.tracker == nil && !c.subscribed() && c.mute == muteNothing && c.halt.refusal == "" &&
+		!c.loan.recalled.Load()
 }
 
 // peek reports whether next holds a command. It takes one from the arrived bytes if

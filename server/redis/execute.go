@@ -1,12 +1,14 @@
 package redis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -18,10 +20,20 @@ func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
 		c.permitted(cmd) && !req.publishes() && !c.waits(cmd) &&
-		view.Locate(&req.Prepared).Here && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
+		c.halt.refusal == "" && c.runsHere(req, view.Locate(&req.Prepared)) && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
 }
 
-// kindHere returns the kind of the request's batch at a leader.
+// runsHere reports whether this member executes a request and answers it from its own state.
+func (c *client) runsHere(req *request, d route.Destination) bool {
+	return d.Here || d.Own && !c.forwarded && !req.NeedsLeader() && !c.readsStale(req, d)
+}
+
+// readsStale reports whether a follower answers a request without asking the leader.
+func (c *client) readsStale(req *request, d route.Destination) bool {
+	return d.Applied && c.state.readOnly && !req.Write && !c.watching(req)
+}
+
+// kindHere returns the kind of the batch for a request that runs here.
 func (req *request) kindHere() batchKind {
 	if req.Write {
 		return writes
@@ -44,7 +56,7 @@ func (c *client) execute(cmd *command) {
 	if req.publishes() && c.publishHere(req) {
 		return
 	}
-	if !d.Here {
+	if !c.runsHere(req, d) {
 		c.elsewhere(req, d)
 	} else if refusal := c.refuseWrite(req); refusal != "" {
 		c.refusing = c.forwarded
@@ -58,7 +70,7 @@ func (c *client) execute(cmd *command) {
 func (c *client) elsewhere(req *request, d route.Destination) {
 	c.ordinary = 0
 	switch {
-	case d.Applied && c.state.readOnly && !req.Write && !c.watching(req):
+	case c.readsStale(req, d):
 		c.enqueue(req, staleReads)
 	case req.fixed && c.answerFixed(req):
 	case c.forwardsTo(d):
@@ -84,8 +96,16 @@ func redirect(req *request, d route.Destination) string {
 // tooFull returns the error for a growing write while disk space is low, and otherwise an
 // empty string.
 func (srv *Server) tooFull(req *request) string {
+	if !req.Grows || !req.Write || req.Command.Purpose == kv.ForRefund {
+		return ""
+	}
+	return srv.noRoom()
+}
+
+// noRoom returns the error for growing writes while disk space is low, or "".
+func (srv *Server) noRoom() string {
 	member, low := srv.node.LowDisk()
-	if !low || !req.Grows || !req.Write {
+	if !low {
 		return ""
 	}
 	disk := srv.opts.Dir
@@ -104,11 +124,15 @@ func (c *client) reject(req *request, refusal string) {
 	c.fail(refusal)
 }
 
-// enqueue adds a request to this batch or to the next one.
+// enqueue adds a request to this batch or to the next one, unless its pipeline has halted.
 func (c *client) enqueue(req *request, kind batchKind) {
-	for !c.batch.add(req, kind) {
+	for !c.halts(req) {
+		if c.batch.add(req, kind) {
+			return
+		}
 		c.finishBatch()
 	}
+	c.reject(req, c.halt.refusal)
 }
 
 // finishBatch executes the requests of the batch and answers them.
@@ -119,7 +143,7 @@ func (c *client) finishBatch() {
 	}
 	defer b.reset()
 	if c.hold(); b.kind == forwards {
-		c.forward(b.reqs)
+		c.forward(b.reqs, false)
 		return
 	}
 	if b.kind == publications || b.kind == shardPublications {
@@ -170,13 +194,17 @@ func (c *client) outcomes() int {
 	for i := 0; i < len(reqs); i++ {
 		req := &reqs[i]
 		switch {
-		case req.outcome == replica.Deferred:
+		case req.outcome == replica.Deferred, req.outcome == replica.NotLeader && c.runsAtFollower(req):
 			return i
 		case req.executed():
 			c.complete(req, now)
 		case req.outcome == replica.Overloaded:
 			req.stats.Reject()
 			c.fail(route.Overloaded)
+			c.endForwarded()
+		case req.outcome == replica.NoLeader:
+			req.stats.Reject()
+			c.fail(c.server.noLeader())
 			c.endForwarded()
 		case !req.undone():
 			req.reply = replyUnknown
@@ -186,8 +214,6 @@ func (c *client) outcomes() int {
 			i += c.forwardUndone(reqs[i:]) - 1
 			continue
 		default:
-			// A follower never answers from its own data, because only the leader knows the
-			// latest state.
 			req.stats.Reject()
 			c.fail(redirect(req, c.server.router.Await(&req.Prepared)))
 			c.endForwarded()
@@ -198,6 +224,18 @@ func (c *client) outcomes() int {
 		c.relieve()
 	}
 	return len(reqs)
+}
+
+// runsAtFollower reports whether this member can still execute a request after it has lost the
+// leadership.
+func (c *client) runsAtFollower(req *request) bool {
+	d := c.server.router.View().Locate(&req.Prepared)
+	return !d.Here && c.batch.kind != staleReads && c.runsHere(req, d)
+}
+
+// noLeader returns the error for a command that has waited for a leader in vain.
+func (srv *Server) noLeader() string {
+	return "CLUSTERDOWN the command was not executed: " + cmp.Or(srv.router.View().Why, "the leader does not answer")
 }
 
 var replyUnknown = resp.AppendError(nil, "UNKNOWNRESULT the command may have been executed, or may yet be: its outcome could not be learned in time")

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"slices"
+
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -46,14 +48,18 @@ func (c *client) forwardsTo(d route.Destination) bool {
 	return c.forwards() && (d.Addr != "" || d.Soon)
 }
 
-// forward has other members execute requests in order, and answers them.
-func (c *client) forward(reqs []request) {
+// forward has other members execute requests in order, and answers them. overtaken means that a
+// later write of the pipeline has been executed.
+func (c *client) forward(reqs []request, overtaken bool) {
 	commands := make([]*kv.Prepared, len(reqs))
 	for i := range reqs {
 		commands[i] = &reqs[i].Prepared
 	}
 	c.server.router.Forward(commands, func(i int, reply resp.Value) {
 		req := &reqs[i]
+		if overtaken {
+			reply = route.WithoutRetry(reply)
+		}
 		req.reply, req.away = resp.AppendValue(nil, reply), true
 		c.wroteAway = c.wroteAway || req.Write
 		req.stats.Forwarded()
@@ -63,15 +69,19 @@ func (c *client) forward(reqs []request) {
 	})
 }
 
-// forwardUndone sends requests to the next leader after this member has lost the
-// leadership. It takes the first requests that were certainly not executed, and returns
+// forwardUndone sends requests to another member after this one has lost their shard, or can no
+// longer execute them. It takes the first requests that were certainly not executed, and returns
 // their number.
 func (c *client) forwardUndone(reqs []request) int {
 	n := 0
-	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded {
+	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded && reqs[n].outcome != replica.NoLeader {
 		n++
 	}
-	c.forward(reqs[:n])
+	if c.halts(&reqs[0]) {
+		c.fail(c.halt.refusal)
+		return 1
+	}
+	c.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.Write && !later.undone() }))
 	return n
 }
 

@@ -91,6 +91,27 @@ func (in *input) Read(b []byte) (int, error) {
 	}
 }
 
+// arrives reports whether bytes arrive within a time, and passes them to the client's reader.
+func (in *input) arrives(within time.Duration) bool {
+	c := in.client
+	if len(in.ahead) > 0 {
+		return c.reader.Fill(in) == nil
+	}
+	in.timed = true
+	return c.conn.SetReadDeadline(time.Now().Add(within)) == nil && c.reader.Fill(countedReader{c}) == nil
+}
+
+// countedReader reads the connection without a deadline of its own.
+type countedReader struct{ *client }
+
+func (r countedReader) Read(b []byte) (int, error) {
+	n, err := r.conn.Read(b)
+	if n > 0 {
+		r.noteRead(n)
+	}
+	return n, err
+}
+
 // readAhead reads commands into memory while a write waits for the client, until stop is
 // called. Many libraries send a whole pipeline before they read a reply. Both sides would
 // otherwise wait for each other.

@@ -121,7 +121,7 @@ func (l *loan) answer() owner {
 		return ownGoroutine
 	}
 	for i := range b.reqs {
-		if !b.reqs[i].executed() {
+		if !b.reqs[i].executed() || invitesRetry(b.reqs[i].reply) {
 			return ownGoroutine
 		}
 	}

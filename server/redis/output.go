@@ -14,6 +14,7 @@ const flushBytes = 64 << 10
 // reply appends a RESP3 reply, converted to the client's protocol version.
 func (c *client) reply(resp3 []byte) {
 	if isError(resp3) {
+		c.noteRefusal(resp3)
 		c.server.traffic.CountError(resp3[1:])
 	}
 	if c.state.resp3 {
@@ -28,7 +29,9 @@ func isError(replies []byte) bool { return len(replies) > 0 && replies[0] == '-'
 
 func (c *client) fail(text string) {
 	c.server.traffic.CountError([]byte(text))
+	start := len(c.out)
 	c.out = resp.AppendError(c.out, text)
+	c.noteRefusal(c.out[start:])
 }
 
 func (c *client) ok() { c.out = resp.AppendSimple(c.out, "OK") }

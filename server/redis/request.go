@@ -73,6 +73,7 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	}
 	refusal := c.sign(&req.Prepared, by)
 	cmd.refusal = cmp.Or(cmd.refusal, refusal)
+	req.Command.FewReplicas = req.Command.FewReplicas && by.purpose != kv.ForRefund
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
 		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
@@ -120,7 +121,7 @@ func (req *request) undone() bool {
 	switch req.outcome {
 	case replica.Done:
 		return wrongShard(req.reply)
-	case replica.NotLeader, replica.Overloaded:
+	case replica.NotLeader, replica.Overloaded, replica.NoLeader:
 		return true
 	default:
 		return req.outcome == 0 && !req.Write

@@ -20,7 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/admin"
@@ -50,8 +49,7 @@ type Server struct {
 	duties   *duty.Duties
 	listener *pubsub.Listener
 	tracking *tracking.Table
-	waiters  *kv.Waiters
-	held     []node.Input // writes that wait for the end of [kv.Waiters.Draining]
+	lines    *lines
 
 	settings *settings.Values
 	broker   *pubsub.Broker
@@ -92,7 +90,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
-		waiters: kv.NewWaiters(o.MaxMemoryBytes / waitersShare),
+		lines:   newLines(o.MaxMemoryBytes),
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })

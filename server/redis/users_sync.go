@@ -87,10 +87,9 @@ func (srv *Server) awaitUsers(uptime time.Duration) bool {
 // catchUpUsers asks the leader for its users once, and reports whether this member has them.
 func (srv *Server) catchUpUsers() bool {
 	if srv.users.leading.Load() {
-		return srv.opts.Single() || srv.opts.ClusterSecret == "" || srv.stillLeads()
+		return srv.opts.Single() || srv.opts.ClusterSecret == "" || srv.catchUp(srv.usersPatience())
 	}
-	v := srv.router.QueryLeader(srv.usersPatience(), arguments("DISKV.USERS"))
-	if v.Kind != resp.KindInt || !srv.awaitVersion(v.Int) {
+	if !srv.catchUpWithLeader() {
 		return false
 	}
 	if !srv.roster().loaded {
@@ -99,18 +98,13 @@ func (srv *Server) catchUpUsers() bool {
 	return true
 }
 
-// stillLeads reports whether a quorum confirms the leadership of this member in time.
-func (srv *Server) stillLeads() bool {
-	confirmed := make(confirmation, 1)
-	srv.node.Post(confirmed.ask)
-	select {
-	case ok := <-confirmed:
-		return ok
-	case <-time.After(srv.usersPatience()):
-	case <-srv.node.Done():
-	case <-srv.closed:
+// catchUpWithLeader waits until a follower has applied the leader's users.
+func (srv *Server) catchUpWithLeader() bool {
+	if srv.router.View().Serving {
+		return srv.catchUp(srv.usersPatience())
 	}
-	return false
+	v := srv.router.QueryLeader(srv.usersPatience(), arguments("DISKV.USERS"))
+	return v.Kind == resp.KindInt && srv.awaitVersion(v.Int)
 }
 
 // usersVersion implements DISKV.USERS.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -61,8 +62,8 @@ func waitAOF(c *client, args [][]byte) {
 }
 
 // awaitFollowers waits until want followers durably hold all writes of this connection,
-// or until the timeout. It returns their number. A follower asks its leader if it poses as
-// a standalone Redis, and otherwise fails as a replica of Redis does.
+// or until the timeout. It returns their number. A forwarding follower asks its leader.
+// Any other one fails as a replica of Redis does.
 func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok bool) {
 	var slot paxos.Slot
 	_ = c.server.node.Do(func(r *replica.Replica) { // followersWith reports the end of the node
@@ -72,7 +73,7 @@ func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok 
 	away := remoteCount{server: c.server, known: int64(len(c.server.opts.Peers) / 2)}
 	c.waitWhile(timeout, func() bool {
 		n, ok = c.server.followersWith(slot)
-		if !ok && c.server.standalone() {
+		if !ok && c.countsAway() {
 			n, ok = away.followers(want), true
 		}
 		return !ok || n >= want || c.executing // as in Redis, nothing waits in a transaction
@@ -82,6 +83,11 @@ func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok 
 			" (which is not the default) writes to replicas are just local and are not propagated.")
 	}
 	return n, ok
+}
+
+// countsAway reports whether a follower answers WAIT, instead of refusing it as release 0.1 does.
+func (c *client) countsAway() bool {
+	return c.server.standalone() || c.forwards() && c.server.router.View().Level >= release.Second
 }
 
 // written returns a slot that covers all writes of the connection. The slots of

@@ -1,23 +1,42 @@
 package redis
 
 import (
-	"time"
-
+	"diskv/internal/dispatch"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
-	"diskv/server/route"
 )
 
 // waitersShare is the divisor of --max-memory for the blocked commands at a leader.
 const waitersShare = 8
 
-// waiter connects a blocking call with the [kv.Waiters] of this member. Its methods run on
-// the loop.
+// lines holds the blocked commands of this member. Only the event loop uses it.
+type lines struct {
+	waiters    *kv.Waiters
+	dispatcher *dispatch.Dispatcher
+	held       []node.Input // waits that enter when nothing holds them any more
+	elsewhere  int          // blocked clients of other members in Server.blocked
+}
+
+func newLines(maxMemory int64) *lines {
+	waiters := kv.NewWaiters(maxMemory / waitersShare)
+	return &lines{waiters: waiters, dispatcher: dispatch.New(waiters)}
+}
+
+// waiter is one wait of a blocking call on the event loop, where its methods run.
+//
+// A pop of this member's own client waits at the leader, as a wait of the origin. The other waits
+// join this member's [kv.Waiters] directly: XREAD, which takes nothing, a forwarded pop in a
+// session, and every pop in a group without origins.
 type waiter struct {
 	kv.Waiter
-	call    *blockingCall
-	replica *replica.Replica
+	call     *blockingCall
+	replica  *replica.Replica // nil until the wait has entered
+	ofOrigin *replica.Wait    // nil for a direct wait
+
+	withdrawn   bool // has left before it could enter
+	blockedAway bool // the origin's wait has blocked
+	abandoned   bool // the client has got an error, so an element must return
 
 	ids    []byte
 	reply  replica.Reply // of the last attempt
@@ -27,25 +46,47 @@ type waiter struct {
 }
 
 func (w *waiter) enter(r *replica.Replica) {
-	srv := w.call.client.server
-	if w.Write && srv.holdsWaiters() {
-		srv.held = append(srv.held, w.enter)
+	c := w.call.client
+	l := c.server.lines
+	if w.Write && c.server.holdsWaiters() {
+		l.held = append(l.held, w.enter)
 		return
 	}
 	w.replica = r
-	srv.waiters.Enter(&w.Waiter, time.Now().UnixMicro())
+	switch {
+	case w.withdrawn:
+		w.reply.Outcome = replica.NotLeader
+		w.Answer(nil)
+	case w.Write && r.Numbers() && !c.forwarded:
+		w.timing = c.server.node.BeginTiming()
+		w.ofOrigin = r.Await(w, w.Command.Append(nil), w.Ticket)
+	default:
+		now, _ := r.LeaderTime()
+		l.waiters.Enter(&w.Waiter, dispatch.Ticket(now))
+	}
 }
 
-func (w *waiter) leave(*replica.Replica) { w.call.client.server.waiters.Leave(&w.Waiter) }
-
-func (w *waiter) expire(*replica.Replica) { w.call.client.server.waiters.Expire(&w.Waiter) }
+// leave asks for the end of the wait; see [replica.Replica.Leave].
+func (w *waiter) leave(r *replica.Replica, expired bool) {
+	switch l := w.call.client.server.lines; {
+	case w.ofOrigin != nil:
+		r.Leave(w.ofOrigin, expired)
+	case w.replica == nil: // still held
+		w.withdrawn = true
+	case expired:
+		l.waiters.Expire(&w.Waiter)
+	default:
+		l.waiters.Leave(&w.Waiter)
+	}
+}
 
 // Attempt implements [kv.WaitingClient].
 func (w *waiter) Attempt(command []byte, follows bool) {
-	w.timing = w.call.client.server.node.BeginTiming()
+	c := w.call.client
+	w.timing = c.server.node.BeginTiming()
 	switch {
 	case !w.Write:
-		w.replica.ReadWithin(w, command, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.client.server.unsent.allow})
+		c.query(w.replica, w, command, &replica.Allowance{Bytes: maxReplies, Shared: &c.server.unsent.allow})
 	case follows:
 		w.replica.ProposeNext(w, command)
 	default:
@@ -53,11 +94,24 @@ func (w *waiter) Attempt(command []byte, follows bool) {
 	}
 }
 
-// Finish takes the outcome of an attempt.
+// Finish takes the outcome of a direct attempt, or an event of the origin's wait.
 func (w *waiter) Finish(reply replica.Reply) {
+	srv := w.call.client.server
+	if reply.Outcome == replica.Blocked {
+		w.Ticket, w.blockedAway = w.ofOrigin.Ticket, true
+		w.Blocked(nil)
+		return
+	}
+	if w.blockedAway {
+		w.timing = srv.node.BeginTiming() // waiting is no latency
+	}
 	w.reply = reply
-	w.call.client.server.node.EndTiming(&w.timing, reply.Slot)
-	w.call.client.server.waiters.Finish(&w.Waiter, reply.Data)
+	srv.node.EndTiming(&w.timing, reply.Slot)
+	if w.ofOrigin != nil {
+		w.Answer(reply.Data)
+	} else {
+		srv.lines.waiters.Finish(&w.Waiter, reply.Data)
+	}
 }
 
 // Blocked implements [kv.WaitingClient].
@@ -68,7 +122,8 @@ func (w *waiter) Blocked(ids []byte) {
 
 // Answer implements [kv.WaitingClient].
 func (w *waiter) Answer(reply []byte) {
-	if w.reply.Data = reply; reply != nil && !kv.StillWaits(reply) && !wrongShard(reply) {
+	w.reply.Data = reply
+	if reply != nil && !kv.StillWaits(reply) && !wrongShard(reply) && !w.abandoned {
 		w.call.served.Store(true)
 		w.call.client.owes(len(reply))
 	}
@@ -76,113 +131,40 @@ func (w *waiter) Answer(reply []byte) {
 }
 
 // Gone implements [kv.WaitingClient].
-func (w *waiter) Gone() bool { return w.call.client.gone() }
+func (w *waiter) Gone() bool { return w.abandoned || w.call.client.gone() }
 
-func (srv *Server) holdsWaiters() bool { return srv.waiters.Draining() || srv.unsent.overdrawn() }
+func (srv *Server) holdsWaiters() bool { return srv.lines.waiters.Draining() || srv.unsent.overdrawn() }
 
-// followWaiters keeps the waiters with the replica's store and role.
+// followWaiters keeps the dispatcher with the replica's store and role, and with this member's
+// rules for writes.
 func (srv *Server) followWaiters(r *replica.Replica) {
-	if _, _, leading := r.Leader(); !srv.opts.Shardmaster() {
-		srv.waiters.Follow(node.StoreOf(r), leading)
+	if srv.opts.Shardmaster() {
+		return
 	}
+	d := srv.lines.dispatcher
+	r.SetDispatcher(d)
+	d.Follow(r, node.StoreOf(r))
+	d.FewReplicas, d.NoRoom = srv.fewReplicas.Load(), srv.noRoom()
 }
 
 // serveWaiters proposes the pops for the elements of this round, before any later command.
 func (srv *Server) serveWaiters(r *replica.Replica) {
-	busy := srv.waiters.Step()
-	if held := srv.held; len(held) > 0 && !srv.holdsWaiters() {
-		srv.held, busy = nil, true
-		for _, submit := range held {
-			submit(r)
+	if srv.opts.Shardmaster() {
+		return
+	}
+	l := srv.lines
+	busy := l.dispatcher.Step()
+	if held := l.held; len(held) > 0 && !srv.holdsWaiters() {
+		l.held, busy = nil, true
+		for _, enter := range held {
+			enter(r)
 		}
+	}
+	if n := l.dispatcher.BlockedElsewhere(); n != l.elsewhere {
+		srv.blocked.Add(int64(n - l.elsewhere))
+		l.elsewhere = n
 	}
 	if busy {
 		srv.node.Post(func(*replica.Replica) {}) // the next round begins at once
-	}
-}
-
-// confirmation receives whether this member still leads and has applied all acknowledged writes.
-type confirmation chan bool
-
-var emptyQuery = (&kv.Command{User: kv.Member, Args: [][]byte{[]byte("SELECT"), []byte("0")}}).Append(nil)
-
-func (c confirmation) ask(r *replica.Replica) { r.Read(c, emptyQuery) }
-
-// Finish implements [node.Request].
-func (c confirmation) Finish(reply replica.Reply) { c <- reply.Outcome == replica.Done }
-
-// waitHere has the command wait at this member. Without a reply and a refusal, it has taken
-// nothing.
-func (b *blockingCall) waitHere() (reply []byte, refusal string) {
-	srv, fresh := b.client.server, b.Ticket == 0
-	if refusal := srv.tooFull(b.req); refusal != "" && fresh {
-		return nil, refusal
-	}
-	w, view := &waiter{call: b, events: make(chan bool, 2)}, srv.router.View()
-	w.Waiter = kv.Waiter{Prepared: *b.Prepared, Wait: b.wait, Client: w, Ticket: b.Ticket}
-	if !srv.node.Post(w.enter) {
-		return nil, "CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed"
-	}
-	answered, timedOut := b.await(w)
-	switch outcome, data := w.reply.Outcome, w.reply.Data; {
-	case b.Write && (!answered || outcome == replica.Unknown):
-		return replyUnknown, ""
-	case !answered:
-	case data != nil && !wrongShard(data):
-		b.req.slot, b.req.timing, b.req.away = w.reply.Slot, &w.timing, false
-		return data, ""
-	case outcome == replica.Overloaded && b.Ticket == 0:
-		return nil, route.Overloaded
-	case timedOut && data == nil && (outcome == 0 || outcome == replica.Done):
-		return replyNull, ""
-	default:
-		b.pause(view)
-	}
-	return nil, ""
-}
-
-// await waits for the answer to a waiter, or for the end of the node. It withdraws a blocked
-// waiter when the call ends, or when the command belongs to another member.
-func (b *blockingCall) await(w *waiter) (answered, timedOut bool) {
-	srv, confirmed := b.client.server, make(confirmation, 1)
-	var cancelled, moved <-chan struct{}
-	var timeout <-chan time.Time
-	leave := func() {
-		if cancelled, moved, timeout, confirmed = nil, nil, nil, nil; timedOut {
-			srv.node.Post(w.expire)
-		} else {
-			srv.node.Post(w.leave)
-		}
-	}
-	locate := func() {
-		view := srv.router.View()
-		if moved = view.Replaced(); !view.Locate(b.Prepared).Here {
-			leave()
-		}
-	}
-	for {
-		select {
-		case last := <-w.events:
-			if last {
-				return true, timedOut
-			}
-			b.blocked(w.Ticket, w.ids)
-			if cancelled = b.ctx.Done(); !b.Deadline.IsZero() {
-				timeout = time.After(time.Until(b.Deadline))
-			}
-			locate()
-		case <-moved:
-			locate()
-		case <-timeout:
-			srv.node.Post(confirmed.ask) // a deposed leader must not claim that the keys are empty
-		case timedOut = <-confirmed:
-			leave()
-		case <-cancelled:
-			leave()
-		case <-srv.node.Done():
-			if len(w.events) == 0 {
-				return false, false
-			}
-		}
 	}
 }

@@ -3,6 +3,7 @@ package route
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"diskv/internal/release"
@@ -12,7 +13,8 @@ import (
 	"diskv/server/node"
 )
 
-// Forward has other members execute commands in order, and yields their replies.
+// Forward has other members execute commands in order, and yields their replies. A client may
+// repeat all commands after a refusal that invites a retry, so no later one is sent.
 func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.Value)) {
 	cmds := make([]forwardedCommand, len(commands))
 	for i, p := range commands {
@@ -22,12 +24,43 @@ func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.
 	for done := 0; done < len(cmds); {
 		d.progress()
 		replies := d.next(cmds[done:])
+		replies = d.halt(cmds[done:], replies)
 		for i, v := range replies {
 			yield(done, v)
 			cmds[done], replies[i] = forwardedCommand{}, resp.Value{}
 			done++
 		}
 	}
+}
+
+// halt extends the first answers of commands to all of them, if one invites a retry. Such an
+// answer loses its code if a later write may have been executed.
+func (d *delivery) halt(cmds []forwardedCommand, answers []resp.Value) []resp.Value {
+	lastRun := -1
+	for i := range cmds {
+		if cmds[i].unsure || cmds[i].Write && i < len(answers) && verdict.Of(answers[i]) != verdict.Again {
+			lastRun = i
+		}
+	}
+	for i, v := range answers {
+		switch {
+		case verdict.Of(v) != verdict.Again:
+		case i < lastRun:
+			answers[i] = WithoutRetry(v)
+		default:
+			d.release(cmds)
+			return append(answers, slices.Repeat([]resp.Value{v}, len(cmds)-len(answers))...)
+		}
+	}
+	return answers
+}
+
+// WithoutRetry returns a reply that makes no library repeat a pipeline.
+func WithoutRetry(v resp.Value) resp.Value {
+	if code := verdict.CodeOf(v.Err()); code == verdict.TryAgain || code == verdict.ClusterDown || code == verdict.Loading {
+		return errorValue("ERR this command was not executed, but a later one of its pipeline may have been: " + string(v.Str))
+	}
+	return v
 }
 
 // Overloaded is the error reply of a leader whose queue is full.

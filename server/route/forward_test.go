@@ -121,9 +121,9 @@ func TestCommandWithoutKeysStaysInItsGroup(t *testing.T) {
 func TestRefusedWriteDoesNotFollowALaterOne(t *testing.T) {
 	const ok, expired, limit, lost = "+OK\r\n", "-SESSIONEXPIRED x\r\n", "-SESSIONLIMIT x\r\n", ""
 	for first, script := range map[string]map[string][]string{
-		"TRYAGAIN":      {"SET": {expired, ok}, "DEL": {ok}},
-		"UNKNOWNRESULT": {"SET": {lost, limit, ok}, "DEL": {ok}},
-		"OK":            {"SET": {expired, ok}, "DEL": {expired, expired, ok}},
+		"ERR this command was not executed": {"SET": {expired, ok}, "DEL": {ok}},
+		"UNKNOWNRESULT":                     {"SET": {lost, limit, ok}, "DEL": {ok}},
+		"OK":                                {"SET": {expired, ok}, "DEL": {expired, expired, ok}},
 	} {
 		leader := fakeLeader(t, func(name string) string {
 			replies := script[name]

@@ -174,6 +174,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if leader, next.Known, next.Leading = r.Leader(); next.Known {
 		next.Leader, next.HadLeader = leader, true
 	}
+	next.Serving = rt.opts.Forward && !next.Leading && r.Serves()
 	if rt.mover != nil {
 		rt.mover.describe(node.StoreOf(r), &next)
 	}
@@ -181,7 +182,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies &&
-		next.Placed == old.Placed && next.shards == old.shards {
+		next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards {
 		return
 	}
 	next.LeaderAddr = rt.PeerAddr(next.Leader)

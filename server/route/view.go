@@ -21,6 +21,9 @@ type View struct {
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has it before its first entry.
 	StandaloneReplies bool
+	// Serving means that this member does not lead, but executes the commands of its own
+	// clients; see [replica.Replica.Serves].
+	Serving bool
 	// Placed is the newest config, with each moving shard at the group that serves it.
 	// It is nil without a config.
 	Placed *shard.Config
@@ -50,6 +53,7 @@ type Destination struct {
 	Refusal string // error reply; no place is known
 
 	Applied  bool // with Addr: this member has the data, and may answer a stale read
+	Own      bool // without Here: this member can execute the command for its own clients
 	Soon     bool // the refusal is temporary, and a forwarding member waits
 	Arriving bool // the shard is on its way here, and [Router.Await] waits for it
 }
@@ -63,7 +67,7 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	switch {
 	case state.Serves():
 		d := v.leader()
-		d.Applied = v.following && v.Why == ""
+		d.Applied, d.Own = v.following && v.Why == "", v.Serving
 		return d
 	case v.Placed == nil:
 		return Destination{Refusal: "CLUSTERDOWN " + migrate.NoConfig(v.group)}

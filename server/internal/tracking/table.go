@@ -30,6 +30,7 @@ type Table struct {
 	store    *kv.Store
 	leading  bool
 	led      bool // a leader is known
+	serving  bool // see [replica.Replica.Serves]
 	emptied  bool // all keys have become invalid in this round
 
 	limit  *atomic.Int64
@@ -91,7 +92,7 @@ func (t *Table) Remove(tr *Tracker) {
 	if len(t.clients) == 0 {
 		t.keys, t.bytes, t.items = make(map[string][]*Tracker), 0, 0
 		t.store.Observe(nil)
-		t.store, t.leading, t.led = nil, false, false
+		t.store, t.leading, t.led, t.serving = nil, false, false, false
 	}
 }
 
@@ -122,14 +123,14 @@ func (t *Table) EndRound(r *replica.Replica) {
 }
 
 // observe connects the table to the replica's current store. It invalidates everything
-// after a change of the store, and when this member loses the leadership or its leader.
-// Another member may then change keys, and this one would learn of it late or never.
+// after a change of the store, and when this member loses the leadership or its leader, or
+// falls behind. Another member may then change keys, and this one would learn of it late or never.
 func (t *Table) observe(r *replica.Replica) {
 	_, led, leading := r.Leader()
-	if t.leading && !leading || t.led && !led {
+	if t.leading && !leading || t.led && !led || t.serving && !r.Serves() {
 		t.ChangedAll()
 	}
-	t.leading, t.led = leading, led
+	t.leading, t.led, t.serving = leading, led, r.Serves()
 	if store := node.StoreOf(r); store != t.store {
 		if t.store != nil {
 			t.store.Observe(nil)
