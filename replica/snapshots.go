@@ -272,9 +272,10 @@ func (r *Replica) tickSnapshots() {
 	if in := r.snapshots.incoming; in != nil && !in.busy {
 		// The next leader offers another snapshot, or the same one again. An
 		// abandoned transfer must not keep this replica from taking its own
-		// snapshots.
+		// snapshots, or from serving. Late entries may also have made it useless.
 		id, ok := r.core.LeaderID()
-		if !ok || id != in.from || r.now.Mono >= in.fedAt+transferTimeout {
+		useless := in.info.Slot <= r.core.Applied() && !r.reloads(in.info.Slot)
+		if !ok || id != in.from || useless || r.now.Mono >= in.fedAt+transferTimeout {
 			r.snapshots.incoming = nil
 		}
 	}
