@@ -21,8 +21,9 @@ const hardMaxValue = 512 << 20
 // Its encoding, all numbers little-endian:
 //
 //	0  version   1 byte: 2 with an owner, a purpose or the user's birth, otherwise 1
-//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 32 = few replicas,
-//	             64 = waiting, 128 = with a user; the rest is zero
+//	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 8 and 16 = the
+//	             audience of channels and of shard channels, 32 = few replicas, 64 = waiting,
+//	             128 = with a user
 //	2  maxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
@@ -49,6 +50,9 @@ type Command struct {
 	FewReplicas bool
 	// NoTouch keeps the access times of the keys that the command reads.
 	NoTouch bool
+	// Audience decides the replies to PUBLISH and SPUBLISH. The member that encodes the command
+	// stamps it, from feature level 0.2 on.
+	Audience Audience
 	// User names the user whose rules apply. It is empty for the default user, or [Member].
 	User string
 	// UserBorn is [BirthOf] the user at the login, so that a new user of the same name passes
@@ -76,7 +80,8 @@ const (
 	maxCommandArg   = hardMaxValue
 	minEncodedArg   = 4
 
-	commandFewReplicas = 1 << 5 // flag
+	commandFewReplicas   = 1 << 5 // flag
+	commandAudienceShift = 3      // of two flags
 
 	commandHead          = 1 + 1 + 4 // version, flags, maxValue
 	commandDatabaseBytes = 1 + 1
@@ -119,7 +124,7 @@ func (c *Command) Size() int {
 
 // Append appends the encoding of c to dst. Queries have the same encoding.
 func (c *Command) Append(dst []byte) []byte {
-	flags := byte(0)
+	flags := byte(c.Audience&FullAudience) << commandAudienceShift
 	if c.Session.IsValid() {
 		flags |= commandSession
 	}
@@ -182,7 +187,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		r.Fail(errVersion)
 	}
 	flags := r.Uint8()
-	if flags&^(commandSession|commandDatabase|commandNoTouch|commandWaiting|commandUser|commandFewReplicas) != 0 {
+	c.Audience = Audience(flags>>commandAudienceShift) & FullAudience
+	if c.Audience != 0 && level < release.Second {
 		r.Fail(errFlags)
 	}
 	c.Waiting = flags&commandWaiting != 0

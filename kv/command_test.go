@@ -27,6 +27,10 @@ var goldenCommands = map[string]struct {
 		},
 		"01 01 00000000 0068e5cf8b010000 0807060504030201 2c01000000000000 02000000 04000000 494e4352 01000000 6e",
 	},
+	"with an audience": {
+		kv.Command{Audience: kv.ShardAudience, Args: [][]byte{[]byte("a")}},
+		"01 10 00000000 01000000 01000000 61",
+	},
 	"with rights": {
 		kv.Command{
 			Session: kv.NewSessionID(epoch, 1), Seq: 2, User: "u", UserBorn: 7, Owner: kv.OwnedByMembers, Purpose: kv.ForMigrate,
@@ -47,6 +51,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.MaxValue, back.MaxValue)
+			require.Equal(t, tc.command.Audience, back.Audience)
 			require.Len(t, back.Args, len(tc.command.Args))
 			for i, arg := range tc.command.Args {
 				require.Equal(t, string(arg), string(back.Args[i]))
@@ -70,7 +75,7 @@ func TestDecodeCommandRejectsInvalidInput(t *testing.T) {
 		"unknown version":  {"03 00 00000000 01000000 01000000 61", nil},
 		"without rights":   {"02 00 00000000 00 00 0000000000000000 01000000 01000000 61", nil},
 		"unknown owner":    {"02 00 00000000 03 00 0000000000000000 01000000 01000000 61", nil},
-		"unknown purpose":  {"02 00 00000000 00 05 0000000000000000 01000000 01000000 61", nil},
+		"unknown purpose":  {"02 00 00000000 00 ff 0000000000000000 01000000 01000000 61", nil},
 		"unknown flag":     {"01 02 00000000 01000000 01000000 61", nil},
 		"no arguments":     {"01 00 00000000 00000000", nil},
 		"no session":       {"01 01 00000000 0000000000000000 0000000000000000 0100000000000000 01000000 01000000 61", nil},

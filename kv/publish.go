@@ -22,6 +22,20 @@ const (
 	ToShard                // SPUBLISH: shard channels in this group
 )
 
+// Audience is a set of kinds of subscribers that a group may have.
+type Audience uint8
+
+// The kinds of subscribers.
+const (
+	ChannelAudience Audience = 1 << iota // of channels or patterns
+	ShardAudience                        // of shard channels
+
+	FullAudience = ChannelAudience | ShardAudience
+)
+
+// MayPublish reports whether the reply to the command can depend on [Command.Audience].
+func (s *Spec) MayPublish() bool { return s.Flags&(runsScript|PubSub) != 0 || s.isTransaction() }
+
 // workPublish is the work of a publication beside its bytes.
 const workPublish = 256
 
@@ -30,9 +44,10 @@ const workPublish = 256
 func (s *Store) Listen(listener func(Publication)) { s.listener = listener }
 
 // publish implements PUBLISH and SPUBLISH channel message in transactions and scripts.
-// Subscribers are no part of the state, so the reply is always 0.
+// Subscribers are no part of the state. So the reply is 1 if the logged command says that the
+// group may have any, and otherwise 0. Some libraries stop publishing at 0.
 func publish(c *call) {
-	channel, payload, scope := c.args[1], c.args[2], ToCluster
+	channel, payload, scope, audience := c.args[1], c.args[2], ToCluster, ChannelAudience
 	if len(channel) > MaxKey {
 		c.fail("ERR channel exceeds maximum allowed size (65536 bytes)")
 		return
@@ -41,10 +56,14 @@ func publish(c *call) {
 		return
 	}
 	if c.spec.FirstKey != 0 {
-		scope = ToShard
+		scope, audience = ToShard, ShardAudience
 	}
 	if c.spend(workPublish+len(channel)+len(payload)) && c.s.listener != nil {
 		c.s.published = append(c.s.published, Publication{scope, bytes.Clone(channel), bytes.Clone(payload)})
 	}
-	c.out = resp.AppendInt(c.out, 0)
+	var receivers int64
+	if c.s.decoded.Audience&audience != 0 {
+		receivers = 1
+	}
+	c.out = resp.AppendInt(c.out, receivers)
 }

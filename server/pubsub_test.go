@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,12 +82,43 @@ func TestMessagesReachEveryMemberInOrder(t *testing.T) {
 			PUBSUB CHANNELS a* => ["a"]
 			MULTI => OK
 			PUBLISH a transaction => QUEUED
-			EXEC => [0]
-			EVAL return(redis.call('publish','a','script')) 0 => 0
+			EXEC => [1]
+			EVAL return(redis.call('publish','a','script')) 0 => 1
 		`)
 		hear("transaction")
 		hear("script")
 	}
+}
+
+// publishBoth returns the replies to PUBLISH and SPUBLISH in a script.
+const publishBoth = "EVAL return{redis.call('publish','a','m'),redis.call('spublish','a','m')} 1 a"
+
+func TestScriptsCountTheSubscribersOfEveryMember(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, forwarding)
+	publishers := []*conn{g.dial(0), g.dial(1), g.dial(2)}
+	awaitAll := func(want string) {
+		for _, c := range publishers {
+			require.Eventually(t, func() bool { return c.do(publishBoth) == want }, patience, time.Millisecond)
+		}
+	}
+	for i, step := range []struct{ command, atOnce, settled string }{
+		{"SUBSCRIBE a", `^\[1 `, "[1 0]"}, {"PSUBSCRIBE ?", `^\[1 `, "[1 0]"}, {"SSUBSCRIBE a", ` 1]$`, "[0 1]"},
+	} {
+		awaitAll("[0 0]")
+		s := g.subscriber(i, step.command)
+		for _, c := range publishers {
+			require.Regexp(t, step.atOnce, c.do(publishBoth))
+		}
+		awaitAll(step.settled)
+		s.Close()
+	}
+	awaitAll("[0 0]")
+
+	silent := g.follower()
+	g.stop(silent)
+	publishers = slices.Delete(publishers, silent, silent+1)
+	awaitAll("[1 1]")
 }
 
 func TestMessagesCrossGroups(t *testing.T) {
@@ -180,7 +212,7 @@ func TestARestartedMemberRepeatsNoMessage(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 3, forwarding)
 	publish := func(payload string) {
-		require.Equal(t, "0", g.dial(0).do("EVAL return(redis.call('publish','a','"+payload+"')) 0"))
+		require.Equal(t, "nil", g.dial(0).do("EVAL redis.call('publish','a','"+payload+"') 0"))
 	}
 	g.stop(2)
 	publish("old")

@@ -48,7 +48,7 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
-	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp"},
+	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp", "internal/wire"},
 	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},
 	"server/internal":          {},
 	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},

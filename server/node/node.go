@@ -39,6 +39,7 @@ type Node struct {
 
 	dir       *datadir.Dir
 	transport *transport.Transport
+	onNote    func(from uint8, note []byte) // may be nil
 	inbox     *inbox
 	disk      *diskWorker
 	saver     *diskWorker     // writes and removes snapshots

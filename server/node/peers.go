@@ -25,6 +25,7 @@ func (n *Node) connect() error {
 		Receive:     n.receive,
 		Heard:       func(from uint8) { n.inbox.put(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
 		Lost:        func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
+		Note:        n.receiveNote,
 		InUse:       n.indexInUse,
 		Logger:      n.logger,
 		MaxPayload:  config.MaxValueLimit + peerOverhead, // members may have different limits
@@ -89,6 +90,19 @@ func (n *Node) sendAll(messages []paxos.Envelope) {
 		if err := n.transport.Queue(uint8(e.To), lane, first, rest...); err != nil {
 			n.logger.Error("message for a peer could not be sent", "to", e.To, "error", err)
 		}
+	}
+}
+
+// SendNote sends a few bytes to another member, past the event loops of both. Notes keep their
+// order, and may be lost. The group needs feature level 0.2.
+func (n *Node) SendNote(to uint8, note []byte) { n.transport.SendNote(to, note) }
+
+// OnNote sets the receiver of notes, before [Node.Start]. It must not block.
+func (n *Node) OnNote(receive func(from uint8, note []byte)) { n.onNote = receive }
+
+func (n *Node) receiveNote(from uint8, note []byte) {
+	if n.onNote != nil {
+		n.onNote(from, note)
 	}
 }
 

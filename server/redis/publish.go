@@ -3,7 +3,9 @@ package redis
 import (
 	"runtime"
 	"slices"
+	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -65,6 +67,36 @@ func (c *client) publish(b *batch) {
 	for i, n := range receivers {
 		b.reqs[i].reply = resp.AppendInt(nil, n)
 		c.complete(&b.reqs[i], now)
+	}
+}
+
+// audience returns the stamp for a command that may publish through the log. Pollers call it,
+// so it must not block.
+func (srv *Server) audience() kv.Audience {
+	if srv.router.View().Level < release.Second {
+		return 0
+	}
+	return srv.census.Audience()
+}
+
+// renewCensus keeps the census up to date, until the server closes.
+func (srv *Server) renewCensus() {
+	if srv.opts.Single() || srv.opts.Shardmaster() {
+		return
+	}
+	for tick := time.Tick(pubsub.RenewalInterval); ; {
+		view := srv.router.View()
+		raised := view.Replaced()
+		if view.Level >= release.Second {
+			srv.census.Renew()
+			raised = nil
+		}
+		select {
+		case <-tick:
+		case <-raised:
+		case <-srv.closed:
+			return
+		}
 	}
 }
 

@@ -93,6 +93,9 @@ func (c *client) prepare(cmd *command) string {
 	req.Command.FewReplicas = srv.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)
 	req.Command.NoTouch = c.state.noTouch
+	if refusal == nil && req.Spec.MayPublish() {
+		req.Command.Audience = srv.audience()
+	}
 	switch {
 	case refusal != nil:
 		return errorText(refusal)

@@ -53,6 +53,7 @@ type Server struct {
 
 	settings *settings.Values
 	broker   *pubsub.Broker
+	census   *pubsub.Census
 	tracked  tracking.Counts
 	latency  stats.Latency
 	traffic  stats.Traffic
@@ -94,6 +95,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
+	srv.census = pubsub.NewCensus(srv.broker, n, o.Index, len(o.Peers))
+	n.OnNote(srv.census.Receive)
 	srv.listener = pubsub.NewListener(n, srv.broker)
 	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
 	srv.admin = admin.New(admin.Member{
@@ -124,6 +127,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.sweeping.Go(srv.sweep)
 	srv.sweeping.Go(func() { srv.broker.Run(srv.closed, srv.relayLogged) })
 	srv.sweeping.Go(srv.followViews)
+	srv.sweeping.Go(srv.renewCensus)
 	srv.sweeping.Go(srv.watchUsers)
 	return srv, nil
 }

@@ -48,6 +48,7 @@ func subscribe(kind pubsub.Kind) func(*client, [][]byte) {
 }
 
 func (c *client) subscribe(kind pubsub.Kind, names [][]byte) {
+	c.hold() // keeps the confirmations in the queue
 	refusal := c.broker.Subscribe(&c.subs, kind, names, c.confirm)
 	if refusal != "" {
 		c.fail(refusal)

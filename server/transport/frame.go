@@ -14,7 +14,7 @@ import (
 //
 //	 0  4  length n of the body
 //	 4  1  version of the frame
-//	 5  1  kind: 1 hello, 2 reply, 3 alive, 4 control, 5 bulk
+//	 5  1  kind: 1 hello, 2 reply, 3 alive, 4 control, 5 bulk, 6 note
 //	 6  1  flags: bit 0 set on the last frame of a payload
 //	 7  1  reserved, zero
 //	 8  4  CRC32C of bytes 0 to 8 and of the body
@@ -45,6 +45,7 @@ const (
 	kindKeepalive kind = 3 // an empty body, in either direction, on a connection without other traffic
 	kindControl   kind = 4 // a payload of LaneControl, or a part of one
 	kindBulk      kind = 5 // a payload of LaneBulk, or a part of one
+	kindNote      kind = 6 // see Transport.SendNote
 )
 
 func kindOf(lane Lane) kind {
@@ -102,7 +103,7 @@ func decodeFrameHead(b []byte) (frameHead, error) {
 		return frameHead{}, fmt.Errorf("frame of version %d, expected %d: %w", version, Version, errProtocol)
 	case length > maxBody:
 		return frameHead{}, fmt.Errorf("frame of %d bytes, at most %d: %w", length, maxBody, wire.ErrTooLong)
-	case h.kind < kindHello || h.kind > kindBulk:
+	case h.kind < kindHello || h.kind > kindNote:
 		return frameHead{}, fmt.Errorf("frame of kind %d: %w", h.kind, wire.ErrBadValue)
 	case flags > flagLast || reserved != 0:
 		return frameHead{}, fmt.Errorf("frame with flags %#x, reserved byte %#x: %w", flags, reserved, wire.ErrBadValue)
@@ -118,13 +119,14 @@ type payloads struct {
 	// arrived is called at the start of each payload frame, and after each read of its
 	// body.
 	arrived func()
+	noted   func(note []byte)
 
 	head  [frameHeadSize]byte
 	parts [2][]byte // unfinished payload of each lane; nil between payloads
 }
 
 func newPayloads(in io.Reader, limit int, arrived func()) *payloads {
-	return &payloads{in: in, limit: limit, arrived: arrived}
+	return &payloads{in: in, limit: limit, arrived: arrived, noted: func([]byte) {}}
 }
 
 // Read reads the body of a frame, and calls arrived after every read that returned bytes.
@@ -148,6 +150,12 @@ func (p *payloads) next() ([]byte, error) {
 			if err := checkKeepalive(p.head[:], h); err != nil {
 				return nil, err
 			}
+		case kindNote:
+			note, err := p.readNote(h)
+			if err != nil {
+				return nil, err
+			}
+			p.noted(note)
 		case kindControl, kindBulk:
 			p.arrived()
 			part := &p.parts[h.kind-kindControl]

@@ -15,7 +15,7 @@ type queue struct {
 	// direct, if set, writes as many bytes as the connection accepts without blocking,
 	// and returns their number. The writer goroutine finishes a partly written frame.
 	direct func(frames []byte) int
-	rest   []byte  // bytes that direct did not write
+	rest   []byte  // bytes that direct did not write, and frames of notes
 	frames []byte  // scratch
 	pieces []piece // scratch
 }

@@ -155,6 +155,7 @@ func (r *receiver) run() error {
 	notify(r.p.kick) // a peer that dials can be dialled
 	r.lastKeepalive = time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
+	in.noted = func(note []byte) { r.t.o.Note(r.p.index, note) }
 	for {
 		payload, err := in.next()
 		if err != nil {

@@ -77,7 +77,7 @@ var (
 //
 // Goroutines of the Transport run the callbacks, never from within Queue, and never
 // after Close has returned. A callback must not block for long, and must not call Close.
-// For one peer, only one goroutine at a time calls Receive and Heard.
+// For one peer, only one goroutine at a time calls Receive, Heard and Note.
 type Options struct {
 	Group  uint64   // number of the replica group; peers of other groups are refused
 	Self   uint8    // index of this process in Peers
@@ -96,6 +96,8 @@ type Options struct {
 	// payload, at most every 10 ms for each peer. Keepalives of the transport do not
 	// count, because they do not prove that the replica of the peer works. May be nil.
 	Heard func(from uint8)
+	// Note gets each note of [Transport.SendNote]. May be nil.
+	Note func(from uint8, note []byte)
 	// Lost is called after payloads to a peer were dropped, or may have been. Each
 	// broken connection and each overflow of a queue leads to one call. If more
 	// payloads were dropped while the peer was unreachable, another call follows after
@@ -122,6 +124,9 @@ func (o *Options) complete() error {
 	}
 	if o.Heard == nil {
 		o.Heard = func(uint8) {}
+	}
+	if o.Note == nil {
+		o.Note = func(uint8, []byte) {}
 	}
 	if o.InUse == nil {
 		o.InUse = func(uint8, string) {}

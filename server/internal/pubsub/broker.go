@@ -1,7 +1,8 @@
 // Package pubsub delivers published messages to the subscribers at one member.
 //
 // Any goroutine may use the [Broker]. The [Listener] belongs to the event loop, and passes
-// the publications of logged commands to the broker.
+// the publications of logged commands to the broker. The [Census] knows whether any member has
+// subscribers, for the replies to these commands.
 package pubsub
 
 import (
@@ -28,6 +29,7 @@ type Broker struct {
 	counts   [kinds]atomic.Int64 // of the topics
 	feed     *feed               // logged messages for this member
 	outgoing *feed               // logged messages for other groups
+	census   *Census             // nil: the subscribers concern no other member
 	closed   atomic.Bool
 
 	mu     sync.Mutex

@@ -64,7 +64,9 @@ func (k Kind) Check(name []byte) (refusal string) {
 }
 
 // Subscribe subscribes a client to all named topics, or to none. It calls confirm under the
-// lock, so that a confirmation precedes the messages of its topic.
+// lock, so that a confirmation precedes the messages of its topic. The caller must hold back
+// the confirmations until Subscribe returns: only then do the scripts at all members count the
+// client.
 func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm func(*push.Message)) (refusal string) {
 	var size int64
 	for _, name := range names {
@@ -72,6 +74,9 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 			return refusal
 		}
 		size += subscriptionSize(len(name))
+	}
+	if b.census != nil {
+		defer b.census.awaitKnown() // without the lock
 	}
 	b.lock()
 	defer b.mu.Unlock()
@@ -149,7 +154,7 @@ func (b *Broker) add(s *Subscriber, kind Kind, name string) {
 	}
 	if b.topics[kind][name] == nil {
 		b.topics[kind][name] = &topic{name: []byte(name), subscribers: make(map[*Subscriber]struct{})}
-		b.counts[kind].Add(1)
+		b.countTopics(kind, 1)
 	}
 	if s.names[kind] == nil {
 		s.names[kind] = make(map[string]struct{})
@@ -169,7 +174,7 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 	delete(t.subscribers, s)
 	if len(t.subscribers) == 0 {
 		delete(b.topics[kind], name)
-		b.counts[kind].Add(-1)
+		b.countTopics(kind, -1)
 	}
 	delete(s.names[kind], name)
 	s.counts[kind].Add(-1)
@@ -177,4 +182,20 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 		s.names[kind] = nil
 	}
 	b.bytes.Add(-subscriptionSize(len(name)))
+}
+
+// countTopics changes the number of topics of one kind. The caller holds the lock.
+func (b *Broker) countTopics(kind Kind, change int64) {
+	count := b.counts[kind].Add(change)
+	if b.census == nil || count > 1 {
+		return
+	}
+	var own kv.Audience
+	if b.Count(Channels)+b.Count(Patterns) > 0 {
+		own |= kv.ChannelAudience
+	}
+	if b.Count(ShardChannels) > 0 {
+		own |= kv.ShardAudience
+	}
+	b.census.setOwn(own)
 }
