@@ -89,10 +89,10 @@ var commands = NewTable(typeCommands...).With(
 
 	&Spec{"eval", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a Lua script", nil, eval},
 	&Spec{"eval_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a Lua script that only reads", nil, eval},
-	&Spec{"evalsha", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a stored script", nil, evalSHA},
-	&Spec{"evalsha_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a stored script that only reads", nil, evalSHA},
-	&Spec{"fcall", -3, Write | scripted, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall},
-	&Spec{"fcall_ro", -3, ReadOnly | scripted, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall},
+	&Spec{"evalsha", -3, Write | scripted | storedPrograms, 3, 0, 1, "RW access update", oneValue, "scripting", "2.6.0", "Depends on the script.", "Run a stored script", nil, evalSHA},
+	&Spec{"evalsha_ro", -3, ReadOnly | scripted | storedPrograms, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a stored script that only reads", nil, evalSHA},
+	&Spec{"fcall", -3, Write | scripted | storedPrograms, 3, 0, 1, "RW access update", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall},
+	&Spec{"fcall_ro", -3, ReadOnly | scripted | storedPrograms, 3, 0, 1, "RO access", oneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall},
 
 	&Spec{"publish", 3, PubSub | Loading | Stale | Fast, 0, 0, 0, "", short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish},
 	&Spec{"spublish", 3, PubSub | Loading | Stale | Fast, 1, 1, 1, "not_key", short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish},

@@ -7,15 +7,15 @@ import (
 
 // scriptSubcommands are the subcommands of SCRIPT.
 var scriptSubcommands = []*Spec{
-	{"exists", -3, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists},
-	{"flush", -2, Write | noData | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush},
+	{"exists", -3, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists},
+	{"flush", -2, Write | noData | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, help("SCRIPT",
 		"EXISTS <sha1> [<sha1> ...]", "    Tell which scripts the group has.",
 		"FLUSH [ASYNC|SYNC]", "    Remove all scripts of the group.",
 		"KILL", "    Answer NOTBUSY: its budget ends every script.",
 		"LOAD <script>", "    Store a script for EVALSHA.")},
 	{"kill", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Answer that no script is running", nil, kill},
-	{"load", 3, Write | noData | DenyOOM | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad},
+	{"load", 3, Write | noData | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad},
 }
 
 // eval implements EVAL and EVAL_RO script numkeys [key ...] [arg ...].
@@ -95,8 +95,12 @@ func (c *call) keep(s *script.Script, kind programKind) {
 	}
 	c.changePrograms(func(p *programs) error {
 		room = max(room, p.weight[kind]-int64(s.Weight))
-		for p.addScript(s, kind); p.weight[kind] > room && c.spend(workKey); {
-			p.removeScript(p.oldest(kind))
+		p.addScript(s, kind)
+		if kind == loaded { // also a known script, which another group may have evicted
+			c.share(p, ledgerEntry{kind: scriptLoaded, name: s.SHA})
+		}
+		for p.weight[kind] > room && c.spend(workKey) {
+			p.evictScript(kind)
 		}
 		return nil
 	})
@@ -128,13 +132,17 @@ func scriptExists(c *call) {
 
 // scriptFlush implements SCRIPT FLUSH [ASYNC | SYNC].
 func scriptFlush(c *call) {
-	c.flushPrograms("ERR SCRIPT FLUSH only support SYNC|ASYNC option", (*programs).flushScripts)
+	c.flushPrograms("ERR SCRIPT FLUSH only support SYNC|ASYNC option", scriptsFlushed, (*programs).flushScripts)
 }
 
-func (c *call) flushPrograms(wrongOption string, flush func(*programs)) {
+func (c *call) flushPrograms(wrongOption string, kind entryKind, flush func(*programs)) {
 	if len(c.args) > 3 || len(c.args) == 3 && !is(c.args[2], "ASYNC") && !is(c.args[2], "SYNC") {
 		c.fail(wrongOption)
-	} else if !c.checking() && c.changePrograms(func(p *programs) error { flush(p); return nil }) {
+	} else if !c.checking() && c.changePrograms(func(p *programs) error {
+		flush(p)
+		c.share(p, ledgerEntry{kind: kind})
+		return nil
+	}) {
 		c.ok()
 	}
 }

@@ -12,9 +12,9 @@ import (
 
 // functionSubcommands are the subcommands of FUNCTION.
 var functionSubcommands = []*Spec{
-	{"delete", 3, Write | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the number of its functions.", "Remove a library", nil, functionDelete},
-	{"dump", 2, ReadOnly | NoScript, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the length of all libraries.", "Return all libraries for FUNCTION RESTORE", nil, functionDump},
-	{"flush", -2, Write | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Remove all libraries of the group", nil, functionFlush},
+	{"delete", 3, Write | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the number of its functions.", "Remove a library", nil, functionDelete},
+	{"dump", 2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the length of all libraries.", "Return all libraries for FUNCTION RESTORE", nil, functionDump},
+	{"flush", -2, Write | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Remove all libraries of the group", nil, functionFlush},
 	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Show the subcommands", nil, help("FUNCTION",
 		"DELETE <library>", "    Remove a library.",
 		"DUMP", "    Return all libraries for FUNCTION RESTORE.",
@@ -25,10 +25,10 @@ var functionSubcommands = []*Spec{
 		"RESTORE <dump> [APPEND|FLUSH|REPLACE]", "    Store the libraries of a dump.",
 		"STATS", "    Count libraries and functions.")},
 	{"kill", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Answer that no function is running", nil, kill},
-	{"list", -2, ReadOnly | NoScript, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the number of functions.", "Describe libraries and their functions", nil, functionList},
-	{"load", -3, Write | DenyOOM | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the library.", "Store a library for FCALL", nil, functionLoad},
-	{"restore", -3, Write | DenyOOM | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the dump.", "Store the libraries of a dump", nil, functionRestore},
-	{"stats", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Count libraries and functions", nil, functionStats},
+	{"list", -2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the number of functions.", "Describe libraries and their functions", nil, functionList},
+	{"load", -3, Write | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the library.", "Store a library for FCALL", nil, functionLoad},
+	{"restore", -3, Write | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the dump.", "Store the libraries of a dump", nil, functionRestore},
+	{"stats", 2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Count libraries and functions", nil, functionStats},
 }
 
 // fcall implements FCALL and FCALL_RO function numkeys [key ...] [arg ...].
@@ -60,11 +60,15 @@ func functionLoad(c *call) {
 	defer c.budget.limit()()
 	l := c.loadLibrary(source)
 	if l != nil && c.changePrograms(func(p *programs) error {
-		if len(options) == 0 && p.library(l.Name) != nil {
+		if len(options) == 0 && p.library(l.Name) != nil && !p.repeats(loadOf(l)) {
 			return resp.ErrorReply("ERR Library '" + l.Name + "' already exists")
 		}
 		c.removeLibrary(p, l.Name)
-		return p.addLibrary(l)
+		if err := p.addLibrary(l); err != nil {
+			return err
+		}
+		c.share(p, loadOf(l))
+		return nil
 	}) {
 		c.out = resp.AppendBulkString(c.out, l.Name)
 	}
@@ -96,9 +100,12 @@ func (c *call) removeLibrary(p *programs, name string) bool {
 // functionDelete implements FUNCTION DELETE library.
 func functionDelete(c *call) {
 	if !c.checking() && c.changePrograms(func(p *programs) error {
-		if !c.removeLibrary(p, string(c.args[2])) {
+		deletion := ledgerEntry{kind: libraryDeleted, name: string(c.args[2])}
+		known := p.ledger.find(libraryLoaded, deletion.name) // it may be dormant
+		if !c.removeLibrary(p, deletion.name) && (known == nil || known.library == nil) && !p.repeats(deletion) {
 			return resp.ErrorReply("ERR Library not found")
 		}
+		c.share(p, deletion)
 		return nil
 	}) {
 		c.ok()
@@ -108,7 +115,7 @@ func functionDelete(c *call) {
 // functionFlush implements FUNCTION FLUSH [ASYNC | SYNC].
 func functionFlush(c *call) {
 	if c.atMost(3) {
-		c.flushPrograms("ERR FUNCTION FLUSH only supports SYNC|ASYNC option", (*programs).flushLibraries)
+		c.flushPrograms("ERR FUNCTION FLUSH only supports SYNC|ASYNC option", librariesFlushed, (*programs).flushLibraries)
 	}
 }
 
@@ -263,18 +270,23 @@ func functionRestore(c *call) {
 		}
 	}
 	if c.changePrograms(func(p *programs) error {
+		var changes []ledgerEntry
 		if policy("FLUSH") {
 			p.flushLibraries()
-		} else if policy("REPLACE") {
-			for _, l := range libraries {
+			changes = append(changes, ledgerEntry{kind: librariesFlushed})
+		}
+		for _, l := range libraries {
+			if policy("REPLACE") || p.repeats(loadOf(l)) {
 				c.removeLibrary(p, l.Name)
 			}
+			changes = append(changes, loadOf(l))
 		}
 		for _, l := range libraries {
 			if err := p.addLibrary(l); err != nil {
 				return err
 			}
 		}
+		c.share(p, changes...)
 		return nil
 	}) {
 		c.ok()

@@ -16,7 +16,8 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; users, unless nobody has edited them; settings, unless all are initial; then programs: scripts by kind and age, libraries by name
+//  1. state; users, unless nobody has edited them; settings, unless all are initial; then programs: scripts by kind and age, libraries by name;
+//     then, once the group has shared a program: ledger, and changes by number
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id; origins, by member
@@ -31,7 +32,7 @@ import (
 //
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
-//	4  count     4 bytes: entries of a settings, programs, keys, removals or sessions record; shards of an
+//	4  count     4 bytes: entries of a settings, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
 //	             3 at feature level 0.1 and otherwise 4; otherwise zero
 //
@@ -41,6 +42,8 @@ import (
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
+//	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
+//	changes   count times: number u64, learned u8, a change (ledger_merge.go); only a dormant library has its source
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -75,6 +78,8 @@ const (
 	recordDatabase = 12
 	recordUsers    = 15
 	recordOrigin   = 16
+	recordLedger   = 17
+	recordChanges  = 18
 
 	firstFormat     = 3 // at feature level 0.1
 	imageFormat     = 4
@@ -157,6 +162,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.users(m.users)
 	w.settings(&m.settings)
 	m.programs.write(&w)
+	w.ledger(m.programs)
 	for _, db := range m.dbs {
 		w.database(db)
 	}

@@ -14,8 +14,8 @@ import (
 // ImageRecord is a decoded record of an [Image], for tools that inspect a
 // snapshot. Only [Restore] checks a whole image.
 type ImageRecord struct {
-	// Kind is "state", "settings", "programs", "database", "keys", "removals", "sessions", "end",
-	// or another word for a record of shard migration.
+	// Kind is "state", "settings", "programs", "ledger", "changes", "database", "keys", "removals",
+	// "sessions", "end", or another word for a record of shard migration.
 	Kind string
 	// Count is the number in the head of the record, such as the number of its
 	// keys or sessions.
@@ -64,6 +64,7 @@ type ImageSession struct {
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users", recordOrigin: "origin",
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
+	recordLedger: "ledger", recordChanges: "changes",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 

@@ -21,6 +21,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		s.standaloneReplies = 1
 	}
 	s.level = l
+	s.inheritPrograms()
 }
 
 // has reports whether the present slot has the behaviour of a level.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
 	"diskv/shard"
@@ -52,6 +53,7 @@ const (
 //	detach       nothing
 //	attach       config u64
 //	jump         config u32 + bytes
+//	programs     changes u32 + bytes (ledger_merge.go); from feature level 0.2 on
 const (
 	migrationVersion = 0x81
 
@@ -64,6 +66,7 @@ const (
 	migrationDetach   = 6
 	migrationAttach   = 7
 	migrationJump     = 8
+	migrationPrograms = 9
 
 	// maxEncodedConfig is the largest size of an encoded config.
 	maxEncodedConfig = 4 << 20
@@ -155,6 +158,12 @@ func (s *Store) applyMigration(dst, command []byte) []byte {
 	case migrationJump:
 		config := r.Bytes(maxEncodedConfig)
 		apply = func(dst []byte) []byte { return s.jump(dst, config) }
+	case migrationPrograms:
+		if !s.has(release.Second) {
+			r.Fail(errKind)
+		}
+		changes := r.Bytes(MaxChunkBytes)
+		apply = func(dst []byte) []byte { return s.mergePrograms(dst, changes) }
 	default:
 		r.Fail(errKind)
 	}
@@ -305,6 +314,7 @@ func (s *Store) migrationChanged() {
 	s.version = max(s.version+1, s.slot*changesPerSlot)
 	s.headBytes = s.migrationHeadBytes()
 	s.countMoving()
+	s.inheritPrograms() // at the first config
 }
 
 // ShardState returns the state of a shard in this group.

@@ -14,8 +14,8 @@ func IsMigration(command []byte) bool { return len(command) > 0 && command[0] ==
 // MigrationCommand is a decoded command of shard migration, for tools that read
 // a log.
 type MigrationCommand struct {
-	// Name is "take", "install", "release", "freeze", "redirect", or "kind N"
-	// for an unknown kind.
+	// Name is "take", "install", "release", "freeze", "redirect", "programs", or
+	// "kind N" for an unknown kind.
 	Name string
 	// Config is the number of the config to which the command refers.
 	Config uint64
@@ -71,6 +71,9 @@ func ReadMigration(command []byte) (MigrationCommand, error) {
 		h.Name, h.Config, h.Group = "redirect", r.Uint64(), shard.GroupID(r.Uint64())
 		r.Uint64()
 		h.Sources = readSources(r)
+	case migrationPrograms:
+		h.Name = "programs"
+		r.Bytes(MaxChunkBytes)
 	default:
 		h.Name = fmt.Sprintf("kind %d", kind)
 		r.Fixed(r.Len())

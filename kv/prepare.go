@@ -93,6 +93,23 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	return keys, loose
 }
 
+// Programs reports whether the command, or a part of the transaction, depends on stored
+// scripts or libraries, and whether it changes them. EVAL does neither.
+func (p *Prepared) Programs() (uses, changes bool) {
+	add := func(s *Spec) {
+		uses = uses || s.Flags&storedPrograms != 0
+		changes = changes || s.Flags&storedPrograms != 0 && s.IsWrite() && !s.RunsScript()
+	}
+	if p.transaction != nil {
+		for _, c := range p.transaction.commands {
+			add(c.spec)
+		}
+	} else if p.spec != nil {
+		add(p.spec)
+	}
+	return uses, changes
+}
+
 // Prepare checks a command without the state: its name, the number of its
 // arguments, its syntax and its keys. refusal is
 // nil, or the error reply in the words of Redis 7.0. Any goroutine may call

@@ -33,6 +33,7 @@ const (
 
 	programOverhead = 5           // bytes of a program in an image, besides its source
 	workProgram     = 4 * workKey // to copy the paths of the trees for a change
+	programsDegree  = 4           // of the trees; it is low, because every change copies nodes
 )
 
 // programs holds the scripts and libraries of a group. The programs of a store never
@@ -43,6 +44,7 @@ type programs struct {
 	libraries *btree.BTreeG[named[*script.Library]]  // by name
 	functions *btree.BTreeG[named[*script.Function]] // by name in lower case
 	added     uint64                                 // number of the newest script
+	ledger    ledger                                 // empty unless the group shares its programs
 
 	weight [programKinds]int64
 	bytes  [programKinds]int64 // in an image
@@ -62,20 +64,21 @@ type keptScript struct {
 func nameLess[T any](a, b named[T]) bool { return a.name < b.name }
 
 func newPrograms() *programs {
-	const degree = 4 // every change copies nodes
 	return &programs{
-		scripts: btree.NewG(degree, func(a, b keptScript) bool { return a.name < b.name }),
-		ages: btree.NewG(degree, func(a, b keptScript) bool {
+		scripts: btree.NewG(programsDegree, func(a, b keptScript) bool { return a.name < b.name }),
+		ages: btree.NewG(programsDegree, func(a, b keptScript) bool {
 			return a.kind < b.kind || a.kind == b.kind && a.number < b.number
 		}),
-		libraries: btree.NewG(degree, nameLess[*script.Library]),
-		functions: btree.NewG(degree, nameLess[*script.Function]),
+		libraries: btree.NewG(programsDegree, nameLess[*script.Library]),
+		functions: btree.NewG(programsDegree, nameLess[*script.Function]),
+		ledger:    newLedger(),
 	}
 }
 
 func (p *programs) clone() *programs {
 	q := *p
 	q.scripts, q.ages, q.libraries, q.functions = p.scripts.Clone(), p.ages.Clone(), p.libraries.Clone(), p.functions.Clone()
+	q.ledger.entries, q.ledger.history = p.ledger.entries.Clone(), p.ledger.history.Clone()
 	return &q
 }
 
@@ -137,13 +140,15 @@ func (p *programs) removeScript(k keptScript) {
 	p.count(-1, k.kind, k.value.Source, k.value.Weight)
 }
 
-// oldest returns the oldest script of a kind. There must be one.
-func (p *programs) oldest(kind programKind) (first keptScript) {
+// evictScript removes the oldest script of a kind. There must be one.
+func (p *programs) evictScript(kind programKind) {
+	var first keptScript
 	p.ages.AscendGreaterOrEqual(keptScript{kind: kind}, func(k keptScript) bool {
 		first = k
 		return false
 	})
-	return first
+	p.removeScript(first)
+	p.ledger.forget(p.ledger.find(scriptLoaded, first.name))
 }
 
 func (p *programs) flushScripts() {

@@ -79,6 +79,12 @@ func (r *restorer) record(b []byte) error {
 				return err
 			}
 		}
+	case recordChanges:
+		for range count {
+			if err := r.change(in); err != nil {
+				return err
+			}
+		}
 	case recordKeys:
 		for range count {
 			if !r.item(in) {
@@ -107,7 +113,7 @@ func (r *restorer) record(b []byte) error {
 		r.settings(in, count)
 	case recordUsers:
 		r.users(in, count)
-	case recordDatabase, recordOrigin, recordGroup, recordEnd:
+	case recordDatabase, recordOrigin, recordLedger, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -142,6 +148,8 @@ func readState(in *wire.Reader, format uint32) stateRecord {
 // uncounted reads a record without a count.
 func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 	switch kind {
+	case recordLedger:
+		r.ledger(in)
 	case recordDatabase:
 		r.database(in)
 	case recordOrigin:
@@ -199,8 +207,10 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.users.Version == 0
 	case recordSettings:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.groupSettings == initialSettings() && total(r.s.programs.bytes) == 0
-	case recordPrograms:
-		return sectionKeys, in(sectionKeys) && r.items == 0
+	case recordPrograms, recordLedger:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
+	case recordChanges:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number != 0
 	case recordKeys:
 		if in(sectionOutgoing) {
 			return sectionKept, true

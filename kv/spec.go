@@ -31,6 +31,8 @@ const (
 	counted    Flags = 1 << 25
 	runsScript Flags = 1 << 26
 	scripted         = runsScript | counted | MovableKeys | NoScript
+	// storedPrograms marks a command that reads or changes the libraries or loaded scripts.
+	storedPrograms Flags = 1 << 15
 	// noTouch marks a command that does not count as an access to its keys.
 	noTouch Flags = 1 << 21
 	// AnyUser marks a command that needs a login, but no permission. The arguments of a

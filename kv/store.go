@@ -398,7 +398,7 @@ func (s *Store) KeysIn(id shard.ID) int {
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
 func (s *Store) Bytes() int64 {
-	return s.bytes + s.headBytes + total(s.programs.bytes) + s.users.Bytes() + s.origins.Bytes() + imageOverhead
+	return s.bytes + s.headBytes + s.programs.imageBytes() + s.users.Bytes() + s.origins.Bytes() + imageOverhead
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove

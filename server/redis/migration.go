@@ -19,6 +19,7 @@ var migrationHandlers = []handler{
 	{&kv.Spec{Name: "diskv.settled", Arity: -1, Flags: kv.Admin | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Tells how far the group has come in taking configs."}, settled},
 	positionHandler,
+	programsHandler,
 }
 
 // positionHandler also exists on shardmasters.
@@ -29,6 +30,7 @@ const errNotSharded = "ERR this group has no shardmasters: it serves every shard
 
 // pull implements DISKV.PULL config group cursor limit offset [lineage [level]].
 func pull(c *client, args [][]byte) {
+	c.state.member = c.isMember()
 	config, ok1 := resp.ParseInt(args[1])
 	to, ok2 := resp.ParseInt(args[2])
 	limit, ok3 := resp.ParseInt(args[4])

@@ -26,6 +26,9 @@ type shardMover struct {
 	saidAt  time.Duration // time of the last report of problem
 
 	clusterLevel release.Level // of the shardmasters; 0: not known
+
+	programs uint64 // version of the store's programs at the last step
+	absences absences
 }
 
 func newShardMover(rt *Router) *shardMover {
@@ -49,6 +52,10 @@ func (m *shardMover) observe(store *kv.Store) {
 // step runs the mover with the current state of the group.
 func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	m.observe(node.StoreOf(r))
+	m.absences.observe(r, now)
+	if v := m.store.ProgramsVersion(); v != m.programs {
+		m.programs, m.due = v, true
+	}
 	if !m.begins(now) {
 		return
 	}
@@ -59,6 +66,7 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	used, limit := r.Memory()
 	m.mover.Full(limit != 0 && used > limit)
 	m.mover.SetLevel(r.Level())
+	m.mover.SharePrograms(m.store)
 	out := m.mover.Step(now, leading, uint64(r.Identity().Cluster), m.state)
 	m.report(now)
 	for _, req := range out.Requests {

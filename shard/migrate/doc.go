@@ -13,10 +13,11 @@
 //		propose(out.Propose)                 // through the group's own log
 //	}
 //
-// The mover has five tasks. It takes the next config when every shard of the present one is
+// The mover has six tasks. It takes the next config when every shard of the present one is
 // installed. It pulls the streams of awaited shards, a few chunks ahead of the log. It freezes
 // the next batch of shards when their new owner asks for it ([Mover.Wanted]). It releases a
 // batch when the new owner has it. It asks the shardmasters whether they know its group.
+// It copies the libraries and scripts of the other groups ([Mover.SharePrograms]).
 //
 // Safety never depends on this package. The group's log judges every proposal (package kv), so
 // requests and proposals may be lost, doubled, late, and made by two leaders at once. The

@@ -83,6 +83,10 @@ type Mover struct {
 	heldUntil  time.Duration // see Hold
 	freezes    []*freeze
 	releases   []*pendingRelease
+
+	programs  *kv.Store   // see SharePrograms
+	suppliers []*supplier // by group
+	catchUps  []*catchUp
 }
 
 // New returns a mover without any questions.
@@ -100,6 +104,7 @@ func New(o Options) *Mover {
 // goes back.
 func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state kv.Migration) Output {
 	if !leading {
+		m.abandonCatchUps()
 		m.reset()
 		*m = Mover{asker: m.asker, opts: m.opts}
 		return Output{}
@@ -107,10 +112,12 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 	m.now, m.incarnation, m.state = now, incarnation, state
 	m.stepStanding()
 	if m.standing.word == standingRetired {
+		m.abandonCatchUps()
 		m.retire()
 		return m.take()
 	}
 	m.stepConfig()
+	m.stepPrograms()
 	m.stepStreams()
 	m.stepFreezes()
 	m.stepReleases()

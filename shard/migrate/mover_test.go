@@ -131,6 +131,7 @@ func (w *world) step() {
 		if w.faults && w.rand.IntN(300) == 0 {
 			g.up = !g.up
 		}
+		g.mover.SharePrograms(g.store)
 		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Migration())
 		require.True(w.t, g.up || len(out.Requests)+len(out.Propose) == 0, "a follower does nothing")
 		w.carry(out.Requests, g.mover.Answered)
@@ -246,6 +247,13 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		case "DISKV.SETTLED":
 			r := migrate.NewReport(h, g.incarnation)
 			return read(w.t, r.Append(nil, 0))
+		case "DISKV.PROGRAMS":
+			if refusal := migrate.RefusePrograms(g.store, shard.GroupID(num(2)), num(3)); refusal != "" {
+				return fail(refusal)
+			} else if !g.up {
+				return fail("CLUSTERDOWN the group has no leader")
+			}
+			return read(w.t, migrate.AppendPrograms(nil, g.store, g.incarnation, num(4), num(5)))
 		case "DISKV.PULL":
 			if g.store.Foreign(num(6)) {
 				return fail("ERR another lineage")

@@ -109,7 +109,9 @@ func (m *Mover) retire() {
 }
 
 // Problem returns the reason why the group takes no configs, if an operator has to act.
-func (m *Mover) Problem() string { return cmp.Or(m.problem, m.refusedChunk(), m.lowTarget()) }
+func (m *Mover) Problem() string {
+	return cmp.Or(m.problem, m.refusedChunk(), m.lowTarget(), m.faultySupplier())
+}
 
 // NoConfig returns the message of a group that has not joined yet.
 func NoConfig(id shard.GroupID) string {

@@ -27,6 +27,7 @@ type stream struct {
 	next     []byte        // cursor of the next question
 	parts    []byte        // the received parts of the next chunk
 	plain    bool          // the next question omits the feature level, which release 0.1 refuses
+	held     bool          // the first chunk of a batch waits for the programs of its source
 	ended    bool          // the last chunk has been proposed
 	proposed [][]byte      // end cursors of the chunks that are proposed and not yet applied
 
@@ -61,7 +62,7 @@ func (m *Mover) stepStreams() {
 		}
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
-		if !s.ended && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
+		if !s.ended && !s.held && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
 			m.pull(s, in.From.Servers)
 		}
 		m.stepSearch(s, &in)
@@ -135,13 +136,30 @@ func (m *Mover) pull(s *stream, servers []string) {
 			return
 		}
 		m.repeatAfter(&s.ask, 0)
-		m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
-		if len(s.proposed) == 0 {
-			s.movedAt = m.now
+		if !m.sharing() || !kv.StartsBatch(start) {
+			m.install(s, chunk, &head)
+			return
 		}
-		s.proposed = append(s.proposed, head.Next)
-		s.next, s.ended = head.Next, head.Last
+		// The batch is frozen, so the source has every function that its keys have met. A
+		// source without a leader must not keep the shards from anybody.
+		s.held = true
+		m.CatchUp([]shard.Group{{ID: s.from, Servers: servers}}, func(bool) {
+			s.held = false
+			if bytes.Equal(start, s.next) {
+				m.install(s, chunk, &head)
+			}
+		})
 	}, args...)
+}
+
+// install proposes the next chunk of a stream.
+func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead) {
+	m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
+	if len(s.proposed) == 0 {
+		s.movedAt = m.now
+	}
+	s.proposed = append(s.proposed, head.Next)
+	s.next, s.ended = head.Next, head.Last
 }
 
 // BadPull begins the error of every release for wrong arguments of DISKV.PULL.

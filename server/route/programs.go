@@ -1,0 +1,300 @@
+package route
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// The groups of a cluster copy each other's libraries and scripts (shard/migrate). This file
+// makes clients wait for the copies: after a change, and after a time in which the group
+// may have missed one.
+
+const (
+	// spreadPatience is the time that a change waits for a silent group. It is below the
+	// usual timeouts of client libraries.
+	spreadPatience = 2 * time.Second
+	// maxStall is the longest pause of the event loop that cannot hide a change. It is well
+	// below spreadPatience.
+	maxStall = spreadPatience / 2
+	// catchUpPause is the time before another question to a member that does not lead.
+	catchUpPause = 25 * time.Millisecond
+)
+
+// absences counts the times in which this member's group may have missed a change of
+// programs: its start, each change of its leader, and each stall of this member.
+type absences struct {
+	leader  paxos.ReplicaID // used by the loop only
+	known   bool            // the same
+	stepped atomic.Int64    // uptime of the loop's last turn
+	count   atomic.Uint64
+	made    atomic.Uint64 // count at the start of the last catch-up; 0: none
+
+	catching sync.Mutex // held during a catch-up, which all clients share
+}
+
+// observe runs in each turn of the event loop.
+func (a *absences) observe(r *replica.Replica, now time.Duration) {
+	leader, known, _ := r.Leader()
+	if leader != a.leader || known != a.known || now > time.Duration(a.stepped.Load())+maxStall {
+		a.count.Add(1)
+	}
+	a.leader, a.known = leader, known
+	a.stepped.Store(int64(now))
+}
+
+// SharesPrograms reports whether the group has one set of libraries and loaded scripts with
+// other groups.
+func (v *View) SharesPrograms() bool {
+	return v.shards != nil && v.Placed != nil && v.Level >= release.Second
+}
+
+// Awaits reports whether a shard is on its way to this member's group.
+func (v *View) Awaits(id shard.ID) bool { return v.shards != nil && v.shards[id] == kv.Awaited }
+
+// HasPrograms reports whether a sharded group has caught up with the programs of the
+// others since its last absence. It does not block.
+func (rt *Router) HasPrograms() bool {
+	a := &rt.mover.absences
+	running := rt.node.Uptime() <= time.Duration(a.stepped.Load())+maxStall // first, because observe writes it last
+	return running && a.made.Load() != 0 && a.made.Load() == a.count.Load()
+}
+
+// AwaitPrograms waits until [Router.HasPrograms] holds. The leader passes over groups that
+// do not answer. AwaitPrograms returns false if no leader has answered within the time of a
+// forwarded command.
+func (rt *Router) AwaitPrograms() bool {
+	ctx, cancel := context.WithTimeout(rt.ctx, 2*rt.opts.Replica.RequestTimeout)
+	defer cancel()
+	a := &rt.mover.absences
+	a.catching.Lock()
+	defer a.catching.Unlock()
+	for !rt.HasPrograms() {
+		if ctx.Err() != nil || rt.node.Do(func(*replica.Replica) {}) != nil { // a turn of the loop counts a stall
+			return false
+		}
+		count := a.count.Load()
+		if v := rt.View(); !v.Known {
+			rt.awaitChange(v, time.Now().Add(maxPause))
+		} else if rt.askLeaderToCatchUp(ctx, v) {
+			a.made.Store(count)
+		} else {
+			rt.awaitChange(v, time.Now().Add(catchUpPause))
+		}
+	}
+	return true
+}
+
+// askLeaderToCatchUp reports whether the leader of a view has caught up with all its peers.
+func (rt *Router) askLeaderToCatchUp(ctx context.Context, v *View) bool {
+	if v.Leading {
+		_, refusal := rt.CatchUp(nil, v.group, v.Placed.Lineage, nil)
+		return refusal == ""
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { // a deposed leader may never answer
+		for now := v; now.Leadership == v.Leadership; now = rt.View() {
+			select {
+			case <-now.changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+		cancel()
+	}()
+	reply, err := rt.queryLinks.call(ctx, v.LeaderAddr, catchUpArgs(v.group, v.Placed.Lineage, nil))
+	return err == nil && (reply.Err() == nil || verdict.CodeOf(reply.Err()) == "ERR")
+}
+
+func catchUpArgs(id shard.GroupID, lineage uint64, from *shard.Group) [][]byte {
+	args := [][]byte{[]byte("DISKV.PROGRAMS"), []byte("CATCHUP"), strconv.AppendUint(nil, uint64(id), 10), strconv.AppendUint(nil, lineage, 10)}
+	if from != nil {
+		args = append(args, strconv.AppendUint(nil, uint64(from.ID), 10))
+		for _, address := range from.Servers {
+			args = append(args, []byte(address))
+		}
+	}
+	return args
+}
+
+// SpreadPrograms waits until every group that may serve a shard has the programs of this
+// group. A group that is down or silent catches up later. Each group names its peers,
+// because this one may not know all groups of a migration.
+func (rt *Router) SpreadPrograms() {
+	var h kv.Migration
+	if rt.node.Do(func(r *replica.Replica) { h = node.StoreOf(r).Migration() }) != nil || h.Config == nil {
+		return
+	}
+	own, ok := h.Config.Group(h.Group)
+	if !ok {
+		own = rt.OwnGroup()
+	}
+	ctx, cancel := context.WithTimeout(rt.ctx, spreadPatience)
+	defer cancel()
+	var mu sync.Mutex
+	var telling sync.WaitGroup
+	told := map[shard.GroupID]bool{h.Group: true}
+	var tell func(groups []shard.Group)
+	tell = func(groups []shard.Group) {
+		mu.Lock()
+		defer mu.Unlock()
+		for _, g := range groups {
+			if !told[g.ID] {
+				told[g.ID] = true
+				telling.Go(func() { tell(rt.urge(ctx, g, catchUpArgs(g.ID, h.Config.Lineage, &own))) })
+			}
+		}
+	}
+	tell(migrate.Peers(&h))
+	telling.Wait()
+}
+
+// urge has the leader of another group catch up, and returns that group's peers. It asks all
+// members at once, so that a silent one delays nothing.
+func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group) {
+	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))
+	defer close(confirmed)
+	for _, addr := range g.Servers {
+		go func() {
+			for {
+				v, err := rt.queryLinks.call(ctx, addr, args)
+				if err != nil || verdict.CodeOf(v.Err()) != "TRYAGAIN" {
+					replies <- v
+					return
+				}
+				select {
+				case <-time.After(catchUpPause):
+				case <-confirmed:
+					return
+				}
+			}
+		}()
+	}
+	for range g.Servers {
+		if v := <-replies; v.Kind == resp.KindArray {
+			return readPeers(v)
+		}
+	}
+	rt.node.Logger().Debug("a group has not confirmed a change of functions or scripts, and copies it later", "group", g.ID)
+	return nil
+}
+
+func appendPeers(dst []byte, peers []shard.Group) []byte {
+	dst = resp.AppendArray(dst, len(peers))
+	for _, g := range peers {
+		dst = resp.AppendInt(resp.AppendArray(dst, 1+len(g.Servers)), int64(g.ID))
+		for _, address := range g.Servers {
+			dst = resp.AppendBulkString(dst, address)
+		}
+	}
+	return dst
+}
+
+// readPeers is the inverse of appendPeers.
+func readPeers(v resp.Value) (peers []shard.Group) {
+	for _, entry := range slices.DeleteFunc(v.Elems, func(e resp.Value) bool { return len(e.Elems) < 2 }) {
+		g := shard.Group{ID: shard.GroupID(entry.Elems[0].Int)}
+		for _, address := range entry.Elems[1:] {
+			g.Servers = append(g.Servers, string(address.Str))
+		}
+		peers = append(peers, g)
+	}
+	return peers
+}
+
+const errNotLeading = "TRYAGAIN this member does not lead"
+
+// CatchUp makes the leader of the group with that number and lineage copy the programs of
+// another group, or with nil those of all peers that answer. It appends the group's peers.
+// The refusal is empty, or an error reply.
+func (rt *Router) CatchUp(dst []byte, id shard.GroupID, lineage uint64, from *shard.Group) (out []byte, refusal string) {
+	m, done := rt.mover, make(chan struct{})
+	var peers []shard.Group
+	rt.node.Post(func(r *replica.Replica) {
+		store := node.StoreOf(r)
+		refusal = migrate.RefusePrograms(store, id, lineage)
+		if _, _, leading := r.Leader(); !leading {
+			refusal = errNotLeading
+		}
+		if refusal != "" {
+			close(done)
+			return
+		}
+		m.observe(store)
+		suppliers := migrate.Peers(&m.state)
+		if from != nil {
+			suppliers = []shard.Group{*from}
+		}
+		m.due = true
+		m.mover.CatchUp(suppliers, func(complete bool) {
+			if _, _, leading := r.Leader(); !leading {
+				refusal = errNotLeading
+			} else if !complete && from != nil {
+				refusal = "TRYAGAIN the other group has not sent its functions and scripts"
+			}
+			peers = migrate.Peers(&m.state)
+			close(done)
+		})
+	})
+	select {
+	case <-done:
+	case <-rt.node.Done():
+		return dst, "CLUSTERDOWN " + node.ErrStopped.Error()
+	}
+	if refusal != "" {
+		return dst, refusal
+	}
+	return appendPeers(dst, peers), ""
+}
+
+// ReadPrograms appends the changes of programs that follow a version of an incarnation of
+// this group. They include every change that was chosen before the call. The refusal is empty,
+// or an error reply.
+func (rt *Router) ReadPrograms(dst []byte, id shard.GroupID, lineage, incarnation, version uint64) (out []byte, refusal string) {
+	current := rt.readBarrier()
+	err := rt.node.Do(func(r *replica.Replica) {
+		store := node.StoreOf(r)
+		current = current && store.Slot() >= uint64(r.Status().Applied) // a reloaded state may lag
+		if refusal = migrate.RefusePrograms(store, id, lineage); current && refusal == "" {
+			out = migrate.AppendPrograms(dst, store, uint64(r.Identity().Cluster), incarnation, version)
+		}
+	})
+	switch v := rt.View(); {
+	case err != nil:
+		return dst, "CLUSTERDOWN " + err.Error()
+	case current && refusal != "":
+		return dst, refusal
+	case current:
+		return out, ""
+	case v.following:
+		return dst, "MOVED 0 " + v.LeaderAddr
+	}
+	return dst, "CLUSTERDOWN the group has no leader"
+}
+
+// readBarrier reports whether this member leads, and has applied all slots that were chosen
+// before the call.
+func (rt *Router) readBarrier() bool {
+	read := make(barrier, 1)
+	rt.node.Post(func(r *replica.Replica) { r.Read(read, nil) })
+	select {
+	case outcome := <-read:
+		return outcome == replica.Done
+	case <-rt.node.Done():
+		return false
+	}
+}
