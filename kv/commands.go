@@ -63,7 +63,7 @@ var commands = NewTable(typeCommands...).With(
 	&Spec{"randomkey", 1, ReadOnly | queryOnly, 0, 0, 0, "", oneValue, "generic", "1.0.0", "O(1)", "Return a random key from the keyspace", nil, randomKey},
 	&Spec{"rename", 3, Write, 1, 2, 1, "RW access delete, OW update", short, "generic", "1.0.0", "O(N) where N is the length of the value.", "Rename a key", nil, rename},
 	&Spec{"renamenx", 3, Write | Fast, 1, 2, 1, "RW access delete, OW insert", short, "generic", "1.0.0", "O(N) where N is the length of the value.", "Rename a key, only if the new key does not exist", nil, renameNX},
-	&Spec{"scan", -2, ReadOnly | queryOnly, 0, 0, 0, "", manyValues, "generic", "2.8.0", "O(1) for every call. O(N) for a complete iteration, where N is the number of keys.", "Incrementally iterate the keys space", nil, scan},
+	&Spec{"scan", -2, ReadOnly | queryOnly | keepsCursors, 0, 0, 0, "", manyValues, "generic", "2.8.0", "O(1) for every call. O(N) for a complete iteration, where N is the number of keys.", "Incrementally iterate the keys space", nil, scan},
 	&Spec{"select", 2, Loading | Stale | Fast, 0, 0, 0, "", short, "connection", "1.0.0", "O(1)", "Change the selected database", nil, selectDatabase},
 	&Spec{"set", -3, Write | DenyOOM, 1, 1, 1, "OW update", valueIfGet, "string", "1.0.0", "O(1)", "Set the string value of a key", nil, set},
 	&Spec{"setex", 4, Write | DenyOOM, 1, 1, 1, "OW update", short, "string", "2.0.0", "O(1)", "Set the value and expiration of a key", nil, setEX},

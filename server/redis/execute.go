@@ -19,7 +19,7 @@ import (
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
-		c.permitted(cmd) && !req.publishes() && !c.waits(cmd) &&
+		c.permitted(cmd) && !req.publishes() && !c.waits(cmd) && !c.waitsForPrograms(req) &&
 		c.halt.refusal == "" && c.runsHere(req, view.Locate(&req.Prepared)) && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
 }
 
@@ -43,11 +43,18 @@ func (req *request) kindHere() batchKind {
 
 // execute adds a command of the state machine to the batch, or refuses it.
 func (c *client) execute(cmd *command) {
-	req := &cmd.req
-	if cmd.refusal != "" {
+	switch req := &cmd.req; {
+	case cmd.refusal != "":
 		c.reject(req, c.abort(cmd))
-		return
+	case c.waitsForPrograms(req):
+		c.executeWithPrograms(req)
+	default:
+		c.place(req)
 	}
+}
+
+// place adds a request to the batch for its destination, or refuses it.
+func (c *client) place(req *request) {
 	d := c.server.router.View().Locate(&req.Prepared)
 	if d.Arriving {
 		c.finishBatch() // the commands before it need not wait
