@@ -43,7 +43,7 @@ func TestProgramsHoldForEveryKey(t *testing.T) {
 	require.Equal(t, `"l"`, two.args("FUNCTION", "LOAD", libraryReturning(1)), "a cluster client loads at every group")
 	require.Contains(t, two.args("FUNCTION", "LOAD", libraryReturning(1)), "already exists")
 
-	require.Equal(t, []string{"OK", "QUEUED", "QUEUED", `["OK" "OK"]`}, one.pipeline("MULTI", "FUNCTION DELETE l", "SCRIPT FLUSH", "EXEC"))
+	require.Equal(t, []string{"OK", "QUEUED", "QUEUED", "[OK OK]"}, one.pipeline("MULTI", "FUNCTION DELETE l", "SCRIPT FLUSH", "EXEC"))
 	require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
 	require.Equal(t, "OK", two.do("FUNCTION DELETE l"))
 }
