@@ -16,20 +16,20 @@ import (
 // never lack a file. Each one may need a second file to ask the leader.
 const maxHTTPConnections = 64
 
-// listen opens the socket for clients and members.
-func listen(address string) (net.Listener, error) {
+// listen opens the socket at the address of a flag.
+func listen(flag, address string) (net.Listener, error) {
 	network, address, err := transport.ParseAddress(address)
 	if err != nil {
 		return nil, err
 	}
 	if network == "unix" {
 		if err := removeStaleSocket(address); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", flag, err)
 		}
 	}
 	l, err := net.Listen(network, address)
 	if err != nil {
-		return nil, listenError("--listen", err)
+		return nil, listenError(flag, err)
 	}
 	return l, nil
 }
@@ -60,9 +60,9 @@ func removeStaleSocket(path string) error {
 	switch {
 	case err == nil:
 		_ = c.Close()
-		return fmt.Errorf("--listen: another process listens on unix:%s", path)
+		return fmt.Errorf("another process listens on unix:%s", path)
 	case !errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("--listen: the socket that is there cannot be tried: %w", err)
+		return fmt.Errorf("the socket that is there cannot be tried: %w", err)
 	}
 	return os.Remove(path)
 }
@@ -85,10 +85,10 @@ func (n *Node) HTTPAddr() string {
 
 // acceptLoop accepts connections until the listener is closed. Clients and peers share
 // the address, and the first byte distinguishes them.
-func (n *Node) acceptLoop() {
+func (n *Node) acceptLoop(l net.Listener, accept func(net.Conn)) {
 	failing := false
 	for {
-		conn, err := n.listener.Accept()
+		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -105,6 +105,6 @@ func (n *Node) acceptLoop() {
 			continue
 		}
 		failing = false
-		n.redis.Accept(conn)
+		accept(conn)
 	}
 }

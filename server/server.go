@@ -26,6 +26,7 @@ type Node struct {
 	node     *node.Node
 	listener net.Listener
 	http     net.Listener // nil without --http
+	sentinel net.Listener // nil without --sentinel-listen
 	router   *route.Router
 	redis    *redis.Server
 }
@@ -53,8 +54,13 @@ func Open(o Options) (*Node, error) {
 
 // connect opens the sockets and creates the parts above the event loop.
 func (n *Node) connect() (err error) {
-	if n.listener, err = listen(n.opts.Listen); err != nil {
+	if n.listener, err = listen("--listen", n.opts.Listen); err != nil {
 		return err
+	}
+	if n.opts.SentinelListen != "" {
+		if n.sentinel, err = listen("--sentinel-listen", n.opts.SentinelListen); err != nil {
+			return err
+		}
 	}
 	if n.opts.HTTP != "" {
 		if n.http, err = net.Listen("tcp", n.opts.HTTP); err != nil {
@@ -75,7 +81,7 @@ func (n *Node) Close() { _ = n.close() }
 
 // close releases all parts, and returns the failure that ended the event loop, if any.
 func (n *Node) close() error {
-	for _, l := range []net.Listener{n.listener, n.http} {
+	for _, l := range []net.Listener{n.listener, n.http, n.sentinel} {
 		if l != nil {
 			_ = l.Close()
 		}
@@ -122,7 +128,11 @@ func (n *Node) run(ctx context.Context) error {
 	})
 	n.router.Start()
 	var serving sync.WaitGroup
-	serving.Go(n.acceptLoop)
+	serving.Go(func() { n.acceptLoop(n.listener, n.redis.Accept) })
+	if n.sentinel != nil {
+		accept := n.redis.OpenSentinel()
+		serving.Go(func() { n.acceptLoop(n.sentinel, accept) })
+	}
 	serving.Go(func() { n.redis.Monitor().Run(n.http) })
 
 	select {
@@ -137,6 +147,9 @@ func (n *Node) run(ctx context.Context) error {
 	}
 	n.node.Stop()
 	_ = n.listener.Close()
+	if n.sentinel != nil {
+		_ = n.sentinel.Close()
+	}
 	serving.Wait()
 	if err := n.close(); err != nil {
 		return err

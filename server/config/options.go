@@ -44,6 +44,8 @@ type Options struct {
 	// SentinelName is the name of the group for Sentinel clients. Default
 	// [DefaultSentinelName].
 	SentinelName string
+	// SentinelListen is the address of a port that answers as Redis Sentinel; empty for none.
+	SentinelListen string
 	// Bootstrap forms the group without diskvctl init. It needs a data directory that
 	// diskvd created, now or at an earlier start. It is for development and tests.
 	Bootstrap bool
@@ -204,6 +206,9 @@ func (o *Options) check() error {
 	if _, _, err := transport.ParseAddress(o.Listen); err != nil {
 		return fmt.Errorf("--listen: %w", err)
 	}
+	if err := o.checkSentinel(); err != nil {
+		return err
+	}
 	seen := make(map[string]int)
 	for i, p := range o.Peers {
 		if _, _, err := transport.ParseAddress(p); err != nil {
@@ -213,6 +218,19 @@ func (o *Options) check() error {
 			return fmt.Errorf("--peers: members %d and %d have the same address, %s", j, i, p)
 		}
 		seen[p] = i
+	}
+	return nil
+}
+
+func (o *Options) checkSentinel() error {
+	switch _, _, err := transport.ParseAddress(o.SentinelListen); {
+	case o.SentinelListen == "":
+	case err != nil:
+		return fmt.Errorf("--sentinel-listen: %w", err)
+	case o.Shardmaster():
+		return errors.New("--sentinel-listen: shardmasters have no Sentinel clients")
+	case o.SentinelListen == o.Listen || strings.HasSuffix(o.SentinelListen, ":0"):
+		return fmt.Errorf("--sentinel-listen %s: give a fixed port other than that of --listen, such as 26379", o.SentinelListen)
 	}
 	return nil
 }

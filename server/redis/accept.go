@@ -51,7 +51,10 @@ func fittingClients(want int64) int64 {
 
 // Accept takes over a new connection. It closes the connection if there are too many or
 // the member is stopping.
-func (srv *Server) Accept(conn net.Conn) {
+func (srv *Server) Accept(conn net.Conn) { srv.accept(conn, nil) }
+
+// accept is Accept for either port. sentinel is nil at the main one.
+func (srv *Server) accept(conn net.Conn, sentinel *sentinelPort) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	srv.displaceStrangers()
@@ -65,7 +68,7 @@ func (srv *Server) Accept(conn net.Conn) {
 	srv.conns[conn] = nil
 	srv.metrics.Clients.Add(1)
 	srv.serving.Go(func() {
-		srv.greet(conn)
+		srv.greet(conn, sentinel)
 		srv.mu.Lock()
 		defer srv.mu.Unlock()
 		srv.dropSocket(conn)
@@ -80,7 +83,7 @@ func (srv *Server) dropSocket(socket net.Conn) {
 
 // greet reads the first byte of a connection. It passes a member to the transport, and
 // serves a client.
-func (srv *Server) greet(conn net.Conn) {
+func (srv *Server) greet(conn net.Conn, sentinel *sentinelPort) {
 	crowded := srv.metrics.Clients.Load() > srv.settings.MaxClients.Load()
 	if crowded {
 		_ = conn.SetReadDeadline(time.Now().Add(crowdTimeout))
@@ -93,6 +96,10 @@ func (srv *Server) greet(conn net.Conn) {
 			srv.traffic.Rejected.Add(1)
 			return
 		}
+	}
+	if sentinel != nil && (member || transport.IsPeer(first[0])) {
+		_ = conn.Close() // members talk to the main port
+		return
 	}
 	if err == nil && transport.IsPeer(first[0]) {
 		_ = conn.SetReadDeadline(time.Time{})
@@ -109,6 +116,9 @@ func (srv *Server) greet(conn net.Conn) {
 	case err == nil:
 		c := newClient(srv, conn, first[:])
 		c.login.member, c.state.link = member, member
+		if sentinel != nil {
+			c.sentinel, c.table, c.broker = true, sentinel.table, sentinel.broker
+		}
 		c.become(srv.roster(), nil)
 		srv.traffic.Connections.Add(1)
 		srv.mu.Lock()

@@ -20,6 +20,8 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 		"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
 	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
 		"HEALTH", "    Return the group, and at a leader the health of each member."}},
+	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
+		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
 )
 
 func membersOnly(run func(*client, [][]byte)) func(*client, [][]byte) {

@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -17,20 +18,35 @@ var sentinelHandlers = container(&kv.Spec{Name: "sentinel", Arity: -2, Flags: kv
 	Complexity: "O(N) where N is the number of members", Summary: "Describes the group as Redis Sentinel does."}, nil,
 	subcommand{name: "ckquorum", arity: 3, since: "2.8.4", summary: "Checks that a majority is reachable.", run: asSentinel((*sentinel).checkQuorum), usage: []string{
 		"CKQUORUM <name>", "    Check that this member reaches enough members for an election."}},
+	unsupported("config"), unsupported("debug"), unsupported("failover"), unsupported("flushconfig"),
 	subcommand{name: "get-master-addr-by-name", arity: 3, since: "2.8.4", summary: "Returns the address of the leader.", run: sentinelAddress, usage: []string{
 		"GET-MASTER-ADDR-BY-NAME <name>", "    Return the host and the port of the leader."}},
+	unsupported("info-cache"), unsupported("is-master-down-by-addr"),
 	subcommand{name: "master", arity: 3, since: "2.8.4", summary: "Describes the leader.", run: asSentinel((*sentinel).master), usage: []string{
 		"MASTER <name>", "    Describe the leader."}},
 	subcommand{name: "masters", arity: 2, since: "2.8.4", summary: "Describes the leader in a list.", run: asSentinel((*sentinel).masters), usage: []string{
 		"MASTERS", "    Describe the leader, in a list of one."}},
+	unsupported("monitor"),
 	subcommand{name: "myid", arity: 2, since: "6.2.0", summary: "Returns the id of this member.", run: asSentinel((*sentinel).id), usage: []string{
 		"MYID", "    Return the id of this member."}},
+	unsupported("pending-scripts"), unsupported("remove"), unsupported("reset"),
 	subcommand{name: "replicas", arity: 3, since: "5.0.0", summary: "Describes the followers.", run: asSentinel((*sentinel).replicas), usage: []string{
 		"REPLICAS <name>", "    Describe the followers."}},
 	subcommand{name: "sentinels", arity: 3, since: "2.8.4", summary: "Describes the other members.", run: asSentinel((*sentinel).others), usage: []string{
 		"SENTINELS <name>", "    Describe the other members."}},
+	unsupported("set"), unsupported("simulate-failure"),
 	subcommand{name: "slaves", arity: 3, since: "2.8.0", summary: "Describes the followers.", run: asSentinel((*sentinel).replicas)},
 )
+
+// unsupported returns a subcommand that steers or examines the failovers of Redis Sentinel.
+func unsupported(name string) subcommand {
+	return subcommand{name: name, arity: -2, since: "2.8.4", summary: "Is refused: the members elect their leader themselves.",
+		run: refusing("ERR SENTINEL " + strings.ToUpper(name) + " does not apply: the members elect their leader themselves; see diskvctl status")}
+}
+
+func refusing(text string) func(*client, [][]byte) {
+	return func(c *client, _ [][]byte) { c.fail(text) }
+}
 
 // sentinel is this member's knowledge of its group at one moment. Its methods return
 // replies in RESP3.
@@ -38,7 +54,7 @@ type sentinel struct {
 	server *Server
 	view   *route.View
 	addrs  []string
-	down   map[int]bool // members without a connection
+	down   map[int]bool // failed members
 }
 
 // asSentinel returns the handler of a subcommand whose optional argument names the group.
@@ -49,14 +65,30 @@ func asSentinel(answer func(*sentinel) []byte) func(*client, [][]byte) {
 			c.fail("ERR No such master with that name")
 			return
 		}
-		s := &sentinel{server: srv, view: srv.router.View(), addrs: srv.router.OwnGroup().Servers, down: make(map[int]bool)}
-		for i, health := range srv.router.Health(shard.GroupID(srv.opts.Group)) {
-			if health == route.Failed {
-				s.down[i] = true
-			}
-		}
-		c.reply(answer(s))
+		c.reply(answer(srv.sentinel()))
 	}
+}
+
+func (srv *Server) sentinel() *sentinel {
+	s := &sentinel{server: srv, view: srv.router.View(), addrs: srv.router.OwnGroup().Servers, down: make(map[int]bool)}
+	for i, health := range srv.router.Health(shard.GroupID(srv.opts.Group)) {
+		if health == route.Failed {
+			s.down[i] = true
+		}
+	}
+	return s
+}
+
+// info returns the section Sentinel of INFO.
+func (s *sentinel) info() string {
+	status := "ok"
+	if !s.view.Known || s.down[int(s.view.Leader)] {
+		status = "sdown"
+	}
+	host, port := hostPort(s.addrs[s.view.Leader])
+	return fmt.Sprintf("# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\nsentinel_running_scripts:0\r\n"+
+		"sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0\r\nmaster0:name=%s,status=%s,address=%s:%d,slaves=%d,sentinels=%d\r\n",
+		s.server.opts.SentinelName, status, host, port, len(s.addrs)-1, len(s.addrs))
 }
 
 // sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member without a leader
@@ -138,8 +170,13 @@ func (s *sentinel) others() []byte {
 
 // announceLeader tells the subscribers at this member of a new leader.
 func (srv *Server) announceLeader(old, next paxos.ReplicaID) {
+	srv.broker.Publish(srv.switchMaster(old, next))
+}
+
+// switchMaster returns the message of Sentinel about a new leader.
+func (srv *Server) switchMaster(old, next paxos.ReplicaID) kv.Publication {
 	oldHost, oldPort := hostPort(srv.router.PeerAddr(old))
 	host, port := hostPort(srv.router.PeerAddr(next))
 	text := fmt.Appendf(nil, "%s %s %d %s %d", srv.opts.SentinelName, oldHost, oldPort, host, port)
-	srv.broker.Publish(kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text})
+	return kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text}
 }

@@ -1,0 +1,81 @@
+package server_test
+
+import (
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/acl"
+	"diskv/server"
+)
+
+func withSentinel(o *server.Options) { o.SentinelListen = o.Listen + "s" }
+
+func TestSentinelPortAnswersAsASentinel(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 3, withSentinel)
+	old := g.leader()
+	asked, other := (old+1)%3, (old+2)%3
+	c, listener := dial(t, g.opts[asked].SentinelListen), dial(t, g.opts[asked].SentinelListen)
+	await := func(words, text string) {
+		require.Eventually(t, func() bool { return strings.Contains(c.do(words), text) }, patience, time.Millisecond, words)
+	}
+	require.Equal(t, `["sentinel" ["mymaster"]]`, c.do("ROLE"))
+	require.Regexp(t, `"id" \d+ "mode" "sentinel" "modules" \[\]\]$`, c.do("HELLO 2"))
+	require.Contains(t, c.do("HELLO 9"), "-NOPROTO")
+	require.Regexp(t, `(?s)^# Server.*redis_mode:sentinel\r.*\r\n\r\n# Sentinel\r\nsentinel_masters:1\r.*slaves=2,sentinels=3\r\n$`, c.text("INFO"))
+	require.Empty(t, c.text("INFO replication"))
+	for _, line := range []string{"GET k", "SELECT 0", "MULTI", "CONFIG GET dir", "DISKV.FORWARDED"} {
+		require.Contains(t, c.do(line), "-ERR unknown command", line)
+	}
+	require.Contains(t, c.do("PUBLISH a b"), "-ERR Only HELLO")
+	require.Contains(t, c.do("CLIENT PAUSE 1"), "-ERR this is the Sentinel port")
+	require.Contains(t, c.do("SENTINEL FAILOVER mymaster"), "-ERR SENTINEL FAILOVER does not apply")
+	require.Equal(t, `"default"`, c.do("ACL WHOAMI"))
+	require.Equal(t, "OK", c.do("ACL SETUSER ada on"))
+	require.Contains(t, c.do("COMMAND LIST"), `"sentinel"`)
+	await("SENTINEL SENTINELS mymaster", strconv.Quote(g.opts[other].SentinelListen))
+	require.NotContains(t, g.dial(asked).listed("", "id"), c.do("CLIENT ID"))
+
+	listener.do("PSUBSCRIBE *")
+	require.Equal(t, "0", g.dial(asked).do("PUBLISH +switch-master forged"))
+	g.stop(old)
+	require.Regexp(t, `^mymaster unix:\S+ 0 unix:\S+ 0$`, string(listener.message().Elems[3].Str))
+	await("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", strconv.Quote(g.opts[g.leader()].Listen))
+	await("SENTINEL REPLICAS mymaster", "s_down,slave")
+}
+
+func TestSentinelPortHasTheTLSOfTheMainPort(t *testing.T) {
+	t.Parallel()
+	dir, config := newAuthority(t)
+	addr := steadyGroup(t, 1, withTLS(dir), withSentinel).opts[0].SentinelListen
+	require.Equal(t, "+PONG\r\n", overTLS(addr, config, "PING\r\n"))
+	require.Contains(t, dial(t, addr).do("PING"), "-DENIED this member accepts only TLS")
+}
+
+func TestUserOfTheProductionManualCanUseSentinel(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/production.md")
+	require.NoError(t, err)
+	g := steadyGroup(t, 1, secured, withSentinel)
+	root := g.logIn(0, firstPassword)
+	plain := strings.NewReplacer(`"#$(digest app-password)"`, "#"+acl.Hash("pw"), "'", "", "\\\n", "")
+	for _, m := range regexp.MustCompile(`admin (acl setuser app .*)`).FindAllStringSubmatch(plain.Replace(string(page)), -1) {
+		require.Equal(t, "OK", root.do(m[1]))
+	}
+	for _, addr := range []string{g.opts[0].Listen, g.opts[0].SentinelListen} {
+		c := dial(t, addr)
+		require.Equal(t, noAuth, c.do("SENTINEL MASTERS"))
+		require.Equal(t, "OK", c.do("AUTH app pw"))
+		require.Contains(t, c.do("SENTINEL FAILOVER mymaster"), "-NOPERM")
+		for _, reply := range c.pipeline("ROLE", "INFO", "SENTINEL MASTERS", "SENTINEL MASTER mymaster", "SENTINEL REPLICAS mymaster", "SENTINEL SLAVES mymaster",
+			"SENTINEL SENTINELS mymaster", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SUBSCRIBE +switch-master", "SUBSCRIBE +sentinel") {
+			require.NotRegexp(t, "^-", reply)
+		}
+	}
+}
