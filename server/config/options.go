@@ -101,8 +101,8 @@ type Options struct {
 	// CommandTimeout limits a client's silence in the middle of a command. A client may
 	// be idle between two commands for any time. Default 60 s.
 	CommandTimeout time.Duration
-	// ReplyTimeout limits the time that a client takes to read replies sent in one
-	// write. Default 60 s.
+	// ReplyTimeout limits the time in which a client reads nothing of its replies or
+	// messages. By default only the limits of memory apply, as in Redis.
 	ReplyTimeout time.Duration
 	// ShutdownTimeout limits the shutdown of a node. In this time, another member takes
 	// over the leadership and the commands of clients end. Default 2 s.
@@ -142,7 +142,6 @@ func (o *Options) setDefaults() {
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
 	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
 	o.CommandTimeout = cmp.Or(o.CommandTimeout, time.Minute)
-	o.ReplyTimeout = cmp.Or(o.ReplyTimeout, time.Minute)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	r := &o.Replica

@@ -80,18 +80,35 @@ func (c *client) write(b []byte) bool {
 	if len(b) == 0 {
 		return true
 	}
-	if err := c.conn.SetWriteDeadline(time.Now().Add(c.server.opts.ReplyTimeout)); err != nil {
-		return false
-	}
-	if c.server.stopping.Load() { // checked last, as in input.Read
-		_ = c.conn.SetWriteDeadline(time.Now().Add(stopTimeout))
-	}
 	c.owes(len(b))
 	c.writing.Store(int64(c.server.node.Uptime()))
-	n, err := c.conn.Write(b)
-	c.writing.Store(0)
-	c.noteWrite(n)
-	return err == nil
+	defer c.writing.Store(0)
+	for len(b) > 0 {
+		n, err := c.writePart(b)
+		c.noteWrite(n)
+		if err != nil {
+			return false
+		}
+		b = b[n:]
+	}
+	return true
+}
+
+// writePart sends the beginning of b. With a ReplyTimeout the part is small, so that a client
+// that reads steadily meets each deadline.
+func (c *client) writePart(b []byte) (int, error) {
+	part, deadline := b, time.Time{}
+	if timeout := c.server.opts.ReplyTimeout; timeout > 0 {
+		part, deadline = b[:min(len(b), flushBytes)], time.Now().Add(timeout)
+	}
+	if err := c.conn.SetWriteDeadline(deadline); err != nil {
+		return 0, err
+	}
+	if c.server.stopping.Load() { // checked last, as in input.Read
+		part = b
+		_ = c.conn.SetWriteDeadline(time.Now().Add(stopTimeout))
+	}
+	return c.conn.Write(part)
 }
 
 func (c *client) noteWrite(n int) {
