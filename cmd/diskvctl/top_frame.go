@@ -19,7 +19,7 @@ const topRows = 10
 type topFrame struct {
 	Time     time.Time     `json:"time"`
 	Members  []topMember   `json:"members"`
-	Commands []commandLoad `json:"commands"` // at the leaders; the most frequent first
+	Commands []commandLoad `json:"commands"` // of all members; the most frequent first
 	Slow     []slowCommand `json:"slow"`     // the newest first
 	Next     string        `json:"next"`
 }
@@ -69,7 +69,8 @@ func (r *topReading) since(before []member) *topFrame {
 			if at := slices.IndexFunc(before, func(b member) bool { return b.address == m.address }); at >= 0 {
 				row.Load, commands = loadBetween(&before[at], &m)
 			}
-			if row.Role == "leader" && g.Standing != "shardmasters" {
+			// A follower of release 0.1 forwards its commands, and does not say so.
+			if (row.Role == "leader" || m.info["total_commands_forwarded"] != "") && g.Standing != "shardmasters" {
 				f.addCommands(commands)
 			}
 			f.Members = append(f.Members, row)
@@ -110,8 +111,8 @@ func (m *member) keys() (sum int64) {
 // topOverhead lists the commands that top itself and idle members send.
 var topOverhead = []string{"info", "diskv.slowlog", "diskv.routes", "diskv.settled"}
 
-// loadBetween returns the load of a member between two readings. The load is unknown after
-// a restart, and if a reading lacks the counts of commands.
+// loadBetween returns the load of a member between two readings, and the commands that no other
+// member counts. The load is unknown after a restart, and if a reading lacks these counts.
 func loadBetween(before, now *member) (*memberLoad, []commandLoad) {
 	grown := func(field string) float64 { return growth(before.info[field], now.info[field]) }
 	seconds := grown("server_time_usec") / 1e6
@@ -133,7 +134,9 @@ func loadBetween(before, now *member) (*memberLoad, []commandLoad) {
 		}
 		if calls := growth(before.attribute(field, "calls"), now.attribute(field, "calls")); calls > 0 {
 			took := growth(before.attribute(field, "usec"), now.attribute(field, "usec")) / 1e6
-			commands = append(commands, commandLoad{Name: name, PerSecond: calls / seconds, Mean: took / calls})
+			if own := calls - growth(before.attribute(field, "forwarded_calls"), now.attribute(field, "forwarded_calls")); own > 0 {
+				commands = append(commands, commandLoad{Name: name, PerSecond: own / seconds, Mean: took / calls})
+			}
 			load.Commands += calls / seconds
 		}
 	}

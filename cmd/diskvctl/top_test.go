@@ -40,6 +40,19 @@ AGO  ADDRESS  TOOK   STAGE  SLOW COMMAND
 	}
 }
 
+func TestTopCountsEachCommandOnce(t *testing.T) {
+	const first = "cmdstat_info:calls=1 "
+	const second = "server_time_usec:102000000 cmdstat_info:calls=2 "
+	const follower = second + "consensus_role:follower "
+	r := topReading{status: groupWith(
+		second+"total_commands_forwarded:0 cmdstat_set:calls=100,usec=0",
+		follower+"total_commands_forwarded:20 cmdstat_set:calls=60,usec=0,forwarded_calls=20",
+		follower+"cmdstat_set:calls=30,usec=0", // release 0.1
+	)}
+	r.status.assess()
+	require.Equal(t, []commandLoad{{Name: "set", PerSecond: 70}}, r.since(groupWith(first, first, first).reachable()).Commands)
+}
+
 func TestTopShowsSlowCommands(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 1)

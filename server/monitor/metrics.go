@@ -90,7 +90,7 @@ func (s *CommandStats) Done(took time.Duration, failed bool) {
 	}
 }
 
-// Forwarded notes that another member has executed a call.
+// Forwarded notes that another member counts a call too.
 func (s *CommandStats) Forwarded() {
 	if s != nil {
 		s.forwarded.Add(1)
@@ -126,6 +126,7 @@ type CommandReading struct {
 	Name             string
 	Latency          Distribution // of calls
 	Failed, Rejected uint64
+	Forwarded        uint64 // calls that another member has counted too
 	Inner            uint64 // further executions, in transactions and scripts
 }
 
@@ -136,7 +137,7 @@ func (r *CommandReading) Calls() uint64 { return r.Latency.count }
 func (r *CommandReading) Time() time.Duration { return time.Duration(r.Latency.sum) }
 
 func (s *CommandStats) read() CommandReading {
-	return CommandReading{Name: s.name, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load()}
+	return CommandReading{Name: s.name, Latency: s.latency.read(), Failed: s.failed.Load(), Rejected: s.rejected.Load(), Forwarded: s.forwarded.Load()}
 }
 
 // Reset makes Used count from zero. The counters of Prometheus continue.
@@ -159,6 +160,7 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 			r.Latency = r.Latency.since(&zero.Latency)
 			r.Failed -= zero.Failed
 			r.Rejected -= zero.Rejected
+			r.Forwarded -= zero.Forwarded
 		}
 		r.Inner = s.inner.Load()
 		r.Failed += s.innerFailed.Load()

@@ -66,6 +66,9 @@ func (c *client) publish(b *batch) {
 	now := srv.node.Uptime()
 	for i, n := range receivers {
 		b.reqs[i].reply = resp.AppendInt(nil, n)
+		if c.forwarded {
+			b.reqs[i].stats.Forwarded() // the publisher's member counts it
+		}
 		c.complete(&b.reqs[i], now)
 	}
 }

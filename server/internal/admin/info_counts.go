@@ -59,12 +59,14 @@ func connectedFollowers(st *node.Status) []int {
 
 func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	t := s.Traffic
-	commands := uint64(0)
+	var commands, forwarded uint64
 	for r := range s.Metrics.Used {
 		commands += r.Calls() + r.Inner
+		forwarded += r.Forwarded
 	}
 	field(w, "total_connections_received", t.Connections.Load())
 	field(w, "total_commands_processed", commands)
+	field(w, "total_commands_forwarded", forwarded)
 	field(w, "tracking_total_keys", s.Tracked.Keys.Load())
 	field(w, "tracking_total_items", s.Tracked.Items.Load())
 	field(w, "tracking_total_prefixes", s.Tracked.Prefixes.Load())
@@ -109,8 +111,12 @@ func (s *Service) infoCommandStats(w *strings.Builder, _ node.Status) {
 		if r.Calls() > 0 {
 			each = float64(r.Time().Nanoseconds()) / 1e3 / float64(r.Calls())
 		}
-		field(w, "cmdstat_"+r.Name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
-			r.Calls()+r.Inner, us, each, r.Rejected, r.Failed))
+		counts := fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+			r.Calls()+r.Inner, us, each, r.Rejected, r.Failed)
+		if r.Forwarded > 0 {
+			counts += fmt.Sprintf(",forwarded_calls=%d", r.Forwarded)
+		}
+		field(w, "cmdstat_"+r.Name, counts)
 	}
 }
 
