@@ -78,6 +78,7 @@ func (a adminHost) Databases() int                        { return a.srv.databas
 func (a adminHost) BlockedClients() int64                 { return a.srv.blocked.Load() }
 func (a adminHost) FittingClients(want int64) int64       { return fittingClients(want) }
 func (a adminHost) AllChannels() bool                     { return a.srv.roster().AllChannels }
+func (a adminHost) CatchUp(limit time.Duration)           { a.srv.catchUp(limit) }
 func (a adminHost) Stopping() bool                        { return a.srv.stopping.Load() }
 
 // EnforceLimits counts the replicas at once. That round of the loop also applies the other limits.

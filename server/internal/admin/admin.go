@@ -73,6 +73,8 @@ type Host interface {
 	AllChannels() bool
 	// EnforceLimits applies changed settings to the next commands.
 	EnforceLimits()
+	// CatchUp waits until this member has applied all acknowledged writes, or for the limit.
+	CatchUp(limit time.Duration)
 	Stopping() bool
 }
 
@@ -125,7 +127,7 @@ type Subcommand struct {
 // Commands are all commands of this package. A new one needs an entry in the table of its
 // topic's file, and a method there.
 var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, latencyCommands, memoryCommands, saveCommands,
-	backupCommands, upgradeCommands, infoCommands, roleCommands, formingCommands, debugCommands)
+	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, formingCommands, debugCommands)
 
 // container returns the table of one command with subcommands.
 func container(spec *kv.Spec, alone Handler, subs ...Subcommand) []Command {

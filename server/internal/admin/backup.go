@@ -16,7 +16,7 @@ import (
 var backupCommands = container(
 	&kv.Spec{Name: "diskv.backup", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "diskv", Since: "0.1.0", Complexity: "O(1)",
 		Summary: "Reads a snapshot of the group."}, nil,
-	Subcommand{Name: "begin", Arity: 2, Since: "0.1.0", Summary: "Begins a backup on this connection.", Run: (*Service).beginBackup,
+	Subcommand{Name: "begin", Arity: 2, Since: "0.1.0", Summary: "Begins a backup on this connection.", Run: caughtUp(patiently, (*Service).beginBackup),
 		Usage: []string{"BEGIN", "    Capture the state at the leader, and return its name in an archive."}},
 	Subcommand{Name: "read", Arity: 2, Since: "0.1.0", Summary: "Returns the next bytes of the backup.", Run: (*Service).readBackup,
 		Usage: []string{"READ", "    Return the next bytes of the snapshot, or an empty string at its end."}},

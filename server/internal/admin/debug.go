@@ -60,6 +60,7 @@ func restricted(run Handler) Handler {
 // inspect calls read with an image of this member's state and the memory of that state. It
 // runs on the client's goroutine, for one client at a time.
 func (s *Service) inspect(c Conn, read func(image *kv.Image, memory int64)) {
+	s.catchUp(patiently)
 	s.inspecting.Lock()
 	defer s.inspecting.Unlock()
 	var image *kv.Image
