@@ -223,7 +223,7 @@ func TestChecksBite(t *testing.T) {
 
 // Events happen in the order of their times, and then of their creation.
 func TestSchedule(t *testing.T) {
-	s := newSchedule()
+	var s schedule
 	var got []int
 	note := func(n int) func() { return func() { got = append(got, n) } }
 	s.after(2*time.Second, note(4))

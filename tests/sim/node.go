@@ -40,7 +40,9 @@ type node struct {
 	paused  time.Duration // the process stands still until this time
 	synced  uint64        // the newest completed sync
 	held    []heldMessages
-	led     bool // was the leader after the last step
+	out     replica.Output // the newest
+	actions []action       // of out
+	led     bool           // was the leader after the last step
 	began   time.Duration
 	mover   *migrate.Mover  // migrates shards; nil without shardmasters
 	census  *migrate.Census // of a shardmaster
@@ -120,8 +122,10 @@ func (n *node) start() {
 	}
 	rep.RestoreHolds(n.disk.holds)
 	rep.Start(n.clock.read(w.now))
-	n.observe()
-	w.printf("member %d starts, boot %d: %s", n.id, id.Boot, n.describe())
+	n.observe(new(rep.Status()))
+	if w.verbose() {
+		w.printf("member %d starts, boot %d: %s", n.id, id.Boot, n.describe())
+	}
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
 	out := rep.Output()
 	n.forgiveDeletions(false)
@@ -236,20 +240,19 @@ func (n *node) step() {
 	if n.mover != nil {
 		n.move()
 	}
-	out := n.turn()
+	out, st := n.turn()
 	if out.Outdated != nil {
 		n.refused(out.Outdated)
 		return
 	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
-	n.observe()
+	n.observe(&st)
 	n.perform(out)
 }
 
 // observe checks the status of the replica.
-func (n *node) observe() {
-	st := n.rep.Status()
-	n.w.check.status(n, &st)
+func (n *node) observe(st *replica.Status) {
+	n.w.check.status(n, st)
 	n.dated = n.dated || (time.Duration(st.WallTime-epoch)-n.w.now).Abs() < dateTolerance/2
 	n.w.checkLevel(st.Levels.Group)
 	if leads := st.Role == "leader"; leads != n.led {

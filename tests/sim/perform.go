@@ -10,51 +10,56 @@ import (
 	"diskv/replica"
 )
 
+// action executes one field of the node's output.
+type action func(n *node)
+
 // perform executes an output in the order of its fields.
-func (n *node) perform(out replica.Output) {
+func (n *node) perform(output replica.Output) {
+	n.out = output
+	out := &n.out
 	if n.w.sabotage != nil {
-		n.w.sabotage(&out)
+		n.w.sabotage(out)
 	}
 	for _, e := range out.Events {
 		n.w.check.event(n, e)
 	}
-	var actions []func()
-	add := func(set bool, action func()) {
+	n.actions = n.actions[:0]
+	add := func(set bool, a action) {
 		if set {
-			actions = append(actions, action)
+			n.actions = append(n.actions, a)
 		}
 	}
-	add(len(out.Records) > 0, func() { n.disk.ask(write{records: out.Records, sync: out.Sync}) })
-	add(len(out.Messages) > 0, func() { n.w.net.send(out.Messages) })
-	add(len(out.AfterSync) > 0, func() {
-		n.held = append(n.held, heldMessages{sync: out.Sync, messages: out.AfterSync})
+	add(len(out.Records) > 0, func(n *node) { n.disk.ask(write{records: n.out.Records, sync: n.out.Sync}) })
+	add(len(out.Messages) > 0, func(n *node) { n.w.net.send(n.out.Messages) })
+	add(len(out.AfterSync) > 0, func(n *node) {
+		n.held = append(n.held, heldMessages{sync: n.out.Sync, messages: n.out.AfterSync})
 		n.release(0) // the sync may have ended meanwhile
 	})
-	add(len(out.Replies) > 0, func() { each(out.Replies, n.answer) })
-	add(out.Identity != nil, func() { n.storeIdentity(*out.Identity) })
-	add(out.Peers != nil, func() { n.storePeers(out.Peers) })
-	add(len(out.LogReads) > 0, func() { each(out.LogReads, n.readLog) })
-	add(out.Holds != nil || len(n.deletions) > 0, func() { n.storeHolds(out.Holds) })
-	add(out.Roll, func() { n.disk.ask(write{roll: true}) })
-	add(out.Snapshot != nil, func() { n.takeSnapshot(out.Snapshot) })
-	add(len(out.SnapshotReads) > 0, func() { each(out.SnapshotReads, n.readSnapshot) })
-	add(out.SnapshotWrite != nil, func() { n.writeSnapshot(*out.SnapshotWrite) })
-	add(out.DropLog != 0, func() { n.disk.ask(write{drop: out.DropLog}) })
-	add(out.DropSnapshots != 0, func() { n.disk.dropSnapshots(out.DropSnapshots) })
-	add(out.Lost != "", func() { n.toldLost(out.Lost) })
-	add(out.More, func() { n.put(func(*replica.Replica) {}) })
-	n.act(actions)
+	add(len(out.Replies) > 0, func(n *node) { each(n.out.Replies, n.answer) })
+	add(out.Identity != nil, func(n *node) { n.storeIdentity(*n.out.Identity) })
+	add(out.Peers != nil, func(n *node) { n.storePeers(n.out.Peers) })
+	add(len(out.LogReads) > 0, func(n *node) { each(n.out.LogReads, n.readLog) })
+	add(out.Holds != nil || len(n.deletions) > 0, func(n *node) { n.storeHolds(n.out.Holds) })
+	add(out.Roll, func(n *node) { n.disk.ask(write{roll: true}) })
+	add(out.Snapshot != nil, func(n *node) { n.takeSnapshot(n.out.Snapshot) })
+	add(len(out.SnapshotReads) > 0, func(n *node) { each(n.out.SnapshotReads, n.readSnapshot) })
+	add(out.SnapshotWrite != nil, func(n *node) { n.writeSnapshot(*n.out.SnapshotWrite) })
+	add(out.DropLog != 0, func(n *node) { n.disk.ask(write{drop: n.out.DropLog}) })
+	add(out.DropSnapshots != 0, func(n *node) { n.disk.dropSnapshots(n.out.DropSnapshots) })
+	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
+	add(out.More, func(n *node) { n.put(func(*replica.Replica) {}) })
+	n.act(n.actions)
 }
 
 // act runs the actions of an output. The process may crash or pause between two of them.
-func (n *node) act(actions []func()) {
+func (n *node) act(actions []action) {
 	n.busy = true
 	if n.paused > n.w.now {
 		n.later(min(n.paused-n.w.now, maxNap), func() { n.act(actions) }) // the end of the faults may end the pause earlier
 		return
 	}
-	for i, action := range actions {
-		switch action(); {
+	for i, a := range actions {
+		switch a(n); {
 		case n.rep == nil: // the process has ended itself
 			return
 		case n.suffers(n.w.plan.fatal):

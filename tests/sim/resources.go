@@ -23,14 +23,15 @@ func (p *plan) heavyTime() time.Duration { return p.replica.ElectionTimeout / 4 
 // Work implements replica.StateMachine.
 func (m *machine) Work() int64 { return m.work }
 
-// turn returns the replica's output, and stops the process for the time that this took. No
-// turn may last long enough to endanger a leader.
-func (n *node) turn() replica.Output {
+// turn returns the replica's output and status, and stops the process for the time that this
+// took. No turn may last long enough to endanger a leader.
+func (n *node) turn() (replica.Output, replica.Status) {
 	m := n.machine()
 	before := m.work
 	out := n.rep.Output()
 	n.forgiveDeletions(false)
-	n.checkUnsavedWork(new(n.rep.Status()))
+	st := n.rep.Status()
+	n.checkUnsavedWork(&st)
 	took := time.Duration(m.work - before)
 	if took > time.Duration(n.opts.TurnWork)+n.w.plan.heavyTime() {
 		n.w.fail("member %d works for %v without a heartbeat", n.id, took)
@@ -39,7 +40,7 @@ func (n *node) turn() replica.Output {
 	if m.open {
 		n.w.mark("turn ends inside a batch")
 	}
-	return out
+	return out, st
 }
 
 // LimitMemory implements replica.StateMachine.

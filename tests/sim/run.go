@@ -86,7 +86,7 @@ const (
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
 	w := &world{
-		schedule: newSchedule(), seed: o.Seed, ops: o.Ops, marks: marks{},
+		seed: o.Seed, ops: o.Ops, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}

@@ -1,17 +1,16 @@
 package sim
 
 import (
+	"container/heap"
 	"math/rand/v2"
 	"time"
-
-	"github.com/google/btree"
 )
 
 // schedule has the virtual clock and the future events. Events with the same time happen in
 // the order of their creation.
 type schedule struct {
 	now    time.Duration
-	events *btree.BTreeG[event]
+	events eventHeap
 	asked  uint64
 	done   int
 }
@@ -22,27 +21,40 @@ type event struct {
 	do  func()
 }
 
-func (e event) before(o event) bool {
-	return e.at < o.at || e.at == o.at && e.seq < o.seq
-}
+// eventHeap implements heap.Interface. Push and Pop would allocate for every event, so the
+// schedule changes the slice itself and calls heap.Fix.
+type eventHeap []event
 
-func newSchedule() schedule { return schedule{events: btree.NewG(8, event.before)} }
+func (h *eventHeap) Len() int      { return len(*h) }
+func (h *eventHeap) Swap(i, j int) { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
+func (h *eventHeap) Push(any)      { panic("sim: the schedule appends its events") }
+func (h *eventHeap) Pop() any      { panic("sim: the schedule removes its events") }
+
+func (h *eventHeap) Less(i, j int) bool {
+	a, b := &(*h)[i], &(*h)[j]
+	return a.at < b.at || a.at == b.at && a.seq < b.seq
+}
 
 // after schedules a call of do after d.
 func (s *schedule) after(d time.Duration, do func()) {
 	s.asked++
-	s.events.ReplaceOrInsert(event{at: s.now + max(d, 0), seq: s.asked, do: do})
+	s.events = append(s.events, event{at: s.now + max(d, 0), seq: s.asked, do: do})
+	heap.Fix(&s.events, len(s.events)-1)
 }
 
 // next advances the clock to the next event and runs it. It reports false if there is none.
 func (s *schedule) next() bool {
-	first, ok := s.events.DeleteMin()
-	if ok {
-		s.now = first.at
-		s.done++
-		first.do()
+	if len(s.events) == 0 {
+		return false
 	}
-	return ok
+	first, last := s.events[0], len(s.events)-1
+	s.events[0] = s.events[last]
+	s.events = s.events[:last]
+	heap.Fix(&s.events, 0)
+	s.now = first.at
+	s.done++
+	first.do()
+	return true
 }
 
 // dice is a random source. Each part of a simulation has its own, so that a change in one
