@@ -41,7 +41,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -78,6 +78,9 @@ sim: ## simulate SEEDS (1000) runs of OPS (500) client operations
 
 sim-groups: ## simulate SEEDS (1000) runs of several groups between which shards move
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestGroups$$' -count=1 -v -timeout 60m -sim.groupseeds=$(SEEDS) -sim.ops=$(OPS)
+
+sim-members: ## simulate SEEDS (1000) short runs that ambush the clients of all members
+	$(PROGRESS) $(GO) test ./tests/sim -run '^TestMembers$$' -count=1 -v -timeout 60m -sim.lightseeds=$(SEEDS)
 
 explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep

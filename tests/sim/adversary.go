@@ -20,7 +20,7 @@ const maxKept = 60
 func haunting(m paxos.Message) bool {
 	switch m.(type) {
 	case paxos.Promise, paxos.Accepted, paxos.HeartbeatAck, paxos.PreVoteReply,
-		paxos.RejoinRequest, paxos.FormHello, paxos.Progress, paxos.SnapshotAck:
+		paxos.RejoinRequest, paxos.FormHello, paxos.Progress, paxos.SnapshotAck, paxos.ReadRequest:
 		return true
 	}
 	return false

@@ -31,13 +31,14 @@ func (n *node) drawOptions() replica.Options {
 }
 
 // drawBuilds lets a third of all worlds begin with the new build, on nine members in ten.
+// Most light worlds begin with it on all members.
 func (w *group) drawBuilds() {
-	if !newDice(w.seed, 12).chance(0.33) {
+	if !w.light && !newDice(w.seed, 12).chance(0.33) || w.light && newDice(w.seed, 12).chance(0.1) {
 		return
 	}
 	d := w.newDice(60)
 	for _, n := range w.nodes {
-		if d.chance(0.9) {
+		if w.light || d.chance(0.9) {
 			n.build, n.upgraded = newBuild, true
 		}
 	}
@@ -114,6 +115,9 @@ func (n *node) refused(err error) {
 
 // checkLevel checks that the group has waited for the upgrade of every member.
 func (w *group) checkLevel(level release.Level) {
+	if w.level == oldBuild && level > w.level && w.check.highest > 1 && len(w.open) > 0 {
+		w.mark("members: level raised with requests under way")
+	}
 	w.level = max(w.level, level)
 	for _, n := range w.nodes {
 		if level != oldBuild && !n.upgraded {

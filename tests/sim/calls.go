@@ -231,7 +231,7 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 	}
 	fail := func(text string) { reply(resp.AppendError(nil, text)) }
 	n.put(func(r *replica.Replica) {
-		m := r.Machine().(*machine)
+		m := machineOf(r.Machine())
 		switch name := string(args[0]); {
 		case m.masters != nil:
 			n.configure(m.masters, args, reply)

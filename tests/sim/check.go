@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/origin"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -34,6 +35,7 @@ type checker struct {
 	quorum       int
 	members      []memberFacts
 	incarnations incarnationFacts
+	requestFacts
 }
 
 // slotFacts describes a slot.
@@ -78,7 +80,11 @@ type heldValue struct {
 }
 
 func newChecker(w *group) *checker {
-	return &checker{w: w, quorum: w.plan.size/2 + 1, members: make([]memberFacts, w.plan.size), incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)}}
+	return &checker{
+		w: w, quorum: w.plan.size/2 + 1, members: make([]memberFacts, w.plan.size),
+		incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)},
+		requestFacts: requestFacts{retired: make(map[origin.ID]bool), deadlines: make(map[string]int64)},
+	}
 }
 
 // slot returns the facts of a slot. The pointer is valid until the next call.
@@ -400,23 +406,44 @@ func (c *checker) applied(n *node, s paxos.Slot, history uint64) {
 // executed checks a command and its reply when a member applies it. The first member to
 // apply a slot determines the result.
 func (c *checker) executed(m *machine, command, reply []byte) {
-	n, s := m.node, paxos.Slot(m.slot)
+	s := paxos.Slot(m.slot)
 	first := m.commands > c.slot(s).commands
 	c.slot(s).commands = max(c.slot(s).commands, m.commands)
-	switch {
-	case c.w.service == paxos.ServiceShardmaster:
+	if c.w.service == paxos.ServiceShardmaster {
 		if first {
 			c.w.moves.made(m.masters)
 		}
 		return
+	}
+	victims := m.store.Evicted() - m.evicted
+	m.evicted += victims
+	h, command, headed := origin.Cut(command)
+	if headed && first {
+		c.headed(h, reply)
+	}
+	switch {
+	case headed && !runs(h, reply):
+		return
 	case c.migrates(command):
 		c.w.moves.migrated(m, reply, first)
 		return
-	case !first:
-		return
 	}
 	op := c.commandOf(command)
+	if op != nil && op.request != nil {
+		c.ran(m, op.request, reply, first)
+	}
+	if first {
+		m.checkEviction(op, reply, victims)
+		c.executedFirst(m, op, command, reply)
+	}
+}
+
+// executedFirst checks a command of the store at the first member that applies it.
+func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
+	n, s := m.node, paxos.Slot(m.slot)
 	switch {
+	case op == nil && evicts(command):
+		return
 	case op == nil:
 		c.w.fail("member %d applies in slot %d a command that no client sent", n.id, s)
 	case wrongShard(reply):
@@ -434,6 +461,9 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	case op.applied == 0:
 		op.applied, op.by, op.outcome = c.w.now, c.w, string(reply)
 		m.checkMemory(op, command)
+		if op.verb == verbPutFor {
+			c.deadlines[op.arg] = m.logTime + int64(op.ttl)
+		}
 	case !op.once:
 		c.w.fail("member %d applies in slot %d %v, which was applied before, at %v", n.id, s, op, op.applied)
 	case refused:
@@ -491,6 +521,9 @@ func (c *checker) event(n *node, e replica.Event) {
 		c.w.mark("snapshot offered")
 	case "transfer of a snapshot given up":
 		c.w.mark("transfer given up")
+	}
+	if strings.HasPrefix(e.Text, "another process has taken the place") {
+		c.w.fail("member %d has lost its origin to an earlier process", n.id)
 	}
 	if n.rep.StateDiffers() && !c.w.miscomputed {
 		c.w.fail("member %d takes equal states for different ones: %s", n.id, e.Text)

@@ -91,7 +91,7 @@ func (c *checker) lived(e paxos.Envelope) {
 	}
 	switch e.Message.(type) {
 	case paxos.PreVote, paxos.PreVoteReply, paxos.Prepare, paxos.Promise, paxos.Accept, paxos.Accepted,
-		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Takeover, paxos.SnapshotChunk:
+		paxos.Heartbeat, paxos.HeartbeatAck, paxos.Takeover, paxos.SnapshotChunk, paxos.ReadRequest:
 		c.w.fail("member %d has lost its disk and sends a %T", e.From, e.Message)
 	}
 }

@@ -17,9 +17,9 @@ func TestSameSeedSameRun(t *testing.T) {
 		t.Skip("needs many runs")
 	}
 	traces := make(map[uint64]uint64)
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= 30; seed++ {
 		var told bytes.Buffer
-		o := Options{Seed: seed, Ops: 300, Groups: seed > 8}
+		o := Options{Seed: seed, Ops: 300, Groups: seed == 9 || seed == 10, Light: seed > 10}
 		first := Run(o)
 		o.Trace = &told
 		second := Run(o)
@@ -102,7 +102,7 @@ func TestChecksBite(t *testing.T) {
 			name: "an executed command answered as refused",
 			wreck: func(o *replica.Output) {
 				for i, r := range o.Replies {
-					if r.Outcome == replica.Done && !r.Token.(*attempt).op.once {
+					if a, ok := r.Token.(*attempt); ok && r.Outcome == replica.Done && !a.op.once {
 						o.Replies[i].Outcome = replica.NotLeader
 					}
 				}
@@ -113,7 +113,7 @@ func TestChecksBite(t *testing.T) {
 			name: "a refused command answered as executed",
 			wreck: func(o *replica.Output) {
 				for i, r := range o.Replies {
-					if r.Outcome == replica.NotLeader && !r.Token.(*attempt).reads() {
+					if a, ok := r.Token.(*attempt); ok && r.Outcome == replica.NotLeader && !a.reads() {
 						o.Replies[i].Outcome, o.Replies[i].Data = replica.Done, []byte("+OK\r\n")
 					}
 				}
@@ -124,7 +124,7 @@ func TestChecksBite(t *testing.T) {
 			name: "a read of a state that is old",
 			wreck: func(o *replica.Output) {
 				for i, r := range o.Replies {
-					if r.Outcome == replica.Done && r.Token.(*attempt).op.verb == verbGet {
+					if a, ok := r.Token.(*attempt); ok && r.Outcome == replica.Done && a.op.verb == verbGet {
 						o.Replies[i].Data = []byte("_\r\n")
 					}
 				}
@@ -217,6 +217,41 @@ func TestChecksBite(t *testing.T) {
 				}
 			}
 			require.ErrorContains(t, first, tt.want)
+		})
+	}
+}
+
+// TestChecksOfPlainClientsBite falsifies the replies to plain clients and workers.
+func TestChecksOfPlainClientsBite(t *testing.T) {
+	wrecks := map[string]func(*replica.Reply){
+		"of its pipeline was executed": func(r *replica.Reply) {
+			if q, ok := r.Token.(*request); ok && q.op.verb == verbPut && r.Outcome == replica.Done {
+				r.Outcome, r.Data = replica.NoLeader, nil
+			}
+		},
+		"is not linearizable": func(r *replica.Reply) {
+			if q, ok := r.Token.(*request); ok && q.op.key[0] == keyBank && q.op.reads() {
+				r.Data = []byte("*3\r\n_\r\n_\r\n_\r\n")
+			}
+		},
+		"in the log it has": func(r *replica.Reply) {
+			if _, ok := r.Token.(*wait); ok {
+				r.Data = nil
+			}
+		},
+	}
+	for want, wreck := range wrecks {
+		t.Run(want, func(t *testing.T) {
+			sabotage := func(o *replica.Output) {
+				for i := range o.Replies {
+					wreck(&o.Replies[i])
+				}
+			}
+			var err error
+			for seed := uint64(1); seed <= 60 && err == nil; seed++ {
+				err = Run(Options{Seed: seed, Ops: 300, Light: true, sabotage: sabotage}).Err
+			}
+			require.ErrorContains(t, err, want)
 		})
 	}
 }

@@ -31,6 +31,7 @@ type client struct {
 	seq     uint64
 	logTime int64 // the newest session time in an answer
 	idle    bool
+	stays   bool // lets a follower serve it, and does not look for the leader
 }
 
 // attempt is one request for an operation.
@@ -53,6 +54,7 @@ func newClient(w *world, id int) *client {
 		target: paxos.ReplicaID(id % at.plan.size), think: w.load.think,
 		targets: make([]paxos.ReplicaID, len(w.stores)), places: make(map[shard.ID]*group),
 	}
+	c.stays = c.dice.chance(0.5)
 	if id > 0 && c.dice.chance(0.25) {
 		// A client that only reads never waits for a write at an isolated leader. It
 		// therefore sees the reads that such a leader still answers.
@@ -63,6 +65,10 @@ func newClient(w *world, id int) *client {
 
 // run starts the next operation, if there is one.
 func (c *client) run() {
+	if c.w.hushed {
+		c.w.after(c.dice.around(c.think), c.run)
+		return
+	}
 	op := c.w.nextOperation(c)
 	if op == nil {
 		c.idle = true
@@ -177,7 +183,7 @@ func (c *client) answer(a *attempt, r answer) {
 		a.ended = true
 		a.at.check.answered(a, r.applied, isError(r.data))
 		c.done(a, r.data, r.logTime)
-	case replica.NotLeader:
+	case replica.NotLeader, replica.NoLeader:
 		w.mark("not leader")
 		a.ended = true
 		if r.known && r.leader != a.to {
@@ -265,12 +271,12 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 		c.beginSession(op, logTime)
 		return
 	}
-	if bytes.HasPrefix(data, []byte("-OOM ")) {
+	if outOfMemory(data) {
 		w.mark("out of memory")
 		if op.once && op.bag == bag.ScriptedHash {
 			c.once(op) // the script has run, so the session keeps its error
 		}
-		c.again()
+		c.sendAfter(c.dice.between(time.Millisecond, max(40*time.Millisecond, c.think)))
 		return
 	}
 	if isError(data) {
@@ -301,9 +307,12 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 // onward starts the next phase of a transaction. Its key may have moved by then.
 func (c *client) onward(op *operation, data []byte) {
 	v := must(parseReply(data))
-	if op.phase == phaseWatch {
+	switch {
+	case op.phase == phaseWatch:
 		op.token = string(v.Str)
-	} else {
+	case op.key[0] == keyBank:
+		op.seen = balancesOf(v)
+	default:
 		op.arg = string(v.Str)
 	}
 	op.phase++

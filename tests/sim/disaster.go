@@ -87,7 +87,7 @@ func (w *group) beginAnew(state *image) {
 		hard.Vector[i] = n.disk.id.Incarnation
 	}
 	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Level: state.level, Digest: 1, State: paxos.AppendHardState(nil, hard)}
-	m := decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine.(*machine)
+	m := machineOf(decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine)
 	m.store.BeginAnew()
 	genesis := must(encodeSnapshot(h, m.Image().(*image)))
 	w.check = newChecker(w)

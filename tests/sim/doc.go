@@ -29,6 +29,10 @@
 // second case an operator moves shards between the groups, and clients follow them.
 // moves.go checks the rules that concern several groups.
 //
+// Clients connect to every member. In a group that owns every shard, plain clients send
+// pipelines without sessions (plain.go), and workers wait for jobs (workers.go). A light run
+// is short, and consists of ambushes on these clients (ambush_clients.go).
+//
 // The same seed, number of operations and kind of run give the same run, event by event, on
 // every machine. Result.Trace proves it.
 package sim

@@ -36,6 +36,7 @@ type group struct {
 	miscomputed bool          // a member has reported a wrong state
 	doomAt      time.Duration
 	ambush      *ambush
+	scene       *scene // the present ambush on clients, or nil
 
 	clockFaults clockFaults
 	firstTime   int64 // the first log time that a member had
@@ -52,6 +53,9 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 	g := &group{world: w, id: id, service: service, index: len(w.groups)}
 	g.part = uint64(g.index) * partsOfGroup
 	g.plan = newPlan(g.newDice(1))
+	if w.light {
+		g.plan.lighten(g.newDice(61))
+	}
 	if service != paxos.ServicePlain {
 		g.plan.doom = 0 // the other groups would wait forever; see disaster
 		g.drawMover(g.newDice(5))

@@ -18,12 +18,16 @@ type value struct {
 	text     string
 	there    bool
 	volatile bool // the value may expire at any time
+	balances balances
 }
 
 // step is the sequential specification of an operation. It reports whether the operation
 // can have returned its reply for the value v, and returns the next value. An unknown reply
 // matches any result.
 func (o *operation) step(v value) (bool, value) {
+	if o.key[0] == keyBank {
+		return o.bankStep(v)
+	}
 	known := o.ret != never
 	is := func(want []byte) bool { return !known || o.reply == string(want) }
 	var b [64]byte
@@ -94,7 +98,7 @@ func (w *world) checkHistory() {
 	byKey := make(map[string][]*operation)
 	var keys []string
 	for _, op := range w.history {
-		if op.call == 0 && op.ret == 0 {
+		if op.call == 0 && op.ret == 0 || !op.modelled() {
 			continue
 		}
 		if byKey[op.key] == nil {
@@ -114,6 +118,9 @@ func (w *world) checkHistory() {
 	}
 }
 
+// ranks is the number of places in the history for the writes of one instant.
+const ranks = 1 << 16
+
 // checkKey checks the operations on one key.
 func (w *world) checkKey(key string, ops []*operation) {
 	history := make([]porcupine.Operation, 0, len(ops))
@@ -122,8 +129,11 @@ func (w *world) checkKey(key string, ops []*operation) {
 		if op.verb == verbPutFor {
 			set = min(set, op.ret)
 		}
+		if key[0] == keyBank && op.reads() && op.ret != never {
+			op.seen = balancesOf(must(parseReply([]byte(op.reply))))
+		}
 		if op.bag != bag.String && op.reads() && op.ret != never {
-			v := must(resp.NewReplyReader(strings.NewReader(op.reply), resp.ReplyOptions{}).ReadReply())
+			v := must(parseReply([]byte(op.reply)))
 			op.reply = string(resp.AppendValue(nil, op.bag.AsString(v)))
 		}
 	}
@@ -136,10 +146,20 @@ func (w *world) checkKey(key string, ops []*operation) {
 				continue
 			}
 		}
+		if key[0] == keyBank && !op.reads() && !op.changedNothing() {
+			w.mark("members: transaction on several keys")
+		}
 		if op.reads() && op.call > set && op.reply == string(resp.AppendNull(nil)) {
 			w.mark("expiry seen")
 		}
-		history = append(history, porcupine.Operation{ClientId: op.client, Input: op, Call: int64(op.call), Return: int64(ret)})
+		call, end := int64(op.call)*ranks, int64(ret)*ranks+ranks-1
+		if op.request != nil && !op.reads() {
+			// A member may hold dozens of plain writes at once, and a search of all their orders
+			// would not end. The log has the order, and check_requests.go puts it before the reply.
+			call = int64(op.applied)*ranks + op.request.rank
+			end = call
+		}
+		history = append(history, porcupine.Operation{ClientId: op.client, Input: op, Call: call, Return: end})
 	}
 	switch porcupine.CheckOperationsTimeout(model, history, time.Minute) {
 	case porcupine.Illegal:

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/bits"
 
+	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv"
@@ -51,6 +52,7 @@ type machine struct {
 	work      int64  // see cost
 	limit     int64  // on memory
 	deviation uint64 // see miscompute
+	evicted   int64  // keys, up to the last command
 
 	unsaved  int64    // work of the commands since the last image
 	deletion deletion // the last mass deletion
@@ -127,6 +129,34 @@ func (m *machine) Apply(dst, command []byte) []byte {
 	return dst
 }
 
+// keyMachine is the machine of a group with keys, whose members serve their own clients.
+type keyMachine struct{ *machine }
+
+// forReplica returns the machine with the interfaces that diskvd's machine of its kind has.
+func (m *machine) forReplica() replica.StateMachine {
+	if m.store == nil {
+		return m
+	}
+	return keyMachine{m}
+}
+
+func (m *machine) self() *machine { return m }
+
+// machineOf is the inverse of forReplica.
+func machineOf(m replica.StateMachine) *machine { return m.(interface{ self() *machine }).self() }
+
+// Origins implements replica.Numbering.
+func (m keyMachine) Origins() *origin.Table { return m.store.Origins() }
+
+// TakeSamples implements replica.Sampling.
+func (m keyMachine) TakeSamples(more bool) []byte { return m.store.TakeSamples(more) }
+
+// NoteSamples implements replica.Sampling.
+func (m keyMachine) NoteSamples(list []byte, now int64) {
+	m.node.w.mark("members: samples of a follower's reads")
+	m.store.NoteSamples(list, now)
+}
+
 // Query implements replica.StateMachine.
 func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 	m.cost(query)
@@ -134,7 +164,10 @@ func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 		m.node.w.fail("member %d reads in the middle of slot %d", m.node.id, m.slot)
 	}
 	reply, ok := m.state.Query(dst, now, query)
-	if !ok {
+	m.check.queried(m, query)
+	if !ok && !m.node.led {
+		m.node.w.mark("members: follower asks for the leader's time")
+	} else if !ok {
 		m.node.w.mark("time entry")
 	} else if m.node.w.service == paxos.ServiceSharded && !wrongShard(reply[len(dst):]) {
 		m.node.w.moves.read(m, m.check.commandOf(query))
@@ -211,7 +244,7 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	}
 	m.observe()
 	m.compare()
-	return &replica.LoadedSnapshot{Header: h, Machine: m}
+	return &replica.LoadedSnapshot{Header: h, Machine: m.forReplica()}
 }
 
 // hash returns a hash of b that is the same in every process. It becomes part of snapshots,

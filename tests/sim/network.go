@@ -46,7 +46,7 @@ func (n *network) sendOne(e paxos.Envelope) {
 		if n.keep(e, frame) {
 			return
 		}
-		if n.cut[e.From][e.To] || n.trap[e.From][e.To] || n.dice.chance(w.plan.loss) {
+		if w.scene.drops(e, frame) || n.cut[e.From][e.To] || n.trap[e.From][e.To] || n.dice.chance(w.plan.loss) {
 			w.printf("  lost")
 			w.mark("message lost")
 			n.lost(e.From, e.To)
@@ -60,7 +60,7 @@ func (n *network) sendOne(e paxos.Envelope) {
 	sent := w.now
 	for range copies {
 		at := w.now + n.delay()
-		if w.plan.ordered {
+		if w.plan.ordered || w.calm { // the streams of origins need a time in which links keep the order
 			last := &n.last[e.From][e.To]
 			at = max(at, *last)
 			*last = at

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/dispatch"
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard/migrate"
@@ -47,6 +49,11 @@ type node struct {
 	mover   *migrate.Mover  // migrates shards; nil without shardmasters
 	census  *migrate.Census // of a shardmaster
 
+	ballot     paxos.Ballot         // promised, after the last step
+	dispatcher *dispatch.Dispatcher // nil in a shardmaster
+	numbering  *numbering
+	evicting   bool // a proposal of victims is under way
+
 	deletions []deletion // executed, and not yet owed by the disk
 
 	frozen   bool // the process stands still together with its monotonic clock
@@ -76,7 +83,7 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 func (n *node) runs() bool { return n.rep != nil }
 
 // machine returns the state machine of the running process.
-func (n *node) machine() *machine { return n.rep.Machine().(*machine) }
+func (n *node) machine() *machine { return machineOf(n.rep.Machine()) }
 
 // suffers returns true with probability p, until the faults stop.
 func (n *node) suffers(p float64) bool { return !n.w.calm && n.dice.chance(p) }
@@ -106,7 +113,7 @@ func (n *node) start() {
 	n.disk.store(id)
 
 	n.opts, n.deletions = n.drawOptions(), nil
-	n.opts.UndoTime = w.plan.replica.UndoTime
+	n.opts.UndoTime, n.opts.OnApplied = w.plan.replica.UndoTime, w.check.ballotOf
 	rep, err := n.load(id)
 	if err != nil {
 		n.refused(err)
@@ -120,6 +127,11 @@ func (n *node) start() {
 		n.census = migrate.NewCensus()
 	default:
 	}
+	n.numbering, n.evicting = new(numbering), false
+	if w.service != paxos.ServiceShardmaster {
+		n.dispatcher = dispatch.New(kv.NewWaiters(1 << 20))
+		rep.SetDispatcher(n.dispatcher)
+	}
 	rep.RestoreHolds(n.disk.holds)
 	rep.Start(n.clock.read(w.now))
 	n.observe(new(rep.Status()))
@@ -128,6 +140,7 @@ func (n *node) start() {
 	}
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
 	out := rep.Output()
+	n.dispatch(out.Replies)
 	n.forgiveDeletions(false)
 	n.perform(out)
 }
@@ -135,7 +148,7 @@ func (n *node) start() {
 // load returns a replica with the snapshot and the log of the disk.
 func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	w := n.w
-	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n)}
+	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n).forReplica()}
 	if slot := n.disk.newestSnapshot(); id.HasLog() && slot != 0 {
 		file := n.disk.snapshots[slot]
 		loaded := decodeSnapshot(n, file)
@@ -158,7 +171,7 @@ func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 			}
 		}
 	}
-	cfg.Machine.(*machine).compare()
+	machineOf(cfg.Machine).compare()
 	return rep, nil
 }
 
@@ -190,6 +203,7 @@ func (n *node) crash() {
 	for _, c := range w.clients {
 		c.reset(n)
 	}
+	n.dropClients()
 }
 
 // put queues an input for the next step of the process.
@@ -229,6 +243,7 @@ func (n *node) step() {
 	n.inbox = nil
 	n.resources.LeastDisk = leastDisk
 	n.rep.SetResources(n.resources)
+	n.rep.CapMemory(w.memoryCap())
 	n.rep.Tick(n.clock.read(w.now))
 	n.forgiveDeletions(false)
 	for _, in := range inputs {
@@ -247,14 +262,41 @@ func (n *node) step() {
 	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
 	n.observe(&st)
+	n.dispatch(out.Replies)
+	n.evict()
 	n.perform(out)
 }
+
+// dispatch lets the dispatcher follow an output.
+func (n *node) dispatch(replies []replica.Reply) {
+	d := n.dispatcher
+	if d == nil {
+		return
+	}
+	d.Follow(n.rep, n.machine().store)
+	d.NoRoom = ""
+	if _, low := n.rep.LowDisk(); low || n.w.scene != nil && n.w.scene.lowDisks {
+		d.NoRoom = noRoom
+	}
+	for _, r := range replies {
+		if token, ok := r.Token.(finisher); ok {
+			token.Finish(r)
+		}
+	}
+	if d.Step() {
+		n.put(func(*replica.Replica) {})
+	}
+}
+
+// finisher is a token of the dispatcher.
+type finisher interface{ Finish(replica.Reply) }
 
 // observe checks the status of the replica.
 func (n *node) observe(st *replica.Status) {
 	n.w.check.status(n, st)
 	n.dated = n.dated || (time.Duration(st.WallTime-epoch)-n.w.now).Abs() < dateTolerance/2
 	n.w.checkLevel(st.Levels.Group)
+	n.ballot = st.Ballot
 	if leads := st.Role == "leader"; leads != n.led {
 		n.led = leads
 		if leads {
@@ -294,13 +336,19 @@ func (n *node) request(a *attempt) bool {
 		if n.redirect(a) {
 			return
 		}
-		if a.reads() {
-			r.Read(a, a.op.encode(a.phase))
-		} else if _, low := r.LowDisk(); low && n.led {
+		here, command := a.client.stays && r.Serves(), a.op.encode(a.phase)
+		switch _, low := r.LowDisk(); {
+		case a.reads() && here:
+			r.ReadHere(a, command, &replica.Allowance{Bytes: 1})
+		case a.reads():
+			r.Read(a, command)
+		case low && n.led:
 			n.w.mark("write refused for low disks")
 			n.sendAnswer(a, answer{outcome: replica.Overloaded})
-		} else {
-			r.Propose(a, a.op.encode(a.phase))
+		case here:
+			r.Submit(a, command)
+		default:
+			r.Propose(a, command)
 		}
 	})
 	return true

@@ -3,7 +3,9 @@ package sim
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"diskv/kv"
@@ -23,6 +25,8 @@ const (
 	verbDelete
 	verbIncr
 	verbTransact // watches and reads a key, and sets it to one more if nothing has changed
+	verbTransfer // moves an amount between two accounts of a bank
+	verbLiteral  // a write that only the log judges
 
 	// Of timekeepers.
 	verbPutUntil // with a date at which the key ends
@@ -42,6 +46,14 @@ type operation struct {
 	date   int64         // for verbPutUntil, in ns
 	token  string        // for verbTransact; arg is the value read
 	phase  int           // for verbTransact
+	words  []string      // replace the command of the verb, unless nil
+
+	transfer transfer // for verbTransfer
+	seen     balances // the values read from a bank
+
+	request *request // of a plain client or a worker; nil: of another client
+	adds    []*job   // of a push or a refund
+	wait    *wait    // of a blocking pop or its refund
 
 	once    bool // belongs to a session
 	session kv.SessionID
@@ -64,6 +76,11 @@ const never = time.Duration(math.MaxInt64)
 
 func (o *operation) reads() bool { return o.verb == verbGet || o.verb == verbLeft }
 
+func (o *operation) refunds() bool { return o.wait != nil && o.adds != nil }
+
+// modelled reports whether the history checks the operation; see checkHistory.
+func (o *operation) modelled() bool { return o.words == nil }
+
 // phaseReads reports whether a phase of the operation changes nothing.
 func (o *operation) phaseReads(phase int) bool {
 	return o.reads() || o.verb == verbTransact && phase < phaseExec
@@ -81,6 +98,12 @@ const (
 
 // args returns the Redis command for a phase of the operation.
 func (o *operation) args(phase int) []string {
+	if o.words != nil {
+		return o.words
+	}
+	if o.key[0] == keyBank {
+		return o.bankArgs(phase)
+	}
 	switch o.verb {
 	case verbTransact:
 		if phase == phaseGet {
@@ -122,6 +145,9 @@ func (o *operation) encode(phase int) []byte {
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}
+	if o.refunds() {
+		cmd.User, cmd.Purpose = kv.Member, kv.ForRefund
+	}
 	cmd.Args = words(o.args(phase)...)
 	return cmd.Append(nil)
 }
@@ -140,6 +166,12 @@ const (
 	keyCounter  = 'c' // incr, transact, delete, get
 	keyList     = 'l' // append of unique markers to any type, get
 	keyVolatile = 'v' // put with a time to live, get
+
+	// Only in a group that owns every shard.
+	keyBank   = 'b' // transfer, transact, get; see bank.go
+	keyCache  = 'e' // like keyVolatile, with large values that leave by eviction
+	keyQueue  = 'q' // push, blocking pop, list; see workers.go
+	keyFiller = 'f' // commands that nobody reads
 )
 
 // maxPerKey is the maximum number of operations on a key. Then a new key replaces it,
@@ -160,6 +192,28 @@ func (k *keyUse) renew() {
 	k.used = 0
 }
 
+// use counts an operation on the key.
+func (k *keyUse) use() *keyUse {
+	if k.used >= maxPerKey {
+		k.renew()
+	}
+	k.used++
+	return k
+}
+
+// drawKey draws the key for an operation.
+func (w *world) drawKey(d dice) *keyUse {
+	if d.chance(w.load.hot) {
+		return w.keys[0].use()
+	}
+	return w.keys[d.IntN(len(w.keys))].use()
+}
+
+// keyOf returns the first key of a kind.
+func (w *world) keyOf(kind byte) string {
+	return w.keys[slices.IndexFunc(w.keys, func(k keyUse) bool { return k.kind == kind })].use().name
+}
+
 // nextOperation draws the next operation of a client, or returns nil after the last one.
 func (w *world) nextOperation(c *client) *operation {
 	if w.issued >= w.ops {
@@ -167,55 +221,70 @@ func (w *world) nextOperation(c *client) *operation {
 	}
 	w.issued++
 	d := c.dice
-	use := &w.keys[0]
-	if !d.chance(w.load.hot) {
-		use = &w.keys[d.IntN(len(w.keys))]
-	}
-	if use.used >= maxPerKey {
-		use.renew()
-	}
-	use.used++
-	op := &operation{client: c.id, key: use.name}
-	p := d.Float64()
-	if d.chance(c.reads) {
-		p = 1
-	}
-	switch use.kind {
-	case keyRegister:
-		switch {
-		case p < 0.35:
-			op.verb = verbPut
-		case p < 0.5:
-			op.verb = verbAppend
-		case p < 0.6:
-			op.verb = verbDelete
-		}
-	case keyCounter:
-		switch {
-		case p < 0.25:
-			op.verb = verbIncr
-		case p < 0.65:
-			op.verb = verbTransact
-		case p < 0.7:
-			op.verb = verbDelete
-		}
-	case keyList:
-		if p < 0.7 {
-			op.verb = verbAppend
-		}
-	case keyVolatile:
-		if p < 0.3 {
-			op.verb, op.ttl = verbPutFor, d.between(time.Millisecond, 400*time.Millisecond)
-		}
+	op := &operation{client: c.id, key: w.drawKey(d).name}
+	if !d.chance(c.reads) {
+		op.drawVerb(d)
 	}
 	if !op.reads() {
-		op.arg = w.marker(d)
+		w.drawValue(op, d)
 		if d.chance(0.4) {
 			c.once(op)
 		}
 	}
 	w.record(op)
 	return op
+}
+
+// drawVerb draws a verb for the kind of the key.
+func (o *operation) drawVerb(d dice) {
+	o.verb = verbGet
+	switch p := d.Float64(); o.key[0] {
+	case keyRegister:
+		switch {
+		case p < 0.35:
+			o.verb = verbPut
+		case p < 0.5:
+			o.verb = verbAppend
+		case p < 0.6:
+			o.verb = verbDelete
+		}
+	case keyCounter:
+		switch {
+		case p < 0.25:
+			o.verb = verbIncr
+		case p < 0.65:
+			o.verb = verbTransact
+		case p < 0.7:
+			o.verb = verbDelete
+		}
+	case keyList:
+		if p < 0.7 {
+			o.verb = verbAppend
+		}
+	case keyVolatile:
+		if p < 0.3 {
+			o.verb, o.ttl = verbPutFor, d.between(time.Millisecond, 400*time.Millisecond)
+		}
+	case keyCache:
+		if p < 0.6 {
+			o.verb, o.ttl = verbPutFor, cacheTTL+d.between(0, cacheTTL)
+		}
+	case keyBank:
+		switch {
+		case p < 0.3:
+			o.verb, o.transfer = verbTransfer, drawTransfer(d)
+		case p < 0.7:
+			o.verb = verbTransact
+		}
+	}
+}
+
+// drawValue gives a write its unique value.
+func (w *world) drawValue(op *operation, d dice) {
+	op.arg = w.marker(d)
+	if op.key[0] == keyCache {
+		op.arg += strings.Repeat("x", d.IntN(2*cacheValue))
+	}
 }
 
 // record adds an operation to the history.

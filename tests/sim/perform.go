@@ -91,8 +91,17 @@ func (n *node) answer(r replica.Reply) {
 	case func([]byte):
 		n.answerCall(r, token)
 		return
-	case nil:
-		return // the mover sees the outcome in the state
+	case *request:
+		token.finish(r)
+		return
+	case *wait:
+		token.finish(r)
+		return
+	case evicting:
+		n.evicting = false
+		return
+	case nil, finisher:
+		return // the mover sees the outcome in the state, and the dispatcher has it
 	}
 	a := r.Token.(*attempt)
 	if n.w.doomed && r.Outcome == replica.Done {
@@ -108,6 +117,9 @@ func (n *node) answer(r replica.Reply) {
 	}
 	if r.Outcome == replica.Done && wrongShard(r.Data) {
 		ans = answer{wrong: true, owner: n.w.ownerOf(n.machine().config, a.op.shard())}
+	}
+	if refusedForRoom(r.Data) {
+		ans = answer{outcome: replica.Overloaded}
 	}
 	n.sendAnswer(a, ans)
 }

@@ -52,7 +52,9 @@ type plan struct {
 
 // load has the parameters of the clients.
 type load struct {
-	clients int
+	clients int           // with sessions and retries
+	plain   int           // clients without them
+	workers int           // clients with blocking pops
 	think   time.Duration // mean pause of a client between two operations
 	timeout time.Duration // time limit of a client for an answer
 	value   int           // maximum size of a value in bytes
@@ -154,6 +156,7 @@ func newPlan(d dice) plan {
 	if d.chance(0.4) {
 		p.stall = d.Float64() * 0.004
 	}
+	p.plain, p.workers = d.IntN(3), d.IntN(3)
 	p.drawLosses(d)
 	p.drawResources(d)
 	if d.chance(0.5) {

@@ -17,6 +17,7 @@ type Options struct {
 	Seed   uint64
 	Ops    int       // number of client operations during the faults
 	Groups bool      // simulates several groups and shardmasters instead of one group
+	Light  bool      // simulates a short run of one group, about the clients of all members
 	Trace  io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
@@ -39,6 +40,7 @@ type world struct {
 	schedule
 	seed  uint64
 	ops   int
+	light bool
 	load  load
 	trace trace
 	marks marks
@@ -60,6 +62,13 @@ type world struct {
 	issued  int // number of operations started
 	markers int
 	history []*operation
+
+	// In runs with one group.
+	open     []*request // of plain clients, without an outcome
+	waits    []*wait    // that have not ended
+	jobs     *ledger
+	eviction eviction
+	hushed   bool // an ambush keeps the clients from starting operations
 
 	// In runs with jumping clocks.
 	timed []string // keys with a time to live
@@ -86,10 +95,11 @@ const (
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
 	w := &world{
-		seed: o.Seed, ops: o.Ops, marks: marks{},
+		seed: o.Seed, ops: o.Ops, light: o.Light, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}
+	w.jobs = newLedger(w)
 	if o.Groups {
 		w.drawGroups(newDice(o.Seed, 6))
 	} else {
@@ -114,33 +124,56 @@ func Run(o Options) (res Result) {
 	}()
 	w.printf("seed %d: %v", o.Seed, w.plans())
 	w.build()
-	for _, g := range w.groups {
-		g.startFaults()
-		g.startDoom()
-	}
-	if newDice(o.Seed, 10).chance(0.5) {
-		for _, g := range w.groups {
-			g.startClockFaults()
-		}
-		w.startTimekeepers()
-	}
-	if w.moves != nil {
-		w.startMoves()
-	}
-	g := w.groups[0]
-	w.runUntil(maxFaults, func() bool { return w.issued >= w.ops || g.doomed && w.now > g.doomAt+maxDoomed })
-	if g.doomed {
+	w.suffer()
+	if g := w.groups[0]; g.doomed {
 		g.standStill()
 	} else {
 		w.settle()
 		w.finalOperations()
-		w.tolerate()
+		if !w.light {
+			w.tolerate()
+		}
 	}
 	w.checkHistory()
 	if w.moves != nil {
 		w.disaster(newDice(o.Seed, 11))
 	}
 	return res
+}
+
+// jumps reports whether wall clocks jump in this run. Timekeepers check their keys then, so
+// eviction must not remove these.
+func (w *world) jumps() bool { return !w.light && newDice(w.seed, 10).chance(0.5) }
+
+// suffer runs the first phase, in which clients work while faults happen.
+func (w *world) suffer() {
+	for _, g := range w.groups {
+		g.startFaults()
+		g.startDoom()
+	}
+	if w.jumps() {
+		for _, g := range w.groups {
+			g.startClockFaults()
+		}
+		w.startTimekeepers()
+	}
+	g := w.groups[0]
+	over := func() bool { return w.issued >= w.ops || g.doomed && w.now > g.doomAt+maxDoomed }
+	if w.moves != nil {
+		w.startMoves()
+	} else {
+		w.runUntil(maxFinal, func() bool { return !w.light || g.leader() != nil }) // light runs have few operations to spare
+		g.startPlainClients()
+		w.startEviction()
+	}
+	switch {
+	case w.light:
+		g.ambushClients(lightAmbushes, func() bool { return w.now < maxFaults })
+		w.issued = w.ops
+	case w.moves == nil && g.plan.size > 1 && g.plan.doom == 0 && newDice(w.seed, 14).chance(0.2):
+		g.ambushClients(w.ops, func() bool { return w.now < maxFaults && !over() })
+	}
+	w.runUntil(maxFaults-w.now, over)
 }
 
 // plans describes the random parameters of all groups.
@@ -174,9 +207,15 @@ func (w *world) slots() int {
 
 // build creates and starts the members and the clients.
 func (w *world) build() {
-	w.addKeys()
+	w.addKeys(commonKeys...)
 	if w.moves != nil {
-		w.addKeys()
+		w.addKeys(commonKeys...)
+	} else {
+		w.addKeys(keyBank, keyBank)
+	}
+	if d := newDice(w.seed, 13); w.moves == nil && !w.jumps() && d.chance(0.3) {
+		w.eviction = w.drawEviction(d)
+		w.addKeys(slices.Repeat([]byte{keyCache}, cacheKeys)...)
 	}
 	for _, g := range w.groups {
 		g.build()
@@ -188,9 +227,12 @@ func (w *world) build() {
 	}
 }
 
-// addKeys adds some keys of each kind.
-func (w *world) addKeys() {
-	for _, kind := range []byte{keyRegister, keyRegister, keyRegister, keyCounter, keyList, keyList, keyVolatile} {
+// commonKeys lists the kinds of the keys that every run has.
+var commonKeys = []byte{keyRegister, keyRegister, keyRegister, keyCounter, keyList, keyList, keyVolatile}
+
+// addKeys adds keys of the given kinds.
+func (w *world) addKeys(kinds ...byte) {
+	for _, kind := range kinds {
 		w.keys = append(w.keys, keyUse{kind: kind, number: 1000 * len(w.keys)})
 		w.keys[len(w.keys)-1].renew()
 	}
@@ -209,6 +251,13 @@ func (w *world) runUntil(limit time.Duration, done func() bool) bool {
 		}
 	}
 	return false
+}
+
+// sleep runs the simulation for a time.
+func (w *world) sleep(d time.Duration) {
+	over := false
+	w.after(d, func() { over = true })
+	w.runUntil(never-w.now, func() bool { return over })
 }
 
 // settle stops the faults and waits until the groups have recovered.
@@ -240,7 +289,7 @@ func (w *world) settled() bool {
 			return false
 		}
 	}
-	return w.now > w.calmAt+maxLate && w.whole()
+	return w.now > w.calmAt+maxLate && w.answeredAll() && w.whole()
 }
 
 // whole reports whether every group agrees, and every shard is at its owner.
@@ -251,11 +300,16 @@ func (w *world) whole() bool {
 // finalOperations reads and writes every key once more. The groups have recovered, so each
 // operation must succeed quickly.
 func (w *world) finalOperations() {
+	if g := w.groups[0]; w.moves == nil {
+		g.feedWorkers()
+		g.countJobs()
+		g.useEveryMember()
+	}
 	c := w.clients[0]
 	var ops []*operation
 	keys := make(map[string]bool)
 	for _, op := range w.history {
-		if !keys[op.key] && op.key[0] != keyTimed {
+		if !keys[op.key] && op.key[0] != keyTimed && op.modelled() {
 			keys[op.key] = true
 			ops = append(ops, &operation{key: op.key})
 			if op.key[0] == keyRegister {
@@ -320,6 +374,12 @@ func (w *world) state() string {
 		if c.op != nil {
 			s += fmt.Sprintf("\n  client %d waits for %v, attempt %d", c.id, c.op, c.op.tries)
 		}
+	}
+	for _, q := range w.open {
+		s += fmt.Sprintf("\n  member %d has not answered %v of %v", q.at.id, q.op, q.op.call)
+	}
+	for _, t := range w.waits {
+		s += fmt.Sprintf("\n  member %d: %v waits since %v; stalled: %v", t.at.id, t.request.op, t.request.op.call, t.stalled())
 	}
 	for _, g := range w.groups {
 		s += g.state()

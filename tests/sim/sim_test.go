@@ -20,6 +20,7 @@ var (
 	seedFlag       = flag.Uint64("sim.seed", 0, "run this seed only")
 	seedsFlag      = flag.Int("sim.seeds", defaultSeeds, "how many seeds to run")
 	groupSeedsFlag = flag.Int("sim.groupseeds", defaultGroups, "how many seeds to run that have several groups")
+	lightSeedsFlag = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
 	firstFlag      = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag        = flag.Int("sim.ops", defaultOps, "client operations of a run")
 	allFlag        = flag.Bool("sim.all", false, "go on after a seed that failed")
@@ -30,6 +31,7 @@ var (
 const (
 	defaultSeeds  = 200
 	defaultGroups = 12
+	defaultLight  = 400
 	enoughGroups  = 300 // enough for every mark of runs with several groups
 	defaultOps    = 500
 )
@@ -37,7 +39,7 @@ const (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
-		*seedsFlag, *groupSeedsFlag = 3, 1
+		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag = 3, 1, 10
 	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
@@ -50,6 +52,9 @@ func TestSim(t *testing.T) { run(t, Options{}, *seedsFlag) }
 
 // TestGroups does the same with several groups, between which shards move.
 func TestGroups(t *testing.T) { run(t, Options{Groups: true}, *groupSeedsFlag) }
+
+// TestMembers does the same with light runs, which ambush the clients of all members.
+func TestMembers(t *testing.T) { run(t, Options{Light: true}, *lightSeedsFlag) }
 
 func run(t *testing.T, o Options, seeds int) {
 	t.Helper()
@@ -106,14 +111,16 @@ func run(t *testing.T, o Options, seeds int) {
 	enough := defaultSeeds
 	if o.Groups {
 		enough = enoughGroups
+	} else if o.Light {
+		enough = defaultLight
 	}
 	if seeds >= enough && *opsFlag >= defaultOps && !t.Failed() {
-		require.Empty(t, missing(t, seen, o.Groups), "these events never happened in %d seeds", seeds)
+		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", seeds)
 	}
 }
 
 // missing returns the marks in the source that no run has set.
-func missing(t *testing.T, seen marks, groups bool) (absent []string) {
+func missing(t *testing.T, seen marks, o Options) (absent []string) {
 	t.Helper()
 	const rare = "cluster: configs skipped" // in one or two of a thousand runs
 	pattern, all := regexp.MustCompile(`\bmark\("([^"]+)"\)`), marks{}
@@ -121,7 +128,8 @@ func missing(t *testing.T, seen marks, groups bool) (absent []string) {
 		for _, match := range pattern.FindAllStringSubmatch(string(must(os.ReadFile(file))), -1) {
 			name := match[1]
 			all[mark(name)]++
-			if seen[mark(name)] == 0 && name != rare && (groups || !strings.HasPrefix(name, "cluster: ")) {
+			due := o.Light == strings.HasPrefix(name, "members: ") && (o.Groups || !strings.HasPrefix(name, "cluster: "))
+			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)
 			}
 		}
