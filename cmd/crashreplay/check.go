@@ -24,14 +24,20 @@ func (a *app) check() *cobra.Command {
 			operations, violations := 0, 0
 			for _, key := range slices.Sorted(maps.Keys(history)) {
 				operations += len(history[key])
-				if v := workload.Check(history[key]); v != nil {
-					violations++
+				v := workload.Check(history[key])
+				if v == nil {
+					continue
+				}
+				violations++
+				_, _ = fmt.Fprint(a.out, v.Details())
+				if v.HasPicture() {
 					picture := filepath.Join(args[0], fmt.Sprintf("picture-%d.html", violations))
 					if err := v.WritePicture(picture); err != nil {
 						return err
 					}
-					_, _ = fmt.Fprintf(a.out, "%s  picture: %s\n\n", v.Details(), picture)
+					_, _ = fmt.Fprintf(a.out, "  picture: %s\n", picture)
 				}
+				_, _ = fmt.Fprintln(a.out)
 			}
 			_, _ = fmt.Fprintf(a.out, "%d operations on %d keys: %d violations\n", operations, len(history), violations)
 			if violations > 0 {

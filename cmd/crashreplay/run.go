@@ -57,7 +57,7 @@ func (a *app) runCommand() *cobra.Command {
 	f.DurationVar(&o.Duration, "duration", time.Minute, "time with faults; the last checks follow")
 	f.Uint64Var(&o.Seed, "seed", 0, "`number` that determines the faults (default: random)")
 	f.IntVar(&o.Members, "members", 5, "`number` of members of each group")
-	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; the run adds half as many plain clients")
+	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; the run adds plain clients at every member")
 	s.flags(cmd)
 	return cmd
 }

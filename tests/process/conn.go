@@ -112,5 +112,12 @@ func (c *Conn) Do(args ...string) (resp.Value, error) {
 	return v, err
 }
 
+// CloseWrite tells the server that the client has left. Replies still arrive.
+func (c *Conn) CloseWrite() { closeWrite(c.conn) }
+
+func closeWrite(conn net.Conn) {
+	_ = conn.(interface{ CloseWrite() error }).CloseWrite() // fails only if the connection is broken
+}
+
 // Close closes the connection.
 func (c *Conn) Close() { _ = c.conn.Close() }

@@ -64,7 +64,7 @@ func (p *proxies) close() {
 
 func (p *proxies) random() *rand.Rand { return rand.New(rand.NewPCG(p.seed, p.streams.Add(1))) }
 
-// forward connects a caller with a member until either direction ends.
+// forward connects a caller with a member until the member hangs up or either connection breaks.
 func (p *proxies) forward(ctx context.Context, caller net.Conn, to int, addr string) {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
@@ -98,7 +98,10 @@ func (p *proxies) forward(ctx context.Context, caller net.Conn, to int, addr str
 			defer hangUp()
 			_, _ = io.Copy(caller, member)
 		})
-		_, _ = in.WriteTo(member)
+		if _, err := in.WriteTo(member); err == nil { // the caller may still read
+			closeWrite(member)
+			<-ctx.Done()
+		}
 	}
 }
 

@@ -43,7 +43,7 @@ func (r *Result) save() error {
 	err := errors.Join(write(reportName, r.String()), write(pageName, r.page()))
 	if v := r.Violation; v != nil {
 		err = errors.Join(err, write(violationName, v.Details()))
-		if v.Ops != nil {
+		if v.HasPicture() {
 			err = errors.Join(err, v.WritePicture(filepath.Join(r.Dir, pictureName)))
 		}
 	}

@@ -27,6 +27,9 @@ type Result struct {
 	names []string // of all members
 }
 
+// Jobs returns the number of jobs that workers have received.
+func (r *Result) Jobs() int { return r.tally.jobs }
+
 // verdict returns the result in one line.
 func (r *Result) verdict() string {
 	if r.Violation == nil {
@@ -47,14 +50,19 @@ func (r *Result) String() string {
 	p("%s\n\n", r.verdict())
 	p("scenario %s, %d members, faults for %v, seed %d; took %v\n", r.Scenario, len(r.names), r.Duration, r.Seed, r.Took.Round(time.Second))
 	p("\nOperations:\n\tsuccessful\tunknown\trefused\t\n")
-	for _, v := range []workload.Verb{workload.Get, workload.Put, workload.Append, workload.Delete, workload.Incr, allVerbs} {
+	for _, v := range []workload.Verb{workload.Get, workload.Put, workload.Append, workload.Delete, workload.Incr, workload.Pop, workload.Transact, allVerbs} {
 		count := func(o workload.Outcome) int { return r.tally.counts[category{v, o}] }
 		p("%s\t%d\t%d\t%d\t\n", v, count(workload.OK), count(workload.Unknown), count(workload.Refused))
 	}
 	r.printFaults(p)
 	r.printGaps(p)
 	if r.Violation == nil {
-		p("\nChecked:\n  %d keys have linearizable histories, with every acknowledged append exactly once.\n", r.Keys)
+		p("\nChecked:\n  %d keys have correct histories, with every acknowledged append exactly once.\n", r.Keys)
+		p("  Transactions were strictly serializable, and pipelines ran in order.\n")
+		p("  %d jobs were delivered once. The others stayed, unless their worker's connection or member failed.\n", r.Jobs())
+		if r.Evicted > 0 {
+			p("  %d keys of the cache were evicted, and none returned.\n", r.Evicted)
+		}
 		p("  %d later reads found the closed keys intact.\n", r.Rereads)
 		p("  All members recovered from every fault, and applied the same slots. None panicked.\n")
 		if r.moves > 0 {

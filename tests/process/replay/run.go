@@ -128,6 +128,7 @@ func (r *run) perform(history *lineFile) error {
 	defer c.Close()
 	r.load = workload.Start(r.ctx, workload.Options{
 		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Seed: r.o.Seed,
+		Residents: true, Sharded: r.cluster.Masters != nil,
 		Pause: 40 * time.Millisecond, Timeout: opTimeout,
 		Violate: func(v *workload.Violation) { r.abort(v) },
 		Record: func(o workload.Op) {

@@ -12,6 +12,7 @@ type tally struct {
 	mu        sync.Mutex
 	counts    map[category]int
 	perSecond []int // successful operations
+	jobs      int   // delivered to workers
 	gaps      []gap
 	lastOK    time.Duration
 	written   time.Duration // time of the last successful write
@@ -43,7 +44,10 @@ func (t *tally) add(o workload.Op) {
 	}
 	t.counts[category{o.Verb, o.Outcome}]++
 	t.counts[category{allVerbs, o.Outcome}]++
-	if o.Outcome != workload.OK {
+	if o.Verb == workload.Pop && o.Wrote() {
+		t.jobs++
+	}
+	if o.Outcome != workload.OK || o.Verb == workload.Pop && o.Null { // a timeout needs no leader
 		return
 	}
 	for len(t.perSecond) <= int(o.Return/time.Second) {
@@ -54,7 +58,7 @@ func (t *tally) add(o workload.Op) {
 		t.gaps = append(t.gaps, gap{t.lastOK, o.Return - t.lastOK})
 	}
 	t.lastOK = max(t.lastOK, o.Return)
-	if o.Verb != workload.Get {
+	if o.Wrote() {
 		t.written = t.lastOK
 	}
 }

@@ -51,6 +51,7 @@ func TestScenarios(t *testing.T) {
 			t.Log(result)
 			require.Nil(t, result.Violation)
 			require.Positive(t, result.Keys)
+			require.Positive(t, result.Jobs())
 			require.NotEmpty(t, result.Faults)
 		})
 	}

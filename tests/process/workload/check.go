@@ -27,6 +27,9 @@ func (o *Op) step(c content) (bool, content) {
 	known := o.Outcome == OK
 	switch o.Verb {
 	case Get:
+		if known && o.Null && isCached(o.Key) { // evicted
+			return true, content{}
+		}
 		return !known || o.Null == !c.exists && o.Text == c.text, c
 	case Put:
 		return true, content{o.Arg, true}
@@ -38,6 +41,9 @@ func (o *Op) step(c content) (bool, content) {
 	case Incr:
 		n, err := strconv.ParseInt("0"+c.text, 10, 64)
 		return err == nil && (!known || o.Number == n+1), content{strconv.FormatInt(n+1, 10), true}
+	case Transact:
+		results, next := stepTransaction(o.Arg, c)
+		return !known || o.Text == results, next
 	}
 	return false, c
 }
@@ -99,18 +105,50 @@ const checkTimeout = 2 * time.Minute
 func Check(ops []Op) *Violation {
 	ops = slices.Clone(ops)
 	slices.SortStableFunc(ops, func(a, b Op) int { return int(a.Call - b.Call) })
-	kind, text := "history", checkMarks(ops)
+	var kind, text string
+	switch {
+	case len(ops) == 0:
+	case isQueue(ops[0].Key):
+		kind, text = checkJobs(ops)
+	case isPipeline(ops[0].Key):
+		kind, text = "pipeline", checkPipeline(ops)
+	default:
+		kind, text = checkLinearizable(ops)
+	}
 	if text == "" {
-		switch porcupine.CheckOperationsTimeout(model, operations(ops), checkTimeout) {
-		case porcupine.Ok:
-			return nil
-		case porcupine.Illegal:
-			text = "the history is not linearizable"
-		case porcupine.Unknown:
-			kind, text = "undecided", "the check did not finish in time"
-		}
+		return nil
 	}
 	return &Violation{kind, "key " + ops[0].Key + ": " + text, ops}
+}
+
+func checkLinearizable(ops []Op) (kind, text string) {
+	if text := checkMarks(ops); text != "" {
+		return "history", text
+	}
+	switch porcupine.CheckOperationsTimeout(model, operations(ops), checkTimeout) {
+	case porcupine.Illegal:
+		return "history", "the history is not linearizable"
+	case porcupine.Unknown:
+		return "undecided", "the check did not finish in time"
+	default:
+		return "", ""
+	}
+}
+
+// lastAudit returns the last successful read of a closed key, or nil.
+func lastAudit(ops []Op) *Op {
+	for i, o := range slices.Backward(ops) {
+		if o.Client == Auditor && o.Verb == Get && o.Outcome == OK {
+			return &ops[i]
+		}
+	}
+	return nil
+}
+
+// marks splits the value of a bag.
+func marks(text string) []string {
+	all := strings.SplitAfter(text, markEnd)
+	return slices.DeleteFunc(all, func(mark string) bool { return mark == "" })
 }
 
 // checkMarks checks the last read of a key that has only appends. Each acknowledged append
@@ -151,6 +189,11 @@ func checkMarks(ops []Op) string {
 
 // markEnd is the last character of every appended string, and occurs nowhere else in it.
 const markEnd = ";"
+
+// HasPicture reports whether porcupine has a model of the violated history.
+func (v *Violation) HasPicture() bool {
+	return len(v.Ops) > 0 && !isQueue(v.Ops[0].Key) && !isPipeline(v.Ops[0].Key)
+}
 
 // WritePicture writes porcupine's visualisation of the history as an HTML page.
 func (v *Violation) WritePicture(path string) error {

@@ -15,20 +15,23 @@ import (
 // actor is one client of a load.
 type actor struct {
 	*Load
-	running context.Context // ends at Stop
-	id      int
-	random  *rand.Rand
+	running  context.Context // ends at Stop
+	id       int
+	random   *rand.Rand
+	slowness time.Duration // factor of the pauses
 }
+
+func pick[T any](random *rand.Rand, choices []T) T { return choices[random.IntN(len(choices))] }
 
 // pause waits before the next operation. It returns false after Stop.
 func (a *actor) pause() bool {
-	return process.Sleep(a.running, time.Duration(a.random.Int64N(int64(a.o.Pause)+1)))
+	return process.Sleep(a.running, time.Duration(a.random.Int64N(int64(a.slowness*a.o.Pause)+1)))
 }
 
 // record reports a finished operation, and the error for an impossible reply.
 func (l *Load) record(o *Op, impossible error) {
 	o.Return = l.Now()
-	if o.Outcome == OK && o.Verb != Get {
+	if o.Wrote() {
 		l.writes.Add(1)
 	}
 	l.o.Record(*o)
@@ -52,7 +55,7 @@ func (l *Load) execute(o *Op) error {
 	defer cancel()
 	command := client.Query(o.command()...)
 	command.Write = o.Verb != Get
-	command.Key = slices.Index(o.command(), o.Key) // a script has it later
+	command.Key = slices.IndexFunc(o.command(), func(arg string) bool { return strings.HasPrefix(arg, o.Key) })
 	v, err := l.o.Client.Do(ctx, command)
 	var impossible error
 	switch {

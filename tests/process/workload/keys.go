@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -24,31 +26,60 @@ const (
 	auditEvery = 50 * time.Millisecond
 )
 
-// keyKinds lists the kinds of keys with their operations. Repeated verbs are more frequent.
-var keyKinds = []struct {
-	name  string
-	verbs []Verb
-}{
-	{"log", bagVerbs},
-	{"register", []Verb{Put, Put, Get, Get, Get, Delete}},
-	{"count", []Verb{Incr, Incr, Get}},
-	{bag.List.String(), bagVerbs},
-	{bag.Set.String(), bagVerbs},
-	{bag.SortedSet.String(), bagVerbs},
-	{bag.ScriptedHash.String(), bagVerbs},
+// keyKind is a kind of key.
+type keyKind struct {
+	format string // of the name, with a number
+	verbs  []Verb // repeated verbs are more frequent
+	maxOps int
+}
+
+// commonKinds lists the kinds of keys that all clients but the residents share.
+var commonKinds = []keyKind{
+	{"log-%d", bagVerbs, maxOps},
+	{"register-%d", []Verb{Put, Put, Get, Get, Get, Delete}, maxOps},
+	{"count-%d", []Verb{Incr, Incr, Get}, maxOps},
+	{bag.List.String() + "-%d", bagVerbs, maxOps},
+	{bag.Set.String() + "-%d", bagVerbs, maxOps},
+	{bag.SortedSet.String() + "-%d", bagVerbs, maxOps},
+	{bag.ScriptedHash.String() + "-%d", bagVerbs, maxOps},
 }
 
 var bagVerbs = []Verb{Append, Append, Append, Get, Get}
 
+// pool has some open keys, and replaces the closed ones. Load.mu guards it.
+type pool struct {
+	kinds   []keyKind
+	size    int
+	created int // number of keys
+	open    []*key
+}
+
+func (l *Load) addPool(size int, kinds ...keyKind) *pool {
+	p := &pool{kinds: kinds, size: size}
+	l.pools = append(l.pools, p)
+	return p
+}
+
 // key is one key with its history. Load.mu guards it until its check, and mu afterwards.
 type key struct {
+	keyKind
 	name            string
-	verbs           []Verb
 	issued, unknown int
-	pending         []int // clients with an operation in progress
+	pending         []int           // clients with an operation in progress
+	open            context.Context // ends when the key closes or the load stops
+	close           context.CancelFunc
 
-	mu  sync.Mutex
-	ops []Op // ends with a read after the check; nil after the deletion of the key
+	mu         sync.Mutex
+	ops        []Op // has a read by the auditor after the check; nil after the deletion of the key
+	departures []departure
+}
+
+// newKey returns the next key of a pool. The caller holds Load.mu.
+func (a *actor) newKey(p *pool, kind keyKind) *key {
+	p.created++
+	k := &key{keyKind: kind, name: fmt.Sprintf(kind.format, p.created)}
+	k.open, k.close = context.WithCancel(a.running)
+	return k
 }
 
 // call is an operation in progress.
@@ -57,18 +88,20 @@ type call struct {
 	key *key
 }
 
-// begin selects an open key and an operation. The caller must call end afterwards.
+// begin is beginIn for the common keys.
+func (a *actor) begin(readOnly bool) *call { return a.beginIn(a.pools[0], readOnly) }
+
+// beginIn selects an open key and an operation. The caller must call end afterwards.
 // It returns nil if the client already waits for that key: the check of many overlapping
 // reads would take exponential time.
-func (a *actor) begin(readOnly bool) *call {
+func (a *actor) beginIn(p *pool, readOnly bool) *call {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for len(a.open) < openKeys {
-		kind := keyKinds[a.created%len(keyKinds)]
-		a.created++
-		a.open = append(a.open, &key{name: fmt.Sprint(kind.name, "-", a.created), verbs: kind.verbs})
+	p.open = slices.DeleteFunc(p.open, (*key).closed)
+	for len(p.open) < p.size {
+		p.open = append(p.open, a.newKey(p, p.kinds[p.created%len(p.kinds)]))
 	}
-	k := a.open[a.random.IntN(len(a.open))]
+	k := pick(a.random, p.open)
 	if slices.Contains(k.pending, a.id) {
 		return nil
 	}
@@ -76,16 +109,18 @@ func (a *actor) begin(readOnly bool) *call {
 	c := &call{Op{Key: k.name, Client: a.id, Verb: Get, Call: a.Now()}, k}
 	if !readOnly {
 		k.issued++
-		c.Verb = k.verbs[a.random.IntN(len(k.verbs))]
+		c.Verb = pick(a.random, k.verbs)
 	}
 	if c.Verb == Put || c.Verb == Append {
-		c.Arg = fmt.Sprintf("%d.%d%s", a.id, a.marks.Add(1), markEnd)
+		c.Arg = a.newMark()
 	}
-	a.open = slices.DeleteFunc(a.open, (*key).closed)
 	return c
 }
 
-func (k *key) closed() bool { return k.issued >= maxOps || k.unknown >= maxUnknown }
+// newMark returns a value that no other operation writes.
+func (a *actor) newMark() string { return fmt.Sprintf("%d.%d%s", a.id, a.marks.Add(1), markEnd) }
+
+func (k *key) closed() bool { return k.issued >= k.maxOps || k.unknown >= maxUnknown }
 
 // end adds a finished operation to its key. The last operation starts the check.
 func (l *Load) end(c *call) {
@@ -98,9 +133,12 @@ func (l *Load) end(c *call) {
 	}
 	if c.Outcome == Unknown {
 		k.unknown++
-		l.open = slices.DeleteFunc(l.open, (*key).closed)
 	}
-	if k.closed() && len(k.pending) == 0 {
+	if !k.closed() {
+		return
+	}
+	k.close()
+	if len(k.pending) == 0 {
 		l.checkers.Go(func() { l.check(k) })
 	}
 }
@@ -117,14 +155,30 @@ func (l *Load) read(k *key) (o Op, ok bool) {
 	return o, err == nil
 }
 
+// judge checks the history of a closed key with a new read. While a job is missing it reads
+// again, because the job may be on its way back to the queue.
+func (l *Load) judge(k *key, read Op) (v *Violation) {
+	k.ops = append(k.ops, read)
+	_ = process.Await(l.ctx, "the jobs of "+k.name, func() error { // v has the result
+		if v = Check(k.ops); v == nil || v.Kind != lostJob {
+			return nil
+		}
+		l.excuseDepartures(k)
+		if o, ok := l.read(k); ok {
+			*lastAudit(k.ops) = o
+		}
+		return errors.New(v.Text)
+	})
+	return v
+}
+
 // check reads a newly closed key and checks its history.
 func (l *Load) check(k *key) {
 	o, ok := l.read(k)
 	if !ok {
 		return
 	}
-	k.ops = append(k.ops, o)
-	if v := Check(k.ops); v != nil {
+	if v := l.judge(k, o); v != nil {
 		l.o.Violate(v)
 	}
 	l.mu.Lock()
@@ -148,22 +202,21 @@ func (l *Load) retire(k *key) {
 	_ = l.execute(&Op{Key: k.name, Client: Auditor, Verb: Delete, Call: l.Now()}) // no check depends on it
 }
 
-// reread reads a checked key again. Only an operation with an unknown outcome can explain
-// a new value.
+// reread reads a checked key again. Only eviction or an operation with an unknown outcome
+// can explain a new value.
 func (l *Load) reread(k *key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.ops == nil {
 		return
 	}
-	last := k.ops[len(k.ops)-1]
+	last := *lastAudit(k.ops)
 	o, ok := l.read(k)
 	l.rereads.Add(1)
 	if !ok || o.Null == last.Null && o.Text == last.Text {
 		return
 	}
-	k.ops = append(k.ops, o)
-	if v := Check(k.ops); v != nil {
+	if v := l.judge(k, o); v != nil {
 		v.Kind, v.Text = "lost data", fmt.Sprintf("closed key %s has changed: %v, later %v", k.name, &last, &o)
 		l.o.Violate(v)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/internal/resp"
@@ -25,11 +26,13 @@ type Verb string
 
 // The verbs.
 const (
-	Get    Verb = "get"
-	Put    Verb = "put"
-	Append Verb = "append"
-	Delete Verb = "delete"
-	Incr   Verb = "incr"
+	Get      Verb = "get"
+	Put      Verb = "put"
+	Append   Verb = "append"
+	Delete   Verb = "delete"
+	Incr     Verb = "incr"
+	Pop      Verb = "pop"      // a blocking pop from a queue
+	Transact Verb = "transact" // several steps on a ledger
 )
 
 // Op is one operation from the view of its client. Each line of a history is an Op in JSON.
@@ -37,12 +40,12 @@ type Op struct {
 	Key     string        `json:"k"`
 	Client  int           `json:"c"`
 	Verb    Verb          `json:"v"`
-	Arg     string        `json:"a,omitempty"` // the value to put or append
+	Arg     string        `json:"a,omitempty"` // the value to put or append; the command of a pop; the steps of a transaction
 	Call    time.Duration `json:"t"`           // since the start of the run, in nanoseconds
 	Return  time.Duration `json:"r"`           // end of the operation, for every outcome
 	Outcome Outcome       `json:"o"`
-	Null    bool          `json:"n,omitempty"` // get: the key had no value
-	Text    string        `json:"s,omitempty"` // get: the value
+	Null    bool          `json:"n,omitempty"` // get: the key had no value; pop: the timeout has passed
+	Text    string        `json:"s,omitempty"` // get: the value; pop: the job; transact: the results
 	Number  int64         `json:"i,omitempty"` // append: the length; delete: 1 if there was a value; incr: the new number
 	Why     string        `json:"e,omitempty"` // reason for a refused or unknown outcome
 }
@@ -56,7 +59,7 @@ func (o *Op) String() string {
 		return fmt.Sprintf("%s: %s (%s)", text, o.Outcome, o.Why)
 	}
 	switch o.Verb {
-	case Get:
+	case Get, Pop, Transact:
 		if o.Null {
 			return text + " -> nothing"
 		}
@@ -68,11 +71,31 @@ func (o *Op) String() string {
 	return fmt.Sprintf("%s -> %d", text, o.Number)
 }
 
+// Wrote reports whether the operation has changed its key for certain.
+func (o *Op) Wrote() bool {
+	readOnly := o.Verb == Get || o.Verb == Pop && o.Null || o.Verb == Transact && !strings.Contains(o.Arg, markEnd)
+	return o.Outcome == OK && !readOnly
+}
+
+// The name of a key tells its use, also in a saved history.
+func isQueue(key string) bool    { return strings.Contains(key, queueWord) }
+func isPipeline(key string) bool { return strings.Contains(key, pipelineWord) }
+func isLedger(key string) bool   { return strings.Contains(key, ledgerWord) }
+func isCached(key string) bool   { return strings.HasPrefix(key, cacheWord) }
+
 var commandNames = map[Verb]string{Put: "SET", Delete: "DEL", Incr: "INCR"}
 
 // command returns the Redis command of an operation.
 func (o *Op) command() []string {
 	switch {
+	case isLedger(o.Key) && o.Verb == Get:
+		return append([]string{"MGET"}, columnKeys(o.Key)...)
+	case isLedger(o.Key) && o.Verb == Delete:
+		return append([]string{"DEL"}, columnKeys(o.Key)...)
+	case isCached(o.Key) && o.Verb == Put:
+		return []string{"SET", o.Key, o.Arg + padding, "EX", cacheExpiry}
+	case o.Verb == Pop:
+		return strings.Fields(strings.Replace(o.Arg, " K", " "+o.Key, 1))
 	case o.Verb == Get:
 		return bag.Of(o.Key).Read(o.Key)
 	case o.Verb == Append:
@@ -84,16 +107,27 @@ func (o *Op) command() []string {
 }
 
 // refusals are the error codes that guarantee that a command was not executed.
-var refusals = []string{"MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF"}
+var refusals = []string{"MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "OOM"}
+
+// errNotSent marks a failure that came before the command of an operation.
+var errNotSent = errors.New("not sent")
 
 // setResult records a member's reply, or the failure of its connection. It returns an error
 // for a reply that the operation must never get.
 func (o *Op) setResult(v resp.Value, broken error) error {
-	if broken != nil {
+	switch {
+	case errors.Is(broken, errNotSent):
+		o.setFailure(Refused, broken)
+		return nil
+	case broken != nil:
 		o.setFailure(Unknown, broken)
 		return nil
+	case o.Verb == Get && isLedger(o.Key):
+		v = ledgerAsString(v)
+	case o.Verb == Get:
+		v = bag.Of(o.Key).AsString(v)
 	}
-	o.Outcome, v = OK, bag.Of(o.Key).AsString(v)
+	o.Outcome = OK
 	reply, failed := errors.AsType[resp.ErrorReply](v.Err())
 	switch {
 	case failed && slices.Contains(refusals, reply.Code()):
@@ -101,12 +135,18 @@ func (o *Op) setResult(v resp.Value, broken error) error {
 	case failed && reply.Code() == "UNKNOWNRESULT":
 		o.setFailure(Unknown, reply)
 	case o.Verb == Get && (v.IsNull() || v.Kind == resp.KindBulk):
-		o.Null, o.Text = v.IsNull(), string(v.Str)
+		o.Null, o.Text = v.IsNull(), strings.TrimSuffix(string(v.Str), padding)
+	case o.Verb == Pop && (v.IsNull() || poppedJob(v) != ""):
+		o.Null, o.Text = v.IsNull(), poppedJob(v)
+	case o.Verb == Transact && v.IsNull() && strings.HasPrefix(o.Arg, watchForm):
+		o.setFailure(Refused, errors.New("the watched key has changed"))
+	case o.Verb == Transact && v.Kind == resp.KindArray:
+		o.Text = joinResults(v.Elems)
 	case o.Verb == Put && v.Kind == resp.KindSimple && string(v.Str) == "OK":
-	case o.Verb != Get && o.Verb != Put && v.Kind == resp.KindInt:
+	case (o.Verb == Append || o.Verb == Delete || o.Verb == Incr) && v.Kind == resp.KindInt:
 		o.Number = v.Int
 	default:
-		err := fmt.Errorf("%q got the reply %c%q", o.command(), byte(v.Kind), v.Str)
+		err := fmt.Errorf("%s %q on key %s got the reply %c%q", o.Verb, o.Arg, o.Key, byte(v.Kind), v.Str)
 		o.setFailure(Unknown, err)
 		return err
 	}

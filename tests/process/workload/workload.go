@@ -7,11 +7,16 @@
 //     may take effect at any later time or never.
 //   - Every acknowledged append occurs once in the value, and a refused one never.
 //   - A closed key keeps its value.
+//   - Transactions and scripts over several keys are strictly serializable.
+//   - A pipeline runs in order, and no write of it runs after a refusal that invites a retry.
+//   - A job is delivered once or stays in its queue, unless its worker's connection or member fails.
+//   - Eviction takes only keys of the cache, and an evicted value never returns.
 package workload
 
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,9 +31,13 @@ type Options struct {
 	// Members are the addresses for plain clients, if there should be any. Each member gets
 	// a reader, and half as many clients as Clients visit all members.
 	Members []string
-	Pause   time.Duration // upper limit of the random pause before each operation
-	Timeout time.Duration // time limit of an operation of Client
-	Seed    uint64
+	// Residents adds clients that stay with each member: workers and a producer of jobs,
+	// transactions, pipelines and a cache. The cache changes maxmemory and its policy.
+	Residents bool
+	Sharded   bool          // Members belong to a sharded cluster
+	Pause     time.Duration // upper limit of the random pause before each operation
+	Timeout   time.Duration // time limit of an operation of Client
+	Seed      uint64
 
 	// Several goroutines call these functions.
 	Record  func(Op) // receives every finished operation
@@ -48,9 +57,8 @@ type Load struct {
 	checkers sync.WaitGroup
 
 	mu      sync.Mutex
-	created int // number of keys
-	open    []*key
-	checked []*key // the oldest first
+	pools   []*pool // the common keys first
+	checked []*key  // the oldest first
 }
 
 // Auditor is the client number of operations on closed keys.
@@ -60,11 +68,13 @@ const Auditor = 0
 func Start(ctx context.Context, o Options) *Load {
 	running, stop := context.WithCancel(ctx)
 	l := &Load{o: o, ctx: ctx, stop: stop, begun: time.Now()}
+	l.addPool(openKeys, commonKinds...)
+	var actors []func()
 	next := Auditor
 	spawn := func(run func(*actor)) {
-		a := &actor{Load: l, running: running, id: next, random: rand.New(rand.NewPCG(o.Seed, uint64(next)))}
+		a := &actor{Load: l, running: running, id: next, slowness: 1, random: rand.New(rand.NewPCG(o.Seed, uint64(next)))}
 		next++
-		l.clients.Go(func() { run(a) })
+		actors = append(actors, func() { run(a) })
 	}
 	spawn((*actor).audit)
 	for i := range o.Clients {
@@ -75,6 +85,12 @@ func Start(ctx context.Context, o Options) *Load {
 	}
 	for _, addr := range o.Members {
 		spawn(func(a *actor) { a.reader(addr) })
+	}
+	if o.Residents {
+		l.addResidents(spawn)
+	}
+	for _, run := range actors { // all pools exist now
+		l.clients.Go(run)
 	}
 	return l
 }
@@ -89,10 +105,12 @@ func (l *Load) Writes() int64 { return l.writes.Load() }
 func (l *Load) Stop() {
 	l.stop()
 	l.clients.Wait()
-	for _, k := range l.open {
-		l.checkers.Go(func() { l.check(k) })
+	for _, p := range l.pools {
+		for _, k := range slices.DeleteFunc(p.open, (*key).closed) {
+			l.checkers.Go(func() { l.check(k) })
+		}
+		p.open = nil
 	}
-	l.open = nil
 	l.checkers.Wait()
 }
 
@@ -101,6 +119,7 @@ type Totals struct {
 	Keys     int // all keys
 	Existing int // keys with a value at the end
 	Rereads  int // further reads of closed keys
+	Evicted  int // keys of the cache that have lost their value
 }
 
 // Verify stops the load and reads every key again. It may be called repeatedly.
@@ -115,10 +134,16 @@ func (l *Load) Verify() Totals {
 		})
 	}
 	l.checkers.Wait()
-	t := Totals{Keys: l.created, Rereads: int(l.rereads.Load())}
+	t := Totals{Rereads: int(l.rereads.Load())}
+	for _, p := range l.pools {
+		t.Keys += p.created
+	}
 	for _, k := range l.checked {
-		if !k.ops[len(k.ops)-1].Null {
+		if !lastAudit(k.ops).Null {
 			t.Existing++
+		}
+		if wasEvicted(k.ops) {
+			t.Evicted++
 		}
 	}
 	return t
