@@ -15,6 +15,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
 )
 
 // counter returns the next number. A rate limiter counts its requests, and a lock
@@ -77,12 +79,17 @@ func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 	}
 }
 
-// Two users of each library count through a follower, while the leader is killed. They
-// see no error, and every number once.
+// Two users of each library count through a load balancer, while the leader is killed. They
+// see no error, and every number once. Their connections lead to the followers, because a lock
+// whose reply is lost stays taken until it expires.
 func TestLibrariesWithScriptsOutliveTheLeader(t *testing.T) {
 	const users, rounds = 2, 20
-	leader, follower := startGroup(t)
-	db := redis.NewClient(&redis.Options{Addr: follower.Addr, ReadTimeout: patience})
+	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}})
+	leader, err := g.Leader(patiently(t))
+	require.NoError(t, err)
+	b := startBalancer(t, g, "libraries")
+	b.drain(t, leader)
+	db := redis.NewClient(&redis.Options{Addr: b.addrs["libraries"], ReadTimeout: patience})
 	defer db.Close()
 	ctx := patiently(t)
 	sha, err := db.ScriptLoad(ctx, "return 1").Result()

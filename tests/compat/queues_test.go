@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -21,14 +22,21 @@ import (
 // enqueues job n+1. A lost job stops its chain, and a doubled job shows in the list.
 const chains = 2
 
+// If the workers have a directory of gates, every tenth job first creates the file
+// LIBRARY:CHAIN:n in it, and waits for its removal.
+const gateEvery = 10
+
+// jobQueues has the function that starts the workers of each library.
+var jobQueues = map[string]func(t *testing.T, addr, gates string){
+	"asynq":   startAsynq,
+	"bullmq":  worker("node", "node/jobs.mjs"),
+	"celery":  worker("/usr/bin/python3", "python/jobs.py"),
+	"sidekiq": worker("sidekiq", "-r", "./ruby/jobs.rb"),
+}
+
 // Workers use a follower, while the leader is killed twice.
 func TestJobQueuesOutliveTheLeader(t *testing.T) {
-	for library, start := range map[string]func(t *testing.T, addr string){
-		"asynq":   startAsynq,
-		"bullmq":  worker("node", "node/jobs.mjs"),
-		"celery":  worker("/usr/bin/python3", "python/jobs.py"),
-		"sidekiq": worker("sidekiq", "-r", "./ruby/jobs.rb"),
-	} {
+	for library, start := range jobQueues {
 		t.Run(library, func(t *testing.T) {
 			g := process.StartGroup(t, process.Options{Size: 3})
 			leader, err := g.Leader(patiently(t))
@@ -36,7 +44,7 @@ func TestJobQueuesOutliveTheLeader(t *testing.T) {
 			used := g.Members[(leader.Index+1)%len(g.Members)]
 			db := redis.NewClient(&redis.Options{Addr: used.Addr, ReadTimeout: patience})
 			defer db.Close()
-			start(t, used.Addr)
+			start(t, used.Addr, "")
 			for range 2 {
 				requireProgress(t, db, library)
 				if leader, err = g.Leader(patiently(t)); leader == used { // it becomes a follower again
@@ -72,11 +80,11 @@ func requireProgress(t *testing.T, db *redis.Client, library string) {
 }
 
 // worker returns a function that runs a program until the end of a test.
-func worker(program string, args ...string) func(*testing.T, string) {
-	return func(t *testing.T, addr string) {
+func worker(program string, args ...string) func(*testing.T, string, string) {
+	return func(t *testing.T, addr, gates string) {
 		t.Helper()
 		cmd, log := exec.Command(program, args...), filepath.Join(t.TempDir(), "worker.log")
-		cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+addr, "CHAINS="+strconv.Itoa(chains))
+		cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+addr, "CHAINS="+strconv.Itoa(chains), "GATES="+gates)
 		p, err := process.Spawn(cmd, log)
 		require.NoError(t, err)
 		t.Cleanup(func() {
@@ -88,7 +96,18 @@ func worker(program string, args ...string) func(*testing.T, string) {
 	}
 }
 
-func startAsynq(t *testing.T, addr string) {
+// passGate creates a file, and waits for its removal or the end of ctx.
+func passGate(ctx context.Context, file string) error {
+	err := os.WriteFile(file, nil, 0o600)
+	for err == nil && process.Sleep(ctx, 10*time.Millisecond) {
+		if _, gone := os.Stat(file); gone != nil {
+			return nil
+		}
+	}
+	return cmp.Or(err, ctx.Err())
+}
+
+func startAsynq(t *testing.T, addr, gates string) {
 	t.Helper()
 	db := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: patience})
 	t.Cleanup(func() { _ = db.Close() })
@@ -100,6 +119,11 @@ func startAsynq(t *testing.T, addr string) {
 	server := asynq.NewServerFromRedisClient(db, asynq.Config{Concurrency: 4, TaskCheckInterval: 10 * time.Millisecond, LogLevel: asynq.WarnLevel})
 	require.NoError(t, server.Start(asynq.HandlerFunc(func(ctx context.Context, task *asynq.Task) error {
 		n, _ := strconv.Atoi(string(task.Payload()))
+		if gates != "" && n > 0 && n%gateEvery == 0 {
+			if err := passGate(t.Context(), filepath.Join(gates, fmt.Sprint(task.Type(), ":", n))); err != nil {
+				return err
+			}
+		}
 		if err := db.RPush(ctx, task.Type(), n).Err(); err != nil {
 			return err
 		}
