@@ -53,3 +53,6 @@ func (n *Node) Sessions() (all []kv.ImageSession, err error) {
 	})
 	return all, err
 }
+
+// Serves reports whether the member executes the commands of its clients.
+func (n *Node) Serves() bool { return n.router.View().Serving || n.router.View().Leading }
