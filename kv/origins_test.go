@@ -1,0 +1,41 @@
+package kv_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/origin"
+	"diskv/kv"
+)
+
+// numbered applies a line as a command of origin 7.
+func (m *machine) numbered(number uint64, line string) string {
+	m.begin()
+	command := kv.Command{Args: args(m.t, line)}
+	return string(m.store.Apply(nil, origin.Head{Kind: origin.Command, Origin: 7, Number: number}.Append(nil, command.Append(nil))))
+}
+
+func TestOriginsSurviveAnImageButNoNewGroup(t *testing.T) {
+	m := newMachine(t)
+	require.Contains(t, m.numbered(1, "INCR n"), "unknown version", "as in release 0.1")
+	m.raised().apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
+	require.Equal(t, ":1\r\n", m.numbered(1, "INCR n"))
+	m.store = copyOf(t, m.store)
+	require.Empty(t, m.numbered(1, "INCR n"))
+	require.Equal(t, ":2\r\n", m.numbered(2, "INCR n"))
+	m.store.BeginAnew()
+	require.Empty(t, m.numbered(3, "INCR n"))
+}
+
+// The repetition of a refused write would run after the later writes of its pipeline.
+func TestASessionOfAMemberRemembersARefusal(t *testing.T) {
+	m, id := newMachine(t).raised(), kv.NewSessionID(epoch, 1)
+	m.owner = kv.OwnedByMembers
+	require.Equal(t, "+OK\r\n", m.do("SET k old"))
+	m.store.LimitMemory(1)
+	require.Contains(t, m.do(once(id, 1, "k", "SET k new")), "-OOM")
+	m.store.LimitMemory(0)
+	require.Contains(t, m.do(once(id, 1, "k", "SET k new")), "-OOM")
+	require.Equal(t, "+OK\r\n", m.do(once(id, 2, "k", "SET k new")))
+}
