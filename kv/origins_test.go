@@ -9,23 +9,23 @@ import (
 	"diskv/kv"
 )
 
-// numbered applies a line as a command of origin 7.
-func (m *machine) numbered(number uint64, line string) string {
+// numbered applies INCR as a command of origin 7.
+func (m *machine) numbered(number uint64) string {
 	m.begin()
-	command := kv.Command{Args: args(m.t, line)}
+	command := kv.Command{Args: args(m.t, "INCR n")}
 	return string(m.store.Apply(nil, origin.Head{Kind: origin.Command, Origin: 7, Number: number}.Append(nil, command.Append(nil))))
 }
 
 func TestOriginsSurviveAnImageButNoNewGroup(t *testing.T) {
 	m := newMachine(t)
-	require.Contains(t, m.numbered(1, "INCR n"), "unknown version", "as in release 0.1")
+	require.Contains(t, m.numbered(1), "unknown version", "as in release 0.1")
 	m.raised().apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
-	require.Equal(t, ":1\r\n", m.numbered(1, "INCR n"))
+	require.Equal(t, ":1\r\n", m.numbered(1))
 	m.store = copyOf(t, m.store)
-	require.Empty(t, m.numbered(1, "INCR n"))
-	require.Equal(t, ":2\r\n", m.numbered(2, "INCR n"))
+	require.Empty(t, m.numbered(1))
+	require.Equal(t, ":2\r\n", m.numbered(2))
 	m.store.BeginAnew()
-	require.Empty(t, m.numbered(3, "INCR n"))
+	require.Empty(t, m.numbered(3))
 }
 
 // The repetition of a refused write would run after the later writes of its pipeline.

@@ -179,3 +179,19 @@ func TestNoWriteFollowsARefusalThatInvitesARetry(t *testing.T) {
 		require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, time.Millisecond, "the next pipeline runs")
 	})
 }
+
+// The follower hears its leader, but its own messages vanish.
+func TestAFollowerThatCannotReachItsLeaderGivesUp(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, forwarding)
+	f := g.follower()
+	g.stop(f)
+	cut := g.intercept(g.leader())
+	g.opts[f].Replica.RequestTimeout = 100 * time.Millisecond
+	g.start(f)
+	c := g.served(f)
+	require.Eventually(t, func() bool { return c.do("SET other v") == "OK" }, patience, time.Millisecond)
+	g.divert(g.leader()) // nothing answers new connections
+	cut()
+	require.Contains(t, c.do("BLPOP k 0"), "-CLUSTERDOWN")
+}

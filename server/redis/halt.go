@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"strings"
 	"time"
 
 	"diskv/internal/verdict"
@@ -41,10 +42,10 @@ func (c *client) noteRefusal(reply []byte) {
 	}
 }
 
-// halts reports whether a request gets the refusal of its pipeline. Without a leader that holds
-// for reads too, because each batch of them would wait anew.
+// halts reports whether a request gets the refusal of its pipeline. After CLUSTERDOWN that holds
+// for reads too, because each batch of them would wait anew for a leader.
 func (c *client) halts(req *request) bool {
-	return c.halt.refusal != "" && (req.Write || !c.server.router.View().Known)
+	return c.halt.refusal != "" && (req.Write || strings.HasPrefix(c.halt.refusal, verdict.ClusterDown))
 }
 
 // awaitPipeline reports whether more of a halted pipeline has arrived. Otherwise it ends the halt.

@@ -21,6 +21,7 @@ type waiting struct {
 	confirmed     outcome          // of the barrier after the timeout
 	hopeless      <-chan time.Time // ends the patience with a group without a leader
 
+	blocked  bool // a leader has confirmed the wait
 	leaving  bool
 	timedOut bool // the keys were empty after the timeout, unless the answer is an element
 }
@@ -68,6 +69,7 @@ func (w *waiting) await() (answered bool) {
 			if last {
 				return true
 			}
+			w.blocked = true
 			b.blocked(w.Ticket, w.ids)
 			if !b.Deadline.IsZero() && !w.leaving {
 				w.timeout = time.After(time.Until(b.Deadline))
@@ -108,7 +110,7 @@ func (w *waiting) locate() {
 	switch {
 	case !w.call.waitsHere(view.Locate(w.call.Prepared)), !view.Known && !w.call.Write:
 		w.withdraw()
-	case view.Known:
+	case view.Known && (w.blocked || view.Leading): // a follower may hear a leader that it cannot reach
 		w.hopeless = nil
 	default:
 		w.losePatience()
