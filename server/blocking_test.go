@@ -35,45 +35,48 @@ func (g *group) blockAt(i int, words string) (c *conn, id string) {
 
 func TestBlockingOnEveryMember(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, path func(*server.Options)) {
-		g := steadyGroup(t, 3, path)
-		leader := g.dial(g.leader())
-		var clients []*conn
-		for i := range 6 {
-			c, _ := g.blockAt(i%3, "BLPOP other k 0")
-			clients = append(clients, c)
-		}
-		require.Equal(t, []string{"3", "nil"}, leader.pipeline("RPUSH k 0 1 2", "LPOP k"))
-		require.Equal(t, []string{"nil", "0"}, leader.pipeline("EVAL redis.call('RPUSH','k',3,4,5) 0", "LLEN k"))
-		for i, c := range clients {
-			require.Equal(t, fmt.Sprintf(`["k" "%d"]`, i), c.receive())
-		}
-		for _, i := range []int{g.leader(), g.follower()} {
-			admin := g.dial(i)
-			require.Equal(t, "*-1\r\n+PONG\r\n", exchange(t, g.nodes[i].Addr(), "BRPOPLPUSH k j 0.001\r\nPING\r\n", 12))
-			for how, want := range map[string]string{"TIMEOUT": "nil", "ERROR": "-UNBLOCKED"} {
-				c, id := g.blockAt(i, "BZPOPMIN k 0")
-				require.Equal(t, "1", admin.do("CLIENT UNBLOCK "+id+" "+how))
-				require.Contains(t, c.receive(), want)
-				require.Equal(t, "0", c.do("CLIENT UNBLOCK "+id))
+	for name, path := range bothPaths {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := steadyGroup(t, 3, path)
+			leader := g.dial(g.leader())
+			var clients []*conn
+			for i := range 6 {
+				c, _ := g.blockAt(i%3, "BLPOP other k 0")
+				clients = append(clients, c)
 			}
-			_, id := g.blockAt(i, "BLPOP k 0")
-			require.Equal(t, "1", admin.do("CLIENT KILL ID "+id))
-			admin.awaitBlockedClients(0)
-			for range 10 { // the push races with the news of the close
-				c, _ := g.blockAt(i, "BLPOP k 0")
-				c.Close()
-				require.Equal(t, []string{"1", `["k" "job"]`}, leader.pipeline("RPUSH k job", "BLPOP k 0"))
+			require.Equal(t, []string{"3", "nil"}, leader.pipeline("RPUSH k 0 1 2", "LPOP k"))
+			require.Equal(t, []string{"nil", "0"}, leader.pipeline("EVAL redis.call('RPUSH','k',3,4,5) 0", "LLEN k"))
+			for i, c := range clients {
+				require.Equal(t, fmt.Sprintf(`["k" "%d"]`, i), c.receive())
 			}
-		}
-		c, _ := g.blockAt(g.follower(), "BLPOP k 0")
-		g.stop(g.follower())
-		if v, err := c.Receive(); err == nil { // the stop has run out of time
-			require.Error(t, v.Err())
-		}
-		c.requireClosed()
-		leader.awaitBlockedClients(0)
-	})
+			for _, i := range []int{g.leader(), g.follower()} {
+				admin := g.dial(i)
+				require.Equal(t, "*-1\r\n+PONG\r\n", exchange(t, g.nodes[i].Addr(), "BRPOPLPUSH k j 0.001\r\nPING\r\n", 12))
+				for how, want := range map[string]string{"TIMEOUT": "nil", "ERROR": "-UNBLOCKED"} {
+					c, id := g.blockAt(i, "BZPOPMIN k 0")
+					require.Equal(t, "1", admin.do("CLIENT UNBLOCK "+id+" "+how))
+					require.Contains(t, c.receive(), want)
+					require.Equal(t, "0", c.do("CLIENT UNBLOCK "+id))
+				}
+				_, id := g.blockAt(i, "BLPOP k 0")
+				require.Equal(t, "1", admin.do("CLIENT KILL ID "+id))
+				admin.awaitBlockedClients(0)
+				for range 10 { // the push races with the news of the close
+					c, _ := g.blockAt(i, "BLPOP k 0")
+					c.Close()
+					require.Equal(t, []string{"1", `["k" "job"]`}, leader.pipeline("RPUSH k job", "BLPOP k 0"))
+				}
+			}
+			c, _ := g.blockAt(g.follower(), "BLPOP k 0")
+			g.stop(g.follower())
+			if v, err := c.Receive(); err == nil { // the stop has run out of time
+				require.Error(t, v.Err())
+			}
+			c.requireClosed()
+			leader.awaitBlockedClients(0)
+		})
+	}
 }
 
 func TestBlockingRefundsAClientThatLeft(t *testing.T) {
@@ -96,46 +99,52 @@ func TestBlockingRefundsAClientThatLeft(t *testing.T) {
 // The link breaks before, during or after the pop of an element beyond kv.MaxSessionReply.
 func TestBlockingSurvivesABrokenLink(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, path func(*server.Options)) {
-		g := steadyGroup(t, 2, path)
-		leader := g.dial(g.leader())
-		cut := g.intercept(g.leader())
-		for i := range 6 {
-			c, _ := g.blockAt(g.follower(), "BLPOP k 0")
-			job := strings.Repeat(fmt.Sprint(i), 1<<20)
-			steps := []func(){func() { leader.do("RPUSH k " + job + " next") }, cut}
-			steps[i%2]()
-			steps[1-i%2]()
-			v, err := c.Receive()
-			require.NoError(t, err)
-			require.NoError(t, v.Err())
-			require.Equal(t, job, string(v.Elems[1].Str))
-			require.Equal(t, `["next"]`, leader.do("LPOP k 9"))
-		}
-	})
+	for name, path := range bothPaths {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := steadyGroup(t, 2, path)
+			leader := g.dial(g.leader())
+			cut := g.intercept(g.leader())
+			for i := range 6 {
+				c, _ := g.blockAt(g.follower(), "BLPOP k 0")
+				job := strings.Repeat(fmt.Sprint(i), 1<<20)
+				steps := []func(){func() { leader.do("RPUSH k " + job + " next") }, cut}
+				steps[i%2]()
+				steps[1-i%2]()
+				v, err := c.Receive()
+				require.NoError(t, err)
+				require.NoError(t, v.Err())
+				require.Equal(t, job, string(v.Elems[1].Str))
+				require.Equal(t, `["next"]`, leader.do("LPOP k 9"))
+			}
+		})
+	}
 }
 
 func TestBlockingSurvivesFailovers(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, path func(*server.Options)) {
-		g := startGroup(t, 3, path, func(o *server.Options) { o.Replica.RequestTimeout = patience })
-		stays := g.leader()
-		writer := g.dial(stays)
-		for _, id := range []string{"1-0", "2-0"} {
-			popper, _ := g.blockAt(stays, "BLPOP k 0")
-			reader, _ := g.blockAt(stays, "XREAD BLOCK 0 STREAMS s $")
-			if leader := g.leader(); leader == stays || id == "1-0" {
-				g.nodes[leader].TransferLeadership()
-			} else {
-				g.nodes[leader].Crash()
-				require.Error(t, g.halt(leader))
+	for name, path := range bothPaths {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := startGroup(t, 3, path, func(o *server.Options) { o.Replica.RequestTimeout = patience })
+			stays := g.leader()
+			writer := g.dial(stays)
+			for _, id := range []string{"1-0", "2-0"} {
+				popper, _ := g.blockAt(stays, "BLPOP k 0")
+				reader, _ := g.blockAt(stays, "XREAD BLOCK 0 STREAMS s $")
+				if leader := g.leader(); leader == stays || id == "1-0" {
+					g.nodes[leader].TransferLeadership()
+				} else {
+					g.nodes[leader].Crash()
+					require.Error(t, g.halt(leader))
+				}
+				writer.pipeline("XADD s "+id+" f v", "RPUSH k a b")
+				require.Equal(t, `["k" "a"]`, popper.receive())
+				require.Equal(t, `[["s" [["`+id+`" ["f" "v"]]]]]`, reader.receive())
+				require.Equal(t, `["b"]`, writer.do("LPOP k 9"))
 			}
-			writer.pipeline("XADD s "+id+" f v", "RPUSH k a b")
-			require.Equal(t, `["k" "a"]`, popper.receive())
-			require.Equal(t, `[["s" [["`+id+`" ["f" "v"]]]]]`, reader.receive())
-			require.Equal(t, `["b"]`, writer.do("LPOP k 9"))
-		}
-	})
+		})
+	}
 }
 
 func TestBlockingFollowsItsShard(t *testing.T) {

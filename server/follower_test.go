@@ -160,24 +160,27 @@ func TestAJobReturnsToAFullGroup(t *testing.T) {
 
 func TestNoWriteFollowsARefusalThatInvitesARetry(t *testing.T) {
 	t.Parallel()
-	onBothPaths(t, func(t *testing.T, path func(*server.Options)) {
-		g := startGroup(t, 2, path, func(o *server.Options) { o.Replica.RequestTimeout = 100 * time.Millisecond })
-		leader, f := g.leader(), g.follower()
-		c := g.dial(f)
-		g.stop(leader)
-		c.awaitReply("INFO diskv", "ready:0")
+	for name, path := range bothPaths {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := startGroup(t, 2, path, func(o *server.Options) { o.Replica.RequestTimeout = 100 * time.Millisecond })
+			leader, f := g.leader(), g.follower()
+			c := g.dial(f)
+			g.stop(leader)
+			c.awaitReply("INFO diskv", "ready:0")
 
-		// The member waits for the rest of the last command while the group recovers.
-		require.NoError(t, c.SendRaw("INCR n\r\nINCR n\r\nINC", 2))
-		require.Contains(t, c.receive(), "-CLUSTERDOWN")
-		require.Contains(t, c.receive(), "-CLUSTERDOWN")
-		g.start(leader)
-		g.awaitReady()
-		require.NoError(t, c.SendRaw("R n\r\n", 1))
-		require.Contains(t, c.receive(), "-CLUSTERDOWN")
-		require.Equal(t, "nil", g.dialLeader().do("GET n"))
-		require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, time.Millisecond, "the next pipeline runs")
-	})
+			// The member waits for the rest of the last command while the group recovers.
+			require.NoError(t, c.SendRaw("INCR n\r\nINCR n\r\nINC", 2))
+			require.Contains(t, c.receive(), "-CLUSTERDOWN")
+			require.Contains(t, c.receive(), "-CLUSTERDOWN")
+			g.start(leader)
+			g.awaitReady()
+			require.NoError(t, c.SendRaw("R n\r\n", 1))
+			require.Contains(t, c.receive(), "-CLUSTERDOWN")
+			require.Equal(t, "nil", g.dialLeader().do("GET n"))
+			require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, time.Millisecond, "the next pipeline runs")
+		})
+	}
 }
 
 // The follower hears its leader, but its own messages vanish.

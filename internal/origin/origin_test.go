@@ -28,15 +28,16 @@ func (g *group) apply(kind origin.Kind, id origin.ID, number, seen uint64, body 
 	}))
 }
 
-func registered(t *testing.T, id origin.ID) *group {
+// registered returns a group in which member 1 has the origin 7.
+func registered(t *testing.T) *group {
 	t.Helper()
 	g := new(group)
-	require.NotEmpty(t, g.apply(origin.Register, id, 1, 0, ""))
+	require.NotEmpty(t, g.apply(origin.Register, 7, 1, 0, ""))
 	return g
 }
 
 func TestOnlyTheNextNumberRuns(t *testing.T) {
-	g := registered(t, 7)
+	g := registered(t)
 	require.Empty(t, g.apply(origin.Command, 8, 1, 0, "stranger"))
 	require.Empty(t, g.apply(origin.Command, 7, 2, 0, "early"))
 	require.Equal(t, "a", g.apply(origin.Command, 7, 1, 0, "a"))
@@ -49,7 +50,7 @@ func TestOnlyTheNextNumberRuns(t *testing.T) {
 }
 
 func TestALateRegistrationBringsBackNoOrigin(t *testing.T) {
-	g := registered(t, 7)
+	g := registered(t)
 	g.apply(origin.Command, 7, 1, 0, "once")
 	require.NotEmpty(t, g.apply(origin.Register, 8, 1, g.slot, ""), "the next process of the member")
 	require.Empty(t, g.apply(origin.Register, 7, 1, 0, ""))
@@ -61,7 +62,7 @@ func TestALateRegistrationBringsBackNoOrigin(t *testing.T) {
 }
 
 func TestAFenceStopsEarlierWaits(t *testing.T) {
-	g := registered(t, 7)
+	g := registered(t)
 	require.Equal(t, "first", g.apply(origin.Attempt, 7, 1, 0, "first"))
 	g.apply(origin.Fence, 7, 1, 0, "")
 	require.Empty(t, g.apply(origin.Attempt, 7, 2, 0, "old"))
@@ -69,7 +70,7 @@ func TestAFenceStopsEarlierWaits(t *testing.T) {
 }
 
 func TestRepliesStayUntilTheOriginConfirmsThem(t *testing.T) {
-	g := registered(t, 7)
+	g := registered(t)
 	g.apply(origin.Command, 7, 1, 0, "a")
 	g.apply(origin.Attempt, 7, 5, 0, "_\r\n")
 	g.apply(origin.Attempt, 7, 5, 0, "job")
@@ -101,7 +102,7 @@ var (
 
 func TestGoldenBytes(t *testing.T) {
 	require.Equal(t, goldenHead, origin.Head{Kind: origin.Command, Origin: 7, Number: 2, Seen: 9}.Append(nil, []byte("a")))
-	g := registered(t, 7)
+	g := registered(t)
 	g.apply(origin.Fence, 7, 1, 0, "")
 	g.apply(origin.Command, 7, 2, 0, "a")
 	require.Equal(t, goldenEntry, g.Append(nil, 1))

@@ -131,7 +131,7 @@ func (c *Census) take(s *sibling, n note) {
 func (c *Census) send(s *sibling, question bool) {
 	c.stamp = max(c.stamp+1, c.epoch+uint64(c.link.Uptime()))
 	s.promised = max(s.promised, s.heard+leaseBound)
-	c.link.SendNote(s.index, note{audience: c.own, question: question, stamp: c.stamp, echo: s.last.stamp}.append(nil))
+	c.link.SendNote(s.index, note{audience: c.own, question: question, stamp: c.stamp, echo: s.last.stamp}.encode())
 }
 
 // summarize renews known and until.

@@ -155,8 +155,8 @@ const goldenNote = "01 02 01 0807060504030201 0900000000000000"
 
 func TestNotesHaveGoldenBytes(t *testing.T) {
 	n := note{audience: kv.ShardAudience, question: true, stamp: 0x0102030405060708, echo: 9}
-	require.Equal(t, golden.Hex(goldenNote), n.append(nil))
-	back, err := decodeNote(n.append(nil))
+	require.Equal(t, golden.Hex(goldenNote), n.encode())
+	back, err := decodeNote(n.encode())
 	require.NoError(t, err)
 	require.Equal(t, n, back)
 }
@@ -165,7 +165,7 @@ func FuzzDecodeNote(f *testing.F) {
 	f.Add(golden.Hex(goldenNote))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if n, err := decodeNote(in); err == nil {
-			require.Equal(t, in, n.append(nil))
+			require.Equal(t, in, n.encode())
 			require.LessOrEqual(t, n.audience, kv.FullAudience)
 		}
 	})

@@ -23,8 +23,8 @@ type note struct {
 
 const noteVersion = 1
 
-func (n note) append(dst []byte) []byte {
-	dst = wire.AppendBool(append(dst, noteVersion, byte(n.audience)), n.question)
+func (n note) encode() []byte {
+	dst := wire.AppendBool([]byte{noteVersion, byte(n.audience)}, n.question)
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, n.stamp), n.echo)
 }
 
