@@ -82,7 +82,7 @@ func TestAFollowerKeepsCachedKeysUntilTheyChange(t *testing.T) {
 	g := steadyGroup(t, 3, forwarding)
 	other := g.served(g.leader())
 	require.Equal(t, "OK", other.do("MSET k 1 j 1"))
-	g.served(g.follower())
+	require.Equal(t, "2", g.served(g.follower()).do("EXISTS k j")) // an unapplied write would invalidate the next read
 	c := g.tracked(g.follower(), "NOLOOP")
 	require.Equal(t, `["1" "1"]`, c.do("MGET k j"))
 	require.Equal(t, "OK", c.do("SET j own"))

@@ -13,7 +13,7 @@ const (
 	MaxMembers = 7
 	// MaxReplies bounds the bytes that an origin has not confirmed. Of a reply beyond it, the
 	// table keeps only that its command was executed.
-	MaxReplies = 32 << 20
+	MaxReplies = 16 << 20
 )
 
 // Table is the replicated state of all origins. A copy is an image: the original never
@@ -94,6 +94,10 @@ func (t *Table) find(id ID) *Entry {
 func (e *Entry) keep(r Reply) {
 	if len(e.kept)+len(r.Data) > MaxReplies {
 		r.Data = nil
+	}
+	if size := len(e.kept) + keptHeadBytes + len(r.Data); size > cap(e.kept) {
+		// Large steps leave less garbage than those of append.
+		e.kept = append(make([]byte, 0, size+min(size, MaxReplies/2)), e.kept...)
 	}
 	e.kept = wire.AppendBool(le.AppendUint64(le.AppendUint64(e.kept, r.Slot), r.Number), r.Wait)
 	e.kept = wire.AppendBytes(e.kept, r.Data)

@@ -75,7 +75,8 @@ type opened struct {
 	programs process.Programs
 	release  string
 	dir      string // has the recording
-	written  int64  // increments of the counter since then
+	upgraded bool
+	written  int64 // increments of the counter since then
 }
 
 func eachSite(t *testing.T, test func(*opened)) {
@@ -162,6 +163,7 @@ func (o *opened) finishUpgrade() {
 		o.run(site.Control(g) + " upgrade finish")
 		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", release.Current.String()))
 	}
+	o.upgraded = true
 }
 
 // restart stops all members when they have archived their entries, and starts them again.
@@ -193,7 +195,11 @@ func (o *opened) do(line string) (resp.Value, error) {
 func (o *opened) use() {
 	o.t.Helper()
 	o.checkSession()
-	for i, script := range golden.ParseScripts(read(o.t, o.dir, "content.txt")) {
+	scripts := golden.ParseScripts(read(o.t, o.dir, "content.txt"))
+	if o.upgraded && o.Masters != nil {
+		o.awaitSharedPrograms(scripts)
+	}
+	for i, script := range scripts {
 		for _, m := range o.All()[i].Members {
 			today, err := site.Ask(m, script)
 			require.NoError(o.t, err)
@@ -203,6 +209,24 @@ func (o *opened) use() {
 	o.checkExpiry()
 	o.checkReader()
 	o.count()
+}
+
+// awaitSharedPrograms waits until the last group of a cluster has the libraries and scripts that
+// the first one was recorded with, and expects them there from now on.
+func (o *opened) awaitSharedPrograms(scripts []golden.Script) {
+	o.t.Helper()
+	first, last := scripts[1], scripts[2] // after the shardmasters
+	for i, step := range last.Steps {
+		if strings.HasPrefix(step.Line, "FUNCTION ") || strings.HasPrefix(step.Line, "SCRIPT ") {
+			require.Equal(o.t, step.Line, first.Steps[i].Line)
+			last.Steps[i] = first.Steps[i]
+		}
+	}
+	require.EventuallyWithT(o.t, func(t *assert.CollectT) {
+		today, err := site.Ask(o.All()[2].Members[0], last)
+		require.NoError(t, err)
+		require.Equal(t, last, today)
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // checkSession repeats a recorded operation. The content shows that it has no effect, whether

@@ -88,6 +88,7 @@ var memberSettings = []setting{
 	{name: "reply-timeout", get: func(s *Service) string { return s.opts.ReplyTimeout.String() }},
 	{name: "replicaof", get: fixed("")},
 	{name: "slaveof", get: fixed("")},
+	{name: "sentinel-listen", get: func(s *Service) string { return s.opts.SentinelListen }},
 	{name: "sentinel-name", get: func(s *Service) string { return s.opts.SentinelName }},
 	{name: "shardmasters", get: func(s *Service) string { return strings.Join(s.opts.Shardmasters, ",") }},
 	{name: "shutdown-timeout", get: func(s *Service) string { return s.opts.ShutdownTimeout.String() }},
