@@ -101,9 +101,12 @@ func TestShardmastersRejectInvalidCommands(t *testing.T) {
 	require.EqualValues(t, 3, c.config("QUERY").Num)
 }
 
+// withAbsentGroups keeps the groups of threeConfigs online.
+func withAbsentGroups(o *server.Options) { o.NoExamination = true }
+
 func TestShardmastersDescribeTheClusterToClients(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1, asShardmaster)
+	g := startGroup(t, 1, asShardmaster, withAbsentGroups)
 	threeConfigs(g)
 	c := g.dial(0)
 	id := func(group, member int) string { return fmt.Sprintf("%06x%02x%032x", group, member, group) }

@@ -114,6 +114,8 @@ type Options struct {
 	// Only tests set these.
 	FS     vfs.FS               // default: the real file system
 	OnSend func(paxos.Envelope) // sees each message to a peer before it leaves
+	// NoExamination makes the members of other groups count as online, although none exists.
+	NoExamination bool
 }
 
 // Bounds of MaxValueBytes.

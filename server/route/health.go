@@ -160,7 +160,7 @@ func readVerdict(reply resp.Value, group shard.GroupID, members int) (health Gro
 // examineGroups learns the health of all other groups, in parallel.
 func (rt *Router) examineGroups(ctx context.Context) {
 	v := rt.View()
-	if v.Placed == nil {
+	if v.Placed == nil || rt.opts.NoExamination {
 		return
 	}
 	results := make([]examination, len(v.Placed.Groups))
