@@ -147,7 +147,6 @@ func TestMessagesCrossGroups(t *testing.T) {
 
 // The member accepts connections and never answers.
 func TestASilentMemberDelaysPublishersOnce(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 3)
 	g.stop(2)
 	defer rawListener(t, strings.TrimPrefix(g.opts[2].Listen, "unix:")).Close()

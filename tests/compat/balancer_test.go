@@ -178,8 +178,8 @@ func countWhileTheLeaderDies(t *testing.T, b *balancer, tenants []*tenant) (hit 
 // balancer. The leader is killed twice, while each chain is in the middle of a job. Every job
 // is done. A library may repeat a job after a broken connection.
 //
-// No job is on its way to a worker during a kill, because Sidekiq and Celery lose such a job
-// with its connection, as with Redis.
+// The jobs go on only after the member's restart. So none is on its way while a worker replaces
+// its connections: Sidekiq and Celery lose such a job, as with Redis.
 func TestJobQueuesThroughALoadBalancer(t *testing.T) {
 	const kills = 2
 	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}})
@@ -209,12 +209,12 @@ func TestJobQueuesThroughALoadBalancer(t *testing.T) {
 		require.True(t, round > 1 || len(hit) > 0, "the first kill breaks connections")
 		t.Logf("connections to the leader: %v", hit)
 		leader.Kill()
-		eachChain(func(key string) { require.NoError(t, os.Remove(gate(key, round))) })
 		_, err = g.Leader(patiently(t)) // the next kill hits another member
 		require.NoError(t, err)
 		require.NoError(t, leader.Start())
 		require.NoError(t, leader.Ready(patiently(t)))
 		b.awaitMembers(t)
+		eachChain(func(key string) { require.NoError(t, os.Remove(gate(key, round))) })
 	}
 	awaitGates(kills + 1)
 
