@@ -387,7 +387,6 @@ func TestPlainGroupDoesNotMigrate(t *testing.T) {
 
 // A plain client can use any member of any group.
 func TestForwardingReachesEveryGroup(t *testing.T) {
-	t.Parallel()
 	c := steadyCluster(t, forwarding)
 	m := c.groups[0].dial(c.groups[0].follower())
 	var lines, want []string
