@@ -1,0 +1,78 @@
+package replica
+
+import (
+	"cmp"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// Options configures a replica. A zero value selects the default.
+type Options struct {
+	ElectionTimeout time.Duration // see paxos.Config
+	Heartbeat       time.Duration // see paxos.Config
+
+	// MaxBatchBytes limits the commands of one slot, unless a single pipeline is
+	// larger. Default 1 MiB.
+	MaxBatchBytes int
+	// MaxUnsynced limits the slots of a leader that wait for its own sync. At
+	// the limit, commands gather for the next slot. Default 1.
+	MaxUnsynced int
+	// MaxQueueBytes limits the commands that are queued or undecided. Default
+	// 128 MiB.
+	MaxQueueBytes int
+	// RequestTimeout is the longest time for which a request may stay without
+	// an outcome. It begins anew while the group works through a backlog. Default
+	// DefaultRequestTimeout.
+	RequestTimeout time.Duration
+	// TurnWork is the work of the state machine after which Output begins no
+	// further command or query; see StateMachine.Work. Default 8 Mi, about 8 ms.
+	TurnWork int64
+
+	// SnapshotMinBytes is the size below which the log is not worth a
+	// snapshot. Default 32 MiB.
+	SnapshotMinBytes int64
+	// Level is the highest feature level that this replica supports. Default
+	// release.Current. Tests set it to play other releases.
+	Level release.Level
+	// UpgradeDelay is the time for which a group keeps its feature level after
+	// all members support a higher one. During this time the group can be
+	// rolled back. Default 24 h.
+	UpgradeDelay time.Duration
+
+	// LeaderOnly makes a follower serve no requests, as if it lagged. Tests set it.
+	LeaderOnly bool
+
+	// IdleTime is the time without a new record after which a replica takes a
+	// snapshot for a smaller log. That log is larger than a quarter of the data
+	// and than 2 KiB. Default 250 ms.
+	IdleTime time.Duration
+	// UndoTime is the time for which the snapshot and the log from before a mass
+	// deletion stay. Default 1 h.
+	UndoTime time.Duration
+
+	// OnApplied, if not nil, sees each applied entry, also during the replay. It must not block.
+	OnApplied func(e paxos.Entry, after Position)
+
+	WindowBytes   int // see paxos.Config
+	MessageBytes  int // see paxos.Config
+	InflightBytes int // see paxos.Config
+	CatchUpBytes  int // see paxos.Config
+}
+
+// DefaultRequestTimeout is the default of Options.RequestTimeout.
+const DefaultRequestTimeout = 5 * time.Second
+
+func (o *Options) setDefaults() {
+	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<20)
+	o.MaxUnsynced = cmp.Or(o.MaxUnsynced, 1)
+	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 128<<20)
+	o.RequestTimeout = cmp.Or(o.RequestTimeout, DefaultRequestTimeout)
+	o.TurnWork = cmp.Or(o.TurnWork, 8<<20)
+	o.SnapshotMinBytes = cmp.Or(o.SnapshotMinBytes, 32<<20)
+	o.Level = cmp.Or(o.Level, release.Current)
+	o.UpgradeDelay = cmp.Or(o.UpgradeDelay, 24*time.Hour)
+	o.IdleTime = cmp.Or(o.IdleTime, 250*time.Millisecond)
+	o.UndoTime = cmp.Or(o.UndoTime, time.Hour)
+}
