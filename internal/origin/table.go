@@ -13,7 +13,7 @@ const (
 	MaxMembers = 7
 	// MaxReplies bounds the bytes that an origin has not confirmed. Of a reply beyond it, the
 	// table keeps only that its command was executed.
-	MaxReplies = 16 << 20
+	MaxReplies = 9 << 20 // holds one value of the default limit
 )
 
 // Table is the replicated state of all origins. A copy is an image: the original never
