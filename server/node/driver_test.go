@@ -96,3 +96,22 @@ func TestNothingLeavesAfterAFailure(t *testing.T) {
 	n.carryOut(out)
 	require.Equal(t, before, queued(n))
 }
+
+// The hooks of a round rely on each other, so none may run once BeforeSend is left out.
+func TestNoRoundFollowsAFailure(t *testing.T) {
+	for _, failsInRound := range []bool{false, true} {
+		for range 4 { // the loop's select is random
+			n := steppedNode(t)
+			n.hooks.BeforeInputs = func(*replica.Replica) {}
+			n.hooks.BeforeOutput = func(*replica.Replica, time.Duration) {}
+			n.hooks.AfterOutput = func(*replica.Replica, time.Duration) { t.Error("AfterOutput ran without BeforeSend") }
+			fail := func(*replica.Replica) { n.Fail(errors.New("input/output error")) }
+			n.Post(fail)
+			if !failsInRound {
+				fail(nil)
+			}
+			n.loop()
+			require.False(t, n.Post(fail))
+		}
+	}
+}

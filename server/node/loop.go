@@ -33,12 +33,12 @@ func (n *Node) loop() {
 	ticker := time.NewTicker(TickInterval)
 	defer ticker.Stop()
 	n.replica.Start(n.now())
+	defer n.inbox.close()
 	n.carryOut(n.replica.Output())
 	var spare []Input
-	for {
+	for n.failure.Load() == nil {
 		select {
 		case <-n.stopping:
-			n.inbox.close()
 			return
 		case <-n.inbox.wake:
 		case <-ticker.C:
@@ -55,6 +55,9 @@ func (n *Node) loop() {
 		spare = inputs
 		n.hooks.BeforeOutput(n.replica, now.Mono)
 		n.carryOut(n.replica.Output())
+		if n.failure.Load() != nil {
+			return // BeforeSend may not have run, and nothing may leave the node
+		}
 		n.hooks.AfterOutput(n.replica, now.Mono)
 		if n.archive != nil {
 			n.archive.Follow(n.replica)
