@@ -2,6 +2,8 @@ package kv
 
 import (
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -17,22 +19,18 @@ type samples struct {
 // maxSamples bounds the bytes of samples between two calls of [Store.TakeSamples].
 const maxSamples = 64 << 10
 
-// byAccess reports whether the policy depends on reads.
-func (p policy) byAccess() bool { return p.lfu() || p == volatileLRU || p == allKeysLRU }
-
 // TakeSamples returns the samples of reads since the last call. more decides whether the store
 // collects further ones. It does so only under a policy that needs them.
 func (s *Store) TakeSamples(more bool) []byte {
 	list := s.samples.list
-	s.samples = samples{wanted: more && s.policy.byAccess()}
+	s.samples = samples{wanted: more && s.settings.Policy.ByAccess()}
 	return list
 }
 
-// sample records a read that changes the second or the counter of an item's last access.
-func (c *call) sample(it item, frequency int64) {
-	s := &c.s.samples
-	if len(s.list) < maxSamples && (it.idle(c.now) > 0 || frequency != int64(it.piece.Access()[0])) {
-		s.list = wire.AppendBytes(append(s.list, c.db.number, byte(frequency)), it.key())
+// add records a read that changes the second or the counter of an item's last access.
+func (s *samples) add(c *command.Call, it keyspace.Item, frequency int64) {
+	if len(s.list) < maxSamples && (it.Idle(c.Now) > 0 || frequency != it.Accesses()) {
+		s.list = wire.AppendBytes(append(s.list, c.DB.Number, byte(frequency)), it.Key())
 	}
 }
 
@@ -45,8 +43,8 @@ func (s *Store) NoteSamples(list []byte, now int64) {
 		if in.Err() != nil || db >= MaxDatabases {
 			return
 		}
-		if it, found := s.dbs[db].get(shard.Of(key), key); found {
-			it.setAccess(now, max(int64(frequency), s.frequency(it, now)))
+		if it, found := s.space.DBs[db].Get(shard.Of(key), key); found {
+			it.SetAccess(now, max(int64(frequency), s.frequency(it, now)))
 		}
 	}
 }

@@ -18,13 +18,17 @@ import (
 
 	"diskv/internal/script"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
 const (
 	largest  = 8 << 20         // the default of --max-value-bytes
 	longest  = largest + 1<<20 // size of a command in bytes
-	mostArgs = maxArgs - 1
+	mostArgs = command.MaxArgs - 1
 
 	endless       = "while true do redis.pcall(unpack(ARGV)) end"
 	manyFunctions = "#!lua name=l\nfor i=1,1000 do redis.register_function('f'..i, function() end) end"
@@ -153,7 +157,7 @@ func costliestOf(name string) []func() [][]byte {
 }
 
 // stockItems returns the items of all attacked types, and the large strings.
-var stockItems = sync.OnceValue(func() (items []item) {
+var stockItems = sync.OnceValue(func() (items []keyspace.Item) {
 	s := New()
 	do := func(args [][]byte) {
 		c := Command{Args: args, MaxValue: largest}
@@ -166,7 +170,7 @@ var stockItems = sync.OnceValue(func() (items []item) {
 	for _, a := range attackedTypes {
 		a.stock(do)
 	}
-	s.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
+	s.space.DBs[0].Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
 		items = append(items, it)
 		return true
 	})
@@ -246,19 +250,19 @@ type hostile struct {
 // restock restores the data that the last command may have changed.
 func (h *hostile) restock() {
 	put := func(key string, value []byte) {
-		h.s.put(&h.s.dbs[0], shard.Of([]byte("{a}")), newItem(TypeString, []byte(key), value, 0))
+		h.s.space.Put(&h.s.space.DBs[0], shard.Of([]byte("{a}")), keyspace.NewItem(TypeString, []byte(key), value, 0))
 	}
-	if h.s.dbs[0].keys < h.keys || h.s.keys > 2*h.keys {
+	if h.s.space.DBs[0].Keys < h.keys || h.s.space.Keys > 2*h.keys {
 		h.s = New()
 		for i := range h.keys {
 			put(fmt.Sprintf("{a}%d", i), []byte("1"))
 		}
 	}
 	for _, it := range stockItems() {
-		h.s.put(&h.s.dbs[0], shard.Of(it.key()), it)
+		h.s.space.Put(&h.s.space.DBs[0], shard.Of(it.Key()), it)
 	}
-	h.s.remove(&h.s.dbs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
-	h.s.remove(&h.s.dbs[1], shard.Of([]byte("{a}")), []byte("{a}v"))
+	h.s.space.Remove(&h.s.space.DBs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
+	h.s.space.Remove(&h.s.space.DBs[1], shard.Of([]byte("{a}")), []byte("{a}v"))
 	h.s.commit()
 	h.s.Apply(nil, h.prepare(words("SCRIPT LOAD $endless")()))
 	if h.s.programs.library("l") == nil {
@@ -279,7 +283,7 @@ type cost struct {
 func (h *hostile) prepare(args [][]byte) []byte {
 	p, refusal := Prepare(args)
 	if refusal != nil {
-		require.Equal(h.t, "-"+errBudget+"\r\n", string(refusal))
+		require.Equal(h.t, "-"+work.ErrBudget+"\r\n", string(refusal))
 		return nil
 	}
 	p.Command.MaxValue = largest
@@ -301,7 +305,7 @@ func (h *hostile) run(spec *Spec, encoded []byte) (cost, []byte) {
 }
 
 func (h *hostile) execute(spec *Spec, encoded []byte) []byte {
-	if spec.Flags&queryOnly != 0 {
+	if spec.Flags&command.QueryOnly != 0 {
 		reply, ok := h.s.Query(nil, 0, encoded)
 		require.True(h.t, ok)
 		return reply
@@ -328,30 +332,30 @@ func instrumented() bool {
 func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 	eachExecuted(func(name string, spec *Spec) {
 		for i, args := range costliestOf(name) {
-			var command [][]byte
+			var line [][]byte
 			for word := range strings.SplitSeq(name, "|") {
-				command = append(command, []byte(word))
+				line = append(line, []byte(word))
 			}
-			command = append(command, args()...)
+			line = append(line, args()...)
 			name := fmt.Sprintf("%s/%d", name, i)
-			visit(name, spec, command)
-			if spec.Flags&NoScript == 0 && len(command) < 100 {
+			visit(name, spec, line)
+			if spec.Flags&NoScript == 0 && len(line) < 100 {
 				eval, _ := Lookup([]byte("eval"))
-				visit(name+"/script", eval, append(words("EVAL $endless 0")(), command...))
+				visit(name+"/script", eval, append(words("EVAL $endless 0")(), line...))
 			}
 			if !spec.InTransactions() {
 				continue
 			}
-			if keys := spec.Keys(command); len(keys) > 0 {
+			if keys := spec.Keys(line); len(keys) > 0 {
 				id := NewSessionID(0, 1).String()
-				visit(name+"/once", spec, slices.Concat([][]byte{[]byte(onceName), keys[0], []byte(id), []byte("1")}, command))
+				visit(name+"/once", spec, slices.Concat([][]byte{[]byte(onceName), keys[0], []byte(id), []byte("1")}, line))
 			}
 			size := 0
-			for _, word := range command {
+			for _, word := range line {
 				size += len(word) + 8
 			}
-			n := min(MaxTransaction, longest/size, (maxArgs-3)/(len(command)+1))
-			visit(name+"/transaction", spec, TransactionArgs([]byte("{a}"), nil, slices.Repeat([][][]byte{command}, n)))
+			n := min(MaxTransaction, longest/size, (command.MaxArgs-3)/(len(line)+1))
+			visit(name+"/transaction", spec, TransactionArgs([]byte("{a}"), nil, slices.Repeat([][][]byte{line}, n)))
 		}
 	})
 }
@@ -359,7 +363,7 @@ func attacks(visit func(name string, spec *Spec, args [][]byte)) {
 // eachExecuted calls visit with every command that this package executes.
 func eachExecuted(visit func(name string, spec *Spec)) {
 	for _, spec := range Commands().All() {
-		if spec.run != nil {
+		if command.Runs(spec) {
 			visit(spec.Name, spec)
 		}
 		for _, sub := range spec.Subcommands {
@@ -391,7 +395,7 @@ func TestEveryCommandIsBounded(t *testing.T) {
 			for attempt := 0; attempt < 10 && best > min(limit, intended); attempt++ {
 				h.restock()
 				c, _ := h.run(spec, encoded)
-				require.Less(t, c.allocated, uint64(3*minBudget), name)
+				require.Less(t, c.allocated, uint64(3*work.MinBudget), name)
 				require.Less(t, c.counted, intended, name)
 				if instrumented() {
 					return
@@ -411,11 +415,11 @@ func TestExtremeNumbersAreBounded(t *testing.T) {
 		h := &hostile{t: t, s: New()}
 		c, reply := h.run(eval, h.prepare(words("EVAL $endless 0 INCRBYFLOAT f "+number)()))
 		require.Contains(t, string(reply), "exceeded its budget")
-		require.Less(t, c.allocated, uint64(minBudget))
+		require.Less(t, c.allocated, uint64(work.MinBudget))
 	}
-	tiny, _ := parseFloat([]byte("-1e-4900"))
+	tiny, _ := family.ParseFloat([]byte("-1e-4900"))
 	text := make([]byte, 0, 32)
-	require.Zero(t, testing.AllocsPerRun(10, func() { text = appendFloat(text[:0], tiny) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() { text = family.AppendFloat(text[:0], tiny) }))
 	require.Equal(t, "0", string(text))
 }
 

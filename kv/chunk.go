@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -16,7 +18,7 @@ const MaxChunk = 1 << 20
 
 // MaxChunkBytes is the largest size of a chunk with one value of the largest
 // size.
-const MaxChunkBytes = hardMaxValue + MaxChunk
+const MaxChunkBytes = command.HardMaxValue + MaxChunk
 
 // A chunk is a part of the stream that carries shards from one group to
 // another. All numbers are little-endian:
@@ -317,9 +319,9 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 }
 
 // item adds the remaining parts of an item, and reports whether all of them fitted.
-func (w *chunkWriter) item(id shard.ID, it *item) bool {
+func (w *chunkWriter) item(id shard.ID, it *keyspace.Item) bool {
 	for {
-		next := position{kind: behindItem, shard: id, key: it.key()}
+		next := position{kind: behindItem, shard: id, key: it.Key()}
 		w.part, next.sent = appendPart(append(w.part[:0], entryItem), it, w.at.sent, min(w.limit/2, partBytes))
 		if !w.admit(len(w.part), next) {
 			return false

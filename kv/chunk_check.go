@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/seq"
 	"diskv/internal/wire"
+	"diskv/kv/internal/work"
 )
 
 var errPartDiffers = errors.New("a part has another type or form than the one before")
@@ -35,26 +36,26 @@ func (c *ChunkChecker) Check(chunk []byte) error {
 // checker returns a checker that has seen the received parts of the stream.
 func (in *incoming) checker() *ChunkChecker {
 	if in.partial != nil {
-		if it, ok := in.partial.items.Max(); ok && it.kind() != TypeString {
-			return &ChunkChecker{it.key(), Collection{it.kind(), it.entries()}}
+		if it, ok := in.partial.Items.Max(); ok && it.Kind() != TypeString {
+			return &ChunkChecker{it.Key(), Collection{it.Kind(), it.Entries()}}
 		}
 	}
 	return new(ChunkChecker)
 }
 
 // entries checks the entries of a chunk, and returns the work for that.
-func (c *ChunkChecker) entries(entries []byte) (work int64, err error) {
+func (c *ChunkChecker) entries(entries []byte) (cost int64, err error) {
 	r := wire.NewReader(entries)
 	for r.Len() > 0 && r.Err() == nil {
 		e := readEntry(r)
 		if p := &e.item; r.Err() == nil && len(p.entries) > 0 {
-			work += workSeek * int64(len(p.entries))
+			cost += work.Seek * int64(len(p.entries))
 			if err := c.part(p); err != nil {
-				return work, fmt.Errorf("%v %.200q: %w", p.kind, p.key, err)
+				return cost, fmt.Errorf("%v %.200q: %w", p.kind, p.key, err)
 			}
 		}
 	}
-	return work, r.Close()
+	return cost, r.Close()
 }
 
 // part checks the next part of a collection.

@@ -11,6 +11,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -36,7 +38,7 @@ func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
 		s.Begin(1, 1)
 		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &first, &shard.Config{}))))
 		if s == a {
-			s.replace(&s.dbs[0], id, newCollection(v.kind, []byte("k"), v.entries, 0))
+			s.space.Replace(&s.space.DBs[0], id, keyspace.NewCollection(v.kind, []byte("k"), v.entries, 0))
 		}
 		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &second, nil))))
 	}
@@ -68,26 +70,26 @@ func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) 
 
 func TestChunksWithBrokenCollectionsAreRefused(t *testing.T) {
 	name := func(s string) seq.Entry { return seq.Entry{Key: []byte(s)} }
-	hashed := func(s string) seq.Entry { return seq.Entry{Key: appendHashed(nil, []byte(s))} }
+	hashed := func(s string) seq.Entry { return seq.Entry{Key: draft.AppendHashed(nil, []byte(s))} }
 	rank := func(member string, score float64) seq.Entry {
-		return seq.Entry{Key: scored{[]byte(member), score}.rankKey()}
+		return seq.Entry{Key: draft.Scored{Member: []byte(member), Score: score}.RankKey()}
 	}
 	entry := stream.Entry{ID: stream.ID{Millis: 1}, Fields: stream.NewFields([][]byte{{'f'}, {'v'}})}.Row()
 	for i, v := range []*Collection{
-		collectionFrom(TypeList, hashedForm, name("a")),
+		collectionFrom(TypeList, draft.HashedForm, name("a")),
 		collectionFrom(TypeList, 0, name("a"), seq.Entry{Value: []byte("v")}),
 		collectionFrom(TypeHash, 7, name("a")),
-		collectionFrom(TypeHash, smallForm, name("a"), name("b"), name("a")),
-		collectionFrom(TypeHash, hashedForm, name("f")),
-		collectionFrom(TypeSet, hashedForm, hashed("a"), hashed("a")),
-		collectionFrom(TypeSet, smallForm, name("10"), name("9")),
-		collectionFrom(TypeZSet, smallForm, name("short")),
-		collectionFrom(TypeZSet, smallForm, rank("a", 1), rank("b", math.NaN())),
-		collectionFrom(TypeZSet, smallForm, rank("a", 1), rank("a", 2)),
-		collectionFrom(TypeZSet, hashedForm, rank("a", 1)),
-		collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1))),
-		collectionFrom(TypeZSet, hashedForm, name(indexPrefix), indexEntry(rank("a", 1)), rank("a", 1)),
-		collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1)), rank("a", 2)),
+		collectionFrom(TypeHash, draft.SmallForm, name("a"), name("b"), name("a")),
+		collectionFrom(TypeHash, draft.HashedForm, name("f")),
+		collectionFrom(TypeSet, draft.HashedForm, hashed("a"), hashed("a")),
+		collectionFrom(TypeSet, draft.SmallForm, name("10"), name("9")),
+		collectionFrom(TypeZSet, draft.SmallForm, name("short")),
+		collectionFrom(TypeZSet, draft.SmallForm, rank("a", 1), rank("b", math.NaN())),
+		collectionFrom(TypeZSet, draft.SmallForm, rank("a", 1), rank("a", 2)),
+		collectionFrom(TypeZSet, draft.HashedForm, rank("a", 1)),
+		collectionFrom(TypeZSet, draft.HashedForm, draft.IndexEntry(rank("a", 1))),
+		collectionFrom(TypeZSet, draft.HashedForm, name(draft.IndexPrefix), draft.IndexEntry(rank("a", 1)), rank("a", 1)),
+		collectionFrom(TypeZSet, draft.HashedForm, draft.IndexEntry(rank("a", 1)), rank("a", 2)),
 		collectionFrom(TypeStream, 0, entry),
 		collectionFrom(TypeStream, 0, entry, stream.Head{Added: 1}.Row()),
 	} {
@@ -106,7 +108,7 @@ func TestChunksWithBrokenCollectionsAreRefused(t *testing.T) {
 
 func TestAPartMustContinueItsCollection(t *testing.T) {
 	entries := []seq.Entry{{Key: []byte("1")}, {Key: []byte("2")}}
-	x := newTransfer(t, release.Second, collectionFrom(TypeSet, smallForm, entries...))
+	x := newTransfer(t, release.Second, collectionFrom(TypeSet, draft.SmallForm, entries...))
 	chunk, err := x.from.Chunk(nil, 0)
 	require.NoError(t, err)
 	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))))
@@ -117,8 +119,8 @@ func TestAPartMustContinueItsCollection(t *testing.T) {
 
 // A collection arrives if and only if it is valid, and commands can then read it.
 func FuzzCollectionInChunks(f *testing.F) {
-	rank := seq.Entry{Key: scored{[]byte("a"), 1}.rankKey()}
-	f.Add(uint8(TypeZSet), uint8(hashedForm), rank.Append(indexEntry(rank).Append(nil)), 0)
+	rank := seq.Entry{Key: draft.Scored{Member: []byte("a"), Score: 1}.RankKey()}
+	f.Add(uint8(TypeZSet), uint8(draft.HashedForm), rank.Append(draft.IndexEntry(rank).Append(nil)), 0)
 	f.Add(uint8(TypeStream), uint8(0), stream.Head{}.Row().Append(nil), 100)
 	f.Fuzz(func(t *testing.T, kind, form uint8, b []byte, limit int) {
 		entries, ok := seq.Decode(b, 100)

@@ -1,20 +1,15 @@
 package kv
 
 import (
-	"math"
 	"slices"
+
+	"diskv/kv/internal/command"
 )
 
 // SetWallOffset sets wall time minus log time, in ns, for the following
 // commands and queries. The store keeps every deadline in log time. Commands
 // that take or return a date convert it.
 func (s *Store) SetWallOffset(ns int64) { s.wallOffset = ns / nanosPerMilli }
-
-// logOf converts a date in ms to ms of log time.
-func (s *Store) logOf(date int64) int64 { return addSaturated(date, -s.wallOffset) }
-
-// dateOf converts ms of log time to a date in ms.
-func (s *Store) dateOf(at int64) int64 { return addSaturated(at, s.wallOffset) }
 
 // SessionTime converts a log time to session time, in ns. Sessions expire in
 // session time, which continues when a shard moves. A group is never behind the
@@ -32,7 +27,7 @@ func (s *Store) followSessions(ns int64) {
 	offset := ns/nanosPerMilli - s.now()
 	if offset > s.sessionOffset || s.holdsNothing() {
 		s.sessionOffset = offset
-		s.due = s.nextDue()
+		s.space.Due = s.nextDue()
 	}
 }
 
@@ -55,16 +50,5 @@ func (s *Store) converted(expiry, source int64) int64 {
 	if ahead%nanosPerMilli > 0 {
 		ms++ // never expire early
 	}
-	return max(addSaturated(expiry, ms), 1) // 0 would mean never
-}
-
-// addSaturated returns a + b, or the nearest number in range.
-func addSaturated(a, b int64) int64 {
-	switch {
-	case b > 0 && a > math.MaxInt64-b:
-		return math.MaxInt64
-	case b < 0 && a < math.MinInt64-b:
-		return math.MinInt64
-	}
-	return a + b
+	return max(command.AddSaturated(expiry, ms), 1) // 0 would mean never
 }

@@ -9,6 +9,8 @@ import (
 
 	"diskv/internal/seq"
 	"diskv/internal/stream"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
 )
 
 // Check returns the first violation of the invariants on which the commands of the type rely.
@@ -22,7 +24,7 @@ func (v *Collection) Check() error {
 // checkFrom checks the entries from an index on, which follow checked ones. An entry refers only
 // to earlier entries, so a collection that arrives in parts needs each entry checked once.
 func (v *Collection) checkFrom(first int) error {
-	if form := v.entries.Form; form > hashedForm || form != 0 && (v.kind == TypeList || v.kind == TypeStream) {
+	if form := v.entries.Form; form > draft.HashedForm || form != 0 && (v.kind == TypeList || v.kind == TypeStream) {
 		return fmt.Errorf("unknown form %d", form)
 	}
 	if v.kind == TypeStream {
@@ -45,7 +47,7 @@ func (v *Collection) checkFrom(first int) error {
 
 // checkEnd checks the invariants that need all entries. Only the small form needs to read them.
 func (v *Collection) checkEnd() error {
-	switch small := v.entries.Form == smallForm; {
+	switch small := v.entries.Form == draft.SmallForm; {
 	case v.kind == TypeStream:
 		return stream.CheckEnd(&v.entries)
 	case v.kind == TypeZSet && !small:
@@ -54,7 +56,7 @@ func (v *Collection) checkEnd() error {
 			return errors.New("the index of members disagrees with the ranks")
 		}
 	case v.kind == TypeZSet:
-		return v.checkNames(scoreBytes)
+		return v.checkNames(draft.ScoreBytes)
 	case v.kind == TypeHash && small:
 		return v.checkNames(0)
 	}
@@ -75,32 +77,32 @@ func (v *Collection) checkNames(offset int) error {
 
 // ordered reports whether two keys may follow each other.
 func (v *Collection) ordered(a, b []byte) bool {
-	if v.entries.Form == hashedForm || v.kind == TypeZSet {
+	if v.entries.Form == draft.HashedForm || v.kind == TypeZSet {
 		return bytes.Compare(a, b) < 0
 	}
-	return v.kind != TypeSet || compareAsNumbers(a, b) < 0
+	return v.kind != TypeSet || draft.CompareAsNumbers(a, b) < 0
 }
 
 func (v *Collection) checkEntry(e seq.Entry) error {
-	switch hashed := v.entries.Form == hashedForm; {
-	case v.kind == TypeZSet && hashed && bytes.HasPrefix(e.Key, []byte(indexPrefix)):
+	switch hashed := v.entries.Form == draft.HashedForm; {
+	case v.kind == TypeZSet && hashed && bytes.HasPrefix(e.Key, []byte(draft.IndexPrefix)):
 		return nil // its rank entry will check it
 	case v.kind != TypeHash && len(e.Value) > 0:
 		return errors.New("has a value")
 	case v.kind == TypeZSet:
 		return v.checkRank(e)
-	case hashed && (len(e.Key) < hashBytes || !bytes.Equal(e.Key, appendHashed(nil, e.Key[hashBytes:]))):
+	case hashed && (len(e.Key) < draft.HashBytes || !bytes.Equal(e.Key, draft.AppendHashed(nil, e.Key[draft.HashBytes:]))):
 		return errors.New("has a wrong hash")
 	}
 	return nil
 }
 
 func (v *Collection) checkRank(e seq.Entry) error {
-	if len(e.Key) < scoreBytes || math.IsNaN(readScore(e.Key)) || scoreOrder(readScore(e.Key)) != binary.BigEndian.Uint64(e.Key) {
+	if len(e.Key) < draft.ScoreBytes || math.IsNaN(draft.ReadScore(e.Key)) || draft.ScoreOrder(draft.ReadScore(e.Key)) != binary.BigEndian.Uint64(e.Key) {
 		return errors.New("has an invalid score")
 	}
-	if v.entries.Form == hashedForm {
-		want := indexEntry(e)
+	if v.entries.Form == draft.HashedForm {
+		want := draft.IndexEntry(e)
 		if _, score, _ := v.entries.Search(want.Key); !bytes.Equal(score, want.Value) {
 			return errors.New("disagrees with the index of members")
 		}
@@ -111,24 +113,24 @@ func (v *Collection) checkRank(e seq.Entry) error {
 // CheckCollections applies [Collection.Check] to all keys, including those that the group
 // keeps for their next owner. It omits a shard whose arrival is not complete.
 func (s *Store) CheckCollections() (err error) {
-	check := func(db uint8, d *shardData) {
+	check := func(db uint8, d *keyspace.ShardData) {
 		if d == nil || err != nil {
 			return
 		}
-		d.items.Ascend(func(it item) bool {
-			if it.kind() == TypeString {
+		d.Items.Ascend(func(it keyspace.Item) bool {
+			if it.Kind() == TypeString {
 				return true
 			}
-			if err = (&Collection{it.kind(), it.entries()}).Check(); err != nil {
-				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.kind(), it.key(), db, err)
+			if err = (&Collection{it.Kind(), it.Entries()}).Check(); err != nil {
+				err = fmt.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)
 			}
 			return err == nil
 		})
 	}
-	for i := range s.dbs {
-		if db := &s.dbs[i]; db.keys > 0 {
-			for _, d := range &db.shards {
-				check(db.number, d)
+	for i := range s.space.DBs {
+		if db := &s.space.DBs[i]; db.Keys > 0 {
+			for _, d := range &db.Shards {
+				check(db.Number, d)
 			}
 		}
 	}

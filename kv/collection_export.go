@@ -6,6 +6,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
+	"diskv/kv/internal/draft"
 )
 
 // Collection is a whole value of any type but string, for tools. Its methods have no budget.
@@ -18,20 +19,20 @@ type Collection struct {
 // the element alone. The collection must pass Check, and must not be a stream.
 func (v *Collection) Elements() iter.Seq[[][]byte] {
 	return func(yield func([][]byte) bool) {
-		from, names := 0, dictionary{collection{entries: v.entries}}
+		from, names := 0, draft.Dictionary{Collection: draft.Collection{Entries: v.entries}}
 		if v.kind == TypeZSet {
-			from = firstRank(&v.entries)
+			from = draft.FirstRank(&v.entries)
 		}
 		for _, e := range v.entries.Forward(from, v.entries.Len()) {
 			var element [][]byte
 			switch v.kind {
 			case TypeHash:
-				element = [][]byte{names.name(e), e.Value}
+				element = [][]byte{names.Name(e), e.Value}
 			case TypeSet:
-				element = [][]byte{names.name(e)}
+				element = [][]byte{names.Name(e)}
 			case TypeZSet:
-				m := scoredOf(e)
-				element = [][]byte{resp.AppendDoubleText(nil, m.score), m.member}
+				m := draft.ScoredOf(e)
+				element = [][]byte{resp.AppendDoubleText(nil, m.Score), m.Member}
 			default:
 				element = [][]byte{e.Key}
 			}

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/seq"
+	"diskv/kv/internal/draft"
 )
 
 func collectionFrom(kind Type, form uint8, entries ...seq.Entry) *Collection {
@@ -16,22 +17,22 @@ func collectionFrom(kind Type, form uint8, entries ...seq.Entry) *Collection {
 func TestCheckFindsInconsistentCollections(t *testing.T) {
 	name := func(s string) seq.Entry { return seq.Entry{Key: []byte(s)} }
 	rank := func(member string, score float64) seq.Entry {
-		return seq.Entry{Key: scored{[]byte(member), score}.rankKey()}
+		return seq.Entry{Key: draft.Scored{Member: []byte(member), Score: score}.RankKey()}
 	}
 	for _, c := range []struct {
 		value *Collection
 		want  string
 	}{
-		{collectionFrom(TypeList, hashedForm, name("a")), "unknown form"},
+		{collectionFrom(TypeList, draft.HashedForm, name("a")), "unknown form"},
 		{collectionFrom(TypeList, 0, seq.Entry{Value: []byte("v")}), "has a value"},
-		{collectionFrom(TypeHash, smallForm, name("a"), name("b"), name("a")), "repeats"},
-		{collectionFrom(TypeHash, hashedForm, name("field")), "wrong hash"},
-		{collectionFrom(TypeSet, smallForm, name("10"), name("9")), "out of order"},
-		{collectionFrom(TypeZSet, smallForm, rank("a", 2), rank("b", 1)), "out of order"},
-		{collectionFrom(TypeZSet, smallForm, rank("a", 1), rank("a", 2)), "repeats"},
-		{collectionFrom(TypeZSet, smallForm, rank("a", math.NaN())), "invalid score"},
-		{collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1)), rank("a", 2)), "disagrees"},
-		{collectionFrom(TypeZSet, hashedForm, indexEntry(rank("a", 1)), rank("a", 1), rank("b", 1)), "disagrees"},
+		{collectionFrom(TypeHash, draft.SmallForm, name("a"), name("b"), name("a")), "repeats"},
+		{collectionFrom(TypeHash, draft.HashedForm, name("field")), "wrong hash"},
+		{collectionFrom(TypeSet, draft.SmallForm, name("10"), name("9")), "out of order"},
+		{collectionFrom(TypeZSet, draft.SmallForm, rank("a", 2), rank("b", 1)), "out of order"},
+		{collectionFrom(TypeZSet, draft.SmallForm, rank("a", 1), rank("a", 2)), "repeats"},
+		{collectionFrom(TypeZSet, draft.SmallForm, rank("a", math.NaN())), "invalid score"},
+		{collectionFrom(TypeZSet, draft.HashedForm, draft.IndexEntry(rank("a", 1)), rank("a", 2)), "disagrees"},
+		{collectionFrom(TypeZSet, draft.HashedForm, draft.IndexEntry(rank("a", 1)), rank("a", 1), rank("b", 1)), "disagrees"},
 		{collectionFrom(TypeStream, 0, name("a")), "row 0"},
 	} {
 		require.ErrorContains(t, c.value.Check(), c.want)
@@ -39,8 +40,8 @@ func TestCheckFindsInconsistentCollections(t *testing.T) {
 }
 
 func FuzzCheckedCollectionsHaveElements(f *testing.F) {
-	rank := seq.Entry{Key: scored{[]byte("a"), 1}.rankKey()}
-	f.Add(uint8(hashedForm), rank.Append(indexEntry(rank).Append(nil)))
+	rank := seq.Entry{Key: draft.Scored{Member: []byte("a"), Score: 1}.RankKey()}
+	f.Add(uint8(draft.HashedForm), rank.Append(draft.IndexEntry(rank).Append(nil)))
 	f.Fuzz(func(t *testing.T, form uint8, b []byte) {
 		entries, _ := seq.Decode(b, 1000)
 		for kind := TypeHash; kind <= TypeZSet; kind++ {

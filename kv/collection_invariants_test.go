@@ -5,33 +5,35 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
 // ApplyWithin executes a command with a smaller budget, and returns its reply and work. With
 // undo, the budget runs out after the last step.
-func ApplyWithin(s *Store, cmd Command, limit int, undo bool) (reply string, work int) {
+func ApplyWithin(s *Store, cmd Command, limit int, undo bool) (reply string, cost int) {
 	a, refusal := s.admit(&cmd)
-	if refusal == "" && a.spec.run != nil {
-		spec, run := *a.spec, a.spec.run
-		a.spec, spec.run = &spec, func(c *call) {
-			c.budget.left = limit
-			run(c)
-			if work = limit - max(c.budget.left, 0); undo {
-				c.budget.abandon(errBudget)
+	if refusal == "" && command.Runs(a.spec) {
+		spec := a.spec
+		a.spec = command.WithRun(*spec, func(c *command.Call) {
+			c.Budget.Left = limit
+			c.Run(spec)
+			if cost = limit - max(c.Budget.Left, 0); undo {
+				c.Budget.Abandon(work.ErrBudget)
 			}
-		}
+		})
 	}
 	out, _ := s.execute(nil, &cmd, a, refusal)
-	return string(out), work
+	return string(out), cost
 }
 
 // RequireValue checks the layout of a key's collection, if it has one.
 func RequireValue(t *testing.T, s *Store, key []byte) {
 	t.Helper()
-	if it, found := s.dbs[0].get(shard.Of(key), key); found && it.kind() != TypeString {
-		entries := it.entries()
-		require.Equal(t, entries.Small(), it.large() == nil)
-		require.NoError(t, (&Collection{it.kind(), entries}).Check())
+	if it, found := s.space.DBs[0].Get(shard.Of(key), key); found && it.Kind() != TypeString {
+		entries := it.Entries()
+		require.Equal(t, entries.Small(), it.Large() == nil)
+		require.NoError(t, (&Collection{it.Kind(), entries}).Check())
 	}
 }

@@ -10,11 +10,8 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
 )
-
-// hardMaxValue is the largest size of a value in RESP, in bytes. No command can
-// have a higher limit.
-const hardMaxValue = 512 << 20
 
 // Command is a client's command as it goes through the log.
 //
@@ -24,7 +21,7 @@ const hardMaxValue = 512 << 20
 //	1  flags     1 byte: 1 = in a session, 2 = with a database, 4 = no touch, 8 and 16 = the
 //	             audience of channels and of shard channels, 32 = few replicas, 64 = waiting,
 //	             128 = with a user
-//	2  maxValue  4 bytes
+//	2  MaxValue  4 bytes
 //	6  database  1 byte of number, 1 byte of count            unless they are 0 and 16
 //	   session   16 bytes: birth, random; 8 bytes of seq     only in a session
 //	   user      4 bytes of length, name                     unless it is the default user
@@ -77,13 +74,13 @@ const (
 	commandNoTouch  = 1 << 2 // flag
 	commandUser     = 1 << 7 // flag
 	commandWaiting  = 1 << 6 // flag
-	maxCommandArg   = hardMaxValue
+	maxCommandArg   = command.HardMaxValue
 	minEncodedArg   = 4
 
 	commandFewReplicas   = 1 << 5 // flag
 	commandAudienceShift = 3      // of two flags
 
-	commandHead          = 1 + 1 + 4 // version, flags, maxValue
+	commandHead          = 1 + 1 + 4 // version, flags, MaxValue
 	commandDatabaseBytes = 1 + 1
 	commandSessionBytes  = 16 + 8
 	commandRightsBytes   = 1 + 1 + 8
@@ -222,7 +219,7 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	switch {
 	case n == 0:
 		r.Fail(errNoArgs)
-	case n > maxArgs:
+	case n > command.MaxArgs:
 		r.Fail(errManyArgs)
 	}
 	if r.Err() != nil {
@@ -246,8 +243,8 @@ func (c *Command) release() {
 
 // limit returns the largest size in bytes that the command may give a value.
 func (c *Command) limit() int {
-	if c.MaxValue == 0 || c.MaxValue > hardMaxValue {
-		return hardMaxValue
+	if c.MaxValue == 0 || c.MaxValue > command.HardMaxValue {
+		return command.HardMaxValue
 	}
 	return int(c.MaxValue)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -142,25 +143,25 @@ func (s *Store) before(config, previous *shard.Config) (*shard.Config, string) {
 
 // takeOut ends the service of a shard and returns its data, which does not
 // change any more. It returns nil for an empty shard.
-func (s *Store) takeOut(id shard.ID) *shardData {
+func (s *Store) takeOut(id shard.ID) *keyspace.ShardData {
 	if s.states[id] != Leaving {
 		panic(fmt.Sprintf("kv: shard %d of group %d is %s and is to be frozen", id, s.group, s.states[id]))
 	}
-	db := s.dbs[0].allocate()
-	d := db.shards[id]
-	db.shards[id] = nil
-	s.setRemoved(db, id, 0)
+	db := s.space.DBs[0].Allocate()
+	d := db.Shards[id]
+	db.Shards[id] = nil
+	s.space.SetRemoved(db, id, 0)
 	s.changedAll()
 	s.states[id] = Elsewhere
 	if d == nil {
 		return nil
 	}
-	s.count(db, -d.items.Len(), -d.deadlines.Len())
-	if d.earliest != 0 {
-		db.deadlines.Delete(shardDeadline{d.earliest, id})
+	s.space.Count(db, -d.Items.Len(), -d.Deadlines.Len())
+	if d.Earliest != 0 {
+		db.Deadlines.Delete(keyspace.ShardDeadline{At: d.Earliest, Shard: id})
 	}
-	d.deadlines, d.earliest = nil, 0 // a frozen shard expires no keys
-	if d.items.Len() == 0 {
+	d.Deadlines, d.Earliest = nil, 0 // a frozen shard expires no keys
+	if d.Items.Len() == 0 {
 		return nil
 	}
 	return d
@@ -168,22 +169,22 @@ func (s *Store) takeOut(id shard.ID) *shardData {
 
 // serve starts the service of a shard with the data d, which is nil for an
 // empty shard. The store's bytes already include it.
-func (s *Store) serve(id shard.ID, d *shardData) {
-	db := s.dbs[0].allocate()
-	if s.states[id] != Awaited || db.shards[id] != nil {
+func (s *Store) serve(id shard.ID, d *keyspace.ShardData) {
+	db := s.space.DBs[0].Allocate()
+	if s.states[id] != Awaited || db.Shards[id] != nil {
 		panic(fmt.Sprintf("kv: shard %d of group %d is %s and has been installed", id, s.group, s.states[id]))
 	}
 	s.states[id] = s.owned()
 	s.changedAll()
-	s.noteRemoved(db, id) // invalidates watches from an earlier time of the shard in this group
+	s.space.NoteRemoved(db, id) // invalidates watches from an earlier time of the shard in this group
 	if d == nil {
 		return
 	}
-	db.shards[id] = d
-	s.count(db, d.items.Len(), d.deadlines.Len())
-	db.index(id, d)
-	if d.earliest != 0 {
-		s.due = min(s.due, d.earliest)
+	db.Shards[id] = d
+	s.space.Count(db, d.Items.Len(), d.Deadlines.Len())
+	db.Index(id, d)
+	if d.Earliest != 0 {
+		s.space.Due = min(s.space.Due, d.Earliest)
 	}
 }
 

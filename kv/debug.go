@@ -13,6 +13,10 @@ import (
 
 	"diskv/internal/record"
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -44,9 +48,9 @@ func (m *Image) Verify() error {
 // zero without keys.
 func (m *Image) DataDigest() []byte {
 	all := make([]byte, sha1.Size)
-	for _, db := range m.dbs {
-		db.shards.ascend(0, nil, func(_ shard.ID, it item) bool {
-			mixDigest(all, append(append(valueDigest(it), db.number), it.key()...))
+	for _, db := range m.view.Used() {
+		db.Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
+			mixDigest(all, append(append(valueDigest(it), db.Number), it.Key()...))
 			return true
 		})
 	}
@@ -63,21 +67,21 @@ func (m *Image) ValueDigest(db uint8, key []byte) []byte {
 
 // valueDigest covers the type, the value, and whether it expires. Equal values have equal
 // digests in any form.
-func valueDigest(it item) []byte {
+func valueDigest(it keyspace.Item) []byte {
 	h := sha1.New()
-	h.Write([]byte{byte(it.kind()), byte(min(it.expiry(), 1))})
-	if it.kind() == TypeString {
-		h.Write(it.value())
+	h.Write([]byte{byte(it.Kind()), byte(min(it.Expiry(), 1))})
+	if it.Kind() == TypeString {
+		h.Write(it.Value())
 		return h.Sum(nil)
 	}
-	d, unordered := dictionary{collection{entries: it.entries()}}, make([]byte, sha1.Size)
+	d, unordered := draft.Dictionary{Collection: draft.Collection{Entries: it.Entries()}}, make([]byte, sha1.Size)
 	first := 0
-	if it.kind() == TypeZSet {
-		first = firstRank(&d.entries)
+	if it.Kind() == TypeZSet {
+		first = draft.FirstRank(&d.Entries)
 	}
-	for _, e := range d.entries.Forward(first, d.len()) {
-		if it.kind() == TypeHash || it.kind() == TypeSet {
-			e.Key = d.name(e)
+	for _, e := range d.Entries.Forward(first, d.Len()) {
+		if it.Kind() == TypeHash || it.Kind() == TypeSet {
+			e.Key = d.Name(e)
 			mixDigest(unordered, e.Append(nil))
 		} else {
 			h.Write(e.Append(nil))
@@ -98,19 +102,17 @@ func mixDigest(digest, element []byte) {
 func (m *Image) AppendDescription(dst []byte, db uint8, key []byte) []byte {
 	it, ok := m.get(db, key)
 	if !ok {
-		return resp.AppendError(dst, errNoSuchKey)
+		return resp.AppendError(dst, command.ErrNoSuchKey)
 	}
 	return resp.AppendSimple(dst, fmt.Sprintf("Value at:0x0 refcount:1 encoding:%s serializedlength:%d lru:0 lru_seconds_idle:0 slot:%d",
-		m.settings.encodingOf(it, false), it.length()-len(key), it.changed()))
+		family.EncodingOf(&m.settings, it, false), it.Length()-len(key), it.Changed()))
 }
 
-func (m *Image) get(number uint8, key []byte) (it item, ok bool) {
-	for _, db := range m.dbs {
-		if db.number == number && len(key) <= MaxKey {
-			return db.get(key)
-		}
+func (m *Image) get(number uint8, key []byte) (it keyspace.Item, ok bool) {
+	if number >= MaxDatabases || len(key) > MaxKey {
+		return it, false
 	}
-	return it, false
+	return m.view.Open()[number].Get(shard.Of(key), key)
 }
 
 // protocolSamples are the replies of DEBUG PROTOCOL. Tests of clients expect these bytes.
@@ -133,11 +135,11 @@ var errNoSample = "ERR unknown type: use one of " + strings.Join(slices.Sorted(m
 
 // AppendProtocolSample appends the reply of DEBUG PROTOCOL for a type of RESP3.
 func AppendProtocolSample(dst, name []byte) []byte {
-	if sample, ok := protocolSamples[strings.ToLower(string(cut(name, maxName)))]; ok {
+	if sample, ok := protocolSamples[strings.ToLower(string(command.Cut(name, command.MaxName)))]; ok {
 		return append(dst, sample...)
 	}
 	return resp.AppendError(dst, errNoSample)
 }
 
 // debugProtocol implements DEBUG PROTOCOL type in scripts.
-func debugProtocol(c *call) { c.out = AppendProtocolSample(c.out, c.args[2]) }
+func debugProtocol(c *command.Call) { c.Out = AppendProtocolSample(c.Out, c.Args[2]) }

@@ -114,7 +114,7 @@ func (s *Store) jump(dst, encoded []byte) []byte {
 	}
 	s.incoming = nil
 	for _, o := range s.outgoing {
-		s.bytes -= o.bytes + o.sessionBytes
+		s.space.Bytes -= o.bytes + o.sessionBytes
 	}
 	s.outgoing, s.config = nil, config
 	for i, owner := range config.Owner {
@@ -125,7 +125,7 @@ func (s *Store) jump(dst, encoded []byte) []byte {
 		case s.states[id] == Held:
 			s.states[id] = Leaving
 			if d := s.takeOut(id); d != nil {
-				s.bytes -= d.bytes
+				s.space.Bytes -= d.Bytes
 			}
 		}
 	}

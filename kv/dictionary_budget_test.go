@@ -1,6 +1,10 @@
 package kv
 
-import "slices"
+import (
+	"slices"
+
+	"diskv/kv/internal/draft"
+)
 
 var dictionaryAttacks = typeAttacks{
 	stock: func(do func([][]byte)) {
@@ -11,7 +15,7 @@ var dictionaryAttacks = typeAttacks{
 		do(words("HSET {a}hash big $value f 1e4900")())
 		do(words("COPY {a}set {a}set2")())
 		do(words("SADD {a}bigset $value")())
-		do(joined(words("HSET {a}smallhash"), pairs(smallHash))())
+		do(joined(words("HSET {a}smallhash"), pairs(draft.SmallHash))())
 	},
 	costliest: attackTable{
 		"hdel":         {joined(words("{a}hash"), distinct(60_000))},

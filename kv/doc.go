@@ -45,12 +45,9 @@
 // server also implements the connection commands (PING, HELLO, CLUSTER, ...)
 // and adds their [Spec] to the [Table].
 //
-// Only one goroutine at a time may use a Store. Others may read an Image and an
-// Outgoing.
+// Only one goroutine at a time may use a Store. Others may read an Image, a
+// View and an Outgoing.
 //
-// A new command needs one line in the table (commands.go) and one function of
-// type func(*call). The function first parses its arguments and fails on
-// errors. It then returns if c.checking(), so that [Prepare] finds wrong syntax
-// before it costs a log entry. After that it does its work. It never changes a
-// stored item in place, because images share items.
+// The commands on keys are in internal/family. They run on the keys of
+// internal/keyspace, and cannot reach the Store.
 package kv

@@ -3,64 +3,66 @@ package kv
 import (
 	"diskv/internal/resp"
 	"diskv/internal/script"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 // scriptSubcommands are the subcommands of SCRIPT.
 var scriptSubcommands = []*Spec{
-	{"exists", -3, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists},
-	{"flush", -2, Write | noData | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush},
-	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, help("SCRIPT",
+	command.New("exists", -3, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists),
+	command.New("flush", -2, Write|command.NoData|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush),
+	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", command.Short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, command.Help("SCRIPT",
 		"EXISTS <sha1> [<sha1> ...]", "    Tell which scripts the group has.",
 		"FLUSH [ASYNC|SYNC]", "    Remove all scripts of the group.",
 		"KILL", "    Answer NOTBUSY: its budget ends every script.",
-		"LOAD <script>", "    Store a script for EVALSHA.")},
-	{"kill", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "2.6.0", "O(1)", "Answer that no script is running", nil, kill},
-	{"load", 3, Write | noData | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad},
+		"LOAD <script>", "    Store a script for EVALSHA.")),
+	command.New("kill", 2, ReadOnly|NoScript, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(1)", "Answer that no script is running", nil, kill),
+	command.New("load", 3, Write|command.NoData|DenyOOM|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad),
 }
 
 // eval implements EVAL and EVAL_RO script numkeys [key ...] [arg ...].
-func eval(c *call) {
-	if !c.countsKeys(errNotInteger) || c.checking() {
+func eval(c *command.Call) {
+	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	defer c.budget.limit()()
-	s, known := c.compile(c.args[1])
+	defer c.Budget.Limit()()
+	s, known := compile(c, c.Args[1])
 	if s == nil {
 		return
 	}
-	if !known && c.spec.IsWrite() && !c.s.full(0) {
-		c.keep(s, evaluated)
+	if !known && c.Spec.IsWrite() && !c.Env.Full(0) {
+		keep(c, s, evaluated)
 	}
-	c.runScript(s)
+	runScript(c, s)
 }
 
 // evalSHA implements EVALSHA and EVALSHA_RO sha1 numkeys [key ...] [arg ...].
-func evalSHA(c *call) {
-	if !c.countsKeys(errNotInteger) || c.checking() {
+func evalSHA(c *command.Call) {
+	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	defer c.budget.limit()()
-	if k, ok := c.s.programs.script(lowerName(c.args[1])); ok {
-		c.runScript(k.value)
+	defer c.Budget.Limit()()
+	if k, ok := storeOf(c).programs.script(lowerName(c.Args[1])); ok {
+		runScript(c, k.value)
 	} else {
-		c.fail("NOSCRIPT No matching script. Please use EVAL.")
+		c.Fail("NOSCRIPT No matching script. Please use EVAL.")
 	}
 }
 
-func (c *call) runScript(s *script.Script) {
-	c.runProgram(s.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Eval(c.out, s, r) })
+func runScript(c *command.Call, s *script.Script) {
+	runProgram(c, s.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Eval(c.Out, s, r) })
 }
 
 // countsKeys checks the argument numkeys of a script or function. If it is wrong,
 // countsKeys fails the call and returns false.
-func (c *call) countsKeys(notInteger string) bool {
-	switch n, ok := resp.ParseInt(c.args[2]); {
+func countsKeys(c *command.Call, notInteger string) bool {
+	switch n, ok := resp.ParseInt(c.Args[2]); {
 	case !ok:
-		c.fail(notInteger)
+		c.Fail(notInteger)
 	case n < 0:
-		c.fail("ERR Number of keys can't be negative")
-	case n > int64(len(c.args)-3):
-		c.fail("ERR Number of keys can't be greater than number of args")
+		c.Fail("ERR Number of keys can't be negative")
+	case n > int64(len(c.Args)-3):
+		c.Fail("ERR Number of keys can't be greater than number of args")
 	default:
 		return true
 	}
@@ -69,37 +71,37 @@ func (c *call) countsKeys(notInteger string) bool {
 
 // compile returns the script of a source, and whether the group has it already. It
 // returns nil if the call has failed.
-func (c *call) compile(source []byte) (s *script.Script, known bool) {
-	if !c.spend(workHash * len(source)) {
+func compile(c *command.Call, source []byte) (s *script.Script, known bool) {
+	if !c.Spend(work.Hash * len(source)) {
 		return nil, false
 	}
-	if k, ok := c.s.programs.script(script.SHA(source)); ok {
+	if k, ok := storeOf(c).programs.script(script.SHA(source)); ok {
 		return k.value, true
 	}
-	s, err := script.Compile(string(source), &c.budget.left)
+	s, err := script.Compile(string(source), &c.Budget.Left)
 	if err != nil {
-		c.fail(err.Error())
+		c.Fail(err.Error())
 	}
 	return s, false
 }
 
 // keep stores a script, and removes the oldest ones of its kind to make room. After
 // a reduction of the limit, it removes them little by little.
-func (c *call) keep(s *script.Script, kind programKind) {
+func keep(c *command.Call, s *script.Script, kind programKind) {
 	room := maxWeight[kind]
-	if kind == evaluated && c.s.memoryLimit > 0 {
-		room = min(room, c.s.memoryLimit/evaluatedShare)
+	if kind == evaluated && storeOf(c).memoryLimit > 0 {
+		room = min(room, storeOf(c).memoryLimit/evaluatedShare)
 	}
 	if int64(s.Weight) > room {
 		return
 	}
-	c.changePrograms(func(p *programs) error {
+	changePrograms(c, func(p *programs) error {
 		room = max(room, p.weight[kind]-int64(s.Weight))
 		p.addScript(s, kind)
 		if kind == loaded { // also a known script, which another group may have evicted
-			c.share(p, ledgerEntry{kind: scriptLoaded, name: s.SHA})
+			share(c, p, ledgerEntry{kind: scriptLoaded, name: s.SHA})
 		}
-		for p.weight[kind] > room && c.spend(workKey) {
+		for p.weight[kind] > room && c.Spend(work.Key) {
 			p.evictScript(kind)
 		}
 		return nil
@@ -107,63 +109,49 @@ func (c *call) keep(s *script.Script, kind programKind) {
 }
 
 // scriptLoad implements SCRIPT LOAD script.
-func scriptLoad(c *call) {
-	if c.checking() {
+func scriptLoad(c *command.Call) {
+	if c.Checking() {
 		return
 	}
-	defer c.budget.limit()()
-	if s, _ := c.compile(c.args[2]); s != nil {
-		c.keep(s, loaded)
-		c.out = resp.AppendBulkString(c.out, s.SHA)
+	defer c.Budget.Limit()()
+	if s, _ := compile(c, c.Args[2]); s != nil {
+		keep(c, s, loaded)
+		c.Out = resp.AppendBulkString(c.Out, s.SHA)
 	}
 }
 
 // scriptExists implements SCRIPT EXISTS sha1 ...
-func scriptExists(c *call) {
-	if c.checking() || !c.spend(workKey*len(c.args)) {
+func scriptExists(c *command.Call) {
+	if c.Checking() || !c.Spend(work.Key*len(c.Args)) {
 		return
 	}
-	c.out = resp.AppendArray(c.out, len(c.args)-2)
-	for _, sha := range c.args[2:] {
-		_, ok := c.s.programs.script(lowerName(sha))
-		c.yes(ok)
+	c.Out = resp.AppendArray(c.Out, len(c.Args)-2)
+	for _, sha := range c.Args[2:] {
+		_, ok := storeOf(c).programs.script(lowerName(sha))
+		c.Yes(ok)
 	}
 }
 
 // scriptFlush implements SCRIPT FLUSH [ASYNC | SYNC].
-func scriptFlush(c *call) {
-	c.flushPrograms("ERR SCRIPT FLUSH only support SYNC|ASYNC option", scriptsFlushed, (*programs).flushScripts)
+func scriptFlush(c *command.Call) {
+	flushPrograms(c, "ERR SCRIPT FLUSH only support SYNC|ASYNC option", scriptsFlushed, (*programs).flushScripts)
 }
 
-func (c *call) flushPrograms(wrongOption string, kind entryKind, flush func(*programs)) {
-	if len(c.args) > 3 || len(c.args) == 3 && !is(c.args[2], "ASYNC") && !is(c.args[2], "SYNC") {
-		c.fail(wrongOption)
-	} else if !c.checking() && c.changePrograms(func(p *programs) error {
+func flushPrograms(c *command.Call, wrongOption string, kind entryKind, flush func(*programs)) {
+	if len(c.Args) > 3 || len(c.Args) == 3 && !command.Is(c.Args[2], "ASYNC") && !command.Is(c.Args[2], "SYNC") {
+		c.Fail(wrongOption)
+	} else if !c.Checking() && changePrograms(c, func(p *programs) error {
 		flush(p)
-		c.share(p, ledgerEntry{kind: kind})
+		share(c, p, ledgerEntry{kind: kind})
 		return nil
 	}) {
-		c.ok()
+		c.OK()
 	}
 }
 
 // kill implements SCRIPT KILL and FUNCTION KILL. No command runs during a script.
-func kill(c *call) {
-	if !c.checking() {
-		c.fail("NOTBUSY No scripts in execution right now.")
-	}
-}
-
-// help returns the subcommand HELP of a container.
-func help(container string, usage ...string) func(*call) {
-	reply := resp.AppendArray(nil, len(usage)+3)
-	reply = resp.AppendSimple(reply, container+" <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
-	for _, line := range append(usage, "HELP", "    Prints this help.") {
-		reply = resp.AppendSimple(reply, line)
-	}
-	return func(c *call) {
-		if !c.checking() && c.room(len(reply)) {
-			c.out = append(c.out, reply...)
-		}
+func kill(c *command.Call) {
+	if !c.Checking() {
+		c.Fail("NOTBUSY No scripts in execution right now.")
 	}
 }

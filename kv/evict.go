@@ -6,44 +6,14 @@ import (
 	"slices"
 	"strconv"
 
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
-)
-
-// Only the leader knows which keys are read. So it chooses victims shortly below the memory
-// limit, and logs them. If writes reach the limit first, every member evicts the same keys
-// by itself, and takes the last change of a key for its last access.
-
-// policy is the setting maxmemory-policy.
-type policy int64
-
-const (
-	volatileLRU policy = iota
-	volatileLFU
-	volatileRandom
-	volatileTTL
-	allKeysLRU
-	allKeysLFU
-	allKeysRandom
-	noEviction
 )
 
 var policySyntax = ChoiceSyntax("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
 	"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction")
-
-func (p policy) volatile() bool { return p <= volatileTTL }
-func (p policy) lfu() bool      { return p == volatileLFU || p == allKeysLFU }
-
-// candidates returns the number of keys that the policy may evict.
-func (p policy) candidates(keys, expires int) int {
-	switch {
-	case p == noEviction:
-		return 0
-	case p.volatile():
-		return expires
-	default:
-		return keys
-	}
-}
 
 // Limits of eviction. They belong to the log format.
 const (
@@ -55,10 +25,12 @@ const (
 )
 
 // Policy returns the name of the eviction policy.
-func (s *Store) Policy() string { return policySyntax.Format(int64(s.policy)) }
+func (s *Store) Policy() string { return policySyntax.Format(int64(s.settings.Policy)) }
 
 // CanEvict reports whether the policy allows the eviction of any key.
-func (s *Store) CanEvict() bool { return s.policy.candidates(s.keys, s.expires) > 0 && !s.detached }
+func (s *Store) CanEvict() bool {
+	return s.settings.Policy.Candidates(s.space.Keys, s.space.Expires) > 0 && !s.detached
+}
 
 // Evicted returns the number of keys that this store has evicted.
 func (s *Store) Evicted() int64 { return s.evicted }
@@ -76,12 +48,12 @@ func (s *Store) excess(limit int64) int64 {
 type sweep struct {
 	db    int
 	shard shard.ID
-	from  *item // has the key and expiry of the next candidate; nil: the start of the shard
+	from  *keyspace.Item // has the key and expiry of the next candidate; nil: the start of the shard
 }
 
 type candidate struct {
-	item
-	db    *database
+	keyspace.Item
+	db    *keyspace.Database
 	worth int64
 }
 
@@ -89,36 +61,36 @@ type candidate struct {
 func (w *sweep) next(s *Store, n int) []candidate {
 	pool := make([]candidate, 0, n)
 	for ; ; w.db, w.shard, w.from = (w.db+1)%MaxDatabases, 0, nil {
-		db := &s.dbs[w.db]
-		for ; w.shard < shard.Count && s.policy.candidates(db.keys, db.expires) > 0; w.shard, w.from = w.shard+1, nil {
-			if s.work += workSkip; db.shards[w.shard] == nil {
+		db := &s.space.DBs[w.db]
+		for ; w.shard < shard.Count && s.settings.Policy.Candidates(db.Keys, db.Expires) > 0; w.shard, w.from = w.shard+1, nil {
+			if s.work += work.Skip; db.Shards[w.shard] == nil {
 				continue
 			}
-			s.work += workShard
-			for it := range db.shards[w.shard].candidates(s.policy, w.from) {
+			s.work += work.Shard
+			for it := range candidates(db.Shards[w.shard], s.settings.Policy, w.from) {
 				if len(pool) == n {
-					w.from = new(newItem(TypeString, it.key(), nil, it.expiry()))
+					w.from = new(keyspace.NewItem(TypeString, it.Key(), nil, it.Expiry()))
 					return pool
 				}
-				s.work += workVisit
-				pool = append(pool, candidate{item: it, db: db})
+				s.work += work.Visit
+				pool = append(pool, candidate{Item: it, db: db})
 			}
 		}
 	}
 }
 
-func (d *shardData) candidates(p policy, from *item) func(yield func(item) bool) {
-	return func(yield func(item) bool) {
-		byDeadline := func(due deadline) bool { return yield(due.item) }
+func candidates(d *keyspace.ShardData, p command.Policy, from *keyspace.Item) func(yield func(keyspace.Item) bool) {
+	return func(yield func(keyspace.Item) bool) {
+		byDeadline := func(due keyspace.Deadline) bool { return yield(due.Item) }
 		switch {
-		case p.volatile() && from == nil:
-			d.deadlines.Ascend(byDeadline)
-		case p.volatile():
-			d.deadlines.AscendGreaterOrEqual(from.deadline(), byDeadline)
+		case p.Volatile() && from == nil:
+			d.Deadlines.Ascend(byDeadline)
+		case p.Volatile():
+			d.Deadlines.AscendGreaterOrEqual(from.Deadline(), byDeadline)
 		case from == nil:
-			d.items.Ascend(yield)
+			d.Items.Ascend(yield)
 		default:
-			d.items.AscendGreaterOrEqual(*from, yield)
+			d.Items.AscendGreaterOrEqual(*from, yield)
 		}
 	}
 }
@@ -126,22 +98,22 @@ func (d *shardData) candidates(p policy, from *item) func(yield func(item) bool)
 // victims returns the least valuable keys of the next pool, the least first. Unless local is
 // set, they follow from the state alone. now is in ms.
 func (s *Store) victims(w *sweep, now int64, local bool) []candidate {
-	pool := w.next(s, min(evictionPool, s.policy.candidates(s.keys, s.expires)))
-	chance := rand.NewPCG(s.slot, uint64(s.bytes))
+	pool := w.next(s, min(evictionPool, s.settings.Policy.Candidates(s.space.Keys, s.space.Expires)))
+	chance := rand.NewPCG(s.space.Slot, uint64(s.space.Bytes))
 	for i := range pool {
 		switch c := &pool[i]; {
-		case s.policy == volatileRandom || s.policy == allKeysRandom:
+		case s.settings.Policy == command.VolatileRandom || s.settings.Policy == command.AllKeysRandom:
 			c.worth = int64(chance.Uint64())
-		case s.policy == volatileTTL:
-			c.worth = c.expiry()
-		case local && s.policy.lfu():
-			c.worth = s.frequency(c.item, now)<<32 - c.idle(now)
+		case s.settings.Policy == command.VolatileTTL:
+			c.worth = c.Expiry()
+		case local && s.settings.Policy.LFU():
+			c.worth = s.frequency(c.Item, now)<<32 - c.Idle(now)
 		case local:
-			c.worth = -c.idle(now)
+			c.worth = -c.Idle(now)
 		}
 	}
 	slices.SortStableFunc(pool, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.worth, b.worth), cmp.Compare(a.changed(), b.changed()))
+		return cmp.Or(cmp.Compare(a.worth, b.worth), cmp.Compare(a.Changed(), b.Changed()))
 	})
 	return pool[:(len(pool)+poolShare-1)/poolShare]
 }
@@ -153,13 +125,13 @@ func (s *Store) Eviction(limit, now int64) []byte {
 	if excess <= 0 {
 		return nil
 	}
-	cmd := Command{Args: [][]byte{[]byte("DISKV.EVICT"), strconv.AppendUint(nil, s.slot, 10)}, User: Member}
-	pools, size := min(maxPools, max(1, s.policy.candidates(s.keys, s.expires)/evictionPool)), 0
+	cmd := Command{Args: [][]byte{[]byte("DISKV.EVICT"), strconv.AppendUint(nil, s.space.Slot, 10)}, User: Member}
+	pools, size := min(maxPools, max(1, s.settings.Policy.Candidates(s.space.Keys, s.space.Expires)/evictionPool)), 0
 	for ; pools > 0 && excess > 0 && size < maxVictimKeys/4; pools-- {
 		for _, v := range s.victims(&s.sweep, now/nanosPerMilli, true) {
-			if size += len(v.key()); size < maxVictimKeys/2 {
-				cmd.Args = append(cmd.Args, strconv.AppendUint(nil, uint64(v.db.number), 10), v.key())
-				excess -= v.size()
+			if size += len(v.Key()); size < maxVictimKeys/2 {
+				cmd.Args = append(cmd.Args, strconv.AppendUint(nil, uint64(v.db.Number), 10), v.Key())
+				excess -= v.Size()
 			}
 		}
 	}
@@ -168,25 +140,25 @@ func (s *Store) Eviction(limit, now int64) []byte {
 
 // evictChosen implements DISKV.EVICT slot database key ... It spares keys that have changed
 // after the slot, and stops when the headroom is free.
-func evictChosen(c *call) {
-	slot, ok := c.atLeast(1, 0, errNotInteger)
-	if !ok || c.checking() {
+func evictChosen(c *command.Call) {
+	slot, ok := c.AtLeast(1, 0, command.ErrNotInteger)
+	if !ok || c.Checking() {
 		return
 	}
-	s, n := c.s, 0
-	for i := 2; i+1 < len(c.args) && s.excess(s.memoryLimit) > 0; i += 2 {
-		number, refusal := ParseDatabase(c.args[i], MaxDatabases, false)
-		db, key := &s.dbs[number], c.args[i+1]
-		if refusal != "" || !c.spend(2*(workKey+workPublish+workHash*len(key))) {
+	s, n := storeOf(c), 0
+	for i := 2; i+1 < len(c.Args) && s.excess(s.memoryLimit) > 0; i += 2 {
+		number, refusal := ParseDatabase(c.Args[i], MaxDatabases, false)
+		db, key := &s.space.DBs[number], c.Args[i+1]
+		if refusal != "" || !c.Spend(2*(work.Key+work.Publish+work.Hash*len(key))) {
 			break
 		}
-		it, found := db.get(shard.Of(key), key)
-		if found && db.lastChange(it) <= uint64(slot) && (it.expiry() != 0 || !s.policy.volatile()) {
+		it, found := db.Get(shard.Of(key), key)
+		if found && db.LastChange(it) <= uint64(slot) && (it.Expiry() != 0 || !s.settings.Policy.Volatile()) {
 			s.evict(db, key)
 			n++
 		}
 	}
-	c.number(n)
+	c.Number(n)
 }
 
 // evictAtLimit makes room for a growing command.
@@ -194,17 +166,17 @@ func (s *Store) evictAtLimit() {
 	if !s.CanEvict() || !s.full(0) {
 		return
 	}
-	chance := rand.New(rand.NewPCG(s.slot, uint64(s.bytes)))
+	chance := rand.New(rand.NewPCG(s.space.Slot, uint64(s.space.Bytes)))
 	w := sweep{db: -1, shard: shard.ID(chance.IntN(shard.Count))}
-	for n := chance.IntN(s.keys); n >= 0; n -= s.dbs[w.db].keys {
+	for n := chance.IntN(s.space.Keys); n >= 0; n -= s.space.DBs[w.db].Keys {
 		w.db++
 	}
 	for pools, size := 0, 0; pools < maxPools && size < maxVictimKeys && s.CanEvict() && s.full(0); pools++ {
 		for _, v := range s.victims(&w, s.now(), false) {
 			if s.excess(s.memoryLimit) > 0 {
-				s.evict(v.db, v.key())
-				s.work += int64(workKey + workHash*len(v.key()))
-				size += len(v.key())
+				s.evict(v.db, v.Key())
+				s.work += int64(work.Key + work.Hash*len(v.Key()))
+				size += len(v.Key())
 			}
 		}
 	}
@@ -213,10 +185,10 @@ func (s *Store) evictAtLimit() {
 	s.reaping = false
 }
 
-func (s *Store) evict(db *database, key []byte) {
-	if _, existed := s.remove(db, shard.Of(key), key); existed {
-		s.lastChange().loss = loss{}
+func (s *Store) evict(db *keyspace.Database, key []byte) {
+	if _, existed := s.space.Remove(db, shard.Of(key), key); existed {
+		s.space.LastChange().Loss = keyspace.Loss{}
 	}
-	s.notify(db, evictedEvents, "evicted", key)
+	s.notify(db.Number, command.EvictedEvents, "evicted", key)
 	s.evicted++
 }

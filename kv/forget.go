@@ -5,6 +5,9 @@ import (
 	"math"
 
 	"github.com/google/btree"
+
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 )
 
 // The memory for sessions is bounded, by their number and by the bytes of their
@@ -37,7 +40,7 @@ func idleLess(a, b idleSession) bool {
 	return sessionLess(session{id: a.id}, session{id: b.id})
 }
 
-func newIdle() *btree.BTreeG[idleSession] { return btree.NewG(degree, idleLess) }
+func newIdle() *btree.BTreeG[idleSession] { return btree.NewG(keyspace.Degree, idleLess) }
 
 func (e *session) idle() idleSession {
 	return idleSession{large: len(e.reply) > smallReply, used: e.used, id: e.id}
@@ -54,8 +57,8 @@ func (s *Store) remember(e session) {
 		s.uncountSession(&old)
 	}
 	s.sessionBytes += e.size()
-	s.bytes += e.size()
-	s.due = min(s.due, e.id.end()-s.sessionOffset)
+	s.space.Bytes += e.size()
+	s.space.Due = min(s.space.Due, e.id.end()-s.sessionOffset)
 	if e.id.isMark() {
 		s.mark, s.closed = e.id, e.used
 		return
@@ -80,7 +83,7 @@ func (s *Store) forget(id SessionID) {
 
 func (s *Store) uncountSession(old *session) {
 	s.sessionBytes -= old.size()
-	s.bytes -= old.size()
+	s.space.Bytes -= old.size()
 	if old.id.isMark() {
 		return
 	}
@@ -105,7 +108,7 @@ func (s *Store) trimReplies() {
 		if s.memoryLimit == 0 || s.replyBytes <= max(s.memoryLimit/repliesShare, minReplies) || s.oldestReply().used > s.sessionNow()-retryMillis {
 			return
 		}
-		s.work += workKey
+		s.work += work.Key
 		s.dropReply()
 	}
 }

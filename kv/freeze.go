@@ -82,8 +82,8 @@ func (s *Store) nextBatch(config uint64, to shard.GroupID) uint32 {
 func (s *Store) WaitingBytes(of Departure) (bytes int64) {
 	if i, ok := s.findLeaving(of.Config, of.To.ID); ok {
 		for id := range s.leaving[i].waiting.all {
-			if d := s.dbs[0].shards[id]; d != nil {
-				bytes += d.bytes
+			if d := s.space.DBs[0].Shards[id]; d != nil {
+				bytes += d.Bytes
 			}
 		}
 	}
@@ -100,8 +100,8 @@ func (s *Store) choose(l *leaving, target int64) []shard.ID {
 	candidates := make([]candidate, 0, l.waiting.len())
 	for id := range l.waiting.all {
 		c := candidate{id: id}
-		if d := s.dbs[0].shards[id]; d != nil {
-			c.bytes = d.bytes
+		if d := s.space.DBs[0].Shards[id]; d != nil {
+			c.bytes = d.Bytes
 		}
 		candidates = append(candidates, c)
 	}
@@ -135,7 +135,7 @@ func (s *Store) freezeShards(l *leaving, ids []shard.ID) {
 		config: l.config, from: s.group, to: l.to, batch: s.nextBatch(l.config, l.to.ID),
 		logTime: s.logTime, sessionOffset: s.sessionOffset, sessions: s.sessions.Clone(), sessionBytes: s.sessionBytes,
 	}
-	s.bytes += s.sessionBytes
+	s.space.Bytes += s.sessionBytes
 	for _, id := range ids {
 		l.waiting.remove(id)
 		o.add(id, s.takeOut(id))

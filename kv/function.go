@@ -8,14 +8,16 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 // functionSubcommands are the subcommands of FUNCTION.
 var functionSubcommands = []*Spec{
-	{"delete", 3, Write | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the number of its functions.", "Remove a library", nil, functionDelete},
-	{"dump", 2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the length of all libraries.", "Return all libraries for FUNCTION RESTORE", nil, functionDump},
-	{"flush", -2, Write | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Remove all libraries of the group", nil, functionFlush},
-	{"help", 2, ReadOnly | Loading | Stale, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Show the subcommands", nil, help("FUNCTION",
+	command.New("delete", 3, Write|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(N) where N is the number of its functions.", "Remove a library", nil, functionDelete),
+	command.New("dump", 2, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.ManyValues, "scripting", "7.0.0", "O(N) where N is the length of all libraries.", "Return all libraries for FUNCTION RESTORE", nil, functionDump),
+	command.New("flush", -2, Write|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(1)", "Remove all libraries of the group", nil, functionFlush),
+	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(1)", "Show the subcommands", nil, command.Help("FUNCTION",
 		"DELETE <library>", "    Remove a library.",
 		"DUMP", "    Return all libraries for FUNCTION RESTORE.",
 		"FLUSH [ASYNC|SYNC]", "    Remove all libraries of the group.",
@@ -23,186 +25,177 @@ var functionSubcommands = []*Spec{
 		"LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describe libraries and their functions.",
 		"LOAD [REPLACE] <source>", "    Store a library for FCALL.",
 		"RESTORE <dump> [APPEND|FLUSH|REPLACE]", "    Store the libraries of a dump.",
-		"STATS", "    Count libraries and functions.")},
-	{"kill", 2, ReadOnly | NoScript, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Answer that no function is running", nil, kill},
-	{"list", -2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", manyValues, "scripting", "7.0.0", "O(N) where N is the number of functions.", "Describe libraries and their functions", nil, functionList},
-	{"load", -3, Write | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the library.", "Store a library for FCALL", nil, functionLoad},
-	{"restore", -3, Write | DenyOOM | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(N) where N is the length of the dump.", "Store the libraries of a dump", nil, functionRestore},
-	{"stats", 2, ReadOnly | NoScript | storedPrograms, 0, 0, 0, "", short, "scripting", "7.0.0", "O(1)", "Count libraries and functions", nil, functionStats},
+		"STATS", "    Count libraries and functions.")),
+	command.New("kill", 2, ReadOnly|NoScript, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(1)", "Answer that no function is running", nil, kill),
+	command.New("list", -2, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.ManyValues, "scripting", "7.0.0", "O(N) where N is the number of functions.", "Describe libraries and their functions", nil, functionList),
+	command.New("load", -3, Write|DenyOOM|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(N) where N is the length of the library.", "Store a library for FCALL", nil, functionLoad),
+	command.New("restore", -3, Write|DenyOOM|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(N) where N is the length of the dump.", "Store the libraries of a dump", nil, functionRestore),
+	command.New("stats", 2, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "O(1)", "Count libraries and functions", nil, functionStats),
 }
 
 // fcall implements FCALL and FCALL_RO function numkeys [key ...] [arg ...].
-func fcall(c *call) {
-	if !c.countsKeys("ERR Bad number of keys provided") || c.checking() {
+func fcall(c *command.Call) {
+	if !countsKeys(c, "ERR Bad number of keys provided") || c.Checking() {
 		return
 	}
-	f, ok := c.s.programs.functions.Get(named[*script.Function]{name: lowerName(c.args[1])})
+	f, ok := storeOf(c).programs.functions.Get(named[*script.Function]{name: lowerName(c.Args[1])})
 	if !ok {
-		c.fail("ERR Function not found")
+		c.Fail("ERR Function not found")
 		return
 	}
-	defer c.budget.limit()()
-	c.runProgram(f.value.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.out, f.value, r) })
+	defer c.Budget.Limit()()
+	runProgram(c, f.value.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.Out, f.value, r) })
 }
 
 // functionLoad implements FUNCTION LOAD [REPLACE] source.
-func functionLoad(c *call) {
-	options, source := c.args[2:len(c.args)-1], c.args[len(c.args)-1]
+func functionLoad(c *command.Call) {
+	options, source := c.Args[2:len(c.Args)-1], c.Args[len(c.Args)-1]
 	for _, option := range options {
-		if !is(option, "REPLACE") {
-			c.fail(fmt.Sprintf("ERR Unknown option given: %s", cut(option, 128)))
+		if !command.Is(option, "REPLACE") {
+			c.Fail(fmt.Sprintf("ERR Unknown option given: %s", command.Cut(option, 128)))
 			return
 		}
 	}
-	if c.checking() {
+	if c.Checking() {
 		return
 	}
-	defer c.budget.limit()()
-	l := c.loadLibrary(source)
-	if l != nil && c.changePrograms(func(p *programs) error {
+	defer c.Budget.Limit()()
+	l := loadLibrary(c, source)
+	if l != nil && changePrograms(c, func(p *programs) error {
 		if len(options) == 0 && p.library(l.Name) != nil && !p.repeats(loadOf(l)) {
 			return resp.ErrorReply("ERR Library '" + l.Name + "' already exists")
 		}
-		c.removeLibrary(p, l.Name)
+		removeLibrary(c, p, l.Name)
 		if err := p.addLibrary(l); err != nil {
 			return err
 		}
-		c.share(p, loadOf(l))
+		share(c, p, loadOf(l))
 		return nil
 	}) {
-		c.out = resp.AppendBulkString(c.out, l.Name)
+		c.Out = resp.AppendBulkString(c.Out, l.Name)
 	}
 }
 
 // loadLibrary compiles a library. It returns nil if the call has failed.
-func (c *call) loadLibrary(source []byte) *script.Library {
-	if !c.spend(len(source)) {
+func loadLibrary(c *command.Call, source []byte) *script.Library {
+	if !c.Spend(len(source)) {
 		return nil
 	}
-	l, err := c.s.scripting.engine().Load(string(source), &scriptHost{outer: c}, &c.budget.left)
-	if c.budget.overdrawn() {
-		c.budget.abandon("ERR FUNCTION LOAD timeout: the library exceeded its budget; nothing has changed")
+	l, err := storeOf(c).scripting.engine().Load(string(source), &scriptHost{outer: c}, &c.Budget.Left)
+	if c.Budget.Overdrawn() {
+		c.Budget.Abandon("ERR FUNCTION LOAD timeout: the library exceeded its budget; nothing has changed")
 	} else if err != nil {
-		c.fail(err.Error())
+		c.Fail(err.Error())
 	}
 	return l
 }
 
 // removeLibrary removes a library and reports whether it existed.
-func (c *call) removeLibrary(p *programs, name string) bool {
+func removeLibrary(c *command.Call, p *programs, name string) bool {
 	l := p.library(name)
-	if l != nil && c.spend(workAgain*len(l.Functions)) {
+	if l != nil && c.Spend(work.Again*len(l.Functions)) {
 		p.removeLibrary(l)
 	}
 	return l != nil
 }
 
 // functionDelete implements FUNCTION DELETE library.
-func functionDelete(c *call) {
-	if !c.checking() && c.changePrograms(func(p *programs) error {
-		deletion := ledgerEntry{kind: libraryDeleted, name: string(c.args[2])}
+func functionDelete(c *command.Call) {
+	if !c.Checking() && changePrograms(c, func(p *programs) error {
+		deletion := ledgerEntry{kind: libraryDeleted, name: string(c.Args[2])}
 		known := p.ledger.find(libraryLoaded, deletion.name) // it may be dormant
-		if !c.removeLibrary(p, deletion.name) && (known == nil || known.library == nil) && !p.repeats(deletion) {
+		if !removeLibrary(c, p, deletion.name) && (known == nil || known.library == nil) && !p.repeats(deletion) {
 			return resp.ErrorReply("ERR Library not found")
 		}
-		c.share(p, deletion)
+		share(c, p, deletion)
 		return nil
 	}) {
-		c.ok()
+		c.OK()
 	}
 }
 
 // functionFlush implements FUNCTION FLUSH [ASYNC | SYNC].
-func functionFlush(c *call) {
-	if c.atMost(3) {
-		c.flushPrograms("ERR FUNCTION FLUSH only supports SYNC|ASYNC option", librariesFlushed, (*programs).flushLibraries)
+func functionFlush(c *command.Call) {
+	if atMost(c, 3) {
+		flushPrograms(c, "ERR FUNCTION FLUSH only supports SYNC|ASYNC option", librariesFlushed, (*programs).flushLibraries)
 	}
 }
 
 // atMost fails a subcommand of FUNCTION with more than n words, and returns false.
-func (c *call) atMost(n int) bool {
-	if len(c.args) > n {
-		c.fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try FUNCTION HELP.", c.args[1]))
+func atMost(c *command.Call, n int) bool {
+	if len(c.Args) > n {
+		c.Fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try FUNCTION HELP.", c.Args[1]))
 	}
-	return len(c.args) <= n
-}
-
-// texts appends bulk strings.
-func (c *call) texts(texts ...string) {
-	for _, text := range texts {
-		if c.room(len(text) + 16) {
-			c.out = resp.AppendBulkString(c.out, text)
-		}
-	}
+	return len(c.Args) <= n
 }
 
 // functionStats implements FUNCTION STATS.
-func functionStats(c *call) {
-	if c.checking() {
+func functionStats(c *command.Call) {
+	if c.Checking() {
 		return
 	}
-	c.out = resp.AppendMap(c.out, 2)
-	c.out = resp.AppendNull(resp.AppendBulkString(c.out, "running_script"))
-	c.out = resp.AppendMap(resp.AppendBulkString(c.out, "engines"), 1)
-	c.out = resp.AppendMap(resp.AppendBulkString(c.out, "LUA"), 2)
-	c.out = resp.AppendInt(resp.AppendBulkString(c.out, "libraries_count"), int64(c.s.programs.libraries.Len()))
-	c.out = resp.AppendInt(resp.AppendBulkString(c.out, "functions_count"), int64(c.s.programs.functions.Len()))
+	c.Out = resp.AppendMap(c.Out, 2)
+	c.Out = resp.AppendNull(resp.AppendBulkString(c.Out, "running_script"))
+	c.Out = resp.AppendMap(resp.AppendBulkString(c.Out, "engines"), 1)
+	c.Out = resp.AppendMap(resp.AppendBulkString(c.Out, "LUA"), 2)
+	c.Out = resp.AppendInt(resp.AppendBulkString(c.Out, "libraries_count"), int64(storeOf(c).programs.libraries.Len()))
+	c.Out = resp.AppendInt(resp.AppendBulkString(c.Out, "functions_count"), int64(storeOf(c).programs.functions.Len()))
 }
 
 // functionList implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
-func functionList(c *call) {
-	g, filtered, withCode := glob{budget: c.budget}, false, false
-	for i := 2; i < len(c.args); i++ {
+func functionList(c *command.Call) {
+	g, filtered, withCode := work.Glob{Budget: c.Budget}, false, false
+	for i := 2; i < len(c.Args); i++ {
 		switch {
-		case is(c.args[i], "WITHCODE") && !withCode:
+		case command.Is(c.Args[i], "WITHCODE") && !withCode:
 			withCode = true
-		case !is(c.args[i], "LIBRARYNAME") || filtered:
-			c.fail(fmt.Sprintf("ERR Unknown argument %s", cut(c.args[i], 128)))
+		case !command.Is(c.Args[i], "LIBRARYNAME") || filtered:
+			c.Fail(fmt.Sprintf("ERR Unknown argument %s", command.Cut(c.Args[i], 128)))
 			return
-		case i+1 == len(c.args):
-			c.fail("ERR library name argument was not given")
+		case i+1 == len(c.Args):
+			c.Fail("ERR library name argument was not given")
 			return
 		default:
 			i++
-			g.pattern, filtered = []byte(lowerName(c.args[i])), true
+			g.Pattern, filtered = []byte(lowerName(c.Args[i])), true
 		}
 	}
-	if c.checking() {
+	if c.Checking() {
 		return
 	}
 	var found []*script.Library
-	c.s.programs.libraries.Ascend(func(l named[*script.Library]) bool {
-		if !filtered || g.match([]byte(lowerName([]byte(l.name)))) {
+	storeOf(c).programs.libraries.Ascend(func(l named[*script.Library]) bool {
+		if !filtered || g.Match([]byte(lowerName([]byte(l.name)))) {
 			found = append(found, l.value)
 		}
-		return c.spend(workVisit*len(l.value.Functions) + 4*len(l.name))
+		return c.Spend(work.Visit*len(l.value.Functions) + 4*len(l.name))
 	})
-	c.out = resp.AppendArray(c.out, len(found))
+	c.Out = resp.AppendArray(c.Out, len(found))
 	for _, l := range found {
-		c.describeLibrary(l, withCode)
+		describeLibrary(c, l, withCode)
 	}
 }
 
-func (c *call) describeLibrary(l *script.Library, withCode bool) {
+func describeLibrary(c *command.Call, l *script.Library, withCode bool) {
 	var code []string
 	if withCode {
 		code = []string{"library_code", l.Source}
 	}
-	c.out = resp.AppendMap(c.out, 3+len(code)/2)
-	c.texts("library_name", l.Name, "engine", "LUA", "functions")
-	c.out = resp.AppendArray(c.out, len(l.Functions))
+	c.Out = resp.AppendMap(c.Out, 3+len(code)/2)
+	c.Texts("library_name", l.Name, "engine", "LUA", "functions")
+	c.Out = resp.AppendArray(c.Out, len(l.Functions))
 	for _, f := range l.Functions {
-		c.out = resp.AppendMap(c.out, 3)
-		c.texts("name", f.Name, "description")
+		c.Out = resp.AppendMap(c.Out, 3)
+		c.Texts("name", f.Name, "description")
 		if f.Description == nil {
-			c.out = resp.AppendNull(c.out)
+			c.Out = resp.AppendNull(c.Out)
 		} else {
-			c.texts(*f.Description)
+			c.Texts(*f.Description)
 		}
-		c.texts("flags")
-		c.out = appendWords(c.out, f.Flags.Names())
+		c.Texts("flags")
+		c.Out = command.AppendWords(c.Out, f.Flags.Names())
 	}
-	c.texts(code...)
+	c.Texts(code...)
 }
 
 // A dump of libraries has this form, all numbers little-endian:
@@ -214,12 +207,12 @@ func (c *call) describeLibrary(l *script.Library, withCode bool) {
 const dumpVersion = 1
 
 // functionDump implements FUNCTION DUMP.
-func functionDump(c *call) {
-	if c.checking() {
+func functionDump(c *command.Call) {
+	if c.Checking() {
 		return
 	}
-	p := c.s.programs
-	if !c.spend(4 * int(p.bytes[library])) {
+	p := storeOf(c).programs
+	if !c.Spend(4 * int(p.bytes[library])) {
 		return
 	}
 	dump := append(make([]byte, 0, p.bytes[library]+9), dumpVersion)
@@ -228,14 +221,14 @@ func functionDump(c *call) {
 		dump = wire.AppendBytes(dump, []byte(l.value.Source))
 		return true
 	})
-	c.bytes(binary.LittleEndian.AppendUint32(dump, crc32.Checksum(dump, castagnoli)))
+	c.Bytes(binary.LittleEndian.AppendUint32(dump, crc32.Checksum(dump, castagnoli)))
 }
 
 // readDump returns the sources in a dump.
 func readDump(dump []byte) (sources [][]byte, ok bool) {
 	in := wire.NewReader(dump)
 	version, n := in.Uint8(), in.Count(4)
-	if version != dumpVersion || n > maxArgs {
+	if version != dumpVersion || n > command.MaxArgs {
 		return nil, false
 	}
 	for range n {
@@ -246,30 +239,30 @@ func readDump(dump []byte) (sources [][]byte, ok bool) {
 }
 
 // functionRestore implements FUNCTION RESTORE dump [APPEND | FLUSH | REPLACE].
-func functionRestore(c *call) {
-	if !c.atMost(4) {
+func functionRestore(c *command.Call) {
+	if !atMost(c, 4) {
 		return
 	}
-	policy := func(word string) bool { return len(c.args) == 4 && is(c.args[3], word) }
-	if len(c.args) == 4 && !policy("APPEND") && !policy("FLUSH") && !policy("REPLACE") {
-		c.fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
+	policy := func(word string) bool { return len(c.Args) == 4 && command.Is(c.Args[3], word) }
+	if len(c.Args) == 4 && !policy("APPEND") && !policy("FLUSH") && !policy("REPLACE") {
+		c.Fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		return
 	}
-	sources, ok := readDump(c.args[2])
+	sources, ok := readDump(c.Args[2])
 	if !ok {
-		c.fail("ERR DUMP payload version or checksum are wrong")
+		c.Fail("ERR DUMP payload version or checksum are wrong")
 	}
-	if !ok || c.checking() || !c.spend(workVisit*len(sources)) {
+	if !ok || c.Checking() || !c.Spend(work.Visit*len(sources)) {
 		return
 	}
-	defer c.budget.limit()()
+	defer c.Budget.Limit()()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
-		if libraries[i] = c.loadLibrary(source); libraries[i] == nil {
+		if libraries[i] = loadLibrary(c, source); libraries[i] == nil {
 			return
 		}
 	}
-	if c.changePrograms(func(p *programs) error {
+	if changePrograms(c, func(p *programs) error {
 		var changes []ledgerEntry
 		if policy("FLUSH") {
 			p.flushLibraries()
@@ -277,7 +270,7 @@ func functionRestore(c *call) {
 		}
 		for _, l := range libraries {
 			if policy("REPLACE") || p.repeats(loadOf(l)) {
-				c.removeLibrary(p, l.Name)
+				removeLibrary(c, p, l.Name)
 			}
 			changes = append(changes, loadOf(l))
 		}
@@ -286,9 +279,9 @@ func functionRestore(c *call) {
 				return err
 			}
 		}
-		c.share(p, changes...)
+		share(c, p, changes...)
 		return nil
 	}) {
-		c.ok()
+		c.OK()
 	}
 }

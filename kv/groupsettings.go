@@ -10,34 +10,15 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
 )
-
-// groupSettings are the settings of CONFIG SET on which logged commands depend. They are
-// part of the state.
-type groupSettings struct {
-	events Events
-
-	policy                        policy
-	lfuDecayMinutes, lfuLogFactor int64
-
-	// Limits of Redis' compact encodings. They affect only OBJECT ENCODING.
-	hashEntries, hashValue int64
-	zsetEntries, zsetValue int64
-	intsetEntries          int64
-
-	streamNodeEntries, streamNodeBytes int64 // 0: no limit
-	hllSparseBytes                     int64
-
-	maxMemory         int64 // 0: only --max-memory limits the state
-	standaloneReplies int64 // 1: yes
-}
 
 // GroupSetting describes a setting that holds for a whole group.
 type GroupSetting struct {
 	Name, Alias string
 	Syntax
 	initial int64
-	field   func(*groupSettings) *int64
+	field   func(*command.Settings) *int64
 	level   release.Level
 }
 
@@ -47,23 +28,23 @@ func (g *GroupSetting) Level() release.Level { return g.level }
 // GroupSettings are in the order of their names. Names and initial values belong to the
 // log format.
 var GroupSettings = []*GroupSetting{
-	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *groupSettings) *int64 { return &g.hashEntries }, release.First},
-	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.hashValue }, release.First},
-	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *groupSettings) *int64 { return &g.hllSparseBytes }, release.First},
-	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *groupSettings) *int64 { return &g.lfuDecayMinutes }, release.First},
-	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *groupSettings) *int64 { return &g.lfuLogFactor }, release.First},
-	{"maxmemory", "", anySize, 0, func(g *groupSettings) *int64 { return &g.maxMemory }, release.Second},
-	{"maxmemory-policy", "", policySyntax, int64(noEviction), func(g *groupSettings) *int64 { return (*int64)(&g.policy) }, release.First},
-	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *groupSettings) *int64 { return (*int64)(&g.events) }, release.First},
-	{"set-max-intset-entries", "", anyCount, 512, func(g *groupSettings) *int64 { return &g.intsetEntries }, release.First},
-	{"standalone-replies", "", ChoiceSyntax("no", "yes"), 0, func(g *groupSettings) *int64 { return &g.standaloneReplies }, release.Second},
-	{"stream-node-max-bytes", "", anySize, 4096, func(g *groupSettings) *int64 { return &g.streamNodeBytes }, release.First},
-	{"stream-node-max-entries", "", anyCount, 100, func(g *groupSettings) *int64 { return &g.streamNodeEntries }, release.First},
-	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *groupSettings) *int64 { return &g.zsetEntries }, release.First},
-	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *groupSettings) *int64 { return &g.zsetValue }, release.First},
+	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *command.Settings) *int64 { return &g.HashEntries }, release.First},
+	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.HashValue }, release.First},
+	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *command.Settings) *int64 { return &g.HllSparseBytes }, release.First},
+	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First},
+	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First},
+	{"maxmemory", "", anySize, 0, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second},
+	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
+	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
+	{"set-max-intset-entries", "", anyCount, 512, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First},
+	{"standalone-replies", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second},
+	{"stream-node-max-bytes", "", anySize, 4096, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First},
+	{"stream-node-max-entries", "", anyCount, 100, func(g *command.Settings) *int64 { return &g.StreamNodeEntries }, release.First},
+	{"zset-max-listpack-entries", "zset-max-ziplist-entries", anyCount, 128, func(g *command.Settings) *int64 { return &g.ZsetEntries }, release.First},
+	{"zset-max-listpack-value", "zset-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.ZsetValue }, release.First},
 }
 
-func initialSettings() (all groupSettings) {
+func initialSettings() (all command.Settings) {
 	for _, g := range GroupSettings {
 		*g.field(&all) = g.initial
 	}
@@ -71,14 +52,14 @@ func initialSettings() (all groupSettings) {
 }
 
 // Setting returns the present value of a setting.
-func (s *Store) Setting(g *GroupSetting) int64 { return *g.field(&s.groupSettings) }
+func (s *Store) Setting(g *GroupSetting) int64 { return *g.field(&s.settings) }
 
 // MemoryCap returns the setting maxmemory in bytes; 0 means none. The leader includes it in
 // the limit of each batch.
-func (s *Store) MemoryCap() int64 { return s.maxMemory }
+func (s *Store) MemoryCap() int64 { return s.settings.MaxMemory }
 
 // StandaloneReplies reports whether members answer probes as a standalone Redis does.
-func (s *Store) StandaloneReplies() bool { return s.standaloneReplies != 0 }
+func (s *Store) StandaloneReplies() bool { return s.settings.StandaloneReplies != 0 }
 
 // settingsAt returns the number of settings that a feature level has.
 func settingsAt(l release.Level) (n int) {
@@ -92,7 +73,7 @@ func settingsAt(l release.Level) (n int) {
 
 // setSetting parses and stores one setting of a feature level. The refusal is empty after
 // success.
-func (all *groupSettings) setSetting(l release.Level, name, text []byte) (value int64, refusal string) {
+func setSetting(all *command.Settings, l release.Level, name, text []byte) (value int64, refusal string) {
 	for _, g := range GroupSettings {
 		if g.Name == string(name) && g.level <= l {
 			value, refusal = g.Parse(text)
@@ -105,33 +86,33 @@ func (all *groupSettings) setSetting(l release.Level, name, text []byte) (value 
 
 // changeSettings implements DISKV.SETTINGS name value ... It always runs alone, so it needs
 // no entry in the journal.
-func changeSettings(c *call) {
-	next, level := groupSettings{}, release.Current
-	if !c.checking() {
-		next, level = c.s.groupSettings, c.s.level
+func changeSettings(c *command.Call) {
+	next, level := command.Settings{}, release.Current
+	if !c.Checking() {
+		next, level = *c.Settings, c.Level
 	}
-	if len(c.args)%2 == 0 || len(c.args)/2 > settingsAt(level) {
-		c.fail(errSyntax)
+	if len(c.Args)%2 == 0 || len(c.Args)/2 > settingsAt(level) {
+		c.Fail(command.ErrSyntax)
 		return
 	}
-	for i := 1; i < len(c.args); i += 2 {
-		value, refusal := next.setSetting(level, c.args[i], c.args[i+1])
+	for i := 1; i < len(c.Args); i += 2 {
+		value, refusal := setSetting(&next, level, c.Args[i], c.Args[i+1])
 		if refusal != "" {
-			c.fail("ERR " + refusal)
+			c.Fail("ERR " + refusal)
 			return
 		}
-		if !c.checking() {
-			c.s.noteEffect(uint64(value))
+		if !c.Checking() {
+			c.Space.NoteEffect(uint64(value))
 		}
 	}
-	if !c.checking() {
-		c.s.groupSettings = next
-		c.ok()
+	if !c.Checking() {
+		storeOf(c).settings = next
+		c.OK()
 	}
 }
 
 // settings adds the settings that differ from their initial values.
-func (w *recordWriter) settings(all *groupSettings) {
+func (w *recordWriter) settings(all *command.Settings) {
 	for _, g := range GroupSettings {
 		if value := *g.field(all); value != g.initial {
 			w.entry(recordSettings)
@@ -144,7 +125,7 @@ func (w *recordWriter) settings(all *groupSettings) {
 // settings reads a settings record.
 func (r *restorer) settings(in *wire.Reader, count uint32) {
 	for ; count > 0 && in.Err() == nil; count-- {
-		if _, refusal := r.s.setSetting(r.s.level, in.Bytes(maxSettingText), in.Bytes(maxSettingText)); refusal != "" {
+		if _, refusal := setSetting(&r.s.settings, r.s.level, in.Bytes(maxSettingText), in.Bytes(maxSettingText)); refusal != "" {
 			in.Fail(errEntry)
 		}
 	}
@@ -174,7 +155,7 @@ func SizeSyntax(low, high int64) Syntax {
 
 func rangeSyntax(low, high int64, parse func([]byte) (int64, bool), malformed string) Syntax {
 	return Syntax{func(text []byte) (int64, string) {
-		switch value, ok := parse(cut(text, maxSettingText)); {
+		switch value, ok := parse(command.Cut(text, maxSettingText)); {
 		case !ok:
 			return 0, malformed
 		case value < low || value > high:
@@ -198,7 +179,7 @@ func parseSize(text []byte) (int64, bool) {
 func ChoiceSyntax(words ...string) Syntax {
 	return Syntax{func(text []byte) (int64, string) {
 		for i, word := range words {
-			if is(text, strings.ToUpper(word)) {
+			if command.Is(text, strings.ToUpper(word)) {
 				return int64(i), ""
 			}
 		}

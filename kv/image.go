@@ -11,6 +11,8 @@ import (
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -85,8 +87,6 @@ const (
 	imageFormat     = 4
 	replyNotKept    = 1                            // flag of a session
 	withOwner       = 2                            // flag of a session, also in a chunk
-	entryOverhead   = 25                           // bytes of an item besides its key and value
-	removalBytes    = 10                           // bytes of an entry of a removals record
 	sessionOverhead = 40                           // bytes of a session besides its reply
 	imageOverhead   = 4*record.HeadBytes + 16 + 24 // one record of each kind
 	recordTarget    = 64 << 10                     // bytes after which a record is full
@@ -96,12 +96,12 @@ const (
 // store goes on. Data that the store replaces meanwhile stays in memory until
 // the image is dropped.
 type Image struct {
-	dbs           []*databaseView // the used ones
+	view          *keyspace.View
 	keys          int
 	sessions      *btree.BTreeG[session]
 	origins       origin.Table
 	programs      *programs
-	settings      groupSettings
+	settings      command.Settings
 	users         *acl.Users
 	level         release.Level
 	slot          uint64
@@ -123,17 +123,16 @@ func (m *Image) Config() uint64 {
 // database, whatever its size. From then on the store copies data once before it changes
 // it.
 func (s *Store) Image() *Image {
-	s.generation++
 	return &Image{
-		dbs:           s.views(),
-		keys:          s.keys,
+		view:          s.space.View(),
+		keys:          s.space.Keys,
 		sessions:      s.sessions.Clone(),
 		origins:       s.origins,
 		programs:      s.programs,
-		settings:      s.groupSettings,
+		settings:      s.settings,
 		users:         s.users,
 		level:         s.level,
-		slot:          s.slot,
+		slot:          s.space.Slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
 		bytes:         s.Bytes(),
@@ -163,7 +162,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.settings(&m.settings)
 	m.programs.write(&w)
 	w.ledger(m.programs)
-	for _, db := range m.dbs {
+	for _, db := range m.view.Used() {
 		w.database(db)
 	}
 	m.sessions.Ascend(w.session)
@@ -204,22 +203,22 @@ func (w *recordWriter) entry(kind byte) {
 }
 
 // database adds the records of a database.
-func (w *recordWriter) database(db *databaseView) {
-	if db.number != 0 || db.swapped != 0 {
+func (w *recordWriter) database(db *keyspace.Database) {
+	if db.Number != 0 || db.Swapped != 0 {
 		w.begin(recordDatabase)
-		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.number), db.swapped)
+		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.Number), db.Swapped)
 		w.flush()
 	}
-	db.shards.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
+	db.Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool { return w.item(it) })
 	w.flush()
-	w.removals(&db.removed)
+	w.removals(db.Removed)
 }
 
 // item adds an item. It returns false after an error.
-func (w *recordWriter) item(it item) bool {
+func (w *recordWriter) item(it keyspace.Item) bool {
 	for next := 0; w.err == nil; {
 		w.entry(recordKeys)
-		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.changed())
+		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.Changed())
 		if w.buf, next = appendPart(w.buf, &it, next, partBytes); next == 0 {
 			break
 		}
@@ -228,7 +227,7 @@ func (w *recordWriter) item(it item) bool {
 }
 
 // removals adds the slots of the last removals.
-func (w *recordWriter) removals(r *removals) {
+func (w *recordWriter) removals(r *keyspace.Removals) {
 	for id, slot := range r {
 		if slot != 0 {
 			w.entry(recordRemovals)

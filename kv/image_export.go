@@ -21,7 +21,7 @@ func (m *Image) HasUsers() bool { return m.users.Version != 0 }
 // omits standalone-replies, which each new group turns on by itself.
 func (m *Image) ChangedSettings() (names []string) {
 	for _, g := range GroupSettings {
-		if field := g.field(&m.settings); *field != g.initial && field != &m.settings.standaloneReplies {
+		if field := g.field(&m.settings); *field != g.initial && field != &m.settings.StandaloneReplies {
 			names = append(names, g.Name)
 		}
 	}

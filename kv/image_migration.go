@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/wire"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -37,7 +38,7 @@ func (m *migrationImage) write(w *recordWriter) {
 		w.beginIncoming(in)
 		w.flush()
 		if in.partial != nil {
-			in.partial.items.Ascend(w.item)
+			in.partial.Items.Ascend(w.item)
 			w.flush()
 		}
 	}
@@ -50,11 +51,11 @@ func (m *migrationImage) write(w *recordWriter) {
 		w.flush()
 		o.sessions.Ascend(w.session)
 		w.flush()
-		var byNumber shardArray
+		var byNumber keyspace.ShardArray
 		for _, l := range o.shards {
 			byNumber[l.id] = l.data
 		}
-		byNumber.ascend(0, nil, func(_ shard.ID, it item) bool { return w.item(it) })
+		byNumber.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool { return w.item(it) })
 		w.flush()
 	}
 }
@@ -154,14 +155,14 @@ func (s *Store) migrationHeadBytes() int64 {
 func (m *migrationImage) counts() (keys, sessions int) {
 	for i := range m.incoming {
 		if d := m.incoming[i].partial; d != nil {
-			keys += d.items.Len()
+			keys += d.Items.Len()
 		}
 	}
 	for _, o := range m.outgoing {
 		sessions += o.sessions.Len()
 		for _, l := range o.shards {
 			if l.data != nil {
-				keys += l.data.items.Len()
+				keys += l.data.Items.Len()
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/record"
 	"diskv/internal/seq"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
 	"diskv/shard"
 )
 
@@ -48,7 +49,7 @@ func (i *ImageItem) ExpiryDate(wallOffset int64) int64 {
 	if i.Expiry == 0 {
 		return 0
 	}
-	return addSaturated(i.Expiry, wallOffset/nanosPerMilli)
+	return command.AddSaturated(i.Expiry, wallOffset/nanosPerMilli)
 }
 
 // ImageSession is the remembered state of a session. The reply aliases the

@@ -10,6 +10,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -36,7 +38,7 @@ type incoming struct {
 	// partial holds the received keys of the shard that arrives now, apart from
 	// the live state. It is nil if there are none. Images share it like live
 	// shards.
-	partial *shardData
+	partial *keyspace.ShardData
 	shard   shard.ID // the shard of partial
 }
 
@@ -166,7 +168,7 @@ func (p *position) before(next *position) bool {
 func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 	now := s.sessionNow()
 	for r := wire.NewReader(entries); r.Len() > 0; {
-		s.work += workKey
+		s.work += work.Key
 		e := readEntry(r)
 		if e.at.kind != behindSession && !in.awaited.has(e.at.shard) {
 			continue // a shard for another group, in a redirected stream
@@ -179,12 +181,12 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 		case behindItem:
 			d := s.mutablePartial(in, e.at.shard)
 			e.item.expiry = s.converted(e.item.expiry, source)
-			it, grown := d.receive(&e.item, s.slot, s.now()) // the slots of the source belong to another log
-			if it.expiry() != 0 {
-				d.deadlines.ReplaceOrInsert(it.deadline())
+			it, grown := receive(d, &e.item, s.space.Slot, s.now()) // the slots of the source belong to another log
+			if it.Expiry() != 0 {
+				d.Deadlines.ReplaceOrInsert(it.Deadline())
 			}
-			s.bytes += grown
-			s.work += workEntry * int64(len(e.item.entries))
+			s.space.Bytes += grown
+			s.work += work.Entry * int64(len(e.item.entries))
 		case behindShard:
 			d := in.partial
 			if d != nil {
@@ -220,13 +222,13 @@ func (s *Store) merge(e session) {
 }
 
 // mutablePartial returns the received part of a shard, for a change.
-func (s *Store) mutablePartial(in *incoming, id shard.ID) *shardData {
+func (s *Store) mutablePartial(in *incoming, id shard.ID) *keyspace.ShardData {
 	if in.partial == nil {
-		in.partial, in.shard = s.newShard(), id
+		in.partial, in.shard = s.space.NewShard(), id
 	}
 	if in.shard != id {
 		panic(fmt.Sprintf("kv: shard %d arrives from group %d while %d is not complete", id, in.from, in.shard))
 	}
-	in.partial = s.own(in.partial)
+	in.partial = s.space.Own(in.partial)
 	return in.partial
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -17,14 +18,14 @@ import (
 func RequireInvariants(t *testing.T, s *Store) {
 	t.Helper()
 	bytes, keys, expires, due := int64(0), 0, 0, int64(math.MaxInt64)
-	require.True(t, noContent.keys == 0 && noContent.shards == shardArray{} && *noRemovals == removals{})
-	for i := range s.dbs {
-		if db := &s.dbs[i]; db.content != noContent || db.removed != noRemovals {
+	require.True(t, keyspace.NoContent.Keys == 0 && keyspace.NoContent.Shards == keyspace.ShardArray{} && *keyspace.NoRemovals == keyspace.Removals{})
+	for i := range s.space.DBs {
+		if db := &s.space.DBs[i]; db.Deadlines != keyspace.NoContent.Deadlines || db.Removed != keyspace.NoRemovals {
 			size, first := requireDatabase(t, s, db)
-			bytes, keys, expires, due = bytes+size, keys+db.keys, expires+db.expires, min(due, first)
+			bytes, keys, expires, due = bytes+size, keys+db.Keys, expires+db.Expires, min(due, first)
 		}
 	}
-	require.Equal(t, keys, s.keys)
+	require.Equal(t, keys, s.space.Keys)
 	sessionBytes := int64(0)
 	s.sessions.Ascend(func(e session) bool {
 		sessionBytes += e.size()
@@ -33,59 +34,59 @@ func RequireInvariants(t *testing.T, s *Store) {
 	})
 	require.Equal(t, sessionBytes, s.sessionBytes)
 	requireIdle(t, s)
-	require.Equal(t, expires, s.expires)
-	require.Equal(t, bytes+sessionBytes+requireMigration(t, s), s.bytes)
-	require.LessOrEqual(t, s.due, due)
+	require.Equal(t, expires, s.space.Expires)
+	require.Equal(t, bytes+sessionBytes+requireMigration(t, s), s.space.Bytes)
+	require.LessOrEqual(t, s.space.Due, due)
 	requireRestores(t, s)
 }
 
 // requireDatabase checks a database, and returns its size and its first deadline.
-func requireDatabase(t *testing.T, s *Store, db *database) (bytes, due int64) {
+func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due int64) {
 	t.Helper()
 	keys, expires, indexed, due := 0, 0, 0, int64(math.MaxInt64)
-	for i, d := range db.shards {
+	for i, d := range db.Shards {
 		if d == nil {
 			continue
 		}
 		id, before, beforeExpires := shard.ID(i), bytes, expires
 		first := int64(0)
-		d.items.Ascend(func(it item) bool {
+		d.Items.Ascend(func(it keyspace.Item) bool {
 			keys++
-			bytes += it.size()
-			require.LessOrEqual(t, it.changed(), s.slot)
-			require.Equal(t, id, shard.Of(it.key()))
-			if it.expiry() != 0 {
+			bytes += it.Size()
+			require.LessOrEqual(t, it.Changed(), s.space.Slot)
+			require.Equal(t, id, shard.Of(it.Key()))
+			if it.Expiry() != 0 {
 				expires++
-				at, ok := d.deadlines.Get(it.deadline())
+				at, ok := d.Deadlines.Get(it.Deadline())
 				require.True(t, ok)
-				require.Same(t, &it.piece.Access()[0], &at.item.piece.Access()[0], "the index holds no memory of its own")
-				if first == 0 || it.expiry() < first {
-					first = it.expiry()
+				require.Same(t, &it.Piece.Access()[0], &at.Item.Piece.Access()[0], "the index holds no memory of its own")
+				if first == 0 || it.Expiry() < first {
+					first = it.Expiry()
 				}
-				due = min(due, it.expiry())
+				due = min(due, it.Expiry())
 			}
 			return true
 		})
-		require.Equal(t, bytes-before, d.bytes)
-		require.Equal(t, expires-beforeExpires, d.deadlines.Len())
-		require.Equal(t, first, d.earliest)
-		require.LessOrEqual(t, d.generation, s.generation)
+		require.Equal(t, bytes-before, d.Bytes)
+		require.Equal(t, expires-beforeExpires, d.Deadlines.Len())
+		require.Equal(t, first, d.Earliest)
+		require.LessOrEqual(t, d.Generation, s.space.Generation)
 		if first != 0 {
 			indexed++
-			require.True(t, db.deadlines.Has(shardDeadline{first, id}))
+			require.True(t, db.Deadlines.Has(keyspace.ShardDeadline{At: first, Shard: id}))
 		}
 	}
-	for id, slot := range db.removed {
+	for id, slot := range db.Removed {
 		if slot == 0 {
 			continue
 		}
-		bytes += removalBytes
-		if slot > s.slot || s.states[id] < Held {
+		bytes += keyspace.RemovalBytes
+		if slot > s.space.Slot || s.states[id] < Held {
 			require.Fail(t, "removed", "shard %d at slot %d", id, slot)
 		}
 	}
-	require.Equal(t, indexed, db.deadlines.Len())
-	require.Equal(t, []int{keys, expires}, []int{db.keys, db.expires})
+	require.Equal(t, indexed, db.Deadlines.Len())
+	require.Equal(t, []int{keys, expires}, []int{db.Keys, db.Expires})
 	return bytes, due
 }
 
@@ -131,14 +132,14 @@ func requireMigration(t *testing.T, s *Store) int64 {
 		if d := in.partial; d != nil {
 			require.True(t, in.awaited.has(in.shard))
 			sum := int64(0)
-			d.items.Ascend(func(it item) bool {
-				require.Equal(t, in.shard, shard.Of(it.key()))
-				sum += it.size()
-				require.Equal(t, it.expiry() != 0, d.deadlines.Has(it.deadline()))
+			d.Items.Ascend(func(it keyspace.Item) bool {
+				require.Equal(t, in.shard, shard.Of(it.Key()))
+				sum += it.Size()
+				require.Equal(t, it.Expiry() != 0, d.Deadlines.Has(it.Deadline()))
 				return true
 			})
-			require.Equal(t, sum, d.bytes)
-			require.Zero(t, d.earliest, "nothing of it expires yet")
+			require.Equal(t, sum, d.Bytes)
+			require.Zero(t, d.Earliest, "nothing of it expires yet")
 			bytes += sum
 		}
 	}
@@ -169,7 +170,7 @@ func requireMigration(t *testing.T, s *Store) int64 {
 		case leaves.has(id):
 			want = Leaving
 		}
-		if s.states[id] != want || want < Held && s.dbs[0].shards[id] != nil {
+		if s.states[id] != want || want < Held && s.space.DBs[0].Shards[id] != nil {
 			require.Equal(t, want, s.states[id], "shard %d", id)
 		}
 	}
@@ -201,9 +202,9 @@ func requireMigration(t *testing.T, s *Store) int64 {
 			if l.data == nil {
 				continue
 			}
-			require.NotZero(t, l.data.items.Len())
-			require.Nil(t, l.data.deadlines)
-			require.Equal(t, l.data.bytes, l.bytes)
+			require.NotZero(t, l.data.Items.Len())
+			require.Nil(t, l.data.Deadlines)
+			require.Equal(t, l.data.Bytes, l.bytes)
 			sum += l.bytes
 		}
 		require.Len(t, o.shards, o.moved.len())
@@ -245,11 +246,11 @@ func requireRestores(t *testing.T, s *Store) {
 	require.Equal(t, s.Memory(), back.Memory())
 	require.Equal(t, s.states, back.states)
 	require.Equal(t, s.Databases(), back.Databases())
-	for i, db := range &s.dbs {
-		require.True(t, db.removed == back.dbs[i].removed || *db.removed == *back.dbs[i].removed)
+	for i, db := range &s.space.DBs {
+		require.True(t, db.Removed == back.space.DBs[i].Removed || *db.Removed == *back.space.DBs[i].Removed)
 	}
-	require.Equal(t, []int64{s.bytes, s.sessionBytes, s.headBytes, int64(s.keys), int64(s.expires)},
-		[]int64{back.bytes, back.sessionBytes, back.headBytes, int64(back.keys), int64(back.expires)})
+	require.Equal(t, []int64{s.space.Bytes, s.sessionBytes, s.headBytes, int64(s.space.Keys), int64(s.space.Expires)},
+		[]int64{back.space.Bytes, back.sessionBytes, back.headBytes, int64(back.space.Keys), int64(back.space.Expires)})
 	for i, o := range s.outgoing {
 		require.Equal(t, []any{o.batch, o.final, o.sessionBytes}, []any{back.outgoing[i].batch, back.outgoing[i].final, back.outgoing[i].sessionBytes})
 		require.Len(t, back.outgoing[i].shards, len(o.shards))
@@ -383,9 +384,9 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	images := make([]*Image, 0, 1000)
 	for range 1000 {
 		s.Apply(nil, encoded)
-		s.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
-			if data != &it.flat()[0] {
-				data = &it.flat()[0]
+		s.space.DBs[0].Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
+			if data != &it.Flat()[0] {
+				data = &it.Flat()[0]
 				moved++
 			}
 			return true
@@ -394,8 +395,8 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	}
 	require.Less(t, moved, 40, "a value is not copied for every few bytes")
 	for i, image := range images {
-		image.dbs[0].shards.ascend(0, nil, func(_ shard.ID, it item) bool {
-			require.Len(t, it.value(), (i+1)*10)
+		image.view.Used()[0].Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
+			require.Len(t, it.Value(), (i+1)*10)
 			return true
 		})
 	}

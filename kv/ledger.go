@@ -9,6 +9,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/script"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -60,16 +62,16 @@ const (
 	entryKinds
 )
 
-// family tells scripts from libraries.
-type family uint8
+// programFamily tells scripts from libraries.
+type programFamily uint8
 
 const (
-	ofScripts family = iota
+	ofScripts programFamily = iota
 	ofLibraries
 	families
 )
 
-func (k entryKind) family() family {
+func (k entryKind) family() programFamily {
 	if k < libraryLoaded {
 		return ofScripts
 	}
@@ -247,12 +249,12 @@ func (s *Store) inheritPrograms() {
 }
 
 // share enters the changes that a client's command has made to p into the ledger.
-func (c *call) share(p *programs, changes ...ledgerEntry) {
-	if !c.s.SharesPrograms() {
+func share(c *command.Call, p *programs, changes ...ledgerEntry) {
+	if !storeOf(c).SharesPrograms() {
 		return
 	}
-	date := max(c.s.dateOf(c.s.now()), p.ledger.clock+1, inherited.date+1)
-	at, visited := stamp{min(date, maxStampDate), c.s.group}, 0
+	date := max(c.DateOf(storeOf(c).now()), p.ledger.clock+1, inherited.date+1)
+	at, visited := stamp{min(date, maxStampDate), storeOf(c).group}, 0
 	for _, e := range changes {
 		e.stamp = at
 		visited += p.ledger.add(e)
@@ -261,7 +263,7 @@ func (c *call) share(p *programs, changes ...ledgerEntry) {
 	if p.ledger.count[libraryLoaded] != p.libraries.Len() {
 		visited += p.installLibraries() // a dormant library may fit now
 	}
-	c.spend(workAgain * visited)
+	c.Spend(work.Again * visited)
 }
 
 func loadOf(l *script.Library) ledgerEntry {

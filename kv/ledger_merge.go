@@ -9,6 +9,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/internal/wire"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -27,7 +28,7 @@ const changeOverhead = 25
 const (
 	maxChangesBytes  = 512 << 10
 	maxChangesWeight = 40 << 20
-	mergeBudget      = maxChangesWeight + minBudget
+	mergeBudget      = maxChangesWeight + work.MinBudget
 )
 
 // maxStampDate keeps the arithmetic of stamps from overflowing.
@@ -125,11 +126,11 @@ func (s *Store) mergePrograms(dst, changes []byte) []byte {
 		return resp.AppendError(dst, "ERR malformed change of programs in the log: "+err.Error())
 	}
 	if libraries {
-		s.work += workAgain * int64(p.ledger.trim()+p.installLibraries())
+		s.work += work.Again * int64(p.ledger.trim()+p.installLibraries())
 	}
 	s.programs = p
 	s.unsaved++
-	s.noteEffect(p.ledger.number<<32 ^ uint64(total(p.weight)))
+	s.space.NoteEffect(p.ledger.number<<32 ^ uint64(total(p.weight)))
 	return resp.AppendSimple(dst, "OK")
 }
 
@@ -151,7 +152,7 @@ func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget *i
 	}
 	old := p.ledger.find(e.kind, e.name)
 	e.learned = old == nil || old.learned || !old.equals(&e)
-	s.work += workAgain * int64(p.ledger.add(e))
+	s.work += work.Again * int64(p.ledger.add(e))
 	switch e.kind {
 	case scriptLoaded:
 		p.addScript(compiled, loaded)
@@ -159,7 +160,7 @@ func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget *i
 			p.evictScript(loaded)
 		}
 	case scriptsFlushed:
-		s.work += workAgain * int64(p.scripts.Len())
+		s.work += work.Again * int64(p.scripts.Len())
 		p.ages.Clone().Ascend(func(k keptScript) bool {
 			if p.ledger.find(scriptLoaded, k.name) == nil {
 				p.removeScript(k)

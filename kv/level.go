@@ -18,7 +18,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		return
 	}
 	if s.logTime == 0 {
-		s.standaloneReplies = 1
+		s.settings.StandaloneReplies = 1
 	}
 	s.level = l
 	s.inheritPrograms()

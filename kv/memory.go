@@ -1,20 +1,21 @@
 package kv
 
-import "diskv/internal/resp"
+import (
+	"diskv/internal/resp"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
+)
 
 // sessionMemory is the memory of a session besides its record in an image.
 const sessionMemory = 120
-
-// OutOfMemory is the error reply to a growing command above the memory limit.
-const OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
 // and their replies, scripts, and a fixed cost for each. It depends on the state alone.
 // So it is the same on every member, and the same after a restore.
 func (s *Store) Memory() int64 {
-	return s.bytes + s.headBytes + total(s.programs.weight) +
-		(itemMemory-entryOverhead)*int64(s.keys+s.moving) +
-		deadlineMemory*int64(s.expires) +
+	return s.space.Bytes + s.headBytes + total(s.programs.weight) +
+		(family.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.moving) +
+		family.DeadlineMemory*int64(s.space.Expires) +
 		sessionMemory*int64(s.sessions.Len())
 }
 
@@ -33,27 +34,19 @@ func (s *Store) full(reserve int64) bool {
 // allows above its limit.
 func (s *Store) overfull() bool { return s.full(max(s.memoryLimit/scriptReserve, minScriptReserve)) }
 
-// limitGrowth ends a command that has grown the state from an earlier [Store.Memory] to
-// beyond the reserve.
-func (c *call) limitGrowth(before int64) {
-	if c.going() && c.s.Memory() > before && c.s.overfull() {
-		c.budget.abandon(OutOfMemory)
-	}
-}
-
 // countMoving counts the keys of arriving shards and of shards kept for other
 // groups.
 func (s *Store) countMoving() {
 	s.moving = 0
 	for i := range s.incoming {
 		if d := s.incoming[i].partial; d != nil {
-			s.moving += d.items.Len()
+			s.moving += d.Items.Len()
 		}
 	}
 	for _, o := range s.outgoing {
 		for i := range o.shards {
 			if d := o.shards[i].data; d != nil {
-				s.moving += d.items.Len()
+				s.moving += d.Items.Len()
 			}
 		}
 	}

@@ -311,7 +311,7 @@ const changesPerSlot = 1 << 20
 
 // migrationChanged records a change of the result of [Store.Migration].
 func (s *Store) migrationChanged() {
-	s.version = max(s.version+1, s.slot*changesPerSlot)
+	s.version = max(s.version+1, s.space.Slot*changesPerSlot)
 	s.headBytes = s.migrationHeadBytes()
 	s.countMoving()
 	s.inheritPrograms() // at the first config

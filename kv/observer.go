@@ -1,6 +1,10 @@
 package kv
 
-import "slices"
+import (
+	"slices"
+
+	"diskv/kv/internal/command"
+)
 
 // Observer receives the changes of a store while it applies its log. The server
 // uses one to notify clients that cache keys. An observer is no part of the
@@ -48,7 +52,7 @@ func (t *transaction) finalReads() (keys [][]byte) {
 		if c.write {
 			return keys
 		}
-		if c.spec.cacheable() {
+		if command.Cacheable(c.spec) {
 			keys = append(keys, c.spec.Keys(c.args)...)
 		}
 	}
@@ -62,6 +66,3 @@ func (s *Store) reportFinalReads(t *transaction) {
 		}
 	}
 }
-
-// cacheable reports whether a client may cache the reply until one of the keys changes.
-func (s *Spec) cacheable() bool { return s.Flags&(ReadOnly|queryOnly) == ReadOnly || s.RunsScript() }

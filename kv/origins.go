@@ -21,7 +21,7 @@ func (s *Store) ForgetOrigins() { s.origins = origin.Table{} }
 // such a command without a reply if it is not the origin's next one.
 func (s *Store) Apply(dst, command []byte) []byte {
 	if h, body, ok := origin.Cut(command); ok && s.has(release.Second) {
-		return s.origins.Apply(dst, s.slot, h, body, s.apply)
+		return s.origins.Apply(dst, s.space.Slot, h, body, s.apply)
 	}
 	return s.apply(dst, command)
 }
@@ -41,5 +41,5 @@ func (r *restorer) origin(in *wire.Reader) {
 	if !r.s.has(release.Second) {
 		in.Fail(errKind)
 	}
-	r.s.origins.Read(in, r.s.slot)
+	r.s.origins.Read(in, r.s.space.Slot)
 }

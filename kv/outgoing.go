@@ -9,6 +9,7 @@ import (
 	"github.com/google/btree"
 
 	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -32,15 +33,15 @@ type Outgoing struct {
 
 type leavingShard struct {
 	id    shard.ID
-	data  *shardData // nil: empty
-	bytes int64      // the same as in data
+	data  *keyspace.ShardData // nil: empty
+	bytes int64               // the same as in data
 }
 
 // add adds a shard. The caller must then call [Outgoing.sort].
-func (o *Outgoing) add(id shard.ID, d *shardData) {
+func (o *Outgoing) add(id shard.ID, d *keyspace.ShardData) {
 	l := leavingShard{id: id, data: d}
 	if d != nil {
-		l.bytes = d.bytes
+		l.bytes = d.Bytes
 	}
 	o.shards = append(o.shards, l)
 	o.moved.add(id)
@@ -115,7 +116,7 @@ func (s *Store) release(dst []byte, config uint64, to shard.GroupID) []byte {
 	}
 	if first, end := s.batches(config, to); first < end {
 		for _, o := range s.outgoing[first:end] {
-			s.bytes -= o.bytes + o.sessionBytes
+			s.space.Bytes -= o.bytes + o.sessionBytes
 		}
 		s.outgoing = append(slices.Clone(s.outgoing[:first]), s.outgoing[end:]...) // images share the slice
 		s.migrationChanged()
@@ -173,8 +174,8 @@ func (o *Outgoing) contains(p position) bool {
 	if o.shards[i].data == nil {
 		return false
 	}
-	it, ok := o.shards[i].data.items.Get(at(p.key))
-	return ok && (p.sent == 0 || p.sent < it.count())
+	it, ok := o.shards[i].data.Items.Get(keyspace.At(p.key))
+	return ok && (p.sent == 0 || p.sent < it.Count())
 }
 
 // write writes the entries from w's position on. It reports whether all of them
@@ -215,8 +216,8 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 		if w.at.kind == behindItem && w.at.shard == l.id {
 			after = w.at.key
 		}
-		l.data.items.AscendGreaterOrEqual(at(after), func(it item) bool {
-			if after == nil || w.at.sent > 0 || !bytes.Equal(after, it.key()) {
+		l.data.Items.AscendGreaterOrEqual(keyspace.At(after), func(it keyspace.Item) bool {
+			if after == nil || w.at.sent > 0 || !bytes.Equal(after, it.Key()) {
 				more = w.item(l.id, &it)
 			}
 			return more

@@ -6,6 +6,8 @@ import (
 
 	"diskv/internal/seq"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 )
 
 // Images and chunks carry a string in one part, and a collection in any number of parts:
@@ -18,20 +20,19 @@ import (
 //
 // The place is twice the number of entries in earlier parts, plus 1 if a part follows.
 const (
-	partBytes = 64 << 10                                 // of the entries, unless there is only one
-	maxEntry  = hardMaxValue - 1 - binary.MaxVarintLen64 // fits into a part
+	partBytes = 64 << 10 // of the entries, unless there is only one
 )
 
 // appendPart appends the part of an item that begins at an entry, with up to limit bytes of
 // entries. It returns the first entry of the next part, or 0 after the last part.
-func appendPart(dst []byte, it *item, first, limit int) (out []byte, next int) {
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.expiry()))
-	dst = wire.AppendBytes(append(dst, byte(it.kind())), it.key())
-	if it.kind() == TypeString {
-		n := it.valueLen()
-		return it.appendRange(slices.Grow(binary.LittleEndian.AppendUint32(dst, uint32(n)), n), 0, n), 0
+func appendPart(dst []byte, it *keyspace.Item, first, limit int) (out []byte, next int) {
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(it.Expiry()))
+	dst = wire.AppendBytes(append(dst, byte(it.Kind())), it.Key())
+	if it.Kind() == TypeString {
+		n := it.ValueLen()
+		return it.AppendRange(slices.Grow(binary.LittleEndian.AppendUint32(dst, uint32(n)), n), 0, n), 0
 	}
-	entries, start := it.entries(), len(dst)+4
+	entries, start := it.Entries(), len(dst)+4
 	dst = binary.AppendUvarint(append(dst, 0, 0, 0, 0, entries.Form), 2*uint64(first))
 	for i, e := range entries.Forward(first, entries.Len()) {
 		if limit -= e.Size(); limit < 0 && i > first {
@@ -58,7 +59,7 @@ type itemPart struct {
 
 // readPart is the inverse of appendPart.
 func readPart(in *wire.Reader) itemPart {
-	p := itemPart{expiry: in.Int64(), kind: Type(in.Uint8()), key: in.Bytes(MaxKey), value: in.Bytes(hardMaxValue)}
+	p := itemPart{expiry: in.Int64(), kind: Type(in.Uint8()), key: in.Bytes(MaxKey), value: in.Bytes(command.HardMaxValue)}
 	if in.Err() == nil && (p.expiry < 0 || p.kind.String() == "" || p.kind != TypeString && !p.decodeEntries()) {
 		in.Fail(errEntry)
 	}
@@ -80,23 +81,23 @@ func (p *itemPart) decodeEntries() (ok bool) {
 
 // receive adds a part to the shard, and returns the item so far and its growth in bytes. The
 // caller has checked the order of the parts, and indexes the deadline.
-func (d *shardData) receive(p *itemPart, changed uint64, now int64) (it item, grown int64) {
+func receive(d *keyspace.ShardData, p *itemPart, changed uint64, now int64) (it keyspace.Item, grown int64) {
 	if p.kind == TypeString {
-		it = newItem(p.kind, p.key, p.value, p.expiry)
+		it = keyspace.NewItem(p.kind, p.key, p.value, p.expiry)
 	} else {
 		entries := seq.Seq{Form: p.form}
 		if p.first > 0 {
-			before, _ := d.items.Max()
-			entries, p.kind, p.expiry, grown = before.entries(), before.kind(), before.expiry(), -before.size()
+			before, _ := d.Items.Max()
+			entries, p.kind, p.expiry, grown = before.Entries(), before.Kind(), before.Expiry(), -before.Size()
 		}
-		it = newCollection(p.kind, p.key, entries.Splice(p.first, p.first, p.entries...), p.expiry)
+		it = keyspace.NewCollection(p.kind, p.key, entries.Splice(p.first, p.first, p.entries...), p.expiry)
 	}
-	it = it.changedAt(changed)
-	it.touch(now)
-	if _, replaced := d.items.ReplaceOrInsert(it); replaced != (p.first > 0) {
+	it = it.ChangedAt(changed)
+	it.Touch(now)
+	if _, replaced := d.Items.ReplaceOrInsert(it); replaced != (p.first > 0) {
 		panic("kv: the parts of a shard are out of order")
 	}
-	grown += it.size()
-	d.bytes += grown
+	grown += it.Size()
+	d.Bytes += grown
 	return it, grown
 }

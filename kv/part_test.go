@@ -9,12 +9,14 @@ import (
 
 	"diskv/internal/seq"
 	"diskv/internal/wire"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
 )
 
 func twoParts() []byte {
-	entries := seq.Seq{Form: hashedForm}
-	it := newCollection(TypeHash, []byte("k"), entries.Splice(0, 0,
-		seq.Entry{Key: appendHashed(nil, []byte("a")), Value: []byte("1")}, seq.Entry{Key: appendHashed(nil, []byte("b"))}), 5)
+	entries := seq.Seq{Form: draft.HashedForm}
+	it := keyspace.NewCollection(TypeHash, []byte("k"), entries.Splice(0, 0,
+		seq.Entry{Key: draft.AppendHashed(nil, []byte("a")), Value: []byte("1")}, seq.Entry{Key: draft.AppendHashed(nil, []byte("b"))}), 5)
 	b, next := appendPart(nil, &it, 0, 1)
 	b, _ = appendPart(b, &it, next, 1)
 	return b
@@ -33,7 +35,7 @@ func FuzzPart(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := wire.NewReader(b)
 		if p := readPart(in); in.Err() == nil && p.kind != TypeString {
-			it := newCollection(p.kind, p.key, new(seq.Seq).Splice(0, 0, p.entries...), p.expiry)
+			it := keyspace.NewCollection(p.kind, p.key, new(seq.Seq).Splice(0, 0, p.entries...), p.expiry)
 			again, _ := appendPart(nil, &it, 0, len(b))
 			require.Equal(t, p.entries, readPart(wire.NewReader(again)).entries)
 		}

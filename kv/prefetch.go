@@ -4,13 +4,14 @@ import (
 	"encoding/binary"
 
 	"diskv/internal/origin"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
 // prefetch holds the buffers that [Store.Prefetch] reuses.
 type prefetch struct {
-	places []**shardData
-	shards []*shardData
+	places []**keyspace.ShardData
+	shards []*keyspace.ShardData
 	sum    int64 // keeps the compiler from removing the loads
 }
 
@@ -32,7 +33,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 	for _, c := range commands {
 		_, c, _ = origin.Cut(c)
 		if db, key, ok := likelyKey(c); ok {
-			a.places = append(a.places, &s.dbs[db].shards[shard.Of(key)])
+			a.places = append(a.places, &s.space.DBs[db].Shards[shard.Of(key)])
 		}
 	}
 	for _, place := range a.places {
@@ -42,21 +43,21 @@ func (s *Store) Prefetch(commands [][]byte) {
 	}
 	sum := int64(0)
 	for _, d := range a.shards {
-		sum += d.bytes
+		sum += d.Bytes
 	}
 	for _, d := range a.shards {
-		first, _ := d.items.Min()
-		if first != (item{}) {
+		first, _ := d.Items.Min()
+		if first != (keyspace.Item{}) {
 			sum++
 		}
 	}
-	compared := func(it item) bool {
-		sum += int64(it.kind())
+	compared := func(it keyspace.Item) bool {
+		sum += int64(it.Kind())
 		return true
 	}
 	for _, d := range a.shards {
-		if d.items.Len() <= smallShard {
-			d.items.Ascend(compared)
+		if d.Items.Len() <= smallShard {
+			d.Items.Ascend(compared)
 		}
 	}
 	a.sum = sum

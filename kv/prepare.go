@@ -7,6 +7,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -66,9 +68,9 @@ func (p *Prepared) WordsWithDatabase() [][]byte {
 // NeedsLeader reports whether a query depends on the memory of one process, like a cursor of SCAN.
 func (p *Prepared) NeedsLeader() bool {
 	if p.transaction != nil {
-		return !p.Write && slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec.Flags&keepsCursors != 0 })
+		return !p.Write && slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec.Flags&command.KeepsCursors != 0 })
 	}
-	return p.spec != nil && p.spec.Flags&keepsCursors != 0
+	return p.spec != nil && p.spec.Flags&command.KeepsCursors != 0
 }
 
 // Reads returns the keys that the command only reads. A client may cache the reply until
@@ -77,10 +79,10 @@ func (p *Prepared) NeedsLeader() bool {
 func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	loose = p.Command.Session.IsValid()
 	add := func(s *Spec, args [][]byte) {
-		if s.cacheable() {
+		if command.Cacheable(s) {
 			keys = append(keys, s.Keys(args)...)
-			_, patterns := s.optionKeys(args)
-			loose = loose || s.Flags&ranges != 0 || patterns
+			_, patterns := command.OptionKeys(s, args)
+			loose = loose || s.Flags&command.Ranges != 0 || patterns
 		}
 	}
 	if p.transaction != nil {
@@ -97,8 +99,8 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 // scripts or libraries, and whether it changes them. EVAL does neither.
 func (p *Prepared) Programs() (uses, changes bool) {
 	add := func(s *Spec) {
-		uses = uses || s.Flags&storedPrograms != 0
-		changes = changes || s.Flags&storedPrograms != 0 && s.IsWrite() && !s.RunsScript()
+		uses = uses || s.Flags&command.StoredPrograms != 0
+		changes = changes || s.Flags&command.StoredPrograms != 0 && s.IsWrite() && !s.RunsScript()
 	}
 	if p.transaction != nil {
 		for _, c := range p.transaction.commands {
@@ -138,7 +140,7 @@ func PrepareEncoded(command []byte) (p Prepared, ok bool) {
 }
 
 // Scratch is memory for one [Resolved.Prepare] at a time.
-type Scratch struct{ call call }
+type Scratch struct{ call command.Call }
 
 // Prepare is like the function [Prepare], for a resolved command of this package. db is
 // the selected database.
@@ -159,14 +161,14 @@ func (r Resolved) prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) {
 	case a.transaction != nil:
 	case a.spec.Name == databaseName:
 		return prepareIn(args)
-	case a.spec.run == nil:
+	case !command.Runs(a.spec):
 		p, refusal = prepareOnce(args, a.shard)
 		p.Command.DB = db
 		return p, refusal
 	case s != nil:
-		s.call = call{args: args, shard: a.shard, maxValue: hardMaxValue}
-		s.call.run(a.spec)
-		refusal, s.call = s.call.out, call{}
+		s.call = command.Call{Args: args, Shard: a.shard, MaxValue: command.HardMaxValue}
+		s.call.Run(a.spec)
+		refusal, s.call = s.call.Out, command.Call{}
 	}
 	if len(refusal) > 0 {
 		return Prepared{}, refusal
@@ -192,7 +194,7 @@ func prepareIn(args [][]byte) (Prepared, []byte) {
 	db, wrongIndex := ParseDatabase(args[1], MaxDatabases, false)
 	r, refusal := commands.Resolve(args[2:])
 	if refusal == "" && r.Spec.Name == databaseName {
-		refusal = errNestedDB
+		refusal = command.ErrNestedDB
 	}
 	if refusal = cmp.Or(wrongIndex, refusal); refusal != "" {
 		return Prepared{}, resp.AppendError(nil, refusal)
@@ -211,24 +213,24 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 	}
 	seq, ok := resp.ParseInt(args[3])
 	if !ok || seq <= 0 {
-		return refuse(errOnceSeq)
+		return refuse(command.ErrOnceSeq)
 	}
 	wrapped := args[4:]
 	if spec, ok := Lookup(wrapped[0]); ok && spec.Name == onceName {
-		return refuse(errNested)
+		return refuse(command.ErrNested)
 	} else if ok && spec.Name == databaseName {
-		return refuse(errNestedDB)
+		return refuse(command.ErrNestedDB)
 	}
 	p, refusal := Prepare(wrapped)
 	switch {
 	case refusal != nil:
 		return Prepared{}, refusal
 	case !p.Keyed && !p.Write:
-		return refuse(errOnceKeyless)
-	case p.Spec.Flags&queryOnly != 0:
-		return refuse(errOnceNotLogged)
+		return refuse(command.ErrOnceKeyless)
+	case p.Spec.Flags&command.QueryOnly != 0:
+		return refuse(command.ErrOnceNotLogged)
 	case p.Keyed && !p.Crossed && p.Shard != in:
-		return refuse(errCrossSlot)
+		return refuse(command.ErrCrossSlot)
 	}
 	p.Command.Session, p.Command.Seq = id, uint64(seq)
 	p.Write, p.FromMember = true, string(args[0]) == memberOnce
@@ -266,12 +268,12 @@ func (a *admission) level() release.Level {
 // take adds a key. The refusal is empty if the command may have this key.
 func (a *admission) take(key []byte) (refusal string) {
 	if len(key) > MaxKey {
-		return errKeyTooLarge
+		return command.ErrKeyTooLarge
 	}
 	id := shard.Of(key)
 	if a.keyed && id != a.shard {
-		if a.spec.Flags&ranges != 0 {
-			return errCrossSlot // keys have an order only within a shard
+		if a.spec.Flags&command.Ranges != 0 {
+			return command.ErrCrossSlot // keys have an order only within a shard
 		}
 		a.crossed = true
 	}
@@ -292,8 +294,8 @@ func admit(args [][]byte) (admission, string) {
 }
 
 func (r Resolved) admit() (admission, string) {
-	if len(r.Args) > maxArgs || !r.Spec.isTransaction() {
-		return r.Spec.admit(r.Args)
+	if len(r.Args) > command.MaxArgs || !command.IsTransaction(r.Spec) {
+		return admitKeys(r.Spec, r.Args)
 	}
 	a := admission{spec: r.Spec}
 	if refusal := admitTransaction(&a, r.Args); refusal != "" {
@@ -302,14 +304,14 @@ func (r Resolved) admit() (admission, string) {
 	return a, ""
 }
 
-// admit checks the keys of a command that is no transaction.
-func (s *Spec) admit(args [][]byte) (admission, string) {
-	if len(args) > maxArgs {
-		return admission{}, errBudget
+// admitKeys checks the keys of a command that is no transaction.
+func admitKeys(s *Spec, args [][]byte) (admission, string) {
+	if len(args) > command.MaxArgs {
+		return admission{}, work.ErrBudget
 	}
-	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: s.reply.values(args)}
-	a.mayGrow = a.write && s.Flags&runsScript != 0
-	for i := range s.keyPositions(args) {
+	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: command.Values(s, args)}
+	a.mayGrow = a.write && s.Flags&command.RunsScript != 0
+	for i := range command.KeyPositions(s, args) {
 		if refusal := a.take(args[i]); refusal != "" {
 			return admission{}, refusal
 		}

@@ -6,10 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
 )
 
 func TestLevelOfACommand(t *testing.T) {
-	later := Spec{Flags: Write | Fast | since(7<<8|3)}
+	later := Spec{Flags: Write | Fast | command.Since(7<<8|3)}
 	require.Equal(t, release.Level(7<<8|3), later.Level())
 	require.True(t, later.IsWrite())
 	require.Equal(t, []string{"write", "fast"}, later.Flags.Words())

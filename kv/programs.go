@@ -9,6 +9,9 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 )
 
 // programKind tells how a source came into the state. Images have these numbers.
@@ -31,9 +34,8 @@ const (
 	// has asked to keep them, so they must not crowd out keys.
 	evaluatedShare = 8
 
-	programOverhead = 5           // bytes of a program in an image, besides its source
-	workProgram     = 4 * workKey // to copy the paths of the trees for a change
-	programsDegree  = 4           // of the trees; it is low, because every change copies nodes
+	programOverhead = 5 // bytes of a program in an image, besides its source
+	programsDegree  = 4 // of the trees; it is low, because every change copies nodes
 )
 
 // programs holds the scripts and libraries of a group. The programs of a store never
@@ -84,18 +86,19 @@ func (p *programs) clone() *programs {
 
 // changePrograms lets edit change a clone of the programs. It keeps the clone unless
 // edit returns an error reply.
-func (c *call) changePrograms(edit func(*programs) error) bool {
-	if !c.spend(workProgram) {
+func changePrograms(c *command.Call, edit func(*programs) error) bool {
+	if !c.Spend(work.Program) {
 		return false
 	}
-	p := c.s.programs.clone()
+	p := storeOf(c).programs.clone()
 	if err := edit(p); err != nil {
-		c.fail(err.Error())
+		c.Fail(err.Error())
 		return false
 	}
-	c.s.note(change{programs: c.s.programs})
-	c.s.programs = p
-	c.s.noteEffect(uint64(total(p.weight)))
+	s, before := storeOf(c), storeOf(c).programs
+	s.space.Note(keyspace.Change{Undo: func() { s.programs = before }})
+	storeOf(c).programs = p
+	c.Space.NoteEffect(uint64(total(p.weight)))
 	return true
 }
 
@@ -109,7 +112,7 @@ func (p *programs) count(sign int64, kind programKind, source string, weight int
 
 // lowerName converts the name of a script or function for a look-up.
 func lowerName(name []byte) string {
-	lower := bytes.Clone(cut(name, script.MaxName+1))
+	lower := bytes.Clone(command.Cut(name, script.MaxName+1))
 	for i, b := range lower {
 		if b >= 'A' && b <= 'Z' {
 			lower[i] += 'a' - 'A'

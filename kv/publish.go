@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 // Publication is a message for the subscribers of a channel.
@@ -33,12 +35,6 @@ const (
 	FullAudience = ChannelAudience | ShardAudience
 )
 
-// MayPublish reports whether the reply to the command can depend on [Command.Audience].
-func (s *Spec) MayPublish() bool { return s.Flags&(runsScript|PubSub) != 0 || s.isTransaction() }
-
-// workPublish is the work of a publication beside its bytes.
-const workPublish = 256
-
 // Listen sets the receiver of all further publications, which may keep them. It gets them
 // after the success of their command. It is no part of the state.
 func (s *Store) Listen(listener func(Publication)) { s.listener = listener }
@@ -46,24 +42,24 @@ func (s *Store) Listen(listener func(Publication)) { s.listener = listener }
 // publish implements PUBLISH and SPUBLISH channel message in transactions and scripts.
 // Subscribers are no part of the state. So the reply is 1 if the logged command says that the
 // group may have any, and otherwise 0. Some libraries stop publishing at 0.
-func publish(c *call) {
-	channel, payload, scope, audience := c.args[1], c.args[2], ToCluster, ChannelAudience
+func publish(c *command.Call) {
+	channel, payload, scope, audience := c.Args[1], c.Args[2], ToCluster, ChannelAudience
 	if len(channel) > MaxKey {
-		c.fail("ERR channel exceeds maximum allowed size (65536 bytes)")
+		c.Fail("ERR channel exceeds maximum allowed size (65536 bytes)")
 		return
 	}
-	if !c.fits(len(payload)) || c.checking() {
+	if !c.Fits(len(payload)) || c.Checking() {
 		return
 	}
-	if c.spec.FirstKey != 0 {
+	if c.Spec.FirstKey != 0 {
 		scope, audience = ToShard, ShardAudience
 	}
-	if c.spend(workPublish+len(channel)+len(payload)) && c.s.listener != nil {
-		c.s.published = append(c.s.published, Publication{scope, bytes.Clone(channel), bytes.Clone(payload)})
+	if c.Spend(work.Publish+len(channel)+len(payload)) && storeOf(c).listener != nil {
+		storeOf(c).published = append(storeOf(c).published, Publication{scope, bytes.Clone(channel), bytes.Clone(payload)})
 	}
 	var receivers int64
-	if c.s.decoded.Audience&audience != 0 {
+	if storeOf(c).decoded.Audience&audience != 0 {
 		receivers = 1
 	}
-	c.out = resp.AppendInt(c.out, receivers)
+	c.Out = resp.AppendInt(c.Out, receivers)
 }

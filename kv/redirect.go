@@ -123,7 +123,7 @@ func (s *Store) comeFrom(awaited *shardSet, src *Source) {
 // dropPartial drops the received keys of an incomplete shard.
 func (s *Store) dropPartial(in *incoming) {
 	if in.partial != nil {
-		s.bytes -= in.partial.bytes
+		s.space.Bytes -= in.partial.Bytes
 		in.partial = nil
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/kv/internal/command"
 )
 
 // A command counts with its largest possible reply, even inside another command.
@@ -18,7 +20,7 @@ func TestValuesInAReply(t *testing.T) {
 		"GETDEL k":                 1,
 		"GET k":                    1,
 		"MGET k k k":               3,
-		"KEYS *":                   maxArgs,
+		"KEYS *":                   command.MaxArgs,
 		once + "INCR k":            0,
 		once + "SET k v GET":       1,
 		"DISKV.EXEC k 0 3 SET k v": 0,

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/record"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -21,7 +22,7 @@ var ErrRecord = errors.New("invalid image record")
 // record after the next call.
 func Restore(next func() ([]byte, error)) (*Store, error) {
 	r := restorer{s: New()}
-	r.db = &r.s.dbs[0]
+	r.db = &r.s.space.DBs[0]
 	if err := record.Each(next, ErrRecord, r.record); err != nil {
 		return nil, fmt.Errorf("restore: %w", err)
 	}
@@ -38,18 +39,18 @@ var (
 // restorer builds a store from records.
 type restorer struct {
 	s        *Store
-	db       *database // of the next keys and removals
+	db       *keyspace.Database // of the next keys and removals
 	section  int
 	items    int // in all sections
 	sessions int
 
-	current   *shardData // shard of the last item; nil at the start of a section
-	shard     shard.ID   // of current
-	lastItem  item
-	nextEntry int        // of lastItem, if a part follows
-	deadlines []deadline // of current
-	lastID    SessionID  // zero at the start of a section
-	removals  int        // the number after the shard of the last removal
+	current   *keyspace.ShardData // shard of the last item; nil at the start of a section
+	shard     shard.ID            // of current
+	lastItem  keyspace.Item
+	nextEntry int                 // of lastItem, if a part follows
+	deadlines []keyspace.Deadline // of current
+	lastID    SessionID           // zero at the start of a section
+	removals  int                 // the number after the shard of the last removal
 }
 
 func (r *restorer) record(b []byte) error {
@@ -72,7 +73,7 @@ func (r *restorer) record(b []byte) error {
 	switch kind {
 	case recordState:
 		state := readState(in, count)
-		r.s.slot, r.s.logTime, r.s.sessionOffset, r.s.level = state.slot, state.logTime, state.sessionOffset, state.level
+		r.s.space.Slot, r.s.logTime, r.s.sessionOffset, r.s.level = state.slot, state.logTime, state.sessionOffset, state.level
 	case recordPrograms:
 		for range count {
 			if err := r.program(in); err != nil {
@@ -167,16 +168,16 @@ func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 // database reads the record that precedes the keys and removals of a database.
 func (r *restorer) database(in *wire.Reader) {
 	number, swapped := in.Uint8(), in.Uint64()
-	first := r.db.number == 0 && r.db.swapped == 0 && r.items == 0 && r.removals == 0
+	first := r.db.Number == 0 && r.db.Swapped == 0 && r.items == 0 && r.removals == 0
 	switch {
 	case in.Err() != nil:
-	case number >= MaxDatabases || swapped > r.s.slot || number == 0 && swapped == 0:
+	case number >= MaxDatabases || swapped > r.s.space.Slot || number == 0 && swapped == 0:
 		in.Fail(errEntry)
-	case number <= r.db.number && !first:
+	case number <= r.db.Number && !first:
 		in.Fail(errOrder)
 	default:
-		r.db, r.removals = &r.s.dbs[number], 0
-		r.db.swapped = swapped
+		r.db, r.removals = &r.s.space.DBs[number], 0
+		r.db.Swapped = swapped
 	}
 }
 
@@ -206,7 +207,7 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 	case recordUsers:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.users.Version == 0
 	case recordSettings:
-		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.groupSettings == initialSettings() && total(r.s.programs.bytes) == 0
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.settings == initialSettings() && total(r.s.programs.bytes) == 0
 	case recordPrograms, recordLedger:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
 	case recordChanges:
@@ -245,7 +246,7 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 func (r *restorer) item(in *wire.Reader) bool {
 	changed := in.Uint64()
 	e := readPart(in)
-	if in.Err() == nil && changed > r.s.slot {
+	if in.Err() == nil && changed > r.s.space.Slot {
 		in.Fail(errEntry)
 	}
 	if in.Err() != nil {
@@ -253,7 +254,7 @@ func (r *restorer) item(in *wire.Reader) bool {
 	}
 	id := shard.Of(e.key)
 	switch {
-	case e.first != r.nextEntry || e.first > 0 && !bytes.Equal(e.key, r.lastItem.key()):
+	case e.first != r.nextEntry || e.first > 0 && !bytes.Equal(e.key, r.lastItem.Key()):
 		in.Fail(errOrder)
 		return false
 	case e.first > 0:
@@ -265,18 +266,18 @@ func (r *restorer) item(in *wire.Reader) bool {
 			return false
 		}
 		r.current, r.shard = d, id
-	case id < r.shard || bytes.Compare(r.lastItem.key(), e.key) >= 0:
+	case id < r.shard || bytes.Compare(r.lastItem.Key(), e.key) >= 0:
 		in.Fail(errOrder)
 		return false
 	}
-	it, grown := r.current.receive(&e, changed, r.s.now())
-	r.s.bytes += grown
+	it, grown := receive(r.current, &e, changed, r.s.now())
+	r.s.space.Bytes += grown
 	if r.lastItem, r.nextEntry = it, e.next; e.next > 0 {
 		return true
 	}
 	r.items++
 	if e.expiry != 0 && r.section != sectionKept {
-		r.deadlines = append(r.deadlines, it.deadline())
+		r.deadlines = append(r.deadlines, it.Deadline())
 	}
 	return true
 }
@@ -285,7 +286,7 @@ func (r *restorer) item(in *wire.Reader) bool {
 // error.
 func (r *restorer) removal(in *wire.Reader) bool {
 	id, slot := shard.ID(in.Uint16()), in.Uint64()
-	if in.Err() == nil && (id >= shard.Count || slot == 0 || slot > r.s.slot) {
+	if in.Err() == nil && (id >= shard.Count || slot == 0 || slot > r.s.space.Slot) {
 		in.Fail(errEntry)
 	}
 	if in.Err() == nil && r.removals > int(id) {
@@ -295,7 +296,7 @@ func (r *restorer) removal(in *wire.Reader) bool {
 		return false
 	}
 	r.removals = int(id) + 1
-	r.s.setRemoved(r.db, id, slot)
+	r.s.space.SetRemoved(r.db, id, slot)
 	return true
 }
 
@@ -305,13 +306,13 @@ func (r *restorer) finishShard() {
 	if r.current == nil {
 		return
 	}
-	slices.SortFunc(r.deadlines, compareDeadlines)
+	slices.SortFunc(r.deadlines, keyspace.CompareDeadlines)
 	for _, at := range r.deadlines {
-		r.current.deadlines.ReplaceOrInsert(at)
+		r.current.Deadlines.ReplaceOrInsert(at)
 	}
 	if r.section == sectionKeys {
-		r.s.count(r.db, r.current.items.Len(), len(r.deadlines))
-		r.db.index(r.shard, r.current)
+		r.s.space.Count(r.db, r.current.Items.Len(), len(r.deadlines))
+		r.db.Index(r.shard, r.current)
 	}
 	clear(r.deadlines)
 	r.deadlines, r.current = r.deadlines[:0], nil
@@ -347,7 +348,7 @@ func (r *restorer) session(in *wire.Reader) bool {
 		o := r.s.outgoing[len(r.s.outgoing)-1]
 		o.sessions.ReplaceOrInsert(e)
 		o.sessionBytes += e.size()
-		r.s.bytes += e.size()
+		r.s.space.Bytes += e.size()
 		return true
 	}
 	r.s.remember(e)
@@ -362,6 +363,6 @@ func (r *restorer) finish() (*Store, error) {
 	if err := r.finishMigration(); err != nil {
 		return nil, fmt.Errorf("restore: %w: %w", ErrRecord, err)
 	}
-	r.s.due = r.s.nextDue()
+	r.s.space.Due = r.s.nextDue()
 	return r.s, nil
 }

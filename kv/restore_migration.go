@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"diskv/internal/wire"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
@@ -22,7 +23,7 @@ func (r *restorer) group(in *wire.Reader) {
 	s := r.s
 	s.group, s.incarnation, s.detached = shard.GroupID(in.Uint64()), in.Uint16(), in.Bool()
 	encoded := in.Bytes(maxEncodedConfig)
-	if in.Err() == nil && (s.group == 0 || r.db.number != 0 || r.db.swapped != 0) {
+	if in.Err() == nil && (s.group == 0 || r.db.Number != 0 || r.db.Swapped != 0) {
 		in.Fail(errEntry)
 	}
 	clear(s.states[:]) // Elsewhere
@@ -165,7 +166,7 @@ func readShards(in *wire.Reader, count uint32) shardSet {
 
 // place returns the data of a shard to which the items of the present section
 // belong.
-func (r *restorer) place(id shard.ID) (*shardData, error) {
+func (r *restorer) place(id shard.ID) (*keyspace.ShardData, error) {
 	switch r.section {
 	case sectionIncoming:
 		in := &r.s.incoming[len(r.s.incoming)-1]
@@ -173,7 +174,7 @@ func (r *restorer) place(id shard.ID) (*shardData, error) {
 			return nil, errPartial
 		}
 		if in.partial == nil {
-			in.partial, in.shard = r.s.newShard(), id
+			in.partial, in.shard = r.s.space.NewShard(), id
 		}
 		return in.partial, nil
 	case sectionKept:
@@ -185,22 +186,22 @@ func (r *restorer) place(id shard.ID) (*shardData, error) {
 			return nil, errShards
 		}
 		if o.shards[i].data == nil {
-			o.shards[i].data = r.s.newShard()
+			o.shards[i].data = r.s.space.NewShard()
 		}
 		return o.shards[i].data, nil
 	}
-	return r.s.mutable(r.db, id), nil
+	return r.s.space.Mutable(r.db, id), nil
 }
 
 // finishMigration checks and completes the migration state after the last
 // record.
 func (r *restorer) finishMigration() error {
 	s := r.s
-	for id, d := range &s.dbs[0].shards {
+	for id, d := range &s.space.DBs[0].Shards {
 		if d != nil && s.states[id] < Held {
 			return fmt.Errorf("%w: shard %d has keys and is %s", errShards, id, s.states[id])
 		}
-		if s.dbs[0].removed[id] != 0 && s.states[id] < Held {
+		if s.space.DBs[0].Removed[id] != 0 && s.states[id] < Held {
 			return fmt.Errorf("%w: shard %d has lost keys and is %s", errShards, id, s.states[id])
 		}
 	}
@@ -216,7 +217,7 @@ func (r *restorer) finishMigration() error {
 			}
 			continue
 		}
-		if last, _ := in.partial.items.Max(); !bytes.Equal(last.key(), at.key) || at.sent > 0 && at.sent != last.count() {
+		if last, _ := in.partial.Items.Max(); !bytes.Equal(last.Key(), at.key) || at.sent > 0 && at.sent != last.Count() {
 			return errPartial
 		}
 	}
@@ -227,8 +228,8 @@ func (r *restorer) finishMigration() error {
 		for i := range o.shards {
 			l := &o.shards[i]
 			if l.data != nil {
-				l.bytes = l.data.bytes
-				l.data.deadlines = nil
+				l.bytes = l.data.Bytes
+				l.data.Deadlines = nil
 				o.bytes += l.bytes
 			}
 		}

@@ -3,12 +3,13 @@ package kv
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"diskv/internal/resp"
 	"diskv/internal/script"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -63,56 +64,45 @@ func (s *Store) TakeMessages() (messages []ScriptMessage) {
 }
 
 // runProgram runs a script or function with the keys and arguments of the call.
-func (c *call) runProgram(flags script.Flags, run func(*script.Engine, script.Run) ([]byte, error)) {
-	_, last, _ := c.spec.keyRange(c.args)
-	keys, args := c.args[3:last+1], c.args[last+1:]
+func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, script.Run) ([]byte, error)) {
+	_, last, _ := command.KeyRange(c.Spec, c.Args)
+	keys, args := c.Args[3:last+1], c.Args[last+1:]
 	h := &scriptHost{
-		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.shard,
-		full: c.s.full(0), overfull: c.s.overfull(),
+		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.Shard,
+		full: c.Env.Full(0), overfull: c.Env.Overfull(),
 	}
-	h.inner.inScript = true
+	h.inner.InScript = true
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
-	case flags&script.NoCluster != 0 && c.s.group != 0:
-		c.fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
-	case writes && !c.spec.IsWrite():
-		c.fail("ERR Can not execute a script with write flag using *_ro command.")
-	case writes && c.fewReplicas:
-		c.fail(errNoReplicas)
+	case flags&script.NoCluster != 0 && c.Env.Sharded():
+		c.Fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+	case writes && !c.Spec.IsWrite():
+		c.Fail("ERR Can not execute a script with write flag using *_ro command.")
+	case writes && c.FewReplicas:
+		c.Fail(errNoReplicas)
 	case writes && h.full && flags&script.AllowOOM == 0:
-		c.fail(OutOfMemory)
+		c.Fail(OutOfMemory)
 	default:
-		out, err := run(c.s.scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.chance().Int32(), Budget: &c.budget.left})
-		h.inner.use(c.db)
-		if size := len(out) - len(c.out); err == nil && size > c.maxValue+replySlack {
+		out, err := run(storeOf(c).scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: &c.Budget.Left})
+		h.inner.Use(c.DB)
+		if size := len(out) - len(c.Out); err == nil && size > c.MaxValue+replySlack {
 			err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
 		}
 		if err != nil {
-			c.budget.abandon(cmp.Or(c.budget.refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
+			c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
 			return
 		}
-		if !failedAt(out, len(c.out)) {
+		if !failedAt(out, len(c.Out)) {
 			h.countCaught()
 		}
-		c.out = out
+		c.Out = out
 	}
-}
-
-// chance returns a new source of random numbers. For a logged command it follows from
-// the log alone.
-func (c *call) chance() *rand.Rand {
-	draws := &c.s.drawn
-	if c.logged {
-		draws = &c.s.drawnInBatch
-	}
-	*draws++
-	return rand.New(rand.NewPCG(uint64(c.now)^c.s.slot<<32, *draws))
 }
 
 // scriptHost executes the commands of one script. They share its time, its budget and
 // its journal.
 type scriptHost struct {
-	outer *call
-	inner call // has its own selected database
+	outer *command.Call
+	inner command.Call // has its own selected database
 	flags script.Flags
 
 	// The memory at the start decides, so that a script does not stop halfway.
@@ -127,11 +117,11 @@ type scriptHost struct {
 
 // Execute implements [script.Host].
 func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
-	work := workCommand
+	cost := work.Command
 	for _, arg := range args {
-		work += workArg + workHash*min(len(arg), MaxKey) // it may be a key to hash
+		cost += work.Arg + work.Hash*min(len(arg), MaxKey) // it may be a key to hash
 	}
-	if !h.outer.spend(work) {
+	if !h.outer.Spend(cost) {
 		return dst
 	}
 	a, refusal := h.admit(args)
@@ -141,30 +131,30 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		h.noteError(out, len(dst))
 		return out
 	}
-	if trace := h.outer.s.scripting.trace; trace != nil {
-		h.outer.s.scripting.logged = h.outer.logged
-		trace(h.inner.db.number, args)
+	if trace := storeOf(h.outer).scripting.trace; trace != nil {
+		storeOf(h.outer).scripting.logged = h.outer.Logged
+		trace(h.inner.DB.Number, args)
 	}
 	h.wrote = h.wrote || a.write
-	if o := h.outer.s.observer; o != nil && a.spec.Flags&ReadOnly != 0 {
+	if o := storeOf(h.outer).observer; o != nil && a.spec.Flags&ReadOnly != 0 {
 		h.reportRead(o, a.spec.Keys(args))
 	}
-	h.inner.args, h.inner.out, h.inner.shard, h.inner.crossed = args, dst, a.shard, a.crossed
-	h.inner.run(a.spec)
-	h.inner.countInner(a.spec, len(dst))
-	h.noteError(h.inner.out, len(dst))
-	h.outer.open = h.inner.open
-	if shape := a.spec.shape(args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.spend(2*workReply*len(h.inner.out)) {
-		h.inner.out, _ = resp.Reshape(h.inner.out[:len(dst)], slices.Clone(h.inner.out[len(dst):]), shape)
+	h.inner.Args, h.inner.Out, h.inner.Shard, h.inner.Crossed = args, dst, a.shard, a.crossed
+	h.inner.Run(a.spec)
+	countInner(&h.inner, a.spec, len(dst))
+	h.noteError(h.inner.Out, len(dst))
+	h.outer.Open = h.inner.Open
+	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.Spend(2*work.Reply*len(h.inner.Out)) {
+		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
-	return h.inner.out
+	return h.inner.Out
 }
 
 // reportRead reports the keys of a read. As in Redis, the first read also counts for all
 // declared keys.
 func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
 	if !h.read {
-		h.read, keys = true, append(keys, h.outer.spec.Keys(h.outer.args)...)
+		h.read, keys = true, append(keys, h.outer.Spec.Keys(h.outer.Args)...)
 	}
 	for _, key := range keys {
 		o.Read(key)
@@ -173,32 +163,32 @@ func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
 
 // admit checks a command of the script.
 func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
-	s := h.outer.s
+	s := storeOf(h.outer)
 	spec, ok := s.scripting.commands.Find(args)
 	switch {
 	case !ok || !h.knows(spec):
 		return a, "ERR Unknown Redis command called from script"
-	case !spec.fits(len(args)):
+	case !command.Fits(spec, len(args)):
 		return a, "ERR Wrong number of args calling Redis command from script"
-	case spec.run == nil || spec.Flags&(NoScript|NoMulti) != 0:
+	case !command.Runs(spec) || spec.Flags&(NoScript|NoMulti) != 0:
 		return a, "ERR This Redis command is not allowed from script"
 	}
 	if refusal = h.permit(spec, args); refusal != "" {
 		return a, refusal
 	}
-	switch a, refusal = spec.admit(args); {
+	switch a, refusal = admitKeys(spec, args); {
 	case refusal != "":
-	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.spec.IsWrite()):
+	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
-	case h.outer.fewReplicas && spec.needsReplicas():
+	case h.outer.FewReplicas && command.NeedsReplicas(spec):
 		refusal = errNoReplicas
 	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
 		refusal = OutOfMemory
-	case spec.hasBlockOption(args):
+	case command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case !a.keyed || s.group == 0:
 	case a.crossed:
-		refusal = errCrossSlot
+		refusal = command.ErrCrossSlot
 	case !s.states[a.shard].Serves():
 		refusal = "ERR Script attempted to access a non local key in a cluster node"
 	case h.keyed && a.shard != h.shard && h.flags&(script.Undeclared|script.AllowCrossSlotKeys) == 0:
@@ -210,11 +200,11 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 }
 
 // knows hides commands above the feature level of the slot. Other members may lack them.
-func (h *scriptHost) knows(spec *Spec) bool { return h.outer.s.has(spec.Level()) }
+func (h *scriptHost) knows(spec *Spec) bool { return storeOf(h.outer).has(spec.Level()) }
 
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {
-	if s := &h.outer.s.scripting; len(s.messages) < maxMessages {
+	if s := &storeOf(h.outer).scripting; len(s.messages) < maxMessages {
 		s.messages = append(s.messages, ScriptMessage{level, text})
 	}
 }
@@ -222,27 +212,27 @@ func (h *scriptHost) Log(level int, text string) {
 // scriptCommands are the commands that scripts can name. Outside scripts the server
 // answers the additional ones itself.
 var scriptCommands = commands.With(
-	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{{Name: "protocol", Arity: 3, Flags: Admin, run: debugProtocol}}},
-	&Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection, run: ping},
-	&Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection, run: ping},
-	&Spec{Name: "time", Arity: 1, Flags: Fast, run: logDate},
+	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{command.WithRun(Spec{Name: "protocol", Arity: 3, Flags: Admin}, debugProtocol)}},
+	command.WithRun(Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection}, ping),
+	command.WithRun(Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection}, ping),
+	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast}, logDate),
 )
 
 // ping implements PING [message] and ECHO message.
-func ping(c *call) {
-	switch len(c.args) {
+func ping(c *command.Call) {
+	switch len(c.Args) {
 	case 1:
-		c.out = resp.AppendSimple(c.out, "PONG")
+		c.Out = resp.AppendSimple(c.Out, "PONG")
 	case 2:
-		c.bytes(c.args[1])
+		c.Bytes(c.Args[1])
 	default:
-		c.fail(wrongArguments(c.spec.Name))
+		c.Fail(command.WrongArguments(c.Spec.Name))
 	}
 }
 
 // logDate implements TIME with the time of the command, in whole ms.
-func logDate(c *call) {
-	date := c.s.dateOf(c.now)
-	c.out = resp.AppendArray(c.out, 2)
-	c.texts(strconv.FormatInt(date/1000, 10), strconv.FormatInt(date%1000*1000, 10))
+func logDate(c *command.Call) {
+	date := c.DateOf(c.Now)
+	c.Out = resp.AppendArray(c.Out, 2)
+	c.Texts(strconv.FormatInt(date/1000, 10), strconv.FormatInt(date%1000*1000, 10))
 }

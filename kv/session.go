@@ -8,6 +8,9 @@ import (
 	"github.com/google/btree"
 
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -60,7 +63,7 @@ type session struct {
 
 func sessionLess(a, b session) bool { return a.id.Compare(b.id) < 0 }
 
-func newSessions() *btree.BTreeG[session] { return btree.NewG(degree, sessionLess) }
+func newSessions() *btree.BTreeG[session] { return btree.NewG(keyspace.Degree, sessionLess) }
 
 // size returns the size of the session in the records of an image.
 func (e *session) size() int64 { return int64(len(e.reply)+len(e.owner)) + sessionOverhead }
@@ -76,7 +79,7 @@ func (e *session) size() int64 { return int64(len(e.reply)+len(e.owner)) + sessi
 //  4. A new operation is executed. The group remembers it only if no check
 //     refused it, or if a member's session got a refusal that depends on the state.
 func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string) []byte {
-	s.work += workKey
+	s.work += work.Key
 	now := s.sessionNow()
 	if cmd.Session.expired(now) {
 		return resp.AppendError(dst, fmt.Sprintf("%s session %s is older than %s: start a new session",
@@ -98,7 +101,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 		return resp.AppendError(dst, fmt.Sprintf("%s operation %d of session %s was executed; its reply was not kept",
 			CodeReplyNotKept, cmd.Seq, cmd.Session))
 	case known && cmd.Seq == last.seq:
-		s.work += workReply * int64(len(last.reply))
+		s.work += work.Reply * int64(len(last.reply))
 		return append(dst, last.reply...)
 	case known && int64(cmd.Session.birth) <= s.closed:
 		return resp.AppendError(dst, fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeSessionExpired, cmd.Session))
@@ -131,5 +134,5 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 
 // mayPop reports whether the command may hand out data that nobody can read again.
 func (a *admission) mayPop() bool {
-	return a.transaction != nil || a.spec.Flags&(Blocking|runsScript) != 0 || strings.Contains(a.spec.KeyUse, "access delete")
+	return a.transaction != nil || a.spec.Flags&(Blocking|command.RunsScript) != 0 || strings.Contains(a.spec.KeyUse, "access delete")
 }

@@ -7,6 +7,8 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 // Owner tells to whom the session of a command belongs. The first operation with an owner
@@ -75,9 +77,9 @@ func (s *Store) mustRemember(cmd *Command, spec *Spec, reply []byte) bool {
 	case cmd.Owner == OwnedByMembers && len(reply) <= smallReply:
 		return true
 	}
-	u := s.userOf(cmd)
+	u := userAmong(s.users, cmd)
 	return u.Unrestricted() || changesFunctions(spec) || slices.ContainsFunc(writeCommands, func(w writeCommand) bool {
-		s.work += workRule
+		s.work += work.Rule
 		return s.has(w.level) && u.MayWriteWith(&w.Command, w.keyed)
 	})
 }
@@ -97,7 +99,7 @@ type writeCommand struct {
 var writeCommands = func() (all []writeCommand) {
 	add := func(c acl.Command, s *Spec) {
 		c.Categories = s.Categories()
-		if s.run != nil && slices.Contains(c.Categories, "@write") && !changesFunctions(s) {
+		if command.Runs(s) && slices.Contains(c.Categories, "@write") && !changesFunctions(s) {
 			all = append(all, writeCommand{c, s.FirstKey > 0, s.Level()})
 		}
 	}

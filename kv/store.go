@@ -9,9 +9,11 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/origin"
-	"diskv/internal/piece"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -56,31 +58,24 @@ const nanosPerMilli = 1_000_000
 //     changed, or its database in swapped. If the key is absent, its shard has a later
 //     slot in removed.
 type Store struct {
-	dbs      [MaxDatabases]database
+	space keyspace.Space
+
 	sessions *btree.BTreeG[session]
 	idle     *btree.BTreeG[idleSession] // the sessions in the order of eviction, without the mark
 	mark     SessionID                  // takes the place of the forgotten sessions; zero: none
 	closed   int64                      // ms: sessions born up to then take no new operation
-	keys     int                        // in all databases
-	expires  int                        // keys with an expiry
 
 	programs *programs
 	users    *acl.Users
 	origins  origin.Table
-	groupSettings
-
-	generation uint64 // increases with every image
-	empty      empty
+	settings command.Settings
 
 	level   release.Level
-	slot    uint64
 	logTime int64 // ns
-	due     int64 // ms: nothing expires before it
 
 	wallOffset    int64 // ms: wall time minus log time, of the last batch
 	sessionOffset int64 // ms: session time minus log time
 
-	bytes        int64
 	sessionBytes int64
 	replyBytes   int64 // total size of the replies that count toward MaxReplies
 	memoryLimit  int64 // of the present batch; 0: none
@@ -115,18 +110,16 @@ type Store struct {
 	listener  func(Publication)
 	published []Publication // by the present command
 
-	effects      uint64  // digest of the changes of the batch
 	cursors      cursors // of SCAN
 	drawn        uint64  // sources of random numbers for queries so far
 	drawnInBatch uint64  // the same for the commands of this batch
 	scripting    scripting
 
 	// Scratch memory, so that a command allocates only the data that it stores.
-	work     int64    // of all commands so far
-	budget   budget   // of the present command
-	journal  []change // of the present command
+	work     int64       // of all commands so far
+	budget   work.Budget // of the present command
 	decoded  Command
-	call     call
+	call     command.Call
 	prefetch prefetch
 }
 
@@ -137,16 +130,12 @@ func New() *Store {
 		level:     release.First,
 		sessions:  newSessions(),
 		idle:      newIdle(),
-		due:       math.MaxInt64,
 		programs:  newPrograms(),
 		users:     acl.New(),
 		scripting: scripting{commands: scriptCommands},
-		empty:     newEmpty(),
+		space:     keyspace.NewSpace(),
 	}
-	s.groupSettings = initialSettings()
-	for i := range s.dbs {
-		s.dbs[i] = database{content: noContent, removed: noRemovals, probe: new(piece.Probe), number: uint8(i)}
-	}
+	s.settings = initialSettings()
 	for id := range s.states {
 		s.states[id] = Served
 	}
@@ -157,7 +146,7 @@ func New() *Store {
 // commands execute. If it is before the time of the last batch, the last time
 // counts. Begin also removes some expired keys and sessions.
 func (s *Store) Begin(slot uint64, logTime int64) {
-	s.slot, s.effects, s.drawnInBatch = slot, 0, 0
+	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
 	s.logTime = max(s.logTime, logTime)
 	s.reap(reapPerBatch)
 }
@@ -168,25 +157,25 @@ func (s *Store) now() int64 { return s.logTime / nanosPerMilli }
 // reap removes up to n expired sessions and keys.
 func (s *Store) reap(n int) {
 	now, sessionNow := s.now(), s.sessionNow()
-	if now < s.due {
+	if now < s.space.Due {
 		return
 	}
 	s.reaping = true
 	for ; n > 0; n-- {
-		s.work += workKey
+		s.work += work.Key
 		if oldest, ok := s.sessions.Min(); ok && oldest.id.expired(sessionNow) {
 			s.forget(oldest.id)
 			continue
 		}
-		db, next := s.firstDeadline()
-		if db == nil || next.at > now {
+		db, next := s.space.FirstDeadline()
+		if db == nil || next.At > now {
 			break
 		}
-		first, _ := db.shards[next.shard].deadlines.Min()
-		s.remove(db, next.shard, first.item.key())
-		s.notify(db, expiredEvents, "expired", first.item.key())
+		first, _ := db.Shards[next.Shard].Deadlines.Min()
+		s.space.Remove(db, next.Shard, first.Item.Key())
+		s.notify(db.Number, command.ExpiredEvents, "expired", first.Item.Key())
 	}
-	s.due = s.nextDue()
+	s.space.Due = s.nextDue()
 	s.commit()
 	s.reaping = false
 }
@@ -194,8 +183,8 @@ func (s *Store) reap(n int) {
 // nextDue returns the ms at which the next key or session expires.
 func (s *Store) nextDue() int64 {
 	due := int64(math.MaxInt64)
-	if db, first := s.firstDeadline(); db != nil {
-		due = first.at
+	if db, first := s.space.FirstDeadline(); db != nil {
+		due = first.At
 	}
 	if oldest, ok := s.sessions.Min(); ok {
 		due = min(due, oldest.id.end()-s.sessionOffset)
@@ -209,7 +198,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	s.reap(reapPerCommand)
 	s.trimReplies()
 	if len(command) > 0 && command[0] == migrationVersion {
-		s.work += workShard * shard.Count
+		s.work += work.Shard * shard.Count
 		return s.applyMigration(dst, command)
 	}
 	defer s.decoded.release()
@@ -235,13 +224,13 @@ func (s *Store) apply(dst, command []byte) []byte {
 // group: one database, and one shard for all keys.
 func (s *Store) admit(cmd *Command) (admission, string) {
 	if cmd.DB != 0 && s.group != 0 {
-		return admission{}, errSelectSharded
+		return admission{}, command.ErrSelectSharded
 	}
 	a, refusal := admit(cmd.Args)
 	switch {
 	case refusal != "":
 	case a.crossed && s.group != 0:
-		return admission{}, errCrossSlot
+		return admission{}, command.ErrCrossSlot
 	case !s.has(a.level()):
 		return admission{}, release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
 	}
@@ -256,12 +245,12 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	}
 	switch {
 	case refusal != "":
-	case a.spec.run == nil && a.transaction == nil:
-		refusal = errNested
-	case a.spec.Flags&queryOnly != 0:
-		refusal = errQueryOnly
+	case !command.Runs(a.spec) && a.transaction == nil:
+		refusal = command.ErrNested
+	case a.spec.Flags&command.QueryOnly != 0:
+		refusal = command.ErrQueryOnly
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
-		refusal = errOnceKeyless
+		refusal = command.ErrOnceKeyless
 	case a.grows && !cmd.Waiting && cmd.Purpose != ForRefund && s.full(0):
 		refusal = OutOfMemory
 	case cmd.FewReplicas:
@@ -270,59 +259,61 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
 	}
-	now, expires := s.now(), s.expires
-	c := s.start(call{out: dst, logged: true, log: now, now: now}, cmd, a)
-	if added := s.expires - expires; added > reapPerCommand {
+	now, expires := s.now(), s.space.Expires
+	c := s.start(command.Call{Out: dst, Logged: true, Log: now, Now: now}, cmd, a)
+	if added := s.space.Expires - expires; added > reapPerCommand {
 		s.reap(added)
 	}
 	if a.grows || a.mayGrow {
 		s.evictAtLimit() // as in Redis, before the next read
 	}
-	return c.out, true
+	return c.Out, true
 }
 
 // start executes c: a command, or the commands of a transaction. If c overdraws
 // its budget, it changes nothing.
-func (s *Store) start(c call, cmd *Command, a admission) call {
-	c.s, c.db, c.databases, c.noTouch = s, &s.dbs[cmd.DB], cmd.databases(), cmd.NoTouch
-	c.args, c.maxValue, c.shard, c.crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
-	c.waiting = cmd.Waiting
-	s.budget = budgetFor(c.maxValue)
-	c.budget, c.fewReplicas = &s.budget, cmd.FewReplicas
-	c.user = s.userOf(cmd)
-	c.restricted = !c.user.Unrestricted() && cmd.User != Member && cmd.Purpose == 0
-	before := len(c.out)
-	c.spend(workCommand + workArg*len(c.args))
-	if d := cmd.Purpose.Check(c.user, a.key, c.budget); d.Reason != acl.Allowed {
-		c.fail(d.Reply())
+func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
+	s.connect(&c, cmd.DB)
+	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
+	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
+	c.Waiting = cmd.Waiting
+	s.budget = work.For(c.MaxValue)
+	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
+	c.User = userAmong(s.users, cmd)
+	c.Restricted = cmd.restricts(c.User)
+	before := len(c.Out)
+	c.Spend(work.Command + work.Arg*len(c.Args))
+	if d := cmd.Purpose.Check(c.User, a.key, c.Budget); d.Reason != acl.Allowed {
+		c.Fail(d.Reply())
 	} else if a.transaction != nil {
 		c = s.transact(c, a.transaction)
-	} else if d := c.deny(a.spec, c.args); d.Reason != acl.Allowed {
-		c.fail(d.Reply())
+	} else if d := c.Deny(a.spec, c.Args); d.Reason != acl.Allowed {
+		c.Fail(d.Reply())
 	} else {
 		c = s.run(c, a.spec)
 	}
-	if c.open {
+	if c.Open {
 		s.published = nil // the query will be repeated
 	}
-	if s.budget.overdrawn() {
-		s.rollBack()
-		c.out = resp.AppendError(c.out[:before], cmp.Or(s.budget.refusal, errBudget))
+	if s.budget.Overdrawn() {
+		s.space.RollBack()
+		s.published = nil
+		c.Out = resp.AppendError(c.Out[:before], cmp.Or(s.budget.Refusal, work.ErrBudget))
 	} else {
 		s.commit()
 		s.reportFinalReads(a.transaction)
 	}
-	s.work += int64(s.budget.spent())
-	s.budget = budget{}
+	s.work += int64(s.budget.Spent())
+	s.budget = work.Budget{}
 	return c
 }
 
 // run executes c in memory that all calls reuse.
-func (s *Store) run(c call, spec *Spec) call {
+func (s *Store) run(c command.Call, spec *Spec) command.Call {
 	s.call = c
-	s.call.run(spec)
+	s.call.Run(spec)
 	c = s.call
-	s.call = call{}
+	s.call = command.Call{}
 	return c
 }
 
@@ -340,8 +331,8 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), true
 	}
 	a, refusal := s.admit(&s.decoded)
-	if refusal == "" && (a.spec.run == nil && a.transaction == nil || a.write) {
-		refusal = errNotARead
+	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write) {
+		refusal = command.ErrNotARead
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), true
@@ -352,25 +343,25 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 	if s.detached {
 		return resp.AppendError(dst, errDetached), true
 	}
-	c := s.start(call{out: dst, log: s.now(), now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
-	if c.open {
+	c := s.start(command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
+	if c.Open {
 		return dst, false
 	}
-	return c.out, true
+	return c.Out, true
 }
 
 // Slot returns the slot of the last [Store.Begin].
-func (s *Store) Slot() uint64 { return s.slot }
+func (s *Store) Slot() uint64 { return s.space.Slot }
 
 // LogTime returns the log time, in ns.
 func (s *Store) LogTime() int64 { return s.logTime }
 
 // Keys returns the number of keys in the served shards, including expired keys
 // that are not removed yet.
-func (s *Store) Keys() int { return s.keys }
+func (s *Store) Keys() int { return s.space.Keys }
 
 // Expires returns the number of keys with a time to live.
-func (s *Store) Expires() int { return s.expires }
+func (s *Store) Expires() int { return s.space.Expires }
 
 // Expired returns the number of expired keys that this store has removed or replaced.
 func (s *Store) Expired() int64 { return s.expired }
@@ -389,8 +380,8 @@ func (s *Store) Sessions() int { return s.idle.Len() }
 
 // KeysIn returns the number of keys of a shard in database 0, counted like [Store.Keys].
 func (s *Store) KeysIn(id shard.ID) int {
-	if d := s.dbs[0].shards[id]; d != nil {
-		return d.items.Len()
+	if d := s.space.DBs[0].Shards[id]; d != nil {
+		return d.Items.Len()
 	}
 	return 0
 }
@@ -398,7 +389,7 @@ func (s *Store) KeysIn(id shard.ID) int {
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
 func (s *Store) Bytes() int64 {
-	return s.bytes + s.headBytes + s.programs.imageBytes() + s.users.Bytes() + s.origins.Bytes() + imageOverhead
+	return s.space.Bytes + s.headBytes + s.programs.imageBytes() + s.users.Bytes() + s.origins.Bytes() + imageOverhead
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
@@ -411,3 +402,25 @@ func (s *Store) NextExpiry() (at int64, ok bool) {
 	}
 	return due * nanosPerMilli, true
 }
+
+// Work returns the work of this process on the store so far. It includes expiry and
+// shard migration, which have bounds of their own instead of a budget.
+func (s *Store) Work() int64 { return s.work }
+
+// DatabaseSize describes a database that has keys. The numbers include expired keys
+// that are not removed yet.
+type DatabaseSize struct{ Number, Keys, Expires int }
+
+// Databases returns the databases that have keys, by number.
+func (s *Store) Databases() (used []DatabaseSize) {
+	for i, db := range &s.space.DBs {
+		if db.Keys > 0 {
+			used = append(used, DatabaseSize{i, db.Keys, db.Expires})
+		}
+	}
+	return used
+}
+
+// Effects returns a digest of all changes since the last Begin. Members
+// that execute the same batch on the same state get the same digest.
+func (s *Store) Effects() uint64 { return s.space.Effects }

@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-)
 
-// maxName is longer than the name of any command.
-const maxName = 32
+	"diskv/kv/internal/command"
+)
 
 // Table finds commands by name. It never changes.
 type Table struct {
@@ -52,7 +51,7 @@ func (t *Table) With(specs ...*Spec) *Table {
 
 // Lookup returns the command with the given name, in upper or lower case.
 func (t *Table) Lookup(name []byte) (*Spec, bool) {
-	var lower [maxName]byte
+	var lower [command.MaxName]byte
 	if len(name) > len(lower) {
 		return nil, false
 	}
@@ -75,7 +74,7 @@ func (t *Table) Find(args [][]byte) (*Spec, bool) {
 	if !ok {
 		return nil, false
 	}
-	return s.of(args), true
+	return command.Of(s, args), true
 }
 
 // All returns the commands, by name. The caller must not change the slice.
@@ -92,47 +91,41 @@ type Resolved struct {
 // or the error in the words of Redis 7.0.
 func (t *Table) Resolve(args [][]byte) (r Resolved, refusal string) {
 	if len(args) == 0 {
-		return r, errSyntax
+		return r, command.ErrSyntax
 	}
 	named, ok := t.Lookup(args[0])
 	r = Resolved{Args: args, Named: named}
 	if !ok {
 		return r, unknownCommand(args)
 	}
-	switch spec := named.of(args); {
-	case !named.fits(len(args)):
-		return r, wrongArguments(named.Name)
+	switch spec := command.Of(named, args); {
+	case !command.Fits(named, len(args)):
+		return r, command.WrongArguments(named.Name)
 	case len(spec.Subcommands) > 0 && len(args) > 1:
-		return r, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", cut(args[1], 128), strings.ToUpper(named.Name))
-	case !spec.fits(len(args)):
-		return r, wrongArguments(named.Name + "|" + spec.Name)
+		return r, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", command.Cut(args[1], 128), strings.ToUpper(named.Name))
+	case !command.Fits(spec, len(args)):
+		return r, command.WrongArguments(named.Name + "|" + spec.Name)
 	default:
 		r.Spec = spec
 		return r, ""
 	}
 }
 
-func wrongArguments(name string) string {
-	return fmt.Sprintf("ERR wrong number of arguments for '%s' command", name)
-}
-
 // unknownCommand returns the error of Redis, including the space at the end.
 func unknownCommand(args [][]byte) string {
 	const most = 128 // shown bytes of the name, and of the arguments
 	var b strings.Builder
-	fmt.Fprintf(&b, "ERR unknown command '%s', with args beginning with: ", cut(args[0], most))
+	fmt.Fprintf(&b, "ERR unknown command '%s', with args beginning with: ", command.Cut(args[0], most))
 	start := b.Len()
 	for _, arg := range args[1:] {
 		shown := b.Len() - start
 		if shown >= most {
 			break
 		}
-		fmt.Fprintf(&b, "'%s' ", cut(arg, most-shown))
+		fmt.Fprintf(&b, "'%s' ", command.Cut(arg, most-shown))
 	}
 	return b.String()
 }
-
-func cut(b []byte, most int) []byte { return b[:min(len(b), most)] }
 
 // Commands returns the table of this package's commands.
 func Commands() *Table { return commands }

@@ -1,5 +1,7 @@
 package kv
 
+import "diskv/kv/internal/command"
+
 // Tally counts the commands inside transactions and scripts. It is no part of the state.
 type Tally interface {
 	// Executed reports a command, and whether its reply is an error.
@@ -14,9 +16,9 @@ type Tally interface {
 func (s *Store) CountIn(t Tally) { s.tally = t }
 
 // countInner reports an inner command whose reply begins at c.out[start].
-func (c *call) countInner(spec *Spec, start int) {
-	if c.s.tally != nil && !c.open {
-		c.s.tally.Executed(spec, failedAt(c.out, start))
+func countInner(c *command.Call, spec *Spec, start int) {
+	if storeOf(c).tally != nil && !c.Open {
+		storeOf(c).tally.Executed(spec, failedAt(c.Out, start))
 	}
 }
 
@@ -25,21 +27,21 @@ func failedAt(out []byte, start int) bool { return len(out) > start && out[start
 // noteError remembers the reply at out[start] if it is an error. The script has then
 // caught the previous one.
 func (h *scriptHost) noteError(out []byte, start int) {
-	if h.outer.s.tally != nil && failedAt(out, start) {
+	if storeOf(h.outer).tally != nil && failedAt(out, start) {
 		h.countCaught()
-		h.lastError = append(h.lastError[:0], cut(out[start+1:], maxName)...)
+		h.lastError = append(h.lastError[:0], command.Cut(out[start+1:], command.MaxName)...)
 	}
 }
 
 func (h *scriptHost) countCaught() {
 	if len(h.lastError) > 0 {
-		h.outer.s.tally.Caught(h.lastError)
+		storeOf(h.outer).tally.Caught(h.lastError)
 	}
 }
 
 // countRejected reports a refused command of the script.
 func (h *scriptHost) countRejected(args [][]byte) {
-	s := h.outer.s
+	s := storeOf(h.outer)
 	if spec, ok := s.scripting.commands.Find(args); ok && s.tally != nil {
 		s.tally.Rejected(spec)
 	}

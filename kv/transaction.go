@@ -8,6 +8,8 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -62,18 +64,18 @@ func parseToken(b []byte) (token, bool) {
 // watch implements DISKV.WATCH key ... and returns a token of the present
 // state. It is only a query: a token from the middle of a slot would miss
 // changes by the rest of the slot.
-func watch(c *call) {
-	if c.checking() {
+func watch(c *command.Call) {
+	if c.Checking() {
 		return
 	}
-	for _, key := range c.args[1:] {
-		if !c.spend(c.budget.find(key)) {
+	for _, key := range c.Args[1:] {
+		if !c.Spend(c.Budget.Find(key)) {
 			return
 		}
-		it, _ := c.db.get(c.shardOf(key), key)
-		c.alive(it.expiry()) // a key that has just expired leaves before the watch begins
+		it, _ := c.DB.Get(c.ShardOf(key), key)
+		c.Alive(it.Expiry()) // a key that has just expired leaves before the watch begins
 	}
-	c.out = resp.AppendBulkString(c.out, token{group: c.s.group, slot: c.s.slot, db: c.db.number}.String())
+	c.Out = resp.AppendBulkString(c.Out, token{group: storeOf(c).group, slot: c.Space.Slot, db: c.DB.Number}.String())
 }
 
 // Watched is a watched key of a transaction.
@@ -182,12 +184,12 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		case !ok || n <= 0 || n > int64(len(rest)):
 			return errTransactionForm
 		}
-		command := rest[:n:n]
+		words := rest[:n:n]
 		rest = rest[n:]
-		if spec, ok := Find(command); ok && !spec.InTransactions() {
+		if spec, ok := Find(words); ok && !spec.InTransactions() {
 			return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(spec.Name))
 		}
-		part, refusal := admit(command)
+		part, refusal := admit(words)
 		if refusal != "" {
 			return refusal
 		}
@@ -195,44 +197,37 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 			a.take(part.key)
 		}
 		a.crossed = a.crossed || part.crossed
-		a.values = min(a.values+part.values, maxArgs)
+		a.values = min(a.values+part.values, command.MaxArgs)
 		a.write, a.grows = a.write || part.write, a.grows || part.grows
 		a.mayGrow = a.mayGrow || part.mayGrow
-		t.commands = append(t.commands, admitted{admission: part, args: command})
+		t.commands = append(t.commands, admitted{admission: part, args: words})
 	}
 	return ""
 }
 
-// InTransactions reports whether the command may be part of a transaction. It
-// may not if it wraps other commands.
-func (s *Spec) InTransactions() bool {
-	executed := s.run != nil || len(s.Subcommands) > 0
-	return executed && s.Flags&NoMulti == 0
-}
-
 // transact executes a transaction. If a watched key may have changed, it
 // executes nothing and replies with null.
-func (s *Store) transact(c call, t *transaction) call {
+func (s *Store) transact(c command.Call, t *transaction) command.Call {
 	if !s.unchanged(&c, t.watched) {
-		c.out = resp.AppendNull(c.out)
+		c.Out = resp.AppendNull(c.Out)
 		return c
 	}
-	if c.logged {
+	if c.Logged {
 		s.reap(reapPerCommand * (len(t.commands) - 1))
 	}
-	c.out = resp.AppendArray(c.out, len(t.commands))
+	c.Out = resp.AppendArray(c.Out, len(t.commands))
 	for i := range t.commands {
-		if !c.spend(workCommand) {
+		if !c.Spend(work.Command) {
 			break
 		}
-		c.args, c.shard, c.crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
-		if d := c.deny(t.commands[i].spec, c.args); d.Reason != acl.Allowed {
-			c.fail(d.InTransaction())
+		c.Args, c.Shard, c.Crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
+		if d := c.Deny(t.commands[i].spec, c.Args); d.Reason != acl.Allowed {
+			c.Fail(d.InTransaction())
 			continue
 		}
-		start := len(c.out)
+		start := len(c.Out)
 		c = s.run(c, t.commands[i].spec)
-		c.countInner(t.commands[i].spec, start)
+		countInner(&c, t.commands[i].spec, start)
 	}
 	return c
 }
@@ -240,19 +235,19 @@ func (s *Store) transact(c call, t *transaction) call {
 // unchanged reports whether no watched key has changed. It may return false
 // without a change: for an absent key, the store knows only the last removal of
 // any key in the shard.
-func (s *Store) unchanged(c *call, watched []watchedKey) bool {
+func (s *Store) unchanged(c *command.Call, watched []watchedKey) bool {
 	for i := range watched {
 		w := &watched[i]
-		if !c.spend(workKey) || w.since.group != s.group || w.since.slot > s.slot {
+		if !c.Spend(work.Key) || w.since.group != s.group || w.since.slot > s.space.Slot {
 			return false
 		}
-		db, id := &s.dbs[w.since.db], c.shardOf(w.key)
-		changed := db.removed[id]
-		if it, ok := db.get(id, w.key); ok {
-			if !c.alive(it.expiry()) {
+		db, id := &s.space.DBs[w.since.db], c.ShardOf(w.key)
+		changed := db.Removed[id]
+		if it, ok := db.Get(id, w.key); ok {
+			if !c.Alive(it.Expiry()) {
 				return false // expired since the watch, or shortly before
 			}
-			changed = db.lastChange(it)
+			changed = db.LastChange(it)
 		}
 		if changed > w.since.slot {
 			return false
@@ -291,3 +286,6 @@ func transactionKeys(args [][]byte) [][]byte {
 	}
 	return keys
 }
+
+// The table cannot name transactionKeys, which searches the table.
+func init() { command.MarkTransaction(commands.byName["diskv.exec"], transactionKeys) }

@@ -8,12 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
 
 // Millions of items are in memory, so their size counts.
 func TestItemSize(t *testing.T) {
-	require.LessOrEqual(t, unsafe.Sizeof(item{}), uintptr(8))
+	require.LessOrEqual(t, unsafe.Sizeof(keyspace.Item{}), uintptr(8))
 }
 
 // onOtherTypes has a line for each command on strings, and its reply if the key
@@ -61,8 +63,8 @@ var onOtherTypes = map[string]string{
 func otherType() *Store {
 	s := New()
 	s.Begin(1, 0)
-	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newCollection(TypeSet, []byte("{t}k"), new(seq.Seq).Splice(0, 0, seq.Entry{Key: []byte("value")}), 0))
-	s.put(&s.dbs[0], shard.Of([]byte("{t}")), newItem(TypeString, []byte("{t}j"), []byte("j"), 0))
+	s.space.Put(&s.space.DBs[0], shard.Of([]byte("{t}")), keyspace.NewCollection(TypeSet, []byte("{t}k"), new(seq.Seq).Splice(0, 0, seq.Entry{Key: []byte("value")}), 0))
+	s.space.Put(&s.space.DBs[0], shard.Of([]byte("{t}")), keyspace.NewItem(TypeString, []byte("{t}j"), []byte("j"), 0))
 	s.commit()
 	s.Begin(2, 0)
 	return s
@@ -74,7 +76,7 @@ func executeLine(s *Store, args ...string) string {
 		c.Args = append(c.Args, []byte(arg))
 	}
 	encoded := c.Append(nil)
-	if spec, ok := Find(c.Args); ok && spec.Flags&queryOnly != 0 {
+	if spec, ok := Find(c.Args); ok && spec.Flags&command.QueryOnly != 0 {
 		reply, _ := s.Query(nil, 0, encoded)
 		return string(reply)
 	}
@@ -90,7 +92,7 @@ func TestCommandsOnAnotherType(t *testing.T) {
 		before := s.Digest()
 		got := strings.Join(strings.Fields(executeLine(s, args...)), " ")
 		if want == "WRONGTYPE" {
-			require.Equal(t, "-"+errWrongType, got, line)
+			require.Equal(t, "-"+command.ErrWrongType, got, line)
 			require.Equal(t, before, s.Digest(), "%s has changed the state", line)
 			continue
 		}
@@ -105,9 +107,9 @@ func TestCopiesKeepTheType(t *testing.T) {
 	for _, command := range []string{"COPY", "RENAME"} {
 		s := otherType()
 		executeLine(s, command, "{t}k", "{t}l")
-		it, ok := s.dbs[0].get(shard.Of([]byte("{t}")), []byte("{t}l"))
+		it, ok := s.space.DBs[0].Get(shard.Of([]byte("{t}")), []byte("{t}l"))
 		require.True(t, ok)
-		require.Equal(t, TypeSet, it.kind())
+		require.Equal(t, TypeSet, it.Kind())
 		require.Equal(t, "~1\r\n$5\r\nvalue\r\n", executeLine(s, "SMEMBERS", "{t}l"))
 	}
 }
@@ -116,6 +118,6 @@ func TestCopiesKeepTheType(t *testing.T) {
 func TestWrongTypeInATransaction(t *testing.T) {
 	s := otherType()
 	reply := executeLine(s, "DISKV.EXEC", "{t}", "0", "3", "SET", "{t}a", "1", "2", "INCR", "{t}k", "3", "SET", "{t}b", "2")
-	require.Equal(t, "*3\r\n+OK\r\n-"+errWrongType+"\r\n+OK\r\n", reply)
+	require.Equal(t, "*3\r\n+OK\r\n-"+command.ErrWrongType+"\r\n+OK\r\n", reply)
 	require.Equal(t, "*2\r\n$1\r\n1\r\n$1\r\n2\r\n", executeLine(s, "MGET", "{t}a", "{t}b"))
 }

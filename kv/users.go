@@ -6,10 +6,9 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
-
-// workUsers is the work of the largest edit of the users, beside its arguments.
-const workUsers = 16 << 20
 
 // Users returns the users of the group.
 func (s *Store) Users() *acl.Users { return s.users }
@@ -27,37 +26,37 @@ func EditUsers(users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users
 		words[i] = string(arg)
 	}
 	switch {
-	case is(args[0], "SETUSER"):
+	case command.Is(args[0], "SETUSER"):
 		return users.Set(words[0], words[1:], known)
-	case is(args[0], "DELUSER"):
+	case command.Is(args[0], "DELUSER"):
 		return users.Delete(words)
-	case is(args[0], "CHANNELS"):
-		return users.WithAllChannels(is(args[1], "ALLCHANNELS")), ""
-	case is(args[0], "FIRST"):
+	case command.Is(args[0], "CHANNELS"):
+		return users.WithAllChannels(command.Is(args[1], "ALLCHANNELS")), ""
+	case command.Is(args[0], "FIRST"):
 		return users.WithFirstPassword(words[0]), ""
 	}
-	return nil, errSyntax
+	return nil, command.ErrSyntax
 }
 
 // editUsers implements DISKV.ACL. It replies with the new version and the number of deleted
 // users. No transaction or script contains it, so it needs no journal.
-func editUsers(c *call) {
-	work := workUsers
-	for _, arg := range c.args {
-		work += workVisit + workHash*len(arg)
+func editUsers(c *command.Call) {
+	cost := work.Users
+	for _, arg := range c.Args {
+		cost += work.Visit + work.Hash*len(arg)
 	}
-	if c.checking() || !c.spend(work) {
+	if c.Checking() || !c.Spend(cost) {
 		return
 	}
-	next, refusal := EditUsers(c.s.users, c.args[1:], nil)
+	next, refusal := EditUsers(storeOf(c).users, c.Args[1:], nil)
 	if refusal != "" {
-		c.fail(refusal)
+		c.Fail(refusal)
 		return
 	}
-	deleted := max(len(c.s.users.All())-len(next.All()), 0)
-	c.s.users = next
-	c.s.noteEffect(next.Version<<32 ^ uint64(next.Bytes()) ^ uint64(crc32.Checksum(c.args[2], castagnoli)))
-	c.out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.out, 2), int64(next.Version)), int64(deleted))
+	deleted := max(len(storeOf(c).users.All())-len(next.All()), 0)
+	storeOf(c).users = next
+	c.Space.NoteEffect(next.Version<<32 ^ uint64(next.Bytes()) ^ uint64(crc32.Checksum(c.Args[2], castagnoli)))
+	c.Out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.Out, 2), int64(next.Version)), int64(deleted))
 }
 
 // users adds the record of the users, unless nobody has edited them.

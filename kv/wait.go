@@ -8,11 +8,12 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/internal/stream"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
-
-// feeds marks a command that normally adds elements to its first key.
-const feeds Flags = 1 << 48
 
 // plenty is a supply that meets the demand of all waiters, and maxDemand the largest demand
 // of one.
@@ -39,27 +40,21 @@ type source struct {
 // Blocks reports whether the command asks to wait instead of answering null.
 func (p *Prepared) Blocks() bool {
 	s := p.spec
-	return s != nil && s.Flags&Blocking != 0 && (s.Flags&afterStreams == 0 || s.hasBlockOption(p.Command.Args))
-}
-
-// elementType returns the type of the keys of a command that blocks or feeds.
-func (s *Spec) elementType() Type {
-	if s.Group == "sorted-set" {
-		return TypeZSet
-	}
-	return typeNamed([]byte(s.Group))
+	return s != nil && s.Flags&Blocking != 0 && (s.Flags&command.AfterStreams == 0 || command.HasBlockOption(s, p.Command.Args))
 }
 
 // Wait describes a command that [Prepared.Blocks].
 func (p *Prepared) Wait() Wait {
 	s, args := p.spec, p.Command.Args
-	w := Wait{keys: s.Keys(args), source: source{kind: s.elementType()}, demand: 1}
-	if s.Flags&afterStreams == 0 {
-		(&call{args: args, wait: &w}).run(s)
+	w := Wait{keys: s.Keys(args), source: source{kind: command.ElementType(s)}, demand: 1}
+	if s.Flags&command.AfterStreams == 0 {
+		d := command.Demand{Keys: w.keys, Count: 1}
+		(&command.Call{Args: args, Wait: &d}).Run(s)
+		w.Timeout, w.keys, w.demand, w.target, w.atLast = d.Timeout, d.Keys, d.Count, d.Target, d.AtLast
 	} else {
-		r, _ := s.streamRead(args)
-		w.Timeout, w.demand = r.timeout, r.count
-		w.source.group, w.source.shared = string(r.group), !r.grouped
+		r, _ := command.ParseStreamRead(s, args)
+		w.Timeout, w.demand = r.Timeout, r.Count
+		w.source.group, w.source.shared = string(r.Group), !r.Grouped
 	}
 	if w.demand < 1 || w.demand > maxDemand {
 		w.demand = maxDemand
@@ -110,27 +105,19 @@ func (p *Prepared) Pin(ids []byte) {
 	}
 }
 
-// replyPins answers a waiting XREAD without entries. A status has its IDs, with $ resolved.
-func (c *call) replyPins(r *streamRead) {
-	var ids []byte
-	for i := 0; i < len(r.keys) && c.going(); i++ {
-		s, _ := r.source(c, i)
-		ids = append(s.last.Append(ids), ' ')
-	}
-	c.out = resp.AppendSimple(c.out, string(ids))
-}
-
 // StillWaits reports whether the reply to an attempt means that the command found nothing.
 func StillWaits(reply []byte) bool {
 	return resp.Kind(reply[0]) == resp.KindNull || resp.Kind(reply[0]) == resp.KindSimple
 }
 
 // inspection returns a call that looks at a database without any effect.
-func (s *Store) inspection(db uint8) *call {
-	return &call{
-		s: s, db: &s.dbs[db], spec: &inspectionSpec, crossed: true, logged: true, noTouch: true,
-		log: s.now(), now: s.now(), budget: new(budgetFor(0)),
+func (s *Store) inspection(db uint8) *command.Call {
+	c := &command.Call{
+		Spec: &inspectionSpec, Crossed: true, Logged: true, NoTouch: true,
+		Log: s.now(), Now: s.now(), Budget: new(work.For(0)),
 	}
+	s.connect(c, db)
+	return c
 }
 
 var inspectionSpec Spec
@@ -144,13 +131,13 @@ func (s *Store) mayWait(w *Waiter) bool {
 	c := s.inspection(w.Command.DB)
 	if w.source.kind != TypeStream {
 		for _, key := range w.keys {
-			c.typed(key, w.source.kind)
+			c.Typed(key, w.source.kind)
 		}
-		return c.going()
+		return c.Going()
 	}
-	r, _ := w.spec.streamRead(w.Command.Args)
-	for i := range r.keys {
-		if from, refusal := r.source(c, i); refusal != "" || from.history || !c.going() {
+	r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
+	for i := range r.Keys {
+		if from, refusal := family.Source(&r, c, i); refusal != "" || from.History || !c.Going() {
 			return false
 		}
 	}
@@ -165,14 +152,14 @@ func (s *Store) supply(db uint8, key []byte, from source) int64 {
 	case !s.states[shard.Of(key)].Serves():
 		return 0 // the waiters follow the shard
 	case from.kind == TypeList:
-		l := c.list(key)
-		return int64(l.len())
+		l := family.OpenList(c, key)
+		return int64(l.Len())
 	case from.kind == TypeZSet:
-		z := c.sortedSet(key)
-		return int64(z.len())
+		z := draft.OpenSortedSet(c, key)
+		return int64(z.Len())
 	}
-	if g := c.stream(key).findGroup([]byte(from.group)); g != nil {
-		return int64(g.after(stream.Entries, g.Last).len())
+	if g := family.OpenStream(c, key).FindGroup([]byte(from.group)); g != nil {
+		return int64(g.After(stream.Entries, g.Last).Len())
 	}
 	return plenty
 }
@@ -189,10 +176,10 @@ type feed struct {
 func (p *Prepared) appendFeeds(dst []feed) []feed {
 	db := p.Command.DB
 	add := func(s *Spec, args [][]byte) {
-		if s.Flags&feeds == 0 {
+		if s.Flags&command.Feeds == 0 {
 			return
 		}
-		f := feed{db, args[1], s.elementType(), int64(len(args) - 2)}
+		f := feed{db, args[1], command.ElementType(s), int64(len(args) - 2)}
 		switch f.kind {
 		case TypeZSet:
 			f.count /= 2

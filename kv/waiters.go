@@ -9,6 +9,8 @@ import (
 	"github.com/google/btree"
 
 	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 )
 
 // WaitingClient carries out the decisions of [Waiters] about one waiter. Its methods must
@@ -126,7 +128,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 	w.size = int64(waiterBytes + placeBytes*len(w.keys) + 2*w.Command.Size())
 	switch {
 	case w.size > maxWaiterBytes:
-		w.Client.Answer(resp.AppendError(nil, errBudget))
+		w.Client.Answer(resp.AppendError(nil, work.ErrBudget))
 		return
 	case ws.bytes+w.size > ws.limit:
 		w.Client.Answer(resp.AppendError(nil, errWaitersFull))
@@ -173,7 +175,7 @@ func (ws *Waiters) line(at databaseKey, from source) *line {
 		}
 	}
 	less := func(a, b *Waiter) bool { return compareWaiters(a, b) < 0 }
-	l := &line{source: from, key: k, idle: btree.NewWithFreeListG(degree, less, ws.nodes)}
+	l := &line{source: from, key: k, idle: btree.NewWithFreeListG(keyspace.Degree, less, ws.nodes)}
 	k.lines = append(k.lines, l)
 	return l
 }
@@ -269,12 +271,12 @@ func (ws *Waiters) review(k *awaitedKey) {
 func (ws *Waiters) empty() bool { return ws == nil || len(ws.keys) == 0 }
 
 // noteChanges takes the journal of a successful command.
-func (ws *Waiters) noteChanges(journal []change) {
+func (ws *Waiters) noteChanges(journal []keyspace.Change) {
 	for i := 0; i < len(journal) && !ws.empty(); i++ {
-		if c := &journal[i]; c.vacated != nil {
+		if c := &journal[i]; c.Vacated != nil {
 			ws.all = true
-		} else if c.db != nil {
-			if k := ws.keys[databaseKey{c.db.number, string(c.before.key())}]; k != nil {
+		} else if c.DB != nil {
+			if k := ws.keys[databaseKey{c.DB.Number, string(c.Before.Key())}]; k != nil {
 				k.changed = ws.nextSerial()
 				ws.review(k)
 			}
@@ -406,7 +408,7 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 	if k := ws.keys[databaseKey{db, string(key)}]; k != nil && !due {
 		due = slices.ContainsFunc(k.lines, func(l *line) bool {
 			unsettled := k.queued || ws.all || l.idle.Len() < l.members
-			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.spend(workKey) && ws.store.supply(db, key, l.source) > 0
+			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.store.supply(db, key, l.source) > 0
 		})
 	}
 	ws.draining = ws.draining || due

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/script"
+	"diskv/kv/internal/command"
 )
 
 // MayWrite reports whether a command of the log counts as a write for Redis. Scripts with the
@@ -33,16 +34,12 @@ func (s *Store) mayWrite(spec *Spec, args [][]byte) bool {
 
 const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
 
-// needsReplicas reports whether [Command.FewReplicas] refuses the command. A script decides
-// for each of its commands.
-func (s *Spec) needsReplicas() bool { return s.Flags&(Write|runsScript|Admin) == Write }
-
 // withFewReplicas returns the refusal of a command with [Command.FewReplicas], if it has one.
 func (a *admission) withFewReplicas() string {
 	switch t := a.transaction; {
-	case t == nil && a.spec.needsReplicas():
+	case t == nil && command.NeedsReplicas(a.spec):
 		return errNoReplicas
-	case t != nil && slices.ContainsFunc(t.commands, func(c admitted) bool { return c.spec.needsReplicas() }):
+	case t != nil && slices.ContainsFunc(t.commands, func(c admitted) bool { return command.NeedsReplicas(c.spec) }):
 		return "EXECABORT Transaction discarded because of: " + errNoReplicas
 	}
 	return ""

@@ -3,6 +3,8 @@ package kv
 import (
 	"fmt"
 	"slices"
+
+	"diskv/kv/internal/draft"
 )
 
 // scoredMembers returns n members. Each follows the words of a format for its number.
@@ -21,7 +23,7 @@ var sortedSetAttacks = typeAttacks{
 			do(append(words("ZADD {a}zset")(), part...))
 		}
 		do(words("ZADD {a}bigzset 1 $value")())
-		do(joined(words("ZADD {a}smallzset"), scoredMembers("%de-300", smallSortedSet))())
+		do(joined(words("ZADD {a}smallzset"), scoredMembers("%de-300", draft.SmallSortedSet))())
 	},
 	costliest: attackTable{
 		"bzmpop":           {words("0 1 {a}zset MAX COUNT 300")},

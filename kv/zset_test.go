@@ -13,6 +13,9 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/internal/seq"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -22,8 +25,8 @@ func applyWords(s *Store, args func() [][]byte) string {
 }
 
 func storedEntries(s *Store, key string) (entries seq.Seq) {
-	if it, ok := s.dbs[0].get(shard.Of([]byte(key)), []byte(key)); ok {
-		entries = it.entries()
+	if it, ok := s.space.DBs[0].Get(shard.Of([]byte(key)), []byte(key)); ok {
+		entries = it.Entries()
 	}
 	return entries
 }
@@ -37,7 +40,7 @@ func TestBytesOfSortedSets(t *testing.T) {
 	const ranks = "0900" + "000fffffffffffff" + "62" + "0900" + "bff8000000000000" + "61"
 	applyWords(s, words("ZADD z 1.5 a -inf b"))
 	require.Equal(t, "0002"+ranks, packed())
-	applyWords(s, joined(words("ZADD z"), scoredMembers("2.%d", smallSortedSet)))
+	applyWords(s, joined(words("ZADD z"), scoredMembers("2.%d", draft.SmallSortedSet)))
 	applyWords(s, words("ZREMRANGEBYRANK z 2 -1"))
 	require.Equal(t, "0104"+"0708"+"0000c1d0433061"+"bff8000000000000"+"0708"+"0000d280b0c462"+"000fffffffffffff"+ranks, packed())
 }
@@ -45,7 +48,7 @@ func TestBytesOfSortedSets(t *testing.T) {
 // Changes of all sizes reach both forms, and every way to update the index.
 func TestSortedSetsFollowAModel(t *testing.T) {
 	s, rnd, model := New(), rand.New(rand.NewPCG(1, 2)), map[string]float64{}
-	var ranked []scored
+	var ranked []draft.Scored
 	for step := range 300 {
 		n, line := 1<<rnd.IntN(12), []byte(nil)
 		from := rnd.IntN(2) * rnd.IntN(len(ranked)+1)
@@ -58,7 +61,7 @@ func TestSortedSetsFollowAModel(t *testing.T) {
 			line = fmt.Appendf(nil, "%s z %d %d", name, from, from+n-1)
 			for i, m := range ranked {
 				if inside := i >= from && i < from+n; inside != (way == 0) {
-					delete(model, string(m.member))
+					delete(model, string(m.Member))
 				}
 			}
 		case 3:
@@ -78,8 +81,8 @@ func TestSortedSetsFollowAModel(t *testing.T) {
 		ranked = ranked[:0]
 		last := ""
 		for i, e := range entries.Forward(0, entries.Len()) {
-			m, isRank := scoredOf(e), i >= firstRank(&entries)
-			if score, ok := model[string(m.member)]; !ok || score != m.score || string(e.Key) <= last || isRank != (len(e.Value) == 0) {
+			m, isRank := draft.ScoredOf(e), i >= draft.FirstRank(&entries)
+			if score, ok := model[string(m.Member)]; !ok || score != m.Score || string(e.Key) <= last || isRank != (len(e.Value) == 0) {
 				t.Fatalf("step %d: entry %d is %q", step, i, e)
 			}
 			if last = string(e.Key); isRank {
@@ -88,9 +91,9 @@ func TestSortedSetsFollowAModel(t *testing.T) {
 		}
 		require.Len(t, ranked, len(model), step)
 		require.Equal(t, len(model)*int(1+entries.Form), entries.Len(), step)
-		require.True(t, slices.IsSortedFunc(ranked, compareScored), step)
+		require.True(t, slices.IsSortedFunc(ranked, draft.CompareScored), step)
 		if from < len(ranked) {
-			require.Equal(t, fmt.Sprintf(":%d\r\n", from), applyWords(s, words("ZRANK z "+string(ranked[from].member))))
+			require.Equal(t, fmt.Sprintf(":%d\r\n", from), applyWords(s, words("ZRANK z "+string(ranked[from].Member))))
 		}
 	}
 }
@@ -106,7 +109,7 @@ func TestBulkChangesOfSortedSetsFitTheBudget(t *testing.T) {
 	for _, step := range [][2]string{
 		{"ZRANGE z 1 100000 WITHSCORES", "*100000"},
 		{"ZRANGESTORE y z 0 99999", ":100000"},
-		{"ZUNIONSTORE y 2 y z", "-" + errBudget},
+		{"ZUNIONSTORE y 2 y z", "-" + work.ErrBudget},
 		{"ZPOPMIN y 200000", "*100000"},
 		{"ZREMRANGEBYSCORE z 30000 (90000", ":60000"},
 	} {
@@ -123,15 +126,15 @@ func FuzzScore(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		score, _, ok := parseDouble(text)
+		score, _, ok := family.ParseDouble(text)
 		if !ok {
 			return
 		}
-		again, clipped, ok := parseDouble(resp.AppendDoubleText(nil, score))
+		again, clipped, ok := family.ParseDouble(resp.AppendDoubleText(nil, score))
 		require.True(t, ok && !clipped)
 		require.Equal(t, math.Float64bits(score), math.Float64bits(again))
-		key := scored{score: score}.rankKey()
-		require.Equal(t, scoreOrder(score), scoreOrder(readScore(key)))
-		require.Greater(t, string(key[:len(indexPrefix)]), indexPrefix)
+		key := draft.Scored{Score: score}.RankKey()
+		require.Equal(t, draft.ScoreOrder(score), draft.ScoreOrder(draft.ReadScore(key)))
+		require.Greater(t, string(key[:len(draft.IndexPrefix)]), draft.IndexPrefix)
 	})
 }

@@ -26,12 +26,25 @@ var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal
 // without a line may import none, and everything below a directory has that
 // one's line unless it has its own. Programs and tests may import anything.
 var arrows = map[string][]string{
-	"wal":           {"internal/release", "internal/vfs", "internal/wire"},
-	"snapshot":      {"internal/release", "internal/vfs", "internal/wire"},
-	"paxos":         {"internal/release", "internal/wire"},
-	"replica":       {"paxos", "internal/origin", "internal/release", "internal/wire"},
-	"shard":         {"internal/wire"},
-	"kv":            {"shard", "internal/acl", "internal/origin", "internal/geo", "internal/piece", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/release", "internal/record", "internal/wire", "internal/resp"},
+	"wal":      {"internal/release", "internal/vfs", "internal/wire"},
+	"snapshot": {"internal/release", "internal/vfs", "internal/wire"},
+	"paxos":    {"internal/release", "internal/wire"},
+	"replica":  {"paxos", "internal/origin", "internal/release", "internal/wire"},
+	"shard":    {"internal/wire"},
+	"kv": {
+		"kv/internal", "shard", "internal/acl", "internal/origin", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/release", "internal/record", "internal/wire", "internal/resp",
+	},
+	// No package below kv imports kv, so no command can name the store.
+	"kv/internal/family": {
+		"kv/internal/draft", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work",
+		"shard", "internal/bitmap", "internal/geo", "internal/hll", "internal/paged", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
+	},
+	"kv/internal/draft":    {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
+	"kv/internal/command":  {"kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
+	"kv/internal/keyspace": {"shard", "internal/paged", "internal/piece", "internal/release", "internal/seq"},
+	"kv/internal/work":     {"internal/paged", "internal/release"},
+
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},

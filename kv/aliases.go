@@ -1,0 +1,90 @@
+package kv
+
+import (
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// Spec describes a command. This package executes the commands of its own
+// specs. A server adds specs for the commands that it executes itself.
+type Spec = command.Spec
+
+// Flags are the properties of a command that are known before its execution.
+type Flags = command.Flags
+
+// The flags, with the words of COMMAND.
+const (
+	Write       = command.Write       // changes keys: goes through the log
+	ReadOnly    = command.ReadOnly    // reads keys
+	DenyOOM     = command.DenyOOM     // may need more memory or disk
+	Admin       = command.Admin       // for operators
+	PubSub      = command.PubSub      // about channels
+	NoScript    = command.NoScript    // not in scripts
+	Blocking    = command.Blocking    // may wait
+	Loading     = command.Loading     // allowed while data is loaded
+	Stale       = command.Stale       // allowed on a replica that lags
+	Fast        = command.Fast        // constant or logarithmic time
+	NoAuth      = command.NoAuth      // allowed before a log-in
+	NoMulti     = command.NoMulti     // not in transactions
+	MovableKeys = command.MovableKeys // FirstKey, LastKey and Step do not name all keys
+)
+
+// The flags that COMMAND does not list.
+const (
+	Migrates           = command.Migrates           // the flags of MIGRATE, whose keys depend on its options
+	AnyUser            = command.AnyUser            // needs a login, but no permission
+	Subscribes         = command.Subscribes         // its arguments are channels
+	SubscribesPatterns = command.SubscribesPatterns // its arguments are patterns of channels
+	WhileSubscribed    = command.WhileSubscribed    // a RESP2 client with subscriptions may send it
+	Immediate          = command.Immediate          // MULTI does not queue it
+	InConnection       = command.InConnection       // has the category @connection instead of that of its group
+	InAdmin            = command.InAdmin            // has the category @admin
+	InDangerous        = command.InDangerous        // has the category @dangerous
+)
+
+// Type is the type of a value. Images and chunks contain its number.
+type Type = keyspace.Type
+
+// The types. 0 is invalid.
+const (
+	TypeString = keyspace.TypeString
+	TypeHash   = keyspace.TypeHash
+	TypeList   = keyspace.TypeList
+	TypeSet    = keyspace.TypeSet
+	TypeZSet   = keyspace.TypeZSet
+	TypeStream = keyspace.TypeStream
+)
+
+// MaxKey is the largest size of a key in bytes.
+const MaxKey = keyspace.MaxKey
+
+// Numbers of databases in a plain group. A sharded group has only database 0.
+const (
+	DefaultDatabases = keyspace.DefaultDatabases
+	MaxDatabases     = keyspace.MaxDatabases
+)
+
+// OutOfMemory is the error reply to a growing command above the memory limit.
+const OutOfMemory = command.OutOfMemory
+
+// Events is the setting notify-keyspace-events.
+type Events = command.Events
+
+// MigrateOptions are the arguments of MIGRATE.
+type MigrateOptions = command.MigrateOptions
+
+// ParseMigrate parses the arguments of MIGRATE. The refusal is empty for valid ones.
+func ParseMigrate(args [][]byte) (o MigrateOptions, refusal string) {
+	return command.ParseMigrate(args)
+}
+
+// ParseDatabase parses the argument of SELECT for a group with count databases. The
+// refusal is empty for a valid one.
+func ParseDatabase(arg []byte, count int, sharded bool) (number uint8, refusal string) {
+	return family.ParseDatabase(arg, count, sharded)
+}
+
+// Match reports whether s matches a pattern, as in KEYS and SCAN.
+func Match(pattern, s []byte) bool { return work.Match(pattern, s) }

@@ -1,0 +1,61 @@
+package kv
+
+import (
+	"math/rand/v2"
+
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// storeEnv is the [Env] of the commands that run on the store's goroutine.
+type storeEnv Store
+
+// connect lets a call run on the store, in a database.
+func (s *Store) connect(c *command.Call, db uint8) {
+	c.Env, c.Space, c.DBs, c.DB = (*storeEnv)(s), &s.space, &s.space.DBs, &s.space.DBs[db]
+	c.Settings, c.Level = &s.settings, s.level
+}
+
+// storeOf returns the store on which a call runs. The commands of this package need it, so
+// they never run on a [View].
+func storeOf(c *command.Call) *Store { return c.Env.(*storeEnv).store() }
+
+func (e *storeEnv) store() *Store { return (*Store)(e) }
+
+func (e *storeEnv) Memory() int64           { return e.store().Memory() }
+func (e *storeEnv) Full(reserve int64) bool { return e.store().full(reserve) }
+func (e *storeEnv) Overfull() bool          { return e.store().overfull() }
+func (e *storeEnv) Sharded() bool           { return e.group != 0 }
+func (e *storeEnv) WallOffset() int64       { return e.wallOffset }
+func (e *storeEnv) ChangedAll()             { e.store().changedAll() }
+
+func (e *storeEnv) Chance(now int64, logged bool) *rand.Rand {
+	draws := &e.drawn
+	if logged {
+		draws = &e.drawnInBatch
+	}
+	*draws++
+	return rand.New(rand.NewPCG(uint64(now)^e.store().space.Slot<<32, *draws))
+}
+
+func (e *storeEnv) Position(cursor uint64) (shard.ID, []byte) { return e.cursors.position(cursor) }
+func (e *storeEnv) Cursor(id shard.ID, key []byte) uint64     { return e.cursors.remember(id, key) }
+
+func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) { e.store().access(c, it, before) }
+
+func (e *storeEnv) Use(it keyspace.Item, now int64) (idle, frequency int64) {
+	return it.Idle(now), e.store().frequency(it, now)
+}
+
+func (e *storeEnv) Notify(db uint8, class Events, event string, key []byte) {
+	e.store().notify(db, class, event, key)
+}
+
+func (e *storeEnv) Withholds(db uint8, key []byte) bool { return e.waiters.withholds(db, key) }
+
+func (e *storeEnv) Read(key []byte) {
+	if e.observer != nil {
+		e.observer.Read(key)
+	}
+}

@@ -1,0 +1,260 @@
+package command
+
+import (
+	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// Error replies, in the words of Redis 7.0 where Redis has the same error.
+const (
+	ErrWrongType     = "WRONGTYPE Operation against a key holding the wrong kind of value"
+	ErrSyntax        = "ERR syntax error"
+	ErrNotInteger    = "ERR value is not an integer or out of range"
+	ErrNotFloat      = "ERR value is not a valid float"
+	ErrNotFinite     = "ERR increment would produce NaN or Infinity"
+	ErrOffset        = "ERR offset is out of range"
+	ErrNoSuchKey     = "ERR no such key"
+	ErrSameKey       = "ERR source and destination objects are the same"
+	ErrRangeLimit    = "ERR LIMIT must be positive"
+	ErrShard         = "ERR Invalid slot"
+	ErrShardOrCount  = "ERR Invalid slot or number of keys"
+	ErrNoLFU         = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
+	ErrLCSOptions    = "ERR If you want both the length and indexes, please just use IDX."
+	ErrLCSMemory     = "ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes"
+	ErrNotInt32      = "ERR value is out of range, value must between -2147483648 and 2147483647"
+	ErrDBIndex       = "ERR DB index is out of range"
+	ErrSelectSharded = "ERR SELECT is not allowed in cluster mode"
+	ErrNestedDB      = "ERR DISKV.DB must be the outermost command"
+	ErrOverflow      = "ERR increment or decrement would overflow"
+	ErrDecrOverflow  = "ERR decrement would overflow"
+	ErrCursor        = "ERR invalid cursor"
+	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
+	ErrValueTooLarge = "ERR string exceeds maximum allowed size (max-value-bytes)"
+	ErrExpireNX      = "ERR NX and XX, GT or LT options at the same time are not compatible"
+	ErrExpireGTLT    = "ERR GT and LT options at the same time are not compatible"
+	ErrKeyTooLarge   = "ERR key exceeds maximum allowed size (65536 bytes)"
+	ErrNested        = "ERR DISKV.ONCE cannot be nested"
+	ErrOnceNotLogged = "ERR DISKV.ONCE cannot wrap a command that bypasses the log"
+	ErrQueryOnly     = "ERR internal error: this command cannot go through the log"
+	ErrNotARead      = "ERR internal error: not a read"
+	ErrOnceKeyless   = "ERR DISKV.ONCE needs a write, or a command with keys"
+	ErrOnceSeq       = "ERR DISKV.ONCE needs a positive operation number"
+)
+
+// Call is one execution of a command, or a check of its arguments without the
+// state.
+type Call struct {
+	Env        Env                                       // nil during a check
+	Space      *keyspace.Space                           // takes the changes; nil on a view, where only reads run
+	DBs        *[keyspace.MaxDatabases]keyspace.Database // of the space or the view
+	Settings   *Settings                                 // read-only
+	Level      release.Level
+	DB         *keyspace.Database // the selected one
+	Spec       *Spec
+	Args       [][]byte
+	Out        []byte    // the reply is appended here
+	Shard      shard.ID  // of the first key
+	Crossed    bool      // other keys are in other shards
+	User       *acl.User // nil if it was deleted
+	Restricted bool      // commands need a check against user
+	// Logged marks a command of the log. It is false for a query.
+	Logged  bool
+	NoTouch bool    // see [Command]
+	Waiting bool    // see [Command]
+	Wait    *Demand // if set, the check of a blocking command describes it here
+	// Log is the log time. now decides which keys have expired. In a query it
+	// may be later than log, otherwise both are equal. Both are in ms.
+	Log, Now  int64
+	Open      bool // the answer depends on a key that expires between log and now, or that waiters are due
+	MaxValue  int
+	Databases int          // the command may name databases below this number
+	Budget    *work.Budget // nil during a check
+	// WrongType is set by the first value of a wrong type. The command then
+	// changes nothing more, and [Call.Run] replaces its reply.
+	WrongType bool
+	// InScript marks a command that a script has called.
+	InScript bool
+	// FewReplicas is [Command.FewReplicas].
+	FewReplicas bool
+}
+
+// Demand describes the elements for which a blocking command waits.
+type Demand struct {
+	Timeout int64    // ms; 0: none
+	Keys    [][]byte // that have the elements
+	Count   int64    // the most elements that the command takes
+	Target  [][]byte // the key that gets the element, if there is one
+	AtLast  bool     // it takes from the tail of a list
+}
+
+// Run executes or checks a command.
+func (c *Call) Run(spec *Spec) {
+	before := len(c.Out)
+	c.Spec = spec
+	spec.run(c)
+	if c.WrongType {
+		c.Out, c.WrongType = resp.AppendError(c.Out[:before], ErrWrongType), false
+	}
+}
+
+// Checking reports whether c only checks the arguments.
+func (c *Call) Checking() bool { return c.Env == nil }
+
+// Spend takes work from the command's budget. It returns false if the command
+// must stop: the budget is overdrawn, or a value has the wrong type.
+func (c *Call) Spend(work int) bool { return !c.WrongType && c.Budget.Spend(work) }
+
+// ShardOf returns the shard of one of the command's keys.
+func (c *Call) ShardOf(key []byte) shard.ID {
+	if !c.Crossed {
+		return c.Shard
+	}
+	c.Spend(work.Hash * len(key))
+	return shard.Of(key)
+}
+
+// Get returns the item of a key, whatever its type, unless the key is absent or
+// expired.
+func (c *Call) Get(key []byte) (keyspace.Item, bool) {
+	if !c.Spend(c.Budget.Find(key)) {
+		return keyspace.Item{}, false
+	}
+	c.Open = c.Open || !c.Logged && c.Env.Withholds(c.DB.Number, key)
+	it, ok := c.DB.Get(c.ShardOf(key), key)
+	if !ok || !c.Alive(it.Expiry()) {
+		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Group == "string" && c.Spec.reply.values(c.Args) > 0) {
+			c.Notify(missEvents, "keymiss", key)
+		}
+		return keyspace.Item{}, false
+	}
+	if !c.NoTouch && c.Spec.Flags&NoTouch == 0 {
+		c.Env.Access(c, it, it)
+	}
+	return it, true
+}
+
+// Typed returns the item of a key like get. A value of another type ends the
+// command with WRONGTYPE. A command reads all keys in this way before its first
+// change.
+func (c *Call) Typed(key []byte, want keyspace.Type) (keyspace.Item, bool) {
+	it, ok := c.Get(key)
+	if ok && it.Kind() != want {
+		c.WrongType = true
+		return keyspace.Item{}, false
+	}
+	return it, ok
+}
+
+// GetString returns the item of a key that must hold a string.
+func (c *Call) GetString(key []byte) (keyspace.Item, bool) { return c.Typed(key, keyspace.TypeString) }
+
+// Alive reports whether a key with the given expiry exists. If the key expires
+// between log time and now, alive marks the answer as open.
+func (c *Call) Alive(expiry int64) bool {
+	if expiry == 0 || expiry > c.Now {
+		return true
+	}
+	if expiry > c.Log {
+		c.Open = true
+	}
+	return false
+}
+
+// Store sets a key to a string. The expiry must not have passed.
+func (c *Call) Store(key, value []byte, expiry int64) {
+	if c.Spend(c.Budget.Find(key) + len(value)) {
+		c.Put(keyspace.NewItem(keyspace.TypeString, key, value, expiry))
+	}
+}
+
+// Assign is store with the events of SET. If the expiry has passed, it removes the key.
+func (c *Call) Assign(key, value []byte, expiry int64) {
+	if expiry != 0 && expiry <= c.Now {
+		c.Del(key)
+		return
+	}
+	c.Store(key, value, expiry)
+	if c.Notify(StringEvents, "set", key); expiry != 0 {
+		c.Notify(GenericEvents, "expire", key)
+	}
+}
+
+// StoreCopy sets a key to the value and expiry of an item. Both share a large value.
+func (c *Call) StoreCopy(key []byte, of keyspace.Item) {
+	switch {
+	case !c.Spend(c.Budget.Find(key) + len(of.Flat())):
+	case of.Large() != nil:
+		c.Put(keyspace.NewLarge(of.Kind(), key, of.Large(), of.Expiry()))
+	default:
+		c.Put(keyspace.NewItem(of.Kind(), key, of.Flat(), of.Expiry()))
+	}
+}
+
+// Put stores an item. The caller has already spent the work for it.
+func (c *Call) Put(it keyspace.Item) {
+	if !c.Settings.Policy.LFU() {
+		it.Touch(c.Now)
+	} else if before, ok := c.DB.Get(c.ShardOf(it.Key()), it.Key()); ok {
+		c.Env.Access(c, it, before)
+	} else {
+		it.Touch(c.Now)
+	}
+	c.Space.Put(c.DB, c.ShardOf(it.Key()), it)
+	c.Budget.Appended = nil
+	c.notifyPut(it.Key())
+}
+
+// Remove removes a key and reports whether the key existed.
+func (c *Call) Remove(key []byte) bool {
+	if !c.Spend(c.Budget.Find(key)) {
+		return false
+	}
+	c.Budget.Appended = nil
+	old, existed := c.Space.Remove(c.DB, c.ShardOf(key), key)
+	if existed && !c.Alive(old.Expiry()) {
+		c.Notify(ExpiredEvents, "expired", key)
+		return false
+	}
+	return existed
+}
+
+// Del is remove with the event of DEL.
+func (c *Call) Del(key []byte) bool {
+	existed := c.Remove(key)
+	if existed {
+		c.Notify(GenericEvents, "del", key)
+	}
+	return existed
+}
+
+// Live gives an item a new expiry; 0 means never. If the expiry has already
+// passed, it removes the key.
+func (c *Call) Live(it keyspace.Item, expiry int64) {
+	if expiry != 0 && expiry <= c.Now {
+		c.Del(it.Key())
+		return
+	}
+	if expiry != 0 {
+		c.Notify(GenericEvents, "expire", it.Key())
+	} else if it.Expiry() != 0 {
+		c.Notify(GenericEvents, "persist", it.Key())
+	}
+	if c.Spend(work.Again) {
+		c.Space.Put(c.DB, c.ShardOf(it.Key()), it.WithExpiry(expiry)) // APPEND keeps its room
+	}
+}
+
+// Going reports whether the command may continue; see [Call.Spend].
+func (c *Call) Going() bool { return c.Spend(0) }
+
+// Use makes the call continue in a database.
+func (c *Call) Use(db *keyspace.Database) {
+	if c.DB != db {
+		c.DB = db
+		c.Budget.ForgetKeys()
+	}
+}

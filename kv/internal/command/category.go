@@ -1,0 +1,50 @@
+package command
+
+import "strings"
+
+// Flags for the categories that follow from no other property. COMMAND does not list them
+// as flags.
+const (
+	InConnection Flags = 1 << 22 // replaces the category of the group
+	InAdmin      Flags = 1 << 23
+	InDangerous        = Dangerous
+	// NoData keeps a command out of @read and @write.
+	NoData Flags = 1 << 24
+)
+
+var groupCategories = map[string]string{
+	"generic": "@keyspace", "string": "@string", "hash": "@hash", "list": "@list", "set": "@set", "sorted-set": "@sortedset",
+	"stream": "@stream", "bitmap": "@bitmap", "hyperloglog": "@hyperloglog", "geo": "@geo",
+	"connection": "@connection", "scripting": "@scripting", "transactions": "@transaction",
+}
+
+// Categories returns the ACL categories of the command, as in Redis.
+func (s *Spec) Categories() []string {
+	names := make([]string, 0, 4)
+	add := func(f Flags, name string) {
+		if s.Flags&f != 0 {
+			names = append(names, name)
+		}
+	}
+	if s.Flags&otherKeys == SortOptions {
+		names = append(names, "@set", "@sortedset", "@list")
+	} else if name := groupCategories[s.Group]; name != "" && s.Flags&InConnection == 0 && len(s.Subcommands) == 0 {
+		names = append(names, name) // a container does nothing itself
+	}
+	add(InConnection, "@connection")
+	add(InKeyspace, "@keyspace")
+	if s.Flags&(NoData|RunsScript) == 0 {
+		add(Write, "@write")
+		if s.Group != "scripting" && s.Group != "cluster" && !strings.HasSuffix(s.Name, "help") {
+			add(ReadOnly, "@read")
+		}
+	}
+	add(Admin|InAdmin, "@admin")
+	add(Admin|InAdmin|InDangerous, "@dangerous")
+	add(PubSub, "@pubsub")
+	add(Blocking, "@blocking")
+	if s.Flags&Fast != 0 {
+		return append(names, "@fast")
+	}
+	return append(names, "@slow")
+}

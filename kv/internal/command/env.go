@@ -1,0 +1,71 @@
+package command
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// Env is the world of a command beyond its keys. The store has one for its own goroutine,
+// and each reader of a view has another.
+type Env interface {
+	// Memory returns the size of the state in logical bytes.
+	Memory() int64
+	// Full reports whether the state exceeds its limit by more than a reserve, in bytes.
+	Full(reserve int64) bool
+	// Overfull reports whether the state has also used up the reserve for scripts.
+	Overfull() bool
+
+	// Sharded reports whether the group is one of several.
+	Sharded() bool
+	// WallOffset returns wall time minus log time, in ms.
+	WallOffset() int64
+	// Chance returns a new source of random numbers. For a logged command it follows from
+	// the log alone.
+	Chance(now int64, logged bool) *rand.Rand
+
+	// Position returns the shard and the key at which a cursor of SCAN continues.
+	Position(cursor uint64) (shard.ID, []byte)
+	// Cursor returns a cursor for a key, which it copies.
+	Cursor(id shard.ID, key []byte) uint64
+
+	// Access counts an access to it. The counter continues that of the item before.
+	Access(c *Call, it, before keyspace.Item)
+	// Use returns the seconds since the last access to an item, and its counter of accesses.
+	Use(it keyspace.Item, now int64) (idle, frequency int64)
+
+	// Notify publishes an event of a key, once the command has succeeded.
+	Notify(db uint8, class Events, event string, key []byte)
+	// Withholds reports whether waiters must get the elements of a key before a query sees it.
+	Withholds(db uint8, key []byte) bool
+	// Read reports a key that a script reads without naming it.
+	Read(key []byte)
+	// ChangedAll reports that any key may have changed.
+	ChangedAll()
+}
+
+// Has reports whether the command has the behaviour of a feature level.
+func (c *Call) Has(l release.Level) bool { return c.Level >= l }
+
+// Chance returns a new source of random numbers.
+func (c *Call) Chance() *rand.Rand { return c.Env.Chance(c.Now, c.Logged) }
+
+// logOf converts a date in ms to ms of log time.
+func (c *Call) logOf(date int64) int64 { return AddSaturated(date, -c.Env.WallOffset()) }
+
+// DateOf converts ms of log time to a date in ms.
+func (c *Call) DateOf(at int64) int64 { return AddSaturated(at, c.Env.WallOffset()) }
+
+// AddSaturated returns a + b, or the nearest number in range.
+func AddSaturated(a, b int64) int64 {
+	switch {
+	case b > 0 && a > math.MaxInt64-b:
+		return math.MaxInt64
+	case b < 0 && a < math.MinInt64-b:
+		return math.MinInt64
+	}
+	return a + b
+}

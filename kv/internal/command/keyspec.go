@@ -1,0 +1,204 @@
+package command
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
+)
+
+// Two bits of the flags say where a command has keys outside its [KeyRange].
+const (
+	DestinationFirst Flags = 1 << 50 // in the first argument, before counted keys
+	StoreOptions     Flags = 2 << 50 // after STORE or STOREDIST
+	SortOptions      Flags = 3 << 50 // in the options of SORT
+	otherKeys        Flags = 3 << 50
+)
+
+// KeyRange returns the positions of the keys: from, from+step, ... up to and
+// including last. For a command without keys, last is before from.
+func KeyRange(s *Spec, args [][]byte) (from, last, step int) {
+	n := len(args)
+	if s.Flags&AfterStreams != 0 {
+		r, _ := ParseStreamRead(s, args) // the command reports the error
+		return n - 2*len(r.Keys), n - len(r.Keys) - 1, 1
+	}
+	if s.Flags&keysOption != 0 {
+		o, _ := ParseMigrate(args)
+		return o.firstKey, o.lastKey, 1
+	}
+	if s.Flags&Counted != 0 && n >= s.FirstKey {
+		keys, _ := resp.ParseInt(args[s.FirstKey-1])
+		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
+			keys = 0 // the command reports the error
+		}
+		return s.FirstKey, s.FirstKey + (int(keys)-1)*s.Step, s.Step
+	}
+	if s.FirstKey == 0 {
+		return 0, -1, 1
+	}
+	last = s.LastKey
+	if last < 0 {
+		last += n
+	}
+	return s.FirstKey, min(last, n-1), max(s.Step, 1)
+}
+
+// Keys returns the keys among the arguments of a command. The number of
+// arguments must be right. The keys alias args.
+func (s *Spec) Keys(args [][]byte) [][]byte {
+	if IsTransaction(s) {
+		return s.innerKeys(args)
+	}
+	return s.ownKeys(args)
+}
+
+// ownKeys is Keys for a command that is no transaction.
+func (s *Spec) ownKeys(args [][]byte) (keys [][]byte) {
+	for i := range KeyPositions(s, args) {
+		keys = append(keys, args[i])
+	}
+	return keys
+}
+
+// KeyFlags returns Redis' flags for the n-th key of a command.
+func (s *Spec) KeyFlags(args [][]byte, n int) []string {
+	if s.reply == ValueIfGet && s.reply.values(args) > 0 {
+		return []string{"RW", "access", "update"}
+	}
+	if s.Group == "bitmap" && strings.HasSuffix(s.KeyUse, "variable_flags") {
+		return fieldKeyFlags(args)
+	}
+	uses := strings.Split(s.KeyUse, ",")
+	return strings.Fields(uses[min(n, len(uses)-1)])
+}
+
+// KeyPositions yields the positions of all keys, in ascending order.
+func KeyPositions(s *Spec, args [][]byte) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		if s.Flags&otherKeys == DestinationFirst && len(args) > 1 && !yield(1) {
+			return
+		}
+		from, last, step := KeyRange(s, args)
+		for i := from; i <= last; i += step {
+			if !yield(i) {
+				return
+			}
+		}
+		if store, _ := OptionKeys(s, args); store != 0 {
+			yield(store)
+		}
+	}
+}
+
+// OptionKeys returns the position of the last destination among the options, or 0. It
+// also reports whether patterns name further keys.
+func OptionKeys(s *Spec, args [][]byte) (store int, patterns bool) {
+	if kind := s.Flags & otherKeys; kind != StoreOptions && kind != SortOptions {
+		return 0, false
+	}
+	for i := -s.Arity; i+1 < len(args); i++ {
+		switch arg := args[i]; {
+		case s.IsWrite() && (Is(arg, "STORE") || Is(arg, "STOREDIST")):
+			i++
+			store = i
+		case Is(arg, "BY") || Is(arg, "GET"):
+			i++
+			patterns = patterns || bytes.IndexByte(args[i][:min(len(args[i]), keyspace.MaxKey+1)], '*') >= 0
+		}
+	}
+	return store, patterns
+}
+
+// fixedKeys returns the first key, the last key and the step for COMMAND INFO. Only the key
+// specifications can describe the other keys.
+func (s *Spec) fixedKeys() [3]int {
+	switch {
+	case s.Flags&otherKeys == DestinationFirst:
+		return [3]int{1, 1, 1}
+	case s.Flags&(Counted|AfterStreams) != 0:
+		return [3]int{}
+	}
+	return [3]int{s.FirstKey, s.LastKey, s.Step}
+}
+
+// appendKeySpecs appends the key specifications of Redis 7.
+func (s *Spec) appendKeySpecs(dst []byte) []byte {
+	if s.FirstKey == 0 {
+		return resp.AppendArray(dst, 0)
+	}
+	uses := strings.Split(s.KeyUse, ",")
+	var specs [][]byte
+	add := func(use int, begin, find []byte) {
+		spec := resp.AppendBulkString(resp.AppendMap(nil, 3), "flags")
+		spec = AppendWords(spec, strings.Fields(uses[min(use, len(uses)-1)]))
+		spec = append(resp.AppendBulkString(spec, "begin_search"), begin...)
+		specs = append(specs, append(resp.AppendBulkString(spec, "find_keys"), find...))
+	}
+	index := func(i int) []byte { return keySearch("index", "index", i) }
+	upTo := func(last int) []byte { return keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 0) }
+	switch first, last := s.FirstKey, s.LastKey; {
+	case s.Flags&keysOption != 0:
+		uses = append(uses, s.KeyUse+" incomplete") // a key may be named KEYS
+		add(0, index(first), upTo(0))
+		add(1, keySearch("keyword", "keyword", "KEYS", "startfrom", -2), upTo(-1))
+	case s.Flags&AfterStreams != 0:
+		add(0, keySearch("keyword", "keyword", "STREAMS", "startfrom", first), keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 2))
+	case s.Flags&Counted != 0:
+		if s.Flags&otherKeys == DestinationFirst {
+			add(0, index(1), upTo(0))
+		}
+		add(len(specs), index(first-1), keySearch("keynum", "keynumidx", 0, "firstkey", 1, "keystep", s.Step))
+	default:
+		for ; len(specs) < len(uses)-1 && first != last; first += s.Step {
+			add(len(specs), index(first), upTo(0))
+		}
+		if last > 0 {
+			last -= first // counted from the first key
+		}
+		add(len(specs), index(first), upTo(last))
+	}
+	switch s.Flags & otherKeys {
+	case StoreOptions:
+		for _, keyword := range []string{"STORE", "STOREDIST"} {
+			add(1, keySearch("keyword", "keyword", keyword, "startfrom", -s.Arity), upTo(0))
+		}
+	case SortOptions:
+		for use := range uses {
+			add(use, keySearch("unknown"), keySearch("unknown"))
+		}
+	}
+	return append(resp.AppendArray(dst, len(specs)), slices.Concat(specs...)...)
+}
+
+// keySearch encodes one step of a key specification, with pairs of names and values.
+func keySearch(kind string, pairs ...any) []byte {
+	b := resp.AppendBulkString(resp.AppendBulkString(resp.AppendMap(nil, 2), "type"), kind)
+	b = resp.AppendMap(resp.AppendBulkString(b, "spec"), len(pairs)/2)
+	for _, v := range pairs {
+		if n, ok := v.(int); ok {
+			b = resp.AppendInt(b, int64(n))
+		} else {
+			b = resp.AppendBulkString(b, v.(string))
+		}
+	}
+	return b
+}
+
+// fieldKeyFlags returns the use of BITFIELD's key. Only GET and OVERFLOW change nothing.
+func fieldKeyFlags(args [][]byte) []string {
+	for rest := args[2:]; len(rest) > 0; {
+		switch {
+		case Is(rest[0], "GET") && len(rest) >= 3:
+			rest = rest[3:]
+		case Is(rest[0], "OVERFLOW") && len(rest) >= 2:
+			rest = rest[2:]
+		default:
+			return []string{"RW", "access", "update"}
+		}
+	}
+	return []string{"RO", "access"}
+}

@@ -1,0 +1,52 @@
+package command
+
+import (
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// Events is the setting notify-keyspace-events. Its bits have the order of EventLetters.
+type Events int64
+
+// EventLetters name the bits of [Events] in the setting.
+const EventLetters = "g$lshzxetdnKEm"
+
+// The classes of events, and the two kinds of channels.
+const (
+	GenericEvents Events = 1 << 0
+	StringEvents  Events = 1 << 1
+	ExpiredEvents Events = 1 << 6
+	EvictedEvents Events = 1 << 7
+	UsualEvents   Events = 1<<10 - 1 // the letter A
+	newEvents     Events = 1 << 10
+	ByKey         Events = 1 << 11
+	ByEvent       Events = 1 << 12
+	missEvents    Events = 1 << 13
+)
+
+// Notify publishes an event of a command, if the setting has its class. The work does not
+// depend on the listener, which only some members have.
+func (c *Call) Notify(class Events, event string, key []byte) { c.NotifyIn(c.DB, class, event, key) }
+
+// NotifyIn is notify for a key of any database.
+func (c *Call) NotifyIn(db *keyspace.Database, class Events, event string, key []byte) {
+	if c.Settings.Events&class != 0 && c.Spend(2*(work.Publish+len(key))) {
+		c.Env.Notify(db.Number, class, event, key)
+	}
+}
+
+// notifyPut publishes the events that precede a command's own one, after it has stored a
+// key. The key may be new, or may replace an expired one that was not removed yet.
+func (c *Call) notifyPut(key []byte) {
+	last := &c.Space.Journal[len(c.Space.Journal)-1]
+	if last.Existed && c.Alive(last.Before.Expiry()) {
+		return
+	}
+	if last.Existed {
+		c.Notify(ExpiredEvents, "expired", key)
+	}
+	c.Notify(newEvents, "new", key)
+}
+
+// TypeEvents are the classes of the types' notifications; see EventLetters.
+var TypeEvents = [...]Events{keyspace.TypeString: StringEvents, keyspace.TypeList: 1 << 2, keyspace.TypeSet: 1 << 3, keyspace.TypeHash: 1 << 4, keyspace.TypeZSet: 1 << 5, keyspace.TypeStream: 1 << 8}

@@ -1,0 +1,75 @@
+package command
+
+import (
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/kv/internal/work"
+)
+
+// needs returns the permissions for a call of a command that wraps no others.
+func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
+	r := acl.Request{
+		Command:    acl.Command{Name: s.Name, Categories: s.Categories()},
+		AnyCommand: s.Flags&(NoAuth|AnyUser) != 0, ReadsAll: s.Flags&Ranges != 0,
+	}
+	if !strings.EqualFold(s.Name, string(args[0])) {
+		r.Name, r.Sub = strings.ToLower(string(args[0])), s.Name
+	}
+	if len(args) > 1 {
+		r.First = args[1]
+	}
+	switch {
+	case !Fits(s, len(args)):
+	case s.Flags&(Subscribes|SubscribesPatterns) != 0:
+		r.Channels, r.Patterns = args[1:], s.Flags&SubscribesPatterns != 0
+	case s.Flags&PubSub == 0:
+		for i, key := range keysOf(args) {
+			r.Keys = append(r.Keys, acl.Key{Name: key, Access: accessOf(s.KeyFlags(args, i))})
+		}
+	case s.IsWrite():
+		r.Channels = args[1:2]
+	}
+	return r
+}
+
+func accessOf(keyFlags []string) (access acl.Access) {
+	for _, flag := range keyFlags {
+		switch flag {
+		case "access":
+			access |= acl.Read
+		case "insert", "update", "delete":
+			access |= acl.Write
+		}
+	}
+	return access
+}
+
+// Check decides whether a user may call the command with these arguments. It denies a call
+// that exceeds the bound of the matcher. [Prepared.Check] also looks into wrapped commands.
+func (s *Spec) Check(u *acl.User, args [][]byte, m acl.Matcher) acl.Denial {
+	if !m.Visit((work.Command + work.Visit*len(args)) / work.Rule) {
+		return acl.Denial{Reason: acl.NoCommand, Object: s.Name}
+	}
+	r := s.needs(args, s.Keys)
+	return u.Check(&r, m)
+}
+
+// Deny checks a command of the call against the rules at this slot. The server has checked
+// it before, but its rules may have been older.
+func (c *Call) Deny(spec *Spec, args [][]byte) acl.Denial {
+	if !c.Restricted {
+		return acl.Denial{}
+	}
+	return spec.Check(c.User, args, c.Budget)
+}
+
+// MayReadAll reports whether the command may read keys that it does not name.
+func (c *Call) MayReadAll() bool {
+	if !c.Restricted {
+		return true
+	}
+	r := c.Spec.needs(c.Args, c.Spec.ownKeys)
+	r.ReadsAll = true
+	return c.Spend(work.Command+work.Arg*len(c.Args)) && c.User.Check(&r, c.Budget).Reason == acl.Allowed
+}

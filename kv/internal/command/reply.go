@@ -1,0 +1,100 @@
+package command
+
+import (
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// Fail appends an error reply.
+func (c *Call) Fail(text string) { c.Out = resp.AppendError(c.Out, text) }
+
+// Room spends the budget for n bytes of reply and makes room for them. It
+// returns false if the budget is overdrawn.
+func (c *Call) Room(n int) bool {
+	if !c.Spend(work.Reply * n) {
+		return false
+	}
+	if cap(c.Out)-len(c.Out) < n {
+		// Doubling copies a large reply less often than append does.
+		bigger := make([]byte, len(c.Out), max(2*len(c.Out), len(c.Out)+n))
+		copy(bigger, c.Out)
+		c.Out = bigger
+	}
+	return true
+}
+
+// OK appends the status OK.
+func (c *Call) OK() { c.Out = resp.AppendSimple(c.Out, "OK") }
+
+// Null appends a null.
+func (c *Call) Null() { c.Out = resp.AppendNull(c.Out) }
+
+// Number appends an integer.
+func (c *Call) Number(n int) { c.Out = resp.AppendInt(c.Out, int64(n)) }
+
+// Array appends the head of an array.
+func (c *Call) Array(n int) { c.Out = resp.AppendArray(c.Out, n) }
+
+// Yes appends 1 for true and 0 for false.
+func (c *Call) Yes(answer bool) {
+	n := int64(0)
+	if answer {
+		n = 1
+	}
+	c.Out = resp.AppendInt(c.Out, n)
+}
+
+// Help returns the subcommand HELP of a container.
+func Help(container string, usage ...string) func(*Call) {
+	reply := resp.AppendArray(nil, len(usage)+3)
+	reply = resp.AppendSimple(reply, container+" <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
+	for _, line := range append(usage, "HELP", "    Prints this help.") {
+		reply = resp.AppendSimple(reply, line)
+	}
+	return func(c *Call) {
+		if !c.Checking() && c.Room(len(reply)) {
+			c.Out = append(c.Out, reply...)
+		}
+	}
+}
+
+// Texts appends bulk strings.
+func (c *Call) Texts(texts ...string) {
+	for _, text := range texts {
+		if c.Room(len(text) + 16) {
+			c.Out = resp.AppendBulkString(c.Out, text)
+		}
+	}
+}
+
+// Bulk appends the value of an item, or null if there is none.
+func (c *Call) Bulk(it keyspace.Item, ok bool) {
+	if !ok {
+		c.Out = resp.AppendNull(c.Out)
+		return
+	}
+	c.Substring(it, 0, it.ValueLen())
+}
+
+// bulkFrame is room for the length and the line ends of a bulk string.
+const bulkFrame = 16
+
+// Substring appends a range of a string.
+func (c *Call) Substring(it keyspace.Item, from, to int) {
+	if !it.Paged() {
+		c.Bytes(it.Flat()[from:to])
+	} else if c.Room(to - from + bulkFrame) {
+		c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(to-from), 10), "\r\n"...)
+		c.Out = append(it.AppendRange(c.Out, from, to), "\r\n"...)
+	}
+}
+
+// Bytes appends a bulk string.
+func (c *Call) Bytes(b []byte) {
+	if c.Room(len(b) + bulkFrame) {
+		c.Out = resp.AppendBulk(c.Out, b)
+	}
+}

@@ -1,0 +1,61 @@
+package command
+
+// ByAccess reports whether the policy depends on reads.
+func (p Policy) ByAccess() bool { return p.LFU() || p == volatileLRU || p == allKeysLRU }
+
+// Only the leader knows which keys are read. So it chooses victims shortly below the memory
+// limit, and logs them. If writes reach the limit first, every member evicts the same keys
+// by itself, and takes the last change of a key for its last access.
+
+// Policy is the setting maxmemory-policy.
+type Policy int64
+
+// The policies, in the order of their names in the setting.
+const (
+	volatileLRU Policy = iota
+	volatileLFU
+	VolatileRandom
+	VolatileTTL
+	allKeysLRU
+	allKeysLFU
+	AllKeysRandom
+	NoEviction
+)
+
+// Volatile reports whether the policy evicts only keys with an expiry.
+func (p Policy) Volatile() bool { return p <= VolatileTTL }
+
+// LFU reports whether the policy counts accesses.
+func (p Policy) LFU() bool { return p == volatileLFU || p == allKeysLFU }
+
+// Candidates returns the number of keys that the policy may evict.
+func (p Policy) Candidates(keys, expires int) int {
+	switch {
+	case p == NoEviction:
+		return 0
+	case p.Volatile():
+		return expires
+	default:
+		return keys
+	}
+}
+
+// Settings are the settings of CONFIG SET on which logged commands depend. They are
+// part of the state.
+type Settings struct {
+	Events Events
+
+	Policy                        Policy
+	LfuDecayMinutes, LfuLogFactor int64
+
+	// Limits of Redis' compact encodings. They affect only OBJECT ENCODING.
+	HashEntries, HashValue int64
+	ZsetEntries, ZsetValue int64
+	IntsetEntries          int64
+
+	StreamNodeEntries, StreamNodeBytes int64 // 0: no limit
+	HllSparseBytes                     int64
+
+	MaxMemory         int64 // 0: only --max-memory limits the state
+	StandaloneReplies int64 // 1: yes
+}

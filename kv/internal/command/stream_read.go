@@ -1,0 +1,73 @@
+package command
+
+import "diskv/internal/resp"
+
+// Flags of XREAD and XREADGROUP.
+const (
+	// AfterStreams means that the keys are the first half of the arguments after the word
+	// STREAMS. FirstKey is the earliest position of that word.
+	AfterStreams Flags = 1 << 52
+	ReadsStreams       = AfterStreams | MovableKeys | Blocking | nestedPairs | NullArrays
+)
+
+// StreamRead has the arguments of XREAD or XREADGROUP.
+type StreamRead struct {
+	blocks          bool
+	Timeout         int64 // ms, 0: for ever
+	Count           int64 // below 1: all
+	Grouped, NoAck  bool
+	Group, Consumer []byte
+	Keys, Ids       [][]byte // the last arguments; empty after a refusal
+}
+
+// ParseStreamRead parses a command with the flag AfterStreams. After a refusal, r has the options
+// up to the fault.
+func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
+	const onlyGrouped = " option is only supported by XREADGROUP. You called XREAD instead."
+	for rest, ok := args[1:], false; len(rest) > 0; {
+		switch word, valued := rest[0], len(rest) > 1; {
+		case valued && Is(word, "BLOCK"):
+			r.blocks = true
+			if r.Timeout, ok = resp.ParseInt(rest[1]); !ok {
+				return r, "ERR timeout is not an integer or out of range"
+			} else if r.Timeout < 0 {
+				return r, "ERR timeout is negative"
+			}
+			rest = rest[2:]
+		case valued && Is(word, "COUNT"):
+			if r.Count, ok = resp.ParseInt(rest[1]); !ok {
+				return r, ErrNotInteger
+			}
+			rest = rest[2:]
+		case len(rest) > 2 && Is(word, "GROUP"):
+			if !s.IsWrite() {
+				return r, "ERR The GROUP" + onlyGrouped
+			}
+			r.Grouped, r.Group, r.Consumer, rest = true, rest[1], rest[2], rest[3:]
+		case Is(word, "NOACK"):
+			if !s.IsWrite() {
+				return r, "ERR The NOACK" + onlyGrouped
+			}
+			r.NoAck, rest = true, rest[1:]
+		case !valued || !Is(word, "STREAMS"):
+			return r, ErrSyntax
+		case len(rest)%2 == 0:
+			return r, "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+		case s.IsWrite() && !r.Grouped:
+			return r, "ERR Missing GROUP option for XREADGROUP"
+		default:
+			r.Keys, r.Ids = rest[1:1+len(rest)/2], rest[1+len(rest)/2:]
+			return r, ""
+		}
+	}
+	return r, ErrSyntax
+}
+
+// HasBlockOption reports whether the command is a read of streams with BLOCK.
+func HasBlockOption(s *Spec, args [][]byte) bool {
+	if s.Flags&AfterStreams == 0 {
+		return false
+	}
+	r, _ := ParseStreamRead(s, args)
+	return r.blocks
+}

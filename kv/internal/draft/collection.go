@@ -1,0 +1,178 @@
+package draft
+
+import (
+	"iter"
+	"math"
+	"math/bits"
+	"slices"
+
+	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// Collection is a command's draft of a hash, list, set, sorted set or stream. Each type
+// gives its own meaning to the entries. The state changes only with save, so a command may
+// fail at any point before it.
+//
+// The methods spend their work, and do it even if that overdraws the budget. So a draft is
+// always consistent. Only iterations end early. Every other loop must ask [command.Call.Going].
+type Collection struct {
+	C       *command.Call
+	Key     []byte
+	Kind    keyspace.Type
+	expiry  int64
+	Existed bool
+	Changed bool
+	Entries seq.Seq
+}
+
+// Open returns the value of a key. It is empty for an absent key and after WRONGTYPE.
+func Open(c *command.Call, key []byte, kind keyspace.Type) Collection {
+	if it, ok := c.Typed(key, kind); ok {
+		return Of(c, it)
+	}
+	return Collection{C: c, Key: key, Kind: kind}
+}
+
+// OpenAmong is collection for any of several types. An absent key has the first one.
+func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
+	if it, ok := c.Get(key); ok && slices.Contains(kinds, it.Kind()) {
+		return Of(c, it)
+	} else if ok {
+		c.WrongType = true
+	}
+	return Collection{C: c, Key: key, Kind: kinds[0]}
+}
+
+// Of returns the value of an item that is no string.
+func Of(c *command.Call, it keyspace.Item) Collection {
+	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: it.Entries()}
+}
+
+// Replacement returns an empty value. Saving it replaces any value and expiry of the key.
+func Replacement(c *command.Call, key []byte, kind keyspace.Type) Collection {
+	return Collection{C: c, Key: key, Kind: kind, Changed: true}
+}
+
+// Len returns the number of entries.
+func (v *Collection) Len() int { return v.Entries.Len() }
+
+// scaled returns the work of a seek or an edit in this value. From 65,536 entries on, each
+// doubling adds a quarter, because more of a path lies outside the processor's cache.
+func (v *Collection) scaled(work int) int {
+	n := v.Len() >> 16
+	if v.Kind == keyspace.TypeStream {
+		n /= 8 // its commands visit rows in their order
+	}
+	return work + work/4*bits.Len(uint(n))
+}
+
+// stepWork returns the work to pass an entry. Fewer long ones share a leaf, and each leaf
+// costs cache misses.
+func stepWork(e seq.Entry) int { return work.Step * (1 + min((len(e.Key)+len(e.Value))/192, 3)) }
+
+// At returns the entry at an index.
+func (v *Collection) At(i int) seq.Entry {
+	v.C.Spend(v.scaled(work.Seek))
+	return v.Entries.At(i)
+}
+
+// Search is [seq.Seq.Search].
+func (v *Collection) Search(key []byte) (index int, value []byte, found bool) {
+	v.C.Spend(v.scaled(work.Seek) + len(key))
+	return v.Entries.Search(key)
+}
+
+// Forward is [seq.Seq.Forward]. It does not see changes during the iteration.
+func (v *Collection) Forward(from, to int) iter.Seq2[int, seq.Entry] { return v.Walk(from, to, false) }
+
+// Walk is forward, or its reverse.
+func (v *Collection) Walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] {
+	return func(yield func(int, seq.Entry) bool) {
+		v.C.Spend(v.scaled(work.Seek))
+		paid := func(i int, e seq.Entry) bool { return v.C.Spend(stepWork(e)) && yield(i, e) }
+		if entries := v.Entries; reverse {
+			entries.Backward(from, to)(paid)
+		} else {
+			entries.Forward(from, to)(paid)
+		}
+	}
+}
+
+// Splice is [seq.Seq.Splice]. One call with many entries costs far less than many calls.
+// The caller must bound their bytes: they are arguments, or it has spent work for them.
+func (v *Collection) Splice(from, to int, add ...seq.Entry) {
+	if from == to && len(add) == 0 {
+		return
+	}
+	c, cost := v.C, v.scaled(work.Edit)
+	for _, e := range add {
+		NoteEntry(c, e, from)
+		cost += work.Entry + e.Size()
+	}
+	c.Spend(cost)
+	v.Entries, v.Changed = v.Entries.Splice(from, to, add...), true
+}
+
+// NoteEntry checks the size of a new entry, and adds it to the effects of the command.
+func NoteEntry(c *command.Call, e seq.Entry, position int) {
+	if e.Size() > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
+		c.Budget.Abandon(command.ErrValueTooLarge)
+	}
+	if c.Logged {
+		c.Space.NoteEffect(keyspace.Witness(e.Key, e.Value) ^ uint64(position)<<32)
+	}
+}
+
+// Save stores the draft if it has changed, and publishes the events. An empty draft removes
+// its key.
+func (v *Collection) Save(events ...string) {
+	c, work := v.C, work.Again+len(v.Key)
+	if v.Entries.Small() {
+		work += v.Entries.Bytes() // to pack it
+	}
+	if !v.Changed || !c.Spend(work) {
+		return
+	}
+	if v.Len() > 0 {
+		c.Put(keyspace.NewCollection(v.Kind, v.Key, v.Entries, v.expiry))
+	}
+	if v.Len() > 0 || v.Existed {
+		for _, event := range events {
+			c.Notify(command.TypeEvents[v.Kind], event, v.Key)
+		}
+	}
+	if v.Len() == 0 {
+		c.Del(v.Key)
+	}
+	v.Changed, v.Existed = false, v.Len() > 0
+}
+
+// Sample returns random indexes below n. A positive count gives up to that many distinct
+// ones. A negative count gives exactly that many, with repeats. The budget covers a seek for
+// each index.
+func (v *Collection) Sample(n int, count int64) []int {
+	size := int(min(max(count, -count), math.MaxInt32))
+	if count > 0 || n == 0 {
+		size = min(size, n)
+	}
+	if !v.C.Spend(size * (work.Entry + min(n*work.Step, v.scaled(work.Seek)))) {
+		return nil
+	}
+	indexes, chance := make([]int, size), v.C.Chance()
+	moved := map[int]int{} // a shuffle of 0 to n-1, as the distance of each number from its place
+	for i := range indexes {
+		switch {
+		case count < 0:
+			indexes[i] = chance.IntN(n)
+		case size == n:
+			indexes[i] = i
+		default:
+			j := i + chance.IntN(n-i)
+			indexes[i], moved[j] = j+moved[j], i+moved[i]-j
+		}
+	}
+	return indexes
+}

@@ -1,0 +1,109 @@
+package family
+
+import (
+	"bytes"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// dbsize implements DBSIZE. Expired keys do not count, removed or not.
+func dbsize(c *command.Call) {
+	if !c.Checking() {
+		c.Out = resp.AppendInt(c.Out, int64(countKeys(c)))
+	}
+}
+
+// maxUncounted limits the search for expired keys that do not count. The number
+// belongs to the log format, because every replica must use the same.
+const maxUncounted = 100_000
+
+// countKeys returns the number of keys in the database. Expired keys beyond
+// maxUncounted count until they are removed.
+func countKeys(c *command.Call) int {
+	expired := 0
+	c.DB.AscendExpired(c.Now, func(d keyspace.Deadline) bool { return uncount(c, d, &expired) })
+	return c.DB.Keys - expired
+}
+
+// uncount counts an expired key and reports whether to search for more.
+func uncount(c *command.Call, d keyspace.Deadline, expired *int) bool {
+	c.Alive(d.At) // marks the answer as open if log time is before the expiry
+	*expired++
+	return !c.Open && *expired < maxUncounted && c.Spend(work.Visit)
+}
+
+// flushAll implements FLUSHALL [ASYNC | SYNC].
+func flushAll(c *command.Call) { flush(c, true) }
+
+// flushDatabase implements FLUSHDB [ASYNC | SYNC].
+func flushDatabase(c *command.Call) { flush(c, false) }
+
+// flush empties the selected database, or all of them. Images keep the trees that they share.
+func flush(c *command.Call, all bool) {
+	if len(c.Args) > 2 || len(c.Args) == 2 && !command.Is(c.Args[1], "ASYNC") && !command.Is(c.Args[1], "SYNC") {
+		c.Fail(command.ErrSyntax)
+		return
+	}
+	if c.Checking() {
+		return
+	}
+	// Only served shards are emptied. Frozen shards belong to their target
+	// group, and arriving shards still belong to their source.
+	c.Spend(work.Vacate) // for the observer
+	for i := range c.DBs {
+		if db := &c.DBs[i]; (all || db == c.DB) && db.Keys > 0 && c.Spend(work.Vacate) {
+			old, bytes := c.Space.Vacate(db)
+			c.Space.LastChange().Loss = keyspace.Loss{Keys: int64(old.Keys), Bytes: bytes}
+			c.Space.Keys -= old.Keys
+			c.Space.Expires -= old.Expires
+			c.Space.Bytes -= bytes
+		}
+	}
+	if len(c.Space.Journal) == 0 {
+		c.Env.ChangedAll() // as in Redis, even without keys
+	}
+	c.Budget.ForgetKeys()
+	c.OK()
+}
+
+// keys implements KEYS pattern. It visits only keys that begin like the
+// pattern, up to its first wildcard.
+func keys(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	pattern := c.Args[1]
+	prefix := literal(pattern)
+	first, last := shard.ID(0), shard.ID(shard.Count-1)
+	if len(shard.Tag(prefix)) < len(prefix) || len(prefix) == len(pattern) {
+		first = shard.Of(prefix) // the shard of all keys with this prefix
+		last = first
+	}
+	c.Spend(work.Shard * int(last-first))
+	var found []byte // encoded
+	n := 0
+	g := work.Glob{Pattern: pattern, Budget: c.Budget}
+	c.DB.Shards.AscendPrefix(first, last, prefix, func(it keyspace.Item) bool {
+		if !c.Spend(work.Visit) {
+			return false
+		}
+		if g.Match(it.Key()) && c.Alive(it.Expiry()) && c.Spend(2*work.Reply*len(it.Key())) {
+			found = resp.AppendBulk(found, it.Key())
+			n++
+		}
+		return !c.Open
+	})
+	c.Out = append(resp.AppendArray(c.Out, n), found...)
+}
+
+// literal returns the beginning that all matches of a pattern share.
+func literal(pattern []byte) []byte {
+	if i := bytes.IndexAny(pattern, `*?[\`); i >= 0 {
+		return pattern[:i]
+	}
+	return pattern
+}

@@ -1,0 +1,390 @@
+package family
+
+import (
+	"bytes"
+	"slices"
+
+	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+var listCommands = []*command.Spec{
+	command.New("blmove", 6, Write|DenyOOM|NoScript|Blocking, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Wait for an element, and move it between lists", nil, lmove),
+	command.New("blmpop", -5, Write|Blocking|MovableKeys|counted|nullArrays, 3, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "That of LMPOP.", "Wait for elements in any of the lists, and take them", nil, lmpop),
+	command.New("blpop", -3, Write|NoScript|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its first element", nil, popAnyList(atHead)),
+	command.New("brpop", -3, Write|NoScript|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its last element", nil, popAnyList(atTail)),
+	command.New("brpoplpush", 4, Write|DenyOOM|NoScript|Blocking, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "2.2.0", "O(log(N))", "Wait for a list, and move its last element to the head of another", nil, rpopLPush),
+	command.New("lindex", 3, ReadOnly, 1, 1, 1, "RO access", oneValue, "list", "1.0.0", "O(log(N))", "Return the element at an index", nil, lindex),
+	command.New("linsert", 5, Write|DenyOOM, 1, 1, 1, "RW insert", short, "list", "2.2.0", "O(M) for M visited elements.", "Add an element next to another one", nil, linsert),
+	command.New("llen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "list", "1.0.0", "O(1)", "Count the elements", nil, lengthOf(keyspace.TypeList)),
+	command.New("lmove", 5, Write|DenyOOM, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Move an element between lists", nil, lmove),
+	command.New("lmpop", -4, Write|MovableKeys|counted|nullArrays, 2, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "O(K+log(N)+M) for K keys and M returned elements.", "Take elements from the first existing list", nil, lmpop),
+	command.New("lpop", -2, Write|Fast|nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Take elements from the head", nil, popList(atHead)),
+	command.New("lpos", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "6.0.6", "O(M) for M visited elements.", "Find the indexes of an element", nil, lpos),
+	command.New("lpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "O(log(N)+M) for M new elements.", "Add elements at the head", nil, pushList(atHead, true)),
+	command.New("lpushx", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the head of an existing list", nil, pushList(atHead, false)),
+	command.New("lrange", 4, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Return the elements between two indexes", nil, lrange),
+	command.New("lrem", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(M) for M visited elements.", "Remove occurrences of an element", nil, lrem),
+	command.New("lset", 4, Write|DenyOOM, 1, 1, 1, "RW update", short, "list", "1.0.0", "O(log(N))", "Replace the element at an index", nil, lset),
+	command.New("ltrim", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(log(N))", "Keep only the elements between two indexes", nil, ltrim),
+	command.New("rpop", -2, Write|Fast|nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "That of LPOP.", "Take elements from the tail", nil, popList(atTail)),
+	command.New("rpoplpush", 3, Write|DenyOOM, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "1.2.0", "O(log(N))", "Move the last element of a list to the head of another", nil, rpopLPush),
+	command.New("rpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "That of LPUSH.", "Add elements at the tail", nil, pushList(atTail, true)),
+	command.New("rpushx", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the tail of an existing list", nil, pushList(atTail, false)),
+}
+
+// list has its elements as the keys of its entries, from head to tail. The values are empty.
+type list struct{ draft.Collection }
+
+// The ends of a list.
+const atHead, atTail = false, true
+
+// OpenList returns the draft of a list.
+func OpenList(c *command.Call, key []byte) list { return list{draft.Open(c, key, keyspace.TypeList)} }
+
+// push adds the elements one after another at an end.
+func (l *list) push(tail bool, elements ...[]byte) (event string) {
+	entries := make([]seq.Entry, len(elements))
+	for i, element := range elements {
+		entries[i].Key = element
+	}
+	if tail {
+		l.Splice(l.Len(), l.Len(), entries...)
+		return "rpush"
+	}
+	slices.Reverse(entries)
+	l.Splice(0, 0, entries...)
+	return "lpush"
+}
+
+// end returns the range of n elements at an end.
+func (l *list) end(tail bool, n int) (from, to int) {
+	if tail {
+		return l.Len() - n, l.Len()
+	}
+	return 0, n
+}
+
+// pop moves n elements from an end to the reply, and returns the last of them.
+func (l *list) pop(tail bool, n int) (element []byte, event string) {
+	from, to := l.end(tail, n)
+	for _, e := range l.Walk(from, to, tail) {
+		element = e.Key
+		l.C.Bytes(element)
+	}
+	if l.Splice(from, to); tail {
+		return element, "rpop"
+	}
+	return element, "lpop"
+}
+
+// take pops up to count elements, and saves the list.
+func (l *list) take(tail bool, count int64, asArray bool) {
+	n := int(min(count, int64(l.Len())))
+	if asArray {
+		l.C.Array(n)
+	}
+	_, event := l.pop(tail, n)
+	l.Save(event)
+}
+
+// matches reports whether an entry holds an element.
+func (l *list) matches(e seq.Entry, element []byte) bool {
+	return len(e.Key) == len(element) && l.C.Spend(len(element)/8) && bytes.Equal(e.Key, element)
+}
+
+// index converts an index that may count from the tail.
+func (l *list) index(i int64) (index int, exists bool) {
+	if i < 0 {
+		i += int64(l.Len())
+	}
+	return int(i), i >= 0 && i < int64(l.Len())
+}
+
+// pushList returns a command such as LPUSH key element ...
+func pushList(tail, create bool) func(*command.Call) {
+	return func(c *command.Call) {
+		if c.Checking() {
+			return
+		}
+		l := OpenList(c, c.Args[1])
+		if create || l.Existed {
+			l.Save(l.push(tail, c.Args[2:]...))
+		}
+		c.Number(l.Len())
+	}
+}
+
+// popList returns LPOP or RPOP key [count].
+func popList(tail bool) func(*command.Call) {
+	return func(c *command.Call) {
+		if len(c.Args) > 3 {
+			c.Fail(command.WrongArguments(c.Spec.Name))
+			return
+		}
+		count, ok := c.OptionalCount()
+		if !ok || c.Checking() {
+			return
+		}
+		if l := OpenList(c, c.Args[1]); l.Existed {
+			l.take(tail, count, len(c.Args) > 2)
+		} else {
+			c.Null()
+		}
+	}
+}
+
+// popAnyList returns BLPOP or BRPOP key ... timeout.
+func popAnyList(tail bool) func(*command.Call) {
+	return func(c *command.Call) {
+		last := len(c.Args) - 1
+		if c.Wait != nil {
+			c.Wait.AtLast = tail
+		}
+		if parseTimeout(c, last) && !c.Checking() {
+			popFirstList(c, c.Args[1:last], tail, 1, false)
+		}
+	}
+}
+
+// lmpop implements LMPOP and BLMPOP.
+func lmpop(c *command.Call) {
+	if keys, tail, count, ok := multiPop(c, "LEFT", "RIGHT"); ok && !c.Checking() {
+		popFirstList(c, keys, tail, count, true)
+	}
+}
+
+func popFirstList(c *command.Call, keys [][]byte, tail bool, count int64, asArray bool) {
+	if v, ok := firstFilled(c, keys, keyspace.TypeList); ok {
+		c.Array(2)
+		c.Bytes(v.Key)
+		(&list{v}).take(tail, count, asArray)
+	}
+}
+
+// lmove implements LMOVE and BLMOVE source destination LEFT|RIGHT LEFT|RIGHT [timeout].
+func lmove(c *command.Call) {
+	if fromTail, ok := parseSide(c, 3, "LEFT", "RIGHT"); ok {
+		if toTail, valid := parseSide(c, 4, "LEFT", "RIGHT"); valid {
+			moveElement(c, fromTail, toTail)
+		}
+	}
+}
+
+// rpopLPush implements RPOPLPUSH and BRPOPLPUSH source destination [timeout].
+func rpopLPush(c *command.Call) { moveElement(c, atTail, atHead) }
+
+func moveElement(c *command.Call, fromTail, toTail bool) {
+	if c.Wait != nil {
+		c.Wait.Keys, c.Wait.Target = c.Args[1:2], c.Args[2:3]
+	}
+	if c.Spec.Flags&Blocking != 0 && !parseTimeout(c, len(c.Args)-1) || c.Checking() {
+		return
+	}
+	v, ok := firstFilled(c, c.Args[1:2], keyspace.TypeList)
+	if !ok {
+		return
+	}
+	from := list{v}
+	element, popped := from.pop(fromTail, 1)
+	switch {
+	case !c.Going():
+	case bytes.Equal(c.Args[1], c.Args[2]):
+		from.Save(from.push(toTail, element), popped)
+	default:
+		to := OpenList(c, c.Args[2])
+		to.Save(to.push(toTail, element))
+		from.Save(popped)
+	}
+}
+
+// lindex implements LINDEX key index.
+func lindex(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	if l := OpenList(c, c.Args[1]); !l.Existed {
+		c.Null()
+	} else if n, ok := c.Integer(2); ok {
+		if i, exists := l.index(n); exists {
+			c.Bytes(l.At(i).Key)
+		} else {
+			c.Null()
+		}
+	}
+}
+
+// lset implements LSET key index element.
+func lset(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	if l := OpenList(c, c.Args[1]); !l.Existed {
+		c.Fail(command.ErrNoSuchKey)
+	} else if n, ok := c.Integer(2); ok {
+		if i, exists := l.index(n); exists {
+			l.Splice(i, i+1, seq.Entry{Key: c.Args[3]})
+			l.Save("lset")
+			c.OK()
+		} else {
+			c.Fail("ERR index out of range")
+		}
+	}
+}
+
+// listRange resolves the arguments "key start stop". It returns false during a check.
+func listRange(c *command.Call) (l list, from, to int, ok bool) {
+	var start, stop int64
+	if start, ok = c.Integer(2); ok {
+		stop, ok = c.Integer(3)
+	}
+	if !ok || c.Checking() {
+		return list{}, 0, 0, false
+	}
+	l = OpenList(c, c.Args[1])
+	from, to = indexRange(start, stop, l.Len())
+	return l, from, to, true
+}
+
+// lrange implements LRANGE key start stop.
+func lrange(c *command.Call) {
+	if l, from, to, ok := listRange(c); ok {
+		c.Array(to - from)
+		for _, e := range l.Forward(from, to) {
+			c.Bytes(e.Key)
+		}
+	}
+}
+
+// ltrim implements LTRIM key start stop.
+func ltrim(c *command.Call) {
+	if l, from, to, ok := listRange(c); ok {
+		l.Splice(to, l.Len())
+		l.Splice(0, from)
+		l.Changed = l.Existed // as in Redis, even if all elements stay
+		l.Save("ltrim")
+		c.OK()
+	}
+}
+
+// linsert implements LINSERT key BEFORE|AFTER pivot element.
+func linsert(c *command.Call) {
+	after, ok := parseSide(c, 2, "BEFORE", "AFTER")
+	if !ok || c.Checking() {
+		return
+	}
+	l := OpenList(c, c.Args[1])
+	for i, e := range l.Forward(0, l.Len()) {
+		if l.matches(e, c.Args[3]) {
+			if after {
+				i++
+			}
+			l.Splice(i, i, seq.Entry{Key: c.Args[4]})
+			l.Save("linsert")
+			c.Number(l.Len())
+			return
+		}
+	}
+	c.Number(-min(l.Len(), 1))
+}
+
+// find returns indexes of an element among the first span elements from an end. It skips
+// some matches, and then returns up to count; 0 means all.
+func (l *list) find(element []byte, tail bool, span int, skip, count uint64) (indexes []int) {
+	from, to := l.end(tail, span)
+	for i, e := range l.Walk(from, to, tail) {
+		switch {
+		case !l.matches(e, element):
+		case skip > 0:
+			skip--
+		default:
+			if indexes = append(indexes, i); uint64(len(indexes)) == count || !l.C.Spend(work.Entry) {
+				return indexes
+			}
+		}
+	}
+	return indexes
+}
+
+// lpos implements LPOS key element [RANK n] [COUNT n] [MAXLEN n].
+func lpos(c *command.Call) {
+	rank, count, span, asArray, ok := int64(1), int64(1), int64(0), false, true
+	for i := 3; i < len(c.Args) && ok; i += 2 {
+		switch option, more := c.Args[i], i+1 < len(c.Args); {
+		case more && command.Is(option, "RANK"):
+			if rank, ok = c.Integer(i + 1); ok && rank == 0 {
+				c.Fail("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list")
+				return
+			}
+		case more && command.Is(option, "COUNT"):
+			count, ok = c.AtLeast(i+1, 0, "ERR COUNT can't be negative")
+			asArray = true
+		case more && command.Is(option, "MAXLEN"):
+			span, ok = c.AtLeast(i+1, 0, "ERR MAXLEN can't be negative")
+		default:
+			c.Fail(command.ErrSyntax)
+			return
+		}
+	}
+	if !ok || c.Checking() {
+		return
+	}
+	l := OpenList(c, c.Args[1])
+	if span == 0 || span > int64(l.Len()) {
+		span = int64(l.Len())
+	}
+	indexes := l.find(c.Args[2], rank < 0, int(span), uint64(max(rank, -rank))-1, uint64(count))
+	if asArray {
+		c.Array(len(indexes))
+	} else if len(indexes) == 0 {
+		c.Null()
+	}
+	for i := 0; i < len(indexes) && c.Room(16); i++ {
+		c.Number(indexes[i])
+	}
+}
+
+// lrem implements LREM key count element.
+func lrem(c *command.Call) {
+	count, ok := c.Integer(2)
+	if !ok || c.Checking() {
+		return
+	}
+	l := OpenList(c, c.Args[1])
+	indexes := l.find(c.Args[3], count < 0, l.Len(), 0, uint64(max(count, -count)))
+	if count < 0 {
+		slices.Reverse(indexes)
+	}
+	l.removeAt(indexes)
+	l.Save("lrem")
+	c.Number(len(indexes))
+}
+
+// removeAt removes the elements at ascending indexes. Close ones share a splice, which adds
+// the elements between them again.
+func (l *list) removeAt(indexes []int) {
+	if len(indexes) == 0 {
+		return
+	}
+	reach := 1 + work.Edit/(work.Entry+2*l.Entries.Bytes()/l.Len())
+	for len(indexes) > 0 && l.C.Going() {
+		first := len(indexes) - 1
+		for first > 0 && indexes[first]-indexes[first-1] <= reach {
+			first--
+		}
+		from, to, next := indexes[first], indexes[len(indexes)-1]+1, first
+		var kept []seq.Entry
+		for i, e := range l.Forward(from, to) {
+			if i == indexes[next] {
+				next++
+			} else if l.C.Spend(work.Entry + e.Size()) {
+				kept = append(kept, e)
+			}
+		}
+		l.Splice(from, to, kept...)
+		indexes = indexes[:first]
+	}
+}

@@ -1,0 +1,103 @@
+package family
+
+import (
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+)
+
+// objectSubcommands are the subcommands of OBJECT.
+var objectSubcommands = []*command.Spec{
+	command.New("encoding", 3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Inspect the internal encoding of a Redis object", nil, objectEncoding),
+	command.New("freq", 3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "generic", "4.0.0", "O(1)", "Get the logarithmic access frequency counter of a Redis object", nil, objectUse),
+	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", short, "generic", "6.2.0", "O(1)", "Show helpful text about the different subcommands", nil, objectHelp),
+	command.New("idletime", 3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the time since a Redis object was last accessed", nil, objectUse),
+	command.New("refcount", 3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount),
+}
+
+// How Redis keeps values: short strings beside their header, and each number
+// below sharedNumbers once for all keys.
+const (
+	embeddedString  = 44 // bytes
+	sharedNumbers   = 10_000
+	sharedReference = 1<<31 - 1 // reference count of a shared number
+)
+
+// describeObject calls say with the item of a key, or replies with null if the key is
+// absent.
+func describeObject(c *command.Call, say func(it keyspace.Item)) {
+	if c.Checking() {
+		return
+	}
+	it, found := c.Get(c.Args[2])
+	if !found {
+		c.Out = resp.AppendNull(c.Out)
+		return
+	}
+	say(it)
+}
+
+// objectRefCount implements OBJECT REFCOUNT key.
+func objectRefCount(c *command.Call) {
+	describeObject(c, func(it keyspace.Item) {
+		count := int64(1)
+		if n, number := resp.ParseInt(it.Flat()); it.Kind() == keyspace.TypeString && number && n >= 0 && n < sharedNumbers {
+			count = sharedReference
+		}
+		c.Out = resp.AppendInt(c.Out, count)
+	})
+}
+
+// objectHelp implements OBJECT HELP.
+var objectHelp = command.Help("OBJECT",
+	"ENCODING <key>",
+	"    Return the kind of internal representation used in order to store the value",
+	"    associated with a <key>.",
+	"FREQ <key>",
+	"    Return the access frequency index of the <key>. The returned integer is",
+	"    proportional to the logarithm of the recent access frequency of the key.",
+	"IDLETIME <key>",
+	"    Return the idle time of the <key>, that is the approximated number of",
+	"    seconds elapsed since the last access to the key.",
+	"REFCOUNT <key>",
+	"    Return the number of references of the value associated with the specified",
+	"    <key>.",
+)
+
+// memorySubcommands are the subcommands of MEMORY that need the state. The
+// server has the others.
+var memorySubcommands = []*command.Spec{
+	command.New("usage", -3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "server", "4.0.0", "O(1)", "Estimate the memory usage of a key", nil, memoryUsage),
+}
+
+// Memory of a key besides its bytes. An item has a head of 12 bytes, takes up to 19 in its
+// tree, and is rounded up by the allocator. An expiry takes 8 bytes and an index entry.
+const (
+	ItemMemory     = 40
+	DeadlineMemory = 40
+)
+
+// memoryUsage implements MEMORY USAGE key [SAMPLES n].
+func memoryUsage(c *command.Call) {
+	for i := 3; i < len(c.Args); i += 2 {
+		if !command.Is(c.Args[i], "SAMPLES") || i+1 == len(c.Args) {
+			c.Fail(command.ErrSyntax)
+			return
+		}
+		n, ok := c.Integer(i + 1)
+		if !ok {
+			return
+		}
+		if n < 0 {
+			c.Fail(command.ErrSyntax)
+			return
+		}
+	}
+	describeObject(c, func(it keyspace.Item) {
+		n := ItemMemory + it.Length()
+		if it.Expiry() != 0 {
+			n += DeadlineMemory
+		}
+		c.Out = resp.AppendInt(c.Out, int64(n))
+	})
+}

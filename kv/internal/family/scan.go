@@ -1,0 +1,131 @@
+package family
+
+import (
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// Limits of one SCAN, so that it does not delay other commands.
+const (
+	scanDefaultCount = 10
+	scanMaxKeys      = 10_000  // visited keys
+	scanMaxReply     = 1 << 20 // bytes, after which it visits no further key
+)
+
+// scan implements SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It returns
+// keys in the order of (shard, key), starting at the cursor. In the log it
+// returns whole shards, because members remember different cursors.
+func scan(c *command.Call) {
+	o, ok := parseScanOptions(c, 1)
+	if !ok || c.Checking() {
+		return
+	}
+	var keys []byte // of the reply, encoded
+	n, looked := 0, int64(0)
+	next := uint64(0)
+	last := shard.ID(0)
+	from, key := c.Env.Position(o.cursor)
+	if c.Logged {
+		key = nil
+	}
+	g := work.Glob{Pattern: o.pattern, Budget: c.Budget}
+	c.DB.Shards.Ascend(from, key, func(id shard.ID, it keyspace.Item) bool {
+		if (looked >= o.count || len(keys) > scanMaxReply) && (id != last || !c.Logged) {
+			if id != last {
+				next = shardCursor(id)
+			} else {
+				next = c.Env.Cursor(id, it.Key())
+			}
+			return false
+		}
+		looked++
+		last = id
+		if !c.Spend(work.Visit) {
+			return false
+		}
+		// A key that expires between log time and now would leave the answer of
+		// a look-up open. SCAN promises nothing about keys that change while it
+		// runs.
+		if it.Expiry() != 0 && it.Expiry() <= c.Now {
+			return true
+		}
+		if (!o.typed || it.Kind() == o.kind) && (o.pattern == nil || g.Match(it.Key())) {
+			c.Spend(2 * work.Reply * len(it.Key()))
+			keys = resp.AppendBulk(keys, it.Key())
+			n++
+		}
+		return true
+	})
+	reached := shard.Count
+	if next != 0 {
+		reached = int(next % shard.Count)
+	}
+	c.Spend(work.Skip * (reached - int(from)))
+	c.Out = resp.AppendArray(c.Out, 2)
+	c.Out = resp.AppendBulkString(c.Out, strconv.FormatUint(next, 10))
+	c.Out = resp.AppendArray(c.Out, n)
+	c.Out = append(c.Out, keys...)
+}
+
+type scanOptions struct {
+	cursor  uint64
+	pattern []byte // nil: all
+	count   int64
+	typed   bool
+	kind    keyspace.Type // of the keys, if typed; 0: an unknown type, which no key has
+}
+
+// parseCursor parses argument i, like [command.Call.Integer].
+func parseCursor(c *command.Call, i int) (uint64, bool) {
+	const longest = 32
+	cursor, err := strconv.ParseUint(string(command.Cut(c.Args[i], longest)), 10, 64)
+	if err != nil || len(c.Args[i]) > longest {
+		c.Fail(command.ErrCursor)
+		return 0, false
+	}
+	return cursor, true
+}
+
+// parseScanOptions parses the arguments of a scan from its cursor on. If they are wrong, it
+// fails the call and returns false.
+func parseScanOptions(c *command.Call, first int) (o scanOptions, ok bool) {
+	cursor, ok := parseCursor(c, first)
+	if !ok {
+		return o, false
+	}
+	o = scanOptions{cursor: cursor, count: scanDefaultCount}
+	for i := first + 1; i < len(c.Args); i += 2 {
+		if i+1 == len(c.Args) {
+			c.Fail(command.ErrSyntax)
+			return o, false
+		}
+		value := c.Args[i+1]
+		switch {
+		case command.Is(c.Args[i], "MATCH"):
+			o.pattern = value
+		case command.Is(c.Args[i], "COUNT"):
+			n, ok := c.Integer(i + 1)
+			if !ok {
+				return o, false
+			}
+			if n < 1 {
+				c.Fail(command.ErrSyntax)
+				return o, false
+			}
+			o.count = min(n, scanMaxKeys)
+		case command.Is(c.Args[i], "TYPE") && first == 1:
+			o.typed, o.kind = true, keyspace.TypeNamed(value)
+		default:
+			c.Fail(command.ErrSyntax)
+			return o, false
+		}
+	}
+	return o, true
+}
+
+func shardCursor(id shard.ID) uint64 { return uint64(id) }

@@ -1,0 +1,79 @@
+package family
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"strconv"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
+)
+
+// replyScore appends a score to the reply.
+func replyScore(c *command.Call, score float64) {
+	const longest = 32
+	if c.Spend(work.Score) && c.Room(longest) {
+		c.Out = resp.AppendDouble(c.Out, score)
+	}
+}
+
+// ParseDouble accepts the numbers of C's strtod, except NaN. A number out of range becomes
+// zero or an infinity, and is clipped.
+func ParseDouble(text []byte) (f float64, clipped, ok bool) {
+	if len(text) > maxFloatText || bytes.IndexByte(text, '_') >= 0 {
+		return 0, false, false
+	}
+	marks, suffix := "eE", ""
+	if bytes.IndexByte(text, 'x') >= 0 || bytes.IndexByte(text, 'X') >= 0 {
+		if marks = "pP"; !bytes.ContainsAny(text, marks) {
+			suffix = "p0" // Go requires an exponent
+		}
+	}
+	f, err := strconv.ParseFloat(string(text)+suffix, 64)
+	if err != nil {
+		return f, true, errors.Is(err, strconv.ErrRange)
+	}
+	if f == 0 {
+		rest := bytes.TrimLeft(text, "+-0.xX")
+		clipped = len(rest) > 0 && !bytes.ContainsAny(rest[:1], marks)
+	}
+	return f, clipped, !math.IsNaN(f)
+}
+
+// paidDouble also spends the work. Exact rounding can take the square of the exponent.
+func paidDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
+	f, clipped, ok = ParseDouble(text)
+	digits := min(len(text), maxFloatText)
+	work := work.Score + 4*digits
+	if _, exponent := math.Frexp(f); ok && (clipped || digits > 15 || max(exponent, -exponent) > 52) {
+		if exponent = max(exponent, -exponent) + 64; clipped {
+			exponent += 1024
+		}
+		work += exponent * (exponent + 4*min(digits, 800)) / 32
+	}
+	return f, clipped, (c.Checking() || c.Spend(work)) && ok
+}
+
+// parseDoubleAt parses argument i as a score. It returns false if the call has failed.
+func parseDoubleAt(c *command.Call, i int, refusal string) (float64, bool) {
+	f, clipped, ok := paidDouble(c, c.Args[i])
+	if !ok || clipped {
+		c.Fail(refusal)
+		return 0, false
+	}
+	return f, true
+}
+
+// lenientDouble is paidDouble for bounds of ranges and for SORT. There Redis accepts
+// leading spaces, stops at a zero byte, and takes an empty text for 0.
+func lenientDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
+	if len(text) > maxFloatText || !c.Checking() && !c.Spend(len(text)) {
+		return 0, false, false
+	}
+	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
+		return 0, false, true
+	}
+	return paidDouble(c, bytes.TrimLeft(text, " \t\n\v\f\r"))
+}

@@ -1,0 +1,214 @@
+package family
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"diskv/internal/resp"
+	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+var setCommands = []*command.Spec{
+	command.New("sadd", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "set", "1.0.0", "O(log(N)) for each member.", "Add members, and count the new ones", nil, sadd),
+	command.New("scard", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(1)", "Count the members", nil, lengthOf(keyspace.TypeSet)),
+	command.New("sdiff", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the first of K sets.", "Return the difference of sets", nil, combineSets(setDifference)),
+	command.New("sdiffstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SDIFF.", "Store the difference of sets", nil, combineSets(setDifference)),
+	command.New("sinter", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the smallest of K sets.", "Return the intersection of sets", nil, combineSets(setIntersection)),
+	command.New("sintercard", -3, ReadOnly|MovableKeys|counted, 2, 0, 1, "RO access", short, "set", "7.0.0", "That of SINTER.", "Count the intersection of sets", nil, sinterCard),
+	command.New("sinterstore", -3, Write|DenyOOM, 1, -1, 1, "RW update, RO access", short, "set", "1.0.0", "That of SINTER.", "Store the intersection of sets", nil, combineSets(setIntersection)),
+	command.New("sismember", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(log(N))", "Report whether a set has a member", nil, hasName(keyspace.TypeSet)),
+	command.New("smembers", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "1.0.0", "O(N)", "Return all members", nil, smembers),
+	command.New("smismember", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "set", "6.2.0", "O(log(N)) for each member.", "Report which members a set has", nil, smisMember),
+	command.New("smove", 4, Write|Fast, 1, 2, 1, "RW access delete, RW insert", short, "set", "1.0.0", "O(log(N))", "Move a member between sets", nil, smove),
+	command.New("spop", -2, Write|Fast, 1, 1, 1, "RW access delete", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Take random members out of a set", nil, spop),
+	command.New("srandmember", -2, ReadOnly, 1, 1, 1, "RO access", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Return random members", nil, randomNames(keyspace.TypeSet)),
+	command.New("srem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "set", "1.0.0", "O(log(N)) for each member.", "Remove members", nil, removeNames(keyspace.TypeSet, "srem")),
+	command.New("sscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "2.8.0", "O(log(N)+M) for M visited members.", "Return the next members after a cursor", nil, scanDictionary(keyspace.TypeSet)),
+	command.New("sunion", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*log(N)) for N members of all sets.", "Return the union of sets", nil, combineSets(setUnion)),
+	command.New("sunionstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SUNION.", "Store the union of sets", nil, combineSets(setUnion)),
+}
+
+// sadd implements SADD key member ...
+func sadd(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	c.Number(s.PutAll(c.Args[2:]))
+	s.Save("sadd")
+}
+
+// smembers implements SMEMBERS key.
+func smembers(c *command.Call) {
+	if !c.Checking() {
+		replyMembers(c, draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet))
+	}
+}
+
+// replyMembers appends a set.
+func replyMembers(c *command.Call, s draft.Dictionary) {
+	c.Out = resp.AppendSet(c.Out, s.Len())
+	for member := range s.All() {
+		c.Bytes(member)
+	}
+}
+
+// smisMember implements SMISMEMBER key member ...
+func smisMember(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	c.Array(len(c.Args) - 2)
+	for i := 2; i < len(c.Args) && c.Going(); i++ {
+		c.Yes(s.Has(c.Args[i]))
+	}
+}
+
+// smove implements SMOVE source destination member.
+func smove(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	from, member := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet), c.Args[3]
+	if !from.Existed || bytes.Equal(c.Args[1], c.Args[2]) {
+		c.Yes(from.Has(member))
+		return
+	}
+	to, moved := draft.OpenDictionary(c, c.Args[2], keyspace.TypeSet), from.Remove(member)
+	if moved {
+		defer c.LimitGrowth(c.Env.Memory())
+		to.Put(member, nil)
+		from.Save("srem")
+		to.Save("sadd")
+	}
+	c.Yes(moved)
+}
+
+// spop implements SPOP key [count].
+func spop(c *command.Call) {
+	count, ok := c.OptionalCount()
+	if !ok || c.Checking() {
+		return
+	}
+	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	switch withCount := len(c.Args) > 2; {
+	case withCount && count >= int64(s.Len()):
+		replyMembers(c, s)
+		s.Splice(0, s.Len())
+	case withCount:
+		c.Out = resp.AppendSet(c.Out, int(count))
+	case s.Len() == 0:
+		c.Null()
+	}
+	for chance := c.Chance(); count > 0 && s.Len() > 0 && c.Going(); count-- {
+		i := chance.IntN(s.Len())
+		c.Bytes(s.Name(s.At(i)))
+		s.Splice(i, i+1)
+	}
+	s.Save("spop")
+}
+
+// setOperation yields the members of a combination of sets, perhaps with repeats.
+type setOperation func(sets []draft.Dictionary, yield func(member []byte) bool)
+
+func setUnion(sets []draft.Dictionary, yield func([]byte) bool) {
+	for i := range sets {
+		filterSet(&sets[i], nil, true, yield)
+	}
+}
+
+func setIntersection(sets []draft.Dictionary, yield func([]byte) bool) {
+	smallest := slices.MinFunc(sets, func(a, b draft.Dictionary) int { return cmp.Compare(a.Len(), b.Len()) })
+	others := slices.DeleteFunc(sets, func(s draft.Dictionary) bool { return bytes.Equal(s.Key, smallest.Key) })
+	filterSet(&smallest, others, true, yield)
+}
+
+func setDifference(sets []draft.Dictionary, yield func([]byte) bool) {
+	filterSet(&sets[0], sets[1:], false, yield)
+}
+
+// filterSet yields the members of s that are inside all other sets, or outside all of them.
+func filterSet(s *draft.Dictionary, others []draft.Dictionary, inside bool, yield func([]byte) bool) {
+	for member := range s.All() {
+		i := 0
+		for i < len(others) && s.C.Going() && others[i].Has(member) == inside {
+			i++
+		}
+		if i == len(others) && !yield(member) {
+			return
+		}
+	}
+}
+
+func sets(c *command.Call, keys [][]byte) []draft.Dictionary {
+	sets := make([]draft.Dictionary, len(keys))
+	for i, key := range keys {
+		sets[i] = draft.OpenDictionary(c, key, keyspace.TypeSet)
+	}
+	return sets
+}
+
+// combineSets returns a command such as SUNION key ... or SUNIONSTORE destination key ...
+func combineSets(operation setOperation) func(*command.Call) {
+	return func(c *command.Call) {
+		if c.Checking() {
+			return
+		}
+		keys := c.Args[1:]
+		if c.Spec.IsWrite() {
+			keys = keys[1:]
+		}
+		var members []seq.Entry
+		operation(sets(c, keys), func(member []byte) bool {
+			members = append(members, seq.Entry{Key: member})
+			return c.Spend(work.Entry)
+		})
+		result := draft.Dictionary{Collection: draft.Replacement(c, c.Args[1], keyspace.TypeSet)}
+		if result.Fill(members); !c.Spec.IsWrite() {
+			replyMembers(c, result)
+			return
+		}
+		result.Save(c.Spec.Name)
+		c.Number(result.Len())
+	}
+}
+
+// sinterCard implements SINTERCARD numkeys key ... [LIMIT n].
+func sinterCard(c *command.Call) {
+	keys, ok := c.AtLeast(1, 1, "ERR numkeys should be greater than 0")
+	if !ok {
+		return
+	}
+	if keys > int64(len(c.Args)-2) {
+		c.Fail("ERR Number of keys can't be greater than number of args")
+		return
+	}
+	limit, ok := countLimit(c, 2+int(keys))
+	if !ok || c.Checking() {
+		return
+	}
+	n := 0
+	setIntersection(sets(c, c.Args[2:2+keys]), func([]byte) bool {
+		n++
+		return int64(n) != limit
+	})
+	c.Number(n)
+}
+
+// countLimit parses the arguments "[LIMIT n]" from argument i on. 0 means no limit.
+func countLimit(c *command.Call, i int) (limit int64, ok bool) {
+	for ok = true; i < len(c.Args) && ok; i += 2 {
+		if !command.Is(c.Args[i], "LIMIT") || i+1 == len(c.Args) {
+			c.Fail(command.ErrSyntax)
+			return 0, false
+		}
+		limit, ok = c.AtLeast(i+1, 0, "ERR LIMIT can't be negative")
+	}
+	return limit, ok
+}

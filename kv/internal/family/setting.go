@@ -1,0 +1,324 @@
+package family
+
+import (
+	"fmt"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+)
+
+// setOptions are the options of SET key value and GETEX key.
+type setOptions struct {
+	nx, xx, get, keep, persist, ifEqual bool
+
+	expected []byte // of IFEQ
+
+	unit  string // of the given time: EX, PX, EXAT or PXAT; empty: no time
+	given []byte
+}
+
+// allow reports whether the present state of a key meets the conditions.
+func (o *setOptions) allow(old keyspace.Item, found bool) bool {
+	if !found {
+		return !o.xx && !o.ifEqual
+	}
+	return !o.nx && (!o.ifEqual || old.Equals(o.expected))
+}
+
+// set implements SET key value [NX | XX | IFEQ old] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
+func set(c *command.Call) {
+	o, ok := parseSetOptions(c, 3, false)
+	if !ok {
+		return
+	}
+	at, ok := timeOf(c, "set", o.unit, o.given)
+	if !ok || !c.Fits(len(c.Args[2])) || c.Checking() {
+		return
+	}
+	key := c.Args[1]
+	expiry, ok := c.Expiry(at)
+	if !ok {
+		c.Fail(badExpireTime("set"))
+		return
+	}
+	var old keyspace.Item
+	var found bool
+	switch {
+	case o.get || o.ifEqual:
+		old, found = c.GetString(key)
+	case o.nx || o.xx || o.keep:
+		old, found = c.Get(key)
+	}
+	if o.get {
+		c.Bulk(old, found)
+	}
+	if !o.allow(old, found) {
+		if !o.get {
+			c.Out = resp.AppendNull(c.Out)
+		}
+		return
+	}
+	if o.keep {
+		c.Store(key, c.Args[2], old.Expiry())
+		c.Notify(command.StringEvents, "set", key)
+	} else {
+		c.Assign(key, c.Args[2], expiry)
+	}
+	if !o.get {
+		c.OK()
+	}
+}
+
+// parseSetOptions parses the options of SET or GETEX, starting at argument from. If
+// they are wrong, it fails the call and returns false. It does not parse the
+// time yet.
+func parseSetOptions(c *command.Call, from int, getex bool) (o setOptions, ok bool) {
+	for i := from; i < len(c.Args); i++ {
+		arg := c.Args[i]
+		// A client may give the same unit twice, and the later number counts.
+		// Two different units are an error.
+		free := func(word string) bool {
+			return command.Is(arg, word) && !o.keep && !o.persist && (o.unit == "" || o.unit == word)
+		}
+		switch {
+		case command.Is(arg, "NX") && !o.xx && !o.ifEqual && !getex:
+			o.nx = true
+			continue
+		case command.Is(arg, "XX") && !o.nx && !o.ifEqual && !getex:
+			o.xx = true
+			continue
+		case command.Is(arg, "GET") && !getex:
+			o.get = true
+			continue
+		case command.Is(arg, "KEEPTTL") && o.unit == "" && !getex:
+			o.keep = true
+			continue
+		case command.Is(arg, "PERSIST") && o.unit == "" && getex:
+			o.persist = true
+			continue
+		case i+1 == len(c.Args):
+			c.Fail(command.ErrSyntax)
+			return o, false
+		case command.Is(arg, "IFEQ") && !o.nx && !o.xx && !o.ifEqual && !getex:
+			i++
+			o.ifEqual, o.expected = true, c.Args[i]
+			continue
+		case free("EX"):
+			o.unit = "EX"
+		case free("PX"):
+			o.unit = "PX"
+		case free("EXAT"):
+			o.unit = "EXAT"
+		case free("PXAT"):
+			o.unit = "PXAT"
+		default:
+			c.Fail(command.ErrSyntax)
+			return o, false
+		}
+		i++
+		o.given = c.Args[i]
+	}
+	return o, true
+}
+
+// timeOf parses the expiry of a command that sets a value. No unit means no
+// expiry. If the time is wrong, it fails the call and returns false.
+func timeOf(c *command.Call, theCommand, unit string, given []byte) (at command.Moment, ok bool) {
+	if unit == "" {
+		return command.Moment{}, true
+	}
+	n, ok := resp.ParseInt(given)
+	if !ok {
+		c.Fail(command.ErrNotInteger)
+		return command.Moment{}, false
+	}
+	ms, ok := command.Millis(n, unit == "EX" || unit == "EXAT")
+	if !ok || ms <= 0 {
+		c.Fail(badExpireTime(theCommand))
+		return command.Moment{}, false
+	}
+	return command.Moment{Given: ms, Relative: unit == "EX" || unit == "PX"}, true
+}
+
+func badExpireTime(command string) string {
+	return fmt.Sprintf("ERR invalid expire time in '%s' command", command)
+}
+
+// setNX implements SETNX key value.
+func setNX(c *command.Call) {
+	if !c.Fits(len(c.Args[2])) || c.Checking() {
+		return
+	}
+	_, found := c.Get(c.Args[1])
+	if !found {
+		c.Assign(c.Args[1], c.Args[2], 0)
+	}
+	c.Yes(!found)
+}
+
+// setEX implements SETEX key seconds value.
+func setEX(c *command.Call) { setFor(c, "setex", "EX") }
+
+// pSetEX implements PSETEX key milliseconds value.
+func pSetEX(c *command.Call) { setFor(c, "psetex", "PX") }
+
+// setFor sets a value with a time to live.
+func setFor(c *command.Call, command, unit string) {
+	at, ok := timeOf(c, command, unit, c.Args[2])
+	if !ok || !c.Fits(len(c.Args[3])) || c.Checking() {
+		return
+	}
+	expiry, ok := c.Expiry(at)
+	if !ok {
+		c.Fail(badExpireTime(command))
+		return
+	}
+	c.Assign(c.Args[1], c.Args[3], expiry)
+	c.OK()
+}
+
+// getSet implements GETSET key value.
+func getSet(c *command.Call) {
+	if !c.Fits(len(c.Args[2])) || c.Checking() {
+		return
+	}
+	old, found := c.GetString(c.Args[1])
+	c.Bulk(old, found)
+	c.Assign(c.Args[1], c.Args[2], 0)
+}
+
+// getDel implements GETDEL key.
+func getDel(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	old, found := c.GetString(c.Args[1])
+	c.Bulk(old, found)
+	c.Del(c.Args[1])
+}
+
+// delIfEqual implements DELIFEQ key value.
+func delIfEqual(c *command.Call) {
+	if !c.Checking() {
+		old, found := c.GetString(c.Args[1])
+		c.Yes(found && old.Equals(c.Args[2]) && c.Del(c.Args[1]))
+	}
+}
+
+// getEX implements GETEX key [EX n | PX n | EXAT n | PXAT n | PERSIST]. As in
+// Redis, a wrong time is an error only if the key exists.
+func getEX(c *command.Call) {
+	o, ok := parseSetOptions(c, 2, true)
+	if !ok || c.Checking() {
+		return
+	}
+	it, found := c.GetString(c.Args[1])
+	if !found || o.unit == "" && !o.persist {
+		c.Bulk(it, found)
+		return
+	}
+	expiry := int64(0)
+	if !o.persist {
+		at, ok := timeOf(c, "getex", o.unit, o.given)
+		if !ok {
+			return
+		}
+		if expiry, ok = c.Expiry(at); !ok {
+			c.Fail(badExpireTime("getex"))
+			return
+		}
+	}
+	c.Bulk(it, true)
+	c.Live(it, expiry)
+}
+
+// mset implements MSET key value ...
+func mset(c *command.Call) {
+	if pairs(c, "mset") && !c.Checking() {
+		storePairs(c)
+		c.OK()
+	}
+}
+
+// msetNX implements MSETNX key value ...
+func msetNX(c *command.Call) {
+	if !pairs(c, "msetnx") || c.Checking() {
+		return
+	}
+	for i := 1; i < len(c.Args); i += 2 {
+		if _, found := c.Get(c.Args[i]); found {
+			c.Yes(false)
+			return
+		}
+	}
+	storePairs(c)
+	c.Yes(true)
+}
+
+// msetEX implements MSETEX numkeys key value ... [NX | XX] [EX n | PX n | EXAT n |
+// PXAT n | KEEPTTL]. It sets all keys or none.
+func msetEX(c *command.Call) {
+	first, last, _ := command.KeyRange(c.Spec, c.Args)
+	if n, _ := resp.ParseInt(c.Args[1]); n <= 0 {
+		c.Fail("ERR invalid numkeys value")
+		return
+	} else if last < first {
+		c.Fail("ERR wrong number of key-value pairs")
+		return
+	}
+	o, ok := parseSetOptions(c, last+2, false)
+	if !ok {
+		return
+	}
+	if o.get || o.ifEqual {
+		c.Fail(command.ErrSyntax)
+		return
+	}
+	at, ok := timeOf(c, "msetex", o.unit, o.given)
+	for i := first; ok && i <= last; i += 2 {
+		ok = c.Fits(len(c.Args[i+1]))
+	}
+	if !ok || c.Checking() {
+		return
+	}
+	expiry, ok := c.Expiry(at)
+	if !ok {
+		c.Fail(badExpireTime("msetex"))
+		return
+	}
+	for i := first; ok && i <= last; i += 2 {
+		ok = o.allow(c.Get(c.Args[i]))
+	}
+	for i := first; ok && i <= last; i += 2 {
+		if o.keep {
+			old, _ := c.Get(c.Args[i])
+			c.Store(c.Args[i], c.Args[i+1], old.Expiry())
+			c.Notify(command.StringEvents, "set", c.Args[i])
+		} else {
+			c.Assign(c.Args[i], c.Args[i+1], expiry)
+		}
+	}
+	c.Yes(ok)
+}
+
+// pairs reports whether the arguments are keys and values. If not, it fails the
+// call.
+func pairs(c *command.Call, theCommand string) bool {
+	if len(c.Args)%2 == 0 {
+		c.Fail(command.WrongArguments(theCommand))
+		return false
+	}
+	for i := 2; i < len(c.Args); i += 2 {
+		if !c.Fits(len(c.Args[i])) {
+			return false
+		}
+	}
+	return true
+}
+
+func storePairs(c *command.Call) {
+	for i := 1; i < len(c.Args); i += 2 {
+		c.Assign(c.Args[i], c.Args[i+1], 0)
+	}
+}

@@ -1,0 +1,243 @@
+package family
+
+import (
+	"bytes"
+	"cmp"
+	"iter"
+	"slices"
+
+	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+var sortCommands = []*command.Spec{
+	command.New("sort", -2, Write|DenyOOM|MovableKeys|sortOptions|dangerous, 1, 1, 1, "RO access, OW update", manyValues, "generic", "1.0.0", "O(N*log(N))", "Return or store the elements of a collection in order", nil, sortElements),
+	command.New("sort_ro", -2, ReadOnly|MovableKeys|sortOptions|dangerous, 1, 1, 1, "RO access", manyValues, "generic", "7.0.0", "O(N*log(N))", "SORT without STORE", nil, sortElements),
+}
+
+// sortPattern names a value for each element: "#", "before*after" or "before*after->field".
+type sortPattern struct {
+	itself, starred      bool
+	before, after, field []byte
+}
+
+func parseSortPattern(text []byte) *sortPattern {
+	p := &sortPattern{itself: command.Is(text, "#")}
+	p.before, p.after, p.starred = bytes.Cut(text, []byte("*"))
+	if after, field, _ := bytes.Cut(p.after, []byte("->")); len(field) > 0 {
+		p.after, p.field = after, field
+	}
+	return p
+}
+
+// follow returns the value that a pattern names. A key of another type counts as absent.
+func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, found bool) {
+	if p.itself {
+		return element, true
+	}
+	if size := len(p.before) + len(element) + len(p.after); !p.starred || size > keyspace.MaxKey || !c.Spend(size) {
+		return nil, false
+	}
+	key := slices.Concat(p.before, element, p.after)
+	if c.InScript && !c.Spec.IsWrite() {
+		c.Env.Read(key)
+	}
+	crossed := c.Crossed
+	c.Crossed = true // the key may be in any shard
+	it, found := c.Get(key)
+	switch c.Crossed = crossed; {
+	case found && p.field == nil && it.Kind() == keyspace.TypeString && c.Spend(it.ValueLen()):
+		return it.Value(), true
+	case found && p.field != nil && it.Kind() == keyspace.TypeHash:
+		h := draft.Dictionary{Collection: draft.Of(c, it)}
+		return h.Get(p.field)
+	}
+	return nil, false
+}
+
+// sortQuery has the options of SORT.
+type sortQuery struct {
+	window
+	by                          *sortPattern
+	get                         []*sortPattern
+	descending, alpha, unsorted bool
+	destination                 int // a position among the arguments, or 0
+}
+
+func parseSortQuery(c *command.Call) (q sortQuery, ok bool) {
+	itself := &sortPattern{itself: true}
+	q.count, q.by, ok = -1, itself, true
+	for i := 2; i < len(c.Args) && ok; i++ {
+		switch arg, left := c.Args[i], len(c.Args)-i-1; {
+		case command.Is(arg, "ASC"), command.Is(arg, "DESC"):
+			q.descending = command.Is(arg, "DESC")
+		case command.Is(arg, "ALPHA"):
+			q.alpha = true
+		case command.Is(arg, "LIMIT") && left >= 2:
+			q.window, ok = parseWindow(c, i+1)
+			q.offset, i = max(q.offset, 0), i+2
+		case command.Is(arg, "STORE") && left >= 1 && c.Spec.IsWrite():
+			i++
+			q.destination = i
+		case command.Is(arg, "BY") && left >= 1:
+			i++
+			q.by = parseSortPattern(c.Args[i])
+			q.unsorted = q.unsorted || !q.by.starred
+			ok = c.Spend(work.Entry+len(c.Args[i])) && (!q.by.starred || mayFollow(c, "BY"))
+		case command.Is(arg, "GET") && left >= 1:
+			i++
+			q.get = append(q.get, parseSortPattern(c.Args[i]))
+			ok = c.Spend(work.Entry+len(c.Args[i])) && mayFollow(c, "GET")
+		default:
+			c.Fail(command.ErrSyntax)
+			return q, false
+		}
+	}
+	if q.unsorted {
+		q.by = itself
+	}
+	if q.get == nil {
+		q.get = append(q.get, itself)
+	}
+	return q, ok
+}
+
+// mayFollow reports whether an option may read any key. If not, it fails the call.
+func mayFollow(c *command.Call, option string) bool {
+	switch {
+	case c.Env.Sharded():
+		c.Fail("ERR " + option + " option of SORT denied in Cluster mode.")
+	case !c.MayReadAll():
+		c.Fail("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
+	default:
+		return true
+	}
+	return false
+}
+
+// sortRow is an element with its weight.
+type sortRow struct {
+	element []byte
+	text    []byte  // decides between equal numbers
+	number  float64 // with ALPHA: 1 if the weight exists
+	arrival int     // decides between equal weights
+}
+
+// rows returns the elements to sort. If their own order stays, it returns only the window.
+func (q *sortQuery) rows(v *draft.Collection) []sortRow {
+	from, to, head := 0, v.Len(), 0
+	if v.Kind == keyspace.TypeZSet {
+		from, head = draft.FirstRank(&v.Entries), draft.ScoreBytes
+	} else if v.Kind == keyspace.TypeSet && v.Entries.Form == draft.HashedForm {
+		head = draft.HashBytes
+	}
+	reverse := q.unsorted && q.descending && v.Kind != keyspace.TypeSet
+	if q.unsorted {
+		from, to = q.narrow(from, to, reverse)
+	}
+	if !v.C.Spend(work.Entry / 2 * (to - from)) {
+		return nil
+	}
+	rows := make([]sortRow, 0, to-from)
+	for i, e := range v.Walk(from, to, reverse) {
+		rows = append(rows, sortRow{element: e.Key[head:], arrival: i})
+	}
+	return rows
+}
+
+// sort returns the window of the sorted rows, or false if the command is finished.
+func (q *sortQuery) sort(c *command.Call, rows []sortRow) ([]sortRow, bool) {
+	size := 0
+	for i := 0; i < len(rows) && c.Going(); i++ {
+		row := &rows[i]
+		weight, found := follow(c, q.by, row.element)
+		if !q.alpha {
+			number, clipped, ok := lenientDouble(c, weight)
+			if !ok || clipped {
+				c.Fail("ERR One or more scores can't be converted into double")
+				return nil, false
+			}
+			row.number, row.text = number, row.element
+		} else if found {
+			row.number, row.text = 1, weight
+		}
+		size += len(row.text)
+	}
+	if !c.Spend(work.Sort(len(rows), size)) {
+		return nil, false
+	}
+	slices.SortFunc(rows, func(a, b sortRow) int {
+		order := draft.CompareScored(draft.Scored{Member: a.text, Score: a.number}, draft.Scored{Member: b.text, Score: b.number})
+		if q.descending {
+			order = -order
+		}
+		return cmp.Or(order, a.arrival-b.arrival)
+	})
+	from, to := q.narrow(0, len(rows), false)
+	return rows[from:to], true
+}
+
+// results yields the value of each GET for each row, and whether it exists.
+func (q *sortQuery) results(c *command.Call, rows []sortRow) iter.Seq2[[]byte, bool] {
+	return func(yield func([]byte, bool) bool) {
+		for i := range rows {
+			for _, p := range q.get {
+				if !c.Spend(work.Step) || !yield(follow(c, p, rows[i].element)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// sortElements implements SORT and SORT_RO key [option ...].
+func sortElements(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	q, ok := parseSortQuery(c)
+	if !ok {
+		return
+	}
+	v := draft.OpenAmong(c, c.Args[1], keyspace.TypeList, keyspace.TypeSet, keyspace.TypeZSet)
+	if q.unsorted && v.Kind == keyspace.TypeSet && (q.destination != 0 || c.InScript) {
+		q.unsorted, q.alpha = false, true // as in Redis, whose sets have no fixed order
+	}
+	rows := q.rows(&v)
+	if !q.unsorted {
+		if rows, ok = q.sort(c, rows); !ok {
+			return
+		}
+	}
+	if q.destination != 0 {
+		q.store(c, rows)
+		return
+	}
+	c.Array(len(rows) * len(q.get))
+	for value, found := range q.results(c, rows) {
+		if found {
+			c.Bytes(value)
+		} else {
+			c.Null()
+		}
+	}
+}
+
+// store replaces the destination by a list of the results.
+func (q *sortQuery) store(c *command.Call, rows []sortRow) {
+	n := len(rows) * len(q.get)
+	out := draft.NewPrefixBuilder(seq.Seq{}, n)
+	for value := range q.results(c, rows) {
+		if e := (seq.Entry{Key: value}); c.Spend(2*work.Step + len(value)) {
+			draft.NoteEntry(c, e, 0)
+			out.Add(e)
+		}
+	}
+	result := draft.Replacement(c, c.Args[q.destination], keyspace.TypeList)
+	result.Entries = out.Flush()
+	result.Save("sortstore")
+	c.Number(n)
+}

@@ -1,0 +1,266 @@
+package family
+
+import (
+	"bytes"
+	"fmt"
+	"iter"
+	"strings"
+
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+var xgroupSubcommands = []*command.Spec{
+	command.New("create", -5, Write|DenyOOM, 2, 2, 1, "RW insert", short, "stream", "5.0.0", "O(log(N))", "Add a consumer group to a stream", nil, xgroupCreate),
+	command.New("createconsumer", 5, Write|DenyOOM, 2, 2, 1, "RW insert", short, "stream", "6.2.0", "O(log(N))", "Add a consumer to a consumer group", nil, xgroupCreateConsumer),
+	command.New("delconsumer", 5, Write, 2, 2, 1, "RW delete", short, "stream", "5.0.0", "O(log(N)) for each pending entry.", "Remove a consumer with its pending entries", nil, xgroupDelConsumer),
+	command.New("destroy", 4, Write, 2, 2, 1, "RW delete", short, "stream", "5.0.0", "O(log(N))", "Remove a consumer group", nil, xgroupDestroy),
+	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", short, "stream", "5.0.0", "O(1)", "List the subcommands", nil, xgroupHelp),
+	command.New("setid", -5, Write, 2, 2, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Move a consumer group to another ID", nil, xgroupSetID),
+}
+
+var xgroupHelp = command.Help("XGROUP",
+	"CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]",
+	"    Add a group that reads the entries after <id>. MKSTREAM accepts an absent key.",
+	"CREATECONSUMER <key> <group> <consumer>",
+	"    Add a consumer.",
+	"DELCONSUMER <key> <group> <consumer>",
+	"    Remove a consumer with its pending entries.",
+	"DESTROY <key> <group>",
+	"    Remove a group with its consumers.",
+	"SETID <key> <group> <id|$> [ENTRIESREAD <count>]",
+	"    Let a group continue after <id>.",
+)
+
+const errGroupWithoutKey = "ERR The XGROUP subcommand requires the key to exist. " +
+	"Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically."
+
+// shownName limits the bytes of an argument in an error.
+const shownName = 512
+
+func noKeyOrGroup(key, group []byte) string {
+	return fmt.Sprintf("NOGROUP No such key '%s' or consumer group '%s'", command.Cut(key, shownName), command.Cut(group, shownName))
+}
+
+func failSubcommand(c *command.Call) {
+	c.Fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s'. Try %s HELP.", c.Args[1], strings.ToUpper(string(c.Args[0]))))
+}
+
+// consumerGroup is a consumer group in the draft of its stream. Each of its pending rows has
+// one owned row, and names an existing consumer.
+type consumerGroup struct {
+	*streamDraft
+	stream.Group
+	pending, consumers stream.Prefix
+}
+
+// FindGroup returns a consumer group, or nil.
+func (s *streamDraft) FindGroup(name []byte) *consumerGroup {
+	key := stream.Groups.Named(name)
+	if _, value, found := s.Search(key); found {
+		return s.groupOf(seq.Entry{Key: key, Value: value})
+	}
+	return nil
+}
+
+func (s *streamDraft) groupOf(row seq.Entry) *consumerGroup {
+	s.C.Spend(work.Entry + 2*len(row.Key))
+	g := stream.ReadGroup(row)
+	return &consumerGroup{s, g, stream.PendingIn(g.Name), stream.Consumers(g.Name)}
+}
+
+// groupOfCommand returns the group of COMMAND key group. It returns nil during a check, and
+// after it has failed the call.
+func groupOfCommand(c *command.Call) *consumerGroup {
+	if c.Checking() {
+		return nil
+	}
+	g := OpenStream(c, c.Args[1]).FindGroup(c.Args[2])
+	if g == nil {
+		c.Fail(noKeyOrGroup(c.Args[1], c.Args[2]))
+	}
+	return g
+}
+
+// streamOfSubcommand is like groupOfCommand, for COMMAND SUBCOMMAND key.
+func streamOfSubcommand(c *command.Call, ifAbsent string) *streamDraft {
+	if c.Checking() {
+		return nil
+	}
+	s := OpenStream(c, c.Args[2])
+	if !s.Existed {
+		c.Fail(ifAbsent)
+		return nil
+	}
+	return s
+}
+
+// groupOfSubcommand is like groupOfCommand, for COMMAND SUBCOMMAND key group.
+func groupOfSubcommand(c *command.Call, ifAbsent string) *consumerGroup {
+	s := streamOfSubcommand(c, ifAbsent)
+	if s == nil {
+		return nil
+	}
+	g := s.FindGroup(c.Args[3])
+	if g == nil {
+		c.Fail(fmt.Sprintf("NOGROUP No such consumer group '%s' for key name '%s'", command.Cut(c.Args[3], shownName), command.Cut(s.Key, shownName)))
+	}
+	return g
+}
+
+func (g *consumerGroup) delivery(id stream.ID) (stream.Pending, bool) {
+	key := g.pending.Key(id)
+	_, value, found := g.Search(key)
+	return stream.ReadPending(g.pending, seq.Entry{Key: key, Value: value}), found
+}
+
+// deliveries yields the pending entries for rows of the group's table, or of a consumer's.
+func (g *consumerGroup) deliveries(table stream.Prefix, r rowRange) iter.Seq[stream.Pending] {
+	return func(yield func(stream.Pending) bool) {
+		owned := !bytes.Equal(table, g.pending)
+		for _, row := range g.Forward(r.from, r.to) {
+			p := stream.ReadPending(table, row)
+			if owned {
+				p, _ = g.delivery(p.ID)
+			}
+			if !g.C.Spend(work.Step) || !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+func (g *consumerGroup) ownedRow(p stream.Pending) seq.Entry {
+	g.C.Spend(len(g.Name) + len(p.Consumer))
+	return seq.Entry{Key: stream.OwnedBy(g.Name, p.Consumer).Key(p.ID)}
+}
+
+// saveActivity creates or refreshes a consumer, and saves the stream. Consumers go on above the
+// memory limit, so that they can drain a queue, but only within the reserve.
+func (g *consumerGroup) saveActivity(consumer []byte) {
+	switch created := g.putRow(stream.Consumer{Name: consumer, Seen: presentDate(g.C)}.Row(g.consumers)); {
+	case g.Entries.Bytes() > g.storedBytes && g.C.Env.Overfull():
+		g.C.Budget.Abandon(command.OutOfMemory)
+	case created:
+		g.Save("xgroup-createconsumer")
+	default:
+		g.Save()
+	}
+}
+
+// groupOptions parses the arguments of XGROUP CREATE or SETID, without the ID.
+func groupOptions(c *command.Call, creating bool) (g stream.Group, makeStream, ok bool) {
+	g, ok = stream.Group{Name: c.Args[3], Read: stream.Unknown}, true
+	for i := 5; i < len(c.Args) && ok; i++ {
+		switch {
+		case creating && command.Is(c.Args[i], "MKSTREAM"):
+			makeStream = true
+		case valued(c, i, "ENTRIESREAD"):
+			i++
+			g.Read, ok = integerFrom(c, i, stream.Unknown, "ERR value for ENTRIESREAD must be positive or -1")
+		default:
+			failSubcommand(c)
+			ok = false
+		}
+	}
+	return g, makeStream, ok
+}
+
+// groupPosition parses the ID of XGROUP CREATE or SETID. Redis notices repeated options
+// only at this point.
+func (s *streamDraft) groupPosition(parse func(*command.Call, []byte, uint64) (stream.ID, bool)) (stream.ID, bool) {
+	switch {
+	case len(s.C.Args) > 8:
+		failSubcommand(s.C)
+		return stream.ID{}, false
+	case command.Is(s.C.Args[4], "$"):
+		return s.head.Last, true
+	}
+	return parse(s.C, s.C.Args[4], 0)
+}
+
+// xgroupCreate implements XGROUP CREATE key group id [MKSTREAM] [ENTRIESREAD count].
+func xgroupCreate(c *command.Call) {
+	g, makeStream, ok := groupOptions(c, true)
+	if !ok || c.Checking() {
+		return
+	}
+	s := OpenStream(c, c.Args[2])
+	if !s.Existed && !makeStream {
+		c.Fail(errGroupWithoutKey)
+		return
+	}
+	switch g.Last, ok = s.groupPosition(streamID); {
+	case !ok:
+	case !s.putRow(g.Row()):
+		c.Fail("BUSYGROUP Consumer Group name already exists")
+	default:
+		s.putRow(s.head.Row())
+		s.Save("xgroup-create")
+		c.OK()
+	}
+}
+
+// xgroupSetID implements XGROUP SETID key group id [ENTRIESREAD count].
+func xgroupSetID(c *command.Call) {
+	moved, _, ok := groupOptions(c, false)
+	if !ok {
+		return
+	}
+	g := groupOfSubcommand(c, errGroupWithoutKey)
+	if g == nil {
+		return
+	}
+	if moved.Last, ok = g.groupPosition(idOrExtreme); ok {
+		g.putRow(moved.Row())
+		g.Save()
+		c.Notify(command.TypeEvents[keyspace.TypeStream], "xgroup-setid", g.Key) // even without a change
+		c.OK()
+	}
+}
+
+// xgroupDestroy implements XGROUP DESTROY key group.
+func xgroupDestroy(c *command.Call) {
+	s, name := streamOfSubcommand(c, errGroupWithoutKey), c.Args[3]
+	if s == nil {
+		return
+	}
+	c.Yes(s.removeRow(stream.Groups.Named(name)))
+	for _, table := range []stream.Prefix{stream.Consumers(name), stream.PendingIn(name), stream.OwnedIn(name)} {
+		r := s.table(table)
+		s.Splice(r.from, r.to)
+	}
+	s.Save("xgroup-destroy")
+}
+
+// xgroupCreateConsumer implements XGROUP CREATECONSUMER key group consumer.
+func xgroupCreateConsumer(c *command.Call) {
+	if g := groupOfSubcommand(c, errGroupWithoutKey); g != nil {
+		_, _, found := g.Search(g.consumers.Named(c.Args[4]))
+		if c.Yes(!found); !found {
+			g.saveActivity(c.Args[4])
+		}
+	}
+}
+
+// xgroupDelConsumer implements XGROUP DELCONSUMER key group consumer.
+func xgroupDelConsumer(c *command.Call) {
+	g := groupOfSubcommand(c, errGroupWithoutKey)
+	if g == nil {
+		return
+	}
+	table := stream.OwnedBy(g.Name, c.Args[4])
+	owned := g.table(table)
+	var pending rowBatch
+	for _, row := range g.Forward(owned.from, owned.to) {
+		pending.add(c, seq.Entry{Key: g.pending.Key(table.ID(row.Key))})
+	}
+	g.Splice(owned.from, owned.to)
+	g.removeRows(pending)
+	g.removeRow(g.consumers.Named(c.Args[4]))
+	g.Save("xgroup-delconsumer")
+	c.Number(owned.Len())
+}

@@ -1,0 +1,188 @@
+package family
+
+import (
+	"math"
+	"slices"
+
+	"diskv/internal/resp"
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+	"diskv/kv/internal/command"
+)
+
+// xlen implements XLEN key.
+func xlen(c *command.Call) {
+	if !c.Checking() {
+		c.Number(OpenStream(c, c.Args[1]).length)
+	}
+}
+
+// xrange returns XRANGE key start end [COUNT count], or XREVRANGE with exchanged bounds.
+func xrange(reverse bool) func(*command.Call) {
+	return func(c *command.Call) {
+		low, high, count := c.Args[2], c.Args[3], int64(math.MaxInt64)
+		if reverse {
+			low, high = high, low
+		}
+		start, end, ok := idInterval(c, low, high)
+		for i := 4; i < len(c.Args) && ok; i += 2 {
+			if !valued(c, i, "COUNT") {
+				c.Fail(command.ErrSyntax)
+				return
+			}
+			count, ok = c.Integer(i + 1)
+		}
+		if !ok || c.Checking() {
+			return
+		}
+		s := OpenStream(c, c.Args[1])
+		switch r := s.between(stream.Entries, start, end); {
+		case s.Existed && count <= 0:
+			c.Null()
+		case reverse:
+			s.replyEntries(rowRange{r.to - r.first(count).Len(), r.to}, true)
+		default:
+			s.replyEntries(r.first(count), false)
+		}
+	}
+}
+
+// streamSource is the part of a read that concerns one key.
+type streamSource struct {
+	*streamDraft
+	group   *consumerGroup // nil in XREAD
+	last    stream.ID      // the read begins after this ID, which resolves $ and >
+	History bool           // it reads the consumer's pending entries
+}
+
+// Source resolves the i-th key and ID of a read. It changes nothing.
+func Source(r *command.StreamRead, c *command.Call, i int) (s streamSource, refusal string) {
+	s.streamDraft = OpenStream(c, r.Keys[i])
+	if c.WrongType = c.WrongType && !c.Waiting; r.Grouped {
+		switch s.group = s.FindGroup(r.Group); {
+		case s.group != nil:
+		case c.Waiting && s.Existed:
+			return s, "NOGROUP the consumer group this client was blocked on no longer exists"
+		case c.Waiting:
+			return s, "UNBLOCKED the stream key no longer exists"
+		default:
+			return s, noKeyOrGroup(r.Keys[i], r.Group) + " in XREADGROUP with GROUP option"
+		}
+	}
+	id, ok := stream.ParseID(r.Ids[i], 0)
+	switch newest, undelivered := command.Is(r.Ids[i], "$"), command.Is(r.Ids[i], ">"); {
+	case newest && r.Grouped:
+		refusal = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
+			"specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
+	case newest:
+		s.last = s.head.Last
+	case r.Grouped && (undelivered || ok && id == stream.MaxID):
+		s.last = s.group.Last
+	case undelivered:
+		refusal = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
+	case !ok:
+		refusal = errStreamID
+	default:
+		s.last, s.History = id, r.Grouped
+	}
+	return s, refusal
+}
+
+// ready reports whether the key would appear in the reply.
+func (s *streamSource) ready() bool {
+	return s.History || s.length > 0 && s.last.Less(s.entryAt(s.length-1).ID)
+}
+
+// xread implements XREAD [COUNT count] [BLOCK ms] STREAMS key ... id ..., and XREADGROUP, which
+// adds GROUP group consumer [NOACK].
+func xread(c *command.Call) {
+	r, refusal := command.ParseStreamRead(c.Spec, c.Args)
+	// Any error must precede the first delivery.
+	if r.Grouped && len(r.Keys) > 1 && !c.Checking() {
+		for i := 0; i < len(r.Keys) && refusal == "" && c.Going(); i++ {
+			_, refusal = Source(&r, c, i)
+		}
+	}
+	start, served := len(c.Out), 0
+	for i := 0; i < len(r.Keys) && refusal == "" && !c.Checking() && c.Going(); i++ {
+		var s streamSource
+		if s, refusal = Source(&r, c, i); refusal == "" && s.ready() {
+			s.serve(&r)
+			served++
+		}
+	}
+	switch {
+	case refusal != "":
+		c.Out = resp.AppendError(c.Out[:start], refusal)
+	case served > 0:
+		c.Out = slices.Insert(c.Out, start, resp.AppendMap(nil, served)...)
+	case c.Waiting && !r.Grouped:
+		replyPins(c, &r)
+	case !c.Checking():
+		c.Null()
+	}
+}
+
+func (s *streamSource) serve(r *command.StreamRead) {
+	if s.C.Bytes(s.Key); s.History {
+		s.group.redeliver(s.last, r)
+	} else {
+		entries := s.After(stream.Entries, s.last).first(r.Count)
+		if s.replyEntries(entries, false); !r.Grouped {
+			return
+		}
+		s.group.deliver(entries, r)
+	}
+	s.group.saveActivity(r.Consumer)
+}
+
+// deliver advances the group over its next entries, and makes them pending.
+func (g *consumerGroup) deliver(entries rowRange, r *command.StreamRead) {
+	c, extent, before, table := g.C, g.extent(), g.Last, stream.OwnedBy(g.Name, r.Consumer)
+	var pending, owned, disowned rowBatch
+	for _, row := range g.Forward(entries.from, entries.to) {
+		if extent.Advance(&g.Group, stream.Entries.ID(row.Key)); !r.NoAck {
+			pending.add(c, stream.Pending{ID: g.Last, Delivered: presentDate(c), Deliveries: 1, Consumer: r.Consumer}.Row(g.pending))
+			owned.add(c, seq.Entry{Key: table.Key(g.Last)})
+		}
+	}
+	if g.putRow(g.Row()); r.NoAck {
+		return
+	}
+	// After XGROUP SETID or a forced XCLAIM, some of the entries have an owner already.
+	first, _ := before.Next()
+	for p := range g.deliveries(g.pending, g.between(g.pending, first, g.Last)) {
+		if _, found := g.entry(p.ID); found {
+			disowned.add(c, g.ownedRow(p))
+		}
+	}
+	g.removeRows(disowned)
+	g.putRows(pending)
+	g.putRows(owned)
+}
+
+// redeliver replies with the consumer's pending entries after an ID.
+func (g *consumerGroup) redeliver(last stream.ID, r *command.StreamRead) {
+	c, table := g.C, stream.OwnedBy(g.Name, r.Consumer)
+	owned := g.After(table, last).first(r.Count)
+	c.Array(owned.Len())
+	var rows rowBatch
+	for p := range g.deliveries(table, owned) {
+		e, found := g.entry(p.ID)
+		if replyEntry(c, e); found {
+			p.Delivered, p.Deliveries = presentDate(c), stream.Increment(p.Deliveries)
+			rows.add(c, p.Row(g.pending))
+		}
+	}
+	g.putRows(rows)
+}
+
+// replyPins answers a waiting XREAD without entries. A status has its IDs, with $ resolved.
+func replyPins(c *command.Call, r *command.StreamRead) {
+	var ids []byte
+	for i := 0; i < len(r.Keys) && c.Going(); i++ {
+		s, _ := Source(r, c, i)
+		ids = append(s.last.Append(ids), ' ')
+	}
+	c.Out = resp.AppendSimple(c.Out, string(ids))
+}

@@ -1,0 +1,256 @@
+package family
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
+)
+
+// trimOptions are MAXLEN|MINID [=|~] threshold [LIMIT count], and NOMKSTREAM of XADD.
+type trimOptions struct {
+	trims, byID, approximate bool
+	maxLen                   int64
+	minID                    stream.ID
+	limit                    int64 // -1: the default, 0: none
+	mustExist                bool
+}
+
+// parseTrimOptions parses the options after the key. next is the first other argument.
+func parseTrimOptions(c *command.Call, adding bool) (o trimOptions, next int, ok bool) {
+	o.limit, ok = -1, true
+	for next = 2; next < len(c.Args) && ok; next++ {
+		switch {
+		case valued(c, next, "MAXLEN"), valued(c, next, "MINID"):
+			if o.trims {
+				c.Fail(command.ErrSyntax + ", MAXLEN and MINID options at the same time are not compatible")
+				return o, next, false
+			}
+			o.trims, o.byID, o.approximate = true, command.Is(c.Args[next], "MINID"), valued(c, next+1, "~")
+			if next++; o.approximate || valued(c, next, "=") {
+				next++
+			}
+			if o.byID {
+				o.minID, ok = streamID(c, c.Args[next], 0)
+			} else {
+				o.maxLen, ok = integerFrom(c, next, 0, "ERR The MAXLEN argument must be >= 0.")
+			}
+		case valued(c, next, "LIMIT"):
+			next++
+			o.limit, ok = integerFrom(c, next, 0, "ERR The LIMIT argument must be >= 0.")
+		case adding && command.Is(c.Args[next], "NOMKSTREAM"):
+			o.mustExist = true
+		default:
+			return o, next, true
+		}
+	}
+	return o, next, ok
+}
+
+// conflict returns the error for options that do not fit together, or nothing.
+func (o *trimOptions) conflict(adding bool) string {
+	switch {
+	case !o.trims && o.limit > 0:
+		return command.ErrSyntax + ", LIMIT cannot be used without specifying a trimming strategy"
+	case !o.trims && !adding:
+		return command.ErrSyntax + ", XTRIM must be called with a trimming strategy"
+	case o.limit >= 0 && !o.approximate:
+		return command.ErrSyntax + ", LIMIT cannot be used without the special ~ option"
+	}
+	return ""
+}
+
+// nodes divides a stream like the nodes of Redis, which approximate trimming removes whole.
+// It returns the entries of a full node, and those that the first node has lost. The stream
+// must have entries. The oldest one stands for the size of all.
+func (s *streamDraft) nodes() (size, lost int64) {
+	size = min(cmp.Or(s.C.Settings.StreamNodeEntries, math.MaxInt32), math.MaxInt32)
+	if limit := s.C.Settings.StreamNodeBytes; limit > 0 {
+		size = min(size, max(limit/int64(s.At(0).Size()), 1))
+	}
+	return size, (s.head.Added - int64(s.length)) % size
+}
+
+// trim removes the oldest entries, and returns their number.
+func (s *streamDraft) trim(o *trimOptions) int {
+	n := 0
+	if o.byID {
+		n, _, _ = s.Search(stream.Entries.Key(o.minID))
+	} else if o.trims {
+		n = int(max(int64(s.length)-o.maxLen, 0))
+	}
+	if o.approximate {
+		limit := o.limit
+		if limit < 0 {
+			limit = 100 * min(cmp.Or(s.C.Settings.StreamNodeEntries, 100), 10_000) // the default of Redis
+		}
+		if n = (rowRange{0, n}).first(limit).Len(); n > 0 && n < s.length {
+			size, lost := s.nodes()
+			n = max(n-int((lost+int64(n))%size), 0)
+		}
+	}
+	s.Splice(0, n)
+	s.length -= n
+	return n
+}
+
+// xtrim implements XTRIM key options.
+func xtrim(c *command.Call) {
+	switch o, next, ok := parseTrimOptions(c, false); {
+	case !ok:
+	case next < len(c.Args):
+		c.Fail(command.ErrSyntax)
+	case o.conflict(false) != "":
+		c.Fail(o.conflict(false))
+	case !c.Checking():
+		s := OpenStream(c, c.Args[1])
+		c.Number(s.trim(&o))
+		s.Save("xtrim")
+	}
+}
+
+// wantedID is the ID argument of XADD. A star leaves one or both parts open.
+type wantedID struct {
+	id                stream.ID
+	anyMillis, anySeq bool
+}
+
+func parseWantedID(c *command.Call, text []byte) (w wantedID, ok bool) {
+	if command.Is(text, "*") {
+		return wantedID{anyMillis: true, anySeq: true}, true
+	}
+	if millis, open := bytes.CutSuffix(text, []byte("-*")); open && bytes.IndexByte(millis, '-') < 0 {
+		text, w.anySeq = millis, true
+	}
+	w.id, ok = streamID(c, text, 0)
+	return w, ok
+}
+
+// choose fills the open parts. The result follows last if that is possible.
+func (w wantedID) choose(last stream.ID, date int64) stream.ID {
+	switch next, _ := last.Next(); {
+	case w.anyMillis && uint64(date) > last.Millis:
+		return stream.ID{Millis: uint64(date)}
+	case w.anyMillis, w.anySeq && w.id.Millis == next.Millis:
+		return next
+	}
+	return w.id
+}
+
+// xadd implements XADD key [options] id field value ...
+func xadd(c *command.Call) {
+	var w wantedID
+	o, next, ok := parseTrimOptions(c, true)
+	if ok && next < len(c.Args) {
+		w, ok = parseWantedID(c, c.Args[next])
+	}
+	switch fields := c.Args[min(next+1, len(c.Args)):]; {
+	case !ok:
+	case o.conflict(true) != "":
+		c.Fail(o.conflict(true))
+	case len(fields) == 0 || len(fields)%2 != 0:
+		c.Fail(command.WrongArguments(c.Spec.Name))
+	case w == wantedID{}:
+		c.Fail("ERR The ID specified in XADD must be greater than 0-0")
+	case !c.Checking():
+		s := OpenStream(c, c.Args[1])
+		s.add(w.choose(s.head.Last, presentDate(c)), fields, &o)
+	}
+}
+
+func (s *streamDraft) add(id stream.ID, fields [][]byte, o *trimOptions) {
+	c, work := s.C, work.Entry
+	for _, text := range fields {
+		work += len(text)
+	}
+	switch {
+	case o.mustExist && !s.Existed:
+		c.Null()
+	case s.head.Last == stream.MaxID:
+		c.Fail("ERR The stream has exhausted the last possible ID, unable to add more items")
+	case !s.head.Last.Less(id):
+		c.Fail("ERR The ID specified in XADD is equal or smaller than the target stream top item")
+	case c.Spend(work):
+		s.head.Last, s.head.Added = id, stream.Increment(s.head.Added)
+		s.putHead(stream.Entry{ID: id, Fields: stream.NewFields(fields)}.Row())
+		if replyID(c, id); s.trim(o) > 0 {
+			s.Save("xadd", "xtrim")
+		} else {
+			s.Save("xadd")
+		}
+	}
+}
+
+// xdel implements XDEL key id ...
+func xdel(c *command.Call) {
+	if c.Checking() {
+		return
+	}
+	s := OpenStream(c, c.Args[1])
+	if !s.Existed {
+		c.Number(0)
+		return
+	}
+	ids, ok := streamIDs(c, c.Args[2:])
+	if !ok {
+		return
+	}
+	var rows rowBatch
+	for i := 0; i < len(ids) && c.Going(); i++ {
+		if _, found := s.entry(ids[i]); found {
+			rows.add(c, seq.Entry{Key: stream.Entries.Key(ids[i])})
+			if s.head.MaxDeleted.Less(ids[i]) {
+				s.head.MaxDeleted = ids[i]
+			}
+		}
+	}
+	s.putRow(s.head.Row())
+	s.removeRows(rows)
+	s.Save("xdel")
+	c.Number(len(rows))
+}
+
+// xsetID implements XSETID key id [ENTRIESADDED count] [MAXDELETEDID id].
+func xsetID(c *command.Call) {
+	const tooSmall = " specified in XSETID is smaller than the "
+	last, ok := streamID(c, c.Args[2], 0)
+	head := stream.Head{Last: last, Added: -1}
+	for i := 3; i < len(c.Args) && ok; i += 2 {
+		switch {
+		case valued(c, i, "ENTRIESADDED"):
+			head.Added, ok = integerFrom(c, i+1, 0, "ERR entries_added must be positive")
+		case valued(c, i, "MAXDELETEDID"):
+			if head.MaxDeleted, ok = streamID(c, c.Args[i+1], 0); ok && last.Less(head.MaxDeleted) {
+				c.Fail("ERR The ID" + tooSmall + "provided max_deleted_entry_id")
+				return
+			}
+		default:
+			c.Fail(command.ErrSyntax)
+			return
+		}
+	}
+	if !ok || c.Checking() {
+		return
+	}
+	s := OpenStream(c, c.Args[1])
+	if head.MaxDeleted = cmp.Or(head.MaxDeleted, s.head.MaxDeleted); head.Added < 0 {
+		head.Added = s.head.Added
+	}
+	switch {
+	case !s.Existed:
+		c.Fail(command.ErrNoSuchKey)
+	case s.length > 0 && last.Less(s.entryAt(s.length-1).ID):
+		c.Fail("ERR The ID" + tooSmall + "target stream top item")
+	case head.Added < int64(s.length):
+		c.Fail("ERR The entries_added" + tooSmall + "target stream length")
+	default:
+		s.head = head
+		s.putHead()
+		s.Save("xsetid")
+		c.OK()
+	}
+}

@@ -1,0 +1,106 @@
+package keyspace
+
+import (
+	"github.com/google/btree"
+
+	"diskv/internal/piece"
+	"diskv/shard"
+)
+
+// Numbers of databases in a plain group. They belong to the log format. A sharded
+// group has only database 0.
+const (
+	DefaultDatabases = 16
+	MaxDatabases     = 64 // FLUSHALL empties that many within its budget
+)
+
+// Database is a numbered set of keys. FLUSHDB and SWAPDB replace its content. The
+// history that WATCH needs stays with the number.
+type Database struct {
+	probe *piece.Probe // scratch memory for look-ups
+	*content
+	Removed *Removals
+	Swapped uint64 // slot of the last SWAPDB; 0: never
+	Number  uint8
+}
+
+// content holds the keys of a database.
+type content struct {
+	Deadlines     *btree.BTreeG[ShardDeadline]
+	Keys, Expires int
+	Shards        ShardArray
+}
+
+// All unused databases share these two, which never change.
+var (
+	NoContent  = newContent()
+	NoRemovals = new(Removals)
+)
+
+func newContent() *content { return &content{Deadlines: btree.NewG(Degree, shardDeadlineLess)} }
+
+// Allocate gives the database a content that may change, and returns the database.
+func (db *Database) Allocate() *Database {
+	if db.content == NoContent {
+		db.content = newContent()
+	}
+	return db
+}
+
+// LastChange returns the slot since which the database has had an item.
+func (db *Database) LastChange(it Item) uint64 { return max(it.Changed(), db.Swapped) }
+
+// Count adds to the numbers of keys, and of keys with an expiry.
+func (s *Space) Count(db *Database, keys, expires int) {
+	db.Keys += keys
+	db.Expires += expires
+	s.Keys += keys
+	s.Expires += expires
+}
+
+// FirstDeadline returns the shard with the next key to expire, and its database. The
+// database is nil if no key has an expiry.
+func (s *Space) FirstDeadline() (in *Database, first ShardDeadline) {
+	for i, left := 0, s.Expires; left > 0; i++ {
+		db := &s.DBs[i]
+		left -= db.Expires
+		if next, ok := db.Deadlines.Min(); ok && (in == nil || next.At < first.At) {
+			in, first = db, next
+		}
+	}
+	return in, first
+}
+
+// vacated is the state before [Store.vacate], with the totals of the store.
+type vacated struct {
+	db            Database
+	keys, expires int
+	bytes         int64
+}
+
+// Vacate takes the content out of a database, and returns it with the size of its items.
+// The totals of the store still include it. The time does not depend on the number of keys.
+func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
+	s.Note(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Bytes}})
+	s.NoteEffect(uint64(db.Keys)<<8 | uint64(db.Number))
+	old, db.content = db.content, NoContent
+	if old.Keys == 0 {
+		return old, 0
+	}
+	db.Removed = new(*db.Removed) // the journal keeps the original
+	for id, d := range &old.Shards {
+		if d != nil && d.Items.Len() > 0 {
+			bytes += d.Bytes
+			s.NoteRemoved(db, shard.ID(id))
+		}
+	}
+	return old, bytes
+}
+
+// Swap exchanges the keys of two databases.
+func (s *Space) Swap(a, b *Database) {
+	first, _ := s.Vacate(a)
+	second, _ := s.Vacate(b)
+	a.content, b.content = second, first
+	a.Swapped, b.Swapped = s.Slot, s.Slot
+}

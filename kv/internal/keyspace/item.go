@@ -1,0 +1,154 @@
+package keyspace
+
+import (
+	"diskv/internal/paged"
+	"diskv/internal/piece"
+	"diskv/internal/seq"
+)
+
+// MaxKey is the largest size of a key in bytes. It bounds the data besides
+// values: index entries, scan positions, records. Every replica must use the
+// same number. It can only grow, with a new format.
+const MaxKey = 64 << 10
+
+// Degree is the degree of the trees: a node has up to 63 items. Larger nodes
+// cost more per insertion and per copy after an image, smaller ones more per
+// look-up.
+const Degree = 32
+
+// Item is a key with its value. An item in the tree never changes, because images share it.
+// A new item replaces it. The zero item reads as an empty string without an expiry.
+//
+// APPEND is no exception. It may write after the value of the item that it replaces. Only
+// the newest item of a key can reach that memory, and no two keys share it.
+type Item struct{ Piece piece.Piece }
+
+// NewItem copies key and value.
+func NewItem(kind Type, key, value []byte, expiry int64) Item {
+	if len(value) > MaxFlat {
+		return NewLarge(kind, key, paged.Write(new(seq.Seq), 0, value), expiry)
+	}
+	it := NewItemOf(kind, key, len(value), expiry)
+	copy(it.Flat(), value)
+	return it
+}
+
+// NewItemOf copies key and adds a flat value of n zero bytes. The caller may write the value
+// until it stores the item.
+func NewItemOf(kind Type, key []byte, n int, expiry int64) Item {
+	if n > MaxFlat {
+		panic("kv: a long string must have pages")
+	}
+	return Item{piece.New(uint8(kind), key, n, expiry)}
+}
+
+// NewLarge copies key and shares the value.
+func NewLarge(kind Type, key []byte, value *seq.Seq, expiry int64) Item {
+	return Item{piece.NewTree(uint8(kind), key, value, expiry)}
+}
+
+// NewCollection returns an item with a copy of key.
+func NewCollection(kind Type, key []byte, entries seq.Seq, expiry int64) Item {
+	if !entries.Small() {
+		return NewLarge(kind, key, new(entries), expiry)
+	}
+	it := NewItemOf(kind, key, seq.PackedHead+entries.Bytes(), expiry)
+	entries.Pack(it.Flat()[:0])
+	return it
+}
+
+// At returns an item for look-ups of a key. It aliases key.
+func At(key []byte) Item { return Item{piece.At(key)} }
+
+// at is the function at without an allocation. The item is valid until the next call.
+func (db *Database) at(key []byte) Item { return Item{db.probe.At(key)} }
+
+// Key returns the key, which the caller must not change.
+func (it Item) Key() []byte { return it.Piece.Key() }
+
+// Kind returns the type of the value.
+func (it Item) Kind() Type { return Type(it.Piece.Kind()) }
+
+// Expiry is in ms of log time; 0 means never.
+func (it Item) Expiry() int64 { return it.Piece.Expiry() }
+
+// WithExpiry returns the item with another expiry.
+func (it Item) WithExpiry(expiry int64) Item { return Item{it.Piece.WithExpiry(expiry)} }
+
+// Changed returns the slot of the group's log at which the item was stored here.
+func (it Item) Changed() uint64 { return it.Piece.Slot() }
+
+// ChangedAt returns the item as stored at a slot.
+func (it Item) ChangedAt(slot uint64) Item { return Item{it.Piece.Stamp(slot)} }
+
+// Edited reports a string that a command has changed in part. Images lack the mark, so no
+// logged command may depend on it.
+func (it Item) Edited() bool { return it.Piece.Edited() }
+
+// Large returns the pages of a long string or the entries of a large collection, or nil.
+func (it Item) Large() *seq.Seq { return it.Piece.Tree() }
+
+// Flat returns a short string or a packed collection. It is empty for a large value.
+func (it Item) Flat() []byte { return it.Piece.Value() }
+
+// Entries returns the value of an item that is no string.
+func (it Item) Entries() seq.Seq {
+	if large := it.Large(); large != nil {
+		return *large
+	}
+	return seq.Unpack(it.Flat())
+}
+
+// Count returns the number of entries, which is 0 for a string.
+func (it Item) Count() int {
+	if it.Kind() == TypeString {
+		return 0
+	}
+	entries := it.Entries()
+	return entries.Len()
+}
+
+// ValueLen returns the number of bytes of the value.
+func (it Item) ValueLen() int {
+	switch large := it.Large(); {
+	case large == nil:
+		return len(it.Flat())
+	case it.Kind() == TypeString:
+		return paged.Len(large)
+	default:
+		return seq.PackedHead + large.Bytes()
+	}
+}
+
+// Length returns the number of bytes of key and value.
+func (it Item) Length() int { return len(it.Key()) + it.ValueLen() }
+
+// Size returns the size of the item in the records of an image.
+func (it Item) Size() int64 { return int64(it.Length()) + EntryOverhead }
+
+// Deadline is an entry of the expiry index. It repeats the expiry, which saves a cache miss
+// for each comparison.
+type Deadline struct {
+	At   int64 // ms of log time
+	Item Item
+}
+
+// Deadline returns the item's entry in the expiry index.
+func (it Item) Deadline() Deadline { return Deadline{it.Expiry(), it} }
+
+// CompareDeadlines has the order of the expiry index.
+func CompareDeadlines(a, b Deadline) int {
+	if deadlineLess(a, b) {
+		return -1
+	}
+	if deadlineLess(b, a) {
+		return 1
+	}
+	return 0
+}
+
+// Sizes of the entries in an image, which the account of bytes follows.
+const (
+	EntryOverhead = 25 // bytes of an item besides its key and value
+	RemovalBytes  = 10 // bytes of an entry of a removals record
+)

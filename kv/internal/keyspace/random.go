@@ -1,0 +1,97 @@
+package keyspace
+
+import "math/rand/v2"
+
+const (
+	randomExact = 4096
+)
+
+// Random returns one of the keys. There must be at least one. The chance of a
+// shard is proportional to its number of keys.
+func (db *Database) Random(chance *rand.Rand) Item {
+	n := chance.IntN(db.Keys)
+	for _, d := range &db.Shards {
+		if d == nil {
+			continue
+		}
+		if n < d.Items.Len() {
+			return d.random(chance, n)
+		}
+		n -= d.Items.Len()
+	}
+	panic("kv: fewer keys than are counted")
+}
+
+// random returns a key of a shard. In a small shard it is the nth key. In a
+// large one, random draws the bytes of a key one by one: every key is possible,
+// some more often than others.
+func (d *ShardData) random(chance *rand.Rand, n int) (found Item) {
+	if d.Items.Len() <= randomExact {
+		d.Items.Ascend(func(it Item) bool {
+			found = it
+			n--
+			return n >= 0
+		})
+		return found
+	}
+	first, _ := d.Items.Min()
+	last, _ := d.Items.Max()
+	// The keys from first to last share a prefix. Each turn draws the byte
+	// after it, until one key is left. The limit on the turns is generous.
+	for range 256 {
+		shared := commonPrefix(first.Key(), last.Key())
+		if shared == len(last.Key()) {
+			break // first and last are the same key
+		}
+		low := -1 // first may be the prefix itself
+		if shared < len(first.Key()) {
+			low = int(first.Key()[shared])
+		}
+		high := int(last.Key()[shared])
+		drawn := low + chance.IntN(high-low+1)
+		if drawn < 0 {
+			return first
+		}
+		prefix := append(first.Key()[:shared:shared], byte(drawn))
+		first = d.from(prefix) // it exists, because last is not before the prefix
+		prefix[shared] = first.Key()[shared]
+		last = d.lastWith(prefix)
+	}
+	return first
+}
+
+// from returns the first item at or after a key, which must not be after the
+// last item.
+func (d *ShardData) from(key []byte) (found Item) {
+	d.Items.AscendGreaterOrEqual(At(key), func(it Item) bool {
+		found = it
+		return false
+	})
+	return found
+}
+
+// lastWith returns the last item with a prefix. There must be at least one.
+func (d *ShardData) lastWith(prefix []byte) (found Item) {
+	behind := append([]byte(nil), prefix...)
+	for len(behind) > 0 && behind[len(behind)-1] == 0xff {
+		behind = behind[:len(behind)-1]
+	}
+	if len(behind) == 0 {
+		found, _ = d.Items.Max()
+		return found
+	}
+	behind[len(behind)-1]++
+	d.Items.DescendLessOrEqual(At(behind), func(it Item) bool {
+		found = it
+		return string(it.Key()) == string(behind) // that key lacks the prefix
+	})
+	return found
+}
+
+func commonPrefix(a, b []byte) int {
+	n := 0
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
+	}
+	return n
+}

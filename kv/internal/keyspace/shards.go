@@ -1,0 +1,293 @@
+package keyspace
+
+import (
+	"bytes"
+
+	"github.com/google/btree"
+
+	"diskv/internal/piece"
+	"diskv/shard"
+)
+
+// ShardData holds the keys of one shard. Each shard has a tree of its own, so
+// the store freezes, installs and drops it in constant time, whatever its size.
+//
+// Images share a ShardData. The store changes it only if it has the store's
+// generation, and otherwise changes a clone.
+//
+// A look-up needs several fields on its way to the first node of the tree. They
+// share one cache line, because among many keys most of a command is waiting
+// for memory.
+type ShardData struct {
+	Items      btree.BTreeG[Item]
+	Deadlines  *btree.BTreeG[Deadline] // of the items with an expiry
+	Bytes      int64                   // total size of the items
+	Earliest   int64                   // ms: the first of deadlines, as in the database's index; 0: not in the index
+	Generation uint64
+}
+
+// ShardArray holds the data of every shard; nil means empty.
+type ShardArray [shard.Count]*ShardData
+
+// Ascend calls visit with items in the order of (shard, key), starting at a key
+// of a shard, until visit returns false.
+func (a *ShardArray) Ascend(from shard.ID, key []byte, visit func(id shard.ID, it Item) bool) {
+	start, lowest := At(key), At(nil)
+	for id := from; id < shard.Count; id++ {
+		if d := a[id]; d != nil {
+			more := true
+			d.Items.AscendGreaterOrEqual(start, func(it Item) bool {
+				more = visit(id, it)
+				return more
+			})
+			if !more {
+				return
+			}
+		}
+		start = lowest
+	}
+}
+
+// Removals holds a slot for every shard: of the last removal of a key, or of
+// the installation of the shard. 0 means never.
+type Removals [shard.Count]uint64
+
+// AscendPrefix calls visit with the items whose keys have a prefix, in the
+// order of (shard, key), until visit returns false. It covers the shards from
+// first to last.
+func (a *ShardArray) AscendPrefix(first, last shard.ID, prefix []byte, visit func(it Item) bool) {
+	more, start := true, At(prefix)
+	for id := first; more && id <= last; id++ {
+		if a[id] == nil {
+			continue
+		}
+		a[id].Items.AscendGreaterOrEqual(start, func(it Item) bool {
+			if !bytes.HasPrefix(it.Key(), prefix) {
+				return false
+			}
+			more = visit(it)
+			return more
+		})
+	}
+}
+
+// ShardDeadline is the time at which the first key of a shard expires.
+type ShardDeadline struct {
+	At    int64 // ms of log time
+	Shard shard.ID
+}
+
+func shardDeadlineLess(a, b ShardDeadline) bool {
+	if a.At != b.At {
+		return a.At < b.At
+	}
+	return a.Shard < b.Shard
+}
+
+// empty holds the empty trees of which all other trees are copies. The copies
+// share one free list of nodes, because separate ones would be larger than most
+// trees. They also share the mark by which a tree recognises its own nodes.
+// That is safe: only Clone makes two trees share nodes, and it gives both new
+// marks.
+type empty struct {
+	items     btree.BTreeG[Item]
+	deadlines btree.BTreeG[Deadline]
+}
+
+func newEmpty() empty {
+	return empty{items: *btree.NewG(Degree, itemLess), deadlines: *btree.NewG(Degree, deadlineLess)}
+}
+
+// NewShard returns an empty shard that the store may change.
+func (s *Space) NewShard() *ShardData {
+	deadlines := s.empty.deadlines
+	return &ShardData{Items: s.empty.items, Deadlines: &deadlines, Generation: s.Generation}
+}
+
+// Mutable returns a shard for a change. The first change after an image costs a
+// clone, which copies only changed nodes.
+func (s *Space) Mutable(db *Database, id shard.ID) *ShardData {
+	d := db.Shards[id]
+	if d == nil {
+		db.Allocate()
+		d = s.NewShard()
+	}
+	d = s.Own(d)
+	db.Shards[id] = d
+	return d
+}
+
+// Own returns d, or a clone of it if images share it. The store must not use d
+// any more then.
+func (s *Space) Own(d *ShardData) *ShardData {
+	if d.Generation == s.Generation {
+		return d
+	}
+	clone := *d
+	clone.Items = *d.Items.Clone()
+	clone.Deadlines = d.Deadlines.Clone()
+	clone.Generation = s.Generation
+	return &clone
+}
+
+// Get returns the item of a key, even if it has expired.
+func (db *Database) Get(id shard.ID, key []byte) (Item, bool) {
+	d := db.Shards[id]
+	if d == nil {
+		return Item{}, false
+	}
+	return d.Items.Get(db.at(key))
+}
+
+// Put stores an item as changed now, and replaces the previous item of its key.
+func (s *Space) Put(db *Database, id shard.ID, it Item) {
+	it = it.ChangedAt(s.Slot)
+	s.noteChange(db, it, 0)
+	old, existed := s.Replace(db, id, it)
+	if !existed {
+		old = it
+	}
+	s.Note(Change{DB: db, Before: old, Existed: existed, shard: id, removed: db.Removed[id], Loss: lossOfPut(old, it, existed)})
+}
+
+// Replace stores an item and returns the previous item of its key.
+func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed bool) {
+	d := s.Mutable(db, id)
+	before := d.Bytes
+	old, existed = d.put(it)
+	s.Bytes += d.Bytes - before
+	if !existed {
+		s.Count(db, 1, 0)
+	}
+	if existed && old.Expiry() != 0 {
+		s.Count(db, 0, -1)
+	}
+	if it.Expiry() != 0 {
+		s.Count(db, 0, 1)
+		s.Due = min(s.Due, it.Expiry())
+	}
+	if old.Expiry() != it.Expiry() {
+		db.Index(id, d)
+	}
+	return old, existed
+}
+
+// put stores an item and returns the previous item of its key.
+func (d *ShardData) put(it Item) (old Item, replaced bool) {
+	old, replaced = d.Items.ReplaceOrInsert(it)
+	if replaced {
+		d.Bytes -= old.Size()
+		if old.Expiry() != 0 && old.Expiry() != it.Expiry() {
+			d.Deadlines.Delete(old.Deadline())
+		}
+	}
+	d.Bytes += it.Size()
+	if it.Expiry() != 0 {
+		// This also replaces an equal deadline, which would keep the memory of
+		// the old item.
+		d.Deadlines.ReplaceOrInsert(it.Deadline())
+	}
+	return old, replaced
+}
+
+// Remove removes a key and returns its item.
+func (s *Space) Remove(db *Database, id shard.ID, key []byte) (old Item, existed bool) {
+	if old, existed = s.drop(db, id, key); existed {
+		s.noteChange(db, old, 1)
+		s.Note(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
+		s.NoteRemoved(db, id)
+	}
+	return old, existed
+}
+
+// drop removes a key without a record in the journal, and returns its item.
+func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed bool) {
+	d := db.Shards[id]
+	if d == nil {
+		return Item{}, false
+	}
+	if d.Generation != s.Generation {
+		if !d.Items.Has(db.at(key)) {
+			return Item{}, false // no need to clone the shard
+		}
+		d = s.Mutable(db, id)
+	}
+	old, existed = d.Items.Delete(db.at(key))
+	if !existed {
+		return Item{}, false
+	}
+	d.Bytes -= old.Size()
+	s.Bytes -= old.Size()
+	s.Count(db, -1, 0)
+	if old.Expiry() != 0 {
+		d.Deadlines.Delete(old.Deadline())
+		s.Count(db, 0, -1)
+		db.Index(id, d)
+	}
+	return old, true
+}
+
+// NoteRemoved records that the shard lost a key, or that the group began to
+// serve it. A watched key that is absent may then have changed.
+func (s *Space) NoteRemoved(db *Database, id shard.ID) { s.SetRemoved(db, id, s.Slot) }
+
+// SetRemoved sets the slot of the last removal from a shard; 0 means never.
+func (s *Space) SetRemoved(db *Database, id shard.ID, slot uint64) {
+	if db.Removed == NoRemovals {
+		db.Removed = new(Removals)
+	}
+	if db.Removed[id] != 0 {
+		s.Bytes -= RemovalBytes
+	}
+	if slot != 0 {
+		s.Bytes += RemovalBytes
+	}
+	db.Removed[id] = slot
+}
+
+// Index updates the first deadline of a shard in the database's index.
+func (db *Database) Index(id shard.ID, d *ShardData) {
+	first, _ := d.Deadlines.Min() // 0 if there is none
+	if first.At == d.Earliest {
+		return
+	}
+	if d.Earliest != 0 {
+		db.Deadlines.Delete(ShardDeadline{d.Earliest, id})
+	}
+	if first.At != 0 {
+		db.Deadlines.ReplaceOrInsert(ShardDeadline{first.At, id})
+	}
+	d.Earliest = first.At
+}
+
+// AscendExpired calls visit with every deadline at or before now, shard by
+// shard, until visit returns false.
+func (db *Database) AscendExpired(now int64, visit func(d Deadline) bool) {
+	db.Deadlines.Ascend(func(first ShardDeadline) bool {
+		return first.At <= now && db.Shards[first.Shard].AscendExpired(now, visit)
+	})
+}
+
+// AscendExpired calls visit with every deadline at or before now, until visit
+// returns false. It reports whether visit never did.
+func (d *ShardData) AscendExpired(now int64, visit func(d Deadline) bool) bool {
+	more := true
+	d.Deadlines.Ascend(func(d Deadline) bool {
+		if d.At > now {
+			return false
+		}
+		more = visit(d)
+		return more
+	})
+	return more
+}
+
+// itemLess and deadlineLess define the order within a shard.
+func itemLess(a, b Item) bool { return piece.Less(a.Piece, b.Piece) }
+
+func deadlineLess(a, b Deadline) bool {
+	if a.At != b.At {
+		return a.At < b.At
+	}
+	return itemLess(a.Item, b.Item)
+}

@@ -1,0 +1,33 @@
+package keyspace
+
+import (
+	"math"
+
+	"diskv/internal/piece"
+)
+
+// Space holds the keys of all databases. Only one goroutine at a time may use it. Other
+// goroutines read a [View].
+type Space struct {
+	DBs     [MaxDatabases]Database
+	Keys    int   // in all databases
+	Expires int   // keys with an expiry
+	Bytes   int64 // total size of the items and removals, and of the records that the owner adds
+	Due     int64 // ms: nothing expires before it
+
+	Slot    uint64   // of the present batch
+	Effects uint64   // digest of the changes of the batch
+	Journal []Change // of the present command
+
+	Generation uint64 // increases with every view
+	empty      empty
+}
+
+// NewSpace returns a space without keys.
+func NewSpace() Space {
+	s := Space{Due: math.MaxInt64, empty: newEmpty()}
+	for i := range s.DBs {
+		s.DBs[i] = Database{content: NoContent, Removed: NoRemovals, probe: new(piece.Probe), Number: uint8(i)}
+	}
+	return s
+}

@@ -1,0 +1,92 @@
+package work
+
+import (
+	"math/bits"
+
+	"diskv/internal/paged"
+)
+
+// Field is the work to parse and run one operation of BITFIELD.
+const Field = 384
+
+// Work of commands on keys and strings.
+const (
+	Command   = 512     // to decode a command, and to remove expired keys before it
+	Arg       = 64      // to decode an argument and to hash a key
+	Key       = 2 << 10 // to find a key, or to put or remove one
+	Again     = 512     // to put or remove the key of the last look-up
+	Reply     = 2       // to add a byte to the reply, which the connection copies once more
+	Visit     = 256     // to step to the next key of a shard
+	MatchStep = 1       // a step of a pattern
+	Cell      = 4       // a cell of the table of LCS
+	Shard     = 64      // to search a shard
+	Skip      = 16      // to pass an empty shard
+	Hash      = 3       // to hash a byte
+	Digit     = 16      // a digit, or a bit of the exponent, of a number with a fraction
+	NoFloat   = 1 << 15 // to find that such a number is out of range
+
+	Vacate = 768 << 10 // to take all keys out of a database
+)
+
+// Work on collections. It must not depend on the shape of a tree, which differs between
+// members.
+const (
+	Seek  = 1 << 10 // to reach an entry by its key or index
+	Edit  = 2 << 10 // to copy a leaf and the path to it
+	Step  = 32      // to pass an entry
+	Entry = 128     // to gather an entry in a slice, or to add it to a leaf
+	Order = 768     // to sort an entry among others
+)
+
+// Sort returns the work to sort n elements with size bytes in all.
+func Sort(n, size int) int { return bits.Len(uint(n)) * (24*n + size/16) }
+
+// Copy returns the work to pass n entries with size bytes through a builder.
+func Copy(n, size int) int { return Edit + n*Step + size }
+
+// Work on streams.
+const (
+	Row = 384 // to convert a row of a stream
+)
+
+// Work on positions.
+const (
+	Position = 64      // to decode a position, and to estimate a distance
+	Distance = 1 << 10 // to compute a distance
+	Decimals = 384     // to format a coordinate or a distance
+)
+
+// Work on HyperLogLogs.
+const (
+	Registers = 24 << 10 // to pass all registers of a HyperLogLog
+	Zeros     = 4 << 10  // the same if they are empty
+	Run       = 8        // to decode or to encode a byte of a sparse HyperLogLog
+	Describe  = 1 << 20  // to format all registers
+)
+
+const (
+	// Pages is the work to copy the pages at both ends of a write, and their paths.
+	Pages = 2 * paged.PageBytes
+)
+
+// Rule is the work to look at one rule of a user.
+const Rule = 32
+
+// Work on programs.
+const (
+	Program = 4 * Key // to copy the paths of the trees for a change
+)
+
+// Publish is the work of a publication beside its bytes.
+const Publish = 256
+
+// Work on scores.
+const (
+	Score = 96 // to parse or format a usual score
+)
+
+// ID is the work to parse an ID.
+const ID = 256
+
+// Users is the work of the largest edit of the users, beside its arguments.
+const Users = 16 << 20
