@@ -28,6 +28,7 @@ func (g *GroupSetting) Level() release.Level { return g.level }
 // GroupSettings are in the order of their names. Names and initial values belong to the
 // log format.
 var GroupSettings = []*GroupSetting{
+	{"command-time-limit", "", IntegerSyntax(1, maxTimeLimit), initialTimeLimit, func(g *command.Settings) *int64 { return &g.TimeLimit }, release.Second},
 	{"hash-max-listpack-entries", "hash-max-ziplist-entries", anyCount, 512, func(g *command.Settings) *int64 { return &g.HashEntries }, release.First},
 	{"hash-max-listpack-value", "hash-max-ziplist-value", anySize, 64, func(g *command.Settings) *int64 { return &g.HashValue }, release.First},
 	{"hll-sparse-max-bytes", "", anySize, 3000, func(g *command.Settings) *int64 { return &g.HllSparseBytes }, release.First},

@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"cmp"
 	"math"
 	"strings"
 
@@ -277,7 +276,7 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting = cmd.Waiting
-	s.budget = work.For(c.MaxValue)
+	s.budget = s.newBudget(c.MaxValue)
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.User = userAmong(s.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
@@ -298,7 +297,7 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	if s.budget.Overdrawn() {
 		s.space.RollBack()
 		s.published = nil
-		c.Out = resp.AppendError(c.Out[:before], cmp.Or(s.budget.Refusal, work.ErrBudget))
+		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
 	} else {
 		s.commit()
 		s.reportFinalReads(a.transaction)

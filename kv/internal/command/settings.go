@@ -56,6 +56,7 @@ type Settings struct {
 	StreamNodeEntries, StreamNodeBytes int64 // 0: no limit
 	HllSparseBytes                     int64
 
+	TimeLimit         int64 // of a command, in ms
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	StandaloneReplies int64 // 1: yes
 }

@@ -5,29 +5,45 @@ package work
 // the times. The numbers belong to the log format, because every replica must
 // use the same.
 const (
-	// MinBudget is the work that every command may do. A large limit on values
-	// raises it (see For). A transaction counts as one command.
+	// MinBudget is the work that every command may do at feature level 0.1. A large limit
+	// on values raises it (see For). A transaction counts as one command.
 	MinBudget = 64 << 20
+	// PerMilli converts the setting command-time-limit to work.
+	PerMilli = 640 << 10
 )
 
-// ErrBudget is the error reply after an overdrawn budget.
-const ErrBudget = "ERR not executed: the command exceeds its work budget; split it up, or use SCAN"
+// The error replies after an overdrawn budget, at feature level 0.1 and later.
+const (
+	ErrBudget    = "ERR not executed: the command exceeds its work budget; split it up, or use SCAN"
+	ErrTimeLimit = "ERR not executed: the command exceeds command-time-limit; split it up, or raise the limit with CONFIG SET"
+)
 
-// Budget bounds the work of one command. Each step spends its work before it
-// begins, and does nothing once the budget is overdrawn.
+// errDropped ends a command whose outcome nobody will see.
+const errDropped = "ERR the command was dropped"
+
+// Budget bounds the work and the working memory of one command. Each step spends its work
+// before it begins, and does nothing once the budget is overdrawn.
 type Budget struct {
 	given, Left int
 	found       []byte // the key of the last look-up
 	Appended    []byte // the key of the last change, if that was an APPEND
-	Refusal     string // replaces ErrBudget
+	Refusal     string // replaces the error about the exceeded work
+
+	pause    func() bool
+	interval int  // work between two pauses
+	pauseAt  int  // the next pause comes when Left is below it; never negative
+	passed   int  // unpaid work since the last pause
+	dropped  bool // pause has returned false
+
+	memory holdings
 }
 
-// For returns the budget of a command for values of up to MaxValue bytes.
+// Of returns a budget with the given work.
+func Of(work int) Budget { return Budget{given: work, Left: work} }
+
+// For returns the budget of feature level 0.1 for values of up to maxValue bytes.
 // It is always enough to replace one value and to return the old one.
-func For(maxValue int) Budget {
-	n := max(MinBudget, (1+Reply)*maxValue+1<<20)
-	return Budget{given: n, Left: n}
-}
+func For(maxValue int) Budget { return Of(max(MinBudget, (1+Reply)*maxValue+1<<20)) }
 
 // Find returns the work to find a key. Among many keys, most of it is waiting
 // for memory. A repeated look-up of the same argument is cheaper.
@@ -40,32 +56,82 @@ func (b *Budget) Find(key []byte) int {
 	return Key + len(key)
 }
 
-// ForgetKeys ends the lower prices for the last keys, which now name other items.
+// ForgetKeys clears the discount for a repeated key, because the key may now be another item.
 func (b *Budget) ForgetKeys() { b.found, b.Appended = nil, nil }
 
-// Spend takes work from the budget. It returns false if the budget is
-// overdrawn. The command then stops, and [Store.start] undoes its changes.
+// Spend takes work from the budget. It returns false if the budget is overdrawn. The
+// command then stops, and the store undoes its changes.
 func (b *Budget) Spend(work int) bool {
 	b.Left -= work
+	return b.Left >= b.pauseAt || b.rest()
+}
+
+// PauseEvery makes Spend and Pass call pause after each interval of work. Pauses never change
+// the outcome of a command. If pause returns false, the command is dropped.
+func (b *Budget) PauseEvery(interval int, pause func() bool) {
+	b.pause, b.interval, b.pauseAt = pause, interval, max(b.Left-interval, 0)
+}
+
+// UntilPause returns the work that a loop may take from Left without a call of Spend.
+func (b *Budget) UntilPause() int { return b.Left - b.pauseAt }
+
+// rest pauses, unless the budget is overdrawn.
+func (b *Budget) rest() bool {
+	if b.Left >= 0 {
+		b.pauseAt = max(b.Left-b.interval, 0)
+		b.callPause()
+	}
 	return b.Left >= 0
 }
 
+// Pass counts work toward the next pause only. It serves work that is already paid, or that must
+// go on after an overdraft, such as the undo.
+func (b *Budget) Pass(work int) {
+	if b.passed += work; b.passed >= b.interval && b.pause != nil {
+		b.callPause()
+	}
+}
+
+func (b *Budget) callPause() {
+	b.passed = 0
+	if !b.dropped && !b.pause() {
+		b.dropped = true
+		b.Abandon(errDropped)
+	}
+}
+
+// Dropped reports whether a pause has ended the command.
+func (b *Budget) Dropped() bool { return b.dropped }
+
 // Limit withholds all work above MinBudget until release. So a large limit on
 // values does not prolong an endless script.
-func (b *Budget) Limit() (release func()) {
-	withheld := max(b.Left-MinBudget, 0)
-	b.Left -= withheld
+func (b *Budget) Limit() (release func()) { return b.LimitTo(MinBudget) }
+
+// LimitTo withholds all work above a limit until release.
+func (b *Budget) LimitTo(limit int) (release func()) {
+	withheld := max(b.Left-limit, 0)
+	b.shift(-withheld)
 	return func() {
 		if !b.Overdrawn() {
-			b.Left += withheld
+			b.shift(withheld)
 		}
 	}
 }
 
-// Abandon ends the command like an overdrawn budget, with another error.
-func (b *Budget) Abandon(refusal string) { b.Left, b.Refusal = -1, refusal }
+// shift changes the size of the budget, but neither the spent work nor the way to the next pause.
+func (b *Budget) shift(work int) {
+	toPause := min(b.Left-b.pauseAt, b.interval)
+	b.given += work
+	b.Left += work
+	if b.pause != nil {
+		b.pauseAt = max(b.Left-toPause, 0)
+	}
+}
 
-// Overdrawn reports whether the command needs more work than its budget allows.
+// Abandon ends the command like an overdrawn budget, with another error.
+func (b *Budget) Abandon(refusal string) { b.given, b.Left, b.Refusal = b.Spent(), -1, refusal }
+
+// Overdrawn reports whether the command needs more than its budget allows.
 func (b *Budget) Overdrawn() bool { return b.Left < 0 }
 
 // Spent returns the work of the command so far.

@@ -1,0 +1,33 @@
+package kv
+
+import (
+	"cmp"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/work"
+)
+
+// The range and the initial value of command-time-limit, in ms.
+const (
+	maxTimeLimit     = 3_600_000
+	initialTimeLimit = 10_000
+)
+
+// newBudget returns the budget of a command whose values have at most maxValue bytes.
+func (s *Store) newBudget(maxValue int) work.Budget {
+	if !s.has(release.Second) {
+		return work.For(maxValue)
+	}
+	return work.Of(s.timeLimit())
+}
+
+// timeLimit returns command-time-limit as work.
+func (s *Store) timeLimit() int { return int(s.settings.TimeLimit) * work.PerMilli }
+
+// overdraft returns the error reply of a command that has overdrawn its budget.
+func (s *Store) overdraft() string {
+	if !s.has(release.Second) {
+		return cmp.Or(s.budget.Refusal, work.ErrBudget)
+	}
+	return cmp.Or(s.budget.Refusal, work.ErrTimeLimit)
+}
