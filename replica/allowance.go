@@ -13,6 +13,10 @@ type Allowance struct {
 	// Shared also limits the large replies of all other queries; nil means no
 	// such limit. The driver has only one, and refills it when replies have left.
 	Shared *Allowance
+	// Long permits a [LongRead]. Its query is Done without Data, and all later ones are Deferred.
+	Long bool
+	// Begun is that read, or nil. It belongs to the driver.
+	Begun LongRead
 
 	taken  bool    // a reply was given
 	held   bool    // a query waits for a time entry, and all queries after it wait, too

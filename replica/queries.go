@@ -159,13 +159,16 @@ func (r *Replica) answer(q query) {
 	if attributed, ok := r.machine.(Attributed); ok {
 		attributed.Executing(q.token)
 	}
-	reply, ok := r.machine.Query(r.arena, max(q.at, r.logTime), q.bytes)
+	reply, long, ok := r.runQuery(q)
 	r.charge(before)
 	r.arena = reply[:start]
 	switch {
 	case !ok:
 		a.held, rs.expired, rs.want = true, append(rs.expired, q), rs.slot == 0
-	case a.take(len(reply) - start):
+	case long != nil && a.take(LongReadBytes):
+		a.Bytes, a.Begun, long = 0, long, nil
+		r.reply(q.token, Done, nil)
+	case long == nil && a.take(len(reply)-start):
 		r.arena = reply
 		r.reply(q.token, Done, reply[start:len(reply):len(reply)])
 	case a.taken: // the earlier replies must leave to make room
@@ -173,6 +176,9 @@ func (r *Replica) answer(q query) {
 		r.reply(q.token, Deferred, nil)
 	default:
 		a.parked, rs.parked = []query{q}, append(rs.parked, a)
+	}
+	if long != nil { // it begins again when there is room
+		long.Close()
 	}
 }
 
