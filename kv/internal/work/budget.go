@@ -85,11 +85,13 @@ func (b *Budget) rest() bool {
 }
 
 // Pass counts work toward the next pause only. It serves work that is already paid, or that must
-// go on after an overdraft, such as the undo.
-func (b *Budget) Pass(work int) {
-	if b.passed += work; b.passed >= b.interval && b.pause != nil {
+// go on after an overdraft, such as the undo. It returns false if the budget is overdrawn.
+func (b *Budget) Pass(work int) bool {
+	b.passed += work
+	if b.passed >= b.interval && b.pause != nil {
 		b.callPause()
 	}
+	return !b.Overdrawn()
 }
 
 func (b *Budget) callPause() {
