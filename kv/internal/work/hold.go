@@ -1,26 +1,106 @@
 package work
 
+import "math"
+
 // ErrMemory is the error reply of a command that needs too much working memory.
 const ErrMemory = "OOM not executed: the command needs more working memory than its share of --max-memory; split it up, or raise --max-memory"
 
-// holdings is the working memory of a command, in bytes.
+// maxScopes is the depth of scopes: a transaction, its script, and a command of the script.
+const maxScopes = 3
+
+// holdings is the working memory of a command, in bytes: the memory that the command has added
+// to the process and still refers to. Old values are none of it, because the state had them before.
+// The amounts follow from logical sizes, so every member refuses the same commands.
+//
+// Invariant: held is the sum of scopes. Scope 0 lasts as long as the budget.
 type holdings struct {
-	limit int // 0: none
-	held  int
+	limit  int // 0: none
+	held   int
+	scopes [maxScopes]int
+	depth  int // index of the innermost open scope
+
+	collect   func() // see OnTight
+	collector int    // the scope of collect
+	watch     func(held int64) bool
 }
 
 // LimitMemory bounds the working memory of the command, in bytes; 0 means no bound.
 func (b *Budget) LimitMemory(bytes int) { b.memory.limit = bytes }
 
-// Hold counts working memory before the command allocates it. Beyond the bound it ends the
-// command like an overdrawn budget. It returns false if the command must stop.
-func (b *Budget) Hold(bytes int) bool {
+// OnHold shows watch the total after each increase. If watch returns false, the command ends
+// as beyond its bound.
+func (b *Budget) OnHold(watch func(held int64) bool) { b.memory.watch = watch }
+
+// OnTight has collect called before each refusal, until the innermost scope ends. Its calls of
+// [Budget.Free] count for that scope. So a script frees its garbage when its commands need room.
+func (b *Budget) OnTight(collect func()) {
+	b.memory.collect, b.memory.collector = collect, b.memory.depth
+}
+
+// Enter opens the scope of one command.
+func (b *Budget) Enter() { b.memory.depth++ }
+
+// Leave ends the innermost scope, and frees its holds.
+func (b *Budget) Leave() {
 	m := &b.memory
-	if m.held += bytes; m.limit != 0 && m.held > m.limit && !b.Overdrawn() {
-		b.Abandon(ErrMemory)
+	b.Free(m.scopes[m.depth])
+	if m.collector == m.depth {
+		m.collect = nil
+	}
+	m.depth--
+}
+
+// Hold counts working memory until the end of the innermost scope, before the command allocates it.
+// Beyond the bound it ends the command like an overdrawn budget. It returns false if the command
+// must stop.
+func (b *Budget) Hold(bytes int) bool { return b.holdIn(b.memory.depth, bytes) }
+
+// Free takes back a Hold, because the command no longer refers to that memory.
+func (b *Budget) Free(bytes int) {
+	m := &b.memory
+	bytes = min(bytes, m.scopes[m.depth]) // Adopt may have taken them
+	m.scopes[m.depth] -= bytes
+	m.held -= bytes
+}
+
+// Keep is Hold for memory that stays until the commit. A negative size takes back an earlier Keep.
+func (b *Budget) Keep(bytes int) bool { return b.holdIn(0, bytes) }
+
+// Adopt is Keep for memory that the innermost scope may hold already.
+func (b *Budget) Adopt(bytes int) bool {
+	if b.memory.depth > 0 {
+		b.Free(max(bytes, 0))
+	}
+	return b.Keep(bytes)
+}
+
+// Spare returns the bytes that Hold would still grant.
+func (b *Budget) Spare() int {
+	if b.memory.limit == 0 {
+		return math.MaxInt
+	}
+	return b.memory.limit - b.memory.held
+}
+
+func (b *Budget) holdIn(scope, bytes int) bool {
+	m := &b.memory
+	m.scopes[scope] += bytes
+	m.held += bytes
+	if bytes > 0 && (b.Spare() < 0 || m.watch != nil) {
+		b.checkHeld()
 	}
 	return !b.Overdrawn()
 }
 
-// Free takes back a Hold, because the command no longer refers to that memory.
-func (b *Budget) Free(bytes int) { b.memory.held -= bytes }
+// checkHeld ends the command if it holds too much.
+func (b *Budget) checkHeld() {
+	m := &b.memory
+	if collect, depth := m.collect, m.depth; collect != nil && b.Spare() < 0 && !b.Overdrawn() {
+		m.collect, m.depth = nil, m.collector
+		collect()
+		m.collect, m.depth = collect, depth
+	}
+	if !b.Overdrawn() && (b.Spare() < 0 || m.watch != nil && !m.watch(int64(m.held))) {
+		b.Abandon(ErrMemory)
+	}
+}
