@@ -13,7 +13,7 @@ const (
 // commands is the command table, with one line for each command. The lines
 // here are the commands that need the store. Package family has the commands on keys.
 //
-//	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function
+//	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function, traits
 var commands = NewTable(family.All...).With(
 	command.New("diskv.watch", -2, ReadOnly|Fast|NoMulti|command.QueryOnly, 1, -1, 1, "RO access", command.Short, "transactions", "0.1.0", "O(1)", "Return a token of the state of keys for DISKV.EXEC", nil, watch),
 
@@ -23,12 +23,12 @@ var commands = NewTable(family.All...).With(
 
 	command.New("diskv.evict", -4, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.1.0", "O(N)", "Evict the keys that the leader has chosen", nil, evictChosen),
 
-	command.New("eval", -3, Write|command.Scripted, 3, 0, 1, "RW access update", command.OneValue, "scripting", "2.6.0", "Depends on the script.", "Run a Lua script", nil, eval),
-	command.New("eval_ro", -3, ReadOnly|command.Scripted, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a Lua script that only reads", nil, eval),
-	command.New("evalsha", -3, Write|command.Scripted|command.StoredPrograms, 3, 0, 1, "RW access update", command.OneValue, "scripting", "2.6.0", "Depends on the script.", "Run a stored script", nil, evalSHA),
-	command.New("evalsha_ro", -3, ReadOnly|command.Scripted|command.StoredPrograms, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a stored script that only reads", nil, evalSHA),
-	command.New("fcall", -3, Write|command.Scripted|command.StoredPrograms, 3, 0, 1, "RW access update", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall),
-	command.New("fcall_ro", -3, ReadOnly|command.Scripted|command.StoredPrograms, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall),
+	command.New("eval", -3, Write|command.Scripted, 3, 0, 1, "RW access update", command.OneValue, "scripting", "2.6.0", "Depends on the script.", "Run a Lua script", nil, eval, command.Counted),
+	command.New("eval_ro", -3, ReadOnly|command.Scripted, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a Lua script that only reads", nil, eval, command.Counted),
+	command.New("evalsha", -3, Write|command.Scripted|command.StoredPrograms, 3, 0, 1, "RW access update", command.OneValue, "scripting", "2.6.0", "Depends on the script.", "Run a stored script", nil, evalSHA, command.Counted),
+	command.New("evalsha_ro", -3, ReadOnly|command.Scripted|command.StoredPrograms, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a stored script that only reads", nil, evalSHA, command.Counted),
+	command.New("fcall", -3, Write|command.Scripted|command.StoredPrograms, 3, 0, 1, "RW access update", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function of a library", nil, fcall, command.Counted),
+	command.New("fcall_ro", -3, ReadOnly|command.Scripted|command.StoredPrograms, 3, 0, 1, "RO access", command.OneValue, "scripting", "7.0.0", "Depends on the script.", "Run a function that only reads", nil, fcall, command.Counted),
 
 	command.New("publish", 3, PubSub|Loading|Stale|Fast, 0, 0, 0, "", command.Short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish),
 	command.New("spublish", 3, PubSub|Loading|Stale|Fast, 1, 1, 1, "not_key", command.Short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish),

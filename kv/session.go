@@ -3,7 +3,6 @@ package kv
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	"github.com/google/btree"
 
@@ -134,5 +133,5 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string)
 
 // mayPop reports whether the command may hand out data that nobody can read again.
 func (a *admission) mayPop() bool {
-	return a.transaction != nil || a.spec.Flags&(Blocking|command.RunsScript) != 0 || strings.Contains(a.spec.KeyUse, "access delete")
+	return a.transaction != nil || a.spec.Flags&(Blocking|command.RunsScript|command.Pops) != 0
 }

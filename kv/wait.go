@@ -40,14 +40,14 @@ type source struct {
 // Blocks reports whether the command asks to wait instead of answering null.
 func (p *Prepared) Blocks() bool {
 	s := p.spec
-	return s != nil && s.Flags&Blocking != 0 && (s.Flags&command.AfterStreams == 0 || command.HasBlockOption(s, p.Command.Args))
+	return s != nil && s.Flags&Blocking != 0 && (!command.ReadsStreams(s) || command.HasBlockOption(s, p.Command.Args))
 }
 
 // Wait describes a command that [Prepared.Blocks].
 func (p *Prepared) Wait() Wait {
 	s, args := p.spec, p.Command.Args
 	w := Wait{keys: s.Keys(args), source: source{kind: command.ElementType(s)}, demand: 1}
-	if s.Flags&command.AfterStreams == 0 {
+	if !command.ReadsStreams(s) {
 		d := command.Demand{Keys: w.keys, Count: 1}
 		(&command.Call{Args: args, Wait: &d}).Run(s)
 		w.Timeout, w.keys, w.demand, w.target, w.atLast = d.Timeout, d.Keys, d.Count, d.Target, d.AtLast

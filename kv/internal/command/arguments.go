@@ -16,7 +16,7 @@ func (c *Call) Integer(i int) (int64, bool) {
 	return n, ok
 }
 
-// AtLeast is integer with a lower limit, and with one error for both faults.
+// AtLeast is Integer with a lower limit, and with one error for both faults.
 func (c *Call) AtLeast(i int, least int64, refusal string) (int64, bool) {
 	n, ok := resp.ParseInt(c.Args[i])
 	if !ok || n < least {

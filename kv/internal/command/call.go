@@ -60,16 +60,16 @@ type Call struct {
 	Shard      shard.ID  // of the first key
 	Crossed    bool      // other keys are in other shards
 	User       *acl.User // nil if it was deleted
-	Restricted bool      // commands need a check against user
+	Restricted bool      // commands need a check against User
 	// Logged marks a command of the log. It is false for a query.
 	Logged  bool
-	NoTouch bool    // see [Command]
-	Waiting bool    // see [Command]
+	NoTouch bool    // the command does not count as an access to its keys
+	Waiting bool    // the command is an attempt for a blocked client
 	Wait    *Demand // if set, the check of a blocking command describes it here
-	// Log is the log time. now decides which keys have expired. In a query it
-	// may be later than log, otherwise both are equal. Both are in ms.
+	// Log is the log time. Now decides which keys have expired. In a query it
+	// may be later than Log, otherwise both are equal. Both are in ms.
 	Log, Now  int64
-	Open      bool // the answer depends on a key that expires between log and now, or that waiters are due
+	Open      bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
 	MaxValue  int
 	Databases int          // the command may name databases below this number
 	Budget    *work.Budget // nil during a check
@@ -78,7 +78,7 @@ type Call struct {
 	WrongType bool
 	// InScript marks a command that a script has called.
 	InScript bool
-	// FewReplicas is [Command.FewReplicas].
+	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
 	FewReplicas bool
 }
 
@@ -126,7 +126,7 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 	c.Open = c.Open || !c.Logged && c.Env.Withholds(c.DB.Number, key)
 	it, ok := c.DB.Get(c.ShardOf(key), key)
 	if !ok || !c.Alive(it.Expiry()) {
-		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Group == "string" && c.Spec.reply.values(c.Args) > 0) {
+		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0) {
 			c.Notify(missEvents, "keymiss", key)
 		}
 		return keyspace.Item{}, false
@@ -137,7 +137,7 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 	return it, true
 }
 
-// Typed returns the item of a key like get. A value of another type ends the
+// Typed returns the item of a key like Get. A value of another type ends the
 // command with WRONGTYPE. A command reads all keys in this way before its first
 // change.
 func (c *Call) Typed(key []byte, want keyspace.Type) (keyspace.Item, bool) {
@@ -153,7 +153,7 @@ func (c *Call) Typed(key []byte, want keyspace.Type) (keyspace.Item, bool) {
 func (c *Call) GetString(key []byte) (keyspace.Item, bool) { return c.Typed(key, keyspace.TypeString) }
 
 // Alive reports whether a key with the given expiry exists. If the key expires
-// between log time and now, alive marks the answer as open.
+// between Log and Now, Alive marks the answer as open.
 func (c *Call) Alive(expiry int64) bool {
 	if expiry == 0 || expiry > c.Now {
 		return true
@@ -171,14 +171,15 @@ func (c *Call) Store(key, value []byte, expiry int64) {
 	}
 }
 
-// Assign is store with the events of SET. If the expiry has passed, it removes the key.
+// Assign is Store with the events of SET. If the expiry has passed, it removes the key.
 func (c *Call) Assign(key, value []byte, expiry int64) {
 	if expiry != 0 && expiry <= c.Now {
 		c.Del(key)
 		return
 	}
 	c.Store(key, value, expiry)
-	if c.Notify(StringEvents, "set", key); expiry != 0 {
+	c.Notify(StringEvents, "set", key)
+	if expiry != 0 {
 		c.Notify(GenericEvents, "expire", key)
 	}
 }
@@ -222,7 +223,7 @@ func (c *Call) Remove(key []byte) bool {
 	return existed
 }
 
-// Del is remove with the event of DEL.
+// Del is Remove with the event of DEL.
 func (c *Call) Del(key []byte) bool {
 	existed := c.Remove(key)
 	if existed {
@@ -244,7 +245,7 @@ func (c *Call) Live(it keyspace.Item, expiry int64) {
 		c.Notify(GenericEvents, "persist", it.Key())
 	}
 	if c.Spend(work.Again) {
-		c.Space.Put(c.DB, c.ShardOf(it.Key()), it.WithExpiry(expiry)) // APPEND keeps its room
+		c.Space.Put(c.DB, c.ShardOf(it.Key()), it.WithExpiry(expiry)) // keeps the spare capacity for APPEND
 	}
 }
 

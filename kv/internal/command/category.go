@@ -2,16 +2,6 @@ package command
 
 import "strings"
 
-// Flags for the categories that follow from no other property. COMMAND does not list them
-// as flags.
-const (
-	InConnection Flags = 1 << 22 // replaces the category of the group
-	InAdmin      Flags = 1 << 23
-	InDangerous        = Dangerous
-	// NoData keeps a command out of @read and @write.
-	NoData Flags = 1 << 24
-)
-
 var groupCategories = map[string]string{
 	"generic": "@keyspace", "string": "@string", "hash": "@hash", "list": "@list", "set": "@set", "sorted-set": "@sortedset",
 	"stream": "@stream", "bitmap": "@bitmap", "hyperloglog": "@hyperloglog", "geo": "@geo",
@@ -26,7 +16,7 @@ func (s *Spec) Categories() []string {
 			names = append(names, name)
 		}
 	}
-	if s.Flags&otherKeys == SortOptions {
+	if s.layout == SortOptions {
 		names = append(names, "@set", "@sortedset", "@list")
 	} else if name := groupCategories[s.Group]; name != "" && s.Flags&InConnection == 0 && len(s.Subcommands) == 0 {
 		names = append(names, name) // a container does nothing itself

@@ -32,7 +32,7 @@ type Env interface {
 	// Cursor returns a cursor for a key, which it copies.
 	Cursor(id shard.ID, key []byte) uint64
 
-	// Access counts an access to it. The counter continues that of the item before.
+	// Access counts an access to an item. Its counter starts from the counter of before.
 	Access(c *Call, it, before keyspace.Item)
 	// Use returns the seconds since the last access to an item, and its counter of accesses.
 	Use(it keyspace.Item, now int64) (idle, frequency int64)

@@ -10,19 +10,30 @@ import (
 	"diskv/kv/internal/keyspace"
 )
 
-// Two bits of the flags say where a command has keys outside its [KeyRange].
+// keyLayout is the [Trait] of a command with keys that FirstKey, LastKey and Step do not name.
+type keyLayout uint8
+
+// The layouts.
 const (
-	DestinationFirst Flags = 1 << 50 // in the first argument, before counted keys
-	StoreOptions     Flags = 2 << 50 // after STORE or STOREDIST
-	SortOptions      Flags = 3 << 50 // in the options of SORT
-	otherKeys        Flags = 3 << 50
+	Counted          keyLayout = iota + 1 // the argument before FirstKey is the number of keys
+	DestinationFirst                      // as Counted, and the first argument is a key too
+	StoreOptions                          // a destination may follow STORE or STOREDIST
+	SortOptions                           // the options of SORT may name keys
+	// AfterStreams means that the keys are the first half of the arguments after the word
+	// STREAMS. FirstKey is the earliest position of that word.
+	AfterStreams
 )
+
+func (l keyLayout) set(s *Spec) { s.layout = l }
+
+// counted reports whether an argument has the number of keys.
+func (l keyLayout) counted() bool { return l == Counted || l == DestinationFirst }
 
 // KeyRange returns the positions of the keys: from, from+step, ... up to and
 // including last. For a command without keys, last is before from.
 func KeyRange(s *Spec, args [][]byte) (from, last, step int) {
 	n := len(args)
-	if s.Flags&AfterStreams != 0 {
+	if s.layout == AfterStreams {
 		r, _ := ParseStreamRead(s, args) // the command reports the error
 		return n - 2*len(r.Keys), n - len(r.Keys) - 1, 1
 	}
@@ -30,7 +41,7 @@ func KeyRange(s *Spec, args [][]byte) (from, last, step int) {
 		o, _ := ParseMigrate(args)
 		return o.firstKey, o.lastKey, 1
 	}
-	if s.Flags&Counted != 0 && n >= s.FirstKey {
+	if s.layout.counted() && n >= s.FirstKey {
 		keys, _ := resp.ParseInt(args[s.FirstKey-1])
 		if keys < 0 || keys > int64((n-s.FirstKey)/s.Step) {
 			keys = 0 // the command reports the error
@@ -69,7 +80,7 @@ func (s *Spec) KeyFlags(args [][]byte, n int) []string {
 	if s.reply == ValueIfGet && s.reply.values(args) > 0 {
 		return []string{"RW", "access", "update"}
 	}
-	if s.Group == "bitmap" && strings.HasSuffix(s.KeyUse, "variable_flags") {
+	if s.Flags&FieldOperations != 0 {
 		return fieldKeyFlags(args)
 	}
 	uses := strings.Split(s.KeyUse, ",")
@@ -79,7 +90,7 @@ func (s *Spec) KeyFlags(args [][]byte, n int) []string {
 // KeyPositions yields the positions of all keys, in ascending order.
 func KeyPositions(s *Spec, args [][]byte) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		if s.Flags&otherKeys == DestinationFirst && len(args) > 1 && !yield(1) {
+		if s.layout == DestinationFirst && len(args) > 1 && !yield(1) {
 			return
 		}
 		from, last, step := KeyRange(s, args)
@@ -97,7 +108,7 @@ func KeyPositions(s *Spec, args [][]byte) iter.Seq[int] {
 // OptionKeys returns the position of the last destination among the options, or 0. It
 // also reports whether patterns name further keys.
 func OptionKeys(s *Spec, args [][]byte) (store int, patterns bool) {
-	if kind := s.Flags & otherKeys; kind != StoreOptions && kind != SortOptions {
+	if s.layout != StoreOptions && s.layout != SortOptions {
 		return 0, false
 	}
 	for i := -s.Arity; i+1 < len(args); i++ {
@@ -117,9 +128,9 @@ func OptionKeys(s *Spec, args [][]byte) (store int, patterns bool) {
 // specifications can describe the other keys.
 func (s *Spec) fixedKeys() [3]int {
 	switch {
-	case s.Flags&otherKeys == DestinationFirst:
+	case s.layout == DestinationFirst:
 		return [3]int{1, 1, 1}
-	case s.Flags&(Counted|AfterStreams) != 0:
+	case s.layout == Counted, s.layout == AfterStreams:
 		return [3]int{}
 	}
 	return [3]int{s.FirstKey, s.LastKey, s.Step}
@@ -145,10 +156,10 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 		uses = append(uses, s.KeyUse+" incomplete") // a key may be named KEYS
 		add(0, index(first), upTo(0))
 		add(1, keySearch("keyword", "keyword", "KEYS", "startfrom", -2), upTo(-1))
-	case s.Flags&AfterStreams != 0:
+	case s.layout == AfterStreams:
 		add(0, keySearch("keyword", "keyword", "STREAMS", "startfrom", first), keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 2))
-	case s.Flags&Counted != 0:
-		if s.Flags&otherKeys == DestinationFirst {
+	case s.layout.counted():
+		if s.layout == DestinationFirst {
 			add(0, index(1), upTo(0))
 		}
 		add(len(specs), index(first-1), keySearch("keynum", "keynumidx", 0, "firstkey", 1, "keystep", s.Step))
@@ -161,7 +172,7 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 		}
 		add(len(specs), index(first), upTo(last))
 	}
-	switch s.Flags & otherKeys {
+	switch s.layout {
 	case StoreOptions:
 		for _, keyword := range []string{"STORE", "STOREDIST"} {
 			add(1, keySearch("keyword", "keyword", keyword, "startfrom", -s.Arity), upTo(0))

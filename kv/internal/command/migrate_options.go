@@ -1,12 +1,5 @@
 package command
 
-// Migrates has the flags of MIGRATE. A server executes that command, but its keys depend on
-// its options.
-const (
-	Migrates         = Write | Dangerous | MovableKeys | keysOption
-	keysOption Flags = 1 << 53
-)
-
 // MigrateOptions are the arguments of MIGRATE after its timeout.
 type MigrateOptions struct {
 	Copy, Replace bool

@@ -28,7 +28,7 @@ const (
 // depend on the listener, which only some members have.
 func (c *Call) Notify(class Events, event string, key []byte) { c.NotifyIn(c.DB, class, event, key) }
 
-// NotifyIn is notify for a key of any database.
+// NotifyIn is Notify for a key of any database.
 func (c *Call) NotifyIn(db *keyspace.Database, class Events, event string, key []byte) {
 	if c.Settings.Events&class != 0 && c.Spend(2*(work.Publish+len(key))) {
 		c.Env.Notify(db.Number, class, event, key)

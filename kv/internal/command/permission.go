@@ -46,7 +46,7 @@ func accessOf(keyFlags []string) (access acl.Access) {
 }
 
 // Check decides whether a user may call the command with these arguments. It denies a call
-// that exceeds the bound of the matcher. [Prepared.Check] also looks into wrapped commands.
+// that exceeds the bound of the matcher. Only kv.Prepared.Check looks into wrapped commands.
 func (s *Spec) Check(u *acl.User, args [][]byte, m acl.Matcher) acl.Denial {
 	if !m.Visit((work.Command + work.Visit*len(args)) / work.Rule) {
 		return acl.Denial{Reason: acl.NoCommand, Object: s.Name}

@@ -11,7 +11,7 @@ import (
 // Fail appends an error reply.
 func (c *Call) Fail(text string) { c.Out = resp.AppendError(c.Out, text) }
 
-// Room spends the budget for n bytes of reply and makes room for them. It
+// Room spends the work for n bytes of reply, and grows Out to hold them. It
 // returns false if the budget is overdrawn.
 func (c *Call) Room(n int) bool {
 	if !c.Spend(work.Reply * n) {

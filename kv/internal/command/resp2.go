@@ -2,22 +2,29 @@ package command
 
 import "diskv/internal/resp"
 
-// The store replies in RESP3. These flags of a command name its other shape in RESP2.
-const (
-	shapeShift = 56
+// replyShape is the [Trait] of a command whose reply has another shape in RESP2. The store
+// replies in RESP3.
+type replyShape uint16
 
-	FlatPairs     = Flags(resp.FlatPairs) << shapeShift
-	nestedPairs   = Flags(resp.NestedPairs) << shapeShift
-	NullArrays    = Flags(resp.NullArrays) << shapeShift
-	LastNullArray = Flags(resp.LastNullArray) << shapeShift
+// The shapes.
+const (
+	FlatPairs     = replyShape(resp.FlatPairs)
+	NullArrays    = replyShape(resp.NullArrays)
+	LastNullArray = replyShape(resp.LastNullArray)
+	StreamPairs   = replyShape(resp.NestedPairs | resp.NullArrays)
 	// NullArrayWithCount is NullArrays if an argument follows the key.
-	NullArrayWithCount Flags = 1 << (shapeShift - 1)
+	NullArrayWithCount replyShape = 1 << 8
 )
+
+func (r replyShape) set(s *Spec) { s.shape = r }
 
 // Shape returns the shape of the command's reply in RESP2.
 func Shape(s *Spec, args [][]byte) resp.Shape {
-	if s.Flags&NullArrayWithCount != 0 && len(args) > 2 {
+	switch {
+	case s.shape != NullArrayWithCount:
+		return resp.Shape(s.shape)
+	case len(args) > 2:
 		return resp.NullArrays
 	}
-	return resp.Shape(s.Flags >> shapeShift)
+	return 0
 }

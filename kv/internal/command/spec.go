@@ -8,83 +8,8 @@ import (
 	"diskv/kv/internal/keyspace"
 )
 
-// Flags are the properties of a command that are known before its execution.
-type Flags uint64
-
-// The flags, with the words of COMMAND.
-const (
-	Write       Flags = 1 << iota // changes keys: goes through the log
-	ReadOnly                      // reads keys
-	DenyOOM                       // may need more memory or disk
-	Admin                         // for operators
-	PubSub                        // about channels
-	NoScript                      // not in scripts
-	Blocking                      // may wait
-	Loading                       // allowed while data is loaded
-	Stale                         // allowed on a replica that lags
-	Fast                          // constant or logarithmic time
-	NoAuth                        // allowed before a log-in
-	NoMulti                       // not in transactions
-	MovableKeys                   // FirstKey, LastKey and Step do not name all keys
-
-	// Counted means that the argument before FirstKey is the number of keys. RunsScript
-	// marks a command whose script decides on its keys and its need for memory.
-	Counted    Flags = 1 << 25
-	RunsScript Flags = 1 << 26
-	Scripted         = RunsScript | Counted | MovableKeys | NoScript
-	// StoredPrograms marks a command that reads or changes the libraries or loaded scripts.
-	StoredPrograms Flags = 1 << 15
-	// NoTouch marks a command that does not count as an access to its keys.
-	NoTouch Flags = 1 << 21
-	// AnyUser marks a command that needs a login, but no permission. The arguments of a
-	// command with Subscribes are channels, and with SubscribesPatterns patterns.
-	AnyUser            Flags = 1 << 16
-	Subscribes         Flags = 1 << 17
-	SubscribesPatterns Flags = 1 << 18
-	// WhileSubscribed marks a command that a RESP2 client with subscriptions may send.
-	WhileSubscribed Flags = 1 << 20
-	// Immediate marks a command that MULTI does not queue, and ranges one that also
-	// reads the keys between its keys. COMMAND lists neither.
-	Immediate Flags = 1 << 27
-	Ranges    Flags = 1 << 28
-	// InKeyspace and dangerous are categories that follow from no other flag.
-	// COMMAND does not list them as flags.
-	InKeyspace Flags = 1 << 29
-	Dangerous  Flags = 1 << 30
-	// QueryOnly means that the command goes through the log at most as part of a
-	// transaction or script. COMMAND does not list this flag.
-	QueryOnly Flags = 1 << 31
-)
-
-// levelShift is the position of the feature level in the flags. It has 16 bits.
-const levelShift = 32
-
-// Since marks a command that a feature level introduced: Write | since(release.Second).
-// The log contains it only if the group has that level.
-func Since(l release.Level) Flags { return Flags(l) << levelShift }
-
-// Level returns the feature level to which the command belongs.
-func (s *Spec) Level() release.Level { return max(release.Level(s.Flags>>levelShift), release.First) }
-
-// flagWords are the names of the flags, in their order.
-var flagWords = []string{
-	"write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading", "stale", "fast",
-	"no_auth", "no_multi", "movablekeys",
-}
-
-// Words returns the names of the flags in COMMAND.
-func (f Flags) Words() []string {
-	var words []string
-	for i, word := range flagWords {
-		if f&(1<<i) != 0 {
-			words = append(words, word)
-		}
-	}
-	return words
-}
-
-// Spec describes a command. This package executes the commands of its own
-// specs. A server adds specs for the commands that it executes itself.
+// Spec describes a command. The store executes the commands of its own table.
+// A server adds specs for the commands that it executes itself.
 type Spec struct {
 	Name string // lower case; for a subcommand, without the container
 	// Arity is the number of arguments, including the name. A negative arity -n
@@ -96,11 +21,13 @@ type Spec struct {
 	// keys.
 	FirstKey, LastKey, Step int
 	// KeyUse has Redis' flags for each key, with commas between. The last entry also
-	// applies to all following keys.
+	// applies to all following keys. As in Redis, the flags name the ACL permissions for the key.
 	KeyUse string
-	reply  replyBound
+	// Group is Redis' group of the command, such as "string" or "connection". As in Redis,
+	// it names an ACL category.
+	Group string
 
-	Group      string // as Redis groups commands: "string", "generic", "connection", ...
+	// The documentation for COMMAND DOCS.
 	Since      string // first version of Redis with the command; for our own commands, of diskv
 	Complexity string
 	Summary    string
@@ -109,6 +36,12 @@ type Spec struct {
 	// OBJECT. Their arguments and keys count from the container's name on.
 	Subcommands []*Spec
 
+	reply    replyBound
+	level    release.Level // 0: the first
+	layout   keyLayout
+	shape    replyShape
+	elements keyspace.Type // of the keys that the command feeds or waits for
+
 	run func(*Call) // nil for a command that wraps others, or that the server executes
 
 	innerKeys func(args [][]byte) [][]byte // set for a transaction, whose keys are in other commands
@@ -116,11 +49,39 @@ type Spec struct {
 
 // New returns the entry of a command that the store executes, or of a container.
 func New(name string, arity int, flags Flags, firstKey, lastKey, step int, keyUse string, reply replyBound,
-	group, since, complexity, summary string, subcommands []*Spec, run func(*Call)) *Spec {
-	return &Spec{name, arity, flags, firstKey, lastKey, step, keyUse, reply, group, since, complexity, summary, subcommands, run, nil}
+	group, since, complexity, summary string, subcommands []*Spec, run func(*Call), traits ...Trait) *Spec {
+	s := &Spec{
+		Name: name, Arity: arity, Flags: flags, FirstKey: firstKey, LastKey: lastKey, Step: step, KeyUse: keyUse, reply: reply,
+		Group: group, Since: since, Complexity: complexity, Summary: summary, Subcommands: subcommands, run: run,
+	}
+	for _, t := range traits {
+		t.set(s)
+	}
+	return s
 }
 
-// WithRun returns a copy of s that a function implements.
+// Trait is a property that few commands have: a [Since], [Elements], a layout of keys or a
+// shape of the reply. Each kind of trait sets one field of a [Spec].
+type Trait interface{ set(*Spec) }
+
+// Since is the feature level that introduced a command. The log contains the command only if
+// the group has that level.
+type Since release.Level
+
+func (l Since) set(s *Spec) { s.level = release.Level(l) }
+
+// Level returns the feature level to which the command belongs.
+func (s *Spec) Level() release.Level { return max(s.level, release.First) }
+
+// Elements is the type of the keys of a command with the flag Blocking or Feeds.
+type Elements keyspace.Type
+
+func (e Elements) set(s *Spec) { s.elements = keyspace.Type(e) }
+
+// ElementType returns the [Elements] of a command.
+func ElementType(s *Spec) keyspace.Type { return s.elements }
+
+// WithRun returns a copy of s with run as its implementation.
 func WithRun(s Spec, run func(*Call)) *Spec {
 	s.run = run
 	return &s
@@ -227,9 +188,6 @@ func (s *Spec) appendDocs(dst []byte, fullName string) []byte {
 // Cacheable reports whether a client may cache the reply until one of the keys changes.
 func Cacheable(s *Spec) bool { return s.Flags&(ReadOnly|QueryOnly) == ReadOnly || s.RunsScript() }
 
-// KeepsCursors marks a command whose cursors only the answering process knows.
-const KeepsCursors Flags = 1 << 49
-
 // MaxName is longer than the name of any command.
 const MaxName = 32
 
@@ -243,17 +201,6 @@ func (s *Spec) InTransactions() bool {
 	return executed && s.Flags&NoMulti == 0
 }
 
-// Feeds marks a command that normally adds elements to its first key.
-const Feeds Flags = 1 << 48
-
-// ElementType returns the type of the keys of a command that blocks or feeds.
-func ElementType(s *Spec) keyspace.Type {
-	if s.Group == "sorted-set" {
-		return keyspace.TypeZSet
-	}
-	return keyspace.TypeNamed([]byte(s.Group))
-}
-
-// NeedsReplicas reports whether [Command.FewReplicas] refuses the command. A script decides
+// NeedsReplicas reports whether [Call.FewReplicas] refuses the command. A script decides
 // for each of its commands.
 func NeedsReplicas(s *Spec) bool { return s.Flags&(Write|RunsScript|Admin) == Write }

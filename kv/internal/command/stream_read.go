@@ -2,14 +2,6 @@ package command
 
 import "diskv/internal/resp"
 
-// Flags of XREAD and XREADGROUP.
-const (
-	// AfterStreams means that the keys are the first half of the arguments after the word
-	// STREAMS. FirstKey is the earliest position of that word.
-	AfterStreams Flags = 1 << 52
-	ReadsStreams       = AfterStreams | MovableKeys | Blocking | nestedPairs | NullArrays
-)
-
 // StreamRead has the arguments of XREAD or XREADGROUP.
 type StreamRead struct {
 	blocks          bool
@@ -20,7 +12,7 @@ type StreamRead struct {
 	Keys, Ids       [][]byte // the last arguments; empty after a refusal
 }
 
-// ParseStreamRead parses a command with the flag AfterStreams. After a refusal, r has the options
+// ParseStreamRead parses a command with the layout AfterStreams. After a refusal, r has the options
 // up to the fault.
 func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 	const onlyGrouped = " option is only supported by XREADGROUP. You called XREAD instead."
@@ -63,9 +55,12 @@ func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 	return r, ErrSyntax
 }
 
+// ReadsStreams reports whether the command is XREAD or XREADGROUP.
+func ReadsStreams(s *Spec) bool { return s.layout == AfterStreams }
+
 // HasBlockOption reports whether the command is a read of streams with BLOCK.
 func HasBlockOption(s *Spec, args [][]byte) bool {
-	if s.Flags&AfterStreams == 0 {
+	if !ReadsStreams(s) {
 		return false
 	}
 	r, _ := ParseStreamRead(s, args)

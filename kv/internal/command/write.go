@@ -10,8 +10,8 @@ import (
 // OutOfMemory is the error reply to a growing command above the memory limit.
 const OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
-// LimitGrowth ends a command that has grown the state from an earlier [Store.Memory] to
-// beyond the reserve.
+// LimitGrowth ends a command that has grown the state beyond the reserve for scripts.
+// before is the result of [Env.Memory] before the growth.
 func (c *Call) LimitGrowth(before int64) {
 	if c.Going() && c.Env.Memory() > before && c.Env.Overfull() {
 		c.Budget.Abandon(OutOfMemory)

@@ -106,7 +106,8 @@ func fieldOps(c *command.Call) (ops []fieldOp, ok bool) {
 			return nil, false
 		}
 		op.kind, op.at, ok = fieldPlace(c, rest[1], rest[2])
-		if i += 3; ok && op.verb != fieldGet {
+		i += 3
+		if ok && op.verb != fieldGet {
 			op.operand, ok = c.Integer(i)
 			i++
 		}
@@ -131,7 +132,8 @@ func parseOverflowRule(c *command.Call, name []byte) (overflowRule, bool) {
 // fieldPlace parses a type and an offset. After #, the offset counts integers of that type.
 func fieldPlace(c *command.Call, name, offset []byte) (kind bitmap.Integer, at int64, ok bool) {
 	bits, ok := resp.ParseInt(name[min(1, len(name)):])
-	if ok = ok && bits > 0 && (name[0] == 'i' && bits <= 64 || name[0] == 'u' && bits < 64); !ok {
+	ok = ok && bits > 0 && (name[0] == 'i' && bits <= 64 || name[0] == 'u' && bits < 64)
+	if !ok {
 		c.Fail("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.")
 		return kind, 0, false
 	}

@@ -52,7 +52,8 @@ func parseSeconds(c *command.Call, i int) (ms int64, ok bool) {
 // parseSide parses argument i, which names an end of a collection.
 func parseSide(c *command.Call, i int, first, last string) (atLast, ok bool) {
 	atLast = command.Is(c.Args[i], last)
-	if ok = atLast || command.Is(c.Args[i], first); !ok {
+	ok = atLast || command.Is(c.Args[i], first)
+	if !ok {
 		c.Fail(command.ErrSyntax)
 	}
 	return atLast, ok

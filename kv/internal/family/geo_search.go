@@ -137,7 +137,8 @@ func (q *geoQuery) parsePoint(i int) bool {
 
 func (q *geoQuery) parseMember(i int) bool {
 	centre, found := position(&q.places, q.c.Args[i])
-	if q.area.Centre, q.fromMember = centre, found || !q.places.Existed; !q.fromMember {
+	q.area.Centre, q.fromMember = centre, found || !q.places.Existed
+	if !q.fromMember {
 		q.c.Fail("ERR could not decode requested zset member")
 	}
 	return q.fromMember
@@ -237,7 +238,8 @@ func (q *geoQuery) order(found []geoMatch) []geoMatch {
 func (q *geoQuery) store(found []geoMatch) {
 	members := make([]draft.Scored, len(found))
 	for i, m := range found {
-		if members[i] = m.Scored; q.storeDistance {
+		members[i] = m.Scored
+		if q.storeDistance {
 			members[i].Score = m.distance / q.unit
 		}
 	}

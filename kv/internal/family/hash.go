@@ -22,7 +22,7 @@ var hashCommands = []*command.Spec{
 	command.New("hlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "hash", "2.0.0", "O(1)", "Count the fields", nil, lengthOf(keyspace.TypeHash)),
 	command.New("hmget", -3, ReadOnly|Fast, 1, 1, 1, "RO access", valuePerKey, "hash", "2.0.0", "O(log(N)) for each field.", "Return the values of several fields", nil, hget),
 	command.New("hmset", -4, Write|DenyOOM|Fast, 1, 1, 1, "RW update", short, "hash", "2.0.0", "O(log(N)) for each field.", "Set fields, and answer OK", nil, hset),
-	command.New("hrandfield", -2, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyValues, "hash", "6.2.0", "O(log(N)) for each field.", "Return random fields", nil, randomNames(keyspace.TypeHash)),
+	command.New("hrandfield", -2, ReadOnly, 1, 1, 1, "RO access", manyValues, "hash", "6.2.0", "O(log(N)) for each field.", "Return random fields", nil, randomNames(keyspace.TypeHash), flatPairs),
 	command.New("hscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "hash", "2.8.0", "O(log(N)+M) for M visited fields.", "Return the next fields after a cursor", nil, scanDictionary(keyspace.TypeHash)),
 	command.New("hset", -4, Write|DenyOOM|Fast, 1, 1, 1, "RW update", short, "hash", "2.0.0", "O(log(N)) for each field.", "Set fields, and count the new ones", nil, hset),
 	command.New("hsetnx", 4, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "hash", "2.0.0", "O(log(N))", "Set an absent field", nil, hsetNX),
@@ -41,7 +41,8 @@ func hset(c *command.Call) {
 	}
 	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
 	added := h.PutAll(c.Args[2:])
-	if h.Save("hset"); c.Spec.Name == "hmset" {
+	h.Save("hset")
+	if c.Spec.Name == "hmset" {
 		c.OK()
 	} else {
 		c.Number(added)

@@ -12,27 +12,27 @@ import (
 )
 
 var listCommands = []*command.Spec{
-	command.New("blmove", 6, Write|DenyOOM|NoScript|Blocking, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Wait for an element, and move it between lists", nil, lmove),
-	command.New("blmpop", -5, Write|Blocking|MovableKeys|counted|nullArrays, 3, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "That of LMPOP.", "Wait for elements in any of the lists, and take them", nil, lmpop),
-	command.New("blpop", -3, Write|NoScript|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its first element", nil, popAnyList(atHead)),
-	command.New("brpop", -3, Write|NoScript|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its last element", nil, popAnyList(atTail)),
-	command.New("brpoplpush", 4, Write|DenyOOM|NoScript|Blocking, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "2.2.0", "O(log(N))", "Wait for a list, and move its last element to the head of another", nil, rpopLPush),
+	command.New("blmove", 6, Write|DenyOOM|NoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Wait for an element, and move it between lists", nil, lmove, ofLists),
+	command.New("blmpop", -5, Write|Blocking|MovableKeys|pops, 3, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "That of LMPOP.", "Wait for elements in any of the lists, and take them", nil, lmpop, counted, nullArrays, ofLists),
+	command.New("blpop", -3, Write|NoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its first element", nil, popAnyList(atHead), nullArrays, ofLists),
+	command.New("brpop", -3, Write|NoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its last element", nil, popAnyList(atTail), nullArrays, ofLists),
+	command.New("brpoplpush", 4, Write|DenyOOM|NoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "2.2.0", "O(log(N))", "Wait for a list, and move its last element to the head of another", nil, rpopLPush, ofLists),
 	command.New("lindex", 3, ReadOnly, 1, 1, 1, "RO access", oneValue, "list", "1.0.0", "O(log(N))", "Return the element at an index", nil, lindex),
 	command.New("linsert", 5, Write|DenyOOM, 1, 1, 1, "RW insert", short, "list", "2.2.0", "O(M) for M visited elements.", "Add an element next to another one", nil, linsert),
 	command.New("llen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "list", "1.0.0", "O(1)", "Count the elements", nil, lengthOf(keyspace.TypeList)),
-	command.New("lmove", 5, Write|DenyOOM, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Move an element between lists", nil, lmove),
-	command.New("lmpop", -4, Write|MovableKeys|counted|nullArrays, 2, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "O(K+log(N)+M) for K keys and M returned elements.", "Take elements from the first existing list", nil, lmpop),
-	command.New("lpop", -2, Write|Fast|nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Take elements from the head", nil, popList(atHead)),
+	command.New("lmove", 5, Write|DenyOOM|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Move an element between lists", nil, lmove),
+	command.New("lmpop", -4, Write|MovableKeys|pops, 2, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "O(K+log(N)+M) for K keys and M returned elements.", "Take elements from the first existing list", nil, lmpop, counted, nullArrays),
+	command.New("lpop", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Take elements from the head", nil, popList(atHead), nullArrayWithCount),
 	command.New("lpos", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "6.0.6", "O(M) for M visited elements.", "Find the indexes of an element", nil, lpos),
-	command.New("lpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "O(log(N)+M) for M new elements.", "Add elements at the head", nil, pushList(atHead, true)),
+	command.New("lpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "O(log(N)+M) for M new elements.", "Add elements at the head", nil, pushList(atHead, true), ofLists),
 	command.New("lpushx", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the head of an existing list", nil, pushList(atHead, false)),
 	command.New("lrange", 4, ReadOnly, 1, 1, 1, "RO access", manyValues, "list", "1.0.0", "O(log(N)+M) for M returned elements.", "Return the elements between two indexes", nil, lrange),
 	command.New("lrem", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(M) for M visited elements.", "Remove occurrences of an element", nil, lrem),
 	command.New("lset", 4, Write|DenyOOM, 1, 1, 1, "RW update", short, "list", "1.0.0", "O(log(N))", "Replace the element at an index", nil, lset),
 	command.New("ltrim", 4, Write, 1, 1, 1, "RW delete", short, "list", "1.0.0", "O(log(N))", "Keep only the elements between two indexes", nil, ltrim),
-	command.New("rpop", -2, Write|Fast|nullArrayWithCount, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "That of LPOP.", "Take elements from the tail", nil, popList(atTail)),
-	command.New("rpoplpush", 3, Write|DenyOOM, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "1.2.0", "O(log(N))", "Move the last element of a list to the head of another", nil, rpopLPush),
-	command.New("rpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "That of LPUSH.", "Add elements at the tail", nil, pushList(atTail, true)),
+	command.New("rpop", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "list", "1.0.0", "That of LPOP.", "Take elements from the tail", nil, popList(atTail), nullArrayWithCount),
+	command.New("rpoplpush", 3, Write|DenyOOM|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "1.2.0", "O(log(N))", "Move the last element of a list to the head of another", nil, rpopLPush),
+	command.New("rpush", -3, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW insert", short, "list", "1.0.0", "That of LPUSH.", "Add elements at the tail", nil, pushList(atTail, true), ofLists),
 	command.New("rpushx", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "list", "2.2.0", "That of LPUSH.", "Add elements at the tail of an existing list", nil, pushList(atTail, false)),
 }
 
@@ -75,7 +75,8 @@ func (l *list) pop(tail bool, n int) (element []byte, event string) {
 		element = e.Key
 		l.C.Bytes(element)
 	}
-	if l.Splice(from, to); tail {
+	l.Splice(from, to)
+	if tail {
 		return element, "rpop"
 	}
 	return element, "lpop"
@@ -301,7 +302,8 @@ func (l *list) find(element []byte, tail bool, span int, skip, count uint64) (in
 		case skip > 0:
 			skip--
 		default:
-			if indexes = append(indexes, i); uint64(len(indexes)) == count || !l.C.Spend(work.Entry) {
+			indexes = append(indexes, i)
+			if uint64(len(indexes)) == count || !l.C.Spend(work.Entry) {
 				return indexes
 			}
 		}

@@ -60,7 +60,8 @@ func copyKey(c *command.Call) {
 			replace = true
 		case command.Is(c.Args[i], "DB") && i+1 < len(c.Args):
 			i++
-			if db = parseDatabaseAt(c, i, "ERR Copying to another database is not allowed in cluster mode"); db == nil {
+			db = parseDatabaseAt(c, i, "ERR Copying to another database is not allowed in cluster mode")
+			if db == nil {
 				return
 			}
 		default:

@@ -19,7 +19,8 @@ func sampleOptions(c *command.Call, option string) (count int64, with, ok bool) 
 	if count, ok = c.Integer(2); !ok {
 		return 0, false, false
 	}
-	switch with = len(c.Args) > 3; {
+	with = len(c.Args) > 3
+	switch {
 	case count == math.MinInt64:
 		c.Fail(errCountRange)
 	case len(c.Args) > 4 || with && !command.Is(c.Args[3], option):

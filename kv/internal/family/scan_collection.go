@@ -30,7 +30,8 @@ func scanDictionary(kind keyspace.Type) func(*command.Call) {
 		var found [][]byte
 		for _, e := range d.Forward(from, to) {
 			if scanned(c, o, d.Name(e)) {
-				if found = append(found, d.Name(e)); kind == keyspace.TypeHash {
+				found = append(found, d.Name(e))
+				if kind == keyspace.TypeHash {
 					found = append(found, e.Value)
 				}
 			}
@@ -45,7 +46,8 @@ func beginScan(c *command.Call, kind keyspace.Type) (v draft.Collection, o scanO
 	if _, ok = parseCursor(c, 2); !ok || c.Checking() {
 		return v, o, false
 	}
-	if v = draft.Open(c, c.Args[1], kind); !v.Existed {
+	v = draft.Open(c, c.Args[1], kind)
+	if !v.Existed {
 		endScan(c, 0, nil)
 		return v, o, false
 	}

@@ -27,7 +27,8 @@ func ParseDouble(text []byte) (f float64, clipped, ok bool) {
 	}
 	marks, suffix := "eE", ""
 	if bytes.IndexByte(text, 'x') >= 0 || bytes.IndexByte(text, 'X') >= 0 {
-		if marks = "pP"; !bytes.ContainsAny(text, marks) {
+		marks = "pP"
+		if !bytes.ContainsAny(text, marks) {
 			suffix = "p0" // Go requires an exponent
 		}
 	}
@@ -48,7 +49,8 @@ func paidDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
 	digits := min(len(text), maxFloatText)
 	work := work.Score + 4*digits
 	if _, exponent := math.Frexp(f); ok && (clipped || digits > 15 || max(exponent, -exponent) > 52) {
-		if exponent = max(exponent, -exponent) + 64; clipped {
+		exponent = max(exponent, -exponent) + 64
+		if clipped {
 			exponent += 1024
 		}
 		work += exponent * (exponent + 4*min(digits, 800)) / 32
@@ -72,7 +74,8 @@ func lenientDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
 	if len(text) > maxFloatText || !c.Checking() && !c.Spend(len(text)) {
 		return 0, false, false
 	}
-	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
+	text, _, _ = bytes.Cut(text, []byte{0})
+	if len(text) == 0 {
 		return 0, false, true
 	}
 	return paidDouble(c, bytes.TrimLeft(text, " \t\n\v\f\r"))

@@ -19,13 +19,13 @@ var setCommands = []*command.Spec{
 	command.New("sdiff", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the first of K sets.", "Return the difference of sets", nil, combineSets(setDifference)),
 	command.New("sdiffstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SDIFF.", "Store the difference of sets", nil, combineSets(setDifference)),
 	command.New("sinter", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the smallest of K sets.", "Return the intersection of sets", nil, combineSets(setIntersection)),
-	command.New("sintercard", -3, ReadOnly|MovableKeys|counted, 2, 0, 1, "RO access", short, "set", "7.0.0", "That of SINTER.", "Count the intersection of sets", nil, sinterCard),
+	command.New("sintercard", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", short, "set", "7.0.0", "That of SINTER.", "Count the intersection of sets", nil, sinterCard, counted),
 	command.New("sinterstore", -3, Write|DenyOOM, 1, -1, 1, "RW update, RO access", short, "set", "1.0.0", "That of SINTER.", "Store the intersection of sets", nil, combineSets(setIntersection)),
 	command.New("sismember", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(log(N))", "Report whether a set has a member", nil, hasName(keyspace.TypeSet)),
 	command.New("smembers", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "1.0.0", "O(N)", "Return all members", nil, smembers),
 	command.New("smismember", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "set", "6.2.0", "O(log(N)) for each member.", "Report which members a set has", nil, smisMember),
-	command.New("smove", 4, Write|Fast, 1, 2, 1, "RW access delete, RW insert", short, "set", "1.0.0", "O(log(N))", "Move a member between sets", nil, smove),
-	command.New("spop", -2, Write|Fast, 1, 1, 1, "RW access delete", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Take random members out of a set", nil, spop),
+	command.New("smove", 4, Write|Fast|pops, 1, 2, 1, "RW access delete, RW insert", short, "set", "1.0.0", "O(log(N))", "Move a member between sets", nil, smove),
+	command.New("spop", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Take random members out of a set", nil, spop),
 	command.New("srandmember", -2, ReadOnly, 1, 1, 1, "RO access", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Return random members", nil, randomNames(keyspace.TypeSet)),
 	command.New("srem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "set", "1.0.0", "O(log(N)) for each member.", "Remove members", nil, removeNames(keyspace.TypeSet, "srem")),
 	command.New("sscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "2.8.0", "O(log(N)+M) for M visited members.", "Return the next members after a cursor", nil, scanDictionary(keyspace.TypeSet)),
@@ -170,7 +170,8 @@ func combineSets(operation setOperation) func(*command.Call) {
 			return c.Spend(work.Entry)
 		})
 		result := draft.Dictionary{Collection: draft.Replacement(c, c.Args[1], keyspace.TypeSet)}
-		if result.Fill(members); !c.Spec.IsWrite() {
+		result.Fill(members)
+		if !c.Spec.IsWrite() {
 			replyMembers(c, result)
 			return
 		}

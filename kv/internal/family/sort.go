@@ -14,8 +14,8 @@ import (
 )
 
 var sortCommands = []*command.Spec{
-	command.New("sort", -2, Write|DenyOOM|MovableKeys|sortOptions|dangerous, 1, 1, 1, "RO access, OW update", manyValues, "generic", "1.0.0", "O(N*log(N))", "Return or store the elements of a collection in order", nil, sortElements),
-	command.New("sort_ro", -2, ReadOnly|MovableKeys|sortOptions|dangerous, 1, 1, 1, "RO access", manyValues, "generic", "7.0.0", "O(N*log(N))", "SORT without STORE", nil, sortElements),
+	command.New("sort", -2, Write|DenyOOM|MovableKeys|dangerous, 1, 1, 1, "RO access, OW update", manyValues, "generic", "1.0.0", "O(N*log(N))", "Return or store the elements of a collection in order", nil, sortElements, sortOptions),
+	command.New("sort_ro", -2, ReadOnly|MovableKeys|dangerous, 1, 1, 1, "RO access", manyValues, "generic", "7.0.0", "O(N*log(N))", "SORT without STORE", nil, sortElements, sortOptions),
 }
 
 // sortPattern names a value for each element: "#", "before*after" or "before*after->field".
@@ -48,7 +48,8 @@ func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, foun
 	crossed := c.Crossed
 	c.Crossed = true // the key may be in any shard
 	it, found := c.Get(key)
-	switch c.Crossed = crossed; {
+	c.Crossed = crossed
+	switch {
 	case found && p.field == nil && it.Kind() == keyspace.TypeString && c.Spend(it.ValueLen()):
 		return it.Value(), true
 	case found && p.field != nil && it.Kind() == keyspace.TypeHash:

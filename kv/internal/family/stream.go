@@ -15,18 +15,18 @@ import (
 
 var streamCommands = []*command.Spec{
 	command.New("xack", -4, Write|Fast, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Acknowledge pending entries", nil, xack),
-	command.New("xadd", -5, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Add an entry at the end of a stream", nil, xadd),
+	command.New("xadd", -5, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Add an entry at the end of a stream", nil, xadd, ofStreams),
 	command.New("xautoclaim", -6, Write|Fast, 1, 1, 1, "RW delete", manyValues, "stream", "6.2.0", "O(log(N)) for each visited entry.", "Give the next idle pending entries to a consumer", nil, xautoClaim),
 	command.New("xclaim", -6, Write|Fast, 1, 1, 1, "RW update", valuePerKey, "stream", "5.0.0", "O(log(N)) for each ID.", "Give pending entries to a consumer", nil, xclaim),
 	command.New("xdel", -3, Write|Fast, 1, 1, 1, "RW delete", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Remove entries by their IDs", nil, xdel),
 	command.New("xgroup", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that change consumer groups", xgroupSubcommands, nil),
 	command.New("xinfo", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that describe streams", xinfoSubcommands, nil),
 	command.New("xlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "stream", "5.0.0", "O(log(N))", "Count the entries", nil, xlen),
-	command.New("xpending", -3, ReadOnly|lastNullArray, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)) for each visited entry or consumer.", "Count or list the pending entries of a consumer group", nil, xpending),
-	command.New("xrange", -4, ReadOnly|nullArrays, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for M returned entries.", "Return the entries between two IDs", nil, xrange(false)),
-	command.New("xread", -4, ReadOnly|readsStreams, 1, -1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for each stream with M returned entries.", "Return or await the entries after an ID", nil, xread),
-	command.New("xreadgroup", -7, Write|readsStreams, 4, -1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)) for each returned entry.", "Deliver new or pending entries to a consumer", nil, xread),
-	command.New("xrevrange", -4, ReadOnly|nullArrays, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for M returned entries.", "Return the entries between two IDs, the newest first", nil, xrange(true)),
+	command.New("xpending", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)) for each visited entry or consumer.", "Count or list the pending entries of a consumer group", nil, xpending, lastNullArray),
+	command.New("xrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for M returned entries.", "Return the entries between two IDs", nil, xrange(false), nullArrays),
+	command.New("xread", -4, ReadOnly|Blocking|MovableKeys, 1, -1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for each stream with M returned entries.", "Return or await the entries after an ID", nil, xread, afterStreams, streamPairs, ofStreams),
+	command.New("xreadgroup", -7, Write|Blocking|MovableKeys, 4, -1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)) for each returned entry.", "Deliver new or pending entries to a consumer", nil, xread, afterStreams, streamPairs, ofStreams),
+	command.New("xrevrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for M returned entries.", "Return the entries between two IDs, the newest first", nil, xrange(true), nullArrays),
 	command.New("xsetid", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Set the last ID and the counters of a stream", nil, xsetID),
 	command.New("xtrim", -4, Write, 1, 1, 1, "RW delete", short, "stream", "5.0.0", "O(log(N))", "Remove the oldest entries", nil, xtrim),
 }
@@ -204,7 +204,8 @@ func replyID(c *command.Call, id stream.ID) {
 // replyEntry appends an entry. A deleted one has no fields.
 func replyEntry(c *command.Call, e stream.Entry) {
 	c.Array(2)
-	if replyID(c, e.ID); e.Fields == nil {
+	replyID(c, e.ID)
+	if e.Fields == nil {
 		c.Null()
 	} else if c.Going() {
 		c.Array(e.Fields.Len())
@@ -221,7 +222,7 @@ func (s *streamDraft) replyEntries(r rowRange, reverse bool) {
 	}
 }
 
-// arrayAt inserts the head of an array, whose elements begin at an offset of the reply.
+// arrayAt inserts the head of an array before its elements, at an offset of the reply.
 func arrayAt(c *command.Call, offset, n int) {
 	c.Out = slices.Insert(c.Out, offset, resp.AppendArray(nil, n)...)
 }

@@ -85,7 +85,7 @@ func groupOfCommand(c *command.Call) *consumerGroup {
 	return g
 }
 
-// streamOfSubcommand is like groupOfCommand, for COMMAND SUBCOMMAND key.
+// streamOfSubcommand returns the stream of COMMAND SUBCOMMAND key, or nil like groupOfCommand.
 func streamOfSubcommand(c *command.Call, ifAbsent string) *streamDraft {
 	if c.Checking() {
 		return nil
@@ -193,7 +193,8 @@ func xgroupCreate(c *command.Call) {
 		c.Fail(errGroupWithoutKey)
 		return
 	}
-	switch g.Last, ok = s.groupPosition(streamID); {
+	g.Last, ok = s.groupPosition(streamID)
+	switch {
 	case !ok:
 	case !s.putRow(g.Row()):
 		c.Fail("BUSYGROUP Consumer Group name already exists")
@@ -240,7 +241,8 @@ func xgroupDestroy(c *command.Call) {
 func xgroupCreateConsumer(c *command.Call) {
 	if g := groupOfSubcommand(c, errGroupWithoutKey); g != nil {
 		_, _, found := g.Search(g.consumers.Named(c.Args[4]))
-		if c.Yes(!found); !found {
+		c.Yes(!found)
+		if !found {
 			g.saveActivity(c.Args[4])
 		}
 	}

@@ -73,7 +73,7 @@ func idInterval(c *command.Call, low, high []byte) (start, end stream.ID, ok boo
 	return start, end, ok
 }
 
-// integerFrom is integer with a lower limit, which has its own error.
+// integerFrom is [command.Call.Integer] with a lower limit, which has its own error.
 func integerFrom(c *command.Call, i int, least int64, refusal string) (int64, bool) {
 	if _, ok := c.Integer(i); !ok {
 		return 0, false

@@ -67,7 +67,8 @@ func xpending(c *command.Call) {
 func (g *consumerGroup) summarizePending() {
 	c, pending := g.C, g.table(g.pending)
 	c.Array(4)
-	if c.Number(pending.Len()); pending.Len() == 0 {
+	c.Number(pending.Len())
+	if pending.Len() == 0 {
 		for range 3 {
 			c.Null()
 		}
@@ -161,7 +162,8 @@ func (k *claim) take(p stream.Pending, pending bool) {
 	case !bytes.Equal(p.Consumer, k.consumer):
 		k.removeRow(k.ownedRow(p).Key)
 	}
-	if p.Consumer, p.Delivered = k.consumer, k.date; k.retries >= 0 {
+	p.Consumer, p.Delivered = k.consumer, k.date
+	if k.retries >= 0 {
 		p.Deliveries = k.retries
 	} else if !k.justID {
 		p.Deliveries = stream.Increment(p.Deliveries)
@@ -169,7 +171,8 @@ func (k *claim) take(p stream.Pending, pending bool) {
 	k.C.Spend(work.Entry + len(p.Consumer))
 	k.putRow(p.Row(k.pending))
 	k.putRow(k.ownedRow(p))
-	if k.claimed++; k.justID {
+	k.claimed++
+	if k.justID {
 		replyID(k.C, p.ID)
 	} else {
 		replyEntry(k.C, e)
@@ -266,7 +269,8 @@ func xautoClaim(c *command.Call) {
 		switch {
 		case valued(c, i, "COUNT"):
 			i++
-			if count, ok = c.AtLeast(i, 1, errCount); count > maxCount {
+			count, ok = c.AtLeast(i, 1, errCount)
+			if count > maxCount {
 				c.Fail(errCount)
 				return
 			}
@@ -280,7 +284,8 @@ func xautoClaim(c *command.Call) {
 	if !ok {
 		return
 	}
-	if k.consumerGroup = groupOfCommand(c); k.consumerGroup != nil {
+	k.consumerGroup = groupOfCommand(c)
+	if k.consumerGroup != nil {
 		k.date = presentDate(c)
 		k.scan(start, count)
 	}
@@ -292,7 +297,8 @@ func (k *claim) scan(start stream.ID, count int64) {
 	c.Array(3)
 	offset, visits, cursor := len(c.Out), 10*count, stream.ID{}
 	for p := range k.deliveries(k.pending, k.between(k.pending, start, stream.MaxID)) {
-		if visits--; visits < 0 || int64(k.claimed+len(k.deleted)) == count {
+		visits--
+		if visits < 0 || int64(k.claimed+len(k.deleted)) == count {
 			cursor = p.ID
 			break
 		}

@@ -58,8 +58,10 @@ type streamSource struct {
 // Source resolves the i-th key and ID of a read. It changes nothing.
 func Source(r *command.StreamRead, c *command.Call, i int) (s streamSource, refusal string) {
 	s.streamDraft = OpenStream(c, r.Keys[i])
-	if c.WrongType = c.WrongType && !c.Waiting; r.Grouped {
-		switch s.group = s.FindGroup(r.Group); {
+	c.WrongType = c.WrongType && !c.Waiting
+	if r.Grouped {
+		s.group = s.FindGroup(r.Group)
+		switch {
 		case s.group != nil:
 		case c.Waiting && s.Existed:
 			return s, "NOGROUP the consumer group this client was blocked on no longer exists"
@@ -124,11 +126,13 @@ func xread(c *command.Call) {
 }
 
 func (s *streamSource) serve(r *command.StreamRead) {
-	if s.C.Bytes(s.Key); s.History {
+	s.C.Bytes(s.Key)
+	if s.History {
 		s.group.redeliver(s.last, r)
 	} else {
 		entries := s.After(stream.Entries, s.last).first(r.Count)
-		if s.replyEntries(entries, false); !r.Grouped {
+		s.replyEntries(entries, false)
+		if !r.Grouped {
 			return
 		}
 		s.group.deliver(entries, r)
@@ -141,12 +145,14 @@ func (g *consumerGroup) deliver(entries rowRange, r *command.StreamRead) {
 	c, extent, before, table := g.C, g.extent(), g.Last, stream.OwnedBy(g.Name, r.Consumer)
 	var pending, owned, disowned rowBatch
 	for _, row := range g.Forward(entries.from, entries.to) {
-		if extent.Advance(&g.Group, stream.Entries.ID(row.Key)); !r.NoAck {
+		extent.Advance(&g.Group, stream.Entries.ID(row.Key))
+		if !r.NoAck {
 			pending.add(c, stream.Pending{ID: g.Last, Delivered: presentDate(c), Deliveries: 1, Consumer: r.Consumer}.Row(g.pending))
 			owned.add(c, seq.Entry{Key: table.Key(g.Last)})
 		}
 	}
-	if g.putRow(g.Row()); r.NoAck {
+	g.putRow(g.Row())
+	if r.NoAck {
 		return
 	}
 	// After XGROUP SETID or a forced XCLAIM, some of the entries have an owner already.
@@ -169,7 +175,8 @@ func (g *consumerGroup) redeliver(last stream.ID, r *command.StreamRead) {
 	var rows rowBatch
 	for p := range g.deliveries(table, owned) {
 		e, found := g.entry(p.ID)
-		if replyEntry(c, e); found {
+		replyEntry(c, e)
+		if found {
 			p.Delivered, p.Deliveries = presentDate(c), stream.Increment(p.Deliveries)
 			rows.add(c, p.Row(g.pending))
 		}
@@ -177,7 +184,8 @@ func (g *consumerGroup) redeliver(last stream.ID, r *command.StreamRead) {
 	g.putRows(rows)
 }
 
-// replyPins answers a waiting XREAD without entries. A status has its IDs, with $ resolved.
+// replyPins answers a waiting XREAD that found no entries. The reply is a status with the IDs
+// of the read, in which $ is resolved.
 func replyPins(c *command.Call, r *command.StreamRead) {
 	var ids []byte
 	for i := 0; i < len(r.Keys) && c.Going(); i++ {

@@ -31,7 +31,8 @@ func parseTrimOptions(c *command.Call, adding bool) (o trimOptions, next int, ok
 				return o, next, false
 			}
 			o.trims, o.byID, o.approximate = true, command.Is(c.Args[next], "MINID"), valued(c, next+1, "~")
-			if next++; o.approximate || valued(c, next, "=") {
+			next++
+			if o.approximate || valued(c, next, "=") {
 				next++
 			}
 			if o.byID {
@@ -64,9 +65,9 @@ func (o *trimOptions) conflict(adding bool) string {
 	return ""
 }
 
-// nodes divides a stream like the nodes of Redis, which approximate trimming removes whole.
-// It returns the entries of a full node, and those that the first node has lost. The stream
-// must have entries. The oldest one stands for the size of all.
+// nodes divides a stream like Redis, because approximate trimming removes whole nodes. It
+// returns the number of entries in a full node, and the number already removed from the first
+// node. The stream must have entries. The size of the oldest entry is taken for all.
 func (s *streamDraft) nodes() (size, lost int64) {
 	size = min(cmp.Or(s.C.Settings.StreamNodeEntries, math.MaxInt32), math.MaxInt32)
 	if limit := s.C.Settings.StreamNodeBytes; limit > 0 {
@@ -88,7 +89,8 @@ func (s *streamDraft) trim(o *trimOptions) int {
 		if limit < 0 {
 			limit = 100 * min(cmp.Or(s.C.Settings.StreamNodeEntries, 100), 10_000) // the default of Redis
 		}
-		if n = (rowRange{0, n}).first(limit).Len(); n > 0 && n < s.length {
+		n = (rowRange{0, n}).first(limit).Len()
+		if n > 0 && n < s.length {
 			size, lost := s.nodes()
 			n = max(n-int((lost+int64(n))%size), 0)
 		}
@@ -177,7 +179,8 @@ func (s *streamDraft) add(id stream.ID, fields [][]byte, o *trimOptions) {
 	case c.Spend(work):
 		s.head.Last, s.head.Added = id, stream.Increment(s.head.Added)
 		s.putHead(stream.Entry{ID: id, Fields: stream.NewFields(fields)}.Row())
-		if replyID(c, id); s.trim(o) > 0 {
+		replyID(c, id)
+		if s.trim(o) > 0 {
 			s.Save("xadd", "xtrim")
 		} else {
 			s.Save("xadd")
@@ -237,7 +240,8 @@ func xsetID(c *command.Call) {
 		return
 	}
 	s := OpenStream(c, c.Args[1])
-	if head.MaxDeleted = cmp.Or(head.MaxDeleted, s.head.MaxDeleted); head.Added < 0 {
+	head.MaxDeleted = cmp.Or(head.MaxDeleted, s.head.MaxDeleted)
+	if head.Added < 0 {
 		head.Added = s.head.Added
 	}
 	switch {

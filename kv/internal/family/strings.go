@@ -13,22 +13,22 @@ var stringCommands = []*command.Spec{
 	command.New("append", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue),
 	command.New("decr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by one", nil, decr),
 	command.New("decrby", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by the given number", nil, decrBy),
-	command.New("delifeq", 3, Write|Fast, 1, 1, 1, "RW access delete", short, "string", "9.0.0", "O(1)", "Delete a key if it has the given value", nil, delIfEqual),
+	command.New("delifeq", 3, Write|Fast|pops, 1, 1, 1, "RW access delete", short, "string", "9.0.0", "O(1)", "Delete a key if it has the given value", nil, delIfEqual),
 	command.New("get", 2, ReadOnly|Fast, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(1)", "Get the value of a key", nil, get),
-	command.New("getdel", 2, Write|Fast, 1, 1, 1, "RW access delete", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and delete the key", nil, getDel),
-	command.New("getex", -2, Write|Fast, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX),
+	command.New("getdel", 2, Write|Fast|pops|returnsOld, 1, 1, 1, "RW access delete", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and delete the key", nil, getDel),
+	command.New("getex", -2, Write|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX),
 	command.New("getrange", 4, ReadOnly, 1, 1, 1, "RO access", oneValue, "string", "2.4.0", "O(N) where N is the length of the returned string.", "Get a substring of the string stored at a key", nil, getRange),
-	command.New("getset", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", oneValue, "string", "1.0.0", "O(1)", "Set the string value of a key and return its old value", nil, getSet),
+	command.New("getset", 3, Write|DenyOOM|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "1.0.0", "O(1)", "Set the string value of a key and return its old value", nil, getSet),
 	command.New("incr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by one", nil, incr),
 	command.New("incrby", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by the given amount", nil, incrBy),
 	command.New("incrbyfloat", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "2.6.0", "O(1)", "Increment the float value of a key by the given amount", nil, incrByFloat),
 	command.New("lcs", -3, ReadOnly, 1, 2, 1, "RO access", oneValue, "string", "7.0.0", "O(N*M) where N and M are the lengths of the values.", "Find longest common substring", nil, lcs),
 	command.New("mget", -2, ReadOnly|Fast, 1, -1, 1, "RO access", valuePerKey, "string", "1.0.0", "O(N) where N is the number of keys to retrieve.", "Get the values of all the given keys", nil, mget),
 	command.New("mset", -3, Write|DenyOOM, 1, -1, 2, "OW update", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values", nil, mset),
-	command.New("msetex", -4, Write|DenyOOM|MovableKeys|counted, 2, 0, 2, "OW update", short, "string", "8.4.0", "O(N) where N is the number of keys to set.", "Set several keys with one expiry", nil, msetEX),
+	command.New("msetex", -4, Write|DenyOOM|MovableKeys, 2, 0, 2, "OW update", short, "string", "8.4.0", "O(N) where N is the number of keys to set.", "Set several keys with one expiry", nil, msetEX, counted),
 	command.New("msetnx", -3, Write|DenyOOM, 1, -1, 2, "OW insert", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values, only if none of the keys exist", nil, msetNX),
 	command.New("psetex", 4, Write|DenyOOM, 1, 1, 1, "OW update", short, "string", "2.6.0", "O(1)", "Set the value and expiration in milliseconds of a key", nil, pSetEX),
-	command.New("set", -3, Write|DenyOOM, 1, 1, 1, "OW update", valueIfGet, "string", "1.0.0", "O(1)", "Set the string value of a key", nil, set),
+	command.New("set", -3, Write|DenyOOM|returnsOld, 1, 1, 1, "OW update", valueIfGet, "string", "1.0.0", "O(1)", "Set the string value of a key", nil, set),
 	command.New("setex", 4, Write|DenyOOM, 1, 1, 1, "OW update", short, "string", "2.0.0", "O(1)", "Set the value and expiration of a key", nil, setEX),
 	command.New("setnx", 3, Write|DenyOOM|Fast, 1, 1, 1, "OW insert", short, "string", "1.0.0", "O(1)", "Set the value of a key, only if the key does not exist", nil, setNX),
 	command.New("setrange", 4, Write|DenyOOM, 1, 1, 1, "RW update", short, "string", "2.2.0", "O(M) where M is the length of the new value.", "Overwrite part of a string at key starting at the specified offset", nil, setRange),
@@ -94,9 +94,9 @@ func appendValue(c *command.Call) {
 }
 
 // appendWork returns the work to append more bytes to a flat value, which then has n
-// bytes. Members differ in the free room after the value, so the value counts
+// bytes. The spare capacity of the value differs between members, so the value counts
 // as copied. Only the first of several APPENDs in a row to one key counts in
-// this way: the copy leaves room in proportion to its length.
+// this way: the copy has spare capacity in proportion to its length.
 func appendWork(c *command.Call, key []byte, n, more int) int {
 	const copies = 8 // of a byte, while a value grows by a quarter at a time
 	if c.Budget.Appended != nil && bytes.Equal(c.Budget.Appended, key) {
@@ -134,7 +134,8 @@ func stringRange(start, end, n int64) (from, to int64) {
 	if end < 0 {
 		end = max(end+n, 0)
 	}
-	if end = min(end, n-1); start > end {
+	end = min(end, n-1)
+	if start > end {
 		return 0, 0
 	}
 	return start, end + 1

@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 )
 
 // All lists the commands of all families. A family's file begins with its lines:
 //
-//	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function
+//	name, arity, flags, first key, last key, step, use of keys, reply bound, group, since, complexity, summary, subcommands, function, traits
 var All = slices.Concat(
 	keyCommands,
 	stringCommands,
@@ -41,32 +42,45 @@ func Has(s *command.Spec) bool { return listed[s] }
 
 // Short names of the flags, which keep each entry of a table on one line.
 const (
-	Admin              = command.Admin
-	Blocking           = command.Blocking
-	DenyOOM            = command.DenyOOM
-	Fast               = command.Fast
-	Loading            = command.Loading
-	MovableKeys        = command.MovableKeys
-	NoScript           = command.NoScript
-	ReadOnly           = command.ReadOnly
-	Stale              = command.Stale
-	Write              = command.Write
-	counted            = command.Counted
-	dangerous          = command.Dangerous
-	destinationFirst   = command.DestinationFirst
-	feeds              = command.Feeds
+	Admin           = command.Admin
+	Blocking        = command.Blocking
+	DenyOOM         = command.DenyOOM
+	Fast            = command.Fast
+	Loading         = command.Loading
+	MovableKeys     = command.MovableKeys
+	NoScript        = command.NoScript
+	ReadOnly        = command.ReadOnly
+	Stale           = command.Stale
+	Write           = command.Write
+	dangerous       = command.InDangerous
+	feeds           = command.Feeds
+	fieldOperations = command.FieldOperations
+	inKeyspace      = command.InKeyspace
+	keepsCursors    = command.KeepsCursors
+	noTouch         = command.NoTouch
+	pops            = command.Pops
+	queryOnly       = command.QueryOnly
+	ranges          = command.Ranges
+	returnsOld      = command.ReturnsOld
+)
+
+// Short names of the traits.
+const (
+	afterStreams     = command.AfterStreams
+	counted          = command.Counted
+	destinationFirst = command.DestinationFirst
+	sortOptions      = command.SortOptions
+	storeOptions     = command.StoreOptions
+
 	flatPairs          = command.FlatPairs
-	inKeyspace         = command.InKeyspace
-	keepsCursors       = command.KeepsCursors
 	lastNullArray      = command.LastNullArray
-	noTouch            = command.NoTouch
 	nullArrayWithCount = command.NullArrayWithCount
 	nullArrays         = command.NullArrays
-	queryOnly          = command.QueryOnly
-	ranges             = command.Ranges
-	readsStreams       = command.ReadsStreams
-	sortOptions        = command.SortOptions
-	storeOptions       = command.StoreOptions
+	streamPairs        = command.StreamPairs
+
+	ofLists      = command.Elements(keyspace.TypeList)
+	ofSortedSets = command.Elements(keyspace.TypeZSet)
+	ofStreams    = command.Elements(keyspace.TypeStream)
 )
 
 // Short names of the bounds of replies.

@@ -11,41 +11,41 @@ import (
 )
 
 var sortedSetCommands = []*command.Spec{
-	command.New("bzmpop", -5, Write|Blocking|MovableKeys|counted|nullArrays, 3, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "ZMPOP that waits for a member", nil, zmpop),
-	command.New("bzpopmax", -3, Write|NoScript|Fast|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the last member, or wait for one", nil, bzpop(true)),
-	command.New("bzpopmin", -3, Write|NoScript|Fast|Blocking|nullArrays, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the first member, or wait for one", nil, bzpop(false)),
-	command.New("zadd", -4, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{})),
+	command.New("bzmpop", -5, Write|Blocking|MovableKeys|pops, 3, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "ZMPOP that waits for a member", nil, zmpop, counted, nullArrays, ofSortedSets),
+	command.New("bzpopmax", -3, Write|NoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the last member, or wait for one", nil, bzpop(true), nullArrays, ofSortedSets),
+	command.New("bzpopmin", -3, Write|NoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the first member, or wait for one", nil, bzpop(false), nullArrays, ofSortedSets),
+	command.New("zadd", -4, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{}), ofSortedSets),
 	command.New("zcard", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "sorted-set", "1.2.0", "O(1)", "Count the members", nil, zcard),
 	command.New("zcount", 4, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members between two scores", nil, zcount(byScore)),
-	command.New("zdiff", -3, ReadOnly|MovableKeys|counted|flatPairs, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the difference of sorted sets", nil, combineScores(scoreDifference, false)),
-	command.New("zdiffstore", -4, Write|DenyOOM|MovableKeys|counted|destinationFirst, 3, 0, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Store the difference of sorted sets", nil, combineScores(scoreDifference, false)),
+	command.New("zdiff", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the difference of sorted sets", nil, combineScores(scoreDifference, false), counted, flatPairs),
+	command.New("zdiffstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Store the difference of sorted sets", nil, combineScores(scoreDifference, false), destinationFirst),
 	command.New("zincrby", 4, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "sorted-set", "1.2.0", "O(log(N))", "Add a number to a score", nil, zadd(addOptions{increment: true})),
-	command.New("zinter", -3, ReadOnly|MovableKeys|counted|flatPairs, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the intersection of sorted sets", nil, combineScores(scoreIntersection, true)),
-	command.New("zintercard", -3, ReadOnly|MovableKeys|counted, 2, 0, 1, "RO access", short, "sorted-set", "7.0.0", "O(N*log(N)) for N members of all sets.", "Count the intersection of sorted sets", nil, zinterCard),
-	command.New("zinterstore", -4, Write|DenyOOM|MovableKeys|counted|destinationFirst, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the intersection of sorted sets", nil, combineScores(scoreIntersection, true)),
+	command.New("zinter", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the intersection of sorted sets", nil, combineScores(scoreIntersection, true), counted, flatPairs),
+	command.New("zintercard", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", short, "sorted-set", "7.0.0", "O(N*log(N)) for N members of all sets.", "Count the intersection of sorted sets", nil, zinterCard, counted),
+	command.New("zinterstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the intersection of sorted sets", nil, combineScores(scoreIntersection, true), destinationFirst),
 	command.New("zlexcount", 4, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.8.9", "O(log(N)^2)", "Count the members between two names", nil, zcount(byName)),
-	command.New("zmpop", -4, Write|MovableKeys|counted|nullArrays, 2, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "Take members from the first existing sorted set", nil, zmpop),
+	command.New("zmpop", -4, Write|MovableKeys|pops, 2, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "Take members from the first existing sorted set", nil, zmpop, counted, nullArrays),
 	command.New("zmscore", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Return the scores of several members", nil, zscore),
-	command.New("zpopmax", -2, Write|Fast|flatPairs, 1, 1, 1, "RW access delete", manyWithCount, "sorted-set", "5.0.0", "O(log(N)) for each member.", "Take the last members", nil, zpop(true)),
-	command.New("zpopmin", -2, Write|Fast|flatPairs, 1, 1, 1, "RW access delete", manyWithCount, "sorted-set", "5.0.0", "O(log(N)) for each member.", "Take the first members", nil, zpop(false)),
-	command.New("zrandmember", -2, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyWithCount, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Return random members", nil, zrandMember),
-	command.New("zrange", -4, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.2.0", "O(log(N)+M) for M members.", "Return a range by rank, score or name", nil, zrange(byOption, false)),
+	command.New("zpopmax", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "sorted-set", "5.0.0", "O(log(N)) for each member.", "Take the last members", nil, zpop(true), flatPairs),
+	command.New("zpopmin", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "sorted-set", "5.0.0", "O(log(N)) for each member.", "Take the first members", nil, zpop(false), flatPairs),
+	command.New("zrandmember", -2, ReadOnly, 1, 1, 1, "RO access", manyWithCount, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Return random members", nil, zrandMember, flatPairs),
+	command.New("zrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.2.0", "O(log(N)+M) for M members.", "Return a range by rank, score or name", nil, zrange(byOption, false), flatPairs),
 	command.New("zrangebylex", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.9", "O(log(N)^2+M) for M members.", "Return the members between two names", nil, zrange(byName, false)),
-	command.New("zrangebyscore", -4, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.0.5", "O(log(N)+M) for M members.", "Return the members between two scores", nil, zrange(byScore, false)),
+	command.New("zrangebyscore", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.0.5", "O(log(N)+M) for M members.", "Return the members between two scores", nil, zrange(byScore, false), flatPairs),
 	command.New("zrangestore", -5, Write|DenyOOM, 1, 2, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Store the result of ZRANGE", nil, zrange(byOption, false)),
 	command.New("zrank", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members before a member", nil, zrank(false)),
 	command.New("zrem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Remove members", nil, zrem),
 	command.New("zremrangebylex", 4, Write, 1, 1, 1, "RW delete", short, "sorted-set", "2.8.9", "O(log(N)) for each member.", "Remove the members between two names", nil, zremRange(byName)),
 	command.New("zremrangebyrank", 4, Write, 1, 1, 1, "RW delete", short, "sorted-set", "2.0.0", "O(log(N)) for each member.", "Remove the members between two ranks", nil, zremRange(byRank)),
 	command.New("zremrangebyscore", 4, Write, 1, 1, 1, "RW delete", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Remove the members between two scores", nil, zremRange(byScore)),
-	command.New("zrevrange", -4, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.2.0", "O(log(N)+M) for M members.", "ZRANGE in descending order", nil, zrange(byRank, true)),
+	command.New("zrevrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.2.0", "O(log(N)+M) for M members.", "ZRANGE in descending order", nil, zrange(byRank, true), flatPairs),
 	command.New("zrevrangebylex", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.9", "O(log(N)^2+M) for M members.", "ZRANGEBYLEX in descending order", nil, zrange(byName, true)),
-	command.New("zrevrangebyscore", -4, ReadOnly|flatPairs, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.2.0", "O(log(N)+M) for M members.", "ZRANGEBYSCORE in descending order", nil, zrange(byScore, true)),
+	command.New("zrevrangebyscore", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.2.0", "O(log(N)+M) for M members.", "ZRANGEBYSCORE in descending order", nil, zrange(byScore, true), flatPairs),
 	command.New("zrevrank", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members after a member", nil, zrank(true)),
 	command.New("zscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.0", "O(log(N)+M) for M members.", "Return the next members after a cursor", nil, zscan),
 	command.New("zscore", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "1.2.0", "O(log(N))", "Return the score of a member", nil, zscore),
-	command.New("zunion", -3, ReadOnly|MovableKeys|counted|flatPairs, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the union of sorted sets", nil, combineScores(scoreUnion, true)),
-	command.New("zunionstore", -4, Write|DenyOOM|MovableKeys|counted|destinationFirst, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the union of sorted sets", nil, combineScores(scoreUnion, true)),
+	command.New("zunion", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the union of sorted sets", nil, combineScores(scoreUnion, true), counted, flatPairs),
+	command.New("zunionstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the union of sorted sets", nil, combineScores(scoreUnion, true), destinationFirst),
 }
 
 // addOptions are the options of ZADD.
@@ -158,7 +158,8 @@ func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 		if !change.Exists || o.countChanged {
 			count++
 		}
-		if change.Scored, change.Exists = m, true; repeated {
+		change.Scored, change.Exists = m, true
+		if repeated {
 			changes[place] = change
 		} else {
 			places[string(m.Member)] = len(changes)

@@ -99,7 +99,8 @@ func (b *combination) parseOptions(i int, weighted bool) (ok bool) {
 			}
 		case command.Is(arg, "AGGREGATE") && weighted && left > 0:
 			i++
-			if b.least, b.greatest = command.Is(c.Args[i], "MIN"), command.Is(c.Args[i], "MAX"); !b.least && !b.greatest && !command.Is(c.Args[i], "SUM") {
+			b.least, b.greatest = command.Is(c.Args[i], "MIN"), command.Is(c.Args[i], "MAX")
+			if !b.least && !b.greatest && !command.Is(c.Args[i], "SUM") {
 				c.Fail(command.ErrSyntax)
 				return false
 			}
@@ -220,7 +221,8 @@ func zinterCard(c *command.Call) {
 	b.smallestFirst()
 	n := 0
 	for range b.filter(true) {
-		if n++; int64(n) == limit {
+		n++
+		if int64(n) == limit {
 			break
 		}
 	}

@@ -20,7 +20,8 @@ func take(z *draft.SortedSet, last bool, count int64, asArray bool) {
 		z.C.Bytes(m.Member)
 		replyScore(z.C, m.Score)
 	}
-	if z.RemoveRanks(from, to); last {
+	z.RemoveRanks(from, to)
+	if last {
 		z.Save("zpopmax")
 	} else {
 		z.Save("zpopmin")

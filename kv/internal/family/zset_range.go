@@ -40,12 +40,14 @@ func parseMemberRange(c *command.Call, unit rangeUnit, lower, upper int) (r memb
 			if score, _, ok = lenientDouble(c, text); !ok {
 				c.Fail("ERR min or max is not a float")
 			}
-			if r.orders[end] = draft.ScoreOrder(score); exclusive == (end == 0) {
+			r.orders[end] = draft.ScoreOrder(score)
+			if exclusive == (end == 0) {
 				r.orders[end]++
 			}
 		case byName:
 			r.names[end] = c.Args[i]
-			if ok = exclusive || bytes.HasPrefix(text, []byte("[")) || command.Is(text, "-") || command.Is(text, "+"); !ok {
+			ok = exclusive || bytes.HasPrefix(text, []byte("[")) || command.Is(text, "-") || command.Is(text, "+")
+			if !ok {
 				c.Fail("ERR min or max not valid string range item")
 			}
 		default:
@@ -169,7 +171,8 @@ func parseRangeQuery(c *command.Call, unit rangeUnit, reverse bool) (q rangeQuer
 			return q, false
 		}
 	}
-	switch unit = cmp.Or(q.unit, byRank); {
+	unit = cmp.Or(q.unit, byRank)
+	switch {
 	case unit == byRank && q.count != -1:
 		c.Fail("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
 		return q, false
@@ -215,7 +218,8 @@ func storeRanks(c *command.Call, z *draft.SortedSet, from, to int) {
 		return
 	}
 	result := draft.SortedSet{Collection: draft.Replacement(c, c.Args[1], keyspace.TypeZSet)}
-	switch result.Entries = z.Entries; {
+	result.Entries = z.Entries
+	switch {
 	case from == 0:
 		result.RemoveRanks(to, z.Len())
 	case to == z.Len():

@@ -71,7 +71,7 @@ func (s *Space) FirstDeadline() (in *Database, first ShardDeadline) {
 	return in, first
 }
 
-// vacated is the state before [Store.vacate], with the totals of the store.
+// vacated is the state before [Space.Vacate], with the totals of the space.
 type vacated struct {
 	db            Database
 	keys, expires int
@@ -79,7 +79,7 @@ type vacated struct {
 }
 
 // Vacate takes the content out of a database, and returns it with the size of its items.
-// The totals of the store still include it. The time does not depend on the number of keys.
+// The totals of the space still include it. The time does not depend on the number of keys.
 func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
 	s.Note(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Bytes}})
 	s.NoteEffect(uint64(db.Keys)<<8 | uint64(db.Number))

@@ -22,7 +22,7 @@ type ShardData struct {
 	Items      btree.BTreeG[Item]
 	Deadlines  *btree.BTreeG[Deadline] // of the items with an expiry
 	Bytes      int64                   // total size of the items
-	Earliest   int64                   // ms: the first of deadlines, as in the database's index; 0: not in the index
+	Earliest   int64                   // ms: the first of Deadlines, as in the database's index; 0: not in the index
 	Generation uint64
 }
 
@@ -192,7 +192,8 @@ func (d *ShardData) put(it Item) (old Item, replaced bool) {
 
 // Remove removes a key and returns its item.
 func (s *Space) Remove(db *Database, id shard.ID, key []byte) (old Item, existed bool) {
-	if old, existed = s.drop(db, id, key); existed {
+	old, existed = s.drop(db, id, key)
+	if existed {
 		s.noteChange(db, old, 1)
 		s.Note(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
 		s.NoteRemoved(db, id)
