@@ -9,11 +9,12 @@ import (
 	"diskv/paxos"
 )
 
-// batchVersion is the first byte of every batch. On disk and on the wire.
-const batchVersion = 1
+// The first byte of every batch, on disk and on the wire. batchVersion adds the working memory,
+// and needs feature level 0.2.
+const firstBatchVersion, batchVersion = 1, 2
 
-// batchHeaderBytes is the length of a batch without its commands.
-const batchHeaderBytes = 1 + 9 + 8 + 8 + 8 + 4
+// batchHeaderBytes is the largest length of a batch without its commands.
+const batchHeaderBytes = 1 + 9 + 8 + 8 + 8 + 8 + 4
 
 // Batch is the value of an entry of kind paxos.KindBatch: commands, the
 // leader's time, and the ballot of the first proposal. A later leader may
@@ -27,6 +28,9 @@ type Batch struct {
 	// MemoryLimit limits the state for these commands, in bytes; 0 means no
 	// limit.
 	MemoryLimit int64
+	// WorkingMemory bounds the memory that each command may add while it runs, in bytes. It is 0 in
+	// a batch of the first version, and otherwise positive.
+	WorkingMemory int64
 	// Commands are for the state machine. A batch without commands only
 	// advances time.
 	Commands [][]byte
@@ -37,13 +41,21 @@ func (b *Batch) WallTime() int64 { return b.Time + b.WallOffset }
 
 // appendBatch appends the encoding of b:
 //
-//	version u8 | origin ballot | time i64 | wall offset i64 | memory limit i64 | count u32 | commands: length u32, bytes
+//	version u8 | origin ballot | time i64 | wall offset i64 | memory limit i64 |
+//	in version 2: working memory i64 | count u32 | commands: length u32, bytes
 func appendBatch(dst []byte, b Batch) []byte {
-	dst = append(dst, batchVersion)
+	version := byte(batchVersion)
+	if b.WorkingMemory == 0 {
+		version = firstBatchVersion
+	}
+	dst = append(dst, version)
 	dst = paxos.AppendBallot(dst, b.Origin)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.Time))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.WallOffset))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.MemoryLimit))
+	if version == batchVersion {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(b.WorkingMemory))
+	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b.Commands)))
 	for _, c := range b.Commands {
 		dst = wire.AppendBytes(dst, c)
@@ -51,7 +63,7 @@ func appendBatch(dst []byte, b Batch) []byte {
 	return dst
 }
 
-// readBatchHead reads the fields between the version and the commands.
+// readBatchHead reads the fields that follow the version in all versions.
 func readBatchHead(r *wire.Reader) Batch {
 	return Batch{Origin: paxos.ReadBallot(r), Time: r.Int64(), WallOffset: r.Int64(), MemoryLimit: r.Int64()}
 }
@@ -61,10 +73,17 @@ func readBatchHead(r *wire.Reader) Batch {
 // wrote the value.
 func ReadBatch(value []byte) (Batch, error) {
 	r := wire.NewReader(value)
-	if v := r.Uint8(); r.Err() == nil && v != batchVersion {
-		return Batch{}, release.Unreadable("batch of version", v, batchVersion)
+	version := r.Uint8()
+	if r.Err() == nil && version != firstBatchVersion && version != batchVersion {
+		return Batch{}, release.Unreadable("batch of version", version, batchVersion)
 	}
 	b := readBatchHead(r)
+	if version == batchVersion {
+		b.WorkingMemory = r.Int64()
+		if b.WorkingMemory <= 0 {
+			r.Fail(fmt.Errorf("%w: working memory of %d bytes", wire.ErrBadValue, b.WorkingMemory))
+		}
+	}
 	n := r.Count(4)
 	b.Commands = make([][]byte, n)
 	for i := range b.Commands {

@@ -171,19 +171,39 @@ func TestBatchGolden(t *testing.T) {
 	back, err := ReadBatch(want)
 	require.NoError(t, err)
 	require.Equal(t, b, back)
-	require.Len(t, appendBatch(nil, Batch{}), batchHeaderBytes)
 	for n := range want {
 		_, err := ReadBatch(want[:n])
 		require.Error(t, err, "cut at %d", n)
 	}
 	_, err = ReadBatch(append(want, 0))
 	require.ErrorIs(t, err, wire.ErrTrailing)
-	want[0] = 2
+	want[0] = 3
 	_, err = ReadBatch(want)
-	require.ErrorContains(t, err, "batch of version 2")
+	require.ErrorContains(t, err, "batch of version 3")
 	// A count beyond the input causes no allocation.
 	_, err = ReadBatch(append(appendBatch(nil, Batch{})[:34], 0xff, 0xff, 0xff, 0xff))
 	require.ErrorIs(t, err, wire.ErrShort)
+}
+
+func TestBatchWithWorkingMemoryGolden(t *testing.T) {
+	b := Batch{Origin: paxos.Ballot{Round: 3, Replica: 2}, Time: 1, WallOffset: 2, MemoryLimit: 3, WorkingMemory: 4, Commands: [][]byte{}}
+	want := golden.Hex(`
+		02                  // version
+		0300000000000000 02 // origin
+		0100000000000000    // time
+		0200000000000000    // wall offset
+		0300000000000000    // memory limit
+		0400000000000000    // working memory
+		00000000            // commands
+	`)
+	require.Equal(t, want, appendBatch(nil, b))
+	require.Len(t, want, batchHeaderBytes)
+	back, err := ReadBatch(want)
+	require.NoError(t, err)
+	require.Equal(t, b, back)
+	want[34] = 0
+	_, err = ReadBatch(want)
+	require.ErrorIs(t, err, wire.ErrBadValue)
 }
 
 func TestEntryRecordGolden(t *testing.T) {
@@ -230,6 +250,7 @@ func FuzzDecodePeers(f *testing.F) {
 
 func FuzzDecodeBatch(f *testing.F) {
 	f.Add(appendBatch(nil, Batch{}))
+	f.Add(appendBatch(nil, Batch{WorkingMemory: 1}))
 	f.Add(appendBatch(nil, Batch{Origin: paxos.Ballot{Round: 1, Replica: 6}, Time: 5, Commands: [][]byte{[]byte("a"), {}, []byte("bcd")}}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		b, err := ReadBatch(in)

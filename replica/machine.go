@@ -70,6 +70,12 @@ type Capped interface {
 	MemoryCap() int64
 }
 
+// Bounded is a state machine that bounds the working memory of each command.
+type Bounded interface {
+	// LimitWorkingMemory sets the bound for the following commands and queries, in bytes.
+	LimitWorkingMemory(bytes int64)
+}
+
 // Attributed is a state machine that wants the tokens of the commands proposed
 // by this replica. The tokens must not affect the state.
 type Attributed interface {

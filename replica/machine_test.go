@@ -23,6 +23,7 @@ type testMachine struct {
 	items    map[string]testItem
 	times    []int64 // log time of every batch
 	limit    int64   // of the last batch
+	working  int64   // memory of each command
 	offset   int64   // of wall time
 	cost     int64   // work of each command and query
 	work     int64
@@ -92,6 +93,8 @@ func (m *testMachine) Shrinking() int64 { return m.shrinkingAt }
 func (m *testMachine) Memory() int64 { return m.Bytes() }
 
 func (m *testMachine) LimitMemory(bytes int64) { m.limit = bytes }
+
+func (m *testMachine) LimitWorkingMemory(bytes int64) { m.working = bytes }
 
 func (m *testMachine) Bytes() int64 {
 	n := int64(0)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -11,6 +12,10 @@ import (
 // the state: half. The other half is for images, the loading of a snapshot,
 // queues and the collector.
 const stateShare = 2
+
+// One command may work with minWorkingMemory bytes plus a quarter of --max-memory. That is enough to
+// replace and return a value of a sixteenth, also in a script.
+const minWorkingMemory, workingShare = 64 << 20, 4
 
 // outgrown reports whether a state is too large for a member with a limit, both
 // in bytes. Between the limit and this bound, the group waits for deletes
@@ -32,19 +37,41 @@ func limitOf(limits []int64, majority int, used int64) int64 {
 	return limits[min(max(fit, majority), len(limits))-1]
 }
 
-// memoryLimit returns the limit on the state that a leader puts into a batch.
-func (r *Replica) memoryLimit() int64 {
+// stateRoom returns the largest state for which the members have room, or 0 if none has a limit.
+func (r *Replica) stateRoom() int64 {
 	limits := make([]int64, 0, paxos.MaxReplicas)
 	for _, heard := range r.reports.of[:r.id.Size] {
 		if heard.MemoryLimit != 0 {
 			limits = append(limits, int64(heard.MemoryLimit/stateShare))
 		}
 	}
-	limit := limitOf(limits, r.id.Size/2+1, r.machine.Memory())
+	return limitOf(limits, r.id.Size/2+1, r.machine.Memory())
+}
+
+// memoryLimit returns the limit on the state that a leader puts into a batch.
+func (r *Replica) memoryLimit() int64 {
+	limit := r.stateRoom()
 	if m, ok := r.machine.(Capped); ok {
 		limit = lowerLimit(limit, m.MemoryCap())
 	}
 	return lowerLimit(limit, r.memoryCap)
+}
+
+// workingMemory returns the working memory that a leader puts into a batch, or 0 if the group's
+// batches have none. Caps do not lower it: they limit the data, not the process.
+func (r *Replica) workingMemory() int64 {
+	if _, bounded := r.machine.(Bounded); !bounded || r.levels.group < release.Second {
+		return 0
+	}
+	return minWorkingMemory + r.stateRoom()/workingShare*stateShare
+}
+
+// limitWorkingMemory gives the machine the working memory of a batch. A batch without one may
+// follow the entry that raises the level, and gets the minimum.
+func (r *Replica) limitWorkingMemory(bytes int64) {
+	if m, ok := r.machine.(Bounded); ok {
+		m.LimitWorkingMemory(cmp.Or(bytes, minWorkingMemory))
+	}
 }
 
 // lowerLimit returns the lower of two limits, of which 0 means none.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
 )
 
 func TestMemoryLimitOfAGroup(t *testing.T) {
@@ -63,4 +65,27 @@ func TestOnlyADispensableMemberIsOutgrown(t *testing.T) {
 	require.True(t, g.members[0].r.Outgrown())
 	report(20, 20, 2000)
 	require.False(t, g.members[0].r.Outgrown(), "the majority needs it")
+}
+
+func TestBatchesCarryTheWorkingMemoryFromTheSecondLevelOn(t *testing.T) {
+	for level, want := range map[release.Level]int64{release.First: 0, release.Second: minWorkingMemory + 500} {
+		g := newRig(t, 3, Options{})
+		g.members[0].level = level
+		g.startAll()
+		for i, m := range g.members {
+			m.r.SetResources(Resources{MemoryLimit: uint64(2000 + 1000*i)})
+			m.r.CapMemory(100)
+		}
+		g.run(3 * memberReportInterval)
+		g.set("set a 1")
+		log := g.leader().log
+		e, err := ReadEntry(log[len(log)-1])
+		require.NoError(t, err)
+		b, err := ReadBatch(e.Value)
+		require.NoError(t, err)
+		require.Equal(t, want, b.WorkingMemory)
+		for _, m := range g.members {
+			require.Equal(t, max(want, minWorkingMemory), m.machine().working)
+		}
+	}
 }

@@ -137,7 +137,8 @@ func (r *Replica) proposeAtOnce(cmds [][]byte) (paxos.Slot, bool) {
 		size += 4 + len(c)
 	}
 	b := Batch{
-		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.wallOffset(), MemoryLimit: r.memoryLimit(), Commands: cmds,
+		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.wallOffset(),
+		MemoryLimit: r.memoryLimit(), WorkingMemory: r.workingMemory(), Commands: cmds,
 	}
 	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), b))
 }

@@ -43,6 +43,9 @@ func (r *Replica) tickReports() {
 	r.reports.of[r.id.Index] = heardReport{Report: report, at: r.now.Mono, known: true}
 	r.broadcast(report)
 	r.spareDisks()
+	if r.exec.whole() { // for queries, which may see no batch after a snapshot
+		r.limitWorkingMemory(r.workingMemory())
+	}
 }
 
 func (r *Replica) ownReport() paxos.Report {
