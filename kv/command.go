@@ -86,6 +86,9 @@ const (
 	commandRightsBytes   = 1 + 1 + 8
 )
 
+// MaxFirstArgs is the largest number of arguments at feature level 0.1.
+const MaxFirstArgs = command.MaxArgs
+
 const maxRetainedArgs = 1024
 
 var (
@@ -219,7 +222,7 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	switch {
 	case n == 0:
 		r.Fail(errNoArgs)
-	case n > command.MaxArgs:
+	case n > MaxFirstArgs && level < release.Second:
 		r.Fail(errManyArgs)
 	}
 	if r.Err() != nil {

@@ -8,7 +8,6 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -249,6 +248,7 @@ type admission struct {
 	write   bool // the command must go through the log
 	grows   bool // the command may need more memory or disk
 	mayGrow bool // the same for a script, which checks the memory itself
+	long    bool // the command has more arguments or parts than feature level 0.1 allows
 
 	transaction *transaction // nil for other commands
 }
@@ -257,6 +257,9 @@ type admission struct {
 // level of its commands.
 func (a *admission) level() release.Level {
 	l := a.spec.Level()
+	if a.long {
+		l = max(l, release.Second)
+	}
 	if a.transaction != nil {
 		for i := range a.transaction.commands {
 			l = max(l, a.transaction.commands[i].spec.Level())
@@ -294,10 +297,10 @@ func admit(args [][]byte) (admission, string) {
 }
 
 func (r Resolved) admit() (admission, string) {
-	if len(r.Args) > command.MaxArgs || !command.IsTransaction(r.Spec) {
+	if !command.IsTransaction(r.Spec) {
 		return admitKeys(r.Spec, r.Args)
 	}
-	a := admission{spec: r.Spec}
+	a := admission{spec: r.Spec, long: len(r.Args) > MaxFirstArgs}
 	if refusal := admitTransaction(&a, r.Args); refusal != "" {
 		return admission{}, refusal
 	}
@@ -306,10 +309,8 @@ func (r Resolved) admit() (admission, string) {
 
 // admitKeys checks the keys of a command that is no transaction.
 func admitKeys(s *Spec, args [][]byte) (admission, string) {
-	if len(args) > command.MaxArgs {
-		return admission{}, work.ErrBudget
-	}
 	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: command.Values(s, args)}
+	a.long = len(args) > MaxFirstArgs
 	a.mayGrow = a.write && s.Flags&command.RunsScript != 0
 	for i := range command.KeyPositions(s, args) {
 		if refusal := a.take(args[i]); refusal != "" {

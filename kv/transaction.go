@@ -16,7 +16,7 @@ import (
 // Limits of a transaction. They belong to the log format, because every replica
 // must use the same.
 const (
-	// MaxTransaction is the largest number of commands in a transaction.
+	// MaxTransaction is the largest number of commands in a transaction at feature level 0.1.
 	MaxTransaction = 1 << 14
 	// MaxWatched is the largest number of watched keys in a transaction.
 	MaxWatched = 1 << 14
@@ -26,7 +26,6 @@ var (
 	errTransactionForm = "ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]"
 	errToken           = "ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key"
 	errTooManyWatched  = fmt.Sprintf("ERR a transaction can watch %d keys at most", MaxWatched)
-	errTooManyCommands = fmt.Sprintf("ERR a transaction can have %d commands at most", MaxTransaction)
 )
 
 // token is a slot of a group's log. A change of a watched key after that slot
@@ -178,10 +177,7 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 	for len(rest) > 0 {
 		n, ok := resp.ParseInt(rest[0])
 		rest = rest[1:]
-		switch {
-		case len(t.commands) == MaxTransaction:
-			return errTooManyCommands
-		case !ok || n <= 0 || n > int64(len(rest)):
+		if !ok || n <= 0 || n > int64(len(rest)) {
 			return errTransactionForm
 		}
 		words := rest[:n:n]
@@ -202,6 +198,7 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		a.mayGrow = a.mayGrow || part.mayGrow
 		t.commands = append(t.commands, admitted{admission: part, args: words})
 	}
+	a.long = a.long || len(t.commands) > MaxTransaction
 	return ""
 }
 

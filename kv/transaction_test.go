@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -194,7 +195,10 @@ func TestATransactionIsBounded(t *testing.T) {
 	}
 	reply := m.doArgs(execArgs(t, nil, lines...))
 	require.True(t, strings.HasPrefix(reply, fmt.Sprintf("*%d\r\n:1\r\n:2\r\n", kv.MaxTransaction)))
-	require.Equal(t, "-ERR a transaction can have 16384 commands at most\r\n", m.doArgs(execArgs(t, nil, append(lines, "INCR {a}n")...)))
+	longer := execArgs(t, nil, append(lines, "INCR {a}n")...)
+	require.Contains(t, m.doArgs(longer), "needs feature level 0.2")
+	m.store.RaiseLevel(release.Second)
+	require.True(t, strings.HasPrefix(m.doArgs(longer), "*16385\r\n:16385\r\n"))
 
 	watched := make([]kv.Watched, kv.MaxWatched)
 	token := m.watch("k")

@@ -9,9 +9,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server"
+	"diskv/tests/inproc"
 )
 
 // script runs lines of the form "command => reply" one after the other.
@@ -244,23 +246,28 @@ func TestTransactionsAreBounded(t *testing.T) {
 	require.Fail(t, "what is watched is not bounded")
 }
 
-func TestATransactionHasNoMoreCommandsThanAllowed(t *testing.T) {
-	g := startGroup(t, 1)
+func TestTheSecondLevelLiftsTheCeilingsOfCommands(t *testing.T) {
+	g := startGroup(t, 1, inproc.Supporting(release.First))
+	require.Equal(t, "OK", g.dial(0).do("SET k v"))
+	g.Upgrade(release.Current)
 	c := g.dial(0)
-	lines, want := slices.Repeat([]string{"INCR n"}, kv.MaxTransaction), slices.Repeat([]string{"QUEUED"}, kv.MaxTransaction)
-	for _, more := range []bool{true, false} {
+	queue := func() {
 		c.do("MULTI")
-		require.True(t, slices.Equal(want, c.pipeline(lines...)))
-		if more {
-			require.Equal(t, "-ERR a transaction can have 16384 commands at most", c.do("INCR n"))
-			require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
-		}
+		replies := c.pipeline(slices.Repeat([]string{"INCR n"}, kv.MaxTransaction)...)
+		require.Equal(t, []string{"QUEUED"}, slices.Compact(replies))
 	}
-	require.NoError(t, c.Send("EXEC"))
-	v, err := c.Receive()
-	require.NoError(t, err)
-	require.Len(t, v.Elems, kv.MaxTransaction)
-	require.EqualValues(t, kv.MaxTransaction, v.Elems[kv.MaxTransaction-1].Int)
+	push := append([]string{"RPUSH", "list"}, slices.Repeat([]string{"x"}, kv.MaxFirstArgs)...)
+
+	queue()
+	require.Regexp(t, "^-ERR a transaction can have 16384 commands at most.*diskvctl upgrade finish", c.do("INCR n"))
+	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
+	require.Regexp(t, "^-ERR a command with more than 131072 arguments needs feature level 0.2", c.args(push...))
+
+	g.finishUpgrade()
+	require.Equal(t, "131072", c.args(push...))
+	queue()
+	require.Equal(t, "QUEUED", c.do("INCR n"))
+	require.True(t, strings.HasSuffix(c.do("EXEC"), " 16384 16385]"))
 }
 
 // A key of another group aborts the transaction, as in Redis Cluster.

@@ -15,6 +15,9 @@ const (
 	DefaultBuffer    = 8 << 10  // bytes
 )
 
+// MostArgs is the highest limit on the arguments of a command.
+const MostArgs = 1 << 26
+
 // maxHead is the maximum length of a line with a length in it. No valid number needs more.
 const maxHead = 32
 
@@ -25,6 +28,17 @@ type Options struct {
 	MaxArgs    int   // arguments of a command, including its name
 	MaxInline  int   // bytes of an inline command
 	Buffer     int   // size of the buffer in bytes
+
+	// Raised, if not nil, returns limits that may grow while the reader lives. The reader asks
+	// for them only before it would refuse a command. Too many arguments are then a
+	// [*LimitError], up to MostArgs.
+	Raised func() Limits
+}
+
+// Limits replace MaxBulk, MaxCommand and MaxArgs of the [Options].
+type Limits struct {
+	Bulk, Command int64
+	Args          int
 }
 
 func (o Options) withDefaults() Options {
@@ -318,7 +332,7 @@ func (c *CommandReader) scanHead() (bool, error) {
 	if length == 0 {
 		return false, err
 	}
-	if n > int64(c.opt.MaxArgs) {
+	if n > int64(c.opt.MaxArgs) && (c.opt.Raised == nil || n > MostArgs) {
 		return false, &ProtocolError{"invalid multibulk length"}
 	}
 	if c.restricted && n > restrictedArgs {
@@ -326,7 +340,21 @@ func (c *CommandReader) scanHead() (bool, error) {
 	}
 	c.want = int(max(n, 0))
 	c.pos = length
+	if c.want <= c.opt.MaxArgs {
+		return true, nil
+	}
+	if most := c.limits().Args; c.want > most {
+		return false, &LimitError{TooManyArgs, n, int64(most)}
+	}
 	return true, nil
+}
+
+// limits returns the present limits.
+func (c *CommandReader) limits() Limits {
+	if c.opt.Raised != nil {
+		return c.opt.Raised()
+	}
+	return Limits{c.opt.MaxBulk, c.opt.MaxCommand, c.opt.MaxArgs}
 }
 
 func (c *CommandReader) scanInline(in []byte) (bool, error) {
@@ -381,11 +409,14 @@ func (c *CommandReader) scanBulkHead() (bool, error) {
 		return true, nil
 	}
 	c.size += n
-	if n > c.opt.MaxBulk {
-		return false, &LimitError{"argument", n, c.opt.MaxBulk}
+	if n <= c.opt.MaxBulk && c.size <= c.opt.MaxCommand {
+		return true, nil
 	}
-	if c.size > c.opt.MaxCommand {
-		return false, &LimitError{"command", c.size, c.opt.MaxCommand}
+	switch most := c.limits(); {
+	case n > most.Bulk:
+		return false, &LimitError{"argument", n, most.Bulk}
+	case c.size > most.Command:
+		return false, &LimitError{"command", c.size, most.Command}
 	}
 	return true, nil
 }

@@ -374,3 +374,19 @@ func BenchmarkReadCommand(b *testing.B) {
 		})
 	}
 }
+
+func TestRaisedLimitsApplyToTheNextCommand(t *testing.T) {
+	limits := resp.Limits{Bulk: 3, Command: 6, Args: 2}
+	const both = "*3\r\n$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n*1\r\n$7\r\nlongest\r\n"
+	r := resp.NewCommandReader(strings.NewReader(both+both), resp.Options{
+		MaxBulk: 3, MaxCommand: 6, MaxArgs: 2, Raised: func() resp.Limits { return limits },
+	})
+	_, err := r.ReadCommand()
+	require.EqualError(t, err, "command of 3 arguments exceeds the limit of 2")
+	_, err = r.ReadCommand()
+	require.EqualError(t, err, "argument of 7 bytes exceeds the limit of 3 bytes")
+
+	limits = resp.Limits{Bulk: 7, Command: 7, Args: 3}
+	got, _ := readAll(r)
+	require.Equal(t, [][]string{{"a", "b", "c"}, {"longest"}}, got)
+}

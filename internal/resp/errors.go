@@ -16,12 +16,18 @@ func (e *ProtocolError) Error() string { return "Protocol error: " + e.Reason }
 // keeps no part of it. A [CommandReader] stays usable: its next call skips the rest of the
 // command.
 type LimitError struct {
-	What  string // "argument", "command" or "reply"
+	What  string // "argument", "command", "reply" or TooManyArgs
 	Size  int64  // announced bytes, or bytes read so far
 	Limit int64  // maximum number of bytes
 }
 
+// TooManyArgs marks a [LimitError] that counts arguments instead of bytes.
+const TooManyArgs = "arguments"
+
 // Error names the kind, the size and the limit.
 func (e *LimitError) Error() string {
+	if e.What == TooManyArgs {
+		return fmt.Sprintf("command of %d arguments exceeds the limit of %d", e.Size, e.Limit)
+	}
 	return fmt.Sprintf("%s of %d bytes exceeds the limit of %d bytes", e.What, e.Size, e.Limit)
 }

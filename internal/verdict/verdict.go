@@ -69,7 +69,8 @@ func Of(v resp.Value) Verdict {
 		}
 	}
 	// Members may have different limits or releases, so another one may have executed the command.
-	if strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasSuffix(text, "see diskvctl upgrade status") || strings.HasPrefix(text, "ERR unknown command") {
+	tooLarge := strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR command of") && strings.HasSuffix(text, "(--max-memory)")
+	if tooLarge || strings.HasSuffix(text, "see diskvctl upgrade status") || strings.HasPrefix(text, "ERR unknown command") {
 		return Refused
 	}
 	return Decided

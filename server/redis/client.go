@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -90,8 +91,10 @@ func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	c.addr, c.laddr = addresses(conn)
 	c.show()
 	c.input.client, c.subs.Receiver = c, c
+	least := srv.sizesAt(release.First).limits()
 	c.reader = resp.NewCommandReader(&c.input, resp.Options{
-		MaxBulk: int64(srv.opts.MaxValueBytes), MaxCommand: int64(srv.opts.MaxValueBytes) + commandOverhead,
+		MaxBulk: least.Bulk, MaxCommand: least.Command, MaxArgs: least.Args,
+		Raised: func() resp.Limits { return srv.sizes().limits() },
 	})
 	_ = c.reader.Fill(bytes.NewReader(first))
 	c.noteRead(len(first))
@@ -100,9 +103,6 @@ func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	c.submit = c.batch.submit
 	return c
 }
-
-// commandOverhead is the size that a command may have beside its largest argument.
-const commandOverhead = 1 << 20
 
 // lendAfter is the number of ordinary rounds after which a poller takes a client. A round
 // ends when all arrived commands have their replies.
@@ -272,7 +272,7 @@ func (c *client) refuse(err error) bool {
 	case errors.As(err, &limit):
 		c.tx.failed = c.tx.open
 		before := len(c.out)
-		c.fail(fmt.Sprintf("ERR %v (--max-value-bytes)", limit))
+		c.fail(c.server.errTooLarge(limit))
 		if c.mute != muteNothing {
 			c.mute = max(c.mute, muteThis)
 			c.unreply(before)

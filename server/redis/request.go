@@ -3,9 +3,11 @@ package redis
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -104,7 +106,11 @@ func (c *client) prepare(cmd *command) string {
 	case int(req.Command.DB) >= srv.databases():
 		return "ERR DB index is out of range"
 	}
-	return tooNew(req.Spec.Name, req.Level, srv.router.View().Level)
+	level := srv.router.View().Level
+	if req.Level > level && len(req.Command.Args) > kv.MaxFirstArgs {
+		return release.TooNew(fmt.Sprintf("a command with more than %d arguments", kv.MaxFirstArgs), req.Level, level)
+	}
+	return tooNew(req.Spec.Name, req.Level, level)
 }
 
 // sharded reports whether all keys of a command or transaction must be in one shard.

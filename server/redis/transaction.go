@@ -63,14 +63,6 @@ const bytesPerArgument = 32
 // memory returns the approximate memory of the transaction in bytes.
 func (tx *transaction) memory() int { return tx.bytes + cap(tx.queue)*int(unsafe.Sizeof(command{})) }
 
-// room returns the size limit of a transaction. Any member must accept its DISKV.EXEC
-// as one command.
-func (c *client) room() int { return c.server.opts.MaxValueBytes + commandOverhead/2 }
-
-func (c *client) noRoom() string {
-	return fmt.Sprintf("ERR a transaction can have %d bytes at most: send fewer or smaller commands, or raise --max-value-bytes", c.room())
-}
-
 // takes adds the size of more arguments to the transaction. It returns false if they do
 // not fit.
 func (c *client) takes(args [][]byte) bool {
@@ -78,7 +70,7 @@ func (c *client) takes(args [][]byte) bool {
 	for _, a := range args {
 		n += len(a) + bytesPerArgument
 	}
-	if c.tx.bytes+n > c.room() {
+	if c.tx.bytes+n > c.server.sizes().room() {
 		return false
 	}
 	c.tx.bytes += n
@@ -106,10 +98,10 @@ func (c *client) queue(cmd *command) {
 	refusal := c.admit(cmd)
 	switch {
 	case refusal != "":
-	case len(c.tx.queue) == kv.MaxTransaction:
-		refusal = fmt.Sprintf("ERR a transaction can have %d commands at most", kv.MaxTransaction)
+	case len(c.tx.queue) >= c.server.sizes().queued:
+		refusal = c.server.errQueueFull()
 	case !c.takes(cmd.Args):
-		refusal = c.noRoom()
+		refusal = c.server.errNoRoom()
 	}
 	if refusal != "" {
 		c.tx.failed = true
@@ -221,7 +213,7 @@ func watch(c *client, args [][]byte) {
 		return
 	}
 	if !c.takes(keys) || !c.takes(make([][]byte, 2*len(keys))) {
-		c.fail(c.noRoom())
+		c.fail(c.server.errNoRoom())
 		return
 	}
 	c.inShard(shard.Of(keys[0]))
@@ -373,7 +365,8 @@ func (tx *transaction) args() [][]byte {
 		key = tx.watched[0].Key
 	}
 	commands := make([][][]byte, 0, tx.count)
-	for _, q := range tx.queue {
+	for i := range tx.queue {
+		q := &tx.queue[i]
 		if q.handler != nil {
 			continue
 		}

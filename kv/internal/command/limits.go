@@ -4,7 +4,7 @@ import "encoding/binary"
 
 const (
 	// MaxArgs is the largest number of arguments of a command, its name
-	// included.
+	// included, at feature level 0.1. Later levels leave the bound to the member's memory.
 	MaxArgs = 1 << 17
 )
 
