@@ -26,6 +26,15 @@ func (s Store) Image() replica.Image {
 	return s.Store.Image()
 }
 
+// QueryOrBegin implements [replica.Viewing].
+func (s Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long replica.LongRead, ok bool) {
+	reply, begun, ok := s.Store.QueryOrBegin(dst, now, query)
+	if begun == nil {
+		return reply, nil, ok
+	}
+	return reply, begun, ok
+}
+
 // Summary returns the contents in numbers.
 func (s Store) Summary() string { return fmt.Sprintf("%d keys, %d sessions", s.Keys(), s.Sessions()) }
 

@@ -11,6 +11,9 @@ func (s *Store) commit() {
 		}
 	}
 	s.waiters.noteChanges(s.space.Journal)
+	if len(s.pins.open) > 0 {
+		s.pins.noteChanges(s.space.Journal)
+	}
 	for _, p := range s.published {
 		s.listener(p)
 	}

@@ -105,6 +105,8 @@ type Store struct {
 
 	deletions deletions
 	samples   samples
+	attempt   attempt
+	pins      pins
 
 	listener  func(Publication)
 	published []Publication // by the present command
@@ -277,6 +279,9 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting = cmd.Waiting
 	s.budget = s.newBudget(c.MaxValue)
+	if s.attempt.running {
+		s.budget = s.attempt.budget()
+	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.User = userAmong(s.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
@@ -295,6 +300,7 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 		s.published = nil // the query will be repeated
 	}
 	if s.budget.Overdrawn() {
+		s.attempt.outlasted = true
 		s.space.RollBack()
 		s.published = nil
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
@@ -314,39 +320,6 @@ func (s *Store) run(c command.Call, spec *Spec) command.Call {
 	c = s.call
 	s.call = command.Call{}
 	return c
-}
-
-// Query executes a read and appends its reply to dst, in RESP3. The query is
-// encoded like a command without a session. now, in ns, is the reader's
-// estimate of the time. If it is before log time, log time counts.
-//
-// ok is false, and dst unchanged, if the answer depends on a key that expires
-// between log time and now. A time entry of at least now must then be chosen
-// and applied. After that, the same query with the same now succeeds.
-// ok is also false until the attempts of [Waiters] have settled the keys.
-func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
-	defer s.decoded.release()
-	if err := s.decoded.decode(query, s.level); err != nil {
-		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), true
-	}
-	a, refusal := s.admit(&s.decoded)
-	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write) {
-		refusal = command.ErrNotARead
-	}
-	if refusal != "" {
-		return resp.AppendError(dst, refusal), true
-	}
-	if a.keyed && !s.states[a.shard].Serves() {
-		return s.wrongShard(dst, a.shard), true
-	}
-	if s.detached {
-		return resp.AppendError(dst, errDetached), true
-	}
-	c := s.start(command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
-	if c.Open {
-		return dst, false
-	}
-	return c.Out, true
 }
 
 // Slot returns the slot of the last [Store.Begin].

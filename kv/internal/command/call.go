@@ -80,6 +80,9 @@ type Call struct {
 	InScript bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
 	FewReplicas bool
+	// Sink takes the reply of a read on a view in parts, and keeps none; see [Call.Spill]. It is
+	// nil for all other calls.
+	Sink func(part []byte)
 }
 
 // Demand describes the elements for which a blocking command waits.

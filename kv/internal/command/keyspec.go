@@ -213,3 +213,6 @@ func fieldKeyFlags(args [][]byte) []string {
 	}
 	return []string{"RO", "access"}
 }
+
+// ReadsUnnamed reports whether a command with keys may also read keys that it does not name.
+func ReadsUnnamed(s *Spec) bool { return s.layout == SortOptions || s.Flags&Ranges != 0 }

@@ -17,6 +17,7 @@ func (c *Call) Room(n int) bool {
 	if !c.Spend(work.Reply * n) {
 		return false
 	}
+	c.Spill(n)
 	if cap(c.Out)-len(c.Out) < n {
 		// Doubling copies a large reply less often than append does.
 		bigger := make([]byte, len(c.Out), max(2*len(c.Out), len(c.Out)+n))
@@ -30,21 +31,27 @@ func (c *Call) Room(n int) bool {
 func (c *Call) OK() { c.Out = resp.AppendSimple(c.Out, "OK") }
 
 // Null appends a null.
-func (c *Call) Null() { c.Out = resp.AppendNull(c.Out) }
+func (c *Call) Null() {
+	c.Spill(0)
+	c.Out = resp.AppendNull(c.Out)
+}
 
 // Number appends an integer.
-func (c *Call) Number(n int) { c.Out = resp.AppendInt(c.Out, int64(n)) }
+func (c *Call) Number(n int) {
+	c.Spill(0)
+	c.Out = resp.AppendInt(c.Out, int64(n))
+}
 
 // Array appends the head of an array.
 func (c *Call) Array(n int) { c.Out = resp.AppendArray(c.Out, n) }
 
 // Yes appends 1 for true and 0 for false.
 func (c *Call) Yes(answer bool) {
-	n := int64(0)
+	n := 0
 	if answer {
 		n = 1
 	}
-	c.Out = resp.AppendInt(c.Out, n)
+	c.Number(n)
 }
 
 // Help returns the subcommand HELP of a container.
@@ -73,7 +80,7 @@ func (c *Call) Texts(texts ...string) {
 // Bulk appends the value of an item, or null if there is none.
 func (c *Call) Bulk(it keyspace.Item, ok bool) {
 	if !ok {
-		c.Out = resp.AppendNull(c.Out)
+		c.Null()
 		return
 	}
 	c.Substring(it, 0, it.ValueLen())
@@ -84,9 +91,12 @@ const bulkFrame = 16
 
 // Substring appends a range of a string.
 func (c *Call) Substring(it keyspace.Item, from, to int) {
-	if !it.Paged() {
+	switch {
+	case !it.Paged():
 		c.Bytes(it.Flat()[from:to])
-	} else if c.Room(to - from + bulkFrame) {
+	case c.Sink != nil:
+		c.streamPages(it, from, to)
+	case c.Room(to - from + bulkFrame):
 		c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(to-from), 10), "\r\n"...)
 		c.Out = append(it.AppendRange(c.Out, from, to), "\r\n"...)
 	}
@@ -94,7 +104,9 @@ func (c *Call) Substring(it keyspace.Item, from, to int) {
 
 // Bytes appends a bulk string.
 func (c *Call) Bytes(b []byte) {
-	if c.Room(len(b) + bulkFrame) {
+	if c.Sink != nil && len(b) > PartBytes/2 {
+		c.streamBytes(b)
+	} else if c.Room(len(b) + bulkFrame) {
 		c.Out = resp.AppendBulk(c.Out, b)
 	}
 }

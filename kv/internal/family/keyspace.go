@@ -84,20 +84,20 @@ func keys(c *command.Call) {
 		last = first
 	}
 	c.Spend(work.Shard * int(last-first))
-	var found []byte // encoded
-	n := 0
 	g := work.Glob{Pattern: pattern, Budget: c.Budget}
-	c.DB.Shards.AscendPrefix(first, last, prefix, func(it keyspace.Item) bool {
-		if !c.Spend(work.Visit) {
-			return false
-		}
-		if g.Match(it.Key()) && c.Alive(it.Expiry()) && c.Spend(2*work.Reply*len(it.Key())) {
-			found = resp.AppendBulk(found, it.Key())
-			n++
-		}
-		return !c.Open
+	c.Counted(resp.AppendArray, func() (n int) {
+		c.DB.Shards.AscendPrefix(first, last, prefix, func(it keyspace.Item) bool {
+			if !c.Spend(work.Visit) {
+				return false
+			}
+			if key := it.Key(); g.Match(key) && c.Alive(it.Expiry()) && c.Spend(work.Reply*len(key)) && c.Room(len(key)) {
+				c.Out = resp.AppendBulk(c.Out, key)
+				n++
+			}
+			return !c.Open
+		})
+		return n
 	})
-	c.Out = append(resp.AppendArray(c.Out, n), found...)
 }
 
 // literal returns the beginning that all matches of a pattern share.

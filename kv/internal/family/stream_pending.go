@@ -76,17 +76,19 @@ func (g *consumerGroup) summarizePending() {
 	}
 	replyID(c, g.pending.ID(g.At(pending.from).Key))
 	replyID(c, g.pending.ID(g.At(pending.to-1).Key))
-	consumers, offset, n := g.table(g.consumers), len(c.Out), 0
-	for _, row := range g.Forward(consumers.from, consumers.to) {
-		name := stream.ReadConsumer(g.consumers, row).Name
-		if owned := g.table(stream.OwnedBy(g.Name, name)).Len(); owned > 0 {
-			c.Array(2)
-			c.Bytes(name)
-			c.Texts(strconv.Itoa(owned))
-			n++
+	consumers := g.table(g.consumers)
+	c.Counted(resp.AppendArray, func() (n int) {
+		for _, row := range g.Forward(consumers.from, consumers.to) {
+			name := stream.ReadConsumer(g.consumers, row).Name
+			if owned := g.table(stream.OwnedBy(g.Name, name)).Len(); owned > 0 {
+				c.Array(2)
+				c.Bytes(name)
+				c.Texts(strconv.Itoa(owned))
+				n++
+			}
 		}
-	}
-	arrayAt(c, offset, n)
+		return n
+	})
 }
 
 // listPending executes the long form of XPENDING, whose start is argument i.
@@ -103,20 +105,22 @@ func listPending(c *command.Call, i int, minIdle int64) {
 	if g == nil {
 		return
 	}
-	table, offset, n := g.pending, len(c.Out), 0
+	table := g.pending
 	if i+3 < len(c.Args) {
 		table = stream.OwnedBy(g.Name, c.Args[i+3])
 	}
-	for p := range g.deliveries(table, g.between(table, start, end)) {
-		if int64(n) >= count {
-			break
+	c.Counted(resp.AppendArray, func() (n int) {
+		for p := range g.deliveries(table, g.between(table, start, end)) {
+			if int64(n) >= count {
+				break
+			}
+			if idle := idleSince(c, p.Delivered); idle >= minIdle {
+				replyPending(c, p, true, idle)
+				n++
+			}
 		}
-		if idle := idleSince(c, p.Delivered); idle >= minIdle {
-			replyPending(c, p, true, idle)
-			n++
-		}
-	}
-	arrayAt(c, offset, n)
+		return n
+	})
 }
 
 // replyPending appends a pending entry. millis is its date or its idle time.

@@ -106,11 +106,18 @@ func xread(c *command.Call) {
 		}
 	}
 	start, served := len(c.Out), 0
+	var later []streamSource // a sink must get the head of the reply first
 	for i := 0; i < len(r.Keys) && refusal == "" && !c.Checking() && c.Going(); i++ {
 		var s streamSource
-		if s, refusal = Source(&r, c, i); refusal == "" && s.ready() {
+		s, refusal = Source(&r, c, i)
+		if refusal != "" || !s.ready() {
+			continue
+		}
+		served++
+		if c.Sink == nil {
 			s.serve(&r)
-			served++
+		} else {
+			later = append(later, s)
 		}
 	}
 	switch {
@@ -118,6 +125,9 @@ func xread(c *command.Call) {
 		c.Out = resp.AppendError(c.Out[:start], refusal)
 	case served > 0:
 		c.Out = slices.Insert(c.Out, start, resp.AppendMap(nil, served)...)
+		for i := 0; i < len(later) && c.Going(); i++ {
+			later[i].serve(&r)
+		}
 	case c.Waiting && !r.Grouped:
 		replyPins(c, &r)
 	case !c.Checking():

@@ -1,0 +1,194 @@
+package kv
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"diskv/internal/seq"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// pins estimates the memory that only the views of long reads keep alive. It is no part of the state.
+//
+// Data that leaves the store counts once, for the newest view. When that view closes, the
+// next older one inherits the data that it has too.
+type pins struct {
+	open     []*pin       // the oldest first
+	closing  *atomic.Bool // some of them are closed; nil before the first view
+	commands uint64       // with changes, while views were open
+}
+
+// pin is the account of one view.
+type pin struct {
+	closed  atomic.Bool
+	closing *atomic.Bool // of the store's pins
+
+	slot uint64
+	data int64 // Store.Memory at the time of the view
+
+	bytes int64   // sum of the following
+	nodes portion // of the trees of keys
+	// whole has the values that have left as a whole, by the slot of the oldest view with them.
+	whole map[uint64]int64
+	large map[string]portion // the changed large values, by key in any database
+}
+
+// portion is the part of a tree that the store has replaced. A view has each node once, so the part
+// stops growing when changes repeat.
+type portion struct {
+	bytes, size int64
+	since       uint64 // slot of the first replaced version
+	command     uint64 // that has changed it last; see pins.commands
+}
+
+const (
+	// pathBytes is the size of the nodes that the first change of a key copies.
+	pathBytes = 1 << 10
+	// nodeBytes is the most that the trees of keys and of deadlines take for each entry.
+	nodeBytes = 32
+	// shardBytes is the size of a shard with its root nodes, beside its entries.
+	shardBytes = 256
+	// comparedNodes bounds the time in which a command's changes of large values are measured.
+	comparedNodes = 32 << 10
+)
+
+// add grows the portion, and returns the growth.
+func (s *portion) add(bytes int64) int64 {
+	bytes = min(bytes, s.size-s.bytes)
+	s.bytes += bytes
+	return bytes
+}
+
+func (s *Store) pinView() *pin {
+	ps := &s.pins
+	if ps.closing == nil {
+		ps.closing = new(atomic.Bool)
+	}
+	ps.sweep()
+	p := &pin{closing: ps.closing, slot: s.space.Slot, data: s.Memory(), whole: map[uint64]int64{}, large: map[string]portion{}}
+	shards := min(s.space.Keys, shard.Count*len(s.Databases()))
+	p.nodes.size = int64(nodeBytes*(s.space.Keys+s.space.Expires) + shardBytes*shards)
+	ps.open = append(ps.open, p)
+	return p
+}
+
+func (p *pin) close() {
+	p.closed.Store(true)
+	p.closing.Store(true)
+}
+
+// Pinned estimates the bytes that only the views of open reads keep in memory. oldest is the first
+// of these reads. It may be running, and may stem from a store that this one has replaced.
+func (s *Store) Pinned(oldest *LongRead) (bytes int64) {
+	s.pins.sweep()
+	for _, p := range s.pins.open {
+		bytes += min(p.bytes, p.data+p.nodes.size)
+	}
+	if oldest.pin.closing != s.pins.closing {
+		return bytes + oldest.pin.data
+	}
+	return max(bytes, oldest.pin.data-s.Memory()) // a shard leaves without an entry in the journal
+}
+
+// sweep removes the closed views.
+func (ps *pins) sweep() {
+	if ps.closing == nil || !ps.closing.Load() {
+		return
+	}
+	ps.closing.Store(false)
+	for i := len(ps.open) - 1; i >= 0; i-- {
+		p := ps.open[i]
+		if !p.closed.Load() {
+			continue
+		}
+		ps.open = slices.Delete(ps.open, i, i+1)
+		if i > 0 {
+			ps.inherit(ps.open[i-1], p)
+		}
+	}
+}
+
+// inherit passes to a view the data of the next one that it has too.
+func (ps *pins) inherit(p, next *pin) {
+	p.bytes += p.nodes.add(next.nodes.bytes)
+	for since, bytes := range next.whole {
+		ps.addWhole(p, since, bytes)
+	}
+	for key, theirs := range next.large {
+		if own, has := p.portionOf(key, theirs.since, theirs.size); has {
+			p.bytes += own.add(theirs.bytes)
+			p.large[key] = own
+		}
+	}
+}
+
+// addWhole counts bytes that the store has had since a slot, if the view has them.
+func (ps *pins) addWhole(p *pin, since uint64, bytes int64) {
+	if since <= p.slot {
+		oldest, _ := slices.BinarySearchFunc(ps.open, since, func(p *pin, slot uint64) int { return cmp.Compare(p.slot, slot) })
+		p.whole[ps.open[oldest].slot] += bytes
+		p.bytes += bytes
+	}
+}
+
+// portionOf returns the portion of a large value whose version of a slot is replaced. has is false if
+// the view has no version of the value.
+func (p *pin) portionOf(key string, since uint64, size int64) (own portion, has bool) {
+	own, has = p.large[key]
+	if since > p.slot {
+		return own, has
+	}
+	if !has {
+		own.since = since
+	}
+	own.size += size
+	return own, true
+}
+
+// noteChanges counts the data that a command takes from the store.
+func (ps *pins) noteChanges(journal []keyspace.Change) {
+	ps.sweep()
+	if len(ps.open) == 0 || len(journal) == 0 {
+		return
+	}
+	ps.commands++
+	p, effort := ps.open[len(ps.open)-1], comparedNodes
+	for i := range journal {
+		c := &journal[i]
+		switch {
+		case c.Vacated != nil:
+			ps.addWhole(p, 0, max(c.Loss.Bytes+family.ItemMemory*c.Loss.Keys, 0))
+			continue
+		case c.Undo != nil:
+			continue
+		case !c.Existed || c.Before.Changed() <= p.slot:
+			p.bytes += p.nodes.add(pathBytes)
+		}
+		switch {
+		case !c.Existed:
+		case c.Before.Large() == nil:
+			ps.addWhole(p, c.Before.Changed(), c.Before.Size())
+		default:
+			ps.noteLarge(p, c, &effort)
+		}
+	}
+}
+
+// noteLarge counts the nodes of a large value that its key has lost in the present command.
+func (ps *pins) noteLarge(p *pin, c *keyspace.Change, effort *int) {
+	key := c.Before.Key()
+	own, has := p.portionOf(string(key), c.Before.Changed(), c.Before.Size())
+	if !has || own.bytes == own.size || own.command == ps.commands && c.Before.Changed() > p.slot {
+		return
+	}
+	lost := c.Before.Size()
+	if now, exists := c.DB.Get(shard.Of(key), key); exists && now.Large() != nil {
+		lost = int64(seq.Unshared(c.Before.Large(), now.Large(), effort))
+	}
+	own.command = ps.commands
+	p.bytes += own.add(lost)
+	p.large[string(key)] = own
+}

@@ -1,0 +1,183 @@
+package kv
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/work"
+)
+
+// attempt is the first run of a read that could also run on a view. Most reads end within it.
+type attempt struct {
+	units     int // see Store.SetReadAllowance
+	running   bool
+	outlasted bool            // the read has overdrawn its budget
+	accesses  int             // to keys, counted already
+	counted   countedCommands // of a transaction
+}
+
+const (
+	// readAllowance is the work after which a read starts again on a view.
+	readAllowance = 2 << 20
+	// attemptMemory is the same for its working memory, in bytes.
+	attemptMemory = 8 << 20
+	// unlimitedWork is more work than any read can do.
+	unlimitedWork = math.MaxInt / 2
+	// fewKeys is the most keys whose expiry the store looks up for a long read.
+	fewKeys = 256
+)
+
+func (a *attempt) budget() work.Budget {
+	b := work.Of(cmp.Or(a.units, readAllowance))
+	b.LimitMemory(attemptMemory)
+	return b
+}
+
+// SetReadAllowance sets the work after which [Store.QueryOrBegin] begins a long read; 0 means the
+// default. No reply depends on it.
+func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
+
+// Query executes a read and appends its reply to dst, in RESP3. The query is
+// encoded like a command without a session. now, in ns, is the reader's
+// estimate of the time. If it is before log time, log time counts.
+//
+// ok is false, and dst unchanged, if the answer depends on a key that expires
+// between log time and now. A time entry of at least now must then be chosen
+// and applied. After that, the same query with the same now succeeds.
+// ok is also false until the attempts of [Waiters] have settled the keys.
+func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
+	reply, _, ok = s.query(dst, now, query, false)
+	return reply, ok
+}
+
+// QueryOrBegin is [Store.Query] without a limit on work. A read that outlasts a short allowance
+// returns as a [LongRead], which aliases the query, and dst is unchanged. Scripts, and the few
+// commands that need more than a view, keep their budget.
+func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+	return s.query(dst, now, query, true)
+}
+
+func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply []byte, long *LongRead, ok bool) {
+	defer s.decoded.release()
+	if err := s.decoded.decode(query, s.level); err != nil {
+		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
+	}
+	a, refusal := s.admit(&s.decoded)
+	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write) {
+		refusal = command.ErrNotARead
+	}
+	switch {
+	case refusal != "":
+		return resp.AppendError(dst, refusal), nil, true
+	case a.keyed && !s.states[a.shard].Serves():
+		return s.wrongShard(dst, a.shard), nil, true
+	case s.detached:
+		return resp.AppendError(dst, errDetached), nil, true
+	}
+	c := command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}
+	if mayBegin && a.runsOnView() {
+		c, long = s.try(c, a)
+	} else {
+		c = s.start(c, &s.decoded, a)
+	}
+	if c.Open || long != nil {
+		return dst, long, !c.Open
+	}
+	return c.Out, nil, true
+}
+
+// runsOnView reports whether a view is enough for a read.
+func (a *admission) runsOnView() bool {
+	if a.transaction == nil {
+		return family.RunsOnView(a.spec)
+	}
+	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return !family.RunsOnView(c.spec) })
+}
+
+// try runs the decoded read within the allowance, and otherwise begins it on a view.
+func (s *Store) try(fresh command.Call, a admission) (command.Call, *LongRead) {
+	t, tally := &s.attempt, s.tally
+	t.running, t.outlasted, t.accesses, t.counted = true, false, 0, t.counted[:0]
+	if a.transaction != nil {
+		s.tally = &t.counted
+	}
+	c := s.start(fresh, &s.decoded, a)
+	t.running, s.tally = false, tally
+	switch {
+	case !t.outlasted:
+		t.counted.passTo(tally)
+		return c, nil
+	case c.Open:
+		return c, nil
+	}
+	refused := s.examine(&c, a)
+	switch {
+	case refused:
+		return s.start(fresh, &s.decoded, a), nil // it runs no command
+	case c.Open:
+		return c, nil
+	}
+	s.reportFinalReads(a.transaction)
+	return c, s.beginRead(c, a)
+}
+
+// examine does the checks of the decoded read that need the store. It opens the answer if the read
+// must wait for a time entry or for waiters. On a view it is too late for that, because a part of
+// the reply may have left.
+func (s *Store) examine(c *command.Call, a admission) (refused bool) {
+	s.budget = work.Of(unlimitedWork)
+	defer func() {
+		s.work += int64(s.budget.Spent())
+		s.budget = work.Budget{}
+	}()
+	if s.decoded.Purpose.Check(c.User, a.key, c.Budget).Reason != acl.Allowed {
+		return true
+	}
+	if a.transaction == nil {
+		s.examineKeys(c, a)
+		return false
+	}
+	if !s.unchanged(c, a.transaction.watched) {
+		return true
+	}
+	c.Open = c.Open || s.expiring(c)
+	if !s.waiters.empty() {
+		for _, db := range append(s.Databases(), DatabaseSize{Number: int(s.decoded.DB)}) { // it may select any of them
+			for _, inner := range a.transaction.commands {
+				c.Open = c.Open || s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
+			}
+		}
+	}
+	return false
+}
+
+// examineKeys is examine for the keys of a single command.
+func (s *Store) examineKeys(c *command.Call, a admission) {
+	if !s.expiring(c) && s.waiters.empty() {
+		return
+	}
+	keys := a.spec.Keys(c.Args)
+	c.Open = s.withholdsAny(c.DB.Number, keys)
+	switch {
+	case !s.expiring(c):
+	case len(keys) == 0 || len(keys) > fewKeys || command.ReadsUnnamed(a.spec):
+		c.Open = true // it may read any key
+	default:
+		for _, key := range keys {
+			it, _ := c.DB.Get(c.ShardOf(key), key)
+			c.Alive(it.Expiry())
+		}
+	}
+}
+
+// expiring reports whether some key may expire between log time and the time of a query.
+func (s *Store) expiring(c *command.Call) bool { return c.Now > c.Log && s.space.Due <= c.Now }
+
+func (s *Store) withholdsAny(db uint8, keys [][]byte) bool {
+	return slices.ContainsFunc(keys, func(key []byte) bool { return s.waiters.withholds(db, key) })
+}
