@@ -189,13 +189,7 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		if refusal != "" {
 			return refusal
 		}
-		if part.keyed {
-			a.take(part.key)
-		}
-		a.crossed = a.crossed || part.crossed
-		a.values = min(a.values+part.values, command.MaxArgs)
-		a.write, a.grows = a.write || part.write, a.grows || part.grows
-		a.mayGrow = a.mayGrow || part.mayGrow
+		a.include(&part)
 		t.commands = append(t.commands, admitted{admission: part, args: words})
 	}
 	a.long = a.long || len(t.commands) > MaxTransaction

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"diskv/internal/script"
-	"diskv/kv/internal/command"
 )
 
 // MayWrite reports whether a command of the log counts as a write for Redis. Scripts with the
@@ -30,17 +29,4 @@ func (s *Store) mayWrite(spec *Spec, args [][]byte) bool {
 		flags = f.value.Flags
 	}
 	return flags&script.NoWrites == 0
-}
-
-const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
-
-// withFewReplicas returns the refusal of a command with [Command.FewReplicas], if it has one.
-func (a *admission) withFewReplicas() string {
-	switch t := a.transaction; {
-	case t == nil && command.NeedsReplicas(a.spec):
-		return errNoReplicas
-	case t != nil && slices.ContainsFunc(t.commands, func(c admitted) bool { return command.NeedsReplicas(c.spec) }):
-		return "EXECABORT Transaction discarded because of: " + errNoReplicas
-	}
-	return ""
 }
