@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -13,7 +14,7 @@ import (
 )
 
 // Collection is a command's draft of a hash, list, set, sorted set or stream. Each type
-// gives its own meaning to the entries. The state changes only with save, so a command may
+// gives its own meaning to the entries. The state changes only with Save, so a command may
 // fail at any point before it.
 //
 // The methods spend their work, and do it even if that overdraws the budget. So a draft is
@@ -36,7 +37,7 @@ func Open(c *command.Call, key []byte, kind keyspace.Type) Collection {
 	return Collection{C: c, Key: key, Kind: kind}
 }
 
-// OpenAmong is collection for any of several types. An absent key has the first one.
+// OpenAmong is [Open] for any of several types. An absent key has the first one.
 func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
 	if it, ok := c.Get(key); ok && slices.Contains(kinds, it.Kind()) {
 		return Of(c, it)
@@ -88,7 +89,7 @@ func (v *Collection) Search(key []byte) (index int, value []byte, found bool) {
 // Forward is [seq.Seq.Forward]. It does not see changes during the iteration.
 func (v *Collection) Forward(from, to int) iter.Seq2[int, seq.Entry] { return v.Walk(from, to, false) }
 
-// Walk is forward, or its reverse.
+// Walk is Forward, or its reverse.
 func (v *Collection) Walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] {
 	return func(yield func(int, seq.Entry) bool) {
 		v.C.Spend(v.scaled(work.Seek))
@@ -116,12 +117,13 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	v.Entries, v.Changed = v.Entries.Splice(from, to, add...), true
 }
 
-// NoteEntry checks the size of a new entry, and adds it to the effects of the command.
+// NoteEntry checks the size of a new entry. At level 0.1 it also adds the entry and its
+// position to the digest, so each algorithm must keep the order of its edits at that level.
 func NoteEntry(c *command.Call, e seq.Entry, position int) {
 	if e.Size() > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
 		c.Budget.Abandon(command.ErrValueTooLarge)
 	}
-	if c.Logged {
+	if c.Logged && !c.Has(release.Second) {
 		c.Space.NoteEffect(keyspace.Witness(e.Key, e.Value) ^ uint64(position)<<32)
 	}
 }
@@ -137,6 +139,7 @@ func (v *Collection) Save(events ...string) {
 		return
 	}
 	if v.Len() > 0 {
+		v.noteResult()
 		c.Put(keyspace.NewCollection(v.Kind, v.Key, v.Entries, v.expiry))
 	}
 	if v.Len() > 0 || v.Existed {
@@ -148,6 +151,22 @@ func (v *Collection) Save(events ...string) {
 		c.Del(v.Key)
 	}
 	v.Changed, v.Existed = false, v.Len() > 0
+}
+
+// noteResult adds the draft to the digest from level 0.2 on. It looks at the result, not at the
+// edits, so any algorithm may build the draft. The arguments count too if a script has computed
+// them. Other arguments are in the log, and therefore equal on all members.
+func (v *Collection) noteResult() {
+	c := v.C
+	if !c.Has(release.Second) {
+		return
+	}
+	c.Space.NoteEntries(&v.Entries)
+	if c.InScript {
+		for _, arg := range c.Args[1:] {
+			c.Space.NoteEffect(keyspace.Witness(nil, arg))
+		}
+	}
 }
 
 // Sample returns random indexes below n. A positive count gives up to that many distinct

@@ -1,6 +1,14 @@
 package keyspace
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+	"math/bits"
+
+	"diskv/internal/seq"
+)
+
+// The digest of a batch lets members detect that their states differ. It follows from the
+// content of items, as an image has it, and never from their layout in memory.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -9,15 +17,50 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // short one.
 const maxWitnessed = 128
 
+// The limits of a collection that the digest treats like a string. They belong to the log format.
+const (
+	witnessedEntries = 64
+	witnessedBytes   = 1024
+)
+
+// golden is 2^64 divided by the golden ratio. Its multiples are spread evenly.
+const golden = 0x9e3779b97f4a7c15
+
 // noteChange adds a stored or removed key to the digest of the batch.
 func (s *Space) noteChange(db *Database, it Item, removed uint64) {
-	value := it.Flat()
-	if it.Paged() {
-		n := it.ValueLen()
-		value = it.Slice(n-maxWitnessed, n)
-	}
-	sum := Witness(it.Key(), value)
+	sum := Witness(it.Key(), it.witnessedValue())
 	s.NoteEffect(sum ^ uint64(it.Length())<<32 ^ uint64(it.Expiry()) ^ uint64(it.Kind())<<1 ^ uint64(db.Number)<<56 ^ removed)
+}
+
+// witnessedValue returns at least the end of a string, or of the encoding of a short collection:
+// form, count, entries. It returns nothing for a long collection.
+func (it Item) witnessedValue() []byte {
+	switch {
+	case it.Paged():
+		n := it.ValueLen()
+		return it.Slice(n-maxWitnessed, n)
+	case it.Kind() == TypeString:
+		return it.Flat()
+	}
+	entries := it.Entries()
+	switch {
+	case entries.Len() > witnessedEntries || entries.Bytes() > witnessedBytes:
+		return nil
+	case it.Large() == nil:
+		return it.Flat()
+	}
+	return entries.Pack(nil)
+}
+
+// NoteEntries adds a collection with at least one entry to the digest of the batch, in a time
+// that hardly depends on its size: its count, its last entry, and an entry that the slot selects.
+// So the changes of one key in many slots cover all parts of its value.
+func (s *Space) NoteEntries(entries *seq.Seq) {
+	n := entries.Len()
+	selected, _ := bits.Mul64(s.Slot*golden, uint64(n))
+	last, other := entries.At(n-1), entries.At(int(selected))
+	s.NoteEffect(Witness(last.Key, last.Value) ^ uint64(n)<<32)
+	s.NoteEffect(Witness(other.Key, other.Value))
 }
 
 // Witness returns a checksum of the ends of a key and a value.
@@ -28,4 +71,4 @@ func Witness(key, value []byte) uint64 {
 func witnessed(b []byte) []byte { return b[max(0, len(b)-maxWitnessed):] }
 
 // NoteEffect adds bits to the digest of the batch.
-func (s *Space) NoteEffect(bits uint64) { s.Effects = (s.Effects^bits)*0x9e3779b97f4a7c15 + 1 }
+func (s *Space) NoteEffect(bits uint64) { s.Effects = (s.Effects^bits)*golden + 1 }
