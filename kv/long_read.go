@@ -139,5 +139,6 @@ func (r *LongRead) Refusal() string {
 	return r.budget.Refusal
 }
 
-// Close frees the view. Any goroutine may call it.
+// Close takes the view out of the store's account. Only the store's goroutine may call it, and the
+// read may still be running.
 func (r *LongRead) Close() { r.pin.close() }

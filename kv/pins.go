@@ -3,7 +3,6 @@ package kv
 import (
 	"cmp"
 	"slices"
-	"sync/atomic"
 
 	"diskv/internal/seq"
 	"diskv/kv/internal/family"
@@ -16,15 +15,15 @@ import (
 // Data that leaves the store counts once, for the newest view. When that view closes, the
 // next older one inherits the data that it has too.
 type pins struct {
-	open     []*pin       // the oldest first
-	closing  *atomic.Bool // some of them are closed; nil before the first view
-	commands uint64       // with changes, while views were open
+	open     []*pin // the oldest first
+	closing  *bool  // some of them are closed; nil before the first view
+	commands uint64 // with changes, while views were open
 }
 
 // pin is the account of one view.
 type pin struct {
-	closed  atomic.Bool
-	closing *atomic.Bool // of the store's pins
+	closed  bool
+	closing *bool // of the store's pins
 
 	slot uint64
 	data int64 // Store.Memory at the time of the view
@@ -65,7 +64,7 @@ func (s *portion) add(bytes int64) int64 {
 func (s *Store) pinView() *pin {
 	ps := &s.pins
 	if ps.closing == nil {
-		ps.closing = new(atomic.Bool)
+		ps.closing = new(bool)
 	}
 	ps.sweep()
 	p := &pin{closing: ps.closing, slot: s.space.Slot, data: s.Memory(), whole: map[uint64]int64{}, large: map[string]portion{}}
@@ -76,8 +75,7 @@ func (s *Store) pinView() *pin {
 }
 
 func (p *pin) close() {
-	p.closed.Store(true)
-	p.closing.Store(true)
+	p.closed, *p.closing = true, true
 }
 
 // Pinned estimates the bytes that only the views of open reads keep in memory. oldest is the first
@@ -95,13 +93,13 @@ func (s *Store) Pinned(oldest *LongRead) (bytes int64) {
 
 // sweep removes the closed views.
 func (ps *pins) sweep() {
-	if ps.closing == nil || !ps.closing.Load() {
+	if ps.closing == nil || !*ps.closing {
 		return
 	}
-	ps.closing.Store(false)
+	*ps.closing = false
 	for i := len(ps.open) - 1; i >= 0; i-- {
 		p := ps.open[i]
-		if !p.closed.Load() {
+		if !p.closed {
 			continue
 		}
 		ps.open = slices.Delete(ps.open, i, i+1)
