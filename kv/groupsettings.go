@@ -107,7 +107,11 @@ func changeSettings(c *command.Call) {
 		}
 	}
 	if !c.Checking() {
-		storeOf(c).settings = next
+		s := storeOf(c)
+		if next.TimeLimit != s.settings.TimeLimit {
+			s.probation, s.readProbation = probation{}, probation{}
+		}
+		s.settings = next
 		c.OK()
 	}
 }

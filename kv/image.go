@@ -18,7 +18,8 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; users, unless nobody has edited them; settings, unless all are initial; then programs: scripts by kind and age, libraries by name;
+//  1. state; users, unless nobody has edited them; settings, unless all are initial; restraints, if any;
+//     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
@@ -34,7 +35,7 @@ import (
 //
 //	0  kind      1 byte
 //	1  reserved  3 bytes, zero
-//	4  count     4 bytes: entries of a settings, programs, changes, keys, removals or sessions record; shards of an
+//	4  count     4 bytes: entries of a settings, restraints, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
 //	             3 at feature level 0.1 and otherwise 4; otherwise zero
 //
@@ -43,6 +44,7 @@ import (
 //	state     slot u64, log time i64 (ns), session offset i64 (ms); in format 4: level u16
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
+//	restraints  stalled slot u64, end of the probation i64 (ms), count times: script u32 + bytes; only in format 4
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
 //	changes   count times: number u64, learned u8, a change (ledger_merge.go); only a dormant library has its source
@@ -83,6 +85,8 @@ const (
 	recordLedger   = 17
 	recordChanges  = 18
 
+	recordRestraints = 21
+
 	firstFormat     = 3 // at feature level 0.1
 	imageFormat     = 4
 	replyNotKept    = 1                            // flag of a session
@@ -102,6 +106,8 @@ type Image struct {
 	origins       origin.Table
 	programs      *programs
 	settings      command.Settings
+	stalled       uint64
+	probation     probation
 	users         *acl.Users
 	level         release.Level
 	slot          uint64
@@ -130,6 +136,8 @@ func (s *Store) Image() *Image {
 		origins:       s.origins,
 		programs:      s.programs,
 		settings:      s.settings,
+		stalled:       s.stall.slot,
+		probation:     s.probation,
 		users:         s.users,
 		level:         s.level,
 		slot:          s.space.Slot,
@@ -160,6 +168,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 
 	w.users(m.users)
 	w.settings(&m.settings)
+	w.restraints(m.stalled, &m.probation)
 	m.programs.write(&w)
 	w.ledger(m.programs)
 	for _, db := range m.view.Used() {

@@ -18,8 +18,12 @@ func (s *Store) ForgetOrigins() { s.origins = origin.Table{} }
 // forbidden command gets an error reply, the same on every replica.
 //
 // From feature level 0.2 on, the head of an origin may precede the command. The store skips
-// such a command without a reply if it is not the origin's next one.
+// such a command without a reply if it is not the origin's next one. See also [Store.Stalled].
 func (s *Store) Apply(dst, command []byte) []byte {
+	if s.stall.slot != 0 {
+		s.stall.skip(command)
+		return dst
+	}
 	if h, body, ok := origin.Cut(command); ok && s.has(release.Second) {
 		return s.origins.Apply(dst, s.space.Slot, h, body, s.apply)
 	}

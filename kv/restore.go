@@ -112,6 +112,8 @@ func (r *restorer) record(b []byte) error {
 		r.outgoing(in, count)
 	case recordSettings:
 		r.settings(in, count)
+	case recordRestraints:
+		r.restraints(in, count)
 	case recordUsers:
 		r.users(in, count)
 	case recordDatabase, recordOrigin, recordLedger, recordGroup, recordEnd:
@@ -208,6 +210,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.users.Version == 0
 	case recordSettings:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.settings == initialSettings() && total(r.s.programs.bytes) == 0
+	case recordRestraints:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.stall.slot == 0 && r.s.probation.scripts == nil
 	case recordPrograms, recordLedger:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
 	case recordChanges:

@@ -69,15 +69,19 @@ type Store struct {
 	origins  origin.Table
 	settings command.Settings
 
+	stall     stall
+	probation probation
+
 	level   release.Level
 	logTime int64 // ns
 
 	wallOffset    int64 // ms: wall time minus log time, of the last batch
 	sessionOffset int64 // ms: session time minus log time
 
-	sessionBytes int64
-	replyBytes   int64 // total size of the replies that count toward MaxReplies
-	memoryLimit  int64 // of the present batch; 0: none
+	sessionBytes  int64
+	replyBytes    int64 // total size of the replies that count toward MaxReplies
+	memoryLimit   int64 // of the present batch; 0: none
+	workingMemory int64 // of each command of the present batch; 0: no bound
 
 	// State of shard migration. Images share the slice outgoing and its
 	// batches.
@@ -103,10 +107,13 @@ type Store struct {
 	sweep    sweep // of the leader's eviction
 	unsaved  int64 // see Unsaved
 
-	deletions deletions
-	samples   samples
-	attempt   attempt
-	pins      pins
+	deletions     deletions
+	samples       samples
+	pausing       pausing
+	overruns      overruns
+	readProbation probation // of read-only scripts
+	attempt       attempt
+	pins          pins
 
 	listener  func(Publication)
 	published []Publication // by the present command
@@ -148,6 +155,7 @@ func New() *Store {
 // counts. Begin also removes some expired keys and sessions.
 func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
+	s.stall.work = 0
 	s.logTime = max(s.logTime, logTime)
 	s.reap(reapPerBatch)
 }
@@ -262,8 +270,11 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	}
 	now, expires := s.now(), s.space.Expires
 	c := s.start(command.Call{Out: dst, Logged: true, Log: now, Now: now}, cmd, a)
+	if s.pausing.ruined {
+		return c.Out, true
+	}
 	if added := s.space.Expires - expires; added > reapPerCommand {
-		s.reap(added)
+		s.reapMany(added)
 	}
 	if a.grows || a.mayGrow {
 		s.evictAtLimit() // as in Redis, before the next read
@@ -279,6 +290,7 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting = cmd.Waiting
 	s.budget = s.newBudget(c.MaxValue)
+	s.pausing.enable(&s.budget)
 	if s.attempt.running {
 		s.budget = s.attempt.budget()
 	}
@@ -299,16 +311,20 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	if c.Open {
 		s.published = nil // the query will be repeated
 	}
-	if s.budget.Overdrawn() {
+	if s.budget.Dropped() {
+		s.pausing.ruined = true
+		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
+	} else if s.budget.Overdrawn() {
 		s.attempt.outlasted = true
 		s.space.RollBack()
 		s.published = nil
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
+		s.noteOverrun(a.spec.Name, c.Logged)
 	} else {
 		s.commit()
 		s.reportFinalReads(a.transaction)
 	}
-	s.work += int64(s.budget.Spent())
+	s.countWork(c.Logged)
 	s.budget = work.Budget{}
 	return c
 }

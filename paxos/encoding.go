@@ -237,6 +237,8 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = m.append(dst)
 	case ReadIndex:
 		dst = le.AppendUint64(le.AppendUint64(m.append(dst), uint64(m.Slot)), uint64(m.Time))
+	case Working:
+		dst = AppendBallot(dst, m.Ballot)
 	case Samples:
 		dst = wire.AppendBytes(dst, m.List)
 	default:
@@ -328,6 +330,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return readReadRequest(r)
 	case kindReadIndex:
 		return ReadIndex{readReadRequest(r), Slot(r.Uint64()), r.Int64()}
+	case kindWorking:
+		return Working{ReadBallot(r)}
 	case kindSamples:
 		return Samples{r.Bytes(maxChunkBytes)}
 	}

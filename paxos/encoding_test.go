@@ -184,6 +184,7 @@ var goldenMessages = []struct {
 		0300000000000000    // log time
 	`},
 	{"1c", Samples{List: []byte("s")}, false, `01000000 73`},
+	{"1d", Working{testBallot}, false, hexBallot},
 }
 
 func goldenEnvelope(m Message, withVector bool) Envelope {
@@ -224,7 +225,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindSamples), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindWorking), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {

@@ -88,12 +88,16 @@ type ReadIndex struct {
 // Samples tells the leader about reads at a follower. The state machine defines the format.
 type Samples struct{ List []byte }
 
+// Working tells a follower that its requests wait for a long command at the leader.
+type Working struct{ Ballot Ballot }
+
 const (
 	kindRequests    messageKind = 24
 	kindNotices     messageKind = 25
 	kindReadRequest messageKind = 26
 	kindReadIndex   messageKind = 27
 	kindSamples     messageKind = 28
+	kindWorking     messageKind = 29
 )
 
 func (Requests) kind() messageKind    { return kindRequests }
@@ -101,6 +105,7 @@ func (Notices) kind() messageKind     { return kindNotices }
 func (ReadRequest) kind() messageKind { return kindReadRequest }
 func (ReadIndex) kind() messageKind   { return kindReadIndex }
 func (Samples) kind() messageKind     { return kindSamples }
+func (Working) kind() messageKind     { return kindWorking }
 
 // append appends ballot | origin u64 | round u64 | seq u64.
 func (s Stream) append(dst []byte) []byte {

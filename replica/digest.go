@@ -233,7 +233,8 @@ func (r *Replica) replaceState(loaded *LoadedSnapshot) {
 	for len(entries) > 0 && entries[0].Slot <= loaded.Header.Slot {
 		entries = entries[1:]
 	}
-	r.machine, r.logTime = loaded.Machine, loaded.Header.LogTime
+	r.replaceMachine(loaded.Machine)
+	r.logTime = loaded.Header.LogTime
 	r.clock.offset = loaded.Header.WallOffset
 	r.machine.SetWallOffset(r.clock.offset)
 	r.digests = digests{chain: loaded.Header.Digest, retryAt: r.now.Mono + reloadPause}

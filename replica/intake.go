@@ -139,10 +139,11 @@ func (r *Replica) tickIntake() {
 	})
 }
 
-// intakeDue reports whether requests can enter the queue of proposals.
+// intakeDue reports whether requests can enter the queue of proposals. The dispatcher looks at
+// keys, so they wait for a paused command.
 func (r *Replica) intakeDue() bool {
 	in := &r.intake
-	return len(in.queue) > 0 && (in.dispatcher == nil || !r.leading || !in.dispatcher.Holds())
+	return len(in.queue) > 0 && !r.exec.paused && (in.dispatcher == nil || !r.leading || !in.dispatcher.Holds())
 }
 
 // HasRequests reports whether the dispatcher has caused work for the next Output.

@@ -29,6 +29,10 @@ type Options struct {
 	// TurnWork is the work of the state machine after which Output begins no
 	// further command or query; see StateMachine.Work. Default 8 Mi, about 8 ms.
 	TurnWork int64
+	// PauseWork is the work after which a turn ends within a command, if the machine is
+	// [Pausing]. The driver must then heed [Replica.Paused], and call [Replica.Close].
+	// Default: no pauses.
+	PauseWork int
 
 	// SnapshotMinBytes is the size below which the log is not worth a
 	// snapshot. Default 32 MiB.

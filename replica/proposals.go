@@ -11,8 +11,9 @@ import (
 // proposals holds the commands that are not applied yet.
 type proposals struct {
 	queue     []command                // without a slot
+	skipped   []command                // by a stalled machine; they go before the queue
 	waiting   map[paxos.Slot]*proposal // with a slot, but not applied
-	bytes     int                      // total size of queue and waiting
+	bytes     int                      // total size of queue, skipped and waiting
 	refusal   Outcome                  // of the last call of Propose; 0: queued
 	backlogAt time.Duration            // last time at which requests waited for a backlog
 }
@@ -34,6 +35,7 @@ type proposal struct {
 	origin   paxos.Ballot
 	tokens   []Token
 	answered int           // number of commands with a reply
+	skips    bool          // the machine has skipped a command
 	since    time.Duration // arrival of the first command
 	proposed time.Duration
 	bytes    int
@@ -95,7 +97,7 @@ func (p *proposals) nextBatch(limit int) (commands, size int) {
 // during the sync of one batch the commands of the next one gather. They also wait
 // while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
-	if _, backlog := r.nextEntry(); backlog {
+	if _, backlog := r.nextEntry(); backlog || !r.resume() {
 		return
 	}
 	p := &r.proposals
@@ -184,7 +186,10 @@ func (r *Replica) endProposal(s paxos.Slot, o Outcome) {
 // dropQueue refuses the commands without a slot, because this replica no longer
 // leads. Commands with a slot keep waiting: a later leader may propose them
 // again.
-func (r *Replica) dropQueue() { r.refuseQueue(len(r.proposals.queue)) }
+func (r *Replica) dropQueue() {
+	r.proposals.requeue()
+	r.refuseQueue(len(r.proposals.queue))
+}
 
 // refuseQueue refuses the first n commands of the queue.
 func (r *Replica) refuseQueue(n int) {

@@ -144,6 +144,9 @@ func (r *Replica) answer(q query) {
 	rs, a := &r.reads, q.allow
 	q.since = r.now.Mono // the wait for a turn does not count toward the timeout
 	switch {
+	case r.runner.dropped:
+		r.runner.unasked = append(r.runner.unasked, q)
+		return
 	case a.held:
 		rs.expired = append(rs.expired, q)
 		return
@@ -160,6 +163,10 @@ func (r *Replica) answer(q query) {
 		attributed.Executing(q.token)
 	}
 	reply, long, ok := r.runQuery(q)
+	if !r.returned() {
+		r.runner.unasked = append(r.runner.unasked, q)
+		return
+	}
 	r.charge(before)
 	r.arena = reply[:start]
 	switch {

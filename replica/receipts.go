@@ -105,7 +105,7 @@ func (r *Replica) onReceipt(m paxos.Receipt) {
 	replies := wire.NewReader(m.Replies)
 	for i := range p.tokens {
 		if reply := replies.Bytes(maxRunBytes); replies.Err() == nil {
-			r.answerCommand(m.Slot, p, i, reply)
+			r.answerFromReceipt(m.Slot, p, i, reply)
 		}
 	}
 	r.endProposal(m.Slot, Unknown)

@@ -51,6 +51,7 @@ type Replica struct {
 	levels    levels
 	digests   digests
 	exec      execution
+	runner    runner
 	proposals proposals
 	receipts  receipts
 	reads     reads
@@ -179,6 +180,7 @@ func (r *Replica) Replay(rec Record) error {
 func (r *Replica) Start(now Time) {
 	r.now = now
 	r.snapshots.activeAt = now.Mono
+	r.startRunner()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
 		r.campaign = r.core.Promised() // possibly of an election before the restart
@@ -201,6 +203,7 @@ func (r *Replica) Tick(now Time) {
 	}
 	r.core.Tick(now.Mono)
 	r.noteLeader()
+	r.tickBusy()
 	r.expireRequests(passed)
 	r.measurePace()
 	r.tickOrigin()
@@ -277,8 +280,12 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.ReadIndex:
 		r.onReadIndex(m)
 	case paxos.Samples:
-		if machine, ok := r.machine.(Sampling); ok {
+		if machine, ok := r.machine.(Sampling); ok && !r.exec.paused {
 			machine.NoteSamples(m.List, r.time())
+		}
+	case paxos.Working:
+		if m.Ballot == r.core.Promised() {
+			r.noteBusy()
 		}
 	case paxos.FormStored:
 		r.event("member has stored the genesis", "peer", e.From)

@@ -11,7 +11,8 @@ import (
 // the follower has applied the leader's commit index of its beginning.
 type pace struct {
 	leaderCommit paxos.Slot
-	heard        bool // leaderCommit is known
+	heard        bool          // leaderCommit is known
+	movedAt      time.Duration // time of its last rise
 	target       paxos.Slot
 	since        time.Duration
 	overdue      bool // the present measurement has taken too long
@@ -44,7 +45,9 @@ func (r *Replica) electionTimeout() time.Duration {
 // hearCommit takes the commit index of a leader.
 func (r *Replica) hearCommit(commit paxos.Slot) {
 	p := &r.pace
-	p.leaderCommit = max(p.leaderCommit, commit)
+	if commit > p.leaderCommit {
+		p.leaderCommit, p.movedAt = commit, r.now.Mono
+	}
 	if !p.heard {
 		p.heard, p.target, p.since = true, commit, r.now.Mono
 	}
@@ -58,6 +61,8 @@ func (r *Replica) measurePace() {
 	case r.core.Applied() >= p.target:
 		p.prompt, p.overdue = !p.overdue, false
 		p.target, p.since = p.leaderCommit, r.now.Mono
+	case r.exec.paused && r.now.Mono > p.movedAt+r.probeInterval(): // the leader is no faster
+		p.since = r.now.Mono
 	case r.now.Mono > p.since+maxLag*r.electionTimeout():
 		p.prompt, p.overdue = false, true
 	}

@@ -373,7 +373,8 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		if r.digests.reload != nil {
 			retryAt = r.now.Mono + reloadPause
 		}
-		r.machine, r.digests = loaded.Machine, digests{chain: loaded.Header.Digest, retryAt: retryAt}
+		r.replaceMachine(loaded.Machine)
+		r.digests = digests{chain: loaded.Header.Digest, retryAt: retryAt}
 		r.logTime = max(r.logTime, loaded.Header.LogTime)
 		r.clock.offset = loaded.Header.WallOffset
 		r.machine.SetWallOffset(r.clock.offset)

@@ -8,8 +8,8 @@ import (
 )
 
 // execution is the progress of the state machine. The machine works in turns, one
-// for each Output, so that heartbeats and votes leave between commands. The end
-// of a turn affects neither the state nor any reply.
+// for each Output, so that heartbeats and votes leave between and within
+// commands. The end of a turn affects neither the state nor any reply.
 //
 // Entries and queries take their turns in the order of their arrival. Queries and
 // snapshots see only whole slots, because a slot names one state.
@@ -21,11 +21,13 @@ type execution struct {
 	open  bool  // the machine has begun the next entry
 	batch Batch // of that entry
 	next  int   // index of its next command
+
+	paused bool // within a command or a query; see pause.go
 }
 
 // whole reports whether the machine has exactly the state of the core's applied
 // slot.
-func (x *execution) whole() bool { return !x.open && len(x.redo) == 0 }
+func (x *execution) whole() bool { return !x.open && !x.paused && len(x.redo) == 0 }
 
 // begun returns the last slot whose commands may have replies.
 func (r *Replica) begun() paxos.Slot {
@@ -57,14 +59,18 @@ func (r *Replica) nextEntry() (paxos.Entry, bool) {
 
 // hasWork reports whether an entry or a request waits for a turn.
 func (r *Replica) hasWork() bool {
-	_, ok := r.nextEntry()
 	rs := &r.reads
 	answerable := len(rs.confirmed) > 0 && rs.confirmed[0].index <= r.core.Applied()
-	return ok || len(rs.ready) > 0 || rs.unparks() || answerable || r.relayDue() || r.HasRequests()
+	return r.machineHasWork() || answerable || r.relayDue() || r.HasRequests()
 }
 
-// work applies entries and answers queries until the turn ends or nothing is left.
-func (r *Replica) work() error {
+func (r *Replica) machineHasWork() bool {
+	_, ok := r.nextEntry()
+	return ok || r.exec.paused || len(r.reads.ready) > 0 || r.reads.unparks()
+}
+
+// steps is the body of [Replica.work], on whichever goroutine.
+func (r *Replica) steps() error {
 	for r.exec.left > 0 {
 		e, ok := r.nextEntry()
 		switch {
@@ -99,6 +105,7 @@ func (r *Replica) apply(e paxos.Entry) error {
 	}
 	commands, own := x.batch.Commands, r.proposals.waiting[e.Slot]
 	prefetcher, prefetches := r.machine.(Prefetcher)
+	stalling, stalls := r.machine.(Stalling)
 	for ; x.next < len(commands); x.next++ {
 		if x.left <= 0 {
 			return nil
@@ -109,7 +116,14 @@ func (r *Replica) apply(e paxos.Entry) error {
 		if wanted {
 			attributed.Executing(r.tokenOf(commands[x.next], own))
 		}
-		r.applyCommand(e.Slot, commands[x.next], own)
+		if !stalls || stalling.Stalled() == 0 {
+			r.applyCommand(e.Slot, commands[x.next], own)
+		} else {
+			r.applyStalled(e.Slot, commands[x.next], own)
+		}
+		if r.runner.dropped {
+			return nil
+		}
 	}
 	r.endEntry(e)
 	return nil
@@ -140,6 +154,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 		r.followClock(b)
 		r.machine.SetWallOffset(b.WallOffset)
 		r.machine.LimitMemory(b.MemoryLimit)
+		r.limitWorkingMemory(b.WorkingMemory)
 		r.batchLimit = b.MemoryLimit
 	default:
 	}
@@ -157,6 +172,13 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	r.reserveReply()
 	start, before := len(r.arena), r.machine.Work()
 	r.arena = r.machine.Apply(r.arena, command)
+	if r.exec.paused {
+		own = r.proposals.waiting[s] // it may have ended meanwhile
+	}
+	if !r.returned() {
+		r.arena = nil
+		return
+	}
 	r.snapshots.work += r.charge(before)
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.noteReply(reply)

@@ -141,7 +141,9 @@ func (n *Node) run(ctx context.Context) error {
 		deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
 		n.node.TransferLeadership(deadline)
 		_ = n.listener.Close()
-		n.redis.Drain(deadline)
+		brief, end := n.node.UnlessLong(deadline)
+		n.redis.Drain(brief)
+		end()
 		cancel()
 	case <-n.node.Done():
 	}

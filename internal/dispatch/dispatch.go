@@ -32,7 +32,9 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 
 // Step attempts the waiters whose elements are in the state. busy means that the driver should
 // call Output again at once.
-func (d *Dispatcher) Step() (busy bool) { return d.waiters.Step() || d.replica.HasRequests() }
+func (d *Dispatcher) Step() (busy bool) {
+	return !d.replica.Paused() && d.waiters.Step() || d.replica.HasRequests()
+}
 
 // BlockedElsewhere returns the number of blocked clients of other members.
 func (d *Dispatcher) BlockedElsewhere() int { return d.blocked }

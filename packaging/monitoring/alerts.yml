@@ -60,6 +60,13 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and has evicted nothing."
           description: Delete keys, or raise --max-memory on every member.
 
+      - alert: DiskvCommandsOverLimit
+        expr: increase(diskv_commands_over_limit_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused commands for their time or memory."
+          description: Its log names them. Raise command-time-limit or --max-memory, or split the work.
+
       - alert: DiskvSlowDisk
         expr: rate(diskv_log_slow_syncs_total[5m]) / rate(diskv_log_sync_seconds_count[5m]) > 0.01
         for: 10m

@@ -61,6 +61,9 @@ func (c *cluster) examine(g *group) {
 		if r.Disk.SnapshotFailed && !m.LowDisk { // a low disk has its own finding
 			c.find(g, degraded, m.Name+" cannot write a snapshot, so its log grows", "Check the disk of "+m.place()+". The log of the process has the error.")
 		}
+		if r.OverLimit {
+			c.find(g, degraded, m.Name+" "+overrunProblem, overrunRemedy)
+		}
 		if r.Disk.SlowSyncs {
 			c.find(g, degraded, m.Name+" has a slow disk", "Look for other load on the disk of "+m.place()+", or move the directory to a faster one.")
 		}

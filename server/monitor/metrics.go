@@ -26,6 +26,7 @@ type Metrics struct {
 	logWritten  atomic.Uint64
 	slowSync    time.Duration // 0: disabled
 	slowSyncs   atomic.Uint64
+	overruns    overruns
 
 	commitTime    histogram // time of own batches from proposal to apply
 	batchCommands histogram

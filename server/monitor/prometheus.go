@@ -92,6 +92,7 @@ func (e exporter) counts(m *Metrics) {
 	e.with("version", release.Version).gauge("build_info", "1, with the release as a label.", 1)
 	e.gauge("client_connections", "Open connections of clients.", float64(m.Clients.Load()))
 	e.gauge("unsent_reply_bytes", "Replies that wait for clients to read them.", float64(m.UnsentBytes.Load()))
+	e.counter("commands_over_limit_total", "Commands refused for their time or their working memory.", m.overruns.total.Load())
 	e.counter("slow_clients_closed_total", "Connections closed because unread replies took too much memory.", uint64(m.SlowClients.Load()))
 	e.histogram("log_sync_seconds", "Time of one write and sync of the log.", m.syncTime.read(), fineTimes)
 	e.histogram("log_sync_records", "Records made durable by one sync of the log.", m.syncRecords.read(), numbers)

@@ -73,7 +73,8 @@ type report struct {
 		TotalBytes int64 `json:"total_bytes"`
 	} `json:"receiving"`
 	StateDiffers bool           `json:"state_differs"`
-	Archive      *reportArchive `json:"archive"` // null without --archive
+	OverLimit    bool           `json:"commands_over_limit"` // within the last minutes
+	Archive      *reportArchive `json:"archive"`             // null without --archive
 
 	Keys     int   `json:"keys"`
 	Expires  int   `json:"expires"`
@@ -196,6 +197,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
 	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
+	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil}
 	}
@@ -311,6 +313,9 @@ func (r *report) addProblems(m *Monitor, s *node.Status) {
 	if r.Disk.SlowSyncs {
 		r.Problems = append(r.Problems, fmt.Sprintf("Syncs of the log in %s are slow: the 99th percentile exceeds %v, and every write waits for them.",
 			m.node.Options().Dir, m.node.Options().SlowSync))
+	}
+	if r.OverLimit {
+		r.Problems = append(r.Problems, "This member "+overrunProblem+". "+overrunRemedy)
 	}
 	if c := r.Config; c != nil && c.Settled != nil && *c.Settled < c.Number {
 		r.Problems = append(r.Problems, fmt.Sprintf("Shards are migrating: config %d is not complete yet.", c.Number))

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,6 +45,7 @@ func (n *Node) MarkWith(cluster func(context.Context) mark.Cluster) {
 // replicaOptions connects the replica to the archive, also for the replay of its log.
 func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
+	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
 	if n.archive != nil {
 		o.OnApplied = n.archive.Add
 	}

@@ -69,7 +69,12 @@ func (n *Node) Post(in ...Input) bool { return n.inbox.put(in...) }
 // Later replies to clients agree with the state that f saw.
 func (n *Node) Do(f func(r *replica.Replica)) error {
 	done := make(chan struct{})
-	if !n.inbox.put(func(r *replica.Replica) { f(r); n.seen = append(n.seen, done) }) {
+	return n.await(done, func(r *replica.Replica) { f(r); n.seen = append(n.seen, done) })
+}
+
+// await queues an input, and waits until done is closed.
+func (n *Node) await(done chan struct{}, in Input) error {
+	if !n.inbox.put(in) {
 		return ErrStopped
 	}
 	select {

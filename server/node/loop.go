@@ -17,7 +17,7 @@ type Request interface {
 }
 
 // Hooks are the work of the packages above the node in each round of the loop, in order.
-// None may block or be nil. now is the [Node.Uptime].
+// None may block or be nil, and all must heed [replica.Replica.Paused]. now is the [Node.Uptime].
 type Hooks struct {
 	BeforeInputs func(r *replica.Replica)
 	BeforeOutput func(r *replica.Replica, now time.Duration)
@@ -33,6 +33,7 @@ func (n *Node) loop() {
 	ticker := time.NewTicker(TickInterval)
 	defer ticker.Stop()
 	n.replica.Start(n.now())
+	defer n.replica.Close()
 	defer n.inbox.close()
 	n.carryOut(n.replica.Output())
 	var spare []Input
@@ -48,6 +49,7 @@ func (n *Node) loop() {
 		n.stopwatch.beginWork(now.Mono)
 		n.replica.Tick(now)
 		n.hooks.BeforeInputs(n.replica)
+		n.followPause()
 		for _, in := range inputs {
 			in(n.replica)
 		}

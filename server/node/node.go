@@ -54,9 +54,13 @@ type Node struct {
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output
+	deferred     []Input         // wait for the end of a paused command
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
 	lowLeading   int             // see lowLeadingTurns
+
+	busyAt   atomic.Int64 // uptime; see BusyWithin
+	runsLong atomic.Bool  // see [replica.Replica.RunsLong]
 
 	lowDisk   atomic.Bool
 	lowMember atomic.Int64                    // the member that is low on disk space
@@ -226,7 +230,7 @@ func (n *Node) TransferLeadership(deadline context.Context) {
 		}
 		if n.Do(func(r *replica.Replica) {
 			_, _, leading := r.Leader()
-			busy = leading || r.Status().Undecided > 0
+			busy = leading || r.Status().Undecided > 0 && !r.RunsLong()
 		}) != nil {
 			return
 		}

@@ -47,6 +47,10 @@ type waiter struct {
 
 func (w *waiter) enter(r *replica.Replica) {
 	c := w.call.client
+	if r.Paused() {
+		c.server.node.BetweenCommands(r, w.enter)
+		return
+	}
 	l := c.server.lines
 	if w.Write && c.server.holdsWaiters() {
 		l.held = append(l.held, w.enter)
@@ -73,6 +77,8 @@ func (w *waiter) leave(r *replica.Replica, expired bool) {
 		r.Leave(w.ofOrigin, expired)
 	case w.replica == nil: // still held
 		w.withdrawn = true
+	case expired && r.Paused():
+		w.call.client.server.node.BetweenCommands(r, func(r *replica.Replica) { w.leave(r, true) })
 	case expired:
 		l.waiters.Expire(&w.Waiter)
 	default:

@@ -90,7 +90,10 @@ func (w *waiting) await() (answered bool) {
 		case <-w.cancelled:
 			w.withdraw()
 		case <-w.hopeless:
-			return false
+			if !srv.node.BusyWithin(w.patience()) {
+				return false
+			}
+			w.hopeless = time.After(w.patience())
 		case <-srv.node.Done():
 			if len(w.events) == 0 {
 				return false
@@ -128,8 +131,12 @@ func (w *waiting) withdraw() {
 // one that no leader has seen, a little earlier.
 func (w *waiting) losePatience() {
 	if w.hopeless == nil && w.call.Write {
-		w.hopeless = time.After(2*w.call.client.server.opts.Replica.RequestTimeout + lateAfter)
+		w.hopeless = time.After(w.patience())
 	}
+}
+
+func (w *waiting) patience() time.Duration {
+	return 2*w.call.client.server.opts.Replica.RequestTimeout + lateAfter
 }
 
 // abandon answers a call whose wait has no outcome. A pop stays in the replica, and any element

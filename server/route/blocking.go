@@ -88,10 +88,13 @@ func (d *delivery) attemptBlocking(ctx context.Context, addr string, b *Blocking
 		timeout = min(max(time.Until(b.Deadline), 0), timeout)
 	}
 	head := resp.AppendCommand(nil, []byte("DISKV.BLOCK"), strconv.AppendInt(nil, timeout.Milliseconds()+1, 10), strconv.AppendInt(nil, b.Ticket, 10))
-	_ = l.conn.SetDeadline(time.Now().Add(timeout + 2*rt.opts.Replica.RequestTimeout))
+	_ = l.conn.SetDeadline(time.Time{})
+	patient, end := rt.patience(addr, time.Now().Add(timeout+2*rt.opts.Replica.RequestTimeout), func(context.Context) {})
+	defer end()
+	inTime := context.AfterFunc(patient, func() { _ = l.conn.SetDeadline(time.Now()) })
 	stop := rt.cancelWhenMoved(ctx, *b.Prepared, l)
 	answer, blocked, err = l.block(slices.Concat(head, cmd.encoded), b)
-	if cancelled := stop(); cancelled || err != nil || answer.Err() != nil {
+	if cancelled := stop(); !inTime() || cancelled || err != nil || answer.Err() != nil {
 		rt.forwardLinks.drop(l)
 	} else {
 		_ = l.conn.SetDeadline(time.Time{})

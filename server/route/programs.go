@@ -266,7 +266,7 @@ func (rt *Router) CatchUp(dst []byte, id shard.GroupID, lineage uint64, from *sh
 // or an error reply.
 func (rt *Router) ReadPrograms(dst []byte, id shard.GroupID, lineage, incarnation, version uint64) (out []byte, refusal string) {
 	current := rt.readBarrier()
-	err := rt.node.Do(func(r *replica.Replica) {
+	err := rt.node.DoBetweenCommands(func(r *replica.Replica) {
 		store := node.StoreOf(r)
 		current = current && store.Slot() >= uint64(r.Status().Applied) // a reloaded state may lag
 		if refusal = migrate.RefusePrograms(store, id, lineage); current && refusal == "" {

@@ -153,7 +153,7 @@ func (rt *Router) View() *View { return rt.view.Load() }
 
 // Step advances the migrations of shards. The event loop calls it.
 func (rt *Router) Step(r *replica.Replica, now time.Duration) {
-	if rt.mover != nil {
+	if rt.mover != nil && !r.Paused() {
 		rt.mover.step(r, now)
 	}
 	if rt.census != nil {

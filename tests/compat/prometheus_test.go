@@ -69,6 +69,7 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"DiskFillsUp", series{"diskv_disk_free_bytes": "9000-10x70"}},
 		{"MemoryNearlyFull", series{"diskv_memory_used_bytes": "95x70"}},
 		{"", series{"diskv_memory_used_bytes": "95x70", "diskv_evicted_keys_total": "0+1x70"}},
+		{"CommandsOverLimit", series{"diskv_commands_over_limit_total": "0+1x70"}},
 		{"SlowDisk", series{"diskv_log_slow_syncs_total": "0+20x70"}},
 		{"SlowWrites", series{`diskv_commit_seconds_bucket le="0.1"`: "0+8x70"}},
 		{"FrequentElections", series{"diskv_leader_changes_total": "0+1x70"}},

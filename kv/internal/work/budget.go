@@ -25,6 +25,7 @@ const errDropped = "ERR the command was dropped"
 // before it begins, and does nothing once the budget is overdrawn.
 type Budget struct {
 	given, Left int
+	unused      int    // withheld or abandoned
 	found       []byte // the key of the last look-up
 	Appended    []byte // the key of the last change, if that was an APPEND
 	Refusal     string // replaces the error about the exceeded work
@@ -123,7 +124,7 @@ func (b *Budget) LimitTo(limit int) (release func()) {
 // shift changes the size of the budget, but neither the spent work nor the way to the next pause.
 func (b *Budget) shift(work int) {
 	toPause := min(b.Left-b.pauseAt, b.interval)
-	b.given += work
+	b.unused -= work
 	b.Left += work
 	if b.pause != nil {
 		b.pauseAt = max(b.Left-toPause, 0)
@@ -131,10 +132,16 @@ func (b *Budget) shift(work int) {
 }
 
 // Abandon ends the command like an overdrawn budget, with another error.
-func (b *Budget) Abandon(refusal string) { b.given, b.Left, b.Refusal = b.Spent(), -1, refusal }
+func (b *Budget) Abandon(refusal string) {
+	b.unused += max(b.Left, 0)
+	b.Left, b.Refusal = -1, refusal
+}
 
 // Overdrawn reports whether the command needs more than its budget allows.
 func (b *Budget) Overdrawn() bool { return b.Left < 0 }
 
-// Spent returns the work of the command so far.
+// Used returns the work of the command so far.
+func (b *Budget) Used() int { return b.Spent() - b.unused }
+
+// Spent is Used plus the work that was withheld or abandoned. Feature level 0.1 counts that.
 func (b *Budget) Spent() int { return b.given - max(b.Left, 0) }

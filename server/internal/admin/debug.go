@@ -65,7 +65,7 @@ func (s *Service) inspect(c Conn, read func(image *kv.Image, memory int64)) {
 	defer s.inspecting.Unlock()
 	var image *kv.Image
 	var memory int64
-	err := s.Node.Do(func(r *replica.Replica) { image, memory = node.StoreOf(r).Image(), node.StoreOf(r).Memory() })
+	err := s.Node.DoBetweenCommands(func(r *replica.Replica) { image, memory = node.StoreOf(r).Image(), node.StoreOf(r).Memory() })
 	if err != nil {
 		c.Fail("ERR " + err.Error())
 		return

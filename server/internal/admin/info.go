@@ -265,6 +265,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "consensus_role", st.Role)
 	infoUpgrade(w, &st.Levels)
 	field(w, "state_differs", boolInt(st.StateDiffers))
+	field(w, "long_command", boolInt(s.Node.BusyWithin(time.Second)))
 	if st.HasLeader {
 		field(w, "leader", st.Leader)
 		field(w, "leader_address", s.Router.PeerAddr(st.Leader))

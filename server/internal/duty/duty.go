@@ -1,5 +1,5 @@
 // Package duty does the work of the event loop that no command has asked for: eviction,
-// expiry, the statistics of inner commands, and the log of scripts.
+// expiry, the statistics of inner commands, the log of scripts, and reports of refused commands.
 package duty
 
 import (
@@ -24,6 +24,7 @@ type Duties struct {
 
 	eviction eviction
 	expired  time.Duration // uptime at the last search for expired keys
+	warnAt   time.Duration // earliest uptime of the next warning about an overrun
 }
 
 // New returns the duties of a member. While paused returns true, they remove no key.
@@ -33,7 +34,7 @@ func New(n *node.Node, values *settings.Values, metrics *monitor.Metrics, traffi
 
 // BeginRound runs before the loop takes new batches.
 func (d *Duties) BeginRound(r *replica.Replica) {
-	if d.node.Options().Shardmaster() {
+	if d.node.Options().Shardmaster() || r.Paused() {
 		return
 	}
 	d.countInner(r)
@@ -46,8 +47,11 @@ func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
 	if d.node.Options().Shardmaster() {
 		return
 	}
-	d.expire(r, now)
+	if !r.Paused() {
+		d.expire(r, now)
+	}
 	d.logScripts(r)
+	d.reportOverruns(r, now)
 }
 
 // logMemoryCap moves maxmemory from the process into the state, when the level has risen.

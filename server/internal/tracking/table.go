@@ -101,7 +101,9 @@ const evictionsPerRound = 1000
 
 // EndRound sends the invalidations that a round of the loop has collected.
 func (t *Table) EndRound(r *replica.Replica) {
-	t.Executing(nil)
+	if !r.Paused() {
+		t.Executing(nil)
+	}
 	if len(t.clients) > 0 {
 		t.observe(r)
 		t.evict(evictionsPerRound)

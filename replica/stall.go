@@ -1,0 +1,96 @@
+package replica
+
+import (
+	"bytes"
+	"slices"
+
+	"diskv/internal/origin"
+	"diskv/paxos"
+)
+
+// Stalling is a state machine that stalls after a slot with much work. It then skips all
+// commands without a reply, until it applies an [origin.Mark] that has seen that slot.
+//
+// The leader proposes the skipped commands again. So they get a fresh log time, and no slot
+// takes longer than a second plus its last command.
+type Stalling interface {
+	// Stalled returns the slot that has stalled the machine, or 0.
+	Stalled() uint64
+}
+
+func (r *Replica) stalled() uint64 {
+	if m, stalls := r.machine.(Stalling); stalls {
+		return m.Stalled()
+	}
+	return 0
+}
+
+// applyStalled is applyCommand for a stalled machine, which gives no reply.
+func (r *Replica) applyStalled(s paxos.Slot, command []byte, own *proposal) {
+	r.machine.Apply(nil, command)
+	r.exec.left -= workCall
+	r.digests.noteReply(nil)
+	r.receipts.noteReply(nil)
+	if r.stalled() != 0 {
+		r.noteSkipped(command, own)
+	} else if own != nil {
+		r.answerCommand(s, own, r.exec.next, nil)
+	}
+}
+
+// noteSkipped keeps the next command of the open slot, which the machine has skipped.
+func (r *Replica) noteSkipped(bytes []byte, own *proposal) {
+	leads := r.leading && r.exec.batch.Origin == r.core.Promised()
+	if own == nil && leads {
+		r.endStreams(everyStream) // the proposal has timed out, so the origins must repeat it
+	}
+	if own == nil || own.answered != r.exec.next {
+		return
+	}
+	t, p := own.tokens[own.answered], &r.proposals
+	own.answered++
+	if !leads {
+		r.reply(t, NotLeader, nil)
+		return
+	}
+	p.skipped = append(p.skipped, command{token: t, bytes: bytes, since: r.now.Mono, follows: own.skips, awaitedBy: ^memberSet(0)})
+	p.bytes += len(bytes)
+	own.skips = true
+}
+
+// resume prepares the queue after a stall. It returns false while proposals are under way, because
+// the machine may skip them too, and they belong before the queue.
+func (r *Replica) resume() bool {
+	p, slot := &r.proposals, r.stalled()
+	if slot != 0 && (len(p.waiting) > 0 || !r.leading) {
+		return false
+	}
+	p.requeue()
+	if slot == 0 {
+		return true
+	}
+	mark := origin.Head{Kind: origin.Mark, Seen: slot}.Append(nil, nil)
+	if len(p.queue) == 0 || !bytes.Equal(p.queue[0].bytes, mark) {
+		p.queue = slices.Insert(p.queue, 0, command{token: relayed{}, bytes: mark, since: r.now.Mono})
+		p.bytes += len(mark)
+	}
+	return true
+}
+
+// requeue moves the skipped commands to the front of the queue.
+func (p *proposals) requeue() {
+	if len(p.skipped) > 0 {
+		p.queue, p.skipped = append(p.skipped, p.queue...), nil
+	}
+}
+
+// answerFromReceipt is answerCommand for a reply that another member has kept. An empty one
+// means that the command was not executed.
+func (r *Replica) answerFromReceipt(s paxos.Slot, p *proposal, i int, reply []byte) {
+	if len(reply) > 0 {
+		r.answerCommand(s, p, i, reply)
+	} else if i == p.answered {
+		p.answered++
+		r.reply(p.tokens[i], NotLeader, nil)
+	}
+}

@@ -1,0 +1,36 @@
+package duty
+
+import (
+	"time"
+
+	"diskv/internal/release"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// overrunInterval is the shortest time between two warnings about refused commands.
+const overrunInterval = time.Second
+
+// reportOverruns counts and logs the commands that were refused for their size. Of a logged
+// command only the leader reports, so that the group counts it once.
+func (d *Duties) reportOverruns(r *replica.Replica, now time.Duration) {
+	_, _, leading := r.Leader()
+	for _, o := range node.StoreOf(r).TakeOverruns() {
+		if o.Logged && !leading {
+			continue
+		}
+		d.tally.metrics.CountOverrun()
+		if now < d.warnAt {
+			continue
+		}
+		d.warnAt = now + overrunInterval
+		attrs := []any{"command", o.Command}
+		if o.Script != "" {
+			attrs = append(attrs, "script", o.Script)
+		}
+		if attrs = append(attrs, "reply", o.Refusal); r.Level() < release.Second {
+			attrs = append(attrs, "next", "feature level 0.2 allows far more: run diskvctl upgrade finish")
+		}
+		d.node.Logger().Warn("refused a command that needs too much time or memory", attrs...)
+	}
+}

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"diskv/replica"
+)
+
+// pauseWork is the work after which a command lets the loop do a round, about 5 ms.
+const pauseWork = 3 << 20
+
+// DoBetweenCommands is [Node.Do] for a function that looks up keys, takes an image, or must not
+// see changes that may be undone. It waits for the end of a paused command.
+func (n *Node) DoBetweenCommands(f func(r *replica.Replica)) error {
+	done := make(chan struct{})
+	return n.await(done, func(r *replica.Replica) {
+		in := func(r *replica.Replica) {
+			f(r)
+			n.seen = append(n.seen, done)
+		}
+		n.BetweenCommands(r, in)
+	})
+}
+
+// BetweenCommands runs an input now, or after the paused command. Only the loop calls it.
+func (n *Node) BetweenCommands(r *replica.Replica, in Input) {
+	if r.Paused() || len(n.deferred) > 0 {
+		n.deferred = append(n.deferred, in)
+	} else {
+		in(r)
+	}
+}
+
+// followPause runs the inputs that have waited for a command, and publishes the replica's state.
+func (n *Node) followPause() {
+	r := n.replica
+	if r.Busy() {
+		n.busyAt.Store(int64(n.Uptime()))
+	}
+	n.runsLong.Store(r.RunsLong())
+	if len(n.deferred) == 0 || r.Paused() {
+		return
+	}
+	deferred := n.deferred
+	n.deferred = nil
+	for _, in := range deferred {
+		in(r)
+	}
+}
+
+// BusyWithin reports whether requests have waited for a long command within the last span. That
+// wait is no fault, so it must not end their patience.
+func (n *Node) BusyWithin(span time.Duration) bool {
+	at := time.Duration(n.busyAt.Load())
+	return at != 0 && n.Uptime() < at+span
+}
+
+// UnlessLong returns a context that also ends when a long command runs. A member that stops
+// waits for ordinary commands only.
+func (n *Node) UnlessLong(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(parent)
+	go func() {
+		defer cancel()
+		poll := time.NewTicker(TickInterval)
+		defer poll.Stop()
+		for ctx.Err() == nil && !n.runsLong.Load() {
+			<-poll.C
+		}
+	}()
+	return ctx, cancel
+}
