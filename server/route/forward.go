@@ -1,7 +1,6 @@
 package route
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"time"
@@ -216,26 +215,6 @@ func unknownResult(why string) resp.Value {
 }
 
 func errorValue(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
-
-// attemptContext returns the context of an attempt. It lasts beyond the deadline while
-// addr leads this group. A leader has a timeout of its own, and takes longer only while it
-// works through a backlog.
-func (d *delivery) attemptContext(addr string) (ctx context.Context, end func()) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	timer := time.AfterFunc(time.Until(d.until), func() {
-		for v := d.router.View(); v.Known && v.LeaderAddr == addr && ctx.Err() == nil; v = d.router.View() {
-			select {
-			case <-v.changed:
-			case <-ctx.Done():
-			}
-		}
-		cancel(context.DeadlineExceeded)
-	})
-	return ctx, func() {
-		timer.Stop()
-		cancel(nil)
-	}
-}
 
 // attempt sends commands to a member and returns the final answers of the first ones.
 func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {

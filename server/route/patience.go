@@ -10,6 +10,20 @@ import (
 // shorter than the time for which INFO shows a long command.
 const busyInterval = 500 * time.Millisecond
 
+// attemptContext returns the context of an attempt. It lasts beyond the deadline while
+// addr leads this group. A leader has a timeout of its own, and takes longer only while it
+// works through a backlog.
+func (d *delivery) attemptContext(addr string) (ctx context.Context, end func()) {
+	return d.router.patience(addr, d.until, func(ctx context.Context) {
+		for v := d.router.View(); v.Known && v.LeaderAddr == addr && ctx.Err() == nil; v = d.router.View() {
+			select {
+			case <-v.changed:
+			case <-ctx.Done():
+			}
+		}
+	})
+}
+
 // patience returns a context for the wait for a member's reply. It ends when the deadline has
 // passed, linger has returned, and the member no longer waits for a long command.
 func (rt *Router) patience(addr string, deadline time.Time, linger func(context.Context)) (ctx context.Context, end func()) {
