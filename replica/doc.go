@@ -28,5 +28,6 @@
 //		...                         // the comments of the other fields describe their work
 //	}
 //
-// A Replica is not safe for concurrent use and starts no goroutine.
+// A Replica is not safe for concurrent use. It starts no goroutine, except for the coroutine
+// of [Options.PauseWork].
 package replica
