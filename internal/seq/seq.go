@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// A leaf stays within both limits, unless it has only one entry.
-	leafBytes   = 1024
+	// LeafBytes and leafEntries limit a leaf, unless it has only one entry.
+	LeafBytes   = 1024
 	leafEntries = 64
 	fanout      = 32
 )
@@ -172,7 +172,7 @@ const PackedHead = 2
 // Small reports whether the sequence can be packed.
 func (s *Seq) Small() bool { return fitsLeaf(s.Len(), s.Bytes()) }
 
-func fitsLeaf(count, size int) bool { return count <= leafEntries && size <= leafBytes }
+func fitsLeaf(count, size int) bool { return count <= leafEntries && size <= LeafBytes }
 
 // Pack appends a small sequence as plain bytes.
 func (s *Seq) Pack(dst []byte) []byte { return s.root.pack(append(dst, s.Form, byte(s.Len()))) }

@@ -11,7 +11,11 @@ import (
 func (s *Seq) Splice(from, to int, add ...Entry) Seq {
 	s.check(from, to)
 	var room [4]child
-	roots := s.root.splice(room[:0], from, to, add)
+	return s.withRoots(s.root.splice(room[:0], from, to, add, nil))
+}
+
+// withRoots returns a sequence in the form of s that consists of nodes of one height.
+func (s *Seq) withRoots(roots []child) Seq {
 	for len(roots) > 1 {
 		roots = appendParents(nil, roots)
 	}
@@ -25,10 +29,11 @@ func (s *Seq) Splice(from, to int, add ...Entry) Seq {
 	return Seq{root: *root, Form: s.Form}
 }
 
-// splice appends the nodes that replace n to dst. They have its height.
-func (n *node) splice(dst []child, from, to int, add []Entry) []child {
+// splice appends the nodes that replace n to dst. They have its height. The new content
+// is add, followed by whole leaves.
+func (n *node) splice(dst []child, from, to int, add []Entry, leaves []child) []child {
 	if n.children == nil {
-		return n.spliceLeaf(dst, from, to, add)
+		return n.spliceLeaf(dst, from, to, add, leaves)
 	}
 	first, start := n.locate(from)
 	last, end := first, start
@@ -38,10 +43,10 @@ func (n *node) splice(dst []child, from, to int, add []Entry) []child {
 	}
 	mark, old := len(dst), n.children[first].node
 	if first == last {
-		dst = old.splice(dst, start, end, add)
+		dst = old.splice(dst, start, end, add, leaves)
 	} else {
-		dst = old.splice(dst, start, old.count, add)
-		dst = n.children[last].node.splice(dst, 0, end, nil)
+		dst = old.splice(dst, start, old.count, add, leaves)
+		dst = n.children[last].node.splice(dst, 0, end, nil, nil)
 	}
 	changed := dst[mark:]
 	children := slices.Concat(n.children[:first], changed, n.children[last+1:])
@@ -53,7 +58,7 @@ func (n *node) splice(dst []child, from, to int, add []Entry) []child {
 	return append(dst[:mark], child{&node{children[0].node.leaf, children, count, size}, count})
 }
 
-func (n *node) spliceLeaf(dst []child, from, to int, add []Entry) []child {
+func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child) []child {
 	start := len(n.leaf)
 	if from < n.count {
 		start = skip(n.leaf, 0, from)
@@ -63,7 +68,7 @@ func (n *node) spliceLeaf(dst []child, from, to int, add []Entry) []child {
 	for _, e := range add {
 		size += e.Size()
 	}
-	if fitsLeaf(count, size) {
+	if len(leaves) == 0 && fitsLeaf(count, size) {
 		return appendLeaf(dst, encode(size, head, add, tail), count)
 	}
 	mark := len(dst)
@@ -74,14 +79,14 @@ func (n *node) spliceLeaf(dst []child, from, to int, add []Entry) []child {
 		}
 		dst, add = appendLeaf(dst, encode(size, nil, add[:count], nil), count), add[count:]
 	}
-	dst = appendLeaf(dst, detach(tail), n.count-to)
+	dst = appendLeaf(append(dst, leaves...), detach(tail), n.count-to)
 	return dst[:mark+len(merge(dst[mark:]))]
 }
 
 // detach copies a part of a leaf, so that it keeps no other memory alive. A large entry
 // already has memory of its own.
 func detach(b []byte) []byte {
-	if len(b) > leafBytes {
+	if len(b) > LeafBytes {
 		return b
 	}
 	return bytes.Clone(b)

@@ -1,0 +1,89 @@
+package seq
+
+import "bytes"
+
+// Builder inserts any number of entries at one position of a sequence. It copies each entry
+// at once, and no call takes longer than the copy and a few hundred microseconds.
+type Builder struct {
+	result Seq
+	at     int // the position of the writer's leaves in result
+	writer leafWriter
+}
+
+// graftLeaves is the number of leaves that a Builder collects before they join the tree.
+const graftLeaves = fanout * fanout
+
+// Insert returns a builder whose entries will begin at an index.
+func (s *Seq) Insert(at int) *Builder {
+	s.check(at, at)
+	return &Builder{result: *s, at: at}
+}
+
+// Add puts a copy of an entry after the entries added so far.
+func (b *Builder) Add(e Entry) {
+	b.writer.add(e)
+	if len(b.writer.leaves) >= graftLeaves {
+		b.graft()
+	}
+}
+
+// Seq returns the sequence with all added entries.
+func (b *Builder) Seq() Seq {
+	b.writer.closeLeaf()
+	b.graft()
+	return b.result
+}
+
+func (b *Builder) graft() {
+	if len(b.writer.leaves) == 0 {
+		return
+	}
+	before := b.result.Len()
+	b.result = b.result.withRoots(b.result.root.splice(nil, b.at, b.at, nil, b.writer.leaves))
+	b.at += b.result.Len() - before
+	b.writer.leaves = b.writer.leaves[:0]
+}
+
+// leafWriter packs entries into full leaves.
+type leafWriter struct {
+	leaves []child
+	open   []byte // the entries of the next leaf; reused
+	count  int    // entries in open
+}
+
+func (w *leafWriter) add(e Entry) {
+	size := e.Size()
+	if !fitsLeaf(w.count+1, len(w.open)+size) {
+		w.closeLeaf()
+	}
+	if size > LeafBytes {
+		w.leaves = appendLeaf(w.leaves, e.Append(make([]byte, 0, size)), 1)
+		return
+	}
+	w.open = e.Append(w.open)
+	w.count++
+}
+
+// addEncoded adds count entries of one leaf. It shares the memory of a large entry.
+func (w *leafWriter) addEncoded(b []byte, count int) {
+	if len(b) > LeafBytes {
+		w.closeLeaf()
+		w.leaves = appendLeaf(w.leaves, b, count)
+		return
+	}
+	if !fitsLeaf(w.count+count, len(w.open)+len(b)) {
+		end := 0
+		for next := skip(b, 0, 1); fitsLeaf(w.count+1, len(w.open)+next); next = skip(b, end, 1) {
+			end, w.count, count = next, w.count+1, count-1
+		}
+		w.open, b = append(w.open, b[:end]...), b[end:]
+		w.closeLeaf()
+	}
+	w.open = append(w.open, b...)
+	w.count += count
+}
+
+func (w *leafWriter) closeLeaf() {
+	w.leaves = appendLeaf(w.leaves, bytes.Clone(w.open), w.count)
+	w.open, w.count = w.open[:0], 0
+}

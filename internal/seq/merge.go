@@ -1,0 +1,158 @@
+package seq
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+)
+
+// Action is the effect of an edit on the entry with its key.
+type Action uint8
+
+// The actions.
+const (
+	Keep   Action = iota // the entry stays as it is, or stays absent
+	Put                  // the entry gets a value
+	Remove               // the entry disappears, or stays absent
+)
+
+// Rule decides an edit. old is the present value of the edit's key, if that key is found. The
+// returned value counts only for Put.
+type Rule func(edit Entry, old []byte, found bool) (value []byte, action Action)
+
+// Merge returns the result of edits to a sequence that is sorted by [bytes.Compare]. The edits
+// have the same order, and may repeat a key. The rule sees each of them once, after the effect
+// of the earlier ones. Merge copies every changed node once, and shares all others.
+func (s *Seq) Merge(edits []Entry, rule Rule) Seq {
+	m := merger{rule: rule}
+	if s.root.children != nil {
+		return s.withRoots(m.inner(nil, child{new(s.root), s.Len()}, edits))
+	}
+	if !m.leaf(&s.root, edits) {
+		return *s
+	}
+	m.writer.closeLeaf()
+	return s.withRoots(m.writer.leaves)
+}
+
+// merger is the state of one call of Merge.
+type merger struct {
+	rule   Rule
+	writer leafWriter // collects the new children of one parent of leaves
+}
+
+// inner appends the nodes that replace an inner node to dst. They have its height.
+func (m *merger) inner(dst []child, parent child, edits []Entry) []child {
+	old := parent.node.children
+	overLeaves := old[0].node.children == nil
+	var children []child
+	done := 0 // children of old that need no further work
+	for k := 0; len(edits) > 0; k++ {
+		k += childFor(old[k:], edits[0].Key)
+		n := len(edits)
+		if k+1 < len(old) {
+			n = countBefore(edits, old[k+1].node.firstKey())
+		}
+		if overLeaves {
+			m.share(old[done:k])
+			done = k
+			if m.leaf(old[k].node, edits[:n]) {
+				done++
+			}
+		} else {
+			children = m.inner(append(children, old[done:k]...), old[k], edits[:n])
+			done = k + 1
+		}
+		edits = edits[n:]
+	}
+	if overLeaves {
+		m.writer.closeLeaf()
+		children, m.writer.leaves = m.writer.leaves, m.writer.leaves[:0]
+	}
+	children = append(children, old[done:]...)
+	if slices.Equal(children, old) {
+		return append(dst, parent)
+	}
+	return appendParents(dst, merge(children))
+}
+
+// share passes unchanged leaves to the writer.
+func (m *merger) share(leaves []child) {
+	if len(leaves) > 0 {
+		m.writer.closeLeaf()
+		m.writer.leaves = append(m.writer.leaves, leaves...)
+	}
+}
+
+// leaf gives the writer the edited entries of a leaf. If no edit changes the leaf, it writes
+// nothing and returns false.
+func (m *merger) leaf(n *node, edits []Entry) (changed bool) {
+	var at, index int         // of the next old entry
+	var written, nWritten int // the same for the first one that the writer has not seen
+	for len(edits) > 0 {
+		key := edits[0].Key
+		var value []byte
+		found, next := false, at
+		for at < len(n.leaf) {
+			k, v, end := bounds(n.leaf, at)
+			order := bytes.Compare(n.leaf[k:v], key)
+			if order == 0 {
+				found, value, next = true, n.leaf[v:end:end], end
+			}
+			if order >= 0 {
+				break
+			}
+			at, index = end, index+1
+		}
+		exists, put := found, false
+		for more := true; more; more = len(edits) > 0 && bytes.Equal(edits[0].Key, key) {
+			switch newValue, action := m.rule(edits[0], value, exists); action {
+			case Put:
+				value, exists, put = newValue, true, true
+			case Remove:
+				value, exists = nil, false
+			}
+			edits = edits[1:]
+		}
+		if exists == found && (!exists || !put) {
+			continue
+		}
+		m.writer.addEncoded(n.leaf[written:at], index-nWritten)
+		if exists {
+			m.writer.add(Entry{key, value})
+		}
+		if found {
+			at, index = next, index+1
+		}
+		changed, written, nWritten = true, at, index
+	}
+	if changed {
+		m.writer.addEncoded(n.leaf[written:], n.count-nWritten)
+	}
+	return changed
+}
+
+func (n *node) firstKey() []byte {
+	k, v, _ := bounds(n.leaf, 0)
+	return n.leaf[k:v]
+}
+
+// childFor returns the child to which a key belongs. Dense edits mostly need the first one.
+func childFor(children []child, key []byte) int {
+	later := children[1:]
+	beyond := func(i int) bool { return bytes.Compare(later[i].node.firstKey(), key) > 0 }
+	if len(later) == 0 || beyond(0) {
+		return 0
+	}
+	return sort.Search(len(later), beyond)
+}
+
+// countBefore counts the edits before a key, in a time that follows from their number.
+func countBefore(edits []Entry, key []byte) int {
+	bound := 1
+	for bound < len(edits) && bytes.Compare(edits[bound].Key, key) < 0 {
+		bound *= 2
+	}
+	later := edits[bound/2 : min(bound, len(edits))]
+	return bound/2 + sort.Search(len(later), func(i int) bool { return bytes.Compare(later[i].Key, key) >= 0 })
+}
