@@ -7,20 +7,42 @@ import (
 	"strconv"
 )
 
-// Decode returns the value of a payload, which it may alias. It calls spend before each piece
-// of work, and stops if that returns false.
-func Decode(payload []byte, spend func(work int) bool) (Value, error) {
-	if !spend(ChecksumWork(len(payload))) {
-		return Value{}, ErrBudget
+// Budget bounds a decoding. Each method returns false if the decoding must stop.
+type Budget interface {
+	// Spend comes before each piece of work.
+	Spend(work int) bool
+	// Pass reports the progress of a long piece.
+	Pass(work int) bool
+	// Hold comes before an allocation of bytes that may be far larger than a part.
+	Hold(bytes int) bool
+}
+
+// Decode returns the value of a payload, which it may alias.
+func Decode(payload []byte, budget Budget) (Value, error) {
+	return (&decoding{budget: budget, elementWork: workElement}).decode(payload)
+}
+
+func (d *decoding) decode(payload []byte) (Value, error) {
+	if !d.spend(ChecksumWork(len(payload))) {
+		return Value{}, d.err
 	}
 	end := len(payload) - footerSize
-	if end < 0 || binary.LittleEndian.Uint16(payload[end:]) > newestVersion ||
-		binary.LittleEndian.Uint64(payload[end+2:]) != checksum(payload[:end+2]) {
+	if end < 0 || binary.LittleEndian.Uint16(payload[end:]) > newestVersion {
 		return Value{}, ErrFooter
 	}
-	r := reader{&decoding{budget: spend}, payload[:end]}
+	sum := uint64(0)
+	for step := range slices.Chunk(payload[:end+2], stepBytes) {
+		if !d.pass(len(step)) {
+			return Value{}, d.err
+		}
+		sum = checksum(sum, step)
+	}
+	if binary.LittleEndian.Uint64(payload[end+2:]) != sum {
+		return Value{}, ErrFooter
+	}
+	r := reader{d, payload[:end]}
 	v := r.value()
-	r.require(len(v.Strings) > 0 || v.Kind == KindStream)
+	r.require(len(v.Strings) > 0 || v.Kind == KindStream || d.split)
 	switch v.Kind {
 	case KindSet, KindZSet:
 		r.distinct(v.Strings, 1)
@@ -34,8 +56,19 @@ func Decode(payload []byte, spend func(work int) bool) (Value, error) {
 	return v, nil
 }
 
+// kinds has the kind of each encoding.
+var kinds = [256]Kind{
+	KindList: KindList, listZiplists: KindList, listListpacks: KindList,
+	KindSet: KindSet, setIntset: KindSet, setListpack: KindSet,
+	KindHash: KindHash, hashZiplist: KindHash, hashListpack: KindHash,
+	KindZSet: KindZSet, zsetZiplist: KindZSet, zsetListpack: KindZSet,
+	KindStream: KindStream, streamRedis5: KindStream, streamRedis72: KindStream,
+}
+
 func (r *reader) value() Value {
-	switch encoding := Kind(r.byte()); encoding {
+	encoding := Kind(r.byte())
+	r.kind = kinds[encoding]
+	switch encoding {
 	case KindString:
 		return Value{Kind: KindString, Strings: [][]byte{r.string()}}
 	case KindList, KindSet, KindHash, KindZSet:
@@ -84,12 +117,16 @@ func push[T any](s []T, element T) []T {
 
 func (r *reader) plain(kind Kind) Value {
 	v := Value{Kind: kind}
-	for range r.repeat(r.number(), workElement) {
-		v.Strings = push(v.Strings, r.string())
-		if kind == KindHash && r.spend(workElement) {
-			v.Strings = push(v.Strings, r.string())
+	for range r.repeat(r.number(), r.elementWork) {
+		v.Strings = r.gather(v.Strings, r.string())
+		if kind == KindHash && r.spend(r.elementWork) {
+			v.Strings = r.gather(v.Strings, r.string())
 		} else if kind == KindZSet {
 			v.Scores = push(v.Scores, math.Float64frombits(r.little(8)))
+		}
+		if r.partIsFull(len(v.Strings)) {
+			r.handOver(v)
+			v.Strings, v.Scores = v.Strings[:0], v.Scores[:0]
 		}
 	}
 	return v
@@ -102,7 +139,7 @@ func (r *reader) quicklist(encoding Kind) (elements [][]byte) {
 		if encoding == listZiplists {
 			elements = r.ziplist(elements)
 		} else if node := r.number(); node == single {
-			elements = push(elements, r.string())
+			elements = r.add(elements, r.string())
 		} else if r.require(node == packed) {
 			elements = r.listpack(elements)
 		}
@@ -121,7 +158,7 @@ func (d *decoding) scored(pairs [][]byte) Value {
 		if score == 0 && len(pairs[1]) > len("-0") {
 			exponent = -1074 // it may have underflowed
 		}
-		d.spend(workScore * (len(pairs[1]) + max(exponent, -exponent)))
+		d.spend(d.scoreWork(len(pairs[1]), max(exponent, -exponent)))
 		v.Strings, v.Scores = append(v.Strings, pairs[0]), push(v.Scores, score)
 	}
 	return v

@@ -22,7 +22,8 @@ func (v *Value) Encode() []byte {
 		b = appendCount(b, len(v.Strings))
 	}
 	for i, s := range v.Strings {
-		if b = appendString(b, s); v.Kind == KindZSet {
+		b = appendString(b, s)
+		if v.Kind == KindZSet {
 			b = binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Scores[i]))
 		}
 	}
@@ -32,7 +33,7 @@ func (v *Value) Encode() []byte {
 // Seal completes an encoded value with the version and the checksum.
 func Seal(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint16(b, writtenVersion)
-	return binary.LittleEndian.AppendUint64(b, checksum(b))
+	return binary.LittleEndian.AppendUint64(b, checksum(0, b))
 }
 
 func appendNumbers(dst []byte, numbers ...uint64) []byte {

@@ -18,8 +18,8 @@ func (r *reader) intset() (members [][]byte) {
 	p := r.nested()
 	width, count := p.little(4), p.little(4)
 	p.require((width == 2 || width == 4 || width == 8) && width*count == uint64(len(p.rest)))
-	for range p.repeat(count, workElement) {
-		members = push(members, decimal(p.signed(width)))
+	for range p.repeat(count, p.elementWork) {
+		members = p.add(members, decimal(p.signed(width)))
 	}
 	return members
 }
@@ -27,15 +27,15 @@ func (r *reader) intset() (members [][]byte) {
 // packed reads a string with: size (4) | skipped bytes | count (2) | elements | ff. It appends
 // the elements.
 func (r *reader) packed(dst [][]byte, skipped uint64, element func(*reader) []byte) [][]byte {
-	p, before := r.nested(), len(dst)
+	p, n := r.nested(), 0
 	size := uint64(len(p.rest))
 	p.require(p.little(4) == size)
 	p.take(skipped)
 	count := int(p.little(2))
-	for len(p.rest) > 1 && p.spend(workElement) {
-		dst = push(dst, element(&p))
+	for ; len(p.rest) > 1 && p.spend(p.elementWork); n++ {
+		dst = p.add(dst, element(&p))
 	}
-	p.require(p.byte() == packedEnd && (count == len(dst)-before || count == unknownCount))
+	p.require(p.byte() == packedEnd && (count == n || count == unknownCount))
 	return dst
 }
 

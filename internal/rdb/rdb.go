@@ -76,8 +76,12 @@ var (
 // jones has the polynomial of David Jones, with its bits reversed.
 var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
-// checksum undoes the two inversions of package crc64.
-func checksum(b []byte) uint64 { return ^crc64.Update(^uint64(0), jones, b) }
+// checksum continues a sum, which begins at 0. It undoes the two inversions of package crc64.
+func checksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
+
+// stepBytes is the number of bytes that take less than a millisecond to check, to copy or to
+// decompress.
+const stepBytes = 128 << 10
 
 // ChecksumWork returns the work to seal or to check a payload of n bytes.
 func ChecksumWork(n int) int { return n + 3*min(n, 2048) } // crc64 is slower on short inputs

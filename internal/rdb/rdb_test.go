@@ -15,12 +15,18 @@ import (
 	"diskv/internal/stream"
 )
 
-func decode(payload []byte, budget int) (Value, error) {
-	return Decode(payload, func(work int) bool {
-		budget -= work
-		return budget >= 0
-	})
+// allowance is a Budget with one number for work and memory.
+type allowance int
+
+func (a *allowance) Spend(work int) bool {
+	*a -= allowance(work)
+	return *a >= 0
 }
+
+func (a *allowance) Hold(bytes int) bool { return a.Spend(bytes) }
+func (a *allowance) Pass(int) bool       { return *a >= 0 }
+
+func decode(payload []byte, budget allowance) (Value, error) { return Decode(payload, &budget) }
 
 func words(line string) [][]byte { return bytes.Split([]byte(line), []byte(" ")) }
 
@@ -101,7 +107,7 @@ func TestGoldenBytes(t *testing.T) {
 
 func TestFooterIsChecked(t *testing.T) {
 	newer := []byte{0, 0, newestVersion + 1, 0}
-	for _, payload := range [][]byte{nil, Seal([]byte{1, 0, 0})[1:], binary.LittleEndian.AppendUint64(newer, checksum(newer))} {
+	for _, payload := range [][]byte{nil, Seal([]byte{1, 0, 0})[1:], binary.LittleEndian.AppendUint64(newer, checksum(0, newer))} {
 		_, err := decode(payload, 1<<20)
 		require.ErrorIs(t, err, ErrFooter)
 	}

@@ -8,7 +8,8 @@ import (
 
 // Work is in nanoseconds, roughly. The prices belong to the log format.
 const (
-	workElement  = 64
+	workElement  = 64  // in a whole value
+	workInPart   = 12  // an element of a value that is decoded in parts
 	workRecord   = 256 // a node, entry, group, consumer or pending entry
 	workToken    = 4   // a compressed byte
 	workDistinct = 128 // to remember a member or field
@@ -18,8 +19,14 @@ const (
 // decoding is the state of one call of [Decode]. After its first error all reads return zero,
 // and all loops end.
 type decoding struct {
-	budget func(work int) bool
-	err    error
+	budget      Budget
+	elementWork int
+	err         error
+
+	kind     Kind
+	receive  func(part Value) bool // nil: the value stays whole
+	gathered int                   // bytes of the strings since the last part
+	split    bool                  // receive has got a part
 }
 
 // require fails the decoding unless the condition holds. It reports whether there is no error.
@@ -31,7 +38,23 @@ func (d *decoding) require(condition bool) bool {
 }
 
 func (d *decoding) spend(work int) bool {
-	if d.err == nil && !d.budget(work) {
+	if d.err == nil && !d.budget.Spend(work) {
+		d.err = ErrBudget
+	}
+	return d.err == nil
+}
+
+// hold announces memory that does not leave with the next part.
+func (d *decoding) hold(bytes int) bool {
+	if d.err == nil && !d.budget.Hold(bytes) {
+		d.err = ErrBudget
+	}
+	return d.err == nil
+}
+
+// pass reports the progress of work that is already paid.
+func (d *decoding) pass(work int) bool {
+	if d.err == nil && !d.budget.Pass(work) {
 		d.err = ErrBudget
 	}
 	return d.err == nil
@@ -126,8 +149,15 @@ func (r *reader) inflate(size uint64) []byte {
 	if !r.require(size <= math.MaxInt32) || !r.spend(workToken*len(r.rest)) || !r.spend(int(size)) {
 		return nil
 	}
-	out := make([]byte, 0, size)
+	if size > partBytes && !r.hold(int(size)) {
+		return nil
+	}
+	out, reported := make([]byte, 0, size), 0
 	for len(r.rest) > 0 && r.err == nil {
+		if len(out)-reported > stepBytes {
+			r.pass(len(out) - reported)
+			reported = len(out)
+		}
 		token, room := r.byte(), cap(out)-len(out)
 		length := int(token >> 5)
 		if length == 0 {

@@ -3,6 +3,7 @@ package rdb
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"diskv/internal/stream"
@@ -28,36 +29,56 @@ const (
 )
 
 func appendStream(dst []byte, s *stream.Content) []byte {
-	nodes, size := splitNodes(s.Entries)
-	dst = appendCount(slices.Grow(dst, size), len(nodes))
-	var w listpackWriter
-	for _, entries := range nodes {
-		dst = appendRawID(appendCount(dst, idSize), entries[0].ID)
-		dst = appendString(dst, w.node(entries))
-	}
-	var first stream.ID
-	if len(s.Entries) > 0 {
-		first = s.Entries[0].ID
-	}
-	dst = appendCount(dst, len(s.Entries))
-	dst = appendNumbers(dst, s.Last.Millis, s.Last.Seq, first.Millis, first.Seq, s.MaxDeleted.Millis, s.MaxDeleted.Seq, uint64(s.Added))
-	dst = appendCount(dst, len(s.Groups))
-	for i := range s.Groups {
-		dst = appendGroup(dst, &s.Groups[i])
-	}
-	return dst
+	w := Writer{buffer: dst, whole: true}
+	w.Stream(slices.Values(s.Entries), s, func(int) bool { return true })
+	return w.buffer
 }
 
-// splitNodes divides entries into nodes of Redis' usual size, and estimates their total size.
-func splitNodes(entries []stream.Entry) (nodes [][]stream.Entry, total int) {
-	for len(entries) > 0 {
-		n, size := 0, 0
-		for ; n < min(len(entries), nodeEntries) && size < nodeBytes; n++ {
-			size += 16 + len(entries[n].Fields) + 2*entries[n].Fields.Len()
+// Stream writes the value of a stream. It reads the entries twice, and takes the head and the
+// groups from rest. It reports its effort on the groups to pace, and stops if that returns false.
+func (w *Writer) Stream(entries iter.Seq[stream.Entry], rest *stream.Content, pace func(effort int) bool) {
+	var first stream.ID
+	nodes, length := 0, 0
+	for node := range nodesOf(entries) {
+		if nodes == 0 {
+			first = node[0].ID
 		}
-		nodes, entries, total = append(nodes, entries[:n]), entries[n:], total+size+64
+		nodes, length = nodes+1, length+len(node)
 	}
-	return nodes, total
+	w.Count(nodes)
+	var packer listpackWriter
+	for node := range nodesOf(entries) {
+		w.buffer = appendRawID(appendCount(w.buffer, idSize), node[0].ID)
+		w.String(packer.node(node))
+	}
+	w.Count(length)
+	w.buffer = appendNumbers(w.buffer, rest.Last.Millis, rest.Last.Seq, first.Millis, first.Seq,
+		rest.MaxDeleted.Millis, rest.MaxDeleted.Seq, uint64(rest.Added))
+	w.Count(len(rest.Groups))
+	for i := 0; i < len(rest.Groups) && pace(workRecord); i++ {
+		w.group(&rest.Groups[i], pace)
+	}
+}
+
+// nodesOf divides entries into nodes of Redis' usual size. It reuses the yielded slice.
+func nodesOf(entries iter.Seq[stream.Entry]) iter.Seq[[]stream.Entry] {
+	return func(yield func([]stream.Entry) bool) {
+		var node []stream.Entry
+		size := 0
+		for e := range entries {
+			node, size = append(node, e), size+16+len(e.Fields)+2*e.Fields.Len()
+			if len(node) < nodeEntries && size < nodeBytes {
+				continue
+			}
+			if !yield(node) {
+				return
+			}
+			node, size = node[:0], 0
+		}
+		if len(node) > 0 {
+			yield(node)
+		}
+	}
 }
 
 func (w *listpackWriter) node(entries []stream.Entry) []byte {
@@ -94,20 +115,29 @@ func sameFields(a, b [][]byte) bool {
 	return same
 }
 
-func appendGroup(dst []byte, g *stream.GroupContent) []byte {
-	dst = appendNumbers(appendString(dst, g.Name), g.Last.Millis, g.Last.Seq, uint64(g.Read))
-	dst = appendCount(dst, len(g.Pending))
+func (w *Writer) group(g *stream.GroupContent, pace func(effort int) bool) {
+	w.String(g.Name)
+	w.buffer = appendNumbers(w.buffer, g.Last.Millis, g.Last.Seq, uint64(g.Read))
+	w.Count(len(g.Pending))
 	owned := make(map[string][]byte)
 	for _, p := range g.Pending {
-		dst = binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered))
-		dst = appendNumbers(dst, uint64(p.Deliveries))
+		if !pace(workElement + len(p.Consumer)) {
+			return
+		}
+		w.buffer = binary.LittleEndian.AppendUint64(appendRawID(w.buffer, p.ID), uint64(p.Delivered))
+		w.buffer = appendNumbers(w.buffer, uint64(p.Deliveries))
+		w.flushIfFull()
 		owned[string(p.Consumer)] = appendRawID(owned[string(p.Consumer)], p.ID)
 	}
-	dst = appendCount(dst, len(g.Consumers))
+	w.Count(len(g.Consumers))
 	for _, c := range g.Consumers {
+		if !pace(workElement + len(c.Name)) {
+			return
+		}
 		ids := owned[string(c.Name)]
-		dst = binary.LittleEndian.AppendUint64(appendString(dst, c.Name), uint64(c.Seen))
-		dst = append(appendCount(dst, len(ids)/idSize), ids...)
+		w.String(c.Name)
+		w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(c.Seen))
+		w.Count(len(ids) / idSize)
+		w.Bytes(ids)
 	}
-	return dst
 }

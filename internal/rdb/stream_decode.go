@@ -7,6 +7,9 @@ import (
 	"diskv/internal/stream"
 )
 
+// recordBytes is the memory for a group, a consumer or a pending entry.
+const recordBytes = 192
+
 func (r *reader) id() stream.ID { return stream.ID{Millis: r.number(), Seq: r.number()} }
 
 func (r *reader) rawID() stream.ID { return stream.ID{Millis: r.big(8), Seq: r.big(8)} }
@@ -16,17 +19,15 @@ func (r *reader) date() int64 { return max(r.signed(8), 0) }
 func (r *reader) stream(encoding Kind) *stream.Content {
 	s := &stream.Content{}
 	var elements [][]byte
+	var x stream.Extent
 	for range r.repeat(r.number(), workRecord) {
 		base := r.nested()
 		r.require(len(base.rest) == idSize)
 		elements = r.listpack(elements[:0])
 		node := nodeReader{r.decoding, elements}
-		s.Entries = node.entries(s.Entries, base.rawID())
+		s.Entries = node.entries(s.Entries, base.rawID(), &x)
 	}
-	x := stream.Extent{Length: int64(r.number())}
-	if r.require(x.Length == int64(len(s.Entries))) && x.Length > 0 {
-		x.First = s.Entries[0].ID
-	}
+	r.require(int64(r.number()) == x.Length)
 	x.Last, x.Added = r.id(), x.Length
 	if encoding != streamRedis5 {
 		r.id() // of the first entry
@@ -34,6 +35,7 @@ func (r *reader) stream(encoding Kind) *stream.Content {
 	}
 	s.Head = x.Head
 	for range r.repeat(r.number(), 2*workRecord) {
+		r.hold(recordBytes)
 		g := stream.GroupContent{Group: stream.Group{Name: r.string(), Last: r.id(), Read: stream.Unknown}}
 		if encoding != streamRedis5 {
 			g.Read = int64(r.number())
@@ -51,11 +53,13 @@ func (r *reader) stream(encoding Kind) *stream.Content {
 func (r *reader) deliveries(g *stream.GroupContent, encoding Kind) {
 	unowned := map[stream.ID]int{}
 	for i := range r.repeat(r.number(), 2*workRecord) {
+		r.hold(recordBytes)
 		g.Pending = push(g.Pending, stream.Pending{ID: r.rawID(), Delivered: r.date(), Deliveries: int64(r.number())})
 		unowned[g.Pending[i].ID] = i
 	}
 	r.require(len(unowned) == len(g.Pending))
 	for range r.repeat(r.number(), workRecord) {
+		r.hold(recordBytes)
 		consumer := stream.Consumer{Name: r.string(), Seen: r.date()}
 		g.Consumers = push(g.Consumers, consumer)
 		if encoding == streamRedis72 {
@@ -96,8 +100,8 @@ func (r *nodeReader) integer() int64 {
 	return n
 }
 
-// entries appends the live entries of the node.
-func (r *nodeReader) entries(dst []stream.Entry, base stream.ID) []stream.Entry {
+// entries appends the live entries of the node, and counts them in x.
+func (r *nodeReader) entries(dst []stream.Entry, base stream.ID, x *stream.Extent) []stream.Entry {
 	live, deleted, fields := r.integer(), r.integer(), r.take(r.integer(), 1)
 	r.require(r.integer() == 0)
 	var pairs [][]byte
@@ -121,9 +125,14 @@ func (r *nodeReader) entries(dst []stream.Entry, base stream.ID) []stream.Entry 
 		}
 		if flags&flagDeleted != 0 {
 			deleted--
-		} else {
-			dst, live = push(dst, stream.Entry{ID: id, Fields: stream.NewFields(pairs)}), live-1
+			continue
 		}
+		if x.Length == 0 {
+			x.First = id
+		}
+		x.Length++
+		live--
+		dst = r.addEntry(dst, stream.Entry{ID: id, Fields: stream.NewFields(pairs)})
 	}
 	r.require(live == 0 && deleted == 0)
 	return dst

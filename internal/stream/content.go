@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"diskv/internal/seq"
@@ -48,23 +49,17 @@ func (c *Content) Rows() ([]seq.Entry, error) {
 	n, _ := c.Size()
 	rows, last := make([]seq.Entry, 0, n), ID{}
 	for _, e := range c.Entries {
-		if !last.Less(e.ID) {
-			return nil, fmt.Errorf("entry %v follows %v", e.ID, last)
-		}
-		if n := e.Fields.Len(); n == 0 || n%2 != 0 {
-			return nil, fmt.Errorf("entry %v has %d fields and values", e.ID, n)
+		if err := e.CheckAfter(last); err != nil {
+			return nil, err
 		}
 		rows, last = append(rows, e.Row()), e.ID
 	}
-	if c.Last.Less(last) || c.Added < int64(len(c.Entries)) {
-		return nil, errors.New("the head does not cover all entries")
-	}
-	rows = append(rows, c.Row())
-	for _, g := range c.Groups {
-		var err error
-		if rows, err = g.appendRows(rows); err != nil {
-			return nil, fmt.Errorf("consumer group %.64q: %w", g.Name, err)
-		}
+	err := c.OtherRows(last, len(c.Entries), func(row seq.Entry) bool {
+		rows = append(rows, row)
+		return true
+	})
+	if err != nil {
+		return nil, err
 	}
 	rest := rows[len(c.Entries):]
 	slices.SortFunc(rest, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
@@ -76,27 +71,69 @@ func (c *Content) Rows() ([]seq.Entry, error) {
 	return rows, nil
 }
 
-func (g *GroupContent) appendRows(rows []seq.Entry) ([]seq.Entry, error) {
+// CheckAfter returns an error unless the entry may follow the one with an ID.
+func (e Entry) CheckAfter(last ID) error {
+	if !last.Less(e.ID) {
+		return fmt.Errorf("entry %v follows %v", e.ID, last)
+	}
+	if n := e.Fields.Len(); n == 0 || n%2 != 0 {
+		return fmt.Errorf("entry %v has %d fields and values", e.ID, n)
+	}
+	return nil
+}
+
+var errStopped = errors.New("the receiver of the rows has stopped")
+
+// OtherRows passes the rows of the head and of the groups to add, in any order. They follow
+// length entries that end with an ID. It returns an error for an impossible stream, and when
+// add returns false. The caller must refuse a repeated key.
+func (c *Content) OtherRows(last ID, length int, add func(seq.Entry) bool) error {
+	if c.Last.Less(last) || c.Added < int64(length) {
+		return errors.New("the head does not cover all entries")
+	}
+	if !add(c.Row()) {
+		return errStopped
+	}
+	for _, g := range c.Groups {
+		if err := g.rows(add); err != nil {
+			return fmt.Errorf("consumer group %.64q: %w", g.Name, err)
+		}
+	}
+	return nil
+}
+
+func (g *GroupContent) rows(add func(seq.Entry) bool) error {
 	if g.Read < Unknown {
-		return nil, fmt.Errorf("it has read %d entries", g.Read)
+		return fmt.Errorf("it has read %d entries", g.Read)
 	}
 	consumers, pending, known := Consumers(g.Name), PendingIn(g.Name), map[string]bool{}
 	for _, c := range g.Consumers {
-		rows, known[string(c.Name)] = append(rows, c.Row(consumers)), true
+		if !add(c.Row(consumers)) {
+			return errStopped
+		}
+		known[string(c.Name)] = true
 	}
 	for _, p := range g.Pending {
 		if !known[string(p.Consumer)] || p.ID == (ID{}) || p.Deliveries < 0 {
-			return nil, fmt.Errorf("pending entry %v has an invalid consumer, ID or count", p.ID)
+			return fmt.Errorf("pending entry %v has an invalid consumer, ID or count", p.ID)
 		}
-		rows = append(rows, p.Row(pending), seq.Entry{Key: OwnedBy(g.Name, p.Consumer).Key(p.ID)})
+		if !add(p.Row(pending)) || !add(seq.Entry{Key: OwnedBy(g.Name, p.Consumer).Key(p.ID)}) {
+			return errStopped
+		}
 	}
-	return append(rows, g.Row()), nil
+	if !add(g.Row()) {
+		return errStopped
+	}
+	return nil
 }
 
 // Read returns the content of valid rows, in their order.
-func Read(rows *seq.Seq) *Content {
+func Read(rows *seq.Seq) *Content { return ReadRows(rows.Forward(0, rows.Len())) }
+
+// ReadRows is Read for the rows from any index on.
+func ReadRows(rows iter.Seq2[int, seq.Entry]) *Content {
 	c, groups := &Content{}, map[string]int{}
-	for _, row := range rows.Forward(0, rows.Len()) {
+	for _, row := range rows {
 		switch {
 		case len(row.Key) == 0 || row.Key[0] < headRow:
 			c.Entries = append(c.Entries, ReadEntry(row))

@@ -246,6 +246,10 @@ func (d *Dictionary) PutAll(args [][]byte) int {
 		}
 	}
 	n := len(args) / step
+	if InBulk(d.C) && (n > smallSet || d.Hashed() && n >= manyEdits) {
+		d.putMany(args)
+		return d.Len() - before
+	}
 	var entries []seq.Entry
 	if n > smallSet && before*work.Order+2*d.Entries.Bytes() < n*work.Edit {
 		entries = make([]seq.Entry, 0, before+n)

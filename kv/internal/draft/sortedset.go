@@ -178,6 +178,10 @@ func (z *SortedSet) Change(changes []ScoreChange) {
 
 // Fill puts distinct members, in any order, into an empty sorted set.
 func (z *SortedSet) Fill(members []Scored) {
+	if z.WantsBatch(len(members)) {
+		z.Apply(z.ScoresOf(members), AnyScore)
+		return
+	}
 	if !z.C.Spend(work.Step * len(members)) {
 		return
 	}
@@ -191,6 +195,10 @@ func (z *SortedSet) Fill(members []Scored) {
 // BuildIndex adds the index to a sorted set that has only rank entries.
 func (z *SortedSet) BuildIndex() {
 	z.Entries.Form = HashedForm
+	if InBulk(z.C) {
+		z.insertSorted(0, z.indexOf(0, z.Entries.Len()))
+		return
+	}
 	z.apply(z.indexEdits(0, z.Entries.Len(), false))
 }
 
@@ -213,6 +221,10 @@ func (z *SortedSet) indexEdits(from, to int, remove bool) []edit {
 func (z *SortedSet) RemoveRanks(from, to int) {
 	if from == to || !z.Hashed() {
 		z.Splice(from, to)
+		return
+	}
+	if InBulk(z.C) && to-from >= manyEdits {
+		z.removeManyRanks(from, to)
 		return
 	}
 	n := z.Len()

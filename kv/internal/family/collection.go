@@ -39,12 +39,9 @@ func removeNames(kind keyspace.Type, event string) func(*command.Call) {
 			return
 		}
 		d := draft.OpenDictionary(c, c.Args[1], kind)
-		before := d.Len()
-		for i := 2; i < len(c.Args) && c.Going(); i++ {
-			d.Remove(c.Args[i])
-		}
+		removed := d.RemoveAll(c.Args[2:])
 		d.Save(event)
-		c.Number(before - d.Len())
+		c.Number(removed)
 	}
 }
 

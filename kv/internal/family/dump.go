@@ -1,6 +1,7 @@
 package family
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -34,6 +35,10 @@ func dumpKey(c *command.Call) {
 		c.Null()
 		return
 	}
+	if draft.InBulk(c) {
+		replyPayload(c, it)
+		return
+	}
 	if !c.Spend(2*work.Step*it.Count() + 2*it.ValueLen() + rdb.ChecksumWork(it.ValueLen())) {
 		return
 	}
@@ -42,7 +47,7 @@ func dumpKey(c *command.Call) {
 	}
 }
 
-// export returns the value of an item. It is incomplete if the budget is overdrawn.
+// export returns the value of an item at feature level 0.1. It is incomplete if the budget is overdrawn.
 func export(c *command.Call, it keyspace.Item) (v rdb.Value) {
 	if it.Kind() == keyspace.TypeString {
 		return rdb.Value{Kind: rdb.KindString, Strings: [][]byte{it.Value()}}
@@ -149,11 +154,18 @@ func restoreKey(c *command.Call) {
 
 // deserialize returns the item for a payload, without storing it.
 func deserialize(c *command.Call, key, payload []byte, expiry int64) (it keyspace.Item, refusal string) {
-	v, err := rdb.Decode(payload, c.Spend)
-	if errors.Is(err, rdb.ErrFooter) {
+	parts := &restoration{c: c, key: key}
+	v, err := parts.decode(payload)
+	switch {
+	case errors.Is(err, rdb.ErrFooter):
 		return it, errDumpFooter
-	} else if err != nil {
-		return it, errDumpFormat
+	case err != nil:
+		return it, cmp.Or(parts.refusal, errDumpFormat)
+	case parts.begun() || v.Kind == rdb.KindStream && draft.InBulk(c):
+		if !parts.finish(v) {
+			return it, cmp.Or(parts.refusal, errDumpFormat)
+		}
+		return keyspace.NewCollection(parts.value.Kind, key, parts.value.Entries, expiry), ""
 	}
 	for _, s := range v.Strings {
 		if len(s) > c.MaxValue {

@@ -65,7 +65,7 @@ func geoAdd(c *command.Call) {
 		c.Fail(command.ErrSyntax)
 		return
 	}
-	if c.Checking() {
+	if c.Checking() || !c.Budget.Hold(scoredBytes*left/3) {
 		return
 	}
 	members := make([]draft.Scored, 0, left/3)

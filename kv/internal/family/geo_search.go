@@ -2,10 +2,12 @@ package family
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"diskv/internal/geo"
 	"diskv/internal/resp"
+	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"
@@ -194,6 +196,9 @@ type geoMatch struct {
 	number   int     // decides between equal distances
 }
 
+// geoMatchBytes is the memory for a geoMatch.
+const geoMatchBytes = scoredBytes + 16
+
 func (q *geoQuery) find() (found []geoMatch) {
 	z, cost := &q.places, work.Entry+work.Distance
 	if !z.Existed || !q.c.Spend(work.Distance) {
@@ -209,7 +214,7 @@ func (q *geoQuery) find() (found []geoMatch) {
 				continue
 			}
 			if distance, inside := q.area.Contains(p); inside {
-				found = append(found, geoMatch{m, distance, len(found)})
+				found = draft.Append(q.c, found, geoMatch{m, distance, len(found)}, geoMatchBytes)
 			}
 			if q.anyFirst && int64(len(found)) == q.count {
 				return found
@@ -224,20 +229,47 @@ func (q *geoQuery) order(found []geoMatch) []geoMatch {
 	if q.direction == 0 && q.count > 0 && !q.anyFirst {
 		q.direction = 1
 	}
+	n := len(found)
+	if q.count > 0 {
+		n = int(min(int64(n), q.count))
+	}
+	if q.direction != 0 && len(found) > fewToSort && draft.InBulk(q.c) {
+		return q.orderMany(found, n)
+	}
 	if q.direction != 0 && q.c.Spend(work.Sort(len(found), 0)) {
 		slices.SortFunc(found, func(a, b geoMatch) int {
 			return cmp.Or(q.direction*cmp.Compare(a.distance, b.distance), a.number-b.number)
 		})
 	}
-	if q.count > 0 {
-		return found[:min(int64(len(found)), q.count)]
+	return found[:n]
+}
+
+// orderMany returns the first n matches in the order of the query.
+func (q *geoQuery) orderMany(found []geoMatch, n int) []geoMatch {
+	batch := draft.NewBatch(q.c)
+	for i := 0; i < len(found) && q.c.Going(); i++ {
+		var key, number [8]byte
+		binary.BigEndian.PutUint64(key[:], draft.ScoreOrder(float64(q.direction)*found[i].distance))
+		binary.BigEndian.PutUint64(number[:], uint64(i))
+		batch.Add(seq.Entry{Key: key[:], Value: number[:]})
 	}
-	return found
+	if !batch.Sort(0, n) || !q.c.Budget.Hold(n*geoMatchBytes) {
+		return nil
+	}
+	sorted := make([]geoMatch, 0, n)
+	for rank := 0; rank < n && q.c.Spend(work.Gather); rank++ {
+		sorted = append(sorted, found[binary.BigEndian.Uint64(batch.At(rank).Value)])
+	}
+	return sorted
 }
 
 func (q *geoQuery) store(found []geoMatch) {
+	if !q.c.Budget.Hold(scoredBytes * len(found)) {
+		return
+	}
 	members := make([]draft.Scored, len(found))
 	for i, m := range found {
+		q.c.Budget.Pass(work.Next)
 		members[i] = m.Scored
 		if q.storeDistance {
 			members[i].Score = m.distance / q.unit
@@ -254,6 +286,9 @@ func (q *geoQuery) reply(found []geoMatch) {
 	c, extras := q.c, q.extras()
 	c.Array(len(found))
 	for _, m := range found {
+		if !c.Going() {
+			return
+		}
 		if extras > 0 {
 			c.Array(1 + extras)
 		}

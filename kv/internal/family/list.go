@@ -42,22 +42,39 @@ type list struct{ draft.Collection }
 // The ends of a list.
 const atHead, atTail = false, true
 
+// manyElements is the number of elements from which a push or a removal works in bulk. It belongs
+// to the log format.
+const manyElements = 32
+
 // OpenList returns the draft of a list.
 func OpenList(c *command.Call, key []byte) list { return list{draft.Open(c, key, keyspace.TypeList)} }
 
 // push adds the elements one after another at an end.
 func (l *list) push(tail bool, elements ...[]byte) (event string) {
-	entries := make([]seq.Entry, len(elements))
-	for i, element := range elements {
-		entries[i].Key = element
-	}
+	at, event := 0, "lpush"
 	if tail {
-		l.Splice(l.Len(), l.Len(), entries...)
-		return "rpush"
+		at, event = l.Len(), "rpush"
 	}
-	slices.Reverse(entries)
-	l.Splice(0, 0, entries...)
-	return "lpush"
+	entry := func(i int) seq.Entry {
+		if tail {
+			return seq.Entry{Key: elements[i]}
+		}
+		return seq.Entry{Key: elements[len(elements)-1-i]}
+	}
+	if len(elements) >= manyElements && draft.InBulk(l.C) {
+		out := l.Insert(at)
+		for i := 0; i < len(elements) && l.C.Going(); i++ {
+			out.Add(entry(i))
+		}
+		out.Finish()
+		return event
+	}
+	entries := make([]seq.Entry, len(elements))
+	for i := range entries {
+		entries[i] = entry(i)
+	}
+	l.Splice(at, at, entries...)
+	return event
 }
 
 // end returns the range of n elements at an end.
@@ -292,6 +309,9 @@ func linsert(c *command.Call) {
 	c.Number(-min(l.Len(), 1))
 }
 
+// indexBytes is the memory for an index.
+const indexBytes = 8
+
 // find returns indexes of an element among the first span elements from an end. It skips
 // some matches, and then returns up to count; 0 means all.
 func (l *list) find(element []byte, tail bool, span int, skip, count uint64) (indexes []int) {
@@ -302,7 +322,7 @@ func (l *list) find(element []byte, tail bool, span int, skip, count uint64) (in
 		case skip > 0:
 			skip--
 		default:
-			indexes = append(indexes, i)
+			indexes = draft.Append(l.C, indexes, i, indexBytes)
 			if uint64(len(indexes)) == count || !l.C.Spend(work.Entry) {
 				return indexes
 			}
@@ -371,6 +391,10 @@ func (l *list) removeAt(indexes []int) {
 	if len(indexes) == 0 {
 		return
 	}
+	if len(indexes) >= manyElements && draft.InBulk(l.C) {
+		l.removeMany(indexes)
+		return
+	}
 	reach := 1 + work.Edit/(work.Entry+2*l.Entries.Bytes()/l.Len())
 	for len(indexes) > 0 && l.C.Going() {
 		first := len(indexes) - 1
@@ -387,6 +411,32 @@ func (l *list) removeAt(indexes []int) {
 			}
 		}
 		l.Splice(from, to, kept...)
+		indexes = indexes[:first]
+	}
+}
+
+// removeMany is removeAt in bulk.
+func (l *list) removeMany(indexes []int) {
+	reach := 1 + work.Edit/(work.Next+work.Pack+l.Entries.Bytes()/l.Len())
+	for len(indexes) > 0 && l.C.Going() {
+		first := len(indexes) - 1
+		for first > 0 && indexes[first]-indexes[first-1] <= reach {
+			first--
+		}
+		from, to := indexes[first], indexes[len(indexes)-1]+1
+		if to-from == len(indexes)-first {
+			l.Splice(from, to)
+		} else {
+			at, next := from-1, first
+			l.Filter(from, to, func(seq.Entry) bool {
+				at++
+				if at != indexes[next] {
+					return true
+				}
+				next++
+				return false
+			})
+		}
 		indexes = indexes[:first]
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 )
 
 const errCountRange = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
@@ -51,8 +52,8 @@ func randomNames(kind keyspace.Type) func(*command.Call) {
 		} else if len(indexes) == 0 {
 			c.Null()
 		}
-		for _, i := range indexes {
-			if e := d.Entries.At(i); values {
+		for i := 0; i < len(indexes) && c.Budget.Pass(work.Seek); i++ {
+			if e := d.Entries.At(indexes[i]); values {
 				c.Array(2)
 				c.Bytes(d.Name(e))
 				c.Bytes(e.Value)

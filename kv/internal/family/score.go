@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"
 )
 
@@ -22,6 +23,9 @@ func replyScore(c *command.Call, score float64) {
 // ParseDouble accepts the numbers of C's strtod, except NaN. A number out of range becomes
 // zero or an infinity, and is clipped.
 func ParseDouble(text []byte) (f float64, clipped, ok bool) {
+	if f, ok := parseShortInteger(text); ok {
+		return f, false, true
+	}
 	if len(text) > maxFloatText || bytes.IndexByte(text, '_') >= 0 {
 		return 0, false, false
 	}
@@ -43,8 +47,29 @@ func ParseDouble(text []byte) (f float64, clipped, ok bool) {
 	return f, clipped, !math.IsNaN(f)
 }
 
+// parseShortInteger is the fast way for up to 15 digits, which a float64 holds exactly.
+func parseShortInteger(text []byte) (f float64, ok bool) {
+	sign, n := 1.0, int64(0)
+	if len(text) > 0 && text[0] == '-' {
+		sign, text = -1, text[1:]
+	}
+	if len(text) == 0 || len(text) > 15 {
+		return 0, false
+	}
+	for _, digit := range text {
+		if digit < '0' || digit > '9' {
+			return 0, false
+		}
+		n = 10*n + int64(digit-'0')
+	}
+	return sign * float64(n), true
+}
+
 // paidDouble also spends the work. Exact rounding can take the square of the exponent.
 func paidDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
+	if f, ok = parseShortInteger(text); ok && draft.InBulk(c) {
+		return f, false, c.Checking() || c.Spend(len(text))
+	}
 	f, clipped, ok = ParseDouble(text)
 	digits := min(len(text), maxFloatText)
 	work := work.Score + 4*digits

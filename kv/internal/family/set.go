@@ -2,25 +2,22 @@ package family
 
 import (
 	"bytes"
-	"cmp"
-	"slices"
 
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 var setCommands = []*command.Spec{
 	command.New("sadd", -3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "set", "1.0.0", "O(log(N)) for each member.", "Add members, and count the new ones", nil, sadd),
 	command.New("scard", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(1)", "Count the members", nil, lengthOf(keyspace.TypeSet)),
-	command.New("sdiff", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the first of K sets.", "Return the difference of sets", nil, combineSets(setDifference)),
-	command.New("sdiffstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SDIFF.", "Store the difference of sets", nil, combineSets(setDifference)),
-	command.New("sinter", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the smallest of K sets.", "Return the intersection of sets", nil, combineSets(setIntersection)),
+	command.New("sdiff", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the first of K sets.", "Return the difference of sets", nil, combineSets(draft.Difference)),
+	command.New("sdiffstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SDIFF.", "Store the difference of sets", nil, combineSets(draft.Difference)),
+	command.New("sinter", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the smallest of K sets.", "Return the intersection of sets", nil, combineSets(draft.Intersection)),
 	command.New("sintercard", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", short, "set", "7.0.0", "That of SINTER.", "Count the intersection of sets", nil, sinterCard, counted),
-	command.New("sinterstore", -3, Write|DenyOOM, 1, -1, 1, "RW update, RO access", short, "set", "1.0.0", "That of SINTER.", "Store the intersection of sets", nil, combineSets(setIntersection)),
+	command.New("sinterstore", -3, Write|DenyOOM, 1, -1, 1, "RW update, RO access", short, "set", "1.0.0", "That of SINTER.", "Store the intersection of sets", nil, combineSets(draft.Intersection)),
 	command.New("sismember", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(log(N))", "Report whether a set has a member", nil, hasName(keyspace.TypeSet)),
 	command.New("smembers", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "1.0.0", "O(N)", "Return all members", nil, smembers),
 	command.New("smismember", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "set", "6.2.0", "O(log(N)) for each member.", "Report which members a set has", nil, smisMember),
@@ -29,8 +26,8 @@ var setCommands = []*command.Spec{
 	command.New("srandmember", -2, ReadOnly, 1, 1, 1, "RO access", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Return random members", nil, randomNames(keyspace.TypeSet)),
 	command.New("srem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "set", "1.0.0", "O(log(N)) for each member.", "Remove members", nil, removeNames(keyspace.TypeSet, "srem")),
 	command.New("sscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "2.8.0", "O(log(N)+M) for M visited members.", "Return the next members after a cursor", nil, scanDictionary(keyspace.TypeSet)),
-	command.New("sunion", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*log(N)) for N members of all sets.", "Return the union of sets", nil, combineSets(setUnion)),
-	command.New("sunionstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SUNION.", "Store the union of sets", nil, combineSets(setUnion)),
+	command.New("sunion", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*log(N)) for N members of all sets.", "Return the union of sets", nil, combineSets(draft.Union)),
+	command.New("sunionstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SUNION.", "Store the union of sets", nil, combineSets(draft.Union)),
 }
 
 // sadd implements SADD key member ...
@@ -101,6 +98,9 @@ func spop(c *command.Call) {
 	case withCount && count >= int64(s.Len()):
 		replyMembers(c, s)
 		s.Splice(0, s.Len())
+	case withCount && draft.InBulk(c) && s.Hashed() && count*popShare >= int64(s.Len()):
+		popMany(&s, int(count))
+		count = 0
 	case withCount:
 		c.Out = resp.AppendSet(c.Out, int(count))
 	case s.Len() == 0:
@@ -114,102 +114,21 @@ func spop(c *command.Call) {
 	s.Save("spop")
 }
 
-// setOperation yields the members of a combination of sets, perhaps with repeats.
-type setOperation func(sets []draft.Dictionary, yield func(member []byte) bool)
+// popShare is the ratio of members to popped ones up to which one pass over a set is faster
+// than single edits. It belongs to the log format.
+const popShare = 64
 
-func setUnion(sets []draft.Dictionary, yield func([]byte) bool) {
-	for i := range sets {
-		filterSet(&sets[i], nil, true, yield)
-	}
-}
-
-func setIntersection(sets []draft.Dictionary, yield func([]byte) bool) {
-	smallest := slices.MinFunc(sets, func(a, b draft.Dictionary) int { return cmp.Compare(a.Len(), b.Len()) })
-	others := slices.DeleteFunc(sets, func(s draft.Dictionary) bool { return bytes.Equal(s.Key, smallest.Key) })
-	filterSet(&smallest, others, true, yield)
-}
-
-func setDifference(sets []draft.Dictionary, yield func([]byte) bool) {
-	filterSet(&sets[0], sets[1:], false, yield)
-}
-
-// filterSet yields the members of s that are inside all other sets, or outside all of them.
-func filterSet(s *draft.Dictionary, others []draft.Dictionary, inside bool, yield func([]byte) bool) {
-	for member := range s.All() {
-		i := 0
-		for i < len(others) && s.C.Going() && others[i].Has(member) == inside {
-			i++
+// popMany moves count random members to the reply, in one pass over the set.
+func popMany(s *draft.Dictionary, count int) {
+	c, chance, left := s.C, s.C.Chance(), s.Len()
+	c.Out = resp.AppendSet(c.Out, count)
+	s.Filter(0, s.Len(), func(e seq.Entry) bool {
+		popped := chance.IntN(left) < count
+		left--
+		if popped {
+			c.Bytes(s.Name(e))
+			count--
 		}
-		if i == len(others) && !yield(member) {
-			return
-		}
-	}
-}
-
-func sets(c *command.Call, keys [][]byte) []draft.Dictionary {
-	sets := make([]draft.Dictionary, len(keys))
-	for i, key := range keys {
-		sets[i] = draft.OpenDictionary(c, key, keyspace.TypeSet)
-	}
-	return sets
-}
-
-// combineSets returns a command such as SUNION key ... or SUNIONSTORE destination key ...
-func combineSets(operation setOperation) func(*command.Call) {
-	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
-		keys := c.Args[1:]
-		if c.Spec.IsWrite() {
-			keys = keys[1:]
-		}
-		var members []seq.Entry
-		operation(sets(c, keys), func(member []byte) bool {
-			members = append(members, seq.Entry{Key: member})
-			return c.Spend(work.Entry)
-		})
-		result := draft.Dictionary{Collection: draft.Replacement(c, c.Args[1], keyspace.TypeSet)}
-		result.Fill(members)
-		if !c.Spec.IsWrite() {
-			replyMembers(c, result)
-			return
-		}
-		result.Save(c.Spec.Name)
-		c.Number(result.Len())
-	}
-}
-
-// sinterCard implements SINTERCARD numkeys key ... [LIMIT n].
-func sinterCard(c *command.Call) {
-	keys, ok := c.AtLeast(1, 1, "ERR numkeys should be greater than 0")
-	if !ok {
-		return
-	}
-	if keys > int64(len(c.Args)-2) {
-		c.Fail("ERR Number of keys can't be greater than number of args")
-		return
-	}
-	limit, ok := countLimit(c, 2+int(keys))
-	if !ok || c.Checking() {
-		return
-	}
-	n := 0
-	setIntersection(sets(c, c.Args[2:2+keys]), func([]byte) bool {
-		n++
-		return int64(n) != limit
+		return !popped
 	})
-	c.Number(n)
-}
-
-// countLimit parses the arguments "[LIMIT n]" from argument i on. 0 means no limit.
-func countLimit(c *command.Call, i int) (limit int64, ok bool) {
-	for ok = true; i < len(c.Args) && ok; i += 2 {
-		if !command.Is(c.Args[i], "LIMIT") || i+1 == len(c.Args) {
-			c.Fail(command.ErrSyntax)
-			return 0, false
-		}
-		limit, ok = c.AtLeast(i+1, 0, "ERR LIMIT can't be negative")
-	}
-	return limit, ok
 }

@@ -3,6 +3,7 @@ package family
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"slices"
 
@@ -127,45 +128,128 @@ type sortRow struct {
 	arrival int     // decides between equal weights
 }
 
-// rows returns the elements to sort. If their own order stays, it returns only the window.
-func (q *sortQuery) rows(v *draft.Collection) []sortRow {
-	from, to, head := 0, v.Len(), 0
+// span returns the range of the entries to sort, their direction, and the bytes before the element
+// in each key. If their own order stays, it returns only the window.
+func (q *sortQuery) span(v *draft.Collection) (from, to int, reverse bool, head int) {
+	to = v.Len()
 	if v.Kind == keyspace.TypeZSet {
 		from, head = draft.FirstRank(&v.Entries), draft.ScoreBytes
 	} else if v.Kind == keyspace.TypeSet && v.Entries.Form == draft.HashedForm {
 		head = draft.HashBytes
 	}
-	reverse := q.unsorted && q.descending && v.Kind != keyspace.TypeSet
+	reverse = q.unsorted && q.descending && v.Kind != keyspace.TypeSet
 	if q.unsorted {
 		from, to = q.narrow(from, to, reverse)
 	}
+	return from, to, reverse, head
+}
+
+// fewToSort is the number of elements up to which a sort needs no batch. It belongs to the log
+// format.
+const fewToSort = 64
+
+// elements returns the number of elements in the window, and yields them in their order. It
+// returns nil if the command is finished.
+func (q *sortQuery) elements(v *draft.Collection) (n int, elements iter.Seq[[]byte]) {
+	from, to, reverse, head := q.span(v)
+	if to-from > fewToSort && draft.InBulk(v.C) {
+		return q.manyElements(v)
+	}
 	if !v.C.Spend(work.Entry / 2 * (to - from)) {
-		return nil
+		return 0, nil
 	}
 	rows := make([]sortRow, 0, to-from)
 	for i, e := range v.Walk(from, to, reverse) {
 		rows = append(rows, sortRow{element: e.Key[head:], arrival: i})
 	}
-	return rows
+	if !q.unsorted {
+		var ok bool
+		if rows, ok = q.sort(v.C, rows); !ok {
+			return 0, nil
+		}
+	}
+	return len(rows), func(yield func([]byte) bool) {
+		for i := range rows {
+			if !yield(rows[i].element) {
+				return
+			}
+		}
+	}
+}
+
+// manyElements is elements in bulk. The key in the batch is the number and the text of the row.
+// With ALPHA, one byte stands for the number, and the value is the element.
+func (q *sortQuery) manyElements(v *draft.Collection) (n int, elements iter.Seq[[]byte]) {
+	from, to, reverse, head := q.span(v)
+	if q.unsorted {
+		return to - from, func(yield func([]byte) bool) {
+			v.Walk(from, to, reverse)(func(_ int, e seq.Entry) bool { return yield(e.Key[head:]) })
+		}
+	}
+	batch, key, numberBytes := draft.NewBatch(v.C), []byte(nil), draft.ScoreBytes
+	if q.alpha {
+		numberBytes = 1
+	}
+	if q.descending {
+		batch.NewestFirst() // so the reversed ranks keep the order of arrival
+	}
+	textIsElement := !q.alpha || q.by.itself
+	for _, e := range v.Each(from, to) {
+		row := sortRow{element: e.Key[head:]}
+		if !q.weigh(v.C, &row) {
+			return 0, nil
+		}
+		if q.alpha {
+			key = append(key[:0], byte(row.number))
+		} else {
+			key = binary.BigEndian.AppendUint64(key[:0], draft.ScoreOrder(row.number))
+		}
+		key = append(key, row.text...)
+		if textIsElement {
+			row.element = nil
+		}
+		batch.Add(seq.Entry{Key: key, Value: row.element})
+	}
+	from, to = q.narrow(0, batch.Len(), q.descending)
+	if !batch.Sort(from, to) {
+		return 0, nil
+	}
+	return to - from, func(yield func([]byte) bool) {
+		for e := range batch.Ranks(from, to, q.descending) {
+			if textIsElement {
+				e.Value = e.Key[numberBytes:]
+			}
+			if !yield(e.Value) {
+				return
+			}
+		}
+	}
+}
+
+// weigh gives a row its weight. It returns false if the call has failed.
+func (q *sortQuery) weigh(c *command.Call, row *sortRow) bool {
+	weight, found := follow(c, q.by, row.element)
+	if !q.alpha {
+		number, clipped, ok := lenientDouble(c, weight)
+		if !ok || clipped {
+			c.Fail("ERR One or more scores can't be converted into double")
+			return false
+		}
+		row.number, row.text = number, row.element
+	} else if found {
+		row.number, row.text = 1, weight
+	}
+	return true
 }
 
 // sort returns the window of the sorted rows, or false if the command is finished.
 func (q *sortQuery) sort(c *command.Call, rows []sortRow) ([]sortRow, bool) {
 	size := 0
 	for i := 0; i < len(rows) && c.Going(); i++ {
-		row := &rows[i]
-		weight, found := follow(c, q.by, row.element)
-		if !q.alpha {
-			number, clipped, ok := lenientDouble(c, weight)
-			if !ok || clipped {
-				c.Fail("ERR One or more scores can't be converted into double")
-				return nil, false
-			}
-			row.number, row.text = number, row.element
-		} else if found {
-			row.number, row.text = 1, weight
+		if !q.weigh(c, &rows[i]) {
+			return nil, false
 		}
-		size += len(row.text)
+		size += len(rows[i].text)
 	}
 	if !c.Spend(work.Sort(len(rows), size)) {
 		return nil, false
@@ -181,12 +265,12 @@ func (q *sortQuery) sort(c *command.Call, rows []sortRow) ([]sortRow, bool) {
 	return rows[from:to], true
 }
 
-// results yields the value of each GET for each row, and whether it exists.
-func (q *sortQuery) results(c *command.Call, rows []sortRow) iter.Seq2[[]byte, bool] {
+// results yields the value of each GET for each element, and whether it exists.
+func (q *sortQuery) results(c *command.Call, elements iter.Seq[[]byte]) iter.Seq2[[]byte, bool] {
 	return func(yield func([]byte, bool) bool) {
-		for i := range rows {
+		for element := range elements {
 			for _, p := range q.get {
-				if !c.Spend(work.Step) || !yield(follow(c, p, rows[i].element)) {
+				if !c.Spend(work.Step) || !yield(follow(c, p, element)) {
 					return
 				}
 			}
@@ -207,18 +291,17 @@ func sortElements(c *command.Call) {
 	if q.unsorted && v.Kind == keyspace.TypeSet && (q.destination != 0 || c.InScript) {
 		q.unsorted, q.alpha = false, true // as in Redis, whose sets have no fixed order
 	}
-	rows := q.rows(&v)
-	if !q.unsorted {
-		if rows, ok = q.sort(c, rows); !ok {
-			return
-		}
-	}
-	if q.destination != 0 {
-		q.store(c, rows)
+	n, elements := q.elements(&v)
+	if elements == nil {
 		return
 	}
-	c.Array(len(rows) * len(q.get))
-	for value, found := range q.results(c, rows) {
+	n *= len(q.get)
+	if q.destination != 0 {
+		q.store(c, n, elements)
+		return
+	}
+	c.Array(n)
+	for value, found := range q.results(c, elements) {
 		if found {
 			c.Bytes(value)
 		} else {
@@ -227,18 +310,25 @@ func sortElements(c *command.Call) {
 	}
 }
 
-// store replaces the destination by a list of the results.
-func (q *sortQuery) store(c *command.Call, rows []sortRow) {
-	n := len(rows) * len(q.get)
-	out := draft.NewPrefixBuilder(seq.Seq{}, n)
-	for value := range q.results(c, rows) {
-		if e := (seq.Entry{Key: value}); c.Spend(2*work.Step + len(value)) {
-			draft.NoteEntry(c, e, 0)
-			out.Add(e)
-		}
-	}
+// store replaces the destination by a list of the n results.
+func (q *sortQuery) store(c *command.Call, n int, elements iter.Seq[[]byte]) {
 	result := draft.Replacement(c, c.Args[q.destination], keyspace.TypeList)
-	result.Entries = out.Flush()
+	if draft.InBulk(c) {
+		out := result.Insert(0)
+		for value := range q.results(c, elements) {
+			out.Add(seq.Entry{Key: value})
+		}
+		out.Finish()
+	} else {
+		out := draft.NewPrefixBuilder(seq.Seq{}, n)
+		for value := range q.results(c, elements) {
+			if e := (seq.Entry{Key: value}); c.Spend(2*work.Step + len(value)) {
+				draft.NoteEntry(c, e, 0)
+				out.Add(e)
+			}
+		}
+		result.Entries = out.Flush()
+	}
 	result.Save("sortstore")
 	c.Number(n)
 }

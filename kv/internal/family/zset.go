@@ -17,12 +17,12 @@ var sortedSetCommands = []*command.Spec{
 	command.New("zadd", -4, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{}), ofSortedSets),
 	command.New("zcard", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "sorted-set", "1.2.0", "O(1)", "Count the members", nil, zcard),
 	command.New("zcount", 4, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members between two scores", nil, zcount(byScore)),
-	command.New("zdiff", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the difference of sorted sets", nil, combineScores(scoreDifference, false), counted, flatPairs),
-	command.New("zdiffstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Store the difference of sorted sets", nil, combineScores(scoreDifference, false), destinationFirst),
+	command.New("zdiff", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the difference of sorted sets", nil, combineScores(draft.Difference), counted, flatPairs),
+	command.New("zdiffstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Store the difference of sorted sets", nil, combineScores(draft.Difference), destinationFirst),
 	command.New("zincrby", 4, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "sorted-set", "1.2.0", "O(log(N))", "Add a number to a score", nil, zadd(addOptions{increment: true})),
-	command.New("zinter", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the intersection of sorted sets", nil, combineScores(scoreIntersection, true), counted, flatPairs),
+	command.New("zinter", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the intersection of sorted sets", nil, combineScores(draft.Intersection), counted, flatPairs),
 	command.New("zintercard", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", short, "sorted-set", "7.0.0", "O(N*log(N)) for N members of all sets.", "Count the intersection of sorted sets", nil, zinterCard, counted),
-	command.New("zinterstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the intersection of sorted sets", nil, combineScores(scoreIntersection, true), destinationFirst),
+	command.New("zinterstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the intersection of sorted sets", nil, combineScores(draft.Intersection), destinationFirst),
 	command.New("zlexcount", 4, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.8.9", "O(log(N)^2)", "Count the members between two names", nil, zcount(byName)),
 	command.New("zmpop", -4, Write|MovableKeys|pops, 2, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "Take members from the first existing sorted set", nil, zmpop, counted, nullArrays),
 	command.New("zmscore", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Return the scores of several members", nil, zscore),
@@ -44,9 +44,12 @@ var sortedSetCommands = []*command.Spec{
 	command.New("zrevrank", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members after a member", nil, zrank(true)),
 	command.New("zscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.0", "O(log(N)+M) for M members.", "Return the next members after a cursor", nil, zscan),
 	command.New("zscore", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "1.2.0", "O(log(N))", "Return the score of a member", nil, zscore),
-	command.New("zunion", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the union of sorted sets", nil, combineScores(scoreUnion, true), counted, flatPairs),
-	command.New("zunionstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the union of sorted sets", nil, combineScores(scoreUnion, true), destinationFirst),
+	command.New("zunion", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the union of sorted sets", nil, combineScores(draft.Union), counted, flatPairs),
+	command.New("zunionstore", -4, Write|DenyOOM|MovableKeys, 3, 0, 1, "OW update, RO access", short, "sorted-set", "2.0.0", "O(N*log(N)) for N members of all sets.", "Store the union of sorted sets", nil, combineScores(draft.Union), destinationFirst),
 }
+
+// scoredBytes is the memory for a [draft.Scored].
+const scoredBytes = 32
 
 // addOptions are the options of ZADD.
 type addOptions struct{ nx, xx, gt, lt, countChanged, increment bool }
@@ -97,7 +100,7 @@ func zadd(preset addOptions) func(*command.Call) {
 			c.Fail("ERR GT, LT, and/or NX options at the same time are not compatible")
 		case o.increment && left > 2:
 			c.Fail("ERR INCR option supports a single increment-element pair")
-		case !c.Checking(): // parsing many scores needs a budget
+		case !c.Checking() && c.Budget.Hold(scoredBytes*left/2): // parsing many scores needs a budget
 			members := make([]draft.Scored, 0, left/2)
 			for ; i < len(c.Args); i += 2 {
 				score, ok := parseDoubleAt(c, i, command.ErrNotFloat)
@@ -139,6 +142,15 @@ func incrementScore(c *command.Call, o addOptions, m draft.Scored) {
 // setScores executes ZADD without INCR. A repeated member sees its earlier change.
 func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 	z, count := draft.OpenSortedSet(c, c.Args[1]), 0
+	if z.WantsBatch(len(members)) {
+		added, moved := z.Apply(z.ScoresOf(members), o.allow)
+		if o.countChanged {
+			added += moved
+		}
+		z.Save("zadd")
+		c.Number(added)
+		return
+	}
 	changes, places := make([]draft.ScoreChange, 0, len(members)), make(map[string]int, len(members))
 	for _, m := range members {
 		if !c.Spend(work.Entry + len(m.Member)) {
@@ -185,6 +197,12 @@ func zrem(c *command.Call) {
 		return
 	}
 	z, seen := draft.OpenSortedSet(c, c.Args[1]), map[string]bool{}
+	if z.Hashed() && z.WantsBatch(len(c.Args)-2) {
+		removed := z.RemoveAll(c.Args[2:])
+		z.Save("zrem")
+		c.Number(removed)
+		return
+	}
 	var changes []draft.ScoreChange
 	for i := 2; i < len(c.Args) && c.Going(); i++ {
 		member := c.Args[i]
@@ -268,8 +286,8 @@ func zrandMember(c *command.Call) {
 	} else if len(ranks) == 0 {
 		c.Null()
 	}
-	for _, rank := range ranks {
-		scored(c, draft.ScoredOf(z.Entries.At(z.Entries.Len()-1-rank)), withScores) // Redis lists a whole set backwards
+	for i := 0; i < len(ranks) && c.Budget.Pass(work.Seek); i++ {
+		scored(c, draft.ScoredOf(z.Entries.At(z.Entries.Len()-1-ranks[i])), withScores) // Redis lists a whole set backwards
 	}
 }
 
@@ -287,7 +305,7 @@ func zscan(c *command.Call) {
 	}
 	var found [][]byte
 	for _, e := range z.Forward(from, to) {
-		if m := draft.ScoredOf(e); scanned(c, o, m.Member) && c.Spend(work.Score+work.Entry) {
+		if m := draft.ScoredOf(e); scanned(c, o, m.Member) && c.Spend(work.Score+work.Entry) && c.Budget.Hold(4*scoredBytes) {
 			found = append(found, m.Member, resp.AppendDoubleText(nil, m.Score))
 		}
 	}

@@ -3,7 +3,6 @@ package family
 import (
 	"cmp"
 	"iter"
-	"math"
 	"slices"
 
 	"diskv/kv/internal/command"
@@ -12,57 +11,37 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// operand is a sorted set, or a set whose members have the score 1.
-type operand struct {
-	sorted draft.SortedSet  // empty for a set
-	set    draft.Dictionary // empty for a sorted set
-	weight float64
-}
-
-func (o *operand) len() int { return o.sorted.Len() + o.set.Len() }
-
-// weigh returns a score times the weight. The conversion forbids a fused addition, whose
-// result would depend on the processor.
-func (o *operand) weigh(score float64) float64 { return float64(score * o.weight) }
-
-func (o *operand) get(member []byte) (score float64, found bool) {
-	if o.set.Existed {
-		return 1, o.set.Has(member)
+// scoreIn returns the score of a member of an operand, without the weight.
+func scoreIn(o *draft.Operand, member []byte) (score float64, found bool) {
+	if o.Kind == keyspace.TypeSet {
+		return 1, o.Set().Has(member)
 	}
-	return o.sorted.Get(member)
+	return o.SortedSet().Get(member)
 }
 
-// all yields the members with their weighted scores.
-func (o *operand) all() iter.Seq[draft.Scored] {
+// weighted yields the members of an operand with their weighted scores.
+func weighted(o *draft.Operand) iter.Seq[draft.Scored] {
 	return func(yield func(draft.Scored) bool) {
-		if o.set.Existed {
-			o.set.All()(func(member, _ []byte) bool { return yield(draft.Scored{Member: member, Score: o.weight}) })
+		if o.Kind == keyspace.TypeSet {
+			o.Set().All()(func(member, _ []byte) bool { return yield(draft.Scored{Member: member, Score: o.Weight}) })
 			return
 		}
-		o.sorted.Ranks(0, o.len(), false)(func(m draft.Scored) bool {
-			return yield(draft.Scored{Member: m.Member, Score: zeroForNaN(o.weigh(m.Score))})
+		o.SortedSet().Ranks(0, o.Members(), false)(func(m draft.Scored) bool {
+			return yield(draft.Scored{Member: m.Member, Score: draft.ZeroForNaN(o.Weigh(m.Score))})
 		})
 	}
 }
 
-func zeroForNaN(f float64) float64 {
-	if math.IsNaN(f) {
-		return 0
-	}
-	return f
-}
-
 // combination has the arguments of ZUNION and its relatives.
 type combination struct {
-	c               *command.Call
-	operands        []*operand
+	draft.Combination
 	least, greatest bool // AGGREGATE; neither means the sum
 	withScores      bool
 }
 
 // parseCombination reads "numkeys key ..." and returns the position of the first option. It
 // returns false if the command is finished. As in Redis, WRONGTYPE hides wrong options.
-func parseCombination(c *command.Call) (b combination, next int, ok bool) {
+func parseCombination(c *command.Call, operation draft.Operation) (b *combination, next int, ok bool) {
 	first := c.Spec.FirstKey
 	switch n, ok := c.Integer(first - 1); {
 	case !ok:
@@ -70,34 +49,31 @@ func parseCombination(c *command.Call) (b combination, next int, ok bool) {
 		c.Fail("ERR at least 1 input key is needed for '" + c.Spec.Name + "' command")
 	case n > int64(len(c.Args)-first):
 		c.Fail(command.ErrSyntax)
-	case !c.Checking():
+	case !c.Checking() && c.Budget.Hold(draft.OperandBytes*int(n)):
+		b = &combination{Combination: draft.Combination{C: c, Operation: operation, Operands: make([]draft.Operand, 0, n)}}
+		b.Aggregate = b.aggregate
 		for next = first; next < first+int(n) && c.Spend(2*work.Entry); next++ {
-			o := &operand{weight: 1}
-			if v := draft.OpenAmong(c, c.Args[next], keyspace.TypeZSet, keyspace.TypeSet); v.Kind == keyspace.TypeSet {
-				o.set.Collection = v
-			} else {
-				o.sorted.Collection = v
-			}
-			b.operands = append(b.operands, o)
+			v := draft.OpenAmong(c, c.Args[next], keyspace.TypeZSet, keyspace.TypeSet)
+			b.Operands = append(b.Operands, draft.Operand{Collection: v, Weight: 1})
 		}
-		b.c = c
 		return b, next, c.Going()
 	}
-	return b, 0, false
+	return nil, 0, false
 }
 
 // parseOptions parses the arguments from i on. It returns false if the call has failed.
-func (b *combination) parseOptions(i int, weighted bool) (ok bool) {
-	for c := b.c; i < len(c.Args); i++ {
+func (b *combination) parseOptions(i int) (ok bool) {
+	weighs := b.Operation != draft.Difference
+	for c := b.C; i < len(c.Args); i++ {
 		switch arg, left := c.Args[i], len(c.Args)-i-1; {
-		case command.Is(arg, "WEIGHTS") && weighted && left >= len(b.operands):
-			for _, o := range b.operands {
+		case command.Is(arg, "WEIGHTS") && weighs && left >= len(b.Operands):
+			for k := range b.Operands {
 				i++
-				if o.weight, ok = parseDoubleAt(c, i, "ERR weight value is not a float"); !ok {
+				if b.Operands[k].Weight, ok = parseDoubleAt(c, i, "ERR weight value is not a float"); !ok {
 					return false
 				}
 			}
-		case command.Is(arg, "AGGREGATE") && weighted && left > 0:
+		case command.Is(arg, "AGGREGATE") && weighs && left > 0:
 			i++
 			b.least, b.greatest = command.Is(c.Args[i], "MIN"), command.Is(c.Args[i], "MAX")
 			if !b.least && !b.greatest && !command.Is(c.Args[i], "SUM") {
@@ -118,7 +94,7 @@ func (b *combination) parseOptions(i int, weighted bool) (ok bool) {
 func (b *combination) aggregate(total, score float64) float64 {
 	switch {
 	case !b.least && !b.greatest:
-		return zeroForNaN(total + score)
+		return draft.ZeroForNaN(total + score)
 	case b.least && score < total, b.greatest && score > total:
 		return score
 	}
@@ -127,23 +103,28 @@ func (b *combination) aggregate(total, score float64) float64 {
 
 // smallestFirst gives the operands Redis' order, on which the rounding of sums depends.
 func (b *combination) smallestFirst() {
-	slices.SortStableFunc(b.operands, func(x, y *operand) int { return cmp.Compare(x.len(), y.len()) })
+	slices.SortStableFunc(b.Operands, func(x, y draft.Operand) int {
+		b.C.Budget.Pass(work.Entry)
+		return cmp.Compare(x.Members(), y.Members())
+	})
 }
 
-func scoreUnion(b *combination) (members []draft.Scored) {
-	b.smallestFirst()
-	largest := b.operands[len(b.operands)-1].len()
-	if !b.c.Spend(work.Entry * largest) {
+// search returns the members of a combination that is not large, in any order.
+func (b *combination) search() []draft.Scored {
+	if b.Operation != draft.Union {
+		return slices.Collect(b.filter())
+	}
+	largest := b.Operands[len(b.Operands)-1].Members()
+	if !b.C.Spend(work.Entry * largest) {
 		return nil
 	}
-	members = make([]draft.Scored, 0, largest)
-	places := make(map[string]int, largest)
-	for _, o := range b.operands {
-		for m := range o.all() {
-			b.c.Spend(work.Entry + len(m.Member))
+	members, places := make([]draft.Scored, 0, largest), make(map[string]int, largest)
+	for k := range b.Operands {
+		for m := range weighted(&b.Operands[k]) {
+			b.C.Spend(work.Entry + len(m.Member))
 			if i, found := places[string(m.Member)]; found {
 				members[i].Score = b.aggregate(members[i].Score, m.Score)
-			} else if len(members) < largest || b.c.Spend(2*work.Entry) {
+			} else if len(members) < largest || b.C.Spend(2*work.Entry) {
 				places[string(m.Member)] = len(members)
 				members = append(members, m)
 			}
@@ -152,65 +133,75 @@ func scoreUnion(b *combination) (members []draft.Scored) {
 	return members
 }
 
-func scoreIntersection(b *combination) []draft.Scored {
-	b.smallestFirst()
-	return slices.Collect(b.filter(true))
-}
-
-func scoreDifference(b *combination) []draft.Scored { return slices.Collect(b.filter(false)) }
-
-// filter yields the members of the first operand that are inside all others, or outside
-// all of them.
-func (b *combination) filter(inside bool) iter.Seq[draft.Scored] {
+// filter yields the members of the first operand that are inside all others, or for a
+// difference outside all of them.
+func (b *combination) filter() iter.Seq[draft.Scored] {
 	return func(yield func(draft.Scored) bool) {
 	members:
-		for m := range b.operands[0].all() {
-			for _, o := range b.operands[1:] {
-				score, found := o.get(m.Member)
-				if found != inside || !b.c.Going() {
+		for m := range weighted(&b.Operands[0]) {
+			for k := 1; k < len(b.Operands); k++ {
+				score, found := scoreIn(&b.Operands[k], m.Member)
+				if found != (b.Operation == draft.Intersection) || !b.C.Going() {
 					continue members
 				}
 				if found {
-					m.Score = b.aggregate(m.Score, o.weigh(score))
+					m.Score = b.aggregate(m.Score, b.Operands[k].Weigh(score))
 				}
 			}
-			if !b.c.Spend(work.Entry) || !yield(m) {
+			if !b.C.Spend(work.Entry) || !yield(m) {
 				return
 			}
 		}
 	}
 }
 
+// ranks returns the number of members, and yields them in the order of their scores.
+func (b *combination) ranks() (n int, sorted iter.Seq[draft.Scored]) {
+	if b.Large() {
+		return b.Ranks()
+	}
+	members, size := b.search(), 0
+	for _, m := range members {
+		size += len(m.Member)
+	}
+	if !b.C.Spend(work.Sort(len(members), size)) {
+		members = nil
+	}
+	slices.SortFunc(members, draft.CompareScored)
+	return len(members), slices.Values(members)
+}
+
 // combineScores returns a command such as ZUNION numkeys key ... [option ...], or its
 // form with a destination.
-func combineScores(operation func(*combination) []draft.Scored, weighted bool) func(*command.Call) {
+func combineScores(operation draft.Operation) func(*command.Call) {
 	return func(c *command.Call) {
-		b, next, ok := parseCombination(c)
-		if !ok || !b.parseOptions(next, weighted) {
+		b, next, ok := parseCombination(c, operation)
+		if !ok || !b.parseOptions(next) {
 			return
 		}
-		members, size := operation(&b), 0
-		if c.Spec.IsWrite() {
-			storeScores(c, c.Args[1], members, c.Spec.Name)
-			return
+		if operation != draft.Difference {
+			b.smallestFirst()
 		}
-		for _, m := range members {
-			size += len(m.Member)
-		}
-		if !c.Spend(work.Sort(len(members), size)) {
-			return
-		}
-		slices.SortFunc(members, draft.CompareScored)
-		c.Array(len(members))
-		for _, m := range members {
-			scored(c, m, b.withScores)
+		switch {
+		case !c.Spec.IsWrite():
+			n, members := b.ranks()
+			c.Array(n)
+			for m := range members {
+				scored(c, m, b.withScores)
+			}
+		case b.Large():
+			z := b.SortedSet(c.Args[1])
+			z.Save(c.Spec.Name)
+			c.Number(z.Len())
+		default:
+			storeScores(c, c.Args[1], b.search(), c.Spec.Name)
 		}
 	}
 }
 
 // zinterCard implements ZINTERCARD numkeys key ... [LIMIT n].
 func zinterCard(c *command.Call) {
-	b, next, ok := parseCombination(c)
+	b, next, ok := parseCombination(c, draft.Intersection)
 	if !ok {
 		return
 	}
@@ -219,8 +210,12 @@ func zinterCard(c *command.Call) {
 		return
 	}
 	b.smallestFirst()
+	if b.Large() {
+		c.Number(b.Count(limit))
+		return
+	}
 	n := 0
-	for range b.filter(true) {
+	for range b.filter() {
 		n++
 		if int64(n) == limit {
 			break

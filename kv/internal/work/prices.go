@@ -90,3 +90,14 @@ const ID = 256
 
 // Users is the work of the largest edit of the users, beside its arguments.
 const Users = 16 << 20
+
+// Work in bulk, from feature level 0.2 on.
+const (
+	Next   = 6  // to pass an entry in a merge or a filter
+	Pack   = 4  // to put an entry into a new leaf, besides its bytes
+	Gather = 16 // to copy an entry into a batch, and to read it again
+	Decide = 24 // to apply a sorted edit
+)
+
+// Rank returns the work to sort one of n entries of a batch. Most of it is waiting for memory.
+func Rank(n int) int { return max(4*bits.Len(uint(n))-24, 16) }

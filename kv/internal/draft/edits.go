@@ -25,8 +25,9 @@ func (v *Collection) apply(edits []edit) {
 		return
 	}
 	slices.SortFunc(edits, func(a, b edit) int { return bytes.Compare(a.Key, b.Key) })
-	if len(edits) > 2 && len(edits)*v.scaled(work.Seek+work.Edit) > work.Copy(v.Len(), v.Entries.Bytes()) {
-		v.merge(edits, size)
+	tooLong := InBulk(v.C) && size > roundBytes // for a rebuild, which never pauses
+	if len(edits) > 2 && len(edits)*v.scaled(work.Seek+work.Edit) > work.Copy(v.Len(), v.Entries.Bytes()) && !tooLong {
+		v.rebuild(edits, size)
 		return
 	}
 	for _, e := range edits {
@@ -46,8 +47,8 @@ func (v *Collection) apply(edits []edit) {
 	}
 }
 
-// merge rebuilds the collection with sorted edits, whose keys have size bytes.
-func (v *Collection) merge(edits []edit, size int) {
+// rebuild copies the collection with sorted edits, whose keys have size bytes.
+func (v *Collection) rebuild(edits []edit, size int) {
 	n := v.Len() + len(edits)
 	if !v.C.Spend(work.Copy(n, v.Entries.Bytes()+size)) {
 		return

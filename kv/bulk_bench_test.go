@@ -1,0 +1,53 @@
+package kv
+
+import (
+	"flag"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"diskv/kv/internal/work"
+)
+
+var elements = flag.Int("elements", 1_000_000, "size of the collections in BenchmarkBulk")
+
+// The benchmark shows for each path in bulk: the processor time, its ratio to the nominal time of
+// the counted work, the longest stretch without a pause, and the working memory.
+func BenchmarkBulk(b *testing.B) {
+	stock := sync.OnceValue(func() *Store { return stockInBulk(*elements) })
+	for _, line := range bulkCases {
+		b.Run(strings.NewReplacer("$", "", "/", "÷").Replace(line), func(b *testing.B) {
+			s := stock()
+			args := bulkLine(s, line, *elements)
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			var took, nominal, stretch time.Duration
+			var held int64
+			for range b.N {
+				runtime.GC()
+				start := processorTime(b)
+				budget, paused := work.Of(1<<50), start
+				pause := func() bool {
+					now := processorTime(b)
+					stretch, paused = max(stretch, now-paused), now
+					return true
+				}
+				budget.PauseEvery(work.PerMilli, pause)
+				budget.OnHold(func(now int64) bool { held = max(held, now); return true })
+				runWithin(s, &budget, args)
+				pause()
+				took, nominal = took+paused-start, nominal+nominalTime(int64(budget.Spent()))
+			}
+			b.ReportMetric(float64(took)/float64(b.N), "ns/op")
+			b.ReportMetric(float64(took)/float64(nominal), "time/nominal")
+			b.ReportMetric(stretch.Seconds()*1000, "ms-stretch")
+			b.ReportMetric(float64(held>>20), "MiB-held")
+		})
+	}
+}
+
+func nominalTime(units int64) time.Duration {
+	return time.Duration(float64(units) / work.PerMilli * float64(time.Millisecond))
+}

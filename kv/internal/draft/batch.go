@@ -1,0 +1,241 @@
+package draft
+
+import (
+	"iter"
+	"slices"
+
+	"diskv/internal/release"
+	"diskv/internal/seq"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
+)
+
+// InBulk reports whether a command may use batches and builders. Their work and their digest
+// differ from those of feature level 0.1, which only a logged command must repeat.
+func InBulk(c *command.Call) bool { return c.Has(release.Second) || !c.Logged }
+
+// Batch sorts copies of entries by their keys, within the budget of a command. Entries with
+// equal keys keep their order.
+type Batch struct {
+	c      *command.Call
+	sorter seq.Sorter
+	held   int // bytes
+}
+
+// A round of a batch ends at one of these limits, so that its merge takes about a millisecond.
+const (
+	roundEntries = 512
+	roundBytes   = 1 << 20
+)
+
+// NewBatch returns an empty batch.
+func NewBatch(c *command.Call) *Batch { return &Batch{c: c} }
+
+// NewestFirst reverses the order of entries with equal keys.
+func (b *Batch) NewestFirst() { b.sorter.NewestFirst = true }
+
+// Len returns the number of entries.
+func (b *Batch) Len() int { return b.sorter.Len() }
+
+// Add adds a copy of an entry. It returns false if the command must stop.
+func (b *Batch) Add(e seq.Entry) bool {
+	size := e.Size()
+	b.held += size + seq.SorterOverhead
+	if !b.c.Budget.Hold(size+seq.SorterOverhead) || !b.c.Spend(work.Gather+size/2) {
+		return false
+	}
+	b.sorter.Add(e)
+	return true
+}
+
+// Sort finds the entries with the ranks from one up to, but not including, another one. It
+// returns false if the command must stop.
+func (b *Batch) Sort(from, to int) bool {
+	c, n := b.c, b.Len()
+	return c.Spend(n*work.Rank(to-from)) && b.sorter.Sort(from, to, c.Budget.Pass)
+}
+
+// At returns the entry with a rank that Sort has found.
+func (b *Batch) At(rank int) seq.Entry { return b.sorter.At(rank) }
+
+// rounds yields the entries of a range that Sort has found, in short slices. The loads for one
+// slice do not wait for each other.
+func (b *Batch) rounds(from, to int, reverse bool) iter.Seq[[]seq.Entry] {
+	return func(yield func([]seq.Entry) bool) {
+		round := make([]seq.Entry, 0, min(to-from, roundEntries))
+		for i := from; i < to; round = round[:0] {
+			size := 0
+			for ; i < to && len(round) < roundEntries && size < roundBytes; i++ {
+				rank := i
+				if reverse {
+					rank = from + to - 1 - i
+				}
+				e := b.At(rank)
+				round, size = append(round, e), size+len(e.Key)+len(e.Value)
+			}
+			if !b.c.Budget.Pass(len(round)*work.Gather+size) || !yield(round) {
+				return
+			}
+		}
+	}
+}
+
+// Ranks yields the entries of a range that Sort has found.
+func (b *Batch) Ranks(from, to int, reverse bool) iter.Seq[seq.Entry] {
+	return func(yield func(seq.Entry) bool) {
+		for round := range b.rounds(from, to, reverse) {
+			for _, e := range round {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Sorted sorts all entries, yields them, and then empties the batch.
+func (b *Batch) Sorted() iter.Seq[seq.Entry] {
+	return func(yield func(seq.Entry) bool) {
+		if b.Sort(0, b.Len()) {
+			b.Ranks(0, b.Len(), false)(yield)
+		}
+		b.release()
+	}
+}
+
+func (b *Batch) release() {
+	b.c.Budget.Free(b.held)
+	*b = Batch{c: b.c}
+}
+
+// Builder inserts any number of entries at one position of a collection, within the budget
+// of its command.
+type Builder struct {
+	v       *Collection
+	entries *seq.Builder
+}
+
+// Insert returns a builder whose entries will begin at an index. The collection must not
+// change until [Builder.Finish].
+func (v *Collection) Insert(at int) Builder {
+	v.C.Spend(v.scaled(work.Edit))
+	return Builder{v, v.Entries.Insert(at)}
+}
+
+// Add adds a copy of a new element. It returns false if the command must stop.
+func (b Builder) Add(e seq.Entry) bool {
+	NoteEntry(b.v.C, e, 0)
+	return b.keep(e)
+}
+
+// keep is Add for an entry that is no news to the digest.
+func (b Builder) keep(e seq.Entry) bool {
+	if !payEntry(b.v.C, e) {
+		return false
+	}
+	b.entries.Add(e)
+	return true
+}
+
+// Finish makes the entries a part of the collection.
+func (b Builder) Finish() {
+	before := b.v.Len()
+	b.v.Entries = b.entries.Seq()
+	b.v.Changed = b.v.Changed || b.v.Len() > before
+}
+
+// payEntry takes the work and the memory for an entry of a new leaf from the budget. It returns
+// false if the command must stop.
+func payEntry(c *command.Call, e seq.Entry) bool {
+	size := e.Size()
+	return c.Budget.Hold(size) && c.Spend(work.Pack+size)
+}
+
+// insertSorted inserts the entries of a batch in their order, and empties the batch.
+func (v *Collection) insertSorted(at int, b *Batch) {
+	out := v.Insert(at)
+	for e := range b.Sorted() {
+		out.keep(e)
+	}
+	out.Finish()
+}
+
+// mergeWork returns the work to find and to copy the leaves for n edits at random places.
+func (v *Collection) mergeWork(n int) int {
+	return n*work.Decide + min(n*v.scaled(work.Seek+work.Edit)/4, v.Len()*work.Next+v.Entries.Bytes()/2)
+}
+
+// merge applies the edits of a batch to a collection that is sorted by keys, and empties the
+// batch. It stops halfway if the budget is overdrawn.
+func (v *Collection) merge(edits *Batch, rule seq.Rule) {
+	c, n := v.C, edits.Len()
+	cost := v.mergeWork(n)
+	if n == 0 || !c.Spend(cost) || !c.Budget.Hold(min(n*seq.LeafBytes, v.Entries.Bytes())) || !edits.Sort(0, n) {
+		return
+	}
+	paid := func(edit seq.Entry, old []byte, found bool) ([]byte, seq.Action) {
+		if !c.Going() {
+			return nil, seq.Keep
+		}
+		value, action := rule(edit, old, found)
+		if action == seq.Put && !payEntry(c, seq.Entry{Key: edit.Key, Value: value}) {
+			return nil, seq.Keep
+		}
+		v.Changed = v.Changed || action == seq.Put || action == seq.Remove && found
+		return value, action
+	}
+	for round := range edits.rounds(0, n, false) {
+		v.Entries = v.Entries.Merge(round, paid)
+		c.Budget.Pass(cost / n * len(round))
+	}
+	edits.release()
+}
+
+// removeKey is the rule that removes the key of each edit.
+func removeKey(seq.Entry, []byte, bool) ([]byte, seq.Action) { return nil, seq.Remove }
+
+// nextWork returns the work to pass an entry in bulk.
+func nextWork(e seq.Entry) int { return work.Next + min(len(e.Key)+len(e.Value), seq.LeafBytes)/16 }
+
+// Each is [Collection.Forward] at the price of work in bulk.
+func (v *Collection) Each(from, to int) iter.Seq2[int, seq.Entry] {
+	return func(yield func(int, seq.Entry) bool) {
+		entries := v.Entries
+		for i, e := range entries.Forward(from, to) {
+			if !v.C.Spend(nextWork(e)) || !yield(i, e) {
+				return
+			}
+		}
+	}
+}
+
+// Filter removes the entries between two indexes that keep rejects. It copies the others.
+func (v *Collection) Filter(from, to int, keep func(seq.Entry) bool) {
+	old := *v
+	v.Splice(from, to)
+	out := v.Insert(from)
+	for _, e := range old.Each(from, to) {
+		if keep(e) {
+			out.keep(e)
+		}
+	}
+	out.Finish()
+}
+
+// Append is append within the budget of a command, for elements of size bytes. It adds nothing
+// if the command must stop.
+func Append[T any](c *command.Call, s []T, element T, size int) []T {
+	if len(s) < cap(s) {
+		return append(s, element)
+	}
+	room := max(2*len(s), 4)
+	if !c.Budget.Hold((room - len(s)) * size) {
+		return s
+	}
+	longer := make([]T, 0, room)
+	for part := range slices.Chunk(s, roundBytes/size) {
+		longer = append(longer, part...)
+		c.Budget.Pass(len(part) * size)
+	}
+	return append(longer, element)
+}

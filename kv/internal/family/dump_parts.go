@@ -1,0 +1,221 @@
+package family
+
+import (
+	"bytes"
+	"strconv"
+
+	"diskv/internal/rdb"
+	"diskv/internal/seq"
+	"diskv/internal/stream"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
+
+// replyPayload appends the payload of an item in parts. A first pass finds its length, so no
+// memory but the reply holds it.
+func replyPayload(c *command.Call, it keyspace.Item) {
+	kind, write := writerOf(c, it)
+	size := rdb.Size(write)
+	if !c.Room(len("$\r\n\r\n") + 20) {
+		return
+	}
+	c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(size), 10), "\r\n"...)
+	rdb.Write(kind, write, func(piece []byte) {
+		if c.Spend(len(piece)/2) && c.Room(len(piece)) {
+			c.Out = append(c.Out, piece...)
+		}
+	})
+	c.Out = append(c.Out, "\r\n"...)
+}
+
+// writerOf returns the kind of an item, and the function that encodes its value.
+func writerOf(c *command.Call, it keyspace.Item) (rdb.Kind, func(*rdb.Writer)) {
+	if it.Kind() == keyspace.TypeString {
+		return rdb.KindString, func(w *rdb.Writer) {
+			w.Count(it.ValueLen())
+			for _, part := range it.Parts(0, it.ValueLen()) {
+				if !c.Spend(work.Next) {
+					return
+				}
+				w.Bytes(part)
+			}
+		}
+	}
+	switch v := draft.Of(c, it); v.Kind {
+	case keyspace.TypeList:
+		return rdb.KindList, func(w *rdb.Writer) { writeNames(w, &v) }
+	case keyspace.TypeSet:
+		return rdb.KindSet, func(w *rdb.Writer) { writeNames(w, &v) }
+	case keyspace.TypeHash:
+		return rdb.KindHash, func(w *rdb.Writer) { writeNames(w, &v) }
+	case keyspace.TypeZSet:
+		return rdb.KindZSet, func(w *rdb.Writer) { writeScores(w, &draft.SortedSet{Collection: v}) }
+	default:
+		return rdb.KindStream, streamWriter(&v)
+	}
+}
+
+// writeNames encodes a list, a set or a hash.
+func writeNames(w *rdb.Writer, v *draft.Collection) {
+	names := draft.Dictionary{Collection: *v} // a list never has the hashed form
+	w.Count(v.Len())
+	for _, e := range v.Each(0, v.Len()) {
+		w.String(names.Name(e))
+		if v.Kind == keyspace.TypeHash {
+			w.String(e.Value)
+		}
+	}
+}
+
+func writeScores(w *rdb.Writer, z *draft.SortedSet) {
+	w.Count(z.Len())
+	for m := range z.Ranks(0, z.Len(), true) { // Redis inserts fastest in this order
+		w.String(m.Member)
+		w.Score(m.Score)
+	}
+}
+
+// groupRowBytes is the memory for a row of a group during DUMP.
+const groupRowBytes = 96
+
+func streamWriter(v *draft.Collection) func(*rdb.Writer) {
+	c := v.C
+	length, _, _ := v.Search(stream.HeadKey)
+	c.Budget.Hold(groupRowBytes * (v.Len() - length))
+	rest := stream.ReadRows(v.Forward(length, v.Len()))
+	entries := func(yield func(stream.Entry) bool) {
+		for _, row := range v.Each(0, length) {
+			e := stream.ReadEntry(row)
+			if !c.Spend(work.Gather+work.Next*e.Fields.Len()+len(e.Fields)/8) || !yield(e) {
+				return
+			}
+		}
+	}
+	return func(w *rdb.Writer) { w.Stream(entries, rest, c.Spend) }
+}
+
+// restoration builds a collection from the parts of a payload.
+type restoration struct {
+	c       *command.Call
+	key     []byte
+	refusal string // replaces errDumpFormat
+
+	value    draft.Collection
+	elements int
+	// The type of the value decides which of these takes the parts.
+	out    draft.Builder // of a list or a stream
+	names  *draft.Names
+	scores *draft.Scores
+
+	lastID stream.ID
+}
+
+// decode returns a small value whole. Of a large one it takes all parts but the last one,
+// which it returns.
+func (r *restoration) decode(payload []byte) (rdb.Value, error) {
+	if !draft.InBulk(r.c) {
+		return rdb.Decode(payload, r.c.Budget)
+	}
+	return rdb.DecodeInParts(payload, r.c.Budget, r.add)
+}
+
+func (r *restoration) begun() bool { return r.value.C != nil }
+
+func (r *restoration) begin(kind rdb.Kind) {
+	switch kind {
+	case rdb.KindSet:
+		r.value, r.names = draft.Replacement(r.c, r.key, keyspace.TypeSet), draft.NewNames(r.c)
+	case rdb.KindHash:
+		r.value, r.names = draft.Replacement(r.c, r.key, keyspace.TypeHash), draft.NewNames(r.c)
+	case rdb.KindZSet:
+		r.value, r.scores = draft.Replacement(r.c, r.key, keyspace.TypeZSet), draft.NewScores(r.c)
+	case rdb.KindList:
+		r.value = draft.Replacement(r.c, r.key, keyspace.TypeList)
+		r.out = r.value.Insert(0)
+	default:
+		r.value = draft.Replacement(r.c, r.key, keyspace.TypeStream)
+		r.out = r.value.Insert(0)
+	}
+}
+
+// add takes a part. It returns false if the payload is refused or the command must stop.
+func (r *restoration) add(part rdb.Value) bool {
+	if !r.begun() {
+		r.begin(part.Kind)
+	}
+	if part.Kind == rdb.KindStream {
+		return r.addEntries(part.Stream.Entries)
+	}
+	for i, s := range part.Strings {
+		if len(s) > r.c.MaxValue {
+			r.refusal = command.ErrValueTooLarge
+			return false
+		}
+		switch {
+		case part.Kind == rdb.KindList:
+			r.out.Add(seq.Entry{Key: s})
+		case part.Kind == rdb.KindSet:
+			r.names.Add(s, nil)
+		case part.Kind == rdb.KindZSet:
+			r.scores.Add(draft.Scored{Member: s, Score: part.Scores[i]})
+		case i%2 == 1:
+			r.names.Add(part.Strings[i-1], s)
+		default:
+			continue
+		}
+		r.elements++
+	}
+	return r.c.Going()
+}
+
+func (r *restoration) addEntries(entries []stream.Entry) bool {
+	for _, e := range entries {
+		if e.CheckAfter(r.lastID) != nil || !r.out.Add(e.Row()) {
+			return false
+		}
+		r.lastID = e.ID
+		r.elements++
+	}
+	return true
+}
+
+// finish takes the last part and completes the value. It returns false like add.
+func (r *restoration) finish(rest rdb.Value) bool {
+	if !r.add(rest) {
+		return false
+	}
+	distinct := true
+	switch {
+	case r.names != nil:
+		d := draft.Dictionary{Collection: r.value}
+		d.PutNames(r.names)
+		r.value, distinct = d.Collection, d.Len() == r.elements
+	case r.scores != nil:
+		z := draft.SortedSet{Collection: r.value}
+		z.Apply(r.scores, draft.AnyScore)
+		r.value, distinct = z.Collection, z.Len() == r.elements
+	case rest.Kind == rdb.KindStream && !r.addGroups(rest.Stream):
+		return false
+	default:
+		r.out.Finish()
+	}
+	return distinct && r.c.Going()
+}
+
+// addGroups adds the rows after the entries of a stream. It returns false like add.
+func (r *restoration) addGroups(content *stream.Content) bool {
+	rows := draft.NewBatch(r.c)
+	if content.OtherRows(r.lastID, r.elements, rows.Add) != nil {
+		return false
+	}
+	var previous []byte
+	for row := range rows.Sorted() {
+		if bytes.Equal(previous, row.Key) || !r.out.Add(row) {
+			return false
+		}
+		previous = row.Key
+	}
+	return true
+}
