@@ -19,9 +19,9 @@ func (s *Seq) Insert(at int) *Builder {
 	return &Builder{result: *s, at: at}
 }
 
-// Add puts a copy of an entry after the entries added so far.
-func (b *Builder) Add(e Entry) {
-	b.writer.add(e)
+// Add puts an entry with copies of a key and a value after the entries added so far.
+func (b *Builder) Add(key, value []byte) {
+	b.writer.add(key, value)
 	if len(b.writer.leaves) >= graftLeaves {
 		b.graft()
 	}
@@ -51,16 +51,16 @@ type leafWriter struct {
 	count  int    // entries in open
 }
 
-func (w *leafWriter) add(e Entry) {
-	size := e.Size()
+func (w *leafWriter) add(key, value []byte) {
+	size := SizeOf(len(key), len(value))
 	if !fitsLeaf(w.count+1, len(w.open)+size) {
 		w.closeLeaf()
 	}
 	if size > LeafBytes {
-		w.leaves = appendLeaf(w.leaves, e.Append(make([]byte, 0, size)), 1)
+		w.leaves = appendLeaf(w.leaves, appendEntry(make([]byte, 0, size), key, value), 1)
 		return
 	}
-	w.open = e.Append(w.open)
+	w.open = appendEntry(w.open, key, value)
 	w.count++
 }
 

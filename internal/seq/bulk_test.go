@@ -41,7 +41,7 @@ func TestBuilderEqualsSplice(t *testing.T) {
 		b, add := s.Insert(at), make([]Entry, n)
 		for i := range add {
 			add[i] = Entry{fmt.Append(nil, step, i), someValue(rnd)}
-			b.Add(add[i])
+			b.Add(add[i].Key, add[i].Value)
 		}
 		s, model = b.Seq(), slices.Insert(model, at, add...)
 		requireEntries(t, model, s)
@@ -112,7 +112,7 @@ func TestCursorSeeksLikeSearch(t *testing.T) {
 	key := func(i int) []byte { return fmt.Appendf(nil, "%08d", i) }
 	b := new(Seq).Insert(0)
 	for i := range 5000 {
-		b.Add(Entry{Key: key(2 * i)})
+		b.Add(key(2*i), nil)
 	}
 	s := b.Seq()
 	c := s.Cursor(10, 4000)
@@ -136,7 +136,7 @@ func TestSorterEqualsAStableSort(t *testing.T) {
 			if i%1000 == 7 {
 				model[i].Value = make([]byte, largestChunk/8)
 			}
-			s.Add(model[i])
+			s.Add(key, model[i].Value)
 		}
 		if s.NewestFirst {
 			slices.Reverse(model)
@@ -159,7 +159,7 @@ func TestSorterEqualsAStableSort(t *testing.T) {
 func randomSorter(n int) *Sorter {
 	rnd, s := rand.New(rand.NewPCG(1, 2)), new(Sorter)
 	for range n {
-		s.Add(Entry{Key: binary.BigEndian.AppendUint64(nil, rnd.Uint64())})
+		s.Add(binary.BigEndian.AppendUint64(nil, rnd.Uint64()), nil)
 	}
 	return s
 }

@@ -38,9 +38,8 @@ func (c *Cursor) Next() {
 		}
 		c.rest = n.leaf[skip(n.leaf, 0, i):]
 	}
-	var end int
-	c.Entry, end = entryAt(c.rest, 0)
-	c.rest = c.rest[end:]
+	key, value, end := bounds(c.rest, 0)
+	c.Key, c.Value, c.rest = c.rest[key:value:value], c.rest[value:end:end], c.rest[end:]
 }
 
 // nearEntries is the distance up to which steps are faster than a search from the root.

@@ -9,17 +9,29 @@ import (
 type Entry struct{ Key, Value []byte }
 
 // Size returns the length of the encoded entry.
-func (e Entry) Size() int {
-	return lengthSize(len(e.Key)) + lengthSize(len(e.Value)) + len(e.Key) + len(e.Value)
+func (e Entry) Size() int { return SizeOf(len(e.Key), len(e.Value)) }
+
+// SizeOf is [Entry.Size] for the lengths of a key and a value.
+func SizeOf(key, value int) int {
+	if key|value < 0x80 {
+		return 2 + key + value
+	}
+	return lengthSize(key) + lengthSize(value) + key + value
 }
 
 func lengthSize(n int) int { return (bits.Len(uint(n|1)) + 6) / 7 }
 
 // Append encodes the entry: both lengths as unsigned varints, the key, the value.
 func (e Entry) Append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(e.Key)))
-	dst = binary.AppendUvarint(dst, uint64(len(e.Value)))
-	return append(append(dst, e.Key...), e.Value...)
+	return appendEntry(dst, e.Key, e.Value)
+}
+
+// appendEntry takes the parts of an entry, because they stay in registers. A whole entry is too
+// large for that, and its copies cost more than the encoding.
+func appendEntry(dst, key, value []byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(key)))
+	dst = binary.AppendUvarint(dst, uint64(len(value)))
+	return append(append(dst, key...), value...)
 }
 
 // bounds returns the offsets of key, value and end of the valid entry at an offset.

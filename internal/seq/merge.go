@@ -119,7 +119,7 @@ func (m *merger) leaf(n *node, edits []Entry) (changed bool) {
 		}
 		m.writer.addEncoded(n.leaf[written:at], index-nWritten)
 		if exists {
-			m.writer.add(Entry{key, value})
+			m.writer.add(key, value)
 		}
 		if found {
 			at, index = next, index+1

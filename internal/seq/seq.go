@@ -134,10 +134,11 @@ func (n *node) forward(base, from, to int, yield func(int, Entry) bool) bool {
 		return true
 	}
 	for i, at := max(from, base), skip(n.leaf, 0, from-base); i < min(to, base+n.count); i++ {
-		var e Entry
-		if e, at = entryAt(n.leaf, at); !yield(i, e) {
+		key, value, end := bounds(n.leaf, at)
+		if !yield(i, Entry{n.leaf[key:value:value], n.leaf[value:end:end]}) {
 			return false
 		}
+		at = end
 	}
 	return true
 }

@@ -36,9 +36,9 @@ const (
 	stepRows  = 8192 // rows between two calls of pace
 )
 
-// Add adds a copy of an entry.
-func (s *Sorter) Add(e Entry) {
-	last, size := len(s.chunks)-1, e.Size()
+// Add adds an entry with copies of a key and a value.
+func (s *Sorter) Add(key, value []byte) {
+	last, size := len(s.chunks)-1, SizeOf(len(key), len(value))
 	if last < 0 || cap(s.chunks[last])-len(s.chunks[last]) < size {
 		room := min(firstChunk<<min(len(s.chunks), 16), largestChunk)
 		if size > largestChunk/16 {
@@ -47,7 +47,7 @@ func (s *Sorter) Add(e Entry) {
 		s.chunks = append(s.chunks, make([]byte, 0, max(room, size)))
 		last++
 	}
-	s.chunks[last] = e.Append(s.chunks[last])
+	s.chunks[last] = appendEntry(s.chunks[last], key, value)
 	s.count++
 }
 
@@ -58,8 +58,9 @@ func (s *Sorter) Len() int { return s.count }
 func (s *Sorter) At(rank int) Entry { return s.entry(s.rows[rank]) }
 
 func (s *Sorter) entry(r row) Entry {
-	e, _ := entryAt(s.chunks[r.place>>32], int(uint32(r.place)))
-	return e
+	chunk := s.chunks[r.place>>32]
+	key, value, end := bounds(chunk, int(uint32(r.place)))
+	return Entry{chunk[key:value:value], chunk[value:end:end]}
 }
 
 // Sort finds the entries with the ranks from one up to, but not including, another one. It

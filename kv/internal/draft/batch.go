@@ -7,6 +7,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
 
@@ -37,14 +38,14 @@ func (b *Batch) NewestFirst() { b.sorter.NewestFirst = true }
 // Len returns the number of entries.
 func (b *Batch) Len() int { return b.sorter.Len() }
 
-// Add adds a copy of an entry. It returns false if the command must stop.
-func (b *Batch) Add(e seq.Entry) bool {
-	size := e.Size()
+// Add adds copies of a key and a value. It returns false if the command must stop.
+func (b *Batch) Add(key, value []byte) bool {
+	size := seq.SizeOf(len(key), len(value))
 	b.held += size + seq.SorterOverhead
 	if !b.c.Budget.Hold(size+seq.SorterOverhead) || !b.c.Spend(work.Gather+size/2) {
 		return false
 	}
-	b.sorter.Add(e)
+	b.sorter.Add(key, value)
 	return true
 }
 
@@ -122,18 +123,19 @@ func (v *Collection) Insert(at int) Builder {
 	return Builder{v, v.Entries.Insert(at)}
 }
 
-// Add adds a copy of a new element. It returns false if the command must stop.
-func (b Builder) Add(e seq.Entry) bool {
-	NoteEntry(b.v.C, e, 0)
-	return b.keep(e)
+// Add adds a new entry with copies of a key and a value. It returns false if the command must stop.
+func (b Builder) Add(key, value []byte) bool {
+	checkSize(b.v.C, seq.SizeOf(len(key), len(value)))
+	return b.keep(key, value)
 }
 
-// keep is Add for an entry that is no news to the digest.
-func (b Builder) keep(e seq.Entry) bool {
-	if !payEntry(b.v.C, e) {
+// keep is Add for an entry that the state has already, and that therefore may exceed today's limit
+// on values.
+func (b Builder) keep(key, value []byte) bool {
+	if !payEntry(b.v.C, seq.SizeOf(len(key), len(value))) {
 		return false
 	}
-	b.entries.Add(e)
+	b.entries.Add(key, value)
 	return true
 }
 
@@ -146,8 +148,7 @@ func (b Builder) Finish() {
 
 // payEntry takes the work and the memory for an entry of a new leaf from the budget. It returns
 // false if the command must stop.
-func payEntry(c *command.Call, e seq.Entry) bool {
-	size := e.Size()
+func payEntry(c *command.Call, size int) bool {
 	return c.Budget.Hold(size) && c.Spend(work.Pack+size)
 }
 
@@ -155,7 +156,7 @@ func payEntry(c *command.Call, e seq.Entry) bool {
 func (v *Collection) insertSorted(at int, b *Batch) {
 	out := v.Insert(at)
 	for e := range b.Sorted() {
-		out.keep(e)
+		out.keep(e.Key, e.Value)
 	}
 	out.Finish()
 }
@@ -178,7 +179,7 @@ func (v *Collection) merge(edits *Batch, rule seq.Rule) {
 			return nil, seq.Keep
 		}
 		value, action := rule(edit, old, found)
-		if action == seq.Put && !payEntry(c, seq.Entry{Key: edit.Key, Value: value}) {
+		if action == seq.Put && !payEntry(c, seq.SizeOf(len(edit.Key), len(value))) {
 			return nil, seq.Keep
 		}
 		v.Changed = v.Changed || action == seq.Put || action == seq.Remove && found
@@ -195,14 +196,14 @@ func (v *Collection) merge(edits *Batch, rule seq.Rule) {
 func removeKey(seq.Entry, []byte, bool) ([]byte, seq.Action) { return nil, seq.Remove }
 
 // nextWork returns the work to pass an entry in bulk.
-func nextWork(e seq.Entry) int { return work.Next + min(len(e.Key)+len(e.Value), seq.LeafBytes)/16 }
+func nextWork(key, value []byte) int { return work.Next + min(len(key)+len(value), seq.LeafBytes)/16 }
 
 // Each is [Collection.Forward] at the price of work in bulk.
 func (v *Collection) Each(from, to int) iter.Seq2[int, seq.Entry] {
 	return func(yield func(int, seq.Entry) bool) {
 		entries := v.Entries
 		for i, e := range entries.Forward(from, to) {
-			if !v.C.Spend(nextWork(e)) || !yield(i, e) {
+			if !v.C.Spend(nextWork(e.Key, e.Value)) || !yield(i, e) {
 				return
 			}
 		}
@@ -216,7 +217,7 @@ func (v *Collection) Filter(from, to int, keep func(seq.Entry) bool) {
 	out := v.Insert(from)
 	for _, e := range old.Each(from, to) {
 		if keep(e) {
-			out.keep(e)
+			out.keep(e.Key, e.Value)
 		}
 	}
 	out.Finish()
@@ -238,4 +239,11 @@ func Append[T any](c *command.Call, s []T, element T, size int) []T {
 		c.Budget.Pass(len(part) * size)
 	}
 	return append(longer, element)
+}
+
+// checkSize ends the command if a new entry of size bytes is too large.
+func checkSize(c *command.Call, size int) {
+	if size > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
+		c.Budget.Abandon(command.ErrValueTooLarge)
+	}
 }

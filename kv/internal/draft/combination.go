@@ -181,7 +181,7 @@ func (b *Combination) unite(sources []source, yield func([]byte, float64) bool) 
 	for len(q) > 0 {
 		name, hash, total := q[0].hashedName(), q[0].hash, 0.0
 		for first := true; first || len(q) > 0 && q[0].hash == hash && bytes.Equal(q[0].hashedName(), name); first = false {
-			if !b.C.Spend(queueWork + nextWork(q[0].Entry)) {
+			if !b.C.Spend(queueWork + nextWork(q[0].Cursor.Key, q[0].Value)) {
 				return
 			}
 			if score := ZeroForNaN(q[0].score()); first {
@@ -209,7 +209,7 @@ func (b *Combination) intersect(first *source, others []source, yield func([]byt
 		costs[i] = others[i].seekWork(first.Members())
 	}
 members:
-	for ; first.Valid() && b.C.Spend(nextWork(first.Entry)); first.Next() {
+	for ; first.Valid() && b.C.Spend(nextWork(first.Cursor.Key, first.Value)); first.Next() {
 		key = append(key[:len(IndexPrefix)], first.hashedName()...)
 		total := ZeroForNaN(first.score())
 		for i := range others {
@@ -232,7 +232,7 @@ func (b *Combination) subtract(first *source, others []source, yield func([]byte
 	for _, o := range q {
 		b.C.Spend(min(n, o.Members()) * (o.seekWork(n) + queueWork))
 	}
-	for ; first.Valid() && b.C.Spend(2*nextWork(first.Entry)); first.Next() {
+	for ; first.Valid() && b.C.Spend(2*nextWork(first.Cursor.Key, first.Value)); first.Next() {
 		name := first.hashedName()
 		for len(q) > 0 && bytes.Compare(q[0].hashedName(), name) < 0 {
 			if !b.C.Budget.Pass(work.Entry + len(name)/16) {

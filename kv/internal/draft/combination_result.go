@@ -26,7 +26,7 @@ func (b *Combination) Set(key []byte) Dictionary {
 	d.Entries.Form = HashedForm
 	out := d.Insert(0)
 	for name := range b.hashedNames() {
-		out.Add(seq.Entry{Key: name})
+		out.Add(name, nil)
 	}
 	out.Finish()
 	d.settle()
@@ -69,8 +69,8 @@ func (b *Combination) SortedSet(key []byte) SortedSet {
 	indexKey, rankKey := []byte(IndexPrefix), []byte(nil)
 	for name, score := range b.hashedNames() {
 		indexKey, rankKey = append(indexKey[:len(IndexPrefix)], name...), appendRankKey(rankKey[:0], name, score)
-		index.Add(seq.Entry{Key: indexKey, Value: rankKey[:ScoreBytes]})
-		ranks.Add(seq.Entry{Key: rankKey})
+		index.Add(indexKey, rankKey[:ScoreBytes])
+		ranks.Add(rankKey, nil)
 	}
 	index.Finish()
 	z.insertSorted(z.Entries.Len(), ranks)
@@ -88,9 +88,9 @@ func (b *Combination) Ranks() (n int, members iter.Seq[Scored]) {
 	for name, score := range b.hashedNames() {
 		key = appendRankKey(key[:0], name, score)
 		if score == 0 && math.Signbit(score) {
-			ranks.Add(seq.Entry{Key: key, Value: negativeZero})
+			ranks.Add(key, negativeZero)
 		} else {
-			ranks.Add(seq.Entry{Key: key})
+			ranks.Add(key, nil)
 		}
 	}
 	return ranks.Len(), func(yield func(Scored) bool) {

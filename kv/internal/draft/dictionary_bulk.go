@@ -24,7 +24,7 @@ func NewNames(c *command.Call) *Names { return &Names{batch: NewBatch(c)} }
 // Add adds copies of a name and its value. It returns false if the command must stop.
 func (n *Names) Add(name, value []byte) bool {
 	n.key = AppendHashed(n.key[:0], name)
-	return n.batch.Add(seq.Entry{Key: n.key, Value: value})
+	return n.batch.Add(n.key, value)
 }
 
 // PutNames puts the names of a batch, and gives the dictionary the hashed form. A repeated name
@@ -42,7 +42,7 @@ func (d *Dictionary) putNames(names *Names, valueOf func([]byte) []byte) {
 		} else if found {
 			return nil, seq.Keep
 		}
-		NoteEntry(d.C, edit, 0)
+		checkSize(d.C, edit.Size())
 		return edit.Value, seq.Put
 	})
 }

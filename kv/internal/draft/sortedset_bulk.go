@@ -36,7 +36,7 @@ func (s *Scores) Add(m Scored) bool {
 
 func (s *Scores) add(member, score []byte) bool {
 	s.key = AppendHashed(append(s.key[:0], IndexPrefix...), member)
-	return s.batch.Add(seq.Entry{Key: s.key, Value: score})
+	return s.batch.Add(s.key, score)
 }
 
 // WantsBatch reports whether changes to n members belong into a batch.
@@ -59,7 +59,7 @@ func (z *SortedSet) Apply(scores *Scores, allow func(exists bool, old, score flo
 	ranks, key := NewBatch(z.C), []byte(nil)
 	editRank := func(index seq.Entry, score, mark []byte) {
 		key = append(append(key[:0], score...), index.Key[indexHead:]...)
-		ranks.Add(seq.Entry{Key: key, Value: mark})
+		ranks.Add(key, mark)
 	}
 	z.merge(scores.batch, func(edit seq.Entry, old []byte, found bool) ([]byte, seq.Action) {
 		switch {
@@ -76,7 +76,7 @@ func (z *SortedSet) Apply(scores *Scores, allow func(exists bool, old, score flo
 		default:
 			return nil, seq.Keep
 		}
-		NoteEntry(z.C, edit, 0)
+		checkSize(z.C, edit.Size())
 		editRank(edit, edit.Value, nil)
 		return edit.Value, seq.Put
 	})

@@ -155,7 +155,7 @@ func (r *restoration) add(part rdb.Value) bool {
 		}
 		switch {
 		case part.Kind == rdb.KindList:
-			r.out.Add(seq.Entry{Key: s})
+			r.out.Add(s, nil)
 		case part.Kind == rdb.KindSet:
 			r.names.Add(s, nil)
 		case part.Kind == rdb.KindZSet:
@@ -172,7 +172,8 @@ func (r *restoration) add(part rdb.Value) bool {
 
 func (r *restoration) addEntries(entries []stream.Entry) bool {
 	for _, e := range entries {
-		if e.CheckAfter(r.lastID) != nil || !r.out.Add(e.Row()) {
+		row := e.Row()
+		if e.CheckAfter(r.lastID) != nil || !r.out.Add(row.Key, row.Value) {
 			return false
 		}
 		r.lastID = e.ID
@@ -207,12 +208,12 @@ func (r *restoration) finish(rest rdb.Value) bool {
 // addGroups adds the rows after the entries of a stream. It returns false like add.
 func (r *restoration) addGroups(content *stream.Content) bool {
 	rows := draft.NewBatch(r.c)
-	if content.OtherRows(r.lastID, r.elements, rows.Add) != nil {
+	if content.OtherRows(r.lastID, r.elements, func(row seq.Entry) bool { return rows.Add(row.Key, row.Value) }) != nil {
 		return false
 	}
 	var previous []byte
 	for row := range rows.Sorted() {
-		if bytes.Equal(previous, row.Key) || !r.out.Add(row) {
+		if bytes.Equal(previous, row.Key) || !r.out.Add(row.Key, row.Value) {
 			return false
 		}
 		previous = row.Key

@@ -7,7 +7,6 @@ import (
 
 	"diskv/internal/geo"
 	"diskv/internal/resp"
-	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"
@@ -251,7 +250,7 @@ func (q *geoQuery) orderMany(found []geoMatch, n int) []geoMatch {
 		var key, number [8]byte
 		binary.BigEndian.PutUint64(key[:], draft.ScoreOrder(float64(q.direction)*found[i].distance))
 		binary.BigEndian.PutUint64(number[:], uint64(i))
-		batch.Add(seq.Entry{Key: key[:], Value: number[:]})
+		batch.Add(key[:], number[:])
 	}
 	if !batch.Sort(0, n) || !q.c.Budget.Hold(n*geoMatchBytes) {
 		return nil

@@ -55,23 +55,23 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 	if tail {
 		at, event = l.Len(), "rpush"
 	}
-	entry := func(i int) seq.Entry {
+	element := func(i int) []byte {
 		if tail {
-			return seq.Entry{Key: elements[i]}
+			return elements[i]
 		}
-		return seq.Entry{Key: elements[len(elements)-1-i]}
+		return elements[len(elements)-1-i]
 	}
 	if len(elements) >= manyElements && draft.InBulk(l.C) {
 		out := l.Insert(at)
 		for i := 0; i < len(elements) && l.C.Going(); i++ {
-			out.Add(entry(i))
+			out.Add(element(i), nil)
 		}
 		out.Finish()
 		return event
 	}
 	entries := make([]seq.Entry, len(elements))
 	for i := range entries {
-		entries[i] = entry(i)
+		entries[i].Key = element(i)
 	}
 	l.Splice(at, at, entries...)
 	return event

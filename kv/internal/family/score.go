@@ -99,9 +99,14 @@ func lenientDouble(c *command.Call, text []byte) (f float64, clipped, ok bool) {
 	if len(text) > maxFloatText || !c.Checking() && !c.Spend(len(text)) {
 		return 0, false, false
 	}
-	text, _, _ = bytes.Cut(text, []byte{0})
+	if end := bytes.IndexByte(text, 0); end >= 0 {
+		text = text[:end]
+	}
 	if len(text) == 0 {
 		return 0, false, true
 	}
-	return paidDouble(c, bytes.TrimLeft(text, " \t\n\v\f\r"))
+	if text[0] <= ' ' {
+		text = bytes.TrimLeft(text, " \t\n\v\f\r")
+	}
+	return paidDouble(c, text)
 }

@@ -208,7 +208,7 @@ func (q *sortQuery) manyElements(v *draft.Collection) (n int, elements iter.Seq[
 		if textIsElement {
 			row.element = nil
 		}
-		batch.Add(seq.Entry{Key: key, Value: row.element})
+		batch.Add(key, row.element)
 	}
 	from, to = q.narrow(0, batch.Len(), q.descending)
 	if !batch.Sort(from, to) {
@@ -316,7 +316,7 @@ func (q *sortQuery) store(c *command.Call, n int, elements iter.Seq[[]byte]) {
 	if draft.InBulk(c) {
 		out := result.Insert(0)
 		for value := range q.results(c, elements) {
-			out.Add(seq.Entry{Key: value})
+			out.Add(value, nil)
 		}
 		out.Finish()
 	} else {
