@@ -2,6 +2,7 @@ package family
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"diskv/internal/rdb"
@@ -23,8 +24,10 @@ func replyPayload(c *command.Call, it keyspace.Item) {
 	}
 	c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(size), 10), "\r\n"...)
 	rdb.Write(kind, write, func(piece []byte) {
-		if c.Spend(len(piece)/2) && c.Room(len(piece)) {
-			c.Out = append(c.Out, piece...)
+		for part := range slices.Chunk(piece, command.PartBytes/2) {
+			if c.Spend(len(part)/2) && c.Room(len(part)) {
+				c.Out = append(c.Out, part...)
+			}
 		}
 	})
 	c.Out = append(c.Out, "\r\n"...)
