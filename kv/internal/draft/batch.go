@@ -7,12 +7,11 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
 
-// InBulk reports whether a command may use batches and builders. Their work and their digest
-// differ from those of feature level 0.1, which only a logged command must repeat.
+// InBulk reports whether a command may use batches and builders. Their work and the order of
+// their edits differ from those of feature level 0.1, which only a logged command must repeat.
 func InBulk(c *command.Call) bool { return c.Has(release.Second) || !c.Logged }
 
 // Batch sorts copies of entries by their keys, within the budget of a command. Entries with
@@ -239,11 +238,4 @@ func Append[T any](c *command.Call, s []T, element T, size int) []T {
 		c.Budget.Pass(len(part) * size)
 	}
 	return append(longer, element)
-}
-
-// checkSize ends the command if a new entry of size bytes is too large.
-func checkSize(c *command.Call, size int) {
-	if size > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
-		c.Budget.Abandon(command.ErrValueTooLarge)
-	}
 }

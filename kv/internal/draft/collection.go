@@ -120,11 +120,16 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 // NoteEntry checks the size of a new entry. At level 0.1 it also adds the entry and its
 // position to the digest, so each algorithm must keep the order of its edits at that level.
 func NoteEntry(c *command.Call, e seq.Entry, position int) {
-	if e.Size() > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
-		c.Budget.Abandon(command.ErrValueTooLarge)
-	}
+	checkSize(c, e.Size())
 	if c.Logged && !c.Has(release.Second) {
 		c.Space.NoteEffect(keyspace.Witness(e.Key, e.Value) ^ uint64(position)<<32)
+	}
+}
+
+// checkSize ends the command if a new entry of size bytes is too large.
+func checkSize(c *command.Call, size int) {
+	if size > min(c.MaxValue+keyspace.MaxKey, command.MaxEntry) {
+		c.Budget.Abandon(command.ErrValueTooLarge)
 	}
 }
 
@@ -169,29 +174,35 @@ func (v *Collection) noteResult() {
 	}
 }
 
-// Sample returns random indexes below n. A positive count gives up to that many distinct
-// ones. A negative count gives exactly that many, with repeats. The budget covers a seek for
-// each index.
-func (v *Collection) Sample(n int, count int64) []int {
-	size := int(min(max(count, -count), math.MaxInt32))
+// movedBytes is the memory for a distinct index of a sample.
+const movedBytes = 48
+
+// Sample returns a number of random indexes below n, and draws them while it yields them. A
+// positive count gives up to that many distinct ones. A negative count gives exactly that many,
+// with repeats. The budget covers a seek for each index.
+func (v *Collection) Sample(n int, count int64) (size int, indexes iter.Seq[int]) {
+	size = int(min(max(count, -count), math.MaxInt32))
 	if count > 0 || n == 0 {
 		size = min(size, n)
 	}
-	if !v.C.Spend(size * (work.Entry + min(n*work.Step, v.scaled(work.Seek)))) {
-		return nil
+	each, shuffles := work.Entry+min(n*work.Step, v.scaled(work.Seek)), count > 0 && size < n
+	if !v.C.Spend(size*each) || shuffles && !v.C.Budget.Hold(size*movedBytes) {
+		return 0, func(func(int) bool) {}
 	}
-	indexes, chance := make([]int, size), v.C.Chance()
-	moved := map[int]int{} // a shuffle of 0 to n-1, as the distance of each number from its place
-	for i := range indexes {
-		switch {
-		case count < 0:
-			indexes[i] = chance.IntN(n)
-		case size == n:
-			indexes[i] = i
-		default:
-			j := i + chance.IntN(n-i)
-			indexes[i], moved[j] = j+moved[j], i+moved[i]-j
+	chance := v.C.Chance()
+	return size, func(yield func(int) bool) {
+		moved := map[int]int{} // a shuffle of 0 to n-1, as the distance of each number from its place
+		for i := 0; i < size && v.C.Budget.Pass(each); i++ {
+			index := i
+			if shuffles {
+				j := i + chance.IntN(n-i)
+				index, moved[j] = j+moved[j], i+moved[i]-j
+			} else if count < 0 {
+				index = chance.IntN(n)
+			}
+			if !yield(index) {
+				return
+			}
 		}
 	}
-	return indexes
 }

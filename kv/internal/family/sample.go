@@ -6,7 +6,6 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 const errCountRange = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
@@ -46,14 +45,14 @@ func randomNames(kind keyspace.Type) func(*command.Call) {
 			return
 		}
 		d := draft.OpenDictionary(c, c.Args[1], kind)
-		indexes := d.Sample(d.Len(), count)
+		n, indexes := d.Sample(d.Len(), count)
 		if len(c.Args) > 2 {
-			c.Array(len(indexes))
-		} else if len(indexes) == 0 {
+			c.Array(n)
+		} else if n == 0 {
 			c.Null()
 		}
-		for i := 0; i < len(indexes) && c.Budget.Pass(work.Seek); i++ {
-			if e := d.Entries.At(indexes[i]); values {
+		for i := range indexes {
+			if e := d.Entries.At(i); values {
 				c.Array(2)
 				c.Bytes(d.Name(e))
 				c.Bytes(e.Value)

@@ -280,14 +280,14 @@ func zrandMember(c *command.Call) {
 		return
 	}
 	z := draft.OpenSortedSet(c, c.Args[1])
-	ranks := z.Sample(z.Len(), count)
+	n, ranks := z.Sample(z.Len(), count)
 	if len(c.Args) > 2 {
-		c.Array(len(ranks))
-	} else if len(ranks) == 0 {
+		c.Array(n)
+	} else if n == 0 {
 		c.Null()
 	}
-	for i := 0; i < len(ranks) && c.Budget.Pass(work.Seek); i++ {
-		scored(c, draft.ScoredOf(z.Entries.At(z.Entries.Len()-1-ranks[i])), withScores) // Redis lists a whole set backwards
+	for rank := range ranks {
+		scored(c, draft.ScoredOf(z.Entries.At(z.Entries.Len()-1-rank)), withScores) // Redis lists a whole set backwards
 	}
 }
 
