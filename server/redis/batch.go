@@ -3,6 +3,7 @@ package redis
 import (
 	"sync"
 
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/tracking"
@@ -29,6 +30,7 @@ type batch struct {
 	allow      replica.Allowance
 	timing     node.Timing
 	awaited    paxos.Slot // the batch waits at least for this slot
+	long       longRead
 }
 
 // batchMemory is reused by later batches.
@@ -98,6 +100,7 @@ func (b *batch) add(req *request, kind batchKind) bool {
 
 // reset empties the batch.
 func (b *batch) reset() {
+	b.endLongRead()
 	clear(b.reqs)
 	b.reqs, b.bytes, b.held, b.polled = b.reqs[:0], 0, 0, false
 	b.commands = b.commands[:0]
@@ -126,7 +129,7 @@ func (b *batch) submit(r *replica.Replica) {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
-	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true}
 	b.timing, b.awaited = srv.node.BeginTiming(), r.Commit()
 	if b.kind == writes {
 		b.awaited++
@@ -166,6 +169,9 @@ func (c *client) query(r *replica.Replica, t replica.Token, q []byte, allow *rep
 func (req *request) Finish(reply replica.Reply) {
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
 	req.timing = &req.batch.timing
+	if begun := req.batch.allow.Begun; begun != nil && reply.Outcome == replica.Done && reply.Data == nil {
+		req.batch.beginLongRead(req, begun.(*kv.LongRead))
+	}
 	req.batch.left--
 	req.batch.replyBytes += len(reply.Data)
 	if req.batch.left > 0 {

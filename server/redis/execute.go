@@ -166,7 +166,10 @@ func (c *client) finishBatch() {
 			c.endForwarded()
 			return
 		}
-		if b.reqs = slices.Delete(b.reqs, 0, c.outcomes()); len(b.reqs) == 0 {
+		answered := c.outcomes()
+		b.endLongRead() // one that has not run begins again with its request
+		b.reqs = slices.Delete(b.reqs, 0, answered)
+		if len(b.reqs) == 0 {
 			return
 		}
 		// These replies reach the memory limit of a batch. Send them before the rest is
@@ -203,6 +206,8 @@ func (c *client) outcomes() int {
 		switch {
 		case req.outcome == replica.Deferred, req.outcome == replica.NotLeader && c.runsAtFollower(req):
 			return i
+		case req == c.batch.long.req:
+			c.stream()
 		case req.executed():
 			c.complete(req, now)
 		case req.outcome == replica.Overloaded:
@@ -254,11 +259,17 @@ func (c *client) complete(req *request, now time.Duration) {
 		req.reply = req.Reshape(req.reply)
 	}
 	c.reply(req.reply)
-	req.stats.Done(now-req.begun, isError(req.reply))
+	c.count(req, now, isError(req.reply))
+	req.reply = nil
+	if req.Write {
+		c.wrote = max(c.wrote, req.slot)
+	}
+}
+
+// count adds an answered request to the statistics and the slow log.
+func (c *client) count(req *request, now time.Duration, failed bool) {
+	req.stats.Done(now-req.begun, failed)
 	if req.Spec != usersSpec && c.noteLatency(now-req.begun) { // an ACL command has its own entry, without hashes
 		c.logSlow(req.Command.Args, req.stages(now)) // the id of a session is a secret
-	}
-	if req.reply = nil; req.Write {
-		c.wrote = max(c.wrote, req.slot)
 	}
 }

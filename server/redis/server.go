@@ -25,6 +25,7 @@ import (
 	"diskv/server/internal/admin"
 	"diskv/server/internal/duty"
 	"diskv/server/internal/pubsub"
+	"diskv/server/internal/readers"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracking"
@@ -60,6 +61,7 @@ type Server struct {
 
 	// The memory of all connections.
 	unsent    unsentReplies
+	readers   *readers.Pool
 	partial   partialCommands
 	pushed    pushMemory
 	strangers *lobby.Lobby
@@ -91,6 +93,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
+		readers: readers.New(max(o.MaxMemoryBytes/readersShare, minReaders)),
 		lines:   newLines(o.MaxMemoryBytes),
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
@@ -136,6 +139,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.traceScripts(r)
 	srv.duties.BeginRound(r)
+	srv.trimReaders(r)
 	srv.unsent.turn(r)
 	srv.seedPassword(r)
 }

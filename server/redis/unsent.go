@@ -54,6 +54,7 @@ func (c *client) owes(bytes int) {
 	if bytes < flushBytes {
 		bytes = 0
 	}
+	bytes += c.batch.long.bytes()
 	if c.unsent.Load() != int64(bytes) {
 		c.server.unsent.total.Add(int64(bytes) - c.unsent.Swap(int64(bytes)))
 	}

@@ -1,0 +1,215 @@
+// Package readers bounds the memory and the processors that the long reads of a member take.
+//
+// Working memory and the old data that views pin share one limit. All readers may fill a quarter
+// of it with working memory. One reader at a time may take the rest, so half-finished reads never
+// wait for each other. Beyond the limit the oldest reader loses its connection.
+package readers
+
+import (
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The failures of [Reader.Reserve].
+var (
+	ErrTooLarge = errors.New("the read needs too much working memory")
+	ErrEnded    = errors.New("the read has ended")
+)
+
+const (
+	// patience is the time for which a reader may wait for its client while others wait for its memory.
+	patience = 5 * time.Second
+	// checkEvery is the interval at which a waiting reader looks at its client and at that time.
+	checkEvery = 250 * time.Millisecond
+)
+
+// View is the view of a read. The pool closes it, on the event loop.
+type View interface{ Close() }
+
+// Pool holds the long reads of a member.
+type Pool struct {
+	limit   int64
+	workers chan struct{} // holds an element for each reader that computes
+
+	mu     sync.Mutex
+	live   []*Reader     // the oldest first, without dropped ones
+	unused []View        // of removed readers, until the next Trim
+	common int64         // working memory of all readers but large
+	large  *Reader       // may exceed the common quarter; nil: none
+	freed  chan struct{} // closed and replaced when waiting readers should look again
+}
+
+// Reader is a client's part in the pool. Only the client's goroutine calls its methods.
+type Reader struct {
+	pool       *Pool
+	view       View // nil if another member runs the read
+	disconnect func()
+	working    bool
+
+	// Guarded by the pool's mu.
+	held    int64
+	dropped bool
+	stalled time.Duration // spent in finished sends
+	sending time.Time     // start of the present send; zero: none
+}
+
+// New returns a pool with a limit in bytes.
+func New(limit int64) *Pool {
+	workers := max(runtime.GOMAXPROCS(0)-1, 1) // one processor stays with the event loop
+	return &Pool{limit: limit, workers: make(chan struct{}, workers), freed: make(chan struct{})}
+}
+
+// Most returns the working memory that one reader can get, in bytes.
+func (p *Pool) Most() int64 { return p.limit - p.limit/4 }
+
+// Add registers a read. Reads with views must come in the order of their views. The pool calls
+// disconnect when it drops the reader; that must not block.
+func (p *Pool) Add(view View, disconnect func()) *Reader {
+	r := &Reader{view: view, pool: p, disconnect: disconnect}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.live = append(p.live, r)
+	return r
+}
+
+// Trim drops the oldest readers while the pool exceeds its limit. pinned returns the bytes that
+// the views of all open reads pin. The event loop calls Trim in each round.
+func (p *Pool) Trim(pinned func(oldest View) int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for {
+		for _, view := range p.unused {
+			view.Close()
+		}
+		p.unused = nil
+		i := slices.IndexFunc(p.live, func(r *Reader) bool { return r.view != nil })
+		if i < 0 {
+			return
+		}
+		total := pinned(p.live[i].view)
+		for _, r := range p.live {
+			total += r.held
+		}
+		if total <= p.limit {
+			return
+		}
+		p.drop(p.live[i])
+	}
+}
+
+// drop disconnects a reader. Its working memory returns when it ends.
+func (p *Pool) drop(r *Reader) {
+	p.remove(r)
+	r.disconnect()
+}
+
+func (p *Pool) remove(r *Reader) {
+	if r.view != nil && !r.dropped {
+		p.unused = append(p.unused, r.view)
+	}
+	r.dropped = true
+	p.live = slices.DeleteFunc(p.live, func(other *Reader) bool { return other == r })
+	close(p.freed)
+	p.freed = make(chan struct{})
+}
+
+// End frees all that the reader has.
+func (r *Reader) End() {
+	r.Rest()
+	p := r.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.large == r {
+		p.large = nil
+	} else {
+		p.common -= r.held
+	}
+	p.remove(r)
+}
+
+// Work waits until the reader may compute. Readers take turns.
+func (r *Reader) Work() {
+	runtime.Gosched() // with a single processor the event loop would wait for the preemption
+	r.pool.workers <- struct{}{}
+	r.working = true
+}
+
+// Rest ends the reader's turn, if it has one.
+func (r *Reader) Rest() {
+	if r.working {
+		r.working = false
+		<-r.pool.workers
+	}
+}
+
+// Send calls send, which may wait for the client, and returns its result.
+func (r *Reader) Send(send func() bool) bool {
+	p := r.pool
+	p.mu.Lock()
+	r.sending = time.Now()
+	p.mu.Unlock()
+	ok := send()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.stalled, r.sending = r.stall(), time.Time{}
+	return ok
+}
+
+// Stalled returns the time that the reader has spent in [Reader.Send].
+func (r *Reader) Stalled() time.Duration { return r.stalled }
+
+func (r *Reader) stall() time.Duration {
+	if r.sending.IsZero() {
+		return r.stalled
+	}
+	return r.stalled + time.Since(r.sending)
+}
+
+// Reserve waits until the reader may have this much working memory, to its end. It gives up when
+// the pool has dropped the reader, or wanted returns false.
+func (r *Reader) Reserve(bytes int64, wanted func() bool) error {
+	if bytes > r.pool.Most() {
+		return ErrTooLarge
+	}
+	for {
+		freed, err := r.pool.grant(r, bytes)
+		if freed == nil {
+			return err
+		}
+		select {
+		case <-freed:
+		case <-time.After(checkEvery):
+		}
+		if !wanted() {
+			return ErrEnded
+		}
+	}
+}
+
+// grant raises a reservation, or returns a channel on which to wait.
+func (p *Pool) grant(r *Reader, bytes int64) (freed <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch growth := bytes - r.held; {
+	case r.dropped:
+		return nil, ErrEnded
+	case growth <= 0:
+		return nil, nil
+	case p.large == r:
+	case p.common+growth <= p.limit/4:
+		p.common += growth
+	case p.large == nil:
+		p.large = r
+		p.common -= r.held
+	default:
+		if !p.large.dropped && p.large.stall() >= patience {
+			p.drop(p.large)
+		}
+		return p.freed, nil
+	}
+	r.held = bytes
+	return nil, nil
+}
