@@ -31,7 +31,7 @@ func invitesRetry(reply []byte) bool {
 		return false
 	}
 	code, _, _ := bytes.Cut(reply[1:], []byte(" "))
-	return string(code) == verdict.ClusterDown || string(code) == verdict.TryAgain || string(code) == verdict.Loading
+	return verdict.InvitesRetry(string(code))
 }
 
 // noteRefusal begins a halt if the reply invites a retry. Members and the Go client repeat
