@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"strings"
+
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/shard"
@@ -133,5 +135,19 @@ func (a *admission) refusal(c conditions) string {
 	return ""
 }
 
-// withFewReplicas returns the refusal of a command with [Command.FewReplicas], if it has one.
-func (a *admission) withFewReplicas() string { return a.refusal(conditions{fewReplicas: true}) }
+// admit is the function admit with the feature level, and with the rules of a sharded
+// group: one database, and one shard for all keys.
+func (s *Store) admit(cmd *Command) (admission, string) {
+	if cmd.DB != 0 && s.group != 0 {
+		return admission{}, command.ErrSelectSharded
+	}
+	a, refusal := admit(cmd.Args)
+	switch {
+	case refusal != "":
+	case a.crossed && s.group != 0:
+		return admission{}, command.ErrCrossSlot
+	case !s.has(a.level()):
+		return admission{}, release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
+	}
+	return a, refusal
+}

@@ -1,30 +1,36 @@
 package kv
 
+import "diskv/kv/internal/work"
+
 // commit ends the changes of a command and reports them to the observer and the listener.
+// It may pause, because a command can change millions of keys.
 func (s *Store) commit() {
-	s.unsaved += int64(len(s.space.Journal))
-	for i := range s.space.Journal {
-		if at := s.space.Journal[i].Before.Expiry(); s.space.Journal[i].Existed && at != 0 && at <= s.now() {
+	journal := &s.space.Journal
+	s.unsaved += int64(journal.Changes)
+	for c := range journal.All() {
+		if at := c.Before.Expiry(); c.Existed && at != 0 && at <= s.now() {
 			s.expired++
 		} else {
-			s.noteLoss(&s.space.Journal[i])
+			s.noteLoss(c)
 		}
+		s.waiters.noteChange(c)
+		s.budget.Pass(work.Visit + len(c.Before.Key()))
 	}
-	s.waiters.noteChanges(s.space.Journal)
 	if len(s.pins.open) > 0 {
-		s.pins.noteChanges(s.space.Journal)
+		s.pins.noteChanges(journal, &s.budget)
 	}
-	for _, p := range s.published {
-		s.listener(p)
+	for p := range s.published.All() {
+		s.listener(*p)
+		s.budget.Pass(work.Key + len(p.Channel) + len(p.Payload))
 	}
-	if s.observer != nil {
-		for i := range s.space.Journal {
-			if c := &s.space.Journal[i]; c.Vacated != nil {
-				s.observer.ChangedAll()
-			} else if c.Undo == nil {
-				s.observer.Changed(c.Before.Key(), s.reaping)
-			}
+	for i := 0; i < journal.Len() && s.observer != nil; i++ {
+		c := journal.At(i)
+		if c.Vacated != nil {
+			s.observer.ChangedAll()
+		} else if c.Undo == nil {
+			s.observer.Changed(c.Before.Key(), s.reaping)
 		}
+		s.budget.Pass(work.Key + len(c.Before.Key()))
 	}
 	s.published = nil
 	s.space.ForgetChanges()

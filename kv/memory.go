@@ -24,6 +24,11 @@ func (s *Store) Memory() int64 {
 // commands that may grow the state.
 func (s *Store) LimitMemory(bytes int64) { s.memoryLimit = bytes }
 
+// LimitWorkingMemory bounds the memory that each of the following commands may add while it runs:
+// new values, undo records, publications, its reply, and the values of scripts. 0 means no bound.
+// The log carries the bound with each batch. It counts from feature level 0.2 on.
+func (s *Store) LimitWorkingMemory(bytes int64) { s.workingMemory = bytes }
+
 // full reports whether the state exceeds its limit by more than a reserve, in
 // bytes.
 func (s *Store) full(reserve int64) bool {

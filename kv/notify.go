@@ -43,7 +43,7 @@ func (s *Store) notify(db uint8, class Events, event string, key []byte) {
 	add := func(space string, subject, payload []byte) {
 		b := append(make([]byte, 0, 24+len(subject)+len(payload)), space...)
 		b = append(append(strconv.AppendInt(b, int64(db), 10), "__:"...), subject...)
-		s.published = append(s.published, Publication{ToGroup, b[:len(b):len(b)], append(b[len(b):], payload...)})
+		s.published.Add(Publication{ToGroup, b[:len(b):len(b)], append(b[len(b):], payload...)})
 	}
 	if s.settings.Events&command.ByKey != 0 {
 		add("__keyspace@", key, []byte(event))

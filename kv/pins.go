@@ -7,6 +7,7 @@ import (
 	"diskv/internal/seq"
 	"diskv/kv/internal/family"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -147,15 +148,22 @@ func (p *pin) portionOf(key string, since uint64, size int64) (own portion, has 
 }
 
 // noteChanges counts the data that a command takes from the store.
-func (ps *pins) noteChanges(journal []keyspace.Change) {
+func (ps *pins) noteChanges(journal *keyspace.Journal, budget *work.Budget) {
 	ps.sweep()
-	if len(ps.open) == 0 || len(journal) == 0 {
+	if len(ps.open) == 0 || journal.Len() == 0 {
 		return
 	}
 	ps.commands++
 	p, effort := ps.open[len(ps.open)-1], comparedNodes
-	for i := range journal {
-		c := &journal[i]
+	for c := range journal.All() {
+		budget.Pass(work.Visit)
+		if p.closed { // perhaps in the pause; the next older view inherits
+			ps.sweep()
+			if len(ps.open) == 0 {
+				return
+			}
+			p = ps.open[len(ps.open)-1]
+		}
 		switch {
 		case c.Vacated != nil:
 			ps.addWhole(p, 0, max(c.Loss.Bytes+family.ItemMemory*c.Loss.Keys, 0))

@@ -54,8 +54,9 @@ func publish(c *command.Call) {
 	if c.Spec.FirstKey != 0 {
 		scope, audience = ToShard, ShardAudience
 	}
-	if c.Spend(work.Publish+len(channel)+len(payload)) && storeOf(c).listener != nil {
-		storeOf(c).published = append(storeOf(c).published, Publication{scope, bytes.Clone(channel), bytes.Clone(payload)})
+	size := len(channel) + len(payload)
+	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && storeOf(c).listener != nil {
+		storeOf(c).published.Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	var receivers int64
 	if storeOf(c).decoded.Audience&audience != 0 {

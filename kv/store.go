@@ -2,7 +2,6 @@ package kv
 
 import (
 	"math"
-	"strings"
 
 	"github.com/google/btree"
 
@@ -116,7 +115,7 @@ type Store struct {
 	pins          pins
 
 	listener  func(Publication)
-	published []Publication // by the present command
+	published work.Pile[Publication] // by the present command
 
 	cursors      cursors // of SCAN
 	drawn        uint64  // sources of random numbers for queries so far
@@ -143,7 +142,7 @@ func New() *Store {
 		scripting: scripting{commands: scriptCommands},
 		space:     keyspace.NewSpace(),
 	}
-	s.settings = initialSettings()
+	s.settings, s.space.Budget = initialSettings(), &s.budget
 	for id := range s.states {
 		s.states[id] = Served
 	}
@@ -229,23 +228,6 @@ func (s *Store) apply(dst, command []byte) []byte {
 	return s.applyOnce(dst, cmd, a, refusal)
 }
 
-// admit is the function admit with the feature level, and with the rules of a sharded
-// group: one database, and one shard for all keys.
-func (s *Store) admit(cmd *Command) (admission, string) {
-	if cmd.DB != 0 && s.group != 0 {
-		return admission{}, command.ErrSelectSharded
-	}
-	a, refusal := admit(cmd.Args)
-	switch {
-	case refusal != "":
-	case a.crossed && s.group != 0:
-		return admission{}, command.ErrCrossSlot
-	case !s.has(a.level()):
-		return admission{}, release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
-	}
-	return a, refusal
-}
-
 // execute runs a command that was decoded and admitted. executed is false if a
 // refusal came first.
 func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (reply []byte, executed bool) {
@@ -260,10 +242,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		refusal = command.ErrQueryOnly
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
 		refusal = command.ErrOnceKeyless
-	case a.grows && !cmd.Waiting && cmd.Purpose != ForRefund && s.full(0):
-		refusal = OutOfMemory
-	case cmd.FewReplicas:
-		refusal = a.withFewReplicas()
+	default:
+		limited := a.grows && !cmd.Waiting && cmd.Purpose != ForRefund
+		refusal = a.refusal(conditions{full: limited && s.full(0), fewReplicas: cmd.FewReplicas})
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false

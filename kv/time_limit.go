@@ -18,7 +18,9 @@ func (s *Store) newBudget(maxValue int) work.Budget {
 	if !s.has(release.Second) {
 		return work.For(maxValue)
 	}
-	return work.Of(s.timeLimit())
+	b := work.Of(s.timeLimit())
+	b.LimitMemory(int(s.workingMemory))
+	return b
 }
 
 // timeLimit returns command-time-limit as work.

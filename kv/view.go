@@ -104,8 +104,8 @@ func (s *Store) Settle(notes *ReadNotes) {
 	for _, e := range notes.events {
 		s.notify(e.db, e.class, e.name, e.key)
 	}
-	for _, p := range s.published {
-		s.listener(p)
+	for p := range s.published.All() {
+		s.listener(*p)
 	}
 	s.published = pending
 	notes.counted.passTo(s.tally)

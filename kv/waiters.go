@@ -270,16 +270,16 @@ func (ws *Waiters) review(k *awaitedKey) {
 
 func (ws *Waiters) empty() bool { return ws == nil || len(ws.keys) == 0 }
 
-// noteChanges takes the journal of a successful command.
-func (ws *Waiters) noteChanges(journal []keyspace.Change) {
-	for i := 0; i < len(journal) && !ws.empty(); i++ {
-		if c := &journal[i]; c.Vacated != nil {
-			ws.all = true
-		} else if c.DB != nil {
-			if k := ws.keys[databaseKey{c.DB.Number, string(c.Before.Key())}]; k != nil {
-				k.changed = ws.nextSerial()
-				ws.review(k)
-			}
+// noteChange takes a change of a successful command.
+func (ws *Waiters) noteChange(c *keyspace.Change) {
+	switch {
+	case ws.empty():
+	case c.Vacated != nil:
+		ws.all = true
+	case c.DB != nil:
+		if k := ws.keys[databaseKey{c.DB.Number, string(c.Before.Key())}]; k != nil {
+			k.changed = ws.nextSerial()
+			ws.review(k)
 		}
 	}
 }
@@ -406,7 +406,8 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 	}
 	due := ws.targets[databaseKey{db, string(key)}] > 0
 	if k := ws.keys[databaseKey{db, string(key)}]; k != nil && !due {
-		due = slices.ContainsFunc(k.lines, func(l *line) bool {
+		lines := slices.Clone(k.lines) // a waiter may leave during a pause in Spend
+		due = slices.ContainsFunc(lines, func(l *line) bool {
 			unsettled := k.queued || ws.all || l.idle.Len() < l.members
 			return unsettled && l.blocked > 0 && !l.shared && ws.store.budget.Spend(work.Key) && ws.store.supply(db, key, l.source) > 0
 		})

@@ -42,8 +42,8 @@ var arrows = map[string][]string{
 	},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/command":  {"kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/keyspace": {"shard", "internal/paged", "internal/piece", "internal/release", "internal/seq"},
-	"kv/internal/work":     {"internal/paged", "internal/release"},
+	"kv/internal/keyspace": {"kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/release", "internal/seq"},
+	"kv/internal/work":     {"internal/paged", "internal/piece", "internal/release"},
 
 	"internal/geo":  {"internal/lua/portable"},
 	"shard/master":  {"shard", "internal/record", "internal/wire", "internal/resp"},

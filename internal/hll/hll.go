@@ -9,6 +9,7 @@ package hll
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"math/bits"
 )
 
@@ -55,7 +56,7 @@ func (s Sketch) Dense() bool { return s[encodingAt] == dense }
 
 // Add returns the sketch with more elements, or nil if they change no register.
 // [Registers.Encode] explains sparseLimit.
-func (s Sketch) Add(elements [][]byte, sparseLimit int) (next Sketch, ok bool) {
+func (s Sketch) Add(elements iter.Seq[[]byte], sparseLimit int) (next Sketch, ok bool) {
 	if s.Dense() {
 		return s.addDense(elements), true
 	}
@@ -64,7 +65,7 @@ func (s Sketch) Add(elements [][]byte, sparseLimit int) (next Sketch, ok bool) {
 		return nil, false
 	}
 	changed := false
-	for _, element := range elements {
+	for element := range elements {
 		if i, rank := locate(element); rank > r[i] {
 			r[i], changed = rank, true
 		}
@@ -75,8 +76,8 @@ func (s Sketch) Add(elements [][]byte, sparseLimit int) (next Sketch, ok bool) {
 	return r.Encode(s, sparseLimit), true
 }
 
-func (s Sketch) addDense(elements [][]byte) (next Sketch) {
-	for _, element := range elements {
+func (s Sketch) addDense(elements iter.Seq[[]byte]) (next Sketch) {
+	for element := range elements {
 		i, rank := locate(element)
 		at, shift := headSize+i/4*3, i%4*6
 		quad := readQuad(s[at:])

@@ -20,7 +20,7 @@ func numbers(from, to int) (elements [][]byte) {
 }
 
 func TestGoldenBytes(t *testing.T) {
-	s, _ := New().Add(bytes.Fields([]byte("a b c")), 3000)
+	s, _ := New().Add(slices.Values(bytes.Fields([]byte("a b c"))), 3000)
 	require.Equal(t, golden.Hex(`
 		48594c4c 01 000000 0000000000000080 // magic, sparse, unused, no cached count
 		60f3 80 50b1 84 4bfb 80 425a        // zeros around the values 1, 2, 1`), []byte(s))
@@ -33,7 +33,7 @@ func TestGoldenBytes(t *testing.T) {
 func TestCountsOfRedis(t *testing.T) {
 	s, from := New(), 0
 	for _, step := range [][2]int{{10, 10}, {1000, 1001}, {5000, 4985}, {100000, 99565}} {
-		s, _ = s.Add(numbers(from, step[0]), 3000)
+		s, _ = s.Add(slices.Values(numbers(from, step[0])), 3000)
 		var r Registers
 		require.True(t, r.Merge(s))
 		require.EqualValues(t, step[1], r.Count())
@@ -57,7 +57,7 @@ func TestCorruptRunsAreRefused(t *testing.T) {
 
 func FuzzSketch(f *testing.F) {
 	for _, n := range []int{1, 100, 5000} {
-		s, _ := New().Add(numbers(0, n), 3000)
+		s, _ := New().Add(slices.Values(numbers(0, n)), 3000)
 		f.Add([]byte(s), []byte("element"))
 	}
 	f.Fuzz(func(t *testing.T, b, element []byte) {
@@ -66,7 +66,7 @@ func FuzzSketch(f *testing.F) {
 			return
 		}
 		var want, got Registers
-		next, ok := s.Add([][]byte{element}, 3000)
+		next, ok := s.Add(slices.Values([][]byte{element}), 3000)
 		require.Equal(t, b, []byte(s))
 		require.Equal(t, want.Merge(s), ok)
 		require.GreaterOrEqual(t, want.Count(), int64(0))

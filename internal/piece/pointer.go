@@ -1,6 +1,18 @@
 package piece
 
-import "unsafe"
+import (
+	"strings"
+	"unsafe"
+)
+
+// Uncleared returns an empty slice with room for n bytes, which may have any values. It spares
+// the time in which make clears them.
+func Uncleared(n int) []byte {
+	var b strings.Builder // the only exported type that allocates without clearing
+	b.Grow(n)
+	b.WriteByte(0)
+	return unsafe.Slice(unsafe.StringData(b.String()), b.Cap())[:0]
+}
 
 // small turns memory into a small piece. The memory has the size that the word states.
 func small(memory []byte, w word) Piece {

@@ -110,6 +110,22 @@ func NewFields(strings [][]byte) Fields {
 	return appendStrings(binary.AppendUvarint(dst, uint64(len(strings))), strings)
 }
 
+// Copier is the built-in append and [slices.Grow], for a caller that pauses in long copies.
+type Copier interface {
+	Grow(dst []byte, n int) []byte
+	Append(dst, more []byte) []byte
+}
+
+// CopyFields is [NewFields] through a copier.
+func CopyFields(c Copier, strings [][]byte) Fields {
+	dst := c.Grow(nil, binary.MaxVarintLen32+stringsSize(strings))
+	dst = binary.AppendUvarint(dst, uint64(len(strings)))
+	for _, s := range strings {
+		dst = c.Append(binary.AppendUvarint(dst, uint64(len(s))), s)
+	}
+	return dst
+}
+
 // Len returns the number of strings.
 func (f Fields) Len() int {
 	r := reader(f)

@@ -94,13 +94,26 @@ type Demand struct {
 	AtLast  bool     // it takes from the tail of a list
 }
 
-// Run executes or checks a command.
+// Run executes or checks a command. It frees the working memory that the command has held. The
+// reply stays counted, unless a script or a sink takes it.
 func (c *Call) Run(spec *Spec) {
-	before := len(c.Out)
 	c.Spec = spec
+	if c.Checking() {
+		spec.run(c)
+		return
+	}
+	before := len(c.Out)
+	if before > work.StepBytes { // of a transaction: the built-in append must not be the one to copy it
+		c.Out = c.Budget.Grow(c.Out, PartBytes)
+	}
+	c.Budget.Enter()
 	spec.run(c)
+	c.Budget.Leave()
 	if c.WrongType {
 		c.Out, c.WrongType = resp.AppendError(c.Out[:before], ErrWrongType), false
+	}
+	if !c.InScript && c.Sink == nil {
+		c.Budget.Keep(replyCopies * (len(c.Out) - before))
 	}
 }
 
@@ -169,8 +182,8 @@ func (c *Call) Alive(expiry int64) bool {
 
 // Store sets a key to a string. The expiry must not have passed.
 func (c *Call) Store(key, value []byte, expiry int64) {
-	if c.Spend(c.Budget.Find(key) + len(value)) {
-		c.Put(keyspace.NewItem(keyspace.TypeString, key, value, expiry))
+	if c.Spend(c.Budget.Find(key)+len(value)) && c.Budget.Hold(len(value)) {
+		c.Put(c.NewString(key, value, expiry))
 	}
 }
 
@@ -192,14 +205,16 @@ func (c *Call) StoreCopy(key []byte, of keyspace.Item) {
 	switch {
 	case !c.Spend(c.Budget.Find(key) + len(of.Flat())):
 	case of.Large() != nil:
-		c.Put(keyspace.NewLarge(of.Kind(), key, of.Large(), of.Expiry()))
+		c.put(keyspace.NewLarge(of.Kind(), key, of.Large(), of.Expiry()), (*keyspace.Space).PutShared)
 	default:
 		c.Put(keyspace.NewItem(of.Kind(), key, of.Flat(), of.Expiry()))
 	}
 }
 
 // Put stores an item. The caller has already spent the work for it.
-func (c *Call) Put(it keyspace.Item) {
+func (c *Call) Put(it keyspace.Item) { c.put(it, (*keyspace.Space).Put) }
+
+func (c *Call) put(it keyspace.Item, into func(*keyspace.Space, *keyspace.Database, shard.ID, keyspace.Item) (keyspace.Item, bool)) {
 	if !c.Settings.Policy.LFU() {
 		it.Touch(c.Now)
 	} else if before, ok := c.DB.Get(c.ShardOf(it.Key()), it.Key()); ok {
@@ -207,9 +222,9 @@ func (c *Call) Put(it keyspace.Item) {
 	} else {
 		it.Touch(c.Now)
 	}
-	c.Space.Put(c.DB, c.ShardOf(it.Key()), it)
+	old, existed := into(c.Space, c.DB, c.ShardOf(it.Key()), it)
 	c.Budget.Appended = nil
-	c.notifyPut(it.Key())
+	c.notifyPut(it.Key(), old, existed)
 }
 
 // Remove removes a key and reports whether the key existed.

@@ -24,25 +24,28 @@ const (
 	missEvents    Events = 1 << 13
 )
 
+// PublicationBytes is the working memory of a publication besides its channel and payload. The
+// number belongs to the log format.
+const PublicationBytes = 112
+
 // Notify publishes an event of a command, if the setting has its class. The work does not
 // depend on the listener, which only some members have.
 func (c *Call) Notify(class Events, event string, key []byte) { c.NotifyIn(c.DB, class, event, key) }
 
 // NotifyIn is Notify for a key of any database.
 func (c *Call) NotifyIn(db *keyspace.Database, class Events, event string, key []byte) {
-	if c.Settings.Events&class != 0 && c.Spend(2*(work.Publish+len(key))) {
+	if c.Settings.Events&class != 0 && c.Spend(2*(work.Publish+len(key))) && c.Budget.Keep(2*(PublicationBytes+len(key))) {
 		c.Env.Notify(db.Number, class, event, key)
 	}
 }
 
 // notifyPut publishes the events that precede a command's own one, after it has stored a
 // key. The key may be new, or may replace an expired one that was not removed yet.
-func (c *Call) notifyPut(key []byte) {
-	last := &c.Space.Journal[len(c.Space.Journal)-1]
-	if last.Existed && c.Alive(last.Before.Expiry()) {
+func (c *Call) notifyPut(key []byte, old keyspace.Item, existed bool) {
+	if existed && c.Alive(old.Expiry()) {
 		return
 	}
-	if last.Existed {
+	if existed {
 		c.Notify(ExpiredEvents, "expired", key)
 	}
 	c.Notify(newEvents, "new", key)

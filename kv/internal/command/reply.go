@@ -11,6 +11,10 @@ import (
 // Fail appends an error reply.
 func (c *Call) Fail(text string) { c.Out = resp.AppendError(c.Out, text) }
 
+// replyCopies is the working memory for each byte of a reply, because a growing buffer exists twice
+// while it is copied. The number belongs to the log format.
+const replyCopies = 2
+
 // Room spends the work for n bytes of reply, and grows Out to hold them. It
 // returns false if the budget is overdrawn.
 func (c *Call) Room(n int) bool {
@@ -18,12 +22,11 @@ func (c *Call) Room(n int) bool {
 		return false
 	}
 	c.Spill(n)
-	if cap(c.Out)-len(c.Out) < n {
-		// Doubling copies a large reply less often than append does.
-		bigger := make([]byte, len(c.Out), max(2*len(c.Out), len(c.Out)+n))
-		copy(bigger, c.Out)
-		c.Out = bigger
+	reused := c.Sink != nil && cap(c.Out)-len(c.Out) >= n
+	if !reused && !c.Budget.Hold(replyCopies*n) {
+		return false
 	}
+	c.Out = c.Budget.Grow(c.Out, n)
 	return true
 }
 
@@ -97,16 +100,28 @@ func (c *Call) Substring(it keyspace.Item, from, to int) {
 	case c.Sink != nil:
 		c.streamPages(it, from, to)
 	case c.Room(to - from + bulkFrame):
-		c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(to-from), 10), "\r\n"...)
-		c.Out = append(it.AppendRange(c.Out, from, to), "\r\n"...)
+		c.Out = AppendBulkHead(c.Out, to-from)
+		c.Out = append(c.AppendRange(c.Out, it, from, to), "\r\n"...)
 	}
 }
 
 // Bytes appends a bulk string.
 func (c *Call) Bytes(b []byte) {
-	if c.Sink != nil && len(b) > PartBytes/2 {
+	switch long := len(b) > PartBytes/2; {
+	case long && c.Sink != nil:
 		c.streamBytes(b)
-	} else if c.Room(len(b) + bulkFrame) {
+	case !c.Room(len(b) + bulkFrame):
+	case long:
+		c.Out = append(c.Budget.Append(AppendBulkHead(c.Out, len(b)), b), "\r\n"...)
+	default:
 		c.Out = resp.AppendBulk(c.Out, b)
 	}
 }
+
+// AppendBulkHead appends the line before the n bytes of a bulk string.
+func AppendBulkHead(dst []byte, n int) []byte {
+	return append(strconv.AppendInt(append(dst, '$'), int64(n), 10), "\r\n"...)
+}
+
+// InsertAt inserts the head of an aggregate before its elements, at an offset of the reply.
+func (c *Call) InsertAt(offset int, head []byte) { c.Out = c.Budget.Insert(c.Out, offset, head) }

@@ -1,11 +1,6 @@
 package command
 
-import (
-	"slices"
-	"strconv"
-
-	"diskv/kv/internal/keyspace"
-)
+import "diskv/kv/internal/keyspace"
 
 // PartBytes is the usual size of the parts in which a read on a view sends its reply.
 const PartBytes = 64 << 10
@@ -42,7 +37,7 @@ func (c *Call) Counted(head func(dst []byte, n int) []byte, elements func() int)
 		c.Out = head(c.Out[:0], n)
 		elements()
 	} else {
-		c.Out = slices.Insert(c.Out, offset, head(nil, n)...)
+		c.InsertAt(offset, head(nil, n))
 	}
 }
 
@@ -70,7 +65,7 @@ func (c *Call) beginBulk(n int) bool {
 	if !c.Room(bulkFrame) {
 		return false
 	}
-	c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(n), 10), "\r\n"...)
+	c.Out = AppendBulkHead(c.Out, n)
 	return true
 }
 

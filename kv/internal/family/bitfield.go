@@ -115,6 +115,9 @@ func fieldOps(c *command.Call) (ops []fieldOp, ok bool) {
 			return nil, false
 		}
 		ops = append(ops, op)
+		if !c.Checking() {
+			c.Budget.Pass(work.Field)
+		}
 	}
 	return ops, true
 }
@@ -172,6 +175,7 @@ func runFields(c *command.Call, it keyspace.Item, ops []fieldOp) {
 			default:
 				c.Out = resp.AppendInt(c.Out, old)
 			}
+			c.Budget.Pass(work.Field)
 			announce = announce || changed || grows && ok && op.verb != fieldGet
 		}
 		if end := writtenEnd(ops[:n]); changed || end > length { // even a failed write extends the string

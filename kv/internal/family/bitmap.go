@@ -5,6 +5,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 )
 
 var bitmapCommands = []*command.Spec{
@@ -207,13 +208,18 @@ func bitOp(c *command.Call) {
 		n := sources[i].ValueLen()
 		shortest, longest = min(shortest, n), max(longest, n)
 	}
-	if !c.Spend(longest) {
+	if !c.Spend(longest) || !c.Budget.Hold(longest) {
 		return
 	}
-	result := make([]byte, longest)
+	result := c.Budget.Grow(nil, longest)
 	if and { // later bytes stay zero
-		sources[0].AppendRange(result[:0], 0, shortest)
+		result = c.AppendRange(result, sources[0], 0, shortest)
 		sources = sources[1:]
+	}
+	for len(result) < longest {
+		step := min(longest-len(result), work.StepBytes)
+		result = append(result, make([]byte, step)...)
+		c.Budget.Pass(step)
 	}
 	for _, it := range sources {
 		scanBits(c, it, 0, 8*int64(it.ValueLen()), func(first int64, part []byte) bool {

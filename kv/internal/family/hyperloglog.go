@@ -90,7 +90,14 @@ func pfAdd(c *command.Call) {
 			return
 		}
 	}
-	next, ok := s.Add(c.Args[2:], sparseLimit(c))
+	next, ok := s.Add(func(yield func([]byte) bool) {
+		for _, element := range c.Args[2:] {
+			c.Budget.Pass(work.Step + len(element))
+			if !yield(element) {
+				return
+			}
+		}
+	}, sparseLimit(c))
 	if next == nil && !s.exists {
 		next = s.Sketch
 	}

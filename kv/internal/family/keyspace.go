@@ -63,7 +63,7 @@ func flush(c *command.Call, all bool) {
 			c.Space.Bytes -= bytes
 		}
 	}
-	if len(c.Space.Journal) == 0 {
+	if c.Space.Journal.Len() == 0 {
 		c.Env.ChangedAll() // as in Redis, even without keys
 	}
 	c.Budget.ForgetKeys()

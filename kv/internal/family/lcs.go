@@ -1,15 +1,20 @@
 package family
 
 import (
+	"encoding/binary"
+
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )
 
-// maxTable is the largest size of the table of an LCS in bytes, whatever the
-// limit on values. All other commands of the group wait while LCS fills it. The
-// number belongs to the log format, because every replica must use the same.
-const maxTable = 64 << 20
+// firstMaxTable bounds the table of an LCS at feature level 0.1, whatever the limit on values.
+// As in Redis, the bounds count four bytes for each cell.
+const firstMaxTable = 64 << 20
+
+// cellBytes is the size of a cell. The table is too small for two values of 65,536 bytes.
+const cellBytes = 2
 
 // lcs implements LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. It
 // finds the longest common subsequence of two values.
@@ -22,14 +27,20 @@ func lcs(c *command.Call) {
 	second, _ := c.GetString(c.Args[2])
 	// Values have at most 512 MiB: the product does not overflow.
 	cells := int64(first.ValueLen()+1) * int64(second.ValueLen()+1)
-	if cells > int64(min(c.MaxValue, maxTable))/4 {
+	maxTable := c.MaxValue
+	if !c.Has(release.Second) {
+		maxTable = min(maxTable, firstMaxTable)
+	}
+	if cells > int64(maxTable)/4 {
 		c.Fail(command.ErrLCSMemory)
 		return
 	}
-	if !c.Spend(int(cells) * work.Cell) {
+	if !c.Spend(int(cells)*work.Cell) || !c.Budget.Hold(int(cells)*cellBytes+first.ValueLen()+second.ValueLen()) {
 		return
 	}
-	t := lcsTable{a: first.Value(), b: second.Value()}
+	t := lcsTable{
+		a: c.AppendRange(nil, first, 0, first.ValueLen()), b: c.AppendRange(nil, second, 0, second.ValueLen()), budget: c.Budget,
+	}
 	t.fill()
 	switch {
 	case o.ranges:
@@ -77,23 +88,36 @@ func parseLCSOptions(c *command.Call) (o lcsOptions, ok bool) {
 // lcsTable holds the length of the longest common subsequence of every prefix
 // of a with every prefix of b.
 type lcsTable struct {
-	a, b  []byte
-	cells []uint32
+	a, b   []byte
+	cells  []byte // row by row, without those of the empty prefixes
+	budget *work.Budget
 }
 
-func (t *lcsTable) at(i, j int) uint32 { return t.cells[i*(len(t.b)+1)+j] }
-func (t *lcsTable) length() uint32     { return t.at(len(t.a), len(t.b)) }
+func (t *lcsTable) at(i, j int) uint16 {
+	if i == 0 || j == 0 {
+		return 0
+	}
+	return binary.LittleEndian.Uint16(t.cells[cellBytes*((i-1)*len(t.b)+j-1):])
+}
+
+func (t *lcsTable) length() uint16 { return t.at(len(t.a), len(t.b)) }
 
 func (t *lcsTable) fill() {
-	width := len(t.b) + 1
-	t.cells = make([]uint32, (len(t.a)+1)*width)
-	for i := 1; i <= len(t.a); i++ {
-		above, row := t.cells[(i-1)*width:i*width], t.cells[i*width:(i+1)*width]
-		for j := 1; j < width; j++ {
-			if t.a[i-1] == t.b[j-1] {
-				row[j] = above[j-1] + 1
+	const step = 1 << 10 // cells between two chances to pause
+	t.cells = t.budget.Grow(nil, cellBytes*len(t.a)*len(t.b))
+	for i, x := range t.a {
+		var left, diagonal uint16
+		for j, y := range t.b {
+			above := t.at(i, j+1)
+			if x == y {
+				left = diagonal + 1
 			} else {
-				row[j] = max(above[j], row[j-1])
+				left = max(above, left)
+			}
+			diagonal = above
+			t.cells = binary.LittleEndian.AppendUint16(t.cells, left)
+			if len(t.cells)%(cellBytes*step) == 0 {
+				t.budget.Pass(step * work.Cell)
 			}
 		}
 	}
@@ -105,6 +129,7 @@ func (t *lcsTable) fill() {
 func (t *lcsTable) walk(visit func(i, j int)) {
 	i, j := len(t.a), len(t.b)
 	for i > 0 && j > 0 {
+		t.budget.Pass(2 * work.Cell)
 		switch {
 		case t.a[i-1] == t.b[j-1]:
 			i--

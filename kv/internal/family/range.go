@@ -61,8 +61,9 @@ func rangeKeys(c *command.Call) {
 			if c.Spend(2 * work.Reply * len(it.Key())) {
 				found, n = resp.AppendNull(resp.AppendBulk(found, it.Key())), n+1
 			}
-		case c.Spend(2 * work.Reply * it.Length()):
-			found, n = resp.AppendBulk(resp.AppendBulk(found, it.Key()), it.Value()), n+1
+		case c.Spend(2*work.Reply*it.Length()) && c.Budget.Hold(2*it.Length()): // in found and in the reply
+			found = command.AppendBulkHead(resp.AppendBulk(found, it.Key()), it.ValueLen())
+			found, n = append(c.AppendRange(found, it, 0, it.ValueLen()), "\r\n"...), n+1
 		}
 		return !c.Open
 	}
@@ -75,7 +76,7 @@ func rangeKeys(c *command.Call) {
 	} else {
 		c.Out = resp.AppendBulk(c.Out, next)
 	}
-	c.Out = append(resp.AppendArray(c.Out, 2*n), found...)
+	c.Out = c.Budget.Append(resp.AppendArray(c.Out, 2*n), found)
 }
 
 // visitRange calls visit with the items from start to end, without end, in

@@ -42,7 +42,7 @@ func renameNX(c *command.Call) {
 func renameItem(c *command.Call, it keyspace.Item) {
 	if to := c.Args[2]; !bytes.Equal(to, it.Key()) {
 		defer c.LimitGrowth(c.Env.Memory())
-		defer c.Space.NetLosses(len(c.Space.Journal))
+		defer c.Space.NetLosses(c.Space.Journal.Len())
 		c.StoreCopy(to, it)
 		c.Remove(it.Key())
 		c.Notify(command.GenericEvents, "rename_from", it.Key())

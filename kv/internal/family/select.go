@@ -72,7 +72,7 @@ func move(c *command.Call) {
 		c.Fail(command.ErrSameKey)
 		return
 	}
-	defer c.Space.NetLosses(len(c.Space.Journal))
+	defer c.Space.NetLosses(c.Space.Journal.Len())
 	key := c.Args[1]
 	moved := copyTo(c, key, to, key, false)
 	if moved {

@@ -19,11 +19,11 @@ type setOptions struct {
 }
 
 // allow reports whether the present state of a key meets the conditions.
-func (o *setOptions) allow(old keyspace.Item, found bool) bool {
+func (o *setOptions) allow(c *command.Call, old keyspace.Item, found bool) bool {
 	if !found {
 		return !o.xx && !o.ifEqual
 	}
-	return !o.nx && (!o.ifEqual || old.Equals(o.expected))
+	return !o.nx && (!o.ifEqual || c.Equals(old, o.expected))
 }
 
 // set implements SET key value [NX | XX | IFEQ old] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
@@ -53,7 +53,7 @@ func set(c *command.Call) {
 	if o.get {
 		c.Bulk(old, found)
 	}
-	if !o.allow(old, found) {
+	if !o.allow(c, old, found) {
 		if !o.get {
 			c.Out = resp.AppendNull(c.Out)
 		}
@@ -202,7 +202,7 @@ func getDel(c *command.Call) {
 func delIfEqual(c *command.Call) {
 	if !c.Checking() {
 		old, found := c.GetString(c.Args[1])
-		c.Yes(found && old.Equals(c.Args[2]) && c.Del(c.Args[1]))
+		c.Yes(found && c.Equals(old, c.Args[2]) && c.Del(c.Args[1]))
 	}
 }
 
@@ -288,7 +288,8 @@ func msetEX(c *command.Call) {
 		return
 	}
 	for i := first; ok && i <= last; i += 2 {
-		ok = o.allow(c.Get(c.Args[i]))
+		old, found := c.Get(c.Args[i])
+		ok = o.allow(c, old, found)
 	}
 	for i := first; ok && i <= last; i += 2 {
 		if o.keep {

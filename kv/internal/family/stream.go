@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/resp"
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
@@ -138,10 +138,29 @@ type rowBatch []seq.Entry
 // add spends the work for a row that the caller has just encoded.
 func (b *rowBatch) add(c *command.Call, row seq.Entry) {
 	c.Spend(work.Entry + row.Size())
+	c.Budget.Hold(row.Size()) // for the new leaves of the draft
 	if len(*b) == cap(*b) {
 		*b = slices.Grow(*b, len(*b)) // append would allocate five times the final size
 	}
 	*b = append(*b, row)
+}
+
+// batchRows returns the most rows of a batch, which bounds its memory and the time to sort it. It is
+// 0 at feature level 0.1, where the small budget does that.
+func batchRows(c *command.Call) int64 {
+	if c.Has(release.Second) {
+		return 1 << 14
+	}
+	return 0
+}
+
+// flushIfFull passes a full batch to edit, and returns a batch with room.
+func (b rowBatch) flushIfFull(c *command.Call, edit func(rowBatch)) rowBatch {
+	if most := batchRows(c); most == 0 || int64(len(b)) < most {
+		return b
+	}
+	edit(b)
+	return b[:0]
 }
 
 func (s *streamDraft) putRows(rows rowBatch)    { s.editRuns(rows, true) }
@@ -220,9 +239,4 @@ func (s *streamDraft) replyEntries(r rowRange, reverse bool) {
 	for _, row := range s.Walk(r.from, r.to, reverse) {
 		replyEntry(s.C, stream.ReadEntry(row))
 	}
-}
-
-// arrayAt inserts the head of an array before its elements, at an offset of the reply.
-func arrayAt(c *command.Call, offset, n int) {
-	c.Out = slices.Insert(c.Out, offset, resp.AppendArray(nil, n)...)
 }

@@ -256,12 +256,18 @@ func xgroupDelConsumer(c *command.Call) {
 	}
 	table := stream.OwnedBy(g.Name, c.Args[4])
 	owned := g.table(table)
-	var pending rowBatch
-	for _, row := range g.Forward(owned.from, owned.to) {
-		pending.add(c, seq.Entry{Key: g.pending.Key(table.ID(row.Key))})
+	for rest := owned; c.Going(); rest = g.table(table) {
+		part := rest.first(batchRows(c))
+		var pending rowBatch
+		for _, row := range g.Forward(part.from, part.to) {
+			pending.add(c, seq.Entry{Key: g.pending.Key(table.ID(row.Key))})
+		}
+		g.Splice(part.from, part.to)
+		g.removeRows(pending)
+		if part == rest {
+			break
+		}
 	}
-	g.Splice(owned.from, owned.to)
-	g.removeRows(pending)
 	g.removeRow(g.consumers.Named(c.Args[4]))
 	g.Save("xgroup-delconsumer")
 	c.Number(owned.Len())

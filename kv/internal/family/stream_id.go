@@ -23,7 +23,8 @@ func streamID(c *command.Call, text []byte, defaultSeq uint64) (stream.ID, bool)
 
 // streamIDs returns the distinct IDs in ascending order.
 func streamIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
-	if !c.Spend(2 * work.ID * len(texts)) {
+	const idBytes = 16
+	if !c.Spend(2*work.ID*len(texts)) || !c.Budget.Hold(idBytes*len(texts)) {
 		return nil, false
 	}
 	ids = make([]stream.ID, len(texts))
@@ -31,8 +32,12 @@ func streamIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
 		if ids[i], ok = streamID(c, text, 0); !ok {
 			return nil, false
 		}
+		c.Budget.Pass(work.ID)
 	}
-	slices.SortFunc(ids, stream.ID.Compare)
+	slices.SortFunc(ids, func(a, b stream.ID) int {
+		c.Budget.Pass(work.Step)
+		return a.Compare(b)
+	})
 	return slices.Compact(ids), true
 }
 

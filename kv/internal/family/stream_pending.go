@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"diskv/internal/resp"
@@ -32,8 +31,11 @@ func xack(c *command.Call) {
 		return
 	}
 	var pending, owned rowBatch
+	acknowledged := 0
 	for i := 0; i < len(ids) && c.Going(); i++ {
 		if p, found := g.delivery(ids[i]); found {
+			pending, owned = pending.flushIfFull(c, g.removeRows), owned.flushIfFull(c, g.removeRows)
+			acknowledged++
 			pending.add(c, seq.Entry{Key: g.pending.Key(p.ID)})
 			owned.add(c, g.ownedRow(p))
 		}
@@ -41,7 +43,7 @@ func xack(c *command.Call) {
 	g.removeRows(pending)
 	g.removeRows(owned)
 	g.Save()
-	c.Number(len(pending))
+	c.Number(acknowledged)
 }
 
 // xpending implements XPENDING key group [[IDLE ms] start end count [consumer]].
@@ -173,6 +175,7 @@ func (k *claim) take(p stream.Pending, pending bool) {
 		p.Deliveries = stream.Increment(p.Deliveries)
 	}
 	k.C.Spend(work.Entry + len(p.Consumer))
+	k.C.Budget.Hold(work.Entry + 2*(len(k.Name)+len(p.Consumer))) // for the two rows
 	k.putRow(p.Row(k.pending))
 	k.putRow(k.ownedRow(p))
 	k.claimed++
@@ -256,7 +259,7 @@ func xclaim(c *command.Call) {
 	for i := 0; i < len(ids) && c.Going(); i++ {
 		k.take(g.delivery(ids[i]))
 	}
-	arrayAt(c, offset, k.claimed)
+	c.InsertAt(offset, resp.AppendArray(nil, k.claimed))
 	k.finish()
 }
 
@@ -308,7 +311,7 @@ func (k *claim) scan(start stream.ID, count int64) {
 		}
 		k.take(p, true)
 	}
-	c.Out = slices.Insert(c.Out, offset, resp.AppendArray(resp.AppendBulk(nil, cursor.Append(nil)), k.claimed)...)
+	c.InsertAt(offset, resp.AppendArray(resp.AppendBulk(nil, cursor.Append(nil)), k.claimed))
 	c.Array(len(k.deleted))
 	for _, id := range k.deleted {
 		replyID(c, id)

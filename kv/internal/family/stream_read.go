@@ -2,7 +2,6 @@ package family
 
 import (
 	"math"
-	"slices"
 
 	"diskv/internal/resp"
 	"diskv/internal/seq"
@@ -124,7 +123,7 @@ func xread(c *command.Call) {
 	case refusal != "":
 		c.Out = resp.AppendError(c.Out[:start], refusal)
 	case served > 0:
-		c.Out = slices.Insert(c.Out, start, resp.AppendMap(nil, served)...)
+		c.InsertAt(start, resp.AppendMap(nil, served))
 		for i := 0; i < len(later) && c.Going(); i++ {
 			later[i].serve(&r)
 		}
@@ -145,7 +144,11 @@ func (s *streamSource) serve(r *command.StreamRead) {
 		if !r.Grouped {
 			return
 		}
-		s.group.deliver(entries, r)
+		for more := true; more && s.C.Going(); more = entries.Len() > 0 {
+			part := entries.first(batchRows(s.C))
+			s.group.deliver(part, r)
+			entries.from = part.to
+		}
 	}
 	s.group.saveActivity(r.Consumer)
 }
@@ -188,6 +191,7 @@ func (g *consumerGroup) redeliver(last stream.ID, r *command.StreamRead) {
 		replyEntry(c, e)
 		if found {
 			p.Delivered, p.Deliveries = presentDate(c), stream.Increment(p.Deliveries)
+			rows = rows.flushIfFull(c, g.putRows)
 			rows.add(c, p.Row(g.pending))
 		}
 	}

@@ -176,9 +176,9 @@ func (s *streamDraft) add(id stream.ID, fields [][]byte, o *trimOptions) {
 		c.Fail("ERR The stream has exhausted the last possible ID, unable to add more items")
 	case !s.head.Last.Less(id):
 		c.Fail("ERR The ID specified in XADD is equal or smaller than the target stream top item")
-	case c.Spend(work):
+	case c.Spend(work) && c.Budget.Hold(2*(work+len(fields))): // the fields, and their copy in the tree
 		s.head.Last, s.head.Added = id, stream.Increment(s.head.Added)
-		s.putHead(stream.Entry{ID: id, Fields: stream.NewFields(fields)}.Row())
+		s.putHead(stream.Entry{ID: id, Fields: stream.CopyFields(c.Budget, fields)}.Row())
 		replyID(c, id)
 		if s.trim(o) > 0 {
 			s.Save("xadd", "xtrim")
@@ -203,8 +203,11 @@ func xdel(c *command.Call) {
 		return
 	}
 	var rows rowBatch
+	removed := 0
 	for i := 0; i < len(ids) && c.Going(); i++ {
 		if _, found := s.entry(ids[i]); found {
+			rows = rows.flushIfFull(c, s.removeRows)
+			removed++
 			rows.add(c, seq.Entry{Key: stream.Entries.Key(ids[i])})
 			if s.head.MaxDeleted.Less(ids[i]) {
 				s.head.MaxDeleted = ids[i]
@@ -214,7 +217,7 @@ func xdel(c *command.Call) {
 	s.putRow(s.head.Row())
 	s.removeRows(rows)
 	s.Save("xdel")
-	c.Number(len(rows))
+	c.Number(removed)
 }
 
 // xsetID implements XSETID key id [ENTRIESADDED count] [MAXDELETEDID id].

@@ -1,29 +1,168 @@
 package keyspace
 
-import "diskv/shard"
+import (
+	"bytes"
+	"hash/fnv"
 
-// Change is one change by the present command, with the state before it.
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// Change is the record of a change by the present command, with the state before it.
 type Change struct {
 	DB      *Database
-	Before  Item     // the previous item; the new one if the key was absent
+	Before  Item     // the previous item; if the key was absent, any item with that key
 	Existed bool     // the key was there
 	shard   shard.ID // of the key
 	removed uint64   // the shard's entry in removals before
+	added   int      // bytes of the present item that the state did not have before the command
 	Vacated *vacated // if set, the database has lost all keys together
-	Undo    func()   // if set, the change concerns no key, and undo takes it back
+	Undo    func()   // if set, the change concerns no key, and Undo takes it back
 	Loss    Loss     // counts toward a mass deletion
 }
 
-const maxRetainedChanges = 1024
+// Journal holds the changes of the present command. A key has one record however often it changes,
+// so the journal keeps no value that the command has stored and replaced again.
+//
+// Invariants:
+//  1. The records from floor on concern the present contents of their databases.
+//  2. index is nil, or has the newest of these records for each hash.
+//  3. The budget keeps records + added bytes for the journal.
+type Journal struct {
+	work.Pile[Change]
+	Changes int // including the repeated changes of a key
 
-// Note adds a change to the journal of the present command.
-func (s *Space) Note(c Change) { s.Journal = append(s.Journal, c) }
+	floor          int
+	index          map[uint64]int32
+	records, added int
+}
+
+// The working memory of records, in bytes. The numbers belong to the log format.
+const (
+	recordBytes  = 128       // with its entry in the index
+	itemBytes    = 64        // of a stored item besides key and value, with its places in the trees
+	undoBytes    = 8 << 10   // the paths of some trees
+	vacatedBytes = 272 << 10 // a content and its removals
+)
+
+// maxUnindexed is the largest number of records that a look-up compares one by one.
+const maxUnindexed = 32
+
+// hashOf is the same on all members, so they also agree on the second record after a collision.
+func hashOf(db *Database, key []byte) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write(key) // never fails
+	return h.Sum64() + uint64(db.Number)<<56
+}
+
+func (c *Change) concerns(db *Database, key []byte) bool {
+	return c.DB == db && bytes.Equal(c.Before.Key(), key)
+}
+
+// find returns the record of a key, or nil.
+func (j *Journal) find(db *Database, key []byte) *Change {
+	if j.index != nil {
+		if i, ok := j.index[hashOf(db, key)]; ok && j.At(int(i)).concerns(db, key) {
+			return j.At(int(i))
+		}
+		return nil
+	}
+	for i := j.Len() - 1; i >= j.floor; i-- {
+		if c := j.At(i); c.concerns(db, key) {
+			return c
+		}
+	}
+	return nil
+}
+
+// Note adds a record to the journal of the present command.
+func (s *Space) Note(c Change) {
+	j, size := &s.Journal, recordBytes
+	j.Add(c)
+	j.Changes++
+	switch n := j.Len(); {
+	case c.Vacated != nil:
+		j.floor, j.index, size = n, nil, vacatedBytes
+	case j.index != nil:
+		j.indexFrom(n - 1)
+	case n-j.floor > maxUnindexed:
+		j.index = map[uint64]int32{}
+		j.indexFrom(j.floor)
+	}
+	if c.Undo != nil {
+		size = undoBytes
+	}
+	j.records += size
+	s.Budget.Keep(size)
+}
+
+func (j *Journal) indexFrom(first int) {
+	for i := first; i < j.Len(); i++ {
+		if c := j.At(i); c.Undo == nil {
+			j.index[hashOf(c.DB, c.Before.Key())] = int32(i)
+		}
+	}
+}
+
+// noteKey records a change of a key, unless the key has a record, and returns the record.
+func (s *Space) noteKey(c Change) *Change {
+	changedAt := c.removed
+	if c.Existed {
+		changedAt = c.Before.Changed()
+	}
+	if changedAt == s.Slot { // otherwise the command cannot have changed the key before
+		if first := s.Journal.find(c.DB, c.Before.Key()); first != nil {
+			s.Journal.Changes++
+			s.LastChange().Loss.add(c.Loss) // keeps the losses in their order
+			return first
+		}
+	}
+	s.Note(c)
+	return s.LastChange()
+}
+
+// notePut records that an item has replaced old. fresh bounds the new bytes of a tree, which
+// shares the others with earlier trees.
+func (s *Space) notePut(db *Database, id shard.ID, it, old Item, existed bool, fresh int) {
+	c := Change{DB: db, Before: it, Existed: existed, shard: id, removed: db.Removed[id], Loss: lossOfPut(old, it, existed)}
+	if existed {
+		c.Before = old
+	}
+	record := s.noteKey(c)
+	if !record.Existed {
+		record.Before = it
+	}
+	added := itemBytes + it.Length()
+	if it.Large() != nil {
+		added = min(added, max(record.added, itemBytes+len(it.Key()))+fresh)
+	}
+	s.setAdded(record, added)
+}
+
+// noteRemove records the removal of an item.
+func (s *Space) noteRemove(db *Database, id shard.ID, old Item) {
+	record := s.noteKey(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
+	if record.Existed {
+		s.setAdded(record, 0)
+		return
+	}
+	record.Before = NewItemOf(TypeString, old.Key(), 0, 0)
+	s.setAdded(record, len(old.Key()))
+}
+
+func (s *Space) setAdded(record *Change, added int) {
+	more := added - record.added
+	record.added = added
+	s.Journal.added += more
+	s.Budget.Adopt(more)
+}
 
 // RollBack undoes the changes of a command, the last one first. The observer
 // does not hear of them.
 func (s *Space) RollBack() {
-	for i := len(s.Journal) - 1; i >= 0; i-- {
-		c := &s.Journal[i]
+	for i := s.Journal.Len() - 1; i >= 0; i-- {
+		c := s.Journal.At(i)
+		s.Budget.Pass(work.Key + len(c.Before.Key()))
 		switch {
 		case c.Undo != nil:
 			c.Undo()
@@ -43,42 +182,8 @@ func (s *Space) RollBack() {
 
 // ForgetChanges empties the journal, so that it keeps no old values in memory.
 func (s *Space) ForgetChanges() {
-	clear(s.Journal)
-	s.Journal = s.Journal[:0]
-	if cap(s.Journal) > maxRetainedChanges {
-		s.Journal = nil
-	}
-}
-
-// The smallest loss that can be a mass deletion.
-const (
-	FewKeys  = 32
-	FewBytes = 32 << 10
-)
-
-// Loss is an amount of deleted data. It is negative for added data.
-type Loss struct{ Keys, Bytes int64 }
-
-// lossOfPut returns the loss from a new version of a key. A small shrinkage is none, because
-// a queue that its workers empty has lost nothing.
-func lossOfPut(old, it Item, existed bool) Loss {
-	if !existed {
-		return Loss{Keys: -1, Bytes: -it.Size()}
-	}
-	if bytes := old.Size() - it.Size(); bytes < 0 || bytes >= FewBytes {
-		return Loss{Bytes: bytes}
-	}
-	return Loss{}
-}
-
-// LastChange returns the newest change of the present command, which must have one.
-func (s *Space) LastChange() *Change { return &s.Journal[len(s.Journal)-1] }
-
-// NetLosses offsets the losses of the changes from an index of the journal on. So a key that
-// moves is no loss.
-func (s *Space) NetLosses(first int) {
-	for i := len(s.Journal) - 1; i > first; i-- {
-		to, from := &s.Journal[first].Loss, &s.Journal[i].Loss
-		*to, *from = Loss{to.Keys + from.Keys, to.Bytes + from.Bytes}, Loss{}
-	}
+	j := &s.Journal
+	s.Budget.Keep(-j.records - j.added)
+	j.Clear()
+	*j = Journal{Pile: j.Pile}
 }

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"bytes"
 	"iter"
 
 	"diskv/internal/paged"
@@ -50,17 +49,4 @@ func (it Item) AppendRange(dst []byte, from, to int) []byte {
 		dst = append(dst, part...)
 	}
 	return dst
-}
-
-// Equals reports whether a string has the bytes of b.
-func (it Item) Equals(b []byte) bool {
-	if it.ValueLen() != len(b) {
-		return false
-	}
-	for offset, part := range it.Parts(0, len(b)) {
-		if !bytes.HasPrefix(b[offset:], part) {
-			return false
-		}
-	}
-	return true
 }

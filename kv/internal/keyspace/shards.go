@@ -139,15 +139,23 @@ func (db *Database) Get(id shard.ID, key []byte) (Item, bool) {
 	return d.Items.Get(db.at(key))
 }
 
-// Put stores an item as changed now, and replaces the previous item of its key.
-func (s *Space) Put(db *Database, id shard.ID, it Item) {
+// Put stores an item as changed now, and returns the previous item of its key. The item's tree
+// is that of the previous item, or the command has just spent the work for its new leaves.
+func (s *Space) Put(db *Database, id shard.ID, it Item) (old Item, existed bool) {
+	return s.put(db, id, it, s.Budget.Written())
+}
+
+// PutShared is Put for an item with the tree of another key, which the command may have written.
+func (s *Space) PutShared(db *Database, id shard.ID, it Item) (old Item, existed bool) {
+	return s.put(db, id, it, s.Journal.added)
+}
+
+func (s *Space) put(db *Database, id shard.ID, it Item, fresh int) (old Item, existed bool) {
 	it = it.ChangedAt(s.Slot)
 	s.noteChange(db, it, 0)
-	old, existed := s.Replace(db, id, it)
-	if !existed {
-		old = it
-	}
-	s.Note(Change{DB: db, Before: old, Existed: existed, shard: id, removed: db.Removed[id], Loss: lossOfPut(old, it, existed)})
+	old, existed = s.Replace(db, id, it)
+	s.notePut(db, id, it, old, existed, fresh)
+	return old, existed
 }
 
 // Replace stores an item and returns the previous item of its key.
@@ -195,7 +203,7 @@ func (s *Space) Remove(db *Database, id shard.ID, key []byte) (old Item, existed
 	old, existed = s.drop(db, id, key)
 	if existed {
 		s.noteChange(db, old, 1)
-		s.Note(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
+		s.noteRemove(db, id, old)
 		s.NoteRemoved(db, id)
 	}
 	return old, existed

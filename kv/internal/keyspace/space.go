@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"diskv/internal/piece"
+	"diskv/kv/internal/work"
 )
 
 // Space holds the keys of all databases. Only one goroutine at a time may use it. Other
@@ -15,9 +16,10 @@ type Space struct {
 	Bytes   int64 // total size of the items and removals, and of the records that the owner adds
 	Due     int64 // ms: nothing expires before it
 
-	Slot    uint64   // of the present batch
-	Effects uint64   // digest of the changes of the batch
-	Journal []Change // of the present command
+	Slot    uint64 // of the present batch
+	Effects uint64 // digest of the changes of the batch
+	Journal Journal
+	Budget  *work.Budget // of the present command; it holds the memory of the journal
 
 	Generation uint64 // increases with every view
 	empty      empty
@@ -25,7 +27,7 @@ type Space struct {
 
 // NewSpace returns a space without keys.
 func NewSpace() Space {
-	s := Space{Due: math.MaxInt64, empty: newEmpty()}
+	s := Space{Due: math.MaxInt64, Budget: new(work.Budget), empty: newEmpty()}
 	for i := range s.DBs {
 		s.DBs[i] = Database{content: NoContent, Removed: NoRemovals, probe: new(piece.Probe), Number: uint8(i)}
 	}

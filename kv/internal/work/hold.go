@@ -5,8 +5,8 @@ import "math"
 // ErrMemory is the error reply of a command that needs too much working memory.
 const ErrMemory = "OOM not executed: the command needs more working memory than its share of --max-memory; split it up, or raise --max-memory"
 
-// maxScopes is the depth of scopes: a transaction, its script, and a command of the script.
-const maxScopes = 3
+// maxScopes bounds the depth of scopes. A command of a script has depth 2.
+const maxScopes = 4
 
 // holdings is the working memory of a command, in bytes: the memory that the command has added
 // to the process and still refers to. Old values are none of it, because the state had them before.
@@ -18,6 +18,7 @@ type holdings struct {
 	held   int
 	scopes [maxScopes]int
 	depth  int // index of the innermost open scope
+	since  int // spent work at the last Enter or Written
 
 	collect   func() // see OnTight
 	collector int    // the scope of collect
@@ -38,7 +39,18 @@ func (b *Budget) OnTight(collect func()) {
 }
 
 // Enter opens the scope of one command.
-func (b *Budget) Enter() { b.memory.depth++ }
+func (b *Budget) Enter() {
+	b.memory.depth++
+	b.memory.since = b.Spent()
+}
+
+// Written bounds the bytes that the innermost command has written to trees since the last call.
+// Their exact number depends on the shapes of the trees, but each has cost a unit of work.
+func (b *Budget) Written() int {
+	since := b.memory.since
+	b.memory.since = b.Spent()
+	return b.memory.since - since
+}
 
 // Leave ends the innermost scope, and frees its holds.
 func (b *Budget) Leave() {

@@ -29,6 +29,7 @@ type Slot struct {
 	LogTime     int64
 	WallOffset  int64
 	MemoryLimit int64
+	Working     int64 // memory of each command; 0: no bound
 	Commands    []Command
 	State       State
 	Image       *Image // nil for most slots

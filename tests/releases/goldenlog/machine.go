@@ -42,6 +42,7 @@ func (m *Machine) Begin(s *Slot) {
 	}
 	m.Store.SetWallOffset(s.WallOffset)
 	m.Store.LimitMemory(s.MemoryLimit)
+	m.Store.LimitWorkingMemory(s.Working)
 	m.Store.Begin(s.Number, s.LogTime)
 }
 

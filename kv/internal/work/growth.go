@@ -1,0 +1,100 @@
+package work
+
+import (
+	"iter"
+
+	"diskv/internal/piece"
+)
+
+// A copy of a gigabyte, or its allocation with zeros, outlasts an election timeout. The functions
+// and types of this file let memory grow in steps, with pauses between them.
+
+// StepBytes is the length of a step of a long copy.
+const StepBytes = 1 << 20
+
+// Grow returns dst with room for n more bytes. The room may hold any bytes. The caller has paid
+// for them.
+func (b *Budget) Grow(dst []byte, n int) []byte {
+	if cap(dst)-len(dst) >= n {
+		return dst
+	}
+	// Doubling copies a large reply less often than append does. The slack is for its last words.
+	size := max(2*len(dst), len(dst)+n+min(n/16, StepBytes))
+	return b.Append(piece.Uncleared(size), dst)
+}
+
+// Append is the built-in append for bytes that are paid.
+func (b *Budget) Append(dst, more []byte) []byte {
+	dst = b.Grow(dst, len(more))
+	for len(more) > StepBytes {
+		dst, more = append(dst, more[:StepBytes]...), more[StepBytes:]
+		b.Pass(StepBytes)
+	}
+	b.Pass(Step + len(more))
+	return append(dst, more...)
+}
+
+// Insert is [slices.Insert] for bytes that are paid.
+func (b *Budget) Insert(dst []byte, at int, more []byte) []byte {
+	end := len(dst)
+	dst = b.Grow(dst, len(more))[:end+len(more)]
+	for ; end-at > StepBytes; end -= StepBytes {
+		copy(dst[end-StepBytes+len(more):], dst[end-StepBytes:end])
+		b.Pass(StepBytes)
+	}
+	copy(dst[at+len(more):], dst[at:end])
+	copy(dst[at:], more)
+	return dst
+}
+
+// Pile is a list that never copies more than one chunk when it grows. All chunks but the last
+// one are full.
+type Pile[T any] [][]T
+
+const chunkLength = 1 << 10
+
+// Add appends an element.
+func (p *Pile[T]) Add(v T) {
+	switch n := len(*p); {
+	case n == 0:
+		*p = append(*p, nil)
+	case len((*p)[n-1]) == chunkLength:
+		*p = append(*p, make([]T, 0, chunkLength))
+	}
+	last := &(*p)[len(*p)-1]
+	*last = append(*last, v)
+}
+
+// Len returns the number of elements.
+func (p *Pile[T]) Len() int {
+	if len(*p) == 0 {
+		return 0
+	}
+	return (len(*p)-1)*chunkLength + len((*p)[len(*p)-1])
+}
+
+// At returns an element. The pointer is valid until the next Add.
+func (p *Pile[T]) At(i int) *T { return &(*p)[i/chunkLength][i%chunkLength] }
+
+// All yields the elements in their order.
+func (p *Pile[T]) All() iter.Seq[*T] {
+	return func(yield func(*T) bool) {
+		for _, chunk := range *p {
+			for i := range chunk {
+				if !yield(&chunk[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Clear removes all elements. It keeps the memory of a short list.
+func (p *Pile[T]) Clear() {
+	if len(*p) != 1 {
+		*p = nil
+		return
+	}
+	clear((*p)[0])
+	(*p)[0] = (*p)[0][:0]
+}

@@ -1,0 +1,44 @@
+package work
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLongCopiesPause(t *testing.T) {
+	b, pauses := Of(1), 0
+	b.PauseEvery(StepBytes, func() bool {
+		pauses++
+		return true
+	})
+	long := bytes.Repeat([]byte("0123456"), StepBytes/2)
+	out := b.Append([]byte("ab"), long)
+	require.Equal(t, 3, pauses)
+	out = b.Insert(out, 1, []byte("head"))
+	require.Equal(t, 6, pauses)
+	out = b.Grow(out, StepBytes)
+	require.Equal(t, 9, pauses)
+	require.True(t, bytes.Equal(slices.Concat([]byte("aheadb"), long), out))
+	require.Zero(t, b.Spent())
+}
+
+func TestAPileKeepsItsOrder(t *testing.T) {
+	var p Pile[int]
+	for _, n := range []int{0, 3, chunkLength, 2*chunkLength + 1, 1} {
+		for i := range n {
+			p.Add(i)
+		}
+		next := 0
+		for v := range p.All() {
+			require.Equal(t, next, *v)
+			require.Same(t, v, p.At(next))
+			next++
+		}
+		require.Equal(t, n, next)
+		require.Equal(t, n, p.Len())
+		p.Clear()
+	}
+}
