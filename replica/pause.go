@@ -49,6 +49,11 @@ func (r *Replica) longTime() time.Duration { return min(r.probeInterval(), 100*t
 // out meanwhile.
 func (r *Replica) Busy() bool { return r.now.Mono < r.runner.busyUntil }
 
+// Congest keeps the machine from beginning commands and queries, while the driver has too many
+// replies that its clients have not read. No member can refuse the reply of a chosen command. The
+// wait counts like a long command, so the driver must end it.
+func (r *Replica) Congest(congested bool) { r.exec.congested = congested }
+
 // Close drops a paused command, and ends the coroutine of [Options.PauseWork]. The replica takes
 // no input afterwards.
 func (r *Replica) Close() {
@@ -124,7 +129,7 @@ func (r *Replica) returned() bool {
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,
 // which may have finished earlier.
 func (r *Replica) tickBusy() {
-	if !r.RunsLong() && (!r.leading || r.stalled() == 0) {
+	if !r.RunsLong() && !r.exec.congested && (!r.leading || r.stalled() == 0) {
 		return
 	}
 	r.noteBusy()

@@ -22,7 +22,8 @@ type execution struct {
 	batch Batch // of that entry
 	next  int   // index of its next command
 
-	paused bool // within a command or a query; see pause.go
+	paused    bool // within a command or a query; see pause.go
+	congested bool // see [Replica.Congest]
 }
 
 // whole reports whether the machine has exactly the state of the core's applied
@@ -66,12 +67,12 @@ func (r *Replica) hasWork() bool {
 
 func (r *Replica) machineHasWork() bool {
 	_, ok := r.nextEntry()
-	return ok || r.exec.paused || len(r.reads.ready) > 0 || r.reads.unparks()
+	return r.exec.paused || !r.exec.congested && (ok || len(r.reads.ready) > 0 || r.reads.unparks())
 }
 
 // steps is the body of [Replica.work], on whichever goroutine.
 func (r *Replica) steps() error {
-	for r.exec.left > 0 {
+	for r.exec.left > 0 && !r.exec.congested {
 		e, ok := r.nextEntry()
 		switch {
 		case r.exec.whole() && r.answerNext(e.Slot):

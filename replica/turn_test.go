@@ -128,3 +128,21 @@ func TestRequestedSnapshotCoversEveryReply(t *testing.T) {
 	g.run(time.Second)
 	require.Equal(t, m.replies["set c 1"].Slot, m.r.Status().Snapshot.Slot)
 }
+
+func TestACongestedMemberWaitsWithoutAFault(t *testing.T) {
+	g := formed(t, 3, Options{RequestTimeout: time.Second})
+	lead := g.leader()
+	ballot := lead.r.core.Promised()
+	lead.r.Congest(true)
+	lead.propose("set a 1")
+	lead.read("read", "get a")
+	g.run(5 * time.Second)
+	require.Empty(t, lead.replies)
+	require.False(t, lead.r.hasWork(), "the driver must not spin")
+
+	lead.r.Congest(false)
+	g.run(time.Second)
+	require.Equal(t, Done, lead.outcome("set a 1"))
+	require.Equal(t, Done, lead.outcome("read"))
+	require.Equal(t, ballot, lead.r.core.Promised())
+}
