@@ -25,8 +25,9 @@ func eval(c *command.Call) {
 	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	defer c.Budget.Limit()()
-	s, known := compile(c, c.Args[1])
+	sha := script.Digest(c.Args[1], c.Budget.Pass)
+	defer storeOf(c).limitScript(c, sha)()
+	s, known := compile(c, sha, c.Args[1])
 	if s == nil {
 		return
 	}
@@ -41,8 +42,9 @@ func evalSHA(c *command.Call) {
 	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	defer c.Budget.Limit()()
-	if k, ok := storeOf(c).programs.script(lowerName(c.Args[1])); ok {
+	sha := lowerName(c.Args[1])
+	defer storeOf(c).limitScript(c, sha)()
+	if k, ok := storeOf(c).programs.script(sha); ok {
 		runScript(c, k.value)
 	} else {
 		c.Fail("NOSCRIPT No matching script. Please use EVAL.")
@@ -71,14 +73,14 @@ func countsKeys(c *command.Call, notInteger string) bool {
 
 // compile returns the script of a source, and whether the group has it already. It
 // returns nil if the call has failed.
-func compile(c *command.Call, source []byte) (s *script.Script, known bool) {
+func compile(c *command.Call, sha string, source []byte) (s *script.Script, known bool) {
 	if !c.Spend(work.Hash * len(source)) {
 		return nil, false
 	}
-	if k, ok := storeOf(c).programs.script(script.SHA(source)); ok {
+	if k, ok := storeOf(c).programs.script(sha); ok {
 		return k.value, true
 	}
-	s, err := script.Compile(string(source), &c.Budget.Left)
+	s, err := script.Compile(string(source), c.Budget, scriptRules(c.Level))
 	if err != nil {
 		c.Fail(err.Error())
 	}
@@ -88,7 +90,7 @@ func compile(c *command.Call, source []byte) (s *script.Script, known bool) {
 // keep stores a script, and removes the oldest ones of its kind to make room. After
 // a reduction of the limit, it removes them little by little.
 func keep(c *command.Call, s *script.Script, kind programKind) {
-	room := maxWeight[kind]
+	room := maxWeight(c.Level, kind)
 	if kind == evaluated && storeOf(c).memoryLimit > 0 {
 		room = min(room, storeOf(c).memoryLimit/evaluatedShare)
 	}
@@ -113,8 +115,9 @@ func scriptLoad(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	defer c.Budget.Limit()()
-	if s, _ := compile(c, c.Args[2]); s != nil {
+	sha := script.Digest(c.Args[2], c.Budget.Pass)
+	defer storeOf(c).limitScript(c, sha)()
+	if s, _ := compile(c, sha, c.Args[2]); s != nil && storable(c, s.Source, s.Weight) {
 		keep(c, s, loaded)
 		c.Out = resp.AppendBulkString(c.Out, s.SHA)
 	}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -38,12 +39,13 @@ func fcall(c *command.Call) {
 	if !countsKeys(c, "ERR Bad number of keys provided") || c.Checking() {
 		return
 	}
-	f, ok := storeOf(c).programs.functions.Get(named[*script.Function]{name: lowerName(c.Args[1])})
+	name := lowerName(c.Args[1])
+	f, ok := storeOf(c).programs.functions.Get(named[*script.Function]{name: name})
 	if !ok {
 		c.Fail("ERR Function not found")
 		return
 	}
-	defer c.Budget.Limit()()
+	defer storeOf(c).limitScript(c, name)()
 	runProgram(c, f.value.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.Out, f.value, r) })
 }
 
@@ -59,14 +61,14 @@ func functionLoad(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	defer c.Budget.Limit()()
+	defer storeOf(c).limitScript(c, script.Digest(source, c.Budget.Pass))()
 	l := loadLibrary(c, source)
 	if l != nil && changePrograms(c, func(p *programs) error {
 		if len(options) == 0 && p.library(l.Name) != nil && !p.repeats(loadOf(l)) {
 			return resp.ErrorReply("ERR Library '" + l.Name + "' already exists")
 		}
 		removeLibrary(c, p, l.Name)
-		if err := p.addLibrary(l); err != nil {
+		if err := p.addLibrary(l, c.Level); err != nil {
 			return err
 		}
 		share(c, p, loadOf(l))
@@ -76,18 +78,24 @@ func functionLoad(c *command.Call) {
 	}
 }
 
+const errLoadTimeout = "ERR FUNCTION LOAD timeout: the library exceeded its budget; nothing has changed"
+
 // loadLibrary compiles a library. It returns nil if the call has failed.
 func loadLibrary(c *command.Call, source []byte) *script.Library {
 	if !c.Spend(len(source)) {
 		return nil
 	}
-	l, err := storeOf(c).scripting.engine().Load(string(source), &scriptHost{outer: c}, &c.Budget.Left)
-	if c.Budget.Overdrawn() {
-		c.Budget.Abandon("ERR FUNCTION LOAD timeout: the library exceeded its budget; nothing has changed")
-	} else if err != nil {
+	defer c.Budget.LimitTo(heaviestProgram)() // a heavier library could not be stored
+	l, err := storeOf(c).scripting.engine().Load(string(source), &scriptHost{outer: c}, c.Budget, scriptRules(c.Level))
+	switch {
+	case c.Budget.Overdrawn():
+		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, errLoadTimeout))
+	case err != nil:
 		c.Fail(err.Error())
+	case storable(c, l.Source, l.Weight):
+		return l
 	}
-	return l
+	return nil
 }
 
 // removeLibrary removes a library and reports whether it existed.
@@ -225,14 +233,14 @@ func functionDump(c *command.Call) {
 }
 
 // readDump returns the sources in a dump.
-func readDump(dump []byte) (sources [][]byte, ok bool) {
+func readDump(dump []byte, maxSource int) (sources [][]byte, ok bool) {
 	in := wire.NewReader(dump)
 	version, n := in.Uint8(), in.Count(4)
 	if version != dumpVersion || n > command.MaxArgs {
 		return nil, false
 	}
 	for range n {
-		sources = append(sources, in.Bytes(script.MaxSource))
+		sources = append(sources, in.Bytes(maxSource))
 	}
 	sum := in.Uint32()
 	return sources, in.Close() == nil && sum == crc32.Checksum(dump[:len(dump)-4], castagnoli)
@@ -248,14 +256,18 @@ func functionRestore(c *command.Call) {
 		c.Fail("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		return
 	}
-	sources, ok := readDump(c.Args[2])
+	maxSource := command.HardMaxValue
+	if !c.Checking() {
+		maxSource = min(maxSource, scriptRules(c.Level).MaxSource())
+	}
+	sources, ok := readDump(c.Args[2], maxSource)
 	if !ok {
 		c.Fail("ERR DUMP payload version or checksum are wrong")
 	}
 	if !ok || c.Checking() || !c.Spend(work.Visit*len(sources)) {
 		return
 	}
-	defer c.Budget.Limit()()
+	defer storeOf(c).limitScript(c, script.Digest(c.Args[2], c.Budget.Pass))()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
 		if libraries[i] = loadLibrary(c, source); libraries[i] == nil {
@@ -275,7 +287,7 @@ func functionRestore(c *command.Call) {
 			changes = append(changes, loadOf(l))
 		}
 		for _, l := range libraries {
-			if err := p.addLibrary(l); err != nil {
+			if err := p.addLibrary(l, c.Level); err != nil {
 				return err
 			}
 		}

@@ -213,7 +213,7 @@ func (p *programs) installLibraries() (visited int) {
 	for _, e := range all {
 		visited += len(e.library.Functions)
 		if p.admits(e.library) {
-			_ = p.addLibrary(e.library) // admits has made the same checks
+			_ = p.addLibrary(e.library, release.Second) // admits has made the same checks
 		}
 	}
 	return visited
@@ -221,7 +221,7 @@ func (p *programs) installLibraries() (visited int) {
 
 // admits reports whether a library with a new name fits beside the others.
 func (p *programs) admits(l *script.Library) bool {
-	return p.weight[library]+int64(l.Weight) <= maxWeight[library] && !slices.ContainsFunc(l.Functions, func(f *script.Function) bool {
+	return p.weight[library]+int64(l.Weight) <= maxWeight(release.Second, library) && !slices.ContainsFunc(l.Functions, func(f *script.Function) bool {
 		return p.functions.Has(named[*script.Function]{name: strings.ToLower(f.Name)})
 	})
 }

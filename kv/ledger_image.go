@@ -5,8 +5,8 @@ import (
 
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/script"
 	"diskv/internal/wire"
-	"diskv/kv/internal/work"
 )
 
 // ledgerEntryOverhead is the size of an entry of a changes record, without its name and source.
@@ -84,7 +84,7 @@ func (r *restorer) change(in *wire.Reader) error {
 		}
 	case e.kind == libraryLoaded:
 		if e.library = p.library(e.name); e.library == nil {
-			e.library, err = r.s.loadAs(e.name, source, new(work.MinBudget))
+			e.library, err = r.s.loadAs(e.name, source, new(script.Allowance(heaviestProgram)))
 		} else if len(source) > 0 {
 			err = errEntry
 		}

@@ -23,12 +23,12 @@ import (
 //	    source  u32 + bytes; empty unless the kind is 0 or 2
 const changeOverhead = 25
 
-// Limits of one [ProgramChanges]. The last change may exceed them. They leave room for all
-// libraries, so that a FUNCTION RESTORE normally takes effect at one slot in every group.
+// Limits of one [ProgramChanges]. The last change may exceed them. They leave room for 400 KB
+// of code, so that a FUNCTION RESTORE normally takes effect at one slot in every group.
 const (
 	maxChangesBytes  = 512 << 10
 	maxChangesWeight = 40 << 20
-	mergeBudget      = maxChangesWeight + work.MinBudget
+	mergeBudget      = maxChangesWeight + maxSharedWeight
 )
 
 // maxStampDate keeps the arithmetic of stamps from overflowing.
@@ -43,7 +43,7 @@ func (e *ledgerEntry) append(dst []byte, source string) []byte {
 // readChange is the inverse of append. The source aliases the input.
 func readChange(in *wire.Reader) (e ledgerEntry, source []byte) {
 	e.kind, e.stamp = entryKind(in.Uint8()), stamp{in.Int64(), shard.GroupID(in.Uint64())}
-	e.name, source = string(in.Bytes(script.MaxName)), in.Bytes(script.MaxSource)
+	e.name, source = string(in.Bytes(script.MaxName)), in.Bytes(maxSharedSource)
 	if e.kind >= entryKinds || e.stamp.date < inherited.date || e.stamp.date > maxStampDate || e.kind.flushes() != (e.name == "") ||
 		len(source) > 0 && e.kind != scriptLoaded && e.kind != libraryLoaded {
 		in.Fail(errEntry)
@@ -112,7 +112,7 @@ func (s *Store) mergePrograms(dst, changes []byte) []byte {
 		return resp.AppendError(dst, "ERR this group does not share its programs yet")
 	}
 	p, libraries := s.programs.clone(), false
-	budget := mergeBudget
+	budget := script.Allowance(mergeBudget)
 	var err error
 	for in := wire.NewReader(changes); in.Len() > 0 && err == nil; {
 		e, source := readChange(in)
@@ -137,7 +137,7 @@ func (s *Store) mergePrograms(dst, changes []byte) []byte {
 var errProgramName = errors.New("a source does not match its name")
 
 // mergeChange adds one change to p. The caller installs the libraries.
-func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget *int) error {
+func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget script.Budget) error {
 	var compiled *script.Script
 	var err error
 	switch e.kind {
@@ -156,7 +156,7 @@ func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget *i
 	switch e.kind {
 	case scriptLoaded:
 		p.addScript(compiled, loaded)
-		for p.weight[loaded] > maxWeight[loaded] {
+		for p.weight[loaded] > maxWeight(s.level, loaded) {
 			p.evictScript(loaded)
 		}
 	case scriptsFlushed:
@@ -173,11 +173,11 @@ func (s *Store) mergeChange(p *programs, e ledgerEntry, source []byte, budget *i
 }
 
 // compileAs returns the script of a source that must have the given SHA.
-func (p *programs) compileAs(sha string, source []byte, budget *int) (*script.Script, error) {
+func (p *programs) compileAs(sha string, source []byte, budget script.Budget) (*script.Script, error) {
 	if k, ok := p.script(sha); ok {
 		return k.value, nil
 	}
-	s, err := script.Compile(string(source), budget)
+	s, err := script.Compile(string(source), budget, script.Second())
 	if err == nil && s.SHA != sha {
 		err = errProgramName
 	}
@@ -185,8 +185,8 @@ func (p *programs) compileAs(sha string, source []byte, budget *int) (*script.Sc
 }
 
 // loadAs returns the library of a source that must have the given name.
-func (s *Store) loadAs(name string, source []byte, budget *int) (*script.Library, error) {
-	l, err := s.scripting.engine().Load(string(source), nil, budget)
+func (s *Store) loadAs(name string, source []byte, budget script.Budget) (*script.Library, error) {
+	l, err := s.scripting.engine().Load(string(source), nil, budget, script.Second())
 	if err == nil && l.Name != name {
 		err = errProgramName
 	}

@@ -128,10 +128,10 @@ func TestOfTwoLibrariesWithOneFunctionTheOlderIsDormant(t *testing.T) {
 
 func TestLibrariesAboveTheCommonLimitAreDormant(t *testing.T) {
 	heavy := func(name string) string {
-		return fmt.Sprintf(`FUNCTION LOAD "#!lua name=%s\nfor i=1,2e5 do local _={} end redis.register_function('%[1]s',function() return 1 end)"`, name)
+		return fmt.Sprintf(`FUNCTION LOAD "#!lua name=%s\nlocal s=(' '):rep(1e6)..1 for i=1,13 do local _=s+0 end redis.register_function('%[1]s',function() return 1 end)"`, name)
 	}
 	one, two := sharingGroup(t, 1), sharingGroup(t, 2)
-	one.expect(heavy("a"), "$1|a", heavy("c"), "too large")
+	one.expect(heavy("a"), "$1|a", heavy("c"), "$1|c", heavy("d"), "$1|d", heavy("e"), "$1|e", heavy("f"), "too large")
 	two.expect(heavy("b"), "$1|b")
 	exchange(one, two)
 	one.expect("FCALL a 0", "not found", "FUNCTION DELETE b", "OK", "FCALL a 0", ":1")

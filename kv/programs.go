@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/internal/wire"
@@ -23,11 +24,6 @@ const (
 	library
 	programKinds
 )
-
-// maxWeight limits the total weight of each kind of program. It bounds their memory,
-// and the time to compile them at a restore. One FUNCTION RESTORE can load all
-// libraries. The numbers belong to the log format.
-var maxWeight = [programKinds]int64{evaluated: 128 << 20, loaded: 128 << 20, library: 40 << 20}
 
 const (
 	// evaluatedShare is the divisor of the memory limit for the scripts of EVAL. Nobody
@@ -167,7 +163,7 @@ func (p *programs) library(name string) *script.Library {
 }
 
 // addLibrary adds a library with a new name. After an error p is useless.
-func (p *programs) addLibrary(l *script.Library) error {
+func (p *programs) addLibrary(l *script.Library, level release.Level) error {
 	if _, taken := p.libraries.ReplaceOrInsert(named[*script.Library]{l.Name, l}); taken {
 		return resp.ErrorReply("ERR Library " + l.Name + " already exists")
 	}
@@ -176,7 +172,8 @@ func (p *programs) addLibrary(l *script.Library) error {
 			return resp.ErrorReply("ERR Function " + f.Name + " already exists")
 		}
 	}
-	if p.count(1, library, l.Source, l.Weight); p.weight[library] > maxWeight[library] {
+	p.count(1, library, l.Source, l.Weight)
+	if p.weight[library] > maxWeight(level, library) {
 		return resp.ErrorReply("ERR the libraries of this group would be too large: remove some with FUNCTION DELETE")
 	}
 	return nil
@@ -210,7 +207,7 @@ func (p *programs) write(w *recordWriter) {
 
 // readProgram reads one entry of a programs record.
 func readProgram(in *wire.Reader) (programKind, []byte) {
-	kind, source := programKind(in.Uint8()), in.Bytes(script.MaxSource)
+	kind, source := programKind(in.Uint8()), in.Bytes(command.HardMaxValue)
 	if kind >= programKinds {
 		in.Fail(errEntry)
 	}
@@ -224,15 +221,15 @@ func (r *restorer) program(in *wire.Reader) error {
 		return in.Err()
 	}
 	p := r.s.programs
-	budget := int(maxWeight[kind] - p.weight[kind])
+	budget, rules := script.Allowance(maxWeight(r.s.level, kind)-p.weight[kind]), scriptRules(r.s.level)
 	if kind == library {
-		l, err := r.s.scripting.engine().Load(string(source), nil, &budget)
+		l, err := r.s.scripting.engine().Load(string(source), nil, &budget, rules)
 		if err != nil {
 			return err
 		}
-		return p.addLibrary(l)
+		return p.addLibrary(l, r.s.level)
 	}
-	s, err := script.Compile(string(source), &budget)
+	s, err := script.Compile(string(source), &budget, rules)
 	if err == nil {
 		p.addScript(s, kind)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/kv/internal/command"
@@ -19,7 +20,8 @@ const (
 	// Scripts may fill the reserve where Redis ignores the limit.
 	scriptReserve    = 8
 	minScriptReserve = 4 << 20 // bytes
-	// replySlack is the number of bytes by which a reply may exceed the largest value.
+	// replySlack is the number of bytes by which a reply may exceed the largest value at
+	// feature level 0.1. Later the working memory bounds it.
 	replySlack = 64 << 10
 )
 
@@ -82,15 +84,26 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	case writes && h.full && flags&script.AllowOOM == 0:
 		c.Fail(OutOfMemory)
 	default:
-		out, err := run(storeOf(c).scripting.engine(), script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: &c.Budget.Left})
-		h.inner.Use(c.DB)
-		if size := len(out) - len(c.Out); err == nil && size > c.MaxValue+replySlack {
-			err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
-		}
-		if err != nil {
-			c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
-			return
-		}
+		engine := storeOf(c).scripting.engine()
+		c.Budget.OnTight(engine.Collect)
+		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: scriptRules(c.Level)})
+		h.end(out, err)
+	}
+}
+
+// end takes the reply of the script, or refuses the command.
+func (h *scriptHost) end(out []byte, err error) {
+	c := h.outer
+	h.inner.Use(c.DB)
+	size := len(out) - len(c.Out)
+	if err == nil && !c.Has(release.Second) && size > c.MaxValue+replySlack {
+		err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
+	}
+	switch {
+	case c.Budget.Overdrawn() && c.Has(release.Second): // the store names the limit
+	case err != nil:
+		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
+	default:
 		if !failedAt(out, len(c.Out)) {
 			h.countCaught()
 		}
@@ -176,14 +189,16 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	if refusal = h.permit(spec, args); refusal != "" {
 		return a, refusal
 	}
-	switch a, refusal = admitKeys(spec, args); {
-	case refusal != "":
+	a, refusal = admitKeys(spec, args)
+	if refusal != "" {
+		return a, refusal
+	}
+	full := h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0
+	refusal = a.refusal(conditions{full: full, fewReplicas: h.outer.FewReplicas, inScript: true})
+	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
-	case h.outer.FewReplicas && command.NeedsReplicas(spec):
-		refusal = errNoReplicas
-	case a.grows && (h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0):
-		refusal = OutOfMemory
+	case refusal != "":
 	case command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case !a.keyed || s.group == 0:

@@ -1,6 +1,9 @@
 package lua
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // The part of Call that Go functions use. Arguments are numbered from 1. A wrong
 // argument raises the error that Lua's own libraries raise.
@@ -111,17 +114,57 @@ func (c *Call) ArgError(i int, message string) {
 // Errorf raises an error with the position of the caller. Scripts can catch it.
 func (c *Call) Errorf(format string, args ...any) {
 	message := fmt.Sprintf(format, args...)
-	c.Charge(32, 3*len(message))
+	c.ChargeFlat(32, 3*len(message))
 	c.thread.raise(c.vm.str(c.thread.where(1) + message))
 }
 
 // Raise raises a value as an error.
 func (c *Call) Raise(v Value) { c.thread.raise(v) }
 
-// Charge takes from the budget, before the work: one step for about 16 ns, and
+// Charge takes from the budget, before the work: one step for about 12 ns, and
 // the bytes that the function is about to allocate. It does not return if the
 // budget is exhausted.
 func (c *Call) Charge(steps, bytes int) { c.vm.charge(steps, bytes) }
+
+// ChargeFlat is Charge for bytes of text, which cost less than values.
+func (c *Call) ChargeFlat(steps, bytes int) { c.vm.chargeFlat(steps, bytes) }
+
+// ChargeCopy is ChargeFlat for bytes that need no new memory.
+func (c *Call) ChargeCopy(steps, bytes int) {
+	c.vm.spend(steps*c.vm.rules.step + bytes>>c.vm.rules.flatShift)
+}
+
+// Pass reports progress in a long loop that has paid in advance. A unit is about a nanosecond.
+func (c *Call) Pass(work int) { c.vm.pass(work) }
+
+// Settle brings the budget up to date. It comes before and after other code uses the budget.
+func (c *Call) Settle() { c.vm.settle() }
+
+// Reserve counts memory that belongs to no value, until Release or the end of the run.
+func (c *Call) Reserve(bytes int) { c.vm.reserve(bytes) }
+
+// Release takes back a Reserve.
+func (c *Call) Release(bytes int) { c.vm.release(bytes) }
+
+// Pin counts a value that only Go refers to as alive, until the function or its [Call.Nest] returns.
+func (c *Call) Pin(v Value) { c.thread.pin(v) }
+
+// NewString charges a copy of a text and returns it.
+func (c *Call) NewString(text string) Value { return c.vm.copyOf(text) }
+
+// NewBytes is NewString for bytes.
+func (c *Call) NewBytes(text []byte) Value {
+	c.vm.chargeText(len(text))
+	if len(text) <= pieceBytes {
+		return c.vm.named(string(text))
+	}
+	var b strings.Builder
+	b.Grow(len(text))
+	for piece := range Pieces(c, text) {
+		b.Write(piece)
+	}
+	return c.vm.named(b.String())
+}
 
 // Push adds a result.
 func (c *Call) Push(v Value) { c.thread.push(v) }
@@ -133,9 +176,13 @@ func (c *Call) PushNumber(n float64) { c.thread.push(Number(n)) }
 // to more than its length is charged before.
 func (c *Call) PushString(s string) { c.thread.push(c.vm.str(s)) }
 
-// NewTable returns a table with room for an array and for other keys. Tables charge
+// NewTable returns a pinned table with room for an array and for other keys. Tables charge
 // their own growth.
-func (c *Call) NewTable(array, other int) *Table { return c.vm.NewTable(array, other) }
+func (c *Call) NewTable(array, other int) *Table {
+	t := c.vm.NewTable(array, other)
+	c.Pin(t.Value())
+	return t
+}
 
 // call calls a function. The results are valid until the next call or Push.
 func (c *Call) call(f Value, args ...Value) []Value {
@@ -186,7 +233,9 @@ func (c *Call) ParseNumber(s string) (float64, bool) { return c.vm.parseNumber(s
 func (c *Call) Nest(f func()) {
 	c.Charge(2, 0)
 	c.thread.descend(goWeight)
+	pins := len(c.thread.pins)
 	f()
+	c.thread.unpin(pins)
 	c.thread.native -= goWeight
 }
 

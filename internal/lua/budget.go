@@ -1,49 +1,183 @@
 package lua
 
-import "errors"
+import (
+	"errors"
+	"iter"
+	"math"
+	"strings"
+)
 
-// ErrBudget is the error of a script that used up its budget. No script can
+// ErrBudget is the error of a script whose budget has refused work or memory. No script can
 // catch it.
 var ErrBudget = errors.New("script exceeded its budget")
 
-// stepWork is the price of a step, such as a node of the syntax tree. An allocated
-// byte costs 1.
-const stepWork = 16
+// Budget bounds the work and the memory of a run or a compilation. Spend and Pass may suspend
+// the caller, and are called every few milliseconds.
+type Budget interface {
+	// Spend takes work, and returns false once the budget is overdrawn.
+	Spend(work int) bool
+	// Pass reports progress in work that is already paid. It returns false like Spend.
+	Pass(work int) bool
+	// Hold takes bytes of memory, and returns false once the budget is overdrawn.
+	Hold(bytes int) bool
+	// Free takes back a Hold.
+	Free(bytes int)
+	// Spare returns the bytes that Hold would still grant.
+	Spare() int
+}
 
-// Prices of allocations, in bytes.
-const (
-	valueBytes    = 24
-	nodeBytes     = 56
-	tableBytes    = 96
-	functionBytes = 96
-	cellBytes     = 32
-	stringBytes   = 32 // without the text
-	threadBytes   = 16 << 10
-	callBytes     = 256
-	tokenBytes    = 192 // in the syntax tree and in the compiled form
-)
+// Allowance is a [Budget] of work alone. Its value is the remaining work.
+type Allowance int
+
+// Spend implements [Budget].
+func (a *Allowance) Spend(work int) bool {
+	*a -= Allowance(work)
+	return *a >= 0
+}
+
+// Pass implements [Budget].
+func (a *Allowance) Pass(int) bool { return *a >= 0 }
+
+// Hold implements [Budget].
+func (a *Allowance) Hold(int) bool { return *a >= 0 }
+
+// Free implements [Budget].
+func (*Allowance) Free(int) {}
+
+// Spare implements [Budget].
+func (*Allowance) Spare() int { return math.MaxInt }
 
 // abort ends a run. Protected calls pass it on.
 type abort struct{ err error }
 
-// meter takes work from the caller's budget.
-type meter struct{ left *int }
+const (
+	// quantum is the work that a meter collects before it calls the budget.
+	quantum = 64 << 10
+	// pieceBytes is the length of a string that a loop handles between two calls of the budget.
+	pieceBytes = 256 << 10
+)
 
-// charge takes steps and bytes from the budget before the work is done.
-func (m meter) charge(steps, bytes int) {
-	if *m.left -= steps*stepWork + bytes; *m.left < 0 {
+// meter collects the work and the allocations of a run, and hands them to the budget.
+type meter struct {
+	credit int // quantum minus the work that the budget has not seen
+	passed int // paid work that the budget has not seen pass
+	rules  Rules
+	budget Budget
+	account
+}
+
+func newMeter(b Budget, r Rules) meter { return meter{credit: quantum, rules: r, budget: b} }
+
+// spend takes work before it is done.
+func (m *meter) spend(work int) {
+	if m.credit -= work; m.credit < 0 {
+		m.settle()
+	}
+}
+
+// settle hands all collected work to the budget, and ends the run if that is overdrawn.
+func (m *meter) settle() {
+	if !m.flush() {
 		panic(abort{ErrBudget})
 	}
 }
 
+func (m *meter) flush() bool {
+	work := quantum - m.credit
+	m.credit = quantum
+	return m.budget.Spend(work)
+}
+
+// finish settles the work and frees the memory. It returns the error of a run that ended
+// with the panic r.
+func (m *meter) finish(r any) error {
+	m.budget.Free(m.held)
+	if !m.flush() {
+		return ErrBudget
+	}
+	return errorOf(r)
+}
+
+// pass reports progress in a long operation that has paid in advance.
+func (m *meter) pass(work int) {
+	if m.passed += work; m.passed > quantum {
+		m.report()
+	}
+}
+
+func (m *meter) report() {
+	m.budget.Pass(m.passed)
+	m.passed = 0
+	m.settle()
+}
+
+// steps charges n steps of a library or a table.
+func (m *meter) steps(n int) { m.spend(n * m.rules.step) }
+
+// charge takes steps, and bytes that are about to be allocated.
+func (m *meter) charge(steps, bytes int) {
+	m.allocate(bytes)
+	m.spend(steps*m.rules.step + bytes)
+}
+
+// chargeFlat is charge for bytes without pointers, which the collector does not read.
+func (m *meter) chargeFlat(steps, bytes int) {
+	m.allocate(bytes)
+	m.spend(steps*m.rules.step + bytes>>m.rules.flatShift)
+}
+
 // chargeText charges a new string of n bytes.
-func (m meter) chargeText(n int) { m.charge(4, n+stringBytes) }
+func (m *meter) chargeText(n int) {
+	m.allocate(n + stringBytes)
+	m.spend(4*m.rules.step + stringBytes + n>>m.rules.flatShift)
+}
 
 // chargeCompare charges the comparison of n bytes.
-func (m meter) chargeCompare(n int) { m.charge(1+n>>6, 0) }
+func (m *meter) chargeCompare(n int) { m.steps(1 + n>>m.rules.compareShift) }
 
 // str returns a new string as a value and charges it.
-func (m meter) str(s string) Value {
+func (m *meter) str(s string) Value {
 	m.chargeText(len(s))
-	return Value{ref: s}
+	return m.named(s)
+}
+
+// copyOf is str for a part of another string. It copies the part, which would otherwise keep
+// the whole in memory.
+func (m *meter) copyOf(s string) Value {
+	m.chargeText(len(s))
+	return m.named(m.clone(s))
+}
+
+func (m *meter) clone(s string) string {
+	if len(s) <= pieceBytes {
+		return strings.Clone(s)
+	}
+	var b strings.Builder
+	b.Grow(len(s))
+	m.write(&b, s)
+	return b.String()
+}
+
+// write appends a string whose copy is paid.
+func (m *meter) write(b *strings.Builder, s string) {
+	for ; len(s) > pieceBytes; s = s[pieceBytes:] {
+		b.WriteString(s[:pieceBytes])
+		m.pass(pieceBytes)
+	}
+	b.WriteString(s)
+	m.pass(len(s))
+}
+
+// Pieces divides a text for a loop that has paid in advance, so that the budget sees its progress.
+func Pieces[T string | []byte](c *Call, text T) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for rest := text; len(rest) > 0; {
+			n := min(len(rest), pieceBytes)
+			if !yield(rest[:n]) {
+				return
+			}
+			rest = rest[n:]
+			c.vm.pass(n)
+		}
+	}
 }

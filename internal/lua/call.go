@@ -5,15 +5,16 @@ import "strconv"
 // Function is a function of a script or of Go.
 type Function struct {
 	id    uint32
+	epoch uint8       // see [VM]
 	name  string      // of a Go function
 	run   func(*Call) // of Go
 	proto *proto      // of a script
-	up    []*Value
+	up    []*Value    // for a Go function: the values that it keeps
 }
 
 // proto is a compiled function of a source.
 type proto struct {
-	chunk    string // name of the source, in messages
+	of       *Chunk
 	params   int
 	vararg   bool
 	slots    int
@@ -34,6 +35,7 @@ type Call struct {
 	tails   int  // functions that ended in a tail call to this one
 	args    []Value
 	slots   []Value // the local variables
+	base    int     // of slots in the stack
 	extra   []Value // the arguments of ...
 	results []Value
 	next    *Function // the function of a tail call
@@ -43,8 +45,10 @@ type Call struct {
 type thread struct {
 	vm     *VM
 	id     uint32
+	epoch  uint8   // see [VM]
 	stack  []Value // local variables, arguments and results
 	top    int
+	pins   []Value // see pin
 	calls  []*Call
 	depth  int
 	native int // bytes of Go's stack that the calls use, at most
@@ -55,10 +59,8 @@ type thread struct {
 const (
 	firstStack  = 128 // values
 	firstCalls  = 8
-	maxNative   = 4 << 20 // bytes of Go's stack
-	firstNative = 8 << 10
+	firstNative = 8 << 10 // bytes of Go's stack
 	goWeight    = 512
-	maxStack    = 1 << 18
 )
 
 func (vm *VM) newThread() *thread {
@@ -83,6 +85,11 @@ func (th *thread) reset() {
 	for _, c := range th.calls {
 		*c = Call{vm: th.vm, thread: th}
 	}
+	if cap(th.pins) > firstStack {
+		th.pins = nil
+	}
+	clear(th.pins[:cap(th.pins)])
+	th.pins = th.pins[:0]
 	th.top, th.depth, th.native, th.paid = 0, 0, 0, firstNative
 }
 
@@ -98,23 +105,29 @@ func (th *thread) push(v Value) {
 // of the old stack.
 func (th *thread) room(n int) {
 	size := max(2*len(th.stack), th.top+n+firstStack)
-	if size > maxStack {
+	if size > th.vm.rules.maxStack {
 		th.throw("stack overflow")
 	}
-	th.vm.charge(size>>6, size*valueBytes)
 	next := make([]Value, size)
 	copy(next, th.stack[:th.top])
+	for _, c := range th.calls[:th.depth] {
+		if c.fn.proto != nil {
+			clear(next[c.base:][:len(c.slots)]) // these copies would keep old values alive
+		}
+	}
 	th.stack = next
+	th.vm.charge(size>>6, size*valueBytes) // last, because results above top must survive a walk
 }
 
 // descend reserves bytes of Go's stack. Growth is dear: Go doubles the stack and
 // adjusts every frame.
 func (th *thread) descend(weight int) {
 	if th.native += weight; th.native > th.paid {
-		if th.native > maxNative {
+		if th.native > th.vm.rules.maxNative {
 			th.throw("stack overflow")
 		}
-		th.vm.charge(0, 6*(th.native-th.paid))
+		th.vm.allocate(th.native - th.paid)
+		th.vm.spend((th.native - th.paid) * th.vm.rules.growth / 4)
 		th.paid = th.native
 	}
 }
@@ -145,10 +158,11 @@ func (th *thread) call(f *Function, base int) []Value {
 		return th.callScript(f, base)
 	}
 	c := th.enter(f, goWeight)
-	mark := th.top
+	mark, pins := th.top, len(th.pins)
 	c.args = th.stack[base:mark:mark]
-	th.vm.charge(2+len(c.args), 0)
+	th.vm.steps(2 + len(c.args))
 	f.run(c)
+	th.unpin(pins)
 	th.leave(goWeight)
 	return th.stack[mark:th.top]
 }
@@ -169,6 +183,7 @@ func (th *thread) callScript(f *Function, start int) []Value {
 		}
 		top := base + p.slots
 		if top > len(th.stack) {
+			c.slots = nil
 			th.room(p.slots)
 		}
 		slots := th.stack[base:top:top]
@@ -178,10 +193,10 @@ func (th *thread) callScript(f *Function, start int) []Value {
 		if given < len(slots) {
 			clear(slots[min(given, p.params):])
 		}
+		c.slots, c.base, th.top = slots, base, top
 		for _, i := range p.boxed {
 			slots[i] = c.cell(slots[i])
 		}
-		c.slots, th.top = slots, top
 		switch p.body(c) {
 		case returned:
 			th.leave(weight)
@@ -226,7 +241,7 @@ func (e *Error) Error() string {
 
 // throw raises an error with the position of the running function.
 func (th *thread) throw(message string) {
-	th.vm.charge(16, 3*len(message))
+	th.vm.chargeFlat(16, 3*len(message))
 	th.raise(th.vm.str(th.where(0) + message))
 }
 
@@ -235,7 +250,7 @@ func (th *thread) raise(v Value) {
 	t := &Error{Value: v}
 	for i := th.depth - 1; i >= 0 && t.Line == 0; i-- {
 		if c := th.calls[i]; c.fn.proto != nil {
-			t.Chunk, t.Line = c.fn.proto.chunk, c.line
+			t.Chunk, t.Line = c.fn.proto.of.name, c.line
 		}
 	}
 	panic(t)
@@ -250,7 +265,7 @@ func (th *thread) where(level int) string {
 			if c.fn.proto == nil {
 				return ""
 			}
-			return c.fn.proto.chunk + ":" + strconv.Itoa(c.line) + ": "
+			return c.fn.proto.of.name + ":" + strconv.Itoa(c.line) + ": "
 		}
 		if level--; c.fn.proto != nil {
 			if level -= c.tails; level < 0 {
@@ -264,13 +279,14 @@ func (th *thread) where(level int) string {
 // protect calls f and returns the error that it raised, if any. The error of an
 // exhausted budget passes through.
 func (th *thread) protect(f func()) *Error {
-	depth, native := th.depth, th.native
+	depth, native, pins := th.depth, th.native, len(th.pins)
 	switch r := recovered(f).(type) {
 	case nil:
 		return nil
 	case *Error:
-		th.vm.charge(0, 2*(th.native-native)) // Go has visited every frame
+		th.vm.spend(2 * (th.native - native) >> th.vm.rules.flatShift) // Go has visited every frame
 		th.depth, th.native = depth, native
+		th.unpin(pins)
 		return r
 	default:
 		panic(r)

@@ -22,7 +22,8 @@ const (
 )
 
 type compiler struct {
-	chunk string
+	meter *meter
+	chunk *Chunk
 	steps int // of the current block
 	depth int // of the tree, and so of Go's stack
 	deep  int
@@ -35,38 +36,47 @@ const (
 )
 
 // Chunk is a compiled source. It never changes, and any VM can load it.
-type Chunk struct{ main *proto }
+type Chunk struct {
+	name  string // of the source, in messages
+	main  *proto
+	bytes int // its memory, if it belongs to a run
+}
 
 // Compile compiles a source and takes the work from the budget. The work is more
 // than the size of the chunk in bytes. Messages call the source by the name. The
 // error is [ErrBudget], [ErrInternal], or a syntax error with its position.
-func Compile(name, source string, budget *int) (chunk *Chunk, err error) {
-	err = errorOf(recovered(func() { chunk = compile(name, source, meter{budget}) }))
-	return chunk, err
+func Compile(name, source string, budget Budget, rules Rules) (chunk *Chunk, err error) {
+	m := newMeter(budget, rules.Weighing())
+	r := recovered(func() { chunk = compile(name, source, &m) })
+	return chunk, m.finish(r)
 }
 
-func compile(name, source string, m meter) *Chunk {
-	return &Chunk{(&compiler{chunk: name}).function(parse(name, source, m))}
+// compile reserves the memory of the chunk.
+func compile(name, source string, m *meter) *Chunk {
+	chunk := &Chunk{name: name}
+	chunk.main = (&compiler{meter: m, chunk: chunk}).function(parse(name, source, m))
+	return chunk
 }
 
 func (k *compiler) down(line int) {
 	if line > 0 {
 		k.line = line
 	}
+	k.meter.pass(tokenWork / 4)
 	k.steps++
 	k.depth++
 	k.deep = max(k.deep, k.depth)
 	if k.depth > maxDepth {
-		panic(syntaxError{fmt.Sprintf("%s:%d: expression has too many parts", k.chunk, k.line)})
+		panic(syntaxError{fmt.Sprintf("%s:%d: expression has too many parts", k.chunk.name, k.line)})
 	}
 }
 
 func (k *compiler) up() { k.depth-- }
 
 func (k *compiler) function(f *function) *proto {
-	inner := &compiler{chunk: k.chunk, line: f.line, depth: k.depth}
+	inner := &compiler{meter: k.meter, chunk: k.chunk, line: f.line, depth: k.depth}
 	p := &proto{
-		chunk: k.chunk, params: len(f.params), vararg: f.vararg,
+		of: k.chunk, params: len(f.params), vararg: f.vararg,
 		slots: f.slots, upvalues: f.upvalues,
 	}
 	for _, v := range f.params {
@@ -95,12 +105,12 @@ func (k *compiler) block(b *block, extra int) execute {
 	if len(list) == 1 {
 		only := list[0]
 		return func(c *Call) signal {
-			c.vm.charge(steps, 0)
+			c.vm.spend(steps * c.vm.rules.node)
 			return only(c)
 		}
 	}
 	return func(c *Call) signal {
-		c.vm.charge(steps, 0)
+		c.vm.spend(steps * c.vm.rules.node)
 		for _, s := range list {
 			if r := s(c); r != proceed {
 				return r

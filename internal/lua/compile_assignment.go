@@ -65,7 +65,7 @@ func (k *compiler) assignOne(target expression, x eval, line int) execute {
 			key, hash := String(s), hashString(s)
 			return func(c *Call) signal {
 				o := object(c)
-				v := x(c)
+				v := c.beside(o, x)
 				if t, ok := o.ref.(*Table); ok && !t.readOnly {
 					if p := t.findString(s, hash); p != nil && (t.meta == nil || !p.IsNil()) {
 						*p = v
@@ -79,8 +79,10 @@ func (k *compiler) assignOne(target expression, x eval, line int) execute {
 		key := k.expression(e.key)
 		return func(c *Call) signal {
 			o := object(c)
+			pin := c.thread.pin(o)
 			i := key(c)
-			v := x(c)
+			v := c.beside(i, x)
+			c.thread.unpin(pin)
 			if t, ok := o.ref.(*Table); ok && i.isNumber() && t.meta == nil && !t.readOnly {
 				if n := int(Truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
 					t.array[n-1] = v

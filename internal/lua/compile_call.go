@@ -56,7 +56,9 @@ func (k *compiler) callee(e *call) func(*Call) *Function {
 				f = c.index(o, name, e.function, line)
 			}
 			th.push(o)
+			pin := th.pin(f)
 			push(c)
+			th.unpin(pin)
 			if fn, ok := f.ref.(*Function); ok {
 				return fn
 			}
@@ -81,6 +83,7 @@ func (k *compiler) callee(e *call) func(*Call) *Function {
 		th := c.thread
 		base := th.top
 		f := object(c)
+		pin := th.pin(f)
 		for _, x := range args {
 			v := x(c)
 			th.push(v)
@@ -88,6 +91,7 @@ func (k *compiler) callee(e *call) func(*Call) *Function {
 		if last != nil {
 			last(c)
 		}
+		th.unpin(pin)
 		if fn, ok := f.ref.(*Function); ok {
 			return fn
 		}
@@ -108,7 +112,7 @@ func (c *Call) callable(v Value, base int, of expression) *Function {
 	}
 	th := c.thread
 	th.push(Nil)
-	c.vm.charge((th.top-base)>>2, 0)
+	c.vm.steps((th.top - base) >> 2)
 	copy(th.stack[base+1:th.top], th.stack[base:th.top-1])
 	th.stack[base] = v
 	return f

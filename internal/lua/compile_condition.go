@@ -41,7 +41,7 @@ func (k *compiler) comparison(e *binary) test {
 		want := e.op == "=="
 		return func(c *Call) bool {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return (a.num == b.num) == want
 			}
@@ -50,7 +50,7 @@ func (k *compiler) comparison(e *binary) test {
 	case "<":
 		return func(c *Call) bool {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return a.num < b.num
 			}
@@ -59,7 +59,7 @@ func (k *compiler) comparison(e *binary) test {
 	case ">":
 		return func(c *Call) bool {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return a.num > b.num
 			}
@@ -68,7 +68,7 @@ func (k *compiler) comparison(e *binary) test {
 	case "<=":
 		return func(c *Call) bool {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return a.num <= b.num
 			}
@@ -77,7 +77,7 @@ func (k *compiler) comparison(e *binary) test {
 	}
 	return func(c *Call) bool {
 		a := x(c)
-		b := y(c)
+		b := c.beside(a, y)
 		if a.isNumber() && b.isNumber() {
 			return a.num >= b.num
 		}

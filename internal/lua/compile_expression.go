@@ -94,7 +94,7 @@ func (k *compiler) spread(e expression) spread {
 			th := c.thread
 			top := th.top
 			r := f(c)
-			c.vm.charge(len(r)>>2, 0)
+			c.vm.steps(len(r) >> 2)
 			th.top = top + copy(th.stack[top:], r)
 		}
 	case *varargs:
@@ -111,7 +111,7 @@ func (k *compiler) spread(e expression) spread {
 }
 
 func (th *thread) pushAll(values []Value) {
-	th.vm.charge(len(values)>>1, 0)
+	th.vm.steps(len(values) >> 1)
 	if th.top+len(values) > len(th.stack) {
 		th.room(len(values))
 	}
@@ -147,7 +147,7 @@ func (k *compiler) index(e *indexed) eval {
 	key := k.expression(e.key)
 	return func(c *Call) Value {
 		o := object(c)
-		i := key(c)
+		i := c.beside(o, key)
 		if t, ok := o.ref.(*Table); ok {
 			if i.isNumber() {
 				if n := int(Truncate(i.num)); float64(n) == i.num && uint(n-1) < uint(len(t.array)) {
@@ -213,7 +213,7 @@ func (k *compiler) table(e *constructor) eval {
 	return func(c *Call) Value {
 		t := c.vm.NewTable(array, other)
 		th := c.thread
-		base, stored := th.top, 0
+		base, stored, pin := th.top, 0, th.pin(t.Value())
 		for _, f := range fields {
 			if th.top-base == group {
 				stored = t.store(stored, th.stack[base:th.top])
@@ -221,7 +221,7 @@ func (k *compiler) table(e *constructor) eval {
 			}
 			if f.key != nil {
 				key := f.key(c)
-				v := f.value(c)
+				v := c.beside(key, f.value)
 				c.checkKey(key, line)
 				t.Set(key, v)
 				continue
@@ -234,6 +234,7 @@ func (k *compiler) table(e *constructor) eval {
 		}
 		t.store(stored, th.stack[base:th.top])
 		th.top = base
+		th.unpin(pin)
 		return t.Value()
 	}
 }
@@ -247,7 +248,7 @@ func (t *Table) store(n int, values []Value) int {
 	if end > len(t.array) {
 		t.resize(end, len(t.nodes))
 	}
-	t.vm.charge(len(values)>>4, 0)
+	t.vm.steps(len(values) >> 4)
 	copy(t.array[n:], values)
 	return end
 }

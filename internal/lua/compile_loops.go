@@ -41,7 +41,11 @@ func (k *compiler) numericFor(s *numericFor) execute {
 	start, stop, step := k.expression(s.start), k.expression(s.stop), k.expression(s.step)
 	set, body, line := declare(s.v), k.block(s.body, 1), s.line
 	return func(c *Call) signal {
-		a, b, d := start(c), stop(c), step(c)
+		a := start(c)
+		pin := c.thread.pin(a)
+		b := stop(c)
+		d := c.beside(b, step)
+		c.thread.unpin(pin)
 		i := c.forNumber(a, "initial value", line)
 		last := c.forNumber(b, "limit", line)
 		by := c.forNumber(d, "step", line)
@@ -73,15 +77,9 @@ func (k *compiler) genericFor(s *genericFor) execute {
 		vars[i] = declare(v)
 	}
 	body, line := k.block(s.body, 2+len(vars)), s.line
-	return func(c *Call) signal {
+	loop := func(c *Call, f, state, control Value) signal {
 		th := c.thread
-		base := th.top
-		push(c)
-		for th.top < base+3 {
-			th.push(Nil)
-		}
-		f, state, control := th.stack[base], th.stack[base+1], th.stack[base+2]
-		th.top = base
+		base, pin := th.top, th.pin(control)
 		next, _ := f.ref.(*Function)
 		t := state.Table()
 		direct := next != nil && next == c.vm.next && t != nil
@@ -111,6 +109,7 @@ func (k *compiler) genericFor(s *genericFor) execute {
 				return proceed
 			}
 			control = values[0]
+			th.pins[pin] = control
 			for i, set := range vars {
 				if i < len(values) {
 					set(c, values[i])
@@ -126,5 +125,20 @@ func (k *compiler) genericFor(s *genericFor) execute {
 				return r
 			}
 		}
+	}
+	return func(c *Call) signal {
+		th := c.thread
+		base := th.top
+		push(c)
+		for th.top < base+3 {
+			th.push(Nil)
+		}
+		f, state, control := th.stack[base], th.stack[base+1], th.stack[base+2]
+		th.top = base
+		pin := th.pin(f)
+		th.pin(state)
+		r := loop(c, f, state, control)
+		th.unpin(pin)
+		return r
 	}
 }

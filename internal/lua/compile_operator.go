@@ -66,7 +66,7 @@ func (k *compiler) binary(e *binary) eval {
 		}
 		return func(c *Call) Value {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return Number(a.num + b.num)
 			}
@@ -76,7 +76,7 @@ func (k *compiler) binary(e *binary) eval {
 		slow := slow("__sub")
 		return func(c *Call) Value {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return Number(a.num - b.num)
 			}
@@ -86,7 +86,7 @@ func (k *compiler) binary(e *binary) eval {
 		slow := slow("__mul")
 		return func(c *Call) Value {
 			a := x(c)
-			b := y(c)
+			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
 				return Number(a.num * b.num)
 			}
@@ -97,7 +97,7 @@ func (k *compiler) binary(e *binary) eval {
 	slowly := slow(map[token]string{"/": "__div", "%": "__mod", "^": "__pow"}[e.op])
 	return func(c *Call) Value {
 		a := x(c)
-		b := y(c)
+		b := c.beside(a, y)
 		return slowly(c, a, b)
 	}
 }

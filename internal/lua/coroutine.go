@@ -6,6 +6,8 @@ import "iter"
 // resume and yield pass control directly, so the order of events is fixed.
 type coroutine struct {
 	status string
+	body   *Function
+	missed int // walks in a row that have not reached it
 	resume func() (struct{}, bool)
 	stop   func()
 	yield  func(struct{}) bool
@@ -52,7 +54,7 @@ func (vm *VM) openCoroutine() {
 	})
 	lib.Register("wrap", func(c *Call) {
 		th := c.create()
-		c.Push(c.vm.newFunction("", func(c *Call) {
+		c.pushClosure(func(c *Call) {
 			results, fault := c.resume(th, c.args)
 			if fault != nil {
 				if s, ok := fault.Value.Str(); ok {
@@ -61,7 +63,7 @@ func (vm *VM) openCoroutine() {
 				c.Raise(fault.Value)
 			}
 			c.thread.pushAll(results)
-		}).Value())
+		}, Value{ref: th})
 	})
 	lib.Register("yield", func(c *Call) {
 		th := c.thread
@@ -86,7 +88,7 @@ func (c *Call) create() *thread {
 	vm := c.vm
 	c.Charge(1000, threadBytes+firstStack*valueBytes+firstCalls*callBytes)
 	th := vm.newThread()
-	th.status = "suspended"
+	th.status, th.body = "suspended", f
 	th.resume, th.stop = iter.Pull(func(yield func(struct{}) bool) {
 		th.yield = yield
 		th.fault = recovered(func() {
@@ -126,6 +128,7 @@ func (c *Call) resume(th *thread, args []Value) ([]Value, *Error) {
 // endCoroutines ends all coroutines of a run that wait for ever.
 func (vm *VM) endCoroutines() {
 	for _, th := range vm.started {
+		vm.budget.Pass(threadBytes + th.native)
 		th.stop()
 	}
 	vm.started = nil

@@ -11,10 +11,10 @@ func Example() {
 	vm.Library("log").Register("print", func(c *lua.Call) { fmt.Println(c.String(1)) })
 	vm.Seal()
 
-	budget := 1 << 20
-	chunk, err := lua.Compile("example", `log.print('hello ' .. ...) while true do end`, &budget)
+	budget := lua.Allowance(1 << 20)
+	chunk, err := lua.Compile("example", `log.print('hello ' .. ...) while true do end`, &budget, lua.Second())
 	if err == nil {
-		err = vm.Run(&budget, 0, func(c *lua.Call) { c.Invoke(c.Load(chunk), lua.String("world")) })
+		err = vm.Run(&budget, lua.Second(), 0, func(c *lua.Call) { c.Invoke(c.Load(chunk), lua.String("world")) })
 	}
 	fmt.Println(err)
 	// Output:

@@ -26,7 +26,7 @@ var keywords = func() map[string]token {
 
 // lexer splits a source into tokens. The field values describe the current token.
 type lexer struct {
-	meter
+	*meter
 	source string
 	name   string // of the source, in messages
 	at     int    // the next byte
@@ -86,9 +86,11 @@ func (l *lexer) peek() token {
 }
 
 func (l *lexer) scan() {
-	l.charge(16, tokenBytes)
+	l.reserve(tokenBytes)
+	l.spend(tokenWork)
 	l.text = ""
 	for l.at < len(l.source) {
+		l.pass(2)
 		l.start = l.at
 		c := l.source[l.at]
 		switch {
@@ -100,6 +102,7 @@ func (l *lexer) scan() {
 			continue
 		case isLetter(c) || c == '_':
 			for l.at < len(l.source) && (isLetter(l.source[l.at]) || isDigit(l.source[l.at]) || l.source[l.at] == '_') {
+				l.pass(1)
 				l.at++
 			}
 			l.text = l.source[l.start:l.at]
@@ -120,6 +123,7 @@ func (l *lexer) scan() {
 				l.long(level, "unfinished long comment")
 			} else {
 				for l.at < len(l.source) && l.source[l.at] != '\n' && l.source[l.at] != '\r' {
+					l.pass(1)
 					l.at++
 				}
 			}
@@ -172,6 +176,7 @@ func (l *lexer) scanSymbol() {
 
 func (l *lexer) scanNumber() {
 	for l.at < len(l.source) && (isDigit(l.source[l.at]) || l.source[l.at] == '.') {
+		l.pass(1)
 		l.at++
 	}
 	if c := l.byteAt(0); c == 'e' || c == 'E' {
@@ -181,6 +186,7 @@ func (l *lexer) scanNumber() {
 		}
 	}
 	for l.at < len(l.source) && (isLetter(l.source[l.at]) || isDigit(l.source[l.at]) || l.source[l.at] == '_') {
+		l.pass(1)
 		l.at++
 	}
 	n, ok := l.parseNumber(l.source[l.start:l.at])
@@ -215,6 +221,7 @@ func (l *lexer) long(level int, unfinished string) string {
 	end := "]" + strings.Repeat("=", level) + "]"
 	var b strings.Builder
 	for l.at < len(l.source) {
+		l.pass(2)
 		switch c := l.source[l.at]; {
 		case c == ']' && strings.HasPrefix(l.source[l.at:], end):
 			l.at += len(end)
@@ -235,6 +242,7 @@ func (l *lexer) scanString(quote byte) {
 	var b strings.Builder
 	l.at++
 	for {
+		l.pass(2)
 		if l.at >= len(l.source) {
 			l.failNear("unfinished string", "<eof>")
 		}

@@ -138,6 +138,10 @@ func baseToNumber(c *Call) {
 	if base < 2 || base > 36 {
 		c.ArgError(2, "base out of range")
 	}
+	if len(s) > c.vm.rules.maxNumeral {
+		c.Push(Nil)
+		return
+	}
 	c.Charge(4+len(s), 0)
 	if n, ok := parseBase(strings.Trim(s, " \t\n\v\f\r"), uint64(base)); ok {
 		c.PushNumber(n)
@@ -283,7 +287,7 @@ func baseLoad(c *Call) {
 		if !ok {
 			c.Errorf("reader function must return a string")
 		}
-		if s == "" || b.Len() > MaxSource {
+		if s == "" || b.Len() > c.vm.rules.maxSource {
 			break
 		}
 		b.Add(s)
@@ -294,8 +298,13 @@ func baseLoad(c *Call) {
 // load compiles a source and pushes its function, or nil and the error.
 func (c *Call) load(source, name string) {
 	var chunk *Chunk
-	switch r := recovered(func() { chunk = compile(sourceName(source, name), source, c.vm.meter) }).(type) {
+	before := c.vm.reserved
+	r := recovered(func() { chunk = compile(strings.Clone(sourceName(source, name)), source, &c.vm.meter) })
+	bytes := c.vm.reserved - before
+	c.vm.release(bytes)
+	switch r := r.(type) {
 	case nil:
+		chunk.bytes = bytes
 		c.Push(c.Load(chunk))
 	case syntaxError:
 		c.Push(Nil)

@@ -67,8 +67,8 @@ func (vm *VM) openMath() {
 }
 
 // power is the operator ^.
-func (m meter) power(x, y float64) float64 {
-	m.charge(seriesSteps, 0)
+func (m *meter) power(x, y float64) float64 {
+	m.steps(seriesSteps)
 	return portable.Pow(x, y)
 }
 

@@ -38,7 +38,7 @@ func stringSub(c *Call) {
 		c.Push(String(""))
 		return
 	}
-	c.PushString(s[first-1 : last])
+	c.Push(c.NewString(s[first-1 : last]))
 }
 
 func stringByte(c *Call) {
@@ -77,9 +77,21 @@ func stringRep(c *Call) {
 		c.Push(String(""))
 		return
 	}
-	c.Charge(4, n) // the product below cannot overflow after this
-	c.vm.chargeText(n * (len(s) - 1))
-	c.Push(String(strings.Repeat(s, n)))
+	const beyondAnyBudget = 1 << 58
+	size := min(n, beyondAnyBudget/len(s)) * len(s)
+	c.vm.steps(4)
+	c.vm.chargeText(size)
+	piece := strings.Repeat(s, min(n, max(pieceBytes/len(s), 1)))
+	if len(piece) == size {
+		c.Push(c.vm.named(piece))
+		return
+	}
+	var b strings.Builder
+	b.Grow(size)
+	for b.Len() < size {
+		c.vm.write(&b, piece[:min(len(piece), size-b.Len())])
+	}
+	c.Push(c.vm.named(b.String()))
 }
 
 func stringReverse(c *Call) {
@@ -108,18 +120,21 @@ func stringUpper(c *Call) {
 }
 
 func (c *Call) mapBytes(s string, f func(int) byte) {
-	c.Charge(4+len(s)>>3, 2*len(s)+stringBytes)
-	b := make([]byte, len(s))
-	for i := range b {
-		b[i] = f(i)
+	c.vm.chargeText(len(s))
+	c.vm.spend(len(s)>>3*c.vm.rules.step + len(s))
+	var b strings.Builder
+	b.Grow(len(s))
+	for i := range len(s) {
+		c.vm.pass(2)
+		b.WriteByte(f(i))
 	}
-	c.Push(String(string(b)))
+	c.Push(c.vm.named(b.String()))
 }
 
 func stringGmatch(c *Call) {
 	s, p := c.String(1), c.String(2)
 	from := 0
-	c.Push(c.vm.newFunction("", func(c *Call) {
+	c.pushClosure(func(c *Call) {
 		m := c.matcher(s, p)
 		for ; from <= len(s); from++ {
 			if end := m.begin(from, 0); end >= 0 {
@@ -131,7 +146,7 @@ func stringGmatch(c *Call) {
 				return
 			}
 		}
-	}).Value())
+	}, c.Arg(1), c.Arg(2))
 }
 
 func stringGsub(c *Call) {

@@ -33,6 +33,7 @@ func tableInsert(c *Call) {
 		end = max(end, at)
 		c.Charge((end-at)>>1, 0)
 		for i := end; i > at; i-- {
+			c.vm.pass(4)
 			t.SetInt(i, t.GetInt(i-1))
 		}
 		t.SetInt(at, c.Arg(3))
@@ -51,6 +52,7 @@ func tableRemove(c *Call) {
 	c.Push(t.GetInt(at))
 	c.Charge((end-at)>>1, 0)
 	for ; at < end; at++ {
+		c.vm.pass(4)
 		t.SetInt(at, t.GetInt(at+1))
 	}
 	t.SetInt(end, Nil)

@@ -44,7 +44,7 @@ func (c *Call) index(o, key Value, of expression, line int) Value {
 		} else if h = c.vm.metamethod(o, "__index"); h.IsNil() {
 			c.fail(line, "attempt to index "+describe(of, o))
 		}
-		c.vm.charge(1, 0)
+		c.vm.steps(1)
 		if _, ok := h.ref.(*Function); ok {
 			c.line = line
 			return c.Invoke(h, o, key)
@@ -78,7 +78,7 @@ func (c *Call) setIndex(o, key, v Value, of expression, line int) {
 		} else if h = c.vm.metamethod(o, "__newindex"); h.IsNil() {
 			c.fail(line, "attempt to index "+describe(of, o))
 		}
-		c.vm.charge(1, 0)
+		c.vm.steps(1)
 		if _, ok := h.ref.(*Function); ok {
 			c.line = line
 			c.Invoke(h, o, key, v)
@@ -193,14 +193,14 @@ func (c *Call) concatenate(values []Value, of []expression, line int) Value {
 					values[i] = c.vm.str(s)
 				}
 			}
-			c.vm.charge(n-first, 0)
+			c.vm.steps(n - first)
 			c.vm.chargeText(size)
 			var b strings.Builder
 			b.Grow(size)
 			for _, v := range values[first:] {
-				b.WriteString(v.ref.(string))
+				c.vm.write(&b, v.ref.(string))
 			}
-			values = append(values[:first], String(b.String()))
+			values = append(values[:first], c.vm.named(b.String()))
 			continue
 		}
 		a, b := values[n-2], values[n-1]

@@ -7,7 +7,7 @@ import (
 )
 
 // formatNumber writes a number like C's %g, with up to 17 digits.
-func (m meter) formatNumber(n float64, digits int) string {
+func (m *meter) formatNumber(n float64, digits int) string {
 	if i := Truncate(n); digits >= 14 && float64(i) == n && i > -1e14 && i < 1e14 && (i != 0 || !math.Signbit(n)) {
 		m.charge(4, 16)
 		return strconv.FormatInt(i, 10)
@@ -18,15 +18,18 @@ func (m meter) formatNumber(n float64, digits int) string {
 
 // chargeDigits charges an exact conversion between a number and decimal digits. Its
 // time grows with the square of the exponent.
-func (m meter) chargeDigits(n float64, digits int) {
+func (m *meter) chargeDigits(n float64, digits int) {
 	exponent := int(math.Float64bits(n)>>52&0x7ff) - 1023
 	exponent = max(exponent, -exponent) + 64
-	m.charge(exponent*(exponent+4*digits)/256, 0)
+	m.steps(exponent * (exponent + 4*digits) / 256)
 }
 
 // parseNumber reads a number and charges the work.
-func (m meter) parseNumber(s string) (float64, bool) {
-	m.charge(8+len(s), len(s))
+func (m *meter) parseNumber(s string) (float64, bool) {
+	if len(s) > m.rules.maxNumeral {
+		return 0, false
+	}
+	m.spend((8+len(s))*m.rules.step + len(s))
 	n, ok := readNumber(s)
 	if !ok {
 		m.charge(8, 64)

@@ -57,7 +57,7 @@ func (p *parser) simple() expression {
 	case tokenNumber:
 		e = &constant{Number(p.number)}
 	case tokenString:
-		e = &constant{String(p.text)}
+		e = p.textConstant(p.text)
 	case "nil":
 		e = &constant{}
 	case "true", "false":
@@ -99,7 +99,7 @@ func (p *parser) suffixed() expression {
 		switch p.token {
 		case ".":
 			p.advance()
-			e = &indexed{e, &constant{String(p.requireName())}, p.ended}
+			e = &indexed{e, p.textConstant(p.requireName()), p.ended}
 		case "[":
 			p.advance()
 			key := p.expression()
@@ -123,7 +123,7 @@ func (p *parser) arguments(f expression) *call {
 	c := &call{function: f, line: p.line}
 	switch p.token {
 	case tokenString:
-		c.args = []expression{&constant{String(p.text)}}
+		c.args = []expression{p.textConstant(p.text)}
 		p.advance()
 	case "{":
 		c.args = []expression{p.constructor()}
@@ -149,7 +149,7 @@ func (p *parser) constructor() expression {
 		var item tableItem
 		switch {
 		case p.token == tokenName && p.peek() == "=":
-			item.key = &constant{String(p.requireName())}
+			item.key = p.textConstant(p.requireName())
 			p.require("=")
 		case p.token == "[":
 			p.advance()

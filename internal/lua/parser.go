@@ -2,9 +2,6 @@ package lua
 
 import "fmt"
 
-// MaxSource is the largest size of a source in bytes.
-const MaxSource = 1 << 20
-
 // Limits of a source, as in the reference.
 const (
 	maxLevels   = 200
@@ -29,12 +26,13 @@ type functionState struct {
 }
 
 // parse returns the main function of a source.
-func parse(name, source string, m meter) *function {
-	m.charge(256, 0)
-	if len(source) > MaxSource {
-		panic(syntaxError{fmt.Sprintf("%s: the script has %d bytes; at most %d are allowed", name, len(source), MaxSource)})
+func parse(name, source string, m *meter) *function {
+	m.steps(256)
+	if len(source) > m.rules.maxSource {
+		panic(syntaxError{fmt.Sprintf("%s: the script has %d bytes; at most %d are allowed", name, len(source), m.rules.maxSource)})
 	}
-	m.charge(len(source), 0)
+	m.reserve(len(source))
+	m.steps(len(source))
 	p := &parser{lexer: lexer{meter: m, source: source, name: name, line: 1}}
 	p.openFunction(0)
 	p.f.vararg = true
@@ -58,6 +56,9 @@ func (p *parser) closeFunction(body *block) *function {
 	p.f = f.outer
 	return f.function
 }
+
+// textConstant copies its text, because the value may outlive the source.
+func (p *parser) textConstant(text string) *constant { return &constant{p.named(p.clone(text))} }
 
 func (p *parser) expected(t token) { p.fail("'" + string(t) + "' expected") }
 
@@ -309,7 +310,7 @@ func (p *parser) parseFunctionStatement(line int) statement {
 		method = p.token == ":"
 		p.advance()
 		key := p.requireName()
-		target = &indexed{target, &constant{String(key)}, p.ended}
+		target = &indexed{target, p.textConstant(key), p.ended}
 	}
 	f := p.functionBody(method, line)
 	return &assignment{[]expression{target}, []expression{f}, line}
@@ -354,7 +355,7 @@ func (p *parser) resolve(name string) expression {
 }
 
 func (p *parser) local(f *functionState, name string) *variable {
-	p.charge(1+(len(f.visible)+len(f.upvalues))*(1+len(name)>>6)/3, 0)
+	p.steps(1 + (len(f.visible)+len(f.upvalues))*(1+len(name)>>6)/3)
 	for i := len(f.visible) - 1; i >= 0; i-- {
 		if f.visible[i].name == name {
 			f.visible[i].used = true

@@ -28,12 +28,12 @@ func (c *Call) matcher(s, p string) *matcher {
 }
 
 // tick charges the look at one character, which is less than a step.
-func (m *matcher) tick() { m.c.vm.charge(0, stepWork*2/3) }
+func (m *matcher) tick() { m.c.vm.spend(m.c.vm.rules.tick) }
 
 // begin matches at a position of the subject and returns the end, or -1.
 func (m *matcher) begin(s, p int) int {
 	m.captures = m.captures[:0]
-	m.c.vm.charge(1, 0)
+	m.c.vm.steps(1)
 	return m.match(s, p)
 }
 
@@ -342,7 +342,7 @@ func (m *matcher) value(i, start, end int) Value {
 		if i > 0 {
 			m.c.Errorf("invalid capture index")
 		}
-		return m.c.vm.str(m.s[start:end])
+		return m.c.NewString(m.s[start:end])
 	}
 	k := m.captures[i]
 	switch k.length {
@@ -351,7 +351,7 @@ func (m *matcher) value(i, start, end int) Value {
 	case positionCapture:
 		return Int(k.start + 1)
 	}
-	return m.c.vm.str(m.s[k.start : k.start+k.length])
+	return m.c.NewString(m.s[k.start : k.start+k.length])
 }
 
 // push adds all captures to the results, or the whole match.

@@ -18,6 +18,7 @@ type Table struct {
 	vm       *VM
 	id       uint32
 	readOnly bool
+	epoch    uint8 // see [VM]
 }
 
 type node struct {
@@ -47,7 +48,7 @@ func (t *Table) Get(key Value) Value {
 
 // GetString returns the value of a string key.
 func (t *Table) GetString(key string) Value {
-	t.vm.charge(1, 0)
+	t.vm.steps(1)
 	if p := t.findString(key, hashString(key)); p != nil {
 		return *p
 	}
@@ -92,7 +93,7 @@ func (t *Table) find(key Value) *Value {
 	case nil:
 		return nil
 	case string:
-		t.vm.charge(1+min(len(r), 32)>>3, 0)
+		t.vm.steps(1 + min(len(r), 32)>>3)
 		return t.findString(r, hashString(r))
 	case number:
 		if k, ok := whole(key.num); ok && uint(k-1) < uint(len(t.array)) {
@@ -161,7 +162,7 @@ func (t *Table) findNumber(k float64) *Value {
 // probed charges a walk along a chain. A script can build long chains of long keys.
 // The nodes of a large table are seldom in the processor's cache.
 func (t *Table) probed(probes, length int) {
-	t.vm.charge(probes*(1+length>>6+min(len(t.nodes)>>13, 3)), 0)
+	t.vm.steps(probes * (1 + length>>6 + min(len(t.nodes)>>13, 3)))
 }
 
 // position returns the node where a key belongs.
@@ -211,7 +212,7 @@ func (t *Table) insert(key Value) *Value {
 	if len(t.nodes) == 0 {
 		return t.grow(key)
 	}
-	t.vm.charge(4, 0)
+	t.vm.steps(4)
 	at := t.position(key)
 	if main := &t.nodes[at]; !main.val.IsNil() {
 		free := t.freeNode()
@@ -254,7 +255,7 @@ func (t *Table) freeNode() int {
 // grow makes room for one more key: more than half of the array part is used,
 // all else is hashed.
 func (t *Table) grow(key Value) *Value {
-	t.vm.charge(8+(len(t.array)+len(t.nodes))>>1, 0)
+	t.vm.steps(8 + (len(t.array)+len(t.nodes))>>1)
 	var count [maxBits + 1]int // of the integer keys in (2^(i-1), 2^i]
 	integers, total := 0, 1
 	add := func(k Value) {
@@ -266,6 +267,7 @@ func (t *Table) grow(key Value) *Value {
 		}
 	}
 	for i := range t.array {
+		t.vm.pass(2)
 		if !t.array[i].IsNil() {
 			count[bits.Len(uint(i))]++
 			integers++
@@ -273,6 +275,7 @@ func (t *Table) grow(key Value) *Value {
 		}
 	}
 	for i := range t.nodes {
+		t.vm.pass(4)
 		if n := &t.nodes[i]; !n.val.IsNil() {
 			add(n.key)
 			total++
@@ -301,18 +304,28 @@ func (t *Table) grow(key Value) *Value {
 func (t *Table) resize(array, other int) {
 	lost := t.array[min(array, len(t.array)):]
 	kept := len(t.array) - len(lost)
+	steps, bytes, size := 0, 0, 0
 	if array != len(t.array) {
-		t.vm.charge(3, array*valueBytes)
+		steps, bytes = 3, array*valueBytes
+	}
+	if other > 0 {
+		size = 1 << bits.Len(uint(other-1))
+		steps, bytes = steps+3, bytes+size*nodeBytes
+	}
+	t.vm.charge(steps, bytes) // while a walk still finds all values
+	if array != len(t.array) {
 		next := make([]Value, array)
-		copy(next, t.array)
+		for at := 0; at < kept; {
+			n := copy(next[at:], t.array[at:min(kept, at+pieceBytes/valueBytes)])
+			t.vm.pass(n * valueBytes)
+			at += n
+		}
 		t.array = next
 	}
 	old := t.nodes
-	t.nodes, t.lastFree = nil, 0
-	if other > 0 {
-		size := 1 << bits.Len(uint(other-1))
-		t.vm.charge(3, size*nodeBytes)
-		t.nodes, t.lastFree = make([]node, size), size
+	t.nodes, t.lastFree = nil, size
+	if size > 0 {
+		t.nodes = make([]node, size)
 	}
 	for i, v := range lost {
 		if !v.IsNil() {
@@ -320,6 +333,7 @@ func (t *Table) resize(array, other int) {
 		}
 	}
 	for i := len(old) - 1; i >= 0; i-- {
+		t.vm.pass(4)
 		if n := &old[i]; !n.val.IsNil() {
 			t.Set(n.key, n.val)
 		}
@@ -338,7 +352,7 @@ func (t *Table) Len() int {
 		if low, high = high, high*2; high > math.MaxInt32 {
 			// Only a table built for this purpose gets here.
 			for low = 1; !t.GetInt(low).IsNil(); low++ {
-				t.vm.charge(1, 0)
+				t.vm.steps(1)
 			}
 			return low - 1
 		}
@@ -348,7 +362,7 @@ func (t *Table) Len() int {
 
 // border searches between low, which has a value or is 0, and high, which has none.
 func (t *Table) border(low, high int) int {
-	t.vm.charge(bits.Len(uint(high-low))>>1, 0)
+	t.vm.steps(bits.Len(uint(high-low)) >> 1)
 	for high-low > 1 {
 		if m := int(uint(low+high) / 2); t.GetInt(m).IsNil() {
 			high = m
@@ -390,19 +404,21 @@ func (t *Table) after(i int) (k, v Value, ok bool) {
 	return Nil, Nil, true
 }
 
-func (t *Table) skipped(n int) { t.vm.charge(1+n>>2, 0) }
+func (t *Table) skipped(n int) { t.vm.steps(1 + n>>2) }
 
 // All returns the keys and values in the order of next. The caller must add no keys
 // meanwhile.
 func (t *Table) All() iter.Seq2[Value, Value] {
 	return func(yield func(k, v Value) bool) {
-		t.vm.charge(len(t.array)+len(t.nodes), 0)
+		t.vm.steps(len(t.array) + len(t.nodes))
 		for i, v := range t.array {
+			t.vm.pass(4)
 			if !v.IsNil() && !yield(Int(i+1), v) {
 				return
 			}
 		}
 		for _, n := range t.nodes {
+			t.vm.pass(4)
 			if !n.val.IsNil() && !yield(n.key, n.val) {
 				return
 			}
@@ -420,7 +436,7 @@ func (t *Table) index(key Value) int {
 	if len(t.nodes) == 0 || math.IsNaN(key.num) {
 		return -1
 	}
-	t.vm.charge(3, 0)
+	t.vm.steps(3)
 	for i := t.position(key); ; {
 		n := &t.nodes[i]
 		t.probed(1, 0)

@@ -8,8 +8,8 @@ import (
 // Value is a Lua value. The zero Value is nil. Values are small and passed by
 // value; numbers need no allocation.
 type Value struct {
-	ref any // nil, bool, number, string, *Table, *Function, *thread or null
-	num float64
+	ref any     // nil, bool, number, string, *Table, *Function, *thread or null
+	num float64 // of a number; for a string see [meter.named]
 }
 
 // number marks a Value whose content is num.
@@ -53,7 +53,7 @@ func Int(n int) Value { return Value{ref: number{}, num: float64(n)} }
 // Bool returns a boolean.
 func Bool(b bool) Value { return Value{ref: b} }
 
-// String returns a string. The caller charges its bytes.
+// String returns a constant string, which costs neither work nor memory.
 func String(s string) Value { return Value{ref: s} }
 
 // Kind returns the type of v.
@@ -91,8 +91,10 @@ func (v Value) Truth() bool {
 
 // Number returns the content of a number. It converts no strings.
 func (v Value) Number() (float64, bool) {
-	_, ok := v.ref.(number)
-	return v.num, ok
+	if v.isNumber() {
+		return v.num, true
+	}
+	return 0, false
 }
 
 // Str returns the content of a string. It converts no numbers.
@@ -119,7 +121,7 @@ func (v Value) isNumber() bool {
 }
 
 // rawEqual compares without metamethods.
-func (m meter) rawEqual(a, b Value) bool {
+func (m *meter) rawEqual(a, b Value) bool {
 	if a.isNumber() {
 		return b.isNumber() && a.num == b.num
 	}
@@ -135,7 +137,7 @@ func (m meter) rawEqual(a, b Value) bool {
 }
 
 // toNumber converts as arithmetic does: numbers, and strings that hold one.
-func (m meter) toNumber(v Value) (float64, bool) {
+func (m *meter) toNumber(v Value) (float64, bool) {
 	switch r := v.ref.(type) {
 	case number:
 		return v.num, true
@@ -146,7 +148,7 @@ func (m meter) toNumber(v Value) (float64, bool) {
 }
 
 // toText converts as concatenation does: strings and numbers.
-func (m meter) toText(v Value) (string, bool) {
+func (m *meter) toText(v Value) (string, bool) {
 	switch r := v.ref.(type) {
 	case string:
 		return r, true

@@ -19,13 +19,14 @@ type VM struct {
 	main    *thread
 	ids     uint32
 	firstID uint32 // of a run
+	epoch   uint8  // marks the values that the last walk has reached
 	random  uint64
 	started []*thread // coroutines of this run
 }
 
 // New returns a VM with Lua's own libraries.
 func New() *VM {
-	vm := &VM{meter: meter{new(math.MaxInt)}}
+	vm := &VM{meter: newMeter(new(Allowance(math.MaxInt)), First())}
 	vm.globals = vm.NewTable(0, 64)
 	vm.globals.SetString("_G", vm.globals.Value())
 	vm.globals.SetString("_VERSION", String("Lua 5.1"))
@@ -59,6 +60,15 @@ func (vm *VM) newFunction(name string, f func(*Call)) *Function {
 	return &Function{id: vm.nextID(), name: name, run: f}
 }
 
+// pushClosure adds a Go function to the results. The function refers to the given values.
+func (c *Call) pushClosure(run func(*Call), keeps ...Value) {
+	f := c.vm.newFunction("", run)
+	for i := range keeps {
+		f.up = append(f.up, &keeps[i])
+	}
+	c.Push(f.Value())
+}
+
 // Seal makes the globals and the given tables read-only for scripts, with all
 // tables in them. Reading an absent key of one of them becomes an error.
 func (vm *VM) Seal(others ...*Table) {
@@ -86,7 +96,7 @@ func (t *Table) protect() {
 }
 
 func (vm *VM) nextID() uint32 {
-	vm.ids++
+	vm.ids = max(vm.ids+1, vm.firstID+1) // a long run wraps around
 	return vm.ids
 }
 
@@ -97,16 +107,21 @@ var ErrInternal = errors.New("internal error of the Lua evaluator")
 // Run calls main, which may load and call scripts, and takes the work from the
 // budget. Seed is the seed of math.random. Tables and functions of a run must not
 // be used after it. The error is an [*Error], [ErrBudget] or [ErrInternal].
-func (vm *VM) Run(budget *int, seed int32, main func(*Call)) error {
+func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) error {
 	if vm.firstID == 0 {
 		panic("lua: Run before Seal")
 	}
-	vm.left, vm.ids, vm.visible = budget, vm.firstID, vm.globals
+	vm.meter, vm.ids, vm.epoch, vm.visible = newMeter(budget, rules), vm.firstID, 0, vm.globals
+	if rules.collects {
+		vm.account.measure = vm.measure
+	}
 	vm.seed(seed)
 	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
 	vm.endCoroutines()
 	vm.main.reset()
-	return errorOf(r)
+	err := vm.finish(r)
+	vm.meter = newMeter(new(Allowance(math.MaxInt)), First()) // for the caller's changes of globals
+	return err
 }
 
 // errorOf converts the result of recover.

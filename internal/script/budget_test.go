@@ -39,14 +39,14 @@ func processorTime(t *testing.T) time.Duration {
 // bounds checks the cost of scripts. It compares their time with that of a plain loop,
 // so that the speed of the machine does not matter.
 type bounds struct {
-	engine *script.Engine
+	engine engine
 	budget int
 	limit  time.Duration
 }
 
-func newBounds(t *testing.T, budget int) *bounds {
+func newBounds(t *testing.T, rules script.Rules, budget int) *bounds {
 	t.Helper()
-	b := &bounds{engine: script.NewEngine(), budget: budget}
+	b := &bounds{engine: newEngine(rules), budget: budget}
 	start := processorTime(t)
 	eval(b.engine, `local t={} for i=1,1e9 do t.x={i..''} end`, budget)
 	b.limit = 20*(processorTime(t)-start) + 20*time.Millisecond
@@ -79,7 +79,7 @@ func TestHostileScripts(t *testing.T) {
 	if brief() {
 		budget /= 16
 	}
-	b := newBounds(t, budget)
+	b := newBounds(t, script.First(), budget)
 	for line := range strings.Lines(hostile) {
 		if name, source, ok := strings.Cut(line, "\t"); ok {
 			b.check(t, name, source)
@@ -89,7 +89,7 @@ func TestHostileScripts(t *testing.T) {
 
 // Every function is called in an endless loop, with random odd arguments.
 func TestOddArguments(t *testing.T) {
-	b := newBounds(t, 2<<20)
+	b := newBounds(t, script.First(), 2<<20)
 	names := eval(b.engine, `local r={} for k,v in pairs(_G) do
 		if type(v)=='function' then r[#r+1]=k elseif type(v)=='table' and v~=_G then
 			for name,f in pairs(v) do if type(f)=='function' then r[#r+1]=k..'.'..name end end

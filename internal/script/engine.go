@@ -32,7 +32,8 @@ type Run struct {
 	Host       Host
 	Keys, Args [][]byte
 	Seed       int32 // of math.random
-	Budget     *int
+	Budget     lua.Budget
+	Rules      lua.Rules
 }
 
 // Engine runs one script at a time. No run leaves a trace in it.
@@ -108,6 +109,7 @@ func (e *Engine) answer(dst []byte, name string, r Run, main func(*lua.Call) lua
 	err := e.run(r, func(c *lua.Call) {
 		var result lua.Value
 		raised := c.Try(func() { result = main(c) })
+		c.Pin(result)
 		w := replyWriter{c: c, out: dst, resp3: e.resp3}
 		if raised == nil {
 			w.value(result, 0)
@@ -121,7 +123,7 @@ func (e *Engine) answer(dst []byte, name string, r Run, main func(*lua.Call) lua
 
 func (e *Engine) run(r Run, main func(*lua.Call)) error {
 	e.state = state{host: r.Host, json: defaultJSON}
-	err := e.vm.Run(r.Budget, r.Seed, func(c *lua.Call) {
+	err := e.vm.Run(r.Budget, r.Rules, r.Seed, func(c *lua.Call) {
 		c.Charge(64, 0)
 		main(c)
 	})
@@ -129,7 +131,16 @@ func (e *Engine) run(r Run, main func(*lua.Call)) error {
 		panic(err) // the host has panicked, and its state is unknown
 	}
 	e.state = state{}
+	e.setArguments(lua.Bool(false), lua.Bool(false))
 	return err
+}
+
+// Collect returns the script's garbage to the budget while the host executes a command. At other
+// times it does nothing.
+func (e *Engine) Collect() {
+	if e.inHost {
+		e.vm.Collect()
+	}
 }
 
 // errorText returns the error reply for a raised value.
@@ -148,15 +159,9 @@ func errorText(c *lua.Call, raised *lua.Error) string {
 func stringTable(c *lua.Call, list [][]byte) lua.Value {
 	t := c.NewTable(len(list), 0)
 	for i, b := range list {
-		t.SetInt(i+1, newString(c, b))
+		t.SetInt(i+1, c.NewBytes(b))
 	}
 	return t.Value()
-}
-
-// newString charges a string and returns it.
-func newString[T string | []byte](c *lua.Call, text T) lua.Value {
-	c.Charge(4, 32+len(text))
-	return lua.String(string(text))
 }
 
 // refusal returns an error with the text of an error reply.

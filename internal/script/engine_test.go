@@ -35,6 +35,36 @@ func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(ds
 func (h *host) Permits([][]byte) (bool, bool)                 { return true, true }
 func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }
 
+// budget bounds work and memory, and records their use.
+type budget struct {
+	work, memory int
+	spent, held  int
+	refused      bool
+	onCall       func() // of Spend and Pass
+}
+
+func (b *budget) Spend(work int) bool {
+	b.Pass(work)
+	b.spent += work
+	return b.Hold(0)
+}
+
+func (b *budget) Pass(int) bool {
+	if b.onCall != nil {
+		b.onCall()
+	}
+	return !b.refused
+}
+
+func (b *budget) Hold(bytes int) bool {
+	b.held += bytes
+	b.refused = b.refused || b.spent > b.work || b.held > b.memory
+	return !b.refused
+}
+
+func (b *budget) Free(bytes int) { b.held -= bytes }
+func (b *budget) Spare() int     { return b.memory - b.held }
+
 // outcome is everything that replicas must agree on.
 type outcome struct {
 	reply string
@@ -42,17 +72,38 @@ type outcome struct {
 	work  int
 }
 
-func evalAt(h script.Host, e *script.Engine, source string, budget int, args ...[]byte) outcome {
-	left := budget
-	s, err := script.Compile(source, &left)
-	if err != nil {
-		return outcome{reply: string(resp.AppendError(nil, err.Error())), work: budget - left}
-	}
-	reply, err := e.Eval(nil, s, script.Run{Host: h, Args: args, Budget: &left})
-	return outcome{string(reply), err, budget - left}
+// engine is an engine with the rules of one feature level.
+type engine struct {
+	*script.Engine
+	rules script.Rules
 }
 
-func eval(e *script.Engine, source string, budget int, args ...[]byte) outcome {
+func newEngine(rules script.Rules) engine { return engine{script.NewEngine(), rules} }
+
+// atEachLevel runs a test with the rules of each feature level.
+func atEachLevel(t *testing.T, test func(*testing.T, script.Rules)) {
+	t.Helper()
+	t.Run("0.1", func(t *testing.T) { test(t, script.First()) })
+	t.Run("0.2", func(t *testing.T) { test(t, script.Second()) })
+}
+
+func evalAt(h script.Host, e engine, source string, work int, args ...[]byte) outcome {
+	return evalWithin(h, e, source, &budget{work: work, memory: min(work, fullBudget)}, args...)
+}
+
+func evalWithin(h script.Host, e engine, source string, b *budget, args ...[]byte) outcome {
+	if e.rules == script.First() {
+		b.memory = math.MaxInt
+	}
+	s, err := script.Compile(source, b, e.rules)
+	if err != nil {
+		return outcome{reply: string(resp.AppendError(nil, err.Error())), work: b.spent}
+	}
+	reply, err := e.Eval(nil, s, script.Run{Host: h, Args: args, Budget: b, Rules: e.rules})
+	return outcome{string(reply), err, b.spent}
+}
+
+func eval(e engine, source string, budget int, args ...[]byte) outcome {
 	return evalAt(&host{reply: "$1\r\nv\r\n"}, e, source, budget, args...)
 }
 
@@ -77,11 +128,18 @@ func requireSound(t *testing.T, o outcome, source string) {
 //	cd tests/compat && go test -run TestLuaOfARealRedis -compat.record
 func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 	defer goleak.VerifyNone(t) // of coroutines
-	e, work := script.NewEngine(), 0
+	require.Equal(t, 36499108, replayRecorded(t, script.First()), "prices belong to the log format")
+	require.Equal(t, 12653344, replayRecorded(t, script.Second()), "prices belong to the log format")
+}
+
+// replayRecorded returns the work of all scripts.
+func replayRecorded(t *testing.T, rules script.Rules) (work int) {
+	t.Helper()
+	e := newEngine(rules)
 	for _, section := range golden.ParseScripts(recorded) {
 		for _, step := range section.Steps {
 			o := eval(e, step.Line, fullBudget)
-			require.Equal(t, eval(script.NewEngine(), step.Line, fullBudget), o, "earlier scripts have no influence")
+			require.Equal(t, eval(newEngine(rules), step.Line, fullBudget), o, "earlier scripts have no influence")
 			require.NoError(t, o.err, step.Line)
 			v, err := resp.NewReplyReader(strings.NewReader(o.reply), resp.ReplyOptions{}).ReadReply()
 			require.NoError(t, err, step.Line)
@@ -89,12 +147,12 @@ func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 			work += o.work
 		}
 	}
-	require.Equal(t, 36499108, work, "prices belong to the log format")
+	return work
 }
 
 func TestScriptsLeaveNoTrace(t *testing.T) {
 	const probe = `return {tostring({}), math.random(1e6), cjson.encode(math.pi), true, #KEYS, ('x'):len()}`
-	e := script.NewEngine()
+	e := newEngine(script.Second())
 	want := eval(e, probe, fullBudget)
 	for _, source := range []string{
 		`math.randomseed(5) cjson.encode_number_precision(2) redis.setresp(3) KEYS[1]={}`,
@@ -110,7 +168,7 @@ func TestScriptsLeaveNoTrace(t *testing.T) {
 func TestNaNHasOneForm(t *testing.T) {
 	const source = `local n=struct.unpack('>d',ARGV[1]) local t={[.1]=1,[.2]=2,[.3]=3,[.4]=4}
 		return {n, n..'', ('%f'):format(n), struct.pack('fdl',n,n,n), cmsgpack.pack(n), bit.tobit(n), t[n]}`
-	e := script.NewEngine()
+	e := newEngine(script.Second())
 	want := eval(e, source, fullBudget, golden.Hex("7ff8000000000000"))
 	for _, bits := range []string{"fff8000000000000", "7ff8000000000001", "7fffffffffffffff"} {
 		require.Equal(t, want, eval(e, source, fullBudget, golden.Hex(bits)))
@@ -118,7 +176,7 @@ func TestNaNHasOneForm(t *testing.T) {
 }
 
 func TestScriptsCannotForgeRefusals(t *testing.T) {
-	e := script.NewEngine()
+	e := newEngine(script.Second())
 	for _, text := range []string{"MOVED 1 a:1", "TRYAGAIN\nx", "WRONGSHARD 1 1", "SESSIONEXPIRED x", "ERR Protocol error"} {
 		for _, source := range []string{`return {err=ARGV[1]}`, `error({err=ARGV[1]})`} {
 			require.Regexp(t, "^-ERR script returned '", eval(e, source, fullBudget, []byte(text)).reply)
@@ -133,23 +191,23 @@ func TestRepliesOfCommandsBecomeValues(t *testing.T) {
 		3: `[{"ok":"a"},{"err":"E b"},1,{"double":1.5},{"map":{"k":2}},{"set":[null,null,true]}]`,
 	} {
 		source := fmt.Sprintf(`redis.setresp(%d) return {ok=cjson.encode(redis.call('x'))}`, version)
-		require.Equal(t, "+"+want+"\r\n", evalAt(h, script.NewEngine(), source, fullBudget).reply)
+		require.Equal(t, "+"+want+"\r\n", evalAt(h, newEngine(script.Second()), source, fullBudget).reply)
 	}
 }
 
 func TestOnlyPanicsOfTheHostEndTheProcess(t *testing.T) {
 	const source = `pcall(redis.call, 'x')`
-	require.ErrorIs(t, evalAt(&host{reply: "?\r\n"}, script.NewEngine(), source, fullBudget).err, lua.ErrInternal)
-	require.Panics(t, func() { evalAt((*host)(nil), script.NewEngine(), source, fullBudget) })
+	require.ErrorIs(t, evalAt(&host{reply: "?\r\n"}, newEngine(script.Second()), source, fullBudget).err, lua.ErrInternal)
+	require.Panics(t, func() { evalAt((*host)(nil), newEngine(script.Second()), source, fullBudget) })
 }
 
 func TestVariablesOfALibraryDoNotOutliveACall(t *testing.T) {
-	e, h := script.NewEngine(), &host{}
-	l, err := e.Load("#!lua name=l\nlocal n=0 redis.log(3,'loaded',n) redis.register_function('f', function() n=n+1 return n end)", h, new(math.MaxInt))
+	e, h := newEngine(script.Second()), &host{}
+	l, err := e.Load("#!lua name=l\nlocal n=0 redis.log(3,'loaded',n) redis.register_function('f', function() n=n+1 return n end)", h, new(script.Allowance(math.MaxInt)), e.rules)
 	require.NoError(t, err)
 	require.Equal(t, []string{"loaded 0"}, h.messages)
 	for range 2 {
-		reply, err := e.Call(nil, l.Functions[0], script.Run{Host: h, Budget: new(math.MaxInt)})
+		reply, err := e.Call(nil, l.Functions[0], script.Run{Host: h, Budget: new(script.Allowance(math.MaxInt)), Rules: e.rules})
 		require.NoError(t, err)
 		require.Equal(t, ":1\r\n", string(reply))
 	}
@@ -163,14 +221,14 @@ func FuzzEval(f *testing.F) {
 	}
 	f.Add("#!lua flags=no-writes\nreturn 1")
 	f.Add("#!lua name=l\nredis.register_function{function_name='f', callback=function() end, flags={'allow-oom'}}")
-	used := script.NewEngine()
+	used := newEngine(script.Second())
 	f.Fuzz(func(t *testing.T, source string) {
-		if _, err := used.Load(source, nil, new(1<<19)); err != nil {
+		if _, err := used.Load(source, nil, new(script.Allowance(1<<19)), used.rules); err != nil {
 			require.NotContains(t, err.Error(), lua.ErrInternal.Error())
 		}
 		o := eval(used, source, 1<<19)
 		requireSound(t, o, source)
-		require.Equal(t, eval(script.NewEngine(), source, 1<<19), o)
+		require.Equal(t, eval(newEngine(script.Second()), source, 1<<19), o)
 	})
 }
 
@@ -182,7 +240,7 @@ func FuzzDecoders(f *testing.F) {
 	for _, s := range []string{`{"a":[1e3,"\ud83d\ude00"]}`, "\x82\xa1a\xcd\x01\x02\x01\x91\xc0", "!4>bc0si3", "%-5.2f%q", "^(%b())[^%d-x]*%1%f[a]"} {
 		f.Add([]byte(s), bytes.Repeat([]byte{'1'}, 9))
 	}
-	e := script.NewEngine()
+	e := newEngine(script.Second())
 	f.Fuzz(func(t *testing.T, a, b []byte) {
 		o := eval(e, source, 1<<20, a, b)
 		if requireSound(t, o, source); o.err == nil {

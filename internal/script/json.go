@@ -148,6 +148,7 @@ func (e *jsonEncoder) text(v lua.Value) {
 	e.AddByte('"')
 	start := 0
 	for i := range len(s) {
+		e.c.Pass(1)
 		b := s[i]
 		if b >= ' ' && b != '"' && b != '\\' && b != '/' && b != 0x7f {
 			continue

@@ -131,6 +131,7 @@ func (d *jsonDecoder) scan() {
 	d.c.Charge(2, 0)
 	b := d.peek()
 	for ; b == ' ' || b == '\t' || b == '\n' || b == '\r'; b = d.peek() {
+		d.c.Pass(1)
 		d.at++
 	}
 	d.token, d.start, d.scalar = jsonSymbols[b], d.at, lua.Nil
@@ -155,6 +156,7 @@ func (d *jsonDecoder) scanNumber() {
 	}
 	first := d.at
 	for b := d.peek(); isDigit(b) || b|0x20 >= 'a' && b|0x20 <= 'z' || b == '.' || b == '+' || b == '-'; b = d.peek() {
+		d.c.Pass(1)
 		d.at++
 	}
 	n, ok := d.c.ParseNumber(d.data[d.start:d.at])
@@ -172,6 +174,7 @@ func (d *jsonDecoder) scanNumber() {
 func (d *jsonDecoder) plain() string {
 	start := d.at
 	for b := d.peek(); b != 0 && b != '"' && b != '\\'; b = d.peek() {
+		d.c.Pass(1)
 		d.at++
 	}
 	return d.data[start:d.at]
@@ -181,7 +184,7 @@ func (d *jsonDecoder) scanString() {
 	d.at++
 	text := d.plain()
 	if d.accept(`"`) {
-		d.token, d.scalar = jsonString, newString(d.c, text)
+		d.token, d.scalar = jsonString, d.c.NewString(text)
 		return
 	}
 	b := d.c.NewBuffer()

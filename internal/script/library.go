@@ -38,18 +38,18 @@ func validName(name string) bool {
 
 // Load compiles a library and runs its body. The host receives only messages, and
 // may be nil. The text of the error is an error reply.
-func (e *Engine) Load(source string, host Host, budget *int) (*Library, error) {
+func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Library, error) {
 	if !strings.HasPrefix(source, "#!") {
 		return nil, refusal("Missing library metadata")
 	}
-	before := *budget
-	words, body := cutShebang(source, budget)
+	weighed := &scale{Budget: budget}
+	words, body := cutShebang(source, weighed, rules)
 	name, err := libraryName(words)
 	if err != nil {
 		return nil, err
 	}
 	l := &Library{Name: name, Source: source}
-	if l.chunk, err = lua.Compile("user_function", body, budget); err != nil {
+	if l.chunk, err = lua.Compile("user_function", body, weighed, rules); err != nil {
 		return nil, refusal("Error compiling function: %v", err)
 	}
 	taken := map[string]bool{}
@@ -63,7 +63,7 @@ func (e *Engine) Load(source string, host Host, budget *int) (*Library, error) {
 		l.Functions = append(l.Functions, &f)
 	}
 	var failed error
-	err = e.run(Run{Host: host, Budget: budget}, func(c *lua.Call) {
+	err = e.run(Run{Host: host, Budget: weighed, Rules: rules.Weighing()}, func(c *lua.Call) {
 		if raised := c.Try(func() { e.runBody(c, l, add) }); raised != nil {
 			failed = errors.New(errorText(c, raised))
 		}
@@ -74,7 +74,7 @@ func (e *Engine) Load(source string, host Host, budget *int) (*Library, error) {
 	if len(l.Functions) == 0 {
 		return nil, refusal("No functions registered")
 	}
-	l.Weight = before - *budget
+	l.Weight = weighed.weight
 	return l, nil
 }
 

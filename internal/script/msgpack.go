@@ -131,7 +131,9 @@ func unpack(c *lua.Call, limit, offset int) {
 	var values []lua.Value
 	for u.rest != "" && (all || len(values) < limit) {
 		c.Charge(0, 128)
-		values = append(values, u.value())
+		v := u.value()
+		c.Pin(v)
+		values = append(values, v)
 	}
 	switch {
 	case all:
@@ -171,7 +173,7 @@ func (u *unpacker) value() lua.Value {
 	case b < packFixStr:
 		return u.table(b-packFixArray, false)
 	case b < packNil:
-		return newString(u.c, u.take(b-packFixStr))
+		return u.c.NewString(u.take(b - packFixStr))
 	case b == packNil:
 	case b == packFalse || b == packTrue:
 		return lua.Bool(b == packTrue)
@@ -188,7 +190,7 @@ func (u *unpacker) value() lua.Value {
 	case b >= packArray16:
 		return u.table(u.integer(2<<(b-packArray16)), false)
 	case b >= packStr8:
-		return newString(u.c, u.take(u.integer(1<<(b-packStr8))))
+		return u.c.NewString(u.take(u.integer(1 << (b - packStr8))))
 	default:
 		u.c.Errorf("Bad data format in input.")
 	}

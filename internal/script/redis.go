@@ -73,11 +73,22 @@ func commandOf(c *lua.Call) (_ [][]byte, fault string) {
 		} else if !ok {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
-		c.Charge(2, len(s))
-		args[i] = []byte(s)
+		c.ChargeFlat(2, len(s))
+		args[i] = appendText(c, make([]byte, 0, len(s)), s)
 	}
 	return args, ""
 }
+
+// appendText appends a text whose copy is paid.
+func appendText[T string | []byte](c *lua.Call, dst []byte, text T) []byte {
+	for piece := range lua.Pieces(c, text) {
+		dst = append(dst, piece...)
+	}
+	return dst
+}
+
+// maxKeptReply is the capacity up to which the next command reuses the buffer of a reply.
+const maxKeptReply = 64 << 10
 
 // command executes the arguments of a call as a command.
 func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
@@ -85,12 +96,19 @@ func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
 	if fault != "" {
 		return errorTable(c, fault), true
 	}
+	c.Settle()
 	e.inHost = true
 	e.reply = e.host.Execute(e.reply[:0], args, e.resp3)
 	e.inHost = false
-	c.Charge(0, 0) // the reply is incomplete if the command has overdrawn the budget
+	c.Settle() // the reply is incomplete if the command has overdrawn the budget
+	c.Reserve(len(e.reply))
 	r := replyReader{c: c, rest: e.reply, resp3: e.resp3}
-	return r.value(), e.reply[0] == '-'
+	reply, failed = r.value(), e.reply[0] == '-'
+	c.Release(len(e.reply))
+	if cap(e.reply) > maxKeptReply {
+		e.reply = nil
+	}
+	return reply, failed
 }
 
 func (e *Engine) setResp(c *lua.Call) {
@@ -110,8 +128,11 @@ func (e *Engine) checkCommand(c *lua.Call) {
 	if fault != "" {
 		raise(c, fault)
 	}
+	c.Settle()
 	permitted, known := e.host.Permits(args)
-	if c.Charge(8, 0); !known {
+	c.Charge(8, 0)
+	c.Settle()
+	if !known {
 		raise(c, "Invalid command passed to redis.acl_check_cmd()")
 	}
 	c.Push(lua.Bool(permitted))
@@ -136,6 +157,7 @@ func (e *Engine) log(c *lua.Call) {
 			b.Add(s[:min(len(s), maxMessage-b.Len())])
 		}
 	}
+	c.Settle()
 	if message, _ := b.Value().Str(); e.host != nil {
 		e.host.Log(int(level), message)
 	}
@@ -155,8 +177,11 @@ func sha1Hex(c *lua.Call) {
 		raise(c, "wrong number of arguments")
 	}
 	s, _ := c.Text(c.Arg(1))
-	c.Charge(24+len(s)>>3, len(s))
-	c.PushString(SHA([]byte(s)))
+	c.ChargeCopy(24+len(s)>>3, len(s))
+	c.PushString(Digest(s, func(work int) bool {
+		c.Pass(work)
+		return true
+	}))
 }
 
 // replyMaker returns a function that makes a table from one string.
@@ -172,12 +197,12 @@ func replyMaker(table func(*lua.Call, string) lua.Value) func(*lua.Call) {
 
 // errorReply takes the first of several words for the code of the error.
 func errorReply(c *lua.Call, s string) lua.Value {
-	c.Charge(len(s)>>3, len(s))
+	c.ChargeFlat(len(s)>>3, len(s))
 	code, message, ok := strings.Cut(strings.TrimPrefix(s, "-"), " ")
 	if !ok {
 		code, message = "ERR", code
 	}
-	return field(c, "err", newString(c, code+" "+strings.Trim(message, "\r\n")))
+	return field(c, "err", c.NewString(code+" "+strings.Trim(message, "\r\n")))
 }
 
 // field returns a table with one key.
@@ -188,7 +213,7 @@ func field(c *lua.Call, key string, v lua.Value) lua.Value {
 }
 
 func errorTable(c *lua.Call, message string) lua.Value {
-	return field(c, "err", newString(c, "ERR "+message))
+	return field(c, "err", c.NewString("ERR "+message))
 }
 
 func raise(c *lua.Call, message string) { c.Raise(errorTable(c, message)) }

@@ -2,6 +2,7 @@ package script
 
 import (
 	"bytes"
+	"strconv"
 	"strings"
 
 	"diskv/internal/lua"
@@ -31,10 +32,12 @@ type replyWriter struct {
 
 // room charges an element with n bytes, and makes room for it.
 func (w *replyWriter) room(n int) {
-	n += 32
-	w.c.Charge(8, 3*n)
+	const head = 32 // bytes at most; half of it is usual
+	w.c.Reserve(n + head/2)
+	n += head
+	w.c.ChargeCopy(8, 3*n)
 	if cap(w.out)-len(w.out) < n {
-		w.out = append(make([]byte, 0, max(2*len(w.out), len(w.out)+n)), w.out...)
+		w.out = appendText(w.c, make([]byte, 0, max(len(w.out)+len(w.out)/2, len(w.out)+n)), w.out)
 	}
 }
 
@@ -43,7 +46,8 @@ func (w *replyWriter) value(v lua.Value, depth int) {
 	w.room(len(s))
 	switch kind := v.Kind(); {
 	case kind == lua.KindString:
-		w.out = resp.AppendBulkString(w.out, s)
+		w.out = append(strconv.AppendInt(append(w.out, '$'), int64(len(s)), 10), "\r\n"...)
+		w.out = append(appendText(w.c, w.out, s), "\r\n"...)
 	case kind == lua.KindNumber:
 		n, _ := v.Number()
 		w.out = resp.AppendInt(w.out, lua.Truncate(n))
@@ -173,9 +177,9 @@ func (r *replyReader) value() lua.Value {
 	n, _ := resp.ParseInt(line)
 	switch kind {
 	case resp.KindSimple:
-		return field(c, "ok", newString(c, line))
+		return field(c, "ok", c.NewBytes(line))
 	case resp.KindError:
-		return field(c, "err", newString(c, line))
+		return field(c, "err", c.NewBytes(line))
 	case resp.KindInt:
 		return lua.Number(float64(n))
 	case resp.KindNull:
@@ -186,10 +190,10 @@ func (r *replyReader) value() lua.Value {
 	case resp.KindBulk:
 		text := r.rest[:n]
 		r.rest = r.rest[n+2:]
-		return newString(c, text)
+		return c.NewBytes(text)
 	case resp.KindDouble:
 		if !r.resp3 {
-			return newString(c, line)
+			return c.NewBytes(line)
 		}
 		x, _ := c.ParseNumber(string(line))
 		return field(c, "double", lua.Number(x))
@@ -210,16 +214,16 @@ func (r *replyReader) rare(kind resp.Kind, line []byte, n int) lua.Value {
 	case kind == resp.KindBool:
 		return lua.Int(strings.IndexByte("ft", line[0]))
 	case kind == resp.KindBigNumber && r.resp3:
-		return field(c, "big_number", newString(c, line))
+		return field(c, "big_number", c.NewBytes(line))
 	case kind == resp.KindBigNumber:
-		return newString(c, line)
+		return c.NewBytes(line)
 	case kind == resp.KindVerbatim:
 		format, text, _ := bytes.Cut(r.rest[:n], []byte(":"))
 		if r.rest = r.rest[n+2:]; !r.resp3 {
-			return newString(c, text)
+			return c.NewBytes(text)
 		}
-		both := field(c, "string", newString(c, text))
-		both.Table().SetString("format", newString(c, format))
+		both := field(c, "string", c.NewBytes(text))
+		both.Table().SetString("format", c.NewBytes(format))
 		return field(c, "verbatim_string", both)
 	}
 	panic("script: no conversion for a reply of kind " + string(kind))

@@ -10,8 +10,31 @@ import (
 	"diskv/internal/resp"
 )
 
-// MaxSource is the largest size of a script or library in bytes.
-const MaxSource = lua.MaxSource
+// Budget bounds the work and the memory of a script and its commands.
+type Budget = lua.Budget
+
+// Allowance is a [Budget] of work alone.
+type Allowance = lua.Allowance
+
+// Rules are the prices and limits of scripts.
+type Rules = lua.Rules
+
+// First returns the rules of feature level 0.1.
+func First() Rules { return lua.First() }
+
+// Second returns the rules of feature level 0.2.
+func Second() Rules { return lua.Second() }
+
+// scale is a budget that adds up the work of loading a program.
+type scale struct {
+	Budget
+	weight int
+}
+
+func (s *scale) Spend(work int) bool {
+	s.weight += work
+	return s.Budget.Spend(work)
+}
 
 // Flags are the properties that a script or function declares.
 type Flags uint8
@@ -65,30 +88,49 @@ func SHA(source []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// Digest is [SHA] for a source of any size. It reports its progress to pass, in work that is
+// already paid. If pass returns false, the result has no meaning.
+func Digest[T string | []byte](source T, pass func(work int) bool) string {
+	const piece = 64 << 10
+	if len(source) <= piece {
+		return SHA([]byte(source))
+	}
+	h, buf := sha1.New(), make([]byte, piece)
+	for len(source) > 0 {
+		n := copy(buf, source)
+		h.Write(buf[:n])
+		if !pass(n) {
+			break
+		}
+		source = source[n:]
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
 // Compile compiles a script. The text of its error is an error reply.
-func Compile(source string, budget *int) (*Script, error) {
+func Compile(source string, budget Budget, rules Rules) (*Script, error) {
 	s := &Script{Source: source, Flags: Undeclared}
-	before, body := *budget, source
+	weighed, body := &scale{Budget: budget}, source
 	var err error
 	if strings.HasPrefix(source, "#!") {
 		var words []string
-		if words, body = cutShebang(source, budget); words == nil {
+		if words, body = cutShebang(source, weighed, rules); words == nil {
 			return nil, refusal("Invalid script shebang")
 		}
 		if s.Flags, err = scriptFlags(words); err != nil {
 			return nil, err
 		}
 	}
-	if s.chunk, err = lua.Compile("user_script", body, budget); err != nil {
+	if s.chunk, err = lua.Compile("user_script", body, weighed, rules); err != nil {
 		return nil, refusal("Error compiling script (new function): %v", err)
 	}
-	s.SHA, s.Weight = SHA([]byte(source)), before-*budget
+	s.SHA, s.Weight = Digest(source, budget.Pass), weighed.weight
 	return s, nil
 }
 
 // DeclaredFlags returns the flags in the first line of a script, or none if it is malformed.
 func DeclaredFlags(source []byte) (flags Flags) {
-	if words, _ := cutShebang(string(source[:min(len(source), maxShebang)]), new(int)); words != nil {
+	if words, _ := cutShebang(string(source[:min(len(source), maxShebang)]), new(Allowance), lua.First()); words != nil {
 		flags, _ = scriptFlags(words)
 	}
 	return flags
@@ -99,18 +141,18 @@ const maxShebang = 1 << 10
 
 // cutShebang returns the words of the first line, or nil if it is malformed. The
 // body begins with the line break, so that its lines keep their numbers.
-func cutShebang(source string, budget *int) (words []string, body string) {
+func cutShebang(source string, budget Budget, rules Rules) (words []string, body string) {
 	const workPerByte = 64
 	end := strings.IndexByte(source[:min(len(source), maxShebang)], '\n')
 	if end < 0 {
 		return nil, ""
 	}
-	*budget -= workPerByte * end
+	budget.Spend(workPerByte * end)
 	split, _ := resp.SplitInline([]byte(source[:end]))
 	for _, word := range split {
 		words = append(words, string(word))
 	}
-	if len(source) > MaxSource {
+	if len(source) > rules.MaxSource() {
 		return words, source // the compiler refuses it
 	}
 	return words, source[end:]

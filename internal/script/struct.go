@@ -191,10 +191,10 @@ func structUnpack(c *lua.Call) {
 func (l *layout) member(data string) lua.Value {
 	switch l.kind {
 	case 'c':
-		return newString(l.c, data[:l.size])
+		return l.c.NewString(data[:l.size])
 	case 's':
 		text, _, ended := strings.Cut(data, "\x00")
-		v := newString(l.c, text)
+		v := l.c.NewString(text)
 		if !ended {
 			l.c.Errorf("unfinished string in data")
 		}

@@ -1,0 +1,66 @@
+package lua
+
+import "math"
+
+// Rules are the prices and limits of a run. They belong to the log format.
+type Rules struct {
+	node   int // price of a node of the syntax tree
+	step   int // price of a step of a library or a table
+	tick   int // price of a pattern's look at one character
+	growth int // price of 4 new bytes of Go's stack
+	// Copying 1<<flatShift bytes of text costs 1. Comparing 1<<compareShift bytes costs a step.
+	flatShift, compareShift uint8
+
+	maxSource  int // bytes
+	maxNumeral int // bytes of a string that converts to a number
+	maxNative  int // bytes of Go's stack for one thread
+	maxStack   int // values on the stack of one thread
+
+	// Garbage returns to the budget. The prices then need not bound the memory.
+	collects bool
+}
+
+// First returns the rules of feature level 0.1. Their prices also bound the memory, because
+// each allocated byte costs at least 1.
+func First() Rules {
+	return Rules{
+		node: 16, step: 16, tick: 10, growth: 24, compareShift: 6,
+		maxSource: 1 << 20, maxNumeral: math.MaxInt, maxNative: 4 << 20, maxStack: 1 << 18,
+	}
+}
+
+// Second returns the rules of feature level 0.2. Their prices measure time alone.
+func Second() Rules {
+	return Rules{
+		node: 3, step: 8, tick: 3, growth: 6, flatShift: 2, compareShift: 8,
+		maxSource: math.MaxInt, maxNumeral: 1 << 20, maxNative: 32 << 20, maxStack: 1 << 19,
+		collects: true,
+	}
+}
+
+// Weighing returns the rules of [First] with the limit on sources of r. Under them the work to
+// load a program is the same at every level, and exceeds the program's memory.
+func (r Rules) Weighing() Rules {
+	w := First()
+	w.maxSource = r.maxSource
+	return w
+}
+
+// MaxSource returns the largest size of a source in bytes.
+func (r Rules) MaxSource() int { return r.maxSource }
+
+// Sizes of allocations, in bytes.
+const (
+	valueBytes    = 24
+	nodeBytes     = 56
+	tableBytes    = 96
+	functionBytes = 96
+	cellBytes     = 32
+	stringBytes   = 32 // without the text
+	threadBytes   = 16 << 10
+	callBytes     = 256
+	tokenBytes    = 64 // in the syntax tree and in the compiled form
+)
+
+// tokenWork is the price of compiling a token, under all rules.
+const tokenWork = 448
