@@ -24,8 +24,9 @@ type scene struct {
 	aside      [paxos.MaxReplicas]bool // these members reach only each other
 	tapped     *node                   // the scene copies the messages from and to this member
 	copies     []keptMessage
-	lowDisks   bool // leaders refuse growing commands of other members
-	full       bool // the state is above its memory limit
+	crawling   *node // this member takes very long for long commands
+	lowDisks   bool  // leaders refuse growing commands of other members
+	full       bool  // the state is above its memory limit
 }
 
 var scripts = []func(*scene){
@@ -48,9 +49,12 @@ func (w *group) ambushClients(n int, more func() bool) {
 			continue
 		}
 		w.scene, n = s, n-1
-		if s.leader.rep.Level() < release.Second {
+		switch {
+		case s.leader.rep.Level() < release.Second:
 			s.levelRisesUnderLoad()
-		} else {
+		case w.long.share > 0 && d.chance(0.7) && s.runUntil(s.timeout, w.check.limited):
+			longScripts[d.IntN(len(longScripts))](s)
+		default:
 			scripts[d.IntN(len(scripts))](s)
 		}
 		w.scene, w.hushed = nil, false
@@ -166,15 +170,20 @@ func (s *scene) snapshotCoversRequests() {
 		s.send(s.leader, s.jobsFor(t, 0)...)
 	}
 	s.sleep(s.soon())
+	if s.coverBySnapshot() && t != nil && s.dice.chance(0.3) {
+		t.disconnect()
+	}
+}
+
+// coverBySnapshot lets the leader drop its present slots. It returns false if the leader does not serve.
+func (s *scene) coverBySnapshot() bool {
 	if !s.run(s.leader, s.filler(s.leader.opts.WindowBytes)) || !s.run(s.leader, s.filler(0)) {
-		return
+		return false
 	}
 	covered := s.check.highest
 	s.leader.put(func(r *replica.Replica) { r.TakeSnapshot() })
 	s.runUntil(s.timeout, func() bool { return s.leader.disk.newestSnapshot() >= covered })
-	if t != nil && s.dice.chance(0.3) {
-		t.disconnect()
-	}
+	return true
 }
 
 // oldSlotOutlivesPredecessor makes a leader propose many slots that reach nobody, and in the last
@@ -327,7 +336,7 @@ func (s *scene) restart(n *node) bool {
 		s.loseDisk(n, false)
 	}
 	s.revive(n)
-	return s.runUntil(6*s.timeout, func() bool { return n.runs() && n.rep.Serves() })
+	return s.runUntil(6*s.timeout, n.serves)
 }
 
 // deposedLeaderIsAsked freezes the leader and a minority, while the others elect a new leader and

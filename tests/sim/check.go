@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/bits"
 	"strings"
 	"time"
@@ -36,6 +37,7 @@ type checker struct {
 	members      []memberFacts
 	incarnations incarnationFacts
 	requestFacts
+	longFacts
 }
 
 // slotFacts describes a slot.
@@ -56,7 +58,8 @@ type slotFacts struct {
 type acceptance struct {
 	ballot  paxos.Ballot
 	value   uint64
-	durable uint8 // one bit for each member that holds it
+	at      time.Duration // of the proposal
+	durable uint8         // one bit for each member that holds it
 }
 
 // memberFacts describes a member over all its processes.
@@ -120,7 +123,7 @@ func (c *checker) proposed(e paxos.Entry) *acceptance {
 	if f.chosen && f.ballot.Less(e.Ballot) && f.value != value {
 		c.w.fail("slot %d is chosen under ballot %v and has another value under ballot %v", e.Slot, f.ballot, e.Ballot)
 	}
-	f.accepted = append(f.accepted, acceptance{ballot: e.Ballot, value: value})
+	f.accepted = append(f.accepted, acceptance{ballot: e.Ballot, value: value, at: c.w.now})
 	return &f.accepted[len(f.accepted)-1]
 }
 
@@ -444,6 +447,11 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 	switch {
 	case op == nil && evicts(command):
 		return
+	case op == nil && limitsTime(command):
+		if !isError(reply) {
+			c.limitedAt = cmp.Or(c.limitedAt, s)
+		}
+		return
 	case op == nil:
 		c.w.fail("member %d applies in slot %d a command that no client sent", n.id, s)
 	case wrongShard(reply):
@@ -455,6 +463,7 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 			c.w.mark("cluster: transaction moved")
 		}
 	}
+	c.checkWork(m, op, reply)
 	refused := isError(reply)
 	switch {
 	case refused && op.applied == 0:

@@ -15,7 +15,8 @@ import (
 //   - A request gets one outcome, unless its process dies.
 //   - A write is executed at most once, and Done carries the reply of that execution.
 //   - After an outcome that means "not executed", no write of the pipeline is ever executed.
-//   - A pipeline is executed in one slot and in order. So it runs whole or not at all.
+//   - A pipeline is executed in one slot and in order. So it runs whole or not at all. Only a
+//     long command may leave the rest of its slot to a later one.
 //   - The numbered writes of a process are executed in the order of their submission.
 //   - A write whose slot a snapshot covers gets its reply too.
 //   - A read sees every slot that any member had applied at its arrival.
@@ -128,7 +129,8 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	i := slices.Index(q.pipe.requests, q)
 	for k, other := range q.pipe.requests {
 		refused := other.slot == 0 && c.refusals > 0
-		if notExecuted(other.outcome) || k < i && other.slot != s && !refused || k > i && other.slot != 0 {
+		together := other.slot == s || other.slot != 0 && other.slot <= c.skippedAt
+		if notExecuted(other.outcome) || k < i && !together && !refused || k > i && other.slot != 0 {
 			w.fail("%v is executed in slot %d without the rest of its pipeline in order: %v has slot %d and the outcome %d",
 				op, s, other.op, other.slot, other.outcome)
 		}
@@ -192,7 +194,7 @@ func (c *checker) written(q *request, reply []byte) {
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
-	case isError(reply) && !outOfMemory(reply):
+	case isError(reply) && !outOfMemory(reply) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:
 		return
@@ -210,7 +212,7 @@ func (c *checker) written(q *request, reply []byte) {
 // read checks the reply to a read.
 func (c *checker) read(q *request, reply []byte) {
 	w := c.w
-	if isError(reply) {
+	if isError(reply) && !w.mayOverrun(q.op, reply) {
 		w.fail("member %d answers %v with %q", q.at.id, q.op, reply)
 	}
 	if !q.at.led {

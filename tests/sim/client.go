@@ -8,7 +8,6 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
-	"diskv/tests/bag"
 )
 
 // client runs one operation after the other. It follows the redirections of members. It
@@ -273,10 +272,15 @@ func (c *client) done(a *attempt, data []byte, logTime int64) {
 	}
 	if outOfMemory(data) {
 		w.mark("out of memory")
-		if op.once && op.bag == bag.ScriptedHash {
+		if op.once && op.scripted() {
 			c.once(op) // the script has run, so the session keeps its error
 		}
 		c.sendAfter(c.dice.between(time.Millisecond, max(40*time.Millisecond, c.think)))
+		return
+	}
+	if w.mayOverrun(op, data) {
+		op.ret = never
+		c.finish()
 		return
 	}
 	if isError(data) {

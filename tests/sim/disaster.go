@@ -23,7 +23,7 @@ func (w *world) disaster(d dice) {
 	before := w.useKeys(verbGet)
 	w.moveAndWait(d)
 	survivor := victim.nodes[0]
-	w.runUntil(maxFinal, func() bool { return !survivor.machine().open })
+	w.runUntil(maxFinal, func() bool { return !survivor.machine().open && !survivor.rep.Paused() })
 	state := survivor.machine().Image().(*image)
 	state.level = survivor.rep.Level()
 	w.moveAndWait(d)

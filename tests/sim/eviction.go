@@ -66,7 +66,7 @@ type evicting struct{}
 // evict lets a leader propose victims while the state is close to its limit, like diskvd.
 func (n *node) evict() {
 	now, leading := n.rep.LeaderTime()
-	if n.w.eviction.limit == 0 || n.evicting || !leading {
+	if n.w.eviction.limit == 0 || n.evicting || !leading || n.rep.Paused() {
 		return
 	}
 	_, limit := n.rep.Memory()

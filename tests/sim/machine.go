@@ -54,6 +54,10 @@ type machine struct {
 	deviation uint64 // see miscompute
 	evicted   int64  // keys, up to the last command
 
+	progress progress
+	paused   bool  // within a command or a query
+	spent    int64 // work of the last command, as the store counts it
+
 	unsaved  int64    // work of the commands since the last image
 	deletion deletion // the last mass deletion
 }
@@ -105,6 +109,7 @@ func (m *machine) look() {
 
 // Begin implements replica.StateMachine.
 func (m *machine) Begin(slot uint64, logTime int64) {
+	m.requireWhole("begins a slot")
 	if slot != m.slot+1 {
 		m.node.w.fail("member %d applies slot %d after slot %d", m.node.id, slot, m.slot)
 	}
@@ -120,12 +125,22 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 // Apply implements replica.StateMachine.
 func (m *machine) Apply(dst, command []byte) []byte {
 	m.commands++
-	m.unsaved += m.cost(command)
-	m.noteDeletion(command)
+	start, stalled := len(dst), m.store != nil && m.store.Stalled() != 0
+	if !stalled {
+		m.unsaved += m.cost(command)
+		m.noteDeletion(command)
+	}
 	m.mix(hash(command))
-	start := len(dst)
-	dst = m.state.Apply(dst, command)
-	m.check.executed(m, command, dst[start:])
+	spent, dropped := m.measure(func() { dst = m.state.Apply(dst, command) })
+	m.spent = spent
+	m.mix(hash(dst[start:]))
+	switch {
+	case dropped:
+	case stalled:
+		m.check.skipped(m)
+	default:
+		m.check.executed(m, command, dst[start:])
+	}
 	return dst
 }
 
@@ -153,17 +168,25 @@ func (m keyMachine) TakeSamples(more bool) []byte { return m.store.TakeSamples(m
 
 // NoteSamples implements replica.Sampling.
 func (m keyMachine) NoteSamples(list []byte, now int64) {
+	m.requireWhole("notes samples")
 	m.node.w.mark("members: samples of a follower's reads")
 	m.store.NoteSamples(list, now)
 }
 
 // Query implements replica.StateMachine.
 func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
+	return m.observeQuery(dst, query, func() ([]byte, bool) { return m.state.Query(dst, now, query) })
+}
+
+// observeQuery checks a query, which ask passes to the state.
+func (m *machine) observeQuery(dst, query []byte, ask func() ([]byte, bool)) (reply []byte, ok bool) {
 	m.cost(query)
 	if m.open {
 		m.node.w.fail("member %d reads in the middle of slot %d", m.node.id, m.slot)
 	}
-	reply, ok := m.state.Query(dst, now, query)
+	if _, dropped := m.measure(func() { reply, ok = ask() }); dropped {
+		return reply, ok
+	}
 	m.check.queried(m, query)
 	if !ok && !m.node.led {
 		m.node.w.mark("members: follower asks for the leader's time")
@@ -177,6 +200,7 @@ func (m *machine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
 
 // Image implements replica.StateMachine.
 func (m *machine) Image() replica.Image {
+	m.requireWhole("takes an image")
 	m.unsaved = 0
 	i := &image{slot: m.slot, logTime: m.logTime, history: m.history}
 	if m.masters != nil {
@@ -241,6 +265,9 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 		m.masters = must(master.Restore(next))
 	} else {
 		m.store = must(kv.Restore(next))
+	}
+	if m.store != nil && m.store.Stalled() != 0 {
+		n.w.mark("members: snapshot of a stalled store loaded")
 	}
 	m.observe()
 	m.compare()

@@ -82,6 +82,8 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 
 func (n *node) runs() bool { return n.rep != nil }
 
+func (n *node) serves() bool { return n.runs() && n.rep.Serves() }
+
 // machine returns the state machine of the running process.
 func (n *node) machine() *machine { return machineOf(n.rep.Machine()) }
 
@@ -193,6 +195,10 @@ func (n *node) crash() {
 	if !n.joined {
 		w.mark("crash while forming")
 	}
+	if n.inLongCommand() {
+		w.mark("crash within a long command")
+	}
+	n.rep.Close()
 	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.process))
 	n.process++
 	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
@@ -252,7 +258,7 @@ func (n *node) step() {
 	if n.census != nil {
 		n.count()
 	}
-	if n.mover != nil {
+	if n.mover != nil && !n.rep.Paused() {
 		n.move()
 	}
 	out, st := n.turn()
@@ -301,6 +307,9 @@ func (n *node) observe(st *replica.Status) {
 		n.led = leads
 		if leads {
 			n.w.mark("elected")
+		}
+		if leads && n.inLongCommand() {
+			n.w.mark("elected within a long command")
 		}
 	}
 }

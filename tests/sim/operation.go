@@ -46,6 +46,8 @@ type operation struct {
 	date   int64         // for verbPutUntil, in ns
 	token  string        // for verbTransact; arg is the value read
 	phase  int           // for verbTransact
+	work   int           // additional, of a long command
+	script int           // its variant of callAndSpin
 	words  []string      // replace the command of the verb, unless nil
 
 	transfer transfer // for verbTransfer
@@ -98,6 +100,14 @@ const (
 
 // args returns the Redis command for a phase of the operation.
 func (o *operation) args(phase int) []string {
+	if o.work > 0 {
+		return o.longArgs(o.shortArgs(phase))
+	}
+	return o.shortArgs(phase)
+}
+
+// shortArgs is args without additional work.
+func (o *operation) shortArgs(phase int) []string {
 	if o.words != nil {
 		return o.words
 	}
@@ -153,7 +163,10 @@ func (o *operation) encode(phase int) []byte {
 }
 
 func (o *operation) String() string {
-	s := fmt.Sprint(o.args(o.phase))
+	s := fmt.Sprint(o.shortArgs(o.phase))
+	if o.work > 0 {
+		s += fmt.Sprintf(" with %d units of work", o.work)
+	}
 	if o.once {
 		s += fmt.Sprintf(" as operation %d of session %v", o.seq, o.session)
 	}
@@ -293,6 +306,7 @@ func (w *world) record(op *operation) {
 	if op.key[0] == keyList {
 		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
 	}
+	w.mayLengthen(op)
 	w.history = append(w.history, op)
 }
 

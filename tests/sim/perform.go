@@ -92,7 +92,11 @@ func (n *node) answer(r replica.Reply) {
 		n.answerCall(r, token)
 		return
 	case *request:
-		token.finish(r)
+		if a := token.allow; a != nil && a.Begun != nil {
+			token.finishLater(a.Begun)
+		} else {
+			token.finish(r)
+		}
 		return
 	case *wait:
 		token.finish(r)
@@ -247,6 +251,9 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		n.bySnap = n.bySnap || n.w.check.names(loaded.Header.State, n)
 		n.put(func(r *replica.Replica) {
 			n.w.mark("snapshot installed")
+			if n.inLongCommand() {
+				n.w.mark("members: snapshot arrives within a long command")
+			}
 			n.w.check.installed(n, task.Snapshot.Slot)
 			r.SnapshotWritten(have, loaded, nil)
 		})

@@ -30,7 +30,8 @@ type request struct {
 	rank      int64      // among the requests that were executed at the same instant
 	executed  bool       // by its own process, so not in a snapshot that the process loaded
 
-	claimsEmpty bool // of a wait: its timeout asks for a null
+	allow       *replica.Allowance // of a read
+	claimsEmpty bool               // of a wait: its timeout asks for a null
 
 	// At the arrival.
 	floor      paxos.Slot   // the highest slot that any member had applied
@@ -205,8 +206,9 @@ func (n *node) read(r *replica.Replica, p *pipeline) {
 	if r.Serves() {
 		read = r.ReadHere
 	}
-	allow := &replica.Allowance{Bytes: 1 << 20}
+	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1}
 	for _, q := range p.requests {
+		q.allow = allow
 		read(q, q.op.encode(0), allow)
 	}
 }

@@ -33,7 +33,7 @@ func (n *node) turn() (replica.Output, replica.Status) {
 	st := n.rep.Status()
 	n.checkUnsavedWork(&st)
 	took := time.Duration(m.work - before)
-	if took > time.Duration(n.opts.TurnWork)+n.w.plan.heavyTime() {
+	if took > time.Duration(n.opts.TurnWork)+n.w.plan.heavyTime()+n.w.plan.replica.ElectionTimeout/turnsPerTimeout {
 		n.w.fail("member %d works for %v without a heartbeat", n.id, took)
 	}
 	n.paused = max(n.paused, n.w.now+took/n.speed)

@@ -78,7 +78,7 @@ func (d *disk) checkOwed() {
 func (n *node) checkUnsavedWork(st *replica.Status) {
 	const workPerByte = 32
 	m := n.machine()
-	if m.unsaved <= 2*workPerByte*(m.Bytes()+n.opts.SnapshotMinBytes) || m.open || m.slot != uint64(st.Applied) {
+	if m.unsaved <= 2*workPerByte*(m.Bytes()+n.opts.SnapshotMinBytes) || m.open || m.paused || m.slot != uint64(st.Applied) {
 		return
 	}
 	if !st.Saving && !st.SavingFailed && !st.StateDiffers && st.Receiving.Slot == 0 && st.Applied > st.Snapshot.Slot {

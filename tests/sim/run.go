@@ -42,6 +42,7 @@ type world struct {
 	ops   int
 	light bool
 	load  load
+	long  longPlan
 	trace trace
 	marks marks
 
@@ -100,6 +101,7 @@ func Run(o Options) (res Result) {
 		sabotage: o.sabotage,
 	}
 	w.jobs = newLedger(w)
+	w.drawLong()
 	if o.Groups {
 		w.drawGroups(newDice(o.Seed, 6))
 	} else {
@@ -109,6 +111,7 @@ func Run(o Options) (res Result) {
 	if o.Groups {
 		w.drawLoad(newDice(o.Seed, 8))
 	}
+	defer w.close()
 	defer func() {
 		res = Result{
 			Seed: o.Seed, Plan: w.plans(), Trace: w.trace.sum, Marks: w.marks,
@@ -141,6 +144,15 @@ func Run(o Options) (res Result) {
 	return res
 }
 
+// close ends the coroutines of the replicas.
+func (w *world) close() {
+	for _, g := range w.groups {
+		for _, n := range g.members((*node).runs) {
+			n.rep.Close()
+		}
+	}
+}
+
 // jumps reports whether wall clocks jump in this run. Timekeepers check their keys then, so
 // eviction must not remove these.
 func (w *world) jumps() bool { return !w.light && newDice(w.seed, 10).chance(0.5) }
@@ -151,6 +163,7 @@ func (w *world) suffer() {
 		g.startFaults()
 		g.startDoom()
 	}
+	each(w.stores, (*group).startTimeLimit)
 	if w.jumps() {
 		for _, g := range w.groups {
 			g.startClockFaults()
@@ -179,6 +192,9 @@ func (w *world) suffer() {
 // plans describes the random parameters of all groups.
 func (w *world) plans() string {
 	s := w.groups[0].plan.String()
+	if w.long.share > 0 {
+		s += fmt.Sprintf(", %.1f%% long commands", 100*w.long.share)
+	}
 	for _, g := range w.groups[1:] {
 		s += "\n" + g.name() + g.plan.String()
 	}
@@ -304,6 +320,7 @@ func (w *world) finalOperations() {
 		g.feedWorkers()
 		g.countJobs()
 		g.useEveryMember()
+		g.runLongCommandAlone()
 	}
 	c := w.clients[0]
 	var ops []*operation
