@@ -50,7 +50,9 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 }
 
 // UseRESP2 makes the reply one of RESP2 instead of RESP3. It must precede [LongRead.Parts].
-func (r *LongRead) UseRESP2() { r.resp2 = true }
+func (r *LongRead) UseRESP2() {
+	r.resp2, r.converter = true, converterFor(r.of.spec, r.of.transaction, r.call.Args)
+}
 
 // Parts runs the read, once, and yields its reply in parts of about 64 KiB. A part is valid only
 // during its call of yield. An empty part follows each millisecond of work, and precedes each
@@ -78,7 +80,7 @@ func (r *LongRead) Parts(yield func(part []byte) bool) {
 // run runs one command, and reports whether its user may.
 func (r *LongRead) run(spec *Spec, refusal func(acl.Denial) string) (allowed bool) {
 	c := &r.call
-	r.converter, r.begun = resp.Converter{Shape: command.Shape(spec, c.Args)}, false
+	r.begun = false
 	d := c.Deny(spec, c.Args)
 	if d.Reason == acl.Allowed {
 		c.Run(spec)

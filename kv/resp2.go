@@ -34,3 +34,21 @@ func (t *transaction) reshape(reply []byte) []byte {
 	}
 	return append(out, rest...)
 }
+
+// Converter returns the converter for the reply to the command, if that arrives in parts.
+func (p *Prepared) Converter() resp.Converter {
+	return converterFor(p.spec, p.transaction, p.Command.Args)
+}
+
+func converterFor(spec *Spec, t *transaction, args [][]byte) (c resp.Converter) {
+	if t == nil {
+		if spec != nil {
+			c.Shape = command.Shape(spec, args)
+		}
+		return c
+	}
+	for _, inner := range t.commands {
+		c.Inner = append(c.Inner, command.Shape(inner.spec, inner.args))
+	}
+	return c
+}

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -129,8 +131,49 @@ func TestReaderOfAnOldViewLosesItsConnection(t *testing.T) {
 
 	require.NoError(t, young.Close())
 	awaitClients(t, c, 1)
-	require.Eventually(t, func() bool {
-		_, metrics := g.get(0, "/metrics")
+	g.awaitNoReaders(0)
+}
+
+func TestLongReadsPassALaggingMember(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, lagging)
+	leader, c := g.dial(g.leader()), g.dial(g.follower())
+	big, z := fillForLongReads(t, leader)
+	requireLongReads(t, c, big, z)
+
+	// A read that sends nothing ends at the leader when its client leaves the follower.
+	const commands = 10_000
+	counted := func() int64 {
+		_, stats, _ := strings.Cut(leader.text("INFO commandstats"), "cmdstat_bitcount:calls=")
+		calls, _, _ := strings.Cut(stats, ",")
+		n, _ := strconv.ParseInt(calls, 10, 64)
+		return n
+	}
+	leader.do("SETRANGE {k}big 31999999 x")
+	c.pipeline(append([]string{"MULTI"}, slices.Repeat([]string{"BITCOUNT {k}big"}, commands)...)...)
+	require.NoError(t, c.Send("EXEC"))
+	require.Eventually(t, func() bool { return counted() > 0 }, patience, time.Millisecond)
+	require.Equal(t, "OK", leader.do("SET {k} meanwhile"))
+	c.Close()
+	g.awaitNoReaders(g.leader())
+	require.Less(t, counted(), int64(commands))
+}
+
+func TestLongReadsPassAnotherGroup(t *testing.T) {
+	t.Parallel()
+	cl := startCluster(t, 2, forwarding)
+	big, z := fillForLongReads(t, cl.groups[0].dial(0))
+	for _, g := range cl.groups {
+		got := g.dial(0).pipeline("GET {k}big", "ZRANGE {k}z 0 -1 WITHSCORES", "STRLEN {k}none")
+		require.True(t, slices.Equal([]string{big, z, "0"}, got))
+	}
+}
+
+// awaitNoReaders waits until no long read of a member holds memory.
+func (g *group) awaitNoReaders(i int) {
+	g.t.Helper()
+	require.Eventually(g.t, func() bool {
+		_, metrics := g.get(i, "/metrics")
 		return strings.Contains(metrics, "unsent_reply_bytes 0\n")
-	}, patience, 5*time.Millisecond)
+	}, patience, 20*time.Millisecond)
 }

@@ -5,7 +5,12 @@ package resp
 // The reply has no attributes.
 type Converter struct {
 	Shape Shape
+	// Inner has the shapes of the commands of a transaction, whose replies are the elements of
+	// the outermost array.
+	Inner []Shape
 
+	inside  bool  // that array has begun
+	unread  int64 // frames left in the input of the present reply
 	begun   bool
 	held    int64 // length of the outermost array, whose head waits for its first element
 	pairs   Shape // FlatPairs or NestedPairs while the elements are regrouped
@@ -37,6 +42,16 @@ func (c *Converter) frame(dst []byte, d *downgrade) []byte {
 	}
 	kind := Kind(line[0])
 	n, _ := ParseInt(line[1:])
+	if len(c.Inner) > 0 && c.unread == 0 {
+		if !c.inside && kind == KindArray {
+			c.inside = true
+			return appendHead(dst, KindArray, n)
+		}
+		if c.inside {
+			*c = Converter{Shape: c.Inner[0], Inner: c.Inner[1:], inside: true}
+		}
+	}
+	c.unread = max(c.unread-1, 0) + framesIn(kind, n)
 	dst, done := c.regroup(dst, kind, n)
 	if done {
 		return dst
@@ -57,6 +72,18 @@ func (c *Converter) frame(dst []byte, d *downgrade) []byte {
 	}
 	d.off = start
 	return d.frame(dst)
+}
+
+// framesIn returns the number of frames that follow the head of a frame directly.
+func framesIn(kind Kind, n int64) int64 {
+	switch kind {
+	case KindMap:
+		return 2 * max(n, 0)
+	case KindArray, KindSet:
+		return max(n, 0)
+	default:
+		return 0
+	}
 }
 
 // regroup appends the heads that the shape puts before a frame. done means that they replace it.

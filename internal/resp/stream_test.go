@@ -35,3 +35,10 @@ func TestConverterReportsHalfALine(t *testing.T) {
 	_, ok := new(Converter).Append(nil, []byte("*2\r\n:1"))
 	require.False(t, ok)
 }
+
+func TestConverterGivesEachCommandOfATransactionItsShape(t *testing.T) {
+	c := Converter{Inner: []Shape{FlatPairs, NullArrays, 0, NestedPairs, FlatPairs}}
+	got, ok := c.Append(nil, []byte("*5\r\n*1\r\n*2\r\n+a\r\n:1\r\n_\r\n_\r\n%1\r\n+k\r\n*0\r\n*1\r\n+b\r\n"))
+	require.True(t, ok)
+	require.Equal(t, "*5\r\n*2\r\n+a\r\n:1\r\n*-1\r\n$-1\r\n*1\r\n*2\r\n+k\r\n*0\r\n*1\r\n+b\r\n", string(got))
+}

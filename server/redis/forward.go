@@ -55,7 +55,8 @@ func (c *client) forward(reqs []request, overtaken bool) {
 	for i := range reqs {
 		commands[i] = &reqs[i].Prepared
 	}
-	c.server.router.Forward(commands, func(i int, reply resp.Value) {
+	relay := func(i int, reply *route.LongReply) { c.relay(&reqs[i], reply) }
+	c.server.router.ForwardInParts(commands, relay, func(i int, reply resp.Value) {
 		req := &reqs[i]
 		if overtaken {
 			reply = route.WithoutRetry(reply)

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/server/internal/readers"
 )
 
 const errReadEnded = "CLUSTERDOWN the read has ended before its reply; try again"
-
-// stillReading is an empty attribute. It tells a forwarding member that a reply will follow.
-const stillReading = "|0\r\n"
 
 // outflow sends one reply in parts. The client holds its pushes meanwhile.
 type outflow struct {
@@ -75,7 +73,8 @@ func (o *outflow) send() bool {
 }
 
 // wanted reports whether the client still waits for the reply. It looks only after a silence,
-// because a client may close its half of the connection and still read.
+// because a client may close its half of the connection and still read. A forwarding member
+// then hears that the reply will follow.
 func (o *outflow) wanted() bool {
 	c := o.client
 	select {
@@ -94,7 +93,7 @@ func (o *outflow) wanted() bool {
 		return true
 	}
 	begun := bytes.Clone(c.out[o.start:]) // stays, so that a refusal can still replace it
-	c.out = append(c.out[:o.start], stillReading...)
+	c.out = append(c.out[:o.start], resp.KeepAlive...)
 	o.start = len(c.out)
 	ok := o.send()
 	c.out = append(c.out, begun...)

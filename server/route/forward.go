@@ -15,11 +15,16 @@ import (
 // Forward has other members execute commands in order, and yields their replies. A client may
 // repeat all commands after a refusal that invites a retry, so no later one is sent.
 func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.Value)) {
+	rt.ForwardInParts(commands, nil, yield)
+}
+
+// ForwardInParts is Forward, but passes the long replies of reads to relay, unless that is nil.
+func (rt *Router) ForwardInParts(commands []*kv.Prepared, relay func(i int, reply *LongReply), yield func(i int, reply resp.Value)) {
 	cmds := make([]forwardedCommand, len(commands))
 	for i, p := range commands {
 		cmds[i].Prepared = p
 	}
-	d := delivery{router: rt}
+	d := delivery{router: rt, relays: relay != nil}
 	for done := 0; done < len(cmds); {
 		d.progress()
 		replies := d.next(cmds[done:])
@@ -29,6 +34,13 @@ func (rt *Router) Forward(commands []*kv.Prepared, yield func(i int, reply resp.
 			cmds[done], replies[i] = forwardedCommand{}, resp.Value{}
 			done++
 		}
+		if d.long != nil && done < len(cmds) {
+			relay(done, d.long)
+			done++
+			d.singly = true
+		}
+		d.long.close()
+		d.long = nil
 	}
 }
 
@@ -56,7 +68,7 @@ func (d *delivery) halt(cmds []forwardedCommand, answers []resp.Value) []resp.Va
 
 // WithoutRetry returns a reply that makes no library repeat a pipeline.
 func WithoutRetry(v resp.Value) resp.Value {
-	if code := verdict.CodeOf(v.Err()); code == verdict.TryAgain || code == verdict.ClusterDown || code == verdict.Loading {
+	if verdict.InvitesRetry(verdict.CodeOf(v.Err())) {
 		return errorValue("ERR this command was not executed, but a later one of its pipeline may have been: " + string(v.Str))
 	}
 	return v
@@ -108,6 +120,10 @@ type delivery struct {
 	hint   string        // address in the last MOVED
 	hops   int           // hints followed without a pause
 	last   string        // failure of the last attempt
+
+	relays bool       // reads may get a long reply
+	long   *LongReply // of the command after the last answers; nil: none
+	singly bool       // reads leave one by one, because a long reply cuts off the later ones
 }
 
 const (
@@ -122,7 +138,7 @@ func (d *delivery) progress() {
 	d.pause, d.hops = firstPause, 0
 }
 
-// next returns the final answers of at least the first command.
+// next returns the final answers of at least the first command, or begins its long reply.
 func (d *delivery) next(cmds []forwardedCommand) []resp.Value {
 	for {
 		view := d.router.View()
@@ -135,7 +151,7 @@ func (d *delivery) next(cmds []forwardedCommand) []resp.Value {
 			return []resp.Value{errorValue(refusal)}
 		}
 		if addr != "" {
-			if answers := d.attempt(addr, cmds[:n]); len(answers) > 0 {
+			if answers := d.attempt(addr, cmds[:n]); len(answers) > 0 || d.long != nil {
 				d.release(cmds[:len(answers)])
 				return answers
 			}
@@ -178,7 +194,7 @@ func (d *delivery) destination(cmds []forwardedCommand) (addr string, n int, ref
 // A write waits for a read, because a repetition of the read would see the write. A
 // command without keys follows no redirect of a key, which may lead to another group.
 func (d *delivery) together(before, cmd *forwardedCommand) bool {
-	return (before.Write || !cmd.Write) && (d.hint == "" || cmd.Keyed)
+	return (before.Write || !cmd.Write && !d.singly) && (d.hint == "" || cmd.Keyed)
 }
 
 // wait waits for the pause before the next attempt, or for a change of the leader. It
@@ -225,11 +241,14 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		d.last = err.Error()
 		return nil
 	}
-	encoded := make([][]byte, len(cmds))
+	encoded, whole := make([][]byte, len(cmds)), 0
 	for i := range cmds {
 		encoded[i] = cmds[i].encoded
+		if cmds[i].Write || !d.relays {
+			whole = i + 1
+		}
 	}
-	replies, err := d.router.forwardLinks.exchange(ctx, addr, encoded)
+	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, whole)
 	if err != nil {
 		d.last = err.Error()
 	}
@@ -253,6 +272,7 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		}
 		answers = append(answers, answer)
 	}
+	d.adopt(long, len(answers) == len(replies))
 	if limit := new(resp.LimitError); errors.As(err, &limit) && len(answers) == len(replies) {
 		answers = append(answers, errorValue("ERR the reply of "+addr+" cannot be passed on: "+limit.Error()))
 	}
@@ -260,6 +280,15 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		cmds[i].unsure = cmds[i].unsure || executed(i)
 	}
 	return answers
+}
+
+// adopt keeps a long reply if it is the next one to be answered. long may be nil.
+func (d *delivery) adopt(long *LongReply, next bool) {
+	if long == nil || !next {
+		long.close()
+		return
+	}
+	d.long, long.silence = long, 2*(d.router.opts.Replica.RequestTimeout+askEvery)
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a

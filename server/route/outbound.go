@@ -45,11 +45,15 @@ type link struct {
 	silence time.Duration   // see outbound
 	used    time.Time       // end of its last command
 	ctx     context.Context //nolint:containedctx // of the current command
+	waits   func() bool     // set during a long reply; see readPatiently
 }
 
 // Read renews the deadline for each piece of a reply. So a large reply may arrive
 // slowly, and a dead node is still detected.
 func (l *link) Read(b []byte) (int, error) {
+	if l.waits != nil {
+		return l.readPatiently(b)
+	}
 	if l.silence > 0 {
 		if err := l.conn.SetReadDeadline(time.Now().Add(l.silence)); err != nil {
 			return 0, err
@@ -229,21 +233,30 @@ func (o *outbound) call(ctx context.Context, addr string, args [][]byte) (resp.V
 // exchange is like call for several encoded commands that are sent together. With an
 // error it also returns the replies that have arrived.
 func (o *outbound) exchange(ctx context.Context, addr string, cmds [][]byte) ([]resp.Value, error) {
+	replies, _, err := o.exchangeInParts(ctx, addr, cmds, len(cmds))
+	return replies, err
+}
+
+// exchangeInParts is exchange, but only the first commands need their replies as a whole. It
+// returns at the first long reply to another one. The caller must close that reply.
+func (o *outbound) exchangeInParts(ctx context.Context, addr string, cmds [][]byte, whole int) ([]resp.Value, *LongReply, error) {
 	l, err := o.liveLink(ctx, addr)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	replies, err := l.roundTrip(ctx, cmds)
-	if err != nil {
+	replies, long, err := l.roundTripInParts(ctx, cmds, whole)
+	switch stopped := slices.ContainsFunc(replies, stopsWrites); {
+	case err != nil:
 		o.drop(l)
-		return replies, fmt.Errorf("%s: %w", addr, err)
-	}
-	if slices.ContainsFunc(replies, stopsWrites) && o.greet(ctx, l) != nil {
+		return replies, nil, fmt.Errorf("%s: %w", addr, err)
+	case long != nil:
+		long.links, long.reusable = o, !stopped && len(replies)+1 == len(cmds)
+	case stopped && o.greet(ctx, l) != nil:
 		o.drop(l)
-	} else {
+	default:
 		o.put(addr, l)
 	}
-	return replies, nil
+	return replies, long, nil
 }
 
 // liveLink is like link, but skips connections that the other side closed while they were idle.
@@ -269,9 +282,15 @@ var errOutOfStep = errors.New("the member has sent bytes that answer no command"
 // roundTrip sends commands and reads their replies. After an error, or after the end of
 // ctx, the connection is unusable.
 func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, error) {
+	replies, _, err := l.roundTripInParts(ctx, cmds, len(cmds))
+	return replies, err
+}
+
+// roundTripInParts is roundTrip for [outbound.exchangeInParts].
+func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, whole int) (replies []resp.Value, long *LongReply, err error) {
 	l.ctx = ctx
 	if err := l.conn.SetDeadline(time.Time{}); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = l.conn.SetDeadline(time.Now()) })
 	defer stop()
@@ -280,26 +299,34 @@ func (l *link) roundTrip(ctx context.Context, cmds [][]byte) ([]resp.Value, erro
 		buffers = net.Buffers{slices.Concat(cmds...)} // otherwise each command takes a system call
 	}
 	if _, err := buffers.WriteTo(l.conn); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	replies := make([]resp.Value, 0, len(cmds))
-	for range cmds {
-		v, err := l.in.ReadReply()
+	replies = make([]resp.Value, 0, len(cmds))
+	for i := range cmds {
+		var v resp.Value
+		if i < whole {
+			v, err = l.in.ReadReply()
+		} else {
+			v, long, err = l.readOrBegin()
+		}
 		if err != nil {
-			return replies, err
+			return replies, nil, err
+		}
+		if long != nil {
+			break
 		}
 		if v.Kind == resp.KindPush {
-			return replies, errOutOfStep
+			return replies, nil, errOutOfStep
 		}
 		replies = append(replies, v)
 	}
-	if l.in.Buffered() > 0 {
-		return nil, errOutOfStep // any of the replies may belong to an earlier command
+	if long == nil && l.in.Buffered() > 0 {
+		return nil, nil, errOutOfStep // any of the replies may belong to an earlier command
 	}
 	if !stop() {
-		return replies, context.Cause(ctx) // the deadline may be set at any moment
+		return replies, nil, context.Cause(ctx) // the deadline may be set at any moment
 	}
-	return replies, nil
+	return replies, long, nil
 }
 
 // dead reports whether the other side has closed an unused connection, or has sent
