@@ -33,7 +33,7 @@ type Options struct {
 	// MaxWrites limits concurrent writes; further writes wait. Each needs a
 	// session, which the cluster keeps for an hour. Default 1024.
 	MaxWrites int
-	// MaxReplyBytes limits the size of one reply. Default 256 MiB.
+	// MaxReplyBytes limits the size of one reply. Default 1 GiB, which holds the largest value.
 	MaxReplyBytes int64
 	// DialTimeout limits the time to connect. Default 2 s.
 	DialTimeout time.Duration
@@ -49,7 +49,7 @@ type Options struct {
 func (o *Options) setDefaults() {
 	o.Connections = cmp.Or(max(o.Connections, 0), 2)
 	o.MaxWrites = cmp.Or(max(o.MaxWrites, 0), 1024)
-	o.MaxReplyBytes = cmp.Or(max(o.MaxReplyBytes, 0), 256<<20)
+	o.MaxReplyBytes = cmp.Or(max(o.MaxReplyBytes, 0), 1<<30)
 	o.DialTimeout = cmp.Or(max(o.DialTimeout, 0), 2*time.Second)
 	o.StallTimeout = cmp.Or(max(o.StallTimeout, 0), 10*time.Second)
 }

@@ -50,7 +50,8 @@ const MaxChunkBytes = command.HardMaxValue + MaxChunk
 //
 //	after a session   birth u64, random u64
 //	after an item     shard u16, key: the rest
-//	within an item    sent entries u64, shard u16, key: the rest
+//	within an item    sent u64, shard u16, key: the rest; sent is the number of
+//	                  entries, or 2^40 plus the bytes of a string
 //	after a shard     shard u16
 //	start of a batch  nothing; never for batch 0
 const (
@@ -97,7 +98,7 @@ type position struct {
 	session SessionID
 	shard   shard.ID
 	key     []byte
-	sent    int // entries of the key's collection so far; 0: the item is complete
+	sent    int // position of the item's next part; 0: the item is complete
 }
 
 func (p position) append(dst []byte) []byte {
@@ -278,6 +279,8 @@ type chunkWriter struct {
 	entries []byte
 	part    []byte // scratch memory
 	owners  bool   // a session in entries has an owner
+
+	splitsStrings bool // the reader has feature level 0.2
 }
 
 // admit reports whether an entry of the given size fits, together with the
@@ -322,7 +325,7 @@ func (w *chunkWriter) session(e *session, withReply bool) bool {
 func (w *chunkWriter) item(id shard.ID, it *keyspace.Item) bool {
 	for {
 		next := position{kind: behindItem, shard: id, key: it.Key()}
-		w.part, next.sent = appendPart(append(w.part[:0], entryItem), it, w.at.sent, min(w.limit/2, partBytes))
+		w.part, next.sent = appendItemPart(append(w.part[:0], entryItem), it, w.at.sent, min(w.limit/2, partBytes), w.splitsStrings)
 		if !w.admit(len(w.part), next) {
 			return false
 		}

@@ -155,7 +155,7 @@ func (m *Image) Bytes() int64 { return m.bytes }
 // first error of add. add must copy the bytes that it keeps. A record is not
 // much larger than 64 KiB unless it holds one larger value.
 func (m *Image) Records(add func(record []byte) error) error {
-	w := recordWriter{add: add}
+	w := recordWriter{add: add, level: m.level}
 	w.begin(recordState)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, m.slot)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.logTime))
@@ -190,6 +190,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 // recordWriter collects entries into records.
 type recordWriter struct {
 	add   func([]byte) error
+	level release.Level
 	buf   []byte // the record so far, empty between records
 	count uint32
 	err   error // the first error of add; the writer then does nothing more
@@ -228,7 +229,7 @@ func (w *recordWriter) item(it keyspace.Item) bool {
 	for next := 0; w.err == nil; {
 		w.entry(recordKeys)
 		w.buf = binary.LittleEndian.AppendUint64(w.buf, it.Changed())
-		if w.buf, next = appendPart(w.buf, &it, next, partBytes); next == 0 {
+		if w.buf, next = appendItemPart(w.buf, &it, next, partBytes, w.level >= release.Second); next == 0 {
 			break
 		}
 	}

@@ -71,13 +71,14 @@ var recordWords = map[byte]string{
 
 var errNoSession = errors.New("invalid session")
 
-var errPartOrder = errors.New("the parts of a collection are out of order")
+var errPartOrder = errors.New("the parts of an item are out of order")
 
 // ImageReader decodes the records of an image in their order, and joins the parts of
-// collections. The zero value is ready.
+// items. The zero value is ready.
 type ImageReader struct {
 	unfinished *Collection
 	key        []byte // of unfinished
+	strings    stringJoiner
 }
 
 // join adds a part. It returns the collection so far, or nil for a string.
@@ -129,8 +130,10 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 				break
 			}
 			it := ImageItem{Type: e.kind, Key: e.key, Changed: changed, Expiry: e.expiry}
-			if e.kind == TypeString {
-				it.Value = e.value
+			var ordered bool
+			if it.Value, ordered = r.strings.join(&e); !ordered {
+				in.Fail(errPartOrder)
+				break
 			}
 			var err error
 			if it.Collection, err = r.join(&e); err != nil {

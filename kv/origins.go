@@ -4,6 +4,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/keyspace"
 )
 
 // Origins returns the origins of the members. The caller must only read them.
@@ -25,17 +26,26 @@ func (s *Store) Apply(dst, command []byte) []byte {
 		return dst
 	}
 	if h, body, ok := origin.Cut(command); ok && s.has(release.Second) {
+		if h.Kind == origin.Piece {
+			s.work += int64(len(body))
+			s.space.NoteEffect(keyspace.Witness(nil, body) ^ uint64(s.origins.Unfinished())<<32)
+		}
 		return s.origins.Apply(dst, s.space.Slot, h, body, s.apply)
 	}
 	return s.apply(dst, command)
 }
 
-// origins adds one record for each origin.
+// origins adds one record for each origin, and one for each part of its upload.
 func (w *recordWriter) origins(t *origin.Table) {
 	for member := range t {
 		if t[member].ID != 0 {
 			w.begin(recordOrigin)
 			w.buf = t.Append(w.buf, member)
+			w.flush()
+		}
+		for part := range t.Parts(member) {
+			w.begin(recordOrigin)
+			w.buf = t.AppendPart(w.buf, member, part)
 			w.flush()
 		}
 	}

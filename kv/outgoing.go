@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/btree"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -135,6 +136,12 @@ func (s *Store) release(dst []byte, config uint64, to shard.GroupID) []byte {
 //
 // The error means that the cursor is not in this batch.
 func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
+	return o.ChunkAt(release.First, cursor, limit)
+}
+
+// ChunkAt is [Outgoing.Chunk] for a group with a feature level. From 0.2 on, a long string
+// takes several chunks.
+func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byte, error) {
 	at, err := readCursor(cursor)
 	if len(cursor) == 0 && BatchIndex(o.batch) == 0 {
 		at.batch = o.batch
@@ -145,7 +152,7 @@ func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("batch %d of config %d to group %d: %w", o.batch, o.config, o.to.ID, err)
 	}
-	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at}
+	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.Second}
 	complete := o.write(&w)
 	if complete && !o.final {
 		w.at = w.at.next()
@@ -175,7 +182,7 @@ func (o *Outgoing) contains(p position) bool {
 		return false
 	}
 	it, ok := o.shards[i].data.Items.Get(keyspace.At(p.key))
-	return ok && (p.sent == 0 || p.sent < it.Count())
+	return ok && (p.sent == 0 || within(it, p.sent))
 }
 
 // write writes the entries from w's position on. It reports whether all of them

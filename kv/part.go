@@ -10,7 +10,8 @@ import (
 	"diskv/kv/internal/keyspace"
 )
 
-// Images and chunks carry a string in one part, and a collection in any number of parts:
+// Images and chunks carry a collection in any number of parts, and a string in one, unless it is
+// long (part_string.go):
 //
 //	expiry i64 (ms, 0: never), type u8, key u32 + bytes, value u32 + bytes
 //
@@ -60,15 +61,22 @@ type itemPart struct {
 // readPart is the inverse of appendPart.
 func readPart(in *wire.Reader) itemPart {
 	p := itemPart{expiry: in.Int64(), kind: Type(in.Uint8()), key: in.Bytes(MaxKey), value: in.Bytes(command.HardMaxValue)}
-	if in.Err() == nil && (p.expiry < 0 || p.kind.String() == "" || p.kind != TypeString && !p.decodeEntries()) {
+	if in.Err() == nil && (p.expiry < 0 || !p.decode()) {
 		in.Fail(errEntry)
 	}
 	return p
 }
 
+func (p *itemPart) decode() (ok bool) {
+	if p.kind == typeStringPart {
+		return p.decodeString()
+	}
+	return p.kind == TypeString || p.kind.String() != "" && p.decodeEntries()
+}
+
 func (p *itemPart) decodeEntries() (ok bool) {
 	place, n := binary.Uvarint(p.value[min(1, len(p.value)):])
-	if n <= 0 || place > 1<<62 {
+	if n <= 0 || place >= withinString {
 		return false
 	}
 	p.form, p.first = p.value[0], int(place/2)
@@ -82,9 +90,14 @@ func (p *itemPart) decodeEntries() (ok bool) {
 // receive adds a part to the shard, and returns the item so far and its growth in bytes. The
 // caller has checked the order of the parts, and indexes the deadline.
 func receive(d *keyspace.ShardData, p *itemPart, changed uint64, now int64) (it keyspace.Item, grown int64) {
-	if p.kind == TypeString {
+	switch {
+	case p.kind == TypeString && p.first == 0:
 		it = keyspace.NewItem(p.kind, p.key, p.value, p.expiry)
-	} else {
+	case p.kind == TypeString:
+		before, _ := d.Items.Max()
+		p.expiry, grown = before.Expiry(), -before.Size()
+		it = keyspace.NewLarge(p.kind, p.key, p.extend(before.Large()), p.expiry)
+	default:
 		entries := seq.Seq{Form: p.form}
 		if p.first > 0 {
 			before, _ := d.Items.Max()

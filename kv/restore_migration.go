@@ -217,7 +217,7 @@ func (r *restorer) finishMigration() error {
 			}
 			continue
 		}
-		if last, _ := in.partial.Items.Max(); !bytes.Equal(last.Key(), at.key) || at.sent > 0 && at.sent != last.Count() {
+		if last, _ := in.partial.Items.Max(); !bytes.Equal(last.Key(), at.key) || at.sent > 0 && at.sent != endOf(last) {
 			return errPartial
 		}
 	}

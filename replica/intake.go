@@ -180,6 +180,7 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 		if d != nil && h.Kind == origin.Command && a.from.member != r.id.Index {
 			h, body = screen(d, a, h, body)
 		}
+		screenUpload(d, a, h, body)
 		r.proposals.refusal = 0
 		r.enqueue(command{token: relayed{}, bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: memberBit(a.from.member)})
 	}

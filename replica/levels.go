@@ -85,6 +85,7 @@ func (r *Replica) LimitLevel(l release.Level) { r.levels.limit = l }
 // tickLevels follows the members' reports, and raises the level after the
 // delay.
 func (r *Replica) tickLevels() {
+	r.followElectionTimeout()
 	l := &r.levels
 	next, fresh := r.supported()
 	l.all = next
@@ -102,6 +103,17 @@ func (r *Replica) tickLevels() {
 		return
 	}
 	r.proposeLevel(next)
+}
+
+// followElectionTimeout gives the core the timeout of the group's level.
+func (r *Replica) followElectionTimeout() {
+	switch first := r.opts.FirstElectionTimeout; {
+	case first == 0:
+	case r.levels.group == release.First && !r.Founding():
+		r.core.SetElectionTimeout(first)
+	default:
+		r.core.SetElectionTimeout(r.electionTimeout())
+	}
 }
 
 func (r *Replica) proposeLevel(l release.Level) {

@@ -12,10 +12,15 @@ import (
 type Options struct {
 	ElectionTimeout time.Duration // see paxos.Config
 	Heartbeat       time.Duration // see paxos.Config
+	// FirstElectionTimeout replaces ElectionTimeout while the group has feature level 0.1.
+	FirstElectionTimeout time.Duration
 
 	// MaxBatchBytes limits the commands of one slot, unless a single pipeline is
 	// larger. Default 1 MiB.
 	MaxBatchBytes int
+	// PieceBytes is the length of the pieces of a large command; see [Replica.Splits].
+	// Default DefaultPieceBytes.
+	PieceBytes int
 	// MaxUnsynced limits the slots of a leader that wait for its own sync. At
 	// the limit, commands gather for the next slot. Default 1.
 	MaxUnsynced int
@@ -70,6 +75,7 @@ const DefaultRequestTimeout = 5 * time.Second
 
 func (o *Options) setDefaults() {
 	o.MaxBatchBytes = cmp.Or(o.MaxBatchBytes, 1<<20)
+	o.PieceBytes = cmp.Or(o.PieceBytes, DefaultPieceBytes)
 	o.MaxUnsynced = cmp.Or(o.MaxUnsynced, 1)
 	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 128<<20)
 	o.RequestTimeout = cmp.Or(o.RequestTimeout, DefaultRequestTimeout)

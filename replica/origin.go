@@ -28,8 +28,9 @@ type ownOrigin struct {
 	progressAt    time.Duration // the patience of all requests begins here at the earliest
 	refusal       Outcome       // of the present pipeline; 0: none
 
-	link  link
-	waits waits
+	link    link
+	waits   waits
+	uploads uploads
 }
 
 // submission is a command of an origin.
@@ -39,6 +40,7 @@ type submission struct {
 	since   time.Duration
 	follows bool
 	forGood bool // never times out
+	whole   bool // its body is an [origin.Ending]
 }
 
 const (
@@ -64,7 +66,7 @@ func (r *Replica) Submit(t Token, cmd []byte) {
 	switch o := &r.origin; {
 	case !r.Serves():
 		o.refusal = NotLeader
-	case o.bytes > 0 && o.bytes+len(cmd) > r.opts.MaxQueueBytes:
+	case o.bytes > 0 && o.bytes+len(cmd) > r.opts.MaxQueueBytes && !r.Splits(len(cmd)):
 		o.refusal = Overloaded
 	default:
 		o.refusal = 0
@@ -85,13 +87,16 @@ func (r *Replica) SubmitForGood(t Token, cmd []byte) {
 }
 
 func (r *Replica) submit(s submission) {
-	switch o := &r.origin; {
+	o := &r.origin
+	s.since, o.uploads.gathering = r.now.Mono, o.uploads.gathering && s.follows
+	switch {
 	case o.refusal != 0:
 		r.reply(s.token, o.refusal, nil)
+	case o.uploads.gathering || r.Splits(len(s.bytes)):
+		r.gather(s)
 	case !r.Numbers():
 		r.takeUnnumbered(s)
 	default:
-		s.since = r.now.Mono
 		o.unsent = append(o.unsent, s)
 		o.bytes += len(s.bytes)
 	}
@@ -131,7 +136,7 @@ func (r *Replica) abandonOrigin() {
 	}
 	r.endSentWaits(Unknown)
 	o.id, o.registered, o.answered, o.link = 0, false, 0, link{}
-	o.waits.fence, o.waits.fencing = 0, 0
+	o.waits.fence, o.waits.fencing, o.uploads.begun = 0, 0, false
 }
 
 func (r *Replica) ownHead(kind origin.Kind, number uint64) origin.Head {
@@ -147,19 +152,31 @@ func (r *Replica) numberUnsent() {
 	for ; n < len(o.unsent) && (o.unsent[n].follows || o.numberedBytes+size < windowBytes); n++ {
 		size += origin.HeadBytes + len(o.unsent[n].bytes)
 	}
-	if n == 0 {
-		return
+	if n > 0 {
+		r.number(o.unsent[:n])
+		o.unsent = dropFirst(o.unsent, n)
+	}
+}
+
+// number gives the next numbers to whole pipelines.
+func (r *Replica) number(list []submission) {
+	o, size := &r.origin, 0
+	for i := range list {
+		size += origin.HeadBytes + len(list[i].bytes)
 	}
 	all := make([]byte, 0, size)
-	for _, s := range o.unsent[:n] {
-		start := len(all)
-		all = r.ownHead(origin.Command, o.nextNumber()).Append(all, s.bytes)
+	for _, s := range list {
+		start, kind := len(all), origin.Command
+		if s.whole {
+			kind = origin.Whole
+		}
+		all = r.ownHead(kind, o.nextNumber()).Append(all, s.bytes)
 		s.bytes = all[start:len(all):len(all)]
 		o.numbered = append(o.numbered, s)
 	}
-	o.bytes += n * origin.HeadBytes
+	o.bytes += len(list) * origin.HeadBytes
 	o.numberedBytes += size
-	o.unsent, o.numberedAt = dropFirst(o.unsent, n), r.now.Mono
+	o.numberedAt = r.now.Mono
 }
 
 // numberOwn gives the next number to a command of the origin itself.
@@ -175,7 +192,8 @@ func (r *Replica) numberOwn(kind origin.Kind) uint64 {
 // ownToken returns the token of a logged command, if a client of this member awaits it.
 func (r *Replica) ownToken(command []byte) Token {
 	o := &r.origin
-	if h, _, ok := origin.Cut(command); ok && h.Origin == o.id && h.Kind == origin.Command && h.Number == o.answered+1 && len(o.numbered) > 0 {
+	h, _, _ := origin.Cut(command)
+	if (h.Kind == origin.Command || h.Kind == origin.Whole) && h.Origin == o.id && h.Number == o.answered+1 && len(o.numbered) > 0 {
 		return o.numbered[0].token
 	}
 	return nil
@@ -203,7 +221,9 @@ func (r *Replica) noteApplied(s paxos.Slot, command, reply []byte) (used bool) {
 func (r *Replica) answerFirst(reply Reply) {
 	o := &r.origin
 	s := o.numbered[0]
-	if reply.Token = s.token; s.token != nil {
+	repeats := s.whole && r.finishUpload(s, reply.Data)
+	if s.token != nil && !repeats {
+		reply.Token = s.token
 		r.out.Replies = append(r.out.Replies, reply)
 	}
 	o.bytes -= len(s.bytes)
@@ -266,6 +286,7 @@ func (r *Replica) tickOrigin() {
 	if o.registered && len(o.numbered) == 0 && r.now.Mono >= o.numberedAt+confirmAfter && r.ownEntry().Unconfirmed() > confirmBytes {
 		r.numberOwn(origin.Void)
 	}
+	r.sweepUploads()
 }
 
 // refuseUnsent ends the unsent commands and waits that arrived before limit.
@@ -282,6 +303,7 @@ func (r *Replica) refuseUnsent(limit time.Duration, outcome Outcome) {
 	}
 	clear(o.unsent[len(kept):])
 	o.unsent = kept
+	r.refuseUploads(limit, outcome)
 	r.refuseUnsentWaits(limit, outcome)
 }
 
@@ -290,8 +312,13 @@ func (r *Replica) refuseUnsent(limit time.Duration, outcome Outcome) {
 func (r *Replica) void(s *submission) {
 	r.reply(s.token, Unknown, nil)
 	h, body, _ := origin.Cut(s.bytes)
-	h.Kind = origin.Void
-	r.origin.bytes -= len(body)
-	r.origin.numberedBytes -= len(body)
-	s.token, s.bytes = nil, h.Append(nil, nil)
+	var rest []byte
+	if s.whole {
+		rest, r.origin.uploads.again = r.origin.uploads.givenUp(), nil
+	} else {
+		h.Kind = origin.Void
+	}
+	r.origin.bytes += len(rest) - len(body)
+	r.origin.numberedBytes += len(rest) - len(body)
+	s.token, s.bytes = nil, h.Append(nil, rest)
 }

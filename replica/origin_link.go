@@ -15,6 +15,8 @@ type link struct {
 	notices      uint64 // number of messages from the leader in this round
 	relayed      int    // numbered commands that this round has carried
 	registering  bool   // this round has carried the registration
+	announced    bool   // this round has dealt with the announcement of the present upload
+	uploaded     int    // offset of its next piece in this round
 
 	probeAt time.Duration // time of the next message without requests
 	openAt  time.Duration // earliest time of the next round under the same ballot
@@ -26,7 +28,9 @@ type link struct {
 const requestsBytes = 1 << 20
 
 // idle reports whether the origin has nothing for a leader, and expects nothing from one.
-func (o *ownOrigin) idle() bool { return len(o.unsent)+len(o.numbered)+len(o.waits.all) == 0 }
+func (o *ownOrigin) idle() bool {
+	return len(o.unsent)+len(o.numbered)+len(o.waits.all)+len(o.uploads.waiting) == 0
+}
 
 // relay passes the origin's new requests to the leader.
 func (r *Replica) relay() {
@@ -43,6 +47,7 @@ func (r *Replica) relay() {
 	}
 	if o.registered {
 		r.numberUnsent()
+		r.relayPieces()
 		for _, s := range o.numbered[l.relayed:] {
 			r.request(s.request())
 		}
@@ -59,7 +64,7 @@ func (r *Replica) relayDue() bool {
 	o := &r.origin
 	registered := o.registered || o.register != nil && r.ownEntry().ID == o.id && r.digests.reload == nil
 	return registered && o.link.open && r.hasLeader &&
-		(len(o.unsent) > 0 && o.numberedBytes < windowBytes || len(o.waits.unsent) > 0 && o.waits.fencing == 0)
+		(len(o.unsent) > 0 && o.numberedBytes < windowBytes || len(o.waits.unsent) > 0 && o.waits.fencing == 0 || r.piecesDue())
 }
 
 func (s *submission) request() paxos.Request {

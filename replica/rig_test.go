@@ -27,6 +27,16 @@ type rig struct {
 	cut     map[[2]paxos.ReplicaID]bool
 	// filter, if set, decides which messages arrive.
 	filter func(e paxos.Envelope) bool
+	// numbering gives the machines origins.
+	numbering bool
+}
+
+// wrap returns the machine of a member.
+func (g *rig) wrap(m *testMachine) StateMachine {
+	if g.numbering {
+		return withOrigins(m)
+	}
+	return m
 }
 
 // member is a replica with its disk. r is nil while the process is down.
@@ -140,6 +150,7 @@ func (m *member) start() {
 		}
 	}
 	cfg.Machine.(*testMachine).cost = m.cost
+	cfg.Machine = m.rig.wrap(cfg.Machine.(*testMachine))
 	r, err := New(cfg)
 	require.NoError(t, err)
 	for _, rec := range m.log {
@@ -300,7 +311,7 @@ func (m *member) writeSnapshot(w *SnapshotWriteTask) {
 	require.Equal(m.rig.t, w.Snapshot.Digest, sha256.Sum256(have))
 	header := m.rig.headerOf(w.Snapshot)
 	m.snapshots[w.Snapshot.Slot] = snapshotFile{info: w.Snapshot, header: header, data: have}
-	m.r.SnapshotWritten(int64(len(have)), &LoadedSnapshot{Header: header, Machine: loadImage(have)}, nil)
+	m.r.SnapshotWritten(int64(len(have)), &LoadedSnapshot{Header: header, Machine: m.rig.wrap(loadImage(have))}, nil)
 }
 
 // headerOf returns the header of a snapshot. A real file contains it.
@@ -457,7 +468,12 @@ func (g *rig) set(command string) {
 // outcome returns the outcome of a request, or zero if there is none yet.
 func (m *member) outcome(token string) Outcome { return m.replies[token].Outcome }
 
-func (m *member) machine() *testMachine { return m.r.machine.(*testMachine) }
+func (m *member) machine() *testMachine {
+	if n, ok := m.r.machine.(*numberingMachine); ok {
+		return n.testMachine
+	}
+	return m.r.machine.(*testMachine)
+}
 
 // said reports whether an event of m contains text.
 func (m *member) said(text string) bool {

@@ -56,3 +56,9 @@ func (n *Node) Sessions() (all []kv.ImageSession, err error) {
 
 // Serves reports whether the member executes the commands of its clients.
 func (n *Node) Serves() bool { return n.router.View().Serving || n.router.View().Leading }
+
+// Unfinished returns the bytes of the pieces in this member's state.
+func (n *Node) Unfinished() (bytes int64) {
+	_ = n.node.Do(func(r *replica.Replica) { bytes = node.StoreOf(r).Origins().Unfinished() })
+	return bytes
+}

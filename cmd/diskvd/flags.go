@@ -57,7 +57,8 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 // storeFlags defines the flags for members that store keys.
 func (o *serveOptions) storeFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.opts.Databases, "databases", kv.DefaultDatabases, "`number` of databases for SELECT; a sharded cluster has one")
-	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 8<<20, "maximum size of a key or value in `bytes`")
+	f.IntVar(&o.opts.MaxValueBytes, "max-value-bytes", 0,
+		"maximum size of a value in `bytes` (default: a sixteenth of --max-memory, from 8 to 512 MiB)")
 	f.StringVar(&o.opts.SentinelName, "sentinel-name", config.DefaultSentinelName, "`name` of the group for Sentinel clients")
 	f.StringVar(&o.opts.DebugCommand, "enable-debug-command", "local", "`clients` that may use DEBUG on the data: no, local or yes")
 	f.BoolVar(&o.opts.Forward, "forward", true, "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given")
@@ -72,7 +73,7 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")
 	f.Int64Var(&o.opts.MinFreeBytes, "min-free-bytes", 256<<20, "refuse writes when the disk has fewer free `bytes`")
 	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", 0,
-		"silence of the leader before an election; at least ten round trips between the members (default 300ms, more for large values)")
+		"silence of the leader before an election; at least ten round trips between the members (default 300ms)")
 	f.DurationVar(&o.opts.SlowSync, "slow-sync", 100*time.Millisecond, "warn when the 99th percentile of fsync latency exceeds this; 0 disables the warning")
 	f.DurationVar(&o.upgradeDelay, "upgrade-delay", 24*time.Hour, "rollback window: how long an upgraded group waits before it uses new features")
 	f.StringVar(&o.logFormat, "log", "text", "`format` of the log on standard error: text or json")

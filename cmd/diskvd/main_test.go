@@ -73,7 +73,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		{"--min-free-bytes -1", "--min-free-bytes -1: must be above 0"},
 		{"--election-timeout 10ms", "--election-timeout 10ms: must be between 150ms, which is three heartbeats, and 1m"},
 		{"--max-clients 0", "--max-clients 0: must be above 0"},
-		{"--max-value-bytes 10", "--max-value-bytes 10: must be between 1024 and 134217728"},
+		{"--max-value-bytes 10", "--max-value-bytes 10: must be between 1024 and 536870912"},
 		{"--pprof", "--pprof: profiles are served at the address of --http: give it as well"},
 		{"--slow-sync -1s", "--slow-sync -1s: must be 0, for never, or above"},
 		{"--slow-sync 5", `--slow-sync "5": must be a duration such as 100ms or 5s`},
@@ -282,7 +282,9 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 		case fl.Name == "listen":
 			want = addr
 		case fl.Name == "election-timeout":
-			want = "300ms" // follows from --max-value-bytes
+			want = "300ms"
+		case fl.Name == "max-value-bytes":
+			want = strconv.FormatInt(min(max(config.DefaultMaxMemory()/16, 8<<20), 512<<20), 10)
 		case fl.Name == "max-memory":
 			want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
 		case want == "" && fl.DefValue != "[]":

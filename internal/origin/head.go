@@ -14,7 +14,7 @@ type ID uint64
 // Kind is the meaning of a logged command with a [Head]. The numbers belong to the log format.
 type Kind uint8
 
-// The kinds. Those up to Fence use a number of the origin.
+// The kinds. Those up to Fence, and Whole, use a number of the origin.
 const (
 	// Command precedes a command of the state machine.
 	Command Kind = 1 + iota
@@ -31,10 +31,16 @@ const (
 	Attempt
 	// Mark belongs to no origin. Its slot tells a follower when to answer reads.
 	Mark
+	// Upload announces a large command. With the length 0 it drops the command's pieces.
+	Upload
+	// Piece precedes the next bytes of that command.
+	Piece
+	// Whole precedes an [Ending]. It executes the pieces of an upload as one command.
+	Whole
 )
 
 // Numbered reports whether the kind uses a number of the origin.
-func (k Kind) Numbered() bool { return k <= Fence }
+func (k Kind) Numbered() bool { return k <= Fence || k == Whole }
 
 // Head precedes a logged command of an origin. Its encoding, all numbers little-endian:
 //
@@ -46,11 +52,12 @@ func (k Kind) Numbered() bool { return k <= Fence }
 type Head struct {
 	Kind   Kind
 	Origin ID
-	// Number counts the origin's commands from 1. In an Attempt it names the wait, and in a
-	// Register the member.
+	// Number counts the origin's commands from 1. In an Attempt it names the wait, in a
+	// Register the member, and in an Upload or Piece the upload.
 	Number uint64
 	// Seen is a slot that the origin has applied, so it has the replies up to there. In an
-	// Attempt it is the number of the origin's last Fence, or 0.
+	// Attempt it is the number of the origin's last Fence, or 0. In an Upload it is the
+	// length of the command, and in a Piece the offset.
 	Seen uint64
 }
 
@@ -72,7 +79,7 @@ func (h Head) Append(dst, body []byte) []byte {
 // Cut splits a logged command into head and body. Without a valid head, ok is false and the
 // body is the whole command.
 func Cut(command []byte) (h Head, body []byte, ok bool) {
-	if len(command) < HeadBytes || command[0] != tag || Kind(command[1]) < Command || Kind(command[1]) > Mark {
+	if len(command) < HeadBytes || command[0] != tag || Kind(command[1]) < Command || Kind(command[1]) > Whole {
 		return Head{}, command, false
 	}
 	h = Head{Kind(command[1]), ID(le.Uint64(command[2:])), le.Uint64(command[10:]), le.Uint64(command[18:])}

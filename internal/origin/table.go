@@ -3,6 +3,7 @@ package origin
 import (
 	"fmt"
 	"iter"
+	"slices"
 
 	"diskv/internal/wire"
 )
@@ -13,7 +14,7 @@ const (
 	MaxMembers = 7
 	// MaxReplies bounds the bytes that an origin has not confirmed. Of a reply beyond it, the
 	// table keeps only that its command was executed.
-	MaxReplies = 9 << 20 // holds one value of the default limit
+	MaxReplies = 9 << 20 // holds one value of feature level 0.1
 )
 
 // Table is the replicated state of all origins. A copy is an image: the original never
@@ -29,7 +30,8 @@ type Entry struct {
 	// kept has the unconfirmed replies, the oldest first:
 	//
 	//	slot u64 | number u64 | of a wait u8 | reply u32 + bytes
-	kept []byte
+	kept   []byte
+	upload upload
 }
 
 const keptHeadBytes = 8 + 8 + 1 + 4
@@ -55,6 +57,12 @@ func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func
 		return append(dst, replyOK...)
 	case e == nil:
 		return dst
+	case h.Kind == Upload:
+		e.upload.announce(h.Number, h.Seen, slot)
+		return dst
+	case h.Kind == Piece:
+		e.upload.take(h.Number, h.Seen, body)
+		return dst
 	case h.Kind == Attempt && h.Seen == e.Fence:
 		out := execute(dst, body)
 		if reply := out[len(dst):]; !Missed(reply) {
@@ -70,6 +78,8 @@ func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func
 	switch h.Kind {
 	case Command:
 		out = execute(dst, body)
+	case Whole:
+		out = e.upload.finish(dst, ReadEnding(body), execute)
 	case Refusal:
 		out = append(dst, body...)
 	case Fence:
@@ -89,6 +99,11 @@ func (t *Table) find(id ID) *Entry {
 		}
 	}
 	return nil
+}
+
+// emptyFrom reports whether neither this member nor a later one has an origin.
+func (t *Table) emptyFrom(member int) bool {
+	return !slices.ContainsFunc(t[member:], func(e Entry) bool { return e.ID != 0 })
 }
 
 func (e *Entry) keep(r Reply) {
@@ -135,7 +150,7 @@ func readReply(in *wire.Reader) Reply {
 func (t *Table) Bytes() (n int64) {
 	for i := range t {
 		if t[i].ID != 0 {
-			n += int64(entryBytes + len(t[i].kept))
+			n += int64(entryBytes + len(t[i].kept) + t[i].upload.encodedBytes())
 		}
 	}
 	return n
@@ -152,15 +167,16 @@ func (t *Table) Append(dst []byte, member int) []byte {
 	return wire.AppendBytes(le.AppendUint64(le.AppendUint64(dst, e.Last), e.Fence), e.kept)
 }
 
-// Read is the inverse of [Table.Append], for the state of a slot. Members must ascend. Errors
-// stay in the reader.
+// Read is the inverse of [Table.Append] and [Table.AppendPart], for the state of a slot.
+// Members must ascend. Errors stay in the reader.
 func (t *Table) Read(in *wire.Reader, slot uint64) {
 	member := int(in.Uint8())
-	e := Entry{ID(in.Uint64()), in.Uint64(), in.Uint64(), in.Uint64(), in.Bytes(in.Len())}
-	valid := member < MaxMembers && e.ID != 0 && t.find(e.ID) == nil && e.Since <= slot && e.Fence <= e.Last
-	for later := member; later < MaxMembers; later++ {
-		valid = valid && t[later].ID == 0
+	if member&uploadFlag != 0 {
+		t.readPart(in, member&^uploadFlag, slot)
+		return
 	}
+	e := Entry{ID: ID(in.Uint64()), Since: in.Uint64(), Last: in.Uint64(), Fence: in.Uint64(), kept: in.Bytes(in.Len())}
+	valid := member < MaxMembers && e.ID != 0 && t.find(e.ID) == nil && e.Since <= slot && e.Fence <= e.Last && t.emptyFrom(member)
 	replies := wire.NewReader(e.kept)
 	for before := e.Since; valid && replies.Len() > 0; {
 		r := readReply(replies)

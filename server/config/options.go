@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"diskv/internal/certs"
+	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/kv"
 	"diskv/paxos"
@@ -84,8 +85,10 @@ type Options struct {
 
 	// Databases is the number of databases of a plain group. Default 16.
 	Databases int
-	// MaxValueBytes bounds keys, values and the results of commands. Default 8 MiB.
+	// MaxValueBytes bounds keys, values and the results of commands. By default the bound is
+	// 8 MiB at feature level 0.1, and grows with MaxMemoryBytes later; see [Options.ValueLimit].
 	MaxValueBytes int
+	laterMaxValue int // replaces the default of MaxValueBytes from feature level 0.2 on
 	// MaxMemoryBytes is the memory limit of the process. The state of the group may
 	// take half of the smallest limit among its members. Default: [DefaultMaxMemory].
 	MaxMemoryBytes int64
@@ -121,15 +124,26 @@ type Options struct {
 // Bounds of MaxValueBytes.
 const (
 	minMaxValue     = 1 << 10
-	MaxValueLimit   = 128 << 20
+	MaxValueLimit   = 128 << 20 // at feature level 0.1, where a command needs one entry of the log
 	defaultMaxValue = 8 << 20
+	largestValue    = 512 << 20
+	valueShare      = 16 // divisor of MaxMemoryBytes for the default from feature level 0.2 on
 )
+
+// ValueLimit returns the bound on keys, values and results at a feature level, in bytes. The
+// options must be complete.
+func (o *Options) ValueLimit(level release.Level) int {
+	if level < release.Second {
+		return min(o.MaxValueBytes, MaxValueLimit)
+	}
+	return cmp.Or(o.laterMaxValue, o.MaxValueBytes)
+}
 
 // DefaultSentinelName is the name in the examples of most client libraries.
 const DefaultSentinelName = "mymaster"
 
-// timeoutPerMiB raises the default election timeout with MaxValueBytes. The event loop
-// sends no heartbeat while it copies a value, and the budget of a command grows likewise.
+// timeoutPerMiB raises the default election timeout of feature level 0.1 with MaxValueBytes.
+// At that level a value passes through the log at once, and delays heartbeats.
 const timeoutPerMiB = 30 * time.Millisecond
 
 // minMaxMemory is the lower limit of MaxMemoryBytes.
@@ -138,8 +152,11 @@ const minMaxMemory = 1 << 20
 func (o *Options) setDefaults() {
 	o.SentinelName = cmp.Or(o.SentinelName, DefaultSentinelName)
 	o.DebugCommand = cmp.Or(o.DebugCommand, "local")
-	o.MaxValueBytes = cmp.Or(o.MaxValueBytes, defaultMaxValue)
 	o.MaxMemoryBytes = cmp.Or(o.MaxMemoryBytes, DefaultMaxMemory())
+	if o.MaxValueBytes == 0 {
+		o.MaxValueBytes = defaultMaxValue
+		o.laterMaxValue = int(min(max(o.MaxMemoryBytes/valueShare, defaultMaxValue), largestValue))
+	}
 	o.Databases = cmp.Or(o.Databases, kv.DefaultDatabases)
 	o.MaxClients = cmp.Or(o.MaxClients, 10_000)
 	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, 256<<20)
@@ -147,8 +164,12 @@ func (o *Options) setDefaults() {
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	r := &o.Replica
-	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, max(paxos.DefaultElectionTimeout, time.Duration(o.MaxValueBytes>>20)*timeoutPerMiB))
-	r.RequestTimeout = cmp.Or(r.RequestTimeout, max(replica.DefaultRequestTimeout, 3*r.ElectionTimeout)) // a request outlasts an election
+	if first := time.Duration(o.ValueLimit(release.First)>>20) * timeoutPerMiB; r.ElectionTimeout == 0 && first > paxos.DefaultElectionTimeout {
+		r.FirstElectionTimeout = first
+	}
+	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, paxos.DefaultElectionTimeout)
+	election := max(r.ElectionTimeout, r.FirstElectionTimeout)
+	r.RequestTimeout = cmp.Or(r.RequestTimeout, max(replica.DefaultRequestTimeout, 3*election)) // a request outlasts an election
 	if len(o.Peers) == 0 {
 		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
 	}
@@ -178,8 +199,8 @@ func (o *Options) check() error {
 		return fmt.Errorf("--index %d: a single node, without --peers, is member 0", o.Index)
 	case o.Index < 0 || o.Index >= len(o.Peers):
 		return fmt.Errorf("--index %d: --peers names members 0 to %d", o.Index, len(o.Peers)-1)
-	case o.MaxValueBytes < minMaxValue || o.MaxValueBytes > MaxValueLimit:
-		return fmt.Errorf("--max-value-bytes %d: must be between %d and %d", o.MaxValueBytes, minMaxValue, MaxValueLimit)
+	case o.MaxValueBytes < minMaxValue || o.MaxValueBytes > largestValue:
+		return fmt.Errorf("--max-value-bytes %d: must be between %d and %d", o.MaxValueBytes, minMaxValue, largestValue)
 	case o.MaxMemoryBytes < minMaxMemory:
 		return fmt.Errorf("--max-memory %d: must be at least %d bytes", o.MaxMemoryBytes, minMaxMemory)
 	case o.Databases < 1 || o.Databases > kv.MaxDatabases:

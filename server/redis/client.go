@@ -138,7 +138,11 @@ func (c *client) serve() {
 		}
 		c.hold()
 		c.takePushes()
-		c.handle(&c.next)
+		if c.input.large() {
+			c.handleLarge(&c.next)
+		} else {
+			c.handle(&c.next)
+		}
 		c.next = command{}
 		if len(c.out) >= flushBytes && !c.flush() {
 			return
@@ -223,6 +227,7 @@ func (c *client) command(cmd *command) {
 		if c.waits(cmd) {
 			c.block(&cmd.req)
 		} else {
+			c.encodeLarge(cmd)
 			c.execute(cmd)
 		}
 		c.nextWait = forwardedWait{}

@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/server/config"
 	"diskv/server/node"
 )
@@ -18,11 +20,23 @@ import (
 //
 // Above the limit, only one client at a time may go on with a large command. So that
 // command completes and frees its memory. Small commands always pass. A client that keeps
-// such memory for partialTime loses its connection.
+// such memory for partialTime loses its connection, unless a long command makes progress:
+// its own, or the one that it waits for.
 type partialCommands struct {
 	limit     int64
 	total     atomic.Int64  // bytes, of all clients
 	overdraft chan struct{} // holds an element while a client reads above the limit
+
+	progress  atomic.Pointer[time.Time] // of a long command with the overdraft; nil: none yet
+	executing atomic.Bool               // that command is complete, and waits for its reply
+}
+
+// movedAt returns the last time at which the client with the overdraft has made progress.
+func (p *partialCommands) movedAt() time.Time {
+	if p.executing.Load() {
+		return time.Now()
+	}
+	return *cmp.Or(p.progress.Load(), new(time.Time))
 }
 
 const (
@@ -32,6 +46,8 @@ const (
 	// A command counts above countedCommand bytes, and may wait above largeCommand.
 	countedCommand = 16 << 10
 	largeCommand   = 80 << 10
+	// progressBytes of a command above splitBytes count as progress.
+	progressBytes = 1 << 20
 )
 
 var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
@@ -40,7 +56,7 @@ var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, 
 
 // partialLimit returns the limit. One client alone never reaches it.
 func partialLimit(o *config.Options) int64 {
-	return max(o.MaxMemoryBytes/partialShare, 4*int64(o.MaxValueBytes+commandOverhead))
+	return max(o.MaxMemoryBytes/partialShare, 4*int64(o.ValueLimit(release.First)+commandOverhead), 2*int64(o.ValueLimit(release.Current)+commandOverhead))
 }
 
 // input reads a connection on the client's goroutine. A client may be silent for any time
@@ -50,6 +66,7 @@ type input struct {
 	timed     bool         // a deadline is set
 	held      atomic.Int64 // this client's part of partialCommands.total
 	since     time.Time    // start of the current command's part in held; zero: none
+	fresh     int          // bytes of a long command since its last progress
 	overdrawn bool         // this client has the overdraft
 	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
 }
@@ -86,8 +103,27 @@ func (in *input) Read(b []byte) (int, error) {
 		}
 		if n, err := c.conn.Read(b); deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.noteRead(n)
+			in.noteProgress(n)
 			return n, err
 		}
+	}
+}
+
+// large reports whether the present command or transaction is above splitBytes.
+func (in *input) large() bool { return in.held.Load() > splitBytes }
+
+// noteProgress gives a long command more time while its bytes keep arriving.
+func (in *input) noteProgress(n int) {
+	if !in.large() {
+		return
+	}
+	in.fresh += n
+	if in.fresh < progressBytes {
+		return
+	}
+	in.fresh, in.since = 0, time.Now()
+	if in.overdrawn {
+		in.client.server.partial.progress.Store(new(in.since))
 	}
 }
 
@@ -183,6 +219,9 @@ func (in *input) admit() error {
 		in.since = time.Now()
 	}
 	for all.total.Load() > all.limit && !c.server.stopping.Load() {
+		if moved := all.movedAt(); !in.overdrawn && held > largeCommand && moved.After(in.since) {
+			in.since = moved
+		}
 		switch {
 		case time.Since(in.since) > partialTime:
 			in.release()
@@ -201,18 +240,25 @@ func (in *input) admit() error {
 }
 
 // complete ends the client's turn after a whole command or transaction. Its memory counts
-// until the next read.
+// until the next read. A large one keeps the turn; see [client.handleLarge].
 func (in *input) complete(cmd *command) {
-	if !in.client.queues(cmd) {
+	if !in.client.queues(cmd) && !in.large() {
 		in.endTurn()
 	}
 }
 
 func (in *input) endTurn() {
-	if in.since = (time.Time{}); in.overdrawn {
-		in.overdrawn = false
-		<-in.client.server.partial.overdraft
+	in.since = time.Time{}
+	if !in.overdrawn {
+		return
 	}
+	all := &in.client.server.partial
+	if all.executing.Load() {
+		all.progress.Store(new(time.Now()))
+		all.executing.Store(false)
+	}
+	in.overdrawn = false
+	<-all.overdraft
 }
 
 // release removes the client from the account.

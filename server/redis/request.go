@@ -92,8 +92,9 @@ func (c *client) prepare(cmd *command) string {
 	} else {
 		req.Prepared, refusal = cmd.Prepare(c.state.db, &c.scratch)
 	}
+	level := srv.router.View().Level
 	req.Command.FewReplicas = srv.fewReplicas.Load()
-	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.MaxValueBytes), uint8(srv.opts.Databases)
+	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.ValueLimit(level)), uint8(srv.opts.Databases)
 	req.Command.NoTouch = c.state.noTouch
 	if refusal == nil && req.Spec.MayPublish() {
 		req.Command.Audience = srv.audience()
@@ -106,7 +107,6 @@ func (c *client) prepare(cmd *command) string {
 	case int(req.Command.DB) >= srv.databases():
 		return "ERR DB index is out of range"
 	}
-	level := srv.router.View().Level
 	if req.Level > level && len(req.Command.Args) > kv.MaxFirstArgs {
 		return release.TooNew(fmt.Sprintf("a command with more than %d arguments", kv.MaxFirstArgs), req.Level, level)
 	}

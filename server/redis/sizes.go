@@ -29,12 +29,12 @@ const (
 
 // sizesAt returns the bounds at a feature level. Pollers call it, so it must not block.
 func (srv *Server) sizesAt(level release.Level) sizes {
-	if level < release.Second {
-		return sizes{value: srv.opts.MaxValueBytes, args: resp.DefaultMaxArgs, queued: kv.MaxTransaction}
+	if level < release.Second || srv.opts.Shardmaster() {
+		return sizes{value: srv.opts.ValueLimit(release.First), args: resp.DefaultMaxArgs, queued: kv.MaxTransaction}
 	}
 	lists := int(max(srv.opts.MaxMemoryBytes/listShare, minListMemory))
 	return sizes{
-		value:  srv.opts.MaxValueBytes,
+		value:  srv.opts.ValueLimit(level),
 		args:   min(lists/argumentMemory, resp.MostArgs),
 		queued: lists / int(unsafe.Sizeof(command{})),
 	}

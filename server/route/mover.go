@@ -29,6 +29,9 @@ type shardMover struct {
 
 	programs uint64 // version of the store's programs at the last step
 	absences absences
+
+	unsent    [][]byte // proposals of the last step
+	uploading bool     // one of them goes through the log in pieces
 }
 
 func newShardMover(rt *Router) *shardMover {
@@ -56,7 +59,7 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	if v := m.store.ProgramsVersion(); v != m.programs {
 		m.programs, m.due = v, true
 	}
-	if !m.begins(now) {
+	if !m.propose(r) || !m.begins(now) {
 		return
 	}
 	_, _, leading := r.Leader()
@@ -72,10 +75,27 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	for _, req := range out.Requests {
 		m.carry(req)
 	}
-	for _, command := range out.Propose {
-		r.Propose(movedShards{}, command)
-	}
+	m.unsent = append(m.unsent, out.Propose...)
+	m.propose(r)
 }
+
+// propose passes the proposals on in their order, and reports whether none is left. The mover
+// rests during an upload, because it would take the chunk for lost and fetch it again.
+func (m *shardMover) propose(r *replica.Replica) (done bool) {
+	for len(m.unsent) > 0 && !m.uploading {
+		command := m.unsent[0]
+		m.unsent, m.uploading = slices.Delete(m.unsent, 0, 1), r.Splits(len(command))
+		if m.uploading {
+			r.Submit(m, command)
+		} else {
+			r.Propose(movedShards{}, command)
+		}
+	}
+	return !m.uploading
+}
+
+// Finish takes the outcome of an upload.
+func (m *shardMover) Finish(replica.Reply) { m.uploading, m.due = false, true }
 
 func (m *shardMover) report(now time.Duration) {
 	problem := m.mover.Problem()

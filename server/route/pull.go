@@ -69,7 +69,7 @@ func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64
 	case waits:
 		return dst, migrate.CodeNotYet + " the batch is not frozen here yet"
 	case found:
-		chunk, err := rt.chunk(frozen, cursor, int(min(limit, kv.MaxChunk)))
+		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, int(min(limit, kv.MaxChunk)))
 		if err == nil {
 			out, err = migrate.AppendPart(dst, chunk, offset, maxPart)
 		}
@@ -95,19 +95,20 @@ const maxPart = 1 << 20
 type cutChunk struct {
 	of     *kv.Outgoing
 	cursor string
+	level  release.Level
 	limit  int
 	chunk  []byte
 }
 
 // chunk returns a chunk of a frozen batch. The node keeps a large chunk for requests of
 // its other parts, until the next step of the migration.
-func (rt *Router) chunk(of *kv.Outgoing, cursor []byte, limit int) ([]byte, error) {
-	if last := rt.cut.Load(); last != nil && last.of == of && last.cursor == string(cursor) && last.limit == limit {
+func (rt *Router) chunk(of *kv.Outgoing, level release.Level, cursor []byte, limit int) ([]byte, error) {
+	if last := rt.cut.Load(); last != nil && last.of == of && last.cursor == string(cursor) && last.level == level && last.limit == limit {
 		return last.chunk, nil
 	}
-	chunk, err := of.Chunk(cursor, limit)
+	chunk, err := of.ChunkAt(level, cursor, limit)
 	if err == nil && len(chunk) > maxPart {
-		rt.cut.Store(&cutChunk{of: of, cursor: string(cursor), limit: limit, chunk: chunk})
+		rt.cut.Store(&cutChunk{of: of, cursor: string(cursor), level: level, limit: limit, chunk: chunk})
 	}
 	return chunk, err
 }

@@ -70,7 +70,7 @@ var memberSettings = []setting{
 	{name: "listen", get: func(s *Service) string { return s.opts.Listen }},
 	{name: "max-clients", get: getMaxClients, set: setMaxClients},
 	{name: "max-memory", get: func(s *Service) string { return strconv.FormatInt(s.opts.MaxMemoryBytes, 10) }},
-	{name: "max-value-bytes", get: func(s *Service) string { return strconv.Itoa(s.opts.MaxValueBytes) }},
+	{name: "max-value-bytes", get: (*Service).valueLimit},
 	{name: "maxclients", get: getMaxClients, set: setMaxClients},
 	{name: "maxmemory-clients", get: func(s *Service) string { return anySize.Format(s.Settings.ClientMemory.Load()) }, set: setClientMemory},
 	{name: "min-free-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.MinFreeBytes, 10) }},
@@ -84,7 +84,7 @@ var memberSettings = []setting{
 	}},
 	{name: "port", get: getPort, set: setPort},
 	{name: "pprof", get: func(s *Service) string { return yesNo(s.opts.Pprof) }},
-	{name: "proto-max-bulk-len", get: func(s *Service) string { return strconv.Itoa(s.opts.MaxValueBytes) }},
+	{name: "proto-max-bulk-len", get: (*Service).valueLimit},
 	{name: "reply-timeout", get: func(s *Service) string { return s.opts.ReplyTimeout.String() }},
 	{name: "replicaof", get: fixed("")},
 	{name: "slaveof", get: fixed("")},
@@ -289,3 +289,6 @@ func setClientMemory(s *Service, value []byte) (apply func(), wrong string) {
 	}
 	return func() { s.Settings.ClientMemory.Store(size) }, wrong
 }
+
+// valueLimit returns the limit on values at the group's feature level.
+func (s *Service) valueLimit() string { return strconv.Itoa(s.opts.ValueLimit(s.Router.View().Level)) }

@@ -1,0 +1,95 @@
+package kv_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// longString needs three parts in an image.
+var longString = bytes.Repeat([]byte("0123456"), 170_000)
+
+func (m *machine) setLong() {
+	m.t.Helper()
+	require.Equal(m.t, "+OK\r\n", m.doArgs([][]byte{[]byte("SET"), []byte("foo"), longString, []byte("EX"), []byte("100")}))
+}
+
+func (m *machine) requireLong() {
+	m.t.Helper()
+	require.True(m.t, string(resp.AppendBulk(nil, longString)) == m.do("GET foo"))
+	require.Equal(m.t, 1, m.store.Expires())
+}
+
+func TestImagesSplitLongStringsFromTheSecondLevelOn(t *testing.T) {
+	longest := func(s *kv.Store) int {
+		return len(slices.MaxFunc(records(t, s.Image()), func(a, b []byte) int { return len(a) - len(b) }))
+	}
+	m := newMachine(t)
+	m.setLong()
+	require.Greater(t, longest(m.store), len(longString), "release 0.1 must read it")
+	require.Less(t, longest(m.raised().store), len(longString)/2)
+
+	var reader kv.ImageReader
+	var items []kv.ImageItem
+	all := records(t, m.store.Image())
+	for _, record := range all {
+		rec, err := reader.Read(record)
+		require.NoError(t, err)
+		items = append(items, rec.Items...)
+	}
+	require.Len(t, items, 1)
+	require.True(t, bytes.Equal(longString, items[0].Value))
+
+	memory := m.store.Memory()
+	m.store = copyOf(t, m.store)
+	require.Equal(t, memory, m.store.Memory())
+	m.requireLong()
+	_, err := restore(slices.Delete(all, len(all)-3, len(all)-2))
+	require.ErrorIs(t, err, kv.ErrRecord, "a part is missing")
+}
+
+func TestALongStringMovesInSeveralChunks(t *testing.T) {
+	c := configs(give(1, 0, shard.Count-1), give(2, 12182, 12182))
+	a, b := newGroup(t, 1).raised(), newGroup(t, 2).raised()
+	a.take(c[1], c[0])
+	a.setLong()
+	a.take(c[2], nil)
+	b.take(c[2], c[1])
+	a.freeze(2, 2, 0)
+	frozen, _ := a.store.Outgoing(2, 2, 0)
+	for len(b.store.Migration().Incoming) > 0 {
+		chunk, err := frozen.ChunkAt(release.Second, b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
+		require.NoError(t, err)
+		require.LessOrEqual(t, len(chunk), kv.MaxChunk)
+		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		b.store = copyOf(t, b.store)
+	}
+	b.requireLong()
+}
+
+func TestUnfinishedPiecesAreState(t *testing.T) {
+	m, set := newMachine(t).raised(), (&kv.Command{Args: args(t, "SET k value")}).Append(nil)
+	step := func(kind origin.Kind, number uint64, seen int, body []byte) string {
+		m.begin()
+		return string(m.store.Apply(nil, origin.Head{Kind: kind, Origin: 7, Number: number, Seen: uint64(seen)}.Append(nil, body)))
+	}
+	step(origin.Register, 0, 0, nil)
+	step(origin.Upload, 1, len(set), nil)
+	memory, effects := m.store.Memory(), m.store.Effects()
+	step(origin.Piece, 1, 0, set[:20])
+	require.NotEqual(t, effects, m.store.Effects())
+	m.store = copyOf(t, m.store)
+
+	step(origin.Piece, 1, 20, set[20:])
+	m.store.LimitMemory(memory + 1)
+	require.Equal(t, "+OK\r\n", step(origin.Whole, 1, 0, origin.Ending{Upload: 1}.Append(nil)), "its own pieces do not fill the memory")
+	require.Equal(t, "$5\r\nvalue\r\n", m.do("GET k"))
+}

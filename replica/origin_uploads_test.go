@@ -1,0 +1,280 @@
+package replica
+
+import (
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/internal/wire"
+	"diskv/paxos"
+)
+
+// numberingMachine is a testMachine with origins. Its images carry them as keys.
+type numberingMachine struct {
+	*testMachine
+	table origin.Table
+}
+
+func withOrigins(m *testMachine) *numberingMachine {
+	n := &numberingMachine{testMachine: m}
+	for i := 0; m.items[originKey(i)].value != ""; i++ {
+		record, _ := hex.DecodeString(m.items[originKey(i)].value)
+		n.table.Read(wire.NewReader(record), m.slot)
+		delete(m.items, originKey(i))
+	}
+	return n
+}
+
+func originKey(i int) string { return fmt.Sprint("origin:", i) }
+
+func (m *numberingMachine) Origins() *origin.Table { return &m.table }
+
+func (m *numberingMachine) Apply(dst, command []byte) []byte {
+	if h, body, ok := origin.Cut(command); ok {
+		return m.table.Apply(dst, m.slot, h, body, m.testMachine.Apply)
+	}
+	return m.testMachine.Apply(dst, command)
+}
+
+func (m *numberingMachine) Image() Image {
+	image, n := m.testMachine.Image().(testImage), 0
+	add := func(record []byte) {
+		image.items[originKey(n)] = testItem{value: hex.EncodeToString(record)}
+		n++
+	}
+	for member := range m.table {
+		if m.table[member].ID != 0 {
+			add(m.table.Append(nil, member))
+		}
+		for part := range m.table.Parts(member) {
+			add(m.table.AppendPart(nil, member, part))
+		}
+	}
+	return image
+}
+
+func (m *member) unfinished() int64 { return m.r.machine.(Numbering).Origins().Unfinished() }
+
+const testPiece = 16
+
+var largeValue = strings.Repeat("0123456789", 100)
+
+// uploading returns a group whose members send commands above 64 bytes in pieces.
+func uploading(t *testing.T, size int, opts Options) *rig {
+	t.Helper()
+	opts.PieceBytes = testPiece
+	g := newRig(t, size, opts)
+	g.numbering = true
+	g.startAll()
+	g.run(3 * time.Second)
+	require.Equal(t, release.Second, g.leader().r.Level())
+	return g
+}
+
+// submit passes a pipeline to m. The token of each command is its key.
+func (m *member) submit(commands ...string) {
+	for i, c := range commands {
+		if key := strings.Fields(c)[1]; i == 0 {
+			m.r.Submit(key, []byte(c))
+		} else {
+			m.r.SubmitNext(key, []byte(c))
+		}
+	}
+	m.carryOut()
+}
+
+// until lets the group work, message by message, until a condition holds. No time passes.
+func (g *rig) until(condition func() bool) {
+	g.t.Helper()
+	for steps := 0; !condition(); steps++ {
+		require.Less(g.t, steps, 100_000, "the condition never holds")
+		if len(g.network) > 0 {
+			e := g.network[0]
+			g.network = g.network[1:]
+			g.deliver(e)
+			continue
+		}
+		for _, m := range g.members {
+			if m.r != nil && !m.sync() && !m.work() {
+				m.carryOut()
+			}
+		}
+	}
+}
+
+// halfway submits a large command at m, and stops when some of its pieces are applied there.
+func (g *rig) halfway(m *member) {
+	g.t.Helper()
+	m.submit("set large " + largeValue)
+	g.until(func() bool { return m.unfinished() >= 400 })
+	require.Zero(g.t, m.outcome("large"))
+}
+
+// requireExecutions checks the large value and the number of commands on all members.
+func (g *rig) requireExecutions(value string, commands int) {
+	g.t.Helper()
+	g.requireConverged()
+	for _, m := range g.members {
+		require.Equal(g.t, value, m.machine().items["large"].value)
+		require.Equal(g.t, commands, m.machine().commands)
+		require.Zero(g.t, m.unfinished())
+		require.Zero(g.t, m.r.origin.bytes)
+	}
+}
+
+func TestSmallCommandsPassBetweenPieces(t *testing.T) {
+	for name, sender := range map[string]func() *member{
+		"single":   func() *member { return uploading(t, 1, Options{}).leader() },
+		"leader":   func() *member { return uploading(t, 3, Options{}).leader() },
+		"follower": func() *member { return uploading(t, 3, Options{}).followers()[0] },
+	} {
+		m := sender()
+		m.submit("set before 1", "set large "+largeValue, "set after 2")
+		m.rig.until(func() bool { return m.unfinished() > 0 })
+		m.submit("set small 3")
+		m.rig.run(time.Second)
+		for key, position := range map[string]string{"small": "1", "before": "2", "large": "3", "after": "4"} {
+			require.Equal(t, position, string(m.replies[key].Data), "%s at the %s", key, name)
+		}
+		m.rig.requireExecutions(largeValue, 4)
+		for _, rec := range m.log {
+			require.Less(t, len(rec.Payload), len(largeValue)/2, name)
+		}
+	}
+}
+
+func TestAnUploadOutlivesItsLeader(t *testing.T) {
+	for _, arrived := range []int64{1, 400, int64(len("set large " + largeValue))} {
+		g := uploading(t, 3, Options{})
+		lead, sender := g.leader(), g.followers()[0]
+		sender.submit("set large " + largeValue)
+		g.until(func() bool { return lead.unfinished() >= arrived })
+		lead.crash()
+		g.run(3 * time.Second)
+		require.Equal(t, Done, sender.outcome("large"))
+		lead.start()
+		g.requireExecutions(largeValue, 1)
+	}
+}
+
+func TestPiecesVanishWithTheirSender(t *testing.T) {
+	for _, leads := range []bool{false, true} {
+		g := uploading(t, 3, Options{})
+		sender, witness := g.followers()[0], g.followers()[1]
+		if leads {
+			sender = g.leader()
+		}
+		g.halfway(sender)
+		sender.crash()
+		g.run(DefaultRequestTimeout / 2)
+		require.Positive(t, witness.unfinished())
+		g.run(DefaultRequestTimeout)
+		require.Zero(t, witness.unfinished())
+		sender.start()
+		g.requireExecutions("", 0)
+	}
+}
+
+func TestARestartedSingleNodeDropsItsPieces(t *testing.T) {
+	g := uploading(t, 1, Options{})
+	m := g.leader()
+	g.halfway(m)
+	m.crash()
+	m.start()
+	g.run(2 * DefaultRequestTimeout)
+	g.requireExecutions("", 0)
+}
+
+func TestASenderRepeatsAnUploadThatTheLeaderHasDropped(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	sender := g.followers()[0]
+	g.halfway(sender)
+	g.filter = func(e paxos.Envelope) bool {
+		_, requests := e.Message.(paxos.Requests)
+		return !requests
+	}
+	g.run(DefaultRequestTimeout * 3 / 2)
+	require.Zero(t, sender.unfinished())
+	g.filter = nil
+	g.run(time.Second)
+	require.Equal(t, "1", string(sender.replies["large"].Data))
+	g.requireExecutions(largeValue, 1)
+}
+
+func TestASenderWithoutALeaderGivesUp(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	sender := g.followers()[0]
+	g.halfway(sender)
+	g.isolate(sender)
+	g.run(3 * DefaultRequestTimeout)
+	require.Contains(t, []Outcome{NoLeader, NotLeader}, sender.outcome("large"))
+	g.heal()
+	g.run(2 * time.Second)
+	g.requireExecutions("", 0)
+
+	delete(sender.replies, "large")
+	sender.submit("set large " + largeValue)
+	g.requireExecutions(largeValue, 1)
+}
+
+func TestASnapshotCarriesUnfinishedPieces(t *testing.T) {
+	g := uploading(t, 3, Options{SnapshotMinBytes: 1})
+	sender, other := g.followers()[0], g.followers()[1]
+	other.crash()
+	g.halfway(sender)
+	g.filter = func(e paxos.Envelope) bool {
+		_, requests := e.Message.(paxos.Requests)
+		return !requests
+	}
+	for i := range 20 {
+		g.set(fmt.Sprint("set filler", i, " ", i))
+		g.run(20 * time.Millisecond)
+	}
+	other.loseDisk()
+	other.start()
+	g.run(2 * time.Second)
+	require.NotEmpty(t, other.snapshots)
+	require.Positive(t, other.unfinished())
+	g.filter = nil
+	g.requireExecutions(largeValue, 21)
+}
+
+func TestUploadsTakeTurnsWithinAShareOfTheMemory(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	for _, m := range g.members {
+		m.r.SetResources(Resources{MemoryLimit: 1500 * uploadShare * stateShare})
+	}
+	g.run(3 * time.Second)
+	lead := g.leader()
+	g.filter = func(paxos.Envelope) bool {
+		require.LessOrEqual(t, lead.unfinished(), int64(1500))
+		return true
+	}
+	for i, m := range g.members {
+		m.submit(fmt.Sprint("set ", i, " ", largeValue))
+	}
+	g.requireExecutions("", 3)
+}
+
+// fullDispatcher refuses all uploads.
+type fullDispatcher struct{ Dispatcher }
+
+func (fullDispatcher) Holds() bool               { return false }
+func (fullDispatcher) Waiting() (some, due bool) { return false, false }
+func (fullDispatcher) ScreenUpload() []byte      { return []byte("-full") }
+
+func TestALeaderRefusesAnUploadInItsMiddle(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	sender := g.followers()[0]
+	g.halfway(sender)
+	g.leader().r.SetDispatcher(fullDispatcher{})
+	g.run(time.Second)
+	require.Equal(t, "-full", string(sender.replies["large"].Data))
+	g.requireExecutions("", 0)
+}
