@@ -5,70 +5,196 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/google/btree"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
-// A cursor has 14 bits for a shard and, above them, 39 bits for a key in it.
-// The key bits are 0 for the start of the shard, and otherwise a digest of the
-// key. Together that is 53 bits, because some clients keep cursors in
-// floating-point numbers.
+// A cursor of SCAN has 14 bits for a shard and, above them, a name for a key in it. The name is 0
+// for the start of the shard, and otherwise a digest of the key. A table remembers the key.
 //
-// The start of a shard needs no memory. The process that returned another
-// cursor remembers its key. After a leader change, or if the process has
-// forgotten the key, SCAN begins the shard again. It then returns some keys
-// twice, which Redis allows, but never omits one. A key has the same cursor on
-// every member, so the next leader cannot mistake a cursor for another key.
+// The cursors of queries are in a table of the answering process. Logged commands must get the same
+// page on every member, so their table is part of the state. A query can continue both kinds.
+//
+// After an unknown cursor SCAN begins the shard again. It then returns some keys twice, which Redis
+// allows, but omits none. A key has the same cursor on every member, so the next leader does not
+// mistake a cursor for another key.
 const (
 	cursorShardBits = 14
-	cursorKeyBits   = 39
-	maxCursors      = 4096
-	maxCursorBytes  = 4 << 20
+
+	// The limits of a table. They belong to the log format.
+	maxAwaitedCursors = 4096
+	maxUsedCursors    = 1024
+	maxCursorBytes    = 4 << 20
 )
 
-// cursors remembers the keys of the newest cursors.
+// cursorNames is a range of names.
+type cursorNames struct{ first, count uint64 }
+
+var (
+	firstNames  = cursorNames{0, 1 << 39} // at feature level 0.1
+	queryNames  = cursorNames{0, 1 << 32}
+	loggedNames = cursorNames{1 << 32, 1e14>>cursorShardBits - 1<<32} // some clients keep only 14 digits
+)
+
+// cursorEntry is the place at which a cursor continues.
+type cursorEntry struct {
+	cursor  uint64
+	key     string
+	awaited uint32 // scans that have got the cursor, and have not come back with it
+	age     uint64 // higher is newer; only the order belongs to the state
+}
+
+// cursors is a table of cursors. The zero value is empty. Used cursors have a limit of their own,
+// so a fast scan cannot push out the cursor of a slow one.
 type cursors struct {
-	keys  map[uint64][]byte
-	order []uint64 // oldest first
-	bytes int      // of the keys
+	entries *btree.BTreeG[cursorEntry] // by cursor
+	used    *btree.BTreeG[cursorEntry] // those that no scan awaits, by age
+	awaited *btree.BTreeG[cursorEntry] // the others, by age
+	age     uint64                     // of the newest entry
+	bytes   int                        // of the keys
 }
 
-// position returns the place to which a cursor points. The scan continues with
-// the first item of the shard at or after the key.
-func (t *cursors) position(cursor uint64) (shard.ID, []byte) {
-	return shard.ID(cursor % shard.Count), t.keys[cursor]
+// clone returns a table that can change apart from t.
+func (t cursors) clone() cursors {
+	if t.entries != nil {
+		t.entries, t.used, t.awaited = t.entries.Clone(), t.used.Clone(), t.awaited.Clone()
+	}
+	return t
 }
 
-// remember returns a cursor for a key, which it copies.
-func (t *cursors) remember(id shard.ID, key []byte) uint64 {
+func (t *cursors) len() int {
+	if t.entries == nil {
+		return 0
+	}
+	return t.entries.Len()
+}
+
+func (t *cursors) find(cursor uint64) (cursorEntry, bool) {
+	if t.entries == nil {
+		return cursorEntry{}, false
+	}
+	return t.entries.Get(cursorEntry{cursor: cursor})
+}
+
+// take returns the key of a cursor with which a scan has come back. It is empty for an unknown cursor.
+func (t *cursors) take(cursor uint64) string {
+	e, ok := t.find(cursor)
+	if ok {
+		t.remove(e)
+		e.awaited -= min(e.awaited, 1)
+		t.add(e)
+		t.trim()
+	}
+	return e.key
+}
+
+// give returns a cursor for a key.
+func (t *cursors) give(names cursorNames, id shard.ID, key []byte) uint64 {
 	digest := sha256.Sum256(key)
-	name := binary.LittleEndian.Uint64(digest[:]) >> (64 - cursorKeyBits)
-	for {
-		if name == 0 || name > math.MaxUint64>>(64-cursorKeyBits) {
-			name = 1
-		}
+	offset := binary.LittleEndian.Uint64(digest[:]) >> 25 // 39 bits
+	for ; ; offset++ {                                    // the rare digest of two keys needs another name
+		name := names.first + offset%names.count
 		cursor := name<<cursorShardBits | uint64(id)
-		known, taken := t.keys[cursor]
-		switch {
-		case !taken:
-			t.add(cursor, append([]byte(nil), key...))
-			return cursor
-		case string(known) == string(key):
-			return cursor
+		e, taken := t.find(cursor)
+		if name == 0 || taken && e.key != string(key) {
+			continue
 		}
-		name++ // another key has this digest: rare, but SCAN must not omit keys
+		if taken {
+			t.remove(e)
+		}
+		t.add(cursorEntry{cursor: cursor, key: string(key), awaited: min(e.awaited, math.MaxUint32-1) + 1})
+		t.trim()
+		return cursor
 	}
 }
 
-func (t *cursors) add(cursor uint64, key []byte) {
-	if t.keys == nil {
-		t.keys = make(map[uint64][]byte)
+// add makes an entry the newest one.
+func (t *cursors) add(e cursorEntry) {
+	if t.entries == nil {
+		const degree = 8
+		older := func(a, b cursorEntry) bool { return a.age < b.age }
+		t.entries = btree.NewG(degree, func(a, b cursorEntry) bool { return a.cursor < b.cursor })
+		t.used, t.awaited = btree.NewG(degree, older), btree.NewG(degree, older)
 	}
-	for len(t.order) > 0 && (len(t.order) >= maxCursors || t.bytes+len(key) > maxCursorBytes) {
-		t.bytes -= len(t.keys[t.order[0]])
-		delete(t.keys, t.order[0])
-		t.order = t.order[1:]
+	t.age++
+	e.age = t.age
+	t.entries.ReplaceOrInsert(e)
+	t.lineOf(e).ReplaceOrInsert(e)
+	t.bytes += len(e.key)
+}
+
+func (t *cursors) remove(e cursorEntry) {
+	t.entries.Delete(e)
+	t.lineOf(e).Delete(e)
+	t.bytes -= len(e.key)
+}
+
+func (t *cursors) lineOf(e cursorEntry) *btree.BTreeG[cursorEntry] {
+	if e.awaited == 0 {
+		return t.used
 	}
-	t.keys[cursor] = key
-	t.order = append(t.order, cursor)
-	t.bytes += len(key)
+	return t.awaited
+}
+
+// excess returns the line whose oldest entry must go, or nil if the table is within its limits.
+func (t *cursors) excess() *btree.BTreeG[cursorEntry] {
+	switch {
+	case t.used.Len() > maxUsedCursors || t.used.Len() > 0 && t.bytes > maxCursorBytes:
+		return t.used
+	case t.awaited.Len() > maxAwaitedCursors || t.bytes > maxCursorBytes:
+		return t.awaited
+	}
+	return nil
+}
+
+func (t *cursors) trim() {
+	for line := t.excess(); line != nil; line = t.excess() {
+		oldest, _ := line.Min()
+		t.remove(oldest)
+	}
+}
+
+// position returns the key at which a cursor continues its shard.
+func (s *Store) position(c *command.Call, cursor uint64) string {
+	switch {
+	case cursor < shard.Count || c.Logged && !s.has(release.Second):
+		return ""
+	case c.Logged:
+		return s.editCursors(c).take(cursor)
+	}
+	if e, ok := s.scripting.kept.cursors.find(cursor); ok {
+		return e.key
+	}
+	return s.cursors.take(cursor)
+}
+
+// cursor returns a cursor for a key, which it copies.
+func (s *Store) cursor(c *command.Call, id shard.ID, key []byte) uint64 {
+	switch {
+	case c.Logged:
+		c.Spend(work.Hash * len(key))
+		return s.editCursors(c).give(loggedNames, id, key)
+	case s.has(release.Second):
+		return s.cursors.give(queryNames, id, key)
+	}
+	return s.cursors.give(firstNames, id, key)
+}
+
+// editCursors returns the table of logged commands for a change. A script clones the table only
+// once, so it needs one undo record for any number of pages.
+func (s *Store) editCursors(c *command.Call) *cursors {
+	c.Spend(work.Key)
+	table := &s.scripting.kept.cursors
+	if !c.InScript || !s.scripting.run.ownsCursors {
+		c.Spend(work.Program)
+		before := *table
+		s.space.Note(keyspace.Change{Undo: func() { *table = before }})
+		*table, s.scripting.run.ownsCursors = before.clone(), true
+	}
+	return table
 }

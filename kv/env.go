@@ -39,8 +39,13 @@ func (e *storeEnv) Chance(now int64, logged bool) *rand.Rand {
 	return rand.New(rand.NewPCG(uint64(now)^e.store().space.Slot<<32, *draws))
 }
 
-func (e *storeEnv) Position(cursor uint64) (shard.ID, []byte) { return e.cursors.position(cursor) }
-func (e *storeEnv) Cursor(id shard.ID, key []byte) uint64     { return e.cursors.remember(id, key) }
+func (e *storeEnv) Position(c *command.Call, cursor uint64) (shard.ID, []byte) {
+	return shard.ID(cursor % shard.Count), []byte(e.store().position(c, cursor))
+}
+
+func (e *storeEnv) Cursor(c *command.Call, id shard.ID, key []byte) uint64 {
+	return e.store().cursor(c, id, key)
+}
 
 func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) { e.store().access(c, it, before) }
 

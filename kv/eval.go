@@ -98,6 +98,7 @@ func keep(c *command.Call, s *script.Script, kind programKind) {
 		return
 	}
 	changePrograms(c, func(p *programs) error {
+		c.Budget.Keep(s.Memory)
 		room = max(room, p.weight[kind]-int64(s.Weight))
 		p.addScript(s, kind)
 		if kind == loaded { // also a known script, which another group may have evicted

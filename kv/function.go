@@ -92,7 +92,7 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, errLoadTimeout))
 	case err != nil:
 		c.Fail(err.Error())
-	case storable(c, l.Source, l.Weight):
+	case storable(c, l.Source, l.Weight) && c.Budget.Keep(l.Memory):
 		return l
 	}
 	return nil

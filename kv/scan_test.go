@@ -40,7 +40,7 @@ func scanAll(tb testing.TB, options string, at func(call int) *kv.Store) []strin
 	for call := 0; ; call++ {
 		require.Less(tb, call, 100_000, "the scan does not end")
 		next, keys := scanOnce(tb, at(call), cursor, options)
-		require.Less(tb, next, uint64(1<<53), "cursors fit into the numbers of every client")
+		require.Less(tb, next, uint64(1<<53), "cursors fit into floating-point numbers")
 		all = append(all, keys...)
 		if next == 0 {
 			return all
@@ -129,21 +129,18 @@ func TestScanWhileKeysChange(t *testing.T) {
 	}
 }
 
-func TestScanForgetsOldCursorsNotKeys(t *testing.T) {
+func TestScanForgetsAbandonedCursorsNotKeys(t *testing.T) {
 	s, _ := scanned(t)
 	// The number of unfinished scans exceeds the number of remembered cursors.
 	first, _ := scanOnce(t, s, uint64(shard.Of([]byte("{large}"))), "COUNT 2")
 	require.Greater(t, first, uint64(shard.Count))
-	for i := range 5000 {
-		c := kv.Command{Args: args(t, fmt.Sprintf("SET {huge}%d v", i))}
+	for i := range 6000 {
+		c := kv.Command{Args: args(t, fmt.Sprintf("MSET {%d}a v {%[1]d}b v", i))}
 		s.Apply(nil, c.Append(nil))
-	}
-	cursor := uint64(shard.Of([]byte("{huge}")))
-	for range 4900 {
-		cursor, _ = scanOnce(t, s, cursor, "COUNT 1")
+		scanOnce(t, s, uint64(shard.Of([]byte(strconv.Itoa(i)))), "COUNT 1")
 	}
 	_, keys := scanOnce(t, s, first, "COUNT 3")
-	require.Equal(t, []string{"{large}0", "{large}1", "{large}10"}, keys, "from the shard's beginning")
+	require.Contains(t, keys, "{large}0", "from the shard's beginning")
 }
 
 func TestScanIsBounded(t *testing.T) {

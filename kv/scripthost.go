@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -25,8 +24,11 @@ const (
 	replySlack = 64 << 10
 )
 
-// scripting holds the means of this process to run scripts. It is no part of the state.
+// scripting holds the means of this process to run scripts. Only kept is part of the state.
 type scripting struct {
+	kept     scriptState
+	run      scriptRun
+	readTime int64  // the last TIME of a read-only script
 	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
 	started  *script.Engine
 	messages []ScriptMessage
@@ -84,6 +86,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	case writes && h.full && flags&script.AllowOOM == 0:
 		c.Fail(OutOfMemory)
 	default:
+		storeOf(c).scripting.run = scriptRun{}
 		engine := storeOf(c).scripting.engine()
 		c.Budget.OnTight(engine.Collect)
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: scriptRules(c.Level)})
@@ -243,11 +246,4 @@ func ping(c *command.Call) {
 	default:
 		c.Fail(command.WrongArguments(c.Spec.Name))
 	}
-}
-
-// logDate implements TIME with the time of the command, in whole ms.
-func logDate(c *command.Call) {
-	date := c.DateOf(c.Now)
-	c.Out = resp.AppendArray(c.Out, 2)
-	c.Texts(strconv.FormatInt(date/1000, 10), strconv.FormatInt(date%1000*1000, 10))
 }

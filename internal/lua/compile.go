@@ -39,8 +39,11 @@ const (
 type Chunk struct {
 	name  string // of the source, in messages
 	main  *proto
-	bytes int // its memory, if it belongs to a run
+	bytes int // its memory
 }
+
+// Bytes returns an estimate of the chunk's memory.
+func (c *Chunk) Bytes() int { return c.bytes }
 
 // Compile compiles a source and takes the work from the budget. The work is more
 // than the size of the chunk in bytes. Messages call the source by the name. The
@@ -51,10 +54,11 @@ func Compile(name, source string, budget Budget, rules Rules) (chunk *Chunk, err
 	return chunk, m.finish(r)
 }
 
-// compile reserves the memory of the chunk.
 func compile(name, source string, m *meter) *Chunk {
-	chunk := &Chunk{name: name}
+	chunk, before := &Chunk{name: name}, m.reserved
+	defer func() { m.reserved = before }()
 	chunk.main = (&compiler{meter: m, chunk: chunk}).function(parse(name, source, m))
+	chunk.bytes = m.reserved - before
 	return chunk
 }
 

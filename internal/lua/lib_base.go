@@ -298,13 +298,9 @@ func baseLoad(c *Call) {
 // load compiles a source and pushes its function, or nil and the error.
 func (c *Call) load(source, name string) {
 	var chunk *Chunk
-	before := c.vm.reserved
 	r := recovered(func() { chunk = compile(strings.Clone(sourceName(source, name)), source, &c.vm.meter) })
-	bytes := c.vm.reserved - before
-	c.vm.release(bytes)
 	switch r := r.(type) {
 	case nil:
-		chunk.bytes = bytes
 		c.Push(c.Load(chunk))
 	case syntaxError:
 		c.Push(Nil)

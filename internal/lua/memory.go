@@ -214,7 +214,7 @@ func (w *walk) function(f *Function) {
 		w.vm.spend(2 * walkValueWork)
 		w.value(Value{ref: cell})
 	}
-	if f.proto != nil && f.proto.of.bytes > 0 && !w.chunks[f.proto.of] {
+	if f.proto != nil && !w.chunks[f.proto.of] {
 		w.chunks[f.proto.of] = true
 		w.bytes += f.proto.of.bytes
 	}

@@ -14,6 +14,8 @@ type Library struct {
 	Functions []*Function // in the order of their registration
 	// Weight is the work of loading. It is more than the library's memory.
 	Weight int
+	// Memory is an estimate in bytes.
+	Memory int
 	chunk  *lua.Chunk
 }
 
@@ -74,7 +76,7 @@ func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Li
 	if len(l.Functions) == 0 {
 		return nil, refusal("No functions registered")
 	}
-	l.Weight = weighed.weight
+	l.Weight, l.Memory = weighed.weight, l.chunk.Bytes()
 	return l, nil
 }
 

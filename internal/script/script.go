@@ -79,6 +79,8 @@ type Script struct {
 	Flags  Flags
 	// Weight is the work of the compilation. It is more than the script's memory.
 	Weight int
+	// Memory is an estimate in bytes.
+	Memory int
 	chunk  *lua.Chunk
 }
 
@@ -124,7 +126,7 @@ func Compile(source string, budget Budget, rules Rules) (*Script, error) {
 	if s.chunk, err = lua.Compile("user_script", body, weighed, rules); err != nil {
 		return nil, refusal("Error compiling script (new function): %v", err)
 	}
-	s.SHA, s.Weight = Digest(source, budget.Pass), weighed.weight
+	s.SHA, s.Weight, s.Memory = Digest(source, budget.Pass), weighed.weight, s.chunk.Bytes()
 	return s, nil
 }
 

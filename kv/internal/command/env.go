@@ -28,9 +28,9 @@ type Env interface {
 	Chance(now int64, logged bool) *rand.Rand
 
 	// Position returns the shard and the key at which a cursor of SCAN continues.
-	Position(cursor uint64) (shard.ID, []byte)
+	Position(c *Call, cursor uint64) (shard.ID, []byte)
 	// Cursor returns a cursor for a key, which it copies.
-	Cursor(id shard.ID, key []byte) uint64
+	Cursor(c *Call, id shard.ID, key []byte) uint64
 
 	// Access counts an access to an item. Its counter starts from the counter of before.
 	Access(c *Call, it, before keyspace.Item)

@@ -1,8 +1,10 @@
 package family
 
 import (
+	"math"
 	"strconv"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -10,16 +12,21 @@ import (
 	"diskv/shard"
 )
 
-// Limits of one SCAN, so that it does not delay other commands.
 const (
 	scanDefaultCount = 10
-	scanMaxKeys      = 10_000  // visited keys
-	scanMaxReply     = 1 << 20 // bytes, after which it visits no further key
+	bulkOverhead     = 10 // bytes of a key in a reply besides its name, at most
+)
+
+// Limits of one page, so that it does not delay other commands. From feature level 0.2 on they do
+// not apply to scripts and logged commands, which may pause.
+const (
+	scanMaxKeys  = 10_000  // visited keys
+	scanMaxReply = 1 << 20 // bytes, after which it visits no further key
 )
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It returns
-// keys in the order of (shard, key), starting at the cursor. In the log it
-// returns whole shards, because members remember different cursors.
+// keys in the order of (shard, key), starting at the cursor. At feature level 0.1 a logged
+// SCAN returns whole shards, because members remember different cursors.
 func scan(c *command.Call) {
 	o, ok := parseScanOptions(c, 1)
 	if !ok || c.Checking() {
@@ -29,17 +36,15 @@ func scan(c *command.Call) {
 	n, looked := 0, int64(0)
 	next := uint64(0)
 	last := shard.ID(0)
-	from, key := c.Env.Position(o.cursor)
-	if c.Logged {
-		key = nil
-	}
+	from, key := c.Env.Position(c, o.cursor)
+	wholeShards := c.Logged && !c.Has(release.Second)
 	g := work.Glob{Pattern: o.pattern, Budget: c.Budget}
 	c.DB.Shards.Ascend(from, key, func(id shard.ID, it keyspace.Item) bool {
-		if (looked >= o.count || len(keys) > scanMaxReply) && (id != last || !c.Logged) {
+		if (looked >= o.count || len(keys) > o.maxBytes) && (id != last || !wholeShards) {
 			if id != last {
 				next = shardCursor(id)
 			} else {
-				next = c.Env.Cursor(id, it.Key())
+				next = c.Env.Cursor(c, id, it.Key())
 			}
 			return false
 		}
@@ -56,7 +61,11 @@ func scan(c *command.Call) {
 		}
 		if (!o.typed || it.Kind() == o.kind) && (o.pattern == nil || g.Match(it.Key())) {
 			c.Spend(2 * work.Reply * len(it.Key()))
-			keys = resp.AppendBulk(keys, it.Key())
+			size := len(it.Key()) + bulkOverhead
+			if !c.Budget.Hold(2 * size) { // here and in the reply
+				return false
+			}
+			keys = resp.AppendBulk(c.Budget.Grow(keys, size), it.Key())
 			n++
 		}
 		return true
@@ -69,15 +78,16 @@ func scan(c *command.Call) {
 	c.Out = resp.AppendArray(c.Out, 2)
 	c.Out = resp.AppendBulkString(c.Out, strconv.FormatUint(next, 10))
 	c.Out = resp.AppendArray(c.Out, n)
-	c.Out = append(c.Out, keys...)
+	c.Out = c.Budget.Append(c.Out, keys)
 }
 
 type scanOptions struct {
-	cursor  uint64
-	pattern []byte // nil: all
-	count   int64
-	typed   bool
-	kind    keyspace.Type // of the keys, if typed; 0: an unknown type, which no key has
+	cursor   uint64
+	pattern  []byte // nil: all
+	count    int64
+	maxBytes int // after which a page ends
+	typed    bool
+	kind     keyspace.Type // of the keys, if typed; 0: an unknown type, which no key has
 }
 
 // parseCursor parses argument i, like [command.Call.Integer].
@@ -98,7 +108,11 @@ func parseScanOptions(c *command.Call, first int) (o scanOptions, ok bool) {
 	if !ok {
 		return o, false
 	}
-	o = scanOptions{cursor: cursor, count: scanDefaultCount}
+	o = scanOptions{cursor: cursor, count: scanDefaultCount, maxBytes: scanMaxReply}
+	maxCount := int64(scanMaxKeys)
+	if c.Has(release.Second) && (c.InScript || c.Logged) {
+		maxCount, o.maxBytes = math.MaxInt64, math.MaxInt
+	}
 	for i := first + 1; i < len(c.Args); i += 2 {
 		if i+1 == len(c.Args) {
 			c.Fail(command.ErrSyntax)
@@ -117,7 +131,7 @@ func parseScanOptions(c *command.Call, first int) (o scanOptions, ok bool) {
 				c.Fail(command.ErrSyntax)
 				return o, false
 			}
-			o.count = min(n, scanMaxKeys)
+			o.count = min(n, maxCount)
 		case command.Is(c.Args[i], "TYPE") && first == 1:
 			o.typed, o.kind = true, keyspace.TypeNamed(value)
 		default:

@@ -66,7 +66,7 @@ func page(v *draft.Collection, prefix []byte, end int, o scanOptions) (from, to 
 	from, _, _ = v.Search(binary.BigEndian.AppendUint32(slices.Clip(prefix), uint32(o.cursor)))
 	last, size := uint32(0), 0
 	for i, e := range v.Forward(from, end) {
-		if (int64(i-from) >= o.count || size > scanMaxReply) && hash(e) != last {
+		if (int64(i-from) >= o.count || size > o.maxBytes) && hash(e) != last {
 			return from, i, uint64(hash(e))
 		}
 		last, size = hash(e), size+e.Size()
@@ -77,7 +77,8 @@ func page(v *draft.Collection, prefix []byte, end int, o scanOptions) (from, to 
 // scanned reports whether a name belongs into the reply of a scan.
 func scanned(c *command.Call, o scanOptions, name []byte) bool {
 	g := work.Glob{Pattern: o.pattern, Budget: c.Budget}
-	return c.Spend(work.Entry) && (o.pattern == nil || g.Match(name))
+	const gathered = 64 // bytes for a name and its value in a slice
+	return c.Spend(work.Entry) && (o.pattern == nil || g.Match(name)) && c.Budget.Hold(gathered)
 }
 
 // endScan appends the reply of a scan.
