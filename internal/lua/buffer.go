@@ -19,7 +19,7 @@ func (c *Call) NewBuffer() *Buffer {
 
 func (b *Buffer) room(n int) {
 	vm := b.thread.vm
-	vm.spend(vm.rules.node)
+	vm.steps(1)
 	if b.text.Len()+n <= b.paid {
 		return
 	}
@@ -38,7 +38,9 @@ func (b *Buffer) room(n int) {
 // Add appends a string.
 func (b *Buffer) Add(s string) {
 	b.room(len(s))
-	b.thread.vm.write(&b.text, s)
+	if s != "" {
+		b.thread.vm.write(&b.text, s)
+	}
 }
 
 // AddByte appends a byte.

@@ -29,7 +29,7 @@ func (m *meter) parseNumber(s string) (float64, bool) {
 	if len(s) > m.rules.maxNumeral {
 		return 0, false
 	}
-	m.spend((8+len(s))*m.rules.step + len(s))
+	m.spend(8*m.rules.step + len(s)*m.rules.digit)
 	n, ok := readNumber(s)
 	if !ok {
 		m.charge(8, 64)

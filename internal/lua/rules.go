@@ -4,10 +4,12 @@ import "math"
 
 // Rules are the prices and limits of a run. They belong to the log format.
 type Rules struct {
-	node   int // price of a node of the syntax tree
-	step   int // price of a step of a library or a table
-	tick   int // price of a pattern's look at one character
-	growth int // price of 4 new bytes of Go's stack
+	node    int // price of a node of the syntax tree
+	step    int // price of a step of a library or a table
+	tick    int // price of a pattern's look at one character
+	growth  int // price of 4 new bytes of Go's stack
+	digit   int // price of a byte of a string that converts to a number
+	maxCold int // additional steps for a node of the largest tables
 	// Copying 1<<flatShift bytes of text costs 1. Comparing 1<<compareShift bytes costs a step.
 	flatShift, compareShift uint8
 
@@ -24,7 +26,7 @@ type Rules struct {
 // each allocated byte costs at least 1.
 func First() Rules {
 	return Rules{
-		node: 16, step: 16, tick: 10, growth: 24, compareShift: 6,
+		node: 16, step: 16, tick: 10, growth: 24, digit: 17, maxCold: 3, compareShift: 6,
 		maxSource: 1 << 20, maxNumeral: math.MaxInt, maxNative: 4 << 20, maxStack: 1 << 18,
 	}
 }
@@ -32,7 +34,7 @@ func First() Rules {
 // Second returns the rules of feature level 0.2. Their prices measure time alone.
 func Second() Rules {
 	return Rules{
-		node: 3, step: 8, tick: 3, growth: 6, flatShift: 2, compareShift: 8,
+		node: 3, step: 8, tick: 4, growth: 6, digit: 3, maxCold: 7, flatShift: 1, compareShift: 8,
 		maxSource: math.MaxInt, maxNumeral: 1 << 20, maxNative: 32 << 20, maxStack: 1 << 19,
 		collects: true,
 	}

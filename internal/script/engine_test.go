@@ -40,7 +40,8 @@ type budget struct {
 	work, memory int
 	spent, held  int
 	refused      bool
-	onCall       func() // of Spend and Pass
+	tight        bool           // Spare reports none, so every Hold has a walk
+	onPass       func(work int) // sees Spend and Pass
 }
 
 func (b *budget) Spend(work int) bool {
@@ -49,9 +50,9 @@ func (b *budget) Spend(work int) bool {
 	return b.Hold(0)
 }
 
-func (b *budget) Pass(int) bool {
-	if b.onCall != nil {
-		b.onCall()
+func (b *budget) Pass(work int) bool {
+	if b.onPass != nil {
+		b.onPass(work)
 	}
 	return !b.refused
 }
@@ -63,7 +64,13 @@ func (b *budget) Hold(bytes int) bool {
 }
 
 func (b *budget) Free(bytes int) { b.held -= bytes }
-func (b *budget) Spare() int     { return b.memory - b.held }
+
+func (b *budget) Spare() int {
+	if b.tight {
+		return 0
+	}
+	return b.memory - b.held
+}
 
 // outcome is everything that replicas must agree on.
 type outcome struct {
@@ -79,13 +86,6 @@ type engine struct {
 }
 
 func newEngine(rules script.Rules) engine { return engine{script.NewEngine(), rules} }
-
-// atEachLevel runs a test with the rules of each feature level.
-func atEachLevel(t *testing.T, test func(*testing.T, script.Rules)) {
-	t.Helper()
-	t.Run("0.1", func(t *testing.T) { test(t, script.First()) })
-	t.Run("0.2", func(t *testing.T) { test(t, script.Second()) })
-}
 
 func evalAt(h script.Host, e engine, source string, work int, args ...[]byte) outcome {
 	return evalWithin(h, e, source, &budget{work: work, memory: min(work, fullBudget)}, args...)
@@ -129,7 +129,7 @@ func requireSound(t *testing.T, o outcome, source string) {
 func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 	defer goleak.VerifyNone(t) // of coroutines
 	require.Equal(t, 36499108, replayRecorded(t, script.First()), "prices belong to the log format")
-	require.Equal(t, 12653344, replayRecorded(t, script.Second()), "prices belong to the log format")
+	require.Equal(t, 13523515, replayRecorded(t, script.Second()), "prices belong to the log format")
 }
 
 // replayRecorded returns the work of all scripts.

@@ -1,0 +1,54 @@
+package script_test
+
+import (
+	_ "embed"
+	"flag"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"diskv/internal/script"
+)
+
+//go:embed testdata/usual.txt
+var usual string
+
+var nominal = flag.Duration("prices", 0, "time limit with which TestPrices measures each script")
+
+// workPerMilli converts command-time-limit to work.
+const workPerMilli = 655_360
+
+// TestPrices compares the processor time of endless scripts with the time for which they have paid,
+// and finds their longest silence toward the budget. Hostile scripts may be faster than their price.
+func TestPrices(t *testing.T) {
+	if *nominal == 0 {
+		t.Skip("takes minutes; run it with -prices 300ms -v")
+	}
+	e := newEngine(script.Second())
+	for list, least := range map[string]float64{usual: 0.5, hostile: 0} {
+		for line := range strings.Lines(list) {
+			name, source, ok := strings.Cut(line, "\t")
+			if !ok {
+				continue
+			}
+			t.Run(name, func(t *testing.T) {
+				b := &budget{work: int(nominal.Milliseconds()) * workPerMilli, memory: 128 << 20}
+				start := processorTime(t)
+				last, silence, due := start, time.Duration(0), 0
+				b.onPass = func(work int) {
+					if due += work; due >= workPerMilli {
+						now := processorTime(t)
+						last, silence, due = now, max(silence, now-last), 0
+					}
+				}
+				requireSound(t, evalWithin(&host{reply: "$1\r\nv\r\n"}, e, source, b), source)
+				took, paid := processorTime(t)-start, time.Duration(min(b.spent, b.work))*time.Millisecond/workPerMilli
+				t.Logf("%5.2f times %4d ms, silent for %3d ms: %s", float64(took)/float64(paid), paid.Milliseconds(), silence.Milliseconds(), name)
+				assert.Less(t, took, 2*max(paid, *nominal/2))
+				assert.GreaterOrEqual(t, float64(took), least*float64(paid))
+			})
+		}
+	}
+}
