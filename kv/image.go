@@ -18,7 +18,7 @@ import (
 
 // The records of an image have this order:
 //
-//  1. state; users, unless nobody has edited them; settings, unless all are initial; restraints, if any;
+//  1. state; users, unless nobody has edited them; settings, unless all are initial; restraints and scripting, if any;
 //     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
@@ -45,6 +45,7 @@ import (
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	restraints  stalled slot u64, end of the probation i64 (ms), count times: script u32 + bytes; only in format 4
+//	scripting see script_state.go; only in format 4
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
 //	changes   count times: number u64, learned u8, a change (ledger_merge.go); only a dormant library has its source
@@ -108,6 +109,7 @@ type Image struct {
 	settings      command.Settings
 	stalled       uint64
 	probation     probation
+	scripts       scriptState
 	users         *acl.Users
 	level         release.Level
 	slot          uint64
@@ -138,6 +140,7 @@ func (s *Store) Image() *Image {
 		settings:      s.settings,
 		stalled:       s.stall.slot,
 		probation:     s.probation,
+		scripts:       s.scripting.kept,
 		users:         s.users,
 		level:         s.level,
 		slot:          s.space.Slot,
@@ -169,6 +172,7 @@ func (m *Image) Records(add func(record []byte) error) error {
 	w.users(m.users)
 	w.settings(&m.settings)
 	w.restraints(m.stalled, &m.probation)
+	w.scriptState(&m.scripts)
 	m.programs.write(&w)
 	w.ledger(m.programs)
 	for _, db := range m.view.Used() {

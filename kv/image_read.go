@@ -65,7 +65,7 @@ type ImageSession struct {
 var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users", recordOrigin: "origin",
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
-	recordLedger: "ledger", recordChanges: "changes", recordRestraints: "restraints",
+	recordLedger: "ledger", recordChanges: "changes", recordRestraints: "restraints", recordScriptState: "scripting",
 	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 

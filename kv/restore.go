@@ -114,6 +114,8 @@ func (r *restorer) record(b []byte) error {
 		r.settings(in, count)
 	case recordRestraints:
 		r.restraints(in, count)
+	case recordScriptState:
+		r.scriptState(in, count)
 	case recordUsers:
 		r.users(in, count)
 	case recordDatabase, recordOrigin, recordLedger, recordGroup, recordEnd:
@@ -212,6 +214,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.settings == initialSettings() && total(r.s.programs.bytes) == 0
 	case recordRestraints:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.stall.slot == 0 && r.s.probation.scripts == nil
+	case recordScriptState:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.scripting.kept.empty()
 	case recordPrograms, recordLedger:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
 	case recordChanges:
