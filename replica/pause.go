@@ -1,12 +1,10 @@
 package replica
 
 import (
-	"fmt"
-	"iter"
-	"runtime/debug"
 	"slices"
 	"time"
 
+	"diskv/internal/coroutine"
 	"diskv/paxos"
 )
 
@@ -71,19 +69,11 @@ func (r *Replica) startRunner() {
 		return
 	}
 	m.PauseEvery(r.opts.PauseWork, r.pause)
-	r.runner.next, r.runner.stop = iter.Pull(func(yield func(error) bool) {
-		defer keepStack()
+	r.runner.next, r.runner.stop = coroutine.Pull(func(yield func(error) bool) {
 		r.runner.yield = yield
 		for err := r.steps(); !r.runner.dropped && yield(err); err = r.steps() {
 		}
 	})
-}
-
-// keepStack adds the stack to a panic, which iter.Pull raises again on another goroutine.
-func keepStack() {
-	if v := recover(); v != nil {
-		panic(fmt.Sprintf("%v\n\n%s", v, debug.Stack()))
-	}
 }
 
 // replaceMachine puts the state of a snapshot in place of the present one.
