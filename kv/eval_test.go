@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/kv"
 	"diskv/shard"
@@ -200,5 +201,24 @@ func BenchmarkEvalSHA(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		reply = s.Apply(reply[:0], command)
+	}
+}
+
+func BenchmarkLongScripts(b *testing.B) {
+	document := "[" + strings.Repeat(`{"id": 12345, "tags": ["a", "b"]}, `, 100_000) + "1]"
+	for name, source := range map[string]string{
+		"calls": `for i=1,50000 do redis.call('set','s:'..i,i) end`,
+		"json":  `return #cjson.decode(ARGV[1])`,
+		"loop":  `local n=0 for i=1,1e6 do n=n+i%7 end`,
+	} {
+		b.Run(name, func(b *testing.B) {
+			s := kv.New()
+			s.RaiseLevel(release.Second)
+			command := (&kv.Command{Args: [][]byte{[]byte("EVAL"), []byte(source), []byte("0"), []byte(document)}}).Append(nil)
+			b.ReportAllocs()
+			for b.Loop() {
+				require.NotEqual(b, byte('-'), s.Apply(nil, command)[0])
+			}
+		})
 	}
 }

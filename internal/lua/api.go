@@ -1,9 +1,6 @@
 package lua
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // The part of Call that Go functions use. Arguments are numbered from 1. A wrong
 // argument raises the error that Lua's own libraries raise.
@@ -148,23 +145,6 @@ func (c *Call) Release(bytes int) { c.vm.release(bytes) }
 
 // Pin counts a value that only Go refers to as alive, until the function or its [Call.Nest] returns.
 func (c *Call) Pin(v Value) { c.thread.pin(v) }
-
-// NewString charges a copy of a text and returns it.
-func (c *Call) NewString(text string) Value { return c.vm.copyOf(text) }
-
-// NewBytes is NewString for bytes.
-func (c *Call) NewBytes(text []byte) Value {
-	c.vm.chargeText(len(text))
-	if len(text) <= pieceBytes {
-		return c.vm.named(string(text))
-	}
-	var b strings.Builder
-	b.Grow(len(text))
-	for piece := range Pieces(c, text) {
-		b.Write(piece)
-	}
-	return c.vm.named(b.String())
-}
 
 // Push adds a result.
 func (c *Call) Push(v Value) { c.thread.push(v) }

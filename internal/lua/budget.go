@@ -2,9 +2,7 @@ package lua
 
 import (
 	"errors"
-	"iter"
 	"math"
-	"strings"
 )
 
 // ErrBudget is the error of a script whose budget has refused work or memory. No script can
@@ -50,12 +48,8 @@ func (*Allowance) Spare() int { return math.MaxInt }
 // abort ends a run. Protected calls pass it on.
 type abort struct{ err error }
 
-const (
-	// quantum is the work that a meter collects before it calls the budget.
-	quantum = 64 << 10
-	// pieceBytes is the length of a string that a loop handles between two calls of the budget.
-	pieceBytes = 256 << 10
-)
+// quantum is the work that a meter collects before it calls the budget.
+const quantum = 64 << 10
 
 // meter collects the work and the allocations of a run, and hands them to the budget.
 type meter struct {
@@ -139,45 +133,4 @@ func (m *meter) chargeCompare(n int) { m.steps(1 + n>>m.rules.compareShift) }
 func (m *meter) str(s string) Value {
 	m.chargeText(len(s))
 	return m.named(s)
-}
-
-// copyOf is str for a part of another string. It copies the part, which would otherwise keep
-// the whole in memory.
-func (m *meter) copyOf(s string) Value {
-	m.chargeText(len(s))
-	return m.named(m.clone(s))
-}
-
-func (m *meter) clone(s string) string {
-	if len(s) <= pieceBytes {
-		return strings.Clone(s)
-	}
-	var b strings.Builder
-	b.Grow(len(s))
-	m.write(&b, s)
-	return b.String()
-}
-
-// write appends a string whose copy is paid.
-func (m *meter) write(b *strings.Builder, s string) {
-	for ; len(s) > pieceBytes; s = s[pieceBytes:] {
-		b.WriteString(s[:pieceBytes])
-		m.pass(pieceBytes)
-	}
-	b.WriteString(s)
-	m.pass(len(s))
-}
-
-// Pieces divides a text for a loop that has paid in advance, so that the budget sees its progress.
-func Pieces[T string | []byte](c *Call, text T) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		for rest := text; len(rest) > 0; {
-			n := min(len(rest), pieceBytes)
-			if !yield(rest[:n]) {
-				return
-			}
-			rest = rest[n:]
-			c.vm.pass(n)
-		}
-	}
 }

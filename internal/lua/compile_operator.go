@@ -94,10 +94,16 @@ func (k *compiler) binary(e *binary) eval {
 		}
 	}
 	k.steps++
-	slowly := slow(map[token]string{"/": "__div", "%": "__mod", "^": "__pow"}[e.op])
+	op, slowly := e.op[0], slow(map[token]string{"/": "__div", "%": "__mod", "^": "__pow"}[e.op])
 	return func(c *Call) Value {
 		a := x(c)
 		b := c.beside(a, y)
+		switch numbers := a.isNumber() && b.isNumber(); {
+		case numbers && op == '/':
+			return Number(a.num / b.num)
+		case numbers && op == '%':
+			return Number(modulo(a.num, b.num))
+		}
 		return slowly(c, a, b)
 	}
 }

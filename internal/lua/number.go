@@ -30,6 +30,9 @@ func (m *meter) parseNumber(s string) (float64, bool) {
 		return 0, false
 	}
 	m.spend(8*m.rules.step + len(s)*m.rules.digit)
+	if n, ok := readDigits(s); ok {
+		return n, true
+	}
 	n, ok := readNumber(s)
 	if !ok {
 		m.charge(8, 64)
@@ -72,6 +75,21 @@ func appendFloat(b []byte, n float64, verb byte, precision int, alternate bool) 
 		return appendFloat(b, n, 'f', precision-1-exponent, true)
 	}
 	return appendFloat(b, n, 'e', precision-1, true)
+}
+
+// readDigits is a short cut of readNumber for natural numbers of up to 15 digits.
+func readDigits(s string) (float64, bool) {
+	if s == "" || len(s) > 15 {
+		return 0, false
+	}
+	var n int64
+	for i := range len(s) {
+		if !isDigit(s[i]) {
+			return 0, false
+		}
+		n = 10*n + int64(s[i]-'0')
+	}
+	return float64(n), true
 }
 
 // readNumber reads a number as C's strtod does, with spaces around it.

@@ -313,8 +313,10 @@ func (t *Table) resize(array, other int) {
 		steps, bytes = steps+3, bytes+size*nodeBytes
 	}
 	t.vm.charge(steps, bytes) // while a walk still finds all values
-	if array != len(t.array) {
-		next := make([]Value, array)
+	if array > len(t.array) && array <= cap(t.array) {
+		t.array = t.array[:array]
+	} else if array != len(t.array) {
+		next := make([]Value, array, max(array, min(2*array, 4))) // a short array seldom stays so
 		for at := 0; at < kept; {
 			n := copy(next[at:], t.array[at:min(kept, at+pieceBytes/valueBytes)])
 			t.vm.pass(n * valueBytes)

@@ -20,6 +20,7 @@ type VM struct {
 	ids     uint32
 	firstID uint32 // of a run
 	epoch   uint8  // marks the values that the last walk has reached
+	recent  recentStrings
 	random  uint64
 	started []*thread // coroutines of this run
 }
@@ -119,6 +120,7 @@ func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) erro
 	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
 	vm.endCoroutines()
 	vm.main.reset()
+	clear(vm.recent[:])
 	err := vm.finish(r)
 	vm.meter = newMeter(new(Allowance(math.MaxInt)), First()) // for the caller's changes of globals
 	return err

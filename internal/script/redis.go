@@ -66,6 +66,7 @@ func commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	}
 	c.Charge(4, 24*c.Len())
 	args := make([][]byte, c.Len())
+	var block []byte // for short arguments; never reused, because prices tell keys apart by their addresses
 	for i := range args {
 		s, ok := c.Arg(i + 1).Str()
 		if n, isNumber := c.Arg(i + 1).Number(); isNumber {
@@ -74,7 +75,10 @@ func commandOf(c *lua.Call) (_ [][]byte, fault string) {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 		c.ChargeFlat(2, len(s))
-		args[i] = appendText(c, make([]byte, 0, len(s)), s)
+		if block == nil || len(s) > len(block) {
+			block = make([]byte, max(len(s), min(16*(len(args)-i), 256)))
+		}
+		args[i], block = appendText(c, block[:0:len(s)], s), block[len(s):]
 	}
 	return args, ""
 }
