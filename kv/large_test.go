@@ -87,6 +87,7 @@ func TestUnfinishedPiecesAreState(t *testing.T) {
 	step(origin.Piece, 1, 0, set[:20])
 	require.NotEqual(t, effects, m.store.Effects())
 	m.store = copyOf(t, m.store)
+	require.Equal(t, memory+20, m.store.Memory())
 
 	step(origin.Piece, 1, 20, set[20:])
 	m.store.LimitMemory(memory + 1)

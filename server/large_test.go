@@ -36,6 +36,7 @@ func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
 	require.Equal(t, "OK", c.args("SET", "k", value))
 	require.Equal(t, `["max-value-bytes" "9437184"]`, c.do("CONFIG GET max-value-bytes"))
 	require.Equal(t, "9437184", c.do("SETRANGE k 9437183 x"))
+	require.Equal(t, "OK", c.args("RESTORE", "k", "0", c.text("DUMP k"), "REPLACE"))
 	require.Contains(t, c.do("APPEND k x"), "max-value-bytes")
 	require.NoError(t, c.SendRaw("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9437185\r\n", 1))
 	require.Equal(t, "-ERR argument of 9437185 bytes exceeds the limit of 9437184 bytes (--max-value-bytes)", c.receive())

@@ -102,7 +102,11 @@ func (d *describer) command(encoded []byte) Command {
 	if fromOrigin {
 		c.Origin = describeOrigin(h)
 	}
-	if word := originWords[h.Kind]; word != "" {
+	word := originWords[h.Kind]
+	if h.Kind >= origin.Upload {
+		encoded, word = d.uploads.follow(h, encoded)
+	}
+	if word != "" {
 		c.Name, c.Args = "ORIGIN", words(word)
 		return c
 	}
@@ -149,6 +153,8 @@ func describeOrigin(h origin.Head) string {
 		return fmt.Sprintf("%016x member %d", h.Origin, h.Number)
 	case origin.Attempt:
 		return fmt.Sprintf("%016x wait %d", h.Origin, h.Number)
+	case origin.Upload, origin.Piece:
+		return fmt.Sprintf("%016x upload %d", h.Origin, h.Number)
 	default:
 		return fmt.Sprintf("%016x #%d", h.Origin, h.Number)
 	}

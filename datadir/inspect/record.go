@@ -99,6 +99,7 @@ type describer struct {
 	db       uint8 // database of the next keys of an image
 	arriving bool  // they belong to an unfinished shard
 	reader   kv.ImageReader
+	uploads  uploads
 }
 
 // record describes a frame of the log.

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/piece"
 	"diskv/internal/wire"
 )
 
@@ -73,7 +74,7 @@ func (u *upload) take(number, offset uint64, bytes []byte) {
 		return
 	}
 	if u.data == nil {
-		u.data = make([]byte, 0, u.length)
+		u.data = piece.Uncleared(u.length)
 	}
 	u.data = append(u.data, bytes...)
 }

@@ -35,12 +35,6 @@ type Options struct {
 	Raised func() Limits
 }
 
-// Limits replace MaxBulk, MaxCommand and MaxArgs of the [Options].
-type Limits struct {
-	Bulk, Command int64
-	Args          int
-}
-
 func (o Options) withDefaults() Options {
 	if o.MaxBulk <= 0 || o.MaxBulk > DefaultMaxBulk {
 		o.MaxBulk = DefaultMaxBulk
@@ -349,14 +343,6 @@ func (c *CommandReader) scanHead() (bool, error) {
 	return true, nil
 }
 
-// limits returns the present limits.
-func (c *CommandReader) limits() Limits {
-	if c.opt.Raised != nil {
-		return c.opt.Raised()
-	}
-	return Limits{c.opt.MaxBulk, c.opt.MaxCommand, c.opt.MaxArgs}
-}
-
 func (c *CommandReader) scanInline(in []byte) (bool, error) {
 	i := bytes.IndexByte(in[c.pos:], '\n')
 	if i < 0 {
@@ -413,7 +399,7 @@ func (c *CommandReader) scanBulkHead() (bool, error) {
 		return true, nil
 	}
 	switch most := c.limits(); {
-	case n > most.Bulk:
+	case n > most.Bulk && (n > most.Bulk+most.Framing || !c.atPayload()):
 		return false, &LimitError{"argument", n, most.Bulk}
 	case c.size > most.Command:
 		return false, &LimitError{"command", c.size, most.Command}

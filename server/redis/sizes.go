@@ -11,14 +11,17 @@ import (
 
 // sizes bounds the commands and transactions of clients at one feature level.
 type sizes struct {
-	value  int // bytes of one argument or stored value
-	args   int // arguments of a command, or of all commands of a transaction
-	queued int // commands of a transaction
+	value   int // bytes of one argument or stored value
+	framing int // bytes that the payload of RESTORE may have beyond that
+	args    int // arguments of a command, or of all commands of a transaction
+	queued  int // commands of a transaction
 }
 
 const (
 	// commandOverhead is the size that a command may have beside its largest argument.
 	commandOverhead = 1 << 20
+	// payloadFraming exceeds the bytes that DUMP adds to one string or element.
+	payloadFraming = 64 << 10
 
 	// The lists of arguments and queued commands each take up to a share of --max-memory.
 	listShare     = 16
@@ -34,9 +37,10 @@ func (srv *Server) sizesAt(level release.Level) sizes {
 	}
 	lists := int(max(srv.opts.MaxMemoryBytes/listShare, minListMemory))
 	return sizes{
-		value:  srv.opts.ValueLimit(level),
-		args:   min(lists/argumentMemory, resp.MostArgs),
-		queued: lists / int(unsafe.Sizeof(command{})),
+		value:   srv.opts.ValueLimit(level),
+		framing: payloadFraming,
+		args:    min(lists/argumentMemory, resp.MostArgs),
+		queued:  lists / int(unsafe.Sizeof(command{})),
 	}
 }
 
@@ -45,7 +49,7 @@ func (srv *Server) sizes() sizes { return srv.sizesAt(srv.router.View().Level) }
 
 // limits returns the bounds for the reader of a connection.
 func (s sizes) limits() resp.Limits {
-	return resp.Limits{Bulk: int64(s.value), Command: int64(s.value) + commandOverhead, Args: s.args}
+	return resp.Limits{Bulk: int64(s.value), Command: int64(s.value) + commandOverhead, Args: s.args, Framing: int64(s.framing)}
 }
 
 // room returns the size limit of a transaction. Any member must accept its DISKV.EXEC

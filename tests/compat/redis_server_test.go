@@ -24,6 +24,9 @@ import (
 	"diskv/tests/process"
 )
 
+// valueLimit is the same for both servers. The default of diskvd depends on the machine.
+const valueLimit = "8388608"
+
 // startRedis starts a redis-server for this test and returns its address.
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
@@ -34,7 +37,7 @@ func startRedis(t *testing.T, args ...string) string {
 	require.NoError(t, err)
 	args = append([]string{
 		"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(),
-		"--proto-max-bulk-len", strconv.Itoa(8 << 20), // the default of diskvd
+		"--proto-max-bulk-len", valueLimit,
 	}, args...)
 	redis, err := process.Spawn(exec.Command("redis-server", args...), filepath.Join(t.TempDir(), "redis.log"))
 	require.NoError(t, err, "Debian's redis-server is needed")
@@ -64,7 +67,7 @@ type pair struct {
 func startPair(t *testing.T, options ...string) func(t *testing.T, version string) *pair {
 	t.Helper()
 	redis := startRedis(t, options...)
-	g := process.StartGroup(t, process.Options{Size: 1})
+	g := process.StartGroup(t, process.Options{Size: 1, StoreArgs: []string{"--max-value-bytes", valueLimit}})
 	return func(t *testing.T, version string) *pair {
 		t.Helper()
 		p := &pair{t: t}
