@@ -29,7 +29,7 @@ var arrows = map[string][]string{
 	"wal":      {"internal/release", "internal/vfs", "internal/wire"},
 	"snapshot": {"internal/release", "internal/vfs", "internal/wire"},
 	"paxos":    {"internal/release", "internal/wire"},
-	"replica":  {"paxos", "internal/origin", "internal/release", "internal/wire"},
+	"replica":  {"paxos", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
 		"kv/internal", "shard", "internal/acl", "internal/origin", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
@@ -73,7 +73,7 @@ var arrows = map[string][]string{
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release",
 	},
-	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/vfs"},
+	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/release", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
