@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/work"
 )
 
@@ -50,4 +51,40 @@ func BenchmarkBulk(b *testing.B) {
 
 func nominalTime(units int64) time.Duration {
 	return time.Duration(float64(units) / work.PerMilli * float64(time.Millisecond))
+}
+
+// The benchmark shows the ratio of the processor time to the nominal time for the costliest
+// commands at the newest level. Honest prices keep it between 0.5 and 2. It omits commands that
+// use less than a tenth of their budget.
+func BenchmarkBudgetPrices(b *testing.B) {
+	const limit = 50 * time.Millisecond
+	h := &hostile{t: b, s: New(), keys: 1 << 20}
+	attacks(func(name string, spec *Spec, args [][]byte) {
+		if strings.HasSuffix(name, "/once") {
+			return
+		}
+		b.Run(name, func(b *testing.B) {
+			encoded := h.prepare(args)
+			if encoded == nil {
+				b.Skip("refused before it is put into the log")
+			}
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			var took, nominal time.Duration
+			for range b.N {
+				h.s.probation, h.s.readProbation, h.s.stall = probation{}, probation{}, stall{}
+				h.restock()
+				h.s.RaiseLevel(release.Second)
+				h.s.settings.TimeLimit = limit.Milliseconds()
+				start, before := processorTime(b), h.s.Work()
+				h.execute(spec, encoded)
+				took, nominal = took+processorTime(b)-start, nominal+nominalTime(h.s.Work()-before)
+			}
+			if max(took, nominal) < time.Duration(b.N)*limit/10 {
+				b.Skip("too cheap to measure")
+			}
+			b.ReportMetric(float64(took)/float64(b.N), "ns/op")
+			b.ReportMetric(float64(took)/float64(nominal), "time/nominal")
+		})
+	})
 }
