@@ -392,3 +392,13 @@ func TestBulkWorkIgnoresTheShapeOfTrees(t *testing.T) {
 		require.Equal(t, a.Effects(), b.Effects(), line)
 	}
 }
+
+func TestALongElementIsCopiedWithPauses(t *testing.T) {
+	s, long := newBulkStore(), make([]byte, largest)
+	for line, copies := range map[string]int{"RPUSH x": 1, "HSET x f": 1, "XADD x * f": 1, "SADD x": 2, "ZINCRBY x 1": 4, "ZADD x 1": 4} {
+		budget, pauses := work.Of(1<<40), 0
+		budget.PauseEvery(work.StepBytes, func() bool { pauses++; return true })
+		require.NotEqual(t, byte('-'), runWithin(s, &budget, append(words(line)(), long))[0], line)
+		require.GreaterOrEqual(t, pauses, copies*(largest/work.StepBytes-1), line)
+	}
+}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Budget bounds a decoding. Each method returns false if the decoding must stop.
+// Budget bounds a decoding. A result of false stops it.
 type Budget interface {
 	// Spend comes before each piece of work.
 	Spend(work int) bool
@@ -15,6 +15,8 @@ type Budget interface {
 	Pass(work int) bool
 	// Hold comes before an allocation of bytes that may be far larger than a part.
 	Hold(bytes int) bool
+	// Grow is [slices.Grow] for held bytes, without the time to clear them.
+	Grow(dst []byte, n int) []byte
 }
 
 // Decode returns the value of a payload, which it may alias.

@@ -26,6 +26,8 @@ func (a *allowance) Spend(work int) bool {
 func (a *allowance) Hold(bytes int) bool { return a.Spend(bytes) }
 func (a *allowance) Pass(int) bool       { return *a >= 0 }
 
+func (*allowance) Grow(dst []byte, n int) []byte { return slices.Grow(dst, n) }
+
 func decode(payload []byte, budget allowance) (Value, error) { return Decode(payload, &budget) }
 
 func words(line string) [][]byte { return bytes.Split([]byte(line), []byte(" ")) }
@@ -157,10 +159,14 @@ func TestInflationIsPaidFirst(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	recorded(f, func(_, _ string, payload []byte) { f.Add(payload[:len(payload)-footerSize]) })
 	f.Fuzz(func(t *testing.T, value []byte) {
-		v, err := decode(Seal(slices.Clone(value)), 1<<20)
+		payload := Seal(slices.Clone(value))
+		joined, _, partsErr := decodeParts(payload, 1<<21)
+		v, err := decode(payload, 1<<20)
 		if err != nil {
 			return
 		}
+		require.NoError(t, partsErr)
+		require.Equal(t, v, joined)
 		if v.Stream != nil {
 			if _, err := v.Stream.Rows(); err != nil {
 				return

@@ -152,7 +152,7 @@ func (r *reader) inflate(size uint64) []byte {
 	if size > partBytes && !r.hold(int(size)) {
 		return nil
 	}
-	out, reported := make([]byte, 0, size), 0
+	out, reported := r.budget.Grow(nil, int(size))[:0:size], 0
 	for len(r.rest) > 0 && r.err == nil {
 		if len(out)-reported > stepBytes {
 			r.pass(len(out) - reported)

@@ -38,7 +38,7 @@ func TestBuilderEqualsSplice(t *testing.T) {
 	var model []Entry
 	for step, n := range []int{0, 1, 70, 9000, 3, 0, 500, 6000} {
 		at := rnd.IntN(len(model) + 1)
-		b, add := s.Insert(at), make([]Entry, n)
+		b, add := s.Insert(at, nil), make([]Entry, n)
 		for i := range add {
 			add[i] = Entry{fmt.Append(nil, step, i), someValue(rnd)}
 			b.Add(add[i].Key, add[i].Value)
@@ -76,7 +76,7 @@ func TestMergeEqualsSingleEdits(t *testing.T) {
 				delete(model, string(edit.Key))
 			}
 			return edit.Value, action
-		})
+		}, nil)
 		require.Len(t, edits, seen)
 		if step%10 == 2 {
 			requireEntries(t, previous, old)
@@ -96,21 +96,21 @@ func TestMergeSharesLeavesAndKeepsThemFilled(t *testing.T) {
 	}
 	s := new(Seq).Splice(0, 0, entries...)
 	remove := func(Entry, []byte, bool) ([]byte, Action) { return nil, Remove }
-	without := s.Merge(entries[:1], remove)
+	without := s.Merge(entries[:1], remove, nil)
 	require.Same(t, &s.At(100).Key[0], &without.At(99).Key[0])
 
 	n := 0
-	sparse := s.Merge(slices.DeleteFunc(slices.Clone(entries), func(Entry) bool { n++; return n%100 == 0 }), remove)
+	sparse := s.Merge(slices.DeleteFunc(slices.Clone(entries), func(Entry) bool { n++; return n%100 == 0 }), remove, nil)
 	_, leaves := checkNode(t, &sparse.root)
 	require.Equal(t, 200, sparse.Len())
 	require.LessOrEqual(t, leaves, 8)
-	requireEntries(t, nil, s.Merge(entries, remove))
+	requireEntries(t, nil, s.Merge(entries, remove, nil))
 }
 
 func TestCursorSeeksLikeSearch(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	key := func(i int) []byte { return fmt.Appendf(nil, "%08d", i) }
-	b := new(Seq).Insert(0)
+	b := new(Seq).Insert(0, nil)
 	for i := range 5000 {
 		b.Add(key(2*i), nil)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 // Sorter orders copies of entries by [bytes.Compare] of their keys. Entries with equal keys
@@ -12,6 +13,8 @@ import (
 type Sorter struct {
 	// NewestFirst reverses the order of entries with equal keys.
 	NewestFirst bool
+	// Copier may be nil.
+	Copier Copier
 
 	chunks [][]byte // encoded entries
 	count  int
@@ -39,16 +42,17 @@ const (
 // Add adds an entry with copies of a key and a value.
 func (s *Sorter) Add(key, value []byte) {
 	last, size := len(s.chunks)-1, SizeOf(len(key), len(value))
+	s.count++
 	if last < 0 || cap(s.chunks[last])-len(s.chunks[last]) < size {
-		room := min(firstChunk<<min(len(s.chunks), 16), largestChunk)
-		if size > largestChunk/16 {
-			room = size // several large entries would fill a chunk badly
+		if size > largestChunk/16 { // such entries would fill a chunk badly
+			s.chunks = append(s.chunks, slices.Clip(encodeAlone(key, value, s.Copier)))
+			return
 		}
+		room := min(firstChunk<<min(len(s.chunks), 16), largestChunk)
 		s.chunks = append(s.chunks, make([]byte, 0, max(room, size)))
 		last++
 	}
 	s.chunks[last] = appendEntry(s.chunks[last], key, value)
-	s.count++
 }
 
 // Len returns the number of entries.

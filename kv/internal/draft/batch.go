@@ -29,7 +29,7 @@ const (
 )
 
 // NewBatch returns an empty batch.
-func NewBatch(c *command.Call) *Batch { return &Batch{c: c} }
+func NewBatch(c *command.Call) *Batch { return &Batch{c: c, sorter: seq.Sorter{Copier: c.Budget}} }
 
 // NewestFirst reverses the order of entries with equal keys.
 func (b *Batch) NewestFirst() { b.sorter.NewestFirst = true }
@@ -105,7 +105,7 @@ func (b *Batch) Sorted() iter.Seq[seq.Entry] {
 
 func (b *Batch) release() {
 	b.c.Budget.Free(b.held)
-	*b = Batch{c: b.c}
+	b.sorter, b.held = seq.Sorter{Copier: b.c.Budget}, 0
 }
 
 // Builder inserts any number of entries at one position of a collection, within the budget
@@ -118,8 +118,8 @@ type Builder struct {
 // Insert returns a builder whose entries will begin at an index. The collection must not
 // change until [Builder.Finish].
 func (v *Collection) Insert(at int) Builder {
-	v.C.Spend(v.scaled(work.Edit))
-	return Builder{v, v.Entries.Insert(at)}
+	v.C.Spend(v.editWork())
+	return Builder{v, v.Entries.Insert(at, v.C.Budget)}
 }
 
 // Add adds a new entry with copies of a key and a value. It returns false if the command must stop.
@@ -162,7 +162,7 @@ func (v *Collection) insertSorted(at int, b *Batch) {
 
 // mergeWork returns the work to find and to copy the leaves for n edits at random places.
 func (v *Collection) mergeWork(n int) int {
-	return n*work.Decide + min(n*v.scaled(work.Seek+work.Edit)/4, v.Len()*work.Next+v.Entries.Bytes()/2)
+	return n*work.Decide + min(n*v.changeWork()/3, v.Len()*work.Next+v.Entries.Bytes()/2)
 }
 
 // merge applies the edits of a batch to a collection that is sorted by keys, and empties the
@@ -185,7 +185,7 @@ func (v *Collection) merge(edits *Batch, rule seq.Rule) {
 		return value, action
 	}
 	for round := range edits.rounds(0, n, false) {
-		v.Entries = v.Entries.Merge(round, paid)
+		v.Entries = v.Entries.Merge(round, paid, c.Budget)
 		c.Budget.Pass(cost / n * len(round))
 	}
 	edits.release()

@@ -70,19 +70,25 @@ func (v *Collection) scaled(work int) int {
 	return work + work/4*bits.Len(uint(n))
 }
 
-// stepWork returns the work to pass an entry. Fewer long ones share a leaf, and each leaf
+func (v *Collection) seekWork() int { return v.scaled(v.C.Prices().Seek) }
+func (v *Collection) editWork() int { return v.scaled(v.C.Prices().Edit) }
+
+// changeWork returns the work of a seek and an edit.
+func (v *Collection) changeWork() int { return v.scaled(v.C.Prices().Seek + v.C.Prices().Edit) }
+
+// stepsFor returns the steps that it costs to pass an entry. Fewer long ones share a leaf, and each leaf
 // costs cache misses.
-func stepWork(e seq.Entry) int { return work.Step * (1 + min((len(e.Key)+len(e.Value))/192, 3)) }
+func stepsFor(size int) int { return 1 + min(size/192, 3) }
 
 // At returns the entry at an index.
 func (v *Collection) At(i int) seq.Entry {
-	v.C.Spend(v.scaled(work.Seek))
+	v.C.Spend(v.seekWork())
 	return v.Entries.At(i)
 }
 
 // Search is [seq.Seq.Search].
 func (v *Collection) Search(key []byte) (index int, value []byte, found bool) {
-	v.C.Spend(v.scaled(work.Seek) + len(key))
+	v.C.Spend(v.seekWork() + len(key))
 	return v.Entries.Search(key)
 }
 
@@ -92,8 +98,11 @@ func (v *Collection) Forward(from, to int) iter.Seq2[int, seq.Entry] { return v.
 // Walk is Forward, or its reverse.
 func (v *Collection) Walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] {
 	return func(yield func(int, seq.Entry) bool) {
-		v.C.Spend(v.scaled(work.Seek))
-		paid := func(i int, e seq.Entry) bool { return v.C.Spend(stepWork(e)) && yield(i, e) }
+		v.C.Spend(v.seekWork())
+		step := v.C.Prices().Step
+		paid := func(i int, e seq.Entry) bool {
+			return v.C.Spend(step*stepsFor(len(e.Key)+len(e.Value))) && yield(i, e)
+		}
 		if entries := v.Entries; reverse {
 			entries.Backward(from, to)(paid)
 		} else {
@@ -108,13 +117,29 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	if from == to && len(add) == 0 {
 		return
 	}
-	c, cost := v.C, v.scaled(work.Edit)
+	c, size := v.C, 0
 	for _, e := range add {
 		NoteEntry(c, e, from)
-		cost += work.Entry + e.Size()
+		size += e.Size()
 	}
-	c.Spend(cost)
+	c.Spend(v.editWork() + work.Entry*len(add) + size)
+	c.Budget.Hold(size)
+	if size > work.StepBytes {
+		v.spliceInSteps(from, to, add)
+		return
+	}
 	v.Entries, v.Changed = v.Entries.Splice(from, to, add...), true
+}
+
+// spliceInSteps is a splice with pauses, for entries that are paid.
+func (v *Collection) spliceInSteps(from, to int, add []seq.Entry) {
+	rest := v.Entries.Splice(from, to)
+	out := rest.Insert(from, v.C.Budget)
+	for _, e := range add {
+		out.Add(e.Key, e.Value)
+		v.C.Budget.Pass(work.Pack + e.Size())
+	}
+	v.Entries, v.Changed = out.Seq(), true
 }
 
 // NoteEntry checks the size of a new entry. At level 0.1 it also adds the entry and its
@@ -136,7 +161,7 @@ func checkSize(c *command.Call, size int) {
 // Save stores the draft if it has changed, and publishes the events. An empty draft removes
 // its key.
 func (v *Collection) Save(events ...string) {
-	c, work := v.C, work.Again+len(v.Key)
+	c, work := v.C, v.C.Prices().Again+len(v.Key)
 	if v.Entries.Small() {
 		work += v.Entries.Bytes() // to pack it
 	}
@@ -185,7 +210,7 @@ func (v *Collection) Sample(n int, count int64) (size int, indexes iter.Seq[int]
 	if count > 0 || n == 0 {
 		size = min(size, n)
 	}
-	each, shuffles := work.Entry+min(n*work.Step, v.scaled(work.Seek)), count > 0 && size < n
+	each, shuffles := work.Entry+min(n*work.Step, v.seekWork()), count > 0 && size < n
 	if !v.C.Spend(size*each) || shuffles && !v.C.Budget.Hold(size*movedBytes) {
 		return 0, func(func(int) bool) {}
 	}

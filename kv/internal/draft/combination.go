@@ -198,19 +198,19 @@ func (b *Combination) unite(sources []source, yield func([]byte, float64) bool) 
 	}
 }
 
-// seekWork returns the work to look for one of n names, which come in order, in the source.
-func (s *source) seekWork(n int) int {
-	return min(work.Next*(2+s.Members()/max(n, 1)), s.scaled(work.Seek)/4)
+// probeWork returns the work to look for one of n names, which come in order, in the source.
+func (s *source) probeWork(n int) int {
+	return min(work.Next*(2+s.Members()/max(n, 1)), s.seekWork()/2)
 }
 
 func (b *Combination) intersect(first *source, others []source, yield func([]byte, float64) bool) {
 	costs, key := make([]int, len(others)), []byte(IndexPrefix)
 	for i := range others {
-		costs[i] = others[i].seekWork(first.Members())
+		costs[i] = others[i].probeWork(first.Members())
 	}
 members:
 	for ; first.Valid() && b.C.Spend(nextWork(first.Cursor.Key, first.Value)); first.Next() {
-		key = append(key[:len(IndexPrefix)], first.hashedName()...)
+		key = b.C.Budget.Append(key[:len(IndexPrefix)], first.hashedName())
 		total := ZeroForNaN(first.score())
 		for i := range others {
 			if !b.C.Spend(costs[i]+len(key)/16) || !others[i].seek(key) {
@@ -230,7 +230,7 @@ func (b *Combination) subtract(first *source, others []source, yield func([]byte
 	n, q, key := first.Members(), newQueue(b.C, others), []byte(IndexPrefix)
 	queueWork := q.work()
 	for _, o := range q {
-		b.C.Spend(min(n, o.Members()) * (o.seekWork(n) + queueWork))
+		b.C.Spend(min(n, o.Members()) * (o.probeWork(n) + queueWork))
 	}
 	for ; first.Valid() && b.C.Spend(2*nextWork(first.Cursor.Key, first.Value)); first.Next() {
 		name := first.hashedName()
@@ -238,7 +238,7 @@ func (b *Combination) subtract(first *source, others []source, yield func([]byte
 			if !b.C.Budget.Pass(work.Entry + len(name)/16) {
 				return
 			}
-			key = append(key[:len(IndexPrefix)], name...)
+			key = b.C.Budget.Append(key[:len(IndexPrefix)], name)
 			q[0].seek(key)
 			q.fix()
 		}

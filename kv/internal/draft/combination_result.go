@@ -56,8 +56,8 @@ func (b *Combination) Members() (n int, members iter.Seq[[]byte]) {
 }
 
 // appendRankKey appends the key of the rank entry for a hashed name.
-func appendRankKey(dst, hashedName []byte, score float64) []byte {
-	return append(binary.BigEndian.AppendUint64(dst, ScoreOrder(score)), hashedName[HashBytes:]...)
+func (b *Combination) appendRankKey(dst, hashedName []byte, score float64) []byte {
+	return b.C.Budget.Append(binary.BigEndian.AppendUint64(dst, ScoreOrder(score)), hashedName[HashBytes:])
 }
 
 // SortedSet returns the result as a replacement for a key. The merge has the order of the index,
@@ -68,7 +68,8 @@ func (b *Combination) SortedSet(key []byte) SortedSet {
 	index, ranks := z.Insert(0), NewBatch(b.C)
 	indexKey, rankKey := []byte(IndexPrefix), []byte(nil)
 	for name, score := range b.hashedNames() {
-		indexKey, rankKey = append(indexKey[:len(IndexPrefix)], name...), appendRankKey(rankKey[:0], name, score)
+		indexKey = b.C.Budget.Append(indexKey[:len(IndexPrefix)], name)
+		rankKey = b.appendRankKey(rankKey[:0], name, score)
 		index.Add(indexKey, rankKey[:ScoreBytes])
 		ranks.Add(rankKey, nil)
 	}
@@ -86,7 +87,7 @@ var negativeZero = []byte{'-'}
 func (b *Combination) Ranks() (n int, members iter.Seq[Scored]) {
 	ranks, key := NewBatch(b.C), []byte(nil)
 	for name, score := range b.hashedNames() {
-		key = appendRankKey(key[:0], name, score)
+		key = b.appendRankKey(key[:0], name, score)
 		if score == 0 && math.Signbit(score) {
 			ranks.Add(key, negativeZero)
 		} else {

@@ -42,6 +42,19 @@ func AppendHashed(dst, name []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, crc32.Checksum(name, castagnoli)), name...)
 }
 
+// appendHashed is [AppendHashed] with pauses in a long name.
+func appendHashed(c *command.Call, dst, name []byte) []byte {
+	if len(name) <= work.StepBytes {
+		return AppendHashed(dst, name)
+	}
+	hash := uint32(0)
+	for step := range slices.Chunk(name, work.StepBytes) {
+		hash = crc32.Update(hash, castagnoli, step)
+		c.Budget.Pass(len(step))
+	}
+	return c.Budget.Append(binary.BigEndian.AppendUint32(dst, hash), name)
+}
+
 // OpenDictionary is [Open] for a hash or a set.
 func OpenDictionary(c *command.Call, key []byte, kind keyspace.Type) Dictionary {
 	return Dictionary{Open(c, key, kind)}
@@ -63,13 +76,13 @@ func (d *Dictionary) find(name []byte) (index int, e seq.Entry, found bool) {
 	e.Key = name
 	switch {
 	case d.Hashed():
-		e.Key = AppendHashed(nil, name)
+		e.Key = appendHashed(d.C, nil, name)
 		index, e.Value, found = d.Search(e.Key)
 	case d.Kind == keyspace.TypeSet:
-		d.C.Spend(work.Seek)
+		d.C.Spend(d.C.Prices().Seek)
 		index, _, found = d.Entries.SearchFunc(name, CompareAsNumbers)
 	default:
-		d.C.Spend(work.Entry + work.Step/2*d.Len())
+		d.C.Spend(work.Entry + d.C.Prices().Step/2*d.Len())
 		for i, other := range d.Entries.Forward(0, d.Len()) {
 			if bytes.Equal(other.Key, name) {
 				return i, other, true
@@ -215,7 +228,7 @@ func sameKey(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) }
 func sortHashed(c *command.Call, entries []seq.Entry) []seq.Entry {
 	order := make([]uint64, len(entries))
 	for i := range entries {
-		entries[i].Key = AppendHashed(nil, entries[i].Key)
+		entries[i].Key = appendHashed(c, nil, entries[i].Key)
 		order[i] = uint64(binary.BigEndian.Uint32(entries[i].Key))<<32 | uint64(^uint32(i))
 	}
 	slices.Sort(order)

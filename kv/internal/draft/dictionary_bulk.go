@@ -23,7 +23,7 @@ func NewNames(c *command.Call) *Names { return &Names{batch: NewBatch(c)} }
 
 // Add adds copies of a name and its value. It returns false if the command must stop.
 func (n *Names) Add(name, value []byte) bool {
-	n.key = AppendHashed(n.key[:0], name)
+	n.key = appendHashed(n.batch.c, n.key[:0], name)
 	return n.batch.Add(n.key, value)
 }
 
@@ -51,12 +51,12 @@ func (d *Dictionary) putNames(names *Names, valueOf func([]byte) []byte) {
 // values, which saves a copy of them.
 func (d *Dictionary) putMany(args [][]byte) {
 	names := NewNames(d.C)
+	var position [4]byte
 	for i := 0; i < len(args) && d.C.Going(); i++ {
 		if d.Kind == keyspace.TypeSet {
 			names.Add(args[i], nil)
 			continue
 		}
-		var position [4]byte
 		binary.LittleEndian.PutUint32(position[:], uint32(i+1))
 		names.Add(args[i], position[:])
 		i++

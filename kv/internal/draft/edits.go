@@ -26,12 +26,12 @@ func (v *Collection) apply(edits []edit) {
 	}
 	slices.SortFunc(edits, func(a, b edit) int { return bytes.Compare(a.Key, b.Key) })
 	tooLong := InBulk(v.C) && size > roundBytes // for a rebuild, which never pauses
-	if len(edits) > 2 && len(edits)*v.scaled(work.Seek+work.Edit) > work.Copy(v.Len(), v.Entries.Bytes()) && !tooLong {
+	if len(edits) > 2 && len(edits)*v.changeWork() > work.Copy(v.Len(), v.Entries.Bytes()) && !tooLong {
 		v.rebuild(edits, size)
 		return
 	}
 	for _, e := range edits {
-		if !v.C.Spend(v.scaled(work.Seek) + len(e.Key)/8) {
+		if !v.C.Spend(v.seekWork() + len(e.Key)/8) {
 			return
 		}
 		from, _, found := v.Entries.Search(e.Key)

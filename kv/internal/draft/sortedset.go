@@ -51,13 +51,28 @@ func (m Scored) RankKey() []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, ScoreBytes+len(m.Member)), ScoreOrder(m.Score)), m.Member...)
 }
 
-func indexKey(member []byte) []byte {
-	return AppendHashed(append(make([]byte, 0, indexHead+len(member)), IndexPrefix...), member)
+// RankKeyOf is [Scored.RankKey] with pauses in a long member.
+func (z *SortedSet) RankKeyOf(m Scored) []byte {
+	if len(m.Member) <= work.StepBytes {
+		return m.RankKey()
+	}
+	return z.C.Budget.Append(Scored{Score: m.Score}.RankKey(), m.Member)
+}
+
+func (z *SortedSet) indexKey(member []byte) []byte {
+	key := make([]byte, 0, indexHead+min(len(member), work.StepBytes))
+	return appendHashed(z.C, append(key, IndexPrefix...), member)
 }
 
 // IndexEntry returns the index entry that belongs to a rank entry.
 func IndexEntry(rank seq.Entry) seq.Entry {
-	return seq.Entry{Key: indexKey(rank.Key[ScoreBytes:]), Value: rank.Key[:ScoreBytes]}
+	key := append(make([]byte, 0, indexHead+len(rank.Key)), IndexPrefix...)
+	return seq.Entry{Key: AppendHashed(key, rank.Key[ScoreBytes:]), Value: rank.Key[:ScoreBytes]}
+}
+
+// indexEntry is [IndexEntry] with pauses in a long member.
+func (z *SortedSet) indexEntry(rank seq.Entry) seq.Entry {
+	return seq.Entry{Key: z.indexKey(rank.Key[ScoreBytes:]), Value: rank.Key[:ScoreBytes]}
 }
 
 // ScoredOf decodes an entry of either kind.
@@ -107,12 +122,12 @@ func (z *SortedSet) Ranks(from, to int, reverse bool) iter.Seq[Scored] {
 // Get returns the score of a member.
 func (z *SortedSet) Get(member []byte) (score float64, found bool) {
 	if z.Hashed() {
-		if _, value, found := z.Search(indexKey(member)); found {
+		if _, value, found := z.Search(z.indexKey(member)); found {
 			return ReadScore(value), true
 		}
 		return 0, false
 	}
-	z.C.Spend(work.Step + work.Step/2*z.Len() + z.Entries.Bytes()/32)
+	z.C.Spend(work.Step + z.C.Prices().Step/2*z.Len() + z.Entries.Bytes()/32)
 	for _, e := range z.Entries.Forward(0, z.Len()) {
 		if bytes.Equal(e.Key[ScoreBytes:], member) {
 			return ReadScore(e.Key), true
@@ -162,15 +177,15 @@ func (z *SortedSet) Change(changes []ScoreChange) {
 		m := &changes[i]
 		var rank seq.Entry
 		if m.Existed && (!m.Exists || m.Old != m.Score) {
-			rank.Key = Scored{m.Member, m.Old}.RankKey()
+			rank.Key = z.RankKeyOf(Scored{m.Member, m.Old})
 			add(rank, true)
 		}
 		if m.Exists {
-			rank.Key = m.RankKey()
+			rank.Key = z.RankKeyOf(m.Scored)
 			add(rank, false)
 		}
 		if z.Hashed() {
-			add(IndexEntry(rank), !m.Exists)
+			add(z.indexEntry(rank), !m.Exists)
 		}
 	}
 	z.apply(edits)
@@ -210,7 +225,7 @@ func (z *SortedSet) indexEdits(from, to int, remove bool) []edit {
 	edits := make([]edit, 0, to-from)
 	for _, e := range z.Forward(from, to) {
 		if z.C.Spend(len(e.Key)) {
-			edits = append(edits, edit{IndexEntry(e), remove})
+			edits = append(edits, edit{z.indexEntry(e), remove})
 		}
 	}
 	return edits
@@ -229,7 +244,7 @@ func (z *SortedSet) RemoveRanks(from, to int) {
 	}
 	n := z.Len()
 	kept, size := n-(to-from), z.Entries.Bytes()/(2*n)
-	each, filter, rebuild := (to-from)*(z.scaled(work.Seek+work.Edit)+size), work.Copy(n, kept*size), kept*(work.Order+4*size)
+	each, filter, rebuild := (to-from)*(z.changeWork()+size), work.Copy(n, kept*size), kept*(work.Order+4*size)
 	switch min(each, filter, rebuild) {
 	case each:
 		edits := z.indexEdits(n+from, n+to, true)

@@ -3,6 +3,7 @@ package draft
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
@@ -12,7 +13,10 @@ import (
 // Scores is a batch of members with their new scores.
 type Scores struct {
 	batch *Batch // of index entries; one without a score removes its member
-	key   []byte // scratch
+
+	// scratch memory
+	key   []byte
+	score [ScoreBytes]byte
 }
 
 // NewScores returns an empty batch for a sorted set.
@@ -29,19 +33,20 @@ func (z *SortedSet) ScoresOf(members []Scored) *Scores {
 
 // Add adds a copy of a member. It returns false if the command must stop.
 func (s *Scores) Add(m Scored) bool {
-	var score [ScoreBytes]byte
-	binary.BigEndian.PutUint64(score[:], ScoreOrder(m.Score))
-	return s.add(m.Member, score[:])
+	binary.BigEndian.PutUint64(s.score[:], ScoreOrder(m.Score))
+	return s.add(m.Member, s.score[:])
 }
 
 func (s *Scores) add(member, score []byte) bool {
-	s.key = AppendHashed(append(s.key[:0], IndexPrefix...), member)
+	s.key = appendHashed(s.batch.c, append(s.key[:0], IndexPrefix...), member)
 	return s.batch.Add(s.key, score)
 }
 
-// WantsBatch reports whether changes to n members belong into a batch.
+// WantsBatch reports whether changes to n members belong into a batch. A long argument
+// needs one too, because only a batch pauses while it looks for repeats.
 func (z *SortedSet) WantsBatch(n int) bool {
-	return InBulk(z.C) && (n > SmallSortedSet || z.Hashed() && n >= manyEdits)
+	long := func(arg []byte) bool { return len(arg) > work.StepBytes }
+	return InBulk(z.C) && (n > SmallSortedSet || z.Hashed() && n >= manyEdits || slices.ContainsFunc(z.C.Args, long))
 }
 
 // removeMark is the value of an edit that removes a rank entry.
@@ -58,7 +63,7 @@ func (z *SortedSet) Apply(scores *Scores, allow func(exists bool, old, score flo
 	}
 	ranks, key := NewBatch(z.C), []byte(nil)
 	editRank := func(index seq.Entry, score, mark []byte) {
-		key = append(append(key[:0], score...), index.Key[indexHead:]...)
+		key = z.C.Budget.Append(append(key[:0], score...), index.Key[indexHead:])
 		ranks.Add(key, mark)
 	}
 	z.merge(scores.batch, func(edit seq.Entry, old []byte, found bool) ([]byte, seq.Action) {

@@ -179,7 +179,10 @@ func deserialize(c *command.Call, key, payload []byte, expiry int64) (it keyspac
 		return it, work.ErrBudget
 	}
 	if v.Kind == rdb.KindString {
-		return keyspace.NewItem(keyspace.TypeString, key, v.Strings[0], expiry), ""
+		if !c.Budget.Hold(len(v.Strings[0])) {
+			return it, work.ErrMemory
+		}
+		return c.NewString(key, v.Strings[0], expiry), ""
 	}
 	draft, ok := draftOf(c, key, v)
 	if !ok || !c.Going() {

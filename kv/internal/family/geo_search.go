@@ -246,8 +246,8 @@ func (q *geoQuery) order(found []geoMatch) []geoMatch {
 // orderMany returns the first n matches in the order of the query.
 func (q *geoQuery) orderMany(found []geoMatch, n int) []geoMatch {
 	batch := draft.NewBatch(q.c)
+	var key, number [8]byte
 	for i := 0; i < len(found) && q.c.Going(); i++ {
-		var key, number [8]byte
 		binary.BigEndian.PutUint64(key[:], draft.ScoreOrder(float64(q.direction)*found[i].distance))
 		binary.BigEndian.PutUint64(number[:], uint64(i))
 		batch.Add(key[:], number[:])

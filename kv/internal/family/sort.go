@@ -52,7 +52,10 @@ func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, foun
 	c.Crossed = crossed
 	switch {
 	case found && p.field == nil && it.Kind() == keyspace.TypeString && c.Spend(it.ValueLen()):
-		return it.Value(), true
+		if it.Paged() {
+			return c.AppendRange(nil, it, 0, it.ValueLen()), true
+		}
+		return it.Flat(), true
 	case found && p.field != nil && it.Kind() == keyspace.TypeHash:
 		h := draft.Dictionary{Collection: draft.Of(c, it)}
 		return h.Get(p.field)
@@ -204,7 +207,7 @@ func (q *sortQuery) manyElements(v *draft.Collection) (n int, elements iter.Seq[
 		} else {
 			key = binary.BigEndian.AppendUint64(key[:0], draft.ScoreOrder(row.number))
 		}
-		key = append(key, row.text...)
+		key = v.C.Budget.Append(key, row.text)
 		if textIsElement {
 			row.element = nil
 		}

@@ -254,7 +254,7 @@ func zrank(reverse bool) func(*command.Call) {
 			c.Null()
 			return
 		}
-		rank := z.Before(draft.Scored{Member: c.Args[2], Score: score}.RankKey())
+		rank := z.Before(z.RankKeyOf(draft.Scored{Member: c.Args[2], Score: score}))
 		if reverse {
 			rank = z.Len() - 1 - rank
 		}

@@ -4,7 +4,42 @@ import (
 	"math/bits"
 
 	"diskv/internal/paged"
+	"diskv/internal/release"
 )
+
+// Prices has the prices that differ between feature levels. The constants of this file hold at
+// every level, unless a field replaces them for commands. The prices of a released level never change.
+type Prices struct {
+	Command, Arg     int
+	Again            int
+	Seek, Edit, Step int
+
+	replyHalves int // half units for each byte of a reply
+}
+
+var (
+	firstPrices = Prices{
+		Command: Command, Arg: Arg, Again: Again, Seek: Seek, Edit: Edit, Step: Step,
+		replyHalves: 2 * Reply,
+	}
+	// A budget of these prices takes between half and twice its nominal time; see
+	// BenchmarkBudgetPrices and BenchmarkBulk.
+	secondPrices = Prices{
+		Command: 192, Arg: 24, Again: 160, Seek: 512, Edit: 1 << 10, Step: 16,
+		replyHalves: 1,
+	}
+)
+
+// At returns the prices of a feature level.
+func At(l release.Level) *Prices {
+	if l >= release.Second {
+		return &secondPrices
+	}
+	return &firstPrices
+}
+
+// Reply returns the work to add n bytes to a reply.
+func (p *Prices) Reply(n int) int { return n * p.replyHalves / 2 }
 
 // Field is the work to parse and run one operation of BITFIELD.
 const Field = 384
@@ -93,11 +128,11 @@ const Users = 16 << 20
 
 // Work in bulk, from feature level 0.2 on.
 const (
-	Next   = 6  // to pass an entry in a merge or a filter
-	Pack   = 4  // to put an entry into a new leaf, besides its bytes
-	Gather = 16 // to copy an entry into a batch, and to read it again
+	Next   = 10 // to pass an entry in a merge or a filter
+	Pack   = 12 // to put an entry into a new leaf, besides its bytes
+	Gather = 24 // to copy an entry into a batch, and to read it again
 	Decide = 24 // to apply a sorted edit
 )
 
 // Rank returns the work to sort one of n entries of a batch. Most of it is waiting for memory.
-func Rank(n int) int { return max(4*bits.Len(uint(n))-24, 16) }
+func Rank(n int) int { return max(5*bits.Len(uint(n))-32, 32) }
