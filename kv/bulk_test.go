@@ -346,7 +346,7 @@ func TestBulkWorkPausesStopsAndHoldsMemory(t *testing.T) {
 		require.GreaterOrEqual(t, pauses, 2, line)
 		half := run(pauses / 2)
 		require.True(t, half.Dropped(), line)
-		require.LessOrEqual(t, half.Spent(), whole.Spent(), line)
+		require.LessOrEqual(t, half.Used(), whole.Used(), line)
 
 		watched := work.Of(1 << 40)
 		watched.OnHold(func(held int64) bool { most = max(most, int(held)); return true })
