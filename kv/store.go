@@ -275,11 +275,14 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	if s.attempt.running {
 		s.budget = s.attempt.budget()
 	}
+	if s.has(release.Second) {
+		s.budget.FindAmong(&s.space.Keys)
+	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.User = userAmong(s.users, cmd)
 	c.Restricted = cmd.restricts(c.User)
 	before := len(c.Out)
-	c.Spend(work.Command + work.Arg*len(c.Args))
+	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
 	if d := cmd.Purpose.Check(c.User, a.key, c.Budget); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
 	} else if a.transaction != nil {
@@ -358,7 +361,8 @@ func (s *Store) KeysIn(id shard.ID) int {
 // Bytes returns the size of the records of an image, with a small error. It
 // costs nothing.
 func (s *Store) Bytes() int64 {
-	return s.space.Bytes + s.headBytes + s.programs.imageBytes() + s.users.Bytes() + s.origins.Bytes() + imageOverhead
+	return s.space.Bytes + s.headBytes + s.programs.imageBytes() + s.scripting.kept.imageBytes() +
+		s.users.Bytes() + s.origins.Bytes() + imageOverhead
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove

@@ -26,7 +26,6 @@ const errDropped = "ERR the command was dropped"
 type Budget struct {
 	given, Left int
 	unused      int    // withheld or abandoned
-	found       []byte // the key of the last look-up
 	Appended    []byte // the key of the last change, if that was an APPEND
 	Refusal     string // replaces the error about the exceeded work
 
@@ -36,7 +35,8 @@ type Budget struct {
 	passed   int  // unpaid work since the last pause
 	dropped  bool // pause has returned false
 
-	memory holdings
+	memory  holdings
+	lookups lookups
 }
 
 // Of returns a budget with the given work.
@@ -45,20 +45,6 @@ func Of(work int) Budget { return Budget{given: work, Left: work} }
 // For returns the budget of feature level 0.1 for values of up to maxValue bytes.
 // It is always enough to replace one value and to return the old one.
 func For(maxValue int) Budget { return Of(max(MinBudget, (1+Reply)*maxValue+1<<20)) }
-
-// Find returns the work to find a key. Among many keys, most of it is waiting
-// for memory. A repeated look-up of the same argument is cheaper.
-func (b *Budget) Find(key []byte) int {
-	again := len(key) > 0 && len(b.found) == len(key) && &b.found[0] == &key[0]
-	b.found = key
-	if again {
-		return Again + len(key)
-	}
-	return Key + len(key)
-}
-
-// ForgetKeys clears the discount for a repeated key, because the key may now be another item.
-func (b *Budget) ForgetKeys() { b.found, b.Appended = nil, nil }
 
 // Spend takes work from the budget. It returns false if the budget is overdrawn. The
 // command then stops, and the store undoes its changes.
@@ -105,10 +91,6 @@ func (b *Budget) callPause() {
 
 // Dropped reports whether a pause has ended the command.
 func (b *Budget) Dropped() bool { return b.dropped }
-
-// Limit withholds all work above MinBudget until release. So a large limit on
-// values does not prolong an endless script.
-func (b *Budget) Limit() (release func()) { return b.LimitTo(MinBudget) }
 
 // LimitTo withholds all work above a limit until release.
 func (b *Budget) LimitTo(limit int) (release func()) {

@@ -126,6 +126,12 @@ const ID = 256
 // Users is the work of the largest edit of the users, beside its arguments.
 const Users = 16 << 20
 
+// Work to find a key that is not recent, from feature level 0.2 on.
+const (
+	FewKeys  = 384 // among fewer than 8,192 keys
+	MoreKeys = 192 // for each doubling of their number
+)
+
 // Work in bulk, from feature level 0.2 on.
 const (
 	Next   = 10 // to pass an entry in a merge or a filter
