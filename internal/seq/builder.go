@@ -13,10 +13,10 @@ type Builder struct {
 // graftLeaves is the number of leaves that a Builder collects before they join the tree.
 const graftLeaves = fanout * fanout
 
-// Insert returns a builder whose entries will begin at an index. The copier may be nil.
-func (s *Seq) Insert(at int, copier Copier) *Builder {
+// Insert returns a builder whose entries will begin at an index. The joiner may be nil.
+func (s *Seq) Insert(at int, joiner Joiner) *Builder {
 	s.check(at, at)
-	return &Builder{result: *s, at: at, writer: leafWriter{copier: copier}}
+	return &Builder{result: *s, at: at, writer: leafWriter{joiner: joiner}}
 }
 
 // Add puts an entry with copies of a key and a value after the entries added so far.
@@ -46,7 +46,7 @@ func (b *Builder) graft() {
 
 // leafWriter packs entries into full leaves.
 type leafWriter struct {
-	copier Copier
+	joiner Joiner
 	leaves []child
 	open   []byte // the entries of the next leaf; reused
 	count  int    // entries in open
@@ -58,7 +58,7 @@ func (w *leafWriter) add(key, value []byte) {
 		w.closeLeaf()
 	}
 	if size > LeafBytes {
-		w.leaves = appendLeaf(w.leaves, encodeAlone(key, value, w.copier), 1)
+		w.leaves = appendLeaf(w.leaves, encodeAlone(key, value, w.joiner), 1)
 		return
 	}
 	w.open = appendEntry(w.open, key, value)

@@ -34,22 +34,22 @@ func appendEntry(dst, key, value []byte) []byte {
 	return append(append(dst, key...), value...)
 }
 
-// Copier copies the entries whose copy is too long for one step.
-type Copier interface {
+// Joiner copies the entries whose copy is too long for one step.
+type Joiner interface {
 	// Join returns the concatenation of its arguments, in new memory.
 	Join(head, key, value []byte) []byte
 }
 
-// longEntry is the size above which a Copier encodes an entry.
+// longEntry is the size above which a Joiner encodes an entry.
 const longEntry = 256 << 10
 
-// encodeAlone encodes an entry in memory of its own. The copier may be nil.
-func encodeAlone(key, value []byte, copier Copier) []byte {
+// encodeAlone encodes an entry in memory of its own. The joiner may be nil.
+func encodeAlone(key, value []byte, joiner Joiner) []byte {
 	size := SizeOf(len(key), len(value))
-	if size <= longEntry || copier == nil {
+	if size <= longEntry || joiner == nil {
 		return appendEntry(make([]byte, 0, size), key, value)
 	}
-	return copier.Join(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(len(key))), uint64(len(value))), key, value)
+	return joiner.Join(binary.AppendUvarint(binary.AppendUvarint(nil, uint64(len(key))), uint64(len(value))), key, value)
 }
 
 // bounds returns the offsets of key, value and end of the valid entry at an offset.

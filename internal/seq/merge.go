@@ -22,10 +22,10 @@ type Rule func(edit Entry, old []byte, found bool) (value []byte, action Action)
 
 // Merge returns the result of edits to a sequence that is sorted by [bytes.Compare]. The edits
 // have the same order, and may repeat a key. The rule sees each of them once, after the effect
-// of the earlier ones. Merge copies every changed node once, and shares all others. The copier
+// of the earlier ones. Merge copies every changed node once, and shares all others. The joiner
 // may be nil.
-func (s *Seq) Merge(edits []Entry, rule Rule, copier Copier) Seq {
-	m := merger{rule: rule, writer: leafWriter{copier: copier}}
+func (s *Seq) Merge(edits []Entry, rule Rule, joiner Joiner) Seq {
+	m := merger{rule: rule, writer: leafWriter{joiner: joiner}}
 	if s.root.children != nil {
 		return s.withRoots(m.inner(nil, child{new(s.root), s.Len()}, edits))
 	}

@@ -13,8 +13,8 @@ import (
 type Sorter struct {
 	// NewestFirst reverses the order of entries with equal keys.
 	NewestFirst bool
-	// Copier may be nil.
-	Copier Copier
+	// Joiner may be nil.
+	Joiner Joiner
 
 	chunks [][]byte // encoded entries
 	count  int
@@ -45,7 +45,7 @@ func (s *Sorter) Add(key, value []byte) {
 	s.count++
 	if last < 0 || cap(s.chunks[last])-len(s.chunks[last]) < size {
 		if size > largestChunk/16 { // such entries would fill a chunk badly
-			s.chunks = append(s.chunks, slices.Clip(encodeAlone(key, value, s.Copier)))
+			s.chunks = append(s.chunks, slices.Clip(encodeAlone(key, value, s.Joiner)))
 			return
 		}
 		room := min(firstChunk<<min(len(s.chunks), 16), largestChunk)

@@ -29,7 +29,7 @@ const (
 )
 
 // NewBatch returns an empty batch.
-func NewBatch(c *command.Call) *Batch { return &Batch{c: c, sorter: seq.Sorter{Copier: c.Budget}} }
+func NewBatch(c *command.Call) *Batch { return &Batch{c: c, sorter: seq.Sorter{Joiner: c.Budget}} }
 
 // NewestFirst reverses the order of entries with equal keys.
 func (b *Batch) NewestFirst() { b.sorter.NewestFirst = true }
@@ -105,7 +105,7 @@ func (b *Batch) Sorted() iter.Seq[seq.Entry] {
 
 func (b *Batch) release() {
 	b.c.Budget.Free(b.held)
-	b.sorter, b.held = seq.Sorter{Copier: b.c.Budget}, 0
+	b.sorter, b.held = seq.Sorter{Joiner: b.c.Budget}, 0
 }
 
 // Builder inserts any number of entries at one position of a collection, within the budget
