@@ -64,32 +64,40 @@ func (a *admission) take(key []byte) (refusal string) {
 
 // admit makes the checks on which the execution relies. Each replica repeats
 // them when it executes the command. The refusal is empty for a valid command.
-func admit(args [][]byte) (admission, string) {
+func admit(args [][]byte) (admission, string) { return admitPaced(args, nil) }
+
+// admitPaced is admit with pauses.
+func admitPaced(args [][]byte, pace *pacer) (admission, string) {
 	r, refusal := commands.Resolve(args)
 	if refusal != "" {
 		return admission{}, refusal
 	}
-	return r.admit()
+	return r.admitPaced(pace)
 }
 
 // admit checks the keys of a command, and each command of a transaction.
-func (r Resolved) admit() (admission, string) {
+func (r Resolved) admit() (admission, string) { return r.admitPaced(nil) }
+
+func (r Resolved) admitPaced(pace *pacer) (admission, string) {
 	if !command.IsTransaction(r.Spec) {
-		return admitKeys(r.Spec, r.Args)
+		return admitKeysPaced(r.Spec, r.Args, pace)
 	}
 	a := admission{spec: r.Spec, long: len(r.Args) > MaxFirstArgs}
-	if refusal := admitTransaction(&a, r.Args); refusal != "" {
+	if refusal := admitTransaction(&a, r.Args, pace); refusal != "" {
 		return admission{}, refusal
 	}
 	return a, ""
 }
 
 // admitKeys checks the keys of a command that is no transaction.
-func admitKeys(s *Spec, args [][]byte) (admission, string) {
+func admitKeys(s *Spec, args [][]byte) (admission, string) { return admitKeysPaced(s, args, nil) }
+
+func admitKeysPaced(s *Spec, args [][]byte, pace *pacer) (admission, string) {
 	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: command.Values(s, args)}
 	a.long, a.needsReplicas = len(args) > MaxFirstArgs, command.NeedsReplicas(s)
 	a.mayGrow = a.write && s.Flags&command.RunsScript != 0
 	for i := range command.KeyPositions(s, args) {
+		pace.step()
 		if refusal := a.take(args[i]); refusal != "" {
 			return admission{}, refusal
 		}
@@ -141,7 +149,7 @@ func (s *Store) admit(cmd *Command) (admission, string) {
 	if cmd.DB != 0 && s.group != 0 {
 		return admission{}, command.ErrSelectSharded
 	}
-	a, refusal := admit(cmd.Args)
+	a, refusal := admitPaced(cmd.Args, &pacer{pause: s.pausing.pause})
 	switch {
 	case refusal != "":
 	case a.crossed && s.group != 0:

@@ -147,7 +147,7 @@ type admitted struct {
 
 // admitTransaction parses the arguments of DISKV.EXEC and adds the result to a.
 // As with admit, the execution relies on its checks.
-func admitTransaction(a *admission, args [][]byte) (refusal string) {
+func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string) {
 	t := &transaction{}
 	a.transaction = t
 	if key := args[1]; len(key) > 0 {
@@ -185,7 +185,8 @@ func admitTransaction(a *admission, args [][]byte) (refusal string) {
 		if spec, ok := Find(words); ok && !spec.InTransactions() {
 			return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(spec.Name))
 		}
-		part, refusal := admit(words)
+		pace.step()
+		part, refusal := admitPaced(words, pace)
 		if refusal != "" {
 			return refusal
 		}
@@ -204,7 +205,7 @@ func (s *Store) transact(c command.Call, t *transaction) command.Call {
 		return c
 	}
 	if c.Logged {
-		s.reap(reapPerCommand * (len(t.commands) - 1))
+		s.reapMany(reapPerCommand * (len(t.commands) - 1))
 	}
 	c.Out = resp.AppendArray(c.Out, len(t.commands))
 	for i := range t.commands {
