@@ -69,12 +69,12 @@ type Command struct {
 const (
 	commandVersion  = 1
 	rightsVersion   = 2
-	commandSession  = 1 << 0 // flag
-	commandDatabase = 1 << 1 // flag
-	commandNoTouch  = 1 << 2 // flag
-	commandUser     = 1 << 7 // flag
-	commandWaiting  = 1 << 6 // flag
-	maxCommandArg   = command.HardMaxValue
+	commandSession  = 1 << 0                       // flag
+	commandDatabase = 1 << 1                       // flag
+	commandNoTouch  = 1 << 2                       // flag
+	commandUser     = 1 << 7                       // flag
+	commandWaiting  = 1 << 6                       // flag
+	maxCommandArg   = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
 	minEncodedArg   = 4
 
 	commandFewReplicas   = 1 << 5 // flag
@@ -164,7 +164,11 @@ func (c *Command) Append(dst []byte) []byte {
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(c.Args)))
 	for _, arg := range c.Args {
-		dst = wire.AppendBytes(dst, arg)
+		if len(arg) > wire.LongBytes {
+			dst = wire.AppendLong(binary.LittleEndian.AppendUint32(dst, uint32(len(arg))), arg)
+		} else {
+			dst = wire.AppendBytes(dst, arg)
+		}
 	}
 	return dst
 }

@@ -3,6 +3,8 @@ package resp
 import (
 	"math"
 	"strconv"
+
+	"diskv/internal/wire"
 )
 
 // AppendSimple appends a simple string. A line break in it becomes a space.
@@ -40,7 +42,11 @@ func appendHead(dst []byte, kind Kind, n int64) []byte {
 // AppendBulk appends b as a bulk string.
 func AppendBulk(dst, b []byte) []byte {
 	dst = appendHead(dst, KindBulk, int64(len(b)))
-	dst = append(dst, b...)
+	if len(b) > wire.LongBytes {
+		dst = wire.AppendLong(dst, b)
+	} else {
+		dst = append(dst, b...)
+	}
 	return append(dst, '\r', '\n')
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"diskv/internal/wire"
 )
 
 // Defaults of [Options].
@@ -249,7 +251,11 @@ func (c *CommandReader) spill() {
 	for i := c.spilled; i < len(c.args); i++ {
 		s := &c.args[i]
 		start := len(c.arena)
-		c.arena = append(c.arena, in[s.start:s.end]...)
+		if start > wire.LongBytes {
+			c.arena = wire.AppendLong(c.arena, in[s.start:s.end])
+		} else {
+			c.arena = append(c.arena, in[s.start:s.end]...)
+		}
 		*s = span{start, len(c.arena)}
 	}
 	c.spilled = len(c.args)
@@ -382,7 +388,7 @@ func (c *CommandReader) scanBulkHead() (bool, error) {
 	if length == 0 {
 		return false, err
 	}
-	if n < 0 || n > DefaultMaxBulk {
+	if n < 0 || n > DefaultMaxBulk && !c.isPayload(n) {
 		return false, &ProtocolError{"invalid bulk length"}
 	}
 	if c.restricted && n > restrictedBulk {
@@ -399,7 +405,7 @@ func (c *CommandReader) scanBulkHead() (bool, error) {
 		return true, nil
 	}
 	switch most := c.limits(); {
-	case n > most.Bulk && (n > most.Bulk+most.Framing || !c.atPayload()):
+	case n > most.Bulk && !c.isPayload(n):
 		return false, &LimitError{"argument", n, most.Bulk}
 	case c.size > most.Command:
 		return false, &LimitError{"command", c.size, most.Command}
@@ -498,9 +504,7 @@ func firstSize(size int64) int64 { return min(size, 64<<10) }
 // doubles, so it never takes more than twice the memory of the received bytes.
 func readMore(src io.Reader, b []byte, size int64) ([]byte, error) {
 	if len(b) == cap(b) {
-		bigger := make([]byte, len(b), min(size, 2*int64(cap(b))))
-		copy(bigger, b)
-		b = bigger
+		b = wire.AppendLong(make([]byte, 0, min(size, 2*int64(cap(b)))), b)
 	}
 	n, err := read(src, b[len(b):min(int64(cap(b)), size)])
 	return b[:len(b)+n], err

@@ -390,3 +390,15 @@ func TestRaisedLimitsApplyToTheNextCommand(t *testing.T) {
 	got, _ := readAll(r)
 	require.Equal(t, [][]string{{"a", "b", "c"}, {"longest"}}, got)
 }
+
+func TestOnlyThePayloadOfRestoreMayExceedTheLargestValue(t *testing.T) {
+	limits := func() resp.Limits { return resp.Limits{Bulk: resp.DefaultMaxBulk, Command: 1 << 30, Framing: 16} }
+	for in, want := range map[string]string{
+		"$7\r\nrestore\r\n$1\r\nk\r\n$1\r\n0\r\n$536870928\r\n": "unexpected EOF",
+		"$7\r\nrestore\r\n$1\r\nk\r\n$1\r\n0\r\n$536870929\r\n": "Protocol error: invalid bulk length",
+		"$5\r\nsetex\r\n$1\r\nk\r\n$1\r\n1\r\n$536870913\r\n":   "Protocol error: invalid bulk length",
+	} {
+		_, err := resp.NewCommandReader(strings.NewReader("*4\r\n"+in), resp.Options{Raised: limits}).ReadCommand()
+		require.EqualError(t, err, want)
+	}
+}

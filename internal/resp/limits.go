@@ -18,11 +18,11 @@ func (c *CommandReader) limits() Limits {
 	return Limits{Bulk: c.opt.MaxBulk, Command: c.opt.MaxCommand, Args: c.opt.MaxArgs}
 }
 
-// atPayload reports whether the next argument follows RESTORE, a key and a time to live. Wrappers
-// such as DISKV.ONCE may precede these.
-func (c *CommandReader) atPayload() bool {
-	i := len(c.args) - 3
-	if i < 0 || c.args[i].end < 0 {
+// isPayload reports whether the next argument, of n bytes, is an acceptable payload of RESTORE.
+// Wrappers such as DISKV.ONCE may precede that name.
+func (c *CommandReader) isPayload(n int64) bool {
+	i, most := len(c.args)-3, c.limits()
+	if i < 0 || c.args[i].end < 0 || n > most.Bulk+most.Framing {
 		return false
 	}
 	memory := c.buf[c.r:]

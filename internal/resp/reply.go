@@ -178,7 +178,7 @@ func (r *ReplyReader) bulk(v Value, text []byte) (Value, error) {
 	if ok && n == -1 && v.Kind == KindBulk {
 		return Value{Kind: KindNull}, nil
 	}
-	if !ok || n < 0 || n > DefaultMaxBulk {
+	if !ok || n < 0 || n > DefaultMaxReply { // a reply of DUMP may exceed the largest value
 		return v, &ProtocolError{"invalid bulk length"}
 	}
 	if err := r.account(n); err != nil {
