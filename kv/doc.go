@@ -45,8 +45,8 @@
 // server also implements the connection commands (PING, HELLO, CLUSTER, ...)
 // and adds their [Spec] to the [Table].
 //
-// Only one goroutine at a time may use a Store. Others may read an Image, a
-// View and an Outgoing.
+// Only one goroutine at a time may use a Store. Others may read an Image or an
+// Outgoing, and run a [LongRead].
 //
 // The commands on keys are in internal/family. They run on the keys of
 // internal/keyspace, and cannot reach the Store.

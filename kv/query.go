@@ -79,11 +79,20 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	case s.detached:
 		return resp.AppendError(dst, errDetached), nil, true
 	}
-	c := command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}
-	if mayBegin && a.runsOnView() {
-		c, long = s.try(c, a)
-	} else {
-		c = s.start(c, &s.decoded, a)
+	t, tally := &s.attempt, s.tally
+	tries := mayBegin && a.runsOnView()
+	t.running, t.outlasted, t.accesses, t.counted = tries, false, 0, t.counted[:0]
+	if tries && a.transaction != nil {
+		s.tally = &t.counted
+	}
+	c := s.start(command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
+	if tries {
+		t.running, s.tally = false, tally
+		if !t.outlasted {
+			t.counted.passTo(tally)
+		} else if !c.Open {
+			c, long = s.leaveAttempt(dst, c, a)
+		}
 	}
 	if c.Open || long != nil {
 		return dst, long, !c.Open
@@ -99,26 +108,13 @@ func (a *admission) runsOnView() bool {
 	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return !family.RunsOnView(c.spec) })
 }
 
-// try runs the decoded read within the allowance, and otherwise begins it on a view.
-func (s *Store) try(fresh command.Call, a admission) (command.Call, *LongRead) {
-	t, tally := &s.attempt, s.tally
-	t.running, t.outlasted, t.accesses, t.counted = true, false, 0, t.counted[:0]
-	if a.transaction != nil {
-		s.tally = &t.counted
-	}
-	c := s.start(fresh, &s.decoded, a)
-	t.running, s.tally = false, tally
-	switch {
-	case !t.outlasted:
-		t.counted.passTo(tally)
-		return c, nil
-	case c.Open:
-		return c, nil
-	}
+// leaveAttempt moves the decoded read to a view, unless it must wait or is refused. c is the call
+// of its attempt.
+func (s *Store) leaveAttempt(dst []byte, c command.Call, a admission) (command.Call, *LongRead) {
 	refused := s.examine(&c, a)
 	switch {
 	case refused:
-		return s.start(fresh, &s.decoded, a), nil // it runs no command
+		return s.start(command.Call{Out: dst, Log: c.Log, Now: c.Now}, &s.decoded, a), nil // it runs no command
 	case c.Open:
 		return c, nil
 	}
