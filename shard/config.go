@@ -156,14 +156,16 @@ func (c *Config) Append(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(g.ID))
 		dst = AppendServers(dst, g.Servers)
 	}
-	at, n := len(dst), 0
-	dst = binary.LittleEndian.AppendUint32(dst, 0)
+	runs := 0
+	for range c.Rows() {
+		runs++
+	}
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(runs))
+	dst = slices.Grow(dst, runs*runBytes) // there may be a run for each shard
 	for r, owner := range c.Rows() {
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(r.Last-r.First)+1)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(owner))
-		n++
 	}
-	binary.LittleEndian.PutUint32(dst[at:], uint32(n))
 	return dst
 }
 

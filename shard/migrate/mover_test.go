@@ -133,7 +133,9 @@ func (w *world) step() {
 		}
 		g.mover.SharePrograms(g.store)
 		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Migration())
-		require.True(w.t, g.up || len(out.Requests)+len(out.Propose) == 0, "a follower does nothing")
+		if !g.up {
+			require.Zero(w.t, len(out.Requests)+len(out.Propose), "a follower does nothing")
+		}
 		w.carry(out.Requests, g.mover.Answered)
 		store := g.store
 		for _, cmd := range out.Propose {
