@@ -97,10 +97,8 @@ func TestImageWithoutAPartIsRefused(t *testing.T) {
 
 // An image shares the hash, and no command copies or visits all of it.
 func TestLargeHashCostsNoPause(t *testing.T) {
-	m, n := newMachine(t), 1_000_000
-	if testing.Short() {
-		n = 50_000
-	}
+	// One pass over the fields would exceed both bounds below several times.
+	m, n := newMachine(t), 150_000
 	m.fillHash("h", n, "old")
 	image := m.store.Image()
 	for _, line := range []string{"HSET h 7 new", "HDEL h 8", "EXPIRE h 9", "COPY h c", "RENAME h r", "DEL r c"} {
