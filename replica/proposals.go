@@ -161,14 +161,16 @@ func (r *Replica) answerCommand(s paxos.Slot, p *proposal, i int, reply []byte) 
 		return false
 	}
 	p.answered++
-	switch t := p.tokens[i].(type) {
+	token := p.tokens[i]
+	p.tokens[i] = nil // a token may keep its reply, and the slot may last long
+	switch t := token.(type) {
 	case relayed:
 		return false
 	case question:
 		r.sendIndex(t, s)
 		return false
 	}
-	r.out.Replies = append(r.out.Replies, Reply{Token: p.tokens[i], Outcome: Done, Data: reply, Slot: s})
+	r.out.Replies = append(r.out.Replies, Reply{Token: token, Outcome: Done, Data: reply, Slot: s})
 	return true
 }
 

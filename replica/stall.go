@@ -62,7 +62,7 @@ func (r *Replica) noteSkipped(bytes []byte, own *proposal) {
 // the machine may skip them too, and they belong before the queue.
 func (r *Replica) resume() bool {
 	p, slot := &r.proposals, r.stalled()
-	if slot != 0 && (len(p.waiting) > 0 || !r.leading) {
+	if slot != 0 && (!r.leading || r.proposalsAhead()) {
 		return false
 	}
 	p.requeue()
@@ -75,6 +75,17 @@ func (r *Replica) resume() bool {
 		p.bytes += len(mark)
 	}
 	return true
+}
+
+// proposalsAhead reports whether this replica has yet to apply one of its proposals. One that a
+// snapshot covers may wait for its receipt in vain.
+func (r *Replica) proposalsAhead() bool {
+	for s := range r.proposals.waiting {
+		if s > r.core.Applied() {
+			return true
+		}
+	}
+	return false
 }
 
 // requeue moves the skipped commands to the front of the queue.

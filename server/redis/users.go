@@ -85,7 +85,7 @@ func (srv *Server) exposes(users *acl.Users) bool {
 
 // followUsers publishes the users of the store. It runs on the loop, after the listener.
 func (srv *Server) followUsers(r *replica.Replica) {
-	if srv.opts.Shardmaster() || r.Paused() { // a transaction may yet undo its edit
+	if srv.opts.Shardmaster() {
 		return
 	}
 	store, old := node.StoreOf(r), srv.roster()
