@@ -194,7 +194,7 @@ func TestTheLedgerRemembersALimitedNumberOfDeletions(t *testing.T) {
 
 func TestAnUndoneChangeDoesNotSpread(t *testing.T) {
 	m := sharingGroup(t, 1)
-	m.expect(`DISKV.EXEC "" 0 2 FUNCTION FLUSH 3 SCRIPT LOAD "" 3 EVAL "('x'):rep(1e9)" 0`, "-ERR not executed")
+	m.expect(`DISKV.EXEC "" 0 2 FUNCTION FLUSH 3 SCRIPT LOAD "" 3 EVAL "('x'):rep(1e12)" 0`, "not executed")
 	require.Equal(t, kv.ProgramChanges{}, m.store.ProgramsAfter(0))
 }
 

@@ -133,9 +133,10 @@ type scriptHost struct {
 
 // Execute implements [script.Host].
 func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
-	cost := work.Command
+	prices := h.outer.Prices()
+	cost := prices.Command
 	for _, arg := range args {
-		cost += work.Arg + work.Hash*min(len(arg), MaxKey) // it may be a key to hash
+		cost += prices.Arg + work.Hash*min(len(arg), MaxKey) // it may be a key to hash
 	}
 	if !h.outer.Spend(cost) {
 		return dst
@@ -160,7 +161,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	countInner(&h.inner, a.spec, len(dst))
 	h.noteError(h.inner.Out, len(dst))
 	h.outer.Open = h.inner.Open
-	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.Spend(2*work.Reply*len(h.inner.Out)) {
+	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
 	return h.inner.Out

@@ -74,7 +74,7 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 		cmd.refusal = c.prepare(cmd)
 	}
 	refusal := c.sign(&req.Prepared, by)
-	cmd.refusal = cmp.Or(cmd.refusal, refusal)
+	cmd.refusal = cmp.Or(cmd.refusal, refusal, c.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.purpose != kv.ForRefund
 	counted := cmp.Or(cmd.Spec, cmd.Named)
 	if req.Spec != nil && req.Spec != cmd.Named {
