@@ -209,7 +209,7 @@ func (s *Store) transact(c command.Call, t *transaction) command.Call {
 	}
 	c.Out = resp.AppendArray(c.Out, len(t.commands))
 	for i := range t.commands {
-		if !c.Spend(work.Command) {
+		if !c.Spend(c.Prices().Command) {
 			break
 		}
 		c.Args, c.Shard, c.Crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed

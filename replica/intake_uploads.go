@@ -19,12 +19,16 @@ func screenUpload(d Dispatcher, a *arrival, h origin.Head, body []byte) {
 	if !screens || h.Kind < origin.Upload {
 		return
 	}
+	number := h.Number
+	if h.Kind == origin.Whole {
+		number = origin.ReadEnding(body).Upload
+	}
 	switch refusal := screen.ScreenUpload(); {
-	case refusal == nil:
+	case refusal == nil || number&forGoodBit != 0:
 	case h.Kind == origin.Whole:
-		a.Command = h.Append(nil, origin.Ending{Upload: origin.ReadEnding(body).Upload, Refusal: refusal}.Append(nil))
+		a.Command = h.Append(nil, origin.Ending{Upload: number, Refusal: refusal}.Append(nil))
 	default:
-		a.Command = dropUpload(h.Origin, h.Number)
+		a.Command = dropUpload(h.Origin, number)
 	}
 }
 

@@ -133,7 +133,7 @@ func (r *Replica) relayPieces() {
 	}
 	o, u, l := &r.origin, &r.origin.uploads, &r.origin.link
 	if !u.begun {
-		u.number++
+		u.number = nextUpload(u.number, u.waiting[0][0].forGood)
 		u.begun, l.announced, l.uploaded = true, false, 0
 	}
 	if now := r.uploadState(); now != u.seen {
@@ -157,6 +157,17 @@ func (r *Replica) relayPieces() {
 			l.uploaded += len(piece)
 		}
 	}
+}
+
+// forGoodBit marks the number of an upload from [Replica.SubmitForGood], which no leader refuses.
+const forGoodBit = 1
+
+func nextUpload(last uint64, forGood bool) uint64 {
+	next := (last | forGoodBit) + 1
+	if forGood {
+		next |= forGoodBit
+	}
+	return next
 }
 
 // requestUnnumbered adds a step of the present upload to the stream.

@@ -278,3 +278,14 @@ func TestALeaderRefusesAnUploadInItsMiddle(t *testing.T) {
 	require.Equal(t, "-full", string(sender.replies["large"].Data))
 	g.requireExecutions("", 0)
 }
+
+// The refund of a popped element holds its only copy.
+func TestALeaderRefusesNoUploadThatMustNotGetLost(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	sender := g.followers()[0]
+	g.leader().r.SetDispatcher(fullDispatcher{})
+	sender.r.SubmitForGood("large", []byte("set large "+largeValue))
+	sender.submit("set other " + largeValue)
+	g.requireExecutions(largeValue, 1)
+	require.Equal(t, "-full", string(sender.replies["other"].Data))
+}

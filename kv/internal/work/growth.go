@@ -23,9 +23,6 @@ func (b *Budget) Grow(dst []byte, n int) []byte {
 	return b.Append(piece.Uncleared(size), dst)
 }
 
-// Reserve returns an empty slice with room for n bytes, which the caller has paid for.
-func (*Budget) Reserve(n int) []byte { return piece.Uncleared(n) }
-
 // Append is the built-in append for bytes that are paid.
 func (b *Budget) Append(dst, more []byte) []byte {
 	dst = b.Grow(dst, len(more))
