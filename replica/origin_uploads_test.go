@@ -15,14 +15,14 @@ import (
 	"diskv/paxos"
 )
 
-// numberingMachine is a testMachine with origins. Its images carry them as keys.
-type numberingMachine struct {
+// originMachine is a testMachine with origins. Its images carry them as keys.
+type originMachine struct {
 	*testMachine
 	table origin.Table
 }
 
-func withOrigins(m *testMachine) *numberingMachine {
-	n := &numberingMachine{testMachine: m}
+func withOrigins(m *testMachine) *originMachine {
+	n := &originMachine{testMachine: m}
 	for i := 0; m.items[originKey(i)].value != ""; i++ {
 		record, _ := hex.DecodeString(m.items[originKey(i)].value)
 		n.table.Read(wire.NewReader(record), m.slot)
@@ -33,16 +33,16 @@ func withOrigins(m *testMachine) *numberingMachine {
 
 func originKey(i int) string { return fmt.Sprint("origin:", i) }
 
-func (m *numberingMachine) Origins() *origin.Table { return &m.table }
+func (m *originMachine) Origins() *origin.Table { return &m.table }
 
-func (m *numberingMachine) Apply(dst, command []byte) []byte {
+func (m *originMachine) Apply(dst, command []byte) []byte {
 	if h, body, ok := origin.Cut(command); ok {
 		return m.table.Apply(dst, m.slot, h, body, m.testMachine.Apply)
 	}
 	return m.testMachine.Apply(dst, command)
 }
 
-func (m *numberingMachine) Image() Image {
+func (m *originMachine) Image() Image {
 	image, n := m.testMachine.Image().(testImage), 0
 	add := func(record []byte) {
 		image.items[originKey(n)] = testItem{value: hex.EncodeToString(record)}

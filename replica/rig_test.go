@@ -469,7 +469,7 @@ func (g *rig) set(command string) {
 func (m *member) outcome(token string) Outcome { return m.replies[token].Outcome }
 
 func (m *member) machine() *testMachine {
-	if n, ok := m.r.machine.(*numberingMachine); ok {
+	if n, ok := m.r.machine.(*originMachine); ok {
 		return n.testMachine
 	}
 	return m.r.machine.(*testMachine)
