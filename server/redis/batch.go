@@ -167,6 +167,9 @@ func (c *client) query(r *replica.Replica, t replica.Token, q []byte, allow *rep
 
 // Finish stores the replica's reply. The last reply of a batch resumes the client.
 func (req *request) Finish(reply replica.Reply) {
+	if b := req.batch; b.kind == writes {
+		reply.Data = b.client.server.unsent.admit(reply.Data, b.replyBytes)
+	}
 	req.outcome, req.reply, req.slot = reply.Outcome, reply.Data, reply.Slot
 	req.timing = &req.batch.timing
 	if begun := req.batch.allow.Begun; begun != nil && reply.Outcome == replica.Done && reply.Data == nil {

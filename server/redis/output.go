@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"slices"
 	"time"
 
 	"diskv/internal/resp"
@@ -16,6 +17,9 @@ func (c *client) reply(resp3 []byte) {
 	if isError(resp3) {
 		c.noteRefusal(resp3)
 		c.server.traffic.CountError(resp3[1:])
+	}
+	if len(resp3) >= flushBytes {
+		c.out = slices.Grow(c.out, len(resp3)) // small steps would leave four times as much garbage
 	}
 	if c.state.resp3 {
 		c.out = append(c.out, resp3...)

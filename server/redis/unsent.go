@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/replica"
 )
 
@@ -14,13 +15,19 @@ import (
 // Large replies share an allowance. When it is spent, reads with large replies wait
 // in the replica until other clients have read their replies. Small replies still pass. When
 // most of the memory is taken, slow clients with large replies lose their connections.
+//
+// The replies of chosen writes cannot wait, and one push may serve thousands of waiters. If they
+// overflow the memory, the member is congested: it executes nothing until they have left.
 type unsentReplies struct {
 	limit int64
 	total *atomic.Int64 // bytes, of all clients
+	// congested counts the beginnings and ends of congestions, so it is odd during one.
+	congested atomic.Uint64
 
 	// Used by the loop only.
 	allow  replica.Allowance // for the replies of the current turn
 	parked []*batch
+	grown  bool // a write has got a large reply in this turn
 }
 
 const (
@@ -28,12 +35,21 @@ const (
 	unsentShare = 8
 	// slowTime is the time that every client gets to read its replies.
 	slowTime = time.Second
+	// overflowSlack is the part of [unsentReplies.overflow] that does not depend on --max-memory.
+	overflowSlack = 32 << 20
+	// congestionChecks is the number of times in slowTime that a congested member looks for slow clients.
+	congestionChecks = 8
 )
 
 // turn renews the allowance and submits parked batches while it lasts. The loop calls
 // it before it takes new batches.
 func (u *unsentReplies) turn(r *replica.Replica) {
-	u.allow = replica.Allowance{Bytes: int(u.limit - u.total.Load())}
+	total, was := u.total.Load(), u.congested.Load()%2 == 1
+	if is := (was || u.grown) && total > u.overflow(); is != was {
+		u.congested.Add(1)
+		r.Congest(is)
+	}
+	u.allow, u.grown = replica.Allowance{Bytes: int(u.limit - total)}, false
 	if u.allow.Bytes <= 0 || len(u.parked) == 0 {
 		return
 	}
@@ -47,6 +63,22 @@ func (u *unsentReplies) turn(r *replica.Replica) {
 // overdrawn reports whether unsent replies exceed twice the limit. The replies to writes
 // cannot be refused, so writes that return values wait in parked then.
 func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.limit }
+
+// overflow returns the bytes of unsent replies above which those of writes congest the member.
+func (u *unsentReplies) overflow() int64 { return 2*u.limit + overflowSlack }
+
+var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the replies of its pipeline take too much memory: "+
+	"send fewer such commands at once, or raise --max-memory")
+
+// admit takes the reply of a write, and returns it or an error. earlier is the size of the replies
+// before it in its batch. They leave together, so a congestion cannot make room among them.
+func (u *unsentReplies) admit(reply []byte, earlier int) []byte {
+	if len(reply) >= flushBytes && int64(earlier) > max(u.overflow(), maxHeld) {
+		return replyDropped
+	}
+	u.grown = u.grown || earlier+len(reply) >= flushBytes
+	return reply
+}
 
 // owes records the bytes of replies that the client has not read. Small replies do not
 // count, because the socket buffer soon takes them.
@@ -62,10 +94,20 @@ func (c *client) owes(bytes int) {
 
 // sweep enforces the limits of clients until the server closes.
 func (srv *Server) sweep() {
-	for tick := time.Tick(slowTime); ; {
+	var congestion uint64 // at the last check
+	checks := 0           // that have found it
+	for tick, check := time.Tick(slowTime), time.Tick(slowTime/congestionChecks); ; {
 		select {
+		case <-check:
+			checks++
+			if now := srv.unsent.congested.Load(); now != congestion {
+				congestion, checks = now, 0
+			}
+			if congestion%2 == 1 {
+				srv.closeSlow(srv.node.Uptime(), checks >= 2*congestionChecks)
+			}
 		case <-tick:
-			srv.closeSlow(srv.node.Uptime())
+			srv.closeSlow(srv.node.Uptime(), false)
 			srv.evictClients()
 			if srv.settings.MinReplicas.Load() > 0 {
 				srv.node.Post(srv.countReplicas)
@@ -79,15 +121,16 @@ func (srv *Server) sweep() {
 }
 
 // closeSlow disconnects slow clients when unsent replies take most of their memory
-// limit. It begins with the largest unsent replies.
-func (srv *Server) closeSlow(now time.Duration) {
+// limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
+// keep its replies until the congested member has executed its next command.
+func (srv *Server) closeSlow(now time.Duration, all bool) {
 	total, limit := srv.unsent.total.Load(), srv.unsent.limit
 	if total < limit/4*3 {
 		return
 	}
 	var slow []*client
 	for _, served := range srv.clients() {
-		if since := served.writing.Load(); since != 0 && now-time.Duration(since) >= slowTime {
+		if since := served.writing.Load(); since != 0 && now-time.Duration(since) >= slowTime || all && served.unsent.Load() > 0 {
 			slow = append(slow, served)
 		}
 	}

@@ -132,6 +132,9 @@ func (w *waiter) Answer(reply []byte) {
 	if reply != nil && !kv.StillWaits(reply) && !wrongShard(reply) && !w.abandoned {
 		w.call.served.Store(true)
 		w.call.client.owes(len(reply))
+		if w.Write {
+			w.call.client.server.unsent.admit(reply, 0)
+		}
 	}
 	w.events <- true
 }
