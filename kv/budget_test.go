@@ -245,6 +245,8 @@ type hostile struct {
 	s    *Store
 	keys int
 	slot uint64
+
+	adopt func(*Store) // if set, it prepares each new store
 }
 
 // restock restores the data that the last command may have changed.
@@ -254,6 +256,9 @@ func (h *hostile) restock() {
 	}
 	if h.s.space.DBs[0].Keys < h.keys || h.s.space.Keys > 2*h.keys {
 		h.s = New()
+		if h.adopt != nil {
+			h.adopt(h.s)
+		}
 		for i := range h.keys {
 			put(fmt.Sprintf("{a}%d", i), []byte("1"))
 		}
