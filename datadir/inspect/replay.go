@@ -325,6 +325,12 @@ func (m *boundedMachine) SetWallOffset(ns int64) { m.nextOffset = ns }
 
 func (m *boundedMachine) RaiseLevel(l release.Level) { m.nextLevel = l }
 
+func (m *boundedMachine) LimitWorkingMemory(bytes int64) {
+	if bounded, ok := m.StateMachine.(replica.Bounded); ok {
+		bounded.LimitWorkingMemory(bytes)
+	}
+}
+
 func (m *boundedMachine) Begin(slot uint64, logTime int64) {
 	if m.stopped = m.stopped || m.to.excludes(slot, logTime+m.nextOffset); m.stopped {
 		return
