@@ -52,6 +52,8 @@ func (w *group) ambushClients(n int, more func() bool) {
 		switch {
 		case s.leader.rep.Level() < release.Second:
 			s.levelRisesUnderLoad()
+		case w.pieces.bytes > 0 && d.chance(0.6):
+			s.faultMeetsPieces()
 		case w.long.share > 0 && d.chance(0.7) && s.runUntil(s.timeout, w.check.limited):
 			longScripts[d.IntN(len(longScripts))](s)
 		default:

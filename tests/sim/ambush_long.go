@@ -132,6 +132,9 @@ func (w *group) runLongCommandAlone() {
 	}
 	ballot, began := leader.ballot, w.now
 	w.long.alone, w.long.timeouts = true, 4+20*d.Float64()
+	if d.chance(0.3) {
+		w.congest(time.Duration(w.long.timeouts) * w.plan.replica.ElectionTimeout / 2)
+	}
 	write := func() *operation { return w.plainPut(w.keyOf(keyRegister)) }
 	requests := w.pipeline(w.anyMember(), []*operation{write(), w.longWrite(0.6 + d.Float64()), write()}, nil).requests
 	for _, pause := range []time.Duration{0, w.soon()} {
@@ -150,9 +153,13 @@ func (w *group) runLongCommandAlone() {
 		w.fail("a long command without faults has caused an election: ballot %v follows %v", now, ballot)
 	}
 	for _, q := range requests {
-		if q.outcome != replica.Done && q.outcome != replica.Overloaded {
+		lags := q.outcome == replica.NotLeader && q.at != leader && q.at.congested > began // diskvd then forwards
+		if q.outcome != replica.Done && q.outcome != replica.Overloaded && !lags {
 			w.fail("member %d answers %v with the outcome %d, because of a long command", q.at.id, q.op, q.outcome)
 		}
+	}
+	for _, n := range w.nodes {
+		n.congested = 0
 	}
 	if w.now-began > 2*w.plan.replica.RequestTimeout {
 		w.mark("members: requests outlast their timeout behind a long command")

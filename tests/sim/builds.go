@@ -27,13 +27,14 @@ func (n *node) drawOptions() replica.Options {
 		o.ElectionTimeout = n.dice.between(common.ElectionTimeout, 2*common.ElectionTimeout)
 	}
 	o.Level, o.PauseWork = n.build, n.drawPauseWork()
+	o.PieceBytes = n.w.pieces.drawPieceBytes()
 	return o
 }
 
 // drawBuilds lets a third of all worlds begin with the new build, on nine members in ten.
-// So do all worlds with long commands. Most light worlds begin with it on all members.
+// So do all worlds with long or large commands. Most light worlds begin with it on all members.
 func (w *group) drawBuilds() {
-	if !w.light && w.long.share == 0 && !newDice(w.seed, 12).chance(0.33) || w.light && newDice(w.seed, 12).chance(0.1) {
+	if !w.light && w.long.share == 0 && w.pieces.bytes == 0 && !newDice(w.seed, 12).chance(0.33) || w.light && newDice(w.seed, 12).chance(0.1) {
 		return
 	}
 	d := w.newDice(60)

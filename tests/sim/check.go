@@ -425,6 +425,10 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 		c.headed(h, reply)
 	}
 	switch {
+	case h.Kind == origin.Whole:
+		if command = c.joined(m, command, reply, first); command == nil {
+			return
+		}
 	case headed && !runs(h, reply):
 		return
 	case c.migrates(command):

@@ -17,7 +17,8 @@ import (
 //   - After an outcome that means "not executed", no write of the pipeline is ever executed.
 //   - A pipeline is executed in one slot and in order. So it runs whole or not at all. Only a
 //     long command may leave the rest of its slot to a later one.
-//   - The numbered writes of a process are executed in the order of their submission.
+//   - The numbered writes of a process are executed in the order of their submission. Only a
+//     pipeline with a command in pieces may lose its place.
 //   - A write whose slot a snapshot covers gets its reply too.
 //   - A read sees every slot that any member had applied at its arrival.
 //   - A read returns no key that had expired by the leader's clock at its arrival.
@@ -62,6 +63,7 @@ func runs(h origin.Head, reply []byte) bool {
 func (c *checker) headed(h origin.Head, reply []byte) {
 	w := c.w
 	switch skipped := len(reply) == 0; {
+	case h.Kind == origin.Upload || h.Kind == origin.Piece:
 	case h.Kind == origin.Mark:
 		w.mark("members: slot for the reads of a follower")
 	case skipped && h.Kind == origin.Register:
@@ -109,6 +111,7 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 		w.fail("%v is executed in slot %d, and was applied before, in slot %d", op, s, q.slot)
 	case q.outcome != 0 && q.outcome != replica.Unknown:
 		w.fail("%v is executed in slot %d, after member %d has reported the outcome %d", op, s, q.at.id, q.outcome)
+	case q.pipe != nil && q.pipe.split:
 	case q.place != 0 && q.place < q.numbering.executed:
 		w.fail("%v is executed in slot %d, after a later write of member %d", op, s, q.at.id)
 	case q.place != 0:
@@ -129,7 +132,7 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	i := slices.Index(q.pipe.requests, q)
 	for k, other := range q.pipe.requests {
 		refused := other.slot == 0 && c.refusals > 0
-		together := other.slot == s || other.slot != 0 && other.slot <= c.skippedAt
+		together := other.slot == s || other.slot != 0 && (other.slot <= c.skippedAt || q.pipe.split)
 		if notExecuted(other.outcome) || k < i && !together && !refused || k > i && other.slot != 0 {
 			w.fail("%v is executed in slot %d without the rest of its pipeline in order: %v has slot %d and the outcome %d",
 				op, s, other.op, other.slot, other.outcome)
@@ -188,7 +191,7 @@ func (n *node) timedOut(op *operation) bool {
 func (c *checker) written(q *request, reply []byte) {
 	w, op := c.w, q.op
 	switch {
-	case q.slot == 0 && refusedForRoom(reply):
+	case q.slot == 0 && (refusedForRoom(reply) || incomplete(reply)):
 		return
 	case q.slot == 0:
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)

@@ -91,7 +91,7 @@ func (w *group) calmDown() {
 	w.net.calm()
 	for _, n := range w.nodes {
 		n.disk.stalled, n.resources = 0, replica.Resources{}
-		n.paused = min(n.paused, w.now)
+		n.paused, n.congested = min(n.paused, w.now), 0
 		w.revive(n)
 	}
 }

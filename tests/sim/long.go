@@ -144,6 +144,19 @@ func (w *group) startTimeLimit() {
 	w.after(w.plan.replica.ElectionTimeout/2, w.startTimeLimit)
 }
 
+// startCongestion lets members hold back their machines, like those whose clients read no replies.
+// The replica treats that wait as a long command.
+func (w *group) startCongestion() {
+	if d, timeout := w.long.dice, w.plan.replica.ElectionTimeout; w.long.share > 0 && d.chance(0.5) {
+		w.sometimes(d, 10*timeout, func() { w.congest(d.around(2 * timeout)) })
+	}
+}
+
+func (w *group) congest(d time.Duration) {
+	w.mark("member congested")
+	w.anyMember().congested = w.now + d
+}
+
 // drawPauseWork returns the option of a member's next process. Runs without long commands pause
 // within ordinary ones.
 func (n *node) drawPauseWork() int {

@@ -55,8 +55,9 @@ type machine struct {
 	evicted   int64  // keys, up to the last command
 
 	progress progress
-	paused   bool  // within a command or a query
-	spent    int64 // work of the last command, as the store counts it
+	paused   bool   // within a command or a query
+	spent    int64  // work of the last command, as the store counts it
+	upload   []byte // see uploadOf
 
 	unsaved  int64    // work of the commands since the last image
 	deletion deletion // the last mass deletion
@@ -131,6 +132,7 @@ func (m *machine) Apply(dst, command []byte) []byte {
 		m.noteDeletion(command)
 	}
 	m.mix(hash(command))
+	m.upload = m.uploadOf(command)
 	spent, dropped := m.measure(func() { dst = m.state.Apply(dst, command) })
 	m.spent = spent
 	m.mix(hash(dst[start:]))
@@ -268,6 +270,9 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	}
 	if m.store != nil && m.store.Stalled() != 0 {
 		n.w.mark("members: snapshot of a stalled store loaded")
+	}
+	if m.store != nil && m.store.Origins().Unfinished() > 0 {
+		n.w.mark("members: snapshot with pieces loaded")
 	}
 	m.observe()
 	m.compare()

@@ -34,20 +34,21 @@ type node struct {
 	build     release.Level
 	upgraded  bool // has ever had the new build
 
-	rep     *replica.Replica // nil while the process is down
-	process int              // counts processes; callbacks of earlier ones are void
-	inbox   []func(*replica.Replica)
-	awake   bool          // a step is scheduled
-	busy    bool          // in the middle of an output
-	paused  time.Duration // the process stands still until this time
-	synced  uint64        // the newest completed sync
-	held    []heldMessages
-	out     replica.Output // the newest
-	actions []action       // of out
-	led     bool           // was the leader after the last step
-	began   time.Duration
-	mover   *migrate.Mover  // migrates shards; nil without shardmasters
-	census  *migrate.Census // of a shardmaster
+	rep       *replica.Replica // nil while the process is down
+	process   int              // counts processes; callbacks of earlier ones are void
+	inbox     []func(*replica.Replica)
+	awake     bool          // a step is scheduled
+	busy      bool          // in the middle of an output
+	paused    time.Duration // the process stands still until this time
+	congested time.Duration // clients read no replies until this time
+	synced    uint64        // the newest completed sync
+	held      []heldMessages
+	out       replica.Output // the newest
+	actions   []action       // of out
+	led       bool           // was the leader after the last step
+	began     time.Duration
+	mover     *migrate.Mover  // migrates shards; nil without shardmasters
+	census    *migrate.Census // of a shardmaster
 
 	ballot     paxos.Ballot         // promised, after the last step
 	dispatcher *dispatch.Dispatcher // nil in a shardmaster
@@ -198,12 +199,13 @@ func (n *node) crash() {
 	if n.inLongCommand() {
 		w.mark("crash within a long command")
 	}
+	n.markPieces()
 	n.rep.Close()
 	w.trace.note(w.now, noteCrash, uint64(n.id), uint64(n.process))
 	n.process++
 	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
-	n.paused, n.synced = 0, 0
+	n.paused, n.congested, n.synced = 0, 0, 0
 	n.disk.crash()
 	w.printf("member %d dies", n.id)
 	for _, c := range w.clients {
@@ -236,6 +238,9 @@ const maxNap = 20 * time.Millisecond
 func (n *node) step() {
 	w := n.w
 	n.awake = false
+	if n.busy { // the rest of the output comes first, and wakes the driver again
+		return
+	}
 	if n.paused > w.now {
 		n.awake = true
 		n.later(min(n.paused-w.now, maxNap), n.step) // the end of the faults may end the pause earlier
@@ -249,6 +254,7 @@ func (n *node) step() {
 	n.inbox = nil
 	n.resources.LeastDisk = leastDisk
 	n.rep.SetResources(n.resources)
+	n.rep.Congest(n.congested > w.now)
 	n.rep.CapMemory(w.memoryCap())
 	n.rep.Tick(n.clock.read(w.now))
 	n.forgiveDeletions(false)

@@ -298,6 +298,9 @@ func (w *world) drawValue(op *operation, d dice) {
 	if op.key[0] == keyCache {
 		op.arg += strings.Repeat("x", d.IntN(2*cacheValue))
 	}
+	if p := &w.pieces; op.verb == verbPut && p.dice.chance(p.share) {
+		p.enlarge(op)
+	}
 }
 
 // record adds an operation to the history.

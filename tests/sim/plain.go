@@ -47,6 +47,7 @@ func (q *request) alive() bool { return q.at.process == q.process }
 type pipeline struct {
 	requests []*request
 	left     int    // requests without an outcome
+	split    bool   // has a command in pieces
 	then     func() // nil once the client has stopped waiting
 
 	answered func(replica.Reply) // sees each outcome, unless nil
@@ -195,7 +196,9 @@ func (n *node) write(r *replica.Replica, p *pipeline) {
 			n.numbering.submitted++
 			q.numbering, q.place = n.numbering, n.numbering.submitted
 		}
-		first(q, q.op.encode(0))
+		command := q.op.encode(0)
+		p.split = p.split || r.Serves() && r.Splits(len(command))
+		first(q, command)
 		first = next
 	}
 }

@@ -38,13 +38,14 @@ type Result struct {
 // world is the whole simulation.
 type world struct {
 	schedule
-	seed  uint64
-	ops   int
-	light bool
-	load  load
-	long  longPlan
-	trace trace
-	marks marks
+	seed   uint64
+	ops    int
+	light  bool
+	load   load
+	long   longPlan
+	pieces piecePlan
+	trace  trace
+	marks  marks
 
 	calm     bool // the faults have stopped
 	calmAt   time.Duration
@@ -102,6 +103,7 @@ func Run(o Options) (res Result) {
 	}
 	w.jobs = newLedger(w)
 	w.drawLong()
+	w.drawPieces()
 	if o.Groups {
 		w.drawGroups(newDice(o.Seed, 6))
 	} else {
@@ -164,6 +166,7 @@ func (w *world) suffer() {
 		g.startDoom()
 	}
 	each(w.stores, (*group).startTimeLimit)
+	each(w.stores, (*group).startCongestion)
 	if w.jumps() {
 		for _, g := range w.groups {
 			g.startClockFaults()
@@ -194,6 +197,9 @@ func (w *world) plans() string {
 	s := w.groups[0].plan.String()
 	if w.long.share > 0 {
 		s += fmt.Sprintf(", %.1f%% long commands", 100*w.long.share)
+	}
+	if w.pieces.bytes > 0 {
+		s += fmt.Sprintf(", pieces from %d bytes", w.pieces.bytes)
 	}
 	for _, g := range w.groups[1:] {
 		s += "\n" + g.name() + g.plan.String()
@@ -317,6 +323,7 @@ func (w *world) whole() bool {
 // operation must succeed quickly.
 func (w *world) finalOperations() {
 	if g := w.groups[0]; w.moves == nil {
+		g.awaitNoPieces()
 		g.feedWorkers()
 		g.countJobs()
 		g.useEveryMember()
