@@ -97,7 +97,7 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION) $(if $(SEED),-scenarios.seed=$(SEED))
 
-compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, haproxy, chromium, prometheus; Node.js)
+compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js)
 	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" $(PROGRESS) $(GO) test -count=1 -timeout 30m -v ./...
 
 $(VERSITYGW_DIR)/versitygw:
