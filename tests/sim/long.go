@@ -76,8 +76,8 @@ func (o *operation) canBeLong() bool {
 func (o *operation) scripted() bool { return o.work > 0 || o.bag == bag.ScriptedHash }
 
 const (
-	// callAndSpin runs a command, and then spins.
-	callAndSpin = "local r = redis.call(unpack(ARGV, 2)) for i = 1, ARGV[1] + 0 do end return r"
+	// callAndSpin runs a command, and then spins. An empty loop would pause too seldom for tiny limits.
+	callAndSpin = "local r = redis.call(unpack(ARGV, 2)) for i = 1, ARGV[1] + 0 do redis.call('EXISTS', KEYS[1]) end return r"
 	// scriptVariants is the number of texts of callAndSpin. The probation tells them apart.
 	scriptVariants = 4
 	// workPerKey is about the work of one key of DEL.
@@ -88,7 +88,7 @@ const (
 
 // workPerSpin measures one round of the loop in callAndSpin.
 var workPerSpin = sync.OnceValue(func() int {
-	const spins = 100_000
+	const spins = 1000
 	s := kv.New()
 	s.RaiseLevel(release.Second)
 	s.Begin(1, epoch)
