@@ -61,7 +61,7 @@ image: static ## build the container image with docker, podman or buildah; ENGIN
 		-f $(DIST)/image/Containerfile -t $(IMAGE) $(DIST)/image
 
 test: ## run all tests
-	$(PROGRESS) $(GO) test -timeout 30m ./...
+	GO=$(GO) $(PROGRESS) tests/all.sh
 
 test-short: ## run the quick tests, without real processes
 	$(PROGRESS) $(GO) test -short ./...
