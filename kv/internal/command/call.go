@@ -262,7 +262,7 @@ func (c *Call) Live(it keyspace.Item, expiry int64) {
 	} else if it.Expiry() != 0 {
 		c.Notify(GenericEvents, "persist", it.Key())
 	}
-	if c.Spend(work.Again) {
+	if c.Spend(c.Prices().Again) {
 		c.Space.Put(c.DB, c.ShardOf(it.Key()), it.WithExpiry(expiry)) // keeps the spare capacity for APPEND
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 // Fail appends an error reply.
@@ -18,7 +17,7 @@ const replyCopies = 2
 // Room spends the work for n bytes of reply, and grows Out to hold them. It
 // returns false if the budget is overdrawn.
 func (c *Call) Room(n int) bool {
-	if !c.Spend(work.Reply * n) {
+	if !c.Spend(c.Prices().Reply(n)) {
 		return false
 	}
 	c.Spill(n)
