@@ -152,8 +152,8 @@ func (c *Call) Push(v Value) { c.thread.push(v) }
 // PushNumber adds a number to the results.
 func (c *Call) PushNumber(n float64) { c.thread.push(Number(n)) }
 
-// PushString charges a new string and adds it to the results. Work in proportion
-// to more than its length is charged before.
+// PushString charges a string that Go has just made, and adds it to the results. Work in
+// proportion to more than its length is charged before.
 func (c *Call) PushString(s string) { c.thread.push(c.vm.str(s)) }
 
 // NewTable returns a pinned table with room for an array and for other keys. Tables charge

@@ -6,13 +6,13 @@
 //
 // # Budget
 //
-// A budget is a number of units. A unit pays for about a nanosecond, or for one
-// allocated byte. Every operation, the compiler included, takes its price from the
-// budget. Garbage is not refunded. A script that overdraws the budget ends with
-// [ErrBudget], which pcall does not catch.
+// A [Budget] bounds work and memory. Every operation, the compiler included, takes
+// its price from the budget, and counts the bytes that it allocates. From feature
+// level 0.2 on, a walk over the reachable values takes garbage out of that count. A
+// script that overdraws the budget ends with [ErrBudget], which pcall does not catch.
 //
-// The prices are part of the format of the log: replicas with other prices would
-// disagree on the scripts that run out.
+// The [Rules] and the walk are part of the format of the log: replicas with other
+// prices would disagree on the scripts that run out.
 //
 // # Libraries
 //
@@ -23,6 +23,8 @@
 //     arguments.
 //   - Tables, buffers and the methods of Call charge themselves. [String] does not,
 //     so that constants are free.
+//   - A long loop that has paid in advance calls [Call.Pass], so that the budget can pause it.
+//   - [Call.Pin] shows the walk a value that only Go refers to.
 //   - A recursive function uses [Call.Nest].
 //
 // Package script tests this package against recorded replies of Redis and with
