@@ -31,7 +31,7 @@ var (
 const (
 	defaultSeeds  = 200
 	defaultGroups = 12
-	defaultLight  = 400
+	defaultLight  = 600
 	enoughGroups  = 300 // enough for every mark of runs with several groups
 	defaultOps    = 500
 )
