@@ -27,6 +27,7 @@ type runner struct {
 	dropped  bool          // the paused command is ending without an outcome
 	unasked  []query       // dropped queries, for the next machine
 
+	appliedAt  time.Duration // end of the last slot
 	busyUntil  time.Duration // see Busy
 	announceAt time.Duration // earliest time of the next paxos.Working
 }
@@ -119,7 +120,7 @@ func (r *Replica) returned() bool {
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,
 // which may have finished earlier.
 func (r *Replica) tickBusy() {
-	if !r.RunsLong() && !r.exec.congested && (!r.leading || r.stalled() == 0) {
+	if !r.RunsLong() && !r.exec.congested && !r.awaitsFollowers() {
 		return
 	}
 	r.noteBusy()
@@ -127,6 +128,11 @@ func (r *Replica) tickBusy() {
 		n.announceAt = r.now.Mono + r.longTime()
 		r.broadcast(paxos.Working{Ballot: r.core.Promised()})
 	}
+}
+
+// awaitsFollowers reports whether a leader has finished a long command, but its quorum may not have.
+func (r *Replica) awaitsFollowers() bool {
+	return r.leading && (r.stalled() != 0 || r.core.Backlogged() && r.now.Mono >= r.runner.appliedAt+r.longTime())
 }
 
 func (r *Replica) noteBusy() {

@@ -211,6 +211,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 		return
 	}
 	r.core.MarkApplied()
+	r.runner.appliedAt = r.now.Mono
 	r.finishCapture()
 	r.releaseExpired()
 	r.releaseIndexed()
