@@ -159,10 +159,19 @@ func (r *Replica) hearClock(from paxos.ReplicaID, told paxos.Clock) {
 		h.ahead = [3]int64{ahead, ahead, ahead}
 	}
 	h.Clock, h.at, h.ahead = told, r.now.Mono, [3]int64{ahead, h.ahead[0], h.ahead[1]}
-	if told.Basis == paxos.BasisSteady && !r.leading &&
-		(c.basis != paxos.BasisSteady || c.term.Less(told.Term) || told.Term.Replica == from && later(c.term, c.told, told.Term, told.Told)) {
+	if told.Basis == paxos.BasisSteady && !r.leading && c.yieldsTo(from, told) {
 		c.set(told.Log, r.now.Mono, told.Term, told.Told)
 	}
+}
+
+// yieldsTo reports whether the running clock of another member is better than this one. A member
+// that has just started keeps a newer time from its log, because the other clock may have
+// missed a pause of the leader.
+func (c *clock) yieldsTo(from paxos.ReplicaID, told paxos.Clock) bool {
+	if c.basis != paxos.BasisSteady {
+		return c.basis == paxos.BasisNone || !later(told.Term, told.Told, c.term, c.told)
+	}
+	return c.term.Less(told.Term) || told.Term.Replica == from && later(c.term, c.told, told.Term, told.Told)
 }
 
 // freshClocks yields every recent clock report.

@@ -218,6 +218,7 @@ func TestLeaderThatStoodStill(t *testing.T) {
 			if restart {
 				follower.crash()
 				follower.start()
+				follower.r.hearClock(awake.index, awake.r.ownClock()) // a report before the election
 			}
 			g.heal()
 			g.run(3 * time.Second)
