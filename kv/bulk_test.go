@@ -36,6 +36,7 @@ type twins struct {
 }
 
 func newTwins(t *testing.T, seed uint64) *twins {
+	t.Helper()
 	return &twins{t, rand.New(rand.NewPCG(seed, 1)), New(), newBulkStore()}
 }
 
@@ -46,7 +47,7 @@ func (w *twins) do(args [][]byte, keys ...string) string {
 	if want[0] == '~' { // the form of a set decides its order
 		want, got = sortedLines(want), sortedLines(got)
 	}
-	require.True(w.t, want == got, "%.12q: %.80q, in bulk %.80q", args[:min(len(args), 12)], want, got)
+	require.Equal(w.t, want, got, "%.12q", args[:min(len(args), 12)])
 	require.NotContains(w.t, want, "work budget")
 	for _, key := range keys {
 		require.True(w.t, slices.Equal(elementsAt(w.single, key), elementsAt(w.bulk, key)), "%.12q: %s", args[:min(len(args), 12)], key)

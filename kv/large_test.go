@@ -24,7 +24,7 @@ func (m *machine) setLong() {
 
 func (m *machine) requireLong() {
 	m.t.Helper()
-	require.True(m.t, string(resp.AppendBulk(nil, longString)) == m.do("GET foo"))
+	require.Equal(m.t, string(resp.AppendBulk(nil, longString)), m.do("GET foo"))
 	require.Equal(m.t, 1, m.store.Expires())
 }
 

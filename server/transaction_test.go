@@ -407,14 +407,15 @@ func TestRepliesOfATransactionAreBounded(t *testing.T) {
 	require.Equal(t, "PONG", c.do("PING"))
 }
 
-// A command that exceeds every budget cannot be queued. A transaction that exceeds the
-// budget as a whole changes nothing.
+// A command with too many arguments cannot be queued. A transaction that exceeds the
+// time limit as a whole changes nothing.
 func TestExceededBudgetAbortsTransaction(t *testing.T) {
-	g := startGroup(t, 1)
+	g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 1 << 30 })
 	c := g.dial(0)
+	require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100"))
 	require.Equal(t, "OK", c.do("MULTI"))
 	require.Equal(t, "QUEUED", c.do("INCR k"))
-	require.Contains(t, c.args(append([]string{"MGET"}, slices.Repeat([]string{"k"}, 200_000)...)...), "-ERR not executed")
+	require.Contains(t, c.args(append([]string{"MGET"}, slices.Repeat([]string{"k"}, 1<<20)...)...), "(--max-memory)")
 	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
 
 	require.Equal(t, "OK", c.do("MULTI"))

@@ -79,7 +79,8 @@ var arrows = map[string][]string{
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":      {"internal/resp", "internal/wire"},
-	"internal/origin":   {"internal/wire"},
+	"internal/origin":   {"internal/piece", "internal/wire"},
+	"internal/resp":     {"internal/wire"},
 	"internal/dispatch": {"kv", "replica", "internal/resp"},
 	"internal/lua":      {"internal/lua"},
 	"internal/piece":    {"internal/seq"},

@@ -107,7 +107,7 @@ func TestAnUploadContinuesAfterAnImage(t *testing.T) {
 	back, err := restored(g.slot, all...)
 	require.NoError(t, err)
 	back.apply(origin.Piece, 7, 1, uint64(len(first)), "?")
-	require.True(t, first+"?" == back.apply(origin.Whole, 7, 1, 0, ending(1, "")))
+	require.Equal(t, first+"?", back.apply(origin.Whole, 7, 1, 0, ending(1, "")))
 
 	_, err = restored(g.slot, all[1:]...)
 	require.ErrorIs(t, err, wire.ErrBadValue, "without its origin")

@@ -56,9 +56,6 @@ func (n *Node) BusyWithin(span time.Duration) bool {
 	return at != 0 && n.Uptime() < at+span
 }
 
-// RunsLong reports whether a command has been running for about 100 ms.
-func (n *Node) RunsLong() bool { return n.runsLong.Load() }
-
 // UnlessLong returns a context that also ends when a long command runs. A member that stops
 // waits for ordinary commands only.
 func (n *Node) UnlessLong(parent context.Context) (context.Context, context.CancelFunc) {
@@ -67,7 +64,7 @@ func (n *Node) UnlessLong(parent context.Context) (context.Context, context.Canc
 		defer cancel()
 		poll := time.NewTicker(TickInterval)
 		defer poll.Stop()
-		for ctx.Err() == nil && !n.RunsLong() {
+		for ctx.Err() == nil && !n.runsLong.Load() {
 			<-poll.C
 		}
 	}()

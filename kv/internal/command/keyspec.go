@@ -127,10 +127,10 @@ func OptionKeys(s *Spec, args [][]byte) (store int, patterns bool) {
 // fixedKeys returns the first key, the last key and the step for COMMAND INFO. Only the key
 // specifications can describe the other keys.
 func (s *Spec) fixedKeys() [3]int {
-	switch {
-	case s.layout == DestinationFirst:
+	switch s.layout {
+	case DestinationFirst:
 		return [3]int{1, 1, 1}
-	case s.layout == Counted, s.layout == AfterStreams:
+	case Counted, AfterStreams:
 		return [3]int{}
 	}
 	return [3]int{s.FirstKey, s.LastKey, s.Step}
