@@ -134,6 +134,15 @@ func TestBulkEditsEqualSingleOnes(t *testing.T) {
 	}
 }
 
+func TestManyKnownMembersAreNoChange(t *testing.T) {
+	s := newBulkStore()
+	args := [][]byte{[]byte("SADD"), []byte("s"), []byte("a")}
+	applyArgs(s, args...)
+	s.ResetUnsaved()
+	require.Equal(t, ":0\r\n", applyArgs(s, append(args, slices.Repeat(args[2:], 1000)...)...))
+	require.Zero(t, s.Unsaved())
+}
+
 func TestBulkCombinationsEqualSearches(t *testing.T) {
 	w := newTwins(t, 2)
 	for range 25 {

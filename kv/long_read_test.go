@@ -101,14 +101,14 @@ func TestLongReadsAnswerLikeQueries(t *testing.T) {
 		for _, a := range all {
 			want := m.doArgs(a)
 			got, largest := m.finishRead(m.beginRead(a))
-			require.True(t, want == got, "%.80q: %.80q", a, got)
+			require.Equal(t, want, got, "%.80q", a)
 			require.Less(t, largest, 70<<10, "%q", a)
 
 			p, _ := kv.Prepare(a)
 			long := m.beginRead(a)
 			long.UseRESP2()
 			got, _ = m.finishRead(long)
-			require.True(t, string(resp.AppendRESP2(nil, p.Reshape([]byte(want)))) == got, "%.80q in RESP2", a)
+			require.Equal(t, string(resp.AppendRESP2(nil, p.Reshape([]byte(want)))), got, "%.80q in RESP2", a)
 
 			long = m.beginRead(a)
 			for range long.Parts {
@@ -138,7 +138,7 @@ func TestConcurrentReadersOfViews(t *testing.T) {
 	m.mustDo(everyType("", 2)...)
 	m.mustDo("SETRANGE big 200000 y", "GET big", "EXPIRE a 5", "HSET h new v", "LPOP l", "XADD x * f v", "DEL z", "FLUSHALL")
 	require.Positive(t, m.store.Pinned(long))
-	require.True(t, want == <-got)
+	require.Equal(t, want, <-got)
 }
 
 func TestLongReadPausesWithoutReply(t *testing.T) {

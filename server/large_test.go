@@ -52,7 +52,7 @@ func TestLargeCommandsAtEveryMember(t *testing.T) {
 		c, key := g.dial(i), fmt.Sprint("k", i)
 		require.Equal(t, "OK", c.args("SET", key, manyPieces))
 		require.Equal(t, "OK", c.args("RESTORE", key+"copy", "0", c.text("DUMP "+key)))
-		require.True(t, manyPieces == c.text("GET "+key+"copy"))
+		require.Equal(t, manyPieces, c.text("GET "+key+"copy"))
 
 		require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
 		g.dial(g.leader()).awaitBlockedClients(1)
@@ -114,7 +114,7 @@ func TestALeaderDiesBetweenTwoPieces(t *testing.T) {
 	g, victim, c := crashBetweenPieces(t, true)
 	require.Equal(t, "200000", c.receive())
 	g.start(victim)
-	require.True(t, manyPieces == g.served(victim).text("GET k"))
+	require.Equal(t, manyPieces, g.served(victim).text("GET k"))
 }
 
 func TestASenderDiesBetweenTwoPieces(t *testing.T) {
@@ -138,7 +138,7 @@ func TestLargeValuesReachAnotherGroupAndMove(t *testing.T) {
 	c.settle()
 	require.Equal(t, "4", first.do("DBSIZE"))
 	for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
-		require.True(t, long == first.text("GET "+tag+"string"))
-		require.True(t, manyPieces == first.text("LINDEX "+tag+"list 1"))
+		require.Equal(t, long, first.text("GET "+tag+"string"))
+		require.Equal(t, manyPieces, first.text("LINDEX "+tag+"list 1"))
 	}
 }

@@ -46,7 +46,7 @@ func requireLongReads(t *testing.T, c *conn, big, z string) {
 		{"SUNION" + strings.Repeat(" {k}none", 4000) + " {k}z", "-WRONGTYPE Operation against a key holding the wrong kind of value"},
 	} {
 		got := strings.Join(c.pipeline(strings.Split(try[0], ",")...), " ")
-		require.True(t, got == try[1], "%.60s: %.200s", try[0], got)
+		require.Equal(t, try[1], got, "%.60s", try[0])
 	}
 	require.NoError(t, c.SendRaw("CLIENT REPLY SKIP\r\nGET {k}big\r\nPING\r\n", 1))
 	require.Equal(t, "PONG", c.receive())

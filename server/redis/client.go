@@ -262,6 +262,7 @@ func (c *client) silently(cmd *command) {
 // replies off does not expect them.
 func (c *client) unreply(before int) {
 	c.out = c.out[:min(before, len(c.out))]
+	c.owes(0) // a blocked client flushes nothing while its replies are off
 	if c.mute == muteThis {
 		c.mute = muteNothing
 	}

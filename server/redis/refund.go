@@ -19,8 +19,7 @@ const refundPause = 100 * time.Millisecond
 // group has answered, or this member stops. The call may have ended.
 func (b *blockingCall) refund(reply []byte) {
 	srv := b.client.server
-	popped, _ := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply()
-	args := b.wait.Refund(popped)
+	args := refundOf(&b.wait, reply)
 	if args == nil {
 		return
 	}
@@ -42,6 +41,13 @@ func (b *blockingCall) refund(reply []byte) {
 	if isError(answer) {
 		srv.node.Logger().Warn("cannot put back the elements of a blocked client that has gone", "client", b.client.addr, "error", errorText(answer))
 	}
+}
+
+// refundOf is [kv.Wait.Refund] for an encoded reply of any size.
+func refundOf(w *kv.Wait, reply []byte) [][]byte {
+	whole := resp.ReplyOptions{MaxReply: int64(len(reply)), MaxElems: len(reply)}
+	popped, _ := resp.NewReplyReader(bytes.NewReader(reply), whole).ReadReply() // the store wrote it
+	return w.Refund(popped)
 }
 
 // tryRefund returns the reply to a refund, or nil if it was not executed and may be tried again.

@@ -90,7 +90,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv := &Server{
 		opts: o, node: n, router: router, metrics: metrics,
 		commands: commandsOf(o), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
-		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, total: &metrics.UnsentBytes},
+		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(o), total: &metrics.UnsentBytes},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
 		readers: readers.New(max(o.MaxMemoryBytes/readersShare, minReaders)),

@@ -6,8 +6,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/replica"
+	"diskv/server/config"
 )
 
 // unsentReplies bounds the memory of replies that clients have not read yet.
@@ -20,6 +22,7 @@ import (
 // overflow the memory, the member is congested: it executes nothing until they have left.
 type unsentReplies struct {
 	limit int64
+	batch int64         // bytes of the values that the writes of one batch may return
 	total *atomic.Int64 // bytes, of all clients
 	// congested counts the beginnings and ends of congestions, so it is odd during one.
 	congested atomic.Uint64
@@ -40,6 +43,12 @@ const (
 	// congestionChecks is the number of times in slowTime that a congested member looks for slow clients.
 	congestionChecks = 8
 )
+
+// batchValues returns the most bytes of the values that one batch of writes returns. A batch counts
+// each value with the limit of feature level 0.1, so that pops share it at every --max-memory.
+func batchValues(o *config.Options) int64 {
+	return max(maxHeld, int64(maxHeld/o.MaxValueBytes)*int64(o.ValueLimit(release.Current)))
+}
 
 // turn renews the allowance and submits parked batches while it lasts. The loop calls
 // it before it takes new batches.
@@ -73,7 +82,7 @@ var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the 
 // admit takes the reply of a write, and returns it or an error. earlier is the size of the replies
 // before it in its batch. They leave together, so a congestion cannot make room among them.
 func (u *unsentReplies) admit(reply []byte, earlier int) []byte {
-	if len(reply) >= flushBytes && int64(earlier) > max(u.overflow(), maxHeld) {
+	if len(reply) >= flushBytes && int64(earlier) > max(u.overflow(), u.batch) {
 		return replyDropped
 	}
 	u.grown = u.grown || earlier+len(reply) >= flushBytes

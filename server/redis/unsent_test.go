@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/server/config"
 )
 
 func TestAPipelineOfWritesLosesLargeRepliesBeyondItsMemory(t *testing.T) {
@@ -15,4 +17,12 @@ func TestAPipelineOfWritesLosesLargeRepliesBeyondItsMemory(t *testing.T) {
 	require.True(t, u.grown)
 	require.Equal(t, replyDropped, u.admit(large, int(u.overflow())+1))
 	require.Len(t, u.admit(small, int(u.overflow())+1), len(small))
+}
+
+func TestPopsOfTheLargestValuesKeepTheirReplies(t *testing.T) {
+	o := config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
+	require.NoError(t, o.Complete())
+	u := unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(&o)}
+	const earlier = 7 * (64<<20 + 32) // a batch has eight pops
+	require.Len(t, u.admit(make([]byte, flushBytes), earlier), flushBytes)
 }

@@ -102,6 +102,10 @@ func newForwardLinks(name string) *outbound {
 	return o
 }
 
+// parsedValueMemory is the part of --max-memory that allows one value in the reply to a forwarded
+// write. It is several times the size of a parsed value.
+const parsedValueMemory = 1 << 10
+
 // maxIdleForwardLinks is the maximum number of idle connections to one member. Each
 // client with a forwarded command uses one.
 const maxIdleForwardLinks = 512

@@ -24,6 +24,7 @@ import (
 // outcome; a caller may do so if that is safe.
 type outbound struct {
 	maxReply int64
+	maxElems int                                                                     // of a reply; 0: the default of the reader
 	present  func(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) // see Router.present
 	silence  time.Duration                                                           // longest silence of a node that owes a reply; 0: unlimited
 	deafness time.Duration                                                           // see dial
@@ -108,7 +109,7 @@ func (o *outbound) link(ctx context.Context, addr string) (*link, error) {
 		return nil, err
 	}
 	l := &link{addr: addr, conn: conn, silence: o.silence}
-	l.in = resp.NewReplyReader(l, resp.ReplyOptions{MaxReply: o.maxReply})
+	l.in = resp.NewReplyReader(l, resp.ReplyOptions{MaxReply: o.maxReply, MaxElems: o.maxElems})
 	o.mu.Lock()
 	o.open[l] = struct{}{}
 	stopped := o.closed

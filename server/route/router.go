@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -58,6 +59,7 @@ func New(n *node.Node, addr string) *Router {
 		reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
 	rt.forwardLinks = newForwardLinks(rt.LinkName())
+	rt.forwardLinks.maxElems = max(int(rt.opts.MaxMemoryBytes/parsedValueMemory), resp.DefaultMaxElems)
 	rt.relays.links, rt.relays.byAddr = newForwardLinks(rt.LinkName()), make(map[string]*relay)
 	for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks, rt.relays.links} {
 		links.present = rt.present

@@ -35,7 +35,9 @@ func (d *Dictionary) PutNames(names *Names) {
 
 // putNames is PutNames with a function that finds a value from the one in the batch.
 func (d *Dictionary) putNames(names *Names, valueOf func([]byte) []byte) {
+	changed := d.Changed
 	d.enlarge()
+	d.Changed = changed // another form is no change
 	d.merge(names.batch, func(edit seq.Entry, _ []byte, found bool) ([]byte, seq.Action) {
 		if d.Kind == keyspace.TypeHash {
 			edit.Value = valueOf(edit.Value)
