@@ -22,8 +22,8 @@ var (
 		Command: Command, Arg: Arg, Again: Again, Seek: Seek, Edit: Edit, Step: Step,
 		replyHalves: 2 * Reply,
 	}
-	// A budget of these prices takes between half and twice its nominal time; see
-	// BenchmarkBudgetPrices and BenchmarkBulk.
+	// These prices aim at between half and twice the nominal time of a budget.
+	// BenchmarkBudgetPrices and BenchmarkBulk show the ratio for each kind of work.
 	secondPrices = Prices{
 		Command: 192, Arg: 24, Again: 160, Seek: 512, Edit: 1 << 10, Step: 16,
 		replyHalves: 1,
