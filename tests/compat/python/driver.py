@@ -12,6 +12,7 @@ output for each, in the order in which they are done:
 The clients' options are their defaults, but for answers as text.
 """
 
+import contextlib
 import json
 import logging
 import sys
@@ -181,12 +182,16 @@ def main():
     logging.disable()  # what it gets over by itself
     store = Store(sys.argv[1], sys.argv[2:])
     writing = threading.Lock()
+    # Threads must not share redis-py 4.3's cluster client while slots move. If one reloads the slots
+    # before another handles its MOVED, the client marks a primary as a replica, and later finds none.
+    calling = threading.Lock() if store.clustered else contextlib.nullcontext()
 
     def carry_out(request):
         reply = {"id": request.pop("id")}
         op = request.pop("op")
         try:
-            reply["value"] = getattr(store, op)(**request)
+            with calling:
+                reply["value"] = getattr(store, op)(**request)
         except Exception as error:  # whatever it is, it is the answer
             reply["error"] = traceback.format_exc() if op == "first" else str(error)
         with writing:
