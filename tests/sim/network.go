@@ -58,6 +58,8 @@ func (n *network) sendOne(e paxos.Envelope) {
 		}
 	}
 	sent := w.now
+	// Older messages arrive only for a short time after the faults have stopped, also in part.
+	arrives := func() bool { return !w.calm || sent >= w.calmAt || w.now <= w.calmAt+maxLate }
 	for range copies {
 		at := w.now + n.delay()
 		if w.plan.ordered || w.calm { // the streams of origins need a time in which links keep the order
@@ -70,15 +72,14 @@ func (n *network) sendOne(e paxos.Envelope) {
 			at += *free - w.now
 		}
 		w.after(at-w.now, func() {
-			// Older messages arrive only for a short time after the faults have stopped.
-			if !w.calm || sent >= w.calmAt || w.now <= w.calmAt+maxLate {
+			if arrives() {
 				n.deliver(e.From, e.To, frame)
 			}
 		})
 		if paxos.Bulk(e.Message) && n.dice.chance(0.5) {
 			// The first bytes of a large message arrive before the last ones.
 			w.after((at-w.now)/2, func() {
-				if to := w.nodes[e.To]; !n.cut[e.From][e.To] && !n.trap[e.From][e.To] {
+				if to := w.nodes[e.To]; arrives() && !n.cut[e.From][e.To] && !n.trap[e.From][e.To] {
 					to.put(func(r *replica.Replica) { r.Heard(e.From) })
 				}
 			})
