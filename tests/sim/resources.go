@@ -56,7 +56,8 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	}
 	// One command may pass the limit, by its data and by the costs of a key and a session.
 	const overhead = 1 << 10
-	if p, _ := kv.Prepare(words(op.args(phaseExec)...)); p.Grows && !op.refunds() && m.Memory() > m.limit+int64(len(command))+overhead {
+	p, _ := kv.Prepare(words(op.shortArgs(phaseExec)...)) // as in Redis, a script may delete above the limit
+	if p.Grows && !op.refunds() && m.Memory() > m.limit+int64(len(command))+overhead {
 		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
 	}
 }
