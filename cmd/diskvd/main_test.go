@@ -264,7 +264,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 	dir := t.TempDir()
 	addr := fmt.Sprintf("127.0.0.1:%d", freePort(t, 1))
 	p := start(t, "--dir", dir, "--listen", addr)
-	await(t, addr, "PONG", "PING")
+	await(t, addr, "OK", "SET", "k", "v") // the node has its feature level, on which a default depends
 	c, err := process.Dial(addr)
 	require.NoError(t, err)
 	defer c.Close()
