@@ -59,9 +59,6 @@ func (b *Budget) PauseEvery(interval int, pause func() bool) {
 	b.pause, b.interval, b.pauseAt = pause, interval, max(b.Left-interval, 0)
 }
 
-// UntilPause returns the work that a loop may take from Left without a call of Spend.
-func (b *Budget) UntilPause() int { return b.Left - b.pauseAt }
-
 // rest pauses, unless the budget is overdrawn.
 func (b *Budget) rest() bool {
 	if b.Left >= 0 {
