@@ -35,6 +35,7 @@ func (n *Node) BetweenCommands(r *replica.Replica, in Input) {
 // followPause runs the inputs that have waited for a command, and publishes the replica's state.
 func (n *Node) followPause() {
 	r := n.replica
+	n.busy.Store(r.Busy())
 	if r.Busy() {
 		n.busyAt.Store(int64(n.Uptime()))
 	}
@@ -49,11 +50,14 @@ func (n *Node) followPause() {
 	}
 }
 
+// Busy reports whether requests wait for a long command, however long the loop's round takes.
+func (n *Node) Busy() bool { return n.busy.Load() }
+
 // BusyWithin reports whether requests have waited for a long command within the last span. That
 // wait is no fault, so it must not end their patience.
 func (n *Node) BusyWithin(span time.Duration) bool {
 	at := time.Duration(n.busyAt.Load())
-	return at != 0 && n.Uptime() < at+span
+	return n.Busy() || at != 0 && n.Uptime() < at+span
 }
 
 // UnlessLong returns a context that also ends when a long command runs. A member that stops

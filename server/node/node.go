@@ -59,7 +59,8 @@ type Node struct {
 	leaderCommit paxos.Slot      // see LeaderCommit
 	lowLeading   int             // see lowLeadingTurns
 
-	busyAt   atomic.Int64 // uptime; see BusyWithin
+	busy     atomic.Bool  // see [replica.Replica.Busy]
+	busyAt   atomic.Int64 // uptime of the last busy round
 	runsLong atomic.Bool  // see [replica.Replica.RunsLong]
 
 	lowDisk   atomic.Bool

@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"diskv/kv"
-	"diskv/server/node"
 )
 
 // errUnkillable has the code with which Redis refuses to kill a script that has written.
@@ -22,7 +21,7 @@ func storeSpec(name string) *kv.Spec {
 // refuseKill answers SCRIPT KILL and FUNCTION KILL during a long command. The store would answer
 // NOTBUSY, but only after that command.
 func (c *client) refuseKill(spec *kv.Spec) (refusal string) {
-	if (spec == scriptKillSpec || spec == functionKillSpec) && !c.tx.open && c.server.node.BusyWithin(2*node.TickInterval) {
+	if (spec == scriptKillSpec || spec == functionKillSpec) && !c.tx.open && c.server.node.Busy() {
 		return errUnkillable
 	}
 	return ""
