@@ -14,10 +14,12 @@ import (
 )
 
 const (
-	minRoom        = 32 << 20 // bytes of garbage between two collections
+	usualRoom      = 96 << 20 // bytes of garbage between two collections
+	minRoom        = 32 << 20 // the same under a low memory limit
+	limitShare     = 8        // the divisor of the limit that gives the room between these two
 	roomPerScanned = 1.5      // bytes of garbage for each byte of memory with pointers
 	minPercent     = 4        // sweeping takes time even without pointers
-	maxPercent     = 400
+	smallestHeap   = 4 << 20  // the runtime applies the percentage to at least so many bytes
 )
 
 var adapting sync.Once
@@ -35,17 +37,17 @@ func Configure(limit int64) {
 
 // adapt replaces the current target, and runs again after the next collection.
 func adapt(current int) {
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	metrics.Read(samples)
-	next := percent(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+	next := percent(samples[0].Value.Uint64(), samples[1].Value.Uint64(), samples[2].Value.Uint64())
 	if next != current { // the call stops all goroutines
 		debug.SetGCPercent(next)
 	}
 	runtime.AddCleanup(new(*byte), adapt, next) // with a pointer, it shares no allocation
 }
 
-// percent returns GOGC for the bytes that are live, and those that a collection scans.
-func percent(live, scanned uint64) int {
-	room := max(minRoom, min(uint64(roomPerScanned*float64(scanned)), live))
-	return int(min(max(100*room/max(live, 1), minPercent), maxPercent))
+// percent returns GOGC for the bytes that are live, those that a collection scans, and the limit.
+func percent(live, scanned, limit uint64) int {
+	room := max(min(max(limit/limitShare, minRoom), usualRoom), min(uint64(roomPerScanned*float64(scanned)), live))
+	return int(max(100*room/max(live, smallestHeap), minPercent))
 }

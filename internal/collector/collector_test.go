@@ -11,12 +11,14 @@ import (
 )
 
 func TestPercent(t *testing.T) {
-	const mib = 1 << 20
-	require.Equal(t, maxPercent, percent(0, 0), "before the first collection")
-	require.Equal(t, 200, percent(16*mib, 4*mib), "a small heap")
-	require.Equal(t, 15, percent(1000*mib, 100*mib), "small values")
-	require.Equal(t, minPercent, percent(10_000*mib, mib), "large values")
-	require.Equal(t, 100, percent(1000*mib, 1000*mib), "only pointers")
+	const mib, ample = 1 << 20, 1 << 40
+	require.Equal(t, 2400, percent(0, 0, ample), "before the first collection")
+	require.Equal(t, 600, percent(16*mib, 4*mib, ample), "a small heap")
+	require.Equal(t, 400, percent(16*mib, 4*mib, 512*mib), "a low limit")
+	require.Equal(t, 200, percent(16*mib, 4*mib, 64*mib), "a very low limit")
+	require.Equal(t, 15, percent(1000*mib, 100*mib, ample), "small values")
+	require.Equal(t, minPercent, percent(10_000*mib, mib, ample), "large values")
+	require.Equal(t, 100, percent(1000*mib, 1000*mib, ample), "only pointers")
 }
 
 func setting(name string) uint64 {
@@ -45,8 +47,8 @@ func TestConfigure(t *testing.T) {
 			return low <= now && now <= high
 		}, time.Minute, time.Millisecond)
 	}
-	data := make([]byte, 4*minRoom)
-	await(20, 25)
+	data := make([]byte, usualRoom)
+	await(90, 100)
 	runtime.KeepAlive(data)
-	await(maxPercent, maxPercent)
+	await(2400, 2400)
 }
