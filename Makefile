@@ -13,7 +13,7 @@ TIMES   ?= 1
 DURATION ?= 2m
 SCENARIO ?= mixed
 ROUNDS  ?= 5
-EACH    ?= 10s
+EACH    ?= 5s
 OUT     ?= $(CURDIR)/docs
 
 GOLANGCI_VERSION := v2.15.0
@@ -30,6 +30,10 @@ BASELINE_DIR := $(BIN)/release-$(BASELINE)
 VERSITYGW_VERSION := v1.8.0
 VERSITYGW_DIR     := $(BIN)/versitygw-$(VERSITYGW_VERSION)
 
+# The yardstick of the benchmarks.
+VALKEY_VERSION := 9.1.0
+VALKEY_DIR     ?= $(BIN)/valkey-$(VALKEY_VERSION)
+
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
 
@@ -41,7 +45,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -109,13 +113,20 @@ tests/compat/node/node_modules: tests/compat/node/package-lock.json
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dependencies.md); RUN=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -count=$(TIMES)
 
-bench-compare: ## write docs/performance.md: diskv, etcd and Redis under load, ROUNDS (5) times; PROFILES=dir
-	@command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
-	cd tests/bench/load && $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --rounds $(ROUNDS) --duration $(EACH) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
 
-bench-memory: ## write the table of memory per key in docs/performance.md: diskv and Redis
-	@command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
-	cd tests/bench/load && $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR) --memory 3000000
+bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv, Valkey and etcd under load, ROUNDS (5) times; PROFILES=dir
+	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+
+bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/performance.md: diskv and Valkey
+	$(COMPARE) --memory 3000000
+
+bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
+	$(COMPARE) --restart 10000000
+
+$(VALKEY_DIR):
+	@command -v micromamba >/dev/null || { echo "install micromamba, or name a directory with bin/valkey-server and bin/valkey-benchmark: VALKEY_DIR=/usr" >&2; exit 1; }
+	micromamba create -qy -p $@ -c conda-forge valkey-server=$(VALKEY_VERSION) || { rm -rf $@; exit 1; }
 
 bench: ## run the Go benchmarks
 	$(PROGRESS) $(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client

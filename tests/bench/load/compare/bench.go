@@ -65,12 +65,8 @@ func compare(ctx context.Context, s settings, parent, profiles string, say io.Wr
 			return nil, fmt.Errorf("round %d: %w", round+1, err)
 		}
 	}
-	for _, s := range b.systems {
-		f, err := s.footprint(b.dir)
-		if err != nil {
-			return nil, err
-		}
-		b.results.Footprints = append(b.results.Footprints, f)
+	if err := b.rest(ctx); err != nil {
+		return nil, err
 	}
 	if profiles != "" {
 		err = b.profiles(ctx, profiles)
@@ -105,9 +101,9 @@ func (b *bench) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := output(ctx, b.dir, "redis-server", "--version")
+	r, err := output(ctx, b.dir, "valkey-server", "--version")
 	if err != nil {
-		return fmt.Errorf("%w (Debian: apt-get install redis-server)", err)
+		return fmt.Errorf("%w (conda-forge has valkey-server)", err)
 	}
 	number := func(text, before string) string {
 		_, after, _ := strings.Cut(text, before)
@@ -117,8 +113,8 @@ func (b *bench) build(ctx context.Context) error {
 	}
 	b.results.Versions = []version{
 		{diskv, "commit " + commit + ", built with " + compiler},
+		{valkey, number(r, "v=")},
 		{etcd, number(e, "etcd Version:") + ", built with " + compiler},
-		{redis, number(r, "v=")},
 	}
 	return nil
 }
@@ -135,7 +131,7 @@ func output(ctx context.Context, dir string, line ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// begin starts a system and sets every key.
+// begin starts a system, and sets every key of the load program.
 func (b *bench) begin(ctx context.Context, s *system) error {
 	if err := s.start(ctx, b.dir); err != nil {
 		return err
@@ -185,7 +181,7 @@ func (b *bench) round(ctx context.Context, round int) error {
 	}
 	b.results.Syncs = append(b.results.Syncs, s)
 	for i, w := range workloads {
-		for _, name := range rotated(w.systems, round+i) {
+		for _, name := range rotated(w.systems(), round+i) {
 			if err := b.measure(ctx, round, w, name); err != nil {
 				return fmt.Errorf("%s on %s: %w", w.title, name, err)
 			}
@@ -194,22 +190,27 @@ func (b *bench) round(ctx context.Context, round int) error {
 	return nil
 }
 
-// settling is the pause for a system to finish the work of the previous load.
-const settling = time.Second
-
-// settle waits until the machine is idle.
+// settle lets the systems finish the work of the previous load.
 func (b *bench) settle(ctx context.Context) error {
 	syscall.Sync() // no system pays for the writes of another
-	process.Sleep(ctx, settling)
+	process.Sleep(ctx, b.results.Settings.Duration/10)
 	return ctx.Err()
 }
 
-// args returns the arguments of the load program.
-func (w workload) args(s settings) []string {
-	return []string{
-		"--clients", strconv.Itoa(w.clients), "--pipeline", strconv.Itoa(w.pipeline), "--reads", strconv.FormatFloat(w.reads, 'g', -1, 64),
-		"--duration", s.Duration.String(), "--warmup", s.Warmup.String(),
+func (b *bench) system(name string) *system {
+	return b.systems[slices.IndexFunc(b.systems, func(s *system) bool { return s.name == name })]
+}
+
+// run puts a system under a load.
+func (b *bench) run(ctx context.Context, w workload, s *system) (loop.Report, error) {
+	if w.command == nil {
+		return b.load(ctx, s, w.args(b.results.Settings)...)
 	}
+	addr, err := s.target(w.follower && s.name == diskv)
+	if err != nil {
+		return loop.Report{}, err
+	}
+	return b.benchmark(ctx, w, addr)
 }
 
 // measure runs a load on one system while the others are idle.
@@ -217,47 +218,50 @@ func (b *bench) measure(ctx context.Context, round int, w workload, name string)
 	if err := b.settle(ctx); err != nil {
 		return err
 	}
-	s := b.systems[slices.IndexFunc(b.systems, func(s *system) bool { return s.name == name })]
-	args := w.args(b.results.Settings)
-	if round == 0 {
-		b.results.Loads = append(b.results.Loads, command{w.name, commandLine(b.loadLine(s, args))})
-	}
-	before, idleBefore, err := b.processorTimes(s)
+	s := b.system(name)
+	before, err := s.processorTime()
 	if err != nil {
 		return err
 	}
-	begun := time.Now()
-	r, err := b.load(ctx, s, args...)
+	r, err := b.run(ctx, w, s)
 	if err != nil {
 		return err
 	}
-	m := measured{Round: round, Workload: w.name, System: name, Report: r, Lasted: time.Since(begun).Seconds()}
-	after, idleAfter, err := b.processorTimes(s)
-	if err != nil {
-		return err
+	after, err := s.processorTime()
+	m := measured{Round: round, Workload: w.title, System: name, Report: r, Processor: after - before, Lasted: r.Seconds}
+	if w.command == nil {
+		m.Lasted += b.results.Settings.Warmup.Seconds()
 	}
-	m.Processor, m.Idle = after-before, idleAfter-idleBefore
 	b.results.Measured = append(b.results.Measured, m)
-	b.printf("round %d  %-34s %-6s %9.0f/s  p50 %7.0f  p99 %7.0f  p99.9 %7.0f us  failed %d\n",
-		round+1, w.title, name, r.Throughput, r.Latency.P50, r.Latency.P99, r.Latency.P999, r.Failed())
-	return nil
+	b.printf("round %d  %-24s %-6s %9.0f/s  p50 %7.0f  p99 %7.0f  processor %7.1f us  failed %d\n",
+		round+1, w.title, name, r.Throughput, r.Latency.P50, r.Latency.P99, cost(m), r.Failed())
+	return err
 }
 
-// processorTimes returns the processor time of the loaded system, and that of all others
-// together.
-func (b *bench) processorTimes(loaded *system) (its, others float64, err error) {
-	for _, s := range b.systems {
-		t, err := s.processorTime()
-		if err != nil {
-			return 0, 0, err
+// rest measures the systems without a load. It first gives them time to return memory.
+func (b *bench) rest(ctx context.Context) error {
+	span := 2 * b.results.Settings.Duration
+	b.results.Idle = make(map[string]float64)
+	for _, sign := range []float64{-1, 1} { // subtract the first reading from the second
+		if !process.Sleep(ctx, span) {
+			return ctx.Err()
 		}
-		if s == loaded {
-			its = t
-		} else {
-			others += t
+		for _, s := range b.systems {
+			t, err := s.processorTime()
+			if err != nil {
+				return err
+			}
+			b.results.Idle[s.name] += sign * t / span.Seconds()
 		}
 	}
-	return its, others, nil
+	for _, name := range []string{diskv, valkey} { // etcd has less data
+		f, err := b.system(name).footprint(b.dir)
+		if err != nil {
+			return err
+		}
+		b.results.Footprints = append(b.results.Footprints, f)
+	}
+	return nil
 }
 
 func (b *bench) printf(format string, args ...any) { _, _ = fmt.Fprintf(b.say, format, args...) }

@@ -42,7 +42,7 @@ func TestProbeLeavesNothing(t *testing.T) {
 
 func TestUsageOfASystem(t *testing.T) {
 	dir := t.TempDir()
-	s := &system{name: redis, servers: []*server{{name: "data", line: []string{"sleep", "600"}, ready: func() error { return nil }}}}
+	s := &system{name: valkey, servers: []*server{{name: "data", line: []string{"sleep", "600"}, ready: func() error { return nil }}}}
 	require.NoError(t, s.start(t.Context(), dir))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "data", "x"), make([]byte, 100_000), 0o600))
 	require.Eventually(t, func() bool { // a new process has no pages yet
@@ -62,7 +62,7 @@ func TestUsageOfASystem(t *testing.T) {
 }
 
 func TestEarlyEndOfAServerIsReported(t *testing.T) {
-	s := &system{servers: []*server{{name: "broken", line: []string{"sh", "-c", "echo no such option; exit 3"}, ready: listens("127.0.0.1:1")}}}
+	s := &system{servers: []*server{{name: "broken", line: []string{"sh", "-c", "echo no such option; exit 3"}, ready: func() error { return io.EOF }}}}
 	err := s.start(t.Context(), t.TempDir())
 	require.ErrorContains(t, err, "exit status 3")
 	require.ErrorContains(t, err, "no such option")

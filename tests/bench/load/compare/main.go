@@ -1,15 +1,15 @@
-// Command compare compares diskv, etcd and Redis under the same loads. It runs three
-// members of diskv, three members of etcd and one Redis on the same disk, in interleaved
-// rounds.
+// Command compare compares diskv with Valkey and etcd under the same loads. It runs three
+// processes of each on the same disk, in interleaved rounds.
 //
 //	go run ./compare --out ../../../docs                           # make bench-compare
 //	go run ./compare --out ../../../docs --memory 3000000          # make bench-memory
+//	go run ./compare --out ../../../docs --restart 10000000        # make bench-restart
 //	go run ./compare --out /tmp --rounds 1 --duration 2s           # a short trial
 //	go run ./compare --out ../../../docs --render                  # recreate the page from the numbers
 //	go run ./compare --out /tmp --rounds 1 --profiles /tmp/where   # also write profiles of diskvd
 //
 // It builds diskvd from this tree and etcd from its module, and uses the installed
-// redis-server. All systems run the whole time, but only one is under load at a time. The
+// valkey-server. All systems run the whole time, but only one is under load at a time. The
 // load program runs as a separate process.
 //
 // The results show the median over the rounds, with the lowest and the highest value.
@@ -52,12 +52,14 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	out := f.String("out", "", "`directory` of performance.json, .md and .svg")
 	dir := f.String("dir", ".", "`directory` below which the systems keep their data; on a disk")
 	f.IntVar(&s.Rounds, "rounds", 5, "`number` of rounds")
-	f.DurationVar(&s.Duration, "duration", 10*time.Second, "`duration` of each measurement")
+	f.Float64Var(&s.Scale, "scale", 1, "`factor` for the number of requests of each load beside Valkey")
+	f.DurationVar(&s.Duration, "duration", 5*time.Second, "`duration` of each measurement beside etcd")
 	f.DurationVar(&s.Warmup, "warmup", 2*time.Second, "`duration` of the load before each measurement")
 	f.IntVar(&s.Keys, "keys", 100_000, "`number` of keys")
 	f.IntVar(&s.ValueBytes, "value-bytes", 100, "length of a value in `bytes`")
 	profiles := f.String("profiles", "", "`directory` for processor profiles of diskvd under each load, taken after the rounds; none: no profiles")
 	memory := f.Int("memory", 0, "measure only the memory per key, with this `number` of keys, and add it to performance.json")
+	restart := f.Int("restart", 0, "measure only the loading of this `number` of keys and a restart, and add them to performance.json")
 	render := f.Bool("render", false, "measure nothing: make the page and the chart from performance.json")
 	switch err := f.Parse(args); {
 	case err != nil:
@@ -66,13 +68,16 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 		return fmt.Errorf("unexpected argument %q: every setting is a flag", f.Arg(0))
 	case *out == "":
 		return errors.New("no --out: name the directory that the results go to")
-	case s.Rounds < 1 || s.Duration <= 0 || s.Warmup < 0:
-		return errors.New("--rounds and --duration must be above 0, --warmup must not be negative")
+	case s.Rounds < 1 || s.Scale <= 0 || s.Duration <= 0 || s.Warmup < 0:
+		return errors.New("--rounds, --scale and --duration must be above 0, --warmup must not be negative")
 	}
-	if *render || *memory > 0 {
+	if *render || *memory > 0 || *restart > 0 {
 		r, err := readResults(*out)
-		if err == nil && !*render {
+		if err == nil && *memory > 0 {
 			r.PerKey, err = compareMemory(ctx, *memory, *dir, say)
+		}
+		if err == nil && *restart > 0 {
+			r.Restart, err = compareRestarts(ctx, *restart, *dir, say)
 		}
 		if err != nil {
 			return err
@@ -86,7 +91,7 @@ func run(ctx context.Context, args []string, say io.Writer) error {
 	r, err := compare(ctx, s, *dir, *profiles, say)
 	if r != nil {
 		if earlier, err := readResults(*out); err == nil {
-			r.PerKey = earlier.PerKey
+			r.PerKey, r.Restart = earlier.PerKey, earlier.Restart
 		}
 		err = errors.Join(err, r.write(*out))
 	}

@@ -15,77 +15,38 @@ import (
 var pageText string
 
 var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
-	"count": func(n int) string { return count(float64(n)) },
-	"mib":   mib,
+	"count":   func(n int) string { return count(float64(n)) },
+	"mib":     mib,
+	"percent": func(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) },
 }).Parse(pageText))
 
 // pageData has the data of the template besides the results.
 type pageData struct {
 	*results
-	Rows       []row
-	Targets    []targetRow
-	Footprints []footprintRow
-	Failures   string
-	Pipelined  string
-	Live       int64 // total bytes of keys and values
-	SyncP50    string
-	SyncP99    string
-	Idle       string
-	Settling   string
+	Valkey, Etcd []row
+	Mean         string // of the ratios to Valkey
+	Failures     string
+	SyncP50      string
+	SyncP99      string
 }
 
-type row struct{ Load, System, Throughput, P50, P99, P999, Cores string }
-
-type targetRow struct{ Load, What, Bound, Median, Spread, Reached string }
-
-type footprintRow struct {
-	footprint
-	Processes int
+// row compares diskv with its peer under one load.
+type row struct {
+	Load, Ratio       string
+	Clients, Pipeline int
+	Diskv, Peer       cells
 }
+
+type cells struct{ Rate, P50, P99, Cost string }
 
 // page returns the page.
 func (r *results) page() ([]byte, error) {
-	d := pageData{results: r, Failures: r.failures(), Pipelined: r.pipelined(), Settling: settling.String()}
-	const keyBytes = 16
-	d.Live = int64(r.Settings.Keys) * int64(keyBytes+r.Settings.ValueBytes)
-	for _, w := range workloads {
-		for i, name := range w.systems {
-			if len(r.of(w.name, name)) == 0 {
-				continue
-			}
-			row := row{
-				System: name, Throughput: bracketed(r.figure(w.name, name, throughput), count),
-				P50:  bracketed(r.figure(w.name, name, p50), microseconds),
-				P99:  microseconds(r.figure(w.name, name, p99).Median),
-				P999: microseconds(r.figure(w.name, name, p999).Median),
-				Cores: fmt.Sprintf("%.2f + %.2f", r.figure(w.name, name, func(m measured) float64 { return m.Processor / m.Lasted }).Median,
-					r.figure(w.name, name, func(m measured) float64 { return m.Report.LoadProcessor / m.Report.Seconds }).Median),
-			}
-			if i == 0 {
-				row.Load = w.title
-			}
-			d.Rows = append(d.Rows, row)
-		}
-	}
-	for _, t := range targets {
-		d.Targets = append(d.Targets, r.judge(t))
-	}
-	for _, f := range r.Footprints {
-		processes := members
-		if f.System == redis {
-			processes = 1
-		}
-		d.Footprints = append(d.Footprints, footprintRow{f, processes})
-	}
-	var middles, tails, idle []float64
+	d := pageData{results: r, Valkey: r.rows(valkey), Etcd: r.rows(etcd), Mean: times(r.meanRatio(valkey)), Failures: r.failures()}
+	var middles, tails []float64
 	for _, s := range r.Syncs {
 		middles, tails = append(middles, s.P50), append(tails, s.P99)
 	}
-	for _, m := range r.Measured {
-		idle = append(idle, 100*m.Idle/m.Lasted)
-	}
 	d.SyncP50, d.SyncP99 = bracketed(spreadOf(middles), microseconds), bracketed(spreadOf(tails), microseconds)
-	d.Idle = bracketed(spreadOf(idle), func(x float64) string { return fmt.Sprintf("%.1f %%", x) })
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, d); err != nil {
 		return nil, err
@@ -93,40 +54,25 @@ func (r *results) page() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// judge compares the results with a target.
-func (r *results) judge(t target) targetRow {
-	i := slices.IndexFunc(workloads, func(w workload) bool { return w.name == t.workload })
-	s := t.value(r, t.workload)
-	row := targetRow{
-		Load: workloads[i].title, What: t.what, Bound: "at least " + t.format(t.bound),
-		Median: t.format(s.Median), Spread: between(s, t.format), Reached: "**no**",
+func (r *results) rows(peer string) []row {
+	var rows []row
+	for _, w := range r.beside(peer) {
+		of := func(system string) cells {
+			median := func(f figure) float64 { return r.figure(w.title, system, f).Median }
+			return cells{count(median(throughput)), microseconds(median(p50)), microseconds(median(p99)), microseconds(median(cost))}
+		}
+		rows = append(rows, row{w.title, bracketed(r.ratio(w.title, peer, throughput), times), w.clients, w.pipeline, of(diskv), of(peer)})
 	}
-	if t.atMost {
-		row.Bound = "at most " + t.format(t.bound)
-	}
-	if t.reached(s) {
-		row.Reached = "yes"
-	}
-	return row
-}
-
-// pipelined explains the target for pipelines on a machine other than the original one.
-func (r *results) pipelined() string {
-	s := r.ratio("set-pipelined", redis, throughput)
-	if s.Median == 0 {
-		return ""
-	}
-	return fmt.Sprintf("Pipelined, Redis does %s requests a second here, and diskv %s of that; the target is %s.",
-		count(r.figure("set-pipelined", redis, throughput).Median), times(s.Median), times(100_000.0/240_000))
+	return rows
 }
 
 // failures lists the failed requests and the missing keys.
 func (r *results) failures() string {
 	var list []string
 	for _, w := range workloads {
-		for _, name := range w.systems {
+		for _, name := range w.systems() {
 			errors, missing := make(map[string]int64), int64(0)
-			for _, m := range r.of(w.name, name) {
+			for _, m := range r.of(w.title, name) {
 				for word, n := range m.Report.Errors {
 					errors[word] += n
 				}
@@ -174,6 +120,8 @@ func times(x float64) string { return fmt.Sprintf("%.2f×", x) }
 // microseconds formats a duration.
 func microseconds(us float64) string {
 	switch {
+	case us < 10:
+		return fmt.Sprintf("%.1f µs", us)
 	case us < 1000:
 		return fmt.Sprintf("%.0f µs", us)
 	case us < 10_000:

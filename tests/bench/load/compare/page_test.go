@@ -23,17 +23,16 @@ func TestPageIsMadeFromTheNumbers(t *testing.T) {
 	for _, want := range []string{
 		"# Performance\n",
 		"Measured on 2026-01-02",
-		"| SET, 1 client | diskv | 40,000 (20,000 to 40,000) | 25 µs (25 µs to 50 µs) | 75 µs | 100 µs | 1.00 + 0.50 |\n",
-		"|  | etcd | 8,000 (4,000 to 8,000) | 125 µs (125 µs to 250 µs) |",
-		"| SET, 256 clients | throughput, of that of Redis | at least 0.80× | 0.67× | 0.67× to 0.67× | **no** |\n",
-		"Pipelined, Redis does 960,000 requests a second here, and diskv 0.67× of that; the target is 0.42×.\n",
-		"| diskv | 3 | 300 MiB | 310 MiB | 50.0 MiB |\n| etcd | 3 |",
+		"diskv reaches **0.67×** of Valkey's rate",
+		"| SET, 1 client | 1 × 1 | 40,000 / 60,000 | 0.67× | 75 µs / 50 µs | 25 µs / 17 µs |\n",
+		"| write, 1 client | 40,000 / 8,000 | 5.00× | 25 µs / 125 µs | 75 µs / 375 µs | 25 µs / 125 µs |\n",
+		"| diskv | 300 MiB | 310 MiB | 50.0 MiB | 1.5 % |\n| Valkey |",
+		"| string | 1 / 4 | 2 / 5 | 3 / 6 |\n",
+		"| diskv | 5,000 | 1.2 s |\n",
 		"2 cores (Example), 8,192 MiB of memory, Linux 6.1, ext4.",
 		"110 µs (100 µs to 200 µs) (p50)",
-		"5.0 % of a core",
-		"After 2s of warm-up it measures for 10s",
-		"    redis-server --port 1 --save ''\n",
-		"    ./load --clients 1\n",
+		"warms up for 2s and measures for 10s",
+		"    valkey-server --port 1 --save ''\n",
 		"No request failed.",
 	} {
 		require.Contains(t, string(page), want)
@@ -54,23 +53,24 @@ func TestPageIsMadeFromTheNumbers(t *testing.T) {
 func TestFailuresAreOnThePage(t *testing.T) {
 	r := example()
 	for i := range r.Measured {
-		if m := &r.Measured[i]; m.Workload == "get-256" && m.System == etcd {
+		if m := &r.Measured[i]; m.Workload == "read, 256 clients" && m.System == etcd {
 			m.Report.Errors = map[string]int64{"Unavailable": 2}
 			m.Report.Missing = 1
 		}
 	}
 	page, err := r.page()
 	require.NoError(t, err)
-	require.Contains(t, string(page), "GET, 256 clients, etcd: Unavailable 6 times; GET, 256 clients, etcd: 3 keys were not there.")
+	require.Contains(t, string(page), "read, 256 clients, etcd: Unavailable 6 times; read, 256 clients, etcd: 3 keys were not there.")
 	require.NotContains(t, string(page), "No request failed")
 }
 
 func TestPageOfOneRoundOfSomeLoads(t *testing.T) {
 	r := example()
-	r.Measured, r.Syncs = r.Measured[:1], r.Syncs[:1]
+	r.Measured, r.Syncs = r.Measured[:2], r.Syncs[:1]
 	page, err := r.page()
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| SET, 1 client | diskv | 40,000 | 25 µs | 75 µs |", "one number has no ends")
+	require.Contains(t, string(page), "| 40,000 / 60,000 | 0.67× |", "one number has no ends")
+	require.NotContains(t, string(page), "| HSET |")
 	require.NotContains(t, string(page), "NaN")
 }
 
@@ -87,13 +87,11 @@ func TestChartHasABarForEachFigure(t *testing.T) {
 			bars++
 		}
 	}
-	require.Equal(t, 1+3+3+2+3, bars, "and the background")
+	require.Equal(t, 1+len(workloads), bars, "and the background")
 	chart := string(example().chart())
-	// The fastest of three systems fills its panel, and the others have a proportional
-	// width.
-	require.Contains(t, chart, `width="470.0" height="20" fill="`+barColors[redis])
-	require.Contains(t, chart, `width="313.3" height="20" fill="`+barColors[diskv])
-	require.Contains(t, chart, "8,000 (diskv: 5.00×)")
+	require.Contains(t, chart, `width="340.0"`, "two thirds of Valkey's line, which ends its panel")
+	require.Contains(t, chart, `width="510.0"`, "the longest bar fills the panel of etcd")
+	require.Contains(t, chart, ">5.00×<")
 }
 
 func TestNumbersForPeople(t *testing.T) {
@@ -125,10 +123,4 @@ func TestDownload(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "samples", string(got))
 	require.ErrorContains(t, download(web.URL+"/other", 1, path), "profiles are off")
-}
-
-func TestLoadsMatchTheirTitles(t *testing.T) {
-	s := settings{Duration: 10e9, Warmup: 2e9}
-	require.Equal(t, "--clients 50 --pipeline 16 --reads 0 --duration 10s --warmup 2s", commandLine(workloads[2].args(s)))
-	require.Equal(t, "--clients 256 --pipeline 1 --reads 1 --duration 10s --warmup 2s", commandLine(workloads[3].args(s)))
 }

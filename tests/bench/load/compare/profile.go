@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,26 +19,26 @@ func (b *bench) profiles(ctx context.Context, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	s := b.systems[slices.IndexFunc(b.systems, func(s *system) bool { return s.name == diskv })]
-	set := b.results.Settings
-	seconds := max(1, int(set.Duration/time.Second))
+	s := b.system(diskv)
+	seconds := max(1, int(b.results.Settings.Duration/time.Second))
 	for _, w := range workloads {
 		if err := b.settle(ctx); err != nil {
 			return err
 		}
+		name := strings.NewReplacer(" ", "-", ",", "", ":", "").Replace(w.title)
 		errs := make([]error, len(s.profiles))
 		var downloads sync.WaitGroup
 		for i, url := range s.profiles {
 			downloads.Go(func() {
-				errs[i] = download(url, seconds, filepath.Join(dir, fmt.Sprintf("%s-%d.pprof", w.name, i)))
+				errs[i] = download(url, seconds, filepath.Join(dir, fmt.Sprintf("%s-%d.pprof", name, i)))
 			})
 		}
-		_, err := b.load(ctx, s, w.args(set)...)
+		_, err := b.run(ctx, w, s)
 		downloads.Wait()
 		if err := errors.Join(append(errs, err)...); err != nil {
 			return fmt.Errorf("profile %s: %w", w.title, err)
 		}
-		b.printf("profile %-34s go tool pprof -top %s\n", w.title, filepath.Join(dir, w.name+"-*.pprof"))
+		b.printf("profile %-24s go tool pprof -top %s\n", w.title, filepath.Join(dir, name+"-?.pprof"))
 	}
 	return nil
 }

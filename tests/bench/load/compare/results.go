@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -15,19 +16,23 @@ type results struct {
 	Versions []version `json:"versions"`
 	Settings settings  `json:"settings"`
 	Servers  []command `json:"servers"`
-	Loads    []command `json:"loads"`
 
 	Syncs      []syncs     `json:"syncs"` // latencies of the disk before each round
 	Measured   []measured  `json:"measured"`
 	Footprints []footprint `json:"footprints"`
 
-	PerKey *memoryResults `json:"per_key,omitempty"` // from a run of its own
+	Idle map[string]float64 `json:"idle_cores"` // by system, after the last round
+
+	// Each of these comes from a run of its own.
+	PerKey  *memoryResults  `json:"per_key,omitempty"`
+	Restart *restartResults `json:"restart,omitempty"`
 }
 
 // settings are the parameters of all rounds.
 type settings struct {
 	Rounds     int           `json:"rounds"`
-	Duration   time.Duration `json:"duration_ns"` // of each load
+	Scale      float64       `json:"scale"`       // factor for the requests of each load beside Valkey
+	Duration   time.Duration `json:"duration_ns"` // of each load beside etcd
 	Warmup     time.Duration `json:"warmup_ns"`
 	Keys       int           `json:"keys"`
 	ValueBytes int           `json:"value_bytes"`
@@ -52,8 +57,7 @@ type measured struct {
 	System    string      `json:"system"`
 	Report    loop.Report `json:"report"`
 	Processor float64     `json:"system_processor_seconds"` // of the system, including the warm-up
-	Idle      float64     `json:"idle_processor_seconds"`   // of the idle systems in the same time
-	Lasted    float64     `json:"lasted_seconds"`           // duration for both processor times
+	Lasted    float64     `json:"lasted_seconds"`           // duration of the load, including the warm-up
 }
 
 // figure extracts a number from a measurement.
@@ -62,7 +66,9 @@ type figure func(m measured) float64
 func throughput(m measured) float64 { return m.Report.Throughput }
 func p50(m measured) float64        { return m.Report.Latency.P50 }
 func p99(m measured) float64        { return m.Report.Latency.P99 }
-func p999(m measured) float64       { return m.Report.Latency.P999 }
+
+// cost is the processor time of all processes of the system for a request, in microseconds.
+func cost(m measured) float64 { return 1e6 * m.Processor / m.Lasted / m.Report.Throughput }
 
 // spread has the median and the range of some numbers.
 type spread struct{ Median, Low, High float64 }
@@ -112,51 +118,20 @@ func (r *results) ratio(workload, other string, f figure) spread {
 	return spreadOf(xs)
 }
 
-// workload is a load for several systems.
-type workload struct {
-	name, title string
-	clients     int
-	pipeline    int
-	reads       float64
-	systems     []string
-	chart       figure // figure in the chart
-	unit        string // unit of that figure
-}
-
-var workloads = []workload{
-	{"set-1", "SET, 1 client", 1, 1, 0, systemNames, p50, "median latency in µs: less is better"},
-	{"set-256", "SET, 256 clients", 256, 1, 0, systemNames, throughput, "requests a second: more is better"},
-	{"set-pipelined", "SET, 50 clients, pipelined by 16", 50, 16, 0, []string{diskv, redis}, throughput, "requests a second: more is better"},
-	{"get-256", "GET, 256 clients", 256, 1, 1, systemNames, throughput, "requests a second: more is better"},
-}
-
-// target is a performance target of diskv.
-type target struct {
-	workload string
-	what     string
-	bound    float64
-	atMost   bool // the bound is an upper one
-	value    func(r *results, workload string) spread
-	format   func(float64) string
-}
-
-func ratioTo(other string, f figure) func(*results, string) spread {
-	return func(r *results, workload string) spread { return r.ratio(workload, other, f) }
-}
-
-var targets = []target{
-	{"set-1", "p50, of etcd's", 0.4, true, ratioTo(etcd, p50), times},
-	{"set-256", "throughput, of etcd's", 4, false, ratioTo(etcd, throughput), times},
-	{"set-256", "throughput, of that of Redis", 0.8, false, ratioTo(redis, throughput), times},
-	{"set-pipelined", "requests a second, where Redis does 240,000", 100_000, false,
-		func(r *results, w string) spread { return r.figure(w, diskv, throughput) }, count},
-	{"get-256", "throughput, of etcd's", 2.5, false, ratioTo(etcd, throughput), times},
-}
-
-// reached reports whether the median satisfies the bound.
-func (t target) reached(s spread) bool {
-	if t.atMost {
-		return s.Median > 0 && s.Median <= t.bound
+// meanRatio returns the geometric mean of diskv's rates as multiples of those of a peer.
+func (r *results) meanRatio(peer string) float64 {
+	sum, n := 0.0, 0.0
+	for _, w := range r.beside(peer) {
+		sum += math.Log(r.ratio(w.title, peer, throughput).Median)
+		n++
 	}
-	return s.Median >= t.bound
+	if n == 0 {
+		return 0
+	}
+	return math.Exp(sum / n)
+}
+
+// beside returns the workloads that were measured on diskv and on a peer.
+func (r *results) beside(peer string) []workload {
+	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return r.ratio(w.title, peer, throughput).Median == 0 })
 }

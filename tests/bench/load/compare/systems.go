@@ -13,25 +13,25 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/tests/process"
 )
 
 // The systems in the order of the tables.
 const (
-	diskv = "diskv"
-	etcd  = "etcd"
-	redis = "Redis"
+	diskv  = "diskv"
+	valkey = "Valkey"
+	etcd   = "etcd"
 )
 
-var systemNames = []string{diskv, etcd, redis}
-
-// members is the number of members of diskv and of etcd.
+// members is the number of processes of each system.
 const members = 3
 
 // system has the processes of one system.
 type system struct {
 	name     string
 	servers  []*server
+	addrs    []string // for clients
 	loadArgs []string // arguments of the load program for this system
 	profiles []string // URLs of the profiles by process; only for diskv with profiles
 }
@@ -47,20 +47,20 @@ type server struct {
 // newSystems chooses the addresses. It starts no process. profiles enables the profiles of
 // diskv.
 func newSystems(profiles bool) ([]*system, error) {
-	a, err := process.FreePorts(2*members + 2*members + 1)
+	a, err := process.FreePorts(5 * members)
 	if err != nil {
 		return nil, err
 	}
 	return []*system{
 		newDiskv(a[:members], a[members:2*members], profiles),
 		newEtcd(a[2*members:3*members], a[3*members:4*members]),
-		newRedis(a[4*members]),
+		newValkey(a[4*members:]),
 	}, nil
 }
 
 func newDiskv(addrs, web []string, profiles bool) *system {
 	peers := strings.Join(addrs, ",")
-	s := &system{name: diskv, loadArgs: []string{"--addr", peers}}
+	s := &system{name: diskv, addrs: addrs, loadArgs: []string{"--addr", peers}}
 	for i := range addrs {
 		s.add(fmt.Sprintf("diskv-%d", i), answers("http://"+web[i]+"/readyz"), func(dir string) []string {
 			line := []string{
@@ -97,16 +97,47 @@ func newEtcd(addrs, peers []string) *system {
 	return s
 }
 
-func newRedis(addr string) *system {
-	s := &system{name: redis, loadArgs: []string{"--addr", addr}}
-	host, port, _ := net.SplitHostPort(addr)
-	s.add("redis-0", listens(addr), func(dir string) []string {
-		return []string{
-			"redis-server", "--bind", host, "--port", port, "--dir", dir,
-			"--appendonly", "yes", "--appendfsync", "always", "--save", "",
+// newValkey returns a primary with replicas at the other addresses.
+func newValkey(addrs []string) *system {
+	s := &system{name: valkey, addrs: addrs, loadArgs: []string{"--addr", addrs[0]}}
+	host, primary, _ := net.SplitHostPort(addrs[0])
+	for i, addr := range addrs {
+		ready, follow := accepts(addr), []string{"--repl-diskless-sync-delay", "0"}
+		if i > 0 {
+			ready, follow = reports(addr, "master_link_status:up"), []string{"--replicaof", host, primary}
 		}
-	})
+		s.add(fmt.Sprintf("valkey-%d", i), ready, func(dir string) []string {
+			return slices.Concat(valkeyLine(dir, addr), durable, follow)
+		})
+	}
 	return s
+}
+
+func valkeyLine(dir, addr string) []string {
+	host, port, _ := net.SplitHostPort(addr)
+	return []string{"valkey-server", "--bind", host, "--port", port, "--dir", dir, "--save", ""}
+}
+
+// durable makes Valkey sync each write before it answers.
+var durable = []string{"--appendonly", "yes", "--appendfsync", "always"}
+
+// single returns a system of one process, whose directory is "data".
+func single(name, addr string, line ...string) *system {
+	return &system{name: name, addrs: []string{addr}, servers: []*server{{name: "data", line: line, ready: accepts(addr)}}}
+}
+
+// target returns the address of the leader, or of a follower.
+func (s *system) target(follower bool) (string, error) {
+	for _, addr := range s.addrs {
+		role, err := ask(addr, "ROLE")
+		if err != nil {
+			return "", err
+		}
+		if leads := len(role.Elems) > 0 && string(role.Elems[0].Str) == "master"; leads != follower {
+			return addr, nil
+		}
+	}
+	return "", fmt.Errorf("%s has no leader", s.name)
 }
 
 func (s *system) add(dir string, ready func() error, line func(dir string) []string) {
@@ -129,8 +160,8 @@ func plainCommand(ctx context.Context, dir string, line []string) *exec.Cmd {
 // start starts the processes and waits until they are ready.
 func (s *system) start(ctx context.Context, dir string) (err error) {
 	for _, p := range s.servers {
-		if s.name == redis { // the others create their directories
-			if err := os.Mkdir(filepath.Join(dir, p.name), 0o700); err != nil {
+		if s.name == valkey { // diskvd forms a group only in a directory that it has created
+			if err := os.MkdirAll(filepath.Join(dir, p.name), 0o700); err != nil {
 				return err
 			}
 		}
@@ -163,15 +194,33 @@ func answers(url string) func() error {
 	}
 }
 
-// listens returns a function that fails until an address accepts connections.
-func listens(addr string) func() error {
+// accepts returns a function that fails until a server executes writes.
+func accepts(addr string) func() error {
 	return func() error {
-		c, err := process.Dial(addr)
-		if err == nil {
-			c.Close()
+		_, err := ask(addr, "DEL", "absent")
+		return err
+	}
+}
+
+// reports returns a function that fails until the INFO of a server contains a text.
+func reports(addr, text string) func() error {
+	return func() error {
+		info, err := ask(addr, "INFO")
+		if err == nil && !strings.Contains(string(info.Str), text) {
+			err = fmt.Errorf("%s does not report %s", addr, text)
 		}
 		return err
 	}
+}
+
+// ask sends one command over a new connection.
+func ask(addr string, args ...string) (resp.Value, error) {
+	c, err := process.Dial(addr)
+	if err != nil {
+		return resp.Value{}, err
+	}
+	defer c.Close()
+	return c.Do(args...)
 }
 
 // commandLine formats a command with shell quoting.
