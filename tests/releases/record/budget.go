@@ -9,22 +9,28 @@ import (
 	"strings"
 	"time"
 
-	"diskv/kv"
+	"diskv/internal/origin"
 )
 
-// edge logs the smallest command of a kind that exceeds the budget, and then the largest
-// one that fits. The sizes lie between 1 and most.
+// edge logs the largest command of a kind that fits its bounds of time and memory, after the smallest
+// one that does not. The sizes lie between 1 and most.
 func (r *recorder) edge(most int, command func(size int) [][]byte) {
-	refused := func(reply []byte) bool { return reply[0] == '-' && bytes.Contains(reply, []byte("budget")) }
+	refused := func(reply []byte) bool {
+		return reply[0] == '-' && bytes.Contains(reply, []byte("not executed: the command"))
+	}
+	r.pass(time.Millisecond) // ends a stall
 	fits := sort.Search(most, func(size int) bool {
 		trial := must(r.machine.Restored())
 		trial.Begin(&r.next)
 		_, reply := trial.Apply(r.encode(command(size + 1)))
 		return refused(reply)
 	})
-	over, under := r.add(command(fits+1)), r.add(command(fits))
+	over := r.add(command(fits + 1))
+	r.pass(time.Millisecond)
+	under := r.add(command(fits))
 	if fits == 0 || !refused(over) || under[0] == '-' {
-		log.Panicf("%.40q has no edge at %d: %.100q, %.100q", command(1), fits, under, over)
+		last := command(1)
+		log.Panicf("%.40q has no edge at %d: %.100q, %.100q", last[max(len(last)-6, 0):], fits, under, over)
 	}
 	r.pass(time.Millisecond)
 }
@@ -48,14 +54,14 @@ func recordBudget(r *recorder) {
 		"LRANGE l 0 %d", "ZRANGE z 0 %d WITHSCORES", "XRANGE x - + COUNT %d", "SRANDMEMBER e -%d", "HRANDFIELD h -%d WITHVALUES",
 		"ZRANGESTORE out z 0 %d",
 	} {
-		r.edge(4000, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{fmt.Sprintf(format, n)}, 20)...) })
+		r.edge(4000, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{fmt.Sprintf(format, n)}, 100)...) })
 	}
 	for _, line := range []string{
 		"GET s", "INCRBYFLOAT f 1e300", "HSET h 7 a", "ZINCRBY z 1 7", "LPUSH pushed a", "XADD added * f v", "LCS s s", "BITCOUNT s",
 		"PFCOUNT p p", "GEOSEARCH g FROMLONLAT 1 1 BYRADIUS 900 km ASC", "SORT g ALPHA", "ZUNIONSTORE out 2 g g", "DUMP g", "KEYS *a*",
 		"PUBLISH a b",
 	} {
-		r.edge(kv.MaxTransaction-100, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{line}, n)...) })
+		r.edge(1<<15, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{line}, n)...) })
 	}
 	for _, body := range []string{"", "t[i] = {}", "t[1] = ('%d'):format(i):gsub('1', '2')", "cjson.decode(cjson.encode({i / 3}))", "redis.call('incr', 'n')"} {
 		r.edge(1<<21, func(n int) [][]byte {
@@ -64,14 +70,47 @@ func recordBudget(r *recorder) {
 	}
 
 	// The whole budget, without a transaction.
-	r.edge(60_000, func(n int) [][]byte { return words("MSET" + strings.Repeat(" a b", n)) })
+	r.edge(1<<19, func(n int) [][]byte { return words("MSET" + strings.Repeat(" a b", n)) })
 	r.edge(1<<24, func(n int) [][]byte { return words("EVAL", "for i = 1, ARGV[1] + 0 do end", "0", fmt.Sprint(n)) })
+}
 
-	// A larger limit on values raises the budget, except for scripts.
-	r.stamp.MaxValue = 22 << 20
-	r.edge(maxValue, func(n int) [][]byte {
-		return afterBallast("FLUSHDB", "FLUSHDB", "FLUSHDB", "FLUSHDB", "SET v "+text(n))
-	})
-	r.do("DEL v")
-	r.do("EVAL", "while true do end", "0")
+// recordWorkingMemory finds the bound for replies, for the undo journal and for the values of Lua.
+func recordWorkingMemory(r *recorder) {
+	r.repeat(4000, "redis.call('rpush', 'l', i)")
+	r.next.Working = 1 << 20
+	for _, format := range []string{"LRANGE l -%d -1", "SET k%d " + text(100), "HSET h f%d " + text(100), "RPUSH l %d" + text(100)} {
+		r.edge(1<<15, func(n int) [][]byte {
+			lines := make([]string, n)
+			for i := range lines {
+				lines[i] = fmt.Sprintf(format, i+1)
+			}
+			return transaction(nil, lines...)
+		})
+	}
+	for _, body := range []string{"t[i] = {}", "t[i] = ('%d'):format(i)", "t[i] = {} t[i - 100] = nil"} {
+		r.edge(1<<21, func(n int) [][]byte {
+			return words("EVAL", "local t = {} for i = 1, ARGV[1] + 0 do "+body+" end", "0", fmt.Sprint(n))
+		})
+	}
+}
+
+// recordStalls logs the commands behind a long slot, and scripts on probation.
+func recordStalls(r *recorder) {
+	for i := range 4 {
+		endless := fmt.Sprint("while ARGV[1] do end return ", i)
+		r.staysStalled = true
+		r.expect("-ERR not executed", "EVAL", endless, "0", "for ever")
+		if stalled := r.machine.Store.Stalled(); stalled != 0 {
+			r.do("INCR skipped")
+			r.apply(origin.Head{Kind: origin.Mark, Seen: stalled - 1}.Append(nil, nil))
+			r.image()
+		}
+		r.staysStalled = false
+		r.expect(":", "EVAL", endless, "0")
+		r.expect("-ERR not executed: scripts have", "EVAL", endless, "0", "for ever")
+		r.image()
+	}
+	r.pass(probation)
+	r.expect("-ERR not executed: the command", "EVAL", "while true do end", "0")
+	r.expect("_", "GET skipped")
 }

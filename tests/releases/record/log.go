@@ -28,6 +28,10 @@ var chapters = []struct {
 	{"reserves", recordReserves},
 	{"migration", recordMigration},
 	{"budget", recordBudget},
+	{"working-memory", recordWorkingMemory},
+	{"stalls", recordStalls},
+	{"origins", recordOrigins},
+	{"bulk", recordBulk},
 }
 
 // unlogged names the wrappers, which the log stores as fields, and the pure queries.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/origin"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -17,6 +18,7 @@ import (
 const (
 	firstDate = 1_800_000_000 * int64(time.Second) // of the first slot, in ns
 	maxValue  = 8 << 20
+	probation = 61 * time.Second
 )
 
 // recorder writes the log of one group into a chapter.
@@ -29,10 +31,12 @@ type recorder struct {
 	next  goldenlog.Slot  // head of the next slot
 	open  *goldenlog.Slot // nil between slots
 	stamp kv.Command      // has the fields of the following commands, except their arguments
+
+	staysStalled bool // otherwise the next slot ends a stall, after the probation of its scripts
 }
 
 func newRecorder(c *goldenlog.Chapter, seen map[*kv.Spec]bool, group shard.GroupID) *recorder {
-	return &recorder{
+	r := &recorder{
 		chapter: c,
 		seen:    seen,
 		machine: goldenlog.NewMachine(group, c.Level),
@@ -40,6 +44,8 @@ func newRecorder(c *goldenlog.Chapter, seen map[*kv.Spec]bool, group shard.Group
 		next:    goldenlog.Slot{Group: group, Number: 1, LogTime: firstDate},
 		stamp:   kv.Command{MaxValue: maxValue},
 	}
+	r.expect("+OK", "DISKV.SETTINGS command-time-limit 103") // replaying a whole budget stays quick
+	return r
 }
 
 func (r *recorder) begin() {
@@ -48,6 +54,9 @@ func (r *recorder) begin() {
 		r.machine.Begin(r.open)
 		r.next.Number++
 		r.next.Anew = false
+		if stalled := r.machine.Store.Stalled(); stalled != 0 && !r.staysStalled {
+			r.apply(origin.Head{Kind: origin.Mark, Seen: stalled}.Append(nil, nil))
+		}
 	}
 }
 
@@ -57,6 +66,9 @@ func (r *recorder) pass(d time.Duration) {
 	r.open.State = r.machine.State()
 	r.chapter.Slots = append(r.chapter.Slots, *r.open)
 	r.open = nil
+	if r.machine.Store.Stalled() != 0 && !r.staysStalled {
+		d += probation
+	}
 	r.next.LogTime += int64(d)
 }
 
@@ -84,7 +96,7 @@ func (r *recorder) encode(args [][]byte) []byte {
 // add adds a command to the present slot.
 func (r *recorder) add(args [][]byte) []byte {
 	reply := r.apply(r.encode(args))
-	if spec, ok := kv.Find(args); ok && reply[0] != '-' {
+	if spec, ok := kv.Find(args); ok && len(reply) > 0 && reply[0] != '-' {
 		r.seen[spec] = true
 	}
 	return reply
