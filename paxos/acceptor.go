@@ -198,7 +198,9 @@ func (c *Core) onHeartbeat(from ReplicaID, m Heartbeat) {
 		c.learned(from)
 		return
 	}
-	c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Busy: c.busy()})
+	if m.Round != 0 {
+		c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Busy: c.busy()})
+	}
 	if c.now >= c.acceptedAt+c.cfg.Heartbeat {
 		c.sendAccepted(from) // the last Accepted may have been lost
 	}

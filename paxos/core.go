@@ -40,6 +40,10 @@ type Config struct {
 	ElectionTimeout time.Duration
 	// Heartbeat is the interval between a leader's heartbeats. Default 50 ms.
 	Heartbeat time.Duration
+	// ReserveDelay is the shortest interval between two messages with entries, or with
+	// confirmation rounds, to a member that the quorum does not need. The caller must heed
+	// [Core.NextTick]. Default: no delay.
+	ReserveDelay time.Duration
 
 	// WindowBytes limits the part of the applied log that stays in memory for
 	// lagging members. Default 32 MiB.

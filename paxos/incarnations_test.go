@@ -276,7 +276,7 @@ func TestLateProgress(t *testing.T) {
 func TestRecoveringReplicaSpeaksWithoutAnEpoch(t *testing.T) {
 	c := recoveringCore(t)
 	rejoined := func(commit Slot) []Envelope {
-		step(c, 1, Heartbeat{Ballot: Ballot{5, 1}, Commit: commit})
+		step(c, 1, Heartbeat{Ballot: Ballot{5, 1}, Commit: commit, Round: 1})
 		rd := c.Ready()
 		return append(rd.Messages, rd.AfterSync...)
 	}

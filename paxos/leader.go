@@ -14,8 +14,9 @@ type leadership struct {
 
 	proposedAt  time.Duration // when a value was last proposed
 	heartbeatAt time.Duration
-	round       uint64 // newest confirmation round
-	confirmed   uint64 // newest round that a quorum has confirmed
+	supplyAt    time.Duration // of the next postponed message; see flush
+	round       uint64        // newest confirmation round
+	confirmed   uint64        // newest round that a quorum has confirmed
 	reads       []read
 	readRounds  [2]uint64 // rounds of the last two groups of reads
 
@@ -39,6 +40,9 @@ type progress struct {
 
 	told    Slot // commit index that the member can take from the messages so far
 	awaited Slot // see Announce
+
+	entries, rounds supply
+	servesUntil     time.Duration // see Serving
 
 	snapshot bool // it needs a snapshot, and no entries meanwhile
 	busy     bool // it has a backlog to apply, and wants no entries meanwhile
@@ -123,7 +127,10 @@ func (c *Core) onAccepted(env Envelope, m Accepted) {
 	}
 	p := &c.lead.peers[from]
 	c.progressed(p, m.Through)
-	p.match = max(p.match, m.Through)
+	if m.Through > p.match {
+		p.match = m.Through
+		p.entries.reserve = c.ahead(from, func(other *progress) bool { return other.match >= m.Through })
+	}
 	// Resent entries may lie below match.
 	for len(p.inflight) > 0 && p.inflight[0].through <= p.match {
 		p.inflightBytes -= p.inflight[0].bytes
@@ -150,6 +157,7 @@ func (c *Core) onHeartbeatAck(env Envelope, m HeartbeatAck) {
 	p := &c.lead.peers[env.From]
 	if m.Round > p.ackRound && m.Round <= c.lead.round {
 		p.ackRound = m.Round
+		p.rounds.reserve = c.ahead(env.From, func(other *progress) bool { return other.ackRound >= m.Round })
 		c.confirmRounds()
 	}
 	p.busy = m.Busy
@@ -260,16 +268,27 @@ func (c *Core) flush() {
 		c.startRound() // announces the new leader
 	}
 	c.assignReads()
+	c.lead.supplyAt = c.lead.heartbeatAt
 	c.peers(func(id ReplicaID) {
 		p := &c.lead.peers[id]
 		c.sendEntries(id, p)
 		// A Heartbeat may overtake an Accept. The member then ignores the commit of those slots.
 		known := min(c.commit, p.match)
-		if p.sentRound < c.lead.round || p.told < min(known, p.awaited) {
-			p.sentRound, p.told = c.lead.round, max(p.told, known)
-			c.send(id, Heartbeat{Ballot: c.term, Commit: c.commit, Round: c.lead.round})
+		if round := c.nextRound(p); round != 0 || p.told < min(known, p.awaited) {
+			p.told = max(p.told, known)
+			c.send(id, Heartbeat{Ballot: c.term, Commit: c.commit, Round: round})
 		}
 	})
+}
+
+// nextRound returns the round for a message to a member, and records it as sent. The member
+// confirms each round once, so all further messages have round 0.
+func (c *Core) nextRound(p *progress) uint64 {
+	if p.sentRound == c.lead.round || c.postpones(&p.rounds) {
+		return 0
+	}
+	p.sentRound, p.rounds.sentAt = c.lead.round, c.now
+	return c.lead.round
 }
 
 // Announce makes a leader tell a member at once when the slots up to s are chosen. Otherwise
@@ -308,7 +327,7 @@ func (c *Core) catchUpTime(bytes int) time.Duration {
 const maxStall = 3
 
 func (c *Core) sendEntries(id ReplicaID, p *progress) {
-	if p.busy || c.spares(id) {
+	if p.busy || c.spares(id) || c.postponesEntries(p) {
 		return
 	}
 	end, room := c.held, c.cfg.InflightBytes
@@ -354,9 +373,9 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 	if p.learner && c.proposing() {
 		p.paid = c.paidSince(p) + c.catchUpTime(bytes)
 	}
-	p.sentRound, p.told = c.lead.round, max(p.told, min(c.commit, last))
+	p.entries.sentAt, p.told = c.now, max(p.told, min(c.commit, last))
 	c.send(id, Accept{
-		Ballot: c.term, Commit: c.commit, Round: c.lead.round,
+		Ballot: c.term, Commit: c.commit, Round: c.nextRound(p),
 		First: entries[0].Slot, Entries: entries,
 	})
 }

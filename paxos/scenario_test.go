@@ -16,7 +16,7 @@ import (
 // TestStories runs the stories in testdata. The clock, the network and the
 // disks change only on command:
 //
-//	new members=3 [window=BYTES] [inflight=BYTES]
+//	new members=3 [window=BYTES] [inflight=BYTES] [reserve=DELAY]
 //	run 500ms           time passes, messages arrive, disks sync
 //	settle              the same without time, until nothing is left to do
 //	advance 300ms       only time passes
@@ -38,6 +38,7 @@ import (
 //	install from=0 to=1 / snapshot-ended id=0 to=1 [through=3]
 //	log-read id=0       answers the oldest read of the log on disk
 //	lost id=0 to=1      reports a possible loss of messages from 0 to 1
+//	serving id=0 to=1   tells leader 0 that member 1 has clients
 //	transfer id=0
 //	state [0 1]
 //
@@ -75,6 +76,7 @@ func storyConfig(t *testing.T, d *datadriven.TestData) Config {
 	d.ScanArgs(t, "members", &cfg.Size)
 	d.MaybeScanArgs(t, "window", &cfg.WindowBytes)
 	d.MaybeScanArgs(t, "inflight", &cfg.InflightBytes)
+	d.MaybeScanArgs(t, "reserve", &cfg.ReserveDelay)
 	return cfg
 }
 
@@ -134,6 +136,8 @@ func (c *cluster) nodeCommand(d *datadriven.TestData, n *node) string {
 		for _, a := range values(d) {
 			n.core.Read(uint64(c.number(a)))
 		}
+	case "serving":
+		n.core.Serving(c.node(d, "to").id)
 	case "sync":
 		if !c.sync(n) {
 			return "nothing to sync\n"

@@ -191,5 +191,6 @@ func (r *Replica) answerQuestions() {
 
 func (r *Replica) sendIndex(q question, index paxos.Slot) {
 	r.core.Announce(q.from, index)
+	r.core.Serving(q.from)
 	r.send(q.from, paxos.ReadIndex{ReadRequest: q.ReadRequest, Slot: index, Time: r.time()})
 }

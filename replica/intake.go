@@ -81,6 +81,9 @@ func (r *Replica) onRequests(from paxos.ReplicaID, m paxos.Requests) {
 	default:
 		s.requests++
 		s.heardAt, s.owesAnswer = r.now.Mono, s.owesAnswer || len(m.List) == 0
+		if len(m.List) > 0 || len(s.waiters) > 0 {
+			r.core.Serving(from)
+		}
 		for _, q := range m.List {
 			r.intake.add(arrival{Request: q, from: s})
 		}

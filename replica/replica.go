@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/paxos"
@@ -36,12 +37,13 @@ type Config struct {
 //  2. a slot in waiting was proposed by this replica, which has not applied it from its log
 //  3. the replica requests a snapshot of slot s only when the machine is at s
 type Replica struct {
-	opts    Options
-	id      Identity
-	rand    *rand.Rand
-	core    *paxos.Core // nil until the group has formed
-	machine StateMachine
-	now     Time
+	opts     Options
+	id       Identity
+	rand     *rand.Rand
+	core     *paxos.Core // nil until the group has formed
+	machine  StateMachine
+	now      Time
+	workedAt time.Duration // see noteWork
 
 	form      forming
 	recovery  recovery
@@ -132,7 +134,7 @@ func (r *Replica) newCore() {
 		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
 		Recovering:      r.id.Phase == PhaseRecovering,
 		Rand:            r.rand,
-		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
+		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat, ReserveDelay: r.opts.ReserveDelay,
 		WindowBytes: window, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})
@@ -398,6 +400,7 @@ func (r *Replica) Output() Output {
 	r.noteLeader()
 	out := r.out
 	out.More = r.hasWork()
+	r.noteWork(&out)
 	r.out = Output{}
 	if cap(r.arena) > arenaBytes {
 		r.arena = nil

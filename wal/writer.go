@@ -26,7 +26,7 @@ func (l *Log) take(done work) work {
 // callbacks. It ends when the log closes or fails.
 func (l *Log) write() {
 	defer close(l.written)
-	idle := time.NewTimer(time.Hour)
+	idle := &idleTimer{Timer: time.NewTimer(time.Hour)}
 	defer idle.Stop()
 	var w work
 	for {
@@ -55,18 +55,42 @@ func (l *Log) write() {
 	}
 }
 
+// idleTimer ends the writer's waits. Each change of a timer may wake a thread, so it keeps running
+// across short waits.
+type idleTimer struct {
+	*time.Timer
+	setFor time.Time // zero: not running
+}
+
+// sleep waits for wake, and returns false if pause passes first.
+func (t *idleTimer) sleep(pause time.Duration, wake <-chan struct{}) (woken bool) {
+	for end := time.Now().Add(pause); ; {
+		if t.setFor.IsZero() || t.setFor.After(end) {
+			t.setFor = end
+			t.Reset(time.Until(end))
+		}
+		select {
+		case <-wake:
+			return true
+		case <-t.C:
+		}
+		early := t.setFor.Before(end)
+		t.setFor = time.Time{}
+		if !early {
+			return false
+		}
+	}
+}
+
 // wait waits for new work. After a short idle time it writes a sync mark, and after a
 // longer one it truncates preallocated files.
-func (l *Log) wait(idle *time.Timer) error {
+func (l *Log) wait(idle *idleTimer) error {
 	pause := l.o.rest
 	if l.unmarked {
 		pause = l.o.idle
 	}
-	idle.Reset(pause)
-	select {
-	case <-l.wake:
+	if idle.sleep(pause, l.wake) {
 		return nil
-	case <-idle.C:
 	}
 	if l.unmarked {
 		return l.mark()

@@ -46,6 +46,7 @@ func (n *Node) MarkWith(cluster func(context.Context) mark.Cluster) {
 func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
+	o.ReserveDelay = cmp.Or(o.ReserveDelay, reserveDelay)
 	if n.archive != nil {
 		o.OnApplied = n.archive.Add
 	}

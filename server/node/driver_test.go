@@ -50,9 +50,11 @@ func takeInputs(t *testing.T, n *Node) {
 	case <-time.After(20 * time.Second):
 		require.Fail(t, "no input came")
 	}
-	for _, in := range n.inbox.take(nil) {
+	inputs := n.inbox.take()
+	for _, in := range inputs {
 		in(n.replica)
 	}
+	n.inbox.release(inputs)
 	n.carryOut(n.replica.Output())
 }
 

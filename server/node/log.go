@@ -42,7 +42,18 @@ func (n *Node) appendRecords(records []replica.Record) uint64 {
 	if len(recs) > 0 {
 		last = n.log.Append(recs)
 	}
+	n.appended.Store(last)
 	return last
+}
+
+// onDurable runs on the log's writer. The writer runs the round only if no further records wait for it.
+func (n *Node) onDurable(index uint64) {
+	in := func(r *replica.Replica) { n.logDurable(r, index) }
+	if index < n.appended.Load() {
+		n.Post(in)
+	} else {
+		n.Run(in)
+	}
 }
 
 // logDurable tells the replica that its records up to a log index are durable. It first

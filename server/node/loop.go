@@ -7,9 +7,6 @@ import (
 	"diskv/replica"
 )
 
-// TickInterval is the longest interval between two ticks of the replica.
-const TickInterval = 10 * time.Millisecond
-
 // Request is the token of a proposal or a query whose sender waits for the outcome.
 type Request interface {
 	// Finish runs on the loop, and must not block.
@@ -27,48 +24,78 @@ type Hooks struct {
 	AfterOutput func(r *replica.Replica, now time.Duration)
 }
 
-// loop is the only goroutine that touches the replica.
+// loop runs the rounds that no guest runs; see [Node.Run]. It returns after the last round of all.
 func (n *Node) loop() {
 	defer close(n.ended)
-	ticker := time.NewTicker(TickInterval)
-	defer ticker.Stop()
+	defer n.alarm.timer.Stop()
 	n.replica.Start(n.now())
 	defer n.replica.Close()
 	defer n.inbox.close()
 	n.carryOut(n.replica.Output())
-	var spare []Input
-	for n.failure.Load() == nil {
+	n.setAlarm()
+	n.inbox.admitGuests()
+	for rang := n.alarm.rang; n.failure.Load() == nil; {
 		select {
 		case <-n.stopping:
 			return
+		case <-n.alarm.timer.C:
+			n.inbox.put(rang)
 		case <-n.inbox.wake:
-		case <-ticker.C:
+			if inputs := n.inbox.take(); inputs != nil {
+				n.runRound(inputs)
+			}
 		}
-		inputs := n.inbox.take(spare[:0])
-		now := n.now()
-		n.stopwatch.beginWork(now.Mono)
-		n.replica.Tick(now)
-		n.hooks.BeforeInputs(n.replica)
-		n.followPause()
-		for _, in := range inputs {
-			in(n.replica)
-		}
-		clear(inputs)
-		spare = inputs
-		n.hooks.BeforeOutput(n.replica, now.Mono)
-		n.carryOut(n.replica.Output())
-		if n.failure.Load() != nil {
-			return // BeforeSend may not have run, and nothing may leave the node
-		}
-		n.hooks.AfterOutput(n.replica, now.Mono)
-		if n.archive != nil {
-			n.archive.Follow(n.replica)
-		}
-		for _, done := range n.seen {
-			close(done)
-		}
-		n.seen = n.seen[:0]
 	}
+}
+
+// runRound runs a round that the inbox has begun, and then the task of [Node.AfterRound].
+func (n *Node) runRound(inputs []Input) {
+	if n.failure.Load() == nil {
+		n.round(inputs)
+	}
+	task := n.afterRound
+	n.afterRound = nil
+	n.inbox.release(inputs)
+	if task != nil {
+		task()
+	}
+}
+
+// AfterRound offers a short task to the goroutine of this round, which runs it beside later rounds
+// and before the end of the loop. That saves waking another one. The task must not block. Each
+// round accepts one task. Only the loop may call AfterRound.
+func (n *Node) AfterRound(task func()) (accepted bool) {
+	if n.afterRound != nil {
+		return false
+	}
+	n.afterRound = task
+	return true
+}
+
+// round passes inputs to the replica, and carries out its output.
+func (n *Node) round(inputs []Input) {
+	now := n.now()
+	n.stopwatch.beginWork(now.Mono)
+	n.replica.Tick(now)
+	n.hooks.BeforeInputs(n.replica)
+	n.followPause()
+	for _, in := range inputs {
+		in(n.replica)
+	}
+	n.hooks.BeforeOutput(n.replica, now.Mono)
+	n.carryOut(n.replica.Output())
+	if n.failure.Load() != nil {
+		return // BeforeSend may not have run, and nothing may leave the node
+	}
+	n.hooks.AfterOutput(n.replica, now.Mono)
+	if n.archive != nil {
+		n.archive.Follow(n.replica)
+	}
+	for _, done := range n.seen {
+		close(done)
+	}
+	n.seen = n.seen[:0]
+	n.setAlarm()
 }
 
 // now reads both clocks.

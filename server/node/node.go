@@ -1,8 +1,9 @@
 // Package node is the event loop of a member. It drives a replica with a clock, a data
 // directory and connections to the other members.
 //
-// Package replica makes all decisions, on the goroutine of the loop. Every other
-// goroutine only carries inputs to the loop and executes its outputs:
+// Package replica makes all decisions, in the rounds of the loop. One goroutine at a time
+// runs a round: the loop's own, or a guest that brings an input while the loop is idle. "On the
+// loop" means within a round. Everything else only carries inputs and executes outputs:
 //
 //	clients, peers, clock ──> inbox ──> loop: replica.Replica ──> log, snapshots,
 //	                                                              peers, clients
@@ -51,6 +52,8 @@ type Node struct {
 	log          *wal.Log // nil until the group has formed
 	hooks        Hooks
 	stopwatch    stopwatch
+	alarm        alarm
+	afterRound   func()          // see AfterRound
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output
@@ -58,6 +61,8 @@ type Node struct {
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
 	lowLeading   int             // see lowLeadingTurns
+
+	appended atomic.Uint64 // index of the last record passed to the log
 
 	busy     atomic.Bool  // see [replica.Replica.Busy]
 	busyAt   atomic.Int64 // uptime of the last busy round
@@ -80,7 +85,7 @@ type Node struct {
 func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
-		inbox: newInbox(), stopping: make(chan struct{}), ended: make(chan struct{}),
+		inbox: newInbox(), alarm: newAlarm(), stopping: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.stop = sync.OnceFunc(func() { close(n.stopping) })
 	err := n.openArchive()
@@ -112,7 +117,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
-			OnDurable:    func(index uint64) { n.inbox.put(func(r *replica.Replica) { n.logDurable(r, index) }) },
+			OnDurable:    n.onDurable,
 			OnFail:       func(err error) { n.Fail(fmt.Errorf("log: %w", err)) },
 			OnSync:       onSync,
 		},

@@ -15,6 +15,9 @@ import (
 // rest of its batch, or for a page of entries.
 const peerOverhead = 8 << 20
 
+// reserveDelay is the default of [replica.Options.ReserveDelay].
+const reserveDelay = 3 * time.Millisecond
+
 // connect creates the transport. It dials no peer before [Node.Start].
 func (n *Node) connect() error {
 	var err error
@@ -23,7 +26,7 @@ func (n *Node) connect() error {
 		Credentials: n.opts.Credentials(),
 		Cluster:     n.dir.Cluster,
 		Receive:     n.receive,
-		Heard:       func(from uint8) { n.inbox.put(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
+		Heard:       func(from uint8) { n.Run(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
 		Lost:        func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
 		Note:        n.receiveNote,
 		InUse:       n.indexInUse,
@@ -51,7 +54,7 @@ func (n *Node) receive(from uint8, payload []byte) {
 		n.warnDropped(from, err)
 		return
 	}
-	n.inbox.put(func(r *replica.Replica) {
+	n.Run(func(r *replica.Replica) {
 		switch m := e.Message.(type) {
 		case paxos.Accept:
 			n.leaderCommit = m.Commit

@@ -9,7 +9,8 @@ import (
 )
 
 // poller serves many lent clients with two goroutines. One reads arrived commands, and
-// the other answers finished batches. Both submit new batches to the event loop together.
+// the other answers finished batches. Both submit new batches to the event loop together. A
+// few small batches get their answers from the goroutine that has finished them.
 type poller struct {
 	node  *node.Node
 	ready *readiness
@@ -88,7 +89,7 @@ func (p *poller) readAll() {
 		for _, l := range loans {
 			out.follow(l, l.advance())
 		}
-		out.submit(p.node)
+		out.submit(p.node.Run)
 		clear(loans)
 		loans = loans[:0]
 	}
@@ -106,23 +107,46 @@ func (p *poller) answerAll() {
 			for _, l := range some {
 				out.follow(l, l.answer())
 			}
-			out.submit(p.node)
+			out.submit(p.node.Post)
 		}
 		clear(loans)
 	}
 }
 
-// endRound passes the gathered clients to answerAll. The event loop calls it.
+// fewRequests is the number of requests whose answers cost about as much as waking answerAll.
+const fewRequests = 4
+
+// endRound passes the gathered clients on. The event loop calls it.
 func (p *poller) endRound() {
 	if len(p.gathered) == 0 {
 		return
 	}
-	p.mu.Lock()
-	p.finished = append(p.finished, p.gathered...)
-	p.mu.Unlock()
+	if !p.answerFew() {
+		p.mu.Lock()
+		p.finished = append(p.finished, p.gathered...)
+		p.mu.Unlock()
+		signal(p.wake)
+	}
 	clear(p.gathered)
 	p.gathered = p.gathered[:0]
-	signal(p.wake)
+}
+
+// answerFew reports whether the goroutine of this round will answer the gathered clients.
+func (p *poller) answerFew() bool {
+	requests := 0
+	for _, l := range p.gathered {
+		if requests += len(l.client.batch.reqs); requests > fewRequests {
+			return false
+		}
+	}
+	loans := slices.Clone(p.gathered)
+	return p.node.AfterRound(func() {
+		var out submissions
+		for _, l := range loans {
+			out.follow(l, l.answer())
+		}
+		out.submit(p.node.Post)
+	})
 }
 
 // submissions collects batches, so that the event loop wakes once for all of them.
@@ -143,8 +167,8 @@ func (s *submissions) follow(l *loan, next owner) {
 	}
 }
 
-func (s *submissions) submit(n *node.Node) {
-	if len(s.inputs) > 0 && !n.Post(s.inputs...) {
+func (s *submissions) submit(post func(...node.Input) bool) {
+	if len(s.inputs) > 0 && !post(s.inputs...) {
 		for _, l := range s.loans {
 			l.client.batch.polled = false
 			l.giveBack()

@@ -23,11 +23,12 @@ const maxSilence = 2 * time.Second
 
 // begins reports whether the next step is due, and records it.
 func (e *errands) begins(now time.Duration) bool {
-	if !e.due && now < e.stepAt+node.TickInterval {
-		return false
+	due := e.due || now >= e.stepAt+node.TickInterval
+	if due {
+		e.due, e.stepAt = false, now
 	}
-	e.due, e.stepAt = false, now
-	return true
+	e.router.node.TickBy(e.stepAt + node.TickInterval)
+	return due
 }
 
 // carry sends a request on a goroutine of its own. The number of goroutines is bounded:

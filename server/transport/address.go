@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 
@@ -47,12 +46,17 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 // Prepend returns conn with bytes put back in front that were already read from it.
 // [Transport.Accept] needs all bytes of a connection.
 func Prepend(conn net.Conn, first []byte) net.Conn {
-	return prepended{conn, io.MultiReader(bytes.NewReader(first), conn)}
+	return prepended{conn, bytes.NewReader(first)}
 }
 
 type prepended struct {
 	net.Conn
-	in io.Reader
+	first *bytes.Reader
 }
 
-func (c prepended) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c prepended) Read(b []byte) (int, error) {
+	if c.first.Len() > 0 {
+		return c.first.Read(b)
+	}
+	return c.Conn.Read(b)
+}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -265,28 +264,6 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 		p.sent.Add(uint64(len(buf)))
 		p.queue.wrote()
 		timer.Reset(quiet)
-	}
-}
-
-// directWriter returns a function that writes to conn without blocking, or nil if conn
-// does not support that. The function must not run during another write, which could
-// split a frame.
-func (p *peer) directWriter(conn net.Conn) func(frame []byte) int {
-	sc, ok := conn.(syscall.Conn)
-	if !ok {
-		return nil
-	}
-	raw, err := sc.SyscallConn()
-	if err != nil {
-		return nil // already closed; the writer goroutine gets the error
-	}
-	return func(frame []byte) int {
-		n := 0
-		// The writer goroutine gets the same error and handles it.
-		_ = raw.Control(func(fd uintptr) { n, _ = syscall.Write(int(fd), frame) })
-		n = max(n, 0)
-		p.sent.Add(uint64(n))
-		return n
 	}
 }
 

@@ -16,6 +16,9 @@ const (
 	maxGreeting = 64
 	// heardEvery is the shortest interval between two calls of Heard.
 	heardEvery = 10 * time.Millisecond
+	// deadlineShare is the divisor of PeerTimeout for the time that a read may wait longer. Reads
+	// share a deadline, because each new one may wake a thread.
+	deadlineShare = 10
 	// readBuffer is the size of the buffer for small frames, in bytes.
 	readBuffer = 64 << 10
 )
@@ -30,6 +33,8 @@ type receiver struct {
 	version uint8         // highest frame version that both sides support
 	done    chan struct{} // closed after the last delivery
 
+	in            io.Reader // of conn
+	deadline      time.Time // for reads
 	lastHeard     time.Time
 	lastKeepalive time.Time // time of the last keepalive sent
 }
@@ -153,7 +158,7 @@ func (r *receiver) run() error {
 		return err
 	}
 	notify(r.p.kick) // a peer that dials can be dialled
-	r.lastKeepalive = time.Now()
+	r.in, r.lastKeepalive = readerOf(r.conn), time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
 	in.noted = func(note []byte) { r.t.o.Note(r.p.index, note) }
 	for {
@@ -170,10 +175,13 @@ func (r *receiver) run() error {
 // a slow line.
 func (r *receiver) Read(b []byte) (int, error) {
 	timeout := r.t.o.PeerTimeout
-	if err := r.conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
-		return 0, err
+	if least := time.Now().Add(timeout); r.deadline.Before(least) {
+		r.deadline = least.Add(timeout / deadlineShare)
+		if err := r.conn.SetReadDeadline(r.deadline); err != nil {
+			return 0, err
+		}
 	}
-	n, err := r.conn.Read(b)
+	n, err := r.in.Read(b)
 	if n == 0 {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			err = fmt.Errorf("no keepalive for %v: %w", timeout, err)

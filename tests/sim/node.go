@@ -57,7 +57,8 @@ type node struct {
 
 	deletions []deletion // executed, and not yet owed by the disk
 
-	frozen   bool // the process stands still together with its monotonic clock
+	frozen   bool          // the process stands still together with its monotonic clock
+	alarm    time.Duration // time of the next tick that the replica has asked for
 	frozenAt time.Duration
 	image    *diskCopy // an earlier copy of the disk
 	dated    bool      // has applied a batch with the right date
@@ -178,9 +179,34 @@ func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	return rep, nil
 }
 
+// ticker wakes a driver at regular intervals. A driver that asks its replica needs only the first tick.
 func (n *node) ticker() {
 	n.wake()
-	n.later(n.w.plan.tick, n.ticker)
+	if !n.w.plan.asksForTicks {
+		n.later(n.w.plan.tick, n.ticker)
+	}
+}
+
+// setAlarm schedules the tick that the replica asks for. now is the replica's time.
+func (n *node) setAlarm(now time.Duration) {
+	w := n.w
+	if !w.plan.asksForTicks {
+		return
+	}
+	wait := n.rep.NextTick(w.plan.tick) - now
+	if wait <= 0 {
+		w.fail("member %d asks for a tick %v in the past", n.id, -wait)
+	}
+	if n.mover != nil || n.census != nil || n.congested > w.now {
+		wait = min(wait, w.plan.tick)
+	}
+	if wait > w.plan.tick {
+		w.mark("idle member")
+	}
+	if at := w.now + wait; n.alarm <= w.now || at < n.alarm {
+		n.alarm = at
+		n.later(wait, n.wake)
+	}
 }
 
 // crash kills the process.
@@ -205,7 +231,7 @@ func (n *node) crash() {
 	n.process++
 	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
-	n.paused, n.congested, n.synced = 0, 0, 0
+	n.paused, n.congested, n.synced, n.alarm = 0, 0, 0, 0
 	n.disk.crash()
 	w.printf("member %d dies", n.id)
 	for _, c := range w.clients {
@@ -256,7 +282,8 @@ func (n *node) step() {
 	n.rep.SetResources(n.resources)
 	n.rep.Congest(n.congested > w.now)
 	n.rep.CapMemory(w.memoryCap())
-	n.rep.Tick(n.clock.read(w.now))
+	now := n.clock.read(w.now)
+	n.rep.Tick(now)
 	n.forgiveDeletions(false)
 	for _, in := range inputs {
 		in(n.rep)
@@ -273,6 +300,7 @@ func (n *node) step() {
 		return
 	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
+	n.setAlarm(now.Mono)
 	n.observe(&st)
 	n.dispatch(out.Replies)
 	n.evict()

@@ -14,10 +14,11 @@ type plan struct {
 	replica replica.Options
 	load
 
-	tick    time.Duration // interval between two ticks of a driver
-	eager   bool          // the log's goroutine itself sends messages that waited for a sync
-	drift   float64       // maximum deviation of a clock rate from 1
-	wallOff time.Duration // error of one member's wall clock
+	tick         time.Duration // interval between two ticks of a driver
+	asksForTicks bool          // drivers follow replica.NextTick, as diskvd does
+	eager        bool          // the log's goroutine itself sends messages that waited for a sync
+	drift        float64       // maximum deviation of a clock rate from 1
+	wallOff      time.Duration // error of one member's wall clock
 
 	heavy      uint64  // one in so many commands takes long; 0: none
 	massive    uint64  // one in so many commands is a mass deletion; 0: none
@@ -109,6 +110,9 @@ func newPlan(d dice) plan {
 		WindowBytes:      200 + d.IntN(6<<10),
 		MessageBytes:     200 + d.IntN(4<<10),
 		InflightBytes:    1<<10 + d.IntN(16<<10),
+	}
+	if p.asksForTicks = p.tick%4 != 0; p.asksForTicks { // a part of tick is as random as a new draw
+		p.replica.ReserveDelay = p.tick / 2
 	}
 	if d.chance(0.3) {
 		p.replica.MessageBytes = 64 + d.IntN(200)

@@ -22,9 +22,10 @@ type Duties struct {
 	paused   func(uptime time.Duration) bool
 	tally    tally
 
-	eviction eviction
-	expired  time.Duration // uptime at the last search for expired keys
-	warnAt   time.Duration // earliest uptime of the next warning about an overrun
+	eviction  eviction
+	expired   time.Duration // uptime at the last search for expired keys
+	expiresAt time.Duration // uptime at which that search expects the next one; 0: never
+	warnAt    time.Duration // earliest uptime of the next warning about an overrun
 }
 
 // New returns the duties of a member. While paused returns true, they remove no key.

@@ -1,0 +1,57 @@
+package paxos
+
+import "time"
+
+// A quorum needs only the fastest members. The others are the leader's reserve: they get entries
+// and confirmation rounds once in Config.ReserveDelay, which saves them most messages and syncs. A
+// member leaves the reserve with its first answer that a quorum needs. So a member that fails
+// delays requests once, by ReserveDelay at most. Safety does not depend on any of this, because a
+// network may delay every message.
+
+// supply paces either the entries or the rounds for one member. A member may have a slow disk
+// and a fast network.
+type supply struct {
+	reserve bool          // the member's last answer came after those of a quorum
+	sentAt  time.Duration // of the last message
+}
+
+// ahead reports whether the leader and the members other than id for which has is true are a quorum.
+func (c *Core) ahead(id ReplicaID, has func(p *progress) bool) bool {
+	n := 1
+	for other := range ReplicaID(c.cfg.Size) {
+		if other != id && other != c.cfg.ID && has(&c.lead.peers[other]) {
+			n++
+		}
+	}
+	return n >= c.quorum
+}
+
+// postpones reports whether a message has to wait. NextTick then includes the end of the wait.
+func (c *Core) postpones(s *supply) bool {
+	at := s.sentAt + c.cfg.ReserveDelay
+	if !s.reserve || c.now >= at {
+		return false
+	}
+	c.lead.supplyAt = min(c.lead.supplyAt, at)
+	return true
+}
+
+// postponesEntries reports whether the new entries for a member have to wait. Those of a member
+// with clients never do, and neither do those of a member that catches up.
+func (c *Core) postponesEntries(p *progress) bool {
+	wanted := c.now < p.servesUntil || p.next <= p.awaited || p.learner || p.next < c.window.first || c.lead.transfer.asked
+	return p.next <= c.held && !wanted && c.postpones(&p.entries)
+}
+
+// Serving tells a leader that the clients of a member wait for its log. For two heartbeat
+// intervals the member gets all entries at once.
+func (c *Core) Serving(id ReplicaID) { c.lead.peers[id].servesUntil = c.now + 2*c.cfg.Heartbeat }
+
+// NextTick returns the time of the next heartbeat, postponed message or election. It is valid after
+// Ready. Unless rests is true, the core needs regular ticks as well.
+func (c *Core) NextTick() (at time.Duration, rests bool) {
+	if c.role == Leader {
+		return min(c.lead.heartbeatAt, c.lead.supplyAt), !c.lead.transfer.asked
+	}
+	return c.electionAt, c.hasLeader
+}

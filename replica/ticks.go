@@ -1,0 +1,47 @@
+package replica
+
+import "time"
+
+// restAfter is the time without records, replies and applied slots after which a replica may be
+// idle. The work that follows a request, such as announcing its slot, ends earlier.
+const restAfter = 100 * time.Millisecond
+
+// longestRest keeps the regular tasks of a follower going when heartbeats stay away.
+const longestRest = 300 * time.Millisecond
+
+// NextTick returns the time by which the driver should call Tick and Output again, unless an input
+// comes first. A replica with work asks for a tick after interval at the latest. An idle leader
+// waits for its next heartbeat, and an idle follower for its election. Their regular tasks take
+// place with the heartbeats.
+func (r *Replica) NextTick(interval time.Duration) time.Duration {
+	soon := r.now.Mono + interval
+	if r.core == nil {
+		return soon
+	}
+	due, rests := r.core.NextTick()
+	switch {
+	case due <= r.now.Mono: // the core waits for its disk
+		return soon
+	case !rests || !r.idle():
+		return min(due, soon)
+	case len(r.origin.waits.all) > 0:
+		due = min(due, max(r.origin.link.probeAt, soon))
+	}
+	return min(due, r.now.Mono+min(r.electionTimeout(), longestRest))
+}
+
+// idle reports whether this member has had no work for a while, and only blocked commands wait.
+func (r *Replica) idle() bool {
+	o := &r.origin
+	requests := len(o.unsent) + len(o.numbered) + len(o.uploads.waiting) + len(r.questions.waiting) + len(r.reads.parked) +
+		len(r.proposals.queue) + len(r.proposals.waiting) + len(r.intake.queue)
+	return requests == 0 && r.now.Mono >= max(r.workedAt, r.runner.appliedAt)+restAfter &&
+		(o.link.open || len(o.waits.all) == 0) && r.id.Phase == PhaseMember && !r.Founding() && !r.Busy() && !r.reads.want
+}
+
+// noteWork keeps a replica from being idle after an output that served requests.
+func (r *Replica) noteWork(out *Output) {
+	if out.More || len(out.Records) > 0 || len(out.Replies) > 0 {
+		r.workedAt = r.now.Mono
+	}
+}
