@@ -9,7 +9,7 @@ import (
 )
 
 // A command passes two checks before it runs, whether it comes alone, in a transaction or from a
-// script. [Resolved.admit] needs only the arguments. [admission.refusal] depends on the state.
+// script. [admission.admit] needs only the arguments. [admission.refusal] depends on the state.
 
 // admission describes a command with a valid name, number of arguments and
 // keys.
@@ -62,47 +62,51 @@ func (a *admission) take(key []byte) (refusal string) {
 	return ""
 }
 
-// admit makes the checks on which the execution relies. Each replica repeats
-// them when it executes the command. The refusal is empty for a valid command.
-func admit(args [][]byte) (admission, string) { return admitPaced(args, nil) }
-
-// admitPaced is admit with pauses.
-func admitPaced(args [][]byte, pace *pacer) (admission, string) {
+// admit makes the checks on which the execution relies, into the zero a. Each replica repeats
+// them when it executes the command. The refusal is empty for a valid command. Otherwise a is zero.
+func (a *admission) admit(args [][]byte, pace *pacer) (refusal string) {
 	r, refusal := commands.Resolve(args)
 	if refusal != "" {
-		return admission{}, refusal
+		return refusal
 	}
-	return r.admitPaced(pace)
+	return a.admitAs(r.Spec, args, pace)
 }
 
-// admit checks the keys of a command, and each command of a transaction.
-func (r Resolved) admit() (admission, string) { return r.admitPaced(nil) }
-
-func (r Resolved) admitPaced(pace *pacer) (admission, string) {
-	if !command.IsTransaction(r.Spec) {
-		return admitKeysPaced(r.Spec, r.Args, pace)
+// admitAs is admit for a resolved command. It checks the keys, and each command of a transaction.
+func (a *admission) admitAs(s *Spec, args [][]byte, pace *pacer) (refusal string) {
+	a.spec, a.long = s, len(args) > MaxFirstArgs
+	if command.IsTransaction(s) {
+		refusal = admitTransaction(a, args, pace)
+	} else {
+		refusal = a.takeKeys(args, pace)
 	}
-	a := admission{spec: r.Spec, long: len(r.Args) > MaxFirstArgs}
-	if refusal := admitTransaction(&a, r.Args, pace); refusal != "" {
-		return admission{}, refusal
+	if refusal != "" {
+		*a = admission{}
 	}
-	return a, ""
+	return refusal
 }
 
 // admitKeys checks the keys of a command that is no transaction.
-func admitKeys(s *Spec, args [][]byte) (admission, string) { return admitKeysPaced(s, args, nil) }
+func admitKeys(s *Spec, args [][]byte) (a admission, refusal string) {
+	refusal = a.admitAs(s, args, nil)
+	return a, refusal
+}
 
-func admitKeysPaced(s *Spec, args [][]byte, pace *pacer) (admission, string) {
-	a := admission{spec: s, write: s.IsWrite(), grows: s.Flags&DenyOOM != 0, values: command.Values(s, args)}
-	a.long, a.needsReplicas = len(args) > MaxFirstArgs, command.NeedsReplicas(s)
-	a.mayGrow = a.write && s.Flags&command.RunsScript != 0
+// takeKeys adds the properties and the keys of a command that is no transaction.
+func (a *admission) takeKeys(args [][]byte, pace *pacer) (refusal string) {
+	s := a.spec
+	a.write, a.grows, a.values = s.IsWrite(), s.Flags&DenyOOM != 0, command.Values(s, args)
+	a.needsReplicas, a.mayGrow = command.NeedsReplicas(s), a.write && s.Flags&command.RunsScript != 0
+	if command.HasOneKey(s) && len(args) > 1 {
+		return a.take(args[1])
+	}
 	for i := range command.KeyPositions(s, args) {
 		pace.step()
 		if refusal := a.take(args[i]); refusal != "" {
-			return admission{}, refusal
+			return refusal
 		}
 	}
-	return a, ""
+	return ""
 }
 
 // include adds a command to the admission of its transaction.
@@ -143,19 +147,21 @@ func (a *admission) refusal(c conditions) string {
 	return ""
 }
 
-// admit is the function admit with the feature level, and with the rules of a sharded
-// group: one database, and one shard for all keys.
-func (s *Store) admit(cmd *Command) (admission, string) {
+// admit is [admission.admit] with the feature level, and with the rules of a sharded
+// group: one database, and one shard for all keys. The result is valid until the next call.
+func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
+	a = &s.admitted
+	*a = admission{}
 	if cmd.DB != 0 && s.group != 0 {
-		return admission{}, command.ErrSelectSharded
+		return a, command.ErrSelectSharded
 	}
-	a, refusal := admitPaced(cmd.Args, &pacer{pause: s.pausing.pause})
-	switch {
+	switch refusal = a.admit(cmd.Args, &pacer{pause: s.pausing.pause}); {
 	case refusal != "":
 	case a.crossed && s.group != 0:
-		return admission{}, command.ErrCrossSlot
+		*a, refusal = admission{}, command.ErrCrossSlot
 	case !s.has(a.level()):
-		return admission{}, release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
+		refusal = release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
+		*a = admission{}
 	}
 	return a, refusal
 }

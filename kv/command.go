@@ -184,7 +184,12 @@ func DecodeCommand(b []byte) (Command, error) {
 
 // decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
 func (c *Command) decode(b []byte, level release.Level) error {
-	*c = Command{Args: c.Args[:0]}
+	args := c.Args[:0]
+	*c = Command{}
+	if c.decodePlain(b, args) {
+		return nil
+	}
+	c.Args = args
 	r := wire.NewReader(b)
 	version := r.Uint8()
 	if version != commandVersion && (version != rightsVersion || level < release.Second) {
@@ -237,6 +242,38 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		c.Args = append(c.Args, r.Bytes(maxCommandArg))
 	}
 	return r.Close()
+}
+
+// decodePlain is a fast decode for a short command without flags, into the zero c and the memory of
+// args. It returns false for any other input.
+func (c *Command) decodePlain(b []byte, args [][]byte) bool {
+	if len(b) < commandHead+4 || len(b) > maxCommandArg || b[0] != commandVersion || b[1] != 0 {
+		return false
+	}
+	n, rest := binary.LittleEndian.Uint32(b[commandHead:]), b[commandHead+4:]
+	if n == 0 || uint64(n) > uint64(cap(args)) || n > maxRetainedArgs {
+		return false
+	}
+	args = args[:n]
+	ok := true
+	for i := range args {
+		args[i], rest, ok = cutField(rest)
+	}
+	if !ok || len(rest) > 0 {
+		clear(args)
+		return false
+	}
+	c.MaxValue, c.Args = binary.LittleEndian.Uint32(b[2:]), args
+	return true
+}
+
+// cutField splits off bytes with a length of 4 bytes before them. After a fault, rest is empty.
+func cutField(b []byte) (field, rest []byte, ok bool) {
+	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) > uint64(len(b)-4) {
+		return nil, nil, false
+	}
+	end := 4 + int(binary.LittleEndian.Uint32(b))
+	return b[4:end:end], b[end:], true
 }
 
 // release drops the arguments, which would keep their whole batch in memory.

@@ -11,9 +11,9 @@ import (
 
 func TestTheChecksOfManyArgumentsPause(t *testing.T) {
 	keys := slices.Repeat([][]byte{[]byte("k")}, 2*pacedSteps)
-	for _, args := range [][][]byte{
-		append([][]byte{[]byte("DEL")}, keys...),
-		TransactionArgs(nil, nil, slices.Repeat([][][]byte{{[]byte("DBSIZE")}}, 2*pacedSteps)),
+	for want, args := range map[int][][]byte{
+		2: append([][]byte{[]byte("DEL")}, keys...),
+		4: TransactionArgs(nil, nil, slices.Repeat([][][]byte{{[]byte("DBSIZE")}}, 2*pacedSteps)), // counted, then checked
 	} {
 		s, pauses := New(), 0
 		s.RaiseLevel(release.Second)
@@ -23,6 +23,6 @@ func TestTheChecksOfManyArgumentsPause(t *testing.T) {
 		})
 		_, refusal := s.admit(&Command{Args: args})
 		require.Empty(t, refusal)
-		require.Equal(t, 2, pauses)
+		require.Equal(t, want, pauses)
 	}
 }

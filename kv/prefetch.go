@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"encoding/binary"
+	"bytes"
 
 	"diskv/internal/origin"
 	"diskv/kv/internal/keyspace"
@@ -10,17 +10,28 @@ import (
 
 // prefetch holds the buffers that [Store.Prefetch] reuses.
 type prefetch struct {
-	places []**keyspace.ShardData
-	shards []*keyspace.ShardData
-	sum    int64 // keeps the compiler from removing the loads
+	searches []search
+	items    []keyspace.Item // of the shards of all searches
+	sum      int64           // keeps the compiler from removing the loads
 }
 
-// smallShard is the largest number of keys of a shard that Prefetch reads
-// completely. Of a larger shard it reads only the first key, which loads the
-// root of the tree.
-const smallShard = 16
+// search is the way to one key.
+type search struct {
+	key       []byte
+	place     **keyspace.ShardData
+	shard     *keyspace.ShardData
+	low, high int // the key is among prefetch.items[low:high], if it exists
+}
 
-// Prefetch prefetches the memory that the next commands need. It changes
+const (
+	// cachedKeys is the number of keys up to which the processor's cache holds a store.
+	cachedKeys = 2048
+	// smallShard is the largest number of keys of a shard that Prefetch searches. Of a larger
+	// shard it loads only the root of the tree.
+	smallShard = 3 * keyspace.Degree
+)
+
+// Prefetch prefetches the memory that the next commands or queries need. It changes
 // nothing.
 //
 // Among many keys, a command waits for memory at every step towards its key.
@@ -28,41 +39,111 @@ const smallShard = 16
 // processor loads their memory in parallel. A few dozen commands work best.
 // They may be malformed.
 func (s *Store) Prefetch(commands [][]byte) {
-	a := &s.prefetch
-	a.places, a.shards = a.places[:0], a.shards[:0]
+	if s.space.Keys <= cachedKeys {
+		return
+	}
+	p := &s.prefetch
+	var last []byte
 	for _, c := range commands {
 		_, c, _ = origin.Cut(c)
-		if db, key, ok := likelyKey(c); ok {
-			a.places = append(a.places, &s.space.DBs[db].Shards[shard.Of(key)])
+		if db, key, ok := likelyKey(c); ok && !bytes.Equal(key, last) {
+			p.add(&s.space.DBs[db], key)
+			last = key
 		}
 	}
-	for _, place := range a.places {
-		if d := *place; d != nil {
-			a.shards = append(a.shards, d)
+	p.load()
+}
+
+// add begins the search for a key.
+func (p *prefetch) add(db *keyspace.Database, key []byte) {
+	p.searches = append(p.searches, search{key: key, place: &db.Shards[shard.Of(key)]})
+}
+
+// load runs all searches.
+func (p *prefetch) load() {
+	if len(p.searches) > 1 {
+		p.bisect(p.list(p.loadRoots(p.searches)))
+	}
+	clear(p.searches) // the store may drop or clone the shards
+	clear(p.items)
+	p.searches, p.items = p.searches[:0], p.items[:0]
+}
+
+// loadRoots loads the root of each tree, and returns the searches that have one.
+func (p *prefetch) loadRoots(all []search) (open []search) {
+	for i := range all {
+		all[i].shard = *all[i].place
+	}
+	open = all[:0]
+	for i := range all {
+		if all[i].shard != nil {
+			open = append(open, all[i])
 		}
 	}
 	sum := int64(0)
-	for _, d := range a.shards {
-		sum += d.Bytes
+	for i := range open {
+		sum += open[i].shard.Bytes
 	}
-	for _, d := range a.shards {
-		first, _ := d.Items.Min()
-		if first != (keyspace.Item{}) {
+	for i := range open {
+		first, _ := open[i].shard.Items.Min()
+		last, _ := open[i].shard.Items.Max()
+		if first == last {
 			sum++
 		}
 	}
-	compared := func(it keyspace.Item) bool {
-		sum += int64(it.Kind())
+	p.sum = sum
+	return open
+}
+
+// list lists the items of the small shards without reading them, and returns their searches.
+func (p *prefetch) list(all []search) (open []search) {
+	items := p.items
+	add := func(it keyspace.Item) bool {
+		items = append(items, it)
 		return true
 	}
-	for _, d := range a.shards {
-		if d.Items.Len() <= smallShard {
-			d.Items.Ascend(compared)
+	open = all[:0]
+	for _, s := range all {
+		if n := s.shard.Items.Len(); n > 0 && n <= smallShard {
+			s.low = len(items)
+			s.shard.Items.Ascend(add)
+			s.high = len(items)
+			open = append(open, s)
 		}
 	}
-	a.sum = sum
-	clear(a.places)
-	clear(a.shards) // the store may drop or clone these shards
+	p.items = items
+	return open
+}
+
+// bisect reads the items that a binary search in a node of the tree compares, and the found values.
+func (p *prefetch) bisect(open []search) {
+	items, sum := p.items, p.sum
+	for more := len(open) > 0; more; {
+		for i := range open {
+			if s := &open[i]; s.low < s.high {
+				sum += int64(items[(s.low+s.high)/2].Kind())
+			}
+		}
+		more = false
+		for i := range open {
+			s := &open[i]
+			if s.low == s.high {
+				continue
+			}
+			if middle := (s.low + s.high) / 2; bytes.Compare(s.key, items[middle].Key()) < 0 {
+				s.high = middle
+			} else {
+				s.low = middle + 1
+			}
+			more = more || s.low < s.high
+		}
+	}
+	for i := range open {
+		if value := items[max(open[i].low-1, 0)].Flat(); len(value) > 0 {
+			sum += int64(value[len(value)/2]) + int64(value[len(value)-1])
+		}
+	}
+	p.sum = sum
 }
 
 // likelyKey returns the database and the first argument of an encoded command. For
@@ -91,13 +172,4 @@ func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
 	_, rest, _ = cutField(rest[min(skip, len(rest)):]) // the name
 	key, _, ok = cutField(rest)
 	return db, key, ok
-}
-
-// cutField splits off bytes with a length of 4 bytes before them. After a fault, rest is empty.
-func cutField(b []byte) (field, rest []byte, ok bool) {
-	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) > uint64(len(b)-4) {
-		return nil, nil, false
-	}
-	end := 4 + int(binary.LittleEndian.Uint32(b))
-	return b[4:end], b[end:], true
 }

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"fmt"
+	"math/bits"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,8 +31,8 @@ func TestPrefetchChangesNothing(t *testing.T) {
 		encode(session, "SET", "in a session", "1"), encode(SessionID{}, "MSET", "{a}1", "1", "{a}2", "2"),
 		encode(SessionID{}, "DEL", "not there"), encode(SessionID{}, "SET", "once", "x", "PX", "1"),
 	}
-	for i := range 500 { // more in one shard than Prefetch reads one by one
-		commands = append(commands, encode(SessionID{}, "SET", fmt.Sprintf("key:%d", i), "value"), encode(SessionID{}, "SET", fmt.Sprintf("{tag}%d", i%40), "value"))
+	for i := range cachedKeys { // with shards of all sizes
+		commands = append(commands, encode(SessionID{}, "SET", fmt.Sprintf("key:%d", i), "value"), encode(SessionID{}, "SET", fmt.Sprintf("{%d}%d", bits.Len(uint(i)), i), "value"))
 	}
 	whole := encode(session, "SET", "key", "value")
 	for n := range whole {
@@ -48,18 +49,19 @@ func TestPrefetchChangesNothing(t *testing.T) {
 		told.Begin(slot+1, int64(slot)*nanosPerMilli)
 		plain.Begin(slot+1, int64(slot)*nanosPerMilli)
 		for i, c := range commands {
-			before := told.Digest()
-			told.Prefetch(commands[i:min(i+20, len(commands))])
-			require.Equal(t, before, told.Digest())
+			if i%20 == 0 {
+				told.Prefetch(commands[i:min(i+20, len(commands))])
+			}
 			require.Equal(t, string(plain.Apply(nil, c)), string(told.Apply(nil, c)))
 		}
+		told.Prefetch(commands)
 		require.Equal(t, plain.Digest(), told.Digest())
 	}
 }
 
 func TestLikelyKeyIsTheFirstArgument(t *testing.T) {
-	for _, session := range []SessionID{{}, NewSessionID(1, 2)} {
-		c := Command{Session: session, Seq: 1, Args: [][]byte{[]byte("SET"), []byte("key"), []byte("value")}}
+	for _, c := range []Command{{}, {Session: NewSessionID(1, 2), Seq: 1}, {User: "app"}, {User: "app", UserBorn: 7, DB: 3}} {
+		c.Args = [][]byte{[]byte("SET"), []byte("key"), []byte("value")}
 		_, key, ok := likelyKey(c.Append(nil))
 		require.True(t, ok)
 		require.Equal(t, "key", string(key))

@@ -143,49 +143,46 @@ type Scratch struct{ call command.Call }
 
 // Prepare is like the function [Prepare], for a resolved command of this package. db is
 // the selected database.
-func (r Resolved) Prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) { return r.prepare(db, s) }
+func (r Resolved) Prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) {
+	refusal = s.Prepare(&p, &r, db)
+	return p, refusal
+}
 
 // PrepareQueued is like Prepare, for a command after MULTI. It accepts wrong options,
 // because Redis reports them only in the reply to EXEC.
-func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.prepare(db, nil) }
+func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.Prepare(db, nil) }
 
-// prepare checks the options only if it has memory for that.
-func (r Resolved) prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) {
+// Prepare is [Resolved.Prepare] into the zero p, which saves copies. A nil s does not check
+// the options, like [Resolved.PrepareQueued].
+func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	args := r.Args
-	a, text := r.admit()
-	if text != "" {
-		return Prepared{}, resp.AppendError(nil, text)
+	var a admission
+	if text := a.admitAs(r.Spec, args, nil); text != "" {
+		return resp.AppendError(nil, text)
 	}
 	switch {
 	case a.transaction != nil:
 	case a.spec.Name == databaseName:
-		return prepareIn(args)
+		*p, refusal = prepareIn(args)
+		return refusal
 	case !command.Runs(a.spec):
-		p, refusal = prepareOnce(args, a.shard)
+		*p, refusal = prepareOnce(args, a.shard)
 		p.Command.DB = db
-		return p, refusal
+		return refusal
 	case s != nil:
-		s.call = command.Call{Args: args, Shard: a.shard, MaxValue: command.HardMaxValue}
+		s.call.Args, s.call.Shard, s.call.MaxValue = args, a.shard, command.HardMaxValue
 		s.call.Run(a.spec)
-		refusal, s.call = s.call.Out, command.Call{}
+		refusal = s.call.Out
+		s.call = command.Call{}
 	}
 	if len(refusal) > 0 {
-		return Prepared{}, refusal
+		return refusal
 	}
-	return Prepared{
-		Spec:    r.Named,
-		Command: Command{DB: db, Args: args},
-		Write:   a.write,
-		Grows:   a.grows || a.mayGrow,
-		Keyed:   a.keyed,
-		Shard:   a.shard,
-		Crossed: a.crossed,
-		Level:   a.level(),
-		Key:     a.key,
-		Values:  a.values,
-
-		spec: a.spec, transaction: a.transaction,
-	}, nil
+	p.Spec, p.spec, p.transaction = r.Named, a.spec, a.transaction
+	p.Command.DB, p.Command.Args = db, args
+	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, a.level(), a.values
+	p.Keyed, p.Shard, p.Crossed, p.Key = a.keyed, a.shard, a.crossed, a.key
+	return nil
 }
 
 // prepareIn unwraps DISKV.DB index command ...

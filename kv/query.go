@@ -32,10 +32,10 @@ const (
 	fewKeys = 256
 )
 
-func (a *attempt) budget() work.Budget {
-	b := work.Of(cmp.Or(a.units, readAllowance))
+// limit makes b the budget of the attempt.
+func (a *attempt) limit(b *work.Budget) {
+	b.Reset(cmp.Or(a.units, readAllowance))
 	b.LimitMemory(attemptMemory)
-	return b
 }
 
 // SetReadAllowance sets the work after which [Store.QueryOrBegin] begins a long read; 0 means the
@@ -63,7 +63,7 @@ func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte,
 }
 
 func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply []byte, long *LongRead, ok bool) {
-	defer s.decoded.release()
+	defer s.endCommand()
 	if err := s.decoded.decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
@@ -85,13 +85,14 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	if tries && a.transaction != nil {
 		s.tally = &t.counted
 	}
-	c := s.start(command.Call{Out: dst, Log: s.now(), Now: max(s.logTime, now) / nanosPerMilli}, &s.decoded, a)
+	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
+	s.start(c, &s.decoded, a)
 	if tries {
 		t.running, s.tally = false, tally
 		if !t.outlasted {
 			t.counted.passTo(tally)
 		} else if !c.Open {
-			c, long = s.leaveAttempt(dst, c, a)
+			long = s.leaveAttempt(dst, c, a)
 		}
 	}
 	if c.Open || long != nil {
@@ -110,22 +111,23 @@ func (a *admission) runsOnView() bool {
 
 // leaveAttempt moves the decoded read to a view, unless it must wait or is refused. c is the call
 // of its attempt.
-func (s *Store) leaveAttempt(dst []byte, c command.Call, a admission) (command.Call, *LongRead) {
-	refused := s.examine(&c, a)
+func (s *Store) leaveAttempt(dst []byte, c *command.Call, a *admission) *LongRead {
+	refused := s.examine(c, a)
 	switch {
 	case refused:
-		return s.start(command.Call{Out: dst, Log: c.Log, Now: c.Now}, &s.decoded, a), nil // it runs no command
+		s.start(s.newCall(dst, c.Log, c.Now), &s.decoded, a) // it runs no command, and c gets its reply
+		return nil
 	case c.Open:
-		return c, nil
+		return nil
 	}
 	s.reportFinalReads(a.transaction)
-	return c, s.beginRead(c, a)
+	return s.beginRead(*c, *a)
 }
 
 // examine does the checks of the decoded read that need the store. It opens the answer if the read
 // must wait for a time entry or for waiters. On a view it is too late for that, because a part of
 // the reply may have left.
-func (s *Store) examine(c *command.Call, a admission) (refused bool) {
+func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 	s.budget = work.Of(unlimitedWork)
 	defer func() {
 		s.work += int64(s.budget.Spent())
@@ -153,7 +155,7 @@ func (s *Store) examine(c *command.Call, a admission) (refused bool) {
 }
 
 // examineKeys is examine for the keys of a single command.
-func (s *Store) examineKeys(c *command.Call, a admission) {
+func (s *Store) examineKeys(c *command.Call, a *admission) {
 	if !s.expiring(c) && s.waiters.empty() {
 		return
 	}

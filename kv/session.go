@@ -77,7 +77,7 @@ func (e *session) size() int64 { return int64(len(e.reply)+len(e.owner)) + sessi
 //     none did when it was executed.
 //  4. A new operation is executed. The group remembers it only if no check
 //     refused it, or if a member's session got a refusal that depends on the state.
-func (s *Store) applyOnce(dst []byte, cmd *Command, a admission, refusal string) []byte {
+func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string) []byte {
 	s.work += work.Key
 	now := s.sessionNow()
 	if cmd.Session.expired(now) {

@@ -126,6 +126,7 @@ type Store struct {
 	work     int64       // of all commands so far
 	budget   work.Budget // of the present command
 	decoded  Command
+	admitted admission
 	call     command.Call
 	prefetch prefetch
 }
@@ -209,7 +210,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 		s.work += work.Shard * shard.Count
 		return s.applyMigration(dst, command)
 	}
-	defer s.decoded.release()
+	defer s.endCommand()
 	cmd := &s.decoded
 	if err := cmd.decode(command, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
@@ -230,7 +231,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 
 // execute runs a command that was decoded and admitted. executed is false if a
 // refusal came first.
-func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (reply []byte, executed bool) {
+func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) (reply []byte, executed bool) {
 	if a.grows || a.mayGrow {
 		s.evictAtLimit()
 	}
@@ -250,7 +251,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 		return resp.AppendError(dst, refusal), false
 	}
 	now, expires := s.now(), s.space.Expires
-	c := s.start(command.Call{Out: dst, Logged: true, Log: now, Now: now}, cmd, a)
+	c := s.newCall(dst, now, now)
+	c.Logged = true
+	s.start(c, cmd, a)
 	if s.pausing.ruined {
 		return c.Out, true
 	}
@@ -263,17 +266,33 @@ func (s *Store) execute(dst []byte, cmd *Command, a admission, refusal string) (
 	return c.Out, true
 }
 
+// newCall returns the call of the next command, in memory that all calls reuse. The times are in ms.
+func (s *Store) newCall(dst []byte, log, now int64) *command.Call {
+	c := &s.call
+	*c = command.Call{}
+	c.Out, c.Log, c.Now = dst, log, now
+	return c
+}
+
+// endCommand drops all references to a finished command and its reply.
+func (s *Store) endCommand() {
+	s.decoded.release()
+	s.admitted.key, s.admitted.transaction = nil, nil
+	s.call.Args, s.call.Out = nil, nil
+}
+
 // start executes c: a command, or the commands of a transaction. If c overdraws
 // its budget, it changes nothing.
-func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
-	s.connect(&c, cmd.DB)
+func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
+	s.connect(c, cmd.DB)
 	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting = cmd.Waiting
-	s.budget = s.newBudget(c.MaxValue)
-	s.pausing.enable(&s.budget)
 	if s.attempt.running {
-		s.budget = s.attempt.budget()
+		s.attempt.limit(&s.budget)
+	} else {
+		s.resetBudget(c.MaxValue)
+		s.pausing.enable(&s.budget)
 	}
 	if s.has(release.Second) {
 		s.budget.FindAmong(&s.space.Keys)
@@ -286,11 +305,11 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	if d := cmd.Purpose.Check(c.User, a.key, c.Budget); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
 	} else if a.transaction != nil {
-		c = s.transact(c, a.transaction)
+		s.transact(c, a.transaction)
 	} else if d := c.Deny(a.spec, c.Args); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
 	} else {
-		c = s.run(c, a.spec)
+		c.Run(a.spec)
 	}
 	if c.Open {
 		s.published = nil // the query will be repeated
@@ -310,16 +329,6 @@ func (s *Store) start(c command.Call, cmd *Command, a admission) command.Call {
 	}
 	s.countWork(c.Logged)
 	s.budget = work.Budget{}
-	return c
-}
-
-// run executes c in memory that all calls reuse.
-func (s *Store) run(c command.Call, spec *Spec) command.Call {
-	s.call = c
-	s.call.Run(spec)
-	c = s.call
-	s.call = command.Call{}
-	return c
 }
 
 // Slot returns the slot of the last [Store.Begin].

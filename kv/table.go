@@ -2,6 +2,7 @@ package kv
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -12,6 +13,9 @@ import (
 type Table struct {
 	specs  []*Spec
 	byName map[string]*Spec
+	// slots is a hash table with linear probing. It spares a look-up the conversion to lower case.
+	// Its length is a power of two, and most slots are nil.
+	slots []*Spec
 }
 
 // NewTable returns a table of specs. If two have the same name, the later one
@@ -25,7 +29,40 @@ func NewTable(specs ...*Spec) *Table {
 		t.specs = append(t.specs, s)
 	}
 	slices.SortFunc(t.specs, func(a, b *Spec) int { return strings.Compare(a.Name, b.Name) })
+	t.slots = make([]*Spec, 4<<bits.Len(uint(len(t.specs))))
+	for _, s := range t.specs {
+		i := t.firstSlot([]byte(s.Name))
+		for t.slots[i] != nil {
+			i = (i + 1) & (len(t.slots) - 1)
+		}
+		t.slots[i] = s
+	}
 	return t
+}
+
+// firstSlot returns the slot at which the search for a name begins, in upper or lower case.
+func (t *Table) firstSlot(name []byte) int {
+	hash := uint32(0)
+	for _, b := range name {
+		hash = hash*33 + uint32(b|('a'-'A'))
+	}
+	return int(hash*0x9e3779b1>>16) & (len(t.slots) - 1)
+}
+
+// spells reports whether a name has the letters of lower, in any case.
+func spells(name []byte, lower string) bool {
+	if len(name) != len(lower) {
+		return false
+	}
+	for i, b := range name {
+		if b >= 'A' && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		if b != lower[i] {
+			return false
+		}
+	}
+	return true
 }
 
 // With returns a table with further commands. A server adds its own commands in
@@ -51,18 +88,15 @@ func (t *Table) With(specs ...*Spec) *Table {
 
 // Lookup returns the command with the given name, in upper or lower case.
 func (t *Table) Lookup(name []byte) (*Spec, bool) {
-	var lower [command.MaxName]byte
-	if len(name) > len(lower) {
+	if len(name) > command.MaxName || len(t.slots) == 0 {
 		return nil, false
 	}
-	for i, b := range name {
-		if b >= 'A' && b <= 'Z' {
-			b += 'a' - 'A'
+	for i := t.firstSlot(name); t.slots[i] != nil; i = (i + 1) & (len(t.slots) - 1) {
+		if s := t.slots[i]; spells(name, s.Name) {
+			return s, true
 		}
-		lower[i] = b
 	}
-	s, ok := t.byName[string(lower[:len(name)])]
-	return s, ok
+	return nil, false
 }
 
 // Find returns the command or subcommand that the arguments name.

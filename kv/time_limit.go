@@ -13,14 +13,14 @@ const (
 	initialTimeLimit = 10_000
 )
 
-// newBudget returns the budget of a command whose values have at most maxValue bytes.
-func (s *Store) newBudget(maxValue int) work.Budget {
+// resetBudget begins the budget of a command whose values have at most maxValue bytes.
+func (s *Store) resetBudget(maxValue int) {
 	if !s.has(release.Second) {
-		return work.For(maxValue)
+		s.budget = work.For(maxValue)
+		return
 	}
-	b := work.Of(s.timeLimit())
-	b.LimitMemory(int(s.workingMemory))
-	return b
+	s.budget.Reset(s.timeLimit())
+	s.budget.LimitMemory(int(s.workingMemory))
 }
 
 // timeLimit returns command-time-limit as work.

@@ -115,7 +115,8 @@ func TransactionArgs(key []byte, watched []Watched, commands [][][]byte) [][]byt
 // keys and the commands. They alias the arguments. ok is false if the arguments
 // are no transaction, or one that is refused in every state.
 func ReadTransaction(args [][]byte) (watched []Watched, commands [][][]byte, ok bool) {
-	a, refusal := admit(args)
+	var a admission
+	refusal := a.admit(args, nil)
 	if refusal != "" || a.transaction == nil {
 		return nil, nil, false
 	}
@@ -174,6 +175,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 		t.watched = append(t.watched, watchedKey{since: since, key: rest[1]})
 		rest = rest[2:]
 	}
+	t.commands = make([]admitted, 0, countCommands(rest, pace))
 	for len(rest) > 0 {
 		n, ok := resp.ParseInt(rest[0])
 		rest = rest[1:]
@@ -186,23 +188,36 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 			return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(spec.Name))
 		}
 		pace.step()
-		part, refusal := admitPaced(words, pace)
-		if refusal != "" {
+		t.commands = append(t.commands, admitted{args: words})
+		part := &t.commands[len(t.commands)-1].admission
+		if refusal := part.admit(words, pace); refusal != "" {
 			return refusal
 		}
-		a.include(&part)
-		t.commands = append(t.commands, admitted{admission: part, args: words})
+		a.include(part)
 	}
 	a.long = a.long || len(t.commands) > MaxTransaction
 	return ""
 }
 
+// countCommands returns the number of well-formed commands at the start of a transaction's words.
+func countCommands(words [][]byte, pace *pacer) (count int) {
+	for ; len(words) > 0; count++ {
+		n, ok := resp.ParseInt(words[0])
+		if !ok || n <= 0 || n >= int64(len(words)) {
+			break
+		}
+		words = words[1+n:]
+		pace.step()
+	}
+	return count
+}
+
 // transact executes a transaction. If a watched key may have changed, it
 // executes nothing and replies with null.
-func (s *Store) transact(c command.Call, t *transaction) command.Call {
-	if !s.unchanged(&c, t.watched) {
+func (s *Store) transact(c *command.Call, t *transaction) {
+	if !s.unchanged(c, t.watched) {
 		c.Out = resp.AppendNull(c.Out)
-		return c
+		return
 	}
 	if c.Logged {
 		s.reapMany(reapPerCommand * (len(t.commands) - 1))
@@ -218,10 +233,9 @@ func (s *Store) transact(c command.Call, t *transaction) command.Call {
 			continue
 		}
 		start := len(c.Out)
-		c = s.run(c, t.commands[i].spec)
-		countInner(&c, t.commands[i].spec, start)
+		c.Run(t.commands[i].spec)
+		countInner(c, t.commands[i].spec, start)
 	}
-	return c
 }
 
 // unchanged reports whether no watched key has changed. It may return false

@@ -52,29 +52,35 @@ func Tag(key []byte) []byte {
 // reflected, no final XOR.
 const polynomial = 0x1021
 
-var crcTable = makeTable()
+// crcTables has at [n][b] the checksum of the byte b before n zero bytes.
+var crcTables = makeTables()
 
-func makeTable() *[256]uint16 {
-	var table [256]uint16
-	for i := range table {
+func makeTables() *[4][256]uint16 {
+	var tables [4][256]uint16
+	for i := range 256 {
 		crc := uint16(i) << 8
-		for range 8 {
-			if crc&0x8000 != 0 {
-				crc = crc<<1 ^ polynomial
-			} else {
-				crc <<= 1
+		for n := range tables {
+			for range 8 {
+				if crc&0x8000 != 0 {
+					crc = crc<<1 ^ polynomial
+				} else {
+					crc <<= 1
+				}
 			}
+			tables[n][i] = crc
 		}
-		table[i] = crc
 	}
-	return &table
+	return &tables
 }
 
-// crc16 is CRC-16/XMODEM.
+// crc16 is CRC-16/XMODEM. It takes four bytes in a step, because their look-ups run in parallel.
 func crc16(b []byte) uint16 {
-	crc := uint16(0)
+	crc, t := uint16(0), crcTables
+	for ; len(b) >= 4; b = b[4:] {
+		crc = t[3][byte(crc>>8)^b[0]] ^ t[2][byte(crc)^b[1]] ^ t[1][b[2]] ^ t[0][b[3]]
+	}
 	for _, c := range b {
-		crc = crc<<8 ^ crcTable[byte(crc>>8)^c]
+		crc = crc<<8 ^ t[0][byte(crc>>8)^c]
 	}
 	return crc
 }

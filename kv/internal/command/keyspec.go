@@ -29,6 +29,11 @@ func (l keyLayout) set(s *Spec) { s.layout = l }
 // counted reports whether an argument has the number of keys.
 func (l keyLayout) counted() bool { return l == Counted || l == DestinationFirst }
 
+// HasOneKey reports whether the first argument is the only key of the command.
+func HasOneKey(s *Spec) bool {
+	return s.FirstKey == 1 && s.LastKey == 1 && s.layout == 0 && s.Flags&keysOption == 0
+}
+
 // KeyRange returns the positions of the keys: from, from+step, ... up to and
 // including last. For a command without keys, last is before from.
 func KeyRange(s *Spec, args [][]byte) (from, last, step int) {

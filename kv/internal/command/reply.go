@@ -30,7 +30,7 @@ func (c *Call) Room(n int) bool {
 }
 
 // OK appends the status OK.
-func (c *Call) OK() { c.Out = resp.AppendSimple(c.Out, "OK") }
+func (c *Call) OK() { c.Out = append(c.Out, "+OK\r\n"...) }
 
 // Null appends a null.
 func (c *Call) Null() {

@@ -42,6 +42,12 @@ type Budget struct {
 // Of returns a budget with the given work.
 func Of(work int) Budget { return Budget{given: work, Left: work} }
 
+// Reset makes b the result of [Of], without a copy.
+func (b *Budget) Reset(work int) {
+	*b = Budget{}
+	b.given, b.Left = work, work
+}
+
 // For returns the budget of feature level 0.1 for values of up to maxValue bytes.
 // It is always enough to replace one value and to return the old one.
 func For(maxValue int) Budget { return Of(max(MinBudget, (1+Reply)*maxValue+1<<20)) }
