@@ -17,6 +17,8 @@ type Allowance struct {
 	Long bool
 	// Begun is that read, or nil. It belongs to the driver.
 	Begun LongRead
+	// Room is optional memory for the replies, which the driver may reuse when it has sent them.
+	Room []byte
 
 	taken  bool    // a reply was given
 	held   bool    // a query waits for a time entry, and all queries after it wait, too

@@ -6,6 +6,8 @@ const (
 	keptRequests = 8 << 10
 	// arenaBytes is the size of the memory that small replies share.
 	arenaBytes = 8 << 10
+	// minRoom is the least [Allowance.Room] that is worth a try.
+	minRoom = 64
 )
 
 // emptied returns an empty list, with the memory of a used one unless that is large.
@@ -30,6 +32,15 @@ func (r *Replica) reserveReply() {
 	if cap(r.arena)-len(r.arena) < arenaBytes/16 {
 		r.arena = make([]byte, 0, arenaBytes)
 	}
+}
+
+// roomFor returns the memory whose spare capacity takes the reply to a query.
+func (r *Replica) roomFor(a *Allowance) *[]byte {
+	if cap(a.Room)-len(a.Room) >= minRoom {
+		return &a.Room
+	}
+	r.reserveReply()
+	return &r.arena
 }
 
 // dropFirst removes the first n elements of a queue.

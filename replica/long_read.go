@@ -20,12 +20,12 @@ type Viewing interface {
 // buffers for the parts.
 const LongReadBytes = 512 << 10
 
-// runQuery appends the reply of a query to the arena, or begins a long read.
-func (r *Replica) runQuery(q query) (reply []byte, long LongRead, ok bool) {
+// runQuery appends the reply of a query to dst, or begins a long read.
+func (r *Replica) runQuery(q *query, dst []byte) (reply []byte, long LongRead, ok bool) {
 	now := max(q.at, r.logTime)
 	if m, views := r.machine.(Viewing); views && q.allow.Long {
-		return m.QueryOrBegin(r.arena, now, q.bytes)
+		return m.QueryOrBegin(dst, now, q.bytes)
 	}
-	reply, ok = r.machine.Query(r.arena, now, q.bytes)
+	reply, ok = r.machine.Query(dst, now, q.bytes)
 	return reply, nil, ok
 }

@@ -88,9 +88,8 @@ type Attributed interface {
 // Prefetcher is a state machine that prefetches memory for the next commands.
 // The prefetch must not affect the state.
 type Prefetcher interface {
-	// Prefetch is called with the next few dozen commands, before each of
-	// them is applied. They follow the commands of the last call. Prefetch
-	// does not keep them.
+	// Prefetch is called with the next few dozen commands or queries, before each of
+	// them is executed. Prefetch does not keep them.
 	Prefetch(commands [][]byte)
 }
 

@@ -20,6 +20,9 @@ type reads struct {
 	want    bool         // a time entry is needed
 	slot    paxos.Slot   // of the time entry that expired waits for; zero if none
 
+	loaded   int      // the machine has prefetched for so many of the next queries in ready
+	upcoming [][]byte // memory for the argument of Prefetch
+
 	asked     map[uint64]question // of followers; wait for the confirmation with that number
 	confirmed []question
 }
@@ -130,13 +133,32 @@ func (r *Replica) answerNext(next paxos.Slot) bool {
 	if len(rs.ready) == 0 || next != 0 && next <= rs.ready[0].after {
 		return false
 	}
+	r.prefetchQueries()
 	q := rs.ready[0]
 	rs.ready[0] = query{}
 	if rs.ready = rs.ready[1:]; len(rs.ready) == 0 {
-		rs.ready, rs.lent, rs.spare = nil, nil, emptied(rs.lent)
+		rs.ready, rs.lent, rs.spare, rs.loaded = nil, nil, emptied(rs.lent), 0
 	}
 	r.answer(q)
 	return true
+}
+
+// prefetchQueries precedes the turn of each query. It announces the queries to the machine in groups.
+func (r *Replica) prefetchQueries() {
+	rs := &r.reads
+	if rs.loaded > 0 {
+		rs.loaded--
+		return
+	}
+	prefetcher, prefetches := r.machine.(Prefetcher)
+	if !prefetches || len(rs.ready) < 2 {
+		return
+	}
+	for i := range min(prefetched, len(rs.ready)) {
+		rs.upcoming = append(rs.upcoming, rs.ready[i].bytes)
+	}
+	prefetcher.Prefetch(rs.upcoming)
+	rs.loaded, rs.upcoming = len(rs.upcoming)-1, emptied(rs.upcoming)
 }
 
 // answer answers a query, or keeps it until it has a time entry or room for its reply.
@@ -157,27 +179,28 @@ func (r *Replica) answer(q query) {
 		r.reply(q.token, Deferred, nil)
 		return
 	}
-	r.reserveReply()
-	start, before := len(r.arena), r.machine.Work()
+	room, before := r.roomFor(a), r.machine.Work()
+	dst := (*room)[len(*room):]
 	if attributed, ok := r.machine.(Attributed); ok {
 		attributed.Executing(q.token)
 	}
-	reply, long, ok := r.runQuery(q)
+	reply, long, ok := r.runQuery(&q, dst)
 	if !r.returned() {
 		r.runner.unasked = append(r.runner.unasked, q)
 		return
 	}
 	r.charge(before)
-	r.arena = reply[:start]
 	switch {
 	case !ok:
 		a.held, rs.expired, rs.want = true, append(rs.expired, q), rs.slot == 0
 	case long != nil && a.take(LongReadBytes):
 		a.Bytes, a.Begun, long = 0, long, nil
 		r.reply(q.token, Done, nil)
-	case long == nil && a.take(len(reply)-start):
-		r.arena = reply
-		r.reply(q.token, Done, reply[start:len(reply):len(reply)])
+	case long == nil && a.take(len(reply)):
+		if cap(reply) == cap(dst) { // otherwise the reply has its own memory
+			*room = reply[len(reply):]
+		}
+		r.reply(q.token, Done, reply[:len(reply):len(reply)])
 	case a.taken: // the earlier replies must leave to make room
 		a.Bytes = 0
 		r.reply(q.token, Deferred, nil)

@@ -34,8 +34,15 @@ func AppendInt(dst []byte, n int64) []byte { return appendHead(dst, KindInt, n) 
 
 // appendHead appends a type byte, a number and CRLF.
 func appendHead(dst []byte, kind Kind, n int64) []byte {
-	dst = append(dst, byte(kind))
-	dst = strconv.AppendInt(dst, n, 10)
+	switch u := uint64(n); { // most numbers are small
+	case u < 10:
+		return append(dst, byte(kind), '0'+byte(u), '\r', '\n')
+	case u < 100:
+		return append(dst, byte(kind), '0'+byte(u/10), '0'+byte(u%10), '\r', '\n')
+	case u < 1000:
+		return append(dst, byte(kind), '0'+byte(u/100), '0'+byte(u/10%10), '0'+byte(u%10), '\r', '\n')
+	}
+	dst = strconv.AppendInt(append(dst, byte(kind)), n, 10)
 	return append(dst, '\r', '\n')
 }
 

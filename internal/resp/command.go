@@ -89,6 +89,9 @@ type CommandReader struct {
 	growing []byte   // the large argument in progress
 	inline  [][]byte // the arguments of an inline command
 
+	lending bool     // see Lend
+	lent    [][]byte // the arguments that alias buf
+
 	done     bool  // a whole command waits for take
 	skipping bool  // the command was refused, so its bytes are dropped
 	skip     int64 // bytes of its current argument still to drop
@@ -116,7 +119,7 @@ const (
 func (c *CommandReader) Restrict(on bool) { c.restricted = on }
 
 // ReadCommand returns the next command, which has at least one argument. The first argument
-// is its name. The caller owns the result.
+// is its name. The caller owns the result; but see [CommandReader.Lend].
 //
 // After a [*ProtocolError] every call returns the same error. After a [*LimitError] the
 // next call skips the rest of the refused command and continues after it. At the end of the
@@ -167,6 +170,10 @@ func (c *CommandReader) Held() int {
 // advance parses the buffered bytes until it finds a command or an error.
 func (c *CommandReader) advance() bool {
 	for c.pending == nil && !c.done {
+		if c.want < 0 && c.scanOrdinary() {
+			c.done = true
+			break
+		}
 		whole, err := c.scan()
 		if err != nil {
 			c.refuse(err)
@@ -228,6 +235,9 @@ func (c *CommandReader) take() [][]byte {
 		args := c.inline
 		c.reset()
 		return args
+	}
+	if c.spilled == 0 && c.lending {
+		return c.lend()
 	}
 	if c.spilled == 0 {
 		c.arena = make([]byte, 0, c.size)
@@ -445,6 +455,7 @@ func scanNumber(in []byte, reason string) (n int64, length int, err error) {
 // Fill reads once from src instead of the reader's own source. Call it only after Ready
 // returned false.
 func (c *CommandReader) Fill(src io.Reader) error {
+	c.endLoans()
 	if c.growing != nil || c.bulk+2 > int64(len(c.buf)) && !c.skipping {
 		return c.fillLarge(src)
 	}

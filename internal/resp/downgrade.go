@@ -20,6 +20,9 @@ func AppendRESP2(dst, resp3 []byte) []byte {
 	if plain(resp3) {
 		return append(dst, resp3...)
 	}
+	if string(resp3) == "_\r\n" {
+		return append(dst, "$-1\r\n"...)
+	}
 	start := len(dst)
 	d := downgrade{in: resp3}
 	for d.off < len(resp3) {
@@ -40,12 +43,18 @@ func plain(b []byte) bool {
 	case KindSimple, KindError, KindInt:
 		return bytes.IndexByte(b, '\n') == len(b)-1
 	case KindBulk:
-		line := bytes.IndexByte(b, '\n')
-		if line < 2 {
-			return false
+		_, end := shortBulk(b, 0)
+		return end+2 == len(b)
+	case KindArray:
+		n, at := shortHead(b, 0)
+		for ; n > 0; n-- {
+			_, end := shortBulk(b, at)
+			if end == 0 {
+				return false
+			}
+			at = end + 2
 		}
-		n, ok := ParseInt(b[1 : line-1])
-		return ok && n >= 0 && int64(len(b)-line-3) == n
+		return at == len(b)
 	}
 	return false
 }

@@ -36,7 +36,8 @@ type batch struct {
 // batchMemory is reused by later batches.
 type batchMemory struct {
 	reqs     []request // must not move while the loop uses it
-	commands []byte    // the encoding of small writes
+	commands []byte    // the encoding of small commands
+	replies  []byte    // room for the replies to reads
 }
 
 // spareMemory holds each *batchMemory that is too large for an idle client.
@@ -59,8 +60,11 @@ const (
 	maxBatchBytes = 4 << 20
 	// keptBatch is the capacity for requests that a client keeps between two batches.
 	keptBatch = 64
-	// keptCommands is the same for the bytes of encoded writes.
+	// keptCommands is the same for the bytes of encoded commands, and keptReplies for replies.
 	keptCommands = 4 << 10
+	keptReplies  = 4 << 10
+	// maxRoom bounds the reused memory for replies.
+	maxRoom = 128 << 10
 )
 
 // add adds a request, and returns false if it needs another batch. An empty batch takes
@@ -80,7 +84,7 @@ func (b *batch) add(req *request, kind batchKind) bool {
 	}
 	switch start := len(b.commands); {
 	case kind >= forwards || req.encoded != nil && !req.borrowed:
-	case kind == writes && size <= keptCommands:
+	case size <= keptCommands:
 		b.commands = req.Command.Append(b.commands)
 		req.encoded, req.borrowed = b.commands[start:], true
 	default:
@@ -102,9 +106,13 @@ func (b *batch) add(req *request, kind batchKind) bool {
 func (b *batch) reset() {
 	b.endLongRead()
 	clear(b.reqs)
+	// The next batch of reads probably needs as much room as this one.
+	if need := b.replyBytes + b.replyBytes/8 + 128; b.kind <= staleReads && need > cap(b.replies) && need <= maxRoom {
+		b.replies = make([]byte, 0, min(max(need, 2*cap(b.replies)), maxRoom))
+	}
 	b.reqs, b.bytes, b.held, b.polled = b.reqs[:0], 0, 0, false
-	b.commands = b.commands[:0]
-	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands {
+	b.commands, b.allow.Room = b.commands[:0], nil
+	if cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies {
 		spareMemory.Put(new(b.batchMemory))
 		b.batchMemory = batchMemory{}
 	}
@@ -129,7 +137,7 @@ func (b *batch) submit(r *replica.Replica) {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
-	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies}
 	b.timing, b.awaited = srv.node.BeginTiming(), r.Commit()
 	if b.kind == writes {
 		b.awaited++

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -28,6 +29,10 @@ type loan struct {
 
 	state    atomic.Uint32
 	recalled atomic.Bool // the client stays with its goroutine from now on
+
+	// now is the uptime at the poller's last look at the clock, which serves all commands that it
+	// parses then. It is 0 while the client's goroutine is the owner.
+	now time.Duration
 
 	drained bool // the socket is empty until the next event
 	tcp     bool // a short read proves an empty socket
@@ -66,16 +71,25 @@ func newLoan(c *client, p *poller) *loan {
 }
 
 // lend lends the client to its poller, and waits until the client comes back.
+// Meanwhile the arguments of commands alias the reader's buffer. A poller reads again only when
+// all commands have their replies.
 func (l *loan) lend() {
+	c := l.client
+	c.reader.Lend(true)
 	l.state.Store(idle)
-	if l.recalled.Load() || l.client.server.stopping.Load() || l.poller.add(l) != nil {
+	if l.recalled.Load() || c.server.stopping.Load() || l.poller.add(l) != nil {
 		l.recall()
 	}
 	select {
 	case <-l.back:
-	case <-l.client.server.closed: // the pollers and the event loop have ended
+	case <-c.server.closed: // the pollers and the event loop have ended
 	}
 	l.poller.remove(l)
+	l.now = 0
+	c.reader.Lend(false)
+	if c.next.Args != nil || len(c.batch.reqs) > 0 {
+		c.reader.GiveAway()
+	}
 }
 
 // claim records an event, and reports whether the caller has become the owner.
@@ -114,6 +128,14 @@ func (l *loan) advance() owner {
 	}
 }
 
+// clock returns the uptime for a command that has just been parsed.
+func (l *loan) clock() time.Duration {
+	if l.now != 0 {
+		return l.now
+	}
+	return l.client.server.node.Uptime()
+}
+
 // answer takes the replies of a finished batch, and advances.
 func (l *loan) answer() owner {
 	c, b := l.client, &l.client.batch
@@ -125,9 +147,9 @@ func (l *loan) answer() owner {
 			return ownGoroutine
 		}
 	}
-	now := c.server.node.Uptime()
+	l.now = c.server.node.Uptime()
 	for i := range b.reqs {
-		c.complete(&b.reqs[i], now)
+		c.complete(&b.reqs[i], l.now)
 	}
 	b.reset()
 	return l.advance()
@@ -138,6 +160,7 @@ func (l *loan) Read(b []byte) (int, error) {
 	n, err := l.call(l.reads, b)
 	if l.drained = n == 0 || l.tcp && n < len(b); n > 0 {
 		l.client.noteRead(n)
+		l.now = l.client.server.node.Uptime()
 	}
 	return n, err
 }

@@ -58,6 +58,7 @@ func (b *batch) endLongRead() {
 	if b.long.req != nil {
 		b.long.reader.End()
 		b.long, b.allow.Begun = longRead{}, nil
+		b.commands = nil // the notes of the read alias its query, and may outlive the batch
 		b.client.owes(0)
 	}
 }

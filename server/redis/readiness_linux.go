@@ -105,13 +105,14 @@ func waitNow(set uintptr, events []unix.EpollEvent) (int, error) {
 	})
 }
 
-// readNow and writeNow read from and write to a non-blocking socket.
-func readNow(fd uintptr, b []byte) (int, error)  { return callNow(unix.SYS_READ, fd, b) }
-func writeNow(fd uintptr, b []byte) (int, error) { return callNow(unix.SYS_WRITE, fd, b) }
+// readNow and writeNow read from and write to a non-blocking socket. The calls for sockets skip
+// the kernel's layer of files.
+func readNow(fd uintptr, b []byte) (int, error)  { return callNow(unix.SYS_RECVFROM, fd, b) }
+func writeNow(fd uintptr, b []byte) (int, error) { return callNow(unix.SYS_SENDTO, fd, b) }
 
 func callNow(trap, fd uintptr, b []byte) (int, error) {
 	return again(func() (uintptr, syscall.Errno) {
-		n, _, errno := unix.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+		n, _, errno := unix.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), 0, 0, 0)
 		return n, errno
 	})
 }

@@ -80,18 +80,17 @@ func (c *client) resolve(cmd *command, args [][]byte) {
 	if req.Spec != nil && req.Spec != cmd.Named {
 		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
 	}
-	req.stats, req.begun = srv.metrics.Command(counted), srv.node.Uptime()
+	req.stats, req.begun = srv.metrics.Command(counted), c.loan.clock()
 }
 
 // prepare prepares the request of a command for the store, or returns its refusal.
 func (c *client) prepare(cmd *command) string {
 	srv, req := c.server, &cmd.req
-	var refusal []byte
+	scratch := &c.scratch
 	if c.tx.open {
-		req.Prepared, refusal = cmd.PrepareQueued(c.state.db)
-	} else {
-		req.Prepared, refusal = cmd.Prepare(c.state.db, &c.scratch)
+		scratch = nil // Redis reports wrong options only in the reply to EXEC
 	}
+	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, c.state.db)
 	level := srv.router.View().Level
 	req.Command.FewReplicas = srv.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.ValueLimit(level)), uint8(srv.opts.Databases)
