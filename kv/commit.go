@@ -17,7 +17,7 @@ func (s *Store) commit() {
 		s.budget.Pass(work.Visit + len(c.Before.Key()))
 	}
 	if len(s.pins.open) > 0 {
-		s.pins.noteChanges(journal, &s.budget)
+		s.pins.noteChanges(&s.space, &s.budget)
 	}
 	for p := range s.published.All() {
 		s.listener(*p)

@@ -147,13 +147,16 @@ func (p *pin) portionOf(key string, since uint64, size int64) (own portion, has 
 	return own, true
 }
 
-// noteChanges counts the data that a command takes from the store.
-func (ps *pins) noteChanges(journal *keyspace.Journal, budget *work.Budget) {
+// noteChanges counts the data that a command takes from the store. It compares the previous trees
+// with the present ones, so the next command must leave the present ones whole too.
+func (ps *pins) noteChanges(space *keyspace.Space, budget *work.Budget) {
+	journal := &space.Journal
 	ps.sweep()
 	if len(ps.open) == 0 || journal.Len() == 0 {
 		return
 	}
 	ps.commands++
+	space.ShareTrees()
 	p, effort := ps.open[len(ps.open)-1], comparedNodes
 	for c := range journal.All() {
 		budget.Pass(work.Visit)

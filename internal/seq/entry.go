@@ -29,6 +29,9 @@ func (e Entry) Append(dst []byte) []byte {
 // appendEntry takes the parts of an entry, because they stay in registers. A whole entry is too
 // large for that, and its copies cost more than the encoding.
 func appendEntry(dst, key, value []byte) []byte {
+	if len(key)|len(value) < 0x80 {
+		return append(append(append(dst, byte(len(key)), byte(len(value))), key...), value...)
+	}
 	dst = binary.AppendUvarint(dst, uint64(len(key)))
 	dst = binary.AppendUvarint(dst, uint64(len(value)))
 	return append(append(dst, key...), value...)
@@ -73,7 +76,11 @@ func entryAt(b []byte, at int) (Entry, int) {
 // skip returns the offset n entries after another one.
 func skip(b []byte, at, n int) int {
 	for range n {
-		_, _, at = bounds(b, at)
+		if k, v := int(b[at]), int(b[at+1]); k|v < 0x80 { // the compiler does not inline bounds
+			at += 2 + k + v
+		} else {
+			_, _, at = bounds(b, at)
+		}
 	}
 	return at
 }

@@ -27,7 +27,7 @@ type Rule func(edit Entry, old []byte, found bool) (value []byte, action Action)
 func (s *Seq) Merge(edits []Entry, rule Rule, joiner Joiner) Seq {
 	m := merger{rule: rule, writer: leafWriter{joiner: joiner}}
 	if s.root.children != nil {
-		return s.withRoots(m.inner(nil, child{new(s.root), s.Len()}, edits))
+		return s.withRoots(m.inner(nil, childOf(new(s.root)), edits))
 	}
 	if !m.leaf(&s.root, edits) {
 		return *s

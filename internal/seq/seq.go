@@ -1,18 +1,17 @@
-// Package seq has the immutable sequence that holds every hash, list, set, sorted set and
+// Package seq has the sequence that holds every hash, list, set, sorted set and
 // stream.
 //
 // A sequence is a B+tree with counts. Its leaves hold encoded entries without pointers. A
 // change copies one path and returns a new sequence, so the old one serves as snapshot and
-// as undo record. The shape of a tree depends on its history, and no function reveals it.
+// as undo record. Only an [Editor] changes nodes in place.
+// The shape of a tree depends on its history, and no function reveals it.
 //
 // Returned entries alias the sequence and stay valid. Nobody may change their bytes.
 package seq
 
 import (
-	"bytes"
 	"fmt"
 	"iter"
-	"sort"
 )
 
 const (
@@ -24,7 +23,8 @@ const (
 
 // Seq is a sequence of entries. The zero value is empty.
 type Seq struct {
-	root node
+	root  node
+	taken uint64 // the turn in which an [Editor] has copied the children of the root; 0: never
 	// Form belongs to the caller, which may keep the order of the entries in it.
 	Form uint8
 }
@@ -36,11 +36,15 @@ type node struct {
 	count, bytes int
 }
 
-// child repeats the count of its node, which saves a cache miss for each skipped child.
+// child repeats facts of its node, which saves a cache miss for each skipped child.
 type child struct {
 	node  *node
 	count int
+	head  uint64 // the prefix of the first key, and the bit owned
 }
+
+// childOf returns the child for a node with at least one entry.
+func childOf(n *node) child { return child{n, n.count, n.firstPrefix()} }
 
 // Len returns the number of entries.
 func (s *Seq) Len() int { return s.root.count }
@@ -70,44 +74,19 @@ func (s *Seq) check(from, to int) {
 // locate returns the child with an index, and the index within it. The end belongs to the
 // last child.
 func (n *node) locate(i int) (k, within int) {
-	for k < len(n.children)-1 && i >= n.children[k].count {
-		i -= n.children[k].count
+	children := n.children
+	if i > n.count/2 {
+		k = len(children) - 1
+		for i -= n.count - children[k].count; i < 0; i += children[k].count {
+			k--
+		}
+		return k, i
+	}
+	for k < len(children)-1 && i >= children[k].count {
+		i -= children[k].count
 		k++
 	}
 	return k, i
-}
-
-// Search returns the index of the first entry at or after a key, in a sequence sorted by
-// [bytes.Compare]. If that entry has the key, Search also returns its value.
-func (s *Seq) Search(key []byte) (index int, value []byte, found bool) {
-	return s.SearchFunc(key, bytes.Compare)
-}
-
-// SearchFunc is Search for another order. No two keys may be equal in it.
-func (s *Seq) SearchFunc(key []byte, compare func(a, b []byte) int) (index int, value []byte, found bool) {
-	n := &s.root
-	for n.children != nil {
-		later := n.children[1:]
-		k := sort.Search(len(later), func(i int) bool {
-			first, _ := entryAt(later[i].node.leaf, 0)
-			return compare(first.Key, key) > 0
-		})
-		for _, c := range n.children[:k] {
-			index += c.count
-		}
-		n = n.children[k].node
-	}
-	for at := 0; at < len(n.leaf); index++ {
-		k, v, end := bounds(n.leaf, at)
-		switch order := compare(n.leaf[k:v], key); {
-		case order == 0:
-			return index, n.leaf[v:end:end], true
-		case order > 0:
-			return index, nil, false
-		}
-		at = end
-	}
-	return index, nil, false
 }
 
 // Forward yields the entries from index from up to, but not including, index to.
@@ -122,11 +101,24 @@ func (s *Seq) Backward(from, to int) iter.Seq2[int, Entry] {
 	return func(yield func(int, Entry) bool) { s.root.backward(0, from, to, yield) }
 }
 
+// Walk runs Forward or Backward.
+func (s *Seq) Walk(from, to int, reverse bool, yield func(int, Entry) bool) {
+	s.check(from, to)
+	if reverse {
+		s.root.backward(0, from, to, yield)
+	} else {
+		s.root.forward(0, from, to, yield)
+	}
+}
+
 // forward visits a node whose first entry has the index base.
 func (n *node) forward(base, from, to int, yield func(int, Entry) bool) bool {
 	if n.children != nil {
 		for _, c := range n.children {
-			if base < to && base+c.count > from && !c.node.forward(base, from, to, yield) {
+			if base >= to {
+				break
+			}
+			if base+c.count > from && !c.node.forward(base, from, to, yield) {
 				return false
 			}
 			base += c.count
@@ -146,7 +138,7 @@ func (n *node) forward(base, from, to int, yield func(int, Entry) bool) bool {
 func (n *node) backward(base, from, to int, yield func(int, Entry) bool) bool {
 	if n.children != nil {
 		base += n.count
-		for k := len(n.children) - 1; k >= 0; k-- {
+		for k := len(n.children) - 1; k >= 0 && base > from; k-- {
 			c := n.children[k]
 			if base -= c.count; base < to && base+c.count > from && !c.node.backward(base, from, to, yield) {
 				return false

@@ -17,7 +17,7 @@ func checkNode(t *testing.T, n *node) (height, leaves int) {
 	t.Helper()
 	if n.children == nil {
 		require.True(t, n.count == 1 || fitsLeaf(n.count, n.bytes))
-		require.Equal(t, n.bytes, skip(n.leaf, 0, n.count))
+		require.True(t, n.bytes == skip(n.leaf, 0, n.count) && n.bytes == len(n.leaf))
 		return 1, 1
 	}
 	require.LessOrEqual(t, len(n.children), fanout)
@@ -26,6 +26,7 @@ func checkNode(t *testing.T, n *node) (height, leaves int) {
 	for _, c := range n.children {
 		h, l := checkNode(t, c.node)
 		require.True(t, c.count == c.node.count && (height == 0 || h == height))
+		require.True(t, c.prefix() == shortPrefix(c.node.firstKey()))
 		height, leaves, count, size = h, leaves+l, count+c.count, size+c.node.bytes
 	}
 	require.Equal(t, []int{count, size}, []int{n.count, n.bytes})

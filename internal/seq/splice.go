@@ -55,15 +55,11 @@ func (n *node) splice(dst []child, from, to int, add []Entry, leaves []child) []
 	}
 	// The usual change replaces one child, and need not read the others.
 	count, size := n.count-old.count+changed[0].count, n.bytes-old.bytes+changed[0].node.bytes
-	return append(dst[:mark], child{&node{children[0].node.leaf, children, count, size}, count})
+	return append(dst[:mark], childOf(&node{children[0].node.leaf, children, count, size}))
 }
 
 func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child) []child {
-	start := len(n.leaf)
-	if from < n.count {
-		start = skip(n.leaf, 0, from)
-	}
-	head, tail := n.leaf[:start], n.leaf[skip(n.leaf, start, to-from):]
+	head, tail := n.around(from, to)
 	count, size := n.count-(to-from)+len(add), len(head)+len(tail)
 	for _, e := range add {
 		size += e.Size()
@@ -81,6 +77,15 @@ func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child
 	}
 	dst = appendLeaf(append(dst, leaves...), detach(tail), n.count-to)
 	return dst[:mark+len(merge(dst[mark:]))]
+}
+
+// around returns the entries of a leaf before and after a range.
+func (n *node) around(from, to int) (head, tail []byte) {
+	start := len(n.leaf)
+	if from < n.count {
+		start = skip(n.leaf, 0, from)
+	}
+	return n.leaf[:start], n.leaf[skip(n.leaf, start, to-from):]
 }
 
 // detach copies a part of a leaf, so that it keeps no other memory alive. A large entry
@@ -104,7 +109,7 @@ func appendLeaf(dst []child, b []byte, count int) []child {
 	if count == 0 {
 		return dst
 	}
-	return append(dst, child{&node{leaf: b, count: count, bytes: len(b)}, count})
+	return append(dst, childOf(&node{leaf: b, count: count, bytes: len(b)}))
 }
 
 // appendParents spreads children evenly over as few nodes as possible.
@@ -116,7 +121,7 @@ func appendParents(dst, children []child) []child {
 			n.count += c.count
 			n.bytes += c.node.bytes
 		}
-		dst = append(dst, child{n, n.count})
+		dst = append(dst, childOf(n))
 	}
 	return dst
 }

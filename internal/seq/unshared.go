@@ -3,7 +3,7 @@ package seq
 import "slices"
 
 // childBytes is the size of a child in an inner node.
-const childBytes = 16
+const childBytes = 24
 
 // Unshared estimates the bytes of old that the sequence next does not share. It serves accounts
 // of memory only, because it depends on the shapes of the trees.

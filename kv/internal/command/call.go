@@ -205,6 +205,7 @@ func (c *Call) StoreCopy(key []byte, of keyspace.Item) {
 	switch {
 	case !c.Spend(c.Budget.Find(key) + len(of.Flat())):
 	case of.Large() != nil:
+		c.Space.ShareTrees()
 		c.put(keyspace.NewLarge(of.Kind(), key, of.Large(), of.Expiry()), (*keyspace.Space).PutShared)
 	default:
 		c.Put(keyspace.NewItem(of.Kind(), key, of.Flat(), of.Expiry()))

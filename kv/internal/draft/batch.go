@@ -211,6 +211,7 @@ func (v *Collection) Each(from, to int) iter.Seq2[int, seq.Entry] {
 
 // Filter removes the entries between two indexes that keep rejects. It copies the others.
 func (v *Collection) Filter(from, to int, keep func(seq.Entry) bool) {
+	v.inPlace = false // old must stay whole
 	old := *v
 	v.Splice(from, to)
 	out := v.Insert(from)

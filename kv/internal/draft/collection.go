@@ -15,7 +15,7 @@ import (
 
 // Collection is a command's draft of a hash, list, set, sorted set or stream. Each type
 // gives its own meaning to the entries. The state changes only with Save, so a command may
-// fail at any point before it.
+// fail at any point before it, unless it has called [Collection.InPlace].
 //
 // The methods spend their work, and do it even if that overdraws the budget. So a draft is
 // always consistent. Only iterations end early. Every other loop must ask [command.Call.Going].
@@ -27,6 +27,9 @@ type Collection struct {
 	Existed bool
 	Changed bool
 	Entries seq.Seq
+
+	inPlace  bool
+	replaces bool // the entries may stem from other keys
 }
 
 // Open returns the value of a key. It is empty for an absent key and after WRONGTYPE.
@@ -54,8 +57,14 @@ func Of(c *command.Call, it keyspace.Item) Collection {
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
 func Replacement(c *command.Call, key []byte, kind keyspace.Type) Collection {
-	return Collection{C: c, Key: key, Kind: kind, Changed: true}
+	return Collection{C: c, Key: key, Kind: kind, Changed: true, replaces: true}
 }
+
+// InPlace lets the splices of an opened draft change the stored tree, which saves the copy of a
+// path. The command must then call Save after a change, unless its budget is overdrawn. It must
+// not read an earlier version of the entries after a splice, such as one in an iteration or in
+// another draft of the key.
+func (v *Collection) InPlace() { v.inPlace = true }
 
 // Len returns the number of entries.
 func (v *Collection) Len() int { return v.Entries.Len() }
@@ -97,18 +106,17 @@ func (v *Collection) Forward(from, to int) iter.Seq2[int, seq.Entry] { return v.
 
 // Walk is Forward, or its reverse.
 func (v *Collection) Walk(from, to int, reverse bool) iter.Seq2[int, seq.Entry] {
-	return func(yield func(int, seq.Entry) bool) {
-		v.C.Spend(v.seekWork())
-		step := v.C.Prices().Step
-		paid := func(i int, e seq.Entry) bool {
-			return v.C.Spend(step*stepsFor(len(e.Key)+len(e.Value))) && yield(i, e)
-		}
-		if entries := v.Entries; reverse {
-			entries.Backward(from, to)(paid)
-		} else {
-			entries.Forward(from, to)(paid)
-		}
-	}
+	return func(yield func(int, seq.Entry) bool) { v.walk(from, to, reverse, yield) }
+}
+
+// walk is the body of Walk. In a function of its own it keeps draft and loop on the stack.
+func (v *Collection) walk(from, to int, reverse bool, yield func(int, seq.Entry) bool) {
+	c := v.C
+	c.Spend(v.seekWork())
+	step, entries := c.Prices().Step, v.Entries
+	entries.Walk(from, to, reverse, func(i int, e seq.Entry) bool {
+		return c.Spend(step*stepsFor(len(e.Key)+len(e.Value))) && yield(i, e)
+	})
 }
 
 // Splice is [seq.Seq.Splice]. One call with many entries costs far less than many calls.
@@ -124,11 +132,15 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	}
 	c.Spend(v.editWork() + work.Entry*len(add) + size)
 	c.Budget.Hold(size)
-	if size > work.StepBytes {
+	switch {
+	case size > work.StepBytes:
 		v.spliceInSteps(from, to, add)
-		return
+	case v.inPlace:
+		c.Space.Editor().Splice(&v.Entries, from, to, add...)
+	default:
+		v.Entries = v.Entries.Splice(from, to, add...)
 	}
-	v.Entries, v.Changed = v.Entries.Splice(from, to, add...), true
+	v.Changed = true
 }
 
 // spliceInSteps is a splice with pauses, for entries that are paid.
@@ -139,7 +151,7 @@ func (v *Collection) spliceInSteps(from, to int, add []seq.Entry) {
 		out.Add(e.Key, e.Value)
 		v.C.Budget.Pass(work.Pack + e.Size())
 	}
-	v.Entries, v.Changed = out.Seq(), true
+	v.Entries = out.Seq()
 }
 
 // NoteEntry checks the size of a new entry. At level 0.1 it also adds the entry and its
@@ -167,6 +179,9 @@ func (v *Collection) Save(events ...string) {
 	}
 	if !v.Changed || !c.Spend(work) {
 		return
+	}
+	if v.replaces && !v.Entries.Small() {
+		c.Space.ShareTrees()
 	}
 	if v.Len() > 0 {
 		v.noteResult()

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"slices"
 
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
@@ -168,7 +169,7 @@ func (z *SortedSet) Change(changes []ScoreChange) {
 	if !z.C.Spend(work.Entry * len(changes)) {
 		return
 	}
-	edits := make([]edit, 0, 2*len(changes)+1)
+	edits := slices.Grow(make([]edit, 0, 3), 2*len(changes)+1) // one change needs no allocation
 	add := func(e seq.Entry, remove bool) {
 		z.C.Spend(work.Step + len(e.Key))
 		edits = append(edits, edit{e, remove})
@@ -263,6 +264,7 @@ func (z *SortedSet) RemoveRanks(from, to int) {
 
 // filterIndex removes the members from first to last from an index of n entries.
 func (z *SortedSet) filterIndex(n int, first, last Scored) {
+	z.inPlace = false // old must stay whole
 	old := z.Entries
 	z.Splice(0, n)
 	// The remaining rank entries have about the size of the new index.

@@ -39,6 +39,7 @@ func removeNames(kind keyspace.Type, event string) func(*command.Call) {
 			return
 		}
 		d := draft.OpenDictionary(c, c.Args[1], kind)
+		d.InPlace()
 		removed := d.RemoveAll(c.Args[2:])
 		d.Save(event)
 		c.Number(removed)

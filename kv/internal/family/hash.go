@@ -40,6 +40,7 @@ func hset(c *command.Call) {
 		return
 	}
 	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+	h.InPlace()
 	added := h.PutAll(c.Args[2:])
 	h.Save("hset")
 	if c.Spec.Name == "hmset" {
@@ -53,6 +54,7 @@ func hset(c *command.Call) {
 func hsetNX(c *command.Call) {
 	if !c.Checking() {
 		h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+		h.InPlace()
 		c.Yes(!h.Has(c.Args[2]) && h.Put(c.Args[2], c.Args[3]))
 		h.Save("hset")
 	}
@@ -122,6 +124,7 @@ func hincrBy(c *command.Call) {
 	case n > 0 && old > math.MaxInt64-n || n < 0 && old < math.MinInt64-n:
 		c.Fail(command.ErrOverflow)
 	default:
+		h.InPlace()
 		h.Put(c.Args[2], strconv.AppendInt(nil, old+n, 10))
 		h.Save("hincrby")
 		c.Out = resp.AppendInt(c.Out, old+n)
@@ -150,6 +153,7 @@ func hincrByFloat(c *command.Call) {
 		}
 	}
 	sum := AppendFloat(nil, n)
+	h.InPlace()
 	h.Put(c.Args[2], sum)
 	h.Save("hincrbyfloat")
 	c.Bytes(sum)

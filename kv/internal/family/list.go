@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 var listCommands = []*command.Spec{
@@ -69,9 +70,9 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 		out.Finish()
 		return event
 	}
-	entries := make([]seq.Entry, len(elements))
-	for i := range entries {
-		entries[i].Key = element(i)
+	entries := slices.Grow(make([]seq.Entry, 0, 1), len(elements)) // one element needs no allocation
+	for i := range elements {
+		entries = append(entries, seq.Entry{Key: element(i)})
 	}
 	l.Splice(at, at, entries...)
 	return event
@@ -105,6 +106,7 @@ func (l *list) take(tail bool, count int64, asArray bool) {
 	if asArray {
 		l.C.Array(n)
 	}
+	l.InPlace()
 	_, event := l.pop(tail, n)
 	l.Save(event)
 }
@@ -130,6 +132,7 @@ func pushList(tail, create bool) func(*command.Call) {
 		}
 		l := OpenList(c, c.Args[1])
 		if create || l.Existed {
+			l.InPlace()
 			l.Save(l.push(tail, c.Args[2:]...))
 		}
 		c.Number(l.Len())
@@ -207,6 +210,9 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 		return
 	}
 	from := list{v}
+	if target, exists := c.DB.Get(shard.Of(c.Args[2]), c.Args[2]); !exists || target.Kind() == keyspace.TypeList {
+		from.InPlace() // WRONGTYPE cannot follow the pop
+	}
 	element, popped := from.pop(fromTail, 1)
 	switch {
 	case !c.Going():
@@ -214,6 +220,7 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 		from.Save(from.push(toTail, element), popped)
 	default:
 		to := OpenList(c, c.Args[2])
+		to.InPlace()
 		to.Save(to.push(toTail, element))
 		from.Save(popped)
 	}
@@ -244,6 +251,7 @@ func lset(c *command.Call) {
 		c.Fail(command.ErrNoSuchKey)
 	} else if n, ok := c.Integer(2); ok {
 		if i, exists := l.index(n); exists {
+			l.InPlace()
 			l.Splice(i, i+1, seq.Entry{Key: c.Args[3]})
 			l.Save("lset")
 			c.OK()
@@ -280,6 +288,7 @@ func lrange(c *command.Call) {
 // ltrim implements LTRIM key start stop.
 func ltrim(c *command.Call) {
 	if l, from, to, ok := listRange(c); ok {
+		l.InPlace()
 		l.Splice(to, l.Len())
 		l.Splice(0, from)
 		l.Changed = l.Existed // as in Redis, even if all elements stay

@@ -36,6 +36,7 @@ func sadd(c *command.Call) {
 		return
 	}
 	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	s.InPlace()
 	c.Number(s.PutAll(c.Args[2:]))
 	s.Save("sadd")
 }
@@ -94,6 +95,7 @@ func spop(c *command.Call) {
 		return
 	}
 	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	s.InPlace()
 	switch withCount := len(c.Args) > 2; {
 	case withCount && count >= int64(s.Len()):
 		replyMembers(c, s)

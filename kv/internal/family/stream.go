@@ -55,7 +55,8 @@ func presentDate(c *command.Call) int64 { return max(c.DateOf(c.Now), 0) }
 
 // putHead writes the head after the rows of new entries. It creates an absent stream.
 func (s *streamDraft) putHead(entries ...seq.Entry) {
-	s.Splice(s.length, min(s.length+1, s.Len()), append(entries, s.head.Row())...)
+	rows := append(make([]seq.Entry, 0, 2), entries...)
+	s.Splice(s.length, min(s.length+1, s.Len()), append(rows, s.head.Row())...)
 	s.length += len(entries)
 }
 

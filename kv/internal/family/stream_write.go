@@ -178,6 +178,7 @@ func (s *streamDraft) add(id stream.ID, fields [][]byte, o *trimOptions) {
 		c.Fail("ERR The ID specified in XADD is equal or smaller than the target stream top item")
 	case c.Spend(work) && c.Budget.Hold(2*(work+len(fields))): // the fields, and their copy in the tree
 		s.head.Last, s.head.Added = id, stream.Increment(s.head.Added)
+		s.InPlace()
 		s.putHead(stream.Entry{ID: id, Fields: stream.CopyFields(c.Budget, fields)}.Row())
 		replyID(c, id)
 		if s.trim(o) > 0 {

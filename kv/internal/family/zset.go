@@ -132,6 +132,7 @@ func incrementScore(c *command.Call, o addOptions, m draft.Scored) {
 		c.Fail("ERR resulting score is not a number (NaN)")
 	default:
 		if !existed || m.Score != old {
+			z.InPlace()
 			z.Change([]draft.ScoreChange{{Scored: m, Old: old, Existed: existed, Exists: true}})
 			z.Save("zincr")
 		}
@@ -142,6 +143,7 @@ func incrementScore(c *command.Call, o addOptions, m draft.Scored) {
 // setScores executes ZADD without INCR. A repeated member sees its earlier change.
 func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 	z, count := draft.OpenSortedSet(c, c.Args[1]), 0
+	z.InPlace()
 	if z.WantsBatch(len(members)) {
 		added, moved := z.Apply(z.ScoresOf(members), o.allow)
 		if o.countChanged {
@@ -173,10 +175,12 @@ func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 		change.Scored, change.Exists = m, true
 		if repeated {
 			changes[place] = change
-		} else {
-			places[string(m.Member)] = len(changes)
-			changes = append(changes, change)
+			continue
 		}
+		if len(members) > 1 {
+			places[string(m.Member)] = len(changes)
+		}
+		changes = append(changes, change)
 	}
 	z.Change(changes)
 	z.Save("zadd")
@@ -197,6 +201,7 @@ func zrem(c *command.Call) {
 		return
 	}
 	z, seen := draft.OpenSortedSet(c, c.Args[1]), map[string]bool{}
+	z.InPlace()
 	if z.Hashed() && z.WantsBatch(len(c.Args)-2) {
 		removed := z.RemoveAll(c.Args[2:])
 		z.Save("zrem")

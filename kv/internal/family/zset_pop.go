@@ -20,6 +20,7 @@ func take(z *draft.SortedSet, last bool, count int64, asArray bool) {
 		z.C.Bytes(m.Member)
 		replyScore(z.C, m.Score)
 	}
+	z.InPlace()
 	z.RemoveRanks(from, to)
 	if last {
 		z.Save("zpopmax")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/fnv"
 
+	"diskv/internal/seq"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -35,7 +36,25 @@ type Journal struct {
 	floor          int
 	index          map[uint64]int32
 	records, added int
+
+	editor     seq.Editor // has the changes inside the trees of large collections
+	generation uint64     // of the space, at the last call of Editor
 }
+
+// Editor returns the editor that changes the trees of large collections in place. Such a change
+// leaves only the sizes of the previous item valid, until [Space.RollBack].
+func (s *Space) Editor() *seq.Editor {
+	j := &s.Journal
+	if j.generation != s.Generation {
+		j.generation = s.Generation
+		s.ShareTrees()
+	}
+	return &j.editor
+}
+
+// ShareTrees keeps all present trees of collections as they are, because a second key or another
+// reader has some of their nodes. A view needs no call.
+func (s *Space) ShareTrees() { s.Journal.editor.Share() }
 
 // The working memory of records, in bytes. The numbers belong to the log format.
 const (
@@ -160,6 +179,7 @@ func (s *Space) setAdded(record *Change, added int) {
 // RollBack undoes the changes of a command, the last one first. The observer
 // does not hear of them.
 func (s *Space) RollBack() {
+	s.Journal.editor.Undo()
 	for i := s.Journal.Len() - 1; i >= 0; i-- {
 		c := s.Journal.At(i)
 		s.Budget.Pass(work.Key + len(c.Before.Key()))
@@ -185,5 +205,6 @@ func (s *Space) ForgetChanges() {
 	j := &s.Journal
 	s.Budget.Keep(-j.records - j.added)
 	j.Clear()
-	*j = Journal{Pile: j.Pile}
+	j.editor.Commit()
+	j.Changes, j.floor, j.index, j.records, j.added = 0, 0, nil, 0, 0
 }

@@ -1,0 +1,224 @@
+package seq
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Editor splices sequences in place, so that a change copies a leaf but not its path. It works in
+// turns, and each turn ends with Commit or Undo. The zero value is ready.
+//
+// The editor changes only nodes that it owns. It copies any other node first, and owns the copy.
+// Ownership passes from the root down: the editor owns the children of a root that it has taken
+// since the last Share, and the node of a child with the bit owned among children that it owns.
+// The results of all other functions have no owner, whatever bits they have copied.
+//
+// The editor never overwrites the bytes of a leaf, so entries stay valid.
+type Editor struct {
+	ended  uint64 // turns so far; the present one has the next number
+	shared uint64 // the last turn whose nodes others may read
+
+	steps []step
+	kept  int    // bounds the bytes that only steps keep alive
+	added []byte // the encoded entries of a splice; reused
+}
+
+// owned is a bit of [child.head].
+const owned = 1
+
+// step is the state of a child before a change. The node counts only for an owned child.
+type step struct {
+	place *child
+	child child
+	node  node
+}
+
+const (
+	// maxKept limits the memory for the undo of a turn. Beyond it the editor takes each tree
+	// anew, and the previous version serves as the undo record.
+	maxKept = 1 << 20
+	// stepBytes is the size of a step with the children of its node.
+	stepBytes = 96 + fanout*childBytes
+)
+
+// Share gives up all nodes. The caller must call it before the next Splice whenever a sequence
+// that it keeps, or a result of that sequence, gets a second user.
+func (e *Editor) Share() {
+	e.ended++
+	e.shared = e.ended
+}
+
+// Commit ends a turn and keeps its changes.
+func (e *Editor) Commit() {
+	e.ended++
+	clear(e.steps)
+	e.steps, e.kept = e.steps[:0], 0
+}
+
+// Undo ends a turn. The sequences from before the turn are valid again, and later ones are not.
+func (e *Editor) Undo() {
+	for _, s := range slices.Backward(e.steps) {
+		*s.place = s.child
+		if s.child.head&owned != 0 {
+			*s.child.node = s.node
+		}
+	}
+	e.Commit()
+}
+
+// Splice replaces s by the result of [Seq.Splice]. Of other copies of s and of their results, only
+// Len, Bytes and Form stay valid, unless Share has followed their creation.
+func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
+	s.check(from, to)
+	c := change{add: add, removed: to - from, atEnd: from == 0 || to == s.Len()}
+	for i := range add {
+		c.size += add[i].Size()
+	}
+	var path [maxHeight]int
+	depth, n := 0, &s.root
+	for c.at = from; n.children != nil && depth < maxHeight; depth++ {
+		path[depth], c.at = n.locate(c.at)
+		n = n.children[path[depth]].node
+	}
+	if n.children != nil || c.at+c.removed > n.count || len(add) > fanout {
+		*s = s.Splice(from, to, add...)
+		return
+	}
+	if depth == 0 {
+		if !e.editLeaf(&s.root, &c) {
+			*s = s.Splice(from, to, add...)
+		}
+		return
+	}
+	turn := e.ended + 1
+	if s.taken <= e.shared || s.taken != turn && e.kept > maxKept {
+		s.root.children, s.taken = disowned(s.root.children), turn
+	}
+	c.logged = s.taken != turn
+	if c.logged {
+		e.kept += depth*stepBytes + len(n.leaf) + c.size
+	}
+	e.editInner(&s.root, path[:depth], &c)
+	if n := len(s.root.children); n > fanout {
+		s.root.children = appendHalves(nil, s.root.children)
+	} else if n < 2 {
+		*s = s.withRoots(s.root.children)
+	}
+}
+
+// maxHeight is the number of inner levels up to which an editor works in place.
+const maxHeight = 12
+
+// change is a splice within one leaf.
+type change struct {
+	at, removed int // at is an index in the leaf
+	add         []Entry
+	size        int  // of add
+	atEnd       bool // of the sequence
+	logged      bool // an earlier turn has taken the tree, so no previous version is intact
+}
+
+// disowned returns a copy of children that owns no node.
+func disowned(children []child) []child {
+	children = slices.Clone(children)
+	for i := range children {
+		children[i].head &^= owned
+	}
+	return children
+}
+
+// own returns the node of a child for a change.
+func (e *Editor) own(c *child, logged bool) *node {
+	if logged {
+		e.steps = append(e.steps, step{c, *c, *c.node})
+	}
+	if c.head&owned == 0 {
+		c.node = new(*c.node)
+		c.node.children = disowned(c.node.children)
+		c.head |= owned
+	}
+	return c.node
+}
+
+// editInner makes a change below an owned node. path has the index of the child on each level. The
+// node may be left with no child, or with too many.
+func (e *Editor) editInner(n *node, path []int, c *change) {
+	k := path[0]
+	place := &n.children[k]
+	below := e.own(place, c.logged)
+	size, width := below.bytes, len(below.children)
+	n.count += len(c.add) - c.removed
+	var room [3]child
+	parts, whole := room[:0], true // unless the child stays whole, parts replace it
+	if len(path) > 1 {
+		e.editInner(below, path[1:], c)
+		whole = len(below.children) > 0 && len(below.children) <= fanout
+		if len(below.children) > fanout {
+			parts = appendHalves(parts, below.children)
+		}
+	} else if whole = e.editLeaf(below, c); !whole {
+		parts = below.spliceLeaf(parts, c.at, c.at+c.removed, c.add, nil)
+	}
+	n.bytes -= size
+	if whole {
+		n.bytes += below.bytes
+		place.count, place.head = below.count, below.firstPrefix()|owned
+		shrunk := len(below.children) < width || width == 0 && c.removed > 0 && (below.bytes < size || c.removed > len(c.add))
+		if shrunk && mergeable(n.children, k) {
+			parts, whole = append(parts, *place), false
+		}
+	} else {
+		for _, part := range parts {
+			n.bytes += part.node.bytes
+		}
+	}
+	if !whole {
+		n.children = replaced(n.children, k, parts)
+	}
+	if k <= 1 && len(n.children) > 0 {
+		n.leaf = n.children[0].node.leaf
+	}
+}
+
+// replaced returns a copy of children with parts in place of one child. It merges the parts with
+// their neighbours where they fit.
+func replaced(children []child, k int, parts []child) []child {
+	from, to := max(k-1, 0), min(k+2, len(children))
+	var room [5]child
+	near := merge(append(append(append(room[:0], children[from:k]...), parts...), children[k+1:to]...))
+	all := make([]child, 0, len(children)-(to-from)+len(near))
+	return append(append(append(all, children[:from]...), near...), children[to:]...)
+}
+
+// appendHalves is appendParents for children that the editor owns.
+func appendHalves(dst, children []child) []child {
+	mark := len(dst)
+	dst = appendParents(dst, children)
+	for i := mark; i < len(dst); i++ {
+		dst[i].head |= owned
+	}
+	return dst
+}
+
+// editLeaf makes a change to an owned leaf. It does nothing and returns false unless the result
+// is one leaf.
+func (e *Editor) editLeaf(n *node, c *change) bool {
+	head, tail := n.around(c.at, c.at+c.removed)
+	count, size := n.count-c.removed+len(c.add), len(head)+c.size+len(tail)
+	switch {
+	case count == 0 || !fitsLeaf(count, size):
+		return false
+	case c.atEnd && size == len(head): // only the two outer leaves keep removed bytes alive
+		n.leaf = head
+	case c.atEnd && size == len(tail):
+		n.leaf = tail
+	default:
+		e.added = e.added[:0]
+		for i := range c.add {
+			e.added = appendEntry(e.added, c.add[i].Key, c.add[i].Value)
+		}
+		n.leaf = bytes.Join([][]byte{head, e.added, tail}, nil) // unlike make, it does not clear its memory
+	}
+	n.count, n.bytes = count, size
+	return true
+}
