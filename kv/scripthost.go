@@ -31,6 +31,8 @@ type scripting struct {
 	readTime int64  // the last TIME of a read-only script
 	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
 	started  *script.Engine
+	collect  func()     // of started
+	host     scriptHost // of the present run
 	messages []ScriptMessage
 	denials  []ScriptDenial
 	trace    func(db uint8, args [][]byte)
@@ -48,6 +50,7 @@ func (s *Store) TracesLogged() bool { return s.scripting.logged }
 func (s *scripting) engine() *script.Engine {
 	if s.started == nil {
 		s.started = script.NewEngine()
+		s.collect = s.started.Collect
 	}
 	return s.started
 }
@@ -71,7 +74,10 @@ func (s *Store) TakeMessages() (messages []ScriptMessage) {
 func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, script.Run) ([]byte, error)) {
 	_, last, _ := command.KeyRange(c.Spec, c.Args)
 	keys, args := c.Args[3:last+1], c.Args[last+1:]
-	h := &scriptHost{
+	scripts := &storeOf(c).scripting
+	h := &scripts.host
+	defer func() { *h = scriptHost{} }()
+	*h = scriptHost{
 		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.Shard,
 		full: c.Env.Full(0), overfull: c.Env.Overfull(),
 	}
@@ -86,9 +92,9 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	case writes && h.full && flags&script.AllowOOM == 0:
 		c.Fail(OutOfMemory)
 	default:
-		storeOf(c).scripting.run = scriptRun{}
-		engine := storeOf(c).scripting.engine()
-		c.Budget.OnTight(engine.Collect)
+		scripts.run = scriptRun{}
+		engine := scripts.engine()
+		c.Budget.OnTight(scripts.collect)
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: scriptRules(c.Level)})
 		h.end(out, err)
 	}

@@ -83,6 +83,9 @@ func (th *thread) reset() {
 		}
 	}
 	for _, c := range th.calls {
+		if c.fn == nil {
+			break // the run went no deeper
+		}
 		*c = Call{vm: th.vm, thread: th}
 	}
 	if cap(th.pins) > firstStack {

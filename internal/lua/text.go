@@ -2,6 +2,7 @@ package lua
 
 import (
 	"iter"
+	"math/bits"
 	"strings"
 )
 
@@ -37,7 +38,16 @@ func (c *Call) NewBytes(text []byte) Value {
 
 // recentStrings holds short strings of the present run, by a hash. Keys of JSON, statuses and single
 // characters repeat, and then need no allocation.
-type recentStrings [64]Value
+type recentStrings struct {
+	values [64]Value
+	used   uint64 // a bit for each of the values
+}
+
+func (r *recentStrings) clear() {
+	for ; r.used != 0; r.used &= r.used - 1 {
+		r.values[bits.TrailingZeros64(r.used)] = Nil
+	}
+}
 
 const maxRecent = 16 // bytes
 
@@ -46,7 +56,9 @@ func shortString[T string | []byte](vm *VM, text T) Value {
 	for i := range len(text) {
 		hash = 31*hash + uint(text[i])
 	}
-	v := &vm.recent[hash%uint(len(vm.recent))]
+	hash %= uint(len(vm.recent.values))
+	vm.recent.used |= 1 << hash
+	v := &vm.recent.values[hash]
 	if s, ok := v.ref.(string); !ok || s != string(text) {
 		var b [maxRecent]byte
 		*v = vm.named(string(b[:copy(b[:], text)]))

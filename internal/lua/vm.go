@@ -120,7 +120,7 @@ func (vm *VM) Run(budget Budget, rules Rules, seed int32, main func(*Call)) erro
 	r := recovered(func() { vm.main.call(vm.newFunction("", main), 0) })
 	vm.endCoroutines()
 	vm.main.reset()
-	clear(vm.recent[:])
+	vm.recent.clear()
 	err := vm.finish(r)
 	vm.meter = newMeter(new(Allowance(math.MaxInt)), First()) // for the caller's changes of globals
 	return err

@@ -41,21 +41,40 @@ type Engine struct {
 	vm      *lua.VM
 	loading *lua.Table // the globals for the body of a library
 	state
+
+	job       job
+	lastReply []byte // of a command; the next one reuses the buffer
+
+	begin, answering func(*lua.Call) // made once, because closures allocate
+}
+
+// job is the input and the output of Eval or Call.
+type job struct {
+	script     *Script // or
+	function   *Function
+	keys, args [][]byte
+	out        []byte
 }
 
 // state belongs to the present run.
 type state struct {
+	main     func(*lua.Call)
 	host     Host
 	inHost   bool
-	resp3    bool // after redis.setresp(3)
+	fewArgs  [12][]byte // backing array of a short command
+	resp3    bool       // after redis.setresp(3)
 	json     jsonOptions
 	register func(*lua.Call, Function, lua.Value) // nil outside the body of a library
-	reply    []byte                               // of the last command
 }
 
 // NewEngine returns an engine with all libraries.
 func NewEngine() *Engine {
 	e := &Engine{vm: lua.New()}
+	e.begin = func(c *lua.Call) {
+		c.Charge(64, 0)
+		e.main(c)
+	}
+	e.answering = e.answerJob
 	openBit(e.vm.Library("bit"))
 	openStruct(e.vm.Library("struct"))
 	openMsgpack(e.vm.Library("cmsgpack"))
@@ -81,52 +100,65 @@ func (e *Engine) setArguments(keys, args lua.Value) {
 // Eval runs a script and appends its reply in RESP3. An error that the script raises
 // is a reply too. After an error of Eval the caller must undo the script's commands.
 func (e *Engine) Eval(dst []byte, s *Script, r Run) ([]byte, error) {
-	return e.answer(dst, s.SHA, r, func(c *lua.Call) lua.Value {
-		e.setArguments(stringTable(c, r.Keys), stringTable(c, r.Args))
-		return c.Invoke(c.Load(s.chunk))
-	})
+	return e.answer(job{script: s, keys: r.Keys, args: r.Args, out: dst}, r)
 }
 
 // Call is Eval for a function of a library. It first runs the library's body again:
 // variables that outlived a call would be state that no snapshot has.
 func (e *Engine) Call(dst []byte, f *Function, r Run) ([]byte, error) {
-	return e.answer(dst, f.Name, r, func(c *lua.Call) lua.Value {
-		var callback lua.Value
-		e.host = nil // the body has logged its messages before
-		e.runBody(c, f.Library, func(_ *lua.Call, registered Function, v lua.Value) {
-			if registered.Name == f.Name {
-				callback = v
-			}
-		})
-		e.host = r.Host
-		e.setArguments(lua.Nil, lua.Nil)
-		return c.Invoke(callback, stringTable(c, r.Keys), stringTable(c, r.Args))
-	})
+	return e.answer(job{function: f, keys: r.Keys, args: r.Args, out: dst}, r)
 }
 
-// answer converts the result or the error of main to a reply.
-func (e *Engine) answer(dst []byte, name string, r Run, main func(*lua.Call) lua.Value) ([]byte, error) {
-	err := e.run(r, func(c *lua.Call) {
-		var result lua.Value
-		raised := c.Try(func() { result = main(c) })
-		c.Pin(result)
-		w := replyWriter{c: c, out: dst, resp3: e.resp3}
-		if raised == nil {
-			w.value(result, 0)
-		} else {
-			w.failure(fmt.Sprintf("%s script: %s, on @%s:%d.", errorText(c, raised), name, raised.Chunk, raised.Line))
+func (e *Engine) answer(j job, r Run) ([]byte, error) {
+	e.job = j
+	err := e.run(r, e.answering)
+	j, e.job = e.job, job{}
+	return j.out, err
+}
+
+// answerJob converts the result or the error of the job to a reply.
+func (e *Engine) answerJob(c *lua.Call) {
+	var result lua.Value
+	raised := c.Try(func() { result = e.invokeJob(c) })
+	c.Pin(result)
+	w := replyWriter{c: c, out: e.job.out, resp3: e.resp3}
+	if raised == nil {
+		w.value(result, 0)
+	} else {
+		w.failure(fmt.Sprintf("%s script: %s, on @%s:%d.", errorText(c, raised), e.job.name(), raised.Chunk, raised.Line))
+	}
+	e.job.out = w.out
+}
+
+func (j *job) name() string {
+	if j.script != nil {
+		return j.script.SHA
+	}
+	return j.function.Name
+}
+
+func (e *Engine) invokeJob(c *lua.Call) lua.Value {
+	j := &e.job
+	if j.script != nil {
+		e.setArguments(stringTable(c, j.keys), stringTable(c, j.args))
+		return c.Invoke(c.Load(j.script.chunk))
+	}
+	var callback lua.Value
+	host := e.host
+	e.host = nil // the body has logged its messages before
+	e.runBody(c, j.function.Library, func(_ *lua.Call, registered Function, v lua.Value) {
+		if registered.Name == j.function.Name {
+			callback = v
 		}
-		dst = w.out
 	})
-	return dst, err
+	e.host = host
+	e.setArguments(lua.Nil, lua.Nil)
+	return c.Invoke(callback, stringTable(c, j.keys), stringTable(c, j.args))
 }
 
 func (e *Engine) run(r Run, main func(*lua.Call)) error {
-	e.state = state{host: r.Host, json: defaultJSON}
-	err := e.vm.Run(r.Budget, r.Rules, r.Seed, func(c *lua.Call) {
-		c.Charge(64, 0)
-		main(c)
-	})
+	e.state = state{main: main, host: r.Host, json: defaultJSON}
+	err := e.vm.Run(r.Budget, r.Rules, r.Seed, e.begin)
 	if e.inHost {
 		panic(err) // the host has panicked, and its state is unknown
 	}

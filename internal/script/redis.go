@@ -60,12 +60,15 @@ func (e *Engine) openRedis(t *lua.Table) {
 const errNoCommand = "Please specify at least one argument for this redis lib call"
 
 // commandOf converts the arguments of a call to a command, or names their fault.
-func commandOf(c *lua.Call) (_ [][]byte, fault string) {
+func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	if c.Len() == 0 {
 		return nil, errNoCommand
 	}
 	c.Charge(4, 24*c.Len())
-	args := make([][]byte, c.Len())
+	args := e.fewArgs[:min(c.Len(), len(e.fewArgs))]
+	if c.Len() > len(args) {
+		args = make([][]byte, c.Len())
+	}
 	var block []byte // for short arguments; never reused, because prices tell keys apart by their addresses
 	for i := range args {
 		s, ok := c.Arg(i + 1).Str()
@@ -96,21 +99,21 @@ const maxKeptReply = 64 << 10
 
 // command executes the arguments of a call as a command.
 func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
-	args, fault := commandOf(c)
+	args, fault := e.commandOf(c)
 	if fault != "" {
 		return errorTable(c, fault), true
 	}
 	c.Settle()
 	e.inHost = true
-	e.reply = e.host.Execute(e.reply[:0], args, e.resp3)
+	e.lastReply = e.host.Execute(e.lastReply[:0], args, e.resp3)
 	e.inHost = false
 	c.Settle() // the reply is incomplete if the command has overdrawn the budget
-	c.Reserve(len(e.reply))
-	r := replyReader{c: c, rest: e.reply, resp3: e.resp3}
-	reply, failed = r.value(), e.reply[0] == '-'
-	c.Release(len(e.reply))
-	if cap(e.reply) > maxKeptReply {
-		e.reply = nil
+	c.Reserve(len(e.lastReply))
+	r := replyReader{c: c, rest: e.lastReply, resp3: e.resp3}
+	reply, failed = r.value(), e.lastReply[0] == '-'
+	c.Release(len(e.lastReply))
+	if cap(e.lastReply) > maxKeptReply {
+		e.lastReply = nil
 	}
 	return reply, failed
 }
@@ -128,7 +131,7 @@ func (e *Engine) setResp(c *lua.Call) {
 
 // checkCommand implements redis.acl_check_cmd.
 func (e *Engine) checkCommand(c *lua.Call) {
-	args, fault := commandOf(c)
+	args, fault := e.commandOf(c)
 	if fault != "" {
 		raise(c, fault)
 	}
