@@ -30,9 +30,15 @@ func membersOnly(run func(*client, [][]byte)) func(*client, [][]byte) {
 			c.fail(errNoMember)
 			return
 		}
-		c.state.member = true
+		c.showAsMember()
 		run(c, args)
 	}
+}
+
+// showAsMember hides the connection from CLIENT LIST and CLIENT KILL, already during this command.
+func (c *client) showAsMember() {
+	c.state.member = true
+	c.show()
 }
 
 func memberHealth(c *client, _ [][]byte) { c.out = c.server.router.AppendVerdict(c.out) }

@@ -84,7 +84,7 @@ func exchangePrograms(c *client, args [][]byte) {
 	case !valid || run == nil:
 		refusal = "ERR DISKV.PROGRAMS takes READ group lineage incarnation version, or CATCHUP group lineage [source address ...]"
 	default:
-		c.state.member = true
+		c.showAsMember()
 		c.out, refusal = run()
 	}
 	if refusal != "" {

@@ -22,8 +22,7 @@ func report(c *client, args [][]byte) {
 		c.fail(errNoMember)
 		return
 	}
-	c.state.member = true
-	c.show()
+	c.showAsMember()
 	text, err := c.server.monitor.Report(string(args[1]))
 	if err != nil {
 		c.fail("ERR " + err.Error())

@@ -109,7 +109,9 @@ func (srv *Server) catchUpWithLeader() bool {
 
 // usersVersion implements DISKV.USERS.
 func usersVersion(c *client, _ [][]byte) {
-	c.state.member = c.isMember()
+	if c.isMember() {
+		c.showAsMember()
+	}
 	srv, called := c.server, c.server.node.Uptime()
 	if srv.users.leading.Load() {
 		srv.confirmUsers(nil)

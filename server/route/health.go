@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/transport"
 	"diskv/shard"
 )
 
@@ -39,9 +41,11 @@ func (g GroupHealth) Of(member int) Health {
 type healthRecords struct {
 	others atomic.Pointer[map[shard.GroupID]examination] // replaced by examineGroups
 
-	mu    sync.Mutex // held during a question, so that callers share it
-	asked time.Time
-	own   GroupHealth // nil: the leader has not answered
+	mu       sync.Mutex // held during a question, so that callers share it
+	asked    time.Time
+	answered time.Time
+	judge    paxos.ReplicaID // the leader that has answered
+	own      GroupHealth     // nil: no verdict holds
 }
 
 // examination is the result of one round of questions to another group.
@@ -93,13 +97,29 @@ func (rt *Router) leadersVerdict() GroupHealth {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.asked) >= ownHealthTimeout {
-		h.own = readVerdict(rt.QueryLeader(ownHealthTimeout, askHealth), v.group, len(rt.opts.Peers))
-		if rt.opts.Index < len(h.own) && h.own[rt.opts.Index] == Failed {
-			h.own[rt.opts.Index] = Online // no node of Redis calls itself failed
+		verdict := readVerdict(rt.QueryLeader(ownHealthTimeout, askHealth), v.group, len(rt.opts.Peers))
+		if rt.opts.Index < len(verdict) && verdict[rt.opts.Index] == Failed {
+			verdict[rt.opts.Index] = Online // no node of Redis calls itself failed
 		}
-		h.asked = time.Now()
+		h.note(verdict, v.Leader, time.Now(), rt.connected(v.Leader))
 	}
 	return h.own
+}
+
+// note takes the result of a question. One late answer does not end the verdict of a connected
+// leader, because clients would return to the failed members.
+func (h *healthRecords) note(verdict GroupHealth, leader paxos.ReplicaID, now time.Time, connected bool) {
+	h.asked = now
+	switch {
+	case verdict != nil:
+		h.own, h.judge, h.answered = verdict, leader, now
+	case !connected || leader != h.judge || now.Sub(h.answered) > minFailAfter:
+		h.own = nil
+	}
+}
+
+func (rt *Router) connected(member paxos.ReplicaID) bool {
+	return slices.ContainsFunc(rt.node.Peers(), func(p transport.PeerStatus) bool { return p.Peer == uint8(member) && p.Connected })
 }
 
 // observedHealth returns the health of this group from this member's own observations.

@@ -3,10 +3,12 @@ package route
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/paxos"
 )
 
 func FuzzReadVerdict(f *testing.F) {
@@ -18,4 +20,18 @@ func FuzzReadVerdict(f *testing.F) {
 			require.Subset(t, GroupHealth{Online, Loading, Failed}, health)
 		}
 	})
+}
+
+func TestVerdictOutlastsALateAnswer(t *testing.T) {
+	verdict, begun := GroupHealth{Online, Online, Failed}, time.Unix(1, 0)
+	afterSilence := func(leader paxos.ReplicaID, d time.Duration, connected bool) GroupHealth {
+		var h healthRecords
+		h.note(verdict, 1, begun, true)
+		h.note(nil, leader, begun.Add(d), connected)
+		return h.own
+	}
+	require.Equal(t, verdict, afterSilence(1, minFailAfter, true))
+	require.Nil(t, afterSilence(1, minFailAfter+1, true))
+	require.Nil(t, afterSilence(0, ownHealthTimeout, true), "another leader")
+	require.Nil(t, afterSilence(1, ownHealthTimeout, false))
 }

@@ -105,13 +105,15 @@ func (rt *Router) gather(talk func(addr string, answer func(resp.Value))) []resp
 		}
 	}
 	soon, late := time.After(rt.relayPatience()/10), time.After(rt.relayPatience())
+	judged := make(chan GroupHealth, 1)
 	for len(missing) > 0 || len(arrived) > 0 {
 		select {
 		case r := <-arrived:
 			replies[r.member] = r.Value
 			missing = slices.DeleteFunc(missing, func(i int) bool { return i == r.member })
 		case <-soon:
-			health := rt.Health(shard.GroupID(rt.opts.Group))
+			rt.spawn(func() { judged <- rt.Health(shard.GroupID(rt.opts.Group)) }) // it may wait for a stalled loop
+		case health := <-judged:
 			missing = slices.DeleteFunc(missing, func(i int) bool { return health.Of(i) == Failed })
 		case <-late:
 			missing = nil
