@@ -34,7 +34,8 @@ func TestEveryMemberReportsASilentFollower(t *testing.T) {
 	for i := range 3 {
 		if i != silent {
 			g.dial(i).awaitHealth(g.opts[silent].Listen, "slave,fail")
-			require.Contains(t, g.dial(i).do("SENTINEL REPLICAS mymaster"), "s_down,slave")
+			c := g.dial(i) // an election changes the verdict for a while
+			require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL REPLICAS mymaster"), "s_down,slave") }, patience, time.Millisecond)
 		}
 	}
 	resume()

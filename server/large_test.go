@@ -24,7 +24,6 @@ func smallPieces(o *server.Options) { o.Forward, o.Replica.PieceBytes = true, 4<
 var manyPieces = strings.Repeat("0123456789", 20_000)
 
 func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 1, inproc.Supporting(release.First), func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
 	require.Equal(t, "OK", g.dial(0).do("SET k v"))
 	g.Upgrade(release.Current)

@@ -53,7 +53,6 @@ func requireLongReads(t *testing.T, c *conn, big, z string) {
 }
 
 func TestLongReadsAtEveryMember(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	big, z := fillForLongReads(t, g.dial(g.leader()))
 	requireLongReads(t, g.dial(g.leader()), big, z)
@@ -96,7 +95,6 @@ func awaitClients(t *testing.T, c *conn, n int64) {
 
 // A reader never finishes its reply while the data is overwritten.
 func TestReaderOfAnOldViewLosesItsConnection(t *testing.T) {
-	t.Parallel()
 	g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
 	c := g.dial(0)
 	require.Equal(t, "8000000", c.do("SETRANGE big 7999999 x"))
@@ -135,7 +133,6 @@ func TestReaderOfAnOldViewLosesItsConnection(t *testing.T) {
 }
 
 func TestLongReadsPassALaggingMember(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3, lagging)
 	leader, c := g.dial(g.leader()), g.dial(g.follower())
 	big, z := fillForLongReads(t, leader)

@@ -46,7 +46,9 @@ func TestSentinelPortAnswersAsASentinel(t *testing.T) {
 	require.Equal(t, "0", g.dial(asked).do("PUBLISH +switch-master forged"))
 	g.stop(old)
 	require.Regexp(t, `^mymaster unix:\S+ 0 unix:\S+ 0$`, string(listener.message().Elems[3].Str))
-	await("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", strconv.Quote(g.opts[g.leader()].Listen))
+	require.Eventually(t, func() bool {
+		return strings.Contains(c.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), strconv.Quote(g.opts[g.leader()].Listen))
+	}, patience, time.Millisecond)
 	await("SENTINEL REPLICAS mymaster", "s_down,slave")
 }
 
