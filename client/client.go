@@ -33,7 +33,8 @@ type Options struct {
 	// MaxWrites limits concurrent writes; further writes wait. Each needs a
 	// session, which the cluster keeps for an hour. Default 1024.
 	MaxWrites int
-	// MaxReplyBytes limits the size of one reply. Default 1 GiB, which holds the largest value.
+	// MaxReplyBytes limits the size of one reply. Default 1 GiB, which holds the largest value,
+	// or ten million elements.
 	MaxReplyBytes int64
 	// DialTimeout limits the time to connect. Default 2 s.
 	DialTimeout time.Duration

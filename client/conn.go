@@ -71,7 +71,8 @@ const (
 // methods, each on a goroutine.
 func newConn(nc net.Conn, opt *Options) *conn {
 	c := &conn{nc: nc, stall: opt.StallTimeout, queue: make(chan *request, queueLength), done: make(chan struct{})}
-	c.in = resp.NewReplyReader(timedConn{c}, resp.ReplyOptions{MaxReply: opt.MaxReplyBytes})
+	elements := max(int(opt.MaxReplyBytes/elementBytes), resp.DefaultMaxElems)
+	c.in = resp.NewReplyReader(timedConn{c}, resp.ReplyOptions{MaxReply: opt.MaxReplyBytes, MaxElems: elements})
 	return c
 }
 
@@ -241,3 +242,6 @@ func (s timedConn) Write(b []byte) (int, error) {
 	_ = s.c.nc.SetWriteDeadline(time.Now().Add(s.c.stall)) // the write reports an error
 	return s.c.nc.Write(b)
 }
+
+// elementBytes is about the memory of one parsed element of a reply, without its string.
+const elementBytes = 100

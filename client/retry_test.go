@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -291,6 +292,14 @@ func TestReplyThatIsTooLarge(t *testing.T) {
 	c = openWith(t, client.Options{MaxReplyBytes: 1000}, f.addr)
 	_, err = c.Do(patiently(t), client.Update("SET", "k", "v", "GET"))
 	require.ErrorIs(t, err, client.ErrReplyNotKept)
+}
+
+func TestReplyWithMoreThanAMillionElements(t *testing.T) {
+	const n = 1<<20 + 1
+	f := newFake(t, replies(says("*"+strconv.Itoa(n)+strings.Repeat("\r\n:1", n))))
+	reply, err := open(t, f.addr).Do(patiently(t), client.Query("LRANGE", "k", "0", "-1"))
+	require.NoError(t, err)
+	require.Len(t, reply.Elems, n)
 }
 
 func TestSessionsAreReplacedBeforeTheyExpire(t *testing.T) {
