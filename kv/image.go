@@ -13,7 +13,6 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/shard"
 )
 
 // The records of an image have this order:
@@ -223,7 +222,7 @@ func (w *recordWriter) database(db *keyspace.Database) {
 		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.Number), db.Swapped)
 		w.flush()
 	}
-	db.Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool { return w.item(it) })
+	db.Shards.AscendAll(w.item)
 	w.flush()
 	w.removals(db.Removed)
 }

@@ -35,6 +35,9 @@ func appendPart(dst []byte, it *keyspace.Item, first, limit int) (out []byte, ne
 	}
 	entries, start := it.Entries(), len(dst)+4
 	dst = binary.AppendUvarint(append(dst, 0, 0, 0, 0, entries.Form), 2*uint64(first))
+	if packed := it.Flat(); first == 0 && it.Large() == nil && entries.Bytes() <= limit {
+		dst, first = append(dst, packed[seq.PackedHead:]...), entries.Len()
+	}
 	for i, e := range entries.Forward(first, entries.Len()) {
 		if limit -= e.Size(); limit < 0 && i > first {
 			dst[start+1] |= 1

@@ -68,6 +68,14 @@ func (w word) keyEnd() int   { return headBytes + int(uint8(w)) }
 func (w word) valueAt() int  { return w.keyEnd() + int(w/hasExpiry&1)*8 }
 func (w word) valueEnd() int { return w.valueAt() + int(w>>valueShift&maxValue) }
 
+// size returns the bytes of a small piece.
+func (w word) size() int {
+	if w>>stampShift == longStamp {
+		return w.valueEnd() + 8
+	}
+	return w.valueEnd()
+}
+
 func (p Piece) word() word {
 	if p.head == nil {
 		return 0
@@ -102,11 +110,7 @@ func newSmall(w word, key []byte, n int, expiry int64) Piece {
 	if w |= word(len(key)) | word(n)<<valueShift; expiry != 0 {
 		w |= hasExpiry
 	}
-	size := w.valueEnd()
-	if w>>stampShift == longStamp {
-		size += 8
-	}
-	b := make([]byte, size)
+	b := make([]byte, w.size())
 	if copy(b[headBytes:], key); expiry != 0 {
 		binary.LittleEndian.PutUint64(b[w.keyEnd():], uint64(expiry))
 	}
@@ -136,6 +140,17 @@ func (p Piece) key() []byte {
 
 // Less compares the keys of two pieces, neither of which is the zero Piece.
 func Less(a, b Piece) bool { return bytes.Compare(a.key(), b.key()) < 0 }
+
+// Prefetch loads the heads of some pieces into the processor's cache. In such a short loop the loads
+// overlap. The result only keeps the compiler from removing them.
+//
+//go:noinline
+func Prefetch[T ~struct{ Piece Piece }](items []T) (sum byte) {
+	for _, it := range items {
+		sum += struct{ Piece Piece }(it).Piece.head.word[0]
+	}
+	return sum
+}
 
 // Value returns the value. It is empty in a piece with a tree.
 func (p Piece) Value() []byte {

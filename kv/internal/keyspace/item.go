@@ -11,7 +11,7 @@ import (
 // same number. It can only grow, with a new format.
 const MaxKey = 64 << 10
 
-// Degree is the degree of the trees: a node has up to 63 items. Larger nodes
+// Degree is the degree of most trees: a node has up to 63 items. Larger nodes
 // cost more per insertion and per copy after an image, smaller ones more per
 // look-up.
 const Degree = 32

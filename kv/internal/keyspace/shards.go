@@ -26,6 +26,10 @@ type ShardData struct {
 	Generation uint64
 }
 
+// itemDegree lets a node have 255 items. So a shard is one node up to about four million keys,
+// which saves memory and cache misses.
+const itemDegree = 128
+
 // ShardArray holds the data of every shard; nil means empty.
 type ShardArray [shard.Count]*ShardData
 
@@ -46,6 +50,27 @@ func (a *ShardArray) Ascend(from shard.ID, key []byte, visit func(id shard.ID, i
 		}
 		start = lowest
 	}
+}
+
+// AscendAll is Ascend over all items, for a visitor that reads each one. It loads groups of them
+// into the cache together.
+func (a *ShardArray) AscendAll(visit func(it Item) bool) {
+	group, more := make([]Item, 0, 32), true
+	flush := func() {
+		piece.Prefetch(group)
+		for _, it := range group {
+			more = more && visit(it)
+		}
+		group = group[:0]
+	}
+	a.Ascend(0, nil, func(_ shard.ID, it Item) bool {
+		group = append(group, it)
+		if len(group) == cap(group) {
+			flush()
+		}
+		return more
+	})
+	flush()
 }
 
 // Removals holds a slot for every shard: of the last removal of a key, or of
@@ -95,7 +120,7 @@ type empty struct {
 }
 
 func newEmpty() empty {
-	return empty{items: *btree.NewG(Degree, itemLess), deadlines: *btree.NewG(Degree, deadlineLess)}
+	return empty{items: *btree.NewG(itemDegree, itemLess), deadlines: *btree.NewG(Degree, deadlineLess)}
 }
 
 // NewShard returns an empty shard that the store may change.
