@@ -118,6 +118,9 @@ func (c *client) serve() {
 	defer c.input.close()
 	for !c.quit {
 		if !c.peek() {
+			if c.gather() {
+				continue
+			}
 			c.finishBatch()
 			if c.awaitPipeline() {
 				continue
