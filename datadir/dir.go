@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"diskv/internal/release"
+	"diskv/internal/throttle"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -49,6 +50,7 @@ type Dir struct {
 	reserved bool             // RESERVE exists
 
 	receiving receiving // see WriteSnapshot
+	activity  throttle.Activity
 }
 
 func newDir(o Options) *Dir {

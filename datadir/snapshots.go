@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"diskv/internal/release"
+	"diskv/internal/throttle"
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -19,13 +20,16 @@ type image interface {
 	Config() uint64
 }
 
+// Activity returns the count of the member's foreground work, to which snapshots give way.
+func (d *Dir) Activity() *throttle.Activity { return &d.activity }
+
 // SaveSnapshot writes a snapshot file. It stops early when ended is closed, so that a
 // shutdown does not wait for a large snapshot.
 func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
 	if err := d.roomFor(task.Image); err != nil {
 		return replica.SnapshotInfo{}, err
 	}
-	info, err := snapshot.Create(snapshot.Throttled(d.fs), d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
+	info, err := snapshot.Create(d.activity.FS(d.fs), d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
 		return task.Image.Records(func(record []byte) error {
 			select {
 			case <-ended:

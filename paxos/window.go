@@ -1,6 +1,9 @@
 package paxos
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // window is the part of a replica's log in memory. It holds every accepted
 // entry that is not applied yet. Before these, it keeps as many applied entries
@@ -79,6 +82,18 @@ func (w *window) trim(applied Slot, budget int) {
 	}
 	w.entries = w.entries[n:]
 	w.first += Slot(n)
+}
+
+// idleShare is the divisor of WindowBytes for an idle member.
+const idleShare = 64
+
+// ShrinkWindow frees most applied entries in memory. A member that lags far then gets them from the log.
+func (c *Core) ShrinkWindow() {
+	first := c.window.first
+	c.window.trim(c.applied, c.cfg.WindowBytes/idleShare)
+	if c.window.first != first {
+		c.window.entries = slices.Clone(c.window.entries)
+	}
 }
 
 // dropThrough drops all entries up to slot s.

@@ -15,6 +15,7 @@ type snapshots struct {
 	taking   *SnapshotTask
 	covers   int64         // the part of logBytes that taking will cover
 	saves    int64         // the same for work
+	data     int64         // size of the state in the newest requested snapshot
 	wanted   bool          // take a snapshot, whatever the size of the log
 	failedAt time.Duration // time of the last failed write
 	failed   bool
@@ -81,8 +82,8 @@ func (s *snapshots) applied(through paxos.Slot) {
 
 // covered records that a snapshot covers all applied entries. From now on only
 // later entries count.
-func (s *snapshots) covered() {
-	s.logBytes, s.work = 0, 0
+func (s *snapshots) covered(data int64) {
+	s.logBytes, s.work, s.data = 0, 0, data
 	for _, e := range s.unapplied {
 		s.logBytes += e.bytes
 	}
@@ -100,6 +101,8 @@ const (
 	// maxPinnedLog limits the log during a transfer to a member, as a multiple
 	// of the size at which a snapshot is due.
 	maxPinnedLog = 4
+	// idleWindow is the multiple of IdleTime after which most applied entries leave the memory.
+	idleWindow = 6
 )
 
 // considerSnapshot requests a snapshot if one is due.
@@ -107,6 +110,9 @@ func (r *Replica) considerSnapshot() {
 	s := &r.snapshots
 	s.applied(r.core.Applied())
 	r.considerHold()
+	if r.now.Mono >= s.activeAt+idleWindow*r.opts.IdleTime {
+		r.core.ShrinkWindow()
+	}
 	if !r.maySnapshot() || !r.urgentSnapshot() && !r.idleSnapshot() {
 		return
 	}
@@ -118,7 +124,7 @@ func (r *Replica) considerSnapshot() {
 	r.commitKept = h.Commit
 	s.taking = r.snapshotTask()
 	s.covers, s.saves = s.logBytes, s.work
-	s.covered()
+	s.covered(r.machine.Bytes())
 	s.covers -= s.logBytes
 	r.out.Snapshot = s.taking
 	r.out.Roll = true
@@ -135,6 +141,9 @@ func (r *Replica) TakeSnapshot() bool {
 	s.wanted = r.core != nil && r.begun() > s.newest.Slot
 	return true
 }
+
+// Saving reports whether a snapshot is being written.
+func (r *Replica) Saving() bool { return r.snapshots.taking != nil }
 
 // SnapshotSaved answers the Snapshot of an Output. After an error nothing has
 // changed, and the replica tries again later.
@@ -381,7 +390,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.exec, r.receipts = execution{}, receipts{}
 		r.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
 		r.snapshots.applied(in.info.Slot)
-		r.snapshots.covered()
+		r.snapshots.covered(r.machine.Bytes())
 		r.interruptHolds(in.info.Slot, misleading)
 		r.out.Roll = true
 	}

@@ -14,13 +14,18 @@ const (
 	// idleWorkShare is the divisor of SnapshotMinBytes for the work that is small compared
 	// to any restart.
 	idleWorkShare = 8
+	// growingLog is the multiple of SnapshotMinBytes up to which a log of new data needs no snapshot.
+	growingLog = 8
 )
 
 // snapshotDue returns the size of the log at which a snapshot is due: the size
-// of the snapshot plus a minimum. It differs between the members, so that they
-// do not all write at once. The leader has the highest.
+// of the data plus a minimum. A log of new keys never outgrows the data, but replays much
+// slower than a snapshot loads. So large data counts with its size at the last snapshot.
+// The result differs between the members, so that they do not all write at once. The
+// leader has the highest.
 func (r *Replica) snapshotDue() int64 {
-	due := r.machine.Bytes() + r.opts.SnapshotMinBytes
+	s := &r.snapshots
+	due := min(r.machine.Bytes(), max(s.data, s.newest.Size, growingLog*r.opts.SnapshotMinBytes)) + r.opts.SnapshotMinBytes
 	place := int64(r.id.Index)
 	if r.leading {
 		place += paxos.MaxReplicas // after every other member

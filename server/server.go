@@ -9,6 +9,7 @@ import (
 
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/idle"
 	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
@@ -134,6 +135,7 @@ func (n *Node) run(ctx context.Context) error {
 		serving.Go(func() { n.acceptLoop(n.sentinel, accept) })
 	}
 	serving.Go(func() { n.redis.Monitor().Run(n.http) })
+	serving.Go(func() { idle.Watch(n.node) })
 
 	select {
 	case <-ctx.Done():

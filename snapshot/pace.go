@@ -1,8 +1,7 @@
 package snapshot
 
 import (
-	"time"
-
+	"diskv/internal/throttle"
 	"diskv/internal/vfs"
 )
 
@@ -40,26 +39,7 @@ func (p *pacedFile) Write(b []byte) (int, error) {
 	return n, p.wrote(p.size)
 }
 
-const (
-	// restFor is the ratio of sleep to work.
-	restFor = 2
-	// restAfter is the minimum work between two sleeps. Shorter sleeps would last longer
-	// than requested.
-	restAfter = 2 * time.Millisecond
-	// longestRest bounds the sleep after one slow disk operation.
-	longestRest = 100 * time.Millisecond
-)
-
 // Throttled returns a file system for one call of [Create] in a process with more urgent
 // work. The call sleeps twice as long as it works, and so takes at most a third of one core
 // and of the disk's time.
-func Throttled(fsys vfs.FS) vfs.FS {
-	rested := time.Now()
-	return vfs.Hook(func(op *vfs.Op) error {
-		if work := time.Since(rested); work >= restAfter && op.Kind&(vfs.OpRead|vfs.OpWrite) != 0 {
-			time.Sleep(min(restFor*work, longestRest))
-			rested = time.Now()
-		}
-		return nil
-	}).FS(fsys)
-}
+func Throttled(fsys vfs.FS) vfs.FS { return (*throttle.Activity)(nil).FS(fsys) }

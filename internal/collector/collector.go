@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -22,11 +23,18 @@ const (
 	smallestHeap   = 4 << 20  // the runtime applies the percentage to at least so many bytes
 )
 
-var adapting sync.Once
+var (
+	adapting   sync.Once
+	configured atomic.Bool
+)
+
+// Configured reports whether the process has called [Configure].
+func Configured() bool { return configured.Load() }
 
 // Configure sets the soft memory limit of the process in bytes, and adapts the collector's
 // target from now on. GOMEMLIMIT and GOGC in the environment override one of these each.
 func Configure(limit int64) {
+	configured.Store(true)
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit)
 	}

@@ -27,3 +27,6 @@ func (p Piece) bytes(n int) []byte { return unsafe.Slice((*byte)(unsafe.Pointer(
 
 // box returns the box whose first field is the head.
 func (p Piece) box() *box { return (*box)(unsafe.Pointer(p.head)) }
+
+// address returns the place of the piece in memory, as a number that never becomes a pointer again.
+func (p Piece) address() uintptr { return uintptr(unsafe.Pointer(p.head)) }

@@ -67,6 +67,9 @@ func (w *diskWorker) close() {
 // carryOutDisk passes work on the log and the snapshots to the disk workers. Each
 // worker keeps the order of its tasks.
 func (n *Node) carryOutDisk(out replica.Output) {
+	if count := len(out.Records) + len(out.Replies); count > 0 {
+		n.dir.Activity().Add(uint64(count))
+	}
 	if content := out.Peers; content != nil {
 		n.disk.do(func() {
 			err := n.dir.StorePeers(content)

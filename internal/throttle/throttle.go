@@ -1,0 +1,58 @@
+// Package throttle slows background work down while a member has requests to serve.
+package throttle
+
+import (
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/vfs"
+)
+
+const (
+	// restFor is the ratio of sleep to work.
+	restFor = 2
+	// restAfter is the minimum work between two sleeps. Shorter sleeps would last longer
+	// than requested.
+	restAfter = 2 * time.Millisecond
+	// longestRest bounds the sleep after one slow disk operation.
+	longestRest = 100 * time.Millisecond
+	// calmAfter is the time without activity after which the work runs at full speed.
+	calmAfter = 100 * time.Millisecond
+)
+
+// Activity counts the replies and log records of a member. Any goroutine may use it.
+type Activity struct{ atomic.Uint64 }
+
+// FS returns a file system for one task. Beside any activity the task sleeps twice as long as it
+// works, and so takes at most a third of one core and of the disk's time. A nil Activity never ceases.
+func (a *Activity) FS(fsys vfs.FS) vfs.FS {
+	p := pacer{activity: a}
+	rested := time.Now()
+	return vfs.Hook(func(op *vfs.Op) error {
+		if work := time.Since(rested); work >= restAfter && op.Kind&(vfs.OpRead|vfs.OpWrite) != 0 {
+			time.Sleep(p.rest(work))
+			rested = time.Now()
+		}
+		return nil
+	}).FS(fsys)
+}
+
+// pacer is the state of one task.
+type pacer struct {
+	activity *Activity
+	seen     uint64        // the last count
+	calm     time.Duration // since it has changed
+}
+
+// rest returns the sleep after some work.
+func (p *pacer) rest(work time.Duration) time.Duration {
+	if p.activity != nil {
+		count := p.activity.Load()
+		if count != p.seen {
+			p.seen, p.calm = count, 0
+		} else if p.calm += work; p.calm >= calmAfter {
+			return 0
+		}
+	}
+	return min(restFor*work, longestRest)
+}

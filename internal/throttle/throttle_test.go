@@ -1,0 +1,22 @@
+package throttle
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestWorkRestsOnlyBesideActivity(t *testing.T) {
+	const work = 10 * time.Millisecond
+	p := pacer{activity: new(Activity)}
+	for range 2 {
+		p.activity.Add(1)
+		for range calmAfter / work {
+			require.Equal(t, restFor*work, p.rest(work))
+		}
+		require.Zero(t, p.rest(work))
+		require.Zero(t, p.rest(work))
+	}
+	require.Equal(t, longestRest, new(pacer).rest(time.Hour), "without a count")
+}

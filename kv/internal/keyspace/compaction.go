@@ -1,0 +1,131 @@
+package keyspace
+
+import (
+	"iter"
+
+	"diskv/internal/piece"
+	"diskv/shard"
+)
+
+const (
+	// maxCompacted is the number of keys above which a shard stays as it is. It bounds the time
+	// of [Space.Adopt].
+	maxCompacted = 1 << 16
+	// compactedTogether is the number of keys after which a [Compacted] is complete.
+	compactedTogether = 16 << 10
+)
+
+// Compacted holds copies of some shards, with equal items in denser memory.
+type Compacted struct {
+	shards []compactedShard
+	moved  []movedItem
+	keys   int
+}
+
+type compactedShard struct {
+	db       uint8
+	id       shard.ID
+	old, new *ShardData
+}
+
+type movedItem struct{ old, new Item }
+
+// Compaction copies the shards of a view to close the gaps that replaced items have left in the heap.
+// Any one goroutine may run it.
+type Compaction struct {
+	view  *View
+	empty empty
+}
+
+// Compaction begins a compaction of the present keys.
+func (s *Space) Compaction() *Compaction { return &Compaction{s.View(), s.empty} }
+
+// shards yields the shards that may be copied.
+func (c *Compaction) shards(yield func(compactedShard) bool) {
+	for _, db := range c.view.Used() {
+		for id, d := range &db.Shards {
+			if d != nil && d.Items.Len() <= maxCompacted && !yield(compactedShard{db: db.Number, id: shard.ID(id), old: d}) {
+				return
+			}
+		}
+	}
+}
+
+func (c *Compaction) pieces(yield func(piece.Piece) bool) {
+	more := true
+	for s := range c.shards {
+		s.old.Items.Ascend(func(it Item) bool {
+			more = yield(it.Piece)
+			return more
+		})
+		if !more {
+			return
+		}
+	}
+}
+
+// Parts yields the copies, for [Space.Adopt].
+func (c *Compaction) Parts() iter.Seq[*Compacted] {
+	return func(yield func(*Compacted) bool) {
+		mover, part := piece.NewMover(c.pieces), new(Compacted)
+		var items []Item
+		for s := range c.shards {
+			items = items[:0]
+			s.old.Items.Descend(func(it Item) bool {
+				items = append(items, it)
+				return true
+			})
+			part.move(mover, items)
+			s.new = c.empty.shardOf(items)
+			part.shards = append(part.shards, s)
+			if part.keys += len(items); part.keys < compactedTogether {
+				continue
+			}
+			if !yield(part) {
+				return
+			}
+			clear(part.moved)
+			*part = Compacted{shards: part.shards[:0], moved: part.moved[:0]}
+		}
+		yield(part)
+	}
+}
+
+// move replaces the items in sparse pages by copies.
+func (c *Compacted) move(mover *piece.Mover, items []Item) {
+	piece.Prefetch(items)
+	for i, it := range items {
+		if mover.Moves(it.Piece) {
+			items[i] = Item{mover.Copy(it.Piece)}
+			c.moved = append(c.moved, movedItem{it, items[i]})
+		}
+	}
+}
+
+// shardOf returns the trees for some items. In descending order they leave the least spare room in the nodes.
+func (e *empty) shardOf(items []Item) *ShardData {
+	d := &ShardData{Items: e.items, Deadlines: new(e.deadlines)}
+	for _, it := range items {
+		d.Items.ReplaceOrInsert(it)
+		if it.Expiry() != 0 {
+			d.Deadlines.ReplaceOrInsert(it.Deadline())
+		}
+	}
+	return d
+}
+
+// Adopt replaces shards by their copies, unless they have changed since the compaction began. The
+// state stays the same. No command may be running.
+func (s *Space) Adopt(c *Compacted) {
+	for _, m := range c.moved {
+		copy(m.new.Piece.Access(), m.old.Piece.Access())
+	}
+	for _, copied := range c.shards {
+		// The view has ended the generation of the old shard, so any change has replaced it by a clone.
+		if place := &s.DBs[copied.db].Shards[copied.id]; *place == copied.old {
+			d := copied.new
+			d.Bytes, d.Earliest, d.Generation = copied.old.Bytes, copied.old.Earliest, s.Generation
+			*place = d
+		}
+	}
+}

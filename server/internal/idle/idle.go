@@ -1,0 +1,118 @@
+// Package idle returns memory to the system once after each period of load.
+//
+// Under load the collector leaves room for garbage, and replaced values leave gaps between the
+// others. A member that stays idle does no further work here.
+package idle
+
+import (
+	"iter"
+	"time"
+
+	"diskv/internal/collector"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+const (
+	interval = time.Second // between two samples
+	// An interval is calm up to so many replies and log records.
+	calmActivity = 20
+	// calmIntervals in a row make a member idle. Shorter pauses are part of a load.
+	calmIntervals = 3
+	// A release costs time in proportion to the heap. So it must promise a share of the heap, and some bytes.
+	heapShare, leastBytes = 64, 4 << 20
+)
+
+// sample has the figures that decide on a release.
+type sample struct {
+	collector.Heap
+	activity uint64
+	data     int64 // logical size of the state
+	saving   bool  // a snapshot keeps old values alive
+}
+
+func worthwhile(bytes uint64, h collector.Heap) bool {
+	return bytes > max(leastBytes, h.Live/heapShare)
+}
+
+// judge decides when a release is due.
+type judge struct {
+	last    sample
+	calm    int    // intervals in a row
+	garbage uint64 // upper bound of the bytes that activity has left since the last release
+}
+
+// due takes the next sample.
+func (j *judge) due(s sample) bool {
+	if s.activity != j.last.activity || s.saving || j.last.saving {
+		j.garbage += s.Allocated - j.last.Allocated
+	}
+	j.garbage += uint64(max(j.last.data-s.data, 0))
+	j.calm++
+	if s.activity-j.last.activity > calmActivity {
+		j.calm = 0
+	}
+	j.last = s
+	return j.calm >= calmIntervals && !s.saving && worthwhile(j.garbage, s.Heap)
+}
+
+// released notes a complete release, whose own garbage is gone too.
+func (j *judge) released(h collector.Heap) { j.garbage, j.last.Heap = 0, h }
+
+// Watch serves a node until it has ended. It does nothing unless the process has called
+// [collector.Configure], because the heap otherwise belongs to another program.
+func Watch(n *node.Node) {
+	if !collector.Configured() {
+		return
+	}
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	j := judge{garbage: collector.ReadHeap().Allocated} // of the start
+	j.last.Allocated = j.garbage
+	for {
+		select {
+		case <-n.Done():
+			return
+		case <-ticker.C:
+		}
+		s := sample{Heap: collector.ReadHeap(), activity: n.Dir().Activity().Load()}
+		if n.Do(func(r *replica.Replica) { s.data, s.saving = r.Machine().Memory(), r.Saving() }) != nil {
+			return
+		}
+		if j.due(s) && release(n) {
+			j.released(collector.ReadHeap())
+		}
+	}
+}
+
+// release returns false if a load has interrupted it.
+func release(n *node.Node) (complete bool) {
+	h := collector.Release()
+	if n.Options().Shardmaster() || !worthwhile(h.Gaps, h) {
+		return true
+	}
+	if !compact(n) {
+		return false
+	}
+	collector.Release()
+	return true
+}
+
+func compact(n *node.Node) (complete bool) {
+	activity := n.Dir().Activity()
+	before, begun := activity.Load(), time.Now()
+	var steps iter.Seq[func()]
+	if n.DoBetweenCommands(func(r *replica.Replica) { steps = node.StoreOf(r).Compact() }) != nil {
+		return false
+	}
+	if steps == nil {
+		return true
+	}
+	for step := range steps {
+		calm := calmActivity * uint64(1+time.Since(begun)/interval)
+		if activity.Load()-before > calm || n.DoBetweenCommands(func(*replica.Replica) { step() }) != nil {
+			return false
+		}
+	}
+	return true
+}

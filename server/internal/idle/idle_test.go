@@ -1,0 +1,45 @@
+package idle
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOneReleaseFollowsEachLoad(t *testing.T) {
+	const mib = 1 << 20
+	var j judge
+	var s sample
+	// releases returns the intervals with a release, among so many with the same change.
+	releases := func(intervals int, change func()) (at []int) {
+		for i := range intervals {
+			change()
+			if j.due(s) {
+				j.released(s.Heap)
+				at = append(at, i+1)
+			}
+		}
+		return at
+	}
+	load := func() { s.activity, s.Allocated, s.data = s.activity+1000, s.Allocated+10*mib, s.data+10*mib }
+	heartbeats := func() { s.Allocated += mib / 16 }
+
+	require.Empty(t, releases(1000, heartbeats))
+	require.Empty(t, releases(10, load))
+	require.Empty(t, releases(calmIntervals-1, heartbeats), "a pause")
+	require.Empty(t, releases(1, load))
+	require.Equal(t, []int{calmIntervals}, releases(1000, heartbeats))
+
+	require.Empty(t, releases(1, load))
+	s.saving = true
+	require.Empty(t, releases(10, heartbeats))
+	s.saving = false
+	require.Equal(t, []int{1}, releases(1000, heartbeats), "after the snapshot")
+
+	s.data = 0
+	require.Equal(t, []int{1}, releases(1000, heartbeats), "after FLUSHALL")
+
+	s.Live = 10_000 * mib
+	require.Empty(t, releases(1, load))
+	require.Empty(t, releases(1000, heartbeats), "little garbage in a large heap")
+}
