@@ -157,7 +157,16 @@ func (m *Image) Bytes() int64 { return m.bytes }
 // first error of add. add must copy the bytes that it keeps. A record is not
 // much larger than 64 KiB unless it holds one larger value.
 func (m *Image) Records(add func(record []byte) error) error {
-	w := recordWriter{add: add, level: m.level}
+	return m.write(recordWriter{add: add, level: m.level})
+}
+
+// Drain is [Image.Records] for the last reader of an image. It drops the keys as it goes, so that
+// replaced values leave the memory early.
+func (m *Image) Drain(add func(record []byte) error) error {
+	return m.write(recordWriter{add: add, level: m.level, drains: true})
+}
+
+func (m *Image) write(w recordWriter) error {
 	w.begin(recordState)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, m.slot)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(m.logTime))
@@ -192,11 +201,12 @@ func (m *Image) Records(add func(record []byte) error) error {
 
 // recordWriter collects entries into records.
 type recordWriter struct {
-	add   func([]byte) error
-	level release.Level
-	buf   []byte // the record so far, empty between records
-	count uint32
-	err   error // the first error of add; the writer then does nothing more
+	add    func([]byte) error
+	level  release.Level
+	drains bool   // see Image.Drain
+	buf    []byte // the record so far, empty between records
+	count  uint32
+	err    error // the first error of add; the writer then does nothing more
 }
 
 func (w *recordWriter) begin(kind byte) {
@@ -222,7 +232,17 @@ func (w *recordWriter) database(db *keyspace.Database) {
 		w.buf = binary.LittleEndian.AppendUint64(append(w.buf, db.Number), db.Swapped)
 		w.flush()
 	}
-	db.Shards.AscendAll(w.item)
+	for id, d := range &db.Shards {
+		if d == nil {
+			continue
+		}
+		if !d.Read(w.item) {
+			return
+		}
+		if w.drains {
+			db.Shards[id] = nil
+		}
+	}
 	w.flush()
 	w.removals(db.Removed)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/record"
 	"diskv/kv"
 )
 
@@ -156,6 +157,11 @@ func TestImageIsImmutable(t *testing.T) {
 	require.Equal(t, before, <-done)
 	require.Equal(t, before, records(t, image))
 	require.NotEqual(t, before, records(t, m.store.Image()))
+
+	digest := m.store.Digest()
+	require.Equal(t, digest, record.Digest(m.store.Image().Drain))
+	require.Equal(t, digest, m.store.Digest(), "the store keeps its keys")
+	require.Equal(t, before, records(t, image), "and so do other images")
 }
 
 func TestAppendingToARestoredValueLeavesItsNeighboursAlone(t *testing.T) {

@@ -14,18 +14,15 @@ const (
 	// idleWorkShare is the divisor of SnapshotMinBytes for the work that is small compared
 	// to any restart.
 	idleWorkShare = 8
-	// growingLog is the multiple of SnapshotMinBytes up to which a log of new data needs no snapshot.
-	growingLog = 8
+	// leastGrowth is the multiple of SnapshotMinBytes by which the data may always grow without a snapshot.
+	leastGrowth = 8
 )
 
 // snapshotDue returns the size of the log at which a snapshot is due: the size
-// of the data plus a minimum. A log of new keys never outgrows the data, but replays much
-// slower than a snapshot loads. So large data counts with its size at the last snapshot.
-// The result differs between the members, so that they do not all write at once. The
-// leader has the highest.
+// of the snapshot plus a minimum. It differs between the members, so that they
+// do not all write at once. The leader has the highest.
 func (r *Replica) snapshotDue() int64 {
-	s := &r.snapshots
-	due := min(r.machine.Bytes(), max(s.data, s.newest.Size, growingLog*r.opts.SnapshotMinBytes)) + r.opts.SnapshotMinBytes
+	due := r.machine.Bytes() + r.opts.SnapshotMinBytes
 	place := int64(r.id.Index)
 	if r.leading {
 		place += paxos.MaxReplicas // after every other member
@@ -50,7 +47,16 @@ func (r *Replica) maySnapshot() bool {
 // urgentSnapshot reports whether even a busy replica needs a snapshot.
 func (r *Replica) urgentSnapshot() bool {
 	s := &r.snapshots
-	return s.wanted || max(s.logBytes, s.work/workPerByte) >= r.snapshotDue()
+	return s.wanted || max(s.logBytes, s.work/workPerByte) >= r.snapshotDue() || r.grown()
+}
+
+// grown reports whether the data has grown by half since the last snapshot. A log of new keys never
+// outgrows the data, but it replays several times slower than a snapshot loads.
+func (r *Replica) grown() bool {
+	s := &r.snapshots
+	due := max(s.data/2, leastGrowth*r.opts.SnapshotMinBytes)
+	due += due / 16 * int64(r.id.Index)
+	return s.logBytes >= due && r.machine.Bytes()-s.data >= due
 }
 
 // idleSnapshot reports whether the replica is idle, and a snapshot is worth its cost then.

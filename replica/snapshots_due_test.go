@@ -82,6 +82,16 @@ func TestWorkMustOutgrowTheData(t *testing.T) {
 	require.Equal(t, taken+1, m.snapshotsTaken())
 }
 
+func TestSnapshotsFollowGrowth(t *testing.T) {
+	g := formed(t, 1, Options{SnapshotMinBytes: 4000, IdleTime: time.Hour})
+	m := g.leader()
+	for i := range 300 {
+		g.set(fmt.Sprint("set k", i, " ", strings.Repeat("v", 1000)))
+		require.LessOrEqual(t, m.uncovered(), max(35, i/3+3))
+	}
+	require.Less(t, m.snapshotsTaken(), 8)
+}
+
 // The work stays counted through a failed snapshot and through a restart.
 func TestWorkOfAReplayCounts(t *testing.T) {
 	g := formed(t, 1, Options{IdleTime: time.Hour})

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"sync"
 
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/wal"
 )
@@ -98,7 +99,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if task := out.Snapshot; task != nil {
 		n.saver.do(func() {
-			info, err := n.dir.SaveSnapshot(task, n.ended)
+			info, err := n.dir.SaveSnapshot(readOnce(*task), n.ended)
 			n.inbox.put(func(r *replica.Replica) { r.SnapshotSaved(info, err) })
 		})
 	}
@@ -129,6 +130,19 @@ func (n *Node) carryOutDisk(out replica.Output) {
 			}
 		})
 	}
+}
+
+// drained is an image that frees its keys as it writes them.
+type drained struct{ *kv.Image }
+
+func (d drained) Records(add func(record []byte) error) error { return d.Drain(add) }
+
+// readOnce returns a task whose image has no further reader.
+func readOnce(task replica.SnapshotTask) *replica.SnapshotTask {
+	if image, ok := task.Image.(*kv.Image); ok {
+		task.Image = drained{image}
+	}
+	return &task
 }
 
 const holdsLost = "the state before a mass deletion may not stay for its time: copy the directory if you need that state"

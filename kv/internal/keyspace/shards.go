@@ -26,6 +26,28 @@ type ShardData struct {
 	Generation uint64
 }
 
+// Read calls visit with all items in order, and reports whether it never returned false. It loads
+// groups of items into the processor's cache together.
+func (d *ShardData) Read(visit func(it Item) bool) (more bool) {
+	group, more := make([]Item, 0, 32), true
+	flush := func() {
+		piece.Prefetch(group)
+		for _, it := range group {
+			more = more && visit(it)
+		}
+		group = group[:0]
+	}
+	d.Items.Ascend(func(it Item) bool {
+		group = append(group, it)
+		if len(group) == cap(group) {
+			flush()
+		}
+		return more
+	})
+	flush()
+	return more
+}
+
 // itemDegree lets a node have 255 items. So a shard is one node up to about four million keys,
 // which saves memory and cache misses.
 const itemDegree = 128
@@ -50,27 +72,6 @@ func (a *ShardArray) Ascend(from shard.ID, key []byte, visit func(id shard.ID, i
 		}
 		start = lowest
 	}
-}
-
-// AscendAll is Ascend over all items, for a visitor that reads each one. It loads groups of them
-// into the cache together.
-func (a *ShardArray) AscendAll(visit func(it Item) bool) {
-	group, more := make([]Item, 0, 32), true
-	flush := func() {
-		piece.Prefetch(group)
-		for _, it := range group {
-			more = more && visit(it)
-		}
-		group = group[:0]
-	}
-	a.Ascend(0, nil, func(_ shard.ID, it Item) bool {
-		group = append(group, it)
-		if len(group) == cap(group) {
-			flush()
-		}
-		return more
-	})
-	flush()
 }
 
 // Removals holds a slot for every shard: of the last removal of a key, or of
