@@ -56,7 +56,7 @@ func sumOfImage(m *Image) string {
 
 // The model gives up its nodes before each command, so no command changes an earlier version. It
 // also skips the transactions that fail.
-func TestChangesInPlaceReachNoImageViewCopyOrRollback(t *testing.T) {
+func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 	rnd, s, model := rand.New(rand.NewPCG(5, 6)), newBulkStore(), newBulkStore()
 	var readers sync.WaitGroup
 	defer readers.Wait()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/origin"
+	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -13,19 +14,22 @@ type prefetch struct {
 	searches []search
 	items    []keyspace.Item // of the shards of all searches
 	sum      int64           // keeps the compiler from removing the loads
+	elements draft.Prefetcher
 }
 
 // search is the way to one key.
 type search struct {
-	key       []byte
+	key, rest []byte // rest has the encoded arguments after the key
 	place     **keyspace.ShardData
 	shard     *keyspace.ShardData
 	low, high int // the key is among prefetch.items[low:high], if it exists
 }
 
 const (
-	// cachedKeys is the number of keys up to which the processor's cache holds a store.
+	// cachedKeys is the number of keys up to which the processor's cache holds the way to each.
 	cachedKeys = 2048
+	// cachedBytes is the size up to which it also holds their values.
+	cachedBytes = 1 << 20
 	// smallShard is the largest number of keys of a shard that Prefetch searches. Of a larger
 	// shard it loads only the root of the tree.
 	smallShard = 3 * keyspace.Degree
@@ -39,24 +43,43 @@ const (
 // processor loads their memory in parallel. A few dozen commands work best.
 // They may be malformed.
 func (s *Store) Prefetch(commands [][]byte) {
-	if s.space.Keys <= cachedKeys {
+	few := s.space.Keys <= cachedKeys
+	if few && s.space.Bytes <= cachedBytes {
 		return
 	}
 	p := &s.prefetch
 	var last []byte
+	var it keyspace.Item // of last, if known
+	known := false
 	for _, c := range commands {
 		_, c, _ = origin.Cut(c)
-		if db, key, ok := likelyKey(c); ok && !bytes.Equal(key, last) {
-			p.add(&s.space.DBs[db], key)
-			last = key
+		db, key, rest, ok := likelyKey(c)
+		if !ok {
+			continue
 		}
+		if !bytes.Equal(key, last) {
+			last, known = key, false
+			if !few {
+				p.searches = append(p.searches, search{key: key, rest: rest, place: &s.space.DBs[db].Shards[shard.Of(key)]})
+				continue
+			}
+		}
+		if !known && len(rest) > 0 {
+			it, _ = s.space.DBs[db].Get(shard.Of(key), key)
+			known = true
+		}
+		p.addElement(it, rest)
 	}
 	p.load()
 }
 
-// add begins the search for a key.
-func (p *prefetch) add(db *keyspace.Database, key []byte) {
-	p.searches = append(p.searches, search{key: key, place: &db.Shards[shard.Of(key)]})
+// addElement begins the search for the element of a collection that the arguments after its key name.
+func (p *prefetch) addElement(it keyspace.Item, rest []byte) {
+	if len(rest) > 0 && it.Large() != nil {
+		first, rest, _ := cutField(rest)
+		second, _, _ := cutField(rest)
+		p.elements.Add(it, first, second)
+	}
 }
 
 // load runs all searches.
@@ -64,6 +87,7 @@ func (p *prefetch) load() {
 	if len(p.searches) > 1 {
 		p.bisect(p.list(p.loadRoots(p.searches)))
 	}
+	p.elements.Run()
 	clear(p.searches) // the store may drop or clone the shards
 	clear(p.items)
 	p.searches, p.items = p.searches[:0], p.items[:0]
@@ -139,26 +163,29 @@ func (p *prefetch) bisect(open []search) {
 		}
 	}
 	for i := range open {
-		if value := items[max(open[i].low-1, 0)].Flat(); len(value) > 0 {
+		it := items[max(open[i].low-1, 0)]
+		if value := it.Flat(); len(value) > 0 {
 			sum += int64(value[len(value)/2]) + int64(value[len(value)-1])
+		} else {
+			p.addElement(it, open[i].rest)
 		}
 	}
 	p.sum = sum
 }
 
-// likelyKey returns the database and the first argument of an encoded command. For
-// most commands that is the first key.
-func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
+// likelyKey returns the database, the first argument and the encoded further arguments of a
+// command. For most commands the first argument is the first key.
+func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
 	if len(command) < commandHead || command[0] != commandVersion && command[0] != rightsVersion {
-		return 0, nil, false
+		return 0, nil, nil, false
 	}
-	rest := command[commandHead:]
+	rest = command[commandHead:]
 	if command[1]&commandDatabase != 0 && len(rest) >= commandDatabaseBytes {
 		db, rest = rest[0]%MaxDatabases, rest[commandDatabaseBytes:]
 	}
 	if command[1]&commandSession != 0 {
 		if len(rest) < commandSessionBytes {
-			return 0, nil, false
+			return 0, nil, nil, false
 		}
 		rest = rest[commandSessionBytes:]
 	}
@@ -170,6 +197,6 @@ func likelyKey(command []byte) (db uint8, key []byte, ok bool) {
 		skip += commandRightsBytes
 	}
 	_, rest, _ = cutField(rest[min(skip, len(rest)):]) // the name
-	key, _, ok = cutField(rest)
-	return db, key, ok
+	key, rest, ok = cutField(rest)
+	return db, key, rest, ok
 }

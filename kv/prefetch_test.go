@@ -34,7 +34,10 @@ func TestPrefetchChangesNothing(t *testing.T) {
 	for i := range cachedKeys { // with shards of all sizes
 		commands = append(commands, encode(SessionID{}, "SET", fmt.Sprintf("key:%d", i), "value"), encode(SessionID{}, "SET", fmt.Sprintf("{%d}%d", bits.Len(uint(i)), i), "value"))
 	}
-	whole := encode(session, "SET", "key", "value")
+	for i := range 300 { // with large collections
+		commands = append(commands, encode(SessionID{}, "ZADD", "key", fmt.Sprint(i), fmt.Sprint("member", i)), encode(SessionID{}, "HSET", "h", fmt.Sprint(i), ""))
+	}
+	whole := encode(session, "ZADD", "key", "1", "member")
 	for n := range whole {
 		commands = append(commands, whole[:n])
 	}
@@ -62,10 +65,10 @@ func TestPrefetchChangesNothing(t *testing.T) {
 func TestLikelyKeyIsTheFirstArgument(t *testing.T) {
 	for _, c := range []Command{{}, {Session: NewSessionID(1, 2), Seq: 1}, {User: "app"}, {User: "app", UserBorn: 7, DB: 3}} {
 		c.Args = [][]byte{[]byte("SET"), []byte("key"), []byte("value")}
-		_, key, ok := likelyKey(c.Append(nil))
+		_, key, _, ok := likelyKey(c.Append(nil))
 		require.True(t, ok)
 		require.Equal(t, "key", string(key))
 	}
-	_, _, ok := likelyKey((&Command{Args: [][]byte{[]byte("PING")}}).Append(nil))
+	_, _, _, ok := likelyKey((&Command{Args: [][]byte{[]byte("PING")}}).Append(nil))
 	require.False(t, ok)
 }

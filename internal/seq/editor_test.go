@@ -150,3 +150,21 @@ func TestUndoOfALongTurnHasBoundedMemory(t *testing.T) {
 	e.Undo()
 	require.True(t, version{before, slices.Repeat([]*Entry{&entries[0]}, len(entries))}.whole())
 }
+
+func TestPrefetchKeepsNoTree(t *testing.T) {
+	entries := make([]Entry, 20_000)
+	for i := range entries {
+		entries[i].Key = fmt.Appendf(nil, "%07d", i)
+	}
+	var p Prefetcher
+	for _, n := range []int{0, 1, 100, len(entries)} {
+		s := new(Seq).Splice(0, 0, entries[:n]...)
+		for _, key := range []string{"", "0000050", "\xff\xff\xff\xff\xff\xff\xff\xff"} {
+			p.Add(&s, []byte(key))
+		}
+	}
+	all := p.searches
+	p.Run()
+	require.Empty(t, p.searches)
+	require.Equal(t, make([]search, len(all)), all)
+}

@@ -2,6 +2,7 @@ package seq
 
 import (
 	"bytes"
+	"runtime"
 	"slices"
 	"sort"
 )
@@ -47,12 +48,17 @@ func (m *merger) inner(dst []child, parent child, edits []Entry) []child {
 	old := parent.node.children
 	overLeaves := old[0].node.children == nil
 	var children []child
+	if overLeaves {
+		runtime.KeepAlive(loadNodes(old))
+	}
 	done := 0 // children of old that need no further work
 	for k := 0; len(edits) > 0; k++ {
-		k += childFor(old[k:], edits[0].Key)
+		key := edits[0].Key
+		further, _ := childWith(old[k:], key, prefixAt(key, 0, len(key)))
+		k += further
 		n := len(edits)
 		if k+1 < len(old) {
-			n = countBefore(edits, old[k+1].node.firstKey())
+			n = countBefore(edits, &old[k+1])
 		}
 		if overLeaves {
 			m.share(old[done:k])
@@ -90,21 +96,12 @@ func (m *merger) share(leaves []child) {
 func (m *merger) leaf(n *node, edits []Entry) (changed bool) {
 	var at, index int         // of the next old entry
 	var written, nWritten int // the same for the first one that the writer has not seen
+	runtime.KeepAlive(load(n.leaf))
 	for len(edits) > 0 {
 		key := edits[0].Key
-		var value []byte
-		found, next := false, at
-		for at < len(n.leaf) {
-			k, v, end := bounds(n.leaf, at)
-			order := bytes.Compare(n.leaf[k:v], key)
-			if order == 0 {
-				found, value, next = true, n.leaf[v:end:end], end
-			}
-			if order >= 0 {
-				break
-			}
-			at, index = end, index+1
-		}
+		start, passed, value, next := seek(n.leaf, at, key)
+		at, index = start, index+passed
+		found := next > 0
 		exists, put := found, false
 		for more := true; more; more = len(edits) > 0 && bytes.Equal(edits[0].Key, key) {
 			switch newValue, action := m.rule(edits[0], value, exists); action {
@@ -138,22 +135,12 @@ func (n *node) firstKey() []byte {
 	return n.leaf[k:v]
 }
 
-// childFor returns the child to which a key belongs. Dense edits mostly need the first one.
-func childFor(children []child, key []byte) int {
-	later := children[1:]
-	beyond := func(i int) bool { return bytes.Compare(later[i].node.firstKey(), key) > 0 }
-	if len(later) == 0 || beyond(0) {
-		return 0
-	}
-	return sort.Search(len(later), beyond)
-}
-
-// countBefore counts the edits before a key, in a time that follows from their number.
-func countBefore(edits []Entry, key []byte) int {
+// countBefore counts the edits before a child, in a time that follows from their number.
+func countBefore(edits []Entry, c *child) int {
+	before := func(i int) bool { return c.follows(edits[i].Key, prefixAt(edits[i].Key, 0, len(edits[i].Key))) }
 	bound := 1
-	for bound < len(edits) && bytes.Compare(edits[bound].Key, key) < 0 {
+	for bound < len(edits) && before(bound) {
 		bound *= 2
 	}
-	later := edits[bound/2 : min(bound, len(edits))]
-	return bound/2 + sort.Search(len(later), func(i int) bool { return bytes.Compare(later[i].Key, key) >= 0 })
+	return bound/2 + sort.Search(min(bound, len(edits))-bound/2, func(i int) bool { return !before(bound/2 + i) })
 }

@@ -44,34 +44,54 @@ func (n *node) firstPrefix() uint64 {
 func (s *Seq) Search(key []byte) (index int, value []byte, found bool) {
 	n, prefix := &s.root, prefixAt(key, 0, len(key))
 	for n.children != nil {
-		k, before := n.childWith(key, prefix)
+		k, before := childWith(n.children, key, prefix)
 		n, index = n.children[k].node, index+before
 	}
-	leaf := n.leaf
-	runtime.KeepAlive(load(leaf))
-	for at := 0; at < len(leaf); index++ {
+	runtime.KeepAlive(load(n.leaf))
+	_, passed, value, end := seek(n.leaf, 0, key)
+	return index + passed, value, end > 0
+}
+
+// seek passes the entries of a leaf from an offset on that precede a key. It returns the offset of
+// the next entry, and the number of passed ones. If that entry has the key, seek also returns its
+// value and its end. Otherwise end is 0.
+func seek(leaf []byte, from int, key []byte) (at, passed int, value []byte, end int) {
+	prefix := prefixAt(key, 0, len(key))
+	for at = from; at < len(leaf); at, passed = end, passed+1 {
 		k, keyLen, valueLen := at+2, int(leaf[at]), int(leaf[at+1])
-		v, end := k+keyLen, k+keyLen+valueLen
+		v := k + keyLen
+		end = v + valueLen
 		if keyLen|valueLen >= 0x80 { // the compiler does not inline bounds
 			k, v, end = bounds(leaf, at)
 		}
-		if other := prefixAt(leaf, k, v); other > prefix {
-			break
-		} else if other == prefix {
-			if order := bytes.Compare(leaf[k:v], key); order == 0 {
-				return index, leaf[v:end:end], true
-			} else if order > 0 {
-				break
-			}
+		other := prefixAt(leaf, k, v)
+		if other < prefix {
+			continue
 		}
-		at = end
+		if other > prefix {
+			break
+		}
+		order := bytes.Compare(leaf[k:v], key)
+		if order == 0 {
+			return at, passed, leaf[v:end:end], end
+		}
+		if order > 0 {
+			break
+		}
 	}
-	return index, nil, false
+	return at, passed, nil, 0
+}
+
+// follows reports whether the first key of a child comes after a key with a prefix.
+func (c *child) follows(key []byte, prefix uint64) bool {
+	if c.prefix() != prefix {
+		return c.prefix() > prefix
+	}
+	return bytes.Compare(c.node.firstKey(), key) > 0
 }
 
 // childWith returns the child to which a key belongs, and the number of entries before that child.
-func (n *node) childWith(key []byte, prefix uint64) (k, before int) {
-	children := n.children
+func childWith(children []child, key []byte, prefix uint64) (k, before int) {
 	for k+1 < len(children) && children[k+1].head < prefix {
 		before += children[k].count
 		k++
@@ -80,9 +100,7 @@ func (n *node) childWith(key []byte, prefix uint64) (k, before int) {
 	if len(later) == 0 || later[0].prefix() > prefix {
 		return k, before
 	}
-	more := sort.Search(len(later), func(i int) bool {
-		return later[i].prefix() > prefix || bytes.Compare(later[i].node.firstKey(), key) > 0
-	})
+	more := sort.Search(len(later), func(i int) bool { return later[i].follows(key, prefix) })
 	for _, c := range children[k : k+more] {
 		before += c.count
 	}
@@ -95,6 +113,14 @@ func load(leaf []byte) (sum byte) {
 	leaf = leaf[:min(len(leaf), LeafBytes)]
 	for at := 0; at < len(leaf); at += cacheLine {
 		sum += leaf[at]
+	}
+	return sum
+}
+
+// loadNodes is [load] for the nodes of children.
+func loadNodes(children []child) (sum int) {
+	for i := range children {
+		sum += children[i].node.bytes
 	}
 	return sum
 }

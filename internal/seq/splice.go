@@ -64,18 +64,26 @@ func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child
 	for _, e := range add {
 		size += e.Size()
 	}
-	if len(leaves) == 0 && fitsLeaf(count, size) {
-		return appendLeaf(dst, encode(size, head, add, tail), count)
+	if len(leaves) == 0 {
+		switch after := n.count - to; {
+		case fitsLeaf(count, size):
+			return appendLeaf(dst, encode(size, head, add, tail), count)
+		case len(add) == 0:
+		case fitsLeaf(count-after, size-len(tail)):
+			return appendLeaf(appendLeaf(dst, encode(size-len(tail), head, add, nil), count-after), n.detach(tail), after)
+		case fitsLeaf(count-from, size-len(head)):
+			return appendLeaf(appendLeaf(dst, n.detach(head), from), encode(size-len(head), nil, add, tail), count-from)
+		}
 	}
 	mark := len(dst)
-	dst = appendLeaf(dst, detach(head), from)
+	dst = appendLeaf(dst, n.detach(head), from)
 	for len(add) > 0 {
 		for count, size = 1, add[0].Size(); count < len(add) && fitsLeaf(count+1, size+add[count].Size()); count++ {
 			size += add[count].Size()
 		}
 		dst, add = appendLeaf(dst, encode(size, nil, add[:count], nil), count), add[count:]
 	}
-	dst = appendLeaf(append(dst, leaves...), detach(tail), n.count-to)
+	dst = appendLeaf(append(dst, leaves...), n.detach(tail), n.count-to)
 	return dst[:mark+len(merge(dst[mark:]))]
 }
 
@@ -88,10 +96,9 @@ func (n *node) around(from, to int) (head, tail []byte) {
 	return n.leaf[:start], n.leaf[skip(n.leaf, start, to-from):]
 }
 
-// detach copies a part of a leaf, so that it keeps no other memory alive. A large entry
-// already has memory of its own.
-func detach(b []byte) []byte {
-	if len(b) > LeafBytes {
+// detach copies a part of a leaf, so that it keeps no other entries alive.
+func (n *node) detach(b []byte) []byte {
+	if len(b) == len(n.leaf) {
 		return b
 	}
 	return bytes.Clone(b)
@@ -147,7 +154,7 @@ func merge(children []child) []child {
 		case last < 0 || !fit(out[last].node, c.node):
 			out = append(out, c)
 		case c.node.children == nil:
-			out = appendLeaf(out[:last], slices.Concat(out[last].node.leaf, c.node.leaf), out[last].count+c.count)
+			out = appendLeaf(out[:last], bytes.Join([][]byte{out[last].node.leaf, c.node.leaf}, nil), out[last].count+c.count)
 		default:
 			out = appendParents(out[:last], merge(slices.Concat(out[last].node.children, c.node.children)))
 		}

@@ -1,0 +1,64 @@
+package seq
+
+// Prefetcher loads the paths of several searches into the processor's cache. It takes each step for
+// all of them in one short loop, so that their cache misses overlap. The zero value is ready.
+type Prefetcher struct {
+	searches []search
+	sum      int // keeps the compiler from removing the loads
+}
+
+// search is a descent that compares only prefixes, so it may end in a neighbouring leaf.
+type search struct {
+	at     *node
+	prefix uint64
+}
+
+// Add notes a search for a key. It needs only the first 8 bytes.
+func (p *Prefetcher) Add(s *Seq, key []byte) {
+	p.searches = append(p.searches, search{&s.root, prefixAt(key, 0, len(key))})
+}
+
+// Run loads the paths of the noted searches, and forgets them.
+func (p *Prefetcher) Run() {
+	for open := p.searches; len(open) > 1; open = descend(open) {
+		p.sum += loadLevel(open)
+	}
+	clear(p.searches)
+	p.searches = p.searches[:0]
+}
+
+// loadLevel loads the present node of each search.
+func loadLevel(searches []search) (sum int) {
+	const childrenInLine = cacheLine / childBytes
+	for _, s := range searches {
+		sum += s.at.count
+	}
+	for _, s := range searches {
+		switch n := s.at; {
+		case n.children == nil:
+			sum += int(load(n.leaf))
+		case n.bytes <= fanout*LeafBytes: // higher nodes are few, and stay in the cache
+			for k := 0; k < len(n.children); k += childrenInLine {
+				sum += n.children[k].count
+			}
+		}
+	}
+	return sum
+}
+
+// descend moves the searches one level down, and drops those that have reached a leaf.
+func descend(searches []search) []search {
+	open := searches[:0]
+	for _, s := range searches {
+		children := s.at.children
+		if len(children) == 0 {
+			continue
+		}
+		k := 0
+		for k+1 < len(children) && children[k+1].prefix() <= s.prefix {
+			k++
+		}
+		open = append(open, search{children[k].node, s.prefix})
+	}
+	return open
+}
