@@ -47,6 +47,10 @@ func (e *storeEnv) Cursor(c *command.Call, id shard.ID, key []byte) uint64 {
 	return e.store().cursor(c, id, key)
 }
 
+func (e *storeEnv) Prefetch(db *keyspace.Database, keys [][]byte, step int) {
+	e.prefetch.keys(db, keys, step)
+}
+
 func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) { e.store().access(c, it, before) }
 
 func (e *storeEnv) Use(it keyspace.Item, now int64) (idle, frequency int64) {

@@ -4,6 +4,7 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
 
@@ -45,6 +46,7 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	v.Env, v.Space, v.DBs, v.DB, v.Settings = &r.env, nil, dbs, &dbs[s.decoded.DB], &r.env.settings
 	v.Args, v.Shard, v.Crossed = s.decoded.Args, a.shard, a.crossed
 	v.Budget, v.Out, v.Sink = &r.budget, nil, r.send
+	v.Found, v.Searched = keyspace.Item{}, false
 	s.decoded = Command{} // the arguments belong to the read now
 	return r
 }

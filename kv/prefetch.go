@@ -15,6 +15,7 @@ type prefetch struct {
 	items    []keyspace.Item // of the shards of all searches
 	sum      int64           // keeps the compiler from removing the loads
 	elements draft.Prefetcher
+	findings findings
 }
 
 // search is the way to one key.
@@ -22,6 +23,7 @@ type search struct {
 	key, rest []byte // rest has the encoded arguments after the key
 	place     **keyspace.ShardData
 	shard     *keyspace.ShardData
+	from, to  int // the shard has prefetch.items[from:to]
 	low, high int // the key is among prefetch.items[low:high], if it exists
 }
 
@@ -30,9 +32,9 @@ const (
 	cachedKeys = 2048
 	// cachedBytes is the size up to which it also holds their values.
 	cachedBytes = 1 << 20
-	// smallShard is the largest number of keys of a shard that Prefetch searches. Of a larger
-	// shard it loads only the root of the tree.
-	smallShard = 3 * keyspace.Degree
+	// smallShard is the largest number of keys of a shard that Prefetch searches: one node of its tree.
+	// Of a larger shard it loads only the root.
+	smallShard = 255
 )
 
 // Prefetch prefetches the memory that the next commands or queries need. It changes
@@ -48,6 +50,7 @@ func (s *Store) Prefetch(commands [][]byte) {
 		return
 	}
 	p := &s.prefetch
+	p.findings.forget()
 	var last []byte
 	var it keyspace.Item // of last, if known
 	known := false
@@ -80,6 +83,20 @@ func (p *prefetch) addElement(it keyspace.Item, rest []byte) {
 		second, _, _ := cutField(rest)
 		p.elements.Add(it, first, second)
 	}
+}
+
+// keys prefetches every step-th key for a running command.
+func (p *prefetch) keys(db *keyspace.Database, keys [][]byte, step int) {
+	if db.Keys <= cachedKeys {
+		return
+	}
+	for i := 0; i < len(keys); i += step {
+		if len(keys[i]) <= MaxKey {
+			p.searches = append(p.searches, search{key: keys[i], place: &db.Shards[shard.Of(keys[i])]})
+		}
+	}
+	p.load()
+	p.findings.forget() // the command may change these keys
 }
 
 // load runs all searches.
@@ -131,7 +148,7 @@ func (p *prefetch) list(all []search) (open []search) {
 		if n := s.shard.Items.Len(); n > 0 && n <= smallShard {
 			s.low = len(items)
 			s.shard.Items.Ascend(add)
-			s.high = len(items)
+			s.from, s.to, s.high = s.low, len(items), len(items)
 			open = append(open, s)
 		}
 	}
@@ -163,11 +180,13 @@ func (p *prefetch) bisect(open []search) {
 		}
 	}
 	for i := range open {
-		it := items[max(open[i].low-1, 0)]
+		s := &open[i]
+		p.findings.add(s.shard, items[s.from:s.low], items[s.low:s.to])
+		it := items[max(s.low-1, s.from)]
 		if value := it.Flat(); len(value) > 0 {
 			sum += int64(value[len(value)/2]) + int64(value[len(value)-1])
 		} else {
-			p.addElement(it, open[i].rest)
+			p.addElement(it, s.rest)
 		}
 	}
 	p.sum = sum

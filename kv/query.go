@@ -74,7 +74,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	switch {
 	case refusal != "":
 		return resp.AppendError(dst, refusal), nil, true
-	case a.keyed && !s.states[a.shard].Serves():
+	case a.keyed && !s.serves(a.shard):
 		return s.wrongShard(dst, a.shard), nil, true
 	case s.detached:
 		return resp.AppendError(dst, errDetached), nil, true
@@ -86,6 +86,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		s.tally = &t.counted
 	}
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
+	if command.HasOneKey(a.spec) && a.transaction == nil && len(s.prefetch.findings.list) > 0 {
+		c.Found, c.Searched = s.prefetch.findings.get(s.space.DBs[s.decoded.DB].Shards[a.shard], a.key)
+	}
 	s.start(c, &s.decoded, a)
 	if tries {
 		t.running, s.tally = false, tally

@@ -156,6 +156,7 @@ func New() *Store {
 func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
 	s.stall.work = 0
+	s.prefetch.findings.forget()
 	s.logTime = max(s.logTime, logTime)
 	s.reap(reapPerBatch)
 }
@@ -204,6 +205,7 @@ func (s *Store) nextDue() int64 {
 // apply executes a command without the head of an origin.
 func (s *Store) apply(dst, command []byte) []byte {
 	s.work += int64(len(command)) // a refused command takes time too
+	s.prefetch.findings.forget()
 	s.reap(reapPerCommand)
 	s.trimReplies()
 	if len(command) > 0 && command[0] == migrationVersion {
@@ -216,7 +218,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
 	a, refusal := s.admit(cmd)
-	if a.keyed && !s.states[a.shard].Serves() {
+	if a.keyed && !s.serves(a.shard) {
 		return s.wrongShard(dst, a.shard) // before the session's checks, so that the session records nothing
 	}
 	if s.detached {
@@ -228,6 +230,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 	}
 	return s.applyOnce(dst, cmd, a, refusal)
 }
+
+// serves reports whether the group serves a shard. A plain group need not load its state.
+func (s *Store) serves(id shard.ID) bool { return s.group == 0 || s.states[id].Serves() }
 
 // execute runs a command that was decoded and admitted. executed is false if a
 // refusal came first.

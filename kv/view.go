@@ -21,6 +21,8 @@ type viewEnv struct {
 
 	counted int        // the first accesses, which the attempt has counted
 	noted   *ReadNotes // nil: none
+
+	prefetch prefetch
 }
 
 func (s *Store) newViewEnv() viewEnv {
@@ -40,6 +42,10 @@ func (*viewEnv) Overfull() bool  { return false }
 func (e *viewEnv) Chance(now int64, _ bool) *rand.Rand {
 	e.drawn++
 	return rand.New(rand.NewPCG(uint64(now)^e.seed<<32, e.drawn))
+}
+
+func (e *viewEnv) Prefetch(db *keyspace.Database, keys [][]byte, step int) {
+	e.prefetch.keys(db, keys, step)
 }
 
 func (e *viewEnv) Access(c *command.Call, it, _ keyspace.Item) {

@@ -19,6 +19,11 @@ func emptied[T any](used []T) []T {
 	return used[:0]
 }
 
+// sameArray reports whether two lists end in the same backing array.
+func sameArray[T any](a, b []T) bool {
+	return cap(a) > 0 && cap(b) > 0 && &a[:cap(a)][cap(a)-1] == &b[:cap(b)][cap(b)-1]
+}
+
 // Recycle lets a later [Output] reuse the list of replies of an earlier one. Their data
 // stays valid. The call is optional.
 func (r *Replica) Recycle(replies []Reply) {

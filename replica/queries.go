@@ -13,8 +13,8 @@ type reads struct {
 	groups  map[uint64][]query // wait for the confirmation with that number
 	lastID  uint64
 	ready   []query      // wait for their turn
-	lent    []query      // the list whose memory ready uses
-	spare   []query      // memory for next
+	backing []query      // backing array of ready, reused when ready is empty
+	spare   [][]query    // memory for next
 	parked  []*Allowance // whose queries wait for room in the shared allowance
 	expired []query      // confirmed, but wait for a time entry
 	want    bool         // a time entry is needed
@@ -26,6 +26,9 @@ type reads struct {
 	asked     map[uint64]question // of followers; wait for the confirmation with that number
 	confirmed []question
 }
+
+// spareGroups is the number of lists of queries that are kept for reuse.
+const spareGroups = 8
 
 // query is a read that waits.
 type query struct {
@@ -76,7 +79,11 @@ func (r *Replica) confirmQueries() {
 	}
 	rs.lastID++
 	rs.groups[rs.lastID] = rs.next
-	rs.next, rs.spare = rs.spare, nil
+	rs.next = nil
+	if last := len(rs.spare) - 1; last >= 0 {
+		rs.next, rs.spare[last] = rs.spare[last], nil
+		rs.spare = rs.spare[:last]
+	}
 	r.core.Read(rs.lastID)
 }
 
@@ -97,13 +104,13 @@ func (r *Replica) admitReads(states []paxos.ReadState) {
 			r.refuseQueries(group)
 			continue
 		}
+		at, after := r.time(), r.core.Commit()
 		for i := range group {
-			group[i].at, group[i].after = r.time(), r.core.Commit()
+			group[i].at, group[i].after = at, after
 		}
-		if len(rs.ready) == 0 {
-			rs.ready, rs.lent = group, group // saves a copy
-		} else {
-			rs.ready = append(rs.ready, group...)
+		rs.ready = append(rs.ready, group...)
+		if len(rs.spare) < spareGroups {
+			rs.spare = append(rs.spare, emptied(group))
 		}
 	}
 }
@@ -120,7 +127,7 @@ func (r *Replica) releaseExpired() {
 	rs.ready, rs.expired, rs.slot = slices.Insert(rs.ready, 0, rs.expired...), nil, 0
 }
 
-// answerNext gives the next query its turn, unless that has to wait for the entry of
+// answerNext gives the next queries their turn, unless they have to wait for the entry of
 // slot next; 0 means no entry. It reports whether there was such a query.
 func (r *Replica) answerNext(next paxos.Slot) bool {
 	rs := &r.reads
@@ -130,17 +137,28 @@ func (r *Replica) answerNext(next paxos.Slot) bool {
 		}
 		return true
 	}
-	if len(rs.ready) == 0 || next != 0 && next <= rs.ready[0].after {
-		return false
+	answered := false
+	for r.exec.left > 0 && len(rs.ready) > 0 && (next == 0 || next > rs.ready[0].after) { // a pause ends the turn
+		r.prefetchQueries()
+		r.answer(rs.takeReady())
+		answered = true
 	}
-	r.prefetchQueries()
+	return answered
+}
+
+// takeReady removes the first query from ready.
+func (rs *reads) takeReady() query {
+	if !sameArray(rs.ready, rs.backing) {
+		rs.backing = rs.ready[:0]
+	}
 	q := rs.ready[0]
 	rs.ready[0] = query{}
-	if rs.ready = rs.ready[1:]; len(rs.ready) == 0 {
-		rs.ready, rs.lent, rs.spare, rs.loaded = nil, nil, emptied(rs.lent), 0
+	rs.ready = rs.ready[1:]
+	if len(rs.ready) == 0 {
+		rs.backing = emptied(rs.backing)
+		rs.ready, rs.loaded = rs.backing, 0
 	}
-	r.answer(q)
-	return true
+	return q
 }
 
 // prefetchQueries precedes the turn of each query. It announces the queries to the machine in groups.

@@ -77,6 +77,19 @@ func TestBlockedClientsLeaveTheirPoller(t *testing.T) {
 	awaitLent(1)
 }
 
+// A poller parses commands in its read buffer. WATCH keeps its key while later reads refill that buffer.
+func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
+	g := startGroup(t, 1, overTCP)
+	c := lentConn(t, g.nodes[0].Addr())
+	for _, step := range [][2]string{
+		{"WATCH watched", "+OK"}, {"SET watched changed", "+OK"}, {"MULTI", "+OK"}, {"SET overwrites_the_buffer 1", "+QUEUED"}, {"EXEC", "*-1"},
+	} {
+		_, err := c.Write(resp.AppendCommand(nil, bytes.Fields([]byte(step[0]))...))
+		require.NoError(t, err)
+		requireReplies(t, c, step[1]+"\r\n")
+	}
+}
+
 func TestCommandsInPiecesOfAnySize(t *testing.T) {
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()

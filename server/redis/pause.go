@@ -78,7 +78,7 @@ func (c *client) paused(cmd *command) bool {
 	case p.all:
 		return cmd.Spec.Flags&kv.Admin == 0 && (cmd.handler == nil || cmd.Spec.Group != "server")
 	case cmd.Spec == execSpec:
-		return slices.ContainsFunc(c.tx.queue, func(q command) bool { return q.req.Write || q.readsToWrite() })
+		return slices.ContainsFunc(c.tx.queue, func(q *command) bool { return q.req.Write || q.readsToWrite() })
 	default:
 		return (cmd.req.Write || cmd.Spec == migrateSpec || cmd.readsToWrite()) && !c.queues(cmd)
 	}
@@ -95,12 +95,12 @@ func (c *client) passesPause(cmd *command) (passes bool) {
 	if p := c.server.pause.Load(); p != nil && p.all || c.server.opts.Shardmaster() {
 		return false
 	}
-	all := []command{*cmd}
+	all := []*command{new(*cmd)}
 	if cmd.Spec == execSpec {
 		all = c.tx.queue
 	}
 	_ = c.server.node.Do(func(r *replica.Replica) {
-		passes = !slices.ContainsFunc(all, func(q command) bool {
+		passes = !slices.ContainsFunc(all, func(q *command) bool {
 			return q.Spec == migrateSpec || q.readsToWrite() || q.req.Write && (q.handler != nil || node.StoreOf(r).MayWrite(&q.req.Prepared))
 		})
 	})

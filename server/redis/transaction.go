@@ -43,12 +43,12 @@ var errReplyDropped = fmt.Sprintf("ERR executed; its reply was dropped, since th
 // transaction holds the queued commands and watched keys of a connection. Its memory
 // has the same limit as one command.
 type transaction struct {
-	open    bool      // after MULTI, until EXEC or DISCARD
-	failed  bool      // a command could not be queued
-	flags   kv.Flags  // of all commands in queue
-	selects bool      // queue has a SELECT
-	queue   []command // in order
-	count   int       // commands for the store in queue
+	open    bool       // after MULTI, until EXEC or DISCARD
+	failed  bool       // a command could not be queued
+	flags   kv.Flags   // of all commands in queue
+	selects bool       // queue has a SELECT
+	queue   []*command // in order
+	count   int        // commands for the store in queue
 
 	watched []kv.Watched
 
@@ -61,7 +61,7 @@ type transaction struct {
 const bytesPerArgument = 32
 
 // memory returns the approximate memory of the transaction in bytes.
-func (tx *transaction) memory() int { return tx.bytes + cap(tx.queue)*int(unsafe.Sizeof(command{})) }
+func (tx *transaction) memory() int { return tx.bytes + len(tx.queue)*int(unsafe.Sizeof(command{})) }
 
 // takes adds the size of more arguments to the transaction. It returns false if they do
 // not fit.
@@ -113,7 +113,7 @@ func (c *client) queue(cmd *command) {
 	}
 	c.tx.selects = c.tx.selects || cmd.Spec == selectSpec
 	c.tx.flags |= cmd.Spec.Flags
-	c.tx.queue = append(c.tx.queue, *cmd)
+	c.tx.queue = append(c.tx.queue, new(*cmd))
 	c.state.queued++
 	c.show()
 	c.out = resp.AppendSimple(c.out, "QUEUED")
@@ -255,7 +255,7 @@ func exec(c *client, _ [][]byte) {
 	}
 	c.forget()
 	for i, db := 0, c.state.db; i < len(tx.queue) && !tx.failed; i++ {
-		q := &tx.queue[i]
+		q := tx.queue[i]
 		db = c.selectedAfter(q, db)
 		q.req.Command.DB = db
 		c.trace(q)
@@ -333,11 +333,11 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 			continue
 		}
 		start := len(c.out)
-		if d := c.deny(&q); d.Reason != acl.Allowed {
+		if d := c.deny(q); d.Reason != acl.Allowed {
 			c.fail(d.InTransaction())
 			continue
 		}
-		c.answer(&q)
+		c.answer(q)
 		c.finishBatch()
 		if len(c.out) == start {
 			c.reply(resp.AppendNull(nil)) // CLIENT REPLY sends no reply
@@ -365,8 +365,7 @@ func (tx *transaction) args() [][]byte {
 		key = tx.watched[0].Key
 	}
 	commands := make([][][]byte, 0, tx.count)
-	for i := range tx.queue {
-		q := &tx.queue[i]
+	for _, q := range tx.queue {
 		if q.handler != nil {
 			continue
 		}

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"bytes"
+
 	"diskv/internal/acl"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -80,6 +82,9 @@ type Call struct {
 	InScript bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
 	FewReplicas bool
+	// Searched marks a query whose only key has been looked up. Found is its item, or zero.
+	Searched bool
+	Found    keyspace.Item
 	// Sink takes the reply of a read on a view in parts, and keeps none; see [Call.Spill]. It is
 	// nil for all other calls.
 	Sink func(part []byte)
@@ -140,7 +145,10 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 		return keyspace.Item{}, false
 	}
 	c.Open = c.Open || !c.Logged && c.Env.Withholds(c.DB.Number, key)
-	it, ok := c.DB.Get(c.ShardOf(key), key)
+	it, ok := c.Found, c.Found != keyspace.Item{}
+	if !c.Searched || !bytes.Equal(key, c.Args[1]) {
+		it, ok = c.DB.Get(c.ShardOf(key), key)
+	}
 	if !ok || !c.Alive(it.Expiry()) {
 		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0) {
 			c.Notify(missEvents, "keymiss", key)
@@ -151,6 +159,18 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 		c.Env.Access(c, it, it)
 	}
 	return it, true
+}
+
+// The numbers of keys in one prefetch.
+const minPrefetched, maxPrefetched = 4, 64
+
+// Ahead precedes the work on each key of a command whose keys are every step-th argument from the
+// first on. i is the position of the key. Ahead prefetches the keys in groups.
+func (c *Call) Ahead(i, step int) {
+	rest := c.Args[i:]
+	if (i-1)%(maxPrefetched*step) == 0 && len(rest) >= minPrefetched*step && !c.Budget.Overdrawn() {
+		c.Env.Prefetch(c.DB, rest[:min(len(rest), maxPrefetched*step)], step)
+	}
 }
 
 // Typed returns the item of a key like Get. A value of another type ends the

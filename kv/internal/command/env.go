@@ -32,6 +32,8 @@ type Env interface {
 	// Cursor returns a cursor for a key, which it copies.
 	Cursor(c *Call, id shard.ID, key []byte) uint64
 
+	// Prefetch loads the memory of every step-th key into the processor's cache.
+	Prefetch(db *keyspace.Database, keys [][]byte, step int)
 	// Access counts an access to an item. Its counter starts from the counter of before.
 	Access(c *Call, it, before keyspace.Item)
 	// Use returns the seconds since the last access to an item, and its counter of accesses.

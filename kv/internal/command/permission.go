@@ -7,10 +7,40 @@ import (
 	"diskv/kv/internal/work"
 )
 
+// fixedRights holds the parts of an [acl.Request] that follow from a Spec alone.
+type fixedRights struct {
+	of         *Spec // a copy of it may differ, and must not use them
+	categories []string
+	access     []acl.Access // for each entry of KeyUse
+}
+
+func fixedRightsOf(s *Spec) fixedRights {
+	r := fixedRights{of: s, categories: s.Categories()}
+	for use := range strings.SplitSeq(s.KeyUse, ",") {
+		r.access = append(r.access, accessOf(strings.Fields(use)))
+	}
+	return r
+}
+
+func (s *Spec) categories() []string {
+	if s.rights.of == s {
+		return s.rights.categories
+	}
+	return s.Categories()
+}
+
+// keyAccess returns the permission for the n-th key of a command.
+func (s *Spec) keyAccess(args [][]byte, n int) acl.Access {
+	if s.rights.of != s || s.Flags&FieldOperations != 0 || s.reply == ValueIfGet && s.reply.values(args) > 0 {
+		return accessOf(s.KeyFlags(args, n))
+	}
+	return s.rights.access[min(n, len(s.rights.access)-1)]
+}
+
 // needs returns the permissions for a call of a command that wraps no others.
 func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
 	r := acl.Request{
-		Command:    acl.Command{Name: s.Name, Categories: s.Categories()},
+		Command:    acl.Command{Name: s.Name, Categories: s.categories()},
 		AnyCommand: s.Flags&(NoAuth|AnyUser) != 0, ReadsAll: s.Flags&Ranges != 0,
 	}
 	if !strings.EqualFold(s.Name, string(args[0])) {
@@ -25,7 +55,7 @@ func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request 
 		r.Channels, r.Patterns = args[1:], s.Flags&SubscribesPatterns != 0
 	case s.Flags&PubSub == 0:
 		for i, key := range keysOf(args) {
-			r.Keys = append(r.Keys, acl.Key{Name: key, Access: accessOf(s.KeyFlags(args, i))})
+			r.Keys = append(r.Keys, acl.Key{Name: key, Access: s.keyAccess(args, i)})
 		}
 	case s.IsWrite():
 		r.Channels = args[1:2]

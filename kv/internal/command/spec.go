@@ -45,6 +45,8 @@ type Spec struct {
 	run func(*Call) // nil for a command that wraps others, or that the server executes
 
 	innerKeys func(args [][]byte) [][]byte // set for a transaction, whose keys are in other commands
+
+	rights fixedRights
 }
 
 // New returns the entry of a command that the store executes, or of a container.
@@ -57,6 +59,7 @@ func New(name string, arity int, flags Flags, firstKey, lastKey, step int, keyUs
 	for _, t := range traits {
 		t.set(s)
 	}
+	s.rights = fixedRightsOf(s)
 	return s
 }
 

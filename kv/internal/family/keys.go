@@ -45,7 +45,8 @@ func del(c *command.Call) {
 		return
 	}
 	n := int64(0)
-	for _, key := range c.Args[1:] {
+	for i, key := range c.Args[1:] {
+		c.Ahead(1+i, 1)
 		if c.Del(key) {
 			n++
 		}
@@ -59,7 +60,8 @@ func exists(c *command.Call) {
 		return
 	}
 	n := int64(0)
-	for _, key := range c.Args[1:] {
+	for i, key := range c.Args[1:] {
+		c.Ahead(1+i, 1)
 		if _, ok := c.Get(key); ok {
 			n++
 		}

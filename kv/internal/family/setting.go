@@ -320,6 +320,7 @@ func pairs(c *command.Call, theCommand string) bool {
 
 func storePairs(c *command.Call) {
 	for i := 1; i < len(c.Args); i += 2 {
+		c.Ahead(i, 2)
 		c.Assign(c.Args[i], c.Args[i+1], 0)
 	}
 }

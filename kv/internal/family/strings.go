@@ -63,7 +63,8 @@ func mget(c *command.Call) {
 		return
 	}
 	c.Out = resp.AppendArray(c.Out, len(c.Args)-1)
-	for _, key := range c.Args[1:] {
+	for i, key := range c.Args[1:] {
+		c.Ahead(1+i, 1)
 		it, ok := c.Get(key)
 		c.Bulk(it, ok && it.Kind() == keyspace.TypeString)
 	}
