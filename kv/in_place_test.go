@@ -110,7 +110,7 @@ func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 				for part := range long.Parts {
 					got = append(got, part...)
 				}
-				assert.True(t, want == string(got), "view of slot %d", slot)
+				assert.Equal(t, want, string(got), "view of slot %d", slot)
 			})
 		case choice < 46 && len(late) > 0:
 			readers.Go(late[0])

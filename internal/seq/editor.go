@@ -85,7 +85,7 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 		return
 	}
 	if depth == 0 {
-		if !e.editLeaf(&s.root, &c) {
+		if fits := e.editLeaf(&s.root, &c); !fits {
 			*s = s.Splice(from, to, add...)
 		}
 		return

@@ -3,8 +3,8 @@
 //
 // A sequence is a B+tree with counts. Its leaves hold encoded entries without pointers. A
 // change copies one path and returns a new sequence, so the old one serves as snapshot and
-// as undo record. Only an [Editor] changes nodes in place.
-// The shape of a tree depends on its history, and no function reveals it.
+// as undo record. Only an [Editor] changes nodes in place. The shape of a tree depends on its
+// history, and no function reveals it.
 //
 // Returned entries alias the sequence and stay valid. Nobody may change their bytes.
 package seq

@@ -26,7 +26,7 @@ func checkNode(t *testing.T, n *node) (height, leaves int) {
 	for _, c := range n.children {
 		h, l := checkNode(t, c.node)
 		require.True(t, c.count == c.node.count && (height == 0 || h == height))
-		require.True(t, c.prefix() == shortPrefix(c.node.firstKey()))
+		require.Equal(t, shortPrefix(c.node.firstKey()), c.prefix())
 		height, leaves, count, size = h, leaves+l, count+c.count, size+c.node.bytes
 	}
 	require.Equal(t, []int{count, size}, []int{n.count, n.bytes})

@@ -101,7 +101,8 @@ func (v *Collection) Search(key []byte) (index int, value []byte, found bool) {
 	return v.Entries.Search(key)
 }
 
-// Forward is [seq.Seq.Forward]. It does not see changes during the iteration.
+// Forward is [seq.Seq.Forward]. It does not see changes during the iteration. A draft that
+// edits in place must not change then.
 func (v *Collection) Forward(from, to int) iter.Seq2[int, seq.Entry] { return v.Walk(from, to, false) }
 
 // Walk is Forward, or its reverse.
