@@ -125,3 +125,19 @@ func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 		require.NotEmpty(t, elementsAt(s, key)) // it checks the collection
 	}
 }
+
+func TestViewPinsEachLeafThatALaterCommandReplaces(t *testing.T) {
+	const elements, inLeaf, size = 2000, 10, 100
+	s, value := newBulkStore(), strings.Repeat("v", size)
+	s.Begin(1, 1)
+	applyWords(s, words("RPUSH l"+strings.Repeat(" "+value, elements)))
+	s.SetReadAllowance(1)
+	query := Command{Args: words("LRANGE l 0 -1")(), MaxValue: largest}
+	_, long, _ := s.QueryOrBegin(nil, s.LogTime(), query.Append(nil))
+	defer long.Close()
+	s.Begin(2, 2)
+	for i := 0; i < elements; i += inLeaf {
+		applyWords(s, words(fmt.Sprint("LSET l ", i, " ", value)))
+	}
+	require.GreaterOrEqual(t, s.Pinned(long), int64(elements*size))
+}
