@@ -50,11 +50,11 @@ func (r *Replica) urgentSnapshot() bool {
 	return s.wanted || max(s.logBytes, s.work/workPerByte) >= r.snapshotDue() || r.grown()
 }
 
-// grown reports whether the data has grown by half since the last snapshot. A log of new keys never
+// grown reports whether the data has grown by a third since the last snapshot. A log of new keys never
 // outgrows the data, but it replays several times slower than a snapshot loads.
 func (r *Replica) grown() bool {
 	s := &r.snapshots
-	due := max(s.data/2, leastGrowth*r.opts.SnapshotMinBytes)
+	due := max(s.data/3, leastGrowth*r.opts.SnapshotMinBytes)
 	due += due / 16 * int64(r.id.Index)
 	return s.logBytes >= due && r.machine.Bytes()-s.data >= due
 }

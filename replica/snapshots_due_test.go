@@ -87,9 +87,9 @@ func TestSnapshotsFollowGrowth(t *testing.T) {
 	m := g.leader()
 	for i := range 300 {
 		g.set(fmt.Sprint("set k", i, " ", strings.Repeat("v", 1000)))
-		require.LessOrEqual(t, m.uncovered(), max(35, i/3+3))
+		require.LessOrEqual(t, m.uncovered(), max(35, i/4+3))
 	}
-	require.Less(t, m.snapshotsTaken(), 8)
+	require.Less(t, m.snapshotsTaken(), 10)
 }
 
 // The work stays counted through a failed snapshot and through a restart.

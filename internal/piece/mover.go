@@ -17,56 +17,68 @@ const (
 // Mover copies small pieces from sparse pages of the heap into the gaps of the other pages. Any
 // goroutine may use it beside the owner of the pieces.
 type Mover struct {
-	sparse map[uintptr]bool // by number of the page
-	plugs  []Piece          // occupy gaps in sparse pages, so that the allocator offers others
+	regions map[uintptr]*region // a map of all pages would cost cache misses
+	plugs   []Piece             // occupy gaps in sparse pages, so that the allocator offers others
 }
+
+// region holds consecutive pages.
+type region [regionPages]page
+
+const regionPages = 1 << 13
 
 // page is a page of the heap with its number of pieces.
 type page struct {
-	number       uintptr
-	size, pieces int
+	size, pieces uint16 // the size is 0 for boxes
+	sparse       bool
 }
 
 // NewMover chooses the pages to empty, given all stamped pieces. A collection must have just
 // opened the gaps.
 func NewMover(all iter.Seq[Piece]) *Mover {
-	var pages []page
-	index := map[uintptr]int{}
+	m := &Mover{regions: map[uintptr]*region{}}
+	var used []*page
 	for p := range all {
-		number := p.address() / pageBytes
-		i, known := index[number]
-		if !known {
-			i = len(pages)
-			index[number] = i
-			pages = append(pages, page{number: number, size: p.allocated()})
+		at := m.pageOf(p)
+		if at.pieces == 0 {
+			at.size = uint16(p.allocated())
+			used = append(used, at)
 		}
-		pages[i].pieces++
+		at.pieces++
 	}
-	return &Mover{sparse: sparsePages(pages)}
+	markSparse(used)
+	return m
 }
 
-// sparsePages returns the emptiest pages whose pieces fit into the other pages of their size.
-func sparsePages(pages []page) map[uintptr]bool {
-	gaps := map[int]int{} // by size
-	for _, p := range pages {
-		gaps[p.size] += p.capacity() - p.pieces
+func (m *Mover) pageOf(p Piece) *page {
+	number := p.address() / pageBytes
+	r := m.regions[number/regionPages]
+	if r == nil {
+		r = new(region)
+		m.regions[number/regionPages] = r
 	}
-	slices.SortFunc(pages, func(a, b page) int { return cmp.Or(a.pieces-b.pieces, cmp.Compare(b.number, a.number)) })
-	sparse := map[uintptr]bool{}
+	return &r[number%regionPages]
+}
+
+// markSparse marks the emptiest pages whose pieces fit into the other pages of their size.
+func markSparse(pages []*page) {
+	gaps := map[uint16]int{} // by size
+	for _, p := range pages {
+		gaps[p.size] += p.capacity() - int(p.pieces)
+	}
+	slices.SortFunc(pages, func(a, b *page) int { return cmp.Compare(a.pieces, b.pieces) })
 	for _, p := range pages {
 		if p.size != 0 && gaps[p.size] >= p.capacity() {
 			gaps[p.size] -= p.capacity()
-			sparse[p.number] = true
+			p.sparse = true
 		}
 	}
-	return sparse
 }
 
-func (p page) capacity() int {
+func (p *page) capacity() int {
 	if p.size > markedSize {
-		return pageBytes / p.size
+		return pageBytes / int(p.size)
 	}
-	return (pageBytes - markedBytes) / max(p.size, 1)
+	return (pageBytes - markedBytes) / max(int(p.size), 1)
 }
 
 // allocated returns the size to which the allocator has rounded a small piece, or 0 for a box.
@@ -78,7 +90,7 @@ func (p Piece) allocated() int {
 }
 
 // Moves reports whether a piece lies in a sparse page.
-func (m *Mover) Moves(p Piece) bool { return m.sparse[p.address()/pageBytes] && !p.word().boxed() }
+func (m *Mover) Moves(p Piece) bool { return m.pageOf(p).sparse && !p.word().boxed() }
 
 // Copy returns a copy of a piece that moves. It lacks the access bytes, which only the owner may read.
 func (m *Mover) Copy(p Piece) Piece {

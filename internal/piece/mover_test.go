@@ -41,6 +41,20 @@ func TestMoverEmptiesSparsePages(t *testing.T) {
 }
 
 func TestFullPagesStay(t *testing.T) {
-	require.Empty(t, sparsePages([]page{{1, 128, 63}, {2, 128, 63}, {3, 128, 1}, {4, 48, 1}, {5, 0, 1}, {6, 0, 1}}))
-	require.Equal(t, map[uintptr]bool{2: true}, sparsePages([]page{{1, 128, 40}, {2, 128, 23}, {3, 128, 63}}))
+	sparse := func(pages ...page) (marked []int) {
+		var all []*page
+		for i := range pages {
+			all = append(all, &pages[i])
+		}
+		markSparse(all)
+		for i, p := range pages {
+			if p.sparse {
+				marked = append(marked, i)
+			}
+		}
+		return marked
+	}
+	of := func(size, pieces uint16) page { return page{size: size, pieces: pieces} }
+	require.Empty(t, sparse(of(128, 63), of(128, 63), of(128, 1), of(48, 1), of(0, 1), of(0, 1)))
+	require.Equal(t, []int{1}, sparse(of(128, 40), of(128, 23), of(128, 63)))
 }

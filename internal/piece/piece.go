@@ -41,6 +41,8 @@ const (
 
 	// minGrowing is the length from which Append keeps room after a value.
 	minGrowing = 128
+
+	cacheLine = 64 // bytes
 )
 
 type head struct {
@@ -141,13 +143,21 @@ func (p Piece) key() []byte {
 // Less compares the keys of two pieces, neither of which is the zero Piece.
 func Less(a, b Piece) bool { return bytes.Compare(a.key(), b.key()) < 0 }
 
-// Prefetch loads the heads of some pieces into the processor's cache. In such a short loop the loads
+// Prefetch loads some small pieces into the processor's cache. In such a short loop the loads
 // overlap. The result only keeps the compiler from removing them.
 //
 //go:noinline
 func Prefetch[T ~struct{ Piece Piece }](items []T) (sum byte) {
 	for _, it := range items {
 		sum += struct{ Piece Piece }(it).Piece.head.word[0]
+	}
+	for _, it := range items {
+		if p := (struct{ Piece Piece })(it).Piece; !p.word().boxed() {
+			value := p.Value()
+			for at := len(value) - 1; at >= 0; at -= cacheLine {
+				sum += value[at]
+			}
+		}
 	}
 	return sum
 }
