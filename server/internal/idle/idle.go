@@ -18,7 +18,7 @@ const (
 	// An interval is calm up to so many replies and log records.
 	calmActivity = 20
 	// calmIntervals in a row make a member idle. Shorter pauses are part of a load.
-	calmIntervals = 3
+	calmIntervals = 4
 	// A release costs time in proportion to the heap. So it must promise a share of the heap, and some bytes.
 	heapShare, leastBytes = 64, 4 << 20
 )
