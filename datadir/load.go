@@ -111,7 +111,7 @@ func (d *Dir) loadSnapshot(cfg *replica.Config) error {
 		return fmt.Errorf("snapshot %s belongs to group %d of cluster %v, this directory to group %d of cluster %v: put back the file that belongs here",
 			info.Path, info.Header.Group, paxos.ClusterID(info.Header.Cluster), id.Group, id.Cluster)
 	}
-	loaded, err := readSnapshot(d.fs, id.Service, uint64(id.Group), info.Path)
+	loaded, err := readSnapshot(d.fs, id.Service, uint64(id.Group), info.Path, func() {})
 	if err != nil {
 		return asDamage(err)
 	}

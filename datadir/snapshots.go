@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/throttle"
@@ -139,8 +140,21 @@ func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
 		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
-	loaded, err := readSnapshot(d.fs, d.o.Service, d.o.Group, info.Path)
+	loaded, err := readSnapshot(d.fs, d.o.Service, d.o.Group, info.Path, d.loadPacer())
 	return s.Size, loaded, err
+}
+
+// pacedLoad is the time for which the load of a received snapshot gives way to a busy group, whose
+// voters may need the same processors. It is well below the time for which the leader waits.
+const pacedLoad = 6 * time.Second
+
+func (d *Dir) loadPacer() (step func()) {
+	paced, begun := d.activity.Pacer(), time.Now()
+	return func() {
+		if time.Since(begun) < pacedLoad {
+			paced()
+		}
+	}
 }
 
 // close interrupts a transfer. A later one may continue it.
@@ -151,14 +165,17 @@ func (rc *receiving) close() {
 	}
 }
 
-// readSnapshot verifies and loads a snapshot file of a group.
-func readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string) (*replica.LoadedSnapshot, error) {
+// readSnapshot verifies and loads a snapshot file of a group. It calls step before each record.
+func readSnapshot(fsys vfs.FS, service paxos.Service, group uint64, path string, step func()) (*replica.LoadedSnapshot, error) {
 	rd, err := snapshot.Open(fsys, path)
 	if err != nil {
 		return nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	defer func() { _ = rd.Close() }()
-	m, err := RestoreMachine(service, group, rd.Next)
+	m, err := RestoreMachine(service, group, func() ([]byte, error) {
+		step()
+		return rd.Next()
+	})
 	if err != nil {
 		return nil, fmt.Errorf("load snapshot %s: %w", path, err)
 	}

@@ -21,17 +21,31 @@ const (
 )
 
 // Activity counts the replies and log records of a member. Any goroutine may use it.
-type Activity struct{ atomic.Uint64 }
+type Activity struct {
+	atomic.Uint64
+	// Commit is the leader's commit index. It shows the load of a group to a member that takes no part yet.
+	Commit atomic.Uint64
+}
 
-// FS returns a file system for one task. Beside any activity the task sleeps twice as long as it
-// works, and so takes at most a third of one core and of the disk's time. A nil Activity never ceases.
-func (a *Activity) FS(fsys vfs.FS) vfs.FS {
-	p := pacer{activity: a}
-	rested := time.Now()
-	return vfs.Hook(func(op *vfs.Op) error {
-		if work := time.Since(rested); work >= restAfter && op.Kind&(vfs.OpRead|vfs.OpWrite) != 0 {
+// Pacer returns a function that one task calls between its steps. Beside any activity the task
+// sleeps twice as long as it works, and so takes at most a third of one core and of the disk's time.
+// A nil Activity never ceases.
+func (a *Activity) Pacer() (step func()) {
+	p, rested := pacer{activity: a}, time.Now()
+	return func() {
+		if work := time.Since(rested); work >= restAfter {
 			time.Sleep(p.rest(work))
 			rested = time.Now()
+		}
+	}
+}
+
+// FS returns a file system for one task, whose reads and writes are the steps of a [Activity.Pacer].
+func (a *Activity) FS(fsys vfs.FS) vfs.FS {
+	step := a.Pacer()
+	return vfs.Hook(func(op *vfs.Op) error {
+		if op.Kind&(vfs.OpRead|vfs.OpWrite) != 0 {
+			step()
 		}
 		return nil
 	}).FS(fsys)
@@ -47,7 +61,7 @@ type pacer struct {
 // rest returns the sleep after some work.
 func (p *pacer) rest(work time.Duration) time.Duration {
 	if p.activity != nil {
-		count := p.activity.Load()
+		count := p.activity.Load() + p.activity.Commit.Load()
 		if count != p.seen {
 			p.seen, p.calm = count, 0
 		} else if p.calm += work; p.calm >= calmAfter {

@@ -1,6 +1,7 @@
 package throttle
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 func TestWorkRestsOnlyBesideActivity(t *testing.T) {
 	const work = 10 * time.Millisecond
 	p := pacer{activity: new(Activity)}
-	for range 2 {
-		p.activity.Add(1)
+	for _, count := range []*atomic.Uint64{&p.activity.Uint64, &p.activity.Commit} {
+		count.Add(1)
 		for range calmAfter / work {
 			require.Equal(t, restFor*work, p.rest(work))
 		}

@@ -68,9 +68,7 @@ func (w *diskWorker) close() {
 // carryOutDisk passes work on the log and the snapshots to the disk workers. Each
 // worker keeps the order of its tasks.
 func (n *Node) carryOutDisk(out replica.Output) {
-	if count := len(out.Records) + len(out.Replies); count > 0 {
-		n.dir.Activity().Add(uint64(count))
-	}
+	n.noteActivity(len(out.Records) + len(out.Replies))
 	if content := out.Peers; content != nil {
 		n.disk.do(func() {
 			err := n.dir.StorePeers(content)
@@ -129,6 +127,16 @@ func (n *Node) carryOutDisk(out replica.Output) {
 				n.logger.Warn("old snapshots could not be removed; the next snapshot tries again", "error", err)
 			}
 		})
+	}
+}
+
+// noteActivity tells the disk workers about the foreground work of a round, to which they give way.
+func (n *Node) noteActivity(count int) {
+	activity := n.dir.Activity()
+	if count > 0 {
+		activity.Add(uint64(count))
+	} else {
+		activity.Commit.Store(uint64(n.leaderCommit))
 	}
 }
 
