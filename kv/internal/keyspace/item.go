@@ -16,8 +16,8 @@ const MaxKey = 64 << 10
 // look-up.
 const Degree = 32
 
-// Item is a key with its value. An item in the tree never changes, because images share it.
-// A new item replaces it. The zero item reads as an empty string without an expiry.
+// Item is a key with its value. An item that an image may share never changes. A new item replaces it, and only
+// [Space.Editor] may reuse the nodes of the old one. The zero item reads as an empty string without an expiry.
 //
 // APPEND is no exception. It may write after the value of the item that it replaces. Only
 // the newest item of a key can reach that memory, and no two keys share it.
