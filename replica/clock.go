@@ -253,7 +253,7 @@ func lowerMedian(times []int64) int64 {
 // medianWall returns the median of the members' wall clocks. If their number is
 // even, the time of the last batch decides.
 func (r *Replica) medianWall() int64 {
-	walls := []int64{r.now.Wall}
+	walls := append(make([]int64, 0, paxos.MaxReplicas+1), r.now.Wall)
 	for h := range r.freshClocks {
 		walls = append(walls, int64(r.now.Mono)+slices.Max(h.ahead[:])) // the least delayed message
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"diskv/replica"
@@ -27,19 +28,20 @@ type Hooks struct {
 // loop runs the rounds that no guest runs; see [Node.Run]. It returns after the last round of all.
 func (n *Node) loop() {
 	defer close(n.ended)
-	defer n.alarm.timer.Stop()
+	var ringing sync.WaitGroup
+	defer ringing.Wait()
+	defer n.alarm.timer.close()
 	n.replica.Start(n.now())
 	defer n.replica.Close()
 	defer n.inbox.close()
 	n.carryOut(n.replica.Output())
 	n.setAlarm()
 	n.inbox.admitGuests()
-	for rang := n.alarm.rang; n.failure.Load() == nil; {
+	ringing.Go(n.ring)
+	for n.failure.Load() == nil {
 		select {
 		case <-n.stopping:
 			return
-		case <-n.alarm.timer.C:
-			n.inbox.put(rang)
 		case <-n.inbox.wake:
 			if inputs := n.inbox.take(); inputs != nil {
 				n.runRound(inputs)

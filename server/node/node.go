@@ -41,6 +41,7 @@ type Node struct {
 	dir       *datadir.Dir
 	transport *transport.Transport
 	onNote    func(from uint8, note []byte) // may be nil
+	gathered  [paxos.MaxReplicas][]Input    // each used by the reader of one peer
 	inbox     *inbox
 	disk      *diskWorker
 	saver     *diskWorker     // writes and removes snapshots
@@ -85,7 +86,7 @@ type Node struct {
 func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
-		inbox: newInbox(), alarm: newAlarm(), stopping: make(chan struct{}), ended: make(chan struct{}),
+		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, stopping: make(chan struct{}), ended: make(chan struct{}),
 	}
 	n.stop = sync.OnceFunc(func() { close(n.stopping) })
 	err := n.openArchive()
@@ -98,6 +99,9 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	if n.replica, n.log, err = n.dir.Load(); err == nil {
 		n.restoreHolds()
 		err = n.connect()
+	}
+	if err == nil {
+		n.alarm.timer, err = newTimer()
 	}
 	if err != nil {
 		_ = n.Close()
@@ -169,6 +173,9 @@ func (n *Node) Stop() {
 // Close undoes Open. It returns the failure that ended the event loop, if any.
 func (n *Node) Close() error {
 	defer func() { _ = n.dir.Close() }()
+	if n.alarm.timer != nil {
+		n.alarm.timer.close()
+	}
 	var err error
 	if n.log != nil {
 		err = n.log.Close()

@@ -26,7 +26,8 @@ func (n *Node) connect() error {
 		Credentials: n.opts.Credentials(),
 		Cluster:     n.dir.Cluster,
 		Receive:     n.receive,
-		Heard:       func(from uint8) { n.Run(func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
+		Heard:       func(from uint8) { n.gather(from, func(r *replica.Replica) { r.Heard(paxos.ReplicaID(from)) }) },
+		Drained:     n.passGathered,
 		Lost:        func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
 		Note:        n.receiveNote,
 		InUse:       n.indexInUse,
@@ -44,7 +45,7 @@ func (n *Node) indexInUse(to uint8, reason string) {
 		"stop the other one, or correct --index, --listen and --peers of this one", to, n.opts.Peers[to], reason, n.opts.Index)})
 }
 
-// receive decodes a message of a peer and passes it to the loop.
+// receive decodes a message of a peer for the loop.
 func (n *Node) receive(from uint8, payload []byte) {
 	e, err := paxos.DecodeEnvelope(payload)
 	if err == nil && uint8(e.From) != from {
@@ -54,7 +55,7 @@ func (n *Node) receive(from uint8, payload []byte) {
 		n.warnDropped(from, err)
 		return
 	}
-	n.Run(func(r *replica.Replica) {
+	n.gather(from, func(r *replica.Replica) {
 		switch m := e.Message.(type) {
 		case paxos.Accept:
 			n.leaderCommit = m.Commit
@@ -63,6 +64,17 @@ func (n *Node) receive(from uint8, payload []byte) {
 		}
 		r.Receive(e)
 	})
+}
+
+// gather keeps an input from a peer, so that all inputs of one read share a round.
+func (n *Node) gather(from uint8, in Input) { n.gathered[from] = append(n.gathered[from], in) }
+
+func (n *Node) passGathered(from uint8) {
+	if inputs := n.gathered[from]; len(inputs) > 0 {
+		n.Run(inputs...)
+		clear(inputs)
+		n.gathered[from] = inputs[:0]
+	}
 }
 
 // LeaderCommit returns the commit index in the last message of a leader. Only the loop

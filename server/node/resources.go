@@ -2,20 +2,14 @@ package node
 
 import (
 	"fmt"
-	"time"
 
 	"diskv/replica"
 )
 
-// resourcesInterval is the time between two measurements of disk and memory.
-const resourcesInterval = time.Second
-
-// watchResources measures the member's disk and memory. The members tell each other, so
+// watchResources measures the member's disk and memory each second. The members tell each other, so
 // that the group refuses growing writes before a majority has no room, and resumes by
 // itself. It also watches that the data directory is still there.
 func (n *Node) watchResources() {
-	ticker := time.NewTicker(resourcesInterval)
-	defer ticker.Stop()
 	known := true
 	for n.holdsDirectory() {
 		resources, err := n.measure()
@@ -34,7 +28,7 @@ func (n *Node) watchResources() {
 			}
 		}
 		select {
-		case <-ticker.C:
+		case <-NextSecond():
 		case <-n.ended:
 			return
 		}

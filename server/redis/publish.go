@@ -9,6 +9,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/server/internal/pubsub"
 )
 
@@ -82,24 +83,12 @@ func (srv *Server) audience() kv.Audience {
 	return srv.census.Audience()
 }
 
-// renewCensus keeps the census up to date, until the server closes.
-func (srv *Server) renewCensus() {
-	if srv.opts.Single() || srv.opts.Shardmaster() {
-		return
-	}
-	for tick := time.Tick(pubsub.RenewalInterval); ; {
-		view := srv.router.View()
-		raised := view.Replaced()
-		if view.Level >= release.Second {
-			srv.census.Renew()
-			raised = nil
-		}
-		select {
-		case <-tick:
-		case <-raised:
-		case <-srv.closed:
-			return
-		}
+// renewCensus keeps the census up to date. The event loop calls it, so that the notes of an idle
+// member leave with its heartbeats.
+func (srv *Server) renewCensus(r *replica.Replica, now time.Duration) {
+	if now >= srv.renewAt && r.Level() >= release.Second && !srv.opts.Single() && !srv.opts.Shardmaster() {
+		srv.renewAt = now + pubsub.RenewalInterval
+		srv.census.Renew()
 	}
 }
 

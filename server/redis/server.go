@@ -55,6 +55,7 @@ type Server struct {
 	settings *settings.Values
 	broker   *pubsub.Broker
 	census   *pubsub.Census
+	renewAt  time.Duration // uptime of the next renewal of census; used by the loop
 	tracked  tracking.Counts
 	latency  stats.Latency
 	traffic  stats.Traffic
@@ -90,7 +91,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv := &Server{
 		opts: o, node: n, router: router, metrics: metrics,
 		commands: commandsOf(o), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
-		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(o), total: &metrics.UnsentBytes},
+		unsent:  unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(o), total: &metrics.UnsentBytes, changed: make(chan struct{}, 1)},
 		partial: partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
 		pushed:  pushMemory{limit: max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes)), tight: make(chan struct{}, 1)},
 		readers: readers.New(max(o.MaxMemoryBytes/readersShare, minReaders)),
@@ -130,7 +131,6 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.sweeping.Go(srv.sweep)
 	srv.sweeping.Go(func() { srv.broker.Run(srv.closed, srv.relayLogged) })
 	srv.sweeping.Go(srv.followViews)
-	srv.sweeping.Go(srv.renewCensus)
 	srv.sweeping.Go(srv.watchUsers)
 	return srv, nil
 }
@@ -159,6 +159,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	}
 	srv.serveWaiters(r)
 	srv.duties.EndRound(r, now)
+	srv.renewCensus(r, now)
 }
 
 // clients returns the served clients, the oldest first.

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/node"
 )
 
 // unsentReplies bounds the memory of replies that clients have not read yet.
@@ -26,6 +27,7 @@ type unsentReplies struct {
 	total *atomic.Int64 // bytes, of all clients
 	// congested counts the beginnings and ends of congestions, so it is odd during one.
 	congested atomic.Uint64
+	changed   chan struct{} // announces a change of congested; capacity 1
 
 	// Used by the loop only.
 	allow  replica.Allowance // for the replies of the current turn
@@ -57,6 +59,7 @@ func (u *unsentReplies) turn(r *replica.Replica) {
 	if is := (was || u.grown) && total > u.overflow(); is != was {
 		u.congested.Add(1)
 		r.Congest(is)
+		signal(u.changed)
 	}
 	u.allow, u.grown = replica.Allowance{Bytes: int(u.limit - total)}, false
 	if u.allow.Bytes <= 0 || len(u.parked) == 0 {
@@ -103,19 +106,21 @@ func (c *client) owes(bytes int) {
 
 // sweep enforces the limits of clients until the server closes.
 func (srv *Server) sweep() {
-	var congestion uint64 // at the last check
-	checks := 0           // that have found it
-	for tick, check := time.Tick(slowTime), time.Tick(slowTime/congestionChecks); ; {
+	var check <-chan time.Time // nil without a congestion
+	checks := 0                // within the congestion
+	for tick := node.NextSecond(); ; {
 		select {
-		case <-check:
-			checks++
-			if now := srv.unsent.congested.Load(); now != congestion {
-				congestion, checks = now, 0
+		case <-srv.unsent.changed:
+			check, checks = nil, 0
+			if srv.unsent.congested.Load()%2 == 1 {
+				check = time.Tick(slowTime / congestionChecks)
 			}
-			if congestion%2 == 1 {
+		case <-check:
+			if checks++; len(srv.unsent.changed) == 0 {
 				srv.closeSlow(srv.node.Uptime(), checks >= 2*congestionChecks)
 			}
 		case <-tick:
+			tick = node.NextSecond()
 			srv.closeSlow(srv.node.Uptime(), false)
 			srv.evictClients()
 			if srv.settings.MinReplicas.Load() > 0 {

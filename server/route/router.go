@@ -93,7 +93,7 @@ func (rt *Router) present(ctx context.Context, conn net.Conn, addr string) (net.
 
 // Start begins to close idle connections, and to follow the other groups of a cluster.
 func (rt *Router) Start() {
-	rt.every(time.Second, func(context.Context) {
+	rt.every(maxIdleTime/2, func(context.Context) {
 		for _, links := range []*outbound{rt.forwardLinks, rt.errandLinks, rt.queryLinks, rt.reportLinks, rt.relays.links} {
 			links.closeIdle(time.Now().Add(-maxIdleTime))
 		}

@@ -26,7 +26,10 @@ func (t *Transport) SendNote(to uint8, note []byte) {
 func (q *queue) addFrame(frame []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.rest) <= maxDirect {
+	if q.direct != nil && !q.writing && len(q.rest) == 0 {
+		frame = frame[q.direct(frame):]
+	}
+	if len(frame) > 0 && len(q.rest) <= maxDirect {
 		q.rest = append(q.rest, frame...)
 		notify(q.ready)
 	}

@@ -160,6 +160,7 @@ func (r *receiver) run() error {
 	notify(r.p.kick) // a peer that dials can be dialled
 	r.in, r.lastKeepalive = readerOf(r.conn), time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
+	defer r.t.o.Drained(r.p.index)
 	in.noted = func(note []byte) { r.t.o.Note(r.p.index, note) }
 	for {
 		payload, err := in.next()
@@ -174,6 +175,7 @@ func (r *receiver) run() error {
 // answers incoming bytes with regular keepalives, even in the middle of a long frame on
 // a slow line.
 func (r *receiver) Read(b []byte) (int, error) {
+	r.t.o.Drained(r.p.index)
 	timeout := r.t.o.PeerTimeout
 	if least := time.Now().Add(timeout); r.deadline.Before(least) {
 		r.deadline = least.Add(timeout / deadlineShare)

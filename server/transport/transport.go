@@ -77,7 +77,7 @@ var (
 //
 // Goroutines of the Transport run the callbacks, never from within Queue, and never
 // after Close has returned. A callback must not block for long, and must not call Close.
-// For one peer, only one goroutine at a time calls Receive, Heard and Note.
+// For one peer, only one goroutine at a time calls Receive, Heard, Drained and Note.
 type Options struct {
 	Group  uint64   // number of the replica group; peers of other groups are refused
 	Self   uint8    // index of this process in Peers
@@ -96,6 +96,9 @@ type Options struct {
 	// payload, at most every 10 ms for each peer. Keepalives of the transport do not
 	// count, because they do not prove that the replica of the peer works. May be nil.
 	Heard func(from uint8)
+	// Drained follows calls of Receive and Heard, before their goroutine waits for more bytes or
+	// ends. The user may gather the work of these calls until then. May be nil.
+	Drained func(from uint8)
 	// Note gets each note of [Transport.SendNote]. May be nil.
 	Note func(from uint8, note []byte)
 	// Lost is called after payloads to a peer were dropped, or may have been. Each
@@ -124,6 +127,9 @@ func (o *Options) complete() error {
 	}
 	if o.Heard == nil {
 		o.Heard = func(uint8) {}
+	}
+	if o.Drained == nil {
+		o.Drained = func(uint8) {}
 	}
 	if o.Note == nil {
 		o.Note = func(uint8, []byte) {}
