@@ -60,7 +60,7 @@ func envelopeSize(e Envelope) int {
 }
 
 // largeValue is the size from which EncodeEnvelope does not copy a value.
-const largeValue = 64 << 10
+const largeValue = 2 << 10
 
 // EncodeEnvelope returns the encoding of e in parts. Large values are separate
 // parts without a copy, so they must not change.
@@ -72,7 +72,7 @@ func EncodeEnvelope(e Envelope) (first []byte, rest [][]byte) {
 	entries := m.Entries
 	m.Entries = nil
 	e.Message = m
-	part := AppendEnvelope(nil, e) // the last field is the number of entries
+	part := AppendEnvelope(make([]byte, 0, envelopeSize(e)), e) // the last field is the number of entries
 	le.PutUint32(part[len(part)-4:], uint32(len(entries)))
 	end := func() {
 		if first == nil {

@@ -3,6 +3,7 @@ package replica
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -71,7 +72,10 @@ func readBatchHead(r *wire.Reader) Batch {
 // ReadBatch decodes the value of an entry of kind paxos.KindBatch. The commands
 // alias the value. The error describes the damage, or says that a newer release
 // wrote the value.
-func ReadBatch(value []byte) (Batch, error) {
+func ReadBatch(value []byte) (Batch, error) { return readBatch(value, [][]byte{}) }
+
+// readBatch is ReadBatch with a backing array for the commands.
+func readBatch(value []byte, commands [][]byte) (Batch, error) {
 	r := wire.NewReader(value)
 	version := r.Uint8()
 	if r.Err() == nil && version != firstBatchVersion && version != batchVersion {
@@ -85,7 +89,7 @@ func ReadBatch(value []byte) (Batch, error) {
 		}
 	}
 	n := r.Count(4)
-	b.Commands = make([][]byte, n)
+	b.Commands = slices.Grow(commands[:0], n)[:n]
 	for i := range b.Commands {
 		b.Commands[i] = r.Bytes(paxos.MaxValueBytes)
 	}

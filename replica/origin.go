@@ -21,6 +21,7 @@ type ownOrigin struct {
 
 	unsent        []submission
 	numbered      []submission
+	backing       []submission // array of numbered, whose front the answers free
 	answered      uint64
 	bytes         int // of the commands in both lists
 	numberedBytes int
@@ -164,6 +165,7 @@ func (r *Replica) number(list []submission) {
 	for i := range list {
 		size += origin.HeadBytes + len(list[i].bytes)
 	}
+	o.makeRoom(len(list))
 	all := make([]byte, 0, size)
 	for _, s := range list {
 		start, kind := len(all), origin.Command
@@ -179,9 +181,27 @@ func (r *Replica) number(list []submission) {
 	o.numberedAt = r.now.Mono
 }
 
+// makeRoom makes room for n more numbered commands. It reuses the places of answered ones.
+func (o *ownOrigin) makeRoom(n int) {
+	need := len(o.numbered) + n
+	switch {
+	case need <= cap(o.numbered):
+		return
+	case 2*need > keptRequests:
+		o.backing = nil // it would keep the commands alive when numbered moves
+		return
+	case 2*need > len(o.backing):
+		o.backing = make([]submission, min(4*need, keptRequests))
+	}
+	kept := copy(o.backing, o.numbered)
+	clear(o.backing[kept:])
+	o.numbered = o.backing[:kept]
+}
+
 // numberOwn gives the next number to a command of the origin itself.
 func (r *Replica) numberOwn(kind origin.Kind) uint64 {
 	o, number := &r.origin, r.origin.nextNumber()
+	o.makeRoom(1)
 	o.numbered = append(o.numbered, submission{bytes: r.ownHead(kind, number).Append(nil, nil), forGood: true})
 	o.bytes += origin.HeadBytes
 	o.numberedBytes += origin.HeadBytes

@@ -14,6 +14,7 @@ type proposals struct {
 	skipped   []command                // by a stalled machine; they go before the queue
 	waiting   map[paxos.Slot]*proposal // with a slot, but not applied
 	bytes     int                      // total size of queue, skipped and waiting
+	spare     [][]byte                 // backing array for the commands of the next batch
 	refusal   Outcome                  // of the last call of Propose; 0: queued
 	backlogAt time.Duration            // last time at which requests waited for a backlog
 }
@@ -103,13 +104,14 @@ func (r *Replica) proposeQueue() {
 	p := &r.proposals
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		n, size := p.nextBatch(r.opts.MaxBatchBytes)
-		tokens, cmds := make([]Token, n), make([][]byte, n)
+		tokens, cmds := make([]Token, n), slices.Grow(p.spare, n)[:n]
 		var awaitedBy memberSet
 		for i, c := range p.queue[:n] {
 			tokens[i], cmds[i] = c.token, c.bytes
 			awaitedBy |= c.awaitedBy
 		}
 		slot, ok := r.proposeBatch(cmds)
+		p.spare = emptied(cmds)
 		if !ok {
 			return
 		}

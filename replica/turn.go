@@ -18,9 +18,10 @@ type execution struct {
 	// redo has entries that the core counts as applied, but the machine lacks. They
 	// precede the entries of the core.
 	redo  []paxos.Entry
-	open  bool  // the machine has begun the next entry
-	batch Batch // of that entry
-	next  int   // index of its next command
+	open  bool     // the machine has begun the next entry
+	batch Batch    // of that entry
+	next  int      // index of its next command
+	spare [][]byte // backing array for the commands of the next batch
 
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
@@ -149,7 +150,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 			return err
 		}
 	case paxos.KindBatch:
-		if b, err = ReadBatch(e.Value); err != nil {
+		if b, err = readBatch(e.Value, r.exec.spare); err != nil {
 			return err
 		}
 		r.followClock(b)
@@ -204,6 +205,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 		r.out.Decided = append(r.out.Decided, Decided{Proposed: p.proposed, Commands: x.next, Bytes: p.bytes})
 		r.endProposal(e.Slot, Done)
 	}
+	x.spare = emptied(x.batch.Commands)
 	x.open, x.batch, x.next = false, Batch{}, 0
 	if len(x.redo) > 0 {
 		x.redo[0] = paxos.Entry{} // releases the value

@@ -268,6 +268,7 @@ func (t *tail) close() (err error) {
 	if err == nil && t.log != nil {
 		err = t.log.Close()
 	}
+	t.file.DropCache() // only a member that lags far behind needs these pages, and the next segment reuses them
 	return errors.Join(err, t.file.Close())
 }
 

@@ -66,14 +66,20 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // appendFrame appends a whole frame. The body has at most maxBody bytes.
 func appendFrame(dst []byte, k kind, last bool, body []byte) []byte {
 	start := len(dst)
+	dst = append(append(dst, make([]byte, frameHeadSize)...), body...)
+	sealFrame(dst[start:], k, last)
+	return dst
+}
+
+// sealFrame writes the head of a frame in front of its body.
+func sealFrame(frame []byte, k kind, last bool) {
 	flags := byte(0)
 	if last {
 		flags = flagLast
 	}
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(body)))
-	dst = append(dst, Version, byte(k), flags, 0)
-	dst = binary.LittleEndian.AppendUint32(dst, frameSum(dst[start:], body))
-	return append(dst, body...)
+	head := binary.LittleEndian.AppendUint32(frame[:0], uint32(len(frame)-frameHeadSize))
+	head = append(head, Version, byte(k), flags, 0)
+	binary.LittleEndian.PutUint32(frame[len(head):], frameSum(head, frame[frameHeadSize:]))
 }
 
 func frameSum(head, body []byte) uint32 {

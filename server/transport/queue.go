@@ -49,7 +49,7 @@ func (o *outgoing) size() int {
 	return n
 }
 
-// piece is the body of one frame.
+// piece is a part of a payload that fits into one frame.
 type piece struct {
 	lane Lane
 	body []byte
@@ -174,9 +174,20 @@ func (q *queue) take(pieces []piece) []piece {
 	return pieces
 }
 
+// appendFrames joins the parts of a payload as far as a frame holds them. The receiver then
+// allocates its memory once.
 func appendFrames(dst []byte, pieces []piece) []byte {
-	for _, p := range pieces {
-		dst = appendFrame(dst, kindOf(p.lane), p.last, p.body)
+	for len(pieces) > 0 {
+		start, p := len(dst), pieces[0]
+		dst = append(append(dst, make([]byte, frameHeadSize)...), p.body...)
+		for pieces = pieces[1:]; !p.last && len(pieces) > 0; pieces = pieces[1:] {
+			if pieces[0].lane != p.lane || len(dst)-start+len(pieces[0].body) > maxFrame {
+				break
+			}
+			p = pieces[0]
+			dst = append(dst, p.body...)
+		}
+		sealFrame(dst[start:], kindOf(p.lane), p.last)
 	}
 	return dst
 }
