@@ -40,6 +40,9 @@ type Config struct {
 	ElectionTimeout time.Duration
 	// Heartbeat is the interval between a leader's heartbeats. Default 50 ms.
 	Heartbeat time.Duration
+	// IdleHeartbeat replaces a shorter Heartbeat while nothing is proposed and all members have all
+	// entries. A third of ElectionTimeout limits it. Default: Heartbeat.
+	IdleHeartbeat time.Duration
 	// ReserveDelay is the shortest interval between two messages with entries, or with
 	// confirmation rounds, to a member that the quorum does not need. The caller must heed
 	// [Core.NextTick]. Default: no delay.

@@ -129,7 +129,7 @@ func (c *Core) onAccepted(env Envelope, m Accepted) {
 	c.progressed(p, m.Through)
 	if m.Through > p.match {
 		p.match = m.Through
-		p.entries.reserve = c.ahead(from, func(other *progress) bool { return other.match >= m.Through })
+		p.entries.reserve = c.ahead(from, c.lead.own >= m.Through, func(other *progress) bool { return other.match >= m.Through })
 	}
 	// Resent entries may lie below match.
 	for len(p.inflight) > 0 && p.inflight[0].through <= p.match {
@@ -157,7 +157,7 @@ func (c *Core) onHeartbeatAck(env Envelope, m HeartbeatAck) {
 	p := &c.lead.peers[env.From]
 	if m.Round > p.ackRound && m.Round <= c.lead.round {
 		p.ackRound = m.Round
-		p.rounds.reserve = c.ahead(env.From, func(other *progress) bool { return other.ackRound >= m.Round })
+		p.rounds.reserve = c.ahead(env.From, true, func(other *progress) bool { return other.ackRound >= m.Round })
 		c.confirmRounds()
 	}
 	p.busy = m.Busy
@@ -204,6 +204,7 @@ func (c *Core) Lost(to ReplicaID) {
 	}
 	p := &c.lead.peers[to]
 	p.rewind(min(p.next, max(p.match, p.held)+1))
+	p.sentRound = p.ackRound
 }
 
 // SnapshotInstalled records that a member has the state of slot s or a later
@@ -256,9 +257,18 @@ func (c *Core) tickLeader() {
 	}
 	c.tickTransfer()
 	if c.now >= c.lead.heartbeatAt {
-		c.lead.heartbeatAt = c.now + c.cfg.Heartbeat
+		c.lead.heartbeatAt = c.now + c.heartbeatInterval()
 		c.startRound()
 	}
+}
+
+func (c *Core) heartbeatInterval() time.Duration {
+	idle := !c.proposing() && len(c.lead.reads) == 0
+	c.peers(func(id ReplicaID) { idle = idle && c.lead.peers[id].match == c.held })
+	if !idle {
+		return c.cfg.Heartbeat
+	}
+	return max(c.cfg.Heartbeat, min(c.cfg.IdleHeartbeat, c.cfg.ElectionTimeout/3))
 }
 
 // flush sends each member its missing entries and the newest confirmation

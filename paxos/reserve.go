@@ -15,9 +15,13 @@ type supply struct {
 	sentAt  time.Duration // of the last message
 }
 
-// ahead reports whether the leader and the members other than id for which has is true are a quorum.
-func (c *Core) ahead(id ReplicaID, has func(p *progress) bool) bool {
-	n := 1
+// ahead reports whether a quorum without member id has something. own tells that of the leader, and
+// has of the others.
+func (c *Core) ahead(id ReplicaID, own bool, has func(p *progress) bool) bool {
+	n := 0
+	if own {
+		n++
+	}
 	for other := range ReplicaID(c.cfg.Size) {
 		if other != id && other != c.cfg.ID && has(&c.lead.peers[other]) {
 			n++

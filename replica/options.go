@@ -12,6 +12,7 @@ import (
 type Options struct {
 	ElectionTimeout time.Duration // see paxos.Config
 	Heartbeat       time.Duration // see paxos.Config
+	IdleHeartbeat   time.Duration // see paxos.Config
 	ReserveDelay    time.Duration // see paxos.Config; the driver must heed [Replica.NextTick]
 	// FirstElectionTimeout replaces ElectionTimeout while the group has feature level 0.1.
 	FirstElectionTimeout time.Duration

@@ -134,7 +134,8 @@ func (r *Replica) newCore() {
 		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
 		Recovering:      r.id.Phase == PhaseRecovering,
 		Rand:            r.rand,
-		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat, ReserveDelay: r.opts.ReserveDelay,
+		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
+		IdleHeartbeat: r.opts.IdleHeartbeat, ReserveDelay: r.opts.ReserveDelay,
 		WindowBytes: window, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})

@@ -98,3 +98,13 @@ func (r *Replica) announce(to memberSet, s paxos.Slot) {
 		}
 	}
 }
+
+// Hasten makes a leader send its entries to all members at once for a while, despite
+// [Options.ReserveDelay]. It serves clients that wait for more copies than those of a quorum.
+func (r *Replica) Hasten() {
+	for id := range paxos.ReplicaID(r.id.Size) {
+		if r.leading {
+			r.core.Serving(id)
+		}
+	}
+}

@@ -33,7 +33,7 @@ func (g *rig) runAsAsked(d time.Duration) map[*member]int {
 }
 
 func TestIdleGroupTicksOnlyForHeartbeats(t *testing.T) {
-	g := formed(t, 3, Options{})
+	g := formed(t, 3, Options{IdleHeartbeat: time.Second})
 	leader := g.leader()
 	g.set("set a 1")
 	require.LessOrEqual(t, leader.r.NextTick(tickInterval), g.now+tickInterval, "the followers have yet to learn of the slot")
@@ -42,10 +42,15 @@ func TestIdleGroupTicksOnlyForHeartbeats(t *testing.T) {
 
 	ticks := g.runAsAsked(3 * time.Second)
 	require.Same(t, leader, g.leader())
-	require.Equal(t, 60, ticks[leader], "one in 50 ms")
+	require.Equal(t, 30, ticks[leader], "three in an election timeout")
 	for _, m := range g.followers() {
 		require.LessOrEqual(t, ticks[m], 10)
 	}
+
+	g.followers()[0].crash()
+	g.set("set a 2")
+	g.runAsAsked(time.Second)
+	require.Equal(t, 60, g.runAsAsked(3*time.Second)[leader], "one in 50 ms while a member lags")
 }
 
 func TestIdleFollowersElectInTime(t *testing.T) {

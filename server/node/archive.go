@@ -47,6 +47,9 @@ func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
 	o.ReserveDelay = cmp.Or(o.ReserveDelay, reserveDelay)
+	if o.Heartbeat == 0 {
+		o.IdleHeartbeat = cmp.Or(o.IdleHeartbeat, idleHeartbeat)
+	}
 	if n.archive != nil {
 		o.OnApplied = n.archive.Add
 	}

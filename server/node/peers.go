@@ -15,8 +15,11 @@ import (
 // rest of its batch, or for a page of entries.
 const peerOverhead = 8 << 20
 
-// reserveDelay is the default of [replica.Options.ReserveDelay].
-const reserveDelay = 3 * time.Millisecond
+// The defaults of [replica.Options.ReserveDelay] and [replica.Options.IdleHeartbeat].
+const (
+	reserveDelay  = 3 * time.Millisecond
+	idleHeartbeat = 100 * time.Millisecond
+)
 
 // connect creates the transport. It dials no peer before [Node.Start].
 func (n *Node) connect() error {
@@ -108,7 +111,7 @@ func (n *Node) sendAll(messages []paxos.Envelope) {
 	}
 }
 
-// SendNote sends a few bytes to another member, past the event loops of both. Notes keep their
+// SendNote sends a few bytes to another member, without an input for either loop. Notes keep their
 // order, and may be lost. The group needs feature level 0.2.
 func (n *Node) SendNote(to uint8, note []byte) { n.transport.SendNote(to, note) }
 

@@ -160,6 +160,9 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	srv.serveWaiters(r)
 	srv.duties.EndRound(r, now)
 	srv.renewCensus(r, now)
+	if len(srv.unsent.parked) > 0 || srv.lines != nil && len(srv.lines.held) > 0 { // no input announces their turn
+		srv.node.TickBy(now + node.TickInterval)
+	}
 }
 
 // clients returns the served clients, the oldest first.

@@ -72,7 +72,7 @@ func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok 
 	})
 	away := remoteCount{server: c.server, known: int64(len(c.server.opts.Peers) / 2)}
 	c.waitWhile(timeout, func() bool {
-		n, ok = c.server.followersWith(slot)
+		n, ok = c.server.followersWith(slot, want)
 		if !ok && c.countsAway() {
 			n, ok = away.followers(want), true
 		}
@@ -100,8 +100,8 @@ func (c *client) written(s *replica.Status) paxos.Slot {
 }
 
 // followersWith counts the followers that durably hold everything up to a slot, as far
-// as this leader knows. leading is false on a follower.
-func (srv *Server) followersWith(slot paxos.Slot) (count int64, leading bool) {
+// as this leader knows. Below want it hastens the others. leading is false on a follower.
+func (srv *Server) followersWith(slot paxos.Slot, want int64) (count int64, leading bool) {
 	err := srv.node.Do(func(r *replica.Replica) {
 		members := r.Status().Members
 		leading = len(members) > 0
@@ -109,6 +109,9 @@ func (srv *Server) followersWith(slot paxos.Slot) (count int64, leading bool) {
 			if i != srv.opts.Index && m.Match >= slot {
 				count++
 			}
+		}
+		if count < want {
+			r.Hasten()
 		}
 	})
 	return count, leading && err == nil

@@ -27,7 +27,9 @@ func (e *errands) begins(now time.Duration) bool {
 	if due {
 		e.due, e.stepAt = false, now
 	}
-	e.router.node.TickBy(e.stepAt + node.TickInterval)
+	if e.router.View().Leading {
+		e.router.node.TickBy(e.stepAt + node.TickInterval)
+	}
 	return due
 }
 

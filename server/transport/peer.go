@@ -239,6 +239,7 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 	quiet := p.t.o.PeerTimeout / keepalivesPerTimeout
 	timer := time.NewTimer(quiet)
 	defer timer.Stop()
+	seen := p.sent.Load() // a later value means that dispatch has written since the timer began
 	var pieces []piece
 	var buf []byte
 	for {
@@ -252,7 +253,9 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 			case <-stop:
 				return nil
 			case <-timer.C:
-				if !p.queue.claim() {
+				if sent := p.sent.Load(); sent != seen || !p.queue.claim() {
+					seen = sent
+					timer.Reset(quiet)
 					continue
 				}
 				buf = appendFrame(buf, kindKeepalive, true, nil)
@@ -261,7 +264,7 @@ func (p *peer) write(conn net.Conn, stop <-chan struct{}) error {
 		if err := writeAll(conn, buf, p.t.o.PeerTimeout); err != nil {
 			return fmt.Errorf("sending: %w", err)
 		}
-		p.sent.Add(uint64(len(buf)))
+		seen = p.sent.Add(uint64(len(buf)))
 		p.queue.wrote()
 		timer.Reset(quiet)
 	}

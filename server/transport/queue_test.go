@@ -111,3 +111,21 @@ func TestQueueSendsPartsAsOnePayload(t *testing.T) {
 	require.True(t, q.takeDropped())
 	require.NotZero(t, q.bytes(), "the queue keeps the payload that it has begun to send")
 }
+
+func TestFramesJoinThePartsOfAPayload(t *testing.T) {
+	q := newQueue(1<<20, 1<<20)
+	long := bytes.Repeat([]byte("x"), maxBody)
+	q.add(LaneBulk, []byte("a"), []byte("b"), []byte("c"))
+	q.add(LaneBulk, []byte("d"), long)
+	q.add(LaneControl, []byte("e"))
+	in := bytes.NewReader(appendFrames(q.next(nil, nil)))
+	for _, want := range []Frame{
+		{Bytes: []byte("e"), Lane: LaneControl, Last: true}, {Bytes: []byte("abc"), Lane: LaneBulk, Last: true},
+		{Bytes: []byte("d"), Lane: LaneBulk}, {Bytes: long, Lane: LaneBulk, Last: true},
+	} {
+		got, err := ReadFrame(in)
+		require.NoError(t, err)
+		require.Equal(t, appendFrame(nil, kindOf(want.Lane), want.Last, want.Bytes), got.Bytes)
+	}
+	require.Zero(t, in.Len())
+}

@@ -112,7 +112,7 @@ func newPlan(d dice) plan {
 		InflightBytes:    1<<10 + d.IntN(16<<10),
 	}
 	if p.asksForTicks = p.tick%4 != 0; p.asksForTicks { // a part of tick is as random as a new draw
-		p.replica.ReserveDelay = p.tick / 2
+		p.replica.ReserveDelay, p.replica.IdleHeartbeat = p.tick/2, 2*p.replica.Heartbeat
 	}
 	if d.chance(0.3) {
 		p.replica.MessageBytes = 64 + d.IntN(200)
