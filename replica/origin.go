@@ -42,6 +42,7 @@ type submission struct {
 	follows bool
 	forGood bool // never times out
 	whole   bool // its body is an [origin.Ending]
+	remnant bool // a repeated upload, whose pipeline is executed otherwise
 }
 
 const (

@@ -203,6 +203,7 @@ func (r *Replica) endUpload(pipeline []submission) {
 // because the leader had dropped its pieces.
 func (r *Replica) finishUpload(s submission, reply []byte) (repeats bool) {
 	u := &r.origin.uploads
+	s.remnant = s.remnant || s.follows
 	s.bytes, s.whole, s.follows = u.again, false, false
 	u.ending, u.again = false, nil
 	repeats = s.token != nil && s.bytes != nil && string(reply) == origin.Incomplete
@@ -222,7 +223,11 @@ func (r *Replica) refuseUploads(limit time.Duration, outcome Outcome) {
 	}
 	u.waiting = slices.DeleteFunc(u.waiting, func(pipeline []submission) bool {
 		for i := 0; i < len(pipeline) && ends(pipeline); i++ {
-			r.reply(pipeline[i].token, outcome, nil)
+			if s := &pipeline[i]; s.remnant { // a refusal would speak for its whole pipeline
+				r.reply(s.token, Done, []byte(origin.Incomplete))
+			} else {
+				r.reply(s.token, outcome, nil)
+			}
 		}
 		return ends(pipeline)
 	})
