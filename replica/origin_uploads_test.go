@@ -207,6 +207,25 @@ func TestASenderRepeatsAnUploadThatTheLeaderHasDropped(t *testing.T) {
 	g.requireExecutions(largeValue, 1)
 }
 
+// A refusal tells the client that no command of its pipeline has run.
+func TestARepeatedUploadIsNotRefusedAfterItsPipelineHasRun(t *testing.T) {
+	g := uploading(t, 3, Options{})
+	sender := g.followers()[0]
+	sender.submit("set before 1", "set large "+largeValue)
+	g.until(func() bool { return sender.unfinished() >= 400 })
+	g.filter = func(e paxos.Envelope) bool {
+		_, requests := e.Message.(paxos.Requests)
+		return !requests
+	}
+	g.run(DefaultRequestTimeout * 3 / 2)
+	g.filter = func(paxos.Envelope) bool { return sender.outcome("before") == 0 }
+	g.run(time.Second)
+	require.Equal(t, Done, sender.outcome("before"))
+	g.run(3 * DefaultRequestTimeout)
+	require.Equal(t, Done, sender.outcome("large"))
+	require.Equal(t, origin.Incomplete, string(sender.replies["large"].Data))
+}
+
 func TestASenderWithoutALeaderGivesUp(t *testing.T) {
 	g := uploading(t, 3, Options{})
 	sender := g.followers()[0]
