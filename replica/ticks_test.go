@@ -50,7 +50,7 @@ func TestIdleGroupTicksOnlyForHeartbeats(t *testing.T) {
 	g.followers()[0].crash()
 	g.set("set a 2")
 	g.runAsAsked(time.Second)
-	require.Equal(t, 60, g.runAsAsked(3*time.Second)[leader], "one in 50 ms while a member lags")
+	require.Equal(t, 60, g.runAsAsked(3 * time.Second)[leader], "one in 50 ms while a member lags")
 }
 
 func TestIdleFollowersElectInTime(t *testing.T) {
