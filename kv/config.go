@@ -160,11 +160,12 @@ func (s *Store) takeOut(id shard.ID) *keyspace.ShardData {
 	if d.Earliest != 0 {
 		db.Deadlines.Delete(keyspace.ShardDeadline{At: d.Earliest, Shard: id})
 	}
-	d.Deadlines, d.Earliest = nil, 0 // a frozen shard expires no keys
 	if d.Items.Len() == 0 {
 		return nil
 	}
-	return d
+	frozen := *d                               // views may share d
+	frozen.Deadlines, frozen.Earliest = nil, 0 // a frozen shard expires no keys
+	return &frozen
 }
 
 // serve starts the service of a shard with the data d, which is nil for an

@@ -141,6 +141,20 @@ func TestConcurrentReadersOfViews(t *testing.T) {
 	require.Equal(t, want, <-got)
 }
 
+func TestViewKeepsTheDeadlinesOfAShardThatLeaves(t *testing.T) {
+	a, _, tags, _ := batchesMove(t)
+	a.mustDo("PEXPIRE " + tags[0] + " 1000")
+	for i := range 1500 { // the next slots remove only some of these, and leave the other shard alone
+		a.mustDo(fmt.Sprint("SET {stays}", i, " v PX 500"))
+	}
+	a.sleep(2 * time.Second)
+	a.begin()
+	long := a.beginRead(words("DBSIZE"))
+	a.freeze(2, 2, 0)
+	reply, _ := a.finishRead(long)
+	require.Equal(t, ":3\r\n", reply)
+}
+
 func TestLongReadPausesWithoutReply(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
