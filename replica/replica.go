@@ -94,7 +94,7 @@ func New(cfg Config) (*Replica, error) {
 		proposals: proposals{waiting: make(map[paxos.Slot]*proposal)},
 		reads:     reads{groups: make(map[uint64][]query), asked: make(map[uint64]question)},
 		origin:    ownOrigin{waits: waits{all: make(map[uint64]*Wait)}},
-		snapshots: snapshots{newest: cfg.Snapshot, undo: undo{gapless: cfg.Snapshot.Slot}},
+		snapshots: snapshots{newest: cfg.Snapshot, data: cfg.Machine.Bytes(), undo: undo{gapless: cfg.Snapshot.Slot}},
 	}
 	if err := r.restorePeers(cfg.Peers); err != nil {
 		return nil, err

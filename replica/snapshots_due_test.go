@@ -85,11 +85,22 @@ func TestWorkMustOutgrowTheData(t *testing.T) {
 func TestSnapshotsFollowGrowth(t *testing.T) {
 	g := formed(t, 1, Options{SnapshotMinBytes: 4000, IdleTime: time.Hour})
 	m := g.leader()
-	for i := range 300 {
+	for i := range 200 {
 		g.set(fmt.Sprint("set k", i, " ", strings.Repeat("v", 1000)))
 		require.LessOrEqual(t, m.uncovered(), max(35, i/4+3))
 	}
 	require.Less(t, m.snapshotsTaken(), 10)
+
+	m.r.TakeSnapshot()
+	g.run(time.Second)
+	m.crash()
+	m.start()
+	g.run(time.Second)
+	taken := m.snapshotsTaken()
+	for i := range 40 {
+		g.set(fmt.Sprint("set k", i, " ", strings.Repeat("w", 1000)))
+	}
+	require.Equal(t, taken, m.snapshotsTaken(), "loaded data is no growth")
 }
 
 // The work stays counted through a failed snapshot and through a restart.

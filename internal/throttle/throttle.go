@@ -25,6 +25,8 @@ type Activity struct {
 	atomic.Uint64
 	// Commit is the leader's commit index. It shows the load of a group to a member that takes no part yet.
 	Commit atomic.Uint64
+	// Syncing is true while records wait for the disk. The counts then stand still, but not for lack of requests.
+	Syncing atomic.Bool
 }
 
 // Pacer returns a function that one task calls between its steps. Beside any activity the task
@@ -62,7 +64,7 @@ type pacer struct {
 func (p *pacer) rest(work time.Duration) time.Duration {
 	if p.activity != nil {
 		count := p.activity.Load() + p.activity.Commit.Load()
-		if count != p.seen {
+		if count != p.seen || p.activity.Syncing.Load() {
 			p.seen, p.calm = count, 0
 		} else if p.calm += work; p.calm >= calmAfter {
 			return 0

@@ -19,5 +19,7 @@ func TestWorkRestsOnlyBesideActivity(t *testing.T) {
 		require.Zero(t, p.rest(work))
 		require.Zero(t, p.rest(work))
 	}
+	p.activity.Syncing.Store(true)
+	require.Equal(t, longestRest, p.rest(time.Second), "the work holds up the log")
 	require.Equal(t, longestRest, new(pacer).rest(time.Hour), "without a count")
 }

@@ -133,6 +133,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 // noteActivity tells the disk workers about the foreground work of a round, to which they give way.
 func (n *Node) noteActivity(count int) {
 	activity := n.dir.Activity()
+	activity.Syncing.Store(len(n.syncs) > 0)
 	if count > 0 {
 		activity.Add(uint64(count))
 	} else {

@@ -19,6 +19,9 @@ const (
 	calmActivity = 20
 	// calmIntervals in a row make a member idle. Shorter pauses are part of a load.
 	calmIntervals = 4
+	// Without a load between them, two releases are so many intervals apart. A few large requests
+	// a second leave garbage too, and so do other nodes of the process.
+	restIntervals = 60
 	// A release costs time in proportion to the heap. So it must promise a share of the heap, and some bytes.
 	heapShare, leastBytes = 64, 4 << 20
 )
@@ -40,6 +43,7 @@ type judge struct {
 	last    sample
 	calm    int    // intervals in a row
 	garbage uint64 // upper bound of the bytes that activity has left since the last release
+	resting int    // intervals until the next release, unless a load comes first
 }
 
 // due takes the next sample.
@@ -47,17 +51,21 @@ func (j *judge) due(s sample) bool {
 	if s.activity != j.last.activity || s.saving || j.last.saving {
 		j.garbage += s.Allocated - j.last.Allocated
 	}
-	j.garbage += uint64(max(j.last.data-s.data, 0))
+	deleted := uint64(max(j.last.data-s.data, 0))
+	j.garbage += deleted
 	j.calm++
+	j.resting = max(j.resting-1, 0)
 	if s.activity-j.last.activity > calmActivity {
-		j.calm = 0
+		j.calm, j.resting = 0, 0
+	} else if worthwhile(deleted, s.Heap) {
+		j.resting = 0
 	}
 	j.last = s
-	return j.calm >= calmIntervals && !s.saving && worthwhile(j.garbage, s.Heap)
+	return j.calm >= calmIntervals && j.resting == 0 && !s.saving && worthwhile(j.garbage, s.Heap)
 }
 
 // released notes a complete release, whose own garbage is gone too.
-func (j *judge) released(h collector.Heap) { j.garbage, j.last.Heap = 0, h }
+func (j *judge) released(h collector.Heap) { j.garbage, j.last.Heap, j.resting = 0, h, restIntervals }
 
 // Watch serves a node until it has ended. It does nothing unless the process has called
 // [collector.Configure], because the heap otherwise belongs to another program.

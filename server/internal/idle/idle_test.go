@@ -39,6 +39,9 @@ func TestOneReleaseFollowsEachLoad(t *testing.T) {
 	s.data = 0
 	require.Equal(t, []int{1}, releases(1000, heartbeats), "after FLUSHALL")
 
+	trickle := func() { s.activity, s.Allocated = s.activity+5, s.Allocated+5*mib }
+	require.Equal(t, []int{1, 1 + restIntervals}, releases(1+restIntervals, trickle), "a few large requests a second")
+
 	s.Live = 10_000 * mib
 	require.Empty(t, releases(1, load))
 	require.Empty(t, releases(1000, heartbeats), "little garbage in a large heap")
