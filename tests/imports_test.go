@@ -27,7 +27,7 @@ var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal
 // one's line unless it has its own. Programs and tests may import anything.
 var arrows = map[string][]string{
 	"wal":      {"internal/release", "internal/vfs", "internal/wire"},
-	"snapshot": {"internal/release", "internal/vfs", "internal/wire"},
+	"snapshot": {"internal/release", "internal/throttle", "internal/vfs", "internal/wire"},
 	"paxos":    {"internal/release", "internal/wire"},
 	"replica":  {"paxos", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
@@ -50,7 +50,7 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
-	"server":        {"server/config", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
+	"server":        {"server/config", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/dispatch", "internal/hll", "internal/release", "internal/resp", "internal/verdict",
@@ -61,6 +61,7 @@ var arrows = map[string][]string{
 		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
+	"server/internal/idle":     {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp", "internal/wire"},
 	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},
 	"server/internal":          {},
@@ -74,7 +75,7 @@ var arrows = map[string][]string{
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release",
 	},
 	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/release", "internal/vfs"},
-	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/vfs"},
+	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
 	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
@@ -93,6 +94,7 @@ var arrows = map[string][]string{
 	"internal/script":   {"internal/lua", "internal/resp", "internal/verdict"},
 	"internal/record":   {"internal/release", "internal/wire"},
 	"internal/stream":   {"internal/seq"},
+	"internal/throttle": {"internal/vfs"},
 	"internal/verdict":  {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {},

@@ -15,6 +15,7 @@ import (
 //
 // The editor never overwrites the bytes of a leaf, so entries stay valid.
 type Editor struct {
+	id     *byte  // tells its turns from those of other editors; nil before the first splice
 	ended  uint64 // turns so far; the present one has the next number
 	shared uint64 // the last turn whose nodes others may read
 
@@ -91,8 +92,11 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 		return
 	}
 	turn := e.ended + 1
-	if s.taken <= e.shared || s.taken != turn && e.kept > maxKept {
-		s.root.children, s.taken = disowned(s.root.children), turn
+	if e.id == nil {
+		e.id = new(byte)
+	}
+	if s.taker != e.id || s.taken <= e.shared || s.taken != turn && e.kept > maxKept {
+		s.root.children, s.taken, s.taker = disowned(s.root.children), turn, e.id
 	}
 	c.logged = s.taken != turn
 	if c.logged {

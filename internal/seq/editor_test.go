@@ -91,6 +91,21 @@ func TestEditsInPlaceReachNoSharedOrUndoneVersion(t *testing.T) {
 	}
 }
 
+func TestEditorOwnsNoTreeOfAnother(t *testing.T) {
+	var first, second Editor
+	var s Seq
+	var model []Entry
+	for i := range 500 {
+		model = append(model, Entry{Key: bytes.Repeat([]byte{byte(i)}, 50)})
+		first.Splice(&s, i, i, model[i])
+		first.Commit()
+	}
+	first.Share()
+	changed := s
+	second.Splice(&changed, 250, 251)
+	requireEntries(t, model, s)
+}
+
 func TestEditorKeepsASortedTreeCompact(t *testing.T) {
 	const n = 20_000
 	// Some keys differ within their prefixes, some after them, and some only in their length.

@@ -2,7 +2,6 @@ package seq
 
 import (
 	"bytes"
-	"runtime"
 	"slices"
 	"sort"
 )
@@ -49,7 +48,7 @@ func (m *merger) inner(dst []child, parent child, edits []Entry) []child {
 	overLeaves := old[0].node.children == nil
 	var children []child
 	if overLeaves {
-		runtime.KeepAlive(loadNodes(old))
+		loadNodes(old)
 	}
 	done := 0 // children of old that need no further work
 	for k := 0; len(edits) > 0; k++ {
@@ -96,7 +95,7 @@ func (m *merger) share(leaves []child) {
 func (m *merger) leaf(n *node, edits []Entry) (changed bool) {
 	var at, index int         // of the next old entry
 	var written, nWritten int // the same for the first one that the writer has not seen
-	runtime.KeepAlive(load(n.leaf))
+	load(n.leaf)
 	for len(edits) > 0 {
 		key := edits[0].Key
 		start, passed, value, next := seek(n.leaf, at, key)

@@ -3,7 +3,6 @@ package seq
 import (
 	"bytes"
 	"encoding/binary"
-	"runtime"
 	"sort"
 )
 
@@ -47,7 +46,7 @@ func (s *Seq) Search(key []byte) (index int, value []byte, found bool) {
 		k, before := childWith(n.children, key, prefix)
 		n, index = n.children[k].node, index+before
 	}
-	runtime.KeepAlive(load(n.leaf))
+	load(n.leaf)
 	_, passed, value, end := seek(n.leaf, 0, key)
 	return index + passed, value, end > 0
 }
@@ -108,7 +107,10 @@ func childWith(children []child, key []byte, prefix uint64) (k, before int) {
 }
 
 // load reads a byte from each cache line of a leaf, so that the processor waits for all lines at
-// once. A walk from entry to entry would wait for one after another.
+// once. A walk from entry to entry would wait for one after another. The result only keeps the
+// compiler from removing the loads.
+//
+//go:noinline
 func load(leaf []byte) (sum byte) {
 	leaf = leaf[:min(len(leaf), LeafBytes)]
 	for at := 0; at < len(leaf); at += cacheLine {
@@ -118,6 +120,8 @@ func load(leaf []byte) (sum byte) {
 }
 
 // loadNodes is [load] for the nodes of children.
+//
+//go:noinline
 func loadNodes(children []child) (sum int) {
 	for i := range children {
 		sum += children[i].node.bytes

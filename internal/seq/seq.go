@@ -25,6 +25,7 @@ const (
 type Seq struct {
 	root  node
 	taken uint64 // the turn in which an [Editor] has copied the children of the root; 0: never
+	taker *byte  // the id of that editor
 	// Form belongs to the caller, which may keep the order of the entries in it.
 	Form uint8
 }
