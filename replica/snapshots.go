@@ -15,7 +15,7 @@ type snapshots struct {
 	taking   *SnapshotTask
 	covers   int64         // the part of logBytes that taking will cover
 	saves    int64         // the same for work
-	data     int64         // size of the state in the newest snapshot since the start
+	data     int64         // size of the state in the newest snapshot
 	wanted   bool          // take a snapshot, whatever the size of the log
 	failedAt time.Duration // time of the last failed write
 	failed   bool

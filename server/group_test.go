@@ -183,6 +183,7 @@ func TestLaggingFollowerReceivesSnapshot(t *testing.T) {
 	t.Parallel()
 	g := steadyGroup(t, 3, func(o *server.Options) {
 		o.Replica.SnapshotMinBytes, o.Replica.WindowBytes = 4096, 4096
+		o.Replica.IdleTime = time.Hour // idle members would drop so small a window, and then refuse the only candidate
 	})
 	away := g.follower()
 	g.stop(away)

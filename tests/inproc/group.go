@@ -144,6 +144,7 @@ func StartSteady(tb testing.TB, size int, changes ...func(*server.Options)) *Gro
 	g.Run(0)
 	g.AwaitReady()
 	for g.Leader() == 0 {
+		g.AwaitEven() // a leader transfers its role only to a member that has answered lately
 		g.Stop(0)
 		g.Run(0)
 		g.AwaitReady()
