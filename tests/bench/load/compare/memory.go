@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"math/rand/v2"
 	"os"
-	"sync"
 	"time"
 
 	"diskv/tests/process"
@@ -43,25 +41,23 @@ func compareMemory(ctx context.Context, keys int, parent string, say io.Writer) 
 	if err != nil {
 		return nil, err
 	}
-	addrs, err := process.FreePorts(len(shapes))
+	addrs, err := process.FreePorts(1)
 	if err != nil {
 		return nil, err
 	}
-	r := &memoryResults{Date: time.Now().UTC().Format(time.DateOnly), Keys: keys, Rows: make([]memoryRow, len(shapes))}
-	errs, progress := make([]error, len(shapes)), log.New(say, "", 0)
-	var running sync.WaitGroup
-	for i, s := range shapes {
-		running.Go(func() {
-			row, addr := &r.Rows[i], addrs[i]
-			row.Shape = s.title
-			if row.Diskv, errs[i] = s.measure(ctx, keys, parent, single(diskv, addr, diskvd, "--dir", "data", "--listen", addr)); errs[i] == nil {
-				row.Valkey, errs[i] = s.measure(ctx, keys, parent, single(valkey, addr, valkeyLine("data", addr)...))
-			}
-			progress.Printf("%+v", *row)
-		})
+	addr, r := addrs[0], &memoryResults{Date: time.Now().UTC().Format(time.DateOnly), Keys: keys}
+	for _, s := range shapes { // one at a time, because returning memory needs a free processor
+		row := memoryRow{Shape: s.title}
+		if row.Diskv, err = s.measure(ctx, keys, parent, single(diskv, addr, diskvd, "--dir", "data", "--listen", addr)); err != nil {
+			return nil, err
+		}
+		if row.Valkey, err = s.measure(ctx, keys, parent, single(valkey, addr, valkeyLine("data", addr)...)); err != nil {
+			return nil, err
+		}
+		_, _ = fmt.Fprintf(say, "%+v\n", row)
+		r.Rows = append(r.Rows, row)
 	}
-	running.Wait()
-	return r, errors.Join(errs...)
+	return r, nil
 }
 
 // measure starts a server, writes every key, and then overwrites as many random keys.
