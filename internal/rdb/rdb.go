@@ -26,8 +26,13 @@ const (
 	KindStream Kind = 19
 )
 
-// The encodings that this package only reads.
+// The other encodings of values.
 const (
+	zsetText      = 3 // scores in decimal
+	moduleOpaque  = 6 // only its module can find its end
+	moduleValue   = 7
+	hashZipmap    = 9
+	listZiplist   = 10
 	setIntset     = 11
 	zsetZiplist   = 12
 	hashZiplist   = 13
@@ -37,12 +42,48 @@ const (
 	zsetListpack  = 17
 	listListpacks = 18
 	setListpack   = 20
-	streamRedis72 = 21
+	streamRedis72 = 21 // adds the active time of consumers
+
+	hashDatedValkey = 22 // count, then field, value, date (8 bytes, -1 for none)
+
+	hashDatedRC         = 22 // release candidates of Redis 7.4
+	hashListpackDatedRC = 23
+	hashDated           = 24 // smallest date (8 bytes), count, then date - smallest + 1 or 0, field, value
+	hashListpackDated   = 25
+	streamRedis86       = 26 // adds idempotent producers
+	streamRedis88       = 27 // adds pending entries without a consumer
+	arrayValue          = 28
+)
+
+// The versions of the format.
+const (
+	VersionRedis70 = 10
+	VersionRedis72 = 11 // also Valkey 7 and 8
+	VersionRedis74 = 12
+	VersionValkey9 = 80 // from here on, encodings and opcodes have Valkey's meaning
+)
+
+// The opcodes of a file, which stand in the place of an encoding.
+const (
+	opKeyMeta    = 243 // in Redis
+	opSlotImport = 243 // in Valkey
+	opSlotInfo   = 244
+	opFunction   = 245
+	opFunctionRC = 246 // release candidates of Redis 7.0
+	opModuleAux  = 247
+	opIdle       = 248
+	opFrequency  = 249
+	opAux        = 250
+	opResize     = 251
+	opExpiry     = 252 // 8 bytes, Unix milliseconds
+	opExpiryOld  = 253 // 4 bytes, Unix seconds
+	opSelect     = 254
+	opEnd        = 255
 )
 
 const (
-	writtenVersion = 10 // Redis 7.0
-	newestVersion  = 12 // Redis 7.4, which only adds encodings for hash fields that expire
+	writtenVersion = VersionRedis70
+	newestVersion  = VersionRedis74
 	footerSize     = 2 + 8
 )
 
@@ -62,6 +103,9 @@ type Value struct {
 	// Only a stream has none. Members and fields are distinct.
 	Strings [][]byte
 	Scores  []float64 // one for each member of a sorted set; never NaN
+	// Dates has the expiry of each field of a hash in Unix milliseconds, or 0 for none. It is
+	// nil if no field has one.
+	Dates []int64
 	// A decoded Stream may still be impossible; [stream.Content.Rows] checks that.
 	Stream *stream.Content
 }
