@@ -30,9 +30,11 @@ BASELINE_DIR := $(BIN)/release-$(BASELINE)
 VERSITYGW_VERSION := v1.8.0
 VERSITYGW_DIR     := $(BIN)/versitygw-$(VERSITYGW_VERSION)
 
-# The yardstick of the benchmarks.
+# Valkey is the reference of tests/compat and of the benchmarks. Both are sources and targets of moves.
 VALKEY_VERSION := 9.1.0
 VALKEY_DIR     ?= $(BIN)/valkey-$(VALKEY_VERSION)
+REDIS8_VERSION := 8.8.0
+REDIS8_DIR     ?= $(BIN)/redis-$(REDIS8_VERSION)
 
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
@@ -101,8 +103,8 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION) $(if $(SEED),-scenarios.seed=$(SEED))
 
-compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js)
-	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" $(PROGRESS) $(GO) test -count=1 -timeout 30m -v ./...
+compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) $(REDIS8_DIR) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
+	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test -count=1 -timeout 30m -v ./...
 
 $(VERSITYGW_DIR)/versitygw:
 	GOBIN=$(VERSITYGW_DIR) $(PROGRESS) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
@@ -124,9 +126,17 @@ bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/perform
 bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
 	$(COMPARE) --restart 10000000
 
+# $(call conda,PACKAGE,VARIABLE) installs a server into the target directory.
+define conda
+@command -v micromamba >/dev/null || { echo "install micromamba, or name a directory whose bin/ has $(1): $(2)=/usr" >&2; exit 1; }
+micromamba create -qy -p $@ -c conda-forge $(1) || { rm -rf $@; exit 1; }
+endef
+
 $(VALKEY_DIR):
-	@command -v micromamba >/dev/null || { echo "install micromamba, or name a directory with bin/valkey-server and bin/valkey-benchmark: VALKEY_DIR=/usr" >&2; exit 1; }
-	micromamba create -qy -p $@ -c conda-forge valkey-server=$(VALKEY_VERSION) || { rm -rf $@; exit 1; }
+	$(call conda,valkey-server=$(VALKEY_VERSION),VALKEY_DIR)
+
+$(REDIS8_DIR):
+	$(call conda,redis-server=$(REDIS8_VERSION),REDIS8_DIR)
 
 bench: ## run the Go benchmarks
 	$(PROGRESS) $(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client

@@ -5,9 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -30,28 +28,7 @@ const valueLimit = "8388608"
 // startRedis starts a redis-server for this test and returns its address.
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
-	free, err := process.FreePorts(1)
-	require.NoError(t, err)
-	addr := free[0]
-	_, port, err := net.SplitHostPort(addr)
-	require.NoError(t, err)
-	args = append([]string{
-		"--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(),
-		"--proto-max-bulk-len", valueLimit,
-	}, args...)
-	redis, err := process.Spawn(exec.Command("redis-server", args...), filepath.Join(t.TempDir(), "redis.log"))
-	require.NoError(t, err, "Debian's redis-server is needed")
-	t.Cleanup(redis.Kill)
-	require.Eventually(t, func() bool {
-		c, err := process.Dial(addr)
-		if err != nil {
-			return false
-		}
-		defer c.Close()
-		_, err = c.Do("PING")
-		return err == nil
-	}, patience, 10*time.Millisecond)
-	return addr
+	return redis7.start(t, append([]string{"--proto-max-bulk-len", valueLimit}, args...)...).Addr
 }
 
 // pair is a connection to a real Redis and one to diskvd, whose replies must be
