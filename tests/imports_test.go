@@ -53,12 +53,12 @@ var arrows = map[string][]string{
 	"server":        {"server/config", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/dispatch", "internal/hll", "internal/release", "internal/resp", "internal/verdict",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/dispatch", "internal/hll", "internal/host", "internal/release", "internal/resp", "internal/verdict",
 	},
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
 		"server/internal", "server/config", "server/monitor", "server/node", "server/route",
-		"replica", "paxos", "kv", "internal/acl", "internal/release", "internal/resp",
+		"replica", "paxos", "kv", "internal/acl", "internal/host", "internal/release", "internal/resp",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/idle":     {"server/node", "replica", "internal/collector"},
@@ -68,17 +68,17 @@ var arrows = map[string][]string{
 	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
 	"server/route": {
 		"server/config", "server/node", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/names", "internal/release", "internal/resp", "internal/verdict",
+		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/host", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release",
 	},
-	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/release", "internal/vfs"},
+	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/host", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":      {"internal/resp", "internal/wire"},
 	"internal/origin":   {"internal/piece", "internal/wire"},
 	"internal/resp":     {"internal/wire"},
@@ -98,7 +98,7 @@ var arrows = map[string][]string{
 	"internal/verdict":  {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
 	"server/lobby":     {},
-	"server/transport": {"internal/certs", "internal/names", "internal/names", "internal/wire"},
+	"server/transport": {"internal/certs", "internal/host", "internal/names", "internal/wire"},
 }
 
 // impure are packages, with all below them, that no package that decides may

@@ -9,11 +9,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"diskv/datadir"
+	"diskv/internal/host"
 	"diskv/internal/legacy"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -100,26 +99,9 @@ func readAt(path string, offset, n int64) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(f, offset, n))
 }
 
-// InUse reports whether a process has locked the directory. It reads /proc/locks and takes
-// no lock, so it knows only the locks that the system shows there.
-func (d *Directory) InUse() bool { return locked(d.file("LOCK")) }
-
-func locked(path string) bool {
-	var st syscall.Stat_t
-	locks, err := os.ReadFile("/proc/locks")
-	if err != nil || syscall.Stat(path, &st) != nil {
-		return false
-	}
-	suffix := ":" + strconv.FormatUint(st.Ino, 10)
-	for line := range strings.Lines(string(locks)) {
-		// 1: FLOCK  ADVISORY  WRITE 4711 08:01:131842 0 EOF
-		f := strings.Fields(line)
-		if len(f) >= 6 && f[1] == "FLOCK" && f[3] == "WRITE" && strings.HasSuffix(f[5], suffix) {
-			return true
-		}
-	}
-	return false
-}
+// InUse reports whether a process has locked the directory. It takes no lock, so it knows only
+// the locks that the system shows.
+func (d *Directory) InUse() bool { return host.Locked(d.file("LOCK")) }
 
 var serviceNames = map[paxos.Service]string{
 	paxos.ServicePlain:       "key/value store, every shard",

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/paxos"
@@ -94,7 +95,7 @@ func scanLog(dir string, progress Progress, visit func(frame) error) (report wal
 // fingerprintAfterFault returns the fingerprint of a log after a fault. It pauses first if a process may
 // be writing to the log.
 func fingerprintAfterFault(dir, before string) string {
-	if now := fingerprint(dir); now == before && !locked(filepath.Join(filepath.Dir(dir), "LOCK")) {
+	if now := fingerprint(dir); now == before && !host.Locked(filepath.Join(filepath.Dir(dir), "LOCK")) {
 		return now
 	}
 	time.Sleep(rereadPause)

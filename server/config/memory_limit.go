@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"io/fs"
 	"math"
 	"os"
@@ -8,17 +9,13 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"diskv/internal/host"
 )
 
 // DefaultMaxMemory returns the default of --max-memory in bytes: three quarters of the
 // memory of the machine or of the process's cgroup.
 func DefaultMaxMemory() int64 {
-	all := int64(math.MaxInt64)
-	var system unix.Sysinfo_t
-	if unix.Sysinfo(&system) == nil {
-		all = int64(system.Totalram) * int64(system.Unit) //nolint:unconvert // not of this size everywhere
-	}
+	all := cmp.Or(int64(host.Memory()), math.MaxInt64)
 	return min(all, cgroupMemory(os.DirFS("/"))) / 4 * 3
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 
+	"diskv/internal/host"
 	"diskv/server/transport"
 )
 
@@ -29,7 +30,7 @@ func (c *client) gather() bool {
 type arrivedReader struct{ *client }
 
 func (r arrivedReader) Read(b []byte) (n int, err error) {
-	if closed := r.raw.Control(func(fd uintptr) { n, err = readNow(fd, b) }); closed != nil {
+	if closed := r.raw.Control(func(fd uintptr) { n, err = host.ReadNow(fd, b) }); closed != nil {
 		return 0, closed
 	}
 	if n == 0 {

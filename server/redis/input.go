@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/server/config"
 	"diskv/server/node"
@@ -186,7 +187,7 @@ func (in *input) watchEnd(ended func()) (stop func()) {
 	go func() {
 		defer close(done)
 		if !c.server.stopping.Load() { // checked last, as in Read
-			_ = c.raw.Read(hungUp)
+			_ = c.raw.Read(host.HungUp)
 		}
 		ended()
 	}()

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/host"
 	"diskv/server/transport"
 )
 
@@ -64,9 +65,9 @@ const (
 func newLoan(c *client, p *poller) *loan {
 	l := &loan{client: c, poller: p, back: make(chan struct{}, 1)}
 	l.tcp = !c.unix()
-	l.recalled.Store(transport.IsEncrypted(c.conn)) // a poller uses the socket directly
-	l.reads = func(fd uintptr) { l.n, l.err = readNow(fd, l.buf) }
-	l.writes = func(fd uintptr) { l.n, l.err = writeNow(fd, l.buf) }
+	l.recalled.Store(!canPoll || transport.IsEncrypted(c.conn)) // a poller uses the socket directly
+	l.reads = func(fd uintptr) { l.n, l.err = host.ReadNow(fd, l.buf) }
+	l.writes = func(fd uintptr) { l.n, l.err = host.WriteNow(fd, l.buf) }
 	return l
 }
 

@@ -24,6 +24,18 @@ type poller struct {
 	finished []*loan
 }
 
+// arrival reports one socket with bytes to read.
+type arrival struct {
+	fd int
+	// odd reports more than ordinary bytes: the other side has closed its half, the
+	// connection has broken, or urgent bytes have arrived. A short read then does not
+	// prove an empty socket.
+	odd bool
+}
+
+// maxArrivals is the maximum number of sockets in one report.
+const maxArrivals = 64
+
 func newPoller(n *node.Node) (*poller, error) {
 	ready, err := openReadiness()
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build !portable
+
 package redis
 
 import (
@@ -24,17 +26,8 @@ type readiness struct {
 	closed atomic.Bool
 }
 
-// arrival reports one socket with bytes to read.
-type arrival struct {
-	fd int
-	// odd reports more than ordinary bytes: the other side has closed its half, the
-	// connection has broken, or urgent bytes have arrived. A short read then does not
-	// prove an empty socket.
-	odd bool
-}
-
-// maxArrivals is the maximum number of sockets in one report.
-const maxArrivals = 64
+// canPoll tells whether clients may lend themselves to a poller.
+const canPoll = true
 
 func openReadiness() (*readiness, error) {
 	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
@@ -93,34 +86,11 @@ func (r *readiness) close() {
 	_ = r.file.Close()
 }
 
-// The following system calls never block, so they bypass the runtime. The runtime would
-// otherwise give the thread's processor to another thread during each call of some
-// microseconds. It would also wake up all the time to check for such calls.
-
-// waitNow returns the number of pending events.
+// waitNow returns the number of pending events. The call never blocks, so it bypasses the runtime
+// like host.ReadNow.
 func waitNow(set uintptr, events []unix.EpollEvent) (int, error) {
-	return again(func() (uintptr, syscall.Errno) {
-		n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, set, uintptr(unsafe.Pointer(unsafe.SliceData(events))), uintptr(len(events)), 0, 0, 0)
-		return n, errno
-	})
-}
-
-// readNow and writeNow read from and write to a non-blocking socket. The calls for sockets skip
-// the kernel's layer of files.
-func readNow(fd uintptr, b []byte) (int, error)  { return callNow(unix.SYS_RECVFROM, fd, b) }
-func writeNow(fd uintptr, b []byte) (int, error) { return callNow(unix.SYS_SENDTO, fd, b) }
-
-func callNow(trap, fd uintptr, b []byte) (int, error) {
-	return again(func() (uintptr, syscall.Errno) {
-		n, _, errno := unix.RawSyscall6(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), 0, 0, 0)
-		return n, errno
-	})
-}
-
-// again repeats f while signals interrupt it.
-func again(f func() (uintptr, syscall.Errno)) (int, error) {
 	for {
-		switch n, errno := f(); errno {
+		switch n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, set, uintptr(unsafe.Pointer(unsafe.SliceData(events))), uintptr(len(events)), 0, 0, 0); errno {
 		case 0:
 			return int(n), nil
 		case unix.EINTR:

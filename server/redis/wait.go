@@ -2,12 +2,10 @@ package redis
 
 import (
 	"cmp"
-	"errors"
 	"strconv"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -155,17 +153,8 @@ func (r *remoteCount) followers(want int64) int64 {
 // remain.
 func (c *client) gone() bool {
 	closed := false
-	err := c.raw.Control(func(fd uintptr) { closed = hungUp(fd) })
+	err := c.raw.Control(func(fd uintptr) { closed = host.HungUp(fd) })
 	return err != nil || closed
-}
-
-func hungUp(fd uintptr) bool {
-	for {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
-		if !errors.Is(err, unix.EINTR) {
-			return err == nil && n > 0 // the poll asks for no other event
-		}
-	}
 }
 
 // waitWhile polls done until it returns true, the timeout passes, or the client or the

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/host"
 	"diskv/internal/names"
 	"diskv/internal/resp"
 	"diskv/server/node"
@@ -150,10 +151,7 @@ func (o *outbound) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if network == "tcp" {
 		dialer.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: o.deafness / 2, Interval: time.Second}
 		dialer.Control = func(_, _ string, raw syscall.RawConn) error {
-			return raw.Control(func(fd uintptr) {
-				// Without the option the connection still works.
-				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(o.deafness.Milliseconds()))
-			})
+			return raw.Control(func(fd uintptr) { host.LimitSilence(fd, o.deafness) })
 		}
 	}
 	return names.Shared.Dial(ctx, &dialer, network, address)

@@ -6,6 +6,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"diskv/internal/host"
 )
 
 // rawOf returns the socket of a connection, or nil if it has none, is encrypted or is closed.
@@ -28,17 +30,17 @@ func (p *peer) directWriter(conn net.Conn) func(frames []byte) int {
 	}
 	var buf []byte
 	var n int
-	write := func(fd uintptr) { n, _ = writeNow(fd, buf) } // the writer goroutine gets the same error
+	write := func(fd uintptr) { n, _ = host.WriteNow(fd, buf) } // the writer goroutine gets the same error
 	return func(frames []byte) int {
 		buf, n = frames, 0
 		_ = raw.Control(write)
-		buf, n = nil, max(n, 0)
+		buf = nil
 		p.sent.Add(uint64(n))
 		return n
 	}
 }
 
-// directReader reads a socket with readNow. It waits like the connection, and heeds its deadline.
+// directReader reads a socket with [host.ReadNow]. It waits like the connection, and heeds its deadline.
 type directReader struct {
 	raw syscall.RawConn
 	try func(fd uintptr) (done bool)
@@ -59,9 +61,7 @@ func readerOf(conn net.Conn) io.Reader {
 		return conn
 	}
 	r.try = func(fd uintptr) bool {
-		for r.err = syscall.EINTR; errors.Is(r.err, syscall.EINTR); {
-			r.n, r.err = readNow(fd, r.buf)
-		}
+		r.n, r.err = host.ReadNow(fd, r.buf)
 		return !errors.Is(r.err, syscall.EAGAIN)
 	}
 	return r

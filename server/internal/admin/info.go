@@ -9,8 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -142,10 +141,7 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	size("used_memory_rss", m.resident)
 	size("used_memory_peak", m.peak)
 	field(w, "used_memory_dataset", st.Data)
-	var system unix.Sysinfo_t
-	if unix.Sysinfo(&system) == nil {
-		size("total_system_memory", uint64(system.Totalram)*uint64(system.Unit)) //nolint:unconvert // not of this size everywhere
-	}
+	size("total_system_memory", host.Memory())
 	size("used_memory_scripts", uint64(st.Programs.Memory))
 	field(w, "number_of_cached_scripts", st.Programs.Scripts)
 	field(w, "number_of_functions", st.Programs.Functions)
@@ -179,7 +175,7 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "disk_low", boolInt(st.LowDisk))
 	field(w, "disk_free_bytes", st.FreeDisk)
 	field(w, "disk_min_free_bytes", s.opts.MinFreeBytes)
-	field(w, "disk_in_memory", boolInt(inMemory(s.opts.Dir)))
+	field(w, "disk_in_memory", boolInt(host.InMemory(s.opts.Dir)))
 	syncs := s.Metrics.Syncs()
 	field(w, "wal_syncs", syncs.Count)
 	field(w, "wal_sync_usec", syncs.Time.Microseconds())
@@ -187,12 +183,6 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "wal_recent_sync_p50_usec", syncs.P50.Microseconds())
 	field(w, "wal_recent_sync_p99_usec", syncs.P99.Microseconds())
 	infoArchive(w, st)
-}
-
-// inMemory reports whether the file system of a directory has no disk.
-func inMemory(dir string) bool {
-	var fs unix.Statfs_t
-	return unix.Statfs(dir, &fs) == nil && (fs.Type == unix.TMPFS_MAGIC || uint32(fs.Type) == unix.RAMFS_MAGIC)
 }
 
 func (s *Service) infoReplication(w *strings.Builder, st node.Status) {

@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
+	"diskv/internal/host"
 	"diskv/internal/resp"
 	"diskv/kv"
 )
@@ -49,11 +48,7 @@ func readMemory() memory {
 			}
 		}
 	}
-	out.peak = out.resident
-	var usage unix.Rusage
-	if unix.Getrusage(unix.RUSAGE_SELF, &usage) == nil {
-		out.peak = max(out.peak, uint64(usage.Maxrss)<<10)
-	}
+	out.peak = max(out.resident, host.PeakResident())
 	return out
 }
 
