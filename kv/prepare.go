@@ -171,16 +171,18 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		return refusal
 	case s != nil:
 		s.call.Args, s.call.Shard, s.call.MaxValue = args, a.shard, command.HardMaxValue
+		s.call.Level = release.Current
 		s.call.Run(a.spec)
-		refusal = s.call.Out
+		refusal, p.Level = s.call.Out, s.call.Needed
 		s.call = command.Call{}
 	}
 	if len(refusal) > 0 {
+		p.Level = 0
 		return refusal
 	}
 	p.Spec, p.spec, p.transaction = r.Named, a.spec, a.transaction
 	p.Command.DB, p.Command.Args = db, args
-	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, a.level(), a.values
+	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, max(p.Level, a.level()), a.values
 	p.Keyed, p.Shard, p.Crossed, p.Key = a.keyed, a.shard, a.crossed, a.key
 	return nil
 }

@@ -144,6 +144,23 @@ func (s *Store) mayWait(w *Waiter) bool {
 	return true
 }
 
+// announces reports whether a new waiter needs an attempt although it may wait: a read of a
+// consumer group creates its consumer, or shows that the consumer is alive.
+func (s *Store) announces(w *Waiter) bool {
+	if w.source.kind != TypeStream || w.source.shared {
+		return false
+	}
+	c := s.inspection(w.Command.DB)
+	c.Waiting = true
+	r, _ := command.ParseStreamRead(w.spec, w.Command.Args)
+	for i := range r.Keys {
+		if from, _ := family.Source(&r, c, i); from.Announces(&r) {
+			return true
+		}
+	}
+	return false
+}
+
 // supply returns the number of elements that the waiters of a source can take from a key. It
 // is plenty if all of them must get an error.
 func (s *Store) supply(db uint8, key []byte, from source) int64 {

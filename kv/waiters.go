@@ -135,7 +135,8 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 		return
 	}
 	ws.bytes += w.size
-	w.Command.Waiting = w.Ticket != 0 || ws.store.mayWait(w)
+	resumed := w.Ticket != 0
+	w.Command.Waiting = resumed || ws.store.mayWait(w)
 	if w.source.shared {
 		w.Ticket = 1 // readers do not compete
 	}
@@ -149,7 +150,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 			ws.review(l.key)
 		}
 	}
-	if w.source.shared || !w.Command.Waiting {
+	if w.source.shared || !w.Command.Waiting || !resumed && ws.store.announces(w) {
 		ws.choose(w, w.lines[0])
 	}
 	if ws.Step(); !w.attempting {

@@ -17,7 +17,7 @@ func example() *Content {
 		Entries: []Entry{{ID{0x102, 3}, NewFields([][]byte{[]byte("f"), {}})}},
 		Groups: []GroupContent{{
 			Group:     Group{[]byte("g"), ID{1, 0}, Unknown},
-			Consumers: []Consumer{{[]byte("c"), 9}},
+			Consumers: []Consumer{{[]byte("c"), 9, 9}},
 			Pending:   []Pending{{ID{1, 0}, 8, 7, []byte("c")}},
 		}},
 	}

@@ -8,15 +8,20 @@ const Unknown = -1
 // Increment adds 1 to a counter, unless a client has set it to the largest value.
 func Increment(n int64) int64 { return min(n, math.MaxInt64-1) + 1 }
 
-// Extent has the facts from which Redis 7.0 derives the counters of consumer groups.
+// Extent has the facts from which Redis derives the counters of consumer groups.
 type Extent struct {
 	Head
 	Length int64
 	First  ID // zero without entries
+	// Revised selects the rules of Valkey 9.1. Those of Redis 7.0 miscount after some deletions.
+	Revised bool
 }
 
 // deletedFrom reports whether the entries from an ID on may have a gap.
 func (x Extent) deletedFrom(id ID) bool {
+	if x.Revised {
+		return x.Length > 0 && x.MaxDeleted != ID{} && !x.MaxDeleted.Less(id)
+	}
 	return x.Length > 0 && !x.MaxDeleted.Less(x.First) && !x.MaxDeleted.Less(id)
 }
 
@@ -25,7 +30,7 @@ func (x Extent) addedUpTo(id ID) int64 {
 	switch {
 	case x.Added == 0, id == x.Last, x.Length == 0 && id.Less(x.Last):
 		return x.Added
-	case x.First.Less(id), x.deletedFrom(x.First):
+	case x.First.Less(id), x.deletedFrom(x.First), x.Revised && id != ID{} && id.Less(x.MaxDeleted):
 		return Unknown
 	case id == x.First:
 		return x.Added - x.Length + 1
@@ -35,7 +40,12 @@ func (x Extent) addedUpTo(id ID) int64 {
 
 // Advance moves a group to its next entry.
 func (x Extent) Advance(g *Group, id ID) {
-	if g.Last = id; g.Read == Unknown || x.deletedFrom(id) {
+	gap := x.deletedFrom(id)
+	if x.Revised {
+		gap = g.Last.Less(x.First) || x.deletedFrom(g.Last)
+	}
+	g.Last = id
+	if g.Read == Unknown || gap {
 		g.Read = x.addedUpTo(id)
 	} else {
 		g.Read = Increment(g.Read)

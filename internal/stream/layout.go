@@ -6,7 +6,7 @@
 //	entry     ID                               count, that many strings
 //	head      0x10                             last ID, largest deleted ID, entries added
 //	group     0x11, name                       last delivered ID, entries read + 1
-//	consumer  0x12, group string, name         date of the last activity
+//	consumer  0x12, group string, name         date of the last attempt, of the last delivery + 1 if it differs
 //	pending   0x13, group string, ID           date of delivery, deliveries, consumer's name
 //	owned     0x14, group string, consumer string, ID
 //
@@ -185,18 +185,33 @@ func ReadGroup(row seq.Entry) Group {
 // Consumer is a member of a consumer group.
 type Consumer struct {
 	Name []byte
-	Seen int64 // ms since the Unix epoch
+	Seen int64 // its last attempt to read or claim, in ms since the Unix epoch
+	// Active is the date of its last delivery, or NeverActive. Row takes 0 for the same as Seen,
+	// which suits data from before Redis 7.2.
+	Active int64
 }
+
+// NeverActive marks a consumer that has not received an entry.
+const NeverActive = -1
 
 // Row encodes the consumer for a table of [Consumers].
 func (c Consumer) Row(table Prefix) seq.Entry {
-	return seq.Entry{Key: table.Named(c.Name), Value: appendNumber(nil, uint64(c.Seen))}
+	value := appendNumber(nil, uint64(c.Seen))
+	if c.Active != 0 && c.Active != c.Seen {
+		value = appendNumber(value, uint64(c.Active)+1)
+	}
+	return seq.Entry{Key: table.Named(c.Name), Value: value}
 }
 
 // ReadConsumer is the inverse of [Consumer.Row].
 func ReadConsumer(table Prefix, row seq.Entry) Consumer {
 	r := reader(row.Value)
-	return Consumer{row.Key[len(table):], int64(r.number())}
+	c := Consumer{Name: row.Key[len(table):], Seen: int64(r.number())}
+	c.Active = c.Seen
+	if len(r) > 0 {
+		c.Active = int64(r.number() - 1)
+	}
+	return c
 }
 
 // Pending is a delivery without acknowledgement. Its entry may be deleted.

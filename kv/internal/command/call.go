@@ -54,8 +54,9 @@ type Call struct {
 	Space      *keyspace.Space                           // takes the changes; nil on a view, where only reads run
 	DBs        *[keyspace.MaxDatabases]keyspace.Database // of the space or the view
 	Settings   *Settings                                 // read-only
-	Level      release.Level
-	DB         *keyspace.Database // the selected one
+	Level      release.Level                             // in a check, the highest one
+	Needed     release.Level                             // by the options; see [Call.Uses]
+	DB         *keyspace.Database                        // the selected one
 	Spec       *Spec
 	Args       [][]byte
 	Out        []byte    // the reply is appended here

@@ -52,6 +52,13 @@ type Env interface {
 // Has reports whether the command has the behaviour of a feature level.
 func (c *Call) Has(l release.Level) bool { return c.Level >= l }
 
+// Uses is Has for an option that a level has added to an older command. A check accepts the
+// option and notes its level, so that a group below that level can name the remedy.
+func (c *Call) Uses(l release.Level) bool {
+	c.Needed = max(c.Needed, l)
+	return c.Has(l)
+}
+
 // Chance returns a new source of random numbers.
 func (c *Call) Chance() *rand.Rand { return c.Env.Chance(c.Now, c.Logged) }
 

@@ -1,6 +1,11 @@
 package command
 
-import "diskv/internal/resp"
+import (
+	"fmt"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+)
 
 // StreamRead has the arguments of XREAD or XREADGROUP.
 type StreamRead struct {
@@ -44,7 +49,7 @@ func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 		case !valued || !Is(word, "STREAMS"):
 			return r, ErrSyntax
 		case len(rest)%2 == 0:
-			return r, "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+			return r, errUnbalanced
 		case s.IsWrite() && !r.Grouped:
 			return r, "ERR Missing GROUP option for XREADGROUP"
 		default:
@@ -53,6 +58,21 @@ func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 		}
 	}
 	return r, ErrSyntax
+}
+
+const errUnbalanced = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+
+// StreamRead is [ParseStreamRead] in the words of the call's level.
+func (c *Call) StreamRead() (r StreamRead, refusal string) {
+	r, refusal = ParseStreamRead(c.Spec, c.Args)
+	if refusal == errUnbalanced && c.Has(release.Second) {
+		newest := '$'
+		if c.Spec.IsWrite() {
+			newest = '>'
+		}
+		refusal = fmt.Sprintf("ERR Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified.", c.Spec.Name, newest)
+	}
+	return r, refusal
 }
 
 // ReadsStreams reports whether the command is XREAD or XREADGROUP.

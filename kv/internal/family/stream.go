@@ -15,10 +15,12 @@ import (
 
 var streamCommands = []*command.Spec{
 	command.New("xack", -4, Write|Fast, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Acknowledge pending entries", nil, xack),
+	command.New("xackdel", -6, Write|Fast, 1, 1, 1, "RW update delete", valuePerKey, "stream", "8.2.0", "O(log(N)) for each ID and consumer group.", "Acknowledge pending entries and remove them", nil, xackDel, command.Since(release.Second)),
 	command.New("xadd", -5, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "stream", "5.0.0", "O(log(N))", "Add an entry at the end of a stream", nil, xadd, ofStreams),
 	command.New("xautoclaim", -6, Write|Fast, 1, 1, 1, "RW delete", manyValues, "stream", "6.2.0", "O(log(N)) for each visited entry.", "Give the next idle pending entries to a consumer", nil, xautoClaim),
 	command.New("xclaim", -6, Write|Fast, 1, 1, 1, "RW update", valuePerKey, "stream", "5.0.0", "O(log(N)) for each ID.", "Give pending entries to a consumer", nil, xclaim),
 	command.New("xdel", -3, Write|Fast, 1, 1, 1, "RW delete", short, "stream", "5.0.0", "O(log(N)) for each ID.", "Remove entries by their IDs", nil, xdel),
+	command.New("xdelex", -5, Write|Fast, 1, 1, 1, "RW delete", valuePerKey, "stream", "8.2.0", "O(log(N)) for each ID and consumer group.", "Remove entries with regard to consumer groups", nil, xdelEx, command.Since(release.Second)),
 	command.New("xgroup", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that change consumer groups", xgroupSubcommands, nil),
 	command.New("xinfo", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that describe streams", xinfoSubcommands, nil),
 	command.New("xlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "stream", "5.0.0", "O(log(N))", "Count the entries", nil, xlen),
@@ -68,7 +70,7 @@ func (s *streamDraft) entry(id stream.ID) (stream.Entry, bool) {
 }
 
 func (s *streamDraft) extent() stream.Extent {
-	x := stream.Extent{Head: s.head, Length: int64(s.length)}
+	x := stream.Extent{Head: s.head, Length: int64(s.length), Revised: s.C.Has(release.Second)}
 	if s.length > 0 {
 		x.First = s.entryAt(0).ID
 	}

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"strings"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
@@ -138,11 +139,39 @@ func (g *consumerGroup) ownedRow(p stream.Pending) seq.Entry {
 	return seq.Entry{Key: stream.OwnedBy(g.Name, p.Consumer).Key(p.ID)}
 }
 
-// saveActivity creates or refreshes a consumer, and saves the stream. Consumers go on above the
-// memory limit, so that they can drain a queue, but only within the reserve.
-func (g *consumerGroup) saveActivity(consumer []byte) {
-	switch created := g.putRow(stream.Consumer{Name: consumer, Seen: presentDate(g.C)}.Row(g.consumers)); {
-	case g.Entries.Bytes() > g.storedBytes && g.C.Env.Overfull():
+func (g *consumerGroup) consumer(name []byte) (stream.Consumer, bool) {
+	key := g.consumers.Named(name)
+	_, value, found := g.Search(key)
+	return stream.ReadConsumer(g.consumers, seq.Entry{Key: key, Value: value}), found
+}
+
+// seenPrecision is the age in ms up to which a blocked read leaves the date of its consumer alone.
+const seenPrecision = 1000
+
+// seenLately reports whether a consumer may begin to wait without a trace in the log.
+func (g *consumerGroup) seenLately(name []byte) bool {
+	consumer, found := g.consumer(name)
+	return found && idleSince(g.C, consumer.Seen) < seenPrecision
+}
+
+// saveActivity creates or refreshes a consumer, and saves the stream. delivered means that
+// entries have become pending. Consumers go on above the memory limit, so that they can drain a
+// queue, but only within the reserve.
+func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
+	consumer, second := stream.Consumer{Name: name, Seen: presentDate(g.C)}, g.C.Has(release.Second)
+	if second && !delivered {
+		consumer.Active = stream.NeverActive
+		if before, found := g.consumer(name); found {
+			consumer.Active = before.Active
+		}
+	}
+	grown := g.Entries.Bytes() > g.storedBytes
+	created := g.putRow(consumer.Row(g.consumers))
+	if created || !second { // the dates of a known consumer may take a few more bytes
+		grown = g.Entries.Bytes() > g.storedBytes
+	}
+	switch {
+	case grown && g.C.Env.Overfull():
 		g.C.Budget.Abandon(command.OutOfMemory)
 	case created:
 		g.Save("xgroup-createconsumer")
@@ -243,7 +272,7 @@ func xgroupCreateConsumer(c *command.Call) {
 		_, _, found := g.Search(g.consumers.Named(c.Args[4]))
 		c.Yes(!found)
 		if !found {
-			g.saveActivity(c.Args[4])
+			g.saveActivity(c.Args[4], false)
 		}
 	}
 }

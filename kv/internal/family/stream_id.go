@@ -21,8 +21,8 @@ func streamID(c *command.Call, text []byte, defaultSeq uint64) (stream.ID, bool)
 	return id, ok
 }
 
-// streamIDs returns the distinct IDs in ascending order.
-func streamIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
+// listedIDs returns the IDs in their given order.
+func listedIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
 	const idBytes = 16
 	if !c.Spend(2*work.ID*len(texts)) || !c.Budget.Hold(idBytes*len(texts)) {
 		return nil, false
@@ -34,11 +34,17 @@ func streamIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
 		}
 		c.Budget.Pass(work.ID)
 	}
+	return ids, true
+}
+
+// streamIDs returns the distinct IDs in ascending order.
+func streamIDs(c *command.Call, texts [][]byte) (ids []stream.ID, ok bool) {
+	ids, ok = listedIDs(c, texts)
 	slices.SortFunc(ids, func(a, b stream.ID) int {
 		c.Budget.Pass(work.Step)
 		return a.Compare(b)
 	})
-	return slices.Compact(ids), true
+	return slices.Compact(ids), ok
 }
 
 // idOrExtreme also accepts - and +.

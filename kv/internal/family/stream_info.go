@@ -1,6 +1,7 @@
 package family
 
 import (
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
@@ -51,15 +52,18 @@ func (s *streamDraft) replyGroups(pairs int, describe func(*consumerGroup)) {
 	}
 }
 
-// replyConsumers is like replyGroups.
-func (g *consumerGroup) replyConsumers(pairs int, describe func(seen int64, owned stream.Prefix)) {
+// replyConsumers is like replyGroups. From level 0.2 on, describe adds a pair for the last delivery.
+func (g *consumerGroup) replyConsumers(pairs int, describe func(consumer stream.Consumer, owned stream.Prefix)) {
 	c, consumers := g.C, g.table(g.consumers)
+	if c.Has(release.Second) {
+		pairs++
+	}
 	c.Array(consumers.Len())
 	for _, row := range g.Forward(consumers.from, consumers.to) {
 		consumer := stream.ReadConsumer(g.consumers, row)
 		c.Out = resp.AppendMap(c.Out, 1+pairs)
 		label(c, "name").Bytes(consumer.Name)
-		describe(consumer.Seen, stream.OwnedBy(g.Name, consumer.Name))
+		describe(consumer, stream.OwnedBy(g.Name, consumer.Name))
 	}
 }
 
@@ -84,9 +88,16 @@ func (g *consumerGroup) describePending(table stream.Prefix, count int64, withCo
 // xinfoConsumers implements XINFO CONSUMERS key group.
 func xinfoConsumers(c *command.Call) {
 	if g := groupOfSubcommand(c, command.ErrNoSuchKey); g != nil {
-		g.replyConsumers(2, func(seen int64, owned stream.Prefix) {
+		g.replyConsumers(2, func(consumer stream.Consumer, owned stream.Prefix) {
 			label(c, "pending").Number(g.table(owned).Len())
-			counter(label(c, "idle"), idleSince(c, seen), true)
+			counter(label(c, "idle"), idleSince(c, consumer.Seen), true)
+			switch {
+			case !c.Has(release.Second):
+			case consumer.Active == stream.NeverActive:
+				label(c, "inactive").Number(stream.NeverActive)
+			default:
+				counter(label(c, "inactive"), idleSince(c, consumer.Active), true)
+			}
 		})
 	}
 }
@@ -160,8 +171,11 @@ func (s *streamDraft) replyFull(count int64) {
 		g.describePosition()
 		g.describePending(g.pending, count, true)
 		label(s.C, "consumers")
-		g.replyConsumers(3, func(seen int64, owned stream.Prefix) {
-			counter(label(s.C, "seen-time"), seen, true)
+		g.replyConsumers(3, func(consumer stream.Consumer, owned stream.Prefix) {
+			counter(label(s.C, "seen-time"), consumer.Seen, true)
+			if s.C.Has(release.Second) {
+				counter(label(s.C, "active-time"), consumer.Active, true)
+			}
 			g.describePending(owned, count, false)
 		})
 	})

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
@@ -187,8 +188,8 @@ func (k *claim) take(p stream.Pending, pending bool) {
 }
 
 func (k *claim) finish() {
-	if k.claimed > 0 {
-		k.saveActivity(k.consumer)
+	if k.claimed > 0 || k.C.Has(release.Second) {
+		k.saveActivity(k.consumer, k.claimed > 0)
 	} else {
 		k.Save()
 	}

@@ -1,8 +1,10 @@
 package family
 
 import (
+	"fmt"
 	"math"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
@@ -50,31 +52,38 @@ func xrange(reverse bool) func(*command.Call) {
 type streamSource struct {
 	*streamDraft
 	group   *consumerGroup // nil in XREAD
-	last    stream.ID      // the read begins after this ID, which resolves $ and >
+	last    stream.ID      // the read begins after this ID, which resolves $, + and >
 	History bool           // it reads the consumer's pending entries
 }
 
 // Source resolves the i-th key and ID of a read. It changes nothing.
 func Source(r *command.StreamRead, c *command.Call, i int) (s streamSource, refusal string) {
 	s.streamDraft = OpenStream(c, r.Keys[i])
-	c.WrongType = c.WrongType && !c.Waiting
+	// From level 0.2 on, a waiting consumer gets the same errors as a new one.
+	waiting := c.Waiting && (!r.Grouped || !c.Has(release.Second))
+	c.WrongType = c.WrongType && !waiting
 	if r.Grouped {
 		s.group = s.FindGroup(r.Group)
 		switch {
 		case s.group != nil:
-		case c.Waiting && s.Existed:
+		case waiting && s.Existed:
 			return s, "NOGROUP the consumer group this client was blocked on no longer exists"
-		case c.Waiting:
+		case waiting:
 			return s, "UNBLOCKED the stream key no longer exists"
 		default:
 			return s, noKeyOrGroup(r.Keys[i], r.Group) + " in XREADGROUP with GROUP option"
 		}
 	}
 	id, ok := stream.ParseID(r.Ids[i], 0)
+	lastEntry := command.Is(r.Ids[i], "+") && c.Has(release.Second)
 	switch newest, undelivered := command.Is(r.Ids[i], "$"), command.Is(r.Ids[i], ">"); {
-	case newest && r.Grouped:
-		refusal = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by " +
-			"specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
+	case r.Grouped && (newest || lastEntry):
+		refusal = fmt.Sprintf("ERR The %[1]s ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by "+
+			"specifying a proper ID, or use the > ID to get new messages. The %[1]s ID would just return an empty result set.", r.Ids[i])
+	case lastEntry:
+		if s.length > 0 {
+			s.last, _ = s.entryAt(s.length - 1).ID.Previous()
+		}
 	case newest:
 		s.last = s.head.Last
 	case r.Grouped && (undelivered || ok && id == stream.MaxID):
@@ -89,6 +98,11 @@ func Source(r *command.StreamRead, c *command.Call, i int) (s streamSource, refu
 	return s, refusal
 }
 
+// Announces reports whether a read that finds nothing still has to record its consumer.
+func (s *streamSource) Announces(r *command.StreamRead) bool {
+	return s.group != nil && s.C.Has(release.Second) && (!s.C.Waiting || !s.group.seenLately(r.Consumer))
+}
+
 // ready reports whether the key would appear in the reply.
 func (s *streamSource) ready() bool {
 	return s.History || s.length > 0 && s.last.Less(s.entryAt(s.length-1).ID)
@@ -97,7 +111,7 @@ func (s *streamSource) ready() bool {
 // xread implements XREAD [COUNT count] [BLOCK ms] STREAMS key ... id ..., and XREADGROUP, which
 // adds GROUP group consumer [NOACK].
 func xread(c *command.Call) {
-	r, refusal := command.ParseStreamRead(c.Spec, c.Args)
+	r, refusal := c.StreamRead()
 	// Any error must precede the first delivery.
 	if r.Grouped && len(r.Keys) > 1 && !c.Checking() {
 		for i := 0; i < len(r.Keys) && refusal == "" && c.Going(); i++ {
@@ -109,7 +123,13 @@ func xread(c *command.Call) {
 	for i := 0; i < len(r.Keys) && refusal == "" && !c.Checking() && c.Going(); i++ {
 		var s streamSource
 		s, refusal = Source(&r, c, i)
-		if refusal != "" || !s.ready() {
+		if refusal != "" {
+			break
+		}
+		if !s.ready() {
+			if s.Announces(&r) {
+				s.group.saveActivity(r.Consumer, false)
+			}
 			continue
 		}
 		served++
@@ -150,7 +170,7 @@ func (s *streamSource) serve(r *command.StreamRead) {
 			entries.from = part.to
 		}
 	}
-	s.group.saveActivity(r.Consumer)
+	s.group.saveActivity(r.Consumer, !s.History && !r.NoAck)
 }
 
 // deliver advances the group over its next entries, and makes them pending.
@@ -204,7 +224,11 @@ func replyPins(c *command.Call, r *command.StreamRead) {
 	var ids []byte
 	for i := 0; i < len(r.Keys) && c.Going(); i++ {
 		s, _ := Source(r, c, i)
-		ids = append(s.last.Append(ids), ' ')
+		if command.Is(r.Ids[i], "+") {
+			ids = append(ids, "+ "...)
+		} else {
+			ids = append(s.last.Append(ids), ' ')
+		}
 	}
 	c.Out = resp.AppendSimple(c.Out, string(ids))
 }

@@ -5,19 +5,21 @@ import (
 	"cmp"
 	"math"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )
 
-// trimOptions are MAXLEN|MINID [=|~] threshold [LIMIT count], and NOMKSTREAM of XADD.
+// trimOptions are MAXLEN|MINID [=|~] threshold [LIMIT count] [policy], and NOMKSTREAM of XADD.
 type trimOptions struct {
 	trims, byID, approximate bool
 	maxLen                   int64
 	minID                    stream.ID
 	limit                    int64 // -1: the default, 0: none
 	mustExist                bool
+	policy                   referencePolicy
 }
 
 // parseTrimOptions parses the options after the key. next is the first other argument.
@@ -45,6 +47,7 @@ func parseTrimOptions(c *command.Call, adding bool) (o trimOptions, next int, ok
 			o.limit, ok = integerFrom(c, next, 0, "ERR The LIMIT argument must be >= 0.")
 		case adding && command.Is(c.Args[next], "NOMKSTREAM"):
 			o.mustExist = true
+		case o.policy.parse(c, c.Args[next]):
 		default:
 			return o, next, true
 		}
@@ -84,16 +87,26 @@ func (s *streamDraft) trim(o *trimOptions) int {
 	} else if o.trims {
 		n = int(max(int64(s.length)-o.maxLen, 0))
 	}
+	excess := n
 	if o.approximate {
 		limit := o.limit
 		if limit < 0 {
 			limit = 100 * min(cmp.Or(s.C.Settings.StreamNodeEntries, 100), 10_000) // the default of Redis
 		}
 		n = (rowRange{0, n}).first(limit).Len()
-		if n > 0 && n < s.length {
+		if n > 0 && n < s.length && (o.policy <= keepReferences || n < excess) { // other policies split nodes
 			size, lost := s.nodes()
 			n = max(n-int((lost+int64(n))%size), 0)
 		}
+	}
+	switch {
+	case n == 0:
+	case o.policy == onlyAcknowledged && o.byID:
+		return s.trimAcknowledged(excess, n)
+	case o.policy == onlyAcknowledged:
+		return s.trimAcknowledged(s.length, n)
+	case o.policy == deleteReferences:
+		s.dropReferences(n)
 	}
 	s.Splice(0, n)
 	s.length -= n
@@ -251,6 +264,8 @@ func xsetID(c *command.Call) {
 	switch {
 	case !s.Existed:
 		c.Fail(command.ErrNoSuchKey)
+	case last.Less(s.head.MaxDeleted) && c.Has(release.Second):
+		c.Fail("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	case s.length > 0 && last.Less(s.entryAt(s.length-1).ID):
 		c.Fail("ERR The ID" + tooSmall + "target stream top item")
 	case head.Added < int64(s.length):
