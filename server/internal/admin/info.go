@@ -22,8 +22,8 @@ var infoCommands = []Command{
 		Summary: "Describes the server in numbers."}, Run: (*Service).info},
 }
 
-// RedisVersion is the version of Redis that the server emulates.
-const RedisVersion = "7.0.0"
+// RedisVersion is the version of Redis that the server reports, as Valkey does.
+const RedisVersion = "7.2.4"
 
 // infoSections are the sections of INFO, in order.
 var infoSections = []struct {
@@ -185,46 +185,6 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	infoArchive(w, st)
 }
 
-func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
-	leading := st.HasLeader && int(st.Leader) == s.opts.Index
-	defer func() {
-		field(w, "master_failover_state", "no-failover")
-		field(w, "master_replid", s.Host.ID())
-		field(w, "master_replid2", strings.Repeat("0", len(s.Host.ID())))
-		field(w, "master_repl_offset", st.Commit)
-		field(w, "second_repl_offset", -1)
-		field(w, "repl_backlog_active", 0)
-	}()
-	if s.Host.Standalone() {
-		infoLoneMaster(w)
-		return
-	}
-	if leading {
-		field(w, "role", "master")
-		s.infoFollowers(w, st)
-		return
-	}
-	field(w, "role", "slave")
-	host, port := "", ""
-	if st.HasLeader {
-		var number int
-		host, number = s.Host.HostPort(s.Router.PeerAddr(st.Leader))
-		if !strings.HasPrefix(host, "unix:") {
-			port = strconv.Itoa(number)
-		}
-	}
-	field(w, "master_host", host)
-	field(w, "master_port", port)
-	status := "down"
-	if st.HasLeader {
-		status = "up"
-	}
-	field(w, "master_link_status", status)
-	field(w, "master_sync_in_progress", boolInt(st.Role == "recovering"))
-	field(w, "slave_repl_offset", st.Applied)
-	field(w, "slave_read_only", 1)
-}
-
 func (s *Service) infoCluster(w *strings.Builder, _ node.Status) {
 	field(w, "cluster_enabled", boolInt(s.Host.Clustered()))
 }
@@ -300,11 +260,4 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 			field(w, fmt.Sprintf("peer%d_problem", p.Peer), p.Problem)
 		}
 	}
-}
-
-// infoLoneMaster writes the replication section of a Redis without replicas. A client would
-// otherwise open connections of its own to them, which reorder its commands.
-func infoLoneMaster(w *strings.Builder) {
-	field(w, "role", "master")
-	field(w, "connected_slaves", 0)
 }

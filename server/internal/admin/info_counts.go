@@ -6,7 +6,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"diskv/paxos"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
@@ -28,33 +27,6 @@ func (s *Service) connectedPeers() int {
 		count += boolInt(p.Connected) + boolInt(p.Receiving)
 	}
 	return count
-}
-
-// infoFollowers lists the other members in the format of Redis. offset is the last slot
-// that a member holds durably. lag is the time since its last answer in seconds.
-func (s *Service) infoFollowers(w *strings.Builder, st node.Status) {
-	followers := connectedFollowers(&st)
-	field(w, "connected_slaves", len(followers))
-	for at, i := range followers {
-		m := st.Members[i]
-		host, port := s.Host.HostPort(s.Router.PeerAddr(paxos.ReplicaID(i)))
-		state := "online"
-		if m.Match < st.LogStart {
-			state = "wait_bgsave"
-		}
-		fmt.Fprintf(w, "slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d\r\n", at, host, port, state, m.Match, int64(m.Silence.Seconds()))
-	}
-}
-
-// connectedFollowers returns the indexes of the members to which a leader has a connection.
-func connectedFollowers(st *node.Status) []int {
-	var all []int
-	for _, p := range st.Peers {
-		if p.Connected && int(p.Peer) < len(st.Members) {
-			all = append(all, int(p.Peer))
-		}
-	}
-	return all
 }
 
 func (s *Service) infoStats(w *strings.Builder, st node.Status) {

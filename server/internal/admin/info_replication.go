@@ -1,0 +1,85 @@
+package admin
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"diskv/paxos"
+	"diskv/server/node"
+)
+
+func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
+	leading := st.HasLeader && int(st.Leader) == s.opts.Index
+	defer func() {
+		field(w, "master_failover_state", "no-failover")
+		field(w, "master_replid", s.Host.ID())
+		field(w, "master_replid2", strings.Repeat("0", len(s.Host.ID())))
+		field(w, "master_repl_offset", st.Commit)
+		field(w, "second_repl_offset", -1)
+		field(w, "repl_backlog_active", 0)
+	}()
+	if s.Host.Standalone() {
+		infoLoneMaster(w)
+		return
+	}
+	if leading {
+		field(w, "role", "master")
+		s.infoFollowers(w, st)
+		return
+	}
+	field(w, "role", "slave")
+	host, port := "", ""
+	if st.HasLeader {
+		var number int
+		host, number = s.Host.HostPort(s.Router.PeerAddr(st.Leader))
+		if !strings.HasPrefix(host, "unix:") {
+			port = strconv.Itoa(number)
+		}
+	}
+	field(w, "master_host", host)
+	field(w, "master_port", port)
+	status := "down"
+	if st.HasLeader {
+		status = "up"
+	}
+	field(w, "master_link_status", status)
+	field(w, "master_sync_in_progress", boolInt(st.Role == "recovering"))
+	field(w, "slave_repl_offset", st.Applied)
+	field(w, "slave_read_only", 1)
+	field(w, "connected_slaves", 0)
+}
+
+// infoLoneMaster writes the replication section of a Redis without replicas. A client would
+// otherwise open connections of its own to them, which reorder its commands.
+func infoLoneMaster(w *strings.Builder) {
+	field(w, "role", "master")
+	field(w, "connected_slaves", 0)
+}
+
+// infoFollowers lists the other members in the format of Redis. offset is the last slot
+// that a member holds durably. lag is the time since its last answer in seconds.
+func (s *Service) infoFollowers(w *strings.Builder, st node.Status) {
+	followers := connectedFollowers(&st)
+	field(w, "connected_slaves", len(followers))
+	for at, i := range followers {
+		m := st.Members[i]
+		host, port := s.Host.HostPort(s.Router.PeerAddr(paxos.ReplicaID(i)))
+		state := "online"
+		if m.Match < st.LogStart {
+			state = "wait_bgsave"
+		}
+		fmt.Fprintf(w, "slave%d:ip=%s,port=%d,state=%s,offset=%d,lag=%d\r\n", at, host, port, state, m.Match, int64(m.Silence.Seconds()))
+	}
+}
+
+// connectedFollowers returns the indexes of the members to which a leader has a connection.
+func connectedFollowers(st *node.Status) []int {
+	var all []int
+	for _, p := range st.Peers {
+		if p.Connected && int(p.Peer) < len(st.Members) {
+			all = append(all, int(p.Peer))
+		}
+	}
+	return all
+}
