@@ -90,11 +90,13 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	if o.log.path != "" {
 		log = &o.log
 	}
+	out.LogLevel = new(slog.LevelVar)
+	handling := &slog.HandlerOptions{Level: out.LogLevel}
 	switch o.logFormat {
 	case "text":
-		out.Logger = slog.New(slog.NewTextHandler(log, nil))
+		out.Logger = slog.New(slog.NewTextHandler(log, handling))
 	case "json":
-		out.Logger = slog.New(slog.NewJSONHandler(log, nil))
+		out.Logger = slog.New(slog.NewJSONHandler(log, handling))
 	default:
 		return out, fmt.Errorf("--log %q: must be text or json", o.logFormat)
 	}

@@ -113,6 +113,8 @@ type Options struct {
 
 	Replica replica.Options // settings of the replica
 	Logger  *slog.Logger    // default: slog.Default
+	// LogLevel follows the setting loglevel. It has an effect if the handler of Logger uses it.
+	LogLevel *slog.LevelVar
 
 	// Only tests set these.
 	FS     vfs.FS               // default: the real file system
@@ -163,6 +165,7 @@ func (o *Options) setDefaults() {
 	o.CommandTimeout = cmp.Or(o.CommandTimeout, time.Minute)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, 2*time.Second)
 	o.Logger = cmp.Or(o.Logger, slog.Default())
+	o.LogLevel = cmp.Or(o.LogLevel, new(slog.LevelVar))
 	r := &o.Replica
 	if first := time.Duration(o.ValueLimit(release.First)>>20) * timeoutPerMiB; r.ElectionTimeout == 0 && first > paxos.DefaultElectionTimeout {
 		r.FirstElectionTimeout = first

@@ -85,11 +85,18 @@ func (srv *Server) dropSocket(socket net.Conn) {
 // serves a client.
 func (srv *Server) greet(conn net.Conn, sentinel *sentinelPort) {
 	crowded := srv.metrics.Clients.Load() > srv.settings.MaxClients.Load()
+	patience := time.Duration(srv.settings.IdleTimeout.Load()) * time.Second
 	if crowded {
-		_ = conn.SetReadDeadline(time.Now().Add(crowdTimeout))
+		patience = crowdTimeout
+	}
+	if patience > 0 {
+		_ = conn.SetReadDeadline(time.Now().Add(patience))
 	}
 	var first [1]byte
-	_, err := io.ReadFull(conn, first[:])
+	err := net.ErrClosed
+	if !srv.stopping.Load() { // checked last, as in input.Read
+		_, err = io.ReadFull(conn, first[:])
+	}
 	member := false
 	if err == nil {
 		if conn, member = srv.admit(conn, first[:]); conn == nil {
@@ -115,7 +122,10 @@ func (srv *Server) greet(conn net.Conn, sentinel *sentinelPort) {
 		_, _ = conn.Write(resp.AppendError(nil, "ERR max number of clients reached"))
 	case err == nil:
 		c := newClient(srv, conn, first[:])
-		c.login.member, c.state.link = member, member
+		c.login.member, c.state.link, c.input.timed = member, member, patience > 0
+		if !member {
+			srv.keepAlive(conn)
+		}
 		if sentinel != nil {
 			c.sentinel, c.table, c.broker = true, sentinel.table, sentinel.broker
 		}

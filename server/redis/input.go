@@ -70,6 +70,9 @@ type input struct {
 	fresh     int          // bytes of a long command since its last progress
 	overdrawn bool         // this client has the overdraft
 	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
+
+	reading  atomic.Bool // the goroutine waits for bytes
+	overstay overstay
 }
 
 // Read reads from the connection. It sets the deadline before it checks stopping, and
@@ -102,7 +105,10 @@ func (in *input) Read(b []byte) (int, error) {
 			c.server.partial.total.Add(-int64(n))
 			return n, nil
 		}
-		if n, err := c.conn.Read(b); deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
+		in.reading.Store(true)
+		n, err := c.conn.Read(b)
+		in.reading.Store(false)
+		if deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.noteRead(n)
 			in.noteProgress(n)
 			return n, err

@@ -19,6 +19,7 @@ type outflow struct {
 	whole  bool // a handler needs the reply in client.out
 
 	start   int       // of the unsent part of the reply in client.out
+	size    int       // bytes of all parts
 	left    bool      // a part has left
 	checked time.Time // the client was still there
 	refusal string    // the reply stays incomplete for this reason
@@ -33,6 +34,7 @@ func (o *outflow) add(part []byte) (due bool) {
 	c := o.client
 	if o.whole || c.mute == muteNothing {
 		c.out = append(c.out, part...)
+		o.size += len(part)
 	}
 	return len(part) == 0 || len(c.out) >= flushBytes
 }
@@ -42,6 +44,9 @@ func (o *outflow) add(part []byte) (due bool) {
 func (o *outflow) step(memory int64) bool {
 	c := o.client
 	switch {
+	case !c.asking && c.dropOversized(o.size):
+		o.refusal, c.quit = errReadEnded, true
+		return false
 	case o.whole:
 		memory += 2 * int64(len(c.out)-o.start)
 	case len(c.out) >= flushBytes && c.mute == muteNothing && !o.send():

@@ -84,6 +84,9 @@ func (c *client) write(b []byte) bool {
 	if len(b) == 0 {
 		return true
 	}
+	if c.dropOversized(len(b)) {
+		return false
+	}
 	c.owes(len(b))
 	c.writing.Store(int64(c.server.node.Uptime()))
 	defer c.writing.Store(0)

@@ -12,8 +12,8 @@ import (
 const (
 	// entryBytes is the memory of a place in a queue.
 	entryBytes = 16
-	// maxBacklog is the size of unsent messages at which a client loses its connection. It
-	// is the default of Redis for subscribers.
+	// maxBacklog is the size of unsent messages at which a client loses its connection, if
+	// it has no subscription and no hard limit.
 	maxBacklog = 32 << 20
 	// pushShare is the divisor of --max-memory for the unsent messages of all clients.
 	pushShare = 16
@@ -53,7 +53,7 @@ func (c *client) Push(m *push.Message) bool {
 	if q.closed {
 		return false
 	}
-	if backlog := q.bytes.Load(); backlog >= maxBacklog || backlog > 0 && all.total.Load() >= all.limit {
+	if backlog := q.bytes.Load(); c.backlogged(backlog) || backlog > 0 && all.total.Load() >= all.limit {
 		q.closed = true
 		srv.serving.Go(c.dropSlow)
 		return false
@@ -215,10 +215,10 @@ func (c *client) closePushes() bool {
 	return open
 }
 
-// dropSlow disconnects a client that has too many unsent messages.
+// dropSlow disconnects a client that has too many unsent replies or messages.
 func (c *client) dropSlow() {
 	c.server.metrics.SlowClients.Add(1)
-	c.server.node.Logger().Warn("a client that does not read its messages was disconnected", "client", c.addr)
+	c.server.node.Logger().Warn("a client that does not read its messages was disconnected: see client-output-buffer-limit", "client", c.addr)
 	c.hangUp()
 	c.closePushes()
 }

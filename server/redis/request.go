@@ -93,7 +93,7 @@ func (c *client) prepare(cmd *command) string {
 	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, c.state.db)
 	level := srv.router.View().Level
 	req.Command.FewReplicas = srv.fewReplicas.Load()
-	req.Command.MaxValue, req.Command.Databases = uint32(srv.opts.ValueLimit(level)), uint8(srv.opts.Databases)
+	req.Command.MaxValue, req.Command.Databases = uint32(srv.settings.ValueLimit(srv.opts.ValueLimit(level))), uint8(srv.opts.Databases)
 	req.Command.NoTouch = c.state.noTouch
 	if refusal == nil && req.Spec.MayPublish() {
 		req.Command.Audience = srv.audience()

@@ -81,8 +81,9 @@ type Server struct {
 	conns   map[net.Conn]*client // nil before the first byte
 	serving sync.WaitGroup
 
-	closed   chan struct{}
-	sweeping sync.WaitGroup
+	closed      chan struct{}
+	sweeping    sync.WaitGroup
+	overstaying bool // some client has an [overstay]; used by the sweeper
 }
 
 // New returns a server without clients.

@@ -1,13 +1,8 @@
 package admin
 
 import (
-	"bytes"
 	"fmt"
-	"math"
-	"slices"
-	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -28,134 +23,6 @@ var configCommands = container(&kv.Spec{Name: "config", Arity: -2, Flags: kv.Adm
 	Subcommand{Name: "rewrite", Arity: 2, Since: "2.8.0", Summary: "Is refused: there is no file of settings.", Run: (*Service).configRewrite, Usage: []string{
 		"REWRITE", "    Rewrite the configuration file."}},
 )
-
-// setting is a parameter of CONFIG GET. Parameters have the names of diskvd's flags,
-// and the names that Redis gives to the same settings.
-type setting struct {
-	name, alias string
-	hidden      bool // no pattern matches it
-	get         func(s *Service) string
-	// set checks a value. It returns a function that applies the value, or the reason
-	// for a refusal. It is nil for a setting that cannot change while the process runs.
-	set func(s *Service, value []byte) (apply func(), wrong string)
-	// group, if not nil, replaces set from its feature level on: the value goes through the log.
-	group *kv.GroupSetting
-	// edit, if not nil, returns the edit of the users for a value that set has accepted.
-	edit   func(value string) [][]byte
-	secret bool // the slow log hides the value
-}
-
-// allSettings holds the settings in the order of CONFIG GET.
-var allSettings = slices.Concat(memberSettings, accessSettings, groupSettings(), inertSettings)
-
-var memberSettings = []setting{
-	{name: "advertise", get: func(s *Service) string { return s.opts.Advertise }},
-	{name: "archive", get: func(s *Service) string { return s.opts.Archive }},
-	{name: "archive-retention", get: func(s *Service) string { return s.opts.ArchiveRetention.String() }},
-	{name: "bind", get: func(s *Service) string { host, _ := s.Host.HostPort(s.Router.Addr()); return host }},
-	{name: "bootstrap", get: func(s *Service) string { return yesNo(s.opts.Bootstrap) }},
-	variable("client-query-buffer-limit", kv.SizeSyntax(1<<20, math.MaxInt64), func(s *Service) *atomic.Int64 { return &s.Settings.QueryBuffer }),
-	{name: "cluster-enabled", get: func(s *Service) string { return yesNo(s.Host.Clustered()) }},
-	{name: "command-timeout", get: func(s *Service) string { return s.opts.CommandTimeout.String() }},
-	{name: "daemonize", get: fixed("no")},
-	{name: "databases", get: func(s *Service) string { return strconv.Itoa(s.Host.Databases()) }},
-	{name: "dir", get: func(s *Service) string { return s.opts.Dir }},
-	{name: "election-timeout", get: func(s *Service) string { return s.opts.Replica.ElectionTimeout.String() }},
-	{name: "enable-debug-command", get: func(s *Service) string { return s.opts.DebugCommand }},
-	{name: "forward", get: func(s *Service) string { return yesNo(s.opts.Forward) }},
-	{name: "group", get: func(s *Service) string { return strconv.FormatUint(s.opts.Group, 10) }},
-	{name: "http", get: func(s *Service) string { return s.opts.HTTP }},
-	{name: "index", get: func(s *Service) string { return strconv.Itoa(s.opts.Index) }},
-	variable("latency-monitor-threshold", anyCount, func(s *Service) *atomic.Int64 { return &s.Latency.Threshold }),
-	{name: "listen", get: func(s *Service) string { return s.opts.Listen }},
-	{name: "max-clients", get: getMaxClients, set: setMaxClients},
-	{name: "max-memory", get: func(s *Service) string { return strconv.FormatInt(s.opts.MaxMemoryBytes, 10) }},
-	{name: "max-value-bytes", get: (*Service).valueLimit},
-	{name: "maxclients", get: getMaxClients, set: setMaxClients},
-	{name: "maxmemory-clients", get: func(s *Service) string { return anySize.Format(s.Settings.ClientMemory.Load()) }, set: setClientMemory},
-	{name: "min-free-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.MinFreeBytes, 10) }},
-	variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }).or("min-slaves-max-lag"),
-	variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }).or("min-slaves-to-write"),
-	{name: "peers", get: func(s *Service) string {
-		if s.opts.Single() {
-			return ""
-		}
-		return strings.Join(s.opts.Peers, ",")
-	}},
-	{name: "port", get: getPort, set: setPort},
-	{name: "pprof", get: func(s *Service) string { return yesNo(s.opts.Pprof) }},
-	{name: "proto-max-bulk-len", get: (*Service).valueLimit},
-	{name: "reply-timeout", get: func(s *Service) string { return s.opts.ReplyTimeout.String() }},
-	{name: "replicaof", get: fixed("")},
-	{name: "slaveof", get: fixed("")},
-	{name: "sentinel-listen", get: func(s *Service) string { return s.opts.SentinelListen }},
-	{name: "sentinel-name", get: func(s *Service) string { return s.opts.SentinelName }},
-	{name: "shardmasters", get: func(s *Service) string { return strings.Join(s.opts.Shardmasters, ",") }},
-	{name: "shutdown-timeout", get: func(s *Service) string { return s.opts.ShutdownTimeout.String() }},
-	{name: "upgrade-delay", get: func(s *Service) string { return s.opts.Replica.UpgradeDelay.String() }},
-	{name: "slow-sync", get: func(s *Service) string { return s.opts.SlowSync.String() }},
-	variable("slowlog-log-slower-than", kv.IntegerSyntax(-1, math.MaxInt64), func(s *Service) *atomic.Int64 { return &s.Metrics.SlowLog.Threshold }),
-	{name: "slowlog-max-len",
-		get: func(s *Service) string { _, limit := s.Metrics.SlowLog.Size(); return strconv.Itoa(limit) },
-		set: number(0, maxSlowlog, func(s *Service, v int64) { s.Metrics.SlowLog.Resize(int(v)) })},
-	{name: "snapshot-min-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.Replica.SnapshotMinBytes, 10) }},
-	{name: "timeout", get: fixed("0")},
-	variable("tracking-table-max-keys", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.TrackedKeys }),
-}
-
-func fixed(value string) func(*Service) string { return func(*Service) string { return value } }
-
-func yesNo(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no"
-}
-
-// parsed returns the set function of a setting with a syntax.
-func parsed(syntax kv.Syntax, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
-	return func(s *Service, value []byte) (func(), string) {
-		v, wrong := syntax.Parse(value)
-		return func() { apply(s, v) }, wrong
-	}
-}
-
-// variable returns a setting that is one number of the server.
-func variable(name string, syntax kv.Syntax, of func(*Service) *atomic.Int64) setting {
-	return setting{name: name, get: func(s *Service) string { return syntax.Format(of(s).Load()) },
-		set: parsed(syntax, func(s *Service, v int64) { of(s).Store(v) })}
-}
-
-// number returns the set function of an integer setting with bounds.
-func number(low, high int64, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
-	return parsed(kv.IntegerSyntax(low, high), apply)
-}
-
-func getPort(s *Service) string {
-	_, port := s.Host.HostPort(s.Router.Addr())
-	return strconv.Itoa(port)
-}
-
-func setPort(s *Service, value []byte) (func(), string) {
-	if string(value) != getPort(s) {
-		return nil, "Unable to listen on this port, because a member is known by its address: restart it with --listen"
-	}
-	return func() {}, ""
-}
-
-func getMaxClients(s *Service) string { return strconv.FormatInt(s.Settings.MaxClients.Load(), 10) }
-
-func setMaxClients(s *Service, value []byte) (func(), string) {
-	apply, wrong := number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })(s, value)
-	if wrong != "" {
-		return nil, wrong
-	}
-	want, _ := resp.ParseInt(value)
-	if can := s.Host.FittingClients(want); can < want {
-		return nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", can)
-	}
-	return apply, ""
-}
 
 func (s *Service) configGet(c Conn, args [][]byte) {
 	var out []byte
@@ -186,15 +53,7 @@ func (p *setting) matches(name string, patterns [][]byte) (shown string, ok bool
 	return "", false
 }
 
-// findSetting returns the setting with a name or alias, or nil.
-func findSetting(name string) *setting {
-	for i := range allSettings {
-		if p := &allSettings[i]; name != "" && (p.name == name || p.alias == name) {
-			return p
-		}
-	}
-	return nil
-}
+const errImmutable = "can't set immutable config"
 
 func (s *Service) configSet(c Conn, args [][]byte) {
 	if len(args)%2 != 0 {
@@ -202,7 +61,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		return
 	}
 	var changes []func()
-	var edits [][][]byte
+	var edits, commands [][][]byte
 	replicated := make(map[*kv.GroupSetting]int64)
 	var unloggedMemory []byte // the value of maxmemory, if the group cannot log it
 	seen := make(map[*setting]bool)
@@ -215,6 +74,8 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			return
 		case seen[p]:
 			wrong = "duplicate parameter"
+		case p.startOnly && p.get(s) != string(value):
+			wrong = errImmutable
 		case p.group != nil && s.lacks(p.group) == "":
 			replicated[p.group], wrong = p.group.Parse(value)
 		case p.set != nil:
@@ -224,8 +85,11 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			}
 		case p.group != nil:
 			wrong = s.lacks(p.group)
-		case p.get(s) != string(value):
-			wrong = "can't set immutable config"
+		case p.fits == nil && p.get(s) != string(value):
+			wrong = errImmutable
+		}
+		if wrong == "" && p.fits != nil {
+			wrong = p.fits(s, value)
 		}
 		if wrong != "" {
 			c.Fail(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", name, wrong))
@@ -235,9 +99,19 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		if p.edit != nil {
 			edits = append(edits, p.edit(string(value)))
 		}
+		if p.logged != nil {
+			commands = append(commands, p.logged(string(value)))
+		}
 	}
 	for _, edit := range edits {
 		reply := c.EditUsers(kv.ForConfigSet, edit)
+		if reply.Err() != nil {
+			c.Fail(string(reply.Str))
+			return
+		}
+	}
+	for _, command := range commands {
+		reply := c.AskLeader(kv.ForConfigSet, command)
 		if reply.Err() != nil {
 			c.Fail(string(reply.Str))
 			return
@@ -276,19 +150,3 @@ func (s *Service) configResetStat(c Conn, _ [][]byte) {
 func (s *Service) configRewrite(c Conn, _ [][]byte) {
 	c.Fail("ERR The server is running without a config file")
 }
-
-// setClientMemory sets maxmemory-clients, in bytes or in percent of --max-memory.
-func setClientMemory(s *Service, value []byte) (apply func(), wrong string) {
-	size, wrong := anySize.Parse(value)
-	if digits, ok := bytes.CutSuffix(value, []byte("%")); ok {
-		if percent, ok := resp.ParseInt(digits); ok && percent > 100 {
-			wrong = "percentage argument must be less or equal to 100"
-		} else if ok && percent >= 0 {
-			size, wrong = s.opts.MaxMemoryBytes/100*percent, ""
-		}
-	}
-	return func() { s.Settings.ClientMemory.Store(size) }, wrong
-}
-
-// valueLimit returns the limit on values at the group's feature level.
-func (s *Service) valueLimit() string { return strconv.Itoa(s.opts.ValueLimit(s.Router.View().Level)) }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"slices"
 	"strings"
 
 	"diskv/internal/acl"
@@ -14,19 +13,20 @@ var accessSettings = []setting{
 	{name: "aclfile", get: fixed("")},
 	{name: "acllog-max-len",
 		get: func(s *Service) string { return anyCount.Format(s.Settings.Denials.Load()) },
-		set: parsed(kv.IntegerSyntax(0, maxDenials), func(s *Service, v int64) { s.Settings.Denials.Store(v) })},
+		set: parsed(anyCount, func(s *Service, v int64) { s.Settings.Denials.Store(min(v, maxDenials)) })},
 	{name: "acl-pubsub-default",
 		get:  func(s *Service) string { return defaultChannels.Format(int64(boolInt(!s.Host.AllChannels()))) },
 		set:  parsed(defaultChannels, func(*Service, int64) {}),
 		edit: func(value string) [][]byte { return arguments("CHANNELS", value) }},
 	{name: "cluster-secret-file", get: func(s *Service) string { return s.opts.ClusterSecretFile }},
-	{name: "masterauth", secret: true, get: fixed(""), set: anyValue},
+	{name: "masterauth", alias: "primaryauth", secret: true, inert: true, get: fixed(""), set: anyValue},
+	inertText("masteruser", "").or("primaryuser").conceal(),
 	{name: "password-file", get: func(s *Service) string { return s.opts.PasswordFile }},
 	{name: "protected-mode",
 		get: func(s *Service) string { return yesNo(!s.Settings.Unprotected.Load()) },
 		set: parsed(noOrYes, func(s *Service, v int64) { s.Settings.Unprotected.Store(v == 0) })},
 	{name: "tls-auth-clients", get: func(s *Service) string { return yesNo(s.opts.TLSAuthClients) }},
-	{name: "tls-ca-file", get: func(s *Service) string { return s.opts.TLS.CA }},
+	{name: "tls-ca-file", alias: "tls-ca-cert-file", get: func(s *Service) string { return s.opts.TLS.CA }},
 	{name: "tls-cert-file", get: func(s *Service) string { return s.opts.TLS.Cert }},
 	{name: "tls-key-file", get: func(s *Service) string { return s.opts.TLS.Key }},
 	{name: "requirepass", secret: true, get: fixed(""), set: anyValue, edit: func(password string) [][]byte {
@@ -46,5 +46,6 @@ const maxDenials = 10_000
 
 // IsSecret reports whether logs must hide the value of a setting.
 func IsSecret(name string) bool {
-	return slices.ContainsFunc(accessSettings, func(p setting) bool { return p.secret && strings.EqualFold(p.name, name) })
+	p := findSetting(strings.ToLower(name))
+	return p != nil && p.secret
 }

@@ -2,82 +2,280 @@ package admin
 
 import (
 	"math"
+	"slices"
+	"strings"
 
 	"diskv/kv"
 )
 
-// Frequent syntaxes of settings.
-var (
-	noOrYes  = kv.ChoiceSyntax("no", "yes")
-	anyCount = kv.IntegerSyntax(0, math.MaxInt64)
-	anySize  = kv.SizeSyntax(0, math.MaxInt64)
-)
-
-// inertSettings tune mechanisms of Redis which diskv lacks. CONFIG SET accepts them, so that
-// programs keep working, but they have no effect.
+// inertSettings tune mechanisms of Redis and Valkey which diskv lacks. They are checked and
+// remembered, so that programs and config files keep working, but they have no effect.
 var inertSettings = []setting{
+	// Snapshots and the append-only file. The log and its snapshots replace both.
 	alwaysSafe("appendfsync", "always", kv.ChoiceSyntax("everysec", "always", "no")),
 	alwaysSafe("appendonly", "yes", noOrYes),
 	alwaysSafe("sanitize-dump-payload", "yes", kv.ChoiceSyntax("no", "yes", "clients")),
-
-	inert("activedefrag", "no", noOrYes),
-	inert("activerehashing", "yes", noOrYes),
+	inert("aof-disable-auto-gc", "no", noOrYes).hide(),
+	inert("aof-load-corrupt-tail-max-size", "0", anySize),
+	inert("aof-load-truncated", "yes", noOrYes),
+	inert("aof-rewrite-incremental-fsync", "yes", noOrYes),
+	inert("aof-timestamp-enabled", "no", noOrYes),
 	inert("aof-use-rdb-preamble", "yes", noOrYes),
+	inertText("appenddirname", "appendonlydir").atStart(),
+	inertText("appendfilename", "appendonly.aof").atStart(),
 	inert("auto-aof-rewrite-min-size", "67108864", anySize),
 	inert("auto-aof-rewrite-percentage", "100", anyCount),
-	inert("busy-reply-threshold", "5000", anyCount).or("lua-time-limit"),
-	inert("dynamic-hz", "yes", noOrYes),
-	inert("hz", "10", anyCount),
-	inert("key-load-delay", "0", anyCount).hide(),
+	inertText("dbfilename", "dump.rdb"),
+	inert("key-load-delay", "0", anyInt).hide(),
+	inert("loading-process-events-interval-bytes", "2097152", anySize).hide(),
+	inert("no-appendfsync-on-rewrite", "no", noOrYes),
+	inert("rdb-del-sync-files", "no", noOrYes),
+	inert("rdb-key-save-delay", "0", anyInt).hide(),
+	inert("rdb-save-incremental-fsync", "yes", noOrYes),
+	inert("rdb-version-check", "strict", kv.ChoiceSyntax("strict", "relaxed")),
+	inert("rdbchecksum", "yes", noOrYes).atStart(),
+	inert("rdbcompression", "yes", noOrYes),
+	inertSpelled("save", "", spellSavePoints).words(),
+	inertSpelled("shutdown-on-sigint", "default", spellShutdown).words(),
+	inertSpelled("shutdown-on-sigterm", "default", spellShutdown).words(),
+	inert("shutdown-timeout", "10", anySeconds),
+	inert("stop-writes-on-bgsave-error", "no", noOrYes),
+
+	// Replication. Members agree through the log.
+	inert("dual-channel-replication-enabled", "no", noOrYes),
+	inert("propagation-error-behavior", "ignore", kv.ChoiceSyntax("ignore", "panic", "panic-on-replicas")),
+	inert("repl-backlog-size", "1048576", anySize),
+	inert("repl-backlog-ttl", "3600", anyCount),
+	inert("repl-disable-tcp-nodelay", "no", noOrYes),
+	inert("repl-diskless-load", "disabled", kv.ChoiceSyntax("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")),
+	inert("repl-diskless-sync", "yes", noOrYes),
+	inert("repl-diskless-sync-delay", "5", anySeconds),
+	inert("repl-diskless-sync-max-replicas", "0", anyCount),
+	inert("repl-mptcp", "no", noOrYes).atStart(),
+	inert("repl-ping-replica-period", "10", anyCount).or("repl-ping-slave-period"),
+	inert("repl-rdb-channel", "yes", noOrYes).hide(),
+	inert("repl-timeout", "60", anySeconds),
+	inertText("replica-announce-ip", "").or("slave-announce-ip"),
+	inert("replica-announce-port", "0", anyPort).or("slave-announce-port"),
+	inert("replica-announced", "yes", noOrYes),
+	inert("replica-full-sync-buffer-limit", "0", anySize),
+	inert("replica-ignore-disk-write-errors", "no", noOrYes),
+	inert("replica-ignore-maxmemory", "yes", noOrYes).or("slave-ignore-maxmemory"),
+	inert("replica-lazy-flush", "yes", noOrYes).or("slave-lazy-flush"),
+	inert("replica-priority", "100", anyCount).or("slave-priority"),
+	inert("replica-read-only", "yes", noOrYes).or("slave-read-only"),
+	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
+
+	// Redis Cluster. The shardmasters replace its bus.
+	inertText("availability-zone", ""),
+	inert("cluster-allow-pubsubshard-when-down", "yes", noOrYes),
+	inert("cluster-allow-reads-when-down", "no", noOrYes),
+	inert("cluster-allow-replica-migration", "yes", noOrYes),
+	inert("cluster-announce-bus-port", "0", anyPort),
+	inertText("cluster-announce-client-ipv4", ""),
+	inertText("cluster-announce-client-ipv6", ""),
+	inert("cluster-announce-client-port", "0", anyPort),
+	inert("cluster-announce-client-tls-port", "0", anyPort),
+	inertText("cluster-announce-hostname", ""),
+	inertText("cluster-announce-human-nodename", ""),
+	inertText("cluster-announce-ip", ""),
+	inert("cluster-announce-port", "0", anyPort),
+	inert("cluster-announce-tls-port", "0", anyPort),
+	inert("cluster-blacklist-ttl", "60", anyCount),
+	inert("cluster-compatibility-sample-ratio", "0", kv.IntegerSyntax(0, 100)),
+	inertText("cluster-config-file", "nodes.conf").atStart(),
+	inert("cluster-config-save-behavior", "sync", kv.ChoiceSyntax("sync", "best-effort")),
+	inert("cluster-link-sendbuf-limit", "0", anySize),
+	inert("cluster-manual-failover-timeout", "5000", anyCount),
+	inert("cluster-message-gossip-perc", "10", kv.IntegerSyntax(0, 100)).hide(),
+	inert("cluster-migration-barrier", "1", anyCount),
+	inert("cluster-node-timeout", "15000", anyCount),
+	inert("cluster-ping-interval", "0", anyCount).hide(),
+	inert("cluster-port", "0", anyPort).atStart(),
+	inert("cluster-preferred-endpoint-type", "ip", kv.ChoiceSyntax("ip", "hostname", "unknown-endpoint")),
+	inert("cluster-replica-no-failover", "no", noOrYes).or("cluster-slave-no-failover"),
+	inert("cluster-replica-validity-factor", "10", anyCount).or("cluster-slave-validity-factor"),
+	inert("cluster-require-full-coverage", "no", noOrYes),
+	inert("cluster-slot-migration-handoff-max-lag-bytes", "1048576", anySize),
+	inert("cluster-slot-migration-log-max-len", "1000", anyCount),
+	inert("cluster-slot-migration-max-archived-tasks", "32", anyCount).hide(),
+	inert("cluster-slot-migration-sync-buffer-drain-timeout", "60000", anyCount).hide(),
+	inert("cluster-slot-migration-write-pause-timeout", "10000", anyCount),
+	inertSpelled("cluster-slot-stats-enabled", "no", someOf("no", "yes", "cpu", "net", "mem")).words(),
+	inertSpelled("slot-migration-max-failover-repl-bytes", "0", spellSignedSize),
+
+	// The allocator, and the layout of values.
+	inert("active-defrag-cycle-max", "25", kv.IntegerSyntax(0, 100)),
+	inert("active-defrag-cycle-min", "1", kv.IntegerSyntax(0, 100)),
+	inert("active-defrag-cycle-us", "500", anyCount),
+	inert("active-defrag-ignore-bytes", "104857600", anySize),
+	inert("active-defrag-max-scan-fields", "1000", anyCount),
+	inert("active-defrag-threshold-lower", "10", anyCount),
+	inert("active-defrag-threshold-upper", "100", anyCount),
+	inert("active-expire-effort", "1", kv.IntegerSyntax(1, 10)),
+	inert("activedefrag", "no", noOrYes),
+	inert("activerehashing", "yes", noOrYes),
+	inert("array-slice-size", "4096", anyCount),
+	inert("array-sparse-kmax", "10", anyCount),
+	inert("array-sparse-kmin", "5", anyCount),
+	inert("disable-thp", "yes", noOrYes).atStart(),
+	inertText("hash-seed", "").atStart(),
+	inert("jemalloc-bg-thread", "yes", noOrYes),
+	inert("key-memory-histograms", "no", noOrYes),
+	inert("lazyexpire-nested-arbitrary-keys", "yes", noOrYes).hide(),
 	inert("lazyfree-lazy-eviction", "no", noOrYes),
 	inert("lazyfree-lazy-expire", "no", noOrYes),
 	inert("lazyfree-lazy-server-del", "no", noOrYes),
 	inert("lazyfree-lazy-user-del", "no", noOrYes),
 	inert("lazyfree-lazy-user-flush", "no", noOrYes),
 	inert("list-compress-depth", "0", anyCount),
-	inert("list-max-listpack-size", "-2", kv.IntegerSyntax(math.MinInt32, math.MaxInt32)).or("list-max-ziplist-size"),
+	inert("list-max-listpack-size", "-2", anyInt).or("list-max-ziplist-size"),
+	inert("list-max-ziplist-entries", "512", anyCount).hide(),
+	inert("list-max-ziplist-value", "64", anySize).hide(),
+	inert("maxmemory-eviction-tenacity", "10", kv.IntegerSyntax(0, 100)),
 	inert("maxmemory-samples", "5", anyCount),
-	inert("rdb-key-save-delay", "0", anyCount).hide(),
-	inert("rdbcompression", "yes", noOrYes),
-	inert("repl-backlog-size", "1048576", anySize),
-	inert("repl-ping-replica-period", "10", anyCount).or("repl-ping-slave-period"),
-	inert("replica-priority", "100", anyCount).or("slave-priority"),
-	inert("replica-read-only", "yes", noOrYes).or("slave-read-only"),
-	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
-	inert("stop-writes-on-bgsave-error", "no", noOrYes),
-	{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
-	{name: "save", get: inertValue("save", ""), set: func(s *Service, value []byte) (func(), string) {
-		if len(value) > maxText {
-			return nil, "argument is too long"
-		}
-		return func() { s.inert.Store("save", string(value)) }, ""
-	}},
-}
+	inert("set-max-listpack-entries", "128", anyCount),
+	inert("set-max-listpack-value", "64", anySize),
+	inert("stream-idmp-duration", "100", anyCount),
+	inert("stream-idmp-maxsize", "100", anyCount),
+	inert("vset-force-single-threaded-execution", "no", noOrYes),
 
-// alwaysSafe returns a setting with which Redis trades safety for speed. It accepts every
-// valid value, and keeps the safest one.
-func alwaysSafe(name, safest string, syntax kv.Syntax) setting {
-	return setting{name: name, get: fixed(safest), set: parsed(syntax, func(*Service, int64) {})}
+	// Threads and sockets.
+	inertText("aof-rewrite-cpulist", "").or("aof_rewrite_cpulist").atStart(),
+	inertText("bgsave-cpulist", "").or("bgsave_cpulist").atStart(),
+	inertText("bio-cpulist", "").or("bio_cpulist").atStart(),
+	inert("dynamic-hz", "yes", noOrYes),
+	inert("events-per-io-thread", "2", anyCount).hide(),
+	inert("hz", "10", anyCount),
+	inert("io-threads", "1", kv.IntegerSyntax(1, 256)),
+	inert("io-threads-always-active", "no", noOrYes).hide(),
+	inert("io-threads-do-reads", "no", noOrYes),
+	inert("lookahead", "16", anyCount),
+	inert("max-new-connections-per-cycle", "10", anyCount),
+	inert("max-new-tls-connections-per-cycle", "1", anyCount),
+	inert("min-io-threads-avoid-copy-reply", "7", anyCount).hide(),
+	inert("min-string-size-avoid-copy-reply", "16384", anyCount).hide(),
+	inert("min-string-size-avoid-copy-reply-threaded", "65536", anyCount).hide(),
+	inert("mptcp", "no", noOrYes).atStart(),
+	inert("prefetch-batch-max-size", "16", kv.IntegerSyntax(0, 128)),
+	inertText("rdma-bind", "").words(),
+	inert("rdma-completion-vector", "-1", anyInt).atStart(),
+	inert("rdma-rx-size", "1048576", anyCount).atStart(),
+	inertText("server-cpulist", "").or("server_cpulist").atStart(),
+	inert("tcp-backlog", "511", anyCount).atStart(),
+
+	// TLS. With a certificate, all connections between members are encrypted.
+	inert("tls-auto-reload-interval", "0", anySeconds),
+	inert("tls-cluster", "no", noOrYes),
+	inertText("tls-dh-params-file", ""),
+	inert("tls-prefer-server-ciphers", "no", noOrYes),
+	inert("tls-replication", "no", noOrYes),
+	inert("tls-session-cache-size", "20480", anyCount),
+	inert("tls-session-cache-timeout", "300", anySeconds),
+	inert("tls-session-caching", "yes", noOrYes),
+
+	// The process and its log. diskvd stays in the foreground, and notifies systemd by itself.
+	inert("always-show-logo", "no", noOrYes).atStart(),
+	inert("crash-log-enabled", "yes", noOrYes),
+	inert("crash-memcheck-enabled", "yes", noOrYes),
+	alwaysSafe("daemonize", "no", noOrYes).atStart(),
+	inertText("debug-context", "").hide(),
+	inert("enable-debug-assert", "no", noOrYes).hide().atStart(),
+	inert("hide-user-data-from-log", "yes", noOrYes),
+	inertText("ignore-warnings", ""),
+	inert("log-timestamp-format", "iso8601", kv.ChoiceSyntax("legacy", "iso8601", "milliseconds")),
+	inert("oom-score-adj", "no", kv.ChoiceSyntax("no", "yes", "relative", "absolute")),
+	inertSpelled("oom-score-adj-values", "0 200 800", spellScores).words(),
+	inertText("proc-title-template", "{title} {listen-addr} {server-mode}"),
+	inertText("req-res-logfile", "").hide().atStart(),
+	inert("set-proc-title", "yes", noOrYes).atStart(),
+	inert("supervised", "no", kv.ChoiceSyntax("upstart", "systemd", "auto", "no")).atStart(),
+	inert("syslog-enabled", "no", noOrYes).atStart(),
+	inertText("syslog-facility", "local0").atStart(),
+	inertText("syslog-ident", "diskv").atStart(),
+	inert("use-exit-on-panic", "no", noOrYes).hide(),
+	inert("watchdog-period", "0", anyCount).hide(),
+
+	// Commands and scripts. command-time-limit bounds a script.
+	inert("busy-reply-threshold", "5000", anyCount).or("lua-time-limit"),
+	inert("client-default-resp", "2", kv.IntegerSyntax(2, 2)).hide().atStart(),
+	inert("commandlog-large-reply-max-len", "128", anyCount),
+	inert("commandlog-large-request-max-len", "128", anyCount),
+	inert("commandlog-reply-larger-than", "1048576", kv.IntegerSyntax(-1, math.MaxInt64)),
+	inert("commandlog-request-larger-than", "1048576", kv.IntegerSyntax(-1, math.MaxInt64)),
+	inert("enable-module-command", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
+	inert("enable-protected-configs", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
+	inert("extended-redis-compatibility", "no", noOrYes),
+	inert("latency-tracking", "yes", noOrYes),
+	inertText("latency-tracking-info-percentiles", "50 99 99.9").words(),
+	inertText("locale-collate", ""),
+	inert("lua-enable-insecure-api", "no", noOrYes).or("lua-enable-deprecated-api").hide(),
+	inert("lua-replicate-commands", "yes", noOrYes).hide(),
+	{name: "read", get: fixed("quorum")}, // the release before 0.1 also had "lease"
+	inert("slowlog-entry-max-argc", "32", anyCount),
+	inert("slowlog-entry-max-string-len", "128", anySize),
 }
 
 // inert returns a setting that only remembers its value.
 func inert(name, initial string, syntax kv.Syntax) setting {
-	return setting{name: name, get: inertValue(name, initial), set: parsed(syntax, func(s *Service, v int64) { s.inert.Store(name, syntax.Format(v)) })}
+	return inertSpelled(name, initial, spellingOf(syntax))
 }
 
-func inertValue(name, initial string) func(*Service) string {
-	return func(s *Service) string {
-		value, _ := s.inert.LoadOrStore(name, initial)
-		return value.(string)
+func inertText(name, initial string) setting { return inertSpelled(name, initial, anyText) }
+
+func inertSpelled(name, initial string, spell spelling) setting {
+	p := remembered(name, initial, spell)
+	p.inert = true
+	return p
+}
+
+// alwaysSafe returns a setting that accepts every valid value, and keeps the one that describes
+// diskv. With most of them Redis trades safety for speed.
+func alwaysSafe(name, safest string, syntax kv.Syntax) setting {
+	return setting{name: name, inert: true, get: fixed(safest), set: parsed(syntax, func(*Service, int64) {})}
+}
+
+// someOf accepts one or more of the words.
+func someOf(known ...string) spelling {
+	return func(value string) (string, string) {
+		given := strings.Fields(strings.ToLower(value))
+		if len(given) == 0 || slices.ContainsFunc(given, func(word string) bool { return !slices.Contains(known, word) }) {
+			return "", "argument(s) must be one of the following: " + strings.Join(known, ", ")
+		}
+		return strings.Join(slices.DeleteFunc(slices.Clone(known), func(word string) bool { return !slices.Contains(given, word) }), " "), ""
 	}
 }
 
-func (p setting) or(alias string) setting {
-	p.alias = alias
-	return p
+var spellShutdown = someOf("default", "save", "nosave", "now", "force", "safe", "failover")
+
+// allParse reports whether each word has the syntax.
+func allParse(words []string, syntax kv.Syntax) bool {
+	return !slices.ContainsFunc(words, func(word string) bool {
+		_, wrong := syntax.Parse([]byte(word))
+		return wrong != ""
+	})
 }
 
-func (p setting) hide() setting {
-	p.hidden = true
-	return p
+func spellSavePoints(value string) (shown, wrong string) {
+	words := strings.Fields(value)
+	if len(words)%2 != 0 || !allParse(words, anyCount) {
+		return "", "Invalid save parameters"
+	}
+	return strings.Join(words, " "), ""
+}
+
+func spellScores(value string) (shown, wrong string) {
+	words := strings.Fields(value)
+	if len(words) != 3 || !allParse(words, kv.IntegerSyntax(-2000, 2000)) {
+		return "", "Invalid oom-score-adj-values, elements must be between -2000 and 2000."
+	}
+	return strings.Join(words, " "), ""
+}
+
+// spellSignedSize accepts a size, or -1.
+func spellSignedSize(value string) (shown, wrong string) {
+	if strings.HasPrefix(value, "-") {
+		return spellingOf(kv.IntegerSyntax(-1, math.MaxInt64))(value)
+	}
+	return spellingOf(anySize)(value)
 }

@@ -13,8 +13,14 @@ type Values struct {
 	MaxLag       atomic.Int64 // s of silence after which a follower does not count; 0: no rule
 	TrackedKeys  atomic.Int64 // keys in the tracking table; 0: only its memory is bounded
 	Denials      atomic.Int64 // entries of ACL LOG
+	IdleTimeout  atomic.Int64 // s after which an idle client loses its connection; 0: never
+	KeepAlive    atomic.Int64 // s of silence before TCP probes a new client; 0: never
+	MaxBulk      atomic.Int64 // bytes; see ValueLimit
 	Unprotected  atomic.Bool  // protected mode is off
 	LazyExpiry   atomic.Bool  // DEBUG SET-ACTIVE-EXPIRE 0
+
+	// Output has client-output-buffer-limit for each class. No element is nil.
+	Output [classes]atomic.Pointer[OutputLimit]
 
 	// UnloggedMemory is maxmemory in bytes, while the feature level keeps it out of the state.
 	UnloggedMemory atomic.Int64
@@ -32,5 +38,34 @@ func New() *Values {
 	v.MaxLag.Store(10)
 	v.TrackedKeys.Store(1_000_000)
 	v.Denials.Store(128)
+	v.KeepAlive.Store(DefaultKeepAlive)
+	v.MaxBulk.Store(512 << 20)
+	v.Output[Normal].Store(&OutputLimit{})
+	v.Output[Replica].Store(&OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
+	v.Output[PubSub].Store(&OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
 	return v
 }
+
+// DefaultKeepAlive is the time in s that package net sets for each accepted connection.
+const DefaultKeepAlive = 15
+
+// ValueLimit returns the limit of --max-value-bytes, or proto-max-bulk-len if that is lower.
+func (v *Values) ValueLimit(ofFlag int) int { return int(min(int64(ofFlag), v.MaxBulk.Load())) }
+
+// Class is a kind of clients with its own [OutputLimit].
+type Class uint8
+
+// The classes.
+const (
+	Normal Class = iota
+	Replica
+	PubSub
+	classes
+)
+
+// OutputLimit bounds the unsent bytes of one client. It loses its connection at Hard, or after
+// more than Seconds at Soft. A limit of 0 means none.
+type OutputLimit struct{ Hard, Soft, Seconds int64 }
+
+// Exceeded reports whether a number of unsent bytes reaches the hard limit.
+func (l *OutputLimit) Exceeded(bytes int64) bool { return l.Hard != 0 && bytes >= l.Hard }

@@ -1,0 +1,50 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+)
+
+// refusedSettings ask for something that diskv does not do. To ignore them would weaken
+// security, or mislead.
+var refusedSettings = []setting{
+	only("bind-source-addr", "", "diskv cannot choose the source address of its connections: use a route of the system, and remove the setting"),
+	only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
+	only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
+	only("rdma-port", "0", "diskv has no RDMA: use port"),
+	only("replicaof", "", "it would replace the data of the whole group: remove the setting, and send the command REPLICAOF once").or("slaveof").words(),
+	only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
+	only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
+	only("tls-ca-cert-dir", "", "diskv reads authorities from one file: join them in tls-ca-cert-file"),
+	only("tls-ciphers", "", fixedCiphers),
+	only("tls-ciphersuites", "", fixedCiphers),
+	only("tls-client-cert-file", "", oneCertificate),
+	only("tls-client-key-file", "", oneCertificate),
+	only("tls-client-key-file-pass", "", oneCertificate).conceal(),
+	only("tls-key-file-pass", "", "diskv reads no encrypted keys: decrypt the key with openssl pkey, and remove the setting").conceal(),
+	remembered("tls-protocols", "", spellProtocols).words(),
+}
+
+const (
+	fixedCiphers   = "diskv cannot restrict its ciphers, which are the secure defaults of Go: remove the setting"
+	oneCertificate = "a member presents tls-cert-file also as a client: remove the setting"
+)
+
+// only returns a setting that accepts one value, which describes diskv.
+func only(name, value, reason string) setting {
+	return remembered(name, value, func(given string) (string, string) {
+		if !strings.EqualFold(given, value) {
+			return "", reason
+		}
+		return value, ""
+	})
+}
+
+// spellProtocols accepts the lists that allow all versions of TLS that diskv speaks.
+func spellProtocols(value string) (shown, wrong string) {
+	versions := strings.Fields(strings.ToLower(value))
+	if len(versions) > 0 && (!slices.Contains(versions, "tlsv1.2") || !slices.Contains(versions, "tlsv1.3")) {
+		return "", "diskv always accepts TLSv1.2 and TLSv1.3: name both, or remove the setting"
+	}
+	return value, ""
+}

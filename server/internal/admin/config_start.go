@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"strconv"
+	"strings"
+)
+
+// startSettings follow from the options of the member. diskvd turns their directives into flags.
+var startSettings = []setting{
+	{name: "advertise", get: func(s *Service) string { return s.opts.Advertise }},
+	{name: "archive", get: func(s *Service) string { return s.opts.Archive }},
+	{name: "archive-retention", get: func(s *Service) string { return s.opts.ArchiveRetention.String() }},
+	{name: "bind", get: func(s *Service) string { host, _ := s.Host.HostPort(s.Router.Addr()); return host }},
+	{name: "bootstrap", get: func(s *Service) string { return yesNo(s.opts.Bootstrap) }},
+	{name: "cluster-enabled", get: func(s *Service) string { return yesNo(s.Host.Clustered()) }},
+	{name: "command-timeout", get: func(s *Service) string { return s.opts.CommandTimeout.String() }},
+	{name: "databases", get: func(s *Service) string { return strconv.Itoa(s.Host.Databases()) }},
+	{name: "dir", get: func(s *Service) string { return s.opts.Dir }, fits: keepDir},
+	{name: "election-timeout", get: func(s *Service) string { return s.opts.Replica.ElectionTimeout.String() }},
+	{name: "enable-debug-command", get: func(s *Service) string { return s.opts.DebugCommand }},
+	{name: "forward", get: func(s *Service) string { return yesNo(s.opts.Forward) }},
+	{name: "group", get: func(s *Service) string { return strconv.FormatUint(s.opts.Group, 10) }},
+	{name: "http", get: func(s *Service) string { return s.opts.HTTP }},
+	{name: "index", get: func(s *Service) string { return strconv.Itoa(s.opts.Index) }},
+	{name: "listen", get: func(s *Service) string { return s.opts.Listen }},
+	remembered("log-format", "logfmt", anyText).atStart(),
+	remembered("logfile", "", anyText).atStart(),
+	{name: "max-memory", get: func(s *Service) string { return strconv.FormatInt(s.opts.MaxMemoryBytes, 10) }},
+	{name: "max-value-bytes", get: func(s *Service) string { return strconv.Itoa(s.opts.ValueLimit(s.Router.View().Level)) }},
+	{name: "min-free-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.MinFreeBytes, 10) }},
+	{name: "peers", get: getPeers},
+	remembered("pidfile", "", anyText).atStart(),
+	{name: "port", get: getPort, fits: keepPort},
+	{name: "pprof", get: func(s *Service) string { return yesNo(s.opts.Pprof) }},
+	{name: "reply-timeout", get: func(s *Service) string { return s.opts.ReplyTimeout.String() }},
+	{name: "sentinel-listen", get: func(s *Service) string { return s.opts.SentinelListen }},
+	{name: "sentinel-name", get: func(s *Service) string { return s.opts.SentinelName }},
+	{name: "shardmasters", get: func(s *Service) string { return strings.Join(s.opts.Shardmasters, ",") }},
+	{name: "slow-sync", get: func(s *Service) string { return s.opts.SlowSync.String() }},
+	{name: "snapshot-min-bytes", get: func(s *Service) string { return strconv.FormatInt(s.opts.Replica.SnapshotMinBytes, 10) }},
+	{name: "tls-port", get: getTLSPort},
+	remembered("unixsocket", "", anyText).atStart(),
+	remembered("unixsocketgroup", "", anyText).atStart(),
+	remembered("unixsocketperm", "0", anyText).atStart(),
+	{name: "upgrade-delay", get: func(s *Service) string { return s.opts.Replica.UpgradeDelay.String() }},
+}
+
+func getPeers(s *Service) string {
+	if s.opts.Single() {
+		return ""
+	}
+	return strings.Join(s.opts.Peers, ",")
+}
+
+func getPort(s *Service) string {
+	_, port := s.Host.HostPort(s.Router.Addr())
+	return strconv.Itoa(port)
+}
+
+func getTLSPort(s *Service) string {
+	if s.opts.TLS.Cert == "" {
+		return "0"
+	}
+	return getPort(s)
+}
+
+func keepPort(s *Service, value []byte) (wrong string) {
+	if string(value) != getPort(s) {
+		return "Unable to listen on this port, because a member is known by its address: restart it with --listen"
+	}
+	return ""
+}
+
+func keepDir(s *Service, value []byte) (wrong string) {
+	if string(value) != s.opts.Dir {
+		return "can't set protected config"
+	}
+	return ""
+}

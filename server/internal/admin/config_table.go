@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"diskv/kv"
+)
+
+// setting is a parameter of CONFIG GET, CONFIG SET and the config file. Parameters have the names
+// of diskvd's flags, and those of Redis and Valkey. Each one stands in exactly one table:
+//
+//	takes effect    memberSettings, accessSettings, kv.GroupSettings; startSettings only at the start
+//	without effect  inertSettings
+//	refused         refusedSettings
+type setting struct {
+	name, alias string
+	get         func(s *Service) string
+	// set checks a value. It returns a function that applies the value, or the reason for a
+	// refusal. It is nil for a setting that follows from a flag. The check of a config file
+	// precedes the member, so only the returned function may use s.
+	set func(s *Service, value []byte) (apply func(), wrong string)
+	// fits, if not nil, returns the reason why the running member cannot take a valid value.
+	fits func(s *Service, value []byte) (wrong string)
+	// group, if not nil, replaces set from its feature level on: the value goes through the log.
+	group *kv.GroupSetting
+	// edit, if not nil, returns the edit of the users for a value that set has accepted.
+	edit func(value string) [][]byte
+	// logged, if not nil, returns the command of the store for a value that set has accepted. Such
+	// a setting has no effect in a config file.
+	logged func(value string) [][]byte
+
+	hidden    bool // no pattern matches it
+	secret    bool // logs and errors hide the value
+	inert     bool // it has no effect
+	startOnly bool // CONFIG SET cannot change it
+	list      bool // its value has several words
+}
+
+// allSettings holds the settings in the order of CONFIG GET.
+var allSettings = slices.Concat(startSettings, memberSettings, accessSettings, groupSettings(), inertSettings, refusedSettings)
+
+// findSetting returns the setting with a name or alias in lower case, or nil.
+func findSetting(name string) *setting {
+	for i := range allSettings {
+		if p := &allSettings[i]; name != "" && (p.name == name || p.alias == name) {
+			return p
+		}
+	}
+	return nil
+}
+
+// Frequent syntaxes of settings.
+var (
+	noOrYes    = kv.Syntax{Parse: parseYesNo, Format: func(v int64) string { return yesNo(v != 0) }}
+	anyCount   = kv.IntegerSyntax(0, math.MaxInt64)
+	anyInt     = kv.IntegerSyntax(math.MinInt32, math.MaxInt32)
+	anySize    = kv.SizeSyntax(0, math.MaxInt64)
+	anyPort    = kv.IntegerSyntax(0, math.MaxUint16)
+	anySeconds = kv.IntegerSyntax(0, math.MaxInt32)
+)
+
+func parseYesNo(text []byte) (value int64, wrong string) {
+	for i, word := range []string{"no", "yes"} {
+		if len(text) == len(word) && strings.EqualFold(string(text), word) {
+			return int64(i), ""
+		}
+	}
+	return 0, "argument must be 'yes' or 'no'"
+}
+
+func yesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+func fixed(value string) func(*Service) string { return func(*Service) string { return value } }
+
+// parsed returns the set function of a setting with a syntax.
+func parsed(syntax kv.Syntax, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
+	return func(s *Service, value []byte) (func(), string) {
+		v, wrong := syntax.Parse(value)
+		return func() { apply(s, v) }, wrong
+	}
+}
+
+// number returns the set function of an integer setting with bounds.
+func number(low, high int64, apply func(s *Service, v int64)) func(*Service, []byte) (func(), string) {
+	return parsed(kv.IntegerSyntax(low, high), apply)
+}
+
+// variable returns a setting that is one number of the server.
+func variable(name string, syntax kv.Syntax, of func(*Service) *atomic.Int64) setting {
+	return setting{name: name, get: func(s *Service) string { return syntax.Format(of(s).Load()) },
+		set: parsed(syntax, func(s *Service, v int64) { of(s).Store(v) })}
+}
+
+// spelling returns the form of a value that CONFIG GET shows, or the reason against the value.
+type spelling func(value string) (shown, wrong string)
+
+func spellingOf(syntax kv.Syntax) spelling {
+	return func(value string) (string, string) {
+		v, wrong := syntax.Parse([]byte(value))
+		return syntax.Format(v), wrong
+	}
+}
+
+func anyText(value string) (shown, wrong string) { return value, "" }
+
+// remembered returns a setting whose value the service keeps as text; see [Service.Text].
+func remembered(name, initial string, spell spelling) setting {
+	return setting{name: name, get: func(s *Service) string { return s.recall(name, initial) },
+		set: func(s *Service, value []byte) (func(), string) {
+			if len(value) > maxText {
+				return nil, "argument is too long"
+			}
+			shown, wrong := spell(string(value))
+			return func() { s.inert.Store(name, shown) }, wrong
+		}}
+}
+
+func (s *Service) recall(name, initial string) string {
+	if value, ok := s.inert.Load(name); ok {
+		return value.(string)
+	}
+	return initial
+}
+
+// Text returns the value of a setting as CONFIG GET shows it. The setting must exist.
+func (s *Service) Text(name string) string { return findSetting(name).get(s) }
+
+func (p setting) or(alias string) setting {
+	p.alias = alias
+	return p
+}
+
+func (p setting) hide() setting {
+	p.hidden = true
+	return p
+}
+
+func (p setting) conceal() setting {
+	p.secret = true
+	return p
+}
+
+func (p setting) atStart() setting {
+	p.startOnly = true
+	return p
+}
+
+func (p setting) words() setting {
+	p.list = true
+	return p
+}

@@ -1,0 +1,100 @@
+package redis
+
+import (
+	"net"
+	"time"
+
+	"diskv/server/internal/settings"
+	"diskv/server/lobby"
+	"diskv/server/transport"
+)
+
+// This file enforces the settings timeout, tcp-keepalive and client-output-buffer-limit. The
+// connections of members are exempt.
+
+// overstay counts the sweeps in a row that have found a client idle, or above its soft limit.
+// Only the sweeper uses it.
+type overstay struct {
+	heard      int64 // client.heard at the last sweep
+	idle, soft int64
+}
+
+// closeOverstayers disconnects the clients that have been idle or backlogged for too long. The
+// sweeper calls it once a second.
+func (srv *Server) closeOverstayers() {
+	timeout := srv.settings.IdleTimeout.Load()
+	if timeout == 0 && srv.unsent.total.Load()+srv.pushed.total.Load() == 0 && !srv.overstaying {
+		return // an idle member need not visit its clients
+	}
+	srv.overstaying = false
+	for _, c := range srv.clients() {
+		o, heard, limit := &c.input.overstay, c.heard.Load(), c.outputLimit()
+		o.idle = countIf(o.idle, timeout > 0 && heard == o.heard && c.idles())
+		o.soft = countIf(o.soft, limit.Soft != 0 && c.unsent.Load()+c.pushes.bytes.Load() >= limit.Soft)
+		o.heard = heard
+		srv.overstaying = srv.overstaying || o.idle+o.soft > 0
+		switch {
+		case o.idle > timeout:
+			srv.node.Logger().Debug("an idle client was disconnected: see timeout", "client", c.addr)
+			c.hangUp()
+		case o.soft > limit.Seconds:
+			c.dropSlow()
+		}
+	}
+}
+
+func countIf(n int64, holds bool) int64 {
+	if !holds {
+		return 0
+	}
+	return n + 1
+}
+
+// idles reports whether the client neither waits for a reply nor listens for messages.
+func (c *client) idles() bool {
+	s := c.shown.Load()
+	return (c.input.reading.Load() || c.loan.state.Load() == idle) && !s.blocked && !s.monitor && !c.subscribed() && !c.fromMember()
+}
+
+var noOutputLimit = new(settings.OutputLimit)
+
+// outputLimit returns the limit of the client's class. Any goroutine may call it.
+func (c *client) outputLimit() *settings.OutputLimit {
+	switch {
+	case c.fromMember():
+		return noOutputLimit
+	case c.subscribed():
+		return c.server.settings.Output[settings.PubSub].Load()
+	}
+	return c.server.settings.Output[settings.Normal].Load()
+}
+
+// backlogged reports whether a client with these bytes of unsent messages must not get another.
+func (c *client) backlogged(bytes int64) bool {
+	limit := c.outputLimit()
+	return limit.Exceeded(bytes) || limit.Hard == 0 && !c.subscribed() && bytes >= maxBacklog
+}
+
+// dropOversized disconnects the client if replies of this size reach the hard limit of normal
+// clients, and reports whether it did.
+func (c *client) dropOversized(bytes int) bool {
+	if !c.server.settings.Output[settings.Normal].Load().Exceeded(int64(bytes)) || c.subscribed() || c.fromMember() {
+		return false
+	}
+	c.dropSlow()
+	return true
+}
+
+// keepAlive applies tcp-keepalive to a new client. As in Redis, a dead one is gone after twice
+// that time.
+func (srv *Server) keepAlive(conn net.Conn) {
+	socket := transport.Socket(conn)
+	if stranger, ok := socket.(*lobby.Conn); ok {
+		socket = stranger.Conn
+	}
+	tcp, ok := socket.(*net.TCPConn)
+	if n := srv.settings.KeepAlive.Load(); ok && n != settings.DefaultKeepAlive {
+		silence := time.Duration(n) * time.Second
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: n > 0, Idle: silence, Interval: silence / 3, Count: 3})
+	}
+}
