@@ -54,7 +54,11 @@ func (m *machine) do(line string) string {
 
 func (m *machine) doArgs(a [][]byte) string {
 	m.t.Helper()
-	p, refusal := kv.Prepare(a)
+	r, text := kv.Commands().Resolve(a)
+	if text != "" {
+		return string(resp.AppendError(nil, text))
+	}
+	p, refusal := r.Prepare(0, &kv.Scratch{Level: m.store.Level()})
 	if refusal != nil {
 		return string(refusal)
 	}

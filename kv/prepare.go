@@ -139,7 +139,12 @@ func PrepareEncoded(command []byte) (p Prepared, ok bool) {
 }
 
 // Scratch is memory for one [Resolved.Prepare] at a time.
-type Scratch struct{ call command.Call }
+type Scratch struct {
+	// Level is the group's feature level, if it is known. It decides the words of some refusals.
+	Level release.Level
+
+	call command.Call
+}
 
 // Prepare is like the function [Prepare], for a resolved command of this package. db is
 // the selected database.
@@ -171,7 +176,7 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		return refusal
 	case s != nil:
 		s.call.Args, s.call.Shard, s.call.MaxValue = args, a.shard, command.HardMaxValue
-		s.call.Level = release.Current
+		s.call.Level = s.Level
 		s.call.Run(a.spec)
 		refusal, p.Level = s.call.Out, s.call.Needed
 		s.call = command.Call{}

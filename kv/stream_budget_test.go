@@ -28,6 +28,8 @@ var streamAttacks = typeAttacks{
 	},
 	costliest: attackTable{
 		"xack":                  {joined(words("{a}stream g"), everyID(3, 15_000))},
+		"xackdel":               {joined(words("{a}stream g DELREF IDS 3000"), everyID(15, 3000))},
+		"xdelex":                {joined(words("{a}stream IDS 15000"), everyID(3, 15_000)), joined(words("{a}stream DELREF IDS 3000"), everyID(15, 3000))},
 		"xadd":                  {words("{a}bigstream * f $value"), words("{a}stream MAXLEN 50000 * f v")},
 		"xautoclaim":            {words("{a}stream g d 0 - COUNT 100000")},
 		"xclaim":                {joined(words("{a}stream g $half 0"), everyID(1, 1000))},

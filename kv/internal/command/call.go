@@ -54,7 +54,7 @@ type Call struct {
 	Space      *keyspace.Space                           // takes the changes; nil on a view, where only reads run
 	DBs        *[keyspace.MaxDatabases]keyspace.Database // of the space or the view
 	Settings   *Settings                                 // read-only
-	Level      release.Level                             // in a check, the highest one
+	Level      release.Level                             // 0 in a check that does not know it
 	Needed     release.Level                             // by the options; see [Call.Uses]
 	DB         *keyspace.Database                        // the selected one
 	Spec       *Spec

@@ -56,7 +56,7 @@ func (c *Call) Has(l release.Level) bool { return c.Level >= l }
 // option and notes its level, so that a group below that level can name the remedy.
 func (c *Call) Uses(l release.Level) bool {
 	c.Needed = max(c.Needed, l)
-	return c.Has(l)
+	return c.Checking() || c.Has(l)
 }
 
 // Chance returns a new source of random numbers.
