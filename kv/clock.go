@@ -45,10 +45,15 @@ func (s *Store) converted(expiry, source int64) int64 {
 	if expiry == 0 {
 		return 0
 	}
+	return max(command.AddSaturated(expiry, s.millisAhead(source)), 1) // 0 would mean never
+}
+
+// millisAhead returns the ms by which log time is ahead of another log time in ns.
+func (s *Store) millisAhead(source int64) int64 {
 	ahead := s.logTime - source
 	ms := ahead / nanosPerMilli
 	if ahead%nanosPerMilli > 0 {
 		ms++ // never expire early
 	}
-	return max(command.AddSaturated(expiry, ms), 1) // 0 would mean never
+	return ms
 }

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/seq"
 	"diskv/internal/stream"
+	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 )
@@ -24,7 +25,7 @@ func (v *Collection) Check() error {
 // checkFrom checks the entries from an index on, which follow checked ones. An entry refers only
 // to earlier entries, so a collection that arrives in parts needs each entry checked once.
 func (v *Collection) checkFrom(first int) error {
-	if form := v.entries.Form; form > draft.HashedForm || form != 0 && (v.kind == TypeList || v.kind == TypeStream) {
+	if form := v.entries.Form; form > draft.HashedForm && !v.hasDates() || form != 0 && (v.kind == TypeList || v.kind == TypeStream) {
 		return fmt.Errorf("unknown form %d", form)
 	}
 	if v.kind == TypeStream {
@@ -50,6 +51,8 @@ func (v *Collection) checkEnd() error {
 	switch small := v.entries.Form == draft.SmallForm; {
 	case v.kind == TypeStream:
 		return stream.CheckEnd(&v.entries)
+	case v.hasDates():
+		return dated.CheckEnd(&v.entries)
 	case v.kind == TypeZSet && !small:
 		// Each rank entry has an index entry of its own, so equal numbers leave none over.
 		if ranks, _, _ := v.entries.Search([]byte("\x00\x01")); 2*ranks != v.entries.Len() {
@@ -77,7 +80,7 @@ func (v *Collection) checkNames(offset int) error {
 
 // ordered reports whether two keys may follow each other.
 func (v *Collection) ordered(a, b []byte) bool {
-	if v.entries.Form == draft.HashedForm || v.kind == TypeZSet {
+	if v.entries.Form != draft.SmallForm || v.kind == TypeZSet {
 		return bytes.Compare(a, b) < 0
 	}
 	return v.kind != TypeSet || draft.CompareAsNumbers(a, b) < 0
@@ -85,6 +88,8 @@ func (v *Collection) ordered(a, b []byte) bool {
 
 func (v *Collection) checkEntry(e seq.Entry) error {
 	switch hashed := v.entries.Form == draft.HashedForm; {
+	case v.hasDates():
+		return dated.CheckEntry(&v.entries, e)
 	case v.kind == TypeZSet && hashed && bytes.HasPrefix(e.Key, []byte(draft.IndexPrefix)):
 		return nil // its rank entry will check it
 	case v.kind != TypeHash && len(e.Value) > 0:

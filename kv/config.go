@@ -157,6 +157,7 @@ func (s *Store) takeOut(id shard.ID) *keyspace.ShardData {
 		return nil
 	}
 	s.space.Count(db, -d.Items.Len(), -d.Deadlines.Len())
+	s.space.CountDated(db, -d.Deadlines.Dated())
 	if d.Earliest != 0 {
 		db.Deadlines.Delete(keyspace.ShardDeadline{At: d.Earliest, Shard: id})
 	}
@@ -183,6 +184,7 @@ func (s *Store) serve(id shard.ID, d *keyspace.ShardData) {
 	}
 	db.Shards[id] = d
 	s.space.Count(db, d.Items.Len(), d.Deadlines.Len())
+	s.space.CountDated(db, d.Deadlines.Dated())
 	db.Index(id, d)
 	if d.Earliest != 0 {
 		s.space.Due = min(s.space.Due, d.Earliest)

@@ -65,7 +65,7 @@ func (m *Image) ValueDigest(db uint8, key []byte) []byte {
 	return make([]byte, sha1.Size)
 }
 
-// valueDigest covers the type, the value, and whether it expires. Equal values have equal
+// valueDigest covers the type, the value, and whether it and its fields expire. Equal values have equal
 // digests in any form.
 func valueDigest(it keyspace.Item) []byte {
 	h := sha1.New()
@@ -74,7 +74,11 @@ func valueDigest(it keyspace.Item) []byte {
 		h.Write(it.Value())
 		return h.Sum(nil)
 	}
-	d, unordered := draft.Dictionary{Collection: draft.Collection{Entries: it.Entries()}}, make([]byte, sha1.Size)
+	v := Collection{it.Kind(), it.Entries()}
+	d, unordered := draft.Dictionary{Collection: draft.Collection{Entries: v.undated()}}, make([]byte, sha1.Size)
+	for name := range v.ExpiryDates(0) {
+		mixDigest(unordered, append([]byte("expires "), name...))
+	}
 	first := 0
 	if it.Kind() == TypeZSet {
 		first = draft.FirstRank(&d.Entries)

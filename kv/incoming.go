@@ -182,6 +182,9 @@ func (s *Store) installEntries(in *incoming, entries []byte, source int64) {
 			d := s.mutablePartial(in, e.at.shard)
 			e.item.expiry = s.converted(e.item.expiry, source)
 			it, grown := receive(d, &e.item, s.space.Slot, s.now()) // the slots of the source belong to another log
+			if e.item.next == 0 && it.FirstDate() != 0 {
+				it = s.convertDates(d, it, source)
+			}
 			if it.Expiry() != 0 {
 				d.Deadlines.ReplaceOrInsert(it.Deadline())
 			}

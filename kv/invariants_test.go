@@ -26,6 +26,11 @@ func RequireInvariants(t *testing.T, s *Store) {
 		}
 	}
 	require.Equal(t, keys, s.space.Keys)
+	dated := 0
+	for _, db := range s.Databases() {
+		dated += db.Dated
+	}
+	require.Equal(t, dated, s.space.Dated)
 	sessionBytes := int64(0)
 	s.sessions.Ascend(func(e session) bool {
 		sessionBytes += e.size()
@@ -44,11 +49,12 @@ func RequireInvariants(t *testing.T, s *Store) {
 func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due int64) {
 	t.Helper()
 	keys, expires, indexed, due := 0, 0, 0, int64(math.MaxInt64)
+	dated := 0
 	for i, d := range db.Shards {
 		if d == nil {
 			continue
 		}
-		id, before, beforeExpires := shard.ID(i), bytes, expires
+		id, before, beforeExpires, beforeDated := shard.ID(i), bytes, expires, dated
 		first := int64(0)
 		d.Items.Ascend(func(it keyspace.Item) bool {
 			keys++
@@ -60,15 +66,20 @@ func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due 
 				at, ok := d.Deadlines.Get(it.Deadline())
 				require.True(t, ok)
 				require.Same(t, &it.Piece.Access()[0], &at.Item.Piece.Access()[0], "the index holds no memory of its own")
-				if first == 0 || it.Expiry() < first {
-					first = it.Expiry()
-				}
-				due = min(due, it.Expiry())
+			}
+			if it.HasDates() {
+				dated++
+				at, ok := d.Deadlines.Fields.Get(keyspace.Deadline{At: it.FirstDate(), Item: it})
+				require.True(t, ok && at.Item == it)
+			}
+			if at := it.Due(); at != 0 && (first == 0 || at < first) {
+				first, due = at, min(due, at)
 			}
 			return true
 		})
 		require.Equal(t, bytes-before, d.Bytes)
 		require.Equal(t, expires-beforeExpires, d.Deadlines.Len())
+		require.Equal(t, dated-beforeDated, d.Deadlines.Dated())
 		require.Equal(t, first, d.Earliest)
 		require.LessOrEqual(t, d.Generation, s.space.Generation)
 		if first != 0 {
@@ -86,7 +97,7 @@ func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due 
 		}
 	}
 	require.Equal(t, indexed, db.Deadlines.Len())
-	require.Equal(t, []int{keys, expires}, []int{db.Keys, db.Expires})
+	require.Equal(t, []int{keys, expires, dated}, []int{db.Keys, db.Expires, db.Dated})
 	return bytes, due
 }
 

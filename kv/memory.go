@@ -15,7 +15,7 @@ const sessionMemory = 120
 func (s *Store) Memory() int64 {
 	return s.space.Bytes + s.headBytes + total(s.programs.weight) + s.origins.Unfinished() +
 		(family.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.moving) +
-		family.DeadlineMemory*int64(s.space.Expires) +
+		family.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
 		sessionMemory*int64(s.sessions.Len())
 }
 

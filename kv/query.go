@@ -171,7 +171,7 @@ func (s *Store) examineKeys(c *command.Call, a *admission) {
 	default:
 		for _, key := range keys {
 			it, _ := c.DB.Get(c.ShardOf(key), key)
-			c.Alive(it.Expiry())
+			c.Exists(it)
 		}
 	}
 }

@@ -287,6 +287,9 @@ func (r *restorer) item(in *wire.Reader) bool {
 	if e.expiry != 0 && r.section != sectionKept {
 		r.deadlines = append(r.deadlines, it.Deadline())
 	}
+	if r.section != sectionKept {
+		r.s.space.IndexFields(r.current, it)
+	}
 	return true
 }
 
@@ -320,6 +323,7 @@ func (r *restorer) finishShard() {
 	}
 	if r.section == sectionKeys {
 		r.s.space.Count(r.db, r.current.Items.Len(), len(r.deadlines))
+		r.s.space.CountDated(r.db, r.current.Deadlines.Dated())
 		r.db.Index(r.shard, r.current)
 	}
 	clear(r.deadlines)

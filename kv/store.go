@@ -15,7 +15,7 @@ import (
 	"diskv/shard"
 )
 
-// The number of expired keys and sessions that each batch and each command
+// The number of expired keys, fields and sessions that each batch and each command
 // removes. A command that adds more expiring keys removes as many, so removal keeps
 // up with any load. A million keys with the same deadline delay nobody. The
 // numbers belong to the log format, because every replica must use the same.
@@ -32,9 +32,9 @@ const nanosPerMilli = 1_000_000
 //
 // Invariants:
 //
-//  1. A shard's deadlines has exactly one entry for each item with an expiry. A
-//     database's deadlines has exactly one entry for each shard with deadlines: the
-//     first of them.
+//  1. A shard's deadlines has exactly one entry for each item with an expiry, and one
+//     for each hash with dates. A database's deadlines has exactly one entry for each
+//     shard with deadlines: the first of them.
 //  2. A shard's bytes is the total size of its items. The store's bytes is the total
 //     size of all items, sessions and removals, including leaving and arriving
 //     ones. sessionBytes, keys and expires cover only the live state.
@@ -106,6 +106,7 @@ type Store struct {
 	sweep    sweep // of the leader's eviction
 	unsaved  int64 // see Unsaved
 
+	expiredFields int64
 	deletions     deletions
 	samples       samples
 	pausing       pausing
@@ -164,7 +165,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 // now returns the log time in ms.
 func (s *Store) now() int64 { return s.logTime / nanosPerMilli }
 
-// reap removes up to n expired sessions and keys.
+// reap removes up to n expired sessions, keys and fields.
 func (s *Store) reap(n int) {
 	now, sessionNow := s.now(), s.sessionNow()
 	if now < s.space.Due {
@@ -181,7 +182,11 @@ func (s *Store) reap(n int) {
 		if db == nil || next.At > now {
 			break
 		}
-		first, _ := db.Shards[next.Shard].Deadlines.Min()
+		first, ok := db.Shards[next.Shard].Deadlines.Min()
+		if !ok || first.At > now {
+			n -= s.reapFields(db, next.Shard, n) - 1
+			continue
+		}
 		s.space.Remove(db, next.Shard, first.Item.Key())
 		s.notify(db.Number, command.ExpiredEvents, "expired", first.Item.Key())
 	}
@@ -190,7 +195,7 @@ func (s *Store) reap(n int) {
 	s.reaping = false
 }
 
-// nextDue returns the ms at which the next key or session expires.
+// nextDue returns the ms at which the next key, field or session expires.
 func (s *Store) nextDue() int64 {
 	due := int64(math.MaxInt64)
 	if db, first := s.space.FirstDeadline(); db != nil {
@@ -255,14 +260,14 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
 	}
-	now, expires := s.now(), s.space.Expires
+	now, expires := s.now(), s.space.Expires+s.space.DatesSet
 	c := s.newCall(dst, now, now)
 	c.Logged = true
 	s.start(c, cmd, a)
 	if s.pausing.ruined {
 		return c.Out, true
 	}
-	if added := s.space.Expires - expires; added > reapPerCommand {
+	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
 	}
 	if a.grows || a.mayGrow {
@@ -352,8 +357,8 @@ func (s *Store) Expires() int { return s.space.Expires }
 // Expired returns the number of expired keys that this store has removed or replaced.
 func (s *Store) Expired() int64 { return s.expired }
 
-// ResetCounts sets [Store.Expired] and [Store.Evicted] to 0.
-func (s *Store) ResetCounts() { s.expired, s.evicted = 0, 0 }
+// ResetCounts sets [Store.Expired], [Store.ExpiredFields] and [Store.Evicted] to 0.
+func (s *Store) ResetCounts() { s.expired, s.expiredFields, s.evicted = 0, 0, 0 }
 
 // Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].
 func (s *Store) Unsaved() int64 { return s.unsaved }
@@ -396,13 +401,16 @@ func (s *Store) Work() int64 { return s.work }
 
 // DatabaseSize describes a database that has keys. The numbers include expired keys
 // that are not removed yet.
-type DatabaseSize struct{ Number, Keys, Expires int }
+type DatabaseSize struct {
+	Number, Keys, Expires int
+	Dated                 int // hashes in which some fields expire
+}
 
 // Databases returns the databases that have keys, by number.
 func (s *Store) Databases() (used []DatabaseSize) {
 	for i, db := range &s.space.DBs {
 		if db.Keys > 0 {
-			used = append(used, DatabaseSize{i, db.Keys, db.Expires})
+			used = append(used, DatabaseSize{i, db.Keys, db.Expires, db.Dated})
 		}
 	}
 	return used

@@ -72,7 +72,7 @@ func watch(c *command.Call) {
 			return
 		}
 		it, _ := c.DB.Get(c.ShardOf(key), key)
-		c.Alive(it.Expiry()) // a key that has just expired leaves before the watch begins
+		c.Exists(it) // a key or field that has just expired leaves before the watch begins
 	}
 	c.Out = resp.AppendBulkString(c.Out, token{group: storeOf(c).group, slot: c.Space.Slot, db: c.DB.Number}.String())
 }
@@ -250,7 +250,7 @@ func (s *Store) unchanged(c *command.Call, watched []watchedKey) bool {
 		db, id := &s.space.DBs[w.since.db], c.ShardOf(w.key)
 		changed := db.Removed[id]
 		if it, ok := db.Get(id, w.key); ok {
-			if !c.Alive(it.Expiry()) {
+			if !c.Alive(it.Due()) {
 				return false // expired since the watch, or shortly before
 			}
 			changed = db.LastChange(it)

@@ -37,12 +37,13 @@ var arrows = map[string][]string{
 	},
 	// No package below kv imports kv, so no command can name the store.
 	"kv/internal/family": {
-		"kv/internal/draft", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work",
+		"kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work",
 		"shard", "internal/bitmap", "internal/geo", "internal/hll", "internal/paged", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
-	"kv/internal/draft":    {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
+	"kv/internal/dated":    {"internal/seq"},
+	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/command":  {"kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/keyspace": {"kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/release", "internal/seq"},
+	"kv/internal/keyspace": {"kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/release", "internal/seq"},
 	"kv/internal/work":     {"internal/paged", "internal/piece", "internal/release"},
 
 	"internal/geo":  {"internal/lua/portable"},

@@ -56,6 +56,7 @@ type box struct {
 	tree       *seq.Seq
 	expiry     int64
 	slot       uint64
+	note       int64 // fills the size class of the allocator
 }
 
 // Piece is a key with its value. After [Piece.Stamp] only its access bytes may change, so
@@ -181,6 +182,22 @@ func (p Piece) Tree() *seq.Seq {
 		return p.box().tree
 	}
 	return nil
+}
+
+// SetNote keeps a number in a new piece with a tree. Derived pieces inherit it.
+func (p Piece) SetNote(note int64) {
+	if p.Tree() == nil || p.word()>>stampShift != 0 {
+		panic("piece: a note needs a new piece with a tree")
+	}
+	p.box().note = note
+}
+
+// Note returns the argument of [Piece.SetNote], or 0.
+func (p Piece) Note() int64 {
+	if p.word().boxed() {
+		return p.box().note
+	}
+	return 0
 }
 
 // Kind returns the kind.

@@ -61,9 +61,13 @@ func (w *world) finishRollOut() {
 	}
 }
 
+func (w *world) allHaveSecondLevel() bool {
+	return !slices.ContainsFunc(w.stores, func(g *group) bool { return g.level < release.Second })
+}
+
 // sessionOwner returns the owner for a new operation. Every group must know owners.
 func (w *world) sessionOwner() kv.Owner {
-	if slices.ContainsFunc(w.stores, func(g *group) bool { return g.level < release.Second }) {
+	if !w.allHaveSecondLevel() {
 		return kv.Unowned
 	}
 	w.mark("session with an owner")

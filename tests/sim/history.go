@@ -33,9 +33,9 @@ func (o *operation) step(v value) (bool, value) {
 	var b [64]byte
 	switch o.verb {
 	case verbPut:
-		return is(resp.AppendSimple(b[:0], "OK")), value{text: o.arg, there: true}
+		return is(o.stored()), value{text: o.arg, there: true}
 	case verbPutFor:
-		return is(resp.AppendSimple(b[:0], "OK")), value{text: o.arg, there: true, volatile: true}
+		return is(o.stored()), value{text: o.arg, there: true, volatile: true}
 	case verbAppend:
 		text, n := o.bag.Added(v.text, o.arg)
 		v.text, v.there = text, true

@@ -41,6 +41,7 @@ type operation struct {
 	verb   verb
 	key    string
 	bag    bag.Kind // type of the key
+	field  bool     // a field of a hash has the value
 	arg    string
 	ttl    time.Duration // for verbs with a time to live
 	date   int64         // for verbPutUntil, in ns
@@ -110,6 +111,9 @@ func (o *operation) args(phase int) []string {
 func (o *operation) shortArgs(phase int) []string {
 	if o.words != nil {
 		return o.words
+	}
+	if o.field {
+		return o.fieldArgs()
 	}
 	if o.key[0] == keyBank {
 		return o.bankArgs(phase)
@@ -309,6 +313,7 @@ func (w *world) record(op *operation) {
 	if op.key[0] == keyList {
 		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
 	}
+	op.field = w.isField(op.key)
 	w.mayLengthen(op)
 	w.history = append(w.history, op)
 }

@@ -73,8 +73,9 @@ type world struct {
 	hushed   bool // an ambush keeps the clients from starting operations
 
 	// In runs with jumping clocks.
-	timed []string // keys with a time to live
-	leaps []timeLeap
+	timed  []string        // keys with a time to live
+	fields map[string]bool // see isField
+	leaps  []timeLeap
 }
 
 // The limits in virtual time.

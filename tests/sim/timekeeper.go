@@ -138,7 +138,7 @@ func (w *world) checkTimed(ops []*operation) {
 		if op.verb != verbLeft || op.ret == never || op.call < set.ret {
 			continue
 		}
-		ms, err := strconv.ParseInt(strings.TrimSpace(op.reply[1:]), 10, 64)
+		ms, err := strconv.ParseInt(strings.TrimSpace(strings.TrimPrefix(op.reply, "*1\r\n")[1:]), 10, 64)
 		if err != nil || ms == -1 {
 			w.fail("%v: %q, after %v", op, op.reply, set)
 		}

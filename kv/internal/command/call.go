@@ -150,7 +150,7 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 	if !c.Searched || !bytes.Equal(key, c.Args[1]) {
 		it, ok = c.DB.Get(c.ShardOf(key), key)
 	}
-	if !ok || !c.Alive(it.Expiry()) {
+	if !ok || !c.Exists(it) {
 		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0) {
 			c.Notify(missEvents, "keymiss", key)
 		}
@@ -256,8 +256,8 @@ func (c *Call) Remove(key []byte) bool {
 	}
 	c.Budget.Appended = nil
 	old, existed := c.Space.Remove(c.DB, c.ShardOf(key), key)
-	if existed && !c.Alive(old.Expiry()) {
-		c.Notify(ExpiredEvents, "expired", key)
+	if existed && !c.Exists(old) {
+		c.notifyGone(old)
 		return false
 	}
 	return existed

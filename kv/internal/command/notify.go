@@ -42,11 +42,11 @@ func (c *Call) NotifyIn(db *keyspace.Database, class Events, event string, key [
 // notifyPut publishes the events that precede a command's own one, after it has stored a
 // key. The key may be new, or may replace an expired one that was not removed yet.
 func (c *Call) notifyPut(key []byte, old keyspace.Item, existed bool) {
-	if existed && c.Alive(old.Expiry()) {
+	if existed && c.Exists(old) {
 		return
 	}
 	if existed {
-		c.Notify(ExpiredEvents, "expired", key)
+		c.notifyGone(old)
 	}
 	c.Notify(newEvents, "new", key)
 }

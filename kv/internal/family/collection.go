@@ -6,7 +6,7 @@ import (
 	"diskv/kv/internal/keyspace"
 )
 
-// lengthOf returns the command that counts the entries of a type, such as HLEN key.
+// lengthOf returns the command that counts the entries of a type, such as LLEN key.
 func lengthOf(kind keyspace.Type) func(*command.Call) {
 	return func(c *command.Call) {
 		if !c.Checking() {
@@ -32,26 +32,11 @@ func indexRange(start, stop int64, n int) (from, to int) {
 	return int(start), int(stop) + 1
 }
 
-// removeNames returns the command that removes names of a type, such as HDEL key field ...
-func removeNames(kind keyspace.Type, event string) func(*command.Call) {
-	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
-		d := draft.OpenDictionary(c, c.Args[1], kind)
-		d.InPlace()
-		removed := d.RemoveAll(c.Args[2:])
-		d.Save(event)
-		c.Number(removed)
+// openNames opens the hash or set of the first key for reading. It leaves out expired fields.
+func openNames(c *command.Call, kind keyspace.Type) draft.Dictionary {
+	if kind != keyspace.TypeHash {
+		return draft.OpenDictionary(c, c.Args[1], kind)
 	}
-}
-
-// hasName returns the command that looks for a name of a type, such as HEXISTS key field.
-func hasName(kind keyspace.Type) func(*command.Call) {
-	return func(c *command.Call) {
-		if !c.Checking() {
-			d := draft.OpenDictionary(c, c.Args[1], kind)
-			c.Yes(d.Has(c.Args[2]))
-		}
-	}
+	h := draft.OpenHash(c, c.Args[1])
+	return h.Live()
 }

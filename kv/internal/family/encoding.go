@@ -25,6 +25,9 @@ func objectEncoding(c *command.Call) {
 // EncodingOf names the encoding that Redis would choose when it loads the value. For a logged
 // command the name follows from the state alone.
 func EncodingOf(all *command.Settings, it keyspace.Item, logged bool) string {
+	if it.HasDates() {
+		return "hashtable"
+	}
 	switch it.Kind() {
 	case keyspace.TypeString:
 		return stringEncoding(it, logged)

@@ -56,7 +56,16 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 // parseExpireOptions parses the options after the time. If they are wrong, it fails
 // the call and returns false.
 func parseExpireOptions(c *command.Call) (o expireOptions, ok bool) {
-	for _, arg := range c.Args[3:] {
+	refusal := o.parse(c.Args[3:])
+	if refusal != "" {
+		c.Fail(refusal)
+	}
+	return o, refusal == ""
+}
+
+// parse adds options. It returns an error reply, or "".
+func (o *expireOptions) parse(words [][]byte) (refusal string) {
+	for _, arg := range words {
 		switch {
 		case command.Is(arg, "NX"):
 			o.nx = true
@@ -67,19 +76,16 @@ func parseExpireOptions(c *command.Call) (o expireOptions, ok bool) {
 		case command.Is(arg, "LT"):
 			o.lt = true
 		default:
-			c.Fail(fmt.Sprintf("ERR Unsupported option %s", command.Cut(arg, 128)))
-			return o, false
+			return fmt.Sprintf("ERR Unsupported option %s", command.Cut(arg, 128))
 		}
 	}
 	switch {
 	case o.nx && (o.xx || o.gt || o.lt):
-		c.Fail(command.ErrExpireNX)
-		return o, false
+		return command.ErrExpireNX
 	case o.gt && o.lt:
-		c.Fail(command.ErrExpireGTLT)
-		return o, false
+		return command.ErrExpireGTLT
 	}
-	return o, true
+	return ""
 }
 
 // allow reports whether the options allow a change of the expiry from old. 0
@@ -136,13 +142,16 @@ func replyTimeLeft(c *command.Call, unit int64, relative bool) {
 	case ok && it.Expiry() == 0:
 		n = -1
 	case ok:
-		n = it.Expiry()
-		if relative {
-			n -= c.Now
-		} else {
-			n = c.DateOf(n)
-		}
-		n = n/unit + (n%unit+unit/2)/unit
+		n = timeLeft(c, it.Expiry(), unit, relative)
 	}
 	c.Out = resp.AppendInt(c.Out, n)
+}
+
+// timeLeft converts an expiry to a time to live or a date, rounded to units of some ms.
+func timeLeft(c *command.Call, expiry, unit int64, relative bool) int64 {
+	n := expiry - c.Now
+	if !relative {
+		n = c.DateOf(expiry)
+	}
+	return n/unit + (n%unit+unit/2)/unit
 }

@@ -12,14 +12,14 @@ import (
 )
 
 var hashCommands = []*command.Spec{
-	command.New("hdel", -3, Write|Fast, 1, 1, 1, "RW delete", short, "hash", "2.0.0", "O(log(N)) for each field.", "Remove fields of a hash", nil, removeNames(keyspace.TypeHash, "hdel")),
-	command.New("hexists", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "hash", "2.0.0", "O(log(N))", "Report whether a hash has a field", nil, hasName(keyspace.TypeHash)),
+	command.New("hdel", -3, Write|Fast, 1, 1, 1, "RW delete", short, "hash", "2.0.0", "O(log(N)) for each field.", "Remove fields of a hash", nil, hdel),
+	command.New("hexists", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "hash", "2.0.0", "O(log(N))", "Report whether a hash has a field", nil, hexists),
 	command.New("hget", 3, ReadOnly|Fast, 1, 1, 1, "RO access", oneValue, "hash", "2.0.0", "O(log(N))", "Return the value of a field", nil, hget),
 	command.New("hgetall", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "hash", "2.0.0", "O(N)", "Return all fields with their values", nil, wholeHash(true, true)),
 	command.New("hincrby", 4, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "hash", "2.0.0", "O(log(N))", "Add an integer to a field", nil, hincrBy),
 	command.New("hincrbyfloat", 4, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "hash", "2.6.0", "O(log(N))", "Add a fraction to a field", nil, hincrByFloat),
 	command.New("hkeys", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "hash", "2.0.0", "O(N)", "Return all fields", nil, wholeHash(true, false)),
-	command.New("hlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "hash", "2.0.0", "O(1)", "Count the fields", nil, lengthOf(keyspace.TypeHash)),
+	command.New("hlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "hash", "2.0.0", "O(1)", "Count the fields", nil, hlen),
 	command.New("hmget", -3, ReadOnly|Fast, 1, 1, 1, "RO access", valuePerKey, "hash", "2.0.0", "O(log(N)) for each field.", "Return the values of several fields", nil, hget),
 	command.New("hmset", -4, Write|DenyOOM|Fast, 1, 1, 1, "RW update", short, "hash", "2.0.0", "O(log(N)) for each field.", "Set fields, and answer OK", nil, hset),
 	command.New("hrandfield", -2, ReadOnly, 1, 1, 1, "RO access", manyValues, "hash", "6.2.0", "O(log(N)) for each field.", "Return random fields", nil, randomNames(keyspace.TypeHash), flatPairs),
@@ -39,9 +39,9 @@ func hset(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+	h := draft.OpenHash(c, c.Args[1])
 	h.InPlace()
-	added := h.PutAll(c.Args[2:])
+	added := h.PutAll(c.Args[2:], 0)
 	h.Save("hset")
 	if c.Spec.Name == "hmset" {
 		c.OK()
@@ -53,10 +53,37 @@ func hset(c *command.Call) {
 // hsetNX implements HSETNX key field value.
 func hsetNX(c *command.Call) {
 	if !c.Checking() {
-		h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+		h := draft.OpenHash(c, c.Args[1])
 		h.InPlace()
-		c.Yes(!h.Has(c.Args[2]) && h.Put(c.Args[2], c.Args[3]))
+		c.Yes(!h.Has(c.Args[2]) && h.Put(c.Args[2], c.Args[3], 0))
 		h.Save("hset")
+	}
+}
+
+// hdel implements HDEL key field ...
+func hdel(c *command.Call) {
+	if !c.Checking() {
+		h := draft.OpenHash(c, c.Args[1])
+		h.InPlace()
+		removed := h.RemoveAll(c.Args[2:])
+		h.Save("hdel")
+		c.Number(removed)
+	}
+}
+
+// hexists implements HEXISTS key field.
+func hexists(c *command.Call) {
+	if !c.Checking() {
+		h := draft.OpenHash(c, c.Args[1])
+		c.Yes(h.Has(c.Args[2]))
+	}
+}
+
+// hlen implements HLEN key.
+func hlen(c *command.Call) {
+	if !c.Checking() {
+		h := draft.OpenHash(c, c.Args[1])
+		c.Number(h.Len())
 	}
 }
 
@@ -65,7 +92,7 @@ func hget(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+	h := draft.OpenHash(c, c.Args[1])
 	if c.Spec.Name == "hmget" {
 		c.Array(len(c.Args) - 2)
 	}
@@ -81,7 +108,7 @@ func hget(c *command.Call) {
 // hstrlen implements HSTRLEN key field.
 func hstrlen(c *command.Call) {
 	if !c.Checking() {
-		h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+		h := draft.OpenHash(c, c.Args[1])
 		value, _ := h.Get(c.Args[2])
 		c.Number(len(value))
 	}
@@ -93,7 +120,7 @@ func wholeHash(fields, values bool) func(*command.Call) {
 		if c.Checking() {
 			return
 		}
-		h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+		h := openNames(c, keyspace.TypeHash)
 		if fields && values {
 			c.Out = resp.AppendMap(c.Out, h.Len())
 		} else {
@@ -116,7 +143,7 @@ func hincrBy(c *command.Call) {
 	if !ok || c.Checking() {
 		return
 	}
-	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+	h := draft.OpenHash(c, c.Args[1])
 	text, found := h.Get(c.Args[2])
 	switch old, ok := resp.ParseInt(text); {
 	case found && !ok:
@@ -125,7 +152,7 @@ func hincrBy(c *command.Call) {
 		c.Fail(command.ErrOverflow)
 	default:
 		h.InPlace()
-		h.Put(c.Args[2], strconv.AppendInt(nil, old+n, 10))
+		h.Put(c.Args[2], strconv.AppendInt(nil, old+n, 10), draft.KeepDate)
 		h.Save("hincrby")
 		c.Out = resp.AppendInt(c.Out, old+n)
 	}
@@ -141,7 +168,7 @@ func hincrByFloat(c *command.Call) {
 	if !ok || c.Checking() {
 		return
 	}
-	h := draft.OpenDictionary(c, c.Args[1], keyspace.TypeHash)
+	h := draft.OpenHash(c, c.Args[1])
 	if text, found := h.Get(c.Args[2]); found {
 		var old *big.Float
 		if old, ok = parseLongFloat(c, text, "ERR hash value is not a float"); !ok {
@@ -154,7 +181,7 @@ func hincrByFloat(c *command.Call) {
 	}
 	sum := AppendFloat(nil, n)
 	h.InPlace()
-	h.Put(c.Args[2], sum)
+	h.Put(c.Args[2], sum, draft.KeepDate)
 	h.Save("hincrbyfloat")
 	c.Bytes(sum)
 }

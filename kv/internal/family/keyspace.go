@@ -26,6 +26,7 @@ const maxUncounted = 100_000
 func countKeys(c *command.Call) int {
 	expired := 0
 	c.DB.AscendExpired(c.Now, func(d keyspace.Deadline) bool { return uncount(c, d, &expired) })
+	c.DB.AscendLapsing(c.Now, uncountEmptied(c, &expired))
 	return c.DB.Keys - expired
 }
 
@@ -34,6 +35,19 @@ func uncount(c *command.Call, d keyspace.Deadline, expired *int) bool {
 	c.Alive(d.At) // marks the answer as open if log time is before the expiry
 	*expired++
 	return !c.Open && *expired < maxUncounted && c.Spend(work.Visit)
+}
+
+// uncountEmptied returns a visitor that counts the hashes whose fields have all expired. It has its
+// own limit of maxUncounted visits.
+func uncountEmptied(c *command.Call, expired *int) func(keyspace.Item) bool {
+	visited := 0
+	return func(it keyspace.Item) bool {
+		if c.Alive(it.Expiry()) && !c.Exists(it) {
+			*expired++
+		}
+		visited++
+		return !c.Open && visited < maxUncounted && c.Spend(work.Visit+work.Seek)
+	}
 }
 
 // flushAll implements FLUSHALL [ASYNC | SYNC].
@@ -60,6 +74,7 @@ func flush(c *command.Call, all bool) {
 			c.Space.LastChange().Loss = keyspace.Loss{Keys: int64(old.Keys), Bytes: bytes}
 			c.Space.Keys -= old.Keys
 			c.Space.Expires -= old.Expires
+			c.Space.Dated -= old.Dated
 			c.Space.Bytes -= bytes
 		}
 	}
@@ -90,7 +105,7 @@ func keys(c *command.Call) {
 			if !c.Spend(work.Visit) {
 				return false
 			}
-			if key := it.Key(); g.Match(key) && c.Alive(it.Expiry()) && c.Spend(work.Reply*len(key)) && c.Room(len(key)) {
+			if key := it.Key(); g.Match(key) && c.Exists(it) && c.Spend(work.Reply*len(key)) && c.Room(len(key)) {
 				c.Out = resp.AppendBulk(c.Out, key)
 				n++
 			}

@@ -98,6 +98,9 @@ func memoryUsage(c *command.Call) {
 		if it.Expiry() != 0 {
 			n += DeadlineMemory
 		}
+		if it.HasDates() {
+			n += DeadlineMemory
+		}
 		c.Out = resp.AppendInt(c.Out, int64(n))
 	})
 }

@@ -30,18 +30,17 @@ func randomKey(c *command.Call) {
 // randomItem returns one of the keys, if there are any. It skips keys that may have
 // expired, because RANDOMKEY may leave out any key.
 func randomItem(c *command.Call) (found keyspace.Item, ok bool) {
-	live := func(it keyspace.Item) bool { return it.Expiry() == 0 || it.Expiry() > c.Now }
 	chance := c.Chance()
 	for range randomTries {
 		if c.DB.Keys == 0 || !c.Spend(shard.Count*work.Shard) {
 			return keyspace.Item{}, false
 		}
-		if it := c.DB.Random(chance); live(it) {
+		if it := c.DB.Random(chance); c.Listed(it) {
 			return it, true
 		}
 	}
 	c.DB.Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
-		found, ok = it, live(it)
+		found, ok = it, c.Listed(it)
 		return !ok && c.Spend(work.Visit)
 	})
 	return found, ok

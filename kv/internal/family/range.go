@@ -56,7 +56,7 @@ func rangeKeys(c *command.Call) {
 			return true // another tag of the same shard
 		}
 		switch {
-		case !c.Alive(it.Expiry()):
+		case !c.Exists(it):
 		case it.Kind() != keyspace.TypeString:
 			if c.Spend(2 * work.Reply * len(it.Key())) {
 				found, n = resp.AppendNull(resp.AppendBulk(found, it.Key())), n+1

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -44,7 +43,7 @@ func randomNames(kind keyspace.Type) func(*command.Call) {
 		if !ok || c.Checking() {
 			return
 		}
-		d := draft.OpenDictionary(c, c.Args[1], kind)
+		d := openNames(c, kind)
 		n, indexes := d.Sample(d.Len(), count)
 		if len(c.Args) > 2 {
 			c.Array(n)

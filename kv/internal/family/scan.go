@@ -28,7 +28,7 @@ const (
 // keys in the order of (shard, key), starting at the cursor. At feature level 0.1 a logged
 // SCAN returns whole shards, because members remember different cursors.
 func scan(c *command.Call) {
-	o, ok := parseScanOptions(c, 1)
+	o, ok := parseScanOptions(c, 1, 0)
 	if !ok || c.Checking() {
 		return
 	}
@@ -56,7 +56,7 @@ func scan(c *command.Call) {
 		// A key that expires between log time and now would leave the answer of
 		// a look-up open. SCAN promises nothing about keys that change while it
 		// runs.
-		if it.Expiry() != 0 && it.Expiry() <= c.Now {
+		if !c.Listed(it) {
 			return true
 		}
 		if (!o.typed || it.Kind() == o.kind) && (o.pattern == nil || g.Match(it.Key())) {
@@ -85,7 +85,8 @@ type scanOptions struct {
 	cursor   uint64
 	pattern  []byte // nil: all
 	count    int64
-	maxBytes int // after which a page ends
+	maxBytes int  // after which a page ends
+	bare     bool // names without their values
 	typed    bool
 	kind     keyspace.Type // of the keys, if typed; 0: an unknown type, which no key has
 }
@@ -101,9 +102,9 @@ func parseCursor(c *command.Call, i int) (uint64, bool) {
 	return cursor, true
 }
 
-// parseScanOptions parses the arguments of a scan from its cursor on. If they are wrong, it
-// fails the call and returns false.
-func parseScanOptions(c *command.Call, first int) (o scanOptions, ok bool) {
+// parseScanOptions parses the arguments of a scan from its cursor on. kind is the type of the
+// collection, or 0 for keys. If they are wrong, it fails the call and returns false.
+func parseScanOptions(c *command.Call, first int, kind keyspace.Type) (o scanOptions, ok bool) {
 	cursor, ok := parseCursor(c, first)
 	if !ok {
 		return o, false
@@ -114,6 +115,15 @@ func parseScanOptions(c *command.Call, first int) (o scanOptions, ok bool) {
 		maxCount, o.maxBytes = math.MaxInt64, math.MaxInt
 	}
 	for i := first + 1; i < len(c.Args); i += 2 {
+		if command.Is(c.Args[i], "NOVALUES") && c.Uses(release.Second) {
+			if kind != keyspace.TypeHash {
+				c.Fail("ERR NOVALUES option can only be used in HSCAN")
+				return o, false
+			}
+			o.bare = true
+			i--
+			continue
+		}
 		if i+1 == len(c.Args) {
 			c.Fail(command.ErrSyntax)
 			return o, false

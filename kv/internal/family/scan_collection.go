@@ -14,24 +14,25 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// scanDictionary returns HSCAN or SSCAN key cursor [MATCH pattern] [COUNT n]. A small
-// dictionary arrives in one reply.
+// scanDictionary returns HSCAN or SSCAN key cursor [MATCH pattern] [COUNT n] [NOVALUES]. A
+// small dictionary arrives in one reply.
 func scanDictionary(kind keyspace.Type) func(*command.Call) {
 	return func(c *command.Call) {
 		v, o, ok := beginScan(c, kind)
 		if !ok {
 			return
 		}
-		d := draft.Dictionary{Collection: v}
+		h := draft.AsHash(v) // a set is like a hash without dates
+		d := h.Stored()
 		from, to, next := 0, d.Len(), uint64(0)
 		if d.Hashed() {
 			from, to, next = page(&d.Collection, nil, d.Len(), o)
 		}
 		var found [][]byte
 		for _, e := range d.Forward(from, to) {
-			if scanned(c, o, d.Name(e)) {
+			if scanned(c, o, d.Name(e)) && !h.Expired(d.Name(e)) {
 				found = append(found, d.Name(e))
-				if kind == keyspace.TypeHash {
+				if kind == keyspace.TypeHash && !o.bare {
 					found = append(found, e.Value)
 				}
 			}
@@ -51,7 +52,7 @@ func beginScan(c *command.Call, kind keyspace.Type) (v draft.Collection, o scanO
 		endScan(c, 0, nil)
 		return v, o, false
 	}
-	o, ok = parseScanOptions(c, 2)
+	o, ok = parseScanOptions(c, 2, kind)
 	return v, o, ok
 }
 

@@ -18,13 +18,13 @@ var setCommands = []*command.Spec{
 	command.New("sinter", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*K*log(M)) for N members of the smallest of K sets.", "Return the intersection of sets", nil, combineSets(draft.Intersection)),
 	command.New("sintercard", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", short, "set", "7.0.0", "That of SINTER.", "Count the intersection of sets", nil, sinterCard, counted),
 	command.New("sinterstore", -3, Write|DenyOOM, 1, -1, 1, "RW update, RO access", short, "set", "1.0.0", "That of SINTER.", "Store the intersection of sets", nil, combineSets(draft.Intersection)),
-	command.New("sismember", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(log(N))", "Report whether a set has a member", nil, hasName(keyspace.TypeSet)),
+	command.New("sismember", 3, ReadOnly|Fast, 1, 1, 1, "RO", short, "set", "1.0.0", "O(log(N))", "Report whether a set has a member", nil, sisMember),
 	command.New("smembers", 2, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "1.0.0", "O(N)", "Return all members", nil, smembers),
 	command.New("smismember", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "set", "6.2.0", "O(log(N)) for each member.", "Report which members a set has", nil, smisMember),
 	command.New("smove", 4, Write|Fast|pops, 1, 2, 1, "RW access delete, RW insert", short, "set", "1.0.0", "O(log(N))", "Move a member between sets", nil, smove),
 	command.New("spop", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Take random members out of a set", nil, spop),
 	command.New("srandmember", -2, ReadOnly, 1, 1, 1, "RO access", manyWithCount, "set", "1.0.0", "O(log(N)) for each member.", "Return random members", nil, randomNames(keyspace.TypeSet)),
-	command.New("srem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "set", "1.0.0", "O(log(N)) for each member.", "Remove members", nil, removeNames(keyspace.TypeSet, "srem")),
+	command.New("srem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "set", "1.0.0", "O(log(N)) for each member.", "Remove members", nil, srem),
 	command.New("sscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "set", "2.8.0", "O(log(N)+M) for M visited members.", "Return the next members after a cursor", nil, scanDictionary(keyspace.TypeSet)),
 	command.New("sunion", -2, ReadOnly, 1, -1, 1, "RO access", manyValues, "set", "1.0.0", "O(N*log(N)) for N members of all sets.", "Return the union of sets", nil, combineSets(draft.Union)),
 	command.New("sunionstore", -3, Write|DenyOOM, 1, -1, 1, "OW update, RO access", short, "set", "1.0.0", "That of SUNION.", "Store the union of sets", nil, combineSets(draft.Union)),
@@ -53,6 +53,25 @@ func replyMembers(c *command.Call, s draft.Dictionary) {
 	c.Out = resp.AppendSet(c.Out, s.Len())
 	for member := range s.All() {
 		c.Bytes(member)
+	}
+}
+
+// srem implements SREM key member ...
+func srem(c *command.Call) {
+	if !c.Checking() {
+		s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+		s.InPlace()
+		removed := s.RemoveAll(c.Args[2:])
+		s.Save("srem")
+		c.Number(removed)
+	}
+}
+
+// sisMember implements SISMEMBER key member.
+func sisMember(c *command.Call) {
+	if !c.Checking() {
+		s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+		c.Yes(s.Has(c.Args[2]))
 	}
 }
 

@@ -34,6 +34,7 @@ func countKeysInShard(c *command.Call) {
 	if d := c.DB.Shards[n]; d != nil {
 		expired := 0
 		d.AscendExpired(c.Now, func(d keyspace.Deadline) bool { return uncount(c, d, &expired) })
+		d.AscendLapsing(c.Now, uncountEmptied(c, &expired))
 		keys = d.Items.Len() - expired
 	}
 	c.Out = resp.AppendInt(c.Out, int64(keys))
@@ -64,7 +65,7 @@ func keysInShard(c *command.Call) {
 		if keys == count || len(found) > scanMaxReply || c.Open || !c.Spend(work.Visit) {
 			return false
 		}
-		if c.Alive(it.Expiry()) && c.Spend(2*work.Reply*len(it.Key())) {
+		if c.Exists(it) && c.Spend(2*work.Reply*len(it.Key())) {
 			found = resp.AppendBulk(found, it.Key())
 			keys++
 		}

@@ -57,7 +57,7 @@ func follow(c *command.Call, p *sortPattern, element []byte) (value []byte, foun
 		}
 		return it.Flat(), true
 	case found && p.field != nil && it.Kind() == keyspace.TypeHash:
-		h := draft.Dictionary{Collection: draft.Of(c, it)}
+		h := draft.AsHash(draft.Of(c, it))
 		return h.Get(p.field)
 	}
 	return nil, false

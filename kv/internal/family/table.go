@@ -15,6 +15,7 @@ var All = slices.Concat(
 	stringCommands,
 	bitmapCommands,
 	hashCommands,
+	hashExpiryCommands,
 	listCommands,
 	hyperLogLogCommands,
 	dumpCommands,

@@ -104,12 +104,13 @@ func (c *Compacted) move(mover *piece.Mover, items []Item) {
 
 // shardOf returns the trees for some items. In descending order they leave the least spare room in the nodes.
 func (e *empty) shardOf(items []Item) *ShardData {
-	d := &ShardData{Items: e.items, Deadlines: new(e.deadlines)}
+	d := &ShardData{Items: e.items, Deadlines: &Deadlines{BTreeG: e.deadlines}}
 	for _, it := range items {
 		d.Items.ReplaceOrInsert(it)
 		if it.Expiry() != 0 {
 			d.Deadlines.ReplaceOrInsert(it.Deadline())
 		}
+		e.indexFields(d, it)
 	}
 	return d
 }

@@ -28,6 +28,7 @@ type Database struct {
 type content struct {
 	Deadlines     *btree.BTreeG[ShardDeadline]
 	Keys, Expires int
+	Dated         int // hashes in which some fields expire
 	Shards        ShardArray
 }
 
@@ -58,12 +59,12 @@ func (s *Space) Count(db *Database, keys, expires int) {
 	s.Expires += expires
 }
 
-// FirstDeadline returns the shard with the next key to expire, and its database. The
-// database is nil if no key has an expiry.
+// FirstDeadline returns the shard with the next key or field to expire, and its database. The
+// database is nil if nothing expires.
 func (s *Space) FirstDeadline() (in *Database, first ShardDeadline) {
-	for i, left := 0, s.Expires; left > 0; i++ {
+	for i, left := 0, s.Expires+s.Dated; left > 0; i++ {
 		db := &s.DBs[i]
-		left -= db.Expires
+		left -= db.Expires + db.Dated
 		if next, ok := db.Deadlines.Min(); ok && (in == nil || next.At < first.At) {
 			in, first = db, next
 		}
@@ -73,15 +74,15 @@ func (s *Space) FirstDeadline() (in *Database, first ShardDeadline) {
 
 // vacated is the state before [Space.Vacate], with the totals of the space.
 type vacated struct {
-	db            Database
-	keys, expires int
-	bytes         int64
+	db                   Database
+	keys, expires, dated int
+	bytes                int64
 }
 
 // Vacate takes the content out of a database, and returns it with the size of its items.
 // The totals of the space still include it. The time does not depend on the number of keys.
 func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
-	s.Note(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Bytes}})
+	s.Note(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Dated, s.Bytes}})
 	s.NoteEffect(uint64(db.Keys)<<8 | uint64(db.Number))
 	old, db.content = db.content, NoContent
 	if old.Keys == 0 {

@@ -4,6 +4,7 @@ import (
 	"diskv/internal/paged"
 	"diskv/internal/piece"
 	"diskv/internal/seq"
+	"diskv/kv/internal/dated"
 )
 
 // MaxKey is the largest size of a key in bytes. It bounds the data besides
@@ -44,7 +45,11 @@ func NewItemOf(kind Type, key []byte, n int, expiry int64) Item {
 
 // NewLarge copies key and shares the value.
 func NewLarge(kind Type, key []byte, value *seq.Seq, expiry int64) Item {
-	return Item{piece.NewTree(uint8(kind), key, value, expiry)}
+	it := Item{piece.NewTree(uint8(kind), key, value, expiry)}
+	if it.HasDates() {
+		it.Piece.SetNote(dated.First(value))
+	}
+	return it
 }
 
 // NewCollection returns an item with a copy of key.

@@ -31,7 +31,8 @@ type Change struct {
 //  3. The budget keeps records + added bytes for the journal.
 type Journal struct {
 	work.Pile[Change]
-	Changes int // including the repeated changes of a key
+	Changes       int // including the repeated changes of a key
+	ExpiredFields int // of hashes, which the changes have removed or replaced
 
 	floor          int
 	index          map[uint64]int32
@@ -189,6 +190,7 @@ func (s *Space) RollBack() {
 			continue
 		case c.Vacated != nil:
 			*c.DB, s.Keys, s.Expires, s.Bytes = c.Vacated.db, c.Vacated.keys, c.Vacated.expires, c.Vacated.bytes
+			s.Dated = c.Vacated.dated
 			continue
 		case c.Existed:
 			s.Replace(c.DB, c.shard, c.Before)
@@ -206,5 +208,5 @@ func (s *Space) ForgetChanges() {
 	s.Budget.Keep(-j.records - j.added)
 	j.Clear()
 	j.editor.Commit()
-	j.Changes, j.floor, j.index, j.records, j.added = 0, 0, nil, 0, 0
+	j.Changes, j.ExpiredFields, j.floor, j.index, j.records, j.added = 0, 0, 0, nil, 0, 0
 }

@@ -20,9 +20,9 @@ import (
 // for memory.
 type ShardData struct {
 	Items      btree.BTreeG[Item]
-	Deadlines  *btree.BTreeG[Deadline] // of the items with an expiry
-	Bytes      int64                   // total size of the items
-	Earliest   int64                   // ms: the first of Deadlines, as in the database's index; 0: not in the index
+	Deadlines  *Deadlines
+	Bytes      int64 // total size of the items
+	Earliest   int64 // ms: the first of Deadlines, as in the database's index; 0: not in the index
 	Generation uint64
 }
 
@@ -97,7 +97,7 @@ func (a *ShardArray) AscendPrefix(first, last shard.ID, prefix []byte, visit fun
 	}
 }
 
-// ShardDeadline is the time at which the first key of a shard expires.
+// ShardDeadline is the time at which the first key or field of a shard expires.
 type ShardDeadline struct {
 	At    int64 // ms of log time
 	Shard shard.ID
@@ -126,8 +126,7 @@ func newEmpty() empty {
 
 // NewShard returns an empty shard that the store may change.
 func (s *Space) NewShard() *ShardData {
-	deadlines := s.empty.deadlines
-	return &ShardData{Items: s.empty.items, Deadlines: &deadlines, Generation: s.Generation}
+	return &ShardData{Items: s.empty.items, Deadlines: &Deadlines{BTreeG: s.empty.deadlines}, Generation: s.Generation}
 }
 
 // Mutable returns a shard for a change. The first change after an image costs a
@@ -151,7 +150,7 @@ func (s *Space) Own(d *ShardData) *ShardData {
 	}
 	clone := *d
 	clone.Items = *d.Items.Clone()
-	clone.Deadlines = d.Deadlines.Clone()
+	clone.Deadlines = d.Deadlines.clone()
 	clone.Generation = s.Generation
 	return &clone
 }
@@ -200,7 +199,9 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 		s.Count(db, 0, 1)
 		s.Due = min(s.Due, it.Expiry())
 	}
-	if old.Expiry() != it.Expiry() {
+	if old.HasDates() || it.HasDates() {
+		s.replaceDates(db, id, d, old, it)
+	} else if old.Expiry() != it.Expiry() {
 		db.Index(id, d)
 	}
 	return old, existed
@@ -259,6 +260,9 @@ func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed b
 		s.Count(db, 0, -1)
 		db.Index(id, d)
 	}
+	if old.HasDates() {
+		s.replaceDates(db, id, d, old, Item{})
+	}
 	return old, true
 }
 
@@ -282,17 +286,17 @@ func (s *Space) SetRemoved(db *Database, id shard.ID, slot uint64) {
 
 // Index updates the first deadline of a shard in the database's index.
 func (db *Database) Index(id shard.ID, d *ShardData) {
-	first, _ := d.Deadlines.Min() // 0 if there is none
-	if first.At == d.Earliest {
+	first := d.Deadlines.first()
+	if first == d.Earliest {
 		return
 	}
 	if d.Earliest != 0 {
 		db.Deadlines.Delete(ShardDeadline{d.Earliest, id})
 	}
-	if first.At != 0 {
-		db.Deadlines.ReplaceOrInsert(ShardDeadline{first.At, id})
+	if first != 0 {
+		db.Deadlines.ReplaceOrInsert(ShardDeadline{first, id})
 	}
-	d.Earliest = first.At
+	d.Earliest = first
 }
 
 // AscendExpired calls visit with every deadline at or before now, shard by

@@ -13,8 +13,11 @@ type Space struct {
 	DBs     [MaxDatabases]Database
 	Keys    int   // in all databases
 	Expires int   // keys with an expiry
+	Dated   int   // hashes in which some fields expire
 	Bytes   int64 // total size of the items and removals, and of the records that the owner adds
 	Due     int64 // ms: nothing expires before it
+
+	DatesSet int // dates that commands have given to fields; only its growth matters
 
 	Slot    uint64 // of the present batch
 	Effects uint64 // digest of the changes of the batch

@@ -1,0 +1,57 @@
+package kv
+
+import (
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// reapedNameBytes is the size of names that counts like one more field in [Store.reapFields]. The
+// number belongs to the log format.
+const reapedNameBytes = 2 << 10
+
+// reapFields removes up to limit expired fields from the first hash of a shard that has some, and
+// the key with its last field. It returns the used part of the limit, at least 1.
+func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used int) {
+	first, _ := db.Shards[id].Deadlines.Fields.Min()
+	old, key := first.Item, first.Item.Key()
+	h := old.Dates()
+	expired, _ := h.Expired(s.now())
+	n := 0
+	for name := range h.Earliest(expired) {
+		n++
+		if used += 1 + len(name)/reapedNameBytes; used >= limit {
+			break
+		}
+	}
+	s.work += int64(used) * work.Key
+	s.space.Journal.ExpiredFields += n
+	s.notify(db.Number, command.FieldEvents, "hexpired", key)
+	if n == h.Fields {
+		s.space.Remove(db, id, key)
+		s.notify(db.Number, command.GenericEvents, "del", key)
+	} else {
+		it := keyspace.NewCollection(TypeHash, key, h.WithoutEarliest(n), old.Expiry())
+		copy(it.Piece.Access(), old.Piece.Access())
+		s.space.Put(db, id, it)
+	}
+	s.space.LastChange().Loss = keyspace.Loss{}
+	return used
+}
+
+// convertDates converts the dates of a whole hash from another group like [Store.converted], and
+// returns the item that the shard has then.
+func (s *Store) convertDates(d *keyspace.ShardData, old keyspace.Item, source int64) keyspace.Item {
+	h := old.Dates()
+	it := keyspace.NewCollection(TypeHash, old.Key(), h.Shifted(s.millisAhead(source)), old.Expiry()).ChangedAt(old.Changed())
+	it.Touch(s.now())
+	d.Items.ReplaceOrInsert(it)
+	d.Bytes += it.Size() - old.Size()
+	s.space.Bytes += it.Size() - old.Size()
+	s.space.IndexFields(d, it)
+	return it
+}
+
+// ExpiredFields returns the number of expired fields of hashes that this store has removed or replaced.
+func (s *Store) ExpiredFields() int64 { return s.expiredFields }
