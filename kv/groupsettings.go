@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
@@ -37,6 +38,7 @@ var GroupSettings = []*GroupSetting{
 	{"maxmemory", "", anySize, 0, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second},
 	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
 	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
+	{"rdb-dialect", "", ChoiceSyntax(rdb.DialectNames...), 0, func(g *command.Settings) *int64 { return &g.Dialect }, release.Second},
 	{"set-max-intset-entries", "", anyCount, 512, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First},
 	{"standalone-replies", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second},
 	{"stream-node-max-bytes", "", anySize, 4096, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First},

@@ -30,13 +30,14 @@ const (
 
 func appendStream(dst []byte, s *stream.Content) []byte {
 	w := Writer{buffer: dst, whole: true}
-	w.Stream(slices.Values(s.Entries), s, func(int) bool { return true })
+	w.Stream(KindStream, slices.Values(s.Entries), s, func(int) bool { return true })
 	return w.buffer
 }
 
-// Stream writes the value of a stream. It reads the entries twice, and takes the head and the
-// groups from rest. It reports its effort on the groups to pace, and stops if that returns false.
-func (w *Writer) Stream(entries iter.Seq[stream.Entry], rest *stream.Content, pace func(effort int) bool) {
+// Stream writes the value of a stream as [KindStream] or [Dialect.StreamKind]. It reads the entries
+// twice, and takes the head and the groups from rest. It reports its effort on the groups to pace,
+// and stops if that returns false.
+func (w *Writer) Stream(kind Kind, entries iter.Seq[stream.Entry], rest *stream.Content, pace func(effort int) bool) {
 	var first stream.ID
 	nodes, length := 0, 0
 	for node := range nodesOf(entries) {
@@ -56,7 +57,7 @@ func (w *Writer) Stream(entries iter.Seq[stream.Entry], rest *stream.Content, pa
 		rest.MaxDeleted.Millis, rest.MaxDeleted.Seq, uint64(rest.Added))
 	w.Count(len(rest.Groups))
 	for i := 0; i < len(rest.Groups) && pace(workRecord); i++ {
-		w.group(&rest.Groups[i], pace)
+		w.group(kind, &rest.Groups[i], pace)
 	}
 }
 
@@ -115,7 +116,7 @@ func sameFields(a, b [][]byte) bool {
 	return same
 }
 
-func (w *Writer) group(g *stream.GroupContent, pace func(effort int) bool) {
+func (w *Writer) group(kind Kind, g *stream.GroupContent, pace func(effort int) bool) {
 	w.String(g.Name)
 	w.buffer = appendNumbers(w.buffer, g.Last.Millis, g.Last.Seq, uint64(g.Read))
 	w.Count(len(g.Pending))
@@ -137,6 +138,9 @@ func (w *Writer) group(g *stream.GroupContent, pace func(effort int) bool) {
 		ids := owned[string(c.Name)]
 		w.String(c.Name)
 		w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(c.Seen))
+		if kind == streamRedis72 {
+			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(c.Active))
+		}
 		w.Count(len(ids) / idSize)
 		w.Bytes(ids)
 	}

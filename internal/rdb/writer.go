@@ -1,7 +1,9 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
+	"iter"
 	"math"
 )
 
@@ -28,7 +30,7 @@ func Size(write func(*Writer)) int {
 func Write(kind Kind, write func(*Writer), emit func(piece []byte)) {
 	w := Writer{emit: emit, buffer: []byte{byte(kind)}}
 	write(&w)
-	w.buffer = binary.LittleEndian.AppendUint16(w.buffer, writtenVersion)
+	w.buffer = binary.LittleEndian.AppendUint16(w.buffer, firstVersion(kind))
 	emit(binary.LittleEndian.AppendUint64(w.buffer, checksum(w.sum, w.buffer)))
 }
 
@@ -44,6 +46,36 @@ func (w *Writer) String(s []byte) {
 // Score writes the score of the last member.
 func (w *Writer) Score(score float64) {
 	w.buffer = binary.LittleEndian.AppendUint64(w.buffer, math.Float64bits(score))
+}
+
+// Field is a field of a hash. Date is its expiry in Unix milliseconds, or 0 for none.
+type Field struct {
+	Name, Value []byte
+	Date        int64
+}
+
+// DatedHash writes the value of a hash of n fields, in the encoding of [Dialect.DatedHashKind].
+// smallest is the first of their dates.
+func (w *Writer) DatedHash(kind Kind, n int, smallest int64, fields iter.Seq[Field]) {
+	smallest = min(smallest, MaxFieldDate)
+	if kind == hashDated {
+		w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(smallest))
+	}
+	w.Count(n)
+	for f := range fields {
+		switch {
+		case kind != hashDated:
+		case f.Date == 0:
+			w.Count(0)
+		default:
+			w.buffer = appendNumbers(w.buffer, uint64(min(f.Date, MaxFieldDate)-smallest+1))
+		}
+		w.String(f.Name)
+		w.String(f.Value)
+		if kind != hashDated {
+			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(cmp.Or(f.Date, -1)))
+		}
+	}
 }
 
 // Bytes writes bytes of a string whose length Count has written.

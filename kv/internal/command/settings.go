@@ -59,4 +59,6 @@ type Settings struct {
 	TimeLimit         int64 // of a command, in ms
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	StandaloneReplies int64 // 1: yes
+
+	Dialect int64 // an rdb.Dialect, for DUMP and for readers that do not name theirs
 }

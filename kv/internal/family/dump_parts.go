@@ -11,13 +11,12 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 // replyPayload appends the payload of an item in parts. A first pass finds its length, so no
 // memory but the reply holds it.
 func replyPayload(c *command.Call, it keyspace.Item) {
-	kind, write := writerOf(c, it)
+	kind, write := writerOf(c, it, rdb.Dialect(c.Settings.Dialect))
 	size := rdb.Size(write)
 	if !c.Room(len("$\r\n\r\n") + 20) {
 		return
@@ -31,72 +30,6 @@ func replyPayload(c *command.Call, it keyspace.Item) {
 		}
 	})
 	c.Out = append(c.Out, "\r\n"...)
-}
-
-// writerOf returns the kind of an item, and the function that encodes its value.
-func writerOf(c *command.Call, it keyspace.Item) (rdb.Kind, func(*rdb.Writer)) {
-	if it.Kind() == keyspace.TypeString {
-		return rdb.KindString, func(w *rdb.Writer) {
-			w.Count(it.ValueLen())
-			for _, part := range it.Parts(0, it.ValueLen()) {
-				if !c.Spend(work.Next) {
-					return
-				}
-				w.Bytes(part)
-			}
-		}
-	}
-	switch v := draft.Of(c, it); v.Kind {
-	case keyspace.TypeList:
-		return rdb.KindList, func(w *rdb.Writer) { writeNames(w, &v) }
-	case keyspace.TypeSet:
-		return rdb.KindSet, func(w *rdb.Writer) { writeNames(w, &v) }
-	case keyspace.TypeHash:
-		return rdb.KindHash, func(w *rdb.Writer) { writeNames(w, &v) }
-	case keyspace.TypeZSet:
-		return rdb.KindZSet, func(w *rdb.Writer) { writeScores(w, &draft.SortedSet{Collection: v}) }
-	default:
-		return rdb.KindStream, streamWriter(&v)
-	}
-}
-
-// writeNames encodes a list, a set or a hash.
-func writeNames(w *rdb.Writer, v *draft.Collection) {
-	names := draft.Dictionary{Collection: *v} // a list never has the hashed form
-	w.Count(v.Len())
-	for _, e := range v.Each(0, v.Len()) {
-		w.String(names.Name(e))
-		if v.Kind == keyspace.TypeHash {
-			w.String(e.Value)
-		}
-	}
-}
-
-func writeScores(w *rdb.Writer, z *draft.SortedSet) {
-	w.Count(z.Len())
-	for m := range z.Ranks(0, z.Len(), true) { // Redis inserts fastest in this order
-		w.String(m.Member)
-		w.Score(m.Score)
-	}
-}
-
-// groupRowBytes is the memory for a row of a group during DUMP.
-const groupRowBytes = 96
-
-func streamWriter(v *draft.Collection) func(*rdb.Writer) {
-	c := v.C
-	length, _, _ := v.Search(stream.HeadKey)
-	c.Budget.Hold(groupRowBytes * (v.Len() - length))
-	rest := stream.ReadRows(v.Forward(length, v.Len()))
-	entries := func(yield func(stream.Entry) bool) {
-		for _, row := range v.Each(0, length) {
-			e := stream.ReadEntry(row)
-			if !c.Spend(work.Gather+work.Next*e.Fields.Len()+len(e.Fields)/8) || !yield(e) {
-				return
-			}
-		}
-	}
-	return func(w *rdb.Writer) { w.Stream(entries, rest, c.Spend) }
 }
 
 // restoration builds a collection from the parts of a payload.
