@@ -47,7 +47,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short macos race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -71,6 +71,11 @@ test: ## run all tests
 
 test-short: ## run the quick tests, without real processes
 	$(PROGRESS) $(GO) test -short ./...
+
+macos: ## cross-compile for macOS, and test the code for other systems than Linux
+	GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+	$(PROGRESS) $(GO) test -vet=off -tags portable ./internal/host
+	$(PROGRESS) $(GO) test -vet=off -tags portable ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
 race: ## run the tests of concurrent packages under the race detector
 	$(PROGRESS) $(GO) test -race -timeout 30m $(RACE_PACKAGES)

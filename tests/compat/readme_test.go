@@ -17,17 +17,10 @@ import (
 
 // The tour runs as one script, on a loopback address of its own. Any failed command ends it.
 func TestTourOfTheReadme(t *testing.T) {
-	page, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	_, tour, _ := strings.Cut(string(page), "## Three minutes")
-	tour, _, _ = strings.Cut(tour, "## Scope")
+	tour := section(t, "README.md", "Three minutes with three replicas") + "\n" + section(t, "README.md", "Exactly once")
 	dir, host := t.TempDir(), fmt.Sprintf("127.73.%d.%d", rand.IntN(256), 1+rand.IntN(254))
 	script := fmt.Sprintf("make() { command make -s -C \"$root\" \"$@\" BIN=\"$PWD/bin\"; }\nredis-cli() { command redis-cli -e -h %s \"$@\"; }\n", host)
-	for line := range strings.Lines(tour) {
-		if command, ok := strings.CutPrefix(line, "    "); ok {
-			script += strings.ReplaceAll(command, "127.0.0.1", host)
-		}
-	}
+	script += strings.ReplaceAll(strings.Join(commandBlocks(tour), ""), "127.0.0.1", host)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	cmd := exec.Command("bash", "-ec", script+"wait\n")
