@@ -30,8 +30,13 @@ func (d *describer) item(n uint64, it *kv.ImageItem, wallOffset int64, visit fun
 	if it.Type == kv.TypeStream {
 		elements = streamElements(it.Collection.Stream())
 	}
+	dates := map[string]int64{}
+	for field, date := range it.Collection.ExpiryDates(wallOffset) {
+		dates[string(field)] = date
+	}
 	for element := range elements {
 		r := record(totalBytes(element))
+		r.Item.FieldExpiry = dates[string(element[0])]
 		for _, word := range element {
 			r.Item.Element = append(r.Item.Element, d.text(word))
 		}

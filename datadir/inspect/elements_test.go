@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -100,6 +101,32 @@ func TestCommandsRebuildCollections(t *testing.T) {
 	kept := pipe(storeOf(t, "SET z newer"), Selection{Missing: true})
 	applyArgs(t, source, arguments("SET z newer"))
 	require.Equal(t, keyLines(t, source.Image()), kept)
+}
+
+func TestToolsKeepTheDatesOfFields(t *testing.T) {
+	raised := func() *kv.Store {
+		s := storeOf(t)
+		s.RaiseLevel(release.Second)
+		return s
+	}
+	source := raised()
+	for _, line := range []string{"HSET h a 1", "HSETEX h PXAT 5000 FIELDS 2 b 2 c 3", "HSETEX h PXAT 9000 FIELDS 1 d 4"} {
+		applyArgs(t, source, arguments(line))
+	}
+	want := keyLines(t, source.Image())
+	require.Len(t, want, 4)
+	require.Regexp(t, `h d 4 type hash [^\n]* field expires 1970-01-01.00:00:09`, strings.Join(want, "\n"))
+	for _, missing := range []bool{false, true} {
+		var out bytes.Buffer
+		_, err := (&Replayed{image: source.Image()}).WriteCommands(&out, Selection{Missing: missing})
+		require.NoError(t, err)
+		require.Equal(t, 2, strings.Count(out.String(), "HPEXPIREAT"))
+		target, commands := raised(), resp.NewCommandReader(&out, resp.Options{})
+		for args, err := commands.ReadCommand(); err == nil; args, err = commands.ReadCommand() {
+			applyArgs(t, target, args)
+		}
+		require.Equal(t, want, keyLines(t, target.Image()))
+	}
 }
 
 // misspelled is an image in which a name has changed before the checksums were computed.

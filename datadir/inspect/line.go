@@ -115,6 +115,9 @@ func (i *Item) words() []string {
 	if i.Expiry != 0 {
 		out = append(out, fmt.Sprintf("expires %s", time.UnixMilli(i.Expiry).UTC().Format(timeLayout)))
 	}
+	if i.FieldExpiry != 0 {
+		out = append(out, fmt.Sprintf("field expires %s", time.UnixMilli(i.FieldExpiry).UTC().Format(timeLayout)))
+	}
 	return out
 }
 

@@ -94,8 +94,8 @@ var shardTags = sync.OnceValue(func() map[shard.ID]int {
 })
 
 // collection builds a value under a temporary key of the same shard, and renames it. So
-// clients of the target never see or pop a part of it.
-func (b *rebuilder) collection(it *kv.ImageItem, expiry int64) {
+// clients of the target never see or pop a part of it. wallOffset is as for [kv.ImageItem.ExpiryDate].
+func (b *rebuilder) collection(it *kv.ImageItem, wallOffset int64) {
 	draft := fmt.Sprintf("diskvlog:{%d}:%08x", shardTags()[shard.Of(it.Key)], crc32.ChecksumIEEE(it.Key))
 	b.command("DEL ?", draft)
 	if it.Type == kv.TypeStream {
@@ -104,16 +104,36 @@ func (b *rebuilder) collection(it *kv.ImageItem, expiry int64) {
 		b.elements(addCommands[it.Type], draft, it.Collection)
 	}
 	if !b.missing {
-		if b.command("RENAME ? ?", draft, it.Key); expiry != 0 {
-			b.command("PEXPIREAT ? ?", it.Key, expiry)
-		}
+		b.command("RENAME ? ?", draft, it.Key)
+		b.dates(it.Key, it, wallOffset)
 		return
 	}
-	if expiry != 0 {
-		b.command("PEXPIREAT ? ?", draft, expiry) // an existing key keeps its own
-	}
+	b.dates([]byte(draft), it, wallOffset) // an existing key keeps its own
 	b.command("RENAMENX ? ?", draft, it.Key)
 	b.command("DEL ?", draft)
+}
+
+// dates gives a key the expiries of a collection and of its fields.
+func (b *rebuilder) dates(key []byte, it *kv.ImageItem, wallOffset int64) {
+	if expiry := it.ExpiryDate(wallOffset); expiry != 0 {
+		b.command("PEXPIREAT ? ?", key, expiry)
+	}
+	var batch [][]byte
+	var shared int64
+	size := 0
+	flush := func() {
+		if len(batch) > 0 {
+			b.command("HPEXPIREAT ? ? FIELDS ? ?", key, max(shared, 0), len(batch), batch)
+		}
+		batch, size = batch[:0], 0
+	}
+	for field, date := range it.Collection.ExpiryDates(wallOffset) {
+		if date != shared || len(batch) >= batchArguments || size+len(field) > batchBytes {
+			flush()
+		}
+		batch, shared, size = append(batch, field), date, size+len(field)
+	}
+	flush()
 }
 
 func (b *rebuilder) elements(command, key string, v *kv.Collection) {

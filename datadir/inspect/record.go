@@ -81,16 +81,17 @@ type Rejoin struct {
 
 // Item describes a key or a session in a snapshot.
 type Item struct {
-	DB      uint8  `json:"db,omitempty"`
-	Key     *Text  `json:"key,omitempty"`
-	Type    string `json:"type,omitempty"` // of the value, as TYPE returns it
-	Value   *Text  `json:"value,omitempty"`
-	Element []Text `json:"element,omitempty"`    // replaces Value in a collection
-	Changed uint64 `json:"changed,omitempty"`    // slot of the key's last change
-	Expiry  int64  `json:"expires_ms,omitempty"` // milliseconds since the Unix epoch
-	Session string `json:"session,omitempty"`
-	Seq     uint64 `json:"seq,omitempty"`
-	Shard   uint16 `json:"shard"`
+	DB          uint8  `json:"db,omitempty"`
+	Key         *Text  `json:"key,omitempty"`
+	Type        string `json:"type,omitempty"` // of the value, as TYPE returns it
+	Value       *Text  `json:"value,omitempty"`
+	Element     []Text `json:"element,omitempty"`          // replaces Value in a collection
+	Changed     uint64 `json:"changed,omitempty"`          // slot of the key's last change
+	Expiry      int64  `json:"expires_ms,omitempty"`       // milliseconds since the Unix epoch
+	FieldExpiry int64  `json:"field_expires_ms,omitempty"` // the same for the field in Element
+	Session     string `json:"session,omitempty"`
+	Seq         uint64 `json:"seq,omitempty"`
+	Shard       uint16 `json:"shard"`
 }
 
 // describer converts records to their descriptions.

@@ -120,7 +120,7 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 			if it.Collection == nil {
 				commands.string(&it, it.ExpiryDate(r.wallOffset()))
 			} else if err := it.Collection.Check(); err == nil {
-				commands.collection(&it, it.ExpiryDate(r.wallOffset()))
+				commands.collection(&it, r.wallOffset())
 			} else {
 				out.Inconsistent = append(out.Inconsistent, fmt.Sprintf("%v %.200q in database %d: %v", it.Type, it.Key, db, err))
 				continue

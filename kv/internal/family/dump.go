@@ -161,7 +161,7 @@ func deserialize(c *command.Call, key, payload []byte, expiry int64) (it keyspac
 		return it, errDumpFooter
 	case err != nil:
 		return it, cmp.Or(parts.refusal, errDumpFormat)
-	case parts.begun() || v.Kind == rdb.KindStream && draft.InBulk(c):
+	case parts.begun() || v.Dates != nil || v.Kind == rdb.KindStream && draft.InBulk(c):
 		if !parts.finish(v) {
 			return it, cmp.Or(parts.refusal, errDumpFormat)
 		}

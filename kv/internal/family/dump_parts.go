@@ -45,6 +45,7 @@ type restoration struct {
 	names  *draft.Names
 	scores *draft.Scores
 
+	dates  draft.Dates // of the fields in names
 	lastID stream.ID
 }
 
@@ -98,6 +99,10 @@ func (r *restoration) add(part rdb.Value) bool {
 			r.scores.Add(draft.Scored{Member: s, Score: part.Scores[i]})
 		case i%2 == 1:
 			r.names.Add(part.Strings[i-1], s)
+			if part.Dates != nil && part.Dates[i/2] != 0 {
+				date, _ := r.c.Expiry(command.Moment{Given: part.Dates[i/2]}) // only a relative one can fail
+				r.dates.Add(r.c, part.Strings[i-1], max(date, 1))
+			}
 		default:
 			continue
 		}
@@ -128,7 +133,10 @@ func (r *restoration) finish(rest rdb.Value) bool {
 	case r.names != nil:
 		d := draft.Dictionary{Collection: r.value}
 		d.PutNames(r.names)
-		r.value, distinct = d.Collection, d.Len() == r.elements
+		if distinct = d.Len() == r.elements; distinct {
+			d.PutDates(&r.dates)
+		}
+		r.value = d.Collection
 	case r.scores != nil:
 		z := draft.SortedSet{Collection: r.value}
 		z.Apply(r.scores, draft.AnyScore)
