@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/family"
 )
@@ -33,6 +34,7 @@ var commands = NewTable(family.All...).With(
 	command.New("publish", 3, PubSub|Loading|Stale|Fast, 0, 0, 0, "", command.Short, "pubsub", "2.0.0", "O(N+M) for N receivers and M patterns.", "Send a message to the subscribers of a channel", nil, publish),
 	command.New("spublish", 3, PubSub|Loading|Stale|Fast, 1, 1, 1, "not_key", command.Short, "pubsub", "7.0.0", "O(N) for N receivers.", "Send a message to the subscribers of a shard channel", nil, publish),
 	command.New("diskv.acl", -3, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.1.0", "O(N) where N is the number of users.", "Change the users of the group; only members send it", nil, editUsers),
+	command.New("diskv.feed", 2, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.2.0", "O(1)", "Keep the feed for replicas on; members send it", nil, renewFeed, command.Since(release.Second)),
 	command.New("diskv.settings", -3, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.1.0", "O(1)", "Change settings of the group", nil, changeSettings),
 
 	// Containers.

@@ -33,6 +33,9 @@ func (s *Store) commit() {
 		}
 		s.budget.Pass(work.Key + len(c.Before.Key()))
 	}
+	if s.feed != nil {
+		s.commitFeed()
+	}
 	s.published = nil
 	s.space.ForgetChanges()
 }

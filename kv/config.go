@@ -152,6 +152,7 @@ func (s *Store) takeOut(id shard.ID) *keyspace.ShardData {
 	db.Shards[id] = nil
 	s.space.SetRemoved(db, id, 0)
 	s.changedAll()
+	s.endFeed()
 	s.states[id] = Elsewhere
 	if d == nil {
 		return nil
@@ -178,6 +179,7 @@ func (s *Store) serve(id shard.ID, d *keyspace.ShardData) {
 	}
 	s.states[id] = s.owned()
 	s.changedAll()
+	s.endFeed()
 	s.space.NoteRemoved(db, id) // invalidates watches from an earlier time of the shard in this group
 	if d == nil {
 		return

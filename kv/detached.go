@@ -90,6 +90,7 @@ func (s *Store) setOwned(from, to ShardState) {
 		}
 	}
 	s.changedAll()
+	s.endFeed()
 	s.migrationChanged()
 }
 

@@ -19,7 +19,7 @@ import (
 //
 //  1. state; users, unless nobody has edited them; settings, unless all are initial; restraints and scripting, if any;
 //     then programs: scripts by kind and age, libraries by name;
-//     then, once the group has shared a program: ledger, and changes by number
+//     then, once the group has shared a program: ledger, and changes by number; then feed, while it is on
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id; origins, by member
@@ -48,6 +48,7 @@ import (
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
 //	changes   count times: number u64, learned u8, a change (ledger_merge.go); only a dormant library has its source
+//	feed      see feed.go; only in format 4
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -114,6 +115,8 @@ type Image struct {
 	slot          uint64
 	logTime       int64
 	sessionOffset int64
+	wallOffset    int64 // ms; only for dates in an RDB
+	feed          feedImage
 	bytes         int64
 	migration     migrationImage
 }
@@ -145,6 +148,8 @@ func (s *Store) Image() *Image {
 		slot:          s.space.Slot,
 		logTime:       s.logTime,
 		sessionOffset: s.sessionOffset,
+		wallOffset:    s.wallOffset,
+		feed:          s.feedImage(),
 		bytes:         s.Bytes(),
 		migration:     s.migrationImage(),
 	}
@@ -183,6 +188,7 @@ func (m *Image) write(w recordWriter) error {
 	w.scriptState(&m.scripts)
 	m.programs.write(&w)
 	w.ledger(m.programs)
+	w.feed(m.feed)
 	for _, db := range m.view.Used() {
 		w.database(db)
 	}

@@ -66,7 +66,7 @@ var recordWords = map[byte]string{
 	recordState: "state", recordKeys: "keys", recordSessions: "sessions", recordEnd: "end", recordUsers: "users", recordOrigin: "origin",
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
 	recordLedger: "ledger", recordChanges: "changes", recordRestraints: "restraints", recordScriptState: "scripting",
-	recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
+	recordFeed: "feed", recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
 }
 
 var errNoSession = errors.New("invalid session")

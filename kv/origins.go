@@ -11,7 +11,11 @@ import (
 func (s *Store) Origins() *origin.Table { return &s.origins }
 
 // ForgetOrigins prepares the store for a new group, to which the old processes do not belong.
-func (s *Store) ForgetOrigins() { s.origins = origin.Table{} }
+// It also ends the feed, because the old replicas may have another history.
+func (s *Store) ForgetOrigins() {
+	s.origins = origin.Table{}
+	s.endFeed()
+}
 
 // Apply executes one command in log order and appends its reply to dst, in
 // RESP3. [Command.Append] has encoded the command. The caller may change it

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"strings"
 
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
@@ -57,6 +58,9 @@ func publish(c *command.Call) {
 	size := len(channel) + len(payload)
 	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && storeOf(c).listener != nil {
 		storeOf(c).published.Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
+	}
+	if f := storeOf(c).feed; f != nil && c.Logged && c.Going() {
+		f.recorder.Add(strings.ToUpper(c.Spec.Name), channel, payload)
 	}
 	var receivers int64
 	if storeOf(c).decoded.Audience&audience != 0 {

@@ -116,6 +116,8 @@ func (r *restorer) record(b []byte) error {
 		r.restraints(in, count)
 	case recordScriptState:
 		r.scriptState(in, count)
+	case recordFeed:
+		r.feed(in, count)
 	case recordUsers:
 		r.users(in, count)
 	case recordDatabase, recordOrigin, recordLedger, recordGroup, recordEnd:
@@ -218,6 +220,8 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.scripting.kept.empty()
 	case recordPrograms, recordLedger:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
+	case recordFeed:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.feed == nil
 	case recordChanges:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number != 0
 	case recordKeys:

@@ -68,6 +68,7 @@ type Store struct {
 	origins  origin.Table
 	settings command.Settings
 
+	feed      *feeding // nil while the feed is off
 	stall     stall
 	probation probation
 
@@ -159,6 +160,9 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.stall.work = 0
 	s.prefetch.findings.forget()
 	s.logTime = max(s.logTime, logTime)
+	if s.feed != nil {
+		s.beginFeed()
+	}
 	s.reap(reapPerBatch)
 }
 
@@ -215,6 +219,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	s.trimReplies()
 	if len(command) > 0 && command[0] == migrationVersion {
 		s.work += work.Shard * shard.Count
+		defer s.commitFeed() // it may have merged libraries
 		return s.applyMigration(dst, command)
 	}
 	defer s.endCommand()

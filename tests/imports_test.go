@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/backlog", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,13 +32,17 @@ var arrows = map[string][]string{
 	"replica":  {"paxos", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"kv/internal", "shard", "internal/acl", "internal/origin", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"kv/internal", "shard", "internal/acl", "internal/backlog", "internal/origin", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
 	"kv/internal/family": {
 		"kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work",
 		"shard", "internal/bitmap", "internal/geo", "internal/hll", "internal/paged", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
+	},
+	"kv/internal/effect": {
+		"kv/internal/family", "kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work",
+		"shard", "internal/backlog", "internal/rdb", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/dated":    {"internal/seq"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
@@ -54,7 +58,7 @@ var arrows = map[string][]string{
 	"server":        {"server/config", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/certs", "internal/dispatch", "internal/hll", "internal/host", "internal/release", "internal/resp", "internal/verdict",
+		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/backlog", "internal/certs", "internal/dispatch", "internal/hll", "internal/host", "internal/release", "internal/resp", "internal/verdict",
 	},
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
@@ -64,6 +68,7 @@ var arrows = map[string][]string{
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/idle":     {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp", "internal/wire"},
+	"server/internal/replicas": {"server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp"},
 	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},
 	"server/internal":          {},
 	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
@@ -79,7 +84,7 @@ var arrows = map[string][]string{
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/host", "internal/legacy", "internal/origin", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/host", "internal/legacy", "internal/origin", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":      {"internal/resp", "internal/wire"},
 	"internal/origin":   {"internal/piece", "internal/wire"},
 	"internal/resp":     {"internal/wire"},

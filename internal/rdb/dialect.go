@@ -1,6 +1,11 @@
 package rdb
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+
+	"diskv/internal/stream"
+)
 
 // Dialect names the oldest server that must be able to read a file or a payload.
 type Dialect int64
@@ -36,13 +41,14 @@ func (d Dialect) DatedHashKind() Kind {
 	return hashDatedValkey
 }
 
-// StreamKind returns the encoding of a stream in which a consumer's active time differs from the
-// time at which it was seen. Redis 7.0 has only the latter.
-func (d Dialect) StreamKind() Kind {
-	if d == Redis70 {
-		return KindStream
+// StreamKind returns the encoding of a stream. It is that of Redis 7.0, unless the dialect is a later
+// one and the active time of a consumer differs from the time at which it was seen.
+func (d Dialect) StreamKind(s *stream.Content) Kind {
+	differs := func(c stream.Consumer) bool { return c.Active != 0 && c.Active != c.Seen }
+	if d != Redis70 && slices.ContainsFunc(s.Groups, func(g stream.GroupContent) bool { return slices.ContainsFunc(g.Consumers, differs) }) {
+		return streamRedis72
 	}
-	return streamRedis72
+	return KindStream
 }
 
 // magic returns the first bytes of a file.

@@ -2,37 +2,62 @@ package rdb
 
 import (
 	"encoding/binary"
-	"math"
+	"slices"
 )
 
-// Encode returns the payload of a value.
+// Encode returns the payload of a value. A hash with dates gets the encoding of Valkey.
 func (v *Value) Encode() []byte {
-	size := 32 + 8*len(v.Scores)
+	size := 32 + 8*len(v.Scores) + 8*len(v.Dates)
 	for _, s := range v.Strings {
 		size += 5 + len(s)
 	}
-	b := append(make([]byte, 0, size), byte(v.Kind))
-	switch v.Kind {
+	kind := v.Kind
+	switch {
+	case kind == KindStream:
+		kind = AnyDialect.StreamKind(v.Stream)
+	case slices.ContainsFunc(v.Dates, func(date int64) bool { return date != 0 }):
+		kind = hashDatedValkey
+	}
+	w := Writer{buffer: append(make([]byte, 0, size), byte(kind)), whole: true}
+	v.write(&w, kind)
+	return seal(w.buffer, firstVersion(kind))
+}
+
+func (v *Value) write(w *Writer, kind Kind) {
+	switch kind {
 	case KindString:
-	case KindStream:
-		b = appendStream(b, v.Stream)
+	case KindStream, streamRedis72:
+		w.Stream(kind, slices.Values(v.Stream.Entries), v.Stream, func(int) bool { return true })
+	case hashDatedValkey:
+		w.DatedHash(kind, len(v.Dates), 0, v.fields)
+		return
 	case KindHash:
-		b = appendCount(b, len(v.Strings)/2)
+		w.Count(len(v.Strings) / 2)
 	default:
-		b = appendCount(b, len(v.Strings))
+		w.Count(len(v.Strings))
 	}
 	for i, s := range v.Strings {
-		b = appendString(b, s)
-		if v.Kind == KindZSet {
-			b = binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Scores[i]))
+		w.buffer = appendString(w.buffer, s)
+		if kind == KindZSet {
+			w.Score(v.Scores[i])
 		}
 	}
-	return Seal(b)
+}
+
+// fields yields the fields of a hash with dates.
+func (v *Value) fields(yield func(Field) bool) {
+	for i, date := range v.Dates {
+		if !yield(Field{v.Strings[2*i], v.Strings[2*i+1], date}) {
+			return
+		}
+	}
 }
 
 // Seal completes an encoded value with the version and the checksum.
-func Seal(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint16(b, writtenVersion)
+func Seal(b []byte) []byte { return seal(b, writtenVersion) }
+
+func seal(b []byte, version uint16) []byte {
+	b = binary.LittleEndian.AppendUint16(b, version)
 	return binary.LittleEndian.AppendUint64(b, checksum(0, b))
 }
 

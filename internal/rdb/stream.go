@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -28,13 +29,7 @@ const (
 	nodeBytes   = 4096
 )
 
-func appendStream(dst []byte, s *stream.Content) []byte {
-	w := Writer{buffer: dst, whole: true}
-	w.Stream(KindStream, slices.Values(s.Entries), s, func(int) bool { return true })
-	return w.buffer
-}
-
-// Stream writes the value of a stream as [KindStream] or [Dialect.StreamKind]. It reads the entries
+// Stream writes the value of a stream in the encoding of [Dialect.StreamKind]. It reads the entries
 // twice, and takes the head and the groups from rest. It reports its effort on the groups to pace,
 // and stops if that returns false.
 func (w *Writer) Stream(kind Kind, entries iter.Seq[stream.Entry], rest *stream.Content, pace func(effort int) bool) {
@@ -139,7 +134,7 @@ func (w *Writer) group(kind Kind, g *stream.GroupContent, pace func(effort int) 
 		w.String(c.Name)
 		w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(c.Seen))
 		if kind == streamRedis72 {
-			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(c.Active))
+			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, uint64(cmp.Or(c.Active, c.Seen)))
 		}
 		w.Count(len(ids) / idSize)
 		w.Bytes(ids)

@@ -60,5 +60,7 @@ type Settings struct {
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	StandaloneReplies int64 // 1: yes
 
-	Dialect int64 // an rdb.Dialect, for DUMP and for readers that do not name theirs
+	Dialect     int64 // an rdb.Dialect, for DUMP and for readers that do not name theirs
+	FeedBacklog int64 // bytes of the feed that each member keeps
+	FeedLife    int64 // s without a replica after which the feed ends; 0: never
 }

@@ -144,6 +144,11 @@ func Name(field seq.Entry) []byte {
 	return field.Key[hashBytes:]
 }
 
+// Owner returns the field whose value or stamp has a key. ok is false for the other rows.
+func Owner(key []byte) (name []byte, ok bool) {
+	return Name(seq.Entry{Key: key}), string(key) < timeSection
+}
+
 // Expired returns the number of fields with a date at or before a log time, and the latest of these dates.
 func (h *Hash) Expired(now int64) (n int, latest int64) {
 	first, _, _ := h.entries.Search(TimeKey(h.Stamp(now), nil))

@@ -136,7 +136,7 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	switch {
 	case size > work.StepBytes:
 		v.spliceInSteps(from, to, add)
-	case v.inPlace:
+	case v.inPlace && !c.Space.KeepsOldEntries():
 		c.Space.Editor().Splice(&v.Entries, from, to, add...)
 	default:
 		v.Entries = v.Entries.Splice(from, to, add...)

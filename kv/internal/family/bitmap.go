@@ -10,12 +10,12 @@ import (
 
 var bitmapCommands = []*command.Spec{
 	command.New("bitcount", -2, ReadOnly, 1, 1, 1, "RO access", short, "bitmap", "2.6.0", "O(N)", "Count the ones in a range of a string", nil, bitCount),
-	command.New("bitfield", -2, Write|DenyOOM|fieldOperations, 1, 1, 1, "RW access update variable_flags", short, "bitmap", "3.2.0", "O(log(N)) for each operation.", "Read and change integers within a string", nil, bitField),
+	command.New("bitfield", -2, Write|DenyOOM|fieldOperations, 1, 1, 1, "RW access update variable_flags", short, "bitmap", "3.2.0", "O(log(N)) for each operation.", "Read and change integers within a string", nil, bitField, asGiven),
 	command.New("bitfield_ro", -2, ReadOnly|Fast, 1, 1, 1, "RO access", short, "bitmap", "6.0.0", "O(log(N)) for each operation.", "Read integers within a string", nil, bitField),
 	command.New("bitop", -4, Write|DenyOOM, 2, -1, 1, "OW update, RO access", short, "bitmap", "2.6.0", "O(N)", "Combine strings bit by bit, and store the result", nil, bitOp),
 	command.New("bitpos", -3, ReadOnly, 1, 1, 1, "RO access", short, "bitmap", "2.8.7", "O(N)", "Return the position of the first one or zero", nil, bitPos),
 	command.New("getbit", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "bitmap", "2.2.0", "O(log(N))", "Return one bit of a string", nil, getBit),
-	command.New("setbit", 4, Write|DenyOOM, 1, 1, 1, "RW access update", short, "bitmap", "2.2.0", "O(log(N))", "Change one bit of a string, and return the old bit", nil, setBit),
+	command.New("setbit", 4, Write|DenyOOM, 1, 1, 1, "RW access update", short, "bitmap", "2.2.0", "O(log(N))", "Change one bit of a string, and return the old bit", nil, setBit, asGiven),
 }
 
 // scannedPerWork is the number of bytes that a command counts, searches or combines for one

@@ -2,12 +2,12 @@ package family
 
 import (
 	"math"
-	"slices"
 
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/stream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/dated"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -58,6 +58,9 @@ func writerOf(c *command.Call, it keyspace.Item, d rdb.Dialect) (rdb.Kind, func(
 			}
 		}
 	}
+	if it.HasDates() {
+		return datedWriter(c, it, d.DatedHashKind())
+	}
 	switch v := draft.Of(c, it); v.Kind {
 	case keyspace.TypeList:
 		return rdb.KindList, func(w *rdb.Writer) { writeNames(w, &v) }
@@ -84,6 +87,27 @@ func writeNames(w *rdb.Writer, v *draft.Collection) {
 	}
 }
 
+// datedWriter is writerOf for a hash with dates. It includes the expired fields that are still
+// stored, as Redis does.
+func datedWriter(c *command.Call, it keyspace.Item, kind rdb.Kind) (rdb.Kind, func(*rdb.Writer)) {
+	v, dates := draft.Of(c, it), it.Dates()
+	dateOf := func(expiry int64) int64 {
+		if expiry == 0 {
+			return 0
+		}
+		return max(c.DateOf(expiry), 1)
+	}
+	fields := func(yield func(rdb.Field) bool) {
+		for _, e := range v.Each(0, dates.Fields) {
+			name := dated.Name(e)
+			if !c.Spend(c.Prices().Seek+len(name)) || !yield(rdb.Field{Name: name, Value: e.Value, Date: dateOf(dates.DateOf(name))}) {
+				return
+			}
+		}
+	}
+	return kind, func(w *rdb.Writer) { w.DatedHash(kind, dates.Fields, dateOf(it.FirstDate()), fields) }
+}
+
 func writeScores(w *rdb.Writer, z *draft.SortedSet) {
 	w.Count(z.Len())
 	for m := range z.Ranks(0, z.Len(), true) { // Redis inserts fastest in this order
@@ -95,7 +119,7 @@ func writeScores(w *rdb.Writer, z *draft.SortedSet) {
 // groupRowBytes is the memory for a row of a group during DUMP.
 const groupRowBytes = 96
 
-// streamWriter is writerOf for a stream. It prefers the encoding that Redis 7.0 reads.
+// streamWriter is writerOf for a stream.
 func streamWriter(v *draft.Collection, d rdb.Dialect) (rdb.Kind, func(*rdb.Writer)) {
 	c := v.C
 	length, _, _ := v.Search(stream.HeadKey)
@@ -109,11 +133,6 @@ func streamWriter(v *draft.Collection, d rdb.Dialect) (rdb.Kind, func(*rdb.Write
 			}
 		}
 	}
-	kind := rdb.KindStream
-	for _, g := range rest.Groups {
-		if slices.ContainsFunc(g.Consumers, func(c stream.Consumer) bool { return c.Active != c.Seen }) {
-			kind = d.StreamKind()
-		}
-	}
+	kind := d.StreamKind(rest)
 	return kind, func(w *rdb.Writer) { w.Stream(kind, entries, rest, c.Spend) }
 }

@@ -10,7 +10,7 @@ import (
 )
 
 var hyperLogLogCommands = []*command.Spec{
-	command.New("pfadd", -2, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "hyperloglog", "2.8.9", "O(1) for each element.", "Add elements to a HyperLogLog", nil, pfAdd),
+	command.New("pfadd", -2, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "hyperloglog", "2.8.9", "O(1) for each element.", "Add elements to a HyperLogLog", nil, pfAdd, asGiven),
 	command.New("pfcount", -2, ReadOnly, 1, -1, 1, "RW access", short, "hyperloglog", "2.8.9", "O(1) for each key.", "Estimate the number of distinct elements", nil, pfCount),
 	command.New("pfdebug", 3, Write|DenyOOM|Admin, 2, 2, 1, "RW access", oneValue, "hyperloglog", "2.8.9", "O(1)", "Show or change the encoding of a HyperLogLog", nil, pfDebug),
 	command.New("pfmerge", -2, Write|DenyOOM, 1, -1, 1, "RW access insert, RO access", short, "hyperloglog", "2.8.9", "O(1) for each key.", "Add the elements of HyperLogLogs to the first one", nil, pfMerge),

@@ -10,13 +10,13 @@ import (
 )
 
 var stringCommands = []*command.Spec{
-	command.New("append", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue),
+	command.New("append", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue, asGiven),
 	command.New("decr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by one", nil, decr),
 	command.New("decrby", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by the given number", nil, decrBy),
 	command.New("delifeq", 3, Write|Fast|pops, 1, 1, 1, "RW access delete", short, "string", "9.0.0", "O(1)", "Delete a key if it has the given value", nil, delIfEqual),
 	command.New("get", 2, ReadOnly|Fast, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(1)", "Get the value of a key", nil, get),
 	command.New("getdel", 2, Write|Fast|pops|returnsOld, 1, 1, 1, "RW access delete", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and delete the key", nil, getDel),
-	command.New("getex", -2, Write|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX),
+	command.New("getex", -2, Write|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX, asExpiry),
 	command.New("getrange", 4, ReadOnly, 1, 1, 1, "RO access", oneValue, "string", "2.4.0", "O(N) where N is the length of the returned string.", "Get a substring of the string stored at a key", nil, getRange),
 	command.New("getset", 3, Write|DenyOOM|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "1.0.0", "O(1)", "Set the string value of a key and return its old value", nil, getSet),
 	command.New("incr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by one", nil, incr),
@@ -31,7 +31,7 @@ var stringCommands = []*command.Spec{
 	command.New("set", -3, Write|DenyOOM|returnsOld, 1, 1, 1, "OW update", valueIfGet, "string", "1.0.0", "O(1)", "Set the string value of a key", nil, set),
 	command.New("setex", 4, Write|DenyOOM, 1, 1, 1, "OW update", short, "string", "2.0.0", "O(1)", "Set the value and expiration of a key", nil, setEX),
 	command.New("setnx", 3, Write|DenyOOM|Fast, 1, 1, 1, "OW insert", short, "string", "1.0.0", "O(1)", "Set the value of a key, only if the key does not exist", nil, setNX),
-	command.New("setrange", 4, Write|DenyOOM, 1, 1, 1, "RW update", short, "string", "2.2.0", "O(M) where M is the length of the new value.", "Overwrite part of a string at key starting at the specified offset", nil, setRange),
+	command.New("setrange", 4, Write|DenyOOM, 1, 1, 1, "RW update", short, "string", "2.2.0", "O(M) where M is the length of the new value.", "Overwrite part of a string at key starting at the specified offset", nil, setRange, asGiven),
 	command.New("strlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "string", "2.2.0", "O(1)", "Get the length of the value stored in a key", nil, strlen),
 	command.New("substr", 4, ReadOnly, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(N) where N is the length of the returned string.", "Get a substring of the string stored at a key", nil, getRange),
 }

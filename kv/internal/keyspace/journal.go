@@ -180,6 +180,9 @@ func (s *Space) setAdded(record *Change, added int) {
 // RollBack undoes the changes of a command, the last one first. The observer
 // does not hear of them.
 func (s *Space) RollBack() {
+	if s.Watcher != nil {
+		s.Watcher.RolledBack()
+	}
 	s.Journal.editor.Undo()
 	for i := s.Journal.Len() - 1; i >= 0; i-- {
 		c := s.Journal.At(i)

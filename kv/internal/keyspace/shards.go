@@ -180,6 +180,9 @@ func (s *Space) put(db *Database, id shard.ID, it Item, fresh int) (old Item, ex
 	s.noteChange(db, it, 0)
 	old, existed = s.Replace(db, id, it)
 	s.notePut(db, id, it, old, existed, fresh)
+	if s.Watcher != nil {
+		s.Watcher.Changed(db, old, it)
+	}
 	return old, existed
 }
 
@@ -232,6 +235,9 @@ func (s *Space) Remove(db *Database, id shard.ID, key []byte) (old Item, existed
 		s.noteChange(db, old, 1)
 		s.noteRemove(db, id, old)
 		s.NoteRemoved(db, id)
+		if s.Watcher != nil {
+			s.Watcher.Changed(db, old, Item{})
+		}
 	}
 	return old, existed
 }

@@ -1,0 +1,136 @@
+package kv
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"diskv/internal/backlog"
+	"diskv/internal/rdb"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/family"
+	"diskv/kv/internal/keyspace"
+)
+
+// RDB is an image as a file in the format of Redis. It has the keys of the served shards and the
+// libraries. Expired keys that are still in memory are part of it, because the feed may name them.
+type RDB struct {
+	// Position is the end of the feed in the image, or zero if the feed is off.
+	Position backlog.Position
+
+	image   *Image
+	options RDBOptions
+}
+
+// RDBOptions select the form and the content of an [RDB].
+type RDBOptions struct {
+	// Dialect may be [rdb.AnyDialect] for the oldest Redis that can hold the data.
+	Dialect                       rdb.Dialect
+	WithoutKeys, WithoutLibraries bool
+}
+
+// RDB returns the image as a file. It fails if the dialect cannot hold one.
+func (m *Image) RDB(o RDBOptions) (*RDB, error) {
+	if !o.Dialect.HasFieldDates() {
+		key, db, found := m.firstDatedHash(o)
+		switch {
+		case found && o.Dialect != rdb.AnyDialect:
+			return nil, fmt.Errorf("hash %.200q in database %d has fields that expire, which the dialect %v cannot hold", key, db, o.Dialect)
+		case found:
+			o.Dialect = rdb.Redis74
+		case o.Dialect == rdb.AnyDialect:
+			o.Dialect = rdb.Redis70
+		}
+	}
+	return &RDB{Position: m.feed.end, image: m, options: o}, nil
+}
+
+// Dialect returns the setting rdb-dialect.
+func (s *Store) Dialect() rdb.Dialect { return rdb.Dialect(s.settings.Dialect) }
+
+func (m *Image) firstDatedHash(o RDBOptions) (key []byte, db uint8, found bool) {
+	if o.WithoutKeys {
+		return nil, 0, false
+	}
+	for _, d := range m.view.Used() {
+		for id := 0; d.Dated > 0 && id < len(d.Shards); id++ {
+			if data := d.Shards[id]; data != nil && data.Deadlines.Dated() > 0 {
+				first, _ := data.Deadlines.Fields.Min()
+				return first.Item.Key(), d.Number, true
+			}
+		}
+	}
+	return nil, 0, false
+}
+
+// Dialect returns the dialect of the file.
+func (f *RDB) Dialect() rdb.Dialect { return f.options.Dialect }
+
+// Size returns the length of the file. It reads all keys, and often calls progress. It stops at the
+// first error of that.
+func (f *RDB) Size(progress func() error) (size int64, err error) {
+	going := func() bool {
+		if err == nil {
+			err = progress()
+		}
+		return err == nil
+	}
+	size = rdb.FileSize(f.options.Dialect, func(w *rdb.FileWriter) { f.write(w, going, false) })
+	return size, err
+}
+
+// WriteTo writes the file in pieces of about 64 KiB. It must be the last reader of the image, whose
+// keys it drops like [Image.Drain].
+func (f *RDB) WriteTo(out io.Writer) (size int64, err error) {
+	going := func() bool { return err == nil }
+	rdb.WriteFile(f.options.Dialect, func(w *rdb.FileWriter) { f.write(w, going, true) }, func(piece []byte) {
+		if err == nil {
+			var n int
+			n, err = out.Write(piece)
+			size += int64(n)
+		}
+	})
+	return size, err
+}
+
+// write encodes the content until going returns false.
+func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) {
+	m := f.image
+	w.Aux("ctime", strconv.FormatInt(max(m.logTime/nanosPerMilli+m.wallOffset, 0)/1000, 10))
+	if !f.options.WithoutLibraries {
+		for _, source := range m.Libraries() {
+			w.Library(source)
+		}
+	}
+	if f.options.WithoutKeys {
+		return
+	}
+	encoder := family.NewEncoder(f.options.Dialect, m.wallOffset, func(int) bool { return going() })
+	key := func(it keyspace.Item) bool {
+		var date int64
+		if it.Expiry() != 0 {
+			date = max(command.AddSaturated(it.Expiry(), m.wallOffset), 1)
+		}
+		kind, value := encoder.Value(it)
+		w.Key(it.Key(), date, kind, value)
+		return true
+	}
+	for _, db := range m.view.Used() {
+		if db.Keys == 0 {
+			continue
+		}
+		w.Database(int(db.Number), db.Keys, db.Expires)
+		for id, d := range &db.Shards {
+			if d == nil {
+				continue
+			}
+			if !going() {
+				return
+			}
+			d.Read(key)
+			if drains {
+				db.Shards[id] = nil
+			}
+		}
+	}
+}

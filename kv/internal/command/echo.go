@@ -1,0 +1,48 @@
+package command
+
+import "strconv"
+
+// Echo is a [Trait] that gives a write command its own form in the feed. Without one, the feed
+// compares the old and the new value of each changed key, which is always right. A command needs
+// an Echo where that would send a whole value for a small change.
+//
+// The function runs after a command that has changed something, and gets its first changed key. It
+// returns one command with the same effect in Redis 7.0, Redis 8 and Valkey 9. That command sees
+// no expired key among the keys of the original one.
+type Echo func(c *Call, changed []byte) [][]byte
+
+// Echoer is a watcher of the space that follows each [Echo].
+type Echoer interface {
+	// Echo calls run, and records the result of form in place of its changes.
+	Echo(c *Call, run func(*Call), form Echo)
+}
+
+func (form Echo) set(s *Spec) {
+	run := s.run
+	s.run = func(c *Call) {
+		if c.Space == nil || c.Space.Watcher == nil {
+			run(c)
+			return
+		}
+		c.Space.Watcher.(Echoer).Echo(c, run, form)
+	}
+}
+
+// The common echoes.
+var (
+	// AsGiven repeats a command that has the same options and the same result in all those servers.
+	// A command loses this trait when it gets an option that one of them lacks.
+	AsGiven Echo = func(c *Call, _ []byte) [][]byte { return c.Args }
+
+	// AsExpiry serves a command that changes only the expiry of a key, or removes it.
+	AsExpiry Echo = func(c *Call, key []byte) [][]byte {
+		switch it, exists := c.DB.Get(c.Shard, key); {
+		case !exists:
+			return [][]byte{[]byte("DEL"), key}
+		case it.Expiry() == 0:
+			return [][]byte{[]byte("PERSIST"), key}
+		default:
+			return [][]byte{[]byte("PEXPIREAT"), key, strconv.AppendInt(nil, max(c.DateOf(it.Expiry()), 1), 10)}
+		}
+	}
+)

@@ -1,0 +1,129 @@
+package effect
+
+import (
+	"strings"
+
+	"diskv/internal/backlog"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// Recorder collects the effects of the present command. It is the watcher of a space while the
+// feed is on. It never refuses a command, and spends nothing of its budget.
+type Recorder struct {
+	unit
+	now, wallOffset int64 // ms
+
+	// During a command with an echo:
+	echoing  bool
+	changed  bool
+	firstKey []byte
+}
+
+// NewRecorder returns a recorder that pauses through the budget of the present command.
+func NewRecorder(budget *work.Budget) *Recorder { return &Recorder{unit: unit{budget: budget}} }
+
+// Begin starts a batch. now is log time, and wallOffset wall time minus log time, in ms. limit
+// bounds the bytes that one commit adds to the feed.
+func (r *Recorder) Begin(now, wallOffset, limit int64) {
+	r.now, r.wallOffset, r.limit = now, wallOffset, limit
+}
+
+// Add records a command that concerns no database.
+func (r *Recorder) Add(name string, words ...[]byte) { r.command(r.db, name, words...) }
+
+// Commit appends the recorded commands to a backlog that keeps that many bytes. It returns false
+// if they cannot describe the changes. The feed must end then.
+func (r *Recorder) Commit(to *backlog.Backlog, keep int64) (complete bool) {
+	complete = !r.broken && r.size+int64(len(r.open)) <= r.limit
+	if complete && r.commands > 0 {
+		r.moveTo(to, keep)
+	}
+	r.reset()
+	return complete
+}
+
+// RolledBack implements [keyspace.Watcher].
+func (r *Recorder) RolledBack() { r.reset() }
+
+// Compares implements [keyspace.Watcher].
+func (r *Recorder) Compares() bool { return !r.echoing }
+
+// Vacated implements [keyspace.Watcher].
+func (r *Recorder) Vacated() {
+	r.changed = true
+	r.broken = r.broken || !r.echoing
+}
+
+// Changed implements [keyspace.Watcher].
+func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
+	it := next
+	if absent(it) {
+		it = old
+	}
+	switch {
+	case r.echoing && !r.changed:
+		r.changed, r.firstKey = true, it.Key()
+	case r.echoing:
+	case r.broken, r.budget.Overdrawn():
+		r.broken = true // the command will be undone, which saves the work
+	default:
+		c := change{Recorder: r, db: db.Number, key: it.Key(), old: old, next: next}
+		c.record()
+	}
+}
+
+func absent(it keyspace.Item) bool { return it == keyspace.Item{} }
+
+// Echo implements [command.Echoer].
+func (r *Recorder) Echo(c *command.Call, run func(*command.Call), form command.Echo) {
+	expired := expiredKeys(c)
+	start := len(c.Out)
+	r.echoing, r.changed, r.firstKey = true, false, nil
+	run(c)
+	r.echoing = false
+	if !r.changed || c.Budget.Overdrawn() {
+		return
+	}
+	if c.WrongType || len(c.Out) > start && c.Out[start] == '-' {
+		r.broken = true // a replica might stop at another point
+		return
+	}
+	for _, e := range expired {
+		r.command(e.db, "DEL", e.key)
+	}
+	words := form(c, r.firstKey)
+	r.command(c.DB.Number, strings.ToUpper(string(words[0])), words[1:]...)
+	r.firstKey = nil
+}
+
+type keyIn struct {
+	db  uint8
+	key []byte
+}
+
+// expiredKeys returns the keys of a command that have expired, but are still in memory. A replica
+// has them too, and expires nothing for its primary. MOVE and COPY also see keys in another
+// database, so the search covers all databases with deadlines.
+func expiredKeys(c *command.Call) (expired []keyIn) {
+	if c.Space.Due > c.Now {
+		return nil
+	}
+	for i := range command.KeyPositions(c.Spec, c.Args) {
+		key := c.Args[i]
+		id := shard.Of(key)
+		for n := range c.DBs {
+			db := &c.DBs[n]
+			if db.Keys == 0 {
+				continue
+			}
+			if it, ok := db.Get(id, key); ok && !c.Exists(it) {
+				expired = append(expired, keyIn{db.Number, key})
+			}
+			c.Budget.Pass(work.Key + len(key))
+		}
+	}
+	return expired
+}

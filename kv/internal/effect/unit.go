@@ -1,0 +1,199 @@
+package effect
+
+import (
+	"slices"
+	"strconv"
+
+	"diskv/internal/backlog"
+	"diskv/internal/resp"
+	"diskv/kv/internal/work"
+)
+
+// chunkBytes is the size at which a unit begins a new chunk. No copy of a unit is much longer.
+const chunkBytes = 64 << 10
+
+// unit collects the commands of one commit, which a replica executes atomically. Each unit begins
+// and ends in database 0, so a reader may resume after any of them.
+type unit struct {
+	budget *work.Budget // only for pauses
+	limit  int64        // bytes
+
+	full     [][]byte
+	open     []byte
+	size     int64 // of full
+	commands int
+	db       uint8 // of the last command
+	first    uint8 // database of the first command
+	dated    bool  // see [backlog.Backlog.MarkDated]
+	broken   bool  // the feed cannot describe the changes
+}
+
+// reset empties the unit, and keeps a small buffer.
+func (u *unit) reset() {
+	if cap(u.open) > 4*chunkBytes {
+		u.open = nil
+	}
+	*u = unit{budget: u.budget, limit: u.limit, open: u.open[:0]}
+}
+
+// going reports a step of work, and returns false if further commands are useless.
+func (u *unit) going(effort int) bool {
+	u.budget.Pass(effort)
+	return !u.broken && !u.budget.Dropped()
+}
+
+// begin starts a command in a database. The caller adds that many further words.
+func (u *unit) begin(db uint8, name string, words int) {
+	if u.commands == 0 {
+		u.first = db
+	} else if db != u.db {
+		u.open = appendSelect(u.open, db)
+	}
+	u.db = db
+	u.commands++
+	u.open = resp.AppendArray(u.open, 1+words)
+	u.text(name)
+}
+
+// command adds a whole command.
+func (u *unit) command(db uint8, name string, words ...[]byte) {
+	u.begin(db, name, len(words))
+	for _, w := range words {
+		u.word(w)
+	}
+}
+
+func (u *unit) text(s string) {
+	u.open = resp.AppendBulkString(u.open, s)
+	u.cut()
+}
+
+func (u *unit) number(n int64) {
+	var digits [20]byte
+	u.word(strconv.AppendInt(digits[:0], n, 10))
+}
+
+func (u *unit) word(b []byte) {
+	if len(b) <= chunkBytes {
+		u.open = resp.AppendBulk(u.open, b)
+		u.cut()
+		return
+	}
+	u.beginWord(len(b))
+	u.part(b)
+	u.endWord()
+}
+
+// beginWord starts a word whose bytes follow in parts.
+func (u *unit) beginWord(length int) {
+	u.open = append(strconv.AppendInt(append(u.open, '$'), int64(length), 10), "\r\n"...)
+}
+
+func (u *unit) part(b []byte) {
+	for step := range slices.Chunk(b, chunkBytes) {
+		if u.broken {
+			return
+		}
+		u.open = append(u.open, step...)
+		u.cut()
+	}
+}
+
+func (u *unit) endWord() { u.open = append(u.open, "\r\n"...) }
+
+// cut closes a full chunk. A unit above its limit keeps no bytes.
+func (u *unit) cut() {
+	if len(u.open) < chunkBytes {
+		return
+	}
+	u.size += int64(len(u.open))
+	if u.broken = u.broken || u.size > u.limit; u.broken {
+		u.full, u.open = nil, u.open[:0]
+		return
+	}
+	u.full, u.open = append(u.full, u.open), make([]byte, 0, chunkBytes+chunkBytes/8)
+	u.budget.Pass(chunkBytes)
+}
+
+func appendSelect(dst []byte, db uint8) []byte {
+	return resp.AppendStrings(dst, "SELECT", strconv.Itoa(int(db)))
+}
+
+// moveTo appends the commands to a backlog, several of them as a transaction.
+func (u *unit) moveTo(b *backlog.Backlog, keep int64) {
+	head := make([]byte, 0, 64)
+	if u.first != 0 {
+		head = appendSelect(head, u.first)
+	}
+	if u.commands > 1 {
+		head = append(head, "*1\r\n$5\r\nMULTI\r\n"...)
+		u.open = append(u.open, "*1\r\n$4\r\nEXEC\r\n"...)
+	}
+	if u.db != 0 {
+		u.open = appendSelect(u.open, 0)
+	}
+	if u.dated {
+		b.MarkDated(int64(len(head)+len(u.open)) + u.size)
+	}
+	b.Append(head, keep)
+	for i, chunk := range u.full {
+		b.Append(chunk, keep)
+		u.full[i] = nil
+		u.budget.Pass(len(chunk))
+	}
+	b.Append(u.open, keep)
+}
+
+// The limits of a command that adds or removes many elements of a key.
+const (
+	batchWords = 1024
+	batchBytes = 1 << 20
+)
+
+// batch gathers the elements of a key into few commands.
+type batch struct {
+	unit  *unit
+	db    uint8
+	name  string
+	lead  [][]byte // the words before the elements, the key first
+	tail  [][]byte // the words after them
+	count bool     // the number of words precedes the elements
+
+	words [][]byte
+	bytes int
+}
+
+// add adds the words of one element. They must stay valid until the next flush.
+func (b *batch) add(element ...[]byte) {
+	b.words = append(b.words, element...)
+	for _, w := range element {
+		b.bytes += len(w)
+	}
+	if len(b.words) >= batchWords || b.bytes >= batchBytes {
+		b.flush()
+	}
+}
+
+func (b *batch) flush() {
+	if len(b.words) == 0 {
+		return
+	}
+	u, n := b.unit, len(b.lead)+len(b.words)+len(b.tail)
+	if b.count {
+		n++
+	}
+	u.begin(b.db, b.name, n)
+	for _, w := range b.lead {
+		u.word(w)
+	}
+	if b.count {
+		u.number(int64(len(b.words)))
+	}
+	for _, w := range b.words {
+		u.word(w)
+	}
+	for _, w := range b.tail {
+		u.word(w)
+	}
+	b.words, b.bytes = b.words[:0], 0
+}
