@@ -1,0 +1,157 @@
+package replicas
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"diskv/internal/backlog"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// Conn is the connection of a replica.
+type Conn interface {
+	// Write sends bytes without a time limit.
+	Write([]byte) (int, error)
+	// HangUp closes the connection. It may block.
+	HangUp()
+	// Addr returns the address of the replica.
+	Addr() string
+	// Silence returns the time since the last bytes of the replica.
+	Silence() time.Duration
+	// CatchUp reports whether this member has applied all acknowledged writes within a time.
+	CatchUp(limit time.Duration) bool
+}
+
+// Request is SYNC or PSYNC.
+type Request struct {
+	Partial bool             // PSYNC, whose reply begins with a status
+	From    backlog.Position // zero: the replica has no data of a feed
+}
+
+// maxCopies limits the concurrent full copies, because each keeps overwritten data in memory.
+const maxCopies = 8
+
+// later returns a refusal after which a replica of Redis keeps its position, and asks again.
+func later(reason error) string { return "NOMASTERLINK " + reason.Error() + "; try again" }
+
+// Attach prepares the answer to a request. After an empty refusal the caller must call
+// [Link.Send]. Attach may send line breaks meanwhile, which replicas skip.
+func (h *Hub) Attach(c Conn, w Wishes, req Request) (l *Link, refusal string) {
+	if refusal = h.catchUp(c, &w); refusal != "" {
+		return nil, refusal
+	}
+	l = &Link{hub: h, conn: c, wishes: w, request: req, grown: make(chan struct{}, 1)}
+	l.ended, l.end = context.WithCancelCause(context.Background())
+	var image *kv.Image
+	var err error
+	if stopped := h.node.DoBetweenCommands(func(r *replica.Replica) { image, err = l.join(node.StoreOf(r)) }); stopped != nil {
+		h.remove(l)
+		return nil, later(stopped)
+	}
+	if err != nil {
+		return nil, later(err)
+	}
+	if image == nil {
+		h.Continued.Add(1)
+		return l, ""
+	}
+	if refusal = l.prepareCopy(image); refusal != "" {
+		l.close()
+		return nil, refusal
+	}
+	h.FullCopies.Add(1)
+	if req.From != (backlog.Position{}) {
+		h.NotContinued.Add(1)
+	}
+	return l, ""
+}
+
+// catchUp makes sure that the replica misses no acknowledged write. It turns the feed on if the
+// replica wants it.
+func (h *Hub) catchUp(c Conn, w *Wishes) (refusal string) {
+	switch level := h.router.View().Level; {
+	case w.copyOnly && !c.CatchUp(h.node.Options().Replica.RequestTimeout):
+		return later(errors.New("this member cannot confirm that it has all writes, as the leader can"))
+	case w.copyOnly:
+	case level == release.First:
+		return release.TooNew("PSYNC", release.Second, level)
+	default:
+		if err := h.renewAndApply(); err != nil {
+			return later(err)
+		}
+	}
+	return ""
+}
+
+// join adds the link to the hub, on the event loop. It returns an image unless the replica continues.
+func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
+	l.wishes.copy.Dialect = l.wishes.dialect(s.Dialect())
+	continues := false
+	if !l.wishes.copyOnly {
+		b := s.Feed()
+		if b == nil {
+			return nil, errors.New("the feed has just ended")
+		}
+		l.cursor, continues = b.Seek(l.request.From)
+		if continues = continues && !l.lacksDatesAfter(b, l.request.From.Offset); !continues {
+			l.cursor, _ = b.Seek(b.End())
+		}
+		l.backlog, l.start = b, backlog.Position{ID: b.End().ID, Offset: l.cursor.Offset()}
+		l.sent.Store(l.start.Offset)
+		l.available.Store(b.End().Offset)
+	}
+	if continues {
+		l.acknowledged.Store(l.start.Offset)
+		l.phase.Store(online)
+	} else {
+		if l.hub.copying.Load() >= maxCopies {
+			return nil, fmt.Errorf("this member already sends %d full copies", maxCopies)
+		}
+		l.hub.copying.Add(1)
+		image = s.Image()
+	}
+	l.hub.add(l)
+	return image, nil
+}
+
+// lacksDatesAfter reports whether the replica would miss the expiry of a hash field after an offset.
+func (l *Link) lacksDatesAfter(b *backlog.Backlog, offset int64) bool {
+	return !l.wishes.copy.Dialect.HasFieldDates() && b.DatedAfter(offset)
+}
+
+const dialectAdvice = "use Redis 7.4, Redis 8 or Valkey 9; if the replica is one of them, name it with CONFIG SET rdb-dialect redis-7.4 or valkey-9"
+
+// prepareCopy checks and measures the full copy. A refusal precedes the first byte, so the
+// replica keeps its data.
+func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
+	var err error
+	if l.copy, err = image.RDB(l.wishes.copy); err != nil {
+		return "ERR " + err.Error() + ": " + dialectAdvice
+	}
+	shown := time.Now()
+	l.copyBytes, err = l.copy.Size(func() error {
+		if err := context.Cause(l.ended); err != nil || time.Since(shown) < time.Second {
+			return err
+		}
+		shown = time.Now()
+		_, err := l.Write([]byte("\n"))
+		return err
+	})
+	if err != nil {
+		return later(err)
+	}
+	return ""
+}
+
+// parse returns the value of a reply of the store.
+func parse(reply []byte) resp.Value {
+	v, _ := resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply() // the store has encoded it
+	return v
+}

@@ -1,0 +1,167 @@
+// Package replicas sends full copies and the feed to the replicas of a member: servers and tools
+// that have sent SYNC or PSYNC. They are no members, and no write waits for them.
+//
+// A connection collects its [Wishes], gets a [Link] from [Hub.Attach], and calls [Link.Send]. The
+// event loop only tells the links how far the feed has grown.
+package replicas
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/internal/settings"
+	"diskv/server/node"
+	"diskv/server/route"
+)
+
+// pingInterval is the time between two PINGs in the feed. Replicas give up after a minute of silence.
+const pingInterval = 5 * time.Second
+
+// Hub holds the links of a member. Any goroutine may use it.
+type Hub struct {
+	node     *node.Node
+	router   *route.Router
+	settings *settings.Values
+
+	// The counts of INFO.
+	FullCopies, Continued, NotContinued, BytesOut atomic.Int64
+
+	mu       sync.Mutex              // serializes the changes of links
+	links    atomic.Pointer[[]*Link] // the oldest first; the slice never changes
+	attached chan struct{}           // announces a new link; capacity 1
+	copying  atomic.Int64            // links that hold an image
+}
+
+// NewHub returns a hub without links.
+func NewHub(n *node.Node, router *route.Router, values *settings.Values) *Hub {
+	h := &Hub{node: n, router: router, settings: values, attached: make(chan struct{}, 1)}
+	h.links.Store(new([]*Link))
+	return h
+}
+
+func (h *Hub) all() []*Link { return *h.links.Load() }
+
+func (h *Hub) add(l *Link) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.links.Store(new(append(slices.Clone(h.all()), l)))
+	signal(h.attached)
+}
+
+func (h *Hub) remove(l *Link) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.links.Store(new(slices.DeleteFunc(slices.Clone(h.all()), func(other *Link) bool { return other == l })))
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// EndRound passes the new bytes of the feed to the links. Only the event loop calls it.
+func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
+	for _, l := range h.all() {
+		if l.backlog != nil {
+			l.follow(node.StoreOf(r).Feed(), now)
+		}
+	}
+}
+
+// Run keeps the feed on and closes stalled links, until closed is closed. It sleeps while there
+// are no links.
+func (h *Hub) Run(closed <-chan struct{}) {
+	for {
+		attached, tick := h.attached, (<-chan time.Time)(nil)
+		if len(h.all()) > 0 {
+			attached, tick = nil, time.After(pingInterval)
+		}
+		select {
+		case <-closed:
+			return
+		case <-attached:
+			continue
+		case <-tick:
+		}
+		feeds := false
+		for _, l := range h.all() {
+			l.closeIfStalled(h.node.Uptime())
+			feeds = feeds || !l.wishes.copyOnly
+		}
+		if feeds {
+			_, _ = h.renew() // without a leader the replicas hear nothing, and time out as they should
+		}
+	}
+}
+
+// outcome is a token that passes its reply to a goroutine. It needs a capacity of 1.
+type outcome chan replica.Reply
+
+// Finish implements [node.Request].
+func (o outcome) Finish(reply replica.Reply) { o <- reply }
+
+// renew logs DISKV.FEED, and returns its slot.
+func (h *Hub) renew() (paxos.Slot, error) {
+	p, _ := kv.Prepare([][]byte{[]byte("DISKV.FEED"), []byte(rand.Text())}) // always valid
+	p.Command.User = kv.Member
+	done := make(outcome, 1)
+	h.node.Post(func(r *replica.Replica) { r.Submit(done, p.Command.Append(nil)) })
+	var answer resp.Value
+	select {
+	case <-h.node.Done():
+		return 0, node.ErrStopped
+	case reply := <-done:
+		if reply.Outcome == replica.Done {
+			answer = parse(reply.Data)
+		} else {
+			h.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { answer = v })
+		}
+	}
+	return paxos.Slot(answer.Int), answer.Err()
+}
+
+// renewAndApply returns when the feed is on at this member, and has all bytes that any member had
+// before the call.
+func (h *Hub) renewAndApply() error {
+	slot, err := h.renew()
+	if err != nil {
+		return fmt.Errorf("the group cannot start its feed: %w", err)
+	}
+	const pollInterval = 2 * time.Millisecond
+	for until := time.Now().Add(h.node.Options().Replica.RequestTimeout); time.Now().Before(until); time.Sleep(pollInterval) {
+		var applied paxos.Slot
+		if err := h.node.Do(func(r *replica.Replica) { applied = r.Status().Applied }); err != nil || applied >= slot {
+			return err
+		}
+	}
+	return errors.New("this member is behind its group")
+}
+
+// Status describes a link for INFO and ROLE.
+type Status struct {
+	IP     string
+	Port   int    // on which the replica listens; 0: it is no server
+	State  string // wait_bgsave, send_bulk or online
+	Offset int64  // that the replica has acknowledged
+	// Silence is the time since the last bytes of the replica.
+	Silence time.Duration
+}
+
+// Links describes all links, the oldest first.
+func (h *Hub) Links() (all []Status) {
+	for _, l := range h.all() {
+		all = append(all, Status{l.wishes.ip(l.conn), l.wishes.port, phaseNames[l.phase.Load()], l.acknowledged.Load(), l.conn.Silence()})
+	}
+	return all
+}
