@@ -118,7 +118,7 @@ func TestToolsKeepTheDatesOfFields(t *testing.T) {
 	require.Regexp(t, `h d 4 type hash [^\n]* field expires 1970-01-01.00:00:09`, strings.Join(want, "\n"))
 	for _, missing := range []bool{false, true} {
 		var out bytes.Buffer
-		_, err := (&Replayed{image: source.Image()}).WriteCommands(&out, Selection{Missing: missing})
+		_, err := (&Replayed{image: source.Image(), Time: time.Unix(0, 0)}).WriteCommands(&out, Selection{Missing: missing})
 		require.NoError(t, err)
 		require.Equal(t, 2, strings.Count(out.String(), "HPEXPIREAT"))
 		target, commands := raised(), resp.NewCommandReader(&out, resp.Options{})
