@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,24 +18,27 @@ import (
 
 	"diskv/datadir/inspect"
 	"diskv/internal/cli"
+	"diskv/internal/rdb"
 	"diskv/internal/vfs"
 )
 
 // replayFlags has the flags of replay.
 type replayFlags struct {
-	until, out                string
+	until, out, dialect       string
 	snapshots, keys, prefixes []string
 	resp, missing, accepted   bool
 	newGroup, force, toStdout bool
+	rdb                       bool
 }
 
 // replayed is the JSON output of replay.
 type replayed struct {
 	*inspect.Replayed
-	File     string           `json:"file"`
-	Format   string           `json:"format"` // snapshot, genesis or resp
-	Snapshot inspect.Snapshot `json:"snapshot,omitzero"`
-	Written  *inspect.Written `json:"written,omitempty"`
+	File     string              `json:"file"`
+	Format   string              `json:"format"` // snapshot, genesis, resp or rdb
+	Snapshot inspect.Snapshot    `json:"snapshot,omitzero"`
+	Written  *inspect.Written    `json:"written,omitempty"`
+	RDB      *inspect.WrittenRDB `json:"rdb,omitempty"`
 }
 
 func (a *app) replay() *cobra.Command {
@@ -42,14 +46,15 @@ func (a *app) replay() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "replay DIR --until SLOT|TIME --out FILE", Short: "Rebuild the state at a point in time", Args: cli.Arguments(1, 1),
 		Long: `Rebuild the state of a group at a point in time from the log of one member. The output is
-a snapshot, or with --resp a stream of commands for redis-cli --pipe. The commands rebuild
-keys and functions. Only a snapshot includes sessions, users, settings and cached scripts.
+a snapshot, with --resp a stream of commands for redis-cli --pipe, or with --rdb a dump.rdb
+for Redis or Valkey. The last two hold keys and functions. Only a snapshot includes sessions,
+users, settings and cached scripts.
 
 --until takes a slot (1234), a leader time (2026-01-02T15:04:05Z), an age (10m), or "end"
 for all readable records, even of a damaged log. The point must not precede the oldest
 snapshot in DIR or in --snapshot.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r.toStdout = r.out == "-"
+			r.toStdout, r.dialect = r.out == "-", strings.ToLower(r.dialect)
 			to, err := r.check()
 			if err != nil {
 				return err
@@ -60,11 +65,13 @@ snapshot in DIR or in --snapshot.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&r.until, "until", "", "last `slot` to apply, or a time, an age, or end")
-	f.StringVar(&r.out, "out", "", "output `file`; with --resp, - means standard output")
+	f.StringVar(&r.out, "out", "", "output `file`; with --resp or --rdb, - means standard output")
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
 	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys and libraries that exist in the target")
+	f.BoolVar(&r.rdb, "rdb", false, "write an RDB file of Redis instead of a snapshot")
+	f.StringVar(&r.dialect, "dialect", rdb.AnyDialect.String(), "with --rdb: `name` of the oldest server that must load it: "+strings.Join(rdb.DialectNames[1:], ", "))
 	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
 	f.StringArrayVar(&r.snapshots, "snapshot", nil, "additional snapshot `file` of the group to start from (repeatable)")
 	f.BoolVar(&r.accepted, "accepted", false, "also apply accepted entries that are not known to be chosen")
@@ -80,8 +87,14 @@ func (r *replayFlags) check() (inspect.Target, error) {
 		return to, cli.Usage("replay: --until is required: a slot, a time, an age, or end")
 	case r.out == "":
 		return to, cli.Usage("replay: --out is required")
-	case r.toStdout && !r.resp:
-		return to, cli.Usage("--out - requires --resp: a snapshot needs a file")
+	case r.rdb && (r.resp || r.newGroup):
+		return to, cli.Usage("--rdb, --resp and --new-group are mutually exclusive")
+	case !slices.Contains(rdb.DialectNames, r.dialect):
+		return to, cli.Usage("--dialect %q: must be one of %s", r.dialect, strings.Join(rdb.DialectNames, ", "))
+	case !r.rdb && r.dialect != rdb.AnyDialect.String():
+		return to, cli.Usage("--dialect requires --rdb")
+	case r.toStdout && !r.resp && !r.rdb:
+		return to, cli.Usage("--out - requires --resp or --rdb: a snapshot needs a file")
 	case !r.resp && (len(r.keys)+len(r.prefixes) > 0 || r.missing):
 		return to, cli.Usage("--key, --prefix and --nx require --resp: a snapshot holds everything")
 	case r.resp && r.newGroup:
@@ -104,10 +117,17 @@ func (a *app) replayDirectory(ctx context.Context, dir string, to inspect.Target
 		return err
 	}
 	done := &replayed{Replayed: state, File: r.out, Format: "snapshot"}
-	if r.resp {
+	switch {
+	case r.resp:
 		done.Format = "resp"
 		done.Written, err = a.writeCommands(state, r)
-	} else {
+	case r.rdb:
+		done.Format, done.RDB = "rdb", new(inspect.WrittenRDB)
+		err = a.export(r, func(to io.Writer) (err error) {
+			*done.RDB, err = state.WriteRDB(to, r.dialect)
+			return err
+		})
+	default:
 		if r.newGroup {
 			done.Format = "genesis"
 		}
@@ -154,10 +174,15 @@ func (a *app) writeCommands(state *inspect.Replayed, r *replayFlags) (*inspect.W
 		}
 		return out.Flush()
 	}
+	return &w, a.export(r, write)
+}
+
+// export lets write fill the output file, which appears complete or not at all, or standard output.
+func (a *app) export(r *replayFlags, write func(io.Writer) error) error {
 	if r.toStdout {
-		return &w, write(a.Out)
+		return write(a.Out)
 	}
-	return &w, vfs.Export(r.out, 0o600, r.force, func(f vfs.File) error { return write(io.NewOffsetWriter(f, 0)) })
+	return vfs.Export(r.out, 0o600, r.force, func(f vfs.File) error { return write(io.NewOffsetWriter(f, 0)) })
 }
 
 func (a *app) printReplay(dir string, d *replayed) {
@@ -183,6 +208,9 @@ func (a *app) printReplay(dir string, d *replayed) {
 		}
 		a.Printf("%s: %s%s%s; %s are not included\n", name, cli.Count(d.Written.Keys, "key"), d.Written.ExpiredNote(),
 			librariesNote(d.Written.Libraries), strings.Join(append([]string{"sessions"}, d.Written.Omitted...), ", "))
+	case "rdb":
+		a.Printf("%s: an RDB file in the dialect %s, %d bytes, with %s%s; %s are not included\n", name, d.RDB.Dialect, d.RDB.Bytes,
+			cli.Count(d.Keys, "key"), librariesNote(d.RDB.Libraries), strings.Join(append([]string{"sessions"}, d.RDB.Omitted...), ", "))
 	case "genesis":
 		a.Printf("%s: the genesis of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
 			name, d.Snapshot.Cluster, d.Snapshot.Bytes, name)

@@ -285,6 +285,7 @@ func (d *Directory) covers(upTo uint64) string {
 
 func (r *Replayed) take(machine replica.StateMachine, slot uint64, logTime, wallOffset int64) {
 	r.Slot, r.logTime, r.Time = slot, logTime, time.Unix(0, logTime+wallOffset).UTC()
+	machine.SetWallOffset(wallOffset)
 	r.image = machine.Image().(stateImage)
 	if s, ok := machine.(datadir.Store); ok {
 		r.Keys, r.Sessions = s.Keys(), s.Sessions()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/rdb"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/snapshot"
@@ -31,6 +32,9 @@ func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, 
 		}
 		h.Cluster, h.State = datadir.NewGenesis(r.id.Size, paxos.Slot(r.Slot))
 		h.StateDigest = 1
+		if image, ok := r.image.(*kv.Image); ok {
+			image.EndFeed()
+		}
 	}
 	info, err := snapshot.CreateAs(file, replace, h, r.image.Records)
 	if err != nil {
@@ -129,6 +133,36 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		}
 		return commands.err
 	})
+	return out, err
+}
+
+// WrittenRDB describes the output of WriteRDB.
+type WrittenRDB struct {
+	Bytes     int64  `json:"bytes"`
+	Dialect   string `json:"dialect"`
+	Libraries int    `json:"libraries"`
+	// Omitted names the parts of the state that the file lacks. It always lacks sessions.
+	Omitted []string `json:"omitted,omitempty"`
+}
+
+// WriteRDB writes the keys and the libraries as a file of Redis. It has the same parts as the
+// output of [Replayed.WriteCommands], and also the keys that have expired since. dialect is a value
+// of the setting rdb-dialect. No other output may follow it.
+func (r *Replayed) WriteRDB(w io.Writer, dialect string) (WrittenRDB, error) {
+	image, ok := r.image.(*kv.Image)
+	if !ok {
+		return WrittenRDB{}, errors.New("a shardmaster holds no keys: omit --rdb to write a snapshot")
+	}
+	d := slices.Index(rdb.DialectNames, dialect)
+	if d < 0 {
+		return WrittenRDB{}, fmt.Errorf("unknown dialect %q", dialect)
+	}
+	file, err := image.RDB(kv.RDBOptions{Dialect: rdb.Dialect(d)})
+	if err != nil {
+		return WrittenRDB{}, fmt.Errorf("%w: use --dialect %v or %v", err, rdb.Redis74, rdb.Valkey9)
+	}
+	out := WrittenRDB{Dialect: file.Dialect().String(), Libraries: len(image.Libraries()), Omitted: omitted(image, &Selection{})}
+	out.Bytes, err = file.WriteTo(w)
 	return out, err
 }
 
