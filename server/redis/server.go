@@ -26,6 +26,7 @@ import (
 	"diskv/server/internal/duty"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/readers"
+	"diskv/server/internal/replicas"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracking"
@@ -44,6 +45,7 @@ type Server struct {
 	monitor  *monitor.Monitor
 	commands *commandTable
 	admin    *admin.Service
+	replicas *replicas.Hub
 	pollers  []*poller
 
 	// Only the event loop uses these.
@@ -102,6 +104,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
 	srv.census = pubsub.NewCensus(srv.broker, n, o.Index, len(o.Peers))
 	n.OnNote(srv.census.Receive)
+	srv.replicas = replicas.NewHub(n, router, srv.settings)
 	srv.listener = pubsub.NewListener(n, srv.broker)
 	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
 	srv.admin = admin.New(admin.Member{
@@ -131,6 +134,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.sweeping.Go(srv.sweep)
 	srv.sweeping.Go(func() { srv.broker.Run(srv.closed, srv.relayLogged) })
+	srv.sweeping.Go(func() { srv.replicas.Run(srv.closed) })
 	srv.sweeping.Go(srv.followViews)
 	srv.sweeping.Go(srv.watchUsers)
 	return srv, nil
@@ -158,6 +162,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 	for _, p := range srv.pollers {
 		p.endRound()
 	}
+	srv.replicas.EndRound(r, now)
 	srv.serveWaiters(r)
 	srv.duties.EndRound(r, now)
 	srv.renewCensus(r, now)
