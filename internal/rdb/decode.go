@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -19,31 +20,41 @@ type Budget interface {
 	Grow(dst []byte, n int) []byte
 }
 
-// Decode returns the value of a payload, which it may alias.
+// Decode returns the whole value of a payload, which it may alias. It serves feature level 0.1,
+// which reads Redis 5.0 to 7.4, without dates of fields and without the active time of consumers.
 func Decode(payload []byte, budget Budget) (Value, error) {
-	return (&decoding{budget: budget, elementWork: workElement}).decode(payload)
+	return (&decoding{budget: budget, elementWork: workElement, firstLevel: true}).decode(payload)
 }
 
-func (d *decoding) decode(payload []byte) (Value, error) {
-	if !d.spend(ChecksumWork(len(payload))) {
-		return Value{}, d.err
-	}
+// unseal checks the footer of a payload, and returns a reader of the bytes before it.
+func (d *decoding) unseal(payload []byte) reader {
 	end := len(payload) - footerSize
-	if end < 0 || binary.LittleEndian.Uint16(payload[end:]) > newestVersion {
-		return Value{}, ErrFooter
+	if end >= 0 {
+		d.version = int(binary.LittleEndian.Uint16(payload[end:]))
+	}
+	if !d.spend(ChecksumWork(len(payload))) || end < 0 || d.firstLevel && d.version > VersionRedis74 {
+		d.fail(ErrFooter)
+		return reader{decoding: d}
 	}
 	sum := uint64(0)
 	for step := range slices.Chunk(payload[:end+2], stepBytes) {
 		if !d.pass(len(step)) {
-			return Value{}, d.err
+			break
 		}
 		sum = checksum(sum, step)
 	}
 	if binary.LittleEndian.Uint64(payload[end+2:]) != sum {
-		return Value{}, ErrFooter
+		d.fail(ErrFooter)
 	}
-	r := reader{d, payload[:end]}
-	v := r.value()
+	return reader{decoding: d, rest: payload[:end]}
+}
+
+func (d *decoding) decode(payload []byte) (Value, error) {
+	r := d.unseal(payload)
+	v := r.value(r.encoding(r.byte()))
+	if r.foreign != "" {
+		r.fail(r.foreign)
+	}
 	r.require(len(v.Strings) > 0 || v.Kind == KindStream || d.split)
 	switch v.Kind {
 	case KindSet, KindZSet:
@@ -65,16 +76,48 @@ var kinds = [256]Kind{
 	KindHash: KindHash, hashZiplist: KindHash, hashListpack: KindHash,
 	KindZSet: KindZSet, zsetZiplist: KindZSet, zsetListpack: KindZSet,
 	KindStream: KindStream, streamRedis5: KindStream, streamRedis72: KindStream,
+
+	listZiplist: KindList, zsetText: KindZSet, streamRedis86: KindStream, streamRedis88: KindStream,
+	hashZipmap: KindHash, hashDatedRC: KindHash, hashListpackDatedRC: KindHash, hashDated: KindHash, hashListpackDated: KindHash,
 }
 
-func (r *reader) value() Value {
-	encoding := Kind(r.byte())
+func (d *decoding) fromValkey() bool { return d.version >= VersionValkey9 }
+
+// encoding returns the encoding of a value that begins with a byte. The metadata of modules
+// may precede it. A type that nobody knows fails the decoding, because its end is unknown.
+func (r *reader) encoding(first uint64) Kind {
+	if r.firstLevel {
+		r.require(first <= streamRedis72 && !slices.Contains([]uint64{zsetText, moduleOpaque, moduleValue, 8, hashZipmap, listZiplist}, first))
+		return Kind(first)
+	}
+	if first == opKeyMeta && !r.fromValkey() {
+		r.skipKeyMeta()
+		first = r.byte()
+	}
+	if first == 8 || first > arrayValue || first > hashDatedValkey && r.fromValkey() {
+		r.fail(fmt.Errorf("%w: format %d has no type %d that this release knows", ErrFormat, r.version, first))
+	}
+	return Kind(first)
+}
+
+func (r *reader) value(encoding Kind) Value {
+	if r.err != nil {
+		return Value{}
+	}
 	r.kind = kinds[encoding]
 	switch encoding {
 	case KindString:
 		return Value{Kind: KindString, Strings: [][]byte{r.string()}}
-	case KindList, KindSet, KindHash, KindZSet:
+	case KindList, KindSet, KindHash, KindZSet, zsetText:
 		return r.plain(encoding)
+	case listZiplist:
+		return Value{Kind: KindList, Strings: r.ziplist(nil)}
+	case hashZipmap:
+		return Value{Kind: KindHash, Strings: r.zipmap()}
+	case hashDatedRC, hashDated:
+		return r.datedHash(encoding)
+	case hashListpackDatedRC, hashListpackDated:
+		return r.datedListpack(encoding)
 	case listZiplists, listListpacks:
 		return Value{Kind: KindList, Strings: r.quicklist(encoding)}
 	case setIntset:
@@ -89,10 +132,13 @@ func (r *reader) value() Value {
 		return r.scored(r.ziplist(nil))
 	case zsetListpack:
 		return r.scored(r.listpack(nil))
-	case streamRedis5, KindStream, streamRedis72:
+	case streamRedis5, KindStream, streamRedis72, streamRedis86, streamRedis88:
 		return Value{Kind: KindStream, Stream: r.stream(encoding)}
+	case arrayValue:
+		r.skipArray()
+	default:
+		r.skipModuleValue(encoding)
 	}
-	r.require(false)
 	return Value{}
 }
 
@@ -117,14 +163,16 @@ func push[T any](s []T, element T) []T {
 	return append(s, element)
 }
 
-func (r *reader) plain(kind Kind) Value {
-	v := Value{Kind: kind}
+func (r *reader) plain(encoding Kind) Value {
+	v := Value{Kind: r.kind}
 	for range r.repeat(r.number(), r.elementWork) {
 		v.Strings = r.gather(v.Strings, r.string())
-		if kind == KindHash && r.spend(r.elementWork) {
+		if encoding == KindHash && r.spend(r.elementWork) {
 			v.Strings = r.gather(v.Strings, r.string())
-		} else if kind == KindZSet {
+		} else if encoding == KindZSet {
 			v.Scores = push(v.Scores, math.Float64frombits(r.little(8)))
+		} else if encoding == zsetText {
+			v.Scores = push(v.Scores, r.textScore())
 		}
 		if r.partIsFull(len(v.Strings)) {
 			r.handOver(v)
@@ -151,17 +199,39 @@ func (r *reader) quicklist(encoding Kind) (elements [][]byte) {
 
 // scored makes a sorted set of members and decimal scores in turn.
 func (d *decoding) scored(pairs [][]byte) Value {
-	const maxDigits = 128
 	v := Value{Kind: KindZSet, Strings: pairs[:0]}
 	for ; len(pairs) > 0 && d.require(len(pairs) > 1 && len(pairs[1]) <= maxDigits); pairs = pairs[2:] {
-		score, err := strconv.ParseFloat(string(pairs[1]), 64)
-		d.require(err == nil)
-		_, exponent := math.Frexp(score)
-		if score == 0 && len(pairs[1]) > len("-0") {
-			exponent = -1074 // it may have underflowed
-		}
-		d.spend(d.scoreWork(len(pairs[1]), max(exponent, -exponent)))
+		score := d.score(pairs[1])
 		v.Strings, v.Scores = append(v.Strings, pairs[0]), push(v.Scores, score)
 	}
 	return v
+}
+
+// maxDigits is the length of the longest score in a packed encoding.
+const maxDigits = 128
+
+func (d *decoding) score(text []byte) float64 {
+	score, err := strconv.ParseFloat(string(text), 64)
+	d.require(err == nil)
+	_, exponent := math.Frexp(score)
+	if score == 0 && len(text) > len("-0") {
+		exponent = -1074 // it may have underflowed
+	}
+	d.spend(d.scoreWork(len(text), max(exponent, -exponent)))
+	return score
+}
+
+// textScore reads a length and a decimal number. The three highest lengths stand alone.
+func (r *reader) textScore() float64 {
+	const notANumber, infinity, negativeInfinity = 253, 254, 255
+	switch length := r.byte(); length {
+	case notANumber:
+		return math.NaN()
+	case infinity:
+		return math.Inf(1)
+	case negativeInfinity:
+		return math.Inf(-1)
+	default:
+		return r.score(r.take(length))
+	}
 }

@@ -24,18 +24,53 @@ func (r *reader) intset() (members [][]byte) {
 	return members
 }
 
-// packed reads a string with: size (4) | skipped bytes | count (2) | elements | ff. It appends
-// the elements.
-func (r *reader) packed(dst [][]byte, skipped uint64, element func(*reader) []byte) [][]byte {
-	p, n := r.nested(), 0
+// zipmap reads a string with: count (1) | length, field, length, gap (1), value, gap bytes ... | ff.
+func (r *reader) zipmap() (pairs [][]byte) {
+	const long = 254 // as a length: four bytes follow; as a count: unknown
+	p, n := r.nested(), uint64(0)
+	length := func() uint64 {
+		if n := p.byte(); n < long || !p.require(n == long) {
+			return n
+		}
+		return p.little(4)
+	}
+	count := p.byte()
+	for ; len(p.rest) > 1 && p.spend(2*p.elementWork); n++ {
+		pairs = p.add(pairs, p.take(length()))
+		size, gap := length(), p.byte()
+		pairs = p.add(pairs, p.take(size))
+		p.take(gap)
+	}
+	p.require(p.byte() == packedEnd && (count == n || count >= long))
+	return pairs
+}
+
+// openPacked begins a string with: size (4) | skipped bytes | count (2) | elements | ff.
+func (r *reader) openPacked(skipped uint64) (p reader, count int) {
+	p = r.nested()
 	size := uint64(len(p.rest))
 	p.require(p.little(4) == size)
 	p.take(skipped)
-	count := int(p.little(2))
+	count = int(p.little(2))
+	return p, count
+}
+
+// closePacked reads the end of such a string after n elements.
+func (r *reader) closePacked(count, n int) {
+	r.require(r.byte() == packedEnd && (count == n || count == unknownCount))
+}
+
+// packed appends the elements of such a string.
+func (r *reader) packed(dst [][]byte, skipped uint64, element func(*reader) []byte) [][]byte {
+	p, count := r.openPacked(skipped)
+	n := 0
+	if dst == nil && p.kind != KindStream { // the growth of a stream's node has a price
+		dst = make([][]byte, 0, min(count, len(p.rest)/2, 128))
+	}
 	for ; len(p.rest) > 1 && p.spend(p.elementWork); n++ {
 		dst = p.add(dst, element(&p))
 	}
-	p.require(p.byte() == packedEnd && (count == n || count == unknownCount))
+	p.closePacked(count, n)
 	return dst
 }
 

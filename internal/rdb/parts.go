@@ -13,7 +13,7 @@ const (
 	partBytes   = 256 << 10
 )
 
-// DecodeInParts is [Decode] with little memory. It passes the leading elements of a large
+// DecodeInParts is [Decode] for all encodings, with little memory. It passes the leading elements of a large
 // collection to receive, in their order, and returns the remaining ones, of which there may
 // be none. A part of a stream has only entries. Two parts may repeat a member or a field. The
 // slices of a part are valid only during the call. If receive returns false, the value counts

@@ -17,6 +17,10 @@ func decodeParts(payload []byte, budget allowance) (v Value, parts int, err erro
 	var entries []stream.Entry
 	take := func(part Value) bool {
 		parts++
+		if v.Dates != nil || part.Dates != nil {
+			v.Dates = append(v.Dates, make([]int64, len(v.Strings)/2-len(v.Dates))...)
+			v.Dates = append(append(v.Dates, part.Dates...), make([]int64, len(part.Strings)/2-len(part.Dates))...)
+		}
 		v.Strings, v.Scores = append(v.Strings, part.Strings...), append(v.Scores, part.Scores...)
 		if part.Stream != nil {
 			entries = append(entries, part.Stream.Entries...)

@@ -1,12 +1,15 @@
-// Package rdb reads and writes the payloads of DUMP and RESTORE in the format of Redis.
+// Package rdb reads and writes the format of Redis for data: whole files, and the payloads of
+// DUMP and RESTORE.
 //
 //	encoding (1) | value | version (2) | CRC-64 (8)
 //
-// It writes the plainest encoding of each type, and reads those of Redis 5.0 to 7.4. Decoding
-// trusts nothing, and pays for memory and time from a budget.
+// It writes the plainest encoding of each type, and reads those of Redis 2.0 to 8.8 and of
+// Valkey 9. Decoding trusts nothing. A payload pays for memory and time from a budget, and a
+// file is read as a stream.
 package rdb
 
 import (
+	"encoding/binary"
 	"errors"
 	"hash/crc64"
 
@@ -83,7 +86,6 @@ const (
 
 const (
 	writtenVersion = VersionRedis70
-	newestVersion  = VersionRedis74
 	footerSize     = 2 + 8
 )
 
@@ -117,15 +119,39 @@ var (
 	ErrBudget = errors.New("the value exceeds the budget")
 )
 
-// jones has the polynomial of David Jones, with its bits reversed.
-var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
+// ForeignError describes a well-formed value whose type diskv lacks.
+type ForeignError string
 
-// checksum continues a sum, which begins at 0. It undoes the two inversions of package crc64.
-func checksum(sum uint64, b []byte) uint64 { return ^crc64.Update(^sum, jones, b) }
+func (e ForeignError) Error() string { return "diskv has no " + string(e) }
+
+// jones has the tables for the polynomial of David Jones, one for each byte of a word. Package
+// crc64 would build them again in each call.
+var jones = func() (tables [8]crc64.Table) {
+	tables[0] = *crc64.MakeTable(0x95ac9329ac4bc9b5)
+	for i := 1; i < len(tables); i++ {
+		for b, sum := range &tables[i-1] {
+			tables[i][b] = tables[0][byte(sum)] ^ sum>>8
+		}
+	}
+	return tables
+}()
+
+// checksum continues a sum, which begins at 0.
+func checksum(sum uint64, b []byte) uint64 {
+	for ; len(b) >= 8; b = b[8:] {
+		sum ^= binary.LittleEndian.Uint64(b)
+		sum = jones[7][byte(sum)] ^ jones[6][byte(sum>>8)] ^ jones[5][byte(sum>>16)] ^ jones[4][byte(sum>>24)] ^
+			jones[3][byte(sum>>32)] ^ jones[2][byte(sum>>40)] ^ jones[1][byte(sum>>48)] ^ jones[0][sum>>56]
+	}
+	for _, next := range b {
+		sum = jones[0][byte(sum)^next] ^ sum>>8
+	}
+	return sum
+}
 
 // stepBytes is the number of bytes that take less than a millisecond to check, to copy or to
 // decompress.
 const stepBytes = 128 << 10
 
 // ChecksumWork returns the work to seal or to check a payload of n bytes.
-func ChecksumWork(n int) int { return n + 3*min(n, 2048) } // crc64 is slower on short inputs
+func ChecksumWork(n int) int { return n + 3*min(n, 2048) }

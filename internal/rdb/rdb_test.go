@@ -28,7 +28,9 @@ func (a *allowance) Pass(int) bool       { return *a >= 0 }
 
 func (*allowance) Grow(dst []byte, n int) []byte { return slices.Grow(dst, n) }
 
-func decode(payload []byte, budget allowance) (Value, error) { return Decode(payload, &budget) }
+func decode(payload []byte, budget allowance) (Value, error) {
+	return (&decoding{budget: &budget, elementWork: workElement}).decode(payload)
+}
 
 func words(line string) [][]byte { return bytes.Split([]byte(line), []byte(" ")) }
 
@@ -78,7 +80,8 @@ func TestPayloadsOfSeveralReleases(t *testing.T) {
 		got, err := decode(payload, 1<<20)
 		require.NoError(t, err, "%s %s", release, name)
 		if s := want.Stream; s != nil {
-			s.Groups[0].Consumers[0].Seen = got.Stream.Groups[0].Consumers[0].Seen
+			c := got.Stream.Groups[0].Consumers[0]
+			s.Groups[0].Consumers[0].Seen, s.Groups[0].Consumers[0].Active = c.Seen, c.Active
 			if release < "7" {
 				s.MaxDeleted, s.Added, s.Groups[0].Read = stream.ID{}, 2, 2
 			}
@@ -108,9 +111,23 @@ func TestGoldenBytes(t *testing.T) {
 }
 
 func TestFooterIsChecked(t *testing.T) {
-	newer := []byte{0, 0, newestVersion + 1, 0}
-	for _, payload := range [][]byte{nil, Seal([]byte{1, 0, 0})[1:], binary.LittleEndian.AppendUint64(newer, checksum(0, newer))} {
+	for _, payload := range [][]byte{nil, Seal([]byte{1, 0, 0})[1:]} {
 		_, err := decode(payload, 1<<20)
+		require.ErrorIs(t, err, ErrFooter)
+	}
+}
+
+// sealAs is Seal with any version.
+func sealAs(version uint16, value string) []byte {
+	b := binary.LittleEndian.AppendUint16(golden.Hex(value), version)
+	return binary.LittleEndian.AppendUint64(b, checksum(0, b))
+}
+
+func TestOnlyTheFirstLevelRefusesByVersion(t *testing.T) {
+	for _, version := range []uint16{VersionRedis74 + 1, VersionValkey9, 9999} {
+		_, err := decode(sealAs(version, "00 0161"), 1<<20)
+		require.NoError(t, err)
+		_, err = Decode(sealAs(version, "00 0161"), unlimited{})
 		require.ErrorIs(t, err, ErrFooter)
 	}
 }
@@ -123,7 +140,8 @@ func TestMalformedValuesAreRefused(t *testing.T) {
 	)
 	for fault, value := range map[string]string{
 		"nothing":           "",
-		"module":            "07 00",
+		"endless module":    "07 00",
+		"unknown type":      "1d 00",
 		"extra byte":        "00 0161 00",
 		"long string":       "00 81ffffffffffffffff",
 		"long list":         "01 81ffffffffffffffff 00",
@@ -170,6 +188,11 @@ func FuzzDecode(f *testing.F) {
 		if v.Stream != nil {
 			if _, err := v.Stream.Rows(); err != nil {
 				return
+			}
+			for _, g := range v.Stream.Groups {
+				for i := range g.Consumers {
+					g.Consumers[i].Active = 0 // the written format lacks it
+				}
 			}
 		}
 		again, err := decode(v.Encode(), 1<<30)

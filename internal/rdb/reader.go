@@ -2,7 +2,6 @@ package rdb
 
 import (
 	"iter"
-	"math"
 	"strconv"
 )
 
@@ -16,12 +15,17 @@ const (
 	workScore    = 32  // a digit of a score, or a step of its binary exponent
 )
 
-// decoding is the state of one call of [Decode]. After its first error all reads return zero,
+// decoding is the state of the reader of one payload or file. After its first error all reads return zero,
 // and all loops end.
 type decoding struct {
 	budget      Budget
 	elementWork int
 	err         error
+	version     int  // of the format
+	firstLevel  bool // only the encodings that feature level 0.1 knows
+
+	foreign ForeignError // the type of a value that was skipped
+	lost    []string     // details of the value that were skipped
 
 	kind     Kind
 	receive  func(part Value) bool // nil: the value stays whole
@@ -35,6 +39,13 @@ func (d *decoding) require(condition bool) bool {
 		d.err = ErrFormat
 	}
 	return d.err == nil
+}
+
+// fail ends the decoding, unless it has failed already.
+func (d *decoding) fail(err error) {
+	if d.err == nil {
+		d.err = err
+	}
 }
 
 func (d *decoding) spend(work int) bool {
@@ -71,20 +82,31 @@ func (d *decoding) repeat(n uint64, work int) iter.Seq[int] {
 	}
 }
 
-// reader reads a payload, or a string inside of it.
+// reader reads a payload, a file, or a string inside of them.
 type reader struct {
 	*decoding
 	rest []byte
+	more *source // nil: rest has all bytes
 }
 
 func (r *reader) take(n uint64) (b []byte) {
+	if n > uint64(len(r.rest)) && r.more != nil && r.err == nil {
+		r.rest, r.err = r.more.extend(r.rest, n)
+	}
 	if r.require(n <= uint64(len(r.rest))) {
 		b, r.rest = r.rest[:n:n], r.rest[n:]
 	}
 	return b
 }
 
-func (r *reader) byte() uint64 { return r.big(1) }
+func (r *reader) byte() uint64 {
+	if len(r.rest) == 0 || r.err != nil {
+		return r.big(1)
+	}
+	b := r.rest[0]
+	r.rest = r.rest[1:]
+	return uint64(b)
+}
 
 // big reads a big-endian number.
 func (r *reader) big(size uint64) (n uint64) {
@@ -124,12 +146,12 @@ func (r *reader) numberAfter(first uint64) uint64 {
 	return r.big(8)
 }
 
-func (r *reader) string() []byte {
-	switch first := r.byte(); {
+func (r *reader) string() []byte { return r.stringAfter(r.byte()) }
+
+func (r *reader) stringAfter(first uint64) []byte {
+	switch {
 	case first == stringLZF:
-		compressed, size := r.number(), r.number()
-		input := reader{r.decoding, r.take(compressed)}
-		return input.inflate(size)
+		return r.compressed(r.number(), r.number())
 	case first >= stringInt8 && first < stringLZF:
 		return decimal(r.signed(1 << (first - stringInt8)))
 	default:
@@ -138,42 +160,4 @@ func (r *reader) string() []byte {
 }
 
 // nested returns a reader of the next string.
-func (r *reader) nested() reader { return reader{r.decoding, r.string()} }
-
-// inflate decompresses LZF, which consists of these tokens:
-//
-//	000lllll bytes              l+1 literal bytes
-//	lllddddd dddddddd           l+2 bytes from the distance d+1
-//	111ddddd llllllll dddddddd  l+9 bytes from the distance d+1
-func (r *reader) inflate(size uint64) []byte {
-	if !r.require(size <= math.MaxInt32) || !r.spend(workToken*len(r.rest)) || !r.spend(int(size)) {
-		return nil
-	}
-	if size > partBytes && !r.hold(int(size)) {
-		return nil
-	}
-	out, reported := r.budget.Grow(nil, int(size))[:0:size], 0
-	for len(r.rest) > 0 && r.err == nil {
-		if len(out)-reported > stepBytes {
-			r.pass(len(out) - reported)
-			reported = len(out)
-		}
-		token, room := r.byte(), cap(out)-len(out)
-		length := int(token >> 5)
-		if length == 0 {
-			r.require(int(token) < room)
-			out = append(out, r.take(token+1)...)
-			continue
-		}
-		if length == 7 {
-			length += int(r.byte())
-		}
-		from := len(out) - 1 - int(token&31<<8|r.byte())
-		for length += 2; length > 0 && r.require(from >= 0 && length <= room); {
-			n := min(length, len(out)-from) // the source may overlap its copy
-			out, length = append(out, out[from:from+n]...), length-n
-		}
-	}
-	r.require(len(out) == cap(out))
-	return out
-}
+func (r *reader) nested() reader { return reader{decoding: r.decoding, rest: r.string()} }

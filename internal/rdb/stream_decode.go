@@ -45,6 +45,9 @@ func (r *reader) stream(encoding Kind) *stream.Content {
 		r.deliveries(&g, encoding)
 		s.Groups = push(s.Groups, g)
 	}
+	if encoding >= streamRedis86 {
+		r.skipProducers()
+	}
 	return s
 }
 
@@ -61,19 +64,43 @@ func (r *reader) deliveries(g *stream.GroupContent, encoding Kind) {
 	for range r.repeat(r.number(), workRecord) {
 		r.hold(recordBytes)
 		consumer := stream.Consumer{Name: r.string(), Seen: r.date()}
-		g.Consumers = push(g.Consumers, consumer)
-		if encoding == streamRedis72 {
-			r.date() // of the last successful read
-		}
-		for range r.repeat(r.number(), workElement+len(consumer.Name)) {
-			id := r.rawID()
-			if i, found := unowned[id]; r.require(found) {
-				g.Pending[i].Consumer = consumer.Name
-				delete(unowned, id)
+		if encoding >= streamRedis72 {
+			if active := r.signed(8); !r.firstLevel {
+				consumer.Active = max(active, stream.NeverActive)
 			}
 		}
+		g.Consumers = push(g.Consumers, consumer)
+		r.assign(g, unowned, consumer.Name)
+	}
+	if encoding == streamRedis88 {
+		r.released(g, unowned)
 	}
 	r.require(len(unowned) == 0)
+}
+
+// assign reads the IDs of the pending entries of a consumer.
+func (r *reader) assign(g *stream.GroupContent, unowned map[stream.ID]int, consumer []byte) {
+	for range r.repeat(r.number(), workElement+len(consumer)) {
+		id := r.rawID()
+		if i, found := unowned[id]; r.require(found) {
+			g.Pending[i].Consumer = consumer
+			delete(unowned, id)
+		}
+	}
+}
+
+// released reads the pending entries that XNACK has taken from their consumers. They go to the
+// consumer with the empty name, as which Redis shows them, so a claim still finds them.
+func (r *reader) released(g *stream.GroupContent, unowned map[stream.ID]int) {
+	some := len(unowned) > 0
+	r.assign(g, unowned, []byte{})
+	if !some {
+		return
+	}
+	r.lose("entries that XNACK has released now belong to a consumer with an empty name")
+	if !slices.ContainsFunc(g.Consumers, func(c stream.Consumer) bool { return len(c.Name) == 0 }) {
+		g.Consumers = push(g.Consumers, stream.Consumer{Name: []byte{}, Active: stream.NeverActive})
+	}
 }
 
 // nodeReader reads the elements of a node's listpack.

@@ -1,0 +1,123 @@
+package rdb
+
+import (
+	"fmt"
+	"slices"
+)
+
+// This file skips the data that diskv cannot hold, and names it.
+
+// lose records a skipped detail of the present value.
+func (d *decoding) lose(detail string) {
+	if !slices.Contains(d.lost, detail) {
+		d.lost = append(d.lost, detail)
+	}
+}
+
+// moduleName returns the name that has six bits for each character in the low bits of a number.
+func moduleName(bits uint64, length int) string {
+	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+	name := make([]byte, length)
+	for i := range name {
+		name[i] = alphabet[bits>>(6*(length-1-i))&63]
+	}
+	return string(name)
+}
+
+// moduleID reads nine characters and ten bits of a version.
+func (r *reader) moduleID() string { return moduleName(r.number()>>10, 9) }
+
+func (r *reader) skipModuleValue(encoding Kind) {
+	r.foreign = ForeignError("module type " + r.moduleID())
+	if encoding == moduleOpaque {
+		r.fail(fmt.Errorf("%w, and only the module can find the end of this value; save the data again with Redis 4.0 or later", r.foreign))
+	}
+	r.skipModuleData()
+}
+
+// skipModuleData reads tagged items up to the tag 0.
+func (r *reader) skipModuleData() {
+	const end, signed, unsigned, float, double, text = 0, 1, 2, 3, 4, 5
+	for r.spend(workElement) {
+		switch r.number() {
+		case end:
+			return
+		case signed, unsigned:
+			r.number()
+		case float:
+			r.take(4)
+		case double:
+			r.take(8)
+		case text:
+			r.skipString()
+		default:
+			r.require(false)
+		}
+	}
+}
+
+// skipString keeps nothing of a string in memory.
+func (r *reader) skipString() {
+	var length uint64
+	switch first := r.byte(); {
+	case first == stringLZF:
+		length = r.number()
+		r.number()
+	case first >= stringInt8:
+		r.stringAfter(first)
+	default:
+		length = r.numberAfter(first)
+	}
+	for ; length > 0 && r.err == nil; length -= min(length, partBytes) {
+		r.take(min(length, partBytes))
+	}
+}
+
+// skipKeyMeta reads a count, and for each class four characters, a byte of flags, and its data.
+func (r *reader) skipKeyMeta() {
+	const maxClasses = 64 // Redis has 7
+	count := r.number()
+	r.require(count <= maxClasses)
+	for range r.repeat(count, workRecord) {
+		r.lose("the metadata " + moduleName(r.little(4)>>8, 4) + " of a module is left out")
+		r.skipModuleData()
+	}
+}
+
+// skipArray reads a count, an optional cursor, and for each element an index, a tag and a value.
+func (r *reader) skipArray() {
+	const text, integer, double, shortText = 0, 1, 2, 3
+	r.foreign = "arrays of Redis 8.8"
+	count := r.number()
+	if hasCursor := r.number(); r.require(hasCursor <= 1) && hasCursor == 1 {
+		r.number()
+	}
+	for range r.repeat(count, workElement) {
+		r.number()
+		switch r.number() {
+		case text, shortText:
+			r.skipString()
+		case integer, double:
+			r.take(8)
+		default:
+			r.require(false)
+		}
+	}
+}
+
+// skipProducers reads the end of a stream: two settings, the producers with their recent
+// messages, and two counters.
+func (r *reader) skipProducers() {
+	r.number()
+	r.number()
+	for range r.repeat(r.number(), workRecord) {
+		r.lose("its idempotent producers (XADD IDMP) are left out")
+		r.skipString()
+		for range r.repeat(r.number(), workElement) {
+			r.skipString()
+			r.id()
+		}
+	}
+	r.number()
+	r.number()
+}
