@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"diskv/internal/resp"
@@ -27,6 +28,8 @@ type Command struct {
 	// exactly once. Without Write, the client may execute the command again
 	// after a lost reply.
 	Write bool
+	// DB is the number of the database. A sharded cluster has only 0.
+	DB int
 }
 
 // Query returns a read whose first argument is its key, such as GET key.
@@ -48,6 +51,27 @@ func (c *Command) key() []byte {
 		return nil
 	}
 	return c.Args[c.Key]
+}
+
+// encode returns the command in its database, behind the words of a wrapper.
+func (c *Command) encode(wrapper ...[]byte) []byte {
+	if c.DB != 0 {
+		wrapper = append([][]byte{[]byte("DISKV.DB"), strconv.AppendInt(nil, int64(c.DB), 10)}, wrapper...)
+	}
+	const framing = 16 // of most arguments
+	size := framing
+	for _, words := range [][][]byte{wrapper, c.Args} {
+		for _, word := range words {
+			size += framing + len(word)
+		}
+	}
+	encoded := resp.AppendArray(make([]byte, 0, size), len(wrapper)+len(c.Args))
+	for _, words := range [][][]byte{wrapper, c.Args} {
+		for _, word := range words {
+			encoded = resp.AppendBulk(encoded, word)
+		}
+	}
+	return encoded
 }
 
 // writes lists the commands that change data, so that check can reject them as
@@ -82,7 +106,7 @@ func (c *Command) check() error {
 	name := strings.ToUpper(string(c.Args[0]))
 	switch {
 	case name == "SELECT":
-		return errors.New("SELECT would change a shared connection: this client uses only database 0")
+		return errors.New("SELECT would change a shared connection: set Command.DB")
 	case c.Key < 0 || c.Key >= len(c.Args):
 		return fmt.Errorf("%s: Key is %d, but the last argument is %d", name, c.Key, len(c.Args)-1)
 	case c.Write && c.Key == 0:
@@ -114,7 +138,7 @@ func (c *Client) execute(ctx context.Context, cmd Command) (Value, error) {
 	if cmd.Key > 0 {
 		id = shard.Of(cmd.key())
 	}
-	call := c.call(describe(cmd.Args[0], cmd.key()), laneRead, resp.AppendCommand(nil, cmd.Args...), id)
+	call := c.call(describe(cmd.Args[0], cmd.key()), laneRead, cmd.encode(), id)
 	return c.net.perform(ctx, call)
 }
 

@@ -101,8 +101,7 @@ func (c *Client) write(ctx context.Context, cmd Command) (Value, error) {
 			return Value{}, fmt.Errorf("%s: not executed: %w", what, err)
 		}
 		s.seq++
-		args := append(make([][]byte, 0, 4+len(cmd.Args)), once, key, []byte(s.id), strconv.AppendUint(nil, s.seq, 10))
-		call := c.call(what, laneWrite, resp.AppendCommand(nil, append(args, cmd.Args...)...), id)
+		call := c.call(what, laneWrite, cmd.encode(once, key, []byte(s.id), strconv.AppendUint(nil, s.seq, 10)), id)
 		call.write = true
 		opCtx, cancel := context.WithDeadlineCause(ctx, s.created.Add(c.sessions.stop), errSessionExpiring)
 		v, err := c.net.perform(opCtx, call)

@@ -31,7 +31,10 @@ type Txn struct {
 	commands []Command
 }
 
-var errTxnKeys = errors.New("a transaction needs a key: watch one, or add a command that has one")
+var (
+	errTxnKeys      = errors.New("a transaction needs a key: watch one, or add a command that has one")
+	errTxnDatabases = errors.New("the commands of a transaction must have one database, and that of watched keys is 0")
+)
 
 // Watch begins a transaction that executes only if none of the keys changes
 // from now on. Read the data that it depends on after Watch. Without keys, the
@@ -86,11 +89,15 @@ func (t *Txn) command() (Command, error) {
 	for _, key := range t.keys {
 		whole.Args = append(whole.Args, t.token, []byte(key))
 	}
-	for _, cmd := range t.commands {
+	for i, cmd := range t.commands {
 		if err := cmd.check(); err != nil {
 			return Command{}, err
 		}
-		if cmd.Key > 0 {
+		if cmd.DB != whole.DB && (i > 0 || len(t.keys) > 0) {
+			return Command{}, errTxnDatabases
+		}
+		whole.DB = cmd.DB
+		if cmd.Key > 0 && len(keys) == 0 {
 			keys = append(keys, string(cmd.key()))
 		}
 		whole.Write = whole.Write || cmd.Write

@@ -95,7 +95,7 @@ func TestTransactionRepliesAndErrors(t *testing.T) {
 		"needs a key":                  nil,
 		"must not be sent as a read":   {client.Query("SET", "a", "1")},
 		"DISKV.EXEC cannot be sent as": {client.Update("DISKV.EXEC", "a", "0")},
-		"only database 0":              {client.Query("SELECT", "1")},
+		"set Command.DB":               {client.Query("SELECT", "1")},
 		"unknown command":              {client.Query("GET", "a"), {Args: [][]byte{[]byte("NOSUCH"), []byte("0")}}},
 	} {
 		txn, err := c.Watch(ctx)

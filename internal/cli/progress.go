@@ -17,39 +17,57 @@ const (
 )
 
 // Progress returns a function that shows progress on standard error, and one that removes
-// the progress bar.
-func (p *Program) Progress() (draw func(done, total int64), remove func()) {
-	b := &bar{out: p.Err, begun: time.Now()}
+// the progress bar. A negative total is unknown.
+func (p *Program) Progress() (draw func(done, total int64), remove func()) { return p.progress(Size) }
+
+// CountProgress is Progress for things other than bytes.
+func (p *Program) CountProgress(noun string) (draw func(done, total int64), remove func()) {
+	return p.progress(func(n int64) string { return Count(int(n), noun) })
+}
+
+func (p *Program) progress(amount func(int64) string) (draw func(done, total int64), remove func()) {
+	b := &bar{out: p.Err, amount: amount, begun: time.Now()}
 	width, ok := TerminalWidth(p.Err)
 	if !ok {
 		return b.line, func() {}
 	}
-	b.width = min(max(width-24, 10), 60)
+	b.width = min(max(width-32, 10), 60)
 	return b.draw, b.remove
 }
 
 type bar struct {
-	out   io.Writer
-	width int
-	begun time.Time
-	drawn time.Time
+	out    io.Writer
+	amount func(int64) string
+	width  int
+	begun  time.Time
+	drawn  time.Time
 }
 
 func (b *bar) draw(done, total int64) {
 	now := time.Now()
-	if now.Sub(b.begun) < progressAfter || now.Sub(b.drawn) < progressEvery || total <= 0 {
+	if now.Sub(b.begun) < progressAfter || now.Sub(b.drawn) < progressEvery || total == 0 {
 		return
 	}
 	b.drawn = now
+	if total < 0 {
+		_, _ = fmt.Fprintf(b.out, "\rread %s\x1b[K", b.amount(done))
+		return
+	}
+	done = min(done, total)
 	full := int(int64(b.width) * done / total)
-	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, Size(total))
+	_, _ = fmt.Fprintf(b.out, "\r[%s%s] %3d%% of %s", strings.Repeat("#", full), strings.Repeat(".", b.width-full), 100*done/total, b.amount(total))
 }
 
 func (b *bar) line(done, total int64) {
-	if time.Since(cmp.Or(b.drawn, b.begun)) >= progressLineEvery && total > 0 {
-		b.drawn = time.Now()
-		_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*done/total, Size(total))
+	if time.Since(cmp.Or(b.drawn, b.begun)) < progressLineEvery || total == 0 {
+		return
 	}
+	b.drawn = time.Now()
+	if total < 0 {
+		_, _ = fmt.Fprintf(b.out, "read %s\n", b.amount(done))
+		return
+	}
+	_, _ = fmt.Fprintf(b.out, "read %d%% of %s\n", 100*min(done, total)/total, b.amount(total))
 }
 
 func (b *bar) remove() {
