@@ -30,6 +30,12 @@ type Wait struct {
 	atLast bool     // it takes from the tail of a list
 }
 
+// Keys returns the awaited keys. The caller must not change them.
+func (w *Wait) Keys() [][]byte { return w.keys }
+
+// NeedsKeys reports whether the deletion of a key ends the wait.
+func (w *Wait) NeedsKeys() bool { return w.source.kind == TypeStream && !w.source.shared }
+
 // source is the kind of elements that waiters expect in a key.
 type source struct {
 	kind   Type

@@ -72,7 +72,7 @@ func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 		"*1\r\n$-5\r\n":              "-ERR Protocol error: invalid bulk length\r\n",
 		"*99999999\r\n":              "-ERR Protocol error: invalid multibulk length\r\n",
 		"*1\r\n+OK\r\n":              "-ERR Protocol error: expected '$', got '+'\r\n",
-		"*1\r\n$4\r\nPINGxx":         "-ERR Protocol error: expected CRLF after a bulk string\r\n",
+		"*1\r\n$4\r\nPINGxx":         "-ERR Protocol error: invalid CRLF in request\r\n",
 		"SET k \"unbalanced\r\n":     "-ERR Protocol error: unbalanced quotes in request\r\n",
 		strings.Repeat("x", 100_000): "-ERR Protocol error: too big inline request\r\n",
 		"PING\r\n*1\r\n$4\r\nGET":    "+PONG\r\n-ERR Protocol error: half a command and then nothing for 500ms\r\n",

@@ -37,7 +37,7 @@ func TestReadOnlyConnectionsReadFromFollowers(t *testing.T) {
 	require.Equal(t, `"bar"`, at.do("GET foo"), "the leader answers as ever")
 
 	single := startGroup(t, 1).dial(0)
-	require.Equal(t, "-ERR This instance has cluster support disabled", single.do("READONLY"))
+	require.Equal(t, "OK", single.do("READONLY"), "as in Valkey")
 }
 
 // A writer increments two keys in one command while another client reads them from a

@@ -26,7 +26,7 @@ func (c *conn) script(lines string) {
 	}
 }
 
-// The replies are from Redis 7.0.15.
+// The replies are from Valkey 9.1.
 func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 	g := startGroup(t, 1)
 	c := g.dial(0)
@@ -38,8 +38,12 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		EXEC x => -EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command
 
 		MULTI => OK
-		MULTI => -ERR MULTI calls can not be nested
-		WATCH k => -ERR WATCH inside MULTI is not allowed
+		MULTI => -ERR Command 'multi' not allowed inside a transaction
+		WATCH k => -ERR Command 'watch' not allowed inside a transaction
+		CLIENT REPLY OFF => -ERR Command 'client|reply' not allowed inside a transaction
+		EXEC => -EXECABORT Transaction discarded because of previous errors.
+
+		MULTI => OK
 		SET k v => QUEUED
 		EXEC => [OK]
 

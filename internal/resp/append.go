@@ -141,3 +141,21 @@ func AppendCommand(dst []byte, args ...[]byte) []byte {
 	}
 	return dst
 }
+
+// CommandSize returns the number of bytes that [AppendCommand] appends.
+func CommandSize(args [][]byte) int {
+	size := headSize(len(args))
+	for _, arg := range args {
+		size += headSize(len(arg)) + len(arg) + len("\r\n")
+	}
+	return size
+}
+
+// headSize returns the bytes of a line with a length.
+func headSize(n int) int {
+	size := len("$0\r\n")
+	for ; n >= 10; n /= 10 {
+		size++
+	}
+	return size
+}

@@ -322,9 +322,11 @@ func (c *CommandReader) scan() (bool, error) {
 	}
 }
 
+const invalidCRLF = "invalid CRLF in request"
+
 func checkCRLF(b []byte) error {
 	if b[0] != '\r' || b[1] != '\n' {
-		return &ProtocolError{"expected CRLF after a bulk string"}
+		return &ProtocolError{invalidCRLF}
 	}
 	return nil
 }
@@ -372,7 +374,7 @@ func (c *CommandReader) scanInline(in []byte) (bool, error) {
 	if end > c.opt.MaxInline {
 		return false, &ProtocolError{"too big inline request"}
 	}
-	args, ok := SplitInline(in[:end])
+	args, ok := splitInline(in[:end], true)
 	if !ok {
 		return false, &ProtocolError{"unbalanced quotes in request"}
 	}
@@ -441,6 +443,9 @@ func scanNumber(in []byte, reason string) (n int64, length int, err error) {
 			return 0, 0, &ProtocolError{reason}
 		}
 		return 0, 0, nil
+	}
+	if cr := bytes.IndexByte(in[:i], '\r'); cr >= 0 && cr < i-1 {
+		return 0, 0, &ProtocolError{invalidCRLF}
 	}
 	if in[i-1] != '\r' || i < 2 {
 		return 0, 0, &ProtocolError{reason}

@@ -6,8 +6,11 @@ package resp
 //
 // It returns false for an unclosed quote, and for a closing quote directly before another
 // character. The result does not alias line.
-func SplitInline(line []byte) ([][]byte, bool) {
-	s := splitter{in: line, arena: make([]byte, 0, len(line))}
+func SplitInline(line []byte) ([][]byte, bool) { return splitInline(line, false) }
+
+// splitInline is [SplitInline]. With joins an argument goes on after a closing quote, as in Valkey.
+func splitInline(line []byte, joins bool) ([][]byte, bool) {
+	s := splitter{joins: joins, in: line, arena: make([]byte, 0, len(line))}
 	var args [][]byte
 	for s.skipSpaces() {
 		start := len(s.arena)
@@ -20,6 +23,7 @@ func SplitInline(line []byte) ([][]byte, bool) {
 }
 
 type splitter struct {
+	joins bool
 	in    []byte
 	i     int
 	arena []byte // as large as in, because an argument is never longer than its quoted form
@@ -41,21 +45,19 @@ func (s *splitter) atBoundary() bool { return s.i == len(s.in) || isSpace(s.in[s
 // argument appends one argument to the arena. It returns false for invalid quotes.
 func (s *splitter) argument() bool {
 	for !s.atBoundary() {
-		c := s.in[s.i]
+		c, closed := s.in[s.i], false
 		s.i++
 		switch c {
 		case '"':
-			if !s.doubleQuoted() {
-				return false
-			}
-			return s.atBoundary()
+			closed = s.doubleQuoted()
 		case '\'':
-			if !s.singleQuoted() {
-				return false
-			}
-			return s.atBoundary()
+			closed = s.singleQuoted()
 		default:
 			s.arena = append(s.arena, c)
+			continue
+		}
+		if !closed || !s.joins && !s.atBoundary() {
+			return false
 		}
 	}
 	return true

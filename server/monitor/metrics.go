@@ -16,6 +16,8 @@ type Metrics struct {
 	SlowClients atomic.Int64 // connections closed to free that memory
 	SlowLog     SlowLog
 
+	LargeRequests, LargeReplies SlowLog
+
 	table    *kv.Table
 	commands map[*kv.Spec]*CommandStats // one entry for every command and subcommand
 	ordered  []*CommandStats
@@ -53,7 +55,11 @@ type CommandStats struct {
 func NewMetrics(table *kv.Table, slowSync time.Duration) *Metrics {
 	m := &Metrics{slowSync: slowSync, table: table, commands: make(map[*kv.Spec]*CommandStats)}
 	m.SlowLog.Threshold.Store(slowThreshold.Microseconds())
-	m.SlowLog.Resize(slowEntries)
+	m.LargeRequests.Threshold.Store(largeBytes)
+	m.LargeReplies.Threshold.Store(largeBytes)
+	for _, log := range []*SlowLog{&m.SlowLog, &m.LargeRequests, &m.LargeReplies} {
+		log.Resize(slowEntries)
+	}
 	add := func(name string, s *kv.Spec) {
 		m.commands[s] = &CommandStats{name: name, spec: s}
 		m.ordered = append(m.ordered, m.commands[s])
@@ -79,6 +85,9 @@ func (m *Metrics) Command(s *kv.Spec) *CommandStats {
 	}
 	return stats
 }
+
+// Name returns the full name of the command, such as "client|id".
+func (s *CommandStats) Name() string { return s.name }
 
 // Done counts an execution.
 func (s *CommandStats) Done(took time.Duration, failed bool) {
@@ -170,6 +179,21 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 			return
 		}
 	}
+}
+
+// Processed returns the number of executions of all commands since the last reset.
+func (m *Metrics) Processed() (n uint64) {
+	for _, s := range m.ordered {
+		n += s.inner.Load()
+		if s.latency.sum.Load() == 0 {
+			continue
+		}
+		if zero := s.zero.Load(); zero != nil {
+			n -= zero.Calls()
+		}
+		n += s.latency.read().count
+	}
+	return n
 }
 
 // ObserveDecided records the applied batches of this member.

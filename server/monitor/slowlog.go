@@ -9,9 +9,9 @@ import (
 )
 
 // SlowLog keeps the newest slow commands of clients. The time runs from the read of a
-// command until its reply is ready.
+// command until its reply is ready. Two further logs of this type keep large commands.
 type SlowLog struct {
-	Threshold atomic.Int64 // us; -1: disabled
+	Threshold atomic.Int64 // us, or bytes in a log of large commands; -1: disabled
 
 	mu      sync.Mutex
 	limit   int         // entries
@@ -26,6 +26,7 @@ type SlowCommand struct {
 	ID     int64
 	At     time.Time
 	Stages Stages
+	Bytes  int // of the request or the reply, in a log of large commands
 	// Args are shortened. They hold keys and values, so only a user who may run SLOWLOG
 	// GET may see more than the first.
 	Args       []string
@@ -45,6 +46,7 @@ const (
 	slowArgBytes  = 128
 	slowEntries   = 128
 	slowThreshold = 10 * time.Millisecond
+	largeBytes    = 1 << 20
 )
 
 // Wants reports whether a command of this duration is slow.
@@ -53,13 +55,29 @@ func (l *SlowLog) Wants(took time.Duration) bool {
 	return least >= 0 && took.Microseconds() >= least
 }
 
+// WantsSize reports whether a request or a reply with so many bytes is large.
+func (l *SlowLog) WantsSize(bytes int) bool {
+	least := l.Threshold.Load()
+	return least >= 0 && int64(bytes) >= least
+}
+
 // Add records a slow command of the client with this address and name.
 func (l *SlowLog) Add(args [][]byte, stages Stages, addr, name string) {
-	at := time.Now()
+	l.add(args, SlowCommand{Stages: stages, Addr: addr, Name: name})
+}
+
+// AddSized is [SlowLog.Add] for a large command.
+func (l *SlowLog) AddSized(args [][]byte, bytes int, addr, name string) {
+	l.add(args, SlowCommand{Bytes: bytes, Addr: addr, Name: name})
+}
+
+func (l *SlowLog) add(args [][]byte, cmd SlowCommand) {
+	cmd.At = time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	cmd.ID = l.next
 	l.next++
-	l.counts[stages.Slowest()]++
+	l.counts[cmd.Stages.Slowest()]++
 	switch {
 	case l.limit == 0:
 		return
@@ -69,7 +87,7 @@ func (l *SlowLog) Add(args [][]byte, stages Stages, addr, name string) {
 		l.oldest = (l.oldest + 1) % l.limit
 	}
 	e := l.entry(0)
-	e.SlowCommand = SlowCommand{ID: l.next - 1, At: at, Stages: stages, Addr: addr, Name: name}
+	e.SlowCommand = cmd
 	e.setArgs(args)
 }
 

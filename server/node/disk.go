@@ -96,9 +96,13 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		n.log.Roll()
 	}
 	if task := out.Snapshot; task != nil {
+		n.saves.Begun = n.stopwatch.now
 		n.saver.do(func() {
 			info, err := n.dir.SaveSnapshot(readOnce(*task), n.ended)
-			n.inbox.put(func(r *replica.Replica) { r.SnapshotSaved(info, err) })
+			n.inbox.put(func(r *replica.Replica) {
+				n.saves.Count, n.saves.Took = n.saves.Count+1, n.stopwatch.now-n.saves.Begun
+				r.SnapshotSaved(info, err)
+			})
 		})
 	}
 	for _, task := range out.SnapshotReads {

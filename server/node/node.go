@@ -61,7 +61,8 @@ type Node struct {
 	deferred     []Input         // wait for the end of a paused command
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
-	lowLeading   int             // see lowLeadingTurns
+	saves        Saves
+	lowLeading   int // see lowLeadingTurns
 
 	appended atomic.Uint64 // index of the last record passed to the log
 

@@ -50,6 +50,17 @@ type Status struct {
 	LogSize  int64 // bytes of the log's files
 	Peers    []transport.PeerStatus
 	Archive  *archive.Status // nil without --archive
+
+	Saves  Saves
+	Rounds uint64        // of the event loop
+	Worked time.Duration // in these rounds
+}
+
+// Saves describes the snapshots that this process has written, or tried to.
+type Saves struct {
+	Count int
+	Begun time.Duration // uptime at the start of the newest one
+	Took  time.Duration // by the last finished one
 }
 
 // Lag returns the number of slots that a member has yet to accept.
@@ -78,6 +89,7 @@ func (n *Node) Status() (Status, error) {
 	err := n.Do(func(r *replica.Replica) {
 		s.Status = r.Status()
 		s.Ready, s.Why = r.Ready()
+		s.Saves, s.Rounds, s.Worked = n.saves, n.stopwatch.rounds, n.stopwatch.now-n.stopwatch.waited
 		if n.opts.Shardmaster() {
 			s.describeConfigs(ConfigsOf(r))
 		} else {

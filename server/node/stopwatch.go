@@ -13,6 +13,7 @@ import (
 type stopwatch struct {
 	now    time.Duration // uptime at the last start or end of the loop's work
 	waited time.Duration // part of the uptime without work
+	rounds uint64
 	synced [keptSyncs]struct {
 		slot   paxos.Slot
 		waited time.Duration
@@ -23,7 +24,10 @@ type stopwatch struct {
 // outlasts so many later syncs did not wait for the disk.
 const keptSyncs = 1024
 
-func (w *stopwatch) beginWork(now time.Duration) { w.now, w.waited = now, w.waited+now-w.now }
+func (w *stopwatch) beginWork(now time.Duration) {
+	w.now, w.waited = now, w.waited+now-w.now
+	w.rounds++
+}
 
 func (w *stopwatch) endWork(now time.Duration) { w.now = now }
 

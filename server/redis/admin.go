@@ -8,6 +8,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server/internal/admin"
+	"diskv/server/internal/stats"
 )
 
 // adminHandlers run the commands of package admin.
@@ -75,7 +76,8 @@ func (a adminHost) Clustered() bool                       { return a.srv.cluster
 func (a adminHost) Standalone() bool                      { return a.srv.standalone() }
 func (a adminHost) HostPort(address string) (string, int) { return hostPort(address) }
 func (a adminHost) Databases() int                        { return a.srv.databases() }
-func (a adminHost) BlockedClients() int64                 { return a.srv.blocked.Load() }
+func (a adminHost) Clients() stats.Clients                { return a.srv.countClients() }
+func (a adminHost) Pause() (time.Duration, bool)          { return a.srv.pauseLeft() }
 func (a adminHost) FittingClients(want int64) int64       { return fittingClients(want) }
 func (a adminHost) AllChannels() bool                     { return a.srv.roster().AllChannels }
 func (a adminHost) CatchUp(limit time.Duration)           { a.srv.catchUp(limit) }

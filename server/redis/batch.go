@@ -94,7 +94,6 @@ func (b *batch) add(req *request, kind batchKind) bool {
 		req.keys, req.loose = req.Reads()
 		req.loose = req.loose || kind == staleReads
 	}
-	c.last.Store(&req.Spec.Name)
 	req.batch = b
 	b.reqs, b.kind, b.tracker = append(b.reqs, *req), kind, c.tracker
 	b.bytes += size

@@ -84,7 +84,6 @@ func (c *client) block(req *request) {
 		c.reject(req, c.halt.refusal)
 		return
 	}
-	c.last.Store(&req.Spec.Name)
 	b := &blockingCall{client: c, req: req, wait: req.Wait(), db: req.Command.DB, words: req.Command.Args, done: make(chan struct{})}
 	b.Blocking = route.Blocking{Prepared: &req.Prepared, Ticket: c.nextWait.ticket, Blocked: b.blocked}
 	if c.nextWait.timeout > 0 {

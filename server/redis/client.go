@@ -17,6 +17,7 @@ import (
 	"diskv/server/internal/admin"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/tracking"
+	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -33,14 +34,15 @@ type client struct {
 	native   bool          // has sent a command of diskv; see movedAddress
 	unwatch  func()        // ends MONITOR at the other members; nil: none
 
-	input  input
-	reader *resp.CommandReader
-	next   command // read, but not yet handled; zero: none
-	out    []byte  // unsent replies
-	quit   bool
-	mute   mute
-	state  clientState
-	login  login
+	input   input
+	reader  *resp.CommandReader
+	next    command // read, but not yet handled; zero: none
+	out     []byte  // unsent replies
+	quit    bool
+	garbled bool // the client has broken the protocol
+	mute    mute
+	state   clientState
+	login   login
 
 	scratch kv.Scratch
 
@@ -68,18 +70,20 @@ type client struct {
 	backup    admin.Backup
 
 	// Read by other goroutines.
-	since       time.Time
-	addr, laddr string
-	fd          int
-	editing     atomic.Bool                  // the client awaits the reply to its edit of the users
-	blocking    atomic.Pointer[blockingCall] // nil unless the client waits for keys
-	shown       atomic.Pointer[clientState]
-	doubt       atomic.Pointer[doubt]  // nil unless the login awaits its confirmation
-	last        atomic.Pointer[string] // name of the last command
-	heard       atomic.Int64           // latest read, in ns since since
-	lastRead    atomic.Int64           // its bytes
-	unsent      atomic.Int64           // bytes of replies; see owes
-	writing     atomic.Int64           // uptime in ns at the start of a write that waits for the client; 0: none
+	since             time.Time
+	addr, laddr       string
+	fd                int
+	editing           atomic.Bool                  // the client awaits the reply to its edit of the users
+	blocking          atomic.Pointer[blockingCall] // nil unless the client waits for keys
+	shown             atomic.Pointer[clientState]
+	doubt             atomic.Pointer[doubt]                // nil unless the login awaits its confirmation
+	last              atomic.Pointer[monitor.CommandStats] // of the last command; nil: none, or an unknown one
+	heard             atomic.Int64                         // latest read, in ns since since
+	bytesIn, bytesOut atomic.Int64
+	answered          atomic.Int64 // commands
+	closed            atomic.Bool  // by this member
+	unsent            atomic.Int64 // bytes of replies; see owes
+	writing           atomic.Int64 // uptime in ns at the start of a write that waits for the client; 0: none
 }
 
 // newClient returns the client of a socket. first holds the bytes that were already read.
@@ -152,7 +156,9 @@ func (c *client) serve() {
 		}
 	}
 	c.endPushes() // before the client sees the reply to QUIT
-	c.flush()
+	if c.flush() && c.garbled {
+		c.input.drain()
+	}
 }
 
 // endPushes ends all messages to a client that leaves.
@@ -195,6 +201,7 @@ func (c *client) read() {
 
 // handle answers the input of the client, or adds it to the batch.
 func (c *client) handle(cmd *command) {
+	c.noteCommand(cmd)
 	switch {
 	case cmd.err != nil:
 		c.quit = !c.refuse(cmd.err) || c.quit
@@ -289,9 +296,11 @@ func (c *client) refuse(err error) bool {
 		return true
 	case errors.As(err, &protocol):
 		c.fail("ERR " + protocol.Error())
+		c.garbled = true
 	case errors.Is(err, os.ErrDeadlineExceeded) && !c.server.stopping.Load():
 		c.fail(fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", c.server.opts.CommandTimeout))
 	case errors.Is(err, errQueryBuffer):
+		c.server.traffic.OversizedInputs.Add(1)
 		c.fail("ERR " + errQueryBuffer.Error())
 	case errors.Is(err, errEvicted):
 		c.fail("TRYAGAIN " + errEvicted.Error())

@@ -2,14 +2,10 @@ package redis
 
 import (
 	"cmp"
-	"fmt"
 	"net"
-	"slices"
-	"time"
 
 	"diskv/internal/acl"
-	"diskv/internal/resp"
-	"diskv/server/internal/pubsub"
+	"diskv/kv"
 )
 
 // clientState holds the settings of a connection that commands have changed. CLIENT
@@ -28,11 +24,22 @@ type clientState struct {
 	blocked             bool
 	monitor             bool
 	noEvict, noTouch    bool
+	redirects           bool // CLIENT CAPA REDIRECT
 	tracking            trackingMode
-	queued              int // commands since MULTI, which counts too; 0: no transaction
+	queued              int           // commands since MULTI, which counts too; 0: no transaction
+	queuedBytes         int           // their memory
+	watched             *[]kv.Watched // nil: none
 }
 
 func (s *clientState) userName() string { return cmp.Or(s.user, acl.Default) }
+
+// watches returns the watched keys. The caller must not change them.
+func (s *clientState) watches() []kv.Watched {
+	if s.watched == nil {
+		return nil
+	}
+	return *s.watched
+}
 
 // mute selects the replies that the client does not get.
 type mute uint8
@@ -52,45 +59,11 @@ func (c *client) show() {
 	}
 }
 
-// describe returns the client's line of CLIENT LIST, without the line break. Libraries
-// expect every field of Redis, so the sizes of buffers that diskv lacks are 0.
-func (c *client) describe(now time.Time) string {
-	s := c.shown.Load()
-	flags, proto := "", 2
-	for _, f := range []struct {
-		on   bool
-		flag string
-	}{
-		{s.monitor, "O"}, {c.subscribed(), "P"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"},
-		{s.blocked, "b"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"},
-	} {
-		if f.on {
-			flags += f.flag
-		}
+// noteCommand shows a command as the client's last one. Pollers call it, so it must not block.
+func (c *client) noteCommand(cmd *command) {
+	if c.last.Load() != cmd.req.stats {
+		c.last.Store(cmd.req.stats)
 	}
-	if flags == "" {
-		flags = "N"
-	}
-	if s.resp3 {
-		proto = 3
-	}
-	cmd := "NULL"
-	if p := c.last.Load(); p != nil {
-		cmd = *p
-	}
-	idle := now.Sub(c.since) - time.Duration(c.heard.Load())
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d"+
-		" %s events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
-		c.id, c.addr, c.laddr, c.fd, s.name, int64(now.Sub(c.since).Seconds()), int64(max(idle, 0).Seconds()), flags, s.db,
-		c.subs.Count(pubsub.Channels), c.subs.Count(pubsub.Patterns), c.subs.Count(pubsub.ShardChannels), s.queued-1,
-		c.buffers(), cmd, s.userName(), s.tracking.redirect(), proto, s.libName, s.libVersion)
-}
-
-// buffers returns the fields of CLIENT LIST about memory.
-func (c *client) buffers() string {
-	in, out := min(c.lastRead.Load(), resp.DefaultBuffer), c.unsent.Load()+c.pushes.bytes.Load()
-	return fmt.Sprintf("qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d",
-		in, resp.DefaultBuffer-in, out, resp.DefaultBuffer+out)
 }
 
 // idStride exceeds the size of every group. The last digit of a client's id is its member.
@@ -102,12 +75,6 @@ func (srv *Server) clientID(n uint64) uint64 {
 		return n
 	}
 	return n*idStride + uint64(srv.opts.Index)
-}
-
-// neighbours returns the connections that CLIENT LIST and KILL cover at this member: those of
-// clients at the same port.
-func (c *client) neighbours() []*client {
-	return slices.DeleteFunc(c.server.clients(), func(o *client) bool { return o.sentinel != c.sentinel || o.fromMember() })
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a
@@ -123,6 +90,7 @@ func (srv *Server) addressed(id int64) *client {
 
 // hangUp closes the connection. Any goroutine may call it.
 func (c *client) hangUp() {
+	c.closed.Store(true)
 	_ = c.conn.Close()
 	c.loan.recall() // a poller gets no event for the close
 }

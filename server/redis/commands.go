@@ -74,12 +74,15 @@ func Commands(o *config.Options) *kv.Table { return commandsOf(o).Table }
 
 // answer runs the handler of a command, and counts the command.
 func (c *client) answer(cmd *command) {
-	c.last.Store(&cmd.handler.name)
 	start, begun := len(c.out), c.server.node.Uptime()
 	cmd.handler.run(c, cmd.Args)
 	c.purpose = 0
 	took := c.server.node.Uptime() - begun
 	cmd.req.stats.Done(took, len(c.out) > start && isError(c.out[start:]))
+	c.answered.Add(1)
+	if !c.state.member {
+		c.logSizes(cmd.Args, max(len(c.out)-start, 0), cmd.shown)
+	}
 	if cmd.Spec != execSpec && cmd.Spec != reportSpec && c.noteLatency(took) { // the commands of EXEC have their own entries
 		c.logSlow(cmd.shown(), monitor.Stages{monitor.StageExecute: took})
 	}

@@ -98,7 +98,7 @@ func reset(c *client, _ [][]byte) {
 	c.untrack()
 	c.unsubscribeAll()
 	c.discardPushes()
-	c.state = clientState{libName: c.state.libName, libVersion: c.state.libVersion, noEvict: c.state.noEvict, noTouch: c.state.noTouch}
+	c.state = clientState{libName: c.state.libName, libVersion: c.state.libVersion, redirects: c.state.redirects}
 	c.mute = muteNothing
 	c.become(c.server.roster(), nil)
 	c.forget()
@@ -151,7 +151,8 @@ func hello(c *client, args [][]byte) {
 	if c.server.router.View().Leading || c.server.standalone() {
 		role = "master"
 	}
-	out := resp.AppendMap(nil, 7)
+	zone := c.server.admin.Zone()
+	out := resp.AppendMap(nil, 7+boolInt(zone != ""))
 	out = resp.AppendBulkString(out, "server")
 	out = resp.AppendBulkString(out, "redis")
 	out = resp.AppendBulkString(out, "version")
@@ -166,6 +167,9 @@ func hello(c *client, args [][]byte) {
 	out = resp.AppendBulkString(out, role)
 	out = resp.AppendBulkString(out, "modules")
 	out = resp.AppendArray(out, 0)
+	if zone != "" {
+		out = resp.AppendStrings(out, "availability_zone", zone)
+	}
 	c.reply(out)
 }
 
@@ -187,10 +191,6 @@ func readOnly(c *client, _ [][]byte) { c.allowStale(true) }
 func readWrite(c *client, _ [][]byte) { c.allowStale(false) }
 
 func (c *client) allowStale(allow bool) {
-	if !c.server.clustered() && c.server.opts.Single() {
-		c.fail(errNoCluster)
-		return
-	}
 	c.state.readOnly = allow
 	c.ok()
 }

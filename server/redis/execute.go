@@ -18,6 +18,7 @@ import (
 // every other case. Pollers call it, so it must not block.
 func (c *client) batchHere(cmd *command, view *route.View) bool {
 	req := &cmd.req
+	c.noteCommand(cmd)
 	return cmd.err == nil && cmd.handler == nil && cmd.refusal == "" && !c.paused(cmd) && len(c.server.monitoring()) == 0 &&
 		c.permitted(cmd) && !req.publishes() && !c.waits(cmd) && !c.waitsForPrograms(req) &&
 		c.halt.refusal == "" && c.runsHere(req, view.Locate(&req.Prepared)) && c.refuseWrite(req) == "" && c.batch.add(req, req.kindHere())
@@ -258,18 +259,31 @@ func (c *client) complete(req *request, now time.Duration) {
 	if !c.state.resp3 {
 		req.reply = req.Reshape(req.reply)
 	}
+	start := len(c.out)
 	c.reply(req.reply)
-	c.count(req, now, isError(req.reply))
+	c.count(req, now, len(c.out)-start, isError(req.reply))
 	req.reply = nil
 	if req.Write {
 		c.wrote = max(c.wrote, req.slot)
 	}
 }
 
-// count adds an answered request to the statistics and the slow log.
-func (c *client) count(req *request, now time.Duration, failed bool) {
+// count adds an answered request to the statistics and the logs of commands. These show no frame
+// of DISKV.ONCE, because the id of a session is a secret.
+func (c *client) count(req *request, now time.Duration, replyBytes int, failed bool) {
 	req.stats.Done(now-req.begun, failed)
-	if req.Spec != usersSpec && c.noteLatency(now-req.begun) { // an ACL command has its own entry, without hashes
-		c.logSlow(req.Command.Args, req.stages(now)) // the id of a session is a secret
+	if req.Spec == usersSpec { // an ACL command has its own entries, without hashes
+		return
+	}
+	if c.noteLatency(now - req.begun) {
+		c.logSlow(req.Command.Args, req.stages(now))
+	}
+	switch large := &c.server.metrics.LargeReplies; {
+	case c.asking || c.migrating: // a step of a handler, which counts itself
+	case req.Spec != transactionSpec:
+		c.answered.Add(1)
+		c.logSizes(req.Command.Args, replyBytes, func() [][]byte { return req.Command.Args })
+	case large.WantsSize(replyBytes):
+		large.AddSized(arguments("EXEC"), replyBytes, c.addr, c.state.name)
 	}
 }

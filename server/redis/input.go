@@ -203,6 +203,19 @@ func (in *input) watchEnd(ended func()) (stop func()) {
 	}
 }
 
+// drain drops input for a short time after the last reply. Closing a socket with unread bytes
+// resets the connection, and the client could lose that reply.
+func (in *input) drain() {
+	const patience, most = 100 * time.Millisecond, 128 << 10
+	c := in.client
+	if half, ok := c.conn.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite()
+	}
+	if c.conn.SetReadDeadline(time.Now().Add(patience)) == nil {
+		_, _ = io.CopyN(io.Discard, c.conn, most)
+	}
+}
+
 // close frees the memory of a client that is gone.
 func (in *input) close() {
 	n, _ := in.ahead.WriteTo(io.Discard)
@@ -278,7 +291,7 @@ func (in *input) release() {
 
 func (c *client) noteRead(n int) {
 	c.heard.Store(int64(time.Since(c.since)))
-	c.lastRead.Store(int64(n))
+	c.bytesIn.Add(int64(n))
 	c.server.traffic.Reads.Add(1)
 	c.server.traffic.BytesIn.Add(int64(n))
 }

@@ -220,9 +220,6 @@ func (c *client) forbids(cmd *command) (refusal string) {
 func (c *client) deny(cmd *command) (d acl.Denial) {
 	if c.followRoster(); !c.login.free {
 		if d = cmd.check(c.login.user, checkWork); d.Reason != acl.Allowed {
-			if !c.executing {
-				c.last.Store(&cmd.Named.Name)
-			}
 			c.logDenial(d, c.state.userName())
 		}
 	}

@@ -121,5 +121,5 @@ func (o *outflow) end(req *request) {
 	default:
 		failed = false
 	}
-	c.count(req, c.server.node.Uptime()-o.reader.Stalled(), failed)
+	c.count(req, c.server.node.Uptime()-o.reader.Stalled(), o.size, failed)
 }

@@ -119,6 +119,7 @@ func (c *client) writePart(b []byte) (int, error) {
 }
 
 func (c *client) noteWrite(n int) {
+	c.bytesOut.Add(int64(n))
 	c.server.traffic.Writes.Add(1)
 	c.server.traffic.BytesOut.Add(int64(n))
 }

@@ -20,6 +20,14 @@ type pause struct {
 
 func (p *pause) lasts(now time.Duration) bool { return p != nil && now < p.until }
 
+// pauseLeft returns the remaining time of the pause, and whether it covers all commands.
+func (srv *Server) pauseLeft() (left time.Duration, all bool) {
+	if p, now := srv.pause.Load(), srv.node.Uptime(); p.lasts(now) {
+		return p.until - now, p.all
+	}
+	return 0, false
+}
+
 // clientPause implements CLIENT PAUSE timeout [WRITE | ALL]. As in Redis, it never shortens
 // or narrows a pause. Commands that are under way still finish.
 func clientPause(c *client, args [][]byte) {

@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/server/internal/stats"
 	"diskv/server/monitor"
 )
 
@@ -41,9 +42,45 @@ func (srv *Server) Connections(yield func(monitor.Origin, monitor.Usage) bool) {
 		host, _, _ := net.SplitHostPort(c.addr)
 		origin := monitor.Origin{Host: host, User: s.userName(), Name: s.name, Library: s.libName}
 		if !yield(origin, monitor.Usage{
-			Connections: 1, Blocked: boolInt(s.blocked), Subscribed: boolInt(c.subscribed()), UnsentBytes: c.unsent.Load() + c.pushes.bytes.Load(),
+			Connections: 1, Blocked: boolInt(s.blocked), Subscribed: boolInt(c.subscribed()), UnsentBytes: c.unsentBytes(),
 		}) {
 			return
 		}
 	}
+}
+
+// countClients sums up the connections for INFO.
+func (srv *Server) countClients() stats.Clients {
+	watched, awaited := make(map[databaseKey]bool), make(map[databaseKey]bool) // true: a deletion ends the wait
+	n := stats.Clients{Blocked: srv.blocked.Load()}
+	for _, c := range srv.clients() {
+		watches := c.shown.Load().watches()
+		for i := range watches {
+			watched[databaseKey{watches[i].DB(), string(watches[i].Key)}] = true
+		}
+		if b := c.blocking.Load(); b != nil {
+			n.Timed += boolInt(!b.Deadline.IsZero())
+			for _, key := range b.wait.Keys() {
+				at := databaseKey{b.db, string(key)}
+				awaited[at] = awaited[at] || b.wait.NeedsKeys()
+			}
+		}
+		in, out := max(c.input.held.Load(), resp.DefaultBuffer), c.unsentBytes()
+		n.LargestInput, n.LargestOutput, n.Memory = max(n.LargestInput, in), max(n.LargestOutput, out), n.Memory+in+out
+		n.Subscribed += boolInt(c.subscribed())
+		n.Watching += boolInt(len(watches) > 0)
+	}
+	n.WatchedKeys, n.AwaitedKeys = len(watched), len(awaited)
+	for _, needed := range awaited {
+		n.NeededKeys += boolInt(needed)
+	}
+	return n
+}
+
+// sampleTraffic renews the rates of INFO.
+func (srv *Server) sampleTraffic() {
+	t := &srv.traffic
+	t.Meter.Sample(srv.node.Uptime(), stats.Flow{
+		Commands: float64(srv.metrics.Processed()), BytesIn: float64(t.BytesIn.Load()), BytesOut: float64(t.BytesOut.Load()),
+	})
 }

@@ -3,8 +3,11 @@ package redis
 import (
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/server/monitor"
 )
+
+// This file feeds the logs of SLOWLOG and COMMANDLOG.
 
 // noteLatency adds a command to the latency spikes. It reports whether the command belongs
 // in the slow log.
@@ -15,6 +18,21 @@ func (c *client) noteLatency(took time.Duration) (slow bool) {
 
 func (c *client) logSlow(args [][]byte, stages monitor.Stages) {
 	c.server.metrics.SlowLog.Add(args, stages, c.addr, c.state.name)
+}
+
+// noReply is the size of a reply that is still to come.
+const noReply = -1
+
+// logSizes adds a command to the logs of large requests and replies, if it belongs there. shown
+// returns the arguments without secrets.
+func (c *client) logSizes(args [][]byte, replyBytes int, shown func() [][]byte) {
+	m := c.server.metrics
+	if size := resp.CommandSize(args); m.LargeRequests.WantsSize(size) {
+		m.LargeRequests.AddSized(shown(), size, c.addr, c.state.name)
+	}
+	if m.LargeReplies.WantsSize(replyBytes) {
+		m.LargeReplies.AddSized(shown(), replyBytes, c.addr, c.state.name)
+	}
 }
 
 // stages divides the time of a request that has its reply.

@@ -16,12 +16,12 @@ import (
 // store. WATCH keeps the tokens of DISKV.WATCH, and EXEC sends all queued commands in
 // one DISKV.EXEC. So any member can execute them, and the leader may change in between.
 var transactionHandlers = []handler{
-	{&kv.Spec{Name: "multi", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "1.2.0", Complexity: "O(1)",
+	{&kv.Spec{Name: "multi", Arity: 1, Flags: kv.NoMulti | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "1.2.0", Complexity: "O(1)",
 		Summary: "Begins a transaction: commands are queued from now on."}, multi},
 	{execSpec, exec},
 	{&kv.Spec{Name: "discard", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.0.0",
 		Complexity: "O(N), when N is the number of queued commands.", Summary: "Forgets the commands that were queued."}, discard},
-	{&kv.Spec{Name: "watch", Arity: -2, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "RO", Group: "transactions",
+	{&kv.Spec{Name: "watch", Arity: -2, Flags: kv.NoMulti | kv.NoScript | kv.Loading | kv.Stale | kv.Fast, FirstKey: 1, LastKey: -1, Step: 1, KeyUse: "RO", Group: "transactions",
 		Since: "2.2.0", Complexity: "O(N) where N is the number of watched keys.", Summary: "Has the next EXEC depend on keys."}, watch},
 	{&kv.Spec{Name: "unwatch", Arity: 1, Flags: kv.NoScript | kv.Loading | kv.Stale | kv.Fast, Group: "transactions", Since: "2.2.0", Complexity: "O(1)",
 		Summary: "Forgets what is watched."}, unwatch},
@@ -51,10 +51,16 @@ type transaction struct {
 	count   int        // commands for the store in queue
 
 	watched []kv.Watched
+	known   map[databaseKey]bool // the same keys
 
 	keyed bool // in a sharded group: the transaction has keys, all of them in shard
 	shard shard.ID
 	bytes int // approximate size of the DISKV.EXEC
+}
+
+type databaseKey struct {
+	db  uint8
+	key string
 }
 
 // bytesPerArgument is the overhead of an argument.
@@ -110,11 +116,13 @@ func (c *client) queue(cmd *command) {
 	}
 	if cmd.handler == nil {
 		c.tx.count++
+		c.logSizes(cmd.Args, noReply, cmd.shown)
 	}
 	c.tx.selects = c.tx.selects || cmd.Spec == selectSpec
 	c.tx.flags |= cmd.Spec.Flags
 	c.tx.queue = append(c.tx.queue, new(*cmd))
 	c.state.queued++
+	c.state.queuedBytes = c.tx.memory()
 	c.show()
 	c.out = resp.AppendSimple(c.out, "QUEUED")
 }
@@ -137,7 +145,7 @@ func (c *client) admit(cmd *command) (refusal string) {
 	case cmd.refusal != "":
 		return cmd.refusal
 	case cmd.Spec.Flags&kv.NoMulti != 0, cmd.handler == nil && !cmd.Spec.InTransactions():
-		return "ERR Command not allowed inside a transaction"
+		return "ERR Command '" + cmd.req.stats.Name() + "' not allowed inside a transaction"
 	case cmd.handler != nil:
 		return ""
 	}
@@ -161,13 +169,12 @@ func (c *client) lacksMemory(tx *transaction, flags kv.Flags) bool {
 }
 
 // forget ends the transaction and removes all watched keys.
-func (c *client) forget() { c.tx, c.state.queued = transaction{}, 0 }
+func (c *client) forget() {
+	c.tx = transaction{}
+	c.state.queued, c.state.queuedBytes, c.state.watched = 0, 0, nil
+}
 
 func multi(c *client, _ [][]byte) {
-	if c.tx.open {
-		c.fail("ERR MULTI calls can not be nested")
-		return
-	}
 	c.tx.open = true
 	c.state.queued = 1
 	c.ok()
@@ -185,17 +192,15 @@ func discard(c *client, _ [][]byte) {
 // watch implements WATCH key [key ...]. It requests the token at once, because every
 // later change counts. A key that is already watched keeps its older token.
 func watch(c *client, args [][]byte) {
-	if c.tx.open {
-		c.fail("ERR WATCH inside MULTI is not allowed")
-		return
-	}
 	var keys [][]byte
+	fresh := make(map[string]bool)
 	for _, key := range args[1:] {
 		if id := shard.Of(key); c.tx.keyed && id != c.tx.shard {
 			c.fail(errCrossSlot)
 			return
 		}
-		if !c.watches(key) {
+		if !fresh[string(key)] && !c.tx.known[databaseKey{c.state.db, string(key)}] {
+			fresh[string(key)] = true
 			keys = append(keys, key)
 		}
 	}
@@ -217,9 +222,14 @@ func watch(c *client, args [][]byte) {
 		return
 	}
 	c.inShard(shard.Of(keys[0]))
+	if c.tx.known == nil {
+		c.tx.known = make(map[databaseKey]bool, len(keys))
+	}
 	for _, key := range keys {
+		c.tx.known[databaseKey{c.state.db, string(key)}] = true
 		c.tx.watched = append(c.tx.watched, kv.Watched{Token: v.Str, Key: key})
 	}
+	c.state.watched = new(c.tx.watched)
 	c.ok()
 }
 
@@ -228,15 +238,6 @@ func watch(c *client, args [][]byte) {
 // of WATCH from another member, and EXEC would not notice.
 func (c *client) watching(req *request) bool {
 	return len(c.tx.watched) > 0 || req.Spec.Group == "transactions"
-}
-
-func (c *client) watches(key []byte) bool {
-	for i := range c.tx.watched {
-		if bytes.Equal(c.tx.watched[i].Key, key) && c.tx.watched[i].DB() == c.state.db {
-			return true
-		}
-	}
-	return false
 }
 
 // unwatch implements UNWATCH. Inside a transaction it has no effect.
@@ -260,6 +261,7 @@ func exec(c *client, _ [][]byte) {
 		q.req.Command.DB = db
 		c.trace(q)
 		if q.handler == nil {
+			c.answered.Add(1)
 			c.executing = true
 			c.deny(q) // only for ACL LOG: the store decides
 			c.executing = false

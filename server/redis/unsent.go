@@ -123,6 +123,7 @@ func (srv *Server) sweep() {
 			tick = node.NextSecond()
 			srv.closeSlow(srv.node.Uptime(), false)
 			srv.evictClients()
+			srv.sampleTraffic()
 			srv.closeOverstayers()
 			if srv.settings.MinReplicas.Load() > 0 {
 				srv.node.Post(srv.countReplicas)

@@ -2,7 +2,7 @@ package redis
 
 import (
 	"cmp"
-	"strconv"
+	"math"
 	"time"
 
 	"diskv/internal/host"
@@ -187,16 +187,21 @@ func (c *client) waitWhile(timeout time.Duration, done func() bool) {
 	}
 }
 
-// parseMillis parses a timeout of WAIT in milliseconds, or answers with an error.
+// forever replaces a longer timeout. Any uptime or date can be added to it.
+const forever = 100 * 365 * 24 * time.Hour
+
+// parseMillis parses a timeout in milliseconds, or answers with an error.
 func (c *client) parseMillis(arg []byte) (time.Duration, bool) {
-	n, err := strconv.ParseInt(string(arg), 10, 64)
+	n, ok := resp.ParseInt(arg)
 	switch {
-	case err != nil || n > int64(1<<62)/int64(time.Millisecond):
+	case !ok:
 		c.fail("ERR timeout is not an integer or out of range")
-		return 0, false
 	case n < 0:
 		c.fail("ERR timeout is negative")
-		return 0, false
+	case n > math.MaxInt64-time.Now().UnixMilli():
+		c.fail("ERR timeout is out of range")
+	default:
+		return time.Duration(min(n, forever.Milliseconds())) * time.Millisecond, true
 	}
-	return time.Duration(n) * time.Millisecond, true
+	return 0, false
 }

@@ -66,7 +66,9 @@ type Host interface {
 	// HostPort splits an address as Redis shows it.
 	HostPort(address string) (host string, port int)
 	Databases() int
-	BlockedClients() int64
+	Clients() stats.Clients
+	// Pause returns the remaining time of CLIENT PAUSE, and whether it also holds back reads.
+	Pause() (left time.Duration, all bool)
 	// FittingClients returns want, or less if the process may open too few files.
 	FittingClients(want int64) int64
 	// AllChannels reports whether a new user may use all channels.
@@ -126,8 +128,8 @@ type Subcommand struct {
 
 // Commands are all commands of this package. A new one needs an entry in the table of its
 // topic's file, and a method there.
-var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, latencyCommands, memoryCommands, saveCommands,
-	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, formingCommands, debugCommands)
+var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, commandlogCommands, latencyCommands, memoryCommands, saveCommands,
+	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, formingCommands, debugCommands, moduleCommands, lolwutCommands)
 
 // container returns the table of one command with subcommands.
 func container(spec *kv.Spec, alone Handler, subs ...Subcommand) []Command {

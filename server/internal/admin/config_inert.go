@@ -67,7 +67,6 @@ var inertSettings = []setting{
 	inert("replica-serve-stale-data", "yes", noOrYes).or("slave-serve-stale-data"),
 
 	// Redis Cluster. The shardmasters replace its bus.
-	inertText("availability-zone", ""),
 	inert("cluster-allow-pubsubshard-when-down", "yes", noOrYes),
 	inert("cluster-allow-reads-when-down", "no", noOrYes),
 	inert("cluster-allow-replica-migration", "yes", noOrYes),
@@ -199,10 +198,6 @@ var inertSettings = []setting{
 	// Commands and scripts. command-time-limit bounds a script.
 	inert("busy-reply-threshold", "5000", anyCount).or("lua-time-limit"),
 	inert("client-default-resp", "2", kv.IntegerSyntax(2, 2)).hide().atStart(),
-	inert("commandlog-large-reply-max-len", "128", anyCount),
-	inert("commandlog-large-request-max-len", "128", anyCount),
-	inert("commandlog-reply-larger-than", "1048576", kv.IntegerSyntax(-1, math.MaxInt64)),
-	inert("commandlog-request-larger-than", "1048576", kv.IntegerSyntax(-1, math.MaxInt64)),
 	inert("enable-module-command", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
 	inert("enable-protected-configs", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
 	inert("extended-redis-compatibility", "no", noOrYes),

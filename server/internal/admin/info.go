@@ -96,8 +96,10 @@ func field(w *strings.Builder, name string, value any) { fmt.Fprintf(w, "%s:%v\r
 
 func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
 	field(w, "redis_version", RedisVersion)
+	field(w, "server_name", "diskv")
 	field(w, "redis_git_sha1", "00000000")
 	field(w, "redis_git_dirty", 0)
+	field(w, "redis_build_id", release.Version)
 	field(w, "redis_mode", s.Host.Mode())
 	field(w, "diskv_version", release.Version)
 	field(w, "os", runtime.GOOS+" "+runtime.GOARCH)
@@ -115,6 +117,7 @@ func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
 	field(w, "uptime_in_days", up/(24*60*60))
 	executable, _ := os.Executable()
 	field(w, "executable", executable)
+	field(w, "availability_zone", s.Zone())
 	field(w, "config_file", "")
 }
 
@@ -127,8 +130,28 @@ func (s *Service) infoClients(w *strings.Builder, _ node.Status) {
 	field(w, "cluster_connections", peers)
 	field(w, "maxclients", s.Settings.MaxClients.Load())
 	field(w, "maxclients_lacking_files", int64(s.opts.MaxClients)-s.Host.FittingClients(int64(s.opts.MaxClients)))
-	field(w, "blocked_clients", s.Host.BlockedClients())
+	clients := s.Host.Clients()
+	field(w, "client_recent_max_input_buffer", clients.LargestInput)
+	field(w, "client_recent_max_output_buffer", clients.LargestOutput)
+	field(w, "blocked_clients", clients.Blocked)
 	field(w, "tracking_clients", s.Tracked.Clients.Load())
+	field(w, "pubsub_clients", clients.Subscribed)
+	field(w, "watching_clients", clients.Watching)
+	field(w, "clients_in_timeout_table", clients.Timed)
+	field(w, "total_watched_keys", clients.WatchedKeys)
+	field(w, "total_blocking_keys", clients.AwaitedKeys)
+	field(w, "total_blocking_keys_on_nokey", clients.NeededKeys)
+	reason, actions := "client_pause", "write"
+	left, all := s.Host.Pause()
+	switch {
+	case left == 0:
+		reason, actions = "none", "none"
+	case all:
+		actions = "all"
+	}
+	field(w, "paused_reason", reason)
+	field(w, "paused_actions", actions)
+	field(w, "paused_timeout_milliseconds", left.Milliseconds())
 }
 
 func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
@@ -140,7 +163,10 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	size("used_memory", uint64(st.Memory))
 	size("used_memory_rss", m.resident)
 	size("used_memory_peak", m.peak)
+	field(w, "used_memory_peak_perc", percent(uint64(st.Memory), m.peak))
+	field(w, "used_memory_overhead", max(st.Memory-st.Data, 0))
 	field(w, "used_memory_dataset", st.Data)
+	field(w, "used_memory_dataset_perc", percent(uint64(min(st.Data, st.Memory)), uint64(st.Memory)))
 	size("total_system_memory", host.Memory())
 	size("used_memory_scripts", uint64(st.Programs.Memory))
 	field(w, "number_of_cached_scripts", st.Programs.Scripts)
@@ -150,22 +176,54 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	field(w, "maxmemory_policy", cmp.Or(st.Policy, "noeviction"))
 	field(w, "mem_allocator", "go")
 	field(w, "allocator_allocated", m.heap)
+	field(w, "allocator_active", m.runtime)
+	field(w, "allocator_resident", m.resident)
+	excess(w, "allocator_frag", m.runtime, m.heap)
+	excess(w, "allocator_rss", m.resident, m.runtime)
+	excess(w, "mem_fragmentation", m.resident, m.heap)
+	field(w, "mem_clients_normal", s.Host.Clients().Memory)
 	field(w, "active_defrag_running", 0)
 	field(w, "lazyfree_pending_objects", 0)
 	field(w, "lazyfreed_objects", 0)
 	field(w, "mem_not_counted_for_evict", 0)
 }
 
+func percent(part, whole uint64) string {
+	return fmt.Sprintf("%.2f%%", 100*float64(part)/float64(max(whole, 1)))
+}
+
+// excess writes the ratio and the difference of two sizes.
+func excess(w *strings.Builder, name string, held, needed uint64) {
+	field(w, name+"_ratio", fmt.Sprintf("%.2f", float64(held)/float64(max(needed, 1))))
+	field(w, name+"_bytes", int64(held-needed))
+}
+
+// infoPersistence describes a snapshot both as an RDB file and as a rewrite of the log.
 func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
+	last, current := int64(-1), int64(-1) // s
+	if st.Saves.Count > 0 {
+		last = int64(st.Saves.Took / time.Second)
+	}
+	if st.Saving {
+		current = int64((s.Node.Uptime() - st.Saves.Begun) / time.Second)
+	}
 	field(w, "loading", 0)
 	field(w, "async_loading", 0)
 	field(w, "rdb_changes_since_last_save", st.Unsaved)
 	field(w, "rdb_bgsave_in_progress", boolInt(st.Saving))
 	field(w, "rdb_last_save_time", s.Node.LastSaved(st).Unix())
 	field(w, "rdb_last_bgsave_status", okOr(!st.SavingFailed))
+	field(w, "rdb_last_bgsave_time_sec", last)
+	field(w, "rdb_current_bgsave_time_sec", current)
+	field(w, "rdb_saves", st.Saves.Count)
 	field(w, "aof_enabled", 1)
 	field(w, "aof_rewrite_in_progress", boolInt(st.Saving))
 	field(w, "aof_rewrite_scheduled", 0)
+	field(w, "aof_last_rewrite_time_sec", last)
+	field(w, "aof_current_rewrite_time_sec", current)
+	field(w, "aof_rewrites", st.Saves.Count)
+	field(w, "aof_current_size", st.Snapshot.Size+st.LogSize)
+	field(w, "aof_base_size", st.Snapshot.Size)
 	field(w, "aof_last_bgrewrite_status", okOr(!st.SavingFailed))
 	field(w, "aof_last_write_status", "ok") // the process ends after a failed write
 	field(w, "wal_bytes", st.LogSize)

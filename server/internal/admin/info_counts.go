@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -31,20 +32,24 @@ func (s *Service) connectedPeers() int {
 
 func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	t := s.Traffic
-	var commands, forwarded uint64
+	var forwarded uint64
 	for r := range s.Metrics.Used {
-		commands += r.Calls() + r.Inner
 		forwarded += r.Forwarded
 	}
 	field(w, "total_connections_received", t.Connections.Load())
-	field(w, "total_commands_processed", commands)
+	field(w, "total_commands_processed", s.Metrics.Processed())
 	field(w, "total_commands_forwarded", forwarded)
+	rates := t.Meter.Rates()
+	field(w, "instantaneous_ops_per_sec", int64(math.Round(rates.Commands)))
+	field(w, "instantaneous_input_kbps", fmt.Sprintf("%.2f", rates.BytesIn/1024))
+	field(w, "instantaneous_output_kbps", fmt.Sprintf("%.2f", rates.BytesOut/1024))
 	field(w, "tracking_total_keys", s.Tracked.Keys.Load())
 	field(w, "tracking_total_items", s.Tracked.Items.Load())
 	field(w, "tracking_total_prefixes", s.Tracked.Prefixes.Load())
 	field(w, "total_net_input_bytes", t.BytesIn.Load())
 	field(w, "total_net_output_bytes", t.BytesOut.Load())
 	field(w, "rejected_connections", t.Rejected.Load())
+	field(w, "client_query_buffer_limit_disconnections", t.OversizedInputs.Load())
 	field(w, "client_output_buffer_limit_disconnections", s.Metrics.SlowClients.Load())
 	field(w, "migrate_cached_sockets", 0) // each MIGRATE has its own connection
 	field(w, "expired_keys", st.Expired)
@@ -57,9 +62,13 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "total_error_replies", t.Errors.Load())
 	field(w, "total_reads_processed", t.Reads.Load())
 	field(w, "total_writes_processed", t.Writes.Load())
+	field(w, "eventloop_cycles", st.Rounds)
+	field(w, "eventloop_duration_sum", st.Worked.Microseconds())
+	field(w, "total_forks", 0) // a snapshot needs none
+	field(w, "latest_fork_usec", 0)
 }
 
-func (s *Service) infoCPU(w *strings.Builder, _ node.Status) {
+func (s *Service) infoCPU(w *strings.Builder, st node.Status) {
 	for _, who := range []struct {
 		suffix string
 		who    int
@@ -70,6 +79,7 @@ func (s *Service) infoCPU(w *strings.Builder, _ node.Status) {
 			field(w, "used_cpu_user"+who.suffix, seconds(u.Utime))
 		}
 	}
+	field(w, "used_active_time_main_thread", fmt.Sprintf("%.6f", st.Worked.Seconds()))
 }
 
 func seconds(t unix.Timeval) string { return fmt.Sprintf("%.6f", float64(t.Nano())/1e9) }

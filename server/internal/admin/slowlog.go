@@ -30,8 +30,8 @@ func (s *Service) slowlogGet(c Conn, args [][]byte) {
 		c.Fail(fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%.128s'. Try SLOWLOG HELP.", args[1]))
 		return
 	}
-	s.listSlow(c, args[2:], func(out []byte, e *monitor.SlowCommand) []byte {
-		return appendSlow(resp.AppendArray(out, slowFields), e)
+	listLogged(c, &s.Metrics.SlowLog, args[2:], func(out []byte, e *monitor.SlowCommand) []byte {
+		return appendLogged(resp.AppendArray(out, slowFields), e, e.Stages.Total().Microseconds())
 	})
 }
 
@@ -42,8 +42,8 @@ func (s *Service) slowlogWithStages(c Conn, args [][]byte) {
 		c.Fail(errSyntax)
 		return
 	}
-	s.listSlow(c, args[1:], func(out []byte, e *monitor.SlowCommand) []byte {
-		out = appendSlow(resp.AppendArray(out, slowFields+2), e)
+	listLogged(c, &s.Metrics.SlowLog, args[1:], func(out []byte, e *monitor.SlowCommand) []byte {
+		out = appendLogged(resp.AppendArray(out, slowFields+2), e, e.Stages.Total().Microseconds())
 		out = resp.AppendBulkString(out, e.Stages.Slowest().String())
 		var times []string
 		for stage, took := range e.Stages {
@@ -53,8 +53,8 @@ func (s *Service) slowlogWithStages(c Conn, args [][]byte) {
 	})
 }
 
-// listSlow answers with the newest entries. args may hold their number.
-func (s *Service) listSlow(c Conn, args [][]byte, appendEntry func([]byte, *monitor.SlowCommand) []byte) {
+// listLogged answers with the newest entries of a log. args may hold their number.
+func listLogged(c Conn, log *monitor.SlowLog, args [][]byte, appendEntry func([]byte, *monitor.SlowCommand) []byte) {
 	count := int64(10)
 	if len(args) > 0 {
 		var ok bool
@@ -67,7 +67,7 @@ func (s *Service) listSlow(c Conn, args [][]byte, appendEntry func([]byte, *moni
 	if count < 0 || count > maxSlowlog {
 		count = maxSlowlog
 	}
-	entries := s.Metrics.SlowLog.Newest(int(count))
+	entries := log.Newest(int(count))
 	out := resp.AppendArray(nil, len(entries))
 	for i := range entries {
 		out = appendEntry(out, &entries[i])
@@ -75,13 +75,14 @@ func (s *Service) listSlow(c Conn, args [][]byte, appendEntry func([]byte, *moni
 	c.Reply(out)
 }
 
-// slowFields is the number of fields that appendSlow appends.
+// slowFields is the number of fields that appendLogged appends.
 const slowFields = 6
 
-func appendSlow(out []byte, e *monitor.SlowCommand) []byte {
+// appendLogged appends the fields of an entry. amount is its microseconds or bytes.
+func appendLogged(out []byte, e *monitor.SlowCommand, amount int64) []byte {
 	out = resp.AppendInt(out, e.ID)
 	out = resp.AppendInt(out, e.At.Unix())
-	out = resp.AppendInt(out, e.Stages.Total().Microseconds())
+	out = resp.AppendInt(out, amount)
 	out = resp.AppendArray(out, len(e.Args))
 	for _, arg := range e.Args {
 		out = resp.AppendBulkString(out, arg)

@@ -17,9 +17,12 @@ import (
 type Traffic struct {
 	Connections, Rejected atomic.Int64
 	Evicted               atomic.Int64 // clients that were disconnected to free memory
+	OversizedInputs       atomic.Int64 // clients that exceeded client-query-buffer-limit
 	Reads, BytesIn        atomic.Int64
 	Writes, BytesOut      atomic.Int64
 	Errors                atomic.Int64 // error replies
+
+	Meter Meter
 
 	mu         sync.Mutex
 	errorCodes map[string]int64 // error replies by their first word
@@ -67,9 +70,10 @@ func (t *Traffic) Codes(yield func(code string, n int64) bool) {
 
 // Reset sets all counts to zero.
 func (t *Traffic) Reset() {
-	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors} {
+	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.OversizedInputs, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors} {
 		n.Store(0)
 	}
+	t.Meter.reset()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.errorCodes = nil

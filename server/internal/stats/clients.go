@@ -1,0 +1,16 @@
+package stats
+
+// Clients sums up the connections of a member at one time.
+type Clients struct {
+	Blocked    int64
+	Timed      int // blocked clients with a timeout
+	Subscribed int
+	Watching   int
+
+	WatchedKeys int
+	AwaitedKeys int // by blocked clients
+	NeededKeys  int // awaited keys whose deletion ends a wait
+
+	// Bytes of buffers.
+	LargestInput, LargestOutput, Memory int64
+}
