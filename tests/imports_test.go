@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/backlog", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/backlog", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -97,6 +97,11 @@ var arrows = map[string][]string{
 	"internal/legacy":   {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
 	"internal/blob":     {"internal/blob", "internal/input", "internal/vfs"},
 	"internal/rdb":      {"internal/resp", "internal/stream"},
+	"internal/ingest":   {"internal/rdb", "internal/stream"},
+	"internal/remote":   {"shard", "internal/certs", "internal/cli", "internal/input", "internal/rdb", "internal/resp", "internal/verdict"},
+	"internal/compare":  {"internal/hll", "internal/rdb", "internal/remote", "internal/stream"},
+	"internal/aof":      {"kv", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/source"},
+	"internal/importer": {"client", "kv", "shard", "internal/aof", "internal/compare", "internal/ingest", "internal/rdb", "internal/release", "internal/remote", "internal/resp", "internal/verdict"},
 	"internal/script":   {"internal/lua", "internal/resp", "internal/verdict"},
 	"internal/record":   {"internal/release", "internal/wire"},
 	"internal/stream":   {"internal/seq"},
