@@ -127,6 +127,7 @@ type conditions struct {
 	full        bool // the command gets no more memory
 	fewReplicas bool // see [Command.FewReplicas]
 	inScript    bool
+	readOnly    bool // the group follows a source
 }
 
 const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
@@ -135,6 +136,10 @@ const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
 func (a *admission) refusal(c conditions) string {
 	lacksMemory, lacksReplicas := a.grows && c.full, a.needsReplicas && c.fewReplicas
 	switch {
+	case c.readOnly && a.transaction != nil && a.changesData():
+		return "EXECABORT Transaction discarded because of: " + errReadOnly
+	case c.readOnly && a.changesData():
+		return errReadOnly
 	case lacksReplicas && c.inScript: // as in Redis, only a script checks the replicas first
 		return errNoReplicas
 	case lacksMemory:

@@ -63,6 +63,8 @@ type Command struct {
 	// session does not remember a null.
 	Waiting bool
 	Args    [][]byte // name and arguments
+
+	fromSource bool // see [command.Call.FromSource]; a step implies it, so it has no encoding
 }
 
 // Constants of the encoding.

@@ -36,6 +36,8 @@ var commands = NewTable(family.All...).With(
 	command.New("diskv.acl", -3, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.1.0", "O(N) where N is the number of users.", "Change the users of the group; only members send it", nil, editUsers),
 	command.New("diskv.feed", 2, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.2.0", "O(1)", "Keep the feed for replicas on; members send it", nil, renewFeed, command.Since(release.Second)),
 	command.New("diskv.settings", -3, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.1.0", "O(1)", "Change settings of the group", nil, changeSettings),
+	command.New("diskv.follow", 2, Write|command.NoData|Admin|NoScript|NoMulti, 0, 0, 0, "", command.Short, "server", "0.2.0", "O(1)", "Change the source of the group; REPLICAOF sends it", nil, follow, command.Since(release.Second)),
+	command.New("diskv.sourcelogin", 3, Write|command.NoData|Admin|NoScript|NoMulti|command.Secret, 0, 0, 0, "", command.Short, "server", "0.2.0", "O(1)", "Change the login at the source; CONFIG SET sends it", nil, changeLogin, command.Since(release.Second)),
 
 	// Containers.
 	command.New("function", -2, 0, 0, 0, 0, "", command.Short, "scripting", "7.0.0", "Depends on subcommand.", "A container for commands on libraries", functionSubcommands, nil),

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/upstream"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -18,6 +19,7 @@ import (
 // The records of an image have this order:
 //
 //  1. state; users, unless nobody has edited them; settings, unless all are initial; restraints and scripting, if any;
+//     source, if the group has had one; staged, for each record of a full copy that is arriving;
 //     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number; then feed, while it is on
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
@@ -45,6 +47,8 @@ import (
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	restraints  stalled slot u64, end of the probation i64 (ms), count times: script u32 + bytes; only in format 4
 //	scripting see script_state.go; only in format 4
+//	source    see [upstream.State.Append]; only in format 4
+//	staged    one record of the image of the copy, which has no source itself; only in format 4
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
 //	changes   count times: number u64, learned u8, a change (ledger_merge.go); only a dormant library has its source
@@ -87,6 +91,8 @@ const (
 	recordChanges  = 18
 
 	recordRestraints = 21
+	recordSource     = 24
+	recordStaged     = 25
 
 	firstFormat     = 3 // at feature level 0.1
 	imageFormat     = 4
@@ -111,6 +117,8 @@ type Image struct {
 	probation     probation
 	scripts       scriptState
 	users         *acl.Users
+	source        upstream.State
+	staged        *Image // nil: none
 	level         release.Level
 	slot          uint64
 	logTime       int64
@@ -144,6 +152,8 @@ func (s *Store) Image() *Image {
 		probation:     s.probation,
 		scripts:       s.scripting.kept,
 		users:         s.users,
+		source:        s.source,
+		staged:        s.stagedImage(),
 		level:         s.level,
 		slot:          s.space.Slot,
 		logTime:       s.logTime,
@@ -186,6 +196,8 @@ func (m *Image) write(w recordWriter) error {
 	w.settings(&m.settings)
 	w.restraints(m.stalled, &m.probation)
 	w.scriptState(&m.scripts)
+	w.source(&m.source)
+	w.staged(m.staged)
 	m.programs.write(&w)
 	w.ledger(m.programs)
 	w.feed(m.feed)

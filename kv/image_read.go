@@ -67,6 +67,7 @@ var recordWords = map[byte]string{
 	recordDatabase: "database", recordRemovals: "removals", recordPrograms: "programs", recordSettings: "settings",
 	recordLedger: "ledger", recordChanges: "changes", recordRestraints: "restraints", recordScriptState: "scripting",
 	recordFeed: "feed", recordGroup: "group", recordIncoming: "incoming", recordLeaving: "leaving", recordOutgoing: "outgoing",
+	recordSource: "source", recordStaged: "staged",
 }
 
 var errNoSession = errors.New("invalid session")

@@ -10,10 +10,10 @@ import (
 const sessionMemory = 120
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
-// and their replies, scripts, the pieces of large commands, and a fixed cost for each. It depends
+// and their replies, scripts, the pieces of large commands, a staged copy, and a fixed cost for each. It depends
 // on the state alone. So it is the same on every member, and after a restore.
 func (s *Store) Memory() int64 {
-	return s.space.Bytes + s.headBytes + total(s.programs.weight) + s.origins.Unfinished() +
+	return s.space.Bytes + s.headBytes + total(s.programs.weight) + s.origins.Unfinished() + s.stagedMemory() +
 		(family.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.moving) +
 		family.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
 		sessionMemory*int64(s.sessions.Len())

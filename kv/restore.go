@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/record"
 	"diskv/internal/release"
+	"diskv/internal/upstream"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -43,6 +44,8 @@ type restorer struct {
 	section  int
 	items    int // in all sections
 	sessions int
+	staged   *restorer // of the staged copy; nil before its first record
+	nested   bool      // this one reads a staged copy
 
 	current   *keyspace.ShardData // shard of the last item; nil at the start of a section
 	shard     shard.ID            // of current
@@ -120,7 +123,7 @@ func (r *restorer) record(b []byte) error {
 		r.feed(in, count)
 	case recordUsers:
 		r.users(in, count)
-	case recordDatabase, recordOrigin, recordLedger, recordGroup, recordEnd:
+	case recordDatabase, recordOrigin, recordSource, recordStaged, recordLedger, recordGroup, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -155,6 +158,10 @@ func readState(in *wire.Reader, format uint32) stateRecord {
 // uncounted reads a record without a count.
 func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 	switch kind {
+	case recordSource:
+		r.source(in)
+	case recordStaged:
+		r.stagedRecord(in)
 	case recordLedger:
 		r.ledger(in)
 	case recordDatabase:
@@ -218,6 +225,10 @@ func (r *restorer) follows(kind byte) (section int, ok bool) {
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.stall.slot == 0 && r.s.probation.scripts == nil
 	case recordScriptState:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.scripting.kept.empty()
+	case recordSource:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.source == upstream.State{}
+	case recordStaged:
+		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.source.Phase == upstream.Copying
 	case recordPrograms, recordLedger:
 		return sectionKeys, in(sectionKeys) && r.items == 0 && r.s.programs.ledger.number == 0
 	case recordFeed:
@@ -376,7 +387,7 @@ func (r *restorer) finish() (*Store, error) {
 	if r.section != sectionEnd {
 		return nil, fmt.Errorf("restore: %w: the end record is missing", ErrRecord)
 	}
-	if err := r.finishMigration(); err != nil {
+	if err := errors.Join(r.finishMigration(), r.finishStaged()); err != nil {
 		return nil, fmt.Errorf("restore: %w: %w", ErrRecord, err)
 	}
 	r.s.space.Due = r.s.nextDue()

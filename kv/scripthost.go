@@ -87,6 +87,8 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		c.Fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case writes && !c.Spec.IsWrite():
 		c.Fail("ERR Can not execute a script with write flag using *_ro command.")
+	case writes && refusesWrites(c):
+		c.Fail(errReadOnlyScript)
 	case writes && c.FewReplicas:
 		c.Fail(errNoReplicas)
 	case writes && h.full && flags&script.AllowOOM == 0:
@@ -204,7 +206,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 		return a, refusal
 	}
 	full := h.overfull || h.full && !h.wrote && h.flags&script.AllowOOM == 0
-	refusal = a.refusal(conditions{full: full, fewReplicas: h.outer.FewReplicas, inScript: true})
+	refusal = a.refusal(conditions{full: full, fewReplicas: h.outer.FewReplicas, inScript: true, readOnly: refusesWrites(h.outer)})
 	switch {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."

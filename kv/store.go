@@ -9,6 +9,7 @@ import (
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -67,6 +68,8 @@ type Store struct {
 	users    *acl.Users
 	origins  origin.Table
 	settings command.Settings
+	source   upstream.State
+	staged   *Store // the full copy that is arriving from the source; nil: none
 
 	feed      *feeding // nil while the feed is off
 	stall     stall
@@ -125,12 +128,13 @@ type Store struct {
 	scripting    scripting
 
 	// Scratch memory, so that a command allocates only the data that it stores.
-	work     int64       // of all commands so far
-	budget   work.Budget // of the present command
-	decoded  Command
-	admitted admission
-	call     command.Call
-	prefetch prefetch
+	work      int64       // of all commands so far
+	budget    work.Budget // of the present command
+	decoded   Command
+	admitted  admission
+	call      command.Call
+	prefetch  prefetch
+	discarded [64]byte // takes the replies to a source
 }
 
 // New returns an empty store of a plain group, which serves every shard. It has the first
@@ -183,7 +187,7 @@ func (s *Store) reap(n int) {
 			continue
 		}
 		db, next := s.space.FirstDeadline()
-		if db == nil || next.At > now {
+		if db == nil || next.At > now || s.following() {
 			break
 		}
 		first, ok := db.Shards[next.Shard].Deadlines.Min()
@@ -201,14 +205,18 @@ func (s *Store) reap(n int) {
 
 // nextDue returns the ms at which the next key, field or session expires.
 func (s *Store) nextDue() int64 {
-	due := int64(math.MaxInt64)
 	if db, first := s.space.FirstDeadline(); db != nil {
-		due = first.At
+		return min(first.At, s.nextSessionEnd())
 	}
+	return s.nextSessionEnd()
+}
+
+// nextSessionEnd returns the ms at which the next session expires.
+func (s *Store) nextSessionEnd() int64 {
 	if oldest, ok := s.sessions.Min(); ok {
-		due = min(due, oldest.id.end()-s.sessionOffset)
+		return oldest.id.end() - s.sessionOffset
 	}
-	return due
+	return math.MaxInt64
 }
 
 // apply executes a command without the head of an origin.
@@ -221,6 +229,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 		s.work += work.Shard * shard.Count
 		defer s.commitFeed() // it may have merged libraries
 		return s.applyMigration(dst, command)
+	}
+	if upstream.IsStep(command) && s.has(release.Second) {
+		return s.applyStep(dst, command)
 	}
 	defer s.endCommand()
 	cmd := &s.decoded
@@ -260,7 +271,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 		refusal = command.ErrOnceKeyless
 	default:
 		limited := a.grows && !cmd.Waiting && cmd.Purpose != ForRefund
-		refusal = a.refusal(conditions{full: limited && s.full(0), fewReplicas: cmd.FewReplicas})
+		refusal = a.refusal(conditions{full: limited && s.full(0), fewReplicas: cmd.FewReplicas, readOnly: s.following()})
 	}
 	if refusal != "" {
 		return resp.AppendError(dst, refusal), false
@@ -302,7 +313,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	s.connect(c, cmd.DB)
 	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
-	c.Waiting = cmd.Waiting
+	c.Waiting, c.FromSource = cmd.Waiting, cmd.fromSource
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)
 	} else {
@@ -386,7 +397,7 @@ func (s *Store) KeysIn(id shard.ID) int {
 // costs nothing.
 func (s *Store) Bytes() int64 {
 	return s.space.Bytes + s.headBytes + s.programs.imageBytes() + s.scripting.kept.imageBytes() +
-		s.users.Bytes() + s.origins.Bytes() + imageOverhead
+		s.users.Bytes() + s.origins.Bytes() + s.source.Bytes() + s.stagedBytes() + imageOverhead
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
@@ -394,6 +405,9 @@ func (s *Store) Bytes() int64 {
 // time entry at that time, so that memory is freed without traffic.
 func (s *Store) NextExpiry() (at int64, ok bool) {
 	due := s.nextDue()
+	if s.following() {
+		due = s.nextSessionEnd()
+	}
 	if due > math.MaxInt64/nanosPerMilli {
 		return 0, false // beyond the range of log time
 	}

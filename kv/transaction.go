@@ -235,6 +235,9 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		start := len(c.Out)
 		c.Run(t.commands[i].spec)
 		countInner(c, t.commands[i].spec, start)
+		if c.FromSource && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
+			c.Budget.Abandon(errorText(c.Out[start:])) // a source sends only commands that have succeeded
+		}
 	}
 }
 
@@ -293,5 +296,7 @@ func transactionKeys(args [][]byte) [][]byte {
 	return keys
 }
 
+var transactionSpec = commands.byName["diskv.exec"]
+
 // The table cannot name transactionKeys, which searches the table.
-func init() { command.MarkTransaction(commands.byName["diskv.exec"], transactionKeys) }
+func init() { command.MarkTransaction(transactionSpec, transactionKeys) }

@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/backlog", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/dispatch"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/backlog", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/dispatch"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"paxos", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"kv/internal", "shard", "internal/acl", "internal/backlog", "internal/origin", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"kv/internal", "shard", "internal/acl", "internal/backlog", "internal/origin", "internal/upstream", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -55,7 +55,7 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
-	"server":        {"server/config", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
+	"server":        {"server/config", "server/internal/follow", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/backlog", "internal/certs", "internal/dispatch", "internal/hll", "internal/host", "internal/release", "internal/resp", "internal/verdict",
@@ -63,30 +63,32 @@ var arrows = map[string][]string{
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
 		"server/internal", "server/config", "server/monitor", "server/node", "server/route",
-		"replica", "paxos", "kv", "internal/acl", "internal/host", "internal/release", "internal/resp",
+		"replica", "paxos", "kv", "internal/acl", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
+	"server/internal/follow":   {"server/config", "server/node", "replica", "paxos", "kv", "internal/certs", "internal/ingest", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/idle":     {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":   {"server/internal/push", "server/node", "replica", "paxos", "kv", "shard", "internal/resp", "internal/wire"},
 	"server/internal/replicas": {"server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp"},
 	"server/internal/tracking": {"server/internal/push", "server/node", "replica", "kv", "internal/resp"},
 	"server/internal":          {},
-	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release"},
+	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/release", "internal/upstream"},
 	"server/route": {
 		"server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/host", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
 		"server/config", "server/transport",
-		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release",
+		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release", "internal/upstream",
 	},
 	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/host", "internal/legacy", "internal/origin", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"datadir/inspect":   {"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/host", "internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/acl":      {"internal/resp", "internal/wire"},
 	"internal/origin":   {"internal/piece", "internal/wire"},
+	"internal/upstream": {"internal/resp", "internal/wire"},
 	"internal/resp":     {"internal/wire"},
 	"internal/dispatch": {"kv", "replica", "internal/resp"},
 	"internal/lua":      {"internal/lua"},

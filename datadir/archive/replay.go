@@ -268,6 +268,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 	const again = "to restore the same moment again, give every member a new --label"
 	if keys, ok := s.Machine.(datadir.Store); ok {
 		keys.ForgetOrigins()
+		keys.ForgetSource()
 	}
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
 	if s.successor != 0 {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"diskv/internal/origin"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/shard/master"
 )
@@ -16,11 +17,12 @@ import (
 // Command describes one command of a batch.
 type Command struct {
 	// Name is the name of a client's command, in capitals. A command that moves shards has
-	// the name MIGRATION, one of a shardmaster DISKV.SHARDS, and the bookkeeping of an origin ORIGIN.
+	// the name MIGRATION, one of a shardmaster DISKV.SHARDS, the bookkeeping of an origin ORIGIN,
+	// and a step of the link to a source SOURCE.
 	Name string `json:"name"`
 	// Args are the arguments after the name, shortened.
 	Args []Text `json:"args,omitempty"`
-	// Watched and Commands belong to a transaction, which has no Args.
+	// Watched and Commands belong to a transaction, which has no Args. A step has Commands too.
 	Watched  []Watched `json:"watched,omitempty"`
 	Commands []Command `json:"commands,omitempty"`
 	// DB is the database in which the command starts.
@@ -119,6 +121,10 @@ func (d *describer) command(encoded []byte) Command {
 		}
 		return c
 	}
+	if upstream.IsStep(encoded) {
+		d.step(&c, encoded)
+		return c
+	}
 	cmd, err := kv.DecodeCommand(encoded)
 	if err != nil {
 		// No command of a shardmaster decodes as a client's command.
@@ -165,7 +171,7 @@ func (d *describer) name(c *Command, args [][]byte) {
 	c.Name = strings.ToUpper(string(d.text(args[0]).bytes))
 	watched, commands, ok := kv.ReadTransaction(args)
 	if !ok {
-		for _, a := range args[1:] {
+		for _, a := range kv.WithoutSecrets(args)[1:] {
 			c.Args = append(c.Args, d.text(a))
 		}
 		return

@@ -83,6 +83,9 @@ type Call struct {
 	InScript bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
 	FewReplicas bool
+	// FromSource marks a command of the server that the group follows. Nothing has expired for
+	// it, because that server sends a deletion when its own clock says so.
+	FromSource bool
 	// Searched marks a query whose only key has been looked up. Found is its item, or zero.
 	Searched bool
 	Found    keyspace.Item
@@ -192,13 +195,18 @@ func (c *Call) GetString(key []byte) (keyspace.Item, bool) { return c.Typed(key,
 // Alive reports whether a key with the given expiry exists. If the key expires
 // between Log and Now, Alive marks the answer as open.
 func (c *Call) Alive(expiry int64) bool {
-	if expiry == 0 || expiry > c.Now {
+	if expiry == 0 || expiry > c.Now || c.FromSource {
 		return true
 	}
 	if expiry > c.Log {
 		c.Open = true
 	}
 	return false
+}
+
+// Passed reports whether a new expiry deletes its key or field at once; 0 means never.
+func (c *Call) Passed(expiry int64) bool {
+	return expiry != 0 && expiry <= c.Now && (!c.FromSource || expiry < 0)
 }
 
 // Store sets a key to a string. The expiry must not have passed.
@@ -210,7 +218,7 @@ func (c *Call) Store(key, value []byte, expiry int64) {
 
 // Assign is Store with the events of SET. If the expiry has passed, it removes the key.
 func (c *Call) Assign(key, value []byte, expiry int64) {
-	if expiry != 0 && expiry <= c.Now {
+	if c.Passed(expiry) {
 		c.Del(key)
 		return
 	}
@@ -275,7 +283,7 @@ func (c *Call) Del(key []byte) bool {
 // Live gives an item a new expiry; 0 means never. If the expiry has already
 // passed, it removes the key.
 func (c *Call) Live(it keyspace.Item, expiry int64) {
-	if expiry != 0 && expiry <= c.Now {
+	if c.Passed(expiry) {
 		c.Del(it.Key())
 		return
 	}

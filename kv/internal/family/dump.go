@@ -140,7 +140,7 @@ func restoreKey(c *command.Call) {
 	switch {
 	case refusal != "":
 		c.Fail(refusal)
-	case expiry != 0 && expiry <= c.Now:
+	case c.Passed(expiry):
 		c.Del(key)
 		c.OK()
 	default:

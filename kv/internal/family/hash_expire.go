@@ -53,7 +53,7 @@ func expireFields(unit string) func(*command.Call) {
 		defer c.LimitGrowth(c.Env.Memory())
 		h := draft.OpenHash(c, c.Args[1])
 		result, changed := dateChanged, 0
-		if !c.Alive(date) {
+		if c.Passed(date) {
 			result = fieldExpired
 		}
 		c.Array(len(names))
@@ -84,7 +84,7 @@ func saveDates(c *command.Call, h *draft.Hash, date int64, fields int) {
 		return
 	case date == 0:
 		event = "hpersist"
-	case !c.Alive(date):
+	case c.Passed(date):
 		event = "hexpired"
 		c.Space.Journal.ExpiredFields += fields
 	}
@@ -185,7 +185,7 @@ func hgetEX(c *command.Call) {
 				return f.Date, true
 			}
 			changed++
-			return date, c.Alive(date)
+			return date, !c.Passed(date)
 		})
 	}
 	saveDates(c, &h, date, changed)
@@ -222,7 +222,7 @@ func hsetEX(c *command.Call) {
 	case date == 0:
 		h.PutAll(pairs, 0)
 		h.Save("hset")
-	case c.Alive(date):
+	case !c.Passed(date):
 		h.PutAll(pairs, date)
 		h.Save("hset", "hexpire")
 	default:

@@ -42,6 +42,12 @@ func parseTrimOptions(c *command.Call, adding bool) (o trimOptions, next int, ok
 			} else {
 				o.maxLen, ok = integerFrom(c, next, 0, "ERR The MAXLEN argument must be >= 0.")
 			}
+		case c.FromSource && !o.approximate && valued(c, next, "LIMIT"): // a primary makes its trim exact, and leaves the option in
+			next++
+		case c.FromSource && adding && valued(c, next, "IDMPAUTO"): // the primary has dropped the duplicates
+			next++
+		case c.FromSource && adding && command.Is(c.Args[next], "IDMP") && next+2 < len(c.Args):
+			next += 2
 		case valued(c, next, "LIMIT"):
 			next++
 			o.limit, ok = integerFrom(c, next, 0, "ERR The LIMIT argument must be >= 0.")
