@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/kv"
@@ -72,7 +73,7 @@ func TestProgramsInImagesAndDumps(t *testing.T) {
 	m.expect(loadLibrary, "l", `SCRIPT LOAD "--"`, sha("--"), `EVAL " " 0`, "_")
 	library := fmt.Sprintf("37000000 %x", args(t, loadLibrary)[2])
 	image, memory, dump := m.store.Image(), m.store.Memory(), read(t, []byte(m.do("FUNCTION DUMP"))).Str
-	require.Equal(t, withChecksum(golden.Hex("01 01000000"+library)), dump)
+	require.Equal(t, rdb.Seal(golden.Hex(fmt.Sprintf("f5 37 %x", args(t, loadLibrary)[2]))), dump)
 	m.expect("SCRIPT FLUSH", "OK", "FUNCTION FLUSH", "OK")
 	require.Zero(t, m.store.Memory())
 
@@ -91,8 +92,10 @@ func TestProgramsInImagesAndDumps(t *testing.T) {
 	m.expect("EVALSHA "+sha(" ")+" 0", "_", "FCALL f 0", "_")
 
 	for policy, want := range map[string]string{"APPEND": "-ERR Library l already exists", "REPLACE": "+OK", "FLUSH": "+OK"} {
-		require.Equal(t, want+"\r\n", m.doArgs(append(args(t, "FUNCTION RESTORE"), dump, []byte(policy))))
-		require.Equal(t, memory, m.store.Memory())
+		for _, dump := range [][]byte{dump, withChecksum(golden.Hex("01 01000000" + library))} {
+			require.Equal(t, want+"\r\n", m.doArgs(append(args(t, "FUNCTION RESTORE"), dump, []byte(policy))))
+			require.Equal(t, memory, m.store.Memory())
+		}
 	}
 	all[1][13] = '('
 	_, err = restore(all)

@@ -2,13 +2,10 @@ package kv
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 
 	"diskv/internal/resp"
 	"diskv/internal/script"
-	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )
@@ -206,46 +203,6 @@ func describeLibrary(c *command.Call, l *script.Library, withCode bool) {
 	c.Texts(code...)
 }
 
-// A dump of libraries has this form, all numbers little-endian:
-//
-//	0  version  1 byte, 1
-//	1  count    4 bytes
-//	5  sources  count times: 4 bytes of length, bytes
-//	   CRC-32C  4 bytes, of all bytes before
-const dumpVersion = 1
-
-// functionDump implements FUNCTION DUMP.
-func functionDump(c *command.Call) {
-	if c.Checking() {
-		return
-	}
-	p := storeOf(c).programs
-	if !c.Spend(4 * int(p.bytes[library])) {
-		return
-	}
-	dump := append(make([]byte, 0, p.bytes[library]+9), dumpVersion)
-	dump = binary.LittleEndian.AppendUint32(dump, uint32(p.libraries.Len()))
-	p.libraries.Ascend(func(l named[*script.Library]) bool {
-		dump = wire.AppendBytes(dump, []byte(l.value.Source))
-		return true
-	})
-	c.Bytes(binary.LittleEndian.AppendUint32(dump, crc32.Checksum(dump, castagnoli)))
-}
-
-// readDump returns the sources in a dump.
-func readDump(dump []byte, maxSource int) (sources [][]byte, ok bool) {
-	in := wire.NewReader(dump)
-	version, n := in.Uint8(), in.Count(4)
-	if version != dumpVersion || n > command.MaxArgs {
-		return nil, false
-	}
-	for range n {
-		sources = append(sources, in.Bytes(maxSource))
-	}
-	sum := in.Uint32()
-	return sources, in.Close() == nil && sum == crc32.Checksum(dump[:len(dump)-4], castagnoli)
-}
-
 // functionRestore implements FUNCTION RESTORE dump [APPEND | FLUSH | REPLACE].
 func functionRestore(c *command.Call) {
 	if !atMost(c, 4) {
@@ -260,7 +217,7 @@ func functionRestore(c *command.Call) {
 	if !c.Checking() {
 		maxSource = min(maxSource, scriptRules(c.Level).MaxSource())
 	}
-	sources, ok := readDump(c.Args[2], maxSource)
+	sources, ok := readDump(c, c.Args[2], maxSource)
 	if !ok {
 		c.Fail("ERR DUMP payload version or checksum are wrong")
 	}

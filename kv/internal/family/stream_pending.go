@@ -148,6 +148,7 @@ type claim struct {
 	minIdle, date int64
 	retries       int64 // replaces the number of deliveries, unless it is negative
 	force, justID bool
+	keepRef       bool // an ID counts even without its entry, so that an import can rebuild a pending list
 
 	claimed int
 	deleted []stream.ID // pending entries that the stream has lost
@@ -156,6 +157,7 @@ type claim struct {
 // take claims an ID if the options allow that, and replies with its entry.
 func (k *claim) take(p stream.Pending, pending bool) {
 	e, exists := k.entry(p.ID)
+	exists = exists || k.keepRef && k.justID && p.ID != stream.ID{}
 	switch {
 	case pending && !exists:
 		k.removeRow(k.pending.Key(p.ID))
@@ -209,6 +211,8 @@ func (k *claim) parseOptions(i int) (last stream.ID, ok bool) {
 			k.force = true
 		case command.Is(c.Args[i], "JUSTID"):
 			k.justID = true
+		case command.Is(c.Args[i], "KEEPREF") && c.Uses(release.Second):
+			k.keepRef = true
 		case valued(c, i, "IDLE"):
 			k.date = presentDate(c) - number("IDLE")
 		case valued(c, i, "TIME"):
