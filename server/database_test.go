@@ -42,7 +42,7 @@ func TestDatabasesAtEveryMember(t *testing.T) {
 		once := "DISKV.ONCE n " + c.text("DISKV.SESSION") + " 1 INCR n"
 		require.Equal(t, []string{"1", "1", `"1"`, "RESET", `["zero" nil]`}, c.pipeline(once, once, "GET n", "RESET", "MGET k n"))
 	}
-	require.Contains(t, g.dial(g.leader()).text("INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0\r\ndb19:keys=1,")
+	require.Contains(t, g.dial(g.leader()).text("INFO keyspace"), "db1:keys=1,expires=0,avg_ttl=0,keys_with_volatile_items=0\r\ndb19:keys=1,")
 }
 
 func TestExpiredKeysAreCounted(t *testing.T) {

@@ -77,7 +77,7 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		GET k => QUEUED
 		UNWATCH => QUEUED
 		SELECT 0 => QUEUED
-		CLIENT REPLY ON => QUEUED
+		CLIENT NO-EVICT ON => QUEUED
 		EXEC => [-ERR value is not an integer or out of range PONG "hi" "v" OK OK OK]
 		MULTI => OK
 		PING => QUEUED

@@ -16,18 +16,19 @@ import (
 // Status describes a node for its operator.
 type Status struct {
 	replica.Status
-	Ready     bool
-	Why       string // reason if not ready
-	Keys      int
-	Expires   int
-	Expired   int64 // keys so far
-	Evicted   int64
-	Policy    string // of eviction
-	Unsaved   int64  // changes since the last snapshot began
-	Databases []kv.DatabaseSize
-	Sessions  int
-	Programs  kv.ProgramCounts
-	Data      int64 // approximate bytes of keys, values and sessions, or of configs
+	Ready         bool
+	Why           string // reason if not ready
+	Keys          int
+	Expires       int
+	Expired       int64 // keys so far
+	Evicted       int64
+	ExpiredFields int64  // of hashes
+	Policy        string // of eviction
+	Unsaved       int64  // changes since the last snapshot began
+	Databases     []kv.DatabaseSize
+	Sessions      int
+	Programs      kv.ProgramCounts
+	Data          int64 // approximate bytes of keys, values and sessions, or of configs
 
 	Config      uint64 // number of the newest config, if the group has configs
 	Groups      int    // groups in that config
@@ -117,7 +118,7 @@ func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
-	s.Unsaved = store.Unsaved()
+	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -13,6 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/server/node"
 )
 
@@ -248,8 +249,17 @@ func (s *Service) infoCluster(w *strings.Builder, _ node.Status) {
 }
 
 func (s *Service) infoKeyspace(w *strings.Builder, st node.Status) {
+	var ttls [kv.MaxDatabases]int64
+	if st.Expires > 0 {
+		now := st.LogTime + time.Now().UnixNano() - st.WallTime // log time stands still in an idle group
+		_ = s.Node.Do(func(r *replica.Replica) {
+			for _, db := range st.Databases {
+				ttls[db.Number] = node.StoreOf(r).AverageTTL(db.Number, now)
+			}
+		})
+	}
 	for _, db := range st.Databases {
-		fmt.Fprintf(w, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db.Number, db.Keys, db.Expires)
+		fmt.Fprintf(w, "db%d:keys=%d,expires=%d,avg_ttl=%d,keys_with_volatile_items=%d\r\n", db.Number, db.Keys, db.Expires, ttls[db.Number], db.Dated)
 	}
 }
 

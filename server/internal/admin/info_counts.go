@@ -53,6 +53,8 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "client_output_buffer_limit_disconnections", s.Metrics.SlowClients.Load())
 	field(w, "migrate_cached_sockets", 0) // each MIGRATE has its own connection
 	field(w, "expired_keys", st.Expired)
+	field(w, "expired_fields", st.ExpiredFields)
+	field(w, "expired_subkeys", st.ExpiredFields) // its name in Redis
 	field(w, "evicted_keys", st.Evicted)
 	field(w, "evicted_clients", t.Evicted.Load())
 	field(w, "pubsub_channels", s.Broker.Count(pubsub.Channels))

@@ -1,0 +1,38 @@
+package kv
+
+import "diskv/kv/internal/keyspace"
+
+// This file has numbers for INFO. They are no part of the state.
+
+// ttlSample is the number of keys after which AverageTTL takes no further shard, and the most
+// that it reads in one.
+const ttlSample = 2048
+
+// AverageTTL returns the mean time to live of the expiring keys in a database, in ms after now.
+// now is in ns of log time. Above ttlSample keys it is an estimate from whole shards, which are
+// a fair sample because the hash of a key selects them.
+func (s *Store) AverageTTL(db int, now int64) int64 {
+	d, at := &s.space.DBs[db], max(s.logTime, now)/nanosPerMilli
+	sum, keys := 0.0, 0
+	for id := 0; id < len(d.Shards) && keys < min(d.Expires, ttlSample); id++ {
+		if data := d.Shards[id]; data != nil && data.Earliest != 0 {
+			sum += totalTTL(data.Deadlines, at)
+			keys += data.Deadlines.Len()
+		}
+	}
+	return int64(min(sum/float64(max(keys, 1)), 1<<62))
+}
+
+// totalTTL sums up the times to live in a shard. In a large one it assumes that the keys after
+// the first ttlSample are evenly spread up to the last one.
+func totalTTL(deadlines *keyspace.Deadlines, now int64) (sum float64) {
+	left, ttl := deadlines.Len(), 0.0
+	deadlines.Ascend(func(d keyspace.Deadline) bool {
+		ttl = float64(max(d.At-now, 0))
+		sum += ttl
+		left--
+		return deadlines.Len()-left < ttlSample
+	})
+	last, _ := deadlines.Max()
+	return sum + float64(left)*(ttl+float64(max(last.At-now, 0)))/2
+}
