@@ -1,71 +1,23 @@
 package main
 
 import (
-	_ "embed"
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"diskv/internal/golden"
 	"diskv/kv"
-)
-
-// Each line of commands.txt is a template. A word may have alternatives between bars, and
-// is optional if it ends in a question mark. A comma separates words inside an alternative,
-// and a semicolon stands for a comma. [recorder.fill] explains the letters after a dollar.
-//
-//go:embed commands.txt
-var commandsText string
-
-var (
-	templates   = strings.Split(strings.TrimSpace(commandsText), "\n")
-	placeholder = regexp.MustCompile(`\$[a-z]`)
+	"diskv/tests/mix"
 )
 
 func (r *recorder) pick(choices ...string) string { return choices[r.random.IntN(len(choices))] }
 
 func (r *recorder) oneIn(n int) bool { return r.random.IntN(n) == 0 }
 
-// fill returns a value for a placeholder. Each type has a letter for its keys.
-func (r *recorder) fill(name string) string {
-	switch name {
-	case "$n":
-		return fmt.Sprint(1 + r.random.IntN(12))
-	case "$i":
-		return fmt.Sprint(r.random.IntN(17) - 8)
-	case "$f":
-		return r.pick("0.1", "-2.5", "3", "1e-7", "1.5e17", "0.30000000000000004", "7.25", "-0", "inf")
-	case "$d": // a date in seconds
-		return fmt.Sprint((r.next.LogTime+r.next.WallOffset)/int64(time.Second) + r.random.Int64N(30) - 2)
-	case "$m":
-		return r.pick("m1", "m2", "m3", "m4", "m5", "1", "2", "member")
-	case "$v":
-		return r.pick("m1", "", "12", "-3.5", "\x00\xff\r\n", "some text", text(65), text(300), text(1500))
-	}
-	if name == "$k" || r.oneIn(60) {
-		name = r.pick("$s", "$c", "$h", "$l", "$e", "$z", "$g", "$p", "$x")
-	}
-	return r.pick("{t}", "{t}", "{t}", "{t}", "") + name[1:] + r.pick("1", "2")
-}
-
 // draw returns a random command.
-func (r *recorder) draw() (args [][]byte) {
-	for word := range strings.FieldsSeq(r.pick(templates...)) {
-		word, optional := strings.CutSuffix(word, "?")
-		if optional && r.oneIn(2) {
-			continue
-		}
-		for part := range strings.SplitSeq(r.pick(strings.Split(word, "|")...), ",") {
-			args = append(args, []byte(placeholder.ReplaceAllStringFunc(strings.ReplaceAll(part, ";", ","), r.fill)))
-		}
-	}
-	if r.oneIn(50) {
-		args[r.random.IntN(len(args))] = []byte(r.fill("$v"))
-	}
-	return args
+func (r *recorder) draw() [][]byte {
+	return mix.Source{Random: r.random, Date: (r.next.LogTime + r.next.WallOffset) / int64(time.Second)}.Draw()
 }
 
 // mix adds n random commands: alone, in scripts, transactions and sessions, and as attempts
@@ -120,6 +72,7 @@ func recordCommands(r *recorder) {
 		"maxmemory-policy allkeys-lfu lfu-decay-time 2 lfu-log-factor 3 notify-keyspace-events ''",
 	} {
 		r.mix(1500)
+		r.do("DISKV.FEED seed")
 		r.expect("+OK", "DISKV.SETTINGS "+settings)
 		r.mix(1500)
 		r.next.WallOffset += int64(7 * time.Second)

@@ -61,6 +61,6 @@ func recordLog(dir string) {
 		}
 	}
 	if len(missing) > 0 {
-		log.Panicf("these commands never succeed in the log; add them to commands.txt: %q", missing)
+		log.Panicf("these commands never succeed in the log; add them to tests/mix/commands.txt: %q", missing)
 	}
 }
