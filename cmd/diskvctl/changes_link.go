@@ -133,7 +133,7 @@ func readStatus(in *bufio.Reader) (string, error) {
 
 func (l *feedLink) send(words ...string) error {
 	_ = l.conn.SetDeadline(time.Now().Add(feedSilence))
-	_, err := l.conn.Write(resp.AppendStrings(nil, words...))
+	_, err := l.conn.Write(resp.AppendStrings(resp.AppendArray(nil, len(words)), words...))
 	return err
 }
 

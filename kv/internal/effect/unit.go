@@ -116,7 +116,7 @@ func (u *unit) cut() {
 }
 
 func appendSelect(dst []byte, db uint8) []byte {
-	return resp.AppendStrings(dst, "SELECT", strconv.Itoa(int(db)))
+	return resp.AppendStrings(resp.AppendArray(dst, 2), "SELECT", strconv.Itoa(int(db)))
 }
 
 // moveTo appends the commands to a backlog, several of them as a transaction.
