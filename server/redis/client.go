@@ -16,6 +16,7 @@ import (
 	"diskv/paxos"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/pubsub"
+	"diskv/server/internal/replicas"
 	"diskv/server/internal/tracking"
 	"diskv/server/monitor"
 	"diskv/server/node"
@@ -68,6 +69,7 @@ type client struct {
 	broker    *pubsub.Broker
 	subs      pubsub.Subscriber
 	backup    admin.Backup
+	wishes    replicas.Wishes
 
 	// Read by other goroutines.
 	since             time.Time

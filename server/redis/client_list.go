@@ -113,7 +113,7 @@ func (c *client) flags() string {
 		on     bool
 		letter string
 	}{
-		{s.monitor, "O"}, {c.subscribed(), "P"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"},
+		{s.monitor, "O"}, {s.replica, "S"}, {c.subscribed(), "P"}, {c.unix(), "U"}, {s.readOnly, "r"}, {s.queued > 0, "x"},
 		{s.blocked, "b"}, {s.tracking.on, "t"}, {s.tracking.broadcast, "B"}, {s.noEvict, "e"}, {s.noTouch, "T"},
 	} {
 		if f.on {
@@ -136,7 +136,10 @@ func (c *client) capabilities() string {
 
 // kind returns the TYPE of the connection.
 func (c *client) kind() string {
-	if c.subscribed() {
+	switch {
+	case c.shown.Load().replica:
+		return "replica"
+	case c.subscribed():
 		return "pubsub"
 	}
 	return "normal"

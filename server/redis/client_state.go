@@ -23,6 +23,7 @@ type clientState struct {
 	link                bool // the other end is a member, which takes all bytes for replies
 	blocked             bool
 	monitor             bool
+	replica             bool // gets a full copy or the feed
 	noEvict, noTouch    bool
 	redirects           bool // CLIENT CAPA REDIRECT
 	tracking            trackingMode

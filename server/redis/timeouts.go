@@ -53,7 +53,7 @@ func countIf(n int64, holds bool) int64 {
 // idles reports whether the client neither waits for a reply nor listens for messages.
 func (c *client) idles() bool {
 	s := c.shown.Load()
-	return (c.input.reading.Load() || c.loan.state.Load() == idle) && !s.blocked && !s.monitor && !c.subscribed() && !c.fromMember()
+	return (c.input.reading.Load() || c.loan.state.Load() == idle) && !s.blocked && !s.monitor && !s.replica && !c.subscribed() && !c.fromMember()
 }
 
 var noOutputLimit = new(settings.OutputLimit)
