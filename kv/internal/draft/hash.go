@@ -16,6 +16,11 @@ import (
 // fields, and edits the entries only in Save.
 type Hash struct {
 	stored Dictionary
+	*overlay
+}
+
+// overlay is the part of a draft that only dates need.
+type overlay struct {
 	dates  dated.Hash // of stored; zero without dates
 	lapsed int        // stored fields that have expired
 
@@ -23,6 +28,9 @@ type Hash struct {
 	byName  map[string]int // index of changes, if there are many
 	grown   int            // live fields, by the changes
 }
+
+// noOverlay never changes. All drafts without dates share it.
+var noOverlay = new(overlay)
 
 // Field is the state of a field.
 type Field struct {
@@ -64,10 +72,11 @@ func AsHash(v Collection) (h Hash) {
 func (h *Hash) readDates() {
 	d := &h.stored
 	if d.Entries.Form != dated.Form {
+		h.overlay = noOverlay
 		return
 	}
 	d.C.Spend(d.seekWork())
-	h.dates = dated.Read(d.Entries)
+	h.overlay = &overlay{dates: dated.Read(d.Entries)}
 	if !d.C.Alive(dated.First(&d.Entries)) {
 		h.lapsed, _ = h.dates.Expired(d.C.Now)
 	}
@@ -77,7 +86,7 @@ func (h *Hash) readDates() {
 func (h *Hash) HasDates() bool { return h.dates.Dates > 0 }
 
 // direct reports whether the dictionary is the whole draft.
-func (h *Hash) direct() bool { return !h.HasDates() && len(h.changes) == 0 }
+func (h *Hash) direct() bool { return h.overlay == noOverlay }
 
 // InPlace is [Collection.InPlace]. A hash with expired fields stays whole for [command.Call.Exists].
 func (h *Hash) InPlace() { h.stored.inPlace = h.lapsed == 0 }
@@ -112,11 +121,13 @@ func (h *Hash) Has(name []byte) bool {
 }
 
 // Field returns a field with its date.
-func (h *Hash) Field(name []byte) Field {
+func (h *Hash) Field(name []byte) Field { return h.present(name).Field }
+
+func (h *Hash) present(name []byte) fieldChange {
 	if f := h.changeOf(name); f != nil {
-		return f.Field
+		return *f
 	}
-	return h.storedField(name).Field
+	return h.storedField(name)
 }
 
 // DateOf returns the stored date of a field, or 0.
@@ -169,48 +180,30 @@ func (h *Hash) changeOf(name []byte) *fieldChange {
 
 // Update shows a field to decide, which gives it a date or removes it. An absent field stays absent.
 func (h *Hash) Update(name []byte, decide func(f Field) (date int64, keep bool)) {
-	h.change(name, func(f *fieldChange) bool {
-		date, keep := decide(f.Field)
-		changed := f.Found && (!keep || date != f.Date)
-		if changed && keep {
-			f.Date = date
-		} else if changed {
-			f.Field = Field{}
-		}
-		return changed
-	})
-}
-
-// change applies an edit to a field, unless the edit returns false.
-func (h *Hash) change(name []byte, edit func(f *fieldChange) bool) {
-	known := h.changeOf(name)
-	var f fieldChange
-	if known != nil {
-		f = *known
-	} else {
-		f = h.storedField(name)
-	}
-	before := f.Found
-	if !edit(&f) {
-		return
-	}
-	if h.direct() && !f.Found {
+	f := h.present(name)
+	switch date, keep := decide(f.Field); {
+	case !f.Found, keep && date == f.Date:
+	case keep:
+		f.Date = date
+		h.change(f, 0)
+	case h.direct():
 		h.stored.Remove(name) // a small hash stays small
-		return
-	}
-	if f.Found && !before {
-		h.grown++
-	} else if before && !f.Found {
-		h.grown--
-	}
-	if known != nil {
-		*known = f
-	} else {
-		h.remember(f)
+	default:
+		f.Field = Field{}
+		h.change(f, -1)
 	}
 }
 
-func (h *Hash) remember(f fieldChange) {
+// change records the new state of a field, by which the hash grows.
+func (h *Hash) change(f fieldChange, grown int) {
+	if h.direct() {
+		h.overlay = new(overlay)
+	}
+	h.grown += grown
+	if known := h.changeOf(f.name); known != nil {
+		*known = f
+		return
+	}
 	c := h.stored.C
 	c.Spend(2*work.Entry + len(f.name))
 	c.Budget.Hold(changeBytes + len(f.name))
@@ -234,14 +227,16 @@ func (h *Hash) Put(name, value []byte, date int64) (added bool) {
 	if h.direct() && date <= 0 {
 		return h.stored.Put(name, value)
 	}
-	h.change(name, func(f *fieldChange) bool {
-		added, f.Found, f.Value, f.written = !f.Found, true, value, true
-		if date != KeepDate {
-			f.Date = date
-		}
-		return true
-	})
-	return added
+	f, grown := h.present(name), 0
+	if !f.Found {
+		grown = 1
+	}
+	f.Found, f.Value, f.written = true, value, true
+	if date != KeepDate {
+		f.Date = date
+	}
+	h.change(f, grown)
+	return grown > 0
 }
 
 // PutAll is Put for pairs of names and values. It returns the number of new fields.
@@ -293,15 +288,19 @@ func (h *Hash) Expired(name []byte) bool { return h.lapsed > 0 && !h.stored.C.Al
 
 // Live returns the stored fields for reading, without the expired ones.
 func (h *Hash) Live() Dictionary {
-	d := h.Stored()
-	if h.lapsed > 0 {
-		names := NewNames(d.C)
-		for name := range h.dates.Earliest(h.lapsed) {
-			if !names.Add(name, nil) {
-				break
-			}
-		}
-		d.merge(names.batch, removeKey)
+	if h.lapsed == 0 {
+		return h.Stored()
 	}
+	return h.withoutExpired(h.Stored())
+}
+
+func (o *overlay) withoutExpired(d Dictionary) Dictionary {
+	names := NewNames(d.C)
+	for name := range o.dates.Earliest(o.lapsed) {
+		if !names.Add(name, nil) {
+			break
+		}
+	}
+	d.merge(names.batch, removeKey)
 	return d
 }

@@ -100,9 +100,10 @@ func (h *Hash) addRows(rows *rowEdits, f *fieldChange) (grown int) {
 // rowEdits collects edits with distinct keys. Many of them go through a batch, which has the
 // positions of their values.
 type rowEdits struct {
-	few    []edit
-	batch  *Batch
-	values [][]byte
+	few      []edit
+	batch    *Batch
+	values   [][]byte
+	position [4]byte // scratch
 }
 
 // newRows returns the collector for the rows of n fields.
@@ -114,7 +115,7 @@ func newRows(c *command.Call, n int) rowEdits {
 }
 
 func (r *rowEdits) add(key, value []byte, remove bool) {
-	var position [4]byte
+	clear(r.position[:]) // that of the empty value
 	switch {
 	case r.batch == nil:
 		r.few = append(r.few, edit{seq.Entry{Key: key, Value: value}, remove})
@@ -123,10 +124,10 @@ func (r *rowEdits) add(key, value []byte, remove bool) {
 		r.batch.Add(key, nil)
 		return
 	case len(value) > 0:
-		binary.LittleEndian.PutUint32(position[:], uint32(len(r.values)))
+		binary.LittleEndian.PutUint32(r.position[:], uint32(len(r.values)))
 		r.values = append(r.values, value)
 	}
-	r.batch.Add(key, position[:])
+	r.batch.Add(key, r.position[:])
 }
 
 func (r *rowEdits) applyTo(v *Collection) {
