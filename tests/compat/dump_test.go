@@ -100,12 +100,13 @@ func TestKeysMoveToAndFromARealRedis(t *testing.T) {
 
 func TestMigrateArgumentsOfARealRedis(t *testing.T) {
 	p := startPair(t)(t, "3")
-	p.same("MIGRATE", "host", "1", "", "0", "0", "KEYS") // GETKEYS of Redis names the empty key, which it does not move
+	host, port := "127.0.0.1", valkey9.start(t).Port
+	p.same("MIGRATE", host, port, "", "0", "0", "KEYS") // GETKEYS of Redis names the empty key, which it does not move
 	for _, rest := range []string{
 		`k 0 0`, `k x 0`, `k 0 x`, `k x x other`, `k 0 0 AUTH`, `k 0 0 AUTH2 a`, `k 0 0 KEYS a`,
 		`"" 0 0 copy replace keys a b`, `"" 0 0 AUTH KEYS KEYS a`, `"" 0 0 AUTH2 KEYS KEYS KEYS a KEYS`,
 	} {
-		p.run(golden.Step{Line: "MIGRATE host 1 " + rest})
-		p.run(golden.Step{Line: "COMMAND GETKEYSANDFLAGS MIGRATE host 1 " + rest})
+		p.run(golden.Step{Line: "MIGRATE " + host + " " + port + " " + rest})
+		p.run(golden.Step{Line: "COMMAND GETKEYSANDFLAGS MIGRATE " + host + " " + port + " " + rest})
 	}
 }

@@ -17,7 +17,13 @@ var commandSeed = flag.Uint64("compat.seed", 1, "seed of the random commands")
 // the reply.
 func compareRandomly(t *testing.T, n int, words map[string]string, lines string) {
 	t.Helper()
-	connect, patterns := startPair(t), strings.Split(strings.TrimSpace(lines), "\n")
+	compareRandomlyWith(t, valkey9, n, words, lines)
+}
+
+// compareRandomlyWith is compareRandomly with any reference.
+func compareRandomlyWith(t *testing.T, r reference, n int, words map[string]string, lines string) {
+	t.Helper()
+	connect, patterns := startPairWith(t, r), strings.Split(strings.TrimSpace(lines), "\n")
 	rnd := rand.New(rand.NewPCG(*commandSeed, 0))
 	var expand func(pattern []string) string
 	expand = func(pattern []string) string {
@@ -76,4 +82,39 @@ func TestHashesAndSetsOfARealRedis(t *testing.T) {
 		?SUNION|SINTER|SDIFF $s |$s |$s
 		SUNIONSTORE|SINTERSTORE|SDIFFSTORE $s $s |$s
 		SINTERCARD 2|2|$v $s $s |LIMIT,$v`)
+}
+
+// No field expires during the test. The key r takes the relative times, which differ between the servers.
+func TestDatesOfFieldsOfARealRedis(t *testing.T) {
+	compareRandomly(t, 3000, map[string]string{
+		"$h": "h1|h2|h1|h2|h1|h2|k", "$f": `a|b|c|d|""|fields`, "$v": "1|20|x",
+		"$d": "4000000000|4000000001|4000000002|4100000000|4200000000|0|1|-1|x|9223372036854775807",
+		"$m": "4000000000000|4000000001200|4000000001800|0|-1",
+		"$n": "0|-1|2|x",
+		"$o": "|||NX|XX|GT|LT|XX,GT|NX,LT|x",
+		"$1": "FIELDS,1,$f|FIELDS,2,$f,$f|FIELDS,3,$f,$f,$f|fields,2,$f,$f|FIELDS,$n,$f",
+		"$2": "FIELDS,1,$f,$v|FIELDS,2,$f,$v,$f,$v|FIELDS,3,$f,$v,$f,$v,$f,$v|FIELDS,2,$f,$v",
+	}, `
+		DEL k|k|$h
+		SET k v
+		HSET $h|r $f $v $f $v
+		HSETEX $h |||NX|XX |||FNX|FXX |KEEPTTL|EXAT,$d|EXAT,$d|PXAT,$m|KEEPTTL,EX,1|PERSIST $2
+		HSETEX h1|h2 EXAT 4000000001 $2
+		HGETEX $h |PERSIST|EXAT,$d|PXAT,$m|EX,0|KEEPTTL|PX $1
+		HEXPIREAT $h $d $o $1
+		HPEXPIREAT $h $m $o $1
+		HEXPIRE|HPEXPIRE r 9000000|0|-1|9223372036854775807 |NX|XX $1
+		HSETEX r EX|PX 9000000|0 $2
+		HPERSIST|HGETDEL $h|r $1
+		HEXPIRETIME|HEXPIRETIME|HPEXPIRETIME $h $1
+		HTTL|HPTTL none|k $1
+		HSETNX|HINCRBY|HINCRBYFLOAT $h $f $v
+		HDEL|HMGET $h $f $f
+		HGET|HEXISTS|HSTRLEN $h $f
+		HLEN|EXISTS|TYPE $h|r
+		?HKEYS|HVALS $h|r
+		?HRANDFIELD $h 100
+		HSCAN $h 0 MATCH a|b COUNT 100 |NOVALUES
+		COPY $h $h REPLACE
+		RENAME $h $h`)
 }

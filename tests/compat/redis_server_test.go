@@ -25,13 +25,13 @@ import (
 // valueLimit is the same for both servers. The default of diskvd depends on the machine.
 const valueLimit = "8388608"
 
-// startRedis starts a redis-server for this test and returns its address.
+// startRedis starts the server whose replies diskv must give, Valkey 9.1, and returns its address.
 func startRedis(t *testing.T, args ...string) string {
 	t.Helper()
-	return redis7.start(t, append([]string{"--proto-max-bulk-len", valueLimit}, args...)...).Addr
+	return valkey9.start(t, append([]string{"--proto-max-bulk-len", valueLimit}, args...)...).Addr
 }
 
-// pair is a connection to a real Redis and one to diskvd, whose replies must be
+// pair is a connection to the server of startRedis and one to diskvd, whose replies must be
 // equal.
 type pair struct {
 	t     *testing.T
@@ -43,7 +43,13 @@ type pair struct {
 // opens a new pair of connections with a given protocol version.
 func startPair(t *testing.T, options ...string) func(t *testing.T, version string) *pair {
 	t.Helper()
-	redis := startRedis(t, options...)
+	return startPairWith(t, valkey9, options...)
+}
+
+// startPairWith is startPair with any reference.
+func startPairWith(t *testing.T, r reference, options ...string) func(t *testing.T, version string) *pair {
+	t.Helper()
+	redis := r.start(t, append([]string{"--proto-max-bulk-len", valueLimit}, options...)...).Addr
 	g := process.StartGroup(t, process.Options{Size: 1, StoreArgs: []string{"--max-value-bytes", valueLimit}})
 	return func(t *testing.T, version string) *pair {
 		t.Helper()
@@ -95,16 +101,22 @@ func sorted(v resp.Value) string {
 	return show(v)
 }
 
-// run executes one step of a script on both servers. It requires equal replies
-// and returns the reply.
-func (p *pair) run(step golden.Step) string {
-	p.t.Helper()
-	command, err := resp.NewCommandReader(strings.NewReader(step.Line+"\n"), resp.Options{}).ReadCommand()
-	require.NoError(p.t, err, step.Line)
+// splitLine splits a line like redis-cli.
+func splitLine(t *testing.T, line string) []string {
+	t.Helper()
+	command, err := resp.NewCommandReader(strings.NewReader(line+"\n"), resp.Options{}).ReadCommand()
+	require.NoError(t, err, line)
 	args := make([]string, len(command))
 	for i := range command {
 		args[i] = string(command[i])
 	}
+	return args
+}
+
+// run executes one step of a script on both servers, and requires equal replies.
+func (p *pair) run(step golden.Step) {
+	p.t.Helper()
+	args := splitLine(p.t, step.Line)
 	redis, diskv := p.do(args...)
 	write := show
 	switch step.Mark {
@@ -112,53 +124,107 @@ func (p *pair) run(step golden.Step) string {
 		require.Equal(p.t, resp.KindInt, redis.Kind, "%q", args)
 		require.Equal(p.t, resp.KindInt, diskv.Kind, "%q", args)
 		require.InDelta(p.t, redis.Int, diskv.Int, 5000, "%q", args)
-		return ""
+		return
 	case '?':
 		write = sorted
 	}
 	require.Equal(p.t, write(redis), write(diskv), "%q", args)
-	return write(diskv)
 }
 
 var record = flag.Bool("compat.record", false, "record the replies of the real Redis in the testdata of kv and internal/script")
 
-// The scripts of package kv run on both servers, in both protocol versions. The
-// replies must equal each other and the recorded ones.
-func TestRepliesAreThoseOfARealRedis(t *testing.T) {
+// eachRecording runs a subtest for each file of scripts of package kv.
+func eachRecording(t *testing.T, test func(t *testing.T, file string)) {
+	t.Helper()
 	files, _ := filepath.Glob("../../kv/testdata/redis/*.txt")
 	require.NotEmpty(t, files)
 	for _, file := range files {
-		t.Run(filepath.Base(file), func(t *testing.T) { compareRecording(t, file) })
+		t.Run(filepath.Base(file), func(t *testing.T) { test(t, file) })
 	}
 }
 
-func compareRecording(t *testing.T, file string) {
+func readScripts(t *testing.T, file string) []golden.Script {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	scripts := golden.ParseScripts(string(text))
-	connect := startPair(t)
+	return golden.ParseScripts(string(text))
+}
+
+// The scripts of package kv run on both servers, in both protocol versions. The replies must be equal.
+func TestRepliesAreThoseOfARealRedis(t *testing.T) {
+	eachRecording(t, func(t *testing.T, file string) {
+		t.Helper()
+		compareScripts(t, valkey9, readScripts(t, file))
+	})
+}
+
+func compareScripts(t *testing.T, r reference, scripts []golden.Script) {
+	t.Helper()
+	connect := startPairWith(t, r)
 	for _, script := range scripts {
 		for _, version := range []string{"2", "3"} {
 			t.Run(script.Name+", RESP"+version, func(t *testing.T) {
 				p := connect(t, version)
 				p.same("FLUSHALL")
-				for i, step := range script.Steps {
-					reply := p.run(step)
-					if version == "2" {
-						continue // the records are in RESP3, which has more kinds of replies
-					}
-					if *record {
-						script.Steps[i].Reply = reply
-					}
-					require.Equal(t, script.Steps[i].Reply, reply, step.Line)
+				for _, step := range script.Steps {
+					p.run(step)
 				}
 			})
 		}
 	}
-	if *record && !t.Failed() {
+}
+
+// compareRecordingWith compares diskv and a file of recorded replies with a reference.
+func compareRecordingWith(t *testing.T, r reference, file string) {
+	t.Helper()
+	compareScripts(t, r, readScripts(t, file))
+	checkRecording(t, r, file)
+}
+
+// Package kv compares feature level 0.1 with the recorded replies, which are those of Redis 7.0.
+func TestRecordingsAreThoseOfRedis7(t *testing.T) {
+	eachRecording(t, func(t *testing.T, file string) {
+		t.Helper()
+		checkRecording(t, redis7, file)
+	})
+}
+
+// checkRecording compares recorded replies with a reference, or records them. They are in RESP3,
+// which has more kinds of replies.
+func checkRecording(t *testing.T, r reference, file string) {
+	t.Helper()
+	scripts := readScripts(t, file)
+	addr := r.start(t, "--proto-max-bulk-len", valueLimit).Addr
+	for _, script := range scripts {
+		c, err := process.Dial(addr)
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		mustDo(t, c, "HELLO", "3")
+		mustDo(t, c, "FLUSHALL")
+		for i, step := range script.Steps {
+			require.NoError(t, c.Send(splitLine(t, step.Line)...))
+			reply, err := c.Receive()
+			require.NoError(t, err, step.Line)
+			if *record {
+				script.Steps[i].Reply = recorded(step, reply)
+			}
+			require.Equal(t, script.Steps[i].Reply, recorded(step, reply), step.Line)
+		}
+	}
+	if *record {
 		require.NoError(t, os.WriteFile(file, []byte(golden.FormatScripts(scripts)), 0o600))
 	}
+}
+
+// recorded formats a reply for a recording.
+func recorded(step golden.Step, reply resp.Value) string {
+	switch step.Mark {
+	case '~':
+		return ""
+	case '?':
+		return sorted(reply)
+	}
+	return show(reply)
 }
 
 // INCRBYFLOAT must format random fractions as Redis does.
