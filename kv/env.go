@@ -14,7 +14,7 @@ type storeEnv Store
 // connect lets a call run on the store, in a database.
 func (s *Store) connect(c *command.Call, db uint8) {
 	c.Env, c.Space, c.DBs, c.DB = (*storeEnv)(s), &s.space, &s.space.DBs, &s.space.DBs[db]
-	c.Settings, c.Level = &s.settings, s.level
+	c.Settings, c.Level, c.Lookups = &s.settings, s.level, &s.lookups.present
 }
 
 // storeOf returns the store on which a call runs. The commands of this package need it, so

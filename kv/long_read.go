@@ -45,7 +45,7 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	v := &r.call
 	v.Env, v.Space, v.DBs, v.DB, v.Settings = &r.env, nil, dbs, &dbs[s.decoded.DB], &r.env.settings
 	v.Args, v.Shard, v.Crossed = s.decoded.Args, a.shard, a.crossed
-	v.Budget, v.Out, v.Sink = &r.budget, nil, r.send
+	v.Budget, v.Out, v.Sink, v.Lookups = &r.budget, nil, r.send, &r.env.lookups
 	v.Found, v.Searched = keyspace.Item{}, false
 	s.decoded = Command{} // the arguments belong to the read now
 	return r

@@ -100,8 +100,8 @@ func TestCommandInfoHasTheShapeOfRedis7(t *testing.T) {
 		require.Len(t, v.Elems[9].Elems, len(s.Subcommands))
 	}
 	s, _ := kv.Lookup([]byte("mset"))
-	require.Equal(t, strings.ReplaceAll("*10|$4|mset|:-3|~2|+write|+denyoom|:1|:-1|:2|~3|+@string|+@write|+@slow|*0|"+
-		"*1|%3|$5|flags|~2|+OW|+update|$12|begin_search|%2|$4|type|$5|index|$4|spec|%1|$5|index|:1|"+
+	require.Equal(t, strings.ReplaceAll("*10|$4|mset|:-3|~2|+write|+denyoom|:1|:-1|:2|~3|+@string|+@write|+@slow|"+
+		"~2|$26|request_policy:multi_shard|$29|response_policy:all_succeeded|~1|%3|$5|flags|~2|+OW|+update|$12|begin_search|%2|$4|type|$5|index|$4|spec|%1|$5|index|:1|"+
 		"$9|find_keys|%2|$4|type|$5|range|$4|spec|%3|$7|lastkey|:-1|$7|keystep|:2|$5|limit|:0|*0|", "|", "\r\n"),
 		string(s.AppendInfo(nil)))
 }

@@ -1,8 +1,26 @@
 package kv
 
-import "diskv/kv/internal/keyspace"
+import (
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+)
 
 // This file has numbers for INFO. They are no part of the state.
+
+// lookups has the counts of the present command, which may be repeated or undone, and of all
+// answered ones.
+type lookups struct{ present, total command.Lookups }
+
+// Lookups returns how often reads have found a key, and how often not. A store counts its own
+// queries. It counts logged commands only while it has a [Tally], so a group counts each once.
+func (s *Store) Lookups() (hits, misses int64) { return s.lookups.total.Hits, s.lookups.total.Misses }
+
+// countLookups counts the reads of a command that has run to its end.
+func (s *Store) countLookups(c *command.Call) {
+	if !c.Open && (!c.Logged || s.tally != nil) {
+		s.lookups.total.Add(s.lookups.present)
+	}
+}
 
 // ttlSample is the number of keys after which AverageTTL takes no further shard, and the most
 // that it reads in one.

@@ -117,6 +117,7 @@ type Store struct {
 	overruns      overruns
 	readProbation probation // of read-only scripts
 	attempt       attempt
+	lookups       lookups
 	pins          pins
 
 	listener  func(Publication)
@@ -314,6 +315,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
 	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
 	c.Waiting, c.FromSource = cmd.Waiting, cmd.fromSource
+	s.lookups.present = command.Lookups{}
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)
 	} else {
@@ -352,6 +354,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	} else {
 		s.commit()
 		s.reportFinalReads(a.transaction)
+		s.countLookups(c)
 	}
 	s.countWork(c.Logged)
 	s.budget = work.Budget{}
@@ -373,8 +376,10 @@ func (s *Store) Expires() int { return s.space.Expires }
 // Expired returns the number of expired keys that this store has removed or replaced.
 func (s *Store) Expired() int64 { return s.expired }
 
-// ResetCounts sets [Store.Expired], [Store.ExpiredFields] and [Store.Evicted] to 0.
-func (s *Store) ResetCounts() { s.expired, s.expiredFields, s.evicted = 0, 0, 0 }
+// ResetCounts sets [Store.Expired], [Store.ExpiredFields], [Store.Evicted] and [Store.Lookups] to 0.
+func (s *Store) ResetCounts() {
+	s.expired, s.expiredFields, s.evicted, s.lookups.total = 0, 0, 0, command.Lookups{}
+}
 
 // Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].
 func (s *Store) Unsaved() int64 { return s.unsaved }

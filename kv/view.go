@@ -19,8 +19,9 @@ type viewEnv struct {
 	seed       uint64
 	drawn      uint64 // sources of random numbers so far
 
-	counted int        // the first accesses, which the attempt has counted
-	noted   *ReadNotes // nil: none
+	counted int             // the first accesses, which the attempt has counted
+	noted   *ReadNotes      // nil: none
+	lookups command.Lookups // since the last notes
 
 	prefetch prefetch
 }
@@ -75,6 +76,7 @@ type ReadNotes struct {
 	accessed []notedAccess
 	events   []notedEvent
 	counted  countedCommands
+	lookups  command.Lookups
 }
 
 type notedAccess struct {
@@ -92,6 +94,9 @@ type notedEvent struct {
 // TakeNotes returns the notes since the last call for [Store.Settle], or nil. The caller takes
 // them at each pause, and after the last part.
 func (r *LongRead) TakeNotes() *ReadNotes {
+	if r.env.lookups != (command.Lookups{}) {
+		r.env.notes().lookups, r.env.lookups = r.env.lookups, command.Lookups{}
+	}
 	notes := r.env.noted
 	r.env.noted = nil
 	return notes
@@ -115,6 +120,7 @@ func (s *Store) Settle(notes *ReadNotes) {
 	}
 	s.published = pending
 	notes.counted.passTo(s.tally)
+	s.lookups.total.Add(notes.lookups)
 }
 
 // countedCommands is a [Tally] that keeps the commands of a transaction for another one.

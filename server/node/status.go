@@ -23,6 +23,7 @@ type Status struct {
 	Expired       int64 // keys so far
 	Evicted       int64
 	ExpiredFields int64  // of hashes
+	Hits, Misses  int64  // of reads
 	Policy        string // of eviction
 	Unsaved       int64  // changes since the last snapshot began
 	Databases     []kv.DatabaseSize
@@ -117,6 +118,7 @@ func (n *Node) Status() (Status, error) {
 func (s *Status) describeStore(store *kv.Store) {
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
+	s.Hits, s.Misses = store.Lookups()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()
 	h := store.Migration()

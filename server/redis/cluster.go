@@ -38,6 +38,8 @@ func clusterSubcommands() []subcommand {
 		{name: "myid", arity: 2, since: "3.0.0", summary: "Returns the name of the member.", usage: []string{
 			"MYID", "    Return the node id."},
 			run: func(c *client, _ [][]byte) { c.out = resp.AppendBulkString(c.out, c.server.ownID()) }},
+		{name: "myshardid", arity: 2, since: "7.2.0", summary: "Returns a name that the members of the group share.", usage: []string{
+			"MYSHARDID", "    Return the id of the group."}, run: clusterShardID},
 		{name: "nodes", arity: 2, since: "3.0.0", summary: "Describes the members of all groups.", usage: []string{
 			"NODES", "    Return cluster configuration seen by node. Output format:",
 			"    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ..."},
@@ -65,6 +67,11 @@ func clusterSubcommands() []subcommand {
 	}
 	slices.SortFunc(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
 	return subs
+}
+
+// clusterShardID implements CLUSTER MYSHARDID. The id is that of a member which no group has.
+func clusterShardID(c *client, _ [][]byte) {
+	c.out = resp.AppendBulkString(c.out, c.server.nodeID(shard.GroupID(c.server.opts.Group), 0xff))
 }
 
 func clusterSlots(c *client, _ [][]byte) { c.reply(c.server.topology().appendSlots(nil, c.server)) }

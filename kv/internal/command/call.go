@@ -76,6 +76,7 @@ type Call struct {
 	MaxValue  int
 	Databases int          // the command may name databases below this number
 	Budget    *work.Budget // nil during a check
+	Lookups   *Lookups     // the same
 	// WrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [Call.Run] replaces its reply.
 	WrongType bool
@@ -154,15 +155,33 @@ func (c *Call) Get(key []byte) (keyspace.Item, bool) {
 		it, ok = c.DB.Get(c.ShardOf(key), key)
 	}
 	if !ok || !c.Exists(it) {
-		if c.Settings.Events&missEvents != 0 && (c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0) {
+		if c.reads() {
+			c.Lookups.Misses++
 			c.Notify(missEvents, "keymiss", key)
 		}
 		return keyspace.Item{}, false
+	}
+	if c.reads() {
+		c.Lookups.Hits++
 	}
 	if !c.NoTouch && c.Spec.Flags&NoTouch == 0 {
 		c.Env.Access(c, it, it)
 	}
 	return it, true
+}
+
+// reads reports whether the command looks its keys up for their values.
+func (c *Call) reads() bool {
+	return c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0
+}
+
+// Lookups counts the keys that reads have found, and those that they have not.
+type Lookups struct{ Hits, Misses int64 }
+
+// Add adds the counts of other reads.
+func (l *Lookups) Add(more Lookups) {
+	l.Hits += more.Hits
+	l.Misses += more.Misses
 }
 
 // The numbers of keys in one prefetch.

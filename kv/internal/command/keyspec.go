@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"strings"
 
 	"diskv/internal/resp"
@@ -141,13 +140,12 @@ func (s *Spec) fixedKeys() [3]int {
 	return [3]int{s.FirstKey, s.LastKey, s.Step}
 }
 
-// appendKeySpecs appends the key specifications of Redis 7.
-func (s *Spec) appendKeySpecs(dst []byte) []byte {
+// keySpecs returns the encoded key specifications of Redis 7.
+func (s *Spec) keySpecs() (specs [][]byte) {
 	if s.FirstKey == 0 {
-		return resp.AppendArray(dst, 0)
+		return nil
 	}
 	uses := strings.Split(s.KeyUse, ",")
-	var specs [][]byte
 	add := func(use int, begin, find []byte) {
 		spec := resp.AppendBulkString(resp.AppendMap(nil, 3), "flags")
 		spec = AppendWords(spec, strings.Fields(uses[min(use, len(uses)-1)]))
@@ -187,7 +185,7 @@ func (s *Spec) appendKeySpecs(dst []byte) []byte {
 			add(use, keySearch("unknown"), keySearch("unknown"))
 		}
 	}
-	return append(resp.AppendArray(dst, len(specs)), slices.Concat(specs...)...)
+	return specs
 }
 
 // keySearch encodes one step of a key specification, with pairs of names and values.

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -130,62 +129,6 @@ func Fits(s *Spec, n int) bool {
 		return n >= -s.Arity
 	}
 	return n == s.Arity
-}
-
-// AppendInfo appends the reply of COMMAND INFO for the command: name, arity,
-// flags, key positions, categories, tips, key specifications, subcommands.
-func (s *Spec) AppendInfo(dst []byte) []byte { return s.appendInfo(dst, s.Name) }
-
-func (s *Spec) appendInfo(dst []byte, fullName string) []byte {
-	dst = resp.AppendArray(dst, 10)
-	dst = resp.AppendBulkString(dst, fullName)
-	dst = resp.AppendInt(dst, int64(s.Arity))
-	dst = AppendWords(dst, s.Flags.Words())
-	for _, position := range s.fixedKeys() {
-		dst = resp.AppendInt(dst, int64(position))
-	}
-	dst = AppendWords(dst, s.Categories())
-	dst = resp.AppendArray(dst, 0)
-	dst = s.appendKeySpecs(dst)
-	dst = resp.AppendArray(dst, len(s.Subcommands))
-	for _, sub := range s.Subcommands {
-		dst = sub.appendInfo(dst, fullName+"|"+sub.Name)
-	}
-	return dst
-}
-
-// AppendWords appends a set of statuses.
-func AppendWords(dst []byte, words []string) []byte {
-	dst = resp.AppendSet(dst, len(words))
-	for _, word := range words {
-		dst = resp.AppendSimple(dst, word)
-	}
-	return dst
-}
-
-// AppendDocs appends the command's name and its documentation. They are one
-// pair of the map that COMMAND DOCS returns.
-func (s *Spec) AppendDocs(dst []byte) []byte { return s.appendDocs(dst, s.Name) }
-
-func (s *Spec) appendDocs(dst []byte, fullName string) []byte {
-	dst = resp.AppendBulkString(dst, fullName)
-	texts := []string{"summary", s.Summary, "since", s.Since, "group", s.Group, "complexity", s.Complexity}
-	pairs := len(texts) / 2
-	if len(s.Subcommands) > 0 {
-		pairs++
-	}
-	dst = resp.AppendMap(dst, pairs)
-	for _, text := range texts {
-		dst = resp.AppendBulkString(dst, text)
-	}
-	if len(s.Subcommands) > 0 {
-		dst = resp.AppendBulkString(dst, "subcommands")
-		dst = resp.AppendMap(dst, len(s.Subcommands))
-		for _, sub := range s.Subcommands {
-			dst = sub.appendDocs(dst, fullName+"|"+sub.Name)
-		}
-	}
-	return dst
 }
 
 // Cacheable reports whether a client may cache the reply until one of the keys changes.

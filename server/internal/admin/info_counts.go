@@ -57,6 +57,8 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "expired_subkeys", st.ExpiredFields) // its name in Redis
 	field(w, "evicted_keys", st.Evicted)
 	field(w, "evicted_clients", t.Evicted.Load())
+	field(w, "keyspace_hits", st.Hits)
+	field(w, "keyspace_misses", st.Misses)
 	field(w, "pubsub_channels", s.Broker.Count(pubsub.Channels))
 	field(w, "pubsub_patterns", s.Broker.Count(pubsub.Patterns))
 	field(w, "pubsubshard_channels", s.Broker.Count(pubsub.ShardChannels))
