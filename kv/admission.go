@@ -23,7 +23,7 @@ type admission struct {
 	write   bool // the command must go through the log
 	grows   bool // the command may need more memory or disk
 	mayGrow bool // the same for a script, which checks the memory itself
-	long    bool // the command has more arguments or parts than feature level 0.1 allows
+	long    bool // the command has more arguments or parts than feature level 0.1 allows it
 
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
@@ -38,7 +38,7 @@ func (a *admission) level() release.Level {
 	}
 	if a.transaction != nil {
 		for i := range a.transaction.commands {
-			l = max(l, a.transaction.commands[i].spec.Level())
+			l = max(l, command.LevelWith(a.transaction.commands[i].spec, len(a.transaction.commands[i].args)))
 		}
 	}
 	return l
@@ -74,7 +74,7 @@ func (a *admission) admit(args [][]byte, pace *pacer) (refusal string) {
 
 // admitAs is admit for a resolved command. It checks the keys, and each command of a transaction.
 func (a *admission) admitAs(s *Spec, args [][]byte, pace *pacer) (refusal string) {
-	a.spec, a.long = s, len(args) > MaxFirstArgs
+	a.spec, a.long = s, len(args) > MaxFirstArgs || command.LevelWith(s, len(args)) > s.Level()
 	if command.IsTransaction(s) {
 		refusal = admitTransaction(a, args, pace)
 	} else {

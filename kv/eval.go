@@ -1,6 +1,9 @@
 package kv
 
 import (
+	"slices"
+
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/kv/internal/command"
@@ -11,13 +14,28 @@ import (
 var scriptSubcommands = []*Spec{
 	command.New("exists", -3, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(N) where N is the number of digests.", "Tell which scripts the group has", nil, scriptExists),
 	command.New("flush", -2, Write|command.NoData|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(1)", "Remove all scripts of the group", nil, scriptFlush),
-	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", command.Short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, command.Help("SCRIPT",
-		"EXISTS <sha1> [<sha1> ...]", "    Tell which scripts the group has.",
-		"FLUSH [ASYNC|SYNC]", "    Remove all scripts of the group.",
-		"KILL", "    Answer NOTBUSY: its budget ends every script.",
-		"LOAD <script>", "    Store a script for EVALSHA.")),
+	command.New("help", 2, ReadOnly|Loading|Stale, 0, 0, 0, "", command.Short, "scripting", "5.0.0", "O(1)", "Show the subcommands", nil, scriptHelp),
 	command.New("kill", 2, ReadOnly|NoScript, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(1)", "Answer that no script is running", nil, kill),
 	command.New("load", 3, Write|command.NoData|DenyOOM|NoScript|command.StoredPrograms, 0, 0, 0, "", command.Short, "scripting", "2.6.0", "O(N) where N is the length of the script.", "Store a script for EVALSHA", nil, scriptLoad),
+	command.New("show", 3, ReadOnly|NoScript|command.StoredPrograms, 0, 0, 0, "", command.OneValue, "scripting", "8.0.0", "O(N) where N is the length of the script.", "Return the source of a stored script", nil, scriptShow, command.Since(release.Second)),
+}
+
+// scriptUsage describes the subcommands. Feature level 0.1 lacks the last one.
+var scriptUsage = []string{
+	"EXISTS <sha1> [<sha1> ...]", "    Tell which scripts the group has.",
+	"FLUSH [ASYNC|SYNC]", "    Remove all scripts of the group.",
+	"KILL", "    Answer NOTBUSY: its budget ends every script.",
+	"LOAD <script>", "    Store a script for EVALSHA.",
+	"SHOW <sha1>", "    Return the source of a stored script.",
+}
+
+// scriptHelp implements SCRIPT HELP.
+func scriptHelp(c *command.Call) {
+	usage := scriptUsage
+	if !c.Has(release.Second) {
+		usage = usage[:len(usage)-2]
+	}
+	command.Help("SCRIPT", slices.Clip(usage)...)(c)
 }
 
 // eval implements EVAL and EVAL_RO script numkeys [key ...] [arg ...].
@@ -133,6 +151,18 @@ func scriptExists(c *command.Call) {
 	for _, sha := range c.Args[2:] {
 		_, ok := storeOf(c).programs.script(lowerName(sha))
 		c.Yes(ok)
+	}
+}
+
+// scriptShow implements SCRIPT SHOW sha1.
+func scriptShow(c *command.Call) {
+	if c.Checking() || !c.Spend(work.Key) {
+		return
+	}
+	if k, ok := storeOf(c).programs.script(lowerName(c.Args[2])); ok {
+		c.Texts(k.value.Source)
+	} else {
+		c.Fail("NOSCRIPT No matching script.")
 	}
 }
 

@@ -83,7 +83,7 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 		return nil
 	}
 	defer c.Budget.LimitTo(heaviestProgram)() // a heavier library could not be stored
-	l, err := storeOf(c).scripting.engine().Load(string(source), &scriptHost{outer: c}, c.Budget, scriptRules(c.Level))
+	l, err := storeOf(c).scripting.engine(c.Level).Load(string(source), &scriptHost{outer: c}, c.Budget, scriptRules(c.Level))
 	switch {
 	case c.Budget.Overdrawn():
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, errLoadTimeout))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
 	"diskv/internal/wire"
@@ -186,7 +187,7 @@ func (p *programs) compileAs(sha string, source []byte, budget script.Budget) (*
 
 // loadAs returns the library of a source that must have the given name.
 func (s *Store) loadAs(name string, source []byte, budget script.Budget) (*script.Library, error) {
-	l, err := s.scripting.engine().Load(string(source), nil, budget, script.Second())
+	l, err := s.scripting.engine(release.Second).Load(string(source), nil, budget, script.Second())
 	if err == nil && l.Name != name {
 		err = errProgramName
 	}

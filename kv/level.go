@@ -21,6 +21,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		s.settings.StandaloneReplies = 1
 	}
 	s.level = l
+	s.reloadLibraries()
 	s.inheritPrograms()
 }
 

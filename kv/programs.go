@@ -193,6 +193,22 @@ func (p *programs) flushLibraries() {
 	p.weight[library], p.bytes[library] = 0, 0
 }
 
+// reloadLibraries runs the body of each library in the dialect of a new feature level, as every later
+// restore will. A body may depend on the version of Redis. If it fails now, its library goes.
+func (s *Store) reloadLibraries() {
+	p := s.programs.clone()
+	p.flushLibraries()
+	s.programs.libraries.Ascend(func(old named[*script.Library]) bool {
+		budget, next := script.Allowance(heaviestProgram), p.clone()
+		l, err := s.scripting.engine(s.level).Load(old.value.Source, nil, &budget, scriptRules(s.level))
+		if err == nil && next.addLibrary(l, s.level) == nil {
+			p = next
+		}
+		return true
+	})
+	s.programs = p
+}
+
 // write adds the programs to an image.
 func (p *programs) write(w *recordWriter) {
 	add := func(kind programKind, source string) bool {
@@ -223,7 +239,7 @@ func (r *restorer) program(in *wire.Reader) error {
 	p := r.s.programs
 	budget, rules := script.Allowance(maxWeight(r.s.level, kind)-p.weight[kind]), scriptRules(r.s.level)
 	if kind == library {
-		l, err := r.s.scripting.engine().Load(string(source), nil, &budget, rules)
+		l, err := r.s.scripting.engine(r.s.level).Load(string(source), nil, &budget, rules)
 		if err != nil {
 			return err
 		}

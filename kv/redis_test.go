@@ -14,9 +14,14 @@ import (
 )
 
 // recordings returns the scripts of all types.
-func recordings(tb testing.TB) (scripts []golden.Script) {
+func recordings(tb testing.TB) []golden.Script {
 	tb.Helper()
-	files, _ := filepath.Glob("testdata/redis/*.txt")
+	return recordingsIn(tb, "redis")
+}
+
+func recordingsIn(tb testing.TB, dir string) (scripts []golden.Script) {
+	tb.Helper()
+	files, _ := filepath.Glob("testdata/" + dir + "/*.txt")
 	require.NotEmpty(tb, files)
 	for _, file := range files {
 		text, err := os.ReadFile(file)

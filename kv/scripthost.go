@@ -47,9 +47,14 @@ func (s *Store) TraceScripts(trace func(db uint8, args [][]byte)) { s.scripting.
 // Every member then runs it.
 func (s *Store) TracesLogged() bool { return s.scripting.logged }
 
-func (s *scripting) engine() *script.Engine {
-	if s.started == nil {
-		s.started = script.NewEngine()
+// engine returns the engine for a feature level.
+func (s *scripting) engine(level release.Level) *script.Engine {
+	dialect := script.Redis70
+	if level >= release.Second {
+		dialect = script.Valkey91
+	}
+	if s.started == nil || s.started.Dialect() != dialect {
+		s.started = script.NewEngine(dialect)
 		s.collect = s.started.Collect
 	}
 	return s.started
@@ -95,7 +100,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		c.Fail(OutOfMemory)
 	default:
 		scripts.run = scriptRun{}
-		engine := scripts.engine()
+		engine := scripts.engine(c.Level)
 		c.Budget.OnTight(scripts.collect)
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: c.Chance().Int32(), Budget: c.Budget, Rules: scriptRules(c.Level)})
 		h.end(out, err)
@@ -175,10 +180,10 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	return h.inner.Out
 }
 
-// reportRead reports the keys of a read. As in Redis, the first read also counts for all
-// declared keys.
+// reportRead reports the keys of a read. At feature level 0.1, as in Redis 7.0, the first read also
+// counts for all declared keys.
 func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
-	if !h.read {
+	if !h.read && !h.outer.Has(release.Second) {
 		h.read, keys = true, append(keys, h.outer.Spec.Keys(h.outer.Args)...)
 	}
 	for _, key := range keys {
@@ -186,17 +191,25 @@ func (h *scriptHost) reportRead(o Observer, keys [][]byte) {
 	}
 }
 
+const errNotInScripts = "ERR This Redis command is not allowed from script"
+
 // admit checks a command of the script.
 func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	s := storeOf(h.outer)
 	spec, ok := s.scripting.commands.Find(args)
-	switch {
-	case !ok || !h.knows(spec):
-		return a, "ERR Unknown Redis command called from script"
-	case !command.Fits(spec, len(args)):
-		return a, "ERR Wrong number of args calling Redis command from script"
-	case !command.Runs(spec) || spec.Flags&(NoScript|NoMulti) != 0:
-		return a, "ERR This Redis command is not allowed from script"
+	c := h.outer
+	switch known := ok && h.knows(spec); {
+	case !known && c.Has(release.Second) && slices.Contains(serverCommands, lowerName(args[0])):
+		return a, errNotInScripts
+	case !known:
+		return a, c.Words("ERR Unknown Redis command called from script", "ERR Unknown command called from script")
+	case !command.Fits(spec, len(args)) || !c.Has(command.LevelWith(spec, len(args))):
+		return a, c.Words("ERR Wrong number of args calling Redis command from script", "ERR Wrong number of args calling command from script")
+	case !command.Runs(spec) || spec.Flags&(NoScript|NoMulti) != 0 || spec.Flags&command.FirstNoScript != 0 && !c.Has(release.Second):
+		return a, errNotInScripts
+	}
+	if !c.Has(release.Second) {
+		command.HideClaim(spec, args)
 	}
 	if refusal = h.permit(spec, args); refusal != "" {
 		return a, refusal
@@ -211,7 +224,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
 	case refusal != "":
-	case command.HasBlockOption(spec, args):
+	case !c.Has(release.Second) && command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case !a.keyed || s.group == 0:
 	case a.crossed:
@@ -229,30 +242,12 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 // knows hides commands above the feature level of the slot. Other members may lack them.
 func (h *scriptHost) knows(spec *Spec) bool { return storeOf(h.outer).has(spec.Level()) }
 
+// Work implements [script.Host].
+func (h *scriptHost) Work() int { return h.outer.Budget.Used() }
+
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {
 	if s := &storeOf(h.outer).scripting; len(s.messages) < maxMessages {
 		s.messages = append(s.messages, ScriptMessage{level, text})
-	}
-}
-
-// scriptCommands are the commands that scripts can name. Outside scripts the server
-// answers the additional ones itself.
-var scriptCommands = commands.With(
-	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{command.WithRun(Spec{Name: "protocol", Arity: 3, Flags: Admin}, debugProtocol)}},
-	command.WithRun(Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection}, ping),
-	command.WithRun(Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection}, ping),
-	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast}, logDate),
-)
-
-// ping implements PING [message] and ECHO message.
-func ping(c *command.Call) {
-	switch len(c.Args) {
-	case 1:
-		c.Out = resp.AppendSimple(c.Out, "PONG")
-	case 2:
-		c.Bytes(c.Args[1])
-	default:
-		c.Fail(command.WrongArguments(c.Spec.Name))
 	}
 }

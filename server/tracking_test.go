@@ -498,9 +498,8 @@ func TestReadsOfScriptsAreTracked(t *testing.T) {
 	for _, eval := range []string{"EVAL", "EVAL_RO"} {
 		require.Equal(t, "1", c.do(eval+" return(1) 1 unread"))
 		require.Equal(t, "nil", c.do(eval+" redis.call('get','read') 1 declared"))
-		other.pipeline("SET unread v", "SET read v", "SET declared v")
+		other.pipeline("SET unread v", "SET declared v", "SET read v")
 		c.awaitPush(`>invalidate ["read"]`)
-		c.awaitPush(`>invalidate ["declared"]`)
 	}
 }
 

@@ -51,6 +51,21 @@ func And(dst, src []byte) { combine(dst, src, func(a, b uint64) uint64 { return 
 // Or combines src with the start of dst.
 func Or(dst, src []byte) { combine(dst, src, func(a, b uint64) uint64 { return a | b }) }
 
+// AndNot clears the bits of src in the start of dst.
+func AndNot(dst, src []byte) { combine(dst, src, func(a, b uint64) uint64 { return a &^ b }) }
+
+// NotAnd writes the bits that only src has to the start of dst.
+func NotAnd(dst, src []byte) { combine(dst, src, func(a, b uint64) uint64 { return b &^ a }) }
+
+// One adds src to a series of strings. once has the bits that exactly one of them has, and seen
+// those that any of them has.
+func One(once, seen, src []byte) {
+	for i, b := range src {
+		once[i] = once[i]&^b | b&^seen[i]
+		seen[i] |= b
+	}
+}
+
 // Xor combines src with the start of dst.
 func Xor(dst, src []byte) { subtle.XORBytes(dst, dst, src) }
 

@@ -7,17 +7,23 @@ import (
 	"diskv/internal/lua/portable"
 )
 
-// Area is a circle or a box.
+// Area is a circle, a box or a [Polygon].
 type Area struct {
 	Centre Point
 	Box    bool
 	// East and North are the metres from the centre to the border. In a circle both are
 	// the radius.
 	East, North float64
+
+	Corners         []Point // of a polygon
+	lowest, highest Point   // bound the corners
 }
 
 // Near reports whether a point may be in the area. It costs far less than Contains.
 func (a *Area) Near(p Point) bool {
+	if a.Corners != nil {
+		return a.withinBounds(p)
+	}
 	if !a.Box {
 		return leastDistance(a.Centre, p) <= a.East
 	}
@@ -31,6 +37,9 @@ func (a *Area) withinHeight(p Point) bool {
 // Contains reports whether a point is in the area, and then its distance from the centre.
 // A box has its width at the latitude of the point.
 func (a *Area) Contains(p Point) (distance float64, inside bool) {
+	if a.Corners != nil {
+		return Distance(a.Centre, p), a.encloses(p)
+	}
 	if a.Box && (!a.withinHeight(p) || Distance(p, Point{a.Centre.Longitude, p.Latitude}) > a.East) {
 		return 0, false
 	}
@@ -44,13 +53,22 @@ type Span struct{ From, To float64 }
 // Spans returns up to nine cells around the centre that cover the area. Their size and
 // order are those of Redis, because an unsorted reply reveals both.
 func (a *Area) Spans() []Span {
+	if a.Corners != nil {
+		return a.polygonSpans()
+	}
 	rise := a.North / earthRadius / degree
-	x := extent{longitudes, a.Centre.Longitude, a.East / earthRadius / portable.Cos(radians(math.Abs(a.Centre.Latitude)+rise)) / degree}
-	y := extent{latitudes, a.Centre.Latitude, rise}
+	run := a.East / earthRadius / portable.Cos(radians(math.Abs(a.Centre.Latitude)+rise)) / degree
+	x := extent{longitudes, a.Centre.Longitude, a.Centre.Longitude - run, a.Centre.Longitude + run}
+	y := extent{latitudes, a.Centre.Latitude, a.Centre.Latitude - rise, a.Centre.Latitude + rise}
 	level := a.level()
 	if level > 1 && (x.exceedsNeighbours(level) || y.exceedsNeighbours(level)) {
 		level--
 	}
+	return cellsAround(x, y, level)
+}
+
+// cellsAround returns the cell of the centre, and the neighbours that the extents reach.
+func cellsAround(x, y extent, level int) []Span {
 	spans, shift := make([]Span, 0, 9), 2*(finest-level)
 	for _, step := range [...]struct{ x, y int }{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}} {
 		if level > 1 && (x.endsBefore(step.x, level) || y.endsBefore(step.y, level)) {
@@ -86,7 +104,7 @@ func (a *Area) level() int {
 // extent is the part of an axis that an area covers, in degrees.
 type extent struct {
 	axis
-	centre, reach float64
+	centre, low, high float64
 }
 
 // neighbour returns the cell that is -1, 0 or 1 steps from the centre. The axis is a ring.
@@ -99,11 +117,11 @@ func (e extent) neighbour(step, level int) uint32 {
 }
 
 func (e extent) exceedsNeighbours(level int) bool {
-	return e.centre-e.reach < e.edge(e.neighbour(-1, level), level) || e.centre+e.reach > e.edge(e.neighbour(1, level)+1, level)
+	return e.low < e.edge(e.neighbour(-1, level), level) || e.high > e.edge(e.neighbour(1, level)+1, level)
 }
 
 // endsBefore reports whether the extent stays out of a neighbour.
 func (e extent) endsBefore(step, level int) bool {
 	cell := e.cell(e.centre, level)
-	return step < 0 && e.centre-e.reach > e.edge(cell, level) || step > 0 && e.centre+e.reach < e.edge(cell+1, level)
+	return step < 0 && e.low > e.edge(cell, level) || step > 0 && e.high < e.edge(cell+1, level)
 }

@@ -28,6 +28,7 @@ const (
 	//   - Sessions have owners, and commands name the rights that the state checks.
 	//   - maxmemory and standalone-replies are settings of the group.
 	//   - The archive has only immutable objects.
+	//   - Commands and scripts follow Valkey 9.1 and Redis 8.8 instead of Redis 7.0.
 	Second Level = 0<<8 | 2
 
 	// Current is the highest level that this release supports.

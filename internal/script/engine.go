@@ -1,4 +1,4 @@
-// Package script runs the scripts and functions of Redis 7.0 on package lua. It has
+// Package script runs the scripts and functions of Redis on package lua. It has
 // the table redis, the libraries bit, cjson, cmsgpack and struct, and the
 // conversions between Lua values and replies.
 //
@@ -25,6 +25,8 @@ type Host interface {
 	Permits(args [][]byte) (permitted, known bool)
 	// Log receives a message of redis.log. Levels go from 0 (debug) to 3 (warning).
 	Log(level int, message string)
+	// Work returns the work that the budget has given to the command so far.
+	Work() int
 }
 
 // Run is the input of one execution.
@@ -38,6 +40,7 @@ type Run struct {
 
 // Engine runs one script at a time. No run leaves a trace in it.
 type Engine struct {
+	dialect Dialect
 	vm      *lua.VM
 	loading *lua.Table // the globals for the body of a library
 	state
@@ -68,8 +71,8 @@ type state struct {
 }
 
 // NewEngine returns an engine with all libraries.
-func NewEngine() *Engine {
-	e := &Engine{vm: lua.New()}
+func NewEngine(d Dialect) *Engine {
+	e := &Engine{dialect: d, vm: lua.New()}
 	e.begin = func(c *lua.Call) {
 		c.Charge(64, 0)
 		e.main(c)
@@ -79,18 +82,27 @@ func NewEngine() *Engine {
 	openStruct(e.vm.Library("struct"))
 	openMsgpack(e.vm.Library("cmsgpack"))
 	e.json.open(e.vm.Library("cjson"))
-	e.openRedis(e.vm.Library("redis"))
+	api := e.vm.Library("redis")
+	e.openRedis(api)
 
-	redis := e.vm.NewTable(0, 8)
-	e.openLog(redis)
-	redis.Register("register_function", e.registerFunction)
+	loadingAPI := e.vm.NewTable(0, 8)
+	e.openLog(loadingAPI)
+	loadingAPI.Register("register_function", e.registerFunction)
 	e.loading = e.vm.NewTable(0, 1)
-	e.loading.SetString("redis", redis.Value())
+	e.loading.SetString("redis", loadingAPI.Value())
+	if d == Valkey91 {
+		e.vm.Globals().SetString("server", api.Value())
+		e.loading.SetString("server", loadingAPI.Value())
+		e.vm.Library("os").Register("clock", e.clock)
+	}
 
 	e.setArguments(lua.Bool(false), lua.Bool(false)) // creates both keys
-	e.vm.Seal(e.loading, redis)
+	e.vm.Seal(e.loading, loadingAPI)
 	return e
 }
+
+// Dialect returns the dialect of all scripts on the engine.
+func (e *Engine) Dialect() Dialect { return e.dialect }
 
 func (e *Engine) setArguments(keys, args lua.Value) {
 	e.vm.Globals().SetString("KEYS", keys)
@@ -121,7 +133,7 @@ func (e *Engine) answerJob(c *lua.Call) {
 	var result lua.Value
 	raised := c.Try(func() { result = e.invokeJob(c) })
 	c.Pin(result)
-	w := replyWriter{c: c, out: e.job.out, resp3: e.resp3}
+	w := replyWriter{c: c, dialect: e.dialect, out: e.job.out, resp3: e.resp3}
 	if raised == nil {
 		w.value(result, 0)
 	} else {

@@ -33,6 +33,7 @@ type host struct {
 
 func (h *host) Execute(dst []byte, _ [][]byte, _ bool) []byte { return append(dst, h.reply...) }
 func (h *host) Permits([][]byte) (bool, bool)                 { return true, true }
+func (h *host) Work() int                                     { return 0 }
 func (h *host) Log(_ int, message string)                     { h.messages = append(h.messages[:0], message) }
 
 // budget bounds work and memory, and records their use.
@@ -85,7 +86,7 @@ type engine struct {
 	rules script.Rules
 }
 
-func newEngine(rules script.Rules) engine { return engine{script.NewEngine(), rules} }
+func newEngine(rules script.Rules) engine { return engine{script.NewEngine(script.Redis70), rules} }
 
 func evalAt(h script.Host, e engine, source string, work int, args ...[]byte) outcome {
 	return evalWithin(h, e, source, &budget{work: work, memory: min(work, fullBudget)}, args...)

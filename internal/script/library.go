@@ -30,7 +30,7 @@ type Function struct {
 // MaxName is the largest size of a function's name in bytes.
 const MaxName = 1 << 10
 
-const errName = "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+const errName = " names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
 func validName(name string) bool {
 	return name != "" && len(name) <= MaxName && !strings.ContainsFunc(name, func(r rune) bool {
@@ -100,7 +100,7 @@ func libraryName(words []string) (name string, err error) {
 	case !named:
 		return "", refusal("Library name was not given")
 	case !validName(name):
-		return "", refusal(errName)
+		return "", refusal("Library" + errName)
 	case !strings.EqualFold(engine, "lua"):
 		return "", refusal("Engine '%s' not found", engine)
 	}
@@ -121,67 +121,69 @@ func (e *Engine) runBody(c *lua.Call, l *Library, register func(*lua.Call, Funct
 func (e *Engine) registerFunction(c *lua.Call) {
 	var f Function
 	var callback lua.Value
+	name := e.dialect.words("redis.register_function", "server.register_function")
 	switch {
 	case e.register == nil:
-		raise(c, "redis.register_function can only be called on FUNCTION LOAD command")
+		raise(c, name+" can only be called on FUNCTION LOAD command")
 	case c.Len() == 1:
-		f, callback = namedArguments(c)
+		f, callback = namedArguments(c, name)
 	case c.Len() == 2:
-		f.Name = textOr(c, c.Arg(1), "first argument to redis.register_function must be a string")
+		f.Name = textOr(c, c.Arg(1), "first argument to "+name+" must be a string")
 		if callback = c.Arg(2); callback.Kind() != lua.KindFunction {
-			raise(c, "second argument to redis.register_function must be a function")
+			raise(c, "second argument to "+name+" must be a function")
 		}
 	default:
-		raise(c, "wrong number of arguments to redis.register_function")
+		raise(c, "wrong number of arguments to "+name)
 	}
 	c.Charge(4+len(f.Name), 0)
 	if !validName(f.Name) {
-		raise(c, errName)
+		raise(c, e.dialect.words("Library", "Function")+errName)
 	}
 	e.register(c, f, callback)
 }
 
-func namedArguments(c *lua.Call) (f Function, callback lua.Value) {
+// namedArguments reads the table of a call of the function with a name.
+func namedArguments(c *lua.Call, name string) (f Function, callback lua.Value) {
 	t := c.Arg(1).Table()
 	if t == nil {
-		raise(c, "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).")
+		raise(c, "calling "+name+" with a single argument is only applicable to Lua table (representing named arguments).")
 	}
 	named := false
 	for k, v := range t.All() {
-		key := textOr(c, k, "named argument key given to redis.register_function is not a string")
+		key := textOr(c, k, "named argument key given to "+name+" is not a string")
 		c.Charge(len(key), 0)
 		switch strings.ToLower(key) {
 		case "function_name":
-			f.Name, named = textOr(c, v, "function_name argument given to redis.register_function must be a string"), true
+			f.Name, named = textOr(c, v, "function_name argument given to "+name+" must be a string"), true
 		case "description":
-			f.Description = new(textOr(c, v, "description argument given to redis.register_function must be a string"))
+			f.Description = new(textOr(c, v, "description argument given to "+name+" must be a string"))
 		case "callback":
 			if callback = v; v.Kind() != lua.KindFunction {
-				raise(c, "callback argument given to redis.register_function must be a function")
+				raise(c, "callback argument given to "+name+" must be a function")
 			}
 		case "flags":
-			f.Flags = functionFlags(c, v.Table())
+			f.Flags = functionFlags(c, name, v.Table())
 		default:
-			raise(c, "unknown argument given to redis.register_function")
+			raise(c, "unknown argument given to "+name)
 		}
 	}
 	if !named {
-		raise(c, "redis.register_function must get a function name argument")
+		raise(c, name+" must get a function name argument")
 	}
 	if callback.IsNil() {
-		raise(c, "redis.register_function must get a callback argument")
+		raise(c, name+" must get a callback argument")
 	}
 	return f, callback
 }
 
-func functionFlags(c *lua.Call, t *lua.Table) (flags Flags) {
+func functionFlags(c *lua.Call, name string, t *lua.Table) (flags Flags) {
 	if t == nil {
-		raise(c, "flags argument to redis.register_function must be a table representing function flags")
+		raise(c, "flags argument to "+name+" must be a table representing function flags")
 	}
 	for i := 1; !t.GetInt(i).IsNil(); i++ {
-		name, _ := t.GetInt(i).Str()
-		c.Charge(len(name), 0)
-		if !flags.add(strings.ToLower(name)) {
+		flag, _ := t.GetInt(i).Str()
+		c.Charge(len(flag), 0)
+		if !flags.add(strings.ToLower(flag)) {
 			raise(c, "unknown flag given")
 		}
 	}

@@ -6,12 +6,6 @@ import (
 	"diskv/internal/lua"
 )
 
-// The version of Redis that scripts see.
-const (
-	redisVersion       = "7.0.0"
-	redisVersionNumber = 0x070000
-)
-
 // maxMessage is the largest size of a message of redis.log in bytes.
 const maxMessage = 1 << 10
 
@@ -23,8 +17,7 @@ func (e *Engine) openLog(t *lua.Table) {
 	for level, name := range logLevels {
 		t.SetString(name, lua.Int(level))
 	}
-	t.SetString("REDIS_VERSION", lua.String(redisVersion))
-	t.SetString("REDIS_VERSION_NUM", lua.Int(redisVersionNumber))
+	e.dialect.setVersions(t)
 }
 
 func (e *Engine) openRedis(t *lua.Table) {
@@ -50,19 +43,17 @@ func (e *Engine) openRedis(t *lua.Table) {
 	t.Register("replicate_commands", func(c *lua.Call) { c.Push(lua.Bool(true)) })
 	t.Register("breakpoint", func(c *lua.Call) { c.Push(lua.Bool(false)) })
 	t.Register("debug", func(*lua.Call) {})
-	t.Register("set_repl", setRepl)
+	t.Register("set_repl", e.setRepl)
 	for flags, name := range []string{"REPL_NONE", "REPL_AOF", "REPL_REPLICA", "REPL_ALL"} {
 		t.SetString(name, lua.Int(flags))
 	}
 	t.SetString("REPL_SLAVE", t.GetString("REPL_REPLICA"))
 }
 
-const errNoCommand = "Please specify at least one argument for this redis lib call"
-
 // commandOf converts the arguments of a call to a command, or names their fault.
 func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	if c.Len() == 0 {
-		return nil, errNoCommand
+		return nil, "Please specify at least one argument for this " + e.dialect.words("redis lib call", "call")
 	}
 	c.Charge(4, 24*c.Len())
 	args := e.fewArgs[:min(c.Len(), len(e.fewArgs))]
@@ -73,9 +64,12 @@ func (e *Engine) commandOf(c *lua.Call) (_ [][]byte, fault string) {
 	for i := range args {
 		s, ok := c.Arg(i + 1).Str()
 		if n, isNumber := c.Arg(i + 1).Number(); isNumber {
-			s = c.FormatNumber(n, 17)
+			if n == 0 && e.dialect == Valkey91 {
+				n = 0 // without its sign
+			}
+			s = e.dialect.double(c, n)
 		} else if !ok {
-			return nil, "Lua redis lib command arguments must be strings or integers"
+			return nil, e.dialect.words("Lua redis lib command", "Command") + " arguments must be strings or integers"
 		}
 		c.ChargeFlat(2, len(s))
 		if block == nil || len(s) > len(block) {
@@ -120,7 +114,7 @@ func (e *Engine) command(c *lua.Call) (reply lua.Value, failed bool) {
 
 func (e *Engine) setResp(c *lua.Call) {
 	if c.Len() != 1 {
-		raise(c, "redis.setresp() requires one argument.")
+		raise(c, e.dialect.table()+".setresp() requires one argument.")
 	}
 	version := c.Int(1)
 	if version != 2 && version != 3 {
@@ -140,7 +134,7 @@ func (e *Engine) checkCommand(c *lua.Call) {
 	c.Charge(8, 0)
 	c.Settle()
 	if !known {
-		raise(c, "Invalid command passed to redis.acl_check_cmd()")
+		raise(c, "Invalid command passed to "+e.dialect.table()+".acl_check_cmd()")
 	}
 	c.Push(lua.Bool(permitted))
 }
@@ -149,11 +143,11 @@ func (e *Engine) log(c *lua.Call) {
 	level, ok := c.Arg(1).Number()
 	switch {
 	case c.Len() < 2:
-		raise(c, "redis.log() requires two arguments or more.")
+		raise(c, e.dialect.table()+".log() requires two arguments or more.")
 	case !ok:
 		raise(c, "First argument must be a number (log level).")
 	case uint64(lua.Truncate(level)) >= uint64(len(logLevels)):
-		raise(c, "Invalid debug level.")
+		raise(c, e.dialect.words("Invalid debug level.", "Invalid log level."))
 	}
 	b := c.NewBuffer()
 	for i := 2; i <= c.Len() && b.Len() < maxMessage; i++ {
@@ -170,9 +164,9 @@ func (e *Engine) log(c *lua.Call) {
 	}
 }
 
-func setRepl(c *lua.Call) {
+func (e *Engine) setRepl(c *lua.Call) {
 	if c.Len() != 1 {
-		raise(c, "redis.set_repl() requires two arguments.")
+		raise(c, e.dialect.words("redis.set_repl() requires two arguments.", "server.set_repl() requires one argument."))
 	}
 	if c.Int(1)&^3 != 0 {
 		raise(c, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")

@@ -25,9 +25,10 @@ func shorten(line string) string {
 
 // replyWriter converts a Lua value to a reply. It ignores metatables.
 type replyWriter struct {
-	c     *lua.Call
-	out   []byte
-	resp3 bool
+	c       *lua.Call
+	dialect Dialect
+	out     []byte
+	resp3   bool
 }
 
 // room charges an element with n bytes, and makes room for it.
@@ -89,7 +90,7 @@ func (w *replyWriter) scalar(t *lua.Table) bool {
 		s = w.line(s)
 		w.out = resp.AppendSimple(w.out, s)
 	} else if n, ok := t.GetString("double").Number(); ok {
-		w.out = append(w.out, ","+w.c.FormatNumber(n, 17)+"\r\n"...)
+		w.out = append(w.out, ","+w.dialect.double(w.c, n)+"\r\n"...)
 	} else if s, ok := t.GetString("big_number").Str(); ok {
 		s = w.line(s)
 		w.out = resp.AppendBigNumber(w.out, s)

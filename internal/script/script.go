@@ -119,6 +119,9 @@ func Compile(source string, budget Budget, rules Rules) (*Script, error) {
 		if words, body = cutShebang(source, weighed, rules); words == nil {
 			return nil, refusal("Invalid script shebang")
 		}
+		if engine := words[0][len("#!"):]; engine != "lua" && rules != First() {
+			return nil, refusal("Could not find scripting engine '%s'", engine)
+		}
 		if s.Flags, err = scriptFlags(words); err != nil {
 			return nil, err
 		}

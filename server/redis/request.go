@@ -90,8 +90,9 @@ func (c *client) prepare(cmd *command) string {
 	if c.tx.open {
 		scratch = nil // Redis reports wrong options only in the reply to EXEC
 	}
-	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, c.state.db)
 	level := srv.router.View().Level
+	c.scratch.Level = level
+	refusal := scratch.Prepare(&req.Prepared, &cmd.Resolved, c.state.db)
 	req.Command.FewReplicas = srv.fewReplicas.Load()
 	req.Command.MaxValue, req.Command.Databases = uint32(srv.settings.ValueLimit(srv.opts.ValueLimit(level))), uint8(srv.opts.Databases)
 	req.Command.NoTouch = c.state.noTouch

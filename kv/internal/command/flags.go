@@ -39,6 +39,7 @@ const (
 	ReturnsOld         Flags = 1 << 35 // a write that can return the old string, and then reports a missing key like a read
 	FieldOperations    Flags = 1 << 36 // operations of BITFIELD decide whether it changes its key
 	Secret             Flags = 1 << 45 // logs and tools hide its arguments after the first
+	FirstNoScript      Flags = 1 << 45 // is NoScript at feature level 0.1
 
 	// keysOption means that the keys may follow the option KEYS. It is no [keyLayout], because
 	// its value is part of the exported Migrates.

@@ -12,7 +12,7 @@ const (
 	NullArrays    = replyShape(resp.NullArrays)
 	LastNullArray = replyShape(resp.LastNullArray)
 	StreamPairs   = replyShape(resp.NestedPairs | resp.NullArrays)
-	// NullArrayWithCount is NullArrays if an argument follows the key.
+	// NullArrayWithCount is NullArrays if the command has an optional argument.
 	NullArrayWithCount replyShape = 1 << 8
 )
 
@@ -23,7 +23,7 @@ func Shape(s *Spec, args [][]byte) resp.Shape {
 	switch {
 	case s.shape != NullArrayWithCount:
 		return resp.Shape(s.shape)
-	case len(args) > 2:
+	case len(args) > -s.Arity:
 		return resp.NullArrays
 	}
 	return 0

@@ -51,6 +51,8 @@ type Settings struct {
 	// Limits of Redis' compact encodings. They affect only OBJECT ENCODING.
 	HashEntries, HashValue int64
 	ZsetEntries, ZsetValue int64
+	SetEntries, SetValue   int64
+	ListSize               int64
 	IntsetEntries          int64
 
 	StreamNodeEntries, StreamNodeBytes int64 // 0: no limit

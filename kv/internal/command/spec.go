@@ -35,11 +35,12 @@ type Spec struct {
 	// OBJECT. Their arguments and keys count from the container's name on.
 	Subcommands []*Spec
 
-	reply    replyBound
-	level    release.Level // 0: the first
-	layout   keyLayout
-	shape    replyShape
-	elements keyspace.Type // of the keys that the command feeds or waits for
+	reply        replyBound
+	level        release.Level // 0: the first
+	fixedAtFirst bool          // see FirstWithoutOptions
+	layout       keyLayout
+	shape        replyShape
+	elements     keyspace.Type // of the keys that the command feeds or waits for
 
 	run func(*Call) // nil for a command that wraps others, or that the server executes
 
@@ -74,6 +75,21 @@ func (l Since) set(s *Spec) { s.level = release.Level(l) }
 
 // Level returns the feature level to which the command belongs.
 func (s *Spec) Level() release.Level { return max(s.level, release.First) }
+
+// FirstWithoutOptions is the [Trait] of a command that had a fixed arity at feature level 0.1.
+const FirstWithoutOptions = fixedAtFirst(true)
+
+type fixedAtFirst bool
+
+func (f fixedAtFirst) set(s *Spec) { s.fixedAtFirst = bool(f) }
+
+// LevelWith returns the feature level that accepts the command with n arguments.
+func LevelWith(s *Spec, n int) release.Level {
+	if s.fixedAtFirst && n > -s.Arity {
+		return release.Second
+	}
+	return s.Level()
+}
 
 // Elements is the type of the keys of a command with the flag Blocking or Feeds.
 type Elements keyspace.Type

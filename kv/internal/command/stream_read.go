@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 
 	"diskv/internal/release"
@@ -13,6 +14,9 @@ type StreamRead struct {
 	Timeout         int64 // ms, 0: for ever
 	Count           int64 // below 1: all
 	Grouped, NoAck  bool
+	claimAt         int   // the position of the first CLAIM
+	Claims          bool  // the read first takes pending entries of other consumers
+	MinIdle         int64 // ms, of those entries
 	Group, Consumer []byte
 	Keys, Ids       [][]byte // the last arguments; empty after a refusal
 }
@@ -41,6 +45,18 @@ func ParseStreamRead(s *Spec, args [][]byte) (r StreamRead, refusal string) {
 				return r, "ERR The GROUP" + onlyGrouped
 			}
 			r.Grouped, r.Group, r.Consumer, rest = true, rest[1], rest[2], rest[3:]
+		case valued && Is(word, "CLAIM"):
+			r.Claims, r.claimAt = true, cmp.Or(r.claimAt, len(args)-len(rest))
+			r.MinIdle, ok = resp.ParseInt(rest[1])
+			switch {
+			case !s.IsWrite():
+				return r, "ERR The CLAIM" + onlyGrouped
+			case !ok:
+				return r, "ERR min-idle-time is not an integer or out of range"
+			case r.MinIdle < 0:
+				return r, "ERR min-idle-time must be a positive integer"
+			}
+			rest = rest[2:]
 		case Is(word, "NOACK"):
 			if !s.IsWrite() {
 				return r, "ERR The NOACK" + onlyGrouped
@@ -65,6 +81,9 @@ const errUnbalanced = "ERR Unbalanced XREAD list of streams: for each stream key
 // StreamRead is [ParseStreamRead] in the words of the call's level.
 func (c *Call) StreamRead() (r StreamRead, refusal string) {
 	r, refusal = ParseStreamRead(c.Spec, c.Args)
+	if r.Claims && !c.Uses(release.Second) {
+		return StreamRead{}, ErrSyntax
+	}
 	if refusal == errUnbalanced && c.Has(release.Second) {
 		newest := '$'
 		if c.Spec.IsWrite() {
@@ -73,6 +92,17 @@ func (c *Call) StreamRead() (r StreamRead, refusal string) {
 		refusal = fmt.Sprintf("ERR Unbalanced '%s' list of streams: for each stream key an ID or '%c' must be specified.", c.Spec.Name, newest)
 	}
 	return r, refusal
+}
+
+// HideClaim turns the option CLAIM of a read of streams into an unknown word. At feature level 0.1
+// the search for keys and for BLOCK ends at that option.
+func HideClaim(s *Spec, args [][]byte) {
+	if !ReadsStreams(s) {
+		return
+	}
+	if r, _ := ParseStreamRead(s, args); r.Claims {
+		args[r.claimAt] = []byte("?????")
+	}
 }
 
 // ReadsStreams reports whether the command is XREAD or XREADGROUP.

@@ -27,6 +27,7 @@ const (
 type Operand struct {
 	Collection
 	Weight float64
+	Counts bool // every score is taken for 1
 }
 
 // OperandBytes is the memory for an operand and its place in a merge.
@@ -48,7 +49,12 @@ func (o *Operand) Members() int {
 
 // Weigh returns a score times the weight. The conversion forbids a fused addition, whose
 // result would depend on the processor.
-func (o *Operand) Weigh(score float64) float64 { return float64(score * o.Weight) }
+func (o *Operand) Weigh(score float64) float64 {
+	if o.Counts {
+		return o.Weight
+	}
+	return float64(score * o.Weight)
+}
 
 // ZeroForNaN returns 0 for NaN, as Redis does when it combines scores, and otherwise f.
 func ZeroForNaN(f float64) float64 {

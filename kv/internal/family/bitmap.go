@@ -2,10 +2,10 @@ package family
 
 import (
 	"diskv/internal/bitmap"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 var bitmapCommands = []*command.Spec{
@@ -79,9 +79,9 @@ func integerOr(c *command.Call, i int, absent int64) (int64, bool) {
 }
 
 // bitRange converts an inclusive range of a command to a range of bits.
-func bitRange(it keyspace.Item, start, end, unit int64) (from, to int64) {
-	from, to = stringRange(start, end, 8*int64(it.ValueLen())/unit)
-	return from * unit, to * unit
+func bitRange(it keyspace.Item, s bitSpan) (from, to int64) {
+	from, to = stringRange(s.start, s.end, 8*int64(it.ValueLen())/s.unit)
+	return from * s.unit, to * s.unit
 }
 
 // scanBits visits the parts of a string that cover a range of bits, until visit returns
@@ -94,39 +94,79 @@ func scanBits(c *command.Call, it keyspace.Item, from, to int64, visit func(firs
 	}
 }
 
-// bitCount implements BITCOUNT key [start end [BYTE | BIT]]. As in Redis, a wrong range is an
-// error only if the key exists.
+// bitSpan is the range of BITCOUNT or BITPOS: [start [end [BYTE | BIT]]].
+type bitSpan struct{ start, end, unit int64 }
+
+// parseBitSpan parses the last arguments from i on.
+func parseBitSpan(c *command.Call, i int) (s bitSpan, ok bool) {
+	if len(c.Args) > i+3 {
+		c.Fail(command.ErrSyntax)
+		return s, false
+	}
+	if s.start, ok = integerOr(c, i, 0); ok {
+		s.unit, ok = bitUnit(c, i+2)
+	}
+	if ok {
+		s.end, ok = integerOr(c, i+1, -1)
+	}
+	return s, ok
+}
+
+// parseFirstCountSpan is parseBitSpan for BITCOUNT at feature level 0.1, which needs an end.
+func parseFirstCountSpan(c *command.Call) (s bitSpan, ok bool) {
+	if len(c.Args) == 3 || len(c.Args) > 5 {
+		c.Fail(command.ErrSyntax)
+		return s, false
+	}
+	if s.start, ok = integerOr(c, 2, 0); ok {
+		s.end, ok = integerOr(c, 3, -1)
+	}
+	if ok && !s.reversed() {
+		s.unit, ok = bitUnit(c, 4)
+	}
+	return s, ok
+}
+
+func (s bitSpan) reversed() bool { return s.start < 0 && s.start > s.end }
+
+// openBits returns the string and the range of a command. If it returns false, the command has
+// replied: with an error, or with ifAbsent. At feature level 0.1 an absent key hides a wrong range.
+func openBits(c *command.Call, ifAbsent int, parse func() (bitSpan, bool)) (it keyspace.Item, s bitSpan, ok bool) {
+	early := c.Has(release.Second)
+	if early {
+		if s, ok = parse(); !ok {
+			return it, s, false
+		}
+	}
+	it, ok = c.GetString(c.Args[1])
+	if !ok {
+		c.Number(ifAbsent)
+	} else if !early {
+		s, ok = parse()
+	}
+	return it, s, ok
+}
+
+// bitCount implements BITCOUNT key [start [end [BYTE | BIT]]].
 func bitCount(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	it, found := c.GetString(c.Args[1])
-	if !found {
+	it, s, ok := openBits(c, 0, func() (bitSpan, bool) {
+		if c.Has(release.Second) {
+			return parseBitSpan(c, 2)
+		}
+		return parseFirstCountSpan(c)
+	})
+	if !ok {
+		return
+	}
+	if s.reversed() {
 		c.Number(0)
-		return
-	}
-	if len(c.Args) == 3 || len(c.Args) > 5 {
-		c.Fail(command.ErrSyntax)
-		return
-	}
-	start, ok := integerOr(c, 2, 0)
-	if !ok {
-		return
-	}
-	end, ok := integerOr(c, 3, -1)
-	if !ok {
-		return
-	}
-	if start < 0 && start > end {
-		c.Number(0)
-		return
-	}
-	unit, ok := bitUnit(c, 4)
-	if !ok {
 		return
 	}
 	n := int64(0)
-	from, to := bitRange(it, start, end, unit)
+	from, to := bitRange(it, s)
 	scanBits(c, it, from, to, func(first int64, part []byte) bool {
 		n += bitmap.Count(part, from-first, to-first)
 		return true
@@ -145,29 +185,12 @@ func bitPos(c *command.Call) {
 	if !ok || c.Checking() {
 		return
 	}
-	it, found := c.GetString(c.Args[1])
-	if !found {
-		c.Number(-int(bit))
-		return
-	}
-	if len(c.Args) > 6 {
-		c.Fail(command.ErrSyntax)
-		return
-	}
-	start, ok := integerOr(c, 3, 0)
-	if !ok {
-		return
-	}
-	unit, ok := bitUnit(c, 5)
-	if !ok {
-		return
-	}
-	end, ok := integerOr(c, 4, -1)
+	it, s, ok := openBits(c, -int(bit), func() (bitSpan, bool) { return parseBitSpan(c, 3) })
 	if !ok {
 		return
 	}
 	position := int64(-1)
-	from, to := bitRange(it, start, end, unit)
+	from, to := bitRange(it, s)
 	if bit == 0 && len(c.Args) < 5 && from < to {
 		position = to
 	}
@@ -179,58 +202,4 @@ func bitPos(c *command.Call) {
 		return i < 0
 	})
 	c.Out = resp.AppendInt(c.Out, position)
-}
-
-// bitOp implements BITOP AND | OR | XOR | NOT destination key ... Zeros follow shorter strings.
-func bitOp(c *command.Call) {
-	var combine func(dst, src []byte)
-	and := command.Is(c.Args[1], "AND")
-	switch {
-	case and:
-		combine = bitmap.And
-	case command.Is(c.Args[1], "OR"):
-		combine = bitmap.Or
-	case command.Is(c.Args[1], "XOR"):
-		combine = bitmap.Xor
-	case !command.Is(c.Args[1], "NOT"):
-		c.Fail(command.ErrSyntax)
-	case len(c.Args) > 4:
-		c.Fail("ERR BITOP NOT must be called with a single source key.")
-	default:
-		combine = bitmap.Not
-	}
-	if combine == nil || c.Checking() {
-		return
-	}
-	sources, shortest, longest := make([]keyspace.Item, len(c.Args)-3), command.HardMaxValue, 0
-	for i, key := range c.Args[3:] {
-		sources[i], _ = c.GetString(key)
-		n := sources[i].ValueLen()
-		shortest, longest = min(shortest, n), max(longest, n)
-	}
-	if !c.Spend(longest) || !c.Budget.Hold(longest) {
-		return
-	}
-	result := c.Budget.Grow(nil, longest)
-	if and { // later bytes stay zero
-		result = c.AppendRange(result, sources[0], 0, shortest)
-		sources = sources[1:]
-	}
-	for len(result) < longest {
-		step := min(longest-len(result), work.StepBytes)
-		result = append(result, make([]byte, step)...)
-		c.Budget.Pass(step)
-	}
-	for _, it := range sources {
-		scanBits(c, it, 0, 8*int64(it.ValueLen()), func(first int64, part []byte) bool {
-			combine(result[first/8:], part)
-			return true
-		})
-	}
-	if longest == 0 {
-		c.Del(c.Args[2])
-	} else {
-		c.Assign(c.Args[2], result, 0)
-	}
-	c.Number(longest)
 }

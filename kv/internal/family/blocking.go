@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/big"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -39,7 +40,11 @@ func parseSeconds(c *command.Call, i int) (ms int64, ok bool) {
 		return 0, false
 	}
 	ms, accuracy := f.Mul(f, big.NewFloat(1000)).Int64()
-	if ms < 0 || ms == math.MaxInt64 { // Redis has one error for both
+	if ms > math.MaxInt64/2 && c.Has(release.Second) { // its end would have no date
+		c.Fail("ERR timeout is out of range")
+		return 0, false
+	}
+	if ms < 0 || ms == math.MaxInt64 {
 		c.Fail(errTimeoutNegative)
 		return 0, false
 	}

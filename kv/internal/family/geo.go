@@ -21,7 +21,7 @@ var geoCommands = []*command.Spec{
 	command.New("georadius_ro", -6, ReadOnly, 1, 1, 1, "RO access", manyValues, "geo", "3.2.10", "O(log(N)+M*log(M)) for M places near the area.", "GEORADIUS without STORE", nil, geoSearch(aroundPoint)),
 	command.New("georadiusbymember", -5, Write|DenyOOM|MovableKeys, 1, 1, 1, "RO access, OW update", manyValues, "geo", "3.2.0", "O(log(N)+M*log(M)) for M places near the area.", "Find the members around a member", nil, geoSearch(aroundMember), storeOptions),
 	command.New("georadiusbymember_ro", -5, ReadOnly, 1, 1, 1, "RO access", manyValues, "geo", "3.2.10", "O(log(N)+M*log(M)) for M places near the area.", "GEORADIUSBYMEMBER without STORE", nil, geoSearch(aroundMember)),
-	command.New("geosearch", -7, ReadOnly, 1, 1, 1, "RO access", manyValues, "geo", "6.2.0", "O(log(N)+M*log(M)) for M places near the area.", "Find the members in a circle or box", nil, geoSearch(areaInOptions)),
+	command.New("geosearch", -7, ReadOnly, 1, 1, 1, "RO access", manyValues, "geo", "6.2.0", "O(log(N)+M*log(M)) for M places near the area.", "Find the members in a circle, box or polygon", nil, geoSearch(areaInOptions)),
 	command.New("geosearchstore", -8, Write|DenyOOM, 1, 2, 1, "OW update, RO access", short, "geo", "6.2.0", "O(log(N)+M*log(M)) for M places near the area.", "Store the result of GEOSEARCH", nil, geoSearch(areaInOptions)),
 }
 

@@ -3,9 +3,12 @@ package family
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
+	"math"
 	"slices"
 
 	"diskv/internal/geo"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -78,10 +81,10 @@ func (q *geoQuery) parse() bool {
 			subject = "GEOSEARCHSTORE"
 		}
 		c.Fail("ERR " + subject + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
-	case modern && !q.fromMember && !q.fromPoint:
+	case modern && !q.fromMember && !q.fromPoint && q.area.Corners == nil:
 		c.Fail("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + string(c.Args[0]))
-	case modern && !q.circle && !q.area.Box:
-		c.Fail("ERR exactly one of BYRADIUS and BYBOX can be specified for " + string(c.Args[0]))
+	case modern && !q.circle && !q.area.Box && q.area.Corners == nil:
+		c.Fail("ERR exactly one of " + c.Words("BYRADIUS and BYBOX", "BYRADIUS, BYBOX and BYPOLYGON") + " can be specified for " + string(c.Args[0]))
 	case q.anyFirst && q.count == 0:
 		c.Fail("ERR the ANY argument requires COUNT argument")
 	default:
@@ -116,6 +119,12 @@ func (q *geoQuery) parseOption(i int) (values int, ok bool) {
 		return 1, true
 	case modern && c.Spec.IsWrite() && command.Is(arg, "STOREDIST"):
 		q.storeDistance = true
+	case q.area.Corners != nil: // it excludes all other descriptions of an area
+		c.Fail(command.ErrSyntax)
+		return 0, false
+	case modern && command.Is(arg, "BYPOLYGON") && left >= 2 && !q.fromPoint && !q.fromMember && !q.circle && !q.area.Box && c.Has(release.Second):
+		ok = q.parsePolygon(i + 1)
+		return 1 + 2*len(q.area.Corners), ok
 	case modern && command.Is(arg, "FROMMEMBER") && left >= 1 && !q.fromPoint:
 		return 1, q.parseMember(i + 1)
 	case modern && command.Is(arg, "FROMLONLAT") && left >= 2 && !q.fromMember:
@@ -140,7 +149,7 @@ func (q *geoQuery) parseMember(i int) bool {
 	centre, found := position(&q.places, q.c.Args[i])
 	q.area.Centre, q.fromMember = centre, found || !q.places.Existed
 	if !q.fromMember {
-		q.c.Fail("ERR could not decode requested zset member")
+		q.c.Fail(q.c.Words("ERR could not decode requested zset member", fmt.Sprintf("ERR member %s does not exist", command.Cut(q.c.Args[i], shownName))))
 	}
 	return q.fromMember
 }
@@ -171,6 +180,31 @@ func (q *geoQuery) parseBox(i int) bool {
 	return ok && q.parseUnit(i+2, width/2, height/2)
 }
 
+// parsePolygon parses "count longitude latitude ...".
+func (q *geoQuery) parsePolygon(i int) bool {
+	const cornerBytes, cornerWork = 16, 2 * work.Distance
+	c := q.c
+	n, ok := resp.ParseInt(c.Args[i])
+	switch {
+	case !ok || n < math.MinInt32 || n > math.MaxInt32:
+		c.Fail("ERR invalid number of vertices")
+		return false
+	case n < 3 || int(n) > (len(c.Args)-i-1)/2:
+		c.Fail("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
+		return false
+	case !c.Spend(int(n)*cornerWork) || !c.Budget.Hold(int(n)*cornerBytes):
+		return false
+	}
+	corners := make([]geo.Point, n)
+	for k := range corners {
+		if corners[k], ok = point(c, i+1+2*k); !ok {
+			return false
+		}
+	}
+	q.area, q.unit = geo.Polygon(corners, func() { c.Budget.Pass(cornerWork) }), 1
+	return true
+}
+
 // parseUnit parses the unit of the area's size.
 func (q *geoQuery) parseUnit(i int, east, north float64) (ok bool) {
 	q.unit, ok = lengthUnit(q.c, i)
@@ -199,7 +233,8 @@ type geoMatch struct {
 const geoMatchBytes = scoredBytes + 16
 
 func (q *geoQuery) find() (found []geoMatch) {
-	z, cost := &q.places, work.Entry+work.Distance
+	const edgeWork = 3
+	z, cost := &q.places, work.Entry+work.Distance+edgeWork*len(q.area.Corners)
 	if !z.Existed || !q.c.Spend(work.Distance) {
 		return nil
 	}

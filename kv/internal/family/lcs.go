@@ -25,6 +25,11 @@ func lcs(c *command.Call) {
 	}
 	first, _ := c.GetString(c.Args[1])
 	second, _ := c.GetString(c.Args[2])
+	if c.WrongType && c.Has(release.Second) {
+		c.WrongType = false
+		c.Fail("ERR The specified keys must contain string values")
+		return
+	}
 	// Values have at most 512 MiB: the product does not overflow.
 	cells := int64(first.ValueLen()+1) * int64(second.ValueLen()+1)
 	maxTable := c.MaxValue

@@ -2,8 +2,10 @@ package family
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -13,11 +15,11 @@ import (
 )
 
 var listCommands = []*command.Spec{
-	command.New("blmove", 6, Write|DenyOOM|NoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Wait for an element, and move it between lists", nil, lmove, ofLists, withoutTimeout("LMOVE")),
+	command.New("blmove", 6, Write|DenyOOM|firstNoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "6.2.0", "O(log(N))", "Wait for an element, and move it between lists", nil, lmove, ofLists, withoutTimeout("LMOVE")),
 	command.New("blmpop", -5, Write|Blocking|MovableKeys|pops, 3, 0, 1, "RW access delete", manyValues, "list", "7.0.0", "That of LMPOP.", "Wait for elements in any of the lists, and take them", nil, lmpop, counted, nullArrays, ofLists, asLMPop),
-	command.New("blpop", -3, Write|NoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its first element", nil, popAnyList(atHead), nullArrays, ofLists, asPop("LPOP")),
-	command.New("brpop", -3, Write|NoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its last element", nil, popAnyList(atTail), nullArrays, ofLists, asPop("RPOP")),
-	command.New("brpoplpush", 4, Write|DenyOOM|NoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "2.2.0", "O(log(N))", "Wait for a list, and move its last element to the head of another", nil, rpopLPush, ofLists, withoutTimeout("RPOPLPUSH")),
+	command.New("blpop", -3, Write|firstNoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its first element", nil, popAnyList(atHead), nullArrays, ofLists, asPop("LPOP")),
+	command.New("brpop", -3, Write|firstNoScript|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "list", "2.0.0", "O(K+log(N)) for K keys.", "Wait for any of the lists, and take its last element", nil, popAnyList(atTail), nullArrays, ofLists, asPop("RPOP")),
+	command.New("brpoplpush", 4, Write|DenyOOM|firstNoScript|Blocking|pops, 1, 2, 1, "RW access delete, RW insert", oneValue, "list", "2.2.0", "O(log(N))", "Wait for a list, and move its last element to the head of another", nil, rpopLPush, ofLists, withoutTimeout("RPOPLPUSH")),
 	command.New("lindex", 3, ReadOnly, 1, 1, 1, "RO access", oneValue, "list", "1.0.0", "O(log(N))", "Return the element at an index", nil, lindex),
 	command.New("linsert", 5, Write|DenyOOM, 1, 1, 1, "RW insert", short, "list", "2.2.0", "O(M) for M visited elements.", "Add an element next to another one", nil, linsert, asGiven),
 	command.New("llen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "list", "1.0.0", "O(1)", "Count the elements", nil, lengthOf(keyspace.TypeList)),
@@ -348,6 +350,10 @@ func lpos(c *command.Call) {
 		case more && command.Is(option, "RANK"):
 			if rank, ok = c.Integer(i + 1); ok && rank == 0 {
 				c.Fail("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list")
+				return
+			}
+			if rank == math.MinInt64 && c.Has(release.Second) {
+				c.Fail("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 				return
 			}
 		case more && command.Is(option, "COUNT"):

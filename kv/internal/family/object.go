@@ -1,6 +1,7 @@
 package family
 
 import (
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -15,7 +16,7 @@ var objectSubcommands = []*command.Spec{
 	command.New("refcount", 3, ReadOnly|noTouch, 2, 2, 1, "RO", short, "generic", "2.2.3", "O(1)", "Get the number of references to the value of the key", nil, objectRefCount),
 }
 
-// How Redis keeps values: short strings beside their header, and each number
+// How Redis 7.0 keeps values: short strings beside their header, and each number
 // below sharedNumbers once for all keys.
 const (
 	embeddedString  = 44 // bytes
@@ -41,7 +42,7 @@ func describeObject(c *command.Call, say func(it keyspace.Item)) {
 func objectRefCount(c *command.Call) {
 	describeObject(c, func(it keyspace.Item) {
 		count := int64(1)
-		if n, number := resp.ParseInt(it.Flat()); it.Kind() == keyspace.TypeString && number && n >= 0 && n < sharedNumbers {
+		if n, number := resp.ParseInt(it.Flat()); !c.Has(release.Second) && it.Kind() == keyspace.TypeString && number && n >= 0 && n < sharedNumbers {
 			count = sharedReference
 		}
 		c.Out = resp.AppendInt(c.Out, count)

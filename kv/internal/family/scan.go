@@ -1,6 +1,7 @@
 package family
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 
@@ -115,9 +116,9 @@ func parseScanOptions(c *command.Call, first int, kind keyspace.Type) (o scanOpt
 		maxCount, o.maxBytes = math.MaxInt64, math.MaxInt
 	}
 	for i := first + 1; i < len(c.Args); i += 2 {
-		if command.Is(c.Args[i], "NOVALUES") && c.Uses(release.Second) {
-			if kind != keyspace.TypeHash {
-				c.Fail("ERR NOVALUES option can only be used in HSCAN")
+		if of, misplaced := bareOption(c.Args[i]); of != 0 && c.Uses(release.Second) {
+			if kind != of {
+				c.Fail(misplaced)
 				return o, false
 			}
 			o.bare = true
@@ -144,12 +145,27 @@ func parseScanOptions(c *command.Call, first int, kind keyspace.Type) (o scanOpt
 			o.count = min(n, maxCount)
 		case command.Is(c.Args[i], "TYPE") && first == 1:
 			o.typed, o.kind = true, keyspace.TypeNamed(value)
+			if o.kind == 0 && c.Has(release.Second) {
+				c.Fail(fmt.Sprintf("ERR unknown type name '%s'", command.Cut(value, shownName)))
+				return o, false
+			}
 		default:
 			c.Fail(command.ErrSyntax)
 			return o, false
 		}
 	}
 	return o, true
+}
+
+// bareOption returns the type whose scan a word limits to names, and the error for other scans.
+func bareOption(word []byte) (kind keyspace.Type, misplaced string) {
+	switch {
+	case command.Is(word, "NOVALUES"):
+		return keyspace.TypeHash, "ERR NOVALUES option can only be used in HSCAN"
+	case command.Is(word, "NOSCORES"):
+		return keyspace.TypeZSet, "ERR NOSCORES option can only be used in ZSCAN"
+	}
+	return 0, ""
 }
 
 func shardCursor(id shard.ID) uint64 { return uint64(id) }

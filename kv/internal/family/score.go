@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -16,8 +17,16 @@ import (
 func replyScore(c *command.Call, score float64) {
 	const longest = 32
 	if c.Spend(work.Score) && c.Room(longest) {
-		c.Out = resp.AppendDouble(c.Out, score)
+		c.Out = append(appendScore(c, append(c.Out, byte(resp.KindDouble)), score), '\r', '\n')
 	}
+}
+
+// appendScore appends the text of a score. At feature level 0.1 it has up to 17 digits.
+func appendScore(c *command.Call, dst []byte, score float64) []byte {
+	if c.Has(release.Second) {
+		return resp.AppendShortest(dst, score)
+	}
+	return resp.AppendDoubleText(dst, score)
 }
 
 // ParseDouble accepts the numbers of C's strtod, except NaN. A number out of range becomes

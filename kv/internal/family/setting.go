@@ -2,7 +2,9 @@ package family
 
 import (
 	"fmt"
+	"math"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -10,9 +12,10 @@ import (
 
 // setOptions are the options of SET key value and GETEX key.
 type setOptions struct {
-	nx, xx, get, keep, persist, ifEqual bool
+	nx, xx, get, keep, persist bool
 
-	expected []byte // of IFEQ
+	condition condition
+	expected  []byte // of the condition
 
 	unit  string // of the given time: EX, PX, EXAT or PXAT; empty: no time
 	given []byte
@@ -21,12 +24,12 @@ type setOptions struct {
 // allow reports whether the present state of a key meets the conditions.
 func (o *setOptions) allow(c *command.Call, old keyspace.Item, found bool) bool {
 	if !found {
-		return !o.xx && !o.ifEqual
+		return !o.xx && (!o.condition.given || o.condition.negated)
 	}
-	return !o.nx && (!o.ifEqual || c.Equals(old, o.expected))
+	return !o.nx && (!o.condition.given || o.condition.holds(c, old, o.expected))
 }
 
-// set implements SET key value [NX | XX | IFEQ old] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
+// set implements SET key value [NX | XX | condition] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
 func set(c *command.Call) {
 	o, ok := parseSetOptions(c, 3, false)
 	if !ok {
@@ -45,10 +48,13 @@ func set(c *command.Call) {
 	var old keyspace.Item
 	var found bool
 	switch {
-	case o.get || o.ifEqual:
+	case o.get || o.condition.given:
 		old, found = c.GetString(key)
 	case o.nx || o.xx || o.keep:
 		old, found = c.Get(key)
+	}
+	if found && !o.condition.accepts(c, o.expected) {
+		return
 	}
 	if o.get {
 		c.Bulk(old, found)
@@ -82,10 +88,10 @@ func parseSetOptions(c *command.Call, from int, getex bool) (o setOptions, ok bo
 			return command.Is(arg, word) && !o.keep && !o.persist && (o.unit == "" || o.unit == word)
 		}
 		switch {
-		case command.Is(arg, "NX") && !o.xx && !o.ifEqual && !getex:
+		case command.Is(arg, "NX") && !o.xx && !o.condition.given && !getex:
 			o.nx = true
 			continue
-		case command.Is(arg, "XX") && !o.nx && !o.ifEqual && !getex:
+		case command.Is(arg, "XX") && !o.nx && !o.condition.given && !getex:
 			o.xx = true
 			continue
 		case command.Is(arg, "GET") && !getex:
@@ -100,9 +106,9 @@ func parseSetOptions(c *command.Call, from int, getex bool) (o setOptions, ok bo
 		case i+1 == len(c.Args):
 			c.Fail(command.ErrSyntax)
 			return o, false
-		case command.Is(arg, "IFEQ") && !o.nx && !o.xx && !o.ifEqual && !getex:
+		case !o.nx && !o.xx && !o.condition.given && !getex && conditionNamed(c, arg).given:
 			i++
-			o.ifEqual, o.expected = true, c.Args[i]
+			o.condition, o.expected = conditionNamed(c, arg), c.Args[i]
 			continue
 		case free("EX"):
 			o.unit = "EX"
@@ -139,6 +145,18 @@ func timeOf(c *command.Call, theCommand, unit string, given []byte) (at command.
 		return command.Moment{}, false
 	}
 	return command.Moment{Given: ms, Relative: unit == "EX" || unit == "PX"}, true
+}
+
+// expiryOf is timeOf with the result in ms of log time. It is 0 without a unit, and in a check.
+func expiryOf(c *command.Call, unit string, given []byte) (expiry int64, ok bool) {
+	at, ok := timeOf(c, c.Spec.Name, unit, given)
+	if !ok || c.Checking() {
+		return 0, ok
+	}
+	if expiry, ok = c.Expiry(at); !ok {
+		c.Fail(badExpireTime(c.Spec.Name))
+	}
+	return expiry, ok
 }
 
 func badExpireTime(command string) string {
@@ -198,36 +216,26 @@ func getDel(c *command.Call) {
 	c.Del(c.Args[1])
 }
 
-// delIfEqual implements DELIFEQ key value.
-func delIfEqual(c *command.Call) {
-	if !c.Checking() {
-		old, found := c.GetString(c.Args[1])
-		c.Yes(found && c.Equals(old, c.Args[2]) && c.Del(c.Args[1]))
-	}
-}
-
-// getEX implements GETEX key [EX n | PX n | EXAT n | PXAT n | PERSIST]. As in
-// Redis, a wrong time is an error only if the key exists.
+// getEX implements GETEX key [EX n | PX n | EXAT n | PXAT n | PERSIST]. At feature
+// level 0.1, a wrong time is an error only if the key exists.
 func getEX(c *command.Call) {
 	o, ok := parseSetOptions(c, 2, true)
 	if !ok || c.Checking() {
 		return
+	}
+	if c.Has(release.Second) {
+		if _, ok := expiryOf(c, o.unit, o.given); !ok {
+			return
+		}
 	}
 	it, found := c.GetString(c.Args[1])
 	if !found || o.unit == "" && !o.persist {
 		c.Bulk(it, found)
 		return
 	}
-	expiry := int64(0)
-	if !o.persist {
-		at, ok := timeOf(c, "getex", o.unit, o.given)
-		if !ok {
-			return
-		}
-		if expiry, ok = c.Expiry(at); !ok {
-			c.Fail(badExpireTime("getex"))
-			return
-		}
+	expiry, ok := expiryOf(c, o.unit, o.given)
+	if !ok {
+		return
 	}
 	c.Bulk(it, true)
 	c.Live(it, expiry)
@@ -260,18 +268,18 @@ func msetNX(c *command.Call) {
 // PXAT n | KEEPTTL]. It sets all keys or none.
 func msetEX(c *command.Call) {
 	first, last, _ := command.KeyRange(c.Spec, c.Args)
-	if n, _ := resp.ParseInt(c.Args[1]); n <= 0 {
-		c.Fail("ERR invalid numkeys value")
+	if n, _ := resp.ParseInt(c.Args[1]); n <= 0 || n > math.MaxInt32 && c.Has(release.Second) {
+		c.Fail(c.Words("ERR invalid numkeys value", "ERR invalid numkeys value or out of range"))
 		return
 	} else if last < first {
-		c.Fail("ERR wrong number of key-value pairs")
+		c.Fail(c.Words("ERR wrong number of key-value pairs", command.ErrSyntax))
 		return
 	}
 	o, ok := parseSetOptions(c, last+2, false)
 	if !ok {
 		return
 	}
-	if o.get || o.ifEqual {
+	if o.get || o.condition.given {
 		c.Fail(command.ErrSyntax)
 		return
 	}

@@ -24,6 +24,7 @@ var streamCommands = []*command.Spec{
 	command.New("xgroup", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that change consumer groups", xgroupSubcommands, nil),
 	command.New("xinfo", -2, 0, 0, 0, 0, "", short, "stream", "5.0.0", "Depends on subcommand.", "A container for commands that describe streams", xinfoSubcommands, nil),
 	command.New("xlen", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "stream", "5.0.0", "O(log(N))", "Count the entries", nil, xlen),
+	command.New("xnack", -7, Write|Fast, 1, 1, 1, "RW update", short, "stream", "8.8.0", "O(log(N)) for each ID.", "Release pending entries for other consumers", nil, xnack, command.Since(release.Second)),
 	command.New("xpending", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)) for each visited entry or consumer.", "Count or list the pending entries of a consumer group", nil, xpending, lastNullArray),
 	command.New("xrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for M returned entries.", "Return the entries between two IDs", nil, xrange(false), nullArrays),
 	command.New("xread", -4, ReadOnly|Blocking|MovableKeys, 1, -1, 1, "RO access", manyValues, "stream", "5.0.0", "O(log(N)+M) for each stream with M returned entries.", "Return or await the entries after an ID", nil, xread, afterStreams, streamPairs, ofStreams),
@@ -226,6 +227,11 @@ func replyID(c *command.Call, id stream.ID) {
 // replyEntry appends an entry. A deleted one has no fields.
 func replyEntry(c *command.Call, e stream.Entry) {
 	c.Array(2)
+	replyEntryParts(c, e)
+}
+
+// replyEntryParts appends the ID and the fields of an entry.
+func replyEntryParts(c *command.Call, e stream.Entry) {
 	replyID(c, e.ID)
 	if e.Fields == nil {
 		c.Null()

@@ -117,7 +117,11 @@ func listPending(c *command.Call, i int, minIdle int64) {
 			if int64(n) >= count {
 				break
 			}
-			if idle := idleSince(c, p.Delivered); idle >= minIdle {
+			idle := idleSince(c, p.Delivered)
+			if released(p) && c.Has(release.Second) {
+				idle = -1
+			}
+			if idleFor(c, p, minIdle) {
 				replyPending(c, p, true, idle)
 				n++
 			}
@@ -164,7 +168,7 @@ func (k *claim) take(p stream.Pending, pending bool) {
 		k.removeRow(k.ownedRow(p).Key)
 		k.deleted = append(k.deleted, p.ID)
 		return
-	case !exists, !pending && !k.force, pending && idleSince(k.C, p.Delivered) < k.minIdle:
+	case !exists, !pending && !k.force, pending && !idleFor(k.C, p, k.minIdle):
 		return
 	case !pending:
 		p.Deliveries = 1

@@ -51,9 +51,10 @@ func xrange(reverse bool) func(*command.Call) {
 // streamSource is the part of a read that concerns one key.
 type streamSource struct {
 	*streamDraft
-	group   *consumerGroup // nil in XREAD
-	last    stream.ID      // the read begins after this ID, which resolves $, + and >
-	History bool           // it reads the consumer's pending entries
+	group   *consumerGroup   // nil in XREAD
+	last    stream.ID        // the read begins after this ID, which resolves $, + and >
+	History bool             // it reads the consumer's pending entries
+	idle    []stream.Pending // that the option CLAIM takes
 }
 
 // Source resolves the i-th key and ID of a read. It changes nothing.
@@ -98,18 +99,19 @@ func Source(r *command.StreamRead, c *command.Call, i int) (s streamSource, refu
 	return s, refusal
 }
 
-// Announces reports whether a read that finds nothing still has to record its consumer.
+// Announces reports whether a read that finds nothing still has to run, to record its consumer
+// or to look for idle entries.
 func (s *streamSource) Announces(r *command.StreamRead) bool {
-	return s.group != nil && s.C.Has(release.Second) && (!s.C.Waiting || !s.group.seenLately(r.Consumer))
+	return s.group != nil && s.C.Has(release.Second) && (!s.C.Waiting || r.Claims || !s.group.seenLately(r.Consumer))
 }
 
 // ready reports whether the key would appear in the reply.
 func (s *streamSource) ready() bool {
-	return s.History || s.length > 0 && s.last.Less(s.entryAt(s.length-1).ID)
+	return s.History || len(s.idle) > 0 || s.length > 0 && s.last.Less(s.entryAt(s.length-1).ID)
 }
 
 // xread implements XREAD [COUNT count] [BLOCK ms] STREAMS key ... id ..., and XREADGROUP, which
-// adds GROUP group consumer [NOACK].
+// adds GROUP group consumer [NOACK] [CLAIM min-idle].
 func xread(c *command.Call) {
 	r, refusal := c.StreamRead()
 	// Any error must precede the first delivery.
@@ -125,6 +127,9 @@ func xread(c *command.Call) {
 		s, refusal = Source(&r, c, i)
 		if refusal != "" {
 			break
+		}
+		if r.Claims && !s.History {
+			s.idle = s.group.claimable(&r)
 		}
 		if !s.ready() {
 			if s.Announces(&r) {
@@ -160,7 +165,14 @@ func (s *streamSource) serve(r *command.StreamRead) {
 		s.group.redeliver(s.last, r)
 	} else {
 		entries := s.After(stream.Entries, s.last).first(r.Count)
-		s.replyEntries(entries, false)
+		if r.Count > 0 {
+			entries.to = entries.from + int(min(int64(entries.Len()), r.Count-int64(len(s.idle))))
+		}
+		if r.Claims {
+			s.serveClaims(r, entries)
+		} else {
+			s.replyEntries(entries, false)
+		}
 		if !r.Grouped {
 			return
 		}
@@ -170,7 +182,7 @@ func (s *streamSource) serve(r *command.StreamRead) {
 			entries.from = part.to
 		}
 	}
-	s.group.saveActivity(r.Consumer, !s.History && !r.NoAck)
+	s.group.saveActivity(r.Consumer, !s.History && !r.NoAck || len(s.idle) > 0)
 }
 
 // deliver advances the group over its next entries, and makes them pending.

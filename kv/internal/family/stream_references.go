@@ -128,13 +128,13 @@ func (s *streamDraft) trimAcknowledged(end, most int) int {
 }
 
 // idBlock parses IDS count id ... at argument i. If it is wrong, it fails the call and returns nil.
-func idBlock(c *command.Call, i int) (texts [][]byte) {
-	n, ok := c.AtLeast(i+1, 1, "ERR Number of IDs must be a positive integer")
+func idBlock(c *command.Call, i int, wrongCount, tooFew string) (texts [][]byte) {
+	n, ok := c.AtLeast(i+1, 1, wrongCount)
 	if !ok {
 		return nil
 	}
 	if n > int64(len(c.Args)-i-2) {
-		c.Fail("ERR The `numids` parameter must match the number of arguments")
+		c.Fail(tooFew)
 		return nil
 	}
 	return c.Args[i+2:][:n]
@@ -147,7 +147,8 @@ func parseDeletion(c *command.Call, i int) (policy referencePolicy, texts [][]by
 		switch {
 		case policy.parse(c, c.Args[i]):
 		case valued(c, i, "IDS"):
-			if texts = idBlock(c, i); texts == nil {
+			texts = idBlock(c, i, "ERR Number of IDs must be a positive integer", "ERR The `numids` parameter must match the number of arguments")
+			if texts == nil {
 				return policy, nil
 			}
 			i += 1 + len(texts)

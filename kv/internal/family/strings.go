@@ -3,6 +3,7 @@ package family
 import (
 	"bytes"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -13,7 +14,9 @@ var stringCommands = []*command.Spec{
 	command.New("append", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW insert", short, "string", "2.0.0", "O(1) amortized. O(N) when the value of length N has to be copied.", "Append a value to a key", nil, appendValue, asGiven),
 	command.New("decr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by one", nil, decr),
 	command.New("decrby", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Decrement the integer value of a key by the given number", nil, decrBy),
+	command.New("delex", -2, Write|Fast|pops, 1, 1, 1, "RW access delete", short, "string", "8.4.0", "O(N) for a value of length N.", "Delete a key if its value or digest meets a condition", nil, delEx, command.Since(release.Second)),
 	command.New("delifeq", 3, Write|Fast|pops, 1, 1, 1, "RW access delete", short, "string", "9.0.0", "O(1)", "Delete a key if it has the given value", nil, delIfEqual),
+	command.New("digest", 2, ReadOnly|Fast, 1, 1, 1, "RO access", short, "string", "8.4.0", "O(N) for a value of length N.", "Return the XXH3 hash of a value", nil, digest, command.Since(release.Second)),
 	command.New("get", 2, ReadOnly|Fast, 1, 1, 1, "RO access", oneValue, "string", "1.0.0", "O(1)", "Get the value of a key", nil, get),
 	command.New("getdel", 2, Write|Fast|pops|returnsOld, 1, 1, 1, "RW access delete", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and delete the key", nil, getDel),
 	command.New("getex", -2, Write|Fast|returnsOld, 1, 1, 1, "RW access update", oneValue, "string", "6.2.0", "O(1)", "Get the value of a key and optionally set its expiration", nil, getEX, asExpiry),
@@ -22,6 +25,7 @@ var stringCommands = []*command.Spec{
 	command.New("incr", 2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by one", nil, incr),
 	command.New("incrby", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "1.0.0", "O(1)", "Increment the integer value of a key by the given amount", nil, incrBy),
 	command.New("incrbyfloat", 3, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "2.6.0", "O(1)", "Increment the float value of a key by the given amount", nil, incrByFloat),
+	command.New("increx", -2, Write|DenyOOM|Fast, 1, 1, 1, "RW access update", short, "string", "8.8.0", "O(1)", "Add a number within bounds, and set the expiry", nil, incrEx, command.Since(release.Second)),
 	command.New("lcs", -3, ReadOnly, 1, 2, 1, "RO access", oneValue, "string", "7.0.0", "O(N*M) where N and M are the lengths of the values.", "Find longest common substring", nil, lcs),
 	command.New("mget", -2, ReadOnly|Fast, 1, -1, 1, "RO access", valuePerKey, "string", "1.0.0", "O(N) where N is the number of keys to retrieve.", "Get the values of all the given keys", nil, mget),
 	command.New("mset", -3, Write|DenyOOM, 1, -1, 2, "OW update", short, "string", "1.0.1", "O(N) where N is the number of keys to set.", "Set multiple keys to multiple values", nil, mset),

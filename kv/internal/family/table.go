@@ -49,13 +49,13 @@ const (
 	Fast            = command.Fast
 	Loading         = command.Loading
 	MovableKeys     = command.MovableKeys
-	NoScript        = command.NoScript
 	ReadOnly        = command.ReadOnly
 	Stale           = command.Stale
 	Write           = command.Write
 	dangerous       = command.InDangerous
 	feeds           = command.Feeds
 	fieldOperations = command.FieldOperations
+	firstNoScript   = command.FirstNoScript
 	inKeyspace      = command.InKeyspace
 	keepsCursors    = command.KeepsCursors
 	noTouch         = command.NoTouch
@@ -67,11 +67,12 @@ const (
 
 // Short names of the traits.
 const (
-	afterStreams     = command.AfterStreams
-	counted          = command.Counted
-	destinationFirst = command.DestinationFirst
-	sortOptions      = command.SortOptions
-	storeOptions     = command.StoreOptions
+	afterStreams        = command.AfterStreams
+	counted             = command.Counted
+	destinationFirst    = command.DestinationFirst
+	firstWithoutOptions = command.FirstWithoutOptions
+	sortOptions         = command.SortOptions
+	storeOptions        = command.StoreOptions
 
 	flatPairs          = command.FlatPairs
 	lastNullArray      = command.LastNullArray

@@ -3,7 +3,6 @@ package family
 import (
 	"math"
 
-	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -12,8 +11,8 @@ import (
 
 var sortedSetCommands = []*command.Spec{
 	command.New("bzmpop", -5, Write|Blocking|MovableKeys|pops, 3, 0, 1, "RW access delete", manyValues, "sorted-set", "7.0.0", "O(log(N)) for each member.", "ZMPOP that waits for a member", nil, zmpop, counted, nullArrays, ofSortedSets),
-	command.New("bzpopmax", -3, Write|NoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the last member, or wait for one", nil, bzpop(true), nullArrays, ofSortedSets),
-	command.New("bzpopmin", -3, Write|NoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the first member, or wait for one", nil, bzpop(false), nullArrays, ofSortedSets),
+	command.New("bzpopmax", -3, Write|firstNoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the last member, or wait for one", nil, bzpop(true), nullArrays, ofSortedSets),
+	command.New("bzpopmin", -3, Write|firstNoScript|Fast|Blocking|pops, 1, -2, 1, "RW access delete", oneValue, "sorted-set", "5.0.0", "O(log(N))", "Take the first member, or wait for one", nil, bzpop(false), nullArrays, ofSortedSets),
 	command.New("zadd", -4, Write|DenyOOM|Fast|feeds, 1, 1, 1, "RW update", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Set the scores of members", nil, zadd(addOptions{}), ofSortedSets),
 	command.New("zcard", 2, ReadOnly|Fast, 1, 1, 1, "RO", short, "sorted-set", "1.2.0", "O(1)", "Count the members", nil, zcard),
 	command.New("zcount", 4, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members between two scores", nil, zcount(byScore)),
@@ -33,7 +32,7 @@ var sortedSetCommands = []*command.Spec{
 	command.New("zrangebylex", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.9", "O(log(N)^2+M) for M members.", "Return the members between two names", nil, zrange(byName, false)),
 	command.New("zrangebyscore", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.0.5", "O(log(N)+M) for M members.", "Return the members between two scores", nil, zrange(byScore, false), flatPairs),
 	command.New("zrangestore", -5, Write|DenyOOM, 1, 2, 1, "OW update, RO access", short, "sorted-set", "6.2.0", "O(log(N)) for each member.", "Store the result of ZRANGE", nil, zrange(byOption, false)),
-	command.New("zrank", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members before a member", nil, zrank(false)),
+	command.New("zrank", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members before a member", nil, zrank(false), nullArrayWithCount, firstWithoutOptions),
 	command.New("zrem", -3, Write|Fast, 1, 1, 1, "RW delete", short, "sorted-set", "1.2.0", "O(log(N)) for each member.", "Remove members", nil, zrem),
 	command.New("zremrangebylex", 4, Write, 1, 1, 1, "RW delete", short, "sorted-set", "2.8.9", "O(log(N)) for each member.", "Remove the members between two names", nil, zremRange(byName)),
 	command.New("zremrangebyrank", 4, Write, 1, 1, 1, "RW delete", short, "sorted-set", "2.0.0", "O(log(N)) for each member.", "Remove the members between two ranks", nil, zremRange(byRank)),
@@ -41,7 +40,7 @@ var sortedSetCommands = []*command.Spec{
 	command.New("zrevrange", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "1.2.0", "O(log(N)+M) for M members.", "ZRANGE in descending order", nil, zrange(byRank, true), flatPairs),
 	command.New("zrevrangebylex", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.9", "O(log(N)^2+M) for M members.", "ZRANGEBYLEX in descending order", nil, zrange(byName, true)),
 	command.New("zrevrangebyscore", -4, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.2.0", "O(log(N)+M) for M members.", "ZRANGEBYSCORE in descending order", nil, zrange(byScore, true), flatPairs),
-	command.New("zrevrank", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members after a member", nil, zrank(true)),
+	command.New("zrevrank", -3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "2.0.0", "O(log(N))", "Count the members after a member", nil, zrank(true), nullArrayWithCount, firstWithoutOptions),
 	command.New("zscan", -3, ReadOnly, 1, 1, 1, "RO access", manyValues, "sorted-set", "2.8.0", "O(log(N)+M) for M members.", "Return the next members after a cursor", nil, zscan),
 	command.New("zscore", 3, ReadOnly|Fast, 1, 1, 1, "RO access", short, "sorted-set", "1.2.0", "O(log(N))", "Return the score of a member", nil, zscore),
 	command.New("zunion", -3, ReadOnly|MovableKeys, 2, 0, 1, "RO access", manyValues, "sorted-set", "6.2.0", "O(N*log(N)) for N members of all sets.", "Return the union of sorted sets", nil, combineScores(draft.Union), counted, flatPairs),
@@ -247,10 +246,18 @@ func zscore(c *command.Call) {
 	}
 }
 
-// zrank returns ZRANK or ZREVRANK key member.
+// zrank returns ZRANK or ZREVRANK key member [WITHSCORE].
 func zrank(reverse bool) func(*command.Call) {
 	return func(c *command.Call) {
-		if c.Checking() {
+		withScore := len(c.Args) == 4
+		switch {
+		case len(c.Args) > 4:
+			c.Fail(command.WrongArguments(c.Spec.Name))
+			return
+		case withScore && !command.Is(c.Args[3], "WITHSCORE"):
+			c.Fail(command.ErrSyntax)
+			return
+		case c.Checking():
 			return
 		}
 		z := draft.OpenSortedSet(c, c.Args[1])
@@ -263,7 +270,13 @@ func zrank(reverse bool) func(*command.Call) {
 		if reverse {
 			rank = z.Len() - 1 - rank
 		}
+		if !withScore {
+			c.Number(rank)
+			return
+		}
+		c.Array(2)
 		c.Number(rank)
+		replyScore(c, score)
 	}
 }
 
@@ -296,7 +309,7 @@ func zrandMember(c *command.Call) {
 	}
 }
 
-// zscan implements ZSCAN key cursor [MATCH pattern] [COUNT n]. A small sorted set arrives
+// zscan implements ZSCAN key cursor [MATCH pattern] [COUNT n] [NOSCORES]. A small sorted set arrives
 // in one reply.
 func zscan(c *command.Call) {
 	v, o, ok := beginScan(c, keyspace.TypeZSet)
@@ -311,7 +324,10 @@ func zscan(c *command.Call) {
 	var found [][]byte
 	for _, e := range z.Forward(from, to) {
 		if m := draft.ScoredOf(e); scanned(c, o, m.Member) && c.Spend(work.Score+work.Entry) && c.Budget.Hold(4*scoredBytes) {
-			found = append(found, m.Member, resp.AppendDoubleText(nil, m.Score))
+			found = append(found, m.Member)
+			if !o.bare {
+				found = append(found, appendScore(c, nil, m.Score))
+			}
 		}
 	}
 	endScan(c, next, found)

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -76,7 +77,11 @@ func (b *combination) parseOptions(i int) (ok bool) {
 		case command.Is(arg, "AGGREGATE") && weighs && left > 0:
 			i++
 			b.least, b.greatest = command.Is(c.Args[i], "MIN"), command.Is(c.Args[i], "MAX")
-			if !b.least && !b.greatest && !command.Is(c.Args[i], "SUM") {
+			counts := command.Is(c.Args[i], "COUNT") && c.Has(release.Second)
+			for k := 0; k < len(b.Operands) && c.Has(release.Second) && c.Spend(1); k++ {
+				b.Operands[k].Counts = counts
+			}
+			if !b.least && !b.greatest && !counts && !command.Is(c.Args[i], "SUM") {
 				c.Fail(command.ErrSyntax)
 				return false
 			}

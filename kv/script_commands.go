@@ -1,0 +1,63 @@
+package kv
+
+import (
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+)
+
+// scriptCommands are the commands that scripts can name. Outside scripts the server
+// answers the additional ones itself.
+var scriptCommands = commands.With(
+	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{command.WithRun(Spec{Name: "protocol", Arity: 3, Flags: Admin}, debugProtocol)}},
+	command.WithRun(Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection}, ping),
+	command.WithRun(Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection}, ping),
+	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast}, logDate),
+	command.New("wait", 3, InConnection, 0, 0, 0, "", command.Short, "generic", "3.0.0", "O(1)", "", nil, waitInScript, command.Since(release.Second)),
+	command.New("waitaof", 4, InConnection, 0, 0, 0, "", command.Short, "generic", "7.2.0", "O(1)", "", nil, waitInScript, command.Since(release.Second)),
+)
+
+// serverCommands are the commands of Redis that concern one connection or one member, so that no
+// script may call them. The list belongs to the log format.
+var serverCommands = []string{
+	"acl", "auth", "bgrewriteaof", "bgsave", "client", "cluster", "command", "commandlog", "config", "discard", "exec",
+	"failover", "hello", "info", "lastsave", "latency", "migrate", "module", "monitor", "multi", "psubscribe", "psync",
+	"pubsub", "punsubscribe", "quit", "replconf", "replicaof", "reset", "role", "save", "shutdown", "slaveof", "slowlog",
+	"ssubscribe", "subscribe", "sunsubscribe", "sync", "unsubscribe", "unwatch", "watch",
+}
+
+// ping implements PING [message] and ECHO message.
+func ping(c *command.Call) {
+	switch len(c.Args) {
+	case 1:
+		c.Out = resp.AppendSimple(c.Out, "PONG")
+	case 2:
+		c.Bytes(c.Args[1])
+	default:
+		c.Fail(command.WrongArguments(c.Spec.Name))
+	}
+}
+
+// waitInScript implements WAIT replicas timeout and WAITAOF local replicas timeout. A script cannot
+// wait, and nobody has confirmed its writes while it runs, so each count is 0.
+func waitInScript(c *command.Call) {
+	counts := len(c.Args) - 2
+	for i := 1; i <= counts; i++ {
+		if _, ok := c.Integer(i); !ok {
+			return
+		}
+	}
+	switch timeout, ok := resp.ParseInt(c.Args[counts+1]); {
+	case !ok:
+		c.Fail("ERR timeout is not an integer or out of range")
+	case timeout < 0:
+		c.Fail("ERR timeout is negative")
+	default:
+		if counts > 1 {
+			c.Array(counts)
+		}
+		for range counts {
+			c.Number(0)
+		}
+	}
+}
