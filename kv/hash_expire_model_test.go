@@ -188,6 +188,9 @@ func (m *fieldModel) move(key, other string, existed bool) {
 	case way == 0:
 		m.expect("+OK\r\n", "RENAME", key, other)
 		m.hashes[other], m.hashes[key] = h, nil
+	case way == 1:
+		m.expect("+OK\r\n", "RESTORE", other, "0", m.elements(m.ask("DUMP", key))[0], "REPLACE")
+		m.hashes[other] = maps.Clone(h)
 	default:
 		m.expect(":1\r\n", "COPY", key, other, "REPLACE")
 		m.hashes[other] = maps.Clone(h)
@@ -262,6 +265,9 @@ func TestFieldsWithDatesFollowTheModel(t *testing.T) {
 			}
 			for range 100 {
 				m.step()
+			}
+			for step := range m.store.Compact() {
+				step()
 			}
 			kv.RequireInvariants(t, m.store)
 			if round == 4 {

@@ -232,3 +232,39 @@ func TestDatesOfFieldsMigrate(t *testing.T) {
 	require.NoError(t, b.store.CheckCollections())
 	kv.RequireInvariants(t, b.store)
 }
+
+// The payload has dates of the wall clock, and comes in several parts.
+func TestDatesOfFieldsAreRestored(t *testing.T) {
+	const n = 10_000
+	from, to := newMachine(t).raised(), newMachine(t).raised()
+	to.store.SetWallOffset(int64(time.Minute))
+	from.clog(n)
+	from.do("HEXPIRE clog 100 FIELDS 1 7")
+	from.do("HPERSIST clog FIELDS 1 8")
+	from.do("RENAME clog k")
+	require.Equal(t, "+OK\r\n", to.restoreK(from.dumpK()))
+	to.requireReplies([][2]string{{"HLEN k", ":2"}, {"HTTL k FIELDS 3 6 7 8", "*3 :-2 :40 :-1"}})
+	require.NoError(t, to.store.CheckCollections())
+	require.Contains(t, newMachine(t).restoreK(from.dumpK()), "-ERR", "feature level 0.1 has no such hash")
+}
+
+func TestHashKeepsItsOrderUpToTheSetting(t *testing.T) {
+	m := newMachine(t).raised()
+	m.do("DISKV.SETTINGS hash-max-listpack-value 100000")
+	for _, field := range []string{"d", "c", "b", "a"} {
+		m.doArgs(words("HSET h " + field + " " + strings.Repeat("x", 20_000)))
+	}
+	m.requireReplies([][2]string{{"HKEYS h", "*4 $1 d $1 c $1 b $1 a"}})
+}
+
+func TestWatchersAndCachesLearnOfExpiredFields(t *testing.T) {
+	m := newMachine(t).raised()
+	m.do("HSET h a 1 b 2")
+	m.do("HEXPIRE h 1 FIELDS 1 a")
+	token, changes := m.watch("h"), &seen{}
+	m.store.Observe(changes)
+	m.sleep(time.Second)
+	m.begin()
+	require.Len(t, *changes, 1)
+	require.Equal(t, "_\r\n", m.do("DISKV.EXEC h 1 "+token+" h 2 HLEN h"))
+}

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -27,9 +28,10 @@ const (
 	SmallForm  = 0
 	HashedForm = 1
 
-	SmallHash  = 128 // fields
-	smallSet   = 512 // members
-	smallBytes = 17 << 10
+	SmallHash   = 128 // fields
+	smallSet    = 512 // members
+	smallBytes  = 17 << 10
+	raisedBytes = 1 << 20
 )
 
 // HashBytes is the size of the hash before a hashed name.
@@ -121,7 +123,7 @@ func (d *Dictionary) Has(name []byte) bool {
 
 // Put sets the value of a name, and reports whether the name is new.
 func (d *Dictionary) Put(name, value []byte) bool {
-	if len(name)+len(value) > smallBytes {
+	if len(name)+len(value) > d.smallLimit() {
 		d.enlarge() // now, because it copies every value
 	}
 	i, e, found := d.find(name)
@@ -182,8 +184,17 @@ func (d *Dictionary) All() iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// smallLimit returns the most bytes of the small form. Whoever raises hash-max-listpack-value
+// expects the order of insertion for longer values.
+func (d *Dictionary) smallLimit() int {
+	if d.Kind != keyspace.TypeHash || !d.C.Has(release.Second) {
+		return smallBytes
+	}
+	return int(min(max(d.C.Settings.HashValue, smallBytes), raisedBytes))
+}
+
 func (d *Dictionary) fitsSmall(count, size int) bool {
-	return size <= smallBytes && (count <= SmallHash || count <= smallSet && d.Kind == keyspace.TypeSet)
+	return size <= d.smallLimit() && (count <= SmallHash || count <= smallSet && d.Kind == keyspace.TypeSet)
 }
 
 // enlarge converts the dictionary to the hashed form.
