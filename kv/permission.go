@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"slices"
+
 	"diskv/internal/acl"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
@@ -45,17 +47,21 @@ func NewMatcher(cost int) acl.Matcher { return &work.Budget{Left: cost} }
 // Check is like [Spec.Check] for the command inside all wrappers, or for all parts of a
 // transaction.
 func (p *Prepared) Check(u *acl.User, m acl.Matcher) acl.Denial {
+	at := command.Place{DB: int(p.Command.DB), Databases: p.Command.databases()}
 	if p.transaction == nil {
-		return command.Of(p.Spec, p.Command.Args).Check(u, p.Command.Args, m)
+		return at.Check(command.Of(p.Spec, p.Command.Args), u, p.Command.Args, m)
 	}
 	r := acl.Request{Command: acl.Command{Name: p.Spec.Name, Categories: []string{"@transaction", "@slow"}}}
 	for _, w := range p.transaction.watched {
 		r.Keys = append(r.Keys, acl.Key{Name: w.key})
+		if !slices.Contains(r.Databases, int(w.since.db)) {
+			r.Databases = append(r.Databases, int(w.since.db))
+		}
 	}
 	d := u.Check(&r, m)
 	for _, c := range p.transaction.commands {
 		if d.Reason == acl.Allowed {
-			d = c.spec.Check(u, c.args, m)
+			d, at = at.Check(c.spec, u, c.args, m), at.After(c.spec, c.args)
 		}
 	}
 	return d
@@ -76,7 +82,7 @@ func (s *Store) TakeDenials() (denials []ScriptDenial) {
 
 // permit returns the error for a command of the script that its user may not execute.
 func (h *scriptHost) permit(spec *Spec, args [][]byte) (refusal string) {
-	d := h.outer.Deny(spec, args)
+	d := h.inner.Deny(spec, args)
 	if d.Reason == acl.Allowed {
 		return ""
 	}
@@ -92,7 +98,7 @@ func (h *scriptHost) Permits(args [][]byte) (permitted, known bool) {
 	if !ok || !h.knows(spec) {
 		return false, false
 	}
-	return h.outer.Deny(spec, args).Reason == acl.Allowed, true
+	return h.inner.Deny(spec, args).Reason == acl.Allowed, true
 }
 
 // restricts reports whether the command needs a check against the rules of its user.

@@ -17,6 +17,7 @@ const (
 	// ForRefund returns elements that were popped for a client that has left. It needs no
 	// permission, and passes the memory limit.
 	ForRefund
+	ForLoadUsers
 )
 
 var adminCategories = []string{"@admin", "@dangerous", "@slow"}
@@ -25,11 +26,12 @@ var purposes = [...]acl.Command{
 	ForSetUser:   {Name: "acl", Sub: "setuser", Categories: adminCategories},
 	ForDelUser:   {Name: "acl", Sub: "deluser", Categories: adminCategories},
 	ForConfigSet: {Name: "config", Sub: "set", Categories: adminCategories},
+	ForLoadUsers: {Name: "acl", Sub: "load", Categories: adminCategories},
 	ForMigrate:   {Name: "migrate", Categories: []string{"@keyspace", "@write", "@dangerous", "@slow"}},
 }
 
 // IsValid reports whether p is a known purpose, or none.
-func (p Purpose) IsValid() bool { return p <= ForRefund }
+func (p Purpose) IsValid() bool { return p <= ForLoadUsers }
 
 // Check decides whether a user may pursue the purpose. key is the key of a step of MIGRATE.
 func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {

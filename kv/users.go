@@ -1,9 +1,11 @@
 package kv
 
 import (
+	"bytes"
 	"hash/crc32"
 
 	"diskv/internal/acl"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -20,12 +22,21 @@ func (s *Store) Users() *acl.Users { return s.users }
 //	DELUSER name ...
 //	CHANNELS allchannels | resetchannels
 //	FIRST hash
+//	LOAD definition ...
 func EditUsers(users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users, refusal string) {
+	return editUsersAt(release.Current, users, args, known)
+}
+
+func editUsersAt(l release.Level, users *acl.Users, args [][]byte, known acl.Catalog) (_ *acl.Users, refusal string) {
 	words := make([]string, len(args)-1)
 	for i, arg := range args[1:] {
 		words[i] = string(arg)
 	}
 	switch {
+	case command.Is(args[0], "LOAD") && l >= release.Second:
+		return users.Load(words)
+	case command.Is(args[0], "SETUSER") && l < release.Second:
+		return users.SetDated(words[0], words[1:])
 	case command.Is(args[0], "SETUSER"):
 		return users.Set(words[0], words[1:], known)
 	case command.Is(args[0], "DELUSER"):
@@ -45,10 +56,17 @@ func editUsers(c *command.Call) {
 	for _, arg := range c.Args {
 		cost += work.Visit + work.Hash*len(arg)
 	}
-	if c.Checking() || !c.Spend(cost) {
+	if c.Checking() {
+		noteEditLevel(c)
 		return
 	}
-	next, refusal := EditUsers(storeOf(c).users, c.Args[1:], nil)
+	if command.Is(c.Args[1], "LOAD") && c.Has(release.Second) {
+		cost += loadCost(c.Args[2:])
+	}
+	if !c.Spend(cost) {
+		return
+	}
+	next, refusal := editUsersAt(c.Level, storeOf(c).users, c.Args[1:], nil)
 	if refusal != "" {
 		c.Fail(refusal)
 		return
@@ -57,6 +75,28 @@ func editUsers(c *command.Call) {
 	storeOf(c).users = next
 	c.Space.NoteEffect(next.Version<<32 ^ uint64(next.Bytes()) ^ uint64(crc32.Checksum(c.Args[2], castagnoli)))
 	c.Out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.Out, 2), int64(next.Version)), int64(deleted))
+}
+
+// noteEditLevel lets a group at feature level 0.1 name the remedy for an edit that it would refuse.
+func noteEditLevel(c *command.Call) {
+	later := command.Is(c.Args[1], "LOAD")
+	for i := 3; i < len(c.Args) && command.Is(c.Args[1], "SETUSER"); i++ {
+		for word := range bytes.FieldsSeq(c.Args[i]) {
+			later = later || acl.IsDatabaseRule(string(bytes.Trim(word, "()")))
+		}
+	}
+	if later {
+		c.Uses(release.Second)
+	}
+}
+
+// loadCost returns the work for the users of LOAD. Each rule looks at the earlier ones of its user.
+func loadCost(definitions [][]byte) (cost int) {
+	for _, definition := range definitions {
+		rules := 1 + bytes.Count(definition, []byte(" "))
+		cost += rules * (work.Command + work.Rule*rules)
+	}
+	return cost
 }
 
 // users adds the record of the users, unless nobody has edited them.

@@ -26,9 +26,14 @@ func (known Catalog) has(full string) bool {
 // check returns the reason against the name in a rule that begins with + or -.
 func (known Catalog) check(rule string) string {
 	full := rule[1:]
-	if known == nil || known.has(full) || strings.HasPrefix(full, "@") && slices.Contains(Categories, full[1:]) {
+	category, isCategory := strings.CutPrefix(full, "@")
+	switch {
+	case known == nil, known.has(full), absentCommands.has(full), ofModule(full):
+		return ""
+	case isCategory && (slices.Contains(Categories, category) || slices.Contains(absentCategories, category)):
 		return ""
 	}
+	known = slices.Concat(known, absentCommands)
 	switch bar := strings.LastIndexByte(full, '|'); {
 	case bar < 0 || rule[0] == '-' || !known.has(full[:bar]):
 		return errUnknown

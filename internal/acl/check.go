@@ -3,6 +3,7 @@ package acl
 import (
 	"bytes"
 	"slices"
+	"strconv"
 )
 
 // Command is an entry of a command table.
@@ -24,33 +25,17 @@ type Request struct {
 	ReadsAll   bool // the call may read keys that it does not name
 	Channels   [][]byte
 	Patterns   bool // the channels are patterns, which a rule must have literally
+
+	DB           int   // the selected database
+	UsesDB       bool  // the call needs it
+	Databases    []int // the call names them; each one once
+	AllDatabases bool
 }
 
 // Key is a key with its use.
 type Key struct {
 	Name   []byte
 	Access Access
-}
-
-// Reason is the missing permission. A higher one is closer to success.
-type Reason uint8
-
-// The reasons.
-const (
-	Allowed Reason = iota
-	NoCommand
-	NoKey
-	NoChannel
-	NoLogin
-)
-
-// String returns the word of ACL LOG.
-func (r Reason) String() string { return [...]string{"", "command", "key", "channel", "auth"}[r] }
-
-// Denial is the result of a check. The zero value allows the request.
-type Denial struct {
-	Reason Reason
-	Object string // the name of the command, key or channel
 }
 
 // Matcher matches patterns within a bound on its work.
@@ -64,8 +49,11 @@ type Matcher interface {
 // Check decides a request. It reports the selector that came closest. A nil user may do
 // nothing.
 func (u *User) Check(r *Request, m Matcher) Denial {
-	reason, at := NoCommand, 0
-	for i := 0; u != nil && i < len(u.selectors); i++ {
+	if u == nil {
+		return Denial{Reason: NoCommand, Object: r.String()}
+	}
+	reason, at := Allowed, 0
+	for i := range u.selectors {
 		next, nextAt := u.selectors[i].check(r, m)
 		if next == Allowed {
 			return Denial{}
@@ -74,16 +62,20 @@ func (u *User) Check(r *Request, m Matcher) Denial {
 			reason, at = next, nextAt
 		}
 	}
+	d := Denial{Reason: reason, User: u}
 	switch {
-	case reason == NoCommand:
-		return Denial{reason, r.String()}
+	case reason == NoDatabase && at < len(r.Databases):
+		d.Object = strconv.Itoa(r.Databases[at])
+	case reason == NoDatabase, reason == NoCommand:
+		d.Object = r.String()
 	case reason == NoChannel:
-		return Denial{reason, string(r.Channels[at])}
+		d.Object = string(r.Channels[at])
 	case at == len(r.Keys):
-		return Denial{reason, "*"}
+		d.Object = "*"
 	default:
-		return Denial{reason, string(r.Keys[at].Name)}
+		d.Object = string(r.Keys[at].Name)
 	}
+	return d
 }
 
 // MayWriteWith reports whether the user may call a write command with any arguments at all.
@@ -104,7 +96,13 @@ func (s *selector) runsWithSome(c *Command) bool {
 
 // check returns the first missing permission, and the position of its key or channel.
 func (s *selector) check(r *Request, m Matcher) (Reason, int) {
-	if !m.Visit(1+len(s.commands)+len(s.keys)) || !r.AnyCommand && !s.runs(&r.Command, r.First) && (!r.AnyFirst || !s.runsWithSome(&r.Command)) {
+	if !m.Visit(1 + len(s.commands) + len(s.keys)) {
+		return NoCommand, 0
+	}
+	if at, forbidden := s.databases.lacks(r); forbidden {
+		return NoDatabase, at
+	}
+	if !r.AnyCommand && !s.runs(&r.Command, r.First) && (!r.AnyFirst || !s.runsWithSome(&r.Command)) {
 		return NoCommand, 0
 	}
 	for i := 0; !s.allKeys && i < len(r.Keys); i++ {
@@ -140,30 +138,3 @@ func (s *selector) runs(c *Command, first []byte) bool {
 }
 
 func isWord(arg []byte, word string) bool { return len(arg) == len(word) && lower(string(arg)) == word }
-
-// Reply returns the error for a denied command of a client.
-func (d Denial) Reply() string {
-	if d.Reason == NoCommand {
-		return "NOPERM this user has no permissions to run the '" + d.Object + "' command"
-	}
-	return "NOPERM this user has no permissions to access one of the " + d.Reason.String() + "s used as arguments"
-}
-
-// InTransaction returns the error for a command that was allowed when MULTI queued it.
-func (d Denial) InTransaction() string {
-	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
-		"This command is no longer allowed for the following reason: no permission to " + [...]string{
-		NoCommand: "execute the command or subcommand",
-		NoKey:     "touch the specified keys",
-		NoChannel: "access one of the channels used as arguments",
-	}[d.Reason]
-}
-
-// InScript returns the error for a denied command of a script.
-func (d Denial) InScript() string {
-	return "ERR The user executing the script can't " + [...]string{
-		NoCommand: "run this command or subcommand",
-		NoKey:     "access at least one of the keys mentioned in the command arguments",
-		NoChannel: "publish to the channel mentioned in the command",
-	}[d.Reason]
-}

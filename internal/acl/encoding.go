@@ -48,9 +48,13 @@ func (u *User) append(dst []byte) []byte {
 
 // rules returns the rules of the encoding.
 func (u *User) rules() []string {
-	rules := u.loginRules()
+	rules := u.flags()
+	if u.sanitize != "" {
+		rules = append(rules, u.sanitize)
+	}
+	rules = append(rules, u.passwordRules()...)
 	for _, s := range u.selectors {
-		rules = append(append(rules, nextSelector), slices.Concat(s.keyRules("%RW~"), s.channelRules(), s.commandRules())...)
+		rules = append(append(rules, nextSelector), slices.Concat(s.keyRules("%RW~"), s.channelRules(), s.databases.rules(), s.commandRules())...)
 	}
 	return rules
 }
@@ -86,9 +90,9 @@ func (u *User) decodeRules(in *wire.Reader) bool {
 		case rules[i] == nextSelector:
 			selectors = append(selectors, selector{})
 		case selectors == nil:
-			u.apply(rules[i], selector{}, nil)
+			u.apply(rules[i], selector{}, grammar{})
 		default:
-			selectors[len(selectors)-1].apply(rules[i], nil)
+			selectors[len(selectors)-1].apply(rules[i], grammar{})
 		}
 	}
 	u.selectors = selectors

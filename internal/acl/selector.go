@@ -15,6 +15,8 @@ type selector struct {
 	keys     []keyPattern
 	channels [][]byte
 	commands []commandRule // the last one that applies decides
+
+	databases databases
 }
 
 // Access is the use of a key's value. A command without any needs only a matching pattern.
@@ -53,7 +55,7 @@ func fullName(name, word string) string {
 }
 
 // apply is like [User.apply].
-func (s *selector) apply(rule string, known Catalog) string {
+func (s *selector) apply(rule string, g grammar) string {
 	switch word := lower(rule); {
 	case word == "allkeys", word == "~*", word == "resetkeys":
 		s.allKeys, s.keys = word != "resetkeys", nil
@@ -70,7 +72,9 @@ func (s *selector) apply(rule string, known Catalog) string {
 	case rule[0] == '&':
 		return s.addChannels(rule[1:])
 	case rule[0] == '+', rule[0] == '-':
-		return s.addCommands(word, known)
+		return s.addCommands(word, g.known)
+	case IsDatabaseRule(word) && !g.dated:
+		return s.databases.apply(word)
 	default:
 		return errSyntax
 	}

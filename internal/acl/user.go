@@ -1,4 +1,4 @@
-// Package acl holds users and their permissions, in the rule language of Redis 7.0.
+// Package acl holds users and their permissions, in the rule language of Redis and Valkey.
 //
 // A [User] and a set of [Users] never change: each edit returns a new one. So any goroutine
 // may read them. The package knows no command. Rules keep the names of commands and
@@ -59,7 +59,7 @@ func (u *User) Unrestricted() bool {
 		return false
 	}
 	s := &u.selectors[0]
-	return s.allKeys && s.allChannels && s.allCommands && len(s.commands) == 0
+	return s.allKeys && s.allChannels && s.allCommands && len(s.commands) == 0 && !s.databases.limited
 }
 
 func (u *User) flags() []string {
@@ -70,15 +70,10 @@ func (u *User) flags() []string {
 	if u.noPassword {
 		flags = append(flags, "nopass")
 	}
-	if u.sanitize != "" {
-		flags = append(flags, u.sanitize)
-	}
 	return flags
 }
 
-// loginRules returns the rules that belong to no selector.
-func (u *User) loginRules() []string {
-	rules := u.flags()
+func (u *User) passwordRules() (rules []string) {
 	for _, hash := range u.hashes {
 		rules = append(rules, "#"+hash)
 	}
@@ -104,9 +99,15 @@ const (
 		"Try 'reset%[1]s' to start with an empty list of %[2]s"
 )
 
+// grammar restricts the rules of an edit. The zero value accepts all of them, with any names.
+type grammar struct {
+	known Catalog // nil: any names
+	dated bool    // feature level 0.1, which has no rules for databases
+}
+
 // apply changes a user that nobody else has yet. blank is a selector without rules. The
 // result is empty, or the reason against the rule.
-func (u *User) apply(rule string, blank selector, known Catalog) string {
+func (u *User) apply(rule string, blank selector, g grammar) string {
 	switch word := lower(rule); {
 	case rule == "":
 	case word == "on", word == "off":
@@ -127,13 +128,13 @@ func (u *User) apply(rule string, blank selector, known Catalog) string {
 			return errSyntax
 		}
 		for _, rule := range rules {
-			if wrong := blank.apply(string(rule), known); wrong != "" {
+			if wrong := blank.apply(string(rule), g); wrong != "" {
 				return wrong
 			}
 		}
 		u.selectors = append(u.selectors, blank)
 	default:
-		return u.selectors[0].apply(rule, known)
+		return u.selectors[0].apply(rule, g)
 	}
 	return ""
 }

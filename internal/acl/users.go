@@ -78,6 +78,28 @@ func (all Users) next() *Users {
 // Set creates or changes a user, like ACL SETUSER. With a nil catalog it accepts any names of
 // commands. The refusal is empty, or the error for the client.
 func (all *Users) Set(name string, words []string, known Catalog) (_ *Users, refusal string) {
+	return all.set(name, words, grammar{known: known})
+}
+
+// SetDated is [Users.Set] at feature level 0.1, for any names of commands.
+func (all *Users) SetDated(name string, words []string) (_ *Users, refusal string) {
+	return all.set(name, words, grammar{dated: true})
+}
+
+func (all *Users) set(name string, words []string, g grammar) (_ *Users, refusal string) {
+	u, refusal := all.edited(name, words, g)
+	if refusal != "" {
+		return nil, refusal
+	}
+	next := all.next()
+	if refusal = next.put(u); refusal != "" {
+		return nil, refusal
+	}
+	return next, ""
+}
+
+// edited returns a new user, or a changed copy of one.
+func (all *Users) edited(name string, words []string, g grammar) (_ *User, refusal string) {
 	if refusal = checkName(name); refusal != "" {
 		return nil, refusal
 	}
@@ -91,15 +113,11 @@ func (all *Users) Set(name string, words []string, known Catalog) (_ *Users, ref
 		u = old.clone()
 	}
 	for _, rule := range rules {
-		if wrong := u.apply(rule, blank, known); wrong != "" {
+		if wrong := u.apply(rule, blank, g); wrong != "" {
 			return nil, fmt.Sprintf("ERR Error in ACL SETUSER modifier '%s': %s", rule, wrong)
 		}
 	}
-	next := all.next()
-	if refusal = next.put(u); refusal != "" {
-		return nil, refusal
-	}
-	return next, ""
+	return u, ""
 }
 
 func checkName(name string) (refusal string) {

@@ -100,15 +100,13 @@ func (srv *Server) newestUsers() *acl.Users {
 
 func aclGetUser(c *client, args [][]byte) {
 	if u := c.server.newestUsers().Named(string(args[2])); u != nil {
-		c.reply(u.AppendReply(nil, c.server.commands.catalog))
+		c.reply(u.AppendReply(nil))
 	} else {
 		c.reply(resp.AppendNull(nil))
 	}
 }
 
-func aclList(c *client, _ [][]byte) {
-	c.listUsers(func(u *acl.User) string { return u.Line(c.server.commands.catalog) })
-}
+func aclList(c *client, _ [][]byte) { c.listUsers((*acl.User).Line) }
 
 func aclUsers(c *client, _ [][]byte) { c.listUsers(func(u *acl.User) string { return u.Name }) }
 
@@ -141,14 +139,11 @@ func aclDryRun(c *client, args [][]byte) {
 		c.fail(cmd.refusal)
 		return
 	}
-	switch d := cmd.check(u, checkWork); d.Reason {
-	case acl.Allowed:
-		c.ok()
-	case acl.NoCommand:
-		c.out = resp.AppendBulkString(c.out, "This user has no permissions to run the '"+d.Object+"' command")
-	default:
-		c.out = resp.AppendBulkString(c.out, "This user has no permissions to access the '"+d.Object+"' "+d.Reason.String())
+	if d := cmd.check(u, checkWork); d.Reason != acl.Allowed {
+		c.out = resp.AppendBulkString(c.out, d.Explain())
+		return
 	}
+	c.ok()
 }
 
 // optionalNumber returns the only argument of a subcommand, or answers with an error.

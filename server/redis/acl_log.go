@@ -18,6 +18,7 @@ type denials struct {
 
 	mu      sync.Mutex
 	entries []*denialEntry // newest first
+	nextID  int64
 }
 
 // denialEntry counts equal denials.
@@ -25,7 +26,9 @@ type denialEntry struct {
 	acl.Denial
 	context, user string
 
+	id     int64
 	count  int64
+	first  time.Time
 	at     time.Time // of the last one
 	client string    // its line of CLIENT LIST
 }
@@ -55,13 +58,18 @@ func (l *denials) addScript(d kv.ScriptDenial) {
 func (l *denials) add(e denialEntry) {
 	short := func(s string) string { return strings.Clone(s[:min(len(s), maxName)]) }
 	e.Object, e.user, e.at, e.count = short(e.Object), short(e.user), time.Now(), 1
+	e.User = nil // an edit replaces it
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.IndexFunc(l.entries[:min(len(l.entries), joinEntries)], func(old *denialEntry) bool {
 		return old.Denial == e.Denial && old.context == e.context && old.user == e.user && e.at.Sub(old.at) <= joinTime
 	}); i >= 0 {
-		e.count += l.entries[i].count
+		old := l.entries[i]
+		e.id, e.first, e.count = old.id, old.first, old.count+1
 		l.entries = slices.Delete(l.entries, i, i+1)
+	} else {
+		e.id, e.first = l.nextID, e.at
+		l.nextID++
 	}
 	l.entries = slices.Insert(l.entries, 0, &e)
 	l.entries = slices.Delete(l.entries, min(len(l.entries), int(l.most.Load())), len(l.entries))
@@ -86,10 +94,13 @@ func aclLog(c *client, args [][]byte) {
 	l.mu.Unlock()
 	out := resp.AppendArray(nil, len(entries))
 	for _, e := range entries {
-		out = resp.AppendInt(resp.AppendStrings(resp.AppendMap(out, 7), "count"), e.count)
+		out = resp.AppendInt(resp.AppendStrings(resp.AppendMap(out, 10), "count"), e.count)
 		out = resp.AppendStrings(out, "reason", e.Reason.String(), "context", e.context, "object", e.Object, "username", e.user, "age-seconds")
 		out = resp.AppendDouble(out, float64(time.Since(e.at).Milliseconds())/1000)
 		out = resp.AppendStrings(out, "client-info", e.client)
+		out = resp.AppendInt(resp.AppendStrings(out, "entry-id"), e.id)
+		out = resp.AppendInt(resp.AppendStrings(out, "timestamp-created"), e.first.UnixMilli())
+		out = resp.AppendInt(resp.AppendStrings(out, "timestamp-last-updated"), e.at.UnixMilli())
 	}
 	c.reply(out)
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
 
@@ -38,7 +40,7 @@ func (s *Spec) keyAccess(args [][]byte, n int) acl.Access {
 }
 
 // needs returns the permissions for a call of a command that wraps no others.
-func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
+func (s *Spec) needs(at Place, args [][]byte, keysOf func([][]byte) [][]byte) acl.Request {
 	r := acl.Request{
 		Command:    acl.Command{Name: s.Name, Categories: s.categories()},
 		AnyCommand: s.Flags&(NoAuth|AnyUser) != 0, ReadsAll: s.Flags&Ranges != 0,
@@ -51,6 +53,7 @@ func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request 
 	}
 	switch {
 	case !Fits(s, len(args)):
+		return r
 	case s.Flags&(Subscribes|SubscribesPatterns) != 0:
 		r.Channels, r.Patterns = args[1:], s.Flags&SubscribesPatterns != 0
 	case s.Flags&PubSub == 0:
@@ -60,6 +63,7 @@ func (s *Spec) needs(args [][]byte, keysOf func([][]byte) [][]byte) acl.Request 
 	case s.IsWrite():
 		r.Channels = args[1:2]
 	}
+	s.needDatabases(&r, at, args)
 	return r
 }
 
@@ -75,13 +79,18 @@ func accessOf(keyFlags []string) (access acl.Access) {
 	return access
 }
 
-// Check decides whether a user may call the command with these arguments. It denies a call
-// that exceeds the bound of the matcher. Only kv.Prepared.Check looks into wrapped commands.
+// Check is [Place.Check] in database 0.
 func (s *Spec) Check(u *acl.User, args [][]byte, m acl.Matcher) acl.Denial {
+	return Place{Databases: keyspace.MaxDatabases}.Check(s, u, args, m)
+}
+
+// Check decides whether a user may call a command with these arguments. It denies a call
+// that exceeds the bound of the matcher. Only kv.Prepared.Check looks into wrapped commands.
+func (p Place) Check(s *Spec, u *acl.User, args [][]byte, m acl.Matcher) acl.Denial {
 	if !m.Visit((work.Command + work.Visit*len(args)) / work.Rule) {
-		return acl.Denial{Reason: acl.NoCommand, Object: s.Name}
+		return acl.Denial{Reason: acl.NoCommand, Object: s.Name, User: u}
 	}
-	r := s.needs(args, s.Keys)
+	r := s.needs(p, args, s.Keys)
 	return u.Check(&r, m)
 }
 
@@ -91,15 +100,19 @@ func (c *Call) Deny(spec *Spec, args [][]byte) acl.Denial {
 	if !c.Restricted {
 		return acl.Denial{}
 	}
-	return spec.Check(c.User, args, c.Budget)
+	d := c.place().Check(spec, c.User, args, c.Budget)
+	d.Dated = !c.Has(release.Second)
+	return d
 }
+
+func (c *Call) place() Place { return Place{DB: int(c.DB.Number), Databases: c.Databases} }
 
 // MayReadAll reports whether the command may read keys that it does not name.
 func (c *Call) MayReadAll() bool {
 	if !c.Restricted {
 		return true
 	}
-	r := c.Spec.needs(c.Args, c.Spec.ownKeys)
+	r := c.Spec.needs(c.place(), c.Args, c.Spec.ownKeys)
 	r.ReadsAll = true
 	return c.Spend(work.Command+work.Arg*len(c.Args)) && c.User.Check(&r, c.Budget).Reason == acl.Allowed
 }

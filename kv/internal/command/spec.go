@@ -42,6 +42,8 @@ type Spec struct {
 	shape        replyShape
 	elements     keyspace.Type // of the keys that the command feeds or waits for
 
+	databases OtherDatabases
+
 	run func(*Call) // nil for a command that wraps others, or that the server executes
 
 	innerKeys func(args [][]byte) [][]byte // set for a transaction, whose keys are in other commands
@@ -63,7 +65,7 @@ func New(name string, arity int, flags Flags, firstKey, lastKey, step int, keyUs
 	return s
 }
 
-// Trait is a property that few commands have: a [Since], [Elements], a layout of keys or a
+// Trait is a property that few commands have: a [Since], [Elements], [OtherDatabases], a layout of keys or a
 // shape of the reply. Each kind of trait sets one field of a [Spec].
 type Trait interface{ set(*Spec) }
 

@@ -1,0 +1,36 @@
+package acl
+
+import (
+	"slices"
+	"strings"
+)
+
+// A rule may name what Redis 7, Redis 8 or Valkey 9 has, although diskv lacks it. The user keeps
+// the rule, so it applies when a later release has the command.
+var (
+	absentCommands = catalogOf(`
+		arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan
+		arseek arset client|capa client|import-source clusterscan cluster|cancelslotmigrations cluster|flushslot
+		cluster|getslotmigrations cluster|migrateslots cluster|migration cluster|myshardid cluster|slot-stats cluster|syncslots
+		commandlog commandlog|get commandlog|help commandlog|len commandlog|reset delex digest failover gcra hexpire hexpireat
+		hexpiretime hgetdel hgetex hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop hpersist hpexpire
+		hpexpireat hpexpiretime hpttl hsetex httl increx lolwut module module|help module|list module|load module|loadex
+		module|unload psync replconf replicaof script|debug script|show sflush slaveof sync trimslots vadd vcard vdim vemb vgetattr
+		vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord xnack`)
+	absentCategories = strings.Fields("array bloom cms cuckoo json search tdigest timeseries topk")
+	// modulePrefixes begin the commands of the modules that come with these servers.
+	modulePrefixes = strings.Fields("_ft bf cf cms ft json search tdigest timeseries topk ts")
+)
+
+func catalogOf(names string) (all Catalog) {
+	for full := range strings.FieldsSeq(names) {
+		name, sub, _ := strings.Cut(full, "|")
+		all = append(all, Command{Name: name, Sub: sub})
+	}
+	return all
+}
+
+func ofModule(command string) bool {
+	prefix, rest, _ := strings.Cut(command, ".")
+	return rest != "" && !strings.Contains(rest, "|") && slices.Contains(modulePrefixes, prefix)
+}
