@@ -198,7 +198,7 @@ func TestUsersHoldAtEveryMember(t *testing.T) {
 	require.Equal(t, "OK", admin.do("ACL SETUSER ada on >a ~a* &news +@all"))
 	c, subscriber := g.logIn(f, "ada a"), g.logIn(f, "ada a")
 	require.Equal(t, "1", c.do("INCR a"))
-	require.Contains(t, c.do("EVAL return(redis.call('incr','b')) 0"), "can't access", "the leader learns the user")
+	require.Contains(t, c.do("EVAL return(redis.call('incr','b')) 0"), "No permissions to access a key", "the leader learns the user")
 	subscriber.do("SUBSCRIBE news")
 	admin.do("PUBLISH news hello")
 	subscriber.awaitPayload("hello")

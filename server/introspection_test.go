@@ -92,7 +92,7 @@ func TestMaxmemoryIsLoweredWhileRunning(t *testing.T) {
 	require.Contains(t, c.do("CONFIG SET maxmemory 1kb daemonize yes"), "immutable")
 	require.Equal(t, "1", c.do("INCR n"), "a refused CONFIG SET changes nothing")
 	require.Equal(t, "OK", c.do("CONFIG SET maxmemory 1kb appendonly yes hz 50"))
-	require.Equal(t, `["maxmemory" "1024" "hz" "50"]`, c.do("CONFIG GET maxmemory hz"))
+	require.Equal(t, `["hz" "50" "maxmemory" "1024"]`, c.do("CONFIG GET maxmemory hz"))
 	require.Contains(t, c.do("INCR n"), "-OOM")
 	require.Equal(t, "OK", c.do("CONFIG SET maxmemory 0"))
 	require.Equal(t, "2", c.do("INCR n"))

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"net/netip"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"diskv/server/config"
 	"diskv/server/transport"
 )
 
@@ -16,8 +20,64 @@ import (
 // never lack a file. Each one may need a second file to ask the leader.
 const maxHTTPConnections = 64
 
-// listen opens the socket at the address of a flag.
-func listen(flag, address string) (net.Listener, error) {
+// listenForClients opens the main socket and the further ones.
+func (n *Node) listenForClients() (err error) {
+	o := &n.opts
+	if !slices.ContainsFunc(o.Sockets, func(s config.Socket) bool { return s.Address == o.Listen }) {
+		if n.listener, err = listen("--listen", o.Listen, false); err != nil {
+			return err
+		}
+	}
+	for _, s := range o.Sockets {
+		switch l, err := openSocket(s); {
+		case err == nil && s.Address == o.Listen:
+			n.listener = l
+		case err == nil:
+			n.others = append(n.others, l)
+		case s.Optional && s.Address != o.Listen && (errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)):
+			o.Logger.Info("this machine lacks an optional address", "address", s.Address)
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+func openSocket(s config.Socket) (net.Listener, error) {
+	path, local := strings.CutPrefix(s.Address, "unix:")
+	if !local {
+		return listen("bind", s.Address, true)
+	}
+	l, err := listen("unixsocket", s.Address, true)
+	if err != nil {
+		return nil, err
+	}
+	if s.Group != 0 {
+		err = os.Chown(path, -1, s.Group)
+	}
+	if s.Mode != 0 && err == nil {
+		err = os.Chmod(path, s.Mode)
+	}
+	if err != nil {
+		_ = l.Close()
+		return nil, fmt.Errorf("unixsocket: %w", err)
+	}
+	return l, nil
+}
+
+func (n *Node) clientListeners() []net.Listener {
+	return append([]net.Listener{n.listener}, n.others...)
+}
+
+func (n *Node) refuseClients() {
+	for _, l := range n.clientListeners() {
+		_ = l.Close()
+	}
+}
+
+// listen opens the socket at the address of a flag. With oneFamily, 0.0.0.0 leaves out IPv6 and ::
+// leaves out IPv4.
+func listen(flag, address string, oneFamily bool) (net.Listener, error) {
 	network, address, err := transport.ParseAddress(address)
 	if err != nil {
 		return nil, err
@@ -25,6 +85,12 @@ func listen(flag, address string) (net.Listener, error) {
 	if network == "unix" {
 		if err := removeStaleSocket(address); err != nil {
 			return nil, fmt.Errorf("%s: %w", flag, err)
+		}
+	}
+	if at, err := netip.ParseAddrPort(address); err == nil && oneFamily && network == "tcp" {
+		network = "tcp6"
+		if at.Addr().Is4() {
+			network = "tcp4"
 		}
 	}
 	l, err := net.Listen(network, address)

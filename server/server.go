@@ -26,8 +26,9 @@ type Node struct {
 	metrics  *monitor.Metrics
 	node     *node.Node
 	listener net.Listener
-	http     net.Listener // nil without --http
-	sentinel net.Listener // nil without --sentinel-listen
+	others   []net.Listener // of Options.Sockets
+	http     net.Listener   // nil without --http
+	sentinel net.Listener   // nil without --sentinel-listen
 	router   *route.Router
 	redis    *redis.Server
 }
@@ -38,6 +39,9 @@ func Open(o Options) (*Node, error) {
 	err := o.Complete()
 	if err == nil {
 		err = o.LoadTLS()
+	}
+	if err == nil {
+		err = redis.CheckFiles(&o)
 	}
 	if err != nil {
 		return nil, err
@@ -55,11 +59,11 @@ func Open(o Options) (*Node, error) {
 
 // connect opens the sockets and creates the parts above the event loop.
 func (n *Node) connect() (err error) {
-	if n.listener, err = listen("--listen", n.opts.Listen); err != nil {
+	if err = n.listenForClients(); err != nil {
 		return err
 	}
 	if n.opts.SentinelListen != "" {
-		if n.sentinel, err = listen("--sentinel-listen", n.opts.SentinelListen); err != nil {
+		if n.sentinel, err = listen("--sentinel-listen", n.opts.SentinelListen, false); err != nil {
 			return err
 		}
 	}
@@ -82,7 +86,7 @@ func (n *Node) Close() { _ = n.close() }
 
 // close releases all parts, and returns the failure that ended the event loop, if any.
 func (n *Node) close() error {
-	for _, l := range []net.Listener{n.listener, n.http, n.sentinel} {
+	for _, l := range append(n.clientListeners(), n.http, n.sentinel) {
 		if l != nil {
 			_ = l.Close()
 		}
@@ -129,7 +133,9 @@ func (n *Node) run(ctx context.Context) error {
 	})
 	n.router.Start()
 	var serving sync.WaitGroup
-	serving.Go(func() { n.acceptLoop(n.listener, n.redis.Accept) })
+	for _, l := range n.clientListeners() {
+		serving.Go(func() { n.acceptLoop(l, n.redis.Accept) })
+	}
 	if n.sentinel != nil {
 		accept := n.redis.OpenSentinel()
 		serving.Go(func() { n.acceptLoop(n.sentinel, accept) })
@@ -142,7 +148,7 @@ func (n *Node) run(ctx context.Context) error {
 		logger.Info("stopping", "cause", context.Cause(ctx))
 		deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
 		n.node.TransferLeadership(deadline)
-		_ = n.listener.Close()
+		n.refuseClients()
 		brief, end := n.node.UnlessLong(deadline)
 		n.redis.Drain(brief)
 		end()
@@ -150,7 +156,7 @@ func (n *Node) run(ctx context.Context) error {
 	case <-n.node.Done():
 	}
 	n.node.Stop()
-	_ = n.listener.Close()
+	n.refuseClients()
 	if n.sentinel != nil {
 		_ = n.sentinel.Close()
 	}

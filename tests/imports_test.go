@@ -63,7 +63,7 @@ var arrows = map[string][]string{
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
 		"server/internal", "server/config", "server/monitor", "server/node", "server/route",
-		"replica", "paxos", "kv", "internal/acl", "internal/host", "internal/release", "internal/upstream", "internal/resp",
+		"replica", "paxos", "kv", "internal/acl", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/follow":   {"server/config", "server/node", "replica", "paxos", "kv", "internal/certs", "internal/ingest", "internal/release", "internal/resp", "internal/upstream"},
@@ -81,7 +81,7 @@ var arrows = map[string][]string{
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release", "internal/upstream",
 	},
-	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/host", "internal/release", "internal/vfs"},
+	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
@@ -95,6 +95,7 @@ var arrows = map[string][]string{
 	"internal/piece":    {"internal/seq"},
 	"internal/paged":    {"internal/seq"},
 	"internal/cli":      {"internal/input", "internal/release"},
+	"internal/conf":     {"internal/input", "internal/resp"},
 	"internal/certs":    {"internal/input"},
 	"internal/legacy":   {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
 	"internal/blob":     {"internal/blob", "internal/input", "internal/vfs"},

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/internal/cli"
+	"diskv/internal/conf"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server"
@@ -30,10 +31,17 @@ type serveOptions struct {
 	protected    bool
 	env          func(string) (string, bool)
 	warnings     *warnings
+
+	// From the file of --config.
+	places    map[string]conf.Directive // of the flags that it has set
+	password  string                    // the first one of a sharded cluster
+	pidFile   string
+	redisData string // the path of a dump or an append-only file
 }
 
 // memberFlags defines the flags for a member of any group.
 func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
+	f.StringVar(&o.opts.ConfigFile, "config", "", "`file` in the syntax of redis.conf, with these flags as further directives; flags and variables override it")
 	f.StringVar(&o.opts.Dir, "dir", dir, "data `directory`")
 	f.StringVar(&o.opts.Listen, "listen", listen, "`address` for clients and peers: host:port or unix:/path")
 	f.StringVar(&o.opts.Advertise, "advertise", "", "`address` at which others reach this member (default: --listen)")

@@ -61,6 +61,9 @@ func (o *serveOptions) sharedSettings(opts server.Options) (settings, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.password != "" {
+		password = input.Secret{Source: "requirepass", Meant: o.password, Literal: o.password}
+	}
 	if slices.Equal(transport.Secret(secret.Literal).Lines(), transport.Secret(secret.Meant).Lines()) {
 		secret.Literal = secret.Meant // release 0.1 also ignored the line ends of Windows
 	}

@@ -8,7 +8,8 @@
 //	diskvd dev --replicas 3                     a group in one process
 //
 // Every flag can also be set by an environment variable: --max-clients by
-// DISKV_MAX_CLIENTS. The flag takes precedence. The exit status is 0 after a
+// DISKV_MAX_CLIENTS, or in the file of --config. A flag overrides its variable, and both override
+// the file. The exit status is 0 after a
 // clean stop, 2 for wrong usage and 1 for all other errors.
 package main
 
@@ -31,6 +32,7 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/server/redis"
 )
 
 func main() {
@@ -78,8 +80,10 @@ func serveCommand(o *serveOptions) *cobra.Command {
 the Redis protocol. It acknowledges a write once a majority has it on disk.
 
 Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.
+--config reads a redis.conf, in which every flag is a directive too.
 Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.`,
 		Example: `  diskvd                                      a single node
+  diskvd --config /etc/redis/redis.conf       a single node with the settings of Redis
   diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once
   diskvd --shardmasters M0,M1,M2 ...          a member of a group in a sharded cluster`,
 	}
@@ -107,9 +111,12 @@ addresses to the other groups as --shardmasters. Manage the cluster with diskvct
 
 // run runs one node until the context of cmd ends.
 func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
+	if err := o.readConfig(cmd.Flags()); err != nil {
+		return cli.UsageError{Err: err}
+	}
 	opts, err := o.options(cmd)
 	if err != nil {
-		return cli.UsageError{Err: err}
+		return cli.UsageError{Err: o.locate(err)}
 	}
 	opts.Unprotected = !o.protected
 	shared, err := o.sharedSettings(opts)
@@ -119,18 +126,22 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 	q := newInquiry(shared, opts)
 	q.round(cmd.Context())
 	if err = shared.apply(&opts); err == nil {
-		err = opts.Validate()
+		err = checkOptions(opts)
 	}
 	if err != nil {
-		return cli.UsageError{Err: err}
+		return cli.UsageError{Err: o.locate(err)}
 	}
-	if err := o.log.reopen(); err != nil {
+	if err := o.log.open(cmd.ErrOrStderr(), o.warnings); err != nil {
 		return cli.UsageError{Err: err}
 	}
 	defer o.log.close()
 	o.warnings.flush(opts.Logger)
 	defer onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
-	if _, used := identityOf(opts.Dir); !used && !q.awaitStored(cmd.Context(), opts.Logger) {
+	_, used := identityOf(opts.Dir)
+	if !used {
+		o.warnOfRedisData(opts, cmd.ErrOrStderr())
+	}
+	if !used && !q.awaitStored(cmd.Context(), opts.Logger) {
 		return nil
 	}
 	collector.Configure(opts.MaxMemoryBytes)
@@ -141,6 +152,14 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 		opts.Logger.Error("failed", "error", err)
 	}
 	return err
+}
+
+// checkOptions reports the first fault in the options, their directives and their ACL file.
+func checkOptions(opts server.Options) error {
+	if err := opts.Complete(); err != nil {
+		return err
+	}
+	return redis.CheckFiles(&opts)
 }
 
 // serve runs a node until ctx ends, or until it must start again with the literal reading of
@@ -160,6 +179,7 @@ func (o *serveOptions) serve(ctx context.Context, opts server.Options, q *inquir
 	if err := q.all.note(opts.Dir); err != nil {
 		opts.Logger.Warn("cannot note the literal settings, so the next start asks the other members", "error", err)
 	}
+	defer writePID(o.pidFile, opts.Logger)()
 	if err := notifyStarted(o.env); err != nil {
 		opts.Logger.Warn("cannot report the start to systemd: check NOTIFY_SOCKET", "error", err)
 	}

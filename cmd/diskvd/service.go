@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,7 +16,9 @@ import (
 
 // logFile is the file of --log-file. Without a path, reopen and close do nothing.
 type logFile struct {
-	path string
+	path     string
+	optional bool      // from the directive logfile, which may name a file of another user
+	fallback io.Writer // replaces such a file
 
 	mu   sync.Mutex
 	file *os.File
@@ -34,6 +37,17 @@ func (l *logFile) reopen() error {
 	return nil
 }
 
+// open is the first reopen. An optional file that cannot be opened gives way to fallback.
+func (l *logFile) open(fallback io.Writer, w *warnings) error {
+	err := l.reopen()
+	if err == nil || !l.optional {
+		return err
+	}
+	w.add(fmt.Sprintf("the log goes to standard error: correct or remove logfile: %v", errors.Unwrap(err)))
+	l.path, l.fallback = "", fallback
+	return nil
+}
+
 func (l *logFile) close() { l.replace(nil) }
 
 func (l *logFile) replace(file *os.File) {
@@ -46,6 +60,9 @@ func (l *logFile) replace(file *os.File) {
 func (l *logFile) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.fallback != nil {
+		return l.fallback.Write(line)
+	}
 	return l.file.Write(line)
 }
 

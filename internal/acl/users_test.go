@@ -1,6 +1,7 @@
 package acl_test
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -56,7 +57,7 @@ func TestFirstPasswordReplacesOnlyNopass(t *testing.T) {
 	require.False(t, u.Accepts(""))
 }
 
-const sample = "reset on >p %R~* %W~* ~a &b +@read -get +select|0 (%W~b allchannels +@all -client|id) ()"
+const sample = "reset on >p %R~* %W~* ~a &b +@read -get +select|0 (%W~b allchannels +@all -client|id db=3,1) (resetdbs) ()"
 
 // Every accepted edit must survive a snapshot.
 func FuzzRules(f *testing.F) {
@@ -80,4 +81,33 @@ func FuzzDecode(f *testing.F) {
 			require.Equal(t, b, all.Append(nil))
 		}
 	})
+}
+
+func TestRulesMayNameOnlyWhatSomeServerHas(t *testing.T) {
+	known := acl.Catalog{{Name: "get"}, {Name: "script"}, {Name: "script", Sub: "load"}}
+	all, refusal := acl.New().Set("u", strings.Fields("+@all -vadd -script|debug -module +module|list -@search -json.set"), known)
+	require.Empty(t, refusal)
+	later := func(c acl.Command) acl.Reason {
+		return all.Named("u").Check(&acl.Request{Command: c}, unbounded{}).Reason
+	}
+	for _, c := range []acl.Command{{Name: "vadd"}, {Name: "module", Sub: "load"}, {Name: "ft.info", Categories: []string{"@search"}}} {
+		require.Equal(t, acl.NoCommand, later(c), c)
+	}
+	require.Equal(t, acl.Allowed, later(acl.Command{Name: "module", Sub: "list"}))
+	for _, misspelt := range []string{"-vad", "+module|lst", "-script|debg", "-@serach", "-jsn.set"} {
+		_, refusal = all.Set("u", []string{misspelt}, known)
+		require.Contains(t, refusal, "Unknown command", misspelt)
+	}
+}
+
+type unbounded struct{}
+
+func (unbounded) Match(_, _ []byte) bool { return true }
+func (unbounded) Visit(int) bool         { return true }
+
+func TestDatabaseRulesAreNewInLevelTwo(t *testing.T) {
+	require.Equal(t, golden.Hex("03000000 6f6666 01000000 28 06000000 64623d312c32 05000000 2d40616c6c"),
+		bytes.SplitAfter(set(t, acl.New(), "DB=2,1,2").Append(nil), golden.Hex("75 0000000000000000 04000000"))[1])
+	_, refusal := acl.New().SetDated("u", []string{"alldbs"})
+	require.Equal(t, "ERR Error in ACL SETUSER modifier 'alldbs': Syntax error", refusal)
 }

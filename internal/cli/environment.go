@@ -37,7 +37,7 @@ func Environment(flags *pflag.FlagSet, env func(string) (string, bool)) (err err
 // The settings that have variables. diskvd and diskvctl often share an environment, so each one
 // knows those of the other. Their tests compare these lists with their flags.
 var (
-	ServerSettings = strings.Fields(`advertise archive archive-retention bootstrap cluster-secret cluster-secret-file databases dir
+	ServerSettings = strings.Fields(`advertise archive archive-retention bootstrap cluster-secret cluster-secret-file config databases dir
 		election-timeout enable-debug-command forward group groups http http-port index listen log log-file max-clients max-memory
 		max-value-bytes min-free-bytes password password-file peers port pprof protected-mode read replicas sentinel-listen sentinel-name
 		shardmasters slow-sync snapshot-min-bytes tls-auth-clients tls-ca-file tls-cert-file tls-key-file upgrade-delay`)
@@ -76,28 +76,9 @@ func variables(settings []string) (names []string) {
 
 // suggest names the known variable that is nearest to name, if any is near.
 func suggest(name string, known []string) string {
-	nearest := slices.MinFunc(known, func(a, b string) int { return distance(name, a) - distance(name, b) })
-	if distance(name, nearest) > (len(name)-len(variablePrefix))/2 {
+	nearest, edits := input.Nearest(name, known)
+	if edits > (len(name)-len(variablePrefix))/2 {
 		return "remove it, or correct its name"
 	}
 	return "did you mean " + nearest + "?"
-}
-
-// distance returns the number of inserted, deleted or replaced bytes between a and b.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0]++
-		for j := range len(b) {
-			if a[i] != b[j] {
-				diagonal++
-			}
-			diagonal, row[j+1] = row[j+1], min(diagonal, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }

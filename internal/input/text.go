@@ -109,3 +109,6 @@ func lines(text string) []string {
 
 // comment matches a comment after a value, but not the # in "Disk #2" or "a #b/c".
 var comment = regexp.MustCompile(`[ \t]#([ \t]|$|[^0-9/][^/]*$)`)
+
+// Lines returns the lines of a text file in UTF-8, without the blanks around them.
+func Lines(content string) []string { return lines(decode(content)) }

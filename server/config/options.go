@@ -26,6 +26,8 @@ import (
 type Options struct {
 	Dir    string // data directory
 	Listen string // host:port, or unix:/path
+	// Sockets are further addresses for clients. One may repeat Listen, to describe it.
+	Sockets []Socket
 	// Group is the number of the replica group; 0 is the shardmasters'.
 	Group uint64
 	// Service selects the state machine of the group; see package paxos. All members
@@ -62,6 +64,12 @@ type Options struct {
 	// Lease has no effect, because a quorum confirms every read. Programs from before release
 	// 0.1 set it.
 	Lease bool
+
+	// Directives are settings and users in the terms of Redis, and ACLFile has more users. Those of
+	// the group take effect when they are new or changed; see docs/configuration.md.
+	Directives []Directive
+	ACLFile    string
+	ConfigFile string // the source of Directives, for CONFIG REWRITE
 
 	// Archive is the location of a continuous backup: a directory or s3://BUCKET/PREFIX.
 	Archive string

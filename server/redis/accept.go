@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -11,6 +12,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/config"
 	"diskv/server/transport"
 )
 
@@ -155,6 +157,7 @@ func (srv *Server) admit(conn net.Conn, first []byte) (_ net.Conn, member bool) 
 			return nil, false
 		}
 		_, err = io.ReadFull(conn, first)
+	case config != nil && srv.atLocalSocket(conn):
 	case config != nil && (!transport.IsChallenge(first[0]) || !sameMachine(conn)): // a member dials itself without TLS
 		refusal = "DENIED this member accepts only TLS"
 	}
@@ -177,6 +180,12 @@ func (srv *Server) admit(conn net.Conn, first []byte) (_ net.Conn, member bool) 
 		return nil, false
 	}
 	return conn, member
+}
+
+// atLocalSocket reports whether a connection has come through a unix socket beside --listen.
+func (srv *Server) atLocalSocket(conn net.Conn) bool {
+	address := conn.LocalAddr().Network() + ":" + conn.LocalAddr().String()
+	return address != srv.opts.Listen && slices.ContainsFunc(srv.opts.Sockets, func(s config.Socket) bool { return s.Address == address })
 }
 
 func sameMachine(conn net.Conn) bool {

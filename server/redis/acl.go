@@ -28,12 +28,12 @@ var aclHandlers = append(container(&kv.Spec{Name: "acl", Arity: -2, Flags: kv.No
 		"GETUSER <username>", "    Return the flags, password hashes and permissions of a user."}},
 	subcommand{name: "list", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the rules of all users.", run: aclList, usage: []string{
 		"LIST", "    Return one line of rules for each user."}},
-	subcommand{name: "load", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile, usage: []string{
-		"LOAD", "    Is refused: there is no file of users."}},
+	subcommand{name: "load", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Replaces the users by those of the ACL file.", run: aclLoad, usage: []string{
+		"LOAD", "    Replace the users of the group by those of this member's ACL file."}},
 	subcommand{name: "log", flags: kv.Admin, arity: -2, since: "6.0.0", summary: "Shows denied commands and logins.", run: aclLog, usage: []string{
 		"LOG [<count> | RESET]", "    Return or drop the newest denials at this member."}},
-	subcommand{name: "save", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Is refused: there is no file of users.", run: aclFile, usage: []string{
-		"SAVE", "    Is refused: each edit is already durable."}},
+	subcommand{name: "save", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Writes the users to the ACL file.", run: aclSave, usage: []string{
+		"SAVE", "    Write the users of the group to this member's ACL file."}},
 	subcommand{name: "setuser", flags: kv.Admin, arity: -3, since: "6.0.0", summary: "Creates or changes a user.", run: aclSetUser, usage: []string{
 		"SETUSER <username> [<rule> ...]", "    Apply rules to a user, durably and at all members."}},
 	subcommand{name: "users", flags: kv.Admin, arity: 2, since: "6.0.0", summary: "Lists the names of all users.", run: aclUsers, usage: []string{
@@ -119,10 +119,6 @@ func (c *client) listUsers(line func(*acl.User) string) {
 }
 
 func aclWhoAmI(c *client, _ [][]byte) { c.out = resp.AppendBulkString(c.out, c.state.userName()) }
-
-func aclFile(c *client, _ [][]byte) {
-	c.fail("ERR This Redis instance is not configured to use an ACL file. ACL SETUSER already stores users durably at all members.")
-}
 
 func aclDryRun(c *client, args [][]byte) {
 	u := c.server.newestUsers().Named(string(args[2]))

@@ -14,7 +14,8 @@ import (
 
 // denials keeps the newest denied commands and logins of this member for ACL LOG.
 type denials struct {
-	most *atomic.Int64 // entries
+	most   *atomic.Int64                  // entries
+	counts *[acl.NoLogin + 1]atomic.Int64 // by reason
 
 	mu      sync.Mutex
 	entries []*denialEntry // newest first
@@ -58,6 +59,7 @@ func (l *denials) addScript(d kv.ScriptDenial) {
 func (l *denials) add(e denialEntry) {
 	short := func(s string) string { return strings.Clone(s[:min(len(s), maxName)]) }
 	e.Object, e.user, e.at, e.count = short(e.Object), short(e.user), time.Now(), 1
+	l.counts[e.Reason].Add(1)
 	e.User = nil // an edit replaces it
 	l.mu.Lock()
 	defer l.mu.Unlock()

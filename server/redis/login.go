@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"net"
 	"slices"
 
@@ -136,7 +137,9 @@ func (cmd *command) check(u *acl.User, work int) acl.Denial {
 	if cmd.req.Spec != nil {
 		return cmd.req.Check(u, kv.NewMatcher(work))
 	}
-	return cmd.Spec.Check(u, cmd.Args, kv.NewMatcher(work))
+	databases := cmp.Or(cmd.req.Command.Databases, kv.MaxDatabases)
+	own := kv.Prepared{Spec: cmd.Spec, Command: kv.Command{Args: cmd.Args, DB: cmd.req.Command.DB, Databases: databases}}
+	return own.Check(u, kv.NewMatcher(work))
 }
 
 // authorize gives a command a refusal unless the client may send it.
@@ -205,6 +208,10 @@ func (c *client) forbids(cmd *command) (refusal string) {
 	}
 	if l.user == nil {
 		return errNoAuth
+	}
+	cmd.req.Command.Databases = uint8(srv.opts.Databases) // a handler's command has none yet
+	if c.tx.selects && c.queues(cmd) {
+		cmd.req.Command.DB = c.tx.db
 	}
 	if cmd.check(l.user, checkWork).Reason == acl.Allowed {
 		return ""

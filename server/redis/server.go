@@ -113,16 +113,19 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	})
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
 	srv.users.syncing, srv.users.doubted = make(chan struct{}, 1), make(chan struct{}, 1)
-	srv.denials.most = &srv.settings.Denials
+	srv.denials.most, srv.denials.counts = &srv.settings.Denials, &srv.traffic.Denied
 	srv.monitor = monitor.New(n, router, metrics, srv)
-	if err := srv.openUsers(); err != nil {
-		return nil, err
-	}
 	srv.settings.Unprotected.Store(o.Unprotected)
 	most := fittingClients(int64(o.MaxClients))
 	srv.settings.MaxClients.Store(most)
 	if most < int64(o.MaxClients) {
 		n.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
+	}
+	if err := srv.adoptFiles(); err != nil {
+		return nil, err
+	}
+	if err := srv.openUsers(); err != nil {
+		return nil, err
 	}
 	for range max(runtime.GOMAXPROCS(0)/2, 1) {
 		p, err := newPoller(n)
@@ -137,6 +140,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.sweeping.Go(func() { srv.replicas.Run(srv.closed) })
 	srv.sweeping.Go(srv.followViews)
 	srv.sweeping.Go(srv.watchUsers)
+	srv.sweeping.Go(srv.shareFiles)
 	return srv, nil
 }
 

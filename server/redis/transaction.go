@@ -47,6 +47,7 @@ type transaction struct {
 	failed  bool       // a command could not be queued
 	flags   kv.Flags   // of all commands in queue
 	selects bool       // queue has a SELECT
+	db      uint8      // is selected after queue
 	queue   []*command // in order
 	count   int        // commands for the store in queue
 
@@ -118,6 +119,7 @@ func (c *client) queue(cmd *command) {
 		c.tx.count++
 		c.logSizes(cmd.Args, noReply, cmd.shown)
 	}
+	c.tx.db = c.selectedAfter(cmd, c.tx.db)
 	c.tx.selects = c.tx.selects || cmd.Spec == selectSpec
 	c.tx.flags |= cmd.Spec.Flags
 	c.tx.queue = append(c.tx.queue, new(*cmd))
@@ -175,7 +177,7 @@ func (c *client) forget() {
 }
 
 func multi(c *client, _ [][]byte) {
-	c.tx.open = true
+	c.tx.open, c.tx.db = true, c.state.db
 	c.state.queued = 1
 	c.ok()
 }
@@ -335,6 +337,7 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 			continue
 		}
 		start := len(c.out)
+		q.req.Command.DB = c.state.db // the store may have refused a SELECT
 		if d := c.deny(q); d.Reason != acl.Allowed {
 			c.fail(d.InTransaction())
 			continue

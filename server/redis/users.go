@@ -16,10 +16,11 @@ import (
 
 // roster shows the users at one moment, as far as this member knows. It never changes.
 type roster struct {
-	*acl.Users            // with the first password, even before the log has it
+	*acl.Users            // with the first password and the member's files, even before the log has them
 	applied    *acl.Users // in the store
 	// loaded means that the member has caught up with a leader's users since its start.
-	// Before that, the group may have a password that this member lacks.
+	// Before that, the group may have a password that this member lacks. With a secret, the group
+	// must also have the changes in the member's files.
 	loaded bool
 	// lost means that the member lost its disk and is not loaded yet. Nobody can log in,
 	// because the group may have revoked the first password and each replayed one.
@@ -32,6 +33,7 @@ type users struct {
 	roster  atomic.Pointer[roster] // replaced by the loop
 	leading atomic.Bool            // this member leads, and has applied all edits of earlier leaders
 	lost    bool                   // the member has been without its disk since its start; used by the loop
+	sharing bool                   // the edits of the member's files are on their way; used by the loop
 	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
 
 	syncing   chan struct{} // has an element during a question to the leader
@@ -51,12 +53,19 @@ func (srv *Server) roster() *roster { return srv.users.roster.Load() }
 
 // publishUsers replaces the roster.
 func (srv *Server) publishUsers(applied *acl.Users, loaded bool) {
+	pending := srv.admin.Pending()
+	loaded = loaded && (!pending || srv.opts.ClusterSecret == "")
 	next := &roster{Users: applied, applied: applied, loaded: loaded, replaced: make(chan struct{})}
+	if pending && srv.users.sharing {
+		next.Users = srv.roster().Users
+	} else if pending {
+		next.Users = srv.admin.Foresee(applied)
+	}
 	next.lost = srv.users.lost && !loaded
 	if next.lost {
 		next.Users, _ = acl.New().Set(acl.Default, []string{"off"}, nil)
 	} else if srv.opts.Password != "" {
-		next.Users = applied.WithFirstPassword(acl.Hash(srv.opts.Password))
+		next.Users = next.WithFirstPassword(acl.Hash(srv.opts.Password))
 	}
 	if old := srv.users.roster.Swap(next); old != nil {
 		close(old.replaced)
@@ -114,7 +123,7 @@ func (srv *Server) followUsers(r *replica.Replica) {
 // seedPassword lets a leader write the first password to the log. It then also holds at
 // members that start without it.
 func (srv *Server) seedPassword(r *replica.Replica) {
-	if now := srv.roster(); now.Users == now.applied || !srv.users.leading.Load() || srv.node.Uptime() < srv.users.seeded {
+	if srv.opts.Password == "" || !srv.roster().applied.Get("").NoPassword() || !srv.users.leading.Load() || srv.node.Uptime() < srv.users.seeded {
 		return
 	}
 	srv.users.seeded = srv.node.Uptime() + time.Second

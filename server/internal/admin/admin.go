@@ -98,7 +98,11 @@ type Service struct {
 	Member
 	opts *config.Options
 
-	inert      sync.Map     // values of inert settings, by name
+	file    *File
+	note    note
+	texts   sync.Map // values of remembered settings, by name
+	changed sync.Map // its keys are the settings that CONFIG SET has changed
+
 	backups    atomic.Int64 // running
 	inspecting sync.Mutex   // held while DEBUG reads an image
 }

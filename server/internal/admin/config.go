@@ -2,6 +2,8 @@ package admin
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"diskv/internal/resp"
@@ -20,22 +22,25 @@ var configCommands = container(&kv.Spec{Name: "config", Arity: -2, Flags: kv.Adm
 		"SET <directive> <value>", "    Set the configuration <directive> to <value>."}},
 	Subcommand{Name: "resetstat", Arity: 2, Since: "2.0.0", Summary: "Starts the statistics anew.", Run: (*Service).configResetStat, Usage: []string{
 		"RESETSTAT", "    Reset statistics reported by the INFO command."}},
-	Subcommand{Name: "rewrite", Arity: 2, Since: "2.8.0", Summary: "Is refused: there is no file of settings.", Run: (*Service).configRewrite, Usage: []string{
+	Subcommand{Name: "rewrite", Arity: 2, Since: "2.8.0", Summary: "Writes changed settings to the config file.", Run: (*Service).configRewrite, Usage: []string{
 		"REWRITE", "    Rewrite the configuration file."}},
 )
 
 func (s *Service) configGet(c Conn, args [][]byte) {
-	var out []byte
-	n := 0
-	for _, p := range allSettings {
+	found := make(map[string]*setting)
+	for i := range allSettings {
+		p := &allSettings[i]
 		for _, name := range []string{p.name, p.alias} {
 			if shown, ok := p.matches(name, args[2:]); ok && (p.group == nil || p.set != nil || !s.opts.Shardmaster()) {
-				out = resp.AppendBulkString(resp.AppendBulkString(out, shown), p.get(s))
-				n++
+				found[shown] = p
 			}
 		}
 	}
-	c.Reply(append(resp.AppendMap(nil, n), out...))
+	out := resp.AppendMap(nil, len(found))
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		out = resp.AppendStrings(out, name, found[name].get(s))
+	}
+	c.Reply(out)
 }
 
 // matches reports whether a pattern selects one of the setting's names. As in Redis, an
@@ -134,6 +139,9 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 	for _, apply := range changes {
 		apply()
 	}
+	for p := range seen {
+		s.changed.Store(p, true)
+	}
 	s.Host.EnforceLimits()
 	replyOK(c)
 }
@@ -145,8 +153,4 @@ func (s *Service) configResetStat(c Conn, _ [][]byte) {
 		_ = s.Node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetCounts() })
 	}
 	replyOK(c)
-}
-
-func (s *Service) configRewrite(c Conn, _ [][]byte) {
-	c.Fail("ERR The server is running without a config file")
 }

@@ -10,7 +10,7 @@ import (
 // accessSettings are the settings about access. The group keeps only the hash of requirepass,
 // and members need no masterauth.
 var accessSettings = []setting{
-	{name: "aclfile", get: fixed("")},
+	{name: "aclfile", get: func(s *Service) string { return s.opts.ACLFile }},
 	{name: "acllog-max-len",
 		get: func(s *Service) string { return anyCount.Format(s.Settings.Denials.Load()) },
 		set: parsed(anyCount, func(s *Service, v int64) { s.Settings.Denials.Store(min(v, maxDenials)) })},

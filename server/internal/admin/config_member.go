@@ -104,7 +104,7 @@ func setClientMemory(s *Service, value []byte) (apply func(), wrong string) {
 
 func (s *Service) limitClientMemory(bytes int64, shown string) {
 	s.Settings.ClientMemory.Store(bytes)
-	s.inert.Store(clientMemory, shown)
+	s.texts.Store(clientMemory, shown)
 }
 
 // getMaxBulk returns the limit on values that is in force.

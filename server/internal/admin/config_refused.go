@@ -12,7 +12,7 @@ var refusedSettings = []setting{
 	only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
 	only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
 	only("rdma-port", "0", "diskv has no RDMA: use port"),
-	only("replicaof", "", "it would replace the data of the whole group: remove the setting, and send the command REPLICAOF once").or("slaveof").words(),
+	only("replicaof", "", "send the command REPLICAOF").or("slaveof").words(),
 	only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
 	only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
 	only("tls-ca-cert-dir", "", "diskv reads authorities from one file: join them in tls-ca-cert-file"),
@@ -25,7 +25,18 @@ var refusedSettings = []setting{
 	remembered("tls-protocols", "", spellProtocols).words(),
 }
 
+// refusedDirectives have the reason against the lines of a config file that are no settings.
+var refusedDirectives = map[string]string{
+	"loadmodule": "diskv has no modules: remove the line if no program needs their commands",
+	"rename-command": "diskv cannot rename or hide a command: remove the line, and forbid the command with a rule, " +
+		"as in: user default on >PASSWORD ~* &* +@all -flushall",
+	"replicaof": sourceInFile,
+	"slaveof":   sourceInFile,
+	"sentinel":  "this is a file of Redis Sentinel, which a group does not need: give the file of the server, and see sentinel-listen",
+}
+
 const (
+	sourceInFile   = "each start would replace the data of the whole group: remove the line, and send the command REPLICAOF once"
 	fixedCiphers   = "diskv cannot restrict its ciphers, which are the secure defaults of Go: remove the setting"
 	oneCertificate = "a member presents tls-cert-file also as a client: remove the setting"
 )

@@ -14,6 +14,7 @@ var startSettings = []setting{
 	{name: "bootstrap", get: func(s *Service) string { return yesNo(s.opts.Bootstrap) }},
 	{name: "cluster-enabled", get: func(s *Service) string { return yesNo(s.Host.Clustered()) }},
 	{name: "command-timeout", get: func(s *Service) string { return s.opts.CommandTimeout.String() }},
+	{name: "config", get: func(s *Service) string { return s.opts.ConfigFile }},
 	{name: "databases", get: func(s *Service) string { return strconv.Itoa(s.Host.Databases()) }},
 	{name: "dir", get: func(s *Service) string { return s.opts.Dir }, fits: keepDir},
 	{name: "election-timeout", get: func(s *Service) string { return s.opts.Replica.ElectionTimeout.String() }},

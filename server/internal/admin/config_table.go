@@ -39,7 +39,7 @@ type setting struct {
 	list      bool // its value has several words
 }
 
-// allSettings holds the settings in the order of CONFIG GET.
+// allSettings joins the tables.
 var allSettings = slices.Concat(startSettings, memberSettings, accessSettings, groupSettings(), inertSettings, refusedSettings)
 
 // findSetting returns the setting with a name or alias in lower case, or nil.
@@ -119,12 +119,12 @@ func remembered(name, initial string, spell spelling) setting {
 				return nil, "argument is too long"
 			}
 			shown, wrong := spell(string(value))
-			return func() { s.inert.Store(name, shown) }, wrong
+			return func() { s.texts.Store(name, shown) }, wrong
 		}}
 }
 
 func (s *Service) recall(name, initial string) string {
-	if value, ok := s.inert.Load(name); ok {
+	if value, ok := s.texts.Load(name); ok {
 		return value.(string)
 	}
 	return initial

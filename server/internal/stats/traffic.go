@@ -21,6 +21,8 @@ type Traffic struct {
 	Reads, BytesIn        atomic.Int64
 	Writes, BytesOut      atomic.Int64
 	Errors                atomic.Int64 // error replies
+	// Denied counts the refusals of ACL LOG, by their acl.Reason.
+	Denied [6]atomic.Int64
 
 	Meter Meter
 
@@ -72,6 +74,9 @@ func (t *Traffic) Codes(yield func(code string, n int64) bool) {
 func (t *Traffic) Reset() {
 	for _, n := range []*atomic.Int64{&t.Connections, &t.Rejected, &t.Evicted, &t.OversizedInputs, &t.Reads, &t.BytesIn, &t.Writes, &t.BytesOut, &t.Errors} {
 		n.Store(0)
+	}
+	for i := range t.Denied {
+		t.Denied[i].Store(0)
 	}
 	t.Meter.reset()
 	t.mu.Lock()

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"diskv/internal/cli"
+	"diskv/internal/conf"
+	"diskv/internal/input"
+	"diskv/server"
+)
+
+// Directives of Redis with a path. Redis runs in its dir, so a relative path starts there.
+var (
+	outputDirectives = strings.Fields("logfile pidfile unixsocket")
+	inputDirectives  = strings.Fields("aclfile tls-ca-file tls-cert-file tls-key-file")
+)
+
+// readPaths resolves the paths of these directives. A file to read that dir lacks stays relative
+// to the current directory, as with a flag.
+func (o *serveOptions) readPaths(f *configFile) error {
+	for _, name := range slices.Concat([]string{"dir"}, outputDirectives, inputDirectives) {
+		d := f.last[name]
+		if f.value(name) == "" {
+			continue
+		}
+		path, err := input.Path(d.Args[0])
+		if err != nil {
+			return d.Errorf("%s %q: %w", d.Name, d.Args[0], err)
+		}
+		if name == "dir" {
+			f.workDir = path
+			continue
+		}
+		if inDir := conf.Resolve(f.workDir, path); slices.Contains(outputDirectives, name) || exists(inDir) {
+			path = inDir
+		}
+		f.set(name, path, d)
+	}
+	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// subdirectory holds the data if dir has other files, as that of Redis does.
+const subdirectory = "diskv-data"
+
+// readDir selects the data directory: dir itself if diskv has it alone, or else its subdirectory.
+func (o *serveOptions) readDir(f *configFile) error {
+	o.redisData = findRedisData(cmp.Or(f.workDir, "."), o.opts.Directives)
+	if f.workDir == "" {
+		return nil
+	}
+	entries, _ := os.ReadDir(f.workDir) // the server reports an unusable directory
+	has := func(match func(name string) bool) bool {
+		return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return match(e.Name()) })
+	}
+	own := has(func(name string) bool { return strings.HasPrefix(name, "IDENTITY") || name == "wal" })
+	shared := has(func(name string) bool { return !strings.HasPrefix(name, ".") && name != "lost+found" })
+	for _, name := range outputDirectives {
+		if path := f.value(name); path != "" && filepath.Dir(path) == filepath.Clean(f.workDir) {
+			shared = true
+			_ = os.MkdirAll(f.workDir, 0o750) // the writer of the file reports a failure
+		}
+	}
+	dir := f.workDir
+	if sub := filepath.Join(dir, subdirectory); shared && !own || exists(sub) && !exists(filepath.Join(dir, "IDENTITY")) {
+		dir = sub
+	}
+	f.set("dir", dir, f.last["dir"])
+	return nil
+}
+
+// findRedisData returns the file or directory from which Redis would load its data, if there is one.
+func findRedisData(dir string, directives []conf.Directive) string {
+	values := map[string]string{"dbfilename": "dump.rdb", "appenddirname": "appendonlydir", "appendfilename": "appendonly.aof"}
+	for _, d := range directives {
+		values[d.Name] = strings.Join(d.Args, " ")
+	}
+	order := []string{"dbfilename", "appenddirname", "appendfilename"}
+	if strings.EqualFold(values["appendonly"], "yes") {
+		order = append(order[1:], order[0])
+	}
+	for _, name := range order {
+		if path := filepath.Join(dir, values[name]); values[name] != "" && exists(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+// warnOfRedisData tells the operator of a new store how to load the data of Redis beside it.
+func (o *serveOptions) warnOfRedisData(opts server.Options, stderr io.Writer) {
+	path := cmp.Or(o.redisData, findRedisData(opts.Dir, nil))
+	if path == "" {
+		return
+	}
+	text := fmt.Sprintf("a new store is empty: %s holds data of Redis, and stays untouched: load it with diskvctl import %s", path, path)
+	opts.Logger.Warn(text)
+	if o.log.path != "" {
+		_, _ = fmt.Fprintln(cli.TextOnly(stderr), "diskvd:", text)
+	}
+}
+
+// writePID writes the file of pidfile, and returns a function that removes it. As in Redis, a failure
+// does not prevent the start. The file of a running process, such as Redis, stays.
+func writePID(path string, logger *slog.Logger) (remove func()) {
+	if path == "" {
+		return func() {}
+	}
+	content, _ := os.ReadFile(path)
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(content)))
+	var err error
+	if pid > 0 && pid != os.Getpid() && syscall.Kill(pid, 0) != syscall.ESRCH { //nolint:errorlint // Kill returns a bare Errno
+		err = fmt.Errorf("%s names the running process %d", path, pid)
+	} else {
+		err = os.WriteFile(path, fmt.Appendln(nil, os.Getpid()), 0o644)
+	}
+	if err != nil {
+		logger.Warn("pidfile has no effect: give another path, or remove the line", "error", err)
+		return func() {}
+	}
+	return func() { _ = os.Remove(path) }
+}

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/cli"
+	"diskv/server"
+	"diskv/server/config"
+	"diskv/tests/process"
+)
+
+func writeFile(t *testing.T, path, content string) string {
+	t.Helper()
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+// configured returns the options for a config file, an environment and a command line.
+func configured(t *testing.T, content string, env map[string]string, args ...string) server.Options {
+	t.Helper()
+	o := &serveOptions{env: envOf(env), warnings: new(warnings)}
+	cmd := serveCommand(o)
+	require.NoError(t, cmd.ParseFlags(append(args, "--config", writeFile(t, filepath.Join(t.TempDir(), "conf"), content))))
+	require.NoError(t, cli.Environment(cmd.Flags(), o.env))
+	require.NoError(t, o.readConfig(cmd.Flags()))
+	opts, err := o.options(cmd)
+	require.NoError(t, err)
+	return opts
+}
+
+func TestFlagsAndVariablesOverrideTheFile(t *testing.T) {
+	opts := configured(t, "MaxClients 1\ndatabases 2\ngroup 3\ngroup 4\nport 1\nbootstrap\npeers a:1 b:2\npeers c:3\nrequirepass x\nhz 5",
+		map[string]string{"DISKV_MAX_CLIENTS": "8", "DISKV_DATABASES": "9", "DISKV_PASSWORD": "y"}, "--max-clients", "7", "--listen", "b:2")
+	require.Equal(t, []any{7, 9, uint64(4), "b:2", true}, []any{opts.MaxClients, opts.Databases, opts.Group, opts.Listen, opts.Bootstrap})
+	require.Equal(t, []string{"a:1", "b:2", "c:3"}, opts.Peers)
+	require.Empty(t, opts.Sockets)
+	require.Len(t, opts.Directives, 1, "only hz")
+}
+
+func TestAddressesOfRedis(t *testing.T) {
+	for content, listen := range map[string]string{
+		"":                                    "127.0.0.1:7379",
+		"port 6379":                           "127.0.0.1:6379",
+		"bind 127.0.0.1 10.0.0.1 -::1":        "10.0.0.1:7379",
+		"bind * -::*":                         "0.0.0.0:7379",
+		"port 0\nunixsocket /s":               "unix:/s",
+		"bind a b\nport 1\npeers c:1,b:1,d:1": "b:1",
+	} {
+		require.Equal(t, listen, configured(t, content, nil).Listen, content)
+	}
+	opts := configured(t, "port 0\ntls-port 2\nbind ::1 -a\ntls-cert-file c\ntls-ca-cert-file ca\nunixsocket /s\nunixsocketperm 770", nil)
+	require.Equal(t, []config.Socket{{Address: "[::1]:2"}, {Address: "a:2", Optional: true}, {Address: "unix:/s", Mode: 0o770}}, opts.Sockets)
+	require.True(t, opts.TLSAuthClients, "as in Redis")
+	require.Equal(t, "ca", opts.TLS.CA)
+}
+
+func TestFaultsInTheFileNameTheirLine(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, "users", "user ada on >sesame\nuser bob on sesame")
+	for content, want := range map[string]string{
+		"maxmemroy 1gb":                       "conf:2: unknown directive maxmemroy: did you mean maxmemory?",
+		"requirepass=sesame":                  "conf:2: write a blank between requirepass and its value",
+		"sesame":                              "conf:2: this is no directive",
+		"requirepass open sesame":             "conf:2: requirepass takes one value, not 2",
+		"timeout soon":                        "conf:2: timeout: argument couldn't be parsed into an integer",
+		"maxmemory-policy any":                "conf:2: maxmemory-policy: argument(s) must be one of",
+		"databases 1000":                      "conf:2: --databases 1000: must be between 1 and 64",
+		"max-memory lots":                     `conf:2: max-memory "lots": must be a size`,
+		"port 0":                              "conf:2: port leaves the member without an address",
+		"port 1\ntls-port 2\ntls-cert-file c": "conf:2: a member with TLS has no port without it",
+		"tls-port 2":                          "conf:2: tls-port needs tls-cert-file",
+		"tls-key-file-pass sesame":            "conf:2: tls-key-file-pass: diskv reads no encrypted keys",
+		"rename-command CONFIG sesame":        "conf:2: rename-command: diskv cannot rename",
+		"loadmodule /json.so":                 "conf:2: loadmodule: diskv has no modules",
+		"slaveof 127.0.0.1 1":                 "conf:2: slaveof: each start would replace the data",
+		"cluster-enabled yes":                 "conf:2: cluster-enabled: this would be a separate store",
+		"user ada +gte >sesame":               `conf:2: user: rule "+gte": Unknown command`,
+		"user ada (+get >sesame)":             "conf:2: user: rule 1: Syntax error",
+		"user ada\nuser ada":                  "conf:3: Duplicate user 'ada' found: join this line with conf:2",
+		"aclfile users":                       "users:2: user: rule 2: Syntax error",
+		"aclfile none":                        "aclfile: open none: no such file",
+		"requirepass sesame\npeers 127.0.0.1:7379 b:2": "needs a cluster secret",
+	} {
+		got := runNow(t, noEnv, "--config", writeFile(t, "conf", "# first\n"+content))
+		require.Equal(t, cli.ExitUsage, got.status, content)
+		require.Contains(t, got.stderr, want)
+		require.NotContains(t, got.stderr, "sesame")
+	}
+	require.NoDirExists(t, "diskv-data")
+}
+
+func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
+	dir, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	dump := writeFile(t, filepath.Join(dir, "dump.rdb"), "REDIS0011")
+	file := writeFile(t, filepath.Join(dir, "redis.conf"), strings.ReplaceAll("\ufeffdir "+dir+`
+		port 0
+		unixsocket s
+		unixsocketperm 700
+		logfile log
+		pidfile pid
+		daemonize yes
+		save 900 1
+		save 60 10000
+		min-free-bytes 1
+		REQUIREPASS "open sesame"
+		maxmemory-policy allkeys-lru
+		timeout 300`, "\n", "\r\n"))
+	socket := filepath.Join(dir, "s")
+	session := func(commands ...string) (replies string) {
+		await(t, "unix:"+socket, "OK", "AUTH", "open sesame")
+		c, err := process.Dial("unix:" + socket)
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = c.Do("GET", "k")
+		require.ErrorContains(t, err, "NOAUTH")
+		_, err = c.Do("AUTH", "open sesame")
+		require.NoError(t, err)
+		for _, command := range commands {
+			v, err := c.Do(strings.Fields(command)...)
+			require.NoError(t, err)
+			if len(v.Elems) > 0 {
+				v = v.Elems[1]
+			}
+			replies += string(v.Str) + ";"
+		}
+		return replies
+	}
+
+	p := start(t, "--config", file)
+	require.Equal(t, "OK;allkeys-lru;900 1 60 10000;OK;OK;",
+		session("SET k v", "CONFIG GET maxmemory-policy", "CONFIG GET save", "CONFIG SET timeout 400 lfu-log-factor 7", "CONFIG REWRITE"))
+	require.Contains(t, p.stderr.String(), "diskvctl import "+dump)
+	info, err := os.Stat(socket)
+	require.NoError(t, err)
+	require.EqualValues(t, 0o700, info.Mode().Perm())
+	for path, want := range map[string]string{
+		"pid": fmt.Sprintln(os.Getpid()), "log": `directives="daemonize save"`, "dump.rdb": "REDIS0011", "redis.conf": "timeout 400\r\nlfu-log-factor 7\r\n",
+	} {
+		content, err := os.ReadFile(filepath.Join(dir, path))
+		require.NoError(t, err)
+		require.Contains(t, string(content), want)
+	}
+	require.Equal(t, cli.ExitOK, p.end())
+	require.NoFileExists(t, filepath.Join(dir, "pid"))
+	require.FileExists(t, filepath.Join(dir, subdirectory, "IDENTITY"))
+
+	p = start(t, "--config", file)
+	require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))
+	require.Empty(t, p.stderr.String())
+}

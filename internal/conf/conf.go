@@ -1,0 +1,173 @@
+// Package conf reads and writes files in the syntax of redis.conf, and ACL files. It knows the
+// meaning of no directive but include and dir.
+//
+// docs/configuration.md has the rules.
+package conf
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"diskv/internal/input"
+)
+
+// Directive is a line of a file.
+type Directive struct {
+	File string
+	Line int    // from 1
+	Name string // in lower case
+	Args []string
+}
+
+// Errorf returns an error that names the place of the directive. No argument may be a secret.
+func (d Directive) Errorf(format string, args ...any) error {
+	return fmt.Errorf("%s: %w", d.Place(), fmt.Errorf(format, args...))
+}
+
+// Place names the file and the line.
+func (d Directive) Place() string { return fmt.Sprintf("%s:%d", d.File, d.Line) }
+
+// Value returns the only argument.
+func (d Directive) Value() (string, error) {
+	switch len(d.Args) {
+	case 0:
+		return "", d.Errorf(`%s needs a value; "" is the empty one`, d.Name)
+	case 1:
+		return d.Args[0], nil
+	}
+	return "", d.Errorf("%s takes one value, not %d: put a value with blanks in quotes, and a comment on a line of its own", d.Name, len(d.Args))
+}
+
+// Limits against wrong files and endless includes.
+const (
+	maxFileBytes = 16 << 20
+	maxFiles     = 10_000
+)
+
+// Read returns the directives of a file in order. Those of an included file replace its include.
+func Read(path string) ([]Directive, error) {
+	var r reader
+	content, err := readFile(path)
+	if err == nil {
+		err = r.add(path, content)
+	}
+	return r.all, err
+}
+
+// reader follows the includes of one file.
+type reader struct {
+	all   []Directive
+	dir   string        // of the latest dir directive
+	open  []fs.FileInfo // the chain of includes
+	files int
+}
+
+func (r *reader) add(path, content string) error {
+	directives, err := Parse(path, content)
+	if err != nil {
+		return err
+	}
+	info, _ := os.Stat(path) // nil equals no file
+	r.open = append(r.open, info)
+	for _, d := range directives {
+		if d.Name == "include" {
+			if err := r.include(d); err != nil {
+				return err
+			}
+			continue
+		}
+		if d.Name == "dir" && len(d.Args) == 1 {
+			r.dir = d.Args[0]
+		}
+		r.all = append(r.all, d)
+	}
+	r.open = r.open[:len(r.open)-1]
+	return nil
+}
+
+func (r *reader) include(d Directive) error {
+	pattern, err := d.Value()
+	if err != nil {
+		return err
+	}
+	paths, err := expand(pattern, r.dir, filepath.Dir(d.File))
+	if err != nil {
+		return d.Errorf("include %s: %w", pattern, err)
+	}
+	for _, path := range paths {
+		content, err := readFile(path)
+		if err != nil {
+			return d.Errorf("include: %w", err)
+		}
+		info, _ := os.Stat(path)
+		if r.files++; r.files > maxFiles || slices.ContainsFunc(r.open, func(open fs.FileInfo) bool { return os.SameFile(open, info) }) {
+			return d.Errorf("include: %s includes itself, or more than %d files: remove this line", path, maxFiles)
+		}
+		if err := r.add(path, content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// expand returns the files of an include in the order of their names. A relative pattern starts at
+// the first base where it matches. As in Redis, a pattern with wildcards may match nothing.
+func expand(pattern string, bases ...string) (paths []string, err error) {
+	pattern, err = input.Path(pattern)
+	if err != nil {
+		return nil, err
+	}
+	for _, base := range bases {
+		path := Resolve(base, pattern)
+		if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return []string{path}, nil
+		}
+		if _, err := os.ReadDir(filepath.Dir(path)); errors.Is(err, fs.ErrPermission) {
+			return nil, err // Glob would find nothing, and so drop a password
+		}
+		if paths, err = filepath.Glob(path); err != nil || len(paths) > 0 {
+			hidden := func(p string) bool { return filepath.Base(p)[0] == '.' && filepath.Base(pattern)[0] != '.' }
+			return slices.DeleteFunc(paths, hidden), err
+		}
+	}
+	if strings.ContainsAny(pattern, "*?[") {
+		return nil, nil
+	}
+	return []string{pattern}, nil // reading it fails
+}
+
+// Resolve returns a path that starts at base if it is relative.
+func Resolve(base, path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(base, path)
+}
+
+func readFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	if len(content) > maxFileBytes {
+		return "", fmt.Errorf("%s has more than %d bytes: give the right file", path, maxFileBytes)
+	}
+	return string(content), err
+}
+
+// ReadUsers returns the lines of an ACL file.
+func ReadUsers(path string) ([]Directive, error) {
+	content, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return ParseUsers(path, content)
+}

@@ -1,0 +1,115 @@
+package conf
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"diskv/internal/input"
+	"diskv/internal/resp"
+)
+
+// Parse returns the directives of a config file, without following includes.
+func Parse(file, content string) ([]Directive, error) { return parse(file, content, false) }
+
+// ParseUsers is Parse for an ACL file. There a quote within a word is an ordinary character, as in
+// Redis, because it may be part of a password.
+func ParseUsers(file, content string) ([]Directive, error) {
+	all, err := parse(file, content, true)
+	for _, d := range all {
+		if d.Name != "user" {
+			return nil, d.Errorf("a line of an ACL file begins with the word user: write each user on one line")
+		}
+	}
+	return all, err
+}
+
+func parse(file, content string, bare bool) (all []Directive, err error) {
+	for i, line := range input.Lines(content) {
+		d := Directive{File: file, Line: i + 1}
+		if strings.ContainsRune(line, 0) {
+			return nil, d.Errorf("this is no text file: save it as UTF-8")
+		}
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		words, err := split(line, bare)
+		if err != nil {
+			return nil, d.Errorf("%w", err)
+		}
+		d.Name, d.Args = strings.ToLower(words[0]), words[1:]
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+var (
+	errQuote = errors.New("a quote is not closed, or no blank follows it: write \\\" for a quote within double quotes")
+	errCurly = errors.New("a value begins with a typographic quote: use \" or ', and put the value in them if it has that character")
+)
+
+const blanks = " \t\v\f"
+
+// split returns the words of a line that is not empty. A lone # after a value begins a comment.
+func split(line string, bare bool) (words []string, err error) {
+	if end := strings.IndexFunc(line, unicode.IsSpace); end > 0 { // a web page has a no-break space there
+		line = line[:end] + " " + strings.TrimLeftFunc(line[end:], unicode.IsSpace)
+	}
+	for ; line != ""; line = strings.TrimLeft(line, blanks) {
+		quoted := !bare || line[0] == '"' || line[0] == '\''
+		word := line[:wordEnd(line, quoted)]
+		line = line[len(word):]
+		switch {
+		case word == "#" && len(words) > 1:
+			return words, nil
+		case strings.ContainsRune("“”„‘’", []rune(word)[0]):
+			return nil, errCurly
+		case quoted:
+			parts, ok := resp.SplitInline([]byte(word))
+			if !ok || len(parts) != 1 {
+				return nil, errQuote
+			}
+			word = string(parts[0])
+		}
+		words = append(words, word)
+	}
+	return words, nil
+}
+
+// wordEnd returns the length of the first word. If quoted is set, quotes protect blanks.
+func wordEnd(line string, quoted bool) int {
+	var quote byte // the open one
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case quote == 0 && strings.IndexByte(blanks, c) >= 0:
+			return i
+		case quote == 0 && quoted && (c == '"' || c == '\''):
+			quote = c
+		case c == '\\' && (quote == '"' || quote == '\'' && strings.HasPrefix(line[i+1:], "'")):
+			i++
+		case c == quote:
+			quote = 0
+		}
+	}
+	return len(line)
+}
+
+// Quote returns a word in a form that both kinds of files read back.
+func Quote(word string) string {
+	if word != "" && word != "#" && !strings.ContainsFunc(word, func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\'' }) {
+		return word
+	}
+	out := []byte{'"'}
+	for _, c := range []byte(word) {
+		switch {
+		case c == '"' || c == '\\':
+			out = append(out, '\\', c)
+		case c < ' ' || c > '~':
+			out = fmt.Appendf(out, `\x%02x`, c)
+		default:
+			out = append(out, c)
+		}
+	}
+	return string(append(out, '"'))
+}

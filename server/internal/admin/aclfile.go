@@ -1,0 +1,135 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/internal/conf"
+	"diskv/kv"
+)
+
+func readACLFile(path string) ([]conf.Directive, error) {
+	lines, err := conf.ReadUsers(path)
+	if errors.As(err, new(*fs.PathError)) {
+		return nil, fmt.Errorf("aclfile: %w", err)
+	}
+	return lines, err
+}
+
+// allChannels reports whether the file gives new users all channels.
+func (f *File) allChannels() bool {
+	return strings.EqualFold(f.values[findSetting("acl-pubsub-default")], "allchannels")
+}
+
+// define checks the lines of users, and returns their definitions; see [acl.Define]. A default user
+// with nopass gets the password of requirepass.
+func (f *File) define(lines []conf.Directive, allChannels bool) (definitions []string, _ error) {
+	seen, all := make(map[string]conf.Directive), acl.New().WithAllChannels(allChannels)
+	for _, d := range lines {
+		definition, wrong := acl.Define(d.Args, allChannels, f.known)
+		if wrong != "" {
+			return nil, d.Errorf("user: %s", wrong)
+		}
+		name := d.Args[0]
+		if first, twice := seen[name]; twice {
+			return nil, d.Errorf("Duplicate user '%s' found: join this line with %s", name, first.Place())
+		}
+		if all, wrong = kv.EditUsers(all, userEntry(definition).edit, nil); wrong != "" {
+			return nil, d.Errorf("user: %s", strings.TrimPrefix(wrong, "ERR "))
+		}
+		if password := f.values[findSetting("requirepass")]; name == acl.Default && password != "" && all.Get("").NoPassword() {
+			definition += " #" + acl.Hash(password)
+		}
+		seen[name], definitions = d, append(definitions, definition)
+	}
+	return definitions, nil
+}
+
+func userEntry(definition string) entry {
+	words := strings.Split(definition, " ")
+	return entry{key: userKey + words[0], value: definition, edit: arguments(slices.Concat([]string{"SETUSER", words[0], "reset"}, words[1:])...)}
+}
+
+// userEntries returns the entries of users. Without a line for the default user, requirepass has one.
+func (f *File) userEntries(definitions []string) (all []entry) {
+	for _, definition := range definitions {
+		all = append(all, userEntry(definition))
+	}
+	p := findSetting("requirepass")
+	password, named := f.values[p]
+	if named && !f.opts.Shardmaster() && !slices.ContainsFunc(all, func(e entry) bool { return e.key == userKey+acl.Default }) {
+		all = append(all, settingEntry(p, password))
+	}
+	return all
+}
+
+const errNoACLFile = "ERR This instance is not configured to use an ACL file. ACL SETUSER already stores users durably at all members."
+
+// LoadUsers implements ACL LOAD. It replaces all users of the group at one slot.
+func (s *Service) LoadUsers(c Conn) {
+	if s.opts.ACLFile == "" {
+		c.Fail(errNoACLFile)
+		return
+	}
+	s.note.mu.Lock()
+	defer s.note.mu.Unlock()
+	lines, err := readACLFile(s.opts.ACLFile)
+	var definitions []string
+	if err == nil {
+		definitions, err = s.file.define(lines, s.Host.AllChannels())
+	}
+	if err != nil {
+		c.Fail("ERR " + err.Error() + ". No user has changed")
+		return
+	}
+	reply := c.EditUsers(kv.ForLoadUsers, arguments(append([]string{"LOAD", ""}, definitions...)...))
+	if reply.Err() != nil {
+		c.Fail(string(reply.Str))
+		return
+	}
+	s.noteUsers(definitions)
+	replyOK(c)
+}
+
+// SaveUsers implements ACL SAVE.
+func (s *Service) SaveUsers(c Conn, users *acl.Users) {
+	if s.opts.ACLFile == "" {
+		c.Fail(errNoACLFile)
+		return
+	}
+	s.note.mu.Lock()
+	defer s.note.mu.Unlock()
+	var content strings.Builder
+	for _, u := range users.All() {
+		content.WriteString("user " + conf.Quote(u.Name) + strings.TrimPrefix(u.Line(), "user "+u.Name) + "\n")
+	}
+	lines, err := conf.ParseUsers(s.opts.ACLFile, content.String())
+	var definitions []string
+	if err == nil { // the next start must accept the file
+		definitions, err = s.file.define(lines, s.file.allChannels())
+	}
+	if err == nil {
+		err = conf.Replace(s.opts.ACLFile, content.String())
+	}
+	if err != nil {
+		c.Fail("ERR There was an error trying to save the ACLs: " + err.Error())
+		return
+	}
+	s.noteUsers(definitions)
+	replyOK(c)
+}
+
+// noteUsers notes that the group has the users of the ACL file. The caller holds the note's mutex.
+func (s *Service) noteUsers(definitions []string) {
+	maps.DeleteFunc(s.note.digests, func(key, _ string) bool { return strings.HasPrefix(key, userKey) })
+	for _, definition := range definitions {
+		e := userEntry(definition)
+		s.note.digests[e.key] = e.digest()
+	}
+	s.writeNote()
+}

@@ -1,0 +1,227 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/internal/conf"
+	"diskv/internal/input"
+	"diskv/kv"
+	"diskv/server/config"
+)
+
+// File is the checked content of a member's config file and ACL file. The member's own settings
+// hold from each start on. Those of the group go through the log when they change (config_shared.go).
+type File struct {
+	opts  *config.Options
+	known acl.Catalog
+
+	own    []assignment        // in order
+	values map[*setting]string // the last value of each setting, as CONFIG SET takes it
+	inert  []string            // names without effect, each once
+	users  []conf.Directive
+	shared []entry
+}
+
+type assignment struct {
+	*setting
+	value string
+}
+
+// ReadFile checks the directives of complete options, and reads their ACL file. It changes nothing.
+func ReadFile(o *config.Options, known acl.Catalog) (*File, error) {
+	f := &File{opts: o, known: known, values: make(map[*setting]string)}
+	for _, d := range o.Directives {
+		if err := f.add(d); err != nil {
+			return nil, err
+		}
+	}
+	if o.ACLFile != "" && len(f.users) > 0 {
+		return nil, f.users[0].Errorf("users stand both here and in the aclfile: move this line there")
+	}
+	lines := f.users
+	if o.ACLFile != "" {
+		var err error
+		if lines, err = readACLFile(o.ACLFile); err != nil {
+			return nil, err
+		}
+	}
+	definitions, err := f.define(lines, f.allChannels())
+	if err != nil {
+		return nil, err
+	}
+	if o.Shardmaster() && len(lines) > 0 {
+		return nil, lines[0].Errorf("a shardmaster has only the default user: remove the users, and give it a password")
+	}
+	f.shared = slices.Concat(f.settingEntries(), f.userEntries(definitions))
+	return f, f.checkOpenness()
+}
+
+func (f *File) add(d conf.Directive) error {
+	p := findSetting(d.Name)
+	switch reason := refusedDirectives[d.Name]; {
+	case d.Name == "user":
+		f.users = append(f.users, d)
+		return nil
+	case reason != "":
+		return d.Errorf("%s: %s", d.Name, reason)
+	case p == nil:
+		return unknownDirective(d)
+	case p.set == nil && p.group == nil:
+		return d.Errorf("%s cannot be set in a file: remove the line", d.Name)
+	}
+	value, err := f.valueOf(p, d)
+	if err != nil {
+		return err
+	}
+	if wrong := p.check(value); wrong != "" {
+		return d.Errorf("%s: %s", d.Name, wrong)
+	}
+	f.values[p] = value
+	ofGroup := p.group != nil || p.edit != nil
+	if (p.inert || p.logged != nil || p.group != nil && f.opts.Shardmaster()) && !slices.Contains(f.inert, d.Name) {
+		f.inert = append(f.inert, d.Name)
+	}
+	if !ofGroup && p.logged == nil {
+		f.own = append(f.own, assignment{p, value})
+	}
+	return nil
+}
+
+// valueOf returns the value of a directive. As in Redis, the lines of save add up.
+func (f *File) valueOf(p *setting, d conf.Directive) (string, error) {
+	if !p.list {
+		return d.Value()
+	}
+	value := strings.Join(d.Args, " ")
+	if p.name == "save" && value != "" {
+		value = f.values[p] + " " + value
+	}
+	return value, nil
+}
+
+// check returns the reason against a value.
+func (p *setting) check(value string) (wrong string) {
+	if p.group != nil {
+		_, wrong = p.group.Parse([]byte(value))
+	} else {
+		_, wrong = p.set(nil, []byte(value))
+	}
+	return wrong
+}
+
+// directiveName matches what is hardly a password on a line of its own.
+var directiveName = regexp.MustCompile(`^[a-z][a-z_.-]{0,63}$`)
+
+func unknownDirective(d conf.Directive) error {
+	name, _, assigns := strings.Cut(strings.ReplaceAll(d.Name, ":", "="), "=")
+	names := []string{"include", "user"}
+	for _, p := range allSettings {
+		names = append(names, p.name, cmp.Or(p.alias, p.name))
+	}
+	nearest, distance := input.Nearest(strings.TrimLeft(name, "-"), names)
+	switch {
+	case distance == 0 && assigns:
+		return d.Errorf("write a blank between %s and its value, without = or :", nearest)
+	case distance <= len(nearest)/4:
+		return d.Errorf("unknown directive %s: did you mean %s?", name, nearest)
+	case directiveName.MatchString(name) && len(d.Args) > 0:
+		return d.Errorf("unknown directive %s: correct it, or remove the line", name)
+	}
+	return d.Errorf("this is no directive: remove the line, or begin it with # for a comment")
+}
+
+// checkOpenness refuses a default user that the protocols of members would be a way around.
+func (f *File) checkOpenness() error {
+	if f.opts.ClusterSecret != "" || f.opts.Shardmaster() || edited(acl.New(), f.shared).Open() {
+		return nil
+	}
+	return errors.New(cmp.Or(f.opts.ConfigFile, f.opts.ACLFile) + ": a password or other restriction of the default user needs a cluster secret, " +
+		"or any process could pose as a member: give all members the same --cluster-secret-file")
+}
+
+// edited returns the users after the entries.
+func edited(users *acl.Users, entries []entry) *acl.Users {
+	for _, e := range entries {
+		if e.edit == nil {
+			continue
+		}
+		if next, refusal := kv.EditUsers(users, e.edit, nil); refusal == "" {
+			users = next
+		}
+	}
+	return users
+}
+
+// Adopt applies the member's own settings of a file, before the member serves.
+func (s *Service) Adopt(f *File) {
+	s.file = f
+	if len(f.inert) > 0 {
+		s.Node.Logger().Info("these directives have no effect in diskv", "file", s.opts.ConfigFile, "directives", strings.Join(f.inert, " "))
+	}
+	for _, a := range f.own {
+		apply, _ := a.set(s, []byte(a.value))
+		apply()
+	}
+	s.readNote()
+}
+
+// configRewrite writes the settings to the file that CONFIG SET has changed at this member, and
+// those of the group that differ from the file. The log already keeps passwords and users.
+func (s *Service) configRewrite(c Conn, _ [][]byte) {
+	if s.opts.ConfigFile == "" {
+		c.Fail("ERR The server is running without a config file")
+		return
+	}
+	s.Host.CatchUp(s.opts.Replica.RequestTimeout)
+	s.note.mu.Lock()
+	defer s.note.mu.Unlock()
+	var changes []conf.Change
+	var shared []entry
+	for i := range allSettings {
+		p := &allSettings[i]
+		value, changed := s.rewritten(p)
+		if !changed {
+			continue
+		}
+		change := conf.Change{Names: []string{p.name, cmp.Or(p.alias, p.name)}, Args: []string{value}}
+		if p.list && value != "" {
+			change.Args = strings.Fields(value)
+		}
+		changes = append(changes, change)
+		if p.group != nil || p.edit != nil {
+			shared = append(shared, settingEntry(p, value))
+		}
+	}
+	if err := conf.Rewrite(s.opts.ConfigFile, changes); err != nil {
+		c.Fail("ERR Rewriting config file: " + err.Error())
+		return
+	}
+	for _, e := range shared {
+		s.note.digests[e.key] = e.digest()
+	}
+	s.writeNote()
+	replyOK(c)
+}
+
+// rewritten returns the value of a setting, and whether CONFIG REWRITE must write it.
+func (s *Service) rewritten(p *setting) (value string, changed bool) {
+	_, changed = s.changed.Load(p)
+	switch {
+	case p.secret || p.startOnly || p.logged != nil || p.set == nil && p.group == nil:
+		return "", false
+	case p.group == nil:
+		return p.get(s), changed
+	case s.opts.Shardmaster():
+		return "", false
+	case s.lacks(p.group) != "":
+		return p.get(s), changed
+	}
+	value = p.group.Format(s.applied(p.group))
+	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, initialOf(p)).digest())
+	return value, changed || settingEntry(p, value).digest() != noted
+}

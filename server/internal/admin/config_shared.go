@@ -1,0 +1,235 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/internal/vfs"
+	"diskv/kv"
+	"diskv/server/internal/settings"
+)
+
+// The files of all members may name users and settings of the group. If each start applied them,
+// an old file would undo newer edits. So a member notes the lines that it has seen, and applies
+// only those that are new, changed or gone.
+
+// noteFile has a line with the key and the digest of each noted entry. Every release tolerates a
+// name with this prefix.
+const noteFile = "IDENTITY.config"
+
+// entry is a user or a setting of the group in the files of a member.
+type entry struct {
+	key     string   // the name of the setting, or userKey and the name of the user
+	value   string   // in one spelling, and without a password; empty for a line that is gone
+	setting *setting // nil for a user
+	edit    [][]byte // of the users; nil for a setting of the store
+	gone    bool
+}
+
+const userKey = "user:"
+
+func (e entry) digest() string { return acl.Hash(e.value) }
+
+// note is the state of noteFile.
+type note struct {
+	mu      sync.Mutex
+	digests map[string]string       // by key
+	pending atomic.Pointer[[]entry] // not yet applied; nil: none
+}
+
+var initialStore = sync.OnceValue(kv.New)
+
+// initialOf returns the value of a setting in a new group.
+func initialOf(p *setting) string {
+	if p.group == nil {
+		return defaultChannels.Format(1)
+	}
+	return p.group.Format(initialStore().Setting(p.group))
+}
+
+// settingEntry returns the entry for a valid value of a setting of the group.
+func settingEntry(p *setting, value string) entry {
+	if p.group != nil {
+		v, _ := p.group.Parse([]byte(value))
+		return entry{key: p.name, value: p.group.Format(v), setting: p}
+	}
+	edit := p.edit(value)
+	return entry{key: p.name, value: strings.ToLower(string(edit[len(edit)-1])), setting: p, edit: edit}
+}
+
+// settingEntries returns the file's settings of the group, except the password.
+func (f *File) settingEntries() (all []entry) {
+	for i := range allSettings {
+		p := &allSettings[i]
+		if value, named := f.values[p]; named && (p.group != nil || p.edit != nil) && !p.secret && !f.opts.Shardmaster() {
+			all = append(all, settingEntry(p, value))
+		}
+	}
+	return all
+}
+
+// readNote finds the entries that the group has yet to get. A start without a file changes nothing.
+func (s *Service) readNote() {
+	n := &s.note
+	n.digests = make(map[string]string)
+	if s.opts.Shardmaster() || s.opts.ConfigFile == "" && s.opts.ACLFile == "" && len(s.opts.Directives) == 0 {
+		return
+	}
+	content, err := vfs.ReadFile(s.disk(), s.notePath())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.Node.Logger().Warn("cannot read which lines of the config file the group has, so it gets all again", "error", err)
+	}
+	for line := range strings.Lines(string(content)) {
+		key, digest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		n.digests[key] = digest
+	}
+	var pending []entry
+	for _, key := range slices.Sorted(maps.Keys(n.digests)) {
+		if !slices.ContainsFunc(s.file.shared, func(e entry) bool { return e.key == key }) {
+			pending = append(pending, removal(key))
+		}
+	}
+	for _, e := range s.file.shared {
+		if n.digests[e.key] != e.digest() {
+			pending = append(pending, e)
+		}
+	}
+	if len(pending) > 0 {
+		n.pending.Store(&pending)
+	}
+}
+
+// removal returns the entry for a line that is gone. The default user keeps its password and rules.
+func removal(key string) entry {
+	e := entry{key: key}
+	name, isUser := strings.CutPrefix(key, userKey)
+	switch p := findSetting(key); {
+	case isUser && name != acl.Default:
+		e.edit = arguments("DELUSER", name)
+	case p != nil && !p.secret && (p.group != nil || p.edit != nil):
+		e = settingEntry(p, initialOf(p))
+	}
+	e.gone = true
+	return e
+}
+
+func (s *Service) notePath() string { return filepath.Join(s.opts.Dir, noteFile) }
+
+func (s *Service) disk() vfs.FS {
+	if s.opts.FS != nil {
+		return s.opts.FS
+	}
+	return vfs.OS
+}
+
+// writeNote stores the note. The caller holds its mutex.
+func (s *Service) writeNote() {
+	var content []byte
+	for _, key := range slices.Sorted(maps.Keys(s.note.digests)) {
+		content = fmt.Appendf(content, "%s %s\n", key, s.note.digests[key])
+	}
+	if err := vfs.WriteFile(s.disk(), s.notePath(), content); err != nil {
+		s.Node.Logger().Warn("cannot note which lines of the config file the group has, so the next start applies them again", "error", err)
+	}
+}
+
+// Pending reports whether the group has yet to get anything from the member's files.
+func (s *Service) Pending() bool { return s.note.pending.Load() != nil }
+
+// Foresee returns the users as they will be after that. Any goroutine may call it.
+func (s *Service) Foresee(users *acl.Users) *acl.Users {
+	if entries := s.note.pending.Load(); entries != nil {
+		return edited(users, *entries)
+	}
+	return users
+}
+
+// Shares reports whether the member's files have or had entries for the group.
+func (s *Service) Shares() bool { return len(s.file.shared) > 0 || s.Pending() }
+
+// Share sends the pending entries through the log, and warns of the other ones that differ from
+// the group. The member must have caught up. One that has lost its disk sends nothing, because its
+// files may be old. execute returns the final reply of a command, or false if the member stops.
+//
+// After an error the member must not serve, because a user lacks its restrictions.
+func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][]byte) (resp.Value, bool)) error {
+	n := &s.note
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if pending := n.pending.Load(); pending != nil {
+		for _, e := range *pending {
+			reply, running := resp.Value{}, true
+			if command := s.commandFor(e, users()); command != nil && !lostDisk {
+				reply, running = execute(command)
+			}
+			switch {
+			case !running:
+				return nil
+			case reply.Err() != nil && e.edit != nil:
+				return fmt.Errorf("the group refuses %s of the config file: %w", e.key, reply.Err())
+			case reply.Err() != nil:
+				s.refused(e, reply.Err())
+			case e.gone:
+				delete(n.digests, e.key)
+			default:
+				n.digests[e.key] = e.digest()
+			}
+		}
+		s.writeNote()
+		n.pending.Store(nil)
+	}
+	var differing []string
+	for _, e := range s.file.shared {
+		if n.digests[e.key] == e.digest() && !s.holds(e, users()) {
+			differing = append(differing, e.key)
+		}
+	}
+	if len(differing) > 0 {
+		s.Node.Logger().Warn("the group keeps newer values than this member's files: update the files, or send CONFIG SET or ACL LOAD",
+			"differing", strings.Join(differing, " "))
+	}
+	return nil
+}
+
+// commandFor returns the command of the store for a pending entry, or nil if there is nothing to do.
+func (s *Service) commandFor(e entry, users *acl.Users) [][]byte {
+	switch {
+	case e.edit == nil && e.setting == nil, s.holds(e, users):
+		return nil
+	case e.edit != nil:
+		return append(arguments("DISKV.ACL"), e.edit...)
+	case e.gone && acl.Hash(e.setting.group.Format(s.applied(e.setting.group))) != s.note.digests[e.key]:
+		return nil // somebody else has set the present value
+	}
+	return arguments("DISKV.SETTINGS", e.key, e.value)
+}
+
+// holds reports whether an entry would change nothing.
+func (s *Service) holds(e entry, users *acl.Users) bool {
+	if e.edit == nil {
+		return e.setting.group.Format(s.applied(e.setting.group)) == e.value
+	}
+	next, name := edited(users, []entry{e}), string(e.edit[1])
+	before, after := users.Named(name), next.Named(name)
+	return next != users && next.AllChannels == users.AllChannels && (before == after || before != nil && after != nil && before.Line() == after.Line())
+}
+
+// refused handles a setting that the group cannot log yet. The next start tries it again.
+func (s *Service) refused(e entry, err error) {
+	if e.key == settings.MaxMemory {
+		bytes, _ := anySize.Parse([]byte(e.value))
+		s.capMemory(bytes)
+		return
+	}
+	s.Node.Logger().Warn("a directive has no effect yet: restart the member after the upgrade", "directive", e.key, "error", cmp.Or(s.lacks(e.setting.group), err.Error()))
+}

@@ -1,0 +1,118 @@
+package redis
+
+import (
+	"bytes"
+	"time"
+
+	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/internal/admin"
+)
+
+// CheckFiles reports the first fault in the directives and the ACL file of complete options.
+func CheckFiles(o *config.Options) error {
+	_, err := admin.ReadFile(o, commandsOf(o).catalog)
+	return err
+}
+
+// adoptFiles applies the member's own settings from its files.
+func (srv *Server) adoptFiles() error {
+	file, err := admin.ReadFile(srv.opts, srv.commands.catalog)
+	if err == nil {
+		srv.admin.Adopt(file)
+	}
+	return err
+}
+
+// shareInterval is the time between two attempts to reach the leader with the member's files.
+const shareInterval = 20 * time.Millisecond
+
+// shareFiles gives the group the users and settings that have changed in the member's files. Until
+// then the roster is not loaded, so no client gets ahead of them.
+func (srv *Server) shareFiles() {
+	if !srv.admin.Shares() {
+		return
+	}
+	for waited := time.Duration(0); ; {
+		if srv.caughtUp() {
+			if srv.knowsLevel(waited) {
+				break
+			}
+			waited += shareInterval
+		}
+		if !srv.rest(shareInterval) {
+			return
+		}
+	}
+	var lost bool
+	if srv.node.Do(func(*replica.Replica) { lost, srv.users.sharing = srv.users.lost, true }) != nil {
+		return
+	}
+	if err := srv.admin.Share(lost, func() *acl.Users { return srv.roster().applied }, srv.executeAsMember); err != nil {
+		srv.node.Fail(err)
+		return
+	}
+	_ = srv.node.Do(func(*replica.Replica) { srv.publishUsers(srv.roster().applied, true) })
+}
+
+// caughtUp reports whether the group has a leader, and this member has applied its writes.
+func (srv *Server) caughtUp() bool {
+	if srv.users.leading.Load() {
+		return true
+	}
+	v := srv.router.View()
+	return !v.Leading && v.LeaderAddr != "" && srv.catchUpWithLeader()
+}
+
+// knowsLevel reports whether a new group has reached its first feature level, which some settings
+// need. A sharded one gets it from its shardmasters, and they may be absent.
+func (srv *Server) knowsLevel(waited time.Duration) (known bool) {
+	v := srv.router.View()
+	if srv.sharded() {
+		return v.Level == release.Current || v.Placed != nil || waited > srv.opts.Replica.RequestTimeout
+	}
+	_ = srv.node.Do(func(r *replica.Replica) { known = !r.Founding() && r.Levels().Group == v.Level })
+	return known
+}
+
+// executeAsMember executes a command that may run twice, until it has a final reply and this member
+// has applied it. It returns false if the member stops.
+func (srv *Server) executeAsMember(args [][]byte) (reply resp.Value, running bool) {
+	for {
+		p, refusal := kv.Prepare(args)
+		if refusal != nil {
+			return errorValue(errorText(refusal)), true
+		}
+		p.Command.User = kv.Member
+		srv.router.Forward([]*kv.Prepared{&p}, func(_ int, v resp.Value) { reply = v })
+		if reply.Err() == nil && srv.caughtUp() || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte("ERR ")) {
+			srv.catchUp(srv.usersPatience())
+			return reply, !srv.stopping.Load()
+		}
+		if !srv.rest(shareInterval) {
+			return reply, false
+		}
+	}
+}
+
+// rest waits for a time, and reports whether the member still runs.
+func (srv *Server) rest(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return !srv.stopping.Load()
+	case <-srv.node.Done():
+	case <-srv.closed:
+	}
+	return false
+}
+
+func aclLoad(c *client, _ [][]byte) {
+	c.server.syncUsers()
+	c.server.admin.LoadUsers(adminConn{c})
+}
+
+func aclSave(c *client, _ [][]byte) { c.server.admin.SaveUsers(adminConn{c}, c.server.newestUsers()) }
