@@ -8,7 +8,6 @@ import (
 	"diskv/internal/upstream"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/work"
 )
 
 // A full copy is staged in a second store within the first one. Ordinary commands fill it, and no
@@ -16,7 +15,6 @@ import (
 
 // beginCopy stages an empty copy.
 func (s *Store) beginCopy() {
-	s.work += work.Vacate
 	s.staged = New()
 	s.staged.level, s.staged.space.Slot, s.staged.logTime = s.level, s.space.Slot, s.logTime
 }

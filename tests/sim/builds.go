@@ -35,7 +35,7 @@ func (n *node) drawOptions() replica.Options {
 // drawBuilds lets a third of all worlds begin with the new build, on nine members in ten.
 // So do all worlds with long or large commands. Most light worlds begin with it on all members.
 func (w *group) drawBuilds() {
-	if !w.light && w.long.share == 0 && w.pieces.bytes == 0 && !newDice(w.seed, 12).chance(0.33) || w.light && newDice(w.seed, 12).chance(0.1) {
+	if !w.light && w.long.share == 0 && w.pieces.bytes == 0 && !newDice(w.seed, 12).chance(0.33) || w.light && !w.follows && newDice(w.seed, 12).chance(0.1) {
 		return
 	}
 	d := w.newDice(60)

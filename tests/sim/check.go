@@ -435,6 +435,10 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 		c.w.moves.migrated(m, reply, first)
 		return
 	}
+	if c.w.source != nil {
+		c.w.source.executed(m, command, reply, first)
+		return
+	}
 	op := c.commandOf(command)
 	if op != nil && op.request != nil {
 		c.ran(m, op.request, reply, first)

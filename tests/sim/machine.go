@@ -274,6 +274,9 @@ func decodeSnapshot(n *node, file []byte) *replica.LoadedSnapshot {
 	if m.store != nil && m.store.Origins().Unfinished() > 0 {
 		n.w.mark("members: snapshot with pieces loaded")
 	}
+	if m.store != nil && m.store.StagedKeys() > 0 {
+		n.w.mark("source: snapshot with a staged copy loaded")
+	}
 	m.observe()
 	m.compare()
 	return &replica.LoadedSnapshot{Header: h, Machine: m.forReplica()}

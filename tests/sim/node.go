@@ -53,7 +53,8 @@ type node struct {
 	ballot     paxos.Ballot         // promised, after the last step
 	dispatcher *dispatch.Dispatcher // nil in a shardmaster
 	numbering  *numbering
-	evicting   bool // a proposal of victims is under way
+	evicting   bool        // a proposal of victims is under way
+	link       *sourceLink // the newest of this process; nil: none
 
 	deletions []deletion // executed, and not yet owed by the disk
 
@@ -131,7 +132,7 @@ func (n *node) start() {
 		n.census = migrate.NewCensus()
 	default:
 	}
-	n.numbering, n.evicting = new(numbering), false
+	n.numbering, n.evicting, n.link = new(numbering), false, nil
 	if w.service != paxos.ServiceShardmaster {
 		n.dispatcher = dispatch.New(kv.NewWaiters(1 << 20))
 		rep.SetDispatcher(n.dispatcher)
@@ -304,6 +305,7 @@ func (n *node) step() {
 	n.observe(&st)
 	n.dispatch(out.Replies)
 	n.evict()
+	n.follow()
 	n.perform(out)
 }
 

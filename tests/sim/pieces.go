@@ -65,6 +65,9 @@ func (c *checker) joined(m *machine, body, reply []byte, first bool) []byte {
 		w.mark("members: upload refused or given up")
 	case incomplete(reply):
 		w.mark("members: upload lacks a piece")
+	case w.source != nil:
+		w.mark("source: step in pieces")
+		return m.upload
 	default:
 		op := c.commandOf(m.upload)
 		if op == nil || !op.once && op.verb != verbTransact && !bytes.Equal(m.upload, op.encode(0)) {

@@ -18,6 +18,7 @@ type Options struct {
 	Ops    int       // number of client operations during the faults
 	Groups bool      // simulates several groups and shardmasters instead of one group
 	Light  bool      // simulates a short run of one group, about the clients of all members
+	Source bool      // simulates one group without clients that follows a source
 	Trace  io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
@@ -72,6 +73,9 @@ type world struct {
 	eviction eviction
 	hushed   bool // an ambush keeps the clients from starting operations
 
+	follows bool     // see Options.Source
+	source  *primary // in such a run
+
 	// In runs with jumping clocks.
 	timed  []string        // keys with a time to live
 	fields map[string]bool // see isField
@@ -98,9 +102,12 @@ const (
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
 	w := &world{
-		seed: o.Seed, ops: o.Ops, light: o.Light, marks: marks{},
+		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
+	}
+	if o.Source {
+		w.ops = 0
 	}
 	w.jobs = newLedger(w)
 	w.drawLong()
@@ -130,6 +137,10 @@ func Run(o Options) (res Result) {
 	}()
 	w.printf("seed %d: %v", o.Seed, w.plans())
 	w.build()
+	if o.Source {
+		w.followSource()
+		return res
+	}
 	w.suffer()
 	if g := w.groups[0]; g.doomed {
 		g.standStill()
@@ -236,7 +247,7 @@ func (w *world) build() {
 	} else {
 		w.addKeys(keyBank, keyBank)
 	}
-	if d := newDice(w.seed, 13); w.moves == nil && !w.jumps() && d.chance(0.3) {
+	if d := newDice(w.seed, 13); w.moves == nil && !w.follows && !w.jumps() && d.chance(0.3) {
 		w.eviction = w.drawEviction(d)
 		w.addKeys(slices.Repeat([]byte{keyCache}, cacheKeys)...)
 	}

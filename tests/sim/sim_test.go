@@ -17,14 +17,15 @@ import (
 )
 
 var (
-	seedFlag       = flag.Uint64("sim.seed", 0, "run this seed only")
-	seedsFlag      = flag.Int("sim.seeds", defaultSeeds, "how many seeds to run")
-	groupSeedsFlag = flag.Int("sim.groupseeds", defaultGroups, "how many seeds to run that have several groups")
-	lightSeedsFlag = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
-	firstFlag      = flag.Uint64("sim.first", 1, "the first of them")
-	opsFlag        = flag.Int("sim.ops", defaultOps, "client operations of a run")
-	allFlag        = flag.Bool("sim.all", false, "go on after a seed that failed")
-	verboseFlag    = flag.Bool("sim.v", false, "with -sim.seed: tell everything that happens")
+	seedFlag        = flag.Uint64("sim.seed", 0, "run this seed only")
+	seedsFlag       = flag.Int("sim.seeds", defaultSeeds, "how many seeds to run")
+	groupSeedsFlag  = flag.Int("sim.groupseeds", defaultGroups, "how many seeds to run that have several groups")
+	lightSeedsFlag  = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
+	sourceSeedsFlag = flag.Int("sim.sourceseeds", defaultSource, "how many seeds to run that follow a source")
+	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
+	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
+	allFlag         = flag.Bool("sim.all", false, "go on after a seed that failed")
+	verboseFlag     = flag.Bool("sim.v", false, "with -sim.seed: tell everything that happens")
 )
 
 // The default runs are short, and still set every mark.
@@ -32,6 +33,7 @@ const (
 	defaultSeeds  = 200
 	defaultGroups = 12
 	defaultLight  = 600
+	defaultSource = 12
 	enoughGroups  = 300 // enough for every mark of runs with several groups
 	defaultOps    = 500
 )
@@ -39,7 +41,7 @@ const (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
-		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag = 3, 1, 10
+		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag, *sourceSeedsFlag = 3, 1, 10, 2
 	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
@@ -55,6 +57,9 @@ func TestGroups(t *testing.T) { run(t, Options{Groups: true}, *groupSeedsFlag) }
 
 // TestMembers does the same with light runs, which ambush the clients of all members.
 func TestMembers(t *testing.T) { run(t, Options{Light: true}, *lightSeedsFlag) }
+
+// TestSource does the same with a group that follows a source.
+func TestSource(t *testing.T) { run(t, Options{Source: true}, *sourceSeedsFlag) }
 
 func run(t *testing.T, o Options, seeds int) {
 	t.Helper()
@@ -113,6 +118,8 @@ func run(t *testing.T, o Options, seeds int) {
 		enough = enoughGroups
 	} else if o.Light {
 		enough = defaultLight
+	} else if o.Source {
+		enough = defaultSource
 	}
 	if seeds >= enough && *opsFlag >= defaultOps && !t.Failed() {
 		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", seeds)
@@ -129,6 +136,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			name := match[1]
 			all[mark(name)]++
 			due := o.Light == strings.HasPrefix(name, "members: ") && (o.Groups || !strings.HasPrefix(name, "cluster: "))
+			if sourced := strings.HasPrefix(name, "source: "); o.Source || sourced {
+				due = o.Source && sourced
+			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)
 			}
