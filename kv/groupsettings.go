@@ -40,6 +40,8 @@ var GroupSettings = []*GroupSetting{
 	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
 	{"notify-keyspace-events", "", Syntax{parseEvents, formatEvents}, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},
 	{"rdb-dialect", "", ChoiceSyntax(rdb.DialectNames...), 0, func(g *command.Settings) *int64 { return &g.Dialect }, release.Second},
+	{"repl-backlog-size", "", SizeSyntax(1, math.MaxInt64), 32 << 20, func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second},
+	{"repl-backlog-ttl", "", IntegerSyntax(0, math.MaxInt32), 3600, func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second},
 	{"set-max-intset-entries", "", anyCount, 512, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First},
 	{"set-max-listpack-entries", "", anyCount, 128, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second},
 	{"set-max-listpack-value", "", anySize, 64, func(g *command.Settings) *int64 { return &g.SetValue }, release.Second},

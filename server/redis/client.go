@@ -70,6 +70,7 @@ type client struct {
 	subs      pubsub.Subscriber
 	backup    admin.Backup
 	wishes    replicas.Wishes
+	replica   *replicas.Link // nil before SYNC or PSYNC
 
 	// Read by other goroutines.
 	since             time.Time
@@ -122,6 +123,7 @@ func (c *client) serve() {
 	defer c.backup.End()
 	defer c.owes(0)
 	defer c.input.close()
+	defer c.serveReplica()
 	for !c.quit {
 		if !c.peek() {
 			if c.gather() {

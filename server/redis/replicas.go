@@ -39,7 +39,7 @@ func (c *client) replconf(args [][]byte) {
 	c.ok()
 }
 
-func (c *client) sync([][]byte) { c.serveReplica(replicas.Request{}) }
+func (c *client) sync([][]byte) { c.attachReplica(replicas.Request{}) }
 
 // psync implements PSYNC id offset. The offset is that of the next byte, and counts from 1.
 func (c *client) psync(args [][]byte) {
@@ -54,13 +54,12 @@ func (c *client) psync(args [][]byte) {
 		if id, known := backlog.ParseID(string(args[1])); known {
 			req.From = backlog.Position{ID: id, Offset: next - 1}
 		}
-		c.serveReplica(req)
+		c.attachReplica(req)
 	}
 }
 
-// serveReplica gives the connection to a link until one of them ends. From then on the link alone
-// writes, and this goroutine reads acknowledgements.
-func (c *client) serveReplica(req replicas.Request) {
+// attachReplica ends the commands of the connection, unless it refuses the request.
+func (c *client) attachReplica(req replicas.Request) {
 	if refusal := c.awaitLogin(); refusal != "" {
 		c.fail(refusal)
 		return
@@ -74,9 +73,17 @@ func (c *client) serveReplica(req replicas.Request) {
 		c.fail(refusal)
 		return
 	}
-	c.quit, c.state.replica = true, true
+	c.quit, c.replica, c.state.replica = true, link, true
 	c.endPushes()
-	c.show()
+}
+
+// serveReplica follows the last command of a replica, and lasts as long as its link. The link alone
+// writes, and this goroutine reads acknowledgements.
+func (c *client) serveReplica() {
+	link := c.replica
+	if link == nil {
+		return
+	}
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)

@@ -44,8 +44,6 @@ var inertSettings = []setting{
 	// Replication. Members agree through the log.
 	inert("dual-channel-replication-enabled", "no", noOrYes),
 	inert("propagation-error-behavior", "ignore", kv.ChoiceSyntax("ignore", "panic", "panic-on-replicas")),
-	inert("repl-backlog-size", "1048576", anySize),
-	inert("repl-backlog-ttl", "3600", anyCount),
 	inert("repl-disable-tcp-nodelay", "no", noOrYes),
 	inert("repl-diskless-load", "disabled", kv.ChoiceSyntax("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")),
 	inert("repl-diskless-sync", "yes", noOrYes),
