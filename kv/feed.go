@@ -73,18 +73,24 @@ func (s *Store) startFeed(at backlog.Position, renewed int64) {
 // of the served keys that bypasses the journal.
 func (s *Store) endFeed() { s.feed, s.space.Watcher = nil, nil }
 
-// dateFeed gives the recorder the facts of the present batch.
+// dateFeed prepares the recorder for the commands of the present batch, if the feed is on.
 func (s *Store) dateFeed() {
-	s.feed.recorder.Begin(s.now(), s.wallOffset, min(max(cmp.Or(s.workingMemory, maxUnit), minUnit), maxUnit))
+	if s.feed != nil {
+		s.feed.recorder.Begin(s.now(), s.wallOffset, min(max(cmp.Or(s.workingMemory, maxUnit), minUnit), maxUnit))
+	}
 }
 
-// beginFeed starts a batch while the feed is on. It ends a feed that nobody has used for long.
+// beginFeed prepares the recorder for the removals at the start of a slot. Their limit is fixed,
+// because the log has the working memory only for slots with a batch. beginFeed ends a feed that
+// nobody has used for long.
 func (s *Store) beginFeed() {
-	if life := s.settings.FeedLife * 1000; life != 0 && s.now() > s.feed.renewed+max(life, minFeedLife) {
+	switch life := s.settings.FeedLife * 1000; {
+	case s.feed == nil:
+	case life != 0 && s.now() > s.feed.renewed+max(life, minFeedLife):
 		s.endFeed()
-		return
+	default:
+		s.feed.recorder.Begin(s.now(), s.wallOffset, maxUnit)
 	}
-	s.dateFeed()
 }
 
 // commitFeed appends the effects since the last commit, if the feed is on.

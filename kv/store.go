@@ -165,10 +165,9 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.stall.work = 0
 	s.prefetch.findings.forget()
 	s.logTime = max(s.logTime, logTime)
-	if s.feed != nil {
-		s.beginFeed()
-	}
+	s.beginFeed()
 	s.reap(reapPerBatch)
+	s.dateFeed()
 }
 
 // now returns the log time in ms.
