@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -49,6 +50,7 @@ type changeWatcher struct {
 	out      *bufio.Writer
 	position backlog.Position // after the last printed change; zero: not known yet
 	begun    bool             // the first line is printed
+	missed   time.Time        // since when members lack the position; zero: none does
 
 	known []string // addresses that may belong to the group
 	group string   // its cluster id and number; empty: not known yet
@@ -62,7 +64,7 @@ type outputError struct{ error }
 
 // watch prints changes until the context ends. Once it has begun, it waits for a member without a limit.
 func (w *changeWatcher) watch(ctx context.Context) error {
-	giveUp := time.Now().Add(w.timeout)
+	start := time.Now()
 	for reported := ""; ; {
 		err := w.round(ctx)
 		_, broken := errors.AsType[outputError](err)
@@ -70,9 +72,9 @@ func (w *changeWatcher) watch(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errPositionGone):
-			return cli.ExitError{Status: exitNotFound, Err: fmt.Errorf("no member has position %v any more, so changes are missing: "+
-				"read all keys again and start without --from; a larger repl-backlog-size keeps more", w.position)}
-		case broken, isFinal(err), !w.begun && time.Now().After(giveUp):
+			return cli.ExitError{Status: exitNotFound, Err: fmt.Errorf("%w, so changes are missing: "+
+				"read all keys again and start without --from; a larger repl-backlog-size keeps more", err)}
+		case broken, isFinal(err), !w.begun && w.missed.IsZero() && time.Since(start) > w.timeout:
 			return err
 		case w.begun && err.Error() != reported:
 			reported = err.Error()
@@ -85,53 +87,71 @@ func (w *changeWatcher) watch(ctx context.Context) error {
 	}
 }
 
-// round reads from the first member that has the position, until that fails. The error is
-// errPositionGone only if no member has asked for patience.
+// round reads from the first member that has the position, until that fails. It returns
+// errPositionGone if all members lack the position, or if the others stay silent for --timeout.
 func (w *changeWatcher) round(ctx context.Context) error {
-	failure, gone, wait := errors.New("no member of the group answers"), false, false
-	for _, addr := range w.members(ctx) {
+	addrs, silent := w.members(ctx)
+	failure, gone := errors.New("no member of the group answers"), false
+	for _, addr := range addrs {
 		link, err := w.openFeed(ctx, addr, w.position)
-		if err == nil {
+		switch {
+		case err == nil:
 			defer link.close()
+			w.missed = time.Time{}
 			return fmt.Errorf("%s: %w", addr, w.print(link))
-		}
-		if errors.Is(err, errPositionGone) {
+		case errors.Is(err, errPositionGone):
 			gone = true
-			continue
+		default:
+			failure, silent = fmt.Errorf("%s: %w", addr, err), append(silent, addr)
 		}
-		failure, wait = fmt.Errorf("%s: %w", addr, err), wait || isRefusal(err)
 	}
-	if gone && !wait {
+	switch {
+	case !gone:
+		w.missed = time.Time{}
+		return failure
+	case len(silent) == 0:
 		return errPositionGone
+	case w.missed.IsZero():
+		w.missed = time.Now()
+	case time.Since(w.missed) > w.timeout:
+		return fmt.Errorf("%w (%s did not answer within --timeout)", errPositionGone, strings.Join(silent, ", "))
 	}
-	return failure
+	return fmt.Errorf("only %s can have the position", strings.Join(silent, ", "))
 }
 
-// members returns the reachable members of the group that answered first. The client checks an
-// advertised address before it gets the password.
-func (w *changeWatcher) members(ctx context.Context) (addrs []string) {
-	for _, m := range w.probe(ctx, w.known) {
-		if m.err != nil {
-			if isRefusal(m.err) && slices.Contains(w.addrs(), m.address) { // the user may lack INFO
+// members returns the reachable members of the group that answered first, and the addresses without
+// an answer. The client checks an advertised address before it gets the password.
+func (w *changeWatcher) members(ctx context.Context) (addrs, silent []string) {
+	for asked := 0; asked < len(w.known); {
+		answers := w.probe(ctx, w.known[asked:])
+		asked = len(w.known)
+		for _, m := range answers {
+			switch {
+			case m.err == nil && w.admit(m), isRefusal(m.err) && slices.Contains(w.addrs(), m.address): // the user may lack INFO
 				addrs = append(addrs, m.address)
-			}
-			continue
-		}
-		group := m.info["cluster_id"] + " " + m.info["group"]
-		if w.group == "" && m.ready() {
-			w.group = group
-		}
-		if group != w.group {
-			continue
-		}
-		addrs = append(addrs, m.address)
-		for _, peer := range m.peers() {
-			if peer != "" && !slices.Contains(w.known, peer) {
-				w.known = append(w.known, peer)
+			case m.err != nil, !m.ready():
+				silent = append(silent, m.address)
 			}
 		}
 	}
-	return addrs
+	return addrs, silent
+}
+
+// admit reports whether a member belongs to the group, and then learns the addresses of its peers.
+func (w *changeWatcher) admit(m member) bool {
+	group := m.info["cluster_id"] + " " + m.info["group"]
+	if w.group == "" && m.ready() {
+		w.group = group
+	}
+	if group != w.group {
+		return false
+	}
+	for _, peer := range m.peers() {
+		if peer != "" && !slices.Contains(w.known, peer) {
+			w.known = append(w.known, peer)
+		}
+	}
+	return true
 }
 
 // changeLine is a line of the output.

@@ -22,7 +22,7 @@ import (
 // five seconds.
 const feedSilence = 20 * time.Second
 
-var errPositionGone = errors.New("the member lacks the position")
+var errPositionGone = errors.New("no member has the position any more")
 
 // isRefusal reports whether an error is the reply of a member.
 func isRefusal(err error) bool {
