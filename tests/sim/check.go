@@ -453,7 +453,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
-	case op == nil && evicts(command):
+	case op == nil && (evicts(command) || renewsFeed(command)):
 		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {

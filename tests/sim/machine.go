@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/bits"
 
+	"diskv/internal/backlog"
 	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/wire"
@@ -59,6 +60,8 @@ type machine struct {
 	spent    int64  // work of the last command, as the store counts it
 	upload   []byte // see uploadOf
 
+	fed backlog.Position // the history has the feed up to here
+
 	unsaved  int64    // work of the commands since the last image
 	deletion deletion // the last mass deletion
 }
@@ -68,6 +71,9 @@ type machine struct {
 func (m *machine) Effects() uint64 {
 	effects := m.deviation
 	m.open, m.commands, m.deviation = false, 0, 0
+	if m.store != nil {
+		m.mixFeed()
+	}
 	m.check.applied(m.node, paxos.Slot(m.slot), m.history)
 	if m.slot%32 == 0 {
 		m.compare()
@@ -99,6 +105,9 @@ func (m *machine) observe() {
 		return
 	}
 	m.state = m.store
+	if b := m.store.Feed(); b != nil {
+		m.fed = b.End()
+	}
 	m.look()
 }
 

@@ -179,6 +179,7 @@ func (w *world) suffer() {
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)
+	each(w.stores, (*group).startFeed)
 	if w.jumps() {
 		for _, g := range w.groups {
 			g.startClockFaults()
