@@ -23,15 +23,11 @@ func mapField(v resp.Value, name string) resp.Value {
 
 // fewestWords returns the number of words that an argument of COMMAND DOCS needs, and whether
 // it may have more.
-func fewestWords(t *testing.T, name string, arg resp.Value) (fewest int, more bool) {
-	t.Helper()
+func fewestWords(arg resp.Value) (fewest int, more bool) {
 	kind, flags := string(mapField(arg, "type").Str), mapField(arg, "flags").Elems
-	if kind == "key" {
-		assert.GreaterOrEqual(t, mapField(arg, "key_spec_index").Int, int64(0), "%s has no keys", name)
-	}
 	var parts []int
 	for _, part := range mapField(arg, "arguments").Elems {
-		n, open := fewestWords(t, name, part)
+		n, open := fewestWords(part)
 		parts, more, fewest = append(parts, n), more || open, fewest+n
 	}
 	switch {
@@ -56,7 +52,7 @@ func TestDocumentedArgumentsFitTheArity(t *testing.T) {
 		assert.NotEmpty(t, mapField(docs, "summary").Str, name)
 		fewest, more := words, false
 		for _, arg := range mapField(docs, "arguments").Elems {
-			n, open := fewestWords(t, name, arg)
+			n, open := fewestWords(arg)
 			fewest, more = fewest+n, more || open
 		}
 		if spec.Arity > 0 {

@@ -109,6 +109,9 @@ func (k *keyNumbers) appendAll(dst []byte, all []parameter) []byte {
 }
 
 func (k *keyNumbers) appendOne(dst []byte, a *parameter) []byte {
+	if a.kind == "key" && k.specs == 0 { // at a shardmaster
+		a.kind = "string"
+	}
 	var f fieldList
 	f.addText("name", a.name)
 	f.addText("type", a.kind)

@@ -5,11 +5,11 @@ const (
 	areaSyntax = "(FROMMEMBER:member|FROMLONLAT:(%longitude %latitude)) ((BYRADIUS:%radius " + unitSyntax + ")|(BYBOX:%width %height " +
 		unitSyntax + ")|(BYPOLYGON:#num-vertices (%longitude %latitude)...)) [ASC|DESC] [COUNT:#count [ANY]]"
 	aroundSyntax        = "%radius " + unitSyntax + " [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT:#count [ANY]] [ASC|DESC]"
-	clientFiltersSyntax = "[TYPE:(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)] [ID:#client-id...] [USER:username] [ADDR:addr] [LADDR:laddr] " +
-		"[SKIPME:(YES|NO)] [MAXAGE:#maxage] [NAME:name] [IDLE:#idle] [FLAGS:flags] [LIB-NAME:lib-name] [LIB-VER:lib-ver] [DB:#db] " +
-		"[CAPA:capa] [IP:ip] [NOT-TYPE:(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)] [NOT-ID:#client-id...] [NOT-USER:username] " +
-		"[NOT-ADDR:addr] [NOT-LADDR:laddr] [NOT-NAME:name] [NOT-FLAGS:flags] [NOT-LIB-NAME:lib-name] [NOT-LIB-VER:lib-ver] " +
-		"[NOT-DB:#db] [NOT-CAPA:capa] [NOT-IP:ip]"
+	clientFiltersSyntax = "TYPE:(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)|ID:#client-id...|USER:username|ADDR:addr|LADDR:laddr|" +
+		"SKIPME:(YES|NO)|MAXAGE:#maxage|NAME:name|IDLE:#idle|FLAGS:flags|LIB-NAME:lib-name|LIB-VER:lib-ver|DB:#db|CAPA:capa|" +
+		"IP:ip|NOT-TYPE:(NORMAL|MASTER|PRIMARY|SLAVE|REPLICA|PUBSUB)|NOT-ID:#client-id...|NOT-USER:username|NOT-ADDR:addr|" +
+		"NOT-LADDR:laddr|NOT-NAME:name|NOT-FLAGS:flags|NOT-LIB-NAME:lib-name|NOT-LIB-VER:lib-ver|NOT-DB:#db|NOT-CAPA:capa|" +
+		"NOT-IP:ip"
 	comparisonSyntax = "IFEQ:comparison-value|IFNE:comparison-value|IFDEQ:digest|IFDNE:digest"
 	expirySyntax     = "EX:#seconds|PX:#milliseconds|EXAT:^unix-time-seconds|PXAT:^unix-time-milliseconds"
 	fieldsSyntax     = "FIELDS:(#numfields field...)"
@@ -47,8 +47,8 @@ var syntaxes = map[string]string{
 	"client|caching":                "(YES|NO)",
 	"client|capa":                   "capability...",
 	"client|import-source":          "(ON|OFF)",
-	"client|kill":                   "(ip-port|(" + clientFiltersSyntax + "))",
-	"client|list":                   clientFiltersSyntax,
+	"client|kill":                   "(ip-port|(" + clientFiltersSyntax + ")...)",
+	"client|list":                   "[(" + clientFiltersSyntax + ")...]",
 	"client|no-evict":               "(ON|OFF)",
 	"client|no-touch":               "(ON|OFF)",
 	"client|pause":                  "#timeout [WRITE|ALL]",
@@ -87,6 +87,9 @@ var syntaxes = map[string]string{
 	"copy":                          "@source @destination [DB:#destination-db] [REPLACE]",
 
 	"debug|digest-value":               "[key...]",
+	"debug|dict-resizing":              "#enabled",
+	"debug|error":                      "message",
+	"debug|hashtable-can-abort-shrink": "#enabled",
 	"debug|log":                        "message",
 	"debug|object":                     "key",
 	"debug|pause-cron":                 "#paused",
@@ -118,7 +121,13 @@ var syntaxes = map[string]string{
 	"diskv.report":                     "topic",
 	"diskv.settings":                   "(name value)...",
 	"diskv.settled":                    "[#shard]",
-	"diskv.shards":                     "(JOIN:(#group address...)|LEAVE:#group|MOVE:(shards #group)|BALANCE|(QUERY [#config])|GROUPS|FORFEIT:#group|STANDING:(#group [#incarnation])) [IF:#config]",
+	"diskv.shards|balance":             "[IF:#config]",
+	"diskv.shards|forfeit":             "#group [IF:#config]",
+	"diskv.shards|join":                "#group address... [IF:#config]",
+	"diskv.shards|leave":               "#group [IF:#config]",
+	"diskv.shards|move":                "shards #group [IF:#config]",
+	"diskv.shards|query":               "[#config]",
+	"diskv.shards|standing":            "#group [#incarnation]",
 	"diskv.slot":                       "@key",
 	"diskv.slowlog":                    "[#count]",
 	"diskv.sourcelogin":                "(USER:name|PASSWORD:password|TLS:(YES|NO))",

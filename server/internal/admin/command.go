@@ -23,9 +23,9 @@ var commandCommands = container(&kv.Spec{Name: "command", Arity: -1, Flags: kv.I
 	Subcommand{Name: "docs", Arity: -2, Since: "7.0.0", Summary: "Describes commands for people.", Run: (*Service).commandDocs, Usage: []string{
 		"DOCS [<command-name> ...]", "    Return documentation details about multiple Redis commands.",
 		"    If no command names are given, documentation details for all", "    commands are returned."}},
-	Subcommand{Name: "getkeys", Arity: -4, Since: "2.8.13", Summary: "Finds the keys of a command.", Run: (*Service).commandGetKeys, Usage: []string{
+	Subcommand{Name: "getkeys", Arity: -3, Since: "2.8.13", Summary: "Finds the keys of a command.", Run: (*Service).commandGetKeys, Usage: []string{
 		"GETKEYS <full-command>", "    Return the keys from a full Redis command."}},
-	Subcommand{Name: "getkeysandflags", Arity: -4, Since: "7.0.0", Summary: "Finds the keys of a command and what it does to them.", Run: (*Service).commandGetKeysAndFlags, Usage: []string{
+	Subcommand{Name: "getkeysandflags", Arity: -3, Since: "7.0.0", Summary: "Finds the keys of a command and what it does to them.", Run: (*Service).commandGetKeysAndFlags, Usage: []string{
 		"GETKEYSANDFLAGS <full-command>", "    Return the keys and the access flags from a full Redis command."}},
 )
 
@@ -138,19 +138,18 @@ var transactionSpec, _ = kv.Lookup([]byte("diskv.exec"))
 func keysOf(c Conn, args [][]byte) (*kv.Spec, [][]byte) {
 	cmd := args[2:]
 	r, refusal := c.Commands().Resolve(cmd)
-	switch {
-	case r.Named == nil:
+	switch spec, known := c.Commands().Find(cmd); {
+	case !known || len(spec.Subcommands) > 0 && len(cmd) > 1:
 		c.Fail("ERR Invalid command specified")
+		return nil, nil
+	case spec.FirstKey == 0 || spec.KeyUse == "not_key":
+		c.Fail("ERR The command has no key arguments")
 		return nil, nil
 	case refusal != "":
 		c.Fail("ERR Invalid number of arguments specified for command")
 		return nil, nil
 	}
 	keys := r.Spec.Keys(cmd)
-	if len(keys) == 0 && r.Spec.Flags&kv.MovableKeys == 0 {
-		c.Fail("ERR The command has no key arguments")
-		return nil, nil
-	}
 	if len(keys) == 0 && !r.Spec.RunsScript() && r.Spec != transactionSpec {
 		c.Fail("ERR Invalid arguments specified for command")
 		return nil, nil

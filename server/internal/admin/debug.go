@@ -2,7 +2,9 @@ package admin
 
 import (
 	"encoding/hex"
+	"math"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +20,8 @@ var debugCommands = container(&kv.Spec{Name: "debug", Arity: -2, Flags: kv.Admin
 	Complexity: "O(1)", Summary: "Helps to test clients."}, nil,
 	Subcommand{Name: "protocol", Arity: 3, Since: "6.0.0", Summary: "Returns a sample of a RESP3 type.", Run: (*Service).debugProtocol, Usage: []string{
 		"PROTOCOL <type>", "    Return a sample of a RESP3 type."}},
+	Subcommand{Name: "error", Arity: 3, Since: "3.0.0", Summary: "Returns an error with any text.", Run: (*Service).debugError, Usage: []string{
+		"ERROR <text>", "    Answer with <text> as an error."}},
 	Subcommand{Name: "sleep", Arity: 3, Since: "1.0.0", Summary: "Delays the reply.", Run: (*Service).debugSleep, Usage: []string{
 		"SLEEP <seconds>", "    Answer after <seconds>. Other connections do not wait."}},
 	Subcommand{Name: "reload", Arity: -2, Since: "1.0.0", Summary: "Checks that the state survives a snapshot.", Run: restricted((*Service).debugReload), Usage: []string{
@@ -35,6 +39,7 @@ var debugCommands = container(&kv.Spec{Name: "debug", Arity: -2, Flags: kv.Admin
 	Subcommand{Name: "log", Arity: 3, Since: "5.0.0", Summary: "Writes a message to the member's log.", Run: restricted((*Service).debugLog), Usage: []string{
 		"LOG <message>", "    Write <message> to the log on standard error."}},
 	inertDebug("quicklist-packed-threshold"), inertDebug("set-disable-deny-scripts"), inertDebug("pause-cron"),
+	inertDebug("dict-resizing"), inertDebug("hashtable-can-abort-shrink"),
 )
 
 // inertDebug returns a subcommand that tunes a mechanism of Redis which diskv lacks.
@@ -134,16 +139,21 @@ func (s *Service) debugLog(c Conn, args [][]byte) {
 	replyOK(c)
 }
 
+func (*Service) debugError(c Conn, args [][]byte) {
+	c.Fail(string(args[2][:min(len(args[2]), maxText)]))
+}
+
 func (s *Service) debugProtocol(c Conn, args [][]byte) {
 	c.Reply(kv.AppendProtocolSample(nil, args[2]))
 }
 
 func (s *Service) debugSleep(c Conn, args [][]byte) {
-	duration, err := time.ParseDuration(string(args[2]) + "s")
-	if err != nil {
+	seconds, err := strconv.ParseFloat(string(args[2]), 64)
+	if err != nil || math.IsNaN(seconds) {
 		c.Fail("ERR value is not a valid float")
 		return
 	}
+	duration := time.Duration(min(max(seconds, 0), math.MaxInt32) * float64(time.Second))
 	c.Await(duration, func() bool { return duration <= 0 })
 	replyOK(c)
 }

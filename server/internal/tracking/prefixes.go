@@ -27,7 +27,7 @@ type prefix struct {
 const (
 	// maxPrefix bounds the bytes of a prefix, maxOwnPrefixes the prefixes of one client,
 	// and maxPrefixes those of all clients.
-	maxPrefix, maxOwnPrefixes, maxPrefixes = 256, 1024, 100_000
+	maxPrefix, maxOwnPrefixes, maxPrefixes = 256, 16_384, 100_000
 	// maxPrefixWork bounds the time and the memory of one round. Its unit is one hashed or
 	// copied byte, and a step costs stepWork more. Above it, all keys become invalid.
 	maxPrefixWork, stepWork = 8 << 20, 64
@@ -35,20 +35,29 @@ const (
 
 // CheckPrefixes returns the error for new prefixes of a client, or an empty string.
 func (tr *Tracker) CheckPrefixes(added []string) (refusal string) {
-	const overlap = "ERR Prefix '%s' overlaps with %s prefix '%.256s'. Prefixes for a single client must not overlap."
-	for i, a := range added {
-		if len(a) > maxPrefix || len(tr.prefixes)+len(added) > maxOwnPrefixes {
-			return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
-		}
-		overlaps := func(b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
-		if j := slices.IndexFunc(tr.prefixes, overlaps); j >= 0 {
-			return fmt.Sprintf(overlap, a, "an existing", tr.prefixes[j])
-		}
-		if j := slices.IndexFunc(added[i+1:], overlaps); j >= 0 {
-			return fmt.Sprintf(overlap, a, "another provided", added[i+1+j])
+	if len(tr.prefixes)+len(added) > maxOwnPrefixes || slices.ContainsFunc(added, func(a string) bool { return len(a) > maxPrefix }) {
+		return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
+	}
+	// If any two overlap, two neighbours in sorted order do.
+	all := slices.Sorted(slices.Values(slices.Concat(tr.prefixes, added)))
+	for i := 1; i < len(all); i++ {
+		if strings.HasPrefix(all[i], all[i-1]) {
+			return tr.overlap(added, all[i-1], all[i])
 		}
 	}
 	return ""
+}
+
+// overlap returns the error for two overlapping prefixes. It begins with the first added one.
+func (tr *Tracker) overlap(added []string, a, b string) string {
+	if first := slices.IndexFunc(added, func(p string) bool { return p == a || p == b }); added[first] != a {
+		a, b = b, a
+	}
+	other := "another provided"
+	if slices.Contains(tr.prefixes, b) {
+		other = "an existing"
+	}
+	return fmt.Sprintf("ERR Prefix '%s' overlaps with %s prefix '%s'. Prefixes for a single client must not overlap.", a, other, b)
 }
 
 func (t *prefixTable) add(tr *Tracker, name string) {
