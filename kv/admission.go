@@ -164,6 +164,8 @@ func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	case refusal != "":
 	case a.crossed && s.group != 0:
 		*a, refusal = admission{}, command.ErrCrossSlot
+	case a.transaction != nil && len(a.transaction.watched) > MaxWatched && !s.has(release.Second):
+		*a, refusal = admission{}, errTooManyWatched
 	case !s.has(a.level()):
 		refusal = release.TooNew(strings.ToUpper(a.spec.Name), a.level(), s.level)
 		*a = admission{}

@@ -18,7 +18,7 @@ import (
 const (
 	// MaxTransaction is the largest number of commands in a transaction at feature level 0.1.
 	MaxTransaction = 1 << 14
-	// MaxWatched is the largest number of watched keys in a transaction.
+	// MaxWatched is the largest number of watched keys in a transaction at feature level 0.1.
 	MaxWatched = 1 << 14
 )
 
@@ -159,7 +159,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 	n, ok := resp.ParseInt(args[2])
 	rest := args[3:]
 	switch {
-	case ok && n > MaxWatched:
+	case ok && n > max(MaxWatched, int64(len(rest)/2)):
 		return errTooManyWatched
 	case !ok || n < 0 || 2*n > int64(len(rest)):
 		return errTransactionForm
@@ -195,7 +195,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 		}
 		a.include(part)
 	}
-	a.long = a.long || len(t.commands) > MaxTransaction
+	a.long = a.long || len(t.commands) > MaxTransaction || len(t.watched) > MaxWatched
 	return ""
 }
 

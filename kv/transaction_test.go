@@ -197,8 +197,6 @@ func TestATransactionIsBounded(t *testing.T) {
 	require.True(t, strings.HasPrefix(reply, fmt.Sprintf("*%d\r\n:1\r\n:2\r\n", kv.MaxTransaction)))
 	longer := execArgs(t, nil, append(lines, "INCR {a}n")...)
 	require.Contains(t, m.doArgs(longer), "needs feature level 0.2")
-	m.store.RaiseLevel(release.Second)
-	require.True(t, strings.HasPrefix(m.doArgs(longer), "*16385\r\n:16385\r\n"))
 
 	watched := make([]kv.Watched, kv.MaxWatched)
 	token := m.watch("k")
@@ -207,6 +205,10 @@ func TestATransactionIsBounded(t *testing.T) {
 	}
 	require.Equal(t, "*1\r\n_\r\n", m.doArgs(execArgs(t, watched, "GET k")))
 	require.Equal(t, "-ERR a transaction can watch 16384 keys at most\r\n", m.doArgs(execArgs(t, append(watched, watched[0]), "GET k")))
+
+	m.store.RaiseLevel(release.Second)
+	require.Equal(t, "*1\r\n_\r\n", m.doArgs(execArgs(t, append(watched, watched[0]), "GET k")))
+	require.True(t, strings.HasPrefix(m.doArgs(longer), "*16385\r\n:16385\r\n"))
 }
 
 // tooMuch is the reply to a command that overdraws its budget.

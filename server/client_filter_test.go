@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
 )
 
 func TestClientFiltersSelectConnections(t *testing.T) {
@@ -99,4 +101,30 @@ func TestCommandlogKeepsLargeRequestsAndReplies(t *testing.T) {
 		COMMANDLOG LEN other => -ERR type should be one of the following: slow, large-request, large-reply
 		MODULE LIST => []`)
 	require.Contains(t, c.text("LOLWUT VERSION 6"), "Redis ver. 7.2.4")
+}
+
+func TestClientCanBeUnblockedRightAfterAPause(t *testing.T) {
+	t.Parallel()
+	g := startOnPort(t)
+	c, waiter := g.dial(0), g.dial(0)
+	id := waiter.do("CLIENT ID")
+	require.Equal(t, "OK", c.do("CLIENT PAUSE 600000 WRITE"))
+	require.NoError(t, waiter.Send("BLPOP", "k", "0"))
+	require.Eventually(t, func() bool { return c.text("CLIENT LIST FLAGS b") != "" }, patience, time.Millisecond)
+	require.Equal(t, []string{"0", "OK", "1"}, c.pipeline("CLIENT UNBLOCK "+id, "CLIENT UNPAUSE", "CLIENT UNBLOCK "+id))
+	require.Equal(t, "nil", waiter.receive())
+}
+
+func TestManyKeysCanBeWatched(t *testing.T) {
+	t.Parallel()
+	g := startOnPort(t)
+	c, args := g.dial(0), []string{"WATCH"}
+	for i := range 2 * kv.MaxWatched {
+		args = append(args, fmt.Sprint(i))
+	}
+	require.Equal(t, "OK", c.args(args...))
+	require.Equal(t, []string{"OK", "QUEUED", "[OK]"}, c.pipeline("MULTI", "SET k v", "EXEC"))
+	require.Equal(t, "OK", c.args(args...))
+	require.Equal(t, "OK", g.dial(0).do("SET "+args[len(args)-1]+" v"))
+	require.Equal(t, []string{"OK", "QUEUED", "nil"}, c.pipeline("MULTI", "SET k v", "EXEC"))
 }

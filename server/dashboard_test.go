@@ -29,7 +29,7 @@ func (g *group) lookups() (counts [2]int64) {
 
 func TestGroupCountsEachHitAndMissOnce(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
+	g := steadyGroup(t, 3, forwarding)
 	c := g.dial(g.follower())
 	c.pipeline("SET k v", "INCR n", "DEL n", "GET k", "MGET k nosuch nosuch", "EXISTS nosuch")
 	require.Equal(t, [2]int64{2, 3}, g.lookups(), "writes do not count")

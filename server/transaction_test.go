@@ -134,9 +134,9 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		EXEC => [1]
 		MULTI => OK
 		SCAN 0 => QUEUED
-		SHUTDOWN => -ERR Command not allowed inside a transaction
-		DISKV.SESSION => -ERR Command not allowed inside a transaction
-		DISKV.WATCH k => -ERR Command not allowed inside a transaction
+		SHUTDOWN => -ERR Command 'shutdown' not allowed inside a transaction
+		DISKV.SESSION => -ERR Command 'diskv.session' not allowed inside a transaction
+		DISKV.WATCH k => -ERR Command 'diskv.watch' not allowed inside a transaction
 		EXEC => -EXECABORT Transaction discarded because of previous errors.
 	`)
 	require.Contains(t, c.text("CLIENT INFO"), "multi=-1 ")

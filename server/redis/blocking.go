@@ -155,6 +155,7 @@ func (b *blockingCall) blocked(ticket int64, ids []byte) {
 		c.out = resp.AppendBulk(resp.AppendInt(resp.AppendPush(c.out, 2), ticket), ids)
 	}
 	c.blocking.Store(b)
+	c.resuming.Store(false)
 	if c.mute == muteNothing && !c.flush() {
 		b.cancel(errClientGone)
 	}
@@ -246,6 +247,7 @@ func clientUnblock(c *client, args [][]byte) {
 	}
 	n := int64(0)
 	if other := c.server.addressed(id); other != nil {
+		c.server.awaitResumption(other)
 		if b := other.blocking.Load(); b != nil {
 			b.cancel(cause)
 			if <-b.done; b.unblocked {

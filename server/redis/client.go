@@ -84,6 +84,7 @@ type client struct {
 	heard             atomic.Int64                         // latest read, in ns since since
 	bytesIn, bytesOut atomic.Int64
 	answered          atomic.Int64 // commands
+	resuming          atomic.Bool  // a pause has delayed the present command, which has neither ended nor blocked yet
 	closed            atomic.Bool  // by this member
 	unsent            atomic.Int64 // bytes of replies; see owes
 	writing           atomic.Int64 // uptime in ns at the start of a write that waits for the client; 0: none
@@ -155,6 +156,9 @@ func (c *client) serve() {
 			c.handle(&c.next)
 		}
 		c.next = command{}
+		if c.resuming.Load() {
+			c.resuming.Store(false)
+		}
 		if len(c.out) >= flushBytes && !c.flush() {
 			return
 		}

@@ -125,6 +125,7 @@ func (c *client) awaitUnpause(cmd *command) bool {
 		return !c.quit
 	}
 	resumed := false
+	c.resuming.Store(true)
 	c.waitWhile(0, func() bool {
 		resumed = !c.paused(cmd)
 		return resumed
@@ -132,4 +133,15 @@ func (c *client) awaitUnpause(cmd *command) bool {
 	c.hold()
 	c.quit = c.quit || !resumed
 	return !c.quit
+}
+
+// awaitResumption waits until a client has taken up its command after a pause. It has looked
+// blocked all the time, so CLIENT UNBLOCK must find it.
+func (srv *Server) awaitResumption(c *client) {
+	const patience = time.Second
+	for end := srv.node.Uptime() + patience; c.resuming.Load(); time.Sleep(time.Millisecond) {
+		if now := srv.node.Uptime(); now > end || srv.pause.Load().lasts(now) {
+			return
+		}
+	}
 }

@@ -15,6 +15,7 @@ type sizes struct {
 	framing int // bytes that the payload of RESTORE may have beyond that
 	args    int // arguments of a command, or of all commands of a transaction
 	queued  int // commands of a transaction
+	watched int // its keys of WATCH
 }
 
 const (
@@ -28,12 +29,14 @@ const (
 	minListMemory = 64 << 20
 	// argumentMemory is the memory of an argument beside its bytes, from the socket to the store.
 	argumentMemory = 64
+	// watchMemory is the same for a watched key.
+	watchMemory = 4 * argumentMemory
 )
 
 // sizesAt returns the bounds at a feature level. Pollers call it, so it must not block.
 func (srv *Server) sizesAt(level release.Level) sizes {
 	if level < release.Second || srv.opts.Shardmaster() {
-		return sizes{value: srv.opts.ValueLimit(release.First), args: resp.DefaultMaxArgs, queued: kv.MaxTransaction}
+		return sizes{value: srv.opts.ValueLimit(release.First), args: resp.DefaultMaxArgs, queued: kv.MaxTransaction, watched: kv.MaxWatched}
 	}
 	lists := int(max(srv.opts.MaxMemoryBytes/listShare, minListMemory))
 	return sizes{
@@ -41,6 +44,7 @@ func (srv *Server) sizesAt(level release.Level) sizes {
 		framing: payloadFraming,
 		args:    min(lists/argumentMemory, resp.MostArgs),
 		queued:  lists / int(unsafe.Sizeof(command{})),
+		watched: lists / watchMemory,
 	}
 }
 

@@ -206,8 +206,8 @@ func watch(c *client, args [][]byte) {
 			keys = append(keys, key)
 		}
 	}
-	if len(c.tx.watched)+len(keys) > kv.MaxWatched {
-		c.fail(fmt.Sprintf("ERR a transaction can watch %d keys at most", kv.MaxWatched))
+	if most := c.server.sizes().watched; len(c.tx.watched)+len(keys) > most {
+		c.fail(fmt.Sprintf("ERR a transaction can watch %d keys at most", most))
 		return
 	}
 	if len(keys) == 0 {
@@ -345,7 +345,7 @@ func (c *client) assemble(tx *transaction, replies []resp.Value) {
 		c.answer(q)
 		c.finishBatch()
 		if len(c.out) == start {
-			c.reply(resp.AppendNull(nil)) // CLIENT REPLY sends no reply
+			c.reply(resp.AppendNull(nil)) // the array needs an element for each command
 		}
 		if len(c.out)-begin > maxHeld {
 			c.out = c.out[:start]

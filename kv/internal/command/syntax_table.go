@@ -205,6 +205,7 @@ var syntaxes = map[string]string{
 	"incr":        "@key",
 	"incrby":      "@key #increment",
 	"incrbyfloat": "@key %increment",
+	"increx":      "@key [BYFLOAT:%float|BYINT:#integer] [SATURATE] [LBOUND:low] [UBOUND:high] [" + expirySyntax + "|PERSIST] [ENX]",
 	"info":        "[section...]",
 
 	"keys": "/pattern",
@@ -363,6 +364,7 @@ var syntaxes = map[string]string{
 	"xinfo|groups":          "@key",
 	"xinfo|stream":          "@key [FULL [COUNT:#count]]",
 	"xlen":                  "@key",
+	"xnack":                 "@key group (SILENT|FAIL|FATAL) IDS:(#numids id...) [RETRYCOUNT:#count] [FORCE]",
 	"xpending":              "@key group [[IDLE:#min-idle-time] start end #count [consumer]]",
 	"xrange":                "@key start end [COUNT:#count]",
 	"xread":                 "[COUNT:#count] [BLOCK:#milliseconds] STREAMS:(@key... id...)",
