@@ -68,7 +68,7 @@ func TestChangesGoOnAtAnotherMember(t *testing.T) {
 	require.NoError(t, c.Put(t.Context(), "k", []byte("é")))
 	const second = `[{"db":0,"args":["SET","k","é"]}]`
 	require.Equal(t, second, w.next())
-	_, err := c.Do(t.Context(), client.Update("EVAL", "redis.call('select', 3) redis.call('mset', 'a', 1, 'b', 2)", "1", "k"))
+	_, err := c.Do(t.Context(), client.Update("EVAL", "redis.call('select', 3) redis.call('mset', 'a', 1, 'b', 2)", "0"))
 	require.NoError(t, err)
 	const third = `[{"db":3,"args":["SET","a","1"]},{"db":3,"args":["SET","b","2"]}]`
 	require.Equal(t, third, w.next())
