@@ -18,6 +18,8 @@ const (
 	// permission, and passes the memory limit.
 	ForRefund
 	ForLoadUsers
+	ForReplicaOf
+	ForSlaveOf
 )
 
 var adminCategories = []string{"@admin", "@dangerous", "@slow"}
@@ -27,11 +29,13 @@ var purposes = [...]acl.Command{
 	ForDelUser:   {Name: "acl", Sub: "deluser", Categories: adminCategories},
 	ForConfigSet: {Name: "config", Sub: "set", Categories: adminCategories},
 	ForLoadUsers: {Name: "acl", Sub: "load", Categories: adminCategories},
+	ForReplicaOf: {Name: "replicaof", Categories: adminCategories},
+	ForSlaveOf:   {Name: "slaveof", Categories: adminCategories},
 	ForMigrate:   {Name: "migrate", Categories: []string{"@keyspace", "@write", "@dangerous", "@slow"}},
 }
 
 // IsValid reports whether p is a known purpose, or none.
-func (p Purpose) IsValid() bool { return p <= ForLoadUsers }
+func (p Purpose) IsValid() bool { return p <= ForSlaveOf }
 
 // Check decides whether a user may pursue the purpose. key is the key of a step of MIGRATE.
 func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {

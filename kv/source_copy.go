@@ -42,11 +42,11 @@ func (s *Store) stage(step *upstream.Step) (refusal string) {
 	into.space.Slot, into.logTime, into.wallOffset = s.space.Slot, s.logTime, s.wallOffset
 	into.settings.Events = 0
 	into.takeProgress(s)
-	refusal = s.applyUnits(into, step, &s.source.Copy.DB, new(int64))
+	o := s.applyUnits(into, step, &s.source.Copy.DB, new(int64))
 	s.takeProgress(into)
 	into.stall = stall{}
-	if refusal != "" {
-		return "in the full copy, " + refusal
+	if o != nil {
+		return "in the full copy, " + o.text
 	}
 	return ""
 }
@@ -60,7 +60,7 @@ func (s *Store) takeProgress(from *Store) {
 // switchSpec runs the switch like a command, which gives it a budget, an undo and all reports of changes.
 var switchSpec = command.WithRun(Spec{Name: "replicaof", Flags: Write}, takeCopy)
 
-// switchToCopy replaces the keys and the libraries by those of the copy.
+// switchToCopy replaces the keys and the libraries by those of the copy, and adds its scripts.
 func (s *Store) switchToCopy(step *upstream.Step) (refusal string) {
 	defer s.endCommand()
 	c := s.newCall(s.discarded[:0], s.now(), s.now())
@@ -82,6 +82,10 @@ func takeCopy(c *command.Call) {
 	s.staged.programs.libraries.Ascend(func(l named[*script.Library]) bool {
 		libraries = append(libraries, loadLibrary(c, []byte(l.value.Source))) // a library belongs to the engine that has loaded it
 		return len(c.Out) == 0 && c.Going()
+	})
+	s.staged.programs.ages.Ascend(func(k keptScript) bool { // before Redis 7 the stream has EVALSHA
+		keep(c, k.value, loaded)
+		return c.Going()
 	})
 	replace := func(p *programs) error {
 		p.flushLibraries()

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/work"
 )
 
 // errStaleStep answers a step that is not the next one of the newest link.
@@ -73,17 +74,27 @@ func (s *Store) takeStep(step *upstream.Step) (refusal string) {
 		refusal = s.switchToCopy(step)
 	case upstream.Apply:
 		st.Ahead = step.Size
-		refusal = s.applyUnits(s, step, &st.DB, &st.Offset)
-		if refusal != "" {
-			refusal = fmt.Sprintf("at offset %d of the stream, %s", st.Offset, refusal)
-		}
+		refusal = s.applyStream(step)
 	}
 	return refusal
 }
 
+// applyStream executes the units of a step on the live keys.
+func (s *Store) applyStream(step *upstream.Step) (refusal string) {
+	st := &s.source
+	o := s.applyUnits(s, step, &st.DB, &st.Offset)
+	if o == nil {
+		return ""
+	}
+	if o.lasting {
+		st.ID = ""
+	}
+	return fmt.Sprintf("at offset %d of the stream, %s", st.Offset, o.text)
+}
+
 // applyUnits executes the units of a step in a store, which is s or its staged copy. It keeps the
 // selected database and the offset up to date, and ends before the first unit that fails.
-func (s *Store) applyUnits(into *Store, step *upstream.Step, db *uint8, offset *int64) (refusal string) {
+func (s *Store) applyUnits(into *Store, step *upstream.Step, db *uint8, offset *int64) *objection {
 	var keys [][]byte
 	paused := into.work
 	for i := range step.Units {
@@ -94,8 +105,8 @@ func (s *Store) applyUnits(into *Store, step *upstream.Step, db *uint8, offset *
 		u := &step.Units[i]
 		if len(u.Commands) > 0 {
 			cmd := Command{MaxValue: step.MaxValue, Databases: step.Databases, DB: *db, User: Member, NoTouch: true, fromSource: true}
-			if refusal = into.obey(&cmd, u.Commands, s.full(0)); refusal != "" {
-				return refusal
+			if o := into.obey(&cmd, u.Commands, s.full(0)); o != nil {
+				return o
 			}
 			*db = into.call.DB.Number
 		}
@@ -104,10 +115,10 @@ func (s *Store) applyUnits(into *Store, step *upstream.Step, db *uint8, offset *
 			paused, p.ruined = into.work, !p.pause()
 		}
 		if into.pausing.ruined {
-			return "the command was dropped"
+			return &objection{text: "the command was dropped"}
 		}
 	}
-	return ""
+	return nil
 }
 
 func appendFirstKeys(keys [][]byte, units []upstream.Unit) [][]byte {
@@ -120,18 +131,18 @@ func appendFirstKeys(keys [][]byte, units []upstream.Unit) [][]byte {
 }
 
 // obey executes commands of the source, all of them or none. full means that the group has no memory
-// left. The refusal names the command that has failed.
-func (s *Store) obey(cmd *Command, commands [][][]byte, full bool) (refusal string) {
+// left.
+func (s *Store) obey(cmd *Command, commands [][][]byte, full bool) (o *objection) {
 	defer s.endCommand()
 	a := &s.admitted
 	*a = admission{}
 	if len(commands) == 1 {
-		refusal = s.admitFromSource(a, commands[0], full)
+		o = s.admitFromSource(a, commands[0], full)
 	} else {
-		refusal = s.admitAllFromSource(a, commands, full)
+		o = s.admitAllFromSource(a, commands, full)
 	}
-	if refusal != "" {
-		return refusal
+	if o != nil {
+		return o
 	}
 	cmd.Args, s.decoded.Audience = commands[0], 0
 	c := s.newCall(s.discarded[:0], s.now(), s.now())
@@ -140,31 +151,31 @@ func (s *Store) obey(cmd *Command, commands [][][]byte, full bool) (refusal stri
 	if text := errorText(c.Out); text != "" {
 		return refused(c.Args, text)
 	}
-	return ""
+	return nil
 }
 
 // admitAllFromSource makes the zero a the admission of a transaction.
-func (s *Store) admitAllFromSource(a *admission, commands [][][]byte, full bool) (refusal string) {
+func (s *Store) admitAllFromSource(a *admission, commands [][][]byte, full bool) *objection {
 	a.spec, a.transaction = transactionSpec, &transaction{commands: make([]admitted, len(commands))}
 	pace := pacer{pause: s.pausing.pause}
 	for i, args := range commands {
 		pace.step()
 		part := &a.transaction.commands[i]
 		part.args = args
-		if refusal = s.admitFromSource(&part.admission, args, full); refusal != "" {
-			return refusal
+		if o := s.admitFromSource(&part.admission, args, full); o != nil {
+			return o
 		}
 		a.include(&part.admission)
 	}
-	return ""
+	return nil
 }
 
 // admitFromSource admits one command into the zero a. A source has no say in users and settings.
-func (s *Store) admitFromSource(a *admission, args [][]byte, full bool) (refusal string) {
+func (s *Store) admitFromSource(a *admission, args [][]byte, full bool) *objection {
 	r, refusal := commands.Resolve(args)
 	switch {
 	case r.Named == nil || refusal == "" && (!command.Runs(r.Spec) || r.Spec.Flags&(Admin|NoMulti) != 0 || !s.has(r.Spec.Level())):
-		return "diskv lacks the command " + upstream.Describe(args) + ": stop its use at the source, and delete its keys there"
+		return &objection{"diskv lacks the command " + upstream.Describe(args) + ": stop its use at the source, and delete its keys there", true}
 	case refusal == "":
 		refusal = a.admitAs(r.Spec, args, &pacer{pause: s.pausing.pause})
 	}
@@ -174,16 +185,25 @@ func (s *Store) admitFromSource(a *admission, args [][]byte, full bool) (refusal
 	if refusal != "" {
 		return refused(args, refusal)
 	}
-	return ""
+	return nil
 }
 
-// refused describes the refusal of a source's command. It adds the remedy where the words of Redis lack one.
-func refused(args [][]byte, refusal string) string {
-	switch refusal {
-	case OutOfMemory:
-		refusal = "OOM the group has no memory left: raise --max-memory"
-	case command.ErrDBIndex:
-		refusal += ": raise --databases"
-	}
-	return upstream.Describe(args) + " was refused: " + strings.TrimPrefix(refusal, "ERR ")
+// objection is the reason why the group refuses something of its source.
+type objection struct {
+	text string
+	// lasting means that no setting mends the cause. The stream cannot pass that place, so the group
+	// needs a new full copy.
+	lasting bool
+}
+
+// limitRemedies has the refusals that a setting mends, with the remedy if the words of Redis lack it.
+var limitRemedies = map[string]string{
+	OutOfMemory: " Raise --max-memory, or maxmemory", command.ErrDBIndex: ": raise --databases",
+	command.ErrValueTooLarge: "", work.ErrTimeLimit: "", work.ErrMemory: "",
+}
+
+// refused describes the refusal of a source's command.
+func refused(args [][]byte, refusal string) *objection {
+	remedy, mendable := limitRemedies[refusal]
+	return &objection{upstream.Describe(args) + " was refused: " + strings.TrimPrefix(refusal, "ERR ") + remedy, !mendable}
 }

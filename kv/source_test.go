@@ -100,7 +100,8 @@ func TestSourceCopyBecomesVisibleAtOneSlot(t *testing.T) {
 	f.beginCopy()
 	f.load("MSET new 1 both new", "SELECT 2", "RPUSH list a")
 	f.restart()
-	f.load("RPUSH list b", "HSET h f v", fmt.Sprint("HPEXPIREAT h ", f.date(time.Hour), " FIELDS 1 f"), fmt.Sprintf(library, "after"))
+	f.load("RPUSH list b", "HSET h f v", fmt.Sprint("HPEXPIREAT h ", f.date(time.Hour), " FIELDS 1 f"), fmt.Sprintf(library, "after"),
+		`SCRIPT LOAD "return 1"`)
 	require.Equal(t, "*3\r\n$1\r\n1\r\n$3\r\nold\r\n_\r\n", f.do("MGET old both new"))
 	require.Equal(t, 4, f.store.StagedKeys())
 	require.Greater(t, f.store.Memory(), before)
@@ -116,7 +117,7 @@ func TestSourceCopyBecomesVisibleAtOneSlot(t *testing.T) {
 	require.Contains(t, f.do("FUNCTION LIST"), "after")
 	require.NotContains(t, f.do("FUNCTION LIST"), "before")
 
-	f.stream("RPUSH list c", "SET filler "+strings.Repeat("v", 20_000))
+	f.stream("EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0;RPUSH list c", "SET filler "+strings.Repeat("v", 20_000))
 	require.Equal(t, ":3\r\n", f.do("DISKV.DB 2 LLEN list"), "the stream begins in the database of the switch")
 	require.Equal(t, upstream.Position{ID: "id", Offset: 120}, f.store.Source().Position)
 	kv.RequireInvariants(t, f.store)
@@ -194,14 +195,17 @@ func TestSourceDecidesOnExpiry(t *testing.T) {
 }
 
 func TestSourceStopsAtARefusal(t *testing.T) {
-	for _, c := range []struct{ unit, problem string }{
-		{"JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`},
-		{"INCR n;JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`},
-		{"INCR n;SELECT 1;SELECT 0;LPUSH n x", `LPUSH "n" was refused: WRONGTYPE`},
-		{"DISKV.ACL SETUSER default nopass", "diskv lacks the command DISKV.ACL"},
-		{"SELECT 16", "raise --databases"},
-		{"SETRANGE big 9000000 x", "max-value-bytes"},
-		{`"a\nb"`, `A\NB`},
+	for _, c := range []struct {
+		unit, problem string
+		mendable      bool
+	}{
+		{"JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`, false},
+		{"INCR n;JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`, false},
+		{"INCR n;SELECT 1;SELECT 0;LPUSH n x", `LPUSH "n" was refused: WRONGTYPE`, false},
+		{"DISKV.ACL SETUSER default nopass", "diskv lacks the command DISKV.ACL", false},
+		{"SELECT 16", "raise --databases", true},
+		{"SETRANGE big 9000000 x", "max-value-bytes", true},
+		{`"a\nb"`, `A\NB`, false},
 	} {
 		f := streaming(t)
 		require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, "INCR n", c.unit, "INCR n")), c.problem)
@@ -215,6 +219,10 @@ func TestSourceStopsAtARefusal(t *testing.T) {
 
 		require.Equal(t, stepDone, f.do("DISKV.FOLLOW source:6379"))
 		f.claim()
+		if !c.mendable {
+			require.Empty(t, st.ID, "only a full copy leads past %s", c.unit)
+			continue
+		}
 		f.must(upstream.Step{Kind: upstream.Continue, Text: "next"})
 		f.stream("INCR n")
 		require.Equal(t, upstream.Position{ID: "next", Offset: 120}, st.Position)
@@ -228,7 +236,7 @@ func TestSourceCopyStopsAtTheMemoryLimit(t *testing.T) {
 	f.store.LimitMemory(before + 10_000)
 	f.beginCopy()
 	value := strings.Repeat("v", 20_000)
-	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Load}, "SET a "+value, "SET b "+value)), "raise --max-memory")
+	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Load}, "SET a "+value, "SET b "+value)), "Raise --max-memory")
 	require.Equal(t, before, f.store.Memory())
 	require.Equal(t, "$1\r\n1\r\n", f.do("GET old"))
 }

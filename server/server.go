@@ -6,9 +6,11 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
 
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/follow"
 	"diskv/server/internal/idle"
 	"diskv/server/lobby"
 	"diskv/server/monitor"
@@ -123,13 +125,18 @@ func (n *Node) Run(ctx context.Context) error { return Run(ctx, n) }
 func (n *Node) run(ctx context.Context) error {
 	logger, id := n.node.Logger(), n.Recovered().Identity
 	logger.Info("serving", "listen", n.Addr(), "dir", n.node.Dir().Path(), "boot", id.Boot, "phase", id.Phase.String())
+	follower := follow.New(n.node)
 	n.node.Start(node.Hooks{
 		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step,
 		BeforeSend: func(r *replica.Replica) {
 			n.router.Publish(r)
 			n.redis.BeforeReplies(r)
 		},
-		AfterOutput: n.redis.EndRound, Decided: n.metrics.ObserveDecided,
+		AfterOutput: func(r *replica.Replica, now time.Duration) {
+			n.redis.EndRound(r, now)
+			follower.Watch(r)
+		},
+		Decided: n.metrics.ObserveDecided,
 	})
 	n.router.Start()
 	var serving sync.WaitGroup
@@ -142,6 +149,7 @@ func (n *Node) run(ctx context.Context) error {
 	}
 	serving.Go(func() { n.redis.Monitor().Run(n.http) })
 	serving.Go(func() { idle.Watch(n.node) })
+	serving.Go(follower.Run)
 
 	select {
 	case <-ctx.Done():

@@ -46,6 +46,9 @@ func (o *Options) LoadTLS() (err error) {
 	if o.TLS.Cert != "" {
 		o.certificates, err = o.TLS.Follow(o.Logger)
 	}
+	if err == nil {
+		_, err = o.SourceTLSConfig()
+	}
 	return err
 }
 

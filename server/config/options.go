@@ -89,7 +89,9 @@ type Options struct {
 	TLS certs.Files
 	// TLSAuthClients demands a certificate from the authority of TLS on each connection.
 	TLSAuthClients bool
-	certificates   *certs.Source // see LoadTLS
+	// SourceTLS replaces files of TLS for the connection to the source of REPLICAOF.
+	SourceTLS    certs.Files
+	certificates *certs.Source // see LoadTLS
 
 	// Databases is the number of databases of a plain group. Default 16.
 	Databases int

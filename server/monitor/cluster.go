@@ -32,6 +32,7 @@ type group struct {
 	UsedBytes  int64          `json:"used_bytes"`
 	LimitBytes int64          `json:"limit_bytes"`
 	Archive    *reportArchive `json:"archive"`
+	Source     *reportSource  `json:"source"`
 	Members    []*member      `json:"members"`
 
 	own    bool          // the gathering member belongs to it
@@ -132,7 +133,7 @@ func (s *survey) group(listed reportGroup) *group {
 		g.CanLose = g.Voting - g.Needed
 	}
 	if g.newest != nil {
-		g.Archive = g.newest.Archive
+		g.Archive, g.Source = g.newest.Archive, g.newest.Source
 	}
 	if r := g.newest; r != nil && r.Shards != nil {
 		g.Shards, g.Keys, g.UsedBytes, g.LimitBytes = r.Shards.Served, r.Keys, r.Memory.UsedBytes, r.Memory.LimitBytes

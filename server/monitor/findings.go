@@ -16,15 +16,16 @@ const (
 	healthy condition = iota
 	unreplicated
 	migrating
-	degraded // needs an operator, but survives a failure
-	atRisk   // the next failure stops a group
-	refusing // a group refuses growing writes
+	following // after REPLICAOF
+	degraded  // needs an operator, but survives a failure
+	atRisk    // the next failure stops a group
+	refusing  // a group refuses growing writes
 	unavailable
 )
 
 // MarshalText implements [encoding.TextMarshaler].
 func (c condition) MarshalText() ([]byte, error) {
-	return []byte([...]string{"healthy", "unreplicated", "migrating", "degraded", "at-risk", "refusing", "unavailable"}[c]), nil
+	return []byte([...]string{"healthy", "unreplicated", "migrating", "following", "degraded", "at-risk", "refusing", "unavailable"}[c]), nil
 }
 
 // finding is a fault, with the next step of the operator.
@@ -49,6 +50,7 @@ func (c *cluster) examine(g *group) {
 	if g.Serving {
 		c.examineVotes(g)
 		c.examineArchive(g)
+		c.examineSource(g)
 	} else {
 		c.examineOutage(g)
 	}
@@ -243,7 +245,10 @@ func (c *cluster) conclude() {
 	c.Condition = effect(worst)
 	equals := slices.DeleteFunc(slices.Clone(c.Groups), func(g *group) bool { return effect(g) != c.Condition })
 	names := listOf(equals, func(g *group) string { return g.Name })
-	const works = "Reads and writes work. "
+	works := "Reads and writes work. "
+	if s := worst.Source; s != nil {
+		works = "Reads work. The group follows " + s.Address + ", and refuses writes. "
+	}
 	switch {
 	case c.Condition == unavailable && c.Config == nil:
 		c.Summary = "The group cannot serve requests."

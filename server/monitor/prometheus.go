@@ -62,6 +62,7 @@ func (e exporter) status(s *node.Status) {
 		e.counter("archive_gaps_total", "Gaps that this member has left in the archive.", a.Gaps)
 		e.counter("archive_failures_total", "Failed attempts to read or write the archive.", a.Failures)
 	}
+	e.source(s)
 	e.counter("elections_total", "Elections started by this member.", s.Elections)
 	e.counter("leader_changes_total", "Leader changes seen by this member.", s.LeaderChanges)
 	if o := outlookOf(s, ""); o.CanLose != nil {

@@ -75,6 +75,7 @@ type report struct {
 	StateDiffers bool           `json:"state_differs"`
 	OverLimit    bool           `json:"commands_over_limit"` // within the last minutes
 	Archive      *reportArchive `json:"archive"`             // null without --archive
+	Source       *reportSource  `json:"source"`              // null without REPLICAOF
 
 	Keys     int   `json:"keys"`
 	Expires  int   `json:"expires"`
@@ -201,6 +202,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil}
 	}
+	r.Source = sourceOf(&s)
 	r.Members = m.reportMembers(&s)
 	r.addShards(&s)
 	r.addProblems(m, &s)
@@ -313,6 +315,9 @@ func (r *report) addProblems(m *Monitor, s *node.Status) {
 	if r.Disk.SlowSyncs {
 		r.Problems = append(r.Problems, fmt.Sprintf("Syncs of the log in %s are slow: the 99th percentile exceeds %v, and every write waits for them.",
 			m.node.Options().Dir, m.node.Options().SlowSync))
+	}
+	if text, next := r.Source.trouble(); text != "" {
+		r.Problems = append(r.Problems, sentence(text)+" "+next)
 	}
 	if r.OverLimit {
 		r.Problems = append(r.Problems, "This member "+overrunProblem+". "+overrunRemedy)

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"diskv/kv"
 )
 
 // SlowLog keeps the newest slow commands of clients. The time runs from the read of a
@@ -88,7 +90,7 @@ func (l *SlowLog) add(args [][]byte, cmd SlowCommand) {
 	}
 	e := l.entry(0)
 	e.SlowCommand = cmd
-	e.setArgs(args)
+	e.setArgs(kv.WithoutSecrets(args))
 }
 
 func (e *slowEntry) setArgs(args [][]byte) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// task is a recovery or a migration.
+// task is a recovery, a migration or a full copy.
 type task struct {
 	Title   string `json:"title"`
 	Done    int64  `json:"done"`

@@ -6,6 +6,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/transport"
@@ -46,6 +47,9 @@ type Status struct {
 	Waiting   []int64           // bytes that each of Moves.Outgoing has yet to freeze
 	Standings []master.Standing // in a shardmaster
 	Newest    *shard.Config     // nil: no configs
+
+	Source     upstream.State // of REPLICAOF, without the login
+	StagedKeys int            // of a full copy that is not visible yet
 
 	FreeDisk int64 // bytes
 	LowDisk  bool  // growing writes are refused
@@ -121,6 +125,8 @@ func (s *Status) describeStore(store *kv.Store) {
 	s.Hits, s.Misses = store.Lookups()
 	s.Evicted, s.Policy = store.Evicted(), store.Policy()
 	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()
+	s.Source, s.StagedKeys = *store.Source(), store.StagedKeys()
+	s.Source.Login = upstream.Login{}
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -113,15 +113,17 @@ func (c *client) permitted(cmd *command) bool {
 }
 
 var (
-	settingsSpec, _ = kv.Lookup([]byte("diskv.settings"))
-	evictSpec, _    = kv.Lookup([]byte("diskv.evict"))
+	settingsSpec, _    = kv.Lookup([]byte("diskv.settings"))
+	evictSpec, _       = kv.Lookup([]byte("diskv.evict"))
+	followSpec, _      = kv.Lookup([]byte("diskv.follow"))
+	sourceLoginSpec, _ = kv.Lookup([]byte("diskv.sourcelogin"))
 )
 
 // internal reports whether only members may send a command of the store. It would be a way
 // around the rules for ACL, CONFIG or keys.
 func (cmd *command) internal() bool {
 	s := cmd.req.Spec
-	return s == usersSpec || s == settingsSpec || s == evictSpec
+	return s == usersSpec || s == settingsSpec || s == evictSpec || s == followSpec || s == sourceLoginSpec
 }
 
 // databaseSpec is a wrapper that needs the permission for SELECT.

@@ -133,7 +133,7 @@ type Subcommand struct {
 // Commands are all commands of this package. A new one needs an entry in the table of its
 // topic's file, and a method there.
 var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, commandlogCommands, latencyCommands, memoryCommands, saveCommands,
-	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, formingCommands, debugCommands, moduleCommands, lolwutCommands)
+	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, replicaOfCommands, formingCommands, debugCommands, moduleCommands, lolwutCommands)
 
 // container returns the table of one command with subcommands.
 func container(spec *kv.Spec, alone Handler, subs ...Subcommand) []Command {

@@ -104,7 +104,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		if p.edit != nil {
 			edits = append(edits, p.edit(string(value)))
 		}
-		if p.logged != nil {
+		if p.logged != nil && s.cannotFollow() == "" {
 			commands = append(commands, p.logged(string(value)))
 		}
 	}

@@ -7,8 +7,7 @@ import (
 	"diskv/kv"
 )
 
-// accessSettings are the settings about access. The group keeps only the hash of requirepass,
-// and members need no masterauth.
+// accessSettings are the settings about access. The group keeps only the hash of requirepass.
 var accessSettings = []setting{
 	{name: "aclfile", get: func(s *Service) string { return s.opts.ACLFile }},
 	{name: "acllog-max-len",
@@ -19,8 +18,6 @@ var accessSettings = []setting{
 		set:  parsed(defaultChannels, func(*Service, int64) {}),
 		edit: func(value string) [][]byte { return arguments("CHANNELS", value) }},
 	{name: "cluster-secret-file", get: func(s *Service) string { return s.opts.ClusterSecretFile }},
-	{name: "masterauth", alias: "primaryauth", secret: true, inert: true, get: fixed(""), set: anyValue},
-	inertText("masteruser", "").or("primaryuser").conceal(),
 	{name: "password-file", get: func(s *Service) string { return s.opts.PasswordFile }},
 	{name: "protected-mode",
 		get: func(s *Service) string { return yesNo(!s.Settings.Unprotected.Load()) },

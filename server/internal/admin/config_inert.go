@@ -163,7 +163,6 @@ var inertSettings = []setting{
 	inert("tls-cluster", "no", noOrYes),
 	inertText("tls-dh-params-file", ""),
 	inert("tls-prefer-server-ciphers", "no", noOrYes),
-	inert("tls-replication", "no", noOrYes),
 	inert("tls-session-cache-size", "20480", anyCount),
 	inert("tls-session-cache-timeout", "300", anySeconds),
 	inert("tls-session-caching", "yes", noOrYes),

@@ -12,7 +12,7 @@ var refusedSettings = []setting{
 	only("cluster-databases", "1", "a sharded cluster of diskv has one database: use a plain group for more"),
 	only("import-mode", "no", "diskv always expires and evicts keys: use diskvctl import or REPLICAOF"),
 	only("rdma-port", "0", "diskv has no RDMA: use port"),
-	only("replicaof", "", "send the command REPLICAOF").or("slaveof").words(),
+	only("replicaof", "", "send the command REPLICAOF").or("slaveof").words().showing(getSource),
 	only("socket-mark-id", "0", "diskv does not mark its sockets: let the firewall match its user or port, and remove the setting"),
 	only("tls-auth-clients-user", "off", "diskv does not log clients in by their certificates: give the users passwords, and remove the setting"),
 	only("tls-ca-cert-dir", "", "diskv reads authorities from one file: join them in tls-ca-cert-file"),

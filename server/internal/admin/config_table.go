@@ -12,7 +12,7 @@ import (
 // setting is a parameter of CONFIG GET, CONFIG SET and the config file. Parameters have the names
 // of diskvd's flags, and those of Redis and Valkey. Each one stands in exactly one table:
 //
-//	takes effect    memberSettings, accessSettings, kv.GroupSettings; startSettings only at the start
+//	takes effect    memberSettings, accessSettings, sourceSettings, kv.GroupSettings; startSettings only at the start
 //	without effect  inertSettings
 //	refused         refusedSettings
 type setting struct {
@@ -40,7 +40,7 @@ type setting struct {
 }
 
 // allSettings joins the tables.
-var allSettings = slices.Concat(startSettings, memberSettings, accessSettings, groupSettings(), inertSettings, refusedSettings)
+var allSettings = slices.Concat(startSettings, memberSettings, accessSettings, sourceSettings, groupSettings(), inertSettings, refusedSettings)
 
 // findSetting returns the setting with a name or alias in lower case, or nil.
 func findSetting(name string) *setting {
@@ -135,6 +135,11 @@ func (s *Service) Text(name string) string { return findSetting(name).get(s) }
 
 func (p setting) or(alias string) setting {
 	p.alias = alias
+	return p
+}
+
+func (p setting) showing(get func(*Service) string) setting {
+	p.get = get
 	return p
 }
 

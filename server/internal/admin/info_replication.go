@@ -19,6 +19,11 @@ func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
 		field(w, "second_repl_offset", -1)
 		field(w, "repl_backlog_active", 0)
 	}()
+	if st.Source.Following() {
+		s.infoSource(w, &st)
+		field(w, "connected_slaves", 0)
+		return
+	}
 	if s.Host.Standalone() {
 		infoLoneMaster(w)
 		return

@@ -21,6 +21,10 @@ func (s *Service) role(c Conn, _ [][]byte) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
+	if st.Source.Following() {
+		c.Reply(s.sourceRole(&st))
+		return
+	}
 	if st.Role == "leader" {
 		followers := connectedFollowers(&st)
 		out := resp.AppendArray(nil, 3)

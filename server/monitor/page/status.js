@@ -1,7 +1,7 @@
 // The state of the cluster. The server judges it, and this script only shows the result.
 const conditions = {
-  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], migrating: ['Migrating', 'busy'], degraded: ['Needs attention', 'warn'],
-  'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
+  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], migrating: ['Migrating', 'busy'], following: ['Following', 'busy'],
+  degraded: ['Needs attention', 'warn'], 'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
 };
 const headline = x => conditions[x.condition][0], tone = x => conditions[x.condition][1];
 const membersOf = c => c.groups.flatMap(g => g.members);
@@ -30,6 +30,9 @@ function estimate(t) {
 function task(t) {
   const share = t.total ? Math.min(t.done / t.total, .99) : 0; // a complete task disappears
   const amount = t.unit === 'bytes' ? bytes(t.done) + ' of ' + bytes(t.total) : whole(t.done) + ' of ' + whole(t.total) + ' ' + t.unit;
+  if (!t.total && t.unit === 'bytes') { // the size is unknown
+    return h('div', 'task busy', h('p', 'bar', h('b', '', t.title), h('span', 'push', bytes(t.done) + ' so far')), h('progress', { 'aria-label': t.title }));
+  }
   return h('div', 'task ' + (t.blocked ? 'bad' : 'busy'),
     h('p', 'bar', h('b', '', t.title), t.blocked && h('span', 'bad', 'Blocked: ' + t.blocked),
       h('span', 'push', Math.floor(100 * share) + ' % · ' + amount + (t.blocked ? '' : estimate(t)))),
@@ -61,12 +64,18 @@ function member(g, m, mixed) {
     lines.map(text => h('small', '', text)));
 }
 
+function sourceState(s) {
+  if (s.state === 'copying') return 'copying, ' + plural(s.staged_keys, 'key') + ' so far';
+  return s.state + (s.offset ? ' at offset ' + whole(s.offset) : '') + (s.lag_bytes === null ? '' : ' · lag ' + bytes(s.lag_bytes));
+}
+
 function group(c, g, mixed) {
   const masters = c.config !== null && g.group === 0;
   const reserve = g.serving ? 'can lose ' + (g.can_lose || 'none') : g.needed + ' needed';
   const content = masters ? ['config ' + whole(c.config)] : [
     g.members.every(m => m.cause) ? 'content unknown' : (c.config === null ? '' : plural(g.shards, 'shard') + ' · ') + plural(g.keys, 'key'),
     g.limit_bytes && bytes(g.used_bytes) + ' of ' + bytes(g.limit_bytes) + ' memory'];
+  if (g.source) content.push('follows ' + g.source.address, sourceState(g.source));
   if (g.archive) content.push(g.archive.failing ? 'archive fails' : 'archive lags ' + age(g.archive.lag_seconds));
   return h('section', { class: 'group', id: 'group-' + g.group },
     h('div', '', h('h3', '', masters ? 'Shardmasters' : 'Group ' + g.group + (g.leaving ? ', leaving' : '')),

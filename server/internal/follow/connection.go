@@ -1,0 +1,223 @@
+package follow
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/internal/upstream"
+)
+
+const (
+	// stepBytes is the size after which a step is full, and the most that one read takes.
+	stepBytes = 256 << 10
+	// unitSlack is the size that a unit may have beside its largest value, like a client's command.
+	unitSlack = 1 << 20
+	// dialect is the release of Valkey whose RDB and commands the group understands.
+	dialect = "9.0.0"
+)
+
+// connection is one attempt to follow the source.
+type connection struct {
+	link    *link
+	state   upstream.State // before the attempt
+	address string
+
+	socket   *socket
+	info     info // of the source before PSYNC; empty if it has refused INFO
+	streamed bool // the attempt has reached the stream
+
+	// The goroutines beside the reader use these.
+	loading atomic.Bool  // a full copy is under way
+	flowing atomic.Bool  // a unit of the stream has arrived
+	ahead   atomic.Int64 // see [upstream.State.Ahead]
+}
+
+// run follows the source until the connection fails.
+func (c *connection) run() (err error) {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	ctx, cancel := context.WithCancel(c.link.ctx)
+	defer cancel()
+	if err := c.lacksDisk(); err != nil {
+		return err
+	}
+	if c.socket, err = dial(ctx, c.link.node.Options(), c.address, c.state.Login, stepBytes); err != nil {
+		return err
+	}
+	defer c.socket.close()
+	if err := c.introduce(); err != nil {
+		return err
+	}
+	at, full, err := c.psync()
+	if err != nil {
+		return err
+	}
+	c.ahead.Store(c.info.offsetOf(at.ID))
+	c.link.chosen.Store(at.Offset)
+	c.loading.Store(full)
+	beside.Go(func() { c.acknowledge(ctx) })
+	logger := c.link.node.Logger().With("source", c.address, "id", at.ID, "offset", at.Offset)
+	if full {
+		logger.Info("copying all data of the source")
+		err = c.copy(at)
+	} else {
+		c.link.log(upstream.Step{Kind: upstream.Continue, Text: at.ID, Size: c.ahead.Load()}, progress{asked: true})
+	}
+	if err != nil {
+		return err
+	}
+	logger.Info("following the source", "full copy", full)
+	beside.Go(func() { c.measure(ctx, at.ID) })
+	c.streamed = true
+	return c.stream(at.Offset)
+}
+
+// lacksDisk returns an error while the group refuses growing writes.
+func (c *connection) lacksDisk() error {
+	if member, low := c.link.node.LowDisk(); low {
+		return fmt.Errorf("the disk of member %d has less than --min-free-bytes: the import waits for room", member)
+	}
+	return nil
+}
+
+// introduce learns who the source is, and tells it what the group understands.
+//
+// It announces no listening port. A Sentinel that watches the source therefore never connects to the
+// group, so it can neither promote it nor make it a replica again after REPLICAOF NO ONE.
+func (c *connection) introduce() (err error) {
+	c.info, err = c.socket.info()
+	if reply, ok := errors.AsType[resp.ErrorReply](err); ok && reply.Code() == "NOAUTH" {
+		return fmt.Errorf("the source demands a login: %s", loginRemedy)
+	}
+	if err != nil && !refused(err) {
+		return fmt.Errorf("%w; %s", err, portRemedy)
+	}
+	if err := c.identify(); err != nil {
+		return err
+	}
+	for _, words := range [][]string{{"REPLCONF", "capa", "eof", "capa", "psync2"}, {"REPLCONF", "version", dialect}} {
+		if _, err := c.socket.ask(words...); err != nil && !refused(err) { // Redis knows no version
+			return err
+		}
+	}
+	return nil
+}
+
+// psync asks for the stream. full means that a copy of all data at that position comes first.
+func (c *connection) psync() (at upstream.Position, full bool, err error) {
+	at, next := c.state.Position, "-1"
+	if at.ID != "" {
+		next = strconv.FormatInt(at.Offset+1, 10)
+	}
+	c.socket.patience = silenceTime
+	reply, err := c.socket.ask("PSYNC", cmp.Or(at.ID, "?"), next)
+	if refusal, ok := errors.AsType[resp.ErrorReply](err); ok {
+		remedy := map[string]string{"ERR": "; diskvctl import works without it", "NOPERM": "; give the user +psync +replconf +ping +info"}
+		return at, false, fmt.Errorf("the source refuses PSYNC: %w%s", err, remedy[refusal.Code()])
+	}
+	if err != nil {
+		return at, false, err
+	}
+	switch words := strings.Fields(reply); {
+	case len(reply) > 256 || reply != upstream.Line(reply):
+	case len(words) == 3 && words[0] == "FULLRESYNC":
+		if offset, ok := resp.ParseInt([]byte(words[2])); ok && offset >= 0 {
+			return upstream.Position{ID: words[1], Offset: offset}, true, nil
+		}
+	case len(words) == 2 && words[0] == "CONTINUE" && at.ID != "": // the id is new after a failover of the source
+		return upstream.Position{ID: words[1], Offset: at.Offset}, false, nil
+	case reply == "CONTINUE" && at.ID != "":
+		return at, false, nil
+	}
+	return at, false, unexpected(reply)
+}
+
+// stream logs the commands of the source, from an offset on. A step ends when the next read may wait, so
+// steps grow with the load.
+func (c *connection) stream(offset int64) error {
+	l, after := c.link, progress{offset: offset}
+	flush := func() error {
+		if l.steps.Gathered() > 0 {
+			l.log(upstream.Step{Kind: upstream.Apply, Size: c.ahead.Load()}, after)
+			after.asked = false
+		}
+		return cmp.Or(l.ctx.Err(), c.lacksDisk())
+	}
+	c.socket.beforeRead = flush
+	units := upstream.NewStream(c.socket.in, int(l.steps.MaxValue)+unitSlack)
+	for {
+		u, asks, err := units.Next()
+		if isFinal(err) {
+			err = fmt.Errorf("at offset %d of the stream, %w", after.offset, err)
+		}
+		if err != nil {
+			_ = flush()
+			return err
+		}
+		c.flowing.Store(true)
+		l.steps.Add(u)
+		after = progress{after.offset + int64(u.Length), after.asked || asks}
+	}
+}
+
+// acknowledge tells the source the applied offset each second, and when it asks. During a copy it
+// only shows that the group is alive.
+func (c *connection) acknowledge(ctx context.Context) {
+	for {
+		interval := time.Second
+		if !c.flowing.Load() && !c.loading.Load() {
+			interval /= 10 // after a copy the source starts the stream at an acknowledgement, and may miss the first
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.link.asked:
+		case <-time.After(interval):
+		}
+		var err error
+		if c.loading.Load() {
+			err = c.socket.write([]byte("\n"))
+		} else {
+			offset := strconv.FormatInt(c.link.chosen.Load(), 10)
+			err = c.socket.send("REPLCONF", "ACK", offset, "FACK", offset) // FACK is for WAITAOF
+		}
+		if err != nil {
+			return // the reader notices it too
+		}
+	}
+}
+
+// measure asks the source for its own offset each second. The stream cannot show the lag, because
+// most of it waits in the source's buffers.
+func (c *connection) measure(ctx context.Context, id string) {
+	const buffer, retry = 4 << 10, 10 * time.Second
+	for len(c.info) > 0 {
+		s, err := dial(ctx, c.link.node.Options(), c.address, c.state.Login, buffer)
+		if err == nil {
+			c.poll(ctx, s, id)
+			s.close()
+		}
+		c.ahead.Store(0)
+		if !sleep(ctx, retry) {
+			return
+		}
+	}
+}
+
+func (c *connection) poll(ctx context.Context, s *socket, id string) {
+	for {
+		i, err := s.info("replication")
+		c.ahead.Store(i.offsetOf(id))
+		if err != nil || !sleep(ctx, time.Second) {
+			return
+		}
+	}
+}

@@ -1,0 +1,175 @@
+// Package follow connects a leader to the source that its group follows after REPLICAOF.
+//
+// The replicated state says what to do: the address, the login and the position. The leader claims a
+// link, connects as a replica, and logs all that it receives as steps; see package upstream. It keeps
+// nothing of its own, so any later leader continues from the state.
+package follow
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"diskv/internal/upstream"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// The pauses between attempts to reach the source.
+const (
+	firstPause = 50 * time.Millisecond
+	lastPause  = 2 * time.Second
+)
+
+// Follower is the part of a member that follows the source while the member leads.
+type Follower struct {
+	node    *node.Node
+	changed chan struct{} // capacity 1
+	seen    duty          // used by the loop
+
+	mu     sync.Mutex
+	duty   duty
+	link   uint64 // that is running
+	cancel func() // ends that link; nil: none
+}
+
+// duty is what the state asks of this member.
+type duty struct {
+	connect bool
+	stopped bool
+	link    uint64 // the newest
+}
+
+// New returns the follower of a member. It needs [Follower.Watch] and [Follower.Run].
+func New(n *node.Node) *Follower { return &Follower{node: n, changed: make(chan struct{}, 1)} }
+
+// Watch runs on the event loop, at the end of each round.
+func (f *Follower) Watch(r *replica.Replica) {
+	if f.node.Options().Service != paxos.ServicePlain {
+		return
+	}
+	st := node.StoreOf(r).Source()
+	if !st.Following() && !f.seen.connect && !f.seen.stopped {
+		return
+	}
+	_, _, leading := r.Leader()
+	now := duty{connect: leading && st.WantsLink(), stopped: st.Phase == upstream.Stopped, link: st.Link}
+	if now == f.seen {
+		return
+	}
+	if now.stopped {
+		f.node.Logger().Error("the import has stopped: mend the cause, and repeat REPLICAOF", "source", st.Address, "cause", st.Problem)
+	}
+	f.seen = now
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.duty = now
+	f.endOutdated()
+	select {
+	case f.changed <- struct{}{}:
+	default:
+	}
+}
+
+// endOutdated ends the running link unless the state still wants it. The caller holds mu.
+func (f *Follower) endOutdated() {
+	if f.cancel != nil && (!f.duty.connect || f.duty.link > f.link) {
+		f.cancel()
+	}
+}
+
+// Run follows the source whenever this member leads, until the event loop ends.
+func (f *Follower) Run() {
+	ctx, cancel := context.WithCancel(context.Background())
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	watching.Go(func() {
+		<-f.node.Done()
+		cancel()
+	})
+	for pause := firstPause; f.awaitDuty(ctx); {
+		begun := time.Now()
+		f.runLink(ctx)
+		if time.Since(begun) > lastPause {
+			pause = firstPause
+		}
+		select {
+		case <-time.After(pause): // the log has refused a step
+			pause = min(2*pause, lastPause)
+		case <-f.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitDuty waits until this member should connect. It returns false at the end of ctx.
+func (f *Follower) awaitDuty(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		select {
+		case <-f.changed:
+		default:
+		}
+		f.mu.Lock()
+		connect := f.duty.connect
+		f.mu.Unlock()
+		if connect {
+			return true
+		}
+		select {
+		case <-f.changed:
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// runLink claims a link, and connects again and again until the link is outdated or a step fails.
+func (f *Follower) runLink(ctx context.Context) {
+	l, err := newLink(ctx, f.node)
+	if err != nil {
+		return
+	}
+	f.register(l.steps.Number, func() { l.end(context.Canceled) })
+	defer f.register(0, nil)
+	defer l.end(context.Canceled)
+	l.submit(l.steps.Claim(), progress{})
+	for pause, attempt := firstPause, 0; ; attempt++ {
+		st, err := l.settle()
+		if err != nil {
+			return
+		}
+		c := &connection{link: l, state: st, address: candidate(&st, attempt)}
+		failure := c.run()
+		if c.streamed {
+			pause = firstPause
+		}
+		if l.report(c, failure) != nil || !sleep(l.ctx, pause) {
+			return
+		}
+		pause = min(2*pause, lastPause)
+	}
+}
+
+func (f *Follower) register(link uint64, cancel func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.link, f.cancel = link, cancel
+	f.endOutdated()
+}
+
+// sleep reports false if ctx ends before the time has passed.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// final marks a failure that another connection would repeat. It stops the import.
+type final struct{ error }
+
+func isFinal(err error) bool { return errors.As(err, new(final)) || errors.Is(err, upstream.ErrStream) }

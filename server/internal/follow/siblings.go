@@ -1,0 +1,60 @@
+package follow
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"diskv/internal/upstream"
+	"diskv/paxos"
+	"diskv/replica"
+)
+
+// Every member of a diskv group serves the same stream. So a standby learns the other members from the
+// one that REPLICAOF has named, and turns to them while that one is down.
+
+// candidate returns the address for an attempt: that of REPLICAOF, and then each sibling's.
+func candidate(st *upstream.State, attempt int) string {
+	words := strings.Fields(st.Siblings)
+	if i := attempt % max(len(words), 1); i > 0 {
+		return words[i]
+	}
+	return st.Address
+}
+
+// siblings returns the [upstream.State.Siblings] of the server, which are empty for a Redis.
+func (i info) siblings() string {
+	if i["cluster_id"] == "" {
+		return ""
+	}
+	words := []string{i["cluster_id"]}
+	for member := range paxos.MaxReplicas {
+		first, _, _ := strings.Cut(i[fmt.Sprint("peer", member)], ",")
+		if address, ok := strings.CutPrefix(first, "address="); ok && len(address) < 512 && !strings.HasPrefix(address, "unix:") {
+			words = append(words, address)
+		}
+	}
+	return upstream.Line(strings.Join(words, " "))
+}
+
+// identify makes sure that the server may be the source, and remembers its siblings.
+func (c *connection) identify() error {
+	var own string
+	if err := c.link.node.Do(func(r *replica.Replica) { own = fmt.Sprint(r.Identity().Cluster) }); err != nil {
+		return err
+	}
+	cluster := c.info["cluster_id"]
+	if c.address != c.state.Address {
+		if known, _, _ := strings.Cut(c.state.Siblings, " "); cluster != known {
+			return errors.New("the server is no member of the source's group")
+		}
+		return nil
+	}
+	if cluster == own {
+		return final{errors.New("the server is a member of this group: name another one with REPLICAOF")}
+	}
+	if siblings := c.info.siblings(); siblings != c.state.Siblings {
+		c.link.log(upstream.Step{Kind: upstream.Meet, Text: siblings}, progress{})
+	}
+	return nil
+}

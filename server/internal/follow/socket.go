@@ -1,0 +1,203 @@
+package follow
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"diskv/internal/certs"
+	"diskv/internal/resp"
+	"diskv/internal/upstream"
+	"diskv/server/config"
+)
+
+const (
+	// answerTime bounds the wait for a connection, and for each reply before PSYNC.
+	answerTime = 5 * time.Second
+	// silenceTime is the default of repl-timeout in Redis. A source sends something every ten seconds.
+	silenceTime = time.Minute
+	// maxReply bounds the reply to INFO, in bytes.
+	maxReply = 1 << 20
+)
+
+// socket is a connection to a source.
+type socket struct {
+	conn  net.Conn
+	in    *bufio.Reader
+	close func()
+
+	patience   time.Duration // for each read
+	beforeRead func() error  // runs before a read that may wait; may be nil
+	failure    error         // of the last read
+}
+
+// dial connects and logs in. The end of ctx closes the socket.
+func dial(ctx context.Context, o *config.Options, address string, login upstream.Login, buffer int) (*socket, error) {
+	conn, err := connect(ctx, o, address, login.TLS)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	s := &socket{conn: conn, patience: answerTime, close: func() {
+		stop()
+		_ = conn.Close()
+	}}
+	s.in = bufio.NewReaderSize(s, buffer)
+	if err := s.logIn(login); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func connect(ctx context.Context, o *config.Options, address string, encrypted bool) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil || !encrypted {
+		return conn, plain(err)
+	}
+	settings, err := o.SourceTLSConfig()
+	if err == nil {
+		secure := tls.Client(conn, certs.For(settings, address))
+		if err = secure.HandshakeContext(ctx); err == nil {
+			return secure, nil
+		}
+	}
+	_ = conn.Close()
+	return nil, fmt.Errorf("TLS: %w; check tls-replication and --source-ca-file", plain(err))
+}
+
+// plain removes the local port from an error of the network, so that equal failures have equal texts.
+func plain(err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Err
+	}
+	return err
+}
+
+func (s *socket) logIn(login upstream.Login) (err error) {
+	switch {
+	case login.User != "":
+		_, err = s.ask("AUTH", login.User, login.Password)
+	case login.Password != "":
+		_, err = s.ask("AUTH", login.Password)
+	}
+	if refused(err) {
+		return fmt.Errorf("the login failed: %w; %s", err, loginRemedy)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; %s", err, portRemedy)
+	}
+	return nil
+}
+
+const (
+	loginRemedy = "set masteruser and masterauth with CONFIG SET"
+	portRemedy  = "check the port, and tls-replication" // for a first command without an answer
+)
+
+// refused reports whether an error is a reply of the source.
+func refused(err error) bool { return errors.As(err, new(resp.ErrorReply)) }
+
+// Read implements [io.Reader] for the buffer.
+func (s *socket) Read(b []byte) (n int, err error) {
+	if s.beforeRead != nil {
+		err = s.beforeRead()
+	}
+	if err == nil {
+		_ = s.conn.SetReadDeadline(time.Now().Add(s.patience))
+		n, err = s.conn.Read(b)
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		err = errClosed
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		err = fmt.Errorf("the source has been silent for %v", s.patience)
+	}
+	s.failure = plain(err)
+	return n, s.failure
+}
+
+var errClosed = errors.New("the source has closed the connection")
+
+func (s *socket) write(b []byte) error {
+	_ = s.conn.SetWriteDeadline(time.Now().Add(silenceTime))
+	_, err := s.conn.Write(b)
+	return plain(err)
+}
+
+func (s *socket) send(words ...string) error {
+	return s.write(resp.AppendStrings(resp.AppendArray(nil, len(words)), words...))
+}
+
+// ask returns the reply to a command, which must be a status or a string. It reads nothing beyond it.
+func (s *socket) ask(words ...string) (string, error) {
+	if err := s.send(words...); err != nil {
+		return "", err
+	}
+	line, err := s.line()
+	if err != nil || line[0] == '+' {
+		return strings.TrimPrefix(line, "+"), err
+	}
+	n, ok := resp.ParseInt([]byte(line[1:]))
+	if line[0] != '$' || !ok || n < 0 || n > maxReply {
+		return "", unexpected(line)
+	}
+	text := make([]byte, n+2)
+	_, err = io.ReadFull(s.in, text)
+	return string(text[:n]), err
+}
+
+// line returns the next line that is not empty. A source sends empty ones while it prepares a copy.
+// An error reply becomes the error.
+func (s *socket) line() (string, error) {
+	for {
+		raw, err := s.in.ReadSlice('\n')
+		line := strings.TrimRight(string(raw), "\r\n")
+		switch {
+		case errors.Is(err, bufio.ErrBufferFull):
+			return "", unexpected(line)
+		case err != nil:
+			return "", err
+		case strings.HasPrefix(line, "-"):
+			return "", resp.ErrorReply(line[1:])
+		case line != "":
+			return line, nil
+		}
+	}
+}
+
+func unexpected(line string) error {
+	return fmt.Errorf("the answer %q is not that of a Redis", line[:min(len(line), 32)])
+}
+
+// info is the reply to INFO, by field.
+type info map[string]string
+
+func (s *socket) info(sections ...string) (info, error) {
+	text, err := s.ask(append([]string{"INFO"}, sections...)...)
+	fields := info{}
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
+			fields[name] = value
+		}
+	}
+	return fields, err
+}
+
+// offsetOf returns the source's own offset in a stream, or 0 if the reply does not have it.
+func (i info) offsetOf(id string) int64 {
+	offset, ok := resp.ParseInt([]byte(i["master_repl_offset"]))
+	if !ok || i["master_replid"] != id {
+		return 0
+	}
+	return max(offset, 0)
+}

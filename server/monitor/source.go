@@ -1,0 +1,85 @@
+package monitor
+
+import (
+	"regexp"
+
+	"diskv/internal/upstream"
+	"diskv/server/node"
+)
+
+// reportSource describes the server that the group follows after REPLICAOF.
+type reportSource struct {
+	Address string `json:"address"`
+	State   string `json:"state"`             // connecting, copying, streaming or stopped
+	Problem string `json:"problem,omitempty"` // without keys
+	Offset  int64  `json:"offset"`
+	Lag     *int64 `json:"lag_bytes"` // null: unknown
+
+	// The progress of a full copy. The total is 0 if the source has not told it.
+	CopiedBytes int64 `json:"copied_bytes"`
+	TotalBytes  int64 `json:"total_bytes"`
+	StagedKeys  int   `json:"staged_keys"`
+}
+
+// quoted matches the keys and arguments in a problem, which visitors of the page must not see.
+var quoted = regexp.MustCompile(` (?:"(?:\\.|[^"])*(?:"|$)|'.*')`)
+
+func sourceOf(s *node.Status) *reportSource {
+	st := &s.Source
+	if !st.Following() {
+		return nil
+	}
+	r := &reportSource{
+		Address: st.Address, State: s.SourcePhase().String(), Problem: quoted.ReplaceAllString(st.Problem, ""), Offset: st.Offset,
+		CopiedBytes: st.Copy.Loaded, TotalBytes: st.Copy.Size, StagedKeys: s.StagedKeys,
+	}
+	if lag, known := s.SourceLag(); known {
+		r.Lag = &lag
+	}
+	return r
+}
+
+// trouble describes a link that needs an operator, with the next step. The text is empty for none.
+func (r *reportSource) trouble() (text, next string) {
+	switch {
+	case r == nil || r.Problem == "":
+		return "", ""
+	case r.State == upstream.Stopped.String():
+		return "the import has stopped: " + r.Problem, "Mend the cause, and repeat REPLICAOF. INFO replication has the details."
+	default:
+		return "the group has no link to its source, " + r.Problem, "The leader keeps trying. If the source has moved, name its new address with REPLICAOF."
+	}
+}
+
+// examineSource looks at the link of a group that follows a source.
+func (c *cluster) examineSource(g *group) {
+	s := g.Source
+	if s == nil {
+		return
+	}
+	g.Condition = max(g.Condition, following)
+	if text, next := s.trouble(); text != "" {
+		c.find(g, degraded, text, next)
+	}
+	if s.State == upstream.Copying.String() {
+		c.Tasks = append(c.Tasks, task{Title: "The group copies the data of " + s.Address, Done: s.CopiedBytes, Total: s.TotalBytes, Unit: "bytes"})
+	}
+}
+
+// source exports the state of REPLICAOF.
+func (e exporter) source(s *node.Status) {
+	st := &s.Source
+	e.gauge("source_following", "1 after REPLICAOF has named a source.", flag(st.Following()))
+	if !st.Following() {
+		return
+	}
+	e.gauge("source_link_up", "1 while the stream of the source arrives.", flag(s.SourcePhase() == upstream.Streaming))
+	e.gauge("source_stopped", "1 if the import has stopped, and needs an operator.", flag(st.Phase == upstream.Stopped))
+	e.gauge("source_offset_bytes", "Offset in the source's stream that this member has applied.", float64(st.Offset))
+	if lag, known := s.SourceLag(); known {
+		e.gauge("source_lag_bytes", "Bytes of the source's stream that this member has yet to apply.", float64(lag))
+	}
+	e.gauge("source_copied_bytes", "Staged bytes of a full copy that is under way.", float64(st.Copy.Loaded))
+	e.counter("source_full_copies_total", "Full copies that have replaced the data.", st.FullCopies)
+	e.counter("source_partial_syncs_total", "Connections that have continued the stream without a copy.", st.PartialSyncs)
+}
