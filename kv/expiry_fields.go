@@ -11,18 +11,22 @@ import (
 // number belongs to the log format.
 const reapedNameBytes = 2 << 10
 
-// reapFields removes up to limit expired fields from the first hash of a shard that has some, and
-// the key with its last field. It returns the used part of the limit, at least 1.
+// reapFields removes up to limit expired fields from the first hash of a shard that has some, or
+// the key if it has no other fields. It returns the used part of the limit, at least 1.
 func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used int) {
 	first, _ := db.Shards[id].Deadlines.Fields.Min()
 	old, key := first.Item, first.Item.Key()
 	h := old.Dates()
 	expired, _ := h.Expired(s.now())
-	n := 0
-	for name := range h.Earliest(expired) {
-		n++
-		if used += 1 + len(name)/reapedNameBytes; used >= limit {
-			break
+	n, used := h.Fields, 1 // the key goes in one step, whatever its size
+	if expired < h.Fields {
+		n, used = 0, 0
+		for name := range h.Earliest(expired) {
+			n++
+			used += 1 + len(name)/reapedNameBytes
+			if used >= limit {
+				break
+			}
 		}
 	}
 	s.work += int64(used) * work.Key

@@ -239,8 +239,10 @@ func (m *fieldModel) compare(key string) {
 	require.NoError(m.t, m.store.CheckCollections())
 }
 
-// clog gives the store so many expired fields that those of the model stay for some commands.
+// clog gives the store so many expired fields that those of the model stay for some commands. One
+// field has no date, because the store would otherwise remove the key at once.
 func (m *machine) clog(fields int) {
+	m.do("HSET clog stays 1")
 	words := args(m.t, fmt.Sprintf("HSETEX clog PX 1 FIELDS %d", fields))
 	for i := range fields {
 		words = append(words, strconv.AppendInt(nil, int64(i), 10), nil)

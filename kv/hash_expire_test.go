@@ -107,7 +107,7 @@ func TestExpiredFieldsThatAreNotRemovedYet(t *testing.T) {
 	token := strings.Fields(m.do("DISKV.WATCH {k}part"))[1]
 	m.sleep(time.Second)
 	m.requireReplies([][2]string{
-		{"DBSIZE", ":2"},
+		{"DBSIZE", ":3"},
 		{"TYPE {k}whole", "+none"},
 		{"SCAN 0 MATCH *whole COUNT 1000", "*2 $1 0 *0"},
 		{"SORT {k}list BY nosort GET {k}*->a GET {k}*->c", "*2 _ $1 3"},
@@ -118,7 +118,7 @@ func TestExpiredFieldsThatAreNotRemovedYet(t *testing.T) {
 	require.Equal(t, "hexpired {k}whole, del {k}whole, hset {k}whole", own("HSET {k}whole a 5"))
 	require.Equal(t, "hexpired {k}part, hincrby {k}part", own("HINCRBY {k}part a 5"))
 	require.Equal(t, "hexpired {k}part, hdel {k}part, del {k}part", own("HDEL {k}part a c"))
-	for m.store.Keys() > 2 {
+	for range 20 {
 		m.begin()
 	}
 	require.EqualValues(t, 10_004, m.store.ExpiredFields())
@@ -155,7 +155,33 @@ func TestRemovalOfFieldsKeepsUpWithWrites(t *testing.T) {
 		line += " f" + strconv.Itoa(i) + " 1"
 	}
 	m.doArgs(words(line))
-	require.Equal(t, 1, m.store.Keys())
+	require.EqualValues(t, 5000, m.store.ExpiredFields())
+}
+
+func TestHashWithoutLiveFieldsIsRemovedInOneStep(t *testing.T) {
+	m := newMachine(t).raised()
+	m.clog(5000)
+	m.do("HDEL clog stays")
+	m.do("COPY clog copy")
+	m.sleep(time.Second)
+	m.begin()
+	require.Zero(t, m.store.Keys())
+	require.EqualValues(t, 10_000, m.store.ExpiredFields())
+}
+
+func TestRandomFieldDoesNotPassAllExpiredOnes(t *testing.T) {
+	m := newMachine(t).raised()
+	m.clog(20_000)
+	line := "HSET clog"
+	for i := range 5000 {
+		line += " live" + strconv.Itoa(i) + " 1"
+	}
+	m.doArgs(words(line))
+	m.sleep(time.Second)
+	m.begin()
+	before := m.store.Work()
+	require.Regexp(t, "live|stays", m.do("HRANDFIELD clog"))
+	require.Less(t, m.store.Work()-before, int64(200_000))
 }
 
 func TestLongReadWaitsForExpiredFields(t *testing.T) {
@@ -243,7 +269,7 @@ func TestDatesOfFieldsAreRestored(t *testing.T) {
 	from.do("HPERSIST clog FIELDS 1 8")
 	from.do("RENAME clog k")
 	require.Equal(t, "+OK\r\n", to.restoreK(from.dumpK()))
-	to.requireReplies([][2]string{{"HLEN k", ":2"}, {"HTTL k FIELDS 3 6 7 8", "*3 :-2 :40 :-1"}})
+	to.requireReplies([][2]string{{"HLEN k", ":3"}, {"HTTL k FIELDS 3 6 7 8", "*3 :-2 :40 :-1"}})
 	require.NoError(t, to.store.CheckCollections())
 	require.Contains(t, newMachine(t).restoreK(from.dumpK()), "-ERR", "feature level 0.1 has no such hash")
 }

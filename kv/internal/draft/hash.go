@@ -3,6 +3,7 @@ package draft
 import (
 	"bytes"
 
+	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/dated"
 	"diskv/kv/internal/keyspace"
@@ -292,6 +293,24 @@ func (h *Hash) Live() Dictionary {
 		return h.Stored()
 	}
 	return h.withoutExpired(h.Stored())
+}
+
+// LiveForOneDraw is Live for a caller that draws one random field. It may have drawn that field
+// already, which saves the pass over all expired ones.
+func (h *Hash) LiveForOneDraw() Dictionary {
+	const tries = 64
+	if h.lapsed <= tries {
+		return h.Live()
+	}
+	d := h.Stored()
+	chance := d.C.Chance()
+	for range tries {
+		if e := d.At(chance.IntN(d.Len())); !h.Expired(d.Name(e)) {
+			d.Entries = (&seq.Seq{Form: HashedForm}).Splice(0, 0, e)
+			return d
+		}
+	}
+	return h.withoutExpired(d)
 }
 
 func (o *overlay) withoutExpired(d Dictionary) Dictionary {

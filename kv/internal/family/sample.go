@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -43,7 +44,7 @@ func randomNames(kind keyspace.Type) func(*command.Call) {
 		if !ok || c.Checking() {
 			return
 		}
-		d := openNames(c, kind)
+		d := openSample(c, kind, count)
 		n, indexes := d.Sample(d.Len(), count)
 		if len(c.Args) > 2 {
 			c.Array(n)
@@ -60,4 +61,13 @@ func randomNames(kind keyspace.Type) func(*command.Call) {
 			}
 		}
 	}
+}
+
+// openSample is openNames for a sample of some size.
+func openSample(c *command.Call, kind keyspace.Type, count int64) draft.Dictionary {
+	if kind != keyspace.TypeHash || count != 1 && count != -1 {
+		return openNames(c, kind)
+	}
+	h := draft.OpenHash(c, c.Args[1])
+	return h.LiveForOneDraw()
 }
