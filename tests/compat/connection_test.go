@@ -74,13 +74,26 @@ func TestConnectionCommandsOfARealRedis(t *testing.T) {
 				case strings.HasPrefix(strings.Join(args, " "), "CLIENT REPLY OFF"):
 					require.NoError(t, p.redis.SendRaw("CLIENT REPLY OFF\r\n", 0))
 					require.NoError(t, p.diskv.SendRaw("CLIENT REPLY OFF\r\n", 0))
+				case len(args) == 2 && args[1] == "HELP":
+					redis, diskv := p.do(args...)
+					assert.ElementsMatch(t, helpTopics(redis), helpTopics(diskv), "%q", args)
 				default:
 					redis, diskv := p.do(args...)
-					assert.Equal(t, show(redis), show(diskv), "%q", args)
+					assert.Equal(t, alike(redis), alike(diskv), "%q", args)
 				}
 			}
 		})
 	}
+}
+
+// helpTopics returns the first words of the lines of a help that are not indented.
+func helpTopics(help resp.Value) (topics []string) {
+	for _, line := range help.Elems {
+		if topic, _, _ := strings.Cut(string(line.Str), " "); topic != "" {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
 }
 
 // The entries of the slow log must equal those of a real Redis.
@@ -112,10 +125,12 @@ func TestClusterErrorsOfARealRedis(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(diskv.Close)
 	p := &pair{t: t, redis: redis, diskv: diskv}
-	for line := range strings.SplitSeq(`READONLY/READWRITE/READONLY x/SELECT 0/SELECT 1/CLUSTER NOSUCH/CLUSTER KEYSLOT/CLUSTER KEYSLOT {foo}x/
+	for line := range strings.SplitSeq(`READONLY/READWRITE/READONLY x/SELECT 0/CLUSTER NOSUCH/CLUSTER KEYSLOT/CLUSTER KEYSLOT {foo}x/
 		CLUSTER COUNT-FAILURE-REPORTS nosuch/CLUSTER REPLICAS nosuch/CLUSTER MYID x/CLUSTER SLOTS x`, "/") {
 		p.same(strings.Fields(line)...)
 	}
+	_, refusal := p.do("SELECT", "1") // a cluster of Valkey may have several databases
+	require.Equal(t, "-ERR SELECT is not allowed in cluster mode", show(refusal))
 }
 
 // With the right options, the library sends reads to followers, and they answer

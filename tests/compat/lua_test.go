@@ -10,13 +10,13 @@ import (
 	"diskv/tests/process"
 )
 
-// A real Redis gives the replies that the tests of package script expect.
+// Redis 7.0 gives the replies that the tests of package script expect.
 func TestLuaOfARealRedis(t *testing.T) {
 	const file = "../../internal/script/testdata/redis.txt"
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	sections := golden.ParseScripts(string(text))
-	c, err := process.Dial(startRedis(t))
+	c, err := process.Dial(redis7.start(t).Addr)
 	require.NoError(t, err)
 	defer c.Close()
 	_, err = c.Do("HELLO", "3")

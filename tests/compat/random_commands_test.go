@@ -96,7 +96,7 @@ func TestDatesOfFieldsOfARealRedis(t *testing.T) {
 		"$2": "FIELDS,1,$f,$v|FIELDS,2,$f,$v,$f,$v|FIELDS,3,$f,$v,$f,$v,$f,$v|FIELDS,2,$f,$v",
 	}, `
 		DEL k|k|$h
-		SET k v
+		SET k|text v
 		HSET $h|r $f $v $f $v
 		HSETEX $h |||NX|XX |||FNX|FXX |KEEPTTL|EXAT,$d|EXAT,$d|PXAT,$m|KEEPTTL,EX,1|PERSIST $2
 		HSETEX h1|h2 EXAT 4000000001 $2
@@ -107,7 +107,7 @@ func TestDatesOfFieldsOfARealRedis(t *testing.T) {
 		HSETEX r EX|PX 9000000|0 $2
 		HPERSIST|HGETDEL $h|r $1
 		HEXPIRETIME|HEXPIRETIME|HPEXPIRETIME $h $1
-		HTTL|HPTTL none|k $1
+		HTTL|HPTTL none|text $1
 		HSETNX|HINCRBY|HINCRBYFLOAT $h $f $v
 		HDEL|HMGET $h $f $f
 		HGET|HEXISTS|HSTRLEN $h $f

@@ -6,6 +6,7 @@ func TestListsOfARealRedis(t *testing.T) {
 	compareRandomly(t, 4000, map[string]string{
 		"$l": "l1|l2|l3|l1|l2|k", "$v": `a|a|b|c|""|1`, "$end": "LEFT|right|LEFT|RIGHT|x",
 		"$n": "0|1|2|3|-1|-2|-5|20|-20|x|9223372036854775807|-9223372036854775807",
+		"$i": "0|1|2|3|-1|-2|-5|20|-20|x|2147483647", // LSET of Valkey cuts an index to 32 bits
 	}, `
 		DEL,k|SET,k,v
 		LPUSH|RPUSH $l $v $v $v $v
@@ -13,7 +14,7 @@ func TestListsOfARealRedis(t *testing.T) {
 		LPOP|RPOP $l |$n |||x
 		LLEN|TYPE $l
 		LINDEX $l $n
-		LSET|LREM $l $n $v
+		LSET,$l,$i,$v|LREM,$l,$n,$v
 		LRANGE|LRANGE|LTRIM $l $n $n
 		LRANGE $l 0 -1
 		LINSERT $l BEFORE|AFTER|x $v $v

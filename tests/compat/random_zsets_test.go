@@ -6,7 +6,7 @@ func TestSortedSetsOfARealRedis(t *testing.T) {
 	compareRandomly(t, 4000, map[string]string{
 		"$z": "z1|z2|z3|z1|z2|k", "$m": `a|b|c|d|e|""|10|ab`, "$i": "0|0|1|2|-1|-1|-3|100|x|9223372036854775807",
 		"$f":     "0|1|2|-3|0.1|2.5|1e17|1e-5|inf|-inf|$odd",
-		"$odd":   `nan|""|1e999|1e-999|0e9|5e-324|0x1.8|0xep-9999|1_0|+Infinity|1e|.5|"\x201"|12345678901234567`,
+		"$odd":   `nan|""|1e999|1e-999|0e9|5e-324|1_0|+Infinity|1e|.5|"\x201"|12345678901234567`,
 		"$score": "$f|$f|(1|(0|-0|(|(-inf|(inf|-inf|+inf", "$name": "-|+|-|+|[a|(a|[c|(d|[|(|a|+a",
 		"$option": "|||NX|XX|GT|LT|CH|INCR", "$range": "|||WITHSCORES|LIMIT,$i,$i|REV", "$weight": "1|2|0.75|inf|x",
 		"$combine": "||WITHSCORES|WEIGHTS,$weight,$weight|AGGREGATE,MIN|AGGREGATE,max|AGGREGATE,sum|AGGREGATE",
@@ -66,9 +66,18 @@ func TestSortOfARealRedis(t *testing.T) {
 		"$option": "|ASC|DESC|LIMIT,$i,$i|GET,$pattern|GET,$pattern|STORE,out",
 	}, `
 		RPUSH,l|LREM,l,0|SADD,s|SREM,s|ZADD,z,$n $n
-		SET w1|w2|w10|h2 $n|$n|1.5|""|x
+		SET w1|w2|w10|h2 $n|$n|1.5|x
 		HSET h1|h3|h20 f $n
 		SORT|SORT_RO l|s|z|none|w1 |ALPHA|BY,$pattern|BY,$pattern $option $option $option
 		SORT l BY h*->f ALPHA |DESC
 		LRANGE out 0 -1`)
+}
+
+// Valkey refuses these numbers. Programs for Redis may send them.
+func TestNumbersThatOnlyRedisTakes(t *testing.T) {
+	compareRandomlyWith(t, redis7, 200, map[string]string{"$f": "1|0x1.8|0x10|-0xAp2|0xep-9999|0x", "$m": "1|2|3"}, `
+		ZADD z $f $m
+		ZRANGE z $f $f BYSCORE WITHSCORES
+		SET w1|w2 ""|0x10|-1|5
+		SORT z BY w*`)
 }

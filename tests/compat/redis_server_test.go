@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
@@ -84,7 +85,7 @@ func (p *pair) do(args ...string) (redis, diskv resp.Value) {
 func (p *pair) same(args ...string) {
 	p.t.Helper()
 	redis, diskv := p.do(args...)
-	require.Equal(p.t, show(redis), show(diskv), "%q", args)
+	require.Equal(p.t, alike(redis), alike(diskv), "%q", args)
 }
 
 // show formats a reply as one line.
@@ -93,6 +94,21 @@ func show(v resp.Value) string {
 	// The error names the limit by its setting.
 	s = strings.ReplaceAll(s, "proto-max-bulk-len", "max-value-bytes")
 	return golden.OneLine(s)
+}
+
+// Where the texts of Redis and Valkey differ, diskv keeps that of Redis, on which libraries match.
+var (
+	scriptName  = regexp.MustCompile(`script: \w+, on @`)
+	valkeyTexts = strings.NewReplacer(
+		"This Redis command", "This Valkey command",
+		"No matching script. Please use EVAL.", "No matching script.",
+		"Prints this help", "Print this help",
+	)
+)
+
+// alike is show without the differences of text that diskv keeps on purpose.
+func alike(v resp.Value) string {
+	return valkeyTexts.Replace(scriptName.ReplaceAllString(show(v), "script: on @"))
 }
 
 // sorted formats a reply with unordered elements as one line.
@@ -118,7 +134,7 @@ func (p *pair) run(step golden.Step) {
 	p.t.Helper()
 	args := splitLine(p.t, step.Line)
 	redis, diskv := p.do(args...)
-	write := show
+	write := alike
 	switch step.Mark {
 	case '~':
 		require.Equal(p.t, resp.KindInt, redis.Kind, "%q", args)
@@ -154,9 +170,17 @@ func readScripts(t *testing.T, file string) []golden.Script {
 func TestRepliesAreThoseOfARealRedis(t *testing.T) {
 	eachRecording(t, func(t *testing.T, file string) {
 		t.Helper()
-		compareScripts(t, valkey9, readScripts(t, file))
+		scripts := readScripts(t, file)
+		for i := range scripts {
+			scripts[i].Steps = slices.DeleteFunc(scripts[i].Steps, func(step golden.Step) bool { return unlikeValkey.MatchString(step.Line) })
+		}
+		compareScripts(t, valkey9, scripts)
 	})
 }
+
+// unlikeValkey matches the lines to which diskv answers like Redis only: DUMP writes a version that
+// both can read, scores may be hexadecimal, and a repeated function has a longer error.
+var unlikeValkey = regexp.MustCompile(`^DUMP |^ZADD .* 0x|^FUNCTION LOAD .*for i=1,2 do redis.register_function`)
 
 func compareScripts(t *testing.T, r reference, scripts []golden.Script) {
 	t.Helper()
@@ -308,8 +332,11 @@ func TestCommandsAreDescribedAsByARealRedis(t *testing.T) {
 			continue
 		}
 		redis, diskv := p.do("COMMAND", "INFO", string(name.Str))
+		if redis.Elems[0].Kind != resp.KindArray {
+			continue // only Redis 8 has it
+		}
 		if described[string(name.Str)] || typeCategory.MatchString(show(diskv.Elems[0].Elems[6])) {
-			require.Equal(t, description(redis.Elems[0]), description(diskv.Elems[0]))
+			assert.Equal(t, description(redis.Elems[0]), description(diskv.Elems[0]))
 		}
 	}
 }
