@@ -79,3 +79,25 @@ func TestNewUserPassesNoRightsToADeletedOneOfItsName(t *testing.T) {
 	m.do("DISKV.ACL DELUSER u")
 	require.Contains(t, m.as("+@all ~*").apply(set.Append(nil)), "-NOPERM")
 }
+
+func TestStoreChecksTheDatabasesOfAUser(t *testing.T) {
+	m := newMachine(t)
+	require.Contains(t, m.do("DISKV.ACL SETUSER u db=1"), "Syntax error")
+	require.Equal(t, "-ERR syntax error\r\n", m.do("DISKV.ACL LOAD u"))
+	m.raised()
+	require.Contains(t, m.do(`DISKV.ACL LOAD "u +@all ~* db=1 (db=2 +get ~*)" "v on"`), "*2\r\n")
+	require.Contains(t, m.do(`DISKV.ACL LOAD "v on" "w wrong"`), "Syntax error")
+	m.user, m.store = "u", copyOf(t, m.store)
+	for line, reply := range map[string]string{
+		"SET k v":             "-NOPERM No permissions to access database",
+		"DISKV.DB 1 SET k v":  "+OK",
+		"DISKV.DB 2 GET k":    "_",
+		"DISKV.DB 1 MOVE k 2": "-NOPERM",
+		"DISKV.DB 1 FLUSHALL": "-NOPERM",
+		"DISKV.EXEC k 0 2 INCR n 2 SELECT 1 2 INCR n":                   "no permission\r\n+OK\r\n:1",
+		`EVAL "redis.call('select',1) return redis.call('incr','m')" 0`: ":1",
+		`EVAL "return redis.call('incr','m')" 0`:                        "ACL failure in script: No permissions to access database",
+	} {
+		require.Contains(t, m.do(line), reply, line)
+	}
+}

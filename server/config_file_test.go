@@ -111,6 +111,7 @@ func TestUsersStayInTheirDatabases(t *testing.T) {
 		require.Equal(t, denied, c.do(line), line)
 	}
 	require.Contains(t, c.do("SELECT 16"), "out of range")
+	require.Contains(t, c.do("INFO stats"), "acl_access_denied_db:11")
 
 	old := startGroup(t, 1, inproc.Supporting(release.First))
 	require.Equal(t, "OK", old.dial(0).do("SET k v"))

@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +41,18 @@ func TestSettingsAreClassified(t *testing.T) {
 	}
 }
 
+func TestEachSettingTakesItsOwnValue(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	all, err := c.Do("CONFIG", "GET", "*")
+	require.NoError(t, err)
+	require.Greater(t, len(all.Elems), 500)
+	for pair := range slices.Chunk(all.Elems, 2) {
+		require.Equal(t, "OK", c.args("CONFIG", "SET", string(pair[0].Str), string(pair[1].Str)), "%s", pair[0].Str)
+	}
+	require.Equal(t, show(all), c.do("CONFIG GET *"))
+}
+
 func TestIdleClientsAreDisconnected(t *testing.T) {
 	t.Parallel()
 	g := startGroup(t, 1)
@@ -71,7 +85,8 @@ func TestOutputLimitsDisconnect(t *testing.T) {
 	for _, line := range []string{"GET large", "HRANDFIELD h -999999999"} {
 		reader := g.dial(0)
 		require.NoError(t, reader.SendRaw(line+"\r\n", 1))
-		reader.requireClosed()
+		_, err := reader.Receive()
+		require.ErrorIs(t, err, io.EOF, "no part of the reply to %s", line)
 	}
 	for _, limits := range []string{"pubsub 100000 0 0", "pubsub 0 100000 0"} {
 		require.Equal(t, "OK", c.args("CONFIG", "SET", "client-output-buffer-limit", limits))

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"io/fs"
+	"maps"
 	"net"
 	"os/user"
 	"slices"
@@ -64,6 +65,9 @@ func (o *serveOptions) readPort(f *configFile) (port string, _ error) {
 	plain, hasPlain := f.last["port"]
 	switch d := f.last["tls-port"]; {
 	case ports["tls-port"] == 0:
+		if _, off := f.last["tls-port"]; off && !f.flags.Changed("tls-cert-file") { // tls-port 0 turns TLS off
+			maps.DeleteFunc(f.last, func(name string, _ conf.Directive) bool { return strings.HasPrefix(name, "tls-") })
+		}
 	case !f.given("tls-cert-file"):
 		return "", d.Errorf("tls-port needs tls-cert-file and tls-key-file")
 	case ports["port"] != 0 && !f.given("listen"):

@@ -41,6 +41,7 @@ func (known Catalog) check(rule string) string {
 		return errFirstArg
 	case bar == len(full)-1:
 		return errSyntax
+	case slices.Contains(openCommands, full[:bar]):
 	case slices.ContainsFunc(known, func(c Command) bool { return c.Name == full[:bar] && c.Sub != "" }):
 		return errUnknown
 	}

@@ -84,8 +84,8 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestRulesMayNameOnlyWhatSomeServerHas(t *testing.T) {
-	known := acl.Catalog{{Name: "get"}, {Name: "script"}, {Name: "script", Sub: "load"}}
-	all, refusal := acl.New().Set("u", strings.Fields("+@all -vadd -script|debug -module +module|list -@search -json.set"), known)
+	known := acl.Catalog{{Name: "get"}, {Name: "script"}, {Name: "script", Sub: "load"}, {Name: "debug"}, {Name: "debug", Sub: "sleep"}}
+	all, refusal := acl.New().Set("u", strings.Fields("+@all -vadd -script|debug -module +module|list -@search -json.set +debug|segfault"), known)
 	require.Empty(t, refusal)
 	later := func(c acl.Command) acl.Reason {
 		return all.Named("u").Check(&acl.Request{Command: c}, unbounded{}).Reason

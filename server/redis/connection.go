@@ -120,12 +120,11 @@ func hello(c *client, args [][]byte) {
 		}
 		resp3 = v == 3
 	}
+	var credentials [][]byte
 	for i := 2; i < len(args); {
 		switch opt := strings.ToUpper(string(args[i])); {
 		case opt == "AUTH" && i+2 < len(args):
-			if !c.logIn(args[0], args[i+1:i+3]) {
-				return
-			}
+			credentials = args[i+1 : i+3]
 			i += 3
 		case opt == "SETNAME" && i+1 < len(args):
 			name = string(args[i+1])
@@ -138,6 +137,9 @@ func hello(c *client, args [][]byte) {
 			c.fail(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", args[i]))
 			return
 		}
+	}
+	if credentials != nil && !c.logIn(args[0], credentials) {
+		return
 	}
 	if c.login.user == nil {
 		c.fail(errHelloAuth)

@@ -47,7 +47,7 @@ func (o *outflow) step(memory int64) bool {
 	case !c.asking && c.dropOversized(o.size):
 		o.refusal, c.quit = errReadEnded, true
 		return false
-	case o.whole:
+	case o.whole || c.withholds():
 		memory += 2 * int64(len(c.out)-o.start)
 	case len(c.out) >= flushBytes && c.mute == muteNothing && !o.send():
 		o.refusal = errReadEnded

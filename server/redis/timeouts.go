@@ -85,6 +85,15 @@ func (c *client) dropOversized(bytes int) bool {
 	return true
 }
 
+// maxWithheld is the highest hard limit below which a long reply leaves only when it is complete.
+const maxWithheld = 4 << 20
+
+// withholds reports whether that applies to the client. It then gets no part of an oversized reply.
+func (c *client) withholds() bool {
+	hard := c.outputLimit().Hard
+	return hard > 0 && hard <= maxWithheld
+}
+
 // keepAlive applies tcp-keepalive to a new client. As in Redis, a dead one is gone after twice
 // that time.
 func (srv *Server) keepAlive(conn net.Conn) {

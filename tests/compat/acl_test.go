@@ -30,6 +30,8 @@ func TestUsersOfARealRedis(t *testing.T) {
 		MULTI / SET a 1 / GET b / EXEC / MULTI / INCR a / ACL WHOAMI / EXEC
 		EVAL return(1) 1 r / EVAL return(redis.call('get','b')) 0 / EVAL return(redis.pcall('ping')) 0 / EVAL return(redis.call('publish','x','m')) 0
 		EVAL return{redis.acl_check_cmd('get','a')} 0 / EVAL return(redis.acl_check_cmd('nosuch')) 0
+		ACL SETUSER u db=x / ACL SETUSER u db=-1 / ACL SETUSER u db=2,0,2 +select +move (resetdbs) / ACL GETUSER u / ACL LIST
+		SELECT 1 / SELECT 99 / MOVE a 1 / ACL DRYRUN u select 3 / ACL DRYRUN u flushall / ACL SETUSER u +debug|x -module -script|debug alldbs
 		ACL SETUSER u -exec / MULTI / EXEC / ACL LOG 100 / ACL LOG RESET / ACL LOG
 		AUTH default x / ACL DELUSER u v u / CONFIG SET requirepass p / ACL LIST / PING / RESET
 		PING / GET / NOSUCH / HELLO 3 / HELLO 3 AUTH default x / AUTH x / AUTH p / PING / ACL LOG
@@ -40,7 +42,9 @@ func TestUsersOfARealRedis(t *testing.T) {
 			redis, diskv := p.do(strings.Fields(line)...)
 			if strings.Contains(line, "ACL LOG") {
 				for _, entry := range slices.Concat(redis.Elems, diskv.Elems) {
-					entry.Elems[11], entry.Elems[13] = entry.Elems[10], entry.Elems[12] // the age and the client
+					for _, i := range []int{11, 13, 17, 19} { // the age, the client and the dates
+						entry.Elems[i] = entry.Elems[i-1]
+					}
 				}
 			}
 			assert.Equal(t, show(redis), show(diskv), line)
@@ -95,9 +99,6 @@ func TestPermissionsOfARealRedis(t *testing.T) {
 		assert.Equal(t, sorted(redis.Elems[6]), sorted(diskv.Elems[6]), string(name.Str))
 		args, arity := strings.Split(string(name.Str), "|"), int(redis.Elems[1].Int)
 		args = append(args, slices.Repeat([]string{"1"}, max(arity, -arity)-len(args))...)
-		if args[0] == "pfmerge" {
-			args = append(args, "1") // without a source, Redis 7.0 checks no key at all
-		}
 		for _, user := range users {
 			redis, diskv := p.do(append([]string{"ACL", "DRYRUN", user}, args...)...)
 			assert.Equal(t, show(redis), show(diskv), "%s: %s", user, args)

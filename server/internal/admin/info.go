@@ -119,7 +119,7 @@ func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
 	executable, _ := os.Executable()
 	field(w, "executable", executable)
 	field(w, "availability_zone", s.Zone())
-	field(w, "config_file", "")
+	field(w, "config_file", s.opts.ConfigFile)
 }
 
 func (s *Service) infoClients(w *strings.Builder, _ node.Status) {

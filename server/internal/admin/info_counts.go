@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/acl"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
@@ -63,6 +64,11 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "pubsub_patterns", s.Broker.Count(pubsub.Patterns))
 	field(w, "pubsubshard_channels", s.Broker.Count(pubsub.ShardChannels))
 	field(w, "pubsub_dropped_messages", s.Broker.Dropped()+s.Router.Unrelayed())
+	field(w, "acl_access_denied_auth", t.Denied[acl.NoLogin].Load())
+	field(w, "acl_access_denied_cmd", t.Denied[acl.NoCommand].Load())
+	field(w, "acl_access_denied_key", t.Denied[acl.NoKey].Load())
+	field(w, "acl_access_denied_channel", t.Denied[acl.NoChannel].Load())
+	field(w, "acl_access_denied_db", t.Denied[acl.NoDatabase].Load())
 	field(w, "total_error_replies", t.Errors.Load())
 	field(w, "total_reads_processed", t.Reads.Load())
 	field(w, "total_writes_processed", t.Writes.Load())

@@ -38,6 +38,12 @@ func recordUsers(r *recorder) {
 			r.do(line)
 		}
 	}
+	r.as(kv.Member, "DISKV.ACL SETUSER user0 db=1,2 (resetdbs +@all ~*)")
+	for _, line := range []string{"SET a 1", "DISKV.DB 1 SET a 1", "DISKV.DB 1 MOVE a 3", "FLUSHALL"} {
+		r.as("user0", line)
+	}
+	r.stamp.User = kv.Member
+	r.do("DISKV.ACL LOAD", "user0 on ~* +@all", "user1 on ~* +@read db=0", "user5")
 	for _, edit := range []string{"SETUSER user1 wrong", "SETUSER user1 reset", "DELUSER user0 user5 nobody", "DELUSER default", "OTHER a", "SETUSER default -set"} {
 		r.as(kv.Member, "DISKV.ACL "+edit)
 		for _, user := range []string{"", "user0", "user1", "nobody", kv.Member} {
