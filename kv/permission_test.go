@@ -101,3 +101,14 @@ func TestStoreChecksTheDatabasesOfAUser(t *testing.T) {
 		require.Contains(t, m.do(line), reply, line)
 	}
 }
+
+func TestStepOfMigrateNeedsItsDatabase(t *testing.T) {
+	m := newMachine(t)
+	m.raised()
+	m.as("+migrate ~* db=1")
+	for db, reply := range []string{"-NOPERM No permissions to access database\r\n", ":0\r\n"} {
+		m.begin()
+		step := kv.Command{User: "u", Purpose: kv.ForMigrate, DB: uint8(db), MaxValue: 1 << 20, Args: args(t, "DEL k")}
+		require.Equal(t, reply, m.apply(step.Append(nil)))
+	}
+}

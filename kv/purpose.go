@@ -1,6 +1,9 @@
 package kv
 
-import "diskv/internal/acl"
+import (
+	"diskv/internal/acl"
+	"diskv/kv/internal/keyspace"
+)
 
 // Purpose is a client's command that a member executes in steps of the store. The store
 // checks the user's permission for that command at the slot of each step, in place of the
@@ -39,12 +42,20 @@ func (p Purpose) IsValid() bool { return p <= ForSlaveOf }
 
 // Check decides whether a user may pursue the purpose. key is the key of a step of MIGRATE.
 func (p Purpose) Check(u *acl.User, key []byte, m acl.Matcher) acl.Denial {
+	return p.checkIn(nil, u, key, m)
+}
+
+// checkIn is Check for a step in a database, unless that is nil.
+func (p Purpose) checkIn(db *keyspace.Database, u *acl.User, key []byte, m acl.Matcher) acl.Denial {
 	if p == 0 || p == ForRefund {
 		return acl.Denial{}
 	}
 	r := acl.Request{Command: purposes[p], AnyFirst: true} // the member has checked the host of MIGRATE
 	if p == ForMigrate {
 		r.Keys = []acl.Key{{Name: key, Access: acl.Read | acl.Write}}
+	}
+	if p == ForMigrate && db != nil {
+		r.DB, r.UsesDB = int(db.Number), true
 	}
 	return u.Check(&r, m)
 }

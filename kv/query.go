@@ -136,7 +136,7 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 		s.work += int64(s.budget.Spent())
 		s.budget = work.Budget{}
 	}()
-	if s.decoded.Purpose.Check(c.User, a.key, c.Budget).Reason != acl.Allowed {
+	if s.decoded.Purpose.checkIn(c.DB, c.User, a.key, c.Budget).Reason != acl.Allowed {
 		return true
 	}
 	if a.transaction == nil {

@@ -329,7 +329,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	c.Restricted = cmd.restricts(c.User)
 	before := len(c.Out)
 	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
-	if d := cmd.Purpose.Check(c.User, a.key, c.Budget); d.Reason != acl.Allowed {
+	if d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
 	} else if a.transaction != nil {
 		s.transact(c, a.transaction)

@@ -74,6 +74,22 @@ func TestFileRestrictsAMemberBeforeItsGroupExists(t *testing.T) {
 	require.Equal(t, []string{"-NOAUTH Authentication required.", "OK", "PONG"}, g.dial(0).pipeline("PING", "AUTH root r", "PING"))
 }
 
+func TestNopassInAFileKeepsThePassword(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "users.acl")
+	require.NoError(t, os.WriteFile(path, []byte("user default on nopass ~* +@all"), 0o600))
+	g := startGroup(t, 1, directives(t, "requirepass one"), func(o *server.Options) { o.ACLFile = path })
+	require.Equal(t, []string{"OK", "OK"}, g.admitted(0, "AUTH one").pipeline("CONFIG SET requirepass two", "ACL LOAD"))
+	for _, content := range []string{"requirepass one", "hz 1"} {
+		g.stop(0)
+		require.NoError(t, os.WriteFile(path, []byte("user default on nopass +@all ~"+content[:1]), 0o600))
+		directives(t, content)(&g.Options[0])
+		g.start(0)
+		g.admitted(0, "AUTH two")
+		require.Contains(t, g.dial(0).do("AUTH one"), "WRONGPASS")
+	}
+}
+
 func TestACLFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -114,22 +115,43 @@ func (o *serveOptions) warnOfRedisData(opts server.Options, stderr io.Writer) {
 }
 
 // writePID writes the file of pidfile, and returns a function that removes it. As in Redis, a failure
-// does not prevent the start. The file of a running process, such as Redis, stays.
+// does not prevent the start.
 func writePID(path string, logger *slog.Logger) (remove func()) {
 	if path == "" {
 		return func() {}
 	}
-	content, _ := os.ReadFile(path)
-	pid, _ := strconv.Atoi(strings.TrimSpace(string(content)))
-	var err error
-	if pid > 0 && pid != os.Getpid() && syscall.Kill(pid, 0) != syscall.ESRCH { //nolint:errorlint // Kill returns a bare Errno
-		err = fmt.Errorf("%s names the running process %d", path, pid)
-	} else {
-		err = os.WriteFile(path, fmt.Appendln(nil, os.Getpid()), 0o644)
+	own := fmt.Sprintln(os.Getpid())
+	err := checkPIDFile(path)
+	if err == nil {
+		err = os.WriteFile(path, []byte(own), 0o644)
 	}
 	if err != nil {
 		logger.Warn("pidfile has no effect: give another path, or remove the line", "error", err)
 		return func() {}
 	}
-	return func() { _ = os.Remove(path) }
+	return func() {
+		if content, _ := os.ReadFile(path); string(content) == own {
+			_ = os.Remove(path)
+		}
+	}
+}
+
+// checkPIDFile protects a file with other content, and that of a running process such as Redis.
+func checkPIDFile(path string) error {
+	info, err := os.Stat(path)
+	if err != nil || info.Size() == 0 {
+		return nil
+	}
+	var content []byte
+	if info.Size() < 32 {
+		content, _ = os.ReadFile(path)
+	}
+	pid, err := strconv.Atoi(strings.TrimSpace(string(content)))
+	switch {
+	case err != nil || pid <= 0:
+		return fmt.Errorf("%s holds something other than a process id", path)
+	case pid != os.Getpid() && !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH):
+		return fmt.Errorf("%s names the running process %d", path, pid)
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -95,6 +96,20 @@ func TestFaultsInTheFileNameTheirLine(t *testing.T) {
 	require.NoDirExists(t, "diskv-data")
 }
 
+func TestPIDFileReplacesNoOtherFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pid")
+	for _, content := range []string{"REDIS0011", fmt.Sprint(os.Getppid())} {
+		writePID(writeFile(t, path, content), slog.New(slog.DiscardHandler))()
+		kept, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.Equal(t, content, string(kept))
+	}
+	remove := writePID(writeFile(t, path, ""), slog.New(slog.DiscardHandler))
+	writeFile(t, path, "1")
+	remove()
+	require.FileExists(t, path)
+}
+
 func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 	dir, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
 	require.NoError(t, err)
@@ -147,6 +162,7 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 		content, err := os.ReadFile(filepath.Join(dir, path))
 		require.NoError(t, err)
 		require.Contains(t, string(content), want)
+		require.NotContains(t, string(content), "standalone-replies", "Redis could not read the file")
 	}
 	require.Equal(t, cli.ExitOK, p.end())
 	require.NoFileExists(t, filepath.Join(dir, "pid"))

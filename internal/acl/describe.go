@@ -9,7 +9,7 @@ import (
 
 // Line returns the user's line of ACL LIST and of an ACL file.
 func (u *User) Line() string {
-	words := slices.Concat([]string{"user", u.Name}, u.flags(), u.passwordRules())
+	words := slices.Concat([]string{"user", u.Name}, u.flags(), u.PasswordRules())
 	for i, s := range u.selectors {
 		rules := s.keyRules("~")
 		if !s.allChannels {

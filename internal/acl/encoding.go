@@ -52,7 +52,7 @@ func (u *User) rules() []string {
 	if u.sanitize != "" {
 		rules = append(rules, u.sanitize)
 	}
-	rules = append(rules, u.passwordRules()...)
+	rules = append(rules, u.PasswordRules()...)
 	for _, s := range u.selectors {
 		rules = append(append(rules, nextSelector), slices.Concat(s.keyRules("%RW~"), s.channelRules(), s.databases.rules(), s.commandRules())...)
 	}

@@ -73,7 +73,8 @@ func (u *User) flags() []string {
 	return flags
 }
 
-func (u *User) passwordRules() (rules []string) {
+// PasswordRules returns the rules that give the user its passwords.
+func (u *User) PasswordRules() (rules []string) {
 	for _, hash := range u.hashes {
 		rules = append(rules, "#"+hash)
 	}

@@ -110,9 +110,6 @@ func (srv *Server) rest(d time.Duration) bool {
 	return false
 }
 
-func aclLoad(c *client, _ [][]byte) {
-	c.server.syncUsers()
-	c.server.admin.LoadUsers(adminConn{c})
-}
+func aclLoad(c *client, _ [][]byte) { c.server.admin.LoadUsers(adminConn{c}, c.server.newestUsers()) }
 
 func aclSave(c *client, _ [][]byte) { c.server.admin.SaveUsers(adminConn{c}, c.server.newestUsers()) }

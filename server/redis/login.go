@@ -21,7 +21,7 @@ const (
 	errNoPassword = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
 	errWrongUser  = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoAuth     = "NOAUTH Authentication required."
-	errHelloAuth  = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> " +
+	errHelloAuth  = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	errNoUsers   = "LOADING this member waits for a leader to learn the users of its group"
 	errLostUsers = "LOADING this member lost its disk, and admits nobody until it has the users of its group"
@@ -198,8 +198,12 @@ func (srv *Server) checkForwardedEdit(args [][]byte) (refusal string) {
 func (c *client) forbids(cmd *command) (refusal string) {
 	srv, l := c.server, &c.login
 	switch {
-	case cmd.Spec == nil && !srv.opts.Shardmaster(), cmd.Spec != nil && cmd.Spec.Flags&kv.NoAuth != 0:
-		return "" // as in Redis, an error about the name or the number of arguments comes first
+	case cmd.Named != nil && cmd.Named.Flags&kv.NoAuth != 0:
+		return ""
+	case cmd.Spec == nil && l.user == nil && !l.roster.lost:
+		return errNoAuth // as in Valkey, a stranger learns nothing about the commands
+	case cmd.Spec == nil && !srv.opts.Shardmaster():
+		return "" // an error about the name or the number of arguments comes before the rules
 	case l.roster.lost:
 		return errLostUsers
 	case !l.roster.loaded && !slices.Contains(unloadedCommands, cmd.Named.Name):

@@ -47,7 +47,7 @@ func TestUsersOfARealRedis(t *testing.T) {
 					}
 				}
 			}
-			assert.Equal(t, show(redis), show(diskv), line)
+			assert.Equal(t, alike(redis), alike(diskv), line)
 		}
 	}
 }

@@ -26,8 +26,7 @@ func (f *File) allChannels() bool {
 	return strings.EqualFold(f.values[findSetting("acl-pubsub-default")], "allchannels")
 }
 
-// define checks the lines of users, and returns their definitions; see [acl.Define]. A default user
-// with nopass gets the password of requirepass.
+// define checks the lines of users, and returns their definitions; see [acl.Define].
 func (f *File) define(lines []conf.Directive, allChannels bool) (definitions []string, _ error) {
 	seen, all := make(map[string]conf.Directive), acl.New().WithAllChannels(allChannels)
 	for _, d := range lines {
@@ -42,9 +41,6 @@ func (f *File) define(lines []conf.Directive, allChannels bool) (definitions []s
 		if all, wrong = kv.EditUsers(all, userEntry(definition).edit, nil); wrong != "" {
 			return nil, d.Errorf("user: %s", strings.TrimPrefix(wrong, "ERR "))
 		}
-		if password := f.values[findSetting("requirepass")]; name == acl.Default && password != "" && all.Get("").NoPassword() {
-			definition += " #" + acl.Hash(password)
-		}
 		seen[name], definitions = d, append(definitions, definition)
 	}
 	return definitions, nil
@@ -55,23 +51,22 @@ func userEntry(definition string) entry {
 	return entry{key: userKey + words[0], value: definition, edit: arguments(slices.Concat([]string{"SETUSER", words[0], "reset"}, words[1:])...)}
 }
 
-// userEntries returns the entries of users. Without a line for the default user, requirepass has one.
-func (f *File) userEntries(definitions []string) (all []entry) {
-	for _, definition := range definitions {
-		all = append(all, userEntry(definition))
+// keepingPasswords returns a definition in which nopass leaves the default user its passwords.
+// Many files have that word beside requirepass, so it must not open the group.
+func keepingPasswords(definition string, users *acl.Users) string {
+	if name, _, _ := strings.Cut(definition, " "); name != acl.Default {
+		return definition
 	}
-	p := findSetting("requirepass")
-	password, named := f.values[p]
-	if named && !f.opts.Shardmaster() && !slices.ContainsFunc(all, func(e entry) bool { return e.key == userKey+acl.Default }) {
-		all = append(all, settingEntry(p, password))
+	if next, _ := kv.EditUsers(users, userEntry(definition).edit, nil); next == nil || !next.Get("").NoPassword() {
+		return definition
 	}
-	return all
+	return strings.Join(append([]string{definition}, users.Get("").PasswordRules()...), " ")
 }
 
 const errNoACLFile = "ERR This instance is not configured to use an ACL file. ACL SETUSER already stores users durably at all members."
 
 // LoadUsers implements ACL LOAD. It replaces all users of the group at one slot.
-func (s *Service) LoadUsers(c Conn) {
+func (s *Service) LoadUsers(c Conn, users *acl.Users) {
 	if s.opts.ACLFile == "" {
 		c.Fail(errNoACLFile)
 		return
@@ -87,7 +82,11 @@ func (s *Service) LoadUsers(c Conn) {
 		c.Fail("ERR " + err.Error() + ". No user has changed")
 		return
 	}
-	reply := c.EditUsers(kv.ForLoadUsers, arguments(append([]string{"LOAD", ""}, definitions...)...))
+	edit := arguments("LOAD", "") // the command needs an argument
+	for _, definition := range definitions {
+		edit = append(edit, []byte(keepingPasswords(definition, users)))
+	}
+	reply := c.EditUsers(kv.ForLoadUsers, edit)
 	if reply.Err() != nil {
 		c.Fail(string(reply.Str))
 		return

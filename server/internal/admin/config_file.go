@@ -57,7 +57,10 @@ func ReadFile(o *config.Options, known acl.Catalog) (*File, error) {
 	if o.Shardmaster() && len(lines) > 0 {
 		return nil, lines[0].Errorf("a shardmaster has only the default user: remove the users, and give it a password")
 	}
-	f.shared = slices.Concat(f.settingEntries(), f.userEntries(definitions))
+	f.shared = f.settingEntries()
+	for _, definition := range definitions { // after the settings, on which they depend
+		f.shared = append(f.shared, userEntry(definition))
+	}
 	return f, f.checkOpenness()
 }
 
@@ -150,7 +153,7 @@ func edited(users *acl.Users, entries []entry) *acl.Users {
 		if e.edit == nil {
 			continue
 		}
-		if next, refusal := kv.EditUsers(users, e.edit, nil); refusal == "" {
+		if next, refusal := kv.EditUsers(users, e.editOf(users), nil); refusal == "" {
 			users = next
 		}
 	}
@@ -222,6 +225,9 @@ func (s *Service) rewritten(p *setting) (value string, changed bool) {
 		return p.get(s), changed
 	}
 	value = p.group.Format(s.applied(p.group))
+	if p.name == standaloneReplies && s.note.digests[p.name] == "" {
+		return value, changed
+	}
 	noted := cmp.Or(s.note.digests[p.name], settingEntry(p, initialOf(p)).digest())
 	return value, changed || settingEntry(p, value).digest() != noted
 }

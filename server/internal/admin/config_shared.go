@@ -40,6 +40,17 @@ const userKey = "user:"
 
 func (e entry) digest() string { return acl.Hash(e.value) }
 
+// editOf returns the entry's edit for the present users.
+func (e entry) editOf(users *acl.Users) [][]byte {
+	if e.setting != nil || e.gone {
+		return e.edit
+	}
+	return userEntry(keepingPasswords(e.value, users)).edit
+}
+
+// standaloneReplies has no default: its first value depends on the release that formed the group.
+const standaloneReplies = "standalone-replies"
+
 // note is the state of noteFile.
 type note struct {
 	mu      sync.Mutex
@@ -67,11 +78,11 @@ func settingEntry(p *setting, value string) entry {
 	return entry{key: p.name, value: strings.ToLower(string(edit[len(edit)-1])), setting: p, edit: edit}
 }
 
-// settingEntries returns the file's settings of the group, except the password.
+// settingEntries returns the file's settings of the group.
 func (f *File) settingEntries() (all []entry) {
 	for i := range allSettings {
 		p := &allSettings[i]
-		if value, named := f.values[p]; named && (p.group != nil || p.edit != nil) && !p.secret && !f.opts.Shardmaster() {
+		if value, named := f.values[p]; named && (p.group != nil || p.edit != nil) && !f.opts.Shardmaster() {
 			all = append(all, settingEntry(p, value))
 		}
 	}
@@ -116,7 +127,7 @@ func removal(key string) entry {
 	switch p := findSetting(key); {
 	case isUser && name != acl.Default:
 		e.edit = arguments("DELUSER", name)
-	case p != nil && !p.secret && (p.group != nil || p.edit != nil):
+	case p != nil && !p.secret && p.name != standaloneReplies && (p.group != nil || p.edit != nil):
 		e = settingEntry(p, initialOf(p))
 	}
 	e.gone = true
@@ -207,7 +218,7 @@ func (s *Service) commandFor(e entry, users *acl.Users) [][]byte {
 	case e.edit == nil && e.setting == nil, s.holds(e, users):
 		return nil
 	case e.edit != nil:
-		return append(arguments("DISKV.ACL"), e.edit...)
+		return append(arguments("DISKV.ACL"), e.editOf(users)...)
 	case e.gone && acl.Hash(e.setting.group.Format(s.applied(e.setting.group))) != s.note.digests[e.key]:
 		return nil // somebody else has set the present value
 	}
