@@ -7,6 +7,7 @@ import "diskv/kv/internal/work"
 func (s *Store) commit() {
 	journal := &s.space.Journal
 	s.unsaved += int64(journal.Changes)
+	s.expired += int64(journal.ExpiredKeys)
 	s.expiredFields += int64(journal.ExpiredFields)
 	for c := range journal.All() {
 		if at := c.Before.Expiry(); c.Existed && at != 0 && at <= s.now() {

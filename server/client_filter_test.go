@@ -129,3 +129,17 @@ func TestManyKeysCanBeWatched(t *testing.T) {
 	require.Equal(t, "OK", g.dial(0).do("SET "+args[len(args)-1]+" v"))
 	require.Equal(t, []string{"OK", "QUEUED", "nil"}, c.pipeline("MULTI", "SET k v", "EXEC"))
 }
+
+func TestLogsOfCommandsHideThePasswordOfTheSource(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 3, lagging)
+	leader, follower := g.dial(g.leader()), g.dial(g.follower())
+	require.Equal(t, "OK", leader.do("CONFIG SET slowlog-log-slower-than 0 commandlog-request-larger-than 0"))
+	require.Equal(t, "OK", leader.do("CONFIG SET masterauth sesame"))
+	require.Equal(t, "OK", follower.do("CONFIG SET masterauth sesame"))
+	for _, log := range []string{"slow", "large-request"} {
+		entries := leader.do("COMMANDLOG GET -1 " + log)
+		require.Contains(t, entries, "masterauth")
+		require.NotContains(t, entries, "sesame")
+	}
+}

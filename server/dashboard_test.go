@@ -109,3 +109,14 @@ func TestInfoShowsRatesSnapshotsAndTheZone(t *testing.T) {
 	require.Contains(t, c.do("HELLO"), `"availability_zone" "north"`)
 	require.Contains(t, c.args("CONFIG", "SET", "availability-zone", "a\r\nrole:slave"), "line breaks")
 }
+
+func TestDateInThePastCountsAsAnExpiry(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	c, listener := g.dial(0), g.subscriber(0, "SUBSCRIBE __keyevent@0__:expired")
+	c.do("CONFIG SET notify-keyspace-events Egx")
+	c.pipeline("MSET a 1 b 2", "EXPIRE a -1", "SET b 3 PXAT 1", "SET absent 3 PXAT 1")
+	listener.awaitPayload("a")
+	listener.awaitPayload("b")
+	require.EqualValues(t, 2, number(t, c.text("INFO stats"), "expired_keys"))
+}

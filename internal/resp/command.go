@@ -156,6 +156,9 @@ func (c *CommandReader) Ready() bool { return c.advance() }
 // Partial reports whether only the first part of a command has arrived.
 func (c *CommandReader) Partial() bool { return c.want >= 0 || c.w > c.r }
 
+// Buffered returns the bytes in the buffer that belong to no returned command.
+func (c *CommandReader) Buffered() int { return c.w - c.r }
+
 // Held returns the approximate memory of a partial command in bytes, beyond the usual
 // buffer.
 func (c *CommandReader) Held() int {

@@ -77,6 +77,7 @@ func (a adminHost) Standalone() bool                      { return a.srv.standal
 func (a adminHost) HostPort(address string) (string, int) { return hostPort(address) }
 func (a adminHost) Databases() int                        { return a.srv.databases() }
 func (a adminHost) Clients() stats.Clients                { return a.srv.countClients() }
+func (a adminHost) ClientMemory() int64                   { return a.srv.clientMemory() }
 func (a adminHost) Pause() (time.Duration, bool)          { return a.srv.pauseLeft() }
 func (a adminHost) FittingClients(want int64) int64       { return fittingClients(want) }
 func (a adminHost) AllChannels() bool                     { return a.srv.roster().AllChannels }

@@ -219,8 +219,10 @@ func (c *client) yieldToReply() {
 func (c *client) setBlocked(blocked bool) {
 	c.state.blocked = blocked
 	if c.show(); blocked {
+		c.input.buffered.Store(int64(c.reader.Buffered()))
 		c.server.blocked.Add(1)
 	} else {
+		c.input.buffered.Store(0)
 		c.server.blocked.Add(-1)
 	}
 }

@@ -149,7 +149,7 @@ func (c *client) kind() string {
 // buffers that diskv lacks are 0.
 func (c *client) buffers() string {
 	queued := int64(c.shown.Load().queuedBytes)
-	partial, out := max(c.input.held.Load()-queued, 0), c.unsentBytes()
+	partial, out := max(c.input.held.Load()-queued, c.input.buffered.Load()), c.unsentBytes()
 	return fmt.Sprintf("qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d",
 		partial, max(resp.DefaultBuffer-partial, 0), queued, out, max(resp.DefaultBuffer, partial)+queued+out)
 }

@@ -276,13 +276,13 @@ func (c *client) count(req *request, now time.Duration, replyBytes int, failed b
 		return
 	}
 	if c.noteLatency(now - req.begun) {
-		c.logSlow(req.Command.Args, req.stages(now))
+		c.logSlow(kv.WithoutSecrets(req.Command.Args), req.stages(now))
 	}
 	switch large := &c.server.metrics.LargeReplies; {
 	case c.asking || c.migrating: // a step of a handler, which counts itself
 	case req.Spec != transactionSpec:
 		c.answered.Add(1)
-		c.logSizes(req.Command.Args, replyBytes, func() [][]byte { return req.Command.Args })
+		c.logSizes(req.Command.Args, replyBytes, func() [][]byte { return kv.WithoutSecrets(req.Command.Args) })
 	case large.WantsSize(replyBytes):
 		large.AddSized(arguments("EXEC"), replyBytes, c.addr, c.state.name)
 	}

@@ -71,7 +71,8 @@ type input struct {
 	overdrawn bool         // this client has the overdraft
 	ahead     net.Buffers  // see readAhead; it counts in partialCommands.total
 
-	reading  atomic.Bool // the goroutine waits for bytes
+	buffered atomic.Int64 // bytes of further commands while the goroutine waits
+	reading  atomic.Bool  // the goroutine waits for bytes
 	overstay overstay
 }
 
@@ -105,9 +106,11 @@ func (in *input) Read(b []byte) (int, error) {
 			c.server.partial.total.Add(-int64(n))
 			return n, nil
 		}
+		in.buffered.Store(int64(c.reader.Buffered()))
 		in.reading.Store(true)
 		n, err := c.conn.Read(b)
 		in.reading.Store(false)
+		in.buffered.Store(0)
 		if deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
 			c.noteRead(n)
 			in.noteProgress(n)

@@ -65,8 +65,7 @@ func (srv *Server) countClients() stats.Clients {
 				awaited[at] = awaited[at] || b.wait.NeedsKeys()
 			}
 		}
-		in, out := max(c.input.held.Load(), resp.DefaultBuffer), c.unsentBytes()
-		n.LargestInput, n.LargestOutput, n.Memory = max(n.LargestInput, in), max(n.LargestOutput, out), n.Memory+in+out
+		n.LargestInput, n.LargestOutput = max(n.LargestInput, c.inputBytes()), max(n.LargestOutput, c.unsentBytes())
 		n.Subscribed += boolInt(c.subscribed())
 		n.Watching += boolInt(len(watches) > 0)
 	}
@@ -76,6 +75,21 @@ func (srv *Server) countClients() stats.Clients {
 	}
 	return n
 }
+
+// clientMemory returns the bytes of all buffers of connections.
+func (srv *Server) clientMemory() (bytes int64) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	for _, c := range srv.conns {
+		if c != nil {
+			bytes += c.inputBytes() + c.unsentBytes()
+		}
+	}
+	return bytes
+}
+
+// inputBytes returns the memory for the commands of a client.
+func (c *client) inputBytes() int64 { return max(c.input.held.Load(), resp.DefaultBuffer) }
 
 // sampleTraffic renews the rates of INFO.
 func (srv *Server) sampleTraffic() {

@@ -238,7 +238,7 @@ func (c *Call) Store(key, value []byte, expiry int64) {
 // Assign is Store with the events of SET. If the expiry has passed, it removes the key.
 func (c *Call) Assign(key, value []byte, expiry int64) {
 	if c.Passed(expiry) {
-		c.Del(key)
+		c.expire(key)
 		return
 	}
 	c.Store(key, value, expiry)
@@ -299,11 +299,21 @@ func (c *Call) Del(key []byte) bool {
 	return existed
 }
 
+// expire removes a key whose new expiry has passed. At feature level 0.1 that is a DEL.
+func (c *Call) expire(key []byte) {
+	if !c.Has(release.Second) {
+		c.Del(key)
+	} else if c.Remove(key) {
+		c.Space.Journal.ExpiredKeys++
+		c.Notify(ExpiredEvents, "expired", key)
+	}
+}
+
 // Live gives an item a new expiry; 0 means never. If the expiry has already
 // passed, it removes the key.
 func (c *Call) Live(it keyspace.Item, expiry int64) {
 	if c.Passed(expiry) {
-		c.Del(it.Key())
+		c.expire(it.Key())
 		return
 	}
 	if expiry != 0 {

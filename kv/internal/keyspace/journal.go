@@ -32,6 +32,7 @@ type Change struct {
 type Journal struct {
 	work.Pile[Change]
 	Changes       int // including the repeated changes of a key
+	ExpiredKeys   int // removed by an expiry in the past
 	ExpiredFields int // of hashes, which the changes have removed or replaced
 
 	floor          int
@@ -211,5 +212,5 @@ func (s *Space) ForgetChanges() {
 	s.Budget.Keep(-j.records - j.added)
 	j.Clear()
 	j.editor.Commit()
-	j.Changes, j.ExpiredFields, j.floor, j.index, j.records, j.added = 0, 0, 0, nil, 0, 0
+	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.floor, j.index, j.records, j.added = 0, 0, 0, 0, nil, 0, 0
 }

@@ -67,6 +67,8 @@ type Host interface {
 	HostPort(address string) (host string, port int)
 	Databases() int
 	Clients() stats.Clients
+	// ClientMemory returns the bytes of all buffers of connections.
+	ClientMemory() int64
 	// Pause returns the remaining time of CLIENT PAUSE, and whether it also holds back reads.
 	Pause() (left time.Duration, all bool)
 	// FittingClients returns want, or less if the process may open too few files.

@@ -182,7 +182,7 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	excess(w, "allocator_frag", m.runtime, m.heap)
 	excess(w, "allocator_rss", m.resident, m.runtime)
 	excess(w, "mem_fragmentation", m.resident, m.heap)
-	field(w, "mem_clients_normal", s.Host.Clients().Memory)
+	field(w, "mem_clients_normal", s.Host.ClientMemory())
 	field(w, "active_defrag_running", 0)
 	field(w, "lazyfree_pending_objects", 0)
 	field(w, "lazyfreed_objects", 0)
@@ -252,6 +252,8 @@ func (s *Service) infoKeyspace(w *strings.Builder, st node.Status) {
 	var ttls [kv.MaxDatabases]int64
 	if st.Expires > 0 {
 		now := st.LogTime + time.Now().UnixNano() - st.WallTime // log time stands still in an idle group
+		// INFO must not wait for a long command. That pauses only between changes of a tree, and the
+		// numbers of keys include its changes too.
 		_ = s.Node.Do(func(r *replica.Replica) {
 			for _, db := range st.Databases {
 				ttls[db.Number] = node.StoreOf(r).AverageTTL(db.Number, now)

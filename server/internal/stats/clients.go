@@ -11,6 +11,5 @@ type Clients struct {
 	AwaitedKeys int // by blocked clients
 	NeededKeys  int // awaited keys whose deletion ends a wait
 
-	// Bytes of buffers.
-	LargestInput, LargestOutput, Memory int64
+	LargestInput, LargestOutput int64 // bytes
 }
