@@ -33,6 +33,8 @@ const (
 	exitUnknown   = 4 // a write may or may not have been executed
 	exitUnsettled = 5 // the change was made, but data was still moving at the timeout
 	exitUnhealthy = 6 // status: something needs attention
+	exitDifferent = 7 // compare: the servers differ; import: some keys were left out
+	exitChanging  = 8 // compare: no difference, but some keys never stopped changing
 )
 
 var errNotFound = cli.ExitError{Status: exitNotFound, Err: errors.New("not found")}
@@ -78,7 +80,8 @@ func (a *app) root() *cobra.Command {
 		Long: `diskvctl inspects and manages a running diskv cluster.
 
 Exit status: 0 success, 1 failure, 2 usage error, 3 key or config not found, 4 outcome of
-a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.`,
+a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy,
+7 data differs or was left out, 8 data kept changing.`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.environment(cmd) },
 	})
 	f := root.PersistentFlags()
@@ -91,7 +94,7 @@ a write unknown, 5 config changed but migration unfinished, 6 cluster unhealthy.
 	f.StringVar(&a.tlsFiles.Key, "tls-key-file", "", "PEM `file` with its key (DISKV_TLS_KEY_FILE)")
 	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
-	root.AddCommand(a.init(), a.status(), a.top(), a.doctor(), a.bench(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.backup(), a.restore(), a.cert(), a.resetPassword(), a.changes(), cli.CompletionCommand("diskvctl"), a.VersionCommand())
+	root.AddCommand(a.init(), a.status(), a.top(), a.doctor(), a.bench(), a.shard(), a.get(), a.set(), a.append(), a.del(), a.scan(), a.upgrade(), a.backup(), a.restore(), a.importCommand(), a.compare(), a.cert(), a.resetPassword(), a.changes(), cli.CompletionCommand("diskvctl"), a.VersionCommand())
 	return root
 }
 

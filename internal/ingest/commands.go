@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"iter"
 	"math"
 	"slices"
@@ -12,6 +13,9 @@ import (
 
 // smallBytes bounds the value of a key that one command creates.
 const smallBytes = 512 << 10
+
+// elementOverhead bounds the bytes of a length, a score and a date in a payload.
+const elementOverhead = 16
 
 // The frequent words. Nobody changes them.
 var (
@@ -57,27 +61,29 @@ func elements(v *rdb.Value) iter.Seq[[]byte] {
 	}
 }
 
-// IsSmall reports whether a record has a whole value for [AppendCreation].
-func IsSmall(r *rdb.Record) bool {
+// IsSmall reports whether a record has a whole value that fits into one argument.
+func (o Options) IsSmall(r *rdb.Record) bool {
+	if !r.First || !r.Last || r.Value.Kind == rdb.KindString {
+		return r.First && r.Last
+	}
 	size := 0
 	if r.Value.Stream != nil {
 		_, size = r.Value.Stream.Size()
 	}
 	for _, s := range r.Value.Strings {
-		size += len(s)
+		size += len(s) + elementOverhead
 	}
-	return r.First && r.Last && size <= smallBytes
+	// Only RESTORE creates a stream without entries and groups.
+	bare := r.Value.Stream != nil && len(r.Value.Stream.Entries)+len(r.Value.Stream.Groups) == 0
+	return bare || size <= min(smallBytes, cmp.Or(o.MaxValue, maxValue))
 }
 
-// AppendCreation appends the words of the command that creates a small key: SET or RESTORE.
-func AppendCreation(args [][]byte, r *rdb.Record) [][]byte {
-	switch {
-	case r.Value.Kind != rdb.KindString:
-		return append(args, wordRestore, r.Key, decimal(r.Expiry), r.Value.Encode(), wordAbsolute)
-	case r.Expiry != 0:
-		return append(args, wordSet, r.Key, r.Value.Strings[0], wordDate, decimal(r.Expiry))
+// Encoded returns a small value as the argument of SET for a string, and otherwise of RESTORE.
+func Encoded(v *rdb.Value) []byte {
+	if v.Kind == rdb.KindString {
+		return v.Strings[0]
 	}
-	return append(args, wordSet, r.Key, r.Value.Strings[0])
+	return v.Encode()
 }
 
 // Piece yields the commands that add a part to a key, without the key's expiry. The caller may

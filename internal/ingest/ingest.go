@@ -90,11 +90,17 @@ func (c *Converter) Add(r *rdb.Record) error {
 		return c.to.Aux(r.Key, r.Text)
 	case r.Type == rdb.RecordFunction:
 		return send([]byte("FUNCTION"), []byte("LOAD"), []byte("REPLACE"), r.Text)
-	case IsSmall(r) && r.Value.Kind == rdb.KindString && r.Expiry == 0:
-		return c.addString(r)
-	case IsSmall(r):
-		return send(AppendCreation(nil, r)...)
+	case !c.filter.IsSmall(r):
+		return sendPiece(r, send)
+	case r.Value.Kind != rdb.KindString:
+		return send(wordRestore, r.Key, decimal(r.Expiry), Encoded(&r.Value), wordAbsolute)
+	case r.Expiry != 0:
+		return send(wordSet, r.Key, Encoded(&r.Value), wordDate, decimal(r.Expiry))
 	}
+	return c.addString(r)
+}
+
+func sendPiece(r *rdb.Record, send func(args ...[]byte) error) error {
 	for args := range Piece(r.Key, r) {
 		if err := send(args...); err != nil {
 			return err

@@ -39,6 +39,7 @@ type Record struct {
 	Value       Value
 	First, Last bool
 	Lost        []string // in the last part: details that diskv cannot hold
+	Estimated   bool     // in the last part: the encoding has no counters of the stream
 	Foreign     ForeignError
 }
 
@@ -205,7 +206,7 @@ func (f *fileReader) key(encoding Kind) bool {
 		r.Value = f.value(encoding)
 	}
 	f.require(!slices.ContainsFunc(r.Value.Scores, math.IsNaN))
-	r.Last, r.Lost, r.Foreign = true, f.lost, f.foreign
+	r.Last, r.Lost, r.Estimated, r.Foreign = true, f.lost, encoding == streamRedis5, f.foreign
 	if r.Foreign != "" {
 		r.Type = RecordForeign
 	}

@@ -159,7 +159,7 @@ func TestMalformedValuesAreRefused(t *testing.T) {
 		"copy of nothing":   "00 c3 02 03 2000",
 		"long inflation":    "00 c3 04 03 0061 2000",
 		"short inflation":   "00 c3 04 05 0061 2000",
-		"missing entries":   "0f 00 01 0100 00",
+		"missing entries":   "13 00 01 0100 0000 0000 01 00",
 		"no owner":          group + "01" + raw + date + "01 00",
 		"two owners":        group + "01" + raw + date + "01 02 0161" + date + "01" + raw + "0162" + date + "01" + raw,
 		"owned, not listed": group + "00 01 0161" + date + "01" + raw,

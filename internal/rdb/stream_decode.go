@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"fmt"
 	"slices"
 
 	"diskv/internal/resp"
@@ -27,7 +28,10 @@ func (r *reader) stream(encoding Kind) *stream.Content {
 		node := nodeReader{r.decoding, elements}
 		s.Entries = node.entries(s.Entries, base.rawID(), &x)
 	}
-	r.require(int64(r.number()) == x.Length)
+	// Early releases of Redis 5 miscounted deletions, and later ones still load their files.
+	if length := int64(r.number()); length != x.Length && r.require(encoding == streamRedis5 && !r.firstLevel) {
+		r.lose(fmt.Sprintf("its stored length %d is wrong, and becomes %d", length, x.Length))
+	}
 	x.Last, x.Added = r.id(), x.Length
 	if encoding != streamRedis5 {
 		r.id() // of the first entry

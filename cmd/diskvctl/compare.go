@@ -1,0 +1,176 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"diskv/internal/certs"
+	"diskv/internal/cli"
+	"diskv/internal/compare"
+	"diskv/internal/input"
+	"diskv/internal/remote"
+	"diskv/shard"
+)
+
+// compared is the JSON output of compare.
+type compared struct {
+	Keys      int64        `json:"keys"`
+	Databases int          `json:"databases"`
+	Libraries int          `json:"libraries"`
+	Different int64        `json:"different"`
+	Changing  int64        `json:"changing"`
+	Findings  []keyFinding `json:"findings"`
+}
+
+// keyFinding is a remark on a key or a library in JSON.
+type keyFinding struct {
+	DB       *int   `json:"db,omitempty"`
+	Key      string `json:"key,omitempty"` // quoted as in Go, because it may be no text
+	Library  string `json:"library,omitempty"`
+	Kind     string `json:"kind,omitempty"` // in an import: left out, conflict or note
+	Text     string `json:"text"`
+	Changing bool   `json:"changing,omitempty"`
+}
+
+func findingOf(db int, key []byte, text string) keyFinding {
+	if key == nil {
+		return keyFinding{Text: text}
+	}
+	return keyFinding{DB: &db, Key: fmt.Sprintf("%q", key), Text: text}
+}
+
+func (f keyFinding) String() string {
+	switch {
+	case f.Changing:
+		return fmt.Sprintf("db %d key %s: keeps changing; last seen: %s", *f.DB, f.Key, f.Text)
+	case f.DB != nil:
+		return fmt.Sprintf("db %d key %s: %s", *f.DB, f.Key, f.Text)
+	case f.Library != "":
+		return fmt.Sprintf("library %q: %s", f.Library, f.Text)
+	}
+	return f.Text
+}
+
+func (a *app) compare() *cobra.Command {
+	var o compare.Options
+	cmd := &cobra.Command{
+		Use: "compare A B", Short: "Compare the data of two servers key by key", Args: cli.Arguments(2, 2),
+		Long: `Compare all keys and functions of two servers. Each may be diskv, Redis or Valkey, alone or as
+a cluster. Nothing is changed. A key that differs is checked again, so both may be in use.
+
+A and B are addresses as in --addr, for which the flags for login and TLS hold, or URLs:
+
+  redis[s]://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE][?password-file=F&ca-file=F&cert-file=F&key-file=F]
+  unix://[USER[:PASSWORD]@]/PATH[?db=DATABASE&password-file=F]
+
+Exit status: 0 equal, 7 different, 8 no difference, but some keys never stopped changing.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.Tolerance < 0 || o.Settle < 0 || o.Listed < 0 {
+				return cli.Usage("compare: --tolerance, --settle and --list must not be negative")
+			}
+			return a.compareServers(cmd.Context(), args, o)
+		},
+	}
+	f := cmd.Flags()
+	f.DurationVar(&o.Tolerance, "tolerance", time.Second, "largest difference between two dates of expiry")
+	f.DurationVar(&o.Settle, "settle", 2*time.Second, "time for a key that differs to become equal")
+	f.IntVar(&o.Listed, "list", 100, "most differences to print; all are counted")
+	return cmd
+}
+
+// remoteAddress reads a URL, or addresses for which the common flags hold.
+func (a *app) remoteAddress(text string) (address remote.Address, err error) {
+	if text = input.Clean(text); remote.IsURL(text) {
+		return remote.ParseURL(text)
+	}
+	if text, err = input.Addresses(text); err != nil {
+		return address, err
+	}
+	address = remote.Address{Hosts: cli.List(text), User: a.options.User, Password: a.options.Password, DB: remote.AllDatabases}
+	for _, host := range address.Hosts {
+		if shard.CheckAddress(host) != nil {
+			return address, errors.New("write HOST:PORT, unix:/PATH or redis://HOST:PORT")
+		}
+	}
+	if a.tls || a.tlsFiles != (certs.Files{}) {
+		address.TLS, err = a.tlsFiles.Load()
+	}
+	return address, err
+}
+
+func (a *app) compareServers(ctx context.Context, args []string, o compare.Options) (err error) {
+	var addresses [2]remote.Address
+	for i, name := range []string{"A", "B"} {
+		if addresses[i], err = a.remoteAddress(args[i]); err != nil || len(addresses[i].Hosts) == 0 {
+			return cli.Usage("%s: %w", name, cmp.Or(err, errors.New("the address is empty")))
+		}
+	}
+	db := max(addresses[0].DB, addresses[1].DB)
+	var servers [2]*remote.Server
+	for i, address := range addresses {
+		if address.DB != remote.AllDatabases && address.DB != db {
+			return cli.Usage("compare: A and B name different databases")
+		}
+		address.DB = db
+		if servers[i], err = remote.Open(ctx, address, a.timeout); err != nil {
+			return err
+		}
+		defer servers[i].Close()
+	}
+	draw, remove := a.CountProgress("key")
+	o.Progress = draw
+	report, err := compare.Servers(ctx, servers[0], servers[1], o)
+	remove()
+	if err != nil {
+		return err
+	}
+	return a.printComparison(&report)
+}
+
+func (a *app) printComparison(r *compare.Report) error {
+	out := compared{r.Keys, r.Databases, r.Libraries, r.Different, r.Changing, []keyFinding{}}
+	for _, f := range r.Findings {
+		finding := findingOf(f.DB, f.Key, f.Text)
+		finding.Library, finding.Changing = f.Library, f.Changing
+		out.Findings = append(out.Findings, finding)
+	}
+	verdict, status := "equal", cli.ExitOK
+	if r.Changing > 0 {
+		verdict, status = fmt.Sprintf("%s kept changing (stop the writers, or raise --settle)", cli.Count(int(r.Changing), "key")), exitChanging
+	}
+	if r.Different > 0 && r.Changing > 0 {
+		verdict, status = cli.Count(int(r.Different), "difference")+", and "+verdict, exitDifferent
+	} else if r.Different > 0 {
+		verdict, status = cli.Count(int(r.Different), "difference"), exitDifferent
+	}
+	err := a.Result(out, func() {
+		a.printKeyFindings(out.Findings, r.Different+r.Changing)
+		a.Printf("%s: compared %s in %s, and %s\n", verdict, cli.Count(int(r.Keys), "key"), cli.Count(r.Databases, "database"), libraries(r.Libraries))
+	})
+	if err == nil && status != cli.ExitOK {
+		err = cli.ExitError{Status: status}
+	}
+	return err
+}
+
+// printKeyFindings prints the first findings of a total.
+func (a *app) printKeyFindings(first []keyFinding, total int64) {
+	for _, f := range first {
+		a.Printf("%s\n", cli.Escape(f.String()))
+	}
+	if more := total - int64(len(first)); more > 0 {
+		a.Printf("... and %d more (--list)\n", more)
+	}
+}
+
+func libraries(n int) string {
+	if n == 1 {
+		return "1 library"
+	}
+	return fmt.Sprint(n, " libraries")
+}

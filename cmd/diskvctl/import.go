@@ -1,0 +1,225 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"diskv/internal/cli"
+	"diskv/internal/importer"
+	"diskv/internal/input"
+	"diskv/internal/remote"
+)
+
+// importTimeout replaces the default of --timeout, because an import keeps its target busy.
+const importTimeout = time.Minute
+
+// importRun is one run of import.
+type importRun struct {
+	*app
+	importer.Options
+	listed int // most conflicts to show
+
+	draw      func(done, total int64)
+	removeBar func()
+	conflicts int
+	out       imported
+}
+
+// imported is the JSON output of import.
+type imported struct {
+	importer.Report
+	Check    bool         `json:"check"`
+	Free     *int64       `json:"free_memory,omitempty"` // of the target, in a check
+	Evicted  int64        `json:"evicted"`               // by the target during the import
+	Findings []keyFinding `json:"findings"`
+}
+
+func (a *app) importCommand() *cobra.Command {
+	r := &importRun{app: a}
+	cmd := &cobra.Command{
+		Use: "import SOURCE", Short: "Copy the data of a Redis or Valkey into the cluster", Args: cli.Arguments(1, 1),
+		Long: `Copy all keys and functions of a Redis or Valkey into the cluster. SOURCE is one of these:
+
+  dump.rdb           an RDB file, also gzipped; - reads standard input
+  appendonlydir      an append-only directory, or a single append-only file
+  redis://HOST:PORT  a running server or cluster; compare --help has the whole form of the URL
+
+A key that the cluster has already stays as it is, unless you give --replace. After a break, run
+the same command again; add --replace if the source has changed since. Every key that is left out
+is named, and the exit status is then 7.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("timeout") {
+				a.timeout = max(a.timeout, importTimeout)
+			}
+			return r.run(cmd.Context(), args[0])
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&r.Check, "check", false, "change nothing; report the needed memory and the keys that would be left out")
+	f.BoolVar(&r.Replace, "replace", false, "overwrite keys and libraries that the cluster has already")
+	f.IntVar(&r.listed, "list", 100, "most conflicts with existing keys to print; all are counted")
+	return cmd
+}
+
+func (r *importRun) run(ctx context.Context, name string) error {
+	source, release, err := r.openSource(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer release()
+	connected := false
+	err = r.withClient(ctx, func(context.Context) error {
+		connected = true
+		return r.intoCluster(ctx, source)
+	})
+	if !connected && r.Check && !errors.As(err, new(cli.UsageError)) && ctx.Err() == nil {
+		r.Warnf("the check cannot know the limits and the keys of the target: %v", err)
+		if err = r.copy(ctx, source, nil); err == nil {
+			err = r.print()
+		}
+	}
+	return err
+}
+
+// openSource also selects the kind of the progress bar.
+func (r *importRun) openSource(ctx context.Context, name string) (source importer.Source, release func(), err error) {
+	r.draw, r.removeBar = r.Progress()
+	if input.Clean(name) == "-" {
+		return importer.FromStream("standard input", r.In, r.draw), func() {}, nil
+	}
+	if !remote.IsURL(input.Clean(name)) {
+		path := name
+		if !input.InUse(name) {
+			if path, err = input.Path(name); err != nil {
+				return nil, nil, cli.Usage("SOURCE: %w", err)
+			}
+		}
+		if source, err = importer.FromPath(path, r.draw); errors.Is(err, fs.ErrNotExist) && strings.Contains(path, ":") {
+			err = errors.New("SOURCE is no file: for a server, write redis://HOST:PORT") // the text may have a password
+		}
+		return source, func() {}, err
+	}
+	address, err := remote.ParseURL(input.Clean(name))
+	if err != nil {
+		return nil, nil, cli.Usage("SOURCE: %w", err)
+	}
+	server, err := remote.Open(ctx, address, r.timeout)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.draw, r.removeBar = r.CountProgress("key")
+	return importer.FromServer(server, r.draw), server.Close, nil
+}
+
+func (r *importRun) intoCluster(ctx context.Context, source importer.Source) error {
+	address, err := r.remoteAddress(r.addr)
+	if err != nil {
+		return err
+	}
+	groups, err := r.client.Groups(ctx)
+	if err == nil && len(groups) == 1 { // for the time after a failover
+		address.Hosts = append(address.Hosts, groups[0].Members...)
+	}
+	reader, err := remote.Open(ctx, address, r.timeout)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	target, err := importer.NewTarget(ctx, r.client, reader, r.timeout)
+	if err != nil {
+		return err
+	}
+	before, errBefore := target.Memory(ctx)
+	if err := r.copy(ctx, source, target); err != nil {
+		return err
+	}
+	after, err := target.Memory(ctx)
+	switch {
+	case err != nil || errBefore != nil:
+		r.Warnf("the memory of the target is unknown: %v", cmp.Or(errBefore, err))
+	case r.Check:
+		r.out.Free = new(max(after.Limit-after.Used, 0))
+	default:
+		r.out.Evicted = max(after.Evicted-before.Evicted, 0)
+	}
+	return r.print()
+}
+
+func (r *importRun) copy(ctx context.Context, source importer.Source, target *importer.Target) (err error) {
+	r.Found, r.out.Check, r.out.Findings = r.found, r.Check, []keyFinding{}
+	r.out.Report, err = importer.Run(ctx, source, target, r.Options)
+	r.removeBar()
+	if err != nil && !r.Check && r.out.Imported > 0 {
+		return fmt.Errorf("%w (%s imported so far; the same command continues, with --replace if the source has changed)", err, cli.Count(int(r.out.Imported), "key"))
+	}
+	return err
+}
+
+// found prints a finding at once, so that no number of them fills the memory.
+func (r *importRun) found(f importer.Finding) {
+	finding := findingOf(f.DB, f.Key, f.Text)
+	finding.Library, finding.Kind = f.Library, "note"
+	if f.Omitted {
+		finding.Kind = "left out"
+	}
+	if f.Conflict {
+		finding.Kind = "conflict"
+		if r.conflicts++; r.conflicts > r.listed {
+			return
+		}
+	}
+	if r.JSON {
+		r.out.Findings = append(r.out.Findings, finding)
+		return
+	}
+	r.removeBar()
+	r.Printf("%s: %s\n", finding.Kind, cli.Escape(finding.String()))
+}
+
+func (r *importRun) print() error {
+	o := &r.out
+	tooLarge := o.Free != nil && o.Memory > *o.Free
+	err := r.Result(o, func() {
+		r.printKeyFindings(nil, int64(r.conflicts-max(r.listed, 0)))
+		r.Printf("%s\n", o.summary())
+		switch {
+		case tooLarge:
+			r.Printf("the data needs %s, but the target has room for only %s: raise its --max-memory, of which the data may take half\n", cli.Size(o.Memory), cli.Size(*o.Free))
+		case o.Free != nil:
+			r.Printf("the data needs %s, and the target has room for %s\n", cli.Size(o.Memory), cli.Size(*o.Free))
+		case o.Check:
+			r.Printf("the data needs %s, and may take half of --max-memory\n", cli.Size(o.Memory))
+		case o.Evicted > 0:
+			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
+		}
+	})
+	if err == nil && (tooLarge || o.Conflicts+o.Omitted+o.Evicted > 0) {
+		err = cli.ExitError{Status: exitDifferent}
+	}
+	return err
+}
+
+func (o *imported) summary() string {
+	parts := []string{fmt.Sprintf("imported %s and %s", cli.Count(int(o.Imported), "key"), libraries(int(o.Libraries)))}
+	if o.Check {
+		parts[0] = "would import" + strings.TrimPrefix(parts[0], "imported")
+	}
+	add := func(n int64, noun, rest string) {
+		if n > 0 {
+			parts = append(parts, cli.Count(int(n), noun)+rest)
+		}
+	}
+	add(o.Present, "key", " already there")
+	add(o.Expired, "key", " expired")
+	add(o.ExpiredFields, "hash field", " expired")
+	add(o.Omitted, "item", " left out")
+	add(o.Conflicts, "conflict", ", for which the target keeps its own data (--replace overwrites it)")
+	return strings.Join(parts, "; ")
+}

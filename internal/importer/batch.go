@@ -1,0 +1,111 @@
+package importer
+
+import (
+	"bytes"
+
+	"diskv/internal/ingest"
+	"diskv/internal/rdb"
+	"diskv/shard"
+)
+
+const (
+	// batchBytes keeps a batch within the smallest limit of a transaction.
+	batchBytes = 256 << 10
+	// keyOverhead is the cost of a small key's other arguments in a transaction.
+	keyOverhead = 64
+	// waitingBytes bounds the batches of all shards together.
+	waitingBytes = 48 << 20
+)
+
+// batch has small keys of one database, and in a sharded cluster of one shard.
+type batch struct {
+	db    int
+	data  []byte // names and values in turn
+	items []item
+	cost  int
+}
+
+type item struct {
+	start, middle, end int32 // of the name and the value in the data
+	isString           bool  // otherwise the value is a payload
+	expiry, offset     int64
+}
+
+func (b *batch) key(it *item) []byte   { return b.data[it.start:it.middle:it.middle] }
+func (b *batch) value(it *item) []byte { return b.data[it.middle:it.end:it.end] }
+
+// visit passes an item to f as it came from the source.
+func (b *batch) visit(it *item, f func(*rdb.Record) error) error {
+	r := rdb.Record{DB: b.db, Key: b.key(it), Expiry: it.expiry}
+	if !it.isString {
+		return rdb.ReadPayload(bytes.NewReader(b.value(it)), int64(len(b.value(it))), r, f)
+	}
+	r.Value.Strings, r.First, r.Last = [][]byte{b.value(it)}, true, true
+	return f(&r)
+}
+
+// batcher gathers small keys, and sends each batch when it is full.
+type batcher struct {
+	sharded bool
+	send    func(*batch) error
+
+	open    [shard.Count]*batch
+	db      int
+	waiting int // cost of the open batches
+}
+
+func (q *batcher) add(r *rdb.Record) error {
+	if r.DB != q.db || q.waiting >= waitingBytes {
+		if err := q.flush(); err != nil {
+			return err
+		}
+		q.db = r.DB
+	}
+	it := item{isString: r.Value.Kind == rdb.KindString, expiry: r.Expiry, offset: r.Offset}
+	value := ingest.Encoded(&r.Value)
+	cost := len(r.Key) + len(value) + keyOverhead
+	if !it.isString || it.expiry != 0 {
+		cost += 4 * keyOverhead
+	}
+	var id shard.ID
+	if q.sharded {
+		id = shard.Of(r.Key)
+	}
+	if b := q.open[id]; b != nil && b.cost+cost > batchBytes {
+		if err := q.close(id); err != nil {
+			return err
+		}
+	}
+	b := q.open[id]
+	if b == nil {
+		b = &batch{db: r.DB, data: []byte{}}
+		if !q.sharded {
+			b.data, b.items = make([]byte, 0, batchBytes), make([]item, 0, 2048)
+		}
+		q.open[id] = b
+	}
+	it.start = int32(len(b.data))
+	b.data = append(append(b.data, r.Key...), value...)
+	it.middle, it.end = it.start+int32(len(r.Key)), int32(len(b.data))
+	b.items, b.cost, q.waiting = append(b.items, it), b.cost+cost, q.waiting+cost
+	return nil
+}
+
+func (q *batcher) close(id shard.ID) error {
+	b := q.open[id]
+	q.open[id], q.waiting = nil, q.waiting-b.cost
+	return q.send(b)
+}
+
+// flush sends all open batches. It alternates between distant shards, so that all groups work.
+func (q *batcher) flush() error {
+	const stride = 6151 // odd, so it reaches every shard
+	for i := 0; q.waiting > 0; i++ {
+		if id := shard.ID(i * stride % shard.Count); q.open[id] != nil {
+			if err := q.close(id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

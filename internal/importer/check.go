@@ -1,0 +1,70 @@
+package importer
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"diskv/internal/ingest"
+	"diskv/internal/rdb"
+	"diskv/kv"
+)
+
+// gaugeBytes is the amount of data at which a gauge starts again.
+const gaugeBytes = 8 << 20
+
+// gauge executes commands in a sandbox, to learn their refusals and their memory as diskv counts it.
+type gauge struct {
+	mu      sync.Mutex
+	sandbox *kv.Sandbox
+	earlier int64 // memory in the sandboxes before this one
+}
+
+func newGauge() *gauge { return &gauge{sandbox: kv.NewSandbox(time.Now().UnixMilli())} }
+
+// add executes a command. If it needs no earlier one, the gauge may forget those first.
+func (g *gauge) add(db int, args [][]byte, independent bool) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if used := g.sandbox.Memory(); independent && used > gaugeBytes {
+		g.sandbox, g.earlier = kv.NewSandbox(time.Now().UnixMilli()), g.earlier+used
+	}
+	return g.sandbox.Do(db, args)
+}
+
+func (g *gauge) total() int64 { return g.earlier + g.sandbox.Memory() }
+
+// checkBatch is writeBatch for a check.
+func (r *run) checkBatch(b *batch) (err error) {
+	items := b.all()
+	exists := make([]bool, len(items))
+	if r.target != nil && !r.Replace {
+		if exists, err = r.target.exist(b.db, b.keys(items)); err != nil {
+			return err
+		}
+	}
+	var taken []*item
+	for i, it := range items {
+		if exists[i] {
+			taken = append(taken, it)
+		} else if err := r.gauge.add(b.db, b.creation(it, true), true); err != nil {
+			r.refuse(b.db, b.key(it), it.offset, err)
+		} else {
+			r.count(&r.report.Imported, 1)
+		}
+	}
+	return r.compareItems(b, taken)
+}
+
+// checkPiece is sendPieces and publish for a check. A piece with elements can begin a key anew.
+func (r *run) checkPiece(k *largeKey, record *rdb.Record) {
+	independent := ingest.Length(&record.Value) > 0
+	for args := range ingest.Piece(k.Key, record) {
+		k.refusal, independent = cmp.Or(k.refusal, r.largeGauge.add(k.DB, args, independent)), false
+	}
+	if record.Last && k.refusal != nil {
+		r.refuse(k.DB, k.Key, k.Offset, k.refusal)
+	} else if record.Last {
+		r.count(&r.report.Imported, 1)
+	}
+}

@@ -1,0 +1,245 @@
+// Package importer copies the keys and functions of another server into a running diskv.
+//
+// An import keeps no state, and yet can be repeated. It creates each key at once and only if the
+// name is free. A key that exists counts as done if it is equal, and otherwise as a conflict.
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"diskv/client"
+	"diskv/internal/ingest"
+	"diskv/internal/rdb"
+)
+
+// Options are the settings of an import.
+type Options struct {
+	Replace bool // overwrite keys and libraries that differ
+	Check   bool // change nothing
+	// Found gets each finding, from one goroutine at a time.
+	Found func(Finding)
+}
+
+// Finding is a part of the source that is not in the target as it is in the source.
+type Finding struct {
+	ingest.Note
+	Library string
+	// Conflict means that the target has other content under this name, and keeps it.
+	Conflict bool
+}
+
+// Report counts the keys of the source. In a check, it tells what an import would do.
+type Report struct {
+	Imported  int64 `json:"imported"`
+	Present   int64 `json:"present"` // the target had them already
+	Expired   int64 `json:"expired"`
+	Conflicts int64 `json:"conflicts"` // keys and libraries
+	Omitted   int64 `json:"omitted"`   // keys, libraries and commands
+
+	ExpiredFields int64 `json:"expired_fields"` // of hashes
+	Libraries     int64 `json:"libraries"`
+	Notes         int64 `json:"notes"` // details that are left out
+
+	// Memory is the used_memory that the imported keys add. Only a check measures it.
+	Memory int64 `json:"memory,omitempty"`
+}
+
+// Source passes its records and notes to a sink.
+type Source func(ctx context.Context, to Sink) error
+
+// Sink is the receiving side of an import.
+type Sink struct {
+	Visit func(*rdb.Record) error
+	Note  func(ingest.Note) error
+}
+
+// dateTolerance covers sources that tell only the remaining time of a key.
+const dateTolerance = 2 * time.Second
+
+// run is one import. One goroutine reads the source, and workers write to the target.
+type run struct {
+	Options
+	target *Target // nil in a check without one
+	ctx    context.Context
+	stop   context.CancelCauseFunc
+
+	filter  ingest.Filter
+	now     int64 // Unix ms, read again every few keys
+	visits  int
+	expired bool // the present key
+	small   batcher
+	large   *largeKey // the present key, unless it is small
+	// Only a check has gauges. The pieces of a large key must meet in theirs.
+	gauge, largeGauge *gauge
+
+	libraries map[string]string // of the target
+
+	workers    sync.WaitGroup
+	jobs       chan func() error // run in any order
+	largeSteps chan func() error // run in their order
+
+	mu     sync.Mutex // guards the report, and the calls of Found
+	report Report
+}
+
+// Run imports a source. A check needs no target. After an error, the report counts the work so far.
+func Run(ctx context.Context, source Source, target *Target, o Options) (Report, error) {
+	r := &run{Options: o, target: target, jobs: make(chan func() error), largeSteps: make(chan func() error, 2)}
+	r.ctx, r.stop = context.WithCancelCause(ctx)
+	defer r.stop(nil)
+	if target != nil {
+		r.filter.Options, r.small.sharded = target.limits, target.sharded
+	}
+	r.small.send = r.sendBatch
+	if o.Check {
+		r.gauge, r.largeGauge = newGauge(), newGauge()
+	}
+	r.startWorkers()
+	err := source(r.ctx, Sink{Visit: r.visit, Note: r.note})
+	if err == nil {
+		err = r.small.flush()
+	}
+	r.abandonLarge()
+	close(r.jobs)
+	close(r.largeSteps)
+	r.workers.Wait()
+	if o.Check {
+		r.report.Memory = r.gauge.total() + r.largeGauge.total()
+	}
+	if stopped := context.Cause(r.ctx); stopped != nil {
+		err = stopped
+	}
+	return r.report, err
+}
+
+func (r *run) startWorkers() {
+	// A few batches keep a group busy. Those of a sharded cluster are small, and need more company.
+	n := 3
+	if r.small.sharded {
+		n = 128
+	}
+	work := func(jobs chan func() error) {
+		for job := range jobs {
+			if err := job(); err != nil {
+				r.stop(err)
+			}
+		}
+	}
+	r.workers.Go(func() { work(r.largeSteps) })
+	for range n {
+		r.workers.Go(func() { work(r.jobs) })
+	}
+}
+
+// submit hands a job to a worker, and returns the error that has stopped the import.
+func (r *run) submit(queue chan func() error, job func() error) error {
+	select {
+	case queue <- job:
+	case <-r.ctx.Done():
+	}
+	return context.Cause(r.ctx)
+}
+
+// count adds to a field of the report.
+func (r *run) count(field *int64, n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	*field += int64(n)
+}
+
+func (r *run) found(f Finding) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case f.Conflict:
+		r.report.Conflicts++
+	case f.Omitted:
+		r.report.Omitted++
+	default:
+		r.report.Notes++
+	}
+	r.Found(f)
+}
+
+func (r *run) note(n ingest.Note) error {
+	r.found(Finding{Note: n})
+	return nil
+}
+
+// refuse records the refusal of a key.
+func (r *run) refuse(db int, key []byte, offset int64, refusal error) {
+	text := fmt.Sprint("diskv refuses its value: ", refusal)
+	if offset > 0 {
+		text = fmt.Sprintf("diskv refuses its value at offset %d: %v", offset, refusal)
+	}
+	r.found(Finding{Note: ingest.Note{DB: db, Key: key, Offset: offset, Omitted: true, Text: text}})
+}
+
+func (r *run) visit(record *rdb.Record) error {
+	switch record.Type {
+	case rdb.RecordFunction:
+		return r.library(record.Text)
+	case rdb.RecordAux:
+		return r.aux(record)
+	}
+	if record.First {
+		r.begin(record)
+	}
+	if r.expired && record.Type != rdb.RecordModuleAux {
+		return nil
+	}
+	admitted, notes := r.filter.Admit(record)
+	for _, n := range notes {
+		r.found(Finding{Note: n})
+	}
+	if !admitted {
+		r.abandonLarge()
+		return nil
+	}
+	r.dropExpiredFields(&record.Value)
+	if r.large == nil && r.filter.IsSmall(record) {
+		if record.Value.Kind == rdb.KindHash && len(record.Value.Strings) == 0 {
+			r.count(&r.report.Expired, 1)
+			return nil
+		}
+		return r.small.add(record)
+	}
+	return r.addLarge(record)
+}
+
+// begin starts the next key. A source that has lost its connection may leave one unfinished.
+func (r *run) begin(record *rdb.Record) {
+	r.abandonLarge()
+	if r.visits%256 == 0 {
+		r.now = time.Now().UnixMilli()
+	}
+	r.visits++
+	r.expired = record.Expiry != 0 && record.Expiry <= r.now
+	if r.expired {
+		r.count(&r.report.Expired, 1)
+	}
+}
+
+func (r *run) dropExpiredFields(v *rdb.Value) {
+	kept := 0
+	for i, date := range v.Dates {
+		if date == 0 || date > r.now {
+			v.Strings[2*kept], v.Strings[2*kept+1], v.Dates[kept] = v.Strings[2*i], v.Strings[2*i+1], date
+			kept++
+		}
+	}
+	if kept < len(v.Dates) {
+		r.count(&r.report.ExpiredFields, len(v.Dates)-kept)
+		v.Strings, v.Dates = v.Strings[:2*kept], v.Dates[:kept]
+	}
+}
+
+// isRefusal reports whether the target has refused the data, and can go on with other data.
+func isRefusal(err error) bool {
+	reply, ok := errors.AsType[client.ErrorReply](err)
+	return ok && reply.Code() == "ERR"
+}

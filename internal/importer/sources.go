@@ -1,0 +1,252 @@
+package importer
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/internal/aof"
+	"diskv/internal/ingest"
+	"diskv/internal/rdb"
+	"diskv/internal/remote"
+)
+
+// Progress gets the amount that is done. A negative total is unknown.
+type Progress func(done, total int64)
+
+// FromServer reads a running server. Its progress counts keys.
+func FromServer(s *remote.Server, progress Progress) Source {
+	return func(_ context.Context, to Sink) error {
+		sizes, err := s.Databases()
+		if err != nil {
+			return err
+		}
+		libraries, err := s.Libraries()
+		for _, name := range slices.Sorted(maps.Keys(libraries)) {
+			if err == nil {
+				err = to.Visit(&rdb.Record{Type: rdb.RecordFunction, Text: []byte(libraries[name])})
+			}
+		}
+		var done, total int64
+		for _, keys := range sizes {
+			total += keys
+		}
+		for _, db := range slices.Sorted(maps.Keys(sizes)) {
+			if err != nil {
+				break
+			}
+			err = s.Scan(db, func(keys [][]byte) error {
+				done += int64(len(keys))
+				progress(done, total)
+				return s.Fetch(db, keys, func(_ int, r *rdb.Record) error { return to.Visit(r) })
+			})
+		}
+		return err
+	}
+}
+
+// FromPath reads an RDB file, an append-only file, or an append-only directory or its manifest.
+// Its progress counts bytes.
+func FromPath(path string, progress Progress) (Source, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		if path, err = aof.Manifest(path); err != nil {
+			return nil, err
+		}
+	}
+	paths := []string{path}
+	if strings.HasSuffix(path, ".manifest") {
+		if paths, err = aof.Files(path); err != nil {
+			return nil, err
+		}
+	} else if err := refuseFragment(path); err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, to Sink) error {
+		var files []aof.File // all open at once, because a running Redis may replace them
+		for _, name := range paths {
+			f, err := os.Open(name)
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			files = append(files, aof.File{File: f, Name: name})
+		}
+		if paths[0] != path {
+			return readHistory(ctx, files, to, progress)
+		}
+		return FromStream(path, files[0].File, progress)(ctx, to)
+	}, nil
+}
+
+// refuseFragment returns an error for one of several files that a manifest beside it lists.
+func refuseFragment(path string) error {
+	manifest, err := aof.Manifest(filepath.Dir(path))
+	if err != nil {
+		return nil
+	}
+	if listed, _ := aof.Files(manifest); len(listed) > 1 && slices.Contains(listed, filepath.Clean(path)) {
+		return fmt.Errorf("%s has only a part of the data: give its directory", path)
+	}
+	return nil
+}
+
+func readHistory(ctx context.Context, files []aof.File, to Sink, progress Progress) error {
+	return aof.Read(ctx, files, aof.Options{Now: time.Now().UnixMilli(), Visit: to.Visit, Note: to.Note, Progress: progress})
+}
+
+// counted reports the progress of its reader, and ends with a context.
+type counted struct {
+	io.Reader
+	ctx         context.Context
+	done, total int64
+	progress    Progress
+}
+
+func (c *counted) Read(p []byte) (int, error) {
+	if err := context.Cause(c.ctx); err != nil {
+		return 0, err
+	}
+	n, err := c.Reader.Read(p)
+	c.done += int64(n)
+	c.progress(c.done, c.total)
+	return n, err
+}
+
+// stream is a source of bytes whose format is yet to be seen.
+type stream struct {
+	name     string
+	in       *bufio.Reader
+	file     *os.File // has the same bytes, and can be read again; otherwise nil
+	size     int64
+	progress Progress
+}
+
+// FromStream reads an RDB file or a single append-only file. Either may be gzipped.
+func FromStream(name string, in io.Reader, progress Progress) Source {
+	return func(ctx context.Context, to Sink) error {
+		s := &stream{name: name, size: -1, progress: progress}
+		if f, ok := in.(*os.File); ok {
+			position, _ := f.Seek(0, io.SeekCurrent)
+			if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && position == 0 {
+				s.file, s.size = f, info.Size()
+			}
+		}
+		s.in = bufio.NewReaderSize(&counted{Reader: in, ctx: ctx, total: s.size, progress: progress}, 64<<10)
+		if head, _ := s.in.Peek(2); string(head) == "\x1f\x8b" {
+			unzipped, err := gzip.NewReader(s.in)
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			s.name, s.in, s.file = name+" (after gunzip)", bufio.NewReaderSize(unzipped, 64<<10), nil
+		}
+		return s.read(ctx, to)
+	}
+}
+
+// otherFormats has the first bytes of files that people may take for a dump, and their remedies.
+var otherFormats = map[string]string{
+	"\x28\xb5\x2f\xfd": "is compressed with zstd: pipe it through zstd -dc, and give - as the source",
+	"\xfd7zXZ":         "is compressed with xz: pipe it through xz -dc, and give - as the source",
+	"BZh":              "is compressed with bzip2: pipe it through bzip2 -dc, and give - as the source",
+	"\x04\x22\x4d\x18": "is compressed with LZ4: pipe it through lz4 -dc, and give - as the source",
+	"PK\x03\x04":       "is a zip archive: unpack it first",
+	"\xff\xfe":         "is UTF-16 text, as the > of PowerShell writes it: copy the file again as binary",
+	"file ":            "is a manifest: give its directory",
+}
+
+// aofMarks are the aux fields of an RDB that begins an append-only file.
+var aofMarks = []string{"\xfa\x0caof-preamble\xc0\x01", "\xfa\x08aof-base\xc0\x01"}
+
+func (s *stream) read(ctx context.Context, to Sink) error {
+	head, err := s.in.Peek(512)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return fmt.Errorf("%s: %w", s.name, err)
+	}
+	_, isRDB := rdb.Version(head)
+	switch {
+	case len(head) == 0:
+		return fmt.Errorf("%s is empty", s.name)
+	case head[0] == '*' || bytes.HasPrefix(head, []byte("#TS:")),
+		isRDB && slices.ContainsFunc(aofMarks, func(mark string) bool { return bytes.Contains(head, []byte(mark)) }):
+		return s.readHistory(ctx, to)
+	case isRDB:
+		return s.readRDB(ctx, to)
+	case len(head) > 262 && string(head[257:262]) == "ustar":
+		return fmt.Errorf("%s is a tar archive: unpack it first", s.name)
+	}
+	for magic, remedy := range otherFormats {
+		if bytes.HasPrefix(head, []byte(magic)) {
+			return fmt.Errorf("%s %s", s.name, remedy)
+		}
+	}
+	return fmt.Errorf("%s is neither an RDB file nor an append-only file: it begins with %q", s.name, head[:min(len(head), 12)])
+}
+
+// readHistory needs two passes, so it copies a pipe to a file.
+func (s *stream) readHistory(ctx context.Context, to Sink) error {
+	if s.file != nil {
+		return readHistory(ctx, []aof.File{{File: s.file, Name: s.name}}, to, s.progress)
+	}
+	f, err := aof.TemporaryFile()
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := io.Copy(f, s.in); err != nil {
+		return fmt.Errorf("copy %s to TMPDIR: %w", s.name, err)
+	}
+	return readHistory(ctx, []aof.File{{File: f, Name: s.name}}, to, s.progress)
+}
+
+// readRDB passes on no key of a file that is damaged. For a pipe, that shows only at the end.
+func (s *stream) readRDB(ctx context.Context, to Sink) error {
+	if err := s.verify(ctx); err != nil {
+		return fmt.Errorf("%s: %w; nothing was imported", s.name, err)
+	}
+	err := rdb.ReadFile(s.in, to.Visit)
+	if errors.Is(err, rdb.ErrChecksum) {
+		return fmt.Errorf("%s: %w, so an imported key may be wrong: import a sound copy with --replace", s.name, err)
+	} else if errors.As(err, new(*rdb.FileError)) {
+		return fmt.Errorf("%s: %w", s.name, err)
+	} else if err != nil {
+		return err
+	}
+	const syncMark = 40 // redis-cli --rdb leaves it in a pipe
+	rest, err := io.Copy(io.Discard, s.in)
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.name, err)
+	}
+	if rest != 0 && rest != syncMark {
+		return to.Note(ingest.Note{Omitted: true, Text: fmt.Sprintf("%s has %d more bytes after the end of its data, which are left out", s.name, rest)})
+	}
+	return nil
+}
+
+// verify checks a file by its checksum. Only if that fails does it read the records, for the
+// offset of the damage, or because the file has no checksum.
+func (s *stream) verify(ctx context.Context) error {
+	if s.file == nil {
+		return nil
+	}
+	again := func() io.Reader {
+		return &counted{Reader: io.NewSectionReader(s.file, 0, s.size), ctx: ctx, progress: func(_, _ int64) {}}
+	}
+	if intact, err := rdb.Intact(again(), s.size); intact || err != nil {
+		return err
+	}
+	return rdb.ReadFile(bufio.NewReaderSize(again(), 64<<10), func(*rdb.Record) error { return nil })
+}

@@ -1,0 +1,164 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"diskv/client"
+	"diskv/internal/compare"
+	"diskv/internal/ingest"
+	"diskv/internal/remote"
+	"diskv/internal/verdict"
+)
+
+// Target is the cluster that gets the data. The client writes, exactly once and through failovers.
+// The reader fetches existing keys, which may be too large for a reply in memory.
+type Target struct {
+	client  *client.Client
+	timeout time.Duration
+	limits  ingest.Options
+	sharded bool
+
+	mu     sync.Mutex
+	reader *remote.Server
+}
+
+// NewTarget learns the limits of a cluster. The timeout holds for each request.
+func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, timeout time.Duration) (*Target, error) {
+	t := &Target{client: c, reader: reader, timeout: timeout}
+	ctx, cancel := t.limited(ctx)
+	defer cancel()
+	info, err := c.Do(ctx, client.Command{Args: words("INFO", "diskv")})
+	if err != nil {
+		return nil, err
+	}
+	settings, err := c.Do(ctx, client.Command{Args: words("CONFIG", "GET", "max-value-bytes", "databases")})
+	if err != nil && verdict.CodeOf(err) != "NOPERM" { // without them, the target refuses key by key
+		return nil, err
+	}
+	t.limits.MaxValue, _ = strconv.Atoi(remote.Pairs(settings)["max-value-bytes"])
+	t.limits.Databases, _ = strconv.Atoi(remote.Pairs(settings)["databases"])
+	if t.sharded = remote.InfoFields(info.Str)["service"] == "sharded"; t.sharded {
+		t.limits.Databases = 1
+	}
+	return t, nil
+}
+
+func words(texts ...string) [][]byte {
+	args := make([][]byte, len(texts))
+	for i, text := range texts {
+		args[i] = []byte(text)
+	}
+	return args
+}
+
+func (t *Target) limited(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, t.timeout, fmt.Errorf("timed out after %v (--timeout)", t.timeout))
+}
+
+// Memory is the sum over the groups of a target, in bytes.
+type Memory struct {
+	Used, Limit int64
+	Evicted     int64 // keys
+}
+
+// Memory asks a member of each group.
+func (t *Target) Memory(ctx context.Context) (m Memory, err error) {
+	ctx, cancel := t.limited(ctx)
+	defer cancel()
+	groups, err := t.client.Groups(ctx)
+	for _, g := range groups {
+		var info client.Value
+		for _, member := range append([]string{g.Leader}, g.Members...) {
+			if info, err = t.client.Ask(ctx, member, "INFO"); err == nil {
+				break
+			}
+		}
+		if err != nil {
+			break
+		}
+		fields := remote.InfoFields(info.Str)
+		for name, sum := range map[string]*int64{"used_memory": &m.Used, "maxmemory": &m.Limit, "evicted_keys": &m.Evicted} {
+			n, _ := strconv.ParseInt(fields[name], 10, 64)
+			*sum += n
+		}
+	}
+	return m, err
+}
+
+// write executes commands as one transaction, in the shard of the first one's first argument.
+// A refusal of a command stands in its reply.
+func (t *Target) write(ctx context.Context, db int, commands ...[][]byte) ([]client.Value, error) {
+	ctx, cancel := t.limited(ctx)
+	defer cancel()
+	txn, err := t.client.Watch(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, args := range commands {
+		txn.Do(client.Command{Args: args, Key: 1, Write: true, DB: db})
+	}
+	replies, _, err := txn.Exec(ctx)
+	for _, reply := range replies {
+		if !isRefusal(reply.Err()) && verdict.CodeOf(reply.Err()) != codeBusy {
+			err = cmp.Or(err, reply.Err())
+		}
+	}
+	return replies, advised(err)
+}
+
+// transactionBytes returns a size of transactions that the target takes.
+func (t *Target) transactionBytes() int { return batchBytes + min(t.limits.MaxValue, 768<<10) }
+
+// codeBusy is the refusal of RESTORE for a key that exists.
+const codeBusy = "BUSYKEY"
+
+// do executes one command whose first argument selects the group.
+func (t *Target) do(ctx context.Context, db int, write bool, args [][]byte) (client.Value, error) {
+	ctx, cancel := t.limited(ctx)
+	defer cancel()
+	v, err := t.client.Do(ctx, client.Command{Args: args, Key: 1, Write: write, DB: db})
+	return v, advised(err)
+}
+
+// broadcast executes a command on functions or scripts, which the groups pass on to each other.
+func (t *Target) broadcast(ctx context.Context, args [][]byte) error {
+	_, err := t.do(ctx, 0, true, args)
+	return err
+}
+
+func advised(err error) error {
+	switch verdict.CodeOf(err) {
+	case "OOM":
+		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need): %w", err)
+	case "READONLY":
+		return fmt.Errorf("the target follows another server; end that with REPLICAOF NO ONE: %w", err)
+	}
+	if errors.Is(err, client.ErrUnknownOutcome) {
+		return errors.New(err.Error()) // a repeated import makes it known
+	}
+	return err
+}
+
+func (t *Target) summaries(db int, keys [][]byte, now int64) ([]compare.Summary, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return compare.Summaries(t.reader, db, keys, now)
+}
+
+func (t *Target) exist(db int, keys [][]byte) ([]bool, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reader.Exist(db, keys)
+}
+
+func (t *Target) libraries() (map[string]string, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reader.Libraries()
+}
