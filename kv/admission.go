@@ -25,6 +25,7 @@ type admission struct {
 	mayGrow bool // the same for a script, which checks the memory itself
 	long    bool // the command has more arguments or parts than feature level 0.1 allows it
 
+	atFirst       bool         // set before the checks: the group has feature level 0.1
 	needsReplicas bool         // min-replicas-to-write applies
 	transaction   *transaction // nil for other commands
 }
@@ -68,6 +69,9 @@ func (a *admission) admit(args [][]byte, pace *pacer) (refusal string) {
 	r, refusal := commands.Resolve(args)
 	if refusal != "" {
 		return refusal
+	}
+	if a.atFirst && !command.Fits(command.AsAtFirst(r.Spec, args), len(args)) {
+		return command.WrongArguments(r.Spec.Name)
 	}
 	return a.admitAs(r.Spec, args, pace)
 }
@@ -156,7 +160,7 @@ func (a *admission) refusal(c conditions) string {
 // group: one database, and one shard for all keys. The result is valid until the next call.
 func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	a = &s.admitted
-	*a = admission{}
+	*a = admission{atFirst: !s.has(release.Second)}
 	if cmd.DB != 0 && s.group != 0 {
 		return a, command.ErrSelectSharded
 	}

@@ -3,7 +3,9 @@ package kv
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -44,6 +46,7 @@ func newTwins(t *testing.T, seed uint64) *twins {
 func (w *twins) do(args [][]byte, keys ...string) string {
 	w.t.Helper()
 	want, got := applyArgs(w.single, args...), applyArgs(w.bulk, args...)
+	want = doubleLine.ReplaceAllStringFunc(want, shortened)
 	if want[0] == '~' { // the form of a set decides its order
 		want, got = sortedLines(want), sortedLines(got)
 	}
@@ -53,6 +56,14 @@ func (w *twins) do(args [][]byte, keys ...string) string {
 		require.True(w.t, slices.Equal(elementsAt(w.single, key), elementsAt(w.bulk, key)), "%.12q: %s", args[:min(len(args), 12)], key)
 	}
 	return got
+}
+
+var doubleLine = regexp.MustCompile(`(?m)^,-?[0-9][-+.e0-9]*`)
+
+// shortened gives a double of feature level 0.1 its later text.
+func shortened(line string) string {
+	f, _ := strconv.ParseFloat(line[1:], 64)
+	return string(resp.AppendShortest([]byte{','}, f))
 }
 
 func sortedLines(text string) string {

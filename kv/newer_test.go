@@ -11,6 +11,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/shard"
 )
 
 // The expected replies are recordings of Valkey 9.1 and Redis 8.8:
@@ -55,10 +56,35 @@ func TestNewerOptionsNeedTheirLevel(t *testing.T) {
 		m.store.RaiseLevel(release.Second)
 		require.NotEqual(t, "-", m.do(script)[:1], line)
 	}
-	for _, line := range []string{"SET k v IFNE x", "BITOP ONE d k", "ZRANK z a WITHSCORE", "XADD x ACKED * f v", "DIGEST k"} {
+	for _, line := range []string{
+		"SET k v IFNE x", "BITOP ONE d k", "ZRANK z a WITHSCORE", "XADD x ACKED * f v", "DIGEST k",
+		"XREAD STREAMS x +", "ZUNION 1 z AGGREGATE COUNT", "GEOSEARCH z BYPOLYGON 3 0 0 0 1 1 1",
+	} {
 		p, refusal := kv.Prepare(args(t, line))
 		require.Nil(t, refusal, line)
 		require.Equal(t, release.Second, p.Level, line)
+	}
+}
+
+// MULTI checks no options, so a member of release 0.1 logs this transaction. It sees no key after CLAIM.
+func TestNewerOptionsNameNoKeysAtTheFirstLevel(t *testing.T) {
+	const claim = "XREADGROUP GROUP g c CLAIM 0 STREAMS other >"
+	m, c := newGroup(t, 1), configs(give(1, 0, shard.Count-1))
+	m.take(c[1], c[0])
+	logged := kv.Command{Args: kv.TransactionArgs([]byte("a"), nil, [][][]byte{args(t, "SET a 1"), args(t, claim)})}
+	require.Equal(t, "*2\r\n+OK\r\n-ERR syntax error\r\n", m.apply(logged.Append(nil)))
+
+	m = newMachine(t)
+	m.expect("DISKV.ACL SETUSER app on ~app:* +@all", "*2")
+	m.user = "app"
+	for _, level := range []struct {
+		release.Level
+		permitted string
+	}{{release.First, ":1"}, {release.Second, "_"}} {
+		m.store.RaiseLevel(level.Level)
+		for _, line := range []string{claim, "ZRANK other m WITHSCORE"} {
+			m.expect(`EVAL "return redis.acl_check_cmd(unpack(ARGV))" 0 `+line, level.permitted)
+		}
 	}
 }
 

@@ -94,8 +94,8 @@ func (h *scriptHost) permit(spec *Spec, args [][]byte) (refusal string) {
 
 // Permits implements [script.Host].
 func (h *scriptHost) Permits(args [][]byte) (permitted, known bool) {
-	spec, ok := storeOf(h.outer).scripting.commands.Find(args)
-	if !ok || !h.knows(spec) {
+	spec, known := h.find(args)
+	if !known {
 		return false, false
 	}
 	return h.inner.Deny(spec, args).Reason == acl.Allowed, true

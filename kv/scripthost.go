@@ -196,20 +196,17 @@ const errNotInScripts = "ERR This Redis command is not allowed from script"
 // admit checks a command of the script.
 func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	s := storeOf(h.outer)
-	spec, ok := s.scripting.commands.Find(args)
 	c := h.outer
-	switch known := ok && h.knows(spec); {
+	spec, known := h.find(args)
+	switch {
 	case !known && c.Has(release.Second) && slices.Contains(serverCommands, lowerName(args[0])):
 		return a, errNotInScripts
 	case !known:
 		return a, c.Words("ERR Unknown Redis command called from script", "ERR Unknown command called from script")
-	case !command.Fits(spec, len(args)) || !c.Has(command.LevelWith(spec, len(args))):
+	case !command.Fits(spec, len(args)):
 		return a, c.Words("ERR Wrong number of args calling Redis command from script", "ERR Wrong number of args calling command from script")
 	case !command.Runs(spec) || spec.Flags&(NoScript|NoMulti) != 0 || spec.Flags&command.FirstNoScript != 0 && !c.Has(release.Second):
 		return a, errNotInScripts
-	}
-	if !c.Has(release.Second) {
-		command.HideClaim(spec, args)
 	}
 	if refusal = h.permit(spec, args); refusal != "" {
 		return a, refusal
@@ -239,8 +236,18 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	return a, refusal
 }
 
-// knows hides commands above the feature level of the slot. Other members may lack them.
-func (h *scriptHost) knows(spec *Spec) bool { return storeOf(h.outer).has(spec.Level()) }
+// find returns a command as the feature level of the slot has it. Other members may lack later ones.
+func (h *scriptHost) find(args [][]byte) (spec *Spec, known bool) {
+	s := storeOf(h.outer)
+	spec, ok := s.scripting.commands.Find(args)
+	switch {
+	case !ok || !s.has(spec.Level()):
+		return nil, false
+	case !s.has(release.Second):
+		return command.AsAtFirst(spec, args), true
+	}
+	return spec, true
+}
 
 // Work implements [script.Host].
 func (h *scriptHost) Work() int { return h.outer.Budget.Used() }

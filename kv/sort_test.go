@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -18,6 +19,12 @@ func TestSortStaysInItsShard(t *testing.T) {
 	require.Contains(t, m.do("SORT_RO l GET #"), "GET option of SORT denied in Cluster mode")
 	require.Contains(t, m.do("SORT l STORE other"), "CROSSSLOT")
 	require.Equal(t, ":2\r\n", m.do("SORT l BY nosort STORE {l}2"))
+
+	m.store.RaiseLevel(release.Second)
+	m.expect("MSET w{l}1 9 w{l}2 8", "+OK", "SORT l BY w{l}* GET # GET w{l}*", "*4|$1|2|$1|8|$1|1|$1|9")
+	for _, pattern := range []string{"w*", "w*{l}", "w{l*}", "w{other}*", "{}{l}*"} {
+		m.expect("SORT_RO l GET "+pattern, "may be in different slots")
+	}
 }
 
 func TestSortWaitsForTheExpiryOfAPatternsKey(t *testing.T) {

@@ -190,6 +190,7 @@ func admitTransaction(a *admission, args [][]byte, pace *pacer) (refusal string)
 		pace.step()
 		t.commands = append(t.commands, admitted{args: words})
 		part := &t.commands[len(t.commands)-1].admission
+		part.atFirst = a.atFirst
 		if refusal := part.admit(words, pace); refusal != "" {
 			return refusal
 		}

@@ -24,6 +24,9 @@ var onOtherTypes = map[string]string{
 	"APPEND {t}k v":         "WRONGTYPE",
 	"DECR {t}k":             "WRONGTYPE",
 	"DECRBY {t}k 1":         "WRONGTYPE",
+	"DELEX {t}k IFNE v":     "-ERR Key should be of string type if conditions are specified",
+	"DIGEST {t}k":           "WRONGTYPE",
+	"INCREX {t}k":           "WRONGTYPE",
 	"DELIFEQ {t}k value":    "WRONGTYPE",
 	"GET {t}k":              "WRONGTYPE",
 	"GETDEL {t}k":           "WRONGTYPE",
@@ -89,6 +92,8 @@ func TestCommandsOnAnotherType(t *testing.T) {
 		args := strings.Fields(line)
 		covered[strings.ToLower(args[0])] = true
 		s := otherType()
+		spec, _ := Lookup([]byte(args[0]))
+		s.RaiseLevel(spec.Level())
 		before := s.Digest()
 		got := strings.Join(strings.Fields(executeLine(s, args...)), " ")
 		if want == "WRONGTYPE" {

@@ -2,6 +2,7 @@ package script
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"diskv/internal/lua"
@@ -30,7 +31,10 @@ type Function struct {
 // MaxName is the largest size of a function's name in bytes.
 const MaxName = 1 << 10
 
-const errName = " names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+const (
+	errName  = " names can only contain letters, numbers, or underscores(_) and must be at least one character long" // after its subject
+	errTwice = "Function already exists in the library"
+)
 
 func validName(name string) bool {
 	return name != "" && len(name) <= MaxName && !strings.ContainsFunc(name, func(r rune) bool {
@@ -59,7 +63,7 @@ func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Li
 		c.Charge(64, 512)
 		lower := strings.ToLower(f.Name)
 		if taken[lower] {
-			raise(c, "Function already exists in the library")
+			raise(c, errTwice)
 		}
 		taken[lower], f.Library = true, l
 		l.Functions = append(l.Functions, &f)
@@ -70,6 +74,9 @@ func (e *Engine) Load(source string, host Host, budget Budget, rules Rules) (*Li
 			failed = errors.New(errorText(c, raised))
 		}
 	})
+	if failed != nil && e.dialect == Valkey91 && slices.Contains([]string{"ERR " + errTwice, "ERR Function" + errName}, failed.Error()) {
+		return nil, failed // Valkey checks the names after the body
+	}
 	if err = errors.Join(err, failed); err != nil {
 		return nil, refusal("Error registering functions: %v", err)
 	}

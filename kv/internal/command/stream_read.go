@@ -94,17 +94,6 @@ func (c *Call) StreamRead() (r StreamRead, refusal string) {
 	return r, refusal
 }
 
-// HideClaim turns the option CLAIM of a read of streams into an unknown word. At feature level 0.1
-// the search for keys and for BLOCK ends at that option.
-func HideClaim(s *Spec, args [][]byte) {
-	if !ReadsStreams(s) {
-		return
-	}
-	if r, _ := ParseStreamRead(s, args); r.Claims {
-		args[r.claimAt] = []byte("?????")
-	}
-}
-
 // ReadsStreams reports whether the command is XREAD or XREADGROUP.
 func ReadsStreams(s *Spec) bool { return s.layout == AfterStreams }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/hll"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
@@ -161,9 +162,17 @@ func pfMerge(c *command.Call) {
 	}
 }
 
-// pfDebug implements PFDEBUG ENCODING | DECODE | TODENSE | GETREG key.
+// pfDebug implements PFDEBUG ENCODING | DECODE | TODENSE | GETREG key, and PFDEBUG SIMD ON | OFF.
 func pfDebug(c *command.Call) {
 	if c.Checking() {
+		return
+	}
+	if command.Is(c.Args[1], "SIMD") && c.Has(release.Second) {
+		if command.Is(c.Args[2], "ON") || command.Is(c.Args[2], "OFF") {
+			c.Out = resp.AppendSimple(c.Out, "disabled") // as in a Valkey that was built without it
+		} else {
+			c.Fail("ERR Argument must be ON or OFF")
+		}
 		return
 	}
 	s, ok := openSketch(c, c.Args[2])

@@ -7,11 +7,13 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/seq"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 var sortCommands = []*command.Spec{
@@ -91,11 +93,11 @@ func parseSortQuery(c *command.Call) (q sortQuery, ok bool) {
 			i++
 			q.by = parseSortPattern(c.Args[i])
 			q.unsorted = q.unsorted || !q.by.starred
-			ok = c.Spend(work.Entry+len(c.Args[i])) && (!q.by.starred || mayFollow(c, "BY"))
+			ok = c.Spend(work.Entry+len(c.Args[i])) && (!q.by.starred || mayFollow(c, "BY", q.by))
 		case command.Is(arg, "GET") && left >= 1:
 			i++
 			q.get = append(q.get, parseSortPattern(c.Args[i]))
-			ok = c.Spend(work.Entry+len(c.Args[i])) && mayFollow(c, "GET")
+			ok = c.Spend(work.Entry+len(c.Args[i])) && mayFollow(c, "GET", q.get[len(q.get)-1])
 		default:
 			c.Fail(command.ErrSyntax)
 			return q, false
@@ -110,11 +112,18 @@ func parseSortQuery(c *command.Call) (q sortQuery, ok bool) {
 	return q, ok
 }
 
-// mayFollow reports whether an option may read any key. If not, it fails the call.
-func mayFollow(c *command.Call, option string) bool {
+// staysIn reports whether all keys of a pattern are in one shard, because a tag precedes the star.
+func (p *sortPattern) staysIn(c *command.Call, id shard.ID) bool {
+	_, rest, _ := bytes.Cut(p.before, []byte("{"))
+	tagged := bytes.IndexByte(rest, '}') > 0
+	return !p.starred || tagged && c.Spend(work.Hash*len(p.before)) && shard.Of(p.before) == id
+}
+
+// mayFollow reports whether an option may read the keys of its pattern. If not, it fails the call.
+func mayFollow(c *command.Call, option string, p *sortPattern) bool {
 	switch {
-	case c.Env.Sharded():
-		c.Fail("ERR " + option + " option of SORT denied in Cluster mode.")
+	case c.Env.Sharded() && (!c.Has(release.Second) || !p.staysIn(c, c.Shard)):
+		c.Fail("ERR " + option + " option of SORT denied in Cluster mode" + c.Words(".", " when keys formed by the pattern may be in different slots."))
 	case !c.MayReadAll():
 		c.Fail("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
 	default:

@@ -3,6 +3,7 @@ package family
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -114,6 +115,9 @@ func (s *streamSource) ready() bool {
 // adds GROUP group consumer [NOACK] [CLAIM min-idle].
 func xread(c *command.Call) {
 	r, refusal := c.StreamRead()
+	if c.Checking() && !r.Grouped && slices.ContainsFunc(r.Ids, func(id []byte) bool { return command.Is(id, "+") }) {
+		c.Uses(release.Second)
+	}
 	// Any error must precede the first delivery.
 	if r.Grouped && len(r.Keys) > 1 && !c.Checking() {
 		for i := 0; i < len(r.Keys) && refusal == "" && c.Going(); i++ {
