@@ -114,6 +114,7 @@ func (c *client) permitted(cmd *command) bool {
 
 var (
 	settingsSpec, _    = kv.Lookup([]byte("diskv.settings"))
+	feedSpec, _        = kv.Lookup([]byte("diskv.feed"))
 	evictSpec, _       = kv.Lookup([]byte("diskv.evict"))
 	followSpec, _      = kv.Lookup([]byte("diskv.follow"))
 	sourceLoginSpec, _ = kv.Lookup([]byte("diskv.sourcelogin"))
@@ -123,7 +124,7 @@ var (
 // around the rules for ACL, CONFIG or keys.
 func (cmd *command) internal() bool {
 	s := cmd.req.Spec
-	return s == usersSpec || s == settingsSpec || s == evictSpec || s == followSpec || s == sourceLoginSpec
+	return s == usersSpec || s == settingsSpec || s == evictSpec || s == feedSpec || s == followSpec || s == sourceLoginSpec
 }
 
 // databaseSpec is a wrapper that needs the permission for SELECT.

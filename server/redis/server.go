@@ -109,7 +109,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.tracking = tracking.NewTable(&srv.settings.TrackedKeys, &srv.tracked)
 	srv.admin = admin.New(admin.Member{
 		Host: adminHost{srv}, Node: n, Router: router, Metrics: metrics,
-		Settings: srv.settings, Traffic: &srv.traffic, Latency: &srv.latency, Broker: srv.broker, Tracked: &srv.tracked,
+		Settings: srv.settings, Traffic: &srv.traffic, Latency: &srv.latency, Broker: srv.broker, Tracked: &srv.tracked, Replicas: srv.replicas,
 	})
 	srv.strangers = lobby.New(max(o.MaxMemoryBytes/strangersShare, minStrangersMemory))
 	srv.users.syncing, srv.users.doubted = make(chan struct{}, 1), make(chan struct{}, 1)

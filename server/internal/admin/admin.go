@@ -16,6 +16,7 @@ import (
 	"diskv/kv"
 	"diskv/server/config"
 	"diskv/server/internal/pubsub"
+	"diskv/server/internal/replicas"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracking"
@@ -93,6 +94,7 @@ type Member struct {
 	Latency  *stats.Latency
 	Broker   *pubsub.Broker
 	Tracked  *tracking.Counts
+	Replicas *replicas.Hub
 }
 
 // Service runs the commands of one member. Any goroutine may use it.

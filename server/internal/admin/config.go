@@ -149,6 +149,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 func (s *Service) configResetStat(c Conn, _ [][]byte) {
 	s.Metrics.Reset()
 	s.Traffic.Reset()
+	s.Replicas.ResetCounts()
 	if !s.opts.Shardmaster() {
 		_ = s.Node.Do(func(r *replica.Replica) { node.StoreOf(r).ResetCounts() })
 	}

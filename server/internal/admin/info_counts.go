@@ -49,6 +49,7 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "tracking_total_prefixes", s.Tracked.Prefixes.Load())
 	field(w, "total_net_input_bytes", t.BytesIn.Load())
 	field(w, "total_net_output_bytes", t.BytesOut.Load())
+	s.infoSyncs(w)
 	field(w, "rejected_connections", t.Rejected.Load())
 	field(w, "client_query_buffer_limit_disconnections", t.OversizedInputs.Load())
 	field(w, "client_output_buffer_limit_disconnections", s.Metrics.SlowClients.Load())

@@ -11,14 +11,7 @@ import (
 
 func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
 	leading := st.HasLeader && int(st.Leader) == s.opts.Index
-	defer func() {
-		field(w, "master_failover_state", "no-failover")
-		field(w, "master_replid", s.Host.ID())
-		field(w, "master_replid2", strings.Repeat("0", len(s.Host.ID())))
-		field(w, "master_repl_offset", st.Commit)
-		field(w, "second_repl_offset", -1)
-		field(w, "repl_backlog_active", 0)
-	}()
+	defer s.infoFeed(w, st)
 	if st.Source.Following() {
 		s.infoSource(w, &st)
 		field(w, "connected_slaves", 0)

@@ -14,7 +14,7 @@ var roleCommands = []Command{
 		Summary: "Tells whether the member leads or follows."}, Run: (*Service).role},
 }
 
-// role implements ROLE. Offsets are slots, as in infoReplication.
+// role implements ROLE. The offsets of members are slots, as in infoReplication.
 func (s *Service) role(c Conn, _ [][]byte) {
 	st, err := s.Node.Status()
 	if err != nil {
@@ -23,6 +23,10 @@ func (s *Service) role(c Conn, _ [][]byte) {
 	}
 	if st.Source.Following() {
 		c.Reply(s.sourceRole(&st))
+		return
+	}
+	if out := s.feedRole(); st.Role == "leader" && out != nil {
+		c.Reply(out)
 		return
 	}
 	if st.Role == "leader" {

@@ -48,6 +48,13 @@ func NewHub(n *node.Node, router *route.Router, values *settings.Values) *Hub {
 	return h
 }
 
+// ResetCounts sets the counts of INFO to 0.
+func (h *Hub) ResetCounts() {
+	for _, count := range []*atomic.Int64{&h.FullCopies, &h.Continued, &h.NotContinued, &h.BytesOut} {
+		count.Store(0)
+	}
+}
+
 func (h *Hub) all() []*Link { return *h.links.Load() }
 
 func (h *Hub) add(l *Link) {
