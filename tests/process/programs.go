@@ -18,8 +18,12 @@ func BuildPrograms(dir string) (Programs, error) {
 	if err != nil {
 		return "", err
 	}
+	root, err := goCommand("list", "-m", "-f", "{{.Dir}}", "diskv") // another module lacks their dependencies
+	if err != nil {
+		return "", err
+	}
 	p := Programs(dir)
-	if _, err := goCommand("build", "-o", dir+"/", "diskv/cmd/diskvctl", "diskv/cmd/diskvlog"); err != nil {
+	if _, err := goCommand("-C", root, "build", "-o", dir+"/", "./cmd/diskvctl", "./cmd/diskvlog"); err != nil {
 		return "", err
 	}
 	return p, os.Symlink(server, p.Server())
