@@ -129,6 +129,19 @@ func TestToolsKeepTheDatesOfFields(t *testing.T) {
 	}
 }
 
+func TestCommandsRebuildARewoundStreamAtAnyLevel(t *testing.T) {
+	source, target := storeOf(t, "XADD x 9 f v", "XDEL x 9", "XSETID x 3"), storeOf(t)
+	target.RaiseLevel(release.Second)
+	var out bytes.Buffer
+	_, err := (&Replayed{image: source.Image(), Time: time.Unix(0, 0)}).WriteCommands(&out, Selection{})
+	require.NoError(t, err)
+	commands := resp.NewCommandReader(&out, resp.Options{})
+	for args, err := commands.ReadCommand(); err == nil; args, err = commands.ReadCommand() {
+		applyArgs(t, target, args)
+	}
+	require.Contains(t, keyLines(t, target.Image())[0], "last-id 3-0 max-deleted-id 3-0 entries-added 1")
+}
+
 // misspelled is an image in which a name has changed before the checksums were computed.
 type misspelled struct{ *kv.Image }
 

@@ -181,7 +181,9 @@ func (b *rebuilder) stream(key string, s *stream.Content) {
 	for _, e := range s.Entries {
 		b.command("XADD ? ? ?", key, e.ID, slices.Collect(e.Fields.All()))
 	}
-	// One XSETID cannot put the last ID before the largest deleted one, but two can.
-	b.command("XSETID ? ? ENTRIESADDED ? MAXDELETEDID ?", key, stream.MaxID, s.Added, s.MaxDeleted)
-	b.command("XSETID ? ?", key, s.Last)
+	deleted := s.MaxDeleted
+	if s.Last.Less(deleted) {
+		deleted = s.Last // only feature level 0.1 and Redis 7.0 take a last ID before a deleted one
+	}
+	b.command("XSETID ? ? ENTRIESADDED ? MAXDELETEDID ?", key, s.Last, s.Added, deleted)
 }

@@ -77,7 +77,10 @@ func TestSortOfARealRedis(t *testing.T) {
 func TestNumbersThatOnlyRedisTakes(t *testing.T) {
 	compareRandomlyWith(t, redis7, 200, map[string]string{"$f": "1|0x1.8|0x10|-0xAp2|0xep-9999|0x", "$m": "1|2|3"}, `
 		ZADD z $f $m
-		ZRANGE z $f $f BYSCORE WITHSCORES
+		ZRANGE z $f $f BYSCORE WITHSCORES`)
+	// After a number that underflows, Redis 7.0 refuses every weight, so these need a server of their own.
+	compareRandomlyWith(t, redis7, 100, nil, `
+		RPUSH l 1|2|3
 		SET w1|w2 ""|0x10|-1|5
-		SORT z BY w*`)
+		SORT l BY w*`)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // unrestorable matches the fields of XINFO that no command can set.
-var unrestorable = regexp.MustCompile(`(radix-tree-\w+|seen-time)\|:\d+`)
+var unrestorable = regexp.MustCompile(`(radix-tree-\w+|seen-time|active-time)\|:-?\d+`)
 
 // contentAt describes all keys of a server.
 func contentAt(t *testing.T, addr string) map[string]string {
@@ -77,7 +77,7 @@ func TestReplayedCommandsRebuildAllTypes(t *testing.T) {
 		XAUTOCLAIM stream g b 0 30 COUNT 20; XCLAIM stream g c 0 1500 FORCE TIME 77 RETRYCOUNT 0; XACK stream g 7 35;
 		XGROUP CREATECONSUMER stream g idle; XTRIM stream MINID 10; XDEL stream 40 2000;
 		XADD empty MAXLEN 0 5 f v; XGROUP CREATE new g $ MKSTREAM;
-		XADD rewound 9 f v; XGROUP CREATE rewound g 0; XREADGROUP GROUP g a STREAMS rewound >; XDEL rewound 9; XSETID rewound 3`, ";") {
+		XADD emptied 9 f v; XGROUP CREATE emptied g 0; XREADGROUP GROUP g a STREAMS emptied >; XDEL emptied 9`, ";") {
 		_, err := c.Do(strings.Fields(line)...)
 		require.NoError(t, err, "%.80s", line)
 	}

@@ -13,10 +13,11 @@ import (
 	"diskv/tests/process"
 )
 
-// probes are the commands from which client libraries deduce the topology.
+// probes are the commands from which client libraries deduce the topology. Valkey answers
+// CLUSTER KEYSLOT without a cluster too, and diskv refuses it like Redis.
 const probes = `
 	CLUSTER / CLUSTER NOSUCH / CLUSTER HELP / CLUSTER INFO / CLUSTER INFO x / CLUSTER NODES / CLUSTER SLOTS / CLUSTER SHARDS
-	CLUSTER MYID / CLUSTER LINKS / CLUSTER KEYSLOT k / CLUSTER KEYSLOT / CLUSTER REPLICAS x / CLUSTER SLAVES x
+	CLUSTER MYID / CLUSTER LINKS / CLUSTER KEYSLOT / CLUSTER REPLICAS x / CLUSTER SLAVES x
 	CLUSTER COUNTKEYSINSLOT 1 / CLUSTER COUNTKEYSINSLOT x / CLUSTER GETKEYSINSLOT 1 1 / CLUSTER COUNT-FAILURE-REPORTS x
 	CLUSTER RESET / CLUSTER FAILOVER / CLUSTER MEET 127.0.0.1 1 / CLUSTER ADDSLOTS 1 / ASKING / ASKING x
 	MULTI / CLUSTER INFO / CLUSTER COUNTKEYSINSLOT 1 / SELECT 2 / MSET a 1 b 2 / EXEC / MGET a b / SELECT 16 / SELECT 0
@@ -45,7 +46,7 @@ func TestProbesOfAStandaloneRedis(t *testing.T) {
 				want, got := p.do("HELLO", version)
 				assert.Equal(t, modeAndRole(want), modeAndRole(got))
 				want, got = p.do("INFO")
-				assert.Equal(t, topologyFields.FindAllString(string(want.Str), -1), topologyFields.FindAllString(string(got.Str), -1))
+				assert.Equal(t, topologyFields.FindAllString(strings.Replace(string(want.Str), "server_mode:", "redis_mode:", 1), -1), topologyFields.FindAllString(string(got.Str), -1))
 				lines := strings.ReplaceAll(strings.ReplaceAll(probes, "probe", "probe"+name+version), "\n", "/")
 				if m == single { // a group offers stale reads, and its ROLE names the leader
 					lines += "/ READONLY / READWRITE / WAIT 0 0"

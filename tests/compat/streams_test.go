@@ -9,7 +9,7 @@ const timeless = `
 		for i, v in ipairs(t) do
 			local label = tostring(t[i-1])
 			if type(v) == 'table' then clear(v)
-			elseif type(v) == 'number' and (v > 1e12 or label == 'idle' or label:find('^radix') or ARGV[1] == 'XPENDING' and i == 3) then t[i] = 0 end
+			elseif type(v) == 'number' and (v > 1e12 or label == 'idle' or label == 'inactive' and v > 0 or label:find('^radix') or ARGV[1] == 'XPENDING' and i == 3) then t[i] = 0 end
 		end
 		return t
 	end
