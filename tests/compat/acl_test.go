@@ -47,9 +47,21 @@ func TestUsersOfARealRedis(t *testing.T) {
 					}
 				}
 			}
-			assert.Equal(t, alike(redis), alike(diskv), line)
+			assert.Equal(t, alike(withoutDefaults(redis)), alike(diskv), line)
 		}
 	}
+}
+
+// withoutDefaults removes the words that Valkey 9.1.0 adds to each user, and 9.1.2 no longer does.
+func withoutDefaults(v resp.Value) resp.Value {
+	if strings.HasPrefix(string(v.Str), "user ") {
+		v.Str = []byte(strings.NewReplacer(" sanitize-payload", "", " skip-sanitize-payload", "", " alldbs", "").Replace(string(v.Str)))
+	}
+	v.Elems = slices.DeleteFunc(v.Elems, func(e resp.Value) bool { return strings.HasSuffix(string(e.Str), "sanitize-payload") })
+	for i := range v.Elems {
+		v.Elems[i] = withoutDefaults(v.Elems[i])
+	}
+	return v
 }
 
 // These replies are random, or have diskv's own words.
@@ -99,6 +111,12 @@ func TestPermissionsOfARealRedis(t *testing.T) {
 		assert.Equal(t, sorted(redis.Elems[6]), sorted(diskv.Elems[6]), string(name.Str))
 		args, arity := strings.Split(string(name.Str), "|"), int(redis.Elems[1].Int)
 		args = append(args, slices.Repeat([]string{"1"}, max(arity, -arity)-len(args))...)
+		if args[0] == "pfmerge" {
+			args = append(args, "1") // without a source, Valkey checks no key at all
+		}
+		if args[0] == "hgetex" || args[0] == "delifeq" {
+			continue // Valkey 9.1.0 lets a reader change an expiry, and a writer compare a value
+		}
 		for _, user := range users {
 			redis, diskv := p.do(append([]string{"ACL", "DRYRUN", user}, args...)...)
 			assert.Equal(t, show(redis), show(diskv), "%s: %s", user, args)
