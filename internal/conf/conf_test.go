@@ -44,6 +44,7 @@ func TestErrorsNameTheLineButNoValue(t *testing.T) {
 	for content, cause := range map[string]string{
 		"\nrequirepass \"sesame":     "f:2: a quote is not closed",
 		"requirepass 'ses'ame":       "f:1: a quote is not closed",
+		"user default\u00a0>sesame":  "f:1: the line has a no-break space",
 		"requirepass “sesame”":       "f:1: a value begins with a typographic quote",
 		"REDIS0011\x00\xfa sesame\n": "f:1: this is no text file",
 	} {

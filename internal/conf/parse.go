@@ -46,6 +46,7 @@ func parse(file, content string, bare bool) (all []Directive, err error) {
 
 var (
 	errQuote = errors.New("a quote is not closed, or no blank follows it: write \\\" for a quote within double quotes")
+	errBlank = errors.New("the line has a no-break space: replace it by a blank, or put the value in quotes")
 	errCurly = errors.New("a value begins with a typographic quote: use \" or ', and put the value in them if it has that character")
 )
 
@@ -65,6 +66,8 @@ func split(line string, bare bool) (words []string, err error) {
 			return words, nil
 		case strings.ContainsRune("“”„‘’", []rune(word)[0]):
 			return nil, errCurly
+		case word[0] != '"' && word[0] != '\'' && strings.ContainsFunc(word, isWideBlank):
+			return nil, errBlank
 		case quoted:
 			parts, ok := resp.SplitInline([]byte(word))
 			if !ok || len(parts) != 1 {
@@ -76,6 +79,9 @@ func split(line string, bare bool) (words []string, err error) {
 	}
 	return words, nil
 }
+
+// isWideBlank reports whether a character looks like a blank, but would join two words.
+func isWideBlank(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
 
 // wordEnd returns the length of the first word. If quoted is set, quotes protect blanks.
 func wordEnd(line string, quoted bool) int {
