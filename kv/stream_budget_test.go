@@ -52,6 +52,6 @@ var streamAttacks = typeAttacks{
 		"xreadgroup":            {words("GROUP g1 c STREAMS {a}stream >"), words("GROUP g1 $half STREAMS {a}stream >"), words("GROUP g c STREAMS {a}stream 0"), words("GROUP g d CLAIM 0 STREAMS {a}stream >")},
 		"xrevrange":             {words("{a}stream + -")},
 		"xsetid":                {words("{a}stream 100000")},
-		"xtrim":                 {words("{a}stream MINID ~ 49000")},
+		"xtrim":                 {words("{a}stream MINID ~ 49000"), words("{a}stream MAXLEN 0 DELREF")},
 	},
 }

@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"diskv/kv/internal/draft"
 )
@@ -77,7 +78,7 @@ var geoAttacks = typeAttacks{
 		"georadius_ro":         {words("{a}geo 1e-300 0 200 km")},
 		"georadiusbymember":    {words("{a}geo {a}1 inf m DESC WITHCOORD WITHDIST")},
 		"georadiusbymember_ro": {words("{a}geo {a}1 0 m")},
-		"geosearch":            {words("{a}geo FROMLONLAT 1 2 BYBOX 500 500 km COUNT 1")},
+		"geosearch":            {words("{a}geo FROMLONLAT 1 2 BYBOX 500 500 km COUNT 1"), words("{a}geo BYPOLYGON 3000" + strings.Repeat(" -9 -9 9 -9 0 9", 1000) + " COUNT 1")},
 		"geosearchstore":       {words("{a}x {a}bigzset FROMLONLAT 0 0 BYRADIUS inf m")},
 	},
 }

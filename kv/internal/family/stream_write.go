@@ -270,7 +270,7 @@ func xsetID(c *command.Call) {
 	switch {
 	case !s.Existed:
 		c.Fail(command.ErrNoSuchKey)
-	case last.Less(s.head.MaxDeleted) && c.Has(release.Second):
+	case last.Less(s.head.MaxDeleted) && c.Has(release.Second) && !c.FromSource: // Redis 7.0 accepts it
 		c.Fail("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	case s.length > 0 && last.Less(s.entryAt(s.length-1).ID):
 		c.Fail("ERR The ID" + tooSmall + "target stream top item")
