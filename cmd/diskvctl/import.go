@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"diskv/internal/cli"
 	"diskv/internal/importer"
@@ -92,6 +94,9 @@ func (r *importRun) run(ctx context.Context, name string) error {
 func (r *importRun) openSource(ctx context.Context, name string) (source importer.Source, release func(), err error) {
 	r.draw, r.removeBar = r.Progress()
 	if input.Clean(name) == "-" {
+		if in, isFile := r.In.(*os.File); isFile && term.IsTerminal(int(in.Fd())) {
+			return nil, nil, cli.Usage("SOURCE is -, but standard input is a terminal: pipe a file into it")
+		}
 		return importer.FromStream("standard input", r.In, r.draw), func() {}, nil
 	}
 	if !remote.IsURL(input.Clean(name)) {

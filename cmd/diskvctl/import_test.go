@@ -25,6 +25,8 @@ import (
 // sampleKeys is the number of keys of sampleDump that have not expired, in database 0.
 const sampleKeys = 112
 
+const consumersNote = `note: db 0 key "stream:large": the idle times of its consumers begin anew` + "\n"
+
 // sampleDump returns an RDB file with small and large keys of every type, and the results of
 // more commands in database 1.
 func sampleDump(t *testing.T, more ...string) []byte {
@@ -87,8 +89,8 @@ func TestImportCheckRepeatAndCompare(t *testing.T) {
 
 	check := parse[imported](t, do("import", file, "--check", "--json"))
 	require.Equal(t, outcome{cli.ExitOK, "equal: compared 0 keys in 0 databases, and 0 libraries\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
-	require.Equal(t, outcome{cli.ExitOK, "imported 113 keys and 1 library" + expired + "\n", ""}, at(t, a.Addrs...)("import", file))
-	require.Equal(t, outcome{cli.ExitOK, "imported 113 keys and 1 library\n", ""}, do("import", "unix://"+strings.TrimPrefix(a.Addrs[0], "unix:")))
+	require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 library" + expired + "\n", ""}, at(t, a.Addrs...)("import", file))
+	require.Equal(t, outcome{cli.ExitOK, consumersNote + "imported 113 keys and 1 library\n", ""}, do("import", "unix://"+strings.TrimPrefix(a.Addrs[0], "unix:")))
 	require.Equal(t, outcome{cli.ExitOK, "equal: compared 113 keys in 2 databases, and 1 library\n", ""}, do("compare", a.Addrs[0], b.Addrs[0]))
 	require.Equal(t, outcome{cli.ExitOK, "imported 0 keys and 1 library; 113 keys already there" + expired + "\n", ""}, do("import", file))
 	require.EqualValues(t, 113, check.Imported)
@@ -165,7 +167,7 @@ func TestImportIntoShards(t *testing.T) {
 	require.Equal(t, cli.ExitOK, at(t, masters.Addrs...)("shard", "join", "2", two.Addrs[0]).status)
 	file := saved(t, sampleDump(t, "SET|other|v"))
 	got := at(t, one.Addrs...)("import", file)
-	require.Equal(t, outcome{exitDifferent, `left out: db 1 key "other": the target has only database 0` + "\n" +
+	require.Equal(t, outcome{exitDifferent, consumersNote + `left out: db 1 key "other": the target has only database 0` + "\n" +
 		"imported 112 keys and 1 library; 1 key expired; 2 hash fields expired; 1 item left out\n", ""}, got)
 	require.EqualValues(t, sampleKeys, parse[imported](t, outcome{stdout: at(t, two.Addrs...)("import", file, "--json").stdout}).Present)
 }

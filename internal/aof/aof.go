@@ -112,8 +112,10 @@ func (h *history) survey(f *File, p *plan, last bool) error {
 		return fmt.Errorf("%s: at offset %d: a command or transaction is incomplete, although another file follows", f.Name, whole)
 	}
 	text := fmt.Sprintf("%s ends within a command or transaction, as after a crash: the %d bytes from offset %d on are left out", f.Name, f.size-whole, whole)
+	const usualTail = 64 << 10 // a longer one may follow a damaged length
+	note := ingest.Note{Text: text, Omitted: f.size-whole > usualTail}
 	f.size = whole
-	return h.Note(ingest.Note{Text: text})
+	return h.Note(note)
 }
 
 // walk passes on the records and the commands of a file, except for SELECT, MULTI and EXEC. It

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"diskv/internal/compare"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
+	"diskv/internal/stream"
 	"diskv/shard"
 )
 
@@ -77,6 +79,9 @@ func (r *run) addLarge(record *rdb.Record) error {
 	if record.Last {
 		r.large = nil
 	}
+	if s := record.Value.Stream; s != nil && k.summary == nil && slices.ContainsFunc(s.Groups, hasConsumers) {
+		r.found(Finding{Note: ingest.Note{DB: k.DB, Key: k.Key, Text: "the idle times of its consumers begin anew"}})
+	}
 	switch {
 	case k.summary != nil:
 		k.summary.Add(record, r.now)
@@ -109,6 +114,8 @@ func (r *run) addLarge(record *rdb.Record) error {
 	}
 	return nil
 }
+
+func hasConsumers(g stream.GroupContent) bool { return len(g.Consumers) > 0 }
 
 func (r *run) compareLarge(k *largeKey) error {
 	theirs, err := r.target.summaries(k.DB, [][]byte{k.Key}, time.Now().UnixMilli())

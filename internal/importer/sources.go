@@ -126,8 +126,8 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// stream is a source of bytes whose format is yet to be seen.
-type stream struct {
+// input is a source of bytes whose format is yet to be seen.
+type input struct {
 	name     string
 	in       *bufio.Reader
 	file     *os.File // has the same bytes, and can be read again; otherwise nil
@@ -138,7 +138,7 @@ type stream struct {
 // FromStream reads an RDB file or a single append-only file. Either may be gzipped.
 func FromStream(name string, in io.Reader, progress Progress) Source {
 	return func(ctx context.Context, to Sink) error {
-		s := &stream{name: name, size: -1, progress: progress}
+		s := &input{name: name, size: -1, progress: progress}
 		if f, ok := in.(*os.File); ok {
 			position, _ := f.Seek(0, io.SeekCurrent)
 			if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && position == 0 {
@@ -171,7 +171,7 @@ var otherFormats = map[string]string{
 // aofMarks are the aux fields of an RDB that begins an append-only file.
 var aofMarks = []string{"\xfa\x0caof-preamble\xc0\x01", "\xfa\x08aof-base\xc0\x01"}
 
-func (s *stream) read(ctx context.Context, to Sink) error {
+func (s *input) read(ctx context.Context, to Sink) error {
 	head, err := s.in.Peek(512)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("%s: %w", s.name, err)
@@ -197,7 +197,7 @@ func (s *stream) read(ctx context.Context, to Sink) error {
 }
 
 // readHistory needs two passes, so it copies a pipe to a file.
-func (s *stream) readHistory(ctx context.Context, to Sink) error {
+func (s *input) readHistory(ctx context.Context, to Sink) error {
 	if s.file != nil {
 		return readHistory(ctx, []aof.File{{File: s.file, Name: s.name}}, to, s.progress)
 	}
@@ -213,7 +213,7 @@ func (s *stream) readHistory(ctx context.Context, to Sink) error {
 }
 
 // readRDB passes on no key of a file that is damaged. For a pipe, that shows only at the end.
-func (s *stream) readRDB(ctx context.Context, to Sink) error {
+func (s *input) readRDB(ctx context.Context, to Sink) error {
 	if err := s.verify(ctx); err != nil {
 		return fmt.Errorf("%s: %w; nothing was imported", s.name, err)
 	}
@@ -238,7 +238,7 @@ func (s *stream) readRDB(ctx context.Context, to Sink) error {
 
 // verify checks a file by its checksum. Only if that fails does it read the records, for the
 // offset of the damage, or because the file has no checksum.
-func (s *stream) verify(ctx context.Context) error {
+func (s *input) verify(ctx context.Context) error {
 	if s.file == nil {
 		return nil
 	}
