@@ -73,7 +73,7 @@ func TestProgramsInImagesAndDumps(t *testing.T) {
 	m.expect(loadLibrary, "l", `SCRIPT LOAD "--"`, sha("--"), `EVAL " " 0`, "_")
 	library := fmt.Sprintf("37000000 %x", args(t, loadLibrary)[2])
 	image, memory, dump := m.store.Image(), m.store.Memory(), read(t, []byte(m.do("FUNCTION DUMP"))).Str
-	require.Equal(t, rdb.Seal(golden.Hex(fmt.Sprintf("f5 37 %x", args(t, loadLibrary)[2]))), dump)
+	require.Equal(t, withChecksum(golden.Hex("01 01000000"+library)), dump)
 	m.expect("SCRIPT FLUSH", "OK", "FUNCTION FLUSH", "OK")
 	require.Zero(t, m.store.Memory())
 
@@ -92,14 +92,28 @@ func TestProgramsInImagesAndDumps(t *testing.T) {
 	m.expect("EVALSHA "+sha(" ")+" 0", "_", "FCALL f 0", "_")
 
 	for policy, want := range map[string]string{"APPEND": "-ERR Library l already exists", "REPLACE": "+OK", "FLUSH": "+OK"} {
-		for _, dump := range [][]byte{dump, withChecksum(golden.Hex("01 01000000" + library))} {
-			require.Equal(t, want+"\r\n", m.doArgs(append(args(t, "FUNCTION RESTORE"), dump, []byte(policy))))
-			require.Equal(t, memory, m.store.Memory())
-		}
+		require.Equal(t, want+"\r\n", m.doArgs(append(args(t, "FUNCTION RESTORE"), dump, []byte(policy))))
+		require.Equal(t, memory, m.store.Memory())
 	}
 	all[1][13] = '('
 	_, err = restore(all)
 	require.ErrorIs(t, err, kv.ErrRecord)
+}
+
+func TestLibrariesHaveTheFormatOfRedisAtTheSecondLevel(t *testing.T) {
+	first, second := newMachine(t), secondMachine(t)
+	first.expect(loadLibrary, "l")
+	dumpOf := func(m *machine) []byte { return read(t, []byte(m.do("FUNCTION DUMP"))).Str }
+	restoreIn := func(m *machine, dump []byte) string {
+		return m.doArgs(append(args(t, "FUNCTION RESTORE"), dump, []byte("FLUSH")))
+	}
+	ofRedis := rdb.Seal(golden.Hex(fmt.Sprintf("f5 37 %x", args(t, loadLibrary)[2])))
+	for _, dump := range [][]byte{dumpOf(first), ofRedis} {
+		second.expect("FUNCTION FLUSH", "OK")
+		require.Equal(t, "+OK\r\n", restoreIn(second, dump))
+		require.Equal(t, ofRedis, dumpOf(second))
+	}
+	require.Contains(t, restoreIn(first, ofRedis), "-ERR")
 }
 
 func withChecksum(b []byte) []byte {

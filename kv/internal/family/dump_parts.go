@@ -2,6 +2,7 @@ package family
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strconv"
 
@@ -55,7 +56,11 @@ func (r *restoration) decode(payload []byte) (rdb.Value, error) {
 	if !draft.InBulk(r.c) {
 		return rdb.Decode(payload, r.c.Budget)
 	}
-	return rdb.DecodeInParts(payload, r.c.Budget, r.add)
+	v, err := rdb.DecodeInParts(payload, r.c.Budget, r.add)
+	if foreign, ok := errors.AsType[rdb.ForeignError](err); ok {
+		r.refusal = errDumpFormat + ": " + foreign.Error()
+	}
+	return v, err
 }
 
 func (r *restoration) begun() bool { return r.value.C != nil }

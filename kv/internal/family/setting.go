@@ -255,6 +255,7 @@ func msetNX(c *command.Call) {
 		return
 	}
 	for i := 1; i < len(c.Args); i += 2 {
+		c.Ahead(i, 2)
 		if _, found := c.Get(c.Args[i]); found {
 			c.Yes(false)
 			return
