@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/golden"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/tests/mix"
 )
@@ -90,6 +91,7 @@ func recordCommands(r *recorder) {
 	for _, entry := range []string{"", "\x01", "\x09abc", "\x01\x08\x00\x00\x00\x00\x00\x00\x00\x00", "\x01\x10\x00\x00\x00\x00\x00\x00\x00\x00"} {
 		r.apply([]byte(entry))
 	}
+	recordSource(r)
 	r.stamp.MaxValue, r.stamp.Databases, r.stamp.DB = 100, 32, 31
 	r.mix(300)
 	r.stamp = kv.Command{}
@@ -130,4 +132,26 @@ func recordCollections(r *recorder) {
 		}
 		r.mix(700)
 	}
+}
+
+// recordSource follows a source through a full copy and its stream, up to a refusal.
+func recordSource(r *recorder) {
+	r.expect("+OK", "DISKV.SOURCELOGIN USER mover")
+	r.expect("+OK", "DISKV.FOLLOW source:6379")
+	link := upstream.Link{Number: r.machine.Store.Source().Link + 1}
+	r.apply(link.Claim())
+	step := func(s upstream.Step, lines ...string) {
+		for _, line := range lines {
+			link.Add(&upstream.Unit{Length: uint32(len(line)), Commands: [][][]byte{words(line)}})
+		}
+		r.apply(link.Next(s))
+		r.pass(time.Millisecond)
+	}
+	step(upstream.Step{Kind: upstream.Begin, Text: "id", Offset: 100})
+	step(upstream.Step{Kind: upstream.Load}, "SET copied 1 PXAT 1000000000000", "SELECT 2", "RPUSH copied a")
+	r.image()
+	step(upstream.Step{Kind: upstream.Switch})
+	step(upstream.Step{Kind: upstream.Apply}, "INCR copied", "PERSIST copied", "NOSUCHCOMMAND copied")
+	r.expect("-READONLY", "DEL copied")
+	r.expect("+OK", "DISKV.FOLLOW ''")
 }
