@@ -48,6 +48,8 @@ var costliest = attackTable{
 	"del":                     {distinct(15 << 11), distinct(mostArgs)},
 	"delifeq":                 {words("{a}v $value")},
 	"diskv.settings":          {words("notify-keyspace-events KEA")},
+	"diskv.follow":            {words("$value")},
+	"diskv.sourcelogin":       {words("PASSWORD $value")},
 	"diskv.acl":               {words("SETUSER u " + strings.Repeat("(~a) ", 300)), words("DELUSER $value"), distinct(mostArgs)},
 	"diskv.evict":             {joined(words("1"), pairs(60_000))},
 	"diskv.range":             {words("{a} {a}~ LIMIT 1000000"), words("{a}v {a}x LIMIT 1000000 REV")},
