@@ -2,6 +2,7 @@ package kv_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -61,7 +62,7 @@ func commandsIn(t *testing.T, feed []byte) (commands [][][]byte) {
 	t.Helper()
 	for r := resp.NewReplyReader(bytes.NewReader(feed), resp.ReplyOptions{}); ; {
 		v, err := r.ReadReply()
-		if err == io.EOF {
+		if errors.Is(err, io.EOF) {
 			return commands
 		}
 		require.NoError(t, err)

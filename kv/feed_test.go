@@ -12,7 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/upstream"
 	"diskv/kv"
+	"diskv/shard"
 	"diskv/tests/mix"
 )
 
@@ -326,4 +328,42 @@ func TestTheRecordOfTheFeed(t *testing.T) {
 	require.Equal(t, end, copyOf(t, m.store).Feed().End())
 	_, err := restore(slices.Insert(all, i, all[i]))
 	require.ErrorIs(t, err, kv.ErrRecord)
+}
+
+func TestTheFeedOfAGroupEndsWhenShardsMove(t *testing.T) {
+	c := configs(give(1, 0, shard.Count-1), give(2, 8000, 12500))
+	a, b := newGroup(t, 1).raised(), newGroup(t, 2).raised()
+	a.take(c[1], c[0])
+	feed := a.startFeed()
+	a.take(c[2], nil)
+	a.do("SET foo 1")
+	require.Equal(t, "SET foo 1", feed.text(), "the shard is still here")
+
+	b.take(c[2], c[1])
+	b.startFeed()
+	b.pull(a, 1<<20)
+	require.Nil(t, a.store.Feed())
+	require.Nil(t, b.store.Feed())
+	for m, has := range map[*machine]bool{a: false, b: true} {
+		var file bytes.Buffer
+		copied, err := m.store.Image().RDB(kv.RDBOptions{})
+		require.NoError(t, err)
+		_, err = copied.WriteTo(&file)
+		require.NoError(t, err)
+		require.Equal(t, has, strings.Contains(file.String(), "foo"))
+	}
+}
+
+func TestAGroupFollowsAndFeedsAtOnce(t *testing.T) {
+	f := newFollower(t)
+	feed := f.startFeed()
+	f.beginCopy()
+	f.load("SET staged 1")
+	require.Empty(t, feed.text())
+	f.must(upstream.Step{Kind: upstream.Switch})
+	require.Nil(t, f.store.Feed())
+
+	feed = f.startFeed()
+	f.stream("INCR staged", "RPUSH l a;PEXPIREAT l 5", "RPUSH l b", "DEL l")
+	require.Equal(t, "SET staged 2; MULTI; RPUSH l a; PEXPIREAT l 5; EXEC; RPUSH l b; DEL l", feed.text())
 }

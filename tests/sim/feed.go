@@ -3,6 +3,7 @@ package sim
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -92,7 +93,7 @@ func (s *subscriber) execute(feed []byte) {
 	for r := resp.NewCommandReader(bytes.NewReader(feed), resp.Options{}); ; {
 		args, err := r.ReadCommand()
 		switch {
-		case err == io.EOF:
+		case errors.Is(err, io.EOF):
 			return
 		case err != nil:
 		case string(args[0]) == "SELECT":
