@@ -48,6 +48,7 @@ var costliest = attackTable{
 	"del":                     {distinct(15 << 11), distinct(mostArgs)},
 	"delifeq":                 {words("{a}v $value")},
 	"diskv.settings":          {words("notify-keyspace-events KEA")},
+	"diskv.feed":              {words("seed")},
 	"diskv.follow":            {words("$value")},
 	"diskv.sourcelogin":       {words("PASSWORD $value")},
 	"diskv.acl":               {words("SETUSER u " + strings.Repeat("(~a) ", 300)), words("DELUSER $value"), distinct(mostArgs)},
