@@ -188,9 +188,10 @@ func TestFollowingSurvivesTheDeathOfTheSource(t *testing.T) {
 	}
 	write(db)
 	write(db)
-	s := startStandby(t, 1)
+	s, large := startStandby(t, 3), strings.Repeat("v", 6<<20) // its step goes through the log in pieces
 	s.follow(replica.Addr)
 	s.await("master_link_status", equalTo("up"))
+	require.NoError(t, db.Set(ctx, "large", large, 0).Err())
 	write(db)
 	s.awaitEqual(&redis.Options{Addr: primary.Addr})
 
@@ -205,7 +206,7 @@ func TestFollowingSurvivesTheDeathOfTheSource(t *testing.T) {
 	s.await("master_link_status", equalTo("down"))
 	require.Equal(t, "4", s.ask("DISKV.DB", "3", "GET", "n"))
 	primary.run(t)
-	require.NoError(t, db.Set(ctx, "other", "data", 0).Err())
+	require.NoError(t, db.Set(ctx, "other", large, 0).Err())
 	s.follow(primary.Addr)
 	s.await("source_full_copies", equalTo("2"))
 	s.awaitEqual(&redis.Options{Addr: primary.Addr})
