@@ -106,7 +106,7 @@ db 0 key "plain1": string with different content
 db 0 key "plain2": only in A (string)
 db 0 key "set:large": set of length 2500 in A, 2501 in B
 db 0 key "set:small": set in A, string in B
-db 0 key "stream:large": stream with different groups, consumers or pending entries
+db 0 key "stream:large": stream with different groups or pending entries
 db 0 key "stream:small": stream with different entries-added or max-deleted-entry-id
 ... and 1 more (--list)
 11 differences: compared 114 keys in 2 databases, and 1 library

@@ -137,8 +137,8 @@ func (s *Summary) addFields(v *rdb.Value, now int64) {
 	}
 }
 
-// addStream leaves out the times and the read counters of groups, in which even the replicas
-// of Redis differ from their primary.
+// addStream leaves out the times and the read counters of groups, and consumers without pending
+// entries. In those even the replicas of Redis and Valkey differ from their primary.
 func (s *Summary) addStream(c *stream.Content) {
 	for _, e := range c.Entries {
 		s.length++
@@ -148,9 +148,6 @@ func (s *Summary) addStream(c *stream.Content) {
 	for _, g := range c.Groups {
 		name := hash(g.Name)
 		s.groups += mix(name, g.Last.Millis, g.Last.Seq)
-		for _, consumer := range g.Consumers {
-			s.groups += mix(name, hash(consumer.Name))
-		}
 		for _, p := range g.Pending {
 			s.groups += mix(name, hash(p.Consumer), p.ID.Millis, p.ID.Seq, uint64(p.Deliveries))
 		}
@@ -184,7 +181,7 @@ func Difference(a, b *Summary, tolerance time.Duration) string {
 	case a.counted && b.counted && a.head != b.head:
 		return "stream with different entries-added or max-deleted-entry-id"
 	case a.groups != b.groups:
-		return "stream with different groups, consumers or pending entries"
+		return "stream with different groups or pending entries"
 	}
 	return ""
 }

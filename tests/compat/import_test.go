@@ -79,7 +79,7 @@ func importEveryWay(t *testing.T, r reference, i importer) {
 	files := certs.In(tlsDir, "member")
 	free, err := process.FreePorts(1)
 	require.NoError(t, err)
-	server := r.start(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes", "--maxmemory-policy", "allkeys-lfu",
+	server := r.start(t, "--appendonly", "yes", "--appendfsync", "always", "--aof-timestamp-enabled", "yes", "--maxmemory-policy", "allkeys-lfu",
 		"--tls-port", free[0][strings.LastIndexByte(free[0], ':')+1:], "--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--tls-ca-cert-file", files.CA)
 	source, target := connectTo(t, server.Addr), connectTo(t, i.target)
 	mustDo(t, source, "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
@@ -98,7 +98,7 @@ func importEveryWay(t *testing.T, r reference, i importer) {
 	copies(directory)
 
 	doLines(t, source, "BGREWRITEAOF")
-	awaitInfo(t, source, "INFO persistence", "aof_rewrite_in_progress:0")
+	awaitInfo(t, source, "INFO persistence", "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
 	doLines(t, source, "MULTI", "INCR counter", "LMOVE list other LEFT RIGHT", "EXEC", "SET text v EX 9000", "SPOP set", "HINCRBYFLOAT dated b 0.5", "XGROUP CREATE stream late $")
 	copies(directory)
 
