@@ -84,7 +84,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		case p.group != nil && s.lacks(p.group) == "":
 			replicated[p.group], wrong = p.group.Parse(value)
 		case p.set != nil:
-			apply, wrong = p.set(s, value)
+			apply, wrong = s.setAtLevel(p, value)
 			if p.name == settings.MaxMemory {
 				unloggedMemory = value
 			}

@@ -188,7 +188,7 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 	for i := range allSettings {
 		p := &allSettings[i]
 		value, changed := s.rewritten(p)
-		if !changed {
+		if !changed || p.check(value) != "" { // the next start would refuse a value that only level 0.1 takes
 			continue
 		}
 		change := conf.Change{Names: []string{p.name, cmp.Or(p.alias, p.name)}, Args: []string{value}}
@@ -196,7 +196,7 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 			change.Args = strings.Fields(value)
 		}
 		changes = append(changes, change)
-		if p.group != nil || p.edit != nil {
+		if p.group != nil && s.lacks(p.group) == "" || p.edit != nil {
 			shared = append(shared, settingEntry(p, value))
 		}
 	}

@@ -18,6 +18,9 @@ func groupSettings() (all []setting) {
 		if g.Name == settings.MaxMemory {
 			p.get, p.set = getStateLimit, parsed(anySize, (*Service).capMemory)
 		}
+		if former, ok := formerlyInert[g.Name]; ok {
+			p = p.withFormer(former)
+		}
 		all = append(all, p)
 	}
 	return all

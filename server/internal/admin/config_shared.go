@@ -237,9 +237,11 @@ func (s *Service) holds(e entry, users *acl.Users) bool {
 
 // refused handles a setting that the group cannot log yet. The next start tries it again.
 func (s *Service) refused(e entry, err error) {
+	if e.setting.set != nil {
+		apply, _ := e.setting.set(s, []byte(e.value))
+		apply()
+	}
 	if e.key == settings.MaxMemory {
-		bytes, _ := anySize.Parse([]byte(e.value))
-		s.capMemory(bytes)
 		return
 	}
 	s.Node.Logger().Warn("a directive has no effect yet: restart the member after the upgrade", "directive", e.key, "error", cmp.Or(s.lacks(e.setting.group), err.Error()))
