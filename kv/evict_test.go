@@ -117,3 +117,22 @@ func TestEvictionCountsTheSearchForRareVictims(t *testing.T) {
 	m.do("SET j v")
 	require.Greater(t, m.store.Work()-before, int64(200_000))
 }
+
+func TestEvictionOfAHashTakesItsDatedFields(t *testing.T) {
+	afterEviction := func(write string) *machine {
+		m := newMachine(t).raised()
+		m.expect("DISKV.SETTINGS maxmemory-policy volatile-lru", "+OK", write, ":1", "HSET h c 3", ":1")
+		m.store.LimitMemory(1)
+		require.Nil(t, m.store.Eviction(1, m.now), "only the expiry of the key makes it volatile")
+		m.expect("DISKV.SETTINGS maxmemory-policy allkeys-lru", "+OK")
+		require.Equal(t, ":1\r\n", m.apply(m.store.Eviction(1, m.now)))
+		m.store.LimitMemory(0)
+		return m
+	}
+	m := afterEviction("HSETEX h EX 10 FIELDS 2 a 1 b 2")
+	require.Equal(t, afterEviction("HSET h a 1").store.Memory(), m.store.Memory())
+	require.Equal(t, m.store.Digest(), copyOf(t, m.store).Digest())
+	m.expect("DBSIZE", ":0", "HSET h a new", ":1")
+	m.sleep(time.Minute)
+	m.expect("HSET h b new", ":1", "HLEN h", ":2")
+}

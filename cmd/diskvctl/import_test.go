@@ -3,12 +3,14 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -122,6 +124,34 @@ db 0 key "stream:small": stream with different entries-added or max-deleted-entr
 	require.Equal(t, cli.ExitOK, do("import", file, "--replace").status)
 	update(t, c, "DEL extra")
 	require.Equal(t, cli.ExitOK, do("compare", a.Addrs[0], b.Addrs[0]).status)
+}
+
+func TestCompareTellsAChangingKeyFromADifference(t *testing.T) {
+	t.Parallel()
+	a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+	c := openClient(t, a)
+	update(t, c, "SET n 1")
+	ctx, stop := context.WithCancel(t.Context())
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop()
+	writing.Go(func() {
+		for ctx.Err() == nil {
+			_, _ = c.Do(ctx, client.Update("INCR", "n"))
+		}
+	})
+	compare := func(verdict string) (got outcome) {
+		require.Eventually(t, func() bool { // on a busy machine the writer may rest during a whole comparison
+			got = ctl(t, "compare", a.Addrs[0], b.Addrs[0], "--settle=50ms")
+			return strings.Contains(got.stdout, verdict)
+		}, time.Minute, time.Millisecond)
+		return got
+	}
+	got := compare("\n1 key kept changing (stop the writers, or raise --settle)")
+	require.Equal(t, 8, got.status)
+	require.Contains(t, got.stdout, `db 0 key "n": keeps changing; last seen: only in A`)
+	update(t, c, "SET still v")
+	require.Equal(t, exitDifferent, compare("1 difference, and 1 key kept changing").status)
 }
 
 // interlude is an empty reader that acts when it is read.

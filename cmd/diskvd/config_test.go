@@ -1,15 +1,19 @@
 package main
 
 import (
+	"crypto/tls"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/certs"
 	"diskv/internal/cli"
 	"diskv/server"
 	"diskv/server/config"
@@ -171,4 +175,47 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 	p = start(t, "--config", file)
 	require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))
 	require.Empty(t, p.stderr.String())
+}
+
+func TestLogLevelOfTheFileAndOfConfigSet(t *testing.T) {
+	dir, port := t.TempDir(), freePort(t, 1)
+	addr := fmt.Sprint("127.0.0.1:", port)
+	file := writeFile(t, filepath.Join(t.TempDir(), "conf"), fmt.Sprintf("dir %q\nport %d\nmin-free-bytes 1\nloglevel warning", dir, port))
+	p := start(t, "--config", file)
+	logged := func(level string) string {
+		before := p.stderr.String()
+		await(t, addr, "OK", "REPLICAOF", "NO", "ONE")                     // a notice
+		await(t, addr, "OK", "CONFIG", "SET", "proto-max-bulk-len", "4gb") // a warning
+		lines := strings.TrimPrefix(p.stderr.String(), before)
+		await(t, addr, "OK", "CONFIG", "SET", "loglevel", level)
+		return fmt.Sprint(strings.Contains(lines, "level=INFO"), strings.Contains(lines, "level=WARN"))
+	}
+	await(t, addr, "OK", "SET", "k", "v")
+	require.NotContains(t, p.stderr.String(), "msg=serving")
+	require.Equal(t, []string{"false true", "false false", "true true"}, []string{logged("nothing"), logged("notice"), logged("notice")})
+}
+
+func TestTLSFromAFile(t *testing.T) {
+	dir, port := t.TempDir(), freePort(t, 1)
+	authority := filepath.Join(dir, "tls")
+	require.NoError(t, certs.Generate(authority))
+	member := certs.In("tls", "member") // relative to dir, as in Redis
+	start(t, "--config", writeFile(t, filepath.Join(dir, "conf"), fmt.Sprintf(
+		"dir %q\nmin-free-bytes 1\nport 0\ntls-port %d\ntls-cert-file %s\ntls-key-file %s\ntls-ca-cert-file %s", dir, port, member.Cert, member.Key, member.CA)))
+	addr := fmt.Sprint("127.0.0.1:", port)
+	answers := func(files certs.Files) bool {
+		settings, err := files.Load()
+		require.NoError(t, err)
+		c, err := tls.Dial("tcp", addr, certs.For(settings, addr))
+		if err != nil {
+			return false
+		}
+		defer c.Close()
+		_, _ = io.WriteString(c, "PING\r\nQUIT\r\n")
+		replies, _ := io.ReadAll(c)
+		return strings.HasPrefix(string(replies), "+PONG")
+	}
+	client := certs.In(authority, "client")
+	require.Eventually(t, func() bool { return answers(client) }, patience, 5*time.Millisecond)
+	require.False(t, answers(certs.Files{CA: client.CA}), "clients need a certificate")
 }
