@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -140,6 +141,15 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 	require.Contains(t, c.do("CONFIG GET replicaof"), "127.0.0.1 ")
 	_, metrics := g.get(at, "/metrics")
 	require.Contains(t, metrics, "diskv_source_link_up 1")
+	var received int
+	for i := range g.nodes {
+		_, count, _ := strings.Cut(g.dial(i).text("INFO stats"), "total_net_repl_input_bytes:")
+		n, err := strconv.Atoi(strings.Fields(count)[0])
+		require.NoError(t, err)
+		received += n
+	}
+	const aroundTheStream = 134 // the reply to PSYNC, and the copy with its marks
+	require.Equal(t, aroundTheStream+source.offset-1000, received)
 
 	require.NoError(t, source.conn.Close())
 	require.Contains(t, source.accept(), fmt.Sprint("PSYNC id ", source.offset+1))
@@ -173,6 +183,25 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 		shown += log.String()
 	}
 	require.NotContains(t, shown, "hunter2")
+}
+
+func TestFullCopyInvalidatesTrackedKeysWhenItBecomesVisible(t *testing.T) {
+	g, source := steadyGroup(t, 3, forwarding), newScriptedSource(t)
+	c := g.dial(g.leader())
+	require.Equal(t, []string{"OK", "OK"}, c.pipeline("SET k old", source.replicaOf()))
+	caches := []*conn{g.tracked(g.leader(), ""), g.tracked(g.follower(), ""), g.tracked(g.follower(), "BCAST")}
+	source.accept()
+	file := "REDIS0009\x00\x01k\x03new\xff" + strings.Repeat("\x00", 8)
+	source.write(fmt.Sprintf("+FULLRESYNC id 1000\r\n$%d\r\n%s", len(file), file[:len(file)-9]))
+	awaitInfo(c, "source_state:copying")
+	for _, cache := range caches {
+		require.Equal(t, `"old"`, cache.do("GET k"))
+	}
+	source.write(file[len(file)-9:])
+	for _, cache := range caches {
+		cache.awaitPush(">invalidate nil")
+		require.Equal(t, `"new"`, cache.do("GET k"))
+	}
 }
 
 func TestReplicaOfRefusals(t *testing.T) {

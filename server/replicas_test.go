@@ -254,3 +254,34 @@ func TestRefusalsOfReplicas(t *testing.T) {
 	require.Contains(t, c.text("INFO replication"), "repl_backlog_active:0")
 	require.Equal(t, "REDIS0010", g.dialFeed(t, 0, "AUTH standby secret").fullCopy())
 }
+
+func TestMetricsShowTheSlowestReplica(t *testing.T) {
+	t.Parallel()
+	g := startGroup(t, 1)
+	metric := func(name string) int {
+		_, metrics := g.get(0, "/metrics")
+		_, rest, _ := strings.Cut(metrics, "\ndiskv_feed_"+name+" ")
+		n, err := strconv.Atoi(strings.Fields(rest)[0])
+		require.NoError(t, err)
+		return n
+	}
+	require.Equal(t, []int{0, 0}, []int{metric("replicas"), metric("lag_bytes")})
+	fast, slow, c := g.dialFeed(t, 0), g.dialFeed(t, 0), g.dial(0)
+	fast.fullCopy()
+	slow.fullCopy()
+	acknowledge := func(f *feedConn, key string) {
+		for command := ""; !strings.HasPrefix(command, "SET "+key); {
+			command = f.next()
+		}
+		f.send(fmt.Sprint("REPLCONF ACK ", f.offset))
+		awaitInfo(c, fmt.Sprintf("offset=%d,", f.offset))
+	}
+	const large = 100_000
+	require.Equal(t, []string{"OK", "OK"}, c.pipeline("SET small v", "SET large "+strings.Repeat("v", large)))
+	acknowledge(fast, "large")
+	acknowledge(slow, "small")
+	require.Equal(t, 2, metric("replicas"))
+	require.Greater(t, metric("lag_bytes"), large)
+	acknowledge(slow, "large")
+	require.Eventually(t, func() bool { return metric("lag_bytes") < large }, patience, 5*time.Millisecond)
+}

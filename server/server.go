@@ -125,7 +125,7 @@ func (n *Node) Run(ctx context.Context) error { return Run(ctx, n) }
 func (n *Node) run(ctx context.Context) error {
 	logger, id := n.node.Logger(), n.Recovered().Identity
 	logger.Info("serving", "listen", n.Addr(), "dir", n.node.Dir().Path(), "boot", id.Boot, "phase", id.Phase.String())
-	follower := follow.New(n.node)
+	follower := follow.New(n.node, &n.metrics.SourceBytes)
 	n.node.Start(node.Hooks{
 		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step,
 		BeforeSend: func(r *replica.Replica) {

@@ -63,6 +63,7 @@ func examine(s *clusterStatus) (findings []finding) {
 		add("clock", examineClocks(members))
 		add("versions", examineVersions(members))
 		add("archive", worstOf(members, examineArchive))
+		add("source", worstOf(members, examineSource))
 	}
 	return findings
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"net"
 	"slices"
 	"time"
 
 	"diskv/internal/cli"
+	"diskv/internal/upstream"
 )
 
 // The limits of the checks.
@@ -104,6 +106,22 @@ func examineArchive(m *member) finding {
 		f.Text, f.Remedy = f.Text+"; "+failure, "follow the advice of the error, or check the store of --archive"
 	} else if lag > maxArchiveLag {
 		f.Remedy = "check the speed of the store of --archive"
+	}
+	return f
+}
+
+// examineSource checks the link of a group that follows another server.
+func examineSource(m *member) finding {
+	state, problem := m.info["source_state"], m.info["source_problem"]
+	if state == "" {
+		return finding{Text: "none; REPLICAOF names one"}
+	}
+	f := finding{Text: net.JoinHostPort(m.info["master_host"], m.info["master_port"]) + ", " + state, strain: 1}
+	switch {
+	case state == upstream.Stopped.String():
+		f.Text, f.Remedy, f.strain = f.Text+"; "+problem, "mend the cause, and repeat REPLICAOF", 2
+	case problem != "":
+		f.Text, f.Remedy = f.Text+"; "+problem, "the leader keeps trying; if the source has moved, name its new address with REPLICAOF"
 	}
 	return f
 }

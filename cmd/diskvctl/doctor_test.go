@@ -59,6 +59,9 @@ func TestDoctorFindsEachFault(t *testing.T) {
 		{"archive_enabled:1 archive_lag_ms:5000", ""},
 		{"archive_enabled:1 archive_lag_ms:90000", "archive: lags by 1m30s (db1)"},
 		{"archive_enabled:1 archive_error:denied", "archive: lags by 0s; denied (db1)"},
+		{"source_state:streaming master_host:old master_port:1", ""},
+		{"source_state:connecting master_host:old master_port:1 source_problem:refused", "source: old:1, connecting; refused (db1)"},
+		{"source_state:stopped master_host:old master_port:1 source_problem:JSON.SET", "source: old:1, stopped; JSON.SET (db1)"},
 		{"diskv_version:1.1", "versions: db0 runs 1.0, but db1 runs 1.1"},
 	} {
 		require.Equal(t, c[1], warnings(groupWith("", c[0], "")), c[0])

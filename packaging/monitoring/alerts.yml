@@ -127,3 +127,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has left a gap in the archive."
           description: No restore reaches a time within the gap. Check why the store was slow or down.
+
+      - alert: DiskvSourceStopped
+        expr: max by (job, group) (diskv_source_stopped) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has stopped following its source, and its data grows old."
+          description: Run diskvctl doctor for the cause. Mend it, and repeat REPLICAOF.
+
+      # A full copy is no fault while it advances, unless it keeps beginning anew.
+      - alert: DiskvSourceLinkDown
+        expr: |
+          max by (job, group) (diskv_source_link_up) == 0
+          unless on (job, group) diskv_source_stopped == 1
+          unless on (job, group) (changes(diskv_source_copied_bytes[5m]) > 0 and resets(diskv_source_copied_bytes[1h]) < 3)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has not received the stream of its source for 10 minutes."
+          description: Run diskvctl doctor for the cause. If the source has moved, name its new address with REPLICAOF.

@@ -14,7 +14,12 @@ type Metrics struct {
 	Clients     atomic.Int64 // open connections
 	UnsentBytes atomic.Int64 // replies that clients have not read
 	SlowClients atomic.Int64 // connections closed to free that memory
+	SourceBytes atomic.Int64 // received from the sources of REPLICAOF, since the last reset
 	SlowLog     SlowLog
+
+	// Replicas returns the number of the feed's replicas, and their largest lag in bytes. It
+	// must be set before the first scrape.
+	Replicas func() (count int, lag int64)
 
 	LargeRequests, LargeReplies SlowLog
 
@@ -152,6 +157,7 @@ func (s *CommandStats) read() CommandReading {
 
 // Reset makes Used count from zero. The counters of Prometheus continue.
 func (m *Metrics) Reset() {
+	m.SourceBytes.Store(0)
 	for _, s := range m.commands {
 		r := s.read()
 		s.zero.Store(&r)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -85,9 +86,11 @@ func existingMetrics() []string {
 	m.Command(m.table.All()[0]).Done(time.Millisecond, false)
 	leader := node.Status{Peers: make([]transport.PeerStatus, 1), Archive: &archive.Status{}}
 	leader.HasLeader, leader.Members, leader.Disks = true, []replica.MemberStatus{{}, {Match: 1}}, make([]replica.DiskStatus, 2)
+	leader.Source = upstream.State{Phase: upstream.Streaming, Ahead: 1}
 	exported := make(chan prometheus.Metric, 10_000)
 	exporter{ch: exported}.status(&leader)
 	exporter{ch: exported}.counts(m)
+	exporter{ch: exported}.feed(0, 0)
 	close(exported)
 	var there []string
 	for metric := range exported {

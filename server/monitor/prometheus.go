@@ -19,6 +19,7 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	e.counts(m.metrics)
 	if s, err := m.node.Status(); err == nil {
 		e.status(&s)
+		e.feed(m.metrics.Replicas())
 	}
 }
 
@@ -86,6 +87,12 @@ func (e exporter) status(s *node.Status) {
 		e.counter("peer_sent_bytes_total", "Bytes sent to a member.", p.SentBytes)
 		e.counter("peer_received_bytes_total", "Bytes received from a member.", p.ReceivedBytes)
 	}
+}
+
+// feed exports the numbers of the member's replicas.
+func (e exporter) feed(replicas int, lag int64) {
+	e.gauge("feed_replicas", "Replicas that read a full copy or the feed from this member.", float64(replicas))
+	e.gauge("feed_lag_bytes", "Bytes of the feed that the slowest replica has yet to acknowledge.", float64(lag))
 }
 
 // counts exports the numbers that need no answer from the event loop.

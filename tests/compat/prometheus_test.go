@@ -77,6 +77,11 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"ArchiveLags", series{"diskv_archive_lag_seconds": "0+60x70"}},
 		{"ArchiveFails", series{"diskv_archive_failures_total": "0+1x70"}},
 		{"ArchiveGap", series{"diskv_archive_gaps_total": "0x30 1x40"}},
+		{"", series{"diskv_source_stopped": "0x70", "diskv_source_link_up": "1x65 0x5"}},
+		{"SourceStopped", series{"diskv_source_stopped": "1x70", "diskv_source_link_up": "0x70"}},
+		{"SourceLinkDown", series{"diskv_source_stopped": "0x70", "diskv_source_link_up": "0x70", "diskv_source_copied_bytes": "0x70"}},
+		{"", series{"diskv_source_link_up": "0x70", "diskv_source_copied_bytes": "0+9x70"}},
+		{"SourceLinkDown", series{"diskv_source_link_up": "0x70", "diskv_source_copied_bytes": strings.Repeat("0+9x9 ", 7) + "0"}},
 		{"MigrationStuck", series{"diskv_shards_awaited": "500x70"}},
 		{"", series{"diskv_shards_awaited": "500-1x70"}},
 	} {

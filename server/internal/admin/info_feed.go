@@ -63,6 +63,7 @@ var backlogSetting = kv.GroupSettings[slices.IndexFunc(kv.GroupSettings, func(g 
 
 // infoSyncs writes the fields of INFO stats about replicas.
 func (s *Service) infoSyncs(w *strings.Builder) {
+	field(w, "total_net_repl_input_bytes", s.Metrics.SourceBytes.Load())
 	field(w, "total_net_repl_output_bytes", s.Replicas.BytesOut.Load())
 	field(w, "sync_full", s.Replicas.FullCopies.Load())
 	field(w, "sync_partial_ok", s.Replicas.Continued.Load())

@@ -26,9 +26,10 @@ const (
 
 // connection is one attempt to follow the source.
 type connection struct {
-	link    *link
-	state   upstream.State // before the attempt
-	address string
+	link     *link
+	state    upstream.State // before the attempt
+	address  string
+	received *atomic.Int64 // see [New]
 
 	socket   *socket
 	info     info // of the source before PSYNC; empty if it has refused INFO
@@ -117,7 +118,7 @@ func (c *connection) psync() (at upstream.Position, full bool, err error) {
 	if at.ID != "" {
 		next = strconv.FormatInt(at.Offset+1, 10)
 	}
-	c.socket.patience = silenceTime
+	c.socket.patience, c.socket.received = silenceTime, c.received
 	reply, err := c.socket.ask("PSYNC", cmp.Or(at.ID, "?"), next)
 	if refusal, ok := errors.AsType[resp.ErrorReply](err); ok {
 		remedy := map[string]string{"ERR": "; diskvctl import works without it", "NOPERM": "; give the user +psync +replconf +ping +info"}

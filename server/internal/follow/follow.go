@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/upstream"
@@ -25,9 +26,10 @@ const (
 
 // Follower is the part of a member that follows the source while the member leads.
 type Follower struct {
-	node    *node.Node
-	changed chan struct{} // capacity 1
-	seen    duty          // used by the loop
+	node     *node.Node
+	received *atomic.Int64
+	changed  chan struct{} // capacity 1
+	seen     duty          // used by the loop
 
 	mu     sync.Mutex
 	duty   duty
@@ -42,8 +44,11 @@ type duty struct {
 	link    uint64 // the newest
 }
 
-// New returns the follower of a member. It needs [Follower.Watch] and [Follower.Run].
-func New(n *node.Node) *Follower { return &Follower{node: n, changed: make(chan struct{}, 1)} }
+// New returns the follower of a member. It needs [Follower.Watch] and [Follower.Run]. It adds the
+// bytes that the source sends after PSYNC to received.
+func New(n *node.Node, received *atomic.Int64) *Follower {
+	return &Follower{node: n, received: received, changed: make(chan struct{}, 1)}
+}
 
 // Watch runs on the event loop, at the end of each round.
 func (f *Follower) Watch(r *replica.Replica) {
@@ -140,7 +145,7 @@ func (f *Follower) runLink(ctx context.Context) {
 		if err != nil {
 			return
 		}
-		c := &connection{link: l, state: st, address: candidate(&st, attempt)}
+		c := &connection{link: l, state: st, address: candidate(&st, attempt), received: f.received}
 		failure := c.run()
 		if c.streamed {
 			pause = firstPause

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/certs"
@@ -35,6 +36,7 @@ type socket struct {
 
 	patience   time.Duration // for each read
 	beforeRead func() error  // runs before a read that may wait; may be nil
+	received   *atomic.Int64 // counts the bytes of all reads; may be nil
 	failure    error         // of the last read
 }
 
@@ -115,6 +117,9 @@ func (s *socket) Read(b []byte) (n int, err error) {
 	if err == nil {
 		_ = s.conn.SetReadDeadline(time.Now().Add(s.patience))
 		n, err = s.conn.Read(b)
+	}
+	if s.received != nil {
+		s.received.Add(int64(n))
 	}
 	switch {
 	case errors.Is(err, io.EOF):

@@ -172,3 +172,24 @@ func (h *Hub) Links() (all []Status) {
 	}
 	return all
 }
+
+// Lag returns the number of links, and the most bytes of the feed that one has yet to acknowledge.
+// A link has no lag before its first acknowledgement, because a reader of SYNC never sends one.
+func (h *Hub) Lag() (links int, most int64) {
+	all := h.all()
+	if len(all) == 0 {
+		return 0, 0
+	}
+	var end int64
+	_ = h.node.Do(func(r *replica.Replica) {
+		if feed := node.StoreOf(r).Feed(); feed != nil {
+			end = feed.End().Offset
+		}
+	})
+	for _, l := range all {
+		if offset := l.acknowledged.Load(); offset > 0 {
+			most = max(most, end-offset)
+		}
+	}
+	return len(all), most
+}
