@@ -96,6 +96,7 @@ func (g *group) requireShut(t *testing.T) {
 			try(s, s.Name)
 		}
 	}
+	require.Contains(t, c.do("DISKV.ROUTES IDENTITY"), "cluster_id", "a client asks before it sends its password")
 	require.Equal(t, []string{"RESET", noAuth}, c.pipeline("RESET", "GET k"))
 	require.Contains(t, c.do("HELLO 3"), "-NOAUTH")
 	require.Contains(t, c.do("AUTH "+string(clusterSecret)), "-WRONGPASS")

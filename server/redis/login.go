@@ -199,7 +199,7 @@ func (srv *Server) checkForwardedEdit(args [][]byte) (refusal string) {
 func (c *client) forbids(cmd *command) (refusal string) {
 	srv, l := c.server, &c.login
 	switch {
-	case cmd.Named != nil && cmd.Named.Flags&kv.NoAuth != 0:
+	case cmd.Named != nil && cmp.Or(cmd.Spec, cmd.Named).Flags&kv.NoAuth != 0:
 		return ""
 	case cmd.Spec == nil && l.user == nil && !l.roster.lost:
 		return errNoAuth // as in Valkey, a stranger learns nothing about the commands
