@@ -19,7 +19,7 @@ type command struct {
 
 // disruptive matches commands whose purpose would disturb the workload. They change keys
 // without naming them, hold up or lock out other clients, or connect to other machines.
-var disruptive = regexp.MustCompile(`^(flush.*|swapdb|migrate|debug|client\|pause|acl\|(setuser|deluser|load))$`)
+var disruptive = regexp.MustCompile(`^(flush.*|swapdb|migrate|replicaof|slaveof|debug|client\|pause|acl\|(setuser|deluser|load))$`)
 
 // commandsOf parses the reply of COMMAND. It omits disruptive commands.
 func commandsOf(v resp.Value) []command {
