@@ -91,6 +91,9 @@ Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.`,
 	o.memberFlags(f, "./diskv-data", "127.0.0.1:7379")
 	o.storeFlags(f)
 	f.StringVar(&o.opts.SentinelListen, "sentinel-listen", "", "`address` of a port that answers as Redis Sentinel, for clients that insist on one (default: none)")
+	f.StringVar(&o.opts.SourceTLS.CA, "source-ca-file", "", "PEM `file` with the authorities of the server that REPLICAOF names (default: --tls-ca-file)")
+	f.StringVar(&o.opts.SourceTLS.Cert, "source-cert-file", "", "PEM `file` with the certificate for that server (default: --tls-cert-file)")
+	f.StringVar(&o.opts.SourceTLS.Key, "source-key-file", "", "PEM `file` with the key of that certificate")
 	f.Uint64Var(&o.opts.Group, "group", 1, "`number` of the replica group, from 1")
 	f.StringArrayVar(&o.shardmasters, "shardmasters", nil, "comma-separated `addresses` of the shardmasters (default: the group serves every shard)")
 	return cmd
