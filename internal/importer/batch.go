@@ -15,24 +15,46 @@ const (
 	keyOverhead = 64
 	// waitingBytes bounds the batches of all shards together.
 	waitingBytes = 48 << 20
+	// rangeShards is the number of neighbouring shards that share a batch for a plain target. So a
+	// batch has several keys for each tree, and the target finds most of their way in its cache.
+	rangeShards = 128
 )
 
-// batch has small keys of one database, and in a sharded cluster of one shard.
+// batch has small keys of one database, and of one shard or one range of shards.
 type batch struct {
 	db    int
 	data  []byte // names and values in turn
 	items []item
 	cost  int
+	limit int // of the cost, unless there is only one key
 }
 
 type item struct {
 	start, middle, end int32 // of the name and the value in the data
 	isString           bool  // otherwise the value is a payload
+	place              uint8 // of the shard in its range
 	expiry, offset     int64
 }
 
 func (b *batch) key(it *item) []byte   { return b.data[it.start:it.middle:it.middle] }
 func (b *batch) value(it *item) []byte { return b.data[it.middle:it.end:it.end] }
+
+// sort orders the items by their shards.
+func (b *batch) sort() {
+	var next [rangeShards + 1]int
+	for i := range b.items {
+		next[b.items[i].place+1]++
+	}
+	for place := range rangeShards {
+		next[place+1] += next[place]
+	}
+	sorted := make([]item, len(b.items))
+	for _, it := range b.items {
+		sorted[next[it.place]] = it
+		next[it.place]++
+	}
+	b.items = sorted
+}
 
 // visit passes an item to f as it came from the source.
 func (b *batch) visit(it *item, f func(*rdb.Record) error) error {
@@ -49,7 +71,7 @@ type batcher struct {
 	sharded bool
 	send    func(*batch) error
 
-	open    [shard.Count]*batch
+	open    [shard.Count]*batch // by shard or range
 	db      int
 	waiting int // cost of the open batches
 }
@@ -67,28 +89,41 @@ func (q *batcher) add(r *rdb.Record) error {
 	if !it.isString || it.expiry != 0 {
 		cost += 4 * keyOverhead
 	}
-	var id shard.ID
-	if q.sharded {
-		id = shard.Of(r.Key)
+	id := shard.Of(r.Key)
+	if !q.sharded {
+		id, it.place = id/rangeShards, uint8(id%rangeShards)
 	}
-	if b := q.open[id]; b != nil && b.cost+cost > batchBytes {
-		if err := q.close(id); err != nil {
-			return err
-		}
-	}
-	b := q.open[id]
-	if b == nil {
-		b = &batch{db: r.DB, data: []byte{}}
-		if !q.sharded {
-			b.data, b.items = make([]byte, 0, batchBytes), make([]item, 0, 2048)
-		}
-		q.open[id] = b
+	b, err := q.room(id, cost)
+	if err != nil {
+		return err
 	}
 	it.start = int32(len(b.data))
 	b.data = append(append(b.data, r.Key...), value...)
 	it.middle, it.end = it.start+int32(len(r.Key)), int32(len(b.data))
 	b.items, b.cost, q.waiting = append(b.items, it), b.cost+cost, q.waiting+cost
 	return nil
+}
+
+// room returns the open batch of a shard or range, with room for a key.
+func (q *batcher) room(id shard.ID, cost int) (*batch, error) {
+	last := q.open[id]
+	if last != nil && last.cost+cost <= last.limit {
+		return last, nil
+	}
+	b := &batch{db: q.db, data: []byte{}, limit: batchBytes}
+	switch {
+	case last != nil:
+		if !q.sharded {
+			b.data, b.items = make([]byte, 0, len(last.data)*17/16), make([]item, 0, len(last.items)*17/16)
+		}
+		if err := q.close(id); err != nil {
+			return nil, err
+		}
+	case !q.sharded: // the ranges fill up in turn, so the target works while the source is read
+		b.limit -= int(id) * rangeShards * (batchBytes / shard.Count)
+	}
+	q.open[id] = b
+	return b, nil
 }
 
 func (q *batcher) close(id shard.ID) error {

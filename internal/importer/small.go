@@ -24,6 +24,7 @@ func (r *run) sendBatch(b *batch) error {
 		return r.submit(r.jobs, func() error { return r.checkBatch(b) })
 	}
 	return r.submit(r.jobs, func() error {
+		b.sort()
 		for { // a repetition finds the keys present
 			if err := r.writeBatch(b); !errors.Is(err, client.ErrReplyNotKept) {
 				return err
