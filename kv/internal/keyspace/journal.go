@@ -27,7 +27,7 @@ type Change struct {
 //
 // Invariants:
 //  1. The records from floor on concern the present contents of their databases.
-//  2. index is nil, or has the newest of these records for each hash.
+//  2. index has the newest of the records from floor up to indexed for each hash.
 //  3. The budget keeps records + added bytes for the journal.
 type Journal struct {
 	work.Pile[Change]
@@ -35,7 +35,7 @@ type Journal struct {
 	ExpiredKeys   int // removed by an expiry in the past
 	ExpiredFields int // of hashes, which the changes have removed or replaced
 
-	floor          int
+	floor, indexed int
 	index          map[uint64]int32
 	records, added int
 
@@ -69,6 +69,9 @@ const (
 // maxUnindexed is the largest number of records that a look-up compares one by one.
 const maxUnindexed = 32
 
+// maxIndexLag is the largest number of records that wait for the index. Most commands never need it.
+const maxIndexLag = 4096
+
 // hashOf is the same on all members, so they also agree on the second record after a collision.
 func hashOf(db *Database, key []byte) uint64 {
 	h := fnv.New64a()
@@ -82,7 +85,8 @@ func (c *Change) concerns(db *Database, key []byte) bool {
 
 // find returns the record of a key, or nil.
 func (j *Journal) find(db *Database, key []byte) *Change {
-	if j.index != nil {
+	if j.Len()-j.floor > maxUnindexed {
+		j.completeIndex()
 		if i, ok := j.index[hashOf(db, key)]; ok && j.At(int(i)).concerns(db, key) {
 			return j.At(int(i))
 		}
@@ -103,12 +107,9 @@ func (s *Space) Note(c Change) {
 	j.Changes++
 	switch n := j.Len(); {
 	case c.Vacated != nil:
-		j.floor, j.index, size = n, nil, vacatedBytes
-	case j.index != nil:
-		j.indexFrom(n - 1)
-	case n-j.floor > maxUnindexed:
-		j.index = map[uint64]int32{}
-		j.indexFrom(j.floor)
+		j.floor, j.indexed, j.index, size = n, n, nil, vacatedBytes
+	case n-j.indexed > maxIndexLag:
+		j.completeIndex()
 	}
 	if c.Undo != nil {
 		size = undoBytes
@@ -117,10 +118,13 @@ func (s *Space) Note(c Change) {
 	s.Budget.Keep(size)
 }
 
-func (j *Journal) indexFrom(first int) {
-	for i := first; i < j.Len(); i++ {
-		if c := j.At(i); c.Undo == nil {
-			j.index[hashOf(c.DB, c.Before.Key())] = int32(i)
+func (j *Journal) completeIndex() {
+	if j.index == nil {
+		j.index = make(map[uint64]int32, j.Len()-j.indexed)
+	}
+	for ; j.indexed < j.Len(); j.indexed++ {
+		if c := j.At(j.indexed); c.Undo == nil {
+			j.index[hashOf(c.DB, c.Before.Key())] = int32(j.indexed)
 		}
 	}
 }
@@ -212,5 +216,6 @@ func (s *Space) ForgetChanges() {
 	s.Budget.Keep(-j.records - j.added)
 	j.Clear()
 	j.editor.Commit()
-	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.floor, j.index, j.records, j.added = 0, 0, 0, 0, nil, 0, 0
+	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.records, j.added = 0, 0, 0, 0, 0
+	j.floor, j.indexed, j.index = 0, 0, nil
 }
