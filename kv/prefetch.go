@@ -143,14 +143,19 @@ func (p *prefetch) list(all []search) (open []search) {
 		items = append(items, it)
 		return true
 	}
+	var listed *keyspace.ShardData // consecutive searches in one shard share items[from:]
+	from := 0
 	open = all[:0]
 	for _, s := range all {
-		if n := s.shard.Items.Len(); n > 0 && n <= smallShard {
-			s.low = len(items)
-			s.shard.Items.Ascend(add)
-			s.from, s.to, s.high = s.low, len(items), len(items)
-			open = append(open, s)
+		if n := s.shard.Items.Len(); n == 0 || n > smallShard {
+			continue
 		}
+		if s.shard != listed {
+			listed, from = s.shard, len(items)
+			s.shard.Items.Ascend(add)
+		}
+		s.from, s.to, s.low, s.high = from, len(items), from, len(items)
+		open = append(open, s)
 	}
 	p.items = items
 	return open

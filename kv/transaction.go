@@ -228,6 +228,9 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 		if !c.Spend(c.Prices().Command) {
 			break
 		}
+		if i%prefetchedCommands == 0 {
+			prefetchFirstKeys(c, t.commands[i:min(i+prefetchedCommands, len(t.commands))])
+		}
 		c.Args, c.Shard, c.Crossed = t.commands[i].args, t.commands[i].shard, t.commands[i].crossed
 		if d := c.Deny(t.commands[i].spec, c.Args); d.Reason != acl.Allowed {
 			c.Fail(d.InTransaction())
@@ -240,6 +243,23 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 			c.Budget.Abandon(errorText(c.Out[start:])) // a source sends only commands that have succeeded
 		}
 	}
+}
+
+// prefetchedCommands is the number of a transaction's commands in one prefetch.
+const prefetchedCommands = 64
+
+// prefetchFirstKeys prefetches the first arguments of commands, unless they are few.
+func prefetchFirstKeys(c *command.Call, commands []admitted) {
+	if len(commands) < prefetchedCommands/4 || c.DB.Keys <= cachedKeys {
+		return
+	}
+	keys := make([][]byte, 0, len(commands))
+	for i := range commands {
+		if args := commands[i].args; len(args) > 1 {
+			keys = append(keys, args[1])
+		}
+	}
+	c.Env.Prefetch(c.DB, keys, 1)
 }
 
 // unchanged reports whether no watched key has changed. It may return false

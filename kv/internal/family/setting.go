@@ -244,7 +244,7 @@ func getEX(c *command.Call) {
 // mset implements MSET key value ...
 func mset(c *command.Call) {
 	if pairs(c, "mset") && !c.Checking() {
-		storePairs(c)
+		storePairs(c, true)
 		c.OK()
 	}
 }
@@ -261,7 +261,8 @@ func msetNX(c *command.Call) {
 			return
 		}
 	}
-	storePairs(c)
+	const cachedPairs = 2048 // the look-ups have left the way to so many keys in the processor's cache
+	storePairs(c, len(c.Args)/2 > cachedPairs)
 	c.Yes(true)
 }
 
@@ -327,9 +328,11 @@ func pairs(c *command.Call, theCommand string) bool {
 	return true
 }
 
-func storePairs(c *command.Call) {
+func storePairs(c *command.Call, prefetch bool) {
 	for i := 1; i < len(c.Args); i += 2 {
-		c.Ahead(i, 2)
+		if prefetch {
+			c.Ahead(i, 2)
+		}
 		c.Assign(c.Args[i], c.Args[i+1], 0)
 	}
 }
