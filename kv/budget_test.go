@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -49,8 +50,8 @@ var costliest = attackTable{
 	"delifeq":                 {words("{a}v $value")},
 	"diskv.settings":          {words("notify-keyspace-events KEA")},
 	"diskv.feed":              {words("seed")},
-	"diskv.follow":            {words("$value")},
-	"diskv.sourcelogin":       {words("PASSWORD $value")},
+	"diskv.follow":            {words("127.0.0.1:1")},
+	"diskv.sourcelogin":       {words("PASSWORD secret")},
 	"diskv.acl":               {words("SETUSER u " + strings.Repeat("(~a) ", 300)), words("DELUSER $value"), distinct(mostArgs)},
 	"diskv.evict":             {joined(words("1"), pairs(60_000))},
 	"diskv.range":             {words("{a} {a}~ LIMIT 1000000"), words("{a}v {a}x LIMIT 1000000 REV")},
@@ -148,6 +149,7 @@ var attackedTypes = []typeAttacks{
 	bitmapAttacks,
 	dumpAttacks,
 	dictionaryAttacks,
+	datedHashAttacks,
 	sortedSetAttacks,
 	geoAttacks,
 	sortAttacks,
@@ -177,6 +179,8 @@ var stockItems = sync.OnceValue(func() (items []keyspace.Item) {
 	for _, a := range attackedTypes {
 		a.stock(do)
 	}
+	s.RaiseLevel(release.Second)
+	stockDatedHash(do)
 	s.space.DBs[0].Shards.Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
 		items = append(items, it)
 		return true
