@@ -195,7 +195,11 @@ func (o *opened) do(line string) (resp.Value, error) {
 func (o *opened) use() {
 	o.t.Helper()
 	o.checkSession()
-	scripts := golden.ParseScripts(read(o.t, o.dir, "content.txt"))
+	content := read(o.t, o.dir, "content.txt")
+	if o.upgraded { // the same number, in its shortest form
+		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100")
+	}
+	scripts := golden.ParseScripts(content)
 	if o.upgraded && o.Masters != nil {
 		o.awaitSharedPrograms(scripts)
 	}
