@@ -222,6 +222,9 @@ func (d *Dictionary) Fill(entries []seq.Entry) {
 	case d.Hashed() || !d.fitsSmall(len(entries), size):
 		d.Entries.Form = HashedForm
 		d.Splice(0, 0, sortHashed(d.C, entries)...)
+	case d.Kind == keyspace.TypeHash && d.C.Has(release.Second):
+		d.C.Spend(len(entries) * (size/8 + d.C.Prices().Step/2*len(entries)) / 2)
+		d.Splice(0, 0, lastOfEachName(entries)...)
 	case d.Kind == keyspace.TypeHash:
 		for _, e := range entries {
 			d.Put(e.Key, e.Value)
@@ -230,6 +233,19 @@ func (d *Dictionary) Fill(entries []seq.Entry) {
 		slices.SortFunc(entries, func(a, b seq.Entry) int { return CompareAsNumbers(a.Key, b.Key) })
 		d.Splice(0, 0, slices.CompactFunc(entries, sameKey)...)
 	}
+}
+
+// lastOfEachName gives each name its last value, at its first place. It reuses the slice.
+func lastOfEachName(entries []seq.Entry) []seq.Entry {
+	kept := entries[:0]
+	for _, e := range entries {
+		if i := slices.IndexFunc(kept, func(other seq.Entry) bool { return sameKey(e, other) }); i >= 0 {
+			kept[i].Value = e.Value
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	return kept
 }
 
 func sameKey(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) }
