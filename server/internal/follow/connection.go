@@ -50,7 +50,7 @@ func (c *connection) run() (err error) {
 	if err := c.lacksDisk(); err != nil {
 		return err
 	}
-	if c.socket, err = dial(ctx, c.link.node.Options(), c.address, c.state.Login, stepBytes); err != nil {
+	if c.socket, err = dial(ctx, c.link.node.Options(), c.address, &c.state, stepBytes); err != nil {
 		return err
 	}
 	defer c.socket.close()
@@ -201,7 +201,7 @@ func (c *connection) acknowledge(ctx context.Context) {
 func (c *connection) measure(ctx context.Context, id string) {
 	const buffer, retry = 4 << 10, 10 * time.Second
 	for len(c.info) > 0 {
-		s, err := dial(ctx, c.link.node.Options(), c.address, c.state.Login, buffer)
+		s, err := dial(ctx, c.link.node.Options(), c.address, &c.state, buffer)
 		if err == nil {
 			c.poll(ctx, s, id)
 			s.close()

@@ -148,7 +148,7 @@ func (f *Follower) runLink(ctx context.Context) {
 		c := &connection{link: l, state: st, address: candidate(&st, attempt), received: f.received}
 		failure := c.run()
 		if c.streamed {
-			pause = firstPause
+			pause, attempt = firstPause, -1 // the address of REPLICAOF comes first again
 		}
 		if l.report(c, failure) != nil || !sleep(l.ctx, pause) {
 			return

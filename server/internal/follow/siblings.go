@@ -3,8 +3,10 @@ package follow
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"diskv/internal/resp"
 	"diskv/internal/upstream"
 	"diskv/paxos"
 	"diskv/replica"
@@ -37,20 +39,46 @@ func (i info) siblings() string {
 	return upstream.Line(strings.Join(words, " "))
 }
 
-// identify makes sure that the server may be the source, and remembers its siblings.
+// checkSibling makes sure that the server belongs to the source's group, before it gets the password.
+// A sibling's address is valid where the source runs, and may lead anywhere from here.
+func (s *socket) checkSibling(source *upstream.State) error {
+	if err := s.send("DISKV.ROUTES", "IDENTITY"); err != nil {
+		return err
+	}
+	head, err := s.line()
+	if err != nil && !refused(err) {
+		return err
+	}
+	var words []string
+	count, _ := resp.ParseInt([]byte(strings.TrimPrefix(head, "*")))
+	for range min(count, maxIdentityWords) {
+		word, err := s.text()
+		if err != nil {
+			return err
+		}
+		words = append(words, word)
+	}
+	known, _, _ := strings.Cut(source.Siblings, " ")
+	for pair := range slices.Chunk(words, 2) {
+		if count <= maxIdentityWords && slices.Equal(pair, []string{"cluster_id", known}) {
+			return nil
+		}
+	}
+	return errors.New("the server is no member of the source's group")
+}
+
+const maxIdentityWords = 64
+
+// identify makes sure that the server of REPLICAOF may be the source, and remembers its siblings.
 func (c *connection) identify() error {
+	if c.address != c.state.Address {
+		return nil
+	}
 	var own string
 	if err := c.link.node.Do(func(r *replica.Replica) { own = fmt.Sprint(r.Identity().Cluster) }); err != nil {
 		return err
 	}
-	cluster := c.info["cluster_id"]
-	if c.address != c.state.Address {
-		if known, _, _ := strings.Cut(c.state.Siblings, " "); cluster != known {
-			return errors.New("the server is no member of the source's group")
-		}
-		return nil
-	}
-	if cluster == own {
+	if c.info["cluster_id"] == own {
 		return final{errors.New("the server is a member of this group: name another one with REPLICAOF")}
 	}
 	if siblings := c.info.siblings(); siblings != c.state.Siblings {

@@ -40,9 +40,9 @@ type socket struct {
 	failure    error         // of the last read
 }
 
-// dial connects and logs in. The end of ctx closes the socket.
-func dial(ctx context.Context, o *config.Options, address string, login upstream.Login, buffer int) (*socket, error) {
-	conn, err := connect(ctx, o, address, login.TLS)
+// dial connects to an address of the source, and logs in. The end of ctx closes the socket.
+func dial(ctx context.Context, o *config.Options, address string, source *upstream.State, buffer int) (*socket, error) {
+	conn, err := connect(ctx, o, address, source.Login.TLS)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,13 @@ func dial(ctx context.Context, o *config.Options, address string, login upstream
 		_ = conn.Close()
 	}}
 	s.in = bufio.NewReaderSize(s, buffer)
-	if err := s.logIn(login); err != nil {
+	if address != source.Address {
+		err = s.checkSibling(source)
+	}
+	if err == nil {
+		err = s.logIn(source.Login)
+	}
+	if err != nil {
 		s.close()
 		return nil, err
 	}
@@ -148,6 +154,11 @@ func (s *socket) ask(words ...string) (string, error) {
 	if err := s.send(words...); err != nil {
 		return "", err
 	}
+	return s.text()
+}
+
+// text reads a status or a string.
+func (s *socket) text() (string, error) {
 	line, err := s.line()
 	if err != nil || line[0] == '+' {
 		return strings.TrimPrefix(line, "+"), err
