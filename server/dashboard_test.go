@@ -35,6 +35,7 @@ func TestGroupCountsEachHitAndMissOnce(t *testing.T) {
 	require.Equal(t, [2]int64{2, 3}, g.lookups(), "writes do not count")
 	c.pipeline("MULTI", "SET k w", "GET k", "GET nosuch", "EXEC", "GETSET k x")
 	require.Equal(t, `"x"`, c.args("EVAL", "return redis.call('get', KEYS[1])", "1", "k"))
+	require.Eventually(t, func() bool { return g.lookups()[0] >= 5 }, patience, 10*time.Millisecond, "the leader may apply them last")
 	require.Equal(t, [2]int64{5, 4}, g.lookups(), "every member executes these")
 }
 

@@ -137,6 +137,7 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 	source.wait()
 	require.Equal(t, `[nil "2"]`, c.do("MGET old n"))
 	require.Equal(t, `["message" "news" "hello"]`, pushed(subscriber))
+	awaitInfo(c, fmt.Sprintf("slave_repl_offset:%d\r\n", source.offset))
 	require.Regexp(t, fmt.Sprintf(`^\["slave" "127.0.0.1" \d+ "connected" %d\]$`, source.offset), c.do("ROLE"))
 	require.Contains(t, c.do("CONFIG GET replicaof"), "127.0.0.1 ")
 	_, metrics := g.get(at, "/metrics")
@@ -189,6 +190,7 @@ func TestFullCopyInvalidatesTrackedKeysWhenItBecomesVisible(t *testing.T) {
 	g, source := steadyGroup(t, 3, forwarding), newScriptedSource(t)
 	c := g.dial(g.leader())
 	require.Equal(t, []string{"OK", "OK"}, c.pipeline("SET k old", source.replicaOf()))
+	awaitInfo(g.dial(g.follower()), "source_state:connecting") // it has applied the SET
 	caches := []*conn{g.tracked(g.leader(), ""), g.tracked(g.follower(), ""), g.tracked(g.follower(), "BCAST")}
 	source.accept()
 	file := "REDIS0009\x00\x01k\x03new\xff" + strings.Repeat("\x00", 8)

@@ -28,7 +28,7 @@ type standby struct {
 
 func startStandby(t *testing.T, size int, args ...string) *standby {
 	t.Helper()
-	return &standby{process.StartGroup(t, process.Options{Size: size, StoreArgs: args}), t}
+	return &standby{process.StartGroup(t, process.Options{Size: size, Args: []string{steady}, StoreArgs: args}), t}
 }
 
 // ask executes a command at the last member, and repeats it during an election.
@@ -105,7 +105,7 @@ func clientOf(t *testing.T, o *redis.Options) *redis.Client {
 	return db
 }
 
-// Scenario 79: the data ends equal although the leader dies in each phase.
+// The data ends equal although the leader dies in each phase.
 func TestLiveMoveThroughFailovers(t *testing.T) {
 	// One release sends its RDB with a length, and the others end it with a mark.
 	diskless := map[reference]string{redis7: "no", redis8: "yes", valkey9: "yes"}
@@ -160,7 +160,8 @@ func TestLiveMoveThroughFailovers(t *testing.T) {
 			require.NoError(t, s.Start())
 			s.await("source_problem", func(problem string) bool { return problem != "" })
 			require.Equal(t, "OK", s.ask("REPLICAOF", "NO", "ONE"))
-			require.Equal(t, "yes", s.ask("GETSET", "waited", "moved"))
+			require.Equal(t, "yes", s.ask("GET", "waited"))
+			require.Equal(t, "OK", s.ask("SET", "waited", "moved"))
 			require.NoError(t, s.Converged(patiently(t)))
 			for _, m := range s.Members {
 				require.NotContains(t, m.Output(), "secret")

@@ -223,14 +223,14 @@ func (w *wayBack) begin() (finish func()) {
 	}
 }
 
-// Scenario: the way back from diskv to a real server survives the death of a member in each phase.
+// The way back from diskv to a real server survives the death of a member in each phase.
 func TestRealServersFollowTheFeedThroughFailures(t *testing.T) {
 	programs, err := process.BuildPrograms(t.TempDir())
 	require.NoError(t, err)
 	for _, release := range references {
 		t.Run(release.name, func(t *testing.T) {
 			t.Parallel()
-			w := &wayBack{t: t, group: process.StartGroup(t, process.Options{Size: 3}), replica: release.start(t)}
+			w := &wayBack{t: t, group: process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}}), replica: release.start(t)}
 			finish := w.begin()
 
 			leader, _ := w.roles()
@@ -270,7 +270,7 @@ func TestRealServersFollowTheFeedThroughFailures(t *testing.T) {
 func TestAStandbyGroupPassesTheFeedOn(t *testing.T) {
 	programs, err := process.BuildPrograms(t.TempDir())
 	require.NoError(t, err)
-	w := &wayBack{t: t, group: process.StartGroup(t, process.Options{Size: 3}), replica: valkey9.start(t)}
+	w := &wayBack{t: t, group: process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}}), replica: valkey9.start(t)}
 	finish := w.begin()
 	standby := process.StartGroup(t, process.Options{Size: 1}).Members[0]
 	leader, _ := w.roles()
