@@ -61,17 +61,17 @@ func TestChangesGoOnAtAnotherMember(t *testing.T) {
 	c := openClient(t, g)
 	w := watch(t, "--addr", g.Addrs[0])
 	require.NoError(t, c.Put(t.Context(), "k", []byte("\xff\n")))
-	require.Equal(t, `[{"db":0,"args":["SET","k",{"base64":"/wo="}]}]`, w.next())
+	require.JSONEq(t, `[{"db":0,"args":["SET","k",{"base64":"/wo="}]}]`, w.next())
 	first := w.position
 
 	g.Stop(0)
 	require.NoError(t, c.Put(t.Context(), "k", []byte("é")))
 	const second = `[{"db":0,"args":["SET","k","é"]}]`
-	require.Equal(t, second, w.next())
+	require.JSONEq(t, second, w.next())
 	_, err := c.Do(t.Context(), client.Update("EVAL", "redis.call('select', 3) redis.call('mset', 'a', 1, 'b', 2)", "0"))
 	require.NoError(t, err)
 	const third = `[{"db":3,"args":["SET","a","1"]},{"db":3,"args":["SET","b","2"]}]`
-	require.Equal(t, third, w.next())
+	require.JSONEq(t, third, w.next())
 	require.Equal(t, cli.ExitOK, w.stop())
 
 	again := watch(t, "--addr", g.Addrs[2], "--from", first)

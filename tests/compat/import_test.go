@@ -111,10 +111,10 @@ func importEveryWay(t *testing.T, r reference, i importer) {
 		doLines(t, source, fmt.Sprint("SELECT ", db))
 		doLines(t, target, fmt.Sprint("SELECT ", db))
 		for _, line := range []string{"GET string", "LRANGE list 0 -1", "ZRANGE zset 0 -1", "XRANGE stream - +", "XPENDING stream a", "PEXPIRETIME hash", "FCALL one 0"} {
-			require.True(t, show(mustDo(t, source, strings.Fields(line)...)) == show(mustDo(t, target, strings.Fields(line)...)), line)
+			require.Equal(t, show(mustDo(t, source, strings.Fields(line)...)), show(mustDo(t, target, strings.Fields(line)...)), line)
 		}
 		for _, line := range []string{"HGETALL hash", "SMEMBERS set", "SMEMBERS numbers"} {
-			require.True(t, sorted(mustDo(t, source, strings.Fields(line)...)) == sorted(mustDo(t, target, strings.Fields(line)...)), line)
+			require.Equal(t, sorted(mustDo(t, source, strings.Fields(line)...)), sorted(mustDo(t, target, strings.Fields(line)...)), line)
 		}
 		for _, key := range []string{"hash", "dated"} {
 			if dates := []string{"HPEXPIRETIME", key, "FIELDS", "2", "a", "b"}; r != redis7 {

@@ -74,6 +74,7 @@ type move struct {
 }
 
 func newMove(t *testing.T) *move {
+	t.Helper()
 	m := &move{t: t, dir: t.TempDir(), network: fmt.Sprintf("127.74.%d.", rand.IntN(256))}
 	var err error
 	m.programs, err = process.BuildPrograms(t.TempDir())

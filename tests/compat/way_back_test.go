@@ -105,9 +105,12 @@ func (w *wayBack) awaitReplica(m *process.Member) {
 	var goal uint64
 	require.NoError(w.t, process.Await(patiently(w.t), "the replica to catch up", func() error {
 		info, err := m.Info()
+		if err != nil {
+			return err
+		}
 		_, rest, online := strings.Cut(info["feed_replica0"], "state=online,offset=")
-		if err != nil || !online {
-			return fmt.Errorf("no replica is online at %s (%v):\n%s", m.Name, err, w.replica.Tail())
+		if !online {
+			return fmt.Errorf("no replica is online at %s:\n%s", m.Name, w.replica.Tail())
 		}
 		var offset uint64
 		_, _ = fmt.Sscan(strings.Replace(rest, ",", " ", 1), &offset)
