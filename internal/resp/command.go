@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"diskv/internal/wire"
 )
@@ -267,6 +268,9 @@ func (c *CommandReader) spill() {
 		if start > wire.LongBytes {
 			c.arena = wire.AppendLong(c.arena, in[s.start:s.end])
 		} else {
+			if cap(c.arena)-start < s.end-s.start { // append grows by a quarter, which leaves four times the size as garbage
+				c.arena = slices.Grow(c.arena, start+s.end-s.start)
+			}
 			c.arena = append(c.arena, in[s.start:s.end]...)
 		}
 		*s = span{start, len(c.arena)}
