@@ -6,13 +6,6 @@ import (
 	"diskv/paxos"
 )
 
-// keptMessage is a message that the adversary delays until its sender has forgotten it.
-type keptMessage struct {
-	from, to    paxos.ReplicaID
-	incarnation paxos.Incarnation
-	frame       []byte
-}
-
 // maxKept bounds the delayed messages of one sender.
 const maxKept = 60
 
@@ -28,14 +21,14 @@ func haunting(m paxos.Message) bool {
 
 // keep may store a message for later, and reports whether it is withheld now. Otherwise the
 // network also delivers the message normally.
-func (n *network) keep(e paxos.Envelope, frame []byte) bool {
-	if n.w.ambush.keeps(e, frame) {
+func (n *network) keep(e paxos.Envelope, p packet) bool {
+	if n.w.ambush.keeps(e, p) {
 		return true
 	}
 	if !haunting(e.Message) || !n.dice.chance(n.w.plan.hoard) {
 		return false
 	}
-	k := append(n.kept[e.From], keptMessage{from: e.From, to: e.To, incarnation: e.Incarnation, frame: frame})
+	k := append(n.kept[e.From], p)
 	n.kept[e.From] = k[max(0, len(k)-maxKept):]
 	if n.dice.chance(0.5) {
 		return false
@@ -66,10 +59,10 @@ func (n *network) let(of paxos.ReplicaID, p float64, within time.Duration) {
 }
 
 // release delivers a delayed message after d.
-func (n *network) release(k keptMessage, d time.Duration) {
+func (n *network) release(p packet, d time.Duration) {
 	n.w.after(d, func() {
 		if !n.w.calm || n.w.now <= n.w.calmAt+maxLate {
-			n.deliver(k.from, k.to, k.frame)
+			n.deliver(p)
 		}
 	})
 }

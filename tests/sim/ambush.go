@@ -34,7 +34,7 @@ type ambush struct {
 	incarnation uint64 // nonce of the voter's new disk
 	witnesses   map[paxos.ReplicaID]bool
 	rejoined    paxos.Slot // slot of the Rejoin
-	promise     []keptMessage
+	promise     []packet
 }
 
 type ambushPhase int
@@ -73,7 +73,7 @@ func (w *group) startAmbush() {
 
 // end abandons the current attempt.
 func (a *ambush) end() {
-	a.w.net.trap = [paxos.MaxReplicas][paxos.MaxReplicas]bool{}
+	a.w.net.trap = links[bool]{}
 	*a = ambush{w: a.w, until: a.w.now + a.w.faultDice.around(4*a.timeout())}
 }
 
@@ -93,7 +93,7 @@ func (a *ambush) others(f func(*node), but ...*node) {
 }
 
 // set cuts or restores a link for this ambush only.
-func (a *ambush) set(from, to *node, cut bool) { a.w.net.trap[from.id][to.id] = cut }
+func (a *ambush) set(from, to *node, cut bool) { a.w.net.trap[from.host][to.host] = cut }
 
 func (a *ambush) step() {
 	w := a.w
@@ -159,13 +159,13 @@ func (a *ambush) usurp(n *node) {
 }
 
 // keeps withholds the voter's promise.
-func (a *ambush) keeps(e paxos.Envelope, frame []byte) bool {
-	if a.phase != ambushPromise || e.From != a.voter.id || e.To != a.usurper.id {
+func (a *ambush) keeps(e paxos.Envelope, p packet) bool {
+	if a.phase != ambushPromise || p.from != a.voter || p.to != a.usurper {
 		return false
 	}
-	p, ok := e.Message.(paxos.Promise)
-	if ok && p.Ballot == a.ballot && !p.More {
-		a.promise = append(a.promise, keptMessage{from: e.From, to: e.To, incarnation: e.Incarnation, frame: frame})
+	m, ok := e.Message.(paxos.Promise)
+	if ok && m.Ballot == a.ballot && !m.More {
+		a.promise = append(a.promise, p)
 	}
 	return ok
 }
@@ -195,7 +195,7 @@ func (a *ambush) held(n *node, s paxos.Slot, r paxos.Rejoin) {
 		return
 	}
 	a.rejoined = s
-	if n == a.leader || n == a.voter || n == a.usurper || a.witnesses[n.id] || len(a.witnesses) > a.w.plan.size/2-2 {
+	if n == a.leader || n == a.voter || n == a.usurper || a.witnesses[n.id] || len(a.witnesses) > len(a.w.nodes)/2-2 {
 		return
 	}
 	a.witnesses[n.id] = true
@@ -212,8 +212,7 @@ func (a *ambush) spring() {
 	}
 	w.mark("ambush")
 	w.printf("the promise of member %d for ballot %v is released", a.voter.id, a.ballot)
-	for id := range a.w.nodes {
-		n := w.nodes[id]
+	for _, n := range w.nodes {
 		cut := !a.witnesses[n.id]
 		a.others(func(o *node) {
 			if a.witnesses[n.id] {

@@ -23,7 +23,7 @@ type scene struct {
 	deaf, mute [paxos.MaxReplicas]bool // these members get or send no messages
 	aside      [paxos.MaxReplicas]bool // these members reach only each other
 	tapped     *node                   // the scene copies the messages from and to this member
-	copies     []keptMessage
+	copies     []packet
 	crawling   *node // this member takes very long for long commands
 	lowDisks   bool  // leaders refuse growing commands of other members
 	full       bool  // the state is above its memory limit
@@ -77,12 +77,12 @@ func (s *scene) cast() bool {
 }
 
 // drops reports whether the scene loses a message. It also copies tapped messages.
-func (s *scene) drops(e paxos.Envelope, frame []byte) bool {
+func (s *scene) drops(e paxos.Envelope, p packet) bool {
 	if s == nil {
 		return false
 	}
-	if s.tapped != nil && (e.From == s.tapped.id || e.To == s.tapped.id) && ofOrigins(e.Message) {
-		s.copies = append(s.copies, keptMessage{from: e.From, to: e.To, frame: frame})
+	if s.tapped != nil && (p.from == s.tapped || p.to == s.tapped) && ofOrigins(e.Message) {
+		s.copies = append(s.copies, p)
 	}
 	return s.mute[e.From] || s.deaf[e.To] || s.aside[e.From] != s.aside[e.To]
 }

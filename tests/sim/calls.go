@@ -273,7 +273,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		n.mover.WantedAt(level, uint64(config), shard.GroupID(to), batch)
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
 	case !ok && waits && st.HasLeader && st.Leader != n.id:
-		fail("MOVED 0 " + n.w.nodes[st.Leader].address(false))
+		fail("MOVED 0 " + n.leaderIn(&st).address(false))
 	case !ok && waits:
 		fail(migrate.CodeNotYet + " the batch is not frozen here")
 	case ok:
@@ -304,7 +304,7 @@ func (n *node) standing(m *machine) []byte {
 	r := migrate.NewReport(m.migration, uint64(n.rep.Identity().Cluster))
 	r.Group, r.Leads = n.w.id, n.led
 	if st := n.rep.Status(); st.HasLeader {
-		r.Leader = n.w.nodes[st.Leader].address(false)
+		r.Leader = n.leaderIn(&st).address(false)
 	}
 	return r.Append(nil, 0)
 }
@@ -337,7 +337,7 @@ func (n *node) answerCall(r replica.Reply, reply func([]byte)) {
 	case r.Outcome == replica.Done:
 		reply(bytes.Clone(r.Data))
 	case r.Outcome == replica.NotLeader && st.HasLeader && st.Leader != n.id:
-		reply(resp.AppendError(nil, "MOVED 0 "+n.w.nodes[st.Leader].address(false)))
+		reply(resp.AppendError(nil, "MOVED 0 "+n.leaderIn(&st).address(false)))
 	case r.Outcome == replica.NotLeader:
 		reply(resp.AppendError(nil, "CLUSTERDOWN no leader"))
 	case r.Outcome == replica.Overloaded:

@@ -34,7 +34,6 @@ type checker struct {
 	through      paxos.Slot  // every slot up to here is chosen
 	highest      paxos.Slot  // the highest slot that any member has applied
 	quorum       int
-	members      []memberFacts
 	incarnations incarnationFacts
 	requestFacts
 	longFacts
@@ -84,7 +83,7 @@ type heldValue struct {
 
 func newChecker(w *group) *checker {
 	return &checker{
-		w: w, quorum: w.plan.size/2 + 1, members: make([]memberFacts, w.plan.size),
+		w: w, quorum: w.plan.size/2 + 1,
 		incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)},
 		requestFacts: requestFacts{retired: make(map[origin.ID]bool), deadlines: make(map[string]int64)},
 	}
@@ -144,7 +143,7 @@ func (c *checker) appended(r replica.Record) {
 
 // durable handles a record that has become durable on a member's disk.
 func (c *checker) durable(n *node, r replica.Record) {
-	m := &c.members[n.id]
+	m := &n.facts
 	e, ok := c.entryOf(r)
 	if !ok {
 		c.promised(n, r.Payload)
@@ -173,7 +172,7 @@ func (c *checker) durable(n *node, r replica.Record) {
 // promised handles a hard state that has become durable, in the log or in a snapshot.
 func (c *checker) promised(n *node, state []byte) {
 	h := must(paxos.DecodeHardState(state))
-	if m := &c.members[n.id]; m.promised.Less(h.Promised) {
+	if m := &n.facts; m.promised.Less(h.Promised) {
 		m.promised = h.Promised
 	}
 }
@@ -203,9 +202,9 @@ func (c *checker) choose(s paxos.Slot, a acceptance) {
 }
 
 // sent checks an outgoing message.
-func (c *checker) sent(e paxos.Envelope) {
-	c.lived(e)
-	m := &c.members[e.From]
+func (c *checker) sent(n *node, e paxos.Envelope) {
+	c.lived(n, e)
+	m := &n.facts
 	switch msg := e.Message.(type) {
 	case paxos.Prepare:
 		if m.promised.Less(msg.Ballot) {
@@ -219,9 +218,9 @@ func (c *checker) sent(e paxos.Envelope) {
 			c.w.mark("promise paged")
 		}
 		c.knowsChosen(e, msg.Commit)
-		c.reported(e.From, msg)
+		c.reported(n, msg)
 	case paxos.Accepted:
-		c.voted(e.From, msg)
+		c.voted(n, msg)
 	case paxos.Accept:
 		c.knowsChosen(e, msg.Commit)
 		for _, entry := range msg.Entries {
@@ -253,11 +252,11 @@ func (c *checker) sent(e paxos.Envelope) {
 }
 
 // reported checks that a page of a Promise is complete.
-func (c *checker) reported(id paxos.ReplicaID, m paxos.Promise) {
+func (c *checker) reported(n *node, m paxos.Promise) {
 	if m.LogStart > m.From {
 		return // the message itself says that it is incomplete
 	}
-	held := c.members[id].newest
+	held := n.facts.newest
 	for i := int(m.From); i < len(held); i++ {
 		// A promise does not cover entries accepted after it.
 		own := held[i].ballot
@@ -267,23 +266,23 @@ func (c *checker) reported(id paxos.ReplicaID, m paxos.Promise) {
 		k := i - int(m.From)
 		switch {
 		case k < len(m.Entries) && m.Entries[k].Ballot.Less(own):
-			c.w.fail("member %d reports slot %d under ballot %v, on its disk it is under %v", id, i, m.Entries[k].Ballot, own)
+			c.w.fail("member %d reports slot %d under ballot %v, on its disk it is under %v", n.id, i, m.Entries[k].Ballot, own)
 		case k >= len(m.Entries) && !m.More:
-			c.w.fail("member %d promises ballot %v and does not report slot %d, which it has accepted", id, m.Ballot, i)
+			c.w.fail("member %d promises ballot %v and does not report slot %d, which it has accepted", n.id, m.Ballot, i)
 		}
 	}
 }
 
 // voted checks that a member holds the entries that its Accepted confirms.
-func (c *checker) voted(id paxos.ReplicaID, m paxos.Accepted) {
-	f := &c.members[id]
+func (c *checker) voted(n *node, m paxos.Accepted) {
+	id, f := n.id, &n.facts
 	if f.promised.Less(m.Ballot) && c.w.plan.size > 1 {
 		c.w.fail("member %d sends an Accepted of ballot %v, on its disk is a promise of %v", id, m.Ballot, f.promised)
 	}
 	if f.vote != m.Ballot {
 		f.vote, f.voted = m.Ballot, 0
 	}
-	if c.w.nodes[id].disk.stale {
+	if n.disk.stale {
 		return // accepted entries of an old copy are not recorded as votes
 	}
 	for s := max(f.voted, f.commit) + 1; s <= m.Through; s++ {
@@ -305,16 +304,16 @@ func (c *checker) knowsChosen(e paxos.Envelope, commit paxos.Slot) {
 }
 
 // delivered handles an incoming message.
-func (c *checker) delivered(e paxos.Envelope) {
-	c.haunted(e)
-	if p, ok := e.Message.(paxos.Promise); ok && p.LogStart > p.From {
+func (c *checker) delivered(p packet, e paxos.Envelope) {
+	c.haunted(p, e)
+	if m, ok := e.Message.(paxos.Promise); ok && m.LogStart > m.From {
 		c.w.mark("candidate stood down")
 	}
 }
 
 // restarted handles the start of a process from a snapshot.
 func (c *checker) restarted(n *node, snapshot paxos.Slot) {
-	m := &c.members[n.id]
+	m := &n.facts
 	m.resumeAt = m.applied
 	m.commit, m.verified, m.appliedBy = 0, snapshot, 0
 	m.vote, m.voted = paxos.Ballot{}, 0
@@ -329,13 +328,13 @@ func (c *checker) restarted(n *node, snapshot paxos.Slot) {
 // installed handles a snapshot that replaces a member's state. The member's accepted values
 // in these slots no longer count.
 func (c *checker) installed(n *node, snapshot paxos.Slot) {
-	m := &c.members[n.id]
+	m := &n.facts
 	m.verified = max(m.verified, snapshot)
 }
 
 // status checks the status of a replica.
 func (c *checker) status(n *node, st *replica.Status) {
-	m := &c.members[n.id]
+	m := &n.facts
 	whole := paxos.Slot(n.machine().slot)
 	if n.machine().open {
 		whole--

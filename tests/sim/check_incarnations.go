@@ -63,7 +63,7 @@ func (c *checker) names(state []byte, n *node) bool {
 
 // readmitted checks the readmission of a member when its IDENTITY allows it to vote.
 func (c *checker) readmitted(n *node) {
-	m := &c.members[n.id]
+	m := &n.facts
 	for _, l := range c.incarnations.chosen[n.id] {
 		if l.incarnation != n.disk.id.Incarnation {
 			continue
@@ -81,8 +81,8 @@ func (c *checker) readmitted(n *node) {
 
 // lived checks that a message has the incarnation of its sender's disk. It also checks that
 // a member without its disk casts no vote.
-func (c *checker) lived(e paxos.Envelope) {
-	id := c.w.nodes[e.From].disk.id
+func (c *checker) lived(n *node, e paxos.Envelope) {
+	id := n.disk.id
 	if e.Incarnation.Nonce != id.Incarnation.Nonce {
 		c.w.fail("member %d sends a %T as %v, its disk is %v", e.From, e.Message, e.Incarnation, id.Incarnation)
 	}
@@ -101,8 +101,8 @@ func (c *checker) lived(e paxos.Envelope) {
 func (c *checker) counts(n *node) bool { return n.intact() }
 
 // haunted counts messages from earlier incarnations that arrive where they could do harm.
-func (c *checker) haunted(e paxos.Envelope) {
-	from := c.w.nodes[e.From]
+func (c *checker) haunted(p packet, e paxos.Envelope) {
+	from := p.from
 	dead := e.Incarnation.Nonce != from.disk.id.Incarnation.Nonce || from.disk.stale
 	var ballot paxos.Ballot
 	event := mark("vote of a lost disk")
@@ -123,7 +123,7 @@ func (c *checker) haunted(e paxos.Envelope) {
 	if !dead {
 		return
 	}
-	st := c.w.nodes[e.To].rep.Status()
+	st := p.to.rep.Status()
 	if st.Ballot == ballot && (st.Role == "leader" || st.Role == "candidate") {
 		c.w.mark(event)
 	}
@@ -138,6 +138,6 @@ type notedStart struct{ nonce, boot uint64 }
 // remembers reports whether a member can recognise an old copy of a disk. It can if it
 // knows a later start of the same incarnation.
 func (c *checker) remembers(o *node, id replica.Identity) bool {
-	noted := c.members[o.id].noted[id.Index]
+	noted := o.facts.noted[id.Index]
 	return noted.nonce == id.Incarnation.Nonce && noted.boot > id.Boot
 }

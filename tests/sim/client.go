@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"diskv/kv"
@@ -23,8 +24,8 @@ type client struct {
 	think   time.Duration // mean pause between two operations
 	op      *operation    // the current operation
 	try     *attempt      // its current attempt
-	target  paxos.ReplicaID
-	targets []paxos.ReplicaID   // the targets in the other groups, by index
+	target  *node
+	targets []*node             // the targets in the other groups, by index
 	places  map[shard.ID]*group // the last known groups of the shards
 	session kv.SessionID
 	seq     uint64
@@ -39,7 +40,7 @@ type attempt struct {
 	op     *operation
 	phase  int
 	at     *group
-	to     paxos.ReplicaID
+	to     *node
 	floor  paxos.Slot // the highest slot that any member had applied when the request was sent
 	ended  bool       // answered or abandoned
 }
@@ -50,8 +51,11 @@ func newClient(w *world, id int) *client {
 	at := w.stores[id%len(w.stores)]
 	c := &client{
 		w: w, at: at, id: id, dice: newDice(w.seed, 200+uint64(id)),
-		target: paxos.ReplicaID(id % at.plan.size), think: w.load.think,
-		targets: make([]paxos.ReplicaID, len(w.stores)), places: make(map[shard.ID]*group),
+		target: at.nodes[id%len(at.nodes)], think: w.load.think,
+		places: make(map[shard.ID]*group),
+	}
+	for _, g := range w.stores {
+		c.targets = append(c.targets, g.nodes[0])
 	}
 	c.stays = c.dice.chance(0.5)
 	if id > 0 && c.dice.chance(0.25) {
@@ -88,7 +92,7 @@ func (c *client) begin(op *operation) {
 		}
 	}
 	if !c.w.calm && c.dice.chance(c.w.load.roam) {
-		c.target = paxos.ReplicaID(c.dice.IntN(c.at.plan.size))
+		c.target = c.at.drawNode(c.dice)
 	}
 	c.w.trace.note(c.w.now, noteCall, uint64(c.id), hash([]byte(op.key)))
 	c.send()
@@ -101,10 +105,10 @@ func (c *client) send() {
 	op.tries++
 	a := &attempt{client: c, op: op, phase: op.phase, at: g, to: c.target, floor: g.check.highest}
 	c.try = a
-	g.printf("client %d: %v, to member %d, attempt %d", c.id, op, c.target, op.tries)
+	g.printf("client %d: %v, to member %v, attempt %d", c.id, op, c.target, op.tries)
 	if w.calm || !c.dice.chance(g.plan.loss/2) {
 		w.after(g.net.clientDelay(), func() {
-			if !g.nodes[a.to].request(a) {
+			if !a.to.request(a) {
 				w.after(g.net.clientDelay(), func() { c.refused(a) })
 			}
 		})
@@ -128,7 +132,7 @@ func (c *client) refused(a *attempt) {
 
 // reset handles the death of a member's process, which loses all its requests.
 func (c *client) reset(n *node) {
-	if a := c.try; a != nil && a.at.nodes[a.to] == n && !a.ended {
+	if a := c.try; a != nil && a.to == n && !a.ended {
 		c.w.after(a.at.net.clientDelay(), func() {
 			if !a.ended && c.try == a {
 				c.noAnswer(a)
@@ -155,8 +159,7 @@ func (c *client) noAnswer(a *attempt) {
 type answer struct {
 	outcome replica.Outcome
 	data    []byte
-	leader  paxos.ReplicaID
-	known   bool // leader is valid
+	leader  *node // nil: not known
 	logTime int64
 	applied paxos.Slot
 
@@ -185,7 +188,7 @@ func (c *client) answer(a *attempt, r answer) {
 	case replica.NotLeader, replica.NoLeader:
 		w.mark("not leader")
 		a.ended = true
-		if r.known && r.leader != a.to {
+		if r.leader != nil && r.leader != a.to {
 			c.target = r.leader
 		} else {
 			c.elsewhere()
@@ -238,7 +241,7 @@ func (c *client) late(op *operation) {
 			}
 			if leader := at.leader(); leader != nil && !w.calm {
 				at.printf("a late copy of %v comes to member %d", op, leader.id)
-				leader.request(&attempt{client: c, op: op, phase: op.phase, at: at, to: leader.id, ended: true})
+				leader.request(&attempt{client: c, op: op, phase: op.phase, at: at, to: leader, ended: true})
 			}
 		})
 	}
@@ -354,7 +357,8 @@ func (c *client) sendAfter(pause time.Duration) {
 
 // elsewhere selects another member.
 func (c *client) elsewhere() {
-	c.target = paxos.ReplicaID((int(c.target) + 1) % c.at.plan.size)
+	nodes := c.at.nodes
+	c.target = nodes[(slices.Index(nodes, c.target)+1)%len(nodes)]
 }
 
 // isError reports whether a reply is an error.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -66,7 +65,7 @@ func (w *group) startFaults() {
 // fault injects a fault.
 func (w *group) fault(k faultKind) {
 	d := w.faultDice
-	n := w.nodes[d.IntN(len(w.nodes))]
+	n := w.drawNode(d)
 	w.trace.note(w.now, noteFault, uint64(k), uint64(n.id))
 	if slices.Contains(leaderFaults, k) {
 		if n = w.leader(); n == nil {
@@ -103,12 +102,12 @@ func (w *group) fault(k faultKind) {
 		w.healLater()
 	case faultOneWay:
 		w.mark("one-way cut")
-		to := d.IntN(len(w.nodes))
-		w.printf("nothing gets from member %d to %d", n.id, to)
-		w.net.cut[n.id][to] = true
+		to := w.drawNode(d)
+		w.printf("nothing gets from member %v to %v", n, to)
+		w.net.cut[n.host][to.host] = true
 		w.healLater()
 	case faultIsolate, faultIsolateLeader:
-		w.isolate(n.id)
+		w.isolate(n)
 	case faultDiskStall:
 		w.mark("disk stall")
 		n.disk.stalled = w.now + d.around(3*w.plan.replica.ElectionTimeout)
@@ -179,10 +178,10 @@ func (w *group) pause(n *node) {
 	w.printf("member %d stands still until %v", n.id, n.paused)
 }
 
-func (w *group) isolate(id paxos.ReplicaID) {
+func (w *group) isolate(n *node) {
 	w.mark("isolated")
-	w.printf("member %d is cut off", id)
-	w.net.isolate(id)
+	w.printf("member %v is cut off", n)
+	w.net.isolate(n)
 	w.healLater()
 }
 

@@ -22,7 +22,8 @@ type group struct {
 	piece   int     // bytes of a chunk in one reply
 	index   int     // index in world.groups
 	plan    plan
-	nodes   []*node
+	nodes   []*node // the members, in the order of their places
+	hosts   []*node // all machines that the group has had
 	net     *network
 	check   *checker
 
@@ -83,6 +84,9 @@ func (w *group) build() {
 		w.after(w.faultDice.around(20*time.Millisecond), func() { w.revive(n) })
 	}
 }
+
+// drawNode returns a random member.
+func (w *group) drawNode(d dice) *node { return w.nodes[d.IntN(len(w.nodes))] }
 
 // calmDown ends the faults of the group.
 func (w *group) calmDown() {

@@ -47,7 +47,7 @@ func (d *disk) wipe() {
 	d.snapshots = make(map[paxos.Slot][]byte)
 	d.holds, d.owed = nil, nil
 	d.node.bySnap = false
-	d.w.check.members[d.node.id] = memberFacts{}
+	d.node.facts = memberFacts{}
 }
 
 // copy returns a copy of the disk's content.

@@ -8,48 +8,61 @@ import (
 	"diskv/replica"
 )
 
-// network carries encoded messages between the members of a group.
+// maxHosts bounds the machines that a group has in the course of a run.
+const maxHosts = 16
+
+// links has a value for each sender and receiver, by their numbers as hosts.
+type links[T any] [maxHosts][maxHosts]T
+
+// network carries encoded messages between the machines of a group.
 type network struct {
 	w    *group
 	dice dice
-	cut  [paxos.MaxReplicas][paxos.MaxReplicas]bool          // broken links, by sender and receiver
-	last [paxos.MaxReplicas][paxos.MaxReplicas]time.Duration // newest delivery on an ordered link
-	free [paxos.MaxReplicas][paxos.MaxReplicas]time.Duration // end of the last large message on a link
-	trap [paxos.MaxReplicas][paxos.MaxReplicas]bool          // links that an ambush has cut
-	kept [paxos.MaxReplicas][]keptMessage                    // the adversary's delayed messages, by sender
+	cut  links[bool]                 // broken links
+	last links[time.Duration]        // newest delivery on an ordered link
+	free links[time.Duration]        // end of the last large message on a link
+	trap links[bool]                 // links that an ambush has cut
+	kept [paxos.MaxReplicas][]packet // the adversary's delayed messages, by the sender's place
 
 	scratch []byte // buffer for the encoding of a message
 }
 
-// send sends messages of one sender.
-func (n *network) send(messages []paxos.Envelope) {
+// packet is a message on its way.
+type packet struct {
+	from, to *node
+	address  string // which the sender knows for the receiver's place
+	frame    []byte
+}
+
+// send sends the messages of a machine.
+func (n *network) send(from *node, messages []paxos.Envelope) {
 	for _, e := range messages {
-		n.w.check.sent(e)
-		n.sendOne(e)
+		n.w.check.sent(from, e)
+		n.sendOne(from, e)
 	}
 }
 
-func (n *network) sendOne(e paxos.Envelope) {
+func (n *network) sendOne(from *node, e paxos.Envelope) {
 	w := n.w
 	n.scratch = paxos.AppendEnvelope(n.scratch[:0], e)
-	frame := bytes.Clone(n.scratch)
-	w.trace.note(w.now, noteSend, uint64(e.From)<<8|uint64(e.To), hash(frame))
+	p := packet{from: from, to: w.nodes[e.To], frame: bytes.Clone(n.scratch)}
+	w.trace.note(w.now, noteSend, uint64(e.From)<<8|uint64(e.To), hash(p.frame))
 	if w.verbose() {
-		w.printf("member %d to %d: %s", e.From, e.To, describeMessage(e.Message))
+		w.printf("member %v to %v: %s", from, p.to, describeMessage(e.Message))
 	}
-	if _, ok := e.Message.(paxos.Started); w.nodes[e.From].disk.fork && !ok {
+	if _, ok := e.Message.(paxos.Started); from.disk.fork && !ok {
 		w.printf("  lost, of an old copy")
 		return
 	}
 	copies := 1
 	if !w.calm {
-		if n.keep(e, frame) {
+		if n.keep(e, p) {
 			return
 		}
-		if w.scene.drops(e, frame) || n.cut[e.From][e.To] || n.trap[e.From][e.To] || n.dice.chance(w.plan.loss) {
+		if w.scene.drops(e, p) || n.blocks(p) || n.dice.chance(w.plan.loss) {
 			w.printf("  lost")
 			w.mark("message lost")
-			n.lost(e.From, e.To)
+			n.lost(p)
 			return
 		}
 		if n.dice.chance(w.plan.double) {
@@ -57,34 +70,49 @@ func (n *network) sendOne(e paxos.Envelope) {
 			w.mark("message doubled")
 		}
 	}
-	sent := w.now
-	// Older messages arrive only for a short time after the faults have stopped, also in part.
-	arrives := func() bool { return !w.calm || sent >= w.calmAt || w.now <= w.calmAt+maxLate }
 	for range copies {
-		at := w.now + n.delay()
-		if w.plan.ordered || w.calm { // the streams of origins need a time in which links keep the order
-			last := &n.last[e.From][e.To]
-			at = max(at, *last)
-			*last = at
+		n.carry(p, paxos.Bulk(e.Message))
+	}
+}
+
+// carry schedules the arrival of a packet.
+func (n *network) carry(p packet, bulk bool) {
+	w := n.w
+	sent, at := w.now, w.now+n.delay()
+	if w.plan.ordered || w.calm { // the streams of origins need a time in which links keep the order
+		last := &n.last[p.from.host][p.to.host]
+		at = max(at, *last)
+		*last = at
+	}
+	if free := &n.free[p.from.host][p.to.host]; bulk && !w.calm { // small messages overtake it
+		*free = max(*free, w.now) + w.transmit(len(p.frame))
+		at += *free - w.now
+	}
+	w.after(at-w.now, func() {
+		if n.arrives(sent) {
+			n.deliver(p)
 		}
-		if free := &n.free[e.From][e.To]; paxos.Bulk(e.Message) && !w.calm { // small messages overtake it
-			*free = max(*free, w.now) + w.transmit(len(frame))
-			at += *free - w.now
-		}
-		w.after(at-w.now, func() {
-			if arrives() {
-				n.deliver(e.From, e.To, frame)
+	})
+	if bulk && n.dice.chance(0.5) {
+		// The first bytes of a large message arrive before the last ones.
+		w.after((at-w.now)/2, func() {
+			if n.arrives(sent) && !n.blocks(p) {
+				p.to.put(func(r *replica.Replica) { r.Heard(p.from.id) })
 			}
 		})
-		if paxos.Bulk(e.Message) && n.dice.chance(0.5) {
-			// The first bytes of a large message arrive before the last ones.
-			w.after((at-w.now)/2, func() {
-				if to := w.nodes[e.To]; arrives() && !n.cut[e.From][e.To] && !n.trap[e.From][e.To] {
-					to.put(func(r *replica.Replica) { r.Heard(e.From) })
-				}
-			})
-		}
 	}
+}
+
+// arrives reports whether a message can still arrive. Older messages do so only for a short time
+// after the faults have stopped, also in part.
+func (n *network) arrives(sent time.Duration) bool {
+	w := n.w
+	return !w.calm || sent >= w.calmAt || w.now <= w.calmAt+maxLate
+}
+
+// blocks reports whether the link of a packet is cut.
+func (n *network) blocks(p packet) bool {
+	return n.cut[p.from.host][p.to.host] || n.trap[p.from.host][p.to.host]
 }
 
 func (n *network) delay() time.Duration {
@@ -103,27 +131,25 @@ func (n *network) clientDelay() time.Duration {
 }
 
 // lost sometimes tells the sender that a message may be lost.
-func (n *network) lost(from, to paxos.ReplicaID) {
+func (n *network) lost(p packet) {
 	if n.dice.chance(n.w.plan.lostSig) {
-		sender := n.w.nodes[from]
-		sender.later(n.dice.between(0, 10*time.Millisecond), func() {
-			sender.put(func(r *replica.Replica) { r.Lost(to) })
+		p.from.later(n.dice.between(0, 10*time.Millisecond), func() {
+			p.from.put(func(r *replica.Replica) { r.Lost(p.to.id) })
 		})
 	}
 }
 
-func (n *network) deliver(from, to paxos.ReplicaID, frame []byte) {
+func (n *network) deliver(p packet) {
 	w := n.w
-	node := w.nodes[to]
-	if node.rep == nil || (n.cut[from][to] || n.trap[from][to]) && !w.calm {
+	if !p.to.runs() || n.blocks(p) && !w.calm {
 		w.mark("message lost")
-		n.lost(from, to)
+		n.lost(p)
 		return
 	}
-	e := must(paxos.DecodeEnvelope(frame))
-	w.trace.note(w.now, noteDeliver, uint64(from)<<8|uint64(to), hash(frame))
-	w.check.delivered(e)
-	node.put(func(r *replica.Replica) { r.Receive(e) })
+	e := must(paxos.DecodeEnvelope(p.frame))
+	w.trace.note(w.now, noteDeliver, uint64(e.From)<<8|uint64(e.To), hash(p.frame))
+	w.check.delivered(p, e)
+	p.to.put(func(r *replica.Replica) { r.Receive(e) })
 }
 
 // calm shortens the delays of ordered links, because some older messages will never arrive.
@@ -136,16 +162,16 @@ func (n *network) calm() {
 }
 
 // heal restores every link.
-func (n *network) heal() { n.cut = [paxos.MaxReplicas][paxos.MaxReplicas]bool{} }
+func (n *network) heal() { n.cut = links[bool]{} }
 
-// isolate cuts all links of a member.
-func (n *network) isolate(id paxos.ReplicaID) {
+// isolate cuts all links of a machine.
+func (n *network) isolate(of *node) {
 	for o := range n.cut {
-		n.cut[id][o], n.cut[o][id] = true, true
+		n.cut[of.host][o], n.cut[o][of.host] = true, true
 	}
 }
 
-// split separates the members in set from the others.
+// split separates the hosts in set from the others.
 func (n *network) split(set uint) {
 	for a := range n.cut {
 		for b := range n.cut {

@@ -23,10 +23,12 @@ import (
 // The process may freeze or crash between any two fields.
 type node struct {
 	w     *group
-	id    paxos.ReplicaID
+	id    paxos.ReplicaID // its place in the group
+	host  int             // its number among all machines that the group has had
 	disk  *disk
 	clock clock
 	dice  dice
+	facts memberFacts // for the checker
 
 	opts      replica.Options // of the process
 	resources replica.Resources
@@ -74,13 +76,23 @@ type heldMessages struct {
 }
 
 func newNode(w *group, id paxos.ReplicaID) *node {
-	n := &node{w: w, id: id, dice: w.newDice(100 + uint64(id))}
+	host := len(w.hosts)
+	n := &node{w: w, id: id, host: host, dice: w.newDice(100 + uint64(host))}
+	w.hosts = append(w.hosts, n)
 	n.build, n.speed = oldBuild, n.dice.between(1, 4)
 	n.disk = newDisk(w, n)
 	n.clock.rate = 1 + (2*n.dice.Float64()-1)*w.plan.drift
 	n.clock.wall = n.dice.between(-20*time.Millisecond, 20*time.Millisecond)
 	n.disk.format(replica.PhaseForming)
 	return n
+}
+
+// String names the place of a member. It adds the number of the machine if that differs.
+func (n *node) String() string {
+	if n.host == int(n.id) {
+		return fmt.Sprint(n.id)
+	}
+	return fmt.Sprintf("%d@%d", n.id, n.host)
 }
 
 func (n *node) runs() bool { return n.rep != nil }
@@ -366,7 +378,7 @@ func (n *node) release(sync uint64) {
 	n.synced = max(n.synced, sync)
 	k := 0
 	for ; k < len(n.held) && n.held[k].sync <= n.synced; k++ {
-		n.w.net.send(n.held[k].messages)
+		n.w.net.send(n, n.held[k].messages)
 	}
 	n.held = n.held[k:]
 }
@@ -413,6 +425,14 @@ func (n *node) redirect(a *attempt) bool {
 	}
 	n.sendAnswer(a, answer{wrong: true, owner: n.w.ownerOf(m.config, id)})
 	return true
+}
+
+// leaderIn returns the leader that a status of this member names, or nil.
+func (n *node) leaderIn(st *replica.Status) *node {
+	if !st.HasLeader {
+		return nil
+	}
+	return n.w.nodes[st.Leader]
 }
 
 // sendAnswer sends an answer to the client.

@@ -30,7 +30,7 @@ func (n *node) perform(output replica.Output) {
 		}
 	}
 	add(len(out.Records) > 0, func(n *node) { n.disk.ask(write{records: n.out.Records, sync: n.out.Sync}) })
-	add(len(out.Messages) > 0, func(n *node) { n.w.net.send(n.out.Messages) })
+	add(len(out.Messages) > 0, func(n *node) { n.w.net.send(n, n.out.Messages) })
 	add(len(out.AfterSync) > 0, func(n *node) {
 		n.held = append(n.held, heldMessages{sync: n.out.Sync, messages: n.out.AfterSync})
 		n.release(0) // the sync may have ended meanwhile
@@ -116,7 +116,7 @@ func (n *node) answer(r replica.Reply) {
 		st.LogTime = m.store.SessionTime(st.LogTime)
 	}
 	ans := answer{
-		outcome: r.Outcome, data: slices.Clone(r.Data), leader: st.Leader, known: st.HasLeader,
+		outcome: r.Outcome, data: slices.Clone(r.Data), leader: n.leaderIn(&st),
 		logTime: st.LogTime, applied: st.Applied,
 	}
 	if r.Outcome == replica.Done && wrongShard(r.Data) {

@@ -89,7 +89,7 @@ func (w *group) plainClient(d dice) {
 	w.whenDue(d, func() {
 		ops := w.drawPipeline(d)
 		w.issued += len(ops)
-		w.pipeline(w.nodes[d.IntN(len(w.nodes))], ops, func() { w.plainClient(d) })
+		w.pipeline(w.drawNode(d), ops, func() { w.plainClient(d) })
 	})
 }
 

@@ -60,7 +60,7 @@ func (t *wait) open() bool { return !t.ended && t.request.alive() }
 func (w *group) worker(d dice) {
 	w.whenDue(d, func() {
 		w.issued++
-		t := w.await(w.nodes[d.IntN(len(w.nodes))], pops[d.IntN(len(pops))])
+		t := w.await(w.drawNode(d), pops[d.IntN(len(pops))])
 		t.then = func() { w.worker(d) }
 		switch patience := d.around(2 * w.load.think); d.IntN(3) {
 		case 0:
