@@ -42,7 +42,7 @@ func TestForfeitedGroupReturns(t *testing.T) {
 			for range 6000 { // six seconds
 				w.step()
 			}
-			require.True(t, w.atRest())
+			w.until("the others have its shards", w.atRest)
 			require.Equal(t, map[string]int{"first": keys}, w.values())
 		})
 	}

@@ -84,6 +84,9 @@ type Mover struct {
 	freezes    []*freeze
 	releases   []*pendingRelease
 
+	announcement announcement
+	book         addressBook
+
 	programs  *kv.Store   // see SharePrograms
 	suppliers []*supplier // by group
 	catchUps  []*catchUp
@@ -116,6 +119,8 @@ func (m *Mover) Step(now time.Duration, leading bool, incarnation uint64, state 
 		m.retire()
 		return m.take()
 	}
+	m.stepAnnouncement()
+	m.stepAddressBook()
 	m.stepConfig()
 	m.stepPrograms()
 	m.stepStreams()

@@ -52,7 +52,8 @@ type group struct {
 	up    bool // it has a leader
 
 	incarnation uint64
-	gone        bool // nobody answers
+	gone        bool   // nobody answers
+	moved       string // its address after a change of members; empty: none
 }
 
 // flight is a scheduled event.
@@ -132,6 +133,9 @@ func (w *world) step() {
 			g.up = !g.up
 		}
 		g.mover.SharePrograms(g.store)
+		if g.moved != "" {
+			g.mover.SetAddresses([]string{g.moved})
+		}
 		out := g.mover.Step(w.now, g.up, g.incarnation, g.store.Migration())
 		if !g.up {
 			require.Zero(w.t, len(out.Requests)+len(out.Propose), "a follower does nothing")
@@ -225,6 +229,8 @@ func (w *world) answer(req migrate.Request) resp.Value {
 				return resp.Value{Kind: resp.KindBulk, Str: w.configs[n].Append(nil)}
 			}
 			return fail("NOTYET no such config")
+		case "GROUPS":
+			return array()
 		case "STANDING":
 			id, same, word := shard.GroupID(num(2)), uint64(1), "member"
 			if w.joined[id] == 0 {
@@ -238,10 +244,10 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		}
 	}
 	for _, g := range w.groups {
-		if len(req.Servers) != 1 || w.network+addr(g.id) != req.Servers[0] {
+		if len(req.Servers) != 1 || w.network+addr(g.id) != req.Servers[0] && g.moved != req.Servers[0] {
 			continue
 		}
-		if g.gone {
+		if g.gone || g.moved != "" && g.moved != req.Servers[0] {
 			return resp.Value{}
 		}
 		h := g.store.Migration()

@@ -160,7 +160,7 @@ func (m *Mover) stepPrograms() {
 // readPrograms asks a supplier for its next changes.
 func (m *Mover) readPrograms(s *supplier) {
 	s.asked++
-	m.send(&s.ask, s.Servers, func(v resp.Value, err error) {
+	m.send(&s.ask, m.addressesOf(s.Group), func(v resp.Value, err error) {
 		if err == nil && len(v.Elems) == 4 {
 			e := v.Elems
 			s.page = &page{incarnation: uint64(e[0].Int), ProgramChanges: kv.ProgramChanges{Last: uint64(e[1].Int), More: e[2].Int != 0, Encoded: e[3].Str}}

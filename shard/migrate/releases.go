@@ -54,7 +54,7 @@ func (m *Mover) stepReleases() {
 		case r.unanswered >= maxUnanswered && m.trusted():
 			m.askShardmasters(r)
 		default:
-			m.askTarget(r, l.To.Servers)
+			m.askTarget(r, m.addressesOf(l.To))
 		}
 	}
 }

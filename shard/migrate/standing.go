@@ -23,6 +23,7 @@ type standing struct {
 
 // States of a group.
 const (
+	standingMember    = "member"
 	standingUnknown   = "unknown"
 	standingForfeited = "forfeited" // given up by an operator
 	standingRetired   = "retired"   // replaced by another incarnation
@@ -110,7 +111,7 @@ func (m *Mover) retire() {
 
 // Problem returns the reason why the group takes no configs, if an operator has to act.
 func (m *Mover) Problem() string {
-	return cmp.Or(m.problem, m.refusedChunk(), m.lowTarget(), m.faultySupplier())
+	return cmp.Or(m.problem, m.refusedChunk(), m.lowTarget(), m.faultySupplier(), m.announcement.refusal)
 }
 
 // NoConfig returns the message of a group that has not joined yet.

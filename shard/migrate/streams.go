@@ -63,7 +63,7 @@ func (m *Mover) stepStreams() {
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
 		if !s.ended && !s.held && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
-			m.pull(s, in.From.Servers)
+			m.pull(s, m.addressesOf(in.From))
 		}
 		m.stepSearch(s, &in)
 	}
