@@ -96,10 +96,9 @@ func TestGreetingIsChecked(t *testing.T) {
 	for name, body := range map[string][]byte{
 		"too short":        hello(func([]byte) {})[:helloSize-1],
 		"too long":         append(hello(func([]byte) {}), 0),
-		"reserved":         hello(func(b []byte) { b[20] = 1 }),
 		"version 0":        hello(func(b []byte) { b[19] = 0 }),
-		"from outside":     hello(func(b []byte) { b[16] = 3 }),
-		"to outside":       hello(func(b []byte) { b[17] = 3 }),
+		"from outside":     hello(func(b []byte) { b[16] = MaxPlaces }),
+		"to outside":       hello(func(b []byte) { b[17] = MaxPlaces }),
 		"to oneself":       hello(func(b []byte) { b[17] = 1 }),
 		"group 0":          hello(func(b []byte) { b[18] = 0 }),
 		"nothing, at last": {},
@@ -115,7 +114,7 @@ func TestGreetingIsChecked(t *testing.T) {
 	}
 	for name, body := range map[string][]byte{
 		"status 0":             reply(func(b []byte) { b[0] = 0 }),
-		"status 4":             reply(func(b []byte) { b[0] = 4 }),
+		"status 5":             reply(func(b []byte) { b[0] = 5 }),
 		"accepted, no version": reply(func(b []byte) { b[0] = 1 }),
 		"refused in version 1": reply(func(b []byte) { b[1] = 1 }),
 		"reserved":             reply(func(b []byte) { b[2] = 1 }),
@@ -198,7 +197,7 @@ func FuzzPayloads(f *testing.F) {
 
 // FuzzGreeting reads arbitrary bytes as a hello and as a reply.
 func FuzzGreeting(f *testing.F) {
-	for _, text := range []string{goldenHello, goldenOK, goldenRefusal, goldenInUse, goldenAlive} {
+	for _, text := range []string{goldenHello, goldenOK, goldenRefusal, goldenInUse, goldenAlive, goldenJoiner, goldenRetired} {
 		f.Add(golden.Hex(strings.TrimPrefix(text, "ff6469736b76 ")))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

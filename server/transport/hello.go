@@ -13,13 +13,13 @@ import (
 // frames.
 //
 //	hello                                   reply
-//	 0  8  cluster, 0 while forming          0  1  status: 1 accepted, 2 refused, 3 index in use
+//	 0  8  cluster, 0 while forming          0  1  status: 1 accepted, 2 refused, 3 index in use, 4 retired
 //	 8  8  group                             1  1  version to be used; 0 if refused
 //	16  1  index of the dialler              2  2  reserved, zero
 //	17  1  index of the acceptor             4  8  cluster of the acceptor
-//	18  1  size of the group                12  4  length n of the reason, at most 512
+//	18  1  size of the group as it formed   12  4  length n of the reason, at most 512
 //	19  1  highest version of frames        16  n  reason, UTF-8; empty if accepted
-//	20  4  reserved, zero
+//	20  4  since of the dialler's place
 //	24  8  boot id of the dialler
 const (
 	helloSize    = 32  // on the wire
@@ -32,23 +32,26 @@ const (
 	statusAccepted = 1
 	statusRefused  = 2
 	statusInUse    = 3
+	statusRetired  = 4
 )
 
 // Hello describes the dialler, and the member that it expects at this address.
 type Hello struct {
 	Cluster uint64 // 0 while the group is forming
 	Group   uint64
-	From    uint8 // index of the dialler
-	To      uint8 // index of the expected acceptor
-	Size    uint8 // number of members in the group
-	Version uint8 // highest frame version of the dialler
+	From    uint8  // index of the dialler
+	To      uint8  // index of the expected acceptor
+	Size    uint8  // number of members with which the group formed
+	Version uint8  // highest frame version of the dialler
+	Since   uint32 // see [Place]
 	BootID  uint64
 }
 
 func appendHello(dst []byte, h Hello) []byte {
 	body := binary.LittleEndian.AppendUint64(nil, h.Cluster)
 	body = binary.LittleEndian.AppendUint64(body, h.Group)
-	body = append(body, h.From, h.To, h.Size, h.Version, 0, 0, 0, 0)
+	body = append(body, h.From, h.To, h.Size, h.Version)
+	body = binary.LittleEndian.AppendUint32(body, h.Since)
 	body = binary.LittleEndian.AppendUint64(body, h.BootID)
 	return appendFrame(dst, kindHello, true, body)
 }
@@ -58,12 +61,9 @@ func decodeHello(body []byte) (Hello, error) {
 	h := Hello{
 		Cluster: r.Uint64(), Group: r.Uint64(),
 		From: r.Uint8(), To: r.Uint8(), Size: r.Uint8(), Version: r.Uint8(),
+		Since: r.Uint32(), BootID: r.Uint64(),
 	}
-	if reserved := r.Uint32(); reserved != 0 {
-		r.Fail(wire.ErrBadValue)
-	}
-	h.BootID = r.Uint64()
-	if h.From >= h.Size || h.To >= h.Size || h.From == h.To || h.Version == 0 {
+	if h.From >= MaxPlaces || h.To >= MaxPlaces || h.Size == 0 || h.From == h.To || h.Version == 0 {
 		r.Fail(wire.ErrBadValue)
 	}
 	if err := r.Close(); err != nil {
@@ -76,6 +76,7 @@ func decodeHello(body []byte) (Hello, error) {
 type helloReply struct {
 	Accepted bool
 	InUse    bool   // refused: another process with this index is connected
+	Retired  bool   // refused: the place of the dialler has a higher Since
 	Version  uint8  // version of the later frames; 0 if refused
 	Cluster  uint64 // cluster of the acceptor; 0 while the group is forming
 	Reason   string // reason for a refusal, at most 512 bytes; empty if accepted
@@ -88,6 +89,8 @@ func encodeReply(r helloReply) []byte {
 		status = statusAccepted
 	case r.InUse:
 		status = statusInUse
+	case r.Retired:
+		status = statusRetired
 	}
 	body := []byte{status, r.Version, 0, 0}
 	body = binary.LittleEndian.AppendUint64(body, r.Cluster)
@@ -98,11 +101,11 @@ func encodeReply(r helloReply) []byte {
 func decodeReply(body []byte) (helloReply, error) {
 	r := wire.NewReader(body)
 	status := r.Uint8()
-	v := helloReply{Accepted: status == statusAccepted, InUse: status == statusInUse, Version: r.Uint8()}
+	v := helloReply{Accepted: status == statusAccepted, InUse: status == statusInUse, Retired: status == statusRetired, Version: r.Uint8()}
 	reserved := r.Uint16()
 	v.Cluster = r.Uint64()
 	v.Reason = string(r.Bytes(maxReason))
-	if reserved != 0 || status < statusAccepted || status > statusInUse ||
+	if reserved != 0 || status < statusAccepted || status > statusRetired ||
 		v.Accepted != (v.Version != 0) || v.Accepted != (v.Reason == "") {
 		r.Fail(wire.ErrBadValue)
 	}
@@ -133,10 +136,10 @@ func readGreeting(in io.Reader, want kind, limit int) ([]byte, error) {
 }
 
 // hello returns the hello of this process for a peer.
-func (t *Transport) hello(to uint8) Hello {
+func (t *Transport) hello(to uint8, since uint32) Hello {
 	return Hello{
 		Cluster: t.o.Cluster(), Group: t.o.Group,
-		From: t.o.Self, To: to, Size: uint8(len(t.peers)), Version: Version, BootID: t.o.BootID,
+		From: t.o.Self, To: to, Size: uint8(t.o.Size), Version: Version, Since: since, BootID: t.o.BootID,
 	}
 }
 
@@ -145,8 +148,8 @@ func (t *Transport) refusal(h Hello, cluster uint64) string {
 	switch {
 	case h.Group != t.o.Group:
 		return fmt.Sprintf("this is a member of group %d, not of group %d; check --peers and --group", t.o.Group, h.Group)
-	case int(h.Size) != len(t.peers):
-		return fmt.Sprintf("this group has %d members, not %d; check --peers", len(t.peers), h.Size)
+	case int(h.Size) != t.o.Size:
+		return fmt.Sprintf("this group formed with %d members, not %d; check --peers", t.o.Size, h.Size)
 	case h.To != t.o.Self:
 		return fmt.Sprintf("this is member %d, not %d; check the order of --peers and --index", t.o.Self, h.To)
 	case !sameCluster(h.Cluster, cluster):
@@ -161,7 +164,7 @@ func (t *Transport) inUse(h Hello) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.receivers[h.From]
-	if r == nil || r.bootID == h.BootID {
+	if r == nil || r.bootID == h.BootID || r.since < h.Since {
 		return ""
 	}
 	return fmt.Sprintf("another process with index %d is connected from %s", h.From, remote(r.conn))

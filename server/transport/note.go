@@ -17,7 +17,7 @@ func (t *Transport) SendNote(to uint8, note []byte) {
 	if len(note) > maxNote {
 		panic(fmt.Sprintf("transport: note of %d bytes", len(note)))
 	}
-	if p := t.peers[to]; p.connected.Load() {
+	if p := t.peers[to].Load(); p != nil && p.connected.Load() {
 		p.queue.addFrame(appendFrame(nil, kindNote, true, note))
 	}
 }

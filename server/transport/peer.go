@@ -22,56 +22,56 @@ const (
 	steadyAfter = time.Second
 )
 
-// inUseTimeouts is the number of PeerTimeouts for which a peer must report another process
-// with our index. A connection of a dead process ends after the first.
-const inUseTimeouts = 3
+// refusalTimeouts is the number of PeerTimeouts after which a refusal counts as persistent. A
+// connection of a dead process with our index ends after the first.
+const refusalTimeouts = 3
 
 // keepalivesPerTimeout is the number of keepalive frames in each PeerTimeout, in either
 // direction.
 const keepalivesPerTimeout = 5
 
-// peer is the sending side of the stream to one peer.
+// peer is the sending side of the stream to one machine.
 type peer struct {
+	*traffic
 	t       *Transport
 	index   uint8
 	address string
+	claim   uint32 // the Since of this process
 	queue   *queue
-	kick    chan struct{} // signals that the peer has just dialled us and is reachable; capacity 1
+	ctx     context.Context // ends with the transport, or when the place changes
+	cancel  context.CancelFunc
 
 	connected atomic.Bool
-	sent      atomic.Uint64
-	received  atomic.Uint64 // by this peer's receivers
-	lost      atomic.Uint64
 	problem   atomic.Pointer[string]
 }
 
 // refusedError is a peer's refusal of our hello.
 type refusedError struct {
-	reason string
-	inUse  bool // another process with our index is connected
+	reason  string
+	inUse   bool // another process with our index is connected
+	retired bool // our place has a higher Since
 }
 
 func (e *refusedError) Error() string { return "peer refused the connection: " + e.reason }
 
-func newPeer(t *Transport, index uint8) *peer {
-	return &peer{
-		t:       t,
-		index:   index,
-		address: t.o.Peers[index],
-		queue:   newQueue(maxControlBytes, t.o.MaxQueueBytes),
-		kick:    make(chan struct{}, 1),
+func newPeer(t *Transport, index uint8, address string, claim uint32) *peer {
+	p := &peer{
+		traffic: &t.traffic[index], t: t, index: index, address: address, claim: claim,
+		queue: newQueue(maxControlBytes, t.o.MaxQueueBytes),
 	}
+	p.ctx, p.cancel = context.WithCancel(t.ctx)
+	return p
 }
 
-// run keeps a connection to the peer until the transport is closed.
+// run keeps a connection to the peer until its context ends.
 func (p *peer) run() {
 	defer p.queue.clear()
 	delay := firstDelay
-	away := false       // Lost was called since the peer was last reached
-	var inUse time.Time // of the first of the refusals in a row for an index in use
+	away := false // Lost was called since the peer was last reached
+	var streak refusals
 	for {
 		conn, err := p.connect()
-		if p.t.ctx.Err() != nil {
+		if p.ctx.Err() != nil {
 			if conn != nil {
 				_ = conn.Close()
 			}
@@ -85,32 +85,32 @@ func (p *peer) run() {
 			}
 			away = true
 			refused, isRefused := errors.AsType[*refusedError](err)
-			if !isRefused || !refused.inUse {
-				inUse = time.Time{}
-			} else if inUse.IsZero() {
-				inUse = time.Now()
-			}
-			if isRefused {
+			persistent := streak.extend(refused) >= refusalTimeouts*p.t.o.PeerTimeout
+			switch {
+			case !isRefused:
+				p.t.log.warn(fmt.Sprint("unreachable ", p.index), "peer is unreachable, retrying", "peer", p.index, "address", p.address, "error", err)
+			case refused.retired:
+				p.t.o.Retired(p.index, refused.reason, persistent)
+			default:
 				p.t.log.warn(fmt.Sprint("refused by ", p.index), "peer refused the connection", "peer", p.index, "address", p.address, "reason", refused.reason)
 				if !refused.inUse {
 					p.wait(refusedDelay, nil)
 					continue
 				}
-				if !p.t.admitted.Load() && time.Since(inUse) >= inUseTimeouts*p.t.o.PeerTimeout {
+				if persistent && !p.t.admitted.Load() {
 					p.t.o.InUse(p.index, refused.reason)
 				}
-			} else {
-				p.t.log.warn(fmt.Sprint("unreachable ", p.index), "peer is unreachable, retrying", "peer", p.index, "address", p.address, "error", err)
 			}
 			p.wait(delay, p.kick)
 			delay = min(2*delay, longestDelay)
 			continue
 		}
 
+		streak = refusals{}
 		began := time.Now()
 		err = p.serve(conn)
 		p.queue.clear()
-		if p.t.ctx.Err() != nil {
+		if p.ctx.Err() != nil {
 			return
 		}
 		p.setProblem(err)
@@ -128,13 +128,29 @@ func (p *peer) run() {
 	}
 }
 
-// wait waits for about d. It returns early when early delivers a value or the transport
-// closes.
+// refusals is a run of refusals of one kind.
+type refusals struct {
+	inUse, retired bool
+	began          time.Time
+}
+
+// extend notes the end of an attempt, which may be no refusal. It returns the age of the run.
+func (r *refusals) extend(e *refusedError) time.Duration {
+	if e == nil {
+		e = &refusedError{}
+	}
+	if r.began.IsZero() || r.inUse != e.inUse || r.retired != e.retired {
+		*r = refusals{e.inUse, e.retired, time.Now()}
+	}
+	return time.Since(r.began)
+}
+
+// wait waits for about d. It returns early when early delivers a value or the context ends.
 func (p *peer) wait(d time.Duration, early <-chan struct{}) {
 	select {
 	case <-time.After(d/2 + rand.N(d/2+1)):
 	case <-early:
-	case <-p.t.ctx.Done():
+	case <-p.ctx.Done():
 	}
 }
 
@@ -145,7 +161,7 @@ func (p *peer) reportLost() {
 
 // connect dials the peer and greets it.
 func (p *peer) connect() (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(p.t.ctx, p.t.o.PeerTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, p.t.o.PeerTimeout)
 	defer cancel()
 	conn, err := p.t.o.Dial(ctx, p.address)
 	if err == nil {
@@ -163,7 +179,7 @@ func (p *peer) connect() (net.Conn, error) {
 	}
 	if err != nil {
 		_ = conn.Close()
-		if ctx.Err() != nil && p.t.ctx.Err() == nil {
+		if ctx.Err() != nil && p.ctx.Err() == nil {
 			err = fmt.Errorf("no answer to the hello in %v: %w", p.t.o.PeerTimeout, err)
 		}
 		return nil, err
@@ -172,7 +188,7 @@ func (p *peer) connect() (net.Conn, error) {
 }
 
 func (p *peer) greet(conn net.Conn) error {
-	if _, err := conn.Write(appendHello([]byte(Magic), p.t.hello(p.index))); err != nil {
+	if _, err := conn.Write(appendHello([]byte(Magic), p.t.hello(p.index, p.claim))); err != nil {
 		return fmt.Errorf("hello: %w", err)
 	}
 	body, err := readGreeting(conn, kindReply, maxReplySize)
@@ -184,8 +200,10 @@ func (p *peer) greet(conn net.Conn) error {
 		return err
 	}
 	switch cluster := p.t.o.Cluster(); {
+	case reply.Retired && (reply.Cluster == 0 || !sameCluster(reply.Cluster, cluster)):
+		return &refusedError{reason: "a peer that does not know this cluster says that this member was " + reply.Reason}
 	case !reply.Accepted:
-		return &refusedError{reply.Reason, reply.InUse}
+		return &refusedError{reply.Reason, reply.InUse, reply.Retired}
 	case reply.Version > Version:
 		return fmt.Errorf("peer requires protocol version %d, this release supports %d: %w", reply.Version, Version, errProtocol)
 	case !sameCluster(reply.Cluster, cluster):
@@ -194,7 +212,7 @@ func (p *peer) greet(conn net.Conn) error {
 	return nil
 }
 
-// serve sends queued payloads until the connection breaks or the transport closes.
+// serve sends queued payloads until the connection breaks or the context ends.
 func (p *peer) serve(conn net.Conn) error {
 	p.problem.Store(nil)
 	p.connected.Store(true)
@@ -223,7 +241,7 @@ func (p *peer) serve(conn net.Conn) error {
 			}
 		case err = <-ended:
 			running = false
-		case <-p.t.ctx.Done():
+		case <-p.ctx.Done():
 			running = false
 		}
 	}

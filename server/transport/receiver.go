@@ -27,9 +27,11 @@ const (
 // connection.
 type receiver struct {
 	t       *Transport
-	p       *peer // the sender
+	from    uint8
+	traffic *traffic
 	conn    net.Conn
 	bootID  uint64        // of the process that dialled
+	since   uint32        // that it claims
 	version uint8         // highest frame version that both sides support
 	done    chan struct{} // closed after the last delivery
 
@@ -76,7 +78,10 @@ func (t *Transport) receive(conn net.Conn) {
 		return
 	}
 
-	r := &receiver{t: t, p: t.peers[h.From], conn: conn, bootID: h.BootID, version: min(h.Version, Version), done: make(chan struct{})}
+	r := &receiver{
+		t: t, from: h.From, traffic: &t.traffic[h.From], conn: conn, bootID: h.BootID, since: h.Since,
+		version: min(h.Version, Version), done: make(chan struct{}),
+	}
 	if !r.takeOver() {
 		return
 	}
@@ -105,13 +110,7 @@ func (t *Transport) checkHello(conn net.Conn) (Hello, error) {
 	if err != nil {
 		return Hello{}, err
 	}
-	cluster := t.o.Cluster()
-	reply := helloReply{Cluster: cluster, Reason: t.refusal(h, cluster)}
-	if reply.Reason == "" {
-		reply.Reason = t.inUse(h)
-		reply.InUse = reply.Reason != ""
-	}
-	if reply.Reason != "" {
+	if reply := t.judge(h); reply.Reason != "" {
 		err := &refusedError{reason: reply.Reason}
 		if _, werr := conn.Write(encodeReply(reply)); werr != nil {
 			return Hello{}, errors.Join(err, werr)
@@ -121,11 +120,30 @@ func (t *Transport) checkHello(conn net.Conn) (Hello, error) {
 	return h, nil
 }
 
+// judge returns the refusal of a hello, or a reply without a reason.
+func (t *Transport) judge(h Hello) helloReply {
+	cluster := t.o.Cluster()
+	if reason := t.refusal(h, cluster); reason != "" {
+		if sameCluster(h.Cluster, cluster) {
+			t.o.Mistaken(h)
+		}
+		return helloReply{Cluster: cluster, Reason: reason}
+	}
+	if fate := t.retirement(h); fate != "" {
+		return helloReply{Cluster: cluster, Reason: fate, Retired: true}
+	}
+	if h.From >= h.Size && h.Since == 0 {
+		return helloReply{Cluster: cluster, Reason: fmt.Sprintf("member %d is no founder of this group, and has not joined it", h.From)}
+	}
+	other := t.inUse(h)
+	return helloReply{Cluster: cluster, Reason: other, InUse: other != ""}
+}
+
 // takeOver makes r the current receiver of its peer. It first waits for the end of the
 // previous one, so that two receivers never deliver at once. It returns false if a
-// newer receiver exists.
+// newer receiver exists, or the peer has been retired meanwhile.
 func (r *receiver) takeOver() bool {
-	t, from := r.t, r.p.index
+	t, from := r.t, r.from
 	t.mu.Lock()
 	before := t.receivers[from]
 	t.receivers[from] = r
@@ -135,7 +153,7 @@ func (r *receiver) takeOver() bool {
 		<-before.done
 	}
 	t.mu.Lock()
-	current := t.receivers[from] == r && !t.closed
+	current := t.receivers[from] == r && !t.closed && r.since >= t.places[from].Since
 	t.mu.Unlock()
 	if !current {
 		r.retire()
@@ -145,8 +163,8 @@ func (r *receiver) takeOver() bool {
 
 func (r *receiver) retire() {
 	r.t.mu.Lock()
-	if r.t.receivers[r.p.index] == r {
-		r.t.receivers[r.p.index] = nil
+	if r.t.receivers[r.from] == r {
+		r.t.receivers[r.from] = nil
 	}
 	r.t.mu.Unlock()
 	close(r.done)
@@ -157,17 +175,17 @@ func (r *receiver) run() error {
 	if err := writeAll(r.conn, encodeReply(reply), r.t.o.PeerTimeout); err != nil {
 		return err
 	}
-	notify(r.p.kick) // a peer that dials can be dialled
+	notify(r.traffic.kick) // a peer that dials can be dialled
 	r.in, r.lastKeepalive = readerOf(r.conn), time.Now()
 	in := newPayloads(bufio.NewReaderSize(r, readBuffer), r.t.o.MaxPayload, r.heard)
-	defer r.t.o.Drained(r.p.index)
-	in.noted = func(note []byte) { r.t.o.Note(r.p.index, note) }
+	defer r.t.o.Drained(r.from)
+	in.noted = func(note []byte) { r.t.o.Note(r.from, note) }
 	for {
 		payload, err := in.next()
 		if err != nil {
 			return err
 		}
-		r.t.o.Receive(r.p.index, payload)
+		r.t.o.Receive(r.from, payload)
 	}
 }
 
@@ -175,7 +193,7 @@ func (r *receiver) run() error {
 // answers incoming bytes with regular keepalives, even in the middle of a long frame on
 // a slow line.
 func (r *receiver) Read(b []byte) (int, error) {
-	r.t.o.Drained(r.p.index)
+	r.t.o.Drained(r.from)
 	timeout := r.t.o.PeerTimeout
 	if least := time.Now().Add(timeout); r.deadline.Before(least) {
 		r.deadline = least.Add(timeout / deadlineShare)
@@ -190,7 +208,7 @@ func (r *receiver) Read(b []byte) (int, error) {
 		}
 		return n, err
 	}
-	r.p.received.Add(uint64(n))
+	r.traffic.received.Add(uint64(n))
 	if now := time.Now(); now.Sub(r.lastKeepalive) >= timeout/keepalivesPerTimeout {
 		r.lastKeepalive = now
 		if err := writeAll(r.conn, appendFrame(nil, kindKeepalive, true, nil), timeout); err != nil {
@@ -203,7 +221,7 @@ func (r *receiver) Read(b []byte) (int, error) {
 func (r *receiver) heard() {
 	if now := time.Now(); now.Sub(r.lastHeard) >= heardEvery {
 		r.lastHeard = now
-		r.t.o.Heard(r.p.index)
+		r.t.o.Heard(r.from)
 	}
 }
 

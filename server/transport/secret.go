@@ -108,7 +108,10 @@ func (s Secret) prove(conn net.Conn, address string) error {
 
 // Verify is the acceptor's part of the challenge, after the first byte. address is the
 // acceptor's entry among its peers. Verify reports whether the dialler is a member.
-func (s Secret) Verify(conn net.Conn, address string) bool {
+func (s Secret) Verify(conn net.Conn, address string) bool { return s.VerifyAny(conn, address) }
+
+// VerifyAny is [Secret.Verify] for an acceptor that is known by several addresses.
+func (s Secret) VerifyAny(conn net.Conn, addresses ...string) bool {
 	defer time.AfterFunc(handshakeTimeout, func() { _ = conn.Close() }).Stop()
 	own, other := newChallenge(), newChallenge()
 	if s == "" {
@@ -122,7 +125,10 @@ func (s Secret) Verify(conn net.Conn, address string) bool {
 		return false
 	}
 	for _, line := range s.Lines() {
-		if hmac.Equal(proofs[:sha256.Size], line.proof(other, own, "D"+address)) ||
+		dialled := func(address string) bool {
+			return hmac.Equal(proofs[:sha256.Size], line.proof(other, own, "D"+address))
+		}
+		if slices.ContainsFunc(addresses, dialled) ||
 			hmac.Equal(proofs[sha256.Size:], line.proof(other, own, "D"+conn.LocalAddr().String())) {
 			_, err = conn.Write(line.proof(other, own, "A"))
 			return err == nil

@@ -3,7 +3,7 @@
 //
 // Every process dials each of its peers and only sends on that connection. It receives
 // on the connections that its peers dialled. So each pair of members has one ordered
-// stream in each direction.
+// stream in each direction. [Transport.SetPlaces] changes the members at run time.
 //
 // Guarantees:
 //
@@ -44,7 +44,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"net"
 	"slices"
 	"sync"
@@ -82,7 +81,8 @@ type Options struct {
 	Group  uint64   // number of the replica group; peers of other groups are refused
 	Self   uint8    // index of this process in Peers
 	BootID uint64   // random number of this start of the process
-	Peers  []string // address of each member by index, "host:port" or "unix:/path"; the entry of Self is not used
+	Peers  []string // first address of each member by index: "host:port", "unix:/path" or none; that of Self is not used
+	Size   int      // number of members with which the group formed; default: that of Peers
 
 	Credentials Credentials // presented to each dialled peer
 
@@ -110,6 +110,12 @@ type Options struct {
 	// because another process with the same index is connected, and no peer has accepted
 	// this one since Start. May be nil.
 	InUse func(to uint8, reason string)
+	// Retired is called each time a peer of this cluster refuses this process, because its place
+	// has a higher Since. fate is "removed" or "replaced by ADDRESS". persistent means that this
+	// has lasted for three times a PeerTimeout. May be nil.
+	Retired func(by uint8, fate string, persistent bool)
+	// Mistaken gets each hello that expects another group, size or index here. May be nil.
+	Mistaken func(Hello)
 
 	Logger        *slog.Logger  // default: slog.Default()
 	MaxQueueBytes int           // limit of waiting bytes on LaneBulk for each peer; a single payload always fits
@@ -137,6 +143,13 @@ func (o *Options) complete() error {
 	if o.InUse == nil {
 		o.InUse = func(uint8, string) {}
 	}
+	if o.Retired == nil {
+		o.Retired = func(uint8, string, bool) {}
+	}
+	if o.Mistaken == nil {
+		o.Mistaken = func(Hello) {}
+	}
+	o.Size = cmp.Or(o.Size, len(o.Peers))
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.MaxQueueBytes = cmp.Or(o.MaxQueueBytes, 64<<20)
 	o.MaxPayload = cmp.Or(o.MaxPayload, 64<<20)
@@ -144,13 +157,13 @@ func (o *Options) complete() error {
 	switch {
 	case o.Cluster == nil || o.Receive == nil || o.Lost == nil:
 		return errors.New("options Cluster, Receive and Lost must be set")
-	case int(o.Self) >= len(o.Peers) || len(o.Peers) > math.MaxUint8:
+	case int(o.Self) >= len(o.Peers) || len(o.Peers) > MaxPlaces || o.Size < 1 || o.Size > MaxPlaces:
 		return fmt.Errorf("index %d in a group of %d is out of range", o.Self, len(o.Peers))
 	case o.MaxPayload < 0 || o.MaxQueueBytes < 0 || o.PeerTimeout < 50*time.Millisecond:
 		return errors.New("MaxPayload and MaxQueueBytes must be positive, and PeerTimeout at least 50 ms")
 	}
 	for i, address := range o.Peers {
-		if _, _, err := ParseAddress(address); err != nil && i != int(o.Self) {
+		if _, _, err := ParseAddress(address); err != nil && i != int(o.Self) && address != "" {
 			return fmt.Errorf("peer %d: %w", i, err)
 		}
 	}
@@ -161,9 +174,10 @@ func (o *Options) complete() error {
 // Transport is this process's end of all streams of its group. Any goroutine may call
 // its methods.
 type Transport struct {
-	o     Options
-	peers []*peer // by index; nil at Self
-	log   *logLimiter
+	o       Options
+	peers   [MaxPlaces]atomic.Pointer[peer] // by index; nil at Self and without an address
+	traffic [MaxPlaces]traffic
+	log     *logLimiter
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -176,7 +190,8 @@ type Transport struct {
 	closed    bool
 	accepted  map[net.Conn]struct{} // open connections from Accept
 	greeting  int                   // connections in accepted without a valid hello
-	receivers []*receiver           // current receiver by index
+	receivers [MaxPlaces]*receiver  // current receiver by index
+	places    [MaxPlaces]Place
 }
 
 // New checks the options and returns a Transport. Until [Transport.Start], payloads
@@ -185,19 +200,16 @@ func New(o Options) (*Transport, error) {
 	if err := o.complete(); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	t := &Transport{
-		o:         o,
-		peers:     make([]*peer, len(o.Peers)),
-		log:       newLogLimiter(o.Logger),
-		accepted:  map[net.Conn]struct{}{},
-		receivers: make([]*receiver, len(o.Peers)),
-	}
+	t := &Transport{o: o, log: newLogLimiter(o.Logger), accepted: map[net.Conn]struct{}{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	for i := range t.peers {
-		if i != int(o.Self) {
-			t.peers[i] = newPeer(t, uint8(i))
-		}
+	for i := range t.traffic {
+		t.traffic[i].kick = make(chan struct{}, 1)
 	}
+	var places [MaxPlaces]Place
+	for i, address := range o.Peers {
+		places[i].Address = address
+	}
+	t.SetPlaces(places)
 	return t, nil
 }
 
@@ -209,8 +221,8 @@ func (t *Transport) Start() {
 		return
 	}
 	t.started = true
-	for _, p := range t.peers {
-		if p != nil {
+	for i := range t.peers {
+		if p := t.peers[i].Load(); p != nil {
 			t.wg.Go(p.run)
 		}
 	}
@@ -218,12 +230,13 @@ func (t *Transport) Start() {
 
 // Queue adds a payload for a peer, which leaves with the next [Transport.Dispatch]. Nobody
 // may change payload afterwards; it may go to several peers. An error means that the payload
-// can never be sent, or that the Transport is closed. An unreachable peer is not an error.
+// can never be sent, or that the Transport is closed. An unreachable peer is not an error,
+// and neither is a place without an address.
 //
 // A payload may consist of several parts, which saves copying a large value. Only a
 // single part may be empty.
 func (t *Transport) Queue(to uint8, lane Lane, payload []byte, rest ...[]byte) error {
-	if int(to) >= len(t.peers) || t.peers[to] == nil {
+	if to >= MaxPlaces || to == t.o.Self {
 		return fmt.Errorf("send to peer %d: %w", to, ErrNoPeer)
 	}
 	if lane != LaneControl && lane != LaneBulk {
@@ -239,14 +252,16 @@ func (t *Transport) Queue(to uint8, lane Lane, payload []byte, rest ...[]byte) e
 	if t.ctx.Err() != nil {
 		return fmt.Errorf("send to peer %d: %w", to, ErrClosed)
 	}
-	t.peers[to].queue.add(lane, payload, rest...)
+	if p := t.peers[to].Load(); p != nil {
+		p.queue.add(lane, payload, rest...)
+	}
 	return nil
 }
 
 // Dispatch sends all queued payloads.
 func (t *Transport) Dispatch() {
-	for _, p := range t.peers {
-		if p != nil {
+	for i := range t.peers {
+		if p := t.peers[i].Load(); p != nil {
 			p.queue.dispatch()
 		}
 	}
@@ -278,10 +293,11 @@ type PeerStatus struct {
 	Problem       string // reason why Connected is false; empty if connected or not tried yet
 }
 
-// Status returns one entry for each peer, by index, without this process.
+// Status returns one entry for each place with an address, by index, without this process.
 func (t *Transport) Status() []PeerStatus {
 	var all []PeerStatus
-	for i, p := range t.peers {
+	for i := range t.peers {
+		p := t.peers[i].Load()
 		if p == nil {
 			continue
 		}

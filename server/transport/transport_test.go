@@ -401,7 +401,7 @@ func TestPayloadsOfOnePeerAreDeliveredOneAtATime(t *testing.T) {
 func TestQueueRejectsInvalidPayloads(t *testing.T) {
 	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.MaxPayload = 100 })
 	require.ErrorIs(t, a.Send(0, LaneBulk, nil), ErrNoPeer)
-	require.ErrorIs(t, a.Send(2, LaneBulk, nil), ErrNoPeer)
+	require.ErrorIs(t, a.Send(MaxPlaces, LaneBulk, nil), ErrNoPeer)
 	require.ErrorIs(t, a.Send(1, 0, nil), ErrNoLane)
 	require.ErrorIs(t, a.Send(1, 3, nil), ErrNoLane)
 	require.ErrorIs(t, a.Send(1, LaneBulk, make([]byte, 101)), ErrTooLarge)
