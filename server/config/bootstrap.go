@@ -16,7 +16,7 @@ func (o *Options) checkBootstrap() error {
 		return nil
 	}
 	for _, p := range o.Peers {
-		if !local(p) {
+		if p != "" && !local(p) {
 			return fmt.Errorf("--bootstrap is for groups on one machine, and %s may be another one: start the members without it, then run diskvctl init ADDRESS once", p)
 		}
 	}

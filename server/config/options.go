@@ -38,6 +38,12 @@ type Options struct {
 	Shardmasters []string
 	Peers        []string // addresses of all members, by index; nil for a single node
 	Index        int      // this member's place in Peers
+	// Join lists members of a running group. A member with an empty directory asks them for a
+	// place, and takes Group, Service, Shardmasters, Peers and Index from the answer.
+	Join []string
+	// Replace is the id of a dead member whose place Join takes, or nil.
+	Replace  *int
+	founders int // see Resume
 	// Advertise is this member's address in Peers, if it differs from Listen. A single
 	// node gives this address to its clients.
 	Advertise string
@@ -81,6 +87,7 @@ type Options struct {
 	// ClusterSecret authenticates the members of all groups to each other. A node without
 	// other members makes its own.
 	ClusterSecret transport.Secret
+	ownSecret     bool // the node has made ClusterSecret
 	// PasswordFile and ClusterSecretFile name the sources of both for CONFIG GET.
 	PasswordFile, ClusterSecretFile string
 	// Unprotected accepts connections from other machines without a password or a secret.
@@ -187,7 +194,7 @@ func (o *Options) setDefaults() {
 		o.Peers = []string{cmp.Or(o.Advertise, o.Listen)}
 	}
 	if o.alone() && o.ClusterSecret == "" {
-		o.ClusterSecret = transport.Secret(rand.Text())
+		o.ClusterSecret, o.ownSecret = transport.Secret(rand.Text()), true
 	}
 }
 
@@ -229,6 +236,9 @@ func (o *Options) check() error {
 	case o.SlowSync < 0:
 		return fmt.Errorf("--slow-sync %v: must be 0, for never, or above", o.SlowSync)
 	}
+	if err := o.checkJoin(); err != nil {
+		return err
+	}
 	if err := o.checkService(); err != nil {
 		return err
 	}
@@ -246,6 +256,9 @@ func (o *Options) check() error {
 	}
 	seen := make(map[string]int)
 	for i, p := range o.Peers {
+		if p == "" && o.Resumed() {
+			continue
+		}
 		if _, _, err := transport.ParseAddress(p); err != nil {
 			return fmt.Errorf("--peers, member %d: %w", i, err)
 		}
@@ -297,7 +310,7 @@ func (o *Options) checkService() error {
 	return nil
 }
 
-// Single reports whether the node is its whole group.
+// Single reports whether the node starts as its whole group. Others may join it later.
 func (o *Options) Single() bool { return len(o.Peers) == 1 }
 
 // Shardmaster reports whether the group holds configs instead of keys.
