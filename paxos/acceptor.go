@@ -183,11 +183,6 @@ func (c *Core) accept(e Entry) {
 	}
 }
 
-// commitTo raises the commit index.
-func (c *Core) commitTo(s Slot) {
-	c.commit = max(c.commit, s)
-}
-
 // onHeartbeat renews the leadership of the sender.
 func (c *Core) onHeartbeat(from ReplicaID, m Heartbeat) {
 	if !c.follow(from, m.Ballot) {
@@ -212,10 +207,15 @@ func (c *Core) sendAccepted(to ReplicaID) {
 	c.sendAfterSync(to, Accepted{Ballot: c.term, Through: c.held})
 }
 
-// InstallSnapshot records that a snapshot of all slots up to s, from a leader
-// under ballot b, is durable and in use. Accepted entries above s remain. If
-// the state is already past slot s, it changes nothing and returns false.
+// InstallSnapshot is [Core.InstallState] for a group whose members have never changed.
 func (c *Core) InstallSnapshot(s Slot, b Ballot, v Vector) bool {
+	return c.InstallState(s, b, HardState{Vector: v})
+}
+
+// InstallState records that a snapshot of all slots up to s, from a leader under
+// ballot b, is durable and in use. h is its hard state. Accepted entries above s
+// remain. If the state is already past slot s, it changes nothing and returns false.
+func (c *Core) InstallState(s Slot, b Ballot, h HardState) bool {
 	if s <= c.applied {
 		return false
 	}
@@ -231,7 +231,8 @@ func (c *Core) InstallSnapshot(s Slot, b Ballot, v Vector) bool {
 		c.promised = b
 		c.seen(b)
 	}
-	for id, l := range v {
+	c.restoreMembers(h.Members)
+	for id, l := range h.Vector {
 		if l.Epoch >= c.vector[id].Epoch {
 			c.takeIncarnation(ReplicaID(id), l)
 		}

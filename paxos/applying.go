@@ -20,6 +20,9 @@ func (c *Core) MarkApplied() {
 	if e.Kind == KindRejoin {
 		c.applyRejoin(e)
 	}
+	if ch := c.changeIn(&e); ch != nil {
+		c.appliedMembers = ch.applyTo(c.appliedMembers)
+	}
 }
 
 // TakeCommitted returns all entries that can be applied, and marks them as
@@ -55,7 +58,7 @@ func (c *Core) busy() bool { return c.busyAt != 0 && c.now >= c.busyAt }
 // disk or the network. Either this replica has a backlog of entries to apply, or
 // it leads and a voter is busy.
 func (c *Core) Backlogged() bool {
-	for id := range c.cfg.Size {
+	for id := range c.members.Voters.All() {
 		if p := &c.lead.peers[id]; p.busy && c.now-p.votedAt < c.cfg.ElectionTimeout {
 			return true
 		}

@@ -6,8 +6,8 @@ import (
 )
 
 // Clone returns an independent copy of c, for tests that search the successors
-// of a state (tests/explore). The copies share only Config.Rand and the values
-// of entries.
+// of a state (tests/explore). The copies share only Config.Rand, the memberships
+// and the values of entries.
 func (c *Core) Clone() *Core {
 	n := *c
 	n.window.entries = slices.Clone(c.window.entries)

@@ -19,11 +19,11 @@ func TestCloneSharesNothing(t *testing.T) {
 }
 
 // shared reports whether a clone may share values of a type with its original.
-// These are the values of entries and messages, which are immutable, and the
-// random source.
+// These are the values of entries, messages and memberships, which are immutable,
+// and the random source.
 func shared(typ reflect.Type) bool {
 	switch typ {
-	case reflect.TypeFor[[]byte](), reflect.TypeFor[*rand.Rand](), reflect.TypeFor[Message]():
+	case reflect.TypeFor[[]byte](), reflect.TypeFor[*rand.Rand](), reflect.TypeFor[Message](), reflect.TypeFor[*Membership]():
 		return true
 	}
 	return false

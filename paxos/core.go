@@ -26,7 +26,7 @@ type Config struct {
 	Cluster     ClusterID
 	Group       GroupID
 	ID          ReplicaID
-	Size        int         // members of the group, 1 to MaxReplicas
+	Size        int         // members with which the group formed, 1 to MaxReplicas
 	Incarnation Incarnation // incarnation of this replica's disk
 	// Recovering marks a replica that lost its disk and is not readmitted yet.
 	// It may have cast any vote before, so it must not vote.
@@ -51,6 +51,8 @@ type Config struct {
 	// WindowBytes limits the part of the applied log that stays in memory for
 	// lagging members. Default 32 MiB.
 	WindowBytes int
+	// LeanAlone keeps no applied entries while the group has no other member.
+	LeanAlone bool
 	// MessageBytes is the target size of a message with many entries. Default
 	// 256 KiB.
 	MessageBytes int
@@ -95,10 +97,10 @@ func (c *Config) setDefaults() {
 //  4. term <= promised
 //  5. a leader's or candidate's ballot is promised, and a leader's is term
 //  6. the window reaches down to applied+1 at least
+//  7. the voters are the same for as long as a candidacy or leadership lasts
 type Core struct {
-	cfg    Config
-	quorum int
-	now    time.Duration // monotonic, from the last Tick
+	cfg Config
+	now time.Duration // monotonic, from the last Tick
 
 	// Durable state.
 	promised    Ballot
@@ -108,6 +110,9 @@ type Core struct {
 	commit      Slot
 	applied     Slot // last slot that the caller has applied
 	logStart    Slot // first slot that the log on disk still holds
+
+	members        *Membership // at the commit index
+	appliedMembers *Membership // at the applied slot
 
 	incarnations Vector      // newest applied incarnation of every member
 	recovering   bool        // this replica must not vote
@@ -202,11 +207,12 @@ type LogRead struct {
 // from the disk, and Start ends the restore.
 func New(cfg Config) *Core {
 	cfg.setDefaults()
-	if cfg.Size < 1 || cfg.Size > MaxReplicas || int(cfg.ID) >= cfg.Size || cfg.Rand == nil {
+	if cfg.Size < 1 || cfg.Size > MaxReplicas || cfg.ID >= MaxReplicas || cfg.Rand == nil {
 		panic(fmt.Sprintf("paxos: bad configuration: replica %d of %d", cfg.ID, cfg.Size))
 	}
+	formed := &Membership{Voters: FirstMembers(cfg.Size)}
 	return &Core{
-		cfg: cfg, quorum: cfg.Size/2 + 1, incarnation: cfg.Incarnation, recovering: cfg.Recovering,
+		cfg: cfg, members: formed, appliedMembers: formed, incarnation: cfg.Incarnation, recovering: cfg.Recovering,
 		window: window{first: 1}, logStart: 1,
 	}
 }
@@ -219,6 +225,7 @@ func (c *Core) RestoreSnapshot(s Slot, h HardState) {
 	c.window = window{first: s + 1}
 	c.promised, c.vector = h.Promised, h.Vector
 	c.seen(h.Promised)
+	c.restoreMembers(h.Members)
 	for id, l := range h.Vector {
 		c.applyIncarnation(ReplicaID(id), l)
 	}
@@ -244,7 +251,7 @@ func (c *Core) RestoreCommit(s Slot) error {
 	if s > c.window.last() {
 		return fmt.Errorf("commit index %d above the last entry, %d", s, c.window.last())
 	}
-	c.commit = max(c.commit, s)
+	c.raiseCommit(s)
 	c.held = c.commit
 	return nil
 }
@@ -260,7 +267,7 @@ func (c *Core) RestoreEntry(e Entry) error {
 		return fmt.Errorf("entry of slot %d after slot %d", e.Slot, c.window.last())
 	}
 	c.restorePromise(e.Ballot) // accepting implies promising
-	c.window.trim(c.applied, c.cfg.WindowBytes)
+	c.trimWindow()
 	c.window.put(heldEntry{Entry: e})
 	return c.takeRejoin(e)
 }
@@ -287,7 +294,7 @@ func (c *Core) Start(now time.Duration) {
 	// snapshot or an entry. It must reach the log before anything relies on it.
 	c.stateDirty = c.stateDirty || c.logged.Less(c.promised)
 	c.resetElectionTimer()
-	if c.cfg.Size == 1 && c.votes() {
+	if c.alone() && c.votes() {
 		c.campaign()
 	}
 	c.check()
@@ -304,7 +311,7 @@ func (c *Core) Tick(now time.Duration) {
 		c.tickCandidate()
 	}
 	if c.role != Leader && c.now >= c.electionAt && !c.awaitsOwnPromise() {
-		if c.votes() {
+		if c.mayCampaign() {
 			c.preVote()
 		} else {
 			c.becomeFollower() // forget the leader, because it may be gone
@@ -338,7 +345,7 @@ func (c *Core) NotLeading(from ReplicaID) {
 // Step handles a message. The caller must filter out messages for other
 // clusters, groups and replicas.
 func (c *Core) Step(e Envelope) {
-	if e.Cluster != c.cfg.Cluster || e.Group != c.cfg.Group || e.To != c.cfg.ID || int(e.From) >= c.cfg.Size || e.From == c.cfg.ID {
+	if e.Cluster != c.cfg.Cluster || e.Group != c.cfg.Group || e.To != c.cfg.ID || e.From >= MaxReplicas || e.From == c.cfg.ID {
 		panic(fmt.Sprintf("paxos: misdirected envelope: %+v", e))
 	}
 	c.noteOwnIncarnation(e.Vector)
@@ -414,7 +421,7 @@ func (c *Core) Ready() Ready {
 		rd.Messages = append(rd.Messages, rd.AfterSync...)
 		rd.AfterSync = nil
 	}
-	c.window.trim(c.applied, c.cfg.WindowBytes)
+	c.trimWindow()
 	c.check()
 	return rd
 }
@@ -432,7 +439,11 @@ func (c *Core) HardState() HardState {
 // contains only incarnations from chosen entries, because the installing replica
 // treats them as chosen.
 func (c *Core) SnapshotState() HardState {
-	return HardState{Promised: c.promised, Commit: c.applied, Vector: c.incarnations}
+	h := HardState{Promised: c.promised, Commit: c.applied, Vector: c.incarnations}
+	if c.appliedMembers.Number > 0 {
+		h.Members = c.appliedMembers
+	}
+	return h
 }
 
 // send queues a message that may leave at once.
@@ -459,10 +470,15 @@ func (c *Core) envelope(to ReplicaID, m Message) Envelope {
 
 // peers calls f for every other member.
 func (c *Core) peers(f func(id ReplicaID)) {
-	for id := range ReplicaID(c.cfg.Size) {
-		if id != c.cfg.ID {
-			f(id)
-		}
+	for id := range c.members.All().Without(c.cfg.ID).All() {
+		f(id)
+	}
+}
+
+// voters calls f for every other member whose vote counts.
+func (c *Core) voters(f func(id ReplicaID)) {
+	for id := range c.members.Voters.Without(c.cfg.ID).All() {
+		f(id)
 	}
 }
 

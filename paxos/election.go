@@ -22,14 +22,9 @@ type ballotVote struct {
 	vector      Vector
 }
 
-func (e *election) count() int {
-	n := 0
-	for _, v := range e.votes {
-		if v.granted {
-			n++
-		}
-	}
-	return n
+// granted returns the members that have granted their pre-vote or promise.
+func (e *election) granted() Members {
+	return FirstMembers(MaxReplicas).Where(func(id ReplicaID) bool { return e.votes[id].granted })
 }
 
 // resetElectionTimer postpones the next election by a random time of one to two
@@ -58,11 +53,11 @@ func (c *Core) preVote() {
 	c.role = PreCandidate
 	c.election.ballot = Ballot{Round: c.maxRound + 1, Replica: c.cfg.ID}
 	c.election.votes[c.cfg.ID].granted = true
-	if c.election.count() >= c.quorum {
+	if c.members.Voters.Majority(c.election.granted()) {
 		c.campaign()
 		return
 	}
-	c.peers(func(id ReplicaID) {
+	c.voters(func(id ReplicaID) {
 		c.send(id, PreVote{Ballot: c.election.ballot, Commit: c.commit})
 	})
 }
@@ -88,7 +83,7 @@ func (c *Core) onPreVoteReply(from ReplicaID, m PreVoteReply) {
 		return
 	}
 	c.election.votes[from].granted = true
-	if c.election.count() >= c.quorum {
+	if c.members.Voters.Majority(c.election.granted()) {
 		c.campaign()
 	}
 }
@@ -109,7 +104,7 @@ func (c *Core) campaign() {
 	for i := range c.election.votes {
 		c.election.votes[i].next = c.election.from
 	}
-	c.peers(func(id ReplicaID) { c.sendAfterSync(id, c.prepareFor(id)) })
+	c.voters(func(id ReplicaID) { c.sendAfterSync(id, c.prepareFor(id)) })
 }
 
 func (c *Core) prepareFor(id ReplicaID) Prepare {
@@ -131,7 +126,7 @@ func (c *Core) tickCandidate() {
 	c.election.resendAt = c.now + c.cfg.Heartbeat
 	// The Prepare also goes to voters that have answered. Otherwise they might
 	// start an election while the pages of the other voters arrive.
-	c.peers(func(id ReplicaID) { c.send(id, c.prepareFor(id)) })
+	c.voters(func(id ReplicaID) { c.send(id, c.prepareFor(id)) })
 }
 
 // onPromise handles one page of a voter's answer.
@@ -139,7 +134,7 @@ func (c *Core) onPromise(env Envelope, m Promise) {
 	c.seen(m.Ballot)
 	from := env.From
 	v := &c.election.votes[from]
-	if c.role != Candidate || m.Ballot != c.election.ballot || v.granted || m.From != v.next {
+	if c.role != Candidate || m.Ballot != c.election.ballot || v.granted || m.From != v.next || !c.members.Voters.Has(from) {
 		return
 	}
 	if v.incarnation != (Incarnation{}) && v.incarnation.Nonce != env.Incarnation.Nonce {
@@ -190,13 +185,8 @@ func (c *Core) countPromises() {
 		c.becomeFollower()
 		return
 	}
-	live := 0
-	for id, v := range c.election.votes {
-		if v.granted && !c.election.dead(ReplicaID(id)) {
-			live++
-		}
-	}
-	if live >= c.quorum {
+	live := c.election.granted().Where(func(id ReplicaID) bool { return !c.election.dead(id) })
+	if c.members.Voters.Majority(live) {
 		c.becomeLeader()
 	}
 }
@@ -215,7 +205,7 @@ func (e *election) dead(id ReplicaID) bool {
 // becomeLeader proposes the values from phase 1 under the new ballot. Up to the
 // highest commit index of the quorum, it uses only values that a voter reported
 // as chosen. Above that, it uses the value with the highest ballot in each
-// slot, and no-ops for empty slots.
+// slot, and no-ops for empty slots. It stops at the first Change of the voters.
 func (c *Core) becomeLeader() {
 	el := c.election
 	chosenThrough, last := c.commit, c.window.last()
@@ -244,17 +234,21 @@ func (c *Core) becomeLeader() {
 		e.Ballot = el.ballot
 		values = append(values, e)
 	}
+	values, barrier := c.throughBarrier(values)
+	if barrier != 0 {
+		last, chosenThrough = barrier, min(chosenThrough, barrier)
+	}
 
 	c.becomeFollower()
 	c.role = Leader
 	c.leader, c.hasLeader = c.cfg.ID, true
 	c.term, c.held = el.ballot, c.commit
-	c.lead = leadership{own: c.commit, ownAt: c.now, adopted: last}
+	c.lead = leadership{own: c.commit, ownAt: c.now, adopted: last, barrier: barrier, recent: [2]Slot{chosenThrough, last}, recentAt: c.now}
 	for id := range c.lead.peers {
 		p := &c.lead.peers[id]
 		p.next = chosenThrough + 1
 		if v := el.votes[id]; v.granted {
-			p.next = v.commit + 1
+			p.next = min(v.commit, last) + 1
 			p.incarnation, p.vector = v.incarnation, v.vector
 		}
 		p.heardAt, p.votedAt, p.progressAt = c.now, c.now, c.now

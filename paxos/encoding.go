@@ -229,6 +229,8 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, uint64(m.DigestSlot))
 		dst = le.AppendUint64(dst, m.Digest)
 		dst = le.AppendUint64(dst, uint64(m.Reload))
+	case MemberNotice:
+		dst = appendMembership(dst, &m.Membership)
 	case Requests:
 		dst = m.append(dst)
 	case Notices:
@@ -266,6 +268,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			m.Entries = append(m.Entries, Entry{
 				Slot: m.From + Slot(i), Ballot: ReadBallot(r), Kind: readKind(r), Value: r.Bytes(MaxValueBytes),
 			})
+			checkChange(r, &m.Entries[i])
 		}
 		return m
 	case kindNack:
@@ -277,6 +280,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			m.Entries = append(m.Entries, Entry{
 				Slot: m.First + Slot(i), Ballot: m.Ballot, Kind: readKind(r), Value: r.Bytes(MaxValueBytes),
 			})
+			checkChange(r, &m.Entries[i])
 		}
 		return m
 	case kindAccepted:
@@ -322,6 +326,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			Level: r.Uint32(), Clock: readClock(r), FreeDisk: r.Uint64(), MemoryLimit: r.Uint64(),
 			DigestSlot: Slot(r.Uint64()), Digest: r.Uint64(), Reload: Slot(r.Uint64()),
 		}
+	case kindMemberNotice:
+		return MemberNotice{readMembership(r)}
 	case kindRequests:
 		return readRequests(r)
 	case kindNotices:
@@ -368,7 +374,7 @@ func readReplica(r *wire.Reader) ReplicaID {
 func readKind(r *wire.Reader) Kind {
 	k := Kind(r.Uint8())
 	switch {
-	case r.Err() == nil && k > KindLevel:
+	case r.Err() == nil && k > KindChange:
 		r.Fail(fmt.Errorf("entry of kind %d: %w", k, release.ErrOther))
 	case !k.valid():
 		r.Fail(fmt.Errorf("%w: entry kind %d", wire.ErrBadValue, k))
@@ -449,6 +455,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 	r := wire.NewReader(b)
 	e := Entry{Slot: Slot(r.Uint64()), Ballot: ReadBallot(r), Kind: readKind(r)}
 	e.Value = r.Fixed(r.Len())
+	checkChange(r, &e)
 	if r.Err() == nil && (e.Slot == 0 || !e.Ballot.Valid()) {
 		r.Fail(fmt.Errorf("%w: entry of slot %d under ballot %v", wire.ErrBadValue, e.Slot, e.Ballot))
 	}
@@ -458,27 +465,37 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// hardStateVersion is the first byte of an encoded HardState on disk.
-const hardStateVersion = 1
+// The first byte of an encoded HardState on disk. hardStateVersion adds the membership.
+const firstHardStateVersion, hardStateVersion = 1, 2
 
 // AppendHardState appends the encoding of h for the log:
 //
-//	version u8 | promised ballot | commit u64 | recovering u8 | vector
+//	version u8 | promised ballot | commit u64 | recovering u8 | vector | in version 2: membership
 func AppendHardState(dst []byte, h HardState) []byte {
-	dst = append(dst, hardStateVersion)
-	dst = AppendBallot(dst, h.Promised)
+	version := byte(firstHardStateVersion)
+	if h.Members != nil {
+		version = hardStateVersion
+	}
+	dst = AppendBallot(append(dst, version), h.Promised)
 	dst = le.AppendUint64(dst, uint64(h.Commit))
-	dst = wire.AppendBool(dst, h.Recovering)
-	return appendVector(dst, h.Vector)
+	dst = appendVector(wire.AppendBool(dst, h.Recovering), h.Vector)
+	if h.Members != nil {
+		dst = appendMembership(dst, h.Members)
+	}
+	return dst
 }
 
 // DecodeHardState is the inverse of AppendHardState.
 func DecodeHardState(b []byte) (HardState, error) {
 	r := wire.NewReader(b)
-	if v := r.Uint8(); r.Err() == nil && v != hardStateVersion {
+	v := r.Uint8()
+	if r.Err() == nil && v != firstHardStateVersion && v != hardStateVersion {
 		return HardState{}, release.Unreadable("hard state of version", v, hardStateVersion)
 	}
 	h := HardState{Promised: ReadBallot(r), Commit: Slot(r.Uint64()), Recovering: r.Bool(), Vector: readVector(r)}
+	if v == hardStateVersion {
+		h.Members = new(readMembership(r))
+	}
 	if err := r.Close(); err != nil {
 		return HardState{}, fmt.Errorf("hard state: %w", err)
 	}

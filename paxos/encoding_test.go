@@ -328,9 +328,9 @@ func TestHardStateGolden(t *testing.T) {
 		_, err := DecodeHardState(want[:n])
 		require.Error(t, err, "cut at %d", n)
 	}
-	want[0]++
+	want[0] = hardStateVersion + 1
 	_, err = DecodeHardState(want)
-	require.ErrorContains(t, err, "hard state of version 2")
+	require.ErrorContains(t, err, "hard state of version 3")
 }
 
 func FuzzDecodeEnvelope(f *testing.F) {

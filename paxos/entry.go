@@ -14,6 +14,8 @@ const (
 	KindRejoin Kind = 3
 	// KindLevel raises the feature level of the group, opaque to this package.
 	KindLevel Kind = 4
+	// KindChange changes the members of the group. The value is a Change.
+	KindChange Kind = 5
 )
 
 func (k Kind) String() string {
@@ -26,12 +28,14 @@ func (k Kind) String() string {
 		return "rejoin"
 	case KindLevel:
 		return "level"
+	case KindChange:
+		return "change"
 	}
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
 // valid reports whether this version knows the kind.
-func (k Kind) valid() bool { return k >= KindNoop && k <= KindLevel }
+func (k Kind) valid() bool { return k >= KindNoop && k <= KindChange }
 
 // Entry is a value in a slot, with the ballot under which it was accepted.
 // Value is immutable, so anybody may keep it.
@@ -54,4 +58,6 @@ type HardState struct {
 	Commit     Slot   // all slots up to here are chosen and held
 	Recovering bool   // the replica lost its disk and may not vote yet
 	Vector     Vector // newest known incarnation of every member
+	// Members is the membership of a snapshot. It is nil before the first Change, and in the log.
+	Members *Membership
 }

@@ -81,8 +81,8 @@ type Incarnation struct {
 
 func (l Incarnation) String() string { return fmt.Sprintf("%d/%016x", l.Epoch, l.Nonce) }
 
-// Vector holds the newest known incarnation of each member, by index. Elements beyond
-// the size of the group are zero.
+// Vector holds the newest known incarnation of each member, by index. The element of a
+// place that was never in use is zero.
 type Vector [MaxReplicas]Incarnation
 
 // over reports whether v contains a later incarnation of replica id than l, with

@@ -1,9 +1,6 @@
 package paxos
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // leadership is the additional state of a leader.
 type leadership struct {
@@ -11,6 +8,11 @@ type leadership struct {
 	ownAt   time.Duration // last time when own grew or had reached the commit index
 	adopted Slot          // highest slot adopted in phase 1
 	peers   [MaxReplicas]progress
+
+	change   Slot    // of this leader's last Change
+	barrier  Slot    // of a Change of the voters, own or adopted, with which the term ends; 0: none
+	recent   [2]Slot // earlier values of held, the older one first; see Current
+	recentAt time.Duration
 
 	proposedAt  time.Duration // when a value was last proposed
 	heartbeatAt time.Duration
@@ -62,9 +64,10 @@ type span struct {
 }
 
 // Propose assigns a value to the next slot. It returns false if this replica is
-// not a leader that takes proposals. The value must not change afterwards.
+// not a leader that takes proposals. The value must not change afterwards. A Change
+// needs [Core.ProposeChange].
 func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
-	if c.role != Leader || c.lead.transfer.asked {
+	if !c.takesProposals() || k == KindChange {
 		return 0, false
 	}
 	e := Entry{Slot: c.held + 1, Ballot: c.term, Kind: k, Value: value}
@@ -76,6 +79,10 @@ func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
 	}
 	c.check()
 	return c.held, true
+}
+
+func (c *Core) takesProposals() bool {
+	return c.role == Leader && !c.lead.transfer.asked && c.lead.barrier == 0
 }
 
 // Unsynced returns the number of slots that are not yet durable in the leader's
@@ -96,6 +103,15 @@ func (c *Core) Match(id ReplicaID) (Slot, time.Duration) {
 	return c.lead.peers[id].match, c.lead.peers[id].heardAt
 }
 
+// Held returns the last slot that a member has reported, even if it does not vote. It is valid on a
+// leader.
+func (c *Core) Held(id ReplicaID) Slot {
+	if id == c.cfg.ID {
+		return c.held
+	}
+	return c.lead.peers[id].held
+}
+
 // advanceOwn counts the leader's own vote for entries that its log has synced.
 func (c *Core) advanceOwn() {
 	for c.lead.own < c.held && c.window.get(c.lead.own+1).sync <= c.durable {
@@ -107,20 +123,21 @@ func (c *Core) advanceOwn() {
 
 // advanceCommit raises the commit index to the last slot that a quorum holds.
 func (c *Core) advanceCommit() {
-	var match [MaxReplicas]Slot
-	for id := range c.cfg.Size {
-		match[id] = c.lead.peers[id].match
+	var match [MaxReplicas]uint64
+	for id := range c.members.Voters.All() {
+		match[id] = uint64(c.lead.peers[id].match)
 	}
-	match[c.cfg.ID] = c.lead.own
-	m := match[:c.cfg.Size]
-	slices.Sort(m)
-	c.commitTo(m[len(m)-c.quorum])
+	match[c.cfg.ID] = uint64(c.lead.own)
+	c.commitTo(Slot(c.members.Voters.reached(&match)))
 }
 
 func (c *Core) onAccepted(env Envelope, m Accepted) {
 	from := env.From
 	if c.role != Leader || m.Ballot != c.term || !c.countable(env) {
 		return
+	}
+	if c.lead.barrier != 0 {
+		m.Through = min(m.Through, c.held) // the member may know slots that later voters have chosen
 	}
 	if m.Through > c.held {
 		c.invariant("replica %d accepted slot %d under %v, which was proposed up to %d", from, m.Through, m.Ballot, c.held)
@@ -237,13 +254,7 @@ func (c *Core) LogRead(to ReplicaID, entries []Entry) {
 
 // tickLeader sends heartbeats, and ends the leadership when no quorum answers.
 func (c *Core) tickLeader() {
-	heard := 1
-	c.peers(func(id ReplicaID) {
-		if c.now-c.lead.peers[id].votedAt < 2*c.cfg.ElectionTimeout {
-			heard++
-		}
-	})
-	if heard < c.quorum {
+	if !c.majority(true, func(_ ReplicaID, p *progress) bool { return c.now-p.votedAt < 2*c.cfg.ElectionTimeout }) {
 		c.becomeFollower()
 		return
 	}
@@ -255,11 +266,25 @@ func (c *Core) tickLeader() {
 		// answer before this disk has synced.
 		c.TransferLeadership()
 	}
+	c.noteRecent()
+	c.tickPlacement()
 	c.tickTransfer()
 	if c.now >= c.lead.heartbeatAt {
 		c.lead.heartbeatAt = c.now + c.heartbeatInterval()
 		c.startRound()
 	}
+}
+
+// majority reports whether a quorum has a property. own tells that of the leader, and has of the
+// other voters.
+func (c *Core) majority(own bool, has func(id ReplicaID, p *progress) bool) bool {
+	n, voters := 0, c.members.Voters
+	for id := range voters.All() {
+		if id == c.cfg.ID && own || id != c.cfg.ID && has(id, &c.lead.peers[id]) {
+			n++
+		}
+	}
+	return n >= voters.Quorum()
 }
 
 func (c *Core) heartbeatInterval() time.Duration {
@@ -388,55 +413,4 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 		Ballot: c.term, Commit: c.commit, Round: c.nextRound(p),
 		First: entries[0].Slot, Entries: entries,
 	})
-}
-
-// transfer is a leadership transfer in progress.
-type transfer struct {
-	asked  bool
-	to     ReplicaID
-	until  time.Duration // the deadline of the attempt
-	sendAt time.Duration
-}
-
-// TransferLeadership transfers the leadership to the most advanced member that answers.
-// Until the transfer ends, this replica takes no proposals. Members in except do
-// not get the leadership.
-func (c *Core) TransferLeadership(except ...ReplicaID) bool {
-	if c.role != Leader || c.cfg.Size == 1 {
-		return false
-	}
-	best, found := ReplicaID(0), false
-	c.peers(func(id ReplicaID) {
-		p := &c.lead.peers[id]
-		if !slices.Contains(except, id) && c.now-p.votedAt < c.cfg.ElectionTimeout && (!found || c.lead.peers[best].match < p.match) {
-			best, found = id, true
-		}
-	})
-	if !found {
-		return false
-	}
-	c.lead.transfer = transfer{asked: true, to: best, until: c.now + 2*c.cfg.ElectionTimeout, sendAt: c.now}
-	c.tickTransfer()
-	return true
-}
-
-func (c *Core) tickTransfer() {
-	h := &c.lead.transfer
-	if !h.asked {
-		return
-	}
-	if c.now >= h.until {
-		h.asked = false
-		return
-	}
-	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held {
-		h.sendAt = c.now + c.cfg.Heartbeat
-		c.send(h.to, Takeover{Ballot: c.term})
-	}
-}
-
-func (c *Core) onTakeover(from ReplicaID, m Takeover) {
-	if c.votes() && c.role == Follower && c.hasLeader && c.leader == from && m.Ballot == c.term && c.promised == c.term {
-		c.campaign()
-	}
 }

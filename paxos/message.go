@@ -127,7 +127,7 @@ type SnapshotAck struct {
 // of the group. A sender repeats it until the answer has made it a member. A
 // recovering member also sends it while it knows no leader.
 type FormHello struct {
-	Size       uint8 // size of the group in the sender's configuration
+	Size       uint8 // with which the group forms or formed, in the sender's configuration
 	Service    Service
 	Recovering bool // the sender lost its disk
 	Form       bool // an operator has told the sender to form the group
@@ -229,6 +229,10 @@ type Receipt struct {
 	Replies []byte
 }
 
+// MemberNotice tells the newest membership that its sender knows. The receiver takes the
+// addresses from it, and never counts votes by it.
+type MemberNotice struct{ Membership }
+
 type messageKind uint8
 
 // Message kinds on the wire. Zero is invalid.
@@ -256,6 +260,7 @@ const (
 	kindReport         messageKind = 21
 	kindReceiptRequest messageKind = 22
 	kindReceipt        messageKind = 23
+	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }
@@ -281,6 +286,7 @@ func (Remembered) kind() messageKind     { return kindRemembered }
 func (Report) kind() messageKind         { return kindReport }
 func (ReceiptRequest) kind() messageKind { return kindReceiptRequest }
 func (Receipt) kind() messageKind        { return kindReceipt }
+func (MemberNotice) kind() messageKind   { return kindMemberNotice }
 
 // Bulk reports whether m may be large. Large messages must not delay the small
 // ones that renew a leadership. Requests and Notices share their lane to stay in order.

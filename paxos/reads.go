@@ -1,7 +1,5 @@
 package paxos
 
-import "slices"
-
 // read is a pending read.
 type read struct {
 	id    uint64
@@ -31,8 +29,10 @@ func (c *Core) AskRead(id uint64, settle bool) bool {
 
 // ConfirmedRead returns the read index for a [ReadRequest], if its sender and this leader are
 // a quorum. Both have held the ballot after the sender's reads arrived, so they need no round.
+// Below a barrier the index may lack the writes of later voters, and only a round finds that out.
 func (c *Core) ConfirmedRead(env Envelope, m ReadRequest) (index Slot, ok bool) {
-	ok = c.quorum <= 2 && c.role == Leader && m.Ballot == c.term && c.countable(env)
+	pair := Members(0).With(c.cfg.ID).With(env.From)
+	ok = c.members.Voters.Majority(pair) && c.role == Leader && c.lead.barrier == 0 && m.Ballot == c.term && c.countable(env)
 	return c.readIndex(), ok
 }
 
@@ -62,7 +62,7 @@ func (c *Core) assignReads() {
 // carries it.
 func (c *Core) startRound() uint64 {
 	c.lead.round++
-	if c.cfg.Size == 1 {
+	if c.alone() {
 		c.confirmRounds()
 	}
 	return c.lead.round
@@ -74,9 +74,7 @@ func (c *Core) confirmRounds() {
 	var acks [MaxReplicas]uint64
 	c.peers(func(id ReplicaID) { acks[id] = c.lead.peers[id].ackRound })
 	acks[c.cfg.ID] = c.lead.round
-	a := acks[:c.cfg.Size]
-	slices.Sort(a)
-	c.lead.confirmed = max(c.lead.confirmed, a[len(a)-c.quorum])
+	c.lead.confirmed = max(c.lead.confirmed, c.members.Voters.reached(&acks))
 }
 
 // releaseReads hands out each confirmed read once its index is applied.

@@ -19,6 +19,6 @@ func TestARequestConfirmsAReadOnlyAsTheVoteOfAQuorum(t *testing.T) {
 	require.False(t, confirms(c, first, c.Promised()), "the sender's disk is lost")
 	require.True(t, confirms(c, newIncarnation, c.Promised()))
 
-	c.quorum = 3 // as in a group of five
+	c.members = &Membership{Voters: FirstMembers(5)}
 	require.False(t, confirms(c, newIncarnation, c.Promised()))
 }

@@ -135,6 +135,9 @@ func (c *Core) deadAt(id ReplicaID, l Incarnation) bool {
 // records its sender's incarnation. Votes of a new incarnation replace those of the
 // previous one.
 func (c *Core) countable(env Envelope) bool {
+	if !c.members.All().Has(env.From) {
+		return false
+	}
 	p := &c.lead.peers[env.From]
 	if p.incarnation.Nonce != env.Incarnation.Nonce && env.Incarnation.Epoch < p.incarnation.Epoch || c.deadAt(env.From, env.Incarnation) {
 		c.sendNotice(env.From) // the member does not know that its disk is an old copy
@@ -173,8 +176,8 @@ func (c *Core) discardDead() {
 		c.becomeFollower()
 		return
 	}
-	for id := range c.cfg.Size {
-		if p := &c.lead.peers[id]; p.match+Slot(p.ackRound) > 0 && c.deadAt(ReplicaID(id), p.incarnation) {
+	for id := range c.members.All().All() {
+		if p := &c.lead.peers[id]; p.match+Slot(p.ackRound) > 0 && c.deadAt(id, p.incarnation) {
 			p.forget()
 		}
 	}
@@ -225,7 +228,7 @@ func (c *Core) Incarnations() Vector { return c.incarnations }
 // onProgress keeps a recovering member up to date. It also sends the notice
 // that the member needs for its request to rejoin.
 func (c *Core) onProgress(env Envelope, m Progress) {
-	if c.role != Leader || m.Ballot != c.term {
+	if c.role != Leader || m.Ballot != c.term || !c.members.All().Has(env.From) {
 		return
 	}
 	p := &c.lead.peers[env.From]
@@ -261,10 +264,10 @@ func (c *Core) onRejoinNotice(from ReplicaID, m RejoinNotice) {
 	}
 }
 
-// onRejoinRequest proposes to readmit a replica. A majority of the whole group
+// onRejoinRequest proposes to readmit a replica. A majority of all voters
 // must choose the entry, and the requesting replica has no vote in it.
 func (c *Core) onRejoinRequest(env Envelope, m RejoinRequest) {
-	if c.role != Leader || m.Ballot != c.term || c.commit < c.lead.adopted || c.lead.transfer.asked {
+	if !c.takesProposals() || m.Ballot != c.term || c.commit < c.lead.adopted || !c.members.All().Has(env.From) {
 		return
 	}
 	next := Rejoin{Replica: env.From, Incarnation: Incarnation{Epoch: m.Prev + 1, Nonce: env.Incarnation.Nonce}}
@@ -300,6 +303,6 @@ func (c *Core) holdsRejoin(j Rejoin) bool {
 // AcceptAll treats every accepted entry as chosen during a restore. It is only
 // for a new group that starts with the data of one survivor.
 func (c *Core) AcceptAll() {
-	c.commit = c.window.last()
+	c.raiseCommit(c.window.last())
 	c.held = c.commit
 }

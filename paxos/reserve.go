@@ -18,16 +18,7 @@ type supply struct {
 // ahead reports whether a quorum without member id has something. own tells that of the leader, and
 // has of the others.
 func (c *Core) ahead(id ReplicaID, own bool, has func(p *progress) bool) bool {
-	n := 0
-	if own {
-		n++
-	}
-	for other := range ReplicaID(c.cfg.Size) {
-		if other != id && other != c.cfg.ID && has(&c.lead.peers[other]) {
-			n++
-		}
-	}
-	return n >= c.quorum
+	return c.majority(own, func(other ReplicaID, p *progress) bool { return other != id && has(p) })
 }
 
 // postpones reports whether a message has to wait. NextTick then includes the end of the wait.

@@ -10,12 +10,7 @@ func (c *Core) spares(id ReplicaID) bool {
 	if !c.lead.peers[id].spared {
 		return false
 	}
-	others := 1 // the leader
-	c.peers(func(other ReplicaID) {
-		p := &c.lead.peers[other]
-		if !p.spared && !p.learner && c.now-p.votedAt < c.cfg.ElectionTimeout {
-			others++
-		}
+	return c.majority(true, func(_ ReplicaID, p *progress) bool {
+		return !p.spared && !p.learner && c.now-p.votedAt < c.cfg.ElectionTimeout
 	})
-	return others >= c.quorum
 }

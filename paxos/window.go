@@ -84,6 +84,15 @@ func (w *window) trim(applied Slot, budget int) {
 	w.first += Slot(n)
 }
 
+// trimWindow keeps the window within its budget. Without other members nobody can lag.
+func (c *Core) trimWindow() {
+	budget := c.cfg.WindowBytes
+	if c.cfg.LeanAlone && c.members.All().Without(c.cfg.ID) == 0 {
+		budget = 0
+	}
+	c.window.trim(c.applied, budget)
+}
+
 // idleShare is the divisor of WindowBytes for an idle member.
 const idleShare = 64
 

@@ -135,9 +135,9 @@ func (r *Replica) tickDigests() {
 		}
 	}
 	votes, answered, all := map[uint64]int{}, 0, true
-	for i := range r.id.Size {
+	for i := range r.Members().Voters.All() {
 		v, fresh := d.own, true
-		if i != int(r.id.Index) {
+		if i != r.id.Index {
 			report := &r.reports.of[i]
 			v, fresh = report.Digest, report.known && r.now.Mono < report.at+3*memberReportInterval
 			if report.DigestSlot != d.slot {
@@ -157,7 +157,7 @@ func (r *Replica) tickDigests() {
 	}
 	if d.reload != nil && r.leading {
 		var wrong []paxos.ReplicaID
-		for i := range paxos.ReplicaID(r.id.Size) {
+		for i := range r.Members().All().All() {
 			if r.reports.of[i].Reload != 0 {
 				wrong = append(wrong, i)
 			}
@@ -174,7 +174,7 @@ func (r *Replica) judge(votes map[uint64]int, settled bool) {
 	d := &r.digests
 	majority := uint64(0)
 	for v, n := range votes {
-		if n > r.id.Size/2 {
+		if n >= r.Members().Voters.Quorum() {
 			majority = v
 		}
 	}
@@ -205,7 +205,7 @@ func (r *Replica) serveReloads() {
 		return
 	}
 	s := &r.snapshots
-	for i := range paxos.ReplicaID(r.id.Size) {
+	for i := range r.Members().All().All() {
 		report := &r.reports.of[i]
 		if i == r.id.Index || report.Reload == 0 || s.sending[i] != nil || r.now.Mono >= report.at+2*memberReportInterval {
 			continue

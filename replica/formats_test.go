@@ -76,7 +76,7 @@ func TestIdentityRefuses(t *testing.T) {
 		require.ErrorIs(t, err, ErrIdentity, "a flipped version is damage")
 		_, err = DecodeIdentity(seal(append(b, "and more"...)))
 		require.NotErrorIs(t, err, ErrIdentity)
-		require.ErrorContains(t, err, "IDENTITY of version 2")
+		require.ErrorContains(t, err, "IDENTITY of version 3")
 	})
 	for _, at := range []int{14, 15, 16 + 7*8 + 2, 16 + 7*8 + 7} {
 		b := AppendIdentity(nil, testIdentity)

@@ -14,6 +14,8 @@ import (
 // its disk.
 type forming struct {
 	helloAt      time.Duration
+	listen       time.Duration // see Config.ListenFirst
+	listenUntil  time.Duration
 	incarnations paxos.Vector            // incarnations of the disks that have said hello, and of the own one
 	echoed       [paxos.MaxReplicas]bool // members that know this replica's incarnation
 	told         [paxos.MaxReplicas]bool // members that an operator has told to form the group
@@ -34,8 +36,8 @@ const helloInterval = 100 * time.Millisecond
 // form it again while one survivor answers them.
 func (r *Replica) startForming() {
 	r.form.incarnations[r.id.Index] = r.id.Incarnation
+	r.form.listenUntil = r.now.Mono + r.form.listen
 	r.tickForming()
-	r.mintGenesis()
 }
 
 func (r *Replica) tickForming() {
@@ -44,14 +46,13 @@ func (r *Replica) tickForming() {
 		r.sayHello()
 	}
 	r.tickRecovery()
+	r.mintGenesis()
 }
 
 // sayHello asks every other member for its group.
 func (r *Replica) sayHello() {
-	for id := range paxos.ReplicaID(r.id.Size) {
-		if id != r.id.Index {
-			r.sendHello(id)
-		}
+	for id := range r.others().All() {
+		r.sendHello(id)
 	}
 }
 
@@ -80,6 +81,7 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 		// recovering member does not reply, because it only knows reports of
 		// others.
 		if r.id.Phase == PhaseMember {
+			r.sendNotice(only(e.From))
 			r.send(e.From, paxos.FormGenesis{
 				Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Incarnations(),
 			})
@@ -140,6 +142,8 @@ func (r *Replica) Form() error {
 func (r *Replica) unformedWhy() string {
 	others := r.notUnformed()
 	switch {
+	case r.now.Mono < r.form.listenUntil:
+		return "this node is empty and has a cluster secret, so it first listens for members of an earlier group"
 	case len(others) > 0:
 		return "the group has not formed, as far as this empty member knows: a group forms with all its members, and " + strings.Join(others, "; ")
 	case slices.Contains(r.form.told[:r.id.Size], true):
@@ -172,6 +176,9 @@ func (r *Replica) mintGenesis() {
 	if r.id.Index != 0 || r.id.Phase != PhaseForming || r.form.pending != nil || r.form.wrong != "" {
 		return
 	}
+	if r.now.Mono < r.form.listenUntil || r.group.notice != nil {
+		return
+	}
 	for id := range r.id.Size {
 		if !r.form.echoed[id] && id != int(r.id.Index) {
 			return
@@ -196,6 +203,8 @@ func (r *Replica) nonzero() uint64 {
 func (r *Replica) join(cluster paxos.ClusterID, phase Phase, v paxos.Vector) {
 	id := r.id
 	id.Cluster, id.Phase, id.LogID = cluster, phase, r.nonzero()
+	id.Shared = id.Shared || phase == PhaseRecovering && (id.Size == 1 || int(id.Index) >= id.Size)
+	r.dropNoticeUnless(cluster)
 	r.form.genesis = paxos.HardState{Vector: v, Recovering: phase == PhaseRecovering}
 	r.form.pending = &NewIdentity{Identity: id, State: paxos.AppendHardState(nil, r.form.genesis)}
 	r.out.Identity = r.form.pending
@@ -218,6 +227,10 @@ func (r *Replica) onFormGenesis(e paxos.Envelope, m paxos.FormGenesis) {
 		r.join(e.Cluster, PhaseMember, m.Vector)
 	case !m.Led:
 		r.form.outlived = true
+	case r.isNew():
+		r.event("this member has found its group: it gets all data from the others, and counts when it has caught up",
+			"cluster", e.Cluster.String(), "told by", e.From)
+		r.join(e.Cluster, PhaseRecovering, m.Vector)
 	default:
 		// A member without a leader may be left over from an older cluster. A
 		// member with a leader is not.
@@ -241,9 +254,16 @@ func (r *Replica) IdentityStored() {
 	r.id = r.form.pending.Identity
 	state := r.form.genesis
 	r.form = forming{}
+	if was.Phase == PhaseMember {
+		return // it has stored the mark Shared
+	}
 	if was.HasLog() {
 		r.core.Readmit()
-		r.event("this member votes again", "epoch", r.id.Incarnation.Epoch, "slot", r.core.Applied())
+		text := "this member votes again"
+		if r.isNew() {
+			text = "this member has caught up"
+		}
+		r.event(text, "epoch", r.id.Incarnation.Epoch, "slot", r.core.Applied())
 		r.startPeers(false)
 		return
 	}

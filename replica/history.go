@@ -40,7 +40,7 @@ func (r *Replica) Doubted() (s paxos.Slot) {
 	if r.StateDiffers() {
 		s = r.core.Applied()
 	}
-	for i := range r.id.Size {
+	for i := range r.Members().All().All() {
 		s = max(s, r.reports.of[i].Reload)
 	}
 	return s
@@ -103,6 +103,7 @@ func NewPlayer(m StateMachine, h SnapshotHeader) (*Player, error) {
 	p := &Player{slot: h.Slot}
 	r := &p.r
 	r.opts.setDefaults()
+	r.SetAddresses(nil)
 	r.machine, r.logTime, r.clock.offset, r.digests.chain = m, h.LogTime, h.WallOffset, h.Digest
 	if h.Slot == 0 {
 		r.digests.chain = firstDigest

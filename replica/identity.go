@@ -40,7 +40,7 @@ type Identity struct {
 	Cluster paxos.ClusterID // zero while forming
 	Group   paxos.GroupID
 	Index   paxos.ReplicaID
-	Size    int // members of the group
+	Size    int // members with which the group formed; [Replica.Members] has the present ones
 	Service paxos.Service
 	Phase   Phase
 	// Made means that diskvd created the directory. An empty directory that
@@ -51,13 +51,23 @@ type Identity struct {
 	BootID      uint64        // random, drawn at each start
 	LogID       uint64        // of the log in wal/; zero while forming
 	Release     release.Level // of the newest release that has used the directory
+	// Shared means that the group may have other members than those with which it formed. A single
+	// node stores the mark before it lets anybody in, and never takes it back.
+	Shared bool
+	Since  uint64 // of the member's [paxos.Place] at its last readmission
 }
 
-// identityMagic and identityVersion begin the file. On disk.
+// Alone reports whether no other member can ever have held this log. Only then is everything in the
+// log chosen, and an operator may accept the loss of its end.
+func (id Identity) Alone() bool { return id.Size == 1 && !id.Shared }
+
+// identityMagic and identityVersion begin the file. On disk. Version 2 adds Shared and Since, and is
+// written only if one of them is set.
 const (
-	identityMagic   = "DISKVID\x00"
-	identityVersion = 1
-	identityBytes   = 8 + 1 + 3 + 4 + 7*8 + 8 + 4
+	identityMagic        = "DISKVID\x00"
+	firstIdentityVersion = 1
+	identityVersion      = 2
+	identityBytes        = 8 + 1 + 3 + 4 + 7*8 + 8 + 4 // of the first version
 )
 
 // ErrIdentity is the cause of every error about a damaged IDENTITY.
@@ -74,21 +84,27 @@ const (
 
 // AppendIdentity appends the content of the file:
 //
-//	magic 8 | version u8 | phase u8 | index u8 | size u8 | service u8 | made u8 | 2 zero |
+//	magic 8 | version u8 | phase u8 | index u8 | size u8 | service u8 | made u8 | shared u8 | zero |
 //	cluster u64 | group u64 | epoch u64 | nonce u64 | boot u64 | boot id u64 |
-//	log id u64 | release u16 | 6 zero | crc32c u32 of all before
+//	log id u64 | in version 2: since u64 | release u16 | 6 zero | crc32c u32 of all before
 func AppendIdentity(dst []byte, id Identity) []byte {
 	start := len(dst)
+	version := byte(firstIdentityVersion)
+	numbers := []uint64{uint64(id.Cluster), uint64(id.Group), id.Incarnation.Epoch, id.Incarnation.Nonce, id.Boot, id.BootID, id.LogID}
+	if id.changed() {
+		version, numbers = identityVersion, append(numbers, id.Since)
+	}
 	dst = append(dst, identityMagic...)
-	dst = append(dst, identityVersion, byte(id.Phase), byte(id.Index), byte(id.Size), byte(id.Service))
-	dst = append(wire.AppendBool(dst, id.Made), 0, 0)
-	for _, v := range []uint64{
-		uint64(id.Cluster), uint64(id.Group), id.Incarnation.Epoch, id.Incarnation.Nonce, id.Boot, id.BootID, id.LogID, uint64(id.Release),
-	} {
+	dst = append(dst, version, byte(id.Phase), byte(id.Index), byte(id.Size), byte(id.Service))
+	dst = append(wire.AppendBool(wire.AppendBool(dst, id.Made), id.Shared), 0)
+	for _, v := range append(numbers, uint64(id.Release)) {
 		dst = binary.LittleEndian.AppendUint64(dst, v)
 	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
+
+// changed reports whether the identity needs version 2.
+func (id Identity) changed() bool { return id.Shared || id.Since != 0 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -103,27 +119,34 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	if binary.LittleEndian.Uint32(b[sum:]) != crc32.Checksum(b[:sum], castagnoli) {
 		return Identity{}, fmt.Errorf("%w: its checksum is wrong", ErrIdentity) // a damaged version byte included
 	}
-	if v := b[len(identityMagic)]; v != identityVersion {
+	v, length := b[len(identityMagic)], identityBytes
+	if v == identityVersion {
+		length += 8
+	} else if v != firstIdentityVersion {
 		newest := binary.LittleEndian.Uint16(b[sum-identityReleaseBytes:])
 		return Identity{Release: release.Level(newest)}, release.Unreadable("IDENTITY of version", v, identityVersion)
 	}
-	if len(b) != identityBytes {
-		return Identity{}, fmt.Errorf("%w: %d bytes, want %d", ErrIdentity, len(b), identityBytes)
+	if len(b) != length {
+		return Identity{}, fmt.Errorf("%w: %d bytes, want %d", ErrIdentity, len(b), length)
 	}
 	r := wire.NewReader(b[len(identityMagic):sum])
 	r.Uint8() // the version
 	id := Identity{Phase: Phase(r.Uint8()), Index: paxos.ReplicaID(r.Uint8()), Size: int(r.Uint8()), Service: paxos.Service(r.Uint8()), Made: r.Bool()}
-	zero := r.Fixed(2)
+	id.Shared = r.Bool()
+	zero := r.Uint8()
 	id.Cluster = paxos.ClusterID(r.Uint64())
 	id.Group = paxos.GroupID(r.Uint64())
 	id.Incarnation = paxos.Incarnation{Epoch: r.Uint64(), Nonce: r.Uint64()}
 	id.Boot, id.BootID, id.LogID = r.Uint64(), r.Uint64(), r.Uint64()
+	if v == identityVersion {
+		id.Since = r.Uint64()
+	}
 	id.Release = release.Level(r.Uint16())
 	reserved := r.Fixed(6)
 	if err := r.Close(); err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrIdentity, err)
 	}
-	if string(zero) != "\x00\x00" || string(reserved) != "\x00\x00\x00\x00\x00\x00" {
+	if zero != 0 || id.changed() != (v == identityVersion) || string(reserved) != "\x00\x00\x00\x00\x00\x00" {
 		return Identity{}, fmt.Errorf("%w: reserved bytes are in use", ErrIdentity)
 	}
 	if err := id.valid(); err != nil {
@@ -142,7 +165,7 @@ func (id Identity) valid() error {
 	switch {
 	case id.Size < 1 || id.Size > paxos.MaxReplicas:
 		return fmt.Errorf("group of %d members, 1 to %d are possible", id.Size, paxos.MaxReplicas)
-	case int(id.Index) >= id.Size:
+	case int(id.Index) >= id.Size && !id.Shared, id.Index >= paxos.MaxReplicas:
 		return fmt.Errorf("index %d in a group of %d", id.Index, id.Size)
 	case id.Service > paxos.ServiceShardmaster:
 		return fmt.Errorf("unknown service %d", uint8(id.Service))

@@ -92,7 +92,7 @@ func (r *Replica) onRequests(from paxos.ReplicaID, m paxos.Requests) {
 
 // overflows reports whether repeated rounds have piled up more than all windows can hold.
 func (r *Replica) overflows() bool {
-	return r.intake.bytes+r.proposals.bytes > max(r.opts.MaxQueueBytes, 2*r.id.Size*windowBytes)
+	return r.intake.bytes+r.proposals.bytes > max(r.opts.MaxQueueBytes, 2*r.Members().All().Size()*windowBytes)
 }
 
 // streamOf returns the newest round of an origin. A message of a later round begins it.
@@ -185,7 +185,7 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 		}
 		screenUpload(d, a, h, body)
 		r.proposals.refusal = 0
-		r.enqueue(command{token: relayed{}, bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: memberBit(a.from.member)})
+		r.enqueue(command{token: relayed{}, bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: only(a.from.member)})
 	}
 	if d != nil && r.proposals.refusal == 0 && (a.from == nil || h.Kind == origin.Command) {
 		d.Proposed(body, last)

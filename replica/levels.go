@@ -50,7 +50,7 @@ func (r *Replica) Level() release.Level { return r.levels.group }
 
 // Levels returns the feature level of the group and of its members.
 func (r *Replica) Levels() Levels {
-	l := Levels{Group: r.levels.group, Supported: r.levels.all, Next: max(r.levels.next, r.levels.group), Members: make([]release.Level, r.id.Size)}
+	l := Levels{Group: r.levels.group, Supported: r.levels.all, Next: max(r.levels.next, r.levels.group), Members: make([]release.Level, r.Members().All().Span())}
 	if l.Next > l.Group {
 		l.Wait = r.levelWait()
 	}
@@ -126,11 +126,8 @@ func (r *Replica) proposeLevel(l release.Level) {
 // member has not reported yet. fresh reports whether all reports are recent.
 func (r *Replica) supported() (l release.Level, fresh bool) {
 	l, fresh = r.opts.Level, true
-	for i := range r.id.Size {
-		report := &r.reports.of[i]
-		if i == int(r.id.Index) {
-			continue
-		}
+	for id := range r.others().All() {
+		report := &r.reports.of[id]
 		l = min(l, release.Level(report.Level))
 		fresh = fresh && r.now.Mono < report.at+levelFresh
 	}

@@ -40,12 +40,13 @@ func limitOf(limits []int64, majority int, used int64) int64 {
 // stateRoom returns the largest state for which the members have room, or 0 if none has a limit.
 func (r *Replica) stateRoom() int64 {
 	limits := make([]int64, 0, paxos.MaxReplicas)
-	for _, heard := range r.reports.of[:r.id.Size] {
-		if heard.MemoryLimit != 0 {
-			limits = append(limits, int64(heard.MemoryLimit/stateShare))
+	voters := r.Members().Voters
+	for id := range voters.All() {
+		if limit := r.reports.of[id].MemoryLimit; limit != 0 {
+			limits = append(limits, int64(limit/stateShare))
 		}
 	}
-	return limitOf(limits, r.id.Size/2+1, r.machine.Memory())
+	return limitOf(limits, voters.Quorum(), r.machine.Memory())
 }
 
 // memoryLimit returns the limit on the state that a leader puts into a batch.

@@ -58,7 +58,7 @@ const (
 // leader takes requests, and a change of the leader can leave their outcome unknown.
 func (r *Replica) Numbers() bool {
 	_, can := r.machine.(Numbering)
-	return can && r.levels.group >= release.Second && r.id.Size > 1
+	return can && r.levels.group >= release.Second && r.shared()
 }
 
 // Submit requests the execution of a command at any member that [Replica.Serves]. The group

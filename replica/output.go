@@ -75,6 +75,10 @@ type Output struct {
 	// restart the replica as one that has lost its disk.
 	Lost string
 
+	// Retired, if not empty, says that the group has removed this member, or given its place to
+	// another machine. The process must end.
+	Retired string
+
 	// Outdated, if not nil, means that the group has chosen an entry that only
 	// another release can read. The process must end. The data on its disk
 	// stays sound.

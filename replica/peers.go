@@ -120,8 +120,8 @@ func (r *Replica) tickPeers() {
 	p := &r.peers
 	if r.id.Phase == PhaseMember && r.now.Mono >= p.sayAt {
 		p.sayAt = r.now.Mono + startedInterval
-		for id := range paxos.ReplicaID(r.id.Size) {
-			if id != r.id.Index && !p.told[id] {
+		for id := range r.others().All() {
+			if !p.told[id] {
 				r.send(id, paxos.Started{Holding: p.start})
 			}
 		}

@@ -24,8 +24,8 @@ type command struct {
 	token     Token
 	bytes     []byte
 	since     time.Duration
-	follows   bool      // belongs into the slot of the command before it
-	awaitedBy memberSet // whose clients wait for the slot
+	follows   bool          // belongs into the slot of the command before it
+	awaitedBy paxos.Members // whose clients wait for the slot
 }
 
 // relayed is the token of an origin's command. The origin finds the reply in the log.
@@ -105,7 +105,7 @@ func (r *Replica) proposeQueue() {
 	for len(p.queue) > 0 && r.core.Unsynced() < r.opts.MaxUnsynced {
 		n, size := p.nextBatch(r.opts.MaxBatchBytes)
 		tokens, cmds := make([]Token, n), slices.Grow(p.spare, n)[:n]
-		var awaitedBy memberSet
+		var awaitedBy paxos.Members
 		for i, c := range p.queue[:n] {
 			tokens[i], cmds[i] = c.token, c.bytes
 			awaitedBy |= c.awaitedBy

@@ -46,7 +46,7 @@ func (r *Replica) readmitAfter(sync uint64) {
 		return
 	}
 	id := r.id
-	id.Phase, id.Incarnation = PhaseMember, *r.recovery.incarnation
+	id.Phase, id.Incarnation, id.Since = PhaseMember, *r.recovery.incarnation, r.Since()
 	r.recovery.incarnation = nil
 	r.form.pending = &NewIdentity{Identity: id}
 	r.out.Identity = r.form.pending
@@ -61,7 +61,7 @@ func (r *Replica) tickRecovery() {
 		r.sayHello()
 	}
 	serving := r.core != nil && r.hasLeader && r.id.Phase == PhaseMember
-	if serving || r.id.Size == 1 && r.core != nil {
+	if serving || !r.shared() && r.core != nil {
 		rc.sayAt, rc.said = r.now.Mono+reportInterval, ""
 		return
 	}
@@ -136,7 +136,7 @@ func (r *Replica) noteMember(e paxos.Envelope) {
 		}
 	case paxos.Progress, paxos.RejoinRequest:
 		s.state = recovering
-	case paxos.SnapshotAck, paxos.FormStored, paxos.Report, paxos.Receipt:
+	case paxos.SnapshotAck, paxos.FormStored, paxos.Report, paxos.Receipt, paxos.MemberNotice:
 		return // voters and recovering members send it
 	}
 	r.roster[e.From] = s
@@ -146,13 +146,13 @@ func (r *Replica) noteMember(e paxos.Envelope) {
 // is not readmitted yet.
 func (r *Replica) HasLostDisk() bool { return r.id.Phase == PhaseRecovering || r.form.outlived }
 
-// byState returns the numbers of the members, grouped by the state of their
+// byState returns the numbers of the voters, grouped by the state of their
 // disks.
 func (r *Replica) byState() map[memberState][]int {
 	lists := make(map[memberState][]int)
-	for i := range r.id.Size {
-		state := r.sightingOf(i).state
-		lists[state] = append(lists[state], i)
+	for id := range r.Members().Voters.All() {
+		state := r.sightingOf(int(id)).state
+		lists[state] = append(lists[state], int(id))
 	}
 	return lists
 }
@@ -182,8 +182,9 @@ func (r *Replica) missing() string {
 	add(recovering, "lost its disk", "lost their disks")
 	add(unheard, "is not heard", "are not heard")
 	add(unformed, "is empty", "are empty")
-	quorum := r.id.Size/2 + 1
-	if r.id.Size-len(lists[recovering]) >= quorum {
+	voters := r.Members().Voters
+	quorum := voters.Quorum()
+	if voters.Size()-len(lists[recovering]) >= quorum {
 		return strings.Join(append(out, fmt.Sprintf("the group goes on when %d members that have their data reach each other", quorum)), "; ")
 	}
 	return strings.Join(out, "; ") + fmt.Sprintf(". The group needs %d members that have their data, and so many are not left: it stops rather than forget."+

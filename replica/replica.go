@@ -25,6 +25,11 @@ type Config struct {
 	// AwaitInit keeps a member that was never in a group from forming one until
 	// [Replica.Form] is called at some member.
 	AwaitInit bool
+	// ListenFirst is the time for which an empty single node waits before it forms. It may be
+	// the founder of a group that has grown, and have lost its disk.
+	ListenFirst time.Duration
+	// Addresses has the addresses of the members that form the group; see [Replica.SetAddresses].
+	Addresses []string
 	// Rand is the only source of random numbers.
 	Rand *rand.Rand
 }
@@ -46,6 +51,7 @@ type Replica struct {
 	workedAt time.Duration // see noteWork
 
 	form      forming
+	group     group
 	recovery  recovery
 	roster    roster
 	peers     peers
@@ -96,6 +102,7 @@ func New(cfg Config) (*Replica, error) {
 		origin:    ownOrigin{waits: waits{all: make(map[uint64]*Wait)}},
 		snapshots: snapshots{newest: cfg.Snapshot, data: cfg.Machine.Bytes(), undo: undo{gapless: cfg.Snapshot.Slot}},
 	}
+	r.SetAddresses(cfg.Addresses)
 	if err := r.restorePeers(cfg.Peers); err != nil {
 		return nil, err
 	}
@@ -103,7 +110,7 @@ func New(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	r.levels.inherited = r.id.HasLog() && r.id.Release == release.First
-	r.form.told[r.id.Index] = !cfg.AwaitInit
+	r.form.told[r.id.Index], r.form.listen = !cfg.AwaitInit, cfg.ListenFirst
 	if !r.id.HasLog() {
 		return r, nil
 	}
@@ -126,17 +133,13 @@ func New(cfg Config) (*Replica, error) {
 
 func (r *Replica) newCore() {
 	r.digests.chain = firstDigest
-	window := r.opts.WindowBytes
-	if r.id.Size == 1 {
-		window = 1 // no member can lag
-	}
 	r.core = paxos.New(paxos.Config{
 		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
 		Recovering:      r.id.Phase == PhaseRecovering,
 		Rand:            r.rand,
 		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
 		IdleHeartbeat: r.opts.IdleHeartbeat, ReserveDelay: r.opts.ReserveDelay,
-		WindowBytes: window, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
+		WindowBytes: r.opts.WindowBytes, LeanAlone: true, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})
 }
@@ -183,6 +186,7 @@ func (r *Replica) Replay(rec Record) error {
 func (r *Replica) Start(now Time) {
 	r.now = now
 	r.snapshots.activeAt = now.Mono
+	r.group.followed = r.Members()
 	r.startRunner()
 	if r.core != nil {
 		r.commitKept = r.core.Commit()
@@ -220,6 +224,7 @@ func (r *Replica) Tick(now Time) {
 	r.tickClock()
 	r.tickReports()
 	r.tickLevels()
+	r.tickMembers()
 	r.tickDigests()
 }
 
@@ -234,6 +239,7 @@ func (r *Replica) Heard(from paxos.ReplicaID) {
 func (r *Replica) Lost(to paxos.ReplicaID) {
 	if r.core != nil {
 		r.core.Lost(to)
+		r.sendNotice(only(to))
 		r.endStreams(func(s *stream) bool { return s.member == to })
 		if r.origin.link.Ballot.Replica == to {
 			r.closeLink()
@@ -244,7 +250,13 @@ func (r *Replica) Lost(to paxos.ReplicaID) {
 // Receive handles a message of another member. It drops messages for other
 // replicas.
 func (r *Replica) Receive(e paxos.Envelope) {
-	if e.Group != r.id.Group || e.To != r.id.Index || int(e.From) >= r.id.Size || e.From == r.id.Index {
+	if e.Group != r.id.Group || e.To != r.id.Index || e.From == r.id.Index {
+		return
+	}
+	if m, ok := e.Message.(paxos.MemberNotice); ok {
+		r.onMemberNotice(e.Cluster, m)
+	}
+	if !r.Members().All().Has(e.From) {
 		return
 	}
 	r.noteMember(e)
@@ -263,6 +275,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		r.hearPeer(e, h)
 	}
 	switch m := e.Message.(type) {
+	case paxos.MemberNotice:
 	case paxos.Started:
 		r.onStarted(e)
 	case paxos.Remembered:
@@ -330,8 +343,9 @@ func (r *Replica) LogRead(to paxos.ReplicaID, entries []paxos.Entry) {
 // and another member answers. It reports whether the transfer has begun.
 func (r *Replica) TransferLeadership() bool { return r.core != nil && r.core.TransferLeadership() }
 
-// noteLeader detects a change of leadership and reacts to it.
+// noteLeader detects a change of the leadership or of the members, and reacts to it.
 func (r *Replica) noteLeader() {
+	r.followMembers()
 	if b := r.core.Promised(); b != r.campaign && b.Replica == r.id.Index && b.Round != 0 {
 		r.campaign = b
 		r.elections++
@@ -363,7 +377,7 @@ func (r *Replica) noteLeader() {
 		// of that leader then learn at once that nothing was executed.
 		// Otherwise they would wait for the next write, or in vain. The first
 		// round has no earlier leader, and a single member has no other.
-		r.reads.want = r.core.Promised().Round > 1 && r.id.Size > 1
+		r.reads.want = r.core.Promised().Round > 1 && r.shared()
 		r.adoptQuestions()
 		r.measurePace()
 	} else {
@@ -479,10 +493,8 @@ func (r *Replica) send(to paxos.ReplicaID, m paxos.Message) { r.sendAs(r.id.Clus
 
 // broadcast sends a message to every other member.
 func (r *Replica) broadcast(m paxos.Message) {
-	for id := range paxos.ReplicaID(r.id.Size) {
-		if id != r.id.Index {
-			r.send(id, m)
-		}
+	for id := range r.others().All() {
+		r.send(id, m)
 	}
 }
 

@@ -41,6 +41,7 @@ func (r *Replica) tickReports() {
 	r.reports.sendAt = r.now.Mono + memberReportInterval
 	report := r.ownReport()
 	r.reports.of[r.id.Index] = heardReport{Report: report, at: r.now.Mono, known: true}
+	r.sendNotice(r.others())
 	r.broadcast(report)
 	r.spareDisks()
 	if r.exec.whole() { // for queries, which may see no batch after a snapshot

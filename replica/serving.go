@@ -76,7 +76,7 @@ func (r *Replica) tickSharing() {
 	}
 	r.pace.sharedAt = r.now.Mono
 	if r.leading {
-		r.announce(^memberBit(r.id.Index), r.core.Commit())
+		r.announce(r.others(), r.core.Commit())
 	}
 	if m, ok := r.machine.(Sampling); ok {
 		if list := m.TakeSamples(!r.leading); len(list) > 0 && r.hasLeader && !r.leading {
@@ -85,24 +85,17 @@ func (r *Replica) tickSharing() {
 	}
 }
 
-// memberSet has one bit for each member.
-type memberSet uint8
-
-func memberBit(id paxos.ReplicaID) memberSet { return 1 << id }
-
 // announce makes a leader tell some members at once when a slot is chosen.
-func (r *Replica) announce(to memberSet, s paxos.Slot) {
-	for id := range paxos.ReplicaID(r.id.Size) {
-		if to&memberBit(id) != 0 {
-			r.core.Announce(id, s)
-		}
+func (r *Replica) announce(to paxos.Members, s paxos.Slot) {
+	for id := range (to & r.Members().All()).All() {
+		r.core.Announce(id, s)
 	}
 }
 
 // Hasten makes a leader send its entries to all members at once for a while, despite
 // [Options.ReserveDelay]. It serves clients that wait for more copies than those of a quorum.
 func (r *Replica) Hasten() {
-	for id := range paxos.ReplicaID(r.id.Size) {
+	for id := range r.others().All() {
 		if r.leading {
 			r.core.Serving(id)
 		}

@@ -377,7 +377,7 @@ func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
 		r.interruptHolds(in.info.Slot, misleading)
 		r.event("the state was replaced by the leader's", "slot", in.info.Slot)
 		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
-	} else if r.core.InstallSnapshot(in.info.Slot, in.ballot, h.Vector) {
+	} else if r.core.InstallState(in.info.Slot, in.ballot, h) {
 		retryAt := r.digests.retryAt
 		if r.digests.reload != nil {
 			retryAt = r.now.Mono + reloadPause

@@ -10,17 +10,17 @@ const memberReportTimeout = 5 * memberReportInterval
 // LeastDisk, and the members with room are no majority. A member that does not
 // know its free space has room.
 func (r *Replica) LowDisk() (member paxos.ReplicaID, low bool) {
-	enough := 0
-	for id, heard := range r.reports.of[:r.id.Size] {
-		switch {
+	enough, voters := 0, r.Members().Voters
+	for id := range voters.All() {
+		switch heard := &r.reports.of[id]; {
 		case !heard.known || r.now.Mono-heard.at > memberReportTimeout:
 		case r.lacksRoom(heard.Report):
-			member, low = paxos.ReplicaID(id), true
+			member, low = id, true
 		default:
 			enough++
 		}
 	}
-	return member, low && enough < r.id.Size/2+1
+	return member, low && enough < voters.Quorum()
 }
 
 func (r *Replica) lacksRoom(report paxos.Report) bool {
@@ -34,7 +34,8 @@ func (r *Replica) spareDisks() {
 	if !r.leading {
 		return
 	}
-	for id, heard := range r.reports.of[:r.id.Size] {
-		r.core.Spare(paxos.ReplicaID(id), heard.known && r.lacksRoom(heard.Report))
+	for id := range r.Members().All().All() {
+		heard := &r.reports.of[id]
+		r.core.Spare(id, heard.known && r.lacksRoom(heard.Report))
 	}
 }

@@ -53,7 +53,7 @@ func (r *Replica) noteSkipped(bytes []byte, own *proposal) {
 		r.reply(t, NotLeader, nil)
 		return
 	}
-	p.skipped = append(p.skipped, command{token: t, bytes: bytes, since: r.now.Mono, follows: own.skips, awaitedBy: ^memberSet(0)})
+	p.skipped = append(p.skipped, command{token: t, bytes: bytes, since: r.now.Mono, follows: own.skips, awaitedBy: ^paxos.Members(0)})
 	p.bytes += len(bytes)
 	own.skips = true
 }

@@ -34,6 +34,9 @@ type Status struct {
 	// Receiving is the snapshot that arrives from the leader, if any. Received counts its bytes so far.
 	Receiving SnapshotInfo
 	Received  int64
+	// Membership is the newest known one. The lists by index have an element for each free place
+	// below the highest member, too.
+	Membership *paxos.Membership
 	// Members has a leader's view of each member, by index. It is empty on
 	// other replicas.
 	Members []MemberStatus
@@ -68,13 +71,17 @@ type DiskStatus struct {
 type MemberStatus struct {
 	Match   paxos.Slot    // last accepted slot
 	Silence time.Duration // since the last answer
+	Held    paxos.Slot    // last received slot, also of a member that does not vote
+	Current bool          // it votes and has caught up
+	// Sending is the size of a snapshot on its way to the member, or 0. Sent counts its bytes so far.
+	Sending, Sent int64
 }
 
 // Status describes the replica.
 func (r *Replica) Status() Status {
 	s := Status{
 		Identity: r.id, Role: "forming", LogTime: r.logTime, WallTime: r.logTime + r.clock.offset, LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
-		Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
+		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
@@ -84,10 +91,14 @@ func (r *Replica) Status() Status {
 	if r.HasLostDisk() {
 		s.Role = "recovering"
 	}
+	joining := s.Membership.Joining.Has(r.id.Index)
+	if joining {
+		s.Role = "joining"
+	}
 	if r.core == nil {
 		return s
 	}
-	if !r.core.Recovering() {
+	if !r.core.Recovering() && !joining {
 		s.Role = r.core.Role().String()
 	}
 	s.Leader, s.HasLeader = r.core.LeaderID()
@@ -95,18 +106,28 @@ func (r *Replica) Status() Status {
 	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
 	s.Queued, s.Undecided = len(r.proposals.queue), len(r.proposals.waiting)
 	if r.leading {
-		s.Members = make([]MemberStatus, 0, r.id.Size)
-		for id := range paxos.ReplicaID(r.id.Size) {
-			match, heard := r.core.Match(id)
-			s.Members = append(s.Members, MemberStatus{Match: match, Silence: r.now.Mono - heard})
-		}
+		s.Members = r.memberStatuses()
 	}
 	return s
 }
 
+// memberStatuses returns a leader's view of each member.
+func (r *Replica) memberStatuses() []MemberStatus {
+	all, current := r.Members().All(), r.core.Current()
+	out := make([]MemberStatus, all.Span())
+	for id := range all.All() {
+		match, heard := r.core.Match(id)
+		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
+		if t := r.snapshots.sending[id]; t != nil {
+			out[id].Sending, out[id].Sent = t.info.Size, t.acked
+		}
+	}
+	return out
+}
+
 // disks returns the known state of every member's disk.
 func (r *Replica) disks() []DiskStatus {
-	out := make([]DiskStatus, r.id.Size)
+	out := make([]DiskStatus, r.Members().All().With(r.id.Index).Span())
 	for i := range out {
 		seen := r.sightingOf(i)
 		d := DiskStatus{
@@ -144,16 +165,24 @@ func (r *Replica) LeaderTime() (int64, bool) { return r.time(), r.leading }
 // Ready reports whether the replica can serve: it votes, and leads or follows a
 // leader. If not, why is the reason in words.
 func (r *Replica) Ready() (ok bool, why string) {
-	switch {
+	switch m := r.Members(); {
 	case r.form.wrong != "":
 		return false, r.form.wrong
+	case r.id.Phase == PhaseRecovering && !r.hasLeader && m.Number == 0 && r.id.Shared:
+		return false, "this member waits for its group, which has not reached it yet: the others must be able to connect to its address"
+	case r.isNew() && r.hasLeader && r.id.Phase == PhaseRecovering:
+		return false, fmt.Sprintf("this member is new and catches up: slot %d of %d; it does not count yet", r.core.Applied(), max(r.core.Commit(), r.pace.leaderCommit))
+	case m.Joining.Has(r.id.Index) && r.hasLeader:
+		return false, "this member is new and has caught up; it counts when the leader has changed the members"
+	case r.isNew() && r.core == nil:
+		return false, "this member is new and waits for a group with a leader: " + r.missing()
 	case r.core == nil && !r.HasLostDisk():
 		return false, r.unformedWhy()
 	case r.core == nil:
 		return false, "this member lost its disk and waits for a group with a leader: " + r.missing()
 	case !r.hasLeader:
 		return false, fmt.Sprintf("no leader: fewer than %d of %d members can be reached, or an election is under way; %s",
-			r.id.Size/2+1, r.id.Size, r.missing())
+			m.Voters.Quorum(), m.Voters.Size(), r.missing())
 	case r.digests.reload != nil:
 		return false, "the state of this member differs from that of the majority: it loads the state from the leader"
 	case r.id.Phase == PhaseRecovering:

@@ -121,6 +121,9 @@ func (n *Node) carryOut(out replica.Output) {
 	if n.failure.Load() != nil {
 		return
 	}
+	if m := n.replica.Members(); m != n.members.Load() {
+		n.members.Store(m)
+	}
 	n.hooks.BeforeSend(n.replica)
 	n.sendAll(out.Messages)
 	n.transport.Dispatch()

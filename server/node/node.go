@@ -64,6 +64,7 @@ type Node struct {
 	saves        Saves
 	lowLeading   int // see lowLeadingTurns
 
+	members  atomic.Pointer[paxos.Membership]
 	appended atomic.Uint64 // index of the last record passed to the log
 
 	busy     atomic.Bool  // see [replica.Replica.Busy]
@@ -99,6 +100,8 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	}
 	if n.replica, n.log, err = n.dir.Load(); err == nil {
 		n.restoreHolds()
+		n.replica.SetAddresses(o.Peers)
+		n.members.Store(n.replica.Members())
 		err = n.connect()
 	}
 	if err == nil {
@@ -134,6 +137,9 @@ func (n *Node) Options() *config.Options { return n.opts }
 
 // Logger returns a logger that names the member.
 func (n *Node) Logger() *slog.Logger { return n.logger }
+
+// Members returns the newest known members of the group, with their addresses.
+func (n *Node) Members() *paxos.Membership { return n.members.Load() }
 
 // Dir returns the data directory.
 func (n *Node) Dir() *datadir.Dir { return n.dir }

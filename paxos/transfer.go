@@ -1,0 +1,109 @@
+package paxos
+
+import (
+	"slices"
+	"time"
+)
+
+// transfer is a leadership transfer in progress.
+type transfer struct {
+	asked  bool
+	to     ReplicaID
+	until  time.Duration // the deadline of the attempt
+	sendAt time.Duration
+}
+
+// The ranks below those of the priorities.
+const (
+	rankDrained = -1 - iota
+	rankLagging
+	rankRemoved
+)
+
+// Rank orders the members by their claim to the leadership. A higher rank is preferred.
+func (m *Membership) Rank(id ReplicaID) int {
+	switch {
+	case !m.Voters.Has(id):
+		return rankRemoved
+	case m.Places[id].Drained:
+		return rankDrained
+	}
+	return int(m.Places[id].Priority)
+}
+
+// successor returns the voter that should lead next: of those that answer, the one with the
+// highest rank, and then the most advanced one.
+func (c *Core) successor(except ...ReplicaID) (best ReplicaID, rank int) {
+	rank = rankRemoved
+	for id := range c.members.Voters.Without(c.cfg.ID).All() {
+		p, own := &c.lead.peers[id], c.members.Rank(id)
+		if slices.Contains(except, id) || c.now-p.votedAt >= c.cfg.ElectionTimeout {
+			continue
+		}
+		if p.match < max(c.lead.recent[0], 1) {
+			own = rankLagging
+		}
+		if own > rank || own == rank && c.lead.peers[best].match < p.match {
+			best, rank = id, own
+		}
+	}
+	return best, rank
+}
+
+// TransferLeadership transfers the leadership to the voter of the highest [Membership.Rank] that
+// answers, and among equals to the most advanced one. Until the transfer ends, this replica takes no
+// proposals. Members in except do not get the leadership.
+func (c *Core) TransferLeadership(except ...ReplicaID) bool {
+	if c.role != Leader {
+		return false
+	}
+	to, rank := c.successor(except...)
+	return rank > rankRemoved && c.TransferLeadershipTo(to)
+}
+
+// TransferLeadershipTo is like TransferLeadership for a given voter.
+func (c *Core) TransferLeadershipTo(to ReplicaID) bool {
+	if c.role != Leader || !c.members.Voters.Without(c.cfg.ID).Has(to) {
+		return false
+	}
+	c.lead.transfer = transfer{asked: true, to: to, until: c.now + 2*c.cfg.ElectionTimeout, sendAt: c.now}
+	c.tickTransfer()
+	return true
+}
+
+// placementPause is the time after a failed transfer in which a leader does not hand over for the
+// sake of a rank, in election timeouts. Each attempt holds back the writes.
+const placementPause = 20
+
+// tickPlacement hands over to a current member of a higher rank. A removed leader first settles its
+// removal: it has something chosen above it.
+func (c *Core) tickPlacement() {
+	h, m := &c.lead.transfer, c.members
+	if m.Number == 0 || h.asked || c.commit <= m.At || c.commit < c.lead.change || h.until != 0 && c.now < h.until+placementPause*c.cfg.ElectionTimeout {
+		return
+	}
+	if to, rank := c.successor(); rank > m.Rank(c.cfg.ID) && c.Current().Has(to) {
+		c.TransferLeadershipTo(to)
+	}
+}
+
+func (c *Core) tickTransfer() {
+	h := &c.lead.transfer
+	if !h.asked {
+		return
+	}
+	if c.now >= h.until {
+		h.asked = false
+		return
+	}
+	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held {
+		h.sendAt = c.now + c.cfg.Heartbeat
+		c.send(h.to, Takeover{Ballot: c.term})
+	}
+}
+
+func (c *Core) onTakeover(from ReplicaID, m Takeover) {
+	if c.mayCampaign() && c.role == Follower && c.hasLeader && c.leader == from && m.Ballot == c.term && c.promised == c.term {
+		c.campaign()
+	}
+}

@@ -1,0 +1,162 @@
+package replica
+
+import (
+	"fmt"
+
+	"diskv/paxos"
+)
+
+// group holds this replica's knowledge of the members. The core has the membership of its commit
+// index, and only that one decides votes. A replica that lags or is empty also needs the present
+// addresses, or it could not answer anybody. It takes them from the notices of the others.
+type group struct {
+	formed        *paxos.Membership // before the first Change, with the configured addresses
+	notice        *paxos.Membership // the newest from another member; may be nil
+	noticeCluster paxos.ClusterID
+	followed      *paxos.Membership // the last one that followMembers has seen
+}
+
+// SetAddresses sets the addresses of the members that form the group, by index. The first Change
+// copies them into the replicated state, which has precedence from then on.
+func (r *Replica) SetAddresses(addresses []string) {
+	m := &paxos.Membership{Voters: paxos.FirstMembers(r.id.Size)}
+	for id, a := range addresses[:min(len(addresses), r.id.Size)] {
+		m.Places[id].Address = a
+	}
+	r.group.formed = m
+}
+
+// Members returns the newest known membership. The pointer is the same until that changes.
+func (r *Replica) Members() *paxos.Membership {
+	m := r.group.formed
+	if r.core != nil && r.core.Members().Number > 0 {
+		m = r.core.Members()
+	}
+	if n := r.group.notice; n != nil && n.Number >= m.Number {
+		m = n
+	}
+	return m
+}
+
+// Since returns the [paxos.Place.Since] that this process can claim. A member that does not vote yet
+// takes it from the notices, because these reach only the present address of a place.
+func (r *Replica) Since() uint64 {
+	if r.id.Phase == PhaseMember {
+		return r.id.Since
+	}
+	return max(r.id.Since, r.Members().Places[r.id.Index].Since)
+}
+
+// others returns all members but this one.
+func (r *Replica) others() paxos.Members { return r.Members().All().Without(r.id.Index) }
+
+func only(id paxos.ReplicaID) paxos.Members { return paxos.Members(0).With(id) }
+
+// shared reports whether the group has, or has had, more than one member.
+func (r *Replica) shared() bool { return r.id.Size > 1 || r.Members().Number > 0 }
+
+// isNew reports whether this machine has never counted in its place, as far as it can tell. One that
+// has voted before has its Since in IDENTITY, unless the whole directory is gone.
+func (r *Replica) isNew() bool {
+	m := r.Members()
+	return m.Joining.Has(r.id.Index) || m.Places[r.id.Index].Since > r.id.Since
+}
+
+// sendNotice tells some members the membership, unless it has never changed.
+func (r *Replica) sendNotice(to paxos.Members) {
+	if m := r.Members(); m.Number > 0 && r.core != nil {
+		for id := range (to & r.others()).All() {
+			r.send(id, paxos.MemberNotice{Membership: *m})
+		}
+	}
+}
+
+// onMemberNotice takes a newer membership. It also shows an empty replica that its group exists.
+func (r *Replica) onMemberNotice(cluster paxos.ClusterID, m paxos.MemberNotice) {
+	if cluster == 0 || r.id.Cluster != 0 && cluster != r.id.Cluster || r.form.pending != nil && cluster != r.form.pending.Identity.Cluster {
+		return
+	}
+	r.dropNoticeUnless(cluster)
+	if m.Number <= r.Members().Number {
+		return
+	}
+	r.group.notice, r.group.noticeCluster = &m.Membership, cluster
+	if r.core == nil {
+		r.form.outlived, r.form.helloAt = true, r.now.Mono
+	}
+	r.followMembers()
+}
+
+// dropNoticeUnless forgets a notice from another cluster. An empty replica hears those, too.
+func (r *Replica) dropNoticeUnless(cluster paxos.ClusterID) {
+	if r.group.noticeCluster != cluster {
+		r.group.notice = nil
+	}
+}
+
+// followMembers reacts to a new membership.
+func (r *Replica) followMembers() {
+	old, m := r.group.followed, r.Members()
+	r.group.followed = m
+	if old == m || old == nil || m.Number <= old.Number {
+		return
+	}
+	for id := range paxos.FirstMembers(paxos.MaxReplicas).Without(r.id.Index).All() {
+		if m.Places[id].Since != old.Places[id].Since {
+			r.forgetMachine(id)
+		}
+	}
+	r.sendNotice(r.others())
+	if m.Number == old.Number+1 {
+		r.reportChange(old, m)
+	} else {
+		r.event("members have changed", "number", m.Number, "voters", m.Voters.String())
+	}
+	r.noteRetirement()
+}
+
+// forgetMachine drops the knowledge about the former machine of a place.
+func (r *Replica) forgetMachine(id paxos.ReplicaID) {
+	r.reports.of[id], r.roster[id], r.clock.heard[id] = heardReport{}, sighting{}, heardClock{}
+	r.peers.told[id] = false
+	if r.snapshots.sending[id] != nil {
+		r.endTransfer(id)
+	}
+}
+
+// reportChange describes one Change for the operator's log.
+func (r *Replica) reportChange(old, m *paxos.Membership) {
+	for id := range (old.All() | m.All()).All() {
+		was, p := old.Places[id], m.Places[id]
+		switch {
+		case m.Joining.Has(id) && p.Since != was.Since:
+			r.event("member joins", "peer", id, "address", p.Address)
+		case m.Voters.Has(id) && !old.Voters.Has(id):
+			r.event("member added", "peer", id, "address", p.Address, "voters", m.Voters.String())
+		case !m.Voters.Has(id) && old.Voters.Has(id), old.Joining.Has(id) && !m.All().Has(id):
+			r.event("member removed", "peer", id, "address", was.Address, "voters", m.Voters.String())
+		case !m.All().Has(id):
+		case p.Since != was.Since:
+			r.event("member replaced", "peer", id, "address", p.Address, "before", was.Address)
+		case p.Address != was.Address && old.Number > 0:
+			r.event("member moved", "peer", id, "address", p.Address, "before", was.Address)
+		case p.Priority != was.Priority:
+			r.event("priority of a member changed", "peer", id, "priority", p.Priority)
+		case p.Drained && !was.Drained:
+			r.event("member drained", "peer", id)
+		case was.Drained && !p.Drained:
+			r.event("member undrained", "peer", id)
+		}
+	}
+}
+
+// noteRetirement tells the driver if the place of this member is no longer its own.
+func (r *Replica) noteRetirement() {
+	switch p := r.Members().Places[r.id.Index]; {
+	case p.Since <= r.Since():
+	case p.Address == "":
+		r.out.Retired = fmt.Sprintf("member %d was removed from its group", r.id.Index)
+	default:
+		r.out.Retired = fmt.Sprintf("the place of member %d was given to a new member at %s", r.id.Index, p.Address)
+	}
+}

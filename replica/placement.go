@@ -1,0 +1,62 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"diskv/paxos"
+)
+
+// MoveLeader takes the next step towards the leadership of a member. The caller repeats it like
+// [Replica.ChangeMembers]. Nil means that the member leads.
+func (r *Replica) MoveLeader(to paxos.ReplicaID) error {
+	if !r.leading {
+		return ErrNotLeader
+	}
+	if to == r.id.Index {
+		return nil
+	}
+	if err := r.core.MayChange(); err != nil {
+		return err
+	}
+	m, current := r.Members(), r.core.Current()
+	switch {
+	case to >= paxos.MaxReplicas || !m.All().Has(to):
+		return noSuchMember(m, to)
+	case !m.Voters.Has(to):
+		return fmt.Errorf("member %d does not count, so it cannot lead", to)
+	case m.Places[to].Drained:
+		return fmt.Errorf("member %d is drained: run diskvctl member undrain %d first", to, to)
+	case !current.Has(to) && r.justElected():
+		return pending("the new leader hears the members")
+	case !current.Has(to):
+		return fmt.Errorf("member %d is down or behind, so it cannot lead", to)
+	}
+	for id := range current.All() {
+		if m.Rank(id) > m.Rank(to) {
+			return fmt.Errorf("member %d has a higher priority than member %d, and would take the leadership back: see diskvctl member priority", id, to)
+		}
+	}
+	r.core.TransferLeadershipTo(to)
+	return pending("the leader hands over to member %d", to)
+}
+
+// HandOver begins a transfer of the leadership to the best other member. It returns ErrPending if the
+// transfer is under way, and never nil.
+func (r *Replica) HandOver() error {
+	if !r.leading {
+		return ErrNotLeader
+	}
+	if err := r.core.MayChange(); err != nil {
+		return err
+	}
+	lagging := r.Members().Voters &^ r.core.Current()
+	switch {
+	case r.core.TransferLeadership(slices.Collect(lagging.All())...):
+		return pending("the leader hands over")
+	case r.justElected() && lagging != 0:
+		return pending("the new leader hears the members")
+	}
+	return errors.New("no other member is up and has caught up, so none can lead")
+}
