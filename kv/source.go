@@ -2,6 +2,7 @@ package kv
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"diskv/internal/release"
@@ -69,7 +70,7 @@ func editsSource(c *command.Call) bool {
 
 // follow implements DISKV.FOLLOW host:port. An empty address ends the following.
 func follow(c *command.Call) {
-	if address := string(c.Args[1]); address != upstream.Line(address) {
+	if address := string(c.Args[1]); address != "" && !isHostAndPort(address) {
 		c.Fail("ERR invalid address of a source")
 		return
 	}
@@ -87,6 +88,13 @@ func follow(c *command.Call) {
 	}
 	c.Space.NoteEffect(s.source.Link ^ keyspace.Witness(nil, c.Args[1])<<32)
 	c.OK()
+}
+
+// isHostAndPort reports whether an address is one line that ends with a port.
+func isHostAndPort(address string) bool {
+	colon := strings.LastIndexByte(address, ':')
+	_, err := strconv.ParseUint(address[colon+1:], 10, 16)
+	return colon > 0 && err == nil && address == upstream.Line(address)
 }
 
 // changeLogin implements DISKV.SOURCELOGIN USER name | PASSWORD password | TLS yes|no. It holds from

@@ -34,6 +34,9 @@ func newFollower(t *testing.T, before ...string) *follower {
 	for _, line := range before {
 		require.NotContains(t, f.do(line), "ERR")
 	}
+	for _, wrong := range []string{"source", ":6379", "source:", "source:http", "source:65536"} {
+		require.Contains(t, f.do("DISKV.FOLLOW "+wrong), "invalid address of a source")
+	}
 	require.Equal(t, stepDone, f.do("DISKV.FOLLOW source:6379"))
 	f.claim()
 	return f
