@@ -91,6 +91,8 @@ type Source struct {
 	mu     sync.Mutex
 	seen   contents
 	config *tls.Config // from the last valid contents
+
+	lifetimes []lifetime // of config
 }
 
 // Follow loads the files, and returns their source.
@@ -100,10 +102,12 @@ func (f Files) Follow(logger *slog.Logger) (*Source, error) {
 		return nil, err
 	}
 	config, err := f.parse(c)
+	s := &Source{files: f, logger: logger, seen: c, config: config}
 	if err == nil {
+		s.lifetimes = lifetimesOf(config, c)
 		f.warnOfDamage(c, logger)
 	}
-	return &Source{files: f, logger: logger, seen: c, config: config}, err
+	return s, err
 }
 
 // Config returns settings for one connection, which the caller may change. It reads the
@@ -111,17 +115,22 @@ func (f Files) Follow(logger *slog.Logger) (*Source, error) {
 func (s *Source) Config() *tls.Config {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.refresh()
+	return s.config.Clone()
+}
+
+// refresh takes changed files if they are valid. The caller holds the lock.
+func (s *Source) refresh() {
 	if c, unread := s.files.read(); c != s.seen {
 		s.seen = c
 		if config, err := s.files.parse(c); err != nil {
 			s.logger.Warn("the TLS files are invalid, and the previous ones stay in use: correct them", "error", cmp.Or(unread, err))
 		} else {
-			s.config = config
+			s.config, s.lifetimes = config, lifetimesOf(config, c)
 			s.logger.Info("loaded new TLS files")
 			s.files.warnOfDamage(c, s.logger)
 		}
 	}
-	return s.config.Clone()
 }
 
 // Server returns the settings of a listener. With authClients each client needs a certificate.
