@@ -94,14 +94,17 @@ func memoryUsage(c *command.Call) {
 			return
 		}
 	}
-	describeObject(c, func(it keyspace.Item) {
-		n := ItemMemory + it.Length()
-		if it.Expiry() != 0 {
-			n += DeadlineMemory
-		}
-		if it.HasDates() {
-			n += DeadlineMemory
-		}
-		c.Out = resp.AppendInt(c.Out, int64(n))
-	})
+	describeObject(c, func(it keyspace.Item) { c.Out = resp.AppendInt(c.Out, MemoryOf(it)) })
+}
+
+// MemoryOf returns the share of a key in the memory account.
+func MemoryOf(it keyspace.Item) int64 {
+	n := ItemMemory + it.Length()
+	if it.Expiry() != 0 {
+		n += DeadlineMemory
+	}
+	if it.HasDates() {
+		n += DeadlineMemory
+	}
+	return int64(n)
 }
