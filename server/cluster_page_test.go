@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +41,7 @@ func TestPageGathersReportsWithSecretAndTLS(t *testing.T) {
 	dir, config := newAuthority(t)
 	g := steadyGroup(t, 3, withTLS(dir), secured, func(o *server.Options) { o.SlowSync = 0 })
 	for _, n := range g.nodes {
-		awaitPage(t, config, "https://default:"+firstPassword+"@"+n.HTTPAddr()+"/cluster.json", `"can_lose":1,"findings":[]`)
+		awaitPage(t, config, "https://default:"+firstPassword+"@"+n.HTTPAddr()+"/cluster.json", `"can_lose":1,"findings":[]`, `"soon":false,"flag":"--tls-`)
 	}
 }
 
@@ -65,6 +67,35 @@ func TestPageShowsPrivateDataOnlyAfterALogin(t *testing.T) {
 	require.Equal(t, "OK", c.do("ACL SETUSER watcher +diskv.report"))
 	require.Equal(t, "OK", c.do("AUTH watcher w"))
 	require.Contains(t, c.do("DISKV.REPORT state"), "-NOPERM only members")
+}
+
+func TestPageNamesLargeKeysOnlyToThoseWhoMayListThem(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 1)
+	c, host := g.dial(0), g.nodes[0].HTTPAddr()
+	for _, line := range []string{
+		"ACL SETUSER admin on >a +@all", "ACL SETUSER watcher on >w +info +slowlog", "ACL SETUSER first on >f +info +scan +select db=0",
+		"CONFIG SET slowlog-log-slower-than -1", "SLOWLOG RESET", "SET private-0 " + strings.Repeat("v", 5000), "SELECT 3", "SET private-3\xff v",
+	} {
+		require.Equal(t, "OK", c.do(line))
+	}
+	require.Equal(t, "OK", c.do("SELECT 0"))
+	size := `"type":"string","bytes":` + c.do("MEMORY USAGE private-0")
+	awaitPage(t, nil, "http://admin:a@"+host+"/cluster.json", `[{"db":0,"name":"\"private-0\"",`+size, `"\"private-3\\xff\""`)
+	require.NotContains(t, awaitPage(t, nil, "http://first:f@"+host+"/cluster.json", "private-0", `"db":3`), "private-3")
+	for _, visitor := range []string{"", "watcher:w@"} {
+		require.NotContains(t, awaitPage(t, nil, "http://"+visitor+host+"/cluster.json", size), "private-")
+	}
+}
+
+func TestPageShowsAPipelineInOneRow(t *testing.T) {
+	t.Parallel()
+	g := steadyGroup(t, 1)
+	c := g.dial(0)
+	require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
+	c.pipeline(slices.Repeat([]string{"SET k v", "INCR n"}, 20)...)
+	text := awaitPage(t, nil, "http://"+g.nodes[0].HTTPAddr()+"/cluster.json", `"others":39`)
+	require.Len(t, regexp.MustCompile(`"command":"(set|incr)"`).FindAllString(text, -1), 1)
 }
 
 func TestChartsIncludeMembersWithoutHTTP(t *testing.T) {

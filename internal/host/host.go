@@ -6,6 +6,11 @@ package host
 
 import (
 	"errors"
+	"os"
+	"runtime/metrics"
+	"strconv"
+	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,6 +23,29 @@ func HungUp(fd uintptr) bool {
 			return err == nil && asked[0].Revents&(peerClosed|unix.POLLHUP|unix.POLLERR|unix.POLLNVAL) != 0
 		}
 	}
+}
+
+// Resident returns the bytes that this process has in RAM. Where the system does not tell them,
+// it returns the bytes that the Go runtime holds.
+func Resident() uint64 {
+	text, _ := os.ReadFile("/proc/self/statm")
+	if f := strings.Fields(string(text)); len(f) > 1 {
+		if pages, err := strconv.ParseUint(f[1], 10, 64); err == nil {
+			return pages * uint64(os.Getpagesize())
+		}
+	}
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
+}
+
+// ProcessorTime returns the time that this process has computed, or 0 if that is unknown.
+func ProcessorTime() time.Duration {
+	var usage unix.Rusage
+	if unix.Getrusage(unix.RUSAGE_SELF, &usage) != nil {
+		return 0
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // PeakResident returns the most bytes that this process has had in RAM, or 0 if that is unknown.

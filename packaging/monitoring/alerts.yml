@@ -10,6 +10,17 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader and answers nothing."
           description: Run diskvctl status, and start the missing members.
 
+      # Service discovery drops the targets of deleted pods, and then no other rule has data.
+      - alert: DiskvTargetsVanished
+        expr: |
+          count by (job, group) (last_over_time(up{job=~".*diskv.*"}[1d])) unless on (job, group) up
+          or on () absent(up{job=~".*diskv.*"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target of diskv{{ with $labels.job }} in group {{ $labels.group }} of {{ . }}{{ end }}."
+          description: Check the members and the discovery of targets. After the planned end of a group, silence this for a day.
+
       - alert: DiskvGroupAtRisk
         expr: max by (job, group) (diskv_can_lose_members and diskv_members > 1) == 0
         for: 5m
@@ -41,6 +52,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or not ready."
           description: Run diskvctl status for the reason.
+
+      - alert: DiskvCertificateExpiresSoon
+        expr: diskv_certificate_expiry_timestamp_seconds - time() and diskv_certificate_expires_soon == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: Replace the file that diskvctl doctor names. No restart is needed.
 
       - alert: DiskvDiskFillsUp
         expr: predict_linear(diskv_disk_free_bytes[6h], 86400) < 0

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"cmp"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -36,17 +35,6 @@ type Usage struct {
 
 func (u Usage) plus(v Usage) Usage {
 	return Usage{u.Connections + v.Connections, u.Blocked + v.Blocked, u.Subscribed + v.Subscribed, u.UnsentBytes + v.UnsentBytes}
-}
-
-// reportSlow is an entry of the slow log.
-type reportSlow struct {
-	Time    int64   `json:"time"` // s since the Unix epoch
-	Seconds float64 `json:"seconds"`
-	Command string  `json:"command"`
-	Stage   string  `json:"stage"` // the slowest one
-	// Only visitors with the rights see these two.
-	Arguments string `json:"arguments,omitempty"`
-	Client    string `json:"client,omitempty"`
 }
 
 // program holds the connections of one origin.
@@ -93,27 +81,4 @@ func (r *memberReport) addClients(clients Clients) {
 		all[o], r.Usage = all[o].plus(usage), r.Usage.plus(usage)
 	}
 	r.Programs = largest(all)
-}
-
-// addSlow describes the newest slow commands. Their names come from the table, so they hold
-// no bytes of a client.
-func (r *memberReport) addSlow(metrics *Metrics) {
-	for _, e := range metrics.SlowLog.Newest(maxRows) {
-		var args [][]byte
-		for _, arg := range e.Args {
-			args = append(args, []byte(arg))
-		}
-		name := ""
-		if spec, ok := metrics.table.Find(args); ok {
-			if betweenMembers(spec) {
-				continue
-			}
-			name = metrics.Command(spec).name
-			args = args[1+strings.Count(name, "|"):]
-		}
-		r.Slow = append(r.Slow, reportSlow{
-			Time: e.At.Unix(), Seconds: e.Stages.Total().Seconds(), Command: name, Stage: e.Stages.Slowest().String(),
-			Arguments: shorten(strings.Trim(fmt.Sprintf("%q", args), "[]")), Client: e.Addr,
-		})
-	}
 }

@@ -52,9 +52,10 @@ type member struct {
 	Version   string  `json:"version"`
 	Uptime    float64 `json:"uptime_seconds"`
 	Lag       *uint64 `json:"lag"`
-	Rate      float64 `json:"rate"`
 	FreeBytes int64   `json:"free_bytes"`
 	LowDisk   bool    `json:"low_disk"`
+	reportProcess
+	load
 	Usage
 
 	report *memberReport // nil: no answer
@@ -118,7 +119,8 @@ func (s *survey) group(listed reportGroup) *group {
 		case len(r.Members) != len(listed.Addresses):
 			m.Cause = "the process there has other --peers"
 		default:
-			m.report, m.Version, m.Uptime, m.Rate, m.Usage = r, r.Version, r.Uptime, r.Rate, r.Usage
+			m.report, m.Version, m.Uptime, m.Usage = r, r.Version, r.Uptime, r.Usage
+			m.load, m.reportProcess = r.load, r.Process
 			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.Disk.FreeBytes < r.Disk.MinFreeBytes && (r.Disk.FreeBytes > 0 || r.Disk.Low) // 0 may mean unknown
 		}
 		g.Members = append(g.Members, m)
@@ -150,8 +152,13 @@ func (g *group) answering(yield func(*member) bool) {
 	}
 }
 
+// those returns the members that pass a test.
+func (g *group) those(passes func(*member) bool) []*member {
+	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return !passes(m) })
+}
+
 func (g *group) inState(state string) []*member {
-	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return m.State != state })
+	return g.those(func(m *member) bool { return m.State == state })
 }
 
 // findLeader takes the leader with the most followers. A deposed one may still claim the role.

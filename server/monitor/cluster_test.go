@@ -85,6 +85,9 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		change(w[addr])
 		return w
 	}
+	expiring := func(r *memberReport) {
+		r.Certificate = &reportCertificate{Expires: 86400, Soon: true, Flag: "--tls-ca-file"}
+	}
 	low := func(r *memberReport) { r.Disk.Low, r.Disk.FreeBytes, r.Disk.MinFreeBytes = true, 1<<20, 3<<20 }
 	for _, tt := range []struct {
 		world     world
@@ -116,6 +119,8 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Archive = &reportArchive{Lag: 2} }), healthy, 1, "survives"},
 		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Archive = &reportArchive{Lag: 90} }), degraded, 1, "the last 1m30s"},
 		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Archive = &reportArchive{} }), degraded, 1, "the same --archive"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Certificate = &reportCertificate{Expires: 86400} }), healthy, 1, "survives"},
+		{with(with(plain("Lff"), "1:1", expiring), "1:2", expiring), degraded, 1, "Members 1 and 2 of the group have a certificate in --tls-ca-file that expires on 1970-01-02"},
 		{sharded("Lff", "fLf", "ffL"), healthy, 1, "Each group survives"},
 		{sharded("Lff", "fL-", "-fL"), atRisk, 0, "stops group 1 or group 2"},
 		{sharded("Lff", "fL-", "---"), unavailable, 0, "keys of group 2 fail"},
@@ -182,7 +187,7 @@ func TestRightsEndAtTheOwnGroup(t *testing.T) {
 		r.Slow, r.Programs = []reportSlow{{Arguments: private, Client: private}}, []program{{Origin: Origin{Name: private}}}
 	}
 	c := w.survey("1:1").cluster()
-	for granted, want := range map[rights]int{{}: 0, {Clients: true}: 1, {Arguments: true}: 6, {true, true}: 7} {
+	for granted, want := range map[rights]int{{}: 0, {Clients: true}: 1, {Arguments: true}: 6, {true, true, true}: 7} {
 		text, err := json.Marshal(c.shownTo(granted, "2:0"))
 		require.NoError(t, err)
 		require.Equal(t, want, strings.Count(string(text), "private-"))

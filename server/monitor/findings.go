@@ -55,6 +55,7 @@ func (c *cluster) examine(g *group) {
 		c.examineOutage(g)
 	}
 	c.examineRoom(g)
+	c.examineCertificates(g)
 	for m := range g.answering {
 		r := m.report
 		if r.StateDiffers {
@@ -175,7 +176,7 @@ func (c *cluster) examineRoom(g *group) {
 	if g.Serving && r.Role == "leader" && r.Disk.Low {
 		level = refusing
 	}
-	if low := slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return !m.LowDisk }); len(low) > 0 {
+	if low := g.those(func(m *member) bool { return m.LowDisk }); len(low) > 0 {
 		var needs []string
 		for _, m := range low {
 			needs = append(needs, fmt.Sprintf("Free at least %s on the disk of %s.", size(m.report.Disk.MinFreeBytes-m.FreeBytes), m.place()))

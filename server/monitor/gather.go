@@ -28,7 +28,7 @@ const (
 // memberReport describes a member to another one. It holds private data; see [cluster.shownTo].
 type memberReport struct {
 	report
-	Rate     float64      `json:"rate"` // reads and writes in the last second
+	load
 	Usage    Usage        `json:"usage"`
 	Programs []program    `json:"programs"`
 	Slow     []reportSlow `json:"slow"`
@@ -60,11 +60,8 @@ func (m *Monitor) ownReport() (*memberReport, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &memberReport{report: *state}
+		r := &memberReport{report: *state, load: m.trends.load()}
 		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
-		if points := m.trends.points(0); len(points) > 0 {
-			r.Rate = points[len(points)-1][columnReads] + points[len(points)-1][columnWrites]
-		}
 		if r.Group != shardmasters { // their clients are the groups
 			r.addClients(m.clients)
 			r.addSlow(m.metrics)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/kv"
 	"diskv/server/node"
 )
@@ -20,6 +21,7 @@ const (
 type history struct {
 	metrics *Metrics
 	last    reading
+	evicted int64 // the store's count at the last reading
 
 	mu      sync.Mutex
 	samples []sample // oldest first
@@ -61,10 +63,13 @@ type reading struct {
 	reads, writes, errors           uint64
 	forwardedReads, forwardedWrites uint64
 	commands, sync, commit, size    Distribution
+	processor                       time.Duration
+	hits, misses                    int64 // CONFIG RESETSTAT resets them
+	evicted                         int64 // while this member led
 }
 
 func (m *Metrics) read(now time.Time) reading {
-	r := reading{at: now, sync: m.syncTime.read(), commit: m.commitTime.read(), size: m.batchCommands.read()}
+	r := reading{at: now, processor: host.ProcessorTime(), sync: m.syncTime.read(), commit: m.commitTime.read(), size: m.batchCommands.read()}
 	for spec, s := range m.commands {
 		c := s.read()
 		if c.Calls()+c.Rejected == 0 || betweenMembers(spec) {
@@ -110,6 +115,11 @@ func (r *reading) since(before *reading) sample {
 // take adds a sample.
 func (h *history) take(now time.Time, s *node.Status) {
 	r := h.metrics.read(now)
+	r.hits, r.misses, r.evicted = s.Hits, s.Misses, h.last.evicted
+	if s.Members != nil { // all members evict the same keys, so only the leader counts them
+		r.evicted += max(s.Evicted-h.evicted, 0)
+	}
+	h.evicted = s.Evicted
 	next := r.since(&h.last)
 	h.last = r
 	next.Clients = h.metrics.Clients.Load()

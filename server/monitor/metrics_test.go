@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir/archive"
+	"diskv/internal/certs"
 	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
@@ -91,6 +92,7 @@ func existingMetrics() []string {
 	exporter{ch: exported}.status(&leader)
 	exporter{ch: exported}.counts(m)
 	exporter{ch: exported}.feed(0, 0)
+	exporter{ch: exported}.certificate(&certs.Expiry{})
 	close(exported)
 	var there []string
 	for metric := range exported {

@@ -79,8 +79,15 @@ func (m *Monitor) serveCluster(w http.ResponseWriter, r *http.Request) {
 	rights := rights{
 		Arguments: m.clients.Trusts(user, password, "slowlog", "get"),
 		Clients:   m.clients.Trusts(user, password, "client", "list"),
+		Keys:      m.clients.Trusts(user, password, "scan", "0"),
 	}
-	serveJSON(w, c.shownTo(rights, r.URL.Query().Get("member")), nil)
+	shown := c.shownTo(rights, r.URL.Query().Get("member"))
+	if !m.node.Options().Shardmaster() {
+		shown.Largest = m.largest.ask().shownTo(func(db int) bool {
+			return rights.Keys && (db == 0 || m.clients.Trusts(user, password, "select", strconv.Itoa(db)))
+		})
+	}
+	serveJSON(w, shown, nil)
 }
 
 // serveCharts serves the charts of the cluster for the period in ?period=.

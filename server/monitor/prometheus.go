@@ -17,6 +17,7 @@ func (*Monitor) Describe(chan<- *prometheus.Desc) {}
 func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	e := exporter{ch: ch}
 	e.counts(m.metrics)
+	e.certificate(m.expiry())
 	if s, err := m.node.Status(); err == nil {
 		e.status(&s)
 		e.feed(m.metrics.Replicas())

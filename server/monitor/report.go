@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server/node"
@@ -13,9 +14,10 @@ import (
 // report is the content of /status.json. docs/monitoring.md describes the fields. New
 // fields may be added, but existing ones never change.
 type report struct {
-	Time    int64   `json:"time"` // ms since the Unix epoch
-	Version string  `json:"version"`
-	Uptime  float64 `json:"uptime_seconds"`
+	Time    int64         `json:"time"` // ms since the Unix epoch
+	Version string        `json:"version"`
+	Uptime  float64       `json:"uptime_seconds"`
+	Process reportProcess `json:"process"`
 
 	Cluster string `json:"cluster"`
 	Service string `json:"service"`
@@ -72,10 +74,11 @@ type report struct {
 		Bytes      int64 `json:"bytes"`
 		TotalBytes int64 `json:"total_bytes"`
 	} `json:"receiving"`
-	StateDiffers bool           `json:"state_differs"`
-	OverLimit    bool           `json:"commands_over_limit"` // within the last minutes
-	Archive      *reportArchive `json:"archive"`             // null without --archive
-	Source       *reportSource  `json:"source"`              // null without REPLICAOF
+	StateDiffers bool               `json:"state_differs"`
+	OverLimit    bool               `json:"commands_over_limit"` // within the last minutes
+	Archive      *reportArchive     `json:"archive"`             // null without --archive
+	Source       *reportSource      `json:"source"`              // null without REPLICAOF
+	Certificate  *reportCertificate `json:"certificate"`         // null without TLS
 
 	Keys     int   `json:"keys"`
 	Expires  int   `json:"expires"`
@@ -88,6 +91,12 @@ type report struct {
 
 	Commands []reportCommand `json:"commands"` // called commands, the most frequent first
 	History  []sample        `json:"history"`
+}
+
+// reportProcess is zero in the report of release 0.1.
+type reportProcess struct {
+	Seconds       float64 `json:"processor_seconds"` // since the start
+	ResidentBytes uint64  `json:"resident_bytes"`
 }
 
 // reportArchive describes the continuous backup. Only the log has its errors, which name the store.
@@ -202,7 +211,8 @@ func (m *Monitor) report(after int64) (*report, error) {
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil}
 	}
-	r.Source = sourceOf(&s)
+	r.Source, r.Certificate = sourceOf(&s), certificateOf(m.expiry())
+	r.Process = reportProcess{host.ProcessorTime().Seconds(), host.Resident()}
 	r.Members = m.reportMembers(&s)
 	r.addShards(&s)
 	r.addProblems(m, &s)
@@ -318,6 +328,9 @@ func (r *report) addProblems(m *Monitor, s *node.Status) {
 	}
 	if text, next := r.Source.trouble(); text != "" {
 		r.Problems = append(r.Problems, sentence(text)+" "+next)
+	}
+	if c := r.Certificate; c != nil && c.Soon {
+		r.Problems = append(r.Problems, "This member has "+c.problem(r.Time)+". Replace the file; no restart is needed.")
 	}
 	if r.OverLimit {
 		r.Problems = append(r.Problems, "This member "+overrunProblem+". "+overrunRemedy)

@@ -33,6 +33,7 @@ type SlowCommand struct {
 	// GET may see more than the first.
 	Args       []string
 	Addr, Name string // of the client
+	client     uint64
 }
 
 // slowEntry is a SlowCommand whose arguments lie in reused memory.
@@ -65,7 +66,12 @@ func (l *SlowLog) WantsSize(bytes int) bool {
 
 // Add records a slow command of the client with this address and name.
 func (l *SlowLog) Add(args [][]byte, stages Stages, addr, name string) {
-	l.add(args, SlowCommand{Stages: stages, Addr: addr, Name: name})
+	l.AddOf(0, args, stages, addr, name)
+}
+
+// AddOf is [SlowLog.Add] with the id of the connection. The clients of a unix socket share one address.
+func (l *SlowLog) AddOf(client uint64, args [][]byte, stages Stages, addr, name string) {
+	l.add(args, SlowCommand{Stages: stages, Addr: addr, Name: name, client: client})
 }
 
 // AddSized is [SlowLog.Add] for a large command.

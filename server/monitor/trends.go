@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/server/node"
 )
 
@@ -33,17 +34,14 @@ func (p period) end(now time.Time) int64 { return (now.Unix() - 1) / p.step * p.
 // point summarises one step of a period. Zero in a column of durations means no data.
 type point [columns]float64
 
-// The columns of a point.
+// The columns of a point. New ones go to the end, which members of older releases ignore or leave zero.
 const (
 	columnTime = iota // end of the step, in s since the Unix epoch
 
-	// A cluster has the sum of its members in these columns.
 	columnReads // a second
 	columnWrites
 	columnErrors
 	columnConnections
-
-	// A cluster has the value of its worst member in these columns.
 	columnData       // bytes
 	columnCommandP50 // us
 	columnCommandP99
@@ -53,13 +51,26 @@ const (
 	columnSyncP99
 	columnLag    // highest of the step
 	columnAbsent // members of the group that do not vote; highest of the step
+	columnHits   // a second
+	columnMisses
+	columnEvictions
+	columnCores    // processor time, in s a second
+	columnResident // bytes
 
 	columns
 )
 
+// summed marks the columns in which a cluster has the sum of its members. In the others it has the
+// value of its worst member.
+var summed = [columns]bool{
+	columnReads: true, columnWrites: true, columnErrors: true, columnConnections: true,
+	columnHits: true, columnMisses: true, columnEvictions: true,
+}
+
 var columnNames = [columns]string{
 	"time", "reads", "writes", "errors", "connections", "data",
 	"command_p50", "command_p99", "commit_p50", "commit_p99", "sync_p50", "sync_p99", "lag", "absent",
+	"hits", "misses", "evictions", "cores", "resident",
 }
 
 // trends keeps the points of one member for each period.
@@ -79,7 +90,7 @@ type trend struct {
 // gaugesOf returns a point with the columns that need no earlier reading.
 func gaugesOf(s *node.Status, metrics *Metrics) (p point) {
 	p[columnConnections] = float64(metrics.Clients.Load())
-	p[columnData] = float64(s.Memory)
+	p[columnData], p[columnResident] = float64(s.Memory), float64(host.Resident())
 	for i, d := range s.Disks {
 		if lag, known := s.LagOf(i); known {
 			p[columnLag] = max(p[columnLag], float64(lag))
@@ -110,6 +121,7 @@ func (t *trends) take(r *reading, gauges point) {
 		}
 		p := gauges
 		p[columnTime], p[columnLag], p[columnAbsent] = float64(step*period.step), of.lag, of.absent
+		p[columnCores] = math.Round(1000*(r.processor-of.last.processor).Seconds()/r.at.Sub(of.last.at).Seconds()) / 1000
 		if !t.keyless {
 			p.measure(&of.last, r)
 		}
@@ -131,6 +143,9 @@ func (p *point) measure(before, now *reading) {
 	p[columnReads] = rate(s.Reads, now.forwardedReads-before.forwardedReads)
 	p[columnWrites] = rate(s.Writes, now.forwardedWrites-before.forwardedWrites)
 	p[columnErrors] = rate(s.Errors, 0)
+	growth := func(from, to int64) float64 { return rate(float64(to-from)/span, 0) }
+	p[columnHits], p[columnMisses] = growth(before.hits, now.hits), growth(before.misses, now.misses)
+	p[columnEvictions] = growth(before.evicted, now.evicted)
 	for column, d := range map[int]*summary{columnCommandP50: s.Commands, columnCommitP50: s.Commit, columnSyncP50: s.Sync} {
 		if d != nil {
 			p[column], p[column+1] = math.Ceil(d.P50*1e6), math.Ceil(d.P99*1e6)
@@ -144,6 +159,26 @@ func (t *trends) points(period int) []point {
 	return slices.Clone(t.of[period].points)
 }
 
+// load describes the recent work of a member.
+type load struct {
+	Rate  float64 `json:"rate"`  // reads and writes in the last second
+	Cores float64 `json:"cores"` // processor time in the last second
+	// Counts of the last five minutes. Only a leader counts evictions.
+	Hits    float64 `json:"hits"`
+	Misses  float64 `json:"misses"`
+	Evicted float64 `json:"evicted"`
+}
+
+func (t *trends) load() (l load) {
+	for _, p := range t.points(0) {
+		l.Rate, l.Cores = p[columnReads]+p[columnWrites], p[columnCores]
+		l.Hits += p[columnHits]
+		l.Misses += p[columnMisses]
+		l.Evicted += p[columnEvictions]
+	}
+	return l
+}
+
 // chart combines the points of several members.
 type chart struct {
 	period
@@ -154,20 +189,20 @@ type chart struct {
 func newChart(p period, now time.Time) *chart { return &chart{p, p.end(now), make(map[int64]point)} }
 
 // add adds the points of one more member.
-func (c *chart) add(points []point) { c.merge(points, columnConnections) }
+func (c *chart) add(points []point) { c.merge(points, summed) }
 
 // keep raises the chart to an earlier one. So it keeps the past of a member that has failed since.
-func (c *chart) keep(earlier []point) { c.merge(earlier, columnTime) }
+func (c *chart) keep(earlier []point) { c.merge(earlier, [columns]bool{}) }
 
-// merge adds the columns up to lastSum, and takes the maximum of the others.
-func (c *chart) merge(points []point, lastSum int) {
+// merge adds the marked columns, and takes the maximum of the others.
+func (c *chart) merge(points []point, adds [columns]bool) {
 	for _, p := range points {
 		at := int64(p[columnTime])
 		if at > c.until || at < c.until-c.length {
 			continue
 		}
 		for i, v := range c.byTime[at] {
-			if i > columnTime && i <= lastSum {
+			if adds[i] {
 				p[i] += v
 			} else {
 				p[i] = max(p[i], v)

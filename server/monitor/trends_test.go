@@ -1,12 +1,16 @@
 package monitor
 
 import (
+	"encoding/json"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/replica"
+	"diskv/server/node"
 )
 
 func TestTrendsCoverTheirPeriodsAndKeepPeaks(t *testing.T) {
@@ -41,6 +45,32 @@ func TestChartCombinesMembersAndRemembersFailedOnes(t *testing.T) {
 	later.add(one)
 	later.keep(c.points())
 	require.Equal(t, c.points(), later.points())
+}
+
+func TestGroupCountsEachEvictionOnceAndOutlastsAReset(t *testing.T) {
+	h := history{metrics: newTestMetrics(), last: reading{at: time.Unix(0, 0)}}
+	var all trends
+	all.begin(&h.last)
+	for i, now := range []struct {
+		leads         bool
+		hits, evicted int64
+	}{{false, 4, 100}, {true, 10, 103}, {true, 0, 0}, {true, 5, 2}, {false, 5, 50}} {
+		s := node.Status{Hits: now.hits, Misses: int64(i), Evicted: now.evicted}
+		if now.leads {
+			s.Members = []replica.MemberStatus{}
+		}
+		h.take(time.Unix(int64(i+1), 0), &s)
+		all.take(&h.last, point{})
+	}
+	l := all.load()
+	require.Equal(t, []float64{15, 4, 5}, []float64{l.Hits, l.Misses, l.Evicted})
+}
+
+// Release 0.1 has 14 columns.
+func TestPointsOfTheFirstReleaseAreUnderstood(t *testing.T) {
+	var points []point
+	require.NoError(t, json.Unmarshal([]byte("[[1,2,0,0,0,3,0,0,0,0,0,0,0,4]]"), &points))
+	require.Equal(t, []point{{columnTime: 1, columnReads: 2, columnData: 3, columnAbsent: 4}}, points)
 }
 
 func TestVisitorsShareOneRenewal(t *testing.T) {

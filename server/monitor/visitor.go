@@ -10,6 +10,7 @@ import (
 type rights struct {
 	Arguments bool `json:"arguments"` // and the clients of slow commands
 	Clients   bool `json:"clients"`
+	Keys      bool `json:"keys"` // names of the largest ones
 }
 
 // shownCluster is the content of /cluster.json.
@@ -18,6 +19,7 @@ type shownCluster struct {
 	Rights   rights         `json:"rights"`
 	Slow     []shownCommand `json:"slow"`
 	Programs []program      `json:"programs"`
+	Largest  *shownKeys     `json:"largest"`  // of the serving member; null on a shardmaster
 	Selected string         `json:"selected"` // address of the member with the Details
 	Details  *report        `json:"details"`  // null: no answer
 }

@@ -17,7 +17,7 @@ func (c *client) noteLatency(took time.Duration) (slow bool) {
 }
 
 func (c *client) logSlow(args [][]byte, stages monitor.Stages) {
-	c.server.metrics.SlowLog.Add(args, stages, c.addr, c.state.name)
+	c.server.metrics.SlowLog.AddOf(c.id, args, stages, c.addr, c.state.name)
 }
 
 // noReply is the size of a reply that is still to come.

@@ -68,9 +68,11 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 		for _, m := range g.Members {
 			require.Contains(t, p.text("#groups"), m.Addr)
 		}
-		require.Equal(t, "9", p.eval("document.querySelectorAll('#charts figure').length"))
+		require.Equal(t, "12", p.eval("document.querySelectorAll('#charts figure').length"))
 		p.await("[...document.querySelectorAll('#charts path:not(.at)')].every(p => p.getAttribute('d').length > 20)")
 		p.await("[...document.querySelectorAll('#charts .empty')].every(e => e.textContent === '')")
+		p.awaitText("#largest", "string")
+		p.awaitText("#groups", "resident")
 		p.awaitText("#clients", "Hosts, users and names are hidden")
 		p.eval(fmt.Sprintf("document.querySelectorAll('.member')[%d].click()", leader.Index))
 		p.awaitText("#details", leader.Dir)

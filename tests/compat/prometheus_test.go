@@ -54,6 +54,10 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 	type object = map[string]any
 	var tests []object
 	var tested []string
+	vanished := series{}
+	for name := range healthyLeader {
+		vanished[name] = "1 stale"
+	}
 	for _, c := range []struct {
 		alerts  string
 		changes series
@@ -61,6 +65,9 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"", nil},
 		{"NoLeader", series{"diskv_leading": "0x70"}},
 		{"NoLeader MemberDown", series{"up": "0x70", "diskv_leading": "1 stale", "diskv_ready": "1 stale"}},
+		{"TargetsVanished", vanished},
+		{"", series{"diskv_certificate_expiry_timestamp_seconds": "9000x70", "diskv_certificate_expires_soon": "0x70"}},
+		{"CertificateExpiresSoon", series{"diskv_certificate_expiry_timestamp_seconds": "9000x70", "diskv_certificate_expires_soon": "1x70"}},
 		{"MemberDown", series{"diskv_ready": "0x70"}},
 		{"GroupAtRisk", series{"diskv_can_lose_members": "0x70"}},
 		{"", series{"diskv_can_lose_members": "0x70", "diskv_members": "1x70"}},
@@ -102,6 +109,10 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 			{"expr": `count by (group, alertname) (ALERTS{alertstate="firing"})`, "eval_time": "70m", "exp_samples": firing},
 		}})
 	}
+	tests = append(tests, object{"interval": "1m", "promql_expr_test": []object{{ // no target was ever found
+		"expr": `count by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": "10m",
+		"exp_samples": []object{{"labels": `{alertname="DiskvTargetsVanished"}`, "value": 1}},
+	}}})
 	rules, text := monitoringFile(t, "alerts.yml")
 	for _, alert := range regexp.MustCompile(`alert: Diskv(\w+)`).FindAllStringSubmatch(text, -1) {
 		require.Contains(t, tested, alert[1])

@@ -2,11 +2,8 @@ package admin
 
 import (
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
-	"strings"
 
 	"diskv/internal/host"
 	"diskv/internal/resp"
@@ -40,14 +37,7 @@ type memory struct {
 func readMemory() memory {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	out := memory{heap: m.HeapAlloc, runtime: m.Sys - m.HeapReleased, resident: m.Sys - m.HeapReleased}
-	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
-		if f := strings.Fields(string(b)); len(f) > 1 {
-			if pages, err := strconv.ParseUint(f[1], 10, 64); err == nil {
-				out.resident = pages * uint64(os.Getpagesize())
-			}
-		}
-	}
+	out := memory{heap: m.HeapAlloc, runtime: m.Sys - m.HeapReleased, resident: host.Resident()}
 	out.peak = max(out.resident, host.PeakResident())
 	return out
 }

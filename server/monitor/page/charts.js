@@ -8,12 +8,15 @@ const charts = [
   { name: 'Commands/s', show: rate, lines: [line('writes', 'two', 'writes'), line('reads', 'one', 'reads')] },
   { name: 'Latency', show: seconds, lines: quantiles('command') },
   { name: 'Errors and redirects/s', show: rate, lines: [line('', 'two', 'errors')] },
+  { name: 'Hit ratio', show: percent, lines: [{ key: '', cls: 'one', of: p => ratio(p.hits, p.misses) }] },
+  { name: 'Evicted keys/s', show: rate, lines: [line('', 'two', 'evictions')] },
+  { name: 'Connections, with members', show: whole, lines: [line('', 'one', 'connections')] },
   { name: 'Commit', show: seconds, lines: quantiles('commit') },
   { name: 'Disk sync', show: seconds, lines: quantiles('sync') },
   { name: 'Follower lag in slots', show: whole, lines: [line('', 'two', 'lag')] },
   { name: 'Missing members of a group', show: whole, lines: [line('', 'two', 'absent')] },
-  { name: 'Data of the largest group', show: bytes, binary: true, lines: [line('', 'one', 'data')] },
-  { name: 'Connections, with members', show: whole, lines: [line('', 'one', 'connections')] },
+  { name: 'Processor, of one core', show: percent, lines: [line('', 'one', 'cores')] },
+  { name: 'Memory', show: bytes, binary: true, lines: [line('resident', 'two', 'resident'), line('data', 'one', 'data')] },
 ];
 const svgNS = 'http://www.w3.org/2000/svg';
 

@@ -48,6 +48,7 @@ function totals(c) {
     !stopped && total(c.can_lose ? plural(c.can_lose, 'member') : 'No member', c.config === null ? 'may fail' : 'may fail in the weakest group', c.can_lose ? '' : alarm),
     total(whole(sum(c.groups, g => g.keys)), 'keys'), total(bytes(sum(c.groups, g => g.used_bytes)), 'data'),
     total(rate(sum(members, m => m.rate)), 'commands/s'), total(whole(sum(members, m => m.connections)), 'clients'),
+    total(percent(ratio(sum(members, m => m.hits), sum(members, m => m.misses))), 'hit ratio, 5 min'), total(whole(sum(members, m => m.evicted)), 'evicted, 5 min'),
   ];
 }
 
@@ -58,10 +59,11 @@ function member(g, m, mixed) {
   const lines = m.cause
     ? [m.address, m.cause + (m.silent_seconds === null ? '' : ' · silent for ' + age(m.silent_seconds))]
     : [m.address + (mixed ? ' · ' + m.version : '') + ' · up ' + age(m.uptime_seconds),
-      bytes(m.free_bytes) + ' free' + (m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
+      m.resident_bytes && percent(m.cores) + ' processor · ' + bytes(m.resident_bytes) + ' resident',
+      bytes(m.free_bytes) + ' disk free' + (m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
   return h('a', { class: 'member ' + kind, href: '#details', 'data-address': m.address },
     h('p', 'bar', h('b', '', 'Member ' + m.member), h('span', kind === 'good' && m.state !== 'leader' ? 'state' : 'state strong', state)),
-    lines.map(text => h('small', '', text)));
+    lines.filter(Boolean).map(text => h('small', '', text)));
 }
 
 function sourceState(s) {
@@ -74,7 +76,7 @@ function group(c, g, mixed) {
   const reserve = g.serving ? 'can lose ' + (g.can_lose || 'none') : g.needed + ' needed';
   const content = masters ? ['config ' + whole(c.config)] : [
     g.members.every(m => m.cause) ? 'content unknown' : (c.config === null ? '' : plural(g.shards, 'shard') + ' · ') + plural(g.keys, 'key'),
-    g.limit_bytes && bytes(g.used_bytes) + ' of ' + bytes(g.limit_bytes) + ' memory'];
+    g.limit_bytes && bytes(g.used_bytes) + ' of data, limit ' + bytes(g.limit_bytes)];
   if (g.source) content.push('follows ' + g.source.address, sourceState(g.source));
   if (g.archive) content.push(g.archive.failing ? 'archive fails' : 'archive lags ' + age(g.archive.lag_seconds));
   return h('section', { class: 'group', id: 'group-' + g.group },
@@ -93,10 +95,22 @@ function privacy(c, granted, what, rule) {
 function slow(c) {
   if (c.slow.length === 0) return [h('p', 'muted', 'No recent command of a client was slow.')];
   return [table([
-    ['time', '', s => Date.now() / 1000 - s.time < 43200 ? clock(s.time * 1000) : new Date(s.time * 1000).toLocaleString('en-GB')],
+    ['time', '', s => moment(s.time)],
     ['at', 'wide', s => s.member], ['duration', 'num', s => seconds(s.seconds)], ['slowest stage', 'apart', s => s.stage],
-    ['command', 'long', s => h('code', '', s.command + ' ' + (s.arguments || ''))], c.rights.arguments && ['client', 'wide', s => s.client],
+    ['command', 'long', s => [h('code', '', s.command + ' ' + (s.arguments || '')), s.others && h('span', 'muted', ' and ' + whole(s.others) + ' more in its pipeline')]], c.rights.arguments && ['client', 'wide', s => s.client],
   ], c.slow), privacy(c, c.rights.arguments, 'Arguments', '+slowlog|get')];
+}
+
+function largest(c) {
+  if (!c.largest) return [];
+  const { time, keys } = c.largest, own = c.groups.find(g => g.members.some(m => m.address === c.self));
+  const scope = c.config !== null && own ? 'of ' + own.name + ', ' : '';
+  const head = h('div', 'bar', h('h2', '', 'Largest keys'), h('span', 'muted', scope + (time ? 'found at ' + moment(time) : 'searching')));
+  if (keys.length === 0) return [head, time && h('p', 'muted', 'There are no keys.')];
+  return [head, table([
+    ['data', 'num', k => bytes(k.bytes)], ['type', 'apart', k => k.type], keys.some(k => k.db) && ['database', '', k => String(k.db)],
+    ['key', 'long rest', k => k.name ? h('code', '', k.name) : h('span', 'muted', 'hidden')],
+  ], keys), privacy(c, c.rights.keys, 'Names of keys', '+scan')];
 }
 
 function clients(c) {
@@ -111,8 +125,10 @@ function clients(c) {
 
 const facts = s => [
   { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
-  { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', data: bytes(s.disk.data_bytes), free: bytes(s.disk.free_bytes) },
+  { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', 'disk free': bytes(s.disk.free_bytes) },
   { keys: whole(s.keys), 'with expiry': whole(s.expires), sessions: whole(s.sessions), connections: whole(s.clients), 'queued commands': whole(s.commands_queued) },
+  { data: bytes(s.memory.used_bytes), 'limit of data': bytes(s.memory.limit_bytes || null), 'resident memory': bytes(s.process.resident_bytes || null),
+    'processor time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : 'no TLS' },
   { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(s.members[s.member].epoch), starts: whole(s.members[s.member].boot) },
 ];
 
@@ -140,7 +156,7 @@ function show(c) {
   followTasks(c.tasks);
   render($('tasks'), c.tasks.map(task));
   render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
-  for (const [id, describe] of Object.entries({ totals, slow, clients, details })) render($(id), describe(c));
+  for (const [id, describe] of Object.entries({ totals, slow, largest, clients, details })) render($(id), describe(c));
   $('main').hidden = false;
 }
 

@@ -28,7 +28,11 @@ function age(s) {
   if (s < 86400) return Math.floor(s / 3600) + ' h ' + Math.floor(s % 3600 / 60) + ' min';
   return Math.floor(s / 86400) + ' d ' + Math.floor(s % 86400 / 3600) + ' h';
 }
+const percent = share => share === null ? '–' : (share > 0 && share < .1 || share > .99 && share < 1 ? (100 * share).toFixed(1) : whole(100 * share)) + ' %';
+const ratio = (hits, misses) => hits + misses > 0 ? hits / (hits + misses) : null;
 const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
+// moment shows a time in s since the Unix epoch, with its day unless it is recent.
+const moment = s => Date.now() / 1000 - s < 43200 ? clock(s * 1000) : new Date(s * 1000).toLocaleString('en-GB');
 const plural = (n, word) => whole(n) + ' ' + word + (n === 1 ? '' : 's');
 
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
