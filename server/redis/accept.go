@@ -165,7 +165,7 @@ func (srv *Server) admit(conn net.Conn, first []byte) (_ net.Conn, member bool) 
 	case err != nil || refusal != "":
 	case !transport.IsChallenge(first[0]):
 		refusal = srv.refuseStranger(conn, first[0])
-	case srv.opts.ClusterSecret.Verify(conn, srv.opts.Peers[srv.opts.Index]):
+	case srv.opts.ClusterSecret.VerifyAny(conn, srv.router.PeerAddr(srv.self()), srv.opts.OwnAddress(), srv.opts.Listen):
 		member = true
 		recognize(conn)
 		_, err = io.ReadFull(conn, first)
@@ -208,8 +208,8 @@ func (srv *Server) refuseStranger(conn net.Conn, first byte) string {
 // electsItself reports whether the member is a whole group, and leads a moment after its
 // start. In a sharded cluster, a new one first needs a connection from diskvctl init.
 func (srv *Server) electsItself() bool {
-	if o := srv.opts; !o.Single() || o.Service == paxos.ServicePlain || o.Bootstrap {
-		return o.Single()
+	if o, alone := srv.opts, srv.router.View().Alone(); !alone || o.Service == paxos.ServicePlain || o.Bootstrap {
+		return alone
 	}
 	s, err := srv.node.Status()
 	return err == nil && s.Identity.Phase != replica.PhaseForming

@@ -70,9 +70,10 @@ func (c *client) noteCommand(cmd *command) {
 // idStride exceeds the size of every group. The last digit of a client's id is its member.
 const idStride = 10
 
-// clientID returns the id of this member's nth connection. It is unique in the group.
+// clientID returns the id of this member's nth connection. It is unique in the group, also in
+// one that grows later.
 func (srv *Server) clientID(n uint64) uint64 {
-	if srv.opts.Single() {
+	if !srv.opts.Joinable() {
 		return n
 	}
 	return n*idStride + uint64(srv.opts.Index)

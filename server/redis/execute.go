@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -118,7 +119,7 @@ func (srv *Server) noRoom() string {
 	}
 	disk := srv.opts.Dir
 	if member != srv.opts.Index {
-		disk = fmt.Sprintf("member %d, %s,", member, srv.opts.Peers[member])
+		disk = fmt.Sprintf("member %d, %s,", member, srv.router.PeerAddr(paxos.ReplicaID(member)))
 	}
 	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (--min-free-bytes): writes that need more are refused until there is room",
 		disk, srv.opts.MinFreeBytes)

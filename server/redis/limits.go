@@ -13,7 +13,7 @@ func (srv *Server) countReplicas(r *replica.Replica) {
 	members := r.Status().Members
 	good, lag := int64(0), srv.settings.MaxLag.Load()
 	for i, m := range members {
-		if i != srv.opts.Index && m.Match > 0 && int64(m.Silence/time.Second) <= lag {
+		if srv.countsAsFollower(r, i) && m.Match > 0 && int64(m.Silence/time.Second) <= lag {
 			good++
 		}
 	}

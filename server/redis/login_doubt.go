@@ -27,7 +27,7 @@ const errUnconfirmed = "CLUSTERDOWN no leader has confirmed the login of this co
 // password to revoke, a shardmaster has a fixed one, and a single node knows every edit.
 func (c *client) doubtLogin(since time.Duration, hash string) {
 	var d *doubt
-	if o := c.server.opts; !c.isMember() && !o.Shardmaster() && (!o.Single() || !c.login.roster.loaded) {
+	if srv := c.server; !c.isMember() && !srv.opts.Shardmaster() && (!srv.router.View().Alone() || !c.login.roster.loaded) {
 		d = &doubt{since, c.state.user, hash}
 	}
 	c.doubt.Store(d)

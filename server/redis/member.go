@@ -57,7 +57,7 @@ func (c *client) greets(cmd *command) bool {
 // mayAskGroup reports whether commands of this client may reach the clients of other members.
 // A login in doubt reaches only this member.
 func (c *client) mayAskGroup() bool {
-	return !c.forwarded && !c.sentinel && !c.server.opts.Single() && !c.server.opts.Shardmaster() && c.settle() == nil
+	return !c.forwarded && !c.sentinel && c.server.opts.Joinable() && !c.server.opts.Shardmaster() && c.settle() == nil
 }
 
 // speaksForGroup reports whether a pause or a monitor at this member covers all members. Clients

@@ -43,7 +43,7 @@ func (c *client) countsGroup() bool {
 func (c *client) publish(b *batch) {
 	srv, scope, others := c.server, kv.ToShard, c.server.router.Siblings()
 	if b.kind == publications {
-		scope, others = kv.ToCluster, append(others, srv.router.View().Strangers()...)
+		scope, others = kv.ToCluster, append(others, srv.router.Strangers()...)
 	}
 	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
 	// should usually win, as in Redis.
@@ -86,7 +86,11 @@ func (srv *Server) audience() kv.Audience {
 // renewCensus keeps the census up to date. The event loop calls it, so that the notes of an idle
 // member leave with its heartbeats.
 func (srv *Server) renewCensus(r *replica.Replica, now time.Duration) {
-	if now >= srv.renewAt && r.Level() >= release.Second && !srv.opts.Single() && !srv.opts.Shardmaster() {
+	if others := r.Members().All().Without(srv.self()); others != srv.counted {
+		srv.counted = others
+		srv.census.SetOthers(others)
+	}
+	if now >= srv.renewAt && r.Level() >= release.Second && srv.counted != 0 && !srv.opts.Shardmaster() {
 		srv.renewAt = now + pubsub.RenewalInterval
 		srv.census.Renew()
 	}
@@ -94,7 +98,7 @@ func (srv *Server) renewCensus(r *replica.Replica, now time.Duration) {
 
 // relayLogged sends the publications of logged commands to the members of all other groups.
 func (srv *Server) relayLogged(logged []kv.Publication) {
-	others := srv.router.View().Strangers()
+	others := srv.router.Strangers()
 	for _, p := range logged {
 		srv.router.RelayLater(others, resp.AppendCommand(nil, []byte("PUBLISH"), p.Channel, p.Payload))
 	}

@@ -36,7 +36,7 @@ func identity(c *client, _ [][]byte) {
 		"service", id.Service.String(),
 		"group", strconv.FormatUint(srv.opts.Group, 10),
 		"member", strconv.Itoa(srv.opts.Index),
-		"members", strconv.Itoa(len(srv.opts.Peers)),
+		"members", strconv.Itoa(srv.router.View().Members.Voters.Size()),
 		"feature_level", srv.router.View().Level.String(),
 	}
 	c.reply(resp.AppendStrings(resp.AppendMap(nil, len(fields)/2), fields...))

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/pubsub"
 	"diskv/server/route"
 	"diskv/shard"
 )
@@ -53,8 +54,7 @@ func refusing(text string) func(*client, [][]byte) {
 type sentinel struct {
 	server *Server
 	view   *route.View
-	addrs  []string
-	down   map[int]bool // failed members
+	down   paxos.Members // have failed
 }
 
 // asSentinel returns the handler of a subcommand whose optional argument names the group.
@@ -70,10 +70,10 @@ func asSentinel(answer func(*sentinel) []byte) func(*client, [][]byte) {
 }
 
 func (srv *Server) sentinel() *sentinel {
-	s := &sentinel{server: srv, view: srv.router.View(), addrs: srv.router.OwnGroup().Servers, down: make(map[int]bool)}
+	s := &sentinel{server: srv, view: srv.router.View()}
 	for i, health := range srv.router.Health(shard.GroupID(srv.opts.Group)) {
 		if health == route.Failed {
-			s.down[i] = true
+			s.down = s.down.With(paxos.ReplicaID(i))
 		}
 	}
 	return s
@@ -82,13 +82,13 @@ func (srv *Server) sentinel() *sentinel {
 // info returns the section Sentinel of INFO.
 func (s *sentinel) info() string {
 	status := "ok"
-	if !s.view.Known || s.down[int(s.view.Leader)] {
+	if !s.view.Known || s.down.Has(s.view.Leader) {
 		status = "sdown"
 	}
-	host, port := hostPort(s.addrs[s.view.Leader])
+	host, port := hostPort(s.view.Addr(s.view.Leader))
 	return fmt.Sprintf("# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\nsentinel_tilt_since_seconds:-1\r\nsentinel_running_scripts:0\r\n"+
 		"sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0\r\nmaster0:name=%s,status=%s,address=%s:%d,slaves=%d,sentinels=%d\r\n",
-		s.server.opts.SentinelName, status, host, port, len(s.addrs)-1, len(s.addrs))
+		s.server.opts.SentinelName, status, host, port, s.followers().Size(), s.siblings().Size()+1)
 }
 
 // sentinelAddress implements SENTINEL GET-MASTER-ADDR-BY-NAME. A member without a leader
@@ -100,21 +100,27 @@ func sentinelAddress(c *client, args [][]byte) {
 	case !view.Known:
 		c.fail("CLUSTERDOWN " + view.Why)
 	default:
-		host, port := hostPort(c.server.router.PeerAddr(view.Leader))
+		host, port := hostPort(view.Addr(view.Leader))
 		c.out = resp.AppendStrings(resp.AppendArray(c.out, 2), host, strconv.Itoa(port))
 	}
 }
 
-func (s *sentinel) quorum() int { return len(s.addrs)/2 + 1 }
+func (s *sentinel) quorum() int { return s.view.Members.Voters.Quorum() }
+
+// followers returns the members that appear as replicas.
+func (s *sentinel) followers() paxos.Members { return s.view.Offered().Without(s.view.Leader) }
+
+// siblings returns the members that appear as the other sentinels.
+func (s *sentinel) siblings() paxos.Members { return s.view.Offered().Without(s.server.self()) }
 
 func (s *sentinel) id() []byte { return resp.AppendBulkString(nil, s.server.ownID()) }
 
-func (s *sentinel) idOf(member int) string {
-	return s.server.nodeID(shard.GroupID(s.server.opts.Group), member)
+func (s *sentinel) idOf(member paxos.ReplicaID) string {
+	return s.server.nodeID(shard.GroupID(s.server.opts.Group), int(member))
 }
 
 func (s *sentinel) checkQuorum() []byte {
-	usable := len(s.addrs) - len(s.down)
+	usable := (s.view.Members.Voters &^ s.down).Size()
 	if usable < s.quorum() {
 		return resp.AppendError(nil, fmt.Sprintf("NOQUORUM %d usable Sentinels. An election needs %d members", usable, s.quorum()))
 	}
@@ -122,61 +128,61 @@ func (s *sentinel) checkQuorum() []byte {
 }
 
 // describe appends the common fields of a member, and more names and values.
-func (s *sentinel) describe(dst []byte, member int, name, flags string, more ...string) []byte {
-	if s.down[member] {
+func (s *sentinel) describe(dst []byte, member paxos.ReplicaID, addr, name, flags string, more ...string) []byte {
+	if s.down.Has(member) {
 		flags = "s_down," + flags + ",disconnected"
 	}
-	host, port := hostPort(s.addrs[member])
+	host, port := hostPort(addr)
 	fields := append([]string{"name", name, "ip", host, "port", strconv.Itoa(port), "runid", s.idOf(member), "flags", flags}, more...)
 	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }
 
 // master describes the leader. Without one, it describes the last leader as down.
 func (s *sentinel) master() []byte {
-	leader, others := int(s.view.Leader), strconv.Itoa(len(s.addrs)-1)
+	leader := s.view.Leader
 	if !s.view.Known {
-		s.down[leader] = true
+		s.down = s.down.With(leader)
 	}
-	return s.describe(nil, leader, s.server.opts.SentinelName, "master",
-		"role-reported", "master", "num-slaves", others, "num-other-sentinels", others, "quorum", strconv.Itoa(s.quorum()))
+	return s.describe(nil, leader, s.view.Addr(leader), s.server.opts.SentinelName, "master", "role-reported", "master",
+		"num-slaves", strconv.Itoa(s.followers().Size()), "num-other-sentinels", strconv.Itoa(s.siblings().Size()), "quorum", strconv.Itoa(s.quorum()))
 }
 
 func (s *sentinel) masters() []byte { return append(resp.AppendArray(nil, 1), s.master()...) }
 
 func (s *sentinel) replicas() []byte {
-	host, port := hostPort(s.addrs[s.view.Leader])
-	out, link := resp.AppendArray(nil, len(s.addrs)-1), "err"
+	host, port := hostPort(s.view.Addr(s.view.Leader))
+	out, link := resp.AppendArray(nil, s.followers().Size()), "err"
 	if s.view.Known {
 		link = "ok"
 	}
-	for i, addr := range s.addrs {
-		if i != int(s.view.Leader) {
-			out = s.describe(out, i, addr, "slave",
-				"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", strconv.Itoa(port), "slave-priority", "100")
-		}
+	for id := range s.followers().All() {
+		addr := s.view.Addr(id)
+		out = s.describe(out, id, addr, addr, "slave",
+			"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", strconv.Itoa(port), "slave-priority", "100")
 	}
 	return out
 }
 
 func (s *sentinel) others() []byte {
-	out := resp.AppendArray(nil, len(s.addrs)-1)
-	for i := range s.addrs {
-		if i != s.server.opts.Index {
-			out = s.describe(out, i, s.idOf(i), "sentinel")
-		}
+	out := resp.AppendArray(nil, s.siblings().Size())
+	for id := range s.siblings().All() {
+		out = s.describe(out, id, s.view.Addr(id), s.idOf(id), "sentinel")
 	}
 	return out
 }
 
-// announceLeader tells the subscribers at this member of a new leader.
-func (srv *Server) announceLeader(old, next paxos.ReplicaID) {
-	srv.broker.Publish(srv.switchMaster(old, next))
+// announceLeader tells the subscribers of a broker if the leader has another address in a newer view.
+func (srv *Server) announceLeader(broker *pubsub.Broker, old, next *route.View) {
+	before, now := old.Addr(old.Leader), next.Addr(next.Leader)
+	if !old.HadLeader || before == now {
+		return
+	}
+	oldHost, oldPort := hostPort(before)
+	host, port := hostPort(now)
+	publishEvent(broker, "+switch-master", "%s %s %d %s %d", srv.opts.SentinelName, oldHost, oldPort, host, port)
 }
 
-// switchMaster returns the message of Sentinel about a new leader.
-func (srv *Server) switchMaster(old, next paxos.ReplicaID) kv.Publication {
-	oldHost, oldPort := hostPort(srv.router.PeerAddr(old))
-	host, port := hostPort(srv.router.PeerAddr(next))
-	text := fmt.Appendf(nil, "%s %s %d %s %d", srv.opts.SentinelName, oldHost, oldPort, host, port)
-	return kv.Publication{Scope: kv.ToGroup, Channel: []byte("+switch-master"), Payload: text}
+// publishEvent publishes a message of Sentinel.
+func publishEvent(broker *pubsub.Broker, channel, format string, args ...any) {
+	broker.Publish(kv.Publication{Scope: kv.ToGroup, Channel: []byte(channel), Payload: fmt.Appendf(nil, format, args...)})
 }

@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/pubsub"
 	"diskv/server/route"
@@ -21,7 +22,7 @@ type sentinelPort struct {
 	server *Server
 	table  *commandTable
 	broker *pubsub.Broker
-	known  sync.Map // the last address of each other member's port, by index
+	known  sync.Map // the last address of each other member's port, by its main address
 }
 
 // OpenSentinel returns the function that takes over the connections of --sentinel-listen.
@@ -128,16 +129,16 @@ func sentinelInfo(c *client, args [][]byte) {
 // others implements SENTINEL SENTINELS. It names the Sentinel ports of the other members, because
 // clients add them to their list. A member that has never named one is missing.
 func (p *sentinelPort) others(s *sentinel) []byte {
-	s.addrs = slices.Clone(s.addrs)
+	for id, reply := range p.server.router.AskGroup(arguments("DISKV.MEMBER", "SENTINEL")) {
+		if reply.Kind == resp.KindBulk {
+			p.known.Store(s.view.Addr(paxos.ReplicaID(id)), string(reply.Str))
+		}
+	}
 	var entries []byte
 	count := 0
-	for i, reply := range p.server.router.AskGroup(arguments("DISKV.MEMBER", "SENTINEL")) {
-		if reply.Kind == resp.KindBulk {
-			p.known.Store(i, string(reply.Str))
-		}
-		if addr, ok := p.known.Load(i); ok && addr != "" {
-			s.addrs[i] = addr.(string)
-			entries = s.describe(entries, i, s.idOf(i), "sentinel")
+	for id := range s.siblings().All() {
+		if addr, ok := p.known.Load(s.view.Addr(id)); ok && addr != "" {
+			entries = s.describe(entries, id, addr.(string), s.idOf(id), "sentinel")
 			count++
 		}
 	}
@@ -151,14 +152,14 @@ func memberSentinel(c *client, _ [][]byte) {
 	addr := o.SentinelListen
 	host, port := hostPort(addr)
 	listens, _ := hostPort(o.Listen)
-	public, publicPort := hostPort(o.Peers[o.Index])
+	public, publicPort := hostPort(c.server.router.PeerAddr(c.server.self()))
 	if port != 0 && publicPort != 0 && (host == "" || host == listens || net.ParseIP(host).IsUnspecified()) {
 		addr = net.JoinHostPort(public, fmt.Sprint(port))
 	}
 	c.out = resp.AppendBulkString(c.out, addr)
 }
 
-// announce publishes each change of the leader after a view, until the server closes.
+// announce publishes each change of the leader and of the replicas after a view, until the server closes.
 func (p *sentinelPort) announce(view *route.View) {
 	for {
 		select {
@@ -168,8 +169,21 @@ func (p *sentinelPort) announce(view *route.View) {
 		}
 		old := view
 		view = p.server.router.View()
-		if old.HadLeader && old.Leader != view.Leader {
-			p.broker.Publish(p.server.switchMaster(old.Leader, view.Leader))
+		p.server.announceLeader(p.broker, old, view)
+		if old.Members != view.Members {
+			before, now := old.Addrs(old.Offered()), view.Addrs(view.Offered())
+			p.announceReplicas("+sdown", view, before, now)
+			p.announceReplicas("+slave", view, now, before)
+		}
+	}
+}
+
+// announceReplicas publishes an event for each of some addresses, unless it is among the others.
+func (p *sentinelPort) announceReplicas(event string, view *route.View, addrs, others []string) {
+	leaderHost, leaderPort := hostPort(view.Addr(view.Leader))
+	for _, addr := range addrs {
+		if host, port := hostPort(addr); !slices.Contains(others, addr) {
+			publishEvent(p.broker, event, "slave %s %s %d @ %s %s %d", addr, host, port, p.server.opts.SentinelName, leaderHost, leaderPort)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/admin"
@@ -58,6 +59,7 @@ type Server struct {
 	broker   *pubsub.Broker
 	census   *pubsub.Census
 	renewAt  time.Duration // uptime of the next renewal of census; used by the loop
+	counted  paxos.Members // the other members in census; used by the loop
 	tracked  tracking.Counts
 	latency  stats.Latency
 	traffic  stats.Traffic
@@ -102,7 +104,8 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		conns:   make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
-	srv.census = pubsub.NewCensus(srv.broker, n, o.Index, len(o.Peers))
+	srv.counted = n.Members().All().Without(srv.self())
+	srv.census = pubsub.NewCensus(srv.broker, n, srv.counted)
 	n.OnNote(srv.census.Receive)
 	srv.replicas = replicas.NewHub(n, router, srv.settings)
 	metrics.Replicas = srv.replicas.Lag
@@ -144,6 +147,9 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.sweeping.Go(srv.shareFiles)
 	return srv, nil
 }
+
+// self returns the id of this member.
+func (srv *Server) self() paxos.ReplicaID { return paxos.ReplicaID(srv.opts.Index) }
 
 // BeginRound runs on the event loop, before it takes new batches.
 func (srv *Server) BeginRound(r *replica.Replica) {

@@ -99,9 +99,7 @@ func (srv *Server) followViews() {
 		}
 		old := view
 		view = srv.router.View()
-		if old.HadLeader && old.Leader != view.Leader {
-			srv.announceLeader(old.Leader, view.Leader)
-		}
+		srv.announceLeader(srv.broker, old, view)
 		srv.unsubscribeMigrated()
 	}
 }

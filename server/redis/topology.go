@@ -25,6 +25,7 @@ type topology struct {
 	// first living member takes the place and redirects clients.
 	leaders map[shard.GroupID]int
 	health  map[shard.GroupID]route.GroupHealth
+	rosters map[shard.GroupID][]string // see roster
 	epoch   uint64
 	// leaderless means that the own group has no leader now. leaders then holds the
 	// last one.
@@ -41,20 +42,8 @@ func (srv *Server) topology() *topology { return srv.topologyWith(srv.router.Hea
 // topologyWith is like topology, with another source for the health of members.
 func (srv *Server) topologyWith(health func(shard.GroupID) route.GroupHealth) *topology {
 	v, own := srv.router.View(), srv.router.OwnGroup()
-	t := &topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int)}
+	t := &topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int), rosters: make(map[shard.GroupID][]string)}
 	t.epoch = t.config.Num
-	t.health = map[shard.GroupID]route.GroupHealth{own.ID: health(own.ID)}
-	for _, g := range t.config.Groups {
-		if g.ID != own.ID {
-			t.health[g.ID] = health(g.ID)
-		}
-		if t.leaders[g.ID] = slices.Index(g.Servers, v.Leaders[g.ID]); t.leaders[g.ID] < 0 {
-			t.leaders[g.ID] = max(slices.Index(t.health[g.ID][:min(len(g.Servers), len(t.health[g.ID]))], route.Online), 0)
-		}
-	}
-	if v.HadLeader {
-		t.leaders[own.ID], t.leaderless = int(v.Leader), !v.Known
-	}
 	if srv.opts.Service == paxos.ServicePlain {
 		t.config.Groups = []shard.Group{own}
 		for i := 0; v.HadLeader && i < shard.Count; i++ {
@@ -62,18 +51,53 @@ func (srv *Server) topologyWith(health func(shard.GroupID) route.GroupHealth) *t
 		}
 		_ = srv.node.Do(func(r *replica.Replica) { t.epoch = r.Status().Ballot.Round })
 	}
+	t.health = map[shard.GroupID]route.GroupHealth{own.ID: health(own.ID)}
+	for _, g := range t.config.Groups {
+		if g.ID != own.ID {
+			t.health[g.ID] = health(g.ID)
+		}
+		copy(t.roster(g.ID), srv.router.Roster(g))
+		t.leaders[g.ID] = t.presumedLeader(g.ID, v.Leaders[g.ID])
+	}
+	if v.HadLeader && v.LeaderAddr != "" {
+		t.leaders[own.ID], t.leaderless = int(v.Leader), !v.Known
+		t.roster(own.ID)[v.Leader] = v.LeaderAddr // it may just have been removed
+	}
 	return t
 }
 
-// order calls yield with the members of a group, the leader first.
-func (t *topology) order(g shard.Group, yield func(member int, leads bool)) {
-	leader := t.leaders[g.ID]
-	yield(leader, true)
-	for i := range g.Servers {
-		if i != leader {
-			yield(i, false)
+// roster returns the addresses of a group's voters by id. Other places are empty.
+func (t *topology) roster(g shard.GroupID) []string {
+	if t.rosters[g] == nil {
+		t.rosters[g] = make([]string, paxos.MaxReplicas)
+	}
+	return t.rosters[g]
+}
+
+// presumedLeader returns the member with the address of a group's leader. Otherwise it returns the
+// first living member, or the first one.
+func (t *topology) presumedLeader(g shard.GroupID, leader string) int {
+	roster := t.roster(g)
+	if i := slices.Index(roster, leader); i >= 0 && leader != "" {
+		return i
+	}
+	for i, address := range roster {
+		if address != "" && t.health[g].Of(i) == route.Online {
+			return i
 		}
 	}
+	return max(slices.IndexFunc(roster, func(address string) bool { return address != "" }), 0)
+}
+
+// members returns the members of a group that clients should know, the leader first.
+func (t *topology) members(g shard.GroupID) []int {
+	all := []int{t.leaders[g]}
+	for i, address := range t.roster(g) {
+		if i != all[0] && address != "" && t.health[g].Of(i) != route.Drained {
+			all = append(all, i)
+		}
+	}
+	return all
 }
 
 // appendSlots appends the reply of CLUSTER SLOTS. It omits the replicas that cannot serve reads.
@@ -86,17 +110,14 @@ func (t *topology) appendSlots(dst []byte, srv *Server) []byte {
 			continue
 		}
 		count++
-		var members []int
-		t.order(g, func(member int, leads bool) {
-			if leads || t.health[g.ID].Of(member) == route.Online {
-				members = append(members, member)
-			}
+		members := slices.DeleteFunc(t.members(g.ID), func(member int) bool {
+			return member != t.leaders[g.ID] && t.health[g.ID].Of(member) != route.Online
 		})
 		rows = resp.AppendArray(rows, 2+len(members))
 		rows = resp.AppendInt(rows, int64(r.First))
 		rows = resp.AppendInt(rows, int64(r.Last))
 		for _, member := range members {
-			host, port := hostPort(g.Servers[member])
+			host, port := hostPort(t.roster(g.ID)[member])
 			rows = resp.AppendArray(rows, 4)
 			rows = resp.AppendBulkString(rows, host)
 			rows = resp.AppendInt(rows, int64(port))
@@ -120,17 +141,21 @@ func (t *topology) appendShards(dst []byte, srv *Server) []byte {
 			dst = resp.AppendInt(dst, int64(r.Last))
 		}
 		dst = resp.AppendBulkString(dst, "nodes")
-		dst = resp.AppendArray(dst, len(g.Servers))
-		t.order(g, func(member int, leads bool) {
-			host, port := hostPort(g.Servers[member])
-			role := "replica"
-			if leads {
+		members := t.members(g.ID)
+		dst = resp.AppendArray(dst, len(members))
+		for _, member := range members {
+			host, port := hostPort(t.roster(g.ID)[member])
+			role, health := "replica", t.health[g.ID].Of(member)
+			if member == members[0] {
 				role = "master"
+			}
+			if health == route.Drained { // a leader that has yet to hand over
+				health = route.Online
 			}
 			dst = resp.AppendMap(dst, 7)
 			for _, pair := range [][2]string{
 				{"id", srv.nodeID(g.ID, member)}, {"ip", host}, {"endpoint", host}, {"role", role},
-				{"health", string(t.health[g.ID].Of(member))},
+				{"health", string(health)},
 			} {
 				dst = resp.AppendBulkString(dst, pair[0])
 				dst = resp.AppendBulkString(dst, pair[1])
@@ -139,7 +164,7 @@ func (t *topology) appendShards(dst []byte, srv *Server) []byte {
 			dst = resp.AppendInt(dst, int64(port))
 			dst = resp.AppendBulkString(dst, "replication-offset")
 			dst = resp.AppendInt(dst, 0)
-		})
+		}
 	}
 	return dst
 }
@@ -176,18 +201,18 @@ func (t *topology) nodes(srv *Server) string {
 	}
 	rows := t.rows()
 	for _, g := range t.config.Groups {
-		leader := ""
-		t.order(g, func(member int, leads bool) {
-			if leads {
-				leader = srv.nodeID(g.ID, member)
-				line(g.ID, member, g.Servers[member], "master", "-", rows[g.ID])
-			} else {
-				line(g.ID, member, g.Servers[member], "slave", leader, nil)
-			}
-		})
+		members, roster := t.members(g.ID), t.roster(g.ID)
+		line(g.ID, members[0], roster[members[0]], "master", "-", rows[g.ID])
+		for _, member := range members[1:] {
+			line(g.ID, member, roster[member], "slave", srv.nodeID(g.ID, members[0]), nil)
+		}
+	}
+	role, master := "master", "-"
+	if _, placed := t.config.Group(own); placed { // this member joins, or is drained
+		role, master = "slave", srv.nodeID(own, t.leaders[own])
 	}
 	if !shown {
-		line(own, srv.opts.Index, srv.router.PeerAddr(paxos.ReplicaID(srv.opts.Index)), "master", "-", nil)
+		line(own, srv.opts.Index, cmp.Or(srv.router.PeerAddr(srv.self()), srv.router.Addr()), role, master, nil)
 	}
 	return w.String()
 }
@@ -198,7 +223,7 @@ func (t *topology) info(srv *Server) string {
 	assigned, failed, nodes, size := 0, 0, 0, 0
 	rows, stuck := t.rows(), false
 	for _, g := range t.config.Groups {
-		nodes += len(g.Servers)
+		nodes += len(t.members(g.ID))
 		for _, r := range rows[g.ID] {
 			shards := int(r.Last-r.First) + 1
 			assigned += shards
@@ -270,5 +295,5 @@ func (srv *Server) ownID() string { return srv.nodeID(shard.GroupID(srv.opts.Gro
 // clustered reports whether Redis clients should treat the member as part of a cluster. A
 // plain group is one server to them, unless its followers redirect.
 func (srv *Server) clustered() bool {
-	return srv.opts.Service != paxos.ServicePlain || !srv.opts.Single() && !srv.opts.Forward
+	return srv.opts.Service != paxos.ServicePlain || !srv.opts.Forward && !srv.router.View().Alone()
 }

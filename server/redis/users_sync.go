@@ -87,7 +87,7 @@ func (srv *Server) awaitUsers(uptime time.Duration) bool {
 // catchUpUsers asks the leader for its users once, and reports whether this member has them.
 func (srv *Server) catchUpUsers() bool {
 	if srv.users.leading.Load() {
-		return srv.opts.Single() || srv.opts.ClusterSecret == "" || srv.catchUp(srv.usersPatience())
+		return srv.router.View().Alone() || srv.opts.ClusterSecret == "" || srv.catchUp(srv.usersPatience())
 	}
 	if !srv.catchUpWithLeader() {
 		return false

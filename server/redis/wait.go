@@ -68,7 +68,7 @@ func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok 
 		s := r.Status()
 		slot = c.written(&s)
 	})
-	away := remoteCount{server: c.server, known: int64(len(c.server.opts.Peers) / 2)}
+	away := remoteCount{server: c.server, known: int64(c.server.router.View().Members.Voters.Quorum() - 1)}
 	c.waitWhile(timeout, func() bool {
 		n, ok = c.server.followersWith(slot, want)
 		if !ok && c.countsAway() {
@@ -104,7 +104,7 @@ func (srv *Server) followersWith(slot paxos.Slot, want int64) (count int64, lead
 		members := r.Status().Members
 		leading = len(members) > 0
 		for i, m := range members {
-			if i != srv.opts.Index && m.Match >= slot {
+			if srv.countsAsFollower(r, i) && m.Match >= slot {
 				count++
 			}
 		}
@@ -113,6 +113,11 @@ func (srv *Server) followersWith(slot paxos.Slot, want int64) (count int64, lead
 		}
 	})
 	return count, leading && err == nil
+}
+
+// countsAsFollower reports whether a member is a voter beside this one.
+func (srv *Server) countsAsFollower(r *replica.Replica, member int) bool {
+	return r.Members().Voters.Without(srv.self()).Has(paxos.ReplicaID(member))
 }
 
 // remoteCount counts at a follower the copies of all writes before a WAIT.

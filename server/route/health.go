@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -22,10 +23,11 @@ type Health string
 const (
 	Online  Health = "online"
 	Loading Health = "loading" // the member recovers from a lost disk
-	Failed  Health = "fail"
+	Failed  Health = "fail"    // also a free place
+	Drained Health = "drained" // the member works, and clients should leave it
 )
 
-// GroupHealth has the health of a group's members, by index. It never changes.
+// GroupHealth has the health of a group's members, by id. It never changes.
 type GroupHealth []Health
 
 // Of returns the health of a member. An unexamined member counts as online.
@@ -51,7 +53,8 @@ type healthRecords struct {
 // examination is the result of one round of questions to another group.
 type examination struct {
 	health GroupHealth
-	silent []bool // by member; nil if the leader has answered
+	roster []string // see Router.Roster; nil: the group is as it formed
+	silent []bool   // by member; nil if the leader has answered
 }
 
 const (
@@ -97,7 +100,7 @@ func (rt *Router) leadersVerdict() GroupHealth {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.asked) >= ownHealthTimeout {
-		verdict := readVerdict(rt.QueryLeader(ownHealthTimeout, askHealth), v.group, len(rt.opts.Peers))
+		verdict := readVerdict(rt.QueryLeader(ownHealthTimeout, askHealth), v.group).health
 		if rt.opts.Index < len(verdict) && verdict[rt.opts.Index] == Failed {
 			verdict[rt.opts.Index] = Online // no node of Redis calls itself failed
 		}
@@ -127,20 +130,25 @@ func (rt *Router) observedHealth() (health GroupHealth, leading bool) {
 	var s replica.Status
 	_ = rt.node.Do(func(r *replica.Replica) { s = r.Status() })
 	v, failAfter := rt.View(), max(minFailAfter, rt.opts.Replica.ElectionTimeout)
-	health = slices.Repeat(GroupHealth{Online}, len(rt.opts.Peers))
+	members := cmp.Or(s.Membership, v.Members)
+	health = slices.Repeat(GroupHealth{Online}, max(members.All().Span(), len(s.Disks)))
 	for i, disk := range s.Disks {
 		silent := !disk.Heard || disk.Silence > failAfter
 		switch {
+		case !members.All().With(v.self).Has(paxos.ReplicaID(i)):
+			health[i] = Failed
 		case silent && i < len(s.Members) && s.Members[i].Silence > failAfter:
 			health[i] = Failed
 		case silent && v.HadLeader && i == int(v.Leader):
 			health[i] = Failed // a follower expects messages only from its leader
 		case disk.Lost:
 			health[i] = Loading
+		case members.Places[i].Drained:
+			health[i] = Drained
 		}
 	}
 	for _, p := range rt.node.Peers() {
-		if !p.Connected && !p.Receiving {
+		if !p.Connected && !p.Receiving && int(p.Peer) < len(health) {
 			health[p.Peer] = Failed
 		}
 	}
@@ -148,33 +156,52 @@ func (rt *Router) observedHealth() (health GroupHealth, leading bool) {
 }
 
 // AppendVerdict appends the reply to DISKV.MEMBER HEALTH: the group, and at a leader the
-// health of each member.
+// health of each member. The leader of a changed group adds its roster, as an array.
 func (rt *Router) AppendVerdict(dst []byte) []byte {
 	health, leading := rt.observedHealth()
+	v := rt.View()
 	if !leading {
-		health = nil
+		return resp.AppendInt(resp.AppendArray(dst, 1), int64(v.group))
 	}
-	dst = resp.AppendInt(resp.AppendArray(dst, 1+len(health)), int64(rt.opts.Group))
+	fields := 1 + len(health)
+	if v.changedMembers() {
+		fields++
+	}
+	dst = resp.AppendInt(resp.AppendArray(dst, fields), int64(v.group))
 	for _, h := range health {
 		dst = resp.AppendBulkString(dst, string(h))
+	}
+	if roster := v.roster(); v.changedMembers() {
+		dst = resp.AppendStrings(resp.AppendArray(dst, len(roster)), roster...)
 	}
 	return dst
 }
 
-// readVerdict returns the health in a reply of [Router.AppendVerdict]. It returns nil unless
-// the reply is from the leader of the expected group.
-func readVerdict(reply resp.Value, group shard.GroupID, members int) (health GroupHealth) {
-	if len(reply.Elems) != 1+members || reply.Elems[0].Int != int64(group) {
-		return nil
+// readVerdict reads a reply of [Router.AppendVerdict]. The health is nil unless the reply is from
+// the leader of the expected group.
+func readVerdict(reply resp.Value, group shard.GroupID) (e examination) {
+	if len(reply.Elems) < 2 || reply.Elems[0].Int != int64(group) {
+		return examination{}
 	}
-	for _, e := range reply.Elems[1:] {
-		h := Health(e.Str)
-		if h != Online && h != Loading && h != Failed {
-			return nil
+	fields := reply.Elems[1:]
+	if last := fields[len(fields)-1]; last.Kind == resp.KindArray {
+		fields = fields[:len(fields)-1]
+		for _, address := range last.Elems {
+			e.roster = append(e.roster, string(address.Str))
 		}
-		health = append(health, h)
+		voters := slices.DeleteFunc(slices.Clone(e.roster), func(address string) bool { return address == "" })
+		if shard.CheckServers(voters) != nil {
+			return examination{}
+		}
 	}
-	return health
+	for _, field := range fields {
+		e.health = append(e.health, Health(field.Str))
+	}
+	unknown := func(h Health) bool { return h != Online && h != Loading && h != Failed && h != Drained }
+	if max(len(e.health), len(e.roster)) > paxos.MaxReplicas || slices.ContainsFunc(e.health, unknown) {
+		return examination{}
+	}
+	return e
 }
 
 // examineGroups learns the health of all other groups, in parallel.
@@ -201,25 +228,27 @@ func (rt *Router) examineGroups(ctx context.Context) {
 // examine asks the leader of a group for its verdict. Without one, as from release 0.1, it asks
 // every member. A member has then failed if it misses two rounds in a row.
 func (rt *Router) examine(ctx context.Context, g shard.Group, leader string) examination {
-	ask := func(addr string) (verdict GroupHealth, silent bool) {
+	ask := func(addr string) (verdict examination, silent bool) {
 		ctx, cancel := context.WithTimeout(ctx, examineTimeout)
 		defer cancel()
 		reply, err := rt.queryLinks.call(ctx, addr, askHealth)
 		stranger := len(reply.Elems) > 0 && reply.Elems[0].Int != int64(g.ID)
-		return readVerdict(reply, g.ID, len(g.Servers)), err != nil || stranger
+		return readVerdict(reply, g.ID), err != nil || stranger
 	}
 	if leader != "" {
-		if verdict, _ := ask(leader); verdict != nil {
-			return examination{health: verdict}
+		if verdict, _ := ask(leader); verdict.health != nil {
+			return verdict
 		}
 	}
-	now := examination{health: make(GroupHealth, len(g.Servers)), silent: make([]bool, len(g.Servers))}
+	before, roster := rt.health.examined(g.ID), rt.Roster(g)
+	now := examination{health: make(GroupHealth, len(roster)), roster: before.roster, silent: make([]bool, len(roster))}
 	var asking sync.WaitGroup
-	for i, addr := range g.Servers {
-		asking.Go(func() { _, now.silent[i] = ask(addr) })
+	for i, addr := range roster {
+		if addr != "" {
+			asking.Go(func() { _, now.silent[i] = ask(addr) })
+		}
 	}
 	asking.Wait()
-	before := rt.health.examined(g.ID)
 	for i, silent := range now.silent {
 		now.health[i] = Online
 		if silent && (before.health.Of(i) == Failed || i < len(before.silent) && before.silent[i]) {

@@ -13,11 +13,12 @@ import (
 
 func FuzzReadVerdict(f *testing.F) {
 	f.Add([]byte("*3\r\n:1\r\n$6\r\nonline\r\n$4\r\nfail\r\n"))
+	f.Add([]byte("*4\r\n:1\r\n$4\r\nfail\r\n$7\r\ndrained\r\n*2\r\n$0\r\n\r\n$3\r\na:1\r\n"))
 	f.Fuzz(func(t *testing.T, encoded []byte) {
 		reply, _ := resp.NewReplyReader(bytes.NewReader(encoded), resp.ReplyOptions{}).ReadReply()
-		if health := readVerdict(reply, 1, 2); health != nil {
-			require.Len(t, health, 2)
-			require.Subset(t, GroupHealth{Online, Loading, Failed}, health)
+		if e := readVerdict(reply, 1); e.health != nil {
+			require.LessOrEqual(t, max(len(e.health), len(e.roster)), paxos.MaxReplicas)
+			require.Subset(t, GroupHealth{Online, Loading, Failed, Drained}, e.health)
 		}
 	})
 }

@@ -30,7 +30,7 @@ func (rt *Router) findLeaders(ctx context.Context) {
 			continue
 		}
 		asking.Go(func() {
-			reply, err := rt.queryLinks.ask(ctx, g.Servers, [][]byte{[]byte("DISKV.SETTLED")})
+			reply, err := rt.queryLinks.ask(ctx, rt.reach(g), [][]byte{[]byte("DISKV.SETTLED")})
 			old, leader := v.Leaders[g.ID], ""
 			if r, _, ok := migrate.ReadReport(reply); err == nil && ok && r.Group == g.ID {
 				if leader = r.Leader; old != "" && old != leader {

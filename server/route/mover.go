@@ -70,6 +70,9 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	m.mover.Full(limit != 0 && used > limit)
 	m.mover.SetLevel(r.Level())
 	m.mover.SharePrograms(m.store)
+	if v := m.router.View(); v.changedMembers() {
+		m.mover.SetAddresses(v.Addrs(v.Members.Voters))
+	}
 	out := m.mover.Step(now, leading, uint64(r.Identity().Cluster), m.state)
 	m.report(now)
 	for _, req := range out.Requests {

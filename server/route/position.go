@@ -59,8 +59,9 @@ const markTimeout = 4 * maxSilence
 
 // markedCluster gives the archive of a shardmaster access to all groups.
 func (rt *Router) markedCluster(ctx context.Context) mark.Cluster {
-	masters := rt.opts.Peers
-	if rt.opts.Single() {
+	v := rt.View()
+	masters := v.Addrs(v.Members.Voters)
+	if v.Alone() {
 		masters = []string{rt.addr} // --advertise may be valid only for other machines
 	}
 	return mark.Cluster{Masters: masters, Ask: func(groups []shard.Group, command ...string) []mark.Answer {

@@ -140,7 +140,7 @@ func (rt *Router) SpreadPrograms() {
 		return
 	}
 	own, ok := h.Config.Group(h.Group)
-	if !ok {
+	if !ok || rt.View().changedMembers() {
 		own = rt.OwnGroup()
 	}
 	ctx, cancel := context.WithTimeout(rt.ctx, spreadPatience)
@@ -166,6 +166,7 @@ func (rt *Router) SpreadPrograms() {
 // urge has the leader of another group catch up, and returns that group's peers. It asks all
 // members at once, so that a silent one delays nothing.
 func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group) {
+	g.Servers = rt.reach(g)
 	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))
 	defer close(confirmed)
 	for _, addr := range g.Servers {

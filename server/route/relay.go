@@ -75,23 +75,6 @@ func (m *relayed) settle(receivers int64) {
 // relayPatience is the longest time that a client waits for a silent member.
 func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.RequestTimeout / 10 }
 
-// Siblings returns the addresses of the other members of this group.
-func (rt *Router) Siblings() []string {
-	return slices.Delete(slices.Clone(rt.opts.Peers), rt.opts.Index, rt.opts.Index+1)
-}
-
-// Strangers returns the addresses of the members of all other groups.
-func (v *View) Strangers() (addrs []string) {
-	if v.Placed != nil {
-		for _, g := range v.Placed.Groups {
-			if g.ID != v.group {
-				addrs = append(addrs, g.Servers...)
-			}
-		}
-	}
-	return addrs
-}
-
 // Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
 // It returns the number of receivers of each message at the members that answer in time.
 func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {

@@ -66,10 +66,12 @@ func New(n *node.Node, addr string) *Router {
 	}
 	rt.errandLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
-	rt.view.Store(&View{
+	first := &View{
 		Leadership: Leadership{Why: "the member is starting"}, Level: release.First,
-		group: shard.GroupID(rt.opts.Group), changed: make(chan struct{}),
-	})
+		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
+	}
+	rt.setMembers(first, n.Members())
+	rt.view.Store(first)
 	switch rt.opts.Service {
 	case paxos.ServicePlain:
 	case paxos.ServiceSharded:
@@ -138,18 +140,6 @@ func (rt *Router) Close() {
 // Addr returns the address on which this member listens.
 func (rt *Router) Addr() string { return rt.addr }
 
-// PeerAddr returns the address of a member of this group.
-func (rt *Router) PeerAddr(id paxos.ReplicaID) string { return rt.OwnGroup().Servers[id] }
-
-// OwnGroup returns this group with the addresses of its members.
-func (rt *Router) OwnGroup() shard.Group {
-	g := shard.Group{ID: shard.GroupID(rt.opts.Group), Servers: rt.opts.Peers}
-	if rt.opts.Single() && rt.opts.Advertise == "" {
-		g.Servers = []string{rt.addr} // the system may have chosen the port
-	}
-	return g
-}
-
 // View returns the current view.
 func (rt *Router) View() *View { return rt.view.Load() }
 
@@ -168,6 +158,9 @@ func (rt *Router) Publish(r *replica.Replica) {
 	old := rt.View()
 	next := *old
 	next.Level = r.Level()
+	if m := r.Members(); m != old.Members {
+		rt.setMembers(&next, m)
+	}
 	if rt.opts.Service == paxos.ServicePlain {
 		next.StandaloneReplies = node.StoreOf(r).StandaloneReplies() || r.Founding() && !r.HasLostDisk()
 	}
@@ -184,17 +177,12 @@ func (rt *Router) Publish(r *replica.Replica) {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies &&
-		next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards {
+		next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}
-	next.LeaderAddr = rt.PeerAddr(next.Leader)
-	if next.Placed != nil { // the config has precedence over --peers
-		if g, ok := next.Placed.Group(next.group); ok && len(g.Servers) == len(rt.opts.Peers) {
-			next.LeaderAddr = g.Servers[next.Leader]
-		}
-	}
-	next.following = next.Known && int(next.Leader) != rt.opts.Index
-	if old.HadLeader && old.Leader != next.Leader && int(old.Leader) != rt.opts.Index {
+	next.LeaderAddr = next.leaderAddr()
+	next.following = next.Known && next.Leader != next.self && next.LeaderAddr != ""
+	if old.HadLeader && old.LeaderAddr != next.LeaderAddr && old.Leader != old.self {
 		rt.abandonLater(old.LeaderAddr)
 	}
 	rt.replace(next)

@@ -2,12 +2,11 @@ package route
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"time"
 
 	"diskv/internal/resp"
-	"diskv/shard"
+	"diskv/paxos"
 )
 
 // LinkPrefix begins the name of each connection on which a member forwards commands.
@@ -18,16 +17,17 @@ func (rt *Router) LinkName() string { return LinkPrefix + strconv.FormatUint(rt.
 
 // siblingReply is the first reply of a member. It is zero after a failure.
 type siblingReply struct {
-	member int
+	member paxos.ReplicaID
 	resp.Value
 }
 
 // AskGroup sends a command to the other members of the group, and returns their replies by
-// index. This member, and each one that does not answer in time, has a zero reply.
+// id. This member, and each one that does not answer in time, has a zero reply.
 func (rt *Router) AskGroup(args [][]byte) []resp.Value {
 	ctx, cancel := context.WithCancel(rt.ctx)
 	defer cancel() // closes the connections with late replies, so that a member can drop the command
-	return rt.gather(func(addr string, answer func(resp.Value)) {
+	v := rt.View()
+	return rt.gather(v, rt.siblings(v), func(addr string, answer func(resp.Value)) {
 		reply, _ := rt.relays.links.call(ctx, addr, args)
 		answer(reply)
 	})
@@ -36,30 +36,60 @@ func (rt *Router) AskGroup(args [][]byte) []resp.Value {
 // rewatchPause is the time between two attempts to watch a member.
 const rewatchPause = 200 * time.Millisecond
 
-// WatchGroup sends a command to the other members, and passes all that follows its reply to
-// take. It sends the command again after a failure, and pauses while wanted returns false. It
-// returns after the first replies, and goes on until stop is called.
+// WatchGroup sends a command to the other members, also to later ones, and passes all that follows
+// its reply to take. It sends the command again after a failure, and pauses while wanted returns
+// false. It returns after the first replies, and goes on until stop is called.
 func (rt *Router) WatchGroup(args [][]byte, wanted func() bool, take func(resp.Value)) (stop func()) {
 	ctx, stop := context.WithCancel(rt.ctx)
-	rt.gather(func(addr string, answer func(resp.Value)) {
-		for ctx.Err() == nil {
-			if wanted() {
-				rt.relays.links.stream(ctx, addr, args, answer, func(v resp.Value) bool {
-					if !wanted() {
-						return false
-					}
-					take(v)
-					return true
-				})
+	watched := make(map[string]context.CancelFunc) // by address
+	follow := func(v *View) {
+		others := v.Members.All().Without(v.self)
+		for addr, end := range watched {
+			if id, ok := v.Members.Find(addr); !ok || !others.Has(id) {
+				end()
+				delete(watched, addr)
 			}
-			answer(resp.Value{})
+		}
+		fresh, contexts := others.Where(func(id paxos.ReplicaID) bool { return watched[v.Addr(id)] == nil }), make(map[string]context.Context)
+		for _, addr := range v.Addrs(fresh) {
+			contexts[addr], watched[addr] = context.WithCancel(ctx) //nolint:fatcontext // each derives from ctx
+		}
+		rt.gather(v, fresh, func(addr string, answer func(resp.Value)) { rt.watch(contexts[addr], addr, args, wanted, answer, take) })
+	}
+	v := rt.View()
+	follow(v)
+	rt.spawn(func() {
+		for {
 			select {
-			case <-time.After(rewatchPause):
+			case <-v.changed:
+				v = rt.View()
+				follow(v)
 			case <-ctx.Done():
+				return
 			}
 		}
 	})
 	return stop
+}
+
+// watch is [Router.WatchGroup] for one member, until ctx ends.
+func (rt *Router) watch(ctx context.Context, addr string, args [][]byte, wanted func() bool, answer, take func(resp.Value)) {
+	for ctx.Err() == nil {
+		if wanted() {
+			rt.relays.links.stream(ctx, addr, args, answer, func(v resp.Value) bool {
+				if !wanted() {
+					return false
+				}
+				take(v)
+				return true
+			})
+		}
+		answer(resp.Value{})
+		select {
+		case <-time.After(rewatchPause):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // stream sends a command on a connection that serves nothing else afterwards. It passes the
@@ -86,37 +116,37 @@ func (o *outbound) stream(ctx context.Context, addr string, args [][]byte, answe
 	}
 }
 
-// gather runs talk for each other member on a goroutine of its own, and returns the first
+// gather runs talk for some members, each on a goroutine of its own, and returns the first
 // answer of each. A failed member gets a tenth of the usual time, so it stalls no client.
-func (rt *Router) gather(talk func(addr string, answer func(resp.Value))) []resp.Value {
-	replies := make([]resp.Value, len(rt.opts.Peers))
+func (rt *Router) gather(v *View, members paxos.Members, talk func(addr string, answer func(resp.Value))) []resp.Value {
+	replies := make([]resp.Value, members.Span())
 	arrived := make(chan siblingReply, len(replies))
-	var missing []int
-	for i, addr := range rt.opts.Peers {
+	var missing paxos.Members
+	for id := range members.All() {
 		answered := false
 		answer := func(v resp.Value) {
 			if !answered {
 				answered = true
-				arrived <- siblingReply{i, v}
+				arrived <- siblingReply{id, v}
 			}
 		}
-		if i != rt.opts.Index && rt.spawn(func() { talk(addr, answer) }) {
-			missing = append(missing, i)
+		if addr := v.Addr(id); addr != "" && rt.spawn(func() { talk(addr, answer) }) {
+			missing = missing.With(id)
 		}
 	}
 	soon, late := time.After(rt.relayPatience()/10), time.After(rt.relayPatience())
 	judged := make(chan GroupHealth, 1)
-	for len(missing) > 0 || len(arrived) > 0 {
+	for missing != 0 || len(arrived) > 0 {
 		select {
 		case r := <-arrived:
 			replies[r.member] = r.Value
-			missing = slices.DeleteFunc(missing, func(i int) bool { return i == r.member })
+			missing = missing.Without(r.member)
 		case <-soon:
-			rt.spawn(func() { judged <- rt.Health(shard.GroupID(rt.opts.Group)) }) // it may wait for a stalled loop
+			rt.spawn(func() { judged <- rt.Health(v.group) }) // it may wait for a stalled loop
 		case health := <-judged:
-			missing = slices.DeleteFunc(missing, func(i int) bool { return health.Of(i) == Failed })
+			missing = missing.Where(func(id paxos.ReplicaID) bool { return health.Of(int(id)) != Failed })
 		case <-late:
-			missing = nil
+			missing = 0
 		case <-rt.ctx.Done():
 			return replies
 		}

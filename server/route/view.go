@@ -18,6 +18,8 @@ type View struct {
 	Leadership
 	LeaderAddr string        // address of Leader for clients
 	Level      release.Level // feature level of the group
+	// Members has the members of this group. It is never nil. [View.Addr] has their addresses.
+	Members *paxos.Membership
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has it before its first entry.
 	StandaloneReplies bool
@@ -31,6 +33,8 @@ type View struct {
 	Leaders map[shard.GroupID]string
 
 	group     shard.GroupID
+	self      paxos.ReplicaID
+	addrs     [paxos.MaxReplicas]string   // see Addr
 	following bool                        // another member is known to lead
 	shards    *[shard.Count]kv.ShardState // only in a sharded group
 	changed   chan struct{}               // closed when a newer view replaces this one

@@ -23,7 +23,7 @@ func caughtUp(limit time.Duration, run Handler) Handler {
 }
 
 func (s *Service) catchUp(limit time.Duration) {
-	if v := s.Router.View(); v.Known && (v.Leading || v.Serving) && !s.opts.Single() && !s.opts.Shardmaster() {
+	if v := s.Router.View(); v.Known && (v.Leading || v.Serving) && !v.Alone() && !s.opts.Shardmaster() {
 		s.Host.CatchUp(limit)
 	}
 }

@@ -47,10 +47,11 @@ var startSettings = []setting{
 }
 
 func getPeers(s *Service) string {
-	if s.opts.Single() {
+	v := s.Router.View()
+	if v.Alone() {
 		return ""
 	}
-	return strings.Join(s.opts.Peers, ",")
+	return strings.Join(v.Addrs(v.Members.All()), ",")
 }
 
 func getPort(s *Service) string {

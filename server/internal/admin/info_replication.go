@@ -71,11 +71,11 @@ func (s *Service) infoFollowers(w *strings.Builder, st node.Status) {
 	}
 }
 
-// connectedFollowers returns the indexes of the members to which a leader has a connection.
+// connectedFollowers returns the ids of the voters to which a leader has a connection.
 func connectedFollowers(st *node.Status) []int {
 	var all []int
 	for _, p := range st.Peers {
-		if p.Connected && int(p.Peer) < len(st.Members) {
+		if p.Connected && int(p.Peer) < len(st.Members) && st.Membership.Voters.Has(paxos.ReplicaID(p.Peer)) {
 			all = append(all, int(p.Peer))
 		}
 	}

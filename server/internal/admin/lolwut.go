@@ -26,7 +26,7 @@ func (s *Service) lolwut(c Conn, args [][]byte) {
 	}
 	var w strings.Builder
 	for _, row := range []string{" .----. ", "|'----'|", "|  kv  |", " '----' "} {
-		w.WriteString(strings.TrimRight(strings.Repeat(row+"  ", max(len(s.opts.Peers), 1)), " ") + "\n")
+		w.WriteString(strings.TrimRight(strings.Repeat(row+"  ", s.Router.View().Members.Voters.Size()), " ") + "\n")
 	}
 	fmt.Fprintf(&w, "\ndiskv %s, as Redis ver. %s\n", release.Version, RedisVersion)
 	replyText(c, w.String())

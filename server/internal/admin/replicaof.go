@@ -95,7 +95,8 @@ func (s *Service) isMember(address string) bool {
 	defer cancel()
 	host, port, _ := net.SplitHostPort(address)
 	hosts, _ := net.DefaultResolver.LookupHost(ctx, host)
-	own := append([]string{s.Router.Addr()}, s.opts.Peers...)
+	v := s.Router.View()
+	own := append(v.Addrs(v.Members.All()), s.Router.Addr())
 	return slices.ContainsFunc(append(hosts, host), func(h string) bool { return slices.Contains(own, net.JoinHostPort(h, port)) })
 }
 

@@ -3,11 +3,13 @@ package pubsub
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"diskv/kv"
+	"diskv/paxos"
 )
 
 // Census knows which kinds of subscribers the members of the group have. Any goroutine may
@@ -65,17 +67,25 @@ const (
 
 // NewCensus returns the census of a member, which follows the subscriptions in its broker. The
 // broker must not be in use yet.
-func NewCensus(b *Broker, link Link, self, members int) *Census {
+func NewCensus(b *Broker, link Link, others paxos.Members) *Census {
 	c := &Census{link: link, epoch: 1 + rand.Uint64()>>1}
-	for i := range members {
-		if i != self {
+	c.SetOthers(others)
+	b.census = c
+	return c
+}
+
+// SetOthers names the other members. A new one counts as having subscribers until its first lease.
+func (c *Census) SetOthers(others paxos.Members) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.others = slices.DeleteFunc(c.others, func(s *sibling) bool { return !others.Has(paxos.ReplicaID(s.index)) })
+	for id := range others.All() {
+		if !slices.ContainsFunc(c.others, func(s *sibling) bool { return s.index == uint8(id) }) {
 			// The previous process of this member may have granted a lease.
-			c.others = append(c.others, &sibling{index: uint8(i), promised: link.Uptime() + leaseBound})
+			c.others = append(c.others, &sibling{index: uint8(id), promised: c.link.Uptime() + leaseBound})
 		}
 	}
 	c.summarize()
-	b.census = c
-	return c
 }
 
 // Audience returns the kinds of subscribers that the group may have. It never blocks.

@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/server/internal/push"
 )
 
@@ -27,7 +28,7 @@ type member struct {
 // newMember starts a member of a group of two.
 func newMember(index uint8) *member {
 	m := &member{broker: NewBroker(1 << 30), index: index, start: time.Now()}
-	m.Census = NewCensus(m.broker, m, int(index), 2)
+	m.Census = NewCensus(m.broker, m, paxos.FirstMembers(2).Without(paxos.ReplicaID(index)))
 	return m
 }
 
