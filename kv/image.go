@@ -38,7 +38,7 @@ import (
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, restraints, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1 and otherwise 4; otherwise zero
+//	             3 at feature level 0.1 and otherwise 4; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -61,7 +61,8 @@ import (
 //	          used i64 (ms), reply u32 + bytes, owner u32 + bytes if there is one
 //	origin    see [origin.Table.Append]; only in format 4
 //	end       keys u64, sessions u64: total numbers
-//	group     group u64, incarnation u16, detached u8, config u32 + bytes (empty: none)
+//	group     group u64, incarnation u16, detached u8, config u32 + bytes (empty: none);
+//	          if converted, shardmasters u32, and for each: address u32 + bytes
 //	incoming  config u64, target group u64, redirected u8, source, cursor u32 + bytes,
 //	          count times: shard u16, awaited
 //	leaving   config u64, target, count times: shard u16, not frozen

@@ -18,11 +18,14 @@ type migrationImage struct {
 	incoming    []incoming
 	leaving     []leaving
 	outgoing    []*Outgoing
+
+	shardmasters []string
 }
 
 func (s *Store) migrationImage() migrationImage {
 	return migrationImage{
 		group: s.group, incarnation: s.incarnation, detached: s.detached, config: s.config, incoming: slices.Clone(s.incoming), leaving: slices.Clone(s.leaving), outgoing: s.outgoing,
+		shardmasters: s.shardmasters,
 	}
 }
 
@@ -32,6 +35,9 @@ func (m *migrationImage) write(w *recordWriter) {
 		return
 	}
 	w.beginGroup(m.group, m.incarnation, m.detached, m.config)
+	if m.shardmasters != nil {
+		w.buf, w.count = shard.AppendServers(w.buf, m.shardmasters), 1
+	}
 	w.flush()
 	for i := range m.incoming {
 		in := &m.incoming[i]
@@ -134,7 +140,7 @@ func (s *Store) migrationHeadBytes() int64 {
 		return nil
 	}}
 	m := s.migrationImage()
-	heads := migrationImage{group: m.group, incarnation: m.incarnation, detached: m.detached, config: m.config}
+	heads := migrationImage{group: m.group, incarnation: m.incarnation, detached: m.detached, config: m.config, shardmasters: m.shardmasters}
 	heads.write(&w)
 	for i := range m.incoming {
 		w.beginIncoming(&m.incoming[i])

@@ -54,6 +54,8 @@ const (
 //	attach       config u64
 //	jump         config u32 + bytes
 //	programs     changes u32 + bytes (ledger_merge.go); from feature level 0.2 on
+//	convert      config u32 + bytes, shardmasters u32 times: address u32 + bytes; from 0.2 on
+//	setup        users and settings u32 + bytes (setup.go); from 0.2 on
 const (
 	migrationVersion = 0x81
 
@@ -66,7 +68,11 @@ const (
 	migrationDetach   = 6
 	migrationAttach   = 7
 	migrationJump     = 8
+
+	// From feature level 0.2 on.
 	migrationPrograms = 9
+	migrationConvert  = 10
+	migrationSetup    = 11
 
 	// maxEncodedConfig is the largest size of an encoded config.
 	maxEncodedConfig = 4 << 20
@@ -133,6 +139,9 @@ func (s *Store) applyMigration(dst, command []byte) []byte {
 	if r.Uint16() != 0 {
 		r.Fail(wire.ErrReserved)
 	}
+	if kind >= migrationPrograms && !s.has(release.Second) {
+		r.Fail(errKind)
+	}
 	var apply func(dst []byte) []byte
 	switch kind {
 	case migrationTake:
@@ -159,18 +168,21 @@ func (s *Store) applyMigration(dst, command []byte) []byte {
 		config := r.Bytes(maxEncodedConfig)
 		apply = func(dst []byte) []byte { return s.jump(dst, config) }
 	case migrationPrograms:
-		if !s.has(release.Second) {
-			r.Fail(errKind)
-		}
 		changes := r.Bytes(MaxChunkBytes)
 		apply = func(dst []byte) []byte { return s.mergePrograms(dst, changes) }
+	case migrationConvert:
+		first, shardmasters := readConvert(r)
+		apply = func(dst []byte) []byte { return s.convert(dst, first, shardmasters) }
+	case migrationSetup:
+		setup := r.Bytes(MaxSetupBytes)
+		apply = func(dst []byte) []byte { return s.copySetup(dst, setup) }
 	default:
 		r.Fail(errKind)
 	}
 	if err := r.Close(); err != nil {
 		return resp.AppendError(dst, "ERR malformed migration command in the log: "+err.Error())
 	}
-	if s.group == 0 {
+	if s.group == 0 && kind != migrationConvert {
 		return resp.AppendError(dst, "ERR this group has no configs: it serves every shard")
 	}
 	return apply(dst)

@@ -14,8 +14,8 @@ func IsMigration(command []byte) bool { return len(command) > 0 && command[0] ==
 // MigrationCommand is a decoded command of shard migration, for tools that read
 // a log.
 type MigrationCommand struct {
-	// Name is "take", "install", "release", "freeze", "redirect", "programs", or
-	// "kind N" for an unknown kind.
+	// Name is "take", "install", "release", "freeze", "redirect", "programs", "convert",
+	// "setup", or "kind N" for an unknown kind.
 	Name string
 	// Config is the number of the config to which the command refers.
 	Config uint64
@@ -30,6 +30,8 @@ type MigrationCommand struct {
 	BatchBytes int64
 	// Taken is the new config. Previous is the config before it, or nil.
 	Taken, Previous *shard.Config
+	// Shardmasters are the addresses that a group gets with its conversion.
+	Shardmasters []string
 	// Chunk is the head of the installed chunk, or nil if the chunk is damaged.
 	// ChunkBytes is its size. The cursors alias the command.
 	Chunk      *ChunkHead
@@ -74,6 +76,12 @@ func ReadMigration(command []byte) (MigrationCommand, error) {
 	case migrationPrograms:
 		h.Name = "programs"
 		r.Bytes(MaxChunkBytes)
+	case migrationConvert:
+		h.Name, h.Config = "convert", 1
+		h.Taken, h.Shardmasters = readConvert(r)
+	case migrationSetup:
+		h.Name = "setup"
+		r.Bytes(MaxSetupBytes)
 	default:
 		h.Name = fmt.Sprintf("kind %d", kind)
 		r.Fixed(r.Len())

@@ -38,6 +38,11 @@ func maxWeight(level release.Level, kind programKind) int64 {
 	return 128 << 20
 }
 
+// sharable reports whether other groups can copy a program.
+func sharable(source string, weight int) bool {
+	return len(source) <= maxSharedSource && weight <= maxSharedWeight
+}
+
 // storable reports whether the group can keep a library or a script of SCRIPT LOAD. Otherwise it
 // fails the call.
 func storable(c *command.Call, source string, weight int) bool {
@@ -46,7 +51,7 @@ func storable(c *command.Call, source string, weight int) bool {
 		return true
 	case weight > heaviestProgram:
 		c.Fail(fmt.Sprintf("ERR the program of %d bytes is too large to store; pass its data as arguments", len(source)))
-	case c.Env.Sharded() && (len(source) > maxSharedSource || weight > maxSharedWeight):
+	case c.Env.Sharded() && !sharable(source, weight):
 		c.Fail(fmt.Sprintf("ERR the program of %d bytes is too large to copy to all groups; split it up, or use EVAL", len(source)))
 	default:
 		return true

@@ -68,6 +68,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
 	a, refusal := s.admit(&s.decoded)
+	if a.crossed || s.decoded.DB != 0 {
+		s.noteAdmitted(&s.decoded, a, now/nanosPerMilli)
+	}
 	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write) {
 		refusal = command.ErrNotARead
 	}

@@ -7,12 +7,13 @@ import (
 )
 
 // Relocate turns the state at a mark into the first state of a restored group. Its
-// migrations continue, because all other groups return to the same mark.
+// migrations continue, because all other groups return to the same mark. The copy has
+// shardmasters of its own, so that of a converted group forms as a sharded one.
 func (s *Store) Relocate(r shard.Relocation) {
 	if s.config == nil {
 		return
 	}
-	s.config = r.Config(s.config)
+	s.config, s.shardmasters = r.Config(s.config), nil
 	for i := range s.incoming {
 		s.incoming[i].giver = r.Group(s.incoming[i].from)
 	}

@@ -123,7 +123,9 @@ func (r *restorer) record(b []byte) error {
 		r.feed(in, count)
 	case recordUsers:
 		r.users(in, count)
-	case recordDatabase, recordOrigin, recordSource, recordStaged, recordLedger, recordGroup, recordEnd:
+	case recordGroup:
+		r.group(in, count)
+	case recordDatabase, recordOrigin, recordSource, recordStaged, recordLedger, recordEnd:
 		if count != 0 {
 			in.Fail(wire.ErrReserved)
 		}
@@ -168,8 +170,6 @@ func (r *restorer) uncounted(in *wire.Reader, kind byte) {
 		r.database(in)
 	case recordOrigin:
 		r.origin(in)
-	case recordGroup:
-		r.group(in)
 	case recordEnd:
 		keys, sessions := in.Uint64(), in.Uint64()
 		if in.Err() == nil && (keys != uint64(r.items) || sessions != uint64(r.sessions)) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -19,10 +20,15 @@ var (
 )
 
 // group reads the record of the group and its config.
-func (r *restorer) group(in *wire.Reader) {
+func (r *restorer) group(in *wire.Reader, converted uint32) {
 	s := r.s
 	s.group, s.incarnation, s.detached = shard.GroupID(in.Uint64()), in.Uint16(), in.Bool()
 	encoded := in.Bytes(maxEncodedConfig)
+	if converted == 1 && s.has(release.Second) && len(encoded) > 0 {
+		s.shardmasters = readShardmasters(in)
+	} else if converted != 0 {
+		in.Fail(wire.ErrReserved)
+	}
 	if in.Err() == nil && (s.group == 0 || r.db.Number != 0 || r.db.Swapped != 0) {
 		in.Fail(errEntry)
 	}

@@ -87,6 +87,9 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		full: c.Env.Full(0), overfull: c.Env.Overfull(),
 	}
 	h.inner.InScript = true
+	if flags&script.NoCluster != 0 && !c.Env.Sharded() {
+		storeOf(c).noteMisfit(c.Spec, shunsClusters, c.Now, func() [][]byte { return c.Args[1:2] })
+	}
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
 	case flags&script.NoCluster != 0 && c.Env.Sharded():
 		c.Fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
@@ -223,7 +226,9 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case refusal != "":
 	case !c.Has(release.Second) && command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
-	case !a.keyed || s.group == 0:
+	case !a.keyed:
+	case s.group == 0:
+		h.noteStray(&a, args)
 	case a.crossed:
 		refusal = command.ErrCrossSlot
 	case !s.states[a.shard].Serves():

@@ -100,6 +100,8 @@ type Store struct {
 	moving      int           // keys in incoming and outgoing
 	version     uint64        // of the result of Migration
 
+	shardmasters []string // of a converted group, never changed; nil in all others
+
 	// Fields of this process only, no part of the state.
 	observer Observer
 	waiters  *Waiters // nil: none
@@ -118,6 +120,7 @@ type Store struct {
 	readProbation probation // of read-only scripts
 	attempt       attempt
 	lookups       lookups
+	misfits       misfits
 	pins          pins
 
 	listener  func(Publication)
@@ -239,6 +242,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
 	a, refusal := s.admit(cmd)
+	if a.crossed || cmd.DB != 0 {
+		s.noteAdmitted(cmd, a, s.now())
+	}
 	if a.keyed && !s.serves(a.shard) {
 		return s.wrongShard(dst, a.shard) // before the session's checks, so that the session records nothing
 	}
@@ -376,8 +382,10 @@ func (s *Store) Expires() int { return s.space.Expires }
 func (s *Store) Expired() int64 { return s.expired }
 
 // ResetCounts sets [Store.Expired], [Store.ExpiredFields], [Store.Evicted] and [Store.Lookups] to 0.
+// It also forgets the [Store.Misfits].
 func (s *Store) ResetCounts() {
 	s.expired, s.expiredFields, s.evicted, s.lookups.total = 0, 0, 0, command.Lookups{}
+	s.misfits = nil
 }
 
 // Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].

@@ -123,7 +123,7 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 	ws.store, ws.leading, s.waiters = s, leading, ws
 }
 
-// Enter adds a waiter. Tickets follow the date now, so an earlier leader's tickets come first.
+// Enter adds a waiter. Tickets follow the log time now, in µs, so an earlier leader's tickets come first.
 func (ws *Waiters) Enter(w *Waiter, now int64) {
 	w.size = int64(waiterBytes + placeBytes*len(w.keys) + 2*w.Command.Size())
 	switch {
@@ -135,6 +135,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 		return
 	}
 	ws.bytes += w.size
+	ws.store.noteWaiter(w, now/1000)
 	resumed := w.Ticket != 0
 	w.Command.Waiting = resumed || ws.store.mayWait(w)
 	if w.source.shared {

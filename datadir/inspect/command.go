@@ -189,6 +189,8 @@ func (d *describer) name(c *Command, args [][]byte) {
 // describeMigration describes a command that moves shards.
 func describeMigration(h *kv.MigrationCommand) (s string) {
 	switch {
+	case h.Shardmasters != nil:
+		s = "convert to " + h.Taken.Summary() + " shardmasters " + strings.Join(h.Shardmasters, ",")
 	case h.Taken != nil:
 		s = "take " + h.Taken.Summary()
 		if h.Previous != nil {

@@ -101,6 +101,21 @@ func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
 	return old, bytes
 }
 
+// ForgetOtherDatabases leaves the space as if it had always had only database 0. The others must
+// have no keys. It drops history that WATCH needs, and cannot be undone.
+func (s *Space) ForgetOtherDatabases() {
+	s.DBs[0].Swapped = 0
+	for i := range s.DBs[1:] {
+		db := &s.DBs[1+i]
+		if db.Removed != NoRemovals {
+			for id := range shard.ID(shard.Count) {
+				s.SetRemoved(db, id, 0)
+			}
+		}
+		db.content, db.Removed, db.Swapped = NoContent, NoRemovals, 0
+	}
+}
+
 // Swap exchanges the keys of two databases.
 func (s *Space) Swap(a, b *Database) {
 	first, _ := s.Vacate(a)
