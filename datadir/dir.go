@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/throttle"
@@ -25,7 +26,9 @@ type Options struct {
 	Group   uint64
 	Service paxos.Service
 	Index   int // number of the member
-	Size    int // members of the group
+	Size    int // members with which the group formed
+	// ListenFirst is [replica.Config.ListenFirst].
+	ListenFirst time.Duration
 	// Bootstrap forms a group without diskvctl init, if diskvd created the directory.
 	Bootstrap bool
 	// MinFreeBytes is the free disk space below which the node refuses growing writes.
@@ -43,9 +46,10 @@ type Dir struct {
 	o        Options
 	fs       vfs.FS // o.FS; guarded once the directory is locked
 	lock     vfs.File
-	mu       sync.Mutex // guards writes of id, and reads by other goroutines than the writer
+	mu       sync.Mutex // guards writes of id and place, and reads by other goroutines than the writer
 	id       replica.Identity
 	kept     replica.Identity // contents of IDENTITY on disk
+	place    *Place           // see ReadPlace
 	made     bool             // this start created the directory
 	reserved bool             // RESERVE exists
 
@@ -62,6 +66,10 @@ func newDir(o Options) *Dir {
 // directory where that is safe.
 func Open(o Options) (*Dir, error) {
 	d := newDir(o)
+	d.place = ReadPlace(d.fs, d.o.Path)
+	if d.place != nil && d.place.Retired != "" {
+		return nil, &RetiredError{d.o.Path, d.place.Retired}
+	}
 	err := d.makeAndLock()
 	if err != nil {
 		return nil, d.explain(err)

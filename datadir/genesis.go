@@ -32,6 +32,8 @@ type Survivor struct {
 	Undecided int        // slots in the genesis that may not be chosen, and may have been acknowledged
 	Time      time.Time  // date of the last batch
 	Holds     string     // summary of the contents in numbers
+	// Members is the membership after Slot. The new group has a founder for each of its voters.
+	Members *paxos.Membership
 	// Suspect explains why acknowledged records may be missing at the end of the log.
 	// It is empty for a sound log.
 	Suspect string
@@ -133,7 +135,7 @@ func (s *Survivor) load(from *Dir) error {
 	st := r.Status()
 	s.machine, s.level = r.Machine().(Machine), uint16(r.Level())
 	s.Slot, s.Time, s.logTime = st.Applied, time.Unix(0, st.WallTime).UTC(), st.LogTime
-	s.Holds = s.machine.Summary()
+	s.Holds, s.Members = s.machine.Summary(), r.Members()
 	return nil
 }
 
@@ -173,11 +175,19 @@ func (d *Dir) replay(read func(bytes int)) (*replica.Replica, wal.Report, error)
 	return r, report, err
 }
 
-// WriteGenesis writes the beginning of a new group of the same size to a new file. The
+// Size returns the number of members of the new group.
+func (s *Survivor) Size() int {
+	if s.Members == nil { // a group of the release before 0.1
+		return s.Identity.Size
+	}
+	return s.Members.Voters.Size()
+}
+
+// WriteGenesis writes the beginning of a new group to a new file. The
 // file holds all data of the survivor, a new cluster id, and the nonces of all members.
 // Members of the old cluster cannot join the new one.
 func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
-	cluster, state := NewGenesis(s.Identity.Size, s.Slot)
+	cluster, state := NewGenesis(s.Size(), s.Slot)
 	if keys, ok := s.machine.(Store); ok {
 		keys.BeginAnew() // other groups may own the survivor's shards by now
 	}
@@ -231,7 +241,7 @@ func InstallGenesis(file, dir string, index int) error {
 	if err != nil {
 		return fmt.Errorf("genesis %s: %w", file, err)
 	}
-	if h.Promised.Valid() || Members(h) == 0 {
+	if h.Promised.Valid() || h.Members != nil || Members(h) == 0 {
 		return fmt.Errorf("%s is a snapshot, but not the genesis of a new group: make one with diskvlog recover --force-new-group", file)
 	}
 	service, err := serviceOf(info)
@@ -260,6 +270,9 @@ func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, 
 		return fmt.Errorf("--index %d: the genesis has members 0 to %d", index, size-1)
 	}
 	if err := d.forget(header.Cluster); err != nil {
+		return err
+	}
+	if err := d.remove(filepath.Join(d.o.Path, placeFile)); err != nil {
 		return err
 	}
 	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {

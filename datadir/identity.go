@@ -35,7 +35,7 @@ func (d *Dir) identify() error {
 	default:
 		d.id, err = replica.DecodeIdentity(b)
 		switch {
-		case errors.Is(err, replica.ErrIdentity) && d.o.Size > 1:
+		case errors.Is(err, replica.ErrIdentity) && !d.alone() && !d.lastMember():
 			return d.replaceIdentity(b, err)
 		case errors.Is(err, replica.ErrIdentity):
 			return fmt.Errorf("%s: %w; nothing was changed: put the file back as it was", d.identityPath(), err)
@@ -92,7 +92,7 @@ func (d *Dir) remains() (lost string, err error) {
 		switch name := e.Name(); {
 		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."):
 		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
-			if lost = "IDENTITY is missing"; d.o.Size == 1 {
+			if lost = "IDENTITY is missing"; d.alone() || d.lastMember() {
 				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
 			}
 		default:
@@ -104,7 +104,7 @@ func (d *Dir) remains() (lost string, err error) {
 }
 
 // format initialises a directory without IDENTITY. An empty directory becomes a new
-// replica, and one with remains becomes a replica that lost its disk.
+// replica. One with remains or with a place must get its data from the group.
 func (d *Dir) format() error {
 	lost, err := d.remains()
 	if err != nil {
@@ -112,6 +112,10 @@ func (d *Dir) format() error {
 	}
 	if lost != "" {
 		return d.Reset(lost)
+	}
+	if d.place != nil {
+		d.id = d.emptyIdentity()
+		return nil
 	}
 	d.id = replica.Identity{
 		Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index), Size: d.o.Size, Service: d.o.Service,
@@ -125,8 +129,8 @@ func (d *Dir) format() error {
 // diskvd created. Otherwise the flag in a unit file could begin a new group while the
 // disks are not mounted.
 func (d *Dir) awaitsInit() bool {
-	alone := d.o.Size == 1 && d.o.Service == paxos.ServicePlain
-	return !alone && (!d.o.Bootstrap || !d.id.Made)
+	formsItself := d.alone() && d.o.Service == paxos.ServicePlain
+	return !formsItself && (!d.o.Bootstrap || !d.id.Made)
 }
 
 // checkOwner returns an error for the directory of another replica.
@@ -143,7 +147,7 @@ func (d *Dir) checkOwner() error {
 	case id.Size != o.Size && o.Size == 1:
 		return fmt.Errorf("data directory %s belongs to a group of %d members, and one without --peers is a single node: give the --peers that it was made with", o.Path, id.Size)
 	case id.Size != o.Size:
-		return fmt.Errorf("data directory %s belongs to a group of %d members, --peers names %d: give the --peers that it was made with", o.Path, id.Size, o.Size)
+		return fmt.Errorf("data directory %s belongs to a group of %d members, --peers names %d: give the --peers that it was made with; diskvd --join adds a member", o.Path, id.Size, o.Size)
 	}
 	return nil
 }

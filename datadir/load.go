@@ -21,7 +21,12 @@ import (
 // group treats the disk as lost, and recovers everything from the other members.
 func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	r, log, err := d.load()
-	if errors.As(err, new(damage)) && d.o.Size > 1 {
+	switch {
+	case !errors.As(err, new(damage)) || d.alone():
+	case d.lastMember():
+		err = fmt.Errorf("%w; the group has no other member that could give the data back: restore the directory from a backup,"+
+			" or go on with its readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
+	default:
 		if err = d.Reset(err.Error()); err == nil {
 			r, log, err = d.load()
 		}
@@ -89,7 +94,7 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	cfg.AwaitInit = d.awaitsInit()
+	cfg.AwaitInit, cfg.ListenFirst = d.awaitsInit(), d.o.ListenFirst
 	if cfg.AwaitInit && d.o.Bootstrap && d.id.Phase == replica.PhaseForming {
 		d.o.Logger.Warn("--bootstrap is ignored: the data directory was there before and is empty, like the mount point of a missing disk."+
 			" Mount the disk, or form a group that has never run with diskvctl init", "dir", d.o.Path)
@@ -162,7 +167,7 @@ func (d *Dir) otherLog() error {
 func (d *Dir) suspect(report *wal.Report) error {
 	may := fmt.Sprintf("data directory %s: the log may lack records that were acknowledged (%s)", d.o.Path, suspicion(report))
 	switch kept := "; the truncated bytes are in " + d.quarantinePath(); {
-	case d.id.Size > 1:
+	case !d.id.Alone():
 		return damage{fmt.Errorf("%s, so this member must not vote", may)}
 	case d.id.Service != paxos.ServicePlain:
 		// Other groups may have acted on the missing records.

@@ -22,15 +22,24 @@ func (d damage) Unwrap() error { return d.error }
 func (d *Dir) Reset(reason string) error {
 	d.o.Logger.Warn("this member has lost its disk: it does not vote until it has recovered from the others",
 		"because", reason, "quarantine", d.quarantinePath())
-	err := d.store(replica.Identity{
-		Cluster: d.id.Cluster, Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index),
-		Size: d.o.Size, Service: d.o.Service,
-		Phase: replica.PhaseRecovering, Incarnation: paxos.Incarnation{Nonce: randomUint64()}, Boot: d.id.Boot, BootID: randomUint64(), Release: d.id.Release,
-	})
-	if err != nil {
+	if err := d.store(d.emptyIdentity()); err != nil {
 		return err
 	}
 	return d.quarantine(reason)
+}
+
+// emptyIdentity returns the identity of this member with a new, empty disk.
+func (d *Dir) emptyIdentity() replica.Identity {
+	id := replica.Identity{
+		Cluster: d.id.Cluster, Group: paxos.GroupID(d.o.Group), Index: paxos.ReplicaID(d.o.Index),
+		Size: d.o.Size, Service: d.o.Service, Shared: d.id.Shared, Since: d.id.Since,
+		Phase: replica.PhaseRecovering, Incarnation: paxos.Incarnation{Nonce: randomUint64()}, Boot: d.id.Boot, BootID: randomUint64(), Release: d.id.Release,
+	}
+	if p := d.place; p != nil {
+		id.Cluster, id.Group, id.Service, id.Since = p.Cluster, paxos.GroupID(p.Group), p.Service, max(id.Since, p.Since)
+		id.Shared = id.Shared || id.Size == 1 || int(id.Index) >= id.Size
+	}
+	return id
 }
 
 // quarantine moves the log and the snapshots to quarantine/, with a note of the reason.

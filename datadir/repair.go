@@ -35,6 +35,10 @@ type Repair struct {
 	// directory.
 	Slot, Commit paxos.Slot
 	Holds        string
+	// Voters are the members that count at Commit.
+	Voters paxos.Members
+	// Last means that all other members have been removed.
+	Last bool
 
 	dir *Dir
 }
@@ -69,7 +73,8 @@ func OpenRepair(dir string, read func(bytes int)) (*Repair, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Repair{Identity: d.id, dir: d}
+	d.place = ReadPlace(d.fs, dir)
+	r := &Repair{Identity: d.id, Last: d.lastMember(), dir: d}
 	if err := r.look(read); err != nil {
 		_ = d.Close()
 		return nil, err
@@ -113,12 +118,13 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 		return member.Log, nil
 	}
 	rep, report, err := r.dir.replay(read)
-	if err == nil && r.Identity.Size == 1 { // a single node has chosen everything in its log
+	if err == nil && r.Identity.Alone() { // a single node has chosen everything in its log
 		_, err = rep.AcceptAll()
 	}
 	if err == nil {
 		st := rep.Status()
 		r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
+		r.Voters = rep.Members().Voters
 	}
 	return report, err
 }
@@ -128,7 +134,7 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 // them to the others, and must not vote until it is readmitted. A group of a cluster
 // may have moved shards to other groups.
 func (r *Repair) Acceptable() bool {
-	return r.Identity.Size == 1 && r.Identity.Service == paxos.ServicePlain
+	return r.Identity.Alone() && r.Identity.Service == paxos.ServicePlain
 }
 
 // Cut cuts a torn end of the log, as a start does, or a suspect end after an operator

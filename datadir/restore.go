@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -70,10 +71,21 @@ func (d *Dir) Install(g *Genesis, index int) error {
 	})
 }
 
-// Members returns the size of the group in which a hard state was written.
+// Members returns the number of voters of the group in which the hard state of a snapshot was written.
 func Members(h paxos.HardState) (size int) {
+	if h.Members != nil {
+		return h.Members.Voters.Size()
+	}
 	for size < len(h.Vector) && h.Vector[size].Nonce != 0 {
 		size++
 	}
 	return size
+}
+
+// AfterChange returns the membership after a chosen change. Both are nil until a change has an effect.
+func AfterChange(m *paxos.Membership, ch *paxos.Change) *paxos.Membership {
+	if next := ch.ApplyTo(cmp.Or(m, &paxos.Membership{Voters: ch.Before})); next.Number > 0 {
+		return next
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ func (c *Core) MarkApplied() {
 		c.applyRejoin(e)
 	}
 	if ch := c.changeIn(&e); ch != nil {
-		c.appliedMembers = ch.applyTo(c.appliedMembers)
+		c.appliedMembers = ch.ApplyTo(c.appliedMembers)
 	}
 }
 

@@ -112,7 +112,7 @@ func (c *Core) raiseCommit(s Slot) (barrier bool) {
 		c.commit++
 		if ch := c.changeIn(&c.window.get(c.commit).Entry); ch != nil {
 			barrier = barrier || ch.barrier()
-			c.setMembers(ch.applyTo(c.members))
+			c.setMembers(ch.ApplyTo(c.members))
 		}
 	}
 	return barrier

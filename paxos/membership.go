@@ -73,9 +73,9 @@ type Change struct {
 // Change, and its term ends when the Change is chosen.
 func (ch *Change) barrier() bool { return ch.Before != ch.Voters }
 
-// applyTo returns the membership after the Change. A leader may adopt a Change behind other
+// ApplyTo returns the membership after the Change. A leader may adopt a Change behind other
 // entries than those on which it was proposed. It then has no effect.
-func (ch *Change) applyTo(m *Membership) *Membership {
+func (ch *Change) ApplyTo(m *Membership) *Membership {
 	if ch.Number != m.Number+1 || ch.Before != m.Voters {
 		return m
 	}

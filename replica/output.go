@@ -222,4 +222,6 @@ type Event struct {
 	Text  string
 	Attrs []any // alternating keys and values, as log/slog takes them
 	Warn  bool
+	// Waiting marks the reason why the replica is not ready. A driver may know a better one.
+	Waiting bool
 }

@@ -75,7 +75,7 @@ func (r *Replica) tickRecovery() {
 		rc.sayAt = r.now.Mono + reportInterval
 		if _, why := r.Ready(); why != rc.said || r.now.Mono >= rc.saidAt+repeatInterval {
 			rc.said, rc.saidAt = why, r.now.Mono
-			r.warn(why)
+			r.out.Events = append(r.out.Events, Event{Text: why, Warn: true, Waiting: true})
 		}
 	}
 }

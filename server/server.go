@@ -12,6 +12,7 @@ import (
 	"diskv/server/config"
 	"diskv/server/internal/follow"
 	"diskv/server/internal/idle"
+	"diskv/server/join"
 	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
@@ -36,8 +37,13 @@ type Node struct {
 }
 
 // Open locks and checks the directory, loads its data and opens the listening sockets.
-// Every error names the faulty option or file.
+// Every error names the faulty option or file. With Options.Join, an empty member first waits
+// for its place; [join.Run] does that with a context.
 func Open(o Options) (*Node, error) {
+	if err := join.Run(context.Background(), o); err != nil {
+		return nil, err
+	}
+	join.Resume(&o)
 	err := o.Complete()
 	if err == nil {
 		err = o.LoadTLS()
@@ -120,7 +126,7 @@ func Run(ctx context.Context, n *Node) error {
 // Run is the function [Run] as a method.
 func (n *Node) Run(ctx context.Context) error { return Run(ctx, n) }
 
-// run serves until ctx ends or the disk fails. When ctx ends, run transfers the
+// run serves until ctx ends, the disk fails or the member is retired. When ctx ends, run transfers the
 // leadership, closes the log and returns nil.
 func (n *Node) run(ctx context.Context) error {
 	logger, id := n.node.Logger(), n.Recovered().Identity
@@ -154,13 +160,9 @@ func (n *Node) run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		logger.Info("stopping", "cause", context.Cause(ctx))
-		deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
-		n.node.TransferLeadership(deadline)
-		n.refuseClients()
-		brief, end := n.node.UnlessLong(deadline)
-		n.redis.Drain(brief)
-		end()
-		cancel()
+		n.drain()
+	case <-n.node.Retired():
+		n.drain()
 	case <-n.node.Done():
 	}
 	n.node.Stop()
@@ -174,6 +176,17 @@ func (n *Node) run(ctx context.Context) error {
 	}
 	logger.Info("stopped")
 	return nil
+}
+
+// drain hands the leadership over, and lets the commands of clients end.
+func (n *Node) drain() {
+	deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
+	defer cancel()
+	n.node.TransferLeadership(deadline)
+	n.refuseClients()
+	brief, end := n.node.UnlessLong(deadline)
+	defer end()
+	n.redis.Drain(brief)
 }
 
 // Status describes the member. It fails when the member is stopping.

@@ -55,7 +55,7 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
-	"server":        {"server/config", "server/internal/follow", "server/internal/idle", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
+	"server":        {"server/config", "server/internal/follow", "server/internal/idle", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/acl", "internal/backlog", "internal/certs", "internal/dispatch", "internal/hll", "internal/host", "internal/release", "internal/resp", "internal/verdict",
@@ -81,6 +81,7 @@ var arrows = map[string][]string{
 		"server/config", "server/transport",
 		"datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "internal/blob", "internal/release", "internal/upstream",
 	},
+	"server/join":     {"server/config", "server/transport", "datadir", "paxos", "internal/certs", "internal/resp", "internal/verdict"},
 	"server/config":   {"server/transport", "kv", "replica", "paxos", "internal/certs", "internal/conf", "internal/host", "internal/release", "internal/vfs"},
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/blob", "internal/release", "internal/wire"},

@@ -13,7 +13,6 @@ import (
 	"diskv/internal/cli"
 	"diskv/internal/conf"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/config"
 )
@@ -23,6 +22,8 @@ type serveOptions struct {
 	opts         server.Options
 	peers        []string // a list for each occurrence of the flag
 	shardmasters []string
+	join         []string
+	replace      string
 	read         string
 	logFormat    string
 	log          logFile
@@ -47,6 +48,8 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.StringVar(&o.opts.Advertise, "advertise", "", "`address` at which others reach this member (default: --listen)")
 	f.StringArrayVar(&o.peers, "peers", nil, "comma-separated `addresses` of all members, in the same order everywhere (default: a single node)")
 	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
+	f.StringArrayVar(&o.join, "join", nil, "comma-separated `addresses` of members of a running group, which an empty member joins")
+	f.StringVar(&o.replace, "replace", "", "`id` of a dead member whose place --join takes")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
 	cli.Verbatim(f, "archive") // see sharedSettings
@@ -132,13 +135,10 @@ func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	if out.MaxMemoryBytes == 0 {
 		out.MaxMemoryBytes = config.DefaultMaxMemory()
 	}
-	if err := o.readMembers(&out, cmd.Flags().Changed("index")); err != nil {
+	if err := o.readPlace(&out, cmd.Flags()); err != nil {
 		return out, err
 	}
-	if len(out.Shardmasters) > 0 {
-		out.Service = paxos.ServiceSharded
-		out.Forward = out.Forward && cmd.Flags().Changed("forward") // clients of a cluster learn from MOVED
-	}
+	followService(&out, cmd.Flags())
 	return out, nil
 }
 

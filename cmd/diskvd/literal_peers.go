@@ -10,6 +10,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
 	"diskv/server"
+	"diskv/server/join"
 	"diskv/server/transport"
 )
 
@@ -44,23 +45,11 @@ type otherMember struct {
 func (m otherMember) exchange(ctx context.Context, command ...string) (reply resp.Value, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	socket, err := transport.Dial(ctx, m.address)
-	if err != nil {
-		return reply, err
-	}
-	context.AfterFunc(ctx, func() { _ = socket.Close() })
-	conn, err := m.credentials.Present(ctx, socket, m.address)
+	conn, err := join.Dial(ctx, m.credentials, m.address)
 	if err != nil || len(command) == 0 {
 		return reply, err
 	}
-	var args [][]byte
-	for _, word := range command {
-		args = append(args, []byte(word))
-	}
-	if _, err := conn.Write(resp.AppendCommand(nil, args...)); err != nil {
-		return reply, err
-	}
-	return resp.NewReplyReader(conn, resp.ReplyOptions{}).ReadReply()
+	return conn.Do(command...)
 }
 
 // askSecret demands the proof of each literal line, because anybody can guess a comment.
@@ -114,8 +103,11 @@ type inquiry struct {
 
 func newInquiry(all settings, o server.Options) *inquiry {
 	q := &inquiry{all: all, others: slices.Clone(o.Shardmasters), owing: map[*setting][]string{}}
+	if join.Needed(&o) {
+		q.others = append(q.others, o.Join...)
+	}
 	for i, address := range o.Peers {
-		if i != o.Index {
+		if i != o.Index && address != "" {
 			q.others = append(q.others, address)
 		}
 	}

@@ -3,14 +3,15 @@
 //
 //	diskvd                                      a single node: ./diskv-data, 127.0.0.1:7379
 //	diskvd --dir D --listen A --peers A0,A1,A2  a member of a group
+//	diskvd --dir D --listen A --join A0         a new member of a running group
 //	diskvd --shardmasters M0,M1,M2 ...          a member of one of several groups
 //	diskvd shardmaster ...                      a member of the shardmaster group
 //	diskvd dev --replicas 3                     a group in one process
 //
 // Every flag can also be set by an environment variable: --max-clients by
 // DISKV_MAX_CLIENTS, or in the file of --config. A flag overrides its variable, and both override
-// the file. The exit status is 0 after a
-// clean stop, 2 for wrong usage and 1 for all other errors.
+// the file. The exit status is 0 after a clean stop, 2 for wrong usage, 3 for a member that was removed
+// or replaced, and 1 for all other errors.
 package main
 
 import (
@@ -85,6 +86,7 @@ Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.`,
 		Example: `  diskvd                                      a single node
   diskvd --config /etc/redis/redis.conf       a single node with the settings of Redis
   diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once
+  diskvd --dir D --listen A --join A0         a new member of the running group of A0
   diskvd --shardmasters M0,M1,M2 ...          a member of a group in a sharded cluster`,
 	}
 	f := cmd.Flags()
@@ -148,13 +150,14 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 		return nil
 	}
 	collector.Configure(opts.MaxMemoryBytes)
-	for again := true; again && err == nil; {
+	again, err := takePlace(cmd.Context(), &opts, cmd.Flags())
+	for again && err == nil {
 		again, err = o.serve(cmd.Context(), opts, q)
 	}
 	if err != nil && o.log.path != "" {
 		opts.Logger.Error("failed", "error", err)
 	}
-	return err
+	return withExitStatus(err)
 }
 
 // checkOptions reports the first fault in the options, their directives and their ACL file.

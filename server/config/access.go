@@ -16,7 +16,12 @@ const minSecret = 16
 
 // alone reports whether the node talks to no other member.
 func (o *Options) alone() bool {
-	return o.Single() && o.Service == paxos.ServicePlain && !o.Resumed() && len(o.Join) == 0
+	for i, address := range o.Peers {
+		if address != "" && i != o.Index {
+			return false
+		}
+	}
+	return o.Service == paxos.ServicePlain && !o.joining()
 }
 
 // checkAccess refuses settings that leave a way around a password.
@@ -37,7 +42,7 @@ func (o *Options) checkAccess() error {
 		return fmt.Errorf("--cluster-secret-file: the secret needs at least %d bytes; openssl rand -hex 32 makes one", minSecret)
 	case slices.Contains(secrets, transport.Secret(o.Password)):
 		return errors.New("--cluster-secret-file: the secret must differ from the password, or a client could pose as a member")
-	case o.Password == "" && o.Service != paxos.ServicePlain && !o.Resumed() && len(o.Join) == 0: // a running group has its users
+	case o.Password == "" && o.Service != paxos.ServicePlain && !o.Resumed() && !o.joining(): // a running group has its users
 		return errors.New("a sharded cluster with a secret needs --password-file at every member, because one open group would open the others")
 	}
 	return nil

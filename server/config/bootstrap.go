@@ -12,11 +12,11 @@ import (
 // checkBootstrap refuses --bootstrap for a group on several machines. There the flag
 // could stay in a unit file, and begin a new group when the disks are not mounted.
 func (o *Options) checkBootstrap() error {
-	if !o.Bootstrap || o.Single() && o.Service == paxos.ServicePlain {
+	if !o.Bootstrap || o.Resumed() || o.Single() && o.Service == paxos.ServicePlain {
 		return nil
 	}
 	for _, p := range o.Peers {
-		if p != "" && !local(p) {
+		if !local(p) {
 			return fmt.Errorf("--bootstrap is for groups on one machine, and %s may be another one: start the members without it, then run diskvctl init ADDRESS once", p)
 		}
 	}

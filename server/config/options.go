@@ -43,7 +43,8 @@ type Options struct {
 	Join []string
 	// Replace is the id of a dead member whose place Join takes, or nil.
 	Replace  *int
-	founders int // see Resume
+	founders int               // see Resume
+	detours  map[string]string // see Detour
 	// Advertise is this member's address in Peers, if it differs from Listen. A single
 	// node gives this address to its clients.
 	Advertise string
@@ -288,7 +289,7 @@ func (o *Options) checkService() error {
 	switch {
 	case o.Service == paxos.ServiceShardmaster && o.Group != 0:
 		return fmt.Errorf("--group %d: the shardmasters are group 0", o.Group)
-	case o.Service != paxos.ServiceShardmaster && o.Group == 0:
+	case o.Service != paxos.ServiceShardmaster && o.Group == 0 && !o.joining():
 		return errors.New("--group 0 is the shardmasters': groups have numbers from 1 on")
 	case o.Service == paxos.ServiceSharded && len(o.Shardmasters) == 0:
 		return errors.New("a sharded group has to know its shardmasters: give --shardmasters")

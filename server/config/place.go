@@ -19,13 +19,41 @@ const listenFirst = 3500 * time.Millisecond
 // Resume replaces Peers and Index by the place that the data directory has in a group that the
 // member has joined, or that has changed. size is the number of founders. Vacant places have no address.
 func (o *Options) Resume(index, size int, addresses []string) {
+	o.findDetours(index, addresses)
 	o.Index, o.founders = index, size
 	o.Peers = make([]string, max(len(addresses), index+1))
 	copy(o.Peers, addresses)
+	if len(addresses) == 0 {
+		o.Peers[index] = cmp.Or(o.Advertise, o.Listen)
+	}
 }
+
+// findDetours recognises Peers that were edited for a move of machines: they have an address for each
+// member, in the order of the ids, and this member's is its new one. A group whose majority has moved
+// could never decide on the new addresses otherwise.
+func (o *Options) findDetours(index int, addresses []string) {
+	known := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == "" })
+	if o.Resumed() || index >= len(addresses) || len(known) != len(o.Peers) {
+		return
+	}
+	own, at := cmp.Or(o.Advertise, o.Listen), slices.Index(known, addresses[index])
+	if at < 0 || o.Peers[at] != own || slices.Contains(known, own) {
+		return
+	}
+	o.detours = map[string]string{}
+	for i, address := range known {
+		o.detours[address] = o.Peers[i]
+	}
+}
+
+// Detour returns the address at which to dial the member that the group knows at address.
+func (o *Options) Detour(address string) string { return cmp.Or(o.detours[address], address) }
 
 // Resumed reports whether Peers and Index come from the data directory.
 func (o *Options) Resumed() bool { return o.founders > 0 }
+
+// joining reports whether the group has yet to tell the member its place.
+func (o *Options) joining() bool { return len(o.Join) > 0 && !o.Resumed() }
 
 // Founders returns the number of members with which the group formed.
 func (o *Options) Founders() int { return cmp.Or(o.founders, len(o.Peers)) }
@@ -68,9 +96,9 @@ func (o *Options) checkJoin() error {
 	return nil
 }
 
-// CheckReachable returns an error if members at the given addresses could not dial this one. via is
-// this end of a connection to one of them.
-func (o *Options) CheckReachable(members []string, via net.Addr) error {
+// CheckReachable returns an error if members at the given addresses and this one could not dial each
+// other. near and far are the ends of a connection to one of them.
+func (o *Options) CheckReachable(members []string, near, far net.Addr) error {
 	flag, own := "--listen", o.Listen
 	if o.Advertise != "" {
 		flag, own = "--advertise", o.Advertise
@@ -81,21 +109,40 @@ func (o *Options) CheckReachable(members []string, via net.Addr) error {
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", flag, err)
 	}
-	example := "HOST:" + port
-	if at, ok := via.(*net.TCPAddr); ok {
-		example = net.JoinHostPort(at.IP.String(), port)
+	example, elsewhere := "HOST:"+port, false // elsewhere: the connection leaves this machine
+	if at, ok := near.(*net.TCPAddr); ok && !at.IP.IsLoopback() {
+		other, ok := far.(*net.TCPAddr)
+		example, elsewhere = net.JoinHostPort(at.IP.String(), port), ok && !other.IP.Equal(at.IP)
 	}
-	remote := slices.IndexFunc(members, func(a string) bool { return a != "" && !local(a) && !wildcard(a) })
+	hidden := slices.IndexFunc(members, local)
 	switch {
 	case port == "0":
 		return fmt.Errorf("%s %s: the group must find this member again after a restart: give a fixed port", flag, own)
 	case wildcard(net.JoinHostPort(host, port)):
 		return fmt.Errorf("%s %s is no address that other members can dial: name this machine, for example with --advertise %s", flag, own, example)
-	case local(own) && remote >= 0:
-		return fmt.Errorf("%s %s is only reachable from this machine, but the group has a member at %s: give an address such as %s %s",
-			flag, own, members[remote], flag, example)
+	case elsewhere && local(own):
+		return fmt.Errorf("%s %s is only reachable from this machine, but the group has a member at %v: give an address such as %s %s",
+			flag, own, far, flag, example)
+	case elsewhere && hidden >= 0:
+		return fmt.Errorf("--join: the group knows its member %d at %s, which this machine cannot reach: first run diskvctl member move %d ADDRESS",
+			hidden, members[hidden], hidden)
 	}
 	return nil
+}
+
+// AddressFor returns the address under which a single node with the address own can admit a newcomer.
+// If own is a wildcard or has no port, that is reached, at which a request has arrived.
+func AddressFor(own string, reached net.Addr, newcomer string) (string, error) {
+	address := own
+	if wildcard(own) || strings.HasSuffix(own, ":0") {
+		at, ok := reached.(*net.TCPAddr)
+		if !ok || at.IP.IsLoopback() && !local(newcomer) {
+			return "", fmt.Errorf("this node listens on %s, and does not know at which address %s can reach it:"+
+				" send the request to that address, or start the node with --advertise", own, newcomer)
+		}
+		address = at.String()
+	}
+	return address, nil
 }
 
 // wildcard reports whether an address stands for all interfaces.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -121,9 +122,7 @@ func (n *Node) carryOut(out replica.Output) {
 	if n.failure.Load() != nil {
 		return
 	}
-	if m := n.replica.Members(); m != n.members.Load() {
-		n.members.Store(m)
-	}
+	n.followMembers()
 	n.hooks.BeforeSend(n.replica)
 	n.sendAll(out.Messages)
 	n.transport.Dispatch()
@@ -147,11 +146,18 @@ func (n *Node) carryOut(out replica.Output) {
 		n.storeIdentity(out.Identity)
 	}
 	n.carryOutDisk(out)
+	n.notePlace()
+	if out.Retired != "" {
+		n.retire(out.Retired)
+	}
 	if out.Lost != "" {
 		n.Fail(&LostDiskError{out.Lost})
 	}
 	for _, ev := range out.Events {
 		if ev.Warn {
+			if ev.Waiting {
+				ev.Text = cmp.Or(n.overlooked(), ev.Text)
+			}
 			n.logger.Warn(ev.Text, ev.Attrs...)
 		} else {
 			n.logger.Info(ev.Text, ev.Attrs...)

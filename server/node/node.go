@@ -62,7 +62,9 @@ type Node struct {
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit
 	saves        Saves
-	lowLeading   int // see lowLeadingTurns
+	since        uint64            // the claim that the transport has
+	noted        *paxos.Membership // see notePlace
+	lowLeading   int               // see lowLeadingTurns
 
 	members  atomic.Pointer[paxos.Membership]
 	appended atomic.Uint64 // index of the last record passed to the log
@@ -75,6 +77,9 @@ type Node struct {
 	lowMember atomic.Int64                    // the member that is low on disk space
 	freeDisk  atomic.Int64                    // bytes
 	dropped   [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
+
+	retirement atomic.Pointer[string] // the reason
+	retired    chan struct{}
 
 	failure  atomic.Pointer[error]
 	failing  sync.Once
@@ -89,6 +94,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
 		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, stopping: make(chan struct{}), ended: make(chan struct{}),
+		retired: make(chan struct{}),
 	}
 	n.stop = sync.OnceFunc(func() { close(n.stopping) })
 	err := n.openArchive()
@@ -101,7 +107,6 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	if n.replica, n.log, err = n.dir.Load(); err == nil {
 		n.restoreHolds()
 		n.replica.SetAddresses(o.Peers)
-		n.members.Store(n.replica.Members())
 		err = n.connect()
 	}
 	if err == nil {
@@ -121,7 +126,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options {
 	o := n.opts
 	return datadir.Options{
-		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: len(o.Peers),
+		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: o.Founders(), ListenFirst: o.ListenFirst(),
 		Bootstrap: o.Bootstrap, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
@@ -137,9 +142,6 @@ func (n *Node) Options() *config.Options { return n.opts }
 
 // Logger returns a logger that names the member.
 func (n *Node) Logger() *slog.Logger { return n.logger }
-
-// Members returns the newest known members of the group, with their addresses.
-func (n *Node) Members() *paxos.Membership { return n.members.Load() }
 
 // Dir returns the data directory.
 func (n *Node) Dir() *datadir.Dir { return n.dir }
@@ -187,6 +189,9 @@ func (n *Node) Close() error {
 	if n.log != nil {
 		err = n.log.Close()
 	}
+	if reason := n.retirement.Load(); reason != nil {
+		return n.dir.Retire(*reason)
+	}
 	if f := n.failure.Load(); f != nil {
 		if lost, ok := errors.AsType[*LostDiskError](*f); ok {
 			if err := n.dir.Reset(lost.Reason); err != nil {
@@ -216,7 +221,7 @@ func (n *Node) Fail(err error) {
 		switch {
 		case errors.Is(err, release.ErrOther):
 			n.logger.Error("stopping: this release is too old for the group", "error", err)
-		case !errors.As(err, new(*LostDiskError)) && !errors.As(err, new(outgrown)) && !errors.As(err, new(indexInUse)):
+		case !errors.As(err, new(*LostDiskError)) && !errors.As(err, new(outgrown)) && !errors.As(err, new(misplaced)):
 			n.logger.Error("stopping at once: nothing can be made durable any more", "error", err)
 		}
 		n.stop()
@@ -229,7 +234,7 @@ func (n *Node) JudgeMemory() { _ = n.Do(n.judgeMemory) }
 // TransferLeadership transfers the leadership to another member, if this one leads, and waits for
 // the end.
 func (n *Node) TransferLeadership(deadline context.Context) {
-	if n.opts.Single() {
+	if n.Members().Voters.Without(paxos.ReplicaID(n.opts.Index)) == 0 {
 		return
 	}
 	begun := false

@@ -25,7 +25,7 @@ const (
 func (n *Node) connect() error {
 	var err error
 	n.transport, err = transport.New(transport.Options{
-		Group: n.opts.Group, Self: uint8(n.opts.Index), Peers: n.opts.Peers, BootID: n.dir.Identity().BootID,
+		Group: n.opts.Group, Self: uint8(n.opts.Index), Peers: n.opts.Peers, Size: n.opts.Founders(), BootID: n.dir.Identity().BootID,
 		Credentials: n.opts.Credentials(),
 		Cluster:     n.dir.Cluster,
 		Receive:     n.receive,
@@ -34,18 +34,23 @@ func (n *Node) connect() error {
 		Lost:        func(to uint8) { n.inbox.put(func(r *replica.Replica) { r.Lost(paxos.ReplicaID(to)) }) },
 		Note:        n.receiveNote,
 		InUse:       n.indexInUse,
+		Retired:     n.refusedAsRetired,
+		Mistaken:    n.mistaken,
 		Logger:      n.logger,
 		MaxPayload:  config.MaxValueLimit + peerOverhead, // members may have different limits
 	})
+	if err == nil {
+		n.followMembers()
+	}
 	return err
 }
 
-// indexInUse is the error of a second process with the index of a running member.
-type indexInUse struct{ error }
+// misplaced is the error of a process whose options contradict its group.
+type misplaced struct{ error }
 
 func (n *Node) indexInUse(to uint8, reason string) {
-	n.Fail(indexInUse{fmt.Errorf("member %d at %s refuses this process: %s; only one process can be member %d of a group: "+
-		"stop the other one, or correct --index, --listen and --peers of this one", to, n.opts.Peers[to], reason, n.opts.Index)})
+	n.Fail(misplaced{fmt.Errorf("member %d at %s refuses this process: %s; only one process can be member %d of a group: "+
+		"stop the other one, or correct --index, --listen, --advertise and --peers of this one", to, n.Members().Places[to].Address, reason, n.opts.Index)})
 }
 
 // receive decodes a message of a peer for the loop.

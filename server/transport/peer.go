@@ -42,6 +42,7 @@ type peer struct {
 	cancel  context.CancelFunc
 
 	connected atomic.Bool
+	cluster   atomic.Uint64
 	problem   atomic.Pointer[string]
 }
 
@@ -209,6 +210,7 @@ func (p *peer) greet(conn net.Conn) error {
 	case !sameCluster(reply.Cluster, cluster):
 		return &refusedError{reason: fmt.Sprintf("the peer belongs to cluster %016x, this member to cluster %016x", reply.Cluster, cluster)}
 	}
+	p.cluster.Store(reply.Cluster)
 	return nil
 }
 
@@ -339,6 +341,7 @@ func (p *peer) status() PeerStatus {
 		Peer:          p.index,
 		Address:       p.address,
 		Connected:     p.connected.Load(),
+		Cluster:       p.cluster.Load(),
 		QueuedBytes:   p.queue.bytes(),
 		SentBytes:     p.sent.Load(),
 		ReceivedBytes: p.received.Load(),

@@ -285,6 +285,7 @@ type PeerStatus struct {
 	Peer          uint8
 	Address       string
 	Connected     bool   // this process has a connection to the peer
+	Cluster       uint64 // of the peer, when it last accepted a connection
 	Receiving     bool   // the peer has a connection to this process
 	QueuedBytes   int    // waiting to be sent, plus 64 for each payload
 	SentBytes     uint64 // frames written since the start, in bytes

@@ -23,6 +23,7 @@ var startSettings = []setting{
 	{name: "group", get: func(s *Service) string { return strconv.FormatUint(s.opts.Group, 10) }},
 	{name: "http", get: func(s *Service) string { return s.opts.HTTP }},
 	{name: "index", get: func(s *Service) string { return strconv.Itoa(s.opts.Index) }},
+	{name: "join", get: func(s *Service) string { return strings.Join(s.opts.Join, ",") }},
 	{name: "listen", get: func(s *Service) string { return s.opts.Listen }},
 	remembered("log-format", "logfmt", anyText).atStart(),
 	remembered("logfile", "", anyText).atStart(),
@@ -33,6 +34,7 @@ var startSettings = []setting{
 	remembered("pidfile", "", anyText).atStart(),
 	{name: "port", get: getPort, fits: keepPort},
 	{name: "pprof", get: func(s *Service) string { return yesNo(s.opts.Pprof) }},
+	{name: "replace", get: getReplace},
 	{name: "reply-timeout", get: func(s *Service) string { return s.opts.ReplyTimeout.String() }},
 	{name: "sentinel-listen", get: func(s *Service) string { return s.opts.SentinelListen }},
 	{name: "sentinel-name", get: func(s *Service) string { return s.opts.SentinelName }},
@@ -52,6 +54,13 @@ func getPeers(s *Service) string {
 		return ""
 	}
 	return strings.Join(v.Addrs(v.Members.All()), ",")
+}
+
+func getReplace(s *Service) string {
+	if s.opts.Replace == nil {
+		return ""
+	}
+	return strconv.Itoa(*s.opts.Replace)
 }
 
 func getPort(s *Service) string {

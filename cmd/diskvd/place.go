@@ -1,0 +1,104 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"diskv/datadir"
+	"diskv/internal/cli"
+	"diskv/paxos"
+	"diskv/server"
+	"diskv/server/join"
+)
+
+// exitRetired is the exit status of a member that was removed or replaced. A supervisor should not
+// start it again.
+const exitRetired = 3
+
+// readPlace completes the member's place in its group. It comes from the flags only for a founder of
+// an unchanged group.
+func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) error {
+	out.Join = cli.List(strings.Join(o.join, ","))
+	if o.replace != "" {
+		id, err := strconv.Atoi(o.replace)
+		if err != nil {
+			return fmt.Errorf("--replace %q: give the id of the dead member; diskvctl member list shows it", o.replace)
+		}
+		out.Replace = &id
+	}
+	if !join.Needed(out) && datadir.ReadPlace(nil, out.Dir) == nil {
+		return o.readMembers(out, flags.Changed("index"))
+	}
+	out.Peers, _ = joinLists("--peers", o.peers, true)
+	var err error
+	if out.Shardmasters, err = joinLists("--shardmasters", o.shardmasters, true); err != nil {
+		return err
+	}
+	if !flags.Changed("group") {
+		out.Group = 0
+	}
+	given := *out
+	switch p := join.Resume(out); {
+	case p == nil && flags.Changed("index"):
+		return errors.New("--index: with --join the group chooses the id; --replace takes that of a dead member")
+	case p == nil:
+	case flags.Changed("index") && given.Index != p.Index:
+		return fmt.Errorf("--index %d: data directory %s belongs to member %d: give the right --dir, or omit --index", given.Index, out.Dir, p.Index)
+	case p.Number > 0 && p.Retired == "":
+		o.warnOfAddresses(&given, out)
+	}
+	return nil
+}
+
+// warnOfAddresses compares the flags with the addresses that the group has replicated.
+func (o *serveOptions) warnOfAddresses(given, resumed *server.Options) {
+	members := slices.DeleteFunc(slices.Clone(resumed.Peers), func(a string) bool { return a == "" })
+	known, own := resumed.Peers[resumed.Index], cmp.Or(given.Advertise, given.Listen)
+	switch {
+	case resumed.Detour(known) != known:
+		o.warnings.add("this member dials the addresses of --peers, but the group knows " + strings.Join(members, ",") +
+			": run diskvctl member move at the leader for each member that has moved")
+		return
+	case len(given.Peers) > 0 && !slices.Equal(slices.Sorted(slices.Values(given.Peers)), slices.Sorted(slices.Values(members))):
+		o.warnings.add("--peers has no effect and may be omitted, because the members have changed: they are " + strings.Join(members, ","))
+	}
+	if known != "" && known != own && (given.Advertise != "" || !reaches(known, own)) {
+		o.warnings.add(fmt.Sprintf("the group knows member %d at %s, not at %s: correct --dir, --listen or --advertise; "+
+			"if the member has moved, run diskvctl member move %d %s", resumed.Index, known, own, resumed.Index, own))
+	}
+}
+
+// followService sets the defaults that depend on the service, which may come from the group.
+func followService(out *server.Options, flags *pflag.FlagSet) {
+	if len(out.Shardmasters) > 0 {
+		out.Service = paxos.ServiceSharded
+		out.Forward = out.Forward && flags.Changed("forward") // clients of a cluster learn from MOVED
+	}
+}
+
+// takePlace carries out --join. It returns false after an error, or when ctx ends.
+func takePlace(ctx context.Context, opts *server.Options, flags *pflag.FlagSet) (bool, error) {
+	if err := join.Run(ctx, *opts); ctx.Err() != nil {
+		return false, nil //nolint:nilerr // a signal is a clean stop
+	} else if err != nil {
+		return false, err
+	}
+	join.Resume(opts)
+	followService(opts, flags)
+	return true, nil
+}
+
+// withExitStatus gives the error of a retired member its status.
+func withExitStatus(err error) error {
+	if errors.As(err, new(*datadir.RetiredError)) {
+		return cli.ExitError{Status: exitRetired, Err: err}
+	}
+	return err
+}

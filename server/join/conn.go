@@ -1,0 +1,87 @@
+package join
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+
+	"diskv/datadir"
+	"diskv/internal/resp"
+	"diskv/paxos"
+	"diskv/server/transport"
+)
+
+// Conn is a connection to a member, for a process that has no running node yet.
+type Conn struct {
+	socket  net.Conn
+	replies *resp.ReplyReader
+}
+
+// Dial connects to a member, and presents the credentials. The end of ctx closes the connection.
+func Dial(ctx context.Context, credentials transport.Credentials, address string) (*Conn, error) {
+	socket, err := transport.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = socket.Close() })
+	conn, err := credentials.Present(ctx, socket, address)
+	if err != nil {
+		return nil, err
+	}
+	return &Conn{conn, resp.NewReplyReader(conn, resp.ReplyOptions{})}, nil
+}
+
+// Do sends a command, and returns its reply.
+func (c *Conn) Do(command ...string) (resp.Value, error) {
+	var args [][]byte
+	for _, word := range command {
+		args = append(args, []byte(word))
+	}
+	if _, err := c.socket.Write(resp.AppendCommand(nil, args...)); err != nil {
+		return resp.Value{}, err
+	}
+	return c.replies.ReadReply()
+}
+
+// parsePlace reads the names and values in a reply of DISKV.MEMBERS. That of DESCRIBE is not placed:
+// it has no index, and no cluster before the group has formed.
+func parsePlace(reply resp.Value, placed bool) (*datadir.Place, error) {
+	fields := map[string]string{}
+	for i := 0; i+1 < len(reply.Elems); i += 2 {
+		value := reply.Elems[i+1]
+		text := string(value.Str)
+		if value.Kind == resp.KindInt {
+			text = strconv.FormatInt(value.Int, 10)
+		}
+		fields[string(reply.Elems[i].Str)] = text
+	}
+	var errs []error
+	number := func(name string, base int) uint64 {
+		n, err := strconv.ParseUint(fields[name], base, 64)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s is %q", name, fields[name]))
+		}
+		return n
+	}
+	list := func(name string) []string {
+		if fields[name] == "" {
+			return nil
+		}
+		return strings.Split(fields[name], ",")
+	}
+	p := &datadir.Place{Group: number("group", 10), Addresses: list("addresses"), Shardmasters: list("shardmasters")}
+	for p.Service.String() != fields["service"] {
+		if p.Service++; p.Service > paxos.ServiceShardmaster {
+			return nil, fmt.Errorf("service is %q", fields["service"])
+		}
+	}
+	if placed {
+		p.Cluster, p.Size, p.Index = paxos.ClusterID(number("cluster", 16)), int(number("size", 10)), int(number("index", 10))
+		p.Number, p.Since = number("number", 10), number("since", 10)
+		errs = append(errs, p.Check())
+	}
+	return p, errors.Join(errs...)
+}
