@@ -60,7 +60,20 @@ func (a *app) printInfo(i *inspect.Info) {
 		state = "in use by a process"
 	}
 	a.row("directory", "%s, %s", i.Dir, state)
-	a.row("member", "%d of %d of group %d, cluster %s (%s)", i.Member, i.Members, i.Group, i.Cluster, i.Service)
+	if m := i.Membership; m == nil && int(i.Member) < i.Members {
+		a.row("member", "%d of %d of group %d, cluster %s (%s)", i.Member, i.Members, i.Group, i.Cluster, i.Service)
+	} else {
+		a.row("member", "%d of group %d, cluster %s (%s)", i.Member, i.Group, i.Cluster, i.Service)
+	}
+	if m := i.Membership; m != nil {
+		a.row("members", "%s after change %d", cli.Count(i.Members, "voter"), m.Number)
+		for _, member := range m.Members {
+			a.row("", "%v", member)
+		}
+	}
+	if i.Retired != "" {
+		a.row("retired", "%s", i.Retired)
+	}
 	a.row("phase", "%s, epoch %d, nonce %s", i.Phase, i.Epoch, i.Nonce)
 	a.row("boot", "%d, id %s", i.Boot, i.BootID)
 	if i.Log == nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +27,8 @@ This is the last resort: writes that were acknowledged without that member are l
         Run on every member, including the survivor. Initialises DIR as member I of the
         new group, and moves its old content to DIR/quarantine.
 
-Then start all members with their usual command lines.`,
+Then start all members with their usual command lines. If the members of the old group had
+changed, the new one has as many as it had voters: start all with the same --peers.`,
 		RunE: func(*cobra.Command, []string) error {
 			switch {
 			case force == (install != ""):
@@ -79,11 +81,21 @@ func (a *app) forceNewGroup(dir, quarantined, out string) error {
 	}
 	defer s.Close()
 	id := s.Identity
-	suspect := ""
+	member, suspect := fmt.Sprintf("%d of %d", id.Index, id.Size), ""
+	start := "as before"
+	if m := s.Members; m.Number > 0 {
+		var peers []string
+		for voter := range m.Voters.All() {
+			peers = append(peers, m.Places[voter].Address)
+		}
+		member = fmt.Sprintf("%d, with the voters %v,", id.Index, m.Voters)
+		start = fmt.Sprintf("without --join, and with the same --peers of %d addresses.\nI is the position in that list, from 0. The old voters were %s",
+			len(peers), strings.Join(peers, ","))
+	}
 	if s.Suspect != "" {
 		suspect = fmt.Sprintf("The end of its log is suspect: writes that this member acknowledged may be missing too\n(%s).\n\n", s.Suspect)
 	}
-	prompt := fmt.Sprintf(`%s belongs to member %d of %d of group %d in cluster %v.
+	prompt := fmt.Sprintf(`%s belongs to member %s of group %d in cluster %v.
 It holds all slots up to %d, last written at %s: %s.
 %d of these slots are not known to be chosen; they are kept.
 
@@ -93,7 +105,7 @@ that instead.
 
 %sThe new group gets a new cluster id. Members of the old one can never join it and must
 not be started again. To continue, type the old cluster id (%v): `,
-		dir, id.Index, id.Size, id.Group, id.Cluster, s.Slot, s.Time.Format(time.RFC3339), s.Holds,
+		dir, member, id.Group, id.Cluster, s.Slot, s.Time.Format(time.RFC3339), s.Holds,
 		s.Undecided, s.Slot, suspect, id.Cluster)
 	if err := a.Confirm(a.Out, prompt, id.Cluster.String()); err != nil {
 		return err
@@ -103,7 +115,7 @@ not be started again. To continue, type the old cluster id (%v): `,
 		return err
 	}
 	a.Printf("\n%s is the genesis of cluster %016x, %d bytes. Copy it to every member and run:\n\n"+
-		"  diskvlog recover --install %s --dir DIR --index I\n\nThen start all members as before.\n",
-		out, info.Header.Cluster, info.Size, out)
+		"  diskvlog recover --install %s --dir DIR --index I\n\nThen start all members %s.\n",
+		out, info.Header.Cluster, info.Size, out, start)
 	return nil
 }

@@ -145,11 +145,13 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 func remedy(r *datadir.Repair, dir string) string {
 	last := "diskvlog recover --force-new-group --dir " + dir + " --out FILE"
 	switch id := r.Identity; {
-	case id.Size > 1 && r.Found == datadir.FoundSuspect:
+	case r.Last:
+		return "restore the whole directory from a backup: the group has no other member. Last resort: " + last
+	case !id.Alone() && r.Found == datadir.FoundSuspect:
 		return fmt.Sprintf("start member %d of group %d normally: it votes again once the others have readmitted it, as after a lost disk."+
 			" If fewer than %d of its %d members are intact, start a new group from the member with the highest slot: %s",
-			id.Index, id.Group, id.Size/2+1, id.Size, last)
-	case id.Size > 1:
+			id.Index, id.Group, r.Voters.Quorum(), r.Voters.Size(), last)
+	case !id.Alone():
 		return fmt.Sprintf("start member %d of group %d normally: it recovers from the other members, as after a lost disk", id.Index, id.Group)
 	case r.Found == datadir.FoundSuspect:
 		return "restore the whole directory from a backup: other groups of the cluster may rely on the missing records. Last resort: " + last

@@ -40,12 +40,13 @@ type State struct {
 	BaseSlot paxos.Slot
 	Notes    []string // for the operator
 
-	history   *History
-	player    *replica.Player
-	successor paxos.ClusterID           // of the restored group; 0: a hash of the state
-	doubt     error                     // the first contradiction since the archive last confirmed the state
-	confirmed Point                     // the last moment without a doubt
-	named     map[replica.Position]bool // built at the first doubt
+	history    *History
+	membership *paxos.Membership // nil before the first change
+	player     *replica.Player
+	successor  paxos.ClusterID           // of the restored group; 0: a hash of the state
+	doubt      error                     // the first contradiction since the archive last confirmed the state
+	confirmed  Point                     // the last moment without a doubt
+	named      map[replica.Position]bool // built at the first doubt
 }
 
 // Location returns the place of the state's history.
@@ -172,7 +173,7 @@ func (s *State) loadSnapshot(ctx context.Context, o Object, m *meter) error {
 	if err != nil {
 		return err
 	}
-	s.Members = datadir.Members(hard)
+	s.Members, s.membership = datadir.Members(hard), hard.Members
 	s.Machine, err = datadir.RestoreMachine(s.Service, uint64(s.Group), r.Next)
 	return err
 }
@@ -197,7 +198,9 @@ func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(En
 		if d.err != nil {
 			return d.err
 		}
-		s.Members = d.members
+		if s.membership == nil {
+			s.Members = d.members
+		}
 		for _, e := range d.entries {
 			if e.Slot > s.Header.Slot {
 				if stop(e) {
@@ -210,11 +213,25 @@ func (s *State) play(ctx context.Context, chain []Object, m *meter, stop func(En
 					return cmp.Or(s.doubt, fmt.Errorf("%s, slot %d: %w", s.history.file(d.Object), e.Slot, err))
 				}
 				s.Header = s.player.Header()
+				s.followMembers(&e.Entry)
 			}
 			s.compare(e.After, d.Object)
 		}
 	}
 	return nil
+}
+
+// followMembers counts the voters after an applied entry. A segment only names the founders.
+func (s *State) followMembers(e *paxos.Entry) {
+	if e.Kind != paxos.KindChange {
+		return
+	}
+	if ch, err := paxos.DecodeChange(e.Value); err == nil { // the segment's decoder has checked it
+		s.membership = datadir.AfterChange(s.membership, &ch)
+	}
+	if s.membership != nil {
+		s.Members = s.membership.Voters.Size()
+	}
 }
 
 // compare compares the state with a position from an object.

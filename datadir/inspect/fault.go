@@ -87,10 +87,10 @@ func (d *Directory) explainError(err error) error {
 func (d *Directory) remedy() string {
 	id := d.Identity
 	switch {
-	case id.Size > 1:
+	case id.Size > 1 || id.Shared:
 		return fmt.Sprintf("start member %d of group %d normally: it quarantines its data and recovers from the other members (docs/operations.md, A lost disk)",
 			id.Index, id.Group)
-	case id.Size == 1:
+	case id.Alone():
 		return "a single node refuses to start with this damage: restore the whole directory from a backup; diskvlog dump shows the readable records"
 	}
 	return "a member of a group: start it normally, and it recovers from the others; a single node: restore the whole directory from a backup"
@@ -99,7 +99,7 @@ func (d *Directory) remedy() string {
 // suspectRemedy returns the next step after a suspect end. An empty string means the same
 // step as after damage.
 func (d *Directory) suspectRemedy() string {
-	if id := d.Identity; id.Size != 1 || id.Service != paxos.ServicePlain {
+	if id := d.Identity; !id.Alone() || id.Service != paxos.ServicePlain {
 		return ""
 	}
 	return "a single node refuses to start with this damage: restore the whole directory from a backup, or accept the loss: diskvlog repair --accept-torn-tail " + d.Path

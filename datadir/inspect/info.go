@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"diskv/datadir"
 	"diskv/paxos"
 )
 
@@ -18,12 +19,16 @@ type Info struct {
 	Cluster string `json:"cluster"`
 	Group   uint64 `json:"group"`
 	Member  uint8  `json:"member"`
-	Members int    `json:"members"`
+	Members int    `json:"members"` // the voters
 	Phase   string `json:"phase"`
 	Epoch   uint64 `json:"epoch"`
 	Nonce   string `json:"nonce"`
 	Boot    uint64 `json:"boot"`
 	BootID  string `json:"boot_id"`
+
+	// Membership is that of the commit index. It is nil for a group that has never changed.
+	Membership *Membership `json:"membership,omitempty"`
+	Retired    string      `json:"retired,omitempty"` // how the member has lost its place
 
 	Log *LogInfo `json:"log,omitempty"` // nil if the directory has no log
 
@@ -62,6 +67,8 @@ type LogInfo struct {
 	Torn       bool       `json:"torn"`
 	Suspect    bool       `json:"suspect"`
 	Cut        string     `json:"cut,omitempty"` // the end that diskvd would truncate
+
+	changes changes
 }
 
 // Info reads the directory and summarises it. It reports damage in Problem and continues.
@@ -72,6 +79,9 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 		Dir: d.Path, InUse: d.InUse(), Service: serviceNames[id.Service], Cluster: id.Cluster.String(), Group: uint64(id.Group),
 		Member: uint8(id.Index), Members: id.Size, Phase: id.Phase.String(),
 		Epoch: id.Incarnation.Epoch, Nonce: hex64(id.Incarnation.Nonce), Boot: id.Boot, BootID: hex64(id.BootID),
+	}
+	if p := datadir.ReadPlace(nil, d.Path); p != nil {
+		info.Retired = p.Retired
 	}
 	info.LogBytes = d.LogBytes()
 	info.SnapshotBytes, _ = sizeOf(d.snapshotPath())
@@ -89,8 +99,12 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 		return info, nil
 	}
 	info.Log, err = infoOf(d.walPath(), progress)
+	var members *paxos.Membership
 	if n := len(info.Snapshots); n > 0 {
-		info.Log.Commit = max(info.Log.Commit, info.Snapshots[n-1].Slot)
+		info.Log.Commit, members = max(info.Log.Commit, info.Snapshots[n-1].Slot), info.Snapshots[n-1].members
+	}
+	if members = info.Log.changes.follow(members, paxos.Slot(info.Log.Commit)); members != nil {
+		info.Members, info.Membership = members.Voters.Size(), membershipOf(members)
 	}
 	if _, damaged := faultOf(err); damaged || isNoLog(err) && id.HasLog() {
 		info.Problem = err.Error()
@@ -105,7 +119,7 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 
 // infoOf summarises a log. With an error, the summary covers the records before the fault.
 func infoOf(dir string, progress Progress) (*LogInfo, error) {
-	l := &LogInfo{Records: map[string]uint64{}}
+	l := &LogInfo{Records: map[string]uint64{}, changes: changes{}}
 	var d describer
 	var promised paxos.Ballot
 	report, _, err := scanLog(dir, progress, func(f frame) error {
@@ -117,6 +131,7 @@ func infoOf(dir string, progress Progress) (*LogInfo, error) {
 		}
 		if e := rec.content.entry; e != nil {
 			l.entry(rec)
+			l.changes.take(&e.Entry)
 			promised = higher(promised, e.Ballot) // accepting a value implies the promise
 		}
 		return nil

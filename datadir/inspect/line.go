@@ -22,7 +22,7 @@ func (r *Record) Line(colour bool) string {
 	}
 	tint := map[string]string{
 		KindBatch: p.green, KindNoop: p.cyan, KindRejoin: p.yellow, KindLevel: p.yellow, KindState: p.yellow, KindHeader: p.dim, KindMark: p.dim,
-		KindKey: p.green, KindSession: p.cyan, KindUnknown: p.red,
+		KindChange: p.yellow, KindKey: p.green, KindSession: p.cyan, KindUnknown: p.red,
 	}[r.Kind]
 	var b strings.Builder
 	fmt.Fprintf(&b, "%8d %s%-8s%s", r.Index, tint, r.Kind, p.off)
@@ -62,6 +62,8 @@ func (r *Record) words(p *palette) []string {
 		}
 	case r.Level != "":
 		return []string{"feature level " + r.Level}
+	case r.Change != nil:
+		return []string{r.Change.String()}
 	case r.Rejoin != nil:
 		return []string{fmt.Sprintf("member %d readmitted as incarnation %s", r.Rejoin.Member, r.Rejoin.Incarnation)}
 	}
@@ -91,7 +93,11 @@ func (s *State) words() []string {
 	if s.Recovering {
 		out = append(out, "RECOVERING")
 	}
-	return append(out, "incarnations "+strings.Join(s.Incarnations, " "))
+	out = append(out, "incarnations "+strings.Join(s.Incarnations, " "))
+	if s.Membership != nil {
+		out = append(out, s.Membership.String())
+	}
+	return out
 }
 
 func (i *Item) words() []string {

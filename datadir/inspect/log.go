@@ -141,6 +141,7 @@ type content struct {
 	batch  replica.Batch
 	rejoin paxos.Rejoin
 	level  release.Level
+	change paxos.Change
 }
 
 // decode decodes a frame. If only the value of an entry is invalid, it returns the entry with
@@ -165,6 +166,8 @@ func (f *frame) decode() (c content, err error) {
 		c.batch, err = replica.ReadBatch(e.Value)
 	case paxos.KindRejoin:
 		c.rejoin, err = paxos.DecodeRejoin(e.Value)
+	case paxos.KindChange:
+		c.change, err = paxos.DecodeChange(e.Value)
 	case paxos.KindLevel:
 		c.level, err = replica.ReadLevel(e.Value)
 	}

@@ -17,6 +17,7 @@ const (
 	KindBatch    = "batch"    // an accepted batch of commands
 	KindRejoin   = "rejoin"   // accepted: the group readmits a member with another disk
 	KindLevel    = "level"    // accepted: the feature level of the group rises
+	KindChange   = "change"   // accepted: the members of the group change
 	KindSnapshot = "snapshot" // the header of a snapshot file
 	KindKey      = "key"      // a string, or an element of a collection, in a snapshot
 	KindSession  = "session"  // a session in a snapshot
@@ -27,7 +28,8 @@ const (
 
 // Kinds lists all kinds in the order of their explanations.
 var Kinds = []string{
-	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindSnapshot, KindKey, KindSession, KindScript, KindImage, KindUnknown,
+	KindHeader, KindState, KindMark, KindBatch, KindNoop, KindRejoin, KindLevel, KindChange,
+	KindSnapshot, KindKey, KindSession, KindScript, KindImage, KindUnknown,
 }
 
 // Record describes one record of a log or a snapshot.
@@ -47,13 +49,14 @@ type Record struct {
 	Origin   string     `json:"origin,omitempty"`
 	Commands []Command  `json:"commands,omitempty"`
 	// Others is the number of commands that the filter excluded.
-	Others   int       `json:"others,omitempty"`
-	State    *State    `json:"state,omitempty"`
-	Rejoin   *Rejoin   `json:"rejoin,omitempty"`
-	Level    string    `json:"level,omitempty"`
-	Snapshot *Snapshot `json:"snapshot,omitempty"`
-	Item     *Item     `json:"item,omitempty"`
-	Source   *Text     `json:"source,omitempty"` // of a script or library
+	Others   int         `json:"others,omitempty"`
+	State    *State      `json:"state,omitempty"`
+	Rejoin   *Rejoin     `json:"rejoin,omitempty"`
+	Level    string      `json:"level,omitempty"`
+	Change   *Membership `json:"change,omitempty"` // the result
+	Snapshot *Snapshot   `json:"snapshot,omitempty"`
+	Item     *Item       `json:"item,omitempty"`
+	Source   *Text       `json:"source,omitempty"` // of a script or library
 	// Image is the kind of any other snapshot record, and Count its count.
 	Image string `json:"image,omitempty"`
 	Count uint32 `json:"count,omitempty"`
@@ -71,6 +74,8 @@ type State struct {
 	Commit       uint64   `json:"commit"`
 	Recovering   bool     `json:"recovering,omitempty"`
 	Incarnations []string `json:"incarnations"` // incarnation of each member's disk: epoch/nonce
+	// Membership is set in the snapshots of a group that has changed.
+	Membership *Membership `json:"membership,omitempty"`
 }
 
 // Rejoin describes the readmission of a member with a new incarnation of its disk.
@@ -126,6 +131,8 @@ func (d *describer) record(f *frame) *Record {
 		rec.Kind, rec.Rejoin = KindRejoin, &Rejoin{Member: uint8(c.rejoin.Replica), Incarnation: c.rejoin.Incarnation.String()}
 	case c.entry.Kind == paxos.KindLevel:
 		rec.Kind, rec.Level = KindLevel, c.level.String()
+	case c.entry.Kind == paxos.KindChange:
+		rec.Kind, rec.Change = KindChange, membershipOf(&c.change.Membership)
 	case c.entry.Kind == paxos.KindBatch:
 		rec.Kind, rec.Time, rec.Origin = KindBatch, new(time.Unix(0, c.batch.WallTime()).UTC()), c.batch.Origin.String()
 		for _, encoded := range c.batch.Commands {
@@ -139,6 +146,7 @@ func (d *describer) record(f *frame) *Record {
 
 func stateOf(h paxos.HardState) *State {
 	s := &State{Promised: h.Promised.String(), Commit: uint64(h.Commit), Recovering: h.Recovering, Incarnations: []string{}}
+	s.Membership = membershipOf(h.Members)
 	n := len(h.Vector)
 	for n > 0 && h.Vector[n-1] == (paxos.Incarnation{}) {
 		n--

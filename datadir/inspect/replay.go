@@ -178,6 +178,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if err != nil {
 		return nil, err
 	}
+	members, changed := r.state.Members, changes{}
 	report, _, err := scanLog(d.walPath(), progress, func(f frame) error {
 		if f.Type == wal.TypeMark {
 			return nil
@@ -189,6 +190,8 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 			if h, err := paxos.DecodeHardState(f.Payload); err == nil {
 				r.state = h
 			}
+		} else if e, err := replica.ReadEntry(f.toReplica()); err == nil {
+			changed.take(&e.Entry)
 		}
 		if err := rep.Replay(f.toReplica()); errors.Is(err, release.ErrOther) {
 			return fmt.Errorf("record %d: %w", f.Index, err)
@@ -203,12 +206,12 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if err == nil && report.Suspect {
 		r.Notes = append(r.Notes, "the end of the log is suspect: the last acknowledged writes may be missing")
 	}
-	if !m.done() && (to.Accepted || id.Size == 1) && !errors.Is(err, errGap) {
+	if !m.done() && (to.Accepted || id.Alone()) && !errors.Is(err, errGap) {
 		decided := rep.Status().Applied
 		if _, err := rep.AcceptAll(); err != nil {
 			return nil, err
 		}
-		if id.Size > 1 { // a single member has chosen everything that it holds
+		if !id.Alone() { // a single member has chosen everything that it holds
 			r.Undecided = int(m.slot - uint64(decided))
 		}
 	}
@@ -221,7 +224,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if !m.done() && (to.Slot != 0 || err != nil) || m.slot == 0 || !to.Time.IsZero() && m.logTime == 0 { // only a batch has a date
 		return nil, d.outside(m, rep.Status(), to, err)
 	}
-	r.level = m.level
+	r.level, r.state.Members = m.level, changed.follow(members, paxos.Slot(m.slot))
 	r.take(machine, m.slot, m.logTime, m.wallOffset)
 	return r, nil
 }

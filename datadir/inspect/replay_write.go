@@ -30,7 +30,11 @@ func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, 
 		if r.id.Service != paxos.ServicePlain {
 			return Snapshot{}, errors.New("--new-group: the other groups of a sharded cluster cannot go back to that point: use --resp")
 		}
-		h.Cluster, h.State = datadir.NewGenesis(r.id.Size, paxos.Slot(r.Slot))
+		size := r.id.Size
+		if m := r.state.Members; m != nil {
+			size = m.Voters.Size()
+		}
+		h.Cluster, h.State = datadir.NewGenesis(size, paxos.Slot(r.Slot))
 		h.StateDigest = 1
 		if image, ok := r.image.(*kv.Image); ok {
 			image.EndFeed()

@@ -32,6 +32,8 @@ type Snapshot struct {
 	Digest   string    `json:"digest"`
 	State    *State    `json:"state,omitempty"`
 	Problem  string    `json:"problem,omitempty"` // the error, if the file is unreadable
+
+	members *paxos.Membership // nil before the first change
 }
 
 func snapshotOf(info snapshot.Info) Snapshot {
@@ -45,7 +47,7 @@ func snapshotOf(info snapshot.Info) Snapshot {
 		s.Problem = err.Error()
 		return s
 	}
-	s.State = stateOf(h)
+	s.State, s.members = stateOf(h), h.Members
 	return s
 }
 
