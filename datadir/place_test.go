@@ -1,0 +1,113 @@
+package datadir
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/paxos"
+	"diskv/replica"
+)
+
+const goldenPlace = `{"cluster":"18446744073709551615","group":"2","service":1,"size":1,"index":3,"since":7,"number":9,` +
+	`"addresses":["a:1","","","d:1"],"shardmasters":["m:1"],"retired":"why"}` + "\n"
+
+func TestPlaceGolden(t *testing.T) {
+	p := &Place{
+		Cluster: 1<<64 - 1, Group: 2, Service: paxos.ServiceSharded, Size: 1, Index: 3, Since: 7, Number: 9,
+		Addresses: []string{"a:1", "", "", "d:1"}, Shardmasters: []string{"m:1"}, Retired: "why",
+	}
+	require.JSONEq(t, goldenPlace, string(p.encode()))
+	back, err := decodePlace([]byte(goldenPlace))
+	require.NoError(t, err)
+	require.Equal(t, p, back)
+}
+
+func FuzzDecodePlace(f *testing.F) {
+	f.Add([]byte(goldenPlace))
+	f.Add([]byte(`{"cluster":"1","size":1,"index":-1}`))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		if p, err := decodePlace(in); err == nil {
+			(&Dir{place: p}).lastMember()
+			_, err := decodePlace(p.encode())
+			require.NoError(t, err)
+		}
+	})
+}
+
+// joined returns the options of an empty directory that has got a place in a former single node.
+func joined(t *testing.T, index int, addresses ...string) Options {
+	t.Helper()
+	o := Options{Path: filepath.Join(t.TempDir(), "d"), Group: 1, Size: 1, Index: index, Logger: slog.New(slog.DiscardHandler)}
+	require.NoError(t, TakePlace(nil, o.Path, func() (*Place, error) {
+		return &Place{Cluster: 5, Group: 1, Size: 1, Index: index, Since: 4, Number: 4, Addresses: addresses}, nil
+	}))
+	require.False(t, Unplaced(nil, o.Path))
+	return o
+}
+
+func load(o Options) (replica.Identity, error) {
+	d, err := Open(o)
+	if err != nil {
+		return replica.Identity{}, err
+	}
+	defer func() { _ = d.Close() }()
+	_, _, err = d.Load()
+	return d.Identity(), err
+}
+
+// Index 0 of a group of one founder looks most like a single node.
+func TestEmptyMemberOfAGrownNodeIsNeverAlone(t *testing.T) {
+	o := joined(t, 0, "a:1", "b:1")
+	identity := filepath.Join(o.Path, "IDENTITY")
+	for _, harm := range []func() error{
+		func() error { return nil },
+		func() error { return os.WriteFile(identity, []byte("damaged"), 0o600) },
+		func() error { return os.Remove(identity) },
+		func() error { return os.Remove(filepath.Join(o.Path, placeFile)) },
+		func() error {
+			d, err := Open(o)
+			require.NoError(t, err)
+			defer func() { _ = d.Close() }()
+			return d.Reset("test")
+		},
+	} {
+		require.NoError(t, harm())
+		id, err := load(o)
+		require.NoError(t, err)
+		require.False(t, id.Alone())
+		require.Equal(t, replica.PhaseRecovering, id.Phase)
+		require.EqualValues(t, 5, id.Cluster)
+		require.EqualValues(t, 4, id.Since)
+	}
+}
+
+func TestLastMemberKeepsItsDamagedData(t *testing.T) {
+	o := joined(t, 2, "", "", "c:1")
+	id := replica.Identity{Cluster: 5, Group: 1, Index: 2, Size: 1, Shared: true, Phase: replica.PhaseMember, Incarnation: paxos.Incarnation{Nonce: 1}, LogID: 1}
+	require.NoError(t, os.WriteFile(filepath.Join(o.Path, "IDENTITY"), replica.AppendIdentity(nil, id), 0o600))
+	_, err := load(o)
+	require.ErrorContains(t, err, "the group has no other member")
+	kept, _ := ReadIdentity(nil, o.Path)
+	require.Equal(t, id, kept)
+}
+
+func TestRetiredDirectoryOnlyServesANewGroup(t *testing.T) {
+	o := joined(t, 1, "a:1", "b:1")
+	d, err := Open(o)
+	require.NoError(t, err)
+	retired := d.Retire("member 1 was removed")
+	require.NoError(t, d.Close())
+	_, err = Open(o)
+	require.Equal(t, retired, err)
+
+	d, err = Claim(o.Path)
+	require.NoError(t, err)
+	defer func() { _ = d.Close() }()
+	state := &replica.SnapshotTask{Header: replica.SnapshotHeader{Slot: 1, Level: 1}, Image: NewMachine(paxos.ServicePlain, 1).Image()}
+	require.NoError(t, d.Install(DeriveGenesis(replica.Identity{Group: 1, Size: 1}, state, ""), 0))
+	require.NoFileExists(t, filepath.Join(o.Path, placeFile))
+}

@@ -1,0 +1,72 @@
+package config
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func tcp(address string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)) }
+
+func TestCheckReachable(t *testing.T) {
+	for _, tt := range []struct{ listen, advertise, member, want string }{
+		{"192.0.2.2:7379", "", "192.0.2.1:7379", ""},
+		{":7379", "b:7379", "192.0.2.1:7379", ""},
+		{"192.0.2.2:7379", "", "0.0.0.0:7379", ""}, // the founder adopts an address later
+		{":7380", "", "192.0.2.1:7379", "with --advertise 192.0.2.2:7380"},
+		{"[::]:7379", "", "192.0.2.1:7379", "no address that other members can dial"},
+		{"192.0.2.2:0", "", "192.0.2.1:7379", "give a fixed port"},
+		{"127.0.0.1:7379", "", "192.0.2.1:7379", "such as --listen 192.0.2.2:7379"},
+		{":7379", "localhost:7379", "192.0.2.1:7379", "only reachable from this machine"},
+		{"unix:/s", "", "192.0.2.1:7379", "only reachable from this machine"},
+		{"192.0.2.2:7379", "", "127.0.0.1:7379", "diskvctl member move 1 ADDRESS"},
+	} {
+		o := Options{Listen: tt.listen, Advertise: tt.advertise}
+		err := o.CheckReachable([]string{"", tt.member}, tcp("192.0.2.2:50000"), tcp("192.0.2.1:7379"))
+		if tt.want == "" {
+			require.NoError(t, err, tt)
+		} else {
+			require.ErrorContains(t, err, tt.want, tt)
+		}
+	}
+	o := Options{Listen: "127.0.0.1:7380"}
+	require.NoError(t, o.CheckReachable([]string{"127.0.0.1:7379"}, tcp("127.0.0.1:50000"), tcp("127.0.0.1:7379")))
+}
+
+func TestAddressFor(t *testing.T) {
+	for _, tt := range []struct{ own, reached, newcomer, want string }{
+		{"a:7379", "192.0.2.1:7379", "b:7379", "a:7379"},
+		{":7379", "192.0.2.1:7379", "b:7379", "192.0.2.1:7379"},
+		{"127.0.0.1:0", "127.0.0.1:4711", "127.0.0.1:7380", "127.0.0.1:4711"},
+		{"0.0.0.0:7379", "127.0.0.1:7379", "b:7379", ""},
+	} {
+		got, err := AddressFor(tt.own, tcp(tt.reached), tt.newcomer)
+		require.Equal(t, tt.want, got)
+		require.Equal(t, tt.want == "", err != nil, err)
+	}
+}
+
+func TestOnlyPeersThatWereEditedForAMoveAreDialled(t *testing.T) {
+	known := []string{"a:1", "", "", "d:1", "e:1"}
+	for want, o := range map[string]Options{
+		"y:1": {Listen: "x:1", Peers: []string{"x:1", "y:1", "z:1"}},
+		"d:1": {Listen: "a:1", Peers: []string{"a:1", "b:1", "c:1"}}, // those of the founders
+	} {
+		o.Resume(0, 3, known)
+		o.Resume(0, 3, known)
+		require.Equal(t, want, o.Detour("d:1"))
+		require.Equal(t, known, o.Peers)
+	}
+}
+
+func TestOnlyAJoinableSingleNodeListensFirst(t *testing.T) {
+	const secret = "0123456789abcdef"
+	for i, o := range []Options{{ClusterSecret: secret}, {}, {ClusterSecret: secret, Bootstrap: true}, {ClusterSecret: secret, Peers: []string{"a:1", "b:1"}}} {
+		o.Dir, o.Listen, o.Group = "d", "a:1", 1
+		require.NoError(t, o.Complete())
+		require.Equal(t, i == 0, o.ListenFirst() > 0, i)
+		require.Equal(t, i != 1, o.Joinable(), i)
+	}
+}
