@@ -87,7 +87,7 @@ func (o *serveOptions) take(f *configFile, d conf.Directive) error {
 	}
 	switch earlier := f.last[name]; {
 	case name == "bind":
-	case name == "peers" || name == "shardmasters":
+	case name == "peers" || name == "shardmasters" || name == "join":
 		d.Args = []string{strings.Join(slices.Concat(earlier.Args, cli.List(strings.Join(d.Args, ","))), ",")}
 	case flag != nil && flag.NoOptDefVal != "" && len(d.Args) == 0:
 		d.Args = []string{flag.NoOptDefVal}
