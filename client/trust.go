@@ -136,6 +136,9 @@ func (t *trust) record(addr string, id *identity) {
 	if id.masters != 0 {
 		t.ids[id.masters], t.anchor.masters = true, id.masters
 	}
+	if id.service == serviceSharded && t.anchor.service == servicePlain {
+		t.anchor.service = serviceSharded // the group has been converted
+	}
 	if id.upgraded() {
 		t.anchor.level = id.level
 	}

@@ -56,7 +56,7 @@ func (d *Dir) convert(content []byte) error {
 		return err
 	}
 	if member.Log.Suspect {
-		return d.suspect(&member.Log)
+		return d.suspect(&member.Log, nil)
 	}
 	id := d.id
 	id.LogID = randomUint64()

@@ -310,7 +310,7 @@ func serviceOf(info snapshot.Info) (paxos.Service, error) {
 	if err != nil {
 		return 0, err
 	}
-	if store.Migration().Group != 0 {
+	if store.Sharded() && !store.Converted() { // the members of a converted group keep their flags
 		return paxos.ServiceSharded, nil
 	}
 	return paxos.ServicePlain, nil

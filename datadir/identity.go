@@ -136,8 +136,10 @@ func (d *Dir) awaitsInit() bool {
 // checkOwner returns an error for the directory of another replica.
 func (d *Dir) checkOwner() error {
 	id, o := d.id, &d.o
+	// A plain group may have become a sharded one, even while this member was down.
+	converting := id.Service == paxos.ServicePlain && o.Service == paxos.ServiceSharded
 	switch {
-	case id.Service != o.Service:
+	case id.Service != o.Service && !converting:
 		return fmt.Errorf("data directory %s belongs to %s, not to %s: give the right --dir, or %s",
 			o.Path, services[id.Service].who, services[o.Service].who, services[id.Service].remedy)
 	case uint64(id.Group) != o.Group:

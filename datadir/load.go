@@ -137,7 +137,7 @@ func (d *Dir) openLog(r *replica.Replica, loaded paxos.Slot) (*wal.Log, error) {
 	case report.LogID != d.id.LogID:
 		err = d.otherLog()
 	case report.Suspect:
-		err = d.suspect(&report)
+		err = d.suspect(&report, r.Machine())
 	case report.Torn:
 		d.o.Logger.Warn("torn end of the log cut, as after a power cut; nothing acknowledged is lost", "cut", report.Cut.String())
 	}
@@ -164,12 +164,12 @@ func (d *Dir) otherLog() error {
 
 // suspect returns the error for a suspect end of the log. A single node stops with it.
 // A member of a larger group continues as one that lost its disk.
-func (d *Dir) suspect(report *wal.Report) error {
+func (d *Dir) suspect(report *wal.Report, state replica.StateMachine) error {
 	may := fmt.Sprintf("data directory %s: the log may lack records that were acknowledged (%s)", d.o.Path, suspicion(report))
 	switch kept := "; the truncated bytes are in " + d.quarantinePath(); {
 	case !d.id.Alone():
 		return damage{fmt.Errorf("%s, so this member must not vote", may)}
-	case d.id.Service != paxos.ServicePlain:
+	case d.id.Service != paxos.ServicePlain || converted(state):
 		// Other groups may have acted on the missing records.
 		return damage{fmt.Errorf("%s%s; restore a complete wal/; the last resort is: diskvlog recover --force-new-group --dir %s --out genesis", may, kept, d.o.Path)}
 	default:

@@ -44,6 +44,15 @@ func (s Store) Executing(token any) (wanted bool) {
 	return ok && observer.Executing(token)
 }
 
+// Plain implements [replica.Convertible].
+func (Store) Plain() replica.StateMachine { return Store{kv.New()} }
+
+// converted reports whether a state belongs to a plain group that has become a sharded one. It may be nil.
+func converted(state replica.StateMachine) bool {
+	s, ok := state.(Store)
+	return ok && s.Converted()
+}
+
 // Configs is the state machine of the shardmasters' replicas.
 type Configs struct{ *master.Machine }
 
@@ -90,7 +99,7 @@ func RestoreMachine(service paxos.Service, group uint64, next func() ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	if own, found := ownGroup(service, group), s.Migration().Group; found != own {
+	if own, found := ownGroup(service, group), s.Migration().Group; found != own && (!s.Converted() || uint64(found) != group) {
 		return nil, fmt.Errorf("it belongs to group %d of a cluster, not to group %d (0: a plain group): put back the file that belongs here", found, own)
 	}
 	return Store{s}, nil

@@ -40,7 +40,8 @@ type Repair struct {
 	// Last means that all other members have been removed.
 	Last bool
 
-	dir *Dir
+	dir   *Dir
+	state replica.StateMachine // after a replay; nil for the release before 0.1
 }
 
 // Finding is the result of examining a directory.
@@ -100,7 +101,7 @@ func (r *Repair) look(read func(bytes int)) error {
 	r.Found, r.End = FoundOK, report.Cut
 	switch {
 	case report.Suspect:
-		r.Found, r.Why = FoundSuspect, r.dir.suspect(&report)
+		r.Found, r.Why = FoundSuspect, r.dir.suspect(&report, r.state)
 	case report.Torn:
 		r.Found, r.Why = FoundTorn, fmt.Errorf("the log ends as a crash leaves it: %s", report.Cut)
 	}
@@ -124,7 +125,7 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 	if err == nil {
 		st := rep.Status()
 		r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
-		r.Voters = rep.Members().Voters
+		r.Voters, r.state = rep.Members().Voters, rep.Machine()
 	}
 	return report, err
 }
@@ -134,7 +135,7 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 // them to the others, and must not vote until it is readmitted. A group of a cluster
 // may have moved shards to other groups.
 func (r *Repair) Acceptable() bool {
-	return r.Identity.Alone() && r.Identity.Service == paxos.ServicePlain
+	return r.Identity.Alone() && r.Identity.Service == paxos.ServicePlain && !converted(r.state)
 }
 
 // Cut cuts a torn end of the log, as a start does, or a suspect end after an operator

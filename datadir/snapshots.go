@@ -140,7 +140,7 @@ func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
 		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
-	loaded, err := readSnapshot(d.fs, d.o.Service, d.o.Group, info.Path, d.loadPacer())
+	loaded, err := readSnapshot(d.fs, d.Identity().Service, d.o.Group, info.Path, d.loadPacer())
 	return s.Size, loaded, err
 }
 

@@ -65,6 +65,9 @@ func (r *Replica) sendHello(to paxos.ReplicaID) {
 
 // onFormHello answers a member that does not know the genesis.
 func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
+	if c, ok := r.machine.(Convertible); ok && c.Converted() && m.Service == paxos.ServiceSharded {
+		m.Service = r.id.Service
+	}
 	if other := r.otherSettings(m.Size, m.Service); other != nil {
 		if !r.form.refused[e.From] {
 			r.form.refused[e.From] = true
@@ -217,7 +220,11 @@ func (r *Replica) onFormGenesis(e paxos.Envelope, m paxos.FormGenesis) {
 	if r.core != nil || r.form.pending != nil || e.Cluster == 0 {
 		return
 	}
-	switch other := r.otherSettings(m.Size, m.Service); {
+	service := m.Service
+	if _, ok := r.machine.(Convertible); ok && service == paxos.ServicePlain {
+		service = r.id.Service // a plain group answers a sharded member only after its conversion
+	}
+	switch other := r.otherSettings(m.Size, service); {
 	case other != nil:
 		r.refuseGroup("the group has formed with other settings: start this member with the same --peers and --shardmasters", other...)
 	case r.id.Cluster != 0 && r.id.Cluster != e.Cluster:
@@ -237,6 +244,9 @@ func (r *Replica) onFormGenesis(e paxos.Envelope, m paxos.FormGenesis) {
 		r.warn("this member has lost its disk: it gets everything back from the others and does not vote until they let it",
 			"cluster", e.Cluster.String(), "told by", e.From)
 		r.join(e.Cluster, PhaseRecovering, m.Vector)
+	}
+	if r.form.pending != nil {
+		r.form.pending.Identity.Service = m.Service
 	}
 }
 
@@ -266,6 +276,9 @@ func (r *Replica) IdentityStored() {
 		r.event(text, "epoch", r.id.Incarnation.Epoch, "slot", r.core.Applied())
 		r.startPeers(false)
 		return
+	}
+	if was.Service != r.id.Service {
+		r.replaceMachine(r.machine.(Convertible).Plain())
 	}
 	r.newCore()
 	if err := r.core.RestoreHardState(state); err != nil {

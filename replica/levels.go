@@ -64,7 +64,7 @@ func (r *Replica) Levels() Levels {
 // shardmasters have waited for the whole cluster.
 func (r *Replica) levelWait() time.Duration {
 	l := &r.levels
-	if r.now.Mono < l.finish || l.limit != 0 && r.id.Service == paxos.ServiceSharded {
+	if r.now.Mono < l.finish || l.limit != 0 && r.id.Service != paxos.ServiceShardmaster {
 		return 0
 	}
 	return max(l.since+r.opts.UpgradeDelay-r.now.Mono, 0)

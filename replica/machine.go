@@ -50,6 +50,15 @@ type Levelled interface {
 	RaiseLevel(l release.Level)
 }
 
+// Convertible is a state machine that can turn from a plain into a sharded one. Its group keeps the
+// service at which it formed, but an empty member may have been started with the later one.
+type Convertible interface {
+	// Converted reports whether the state has turned.
+	Converted() bool
+	// Plain returns the state at which such a group has formed.
+	Plain() StateMachine
+}
+
 // Numbering is a state machine that applies the commands of origins through its table.
 type Numbering interface {
 	Origins() *origin.Table

@@ -224,8 +224,6 @@ func TestDirectoryOfAnotherServiceIsRefused(t *testing.T) {
 			"belongs to a shardmaster, not to a group that owns every shard", "start it with diskvd shardmaster"},
 		{"keys for a shardmaster", plain, asShardmaster,
 			"belongs to a group that owns every shard, not to a shardmaster", "start it without --shardmasters"},
-		{"a plain group's for a sharded one", plain, sharded,
-			"belongs to a group that owns every shard, not to a group of a sharded cluster", "start it without --shardmasters"},
 		{"a sharded group's for a plain one", sharded, plain,
 			"belongs to a group of a sharded cluster, not to a group that owns every shard", "start it with --shardmasters"},
 	} {

@@ -83,7 +83,7 @@ func findMasters(members []member) ([]string, error) {
 				return cli.List(list), nil
 			}
 		default:
-			failure = fmt.Errorf("%s: this group has no shardmasters: it owns every shard", m.address)
+			failure = fmt.Errorf("%s: this group has no shardmasters: it owns every shard; diskvctl cluster create changes that", m.address)
 		}
 	}
 	return nil, cmp.Or(failure, errors.New("no member knows the shardmasters: pass their addresses as --addr"))

@@ -79,6 +79,7 @@ func (o *serveOptions) warnOfAddresses(given, resumed *server.Options) {
 func followService(out *server.Options, flags *pflag.FlagSet) {
 	if len(out.Shardmasters) > 0 {
 		out.Service = paxos.ServiceSharded
+		out.ForwardIfConverted = !flags.Changed("forward")
 		out.Forward = out.Forward && flags.Changed("forward") // clients of a cluster learn from MOVED
 	}
 }

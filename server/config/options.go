@@ -51,6 +51,9 @@ type Options struct {
 	// Forward makes this member forward commands to the member that must execute them.
 	// It is for clients that do not follow redirects.
 	Forward bool
+	// ForwardIfConverted has the effect of Forward in a group that formed as a plain one, whose
+	// clients may not know clusters.
+	ForwardIfConverted bool
 	// SentinelName is the name of the group for Sentinel clients. Default
 	// [DefaultSentinelName].
 	SentinelName string

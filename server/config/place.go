@@ -130,6 +130,15 @@ func (o *Options) CheckReachable(members []string, near, far net.Addr) error {
 	return nil
 }
 
+// Reachable reports whether an address can lead to its member from the machines of some others. A name
+// may stand for this machine, so only an IP address counts as another one.
+func Reachable(address string, from []string) bool {
+	return !wildcard(address) && (!local(address) || !slices.ContainsFunc(from, func(other string) bool {
+		host, _, _ := net.SplitHostPort(other)
+		return !local(other) && net.ParseIP(host) != nil
+	}))
+}
+
 // AddressFor returns the address under which a single node with the address own can admit a newcomer.
 // If own is a wildcard or has no port, that is reached, at which a request has arrived.
 func AddressFor(own string, reached net.Addr, newcomer string) (string, error) {

@@ -8,6 +8,7 @@ import (
 	"diskv/datadir/archive"
 	"diskv/internal/upstream"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/transport"
 	"diskv/shard"
@@ -17,6 +18,7 @@ import (
 // Status describes a node for its operator.
 type Status struct {
 	replica.Status
+	Service       paxos.Service // the present one; Identity has that at which the group formed
 	Ready         bool
 	Why           string // reason if not ready
 	Keys          int
@@ -120,6 +122,9 @@ func (n *Node) Status() (Status, error) {
 }
 
 func (s *Status) describeStore(store *kv.Store) {
+	if store.Sharded() {
+		s.Service = paxos.ServiceSharded
+	}
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
 	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
 	s.Hits, s.Misses = store.Lookups()
@@ -151,7 +156,7 @@ func (s *Status) describeStore(store *kv.Store) {
 }
 
 func (s *Status) describeConfigs(c *master.Machine) {
-	s.Data = c.Bytes()
+	s.Service, s.Data = paxos.ServiceShardmaster, c.Bytes()
 	s.Newest, s.Standings = c.Newest(), c.Groups()
 	s.Config, s.ConfigsKept, s.Groups = c.Newest().Num, c.Kept(), len(c.Newest().Groups)
 }

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/internal/resp"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/transport"
@@ -208,7 +207,7 @@ func (srv *Server) refuseStranger(conn net.Conn, first byte) string {
 // electsItself reports whether the member is a whole group, and leads a moment after its
 // start. In a sharded cluster, a new one first needs a connection from diskvctl init.
 func (srv *Server) electsItself() bool {
-	if o, alone := srv.opts, srv.router.View().Alone(); !alone || o.Service == paxos.ServicePlain || o.Bootstrap {
+	if o, alone := srv.opts, srv.router.View().Alone(); !alone || srv.plain() || o.Bootstrap {
 		return alone
 	}
 	s, err := srv.node.Status()

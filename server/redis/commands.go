@@ -38,7 +38,7 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, adminHand
 
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
-	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, waitHandlers, blockingHandlers,
+	keyValueCommands = newCommandTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, conversionHandlers, waitHandlers, blockingHandlers,
 		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers, migrateHandlers, replicaHandlers))
 	shardmasterCommands = newCommandTable(kv.NewTable(shardsSpec), slices.Concat(commonHandlers, []handler{positionHandler}))
 )

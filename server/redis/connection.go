@@ -9,7 +9,6 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/server/internal/admin"
 )
 
@@ -79,7 +78,7 @@ func (srv *Server) parseDatabase(arg []byte) (db uint8, refusal string) {
 
 // databases returns the number of databases.
 func (srv *Server) databases() int {
-	if srv.opts.Service != paxos.ServicePlain {
+	if !srv.plain() {
 		return 1
 	}
 	return srv.opts.Databases

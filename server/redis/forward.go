@@ -23,7 +23,7 @@ func forwarded(c *client, _ [][]byte) {
 
 // forwards reports whether this member forwards the client's commands.
 func (c *client) forwards() bool {
-	return c.server.opts.Forward && !c.server.opts.Shardmaster() && !c.forwarded
+	return c.server.router.View().Forwards && !c.server.opts.Shardmaster() && !c.forwarded
 }
 
 // endForwarded closes a forwarded connection after a command that may not be executed.

@@ -8,7 +8,6 @@ import (
 	"diskv/internal/acl"
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/server/route"
 )
 
@@ -63,7 +62,7 @@ func (c *client) mayAskGroup() bool {
 // speaksForGroup reports whether a pause or a monitor at this member covers all members. Clients
 // of a cluster expect that of a master only. Any goroutine may call it.
 func (srv *Server) speaksForGroup() bool {
-	return srv.opts.Service == paxos.ServicePlain || srv.router.View().Leading
+	return srv.plain() || srv.router.View().Leading
 }
 
 // delegated returns the command with which another member acts for this client.
@@ -74,7 +73,7 @@ func (c *client) delegated(args [][]byte) [][]byte {
 // askOthers has the other members of a plain group run a command on their clients, because
 // such a group appears as one server. It returns the replies.
 func (c *client) askOthers(args [][]byte) []resp.Value {
-	if c.server.opts.Service != paxos.ServicePlain || !c.mayAskGroup() {
+	if !c.server.plain() || !c.mayAskGroup() {
 		return nil
 	}
 	return c.server.router.AskGroup(c.delegated(args))

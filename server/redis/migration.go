@@ -7,7 +7,6 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/shard"
 	"diskv/shard/mark"
 	"diskv/shard/migrate"
@@ -48,7 +47,7 @@ func pull(c *client, args [][]byte) {
 		c.fail(migrate.BadPull + " the numbers of a config and of a group, a cursor, a size above 0, and an offset")
 		return
 	}
-	if c.server.opts.Service != paxos.ServiceSharded {
+	if !c.server.sharded() {
 		c.fail(errNotSharded)
 		return
 	}
@@ -66,7 +65,7 @@ func pull(c *client, args [][]byte) {
 // this group serves the shard. Applied commands are chosen, so any member may answer.
 // Only the leader's answer about the shard is certain.
 func settled(c *client, args [][]byte) {
-	if c.server.opts.Service != paxos.ServiceSharded {
+	if !c.server.sharded() {
 		c.fail(errNotSharded)
 		return
 	}
@@ -97,7 +96,7 @@ func position(c *client, args [][]byte) {
 		order = mark.Order(bytes.ToUpper(args[1]))
 	}
 	switch {
-	case c.server.opts.Service == paxos.ServicePlain:
+	case c.server.plain():
 		c.fail(errNotSharded)
 	case len(args) > 2 || order != mark.Look && order != mark.Hold && order != mark.Resume:
 		c.fail("ERR DISKV.POSITION takes HOLD, RESUME or nothing")

@@ -8,7 +8,6 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/pubsub"
 )
@@ -36,7 +35,7 @@ func (c *client) publishHere(req *request) bool {
 // countsGroup reports whether the client's replies count the subscribers of all members.
 // A plain group appears as one server. Clients of a cluster ask each member themselves.
 func (c *client) countsGroup() bool {
-	return c.server.opts.Service == paxos.ServicePlain && !c.forwarded
+	return c.server.plain() && !c.forwarded
 }
 
 // publish delivers the messages of a batch here and at the other members, and answers them.

@@ -114,7 +114,10 @@ func (c *client) prepare(cmd *command) string {
 }
 
 // sharded reports whether all keys of a command or transaction must be in one shard.
-func (srv *Server) sharded() bool { return srv.opts.Service == paxos.ServiceSharded }
+func (srv *Server) sharded() bool { return srv.router.View().Sharded() }
+
+// plain reports whether the member's group owns every shard.
+func (srv *Server) plain() bool { return srv.router.View().Plain() }
 
 // errorText returns the text of an error reply.
 func errorText(reply []byte) string {

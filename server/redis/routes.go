@@ -33,7 +33,7 @@ func identity(c *client, _ [][]byte) {
 	fields := []string{
 		"cluster_id", id.Cluster.String(),
 		"shardmasters_id", srv.router.Masters().String(),
-		"service", id.Service.String(),
+		"service", srv.router.View().Service.String(),
 		"group", strconv.FormatUint(srv.opts.Group, 10),
 		"member", strconv.Itoa(srv.opts.Index),
 		"members", strconv.Itoa(srv.router.View().Members.Voters.Size()),

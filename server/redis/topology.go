@@ -44,7 +44,7 @@ func (srv *Server) topologyWith(health func(shard.GroupID) route.GroupHealth) *t
 	v, own := srv.router.View(), srv.router.OwnGroup()
 	t := &topology{config: cmp.Or(v.Placed, &shard.Config{}), leaders: make(map[shard.GroupID]int), rosters: make(map[shard.GroupID][]string)}
 	t.epoch = t.config.Num
-	if srv.opts.Service == paxos.ServicePlain {
+	if v.Plain() {
 		t.config.Groups = []shard.Group{own}
 		for i := 0; v.HadLeader && i < shard.Count; i++ {
 			t.config.Owner[i] = own.ID
@@ -284,7 +284,7 @@ func (req *request) movedAddress(address string) string {
 // member. All members of a sharded cluster compute the same ids.
 func (srv *Server) nodeID(group shard.GroupID, member int) string {
 	cluster := uint64(0)
-	if srv.opts.Service == paxos.ServicePlain {
+	if srv.plain() {
 		cluster = srv.node.Dir().Cluster()
 	}
 	return fmt.Sprintf("%06x%02x%016x%016x", uint64(group)&0xffffff, member, cluster, uint64(group))
@@ -295,5 +295,6 @@ func (srv *Server) ownID() string { return srv.nodeID(shard.GroupID(srv.opts.Gro
 // clustered reports whether Redis clients should treat the member as part of a cluster. A
 // plain group is one server to them, unless its followers redirect.
 func (srv *Server) clustered() bool {
-	return srv.opts.Service != paxos.ServicePlain || !srv.opts.Forward && !srv.router.View().Alone()
+	v := srv.router.View()
+	return !v.Plain() || !v.Forwards && !v.Alone()
 }

@@ -108,7 +108,7 @@ const timeToAnswer = 500 * time.Millisecond
 // abandonLater closes the connections to a deposed leader after some time for answers.
 // The old leader may be paused or partitioned.
 func (rt *Router) abandonLater(addr string) {
-	if rt.opts.Forward {
+	if rt.View().Forwards {
 		time.AfterFunc(timeToAnswer, func() { rt.forwardLinks.abandon(addr) })
 	}
 }

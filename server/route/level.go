@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
-	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -22,8 +21,8 @@ const (
 // the groups follow.
 func (rt *Router) followLevel(ctx context.Context) {
 	v := rt.View()
-	beginning := rt.mover != nil && v.Placed == nil && v.Leading
-	if !beginning && time.Since(rt.levelAsked) < levelInterval {
+	beginning := v.Sharded() && v.Placed == nil && v.Leading
+	if v.Plain() || !beginning && time.Since(rt.levelAsked) < levelInterval {
 		return
 	}
 	rt.levelAsked = time.Now()
@@ -51,8 +50,8 @@ func (rt *Router) allowedLevel(ctx context.Context, supported release.Level) rel
 		}
 		return release.Level(v.Elems[i].Int)
 	}
-	if rt.opts.Service == paxos.ServiceSharded {
-		return ask(rt.opts.Shardmasters, 0)
+	if !rt.opts.Shardmaster() {
+		return ask(rt.View().Shardmasters, 0)
 	}
 	for _, g := range rt.View().Placed.Groups {
 		supported = min(supported, ask(g.Servers, 1))

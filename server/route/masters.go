@@ -24,7 +24,7 @@ func (rt *Router) Masters() paxos.ClusterID {
 
 // identifyMasters asks the shardmasters for their cluster id. Every release has it in INFO.
 func (rt *Router) identifyMasters(ctx context.Context) {
-	v, _ := rt.queryLinks.ask(ctx, rt.opts.Shardmasters, [][]byte{[]byte("INFO"), []byte("diskv")}) // a failure keeps the last id
+	v, _ := rt.queryLinks.ask(ctx, rt.View().Shardmasters, [][]byte{[]byte("INFO"), []byte("diskv")}) // a failure keeps the last id
 	_, rest, _ := strings.Cut(string(v.Str), "\ncluster_id:")
 	text, _, _ := strings.Cut(rest, "\r")
 	if id, err := strconv.ParseUint(text, 16, 64); err == nil && id != 0 {

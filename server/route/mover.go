@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/shard"
@@ -26,6 +27,7 @@ type shardMover struct {
 	saidAt  time.Duration // time of the last report of problem
 
 	clusterLevel release.Level // of the shardmasters; 0: not known
+	limited      bool          // the replica waits for that level
 
 	programs uint64 // version of the store's programs at the last step
 	absences absences
@@ -55,6 +57,15 @@ func (m *shardMover) observe(store *kv.Store) {
 // step runs the mover with the current state of the group.
 func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	m.observe(node.StoreOf(r))
+	if !m.store.Sharded() {
+		m.limited = false
+		r.LimitLevel(0) // --shardmasters may precede the conversion
+		return
+	}
+	if !m.limited {
+		m.limited = true
+		r.LimitLevel(release.First) // until the cluster allows more
+	}
 	m.absences.observe(r, now)
 	if v := m.store.ProgramsVersion(); v != m.programs {
 		m.programs, m.due = v, true
@@ -70,6 +81,7 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	m.mover.Full(limit != 0 && used > limit)
 	m.mover.SetLevel(r.Level())
 	m.mover.SharePrograms(m.store)
+	m.mover.CopySetups(m.store)
 	if v := m.router.View(); v.changedMembers() {
 		m.mover.SetAddresses(v.Addrs(v.Members.Voters))
 	}
@@ -114,12 +126,20 @@ func (m *shardMover) report(now time.Duration) {
 // problemInterval is the time between two reports of a lasting problem.
 const problemInterval = 10 * time.Second
 
-// describe adds the place of the shards to a view if the state has changed.
+// describe adds the service and the place of the shards to a view if the state has changed.
 func (m *shardMover) describe(store *kv.Store, v *View) {
 	if m.observe(store); m.shown {
 		return
 	}
-	m.shown, v.Placed, v.shards = true, m.placed(), new([shard.Count]kv.ShardState)
+	m.shown = true
+	if !store.Sharded() {
+		v.Service, v.Shardmasters, v.Placed, v.shards = paxos.ServicePlain, nil, nil, nil
+		return
+	}
+	v.Service, v.Placed, v.shards = paxos.ServiceSharded, m.placed(), new([shard.Count]kv.ShardState)
+	if v.Shardmasters = m.router.opts.Shardmasters; len(v.Shardmasters) == 0 {
+		v.Shardmasters = store.Shardmasters()
+	}
 	for id := range shard.ID(shard.Count) {
 		v.shards[id] = store.ShardState(id)
 	}

@@ -139,7 +139,7 @@ func (d *delivery) number(ctx context.Context, addr string, cmds []forwardedComm
 		return nil, err
 	}
 	for i := range cmds {
-		cmds[i].encode()
+		cmds[i].encode(d.router.View())
 	}
 	return cmds, nil
 }
@@ -203,7 +203,7 @@ func (f *forwardedCommand) conceal(reply resp.Value) resp.Value {
 }
 
 // encode encodes the command once, for all attempts.
-func (f *forwardedCommand) encode() {
+func (f *forwardedCommand) encode(v *View) {
 	if f.encoded != nil {
 		return
 	}
@@ -211,6 +211,9 @@ func (f *forwardedCommand) encode() {
 	if s := f.session; s != nil {
 		s.seq++
 		p.Command.Session, p.Command.Seq, p.Command.Owner = s.id, s.seq, kv.OwnedByMembers
+	}
+	if v.Sharded() && p.Keyed {
+		p.Command.UserBorn = 0 // of a command from before the conversion; the users of other groups have other births
 	}
 	words := p.WordsWithDatabase()
 	if c := &p.Command; c.Purpose != 0 || c.UserBorn != 0 {

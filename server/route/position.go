@@ -11,27 +11,33 @@ import (
 	"diskv/shard/mark"
 )
 
-// barrier is the token of a read that only waits for all chosen slots.
-type barrier chan replica.Outcome
+// awaited is the token of a request whose caller waits.
+type awaited chan replica.Reply
 
-func (b barrier) Finish(r replica.Reply) { b <- r.Outcome }
+func (a awaited) Finish(r replica.Reply) { a <- r }
+
+// await makes a request on the loop and returns its reply, which is zero if the node stops.
+func (rt *Router) await(request func(*replica.Replica, replica.Token)) replica.Reply {
+	done := make(awaited, 1)
+	rt.node.Post(func(r *replica.Replica) { request(r, done) })
+	select {
+	case reply := <-done:
+		return reply
+	case <-rt.node.Done():
+		return replica.Reply{}
+	}
+}
 
 // Position returns the position of a sharded group or of the shardmasters, after every
 // slot that was chosen before the call. The refusal is empty, or an error reply.
 func (rt *Router) Position(order mark.Order) (p mark.Position, refusal string) {
-	read := make(barrier, 1)
-	rt.node.Post(func(r *replica.Replica) {
+	read := rt.await(func(r *replica.Replica, t replica.Token) {
 		if rt.mover != nil && order != mark.Look {
 			rt.mover.mover.Hold(order == mark.Hold)
 		}
-		r.Read(read, nil)
+		r.Read(t, nil) // it only waits for all chosen slots
 	})
-	current := false
-	select {
-	case outcome := <-read:
-		current = outcome == replica.Done
-	case <-rt.node.Done():
-	}
+	current := read.Outcome == replica.Done
 	err := rt.node.Do(func(r *replica.Replica) {
 		if incarnation := uint64(r.Identity().Cluster); rt.mover != nil {
 			p = mark.OfStore(node.StoreOf(r), incarnation)

@@ -290,12 +290,5 @@ func (rt *Router) ReadPrograms(dst []byte, id shard.GroupID, lineage, incarnatio
 // readBarrier reports whether this member leads, and has applied all slots that were chosen
 // before the call.
 func (rt *Router) readBarrier() bool {
-	read := make(barrier, 1)
-	rt.node.Post(func(r *replica.Replica) { r.Read(read, nil) })
-	select {
-	case outcome := <-read:
-		return outcome == replica.Done
-	case <-rt.node.Done():
-		return false
-	}
+	return rt.await(func(r *replica.Replica, t replica.Token) { r.Read(t, nil) }).Outcome == replica.Done
 }

@@ -15,6 +15,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -43,7 +44,7 @@ type Router struct {
 	levelAsked time.Time // used by followLevel only
 
 	// Used by the loop only.
-	mover  *shardMover // only in a sharded group
+	mover  *shardMover // nil in a shardmaster; it rests while the group is plain
 	census *census     // only in a shardmaster
 
 	ctx    context.Context // ends with Close
@@ -55,7 +56,7 @@ type Router struct {
 func New(n *node.Node, addr string) *Router {
 	rt := &Router{
 		node: n, opts: n.Options(), addr: addr, sessions: newOnceSessions(),
-		errandLinks: newOutbound(2 * maxPart), queryLinks: newOutbound(1 << 20),
+		errandLinks: newOutbound(max(2*maxPart, kv.MaxSetupBytes+maxPart)), queryLinks: newOutbound(1 << 20),
 		reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
 	rt.forwardLinks = newForwardLinks(rt.LinkName())
@@ -67,20 +68,27 @@ func New(n *node.Node, addr string) *Router {
 	rt.errandLinks.silence = maxSilence
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
 	first := &View{
-		Leadership: Leadership{Why: "the member is starting"}, Level: release.First,
+		Leadership: Leadership{Why: "the member is starting"}, Level: release.First, Service: rt.opts.Service, Forwards: rt.forwards(n.Dir().Identity()),
 		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
 	}
 	rt.setMembers(first, n.Members())
 	rt.view.Store(first)
-	switch rt.opts.Service {
-	case paxos.ServicePlain:
-	case paxos.ServiceSharded:
-		rt.mover = newShardMover(rt)
-	case paxos.ServiceShardmaster:
+	if rt.opts.Shardmaster() {
 		rt.census = newCensus(rt)
 		n.MarkWith(rt.markedCluster)
+	} else {
+		rt.mover = newShardMover(rt)
+		rt.mover.describe(n.RecoveredStore(), first) // nobody has this view yet
+	}
+	if first.Service != rt.opts.Service && first.Plain() {
+		n.Logger().Warn("--shardmasters has no effect while the group is a plain one: diskvctl cluster create converts it, and a member that has missed that learns it from the others")
 	}
 	return rt
+}
+
+// forwards returns [View.Forwards] for the member's identity, which an empty member learns from its group.
+func (rt *Router) forwards(id replica.Identity) bool {
+	return rt.opts.Forward || rt.opts.ForwardIfConverted && id.Service == paxos.ServicePlain
 }
 
 // present identifies this member on a new connection. A connection to itself needs no TLS,
@@ -100,12 +108,22 @@ func (rt *Router) Start() {
 			links.closeIdle(time.Now().Add(-maxIdleTime))
 		}
 	})
-	if rt.opts.Service != paxos.ServicePlain {
-		rt.every(leadersInterval, rt.findLeaders)
-		rt.every(healthInterval, rt.examineGroups)
-		rt.every(firstLevelInterval, rt.followLevel)
+	rt.tasks.Go(rt.followCluster)
+}
+
+// followCluster starts the questions to other groups as soon as this one is part of a cluster.
+func (rt *Router) followCluster() {
+	for v := rt.View(); v.Plain(); v = rt.View() {
+		select {
+		case <-v.changed:
+		case <-rt.ctx.Done():
+			return
+		}
 	}
-	if rt.opts.Service == paxos.ServiceSharded {
+	rt.every(leadersInterval, rt.findLeaders)
+	rt.every(healthInterval, rt.examineGroups)
+	rt.every(firstLevelInterval, rt.followLevel)
+	if !rt.opts.Shardmaster() {
 		rt.every(mastersInterval, rt.identifyMasters)
 	}
 }
@@ -161,23 +179,23 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if m := r.Members(); m != old.Members {
 		rt.setMembers(&next, m)
 	}
-	if rt.opts.Service == paxos.ServicePlain {
-		next.StandaloneReplies = node.StoreOf(r).StandaloneReplies() || r.Founding() && !r.HasLostDisk()
-	}
 	_, next.Why = r.Ready()
 	var leader paxos.ReplicaID
 	if leader, next.Known, next.Leading = r.Leader(); next.Known {
 		next.Leader, next.HadLeader = leader, true
 	}
-	next.Serving = rt.opts.Forward && !next.Leading && r.Serves()
+	next.Forwards = rt.forwards(r.Identity())
+	next.Serving = next.Forwards && !next.Leading && r.Serves()
 	if rt.mover != nil {
-		rt.mover.describe(node.StoreOf(r), &next)
+		store := node.StoreOf(r)
+		rt.mover.describe(store, &next)
+		next.StandaloneReplies = next.Plain() && (store.StandaloneReplies() || r.Founding() && !r.HasLostDisk())
 	}
 	if rt.census != nil {
 		next.Placed = node.ConfigsOf(r).Newest()
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies &&
-		next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
+		next.Forwards == old.Forwards && next.Serving == old.Serving && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}
 	next.LeaderAddr = next.leaderAddr()

@@ -18,11 +18,18 @@ type View struct {
 	Leadership
 	LeaderAddr string        // address of Leader for clients
 	Level      release.Level // feature level of the group
+	// Service is the present service of the group. One that formed as a plain group may be sharded now.
+	Service paxos.Service
+	// Shardmasters has the addresses of --shardmasters, or else those of the conversion. It is nil
+	// unless the group is sharded.
+	Shardmasters []string
 	// Members has the members of this group. It is never nil. [View.Addr] has their addresses.
 	Members *paxos.Membership
 	// StandaloneReplies is the setting standalone-replies of a plain group. A new group
 	// has it before its first entry.
 	StandaloneReplies bool
+	// Forwards means that this member forwards the commands of its clients instead of redirecting them.
+	Forwards bool
 	// Serving means that this member does not lead, but executes the commands of its own
 	// clients; see [replica.Replica.Serves].
 	Serving bool
@@ -90,6 +97,12 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 
 // Replaced returns a channel that is closed when there is a newer view.
 func (v *View) Replaced() <-chan struct{} { return v.changed }
+
+// Sharded reports whether this member's group holds keys of a sharded cluster.
+func (v *View) Sharded() bool { return v.Service == paxos.ServiceSharded }
+
+// Plain reports whether this member's group owns every shard, without shardmasters.
+func (v *View) Plain() bool { return v.Service == paxos.ServicePlain }
 
 // Serves reports whether this member's group serves a shard.
 func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }

@@ -17,7 +17,10 @@
 // installed. It pulls the streams of awaited shards, a few chunks ahead of the log. It freezes
 // the next batch of shards when their new owner asks for it ([Mover.Wanted]). It releases a
 // batch when the new owner has it. It asks the shardmasters whether they know its group.
-// It copies the libraries and scripts of the other groups ([Mover.SharePrograms]).
+// It copies the libraries and scripts of the other groups ([Mover.SharePrograms]), and
+// before its first shards their users and settings ([Mover.CopySetups]).
+//
+// A [Conversion] makes a plain group the first group of a cluster.
 //
 // Safety never depends on this package. The group's log judges every proposal (package kv), so
 // requests and proposals may be lost, doubled, late, and made by two leaders at once. The

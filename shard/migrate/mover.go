@@ -87,6 +87,7 @@ type Mover struct {
 	announcement announcement
 	book         addressBook
 
+	heir      *kv.Store   // see CopySetups
 	programs  *kv.Store   // see SharePrograms
 	suppliers []*supplier // by group
 	catchUps  []*catchUp

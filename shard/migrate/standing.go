@@ -55,7 +55,7 @@ func (m *Mover) askStanding(a *ask, id shard.GroupID, incarnation uint64, use fu
 	m.send(a, nil, func(v resp.Value, err error) {
 		st, ok := readStanding(v)
 		use(st, ok && err == nil)
-	}, word("DISKV.SHARDS"), word("STANDING"), number(id), number(incarnation))
+	}, AskStanding(id, incarnation)...)
 }
 
 // stepStanding asks for the group's own standing at regular intervals.

@@ -20,6 +20,7 @@ type stream struct {
 	from   shard.GroupID
 	to     shard.GroupID
 	ask    ask
+	setup  setupCopy
 	search search // used if the source was forfeited
 
 	applied  []byte        // the stream's cursor in the group's log
@@ -62,8 +63,9 @@ func (m *Mover) stepStreams() {
 		}
 		s := m.streams[i]
 		s.observe(m.now, in.Cursor)
-		if !s.ended && !s.held && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
-			m.pull(s, m.addressesOf(in.From))
+		servers := m.addressesOf(in.From)
+		if m.hasSetup(s, servers) && !s.ended && !s.held && len(s.proposed) < m.opts.Window && !m.waitsForRoom(s) && m.due(&s.ask) {
+			m.pull(s, servers)
 		}
 		m.stepSearch(s, &in)
 	}

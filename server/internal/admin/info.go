@@ -268,15 +268,15 @@ func (s *Service) infoKeyspace(w *strings.Builder, st node.Status) {
 func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	id := st.Identity
 	field(w, "cluster_id", id.Cluster)
-	field(w, "service", id.Service)
+	field(w, "service", st.Service)
 	field(w, "group", id.Group)
 	field(w, "member", id.Index)
 	field(w, "members", id.Size)
 	field(w, "phase", id.Phase)
 	field(w, "epoch", id.Incarnation.Epoch)
 	field(w, "boot", id.Boot)
-	if len(s.opts.Shardmasters) > 0 {
-		field(w, "shardmasters", strings.Join(s.opts.Shardmasters, ","))
+	if masters := s.Router.View().Shardmasters; len(masters) > 0 {
+		field(w, "shardmasters", strings.Join(masters, ","))
 	}
 	field(w, "ready", boolInt(st.Ready))
 	if !st.Ready {
@@ -300,7 +300,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "wall_time_unix_ms", st.WallTime/int64(time.Millisecond))
 	field(w, "commands_queued", st.Queued)
 	field(w, "slots_undecided", st.Undecided)
-	switch id.Service {
+	switch st.Service {
 	case paxos.ServiceShardmaster:
 		field(w, "config", st.Config)
 		field(w, "configs_kept", st.ConfigsKept)

@@ -16,7 +16,6 @@ import (
 	"diskv/internal/resp"
 	"diskv/internal/upstream"
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -80,7 +79,7 @@ var hostName = regexp.MustCompile(`^[\w.-]{1,253}$`)
 // cannotFollow returns the reason why the group can have no source, or an empty string.
 func (s *Service) cannotFollow() string {
 	switch level := s.Router.View().Level; {
-	case s.opts.Service != paxos.ServicePlain:
+	case !s.Router.View().Plain():
 		return "REPLICAOF not allowed in cluster mode. Only a plain group can follow a server: use diskvctl import"
 	case level < release.Second:
 		return strings.TrimPrefix(release.TooNew("REPLICAOF", release.Second, level), "ERR ")

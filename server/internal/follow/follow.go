@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"diskv/internal/upstream"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -52,7 +51,7 @@ func New(n *node.Node, received *atomic.Int64) *Follower {
 
 // Watch runs on the event loop, at the end of each round.
 func (f *Follower) Watch(r *replica.Replica) {
-	if f.node.Options().Service != paxos.ServicePlain {
+	if f.node.Options().Shardmaster() {
 		return
 	}
 	st := node.StoreOf(r).Source()

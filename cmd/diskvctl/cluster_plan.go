@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/client"
+)
+
+// recent is the age up to which a refused command counts. It covers nightly jobs.
+const recent = 24 * time.Hour
+
+// creationPlan is the JSON output of cluster create.
+type creationPlan struct {
+	Group        uint64   `json:"group"`
+	Servers      []string `json:"servers"`
+	Shardmasters []string `json:"shardmasters"`
+	Sharded      bool     `json:"sharded_before"`
+	Obstacles    []string `json:"obstacles"`
+	Refused      []misfit `json:"refused"`
+	Notes        []string `json:"notes"`
+	DryRun       bool     `json:"dry_run,omitempty"`
+	Done         bool     `json:"done"`
+
+	reached []string // addresses at which diskvctl may find the leader
+}
+
+// misfit describes recent calls of a command that a sharded cluster would refuse.
+type misfit struct {
+	Command   string   `json:"command"`
+	Reason    string   `json:"reason"`
+	Calls     int64    `json:"calls"` // at the member with the most
+	AgeMillis int64    `json:"last_ms_ago"`
+	Example   []string `json:"example"`
+}
+
+// plan asks all members of the group, because each knows its own options and the reads of its own clients.
+func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
+	given := cr.probe(ctx, cr.addrs())
+	i := slices.IndexFunc(given, func(m member) bool { return m.err == nil })
+	if i < 0 {
+		return nil, given[0].err
+	}
+	first := given[i]
+	if first.info["service"] == "shardmaster" {
+		return nil, fmt.Errorf("%s is a shardmaster: --addr must name the plain group, and the arguments its new shardmasters", first.address)
+	}
+	p := &creationPlan{
+		Group: first.number("group"), Shardmasters: cr.shardmasters, Sharded: first.info["service"] == "sharded", DryRun: cr.dryRun,
+		Obstacles: []string{}, Refused: []misfit{}, Notes: []string{}, reached: first.peers(),
+	}
+	command := append([]string{"DISKV.CLUSTER", "CHECK"}, cr.shardmasters...)
+	type answer struct {
+		check, stats client.Value
+		err          error
+	}
+	answers := parallel(len(p.reached), func(i int) (a answer) {
+		if a.err = cr.probe(ctx, p.reached[i:i+1])[0].err; a.err == nil { // a silent member must not use up the time
+			a.stats, _ = cr.client.Ask(ctx, p.reached[i], "INFO", "commandstats") // it only adds notes
+			a.check, a.err = cr.client.Ask(ctx, p.reached[i], command...)
+		}
+		if a.err == nil && len(a.check.Elems) != 3 {
+			a.err = errors.New("malformed reply to DISKV.CLUSTER CHECK")
+		}
+		return a
+	})
+	called := make(map[string]bool)
+	for i, a := range answers {
+		switch {
+		case a.err == nil:
+			p.add(a.check)
+			for name := range parseInfo(string(a.stats.Str)) {
+				called[strings.TrimPrefix(name, "cmdstat_")] = true
+			}
+		case strings.HasPrefix(replyText(a.err), "unknown command"):
+			p.Obstacles = append(p.Obstacles, p.reached[i]+" runs release 0.1: upgrade all members, and run diskvctl upgrade finish")
+		default:
+			p.Notes = append(p.Notes, fmt.Sprintf("the reads at %s are not in this report: %v", p.reached[i], a.err))
+		}
+	}
+	if p.Servers == nil && len(p.Obstacles) == 0 {
+		return nil, answers[max(slices.Index(p.reached, first.address), 0)].err
+	}
+	if !p.Sharded {
+		p.Notes = append(p.Notes, notesOn(called)...)
+	}
+	return p, nil
+}
+
+// add merges a member's reply to DISKV.CLUSTER CHECK into the plan.
+func (p *creationPlan) add(check client.Value) {
+	for _, obstacle := range texts(check.Elems[0].Elems) {
+		// The numbers of keys differ between members while clients write.
+		subject, _, _ := strings.Cut(obstacle, "(")
+		if !slices.ContainsFunc(p.Obstacles, func(known string) bool { return strings.HasPrefix(known, subject) }) {
+			p.Obstacles = append(p.Obstacles, obstacle)
+		}
+	}
+	for _, entry := range check.Elems[1].Elems {
+		e := entry.Elems
+		if len(e) < 4 || e[3].Int > recent.Milliseconds() {
+			continue
+		}
+		m := misfit{Command: strings.ToUpper(string(e[0].Str)), Reason: string(e[1].Str), Calls: e[2].Int, AgeMillis: e[3].Int, Example: texts(e[4:])}
+		i, known := slices.BinarySearchFunc(p.Refused, m, func(a, b misfit) int {
+			return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.Reason, b.Reason))
+		})
+		if !known {
+			p.Refused = slices.Insert(p.Refused, i, m)
+		}
+		all := &p.Refused[i]
+		all.Calls, all.AgeMillis = max(all.Calls, m.Calls), min(all.AgeMillis, m.AgeMillis)
+	}
+	p.Servers = texts(check.Elems[2].Elems)
+}
+
+func texts(values []client.Value) []string {
+	all := make([]string, len(values))
+	for i, v := range values {
+		all[i] = string(v.Str)
+	}
+	return all
+}
+
+// differences are the commands that work in another way in a sharded cluster, whatever their keys.
+var differences = []struct{ commands, change string }{
+	{"scan keys dbsize randomkey flushdb flushall", "once further groups have joined, these cover only the keys of one group"},
+	{"psync sync", "each group will have a feed of its own, and every migration makes replicas take a full copy"},
+	{"move swapdb", "a sharded cluster has only database 0, and refuses these"},
+	{"sort sort_ro", "the patterns of BY and GET will need the {tag} of the sorted key"},
+	{"ssubscribe", "a member refuses the shard channels of other groups with MOVED"},
+}
+
+// notesOn returns the differences that concern the called commands.
+func notesOn(called map[string]bool) (notes []string) {
+	for _, d := range differences {
+		names := slices.DeleteFunc(strings.Fields(d.commands), func(name string) bool { return !called[name] })
+		if len(names) > 0 {
+			notes = append(notes, fmt.Sprintf("clients have sent %s: %s", strings.ToUpper(strings.Join(names, ", ")), d.change))
+		}
+	}
+	return notes
+}

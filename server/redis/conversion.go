@@ -1,0 +1,77 @@
+package redis
+
+import (
+	"strconv"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/shard"
+)
+
+// conversionHandlers implement DISKV.CLUSTER, with which a plain group begins a sharded cluster.
+var conversionHandlers = container(&kv.Spec{Name: "diskv.cluster", Arity: -2, Flags: kv.Admin | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
+	Complexity: "O(N) where N is the number of users and stored programs", Summary: "Turns a plain group into the first group of a sharded cluster."}, nil,
+	subcommand{name: "check", arity: -3, since: "0.2.0", summary: "Tells what stands against CREATE.", run: withShardmasters(checkCluster), usage: []string{
+		"CHECK <shardmaster> [<shardmaster> ...]", "    Return the obstacles, the calls that a cluster would refuse, and the group's addresses."}},
+	subcommand{name: "create", arity: -3, since: "0.2.0", summary: "Gives the group to new shardmasters.", run: withShardmasters(createCluster), usage: []string{
+		"CREATE <shardmaster> [<shardmaster> ...]", "    Make this group the first one of the shardmasters. Repeat it after TRYAGAIN."}},
+	subcommand{name: "setup", arity: 5, since: "0.2.0", summary: "Returns users and settings; only members send it.", run: membersOnly(clusterSetup), usage: []string{
+		"SETUP <group> <lineage> <config>", "    Return the users and settings, for a group that gets its first shards."}},
+)
+
+// withShardmasters checks the addresses that follow a subcommand.
+func withShardmasters(run func(c *client, shardmasters []string)) func(*client, [][]byte) {
+	return func(c *client, args [][]byte) {
+		var shardmasters []string
+		for _, address := range args[2:] {
+			shardmasters = append(shardmasters, string(address))
+		}
+		if err := shard.CheckServers(shardmasters); err != nil {
+			c.fail("ERR shardmasters: " + err.Error())
+			return
+		}
+		run(c, shardmasters)
+	}
+}
+
+// checkCluster implements DISKV.CLUSTER CHECK. Each misfit has its command, reason, calls, the
+// ms since the last call, and the words of an example.
+func checkCluster(c *client, shardmasters []string) {
+	obstacles, misfits, err := c.server.router.CheckConversion(shardmasters)
+	if err != nil {
+		c.stopped()
+		return
+	}
+	out := resp.AppendStrings(resp.AppendArray(resp.AppendArray(nil, 3), len(obstacles)), obstacles...)
+	out = resp.AppendArray(out, len(misfits))
+	for _, m := range misfits {
+		out = resp.AppendStrings(resp.AppendArray(out, 4+len(m.Example)), m.Command, m.Reason)
+		out = resp.AppendInt(resp.AppendInt(out, m.Calls), max(time.Now().UnixMilli()-m.Last, 0))
+		out = resp.AppendStrings(out, m.Example...)
+	}
+	servers := c.server.router.OwnGroup().Servers
+	c.reply(resp.AppendStrings(resp.AppendArray(out, len(servers)), servers...))
+}
+
+func createCluster(c *client, shardmasters []string) {
+	if refusal := c.server.router.Convert(shardmasters); refusal != "" {
+		c.fail(refusal)
+		return
+	}
+	c.ok()
+}
+
+func clusterSetup(c *client, args [][]byte) {
+	var numbers [3]uint64
+	var err error
+	for i := range numbers {
+		if numbers[i], err = strconv.ParseUint(string(args[2+i]), 10, 64); err != nil {
+			c.fail("ERR DISKV.CLUSTER SETUP takes the numbers of a group, of its lineage and of a config")
+			return
+		}
+	}
+	if c.out, err = c.server.router.AppendSetup(c.out, shard.GroupID(numbers[0]), numbers[1], numbers[2]); err != nil {
+		c.stopped()
+	}
+}

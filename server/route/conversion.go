@@ -1,0 +1,285 @@
+package route
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+	"diskv/kv"
+	"diskv/replica"
+	"diskv/server/config"
+	"diskv/server/node"
+	"diskv/shard"
+	"diskv/shard/migrate"
+)
+
+// conversionTimeout limits the questions of one check or attempt to the shardmasters.
+const conversionTimeout = 2 * queryTimeout
+
+// CheckConversion returns the reasons why this plain group cannot become the first group of some
+// shardmasters, and the calls that it would refuse afterwards. It changes nothing.
+func (rt *Router) CheckConversion(shardmasters []string) (obstacles []string, misfits []kv.Misfit, err error) {
+	var sharded bool
+	err = rt.node.Do(func(r *replica.Replica) {
+		store := node.StoreOf(r)
+		sharded, obstacles, misfits = store.Sharded(), store.Obstacles(), store.Misfits()
+	})
+	if err != nil || sharded {
+		return nil, nil, err
+	}
+	if own := rt.ownObstacles(shardmasters); len(own) > 0 {
+		return append(obstacles, own...), misfits, nil
+	}
+	ctx, cancel := context.WithTimeout(rt.ctx, conversionTimeout)
+	defer cancel()
+	if _, err := rt.prepareConversion(ctx, shardmasters, false); err != nil {
+		obstacles = append(obstacles, err.Error())
+	}
+	return obstacles, misfits, nil
+}
+
+// ownObstacles returns the options and users that would keep this member out of a cluster.
+func (rt *Router) ownObstacles(shardmasters []string) (obstacles []string) {
+	var open bool
+	_ = rt.node.Do(func(r *replica.Replica) { open = node.StoreOf(r).Users().Get("").Accepts("") }) // the next step reports a stop
+	if !rt.opts.Joinable() {
+		obstacles = append(obstacles, "this node runs without --cluster-secret-file, so no other process can prove that it is a member: restart it with the --cluster-secret-file and --password-file of the shardmasters")
+	}
+	if open && rt.opts.Joinable() && rt.opts.ClusterSecret != "" {
+		obstacles = append(obstacles, "the default user has no password, and this open group would open the others: set the password of the shardmasters with CONFIG SET requirepass")
+	}
+	own := rt.OwnGroup().Servers
+	if i := slices.IndexFunc(own, func(address string) bool { return !config.Reachable(address, shardmasters) }); i >= 0 {
+		obstacles = append(obstacles, "the group knows a member as "+own[i]+", which the shardmasters and other groups cannot dial: give its public address with diskvctl member move")
+	}
+	if i := slices.IndexFunc(shardmasters, func(address string) bool { return slices.Contains(own, address) }); i >= 0 {
+		obstacles = append(obstacles, shardmasters[i]+" is a member of this group: name the processes of diskvd shardmaster")
+	}
+	return obstacles
+}
+
+// Convert makes this plain group the first group of some shardmasters. Only its leader does so.
+// The refusal is empty once the shardmasters have confirmed the group. Otherwise it is an error
+// reply, and TRYAGAIN invites a repetition. At a converted group, Convert stores new addresses of
+// its shardmasters.
+func (rt *Router) Convert(shardmasters []string) (refusal string) {
+	if refusal := rt.leadsNow(); refusal != "" {
+		return refusal
+	}
+	var sharded bool
+	var stored, obstacles []string
+	if err := rt.node.Do(func(r *replica.Replica) {
+		store := node.StoreOf(r)
+		sharded, stored, obstacles = store.Sharded(), store.Shardmasters(), store.Obstacles()
+	}); err != nil {
+		return "CLUSTERDOWN " + err.Error()
+	}
+	ctx, cancel := context.WithTimeout(rt.ctx, conversionTimeout)
+	defer cancel()
+	switch {
+	case !sharded:
+		refusal = rt.convertPlain(ctx, shardmasters, append(obstacles, rt.ownObstacles(shardmasters)...))
+	case stored == nil:
+		refusal = "ERR this group has formed as a part of a sharded cluster: diskvctl shard join adds it"
+	case !slices.Equal(stored, shardmasters):
+		refusal = rt.readdress(ctx, shardmasters, stored)
+	}
+	if refusal != "" {
+		return refusal
+	}
+	if known, err := rt.knownTo(ctx, shardmasters); err != nil {
+		return "TRYAGAIN the group is sharded, but its shardmasters do not answer: " + err.Error()
+	} else if !known {
+		return "TRYAGAIN the group is sharded, and waits until the shardmasters reach it at " + strings.Join(rt.OwnGroup().Servers, ",")
+	}
+	return ""
+}
+
+// leadsNow returns a refusal unless this member leads, and has applied all that was chosen before.
+func (rt *Router) leadsNow() (refusal string) {
+	current := rt.readBarrier()
+	switch v := rt.View(); {
+	case current && v.Leading:
+		return ""
+	case v.following:
+		return "MOVED 0 " + v.LeaderAddr
+	}
+	return "CLUSTERDOWN the group has no leader"
+}
+
+func (rt *Router) convertPlain(ctx context.Context, shardmasters, obstacles []string) (refusal string) {
+	if len(obstacles) > 0 {
+		return "ERR " + obstacles[0]
+	}
+	first, err := rt.prepareConversion(ctx, shardmasters, true)
+	switch {
+	case errors.As(err, new(passingError)):
+		return "TRYAGAIN " + err.Error()
+	case err != nil:
+		return "ERR " + err.Error()
+	}
+	if refusal = rt.logConversion(first, shardmasters); refusal == "" {
+		rt.node.Logger().Info("the group is now the first one of a sharded cluster", "shardmasters", strings.Join(shardmasters, ","))
+	}
+	return refusal
+}
+
+// readdress replaces the stored addresses of the shardmasters, if those at the new ones know the group.
+func (rt *Router) readdress(ctx context.Context, shardmasters, stored []string) (refusal string) {
+	err := rt.examineMasters(ctx, shardmasters)
+	known := false
+	if err == nil {
+		known, err = rt.knownTo(ctx, shardmasters)
+	}
+	switch {
+	case err != nil:
+		return "ERR " + err.Error()
+	case !known:
+		return "ERR this group belongs to the shardmasters at " + strings.Join(stored, ",") + " already, and cannot change its cluster"
+	}
+	own := rt.OwnGroup()
+	first := &shard.Config{Num: 1, Groups: []shard.Group{own}} // only its group counts in a repetition
+	for id := range first.Owner {
+		first.Owner[id] = own.ID
+	}
+	return rt.logConversion(first, shardmasters)
+}
+
+// logConversion executes [kv.AppendConvert].
+func (rt *Router) logConversion(first *shard.Config, shardmasters []string) (refusal string) {
+	command := kv.AppendConvert(nil, first, shardmasters)
+	reply := rt.await(func(r *replica.Replica, t replica.Token) { r.Submit(t, command) })
+	switch {
+	case reply.Outcome != replica.Done:
+		return "TRYAGAIN the group has lost its leader or is overloaded"
+	case reply.Data[0] == byte(resp.KindError):
+		return strings.TrimSpace(string(reply.Data[1:]))
+	}
+	return ""
+}
+
+// passingError is a failure that may end by itself, such as an election of the shardmasters.
+type passingError struct{ error }
+
+// prepareConversion returns config 1 of the shardmasters. Without join it stops before it would
+// change them, and may return nil.
+func (rt *Router) prepareConversion(ctx context.Context, shardmasters []string, join bool) (*shard.Config, error) {
+	if err := rt.examineMasters(ctx, shardmasters); err != nil {
+		return nil, err
+	}
+	c := migrate.Conversion{Group: rt.OwnGroup(), Incarnation: rt.node.Dir().Cluster()}
+	for c.First() == nil && (join || !c.Joins()) {
+		v, err := rt.askPatiently(ctx, shardmasters, c.Question())
+		if err == nil {
+			err = c.Answered(v)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return c.First(), nil
+}
+
+// askPatiently asks the shardmasters a question that is safe to repeat, also during their election.
+func (rt *Router) askPatiently(ctx context.Context, shardmasters []string, args [][]byte) (resp.Value, error) {
+	for {
+		v, err := rt.queryLinks.ask(ctx, shardmasters, args)
+		if is := verdict.Of(v); err == nil && is != verdict.Again && is != verdict.Elsewhere && is != verdict.Unknown {
+			if verdict.CodeOf(v.Err()) == "NOAUTH" {
+				err = errors.New("the shardmasters have a cluster secret, and this group has none: all members of a cluster need the same --cluster-secret-file")
+			}
+			return v, err
+		}
+		select {
+		case <-time.After(maxPause):
+		case <-ctx.Done():
+			return v, passingError{fmt.Errorf("the shardmasters do not answer: %w", cmp.Or(err, v.Err()))}
+		}
+	}
+}
+
+// knownTo reports whether the shardmasters have confirmed this group.
+func (rt *Router) knownTo(ctx context.Context, shardmasters []string) (bool, error) {
+	v, err := rt.askPatiently(ctx, shardmasters, migrate.AskStanding(rt.OwnGroup().ID, rt.node.Dir().Cluster()))
+	return migrate.Knows(v), cmp.Or(err, v.Err())
+}
+
+// examineMasters checks that the addresses lead to all members of one group of shardmasters,
+// because the state keeps them.
+func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) error {
+	identities, errs := make([]map[string]string, len(shardmasters)), make([]error, len(shardmasters))
+	var asking sync.WaitGroup
+	for i, address := range shardmasters {
+		asking.Go(func() { identities[i], errs[i] = rt.identify(ctx, address) })
+	}
+	asking.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	seen := make(map[string]string)
+	for i, id := range identities {
+		address := shardmasters[i]
+		switch {
+		case id["service"] != "shardmaster":
+			return fmt.Errorf("%s is a member of a %s group: name the processes of diskvd shardmaster", address, id["service"])
+		case strings.Trim(id["cluster_id"], "0") == "":
+			return fmt.Errorf("the shardmasters have not formed their group: run diskvctl init %s", address)
+		case id["cluster_id"] != identities[0]["cluster_id"]:
+			return fmt.Errorf("%s and %s are shardmasters of different clusters", shardmasters[0], address)
+		case seen[id["member"]] != "":
+			return fmt.Errorf("%s and %s are the same shardmaster", seen[id["member"]], address)
+		case id["members"] != strconv.Itoa(len(shardmasters)):
+			return fmt.Errorf("%s is one of %s shardmasters, not of %d: name all of them", address, id["members"], len(shardmasters))
+		}
+		seen[id["member"]] = address
+	}
+	return rt.checkMastersLevel(ctx, shardmasters)
+}
+
+// checkMastersLevel refuses shardmasters whose new groups would begin below the level of this one,
+// and so get none of its shards.
+func (rt *Router) checkMastersLevel(ctx context.Context, shardmasters []string) error {
+	v, err := rt.askPatiently(ctx, shardmasters, [][]byte{[]byte("DISKV.UPGRADE")})
+	if err = cmp.Or(err, v.Err()); err != nil {
+		return err
+	}
+	if own := rt.View().Level; len(v.Elems) != 2 || release.Level(v.Elems[0].Int) < own {
+		return fmt.Errorf("the shardmasters lack feature level %v of this group: run diskvctl --addr %s upgrade finish", own, shardmasters[0])
+	}
+	return nil
+}
+
+// identify returns the fields of DISKV.ROUTES IDENTITY at the address of a shardmaster.
+func (rt *Router) identify(ctx context.Context, address string) (map[string]string, error) {
+	v, err := rt.queryLinks.call(ctx, address, [][]byte{[]byte("DISKV.ROUTES"), []byte("IDENTITY")})
+	if err != nil {
+		return nil, passingError{fmt.Errorf("shardmaster %s must run, with the cluster secret and TLS of this group: %w", address, err)}
+	}
+	if v.Err() != nil {
+		return nil, fmt.Errorf("%s is no shardmaster of this release: %w", address, v.Err())
+	}
+	fields := make(map[string]string)
+	for i := 0; i+1 < len(v.Elems); i += 2 {
+		fields[string(v.Elems[i].Str)] = string(v.Elems[i+1].Str)
+	}
+	return fields, nil
+}
+
+// AppendSetup appends the reply of [migrate.AppendSetup].
+func (rt *Router) AppendSetup(dst []byte, id shard.GroupID, lineage, config uint64) ([]byte, error) {
+	var reply []byte
+	err := rt.node.Do(func(r *replica.Replica) { reply = migrate.AppendSetup(nil, node.StoreOf(r), id, lineage, config) })
+	if err != nil {
+		return dst, err
+	}
+	return append(dst, reply...), nil
+}
