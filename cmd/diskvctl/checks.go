@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"diskv/client"
+	"diskv/paxos"
 	"diskv/shard"
 )
 
@@ -38,7 +39,8 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 		}
 		switch {
 		case m.info["service"] != "sharded":
-			return fmt.Errorf("%s is a member of a %s group: start it with --shardmasters %s", m.address, m.info["service"], strings.Join(masters, ","))
+			return fmt.Errorf("%s is a member of a %s group: start it with --shardmasters %s; diskvctl cluster create makes a plain group the first group of a new cluster",
+				m.address, m.info["service"], strings.Join(masters, ","))
 		case m.number("group") != uint64(id):
 			return fmt.Errorf("%s is a member of group %s, not of group %d", m.address, m.info["group"], id)
 		case m.number("members") != uint64(len(members)):
@@ -52,7 +54,7 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 
 // checkQuorum returns an error if the group cannot serve.
 func checkQuorum(id shard.GroupID, members []member) error {
-	if readyCount(members) >= quorum(len(members)) {
+	if readyCount(members) >= paxos.Quorum(len(members)) {
 		return nil
 	}
 	var reasons []string
@@ -65,7 +67,7 @@ func checkQuorum(id shard.GroupID, members []member) error {
 		}
 	}
 	return fmt.Errorf("group %d has no quorum, so shards cannot migrate: %d of %d members ready, %d needed: %s (--force overrides)",
-		id, readyCount(members), len(members), quorum(len(members)), strings.Join(reasons, "; "))
+		id, readyCount(members), len(members), paxos.Quorum(len(members)), strings.Join(reasons, "; "))
 }
 
 // checkAffected returns an error if a group that gives or receives shards cannot serve.

@@ -60,6 +60,8 @@ func examine(s *clusterStatus) (findings []finding) {
 		add("free space", worstOf(members, examineSpace))
 		add("memory", worstOf(members, examineMemory))
 		add("limits", worstOf(members, examineLimits))
+		add("lost disks", examineLosses(s))
+		add("certificate", worstOf(members, examineCertificate))
 		add("clock", examineClocks(members))
 		add("versions", examineVersions(members))
 		add("archive", worstOf(members, examineArchive))

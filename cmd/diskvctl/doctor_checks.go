@@ -25,7 +25,10 @@ func examineMembers(s *clusterStatus) finding {
 	all, ready := 0, 0
 	for _, g := range s.Groups {
 		for _, m := range g.Members {
-			if all++; m.Ready {
+			if m.counts() {
+				all++
+			}
+			if m.counts() && m.Ready {
 				ready++
 			}
 		}
@@ -92,6 +95,37 @@ func examineLimits(m *member) finding {
 		f.Remedy = "raise it with ulimit -n or LimitNOFILE"
 	} else if f.strain > nearlyFull {
 		f.Remedy = "look for leaked connections with CLIENT LIST, or raise --max-clients"
+	}
+	return f
+}
+
+// examineLosses asks all members, because the one that lost its disk cannot know that.
+func examineLosses(s *clusterStatus) finding {
+	f, newest := finding{Text: "none within a day, as far as the running members have seen"}, time.Time{}
+	for _, g := range s.Groups {
+		for _, m := range g.probed {
+			for _, other := range g.probed {
+				if at := m.placeAt(&other).lostAt; at.After(newest) {
+					f.Text = fmt.Sprintf("member %d of %s at %s lost its disk, and has recovered at %s", m.place.id, g.name(), m.address, at.UTC().Format(time.RFC3339))
+					f.Remedy, newest = "find the cause in its log, and check its disk or volume; this warning ends after a day", at
+				}
+			}
+		}
+	}
+	return f
+}
+
+func examineCertificate(m *member) finding {
+	if m.info["certificate_expires"] == "" {
+		return finding{Text: "none is reported; --tls-cert-file turns TLS on", strain: math.Inf(-1)}
+	}
+	end, verb := time.Unix(int64(m.number("certificate_expires")), 0), "expires"
+	if end.Before(m.answered) {
+		verb = "has expired"
+	}
+	f := finding{Text: fmt.Sprintf("%s %s at %s", m.info["certificate_flag"], verb, end.UTC().Format(time.RFC3339)), strain: -float64(end.Unix())}
+	if m.info["certificate_expires_soon"] == "1" {
+		f.Remedy = "replace the file; no restart is needed"
 	}
 	return f
 }

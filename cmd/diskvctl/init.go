@@ -39,7 +39,7 @@ func (a *app) form(ctx context.Context, addrs []string) (err error) {
 	}
 	for {
 		m := a.probe(ctx, addrs)[0]
-		if peers := m.peers(); m.ready() && allUp(a.probe(ctx, peers)) {
+		if peers := m.peers(); m.ready() && allUp(voters(a.probeGroup(ctx, m))) {
 			return a.Line(map[string]any{"cluster": m.info["cluster_id"], "members": len(peers)},
 				"the group has formed: %s, cluster %s", cli.Count(len(peers), "member"), m.info["cluster_id"])
 		}

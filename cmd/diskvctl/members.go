@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/paxos"
 )
 
 // probeTimeout limits the wait for one member's INFO.
@@ -21,6 +22,7 @@ type member struct {
 	address string
 	err     error             // not nil: the member does not answer
 	info    map[string]string // the fields of INFO
+	place   place             // after probe, that of a voter with the position of the address as its id
 
 	asked, answered time.Time
 }
@@ -40,6 +42,7 @@ func (a *app) probe(ctx context.Context, addrs []string) []member {
 			asked := time.Now()
 			v, err := a.client.Ask(ctx, addr, "INFO")
 			out[i] = member{address: addr, err: err, info: parseInfo(string(v.Str)), asked: asked, answered: time.Now()}
+			out[i].place = place{id: i, address: addr, state: placeVoter}
 		})
 	}
 	asking.Wait()
@@ -72,13 +75,17 @@ func (m *member) ready() bool { return m.err == nil && m.info["ready"] == "1" }
 
 // role returns the member's role in one word.
 func (m *member) role() string {
-	if m.err != nil && strings.Contains(m.err.Error(), "LOADING this member lost its disk") {
-		return "recovering" // it refuses every login
-	}
-	if m.err != nil {
+	role := m.info["consensus_role"]
+	switch {
+	case m.err != nil && strings.Contains(m.err.Error(), "LOADING this member lost its disk"):
+		role = "recovering" // it refuses every login
+	case m.err != nil && (m.place.state != placeJoining || !strings.Contains(m.err.Error(), "LOADING")):
 		return "unreachable"
 	}
-	return m.info["consensus_role"]
+	if m.place.state == placeJoining || m.place.state == placeLeaving && role != "leader" {
+		return m.place.state
+	}
+	return role
 }
 
 // leads reports whether m leads the group of another member. A member without a cluster id
@@ -108,33 +115,17 @@ func (m *member) silence(other int) time.Duration {
 	return d
 }
 
-// peers returns the addresses of all members of the group, by index, as this
-// member knows them.
-func (m *member) peers() []string {
-	out := make([]string, m.number("members"))
-	for i := range out {
-		out[i] = m.attribute(fmt.Sprint("peer", i), "address")
-		if uint64(i) == m.number("member") {
-			out[i] = m.address
-		}
-	}
-	return out
-}
-
 // hidden reports whether diskvctl cannot reach member i of a group, although a ready member is
 // connected to it. That is the view through a tunnel. Beside a reachable majority, a silent
 // member has more likely just failed.
 func hidden(members []member, i int) bool {
 	_, answers := errors.AsType[client.ErrorReply](members[i].err)
-	silent := members[i].role() == "unreachable" && !answers && readyCount(members) < quorum(len(members))
+	silent := members[i].role() == "unreachable" && !answers && readyCount(voters(members)) < paxos.Quorum(len(voters(members)))
 	return (silent || errors.Is(members[i].err, client.ErrOtherCluster)) && slices.ContainsFunc(members, func(m member) bool {
-		peer := fmt.Sprint("peer", i)
+		peer := fmt.Sprint("peer", members[i].place.id)
 		return m.ready() && m.attribute(peer, "connected") == "1" && m.attribute(peer, "receiving") == "1"
 	})
 }
-
-// quorum returns the number of members that a group of n needs to serve.
-func quorum(n int) int { return n/2 + 1 }
 
 // readyCount returns the number of ready members.
 func readyCount(members []member) int {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/paxos"
 	"diskv/shard"
 )
 
@@ -48,6 +49,12 @@ type memberStatus struct {
 	DiskLow bool   `json:"disk_low,omitempty"`
 	Problem string `json:"problem,omitempty"`
 
+	State    string `json:"state"` // voter, joining or leaving
+	Priority int    `json:"priority"`
+	Drained  bool   `json:"drained"`
+	Progress string `json:"progress,omitempty"` // of a member that copies the data
+
+	isNew   bool // its machine has yet to vote for the first time
 	answers bool // the numbers are known
 	hidden  bool // diskvctl cannot reach it, but its group can
 }
@@ -77,7 +84,8 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 	named := a.probe(ctx, seeds)
 	for _, m := range named {
 		if m.info["service"] == "plain" {
-			members := a.probe(ctx, m.peers())
+			m, _ = latest(slices.DeleteFunc(named, func(other member) bool { return other.info["service"] != "plain" }), m.number("group"))
+			members := a.probeGroup(ctx, m)
 			g := statusOf(shard.GroupID(m.number("group")), "plain", members)
 			g.Shards = shard.Count
 			return &clusterStatus{Groups: []groupStatus{g}}, nil
@@ -87,7 +95,7 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 	if err != nil {
 		return nil, err
 	}
-	s := &clusterStatus{Groups: []groupStatus{statusOf(0, "shardmasters", a.probe(ctx, addrs))}}
+	s := &clusterStatus{Groups: []groupStatus{statusOf(0, "shardmasters", a.probeListed(ctx, 0, addrs))}}
 	if !s.Groups[0].Serves {
 		return s, nil // only the shardmasters know the groups
 	}
@@ -113,7 +121,7 @@ func (a *app) gather(ctx context.Context, seeds []string) (*clusterStatus, error
 		if g.Leaving {
 			standing = "leaving"
 		}
-		members := a.probe(ctx, g.Servers)
+		members := a.probeListed(ctx, uint64(g.ID), g.Servers)
 		gs, progress := statusOf(g.ID, standing, members), progressOf(g, members)
 		gs.Shards, gs.Settled, gs.Drained = config.Held(g.ID), &progress.Settled, &progress.Drained
 		s.Groups = append(s.Groups, gs)
@@ -131,8 +139,9 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	leads, ready := false, 0
 	for i, m := range members {
 		ms := memberStatus{
-			Member: i, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
+			Member: m.place.id, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
 			Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1", answers: m.err == nil,
+			State: m.place.state, Priority: m.place.priority, Drained: m.place.drained,
 		}
 		ms.Lag = commit - min(commit, ms.Slot)
 		leads = leads || ms.Role == "leader"
@@ -145,13 +154,23 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 			ms.Problem = unheard(members, i)
 			ms.Ready = ms.Problem == ""
 		}
-		if ms.Ready {
+		if ms.Ready && ms.State == placeVoter {
 			ready++
+		}
+		ms.isNew = slices.ContainsFunc(members, func(l member) bool { return l.role() == "leader" && m.placeAt(&l).isNew })
+		if ms.Role == "recovering" && ms.isNew {
+			ms.Role = "new"
+		}
+		if slices.Contains([]string{"joining", "new", "recovering"}, ms.Role) {
+			ms.Progress = catchUpOf(members, ms.Member)
+		}
+		if ms.Role == "joining" && ms.Progress != "" && m.info["leader"] != "" || m.err != nil && ms.isNew && ms.Role != "unreachable" {
+			ms.Problem = "" // its progress is the better description
 		}
 		g.Members = append(g.Members, ms)
 	}
-	g.Serves = leads && ready >= quorum(len(members))
-	g.CanLose = max(ready-quorum(len(members)), 0)
+	needed := paxos.Quorum(len(voters(members)))
+	g.Serves, g.CanLose = leads && ready >= needed, max(ready-needed, 0)
 	return g
 }
 
@@ -162,12 +181,12 @@ func unheard(members []member, i int) string {
 		if at == i || l.role() != "leader" || !l.ready() {
 			continue
 		}
-		silence := l.silence(i)
+		silence := l.silence(members[i].place.id)
 		if silence <= maxSilence {
 			continue
 		}
-		text := fmt.Sprintf("the leader, member %d, has not heard from it for %v", at, silence.Round(time.Second))
-		if problem := members[i].info[fmt.Sprintf("peer%d_problem", at)]; problem != "" {
+		text := fmt.Sprintf("the leader, member %d, has not heard from it for %v", l.place.id, silence.Round(time.Second))
+		if problem := members[i].info[fmt.Sprintf("peer%d_problem", l.place.id)]; problem != "" {
 			text += ": " + problem
 		}
 		return text
@@ -190,7 +209,7 @@ func (a *app) printStatus(s *clusterStatus) {
 			} else {
 				first[problem] = m.Member
 			}
-			row := []string{"  " + strconv.Itoa(m.Member), m.Address, m.Role, "-", "-", "-", problem}
+			row := []string{"  " + strconv.Itoa(m.Member), m.Address, m.Role, "-", "-", "-", m.remarks(problem)}
 			if m.answers {
 				row[3], row[4], row[5] = fmt.Sprint(m.Epoch), fmt.Sprint(m.Slot), fmt.Sprint(m.Lag)
 			}
@@ -200,6 +219,18 @@ func (a *app) printStatus(s *clusterStatus) {
 		a.Printf("\n")
 	}
 	a.Printf("next: %s\n", s.Next)
+}
+
+// remarks returns the last column of a member's row.
+func (m *memberStatus) remarks(problem string) string {
+	var parts []string
+	if m.Drained {
+		parts = append(parts, "drained")
+	}
+	if m.Priority > 0 {
+		parts = append(parts, fmt.Sprint("priority ", m.Priority))
+	}
+	return strings.Join(slices.DeleteFunc(append(parts, m.Progress, problem), func(part string) bool { return part == "" }), "; ")
 }
 
 // headline summarises a group in one line.

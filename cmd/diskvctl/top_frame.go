@@ -62,7 +62,7 @@ func (r *topReading) since(before []member) *topFrame {
 	for _, g := range r.status.Groups {
 		for i, m := range g.probed {
 			row := topMember{
-				Group: g.Group, Address: m.address, Role: m.role(), Lag: g.Members[i].Lag,
+				Group: g.Group, Address: m.address, Role: g.Members[i].Role, Lag: g.Members[i].Lag,
 				Clients: m.number("connected_clients"), Keys: m.keys(), Memory: int64(m.number("used_memory")),
 			}
 			var commands []commandLoad
@@ -183,7 +183,7 @@ func (m *topMember) row() []string {
 	if l := m.Load; l != nil {
 		load = []string{rate(l.Commands), rate(l.Errors), latency(l.Sync), fmt.Sprintf("%.0f%%", 100*l.Cores)}
 	}
-	if m.Role != "unreachable" && m.Role != "recovering" {
+	if !slices.Contains([]string{"unreachable", "recovering", "new", "joining"}, m.Role) {
 		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), cli.Size(m.Memory)}
 	}
 	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, m.Role}, load, state)

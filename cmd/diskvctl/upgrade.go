@@ -52,7 +52,7 @@ func (a *app) withGroup(f func(ctx context.Context, best member, members []membe
 			if err = best.err; err != nil {
 				continue
 			}
-			members := a.probe(ctx, best.peers())
+			members := a.probeGroup(ctx, best)
 			if i := slices.IndexFunc(members, func(m member) bool { return m.leads(best) }); i >= 0 {
 				best = members[i]
 			}
@@ -66,7 +66,8 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 	wait := time.Duration(best.number("feature_level_wait_ms")) * time.Millisecond
 	s := upgradeStatus{Level: best.info["feature_level"], Next: best.info["feature_level_next"], Wait: wait.Seconds()}
 	var rows [][]string
-	for i, m := range members {
+	for _, m := range members {
+		i := m.place.id
 		r := memberRelease{i, m.address, cmp.Or(m.info["diskv_version"], "unreachable"), best.info[fmt.Sprintf("member%d_supports", i)]}
 		s.Members = append(s.Members, r)
 		rows = append(rows, []string{fmt.Sprint("  ", i), r.Address, r.Release, r.Supports})

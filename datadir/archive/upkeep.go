@@ -135,6 +135,7 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 func (w *Writer) noteSnapshot(s paxos.Slot, head replica.Position, doubted paxos.Slot) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.snapshots++
 	w.snapshotSlot = s
 	if !w.differs {
 		w.settled = doubted

@@ -80,12 +80,13 @@ type Writer struct {
 	raised       paxos.Slot // the last one that raised the level of a group with data
 	snapshotSlot paxos.Slot // of the newest snapshot that the member knows in the archive
 
-	upkeep   upkeep
-	gaps     uint64
-	failures uint64
-	flushErr error
-	tendErr  error
-	markErr  error
+	upkeep    upkeep
+	gaps      uint64
+	failures  uint64
+	snapshots uint64
+	flushErr  error
+	tendErr   error
+	markErr   error
 	// unmarkedAt is the time since which the marks may lack writes, or zero. Only the marker changes it.
 	unmarkedAt time.Time
 }
@@ -364,6 +365,7 @@ type Status struct {
 	Lag            time.Duration
 	BacklogBytes   int64
 	Gaps, Failures uint64 // since the start
+	Snapshots      uint64 // written since the start
 	Err            error  // of the last attempt, or the reason why the newest moment may not be restorable
 }
 
@@ -371,7 +373,7 @@ type Status struct {
 func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures}
+	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Snapshots: w.snapshots}
 	s.Err = cmp.Or(w.flushErr, w.tendErr, w.markErr, w.unrestorable())
 	if since := cmp.Or(w.upkeep.exposedAt, w.backlog.oldest()); !since.IsZero() {
 		s.Lag = max(time.Since(since), time.Millisecond)

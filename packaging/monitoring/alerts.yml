@@ -46,7 +46,7 @@ groups:
           description: Free space on the disk that diskvctl doctor names.
 
       - alert: DiskvMemberDown
-        expr: up{job=~".*diskv.*"} == 0 or diskv_ready == 0
+        expr: up{job=~".*diskv.*"} == 0 or (diskv_ready == 0 unless diskv_joining == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -109,12 +109,21 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} changed its leader more than 5 times in an hour."
           description: Look for stalls of the network or a disk, or raise --election-timeout.
 
+      # The other members report the loss, so the rule also holds for a pod with a new address.
       - alert: DiskvDiskWasLost
-        expr: diskv_epoch > min_over_time(diskv_epoch[1d])
+        expr: max by (job, group, member) (max_over_time(diskv_member_disk_lost_timestamp_seconds[1d])) > time() - 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} lost its data within the last day."
-          description: The member recovers by itself. Find the cause in its messages, and check the disk.
+          summary: "Member {{ $labels.member }} of group {{ $labels.group }} of {{ $labels.job }} lost its data within the last day."
+          description: The member has recovered by itself. Find the cause in its messages, and check the disk or the volume.
+
+      - alert: DiskvJoinStuck
+        expr: max by (job, group) (diskv_members_joining) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A new member of group {{ $labels.group }} of {{ $labels.job }} has not caught up within an hour."
+          description: Run diskvctl status for its progress. Start the member, or remove it with diskvctl member remove.
 
       - alert: DiskvMigrationStuck
         expr: count by (job, group) (diskv_shards_awaited > 0 and changes(diskv_shards_awaited[15m]) == 0)

@@ -2,20 +2,24 @@ package monitor
 
 import (
 	"fmt"
+	"iter"
 	"slices"
+
+	"diskv/paxos"
 )
 
 // cluster is the state of all groups. It follows from the reports alone, so all members show the
 // same. Its exported fields hold no keys, arguments or identities of clients.
 type cluster struct {
-	Self      string    `json:"self"`   // address of the member that has gathered the reports
-	Config    *uint64   `json:"config"` // null: a plain group
-	Condition condition `json:"condition"`
-	Summary   string    `json:"summary"`
-	CanLose   int       `json:"can_lose"` // of the weakest group
-	Findings  []finding `json:"findings"` // the most urgent first
-	Tasks     []task    `json:"tasks"`
-	Groups    []*group  `json:"groups"`
+	Self      string       `json:"self"`   // address of the member that has gathered the reports
+	Config    *uint64      `json:"config"` // null: a plain group
+	Condition condition    `json:"condition"`
+	Summary   string       `json:"summary"`
+	CanLose   int          `json:"can_lose"` // of the weakest group
+	Findings  []finding    `json:"findings"` // the most urgent first
+	Tasks     []task       `json:"tasks"`
+	Events    []groupEvent `json:"events"` // the newest first
+	Groups    []*group     `json:"groups"`
 }
 
 type group struct {
@@ -24,6 +28,7 @@ type group struct {
 	Condition  condition      `json:"condition"`
 	Serving    bool           `json:"serving"`
 	Voting     int            `json:"voting"`
+	Voters     int            `json:"voters"` // members that count, whether they vote now or not
 	Needed     int            `json:"needed"`
 	CanLose    int            `json:"can_lose"`
 	Leaving    bool           `json:"leaving"`
@@ -54,11 +59,13 @@ type member struct {
 	Lag       *uint64 `json:"lag"`
 	FreeBytes int64   `json:"free_bytes"`
 	LowDisk   bool    `json:"low_disk"`
+	placement
 	reportProcess
 	load
 	Usage
 
 	report *memberReport // nil: no answer
+	isNew  bool          // its machine has yet to vote for the first time
 }
 
 // The states of a member.
@@ -68,21 +75,24 @@ const (
 	stateWaiting  = "waiting" // has its data, and waits for a majority
 	stateCutOff   = "cut off" // has its data, but no contact with the leader
 	stateLost     = "disk lost"
+	stateJoining  = "joining" // catches up, and does not count yet
+	stateNew      = "new"     // catches up in the place of a replaced machine
+	stateLeaving  = "leaving"
 	stateEmpty    = "empty" // waits for its group to form
 	stateDown     = "down"
 )
 
 // cluster evaluates the answers.
 func (s *survey) cluster() *cluster {
-	c := &cluster{Findings: []finding{}, Tasks: []task{}}
+	c := &cluster{Findings: []finding{}, Tasks: []task{}, Events: []groupEvent{}, Self: s.own.Address}
 	config := s.config()
 	if config != nil {
 		c.Config = &config.Number
 	}
 	for _, listed := range s.groups() {
 		g := s.group(listed)
-		if g.own {
-			c.Self = g.Members[s.own.Member].Address
+		if self := g.member(s.own.Member); g.own && self != nil {
+			c.Self = self.Address
 		}
 		c.Groups = append(c.Groups, g)
 	}
@@ -94,12 +104,13 @@ func (s *survey) cluster() *cluster {
 		c.addMigrations()
 		c.examineConfig(config)
 	}
+	c.addEvents()
 	c.conclude()
 	return c
 }
 
-func (s *survey) group(listed reportGroup) *group {
-	g := &group{ID: listed.Group, Shards: listed.Shards, Leaving: listed.Leaving, Needed: len(listed.Addresses)/2 + 1, own: listed.Group == s.own.Group}
+func (s *survey) group(listed roster) *group {
+	g := &group{ID: listed.Group, Shards: listed.Shards, Leaving: listed.Leaving, own: listed.Group == s.own.Group}
 	var memberName string
 	switch {
 	case s.own.Config == nil:
@@ -110,13 +121,13 @@ func (s *survey) group(listed reportGroup) *group {
 		g.Name = fmt.Sprintf("group %d", g.ID)
 		memberName = "member %d of " + g.Name
 	}
-	for i, addr := range listed.Addresses {
-		a := s.answerOf(g.ID, i, addr)
-		m := &member{Index: i, Name: fmt.Sprintf(memberName, i), Address: addr}
+	for _, place := range listed.members {
+		a := s.answerOf(g.ID, place.Member, place.Address)
+		m := &member{Index: place.Member, Name: fmt.Sprintf(memberName, place.Member), Address: place.Address, placement: place.placement}
 		switch r := a.report; {
 		case r == nil:
 			m.Cause = cause(a.err)
-		case len(r.Members) != len(listed.Addresses):
+		case !listed.changed && len(r.Members) != len(listed.members):
 			m.Cause = "the process there has other --peers"
 		default:
 			m.report, m.Version, m.Uptime, m.Usage = r, r.Version, r.Uptime, r.Usage
@@ -127,10 +138,15 @@ func (s *survey) group(listed reportGroup) *group {
 	}
 	g.findLeader()
 	for _, m := range g.Members {
-		if g.classify(m); m.Votes {
+		g.classify(m)
+		if m.counts() {
+			g.Voters++
+		}
+		if m.Votes {
 			g.Voting++
 		}
 	}
+	g.Needed = paxos.Quorum(g.Voters)
 	if g.Serving = g.leader != nil && g.Voting >= g.Needed; g.Serving {
 		g.CanLose = g.Voting - g.Needed
 	}
@@ -152,13 +168,33 @@ func (g *group) answering(yield func(*member) bool) {
 	}
 }
 
+// member returns the member with an id, or nil.
+func (g *group) member(id int) *member {
+	if i := slices.IndexFunc(g.Members, func(m *member) bool { return m.Index == id }); i >= 0 {
+		return g.Members[i]
+	}
+	return nil
+}
+
+// viewsOf yields what the reports of the group say of a member.
+func (g *group) viewsOf(m *member) iter.Seq[reportMember] {
+	return func(yield func(reportMember) bool) {
+		for other := range g.answering {
+			if seen, listed := other.report.view(m.Index); listed && !yield(seen) {
+				return
+			}
+		}
+	}
+}
+
 // those returns the members that pass a test.
 func (g *group) those(passes func(*member) bool) []*member {
 	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return !passes(m) })
 }
 
+// inState returns the voters in a state.
 func (g *group) inState(state string) []*member {
-	return g.those(func(m *member) bool { return m.State == state })
+	return g.those(func(m *member) bool { return m.counts() && m.State == state })
 }
 
 // findLeader takes the leader with the most followers. A deposed one may still claim the role.
@@ -171,7 +207,7 @@ func (g *group) findLeader() {
 		if m.report.Leader == nil {
 			continue
 		}
-		if named := g.Members[*m.report.Leader]; named.report == nil || named.report.Role == "leader" {
+		if named := g.member(*m.report.Leader); named != nil && (named.report == nil || named.report.Role == "leader") {
 			if followers[named]++; followers[named] > followers[g.leader] {
 				g.leader = named
 			}
@@ -188,13 +224,21 @@ func (g *group) classify(m *member) {
 	r := m.report
 	follows := g.leader != nil && r != nil && r.Leader != nil && *r.Leader == g.leader.Index
 	if g.leader != nil && g.leader.report != nil {
-		seen := g.leader.report.Members[m.Index]
-		follows, m.Lag = seen.Role == "follower", seen.Lag
+		seen, _ := g.leader.report.view(m.Index)
+		follows, m.Lag, m.isNew = seen.Role == "follower", seen.Lag, seen.New
 	}
 	switch {
 	case m == g.leader:
-		m.State, m.Votes = stateLeader, true
-	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.newest.Role != "forming" && g.newest.Members[m.Index].Role == "recovering"):
+		m.State, m.Votes = stateLeader, m.counts()
+	case m.Leaving:
+		m.State = stateLeaving
+	case m.Joining && r == nil:
+		m.State, m.Silence = stateDown, g.silenceOf(m)
+	case m.Joining:
+		m.State = stateJoining
+	case r != nil && m.isNew:
+		m.State = stateNew
+	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.knowsAsLost(m)):
 		m.State = stateLost
 	case r != nil && r.Role == "forming":
 		m.State = stateEmpty
@@ -209,10 +253,16 @@ func (g *group) classify(m *member) {
 	}
 }
 
+// knowsAsLost reports whether the formed group has told an empty member apart from a founder.
+func (g *group) knowsAsLost(m *member) bool {
+	seen, _ := g.newest.view(m.Index)
+	return g.newest.Role != "forming" && seen.Role == "recovering"
+}
+
 // silenceOf returns the time since any member has heard this one.
 func (g *group) silenceOf(m *member) (least *float64) {
-	for other := range g.answering {
-		if s := other.report.Members[m.Index].Silence; s != nil && (least == nil || *s < *least) {
+	for seen := range g.viewsOf(m) {
+		if s := seen.Silence; s != nil && (least == nil || *s < *least) {
 			least = s
 		}
 	}

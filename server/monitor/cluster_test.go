@@ -15,20 +15,30 @@ import (
 type world map[string]*memberReport
 
 // add adds a group with a letter for each member: L leads, f follows, w waits for a leader,
-// r lost its disk, e is empty, - is down.
+// r lost its disk, e is empty, - is down, j joins, ? joins but is down, n is a new machine in
+// an old place, ! is such a machine but down, d is drained, x leaves, and a space is a free place.
 func (w world) add(group uint64, letters string) world {
 	for i, letter := range letters {
 		r := &memberReport{report: report{Group: group, Member: i, Ready: true, Shards: &reportShards{}}}
-		r.Role = map[rune]string{'L': "leader", 'f': "follower", 'w': "candidate", 'r': "recovering", 'e': "forming"}[letter]
+		r.Role = map[rune]string{'L': "leader", 'f': "follower", 'w': "candidate", 'r': "recovering", 'e': "forming",
+			'j': "joining", 'n': "recovering", 'd': "follower", 'x': "follower"}[letter]
 		r.Disk.Dir, r.Slots.Last = fmt.Sprint("/my data/", i), uint64(i)
 		if leader := strings.Index(letters, "L"); leader >= 0 && letter != 'w' {
 			r.Leader = &leader
 		}
-		for j, other := range letters {
-			r.Members = append(r.Members, reportMember{Address: fmt.Sprint(group, ":", j), Role: map[rune]string{'f': "follower"}[other]})
+		if strings.ContainsAny(letters, "j?n!dx ") {
+			r.Membership = 1
 		}
-		if letter != '-' {
-			w[r.Members[i].Address] = r
+		for j, other := range letters {
+			if other != ' ' {
+				r.Members = append(r.Members, reportMember{
+					Member: j, Address: fmt.Sprint(group, ":", j), Role: map[rune]string{'f': "follower", 'd': "follower", 'x': "follower"}[other],
+					placement: placement{Joining: other == 'j' || other == '?', Leaving: other == 'x', Drained: other == 'd'}, New: other == 'n' || other == '!',
+				})
+			}
+		}
+		if !strings.ContainsRune("-?! ", letter) {
+			w[fmt.Sprint(group, ":", i)] = r
 		}
 	}
 	return w
@@ -103,6 +113,20 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("Lf-ff"), degraded, 1, "Member 2 is down"},
 		{plain("Lfw"), atRisk, 0, "network between 1:2 and 1:0"},
 		{plain("Lrf"), atRisk, 0, "recovers by itself"},
+		{plain("Lf-"), atRisk, 0, "diskvctl --addr 1:0 member replace 2 NEW_ADDRESS"},
+		{plain("f  Lf"), healthy, 1, "loss of one member"},
+		{plain(" -  Lf"), atRisk, 0, "Member 1 is down"},
+		{plain("Lj"), changing, 0, "Member 1 joins, and counts once"},
+		{plain("Lffjj"), changing, 1, "Members 3 and 4 of the group join"},
+		{plain("Lff?"), degraded, 1, "member remove 3"},
+		{plain("Lffx"), changing, 1, "Member 3 leaves"},
+		{plain("Lfn"), atRisk, 0, "Member 2 has a new machine"},
+		{plain("Lf!"), atRisk, 0, "diskvd --join 1:0 --listen 1:2"},
+		{plain("Lfd"), maintenance, 1, "member undrain 2"},
+		{plain("w--jj"), unavailable, 0, "Start diskvd at 1:1 and 1:2."},
+		{plain("wrrj"), unavailable, 0, "--force-new-group --dir '/my data/0'"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), healthy, 1, "Member 2 lost its disk, and has recovered on 1970-01-01 at 00:01"},
+		{sharded("Lff", "fLf", "f  Lfj"), changing, 1, "Member 5 of group 2 joins"},
 		{plain("L--"), unavailable, 0, "Start diskvd at 1:1 and 1:2"},
 		{plain("www"), unavailable, 0, "An election"},
 		{plain("wr-"), unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
@@ -143,6 +167,25 @@ func TestMemberThatOnlyItsLeaderHearsStillVotes(t *testing.T) {
 	c := w.survey("1:1").cluster()
 	require.Equal(t, 1, c.CanLose)
 	require.Contains(t, c.Findings[0].Next, "from 1:1 to 1:2")
+}
+
+func TestMemberWithAnOldMembershipShowsTheNewOne(t *testing.T) {
+	w := world{}.add(1, "Lff j")
+	w["1:1"] = world{}.add(1, "Lff")["1:1"]
+	c := w.agreed(t)
+	require.Equal(t, []task{{Title: "Member 4 joins, and copies the log from its leader", Unit: "slots"}}, c.Tasks)
+	require.Empty(t, c.Findings)
+}
+
+func TestEachEventAppearsOnceWithItsFirstTime(t *testing.T) {
+	w := world{}.add(1, "Lff")
+	w["1:0"].Events = []event{{Time: 2, Topic: "drain", Text: "on"}, {Time: 3, Topic: "drain", Text: "off"}, {Time: 8, Topic: "drain", Text: "on"}}
+	w["1:2"].Events = []event{{Time: 1, Topic: "drain", Text: "on"}, {Time: 4, Topic: "drain", Text: "off"}, {Time: 5, Topic: "other", Text: "off"}}
+	var shown []string
+	for _, e := range w.agreed(t).Events {
+		shown = append(shown, fmt.Sprint(e.Text, e.Time))
+	}
+	require.Equal(t, []string{"on8", "off5", "off3", "on1"}, shown)
 }
 
 func TestFullDisksAreOneFinding(t *testing.T) {
@@ -202,10 +245,13 @@ func TestReportOfTheFirstReleaseIsUnderstood(t *testing.T) {
 	in := json.NewDecoder(strings.NewReader(string(text)))
 	in.DisallowUnknownFields()
 	require.NoError(t, in.Decode(new(memberReport)))
+	r, err := decodeReport(text)
+	require.NoError(t, err)
+	require.True(t, r.Members[0].counts())
 }
 
 func FuzzReport(f *testing.F) {
-	w := sharded("Lff", "Lfr", "wrr")
+	w := sharded("Lff", "Lfr j", "wrr")
 	for addr, r := range w {
 		text, _ := json.Marshal(r)
 		f.Add(addr, text)

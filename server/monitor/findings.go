@@ -15,6 +15,8 @@ type condition int
 const (
 	healthy condition = iota
 	unreplicated
+	maintenance // a member is drained
+	changing    // members join or leave
 	migrating
 	following // after REPLICAOF
 	degraded  // needs an operator, but survives a failure
@@ -25,7 +27,7 @@ const (
 
 // MarshalText implements [encoding.TextMarshaler].
 func (c condition) MarshalText() ([]byte, error) {
-	return []byte([...]string{"healthy", "unreplicated", "migrating", "following", "degraded", "at-risk", "refusing", "unavailable"}[c]), nil
+	return []byte([...]string{"healthy", "unreplicated", "maintenance", "changing", "migrating", "following", "degraded", "at-risk", "refusing", "unavailable"}[c]), nil
 }
 
 // finding is a fault, with the next step of the operator.
@@ -44,11 +46,13 @@ func (c *cluster) find(g *group, level condition, text, next string, commands ..
 
 // examine adds the findings of one group.
 func (c *cluster) examine(g *group) {
-	if len(g.Members) == 1 {
+	if g.Voters == 1 {
 		g.Condition = unreplicated
 	}
 	if g.Serving {
 		c.examineVotes(g)
+		c.examineChanges(g)
+		c.examineLosses(g)
 		c.examineArchive(g)
 		c.examineSource(g)
 	} else {
@@ -81,13 +85,16 @@ func (c *cluster) examineVotes(g *group) {
 	if g.CanLose == 0 {
 		level = atRisk
 	}
-	if len(g.Members) == 2 {
+	if g.Voters == 2 {
 		g.Condition = atRisk
 	}
 	for _, m := range g.Members {
 		switch {
+		case !m.counts():
 		case m.State == stateDown:
-			c.find(g, level, m.Name+" is down", "Start diskvd at "+m.Address+". If it ends again, its log has the reason. If it runs, check the network.")
+			c.examineDown(g, m, level)
+		case m.State == stateNew:
+			c.find(g, level, m.Name+" has a new machine, which does not vote until it has copied the data", "Wait. Do not stop another member meanwhile.")
 		case m.State == stateLost:
 			c.find(g, level, m.Name+" lost its disk, and does not vote until it has copied the data",
 				"Wait: it recovers by itself. Do not stop another member meanwhile.")
@@ -122,7 +129,7 @@ func (c *cluster) examineArchive(g *group) {
 func (c *cluster) examineOutage(g *group) {
 	down, lost, empty := g.inState(stateDown), g.inState(stateLost), g.inState(stateEmpty)
 	switch {
-	case len(empty) == len(g.Members):
+	case len(empty) > 0 && len(empty) == g.Voters:
 		c.find(g, unavailable, g.Name+" has not formed, and all its members are empty",
 			"If it had data, mount the disks and restart the members. Form it only if it is new:", "diskvctl init "+shellWord(empty[0].Address))
 	case len(down) > 0: // they may have the newest data, so they come before the last resort
@@ -132,7 +139,7 @@ func (c *cluster) examineOutage(g *group) {
 		}
 		c.find(g, unavailable, text, "Start diskvd at "+listOf(down, func(m *member) string { return m.Address })+
 			". If it runs there, check the network: the page of another member may see more.")
-	case len(g.Members)-len(lost) < g.Needed:
+	case len(lost) > 0 && g.Voters-len(lost) < g.Needed:
 		c.examineLostMajority(g, lost)
 	case len(empty) > 0:
 		c.find(g, unavailable, empty[0].Name+" waits: "+empty[0].report.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
@@ -148,7 +155,7 @@ func (c *cluster) examineLostMajority(g *group, lost []*member) {
 	const first = "First try to bring a lost disk back, and restart its member.\n"
 	var best *member
 	for m := range g.answering {
-		if m.State != stateLost && m.State != stateEmpty && (best == nil || m.report.Slots.Last > best.report.Slots.Last) {
+		if m.counts() && m.State != stateLost && m.State != stateEmpty && (best == nil || m.report.Slots.Last > best.report.Slots.Last) {
 			best = m
 		}
 	}
@@ -213,7 +220,7 @@ func (c *cluster) examineConfig(config *reportConfig) {
 			c.find(g, level, g.Name+" was forfeited, and serves nothing", "Stop its members.")
 		case i < 0 && !g.Leaving:
 			command := join + fmt.Sprint(g.ID)
-			for _, m := range g.Members {
+			for _, m := range g.those((*member).counts) {
 				command += " " + shellWord(m.Address)
 			}
 			c.find(g, level, g.Name+" is not part of the cluster", "Stop its members if it has left. Otherwise add it:", command)
@@ -261,6 +268,8 @@ func (c *cluster) conclude() {
 		c.Summary = works + "Without the shardmasters no group can join or leave."
 	case c.Condition == atRisk:
 		c.Summary = works + "One more failure stops " + strings.Replace(names, " and ", " or ", 1) + "."
+	case c.Condition == changing:
+		c.Summary = works + worst.change()
 	case c.CanLose == 0:
 		c.Summary = works + capital(weakest.Name) + " is a single node: it has no failover, and its disk holds the only copy."
 	default:

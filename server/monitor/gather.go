@@ -32,6 +32,7 @@ type memberReport struct {
 	Usage    Usage        `json:"usage"`
 	Programs []program    `json:"programs"`
 	Slow     []reportSlow `json:"slow"`
+	Events   []event      `json:"events"`
 }
 
 // Report returns the JSON for another member's question: the state, or the points of a period.
@@ -60,7 +61,7 @@ func (m *Monitor) ownReport() (*memberReport, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &memberReport{report: *state, load: m.trends.load()}
+		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent()}
 		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
 		if r.Group != shardmasters { // their clients are the groups
 			r.addClients(m.clients)
@@ -75,8 +76,14 @@ func decodeReport(text []byte) (*memberReport, error) {
 	if err := json.Unmarshal(text, r); err != nil {
 		return nil, fmt.Errorf("malformed report: %w", err)
 	}
-	size := len(r.Members)
-	if size > paxos.MaxReplicas || r.Member < 0 || r.Member >= size || r.Leader != nil && (*r.Leader < 0 || *r.Leader >= size) {
+	var ids paxos.Members
+	for _, m := range r.Members {
+		if m.Member < ids.Span() || m.Member >= paxos.MaxReplicas {
+			return nil, errors.New("malformed report")
+		}
+		ids = ids.With(paxos.ReplicaID(m.Member))
+	}
+	if _, listed := r.view(r.Member); !listed {
 		return nil, errors.New("malformed report")
 	}
 	return r, nil
@@ -85,7 +92,7 @@ func decodeReport(text []byte) (*memberReport, error) {
 // survey holds the answers of the members at one time.
 type survey struct {
 	own          *memberReport
-	shardmasters []string          // from the options; they may be incomplete, or in any order
+	shardmasters []string          // they may be incomplete, or in any order
 	answers      map[string]answer // by address
 }
 
@@ -104,7 +111,7 @@ func (m *Monitor) gather() (*cluster, error) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), gatherTimeout)
 		defer cancel()
-		s := &survey{own: own, shardmasters: m.node.Options().Shardmasters, answers: make(map[string]answer)}
+		s := &survey{own: own, shardmasters: m.router.View().Shardmasters, answers: make(map[string]answer)}
 		for addrs := s.unasked(); len(addrs) > 0; addrs = s.unasked() { // an answer may name further members
 			m.router.Reports(ctx, addrs, stateTopic, s.take)
 		}
@@ -123,9 +130,9 @@ func (s *survey) take(addr string, text []byte, err error) {
 // unasked returns the known addresses without an answer.
 func (s *survey) unasked() (addrs []string) {
 	for _, g := range s.groups() {
-		for i, addr := range g.Addresses {
-			if s.answerOf(g.Group, i, addr) == (answer{}) {
-				addrs = append(addrs, addr)
+		for _, m := range g.members {
+			if s.answerOf(g.Group, m.Member, m.Address) == (answer{}) {
+				addrs = append(addrs, m.Address)
 			}
 		}
 	}
@@ -138,7 +145,7 @@ func (s *survey) answerOf(group uint64, member int, addr string) answer {
 		return answer{report: s.own}
 	}
 	a := s.answers[addr]
-	if r := a.report; r != nil && (r.Group != group || r.Member != member || r.Service != s.own.Service && group == s.own.Group) {
+	if r := a.report; r != nil && (r.Group != group || r.Member != member) {
 		return answer{err: fmt.Errorf("member %d of group %d has this address", r.Member, r.Group)}
 	}
 	return a
@@ -160,8 +167,15 @@ func (s *survey) config() *reportConfig {
 	return newest
 }
 
-// groups returns all known groups by number, each with its addresses in the order of its members.
-func (s *survey) groups() (out []reportGroup) {
+// roster lists the members of a group.
+type roster struct {
+	reportGroup
+	changed bool           // the members are not those with which the group formed
+	members []reportMember // only their ids, addresses and placements are valid
+}
+
+// groups returns all known groups by number.
+func (s *survey) groups() (out []roster) {
 	all := map[uint64]reportGroup{s.own.Group: {Group: s.own.Group, Addresses: s.own.addresses()}}
 	if s.own.Group != shardmasters && len(s.shardmasters) > 0 {
 		all[shardmasters] = reportGroup{Addresses: s.shardmasters}
@@ -176,8 +190,7 @@ func (s *survey) groups() (out []reportGroup) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		g := all[id]
-		if g.Addresses = s.addressesOf(g); len(g.Addresses) > 0 {
+		if g := s.rosterOf(all[id]); len(g.members) > 0 {
 			out = append(out, g)
 		}
 	}
@@ -194,6 +207,33 @@ func (s *survey) sources() (out []reportGroup) {
 				}
 			}
 		}
+	}
+	return out
+}
+
+// rosterOf takes the members from the newest membership that a member of the group reports. A
+// config lists only voters, and has no ids. That is enough until the first change.
+func (s *survey) rosterOf(g reportGroup) roster {
+	var newest *memberReport
+	consider := func(r *memberReport) {
+		if r != nil && r.Group == g.Group && r.Membership > 0 && (newest == nil || r.Membership > newest.Membership) &&
+			(g.Group != s.own.Group || r.Cluster == s.own.Cluster) {
+			newest = r
+		}
+	}
+	consider(s.own)
+	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
+		consider(s.answers[addr].report)
+	}
+	if own, _ := s.own.view(s.own.Member); newest == nil && g.Group == s.own.Group && own.Joining {
+		newest = s.own // its group has not reached it yet
+	}
+	if newest != nil {
+		return roster{g, true, slices.DeleteFunc(slices.Clone(newest.Members), func(m reportMember) bool { return m.Address == "" })}
+	}
+	out := roster{reportGroup: g}
+	for i, addr := range s.addressesOf(g) {
+		out.members = append(out.members, reportMember{Member: i, Address: addr})
 	}
 	return out
 }

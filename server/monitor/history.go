@@ -123,8 +123,8 @@ func (h *history) take(now time.Time, s *node.Status) {
 	next := r.since(&h.last)
 	h.last = r
 	next.Clients = h.metrics.Clients.Load()
-	for i := range s.Members {
-		if lag, known := s.LagOf(i); known && (next.Lag == nil || *next.Lag < lag) {
+	for id := range s.Membership.Voters.All() {
+		if lag, known := s.LagOf(int(id)); known && (next.Lag == nil || *next.Lag < lag) {
 			next.Lag = &lag
 		}
 	}

@@ -58,7 +58,7 @@ func TestHistoryIsBounded(t *testing.T) {
 	var s node.Status
 	s.Disks = []replica.DiskStatus{{Votes: true}, {Votes: true}, {}}
 	s.Members = []replica.MemberStatus{{Match: 9}, {Match: 7}, {}}
-	s.Last = paxos.Slot(9)
+	s.Last, s.Membership = 9, &paxos.Membership{Voters: paxos.FirstMembers(3)}
 	for i := range samplesKept + 50 {
 		h.take(at(i+1), &s)
 	}

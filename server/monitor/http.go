@@ -70,9 +70,12 @@ func (m *Monitor) livez(w http.ResponseWriter, _ *http.Request) {
 }
 
 // readyz reports whether the member can serve now. It must lead, or its leader must
-// answer.
+// answer, and it must not be drained.
 func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	s, err := m.node.Status()
+	if err == nil {
+		s.Ready, s.Why = readiness(&s)
+	}
 	commit := s.Commit
 	if err == nil && s.Ready && s.Leader != s.Identity.Index {
 		commit, err = m.router.AskLeader(r.Context(), s.Leader)

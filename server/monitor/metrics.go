@@ -34,6 +34,7 @@ type Metrics struct {
 	slowSync    time.Duration // 0: disabled
 	slowSyncs   atomic.Uint64
 	overruns    overruns
+	journal     journal
 
 	commitTime    histogram // time of own batches from proposal to apply
 	batchCommands histogram

@@ -15,6 +15,7 @@ import (
 	"diskv/internal/certs"
 	"diskv/internal/upstream"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/server/transport"
@@ -87,6 +88,8 @@ func existingMetrics() []string {
 	m.Command(m.table.All()[0]).Done(time.Millisecond, false)
 	leader := node.Status{Peers: make([]transport.PeerStatus, 1), Archive: &archive.Status{}}
 	leader.HasLeader, leader.Members, leader.Disks = true, []replica.MemberStatus{{}, {Match: 1}}, make([]replica.DiskStatus, 2)
+	leader.Membership = &paxos.Membership{Voters: paxos.FirstMembers(2)}
+	m.journal.places[1].lostAt = time.Now()
 	leader.Source = upstream.State{Phase: upstream.Streaming, Ahead: 1}
 	exported := make(chan prometheus.Metric, 10_000)
 	exporter{ch: exported}.status(&leader)

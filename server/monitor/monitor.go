@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/server/node"
 	"diskv/server/route"
 )
@@ -24,14 +25,16 @@ type Monitor struct {
 	slow    slowSyncs
 	catchUp catchUp
 	largest keyFinder
+	looking sync.Mutex // keeps the statuses for the journal in order
 
 	own     cached[*memberReport]
 	cluster cached[*cluster]
 	charts  [len(periods)]cached[[]point]
 }
 
-// New returns the monitor of a member.
+// New returns the monitor of a member whose event loop has not started.
 func New(n *node.Node, router *route.Router, metrics *Metrics, clients Clients) *Monitor {
+	metrics.journal.begin(time.Now(), &node.Status{Status: n.Recovered()}, release.Version)
 	return &Monitor{
 		node: n, router: router, metrics: metrics, clients: clients,
 		history: history{metrics: metrics, last: metrics.read(time.Now())},
@@ -39,6 +42,18 @@ func New(n *node.Node, router *route.Router, metrics *Metrics, clients Clients) 
 		trends:  trends{keyless: n.Options().Shardmaster()},
 		slow:    slowSyncs{limit: metrics.slowSync, dir: n.Dir().LogPath(), logger: n.Logger()},
 	}
+}
+
+// look returns the present status, which the journal has seen too. The caller must not change it.
+func (m *Monitor) look() (*node.Status, error) {
+	m.looking.Lock()
+	defer m.looking.Unlock()
+	s, err := m.node.Status()
+	if err != nil {
+		return nil, err
+	}
+	m.metrics.journal.observe(time.Now(), &s)
+	return &s, nil
 }
 
 // Run watches the member until its event loop ends. It serves HTTP on the listener, unless
@@ -65,9 +80,9 @@ func (m *Monitor) Run(listener net.Listener) {
 		case <-n.Done():
 			return
 		}
-		if s, err := n.Status(); err == nil {
-			m.history.take(time.Now(), &s)
-			m.trends.take(&m.history.last, gaugesOf(&s, metrics))
+		if s, err := m.look(); err == nil {
+			m.history.take(time.Now(), s)
+			m.trends.take(&m.history.last, gaugesOf(s, metrics))
 		}
 	}
 }

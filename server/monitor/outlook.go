@@ -31,7 +31,8 @@ const (
 // outlookOf derives the outlook from a member's status. leader is the address of the
 // leader.
 func outlookOf(s *node.Status, leader string) outlook {
-	size, leads := s.Identity.Size, s.Members != nil
+	voters, leads := s.Membership.Voters, s.Members != nil
+	size, needed := voters.Size(), voters.Quorum()
 	switch {
 	case s.Role == "forming":
 		return outlook{State: groupStopped, Text: "The group is not serving yet. " + sentence(s.Why)}
@@ -44,14 +45,16 @@ func outlookOf(s *node.Status, leader string) outlook {
 	}
 	voting := 0
 	var others []string
-	for i, d := range s.Disks {
-		if d.Votes {
+	for id := range voters.All() {
+		if d := s.Disks[id]; d.Votes {
 			voting++
 		} else {
-			others = append(others, absence(i, d))
+			others = append(others, absence(int(id), d))
 		}
 	}
-	needed := size/2 + 1
+	for id := range s.Membership.Joining.All() {
+		others = append(others, fmt.Sprintf("Member %d joins, and does not count yet.", id))
+	}
 	canLose := max(voting-needed, 0)
 	o := outlook{State: groupSafe, CanLose: &canLose}
 	o.Text = fmt.Sprintf("%d of %d members vote, and %d are needed. ", voting, size, needed)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -40,13 +41,16 @@ func TestOutlook(t *testing.T) {
 			"A single node has no failover, and its disk holds the only copy."},
 	} {
 		var s node.Status
-		s.Identity.Size, s.HasLeader, s.Disks = len(tt.disks), true, tt.disks
+		s.Membership, s.HasLeader, s.Disks = &paxos.Membership{Voters: paxos.FirstMembers(len(tt.disks))}, true, tt.disks
 		s.Members = make([]replica.MemberStatus, len(tt.disks))
 		require.Equal(t, outlook{State: tt.state, CanLose: &tt.canLose, Text: tt.text}, outlookOf(&s, "a:1"), tt.name)
 	}
 
 	var s node.Status
-	s.Identity.Size, s.Disks = 3, []replica.DiskStatus{voter, voter, voter}
+	s.Membership = &paxos.Membership{Voters: 0b11001, Joining: 0b100}
+	s.HasLeader, s.Members, s.Disks = true, make([]replica.MemberStatus, 5), []replica.DiskStatus{voter, never, lost, voter, voter}
+	require.Equal(t, "3 of 3 members vote, and 2 are needed. The group survives the loss of one member. Member 2 joins, and does not count yet.", outlookOf(&s, "").Text)
+	s.HasLeader, s.Members = false, nil
 	s.Why = "no leader: fewer than 2 of 3 members can be reached"
 	require.Equal(t, outlook{State: groupStopped, Text: "The group cannot serve requests. No leader: fewer than 2 of 3 members can be reached."}, outlookOf(&s, ""))
 	s.Role, s.Why = "forming", "the group has not formed, and all its members are empty"

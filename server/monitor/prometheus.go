@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"diskv/internal/release"
+	"diskv/paxos"
 	"diskv/server/node"
 )
 
@@ -47,7 +48,12 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("migrations_outgoing", "Outgoing migrations that the target group has not confirmed.", float64(s.Outgoing))
 	e.gauge("state_differs", "1 if the members' states differ, or this member's is being replaced.", flag(s.StateDiffers))
 	e.gauge("boot", "Process starts on this disk.", float64(s.Identity.Boot))
-	e.gauge("members", "Members of the group.", float64(s.Identity.Size))
+	e.gauge("members", "Members of the group whose votes count.", float64(s.Membership.Voters.Size()))
+	e.gauge("members_joining", "New members that do not count yet.", float64(s.Membership.Joining.Size()))
+	e.counter("member_changes_total", "Changes of the members since the group formed.", s.Membership.Number)
+	e.gauge("joining", "1 while this member is new, and does not count yet.", flag(s.Role == "joining"))
+	e.gauge("drained", "1 while this member is drained.", flag(s.Membership.Places[s.Identity.Index].Drained))
+	e.gauge("priority", "Priority of this member for the leadership.", float64(s.Membership.Places[s.Identity.Index].Priority))
 	e.gauge("snapshot_bytes", "Size of the newest snapshot.", float64(s.Snapshot.Size))
 	e.gauge("snapshot_slot", "Slot of the newest snapshot.", float64(s.Snapshot.Slot))
 	e.gauge("commands_queued", "Commands that wait for a slot.", float64(s.Queued))
@@ -70,16 +76,17 @@ func (e exporter) status(s *node.Status) {
 	if o := outlookOf(s, ""); o.CanLose != nil {
 		e.gauge("can_lose_members", "On the leader: further member failures that the group can survive.", float64(*o.CanLose))
 	}
-	for i, m := range s.Members {
-		if i == int(s.Identity.Index) {
-			continue
+	for id := range s.Membership.All().Without(s.Identity.Index).All() {
+		if s.Members == nil {
+			break
 		}
+		i, m := int(id), s.Members[id]
 		e := e.with("peer", strconv.Itoa(i))
 		if lag, known := s.LagOf(i); known {
 			e.gauge("peer_lag_slots", "On the leader: slots that a member has yet to accept.", float64(lag))
 		}
 		e.gauge("peer_silence_seconds", "On the leader: time since the last message from a member.", m.Silence.Seconds())
-		e.gauge("peer_votes", "On the leader: 1 if a member votes and is reachable.", flag(s.Disks[i].Votes))
+		e.gauge("peer_votes", "On the leader: 1 if a member votes and is reachable.", flag(s.Disks[i].Votes && s.Membership.Voters.Has(id)))
 	}
 	for _, p := range s.Peers {
 		e := e.with("peer", strconv.Itoa(int(p.Peer)))
@@ -110,6 +117,12 @@ func (e exporter) counts(m *Metrics) {
 	e.histogram("commit_seconds", "On the leader: time from the proposal of a batch until it is chosen, durable and applied.", m.commitTime.read(), fineTimes)
 	e.histogram("batch_commands", "On the leader: commands per chosen batch.", m.batchCommands.read(), numbers)
 	e.histogram("batch_bytes", "On the leader: bytes of commands per chosen batch.", m.batchBytes.read(), sizes)
+	for id := range paxos.ReplicaID(paxos.MaxReplicas) {
+		if _, lostAt := m.Disk(id); !lostAt.IsZero() {
+			e.with("member", strconv.Itoa(int(id))).gauge("member_disk_lost_timestamp_seconds",
+				"Time at which a member has recovered from a lost disk, for a day.", float64(lostAt.Unix()))
+		}
+	}
 	for stage, n := range m.SlowLog.byStage() {
 		e.with("stage", Stage(stage).String()).counter("slow_commands_total", "Commands in the slow log, by their slowest stage.", n)
 	}

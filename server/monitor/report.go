@@ -39,7 +39,8 @@ type report struct {
 	// Problems describe faults that need an operator.
 	Problems []string `json:"problems"`
 
-	Members []reportMember `json:"members"`
+	Membership uint64         `json:"membership"` // number of the last change of the members
+	Members    []reportMember `json:"members"`    // in the order of their ids
 
 	Slots struct {
 		LogStart uint64 `json:"log_start"`
@@ -105,25 +106,6 @@ type reportArchive struct {
 	Failing bool    `json:"failing"`
 }
 
-// reportMember describes a member of the group as this member sees it.
-type reportMember struct {
-	Member  int    `json:"member"`
-	Address string `json:"address"`
-	// Role is leader, follower, candidate and so on. A recovering member lost its disk
-	// and does not vote. The leader does not hear a silent member. This member does not
-	// know the role of an unknown one.
-	Role    string   `json:"role"`
-	Epoch   uint64   `json:"epoch"`
-	Boot    uint64   `json:"boot"`           // 0: unknown
-	Slot    *uint64  `json:"slot"`           // highest accepted slot; null: unknown here
-	Lag     *uint64  `json:"lag"`            // slots behind the leader; null: unknown here
-	Silence *float64 `json:"silent_seconds"` // time since the last message; null: none yet, or this member
-	// The connection from this member; null for this member itself.
-	Connected   *bool  `json:"connected"`
-	QueuedBytes int    `json:"queued_bytes"`
-	Problem     string `json:"problem,omitempty"`
-}
-
 // reportShards describes the shards of a key/value group.
 type reportShards struct {
 	Served  int          `json:"served"`
@@ -179,26 +161,27 @@ type reportCommand struct {
 // report describes the node. The history begins after a time, in ms since the Unix
 // epoch.
 func (m *Monitor) report(after int64) (*report, error) {
-	s, err := m.node.Status()
+	s, err := m.look()
 	if err != nil {
 		return nil, err
 	}
 	id := s.Identity
 	r := &report{
 		Time: time.Now().UnixMilli(), Version: release.Version, Uptime: m.node.Uptime().Seconds(),
-		Cluster: fmt.Sprint(id.Cluster), Service: id.Service.String(), Group: uint64(id.Group), Member: int(id.Index),
-		Address: m.router.Addr(),
-		Ready:   s.Ready, Why: s.Why, Role: s.Role, Phase: id.Phase.String(), Ballot: s.Ballot.String(), Read: "quorum",
+		Cluster: fmt.Sprint(id.Cluster), Service: s.Service.String(), Group: uint64(id.Group), Member: int(id.Index),
+		Address:    m.router.Addr(),
+		Membership: s.Membership.Number, Role: s.Role, Phase: id.Phase.String(), Ballot: s.Ballot.String(), Read: "quorum",
 		Elections: s.Elections, LeaderChanges: s.LeaderChanges,
 		Queued: s.Queued, Undecided: s.Undecided,
 		Keys: s.Keys, Expires: s.Expires, Sessions: s.Sessions, Clients: m.metrics.Clients.Load(),
 		Commands: []reportCommand{}, History: m.history.after(after),
 	}
+	r.Ready, r.Why = readiness(s)
 	if s.HasLeader {
 		leader := int(s.Leader)
 		r.Leader, r.LeaderAddress = &leader, m.router.PeerAddr(s.Leader)
 	}
-	r.Outlook = outlookOf(&s, r.LeaderAddress)
+	r.Outlook = outlookOf(s, r.LeaderAddress)
 	r.Slots.LogStart, r.Slots.Applied, r.Slots.Commit, r.Slots.Last = uint64(s.LogStart), uint64(s.Applied), uint64(s.Commit), uint64(s.Last)
 	d := &r.Disk
 	d.LogBytes, d.SinceSnapshot, d.DataBytes = s.LogSize, s.LogBytes, s.Data
@@ -211,11 +194,11 @@ func (m *Monitor) report(after int64) (*report, error) {
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil}
 	}
-	r.Source, r.Certificate = sourceOf(&s), certificateOf(m.expiry())
+	r.Source, r.Certificate = sourceOf(s), certificateOf(m.expiry())
 	r.Process = reportProcess{host.ProcessorTime().Seconds(), host.Resident()}
-	r.Members = m.reportMembers(&s)
-	r.addShards(&s)
-	r.addProblems(m, &s)
+	r.Members = m.reportMembers(s)
+	r.addShards(s)
+	r.addProblems(m, s)
 	for c := range m.metrics.Used {
 		r.Commands = append(r.Commands, reportCommand{
 			Name: c.Name, Calls: c.Calls() + c.Inner, Failed: c.Failed, Rejected: c.Rejected,
@@ -226,47 +209,9 @@ func (m *Monitor) report(after int64) (*report, error) {
 	return r, nil
 }
 
-func (m *Monitor) reportMembers(s *node.Status) []reportMember {
-	own := int(s.Identity.Index)
-	out := make([]reportMember, len(s.Disks))
-	for i, d := range s.Disks {
-		member := reportMember{Member: i, Address: m.router.PeerAddr(paxos.ReplicaID(i)), Role: "unknown", Epoch: d.Epoch, Boot: d.Boot}
-		switch {
-		case i == own:
-			member.Role = s.Role
-		case d.Lost:
-			member.Role = "recovering"
-		case s.HasLeader && i == int(s.Leader):
-			member.Role = "leader"
-		case s.Members != nil && d.Votes:
-			member.Role = "follower"
-		case s.Members != nil:
-			member.Role = "silent"
-		}
-		if i != own && d.Heard {
-			silence := d.Silence.Seconds()
-			member.Silence = &silence
-		}
-		if lag, known := s.LagOf(i); known {
-			slot := uint64(s.Members[i].Match)
-			member.Slot, member.Lag = &slot, &lag
-		}
-		if i == own {
-			slot := uint64(s.Last)
-			member.Slot = &slot
-		}
-		out[i] = member
-	}
-	for _, p := range s.Peers {
-		member, connected := &out[p.Peer], p.Connected
-		member.Connected, member.QueuedBytes, member.Problem = &connected, p.QueuedBytes, p.Problem
-	}
-	return out
-}
-
 // addShards describes the place of the shards.
 func (r *report) addShards(s *node.Status) {
-	service := s.Identity.Service
+	service := s.Service
 	switch service {
 	case paxos.ServicePlain:
 		r.Shards = &reportShards{Served: s.Served, Moves: []reportMove{}}
@@ -312,8 +257,8 @@ func (r *report) addShards(s *node.Status) {
 // addProblems describes the faults that need an operator.
 func (r *report) addProblems(m *Monitor, s *node.Status) {
 	r.Problems = []string{}
-	if !s.Ready {
-		r.Problems = append(r.Problems, sentence(s.Why))
+	if !r.Ready {
+		r.Problems = append(r.Problems, sentence(r.Why))
 	}
 	if s.StateDiffers && s.Ready {
 		r.Problems = append(r.Problems, "The states of the members differ: see docs/operations.md, Members that differ.")

@@ -28,10 +28,14 @@ func (c *cluster) addRecoveries(g *group) {
 		switch {
 		case r.Receiving.TotalBytes > 0:
 			t = task{Title: "copies a snapshot", Done: r.Receiving.Bytes, Total: r.Receiving.TotalBytes, Unit: "bytes"}
-		case m.State != stateLost && !lags:
+		case !lags && !slices.Contains([]string{stateLost, stateNew, stateJoining}, m.State):
 			continue
 		}
-		if t.Title = capital(m.Name) + " " + t.Title + " from its leader"; m.LowDisk {
+		if m.Joining {
+			t.Title = "joins, and " + t.Title
+		}
+		t.Title = capital(m.Name) + " " + t.Title + " from its leader"
+		if m.LowDisk {
 			t.Blocked = "its disk is nearly full"
 		}
 		c.Tasks = append(c.Tasks, t)

@@ -91,11 +91,11 @@ type trend struct {
 func gaugesOf(s *node.Status, metrics *Metrics) (p point) {
 	p[columnConnections] = float64(metrics.Clients.Load())
 	p[columnData], p[columnResident] = float64(s.Memory), float64(host.Resident())
-	for i, d := range s.Disks {
-		if lag, known := s.LagOf(i); known {
+	for id := range s.Membership.Voters.All() {
+		if lag, known := s.LagOf(int(id)); known {
 			p[columnLag] = max(p[columnLag], float64(lag))
 		}
-		if !d.Votes && (s.Members != nil || !s.HasLeader) { // a follower hears only its leader
+		if !s.Disks[id].Votes && (s.Members != nil || !s.HasLeader) { // a follower hears only its leader
 			p[columnAbsent]++
 		}
 	}

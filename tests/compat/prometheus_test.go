@@ -80,7 +80,14 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"SlowDisk", series{"diskv_log_slow_syncs_total": "0+20x70"}},
 		{"SlowWrites", series{`diskv_commit_seconds_bucket le="0.1"`: "0+8x70"}},
 		{"FrequentElections", series{"diskv_leader_changes_total": "0+1x70"}},
-		{"DiskWasLost", series{"diskv_epoch": "1x30 2x40"}},
+		{"DiskWasLost", series{`diskv_member_disk_lost_timestamp_seconds member="2"`: "_x30 1800x10 stale"}}, // its witness has restarted since
+		{"DiskWasLost", series{ // the pod has a new address
+			`diskv_epoch instance="old"`: "0x29 stale", `diskv_epoch instance="new"`: "_x30 1x40",
+			`diskv_member_disk_lost_timestamp_seconds member="2"`: "_x30 1800x40",
+		}},
+		{"", series{`diskv_member_disk_lost_timestamp_seconds member="2"`: "-85000x20 stale"}},
+		{"", series{"diskv_epoch": "0x30 1x40", "diskv_ready": "1x40 0x30", "diskv_joining": "0x40 1x30", "diskv_members_joining": "0x40 1x30"}},
+		{"JoinStuck", series{"diskv_members_joining": "1x70"}},
 		{"ArchiveLags", series{"diskv_archive_lag_seconds": "0+60x70"}},
 		{"ArchiveFails", series{"diskv_archive_failures_total": "0+1x70"}},
 		{"ArchiveGap", series{"diskv_archive_gaps_total": "0x30 1x40"}},
@@ -98,7 +105,10 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 			maps.Copy(all, changes)
 			for name, values := range all {
 				name, label, _ := strings.Cut(name, " ")
-				input = append(input, object{"values": values, "series": fmt.Sprintf(`%s{job="diskv",group="%d",instance="db%d",%s}`, name, group, group, label)})
+				if !strings.HasPrefix(label, "instance=") {
+					label = fmt.Sprintf(`instance="db%d",%s`, group, label)
+				}
+				input = append(input, object{"values": values, "series": fmt.Sprintf(`%s{job="diskv",group="%d",%s}`, name, group, label)})
 			}
 		}
 		for alert := range strings.FieldsSeq(c.alerts) {

@@ -40,6 +40,7 @@ type backupStream struct {
 	chunk   []byte
 	release func()
 	idle    *time.Timer
+	sent    int64
 }
 
 // Running reports whether the connection has begun a backup, and not ended it.
@@ -73,7 +74,7 @@ func (s *Service) beginBackup(c Conn, _ [][]byte) {
 		c.Fail("ERR too many backups are running: wait until one has ended")
 		return
 	}
-	c.Backup().stream = &backupStream{content, make([]byte, BackupChunkBytes), release, time.AfterFunc(backupIdle, release)}
+	c.Backup().stream = &backupStream{content: content, chunk: make([]byte, BackupChunkBytes), release: release, idle: time.AfterFunc(backupIdle, release)}
 	c.ReplyBulk([]byte(key))
 }
 
@@ -87,6 +88,10 @@ func (s *Service) readBackup(c Conn, _ [][]byte) {
 	}
 	chunk := b.stream.chunk
 	n, err := b.stream.content.Read(chunk)
+	b.stream.sent += int64(n)
+	if errors.Is(err, io.EOF) {
+		s.Metrics.NoteBackup(b.stream.sent)
+	}
 	if err != nil {
 		b.End()
 	}

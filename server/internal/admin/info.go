@@ -271,7 +271,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "service", st.Service)
 	field(w, "group", id.Group)
 	field(w, "member", id.Index)
-	field(w, "members", id.Size)
+	field(w, "members", st.Membership.Voters.Size())
 	field(w, "phase", id.Phase)
 	field(w, "epoch", id.Incarnation.Epoch)
 	field(w, "boot", id.Boot)
@@ -283,7 +283,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "not_ready_because", st.Why)
 	}
 	field(w, "consensus_role", st.Role)
-	infoUpgrade(w, &st.Levels)
+	infoUpgrade(w, &st.Levels, st.Membership.All())
 	field(w, "state_differs", boolInt(st.StateDiffers))
 	field(w, "long_command", boolInt(s.Node.BusyWithin(time.Second)))
 	if st.HasLeader {
@@ -319,15 +319,6 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	case paxos.ServicePlain:
 		field(w, "sessions", st.Sessions)
 	}
-	for i, m := range st.Members {
-		fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d\r\n",
-			i, s.opts.Peers[i], m.Match, st.Lag(m), m.Silence.Milliseconds())
-	}
-	for _, p := range st.Peers {
-		fmt.Fprintf(w, "peer%d:address=%s,connected=%d,receiving=%d,queued_bytes=%d\r\n",
-			p.Peer, p.Address, boolInt(p.Connected), boolInt(p.Receiving), p.QueuedBytes)
-		if p.Problem != "" {
-			field(w, fmt.Sprintf("peer%d_problem", p.Peer), p.Problem)
-		}
-	}
+	s.infoCertificate(w)
+	s.infoMembers(w, &st)
 }

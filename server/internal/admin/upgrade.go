@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -48,11 +49,14 @@ func (s *Service) upgrade(c Conn, args [][]byte) {
 }
 
 // infoUpgrade writes the INFO fields about the feature level.
-func infoUpgrade(w *strings.Builder, l *replica.Levels) {
+func infoUpgrade(w *strings.Builder, l *replica.Levels, members paxos.Members) {
 	field(w, "feature_level", l.Group)
 	field(w, "feature_level_next", l.Next)
 	field(w, "feature_level_wait_ms", l.Wait.Milliseconds())
 	for i, supported := range l.Members {
+		if !members.Has(paxos.ReplicaID(i)) {
+			continue
+		}
 		if supported == 0 {
 			field(w, fmt.Sprintf("member%d_supports", i), "unknown")
 			continue

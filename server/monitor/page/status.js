@@ -1,6 +1,7 @@
 // The state of the cluster. The server judges it, and this script only shows the result.
 const conditions = {
-  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], migrating: ['Migrating', 'busy'], following: ['Following', 'busy'],
+  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], maintenance: ['Maintenance', 'busy'], changing: ['Members change', 'busy'],
+  migrating: ['Migrating', 'busy'], following: ['Following', 'busy'],
   degraded: ['Needs attention', 'warn'], 'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
 };
 const headline = x => conditions[x.condition][0], tone = x => conditions[x.condition][1];
@@ -9,7 +10,7 @@ const patience = 8000;
 let last = null, heardAt = Date.now(), failed = false, selected = '';
 
 function finding(f) {
-  return h('div', 'finding ' + tone(f), h('b', '', f.text), h('div', 'next', h('b', '', 'Next step'), h('p', '', f.next),
+  return h('div', 'finding ' + (f.condition === 'healthy' ? 'warn' : tone(f)), h('b', '', f.text), h('div', 'next', h('b', '', 'Next step'), h('p', '', f.next),
     f.commands && h('pre', '', f.commands.map(text => h('span', text.startsWith('#') ? 'muted' : '', text)))));
 }
 
@@ -40,11 +41,13 @@ function task(t) {
 }
 
 function totals(c) {
-  const members = membersOf(c), voting = sum(c.groups, g => g.voting);
+  const members = membersOf(c), voting = sum(c.groups, g => g.voting), voters = sum(c.groups, g => g.voters);
+  const joining = members.filter(m => m.joining).length;
   const total = (value, name, kind = '') => h('p', kind, h('b', '', value), h('span', 'muted', name));
   const stopped = c.groups.some(g => !g.serving), alarm = stopped ? 'bad' : 'warn';
   return [
-    total(voting + ' of ' + members.length, 'members vote', voting < members.length ? alarm : ''),
+    total(voting + ' of ' + voters, 'members vote', voting < voters ? alarm : ''),
+    joining && total('+' + joining, 'joining', 'busy'),
     !stopped && total(c.can_lose ? plural(c.can_lose, 'member') : 'No member', c.config === null ? 'may fail' : 'may fail in the weakest group', c.can_lose ? '' : alarm),
     total(whole(sum(c.groups, g => g.keys)), 'keys'), total(bytes(sum(c.groups, g => g.used_bytes)), 'data'),
     total(rate(sum(members, m => m.rate)), 'commands/s'), total(whole(sum(members, m => m.connections)), 'clients'),
@@ -52,18 +55,28 @@ function totals(c) {
   ];
 }
 
+// look returns the word for the state of a member, and its colour.
+function look(g, m) {
+  if (m.state === 'down') return m.joining ? ['joining, no answer', 'warn'] : [m.drained ? 'drained, down' : 'down', 'bad'];
+  if (m.low_disk) return [m.votes ? 'disk full' : m.state, 'bad'];
+  if (m.state === 'joining' || m.state === 'leaving') return [m.state, 'busy'];
+  if (m.state === 'new') return ['new machine', 'warn'];
+  if (m.state === 'disk lost' && g.serving) return ['recovering', 'warn'];
+  if (!m.votes) return [m.state, 'bad'];
+  if (m.cause || !g.serving) return [m.state === 'waiting' ? 'has its data' : m.state, 'warn'];
+  return m.drained ? [m.state === 'leader' ? 'drained, leads' : 'drained', 'busy'] : [m.state, 'good'];
+}
+
 function member(g, m, mixed) {
-  const recovers = m.state === 'disk lost' && g.serving;
-  const kind = m.low_disk || !m.votes && !recovers ? 'bad' : recovers || m.cause || !g.serving ? 'warn' : 'good';
-  const state = recovers ? 'recovering' : m.state === 'waiting' ? 'has its data' : m.low_disk && m.votes ? 'disk full' : m.state;
+  const [state, kind] = look(g, m), counts = !m.joining && !m.leaving;
   const lines = m.cause
     ? [m.address, m.cause + (m.silent_seconds === null ? '' : ' · silent for ' + age(m.silent_seconds))]
     : [m.address + (mixed ? ' · ' + m.version : '') + ' · up ' + age(m.uptime_seconds),
       m.resident_bytes && percent(m.cores) + ' processor · ' + bytes(m.resident_bytes) + ' resident',
       bytes(m.free_bytes) + ' disk free' + (m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
-  return h('a', { class: 'member ' + kind, href: '#details', 'data-address': m.address },
+  return h('a', { class: 'member ' + kind + (counts ? '' : ' outside'), href: '#details', 'data-address': m.address },
     h('p', 'bar', h('b', '', 'Member ' + m.member), h('span', kind === 'good' && m.state !== 'leader' ? 'state' : 'state strong', state)),
-    lines.filter(Boolean).map(text => h('small', '', text)));
+    [...lines, !counts && 'does not count' + (m.joining ? ' yet' : ''), m.priority && 'priority ' + m.priority].filter(Boolean).map(text => h('small', '', text)));
 }
 
 function sourceState(s) {
@@ -81,7 +94,7 @@ function group(c, g, mixed) {
   if (g.archive) content.push(g.archive.failing ? 'archive fails' : 'archive lags ' + age(g.archive.lag_seconds));
   return h('section', { class: 'group', id: 'group-' + g.group },
     h('div', '', h('h3', '', masters ? 'Shardmasters' : 'Group ' + g.group + (g.leaving ? ', leaving' : '')),
-      h('span', !g.serving ? 'bad' : g.can_lose ? '' : 'warn', g.voting + ' of ' + g.members.length + ' vote, ' + reserve),
+      h('span', !g.serving ? 'bad' : g.can_lose ? '' : 'warn', g.voting + ' of ' + g.voters + ' vote, ' + reserve),
       content.map(text => h('small', '', text))),
     h('div', 'members', g.members.map(m => member(g, m, mixed))));
 }
@@ -90,6 +103,19 @@ function group(c, g, mixed) {
 function privacy(c, granted, what, rule) {
   if (!granted) return h('p', 'muted', what + ' are hidden. They need the login of a user with a password and ' + rule + '.');
   return c.config !== null && h('p', 'muted', what + ' of other groups are on the pages of their members.');
+}
+
+// shownEvents is the number of events that the page shows until the visitor asks for all.
+const shownEvents = 6;
+let allEvents = false;
+
+function events(c) {
+  if (c.events.length === 0) return [h('p', 'muted', 'The running members have seen no event.')];
+  return [table([
+    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide', e => age(Math.max(heardAt - e.time, 0) / 1000)],
+    c.config !== null && ['group', 'apart', e => e.group], ['event', 'long rest apart', e => h('span', e.fault ? 'warn' : '', e.text)],
+  ], allEvents ? c.events : c.events.slice(0, shownEvents)),
+  c.events.length > shownEvents && h('p', 'muted', h('button', '', allEvents ? 'Show fewer' : 'Show all ' + c.events.length))];
 }
 
 function slow(c) {
@@ -123,13 +149,14 @@ function clients(c) {
     privacy(c, c.rights.clients, 'Hosts, users and names', '+client|list')];
 }
 
+const ownOf = s => s.members.find(m => m.member === s.member);
 const facts = s => [
   { 'chosen slot': whole(s.slots.commit), applied: whole(s.slots.applied), accepted: whole(s.slots.last), 'first in log': whole(s.slots.log_start), undecided: whole(s.slots_undecided) },
   { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', 'disk free': bytes(s.disk.free_bytes) },
   { keys: whole(s.keys), 'with expiry': whole(s.expires), sessions: whole(s.sessions), connections: whole(s.clients), 'queued commands': whole(s.commands_queued) },
   { data: bytes(s.memory.used_bytes), 'limit of data': bytes(s.memory.limit_bytes || null), 'resident memory': bytes(s.process.resident_bytes || null),
     'processor time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : 'no TLS' },
-  { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(s.members[s.member].epoch), starts: whole(s.members[s.member].boot) },
+  { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(ownOf(s).epoch), starts: whole(ownOf(s).boot) },
 ];
 
 function details(c) {
@@ -148,7 +175,7 @@ function details(c) {
 
 function show(c) {
   const members = membersOf(c), versions = [...new Set(members.map(m => m.version).filter(Boolean))];
-  say($('what'), versions.join(' and ') + ' · seen from ' + members.find(m => m.address === c.self).name);
+  say($('what'), versions.join(' and ') + ' · seen from ' + (members.find(m => m.address === c.self)?.name || c.self));
   cls($('outlook'), 'banner ' + tone(c));
   say($('state'), headline(c));
   say($('summary'), c.summary);
@@ -156,7 +183,7 @@ function show(c) {
   followTasks(c.tasks);
   render($('tasks'), c.tasks.map(task));
   render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
-  for (const [id, describe] of Object.entries({ totals, slow, largest, clients, details })) render($(id), describe(c));
+  for (const [id, describe] of Object.entries({ totals, events, slow, largest, clients, details })) render($(id), describe(c));
   $('main').hidden = false;
 }
 
@@ -181,6 +208,11 @@ const askCluster = poll(() => '/cluster.json?member=' + encodeURIComponent(selec
 });
 setInterval(showFresh, 1000);
 document.addEventListener('visibilitychange', askCluster);
+$('events').addEventListener('click', e => {
+  if (!e.target.closest('button')) return;
+  allEvents = !allEvents;
+  render($('events'), events(last));
+});
 $('groups').addEventListener('click', e => {
   selected = e.target.closest('.member')?.dataset.address || selected;
   askCluster();

@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"diskv/paxos"
+	"diskv/server/node"
+)
+
+// infoMembers writes the fields of INFO diskv about each member. Their ids may have holes.
+func (s *Service) infoMembers(w *strings.Builder, st *node.Status) {
+	all := st.Membership
+	field(w, "membership", all.Number)
+	for id := range all.All().All() {
+		p := all.Places[id]
+		isNew, lostAt := s.Metrics.Disk(id)
+		fmt.Fprintf(w, "place%d:address=%s,state=%s,priority=%d,drained=%d,new=%d",
+			id, p.Address, stateOf(all, id), p.Priority, boolInt(p.Drained), boolInt(isNew && !st.Disks[id].Votes))
+		if !lostAt.IsZero() {
+			fmt.Fprintf(w, ",disk_lost_at=%d", lostAt.Unix())
+		}
+		w.WriteString("\r\n")
+		if st.Members != nil {
+			m := st.Members[id]
+			fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d,held=%d,snapshot_sent=%d,snapshot_bytes=%d\r\n",
+				id, p.Address, m.Match, st.Lag(m), m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending)
+		}
+	}
+	for _, p := range st.Peers {
+		fmt.Fprintf(w, "peer%d:address=%s,connected=%d,receiving=%d,queued_bytes=%d\r\n",
+			p.Peer, p.Address, boolInt(p.Connected), boolInt(p.Receiving), p.QueuedBytes)
+		if p.Problem != "" {
+			field(w, fmt.Sprintf("peer%d_problem", p.Peer), p.Problem)
+		}
+	}
+}
+
+func stateOf(m *paxos.Membership, id paxos.ReplicaID) string {
+	switch {
+	case m.Joining.Has(id):
+		return "joining"
+	case m.Leaving.Has(id):
+		return "leaving"
+	}
+	return "voter"
+}
+
+// infoCertificate writes the next end of a certificate, if the member has TLS.
+func (s *Service) infoCertificate(w *strings.Builder) {
+	if e := s.opts.Credentials().Certificates.Expiry(time.Now()); e != nil {
+		field(w, "certificate_expires", e.At.Unix())
+		field(w, "certificate_expires_soon", boolInt(e.Soon))
+		field(w, "certificate_flag", e.Flag)
+	}
+}

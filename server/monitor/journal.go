@@ -1,0 +1,245 @@
+package monitor
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+const (
+	// eventsKept bounds the events of a member, and those on the page.
+	eventsKept = 20
+	// lossMemory is the time for which operators are told of a lost disk.
+	lossMemory = 24 * time.Hour
+	// longSilence is the time after which a member counts as gone.
+	longSilence = 2 * time.Second
+)
+
+// event is something that has happened to a group. Its text holds no private data.
+type event struct {
+	Time int64 `json:"time"` // ms since the Unix epoch
+	// Topic joins the observations of several members: an event is a repetition if the previous
+	// one of its topic has the same text.
+	Topic string `json:"topic"`
+	Text  string `json:"text"`
+	Fault bool   `json:"fault,omitempty"`
+}
+
+// journal finds events by comparing each status of a member with the previous one. All members
+// note the events of their group, so these outlast the member that they concern.
+type journal struct {
+	mu     sync.Mutex
+	events []event      // oldest first
+	last   *node.Status // nil until the member votes: before that, it replays the past
+	now    time.Time    // of the present comparison
+	places [paxos.MaxReplicas]placeNotes
+
+	// The last known leader's ballot, and the Membership.At at that time.
+	ballot paxos.Ballot
+	voters paxos.Slot
+
+	archiveFails bool
+}
+
+// placeNotes are the facts about a member that no single status shows.
+type placeNotes struct {
+	epoch    uint64
+	isNew    bool      // the place has a new machine, whose readmission is no recovery
+	replaces bool      // that machine follows a voter
+	lostAt   time.Time // of the last readmission after a lost disk
+	silent   bool      // as this member saw it while it led
+	boot     uint64    // when it fell silent
+}
+
+// NoteBackup records a complete backup that a client has read.
+func (m *Metrics) NoteBackup(bytes int64) {
+	j := &m.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now = time.Now()
+	j.note(fmt.Sprint("backup ", j.now.UnixNano()), "A backup of %s was read.", size(bytes))
+}
+
+// Disk reports whether a member has a new machine that does not vote yet. lostAt is the end of its
+// last recovery from a lost disk, if this process has seen one within a day.
+func (m *Metrics) Disk(id paxos.ReplicaID) (isNew bool, lostAt time.Time) {
+	j := &m.journal
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	p := &j.places[id]
+	if time.Since(p.lostAt) < lossMemory {
+		lostAt = p.lostAt
+	}
+	return p.isNew, lostAt
+}
+
+func (j *journal) recent() []event {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.events)
+}
+
+// note adds an event. The caller may amend it.
+func (j *journal) note(topic, format string, args ...any) *event {
+	j.events = slices.Delete(j.events, 0, max(len(j.events)+1-eventsKept, 0))
+	j.events = append(j.events, event{Time: j.now.UnixMilli(), Topic: topic, Text: fmt.Sprintf(format, args...)})
+	return &j.events[len(j.events)-1]
+}
+
+// begin takes the status that the member has restored from its directory.
+func (j *journal) begin(now time.Time, s *node.Status, version string) {
+	j.observe(now, s)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.note(fmt.Sprint("contact ", s.Identity.Index), "Member %d started, with diskv %s.", s.Identity.Index, version)
+}
+
+// observe takes the next status, which must not change afterwards.
+func (j *journal) observe(now time.Time, s *node.Status) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.now = now
+	if s.Identity.Phase != replica.PhaseMember {
+		return
+	}
+	if j.last == nil {
+		j.last = s
+		for id, d := range s.Disks {
+			j.places[id] = placeNotes{epoch: d.Epoch, isNew: s.Membership.Joining.Has(paxos.ReplicaID(id)) && d.Epoch == 0}
+		}
+	}
+	j.compareMembers(j.last.Membership, s.Membership)
+	for id := range s.Membership.All().All() {
+		j.compareDisk(id, s)
+		j.compareContact(id, s)
+	}
+	j.compareLeader(s)
+	j.compareArchive(s)
+	if was, is := j.last.Levels.Group, s.Levels.Group; is > was && j.last.Keys > 0 {
+		j.note("level", "The feature level rose to %v.", is)
+	}
+	j.last = s
+}
+
+// compareMembers describes the sum of all changes between two memberships.
+func (j *journal) compareMembers(old, m *paxos.Membership) {
+	for id := range paxos.FirstMembers(paxos.MaxReplicas).All() {
+		was, p := old.Places[id], m.Places[id]
+		note := func(topic, format string, args ...any) {
+			j.note(fmt.Sprint(topic, " ", id, " ", p.Since), "Member %d "+format, append([]any{id}, args...)...)
+		}
+		stays, other := (m.Voters | m.Joining).Has(id), p.Since != was.Since
+		switch wasThere := (old.Voters | old.Joining).Has(id); {
+		case wasThere && !stays:
+			j.note(fmt.Sprint("removed ", id, " ", was.Since), "Member %d at %s was removed. %s", id, was.Address, votersOf(m))
+		case !stays:
+		case other && old.Voters.Has(id) && m.Voters.Has(id):
+			note("replaced", "was replaced by a new machine at %s.", p.Address)
+		case other:
+			note("joins", "began to join, at %s.", p.Address)
+		case p.Address != was.Address && old.Number > 0:
+			note("moved", "moved to %s.", p.Address)
+		}
+		if other {
+			j.places[id] = placeNotes{epoch: j.places[id].epoch, isNew: true, replaces: (old.Voters & m.Voters).Has(id)}
+		}
+		if m.Voters.Has(id) && !old.Voters.Has(id) {
+			note("joined", "has joined. %s", votersOf(m))
+		}
+		if stays && !other && p.Priority != was.Priority {
+			note("priority", "got the priority %d.", p.Priority)
+		}
+		if stays && !other && p.Drained != was.Drained {
+			note("drain", map[bool]string{true: "was drained.", false: "is no longer drained."}[p.Drained])
+		}
+	}
+}
+
+func votersOf(m *paxos.Membership) string {
+	if n := m.Voters.Size(); n > 1 {
+		return fmt.Sprintf("The group has %d members.", n)
+	}
+	return "The group is a single node."
+}
+
+// compareDisk notes the beginning and the end of a recovery. Only a readmission raises an epoch.
+func (j *journal) compareDisk(id paxos.ReplicaID, s *node.Status) {
+	p, d := &j.places[id], s.Disks[id]
+	counted := j.last.Membership.Voters.Has(id)
+	if counted && !p.isNew && d.Lost && !j.last.Disks[id].Lost && d.Epoch == p.epoch {
+		j.note(fmt.Sprint("lost ", id, " ", d.Epoch), "Member %d lost its disk.", id).Fault = true
+	}
+	if d.Epoch > p.epoch {
+		switch topic := fmt.Sprint("readmitted ", id, " ", d.Epoch); {
+		case p.replaces:
+			j.note(topic, "The new machine of member %d has caught up, and votes.", id)
+		case counted && !p.isNew:
+			p.lostAt = j.now
+			j.note(topic, "Member %d has recovered from a lost disk, and votes again.", id)
+		}
+		p.isNew, p.replaces = false, false
+	}
+	p.epoch = d.Epoch
+}
+
+// compareContact notes a voter that falls silent or returns. Only a leader hears all members.
+func (j *journal) compareContact(id paxos.ReplicaID, s *node.Status) {
+	p, d, topic := &j.places[id], s.Disks[id], fmt.Sprint("contact ", id)
+	switch {
+	case s.Members == nil || d.Lost || p.isNew || !s.Membership.Voters.Has(id):
+		p.silent = false
+	case p.silent && d.Votes:
+		p.silent = false
+		if d.Boot == p.boot { // otherwise the member has noted its start
+			j.note(topic, "Member %d answers again.", id)
+		}
+	case !p.silent && !d.Votes && d.Heard && s.Members[id].Silence > longSilence:
+		p.silent, p.boot = true, d.Boot
+		e := j.note(topic, "Member %d stopped answering.", id)
+		e.Time -= min(d.Silence, s.Members[id].Silence+longSilence).Milliseconds() // an old leader was heard before this term
+		e.Fault = true
+	}
+}
+
+// compareLeader notes an election. It omits the new term of the same leader after a change of the voters,
+// and the leader that a follower finds at its start.
+func (j *journal) compareLeader(s *node.Status) {
+	if !s.HasLeader || s.Ballot.Replica != s.Leader || s.Ballot == j.ballot {
+		return
+	}
+	first := j.ballot == paxos.Ballot{}
+	found := first && s.Leader != s.Identity.Index
+	renewed := !first && j.ballot.Replica == s.Leader && j.voters != s.Membership.At
+	if !found && !renewed {
+		j.note(fmt.Sprint("ballot ", s.Ballot), "Member %d was elected leader.", s.Leader)
+	}
+	j.ballot, j.voters = s.Ballot, s.Membership.At
+}
+
+// compareArchive notes the work of this member's writer.
+func (j *journal) compareArchive(s *node.Status) {
+	was, a := j.last.Archive, s.Archive
+	if was == nil || a == nil {
+		return
+	}
+	unique := fmt.Sprint(" ", s.Identity.Index, " ", j.now.UnixNano())
+	if a.Snapshots > was.Snapshots {
+		j.note("snapshot"+unique, "The archive got a full backup.")
+	}
+	if a.Gaps > was.Gaps {
+		j.note("gap"+unique, "The archive has a gap, within which no moment can be restored.").Fault = true
+	}
+	switch {
+	case !j.archiveFails && a.Err != nil && a.Failures > was.Failures && s.Members != nil:
+		j.archiveFails = true
+		j.note("archive", "The archive began to fail.").Fault = true
+	case j.archiveFails && a.Err == nil:
+		j.archiveFails = false
+		j.note("archive", "The archive works again.")
+	}
+}

@@ -1,0 +1,102 @@
+package monitor
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/datadir/archive"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// story shows a journal the statuses of member 0, which leads a group of three at first.
+type story struct {
+	t       *testing.T
+	metrics *Metrics
+	status  node.Status
+}
+
+func newStory(t *testing.T) *story {
+	t.Helper()
+	s := &story{t: t, metrics: newTestMetrics()}
+	s.status.Status = replica.Status{
+		Identity: replica.Identity{Phase: replica.PhaseMember}, Membership: &paxos.Membership{Voters: paxos.FirstMembers(3)},
+		HasLeader: true, Ballot: paxos.Ballot{Round: 1}, Members: make([]replica.MemberStatus, paxos.MaxReplicas),
+		Disks: slices.Repeat([]replica.DiskStatus{{Votes: true, Heard: true}}, paxos.MaxReplicas),
+	}
+	s.status.Archive = &archive.Status{}
+	s.step(func(*node.Status, *paxos.Membership) {}, "Member 0 was elected leader.")
+	return s
+}
+
+// step changes the status, and requires the texts of the new events.
+func (s *story) step(change func(*node.Status, *paxos.Membership), want ...string) {
+	s.t.Helper()
+	next := s.status
+	next.Disks, next.Members, next.Archive = slices.Clone(next.Disks), slices.Clone(next.Members), new(*next.Archive)
+	next.Membership = new(*next.Membership)
+	change(&next, next.Membership)
+	j := &s.metrics.journal
+	s.status, j.events = next, nil
+	j.observe(time.Now(), &next)
+	var texts []string
+	for _, e := range j.recent() {
+		texts = append(texts, e.Text)
+	}
+	require.Equal(s.t, want, texts)
+}
+
+func (s *story) lost(id paxos.ReplicaID) bool {
+	_, at := s.metrics.Disk(id)
+	return !at.IsZero()
+}
+
+func TestOnlyAFormerVoterLosesItsDisk(t *testing.T) {
+	s := newStory(t)
+	empty, readmitted := replica.DiskStatus{Heard: true, Lost: true}, replica.DiskStatus{Heard: true, Votes: true, Epoch: 1}
+	s.step(func(st *node.Status, m *paxos.Membership) {
+		m.Number, m.Joining, m.Places[3], st.Disks[3] = 1, 0b1000, paxos.Place{Address: "d:1", Since: 1}, empty
+	}, "Member 3 began to join, at d:1.")
+	s.step(func(st *node.Status, m *paxos.Membership) {
+		m.Voters, m.Joining, m.At, st.Ballot.Round = 0b1111, 0, 9, 2
+	}, "Member 3 has joined. The group has 4 members.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[3] = readmitted }) // a notice has overtaken the log
+	s.step(func(st *node.Status, m *paxos.Membership) {
+		m.Places[1], st.Disks[1] = paxos.Place{Address: "e:1", Since: 3}, empty
+	}, "Member 1 was replaced by a new machine at e:1.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[1] = readmitted }, "The new machine of member 1 has caught up, and votes.")
+	require.False(t, s.lost(1) || s.lost(3))
+
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[3].Votes, st.Disks[3].Lost = false, true }, "Member 3 lost its disk.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[3].Epoch++ }, "Member 3 has recovered from a lost disk, and votes again.")
+	require.True(t, s.lost(3))
+	s.step(func(_ *node.Status, m *paxos.Membership) { m.Voters, m.Leaving = 0b111, 0b1000 }, "Member 3 at d:1 was removed. The group has 3 members.")
+	s.step(func(_ *node.Status, m *paxos.Membership) { *m = m.Next() })
+	require.False(t, s.lost(3))
+}
+
+func TestJournalNotesElectionsSilenceAndTheArchive(t *testing.T) {
+	s := newStory(t)
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Disks[2].Votes, st.Members[2].Silence = false, time.Minute
+	}, "Member 2 stopped answering.")
+	s.step(func(*node.Status, *paxos.Membership) {})
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[2].Votes = true }, "Member 2 answers again.")
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Archive.Failures, st.Archive.Err = 1, errors.New("a secret")
+	}, "The archive began to fail.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Archive.Snapshots, st.Archive.Err = 1, nil },
+		"The archive got a full backup.", "The archive works again.")
+	s.step(func(st *node.Status, m *paxos.Membership) {
+		m.Places[0].Drained, m.Places[1].Priority = true, 5
+		st.Leader, st.Ballot, st.Members, st.Disks[2].Votes = 1, paxos.Ballot{Round: 2, Replica: 1}, nil, false
+	}, "Member 0 was drained.", "Member 1 got the priority 5.", "Member 1 was elected leader.")
+	ready, why := readiness(&node.Status{Status: s.status.Status, Ready: true})
+	require.False(t, ready)
+	require.Contains(t, why, "diskvctl member undrain 0")
+}
