@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/acl"
 	"diskv/kv"
+	"diskv/paxos"
 )
 
 // login holds the rights of a connection. The name of its user is in clientState.
@@ -25,6 +26,7 @@ const (
 		"option can be used to authenticate the client and select the RESP protocol version at the same time"
 	errNoUsers   = "LOADING this member waits for a leader to learn the users of its group"
 	errLostUsers = "LOADING this member lost its disk, and admits nobody until it has the users of its group"
+	errNewUsers  = "LOADING this member joins its group, and admits nobody until it has the users of that group"
 	errNoMember  = "NOPERM only members of the cluster may send this command"
 	errProtected = "DENIED diskv is in protected mode: without a password it accepts only loopback addresses and unix sockets. " +
 		"Start it with --password-file, and a group also with --cluster-secret-file. In a trusted network, --protected-mode=false accepts everybody."
@@ -206,7 +208,7 @@ func (c *client) forbids(cmd *command) (refusal string) {
 	case cmd.Spec == nil && !srv.opts.Shardmaster():
 		return "" // an error about the name or the number of arguments comes before the rules
 	case l.roster.lost:
-		return errLostUsers
+		return srv.withoutUsers()
 	case !l.roster.loaded && !slices.Contains(unloadedCommands, cmd.Named.Name):
 		srv.confirmUsers(c.standBack())
 		if c.followRoster(); !l.roster.loaded {
@@ -250,10 +252,18 @@ func auth(c *client, args [][]byte) {
 	}
 }
 
+// withoutUsers returns the error of a member that copies the state into an empty directory.
+func (srv *Server) withoutUsers() string {
+	if !srv.node.Members().Voters.Has(paxos.ReplicaID(srv.opts.Index)) {
+		return errNewUsers
+	}
+	return errLostUsers
+}
+
 // logIn checks a password, or a name and a password. It answers only a failure.
 func (c *client) logIn(command []byte, credentials [][]byte) bool {
 	if c.server.roster().lost {
-		c.fail(errLostUsers)
+		c.fail(c.server.withoutUsers())
 		return false
 	}
 	begun := c.server.node.Uptime()

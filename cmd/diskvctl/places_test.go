@@ -1,0 +1,63 @@
+package main
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// changedGroup returns the status of a group whose leader, member 1, reports these fields. Each other
+// member has some fields, or an error after "!".
+func changedGroup(leader string, others map[int]string) *clusterStatus {
+	info := func(fields string) map[string]string { return parseInfo(strings.ReplaceAll(fields, " ", "\r\n")) }
+	first := member{address: "db1", info: info("member:1 membership:7 ready:1 consensus_role:leader slot_last:90 place1:state=voter " + leader)}
+	var members []member
+	for _, p := range first.places() {
+		m := member{address: p.address, place: p, info: info("ready:1 consensus_role:follower leader:1 " + others[p.id])}
+		if text, fails := strings.CutPrefix(others[p.id], "!"); fails {
+			m.err, m.info = errors.New(text), nil
+		} else if p.id == 1 {
+			m.info = first.info
+		}
+		members = append(members, m)
+	}
+	s := &clusterStatus{Groups: []groupStatus{statusOf(1, "plain", members)}}
+	s.assess()
+	return s
+}
+
+func TestStatusFollowsChangedMembers(t *testing.T) {
+	const three = "place3:address=db3,state=voter place5:address=db5,state=voter"
+	const joiner = three + " place0:address=db0,state=joining,new=1 member0:held=40"
+	for _, tt := range []struct {
+		leader  string
+		others  map[int]string
+		healthy bool
+		canLose int
+		next    string
+	}{
+		{three, nil, true, 1, "nothing to do"},
+		{three, map[int]string{5: "!refused"}, false, 0, "diskvctl member replace 5 NEW_ADDRESS"},
+		{three + " member5:silent_ms=9000", nil, false, 0, "member 5 of group 1 at db5 is not ready: the leader, member 1,"},
+		{three + ",drained=1", nil, true, 1, "diskvctl member undrain 5"},
+		{three + ",new=1", map[int]string{5: "!refused"}, false, 0, "start the new machine of member 5"},
+		{three + ",new=1 member5:held=0,snapshot_sent=10,snapshot_bytes=30", map[int]string{5: "!LOADING this member lost its disk"}, false, 0,
+			"has a new machine, which copies a snapshot: 10 bytes of 30 bytes"},
+		{joiner, map[int]string{0: "ready:0 consensus_role:joining"}, true, 1, "wait: member 0 of group 1 at db0 joins, and copies the log: slot 40 of 90"},
+		{joiner, map[int]string{0: "!LOADING this member joins its group"}, true, 1, "wait: member 0 of group 1 at db0 joins"},
+		{joiner, map[int]string{0: "!refused"}, false, 1, "diskvctl member remove 0"},
+		{three + " place6:address=db6,state=leaving", nil, true, 1, "keep member 6 of group 1 at db6 running"},
+	} {
+		s := changedGroup(tt.leader, tt.others)
+		require.Contains(t, s.Next, tt.next)
+		require.Equal(t, tt.healthy, s.Healthy, s.Next)
+		require.Equal(t, tt.canLose, s.Groups[0].CanLose, s.Next)
+	}
+}
+
+func TestPlacesOfTheFirstRelease(t *testing.T) {
+	m := member{address: "tunnel", info: parseInfo("member:1\r\nmembers:3\r\npeer0:address=a,connected=1\r\npeer2:address=c,connected=0")}
+	require.Equal(t, []string{"a", "tunnel", "c"}, m.peers())
+}
