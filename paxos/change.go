@@ -26,9 +26,17 @@ func (c *Core) Current() Members {
 	}
 	return c.members.All().Where(func(id ReplicaID) bool {
 		p := &c.lead.peers[id]
-		return id == c.cfg.ID || !p.learner && !p.busy && c.now-p.votedAt < c.cfg.ElectionTimeout && p.match >= max(c.lead.recent[0], 1)
+		return id == c.cfg.ID || !p.busy && c.answers(p) && c.keepsUp(p)
 	})
 }
+
+// answers reports whether the present machine of a place has voted lately.
+func (c *Core) answers(p *progress) bool {
+	return c.now-p.votedAt < c.cfg.ElectionTimeout && (p.replaced == 0 || p.replaced != p.incarnation.Nonce)
+}
+
+// keepsUp reports whether a member has accepted what this leader held a moment ago.
+func (c *Core) keepsUp(p *progress) bool { return !p.learner && p.match >= max(c.lead.recent[0], 1) }
 
 // noteRecent keeps the end of the log as it was half an election timeout ago, or a little earlier.
 func (c *Core) noteRecent() {
@@ -122,7 +130,7 @@ func (c *Core) raiseCommit(s Slot) (barrier bool) {
 func (c *Core) setMembers(m *Membership) {
 	for id := range ReplicaID(MaxReplicas) {
 		if c.role == Leader && m.Places[id].Since != c.members.Places[id].Since {
-			c.lead.peers[id] = progress{next: c.commit + 1, progressAt: c.now}
+			c.lead.peers[id] = progress{next: c.commit + 1, progressAt: c.now, replaced: c.vector[id].Nonce}
 		}
 	}
 	c.members = m

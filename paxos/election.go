@@ -243,7 +243,7 @@ func (c *Core) becomeLeader() {
 	c.role = Leader
 	c.leader, c.hasLeader = c.cfg.ID, true
 	c.term, c.held = el.ballot, c.commit
-	c.lead = leadership{own: c.commit, ownAt: c.now, adopted: last, barrier: barrier, recent: [2]Slot{chosenThrough, last}, recentAt: c.now}
+	c.lead = leadership{own: c.commit, ownAt: c.now, adopted: last, barrier: barrier, recent: [2]Slot{chosenThrough, last}, recentAt: c.now, electedAt: c.now}
 	for id := range c.lead.peers {
 		p := &c.lead.peers[id]
 		p.next = chosenThrough + 1

@@ -22,7 +22,9 @@ type leadership struct {
 	reads       []read
 	readRounds  [2]uint64 // rounds of the last two groups of reads
 
-	transfer transfer
+	transfer  transfer
+	electedAt time.Duration
+	unfit     Members // see Unfit
 }
 
 // progress is the leader's view of one member.
@@ -52,6 +54,7 @@ type progress struct {
 
 	incarnation Incarnation   // incarnation to which match and ackRound belong
 	vector      Vector        // newest vector in its votes
+	replaced    uint64        // nonce of a machine that has lost the place in this term, but may still answer
 	learner     bool          // a recovering member, which gets only chosen entries
 	paid        time.Duration // time until which sent entries use up its rate; see paced
 	votedAt     time.Duration // time of the last vote

@@ -37,10 +37,10 @@ func (c *Core) successor(except ...ReplicaID) (best ReplicaID, rank int) {
 	rank = rankRemoved
 	for id := range c.members.Voters.Without(c.cfg.ID).All() {
 		p, own := &c.lead.peers[id], c.members.Rank(id)
-		if slices.Contains(except, id) || c.now-p.votedAt >= c.cfg.ElectionTimeout {
+		if slices.Contains(except, id) || !c.answers(p) {
 			continue
 		}
-		if p.match < max(c.lead.recent[0], 1) {
+		if !c.keepsUp(p) || c.lead.unfit.Has(id) {
 			own = rankLagging
 		}
 		if own > rank || own == rank && c.lead.peers[best].match < p.match {
@@ -71,15 +71,23 @@ func (c *Core) TransferLeadershipTo(to ReplicaID) bool {
 	return true
 }
 
-// placementPause is the time after a failed transfer in which a leader does not hand over for the
-// sake of a rank, in election timeouts. Each attempt holds back the writes.
+// Unfit names the members that would hand the leadership back at once. A leader prefers all others.
+func (c *Core) Unfit(m Members) { c.lead.unfit = m }
+
+// placementPause is the time in which a leader does not hand over for the sake of a rank, in election
+// timeouts. It follows a failed transfer, because each attempt holds back the writes. It also follows an
+// election, because the preferred member may have handed over in order to stop or to be removed.
 const placementPause = 20
 
 // tickPlacement hands over to a current member of a higher rank. A removed leader first settles its
 // removal: it has something chosen above it.
 func (c *Core) tickPlacement() {
 	h, m := &c.lead.transfer, c.members
-	if m.Number == 0 || h.asked || c.commit <= m.At || c.commit < c.lead.change || h.until != 0 && c.now < h.until+placementPause*c.cfg.ElectionTimeout {
+	if m.Number == 0 || h.asked || c.commit <= m.At || c.commit < c.lead.change {
+		return
+	}
+	pause := placementPause * c.cfg.ElectionTimeout
+	if h.until != 0 && c.now < h.until+pause || m.Rank(c.cfg.ID) >= 0 && c.now < c.lead.electedAt+pause {
 		return
 	}
 	if to, rank := c.successor(); rank > m.Rank(c.cfg.ID) && c.Current().Has(to) {

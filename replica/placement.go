@@ -60,3 +60,11 @@ func (r *Replica) HandOver() error {
 	}
 	return errors.New("no other member is up and has caught up, so none can lead")
 }
+
+// nameUnfit tells a leader's core the members that have a wrong state or a low disk.
+func (r *Replica) nameUnfit() {
+	r.core.Unfit(r.others().Where(func(id paxos.ReplicaID) bool {
+		report := r.reports.of[id].Report
+		return report.Reload != 0 || r.lacksRoom(report)
+	}))
+}

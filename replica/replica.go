@@ -194,6 +194,7 @@ func (r *Replica) Start(now Time) {
 		r.startClock()
 		r.core.Start(now.Mono)
 		r.startPeers(true)
+		r.noteRetirement()
 		r.noteLeader()
 		return
 	}

@@ -44,6 +44,7 @@ func (r *Replica) tickReports() {
 	r.sendNotice(r.others())
 	r.broadcast(report)
 	r.spareDisks()
+	r.nameUnfit()
 	if r.exec.whole() { // for queries, which may see no batch after a snapshot
 		r.limitWorkingMemory(r.workingMemory())
 	}
