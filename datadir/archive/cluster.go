@@ -174,7 +174,7 @@ func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to sh
 		machine.Relocate(to, incarnation)
 	case datadir.Store:
 		machine.Relocate(to)
-		s.successor = paxos.ClusterID(incarnation(group))
+		s.Service, s.successor = paxos.ServiceSharded, paxos.ClusterID(incarnation(group))
 		if servers := to.Servers[group]; !slices.Equal(servers, m[i].Servers) {
 			s.Members = len(servers)
 		}

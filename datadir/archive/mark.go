@@ -53,6 +53,8 @@ func historyOf(p mark.Position) ID {
 	id := ID{paxos.ServiceSharded, paxos.GroupID(p.ID), paxos.ClusterID(p.Incarnation)}
 	if p.ID == 0 {
 		id.Service = paxos.ServiceShardmaster
+	} else if p.Converted {
+		id.Service = paxos.ServicePlain
 	}
 	return id
 }
@@ -132,11 +134,9 @@ func (h *History) pastMarks() []MarkNumber {
 	return h.Marks[:n]
 }
 
-// markedSlot returns the slot of the history in the newest mark of its cluster, or 0.
+// markedSlot returns the slot of the history in the newest mark of its cluster, or 0. A history
+// that is named plain may belong to a converted group.
 func (h *History) markedSlot(ctx context.Context) (paxos.Slot, error) {
-	if h.Service == paxos.ServicePlain {
-		return 0, nil
-	}
 	clusters, err := List(ctx, h.store, paxos.ServiceShardmaster.String())
 	for _, masters := range clusters {
 		for _, n := range slices.Backward(masters.pastMarks()) {

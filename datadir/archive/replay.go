@@ -284,6 +284,10 @@ func (s *State) isNamed() bool {
 func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label string) (paxos.ClusterID, error) {
 	const again = "to restore the same moment again, give every member a new --label"
 	if keys, ok := s.Machine.(datadir.Store); ok {
+		if keys.Converted() {
+			return 0, fmt.Errorf("at %v the group belongs to a sharded cluster, whose groups cannot go back alone:"+
+				" name the whole archive and give --group and --addresses, or give --at with a moment before diskvctl cluster create", s.Point())
+		}
 		keys.ForgetOrigins()
 		keys.ForgetSource()
 	}

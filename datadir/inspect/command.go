@@ -38,8 +38,9 @@ type Command struct {
 	// Problem is the decoding error, if any.
 	Problem string `json:"problem,omitempty"`
 
-	keys    [][]byte
-	session kv.SessionID
+	keys     [][]byte
+	converts bool // a plain group into a sharded one
+	session  kv.SessionID
 }
 
 // Watched is a key that a transaction watches.
@@ -117,7 +118,7 @@ func (d *describer) command(encoded []byte) Command {
 		if h, err := kv.ReadMigration(encoded); err != nil {
 			c.Problem = err.Error()
 		} else {
-			c.Args = words(describeMigration(&h))
+			c.Args, c.converts = words(describeMigration(&h)), h.Shardmasters != nil
 		}
 		return c
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"diskv/datadir"
@@ -68,7 +69,8 @@ type LogInfo struct {
 	Suspect    bool       `json:"suspect"`
 	Cut        string     `json:"cut,omitempty"` // the end that diskvd would truncate
 
-	changes changes
+	changes  changes
+	converts bool // see [Command]
 }
 
 // Info reads the directory and summarises it. It reports damage in Problem and continues.
@@ -99,6 +101,9 @@ func (d *Directory) Info(progress Progress) (*Info, error) {
 		return info, nil
 	}
 	info.Log, err = infoOf(d.walPath(), progress)
+	if id.Service == paxos.ServicePlain && (info.Log.converts || slices.ContainsFunc(info.Snapshots, func(s Snapshot) bool { return s.config != 0 })) {
+		info.Service = serviceNames[paxos.ServiceSharded] + ", converted from a plain one"
+	}
 	var members *paxos.Membership
 	if n := len(info.Snapshots); n > 0 {
 		info.Log.Commit, members = max(info.Log.Commit, info.Snapshots[n-1].Slot), info.Snapshots[n-1].members
@@ -153,6 +158,7 @@ func (l *LogInfo) entry(rec *Record) {
 	l.LastSlot = max(l.LastSlot, rec.Slot)
 	l.Commit = max(l.Commit, rec.Commit)
 	l.Commands += uint64(len(rec.Commands))
+	l.converts = l.converts || slices.ContainsFunc(rec.Commands, func(c Command) bool { return c.converts })
 	if t := rec.Time; t != nil {
 		if l.FirstTime == nil || t.Before(*l.FirstTime) {
 			l.FirstTime = t

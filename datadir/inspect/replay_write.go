@@ -27,7 +27,7 @@ func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, 
 		LogTime: r.logTime, WallOffset: r.wallOffset(), State: paxos.AppendHardState(nil, r.state), Level: uint16(r.level),
 	}
 	if genesis {
-		if r.id.Service != paxos.ServicePlain {
+		if r.id.Service != paxos.ServicePlain || h.Config != 0 {
 			return Snapshot{}, errors.New("--new-group: the other groups of a sharded cluster cannot go back to that point: use --resp")
 		}
 		size := r.id.Size

@@ -34,13 +34,14 @@ type Snapshot struct {
 	Problem  string    `json:"problem,omitempty"` // the error, if the file is unreadable
 
 	members *paxos.Membership // nil before the first change
+	config  uint64            // 0: none
 }
 
 func snapshotOf(info snapshot.Info) Snapshot {
 	s := Snapshot{
 		File: info.Path, Slot: info.Header.Slot, Cluster: paxos.ClusterID(info.Header.Cluster).String(), Group: info.Header.Group,
 		Time: time.Unix(0, info.Header.LogTime+info.Header.WallOffset).UTC(), Bytes: info.Size, RawBytes: info.RawBytes, Records: info.Records,
-		Digest: hex.EncodeToString(info.Digest[:]),
+		Digest: hex.EncodeToString(info.Digest[:]), config: info.Header.Config,
 	}
 	h, err := paxos.DecodeHardState(info.Header.State)
 	if err != nil {

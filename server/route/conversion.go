@@ -242,7 +242,28 @@ func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) err
 		}
 		seen[id["member"]] = address
 	}
-	return rt.checkMastersLevel(ctx, shardmasters)
+	if err := rt.checkMastersLevel(ctx, shardmasters); err != nil {
+		return err
+	}
+	return rt.checkMastersArchive(ctx, shardmasters)
+}
+
+// checkMastersArchive refuses shardmasters that would end the backups of this group. A cluster
+// returns only to the marks that they write.
+func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string) error {
+	if rt.opts.Archive == "" {
+		return nil
+	}
+	for _, address := range shardmasters {
+		v, err := rt.askPatiently(ctx, []string{address}, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte("archive")})
+		if err = cmp.Or(err, v.Err()); err != nil {
+			return err
+		}
+		if len(v.Elems) != 2 || len(v.Elems[1].Str) == 0 {
+			return fmt.Errorf("shardmaster %s has no archive, so no later moment of this group could be restored: start all shardmasters with its --archive", address)
+		}
+	}
+	return nil
 }
 
 // checkMastersLevel refuses shardmasters whose new groups would begin below the level of this one,

@@ -23,6 +23,8 @@ type Position struct {
 	Digest uint64
 	// Awaiting means that the group may install chunks, which the digest does not cover.
 	Awaiting bool
+	// Converted means that the group has formed as a plain one, which its history still shows.
+	Converted bool `json:",omitempty"`
 
 	groups []Position // of shardmasters: the addresses and incarnations in their table
 }
@@ -36,6 +38,7 @@ func OfStore(s *kv.Store, incarnation uint64) Position {
 	}
 	return Position{
 		Group: shard.Group{ID: h.Group}, Incarnation: incarnation, Slot: s.Slot(), Digest: digest(facts), Awaiting: len(h.Incoming) > 0,
+		Converted: s.Converted(),
 	}
 }
 
@@ -69,8 +72,12 @@ func (p Position) Append(dst []byte) []byte {
 	if p.Awaiting {
 		awaiting = 1
 	}
-	dst = resp.AppendArray(dst, positionFields+len(p.groups))
-	for _, n := range [positionFields]uint64{uint64(p.ID), p.Incarnation, p.Slot, p.Digest, awaiting, uint64(p.Date)} {
+	fields := []uint64{uint64(p.ID), p.Incarnation, p.Slot, p.Digest, awaiting, uint64(p.Date)}
+	if p.Converted {
+		fields = append(fields, 1) // only then, because release 0.1 refuses it
+	}
+	dst = resp.AppendArray(dst, len(fields)+len(p.groups))
+	for _, n := range fields {
 		dst = resp.AppendInt(dst, int64(n))
 	}
 	for _, g := range p.groups {
@@ -93,6 +100,10 @@ func readPosition(v resp.Value) (Position, error) {
 	}
 	p := Position{Incarnation: uint64(e[1].Int), Slot: uint64(e[2].Int), Digest: uint64(e[3].Int), Awaiting: e[4].Int != 0}
 	p.ID, p.Date = shard.GroupID(e[0].Int), e[5].Int
+	if p.ID != 0 && len(e) == positionFields+1 && e[positionFields].Kind == resp.KindInt {
+		p.Converted = true
+		return p, nil
+	}
 	for _, entry := range e[positionFields:] {
 		if len(entry.Elems) < 3 {
 			return Position{}, errMalformed

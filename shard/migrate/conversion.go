@@ -48,7 +48,7 @@ func (c *Conversion) Joins() bool { return c.stage == joinFirst }
 func (c *Conversion) Question() [][]byte {
 	switch c.stage {
 	case joinFirst:
-		args := [][]byte{word(master.Name), word("JOIN"), number(c.Group.ID)}
+		args := [][]byte{word("DISKV.SHARDS"), word("JOIN"), number(c.Group.ID)}
 		for _, address := range c.Group.Servers {
 			args = append(args, word(address))
 		}
@@ -56,9 +56,9 @@ func (c *Conversion) Question() [][]byte {
 	case readOwnStanding:
 		return AskStanding(c.Group.ID, c.Incarnation)
 	case readFirst:
-		return [][]byte{word(master.Name), word("QUERY"), number(1)}
+		return [][]byte{word("DISKV.SHARDS"), word("QUERY"), number(1)}
 	default:
-		return [][]byte{word(master.Name), word("QUERY")}
+		return [][]byte{word("DISKV.SHARDS"), word("QUERY")}
 	}
 }
 
@@ -113,7 +113,7 @@ func (c *Conversion) checkStanding(v resp.Value) error {
 
 // AskStanding returns the question whether the shardmasters know an incarnation of a group.
 func AskStanding(id shard.GroupID, incarnation uint64) [][]byte {
-	return [][]byte{word(master.Name), word("STANDING"), number(id), number(incarnation)}
+	return [][]byte{word("DISKV.SHARDS"), word("STANDING"), number(id), number(incarnation)}
 }
 
 // Knows reports whether the reply to [AskStanding] confirms the incarnation.

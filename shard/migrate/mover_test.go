@@ -133,6 +133,7 @@ func (w *world) step() {
 			g.up = !g.up
 		}
 		g.mover.SharePrograms(g.store)
+		g.mover.CopySetups(g.store)
 		if g.moved != "" {
 			g.mover.SetAddresses([]string{g.moved})
 		}
@@ -255,6 +256,8 @@ func (w *world) answer(req migrate.Request) resp.Value {
 		case "DISKV.SETTLED":
 			r := migrate.NewReport(h, g.incarnation)
 			return read(w.t, r.Append(nil, 0))
+		case "DISKV.CLUSTER":
+			return read(w.t, migrate.AppendSetup(nil, g.store, shard.GroupID(num(2)), num(3), num(4)))
 		case "DISKV.PROGRAMS":
 			if refusal := migrate.RefusePrograms(g.store, shard.GroupID(num(2)), num(3)); refusal != "" {
 				return fail(refusal)
