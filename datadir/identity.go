@@ -90,7 +90,7 @@ func (d *Dir) remains() (lost string, err error) {
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."):
+		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."), strings.HasPrefix(name, "SHARDMASTERS"):
 		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
 			if lost = "IDENTITY is missing"; d.alone() || d.lastMember() {
 				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)

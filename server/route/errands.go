@@ -39,7 +39,7 @@ func (e *errands) begins(now time.Duration) bool {
 func (e *errands) carry(req migrate.Request) {
 	servers := req.Servers
 	if servers == nil {
-		servers = e.router.View().Shardmasters
+		servers = e.router.Shardmasters()
 	}
 	e.router.tasks.Go(func() {
 		v, err := e.router.errandLinks.ask(e.router.ctx, servers, req.Args)

@@ -51,7 +51,7 @@ func (rt *Router) allowedLevel(ctx context.Context, supported release.Level) rel
 		return release.Level(v.Elems[i].Int)
 	}
 	if !rt.opts.Shardmaster() {
-		return ask(rt.View().Shardmasters, 0)
+		return ask(rt.Shardmasters(), 0)
 	}
 	for _, g := range rt.View().Placed.Groups {
 		supported = min(supported, ask(g.Servers, 1))

@@ -38,7 +38,7 @@ type Router struct {
 	relays       relays
 	sessions     *onceSessions
 	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
-	masters      atomic.Uint64            // see Masters
+	masters      masterRecords
 	health       healthRecords
 
 	levelAsked time.Time // used by followLevel only
@@ -73,6 +73,7 @@ func New(n *node.Node, addr string) *Router {
 	}
 	rt.setMembers(first, n.Members())
 	rt.view.Store(first)
+	rt.recallMasters()
 	if rt.opts.Shardmaster() {
 		rt.census = newCensus(rt)
 		n.MarkWith(rt.markedCluster)
@@ -124,7 +125,7 @@ func (rt *Router) followCluster() {
 	rt.every(healthInterval, rt.examineGroups)
 	rt.every(firstLevelInterval, rt.followLevel)
 	if !rt.opts.Shardmaster() {
-		rt.every(mastersInterval, rt.identifyMasters)
+		rt.every(mastersInterval, rt.followMasters)
 	}
 }
 

@@ -20,7 +20,8 @@ type View struct {
 	Level      release.Level // feature level of the group
 	// Service is the present service of the group. One that formed as a plain group may be sharded now.
 	Service paxos.Service
-	// Shardmasters has the addresses of --shardmasters, or else those of the conversion. It is nil
+	// Shardmasters has the addresses of --shardmasters, or else those of the conversion; [Router.Shardmasters]
+	// has the present ones. It is nil
 	// unless the group is sharded.
 	Shardmasters []string
 	// Members has the members of this group. It is never nil. [View.Addr] has their addresses.
