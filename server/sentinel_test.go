@@ -35,7 +35,7 @@ func TestSentinelPortAnswersAsASentinel(t *testing.T) {
 	}
 	require.Contains(t, c.do("PUBLISH a b"), "-ERR Only HELLO")
 	require.Contains(t, c.do("CLIENT PAUSE 1"), "-ERR this is the Sentinel port")
-	require.Contains(t, c.do("SENTINEL FAILOVER mymaster"), "-ERR SENTINEL FAILOVER does not apply")
+	require.Contains(t, c.do("SENTINEL RESET mymaster"), "-ERR SENTINEL RESET does not apply")
 	require.Equal(t, `"default"`, c.do("ACL WHOAMI"))
 	require.Equal(t, "OK", c.do("ACL SETUSER ada on"))
 	require.Contains(t, c.do("COMMAND LIST"), `"sentinel"`)

@@ -58,6 +58,8 @@ func (a adminConn) Fail(text string)           { a.c.fail(text) }
 func (a adminConn) Commands() *kv.Table        { return a.c.table.Table }
 func (a adminConn) DB() uint8                  { return a.c.state.db }
 func (a adminConn) RemoteAddr() net.Addr       { return a.c.conn.RemoteAddr() }
+func (a adminConn) LocalAddr() net.Addr        { return a.c.conn.LocalAddr() }
+func (a adminConn) Confirm() string            { return a.c.awaitLogin() }
 func (a adminConn) FromMember() bool           { return a.c.login.member }
 func (a adminConn) Backup() *admin.Backup      { return &a.c.backup }
 func (a adminConn) Pursue(p kv.Purpose) string { return a.c.pursue(p, nil) }

@@ -7,6 +7,8 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
+	"diskv/server/route"
 	"diskv/shard"
 )
 
@@ -22,6 +24,8 @@ func clusterSubcommands() []subcommand {
 			"COUNT-FAILURE-REPORTS <node-id>", "    Return number of failure reports for <node-id>."}},
 		{name: "countkeysinslot", arity: 3, since: "3.0.0", summary: "Counts the keys of a shard.", run: noKeys, usage: []string{
 			"COUNTKEYSINSLOT <slot>", "    Return the number of keys in <slot>."}},
+		{name: "failover", flags: kv.Admin, arity: -2, since: "3.0.0", summary: "Makes this member the leader of its group.", run: clusterFailover, usage: []string{
+			"FAILOVER [FORCE|TAKEOVER]", "    Move the leadership of the group to this member."}},
 		{name: "getkeysinslot", arity: 4, since: "3.0.0", summary: "Returns keys of a shard.", run: noKeys, usage: []string{
 			"GETKEYSINSLOT <slot> <count>", "    Return key names stored by current node in a slot."}},
 		{name: "info", arity: 2, since: "3.0.0", summary: "Describes the cluster in numbers.", usage: []string{
@@ -60,7 +64,7 @@ func clusterSubcommands() []subcommand {
 	// These subcommands change a cluster of Redis. In diskv, groups form by themselves,
 	// and shards move on command of the shardmasters.
 	for _, name := range []string{
-		"addslots", "addslotsrange", "bumpepoch", "delslots", "delslotsrange", "failover", "flushslots", "forget",
+		"addslots", "addslotsrange", "bumpepoch", "delslots", "delslotsrange", "flushslots", "forget",
 		"meet", "replicate", "reset", "saveconfig", "set-config-epoch", "setslot",
 	} {
 		subs = append(subs, subcommand{name: name, arity: -2, flags: kv.Admin, since: "3.0.0", summary: "Is refused: diskvctl changes the cluster.", run: clusterRefuse})
@@ -91,6 +95,28 @@ func inCluster(run func(*client, [][]byte)) func(*client, [][]byte) {
 }
 
 const errNoCluster = "ERR This instance has cluster support disabled"
+
+// clusterFailover implements CLUSTER FAILOVER. Its options have no effect, because only a majority
+// can elect a leader.
+func clusterFailover(c *client, args [][]byte) {
+	switch view := c.server.router.View(); {
+	case len(args) > 3 || len(args) == 3 && !strings.EqualFold(string(args[2]), "force") && !strings.EqualFold(string(args[2]), "takeover"):
+		c.fail(errSyntax)
+	case view.Leading:
+		c.fail("ERR You should send CLUSTER FAILOVER to a replica")
+	default:
+		c.moveLeader(view, paxos.Members(0).With(c.server.self()))
+	}
+}
+
+// moveLeader answers a command with [admin.Service.MoveLeader].
+func (c *client) moveLeader(view *route.View, target paxos.Members) {
+	if refusal := c.server.admin.MoveLeader(adminConn{c}, view, target, 0); refusal != "" {
+		c.fail(refusal)
+		return
+	}
+	c.ok()
+}
 
 // clusterRefuse refuses subcommands that change a cluster of Redis.
 func clusterRefuse(c *client, args [][]byte) {

@@ -19,6 +19,8 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 		"FOR <user> <birth> <command> [<arg> ...]", "    Run CLIENT or MONITOR here, for a client of another member."}},
 	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
 		"HEALTH", "    Return the group, and at a leader the health of each member."}},
+	subcommand{name: "members", arity: -3, since: "0.2.0", summary: "Takes a step of DISKV.MEMBERS.", run: membersOnly(leadMembers), usage: []string{
+		"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
 	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
 )
@@ -41,6 +43,10 @@ func (c *client) showAsMember() {
 }
 
 func memberHealth(c *client, _ [][]byte) { c.out = c.server.router.AppendVerdict(c.out) }
+
+func leadMembers(c *client, args [][]byte) {
+	c.out = resp.AppendValue(c.out, c.server.admin.LeadMembers(args[2:]))
+}
 
 // fromMember reports whether a member has opened the connection. Any goroutine may call it.
 func (c *client) fromMember() bool {

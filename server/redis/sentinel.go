@@ -19,7 +19,10 @@ var sentinelHandlers = container(&kv.Spec{Name: "sentinel", Arity: -2, Flags: kv
 	Complexity: "O(N) where N is the number of members", Summary: "Describes the group as Redis Sentinel does."}, nil,
 	subcommand{name: "ckquorum", arity: 3, since: "2.8.4", summary: "Checks that a majority is reachable.", run: asSentinel((*sentinel).checkQuorum), usage: []string{
 		"CKQUORUM <name>", "    Check that this member reaches enough members for an election."}},
-	unsupported("config"), unsupported("debug"), unsupported("failover"), unsupported("flushconfig"),
+	unsupported("config"), unsupported("debug"),
+	subcommand{name: "failover", arity: 3, since: "2.8.4", summary: "Moves the leadership to another member.", run: sentinelFailover, usage: []string{
+		"FAILOVER <name>", "    Move the leadership to another member."}},
+	unsupported("flushconfig"),
 	subcommand{name: "get-master-addr-by-name", arity: 3, since: "2.8.4", summary: "Returns the address of the leader.", run: sentinelAddress, usage: []string{
 		"GET-MASTER-ADDR-BY-NAME <name>", "    Return the host and the port of the leader."}},
 	unsupported("info-cache"), unsupported("is-master-down-by-addr"),
@@ -102,6 +105,18 @@ func sentinelAddress(c *client, args [][]byte) {
 	default:
 		host, port := hostPort(view.Addr(view.Leader))
 		c.out = resp.AppendStrings(resp.AppendArray(c.out, 2), host, strconv.Itoa(port))
+	}
+}
+
+// sentinelFailover implements SENTINEL FAILOVER.
+func sentinelFailover(c *client, args [][]byte) {
+	switch view := c.server.router.View(); {
+	case string(args[2]) != c.server.opts.SentinelName:
+		c.fail("ERR No such master with that name")
+	case view.Offered().Without(view.Leader) == 0:
+		c.fail("NOGOODSLAVE No suitable replica to promote")
+	default:
+		c.moveLeader(view, 0)
 	}
 }
 

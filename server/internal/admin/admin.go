@@ -42,10 +42,13 @@ type Conn interface {
 	// DB returns the selected database.
 	DB() uint8
 	RemoteAddr() net.Addr
+	LocalAddr() net.Addr
 	// FromMember reports whether the other end has proved the cluster secret.
 	FromMember() bool
 	Backup() *Backup
 
+	// Confirm makes sure that a leader has confirmed the login.
+	Confirm() (refusal string)
 	// Pursue makes sure that the user's present rules allow a purpose.
 	Pursue(kv.Purpose) (refusal string)
 	// AskLeader executes a command of the state machine for a purpose of the user.
@@ -107,8 +110,9 @@ type Service struct {
 	texts   sync.Map // values of remembered settings, by name
 	changed sync.Map // its keys are the settings that CONFIG SET has changed
 
-	backups    atomic.Int64 // running
-	inspecting sync.Mutex   // held while DEBUG reads an image
+	backups    atomic.Int64                // running
+	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
+	inspecting sync.Mutex                  // held while DEBUG reads an image
 }
 
 // New returns the service of a member.
@@ -137,7 +141,8 @@ type Subcommand struct {
 // Commands are all commands of this package. A new one needs an entry in the table of its
 // topic's file, and a method there.
 var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, commandlogCommands, latencyCommands, memoryCommands, saveCommands,
-	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, replicaOfCommands, formingCommands, debugCommands, moduleCommands, lolwutCommands)
+	backupCommands, upgradeCommands, withCurrentData(infoCommands[0]), roleCommands, replicaOfCommands, formingCommands, membersCommands, failoverCommands,
+	debugCommands, moduleCommands, lolwutCommands)
 
 // container returns the table of one command with subcommands.
 func container(spec *kv.Spec, alone Handler, subs ...Subcommand) []Command {

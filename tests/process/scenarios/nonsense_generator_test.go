@@ -20,7 +20,7 @@ type command struct {
 // disruptive matches commands whose purpose would disturb the workload. They change keys
 // without naming them, hold up or lock out other clients, or connect to other machines. In a group
 // without a secret, DISKV.FORWARDED also opens the commands of members to the generator.
-var disruptive = regexp.MustCompile(`^(flush.*|swapdb|migrate|replicaof|slaveof|failover|diskv\.(follow|members)|debug|diskv\.cluster|client\|pause|acl\|(setuser|deluser|load))$`)
+var disruptive = regexp.MustCompile(`^(flush.*|swapdb|migrate|replicaof|slaveof|(.*\|)?failover|diskv\.(follow|members|member\|members)|debug|diskv\.cluster|client\|pause|acl\|(setuser|deluser|load))$`)
 
 // commandsOf parses the reply of COMMAND. It omits disruptive commands.
 func commandsOf(v resp.Value) []command {

@@ -1,0 +1,219 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/internal/resp"
+	"diskv/internal/verdict"
+	"diskv/kv"
+	"diskv/paxos"
+	"diskv/replica"
+	"diskv/server/node"
+)
+
+// membersCommands implement DISKV.MEMBERS. Any member takes it, and passes it to the leader.
+var membersCommands = container(&kv.Spec{Name: "diskv.members", Arity: -2, Flags: kv.Admin | kv.NoScript | kv.Stale | kv.NoMulti, Group: "diskv", Since: "0.2.0",
+	Complexity: "O(N) where N is the number of members", Summary: "Lists or changes the members of the group."}, nil,
+	Subcommand{Name: "add", Arity: 3, Since: "0.2.0", Summary: "Reserves a place for a new member.", Run: (*Service).changeMembers, Usage: []string{
+		"ADD <address>", "    Reserve a place for a new member, and return its id. It counts when it has caught up."}},
+	Subcommand{Name: "describe", Arity: 2, Since: "0.2.0", Summary: "Describes the group for a new member.", Run: (*Service).describeGroup, Usage: []string{
+		"DESCRIBE", "    Return the facts of the group that diskvd --join checks first."}},
+	Subcommand{Name: "drain", Arity: 4, Since: "0.2.0", Summary: "Keeps leadership and clients away from a member, or ends that.", Run: (*Service).changeMembers, Usage: []string{
+		"DRAIN <id> (YES|NO)", "    Keep leadership and clients away from a member, or end that."}},
+	Subcommand{Name: "join", Arity: -3, Since: "0.2.0", Summary: "Gives a place to a starting member.", Run: (*Service).join, Usage: []string{
+		"JOIN <address> [REPLACE <id>]", "    Return the place of diskvd --join, and reserve it if necessary."}},
+	Subcommand{Name: "leader", Arity: 4, Since: "0.2.0", Summary: "Moves the leadership.", Run: (*Service).changeMembers, Usage: []string{
+		"LEADER (TO|FROM) <id>", "    Move the leadership to a member or away from it, and return the leader."}},
+	Subcommand{Name: "list", Arity: 2, Since: "0.2.0", Summary: "Describes the members.", Run: (*Service).listMembers, Usage: []string{
+		"LIST", "    Describe the members."}},
+	Subcommand{Name: "move", Arity: 4, Since: "0.2.0", Summary: "Changes the address of a member that keeps its disk.", Run: (*Service).changeMembers, Usage: []string{
+		"MOVE <id> <address>", "    Change the address of a member that keeps its disk."}},
+	Subcommand{Name: "priority", Arity: 4, Since: "0.2.0", Summary: "Sets the priority of a member as the leader.", Run: (*Service).changeMembers, Usage: []string{
+		"PRIORITY <id> <0-255>", "    Set the priority of a member. The member with the highest one leads."}},
+	Subcommand{Name: "remove", Arity: 3, Since: "0.2.0", Summary: "Removes a member.", Run: (*Service).changeMembers, Usage: []string{
+		"REMOVE <id>", "    Remove a member. Its process ends."}},
+	Subcommand{Name: "replace", Arity: 4, Since: "0.2.0", Summary: "Gives the place of a member to a new machine.", Run: (*Service).changeMembers, Usage: []string{
+		"REPLACE <id> <address>", "    Give the place of a member to a machine with an empty directory."}},
+)
+
+// order is a valid subcommand of DISKV.MEMBERS. A repetition has no further effect.
+type order struct {
+	verb string // the subcommand in lower case
+	replica.MemberChange
+	away bool // LEADER FROM
+}
+
+// changeKinds has the change of each subcommand that makes one.
+var changeKinds = map[string]replica.ChangeKind{
+	"add": replica.AddMember, "join": replica.AddMember, "remove": replica.RemoveMember, "replace": replica.ReplaceMember,
+	"move": replica.MoveMember, "priority": replica.SetPriority, "drain": replica.SetDrained,
+}
+
+// parseOrder reads a subcommand and its arguments.
+func parseOrder(words [][]byte) (o order, err error) {
+	o.verb = strings.ToLower(string(words[0][:min(len(words[0]), maxText)]))
+	o.Kind = changeKinds[o.verb]
+	is := func(i int, word string) bool { return strings.EqualFold(string(words[i]), word) }
+	var id, address []byte
+	switch n := len(words); {
+	case n == 1 && o.verb == "list":
+		return o, nil
+	case n == 2 && o.Kind == replica.AddMember:
+		id, address = []byte("0"), words[1]
+	case n == 2 && o.verb == "remove":
+		id = words[1]
+	case n == 3 && (o.verb == "replace" || o.verb == "move"):
+		id, address = words[1], words[2]
+	case n == 3 && o.verb == "drain" && (is(2, "yes") || is(2, "no")):
+		id, o.Drained = words[1], is(2, "yes")
+	case n == 3 && o.verb == "leader" && (is(1, "to") || is(1, "from")):
+		id, o.away = words[2], is(1, "from")
+	case n == 3 && o.verb == "priority":
+		priority, ok := resp.ParseInt(words[2])
+		if !ok || priority < 0 || priority > 255 {
+			return o, errors.New("a priority is a number from 0 to 255")
+		}
+		id, o.Priority = words[1], uint8(priority)
+	case n == 4 && o.verb == "join" && is(2, "replace"):
+		id, address, o.Kind = words[3], words[1], replica.ReplaceMember
+	default:
+		return o, errors.New("syntax error")
+	}
+	number, ok := resp.ParseInt(id)
+	if !ok || number < 0 || number >= paxos.MaxReplicas {
+		return o, fmt.Errorf("the id of a member is a number from 0 to %d: see diskvctl member list", paxos.MaxReplicas-1)
+	}
+	o.ID, o.Address = paxos.ReplicaID(number), string(address)
+	if o.Kind == replica.AddMember || o.Kind == replica.ReplaceMember || o.Kind == replica.MoveMember {
+		err = checkAddress(o.Address)
+	}
+	return o, err
+}
+
+// orderPatience is the time after which an unfinished change answers TRYAGAIN with its state.
+const orderPatience = time.Second
+
+// changeMembers implements the subcommands that change the members or the leader.
+func (s *Service) changeMembers(c Conn, args [][]byte) {
+	o, err := parseOrder(args[1:])
+	if err != nil {
+		c.Fail("ERR " + err.Error())
+		return
+	}
+	if refusal := c.Confirm(); refusal != "" {
+		c.Fail(refusal)
+		return
+	}
+	if err := s.prepareAlone(c, &o); err != nil {
+		replyValue(c, refusalOf(err))
+		return
+	}
+	replyValue(c, s.insist(c, orderPatience, args[1:], nil))
+}
+
+// insist repeats an order at the leader while the answer is TRYAGAIN, until the time is up or
+// givenUp, which may be nil, returns true. It returns the last answer.
+func (s *Service) insist(c Conn, limit time.Duration, words [][]byte, givenUp func() bool) resp.Value {
+	reply := errorValue("TRYAGAIN the client has left")
+	c.Await(limit, func() bool {
+		reply = s.askLeader(words)
+		return verdict.CodeOf(reply.Err()) != verdict.TryAgain || givenUp != nil && givenUp()
+	})
+	return reply
+}
+
+// leaderPatience limits the wait for one answer of the leader.
+const leaderPatience = time.Second
+
+// askLeader passes an order to the leader once.
+func (s *Service) askLeader(words [][]byte) resp.Value {
+	v := s.Router.View()
+	switch {
+	case v.Leading:
+		return s.LeadMembers(words)
+	case !v.Known:
+		return errorValue("TRYAGAIN " + v.Why)
+	}
+	reply := s.Router.QueryLeader(leaderPatience, slices.Concat(arguments("DISKV.MEMBER", "MEMBERS"), words))
+	switch code := verdict.CodeOf(reply.Err()); {
+	case reply.Kind == 0, code == verdict.Loading, code == verdict.ClusterDown:
+		return errorValue(fmt.Sprintf("TRYAGAIN the leader, member %d at %s, does not answer", v.Leader, v.LeaderAddr))
+	case strings.HasPrefix(string(reply.Str), "ERR unknown command"):
+		return errorValue(fmt.Sprintf("ERR the leader, member %d, runs an older release: upgrade it first, see diskvctl upgrade status", v.Leader))
+	}
+	return reply
+}
+
+// LeadMembers takes the next step of a subcommand of DISKV.MEMBERS, if this member leads. The
+// answer is TRYAGAIN while the subcommand is unfinished.
+func (s *Service) LeadMembers(words [][]byte) (reply resp.Value) {
+	o, err := parseOrder(words)
+	if err != nil {
+		return errorValue("ERR " + err.Error())
+	}
+	stopped := s.Node.Do(func(r *replica.Replica) { reply, err = s.lead(r, &o) })
+	if stopped != nil {
+		return refusalOf(stopped)
+	}
+	if err != nil {
+		return refusalOf(err)
+	}
+	return reply
+}
+
+// refusalOf returns the reply for the error of a step.
+func refusalOf(err error) resp.Value {
+	switch {
+	case errors.Is(err, node.ErrStopped):
+		return errorValue("TRYAGAIN the leader stops")
+	case errors.Is(err, replica.ErrNotLeader):
+		return errorValue("TRYAGAIN the group elects a leader")
+	case errors.Is(err, replica.ErrPending):
+		return errorValue("TRYAGAIN " + strings.TrimPrefix(err.Error(), replica.ErrPending.Error()+": "))
+	}
+	return errorValue("ERR " + err.Error())
+}
+
+// lead is [Service.LeadMembers] on the event loop.
+func (s *Service) lead(r *replica.Replica, o *order) (resp.Value, error) {
+	self := paxos.ReplicaID(s.opts.Index)
+	switch _, _, leading := r.Leader(); {
+	case !leading:
+		return resp.Value{}, replica.ErrNotLeader
+	case o.verb == "list":
+		return s.memberList(r), nil
+	case o.verb == "join":
+		return s.admit(r, o)
+	case o.verb == "leader" && !o.away:
+		return intValue(self), r.MoveLeader(o.ID)
+	case o.verb == "leader" && o.ID == self:
+		return resp.Value{}, r.HandOver()
+	case o.verb == "leader":
+		return intValue(self), nil
+	}
+	if err := s.checkNewcomer(r.Members(), o); err != nil {
+		return resp.Value{}, err
+	}
+	id, err := r.ChangeMembers(o.MemberChange)
+	return intValue(id), err
+}
+
+func replyValue(c Conn, v resp.Value) {
+	if v.Err() != nil {
+		c.Fail(string(v.Str))
+		return
+	}
+	c.Reply(resp.AppendValue(nil, v))
+}
+
+func errorValue(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
+
+func textValue(text string) resp.Value { return resp.Value{Kind: resp.KindBulk, Str: []byte(text)} }
+
+func intValue[T ~int | ~int64 | ~uint8 | ~uint64](n T) resp.Value {
+	return resp.Value{Kind: resp.KindInt, Int: int64(n)}
+}
