@@ -21,8 +21,7 @@ type View struct {
 	// Service is the present service of the group. One that formed as a plain group may be sharded now.
 	Service paxos.Service
 	// Shardmasters has the addresses of --shardmasters, or else those of the conversion; [Router.Shardmasters]
-	// has the present ones. It is nil
-	// unless the group is sharded.
+	// has the present ones. It is nil unless the group is sharded.
 	Shardmasters []string
 	// Members has the members of this group. It is never nil. [View.Addr] has their addresses.
 	Members *paxos.Membership

@@ -1,0 +1,281 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"diskv/internal/cli"
+	"diskv/paxos"
+	"diskv/shard"
+)
+
+func (a *app) member() *cobra.Command {
+	g := &chosenGroup{app: a}
+	return g.withFlags(cli.Parent(&cobra.Command{
+		Use: "member", Short: "Show or change the members of a group",
+		Long: `Show or change the members of a group while it serves. A change that would cost the group
+its majority is refused. Every command may be repeated.`,
+	}, &cobra.Command{
+		Use: "list", Short: "List the members, and how far each has caught up", Args: cli.Arguments(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return g.open(cmd.Context(), func(context.Context) error { return g.printList() })
+		},
+	}, g.waiting(&cobra.Command{
+		Use: "add ADDRESS", Short: "Add a member", Args: cli.Arguments(1, 1), RunE: g.changing(g.add),
+		Long: `Reserve a place for a new member, print the command that starts it, and wait until it has
+caught up and counts. diskvd --join alone does the same.`,
+		Example: "  diskvctl member add 10.0.0.4:7379",
+	}), g.waiting(&cobra.Command{
+		Use: "remove ID", Short: "Remove a member", Args: cli.Arguments(1, 1), RunE: g.changing(g.remove),
+		Long: "Remove a member. If it leads, it hands over first. Its process ends, and its directory cannot be used again.",
+	}), g.waiting(&cobra.Command{
+		Use: "replace ID ADDRESS", Short: "Give the place of a member to a new machine", Args: cli.Arguments(2, 2), RunE: g.changing(g.replace),
+		Long: `Give the place of a member to a machine with an empty directory, print the command that
+starts it, and wait until it has caught up. If ADDRESS is a member already, ID is removed
+as soon as that one counts.`,
+		Example: "  diskvctl member replace 2 10.0.0.4:7379",
+	}), g.waiting(&cobra.Command{
+		Use: "move ID ADDRESS", Short: "Change the address of a member that keeps its disk", Args: cli.Arguments(2, 2), RunE: g.changing(g.move),
+	}), g.waiting(&cobra.Command{
+		Use: "priority ID N", Short: "Set the priority of a member as the leader", Args: cli.Arguments(2, 2), RunE: g.changing(g.prioritize),
+		Long: "Set the priority of a member, from 0 (the default) to 255. A leader hands over to a member with\na higher one that has caught up.",
+	}), g.waiting(&cobra.Command{
+		Use: "drain ID", Short: "Move leadership and clients away from a member", Args: cli.Arguments(1, 1), RunE: g.changing(g.drain),
+		Long: `Prepare a member for maintenance. It hands over its leadership and fails /readyz, and Sentinel
+and CLUSTER no longer offer it. It still votes and serves its connected clients.`,
+	}), g.waiting(&cobra.Command{
+		Use: "undrain ID", Short: "End the drain of a member", Args: cli.Arguments(1, 1), RunE: g.changing(g.undrain),
+	})))
+}
+
+func (a *app) leader() *cobra.Command {
+	g := &chosenGroup{app: a}
+	return g.withFlags(cli.Parent(&cobra.Command{Use: "leader", Short: "Move the leadership of a group"}, g.waiting(&cobra.Command{
+		Use: "move [ID]", Short: "Make another member the leader", Args: cli.Arguments(0, 1), RunE: g.changing(g.moveLeader),
+		Long: "Make a member the leader, or without an ID the best other one. Commands wait meanwhile.",
+	})))
+}
+
+// memberArguments are the arguments of a change, by their placeholders. id is -1 if there is none.
+type memberArguments struct {
+	id, priority int
+	address      string
+}
+
+func readMemberArguments(use string, args []string) (memberArguments, error) {
+	out := memberArguments{id: -1}
+	for i, arg := range args {
+		n, err := strconv.Atoi(strings.TrimSpace(arg))
+		switch strings.Trim(strings.Fields(use)[1+i], "[]") {
+		case "ID":
+			if err != nil || n < 0 || n >= paxos.MaxReplicas {
+				return out, cli.Usage("ID %q: must be a number from 0 to %d; diskvctl member list shows the ids", arg, paxos.MaxReplicas-1)
+			}
+			out.id = n
+		case "N":
+			if err != nil || n < 0 || n > 255 {
+				return out, cli.Usage("priority %q: must be a number from 0 to 255", arg)
+			}
+			out.priority = n
+		default:
+			if err := shard.CheckAddress(arg); err != nil {
+				return out, cli.UsageError{Err: err}
+			}
+			out.address = arg
+		}
+	}
+	return out, nil
+}
+
+// changing returns the action of a change.
+func (g *chosenGroup) changing(change func(context.Context, memberArguments) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		parsed, err := readMemberArguments(cmd.Use, args)
+		if err != nil {
+			return err
+		}
+		return g.open(cmd.Context(), func(ctx context.Context) error {
+			if err := g.list.require(parsed.id); err != nil && parsed.id >= 0 {
+				return err
+			}
+			return change(ctx, parsed)
+		})
+	}
+}
+
+// memberChange is the JSON output of a change: the list after it, and the member that it concerns.
+type memberChange struct {
+	Member int    `json:"member"`
+	Start  string `json:"start,omitempty"` // the command for a new machine
+	memberList
+}
+
+func (g *chosenGroup) report(id int, format string, args ...any) error {
+	return g.Line(memberChange{Member: id, memberList: g.list}, format, args...)
+}
+
+func (g *chosenGroup) add(ctx context.Context, a memberArguments) error {
+	id, err := g.order(ctx, "ADD", a.address)
+	if err != nil {
+		return err
+	}
+	return g.welcome(ctx, id)
+}
+
+func (g *chosenGroup) replace(ctx context.Context, a memberArguments) error {
+	id, err := g.order(ctx, "REPLACE", strconv.Itoa(a.id), a.address)
+	if err != nil {
+		return err
+	}
+	return g.welcome(ctx, id)
+}
+
+// welcome tells the operator how to start a new member, and waits until it counts.
+func (g *chosenGroup) welcome(ctx context.Context, id int) error {
+	out := memberChange{Member: id}
+	pending := func() string {
+		switch m, ok := g.list.member(id); {
+		case !ok || m.State == stateVoter && m.Health == healthCurrent:
+			return ""
+		case m.Health == healthCurrent:
+			return "has caught up, and counts with the next change"
+		case m.Health == healthSilent:
+			return "is not running yet, or the leader cannot reach it"
+		default:
+			return g.list.progress(&m)
+		}
+	}
+	if m, _ := g.list.member(id); m.Health != healthCurrent {
+		out.Start = g.startCommand(ctx, &m)
+		to := g.Out
+		if g.JSON {
+			to = g.Err
+		}
+		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Start it on its machine, with an empty directory and the files of the others:\n\n    %s\n\n", m.Address, id, out.Start)
+	}
+	if g.wait > 0 {
+		if state, done := g.await(ctx, g.wait, fmt.Sprint("member ", id), pending); !done {
+			return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("member %d keeps its place, but does not count yet: %s; see diskvctl member list", id, state)}
+		}
+	}
+	if err := g.list.require(id); err != nil {
+		return err
+	}
+	out.memberList = g.list
+	if pending() != "" {
+		return g.Line(out, "member %d counts when it has caught up: see diskvctl member list", id)
+	}
+	return g.Line(out, "member %d counts: %s", id, g.list.summary())
+}
+
+// inherited are the settings in which a new member must match the others, with the flags of the same name.
+var inherited = []string{"dir", "cluster-secret-file", "password-file", "tls-cert-file", "tls-key-file", "tls-ca-file"}
+
+// startCommand returns the command line of a new member. Its paths are those of a running member, as
+// far as the user may read them.
+func (g *chosenGroup) startCommand(ctx context.Context, m *listedMember) string {
+	ctx, cancel := g.limited(ctx)
+	defer cancel()
+	var others []string
+	sameHost := false
+	for _, other := range g.list.Members {
+		if other.State == stateVoter && other.ID != m.ID {
+			others = append(others, other.Address)
+			sameHost = sameHost || hostOf(other.Address) == hostOf(m.Address)
+		}
+	}
+	words := []string{"diskvd", "--join", strings.Join(others, ","), "--listen", m.Address}
+	v, _ := g.client.Ask(ctx, g.members[0], append([]string{"CONFIG", "GET", "tls-auth-clients", "protected-mode"}, inherited...)...)
+	settings := fieldsOf(v)
+	for _, name := range inherited {
+		switch value := string(settings[name].Str); {
+		case name == "dir" && (value == "" || sameHost):
+			words = append(words, "--dir", fmt.Sprint("diskv-member-", m.ID))
+		case value != "":
+			words = append(words, "--"+name, value)
+		}
+	}
+	if string(settings["tls-auth-clients"].Str) == "yes" {
+		words = append(words, "--tls-auth-clients")
+	}
+	if string(settings["protected-mode"].Str) == "no" {
+		words = append(words, "--protected-mode=false")
+	}
+	for i, word := range words {
+		words[i] = shellWord(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// hostOf returns an address without its port, or "unix".
+func hostOf(address string) string { return address[:max(strings.LastIndexByte(address, ':'), 0)] }
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+func (g *chosenGroup) remove(ctx context.Context, a memberArguments) error {
+	m, _ := g.list.member(a.id)
+	if _, err := g.order(ctx, "REMOVE", strconv.Itoa(a.id)); err != nil {
+		return err
+	}
+	return g.report(a.id, "member %d at %s is removed, and its machine may be switched off: %s", a.id, m.Address, g.list.summary())
+}
+
+func (g *chosenGroup) move(ctx context.Context, a memberArguments) error {
+	if _, err := g.order(ctx, "MOVE", strconv.Itoa(a.id), a.address); err != nil {
+		return err
+	}
+	return g.report(a.id, "the group looks for member %d at %s: unless it answers there, restart it with its directory and --listen %s", a.id, a.address, shellWord(a.address))
+}
+
+func (g *chosenGroup) prioritize(ctx context.Context, a memberArguments) error {
+	if _, err := g.order(ctx, "PRIORITY", strconv.Itoa(a.id), strconv.Itoa(a.priority)); err != nil {
+		return err
+	}
+	return g.report(a.id, "member %d has priority %d", a.id, a.priority)
+}
+
+func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
+	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "YES"); err != nil {
+		return err
+	}
+	leader, err := g.order(ctx, "LEADER", "FROM", strconv.Itoa(a.id))
+	if err != nil {
+		return fmt.Errorf("member %d is drained, but may still lead: %w", a.id, err)
+	}
+	return g.report(a.id, "member %d is drained and may be stopped; member %d leads. Afterwards run: diskvctl member undrain %d", a.id, leader, a.id)
+}
+
+func (g *chosenGroup) undrain(ctx context.Context, a memberArguments) error {
+	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "NO"); err != nil {
+		return err
+	}
+	return g.report(a.id, "member %d takes clients again, and may lead", a.id)
+}
+
+func (g *chosenGroup) moveLeader(ctx context.Context, a memberArguments) error {
+	way := "TO"
+	if a.id < 0 {
+		if state, done := g.await(ctx, g.timeout, "waiting", func() string { return "" }); !done {
+			return fmt.Errorf("%s: see diskvctl status", state)
+		}
+		way, a.id = "FROM", *g.list.Leader
+	}
+	leader, err := g.order(ctx, "LEADER", way, strconv.Itoa(a.id))
+	if err != nil {
+		return err
+	}
+	m, _ := g.list.member(leader)
+	return g.report(leader, "member %d at %s leads %s", leader, m.Address, g.list.name())
+}
