@@ -64,6 +64,7 @@ var arrows = map[string][]string{
 	"server/internal/admin": {
 		"server/internal", "server/config", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/acl", "internal/backlog", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
+		"internal/verdict", "shard",
 	},
 	"server/internal/duty":     {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/follow":   {"server/config", "server/node", "replica", "paxos", "kv", "internal/certs", "internal/ingest", "internal/release", "internal/resp", "internal/upstream"},

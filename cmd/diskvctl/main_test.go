@@ -136,6 +136,10 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 		"shard balance --wait -1":  `--wait "-1": must be a duration such as 100ms or 5s`,
 		"shard balance --wait=-1s": "--wait -1s: must not be negative",
 		"shard query x":            `config "x": must be a non-negative integer`,
+		"member remove 7":          `ID "7": must be a number from 0 to 6; diskvctl member list shows the ids`,
+		"member priority 1 256":    `priority "256": must be a number from 0 to 255`,
+		"member add here":          `address "here" is neither host:port nor unix:/path`,
+		"leader move --group x":    `--group "x": must be the number of a group, or shardmasters`,
 		"completion tcsh":          `shell "tcsh": must be bash, zsh or fish`,
 	} {
 		got := ctl(t, strings.Fields(line)...)

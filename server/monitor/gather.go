@@ -111,7 +111,7 @@ func (m *Monitor) gather() (*cluster, error) {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), gatherTimeout)
 		defer cancel()
-		s := &survey{own: own, shardmasters: m.router.View().Shardmasters, answers: make(map[string]answer)}
+		s := &survey{own: own, shardmasters: m.router.Shardmasters(), answers: make(map[string]answer)}
 		for addrs := s.unasked(); len(addrs) > 0; addrs = s.unasked() { // an answer may name further members
 			m.router.Reports(ctx, addrs, stateTopic, s.take)
 		}

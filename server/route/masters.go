@@ -10,16 +10,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/datadir"
 	"diskv/paxos"
+	"diskv/server/node"
 	"diskv/shard"
 )
 
 // masterRecords hold this member's knowledge of the shardmasters.
 type masterRecords struct {
-	cluster atomic.Uint64                        // see Router.Masters
-	learned atomic.Pointer[datadir.Shardmasters] // nil: the given addresses hold
-	asked   string                               // the one that answered last; used by followMasters only
+	cluster atomic.Uint64                     // see Router.Masters
+	learned atomic.Pointer[node.Shardmasters] // nil: the given addresses hold
+	asked   string                            // the one that answered last; used by followMasters only
 }
 
 // mastersInterval is the time between two questions to the shardmasters. Their cluster id
@@ -48,7 +48,7 @@ func (rt *Router) givenMasters() []string { return rt.View().Shardmasters }
 
 // learnedMasters returns the addresses that the shardmasters have named, or nil. An operator who
 // gives other addresses overrules them.
-func (rt *Router) learnedMasters() *datadir.Shardmasters {
+func (rt *Router) learnedMasters() *node.Shardmasters {
 	if learned := rt.masters.learned.Load(); learned != nil && slices.Equal(learned.Given, rt.givenMasters()) {
 		return learned
 	}
@@ -66,7 +66,7 @@ func (rt *Router) recallMasters() {
 
 // masterAnswer is a shardmaster's account of its group.
 type masterAnswer struct {
-	datadir.Shardmasters
+	node.Shardmasters
 	from  string
 	ready bool
 }
@@ -101,7 +101,7 @@ func (rt *Router) followMasters(ctx context.Context) {
 
 // bestAnswer returns the newest answer, or nil. Those of the known shardmasters have precedence, and
 // others replace them only if they serve: an old address may belong to another cluster by now.
-func bestAnswer(answers []*masterAnswer, known *datadir.Shardmasters) (best *masterAnswer) {
+func bestAnswer(answers []*masterAnswer, known *node.Shardmasters) (best *masterAnswer) {
 	rank := func(a *masterAnswer) []uint64 {
 		var familiar, ready uint64
 		if known != nil && a.Cluster == known.Cluster {
@@ -120,7 +120,7 @@ func bestAnswer(answers []*masterAnswer, known *datadir.Shardmasters) (best *mas
 	return best
 }
 
-func (rt *Router) learnMasters(s datadir.Shardmasters) {
+func (rt *Router) learnMasters(s node.Shardmasters) {
 	s.Given = rt.givenMasters()
 	if !slices.Equal(s.Addresses, rt.Shardmasters()) {
 		rt.node.Logger().Info("the shardmasters have changed", "addresses", strings.Join(s.Addresses, ","))

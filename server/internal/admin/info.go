@@ -275,7 +275,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	field(w, "phase", id.Phase)
 	field(w, "epoch", id.Incarnation.Epoch)
 	field(w, "boot", id.Boot)
-	if masters := s.Router.View().Shardmasters; len(masters) > 0 {
+	if masters := s.Router.Shardmasters(); len(masters) > 0 {
 		field(w, "shardmasters", strings.Join(masters, ","))
 	}
 	field(w, "ready", boolInt(st.Ready))

@@ -12,7 +12,6 @@ import (
 	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/server/transport"
 	"diskv/shard"
 )
 
@@ -120,7 +119,10 @@ const goneAfter = 2 * time.Second
 
 // checkGone returns nil if the machine of a member no longer answers.
 func (s *Service) checkGone(r *replica.Replica, id paxos.ReplicaID) error {
-	connected := slices.ContainsFunc(s.Node.Peers(), func(p transport.PeerStatus) bool { return p.Peer == uint8(id) && p.Receiving })
+	connected := false
+	for _, p := range s.Node.Peers() {
+		connected = connected || p.Peer == uint8(id) && p.Receiving
+	}
 	disk, address := r.Status().Disks[id], r.Members().Places[id].Address
 	switch {
 	case int(id) == s.opts.Index || connected && disk.Heard && disk.Silence < goneAfter/4:
