@@ -147,8 +147,22 @@ func (ch *change) print(out changeJSON, after *shard.Config) {
 		ch.Printf("nothing to do: config %d already matches\n", out.Config)
 		return
 	}
+	ch.printMoves(out.Moves)
+	switch {
+	case ch.dryRun:
+		ch.Printf("dry run: would create config %d with %s\n", out.Config, cli.Count(len(after.Groups), "group"))
+	case out.Settled && ch.leaving != 0:
+		ch.Printf("created config %d; group %d is drained: its processes can be stopped\n", out.Config, ch.leaving)
+	case out.Settled:
+		ch.Printf("created config %d; migration complete\n", out.Config)
+	default:
+		ch.Printf("created config %d\n", out.Config)
+	}
+}
+
+func (ch *change) printMoves(moves []move) {
 	var rows [][]string
-	for _, m := range out.Moves {
+	for _, m := range moves {
 		from := "none"
 		if m.From != 0 {
 			from = fmt.Sprint("group ", m.From)
@@ -159,15 +173,5 @@ func (ch *change) print(out changeJSON, after *shard.Config) {
 		ch.Table([]string{"FROM", "TO", "SHARDS", "RANGES"}, rows)
 	} else {
 		ch.Printf("no shards to move\n")
-	}
-	switch {
-	case ch.dryRun:
-		ch.Printf("dry run: would create config %d with %s\n", out.Config, cli.Count(len(after.Groups), "group"))
-	case out.Settled && ch.leaving != 0:
-		ch.Printf("created config %d; group %d is drained: its processes can be stopped\n", out.Config, ch.leaving)
-	case out.Settled:
-		ch.Printf("created config %d; migration complete\n", out.Config)
-	default:
-		ch.Printf("created config %d\n", out.Config)
 	}
 }

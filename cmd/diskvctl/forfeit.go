@@ -11,6 +11,7 @@ import (
 	"diskv/client"
 	"diskv/internal/cli"
 	"diskv/shard"
+	"diskv/shard/master"
 )
 
 // forfeit gives up a group that is permanently lost.
@@ -31,6 +32,7 @@ migrated to it keep their data.
 
 If the group comes back, it serves nothing. To remove a running group, use leave.`,
 	}
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the moves without applying them")
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&f.force, "force", false, "forfeit the group even if one of its members responds")
 	c.Flags().DurationVar(&f.wait, "wait", 10*time.Minute, "how long to wait until the other groups serve its shards; 0 returns at once")
@@ -49,11 +51,27 @@ func (f *forfeit) run(cmd *cobra.Command, args []string) (err error) {
 		if err := f.confirm(request, config); err != nil {
 			return err
 		}
+		if f.dryRun {
+			return f.showPlan(config)
+		}
 		out := changeJSON{Before: config.Num, Moves: []move{}}
 		if err := f.commit(cmd.Context(), &out); err != nil {
 			return err
 		}
 		return f.Line(out, "group %d forfeited in config %d", f.id, out.Config)
+	})
+}
+
+// showPlan prints the moves of a dry run.
+func (f *forfeit) showPlan(before *shard.Config) error {
+	after, err := master.Preview(before, client.Query(master.Name, "FORFEIT", fmt.Sprint(f.id)).Args)
+	if err != nil {
+		return err
+	}
+	out := changeJSON{Before: before.Num, Config: after.Num, DryRun: true, Moves: movesBetween(before, after)}
+	return f.Result(out, func() {
+		f.printMoves(out.Moves)
+		f.Printf("dry run: would discard all data held only by group %d; those shards would start empty\n", f.id)
 	})
 }
 
@@ -74,7 +92,7 @@ func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
 				m.address, f.id, f.id)
 		}
 	}
-	if f.yes {
+	if f.yes || f.dryRun {
 		return nil
 	}
 	return f.Confirm(f.Err, fmt.Sprintf("Group %d owns %s. All data held only by this group will be lost permanently.\n"+

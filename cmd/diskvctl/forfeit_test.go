@@ -34,6 +34,7 @@ func TestForfeitLostGroup(t *testing.T) {
 	refused("group 7 is not known to the shardmasters", "", "7")
 	refused("of group 2 still responds: use diskvctl shard leave 2", "2\n", "2")
 	two.Stop(0)
+	require.Regexp(t, `group 2 +group 1 +8192 .*\ndry run: would discard all data held only by group 2`, do("shard", "forfeit", "2", "--dry-run").stdout)
 	refused("not confirmed: nothing was changed", "yes\n", "2")
 
 	got := ctlWith(t, noEnv, "2\n", "--addr", masters.Addrs[0], "shard", "forfeit", "2")
