@@ -119,13 +119,16 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 		return member.Log, nil
 	}
 	rep, report, err := r.dir.replay(read)
+	if rep != nil {
+		r.state = rep.Machine()
+	}
 	if err == nil && r.Identity.Alone() { // a single node has chosen everything in its log
 		_, err = rep.AcceptAll()
 	}
 	if err == nil {
 		st := rep.Status()
 		r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
-		r.Voters, r.state = rep.Members().Voters, rep.Machine()
+		r.Voters = rep.Members().Voters
 	}
 	return report, err
 }

@@ -157,7 +157,7 @@ func TestClusterCreateUnderLoad(t *testing.T) {
 
 func TestMembersReturnToAConvertedGroup(t *testing.T) {
 	t.Parallel()
-	g, masters := inproc.Start(t, 3, withForwarding), inproc.StartShardmasters(t, 1)
+	g, masters := inproc.Start(t, 3, withForwarding, func(o *server.Options) { o.Replica.WindowBytes = 64 << 10 }), inproc.StartShardmasters(t, 1)
 	second := inproc.StartSharded(t, masters, 2, 1)
 	old := openClient(t, g)
 	require.NoError(t, old.Put(t.Context(), "a", []byte("before")))
@@ -180,6 +180,10 @@ func TestMembersReturnToAConvertedGroup(t *testing.T) {
 		lost    bool
 	}{{sharded, false}, {plain, false}, {sharded, true}, {plain, true}, {sharded, true}, {plain, false}} {
 		if i == 3 { // the others now send a snapshot instead of their log
+			require.NotContains(t, g.Logs[absent].String(), "snapshot installed")
+			for range 8 {
+				require.NoError(t, old.Put(t.Context(), "b", make([]byte, 32<<10)))
+			}
 			for other := range 3 {
 				if other != absent {
 					dialPlain(t, g.Addrs[other]).expect("OK", "SAVE")
@@ -197,5 +201,33 @@ func TestMembersReturnToAConvertedGroup(t *testing.T) {
 		c.expect("after", "GET", "a")
 		require.Contains(t, c.do("INFO", "diskv"), "shardmasters:"+masters.Addrs[0])
 		g.Stop(absent)
+	}
+	require.Contains(t, g.Logs[absent].String(), "snapshot installed")
+}
+
+func TestMembersChangeAroundAConversion(t *testing.T) {
+	t.Parallel()
+	g, masters := inproc.Start(t, 1, inproc.Joinable, withSecret, withForwarding), inproc.StartShardmasters(t, 1, withSecret)
+	second := inproc.StartSharded(t, masters, 2, 1, withSecret)
+	dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "SET", "a", "v")
+	heir := g.Join()
+	do := loggedIn(t, g.Addrs[heir])
+	succeed := func(args ...string) {
+		t.Helper()
+		got := do(args...)
+		require.Equal(t, cli.ExitOK, got.status, got.stdout+got.stderr)
+	}
+	succeed("member", "remove", "0")
+	require.Error(t, g.AwaitEnd(0))
+	succeed("cluster", "create", masters.Addrs[0])
+	succeed("shard", "join", "2", second.Addrs[0])
+
+	withFlag := func(o *server.Options) { o.Service, o.Shardmasters = paxos.ServiceSharded, masters.Addrs }
+	for _, i := range []int{g.Join(), g.Join(withFlag)} {
+		g.Stop(i)
+		g.Run(i)
+		awaitService(t, g, i, paxos.ServiceSharded)
+		dialPlain(t, g.Addrs[i], clusterPassword).expect("v", "GET", "a")
+		retried(t, g.Addrs[i], do, "shard", "query", "--json")
 	}
 }
