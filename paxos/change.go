@@ -139,14 +139,13 @@ func (c *Core) setMembers(m *Membership) {
 // commitTo raises the commit index. A leader whose index passes a barrier must count under the new
 // voters, and these have not promised its ballot. So it campaigns again.
 func (c *Core) commitTo(s Slot) {
-	if !c.raiseCommit(s) {
-		return
-	}
-	// The index must be durable before the next Accepted. A removed member may be switched off after
-	// that vote, and a replica that forgot the Change would ask for it for ever.
-	c.stateDirty = true
+	before := c.members
+	barrier := c.raiseCommit(s)
+	// An index that passes a Change must be durable before the next Accepted. A member may be switched
+	// off or moved after that vote, and a replica that forgot the Change would ask for it for ever.
+	c.stateDirty = c.stateDirty || c.members != before
 	switch {
-	case c.role != Leader:
+	case !barrier || c.role != Leader:
 	case c.mayCampaign():
 		c.campaign()
 	default:

@@ -80,7 +80,8 @@ type fixedSource uint64
 
 func (s fixedSource) Uint64() uint64 { return uint64(s)<<61 | 0x0fedcba987654321 }
 
-func newCluster(t *testing.T, cfg Config) *cluster {
+// newCluster returns a group that has formed, and some empty machines that may join it.
+func newCluster(t *testing.T, cfg Config, joiners int) *cluster {
 	t.Helper()
 	c := &cluster{t: t, cfg: cfg, cuts: map[[2]ReplicaID]bool{}, chosen: map[Slot]Entry{}}
 	genesis := &HardState{}
@@ -89,6 +90,10 @@ func newCluster(t *testing.T, cfg Config) *cluster {
 		n.log = []diskRecord{{state: genesis}}
 		genesis.Vector[id] = n.incarnation
 		c.nodes = append(c.nodes, n)
+	}
+	for id := cfg.Size; id < cfg.Size+joiners; id++ {
+		c.nodes = append(c.nodes, &node{id: ReplicaID(id)})
+		c.lose(c.nodes[id], uint64(id)+1)
 	}
 	for _, n := range c.nodes {
 		c.start(n)
@@ -278,7 +283,7 @@ func (c *cluster) takeSnapshot(n *node) {
 // install installs the newest snapshot of one replica on another.
 func (c *cluster) install(from, to *node) bool {
 	s := *from.snapshot
-	if !to.core.InstallSnapshot(s.slot, from.core.Promised(), s.state.Vector) {
+	if !to.core.InstallState(s.slot, from.core.Promised(), s.state) {
 		return false
 	}
 	to.snapshot = &s
@@ -360,11 +365,27 @@ func show(e Entry) string {
 		j, _ := DecodeRejoin(e.Value)
 		return fmt.Sprintf("%d=rejoin(%d,%v)", e.Slot, j.Replica, j.Incarnation)
 	}
+	if e.Kind == KindChange {
+		ch, _ := DecodeChange(e.Value)
+		return fmt.Sprintf("%d=change(%s)", e.Slot, showMembers(&ch.Membership))
+	}
 	name := strings.TrimRight(string(e.Value), "\x00")
 	if len(name) != len(e.Value) {
 		name = fmt.Sprintf("%s~%d", name, len(e.Value))
 	}
 	return fmt.Sprintf("%d=%s", e.Slot, name)
+}
+
+// showMembers formats the voters, then + the joining members, and - the leaving ones.
+func showMembers(m *Membership) string {
+	s := m.Voters.String()
+	if m.Joining != 0 {
+		s += " +" + m.Joining.String()
+	}
+	if m.Leaving != 0 {
+		s += " -" + m.Leaving.String()
+	}
+	return s
 }
 
 func showAll(entries []Entry, ballots bool) string {
@@ -443,6 +464,9 @@ func (n *node) showState() string {
 	fmt.Fprintf(&b, "%d %v promised %v: applied %d, commit %d, held %d", n.id, c.role, c.promised, c.applied, c.commit, c.held)
 	if c.hasLeader && c.role != Leader {
 		fmt.Fprintf(&b, ", follows %d", c.leader)
+	}
+	if c.members.Number > 0 {
+		fmt.Fprintf(&b, ", members %s", showMembers(c.members))
 	}
 	if n.recovering {
 		b.WriteString(", recovers")

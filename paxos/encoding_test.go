@@ -185,6 +185,7 @@ var goldenMessages = []struct {
 	`},
 	{"1c", Samples{List: []byte("s")}, false, `01000000 73`},
 	{"1d", Working{testBallot}, false, hexBallot},
+	{"1e", MemberNotice{testMembership}, false, hexMembership},
 }
 
 func goldenEnvelope(m Message, withVector bool) Envelope {
@@ -225,7 +226,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindWorking), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindMemberNotice), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {
@@ -358,6 +359,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 func FuzzDecodeEntry(f *testing.F) {
 	f.Add(AppendEntry(nil, Entry{Slot: 1, Ballot: testBallot, Kind: KindNoop}))
 	f.Add(AppendEntry(nil, Entry{Slot: math.MaxUint64, Ballot: otherBallot, Kind: KindBatch, Value: []byte("value")}))
+	f.Add(AppendEntry(nil, Entry{Slot: 9, Ballot: testBallot, Kind: KindChange, Value: encodeChange(&Change{Membership: testMembership})}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if e, err := DecodeEntry(in); err == nil {
 			require.Equal(t, in, AppendEntry(nil, e))
@@ -368,6 +370,7 @@ func FuzzDecodeEntry(f *testing.F) {
 func FuzzDecodeHardState(f *testing.F) {
 	f.Add(AppendHardState(nil, HardState{}))
 	f.Add(AppendHardState(nil, HardState{Promised: otherBallot, Commit: 9, Recovering: true, Vector: testVector}))
+	f.Add(AppendHardState(nil, HardState{Commit: 9, Members: &testMembership}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if h, err := DecodeHardState(in); err == nil {
 			require.Equal(t, in, AppendHardState(nil, h))

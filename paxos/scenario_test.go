@@ -16,7 +16,7 @@ import (
 // TestStories runs the stories in testdata. The clock, the network and the
 // disks change only on command:
 //
-//	new members=3 [window=BYTES] [inflight=BYTES] [reserve=DELAY]
+//	new members=3 [joiners=2] [window=BYTES] [inflight=BYTES] [reserve=DELAY]
 //	run 500ms           time passes, messages arrive, disks sync
 //	settle              the same without time, until nothing is left to do
 //	advance 300ms       only time passes
@@ -40,6 +40,7 @@ import (
 //	lost id=0 to=1      reports a possible loss of messages from 0 to 1
 //	serving id=0 to=1   tells leader 0 that member 1 has clients
 //	transfer id=0
+//	change id=0 voters=(0,1) [joining=(3,4)]           proposes the next membership
 //	state [0 1]
 //
 // Entries appear as slot=value@ballot, with ? while they are not durable.
@@ -53,7 +54,9 @@ func TestStories(t *testing.T) {
 			datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 				t.Helper()
 				if d.Cmd == "new" {
-					c = newCluster(t, storyConfig(t, d))
+					joiners := 0
+					d.MaybeScanArgs(t, "joiners", &joiners)
+					c = newCluster(t, storyConfig(t, d), joiners)
 				}
 				require.NotNil(t, c, "a story begins with new")
 				c.t, c.events = t, nil
@@ -171,6 +174,11 @@ func (c *cluster) nodeCommand(d *datadriven.TestData, n *node) string {
 		}
 	case "lost":
 		n.core.Lost(c.node(d, "to").id)
+	case "change":
+		if err := n.core.ProposeChange(c.draft(d, n)); err != nil {
+			return fmt.Sprintf("refused: %v\n", err)
+		}
+		c.event("%s", show(n.core.window.get(n.core.held).Entry))
 	case "transfer":
 		if !n.core.TransferLeadership() {
 			return "refused\n"
@@ -180,6 +188,23 @@ func (c *cluster) nodeCommand(d *datadriven.TestData, n *node) string {
 	}
 	c.drain(n)
 	return ""
+}
+
+// draft returns the membership that the command change proposes.
+func (c *cluster) draft(d *datadriven.TestData, n *node) Membership {
+	set := func(key string) (m Members) {
+		arg, _ := d.Arg(key)
+		for _, v := range arg.Vals {
+			m = m.With(ReplicaID(c.number(v)))
+		}
+		return m
+	}
+	next := n.core.Members().Next()
+	for id := range (set("joining") &^ next.Joining).All() {
+		next.Places[id].Since = next.Number
+	}
+	next.Voters, next.Joining = set("voters"), set("joining")
+	return next
 }
 
 // move delivers, repeats or drops the matching messages in flight.

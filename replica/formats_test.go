@@ -40,6 +40,39 @@ func TestIdentityGolden(t *testing.T) {
 	require.Equal(t, testIdentity, back)
 }
 
+// joinedIdentity is of a member that has joined a group of three.
+var joinedIdentity = func() Identity {
+	id := testIdentity
+	id.Index, id.Shared, id.Since, id.Release = 4, true, 6, 2
+	return id
+}()
+
+func TestIdentityOfAChangedGroupGolden(t *testing.T) {
+	want := golden.Hex(`
+		4449534b56494400    // magic
+		02 02 04 03         // version, member, index, size
+		01 00 01 00         // service, made, shared, reserved
+		efcdab8967452301    // cluster
+		0700000000000000    // group
+		0100000000000000    // epoch
+		1111111111111111    // nonce
+		0400000000000000    // boot
+		2222222222222222    // boot id
+		3333333333333333    // log id
+		0600000000000000    // since
+		0200 000000000000   // release, reserved
+		e5e3252b            // CRC-32C
+	`)
+	require.Equal(t, hex.EncodeToString(want), hex.EncodeToString(AppendIdentity(nil, joinedIdentity)))
+	back, err := DecodeIdentity(want)
+	require.NoError(t, err)
+	require.Equal(t, joinedIdentity, back)
+	for n := range want {
+		_, err := DecodeIdentity(want[:n])
+		require.ErrorIs(t, err, ErrIdentity, "cut at %d", n)
+	}
+}
+
 // The decoder detects every wrong bit and every missing byte.
 func TestIdentityDamage(t *testing.T) {
 	good := AppendIdentity(nil, testIdentity)
@@ -92,6 +125,7 @@ func TestIdentityRefuses(t *testing.T) {
 		{"group of 0 members", func(id *Identity) { id.Size = 0 }},
 		{"group of 8 members", func(id *Identity) { id.Size = 8 }},
 		{"index 3 in a group of 3", func(id *Identity) { id.Index = 3 }},
+		{"index 7 in a group of 3", func(id *Identity) { id.Index, id.Shared = 7, true }},
 		{"unknown service 3", func(id *Identity) { id.Service = 3 }},
 		{"unknown phase 0", func(id *Identity) { id.Phase = 0 }},
 		{"unknown phase 4", func(id *Identity) { id.Phase = 4 }},
@@ -228,6 +262,7 @@ func TestEntryRecordGolden(t *testing.T) {
 func FuzzDecodeIdentity(f *testing.F) {
 	f.Add(AppendIdentity(nil, testIdentity))
 	f.Add(AppendIdentity(nil, Identity{Size: 1, Phase: PhaseForming, Incarnation: paxos.Incarnation{Nonce: 1}}))
+	f.Add(AppendIdentity(nil, joinedIdentity))
 	f.Add([]byte(identityMagic + "\x02"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if id, err := DecodeIdentity(in); err == nil {

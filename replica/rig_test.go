@@ -41,14 +41,15 @@ func (g *rig) wrap(m *testMachine) StateMachine {
 
 // member is a replica with its disk. r is nil while the process is down.
 type member struct {
-	rig       *rig
-	index     paxos.ReplicaID
-	r         *Replica
-	identity  Identity      // the file IDENTITY
-	peers     []byte        // the file PEERS
-	wall      int64         // by how much its wall clock is ahead
-	awaitInit bool          // started without --bootstrap
-	still     time.Duration // total pause of its machine, which also stops the monotonic clock
+	rig         *rig
+	index       paxos.ReplicaID
+	r           *Replica
+	identity    Identity // the file IDENTITY
+	peers       []byte   // the file PEERS
+	wall        int64    // by how much its wall clock is ahead
+	awaitInit   bool     // started without --bootstrap
+	listenFirst time.Duration
+	still       time.Duration // total pause of its machine, which also stops the monotonic clock
 
 	log       []Record // durable
 	pending   []pendingBatch
@@ -66,6 +67,7 @@ type member struct {
 	level release.Level // supported by its release; zero: the present level
 
 	lost    string // the reason for the loss of the disk
+	retired string // the reason why the process must end
 	replies map[Token]Reply
 	events  []Event
 	outputs int
@@ -141,6 +143,7 @@ func (m *member) start() {
 	t.Helper()
 	cfg := Config{
 		Options: m.rig.opts, Identity: m.identity, Machine: newTestMachine(), Peers: m.peers, AwaitInit: m.awaitInit,
+		Addresses: m.founders(), ListenFirst: m.listenFirst,
 		Rand: rand.New(rand.NewPCG(uint64(m.index), m.identity.Boot)),
 	}
 	cfg.Level = m.level
@@ -198,6 +201,7 @@ func (m *member) carryOut() {
 	}
 	m.events = append(m.events, out.Events...)
 	m.lost += out.Lost
+	m.retired += out.Retired
 	if id := out.Identity; id != nil {
 		m.tasks = append(m.tasks, func() { m.storeIdentity(id) })
 	}

@@ -1,0 +1,202 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/paxos"
+)
+
+// Two voters survive no failure, so a single node waits for the slower of two new members.
+func TestOneMemberBecomesThree(t *testing.T) {
+	g := formed(t, 1, Options{})
+	g.set("set a 1")
+	quick, slow := g.reserve("quick"), g.reserve("slow")
+	require.Equal(t, quick.index, g.mustChange(MemberChange{Kind: AddMember, Address: "quick"}), "a repetition finds its place")
+	slow.slow = true
+	quick.start()
+	slow.start()
+	g.run(3 * time.Second)
+	require.Equal(t, "0", g.voters())
+	require.Equal(t, "joining", quick.r.Status().Role)
+	ready, why := quick.r.Ready()
+	require.False(t, ready)
+	require.Contains(t, why, "is new and has caught up")
+
+	slow.slow = false
+	g.requireConverged()
+	require.Equal(t, "0,1,2", g.voters())
+	g.members[0].crash()
+	g.run(2 * time.Second)
+	g.set("set b 2")
+}
+
+// The operator of a single node may accept a torn end of the log. That end must never have a Change.
+func TestSingleNodeIsMarkedBeforeItsFirstChange(t *testing.T) {
+	g := formed(t, 1, Options{})
+	m := g.members[0]
+	last := m.r.core.Last()
+	m.slowTasks = true
+	for range 3 {
+		_, err := m.r.ChangeMembers(MemberChange{Kind: AddMember, Address: "new"})
+		require.ErrorIs(t, err, ErrPending)
+		g.run(100 * time.Millisecond)
+	}
+	require.True(t, m.identity.Alone())
+	require.Equal(t, last, m.r.core.Last(), "IDENTITY is not stored yet")
+
+	m.slowTasks = false
+	id := g.mustChange(MemberChange{Kind: AddMember, Address: "new"})
+	g.mustChange(MemberChange{Kind: RemoveMember, ID: id})
+	require.False(t, m.identity.Alone(), "the mark stays")
+}
+
+// A member that never starts holds a place, and nothing else.
+func TestAbsentNewMemberDoesNotCount(t *testing.T) {
+	g := formed(t, 1, Options{})
+	absent := g.reserve("absent")
+	g.run(5 * time.Second)
+	g.set("set a 1")
+	require.Equal(t, "0", g.voters())
+	g.mustChange(MemberChange{Kind: RemoveMember, ID: absent.index})
+	require.Equal(t, only(0), g.leader().r.Members().All())
+}
+
+func TestRemovedLeaderHandsOverFirst(t *testing.T) {
+	g := formed(t, 3, Options{})
+	old := g.leader()
+	g.mustChange(MemberChange{Kind: RemoveMember, ID: old.index})
+	old.crash()
+	g.set("set a 1")
+	m := g.leader().r.Members()
+	require.Equal(t, paxos.FirstMembers(3).Without(old.index), m.All())
+	require.Equal(t, paxos.Place{Since: m.Number}, m.Places[old.index])
+}
+
+// The operator switches the machine off when the removal is done. The last member must not need it then.
+func TestRemovalIsDoneWhenItIsSettled(t *testing.T) {
+	g := formed(t, 2, Options{})
+	stays, goes := g.leader(), g.followers()[0]
+	remove := MemberChange{Kind: RemoveMember, ID: goes.index}
+	for range 100 {
+		_, err := stays.r.ChangeMembers(remove)
+		if err == nil {
+			break
+		}
+		g.run(10 * time.Millisecond)
+	}
+	m := stays.r.Members()
+	require.Equal(t, only(stays.index), m.All())
+	require.Greater(t, stays.r.Commit(), m.At)
+	goes.crash()
+	stays.crash()
+	stays.start()
+	g.run(time.Second)
+	g.set("set a 1")
+}
+
+// A repeated removal must not hit the next machine in that place.
+func TestRemovalWithAnAddressSparesALaterMachine(t *testing.T) {
+	g := formed(t, 3, Options{})
+	id := g.followers()[0].index
+	remove := MemberChange{Kind: RemoveMember, ID: id, Address: addressOf(id)}
+	g.mustChange(remove)
+	g.reserve("later").start()
+	g.requireConverged()
+	g.mustChange(remove)
+	require.Equal(t, "0,1,2", g.voters())
+}
+
+func TestReplacementOfADeadMachine(t *testing.T) {
+	g := formed(t, 3, Options{})
+	g.set("set a 1")
+	dead := g.followers()[0]
+	dead.crash()
+	replace := MemberChange{Kind: ReplaceMember, ID: dead.index, Address: "new"}
+	g.mustChange(replace)
+	m := g.newcomer(dead.index)
+	m.start()
+	g.requireConverged()
+	g.mustChange(replace)
+	require.Equal(t, paxos.Place{Address: "new", Since: 1}, m.r.Members().Places[m.index])
+	require.Equal(t, uint64(1), m.identity.Since)
+	require.Empty(t, m.retired)
+	require.False(t, m.said("lost its disk"))
+}
+
+// The new machine was started first, and has a place of its own.
+func TestReplacementByAJoiningMember(t *testing.T) {
+	g := formed(t, 3, Options{})
+	dead := g.followers()[0]
+	dead.crash()
+	m := g.reserve("new")
+	replace := MemberChange{Kind: ReplaceMember, ID: dead.index, Address: "new"}
+	_, err := g.leader().r.ChangeMembers(replace)
+	require.ErrorIs(t, err, ErrPending)
+	m.start()
+	require.Equal(t, m.index, g.mustChange(replace))
+	require.Equal(t, paxos.FirstMembers(4).Without(dead.index), g.leader().r.Members().Voters)
+}
+
+func TestChangesThatAreRefused(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		size    int
+		down    []paxos.ReplicaID
+		earlier []MemberChange
+		change  MemberChange
+		want    string
+	}{
+		{name: "the last member", size: 1, change: MemberChange{Kind: RemoveMember}, want: "member 0 is the only one that counts"},
+		{name: "an eighth member", size: 7, change: MemberChange{Kind: AddMember, Address: "new"}, want: "the group has 7 members"},
+		{name: "no address", size: 3, change: MemberChange{Kind: AddMember}, want: "an address has 1 to 512 bytes"},
+		{name: "a long address", size: 3, change: MemberChange{Kind: MoveMember, Address: strings.Repeat("a", 513)}, want: "1 to 512 bytes"},
+		{name: "a free place", size: 3, change: MemberChange{Kind: SetPriority, ID: 5, Priority: 1}, want: "no member 5, only 0,1,2"},
+		{name: "no place", size: 3, change: MemberChange{Kind: RemoveMember, ID: 7}, want: "no member 7"},
+		{name: "no kind", size: 3, change: MemberChange{ID: 1}, want: "unknown change"},
+		{name: "the address of another", size: 3, change: MemberChange{Kind: MoveMember, ID: 1, Address: "m2"}, want: "m2 is the address of member 2"},
+		{name: "replace one of two", size: 2, change: MemberChange{Kind: ReplaceMember, ID: 1, Address: "new"}, want: "needs 2 of its 2 members"},
+		{name: "drain one of two", size: 2, change: MemberChange{Kind: SetDrained, ID: 1, Drained: true}, want: "would stop without member 1"},
+		{name: "remove beside a dead one", size: 3, down: []paxos.ReplicaID{2}, change: MemberChange{Kind: RemoveMember, ID: 1}, want: "member 2 is down"},
+		{name: "replace beside a dead one", size: 3, down: []paxos.ReplicaID{2}, change: MemberChange{Kind: ReplaceMember, ID: 1, Address: "new"}, want: "member 2 is down"},
+		{name: "move beside two dead ones", size: 5, down: []paxos.ReplicaID{2, 4}, change: MemberChange{Kind: MoveMember, ID: 1, Address: "new"}, want: "members 2 and 4 are down"},
+		{
+			name: "drain beside a drained one", size: 3, earlier: []MemberChange{{Kind: SetDrained, ID: 2, Drained: true}},
+			change: MemberChange{Kind: SetDrained, ID: 1, Drained: true}, want: "member 2 is down, drained or behind",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			g := formed(t, tt.size, Options{})
+			require.NoError(t, g.poll(func(r *Replica) error { return r.MoveLeader(0) }))
+			for _, c := range tt.earlier {
+				g.mustChange(c)
+			}
+			for _, id := range tt.down {
+				g.members[id].crash()
+			}
+			g.run(time.Second)
+			before := g.leader().r.Members()
+			_, err := g.change(tt.change)
+			require.ErrorContains(t, err, tt.want)
+			g.set("set a 1")
+			require.Same(t, before, g.leader().r.Members())
+		})
+	}
+}
+
+func TestChangesNeedALeaderAndTheSecondLevel(t *testing.T) {
+	g := formed(t, 3, Options{})
+	add := MemberChange{Kind: AddMember, Address: "new"}
+	_, err := g.followers()[0].r.ChangeMembers(add)
+	require.ErrorIs(t, err, ErrNotLeader)
+
+	g = newRig(t, 3, Options{})
+	g.members[2].level = release.First
+	g.startAll()
+	_, err = g.change(add)
+	require.ErrorContains(t, err, "needs feature level 0.2")
+}
