@@ -13,14 +13,14 @@
 // A state consists of the members' memory and disks, the unsynced writes, every message
 // that was ever sent, and every vote that was ever durable. A step is one event at one
 // member: a message arrives, a sync ends, IDENTITY is stored, the timers expire, the member
-// proposes a value, it crashes and restarts, or it loses its disk.
+// proposes a value or other voters, it crashes and restarts, or it loses its disk.
 //
 // Messages never disappear. Each of them may arrive at any later time, repeatedly, or
 // never. Loss, duplication, delay and reordering therefore need no steps of their own.
 //
 // After every step the search checks three rules (observe.go):
 //
-//   - A slot never has two chosen values. A value is chosen when a quorum of members has
+//   - A slot never has two chosen values. A value is chosen when a majority of the slot's voters has
 //     durably accepted it under one ballot, in any incarnation of their disks.
 //   - A member applies only chosen values.
 //   - No invariant of the core breaks.

@@ -4,10 +4,14 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/paxos"
 )
 
 var deep = flag.Bool("explore.deep", false, "search further: minutes, and up to some GiB of memory")
@@ -50,6 +54,35 @@ var searches = []search{
 	{name: "5/two lost in turn", script: "two_turns", bounds: bounds{
 		members: 5, rounds: 2, slots: 3, proposals: 2, losers: ids(1, 2), losses: 2,
 	}},
+	{name: "change/1 to 2", script: "one_and_a_joiner", bounds: bounds{
+		members: 2, joiners: 1, candidates: ids(1), rounds: 3, slots: 5, proposals: 2, changes: changes(voters(0, 1)),
+		slow: ids(0), crashers: ids(0), crashes: 1,
+	}},
+	{name: "change/2 to 1", script: "two_led", bounds: bounds{
+		members: 2, candidates: ids(1), rounds: 3, slots: 3, proposals: 2, changes: changes(voters(1)),
+		crashers: ids(0), crashes: 1,
+	}},
+	{name: "change/3 to 2", script: "removal_proposed", bounds: bounds{
+		members: 3, candidates: ids(2), rounds: 2, slots: 3, proposals: 2,
+	}},
+	{name: "change/3 to 4", script: "addition_unknown", bounds: bounds{
+		members: 4, joiners: 1, candidates: ids(2), rounds: 2, slots: 5, proposals: 2,
+	}},
+	{name: "change/two in a row", script: "two_removed", bounds: bounds{
+		members: 3, candidates: ids(1, 2), rounds: 4, slots: 4, proposals: 3,
+	}},
+	{name: "change/loss", script: "removal_and_loss", bounds: bounds{
+		members: 4, candidates: ids(3), rounds: 3, slots: 4, proposals: 2, losses: 1,
+	}},
+	{name: "change/3 to 2, with other values", deep: true, script: "led", bounds: bounds{
+		members: 3, candidates: ids(2), rounds: 2, slots: 3, proposals: 2, changes: changes(voters(0, 1)),
+	}},
+	{name: "change/two leaders, two changes", deep: true, script: "led", part: true, bounds: bounds{
+		members: 3, candidates: ids(2), rounds: 4, slots: 4, proposals: 2, changes: changes(voters(0, 1), voters(1, 2)), states: 2_000_000,
+	}},
+	{name: "change/loss, and the removed member runs", deep: true, script: "removal_unknown", part: true, bounds: bounds{
+		members: 4, candidates: ids(3), rounds: 3, slots: 3, proposals: 2, losers: ids(1), losses: 1, states: 2_000_000,
+	}},
 	{name: "5/two lost in turn, and a value", deep: true, script: "two_turns", bounds: bounds{
 		members: 5, rounds: 2, slots: 4, proposals: 2, losers: ids(1, 2), losses: 2,
 	}},
@@ -63,6 +96,8 @@ var searches = []search{
 		members: 3, candidates: ids(0, 1), rounds: 3, slots: 1, proposals: 2,
 	}},
 }
+
+func changes(voters ...paxos.Members) []paxos.Members { return voters }
 
 // begin runs the script of a search.
 func begin(t *testing.T, script string, b bounds) (*world, *state) {
@@ -98,6 +133,8 @@ func TestSearch(t *testing.T) {
 			t.Logf("%d states, %d steps tried, %d deep, %d states of members, %d messages, %v",
 				res.states, res.steps, res.depth, res.locals, res.messages, time.Since(start).Round(10*time.Millisecond))
 			require.Equal(t, !tt.part, res.complete, "not all states were visited: the bounds are too wide")
+			settled := func(l local) bool { return l.core.Members().At != 0 && l.core.Commit() > l.core.Members().At }
+			require.Equal(t, strings.HasPrefix(tt.name, "change/"), slices.ContainsFunc(w.locals, settled), "new voters choose a value")
 		})
 	}
 }

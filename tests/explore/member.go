@@ -84,10 +84,11 @@ func genesis(size int) paxos.HardState {
 	return h
 }
 
-// newMember returns a member of a newly formed group.
+// newMember returns a member of a newly formed group, or an empty machine that may join it.
 func (w *world) newMember(id paxos.ReplicaID, fx *effects) *member {
-	h := genesis(w.members)
-	m := &member{id: id, incarnation: h.Vector[id], log: []record{{state: &h}}}
+	h := genesis(w.founders())
+	h.Recovering = int(id) >= w.founders()
+	m := &member{id: id, incarnation: paxos.Incarnation{Nonce: uint64(id) + 1}, recovering: h.Recovering, log: []record{{state: &h}}}
 	w.start(m, fx)
 	return m
 }
@@ -103,7 +104,7 @@ func (m *member) clone() *member {
 // restored returns a Core with the content of m's disk, before its start.
 func (w *world) restored(m *member, fx *effects) *paxos.Core {
 	c := paxos.New(paxos.Config{
-		Cluster: cluster, Group: group, ID: m.id, Size: w.members,
+		Cluster: cluster, Group: group, ID: m.id, Size: w.founders(),
 		Incarnation: m.incarnation, Recovering: m.recovering,
 		Rand:            rand.New(rand.NewPCG(1, 1)), // has no effect, because election timeouts are steps
 		ElectionTimeout: electionTimeout, Heartbeat: heartbeat,
@@ -248,7 +249,7 @@ func (w *world) timeout(m *member, fx *effects) bool {
 		m.core.Tick(m.now)
 	}
 	if m.core.Role() != paxos.PreCandidate {
-		return false
+		return m.core.Promised() != before // the only voter needs no pre-vote
 	}
 	rd := m.core.Ready()
 	for _, e := range rd.Messages {
@@ -288,7 +289,7 @@ func (m *member) unsynced() []record {
 // lose destroys the disk of m. m restarts as a recovering member with the given nonce, and
 // knows only the genesis.
 func (w *world) lose(m *member, nonce uint64, fx *effects) {
-	h := genesis(w.members)
+	h := genesis(w.founders())
 	h.Recovering = w.fault != forgetful
 	m.recovering = h.Recovering
 	if m.recovering {

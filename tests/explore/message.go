@@ -26,15 +26,15 @@ func (w *world) send(set []uint16, messages []paxos.Envelope) []uint16 {
 //     reports a gap.
 //   - An Accept with a commit index equals an Accept without one, followed by a Heartbeat
 //     with it. These two travel instead, which makes far fewer different messages. The
-//     exception is a search with lost disks, because a recovering member takes only chosen
-//     entries from an Accept.
+//     exception is a search with lost disks or new members, because a recovering member takes
+//     only chosen entries from an Accept.
 func (w *world) carried(e paxos.Envelope) []paxos.Envelope {
 	switch m := e.Message.(type) {
 	case paxos.PreVote, paxos.PreVoteReply, paxos.Nack:
 		return nil
 	case paxos.Accept:
 		m.Round = 0
-		if w.losses > 0 || m.Commit == 0 {
+		if w.losses+w.joiners > 0 || m.Commit == 0 {
 			e.Message = m
 			break
 		}
@@ -96,6 +96,9 @@ func showEntry(e paxos.Entry) string {
 			return fmt.Sprintf("%d=%v", e.Slot, err)
 		}
 		return fmt.Sprintf("%d=rejoin(%d,%s)", e.Slot, j.Replica, showIncarnation(j.Incarnation))
+	case paxos.KindChange:
+		ch := changeIn(e)
+		return fmt.Sprintf("%d=change(%d:%v)", e.Slot, ch.Number, ch.Voters)
 	}
 	return fmt.Sprintf("%d=%s", e.Slot, e.Value)
 }

@@ -12,34 +12,62 @@ import (
 type vote struct {
 	member paxos.ReplicaID
 	entry  paxos.Entry
+	change *paxos.Change // in the entry, or nil
 }
 
-func (v vote) same(o vote) bool {
-	return v.entry.Ballot == o.entry.Ballot && sameEntry(v.entry, o.entry)
+// changeIn returns the Change in an entry, or nil for an entry of another kind.
+func changeIn(e paxos.Entry) *paxos.Change {
+	if e.Kind != paxos.KindChange {
+		return nil
+	}
+	ch, err := paxos.DecodeChange(e.Value)
+	if err != nil {
+		panic(err)
+	}
+	return &ch
 }
 
-// chosen returns the entries chosen by a quorum. Repeated votes of a member count once.
-func (w *world) chosen(votes []uint16) []paxos.Entry {
-	var out []paxos.Entry
-	for i, a := range votes {
-		v := w.votes[a]
-		first := !slices.ContainsFunc(votes[:i], func(b uint16) bool { return w.votes[b].same(v) })
-		if !first {
-			continue
-		}
-		var who [paxos.MaxReplicas]bool
-		n := 0
-		for _, b := range votes[i:] {
-			if o := w.votes[b]; o.same(v) && !who[o.member] {
-				who[o.member] = true
-				n++
+// chosen returns the entries that a majority of the voters of their slots has accepted. The voters
+// follow from the chosen slots below. A ballot that has chosen them belongs to the earlier voters,
+// and so do all lower ballots.
+func (w *world) chosen(votes []uint16) (out []paxos.Entry) {
+	m, floor := &paxos.Membership{Voters: paxos.FirstMembers(w.founders())}, paxos.Ballot{}
+	for s := paxos.Slot(1); ; s++ {
+		var first *vote
+		for i, a := range votes {
+			v := &w.votes[a]
+			if v.entry.Slot != s || !floor.Less(v.entry.Ballot) || 2*(w.holders(votes, i)&m.Voters).Size() <= m.Voters.Size() {
+				continue
+			}
+			out = append(out, v.entry)
+			if first == nil || v.entry.Ballot.Less(first.entry.Ballot) {
+				first = v
 			}
 		}
-		if n > w.members/2 {
-			out = append(out, v.entry)
+		if first == nil {
+			return out
+		}
+		if ch := first.change; ch != nil && ch.Number == m.Number+1 {
+			if ch.Voters != m.Voters {
+				floor = first.entry.Ballot
+			}
+			m = &ch.Membership
 		}
 	}
-	return out
+}
+
+// holders returns the members with the same vote as votes[i], or none if an earlier one is the same.
+func (w *world) holders(votes []uint16, i int) (who paxos.Members) {
+	e := &w.votes[votes[i]].entry
+	for k, n := range votes {
+		if o := &w.votes[n]; o.entry.Ballot == e.Ballot && sameEntry(o.entry, *e) {
+			if k < i {
+				return 0
+			}
+			who = who.With(o.member)
+		}
+	}
+	return who
 }
 
 // judge returns the violation after a step, or an empty string. votes has all votes of the

@@ -18,9 +18,11 @@ import (
 //	propose 0                   the next of a, b, c, ...
 //	crash 0 keep 1              1 of the unsynced records survives
 //	lose 0
+//	change 0 to 1,2             0 proposes these voters
 //
 // Only scripts also have these lines:
 //
+//	reserve 0 for 3             0 proposes a place for the new member 3
 //	settle 0 1 2                deliver all messages between these members once, and end their syncs, until nothing changes
 //	hold 1->3 promise           remove these messages until the end of the script
 //	drop 0->1                   remove these messages forever
@@ -31,6 +33,7 @@ import (
 // kindNames has the first word of each kind of step.
 var kindNames = []string{
 	deliver: "deliver", sync: "sync", identity: "identity", timeout: "timeout", propose: "propose", crash: "crash", lose: "lose",
+	change: "change", reserve: "reserve",
 }
 
 // player runs a script.
@@ -98,6 +101,16 @@ func (p *player) parse(word string, args []string) (step, error) {
 			return step{}, err
 		}
 		st.number = uint16(n)
+		return st, nil
+	case k == change && len(args) == 3 && args[1] == "to", k == reserve && len(args) == 3 && args[1] == "for":
+		named, err := p.members(strings.Split(args[2], ","))
+		if err != nil {
+			return step{}, err
+		}
+		st.number = uint16(voters(named...))
+		if k == reserve {
+			st.number = uint16(named[0])
+		}
 		return st, nil
 	}
 	if len(args) != 1 {
@@ -216,6 +229,10 @@ func (w *world) showStep(st step) string {
 		return "deliver " + showMessage(w.messages[st.number])
 	case crash:
 		return fmt.Sprintf("crash %d keep %d", st.member, st.number)
+	case change:
+		return fmt.Sprintf("change %d to %v", st.member, paxos.Members(st.number))
+	case reserve:
+		return fmt.Sprintf("reserve %d for %d", st.member, st.number)
 	}
 	return fmt.Sprintf("%s %d", kindNames[st.kind], st.member)
 }
@@ -257,6 +274,9 @@ func (w *world) showState(s *state) string {
 func (m *member) show() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d: %v promised %v commit %d applied %d, incarnation %s", m.id, m.core.Role(), m.core.Promised(), m.core.Commit(), m.core.Applied(), showIncarnation(m.incarnation))
+	if known := m.core.Members(); known.Number > 0 {
+		fmt.Fprintf(&b, ", voters %v", known.Voters)
+	}
 	if m.recovering {
 		b.WriteString(", recovers")
 	}

@@ -12,11 +12,13 @@ import (
 // bounds limits a search. Within the bounds the search is complete.
 type bounds struct {
 	members   int
+	joiners   int    // the last of the members, which begin outside the group with empty disks
 	rounds    uint64 // the highest round of a ballot
 	slots     int    // the highest slot
 	proposals int    // number of values, which are a, b, ... in the order of their proposals
 	crashes   int
 	losses    int
+	changes   []paxos.Members // the voters that leaders propose, in this order
 
 	candidates set // members that may start an election
 	crashers   set // members that may crash
@@ -41,6 +43,17 @@ func ids(members ...paxos.ReplicaID) set {
 	return s
 }
 
+// founders returns the number of members with which the group forms.
+func (b *bounds) founders() int { return b.members - b.joiners }
+
+// voters returns the voters of a Change.
+func voters(members ...paxos.ReplicaID) (m paxos.Members) {
+	for _, id := range members {
+		m = m.With(id)
+	}
+	return m
+}
+
 // state is a state of the group.
 type state struct {
 	members   []int32  // indices in the table
@@ -49,11 +62,12 @@ type state struct {
 	proposals uint8    // number of proposals so far
 	crashes   uint8
 	losses    uint8
+	changes   uint8
 }
 
 func (s *state) encode() []byte {
-	b := make([]byte, 0, 5+4*len(s.members)+2*(len(s.messages)+len(s.votes)))
-	b = append(b, s.proposals, s.crashes, s.losses)
+	b := make([]byte, 0, 6+4*len(s.members)+2*(len(s.messages)+len(s.votes)))
+	b = append(b, s.proposals, s.crashes, s.losses, s.changes)
 	for _, m := range s.members {
 		b = binary.LittleEndian.AppendUint32(b, uint32(m))
 	}
@@ -69,7 +83,7 @@ func (s *state) encode() []byte {
 
 func (w *world) decode(b []byte) *state {
 	r := wire.NewReader(b)
-	s := &state{proposals: r.Uint8(), crashes: r.Uint8(), losses: r.Uint8(), members: make([]int32, w.members)}
+	s := &state{proposals: r.Uint8(), crashes: r.Uint8(), losses: r.Uint8(), changes: r.Uint8(), members: make([]int32, w.members)}
 	for i := range s.members {
 		s.members[i] = int32(r.Uint32())
 	}
@@ -105,7 +119,8 @@ func (w *world) steps(s *state, f func(step) bool) {
 		if w.slow[id] && len(m.pending) > 0 && !f(step{id, sync, 0}) ||
 			w.slow[id] && m.readmission != nil && !f(step{id, identity, 0}) ||
 			w.candidates[id] && !f(step{id, timeout, 0}) ||
-			int(s.proposals) < w.proposals && !f(step{id, propose, uint16(s.proposals)}) {
+			int(s.proposals) < w.proposals && !f(step{id, propose, uint16(s.proposals)}) ||
+			int(s.changes) < len(w.changes) && !f(step{id, change, uint16(w.changes[s.changes])}) {
 			return
 		}
 		if w.crashers[id] && int(s.crashes) < w.crashes {
@@ -138,7 +153,8 @@ func (w *world) after(s *state, st step) (*state, string) {
 	if wrong := w.judge(votes, len(votes) > len(s.votes), o); wrong != "" {
 		return nil, wrong
 	}
-	n := &state{members: s.members, messages: s.messages, votes: votes, proposals: s.proposals, crashes: s.crashes, losses: s.losses}
+	n := new(*s)
+	n.votes = votes
 	for _, m := range o.sent {
 		n.messages = insert(n.messages, m)
 	}
@@ -153,6 +169,8 @@ func (w *world) after(s *state, st step) (*state, string) {
 		n.crashes++
 	case lose:
 		n.losses++
+	case change:
+		n.changes++
 	}
 	w.dropSpent(n, func(m uint16) bool {
 		return st.kind == lose || w.messages[m].To == st.member || contains(o.sent, []uint16{m})

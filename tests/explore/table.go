@@ -20,10 +20,12 @@ const (
 	propose              // a leader proposes the next value
 	crash                // the process crashes and restarts
 	lose                 // the process crashes and restarts with an empty disk
+	change               // a leader proposes other voters
+	reserve              // a leader reserves a place; only in scripts
 )
 
 // step is one event at one member. The meaning of number depends on the kind: the message,
-// the value, the number of surviving records, or the number of the loss.
+// the value, the number of surviving records, the number of the loss, the voters, or the place.
 type step struct {
 	member paxos.ReplicaID
 	kind   kind
@@ -113,6 +115,7 @@ func (w *world) voteNumber(v vote) uint16 {
 			panic("explore: too many different votes")
 		}
 		n = uint16(len(w.votes))
+		v.change = changeIn(v.entry)
 		w.votes = append(w.votes, v)
 		w.voteOf[key] = n
 	}
@@ -181,6 +184,14 @@ func (w *world) carryOut(m *member, s step, fx *effects) bool {
 	case lose:
 		w.lose(m, firstNonce+uint64(s.number), fx)
 		return true
+	case change:
+		next := m.core.Members().Next()
+		next.Voters = paxos.Members(s.number)
+		return next.Voters != m.core.Members().Voters && m.core.ProposeChange(next) == nil
+	case reserve:
+		next := m.core.Members().Next()
+		next.Joining, next.Places[s.number].Since = next.Joining.With(paxos.ReplicaID(s.number)), next.Number
+		return m.core.ProposeChange(next) == nil
 	}
 	panic(fmt.Sprintf("explore: step of kind %d", s.kind))
 }
