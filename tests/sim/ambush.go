@@ -111,7 +111,7 @@ func (a *ambush) step() {
 		}
 	case ambushElect:
 		a.others(func(n *node) {
-			if a.usurper == nil && n.rep != nil && n.rep.Status().Role == "candidate" {
+			if a.phase == ambushElect && n.rep != nil && n.rep.Status().Role == "candidate" {
 				a.usurp(n)
 			}
 		}, a.leader)
@@ -135,7 +135,7 @@ func (a *ambush) step() {
 func (a *ambush) lay() {
 	w := a.w
 	a.leader = w.leader()
-	if a.leader == nil || w.choose(func(n *node) bool { return !n.intact() || n.rep == nil || n.paused > w.now }) != nil {
+	if a.leader == nil || len(w.nodes) < 5 || w.choose(func(n *node) bool { return !n.intact() || n.rep == nil || n.paused > w.now }) != nil {
 		a.end()
 		return
 	}
@@ -150,6 +150,10 @@ func (a *ambush) usurp(n *node) {
 	a.usurper = n
 	a.ballot = n.rep.Status().Ballot
 	a.voter = w.choose(func(n *node) bool { return n != a.leader && n != a.usurper })
+	if a.voter == nil { // the group has shrunk
+		a.end()
+		return
+	}
 	a.others(func(n *node) {
 		a.set(a.leader, n, n == a.usurper)
 		a.set(n, a.usurper, true)

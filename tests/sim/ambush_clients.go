@@ -17,6 +17,7 @@ type scene struct {
 	*group
 	dice      dice
 	timeout   time.Duration // of elections
+	quorum    int
 	leader    *node
 	followers []*node // in random order
 
@@ -66,8 +67,8 @@ func (w *group) ambushClients(n int, more func() bool) {
 
 // cast finds a leader whose followers all run and know it.
 func (s *scene) cast() bool {
-	s.leader = s.group.leader()
-	if s.leader == nil || slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.runs() || n.ballot != s.leader.ballot }) ||
+	s.leader, s.quorum = s.group.leader(), len(s.nodes)/2+1
+	if s.leader == nil || len(s.nodes) == 1 || slices.ContainsFunc(s.nodes, func(n *node) bool { return !n.runs() || n.ballot != s.leader.ballot }) ||
 		s.leader.rep.Founding() {
 		return false
 	}
@@ -194,7 +195,7 @@ func (s *scene) coverBySnapshot() bool {
 func (s *scene) oldSlotOutlivesPredecessor() {
 	first, f := s.leader, s.followers[0]
 	t := s.block(f)
-	if t == nil || len(s.nodes) < 3 {
+	if t == nil || len(s.followers) < 2 {
 		return
 	}
 	s.hushed, s.mute[first.id] = true, true
@@ -214,7 +215,7 @@ func (s *scene) oldSlotOutlivesPredecessor() {
 
 	// The first leader and just enough others become the majority.
 	others := slices.DeleteFunc(slices.Clone(s.followers), func(n *node) bool { return n == second })
-	for _, n := range others[:s.check.quorum-1] {
+	for _, n := range others[:s.quorum-1] {
 		s.aside[n.id] = true
 	}
 	if third := s.successor(second.ballot); third != nil {
@@ -270,7 +271,7 @@ func (s *scene) longSilent(n *node) bool {
 		return false
 	}
 	st := s.leader.rep.Status()
-	return st.Queued == 0 && st.Last == st.Applied && st.Disks[n.id].Silence > 2*s.leader.opts.ElectionTimeout
+	return st.Queued == 0 && st.Last == st.Applied && int(n.id) < len(st.Disks) && st.Disks[n.id].Silence > 2*s.leader.opts.ElectionTimeout
 }
 
 // workerLeavesFullGroup lets a worker leave while its member has not heard of its job yet. The job
@@ -345,7 +346,7 @@ func (s *scene) restart(n *node) bool {
 // write. The frozen members then still believe in the old ballot, and get reads.
 func (s *scene) deposedLeaderIsAsked() {
 	const long = time.Hour
-	minority := append([]*node{s.leader}, s.followers[:max(0, len(s.nodes)-s.check.quorum-1)]...)
+	minority := append([]*node{s.leader}, s.followers[:max(0, len(s.followers)-s.quorum)]...)
 	for _, n := range minority {
 		s.aside[n.id] = true
 		s.freeze(n, long)

@@ -33,9 +33,11 @@ func (n *node) drawOptions() replica.Options {
 }
 
 // drawBuilds lets a third of all worlds begin with the new build, on nine members in ten.
-// So do all worlds with long or large commands. Most light worlds begin with it on all members.
+// So do all worlds with long or large commands, or with changes of members.
+// Most light worlds begin with it on all members.
 func (w *group) drawBuilds() {
-	if !w.light && w.long.share == 0 && w.pieces.bytes == 0 && !newDice(w.seed, 12).chance(0.33) || w.light && !w.follows && newDice(w.seed, 12).chance(0.1) {
+	mostlyNew := w.long.share > 0 || w.pieces.bytes > 0 || w.steward != nil
+	if !w.light && !mostlyNew && !newDice(w.seed, 12).chance(0.33) || w.light && !w.follows && !w.changes && newDice(w.seed, 12).chance(0.1) {
 		return
 	}
 	d := w.newDice(60)
@@ -135,7 +137,7 @@ func (w *group) checkLevel(level release.Level) {
 // miscompute makes a member report other effects for its next slot, like a build with a
 // bug. Its keys stay right, so all checks hold while it reloads its state.
 func (w *group) miscompute(n *node) {
-	if n.rep != nil && w.plan.size >= 3 && !w.miscomputed {
+	if n.rep != nil && w.plan.size >= 3 && w.steward == nil && !w.miscomputed {
 		w.printf("member %d computes another state", n.id)
 		w.miscomputed, n.machine().deviation = true, 1
 	}

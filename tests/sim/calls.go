@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -131,12 +132,13 @@ func (n *node) address(second bool) string {
 	return fmt.Sprintf("g%d-%d:%d", n.w.id, n.id, port)
 }
 
-// nodeAt returns the member at an address, or nil.
+// nodeAt returns the member at an address, or nil. The address of a free place leads to another
+// member, because the simulated shardmasters do not follow changes of members.
 func (w *world) nodeAt(address string) *node {
 	for _, g := range w.groups {
-		for _, n := range g.nodes {
+		for _, n := range g.hosts {
 			if address == n.address(false) || address == n.address(true) {
-				return n
+				return cmp.Or(g.holder(n.id), g.nodes[0])
 			}
 		}
 	}
@@ -272,7 +274,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		n.w.mark("cluster: batch wanted")
 		n.mover.WantedAt(level, uint64(config), shard.GroupID(to), batch)
 		fail(migrate.CodeNotYet + " the batch is not frozen yet")
-	case !ok && waits && st.HasLeader && st.Leader != n.id:
+	case !ok && waits && n.leaderIn(&st) != nil && st.Leader != n.id:
 		fail("MOVED 0 " + n.leaderIn(&st).address(false))
 	case !ok && waits:
 		fail(migrate.CodeNotYet + " the batch is not frozen here")
@@ -303,7 +305,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 func (n *node) standing(m *machine) []byte {
 	r := migrate.NewReport(m.migration, uint64(n.rep.Identity().Cluster))
 	r.Group, r.Leads = n.w.id, n.led
-	if st := n.rep.Status(); st.HasLeader {
+	if st := n.rep.Status(); n.leaderIn(&st) != nil {
 		r.Leader = n.leaderIn(&st).address(false)
 	}
 	return r.Append(nil, 0)
@@ -336,7 +338,7 @@ func (n *node) answerCall(r replica.Reply, reply func([]byte)) {
 	switch st := n.rep.Status(); {
 	case r.Outcome == replica.Done:
 		reply(bytes.Clone(r.Data))
-	case r.Outcome == replica.NotLeader && st.HasLeader && st.Leader != n.id:
+	case r.Outcome == replica.NotLeader && n.leaderIn(&st) != nil && st.Leader != n.id:
 		reply(resp.AppendError(nil, "MOVED 0 "+n.leaderIn(&st).address(false)))
 	case r.Outcome == replica.NotLeader:
 		reply(resp.AppendError(nil, "CLUSTERDOWN no leader"))

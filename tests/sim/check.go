@@ -2,7 +2,7 @@ package sim
 
 import (
 	"cmp"
-	"math/bits"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,8 +33,8 @@ type checker struct {
 	slots        []slotFacts // indexed by slot
 	through      paxos.Slot  // every slot up to here is chosen
 	highest      paxos.Slot  // the highest slot that any member has applied
-	quorum       int
 	incarnations incarnationFacts
+	membershipFacts
 	requestFacts
 	longFacts
 }
@@ -43,6 +43,7 @@ type checker struct {
 type slotFacts struct {
 	accepted []acceptance
 	chosen   bool
+	era      *era         // which has chosen it
 	ballot   paxos.Ballot // the lowest ballot under which the value was chosen
 	value    uint64       // the chosen value
 
@@ -55,10 +56,10 @@ type slotFacts struct {
 
 // acceptance is the value of one ballot in a slot.
 type acceptance struct {
-	ballot  paxos.Ballot
-	value   uint64
-	at      time.Duration // of the proposal
-	durable uint8         // one bit for each member that holds it
+	ballot paxos.Ballot
+	value  uint64
+	at     time.Duration // of the proposal
+	votes  []vote
 }
 
 // memberFacts describes a member over all its processes.
@@ -73,6 +74,8 @@ type memberFacts struct {
 	vote      paxos.Ballot // ballot of the newest Accepted
 	voted     paxos.Slot   // the newest Accepted was verified up to this slot
 	noted     notedStarts
+	kept      paxos.Slot        // commit index on the disk
+	members   *paxos.Membership // the last one that was compared
 }
 
 // heldValue is the last value that a member accepted in a slot.
@@ -83,7 +86,7 @@ type heldValue struct {
 
 func newChecker(w *group) *checker {
 	return &checker{
-		w: w, quorum: w.plan.size/2 + 1,
+		w: w, membershipFacts: newMembershipFacts(w.plan.size),
 		incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)},
 		requestFacts: requestFacts{retired: make(map[origin.ID]bool), deadlines: make(map[string]int64)},
 	}
@@ -126,29 +129,28 @@ func (c *checker) proposed(e paxos.Entry) *acceptance {
 	return &f.accepted[len(f.accepted)-1]
 }
 
-// entryOf decodes a log record. It returns false for a hard state.
-func (c *checker) entryOf(r replica.Record) (paxos.Entry, bool) {
-	if r.Kind != replica.RecordEntry {
-		return paxos.Entry{}, false
-	}
-	return must(replica.ReadEntry(r)).Entry, true
-}
-
 // appended handles a record that a member appends to its log.
-func (c *checker) appended(r replica.Record) {
-	if e, ok := c.entryOf(r); ok {
-		c.proposed(e)
+func (c *checker) appended(n *node, r replica.Record) {
+	if r.Kind != replica.RecordEntry {
+		return
+	}
+	e := must(replica.ReadEntry(r)).Entry
+	c.proposed(e)
+	if e.Kind == paxos.KindChange {
+		c.proposedChange(n, e)
 	}
 }
 
 // durable handles a record that has become durable on a member's disk.
 func (c *checker) durable(n *node, r replica.Record) {
 	m := &n.facts
-	e, ok := c.entryOf(r)
-	if !ok {
+	if r.Kind != replica.RecordEntry {
 		c.promised(n, r.Payload)
 		return
 	}
+	record := must(replica.ReadEntry(r))
+	e := record.Entry
+	m.kept = max(m.kept, record.Commit)
 	for paxos.Slot(len(m.newest)) <= e.Slot {
 		m.newest = append(m.newest, heldValue{})
 	}
@@ -160,19 +162,42 @@ func (c *checker) durable(n *node, r replica.Record) {
 	if e.Kind == paxos.KindRejoin {
 		c.rejoin(n, e)
 	}
-	if !c.counts(n) {
-		return
+	if c.counts(n) && !slices.Contains(a.votes, n.vote()) {
+		a.votes = append(a.votes, n.vote())
+		c.count(e.Slot)
 	}
-	a.durable |= 1 << n.id
-	if bits.OnesCount8(a.durable) == c.quorum {
-		c.choose(e.Slot, *a)
+}
+
+// count counts the votes for a slot, and for the later slots whose voters that determines.
+func (c *checker) count(s paxos.Slot) {
+	if f := c.slot(s); f.chosen {
+		c.countBy(f.era, s)
 	}
+	for c.countBy(c.era, c.through+1) {
+		c.through++
+		c.chosenThrough(c.through)
+		c.chosenChange(c.through)
+	}
+}
+
+// countBy counts the votes for a slot in an era, and reports whether the slot is chosen.
+func (c *checker) countBy(e *era, s paxos.Slot) bool {
+	f := c.slot(s)
+	for i := range f.accepted {
+		if a := &f.accepted[i]; c.decides(e, a) {
+			f.era = e
+			c.choose(s, *a)
+		}
+	}
+	return f.chosen
 }
 
 // promised handles a hard state that has become durable, in the log or in a snapshot.
 func (c *checker) promised(n *node, state []byte) {
 	h := must(paxos.DecodeHardState(state))
-	if m := &n.facts; m.promised.Less(h.Promised) {
+	m := &n.facts
+	m.kept = max(m.kept, h.Commit)
+	if m.promised.Less(h.Promised) {
 		m.promised = h.Promised
 	}
 }
@@ -194,10 +219,6 @@ func (c *checker) choose(s paxos.Slot, a acceptance) {
 		if a.ballot.Less(o.ballot) && o.value != a.value {
 			c.w.fail("slot %d is chosen under ballot %v, and was accepted with another value under ballot %v", s, a.ballot, o.ballot)
 		}
-	}
-	for c.through+1 < paxos.Slot(len(c.slots)) && c.slots[c.through+1].chosen {
-		c.through++
-		c.chosenThrough(c.through)
 	}
 }
 
@@ -288,7 +309,7 @@ func (c *checker) voted(n *node, m paxos.Accepted) {
 	for s := max(f.voted, f.commit) + 1; s <= m.Through; s++ {
 		held := false
 		for _, a := range c.slot(s).accepted {
-			held = held || a.ballot == m.Ballot && a.durable>>id&1 == 1
+			held = held || a.ballot == m.Ballot && slices.Contains(a.votes, n.vote())
 		}
 		if !held {
 			c.w.fail("member %d says that it has accepted slot %d under ballot %v, which is not on its disk", id, s, m.Ballot)
@@ -360,11 +381,12 @@ func (c *checker) status(n *node, st *replica.Status) {
 	}
 	m.verified = max(m.verified, st.Applied)
 	c.logTime(n, st)
+	c.knowsMembers(n, st)
 }
 
 // logTime checks that no single wrong clock has advanced log time.
 func (c *checker) logTime(n *node, st *replica.Status) {
-	if c.w.plan.size < 3 {
+	if c.w.plan.size < 3 && c.w.steward == nil {
 		return
 	}
 	elapsed := int64(c.w.now)
@@ -521,7 +543,7 @@ func (c *checker) state(n *node, s paxos.Slot, digest [32]byte) {
 // event handles an event for the operator.
 func (c *checker) event(n *node, e replica.Event) {
 	if c.w.verbose() {
-		c.w.printf("member %d: %s %v", n.id, e.Text, e.Attrs)
+		c.w.printf("member %v: %s %v", n, e.Text, e.Attrs)
 	}
 	switch e.Text {
 	case replica.EventWallClocks:
@@ -538,7 +560,7 @@ func (c *checker) event(n *node, e replica.Event) {
 	case "transfer of a snapshot given up":
 		c.w.mark("transfer given up")
 	}
-	if strings.HasPrefix(e.Text, "another process has taken the place") {
+	if strings.HasPrefix(e.Text, "another process has taken the place") && c.w.membership().Places[n.id].Since == 0 {
 		c.w.fail("member %d has lost its origin to an earlier process", n.id)
 	}
 	if n.rep.StateDiffers() && !c.w.miscomputed {

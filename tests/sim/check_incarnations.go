@@ -52,6 +52,9 @@ func (c *checker) chosenThrough(s paxos.Slot) {
 		c.w.fail("slot %d readmits member %d as %v, though it was readmitted as %v before", s, r.Replica, r.Incarnation, old)
 	}
 	c.incarnations.chosen[r.Replica] = append(c.incarnations.chosen[r.Replica], chosenIncarnation{slot: s, incarnation: r.Incarnation})
+	next := *c.era
+	next.nonces[r.Replica] = r.Incarnation.Nonce
+	c.era = &next
 }
 
 // names reports whether the hard state of a snapshot contains the incarnation of a member's

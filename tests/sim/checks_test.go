@@ -17,9 +17,9 @@ func TestSameSeedSameRun(t *testing.T) {
 		t.Skip("needs many runs")
 	}
 	traces := make(map[uint64]uint64)
-	for seed := uint64(1); seed <= 30; seed++ {
+	for seed := uint64(1); seed <= 40; seed++ {
 		var told bytes.Buffer
-		o := Options{Seed: seed, Ops: 300, Groups: seed == 9 || seed == 10, Light: seed > 10}
+		o := Options{Seed: seed, Ops: 300, Groups: seed == 9 || seed == 10, Light: seed > 10 && seed <= 30, Changes: seed > 30}
 		first := Run(o)
 		o.Trace = &told
 		second := Run(o)

@@ -361,5 +361,17 @@ func (c *client) elsewhere() {
 	c.target = nodes[(slices.Index(nodes, c.target)+1)%len(nodes)]
 }
 
+// forgetFormer makes the client ask only present members.
+func (c *client) forgetFormer() {
+	if c.target.retired {
+		c.elsewhere()
+	}
+	for i, n := range c.targets {
+		if n.retired {
+			c.targets[i] = n.w.nodes[0]
+		}
+	}
+}
+
 // isError reports whether a reply is an error.
 func isError(reply []byte) bool { return len(reply) > 0 && reply[0] == '-' }

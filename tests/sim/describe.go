@@ -16,6 +16,9 @@ func (n *node) describe() string {
 	}
 	s := fmt.Sprintf("%s, %s, ballot %v, commit %d, applied %d, last %d, log from %d, snapshot %d, queued %d, undecided %d",
 		st.Role, leader, st.Ballot, st.Commit, st.Applied, st.Last, st.LogStart, st.Snapshot.Slot, st.Queued, st.Undecided)
+	if st.Membership.Number > 0 {
+		s += fmt.Sprintf(", at %s, membership %d", n.listens, st.Membership.Number)
+	}
 	for id, m := range st.Members {
 		s += fmt.Sprintf("; member %d has %d, silent %v", id, m.Match, m.Silence)
 	}

@@ -32,7 +32,7 @@ func (w *world) disaster(d dice) {
 	w.mark("majority lost")
 	each(victim.nodes, (*node).crash)
 	w.moves.lossy = true
-	if d.chance(0.5) {
+	if d.chance(0.5) || victim.membership().Number > 0 { // beginAnew needs the founders
 		w.mark("cluster: shards forfeited")
 		victim.gone = true
 		w.order([]string{"forfeit", number(victim.id)})

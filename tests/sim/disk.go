@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -73,6 +74,7 @@ func newDisk(w *group, n *node) *disk {
 // store replaces IDENTITY.
 func (d *disk) store(id replica.Identity) {
 	d.identity, d.id = replica.AppendIdentity(nil, id), id
+	d.w.cluster = cmp.Or(d.w.cluster, id.Cluster)
 }
 
 // createLog creates a new log with its first state. It replaces a log that IDENTITY never
@@ -86,7 +88,7 @@ func (d *disk) createLog(id uint64, state []byte) {
 func (d *disk) ask(wr write) {
 	for i, r := range wr.records {
 		wr.records[i] = r.Joined()
-		d.w.check.appended(wr.records[i])
+		d.w.check.appended(d.node, wr.records[i])
 	}
 	d.queue = append(d.queue, wr)
 	d.sync()

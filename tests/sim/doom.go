@@ -127,7 +127,7 @@ func (w *group) victims() []*node {
 	slices.SortStableFunc(victims, func(a, b *node) int {
 		return int(a.disk.id.Incarnation.Epoch) - int(b.disk.id.Incarnation.Epoch)
 	})
-	return victims[:(w.plan.size-1)/2]
+	return victims[:(len(victims)-1)/2]
 }
 
 // tolerate kills the largest tolerated number of members in every group at the end of a
@@ -135,7 +135,7 @@ func (w *group) victims() []*node {
 func (w *world) tolerate() {
 	var victims []*node
 	for _, g := range w.groups {
-		if g.plan.size >= 3 {
+		if len(g.nodes) >= 3 {
 			victims = append(victims, g.victims()...)
 		}
 	}

@@ -72,6 +72,7 @@ func (w *group) fault(k faultKind) {
 			return
 		}
 	}
+	w.faults++
 	switch k {
 	case faultCrash, faultCrashLeader:
 		w.kill(n)
@@ -153,7 +154,7 @@ func (w *group) restartLater(n *node) {
 // revive starts a member that is down.
 func (w *group) revive(n *node) {
 	switch {
-	case n.rep != nil || w.gone:
+	case n.rep != nil || w.gone || n.dead || n.retired:
 	case w.halted > w.now && !w.calm:
 		w.after(w.halted-w.now, func() { w.revive(n) })
 	default:

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"diskv/internal/release"
@@ -17,15 +18,18 @@ type group struct {
 	*world
 	id      shard.GroupID
 	service paxos.Service
+	cluster paxos.ClusterID // with which it has formed
 	mover   migrate.Options
 	stray   float64 // probability that a leader's step makes a useless proposal
 	piece   int     // bytes of a chunk in one reply
 	index   int     // index in world.groups
 	plan    plan
 	nodes   []*node // the members, in the order of their places
+	former  []*node // machines that have lost their places, and are not retired
 	hosts   []*node // all machines that the group has had
 	net     *network
 	check   *checker
+	steward *steward
 
 	level    release.Level // the highest that a member has had
 	proposed [][]byte      // the leaders' last proposals for shard migrations
@@ -61,6 +65,10 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 		g.plan.doom = 0 // the other groups would wait forever; see disaster
 		g.drawMover(g.newDice(5))
 	}
+	if w.changesMembers() {
+		g.plan.drawChanges(g.newDice(62), w.changes)
+		g.steward = &steward{w: g, dice: g.newDice(63), address: g.plan.size}
+	}
 	g.diskDice, g.faultDice = g.newDice(2), g.newDice(3)
 	g.check = newChecker(g)
 	return g
@@ -74,7 +82,10 @@ func (w *group) build() {
 	w.startAmbush()
 	w.net = &network{w: w, dice: w.newDice(4)}
 	for id := range paxos.ReplicaID(w.plan.size) {
-		w.nodes = append(w.nodes, newNode(w, id))
+		n := newNode(w, id)
+		n.listens = peerAddress(n.host)
+		n.disk.format(replica.PhaseForming)
+		w.nodes = append(w.nodes, n)
 	}
 	w.drawBuilds()
 	if w.plan.size >= 3 {
@@ -85,15 +96,21 @@ func (w *group) build() {
 	}
 }
 
-// drawNode returns a random member.
-func (w *group) drawNode(d dice) *node { return w.nodes[d.IntN(len(w.nodes))] }
+// drawNode returns a random member, or a former one that may still run.
+func (w *group) drawNode(d dice) *node {
+	i := d.IntN(len(w.nodes) + len(w.former))
+	if i < len(w.nodes) {
+		return w.nodes[i]
+	}
+	return w.former[i-len(w.nodes)]
+}
 
 // calmDown ends the faults of the group.
 func (w *group) calmDown() {
 	w.apart = false
 	w.net.heal()
 	w.net.calm()
-	for _, n := range w.nodes {
+	for _, n := range w.hosts {
 		n.disk.stalled, n.resources = 0, replica.Resources{}
 		n.paused, n.congested = min(n.paused, w.now), 0
 		w.revive(n)
@@ -126,7 +143,7 @@ func (w *group) agreed() bool {
 			}
 		}
 	}
-	return leaders == 1
+	return leaders == 1 && (w.steward == nil || w.membersSettled(w.leader()))
 }
 
 func (w *group) state() string {
@@ -134,12 +151,15 @@ func (w *group) state() string {
 	if w.service != paxos.ServicePlain {
 		s = "\n " + w.name()
 	}
-	for _, n := range w.nodes {
+	if w.steward != nil {
+		s += fmt.Sprintf("\n  chosen: %+v; former members: %v; order: %v", *w.membership().Membership, w.former, w.steward.order)
+	}
+	for _, n := range slices.Concat(w.nodes, w.former) {
 		if n.rep == nil {
-			s += fmt.Sprintf("\n  member %d is down", n.id)
+			s += fmt.Sprintf("\n  member %v is down", n)
 			continue
 		}
-		s += fmt.Sprintf("\n  member %d: %s", n.id, n.describe())
+		s += fmt.Sprintf("\n  member %v: %s", n, n.describe())
 		if m := n.machine(); m.config != nil {
 			h := &m.migration
 			s += fmt.Sprintf("; config %d, settled %d, %d streams in, %d out", h.Config.Num, h.Settled, len(h.Incoming), len(h.Outgoing))

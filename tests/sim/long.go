@@ -43,6 +43,7 @@ func (w *world) drawLong() {
 		w.long.millis = 3 // more than the budget of a script on probation
 	}
 	switch {
+	case w.changes && d.chance(0.7):
 	case w.light && d.chance(0.3):
 		w.long.share = 0.1 * d.Float64()
 	case !w.light && d.chance(0.15):

@@ -15,6 +15,7 @@ type diskCopy struct {
 	log       *logDir
 	peers     []byte
 	snapshots map[paxos.Slot][]byte
+	members   chosenMembership
 }
 
 // format initialises the disk for a replica without data: one of a new group, or one that
@@ -22,10 +23,14 @@ type diskCopy struct {
 func (d *disk) format(phase replica.Phase) {
 	d.wipe()
 	p := &d.w.plan
-	d.store(replica.Identity{
+	id := replica.Identity{
 		Group: paxos.GroupID(d.w.id), Index: d.node.id, Size: p.size, Service: d.w.service,
 		Phase: phase, Incarnation: paxos.Incarnation{Nonce: d.node.nonce()},
-	})
+	}
+	if !d.node.founder() { // it starts with --join
+		id.Cluster, id.Shared = d.w.cluster, true
+	}
+	d.store(id)
 }
 
 // damage initialises the disk as after a start that found a damaged log or snapshot. The
@@ -35,7 +40,7 @@ func (d *disk) damage() {
 	d.format(replica.PhaseRecovering)
 	d.peers = peers
 	id := d.id
-	id.Cluster, id.Boot = old.Cluster, old.Boot
+	id.Cluster, id.Boot, id.Shared, id.Since = old.Cluster, old.Boot, old.Shared, old.Since
 	d.store(id)
 }
 
@@ -52,7 +57,7 @@ func (d *disk) wipe() {
 
 // copy returns a copy of the disk's content.
 func (d *disk) copy() *diskCopy {
-	c := &diskCopy{id: d.id, log: &logDir{id: d.log.id, dropped: d.log.dropped}, peers: d.peers, snapshots: maps.Clone(d.snapshots)}
+	c := &diskCopy{id: d.id, log: &logDir{id: d.log.id, dropped: d.log.dropped}, peers: d.peers, snapshots: maps.Clone(d.snapshots), members: d.w.membership()}
 	for _, s := range d.log.segments {
 		c.log.segments = append(c.log.segments, segment{records: slices.Clone(s.records), last: s.last})
 	}
@@ -79,8 +84,7 @@ func (n *node) forgetful() bool { return n.joined && !n.intact() }
 // mayLose reports whether a member may lose its disk. A majority must keep its disks.
 // Members that have not joined, or are not readmitted, count as lost.
 func (w *group) mayLose(n *node) bool {
-	left := len(w.members(func(o *node) bool { return o != n && o.intact() }))
-	return left > w.plan.size/2 && !w.doomed && !w.calm &&
+	return w.keepsMajority(n, w.steward.openOrders()) && !w.doomed && !w.calm &&
 		!slices.ContainsFunc(w.nodes, func(n *node) bool { return n.disk.fork })
 }
 
@@ -89,7 +93,7 @@ func (w *group) mayLose(n *node) bool {
 // protocol guarantees nothing until they have told the member. Therefore all of them must
 // remember the disk, and the network drops the copy's votes.
 func (w *group) mayPutBack(n *node) bool {
-	if n.image == nil || !n.intact() || !w.mayLose(n) {
+	if n.image == nil || !n.intact() || !w.mayLose(n) || !w.outvotesCopy(n) {
 		return false
 	}
 	if n.image.id.Incarnation.Nonce != n.disk.id.Incarnation.Nonce {
@@ -101,6 +105,14 @@ func (w *group) mayPutBack(n *node) bool {
 		}
 	}
 	return true
+}
+
+// outvotesCopy reports whether an old copy of a disk finds no majority among the earlier voters
+// that it knows. Machines that have missed a Change could not tell that the copy is old.
+func (w *group) outvotesCopy(n *node) bool {
+	lags := func(o *node) bool { return o.intact() && o.facts.applied < w.membership().At }
+	alone := func(m chosenMembership) bool { return m.Voters == paxos.Members(0).With(n.id) }
+	return len(w.former) == 0 && !slices.ContainsFunc(w.nodes, lags) && !slices.ContainsFunc(w.check.history, alone)
 }
 
 // members returns the members that satisfy ok.
@@ -123,7 +135,10 @@ func (w *group) diskFault(k faultKind) {
 	var n *node
 	switch k {
 	case faultLose, faultDamage:
-		n = w.choose(w.mayLose)
+		if n = w.choose(w.mayLose); len(w.former) > 0 && w.faultDice.chance(0.3) {
+			w.mark("changes: former member loses its disk")
+			n = w.former[w.faultDice.IntN(len(w.former))]
+		}
 	case faultLoseLeader:
 		if n = w.leader(); n != nil && !w.mayLose(n) {
 			n = nil
@@ -147,6 +162,9 @@ func (w *group) diskFault(k faultKind) {
 	case k == faultPutBack:
 		w.mark("old copy put back")
 		w.printf("an old copy is put back in the place of the disk of member %d", n.id)
+		if n.image.members.Voters != w.membership().Voters {
+			w.mark("changes: old copy of earlier voters put back")
+		}
 		w.net.ghosts(n)
 		n.disk.putBack(n.image)
 		n.image = nil
@@ -171,7 +189,10 @@ func (w *group) diskFault(k faultKind) {
 // loseDisk erases the disk of a member that is down. bootstrap decides whether the member
 // then starts as one of a new group, or normally.
 func (w *group) loseDisk(n *node, bootstrap bool) {
-	w.printf("the disk of member %d is lost, bootstrap %v", n.id, bootstrap)
+	// Once the members can change, all founders may be empty at once. Told so, they would form again.
+	forms := func(o *node) bool { return o != n && o.disk.id.Phase == replica.PhaseForming }
+	bootstrap = bootstrap && (w.steward == nil || n.founder() && w.plan.size > 1 && !slices.ContainsFunc(w.hosts, forms))
+	w.printf("the disk of member %v is lost, bootstrap %v", n, bootstrap)
 	w.lost(n)
 	phase := replica.PhaseRecovering
 	if bootstrap {
@@ -199,7 +220,7 @@ func (w *group) lost(n *node) {
 // toldLost handles the replica's discovery that its disk is an old copy.
 func (n *node) toldLost(why string) {
 	w := n.w
-	if !n.disk.stale {
+	if !n.disk.stale && slices.Contains(w.nodes, n) {
 		w.fail("member %d is told that its disk is lost, which it is not: %s", n.id, why)
 	}
 	w.mark("old copy found out")

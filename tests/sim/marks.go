@@ -10,7 +10,8 @@ import (
 // mark names a kind of event. The tests find all marks in the source, and require that
 // each of them happens. A mark that needs several groups begins with "cluster: ". One
 // about the clients of all members begins with "members: ", and light runs must set it.
-// Runs with a source must set those that begin with "source: ".
+// Runs with a source must set those that begin with "source: ", and short runs about changes
+// of members those that begin with "changes: ".
 type mark string
 
 // marks counts the events of runs.

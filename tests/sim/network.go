@@ -32,6 +32,12 @@ type packet struct {
 	from, to *node
 	address  string // which the sender knows for the receiver's place
 	frame    []byte
+
+	// Of the sender.
+	process int
+	since   uint64 // which it claims for its place
+	member  bool   // it votes
+	watches bool   // it may learn of a loss
 }
 
 // send sends the messages of a machine.
@@ -45,13 +51,23 @@ func (n *network) send(from *node, messages []paxos.Envelope) {
 func (n *network) sendOne(from *node, e paxos.Envelope) {
 	w := n.w
 	n.scratch = paxos.AppendEnvelope(n.scratch[:0], e)
-	p := packet{from: from, to: w.nodes[e.To], frame: bytes.Clone(n.scratch)}
+	// The transport reports the first loss to an absent member, not also that of the notice which follows.
+	_, notice := e.Message.(paxos.MemberNotice)
+	address := from.rep.Members().Places[e.To].Address
+	p := packet{
+		from: from, to: w.hostAt(address), address: address, frame: bytes.Clone(n.scratch),
+		process: from.process, since: from.rep.Since(), member: from.disk.id.Phase == replica.PhaseMember, watches: !notice,
+	}
 	w.trace.note(w.now, noteSend, uint64(e.From)<<8|uint64(e.To), hash(p.frame))
 	if w.verbose() {
 		w.printf("member %v to %v: %s", from, p.to, describeMessage(e.Message))
 	}
 	if _, ok := e.Message.(paxos.Started); from.disk.fork && !ok {
 		w.printf("  lost, of an old copy")
+		return
+	}
+	if p.to == nil || p.to.id != e.To {
+		w.mark("changes: message to an outdated address")
 		return
 	}
 	copies := 1
@@ -96,7 +112,7 @@ func (n *network) carry(p packet, bulk bool) {
 	if bulk && n.dice.chance(0.5) {
 		// The first bytes of a large message arrive before the last ones.
 		w.after((at-w.now)/2, func() {
-			if n.arrives(sent) && !n.blocks(p) {
+			if n.arrives(sent) && !n.blocks(p) && p.to.listens == p.address {
 				p.to.put(func(r *replica.Replica) { r.Heard(p.from.id) })
 			}
 		})
@@ -132,7 +148,7 @@ func (n *network) clientDelay() time.Duration {
 
 // lost sometimes tells the sender that a message may be lost.
 func (n *network) lost(p packet) {
-	if n.dice.chance(n.w.plan.lostSig) {
+	if p.watches && n.dice.chance(n.w.plan.lostSig) {
 		p.from.later(n.dice.between(0, 10*time.Millisecond), func() {
 			p.from.put(func(r *replica.Replica) { r.Lost(p.to.id) })
 		})
@@ -141,7 +157,7 @@ func (n *network) lost(p packet) {
 
 func (n *network) deliver(p packet) {
 	w := n.w
-	if !p.to.runs() || n.blocks(p) && !w.calm {
+	if !p.to.runs() || p.to.listens != p.address || n.blocks(p) && !w.calm || n.refuses(p) {
 		w.mark("message lost")
 		n.lost(p)
 		return

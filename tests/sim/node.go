@@ -30,6 +30,10 @@ type node struct {
 	dice  dice
 	facts memberFacts // for the checker
 
+	listens string // its address for the other members
+	dead    bool   // the steward keeps it down
+	retired bool   // it stays down for ever
+
 	opts      replica.Options // of the process
 	resources replica.Resources
 	speed     time.Duration // divides the time of heavy commands
@@ -83,7 +87,6 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 	n.disk = newDisk(w, n)
 	n.clock.rate = 1 + (2*n.dice.Float64()-1)*w.plan.drift
 	n.clock.wall = n.dice.between(-20*time.Millisecond, 20*time.Millisecond)
-	n.disk.format(replica.PhaseForming)
 	return n
 }
 
@@ -153,7 +156,7 @@ func (n *node) start() {
 	rep.Start(n.clock.read(w.now))
 	n.observe(new(rep.Status()))
 	if w.verbose() {
-		w.printf("member %d starts, boot %d: %s", n.id, id.Boot, n.describe())
+		w.printf("member %v starts, boot %d: %s", n, id.Boot, n.describe())
 	}
 	n.later(n.dice.between(0, w.plan.tick), n.ticker)
 	out := rep.Output()
@@ -165,7 +168,7 @@ func (n *node) start() {
 // load returns a replica with the snapshot and the log of the disk.
 func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	w := n.w
-	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Machine: newMachine(n).forReplica()}
+	cfg := replica.Config{Options: n.opts, Identity: id, Peers: n.disk.peers, Rand: n.dice.Rand, Addresses: n.peers(), Machine: newMachine(n).forReplica()}
 	if slot := n.disk.newestSnapshot(); id.HasLog() && slot != 0 {
 		file := n.disk.snapshots[slot]
 		loaded := decodeSnapshot(n, file)
@@ -246,7 +249,7 @@ func (n *node) crash() {
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
 	n.paused, n.congested, n.synced, n.alarm = 0, 0, 0, 0
 	n.disk.crash()
-	w.printf("member %d dies", n.id)
+	w.printf("member %v dies", n)
 	for _, c := range w.clients {
 		c.reset(n)
 	}
@@ -432,7 +435,7 @@ func (n *node) leaderIn(st *replica.Status) *node {
 	if !st.HasLeader {
 		return nil
 	}
-	return n.w.nodes[st.Leader]
+	return n.w.hostAt(st.Membership.Places[st.Leader].Address)
 }
 
 // sendAnswer sends an answer to the client.

@@ -47,6 +47,10 @@ func (n *node) perform(output replica.Output) {
 	add(out.DropLog != 0, func(n *node) { n.disk.ask(write{drop: n.out.DropLog}) })
 	add(out.DropSnapshots != 0, func(n *node) { n.disk.dropSnapshots(n.out.DropSnapshots) })
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
+	add(out.Retired != "", func(n *node) {
+		n.w.mark("changes: former member reads the news in its log")
+		n.retire(n.out.Retired)
+	})
 	add(out.More, func(n *node) { n.put(func(*replica.Replica) {}) })
 	n.act(n.actions)
 }
@@ -74,7 +78,7 @@ func (n *node) act(actions []action) {
 		}
 	}
 	n.busy = false
-	if len(n.inbox) > 0 {
+	if len(n.inbox) > 0 || n.alarm != 0 && n.alarm <= n.w.now { // the alarm may have rung meanwhile
 		n.wake()
 	}
 }
@@ -131,11 +135,11 @@ func (n *node) answer(r replica.Reply) {
 // storeIdentity creates a new log if necessary, and then replaces IDENTITY.
 func (n *node) storeIdentity(id replica.NewIdentity) {
 	store := func() {
-		back := n.disk.id.HasLog()
+		was := n.disk.id
 		n.disk.store(id.Identity)
-		if n.disk.id.Phase == replica.PhaseMember {
+		if was.Phase != replica.PhaseMember && n.disk.id.Phase == replica.PhaseMember {
 			n.joined = true
-			if back {
+			if was.HasLog() {
 				n.readmitted()
 			} else {
 				n.w.mark("formed")

@@ -10,9 +10,10 @@ import (
 // plan has all random parameters of a group, drawn at the start of a run. Not every run has
 // every kind of fault, because some events are common only without the others.
 type plan struct {
-	size    int
+	size    int // at which the group forms
 	replica replica.Options
 	load
+	changePlan
 
 	tick         time.Duration // interval between two ticks of a driver
 	asksForTicks bool          // drivers follow replica.NextTick, as diskvd does
@@ -226,6 +227,9 @@ func (p *plan) String() string {
 	}
 	if p.ambush {
 		s += ", ambushes"
+	}
+	if p.orderEvery > 0 {
+		s += fmt.Sprintf(", a change of members every %v", p.orderEvery)
 	}
 	if p.doom > 0 {
 		s += fmt.Sprintf(", a majority lost after %v", p.doom)

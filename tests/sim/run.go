@@ -14,12 +14,13 @@ import (
 
 // Options configures a simulation.
 type Options struct {
-	Seed   uint64
-	Ops    int       // number of client operations during the faults
-	Groups bool      // simulates several groups and shardmasters instead of one group
-	Light  bool      // simulates a short run of one group, about the clients of all members
-	Source bool      // simulates one group without clients that follows a source
-	Trace  io.Writer // receives a line for each event, unless nil
+	Seed    uint64
+	Ops     int       // number of client operations during the faults
+	Groups  bool      // simulates several groups and shardmasters instead of one group
+	Light   bool      // simulates a short run of one group, about the clients of all members
+	Changes bool      // simulates a short run of one group whose members change
+	Source  bool      // simulates one group without clients that follows a source
+	Trace   io.Writer // receives a line for each event, unless nil
 
 	sabotage func(*replica.Output) // breaks the driver, to test the checks
 }
@@ -32,6 +33,7 @@ type Result struct {
 	Marks  marks         // number of events of each kind
 	Time   time.Duration // virtual time
 	Events int
+	Faults int // number of injected faults, besides those of single messages
 	Slots  int // number of chosen slots
 	Err    error
 }
@@ -39,14 +41,16 @@ type Result struct {
 // world is the whole simulation.
 type world struct {
 	schedule
-	seed   uint64
-	ops    int
-	light  bool
-	load   load
-	long   longPlan
-	pieces piecePlan
-	trace  trace
-	marks  marks
+	seed    uint64
+	ops     int
+	light   bool
+	changes bool // see Options.Changes
+	load    load
+	long    longPlan
+	pieces  piecePlan
+	trace   trace
+	marks   marks
+	faults  int
 
 	calm     bool // the faults have stopped
 	calmAt   time.Duration
@@ -102,7 +106,7 @@ const (
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
 	w := &world{
-		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source, follows: o.Source, marks: marks{},
+		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}
@@ -125,7 +129,7 @@ func Run(o Options) (res Result) {
 	defer func() {
 		res = Result{
 			Seed: o.Seed, Plan: w.plans(), Trace: w.trace.sum, Marks: w.marks,
-			Time: w.now, Events: w.done, Slots: w.slots(),
+			Time: w.now, Events: w.done, Faults: w.faults, Slots: w.slots(),
 		}
 		switch p := recover().(type) {
 		case nil:
@@ -161,8 +165,10 @@ func Run(o Options) (res Result) {
 // close ends the coroutines of the replicas.
 func (w *world) close() {
 	for _, g := range w.groups {
-		for _, n := range g.members((*node).runs) {
-			n.rep.Close()
+		for _, n := range g.hosts {
+			if n.runs() {
+				n.rep.Close()
+			}
 		}
 	}
 }
@@ -176,6 +182,7 @@ func (w *world) suffer() {
 	for _, g := range w.groups {
 		g.startFaults()
 		g.startDoom()
+		g.startSteward()
 	}
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)
@@ -196,6 +203,9 @@ func (w *world) suffer() {
 		w.startEviction()
 	}
 	switch {
+	case w.changes:
+		g.sufferChanges()
+		w.issued = w.ops
 	case w.light:
 		g.ambushClients(lightAmbushes, func() bool { return w.now < maxFaults })
 		w.issued = w.ops
@@ -302,6 +312,9 @@ func (w *world) settle() {
 	if !w.runUntil(limit, w.settled) {
 		w.fail("%v after the faults have stopped: %s", limit, w.state())
 	}
+	each(w.groups, (*group).dismissFormer)
+	each(w.groups, (*group).proveOrders)
+	each(w.clients, (*client).forgetFormer)
 }
 
 // stopFaults ends the first phase.
@@ -339,8 +352,10 @@ func (w *world) finalOperations() {
 		g.awaitNoPieces()
 		g.feedWorkers()
 		g.countJobs()
-		g.useEveryMember()
-		g.runLongCommandAlone()
+		if !w.changes || g.steward.dice.chance(0.15) { // these take a fifth of a short run
+			g.useEveryMember()
+			g.runLongCommandAlone()
+		}
 	}
 	c := w.clients[0]
 	var ops []*operation

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -22,6 +23,7 @@ var (
 	groupSeedsFlag  = flag.Int("sim.groupseeds", defaultGroups, "how many seeds to run that have several groups")
 	lightSeedsFlag  = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
 	sourceSeedsFlag = flag.Int("sim.sourceseeds", defaultSource, "how many seeds to run that follow a source")
+	changeSeedsFlag = flag.Int("sim.changeseeds", defaultChanges, "how many short seeds to run whose members change")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
 	allFlag         = flag.Bool("sim.all", false, "go on after a seed that failed")
@@ -30,18 +32,25 @@ var (
 
 // The default runs are short, and still set every mark.
 const (
-	defaultSeeds  = 200
-	defaultGroups = 12
-	defaultLight  = 600
-	defaultSource = 12
-	enoughGroups  = 300 // enough for every mark of runs with several groups
-	defaultOps    = 500
+	defaultSeeds   = 200
+	defaultGroups  = 12
+	defaultLight   = 600
+	defaultSource  = 12
+	defaultChanges = 400
+	enoughGroups   = 300 // enough for every mark of runs with several groups
+	defaultOps     = 500
+)
+
+// The marks that count changes of members.
+const (
+	changeChosen  = "changes: Change chosen"
+	votersChanged = "changes: voters changed"
 )
 
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
-		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag, *sourceSeedsFlag = 3, 1, 10, 2
+		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag, *sourceSeedsFlag, *changeSeedsFlag = 3, 1, 10, 2, 10
 	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
@@ -61,6 +70,9 @@ func TestMembers(t *testing.T) { run(t, Options{Light: true}, *lightSeedsFlag) }
 // TestSource does the same with a group that follows a source.
 func TestSource(t *testing.T) { run(t, Options{Source: true}, *sourceSeedsFlag) }
 
+// TestChanges does the same with short runs, in each of which the voters change.
+func TestChanges(t *testing.T) { run(t, Options{Changes: true}, *changeSeedsFlag) }
+
 func run(t *testing.T, o Options, seeds int) {
 	t.Helper()
 	o.Ops = *opsFlag
@@ -79,6 +91,8 @@ func run(t *testing.T, o Options, seeds int) {
 		events int
 		vtime  time.Duration
 		slots  int
+		faults int
+		done   int
 		mu     sync.Mutex
 		next   atomic.Int64
 		group  sync.WaitGroup
@@ -90,6 +104,9 @@ func run(t *testing.T, o Options, seeds int) {
 				o := o
 				o.Seed = *firstFlag + uint64(i) - 1
 				res := Run(o)
+				if o.Changes && res.Err == nil && res.Marks[votersChanged] == 0 {
+					res.Err = fmt.Errorf("seed %d: the voters have not changed", o.Seed)
+				}
 				if res.Err != nil {
 					// The command reproduces the seed.
 					t.Errorf("%v\n%s\nreplay: go test ./tests/sim -run '^%s$' -v -sim.seed=%d -sim.ops=%d -sim.v", res.Err, res.Plan, t.Name(), o.Seed, o.Ops)
@@ -101,6 +118,8 @@ func run(t *testing.T, o Options, seeds int) {
 				events += res.Events
 				vtime += res.Time
 				slots += res.Slots
+				faults += res.Faults
+				done++
 				if time.Since(told) > 20*time.Second {
 					told = time.Now()
 					t.Logf("%d of %d seeds", i, seeds)
@@ -113,11 +132,15 @@ func run(t *testing.T, o Options, seeds int) {
 	took := time.Since(began)
 	t.Logf("%d seeds of %d operations in %v (%.1f a second): %v virtual, %d events, %d slots\n%v",
 		seeds, *opsFlag, took.Round(time.Millisecond), float64(seeds)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
+	t.Logf("%d histories, %d changes of members (%d of the voters), %d faults (%d crashes, %d lost disks)",
+		done, seen[changeChosen], seen[votersChanged], faults, seen["crash"], seen["disk lost"])
 	enough := defaultSeeds
 	if o.Groups {
 		enough = enoughGroups
 	} else if o.Light {
 		enough = defaultLight
+	} else if o.Changes {
+		enough = defaultChanges
 	} else if o.Source {
 		enough = defaultSource
 	}
@@ -138,6 +161,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			due := o.Light == strings.HasPrefix(name, "members: ") && (o.Groups || !strings.HasPrefix(name, "cluster: "))
 			if sourced := strings.HasPrefix(name, "source: "); o.Source || sourced {
 				due = o.Source && sourced
+			}
+			if changing := strings.HasPrefix(name, "changes: "); o.Changes || changing {
+				due = o.Changes && changing
 			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)
