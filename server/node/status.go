@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -112,6 +113,7 @@ func (n *Node) Status() (Status, error) {
 		s.Archive = new(n.archive.Status())
 	}
 	if err == nil && !s.Ready {
+		s.Why = cmp.Or(n.overlooked(), s.Why)
 		for _, p := range s.Peers {
 			if p.Problem != "" {
 				s.Why += fmt.Sprintf("; member %d, %s: %s", p.Peer, p.Address, p.Problem)

@@ -25,7 +25,8 @@ type traffic struct {
 }
 
 // SetPlaces replaces the places by index. The entry of Self has the Since that this process claims.
-// A changed place loses its queue and both connections. Later payloads go to the new address.
+// A changed place loses its queue and the connections of its former machine. Later payloads go to the
+// new address.
 func (t *Transport) SetPlaces(places [MaxPlaces]Place) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -37,7 +38,7 @@ func (t *Transport) SetPlaces(places [MaxPlaces]Place) {
 		if i == int(t.o.Self) || !changed && !newClaim {
 			continue
 		}
-		if r := t.receivers[i]; r != nil && changed && (before[i].Address != "" || r.since < place.Since) {
+		if r := t.receivers[i]; r != nil && (r.since < place.Since || before[i].Address != "" && before[i].Address != place.Address) {
 			_ = r.conn.Close() // the peer dials again, and learns whether it is retired
 		}
 		t.replacePeer(uint8(i))
