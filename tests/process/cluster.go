@@ -43,6 +43,9 @@ type Cluster struct {
 	Groups       []*Group
 	Shardmasters *Group              // nil for a plain group
 	Masters      *client.Shardmaster // a client of the shardmasters
+
+	options Options
+	login   []string // the flags with the password of founders
 }
 
 // Start starts a cluster and waits until all members are ready. No group has joined yet.
@@ -68,38 +71,66 @@ func (c *Cluster) start(ctx context.Context, o Options) (err error) {
 		if err != nil {
 			return err
 		}
-		o.Args = slices.Concat(o.Args, []string{"--password-file", password, "--cluster-secret-file", secret})
+		o.Args, c.login = slices.Concat(o.Args, []string{"--cluster-secret-file", secret}), []string{"--password-file", password}
 	}
+	c.options = o
 	if o.Shardmasters == 0 {
 		o.Groups = 1
-	} else {
-		c.Shardmasters = &Group{options: o, args: append([]string{"shardmaster"}, o.Args...)}
-		c.Shardmasters.options.Size = o.Shardmasters
-		if err := c.Shardmasters.create("masters"); err != nil {
+	} else if err := c.createShardmasters(o.Shardmasters); err != nil {
+		return err
+	}
+	for range o.Groups {
+		if _, err := c.createGroup(o.Size); err != nil {
 			return err
 		}
 	}
-	for i := range o.Groups {
-		o.Seed++
-		g, name := &Group{options: o, args: slices.Concat(o.Args, o.StoreArgs)}, ""
-		c.Groups = append(c.Groups, g)
-		if c.Shardmasters != nil {
-			name = fmt.Sprint("group-", i+1)
-			g.args = append(g.args, "--group", strconv.Itoa(i+1), "--shardmasters", strings.Join(c.Shardmasters.Public, ","))
-		}
-		if err := g.create(name); err != nil {
-			return err
-		}
+	return c.form(ctx, c.All()...)
+}
+
+func (c *Cluster) createShardmasters(size int) error {
+	o := c.options
+	o.Size = size
+	c.Shardmasters = &Group{options: o, args: slices.Concat([]string{"shardmaster"}, c.login, o.Args), joinArgs: o.Args}
+	return c.Shardmasters.create("masters")
+}
+
+func (c *Cluster) createGroup(size int) (*Group, error) {
+	o, name := c.options, ""
+	o.Size, o.Seed = size, o.Seed+uint64(len(c.Groups))+1
+	g := &Group{options: o, args: slices.Concat(c.login, o.Args, o.StoreArgs), joinArgs: slices.Concat(o.Args, o.StoreArgs)}
+	c.Groups = append(c.Groups, g)
+	if c.Shardmasters != nil {
+		name = fmt.Sprint("group-", len(c.Groups))
+		g.args = append(g.args, "--group", strconv.Itoa(len(c.Groups)), "--shardmasters", strings.Join(c.Shardmasters.Public, ","))
 	}
-	for _, g := range c.All() {
+	return g, g.create(name)
+}
+
+// form waits until new groups are ready, and connects to new shardmasters.
+func (c *Cluster) form(ctx context.Context, groups ...*Group) (err error) {
+	for _, g := range groups {
 		if err := g.form(ctx); err != nil {
 			return err
 		}
 	}
-	if c.Shardmasters != nil {
-		c.Masters, err = client.Options{Password: o.Password}.OpenShardmaster(ctx, c.Shardmasters.Public...)
+	if c.Shardmasters != nil && c.Masters == nil {
+		c.Masters, err = client.Options{Password: c.options.Password}.OpenShardmaster(ctx, c.Shardmasters.Public...)
 	}
 	return err
+}
+
+// Extend starts shardmasters and a second group beside a plain group, each with size members. The plain
+// group stays plain until diskvctl cluster create.
+func (c *Cluster) Extend(ctx context.Context, size int) error {
+	c.options.Alone, c.options.Formed = false, false
+	if err := c.createShardmasters(size); err != nil {
+		return err
+	}
+	g, err := c.createGroup(size)
+	if err != nil {
+		return err
+	}
+	return c.form(ctx, c.Shardmasters, g)
 }
 
 // Close kills all processes and removes the networks.
@@ -108,7 +139,7 @@ func (c *Cluster) Close() {
 		c.Masters.Close()
 	}
 	for _, g := range c.All() {
-		g.Kill()
+		Kill(g.Machines()...)
 		if g.network != nil {
 			g.network.close()
 		}
@@ -130,6 +161,14 @@ func (c *Cluster) Group(id shard.GroupID) *Group { return c.Groups[id-1] }
 func (c *Cluster) Members() (all []*Member) {
 	for _, g := range c.All() {
 		all = append(all, g.Members...)
+	}
+	return all
+}
+
+// Machines returns the present and former members of all groups.
+func (c *Cluster) Machines() (all []*Member) {
+	for _, g := range c.All() {
+		all = append(all, g.Machines()...)
 	}
 	return all
 }

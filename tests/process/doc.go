@@ -8,8 +8,9 @@
 //	load.Verify()
 //
 // Programs call [Start]. Tests call [StartGroup] or [StartCluster], which also clean up.
-// A member keeps its addresses and its directory over restarts. No process outlives the
-// program that started it, even after SIGKILL.
+// A member keeps its addresses, its directory and its command line over restarts, also after
+// [Group.Add], [Group.Replace] and [Group.Remove]. No process outlives the program that started it,
+// even after SIGKILL.
 //
 // Three packages build on this one:
 //

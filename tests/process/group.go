@@ -6,43 +6,44 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 )
 
 // Group is one replica group.
 type Group struct {
+	// Members has the present members. Their positions are their ids until the members change.
 	Members []*Member
 	// Public has the members' addresses for clients and peers: their own, or those of
 	// their proxies.
 	Public []string
 
-	options Options
-	args    []string // the start of every command line
-	network network  // nil for direct connections
+	name     string
+	options  Options
+	args     []string // the start of the founders' command lines
+	joinArgs []string // the start of the command lines with --join
+	founders []string // for --peers
+	network  network  // nil for direct connections
+
+	mu       sync.Mutex // for changes of the members
+	machines []*Member  // all that the group has ever had
 }
 
 // create adds the members and their network, and starts the processes.
 func (g *Group) create(name string) (err error) {
 	o := g.options
+	g.name = name
 	if err := os.MkdirAll(filepath.Join(o.Dir, name), 0o700); err != nil {
 		return err
 	}
 	for i := range o.Size {
-		addrs, err := FreePorts(2)
+		m, err := g.newMachine(fmt.Sprint("member-", i), i)
 		if err != nil {
 			return err
 		}
-		m := &Member{
-			Name: filepath.Join(name, fmt.Sprint("member-", i)), Index: i, Addr: addrs[0], HTTP: addrs[1],
-			Binary: o.Binary, group: g, bootstrap: o.Network != Namespaces && !o.Formed && !o.Alone,
-		}
-		m.Dir = filepath.Join(o.Dir, m.Name)
-		if o.Prepare != nil {
-			if err := o.Prepare(m); err != nil {
-				return err
-			}
-		}
+		m.bootstrap = o.Network != Namespaces && !o.Formed && !o.Alone
 		g.Members, g.Public = append(g.Members, m), append(g.Public, m.Addr)
 	}
 	if g.network = newNetwork(o); g.network != nil {
@@ -50,7 +51,27 @@ func (g *Group) create(name string) (err error) {
 			return err
 		}
 	}
+	g.founders = slices.Clone(g.Public)
+	for i, m := range g.Members {
+		m.Public = g.Public[i]
+	}
 	return g.Start()
+}
+
+// newMachine returns a member with addresses and a directory, but without a process.
+func (g *Group) newMachine(name string, index int) (*Member, error) {
+	addrs, err := FreePorts(2)
+	if err != nil {
+		return nil, err
+	}
+	o := g.options
+	m := &Member{Name: filepath.Join(g.name, name), Index: index, Addr: addrs[0], HTTP: addrs[1], Binary: o.Binary, group: g}
+	m.Dir = filepath.Join(o.Dir, m.Name)
+	g.machines = append(g.machines, m)
+	if o.Prepare != nil {
+		err = o.Prepare(m)
+	}
+	return m, err
 }
 
 // form waits until a new group is ready.
@@ -122,7 +143,7 @@ func (g *Group) Converged(ctx context.Context) error {
 				last = info["slot_last"]
 			}
 			if info["slot_applied"] != last || info["slot_last"] != last {
-				return fmt.Errorf("%s has applied %s of %s slots, and member 0 has %s", m.Name, info["slot_applied"], info["slot_last"], last)
+				return fmt.Errorf("%s has applied %s of %s slots, and %s has %s", m.Name, info["slot_applied"], info["slot_last"], g.Members[0].Name, last)
 			}
 		}
 		return nil

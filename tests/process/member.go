@@ -25,13 +25,15 @@ import (
 type Member struct {
 	*Child // the current or last process
 
-	Name   string // such as member-0 or group-2/member-0
-	Index  int
-	Addr   string // for clients and peers
+	Name   string // such as member-0, joiner-1 or group-2/member-0
+	Index  int    // its id; -1 until one that joins counts
+	Addr   string // of the process
+	Public string // for clients and peers: Addr, or that of its proxy
 	HTTP   string
 	Dir    string
 	Binary string
 	Wrap   []string // a command that runs diskvd, for instance with a limit
+	Join   []string // --join and --replace with their values; nil for a founder
 
 	group     *Group
 	bootstrap bool
@@ -48,11 +50,7 @@ func (m *Member) Start(args ...string) error {
 		return fmt.Errorf("start %s: it runs already", m.Name)
 	}
 	g := m.group
-	line := slices.Concat(m.Wrap, []string{m.Binary}, g.args, []string{"--dir", m.Dir, "--listen", m.Addr, "--http", m.HTTP})
-	if !g.options.Alone {
-		line = append(line, "--index", strconv.Itoa(m.Index), "--peers", strings.Join(g.Public, ","), "--advertise", g.Public[m.Index])
-	}
-	line = append(line, args...)
+	line := slices.Concat(m.Wrap, []string{m.Binary}, m.flags(), args)
 	if m.bootstrap {
 		line = append(line, "--bootstrap")
 	}
@@ -62,6 +60,21 @@ func (m *Member) Start(args ...string) error {
 	}
 	m.Child, m.paused, m.bootstrap = child, false, m.bootstrap && !g.options.BootstrapOnce
 	return nil
+}
+
+// flags returns the flags of every start. No change of the members alters them.
+func (m *Member) flags() []string {
+	g, own := m.group, []string{"--dir", m.Dir, "--listen", m.Addr, "--http", m.HTTP}
+	switch {
+	case m.Join == nil && !g.options.Alone:
+		return slices.Concat(g.args, own, []string{"--index", strconv.Itoa(m.Index), "--peers", strings.Join(g.founders, ","), "--advertise", m.Public})
+	case g.network != nil:
+		own = append(own, "--advertise", m.Public)
+	}
+	if m.Join == nil {
+		return slices.Concat(g.args, own)
+	}
+	return slices.Concat(g.joinArgs, own, m.Join)
 }
 
 // Kill kills the processes of several members at nearly the same time.
@@ -95,6 +108,17 @@ func (m *Member) Pause() error {
 func (m *Member) Resume() error {
 	m.paused = false
 	return m.Signal(syscall.SIGCONT)
+}
+
+// Relocate gives a founder on a [Direct] network new addresses, also in the --peers of all founders.
+func (m *Member) Relocate() error {
+	addrs, err := FreePorts(2)
+	if err != nil {
+		return err
+	}
+	g := m.group
+	g.edit(func() { m.Addr, m.Public, m.HTTP, g.founders[m.Index] = addrs[0], addrs[0], addrs[1], addrs[0] })
+	return nil
 }
 
 // LoseDisk kills the process and deletes its directory.

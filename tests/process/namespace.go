@@ -51,6 +51,12 @@ func (n *namespaces) attach(members []*Member) (public []string, _ error) {
 	return public, nil
 }
 
+func (*namespaces) extend(*Member) (string, error) {
+	return "", errors.New("a group in network namespaces has fixed members")
+}
+
+func (n *namespaces) places() int { return len(n.names) }
+
 func (n *namespaces) set(from, to int, c Condition) error {
 	replace := "-n " + n.names[from] + " route replace "
 	switch c {

@@ -35,6 +35,10 @@ type Condition struct {
 type network interface {
 	// attach connects the members before their first start, and returns their public addresses.
 	attach(members []*Member) ([]string, error)
+	// extend connects a member that joins, and returns its public address.
+	extend(m *Member) (string, error)
+	// places returns the number of ids that have links.
+	places() int
 	set(from, to int, c Condition) error
 	close()
 }
@@ -51,11 +55,11 @@ func newNetwork(o Options) network {
 	return nil
 }
 
-// SetLinks sets the conditions of the links from some members to all others (out), and back
-// (in). The group's network must not be [Direct].
+// SetLinks sets the conditions of the links from some ids to all others (out), and back (in).
+// The others include future members. The group's network must not be [Direct].
 func (g *Group) SetLinks(members []int, out, in Condition) (err error) {
 	for _, m := range members {
-		for other := range g.Members {
+		for other := range g.network.places() {
 			if !slices.Contains(members, other) {
 				err = errors.Join(err, g.network.set(m, other, out), g.network.set(other, m, in))
 			}

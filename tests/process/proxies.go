@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/resp"
+	"diskv/paxos"
 	"diskv/server/transport"
 )
 
@@ -20,35 +21,47 @@ type proxies struct {
 	seed                   uint64
 	requestLoss, replyLoss float64 // probabilities on RESP connections
 
-	links   map[[2]int]*link // by sender and receiver
-	streams atomic.Uint64    // number of random sources
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	links      map[[2]int]*link // by the ids of sender and receiver
+	streams    atomic.Uint64    // number of random sources
+	successors sync.Map         // of former members
+	open       context.Context  // ends at close
+	stop       context.CancelFunc
+	running    sync.WaitGroup
 }
 
 func (p *proxies) attach(members []*Member) (public []string, _ error) {
-	ctx, stop := context.WithCancel(context.Background())
-	p.stop, p.links = stop, make(map[[2]int]*link)
-	for from := range members {
-		for to := range members {
+	p.open, p.stop = context.WithCancel(context.Background())
+	p.links = make(map[[2]int]*link)
+	for from := range p.places() {
+		for to := range p.places() {
 			p.links[[2]int{from, to}] = newLink()
 		}
 	}
-	for to, m := range members {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+	for _, m := range members {
+		addr, err := p.extend(m)
 		if err != nil {
 			return nil, err
 		}
-		closeWith(ctx, l)
-		public = append(public, l.Addr().String())
-		p.running.Go(func() {
-			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
-				p.running.Go(func() { p.forward(ctx, c, to, m.Addr) })
-			}
-		})
+		public = append(public, addr)
 	}
 	return public, nil
 }
+
+func (p *proxies) extend(m *Member) (string, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	closeWith(p.open, l)
+	p.running.Go(func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			p.running.Go(func() { p.forward(p.open, c, m) })
+		}
+	})
+	return l.Addr().String(), nil
+}
+
+func (*proxies) places() int { return paxos.MaxReplicas }
 
 func closeWith(ctx context.Context, c io.Closer) { context.AfterFunc(ctx, func() { _ = c.Close() }) }
 
@@ -64,22 +77,33 @@ func (p *proxies) close() {
 
 func (p *proxies) random() *rand.Rand { return rand.New(rand.NewPCG(p.seed, p.streams.Add(1))) }
 
+// heir returns the last successor of a member, or the member itself.
+func (p *proxies) heir(m *Member) *Member {
+	if next, ok := p.successors.Load(m); ok {
+		return p.heir(next.(*Member))
+	}
+	return m
+}
+
 // forward connects a caller with a member until the member hangs up or either connection breaks.
-func (p *proxies) forward(ctx context.Context, caller net.Conn, to int, addr string) {
+// Clients of a former member reach its successor, as through a load balancer.
+func (p *proxies) forward(ctx context.Context, caller net.Conn, m *Member) {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	closeWith(ctx, caller)
-	member, err := dial(addr)
+	heir := p.heir(m)
+	member, err := dial(heir.Addr)
 	if err != nil {
 		return
 	}
 	closeWith(ctx, member)
 	in := bufio.NewReader(caller)
 	switch first, err := in.Peek(1); {
-	case err != nil:
+	case err != nil, transport.IsPeer(first[0]) && heir != m:
 	case transport.IsPeer(first[0]):
 		hello, raw, err := transport.ReadHello(in)
-		out, back := p.links[[2]int{int(hello.From), to}], p.links[[2]int{to, int(hello.From)}]
+		from, to := int(hello.From), int(hello.To)
+		out, back := p.links[[2]int{from, to}], p.links[[2]int{to, from}]
 		if err != nil || out == nil || !out.accepts(ctx) || !back.accepts(ctx) {
 			return
 		}

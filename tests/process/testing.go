@@ -41,7 +41,10 @@ func StartCluster(tb testing.TB, o Options) *Cluster {
 	}
 	tb.Cleanup(func() {
 		c.Close()
-		for _, m := range c.Members() {
+		for _, m := range c.Machines() {
+			if m.Child == nil {
+				continue
+			}
 			if err := m.Alarm(); err != nil {
 				tb.Error(err)
 			}
@@ -65,7 +68,20 @@ var ClientOptions = client.Options{StallTimeout: 6 * time.Second}
 // Client opens a Go client that ends with the test.
 func Client(tb testing.TB, addrs []string) *client.Client {
 	tb.Helper()
-	c, err := ClientOptions.Open(Patiently(tb), addrs...)
+	return openClient(tb, ClientOptions, addrs)
+}
+
+// Client is like the function [Client] for the present members, and logs in.
+func (g *Group) Client(tb testing.TB) *client.Client {
+	tb.Helper()
+	o := ClientOptions
+	o.Password = g.options.Password
+	return openClient(tb, o, g.Public)
+}
+
+func openClient(tb testing.TB, o client.Options, addrs []string) *client.Client {
+	tb.Helper()
+	c, err := o.Open(Patiently(tb), addrs...)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -3,6 +3,7 @@ package scenarios
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,7 +22,7 @@ func newGroup(t *testing.T, args ...string) *process.Group {
 
 func startLoad(t *testing.T, g *process.Group) *workload.TestLoad {
 	t.Helper()
-	return workload.StartTest(t, process.Client(t, g.Public), 8)
+	return workload.StartTest(t, g.Client(t), 8)
 }
 
 // finish stops a load, waits until all members have caught up, and reads every key again.
@@ -58,8 +59,8 @@ func leaderOf(t *testing.T, g *process.Group) *process.Member {
 
 func followerOf(t *testing.T, g *process.Group) *process.Member {
 	t.Helper()
-	leader := leaderOf(t, g)
-	return g.Members[(leader.Index+1)%len(g.Members)]
+	leader := slices.Index(g.Members, leaderOf(t, g))
+	return g.Members[(leader+1)%len(g.Members)]
 }
 
 // requireNoLostDisk checks that no member has ever regarded its disk as lost.

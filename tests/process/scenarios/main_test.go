@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"flag"
+	"log"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"strconv"
 	"sync"
@@ -24,8 +26,17 @@ var (
 func TestMain(m *testing.M) {
 	// The scenarios mostly wait for elections, so several can share a processor.
 	_ = flag.Set("test.parallel", strconv.Itoa(min(3*runtime.GOMAXPROCS(0), 16)))
+	dir, err := os.MkdirTemp("", "diskv-programs")
+	if err != nil {
+		log.Fatal(err)
+	}
+	programs = sync.OnceValues(func() (process.Programs, error) { return process.BuildPrograms(dir) })
 	m.Run()
+	_ = os.RemoveAll(dir)
 }
+
+// programs builds diskvctl and diskvlog for the first test that needs them.
+var programs func() (process.Programs, error)
 
 // processors has a token for each running test that keeps a processor busy.
 var processors = make(chan struct{}, runtime.GOMAXPROCS(0))

@@ -40,9 +40,7 @@ func TestOldProcessBesideTheNewOne(t *testing.T) {
 				require.NoError(t, old.Pause())
 			}
 			c.remove(t, m)
-			addrs, err := process.FreePorts(2)
-			require.NoError(t, err)
-			m.Addr, m.HTTP, g.Public[m.Index] = addrs[0], addrs[1], addrs[0]
+			require.NoError(t, m.Relocate())
 			// The other members learn the new address when they restart. Until
 			// then they still talk to the old process.
 			others := []*process.Member{g.Members[(m.Index+1)%3], g.Members[(m.Index+2)%3]}
