@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"diskv/paxos"
 )
@@ -16,6 +17,7 @@ type catchUp struct {
 	mu       sync.Mutex
 	previous *paxos.Slot // the leader's commit index at the previous check, if any
 	done     bool
+	needed   bool // see settle
 }
 
 // check compares the applied slot with the leader's commit index.
@@ -26,6 +28,19 @@ func (c *catchUp) check(applied, commit paxos.Slot) error {
 	c.previous = &commit
 	if !c.done {
 		return fmt.Errorf("this member is catching up, at slot %d", applied)
+	}
+	return nil
+}
+
+// settle keeps a member unready for a period after its start, which paces a rolling upgrade while
+// caches still have its old address. A member that is the first leader it has seen does not wait: its
+// group had none, and clients need it at once. That exception is final.
+func (c *catchUp) settle(uptime, period time.Duration, firstLeader bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.needed = c.needed || firstLeader
+	if uptime < period && !c.needed {
+		return fmt.Errorf("this member started less than %v ago", period)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -72,6 +73,11 @@ func (m *Monitor) livez(w http.ResponseWriter, _ *http.Request) {
 // readyz reports whether the member can serve now. It must lead, or its leader must
 // answer, and it must not be drained.
 func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
+	settle, err := time.ParseDuration(cmp.Or(r.URL.Query().Get("settle"), "0"))
+	if err != nil {
+		http.Error(w, "settle: give a duration such as 30s", http.StatusBadRequest)
+		return
+	}
 	s, err := m.node.Status()
 	if err == nil {
 		s.Ready, s.Why = readiness(&s)
@@ -82,6 +88,9 @@ func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && s.Ready && r.URL.Query().Has("caught-up") {
 		err = m.catchUp.check(s.Applied, commit)
+	}
+	if err == nil && s.Ready {
+		err = m.catchUp.settle(m.node.Uptime(), settle, s.Leader == s.Identity.Index && s.LeaderChanges == 1)
 	}
 	switch {
 	case (err != nil || !s.Ready) && !m.may(r, "info"):
