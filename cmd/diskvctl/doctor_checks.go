@@ -106,7 +106,7 @@ func examineLosses(s *clusterStatus) finding {
 		for _, m := range g.probed {
 			for _, other := range g.probed {
 				if at := m.placeAt(&other).lostAt; at.After(newest) {
-					f.Text = fmt.Sprintf("member %d of %s at %s lost its disk, and has recovered at %s", m.place.id, g.name(), m.address, at.UTC().Format(time.RFC3339))
+					f.Text = fmt.Sprintf("member %d of %s at %s lost its disk at %s", m.place.id, g.name(), m.address, at.UTC().Format(time.RFC3339))
 					f.Remedy, newest = "find the cause in its log, and check its disk or volume; this warning ends after a day", at
 				}
 			}

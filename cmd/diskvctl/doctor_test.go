@@ -64,7 +64,7 @@ func TestDoctorFindsEachFault(t *testing.T) {
 		{"source_state:stopped master_host:old master_port:1 source_problem:JSON.SET", "source: old:1, stopped; JSON.SET (db1)"},
 		{"certificate_expires:3600 certificate_expires_soon:0", ""},
 		{"certificate_expires:3600 certificate_expires_soon:1 certificate_flag:--tls-ca-file", "certificate: --tls-ca-file expires at 1970-01-01T01:00:00Z (db1)"},
-		{"place2:address=db2,state=voter,disk_lost_at=60", "lost disks: member 2 of group 1 at db2 lost its disk, and has recovered at 1970-01-01T00:01:00Z"},
+		{"place2:address=db2,state=voter,disk_lost_at=60", "lost disks: member 2 of group 1 at db2 lost its disk at 1970-01-01T00:01:00Z"},
 		{"diskv_version:1.1", "versions: db0 runs 1.0, but db1 runs 1.1"},
 	} {
 		require.Equal(t, c[1], warnings(groupWith("", c[0], "")), c[0])

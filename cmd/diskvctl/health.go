@@ -105,9 +105,9 @@ func (g *groupStatus) advise(consider func(rank int, format string, args ...any)
 		case m.Role == "joining" && m.Problem == "":
 			consider(rankWait, "wait: %s joins, and %s", who, cmp.Or(m.Progress, "does not count yet"))
 		case m.Role == "new":
-			consider(max(rank, rankNotReady), "wait: %s has a new machine, which %s", who, cmp.Or(m.Progress, "does not vote yet"))
+			consider(max(rank, rankNotReady), "wait: %s has a new machine, which %s", who, cmp.Or(m.Progress, "the leader does not hear"))
 		case m.Role == "recovering":
-			consider(max(rank, rankNotReady), "wait: %s lost its disk and is recovering: %s", who, m.Problem)
+			consider(max(rank, rankNotReady), "wait: %s lost its disk and is recovering: %s", who, cmp.Or(m.Progress, m.Problem))
 		case !m.Ready:
 			consider(max(rank, rankNotReady), "%s is not ready: %s", who, m.Problem)
 		case m.DiskLow:

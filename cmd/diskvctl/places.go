@@ -20,7 +20,7 @@ type place struct {
 	priority int
 	drained  bool
 	isNew    bool      // its machine has yet to vote for the first time
-	lostAt   time.Time // end of a recovery from a lost disk within the last day, or zero
+	lostAt   time.Time // of a lost disk within the last day, or zero
 }
 
 // The states of a place. Only voters count.
@@ -124,10 +124,11 @@ func voters(members []member) []member {
 }
 
 // catchUpOf describes the progress of a member that copies the data, as its leader sees it.
+// It is empty if no leader hears the member.
 func catchUpOf(members []member, id int) string {
 	for _, l := range members {
 		field := fmt.Sprint("member", id)
-		if l.role() != "leader" || l.attribute(field, "held") == "" {
+		if l.role() != "leader" || l.attribute(field, "held") == "" || l.silence(id) > maxSilence {
 			continue
 		}
 		if size := l.count(field, "snapshot_bytes"); size > 0 {

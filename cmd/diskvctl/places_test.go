@@ -30,7 +30,7 @@ func changedGroup(leader string, others map[int]string) *clusterStatus {
 
 func TestStatusFollowsChangedMembers(t *testing.T) {
 	const three = "place3:address=db3,state=voter place5:address=db5,state=voter"
-	const joiner = three + " place0:address=db0,state=joining,new=1 member0:held=40"
+	const joiner = three + " place0:address=db0,state=joining member0:held=40"
 	for _, tt := range []struct {
 		leader  string
 		others  map[int]string
@@ -47,6 +47,7 @@ func TestStatusFollowsChangedMembers(t *testing.T) {
 			"has a new machine, which copies a snapshot: 10 bytes of 30 bytes"},
 		{joiner, map[int]string{0: "ready:0 consensus_role:joining"}, true, 1, "wait: member 0 of group 1 at db0 joins, and copies the log: slot 40 of 90"},
 		{joiner, map[int]string{0: "!LOADING this member joins its group"}, true, 1, "wait: member 0 of group 1 at db0 joins"},
+		{joiner + ",silent_ms=9000", map[int]string{0: "!LOADING this member joins its group"}, false, 1, "member 0 of group 1 at db0 is not ready"},
 		{joiner, map[int]string{0: "!refused"}, false, 1, "diskvctl member remove 0"},
 		{three + " place6:address=db6,state=leaving", nil, true, 1, "keep member 6 of group 1 at db6 running"},
 	} {

@@ -164,7 +164,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 		if slices.Contains([]string{"joining", "new", "recovering"}, ms.Role) {
 			ms.Progress = catchUpOf(members, ms.Member)
 		}
-		if ms.Role == "joining" && ms.Progress != "" && m.info["leader"] != "" || m.err != nil && ms.isNew && ms.Role != "unreachable" {
+		if ms.Progress != "" {
 			ms.Problem = "" // its progress is the better description
 		}
 		g.Members = append(g.Members, ms)

@@ -108,8 +108,8 @@ func (m *member) keys() (sum int64) {
 	return sum
 }
 
-// topOverhead lists the commands that top itself and idle members send.
-var topOverhead = []string{"info", "diskv.slowlog", "diskv.routes", "diskv.settled"}
+// topOverhead lists the commands that top itself, the status page and idle members send.
+var topOverhead = []string{"info", "diskv.slowlog", "diskv.report", "diskv.routes", "diskv.settled"}
 
 // loadBetween returns the load of a member between two readings, and the commands that no other
 // member counts. The load is unknown after a restart, and if a reading lacks these counts.

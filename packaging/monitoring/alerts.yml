@@ -102,8 +102,12 @@ groups:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} takes over 250 ms for 1 % of its writes."
           description: Run diskvctl top, which names the slowest stage.
 
+      # A change of the voters begins a new term, which is no fault.
       - alert: DiskvFrequentElections
-        expr: max by (job, group) (increase(diskv_leader_changes_total[1h])) > 5
+        expr: |
+          max by (job, group) (
+            increase(diskv_leader_changes_total[1h]) - (increase(diskv_member_changes_total[1h]) or 0 * diskv_leader_changes_total)
+          ) > 5
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} changed its leader more than 5 times in an hour."
@@ -115,7 +119,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Member {{ $labels.member }} of group {{ $labels.group }} of {{ $labels.job }} lost its data within the last day."
-          description: The member has recovered by itself. Find the cause in its messages, and check the disk or the volume.
+          description: The member recovers by itself. Find the cause in its messages, and check the disk or the volume.
 
       - alert: DiskvJoinStuck
         expr: max by (job, group) (diskv_members_joining) > 0

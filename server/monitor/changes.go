@@ -7,14 +7,9 @@ import "fmt"
 // ctl begins a command of diskvctl for a group that serves.
 func (g *group) ctl() string { return "diskvctl --addr " + shellWord(g.leader.Address) }
 
-// joinCommand starts a new machine. The operator completes it.
-func (g *group) joinCommand(address string) string {
-	return "diskvd --join " + shellWord(g.leader.Address) + " --listen " + address + " --dir DIR --cluster-secret-file FILE"
-}
-
 // examineDown explains a member that does not answer, in a group that serves.
 func (c *cluster) examineDown(g *group, m *member, level condition) {
-	start := g.joinCommand(shellWord(m.Address))
+	start := "diskvd --join " + shellWord(g.leader.Address) + " --listen " + shellWord(m.Address) + " --dir DIR --cluster-secret-file FILE"
 	switch {
 	case m.Joining:
 		c.find(g, degraded, m.Name+" cannot join, because nothing answers at "+m.Address, "Start it with an empty directory. If it runs, check the network.",
@@ -25,8 +20,8 @@ func (c *cluster) examineDown(g *group, m *member, level condition) {
 		c.find(g, level, m.Name+" is drained, and down", "After the maintenance, start diskvd at "+m.Address+", and end the drain:", g.undrainCommand(m))
 	default:
 		c.find(g, level, m.Name+" is down", "Start diskvd at "+m.Address+". If it ends again, its log has the reason. If it runs, check the network.\n"+
-			"If the machine is gone for good, give its place to a new one, and start that:",
-			fmt.Sprint(g.ctl(), " member replace ", m.Index, " NEW_ADDRESS"), g.joinCommand("NEW_ADDRESS"))
+			"If the machine is gone for good, give its place to a new one:",
+			fmt.Sprint(g.ctl(), " member replace ", m.Index, " NEW_ADDRESS"))
 	}
 }
 
@@ -55,10 +50,11 @@ func (c *cluster) examineChanges(g *group) {
 // joinPatience is the time in which a new process finds its leader, in seconds.
 const joinPatience = 10
 
-// change describes the members that join or leave in a sentence. It is empty if there are none.
+// change describes the members that join or leave in words. It is empty if there are none.
 func (g *group) change() string {
 	if joining := g.those(func(m *member) bool { return m.Joining }); len(joining) > 0 {
-		return sentence(g.subject(joining, "joins, and counts once it has caught up", "join, and count once they have caught up"))
+		reserve := [...]string{"no member", "one member", "2 members", "3 members"}[min(g.CanLose, 3)]
+		return fmt.Sprintf("%s grows from %d to %d members. Until then %s may fail.", capital(g.Name), g.Voters, g.Voters+len(joining), reserve)
 	}
 	if leaving := g.those(func(m *member) bool { return m.Leaving }); len(leaving) > 0 {
 		return sentence(g.subject(leaving, "leaves", "leave"))

@@ -116,8 +116,8 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("Lf-"), atRisk, 0, "diskvctl --addr 1:0 member replace 2 NEW_ADDRESS"},
 		{plain("f  Lf"), healthy, 1, "loss of one member"},
 		{plain(" -  Lf"), atRisk, 0, "Member 1 is down"},
-		{plain("Lj"), changing, 0, "Member 1 joins, and counts once"},
-		{plain("Lffjj"), changing, 1, "Members 3 and 4 of the group join"},
+		{plain("Lj"), changing, 0, "The group grows from 1 to 2 members. Until then no member may fail."},
+		{plain("Lffjj"), changing, 1, "grows from 3 to 5 members. Until then one member may fail."},
 		{plain("Lff?"), degraded, 1, "member remove 3"},
 		{plain("Lffx"), changing, 1, "Member 3 leaves"},
 		{plain("Lfn"), atRisk, 0, "Member 2 has a new machine"},
@@ -125,8 +125,8 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("Lfd"), maintenance, 1, "member undrain 2"},
 		{plain("w--jj"), unavailable, 0, "Start diskvd at 1:1 and 1:2."},
 		{plain("wrrj"), unavailable, 0, "--force-new-group --dir '/my data/0'"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), healthy, 1, "Member 2 lost its disk, and has recovered on 1970-01-01 at 00:01"},
-		{sharded("Lff", "fLf", "f  Lfj"), changing, 1, "Member 5 of group 2 joins"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), healthy, 1, "Member 2 lost its disk on 1970-01-01 at 00:01"},
+		{sharded("Lff", "fLf", "f  Lfj"), changing, 1, "Group 2 grows from 3 to 4"},
 		{plain("L--"), unavailable, 0, "Start diskvd at 1:1 and 1:2"},
 		{plain("www"), unavailable, 0, "An election"},
 		{plain("wr-"), unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
@@ -172,8 +172,9 @@ func TestMemberThatOnlyItsLeaderHearsStillVotes(t *testing.T) {
 func TestMemberWithAnOldMembershipShowsTheNewOne(t *testing.T) {
 	w := world{}.add(1, "Lff j")
 	w["1:1"] = world{}.add(1, "Lff")["1:1"]
+	w["1:0"].Slots.Commit = 5000
 	c := w.agreed(t)
-	require.Equal(t, []task{{Title: "Member 4 joins, and copies the log from its leader", Unit: "slots"}}, c.Tasks)
+	require.Equal(t, []task{{Title: "Member 4 joins, and copies the log from its leader", Total: 5000, Unit: "slots"}}, c.Tasks)
 	require.Empty(t, c.Findings)
 }
 

@@ -43,7 +43,7 @@ func (c *cluster) examineLosses(g *group) {
 			at = max(at, seen.DiskLostAt)
 		}
 		if at > 0 && m.Votes {
-			c.find(g, healthy, fmt.Sprintf("%s lost its disk, and has recovered on %s", m.Name, date(at)),
+			c.find(g, healthy, fmt.Sprintf("%s lost its disk on %s, and has recovered", m.Name, date(at)),
 				"Find the cause in its log, and check the disk or the volume at "+m.Address+".")
 		}
 	}

@@ -48,12 +48,13 @@ type journal struct {
 
 // placeNotes are the facts about a member that no single status shows.
 type placeNotes struct {
-	epoch    uint64
-	isNew    bool      // the place has a new machine, whose readmission is no recovery
-	replaces bool      // that machine follows a voter
-	lostAt   time.Time // of the last readmission after a lost disk
-	silent   bool      // as this member saw it while it led
-	boot     uint64    // when it fell silent
+	epoch   uint64
+	awaited bool      // the next readmission is that of a new machine, and no lost disk
+	isNew   bool      // this member has not seen that machine vote
+	end     string    // text of the event for the member's next vote, if any
+	lostAt  time.Time // of the last readmission after a lost disk
+	silent  bool      // as this member saw it while it led
+	boot    uint64    // when it fell silent
 }
 
 // NoteBackup records a complete backup that a client has read.
@@ -65,8 +66,8 @@ func (m *Metrics) NoteBackup(bytes int64) {
 	j.note(fmt.Sprint("backup ", j.now.UnixNano()), "A backup of %s was read.", size(bytes))
 }
 
-// Disk reports whether a member has a new machine that does not vote yet. lostAt is the end of its
-// last recovery from a lost disk, if this process has seen one within a day.
+// Disk reports whether a member has a new machine that does not vote yet. lostAt is the time at which
+// the group learned that the member had lost its disk, if this process has seen that within a day.
 func (m *Metrics) Disk(id paxos.ReplicaID) (isNew bool, lostAt time.Time) {
 	j := &m.journal
 	j.mu.Lock()
@@ -75,7 +76,7 @@ func (m *Metrics) Disk(id paxos.ReplicaID) (isNew bool, lostAt time.Time) {
 	if time.Since(p.lostAt) < lossMemory {
 		lostAt = p.lostAt
 	}
-	return p.isNew, lostAt
+	return p.awaited || p.isNew && j.last != nil && int(id) < len(j.last.Disks) && j.last.Disks[id].Lost, lostAt
 }
 
 func (j *journal) recent() []event {
@@ -110,7 +111,7 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	if j.last == nil {
 		j.last = s
 		for id, d := range s.Disks {
-			j.places[id] = placeNotes{epoch: d.Epoch, isNew: s.Membership.Joining.Has(paxos.ReplicaID(id)) && d.Epoch == 0}
+			j.places[id] = placeNotes{epoch: d.Epoch, awaited: s.Membership.Joining.Has(paxos.ReplicaID(id)) && d.Epoch == 0}
 		}
 	}
 	j.compareMembers(j.last.Membership, s.Membership)
@@ -146,7 +147,10 @@ func (j *journal) compareMembers(old, m *paxos.Membership) {
 			note("moved", "moved to %s.", p.Address)
 		}
 		if other {
-			j.places[id] = placeNotes{epoch: j.places[id].epoch, isNew: true, replaces: (old.Voters & m.Voters).Has(id)}
+			j.places[id] = placeNotes{epoch: j.places[id].epoch, awaited: stays, isNew: stays}
+		}
+		if other && (old.Voters & m.Voters).Has(id) {
+			j.places[id].end = "The new machine of member %d has caught up, and votes."
 		}
 		if m.Voters.Has(id) && !old.Voters.Has(id) {
 			note("joined", "has joined. %s", votersOf(m))
@@ -167,31 +171,31 @@ func votersOf(m *paxos.Membership) string {
 	return "The group is a single node."
 }
 
-// compareDisk notes the beginning and the end of a recovery. Only a readmission raises an epoch.
+// compareDisk notes the beginning and the end of a recovery. The readmission of an empty directory
+// raises the epoch, often long before the member has copied the data and votes.
 func (j *journal) compareDisk(id paxos.ReplicaID, s *node.Status) {
 	p, d := &j.places[id], s.Disks[id]
-	counted := j.last.Membership.Voters.Has(id)
-	if counted && !p.isNew && d.Lost && !j.last.Disks[id].Lost && d.Epoch == p.epoch {
-		j.note(fmt.Sprint("lost ", id, " ", d.Epoch), "Member %d lost its disk.", id).Fault = true
-	}
 	if d.Epoch > p.epoch {
-		switch topic := fmt.Sprint("readmitted ", id, " ", d.Epoch); {
-		case p.replaces:
-			j.note(topic, "The new machine of member %d has caught up, and votes.", id)
-		case counted && !p.isNew:
-			p.lostAt = j.now
-			j.note(topic, "Member %d has recovered from a lost disk, and votes again.", id)
+		if !p.awaited && j.last.Membership.Voters.Has(id) {
+			p.lostAt, p.isNew, p.end = j.now, false, "Member %d has recovered from its lost disk, and votes again."
+			j.note(fmt.Sprint("lost ", id, " ", d.Epoch), "Member %d lost its disk.", id).Fault = true
 		}
-		p.isNew, p.replaces = false, false
+		p.awaited = false
 	}
 	p.epoch = d.Epoch
+	if d.Votes && !p.awaited {
+		if p.end != "" && j.last.Members != nil { // a follower may hear the member much later
+			j.note(fmt.Sprint("votes ", id, " ", d.Epoch), p.end, id)
+		}
+		p.isNew, p.end = false, ""
+	}
 }
 
 // compareContact notes a voter that falls silent or returns. Only a leader hears all members.
 func (j *journal) compareContact(id paxos.ReplicaID, s *node.Status) {
 	p, d, topic := &j.places[id], s.Disks[id], fmt.Sprint("contact ", id)
 	switch {
-	case s.Members == nil || d.Lost || p.isNew || !s.Membership.Voters.Has(id):
+	case s.Members == nil || d.Lost || p.awaited || !s.Membership.Voters.Has(id):
 		p.silent = false
 	case p.silent && d.Votes:
 		p.silent = false

@@ -69,11 +69,18 @@ func TestOnlyAFormerVoterLosesItsDisk(t *testing.T) {
 	s.step(func(st *node.Status, m *paxos.Membership) {
 		m.Places[1], st.Disks[1] = paxos.Place{Address: "e:1", Since: 3}, empty
 	}, "Member 1 was replaced by a new machine at e:1.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[1].Epoch = 1 })
+	isNew, _ := s.metrics.Disk(1)
+	require.True(t, isNew, "it still copies the data")
 	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[1] = readmitted }, "The new machine of member 1 has caught up, and votes.")
 	require.False(t, s.lost(1) || s.lost(3))
 
-	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[3].Votes, st.Disks[3].Lost = false, true }, "Member 3 lost its disk.")
-	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[3].Epoch++ }, "Member 3 has recovered from a lost disk, and votes again.")
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Disks[3] = replica.DiskStatus{Heard: true, Lost: true, Epoch: 2}
+	}, "Member 3 lost its disk.")
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Disks[3].Votes, st.Disks[3].Lost = true, false
+	}, "Member 3 has recovered from its lost disk, and votes again.")
 	require.True(t, s.lost(3))
 	s.step(func(_ *node.Status, m *paxos.Membership) { m.Voters, m.Leaving = 0b111, 0b1000 }, "Member 3 at d:1 was removed. The group has 3 members.")
 	s.step(func(_ *node.Status, m *paxos.Membership) { *m = m.Next() })

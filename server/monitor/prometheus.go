@@ -120,7 +120,7 @@ func (e exporter) counts(m *Metrics) {
 	for id := range paxos.ReplicaID(paxos.MaxReplicas) {
 		if _, lostAt := m.Disk(id); !lostAt.IsZero() {
 			e.with("member", strconv.Itoa(int(id))).gauge("member_disk_lost_timestamp_seconds",
-				"Time at which a member has recovered from a lost disk, for a day.", float64(lostAt.Unix()))
+				"Time at which the group learned that a member had lost its disk, for a day.", float64(lostAt.Unix()))
 		}
 	}
 	for stage, n := range m.SlowLog.byStage() {

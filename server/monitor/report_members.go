@@ -28,7 +28,7 @@ type reportMember struct {
 
 	placement
 	New        bool  `json:"new"`                    // its machine has yet to vote for the first time
-	DiskLostAt int64 `json:"disk_lost_at,omitempty"` // end of a recovery within the last day, in s since the Unix epoch
+	DiskLostAt int64 `json:"disk_lost_at,omitempty"` // of a loss within the last day, in s since the Unix epoch
 }
 
 // placement is the part of a member in its group. Release 0.1 reports none, which means a voter.

@@ -23,7 +23,8 @@ const slowLookedAt = 1024
 
 // pipeline holds the slow commands of one client that were under way together.
 type pipeline struct {
-	slowest SlowCommand
+	slowest SlowCommand   // by its own time, because the later commands queue behind it
+	took    time.Duration // by the longest one
 	others  int
 	begun   time.Time // of its earliest command
 }
@@ -36,12 +37,13 @@ func pipelinesOf(entries []SlowCommand) (all []*pipeline) {
 		who, begun := e.client, e.At.Add(-e.Stages.Total())
 		p := earliest[who]
 		if p == nil || !e.At.After(p.begun) {
-			earliest[who] = &pipeline{slowest: e, begun: begun}
+			earliest[who] = &pipeline{slowest: e, took: e.Stages.Total(), begun: begun}
 			all = append(all, earliest[who])
 			continue
 		}
 		p.others++
-		if e.Stages.Total() >= p.slowest.Stages.Total() {
+		p.took = max(p.took, e.Stages.Total())
+		if e.Stages.Total()-e.Stages[StageQueue] >= p.slowest.Stages.Total()-p.slowest.Stages[StageQueue] {
 			p.slowest = e
 		}
 		if begun.Before(p.begun) {
@@ -68,7 +70,7 @@ func (p *pipeline) row(metrics *Metrics) (row reportSlow, ok bool) {
 	for _, arg := range e.Args {
 		args = append(args, []byte(arg))
 	}
-	row = reportSlow{Time: e.At.Unix(), Seconds: e.Stages.Total().Seconds(), Stage: e.Stages.Slowest().String(), Others: p.others, Client: e.Addr}
+	row = reportSlow{Time: e.At.Unix(), Seconds: p.took.Seconds(), Stage: e.Stages.Slowest().String(), Others: p.others, Client: e.Addr}
 	if spec, known := metrics.table.Find(args); known {
 		if betweenMembers(spec) {
 			return row, false

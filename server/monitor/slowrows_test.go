@@ -20,10 +20,12 @@ func TestOnePipelineMakesOneRow(t *testing.T) {
 	add("piping", 5, 45)
 	add("waiting", 21, 46)
 	add("piping", 50, 70)
+	add("piping", 50, 75)
+	entries[len(entries)-1].Stages = Stages{StageQueue: 24, StageExecute: 1}
 	slices.Reverse(entries)
 	var rows []string
 	for _, p := range pipelinesOf(entries) {
-		rows = append(rows, fmt.Sprint(p.slowest.Addr, " ", p.slowest.Stages.Total(), " +", p.others))
+		rows = append(rows, fmt.Sprint(p.slowest.Addr, " ", p.took, " ", p.slowest.Stages.Slowest(), " +", p.others))
 	}
-	require.Equal(t, []string{"piping 20ns +0", "waiting 25ns +0", "piping 40ns +2", "waiting 20ns +0"}, rows)
+	require.Equal(t, []string{"piping 25ns disk +1", "waiting 25ns disk +0", "piping 40ns disk +2", "waiting 20ns disk +0"}, rows)
 }

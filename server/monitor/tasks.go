@@ -3,6 +3,8 @@ package monitor
 import (
 	"fmt"
 	"slices"
+
+	"diskv/replica"
 )
 
 // task is a recovery, a migration or a full copy.
@@ -10,7 +12,7 @@ type task struct {
 	Title   string `json:"title"`
 	Done    int64  `json:"done"`
 	Total   int64  `json:"total"`
-	Unit    string `json:"unit"`              // bytes, slots or shards
+	Unit    string `json:"unit"`              // bytes, slots or shards; empty: the work is done
 	Blocked string `json:"blocked,omitempty"` // the reason why it cannot advance
 }
 
@@ -31,10 +33,14 @@ func (c *cluster) addRecoveries(g *group) {
 		case !lags && !slices.Contains([]string{stateLost, stateNew, stateJoining}, m.State):
 			continue
 		}
-		if m.Joining {
-			t.Title = "joins, and " + t.Title
+		switch {
+		case m.Joining && r.Phase == replica.PhaseMember.String() && t.Unit == "slots" && t.Total-t.Done <= largeLag:
+			t = task{Title: capital(m.Name) + " has caught up, and waits for the change of the voters"}
+		case m.Joining:
+			t.Title = capital(m.Name) + " joins, and " + t.Title + " from its leader"
+		default:
+			t.Title = capital(m.Name) + " " + t.Title + " from its leader"
 		}
-		t.Title = capital(m.Name) + " " + t.Title + " from its leader"
 		if m.LowDisk {
 			t.Blocked = "its disk is nearly full"
 		}

@@ -80,6 +80,7 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"SlowDisk", series{"diskv_log_slow_syncs_total": "0+20x70"}},
 		{"SlowWrites", series{`diskv_commit_seconds_bucket le="0.1"`: "0+8x70"}},
 		{"FrequentElections", series{"diskv_leader_changes_total": "0+1x70"}},
+		{"", series{"diskv_leader_changes_total": "0x30 8x40", "diskv_member_changes_total": "0x30 16x40"}},
 		{"DiskWasLost", series{`diskv_member_disk_lost_timestamp_seconds member="2"`: "_x30 1800x10 stale"}}, // its witness has restarted since
 		{"DiskWasLost", series{ // the pod has a new address
 			`diskv_epoch instance="old"`: "0x29 stale", `diskv_epoch instance="new"`: "_x30 1x40",

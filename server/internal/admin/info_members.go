@@ -24,6 +24,9 @@ func (s *Service) infoMembers(w *strings.Builder, st *node.Status) {
 		w.WriteString("\r\n")
 		if st.Members != nil {
 			m := st.Members[id]
+			if d := st.Disks[id]; d.Lost { // its messages are no votes
+				m.Silence = min(m.Silence, d.Silence)
+			}
 			fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d,held=%d,snapshot_sent=%d,snapshot_bytes=%d\r\n",
 				id, p.Address, m.Match, st.Lag(m), m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending)
 		}

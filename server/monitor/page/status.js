@@ -1,11 +1,12 @@
 // The state of the cluster. The server judges it, and this script only shows the result.
 const conditions = {
-  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], maintenance: ['Maintenance', 'busy'], changing: ['Members change', 'busy'],
+  healthy: ['Healthy', 'good'], unreplicated: ['Not replicated', 'plain'], maintenance: ['Maintenance', 'busy'], changing: ['Shrinking', 'busy'],
   migrating: ['Migrating', 'busy'], following: ['Following', 'busy'],
   degraded: ['Needs attention', 'warn'], 'at-risk': ['At risk', 'warn'], refusing: ['Writes refused', 'bad'], unavailable: ['Unavailable', 'bad'],
 };
-const headline = x => conditions[x.condition][0], tone = x => conditions[x.condition][1];
+const tone = x => conditions[x.condition][1];
 const membersOf = c => c.groups.flatMap(g => g.members);
+const headline = c => c.condition === 'changing' && membersOf(c).some(m => m.joining) ? 'Growing' : conditions[c.condition][0];
 const patience = 8000;
 let last = null, heardAt = Date.now(), failed = false, selected = '';
 
@@ -29,6 +30,7 @@ function estimate(t) {
 }
 
 function task(t) {
+  if (!t.unit) return h('div', 'task good', h('p', 'bar', h('b', '', t.title), h('span', 'push', '100 %')), h('progress', { value: 1, 'aria-label': t.title }));
   const share = t.total ? Math.min(t.done / t.total, .99) : 0; // a complete task disappears
   const amount = t.unit === 'bytes' ? bytes(t.done) + ' of ' + bytes(t.total) : whole(t.done) + ' of ' + whole(t.total) + ' ' + t.unit;
   if (!t.total && t.unit === 'bytes') { // the size is unknown
@@ -73,10 +75,10 @@ function member(g, m, mixed) {
     ? [m.address, m.cause + (m.silent_seconds === null ? '' : ' · silent for ' + age(m.silent_seconds))]
     : [m.address + (mixed ? ' · ' + m.version : '') + ' · up ' + age(m.uptime_seconds),
       m.resident_bytes && percent(m.cores) + ' processor · ' + bytes(m.resident_bytes) + ' resident',
-      bytes(m.free_bytes) + ' disk free' + (m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
+      bytes(m.free_bytes) + ' disk free' + (!counts ? '' : m.lag !== null ? ' · lag ' + whole(m.lag) : m.rate ? ' · ' + rate(m.rate) + ' commands/s' : '')];
   return h('a', { class: 'member ' + kind + (counts ? '' : ' outside'), href: '#details', 'data-address': m.address },
     h('p', 'bar', h('b', '', 'Member ' + m.member), h('span', kind === 'good' && m.state !== 'leader' ? 'state' : 'state strong', state)),
-    [...lines, !counts && 'does not count' + (m.joining ? ' yet' : ''), m.priority && 'priority ' + m.priority].filter(Boolean).map(text => h('small', '', text)));
+    [...lines, !counts && (m.joining ? 'counts once it has caught up' : 'no longer counts'), m.priority && 'priority ' + m.priority].filter(Boolean).map(text => h('small', '', text)));
 }
 
 function sourceState(s) {
@@ -112,8 +114,8 @@ let allEvents = false;
 function events(c) {
   if (c.events.length === 0) return [h('p', 'muted', 'The running members have seen no event.')];
   return [table([
-    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide', e => age(Math.max(heardAt - e.time, 0) / 1000)],
-    c.config !== null && ['group', 'apart', e => e.group], ['event', 'long rest apart', e => h('span', e.fault ? 'warn' : '', e.text)],
+    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide tight', e => age(Math.max(heardAt - e.time, 0) / 1000)],
+    c.config !== null && ['group', 'apart tight', e => e.group], ['event', 'long apart', e => h('span', e.fault ? 'warn' : '', e.text)],
   ], allEvents ? c.events : c.events.slice(0, shownEvents)),
   c.events.length > shownEvents && h('p', 'muted', h('button', '', allEvents ? 'Show fewer' : 'Show all ' + c.events.length))];
 }
@@ -134,8 +136,8 @@ function largest(c) {
   const head = h('div', 'bar', h('h2', '', 'Largest keys'), h('span', 'muted', scope + (time ? 'found at ' + moment(time) : 'searching')));
   if (keys.length === 0) return [head, time && h('p', 'muted', 'There are no keys.')];
   return [head, table([
-    ['data', 'num', k => bytes(k.bytes)], ['type', 'apart', k => k.type], keys.some(k => k.db) && ['database', '', k => String(k.db)],
-    ['key', 'long rest', k => k.name ? h('code', '', k.name) : h('span', 'muted', 'hidden')],
+    ['data', 'num tight', k => bytes(k.bytes)], ['type', 'apart tight', k => k.type], keys.some(k => k.db) && ['database', 'apart tight', k => String(k.db)],
+    ['key', 'long apart', k => k.name ? h('code', '', k.name) : h('span', 'muted', 'hidden')],
   ], keys), privacy(c, c.rights.keys, 'Names of keys', '+scan')];
 }
 
