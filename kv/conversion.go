@@ -57,7 +57,7 @@ func (s *Store) convert(dst []byte, first *shard.Config, shardmasters []string) 
 	default:
 		s.group, s.config = group, first // which also ends all watches, because their tokens name group 0
 		s.space.ForgetOtherDatabases()
-		s.misfits = nil
+		s.misfits = misfits{}
 	}
 	s.shardmasters = shardmasters
 	s.space.NoteEffect(uint64(group))

@@ -33,10 +33,16 @@ const (
 
 // misfits belong to one process, and are no part of the state. Commands on one key in database 0
 // never reach them.
-type misfits map[misfitKind]*Misfit
+type misfits struct {
+	byKind map[misfitKind]*Misfit
+
+	// Commands in other databases need no look-up, because most have one key.
+	databaseCalls, databaseLast int64
+	database                    uint8
+}
 
 type misfitKind struct {
-	spec   *Spec // nil: any command
+	spec   *Spec
 	reason string
 }
 
@@ -50,8 +56,11 @@ const (
 // Misfits returns the misfits since [Store.ResetCounts], by command. Every member sees all writes,
 // but only its own reads.
 func (s *Store) Misfits() (all []Misfit) {
-	for m := range maps.Values(s.misfits) {
+	for m := range maps.Values(s.misfits.byKind) {
 		all = append(all, *m)
+	}
+	if m := &s.misfits; m.databaseCalls > 0 {
+		all = append(all, Misfit{Command: "select", Reason: inDatabase, Calls: m.databaseCalls, Last: m.databaseLast, Example: []string{strconv.Itoa(int(m.database))}})
 	}
 	slices.SortFunc(all, func(a, b Misfit) int {
 		return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.Reason, b.Reason))
@@ -62,13 +71,13 @@ func (s *Store) Misfits() (all []Misfit) {
 // noteMisfit counts a call at a log time in ms. It calls example only now and then.
 func (s *Store) noteMisfit(spec *Spec, reason string, now int64, example func() [][]byte) {
 	kind := misfitKind{spec, reason}
-	m := s.misfits[kind]
+	m := s.misfits.byKind[kind]
 	if m == nil {
 		m = &Misfit{Command: misfitName(spec), Reason: reason}
-		if s.misfits == nil {
-			s.misfits = make(misfits)
+		if s.misfits.byKind == nil {
+			s.misfits.byKind = make(map[misfitKind]*Misfit)
 		}
-		s.misfits[kind] = m
+		s.misfits.byKind[kind] = m
 	}
 	m.Calls++
 	m.Last = max(m.Last, now+s.wallOffset)
@@ -84,8 +93,6 @@ func (s *Store) noteMisfit(spec *Spec, reason string, now int64, example func() 
 // misfitName returns the command that the client has sent.
 func misfitName(spec *Spec) string {
 	switch {
-	case spec == nil:
-		return "select"
 	case command.IsTransaction(spec):
 		return "exec"
 	case spec.Name == "diskv.watch":
@@ -99,8 +106,8 @@ func (s *Store) noteAdmitted(cmd *Command, a *admission, now int64) {
 	if a.spec == nil {
 		return // refused
 	}
-	if cmd.DB != 0 {
-		s.noteMisfit(nil, inDatabase, now, func() [][]byte { return [][]byte{strconv.AppendUint(nil, uint64(cmd.DB), 10)} })
+	if m := &s.misfits; cmd.DB != 0 {
+		m.databaseCalls, m.databaseLast, m.database = m.databaseCalls+1, max(m.databaseLast, now+s.wallOffset), cmd.DB
 	}
 	if a.crossed {
 		s.noteMisfit(a.spec, crossesShards, now, func() [][]byte { return crossing(a.spec.Keys(cmd.Args)) })

@@ -385,7 +385,7 @@ func (s *Store) Expired() int64 { return s.expired }
 // It also forgets the [Store.Misfits].
 func (s *Store) ResetCounts() {
 	s.expired, s.expiredFields, s.evicted, s.lookups.total = 0, 0, 0, command.Lookups{}
-	s.misfits = nil
+	s.misfits = misfits{}
 }
 
 // Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].

@@ -88,6 +88,9 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 	}
 	if !p.Sharded {
 		p.Notes = append(p.Notes, notesOn(called)...)
+		if v, _ := cr.client.Ask(ctx, first.address, "CONFIG", "GET", "notify-keyspace-events"); len(v.Elems) == 2 && len(v.Elems[1].Str) > 0 {
+			p.Notes = append(p.Notes, "notify-keyspace-events is on: once further groups have joined, a subscriber gets only the events of its own group")
+		}
 	}
 	return p, nil
 }

@@ -34,10 +34,11 @@ func TestClusterCreateReportsFirst(t *testing.T) {
 
 	c.expect("OK", "MSET", "a", "1", "b", "2")
 	c.expect("2", "DBSIZE")
+	c.expect("OK", "CONFIG", "SET", "notify-keyspace-events", "Ex")
 	c.expect("1", "MOVE", "b", "3")
 	got = create("--force")
 	require.Equal(t, cli.ExitFailure, got.status)
-	require.Regexp(t, `^obstacle: database 3 holds keys \(1\).*\n.*\nCOMMAND.*\nMSET +1 +\d+s ago +keys in several shards +a b\nnote: clients have sent DBSIZE: .*\nnote: clients have sent MOVE`, got.stdout)
+	require.Regexp(t, `^obstacle: database 3 holds keys \(1\).*\n.*\nCOMMAND.*\nMSET +1 +\d+s ago +keys in several shards +a b\nnote: clients have sent DBSIZE: .*\nnote: clients have sent MOVE.*\nnote: notify-keyspace-events`, got.stdout)
 	require.Contains(t, c.do("DISKV.CLUSTER", "CREATE", masters.Addrs[0]), "database 3 holds keys")
 	unchanged()
 
