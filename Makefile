@@ -6,6 +6,7 @@ DIST    := $(CURDIR)/dist
 ENGINE  ?= $(shell docker info >/dev/null 2>&1 && echo docker || command -v podman || command -v buildah || echo docker)
 IMAGE   ?= localhost/diskv:$$(cat $(DIST)/version)
 SEEDS   ?= 1000
+FIRST   ?= 1
 OPS     ?= 500
 FUZZTIME ?= 10s
 KILLS   ?= 3
@@ -47,7 +48,7 @@ RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short macos race fuzz sim sim-groups sim-members explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short macos race fuzz sim sim-groups sim-members sim-changes mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -92,6 +93,12 @@ sim-groups: ## simulate SEEDS (1000) runs of several groups between which shards
 
 sim-members: ## simulate SEEDS (1000) short runs that ambush the clients of all members
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestMembers$$' -count=1 -v -timeout 60m -sim.lightseeds=$(SEEDS)
+
+sim-changes: ## simulate SEEDS (1000) short runs in which the members change, from seed FIRST (1)
+	$(PROGRESS) $(GO) test ./tests/sim -run '^TestChanges$$' -count=1 -v -timeout 120m -sim.changeseeds=$(SEEDS) -sim.first=$(FIRST)
+
+mutations: ## break each safety rule in turn, and require that a test fails
+	$(PROGRESS) $(GO) test ./tests/mutations -count=1 -timeout 20m -mutations.run
 
 explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep

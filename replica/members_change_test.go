@@ -82,10 +82,13 @@ func TestRemovalIsDoneWhenItIsSettled(t *testing.T) {
 	g := formed(t, 2, Options{})
 	stays, goes := g.leader(), g.followers()[0]
 	remove := MemberChange{Kind: RemoveMember, ID: goes.index}
-	for range 100 {
-		_, err := stays.r.ChangeMembers(remove)
-		if err == nil {
-			break
+	for _, err := stays.r.ChangeMembers(remove); err != nil; _, err = stays.r.ChangeMembers(remove) {
+		require.Less(t, g.now, 10*time.Second, "%v", err)
+		stays.carryOut()
+		g.settle()
+		if stays.r.Members().Leaving != 0 {
+			_, err = stays.r.ChangeMembers(remove)
+			require.ErrorIs(t, err, ErrPending, "the removal is chosen, but not settled")
 		}
 		g.run(10 * time.Millisecond)
 	}

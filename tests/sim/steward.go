@@ -64,6 +64,7 @@ func (s *steward) drawOrder() {
 		return
 	}
 	s.begin(o)
+	s.prepare()
 	switch {
 	case d.chance(0.3):
 		w.isolate(w.drawNode(d)) // it will campaign with the old members
@@ -77,6 +78,28 @@ func (s *steward) drawOrder() {
 		w.loseDisk(n, false)
 		n.dead, o.dead = true, true
 	}
+}
+
+// prepare arranges for a long command to meet the present order, or for an old copy to outlast it.
+func (s *steward) prepare() {
+	w, d := s.w, s.dice
+	if w.moves == nil && w.check.limited() && d.chance(0.5) {
+		w.pipeline(w.leader(), []*operation{w.longWrite(0.4 + d.Float64())}, nil)
+	}
+	if w.plan.faults[faultPutBack] == 0 || !d.chance(0.3) {
+		return
+	}
+	n := w.choose(func(n *node) bool { return n.intact() && n.image == nil && !n.led })
+	if n == nil {
+		return
+	}
+	n.image = n.disk.copy()
+	w.kill(n) // the others recognise the copy by the next start
+	w.sometimes(d, w.plan.replica.ElectionTimeout, func() {
+		if n.image != nil && n.image.members.At != w.membership().At && slices.Contains(w.nodes, n) && w.mayPutBack(n) {
+			w.fault(faultPutBack)
+		}
+	})
 }
 
 // hasRoom reports whether the simulation can take a machine for each open order, and two more.
@@ -139,6 +162,9 @@ func (s *steward) begin(o *order) {
 	s.w.printf("steward: %v", o)
 	s.order, s.open = o, append(s.open, o)
 	s.ask(o)
+	if o.Kind == replica.MoveMember {
+		s.followAddress(o)
+	}
 }
 
 // ask repeats an order until it ends.
@@ -208,8 +234,6 @@ func (s *steward) tend(o *order) {
 	case o.dead:
 		n.dead = false // it returns with an empty disk
 		w.restartLater(n)
-	case o.Kind == replica.MoveMember:
-		s.followAddress(o)
 	}
 }
 
@@ -218,7 +242,7 @@ func (s *steward) tend(o *order) {
 func (s *steward) followAddress(o *order) {
 	w, n := s.w, o.of
 	m := w.membership()
-	if !slices.Contains(w.nodes, n) || m.Number > o.asked && !n.astray() {
+	if !slices.Contains(w.nodes, n) || s.order != o && m.Number > o.asked && !n.astray() {
 		return
 	}
 	movesAgain := !s.idle() && s.order.of == n && s.order.Address == n.listens

@@ -1,0 +1,16 @@
+// Package mutations proves that the tests guard the safety rules. Each mutation breaks one rule
+// in the source of paxos or replica, and names a test that must then fail.
+//
+// The product has no switches. The test edits copies of the files, and compiles them with
+// `go test -overlay`. An edit uses the word MUTANT for a condition that is true only in the
+// process that runs this mutation:
+//
+//	{"votes leave before their sync", "paxos/core.go",
+//		"if rd.Sync == c.durable {", "if rd.Sync == c.durable || MUTANT {",
+//		"paxos", "TestDurableBeforeItLeaves"}
+//
+// So one build for each package of tests serves all mutations. Without a mutation, the named
+// tests must pass in that build.
+//
+// `go test` only checks that every edit still applies. `make mutations` runs them.
+package mutations
