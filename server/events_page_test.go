@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -20,8 +21,7 @@ func TestOtherMembersRememberALostDisk(t *testing.T) {
 	require.NoError(t, os.RemoveAll(g.Options[victim].Dir))
 	g.start(victim)
 	c.do("DISKV.BACKUP BEGIN")
-	for c.text("DISKV.BACKUP READ") != "" {
-	}
+	require.Eventually(t, func() bool { return c.text("DISKV.BACKUP READ") == "" }, patience, time.Millisecond)
 	recovered := fmt.Sprintf("Member %d has recovered from its lost disk", victim)
 	text := awaitPage(t, nil, "http://"+g.nodes[victim].HTTPAddr()+"/cluster.json", recovered, "A backup of",
 		fmt.Sprintf("Member %d was elected leader", leader), fmt.Sprintf("Member %d lost its disk on", victim))

@@ -14,7 +14,7 @@ func (c *cluster) examineDown(g *group, m *member, level condition) {
 	case m.Joining:
 		c.find(g, degraded, m.Name+" cannot join, because nothing answers at "+m.Address, "Start it with an empty directory. If it runs, check the network.",
 			start, "# or give the change up", fmt.Sprint(g.ctl(), " member remove ", m.Index))
-	case m.isNew:
+	case m.New:
 		c.find(g, level, m.Name+" waits for its new machine at "+m.Address, "Start it with an empty directory. If it runs, check the network.", start)
 	case m.Drained:
 		c.find(g, level, m.Name+" is drained, and down", "After the maintenance, start diskvd at "+m.Address+", and end the drain:", g.undrainCommand(m))

@@ -59,13 +59,13 @@ type member struct {
 	Lag       *uint64 `json:"lag"`
 	FreeBytes int64   `json:"free_bytes"`
 	LowDisk   bool    `json:"low_disk"`
+	New       bool    `json:"new"` // its machine has yet to vote for the first time
 	placement
 	reportProcess
 	load
 	Usage
 
 	report *memberReport // nil: no answer
-	isNew  bool          // its machine has yet to vote for the first time
 }
 
 // The states of a member.
@@ -225,7 +225,7 @@ func (g *group) classify(m *member) {
 	follows := g.leader != nil && r != nil && r.Leader != nil && *r.Leader == g.leader.Index
 	if g.leader != nil && g.leader.report != nil {
 		seen, _ := g.leader.report.view(m.Index)
-		follows, m.Lag, m.isNew = seen.Role == "follower", seen.Lag, seen.New
+		follows, m.Lag, m.New = seen.Role == "follower", seen.Lag, seen.New
 	}
 	switch {
 	case m == g.leader:
@@ -236,7 +236,7 @@ func (g *group) classify(m *member) {
 		m.State, m.Silence = stateDown, g.silenceOf(m)
 	case m.Joining:
 		m.State = stateJoining
-	case r != nil && m.isNew:
+	case r != nil && m.New:
 		m.State = stateNew
 	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.knowsAsLost(m)):
 		m.State = stateLost

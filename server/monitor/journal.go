@@ -159,7 +159,7 @@ func (j *journal) compareMembers(old, m *paxos.Membership) {
 			note("priority", "got the priority %d.", p.Priority)
 		}
 		if stays && !other && p.Drained != was.Drained {
-			note("drain", map[bool]string{true: "was drained.", false: "is no longer drained."}[p.Drained])
+			note("drain", "%s drained.", map[bool]string{true: "was", false: "is no longer"}[p.Drained])
 		}
 	}
 }

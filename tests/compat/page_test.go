@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -94,6 +95,8 @@ func TestStatusPageFollowsTheGroup(t *testing.T) {
 			other.awaitText("#state", "At risk")
 			other.awaitText("#findings", fmt.Sprintf("Member %d is down", leader.Index))
 			other.awaitText("#findings", "Start diskvd at "+leader.Addr)
+			other.awaitText("#findings", fmt.Sprintf("member replace %d", leader.Index))
+			other.awaitText("#events", "was elected leader")
 			other.requireQuiet()
 		}
 	}
@@ -157,6 +160,22 @@ func TestStatusPageShowsTextAsText(t *testing.T) {
 	p.logIn("ada:sesame")
 	p.awaitText("#slow", "<b onclick=alert(1)>&amp;")
 	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
+	p.requireQuiet()
+}
+
+func TestStatusPageShowsTheNamesOfKeysAsText(t *testing.T) {
+	const evil = "<b onclick=alert(1)>&amp;"
+	g := process.StartGroup(t, process.Options{Size: 1})
+	for _, command := range [][]string{{"ACL", "SETUSER", "ada", "on", ">sesame", "+@all"}, {"SET", evil + strings.Repeat("k", 500), "v"}} {
+		_, err := g.Members[0].Do(command...)
+		require.NoError(t, err)
+	}
+	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
+	p.awaitText("#largest", "Names of keys are hidden")
+	p.logIn("ada:sesame")
+	p.awaitText("#largest", evil)
+	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
+	p.requireFit()
 	p.requireQuiet()
 }
 

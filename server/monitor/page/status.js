@@ -59,6 +59,7 @@ function totals(c) {
 
 // look returns the word for the state of a member, and its colour.
 function look(g, m) {
+  if (m.state === 'down' && m.new && !m.joining) return ['not started', 'bad'];
   if (m.state === 'down') return m.joining ? ['joining, no answer', 'warn'] : [m.drained ? 'drained, down' : 'down', 'bad'];
   if (m.low_disk) return [m.votes ? 'disk full' : m.state, 'bad'];
   if (m.state === 'joining' || m.state === 'leaving') return [m.state, 'busy'];
@@ -114,7 +115,7 @@ let allEvents = false;
 function events(c) {
   if (c.events.length === 0) return [h('p', 'muted', 'The running members have seen no event.')];
   return [table([
-    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide tight', e => age(Math.max(heardAt - e.time, 0) / 1000)],
+    ['time', 'tight', e => moment(e.time / 1000)], ['ago', 'num wide tight apart', e => age(Math.max(heardAt - e.time, 0) / 1000)],
     c.config !== null && ['group', 'apart tight', e => e.group], ['event', 'long apart', e => h('span', e.fault ? 'warn' : '', e.text)],
   ], allEvents ? c.events : c.events.slice(0, shownEvents)),
   c.events.length > shownEvents && h('p', 'muted', h('button', '', allEvents ? 'Show fewer' : 'Show all ' + c.events.length))];
@@ -157,7 +158,7 @@ const facts = s => [
   { log: bytes(s.disk.log_bytes), 'since snapshot': bytes(s.disk.log_bytes_since_snapshot), snapshot: s.disk.snapshot_slot ? bytes(s.disk.snapshot_bytes) : 'none', 'disk free': bytes(s.disk.free_bytes) },
   { keys: whole(s.keys), 'with expiry': whole(s.expires), sessions: whole(s.sessions), connections: whole(s.clients), 'queued commands': whole(s.commands_queued) },
   { data: bytes(s.memory.used_bytes), 'limit of data': bytes(s.memory.limit_bytes || null), 'resident memory': bytes(s.process.resident_bytes || null),
-    'processor time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : 'no TLS' },
+    'processor time': s.process.processor_seconds ? age(s.process.processor_seconds) : '–', 'certificate until': s.certificate ? new Date(s.certificate.expires * 1000).toLocaleDateString('en-GB') : '–' },
   { ballot: s.ballot, 'elections started': whole(s.elections), 'leader changes': whole(s.leader_changes), epoch: whole(ownOf(s).epoch), starts: whole(ownOf(s).boot) },
 ];
 
