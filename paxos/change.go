@@ -118,9 +118,12 @@ func (c *Core) throughBarrier(values []Entry) ([]Entry, Slot) {
 func (c *Core) raiseCommit(s Slot) (barrier bool) {
 	for c.commit < s {
 		c.commit++
-		if ch := c.changeIn(&c.window.get(c.commit).Entry); ch != nil {
+		e := &c.window.get(c.commit).Entry
+		if ch := c.changeIn(e); ch != nil {
 			barrier = barrier || ch.barrier()
 			c.setMembers(ch.ApplyTo(c.members))
+		} else if e.Kind == KindRejoin {
+			c.noteSuccessorOfReplaced(e)
 		}
 	}
 	return barrier
@@ -134,6 +137,14 @@ func (c *Core) setMembers(m *Membership) {
 		}
 	}
 	c.members = m
+}
+
+// noteSuccessorOfReplaced ends a leader's doubt about a place when a Rejoin for it is chosen. If the
+// leader has adopted that Rejoin, its vector had the new machine already at the Change.
+func (c *Core) noteSuccessorOfReplaced(e *Entry) {
+	if j, err := DecodeRejoin(e.Value); err == nil {
+		c.lead.peers[j.Replica].replaced = 0
+	}
 }
 
 // commitTo raises the commit index. A leader whose index passes a barrier must count under the new

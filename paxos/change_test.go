@@ -144,3 +144,21 @@ func TestReplacedMachineIsNotCurrent(t *testing.T) {
 	next.Voters = setOf(0, 2)
 	require.ErrorContains(t, c.ProposeChange(next), "no majority")
 }
+
+// A leader that adopts a replacement together with the Rejoin must not take the new machine for the old one.
+func TestAdoptedReplacementBecomesCurrent(t *testing.T) {
+	c := testCore(t, 3)
+	ch := Change{Before: FirstMembers(3), Membership: c.Members().Next()}
+	ch.Places[2] = Place{Address: "new", Since: ch.Number}
+	successor := Incarnation{Epoch: 1, Nonce: 9}
+	candidate(t, c)
+	c.Durable(c.Ready().Sync)
+	step(c, 1, Promise{Ballot: c.Promised(), From: 1, LogStart: 1, Entries: []Entry{
+		{Slot: 1, Kind: KindChange, Value: encodeChange(&ch)},
+		{Slot: 2, Kind: KindRejoin, Value: encodeRejoin(Rejoin{Replica: 2, Incarnation: successor})},
+	}})
+	c.Durable(c.Ready().Sync)
+	step(c, 1, Accepted{Ballot: c.Promised(), Through: 2})
+	stepAs(c, 2, successor, Vector{}, Accepted{Ballot: c.Promised(), Through: 2})
+	require.Equal(t, setOf(0, 1, 2), c.Current())
+}

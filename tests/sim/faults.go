@@ -84,8 +84,9 @@ func (w *group) fault(k faultKind) {
 			}
 		}
 	case faultCrashMajority:
-		for _, i := range d.Perm(len(w.nodes))[:len(w.nodes)/2+1] {
-			w.kill(w.nodes[i])
+		nodes := w.nodes // a crash may complete the choice of a Change
+		for _, i := range d.Perm(len(nodes))[:len(nodes)/2+1] {
+			w.kill(nodes[i])
 		}
 	case faultBounce:
 		if n.rep != nil {

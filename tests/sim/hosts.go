@@ -65,6 +65,8 @@ func (w *group) seat(old, m *paxos.Membership) {
 		n := w.holder(id)
 		if p := m.Places[id]; n == nil || p.Since != old.Places[id].Since {
 			n = w.newcomer(id, p.Address)
+		} else if p.Address != old.Places[id].Address {
+			n.movedIn = w.check.through
 		}
 		nodes = append(nodes, n)
 	}
@@ -186,6 +188,9 @@ func preference(p paxos.Place) int {
 	}
 	return int(p.Priority)
 }
+
+// reachable reports whether a member is at the chosen address, and the others cannot forget that.
+func (n *node) reachable() bool { return !n.astray() && (n.movedIn == 0 || n.w.wellKnown(n.movedIn)) }
 
 // astray reports whether a member is at another address than the chosen one.
 func (n *node) astray() bool { return n.listens != n.w.membership().Places[n.id].Address }

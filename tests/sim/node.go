@@ -30,9 +30,10 @@ type node struct {
 	dice  dice
 	facts memberFacts // for the checker
 
-	listens string // its address for the other members
-	dead    bool   // the steward keeps it down
-	retired bool   // it stays down for ever
+	listens string     // its address for the other members
+	movedIn paxos.Slot // of the last Change of its address
+	dead    bool       // the steward keeps it down
+	retired bool       // it stays down for ever
 
 	opts      replica.Options // of the process
 	resources replica.Resources

@@ -84,7 +84,7 @@ func (s *steward) drawOrder() {
 func (s *steward) prepare() {
 	w, d := s.w, s.dice
 	if w.moves == nil && w.check.limited() && d.chance(0.5) {
-		w.pipeline(w.leader(), []*operation{w.longWrite(0.4 + d.Float64())}, nil)
+		w.pipeline(w.anyMember(), []*operation{w.longWrite(0.4 + d.Float64())}, nil)
 	}
 	if w.plan.faults[faultPutBack] == 0 || !d.chance(0.3) {
 		return
@@ -126,9 +126,9 @@ func (s *steward) drawChange(n *node) replica.MemberChange {
 		return replica.MemberChange{Kind: replica.ReplaceMember, ID: n.id, Address: address}
 	case p < 0.84:
 		return replica.MemberChange{Kind: replica.MoveMember, ID: n.id, Address: s.newAddress()}
-	case p < 0.9:
+	case p < 0.87: // seldom, because a new leader waits long before it hands over
 		return replica.MemberChange{Kind: replica.SetPriority, ID: n.id, Priority: uint8(d.IntN(3))}
-	case p < 0.95:
+	case p < 0.94:
 		return replica.MemberChange{Kind: replica.SetDrained, ID: n.id, Drained: !w.membership().Places[n.id].Drained}
 	}
 	return replica.MemberChange{ID: n.id}
@@ -246,7 +246,7 @@ func (s *steward) followAddress(o *order) {
 		return
 	}
 	movesAgain := !s.idle() && s.order.of == n && s.order.Address == n.listens
-	remembered := w.wellKnown(m.slot) || w.calm && w.places(func(n *node) bool { return n.facts.kept >= m.slot }) != 0
+	remembered := w.wellKnown(n.movedIn) || w.calm && w.places(func(o *node) bool { return o.facts.kept >= n.movedIn }) != 0
 	if n.astray() && !movesAgain && (n.listens == o.Address || remembered) {
 		n.relocate(m.Places[n.id].Address)
 	}
@@ -284,7 +284,7 @@ func (s *steward) openOrders() []*order {
 // leader to judge. A lost disk may be too recent for it to know.
 func (w *group) mayOrder(o *order) bool {
 	whole := func(n *node) bool {
-		return n.intact() && !n.astray() || !n.joined && w.membership().Joining.Has(n.id)
+		return n.intact() && n.reachable() || !n.joined && w.membership().Joining.Has(n.id)
 	}
 	orders := append(slices.Clip(w.steward.openOrders()), o)
 	return w.places(whole) == w.membership().All() && len(orders) == 1 || w.keepsMajority(nil, orders)
@@ -294,7 +294,7 @@ func (w *group) mayOrder(o *order) bool {
 // of the orders take effect. A Change of the voters needs the earlier voters too until it is settled.
 func (w *group) keepsMajority(without *node, orders []*order) bool {
 	m := w.membership()
-	whole := w.places(func(n *node) bool { return n != without && n.intact() && !n.astray() })
+	whole := w.places(func(n *node) bool { return n != without && n.intact() && n.reachable() })
 	if (m.Leaving != 0 || !w.wellKnown(m.At)) && !m.before.Majority(whole) {
 		return false
 	}
