@@ -40,6 +40,11 @@ starts it, and wait until it has caught up. If ADDRESS is a member already, ID i
 as soon as that one counts.`,
 		Example: "  diskvctl member replace 2 10.0.0.4:7379",
 	}), g.waiting(&cobra.Command{
+		Use: "set ADDRESS...", Short: "Add and remove members until the group has exactly these", Args: cli.Arguments(1, paxos.MaxReplicas), RunE: g.set,
+		Long: `Reserve a place for each address that has none, and remove all other members. It removes
+nobody unless every named member is up to date and not drained.`,
+		Example: "  diskvctl member set 10.0.0.1:7379 10.0.0.2:7379 10.0.0.3:7379",
+	}), g.waiting(&cobra.Command{
 		Use: "move ID ADDRESS", Short: "Change the address of a member that keeps its disk", Args: cli.Arguments(2, 2), RunE: g.changing(g.move),
 	}), g.waiting(&cobra.Command{
 		Use: "priority ID N", Short: "Set the priority of a member as the leader", Args: cli.Arguments(2, 2), RunE: g.changing(g.prioritize),

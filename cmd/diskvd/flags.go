@@ -32,6 +32,7 @@ type serveOptions struct {
 	protected    bool
 	env          func(string) (string, bool)
 	warnings     *warnings
+	latecomer    bool // see errLatecomer
 
 	// From the file of --config.
 	places    map[string]conf.Directive // of the flags that it has set
@@ -50,6 +51,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet, dir, listen string) {
 	f.IntVar(&o.opts.Index, "index", 0, "this member's `position` in --peers, from 0 (default: that of --advertise or --listen)")
 	f.StringArrayVar(&o.join, "join", nil, "comma-separated `addresses` of members of a running group, which an empty member joins")
 	f.StringVar(&o.replace, "replace", "", "`id` of a dead member whose place --join takes")
+	f.BoolVar(&o.opts.AwaitPlace, "await-place", false, "without a place in the group, or after a removal, wait until diskvctl member adds this address")
 	f.BoolVar(&o.opts.Bootstrap, "bootstrap", false, "form the group without diskvctl init; only on one machine and in new directories")
 	o.tuningFlags(f)
 	cli.Verbatim(f, "archive") // see sharedSettings

@@ -82,7 +82,10 @@ the Redis protocol. It acknowledges a write once a majority has it on disk.
 
 Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENTS.
 --config reads a redis.conf, in which every flag is a directive too.
-Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.`,
+Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.
+
+The exit status is 0 after a clean stop, 1 after an error, and 2 for wrong usage. It is 3 for a
+member that was removed or replaced, which a supervisor should not restart.`,
 		Example: `  diskvd                                      a single node
   diskvd --config /etc/redis/redis.conf       a single node with the settings of Redis
   diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once
@@ -119,6 +122,17 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 	if err := o.readConfig(cmd.Flags()); err != nil {
 		return cli.UsageError{Err: err}
 	}
+	for {
+		err := o.runInPlace(cmd)
+		o.latecomer = errors.Is(err, errLatecomer)
+		if !o.latecomer && !o.comesBack(err) {
+			return withExitStatus(err)
+		}
+	}
+}
+
+// runInPlace runs a node for as long as it has the same place in its group.
+func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	opts, err := o.options(cmd)
 	if err != nil {
 		return cli.UsageError{Err: o.locate(err)}
@@ -150,14 +164,19 @@ func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
 		return nil
 	}
 	collector.Configure(opts.MaxMemoryBytes)
-	again, err := takePlace(cmd.Context(), &opts, cmd.Flags())
+	ctx, stop := whileFounder(cmd.Context(), opts)
+	defer stop()
+	again, err := takePlace(ctx, &opts, cmd.Flags())
 	for again && err == nil {
-		again, err = o.serve(cmd.Context(), opts, q)
+		again, err = o.serve(ctx, opts, q)
 	}
-	if err != nil && o.log.path != "" {
+	switch {
+	case err == nil && errors.Is(context.Cause(ctx), errLatecomer):
+		return errLatecomer
+	case err != nil && o.log.path != "" && !o.comesBack(err):
 		opts.Logger.Error("failed", "error", err)
 	}
-	return withExitStatus(err)
+	return err
 }
 
 // checkOptions reports the first fault in the options, their directives and their ACL file.

@@ -33,6 +33,9 @@ func (o *serveOptions) readMembers(out *server.Options, indexed bool) error {
 			o.warnings.add(fmt.Sprintf("%s is in use, so it starts as before, but %v", out.Dir, slip))
 		}
 	}
+	if out.AwaitPlace && id.Cluster != 0 && id.Size < len(out.Peers) {
+		out.Peers = out.Peers[:id.Size] // the group has grown while this founder was away
+	}
 	return findIndex(out, indexed)
 }
 

@@ -33,10 +33,15 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 		}
 		out.Replace = &id
 	}
+	if out.AwaitPlace && flags.Changed("index") {
+		return errors.New("--index: with --await-place the group chooses the id: give this member's address as --advertise")
+	}
+	if out.AwaitPlace {
+		o.chooseEntrance(out)
+	}
 	if !join.Needed(out) && datadir.ReadPlace(nil, out.Dir) == nil {
 		return o.readMembers(out, flags.Changed("index"))
 	}
-	out.Peers, _ = joinLists("--peers", o.peers, true)
 	var err error
 	if out.Shardmasters, err = joinLists("--shardmasters", o.shardmasters, true); err != nil {
 		return err
@@ -44,6 +49,10 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 	if !flags.Changed("group") {
 		out.Group = 0
 	}
+	if out.AwaitPlace && join.Needed(out) {
+		return nil
+	}
+	out.Peers, _ = joinLists("--peers", o.peers, true)
 	given := *out
 	switch p := join.Resume(out); {
 	case p == nil && flags.Changed("index"):

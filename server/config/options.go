@@ -41,6 +41,9 @@ type Options struct {
 	// Join lists members of a running group. A member with an empty directory asks them for a
 	// place, and takes Group, Service, Shardmasters, Peers and Index from the answer.
 	Join []string
+	// AwaitPlace makes Join wait until an operator has added the member's address, instead of adding
+	// it. Join then also applies to the directory of a removed member, whose data it discards.
+	AwaitPlace bool
 	// Replace is the id of a dead member whose place Join takes, or nil.
 	Replace  *int
 	founders int               // see Resume

@@ -83,6 +83,8 @@ func (o *Options) ListenFirst() time.Duration {
 func (o *Options) checkJoin() error {
 	switch {
 	case o.Replace == nil:
+	case o.AwaitPlace:
+		return errors.New("--replace changes the members, and --await-place leaves that to diskvctl member: give only one of them")
 	case len(o.Join) == 0:
 		return errors.New("--replace needs --join with the address of a member that runs")
 	case *o.Replace < 0 || *o.Replace >= paxos.MaxReplicas:

@@ -47,7 +47,7 @@ func (c *Conn) Do(command ...string) (resp.Value, error) {
 }
 
 // parsePlace reads the names and values in a reply of DISKV.MEMBERS. That of DESCRIBE is not placed:
-// it has no index, and no cluster before the group has formed.
+// it has no cluster and no index.
 func parsePlace(reply resp.Value, placed bool) (*datadir.Place, error) {
 	fields := map[string]string{}
 	for i := 0; i+1 < len(reply.Elems); i += 2 {
@@ -78,9 +78,9 @@ func parsePlace(reply resp.Value, placed bool) (*datadir.Place, error) {
 			return nil, fmt.Errorf("service is %q", fields["service"])
 		}
 	}
+	p.Size, p.Number = int(number("size", 10)), number("number", 10)
 	if placed {
-		p.Cluster, p.Size, p.Index = paxos.ClusterID(number("cluster", 16)), int(number("size", 10)), int(number("index", 10))
-		p.Number, p.Since = number("number", 10), number("since", 10)
+		p.Cluster, p.Index, p.Since = paxos.ClusterID(number("cluster", 16)), int(number("index", 10)), number("since", 10)
 		errs = append(errs, p.Check())
 	}
 	return p, errors.Join(errs...)

@@ -48,7 +48,9 @@ func Resume(o *config.Options) *datadir.Place {
 }
 
 // Needed reports whether [Run] has to ask the group.
-func Needed(o *config.Options) bool { return len(o.Join) > 0 && datadir.Unplaced(o.FS, o.Dir) }
+func Needed(o *config.Options) bool {
+	return len(o.Join) > 0 && (datadir.Unplaced(o.FS, o.Dir) || o.AwaitPlace && datadir.Retired(o.FS, o.Dir))
+}
 
 // Run gets a place for an empty member, and stores it in the directory. It waits while the group is
 // unreachable or busy, until ctx ends. It may be interrupted at any time, because the group gives an
@@ -76,7 +78,11 @@ func Run(ctx context.Context, o config.Options) error {
 	if len(j.members) == 0 {
 		return fmt.Errorf("--join %s is this member's own address: give that of a member that runs, or another --listen", j.own)
 	}
-	return datadir.TakePlace(o.FS, o.Dir, func() (*datadir.Place, error) { return j.insist(ctx) })
+	take := datadir.TakePlace
+	if datadir.Retired(o.FS, o.Dir) {
+		take = datadir.RetakePlace
+	}
+	return take(o.FS, o.Dir, func() (*datadir.Place, error) { return j.insist(ctx) })
 }
 
 // joiner asks the members of Options.Join in turn.
@@ -138,21 +144,24 @@ func (j *joiner) attempt(ctx context.Context, member string) (*datadir.Place, er
 	if err != nil {
 		return nil, waitError{err}
 	}
-	group, err := j.ask(conn, member, "DESCRIBE")
+	group, err := ask(conn, member, "DESCRIBE")
 	if err == nil {
 		err = j.check(group, conn)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if j.o.Replace != nil {
-		return j.ask(conn, member, "JOIN", j.own, "REPLACE", strconv.Itoa(*j.o.Replace))
+	switch {
+	case j.o.Replace != nil:
+		return ask(conn, member, "JOIN", j.own, "REPLACE", strconv.Itoa(*j.o.Replace))
+	case j.o.AwaitPlace:
+		return ask(conn, member, "JOIN", j.own, "RESERVED")
 	}
-	return j.ask(conn, member, "JOIN", j.own)
+	return ask(conn, member, "JOIN", j.own)
 }
 
 // ask sends a subcommand of DISKV.MEMBERS.
-func (j *joiner) ask(conn *Conn, member string, words ...string) (*datadir.Place, error) {
+func ask(conn *Conn, member string, words ...string) (*datadir.Place, error) {
 	reply, err := conn.Do(append([]string{"DISKV.MEMBERS"}, words...)...)
 	if err != nil {
 		return nil, waitError{err}

@@ -119,7 +119,7 @@ var syntaxes = map[string]string{
 	"diskv.member|members":             "subcommand [arg...]",
 	"diskv.members|add":                "address",
 	"diskv.members|drain":              "#id (YES|NO)",
-	"diskv.members|join":               "address [REPLACE:#id]",
+	"diskv.members|join":               "address [REPLACE:#id|RESERVED]",
 	"diskv.members|leader":             "(TO:#id|FROM:#id)",
 	"diskv.members|move":               "#id address",
 	"diskv.members|priority":           "#id #priority",

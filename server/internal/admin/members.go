@@ -25,7 +25,7 @@ var membersCommands = container(&kv.Spec{Name: "diskv.members", Arity: -2, Flags
 	Subcommand{Name: "drain", Arity: 4, Since: "0.2.0", Summary: "Keeps leadership and clients away from a member, or ends that.", Run: (*Service).changeMembers, Usage: []string{
 		"DRAIN <id> (YES|NO)", "    Keep leadership and clients away from a member, or end that."}},
 	Subcommand{Name: "join", Arity: -3, Since: "0.2.0", Summary: "Gives a place to a starting member.", Run: (*Service).join, Usage: []string{
-		"JOIN <address> [REPLACE <id>]", "    Return the place of diskvd --join, and reserve it if necessary."}},
+		"JOIN <address> [REPLACE <id>|RESERVED]", "    Return the place of diskvd --join. Without RESERVED, reserve it if necessary."}},
 	Subcommand{Name: "leader", Arity: 4, Since: "0.2.0", Summary: "Moves the leadership.", Run: (*Service).changeMembers, Usage: []string{
 		"LEADER (TO|FROM) <id>", "    Move the leadership to a member or away from it, and return the leader."}},
 	Subcommand{Name: "list", Arity: 2, Since: "0.2.0", Summary: "Describes the members.", Run: (*Service).listMembers, Usage: []string{
@@ -44,7 +44,8 @@ var membersCommands = container(&kv.Spec{Name: "diskv.members", Arity: -2, Flags
 type order struct {
 	verb string // the subcommand in lower case
 	replica.MemberChange
-	away bool // LEADER FROM
+	away     bool // LEADER FROM
+	reserved bool // JOIN RESERVED
 }
 
 // changeKinds has the change of each subcommand that makes one.
@@ -78,6 +79,8 @@ func parseOrder(words [][]byte) (o order, err error) {
 			return o, errors.New("a priority is a number from 0 to 255")
 		}
 		id, o.Priority = words[1], uint8(priority)
+	case n == 3 && o.verb == "join" && is(2, "reserved"):
+		id, address, o.reserved = []byte("0"), words[1], true
 	case n == 4 && o.verb == "join" && is(2, "replace"):
 		id, address, o.Kind = words[3], words[1], replica.ReplaceMember
 	default:

@@ -100,6 +100,9 @@ func (s *Service) admit(r *replica.Replica, o *order) (resp.Value, error) {
 	m := r.Members()
 	id, has := m.Find(o.Address)
 	if !has || m.Leaving.Has(id) {
+		if o.reserved {
+			return resp.Value{}, fmt.Errorf("%w: the group has no place for this member: diskvctl member add %s makes one", replica.ErrPending, o.Address)
+		}
 		err := s.checkNewcomer(m, o)
 		if err == nil && o.Kind == replica.ReplaceMember && m.All().Has(o.ID) {
 			err = s.checkGone(r, o.ID)
