@@ -54,7 +54,7 @@ const joinPatience = 10
 func (g *group) change() string {
 	if joining := g.those(func(m *member) bool { return m.Joining }); len(joining) > 0 {
 		reserve := [...]string{"no member", "one member", "2 members", "3 members"}[min(g.CanLose, 3)]
-		return fmt.Sprintf("%s grows from %d to %d members. Until then %s may fail.", capital(g.Name), g.Voters, g.Voters+len(joining), reserve)
+		return fmt.Sprintf("%s grows from %d to %d members. While it grows, %s may fail.", capital(g.Name), g.Voters, g.Voters+len(joining), reserve)
 	}
 	if leaving := g.those(func(m *member) bool { return m.Leaving }); len(leaving) > 0 {
 		return sentence(g.subject(leaving, "leaves", "leave"))
