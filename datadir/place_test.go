@@ -81,7 +81,6 @@ func TestEmptyMemberOfAGrownNodeIsNeverAlone(t *testing.T) {
 		require.False(t, id.Alone())
 		require.Equal(t, replica.PhaseRecovering, id.Phase)
 		require.EqualValues(t, 5, id.Cluster)
-		require.EqualValues(t, 4, id.Since)
 	}
 }
 

@@ -36,7 +36,7 @@ func (d *Dir) emptyIdentity() replica.Identity {
 		Phase: replica.PhaseRecovering, Incarnation: paxos.Incarnation{Nonce: randomUint64()}, Boot: d.id.Boot, BootID: randomUint64(), Release: d.id.Release,
 	}
 	if p := d.place; p != nil {
-		id.Cluster, id.Group, id.Service, id.Since = p.Cluster, paxos.GroupID(p.Group), p.Service, max(id.Since, p.Since)
+		id.Cluster, id.Group, id.Service = p.Cluster, paxos.GroupID(p.Group), p.Service
 		id.Shared = id.Shared || id.Size == 1 || int(id.Index) >= id.Size
 	}
 	return id

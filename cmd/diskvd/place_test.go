@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
+	"diskv/internal/certs"
 	"diskv/internal/cli"
 	"diskv/replica"
 	"diskv/tests/process"
@@ -143,8 +144,9 @@ func TestJoinedMembersRestartWithAnyFlags(t *testing.T) {
 func TestRetiredMemberStaysOut(t *testing.T) {
 	s, a, b, c := grown(t)
 	c.end()
-	s.start("d", "--join @a --replace 2")
+	d := s.start("d", "--join @a --replace 2")
 	s.votes("d", 2)
+	require.NotContains(t, d.stderr.String(), "lost its disk")
 	s.start("c", "--join @a").retires(t, "member 2 was replaced by "+s.addr("d"))
 
 	s.change("b", "REMOVE", "0")
@@ -222,4 +224,29 @@ func TestUnfitJoinerGetsNoPlace(t *testing.T) {
 
 	a.end()
 	s.fails("a", "--join @b", cli.ExitFailure, "belongs to a separate single node")
+}
+
+// A member accepts the members of its machine without TLS, but always dials them with it.
+func TestJoinerOfAnEncryptedGroupNeedsACertificate(t *testing.T) {
+	s := newSite(t)
+	require.NoError(t, certs.Generate(s.dir("tls")))
+	files := certs.In(s.dir("tls"), "member")
+	encrypted := "--tls-ca-file " + files.CA + " --tls-cert-file " + files.Cert + " --tls-key-file " + files.Key
+	s.start("a", "--bootstrap "+encrypted)
+	s.fails("b", "--join @a", cli.ExitFailure, "the group uses TLS")
+	s.fails("b", "--join @a --advertise elsewhere.invalid:7379 "+encrypted, cli.ExitFailure, "give a certificate for that address")
+	s.start("b", "--join @a "+encrypted).says(t, "member added")
+}
+
+// Shardmasters store no users, so one without a password would be open.
+func TestJoiningShardmasterNeedsThePassword(t *testing.T) {
+	s := newSite(t)
+	require.NoError(t, os.WriteFile(s.dir("password"), []byte("the-password"), 0o600))
+	password := " --password-file " + s.dir("password")
+	start(t, append([]string{"shardmaster"}, s.line("a", "--bootstrap"+password)...)...)
+	s.fails("b", "--join @a", cli.ExitFailure, "needs --password-file at every member")
+	b := s.start("b", "--join @a"+password)
+	b.says(t, "member added")
+	b.end()
+	s.fails("b", "", cli.ExitUsage, "needs --password-file at every member")
 }

@@ -31,12 +31,20 @@ func (j *joiner) check(group *datadir.Place, conn *Conn) error {
 		if err := checkCertificate(source.Config(), j.own); err != nil {
 			return err
 		}
+	} else if usesTLS(conn) {
+		return errors.New("--join: the group uses TLS, and could not connect to this member: give --tls-cert-file, --tls-key-file and --tls-ca-file")
 	}
 	o.Group, o.Service, o.Shardmasters = group.Group, group.Service, group.Shardmasters
 	if err := o.Validate(); err != nil {
 		return err
 	}
 	return checkListen(o.Listen)
+}
+
+// usesTLS asks a member, which accepts other members of its machine even without TLS.
+func usesTLS(conn *Conn) bool {
+	reply, err := conn.Do("CONFIG", "GET", "tls-cert-file")
+	return err == nil && len(reply.Elems) == 2 && len(reply.Elems[1].Str) > 0
 }
 
 // checkCertificate returns an error if the others would refuse the certificate at an address.

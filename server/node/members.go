@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 
+	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -25,7 +26,8 @@ func (n *Node) followMembers() {
 	n.members.Store(m)
 	n.since = since
 	var places [paxos.MaxReplicas]transport.Place
-	if stored := n.dir.Place(); stored != nil && stored.Number > m.Number { // the log lags, or is lost
+	stored := cmp.Or(n.dir.Place(), &datadir.Place{})
+	if stored.Number > m.Number { // the log lags, or is lost
 		for id, address := range stored.Addresses {
 			places[id].Address = n.opts.Detour(address)
 		}
@@ -34,7 +36,7 @@ func (n *Node) followMembers() {
 			places[id] = transport.Place{Address: n.opts.Detour(p.Address), Since: uint32(p.Since)}
 		}
 	}
-	places[n.opts.Index].Since = uint32(since)
+	places[n.opts.Index].Since = uint32(max(since, stored.Since))
 	n.transport.SetPlaces(places)
 }
 
