@@ -35,7 +35,7 @@ func (d *Dir) identify() error {
 	default:
 		d.id, err = replica.DecodeIdentity(b)
 		switch {
-		case errors.Is(err, replica.ErrIdentity) && !d.alone() && !d.lastMember():
+		case errors.Is(err, replica.ErrIdentity) && !d.alone() && !d.place.Last():
 			return d.replaceIdentity(b, err)
 		case errors.Is(err, replica.ErrIdentity):
 			return fmt.Errorf("%s: %w; nothing was changed: put the file back as it was", d.identityPath(), err)
@@ -92,7 +92,7 @@ func (d *Dir) remains() (lost string, err error) {
 		switch name := e.Name(); {
 		case name == "LOCK", name == "RESERVE", strings.HasPrefix(name, "IDENTITY."), strings.HasPrefix(name, "SHARDMASTERS"):
 		case name == "wal", name == "snapshot", name == "quarantine", strings.HasPrefix(name, "PEERS"):
-			if lost = "IDENTITY is missing"; d.alone() || d.lastMember() {
+			if lost = "IDENTITY is missing"; d.alone() || d.place.Last() {
 				return "", fmt.Errorf("data directory %s has lost its IDENTITY: put that file back, or a backup of the whole directory", d.o.Path)
 			}
 		default:

@@ -23,9 +23,9 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 	r, log, err := d.load()
 	switch {
 	case !errors.As(err, new(damage)) || d.alone():
-	case d.lastMember():
-		err = fmt.Errorf("%w; the group has no other member that could give the data back: restore the directory from a backup,"+
-			" or go on with its readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
+	case d.place.Last():
+		err = fmt.Errorf("%w; this member knows no other voter that could give the data back: if other members serve, start it with"+
+			" --join and an empty directory; otherwise restore a backup, or go on with the readable part: diskvlog recover --force-new-group --dir %s --out genesis", err, d.o.Path)
 	default:
 		if err = d.Reset(err.Error()); err == nil {
 			r, log, err = d.load()

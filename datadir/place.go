@@ -27,9 +27,10 @@ type Place struct {
 	Index   int             `json:"index"`
 	Since   uint64          `json:"since"` // see [paxos.Place]
 	// Addresses are those of the membership with this Number, by index. Vacant places have none.
-	Number       uint64   `json:"number"`
-	Addresses    []string `json:"addresses"`
-	Shardmasters []string `json:"shardmasters,omitempty"`
+	Number       uint64        `json:"number"`
+	Addresses    []string      `json:"addresses"`
+	Voters       paxos.Members `json:"voters"` // of that membership; empty while unknown
+	Shardmasters []string      `json:"shardmasters,omitempty"`
 	// Retired tells how the member has lost the place. It is empty until then.
 	Retired string `json:"retired,omitempty"`
 }
@@ -71,7 +72,11 @@ func ReadPlace(fsys vfs.FS, dir string) *Place {
 	case err == nil && (!known || id.Cluster == p.Cluster && int(id.Index) == p.Index && id.Size == p.Size):
 		return p
 	case known && id.Shared:
-		return placeOf(id)
+		p = placeOf(id)
+		if id.Size == 1 && id.Index == 0 && id.Since == 0 && id.Phase == replica.PhaseMember {
+			p.Voters = paxos.FirstMembers(1) // the first change may not be chosen
+		}
+		return p
 	}
 	return nil
 }
@@ -123,7 +128,7 @@ func (d *Dir) Place() *Place {
 // NoteMembers brings the place up to date with a changed membership. The member must have a log.
 func (d *Dir) NoteMembers(m *paxos.Membership, shardmasters []string) error {
 	p := placeOf(d.Identity())
-	p.Number, p.Shardmasters = m.Number, shardmasters
+	p.Number, p.Voters, p.Shardmasters = m.Number, m.Voters, shardmasters
 	for _, place := range m.Places[:m.All().Span()] {
 		p.Addresses = append(p.Addresses, place.Address)
 	}
@@ -182,9 +187,7 @@ func (d *Dir) Retire(reason string) error {
 // needs no readable IDENTITY.
 func (d *Dir) alone() bool { return d.o.Size == 1 && !d.id.Shared && d.place == nil }
 
-// lastMember reports whether all other members have been removed.
-func (d *Dir) lastMember() bool {
-	p := d.place
-	return p != nil && p.Number > 0 && p.Index < len(p.Addresses) &&
-		!slices.ContainsFunc(p.Addresses, func(a string) bool { return a != "" && a != p.Addresses[p.Index] })
+// Last reports whether the member is the only voter, so that nobody could readmit it. p may be nil.
+func (p *Place) Last() bool {
+	return p != nil && p.Voters == paxos.Members(0).With(paxos.ReplicaID(p.Index))
 }

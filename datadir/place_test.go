@@ -13,12 +13,12 @@ import (
 )
 
 const goldenPlace = `{"cluster":"18446744073709551615","group":"2","service":1,"size":1,"index":3,"since":7,"number":9,` +
-	`"addresses":["a:1","","","d:1"],"shardmasters":["m:1"],"retired":"why"}` + "\n"
+	`"addresses":["a:1","","","d:1"],"voters":9,"shardmasters":["m:1"],"retired":"why"}` + "\n"
 
 func TestPlaceGolden(t *testing.T) {
 	p := &Place{
 		Cluster: 1<<64 - 1, Group: 2, Service: paxos.ServiceSharded, Size: 1, Index: 3, Since: 7, Number: 9,
-		Addresses: []string{"a:1", "", "", "d:1"}, Shardmasters: []string{"m:1"}, Retired: "why",
+		Addresses: []string{"a:1", "", "", "d:1"}, Voters: 0b1001, Shardmasters: []string{"m:1"}, Retired: "why",
 	}
 	require.JSONEq(t, goldenPlace, string(p.encode()))
 	back, err := decodePlace([]byte(goldenPlace))
@@ -31,7 +31,7 @@ func FuzzDecodePlace(f *testing.F) {
 	f.Add([]byte(`{"cluster":"1","size":1,"index":-1}`))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if p, err := decodePlace(in); err == nil {
-			(&Dir{place: p}).lastMember()
+			p.Last()
 			_, err := decodePlace(p.encode())
 			require.NoError(t, err)
 		}
@@ -84,14 +84,23 @@ func TestEmptyMemberOfAGrownNodeIsNeverAlone(t *testing.T) {
 	}
 }
 
-func TestLastMemberKeepsItsDamagedData(t *testing.T) {
-	o := joined(t, 2, "", "", "c:1")
-	id := replica.Identity{Cluster: 5, Group: 1, Index: 2, Size: 1, Shared: true, Phase: replica.PhaseMember, Incarnation: paxos.Incarnation{Nonce: 1}, LogID: 1}
-	require.NoError(t, os.WriteFile(filepath.Join(o.Path, "IDENTITY"), replica.AppendIdentity(nil, id), 0o600))
-	_, err := load(o)
-	require.ErrorContains(t, err, "the group has no other member")
-	kept, _ := ReadIdentity(nil, o.Path)
-	require.Equal(t, id, kept)
+func TestOnlyVoterKeepsItsDamagedData(t *testing.T) {
+	for name, m := range map[string]*paxos.Membership{
+		"before the first change": nil,
+		"with a joiner":           {Number: 1, Voters: 0b01, Joining: 0b10, Places: [paxos.MaxReplicas]paxos.Place{{Address: "a:1"}, {Address: "b:1"}}},
+	} {
+		d := open(t, 1)
+		id := replica.Identity{Cluster: 5, Group: 1, Size: 1, Shared: true, Phase: replica.PhaseMember, Incarnation: paxos.Incarnation{Nonce: 1}, LogID: 1}
+		require.NoError(t, d.store(id))
+		if m != nil {
+			require.NoError(t, d.NoteMembers(m, nil))
+		}
+		require.NoError(t, d.Close())
+		_, err := load(d.o)
+		require.ErrorContains(t, err, "knows no other voter", name)
+		kept, _ := ReadIdentity(nil, d.Path())
+		require.Equal(t, replica.PhaseMember, kept.Phase, name)
+	}
 }
 
 func TestRetiredDirectoryOnlyServesANewGroup(t *testing.T) {

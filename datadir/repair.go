@@ -37,7 +37,7 @@ type Repair struct {
 	Holds        string
 	// Voters are the members that count at Commit.
 	Voters paxos.Members
-	// Last means that all other members have been removed.
+	// Last means that the member is the only voter of a changed group.
 	Last bool
 
 	dir   *Dir
@@ -75,7 +75,7 @@ func OpenRepair(dir string, read func(bytes int)) (*Repair, error) {
 		return nil, err
 	}
 	d.place = ReadPlace(d.fs, dir)
-	r := &Repair{Identity: d.id, Last: d.lastMember(), dir: d}
+	r := &Repair{Identity: d.id, Last: d.place.Last(), dir: d}
 	if err := r.look(read); err != nil {
 		_ = d.Close()
 		return nil, err

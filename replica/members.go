@@ -107,7 +107,7 @@ func (r *Replica) followMembers() {
 		}
 	}
 	r.sendNotice(r.others())
-	if m.Number == old.Number+1 {
+	if m.Number == old.Number+1 && r.core != nil { // an empty replica has only guessed the old one
 		r.reportChange(old, m)
 	} else {
 		r.event("members have changed", "number", m.Number, "voters", m.Voters.String())

@@ -61,6 +61,11 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 	case flags.Changed("index") && given.Index != p.Index:
 		return fmt.Errorf("--index %d: data directory %s belongs to member %d: give the right --dir, or omit --index", given.Index, out.Dir, p.Index)
 	case p.Number > 0 && p.Retired == "":
+		own := cmp.Or(given.Advertise, given.Listen)
+		if other := slices.Index(p.Addresses, own); other >= 0 && other != p.Index && !flags.Changed("index") {
+			return fmt.Errorf("data directory %s belongs to member %d, but %s is the address of member %d: give the right --dir,"+
+				" or confirm a move with --index %d", out.Dir, p.Index, own, other, p.Index)
+		}
 		o.warnOfAddresses(&given, out)
 	}
 	return nil
@@ -70,13 +75,14 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 func (o *serveOptions) warnOfAddresses(given, resumed *server.Options) {
 	members := slices.DeleteFunc(slices.Clone(resumed.Peers), func(a string) bool { return a == "" })
 	known, own := resumed.Peers[resumed.Index], cmp.Or(given.Advertise, given.Listen)
+	byJoin := "replace --peers and --index by --join " + strings.Join(members, ",")
 	switch {
-	case resumed.Detour(known) != known:
-		o.warnings.add("this member dials the addresses of --peers, but the group knows " + strings.Join(members, ",") +
-			": run diskvctl member move at the leader for each member that has moved")
+	case resumed.Detour(known) != "":
+		o.warnings.add("this member also tries the addresses of --peers, which the group does not know: " +
+			"run diskvctl member move at the leader for each member that has moved; then " + byJoin)
 		return
 	case len(given.Peers) > 0 && !slices.Equal(slices.Sorted(slices.Values(given.Peers)), slices.Sorted(slices.Values(members))):
-		o.warnings.add("--peers has no effect and may be omitted, because the members have changed: they are " + strings.Join(members, ","))
+		o.warnings.add("the members have changed, so --peers is out of date: " + byJoin)
 	}
 	if known != "" && known != own && (given.Advertise != "" || !reaches(known, own)) {
 		o.warnings.add(fmt.Sprintf("the group knows member %d at %s, not at %s: correct --dir, --listen or --advertise; "+

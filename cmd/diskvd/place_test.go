@@ -24,10 +24,12 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
+	t.Parallel()
 	root, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(root) })
 	require.NoError(t, os.WriteFile(filepath.Join(root, "secret"), []byte("0123456789abcdef0123"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "password"), []byte("the-password"), 0o600))
 	return &site{t, root}
 }
 
@@ -120,10 +122,11 @@ func TestJoinedMembersRestartWithAnyFlags(t *testing.T) {
 		require.Equal(t, cli.ExitOK, p.end())
 	}
 	s.fails("b", "--index 2", cli.ExitUsage, "belongs to member 1")
+	s.fails("b", "--listen @c", cli.ExitUsage, "is the address of member 2")
 	s.fails("b", "--group 2", cli.ExitFailure, "belongs to group 1, not to group 2")
 	b, c = s.start("b", "--peers @x,@y"), s.start("c", "--join @nobody")
 	s.votes("b", 1)
-	b.says(t, "--peers has no effect")
+	b.says(t, "replace --peers and --index by --join")
 
 	require.NoError(t, os.RemoveAll(s.dir("a")))
 	s.start("a", "") // it must not form an empty store
@@ -131,7 +134,7 @@ func TestJoinedMembersRestartWithAnyFlags(t *testing.T) {
 
 	c.end()
 	require.NoError(t, os.RemoveAll(s.dir("c")))
-	s.fails("c", "", cli.ExitFailure, "group 1 expects its member 2 at this address")
+	s.fails("c", "", cli.ExitFailure, "expects its member 2 at this address")
 	c = s.start("c", "--join @a")
 	s.votes("c", 2)
 
@@ -157,6 +160,20 @@ func TestRetiredMemberStaysOut(t *testing.T) {
 	s.votes("b", 1)
 }
 
+// The disk of the founder is not mounted, and the others start late.
+func TestSeparateStoreAtTheAddressOfAMemberEnds(t *testing.T) {
+	s, a, b, c := grown(t)
+	for _, p := range []*daemon{a, b, c} {
+		p.end()
+	}
+	require.NoError(t, os.RemoveAll(s.dir("a")))
+	a = s.start("a", "")
+	a.says(t, "group has formed")
+	s.start("b", "")
+	a.retires(t, "group 1 of cluster")
+	s.fails("a", "", exitRetired, "has formed a separate store")
+}
+
 func TestAllMembersMoveAtOnce(t *testing.T) {
 	s, a, b, c := grown(t)
 	for name, p := range map[string]*daemon{"a": a, "b": b, "c": c} {
@@ -164,7 +181,7 @@ func TestAllMembersMoveAtOnce(t *testing.T) {
 		require.NoError(t, os.Rename(s.dir(name), s.dir(name+"2")))
 	}
 	for _, name := range []string{"a2", "b2", "c2"} {
-		s.start(name, "--peers @a2,@b2,@c2").says(t, "this member dials the addresses of --peers")
+		s.start(name, "--peers @a2,@b2,@c2").says(t, "this member also tries")
 	}
 	s.votes("a2", 0)
 }
@@ -216,7 +233,7 @@ func TestUnfitJoinerGetsNoPlace(t *testing.T) {
 	s.fails("b", "--join @a --advertise :7379", cli.ExitFailure, "is no address that other members can dial")
 	s.fails("b", "--join @a --listen 127.0.0.1:0", cli.ExitFailure, "give a fixed port")
 	s.fails("b", "--join @a --listen @a --advertise @b", cli.ExitFailure, "another process listens on")
-	got := runNow(t, noEnv, append([]string{"shardmaster"}, s.line("b", "--join @a")...)...)
+	got := runNow(t, noEnv, append([]string{"shardmaster"}, s.line("b", "--join @a --password-file "+s.dir("password"))...)...)
 	require.Contains(t, got.stderr, "leads to group 1, which stores keys")
 	got = runNow(t, noEnv, "--dir", s.dir("b"), "--listen", s.addr("b"), "--join", s.addr("a"))
 	require.Contains(t, got.stderr, "give the --cluster-secret-file of the others")
@@ -241,7 +258,6 @@ func TestJoinerOfAnEncryptedGroupNeedsACertificate(t *testing.T) {
 // Shardmasters store no users, so one without a password would be open.
 func TestJoiningShardmasterNeedsThePassword(t *testing.T) {
 	s := newSite(t)
-	require.NoError(t, os.WriteFile(s.dir("password"), []byte("the-password"), 0o600))
 	password := " --password-file " + s.dir("password")
 	start(t, append([]string{"shardmaster"}, s.line("a", "--bootstrap"+password)...)...)
 	s.fails("b", "--join @a", cli.ExitFailure, "needs --password-file at every member")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/snapshot"
 	"diskv/wal"
@@ -87,6 +88,8 @@ func (d *Directory) explainError(err error) error {
 func (d *Directory) remedy() string {
 	id := d.Identity
 	switch {
+	case datadir.ReadPlace(nil, d.Path).Last():
+		return "the only voter of a group refuses to start with this damage: restore the whole directory from a backup; diskvlog repair shows the last resort"
 	case id.Size > 1 || id.Shared:
 		return fmt.Sprintf("start member %d of group %d normally: it quarantines its data and recovers from the other members (docs/operations.md, A lost disk)",
 			id.Index, id.Group)

@@ -21,7 +21,8 @@ func (o *Options) alone() bool {
 			return false
 		}
 	}
-	return o.Service == paxos.ServicePlain && !o.joining()
+	unknownOthers := o.joining() || o.placeOnly && (o.Index > 0 || o.founders > 1)
+	return o.Service == paxos.ServicePlain && !unknownOthers
 }
 
 // checkAccess refuses settings that leave a way around a password.

@@ -45,9 +45,10 @@ type Options struct {
 	// it. Join then also applies to the directory of a removed member, whose data it discards.
 	AwaitPlace bool
 	// Replace is the id of a dead member whose place Join takes, or nil.
-	Replace  *int
-	founders int               // see Resume
-	detours  map[string]string // see Detour
+	Replace   *int
+	founders  int               // see Resume
+	detours   map[string]string // see Detour
+	placeOnly bool              // the directory has lost the addresses of the members
 	// Advertise is this member's address in Peers, if it differs from Listen. A single
 	// node gives this address to its clients.
 	Advertise string

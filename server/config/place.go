@@ -23,7 +23,8 @@ func (o *Options) Resume(index, size int, addresses []string) {
 	o.Index, o.founders = index, size
 	o.Peers = make([]string, max(len(addresses), index+1))
 	copy(o.Peers, addresses)
-	if len(addresses) == 0 {
+	o.placeOnly = len(addresses) == 0 || o.placeOnly // a second call gets the list of the first
+	if o.placeOnly {
 		o.Peers[index] = cmp.Or(o.Advertise, o.Listen)
 	}
 }
@@ -42,12 +43,14 @@ func (o *Options) findDetours(index int, addresses []string) {
 	}
 	o.detours = map[string]string{}
 	for i, address := range known {
-		o.detours[address] = o.Peers[i]
+		if o.Peers[i] != address {
+			o.detours[address] = o.Peers[i]
+		}
 	}
 }
 
-// Detour returns the address at which to dial the member that the group knows at address.
-func (o *Options) Detour(address string) string { return cmp.Or(o.detours[address], address) }
+// Detour returns a second address of the member that the group knows at address, or an empty string.
+func (o *Options) Detour(address string) string { return o.detours[address] }
 
 // Resumed reports whether Peers and Index come from the data directory.
 func (o *Options) Resumed() bool { return o.founders > 0 }
@@ -72,9 +75,10 @@ func (o *Options) OwnAddress() string {
 func (o *Options) Joinable() bool { return !o.ownSecret }
 
 // ListenFirst returns the time for which an empty node waits for members before it forms. A node
-// that others could join may be the founder of a larger group, with a lost disk.
+// that others could join may be the founder of a larger group, with a lost disk. Only an
+// experiment on one machine does not wait.
 func (o *Options) ListenFirst() time.Duration {
-	if !o.Single() || o.Resumed() || o.ClusterSecret == "" || o.ownSecret || o.Bootstrap {
+	if !o.Single() || o.Resumed() || o.ClusterSecret == "" || o.ownSecret || o.Bootstrap && local(o.Listen) {
 		return 0
 	}
 	return listenFirst

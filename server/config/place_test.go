@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"testing"
@@ -52,7 +53,7 @@ func TestOnlyPeersThatWereEditedForAMoveAreDialled(t *testing.T) {
 	known := []string{"a:1", "", "", "d:1", "e:1"}
 	for want, o := range map[string]Options{
 		"y:1": {Listen: "x:1", Peers: []string{"x:1", "y:1", "z:1"}},
-		"d:1": {Listen: "a:1", Peers: []string{"a:1", "b:1", "c:1"}}, // those of the founders
+		"":    {Listen: "a:1", Peers: []string{"a:1", "b:1", "c:1"}}, // those of the founders
 	} {
 		o.Resume(0, 3, known)
 		o.Resume(0, 3, known)
@@ -63,10 +64,22 @@ func TestOnlyPeersThatWereEditedForAMoveAreDialled(t *testing.T) {
 
 func TestOnlyAJoinableSingleNodeListensFirst(t *testing.T) {
 	const secret = "0123456789abcdef"
-	for i, o := range []Options{{ClusterSecret: secret}, {}, {ClusterSecret: secret, Bootstrap: true}, {ClusterSecret: secret, Peers: []string{"a:1", "b:1"}}} {
-		o.Dir, o.Listen, o.Group = "d", "a:1", 1
+	for i, o := range []Options{
+		{ClusterSecret: secret}, {ClusterSecret: secret, Bootstrap: true}, {},
+		{ClusterSecret: secret, Bootstrap: true, Listen: "127.0.0.1:1"}, {ClusterSecret: secret, Peers: []string{"a:1", "b:1"}},
+	} {
+		o.Dir, o.Listen, o.Group = "d", cmp.Or(o.Listen, "a:1"), 1
 		require.NoError(t, o.Complete())
-		require.Equal(t, i == 0, o.ListenFirst() > 0, i)
-		require.Equal(t, i != 1, o.Joinable(), i)
+		require.Equal(t, i < 2, o.ListenFirst() > 0, i)
+		require.Equal(t, i != 2, o.Joinable(), i)
 	}
+}
+
+// A secret of its own would keep out the members that can tell it the addresses again.
+func TestMemberWithoutAddressesMakesNoSecret(t *testing.T) {
+	o := Options{Dir: "d", Listen: "d:1", Group: 1}
+	o.Resume(3, 3, nil)
+	o.Resume(3, 3, o.Peers)
+	require.NoError(t, o.Complete())
+	require.Empty(t, o.ClusterSecret)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"diskv/datadir"
 	"diskv/paxos"
@@ -29,11 +30,11 @@ func (n *Node) followMembers() {
 	stored := cmp.Or(n.dir.Place(), &datadir.Place{})
 	if stored.Number > m.Number { // the log lags, or is lost
 		for id, address := range stored.Addresses {
-			places[id].Address = n.opts.Detour(address)
+			places[id] = transport.Place{Address: address, Detour: n.opts.Detour(address)}
 		}
 	} else {
 		for id, p := range m.Places {
-			places[id] = transport.Place{Address: n.opts.Detour(p.Address), Since: uint32(p.Since)}
+			places[id] = transport.Place{Address: p.Address, Detour: n.opts.Detour(p.Address), Since: uint32(p.Since)}
 		}
 	}
 	places[n.opts.Index].Since = uint32(max(since, stored.Since))
@@ -119,11 +120,22 @@ func (n *Node) overlooked() string {
 		n.opts.Index, peers[reached].Address, n.opts.Index)
 }
 
-// mistaken ends an empty node that would form a store of its own at the address of a member.
+// doubtfulFor is the time in which a node that has formed by itself gives way to members that expect
+// another one at its address. They may take that long to load their data after a power cut.
+const doubtfulFor = 15 * time.Minute
+
+// mistaken ends a node that began empty, and would be a separate store at the address of a member.
+// The dialler has proved the secret.
 func (n *Node) mistaken(h transport.Hello) {
-	if h.Cluster == 0 || n.opts.ListenFirst() == 0 || n.dir.Identity().Phase != replica.PhaseForming {
+	if h.Cluster == 0 || !n.beganEmpty || n.opts.ListenFirst() == 0 {
 		return
 	}
-	n.Fail(misplaced{fmt.Errorf("group %d expects its member %d at this address, but data directory %s is empty:"+
-		" mount its disk, or add --join with the address of another member to get the data back", h.Group, h.To, n.dir.Path())})
+	expected := fmt.Sprintf("group %d of cluster %v expects its member %d at this address", h.Group, paxos.ClusterID(h.Cluster), h.To)
+	switch id := n.dir.Identity(); {
+	case id.Phase == replica.PhaseForming:
+		n.Fail(misplaced{fmt.Errorf("%s, but data directory %s is empty: mount its disk, or add --join with the address of another member"+
+			" to get the data back", expected, n.dir.Path())})
+	case id.Alone() && uint64(id.Cluster) != h.Cluster && n.Uptime() < doubtfulFor:
+		n.retire(expected + ", and this node has formed a separate store instead (is its disk mounted?)")
+	}
 }

@@ -34,9 +34,10 @@ import (
 
 // Node is one replica with its event loop, its directory and its peers.
 type Node struct {
-	opts    *config.Options
-	logger  *slog.Logger
-	started time.Time
+	opts       *config.Options
+	logger     *slog.Logger
+	started    time.Time
+	beganEmpty bool // the group had not formed at Open
 
 	dir       *datadir.Dir
 	transport *transport.Transport
@@ -105,6 +106,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		return nil, err
 	}
 	if n.replica, n.log, err = n.dir.Load(); err == nil {
+		n.beganEmpty = n.dir.Identity().Phase == replica.PhaseForming
 		n.restoreHolds()
 		n.replica.SetAddresses(o.Peers)
 		err = n.connect()

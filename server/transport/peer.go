@@ -36,6 +36,7 @@ type peer struct {
 	t       *Transport
 	index   uint8
 	address string
+	detour  string
 	claim   uint32 // the Since of this process
 	queue   *queue
 	ctx     context.Context // ends with the transport, or when the place changes
@@ -55,9 +56,9 @@ type refusedError struct {
 
 func (e *refusedError) Error() string { return "peer refused the connection: " + e.reason }
 
-func newPeer(t *Transport, index uint8, address string, claim uint32) *peer {
+func newPeer(t *Transport, index uint8, place Place, claim uint32) *peer {
 	p := &peer{
-		traffic: &t.traffic[index], t: t, index: index, address: address, claim: claim,
+		traffic: &t.traffic[index], t: t, index: index, address: place.Address, detour: place.Detour, claim: claim,
 		queue: newQueue(maxControlBytes, t.o.MaxQueueBytes),
 	}
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -71,7 +72,10 @@ func (p *peer) run() {
 	away := false // Lost was called since the peer was last reached
 	var streak refusals
 	for {
-		conn, err := p.connect()
+		conn, err := p.connect(p.address)
+		if err != nil && p.detour != "" {
+			conn, err = p.connect(p.detour)
+		}
 		if p.ctx.Err() != nil {
 			if conn != nil {
 				_ = conn.Close()
@@ -161,12 +165,12 @@ func (p *peer) reportLost() {
 }
 
 // connect dials the peer and greets it.
-func (p *peer) connect() (net.Conn, error) {
+func (p *peer) connect(address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.t.o.PeerTimeout)
 	defer cancel()
-	conn, err := p.t.o.Dial(ctx, p.address)
+	conn, err := p.t.o.Dial(ctx, address)
 	if err == nil {
-		conn, err = p.t.o.Credentials.Present(ctx, conn, p.address)
+		conn, err = p.t.o.Credentials.Present(ctx, conn, address)
 	}
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ const MaxPlaces = 7
 // Place describes the machine that has an index.
 type Place struct {
 	Address string // empty: the place is vacant, or its address is unknown
+	Detour  string // a second address, for when the first one fails; usually empty
 	// Since rises whenever the place loses its machine. It is 0 for a founder. A process with a
 	// lower number is retired.
 	Since uint32
@@ -48,8 +49,8 @@ func (t *Transport) SetPlaces(places [MaxPlaces]Place) {
 // replacePeer ends the stream to an index, and begins one to its present address. The caller holds mu.
 func (t *Transport) replacePeer(index uint8) {
 	var next *peer
-	if address := t.places[index].Address; address != "" {
-		next = newPeer(t, index, address, t.places[t.o.Self].Since)
+	if place := t.places[index]; place.Address != "" {
+		next = newPeer(t, index, place, t.places[t.o.Self].Since)
 		next.queue.dropped = t.started // payloads for the previous machine, or for the vacant place
 	}
 	if previous := t.peers[index].Swap(next); previous != nil {

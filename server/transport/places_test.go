@@ -113,3 +113,14 @@ func TestOnlyTheOwnClusterRetires(t *testing.T) {
 	require.Eventually(t, func() bool { return b.refusal() != "" }, patience, often)
 	require.Contains(t, b.refusal(), "does not know this cluster")
 }
+
+func TestDetourOnlyReplacesAnAddressThatFails(t *testing.T) {
+	at := addresses(t, "tcp", 3)
+	a, known := start(t, at[:2], 0, nil), start(t, at[:2], 1, nil)
+	a.SetPlaces([MaxPlaces]Place{1: {Address: at[1], Detour: at[2]}})
+	moved := start(t, []string{"", at[2]}, 1, nil)
+	require.NoError(t, a.Send(1, LaneBulk, []byte("first")))
+	require.Eventually(t, func() bool { return known.received() == 1 }, patience, often)
+	known.stop()
+	require.Eventually(t, func() bool { return a.Send(1, LaneBulk, []byte("later")) == nil && moved.received() > 0 }, patience, often)
+}

@@ -124,9 +124,7 @@ func (t *Transport) checkHello(conn net.Conn) (Hello, error) {
 func (t *Transport) judge(h Hello) helloReply {
 	cluster := t.o.Cluster()
 	if reason := t.refusal(h, cluster); reason != "" {
-		if sameCluster(h.Cluster, cluster) {
-			t.o.Mistaken(h)
-		}
+		t.o.Mistaken(h)
 		return helloReply{Cluster: cluster, Reason: reason}
 	}
 	if fate := t.retirement(h); fate != "" {

@@ -114,7 +114,7 @@ type Options struct {
 	// has a higher Since. fate is "removed" or "replaced by ADDRESS". persistent means that this
 	// has lasted for three times a PeerTimeout. May be nil.
 	Retired func(by uint8, fate string, persistent bool)
-	// Mistaken gets each hello that expects another group, size or index here. May be nil.
+	// Mistaken gets each hello that expects another cluster, group, size or index here. May be nil.
 	Mistaken func(Hello)
 
 	Logger        *slog.Logger  // default: slog.Default()
