@@ -117,6 +117,7 @@ func TestSingleNodeGrowsAndShrinksUnderItsClients(t *testing.T) {
 		require.ErrorAs(t, g.AwaitEnd(id), new(*datadir.RetiredError))
 	}
 	stop()
+	require.Equal(t, "2", second.order("REMOVE 2 %s", g.Addrs[0]), "another machine has the id")
 	require.Contains(t, second.order("REMOVE 2"), "-ERR member 2 is the only one")
 	require.Equal(t, "0", second.do("WAIT 0 0"))
 	require.Equal(t, "0", second.do("PUBLISH news nobody"))

@@ -45,8 +45,10 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 			return fmt.Errorf("%s is a member of group %s, not of group %d", m.address, m.info["group"], id)
 		case m.number("members") != uint64(len(members)):
 			return fmt.Errorf("%s says that group %d has %s members, not %d: list all of them", m.address, id, m.info["members"], len(members))
-		case m.number("member") != uint64(i):
+		case m.number("membership") == 0 && m.number("member") != uint64(i):
 			return fmt.Errorf("%s is member %s of its group, not %d: list them in the order of --peers", m.address, m.info["member"], i)
+		case slices.Index(m.peers(), m.address) != i && m.number("membership") > 0:
+			return fmt.Errorf("%s is not voter number %d of its group: list the voters as diskvctl member list does", m.address, i+1)
 		}
 	}
 	return checkQuorum(id, members)

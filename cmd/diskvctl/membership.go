@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -133,28 +135,24 @@ func (g *chosenGroup) add(ctx context.Context, a memberArguments) error {
 }
 
 func (g *chosenGroup) replace(ctx context.Context, a memberArguments) error {
-	id, err := g.order(ctx, "REPLACE", strconv.Itoa(a.id), a.address)
-	if err != nil {
+	old, _ := g.list.member(a.id)
+	i := slices.IndexFunc(g.list.Members, func(m listedMember) bool { return m.Address == a.address && m.ID != a.id })
+	if i < 0 {
+		if _, err := g.order(ctx, "REPLACE", strconv.Itoa(a.id), a.address); err != nil {
+			return err
+		}
+		return g.welcome(ctx, a.id)
+	}
+	successor := g.list.Members[i].ID
+	if err := g.awaitVoter(ctx, successor, max(g.wait, g.timeout)); err != nil {
 		return err
 	}
-	return g.welcome(ctx, id)
+	return g.removeMember(ctx, &old)
 }
 
 // welcome tells the operator how to start a new member, and waits until it counts.
 func (g *chosenGroup) welcome(ctx context.Context, id int) error {
 	out := memberChange{Member: id}
-	pending := func() string {
-		switch m, ok := g.list.member(id); {
-		case !ok || m.State == stateVoter && m.Health == healthCurrent:
-			return ""
-		case m.Health == healthCurrent:
-			return "has caught up, and counts with the next change"
-		case m.Health == healthSilent:
-			return "is not running yet, or the leader cannot reach it"
-		default:
-			return g.list.progress(&m)
-		}
-	}
 	if m, _ := g.list.member(id); m.Health != healthCurrent {
 		out.Start = g.startCommand(ctx, &m)
 		to := g.Out
@@ -164,18 +162,23 @@ func (g *chosenGroup) welcome(ctx context.Context, id int) error {
 		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Start it on its machine, with an empty directory and the files of the others:\n\n    %s\n\n", m.Address, id, out.Start)
 	}
 	if g.wait > 0 {
-		if state, done := g.await(ctx, g.wait, fmt.Sprint("member ", id), pending); !done {
-			return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("member %d keeps its place, but does not count yet: %s; see diskvctl member list", id, state)}
+		if err := g.awaitVoter(ctx, id, g.wait); err != nil {
+			return err
 		}
 	}
-	if err := g.list.require(id); err != nil {
-		return err
-	}
 	out.memberList = g.list
-	if pending() != "" {
+	if g.list.awaited(id) != "" {
 		return g.Line(out, "member %d counts when it has caught up: see diskvctl member list", id)
 	}
 	return g.Line(out, "member %d counts: %s", id, g.list.summary())
+}
+
+// awaitVoter waits until a member has caught up and counts.
+func (g *chosenGroup) awaitVoter(ctx context.Context, id int, limit time.Duration) error {
+	if state, done := g.await(ctx, limit, fmt.Sprint("member ", id), func() string { return g.list.awaited(id) }); !done {
+		return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("member %d keeps its place, but does not count yet: %s; see diskvctl member list", id, state)}
+	}
+	return g.list.require(id)
 }
 
 // inherited are the settings in which a new member must match the others, with the flags of the same name.
@@ -189,7 +192,7 @@ func (g *chosenGroup) startCommand(ctx context.Context, m *listedMember) string 
 	var others []string
 	sameHost := false
 	for _, other := range g.list.Members {
-		if other.State == stateVoter && other.ID != m.ID {
+		if other.State == placeVoter && other.ID != m.ID {
 			others = append(others, other.Address)
 			sameHost = sameHost || hostOf(other.Address) == hostOf(m.Address)
 		}
@@ -231,10 +234,19 @@ func shellWord(word string) string {
 
 func (g *chosenGroup) remove(ctx context.Context, a memberArguments) error {
 	m, _ := g.list.member(a.id)
-	if _, err := g.order(ctx, "REMOVE", strconv.Itoa(a.id)); err != nil {
+	return g.removeMember(ctx, &m)
+}
+
+// removeMember names the address too, because a new member may take the id before a repetition.
+func (g *chosenGroup) removeMember(ctx context.Context, m *listedMember) error {
+	before := g.list.Changes
+	if _, err := g.order(ctx, "REMOVE", strconv.Itoa(m.ID), m.Address); err != nil {
 		return err
 	}
-	return g.report(a.id, "member %d at %s is removed, and its machine may be switched off: %s", a.id, m.Address, g.list.summary())
+	if now, has := g.list.member(m.ID); has && g.list.Changes == before && g.list.Leader != nil {
+		return fmt.Errorf("the leader knows member %d at %s, not at %s, so nothing was removed: repeat the command", m.ID, now.Address, m.Address)
+	}
+	return g.report(m.ID, "member %d at %s is removed, and its machine may be switched off: %s", m.ID, m.Address, g.list.summary())
 }
 
 func (g *chosenGroup) move(ctx context.Context, a memberArguments) error {
@@ -248,7 +260,25 @@ func (g *chosenGroup) prioritize(ctx context.Context, a memberArguments) error {
 	if _, err := g.order(ctx, "PRIORITY", strconv.Itoa(a.id), strconv.Itoa(a.priority)); err != nil {
 		return err
 	}
+	g.placeLeader(ctx)
 	return g.report(a.id, "member %d has priority %d", a.id, a.priority)
+}
+
+// placeLeader moves the leadership to a member of a higher priority. A new leader would wait with that.
+func (g *chosenGroup) placeLeader(ctx context.Context) {
+	if g.list.Leader == nil {
+		return
+	}
+	best, _ := g.list.member(*g.list.Leader)
+	for _, m := range g.list.Members {
+		if m.State == placeVoter && m.Health == healthCurrent && !m.Drained && m.Priority > best.Priority {
+			best = m
+		}
+	}
+	if !g.list.leads(best.ID) {
+		g.wait = 0
+		_, _ = g.order(ctx, "LEADER", "TO", strconv.Itoa(best.ID)) // after a failure the leader tries again by itself
+	}
 }
 
 func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
@@ -266,6 +296,7 @@ func (g *chosenGroup) undrain(ctx context.Context, a memberArguments) error {
 	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "NO"); err != nil {
 		return err
 	}
+	g.placeLeader(ctx)
 	return g.report(a.id, "member %d takes clients again, and may lead", a.id)
 }
 

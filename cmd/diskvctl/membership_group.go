@@ -157,7 +157,7 @@ func (g *chosenGroup) refresh(ctx context.Context) error {
 	}
 	g.list = readMemberList(v)
 	for _, m := range g.list.Members {
-		if m.State == stateVoter && m.Address != "" && !slices.Contains(g.members, m.Address) {
+		if m.State == placeVoter && m.Address != "" && !slices.Contains(g.members, m.Address) {
 			g.members = append(g.members, m.Address)
 		}
 	}

@@ -35,9 +35,8 @@ type listedMember struct {
 	Problem       string `json:"problem,omitempty"`
 }
 
-// Values of State and Health.
+// Values of Health.
 const (
-	stateVoter    = "voter"
 	healthCurrent = "current"
 	healthSilent  = "silent"
 )
@@ -101,7 +100,7 @@ func (l *memberList) leads(id int) bool { return l.Leader != nil && *l.Leader ==
 func (l *memberList) summary() string {
 	voters, usable := 0, 0
 	for _, m := range l.Members {
-		if m.State == stateVoter {
+		if m.State == placeVoter {
 			voters++
 			if m.Health == healthCurrent {
 				usable++
@@ -135,6 +134,20 @@ func (l *memberList) progress(m *listedMember) string {
 	return cmp.Or(m.Problem, fmt.Sprintf("catches up: slot %d of %d", m.Slot, max(l.Slot, m.Slot)))
 }
 
+// awaited describes the progress of a member that does not count yet, and is empty otherwise.
+func (l *memberList) awaited(id int) string {
+	switch m, ok := l.member(id); {
+	case !ok || m.State == placeVoter && m.Health == healthCurrent:
+		return ""
+	case m.Health == healthCurrent:
+		return "has caught up, and counts with the next change"
+	case m.Health == healthSilent:
+		return "is not running yet, or the leader cannot reach it"
+	default:
+		return l.progress(&m)
+	}
+}
+
 func (g *chosenGroup) printList() error {
 	return g.Result(g.list, func() {
 		var rows [][]string
@@ -143,7 +156,7 @@ func (g *chosenGroup) printList() error {
 			switch {
 			case g.list.leads(m.ID):
 				role = "leader"
-			case role == stateVoter && g.list.Leader != nil:
+			case role == placeVoter && g.list.Leader != nil:
 				role = "follower"
 			}
 			if m.Drained {

@@ -105,7 +105,7 @@ func TestMemberCommands(t *testing.T) {
 	// The Go client and diskvctl were given only this member.
 	require.Contains(t, succeeds(t, do("member", "remove", "0")), "member 0 at "+g.Addrs[0]+" is removed")
 	require.Error(t, g.AwaitEnd(0))
-	succeeds(t, at(t, g.Addrs[1])("member", "remove", "1"))
+	require.Contains(t, succeeds(t, at(t, g.Addrs[1])("member", "replace", "1", g.Addrs[spare])), "member 1 at "+g.Addrs[1]+" is removed")
 	require.Error(t, g.AwaitEnd(1))
 	stop()
 }

@@ -123,7 +123,7 @@ var syntaxes = map[string]string{
 	"diskv.members|leader":             "(TO:#id|FROM:#id)",
 	"diskv.members|move":               "#id address",
 	"diskv.members|priority":           "#id #priority",
-	"diskv.members|remove":             "#id",
+	"diskv.members|remove":             "#id [address]",
 	"diskv.members|replace":            "#id address",
 	"diskv.once":                       "@key session #number command [arg...]",
 	"diskv.position":                   "[HOLD|RESUME]",

@@ -34,8 +34,8 @@ var membersCommands = container(&kv.Spec{Name: "diskv.members", Arity: -2, Flags
 		"MOVE <id> <address>", "    Change the address of a member that keeps its disk."}},
 	Subcommand{Name: "priority", Arity: 4, Since: "0.2.0", Summary: "Sets the priority of a member as the leader.", Run: (*Service).changeMembers, Usage: []string{
 		"PRIORITY <id> <0-255>", "    Set the priority of a member. The member with the highest one leads."}},
-	Subcommand{Name: "remove", Arity: 3, Since: "0.2.0", Summary: "Removes a member.", Run: (*Service).changeMembers, Usage: []string{
-		"REMOVE <id>", "    Remove a member. Its process ends."}},
+	Subcommand{Name: "remove", Arity: -3, Since: "0.2.0", Summary: "Removes a member.", Run: (*Service).changeMembers, Usage: []string{
+		"REMOVE <id> [<address>]", "    Remove a member, unless another address has its id by now. Its process ends."}},
 	Subcommand{Name: "replace", Arity: 4, Since: "0.2.0", Summary: "Gives the place of a member to a new machine.", Run: (*Service).changeMembers, Usage: []string{
 		"REPLACE <id> <address>", "    Give the place of a member to a machine with an empty directory."}},
 )
@@ -67,7 +67,7 @@ func parseOrder(words [][]byte) (o order, err error) {
 		id, address = []byte("0"), words[1]
 	case n == 2 && o.verb == "remove":
 		id = words[1]
-	case n == 3 && (o.verb == "replace" || o.verb == "move"):
+	case n == 3 && (o.verb == "replace" || o.verb == "move" || o.verb == "remove" && len(words[2]) > 0):
 		id, address = words[1], words[2]
 	case n == 3 && o.verb == "drain" && (is(2, "yes") || is(2, "no")):
 		id, o.Drained = words[1], is(2, "yes")
@@ -115,7 +115,20 @@ func (s *Service) changeMembers(c Conn, args [][]byte) {
 		replyValue(c, refusalOf(err))
 		return
 	}
-	replyValue(c, s.insist(c, orderPatience, args[1:], nil))
+	words := args[1:]
+	if o.Kind == replica.RemoveMember && o.Address == "" {
+		address, refusal := s.addressAtLeader(c, o.ID) // a new member may take the id between two steps
+		switch {
+		case refusal != "":
+			c.Fail(refusal)
+			return
+		case address == "":
+			replyInt(c, int64(o.ID))
+			return
+		}
+		words = slices.Concat(words, arguments(address))
+	}
+	replyValue(c, s.insist(c, orderPatience, words, nil))
 }
 
 // insist repeats an order at the leader while the answer is TRYAGAIN, until the time is up or

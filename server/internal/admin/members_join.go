@@ -43,7 +43,7 @@ func locality(address string) (local, known bool) {
 
 // checkNewcomer refuses a new address that belongs to another group, or does not fit the others.
 func (s *Service) checkNewcomer(m *paxos.Membership, o *order) error {
-	if _, has := m.Find(o.Address); o.Address == "" || has {
+	if _, has := m.Find(o.Address); o.Address == "" || o.Kind == replica.RemoveMember || has {
 		return nil
 	}
 	if slices.Contains(s.Router.Strangers(), o.Address) || !s.opts.Shardmaster() && slices.Contains(s.Router.Shardmasters(), o.Address) {

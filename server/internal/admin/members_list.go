@@ -16,12 +16,35 @@ func (s *Service) listMembers(c Conn, args [][]byte) {
 	replyValue(c, list)
 }
 
-// record builds an array of names and values.
-type record []resp.Value
+// addressAtLeader returns the address of a member in the leader's list. It is empty for a free place.
+func (s *Service) addressAtLeader(c Conn, id paxos.ReplicaID) (address, refusal string) {
+	list := s.insist(c, orderPatience, arguments("LIST"), nil)
+	if list.Err() != nil {
+		return "", string(list.Str)
+	}
+	for _, m := range (&record{list.Elems}).get("members").Elems {
+		if r := (&record{m.Elems}); r.get("id").Int == int64(id) {
+			address = string(r.get("address").Str)
+		}
+	}
+	return address, ""
+}
 
-func (r *record) add(name string, v resp.Value) { *r = append(*r, textValue(name), v) }
+// record is an array of names and values.
+type record struct{ fields []resp.Value }
 
-func (r *record) value() resp.Value { return resp.Value{Kind: resp.KindArray, Elems: *r} }
+func (r *record) add(name string, v resp.Value) { r.fields = append(r.fields, textValue(name), v) }
+
+func (r *record) value() resp.Value { return resp.Value{Kind: resp.KindArray, Elems: r.fields} }
+
+func (r *record) get(name string) resp.Value {
+	for i := 0; i+1 < len(r.fields); i += 2 {
+		if string(r.fields[i].Str) == name {
+			return r.fields[i+1]
+		}
+	}
+	return resp.Value{}
+}
 
 // memberList returns this member's answer to DISKV.MEMBERS LIST.
 func (s *Service) memberList(r *replica.Replica) resp.Value {
