@@ -107,6 +107,9 @@ func (g *chosenGroup) changing(change func(context.Context, memberArguments) err
 			return err
 		}
 		return g.open(cmd.Context(), func(ctx context.Context) error {
+			if g.list.Leader == nil && !g.awaitLeader(ctx) {
+				return fmt.Errorf("%s has no leader that answers, so nothing has changed: see diskvctl status", g.list.name())
+			}
 			if err := g.list.require(parsed.id); err != nil && parsed.id >= 0 {
 				return err
 			}
@@ -303,9 +306,6 @@ func (g *chosenGroup) undrain(ctx context.Context, a memberArguments) error {
 func (g *chosenGroup) moveLeader(ctx context.Context, a memberArguments) error {
 	way := "TO"
 	if a.id < 0 {
-		if state, done := g.await(ctx, g.timeout, "waiting", func() string { return "" }); !done {
-			return fmt.Errorf("%s: see diskvctl status", state)
-		}
 		way, a.id = "FROM", *g.list.Leader
 	}
 	leader, err := g.order(ctx, "LEADER", way, strconv.Itoa(a.id))

@@ -14,6 +14,7 @@ import (
 	"diskv/client"
 	"diskv/internal/cli"
 	"diskv/internal/verdict"
+	"diskv/shard"
 )
 
 // chosenGroup is the group on which diskvctl member and diskvctl leader work.
@@ -43,58 +44,61 @@ func (g *chosenGroup) open(ctx context.Context, f func(context.Context) error) e
 	if g.wait < 0 {
 		return cli.Usage("--wait %v: must not be negative", g.wait)
 	}
-	connect, find := g.withMasters, g.findByNumber
-	switch g.choice {
-	case "":
-		connect, find = g.withClient, g.findAtAddr
-	case "shardmasters", "0":
-		find = func(context.Context) ([]string, error) { return slices.Clone(g.masterAddrs), nil }
-	default:
-		if _, err := parseGroup(g.choice); err != nil {
-			return cli.Usage("--group %q: must be the number of a group, or shardmasters", g.choice)
-		}
+	if _, err := parseGroup(g.choice); err != nil && !slices.Contains([]string{"", "0", "shardmasters"}, g.choice) {
+		return cli.Usage("--group %q: must be the number of a group, or shardmasters", g.choice)
 	}
-	return connect(ctx, func(request context.Context) (err error) {
-		if g.members, err = find(request); err != nil {
+	number, _ := parseGroup(g.choice) // 0 for the shardmasters
+	return g.withClient(ctx, func(request context.Context) (err error) {
+		if g.members, err = g.find(request, number); err != nil {
 			return err
 		}
 		if err := g.refresh(ctx); err != nil {
-			return err
+			return fmt.Errorf("%w; see diskvctl status", err)
 		}
-		if number, err := parseGroup(g.choice); err == nil && uint64(number) != g.list.Group {
-			return fmt.Errorf("%s is a member of group %d, not of group %d: give a member as --addr, without --group", g.members[0], g.list.Group, number)
+		if g.choice != "" && uint64(number) != g.list.Group {
+			return fmt.Errorf("%s belongs to %s now: give a member as --addr", g.members[0], g.list.name())
 		}
 		return f(ctx)
 	})
 }
 
-// findAtAddr returns the addresses of --addr that answer. An id means nothing unless they belong to one group.
-func (g *chosenGroup) findAtAddr(ctx context.Context) (addrs []string, failure error) {
-	var first member
-	for _, m := range g.probe(ctx, g.addrs()) {
+// find returns addresses of the group. Without --group, an id means nothing unless those of --addr
+// belong to one group.
+func (g *chosenGroup) find(ctx context.Context, number shard.GroupID) (addrs []string, failure error) {
+	given, group := g.probe(ctx, g.addrs()), uint64(number)
+	for _, m := range given {
 		switch {
 		case m.err != nil:
 			failure = errors.Join(failure, m.err)
-			continue
-		case addrs == nil:
-			first = m
-		case m.info["group"] != first.info["group"]:
-			return nil, cli.Usage("--addr names members of the groups %s and %s: choose one with --group", first.info["group"], m.info["group"])
+		case m.number("group") == group || g.choice == "" && addrs == nil:
+			addrs, group = append(addrs, m.address), m.number("group")
+		case g.choice == "":
+			return nil, cli.Usage("--addr names members of the groups %d and %s: choose one with --group", group, m.info["group"])
 		}
-		addrs = append(addrs, m.address)
 	}
-	if addrs == nil {
+	switch {
+	case addrs != nil:
+		return addrs, nil
+	case g.choice == "":
 		return nil, failure
 	}
-	return addrs, nil
+	masters, err := findMasters(given)
+	if err != nil || number == 0 {
+		return masters, err
+	}
+	return g.findAtMasters(ctx, masters, number)
 }
 
-func (g *chosenGroup) findByNumber(ctx context.Context) ([]string, error) {
-	groups, err := g.masters.Groups(ctx)
+func (g *chosenGroup) findAtMasters(ctx context.Context, addrs []string, number shard.GroupID) ([]string, error) {
+	masters, err := g.client.OpenShardmaster(ctx, addrs...)
+	if err != nil {
+		return nil, fmt.Errorf("shardmasters: %w", err)
+	}
+	defer masters.Close()
+	groups, err := masters.Groups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	number, _ := parseGroup(g.choice) // open has checked it
 	i := slices.IndexFunc(groups, func(s client.GroupState) bool { return s.ID == number })
 	if i < 0 {
 		return nil, cli.ExitError{Status: exitNotFound, Err: fmt.Errorf("the shardmasters know no group %d: see diskvctl status", number)}
@@ -185,9 +189,15 @@ func (g *chosenGroup) order(ctx context.Context, words ...string) (id int, err e
 		return 0, cli.ExitError{Status: exitUnknown, Err: fmt.Errorf("the change has not ended, and may still take effect: %s; repeat the command, or see diskvctl member list", state)}
 	}
 	if err == nil {
-		g.await(ctx, g.timeout, "waiting", func() string { return "" })
+		g.awaitLeader(ctx)
 	}
 	return id, err
+}
+
+// awaitLeader reports whether the list comes from a leader, after a wait of --timeout at most.
+func (g *chosenGroup) awaitLeader(ctx context.Context) bool {
+	_, done := g.await(ctx, g.timeout, "waiting", func() string { return "" })
+	return done
 }
 
 // await renews the list until it comes from a leader and pending returns "", or until the time is up.

@@ -65,6 +65,7 @@ func TestMemberCommands(t *testing.T) {
 	g := inproc.Start(t, 1, inproc.Joinable)
 	do, stop := at(t, g.Addrs[0]), keepWriting(t, openClient(t, g))
 	require.Regexp(t, `^group 1 has 1 voter, and survives no failure\n +MEMBER .*\n  0 +unix:\S+ +leader +0 +up to date\n$`, succeeds(t, do("member", "list")))
+	succeeds(t, do("member", "list", "--group", "1"))
 	fails(t, cli.ExitFailure, "diskvctl: no other member is up", do("leader", "move"))
 	fails(t, exitNotFound, "group 1 has no member 4, only 0", do("member", "remove", "4"))
 

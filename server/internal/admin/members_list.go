@@ -86,23 +86,28 @@ func (s *Service) memberRecord(st *replica.Status, id paxos.ReplicaID) resp.Valu
 	if st.Members == nil {
 		return r.value()
 	}
+	var problem string
+	connected := false
+	for _, p := range s.Node.Peers() {
+		if p.Peer == uint8(id) {
+			connected, problem = p.Connected || p.Receiving, p.Problem
+		}
+	}
 	progress, disk, health := st.Members[id], st.Disks[id], "behind"
 	switch {
 	case int(id) == s.opts.Index:
 		health, progress.Held = "current", st.Last
+	case !connected, !progress.Current && (!disk.Heard || disk.Silence > goneAfter):
+		health = "silent"
 	case progress.Current:
 		health = "current"
-	case (!disk.Heard || disk.Silence > goneAfter) && !disk.Votes:
-		health = "silent"
 	}
 	r.add("health", textValue(health))
 	r.add("slot", intValue(max(progress.Held, progress.Match)))
 	r.add("snapshot_bytes", intValue(progress.Sending))
 	r.add("snapshot_sent", intValue(progress.Sent))
-	for _, p := range s.Node.Peers() {
-		if p.Peer == uint8(id) && p.Problem != "" && health != "current" {
-			r.add("problem", textValue(p.Problem))
-		}
+	if problem != "" && health != "current" {
+		r.add("problem", textValue(problem))
 	}
 	return r.value()
 }
