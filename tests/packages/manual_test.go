@@ -47,7 +47,7 @@ func manualSteps(t *testing.T) (steps []string) {
 
 func TestManualFromPackageToUpgrade(t *testing.T) {
 	s, steps := newShell(t), manualSteps(t)
-	require.Len(t, steps, 1+11)
+	require.Len(t, steps, 1+12) // the last one needs a fourth machine
 	s.needContainers()
 	s.run("mkdir storage; cp " + debFile + " .")
 	machines := boot(s, `-v "$PWD/storage:/var/backups/diskv"`)
