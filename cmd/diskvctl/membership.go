@@ -110,10 +110,15 @@ func (g *chosenGroup) changing(change func(context.Context, memberArguments) err
 			if g.list.Leader == nil && !g.awaitLeader(ctx) {
 				return fmt.Errorf("%s has no leader that answers, so nothing has changed: see diskvctl status", g.list.name())
 			}
-			if err := g.list.require(parsed.id); err != nil && parsed.id >= 0 {
-				return err
+			absent := g.list.require(parsed.id)
+			succeeded := slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.Address == parsed.address })
+			switch {
+			case absent == nil || parsed.id < 0:
+				return change(ctx, parsed)
+			case cmd.Name() == "remove" || cmd.Name() == "replace" && succeeded:
+				return g.report(parsed.id, "nothing to do: %s has no member %d", g.list.name(), parsed.id)
 			}
-			return change(ctx, parsed)
+			return absent
 		})
 	}
 }
@@ -291,6 +296,9 @@ func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
 	leader, err := g.order(ctx, "LEADER", "FROM", strconv.Itoa(a.id))
 	if err != nil {
 		return fmt.Errorf("member %d is drained, but may still lead: %w", a.id, err)
+	}
+	if state, done := g.await(ctx, g.timeout, "waiting", func() string { return g.list.indispensable(a.id) }); !done {
+		return fmt.Errorf("member %d is drained, but must not be stopped: %s; see diskvctl member list", a.id, state)
 	}
 	return g.report(a.id, "member %d is drained and may be stopped; member %d leads. Afterwards run: diskvctl member undrain %d", a.id, leader, a.id)
 }

@@ -134,6 +134,23 @@ func (l *memberList) progress(m *listedMember) string {
 	return cmp.Or(m.Problem, fmt.Sprintf("catches up: slot %d of %d", m.Slot, max(l.Slot, m.Slot)))
 }
 
+// indispensable returns the reason why the group would stop without a member, or "".
+func (l *memberList) indispensable(id int) string {
+	voters, others := 0, 0
+	for _, m := range l.Members {
+		if m.State == placeVoter {
+			voters++
+			if m.ID != id && m.Health == healthCurrent {
+				others++
+			}
+		}
+	}
+	if others >= paxos.Quorum(voters) {
+		return ""
+	}
+	return fmt.Sprintf("the group needs %d voters, and only %d of the others are up to date", paxos.Quorum(voters), others)
+}
+
 // awaited describes the progress of a member that does not count yet, and is empty otherwise.
 func (l *memberList) awaited(id int) string {
 	switch m, ok := l.member(id); {

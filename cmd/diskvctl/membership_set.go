@@ -83,12 +83,12 @@ func (g *chosenGroup) removeSurplus(ctx context.Context, m *listedMember, wanted
 	if slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.State == placeJoining && slices.Contains(wanted, m.Address) }) {
 		limit = max(limit, g.wait)
 	}
-	if m.State == stateVoter {
+	if m.State == placeVoter {
 		if state, done := g.await(ctx, limit, "waiting", func() string { return g.list.unfit(wanted, true) }); !done {
 			return fmt.Errorf("member %d at %s was not removed, because %s; mend that, and repeat the command", m.ID, m.Address, state)
 		}
 	}
-	_, err := g.order(ctx, "REMOVE", strconv.Itoa(m.ID))
+	_, err := g.order(ctx, "REMOVE", strconv.Itoa(m.ID), m.Address)
 	return err
 }
 
@@ -121,7 +121,7 @@ func (l *memberList) unfit(addresses []string, evenDrained bool) string {
 		switch {
 		case m.Health != healthCurrent:
 			return fmt.Sprintf("%s is not up to date (%s)", name, l.progress(m))
-		case m.State != stateVoter:
+		case m.State != placeVoter:
 			return name + " does not count yet"
 		case m.Drained && evenDrained:
 			return name + " is drained"

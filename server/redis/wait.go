@@ -64,11 +64,14 @@ func waitAOF(c *client, args [][]byte) {
 // Any other one fails as a replica of Redis does.
 func (c *client) awaitFollowers(want int64, timeout time.Duration) (n int64, ok bool) {
 	var slot paxos.Slot
+	away := remoteCount{server: c.server}
 	_ = c.server.node.Do(func(r *replica.Replica) { // followersWith reports the end of the node
 		s := r.Status()
 		slot = c.written(&s)
+		if m := s.Membership; m.At == 0 || s.Commit > m.At { // until then only a majority of the earlier voters has the writes
+			away.known = int64(m.Voters.Quorum() - 1)
+		}
 	})
-	away := remoteCount{server: c.server, known: int64(c.server.router.View().Members.Voters.Quorum() - 1)}
 	c.waitWhile(timeout, func() bool {
 		n, ok = c.server.followersWith(slot, want)
 		if !ok && c.countsAway() {

@@ -41,19 +41,30 @@ func (v *View) roster() []string {
 	return addrs
 }
 
-// changedMembers reports whether the group has changed since it formed. Until then the addresses in a
-// config have precedence, because an operator may have published others than --peers.
-func (v *View) changedMembers() bool { return v.Members.Number > 0 }
+// changedMembers reports whether a machine or an address of the group has changed since it formed. Until
+// then the addresses in a config have precedence, because an operator may have published others than --peers.
+func (v *View) changedMembers() bool { return v.readdressed }
+
+// readdresses reports whether a membership has other machines than the group had at first, or another
+// address than an earlier membership. A priority or a drain is neither.
+func readdresses(earlier, m *paxos.Membership) bool {
+	for id, p := range m.Places {
+		if p.Since > 0 || m.Number > 0 && earlier != nil && earlier.Places[id].Address != p.Address {
+			return true
+		}
+	}
+	return m.At > 0
+}
 
 // setMembers puts a membership into the draft of a view.
 func (rt *Router) setMembers(v *View, m *paxos.Membership) {
-	v.Members = m
+	v.Members, v.readdressed = m, v.readdressed || readdresses(v.Members, m)
 	for id, p := range m.Places {
 		if p.Address != "" {
 			v.addrs[id] = p.Address
 		}
 	}
-	if v.Alone() && !v.changedMembers() && rt.opts.Advertise == "" {
+	if v.Alone() && m.Number == 0 && rt.opts.Advertise == "" {
 		v.addrs[v.self] = rt.addr // the system may have chosen the port
 	}
 }

@@ -39,12 +39,13 @@ type View struct {
 	// Leaders has the addresses of the last known leaders of the other groups.
 	Leaders map[shard.GroupID]string
 
-	group     shard.GroupID
-	self      paxos.ReplicaID
-	addrs     [paxos.MaxReplicas]string   // see Addr
-	following bool                        // another member is known to lead
-	shards    *[shard.Count]kv.ShardState // only in a sharded group
-	changed   chan struct{}               // closed when a newer view replaces this one
+	group       shard.GroupID
+	self        paxos.ReplicaID
+	addrs       [paxos.MaxReplicas]string   // see Addr
+	readdressed bool                        // see changedMembers
+	following   bool                        // another member is known to lead
+	shards      *[shard.Count]kv.ShardState // only in a sharded group
+	changed     chan struct{}               // closed when a newer view replaces this one
 }
 
 // Leadership names the leader of this member's group.

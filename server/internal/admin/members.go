@@ -207,15 +207,40 @@ func (s *Service) lead(r *replica.Replica, o *order) (resp.Value, error) {
 	case o.verb == "leader" && !o.away:
 		return intValue(self), r.MoveLeader(o.ID)
 	case o.verb == "leader" && o.ID == self:
-		return resp.Value{}, r.HandOver()
+		return resp.Value{}, s.handOver(r)
 	case o.verb == "leader":
 		return intValue(self), nil
 	}
 	if err := s.checkNewcomer(r.Members(), o); err != nil {
 		return resp.Value{}, err
 	}
+	if err := s.checkVanished(r); err != nil && o.Kind != replica.AddMember && o.Kind != replica.SetPriority {
+		return resp.Value{}, err
+	}
 	id, err := r.ChangeMembers(o.MemberChange)
 	return intValue(id), err
+}
+
+// handOver is [replica.Replica.HandOver], unless this member would take the leadership back.
+func (s *Service) handOver(r *replica.Replica) error {
+	m, self := r.Members(), paxos.ReplicaID(s.opts.Index)
+	others := m.Voters.Without(self)
+	if others != 0 && others.Where(func(id paxos.ReplicaID) bool { return m.Rank(id) >= m.Rank(self) }) == 0 {
+		return fmt.Errorf("member %d would take the leadership back, because the others have a lower priority or are drained: see diskvctl member drain", self)
+	}
+	return r.HandOver()
+}
+
+// checkVanished holds a change back while the leader still counts on a member whose connections have
+// ended. For up to an election timeout it would take that member for part of the majority.
+func (s *Service) checkVanished(r *replica.Replica) error {
+	members := r.Status().Members
+	for _, p := range s.Node.Peers() {
+		if !p.Connected && !p.Receiving && int(p.Peer) < len(members) && members[p.Peer].Current {
+			return fmt.Errorf("%w: member %d has just become unreachable", replica.ErrPending, p.Peer)
+		}
+	}
+	return nil
 }
 
 func replyValue(c Conn, v resp.Value) {

@@ -75,7 +75,11 @@ func checkReach(m *paxos.Membership, o replica.MemberChange) error {
 // prepareAlone readies a single node for its first change, which makes its address known to others.
 func (s *Service) prepareAlone(c Conn, o *order) error {
 	switch {
-	case o.Kind == 0 || !s.Router.View().Alone():
+	case !s.Router.View().Alone():
+		return nil
+	case o.Kind == replica.SetPriority:
+		return errors.New("a single member always leads, so it needs no priority: add another member first")
+	case o.Address == "" || o.Kind == replica.RemoveMember:
 		return nil
 	case !s.opts.Joinable():
 		return errors.New("this single node has no cluster secret, so no member can join it: restart it with --cluster-secret-file, and give the same file to the others")

@@ -66,13 +66,7 @@ func (s *Service) memberList(r *replica.Replica) resp.Value {
 }
 
 func (s *Service) memberRecord(st *replica.Status, id paxos.ReplicaID) resp.Value {
-	m, state := st.Membership, "voter"
-	switch {
-	case m.Joining.Has(id):
-		state = "joining"
-	case m.Leaving.Has(id):
-		state = "leaving"
-	}
+	m := st.Membership
 	address := m.Places[id].Address
 	if m.Number == 0 {
 		address = s.Router.PeerAddr(id)
@@ -80,7 +74,7 @@ func (s *Service) memberRecord(st *replica.Status, id paxos.ReplicaID) resp.Valu
 	var r record
 	r.add("id", intValue(id))
 	r.add("address", textValue(address))
-	r.add("state", textValue(state))
+	r.add("state", textValue(stateOf(m, id)))
 	r.add("priority", intValue(m.Places[id].Priority))
 	r.add("drained", intValue(boolInt(m.Places[id].Drained)))
 	if st.Members == nil {
