@@ -167,7 +167,7 @@ func (g *chosenGroup) welcome(ctx context.Context, id int) error {
 		if g.JSON {
 			to = g.Err
 		}
-		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Start it on its machine, with an empty directory and the files of the others:\n\n    %s\n\n", m.Address, id, out.Start)
+		_, _ = fmt.Fprintf(cli.TextOnly(to), "%s is member %d. Start it on its machine, with an empty directory, and the files and further options of the others:\n\n    %s\n\n", m.Address, id, out.Start)
 	}
 	if g.wait > 0 {
 		if err := g.awaitVoter(ctx, id, g.wait); err != nil {
@@ -186,11 +186,12 @@ func (g *chosenGroup) awaitVoter(ctx context.Context, id int, limit time.Duratio
 	if state, done := g.await(ctx, limit, fmt.Sprint("member ", id), func() string { return g.list.awaited(id) }); !done {
 		return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("member %d keeps its place, but does not count yet: %s; see diskvctl member list", id, state)}
 	}
+	g.awaitHearing(ctx)
 	return g.list.require(id)
 }
 
 // inherited are the settings in which a new member must match the others, with the flags of the same name.
-var inherited = []string{"dir", "cluster-secret-file", "password-file", "tls-cert-file", "tls-key-file", "tls-ca-file"}
+var inherited = []string{"dir", "cluster-secret-file", "password-file", "tls-cert-file", "tls-key-file", "tls-ca-file", "archive"}
 
 // startCommand returns the command line of a new member. Its paths are those of a running member, as
 // far as the user may read them.
@@ -206,7 +207,7 @@ func (g *chosenGroup) startCommand(ctx context.Context, m *listedMember) string 
 		}
 	}
 	words := []string{"diskvd", "--join", strings.Join(others, ","), "--listen", m.Address}
-	v, _ := g.client.Ask(ctx, g.members[0], append([]string{"CONFIG", "GET", "tls-auth-clients", "protected-mode"}, inherited...)...)
+	v, _ := g.client.Ask(ctx, g.members[0], append([]string{"CONFIG", "GET", "tls-auth-clients", "protected-mode", "archive-retention"}, inherited...)...)
 	settings := fieldsOf(v)
 	for _, name := range inherited {
 		switch value := string(settings[name].Str); {
@@ -215,6 +216,9 @@ func (g *chosenGroup) startCommand(ctx context.Context, m *listedMember) string 
 		case value != "":
 			words = append(words, "--"+name, value)
 		}
+	}
+	if len(settings["archive"].Str) > 0 { // the next leader would apply its own
+		words = append(words, "--archive-retention", string(settings["archive-retention"].Str))
 	}
 	if string(settings["tls-auth-clients"].Str) == "yes" {
 		words = append(words, "--tls-auth-clients")

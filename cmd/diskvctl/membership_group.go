@@ -190,8 +190,18 @@ func (g *chosenGroup) order(ctx context.Context, words ...string) (id int, err e
 	}
 	if err == nil {
 		g.awaitLeader(ctx)
+		g.awaitHearing(ctx)
 	}
 	return id, err
+}
+
+// awaitHearing gives a new leader a moment to hear all voters, which count as behind until then.
+func (g *chosenGroup) awaitHearing(ctx context.Context) {
+	behind := func(m listedMember) bool { return m.State == placeVoter && m.Health == healthBehind }
+	for end := time.Now().Add(time.Second); slices.ContainsFunc(g.list.Members, behind) && time.Now().Before(end) && ctx.Err() == nil; {
+		time.Sleep(pollInterval / 5)
+		g.awaitLeader(ctx)
+	}
 }
 
 // awaitLeader reports whether the list comes from a leader, after a wait of --timeout at most.

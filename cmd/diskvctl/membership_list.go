@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,6 +37,7 @@ type listedMember struct {
 // Values of Health.
 const (
 	healthCurrent = "current"
+	healthBehind  = "behind"
 	healthSilent  = "silent"
 )
 
@@ -131,7 +131,7 @@ func (l *memberList) progress(m *listedMember) string {
 		const step = 5 // percent between two lines of progress
 		return fmt.Sprintf("has %d%% of a snapshot of %s", m.SnapshotSent*100/m.SnapshotBytes/step*step, cli.Size(m.SnapshotBytes))
 	}
-	return cmp.Or(m.Problem, fmt.Sprintf("catches up: slot %d of %d", m.Slot, max(l.Slot, m.Slot)))
+	return fmt.Sprintf("catches up: slot %d of %d", m.Slot, max(l.Slot, m.Slot))
 }
 
 // indispensable returns the reason why the group would stop without a member, or "".
