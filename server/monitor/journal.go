@@ -177,7 +177,7 @@ func (j *journal) compareDisk(id paxos.ReplicaID, s *node.Status) {
 	p, d := &j.places[id], s.Disks[id]
 	if d.Epoch > p.epoch {
 		if !p.awaited && j.last.Membership.Voters.Has(id) {
-			p.lostAt, p.isNew, p.end = j.now, false, "Member %d has recovered from its lost disk, and votes again."
+			*p = placeNotes{lostAt: j.now, end: "Member %d has recovered from its lost disk, and votes again."}
 			j.note(fmt.Sprint("lost ", id, " ", d.Epoch), "Member %d lost its disk.", id).Fault = true
 		}
 		p.awaited = false

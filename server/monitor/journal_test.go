@@ -87,6 +87,15 @@ func TestOnlyAFormerVoterLosesItsDisk(t *testing.T) {
 	require.False(t, s.lost(3))
 }
 
+func TestQuickRecoveryEndsASilence(t *testing.T) {
+	s := newStory(t)
+	s.step(func(st *node.Status, _ *paxos.Membership) {
+		st.Disks[2].Votes, st.Members[2].Silence = false, time.Minute
+	}, "Member 2 stopped answering.")
+	s.step(func(st *node.Status, _ *paxos.Membership) { st.Disks[2].Votes, st.Disks[2].Epoch = true, 1 },
+		"Member 2 lost its disk.", "Member 2 has recovered from its lost disk, and votes again.")
+}
+
 func TestJournalNotesElectionsSilenceAndTheArchive(t *testing.T) {
 	s := newStory(t)
 	s.step(func(st *node.Status, _ *paxos.Membership) {
