@@ -6,8 +6,11 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 
-# 3, 5 or 7. The number cannot change after the installation.
+# 3, 5 or 7. helm upgrade and helm rollback change the number while the group serves.
 members: 3
+# A pod is not ready for so long after its start, and a rollout or drain waits for it. DNS caches
+# may have its old address for 30 seconds.
+settleSeconds: 30
 # Run the shardmasters of a sharded cluster instead of a group with keys.
 shardmaster: false
 # More flags of diskvd, such as ["--max-clients=20000"].

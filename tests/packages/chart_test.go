@@ -5,6 +5,7 @@ package packages
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,12 +18,13 @@ func TestChartContents(t *testing.T) {
 	text := s.run(render + "--set members=5,storage.className=fast")
 	for _, want := range []string{
 		image, "replicas: 5", `,shop-diskv-4.shop-diskv-members.prod.svc.cluster.local:7379"`, `storageClassName: "fast"`,
-		"podManagementPolicy: Parallel", "publishNotReadyAddresses: true", "maxUnavailable: 1", "podAntiAffinity",
+		"podManagementPolicy: Parallel", "publishNotReadyAddresses: true", "minAvailable: 4", "settle=30s", "podAntiAffinity",
 	} {
 		require.Contains(t, text, want)
 	}
 	require.NotRegexp(t, `(?i)bootstrap|\binit|helm.sh/hook|kind: Secret`, text, "the chart forms no group and invents no secret")
 	require.NotContains(t, s.run(render+"--set spreadBy="), "podAntiAffinity")
+	require.Contains(t, s.run(render+"--set settleSeconds=null"), "settle=30s")
 	s.refuses(render+"--set members=1", "members")
 	s.refuses(render+"--set replicas=5", "replicas")
 	s.refuses(render+"--set flags={--peers=}", "conflicts")
@@ -35,7 +37,7 @@ func TestChartRunsAGroup(t *testing.T) {
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
 		kubectl get statefulset,pdb -o jsonpath='{range .items[*]}{.spec.selector.matchLabels}{"\n"}{end}'
 	} | sort -u`))
-	k.refuses("helm upgrade diskv packaging/helm --set members=5", "cannot change")
+	k.refuses("helm upgrade diskv packaging/helm --set members=5 --set-string image.tag=0.1.0", "upgrade the image first")
 
 	t.Log("names resolve late, and pods are alive but not ready before init")
 	k.startPod("diskv", 0)
@@ -58,10 +60,13 @@ func TestChartRunsAGroup(t *testing.T) {
 		k.startPod("diskv", i)
 		k.await(k.probes[fmt.Sprint("diskv-", i)], "ready")
 	}
+	k.refuses(strings.ReplaceAll(k.probes["diskv-1"], "settle=1s", "settle=1h"), "503")
 	require.Equal(t, "localhost/diskv:next", k.run("podman ps --format {{.Image}} | sort -u"))
 	const readAll = "for key in greeting without-{0,1,2}; do kubectl exec diskv-0 -- diskvctl get $key; done"
 	k.await(readAll, "hello")
 	k.await("kubectl exec diskv-0 -- diskvctl backup --to /backups", "")
+
+	checkResizing(k)
 
 	t.Log("without volumes, no empty group forms")
 	k.deletePods("diskv-{0,1,2}")
@@ -74,21 +79,94 @@ func TestChartRunsAGroup(t *testing.T) {
 	require.NotContains(t, k.run("exec 2>&1; LOCATION=/backups\n"+page[3]), "PodSecurity")
 	k.deletePods("diskv-{0,1,2}")
 	for i := range 3 {
-		var spec podSpec
-		k.get(fmt.Sprint("job/diskv-restore-", i), ".spec.template.spec", &spec)
-		k.runPod("restore", spec, "--rm")
+		k.run(k.jobCommand(fmt.Sprint("diskv-restore-", i)))
 	}
 	k.run(page[4] + "helm upgrade diskv packaging/helm --reuse-values")
 	k.startPods("diskv")
 	k.awaitReady("diskv")
 	k.await(readAll, "hello")
 
-	t.Log("shardmasters with TLS form by the command in the notes")
+	k.deletePods("diskv-{0,1,2}")
+
+	checkPreviousChart(k)
+}
+
+// checkResizing takes the release diskv from three members to five and back, twice.
+func checkResizing(k *kubernetes) {
+	t := k.t
+	t.Helper()
+	page := blocks(t, "Three, five or seven pods", 2)
+	grow, shrink := page[0], page[1]
+	const (
+		list     = "kubectl exec diskv-0 -- diskvctl member list"
+		budget   = "kubectl get pdb diskv -o jsonpath={.spec.minAvailable}"
+		template = "kubectl get statefulset diskv -o jsonpath={.spec.template}"
+		waits    = "the group has no place for this member"
+	)
+	before := k.run(template)
+
+	t.Log("growth to five")
+	require.NoError(t, k.resize("diskv", grow))
+	k.startPod("diskv", 4)
+	k.startPod("diskv", 3)
+	k.awaitReady("diskv")
+	require.Equal(t, "4", k.run(budget))
+	require.Equal(t, before, k.run(template), "no member restarts")
+
+	t.Log("no member is removed while one that stays is down")
+	k.deletePods("diskv-1")
+	k.await(list, "does not answer")
+	require.ErrorContains(t, k.resize("diskv", shrink), "member 1 at diskv-1.diskv-members.default.svc.cluster.local:7379 is not up to date")
+	require.Equal(t, 5, k.replicas("diskv"))
+	k.startPod("diskv", 1)
+	k.await(list, "5 voters, and survives 2 failures")
+
+	t.Log("back to three; a removed member stays out, even after a restart")
+	require.NoError(t, k.resize("diskv", shrink))
+	require.Equal(t, "2", k.run(budget))
+	k.await("podman logs diskv-4 2>&1", waits)
+	k.deletePods("diskv-{3,4}")
+	k.startPod("diskv", 3)
+	k.await("podman logs diskv-3 2>&1", waits)
+	k.await(list, "3 voters, and survives 1 failure")
+
+	t.Log("a rollback grows the group on the old volumes, and another one shrinks it")
+	require.NoError(t, k.resize("diskv", "helm rollback diskv $(helm history diskv | awk '/superseded/ {last = $1} END {print last}')"))
+	k.startPod("diskv", 4)
+	k.await(list, "5 voters, and survives 2 failures")
+	require.NoError(t, k.resize("diskv", "helm rollback diskv"))
+	k.deletePods("diskv-{3,4}")
+	k.await(list, "3 voters, and survives 1 failure")
+	k.await("kubectl exec diskv-0 -- diskvctl get greeting", "hello")
+}
+
+// checkPreviousChart forms five shardmasters with TLS by the chart of the previous release. The present
+// chart takes two of these founders away, and brings them back.
+func checkPreviousChart(k *kubernetes) {
+	t := k.t
+	t.Helper()
+	const set, upgrade = "masters-diskv", "helm upgrade masters packaging/helm --reset-then-reuse-values --set members="
 	notes := k.run(`"$dist/usr/bin/diskvctl" cert tls '*.masters-diskv-members.default.svc.cluster.local'
 		kubectl create secret generic tls --from-file=tls/ca.crt --from-file=tls.crt=tls/member.crt --from-file=tls.key=tls/member.key
-		helm install masters packaging/helm --set shardmaster=true,secret=diskv,tlsSecret=tls,flags={--log=json}`)
-	k.startPods("masters-diskv")
+		mkdir previous; git -C "$repository" archive $(sed -n 's/^BASELINE *:= //p' "$repository/Makefile"):packaging/helm | tar -xC previous
+		values=members=5,image.tag=next,shardmaster=true,secret=diskv,tlsSecret=tls,flags={--log=json}
+		helm install masters packaging/helm --dry-run=client --set $values
+		helm install masters previous --set $values >/dev/null`)
+	k.startPods(set)
 	k.run("kubectl " + regexp.MustCompile(`exec .* init .*`).FindString(notes))
-	k.awaitReady("masters-diskv")
+	const list = "kubectl exec masters-diskv-0 -- diskvctl member list"
+	k.await(list, "5 voters, and survives 2 failures")
+	k.await("kubectl exec masters-diskv-0 -- diskvctl upgrade finish", "")
+
+	require.NoError(t, k.resize(set, upgrade+"3"))
+	require.Equal(t, "2", k.run("kubectl get pdb "+set+" -o jsonpath={.spec.minAvailable}{.spec.maxUnavailable}"))
+	k.deletePods(set + "-{2,3,4}")
+	k.startPod(set, 2)
+	require.NoError(t, k.resize(set, upgrade+"5"))
+	k.run("rm -r volumes/data-" + set + "-4")
+	k.startPod(set, 3)
+	k.startPod(set, 4)
+	k.awaitReady(set)
+	k.await(list, "5 voters, and survives 2 failures")
 	k.await("kubectl exec masters-diskv-0 -- diskvctl status", "no group has joined yet")
 }

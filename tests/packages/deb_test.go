@@ -36,7 +36,8 @@ func TestDebContents(t *testing.T) {
 	s := newShell(t)
 	s.run("dpkg-deb --extract " + debFile + " root")
 	checkCommonFiles(s)
-	for program, flag := range map[string]string{"diskvd": "--peers", "diskvctl": "--dry-run", "diskvlog": "--force-new-group"} {
+	require.Contains(t, s.run("root/usr/bin/diskvd __complete --jo"), "--join")
+	for program, flag := range map[string]string{"diskvd": "--join", "diskvctl": "--dry-run", "diskvlog": "--force-new-group"} {
 		s := s.with("cd root/usr/share; p=" + program)
 		require.Empty(t, s.run("zcat man/man1/$p.1.gz | groff -man -Tascii -ww -z 2>&1"))
 		require.Contains(t, s.run("zcat man/man1/$p.1.gz | groff -man -Tascii -P-cbu"), flag)
@@ -64,8 +65,8 @@ func boot(s shell, flags ...string) (machines []shell) {
 }
 
 func TestDebFromInstallationToPurge(t *testing.T) {
-	s, page := newShell(t), blocks(t, "Debian and Ubuntu", 4)
-	secrets, install, form, upgrade := page[0], page[1], page[2], page[3]
+	s, page := newShell(t), blocks(t, "Debian and Ubuntu", 5)
+	secrets, install, form, upgrade, join := page[0], page[1], page[2], page[3], page[4]
 	s.needContainers()
 	s.run(secrets + "cp " + debFile + " .")
 	machines := boot(s)
@@ -104,6 +105,12 @@ func TestDebFromInstallationToPurge(t *testing.T) {
 		require.Equal(t, "diskv\t"+release.Version+"-2", m.run("dpkg-query -W diskv"))
 	}
 	first.await("for key in greeting 10.0.0.{1,2,3}; do diskvctl get $key; done", "hello")
+
+	t.Log("a removed member is not restarted, and its machine joins again with an empty directory")
+	first.await("diskvctl member remove 2", "is removed")
+	machines[2].await("systemctl show -p ActiveState -p ExecMainStatus diskv | sort", "ActiveState=failed\nExecMainStatus=3")
+	machines[2].run("find /var/lib/diskv -mindepth 1 -delete; sed -i /^DISKV_PEERS/d /etc/diskv/diskv.env\n" + join)
+	first.await("diskvctl member list", "3 voters, and survives 1 failure")
 
 	t.Log("a shardmaster runs beside the member")
 	first.run("systemctl enable --now diskv-shardmaster; diskvctl --timeout 1m init 127.0.0.1:7378")

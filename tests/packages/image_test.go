@@ -4,6 +4,7 @@ package packages
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,7 +47,7 @@ func TestImageRunsASingleNode(t *testing.T) {
 }
 
 func TestComposeRunsAGroup(t *testing.T) {
-	s, page := withImage(t), blocks(t, "Compose", 2)
+	s, page := withImage(t), blocks(t, "Compose", 4)
 	s.background("podman system service --time 0 $DOCKER_HOST")
 	s.await("docker compose ls", "NAME")
 	s.run(page[0])
@@ -60,6 +61,14 @@ func TestComposeRunsAGroup(t *testing.T) {
 		s.await(fmt.Sprintf("redis-cli -p %d get greeting", 7379+i), "hello")
 		s.await(fmt.Sprintf("curl -fsS --noproxy '*' 127.0.0.1:%d/readyz", 8379+i), "ready")
 	}
+
+	t.Log("five members; the removed ones are not restarted")
+	require.Contains(t, s.run(page[2]), "5 voters")
+	remove, stop, _ := strings.Cut(page[3], "\n")
+	s.await(remove, "3 voters")
+	s.await("docker compose logs diskv-4", "so it waits for a new place")
+	require.Equal(t, "running 0", s.run("docker inspect -f '{{.State.Status}} {{.RestartCount}}' diskv-diskv-4-1"))
+	s.run(stop)
 
 	t.Log("the volumes have the data")
 	s.run("docker compose down; docker compose up -d")

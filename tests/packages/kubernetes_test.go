@@ -5,12 +5,14 @@ package packages
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -28,6 +30,7 @@ func startKubernetes(t *testing.T) *kubernetes {
 	s := withImage(t).with(`export KUBECONFIG=$PWD/kubeconfig KUBECACHEDIR=$PWD/cache REGISTRY=localhost VERSION=next
 		kubectl() { if [ $1 = exec ]; then podman exec $2 "${@:4}"; else command kubectl "$@"; fi; }`)
 	s.run(`"$dist/usr/bin/diskvctl" cert api
+		sed -i 's/^settleSeconds: .*/settleSeconds: 1/' packaging/helm/values.yaml
 		podman network create --subnet 10.1.0.0/24 pods
 		kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority api/ca.crt
 		kubectl config set-credentials test --client-certificate api/client.crt --client-key api/client.key
@@ -56,7 +59,10 @@ type container struct {
 	Command, Args []string
 	Env           []struct {
 		Name, Value string
-		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
+		ValueFrom   struct {
+			FieldRef        struct{ FieldPath string }
+			ConfigMapKeyRef struct{ Name, Key string }
+		}
 	}
 	VolumeMounts                                []struct{ Name, MountPath string }
 	StartupProbe, LivenessProbe, ReadinessProbe probe
@@ -91,7 +97,7 @@ func (k *kubernetes) startPod(set string, ordinal int) {
 	k.get("statefulset/"+set, ".spec", &spec)
 	k.started++
 	pod, ip := fmt.Sprint(set, "-", ordinal), fmt.Sprint("10.1.0.", 1+k.started)
-	k.runPod(pod, spec.Template.Spec, fmt.Sprintf("-d --ip %s --network-alias %s.%s.default.svc.cluster.local", ip, pod, spec.ServiceName))
+	k.run(k.podCommand(pod, spec.Template.Spec, fmt.Sprintf("-d --ip %s --network-alias %s.%s.default.svc.cluster.local", ip, pod, spec.ServiceName)))
 	c := spec.Template.Spec.Containers[0]
 	k.probes[pod] = ""
 	for _, p := range []probe{c.StartupProbe, c.LivenessProbe, c.ReadinessProbe} {
@@ -99,8 +105,9 @@ func (k *kubernetes) startPod(set string, ordinal int) {
 	}
 }
 
-// runPod runs the container of a pod. Each volume is a directory: volumes/CLAIM or volumes/NAME-POD.
-func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
+// podCommand returns the command that runs the container of a pod. It makes a directory for each
+// volume: volumes/CLAIM or volumes/NAME-POD.
+func (k *kubernetes) podCommand(pod string, spec podSpec, flags string) string {
 	k.t.Helper()
 	c, user := spec.Containers[0], spec.SecurityContext
 	claims := make(map[string]string)
@@ -115,8 +122,13 @@ func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
 		return regexp.MustCompile(`\$\(\w+\)`).ReplaceAllStringFunc(s, func(name string) string { return env[strings.Trim(name, "$()")] })
 	}
 	for _, e := range c.Env {
-		if env[e.Name] = expand(e.Value); e.ValueFrom.FieldRef.FieldPath == "metadata.name" {
+		switch from := e.ValueFrom.ConfigMapKeyRef; {
+		case e.ValueFrom.FieldRef.FieldPath == "metadata.name":
 			env[e.Name] = pod
+		case from.Name != "":
+			env[e.Name] = k.run(fmt.Sprintf("kubectl get configmap %s -o jsonpath={.data.%s}", from.Name, from.Key))
+		default:
+			env[e.Name] = expand(e.Value)
 		}
 		flags += fmt.Sprintf(" -e '%s=%s'", e.Name, env[e.Name])
 	}
@@ -133,13 +145,49 @@ func (k *kubernetes) runPod(pod string, spec podSpec, flags string) {
 			require.NoError(k.t, os.WriteFile(filepath.Join(dir(v.Name), name), content, v.Secret.DefaultMode))
 		}
 	}
-	k.run(fmt.Sprintf("podman run --name %s --network pods --user %d:%d --read-only --read-only-tmpfs=false --cap-drop ALL %s %s '%s'",
-		pod, user.RunAsUser, user.RunAsGroup, flags, c.Image, expand(strings.Join(append(c.Command, c.Args...), "' '"))))
+	return fmt.Sprintf("podman run --name %s --network pods --user %d:%d --read-only --read-only-tmpfs=false --cap-drop ALL %s %s '%s'",
+		pod, user.RunAsUser, user.RunAsGroup, flags, c.Image, expand(strings.Join(append(c.Command, c.Args...), "' '")))
+}
+
+// jobCommand returns the command that runs the pod of a job to its end.
+func (k *kubernetes) jobCommand(job string) string {
+	k.t.Helper()
+	var spec podSpec
+	k.get("job/"+job, ".spec.template.spec", &spec)
+	return k.podCommand(job, spec, "--rm --ip 10.1.0.250")
+}
+
+// resize runs a command of Helm, and the job for which it waits. The error has the output of both.
+func (k *kubernetes) resize(set, helm string) error {
+	k.t.Helper()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := k.try(helm)
+		ended <- err
+	}()
+	job := set + "-resize"
+	k.await(fmt.Sprintf(`kubectl get job %s -o jsonpath='begun:{.status.startTime}.'`, job), "begun:.")
+	_, failure := k.try(k.jobCommand(job))
+	now := time.Now().UTC().Format(time.RFC3339)
+	status := `"succeeded": 1, "completionTime": "NOW", "conditions": [{"type": "SuccessCriteriaMet", "status": "True"}, {"type": "Complete", "status": "True"}]`
+	if failure != nil {
+		status = `"failed": 1, "conditions": [{"type": "FailureTarget", "status": "True"}, {"type": "Failed", "status": "True"}]`
+	}
+	k.run(strings.ReplaceAll(`kubectl patch job `+job+` --subresource status --type merge -p '{"status": {"startTime": "NOW", `+status+`}}'`, "NOW", now))
+	err := <-ended
+	require.Equal(k.t, failure == nil, err == nil, "Helm ends like its job: %v, %v", err, failure)
+	return errors.Join(failure, err)
+}
+
+func (k *kubernetes) replicas(set string) (n int) {
+	k.t.Helper()
+	k.get("statefulset/"+set, ".spec.replicas", &n)
+	return n
 }
 
 func (k *kubernetes) startPods(set string) {
 	k.t.Helper()
-	for i := range 3 {
+	for i := range k.replicas(set) {
 		k.startPod(set, i)
 	}
 }
@@ -151,7 +199,7 @@ func (k *kubernetes) deletePods(pods string) {
 
 func (k *kubernetes) awaitReady(set string) {
 	k.t.Helper()
-	for i := range 3 {
+	for i := range k.replicas(set) {
 		k.await(k.probes[fmt.Sprint(set, "-", i)], "ready")
 	}
 }

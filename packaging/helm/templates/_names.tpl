@@ -12,6 +12,7 @@
 .{{ include "diskv.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:7379
 {{- end }}
 
-{{- define "diskv.peers" -}}
-{{ range $i := until (int .Values.members) }}{{ if $i }},{{ end }}{{ include "diskv.name" $ }}-{{ $i }}{{ include "diskv.suffix" $ }}{{ end }}
+{{- /* The addresses of the first pods. The argument is a list of the context and their number. */}}
+{{- define "diskv.addresses" -}}
+{{ $top := first . }}{{ range $i := until (int (last .)) }}{{ if $i }},{{ end }}{{ include "diskv.name" $top }}-{{ $i }}{{ include "diskv.suffix" $top }}{{ end }}
 {{- end }}

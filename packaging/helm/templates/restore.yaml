@@ -23,6 +23,7 @@ spec:
       containers:
         - name: restore
           {{- include "diskv.container" $ | nindent 10 }}
+          resources: {{ toJson $.Values.resources }}
           command: [diskvctl, restore, --dir=/data, --index={{ $i }}, --members={{ $.Values.members }}]
           args: {{ toJson $.Values.restore }}
           volumeMounts:

@@ -1,15 +1,13 @@
 {{- $name := include "diskv.name" . }}
 {{- $scheme := ternary "HTTP" "HTTPS" (empty .Values.tlsSecret) }}
 {{- $members := toString .Values.members }}
-{{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "diskv/members" $members }}
-{{- if ne $before $members }}
-{{- fail (printf "the size of a group cannot change: set members to %s" $before) }}
-{{- end }}
+{{- /* With --reuse-values, a release of 0.1 lacks this value. */}}
+{{- $settle := hasKey .Values "settleSeconds" | ternary .Values.settleSeconds 30 | int }}
 {{- if gt (len $name) 52 }}
 {{- fail "the name of the release is too long for a StatefulSet: use at most 46 characters" }}
 {{- end }}
 {{- range .Values.flags }}
-{{- if regexMatch "^--(advertise|bootstrap|dir|http|index|listen|peers|tls-auth-clients)(=|$)" . }}
+{{- if regexMatch "^--(advertise|await-place|bootstrap|dir|http|index|join|listen|peers|replace|tls-auth-clients)(=|$)" . }}
 {{- fail (printf "flags: %s conflicts with the addresses, volumes or probes of the chart: remove it" .) }}
 {{- end }}
 {{- end -}}
@@ -25,8 +23,6 @@ spec:
   serviceName: {{ $name }}-members
   # No member is ready alone, so all start together. Upgrades still take one at a time.
   podManagementPolicy: Parallel
-  # DNS caches may have the old address of a replaced pod for 30 seconds.
-  minReadySeconds: 30
   selector:
     matchLabels: {{ include "diskv.labels" . }}
   template:
@@ -46,20 +42,17 @@ spec:
       containers:
         - name: diskv
           {{- include "diskv.container" . | nindent 10 }}
+          resources: {{ toJson .Values.resources }}
           command: [diskvd{{ if .Values.shardmaster }}, shardmaster{{ end }}]
           args: {{ toJson .Values.flags }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: DISKV_ADVERTISE, value: "$(POD){{ include "diskv.suffix" . }}"}
-            - {name: DISKV_PEERS, value: "{{ include "diskv.peers" . }}"}
-            - {name: DISKV_ADDR, value: "$(DISKV_PEERS)"} # for diskvctl
-            - {name: DISKV_PASSWORD_FILE, value: /etc/diskv/access/password}
+            # The list is no part of the template, so a change of the size restarts no member.
+            - {name: DISKV_PEERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-peers, key: peers}}}
+            - {name: DISKV_AWAIT_PLACE, value: "true"}
             - {name: DISKV_CLUSTER_SECRET_FILE, value: /etc/diskv/access/secret}
-            {{- if .Values.tlsSecret }}
-            - {name: DISKV_TLS_CA_FILE, value: /etc/diskv/tls/ca.crt}
-            - {name: DISKV_TLS_CERT_FILE, value: /etc/diskv/tls/tls.crt}
-            - {name: DISKV_TLS_KEY_FILE, value: /etc/diskv/tls/tls.key}
-            {{- end }}
+            {{- include "diskv.accessEnv" . | nindent 12 }}
           ports:
             - {name: redis, containerPort: 7379}
             - {name: http, containerPort: 8379}
@@ -73,9 +66,10 @@ spec:
             httpGet: {scheme: {{ $scheme }}, port: 8379, path: /livez}
             timeoutSeconds: 5
             failureThreshold: 6
-          # An election is too short to fail three probes.
+          # An election is too short to fail three probes. The probe also paces a rollout, because
+          # Kubernetes 1.33 ignores minReadySeconds for parallel pods.
           readinessProbe:
-            httpGet: {scheme: {{ $scheme }}, port: 8379, path: "/readyz?caught-up"}
+            httpGet: {scheme: {{ $scheme }}, port: 8379, path: "/readyz?caught-up&settle={{ $settle }}s"}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3
@@ -85,21 +79,13 @@ spec:
             {{- if .Values.backupClaim }}
             - {name: backups, mountPath: /backups}
             {{- end }}
-            - {name: access, mountPath: /etc/diskv/access, readOnly: true}
-            {{- if .Values.tlsSecret }}
-            - {name: tls, mountPath: /etc/diskv/tls, readOnly: true}
-            {{- end }}
+            {{- include "diskv.accessMounts" . | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
         {{- with .Values.backupClaim }}
         - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- end }}
-        - name: access
-          secret: {secretName: {{ .Values.secret | default $name | quote }}, defaultMode: 0440}
-        {{- with .Values.tlsSecret }}
-        - name: tls
-          secret: {secretName: {{ quote . }}, defaultMode: 0440}
-        {{- end }}
+        {{- include "diskv.accessVolumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: data
