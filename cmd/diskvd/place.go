@@ -102,7 +102,7 @@ func followService(out *server.Options, flags *pflag.FlagSet) {
 // takePlace carries out --join. It returns false after an error, or when ctx ends.
 func takePlace(ctx context.Context, opts *server.Options, flags *pflag.FlagSet) (bool, error) {
 	if err := join.Run(ctx, *opts); ctx.Err() != nil {
-		return false, nil //nolint:nilerr // a signal is a clean stop
+		return false, nil // a signal is a clean stop
 	} else if err != nil {
 		return false, err
 	}

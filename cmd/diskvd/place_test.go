@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -218,6 +219,18 @@ func TestJoinAtAKnownAddressChangesNothing(t *testing.T) {
 	s.votes("c", 2)
 	id, _ := datadir.ReadIdentity(nil, s.dir("c"))
 	require.False(t, id.Shared || id.Since > 0, "release 0.1 can read IDENTITY")
+}
+
+// A founder that listens on all interfaces takes the same path.
+func TestFounderWithoutAPortAdoptsItsAddress(t *testing.T) {
+	s := newSite(t)
+	a := s.start("a", "--bootstrap --listen 127.0.0.1:0")
+	a.says(t, "group has a leader")
+	address := regexp.MustCompile(`listen=(\S+)`).FindStringSubmatch(a.stderr.String())[1]
+	await(t, address, "OK", "SET", "k", "v")
+	s.start("b", "--join "+address)
+	s.votes("b", 1)
+	require.Equal(t, []string{address, s.addr("b")}, datadir.ReadPlace(nil, s.dir("b")).Addresses)
 }
 
 func TestUnfitJoinerGetsNoPlace(t *testing.T) {

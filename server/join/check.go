@@ -65,7 +65,7 @@ func checkListen(address string) error {
 	if network == "unix" { // a stale socket is no obstacle
 		conn, err := net.Dial(network, at)
 		if err != nil {
-			return nil //nolint:nilerr // nobody listens
+			return nil // nobody listens
 		}
 		_ = conn.Close()
 		return fmt.Errorf("--listen: another process listens on %s: stop that one, or give another address", address)
