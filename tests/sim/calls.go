@@ -149,11 +149,15 @@ func (w *world) nodeAt(address string) *node {
 // requests.
 func (n *node) move() {
 	m := n.machine()
+	if !m.store.Sharded() {
+		return
+	}
 	_, _, leading := n.rep.Leader()
 	if leading && m.config == nil && !n.rep.BeginAt(max(n.w.masters.level, release.First)) {
 		return
 	}
 	n.mover.SetLevel(n.rep.Level())
+	n.mover.CopySetups(m.store)
 	out := n.mover.Step(n.clock.read(n.w.now).Mono, leading, uint64(n.rep.Identity().Cluster), m.migration)
 	for _, req := range out.Requests {
 		n.carry(req, n.mover.Answered)
@@ -237,6 +241,12 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 		switch name := string(args[0]); {
 		case m.masters != nil:
 			n.configure(m.masters, args, reply)
+		case name == "DISKV.CLUSTER" && n.build != oldBuild:
+			reply(setup(m, args))
+		case name == "DISKV.CLUSTER":
+			fail("ERR unknown command " + name)
+		case !m.store.Sharded():
+			fail("ERR this group has no shardmasters")
 		case name == "DISKV.PULL":
 			n.pull(m, args, reply, fail)
 		case name == "DISKV.SETTLED":

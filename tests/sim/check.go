@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
@@ -474,7 +475,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
-	case op == nil && (evicts(command) || renewsFeed(command)):
+	case op == nil && (evicts(command) || renewsFeed(command) || bytes.Equal(command, addHeirUser)):
 		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {

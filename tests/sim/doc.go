@@ -27,7 +27,8 @@
 //
 // A run has one group that owns every shard, or shardmasters and two to four groups. In the
 // second case an operator moves shards between the groups, and clients follow them.
-// moves.go checks the rules that concern several groups.
+// moves.go checks the rules that concern several groups. The first group may form as a plain one
+// (conversion.go).
 //
 // Clients connect to every member. In a group that owns every shard, plain clients send
 // pipelines without sessions (plain.go), and workers wait for jobs (workers.go). A light run

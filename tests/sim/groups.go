@@ -16,6 +16,7 @@ func (w *world) drawGroups(d dice) {
 	w.add(0, paxos.ServiceShardmaster)
 	w.moves = newMoves(w)
 	w.operator = &operator{w: w, dice: newDice(w.seed, 7)}
+	w.drawConversion(newDice(w.seed, 31))
 }
 
 // drawLoad draws the frequency of the operator's commands and of late copies.

@@ -24,7 +24,7 @@ func (d *disk) format(phase replica.Phase) {
 	d.wipe()
 	p := &d.w.plan
 	id := replica.Identity{
-		Group: paxos.GroupID(d.w.id), Index: d.node.id, Size: p.size, Service: d.w.service,
+		Group: paxos.GroupID(d.w.id), Index: d.node.id, Size: p.size, Service: d.node.emptyService(),
 		Phase: phase, Incarnation: paxos.Incarnation{Nonce: d.node.nonce()},
 	}
 	if !d.node.founder() { // it starts with --join

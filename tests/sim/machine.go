@@ -86,7 +86,7 @@ func (m *machine) Effects() uint64 {
 
 func newMachine(n *node) *machine {
 	m := &machine{check: n.w.check, node: n}
-	switch n.w.service {
+	switch n.disk.id.Service {
 	case paxos.ServiceShardmaster:
 		m.masters = master.New()
 	case paxos.ServiceSharded:

@@ -108,6 +108,7 @@ func (v *moves) executed(m *machine, op *operation) {
 	if !ok {
 		v.w.fail("group %d executes %v and does not own shard %d", m.node.w.id, op, id)
 	}
+	v.w.conversion.checkHeir(m)
 	now := tenure{since: since, group: m.node.w.id}
 	if m.store.ShardState(id) == kv.Leaving {
 		v.w.mark("cluster: served while leaving")
@@ -127,6 +128,8 @@ func (v *moves) executed(m *machine, op *operation) {
 // tenure lasts until the freeze of the shard, beyond its last config.
 func (v *moves) tenureOf(m *machine, id shard.ID) (since uint64, ok bool) {
 	switch {
+	case !m.store.Sharded():
+		return 1, true // its conversion continues the tenure
 	case m.config == nil:
 		return 0, false
 	case m.store.ShardState(id) == kv.Leaving:
@@ -167,6 +170,7 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 	}
 	old := m.migration
 	m.look()
+	v.w.conversion.observe(m)
 	if v.lossy {
 		return
 	}
@@ -350,7 +354,7 @@ func (v *moves) settled() bool {
 			}
 		}
 	}
-	return v.allPassed()
+	return !v.w.converting() && v.allPassed()
 }
 
 // allPassed reports whether the shardmasters know that every group has reached the newest

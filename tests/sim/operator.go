@@ -18,9 +18,17 @@ type operator struct {
 	busy bool
 }
 
-// start runs the operator until the faults stop. Group 1 joins first.
+// start runs the operator until the faults stop. Group 1 joins first, or is converted.
 func (o *operator) start() {
+	if c := o.w.conversion; c != nil {
+		c.start(o.run)
+		return
+	}
 	o.tell(o.join(o.w.stores[0]))
+	o.run()
+}
+
+func (o *operator) run() {
 	o.w.sometimes(o.dice, o.w.load.change, func() {
 		if !o.busy {
 			o.tell(o.draw())

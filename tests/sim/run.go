@@ -65,6 +65,8 @@ type world struct {
 	operator *operator
 	moves    *moves
 
+	conversion *conversion // nil: all groups form as sharded ones
+
 	keys    []keyUse
 	issued  int // number of operations started
 	markers int
@@ -325,7 +327,7 @@ func (w *world) stopFaults() {
 	for _, g := range w.groups {
 		g.calmDown()
 	}
-	if w.moves != nil && len(w.moves.configs) == 1 {
+	if w.moves != nil && len(w.moves.configs) == 1 && w.conversion == nil {
 		w.operator.tell(w.operator.join(w.stores[0]))
 	}
 }
