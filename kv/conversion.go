@@ -12,13 +12,17 @@ import (
 )
 
 // AppendConvert appends the command that turns a plain group into the first group of a sharded
-// cluster. first is config 1 of the shardmasters, which gives every shard to this group. A
-// repetition only replaces the addresses of the shardmasters.
-//
-// The reply is OK, or an error with the first of [Store.Obstacles].
+// cluster. first is config 1 of the shardmasters, which gives every shard to this group. The reply
+// is OK, also for a repetition, or an error such as the first of [Store.Obstacles].
 func AppendConvert(dst []byte, first *shard.Config, shardmasters []string) []byte {
 	dst = wire.AppendBytes(appendMigration(dst, migrationConvert), first.Append(nil))
 	return shard.AppendServers(dst, shardmasters)
+}
+
+// AppendShardmasters appends the command that gives a converted group new addresses of its
+// shardmasters. The reply is OK, or an error in any other group.
+func AppendShardmasters(dst []byte, addresses []string) []byte {
+	return shard.AppendServers(appendMigration(dst, migrationShardmasters), addresses)
 }
 
 // readConvert decodes the fields of AppendConvert.
@@ -49,18 +53,26 @@ func readShardmasters(r *wire.Reader) []string {
 func (s *Store) convert(dst []byte, first *shard.Config, shardmasters []string) []byte {
 	group := first.Groups[0].ID
 	switch obstacles := s.Obstacles(); {
-	case s.Converted() && s.group == group:
+	case s.group == group && slices.Equal(s.shardmasters, shardmasters):
+		return resp.AppendSimple(dst, "OK")
 	case s.Sharded():
 		return resp.AppendError(dst, fmt.Sprintf("ERR this is group %d of a sharded cluster already", s.group))
 	case len(obstacles) > 0:
 		return resp.AppendError(dst, "ERR "+obstacles[0])
-	default:
-		s.group, s.config = group, first // which also ends all watches, because their tokens name group 0
-		s.space.ForgetOtherDatabases()
-		s.misfits = misfits{}
 	}
-	s.shardmasters = shardmasters
+	s.group, s.config, s.shardmasters = group, first, shardmasters // all watches end, because their tokens name group 0
+	s.space.ForgetOtherDatabases()
 	s.space.NoteEffect(uint64(group))
+	s.misfits = misfits{}
+	s.migrationChanged()
+	return resp.AppendSimple(dst, "OK")
+}
+
+func (s *Store) setShardmasters(dst []byte, addresses []string) []byte {
+	if !s.Converted() {
+		return resp.AppendError(dst, "ERR this group takes its shardmasters from --shardmasters")
+	}
+	s.shardmasters = addresses
 	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }

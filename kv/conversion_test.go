@@ -54,7 +54,9 @@ func TestConvertedGroupKeepsItsStateAndGivesShards(t *testing.T) {
 	require.Equal(t, "+OK\r\n", m.take(halving[2], nil))
 	require.Equal(t, "+OK\r\n", second.take(halving[2], halving[1]))
 	second.pull(m, 1000)
-	require.Equal(t, "+OK\r\n", m.apply(kv.AppendConvert(nil, halving[1], []string{"m:2"})), "a late repetition")
+	require.Equal(t, "+OK\r\n", m.apply(convertFirst), "a late repetition")
+	require.Contains(t, m.apply(kv.AppendConvert(nil, halving[1], []string{"other:1"})), "already", "a concurrent conversion")
+	require.Equal(t, "+OK\r\n", m.apply(kv.AppendShardmasters(nil, []string{"m:2"})))
 	require.Equal(t, []string{"m:2"}, m.store.Shardmasters())
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", m.do("GET foo"))
 	require.Equal(t, "$1\r\n1\r\n", second.do("GET foo"))
@@ -78,6 +80,7 @@ func TestRefusedConversionChangesNothing(t *testing.T) {
 		{convertible(t, "DISKV.DB 15 SET k v"), convertFirst, "database 15 holds keys (1)"},
 		{convertible(t, "DISKV.FOLLOW source:1"), convertFirst, "REPLICAOF NO ONE"},
 		{sharded, convertFirst, "group 1 of a sharded cluster already"},
+		{sharded, kv.AppendShardmasters(nil, []string{"m:1"}), "from --shardmasters"},
 		{other, convertFirst, "group 2 of a sharded cluster already"},
 		{withProgram(t, "SCRIPT", "LOAD", "return 1"+large), convertFirst, "too large to copy"},
 		{withProgram(t, "FUNCTION", "LOAD", string(args(t, loadLibrary)[2])+large), convertFirst, "too large to copy"},
@@ -104,6 +107,7 @@ func TestConversionFormats(t *testing.T) {
 		01000000 0040 0100000000000000`
 	const shardmasters = " 01000000 03000000 6d3a31"
 	require.Equal(t, golden.Hex("81 0a 0000 "+config+shardmasters), convertFirst)
+	require.Equal(t, golden.Hex("81 0c 0000"+shardmasters), kv.AppendShardmasters(nil, []string{"m:1"}))
 	m := convertible(t)
 	m.apply(convertFirst)
 	all := records(t, m.store.Image())
@@ -114,11 +118,12 @@ func TestConversionFormats(t *testing.T) {
 }
 
 func TestMisfits(t *testing.T) {
-	m := convertible(t, "SET a 1", "MSET {t}a 1 {t}b 2", "MGET a a", `EVAL "return redis.call('GET', '{a}x')" 1 a`)
+	m := convertible(t, "SET a 1", "MSET {t}a 1 {t}b 2", "MGET a a", "SORT {t}l BY {t}w*", "SORT l BY nosort", `EVAL "return redis.call('GET', '{a}x')" 1 a`)
 	require.Empty(t, m.store.Misfits())
 	for _, line := range []string{
 		"MGET a a b", "MGET c d", "DEL a b", "DISKV.DB 2 GET a", "DISKV.EXEC a 0 2 GET a 2 GET b",
 		`EVAL "return redis.call('GET', 'b')" 1 a`, `EVAL_RO "return redis.call('GET', 'b')" 0`, `EVAL "#!lua flags=no-cluster\nreturn 1" 0`,
+		"SORT_RO l BY w*", "MOVE none 1", "COPY none {none}2 DB 1", "SWAPDB 4 5",
 		"MGET", "RENAME a", // refused anyway
 	} {
 		m.do(line)
@@ -128,6 +133,7 @@ func TestMisfits(t *testing.T) {
 	l.Follow(m.store, true)
 	l.enter("BRPOP high low 0")
 	l.enter("BLPOP {q}high {q}low 0")
+	l.enter("DISKV.DB 3 BLPOP jobs 0")
 	shown := func() (lines []string) {
 		for _, misfit := range m.store.Misfits() {
 			lines = append(lines, fmt.Sprint(misfit.Command, " ", misfit.Calls, " ", strings.Fields(misfit.Reason)[0], " ", misfit.Example))
@@ -135,11 +141,15 @@ func TestMisfits(t *testing.T) {
 		return lines
 	}
 	require.Equal(t, []string{
-		"brpop 1 keys [high low]", "del 1 keys [a b]", "eval 1 script [#!lua flags=no-cluster\nreturn 1]", "eval 1 script [a b]",
-		"eval_ro 1 script [b]", "exec 1 keys [a b]", "mget 2 keys [a b]", "select 1 database [2]",
+		"brpop 1 keys [high low]", "copy 1 database [1]", "del 1 keys [a b]", "eval 1 script [#!lua flags=no-cluster\nreturn 1]", "eval 1 script [a b]",
+		"eval_ro 1 script [b]", "exec 1 keys [a b]", "mget 2 keys [a b]", "move 1 database [1]", "select 2 database [3]",
+		"sort_ro 1 pattern [w]", "swapdb 1 database [4]",
 	}, shown())
 
+	require.Zero(t, m.store.MisfitsCover(time.Second))
+	require.Equal(t, time.Second, m.store.MisfitsCover(2*time.Second))
 	m.store.ResetCounts()
+	require.Zero(t, m.store.MisfitsCover(3*time.Second))
 	m.do("MGET a b")
 	m.sleep(time.Hour)
 	m.do("MGET c d")

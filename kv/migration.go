@@ -56,6 +56,7 @@ const (
 //	programs     changes u32 + bytes (ledger_merge.go); from feature level 0.2 on
 //	convert      config u32 + bytes, shardmasters u32 times: address u32 + bytes; from 0.2 on
 //	setup        users and settings u32 + bytes (setup.go); from 0.2 on
+//	shardmasters u32 times: address u32 + bytes; from 0.2 on
 const (
 	migrationVersion = 0x81
 
@@ -70,9 +71,10 @@ const (
 	migrationJump     = 8
 
 	// From feature level 0.2 on.
-	migrationPrograms = 9
-	migrationConvert  = 10
-	migrationSetup    = 11
+	migrationPrograms     = 9
+	migrationConvert      = 10
+	migrationSetup        = 11
+	migrationShardmasters = 12
 
 	// maxEncodedConfig is the largest size of an encoded config.
 	maxEncodedConfig = 4 << 20
@@ -173,6 +175,9 @@ func (s *Store) applyMigration(dst, command []byte) []byte {
 	case migrationConvert:
 		first, shardmasters := readConvert(r)
 		apply = func(dst []byte) []byte { return s.convert(dst, first, shardmasters) }
+	case migrationShardmasters:
+		addresses := readShardmasters(r)
+		apply = func(dst []byte) []byte { return s.setShardmasters(dst, addresses) }
 	case migrationSetup:
 		setup := r.Bytes(MaxSetupBytes)
 		apply = func(dst []byte) []byte { return s.copySetup(dst, setup) }

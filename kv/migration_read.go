@@ -15,7 +15,7 @@ func IsMigration(command []byte) bool { return len(command) > 0 && command[0] ==
 // a log.
 type MigrationCommand struct {
 	// Name is "take", "install", "release", "freeze", "redirect", "programs", "convert",
-	// "setup", or "kind N" for an unknown kind.
+	// "setup", "shardmasters", or "kind N" for an unknown kind.
 	Name string
 	// Config is the number of the config to which the command refers.
 	Config uint64
@@ -30,7 +30,7 @@ type MigrationCommand struct {
 	BatchBytes int64
 	// Taken is the new config. Previous is the config before it, or nil.
 	Taken, Previous *shard.Config
-	// Shardmasters are the addresses that a group gets with its conversion.
+	// Shardmasters are the addresses that a group gets with its conversion, or later.
 	Shardmasters []string
 	// Chunk is the head of the installed chunk, or nil if the chunk is damaged.
 	// ChunkBytes is its size. The cursors alias the command.
@@ -79,6 +79,8 @@ func ReadMigration(command []byte) (MigrationCommand, error) {
 	case migrationConvert:
 		h.Name, h.Config = "convert", 1
 		h.Taken, h.Shardmasters = readConvert(r)
+	case migrationShardmasters:
+		h.Name, h.Shardmasters = "shardmasters", readShardmasters(r)
 	case migrationSetup:
 		h.Name = "setup"
 		r.Bytes(MaxSetupBytes)

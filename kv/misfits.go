@@ -23,18 +23,18 @@ type Misfit struct {
 	sampled int64 // date of the example
 }
 
-// The reasons of misfits.
+// The reasons of misfits, beside those of [command.Env].
 const (
 	crossesShards = "keys in several shards"
 	strays        = "script uses a key outside the shard of its declared keys"
 	shunsClusters = "script has the flag no-cluster"
-	inDatabase    = "database other than 0"
 )
 
 // misfits belong to one process, and are no part of the state. Commands on one key in database 0
 // never reach them.
 type misfits struct {
 	byKind map[misfitKind]*Misfit
+	since  time.Duration // see MisfitsCover; 0: not asked yet
 
 	// Commands in other databases need no look-up, because most have one key.
 	databaseCalls, databaseLast int64
@@ -60,12 +60,23 @@ func (s *Store) Misfits() (all []Misfit) {
 		all = append(all, *m)
 	}
 	if m := &s.misfits; m.databaseCalls > 0 {
-		all = append(all, Misfit{Command: "select", Reason: inDatabase, Calls: m.databaseCalls, Last: m.databaseLast, Example: []string{strconv.Itoa(int(m.database))}})
+		all = append(all, Misfit{Command: "select", Reason: command.OtherDatabase, Calls: m.databaseCalls, Last: m.databaseLast, Example: []string{strconv.Itoa(int(m.database))}})
 	}
 	slices.SortFunc(all, func(a, b Misfit) int {
 		return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.Reason, b.Reason))
 	})
 	return all
+}
+
+// MisfitsCover returns the time for which this store has counted misfits, from the first call since
+// its creation or [Store.ResetCounts]. now is the process's uptime.
+func (s *Store) MisfitsCover(now time.Duration) time.Duration {
+	s.misfits.since = cmp.Or(s.misfits.since, now)
+	return now - s.misfits.since
+}
+
+func (*storeEnv) Misfit(c *command.Call, reason string, arg []byte) {
+	storeOf(c).noteMisfit(c.Spec, reason, c.Now, func() [][]byte { return [][]byte{arg} })
 }
 
 // noteMisfit counts a call at a log time in ms. It calls example only now and then.
@@ -106,19 +117,24 @@ func (s *Store) noteAdmitted(cmd *Command, a *admission, now int64) {
 	if a.spec == nil {
 		return // refused
 	}
-	if m := &s.misfits; cmd.DB != 0 {
-		m.databaseCalls, m.databaseLast, m.database = m.databaseCalls+1, max(m.databaseLast, now+s.wallOffset), cmd.DB
-	}
+	s.noteDatabase(cmd.DB, now)
 	if a.crossed {
 		s.noteMisfit(a.spec, crossesShards, now, func() [][]byte { return crossing(a.spec.Keys(cmd.Args)) })
 	}
 }
 
+func (s *Store) noteDatabase(db uint8, now int64) {
+	if m := &s.misfits; db != 0 {
+		m.databaseCalls, m.databaseLast, m.database = m.databaseCalls+1, max(m.databaseLast, now+s.wallOffset), db
+	}
+}
+
 // noteWaiter counts a blocking command, which may never reach the log. now is the log time in ms.
 func (s *Store) noteWaiter(w *Waiter, now int64) {
-	if len(w.keys) < 2 || s.Sharded() {
+	if s.Sharded() {
 		return
 	}
+	s.noteDatabase(w.Command.DB, now)
 	if pair := crossing(w.keys); pair != nil {
 		spec, _ := Find(w.Command.Args)
 		s.noteMisfit(spec, crossesShards, now, func() [][]byte { return pair })
@@ -141,7 +157,7 @@ func (h *scriptHost) noteStray(a *admission, args [][]byte) {
 
 // crossing returns the first key and one in another shard, or nil.
 func crossing(keys [][]byte) [][]byte {
-	if len(keys) == 0 {
+	if len(keys) < 2 {
 		return nil
 	}
 	first := shard.Of(keys[0])

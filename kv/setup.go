@@ -38,7 +38,8 @@ func (s *Store) TakesSetup() bool {
 }
 
 // SetupCommand returns the log command that adds the setup of another group to this one. It
-// returns nil if that would change nothing. The command may be applied late or repeatedly.
+// returns nil if that would change nothing, and an error if the setup is malformed or does not fit.
+// The command may be applied late or repeatedly.
 func (s *Store) SetupCommand(setup []byte) ([]byte, error) {
 	users, settings, err := s.withSetup(setup)
 	if err != nil || users == s.users && settings == s.settings {
@@ -63,7 +64,7 @@ func (s *Store) withSetup(setup []byte) (*acl.Users, command.Settings, error) {
 		}
 	}
 	if err := in.Close(); err != nil {
-		return nil, command.Settings{}, fmt.Errorf("users and settings: %w", err)
+		return nil, command.Settings{}, fmt.Errorf("they are malformed: %w", err)
 	}
 	settings := s.settings
 	for _, g := range GroupSettings {
@@ -71,14 +72,18 @@ func (s *Store) withSetup(setup []byte) (*acl.Users, command.Settings, error) {
 			*own = *g.field(&theirs)
 		}
 	}
-	return s.users.Inherit(users), settings, nil
+	users, left := s.users.Inherit(users)
+	if left > 0 {
+		return nil, command.Settings{}, fmt.Errorf("this group has no room for %d of its users: delete some with ACL DELUSER", left)
+	}
+	return users, settings, nil
 }
 
 func (s *Store) copySetup(dst, setup []byte) []byte {
 	s.work += work.Hash * int64(len(setup))
 	users, settings, err := s.withSetup(setup)
 	if err != nil {
-		return resp.AppendError(dst, "ERR malformed setup in the log: "+err.Error())
+		return resp.AppendError(dst, "ERR the users and settings of another group were not copied: "+err.Error())
 	}
 	s.users, s.settings = users, settings
 	s.space.NoteEffect(users.Version<<32 ^ uint64(users.Bytes()))

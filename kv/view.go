@@ -35,6 +35,8 @@ func (e *viewEnv) Sharded() bool              { return e.sharded }
 func (e *viewEnv) WallOffset() int64          { return e.wallOffset }
 func (*viewEnv) Withholds(uint8, []byte) bool { return false } // see Store.examine
 
+func (*viewEnv) Misfit(*command.Call, string, []byte) {} // the attempt has counted it
+
 // A read does not grow the state.
 func (*viewEnv) Memory() int64   { return 0 }
 func (*viewEnv) Full(int64) bool { return false }

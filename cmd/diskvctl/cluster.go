@@ -157,13 +157,16 @@ func (cr *creation) printOutcome(p *creationPlan) {
 	masters := strings.Join(cr.shardmasters, ",")
 	switch {
 	case cr.dryRun && p.Sharded:
-		cr.Printf("dry run: group %d is sharded already\n", p.Group)
+		cr.Printf("dry run: group %d is sharded already, and would store %s as the addresses of its shardmasters\n", p.Group, masters)
 	case cr.dryRun:
 		cr.Printf("dry run: the shardmasters at %s would create config 1, with all %d shards at group %d (%s)\n",
 			masters, shard.Count, p.Group, strings.Join(p.Servers, ","))
 		cr.Printf("dry run: the group would then adopt that config; no key moves, and no member restarts\n")
 	default:
 		cr.Printf("group %d is the first group of the sharded cluster with the shardmasters %s\n", p.Group, masters)
+		if len(p.Servers) == 1 {
+			cr.Printf("Add --shardmasters %s to the command line of this node. Without it, the node would begin an empty plain store after a lost disk.\n", masters)
+		}
 		cr.Printf("To add a group, start its members with --shardmasters %s and another --group, and run diskvctl init and diskvctl shard join.\n", masters)
 	}
 }

@@ -17,15 +17,16 @@ const recent = 24 * time.Hour
 
 // creationPlan is the JSON output of cluster create.
 type creationPlan struct {
-	Group        uint64   `json:"group"`
-	Servers      []string `json:"servers"`
-	Shardmasters []string `json:"shardmasters"`
-	Sharded      bool     `json:"sharded_before"`
-	Obstacles    []string `json:"obstacles"`
-	Refused      []misfit `json:"refused"`
-	Notes        []string `json:"notes"`
-	DryRun       bool     `json:"dry_run,omitempty"`
-	Done         bool     `json:"done"`
+	Group         uint64   `json:"group"`
+	Servers       []string `json:"servers"`
+	Shardmasters  []string `json:"shardmasters"`
+	Sharded       bool     `json:"sharded_before"`
+	Obstacles     []string `json:"obstacles"`
+	Refused       []misfit `json:"refused"`
+	CoveredMillis int64    `json:"covered_ms"` // the time for which all answering members have counted calls
+	Notes         []string `json:"notes"`
+	DryRun        bool     `json:"dry_run,omitempty"`
+	Done          bool     `json:"done"`
 
 	reached []string // addresses at which diskvctl may find the leader
 }
@@ -52,7 +53,7 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 	}
 	p := &creationPlan{
 		Group: first.number("group"), Shardmasters: cr.shardmasters, Sharded: first.info["service"] == "sharded", DryRun: cr.dryRun,
-		Obstacles: []string{}, Refused: []misfit{}, Notes: []string{}, reached: first.peers(),
+		Obstacles: []string{}, Refused: []misfit{}, Notes: []string{}, CoveredMillis: recent.Milliseconds(), reached: first.peers(),
 	}
 	command := append([]string{"DISKV.CLUSTER", "CHECK"}, cr.shardmasters...)
 	type answer struct {
@@ -64,7 +65,7 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 			a.stats, _ = cr.client.Ask(ctx, p.reached[i], "INFO", "commandstats") // it only adds notes
 			a.check, a.err = cr.client.Ask(ctx, p.reached[i], command...)
 		}
-		if a.err == nil && len(a.check.Elems) != 3 {
+		if a.err == nil && len(a.check.Elems) != 4 {
 			a.err = errors.New("malformed reply to DISKV.CLUSTER CHECK")
 		}
 		return a
@@ -87,6 +88,10 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 		return nil, answers[max(slices.Index(p.reached, first.address), 0)].err
 	}
 	if !p.Sharded {
+		if covered := time.Duration(p.CoveredMillis) * time.Millisecond; covered < recent {
+			p.Notes = append(p.Notes, fmt.Sprintf("this report may lack calls older than %v, because a member has started or reset its counts then", covered.Round(time.Second)))
+		}
+		p.Notes = append(p.Notes, "HELLO, INFO and CLUSTER will show a cluster, with followers as replicas; later edits of users and settings must go to each group")
 		p.Notes = append(p.Notes, notesOn(called)...)
 		if v, _ := cr.client.Ask(ctx, first.address, "CONFIG", "GET", "notify-keyspace-events"); len(v.Elems) == 2 && len(v.Elems[1].Str) > 0 {
 			p.Notes = append(p.Notes, "notify-keyspace-events is on: once further groups have joined, a subscriber gets only the events of its own group")
@@ -119,7 +124,7 @@ func (p *creationPlan) add(check client.Value) {
 		all := &p.Refused[i]
 		all.Calls, all.AgeMillis = max(all.Calls, m.Calls), min(all.AgeMillis, m.AgeMillis)
 	}
-	p.Servers = texts(check.Elems[2].Elems)
+	p.Servers, p.CoveredMillis = texts(check.Elems[2].Elems), min(p.CoveredMillis, check.Elems[3].Int)
 }
 
 func texts(values []client.Value) []string {
@@ -134,8 +139,9 @@ func texts(values []client.Value) []string {
 var differences = []struct{ commands, change string }{
 	{"scan keys dbsize randomkey flushdb flushall", "once further groups have joined, these cover only the keys of one group"},
 	{"psync sync", "each group will have a feed of its own, and every migration makes replicas take a full copy"},
-	{"move swapdb", "a sharded cluster has only database 0, and refuses these"},
-	{"sort sort_ro", "the patterns of BY and GET will need the {tag} of the sorted key"},
+	{"publish pubsub", "messages will reach all subscribers, but these will count only those of one member"},
+	{"client|list client|kill client|unblock client|pause monitor", "these will reach one member, and PAUSE and MONITOR at a leader its group"},
+	{"client|tracking", "once further groups have joined, BCAST reports only the keys of the client's own group"},
 	{"ssubscribe", "a member refuses the shard channels of other groups with MOVED"},
 }
 
@@ -144,7 +150,7 @@ func notesOn(called map[string]bool) (notes []string) {
 	for _, d := range differences {
 		names := slices.DeleteFunc(strings.Fields(d.commands), func(name string) bool { return !called[name] })
 		if len(names) > 0 {
-			notes = append(notes, fmt.Sprintf("clients have sent %s: %s", strings.ToUpper(strings.Join(names, ", ")), d.change))
+			notes = append(notes, fmt.Sprintf("clients have sent %s: %s", strings.ToUpper(strings.ReplaceAll(strings.Join(names, ", "), "|", " ")), d.change))
 		}
 	}
 	return notes

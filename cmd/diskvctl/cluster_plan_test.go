@@ -38,22 +38,36 @@ func TestClusterCreateReportsFirst(t *testing.T) {
 	c.expect("1", "MOVE", "b", "3")
 	got = create("--force")
 	require.Equal(t, cli.ExitFailure, got.status)
-	require.Regexp(t, `^obstacle: database 3 holds keys \(1\).*\n.*\nCOMMAND.*\nMSET +1 +\d+s ago +keys in several shards +a b\nnote: clients have sent DBSIZE: .*\nnote: clients have sent MOVE.*\nnote: notify-keyspace-events`, got.stdout)
+	require.Regexp(t, `^obstacle: database 3 holds keys \(1\).*\n.*\nCOMMAND.*\nMOVE +1 .* 3\nMSET +1 +\d+s ago +keys in several shards +a b\n`+
+		`note: this report may lack calls older than .*\n.*\nnote: clients have sent DBSIZE: .*\nnote: notify-keyspace-events`, got.stdout)
 	require.Contains(t, c.do("DISKV.CLUSTER", "CREATE", masters.Addrs[0]), "database 3 holds keys")
 	unchanged()
 
 	c.expect("OK", "FLUSHALL")
 	got = create("--json")
 	require.Contains(t, got.stderr, "(--force overrides)")
-	require.Equal(t, []string{"a", "b"}, parse[creationPlan](t, got).Refused[0].Example)
+	require.Equal(t, []string{"a", "b"}, parse[creationPlan](t, got).Refused[1].Example)
 	unchanged()
 	require.True(t, parse[creationPlan](t, create("--json", "--force")).Done)
 	require.Contains(t, create("--dry-run").stdout, "sharded already")
 
+	// An abandoned attempt has left these shardmasters with the same config.
 	others := inproc.StartShardmasters(t, 1, withSecret)
-	require.Contains(t, do("cluster", "create", others.Addrs[0]).stderr, "cannot change its cluster")
+	dialPlain(t, others.Addrs[0], clusterPassword).expect("1", "DISKV.SHARDS", "JOIN", "1", g.Addrs[0])
+	require.Eventually(t, func() bool {
+		s, err := others.Nodes[0].Status()
+		return err == nil && s.Standings[0].Settled == 1
+	}, patience, pollInterval)
+	require.Contains(t, do("cluster", "create", "--dry-run", others.Addrs[0]).stdout, "cannot change its cluster")
+	require.Contains(t, c.do("DISKV.CLUSTER", "CREATE", others.Addrs[0]), "cannot change its cluster")
 	late := inproc.Start(t, 1, withSecret)
 	require.Contains(t, loggedIn(t, late.Addrs[0])("cluster", "create", masters.Addrs[0]).stdout, "another group 1")
+
+	masters.Stop(0)
+	masters.Options[0].Listen += "-moved"
+	masters.Run(0)
+	require.Contains(t, do("cluster", "create", masters.Options[0].Listen).stdout, "Add --shardmasters")
+	require.Contains(t, c.do("INFO", "diskv"), "shardmasters:"+masters.Options[0].Listen)
 }
 
 func TestClusterCreateChecksBothSides(t *testing.T) {

@@ -190,7 +190,9 @@ func (d *describer) name(c *Command, args [][]byte) {
 // describeMigration describes a command that moves shards.
 func describeMigration(h *kv.MigrationCommand) (s string) {
 	switch {
-	case h.Shardmasters != nil:
+	case h.Name == "shardmasters":
+		s = "shardmasters " + strings.Join(h.Shardmasters, ",")
+	case h.Name == "convert":
 		s = "convert to " + h.Taken.Summary() + " shardmasters " + strings.Join(h.Shardmasters, ",")
 	case h.Taken != nil:
 		s = "take " + h.Taken.Summary()

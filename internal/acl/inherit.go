@@ -3,12 +3,12 @@ package acl
 import "slices"
 
 // Inherit adds the users of another group that this set lacks, as far as they fit. It returns the
-// same set if nothing changes.
+// same set if nothing changes, and the number of users without room.
 //
 // A default user that has at most a password is replaced too, because it could otherwise keep
 // rights or passwords that the other group has revoked. One without a password never replaces one
 // with a password.
-func (all *Users) Inherit(other *Users) *Users {
+func (all *Users) Inherit(other *Users) (_ *Users, left int) {
 	next, changed := all.next(), false
 	for _, theirs := range other.sorted {
 		own := all.Named(theirs.Name)
@@ -23,13 +23,15 @@ func (all *Users) Inherit(other *Users) *Users {
 		if count <= maxUsers && bytes <= maxBytes {
 			next.put(u)
 			changed = true
+		} else {
+			left++
 		}
 	}
 	next.AllChannels = all.AllChannels || other.AllChannels
 	if !changed && next.AllChannels == all.AllChannels {
-		return all
+		return all, left
 	}
-	return next
+	return next, left
 }
 
 // yieldsTo reports whether Inherit replaces a user by the one of another group.

@@ -22,9 +22,10 @@ func TestInheritedDefaultUser(t *testing.T) {
 		{">own -keys", ">theirs", ">own -keys"},
 		{"off", ">theirs", "off"},
 	} {
-		got := with(tc.own).Inherit(with(tc.theirs))
+		got, _ := with(tc.own).Inherit(with(tc.theirs))
 		require.Equal(t, with(tc.want).Get("").rules(), got.Get("").rules(), tc)
-		require.Same(t, got, got.Inherit(with(tc.theirs)))
+		again, _ := got.Inherit(with(tc.theirs))
+		require.Same(t, got, again)
 	}
 }
 
@@ -37,9 +38,11 @@ func TestInheritStaysWithinTheLimits(t *testing.T) {
 		return all
 	}
 	own, theirs := many("own"), many("their")
-	got := own.Inherit(theirs)
+	got, left := own.Inherit(theirs)
+	require.Equal(t, maxUsers-19, left)
 	require.Len(t, got.All(), maxUsers)
 	require.Equal(t, own.Version, got.Named("their0").Born, "births belong to one group")
 	require.Len(t, own.All(), maxUsers-9)
-	require.Same(t, got, got.Inherit(theirs))
+	again, _ := got.Inherit(theirs)
+	require.Same(t, got, again)
 }

@@ -13,7 +13,7 @@ import (
 var conversionHandlers = container(&kv.Spec{Name: "diskv.cluster", Arity: -2, Flags: kv.Admin | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
 	Complexity: "O(N) where N is the number of users and stored programs", Summary: "Turns a plain group into the first group of a sharded cluster."}, nil,
 	subcommand{name: "check", arity: -3, since: "0.2.0", summary: "Tells what stands against CREATE.", run: withShardmasters(checkCluster), usage: []string{
-		"CHECK <shardmaster> [<shardmaster> ...]", "    Return the obstacles, the calls that a cluster would refuse, and the group's addresses."}},
+		"CHECK <shardmaster> [<shardmaster> ...]", "    Return the obstacles, the calls that a cluster would refuse, the addresses and the covered ms."}},
 	subcommand{name: "create", arity: -3, since: "0.2.0", summary: "Gives the group to new shardmasters.", run: withShardmasters(createCluster), usage: []string{
 		"CREATE <shardmaster> [<shardmaster> ...]", "    Make this group the first one of the shardmasters. Repeat it after TRYAGAIN."}},
 	subcommand{name: "setup", arity: 5, since: "0.2.0", summary: "Returns users and settings; only members send it.", run: membersOnly(clusterSetup), usage: []string{
@@ -38,20 +38,21 @@ func withShardmasters(run func(c *client, shardmasters []string)) func(*client, 
 // checkCluster implements DISKV.CLUSTER CHECK. Each misfit has its command, reason, calls, the
 // ms since the last call, and the words of an example.
 func checkCluster(c *client, shardmasters []string) {
-	obstacles, misfits, err := c.server.router.CheckConversion(shardmasters)
+	report, err := c.server.router.CheckConversion(shardmasters)
 	if err != nil {
 		c.stopped()
 		return
 	}
-	out := resp.AppendStrings(resp.AppendArray(resp.AppendArray(nil, 3), len(obstacles)), obstacles...)
-	out = resp.AppendArray(out, len(misfits))
-	for _, m := range misfits {
+	out := resp.AppendStrings(resp.AppendArray(resp.AppendArray(nil, 4), len(report.Obstacles)), report.Obstacles...)
+	out = resp.AppendArray(out, len(report.Misfits))
+	for _, m := range report.Misfits {
 		out = resp.AppendStrings(resp.AppendArray(out, 4+len(m.Example)), m.Command, m.Reason)
 		out = resp.AppendInt(resp.AppendInt(out, m.Calls), max(time.Now().UnixMilli()-m.Last, 0))
 		out = resp.AppendStrings(out, m.Example...)
 	}
 	servers := c.server.router.OwnGroup().Servers
-	c.reply(resp.AppendStrings(resp.AppendArray(out, len(servers)), servers...))
+	out = resp.AppendStrings(resp.AppendArray(out, len(servers)), servers...)
+	c.reply(resp.AppendInt(out, report.Covered.Milliseconds()))
 }
 
 func createCluster(c *client, shardmasters []string) {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -25,26 +26,49 @@ import (
 // conversionTimeout limits the questions of one check or attempt to the shardmasters.
 const conversionTimeout = 2 * queryTimeout
 
-// CheckConversion returns the reasons why this plain group cannot become the first group of some
-// shardmasters, and the calls that it would refuse afterwards. It changes nothing.
-func (rt *Router) CheckConversion(shardmasters []string) (obstacles []string, misfits []kv.Misfit, err error) {
-	var sharded bool
+// ConversionReport is one member's view of a conversion.
+type ConversionReport struct {
+	Obstacles []string      // reasons why [Router.Convert] would refuse
+	Misfits   []kv.Misfit   // calls that the group would refuse afterwards
+	Covered   time.Duration // for which the member has counted them
+}
+
+// conversionState is the part of the group's state on which a conversion depends.
+type conversionState struct {
+	ConversionReport
+	config *shard.Config // nil: none
+	stored []string      // see [kv.Store.Shardmasters]
+	formed bool          // as a sharded group
+}
+
+func (rt *Router) conversionState() (st conversionState, err error) {
 	err = rt.node.Do(func(r *replica.Replica) {
 		store := node.StoreOf(r)
-		sharded, obstacles, misfits = store.Sharded(), store.Obstacles(), store.Misfits()
+		st.ConversionReport = ConversionReport{store.Obstacles(), store.Misfits(), store.MisfitsCover(rt.node.Uptime())}
+		st.config, st.stored, st.formed = store.Migration().Config, store.Shardmasters(), store.Sharded() && !store.Converted()
 	})
-	if err != nil || sharded {
-		return nil, nil, err
-	}
-	if own := rt.ownObstacles(shardmasters); len(own) > 0 {
-		return append(obstacles, own...), misfits, nil
+	return st, err
+}
+
+// CheckConversion is a dry run of [Router.Convert], for any member.
+func (rt *Router) CheckConversion(shardmasters []string) (ConversionReport, error) {
+	st, err := rt.conversionState()
+	if err != nil {
+		return ConversionReport{}, err
 	}
 	ctx, cancel := context.WithTimeout(rt.ctx, conversionTimeout)
 	defer cancel()
-	if _, err := rt.prepareConversion(ctx, shardmasters, false); err != nil {
-		obstacles = append(obstacles, err.Error())
+	if st.formed || st.stored != nil {
+		err = rt.checkReaddress(ctx, shardmasters, &st)
+	} else if own := rt.ownObstacles(shardmasters); len(own) > 0 {
+		st.Obstacles = append(st.Obstacles, own...)
+	} else {
+		_, err = rt.prepareConversion(ctx, shardmasters, false)
 	}
-	return obstacles, misfits, nil
+	if err != nil {
+		st.Obstacles = append(st.Obstacles, err.Error())
+	}
+	return st.ConversionReport, nil
 }
 
 // ownObstacles returns the options and users that would keep this member out of a cluster.
@@ -75,23 +99,18 @@ func (rt *Router) Convert(shardmasters []string) (refusal string) {
 	if refusal := rt.leadsNow(); refusal != "" {
 		return refusal
 	}
-	var sharded bool
-	var stored, obstacles []string
-	if err := rt.node.Do(func(r *replica.Replica) {
-		store := node.StoreOf(r)
-		sharded, stored, obstacles = store.Sharded(), store.Shardmasters(), store.Obstacles()
-	}); err != nil {
+	st, err := rt.conversionState()
+	if err != nil {
 		return "CLUSTERDOWN " + err.Error()
 	}
 	ctx, cancel := context.WithTimeout(rt.ctx, conversionTimeout)
 	defer cancel()
-	switch {
-	case !sharded:
-		refusal = rt.convertPlain(ctx, shardmasters, append(obstacles, rt.ownObstacles(shardmasters)...))
-	case stored == nil:
-		refusal = "ERR this group has formed as a part of a sharded cluster: diskvctl shard join adds it"
-	case !slices.Equal(stored, shardmasters):
-		refusal = rt.readdress(ctx, shardmasters, stored)
+	if !st.formed && st.stored == nil {
+		refusal = rt.convertPlain(ctx, shardmasters, append(st.Obstacles, rt.ownObstacles(shardmasters)...))
+	} else if err := rt.checkReaddress(ctx, shardmasters, &st); err != nil {
+		refusal = "ERR " + err.Error()
+	} else if !slices.Equal(st.stored, shardmasters) {
+		refusal = rt.execute(kv.AppendShardmasters(nil, shardmasters))
 	}
 	if refusal != "" {
 		return refusal
@@ -127,36 +146,48 @@ func (rt *Router) convertPlain(ctx context.Context, shardmasters, obstacles []st
 	case err != nil:
 		return "ERR " + err.Error()
 	}
-	if refusal = rt.logConversion(first, shardmasters); refusal == "" {
+	if refusal = rt.execute(kv.AppendConvert(nil, first, shardmasters)); refusal == "" {
 		rt.node.Logger().Info("the group is now the first one of a sharded cluster", "shardmasters", strings.Join(shardmasters, ","))
 	}
 	return refusal
 }
 
-// readdress replaces the stored addresses of the shardmasters, if those at the new ones know the group.
-func (rt *Router) readdress(ctx context.Context, shardmasters, stored []string) (refusal string) {
-	err := rt.examineMasters(ctx, shardmasters)
-	known := false
-	if err == nil {
-		known, err = rt.knownTo(ctx, shardmasters)
-	}
+// checkReaddress returns the reason why a sharded group cannot have these addresses of shardmasters.
+// An abandoned attempt leaves other shardmasters that know the group, so that alone proves nothing.
+func (rt *Router) checkReaddress(ctx context.Context, shardmasters []string, st *conversionState) error {
 	switch {
-	case err != nil:
-		return "ERR " + err.Error()
-	case !known:
-		return "ERR this group belongs to the shardmasters at " + strings.Join(stored, ",") + " already, and cannot change its cluster"
+	case st.formed:
+		return errors.New("this group has formed as a part of a sharded cluster: diskvctl shard join adds it")
+	case slices.Equal(st.stored, shardmasters):
+		return nil
 	}
-	own := rt.OwnGroup()
-	first := &shard.Config{Num: 1, Groups: []shard.Group{own}} // only its group counts in a repetition
-	for id := range first.Owner {
-		first.Owner[id] = own.ID
+	cluster, err := rt.examineMasters(ctx, shardmasters)
+	if err != nil {
+		return err
 	}
-	return rt.logConversion(first, shardmasters)
+	known, err := rt.knownTo(ctx, shardmasters)
+	if err != nil {
+		return err
+	}
+	theirs, err := rt.askPatiently(ctx, shardmasters, [][]byte{[]byte("DISKV.SHARDS"), []byte("QUERY"), strconv.AppendUint(nil, st.config.Num, 10)})
+	if err != nil {
+		return err
+	}
+	brief, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	present := rt.Shardmasters()
+	others := slices.ContainsFunc(present, func(address string) bool {
+		id, _ := rt.identify(brief, address) // they may have moved
+		return id["service"] == "shardmaster" && id["cluster_id"] != cluster
+	})
+	if !known || others || !bytes.Equal(theirs.Str, st.config.Append(nil)) {
+		return fmt.Errorf("this group belongs to the shardmasters at %s already, and cannot change its cluster", strings.Join(present, ","))
+	}
+	return nil
 }
 
-// logConversion executes [kv.AppendConvert].
-func (rt *Router) logConversion(first *shard.Config, shardmasters []string) (refusal string) {
-	command := kv.AppendConvert(nil, first, shardmasters)
+// execute sends a command through the group's log.
+func (rt *Router) execute(command []byte) (refusal string) {
 	reply := rt.await(func(r *replica.Replica, t replica.Token) { r.Submit(t, command) })
 	switch {
 	case reply.Outcome != replica.Done:
@@ -173,7 +204,7 @@ type passingError struct{ error }
 // prepareConversion returns config 1 of the shardmasters. Without join it stops before it would
 // change them, and may return nil.
 func (rt *Router) prepareConversion(ctx context.Context, shardmasters []string, join bool) (*shard.Config, error) {
-	if err := rt.examineMasters(ctx, shardmasters); err != nil {
+	if _, err := rt.examineMasters(ctx, shardmasters); err != nil {
 		return nil, err
 	}
 	c := migrate.Conversion{Group: rt.OwnGroup(), Incarnation: rt.node.Dir().Cluster()}
@@ -214,8 +245,8 @@ func (rt *Router) knownTo(ctx context.Context, shardmasters []string) (bool, err
 }
 
 // examineMasters checks that the addresses lead to all members of one group of shardmasters,
-// because the state keeps them.
-func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) error {
+// because the state keeps them. It returns their cluster id.
+func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) (cluster string, err error) {
 	identities, errs := make([]map[string]string, len(shardmasters)), make([]error, len(shardmasters))
 	var asking sync.WaitGroup
 	for i, address := range shardmasters {
@@ -223,29 +254,29 @@ func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) err
 	}
 	asking.Wait()
 	if err := cmp.Or(errs...); err != nil {
-		return err
+		return "", err
 	}
 	seen := make(map[string]string)
 	for i, id := range identities {
 		address := shardmasters[i]
 		switch {
 		case id["service"] != "shardmaster":
-			return fmt.Errorf("%s is a member of a %s group: name the processes of diskvd shardmaster", address, id["service"])
+			return "", fmt.Errorf("%s is a member of a %s group: name the processes of diskvd shardmaster", address, id["service"])
 		case strings.Trim(id["cluster_id"], "0") == "":
-			return fmt.Errorf("the shardmasters have not formed their group: run diskvctl init %s", address)
+			return "", fmt.Errorf("the shardmasters have not formed their group: run diskvctl init %s", address)
 		case id["cluster_id"] != identities[0]["cluster_id"]:
-			return fmt.Errorf("%s and %s are shardmasters of different clusters", shardmasters[0], address)
+			return "", fmt.Errorf("%s and %s are shardmasters of different clusters", shardmasters[0], address)
 		case seen[id["member"]] != "":
-			return fmt.Errorf("%s and %s are the same shardmaster", seen[id["member"]], address)
+			return "", fmt.Errorf("%s and %s are the same shardmaster", seen[id["member"]], address)
 		case id["members"] != strconv.Itoa(len(shardmasters)):
-			return fmt.Errorf("%s is one of %s shardmasters, not of %d: name all of them", address, id["members"], len(shardmasters))
+			return "", fmt.Errorf("%s is one of %s shardmasters, not of %d: name all of them", address, id["members"], len(shardmasters))
 		}
 		seen[id["member"]] = address
 	}
 	if err := rt.checkMastersLevel(ctx, shardmasters); err != nil {
-		return err
+		return "", err
 	}
-	return rt.checkMastersArchive(ctx, shardmasters)
+	return identities[0]["cluster_id"], rt.checkMastersArchive(ctx, shardmasters)
 }
 
 // checkMastersArchive refuses shardmasters that would end the backups of this group. A cluster

@@ -15,6 +15,7 @@ type setupCopy struct {
 	done      bool
 	received  []byte // nil: not yet
 	proposeAt time.Duration
+	fault     error // of the last received one
 }
 
 // CopySetups gives the mover the group's store before a step. With it, a group without shards
@@ -27,7 +28,7 @@ func (m *Mover) hasSetup(s *stream, servers []string) bool {
 	switch {
 	case c.done:
 	case m.heir == nil || !m.heir.TakesSetup():
-		*c = setupCopy{done: true}
+		return true // for now: the feature level may rise before the first shard comes
 	case c.received != nil:
 		m.proposeSetup(s)
 	case m.due(&s.ask):
@@ -55,7 +56,7 @@ func (m *Mover) askSetup(s *stream, servers []string) {
 func (m *Mover) proposeSetup(s *stream) {
 	c := &s.setup
 	command, err := m.heir.SetupCommand(c.received)
-	s.refusal = err
+	c.fault = err
 	switch {
 	case err != nil:
 		c.received = nil
@@ -66,6 +67,16 @@ func (m *Mover) proposeSetup(s *stream) {
 		m.propose(command)
 		c.proposeAt = m.now + effectTimeout
 	}
+}
+
+// refusedSetup describes a source whose users and settings the group cannot take, or returns "".
+func (m *Mover) refusedSetup() string {
+	for _, s := range m.streams {
+		if s.setup.fault != nil && m.heir.TakesSetup() {
+			return fmt.Sprintf("the shards of config %d wait for the users and settings of group %d: %v", s.config, s.from, s.setup.fault)
+		}
+	}
+	return ""
 }
 
 // AppendSetup appends the reply to DISKV.CLUSTER SETUP group lineage config. A member that has

@@ -9,6 +9,12 @@ import (
 	"diskv/shard"
 )
 
+// Reasons for [Env.Misfit].
+const (
+	OtherDatabase   = "database other than 0"
+	UntaggedPattern = "pattern without the tag of the sorted key"
+)
+
 // Env is the world of a command beyond its keys. The store has one for its own goroutine,
 // and each reader of a view has another.
 type Env interface {
@@ -21,6 +27,8 @@ type Env interface {
 
 	// Sharded reports whether the group is one of several.
 	Sharded() bool
+	// Misfit reports an argument of a call in a plain group that a sharded one would refuse.
+	Misfit(c *Call, reason string, arg []byte)
 	// WallOffset returns wall time minus log time, in ms.
 	WallOffset() int64
 	// Chance returns a new source of random numbers. For a logged command it follows from

@@ -43,6 +43,9 @@ func parseDatabaseAt(c *command.Call, i int, inCluster string) *keyspace.Databas
 	n, refusal := ParseDatabase(c.Args[i], c.Databases, c.Env.Sharded())
 	switch refusal {
 	case "":
+		if n != 0 {
+			c.Env.Misfit(c, command.OtherDatabase, c.Args[i])
+		}
 		return &c.DBs[n]
 	case command.ErrSelectSharded:
 		refusal = inCluster
@@ -100,6 +103,7 @@ func swapDatabases(c *command.Call) {
 		c.Fail(command.ErrDBIndex)
 		return
 	}
+	c.Env.Misfit(c, command.OtherDatabase, c.Args[1])
 	if a, b := &c.DBs[n[0]], &c.DBs[n[1]]; a != b && c.Spend(2*work.Vacate) {
 		c.Space.Swap(a, b)
 		c.Budget.ForgetKeys()

@@ -114,9 +114,12 @@ func parseSortQuery(c *command.Call) (q sortQuery, ok bool) {
 
 // staysIn reports whether all keys of a pattern are in one shard, because a tag precedes the star.
 func (p *sortPattern) staysIn(c *command.Call, id shard.ID) bool {
+	return !p.starred || p.tagged() && c.Spend(work.Hash*len(p.before)) && shard.Of(p.before) == id
+}
+
+func (p *sortPattern) tagged() bool {
 	_, rest, _ := bytes.Cut(p.before, []byte("{"))
-	tagged := bytes.IndexByte(rest, '}') > 0
-	return !p.starred || tagged && c.Spend(work.Hash*len(p.before)) && shard.Of(p.before) == id
+	return bytes.IndexByte(rest, '}') > 0
 }
 
 // mayFollow reports whether an option may read the keys of its pattern. If not, it fails the call.
@@ -127,6 +130,9 @@ func mayFollow(c *command.Call, option string, p *sortPattern) bool {
 	case !c.MayReadAll():
 		c.Fail("ERR " + option + " option of SORT denied due to insufficient ACL permissions.")
 	default:
+		if p.starred && (!p.tagged() || shard.Of(p.before) != c.Shard) {
+			c.Env.Misfit(c, command.UntaggedPattern, p.before)
+		}
 		return true
 	}
 	return false
