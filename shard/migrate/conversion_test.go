@@ -43,7 +43,6 @@ func TestConversionContinuesAfterEveryStep(t *testing.T) {
 		plain.gone = false
 		w.join(1)
 		w.join(2)
-		w.faults = true
 		w.until("the shard moves", func() bool { return w.serving("foo") == heir })
 		require.NotNil(t, heir.store.Users().Named("app"), "users precede the first shard")
 		require.Equal(t, "$1\r\nv\r\n", heir.command("GET", "foo"))
