@@ -53,7 +53,7 @@ func TestArchiveContinuesAcrossTheRiseOfTheLevel(t *testing.T) {
 	r.choose(2)
 	next.role = leading
 	r.work(next)
-	require.Equal(t, Status{Slot: 6}, next.Status())
+	require.Equal(t, Status{Slot: 6, Snapshots: 1}, next.Status())
 	require.EqualValues(t, 3, decodeHead(r.get(headName)).Slot)
 	require.EqualValues(t, 6, r.head())
 	require.Len(t, r.history().Segments, 2)

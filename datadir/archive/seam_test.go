@@ -60,7 +60,7 @@ func TestArchiveHealsAfterAWrongLeader(t *testing.T) {
 		next.role = leading
 		r.work(next)
 		r.work(next)
-		require.Equal(t, Status{Slot: 6}, next.Status())
+		require.Equal(t, Status{Slot: 6, Snapshots: 1}, next.Status())
 		require.EqualValues(t, 6, r.head())
 		require.Len(t, r.history().Snapshots, 1)
 		require.EqualValues(t, 6, r.restores(Target{}, 6).BaseSlot)
