@@ -53,7 +53,6 @@ func (g *chosenGroup) fixedAt(ctx context.Context, wanted []string) (same bool) 
 // reach adds the missing members, and then removes the others.
 func (g *chosenGroup) reach(ctx context.Context, wanted []string) error {
 	g.await(ctx, leaderHearing, "waiting", func() string { return "" }) // without a leader, the list may still need no change
-	added := false
 	for _, address := range wanted {
 		if slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.Address == address && m.State != placeLeaving }) {
 			continue
@@ -61,7 +60,6 @@ func (g *chosenGroup) reach(ctx context.Context, wanted []string) error {
 		if _, err := g.order(ctx, "ADD", address); err != nil {
 			return err
 		}
-		added = true
 	}
 	for surplus := g.list.without(wanted); len(surplus) > 0; surplus = g.list.without(wanted) {
 		if err := g.removeSurplus(ctx, &surplus[0], wanted); err != nil {
@@ -69,7 +67,7 @@ func (g *chosenGroup) reach(ctx context.Context, wanted []string) error {
 		}
 	}
 	pending := func() string { return g.list.unfit(wanted, false) }
-	if added && g.wait > 0 {
+	if g.list.joins(wanted) && g.wait > 0 {
 		if state, done := g.await(ctx, g.wait, "waiting", pending); !done {
 			return cli.ExitError{Status: exitUnsettled, Err: fmt.Errorf("the new members keep their places, but %s; see diskvctl member list", state)}
 		}
@@ -80,7 +78,7 @@ func (g *chosenGroup) reach(ctx context.Context, wanted []string) error {
 // removeSurplus removes a member, if those that stay can do without it.
 func (g *chosenGroup) removeSurplus(ctx context.Context, m *listedMember, wanted []string) error {
 	limit := leaderHearing
-	if slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.State == placeJoining && slices.Contains(wanted, m.Address) }) {
+	if g.list.joins(wanted) {
 		limit = max(limit, g.wait)
 	}
 	if m.State == placeVoter {
@@ -90,6 +88,11 @@ func (g *chosenGroup) removeSurplus(ctx context.Context, m *listedMember, wanted
 	}
 	_, err := g.order(ctx, "REMOVE", strconv.Itoa(m.ID), m.Address)
 	return err
+}
+
+// joins reports whether a member at one of the addresses does not count yet.
+func (l *memberList) joins(addresses []string) bool {
+	return slices.ContainsFunc(l.Members, func(m listedMember) bool { return m.State == placeJoining && slices.Contains(addresses, m.Address) })
 }
 
 // without returns the members at other addresses. Those that are not up to date come first, because
