@@ -18,11 +18,17 @@ func (c *Core) onPrepare(from ReplicaID, m Prepare) {
 	if m.Ballot.Replica != from {
 		return // a ballot belongs to one replica
 	}
+	// A candidate that lacks released slots will stand down. If it postponed the election of this
+	// replica, which is able to lead, lagging members with faster timers could do so for ever.
+	due, hopeless := c.electionAt, m.From < c.window.first && c.role != Leader
 	if c.promised.Less(m.Ballot) {
 		c.becomeFollower()
 		c.promise(m.Ballot)
 	}
 	c.resetElectionTimer()
+	if hopeless {
+		c.electionAt = due
+	}
 	if p := c.promisePage(m); !c.onItsWay(p) {
 		c.sendAfterSync(from, p)
 	}

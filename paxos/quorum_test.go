@@ -134,3 +134,17 @@ func TestLargePageIsNotSentWithEveryQuestion(t *testing.T) {
 	require.Equal(t, 1, sent(1, Ballot{3, 2}, 1), "another candidacy")
 	require.Equal(t, Follower, c.Role(), "the receiver starts no election")
 }
+
+// Lagging members may elect each other as candidates again and again. Each stands down, so a member
+// with the missing slots must get its turn, however slow its timer is.
+func TestHopelessCandidatePostponesNoElection(t *testing.T) {
+	for from, want := range map[Slot]Role{1: PreCandidate, 6: Follower} {
+		c := testCore(t, 5)
+		c.InstallSnapshot(5, Ballot{1, 1}, Vector{})
+		for round := uint64(2); round < 10 && c.Role() == Follower; round++ {
+			step(c, 1, Prepare{Ballot: Ballot{round, 1}, From: from})
+			c.Tick(time.Duration(round) * 100 * time.Millisecond)
+		}
+		require.Equal(t, want, c.Role(), "a candidate that asks from slot %d", from)
+	}
+}

@@ -26,6 +26,7 @@ var (
 	changeSeedsFlag = flag.Int("sim.changeseeds", defaultChanges, "how many short seeds to run whose members change")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
+	changingFlag    = flag.Bool("sim.changing", false, "skip the seeds whose members never change")
 	allFlag         = flag.Bool("sim.all", false, "go on after a seed that failed")
 	verboseFlag     = flag.Bool("sim.v", false, "with -sim.seed: tell everything that happens")
 )
@@ -103,6 +104,9 @@ func run(t *testing.T, o Options, seeds int) {
 			for i := next.Add(1); i <= int64(seeds) && (*allFlag || !t.Failed()); i = next.Add(1) {
 				o := o
 				o.Seed = *firstFlag + uint64(i) - 1
+				if w := (world{seed: o.Seed, light: o.Light, changes: o.Changes}); *changingFlag && !w.changesMembers() {
+					continue
+				}
 				res := Run(o)
 				if o.Changes && res.Err == nil && res.Marks[votersChanged] == 0 {
 					res.Err = fmt.Errorf("seed %d: the voters have not changed", o.Seed)
@@ -144,7 +148,7 @@ func run(t *testing.T, o Options, seeds int) {
 	} else if o.Source {
 		enough = defaultSource
 	}
-	if seeds >= enough && *opsFlag >= defaultOps && !t.Failed() {
+	if seeds >= enough && *opsFlag >= defaultOps && !*changingFlag && !t.Failed() {
 		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", seeds)
 	}
 }

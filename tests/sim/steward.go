@@ -60,6 +60,9 @@ func (s *steward) drawOrder() {
 		n = leader
 	}
 	o := s.newOrder(n, s.drawChange(n))
+	if o.Kind == replica.MoveMember && len(s.openOrders()) > 0 {
+		return // the place may have another machine by then
+	}
 	if o.Kind != replica.RemoveMember && o.Address != "" && !s.hasRoom() || !w.mayOrder(o) {
 		return
 	}
