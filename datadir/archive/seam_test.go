@@ -86,7 +86,7 @@ func TestRestartedLeaderTrustsNoUnknownHead(t *testing.T) {
 		require.NoError(t, next.flush(t.Context()))
 		require.Error(t, next.Status().Err)
 		r.work(next)
-		require.Equal(t, Status{Slot: 5}, next.Status())
+		require.Equal(t, Status{Slot: 5, Snapshots: 1}, next.Status())
 		require.EqualValues(t, 5, r.restores(Target{}, 5).BaseSlot)
 	})
 }
@@ -106,7 +106,7 @@ func TestSnapshotOfAWrongLeaderIsReplaced(t *testing.T) {
 	next.doubted = 3
 	require.ErrorIs(t, next.Status().Err, errDiverged)
 	r.work(next)
-	require.Equal(t, Status{Slot: 4}, next.Status())
+	require.Equal(t, Status{Slot: 4, Snapshots: 1}, next.Status())
 	r.restores(Target{}, 4)
 	h := r.history()
 	require.ErrorContains(t, h.Verify(t.Context(), nil), h.Snapshots[0].name()+" is damaged: it has the state of a member that differed")
@@ -127,7 +127,7 @@ func TestOneSnapshotSettlesADoubtInAnIdleGroup(t *testing.T) {
 		r.work(w)
 	}
 	require.Equal(t, 1, puts)
-	require.Equal(t, Status{Slot: 3}, w.Status())
+	require.Equal(t, Status{Slot: 3, Snapshots: 1}, w.Status())
 }
 
 func TestMemberThatDiffersSaysSoAndLeavesNoLastWord(t *testing.T) {

@@ -87,7 +87,7 @@ func TestLongOutageLeavesAVisibleGap(t *testing.T) {
 		r.refuses(Target{}, "give --at 2")
 		r.restores(Target{Slot: 2}, 2)
 		r.work(w)
-		require.Equal(t, Status{Slot: 42, Gaps: 1}, w.Status())
+		require.Equal(t, Status{Slot: 42, Gaps: 1, Snapshots: 1}, w.Status())
 		r.choose(1)
 		r.work(w)
 		r.covers(1, 2, 42, 43)
@@ -107,7 +107,7 @@ func TestArchiveBeginsLateOrIsErased(t *testing.T) {
 		r.choose(1)
 		r.work(w)
 		r.covers(4, 4)
-		require.Equal(t, Status{Slot: 4}, w.Status())
+		require.Equal(t, Status{Slot: 4, Snapshots: 2}, w.Status())
 	})
 }
 
