@@ -104,7 +104,7 @@ explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep
 
 scenarios: ## run the scripted failures of real processes TIMES (1) times; RUN=regexp, KILLS=n
-	$(PROGRESS) $(GO) test ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.kills=$(KILLS)
+	$(PROGRESS) $(GO) test ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
 
 crashreplay: build ## run five real processes into every kind of fault for DURATION (2m), SEED=n repeats a schedule
 	$(BIN)/crashreplay run --scenario $(SCENARIO) --members 5 --duration $(DURATION) $(if $(SEED),--seed $(SEED))

@@ -50,6 +50,9 @@
 // in such a sharded cluster the client accepts a new group unless that group's
 // addresses of the known groups lead elsewhere.
 //
+// The client asks for the members every 10 seconds, and after a failure. So it follows changes of
+// the members, unless all that it knows are gone within that time.
+//
 // Goroutines share a few connections to each member, and their commands travel
 // together. [Options.MaxReplyBytes] limits the memory for a reply.
 // [Client.Close] leaves no goroutine behind.

@@ -20,6 +20,7 @@ import (
 // and repeats nothing. Any error or unexpected reply fails the test.
 type application struct {
 	t        *testing.T
+	name     string // is part of its keys, and is its channel
 	commands *process.Conn
 	waiters  []*process.Conn // by tag; each is in one BLPOP from start to finish
 	rounds   atomic.Int64
@@ -30,19 +31,18 @@ type application struct {
 // appTags are hash tags whose shards lie in different quarters.
 var appTags = []string{"{a}", "{b}", "{c}", "{d}"}
 
-const appChannel = "news"
-
 // startApplication connects an application to a member.
 func startApplication(t *testing.T, m *process.Member) *application {
 	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
-	a := &application{t: t, commands: dial(t, m), stop: stop}
+	a := &application{t: t, name: m.Name, commands: dial(t, m), stop: stop}
 	worker, subscriber := dial(t, m), dial(t, m)
-	_, err := subscriber.Do("SUBSCRIBE", appChannel)
+	_, err := subscriber.Do("SUBSCRIBE", a.name)
 	require.NoError(t, err)
-	for _, tag := range appTags {
+	for i := range appTags {
+		prefix := a.prefix(i)
 		c := dial(t, m)
-		require.NoError(t, c.Send("BLPOP", tag+"last", "0"))
+		require.NoError(t, c.Send("BLPOP", prefix+"last", "0"))
 		a.waiters = append(a.waiters, c)
 	}
 	a.running.Go(func() {
@@ -58,24 +58,27 @@ func startApplication(t *testing.T, m *process.Member) *application {
 	return a
 }
 
+// prefix returns the start of the keys of a round.
+func (a *application) prefix(round int) string { return appTags[round%len(appTags)] + a.name + ":" }
+
 // round uses each kind of request once. All replies follow from the number of the round.
 func (a *application) round(worker, subscriber *process.Conn) error {
 	round := int(a.rounds.Load())
-	tag, before, n := appTags[round%len(appTags)], round/len(appTags), strconv.Itoa(round)
+	prefix, before, n := a.prefix(round), round/len(appTags), strconv.Itoa(round)
 	count := func(i int) string { return strconv.Itoa(3*before + i) }
-	if err := worker.Send("BLPOP", tag+"jobs", "0"); err != nil {
+	if err := worker.Send("BLPOP", prefix+"jobs", "0"); err != nil {
 		return err
 	}
 	for _, batch := range [][]struct{ command, reply string }{
-		{{"SET " + tag + "value " + n, "OK"}},
-		{{"GET " + tag + "value", n}},
-		{{"INCR " + tag + "count", count(1)}, {"GET " + tag + "count", count(1)}, {"INCR " + tag + "count", count(2)}, {"GET " + tag + "value", n}},
+		{{"SET " + prefix + "value " + n, "OK"}},
+		{{"GET " + prefix + "value", n}},
+		{{"INCR " + prefix + "count", count(1)}, {"GET " + prefix + "count", count(1)}, {"INCR " + prefix + "count", count(2)}, {"GET " + prefix + "value", n}},
 		{
-			{"MULTI", "OK"}, {"INCR " + tag + "count", "QUEUED"}, {"RPUSH " + tag + "rounds " + n, "QUEUED"},
+			{"MULTI", "OK"}, {"INCR " + prefix + "count", "QUEUED"}, {"RPUSH " + prefix + "rounds " + n, "QUEUED"},
 			{"EXEC", fmt.Sprint(count(3), " ", before+1)},
 		},
-		{{"RPUSH " + tag + "jobs " + n, "1"}},
-		{{"PUBLISH " + appChannel + " " + n, "1"}},
+		{{"RPUSH " + prefix + "jobs " + n, "1"}},
+		{{"PUBLISH " + a.name + " " + n, "1"}},
 	} {
 		var lines strings.Builder
 		for _, request := range batch {
@@ -90,13 +93,13 @@ func (a *application) round(worker, subscriber *process.Conn) error {
 			}
 		}
 	}
-	if err := expect(worker, tag+"jobs "+n); err != nil {
+	if err := expect(worker, prefix+"jobs "+n); err != nil {
 		return fmt.Errorf("BLPOP: %w", err)
 	}
 	if err := subscriber.SendRaw("", 1); err != nil {
 		return err
 	}
-	return expect(subscriber, "message "+appChannel+" "+n)
+	return expect(subscriber, "message "+a.name+" "+n)
 }
 
 func expect(c *process.Conn, want string) error {
@@ -134,15 +137,16 @@ func (a *application) finish() {
 	a.await()
 	a.stop()
 	a.running.Wait()
-	for i, tag := range appTags {
+	for i := range appTags {
+		prefix := a.prefix(i)
 		var want []string
 		for round := i; round < int(a.rounds.Load()); round += len(appTags) {
 			want = append(want, strconv.Itoa(round))
 		}
-		require.NoError(a.t, a.commands.Send("LRANGE", tag+"rounds", "0", "-1"))
+		require.NoError(a.t, a.commands.Send("LRANGE", prefix+"rounds", "0", "-1"))
 		require.NoError(a.t, expect(a.commands, strings.Join(want, " ")))
-		_, err := a.commands.Do("RPUSH", tag+"last", "job")
+		_, err := a.commands.Do("RPUSH", prefix+"last", "job")
 		require.NoError(a.t, err)
-		require.NoError(a.t, expect(a.waiters[i], tag+"last job"))
+		require.NoError(a.t, expect(a.waiters[i], prefix+"last job"))
 	}
 }

@@ -21,6 +21,7 @@ import (
 var (
 	seed  = flag.Uint64("scenarios.seed", 0, "seed of all random choices; 0 selects a random one")
 	kills = flag.Int("scenarios.kills", 3, "number of times that a test kills the leader")
+	all   = flag.Bool("scenarios.all", false, "also run the scenarios that make test omits")
 )
 
 func TestMain(m *testing.M) {
@@ -46,6 +47,15 @@ func reserveProcessor(t *testing.T) {
 	t.Helper()
 	processors <- struct{}{}
 	t.Cleanup(func() { <-processors })
+}
+
+// extra marks a parallel scenario that only make scenarios runs.
+func extra(t *testing.T) {
+	t.Helper()
+	if !*all {
+		t.Skip("needs -scenarios.all")
+	}
+	t.Parallel()
 }
 
 const patience = process.Patience

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/client"
 	"diskv/tests/process"
+	"diskv/tests/process/workload"
 )
 
 // password is that of the groups with a cluster secret.
@@ -22,19 +25,52 @@ type operator struct {
 	g         *process.Group
 	programs  process.Programs
 	variables []string
+	client    *client.Client // of the load
 }
 
 func newOperator(t *testing.T, g *process.Group, password string) *operator {
 	t.Helper()
 	p, err := programs()
 	require.NoError(t, err)
-	return &operator{t: t, g: g, programs: p, variables: []string{"DISKV_PASSWORD=" + password}}
+	o := &operator{t: t, g: g, programs: p}
+	if password != "" {
+		o.variables = []string{"DISKV_PASSWORD=" + password}
+	}
+	return o
 }
 
-// try runs diskvctl with the addresses of the present members.
-func (o *operator) try(format string, args ...any) (string, error) {
+// startLoad starts a load whose client hears of new members at once. By itself it asks every 10
+// seconds, and a test may remove all members that it knows within that time.
+func (o *operator) startLoad() *workload.TestLoad {
+	o.t.Helper()
+	o.client = o.g.Client(o.t)
+	return workload.StartTest(o.t, o.client, 8)
+}
+
+// introduce waits until the client of the load knows a new member.
+func (o *operator) introduce(m *process.Member) {
+	o.t.Helper()
+	if o.client == nil {
+		return
+	}
+	require.Eventually(o.t, func() bool {
+		groups, _ := o.client.Groups(o.t.Context())
+		return slices.ContainsFunc(groups, func(g client.Group) bool { return slices.Contains(g.Members, m.Public) })
+	}, patience, 10*time.Millisecond)
+}
+
+// try runs diskvctl with the addresses of the present members. It repeats a command that a busy
+// machine has not answered in time.
+func (o *operator) try(format string, args ...any) (out string, err error) {
 	line := fmt.Sprintf("diskvctl --timeout 1m --addr %s ", strings.Join(o.g.Public, ",")) + fmt.Sprintf(format, args...)
-	return o.programs.RunWith(o.t.Context(), o.variables, line)
+	_ = process.Await(o.t.Context(), "an answer", func() error { // err has the result
+		out, err = o.programs.RunWith(o.t.Context(), o.variables, line)
+		if err != nil && strings.Contains(err.Error(), context.DeadlineExceeded.Error()) {
+			return err
+		}
+		return nil
+	})
+	return out, err
 }
 
 func (o *operator) do(format string, args ...any) string {
@@ -60,6 +96,9 @@ func (o *operator) add(n int) []*process.Member {
 	o.t.Helper()
 	added, err := o.g.Add(o.t.Context(), n)
 	require.NoError(o.t, err)
+	for _, m := range added {
+		o.introduce(m)
+	}
 	return added
 }
 
@@ -68,6 +107,7 @@ func (o *operator) replace(dead *process.Member) *process.Member {
 	m, err := o.g.Replace(o.t.Context(), dead)
 	require.NoError(o.t, err)
 	require.Equal(o.t, dead.Index, m.Index)
+	o.introduce(m)
 	return m
 }
 
