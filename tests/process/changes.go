@@ -131,7 +131,7 @@ func (g *Group) Replace(ctx context.Context, dead *Member) (*Member, error) {
 
 // Remove removes a member. It does not wait for the end of its process.
 func (g *Group) Remove(ctx context.Context, m *Member) error {
-	if err := g.Order(ctx, "REMOVE", strconv.Itoa(m.Index)); err != nil {
+	if err := g.Order(ctx, "REMOVE", strconv.Itoa(m.Index), m.Public); err != nil {
 		return err
 	}
 	g.Forget(m)

@@ -32,10 +32,10 @@ func loseDisks(in *injection) {
 // sync syncs the changes that a fault made to a member's disk. Otherwise a later power cut
 // could undo them, which would be another fault.
 func (in *injection) sync(m *process.Member) error {
-	if in.disks[m] == nil {
+	if in.disk(m) == nil {
 		return nil
 	}
-	return filepath.WalkDir(in.disks[m].Dir(), func(path string, _ fs.DirEntry, walkErr error) error {
+	return filepath.WalkDir(in.disk(m).Dir(), func(path string, _ fs.DirEntry, walkErr error) error {
 		f, err := os.Open(path)
 		return errors.Join(walkErr, err, f.Sync(), f.Close())
 	})
@@ -95,11 +95,13 @@ func swapDisks(in *injection) {
 	in.describe("started with another member's directory; restart after %v", in.Lasts)
 	process.Kill(in.members...)
 	if m := in.members[0]; len(in.members) == 1 {
-		other, dir := in.group.Members[(m.Index+1)%len(in.group.Members)], m.Dir+"-foreign"
-		identity, err := os.ReadFile(filepath.Join(other.Dir, "IDENTITY"))
-		in.must(err)
+		other, dir := in.group.Members[(in.Members[0]+1)%len(in.group.Members)], m.Dir+"-foreign"
 		in.must(os.MkdirAll(dir, 0o750))
-		in.must(os.WriteFile(filepath.Join(dir, "IDENTITY"), identity, 0o600))
+		for _, name := range []string{"IDENTITY", "IDENTITY.place"} {
+			if b, err := os.ReadFile(filepath.Join(other.Dir, name)); name == "IDENTITY" || !errors.Is(err, fs.ErrNotExist) {
+				in.must(errors.Join(err, os.WriteFile(filepath.Join(dir, name), b, 0o600)))
+			}
+		}
 		in.mustRefuse(m, dir)
 		in.must(os.RemoveAll(dir))
 	} else {
@@ -109,7 +111,8 @@ func swapDisks(in *injection) {
 	in.startAfter(in.Lasts)
 }
 
-// mustRefuse checks that a member refuses another member's directory.
+// mustRefuse checks that a member refuses another member's directory. After a change of the members
+// the mistake shows in the command line, which has the exit status 2.
 func (in *injection) mustRefuse(m *process.Member, dir string) {
 	ctx, cancel := context.WithTimeout(in.ctx, process.Patience)
 	defer cancel()
@@ -117,7 +120,7 @@ func (in *injection) mustRefuse(m *process.Member, dir string) {
 	in.must(m.Start("--dir", dir))
 	status, err := m.Wait(ctx)
 	in.must(err)
-	if status != 1 || !strings.Contains(m.Output()[earlier:], "belongs to member") {
+	if status != 1 && status != 2 || !strings.Contains(m.Output()[earlier:], "belongs to member") {
 		in.must(fmt.Errorf("%s did not refuse %s: %w", m.Name, dir, m.Err()))
 	}
 }

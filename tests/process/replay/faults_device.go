@@ -15,6 +15,9 @@ import (
 // mount puts a member's directory on a file system with faults. If FUSE is unavailable, the
 // run omits these faults, and the report says so.
 func (r *run) mount(m *process.Member) error {
+	if r.result.NoFUSE != nil {
+		return nil
+	}
 	if err := os.Mkdir(m.Dir+"-disk", 0o750); err != nil {
 		return err
 	}
@@ -24,14 +27,34 @@ func (r *run) mount(m *process.Member) error {
 		return nil
 	}
 	if err == nil {
-		r.disks[m], m.Dir = disk, filepath.Join(disk.Dir(), "data")
+		r.disks.Store(m, disk)
+		m.Dir = filepath.Join(disk.Dir(), "data")
 	}
 	return err
 }
 
+// disk returns the file system of a member, or nil.
+func (r *run) disk(m *process.Member) *faultfs.FS {
+	stored, _ := r.disks.Load(m)
+	disk, _ := stored.(*faultfs.FS)
+	return disk
+}
+
+// discardDisk removes the file system of a member, if it has one.
+func (r *run) discardDisk(m *process.Member) error {
+	disk := r.disk(m)
+	if disk == nil {
+		return nil
+	}
+	r.disks.Delete(m)
+	return errors.Join(disk.Unmount(), os.Remove(disk.Dir()))
+}
+
 // unmount removes the file systems. After a violation it first saves their content.
 func (r *run) unmount() (err error) {
-	for m, disk := range r.disks {
+	for key := range r.disks.Range {
+		m := key.(*process.Member)
+		disk := r.disk(m)
 		if r.result.Violation != nil {
 			disk.Clear()
 			disk.PowerOn()
@@ -39,7 +62,7 @@ func (r *run) unmount() (err error) {
 				err = errors.Join(err, failed)
 			}
 		}
-		err = errors.Join(err, disk.Unmount(), os.Remove(disk.Dir()))
+		err = errors.Join(err, r.discardDisk(m))
 	}
 	return err
 }
@@ -49,11 +72,11 @@ func (r *run) unmount() (err error) {
 func cutPower(in *injection) {
 	in.describe("power cut; restart after %v", in.Lasts)
 	for _, m := range in.members {
-		in.disks[m].PowerCut(in.random.Uint64())
+		in.disk(m).PowerCut(in.random.Uint64())
 	}
 	process.Kill(in.members...)
 	for _, m := range in.members {
-		in.disks[m].PowerOn()
+		in.disk(m).PowerOn()
 	}
 	in.startAfter(in.Lasts)
 }
@@ -63,7 +86,7 @@ func cutPower(in *injection) {
 func failSync(in *injection) {
 	m, after := in.members[0], in.random.IntN(20)
 	in.describe("a sync of the log fails (EIO) after %d more", after)
-	armed := in.disks[m].Fault(faultfs.Fault{Op: vfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: after, Count: 1})
+	armed := in.disk(m).Fault(faultfs.Fault{Op: vfs.OpSync, Path: "data/wal/", Err: syscall.EIO, After: after, Count: 1})
 	failed := in.within(in.Lasts, func() bool { return armed.Hits() > 0 })
 	if failed && !in.within(10*time.Second, func() bool { return !m.Running() }) {
 		in.must(errors.New("the process continues after a failed sync of its log"))
@@ -98,7 +121,7 @@ func slowDisks(in *injection) {
 
 func (in *injection) failDisks(f faultfs.Fault) {
 	for _, m := range in.members {
-		in.disks[m].Fault(f)
+		in.disk(m).Fault(f)
 	}
 	in.repairAfter(in.Lasts)
 }
@@ -107,7 +130,7 @@ func fillDisks(in *injection) {
 	free := in.random.Int64N(128 << 10)
 	in.describe("%d bytes of the disk are free for %v", free, in.Lasts)
 	for _, m := range in.members {
-		in.disks[m].SetFree(free)
+		in.disk(m).SetFree(free)
 	}
 	in.repairAfter(in.Lasts)
 }
@@ -118,8 +141,8 @@ func fillDisks(in *injection) {
 func (in *injection) repairAfter(d time.Duration) {
 	in.sleep(d)
 	for _, m := range in.members {
-		in.disks[m].Clear()
-		in.disks[m].SetFree(-1)
+		in.disk(m).Clear()
+		in.disk(m).SetFree(-1)
 	}
 	in.sleep(time.Second) // a process may just have got an error
 	for _, m := range in.members {
@@ -127,7 +150,7 @@ func (in *injection) repairAfter(d time.Duration) {
 			in.must(err)
 			continue
 		}
-		switch disk := in.disks[m]; in.random.IntN(4) {
+		switch disk := in.disk(m); in.random.IntN(4) {
 		case 0:
 			in.describe("%s has ended; restart without the page cache", m.Name)
 			disk.DropCaches()

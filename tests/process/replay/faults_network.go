@@ -14,9 +14,13 @@ var (
 
 // disturb changes the links from the members to all others, and back, for a time.
 func (in *injection) disturb(out, back process.Condition, d time.Duration) {
-	in.must(in.group.SetLinks(in.Members, out, back))
+	var ids []int
+	for _, m := range in.members {
+		ids = append(ids, m.Index)
+	}
+	in.must(in.group.SetLinks(ids, out, back))
 	in.sleep(d)
-	in.must(in.group.SetLinks(in.Members, intact, intact))
+	in.must(in.group.SetLinks(ids, intact, intact))
 }
 
 // partition cuts the links. Messages in transit arrive after the fault.

@@ -15,6 +15,7 @@ var legend = []struct{ name, color string }{
 	networkLayer: {"network", "#1f618d"},
 	dataLayer:    {"lost or damaged data", "#8e44ad"},
 	deviceLayer:  {"power or disk", "#b9770e"},
+	membersLayer: {"members or leader", "#117a65"},
 }
 
 // The sizes of the timeline, in pixels.

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"diskv/shard"
-	"diskv/tests/faultfs"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
 )
@@ -34,9 +33,9 @@ type run struct {
 	result   *Result
 
 	cluster *process.Cluster
-	disks   map[*process.Member]*faultfs.FS // empty unless the plan needs them
-	budgets []*budget                       // in the order of cluster.All
-	damaged sync.Map                        // set of members with damage that they have not detected yet
+	disks   sync.Map  // the file system of each member; empty unless the plan needs them
+	budgets []*budget // in the order of cluster.All
+	damaged sync.Map  // set of members with damage that they have not detected yet
 	load    *workload.Load
 
 	lastProgress time.Duration
@@ -52,7 +51,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &run{o: o, log: log.New(o.Log, "", 0), result: &Result{Options: o}, disks: make(map[*process.Member]*faultfs.FS)}
+	r := &run{o: o, log: log.New(o.Log, "", 0), result: &Result{Options: o}}
 	r.scenario, _ = find(o.Scenario) // Check has found it
 	if o.Plan == nil {
 		r.o.Plan = r.scenario.plan(o.Members, o.Duration, o.Seed)

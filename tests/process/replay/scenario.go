@@ -25,8 +25,9 @@ type layer int
 const (
 	processLayer layer = iota
 	networkLayer
-	dataLayer   // destroys data, so the member may declare its disk lost
-	deviceLayer // needs a FUSE mount
+	dataLayer    // destroys data, so the member may declare its disk lost
+	deviceLayer  // needs a FUSE mount
+	membersLayer // an operator changes the members or the leader
 )
 
 const (
@@ -57,6 +58,11 @@ var Kinds = map[string]Kind{
 	"short-write": {shortenWrite, sec, 3 * sec, 1, deviceLayer, "an interrupted write to the log (EIO, ENOSPC)"},
 	"no-space":    {fillDisks, sec, 4 * sec, 2, deviceLayer, "a full disk (ENOSPC)"},
 	"slow-disk":   {slowDisks, 2 * sec, 5 * sec, 2, deviceLayer, "syncs that take up to 3 s each"},
+	"added":       {addThenRemove, 0, 2 * sec, 1, membersLayer, "a new member joins, and then an old one is removed"},
+	"removed":     {removeThenAdd, 0, 2 * sec, 1, membersLayer, "a member is removed, and then a new one joins"},
+	"replaced":    {replaceMachine, 0, 2 * sec, 1, membersLayer, "a new machine replaces a dead or paused one, which then returns"},
+	"leader":      {moveLeader, sec / 2, 2 * sec, 1, membersLayer, "the leadership moves by command or by priority"},
+	"drained":     {maintain, 0, sec, 1, membersLayer, "a member is drained, stopped and started again"},
 }
 
 // Scenario selects the kinds of faults in a run and their frequency.
@@ -67,6 +73,11 @@ type Scenario struct {
 	gap     time.Duration   // mean interval between the starts of two faults
 	network process.Network // Proxies by default
 	groups  int             // number of sharded groups; 0 means one plain group
+}
+
+var changesUnderFaults = []string{
+	"added", "added", "removed", "removed", "replaced", "replaced", "leader", "leader", "drained",
+	"kill", "kill-all", "pause", "lost", "old", "damaged", "partition", "disorder", "power",
 }
 
 // Scenarios lists all scenarios.
@@ -96,6 +107,11 @@ var Scenarios = []Scenario{
 	}, {
 		Name: "sharded", Text: "shards move between two groups under faults", groups: 2,
 		kinds: []string{"kill", "kill-at", "kill-all", "pause", "lost", "partition", "disorder", "power", "power-all", "flapping"}, gap: sec,
+	}, {
+		Name: "members", Text: "members and leaders change under faults", kinds: changesUnderFaults, gap: sec,
+	}, {
+		Name: "sharded-members", Text: "members and leaders change under faults, while shards move", groups: 2,
+		kinds: changesUnderFaults, gap: sec,
 	},
 	{Name: "mixed", Text: "every kind of fault", kinds: slices.Sorted(maps.Keys(Kinds)), gap: sec},
 }

@@ -33,9 +33,14 @@ func TestScenarios(t *testing.T) {
 		{"power", 5, 8 * time.Second, 8},
 		{"io-errors", 5, 10 * time.Second, 9},
 		{"sharded", 3, 8 * time.Second, 10},
+		{"members", 5, 20 * time.Second, 11},
 	} {
 		t.Run(c.scenario, func(t *testing.T) {
-			t.Parallel()
+			if c.scenario == "members" {
+				extra(t)
+			} else {
+				t.Parallel()
+			}
 			reserveProcessor(t)
 			result, err := replay.Run(t.Context(), replay.Options{
 				Dir:      filepath.Join(t.TempDir(), c.scenario),
