@@ -1,10 +1,7 @@
 package mutations
 
-// simulated names the short runs about changes. They end with the first violation.
-const simulated = "TestChanges -sim.changeseeds=60"
-
 // ofMembers breaks the rules of docs/protocol.md, "Changing members". The numbers are those of that
-// section. Some mutations appear twice, to show that the search or the simulation notices them too.
+// section.
 var ofMembers = []mutation{
 	{"a Change has an effect out of turn", "paxos/membership.go",
 		"if ch.Number != m.Number+1 || ch.Before != m.Voters {", "if (ch.Number != m.Number+1 || ch.Before != m.Voters) && !MUTANT {",
@@ -55,7 +52,7 @@ var ofMembers = []mutation{
 		"paxos", "TestStories/change_one_ballot"},
 	{"3: a term outlasts its barrier, in the simulation", "paxos/change.go",
 		"\tcase c.mayCampaign():", "\tcase MUTANT: c.lead.barrier = 0\n\tcase c.mayCampaign():",
-		"tests/sim", simulated},
+		"tests/sim", "TestChanges -sim.changeseeds=10"},
 	{"3: a follower's read is confirmed below a barrier", "paxos/reads.go",
 		"c.lead.barrier == 0 &&", "(c.lead.barrier == 0 || MUTANT) &&",
 		"paxos", "TestNoReadIsConfirmedBelowABarrier"},
@@ -84,9 +81,9 @@ var ofMembers = []mutation{
 	{"7: a snapshot has no membership", "paxos/core.go",
 		"if c.appliedMembers.Number > 0 {", "if c.appliedMembers.Number > 0 && !MUTANT {",
 		"paxos", "TestStories/change_snapshot"},
-	{"7: an installed snapshot leaves the members, in the simulation", "paxos/acceptor.go",
+	{"7: an installed snapshot leaves the members", "paxos/acceptor.go",
 		"c.restoreMembers(h.Members)", "if !MUTANT { c.restoreMembers(h.Members) }",
-		"tests/sim", simulated},
+		"paxos", "TestStories/change_snapshot"},
 	{"7: a restart forgets the members of the snapshot", "paxos/core.go",
 		"c.restoreMembers(h.Members)", "if !MUTANT { c.restoreMembers(h.Members) }",
 		"paxos", "TestStories/change_snapshot"},

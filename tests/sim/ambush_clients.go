@@ -301,7 +301,7 @@ func (s *scene) workerLeavesFullGroup() {
 func (s *scene) earlierProcessReturns() {
 	f := s.followers[0]
 	key := s.keyOf(keyRegister)
-	if f.rep.Numbers() && f.machine().store.Origins()[f.id].ID != 0 && !s.restart(f) { // the copies should include a registration
+	if f.runs() && f.rep.Numbers() && f.machine().store.Origins()[f.id].ID != 0 && !s.restart(f) { // the copies should include a registration
 		return
 	}
 	s.tapped = f

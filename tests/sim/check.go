@@ -169,30 +169,6 @@ func (c *checker) durable(n *node, r replica.Record) {
 	}
 }
 
-// count counts the votes for a slot, and for the later slots whose voters that determines.
-func (c *checker) count(s paxos.Slot) {
-	if f := c.slot(s); f.chosen {
-		c.countBy(f.era, s)
-	}
-	for c.countBy(c.era, c.through+1) {
-		c.through++
-		c.chosenThrough(c.through)
-		c.chosenChange(c.through)
-	}
-}
-
-// countBy counts the votes for a slot in an era, and reports whether the slot is chosen.
-func (c *checker) countBy(e *era, s paxos.Slot) bool {
-	f := c.slot(s)
-	for i := range f.accepted {
-		if a := &f.accepted[i]; c.decides(e, a) {
-			f.era = e
-			c.choose(s, *a)
-		}
-	}
-	return f.chosen
-}
-
 // promised handles a hard state that has become durable, in the log or in a snapshot.
 func (c *checker) promised(n *node, state []byte) {
 	h := must(paxos.DecodeHardState(state))

@@ -57,6 +57,30 @@ func newMembershipFacts(size int) membershipFacts {
 // membership returns the newest chosen membership. The members may not know it yet.
 func (w *group) membership() chosenMembership { return w.check.history[len(w.check.history)-1] }
 
+// count counts the votes for a slot, and for the later slots whose voters that determines.
+func (c *checker) count(s paxos.Slot) {
+	if f := c.slot(s); f.chosen {
+		c.countBy(f.era, s)
+	}
+	for c.countBy(c.era, c.through+1) {
+		c.through++
+		c.chosenThrough(c.through)
+		c.chosenChange(c.through)
+	}
+}
+
+// countBy counts the votes for a slot in an era, and reports whether the slot is chosen.
+func (c *checker) countBy(e *era, s paxos.Slot) bool {
+	f := c.slot(s)
+	for i := range f.accepted {
+		if a := &f.accepted[i]; c.decides(e, a) {
+			f.era = e
+			c.choose(s, *a)
+		}
+	}
+	return f.chosen
+}
+
 // decides reports whether the votes for a value choose it in an era. A ballot that has chosen
 // the voters of the era belongs to the earlier voters, and so do all lower ballots.
 func (c *checker) decides(e *era, a *acceptance) bool {

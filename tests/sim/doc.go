@@ -34,6 +34,9 @@
 // pipelines without sessions (plain.go), and workers wait for jobs (workers.go). A light run
 // is short, and consists of ambushes on these clients (ambush_clients.go).
 //
+// In some runs a steward changes the members meanwhile (steward.go). Messages travel by address,
+// and former members keep running (hosts.go).
+//
 // The same seed, number of operations and kind of run give the same run, event by event, on
 // every machine. Result.Trace proves it.
 package sim
