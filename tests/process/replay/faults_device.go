@@ -52,6 +52,7 @@ func (r *run) discardDisk(m *process.Member) error {
 
 // unmount removes the file systems. After a violation it first saves their content.
 func (r *run) unmount() (err error) {
+	r.discarding.Wait()
 	for key := range r.disks.Range {
 		m := key.(*process.Member)
 		disk := r.disk(m)

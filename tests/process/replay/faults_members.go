@@ -119,10 +119,11 @@ func lastLine(m *process.Member) string {
 func (in *injection) succeed(m *process.Member) {
 	old := in.members[0]
 	in.must(old.Alarm())
-	in.must(os.RemoveAll(old.Dir))
-	in.must(in.discardDisk(old))
 	in.group.Succeed(old, m)
 	in.members[0] = m
+	in.must(os.RemoveAll(old.Dir))
+	// An unmount lasts as long as any container of this machine has a copy of the mount.
+	in.discarding.Go(func() { in.violate("process", in.discardDisk(old)) })
 }
 
 func moveLeader(in *injection) {

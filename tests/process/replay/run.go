@@ -32,11 +32,12 @@ type run struct {
 	log      *log.Logger
 	result   *Result
 
-	cluster *process.Cluster
-	disks   sync.Map  // the file system of each member; empty unless the plan needs them
-	budgets []*budget // in the order of cluster.All
-	damaged sync.Map  // set of members with damage that they have not detected yet
-	load    *workload.Load
+	cluster    *process.Cluster
+	disks      sync.Map       // the file system of each member; empty unless the plan needs them
+	discarding sync.WaitGroup // unmounts the disks of former members
+	budgets    []*budget      // in the order of cluster.All
+	damaged    sync.Map       // set of members with damage that they have not detected yet
+	load       *workload.Load
 
 	lastProgress time.Duration
 }
