@@ -39,7 +39,7 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 		}
 		switch {
 		case m.info["service"] != "sharded":
-			return fmt.Errorf("%s is a member of a %s group: start it with --shardmasters %s; diskvctl cluster create makes a plain group the first group of a new cluster",
+			return fmt.Errorf("%s is a member of a %s group: start it with an empty directory and --shardmasters %s; diskvctl cluster create makes a plain group the first group of a new cluster",
 				m.address, m.info["service"], strings.Join(masters, ","))
 		case m.number("group") != uint64(id):
 			return fmt.Errorf("%s is a member of group %s, not of group %d", m.address, m.info["group"], id)

@@ -59,8 +59,8 @@ func (m *shardMover) step(r *replica.Replica, now time.Duration) {
 	m.observe(node.StoreOf(r))
 	if !m.store.Sharded() {
 		m.limited = false
-		m.store.MisfitsCover(m.router.node.Uptime()) // starts its clock
-		r.LimitLevel(0)                              // --shardmasters may precede the conversion
+		m.store.MisfitsCover(now) // starts its clock
+		r.LimitLevel(0)           // --shardmasters may precede the conversion
 		return
 	}
 	if !m.limited {
