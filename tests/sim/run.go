@@ -311,6 +311,9 @@ func (w *world) sleep(d time.Duration) {
 func (w *world) settle() {
 	w.stopFaults()
 	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation
+	if w.changesMembers() && w.runUntil(limit, w.whole) {
+		each(w.groups, (*group).dismissFormer) // their clients would wait for ever
+	}
 	if !w.runUntil(limit, w.settled) {
 		w.fail("%v after the faults have stopped: %s", limit, w.state())
 	}
