@@ -88,6 +88,7 @@ func TestChartRunsAGroup(t *testing.T) {
 
 	k.deletePods("diskv-{0,1,2}")
 
+	t.Log("shardmasters with TLS, from the chart of the previous release")
 	checkPreviousChart(k)
 }
 
@@ -141,11 +142,11 @@ func checkResizing(k *kubernetes) {
 }
 
 // checkPreviousChart forms five shardmasters with TLS by the chart of the previous release. The present
-// chart takes two of these founders away, and brings them back.
+// chart takes two of these founders away, and a third one loses its volume.
 func checkPreviousChart(k *kubernetes) {
 	t := k.t
 	t.Helper()
-	const set, upgrade = "masters-diskv", "helm upgrade masters packaging/helm --reset-then-reuse-values --set members="
+	const set = "masters-diskv"
 	notes := k.run(`"$dist/usr/bin/diskvctl" cert tls '*.masters-diskv-members.default.svc.cluster.local'
 		kubectl create secret generic tls --from-file=tls/ca.crt --from-file=tls.crt=tls/member.crt --from-file=tls.key=tls/member.key
 		mkdir previous; git -C "$repository" archive $(sed -n 's/^BASELINE *:= //p' "$repository/Makefile"):packaging/helm | tar -xC previous
@@ -158,15 +159,12 @@ func checkPreviousChart(k *kubernetes) {
 	k.await(list, "5 voters, and survives 2 failures")
 	k.await("kubectl exec masters-diskv-0 -- diskvctl upgrade finish", "")
 
-	require.NoError(t, k.resize(set, upgrade+"3"))
+	require.NoError(t, k.resize(set, "helm upgrade masters packaging/helm --reset-then-reuse-values --set members=3"))
 	require.Equal(t, "2", k.run("kubectl get pdb "+set+" -o jsonpath={.spec.minAvailable}{.spec.maxUnavailable}"))
 	k.deletePods(set + "-{2,3,4}")
+	k.run("rm -r volumes/data-" + set + "-2")
 	k.startPod(set, 2)
-	require.NoError(t, k.resize(set, upgrade+"5"))
-	k.run("rm -r volumes/data-" + set + "-4")
-	k.startPod(set, 3)
-	k.startPod(set, 4)
 	k.awaitReady(set)
-	k.await(list, "5 voters, and survives 2 failures")
+	k.await(list, "3 voters, and survives 1 failure")
 	k.await("kubectl exec masters-diskv-0 -- diskvctl status", "no group has joined yet")
 }
