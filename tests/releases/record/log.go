@@ -27,6 +27,7 @@ var chapters = []struct {
 	{"memory", recordMemory},
 	{"reserves", recordReserves},
 	{"migration", recordMigration},
+	{"conversion", recordConversion},
 	{"budget", recordBudget},
 	{"working-memory", recordWorkingMemory},
 	{"stalls", recordStalls},

@@ -104,3 +104,27 @@ func recordMigration(plain *recorder) {
 	two.migrate(kv.AppendDetach(nil))
 	two.mix(20)
 }
+
+// recordConversion turns a plain group into group 1, and gives its setup and some shards to group 2.
+func recordConversion(one *recorder) {
+	c := configs([]shard.GroupID{1}, []shard.GroupID{1, 2})
+	convert := kv.AppendConvert(nil, c[1], []string{"master:7378"})
+	one.expect("+OK", "SET other v")
+	one.expect(":1", "MOVE other 3")
+	one.apply(convert)
+	one.expect("+OK", "SWAPDB 0 3")
+	one.expect("+OK", "DISKV.SETTINGS maxmemory-policy volatile-ttl")
+	one.expect("*2", "DISKV.ACL SETUSER app on +get")
+	one.migrate(convert)
+	one.image()
+	one.migrate(kv.AppendShardmasters(nil, []string{"moved:7378"}))
+	one.mix(200)
+
+	two := newRecorder(one.chapter, one.seen, 2)
+	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
+	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
+	two.migrate(must(two.machine.Store.SetupCommand(one.machine.Store.Setup())))
+	two.pull(one)
+	two.mix(100)
+	two.image()
+}
