@@ -108,6 +108,7 @@ func recordMigration(plain *recorder) {
 // recordConversion turns a plain group into group 1, and gives its setup and some shards to group 2.
 func recordConversion(one *recorder) {
 	c := configs([]shard.GroupID{1}, []shard.GroupID{1, 2})
+	c[1].Groups = c[1].Groups[:1]
 	convert := kv.AppendConvert(nil, c[1], []string{"master:7378"})
 	one.expect("+OK", "SET other v")
 	one.expect(":1", "MOVE other 3")
