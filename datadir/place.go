@@ -14,7 +14,7 @@ import (
 	"diskv/replica"
 )
 
-// placeFile has the [Place] as JSON. Every release tolerates a name with this prefix.
+// placeFile has the [Place] as JSON, and a checksum. Every release tolerates a name with this prefix.
 const placeFile = "IDENTITY.place"
 
 // Place replaces the flags that describe the group, once the member has joined it or its members
@@ -46,12 +46,16 @@ func (p *Place) Check() error {
 
 func (p *Place) encode() []byte {
 	content, _ := json.Marshal(p) // numbers and strings never fail
-	return append(content, '\n')
+	return seal(append(content, '\n'))
 }
 
 func decodePlace(content []byte) (*Place, error) {
+	text, err := unseal(content)
+	if err != nil {
+		return nil, err
+	}
 	p := new(Place)
-	if err := json.Unmarshal(content, p); err != nil {
+	if err := json.Unmarshal(text, p); err != nil {
 		return nil, err
 	}
 	return p, p.Check()
@@ -75,6 +79,10 @@ func ReadPlace(fsys vfs.FS, dir string) *Place {
 		p = placeOf(id)
 		if id.Size == 1 && id.Index == 0 && id.Since == 0 && id.Phase == replica.PhaseMember {
 			p.Voters = paxos.FirstMembers(1) // the first change may not be chosen
+		}
+		content, _ = vfs.ReadFile(fsys, filepath.Join(dir, shardmastersName))
+		if s, err := decodeShardmasters(content); err == nil {
+			p.Shardmasters = s.Given
 		}
 		return p
 	}
@@ -114,6 +122,11 @@ func TakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 	}
 	if err := d.remove(d.identityPath()); err != nil { // a forming replica has never voted
 		return err
+	}
+	if len(p.Shardmasters) > 0 { // no flag names them, so they must outlast a damaged place
+		if err := d.StoreShardmasters(&Shardmasters{Given: p.Shardmasters, Addresses: p.Shardmasters}); err != nil {
+			return d.explain(err)
+		}
 	}
 	return d.explain(d.storePlace(p))
 }

@@ -13,24 +13,24 @@ import (
 )
 
 const goldenPlace = `{"cluster":"18446744073709551615","group":"2","service":1,"size":1,"index":3,"since":7,"number":9,` +
-	`"addresses":["a:1","","","d:1"],"voters":9,"shardmasters":["m:1"],"retired":"why"}` + "\n"
+	`"addresses":["a:1","","","d:1"],"voters":9,"shardmasters":["m:1"],"retired":"why"}` + "\n580967ff\n"
 
 func TestPlaceGolden(t *testing.T) {
 	p := &Place{
 		Cluster: 1<<64 - 1, Group: 2, Service: paxos.ServiceSharded, Size: 1, Index: 3, Since: 7, Number: 9,
 		Addresses: []string{"a:1", "", "", "d:1"}, Voters: 0b1001, Shardmasters: []string{"m:1"}, Retired: "why",
 	}
-	require.JSONEq(t, goldenPlace, string(p.encode()))
+	require.Equal(t, []byte(goldenPlace), p.encode())
 	back, err := decodePlace([]byte(goldenPlace))
 	require.NoError(t, err)
 	require.Equal(t, p, back)
 }
 
 func FuzzDecodePlace(f *testing.F) {
-	f.Add([]byte(goldenPlace))
+	f.Add([]byte(goldenPlace[:len(goldenPlace)-sealBytes]))
 	f.Add([]byte(`{"cluster":"1","size":1,"index":-1}`))
 	f.Fuzz(func(t *testing.T, in []byte) {
-		if p, err := decodePlace(in); err == nil {
+		if p, err := decodePlace(seal(in)); err == nil {
 			p.Last()
 			_, err := decodePlace(p.encode())
 			require.NoError(t, err)
@@ -57,6 +57,37 @@ func load(o Options) (replica.Identity, error) {
 	defer func() { _ = d.Close() }()
 	_, _, err = d.Load()
 	return d.Identity(), err
+}
+
+func TestFlippedBitYieldsNoAddress(t *testing.T) {
+	flipped := func(text string, bit int) []byte {
+		content := []byte(text)
+		content[bit/8] ^= 1 << (bit % 8)
+		return content
+	}
+	for bit := range 8 * len(goldenPlace) {
+		_, err := decodePlace(flipped(goldenPlace, bit))
+		require.Error(t, err, "bit %d", bit)
+	}
+	for bit := range 8 * len(shardmastersFile) {
+		_, err := decodeShardmasters(flipped(shardmastersFile, bit))
+		require.Error(t, err, "bit %d", bit)
+	}
+}
+
+// It has the id of a founder, and no flag that describes its group.
+func TestJoinedMemberOutlastsADamagedPlace(t *testing.T) {
+	o := Options{Path: filepath.Join(t.TempDir(), "d"), Group: 2, Service: paxos.ServiceSharded, Size: 3, Index: 1, Logger: slog.New(slog.DiscardHandler)}
+	want := Place{Cluster: 5, Group: 2, Service: o.Service, Size: 3, Index: 1, Shardmasters: []string{"m:1"}}
+	require.NoError(t, TakePlace(nil, o.Path, func() (*Place, error) {
+		p := want
+		p.Since, p.Number, p.Addresses = 4, 4, []string{"a:1", "d:1", "c:1"}
+		return &p, nil
+	}))
+	_, err := load(o)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(o.Path, placeFile), []byte("damaged"), 0o600))
+	require.Equal(t, &want, ReadPlace(nil, o.Path))
 }
 
 // Index 0 of a group of one founder looks most like a single node.

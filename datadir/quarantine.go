@@ -37,7 +37,7 @@ func (d *Dir) emptyIdentity() replica.Identity {
 	}
 	if p := d.place; p != nil {
 		id.Cluster, id.Group, id.Service = p.Cluster, paxos.GroupID(p.Group), p.Service
-		id.Shared = id.Shared || id.Size == 1 || int(id.Index) >= id.Size
+		id.Shared = id.Shared || p.Number > 0 || id.Size == 1 || int(id.Index) >= id.Size
 	}
 	return id
 }

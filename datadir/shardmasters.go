@@ -13,7 +13,7 @@ import (
 )
 
 // Shardmasters are the addresses that the shardmasters have named after a change of their members.
-// The file SHARDMASTERS has one line for each field:
+// The file SHARDMASTERS has one line for each field, and then a checksum:
 //
 //	given a:1,b:1,c:1
 //	cluster 9f2c41d07be3a815
@@ -26,9 +26,12 @@ type Shardmasters struct {
 	Addresses []string
 }
 
-const shardmastersFormat = "given %s\ncluster %x\nnumber %d\naddresses %s\n"
+const (
+	shardmastersName   = "SHARDMASTERS"
+	shardmastersFormat = "given %s\ncluster %x\nnumber %d\naddresses %s\n"
+)
 
-func (d *Dir) shardmastersPath() string { return filepath.Join(d.o.Path, "SHARDMASTERS") }
+func (d *Dir) shardmastersPath() string { return filepath.Join(d.o.Path, shardmastersName) }
 
 // StoreShardmasters durably replaces SHARDMASTERS.
 func (d *Dir) StoreShardmasters(s *Shardmasters) error {
@@ -52,13 +55,17 @@ func (d *Dir) Shardmasters() (*Shardmasters, error) {
 }
 
 func (s *Shardmasters) encode() []byte {
-	return fmt.Appendf(nil, shardmastersFormat, strings.Join(s.Given, ","), uint64(s.Cluster), s.Number, strings.Join(s.Addresses, ","))
+	return seal(fmt.Appendf(nil, shardmastersFormat, strings.Join(s.Given, ","), uint64(s.Cluster), s.Number, strings.Join(s.Addresses, ",")))
 }
 
 func decodeShardmasters(content []byte) (*Shardmasters, error) {
+	text, err := unseal(content)
+	if err != nil {
+		return nil, err
+	}
 	var s Shardmasters
 	var given, addresses string
-	if _, err := fmt.Sscanf(string(content), shardmastersFormat, &given, &s.Cluster, &s.Number, &addresses); err != nil {
+	if _, err := fmt.Sscanf(string(text), shardmastersFormat, &given, &s.Cluster, &s.Number, &addresses); err != nil {
 		return nil, err
 	}
 	s.Given, s.Addresses = strings.Split(given, ","), strings.Split(addresses, ",")
