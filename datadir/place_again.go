@@ -13,8 +13,9 @@ func Retired(fsys vfs.FS, dir string) bool {
 }
 
 // RetakePlace is [TakePlace] for a [Retired] directory. Once ask has returned a place, it deletes the
-// old data, or quarantines it if the place is in another cluster. The directory stays retired until
-// that is complete.
+// old data if the group has given that place after the removal. Otherwise the group is another one or
+// an old copy, which may lack writes, and the data goes to quarantine. The directory stays retired
+// until that is complete.
 func RetakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 	d := newDir(Options{Path: dir, FS: fsys})
 	if err := d.makeAndLock(); err != nil {
@@ -29,7 +30,7 @@ func RetakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 	if err != nil {
 		return err
 	}
-	if p.Cluster != old.Cluster {
+	if p.Cluster != old.Cluster || p.Since <= max(old.Since, old.Number) {
 		err = d.quarantine(old.Retired)
 	}
 	if err == nil {

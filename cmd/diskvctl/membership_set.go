@@ -52,7 +52,9 @@ func (g *chosenGroup) fixedAt(ctx context.Context, wanted []string) (same bool) 
 
 // reach adds the missing members, and then removes the others.
 func (g *chosenGroup) reach(ctx context.Context, wanted []string) error {
-	g.await(ctx, leaderHearing, "waiting", func() string { return "" }) // without a leader, the list may still need no change
+	if state, done := g.await(ctx, g.timeout, "waiting", func() string { return "" }); !done { // any other list may be out of date
+		return fmt.Errorf("nothing was changed, because %s: see diskvctl status", state)
+	}
 	for _, address := range wanted {
 		if slices.ContainsFunc(g.list.Members, func(m listedMember) bool { return m.Address == address && m.State != placeLeaving }) {
 			continue

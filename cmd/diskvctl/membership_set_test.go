@@ -37,6 +37,13 @@ func TestMemberSet(t *testing.T) {
 	require.Contains(t, succeeds(t, set(3)), "has 3 voters")
 	require.Error(t, g.AwaitEnd(3))
 	stop()
+
+	t.Log("a list without a leader proves nothing")
+	g.Stop(1)
+	g.Stop(2)
+	retried(t, "no leader that answers", do, "member", "list")
+	got := set(3, "--timeout", "500ms")
+	require.NotEqual(t, cli.ExitOK, got.status, got.stdout)
 }
 
 func TestMembersThatMustStay(t *testing.T) {

@@ -79,6 +79,15 @@ func TestRetiredDataOfAnotherClusterIsKept(t *testing.T) {
 	s.votes("c", 1)
 	require.Len(t, s.quarantinedLogs("c"), 1)
 
+	s.fails("y", "--await-place", cli.ExitUsage, "give --peers or --join")
 	s.fails("y", "--await-place --peers @x,@y --index 1", cli.ExitUsage, "the group chooses the id")
 	s.fails("y", "--await-place --join @x --replace 1", cli.ExitUsage, "give only one of them")
+}
+
+func TestSingleNodeIsNoFounderOfOthers(t *testing.T) {
+	s := newSite(t)
+	b := s.start("b", "--bootstrap")
+	await(t, s.addr("b"), "OK", "SET", "k", "v")
+	b.end()
+	s.fails("b", "--await-place --peers @a,@b,@c", cli.ExitFailure, "belongs to member 0, not to member 1")
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func (o *serveOptions) readMembers(out *server.Options, indexed bool) error {
 			o.warnings.add(fmt.Sprintf("%s is in use, so it starts as before, but %v", out.Dir, slip))
 		}
 	}
-	if out.AwaitPlace && id.Cluster != 0 && id.Size < len(out.Peers) {
+	if out.AwaitPlace && id.Cluster != 0 && id.Size < len(out.Peers) && slices.Contains(out.Peers[:id.Size], cmp.Or(out.Advertise, out.Listen)) {
 		out.Peers = out.Peers[:id.Size] // the group has grown while this founder was away
 	}
 	return findIndex(out, indexed)

@@ -36,6 +36,9 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 	if out.AwaitPlace && flags.Changed("index") {
 		return errors.New("--index: with --await-place the group chooses the id: give this member's address as --advertise")
 	}
+	if out.AwaitPlace && len(o.peers)+len(out.Join) == 0 && datadir.Unplaced(nil, out.Dir) {
+		return errors.New("--await-place: an empty member needs somebody to ask: give --peers or --join")
+	}
 	if out.AwaitPlace {
 		o.chooseEntrance(out)
 	}

@@ -25,6 +25,8 @@ func TestChartContents(t *testing.T) {
 	require.NotRegexp(t, `(?i)bootstrap|\binit|helm.sh/hook|kind: Secret`, text, "the chart forms no group and invents no secret")
 	require.NotContains(t, s.run(render+"--set spreadBy="), "podAntiAffinity")
 	require.Contains(t, s.run(render+"--set settleSeconds=null"), "settle=30s")
+	require.NotContains(t, text, "minReadySeconds:")
+	require.Contains(t, s.run(render+"--set image.tag=0.1.0"), "minReadySeconds: 30")
 	s.refuses(render+"--set members=1", "members")
 	s.refuses(render+"--set replicas=5", "replicas")
 	s.refuses(render+"--set flags={--peers=}", "conflicts")
@@ -38,6 +40,10 @@ func TestChartRunsAGroup(t *testing.T) {
 		kubectl get statefulset,pdb -o jsonpath='{range .items[*]}{.spec.selector.matchLabels}{"\n"}{end}'
 	} | sort -u`))
 	k.refuses("helm upgrade diskv packaging/helm --set members=5 --set-string image.tag=0.1.0", "upgrade the image first")
+
+	k.run(`echo '{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-again-diskv-3"},
+		"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}' | kubectl create -f -`)
+	require.Contains(t, k.run("helm install again packaging/helm --dry-run=server"), "may have more than 3 members")
 
 	t.Log("names resolve late, and pods are alive but not ready before init")
 	k.startPod("diskv", 0)

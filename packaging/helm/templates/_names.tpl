@@ -16,3 +16,8 @@
 {{- define "diskv.addresses" -}}
 {{ $top := first . }}{{ range $i := until (int (last .)) }}{{ if $i }},{{ end }}{{ include "diskv.name" $top }}-{{ $i }}{{ include "diskv.suffix" $top }}{{ end }}
 {{- end }}
+
+{{- /* Not empty if the image is diskv 0.1, whose members are fixed and whose probes cannot wait. */}}
+{{- define "diskv.firstRelease" -}}
+{{ regexFind "^v?0\\.1([.@-]|$)" (toString .Values.image.tag) }}
+{{- end }}

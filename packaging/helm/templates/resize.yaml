@@ -6,7 +6,7 @@ or remove themselves. A rollback always runs it, because the size that it will m
 {{- $members := toString .Values.members }}
 {{- $before := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "diskv/members" $members }}
 {{- $changes := ne $before $members }}
-{{- if regexMatch "^v?0\\.1([.@-]|$)" (toString .Values.image.tag) }}
+{{- if include "diskv.firstRelease" . }}
 {{- if $changes }}
 {{- fail (printf "the members of diskv 0.1 are fixed: set members to %s, and upgrade the image first" $before) }}
 {{- end }}
