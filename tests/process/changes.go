@@ -51,9 +51,10 @@ func (m *Member) Counted(ctx context.Context) error {
 			return err
 		}
 		own := places[m.Public]
-		if m.Index = own.ID; own.State != "voter" || own.Health != "current" {
+		if own.State != "voter" || own.Health != "current" {
 			return fmt.Errorf("the members are %+v", places)
 		}
+		m.Index = own.ID
 		return nil
 	})
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
@@ -20,7 +22,7 @@ import (
 )
 
 // Shards move all the time, while a group and the shardmasters lose all their founders. Then every
-// process restarts with its first command line.
+// process restarts with its first command line, and two of the new ones with a damaged place.
 func TestMembersChangeDuringMigrations(t *testing.T) {
 	extra(t)
 	random := newRandom(t)
@@ -56,12 +58,17 @@ func TestMembersChangeDuringMigrations(t *testing.T) {
 	}, patience, 20*time.Millisecond)
 	c.settle(t, c.leave(t, 2))
 	for _, g := range c.All() {
-		restartAll(t, g)
+		g.Kill()
+		if g != c.Group(1) {
+			require.NoError(t, os.WriteFile(filepath.Join(g.Members[0].Dir, "IDENTITY.place"), []byte("damaged"), 0o600))
+		}
 	}
+	c.startStopped(t)
 	c.settle(t, c.join(t, 2))
 	load.AwaitWrites(100)
 	finish(t, c.Group(1), load)
 	require.NoError(t, c.Group(2).Converged(t.Context()))
+	require.NoError(t, c.Shardmasters.Converged(t.Context()))
 }
 
 // shuffleShards moves random ranges between two groups until ctx ends, and returns their number.

@@ -3,8 +3,8 @@ package scenarios
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -176,13 +176,12 @@ func TestAllAreKilledDuringChanges(t *testing.T) {
 	crash := func(within time.Duration, more ...*process.Member) {
 		t.Helper()
 		process.Sleep(t.Context(), below(random, within))
-		members := append(more, g.Members...)
+		members := slices.Concat(more, g.Members)
 		process.Kill(members...)
 		startAll(t, members...)
 	}
 	for range *kills {
 		m := startJoiner(t, g, g.Members[0], nil)
-		m.Join[1] = strings.Join(g.Public, ",")
 		crash(1500*time.Millisecond, m)
 		require.NoError(t, g.Enlist(t.Context(), m))
 		op.introduce(m)

@@ -212,7 +212,8 @@ func TestLeaderPlacementUnderLoad(t *testing.T) {
 	lead := func(to *process.Member, move func()) {
 		t.Helper()
 		require.NoError(t, process.Await(t.Context(), "a new leader", func() error {
-			if move(); !to.Leads() {
+			move()
+			if !to.Leads() {
 				return fmt.Errorf("%s does not lead", to.Name)
 			}
 			return nil
