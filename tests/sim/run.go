@@ -311,10 +311,11 @@ func (w *world) sleep(d time.Duration) {
 func (w *world) settle() {
 	w.stopFaults()
 	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation
+	end := w.now + limit
 	if w.changesMembers() && w.runUntil(limit, w.whole) {
 		each(w.groups, (*group).dismissFormer) // their clients would wait for ever
 	}
-	if !w.runUntil(limit, w.settled) {
+	if !w.runUntil(end-w.now, w.settled) {
 		w.fail("%v after the faults have stopped: %s", limit, w.state())
 	}
 	each(w.groups, (*group).dismissFormer)

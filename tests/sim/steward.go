@@ -290,7 +290,10 @@ func (w *group) mayOrder(o *order) bool {
 		return n.intact() && n.reachable() || !n.joined && w.membership().Joining.Has(n.id)
 	}
 	orders := append(slices.Clip(w.steward.openOrders()), o)
-	return w.places(whole) == w.membership().All() && len(orders) == 1 || w.keepsMajority(nil, orders)
+	// A leader may move itself though the group needs it. It could then take an operator to find the
+	// others again, with --peers.
+	judged := o.Kind != replica.MoveMember || len(w.nodes) == 1
+	return judged && w.places(whole) == w.membership().All() && len(orders) == 1 || w.keepsMajority(nil, orders)
 }
 
 // keepsMajority reports whether a majority of the voters has its disks without one member, whichever
