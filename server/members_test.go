@@ -55,11 +55,13 @@ func countAt(t *testing.T, addr string) (stop func()) {
 	counting.Go(func() {
 		for n := int64(1); !ended.Load(); n++ {
 			v, err := c.Do("INCR", key)
-			if !assert.NoError(t, err) || !assert.Equal(t, n, v.Int, string(v.Str)) {
+			if err != nil || v.Int != n {
+				t.Errorf("INCR returned %d %q and the error %v, want %d", v.Int, v.Str, err, n)
 				return
 			}
 			v, err = c.Do("GET", key)
-			if !assert.NoError(t, err) || !assert.Equal(t, fmt.Sprint(n), string(v.Str)) {
+			if err != nil || string(v.Str) != fmt.Sprint(n) {
+				t.Errorf("GET returned %q and the error %v, want %d", v.Str, err, n)
 				return
 			}
 		}

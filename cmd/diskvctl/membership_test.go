@@ -43,7 +43,8 @@ func keepWriting(t *testing.T, c *client.Client) (stop func()) {
 			ctx, cancel := context.WithTimeout(context.Background(), patience)
 			v, err := c.Do(ctx, client.Update("INCR", fmt.Sprint("counter:", n%keys)))
 			cancel()
-			if !assert.NoError(t, err) || !assert.EqualValues(t, n/keys+1, v.Int) {
+			if want := int64(n/keys + 1); err != nil || v.Int != want {
+				t.Errorf("INCR returned %d and the error %v, want %d", v.Int, err, want)
 				return
 			}
 			select {

@@ -29,9 +29,7 @@ func TestGreetingOfAChangedGroupGolden(t *testing.T) {
 	require.Equal(t, reply, gotReply)
 }
 
-func inCluster(id uint64) func(*Options) {
-	return func(o *Options) { o.Cluster = func() uint64 { return id } }
-}
+func inCluster(o *Options) { o.Cluster = func() uint64 { return 5 } }
 
 func TestNewPlaceIsDialledAndAccepted(t *testing.T) {
 	at := addresses(t, "tcp", 2)
@@ -59,9 +57,9 @@ func TestReplacedMachineIsRetired(t *testing.T) {
 	}
 	at := addresses(t, "tcp", 3)
 	verdicts := make(chan verdict, 1000)
-	a := start(t, at[:2], 0, inCluster(5))
+	a := start(t, at[:2], 0, inCluster)
 	old := start(t, at[:2], 1, func(o *Options) {
-		inCluster(5)(o)
+		inCluster(o)
 		o.PeerTimeout = 200 * time.Millisecond
 		o.Retired = func(_ uint8, fate string, persistent bool) { verdicts <- verdict{fate, persistent} }
 	})
@@ -95,7 +93,7 @@ func TestHigherSinceDisplacesTheOldMachine(t *testing.T) {
 func TestRefusedMemberReturnsWithItsNewSince(t *testing.T) {
 	at := addresses(t, "tcp", 2)
 	places := [MaxPlaces]Place{{Address: at[0]}, {Address: at[1], Since: 2}}
-	start(t, at, 0, inCluster(5)).SetPlaces(places)
+	start(t, at, 0, inCluster).SetPlaces(places)
 	b := start(t, at, 1, nil)
 	require.Eventually(t, func() bool { return b.refusal() == "replaced by "+at[1] }, patience, often)
 	b.SetPlaces(places)
@@ -107,7 +105,7 @@ func TestOnlyTheOwnClusterRetires(t *testing.T) {
 	at := addresses(t, "tcp", 2)
 	start(t, at, 0, nil).SetPlaces([MaxPlaces]Place{1: {Since: 2}})
 	b := start(t, at, 1, func(o *Options) {
-		inCluster(5)(o)
+		inCluster(o)
 		o.Retired = func(uint8, string, bool) { t.Error("retired") }
 	})
 	require.Eventually(t, func() bool { return b.refusal() != "" }, patience, often)
