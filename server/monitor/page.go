@@ -76,13 +76,14 @@ func (m *Monitor) serveCluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	user, password, _ := r.BasicAuth()
+	hasKeys := !m.node.Options().Shardmaster()
 	rights := rights{
 		Arguments: m.clients.Trusts(user, password, "slowlog", "get"),
 		Clients:   m.clients.Trusts(user, password, "client", "list"),
-		Keys:      m.clients.Trusts(user, password, "scan", "0"),
+		Keys:      hasKeys && m.clients.Trusts(user, password, "scan", "0"),
 	}
 	shown := c.shownTo(rights, r.URL.Query().Get("member"))
-	if !m.node.Options().Shardmaster() {
+	if hasKeys {
 		shown.Largest = m.largest.ask().shownTo(func(db int) bool {
 			return rights.Keys && (db == 0 || m.clients.Trusts(user, password, "select", strconv.Itoa(db)))
 		})
