@@ -20,7 +20,7 @@ func TestPlaceGolden(t *testing.T) {
 		Cluster: 1<<64 - 1, Group: 2, Service: paxos.ServiceSharded, Size: 1, Index: 3, Since: 7, Number: 9,
 		Addresses: []string{"a:1", "", "", "d:1"}, Voters: 0b1001, Shardmasters: []string{"m:1"}, Retired: "why",
 	}
-	require.Equal(t, []byte(goldenPlace), p.encode())
+	require.Equal(t, []byte(goldenPlace), p.encode()) //nolint:testifylint // the checksum covers the exact bytes
 	back, err := decodePlace([]byte(goldenPlace))
 	require.NoError(t, err)
 	require.Equal(t, p, back)
