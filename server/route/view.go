@@ -108,6 +108,19 @@ func (v *View) Plain() bool { return v.Service == paxos.ServicePlain }
 // Serves reports whether this member's group serves a shard.
 func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }
 
+// Strangers returns the addresses that the config has for the members of all other groups.
+// [Router.Strangers] also follows later changes.
+func (v *View) Strangers() (addrs []string) {
+	if v.Placed != nil {
+		for _, g := range v.Placed.Groups {
+			if g.ID != v.group {
+				addrs = append(addrs, g.Servers...)
+			}
+		}
+	}
+	return addrs
+}
+
 // leader returns the destination of a command for this group.
 func (v *View) leader() Destination {
 	switch {
