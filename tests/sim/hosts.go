@@ -181,6 +181,19 @@ func (w *group) membersSettled(leader *node) bool {
 	})
 }
 
+// placementDelay returns the time for which a new leader may keep a member of a higher priority waiting.
+func (w *world) placementDelay() (delay time.Duration) {
+	const timeouts = 20 // as in docs/members.md
+	for _, g := range w.groups {
+		if slices.ContainsFunc(g.nodes, func(n *node) bool { return g.membership().Places[n.id].Priority > 0 }) {
+			for _, n := range g.nodes {
+				delay = max(delay, timeouts*n.opts.ElectionTimeout)
+			}
+		}
+	}
+	return delay
+}
+
 // preference orders the members as leaders.
 func preference(p paxos.Place) int {
 	if p.Drained {

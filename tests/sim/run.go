@@ -310,7 +310,7 @@ func (w *world) sleep(d time.Duration) {
 // settle stops the faults and waits until the groups have recovered.
 func (w *world) settle() {
 	w.stopFaults()
-	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation
+	limit := maxSettle + time.Duration(max(0, w.ops-w.issued))*maxOperation + w.placementDelay()
 	end := w.now + limit
 	if w.changesMembers() && w.runUntil(limit, w.whole) {
 		each(w.groups, (*group).dismissFormer) // their clients would wait for ever

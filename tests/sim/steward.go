@@ -306,14 +306,25 @@ func (w *group) keepsMajority(without *node, orders []*order) bool {
 	}
 	// The leader may count a joining member before it hears of the loss of its disk.
 	voters := m.Voters | m.Joining&^whole&w.places(func(n *node) bool { return n.joined })
-	for _, o := range orders {
-		switch o.Kind {
-		case replica.RemoveMember:
-			voters &^= whole & paxos.Members(0).With(o.ID)
-		case replica.ReplaceMember, replica.MoveMember:
-			voters, whole = voters|m.Joining&paxos.Members(0).With(o.ID), whole.Without(o.ID)
-		default:
-		}
+	return survives(voters, m.Joining, whole, orders)
+}
+
+// survives reports whether whole is a majority of the voters after each selection of the orders.
+// The removal of a member does not excuse its replacement, because only the latter may be chosen.
+func survives(voters, joining, whole paxos.Members, orders []*order) bool {
+	if len(orders) == 0 {
+		return voters.Majority(whole) || voters == 0
 	}
-	return voters.Majority(whole) || voters == 0
+	place, rest := paxos.Members(0).With(orders[0].ID), orders[1:]
+	if !survives(voters, joining, whole, rest) {
+		return false
+	}
+	switch orders[0].Kind {
+	case replica.RemoveMember:
+		return survives(voters&^(whole&place), joining, whole, rest)
+	case replica.ReplaceMember, replica.MoveMember:
+		return survives(voters|joining&place, joining, whole&^place, rest)
+	default:
+		return true
+	}
 }

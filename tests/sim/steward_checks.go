@@ -107,8 +107,9 @@ func (w *group) proveOrders() {
 
 // awaitWhole requires that all groups agree soon, and that done is true then.
 func (w *group) awaitWhole(what string, done func() bool) {
-	if !w.runUntil(maxSettle, func() bool { return w.whole() && done() }) {
-		w.fail("%v without faults, and not yet: %s: %s", maxSettle, what, w.world.state())
+	limit := maxSettle + w.placementDelay()
+	if !w.runUntil(limit, func() bool { return w.whole() && done() }) {
+		w.fail("%v without faults, and not yet: %s: %s", limit, what, w.world.state())
 	}
 }
 
