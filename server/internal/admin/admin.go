@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/replicas"
@@ -113,6 +114,8 @@ type Service struct {
 	backups    atomic.Int64                // running
 	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
 	inspecting sync.Mutex                  // held while DEBUG reads an image
+
+	claimed [paxos.MaxReplicas]time.Time // when a starting member first asked for each place; the event loop owns it
 }
 
 // New returns the service of a member.

@@ -124,18 +124,24 @@ func (s *Service) admit(r *replica.Replica, o *order) (resp.Value, error) {
 // goneAfter is the silence of a connected member after which a starting one may take its place.
 const goneAfter = 2 * time.Second
 
-// checkGone returns nil if the machine of a member no longer answers.
+// checkGone returns nil if the machine of a member no longer answers. A machine that has just died
+// was heard a moment ago, so only a message well after the first request proves that it runs.
 func (s *Service) checkGone(r *replica.Replica, id paxos.ReplicaID) error {
 	connected := false
 	for _, p := range s.Node.Peers() {
 		connected = connected || p.Peer == uint8(id) && p.Receiving
 	}
 	disk, address := r.Status().Disks[id], r.Members().Places[id].Address
+	since := &s.claimed[id]
+	if time.Since(*since) > 2*goneAfter {
+		*since = time.Now()
+	}
 	switch {
-	case int(id) == s.opts.Index || connected && disk.Heard && disk.Silence < goneAfter/4:
+	case int(id) == s.opts.Index || connected && disk.Heard && disk.Silence+goneAfter/4 < time.Since(*since):
+		*since = time.Time{}
 		return fmt.Errorf("member %d still runs at %s: stop it first, or join without --replace and run diskvctl member remove %d", id, address, id)
 	case connected && disk.Silence < goneAfter:
-		return fmt.Errorf("%w: member %d at %s has only just become silent", replica.ErrPending, id, address)
+		return fmt.Errorf("%w: member %d at %s has answered a moment ago", replica.ErrPending, id, address)
 	}
 	return nil
 }

@@ -53,6 +53,23 @@ func TestChangesDuringPartitions(t *testing.T) {
 	finish(t, g, load)
 }
 
+// The connections of a machine without power stay open, and its last message is recent.
+func TestFollowerIsReplacedRightAfterItsDeath(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	leader := leaderOf(t, g)
+	dead := others(g, leader)[0]
+	require.NoError(t, newClerk(t, g.Public).put("key", "value"))
+	require.NoError(t, g.Converged(t.Context()))
+	require.NoError(t, dead.Pause())
+	m := startJoiner(t, g, leader, dead)
+	g.Succeed(dead, m)
+	require.NoError(t, m.Counted(t.Context()))
+	requireOwnValues(t, m, "value", "key")
+	require.NoError(t, dead.Resume())
+	require.NoError(t, dead.Retired(t.Context()))
+}
+
 // The leader wakes up with reads and writes in its sockets, after all members have changed.
 func TestPausedLeaderIsReplaced(t *testing.T) {
 	extra(t)
