@@ -172,7 +172,7 @@ func (c *Core) mayCampaign() bool {
 }
 
 // alone reports whether this replica is a quorum by itself.
-func (c *Core) alone() bool { return c.members.Voters == Members(0).With(c.cfg.ID) }
+func (c *Core) alone() bool { return c.members.Voters == Only(c.cfg.ID) }
 
 // restoreMembers takes the membership of a snapshot, which is nil before the first Change. The commit
 // index may be above the snapshot.

@@ -17,6 +17,9 @@ type Members uint8
 // FirstMembers returns the members 0 to n-1, with which a group forms.
 func FirstMembers(n int) Members { return 1<<n - 1 }
 
+// Only returns the set of one member.
+func Only(id ReplicaID) Members { return 1 << id }
+
 // Has reports whether id is in the set.
 func (m Members) Has(id ReplicaID) bool { return m&(1<<id) != 0 }
 

@@ -31,7 +31,7 @@ func (c *Core) AskRead(id uint64, settle bool) bool {
 // a quorum. Both have held the ballot after the sender's reads arrived, so they need no round.
 // Below a barrier the index may lack the writes of later voters, and only a round finds that out.
 func (c *Core) ConfirmedRead(env Envelope, m ReadRequest) (index Slot, ok bool) {
-	pair := Members(0).With(c.cfg.ID).With(env.From)
+	pair := Only(c.cfg.ID).With(env.From)
 	ok = c.members.Voters.Majority(pair) && c.role == Leader && c.lead.barrier == 0 && m.Ballot == c.term && c.countable(env)
 	return c.readIndex(), ok
 }

@@ -84,7 +84,7 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 		// recovering member does not reply, because it only knows reports of
 		// others.
 		if r.id.Phase == PhaseMember {
-			r.sendNotice(only(e.From))
+			r.sendNotice(paxos.Only(e.From))
 			r.send(e.From, paxos.FormGenesis{
 				Size: uint8(r.id.Size), Service: r.id.Service, Led: r.hasLeader, Vector: r.core.Incarnations(),
 			})

@@ -185,7 +185,7 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 		}
 		screenUpload(d, a, h, body)
 		r.proposals.refusal = 0
-		r.enqueue(command{token: relayed{}, bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: only(a.from.member)})
+		r.enqueue(command{token: relayed{}, bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: paxos.Only(a.from.member)})
 	}
 	if d != nil && r.proposals.refusal == 0 && (a.from == nil || h.Kind == origin.Command) {
 		d.Proposed(body, last)

@@ -59,7 +59,7 @@ func (r *Replica) Attempt(w *Waiter, t Token, cmd []byte, follows bool) {
 	if !follows {
 		r.admitProposal(len(cmd))
 	}
-	r.enqueue(command{token: t, bytes: h.Append(nil, cmd), since: r.now.Mono, follows: follows, awaitedBy: only(w.stream.member)})
+	r.enqueue(command{token: t, bytes: h.Append(nil, cmd), since: r.now.Mono, follows: follows, awaitedBy: paxos.Only(w.stream.member)})
 }
 
 // Block tells the origin of a waiter that it has to wait, and its place in the line.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"time"
 
 	"diskv/paxos"
 )
@@ -14,6 +15,8 @@ type group struct {
 	notice        *paxos.Membership // the newest from another member; may be nil
 	noticeCluster paxos.ClusterID
 	followed      *paxos.Membership // the last one that followMembers has seen
+
+	currentUntil [paxos.MaxReplicas]time.Duration // until then, a leader waits for a member that was current
 }
 
 // SetAddresses sets the addresses of the members that form the group, by index. The first Change
@@ -49,8 +52,6 @@ func (r *Replica) Since() uint64 {
 
 // others returns all members but this one.
 func (r *Replica) others() paxos.Members { return r.Members().All().Without(r.id.Index) }
-
-func only(id paxos.ReplicaID) paxos.Members { return paxos.Members(0).With(id) }
 
 // shared reports whether the group has, or has had, more than one member.
 func (r *Replica) shared() bool { return r.id.Size > 1 || r.Members().Number > 0 }

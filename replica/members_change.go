@@ -101,6 +101,15 @@ func (r *Replica) mayChange() error {
 // justElected reports whether the leader may not have heard all members yet.
 func (r *Replica) justElected() bool { return r.now.Mono < r.levels.ledAt+2*r.electionTimeout() }
 
+// stumbleTime is the time for which an order waits for a member that has just been current. One slow
+// sync puts a member behind, and must not make a refusal.
+const stumbleTime = 3 * time.Second
+
+// recentlyCurrent returns the members that this leader has seen as current within the stumbleTime.
+func (r *Replica) recentlyCurrent() paxos.Members {
+	return r.core.Current() | r.Members().All().Where(func(id paxos.ReplicaID) bool { return r.now.Mono < r.group.currentUntil[id] })
+}
+
 // proposeChange proposes a membership, and returns ErrPending or a refusal.
 func (r *Replica) proposeChange(next paxos.Membership) error {
 	if r.id.Alone() {
@@ -195,7 +204,8 @@ func (r *Replica) editPlace(c MemberChange) error {
 func (r *Replica) canSpare(id paxos.ReplicaID, voters paxos.Members) error {
 	m := r.Members()
 	rest := voters.Without(id)
-	usable := (rest & r.core.Current()).Where(func(other paxos.ReplicaID) bool { return !m.Places[other].Drained })
+	undrained := rest.Where(func(other paxos.ReplicaID) bool { return !m.Places[other].Drained })
+	usable := undrained & r.core.Current()
 	switch {
 	case voters.Majority(usable):
 		return nil
@@ -204,6 +214,8 @@ func (r *Replica) canSpare(id paxos.ReplicaID, voters paxos.Members) error {
 			voters.Quorum(), voters.Size(), id)
 	case r.justElected():
 		return pending("the new leader hears the members")
+	case voters.Majority(undrained & r.recentlyCurrent()):
+		return pending("a member has just fallen behind")
 	}
 	var absent []int
 	for other := range (rest &^ usable).All() {
@@ -218,6 +230,12 @@ const joinerSilence = 2 * time.Second
 
 // tickMembers makes a leader complete the changes that have begun.
 func (r *Replica) tickMembers() {
+	if !r.leading {
+		return
+	}
+	for id := range r.core.Current().All() {
+		r.group.currentUntil[id] = r.now.Mono + stumbleTime
+	}
 	m := r.Members()
 	if m.Joining|m.Leaving == 0 || r.mayChange() != nil {
 		return

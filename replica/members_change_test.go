@@ -63,7 +63,7 @@ func TestAbsentNewMemberDoesNotCount(t *testing.T) {
 	g.set("set a 1")
 	require.Equal(t, "0", g.voters())
 	g.mustChange(MemberChange{Kind: RemoveMember, ID: absent.index})
-	require.Equal(t, only(0), g.leader().r.Members().All())
+	require.Equal(t, paxos.Only(0), g.leader().r.Members().All())
 }
 
 func TestRemovedLeaderHandsOverFirst(t *testing.T) {
@@ -93,7 +93,7 @@ func TestRemovalIsDoneWhenItIsSettled(t *testing.T) {
 		g.run(10 * time.Millisecond)
 	}
 	m := stays.r.Members()
-	require.Equal(t, only(stays.index), m.All())
+	require.Equal(t, paxos.Only(stays.index), m.All())
 	require.Greater(t, stays.r.Commit(), m.At)
 	goes.crash()
 	stays.crash()
@@ -189,6 +189,27 @@ func TestChangesThatAreRefused(t *testing.T) {
 			require.Same(t, before, g.leader().r.Members())
 		})
 	}
+}
+
+func TestOrdersWaitForAMemberThatHasJustFallenBehind(t *testing.T) {
+	g := formed(t, 3, Options{})
+	g.run(2 * time.Second)
+	leader, slow, other := g.leader().r, g.followers()[0], g.followers()[1]
+	drain := MemberChange{Kind: SetDrained, ID: other.index, Drained: true}
+	g.isolate(slow)
+	g.run(time.Second)
+	_, err := leader.ChangeMembers(drain)
+	require.ErrorIs(t, err, ErrPending)
+	require.ErrorIs(t, leader.MoveLeader(slow.index), ErrPending)
+	g.heal()
+	g.mustChange(drain)
+
+	g = formed(t, 2, Options{})
+	g.run(2 * time.Second)
+	leader = g.leader().r
+	g.isolate(g.followers()[0])
+	g.run(leader.electionTimeout() * 3 / 2)
+	require.ErrorContains(t, leader.HandOver(), "has just fallen behind")
 }
 
 func TestChangesNeedALeaderAndTheSecondLevel(t *testing.T) {

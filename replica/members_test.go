@@ -68,7 +68,7 @@ func TestNobodyCountsByANotice(t *testing.T) {
 	m := g.followers()[0]
 	g.isolate(m)
 	news := m.r.Members().Next()
-	news.Voters = only(m.index)
+	news.Voters = paxos.Only(m.index)
 	m.notice(m.identity.Cluster, g.leader().index, news)
 	require.Equal(t, news, *m.r.Members())
 	g.run(2 * time.Second)

@@ -240,7 +240,7 @@ func (r *Replica) Heard(from paxos.ReplicaID) {
 func (r *Replica) Lost(to paxos.ReplicaID) {
 	if r.core != nil {
 		r.core.Lost(to)
-		r.sendNotice(only(to))
+		r.sendNotice(paxos.Only(to))
 		r.endStreams(func(s *stream) bool { return s.member == to })
 		if r.origin.link.Ballot.Replica == to {
 			r.closeLink()

@@ -36,7 +36,7 @@ func Refusal(dir string, id replica.Identity) error {
 }
 
 // Majority returns the number of members that hold every acknowledged write between them.
-func Majority(id replica.Identity) int { return id.Size/2 + 1 }
+func Majority(id replica.Identity) int { return paxos.Quorum(id.Size) }
 
 // CheckGroup returns an error unless the members are different members of one group.
 func CheckGroup(members []*Member) error {

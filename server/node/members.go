@@ -61,7 +61,7 @@ func (n *Node) notePlace() {
 func (n *Node) AdoptAddress(local net.Addr, newcomer string) error {
 	m := n.Members()
 	own := m.Places[n.opts.Index].Address
-	if newcomer == "" || m.All() != paxos.Members(0).With(paxos.ReplicaID(n.opts.Index)) {
+	if newcomer == "" || m.All() != paxos.Only(paxos.ReplicaID(n.opts.Index)) {
 		return nil
 	}
 	address, err := config.AddressFor(own, local, newcomer)

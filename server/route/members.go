@@ -12,7 +12,7 @@ import (
 func (v *View) Addr(id paxos.ReplicaID) string { return v.addrs[id] }
 
 // Alone reports whether this member is its whole group.
-func (v *View) Alone() bool { return v.Members.All() == paxos.Members(0).With(v.self) }
+func (v *View) Alone() bool { return v.Members.All() == paxos.Only(v.self) }
 
 // Drained reports whether this member is drained.
 func (v *View) Drained() bool { return v.Members.Places[v.self].Drained }

@@ -111,7 +111,7 @@ func (w *group) mayPutBack(n *node) bool {
 // that it knows. Machines that have missed a Change could not tell that the copy is old.
 func (w *group) outvotesCopy(n *node) bool {
 	lags := func(o *node) bool { return o.intact() && o.facts.applied < w.membership().At }
-	alone := func(m chosenMembership) bool { return m.Voters == paxos.Members(0).With(n.id) }
+	alone := func(m chosenMembership) bool { return m.Voters == paxos.Only(n.id) }
 	return len(w.former) == 0 && !slices.ContainsFunc(w.nodes, lags) && !slices.ContainsFunc(w.check.history, alone)
 }
 

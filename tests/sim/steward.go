@@ -315,7 +315,7 @@ func survives(voters, joining, whole paxos.Members, orders []*order) bool {
 	if len(orders) == 0 {
 		return voters.Majority(whole) || voters == 0
 	}
-	place, rest := paxos.Members(0).With(orders[0].ID), orders[1:]
+	place, rest := paxos.Only(orders[0].ID), orders[1:]
 	if !survives(voters, joining, whole, rest) {
 		return false
 	}

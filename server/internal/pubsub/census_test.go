@@ -176,9 +176,9 @@ func TestCensusFollowsTheMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := acquainted()
 		require.Zero(t, a.Audience())
-		a.SetOthers(paxos.Members(0).With(1).With(4))
+		a.SetOthers(paxos.Only(1).With(4))
 		require.Equal(t, kv.FullAudience, a.Audience(), "the new member has granted no lease")
-		a.SetOthers(paxos.Members(0).With(1))
+		a.SetOthers(paxos.Only(1))
 		require.Zero(t, a.Audience(), "the lease of member 1 still holds")
 		a.SetOthers(0)
 		time.Sleep(2 * leaseTime)
