@@ -510,6 +510,23 @@ func TestTornEndOfTheLogIsCutAndReported(t *testing.T) {
 	require.Contains(t, g.logs[0].String(), "torn end of the log cut, as after a power cut; nothing acknowledged is lost")
 }
 
+// damageOldSegment writes keys until the log in dir has several segments, and changes a bit of the first.
+func damageOldSegment(t *testing.T, c *conn, dir string) (keys int) {
+	t.Helper()
+	var segments []string
+	for ; len(segments) < 4; keys++ { // the last segments may still change
+		require.Equal(t, "OK", c.do(fmt.Sprintf("SET k%d %s", keys, strings.Repeat("v", 1<<20))))
+		var err error
+		segments, err = filepath.Glob(filepath.Join(dir, "wal", "0*", "0*"))
+		require.NoError(t, err)
+	}
+	b, err := os.ReadFile(segments[0])
+	require.NoError(t, err)
+	b[len(b)/2] ^= 1
+	require.NoError(t, os.WriteFile(segments[0], b, 0o600))
+	return keys
+}
+
 // A leader may find damage in its log when it reads entries for a lagging member. It
 // then treats its disk as lost at once, and serves nothing from it.
 func TestDamageFoundWhileServing(t *testing.T) {
@@ -522,18 +539,7 @@ func TestDamageFoundWhileServing(t *testing.T) {
 	behind := (lead + 1) % 3
 	require.NoError(t, g.halt(behind))
 	c := g.dial(lead)
-	var segments []string
-	keys := 0
-	for ; len(segments) < 4; keys++ { // the last segments may still change
-		require.Equal(t, "OK", c.do(fmt.Sprintf("SET k%d %s", keys, strings.Repeat("v", 1<<20))))
-		var err error
-		segments, err = filepath.Glob(filepath.Join(g.opts[lead].Dir, "wal", "0*", "0*"))
-		require.NoError(t, err)
-	}
-	b, err := os.ReadFile(segments[0])
-	require.NoError(t, err)
-	b[len(b)/2] ^= 1
-	require.NoError(t, os.WriteFile(segments[0], b, 0o600))
+	keys := damageOldSegment(t, c, g.opts[lead].Dir)
 
 	g.start(behind)
 	require.Eventually(t, func() bool {

@@ -252,3 +252,17 @@ func TestStartingMemberReplacesOnlyADeadOne(t *testing.T) {
 	c.eventually("DISKV.ROUTES", g.Addrs[2], false)
 	require.Contains(t, c.do("DISKV.MEMBERS JOIN "+g.Addrs[2]), "-NOPERM only diskvd --join")
 }
+
+// Nobody could give the data back to the only voter.
+func TestJoinerGetsASnapshotInsteadOfADamagedLog(t *testing.T) {
+	t.Parallel()
+	g := inproc.Start(t, 1, growable, func(o *server.Options) { o.Replica.IdleTime, o.Replica.SnapshotMinBytes = time.Hour, 1<<40 })
+	keys := strconv.Itoa(damageOldSegment(t, dial(t, g.Addrs[0]), g.Options[0].Dir))
+	g.Join()
+	require.Contains(t, g.Logs[0].String(), "a snapshot from memory replaces it")
+	g.Stop(0)
+	g.Run(0)
+	g.AwaitReady()
+	require.NotContains(t, g.Logs[0].String(), "lost its disk")
+	dial(t, g.Addrs[1]).eventually("DBSIZE", keys, true)
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
 )
@@ -79,7 +80,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		n.disk.do(func() {
 			entries, err := readChosen(n.log, task)
 			if err != nil {
-				n.failedRead(err)
+				n.failedRead(task.For, err)
 				return
 			}
 			n.inbox.put(func(r *replica.Replica) { r.LogRead(task.For, entries) })
@@ -170,12 +171,20 @@ func (n *Node) restoreHolds() {
 }
 
 // failedRead ends the node after a failed read of its log. Damage makes the disk a lost
-// one, because an election may need the votes in the damaged slots.
-func (n *Node) failedRead(err error) {
-	var corrupt *wal.CorruptionError
+// one, because an election may need the votes in the damaged slots. If the other voters are too few
+// to readmit this member, a snapshot of its memory takes the place of the damaged slots instead.
+func (n *Node) failedRead(reader paxos.ReplicaID, err error) {
+	voters, damaged := n.Members().Voters, errors.As(err, new(*wal.CorruptionError))
 	switch {
 	case errors.Is(err, wal.ErrClosed):
-	case errors.As(err, &corrupt):
+	case damaged && !voters.Majority(voters.Without(paxos.ReplicaID(n.opts.Index))):
+		n.inbox.put(func(r *replica.Replica) {
+			if r.TakeSnapshot() {
+				n.logger.Error("the log is damaged, so a snapshot from memory replaces it: check the disk", "error", err)
+			}
+			r.LogRead(reader, nil)
+		})
+	case damaged:
 		n.Fail(&LostDiskError{err.Error()})
 	default:
 		n.Fail(fmt.Errorf("log: %w", err))
