@@ -123,12 +123,17 @@ func TakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 	if err := d.remove(d.identityPath()); err != nil { // a forming replica has never voted
 		return err
 	}
+	return d.explain(d.enterPlace(p))
+}
+
+// enterPlace stores the place that a group has given to an empty member.
+func (d *Dir) enterPlace(p *Place) error {
 	if len(p.Shardmasters) > 0 { // no flag names them, so they must outlast a damaged place
 		if err := d.StoreShardmasters(&Shardmasters{Given: p.Shardmasters, Addresses: p.Shardmasters}); err != nil {
-			return d.explain(err)
+			return err
 		}
 	}
-	return d.explain(d.storePlace(p))
+	return d.storePlace(p)
 }
 
 // Place returns the place of the member, or nil; see [ReadPlace]. The caller must not change it.
@@ -202,5 +207,5 @@ func (d *Dir) alone() bool { return d.o.Size == 1 && !d.id.Shared && d.place == 
 
 // Last reports whether the member is the only voter, so that nobody could readmit it. p may be nil.
 func (p *Place) Last() bool {
-	return p != nil && p.Voters == paxos.Members(0).With(paxos.ReplicaID(p.Index))
+	return p != nil && p.Voters == paxos.Only(paxos.ReplicaID(p.Index))
 }

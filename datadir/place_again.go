@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 
 	"diskv/internal/vfs"
@@ -37,7 +38,7 @@ func RetakePlace(fsys vfs.FS, dir string, ask func() (*Place, error)) error {
 		err = d.forgetMember()
 	}
 	if err == nil {
-		err = d.storePlace(p)
+		err = d.enterPlace(p)
 	}
 	if err != nil {
 		return d.explain(err)
@@ -53,7 +54,7 @@ func (d *Dir) forgetMember() error {
 			return fmt.Errorf("remove the data of the retired member: %w", err)
 		}
 	}
-	if err := d.remove(d.peersPath()); err != nil {
+	if err := errors.Join(d.remove(d.peersPath()), d.remove(d.shardmastersPath())); err != nil {
 		return err
 	}
 	return d.remove(d.identityPath())

@@ -31,3 +31,25 @@ func TestRetakePlaceDeletesOnlyOutdatedData(t *testing.T) {
 		require.Len(t, kept, c.kept, name)
 	}
 }
+
+func TestRetakePlaceForgetsTheOldShardmasters(t *testing.T) {
+	old := Place{Cluster: 7, Group: 1, Size: 3, Index: 1, Number: 2, Retired: "member 1 was removed from its group"}
+	for _, masters := range [][]string{nil, {"new:1"}} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, shardmastersName)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, placeFile), old.encode(), 0o600))
+		require.NoError(t, newDir(Options{Path: dir}).StoreShardmasters(&Shardmasters{Given: []string{"old:1"}, Addresses: []string{"old:1"}}))
+		require.NoError(t, RetakePlace(nil, dir, func() (*Place, error) {
+			return &Place{Cluster: 8, Group: 1, Size: 3, Index: 1, Shardmasters: masters}, nil
+		}))
+		if masters == nil {
+			require.NoFileExists(t, file)
+			continue
+		}
+		content, err := os.ReadFile(file)
+		require.NoError(t, err)
+		stored, err := decodeShardmasters(content)
+		require.NoError(t, err)
+		require.Equal(t, masters, stored.Given)
+	}
+}
