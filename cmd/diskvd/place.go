@@ -18,8 +18,8 @@ import (
 	"diskv/server/join"
 )
 
-// exitRetired is the exit status of a member that was removed or replaced. A supervisor should not
-// start it again.
+// exitRetired is the exit status of a member that was removed or replaced, or may not replace another
+// one. A supervisor should not start it again.
 const exitRetired = 3
 
 // readPlace completes the member's place in its group. It comes from the flags only for a founder of
@@ -39,8 +39,11 @@ func (o *serveOptions) readPlace(out *server.Options, flags *pflag.FlagSet) erro
 	if out.AwaitPlace && len(o.peers)+len(out.Join) == 0 && datadir.Unplaced(nil, out.Dir) {
 		return errors.New("--await-place: an empty member needs somebody to ask: give --peers or --join")
 	}
-	if out.AwaitPlace {
+	switch {
+	case out.AwaitPlace:
 		o.chooseEntrance(out)
+	case len(out.Join) > 0 && !join.Needed(out) && (len(o.peers) > 0 || flags.Changed("index")):
+		o.warnings.add("after the loss of its disk this member would not start, because --join excludes --peers and --index: remove those two")
 	}
 	if !join.Needed(out) && datadir.ReadPlace(nil, out.Dir) == nil {
 		return o.readMembers(out, flags.Changed("index"))
@@ -114,9 +117,9 @@ func takePlace(ctx context.Context, opts *server.Options, flags *pflag.FlagSet) 
 	return true, nil
 }
 
-// withExitStatus gives the error of a retired member its status.
+// withExitStatus gives exitRetired to the errors that a restart must not repeat.
 func withExitStatus(err error) error {
-	if errors.As(err, new(*datadir.RetiredError)) {
+	if errors.As(err, new(*datadir.RetiredError)) || errors.As(err, new(*join.ReplaceError)) {
 		return cli.ExitError{Status: exitRetired, Err: err}
 	}
 	return err

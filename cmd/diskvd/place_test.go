@@ -197,13 +197,15 @@ func TestNewAddressOfAFounderGetsTheRightAdvice(t *testing.T) {
 	d := s.start("d", "--peers @a,@b,@d")
 	d.says(t, "start this machine with --join "+s.addr("a")+" --replace 2")
 	d.end()
-	s.fails("d", "--join @a --replace 0", cli.ExitFailure, "member 0 still runs")
+	s.fails("d", "--join @a --replace 0", exitRetired, "member 0 still runs")
 	s.start("d", "--join @a --replace 2")
 	s.votes("d", 2)
 
 	b.end()
-	s.start("b", "")
+	b = s.start("b", "")
 	s.votes("b", 1)
+	b.end()
+	s.start("b", "--join @a --index 1").says(t, "--join excludes --peers and --index")
 }
 
 func TestJoinAtAKnownAddressChangesNothing(t *testing.T) {

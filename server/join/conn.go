@@ -47,7 +47,7 @@ func (c *Conn) Do(command ...string) (resp.Value, error) {
 }
 
 // parsePlace reads the names and values in a reply of DISKV.MEMBERS. That of DESCRIBE is not placed:
-// it has no cluster and no index.
+// it has no index, and its cluster is ignored.
 func parsePlace(reply resp.Value, placed bool) (*datadir.Place, error) {
 	fields := map[string]string{}
 	for i := 0; i+1 < len(reply.Elems); i += 2 {

@@ -96,6 +96,10 @@ type joiner struct {
 // waitError is the reason why an attempt has failed, if a later one may succeed.
 type waitError struct{ error }
 
+// ReplaceError is the group's refusal of Options.Replace. Only an operator may repeat the attempt: a
+// supervisor that did so would take the place of a healthy member during its next restart.
+type ReplaceError struct{ error }
+
 func (j *joiner) insist(ctx context.Context) (*datadir.Place, error) {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		for _, member := range j.members {
@@ -153,7 +157,11 @@ func (j *joiner) attempt(ctx context.Context, member string) (*datadir.Place, er
 	}
 	switch {
 	case j.o.Replace != nil:
-		return ask(conn, member, "JOIN", j.own, "REPLACE", strconv.Itoa(*j.o.Replace))
+		p, err := ask(conn, member, "JOIN", j.own, "REPLACE", strconv.Itoa(*j.o.Replace))
+		if err != nil && !errors.As(err, new(waitError)) {
+			err = &ReplaceError{err}
+		}
+		return p, err
 	case j.o.AwaitPlace:
 		return ask(conn, member, "JOIN", j.own, "RESERVED")
 	}
@@ -179,7 +187,7 @@ func ask(conn *Conn, member string, words ...string) (*datadir.Place, error) {
 // refusal explains the error reply of a member.
 func refusal(member string, err error) error {
 	switch code := verdict.CodeOf(err); {
-	case slices.Contains([]string{"TRYAGAIN", "LOADING", "CLUSTERDOWN", "UNKNOWNRESULT"}, code), strings.Contains(err.Error(), "max number of clients"):
+	case verdict.InvitesRetry(code), code == verdict.UnknownResult, strings.Contains(err.Error(), "max number of clients"):
 		return waitError{err}
 	case code == "NOAUTH" || code == "NOPERM":
 		return fmt.Errorf("--join %s: the group admits only members with its secret: give the --cluster-secret-file of the others (%w)", member, err)

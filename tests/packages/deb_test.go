@@ -51,17 +51,21 @@ func boot(s shell, flags ...string) (machines []shell) {
 	s.t.Helper()
 	s.run("podman network create --disable-dns --subnet 10.0.0.0/24 --gateway 10.0.0.254 machines")
 	for i := 1; i <= 3; i++ {
-		m := shell{t: s.t, container: fmt.Sprint("machine-", i), prelude: fmt.Sprint("cd /mnt; ADDRESS=10.0.0.", i)}
-		// Without SYS_ADMIN, systemd would ignore the unit's protection of the file system.
-		s.run(fmt.Sprintf(`podman run -d --name %s --network machines --ip 10.0.0.%d --cap-add SYS_ADMIN \
-			-v "$PWD:/mnt:ro" %s --rootfs %s:O /sbin/init`, m.container, i, strings.Join(flags, " "), debianRoot))
-		m.onFailure("journalctl -n 30")
-		machines = append(machines, m)
-	}
-	for _, m := range machines {
-		m.await("systemctl is-active multi-user.target", "active")
+		machines = append(machines, bootMachine(s, i, flags...))
 	}
 	return machines
+}
+
+// bootMachine starts the machine with the address 10.0.0.i.
+func bootMachine(s shell, i int, flags ...string) shell {
+	s.t.Helper()
+	m := shell{t: s.t, container: fmt.Sprint("machine-", i), prelude: fmt.Sprint("cd /mnt; ADDRESS=10.0.0.", i)}
+	// Without SYS_ADMIN, systemd would ignore the unit's protection of the file system.
+	s.run(fmt.Sprintf(`podman run -d --name %s --network machines --ip 10.0.0.%d --cap-add SYS_ADMIN \
+		-v "$PWD:/mnt:ro" %s --rootfs %s:O /sbin/init`, m.container, i, strings.Join(flags, " "), debianRoot))
+	m.onFailure("journalctl -n 30")
+	m.await("systemctl is-active multi-user.target", "active")
+	return m
 }
 
 func TestDebFromInstallationToPurge(t *testing.T) {

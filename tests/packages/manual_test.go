@@ -45,12 +45,13 @@ func manualSteps(t *testing.T) (steps []string) {
 	return steps
 }
 
-func TestManualFromPackageToUpgrade(t *testing.T) {
+func TestManualFromPackageToReplacement(t *testing.T) {
 	s, steps := newShell(t), manualSteps(t)
-	require.Len(t, steps, 1+12) // the last one needs a fourth machine
+	require.Len(t, steps, 1+12)
 	s.needContainers()
 	s.run("mkdir storage; cp " + debFile + " .")
-	machines := boot(s, `-v "$PWD/storage:/var/backups/diskv"`)
+	const storage = `-v "$PWD/storage:/var/backups/diskv"`
+	machines := boot(s, storage)
 	w := s.with(workstation).with(steps[1])
 	const app = "command diskvctl --user app --password-file app-password "
 
@@ -86,4 +87,18 @@ func TestManualFromPackageToUpgrade(t *testing.T) {
 	for _, m := range machines {
 		require.Equal(t, "diskv\t"+release.Version+"-2", m.run("dpkg-query -W diskv"))
 	}
+
+	t.Log("a fourth machine cannot replace a running member, and systemd does not try again")
+	spare := bootMachine(s, 4, storage)
+	w = s.with(workstation).with(strings.Replace(steps[1], "10.0.0.3", "10.0.0.4", 1))
+	w.run("HOSTS=(10.0.0.4)\n" + steps[3] + steps[4])
+	w.refuses(steps[12], "control process exited")
+	spare.await("journalctl -u diskv", "member 2 still runs")
+	spare.await("systemctl show -p ActiveState diskv", "ActiveState=failed")
+
+	t.Log("it replaces a dead one")
+	s.run("podman kill machine-3")
+	w.run(steps[12])
+	require.Regexp(t, `2 +10.0.0.4:7379 +voter`, w.run("diskvctl member list"))
+	w.await(app+"--addr 10.0.0.4:7379 get app:greeting", "hello")
 }

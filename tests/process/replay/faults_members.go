@@ -75,7 +75,7 @@ func replaceMachine(in *injection) {
 	in.succeed(m)
 }
 
-// passingRefusals end a start with --join because of other faults. A supervisor would repeat it.
+// passingRefusals end a start with --join because of other faults. An operator would repeat it.
 var passingRefusals = []string{"mend that first", "still runs"}
 
 // join starts a new machine, sometimes interrupts it, and waits until it counts.
