@@ -80,7 +80,7 @@ func (cr *creation) refusal(p *creationPlan) error {
 	case len(p.Obstacles) > 0:
 		return fmt.Errorf("nothing was changed: remove %s first", cli.Count(len(p.Obstacles), "obstacle"))
 	case len(p.Refused) > 0 && !cr.force:
-		return errors.New("nothing was changed, because a sharded cluster would refuse recent commands: give their keys a common {tag}; " +
+		return errors.New("nothing was changed, because a sharded cluster would refuse recent commands: give their keys a common {tag}, and use only database 0; " +
 			"CONFIG RESETSTAT at each member then clears the list (--force overrides)")
 	}
 	return nil

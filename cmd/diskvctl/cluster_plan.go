@@ -42,7 +42,7 @@ type misfit struct {
 
 // plan asks all members of the group, because each knows its own options and the reads of its own clients.
 func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
-	given := cr.probe(ctx, cr.addrs())
+	given := cr.probeGiven(ctx)
 	i := slices.IndexFunc(given, func(m member) bool { return m.err == nil })
 	if i < 0 {
 		return nil, given[0].err

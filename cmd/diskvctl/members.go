@@ -49,6 +49,18 @@ func (a *app) probe(ctx context.Context, addrs []string) []member {
 	return out
 }
 
+// probeGiven probes the addresses of --addr. It asks again until ctx ends, if none answers and one is slow.
+func (a *app) probeGiven(ctx context.Context) []member {
+	answers := func(m member) bool { return m.err == nil }
+	slow := func(m member) bool { return m.answered.Sub(m.asked) > probeTimeout/2 }
+	for {
+		given := a.probe(ctx, a.addrs())
+		if ctx.Err() != nil || slices.ContainsFunc(given, answers) || !slices.ContainsFunc(given, slow) {
+			return given
+		}
+	}
+}
+
 // parseInfo parses the fields of INFO, which are lines of name:value.
 func parseInfo(text string) map[string]string {
 	out := make(map[string]string)

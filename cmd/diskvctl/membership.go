@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/input"
 	"diskv/paxos"
 	"diskv/shard"
 )
@@ -227,22 +227,13 @@ func (g *chosenGroup) startCommand(ctx context.Context, m *listedMember) string 
 		words = append(words, "--protected-mode=false")
 	}
 	for i, word := range words {
-		words[i] = shellWord(word)
+		words[i] = input.ShellWord(word)
 	}
 	return strings.Join(words, " ")
 }
 
 // hostOf returns an address without its port, or "unix".
 func hostOf(address string) string { return address[:max(strings.LastIndexByte(address, ':'), 0)] }
-
-var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
 
 func (g *chosenGroup) remove(ctx context.Context, a memberArguments) error {
 	m, _ := g.list.member(a.id)
@@ -265,7 +256,7 @@ func (g *chosenGroup) move(ctx context.Context, a memberArguments) error {
 	if _, err := g.order(ctx, "MOVE", strconv.Itoa(a.id), a.address); err != nil {
 		return err
 	}
-	return g.report(a.id, "the group looks for member %d at %s: unless it answers there, restart it with its directory and --listen %s", a.id, a.address, shellWord(a.address))
+	return g.report(a.id, "the group looks for member %d at %s: unless it answers there, restart it with its directory and --listen %s", a.id, a.address, input.ShellWord(a.address))
 }
 
 func (g *chosenGroup) prioritize(ctx context.Context, a memberArguments) error {

@@ -65,7 +65,7 @@ func (g *chosenGroup) open(ctx context.Context, f func(context.Context) error) e
 // find returns addresses of the group. Without --group, an id means nothing unless those of --addr
 // belong to one group.
 func (g *chosenGroup) find(ctx context.Context, number shard.GroupID) (addrs []string, failure error) {
-	given, group := g.probe(ctx, g.addrs()), uint64(number)
+	given, group := g.probeGiven(ctx), uint64(number)
 	for _, m := range given {
 		switch {
 		case m.err != nil:
@@ -137,7 +137,7 @@ func (g *chosenGroup) ask(ctx context.Context, useful func(client.Value) bool, w
 // endsOrder reports whether an error is a refusal that a repetition would meet again.
 func endsOrder(err error) bool {
 	code := verdict.CodeOf(err)
-	return errors.As(err, new(refusedError)) || code != "" && code != verdict.TryAgain && code != verdict.Loading && code != verdict.ClusterDown
+	return errors.As(err, new(refusedError)) || code != "" && !verdict.InvitesRetry(code)
 }
 
 // plainError returns a refusal without the address of the messenger and the code ERR.

@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -61,10 +64,20 @@ func keepWriting(t *testing.T, c *client.Client) (stop func()) {
 	return stop
 }
 
+// introduce waits until a client knows a new member.
+func introduce(t *testing.T, c *client.Client, address string) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		groups, _ := c.Groups(t.Context())
+		return slices.ContainsFunc(groups, func(g client.Group) bool { return slices.Contains(g.Members, address) })
+	}, patience, 10*time.Millisecond)
+}
+
 func TestMemberCommands(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 1, inproc.Joinable)
-	do, stop := at(t, g.Addrs[0]), keepWriting(t, openClient(t, g))
+	c := openClient(t, g)
+	do, stop := at(t, g.Addrs[0]), keepWriting(t, c)
 	require.Regexp(t, `^group 1 has 1 voter, and survives no failure\n +MEMBER .*\n  0 +unix:\S+ +leader +0 +up to date\n$`, succeeds(t, do("member", "list")))
 	succeeds(t, do("member", "list", "--group", "1"))
 	fails(t, cli.ExitFailure, "diskvctl: no other member is up", do("leader", "move"))
@@ -111,6 +124,7 @@ func TestMemberCommands(t *testing.T) {
 	require.Contains(t, succeeds(t, do("member", "replace", "2", g.Addrs[spare])), "member 2 counts: group 1 has 3 voters")
 
 	// The Go client and diskvctl were given only this member.
+	introduce(t, c, g.Addrs[spare])
 	require.Contains(t, succeeds(t, do("member", "remove", "0")), "member 0 at "+g.Addrs[0]+" is removed")
 	require.Error(t, g.AwaitEnd(0))
 	require.Contains(t, succeeds(t, at(t, g.Addrs[1])("member", "replace", "1", g.Addrs[spare])), "member 1 at "+g.Addrs[1]+" is removed")
@@ -169,6 +183,7 @@ func TestClusterReplacesAllItsMachines(t *testing.T) {
 	for number, g := range []*inproc.Group{one, two} {
 		g.Join() // with the old --shardmasters
 		await(g.Addrs[1], "shardmasters:"+masters.Addrs[1]+"\r", "INFO", "diskv")
+		introduce(t, c, g.Addrs[1])
 		succeeds(t, do(masters.Addrs[1], "member", "remove", "0", "--group", strconv.Itoa(number+1)))
 		require.Error(t, g.AwaitEnd(0))
 		g.AwaitMembers(func(m *paxos.Membership) bool { return m.All().Size() == 1 })
@@ -181,4 +196,35 @@ func TestClusterReplacesAllItsMachines(t *testing.T) {
 	succeeds(t, query("shard", "join", "2", two.Addrs[1]))
 	succeeds(t, query("shard", "leave", "1"))
 	stop()
+}
+
+func TestMemberListWaitsForAStalledMember(t *testing.T) {
+	t.Parallel()
+	member := strings.TrimPrefix(inproc.Start(t, 1, inproc.Joinable).Addrs[0], "unix:")
+	proxy, err := net.Listen("unix", member+"-late")
+	require.NoError(t, err)
+	var relaying sync.WaitGroup
+	defer relaying.Wait()
+	defer proxy.Close()
+	relay := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+	relaying.Go(func() {
+		<-time.After(probeTimeout * 3 / 2)
+		for {
+			front, err := proxy.Accept()
+			if err != nil {
+				return
+			}
+			back, err := net.Dial("unix", member)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			relaying.Go(func() { relay(back, front) })
+			relaying.Go(func() { relay(front, back) })
+		}
+	})
+	require.Contains(t, succeeds(t, at(t, "unix:"+member+"-late")("member", "list")), "group 1 has 1 voter")
 }

@@ -48,7 +48,7 @@ func (a *app) shardJoin() *cobra.Command {
 	return ch.withFlags(&cobra.Command{
 		Use: "join GROUP ADDRESS...", Short: "Add a group to the cluster", Args: cli.Arguments(2, 1+shard.MaxServers),
 		Long: `Add a group to the cluster and move its share of the shards to it. List all its members
-in the order of their --peers, separated by spaces or commas. If the group has already
+in the order of their ids, separated by spaces or commas. If the group has already
 joined, the command updates its addresses.`,
 		Example: "  diskvctl shard join 2 10.0.0.4:7379 10.0.0.5:7379 10.0.0.6:7379",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,15 +1,19 @@
 package monitor
 
-import "fmt"
+import (
+	"fmt"
+
+	"diskv/internal/input"
+)
 
 // This file has the findings about members that join, are replaced or are drained.
 
 // ctl begins a command of diskvctl for a group that serves.
-func (g *group) ctl() string { return "diskvctl --addr " + shellWord(g.leader.Address) }
+func (g *group) ctl() string { return "diskvctl --addr " + input.ShellWord(g.leader.Address) }
 
 // examineDown explains a member that does not answer, in a group that serves.
 func (c *cluster) examineDown(g *group, m *member, level condition) {
-	start := "diskvd --join " + shellWord(g.leader.Address) + " --listen " + shellWord(m.Address) + " --dir DIR --cluster-secret-file FILE"
+	start := "diskvd --join " + input.ShellWord(g.leader.Address) + " --listen " + input.ShellWord(m.Address) + " --dir DIR --cluster-secret-file FILE"
 	switch {
 	case m.Joining:
 		c.find(g, degraded, m.Name+" cannot join, because nothing answers at "+m.Address, "Start it with an empty directory. If it runs, check the network.",

@@ -3,10 +3,11 @@ package monitor
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"diskv/internal/input"
 )
 
 // condition ranks the states of a group or cluster, the best first.
@@ -131,7 +132,7 @@ func (c *cluster) examineOutage(g *group) {
 	switch {
 	case len(empty) > 0 && len(empty) == g.Voters:
 		c.find(g, unavailable, g.Name+" has not formed, and all its members are empty",
-			"If it had data, mount the disks and restart the members. Form it only if it is new:", "diskvctl init "+shellWord(empty[0].Address))
+			"If it had data, mount the disks and restart the members. Form it only if it is new:", "diskvctl init "+input.ShellWord(empty[0].Address))
 	case len(down) > 0: // they may have the newest data, so they come before the last resort
 		text := g.subject(down, "is down", "are down")
 		if len(lost) > 0 {
@@ -165,8 +166,8 @@ func (c *cluster) examineLostMajority(g *group, lost []*member) {
 	}
 	commands := []string{
 		"# at " + best.Address + "; then copy the file genesis to the others",
-		"diskvlog recover --force-new-group --dir " + shellWord(best.report.Disk.Dir) + " --out genesis",
-		"# at each member, with its own directory and number; then start them all",
+		"diskvlog recover --force-new-group --dir " + input.ShellWord(best.report.Disk.Dir) + " --out genesis",
+		"# at each voter, numbered from 0; then start them all with the same --peers, without --join",
 		"diskvlog recover --install genesis --dir DIR --index NUMBER",
 	}
 	c.find(g, unavailable, text, first+fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of member %d. "+
@@ -203,7 +204,7 @@ func (c *cluster) examineConfig(config *reportConfig) {
 	if !masters.Serving {
 		return
 	}
-	join, level := "diskvctl --addr "+shellWord(masters.leader.Address)+" shard join ", degraded
+	join, level := "diskvctl --addr "+input.ShellWord(masters.leader.Address)+" shard join ", degraded
 	if len(config.Groups) == 0 {
 		c.Condition, level = unavailable, unavailable
 		if masters.own {
@@ -221,7 +222,7 @@ func (c *cluster) examineConfig(config *reportConfig) {
 		case i < 0 && !g.Leaving:
 			command := join + fmt.Sprint(g.ID)
 			for _, m := range g.those((*member).counts) {
-				command += " " + shellWord(m.Address)
+				command += " " + input.ShellWord(m.Address)
 			}
 			c.find(g, level, g.Name+" is not part of the cluster", "Stop its members if it has left. Otherwise add it:", command)
 		case g.newest.Shards.Detached:
@@ -310,14 +311,4 @@ func size(bytes int64) string {
 		n /= 1024
 	}
 	return fmt.Sprintf("%.1f %ciB", n, "KMGTPE"[unit])
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
-
-// shellWord quotes an argument for a command that the operator will paste.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -61,7 +61,7 @@ func clusterSubcommands() []subcommand {
 			"    start, end, master and replicas IP addresses, ports and ids"},
 			run: inCluster(clusterSlots)},
 	}
-	// These subcommands change a cluster of Redis. In diskv, groups form by themselves,
+	// These subcommands change a cluster of Redis. In diskv, groups decide on their members,
 	// and shards move on command of the shardmasters.
 	for _, name := range []string{
 		"addslots", "addslotsrange", "bumpepoch", "delslots", "delslotsrange", "flushslots", "forget",
@@ -105,7 +105,7 @@ func clusterFailover(c *client, args [][]byte) {
 	case view.Leading:
 		c.fail("ERR You should send CLUSTER FAILOVER to a replica")
 	default:
-		c.moveLeader(view, paxos.Members(0).With(c.server.self()))
+		c.moveLeader(view, paxos.Only(c.server.self()))
 	}
 }
 
@@ -120,7 +120,7 @@ func (c *client) moveLeader(view *route.View, target paxos.Members) {
 
 // clusterRefuse refuses subcommands that change a cluster of Redis.
 func clusterRefuse(c *client, args [][]byte) {
-	c.fail(fmt.Sprintf("ERR CLUSTER %s does not apply: groups form by themselves, and 'diskvctl shard' adds and removes groups and moves shards",
+	c.fail(fmt.Sprintf("ERR CLUSTER %s does not apply: 'diskvctl member' changes the members of a group, and 'diskvctl shard' the groups and their shards",
 		strings.ToUpper(string(args[1]))))
 }
 
