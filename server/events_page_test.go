@@ -17,6 +17,8 @@ func TestOtherMembersRememberALostDisk(t *testing.T) {
 	c := g.dial(leader)
 	require.Equal(t, "OK", c.do("SET k v"))
 	g.AwaitEven()
+	elected := fmt.Sprintf("Member %d was elected leader", leader)
+	awaitPage(t, nil, "http://"+g.nodes[leader].HTTPAddr()+"/cluster.json", elected) // the journal looks only once a second
 	g.stop(victim)
 	require.NoError(t, os.RemoveAll(g.Options[victim].Dir))
 	g.start(victim)
@@ -24,7 +26,7 @@ func TestOtherMembersRememberALostDisk(t *testing.T) {
 	require.Eventually(t, func() bool { return c.text("DISKV.BACKUP READ") == "" }, patience, time.Millisecond)
 	recovered := fmt.Sprintf("Member %d has recovered from its lost disk", victim)
 	text := awaitPage(t, nil, "http://"+g.nodes[victim].HTTPAddr()+"/cluster.json", recovered, "A backup of",
-		fmt.Sprintf("Member %d was elected leader", leader), fmt.Sprintf("Member %d lost its disk on", victim))
+		elected, fmt.Sprintf("Member %d lost its disk on", victim))
 	require.Equal(t, 1, strings.Count(text, recovered))
 	awaitPage(t, nil, "http://"+g.nodes[leader].HTTPAddr()+"/metrics", fmt.Sprintf(`diskv_member_disk_lost_timestamp_seconds{member="%d"}`, victim))
 	require.Regexp(t, fmt.Sprintf(`place%d:address=.*,state=voter,.*,disk_lost_at=\d+`, victim), c.text("INFO diskv"))

@@ -66,21 +66,21 @@ func (l *SlowLog) WantsSize(bytes int) bool {
 
 // Add records a slow command of the client with this address and name.
 func (l *SlowLog) Add(args [][]byte, stages Stages, addr, name string) {
-	l.AddOf(0, args, stages, addr, name)
+	l.AddOf(0, time.Now(), args, stages, addr, name)
 }
 
-// AddOf is [SlowLog.Add] with the id of the connection. The clients of a unix socket share one address.
-func (l *SlowLog) AddOf(client uint64, args [][]byte, stages Stages, addr, name string) {
-	l.add(args, SlowCommand{Stages: stages, Addr: addr, Name: name, client: client})
+// AddOf is [SlowLog.Add] with the end of the last stage, and the id of the connection. The clients of
+// a unix socket share one address.
+func (l *SlowLog) AddOf(client uint64, ended time.Time, args [][]byte, stages Stages, addr, name string) {
+	l.add(args, SlowCommand{At: ended, Stages: stages, Addr: addr, Name: name, client: client})
 }
 
 // AddSized is [SlowLog.Add] for a large command.
 func (l *SlowLog) AddSized(args [][]byte, bytes int, addr, name string) {
-	l.add(args, SlowCommand{Bytes: bytes, Addr: addr, Name: name})
+	l.add(args, SlowCommand{At: time.Now(), Bytes: bytes, Addr: addr, Name: name})
 }
 
 func (l *SlowLog) add(args [][]byte, cmd SlowCommand) {
-	cmd.At = time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	cmd.ID = l.next

@@ -151,6 +151,9 @@ func (n *Node) Dir() *datadir.Dir { return n.dir }
 // Uptime returns the time since Open. It is the monotonic clock of the replica.
 func (n *Node) Uptime() time.Duration { return time.Since(n.started) }
 
+// TimeOf returns the moment of an [Node.Uptime].
+func (n *Node) TimeOf(uptime time.Duration) time.Time { return n.started.Add(uptime) }
+
 // Done returns a channel that is closed when the event loop has ended.
 func (n *Node) Done() <-chan struct{} { return n.ended }
 

@@ -84,7 +84,7 @@ func (c *client) answer(cmd *command) {
 		c.logSizes(cmd.Args, max(len(c.out)-start, 0), cmd.shown)
 	}
 	if cmd.Spec != execSpec && cmd.Spec != reportSpec && c.noteLatency(took) { // the commands of EXEC have their own entries
-		c.logSlow(cmd.shown(), monitor.Stages{monitor.StageExecute: took})
+		c.logSlow(cmd.shown(), begun+took, monitor.Stages{monitor.StageExecute: took})
 	}
 }
 

@@ -277,7 +277,7 @@ func (c *client) count(req *request, now time.Duration, replyBytes int, failed b
 		return
 	}
 	if c.noteLatency(now - req.begun) {
-		c.logSlow(kv.WithoutSecrets(req.Command.Args), req.stages(now))
+		c.logSlow(kv.WithoutSecrets(req.Command.Args), now, req.stages(now))
 	}
 	switch large := &c.server.metrics.LargeReplies; {
 	case c.asking || c.migrating: // a step of a handler, which counts itself

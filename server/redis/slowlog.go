@@ -16,8 +16,8 @@ func (c *client) noteLatency(took time.Duration) (slow bool) {
 	return c.server.metrics.SlowLog.Wants(took) && !c.migrating
 }
 
-func (c *client) logSlow(args [][]byte, stages monitor.Stages) {
-	c.server.metrics.SlowLog.AddOf(c.id, args, stages, c.addr, c.state.name)
+func (c *client) logSlow(args [][]byte, ended time.Duration, stages monitor.Stages) {
+	c.server.metrics.SlowLog.AddOf(c.id, c.server.node.TimeOf(ended), args, stages, c.addr, c.state.name)
 }
 
 // noReply is the size of a reply that is still to come.
