@@ -64,6 +64,9 @@ func (s *Store) convert(dst []byte, first *shard.Config, shardmasters []string) 
 	s.space.ForgetOtherDatabases()
 	s.space.NoteEffect(uint64(group))
 	s.misfits = misfits{}
+	if s.waiters != nil {
+		s.waiters.all = true // some are refused now
+	}
 	s.migrationChanged()
 	return resp.AppendSimple(dst, "OK")
 }

@@ -65,6 +65,23 @@ func TestConvertedGroupKeepsItsStateAndGivesShards(t *testing.T) {
 	require.False(t, copyOf(t, m.store).Converted(), "a restored copy has other shardmasters")
 }
 
+func TestConversionEndsTheWaitsThatAClusterRefuses(t *testing.T) {
+	l := newWaitingLeader(t)
+	l.store.RaiseLevel(release.Second)
+	fitting, crossed, elsewhere := l.enter("BLPOP foo 0"), l.enter("BLPOP foo bar 0"), l.enter("DISKV.DB 3 BLPOP foo 0")
+	l.settle()
+	require.Equal(t, []string{"blocked", "blocked"}, []string{crossed.state, elsewhere.state})
+	require.Equal(t, "+OK\r\n", l.apply(convertFirst))
+	l.Step()
+	fromOldLeader := l.resume(l.prepare("BLPOP bar foo 0"), 1)
+	l.settle()
+	require.Contains(t, crossed.state, "CROSSSLOT")
+	require.Contains(t, fromOldLeader.state, "CROSSSLOT")
+	require.Contains(t, elsewhere.state, "SELECT is not allowed")
+	l.settle("RPUSH foo job")
+	require.Equal(t, "foo job", fitting.state)
+}
+
 func TestRefusedConversionChangesNothing(t *testing.T) {
 	sharded := newGroup(t, 1)
 	sharded.store.RaiseLevel(release.Second)

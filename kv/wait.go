@@ -150,6 +150,9 @@ func (s *Store) mayWait(w *Waiter) bool {
 	return true
 }
 
+// refuses reports whether a waiter fits only a plain group, and this one is sharded.
+func (s *Store) refuses(w *Waiter) bool { return s.Sharded() && (w.Crossed || w.Command.DB != 0) }
+
 // announces reports whether a new waiter needs an attempt although it may wait: a read of a
 // consumer group creates its consumer, or shows that the consumer is alive.
 func (s *Store) announces(w *Waiter) bool {

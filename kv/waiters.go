@@ -86,6 +86,7 @@ type Waiters struct {
 	keys    map[databaseKey]*awaitedKey
 	pending []*awaitedKey
 	all     bool                // any key may have changed
+	sharded bool                // at the last step
 	targets map[databaseKey]int // of moves that follow their push in a later slot
 	nodes   *btree.FreeListG[*Waiter]
 
@@ -151,7 +152,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 			ws.review(l.key)
 		}
 	}
-	if w.source.shared || !w.Command.Waiting || !resumed && ws.store.announces(w) {
+	if w.source.shared || !w.Command.Waiting || !resumed && ws.store.announces(w) || ws.store.refuses(w) {
 		ws.choose(w, w.lines[0])
 	}
 	if ws.Step(); !w.attempting {
@@ -296,7 +297,11 @@ func (ws *Waiters) Step() (busy bool) {
 		}) {
 			k.changed = ws.nextSerial()
 			ws.review(k)
+			if ws.store.Sharded() && !ws.sharded {
+				ws.chooseRefused(k)
+			}
 		}
+		ws.sharded = ws.store.Sharded()
 	}
 	for len(ws.pending) > 0 && ws.effort < stepBytes {
 		k := ws.pending[0]
@@ -314,6 +319,19 @@ func (ws *Waiters) Step() (busy bool) {
 	ws.effort = 0
 	ws.draining = ws.draining && ws.leading && (busy || ws.writes > 0)
 	return busy
+}
+
+// chooseRefused attempts the waiters of a key that a conversion has made impossible. They get their
+// error, instead of waiting for elements that cannot reach them.
+func (ws *Waiters) chooseRefused(k *awaitedKey) {
+	for _, l := range k.lines {
+		l.idle.Clone().Ascend(func(w *Waiter) bool {
+			if ws.store.refuses(w) {
+				ws.choose(w, l)
+			}
+			return true
+		})
+	}
 }
 
 // Proposed follows the proposal of each other write. It attempts waiters in the same slot,
