@@ -28,7 +28,14 @@ type Place struct {
 	Since    uint64
 	Priority uint8 // a member with a higher one is preferred as the leader
 	Drained  bool  // the member leads only while no other can
+	Moved    bool  // its present machine has had another address
 }
+
+// The bits of a place's flags.
+const (
+	flagDrained = 1 << iota
+	flagMoved
+)
 
 // MaxAddressBytes limits the address of a Place.
 const MaxAddressBytes = 512
@@ -106,13 +113,20 @@ func DecodeChange(value []byte) (Change, error) {
 // appendMembership appends
 //
 //	number u64 | voters u8 | joining u8 | leaving u8 | at u64 |
-//	7 times: address u32 + bytes, since u64, priority u8, drained u8
+//	7 times: address u32 + bytes, since u64, priority u8, flags u8
 func appendMembership(dst []byte, m *Membership) []byte {
 	dst = append(le.AppendUint64(dst, m.Number), byte(m.Voters), byte(m.Joining), byte(m.Leaving))
 	dst = le.AppendUint64(dst, uint64(m.At))
 	for _, p := range m.Places {
 		dst = le.AppendUint64(wire.AppendBytes(dst, []byte(p.Address)), p.Since)
-		dst = wire.AppendBool(append(dst, p.Priority), p.Drained)
+		var flags uint8
+		if p.Drained {
+			flags |= flagDrained
+		}
+		if p.Moved {
+			flags |= flagMoved
+		}
+		dst = append(dst, p.Priority, flags)
 	}
 	return dst
 }
@@ -120,7 +134,13 @@ func appendMembership(dst []byte, m *Membership) []byte {
 func readMembership(r *wire.Reader) Membership {
 	m := Membership{Number: r.Uint64(), Voters: readMembers(r), Joining: readMembers(r), Leaving: readMembers(r), At: Slot(r.Uint64())}
 	for i := range m.Places {
-		m.Places[i] = Place{Address: string(r.Bytes(MaxAddressBytes)), Since: r.Uint64(), Priority: r.Uint8(), Drained: r.Bool()}
+		p := Place{Address: string(r.Bytes(MaxAddressBytes)), Since: r.Uint64(), Priority: r.Uint8()}
+		flags := r.Uint8()
+		if flags > flagDrained|flagMoved {
+			r.Fail(fmt.Errorf("%w: flags %#x of place %d", wire.ErrBadValue, flags, i))
+		}
+		p.Drained, p.Moved = flags&flagDrained != 0, flags&flagMoved != 0
+		m.Places[i] = p
 	}
 	if err := m.valid(); r.Err() == nil && err != nil {
 		r.Fail(fmt.Errorf("%w: %w", wire.ErrBadValue, err))

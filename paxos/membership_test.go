@@ -17,7 +17,7 @@ var testMembership = Membership{
 	Number: 5, Voters: setOf(0, 3), Joining: setOf(6), Leaving: setOf(1), At: 9,
 	Places: [MaxReplicas]Place{
 		0: {Address: "a:1", Priority: 7}, 1: {Address: "b:1", Drained: true}, 2: {Since: 2},
-		3: {Address: "c:1", Since: 3}, 6: {Address: "d:1", Since: 4},
+		3: {Address: "c:1", Since: 3, Moved: true}, 6: {Address: "d:1", Since: 4},
 	},
 }
 
@@ -25,10 +25,10 @@ const hexMembership = `
 	0500000000000000 // number
 	09 40 02         // voters, joining, leaving
 	0900000000000000 // at
-	03000000 613a31 0000000000000000 07 00 // place 0: address, since, priority, drained
+	03000000 613a31 0000000000000000 07 00 // place 0: address, since, priority, flags
 	03000000 623a31 0000000000000000 00 01
 	00000000        0200000000000000 00 00
-	03000000 633a31 0300000000000000 00 00
+	03000000 633a31 0300000000000000 00 02
 	00000000        0000000000000000 00 00
 	00000000        0000000000000000 00 00
 	03000000 643a31 0400000000000000 00 00

@@ -45,20 +45,15 @@ func (v *View) roster() []string {
 // then the addresses in a config have precedence, because an operator may have published others than --peers.
 func (v *View) changedMembers() bool { return v.readdressed }
 
-// readdresses reports whether a membership has other machines than the group had at first, or another
-// address than an earlier membership. A priority or a drain is neither.
-func readdresses(earlier, m *paxos.Membership) bool {
-	for id, p := range m.Places {
-		if p.Since > 0 || m.Number > 0 && earlier != nil && earlier.Places[id].Address != p.Address {
-			return true
-		}
-	}
-	return m.At > 0
+// readdresses reports whether a membership has other machines or addresses than the group had at
+// first. A priority or a drain is neither.
+func readdresses(m *paxos.Membership) bool {
+	return m.At > 0 || slices.ContainsFunc(m.Places[:], func(p paxos.Place) bool { return p.Since > 0 || p.Moved })
 }
 
 // setMembers puts a membership into the draft of a view.
 func (rt *Router) setMembers(v *View, m *paxos.Membership) {
-	v.Members, v.readdressed = m, v.readdressed || readdresses(v.Members, m)
+	v.Members, v.readdressed = m, v.readdressed || readdresses(m)
 	for id, p := range m.Places {
 		if p.Address != "" {
 			v.addrs[id] = p.Address

@@ -14,10 +14,10 @@ func TestOnlyNewMachinesAndAddressesOverruleAConfig(t *testing.T) {
 	after := func(change func(*paxos.Membership)) bool {
 		next := formed.Next()
 		change(&next)
-		return readdresses(formed, &next)
+		return readdresses(&next)
 	}
 	require.False(t, after(func(m *paxos.Membership) { m.Places[0].Priority, m.Places[1].Drained = 1, true }))
-	require.True(t, after(func(m *paxos.Membership) { m.Places[1].Address = "c:1" }))
+	require.True(t, after(func(m *paxos.Membership) { m.Places[1].Address, m.Places[1].Moved = "c:1", true }))
 	require.True(t, after(func(m *paxos.Membership) { m.Places[1].Since = 1 }))
 	require.True(t, after(func(m *paxos.Membership) { m.Voters, m.Leaving, m.At = 1, 2, 9 }))
 }
