@@ -106,7 +106,11 @@ func (r *Replica) justElected() bool { return r.now.Mono < r.levels.ledAt+2*r.el
 const stumbleTime = 3 * time.Second
 
 // recentlyCurrent returns the members that this leader has seen as current within the stumbleTime.
+// A new leader presumes that of all members.
 func (r *Replica) recentlyCurrent() paxos.Members {
+	if r.justElected() || r.now.Mono < r.levels.ledAt+stumbleTime {
+		return r.Members().All()
+	}
 	return r.core.Current() | r.Members().All().Where(func(id paxos.ReplicaID) bool { return r.now.Mono < r.group.currentUntil[id] })
 }
 
@@ -177,7 +181,7 @@ func (r *Replica) editPlace(c MemberChange) error {
 	case ReplaceMember:
 		*p, absent = paxos.Place{Address: c.Address, Since: next.Number, Priority: p.Priority}, true
 	case MoveMember:
-		p.Address, absent = c.Address, c.ID != r.id.Index
+		p.Address, p.Moved, absent = c.Address, p.Moved || p.Address != c.Address, c.ID != r.id.Index
 	case SetPriority:
 		p.Priority = c.Priority
 	case SetDrained:
@@ -212,10 +216,8 @@ func (r *Replica) canSpare(id paxos.ReplicaID, voters paxos.Members) error {
 	case !voters.Majority(rest):
 		return fmt.Errorf("the group needs %d of its %d members, so it would stop without member %d: add another member first",
 			voters.Quorum(), voters.Size(), id)
-	case r.justElected():
-		return pending("the new leader hears the members")
 	case voters.Majority(undrained & r.recentlyCurrent()):
-		return pending("a member has just fallen behind")
+		return pending("the leader waits for a member that is behind")
 	}
 	var absent []int
 	for other := range (rest &^ usable).All() {

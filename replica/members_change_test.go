@@ -193,7 +193,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 
 func TestOrdersWaitForAMemberThatHasJustFallenBehind(t *testing.T) {
 	g := formed(t, 3, Options{})
-	g.run(2 * time.Second)
+	g.run(stumbleTime)
 	leader, slow, other := g.leader().r, g.followers()[0], g.followers()[1]
 	drain := MemberChange{Kind: SetDrained, ID: other.index, Drained: true}
 	g.isolate(slow)
@@ -205,11 +205,22 @@ func TestOrdersWaitForAMemberThatHasJustFallenBehind(t *testing.T) {
 	g.mustChange(drain)
 
 	g = formed(t, 2, Options{})
-	g.run(2 * time.Second)
+	g.run(stumbleTime)
 	leader = g.leader().r
 	g.isolate(g.followers()[0])
 	g.run(leader.electionTimeout() * 3 / 2)
-	require.ErrorContains(t, leader.HandOver(), "has just fallen behind")
+	require.ErrorContains(t, leader.HandOver(), "waits for a member")
+}
+
+// The shardmasters must learn of a move even if every member restarts before that.
+func TestMoveIsPartOfTheMembership(t *testing.T) {
+	g := formed(t, 1, Options{})
+	g.mustChange(MemberChange{Kind: MoveMember, Address: g.leader().r.Members().Places[0].Address})
+	require.False(t, g.leader().r.Members().Places[0].Moved)
+	g.mustChange(MemberChange{Kind: MoveMember, Address: "new"})
+	g.members[0].restart()
+	g.run(time.Second)
+	require.Equal(t, paxos.Place{Address: "new", Moved: true}, g.leader().r.Members().Places[0])
 }
 
 func TestChangesNeedALeaderAndTheSecondLevel(t *testing.T) {

@@ -28,10 +28,8 @@ func (r *Replica) MoveLeader(to paxos.ReplicaID) error {
 		return fmt.Errorf("member %d does not count, so it cannot lead", to)
 	case m.Places[to].Drained:
 		return fmt.Errorf("member %d is drained: run diskvctl member undrain %d first", to, to)
-	case !current.Has(to) && r.justElected():
-		return pending("the new leader hears the members")
 	case !current.Has(to) && r.recentlyCurrent().Has(to):
-		return pending("member %d has just fallen behind", to)
+		return pending("the leader waits for member %d, which is behind", to)
 	case !current.Has(to):
 		return fmt.Errorf("member %d is down or behind, so it cannot lead", to)
 	}
@@ -57,10 +55,8 @@ func (r *Replica) HandOver() error {
 	switch {
 	case r.core.TransferLeadership(slices.Collect(lagging.All())...):
 		return pending("the leader hands over")
-	case r.justElected() && lagging != 0:
-		return pending("the new leader hears the members")
 	case lagging&r.recentlyCurrent() != 0:
-		return pending("a member has just fallen behind")
+		return pending("the leader waits for a member that is behind")
 	}
 	return errors.New("no other member is up and has caught up, so none can lead")
 }
