@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -98,6 +99,9 @@ func (a *app) overHistories(name, short string, check func(context.Context, *arc
 // backUpGroup copies the state of the group of some members to a store.
 func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store, retention time.Duration) (backedUp, error) {
 	leader, key, err := a.beginBackup(ctx, addrs)
+	if err == nil {
+		err = a.checkPlain(ctx, leader)
+	}
 	if err != nil {
 		return backedUp{}, err
 	}
@@ -112,6 +116,18 @@ func (a *app) backUpGroup(ctx context.Context, addrs []string, store blob.Store,
 		done.Deleted, err = h.Prune(ctx, h.RetainedSince(retention))
 	}
 	return done, err
+}
+
+// checkPlain refuses the capture of a converted group, which only a mark could restore. A member that
+// lags still calls its group plain.
+func (a *app) checkPlain(ctx context.Context, leader member) error {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	v, err := a.client.Ask(ctx, leader.address, "INFO", "diskv")
+	if err == nil && parseInfo(string(v.Str))["service"] == "sharded" {
+		err = fmt.Errorf("no backup was made, because the group has become a sharded one: run it again with --addr %s", leader.address)
+	}
+	return err
 }
 
 // copyCapture stores the snapshot that a leader has captured, and verifies it.

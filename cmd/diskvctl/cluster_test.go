@@ -231,3 +231,11 @@ func TestMembersChangeAroundAConversion(t *testing.T) {
 		retried(t, g.Addrs[i], do, "shard", "query", "--json")
 	}
 }
+
+func TestBackupDoesNotTakeAConvertedGroupForAPlainOne(t *testing.T) {
+	t.Parallel()
+	g, masters := inproc.StartSteady(t, 3), inproc.StartShardmasters(t, 1)
+	succeeds(t, at(t, g.Addrs...)("--timeout", "1m", "cluster", "create", masters.Addrs[0]))
+	lagging := startProxy(t, g.Addrs[(g.Leader()+1)%3], 0, strings.NewReplacer("service:sharded", "service:plain\r\n"))
+	fails(t, cli.ExitFailure, "has become a sharded one", at(t, lagging)("--timeout", "1m", "backup", "--to", t.TempDir()))
+}

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -200,31 +198,7 @@ func TestClusterReplacesAllItsMachines(t *testing.T) {
 
 func TestMemberListWaitsForAStalledMember(t *testing.T) {
 	t.Parallel()
-	member := strings.TrimPrefix(inproc.Start(t, 1, inproc.Joinable).Addrs[0], "unix:")
-	proxy, err := net.Listen("unix", member+"-late")
-	require.NoError(t, err)
-	var relaying sync.WaitGroup
-	defer relaying.Wait()
-	defer proxy.Close()
-	relay := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
-		_ = to.Close()
-	}
-	relaying.Go(func() {
-		<-time.After(probeTimeout * 3 / 2)
-		for {
-			front, err := proxy.Accept()
-			if err != nil {
-				return
-			}
-			back, err := net.Dial("unix", member)
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			relaying.Go(func() { relay(back, front) })
-			relaying.Go(func() { relay(front, back) })
-		}
-	})
-	require.Contains(t, succeeds(t, at(t, "unix:"+member+"-late")("member", "list")), "group 1 has 1 voter")
+	g := inproc.Start(t, 1, inproc.Joinable)
+	stalled := startProxy(t, g.Addrs[0], probeTimeout*3/2, strings.NewReplacer())
+	require.Contains(t, succeeds(t, at(t, stalled)("member", "list")), "group 1 has 1 voter")
 }

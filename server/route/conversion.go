@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/input"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
@@ -290,11 +291,20 @@ func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string
 		if err = cmp.Or(err, v.Err()); err != nil {
 			return err
 		}
-		if len(v.Elems) != 2 || len(v.Elems[1].Str) == 0 {
-			return fmt.Errorf("shardmaster %s has no archive, so no later moment of this group could be restored: start all shardmasters with its --archive", address)
+		if len(v.Elems) != 2 || !mayBeOneArchive(string(v.Elems[1].Str), rt.opts.Archive) {
+			return fmt.Errorf("shardmaster %s has no archive or another one, so no later moment of this group could be restored:"+
+				" start all shardmasters with its --archive", address)
 		}
 	}
 	return nil
+}
+
+// mayBeOneArchive reports whether the archives of two machines can be one. They may mount a directory at different paths.
+func mayBeOneArchive(a, b string) bool {
+	if input.IsBucket(a) || input.IsBucket(b) {
+		return strings.TrimRight(a, "/") == strings.TrimRight(b, "/")
+	}
+	return a != "" && b != ""
 }
 
 // checkMastersLevel refuses shardmasters whose new groups would begin below the level of this one,

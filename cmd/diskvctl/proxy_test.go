@@ -1,0 +1,54 @@
+package main
+
+import (
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// startProxy returns a second address of a member on a unix socket. It answers only after a delay,
+// and edits the replies.
+func startProxy(t *testing.T, member string, delay time.Duration, edit *strings.Replacer) string {
+	t.Helper()
+	socket := strings.TrimPrefix(member, "unix:")
+	proxy, err := net.Listen("unix", socket+"-proxy")
+	require.NoError(t, err)
+	var relaying sync.WaitGroup
+	t.Cleanup(func() {
+		_ = proxy.Close()
+		relaying.Wait()
+	})
+	relaying.Go(func() {
+		<-time.After(delay)
+		for {
+			front, err := proxy.Accept()
+			if err != nil {
+				return
+			}
+			back, err := net.Dial("unix", socket)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			relaying.Go(func() { relay(back, front, strings.NewReplacer()) })
+			relaying.Go(func() { relay(front, back, edit) })
+		}
+	})
+	return member + "-proxy"
+}
+
+func relay(to, from net.Conn, edit *strings.Replacer) {
+	defer to.Close()
+	b := make([]byte, 1<<20)
+	for {
+		n, err := from.Read(b)
+		if err != nil {
+			return
+		}
+		_, _ = to.Write([]byte(edit.Replace(string(b[:n])))) // the other direction notices the end
+	}
+}
