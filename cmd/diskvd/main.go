@@ -11,7 +11,7 @@
 // Every flag can also be set by an environment variable: --max-clients by
 // DISKV_MAX_CLIENTS, or in the file of --config. A flag overrides its variable, and both override
 // the file. The exit status is 0 after a clean stop, 2 for wrong usage, 3 for a member that was removed
-// or replaced, and 1 for all other errors.
+// or replaced or whose --replace was refused, and 1 for all other errors.
 package main
 
 import (
@@ -85,7 +85,8 @@ Every flag can also be set in the environment: --max-clients as DISKV_MAX_CLIENT
 Sizes and durations take units: 2gb, 512MiB, 100ms, 7d.
 
 The exit status is 0 after a clean stop, 1 after an error, and 2 for wrong usage. It is 3 for a
-member that was removed or replaced, which a supervisor should not restart.`,
+member that was removed or replaced, or whose --replace was refused. A supervisor should not
+restart such a member.`,
 		Example: `  diskvd                                      a single node
   diskvd --config /etc/redis/redis.conf       a single node with the settings of Redis
   diskvd --dir D --listen A --peers A0,A1,A2  a member of a group; then run diskvctl init once

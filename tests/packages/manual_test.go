@@ -99,6 +99,6 @@ func TestManualFromPackageToReplacement(t *testing.T) {
 	t.Log("it replaces a dead one")
 	s.run("podman kill machine-3")
 	w.run(steps[12])
-	require.Regexp(t, `2 +10.0.0.4:7379 +voter`, w.run("diskvctl member list"))
+	w.await("diskvctl member list | grep -E '^ +2 +10.0.0.4:7379 +(leader|follower) '", "up to date")
 	w.await(app+"--addr 10.0.0.4:7379 get app:greeting", "hello")
 }

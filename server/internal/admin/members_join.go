@@ -137,7 +137,7 @@ func (s *Service) checkGone(r *replica.Replica, id paxos.ReplicaID) error {
 		*since = time.Now()
 	}
 	switch {
-	case int(id) == s.opts.Index || connected && disk.Heard && disk.Silence+goneAfter/4 < time.Since(*since):
+	case int(id) == s.opts.Index || connected && disk.Heard && disk.Silence < min(goneAfter/4, time.Since(*since)-goneAfter/4):
 		*since = time.Time{}
 		return fmt.Errorf("member %d still runs at %s: stop it first, or join without --replace and run diskvctl member remove %d", id, address, id)
 	case connected && disk.Silence < goneAfter:
