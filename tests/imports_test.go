@@ -76,7 +76,7 @@ var arrows = map[string][]string{
 	"server/monitor":           {"server/node", "server/route", "replica", "paxos", "kv", "internal/certs", "internal/host", "internal/input", "internal/release", "internal/upstream"},
 	"server/route": {
 		"server/config", "server/node", "server/transport",
-		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/host", "internal/names", "internal/input", "internal/release", "internal/resp", "internal/verdict",
+		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {
 		"server/config", "server/transport",
