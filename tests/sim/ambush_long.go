@@ -153,7 +153,8 @@ func (w *group) runLongCommandAlone() {
 		w.fail("a long command without faults has caused an election: ballot %v follows %v", now, ballot)
 	}
 	for _, q := range requests {
-		lags := q.outcome == replica.NotLeader && q.at != leader && q.at.congested > began // diskvd then forwards
+		// A slow follower may need a snapshot after the command. diskvd forwards while a member lags.
+		lags := q.outcome == replica.NotLeader && q.at != leader && max(q.at.congested, q.at.installed) > began
 		if q.outcome != replica.Done && q.outcome != replica.Overloaded && !lags {
 			w.fail("member %d answers %v with the outcome %d, because of a long command", q.at.id, q.op, q.outcome)
 		}

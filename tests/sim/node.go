@@ -48,6 +48,7 @@ type node struct {
 	busy      bool          // in the middle of an output
 	paused    time.Duration // the process stands still until this time
 	congested time.Duration // clients read no replies until this time
+	installed time.Duration // when it last got a snapshot from a leader
 	synced    uint64        // the newest completed sync
 	held      []heldMessages
 	out       replica.Output // the newest

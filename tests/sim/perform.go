@@ -252,6 +252,7 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		}
 		loaded := decodeSnapshot(n, file)
 		d.storeSnapshot(loaded.Header, file)
+		n.installed = n.w.now
 		n.bySnap = n.bySnap || n.w.check.names(loaded.Header.State, n)
 		n.put(func(r *replica.Replica) {
 			n.w.mark("snapshot installed")
