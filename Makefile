@@ -44,11 +44,13 @@ PROGRESS := $(CURDIR)/tests/progress.sh
 RACE_PACKAGES := ./server/... ./wal/... ./snapshot/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
 	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
 
+MACOS_BUILD := GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+
 # Modules of their own, which keep their dependencies out of go.mod.
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short macos race fuzz sim sim-groups sim-members sim-changes mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short precompile macos race fuzz sim sim-groups sim-members sim-changes mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -73,14 +75,20 @@ test: ## run all tests
 test-short: ## run the quick tests, without real processes
 	$(PROGRESS) $(GO) test -short ./...
 
+precompile: ## fill Go's cache for the targets macos, race and fuzz
+	$(MACOS_BUILD)
+	$(GO) list -export -test -tags portable ./server >/dev/null
+	$(GO) list -export -test -race $(RACE_PACKAGES) ./kv >/dev/null
+	GO=$(GO) tests/fuzz.sh 0
+
 macos: ## cross-compile for macOS, and test the code for other systems than Linux
-	GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+	$(MACOS_BUILD)
 	$(PROGRESS) $(GO) test -vet=off -tags portable ./internal/host
 	$(PROGRESS) $(GO) test -vet=off -tags portable ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
 race: ## run the tests of concurrent packages under the race detector
-	$(PROGRESS) $(GO) test -race -timeout 30m $(RACE_PACKAGES)
-	$(PROGRESS) $(GO) test -race -run '^TestConcurrent' ./kv
+	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(RACE_PACKAGES)
+	$(PROGRESS) $(GO) test -vet=off -race -run '^TestConcurrent' ./kv
 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	@GO=$(GO) $(PROGRESS) tests/fuzz.sh $(FUZZTIME)

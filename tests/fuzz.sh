@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every fuzz target for the given time. Each package is built once.
+# Runs every fuzz target for the given time. Each package is built once; the time 0 does only that.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
@@ -7,7 +7,8 @@ work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 
 for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u); do
-  "$go" test -c -fuzz . -o "$work/fuzz.test" "$dir"
+  "$go" test -vet=off -c -fuzz . -o "$work/fuzz.test" "$dir"
+  [ "$1" != 0 ] || continue
   corpus=$("$go" env GOCACHE)/fuzz/diskv/$dir
   for target in $(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-); do
     echo "$dir $target"
