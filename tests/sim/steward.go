@@ -312,19 +312,21 @@ func (w *group) keepsMajority(without *node, orders []*order) bool {
 // survives reports whether whole is a majority of the voters after each selection of the orders.
 // The removal of a member does not excuse its replacement, because only the latter may be chosen.
 func survives(voters, joining, whole paxos.Members, orders []*order) bool {
-	if len(orders) == 0 {
-		return voters.Majority(whole) || voters == 0
+	type outcome struct{ voters, whole paxos.Members }
+	outcomes := []outcome{{voters, whole}}
+	for _, o := range orders {
+		for _, after := range outcomes {
+			switch place := paxos.Only(o.ID); o.Kind {
+			case replica.RemoveMember:
+				after.voters &^= after.whole & place
+			case replica.ReplaceMember, replica.MoveMember:
+				after = outcome{after.voters | joining&place, after.whole &^ place}
+			default:
+			}
+			if !slices.Contains(outcomes, after) {
+				outcomes = append(outcomes, after)
+			}
+		}
 	}
-	place, rest := paxos.Only(orders[0].ID), orders[1:]
-	if !survives(voters, joining, whole, rest) {
-		return false
-	}
-	switch orders[0].Kind {
-	case replica.RemoveMember:
-		return survives(voters&^(whole&place), joining, whole, rest)
-	case replica.ReplaceMember, replica.MoveMember:
-		return survives(voters|joining&place, joining, whole&^place, rest)
-	default:
-		return true
-	}
+	return !slices.ContainsFunc(outcomes, func(o outcome) bool { return o.voters != 0 && !o.voters.Majority(o.whole) })
 }
