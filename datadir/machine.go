@@ -26,6 +26,7 @@ var (
 	_ replica.Configured    = Store{}
 	_ replica.Convertible   = Store{}
 	_ replica.Digester      = Store{}
+	_ replica.Dropping      = Store{}
 	_ replica.Evicting      = Store{}
 	_ replica.Levelled      = Store{}
 	_ replica.Numbering     = Store{}

@@ -102,19 +102,33 @@ type receiving struct {
 	file *snapshot.Incoming
 }
 
-// WriteSnapshot adds a chunk to an incoming snapshot, and returns the offset of the next
-// one. After the last chunk it verifies the snapshot, makes it durable and loads it. Only
-// one goroutine may call it.
+// WriteSnapshot is [Dir.ReceiveSnapshot], and [Dir.LoadSnapshot] after the last chunk.
 func (d *Dir) WriteSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.LoadedSnapshot, error) {
-	offset, loaded, err := d.writeSnapshot(task)
-	if err != nil {
+	offset, verified, err := d.ReceiveSnapshot(task)
+	if verified == nil {
+		return offset, nil, err
+	}
+	loaded, err := d.LoadSnapshot(task.Snapshot.Slot)
+	return offset, loaded, err
+}
+
+// ReceiveSnapshot adds a chunk to an incoming snapshot, and returns the offset of the next
+// one. After the last chunk it verifies the snapshot, makes it durable and returns its header. Only
+// one goroutine may call it.
+func (d *Dir) ReceiveSnapshot(task *replica.SnapshotWriteTask) (offset int64, verified *replica.SnapshotHeader, err error) {
+	if offset, verified, err = d.receiveSnapshot(task); err != nil {
 		d.receiving.close()
 		return 0, nil, fmt.Errorf("receive snapshot: %w", err)
 	}
-	return offset, loaded, nil
+	return offset, verified, nil
 }
 
-func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.LoadedSnapshot, error) {
+// LoadSnapshot returns the state in a received snapshot.
+func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
+	return readSnapshot(d.fs, d.Identity().Service, d.o.Group, snapshot.Path(d.snapshotPath(), uint64(slot)), d.loadPacer())
+}
+
+func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.SnapshotHeader, error) {
 	s, rc := task.Snapshot, &d.receiving
 	if rc.file == nil || rc.info != s {
 		rc.close()
@@ -140,8 +154,7 @@ func (d *Dir) writeSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.Lo
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
 		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
-	loaded, err := readSnapshot(d.fs, d.Identity().Service, d.o.Group, info.Path, d.loadPacer())
-	return s.Size, loaded, err
+	return s.Size, new(ReplicaHeader(info.Header)), nil
 }
 
 // pacedLoad is the time for which the load of a received snapshot gives way to a busy group, whose

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -38,8 +39,15 @@ func (s *Store) full(reserve int64) bool {
 	if s.LeaderEvicts() {
 		limit, reserve = s.memoryLimit, max(reserve, s.memoryLimit/evictionReserve, minEvictionReserve)
 	}
+	if s.has(release.RoomForData) {
+		reserve = min(reserve, max(s.memoryLimit/excessShare, minExcess))
+	}
 	return limit > 0 && s.Memory() > limit+reserve
 }
+
+// From [release.RoomForData] on, little memory is left above the room of the members. So no reserve exceeds this
+// share of the limit, or else these bytes. The numbers belong to the log format.
+const excessShare, minExcess = 16, 32 << 20
 
 // The reserve above the room of the members takes the writes that precede their evictions in the log. The
 // numbers belong to the log format.
@@ -78,4 +86,15 @@ func (s *Store) Compact() (steps iter.Seq[func()]) {
 			return yield(func() { s.space.Adopt(part) })
 		})
 	}
+}
+
+// DropKeys frees the keys of a store that a snapshot is about to replace. Users, settings and the places of the
+// shards stay readable, but the store must not execute anything, or give an image.
+func (s *Store) DropKeys() {
+	s.feed.end()
+	slot := s.space.Slot
+	s.space = keyspace.NewSpace()
+	s.space.Slot, s.space.Budget = slot, &s.budget
+	s.replicaOf.staged, s.call = nil, command.Call{}
+	s.caches.prefetch, s.caches.eviction, s.caches.pins = prefetch{}, evictor{}, pins{}
 }

@@ -1,13 +1,17 @@
 package kv_test
 
 import (
+	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/tests/kvtest"
 )
 
 const OutOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"
@@ -75,4 +79,35 @@ func TestArrivingShardsWaitForRoom(t *testing.T) {
 	require.Greater(t, b.store.Memory(), before+10_000)
 	require.Equal(t, OutOfMemory, b.do("SET k 1"))
 	require.Equal(t, ":1\r\n", b.do("DEL k"))
+}
+
+// Scripts, evicting writes, shards and copies all pass the limit through the same check.
+func TestLittleMemoryIsLeftAboveTheLimit(t *testing.T) {
+	const limit = 1 << 30
+	m := kvtest.New(t)
+	m.Store.RaiseLevel(release.RoomForData)
+	m.Expect("DISKV.SETTINGS maxmemory-policy allkeys-lru", "+OK", "SETRANGE big 4194303 x", ":4194304")
+	m.Store.LimitMemory(limit)
+	for i := 0; m.Do(fmt.Sprint("COPY big ", i)) != OutOfMemory; i++ { // the copies share their pages
+		require.Less(t, i, 400)
+	}
+	require.InDelta(t, limit+limit/16, m.Store.Memory(), 5<<20)
+}
+
+func TestDropKeysFreesTheMemory(t *testing.T) {
+	live := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	m := kvtest.New(t).Raised()
+	m.Expect("DISKV.SETTINGS maxmemory-policy allkeys-lru", "+OK")
+	m.Do(`EVAL "for i = 1, 400 do redis.call('set', i, string.rep('v', 50000), 'ex', 100) end" 0`)
+	require.NotNil(t, m.Store.Eviction(1<<20, m.Now))
+	before := live()
+	m.Store.DropKeys()
+	require.Greater(t, before-live(), int64(19<<20))
+	require.Zero(t, m.Store.Keys())
+	require.Equal(t, "allkeys-lru", m.Store.Policy())
 }

@@ -117,6 +117,12 @@ const (
 	errWaitersFull = "OOM blocked clients take too much memory (--max-memory): wait for fewer keys"
 )
 
+// Bytes returns the memory of the waiters.
+func (ws *Waiters) Bytes() int64 { return ws.bytes }
+
+// SetLimit sets the bytes beyond which no further waiter enters.
+func (ws *Waiters) SetLimit(bytes int64) { ws.limit = bytes }
+
 // NewWaiters returns an empty set that may take limit bytes. It needs [Waiters.Follow] first.
 func NewWaiters(limit int64) *Waiters {
 	return &Waiters{

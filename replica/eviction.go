@@ -58,7 +58,7 @@ func (m *writeMeter) charge(batch []command, bytes int) {
 // that wait for it.
 func (r *Replica) ProposeEviction(t Token, cmd []byte, freed int64) {
 	p := &r.proposals
-	if !r.leading || r.digests.reload != nil || r.machine.stalled() != 0 { // a stall keeps the order of the queue
+	if !r.leading || r.suspect() || r.machine.stalled() != 0 { // a stall keeps the order of the queue
 		r.Propose(t, cmd)
 		return
 	}

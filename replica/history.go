@@ -72,7 +72,7 @@ type capture struct {
 // proposes an empty batch, which proves the leadership and dates the state. The replica
 // calls done once, with nil unless it leads until that batch is applied.
 func (r *Replica) Capture(done func(*SnapshotTask)) {
-	if r.leading && r.digests.reload == nil {
+	if r.leading && !r.suspect() {
 		if slot, ok := r.proposeBatch(nil); ok {
 			r.captures = append(r.captures, capture{slot, done})
 			return

@@ -178,7 +178,7 @@ func (r *Replica) onRequests(from paxos.ReplicaID, m paxos.Requests) {
 	}
 	// Repeated rounds may pile up more than all windows can hold.
 	overflows := r.intake.bytes+r.proposals.bytes > max(r.opts.MaxQueueBytes, 2*r.Members().All().Size()*sender.WindowBytes)
-	if r.intake.receive(r.now.Mono, from, m, r.digests.reload != nil || len(m.List) > 0 && overflows) {
+	if r.intake.receive(r.now.Mono, from, m, r.suspect() || len(m.List) > 0 && overflows) {
 		r.core.Serving(from)
 	}
 }
@@ -202,7 +202,7 @@ func (r *Replica) tickIntake() {
 	if !r.leading {
 		in.sweepAt = now + r.opts.RequestTimeout
 	}
-	if t := r.machine.origins(); t != nil && r.digests.reload == nil {
+	if t := r.machine.origins(); t != nil && !r.suspect() {
 		for _, drop := range in.abandonedUploads(now, r.opts.RequestTimeout, t) {
 			r.proposals.addRelayed(command{bytes: drop, since: now})
 		}
@@ -214,7 +214,7 @@ func (r *Replica) tickIntake() {
 // keys, so they wait for a paused command.
 func (r *Replica) intakeDue() bool {
 	in := &r.intake
-	return len(in.queue) > 0 && !r.exec.paused && (in.dispatcher == nil || !r.leading || !in.dispatcher.Holds())
+	return len(in.queue) > 0 && !r.Paused() && (in.dispatcher == nil || !r.leading || !in.dispatcher.Holds())
 }
 
 // HasRequests reports whether the dispatcher has caused work for the next Output.

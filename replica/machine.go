@@ -6,6 +6,7 @@ import (
 	"diskv/internal/groupopt"
 	"diskv/internal/origin"
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 )
 
 // StateMachine executes the commands of the log. Its state must follow from the
@@ -102,6 +103,12 @@ type Bounded interface {
 	LimitWorkingMemory(bytes int64)
 }
 
+// Dropping is a state machine that can free its data before a snapshot replaces it.
+type Dropping interface {
+	// DropKeys frees most of the state. The machine gets no further command or query, and gives no image.
+	DropKeys()
+}
+
 // CommandTracer is a state machine that wants the tokens of the commands proposed
 // by this replica. The tokens must not affect the state.
 type CommandTracer interface {
@@ -186,6 +193,7 @@ type machine struct {
 	configured  Configured
 	convertible Convertible
 	digester    Digester
+	dropping    Dropping
 	evicting    Evicting
 	levelled    Levelled
 	numbering   Numbering
@@ -206,6 +214,7 @@ func resolve(s StateMachine) machine {
 	m.configured, _ = s.(Configured)
 	m.convertible, _ = s.(Convertible)
 	m.digester, _ = s.(Digester)
+	m.dropping, _ = s.(Dropping)
 	m.evicting, _ = s.(Evicting)
 	m.levelled, _ = s.(Levelled)
 	m.numbering, _ = s.(Numbering)
@@ -242,7 +251,7 @@ func (m *machine) origins() *origin.Table {
 // follow the entry that raises the level, and gets the minimum.
 func (m *machine) limitWorkingMemory(bytes int64) {
 	if m.bounded != nil {
-		m.bounded.LimitWorkingMemory(cmp.Or(bytes, minWorkingMemory))
+		m.bounded.LimitWorkingMemory(cmp.Or(bytes, sizing.MinWorking))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/paxos"
 )
 
@@ -15,48 +16,38 @@ import (
 type memory struct {
 	machine    *machine
 	reports    *reports
-	batchLimit int64 // of the last batch applied
-	cap        int64 // see [Replica.CapMemory]
+	level      *release.Level // of the group
+	batchLimit int64          // of the last batch applied
+	cap        int64          // see [Replica.CapMemory]
 }
-
-// stateShare is the divisor of a member's --max-memory that gives the limit for
-// the state: half. The other half is for images, the loading of a snapshot,
-// queues and the collector.
-const stateShare = 2
-
-// One command may work with minWorkingMemory bytes plus a quarter of --max-memory. That is enough to
-// replace and return a value of a sixteenth, also in a script.
-const minWorkingMemory, workingShare = 64 << 20, 4
-
-// outgrown reports whether a state is too large for a member with a limit, both
-// in bytes. Between the limit and this bound, the group waits for deletes
-// instead.
-func outgrown(used, limit int64) bool { return used > limit+limit/2 }
 
 // limitOf returns the largest state for which a majority has room. It ignores
 // members that the state has outgrown, as long as a majority remains. limits
 // has the limits of the members that have reported one.
-func limitOf(limits []int64, majority int, used int64) int64 {
+func limitOf(limits []int64, majority int, used int64, level release.Level) int64 {
 	if len(limits) == 0 {
 		return 0
 	}
 	slices.SortFunc(limits, func(a, b int64) int { return cmp.Compare(b, a) })
 	fit := len(limits)
-	for fit > 0 && outgrown(used, limits[fit-1]) {
+	for fit > 0 && sizing.Outgrown(used, limits[fit-1], level) {
 		fit--
 	}
 	return limits[min(max(fit, majority), len(limits))-1]
 }
+
+// roomOf returns the largest state for a member's --max-memory.
+func (m *memory) roomOf(maxMemory uint64) int64 { return sizing.Room(int64(maxMemory), *m.level) }
 
 // room returns the largest state for which the members have room, or 0 if none has a limit.
 func (m *memory) room(voters paxos.Members) int64 {
 	limits := make([]int64, 0, paxos.MaxReplicas)
 	for id := range voters.All() {
 		if limit := m.reports.of[id].MemoryLimit; limit != 0 {
-			limits = append(limits, int64(limit/stateShare))
+			limits = append(limits, m.roomOf(limit))
 		}
 	}
-	return limitOf(limits, voters.Quorum(), m.machine.Memory())
+	return limitOf(limits, voters.Quorum(), m.machine.Memory(), *m.level)
 }
 
 // nextBatchLimit returns the limit on the state that a leader puts into a batch.
@@ -102,7 +93,7 @@ func (m *memory) sparingData(members *paxos.Membership) int64 {
 	}
 	largest := int64(0)
 	for id := range voters.All() {
-		largest = max(largest, cmp.Or(int64(m.reports.of[id].MemoryLimit/stateShare), math.MaxInt64))
+		largest = max(largest, cmp.Or(m.roomOf(m.reports.of[id].MemoryLimit), math.MaxInt64))
 	}
 	return max(room, lowerLimit(m.batchLimit, min(largest, used+used/keptShare)))
 }
@@ -110,13 +101,26 @@ func (m *memory) sparingData(members *paxos.Membership) int64 {
 // needed returns the --max-memory that a new member needs.
 func (m *memory) needed(voters paxos.Members) int64 {
 	used := m.machine.Memory()
-	return lowerLimit(max(used, cmp.Or(m.capped(0), used+used/keptShare)), m.room(voters)) * stateShare
+	return sizing.Needed(lowerLimit(max(used, cmp.Or(m.capped(0), used+used/keptShare)), m.room(voters)), *m.level)
 }
 
 // outgrewSelf reports whether the group has continued with a state that is too large for this member.
 func (m *memory) outgrewSelf(voters paxos.Members) bool {
-	own := int64(m.reports.resources.MemoryLimit / stateShare)
-	return own != 0 && min(m.batchLimit, m.capped(m.room(voters))) > own && outgrown(m.machine.Memory(), own)
+	own := m.roomOf(m.reports.resources.MemoryLimit)
+	return own != 0 && min(m.batchLimit, m.capped(m.room(voters))) > own && sizing.Outgrown(m.machine.Memory(), own, *m.level)
+}
+
+// ownLimit returns the --max-memory that this member reports. A member that does not vote yet reports the whole
+// of it, because the leader compares that with the need of the group. begun means that the group has applied a batch.
+func (m *memory) ownLimit(votes, begun bool) uint64 {
+	own := &m.reports.resources
+	switch {
+	case *m.level < release.RoomForData && begun:
+		return cmp.Or(own.EarlierMemoryLimit, own.MemoryLimit)
+	case *m.level < release.RoomForData || !votes || own.DataRoom == 0:
+		return own.MemoryLimit
+	}
+	return min(own.MemoryLimit, uint64(sizing.Needed(int64(max(own.DataRoom, own.MemoryLimit/2)), *m.level)))
 }
 
 // lowerLimit returns the lower of two limits, of which 0 means none.
@@ -144,7 +148,7 @@ func (r *Replica) workingMemory() int64 {
 	if r.machine.bounded == nil || r.levels.group < release.WorkingMemoryInBatches {
 		return 0
 	}
-	return minWorkingMemory + r.memory.room(r.Members().Voters)/workingShare*stateShare
+	return sizing.Working(r.memory.room(r.Members().Voters), r.machine.Memory(), r.levels.group)
 }
 
 // CapMemory lowers the limit on the state while this member leads. 0 removes the cap.

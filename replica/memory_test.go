@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/paxos"
 )
 
@@ -31,7 +32,7 @@ func TestMemoryLimitOfAGroup(t *testing.T) {
 		if len(tt.limits) == 5 {
 			majority = 3
 		}
-		require.Equal(t, tt.want, limitOf(tt.limits, majority, tt.used), name)
+		require.Equal(t, tt.want, limitOf(tt.limits, majority, tt.used, release.Second), name)
 	}
 }
 
@@ -69,7 +70,7 @@ func TestOnlyADispensableMemberIsOutgrown(t *testing.T) {
 }
 
 func TestBatchesCarryTheWorkingMemoryFromTheSecondLevelOn(t *testing.T) {
-	for level, want := range map[release.Level]int64{release.First: 0, release.Second: minWorkingMemory + 500} {
+	for level, want := range map[release.Level]int64{release.First: 0, release.Second: sizing.MinWorking + 500} {
 		g := newRig(t, 3, Options{})
 		g.members[0].level = level
 		g.startAll()
@@ -86,13 +87,13 @@ func TestBatchesCarryTheWorkingMemoryFromTheSecondLevelOn(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, b.WorkingMemory)
 		for _, m := range g.members {
-			require.Equal(t, max(want, minWorkingMemory), m.machine().working)
+			require.Equal(t, max(want, sizing.MinWorking), m.machine().working)
 		}
 	}
 }
 
 func TestCapsLowerTheLimitButNotTheRoom(t *testing.T) {
-	m, voters := memory{machine: new(resolve(newTestMachine())), reports: new(reports)}, paxos.FirstMembers(2)
+	m, voters := memory{machine: new(resolve(newTestMachine())), reports: new(reports), level: new(release.Current)}, paxos.FirstMembers(2)
 	require.Zero(t, m.limit(&paxos.Membership{Voters: voters}))
 	for id, limit := range []uint64{4000, 2000, 100} {
 		m.reports.of[id].MemoryLimit = limit
@@ -112,8 +113,35 @@ func (cacheMachine) LeaderEvicts() bool { return true }
 func (cacheMachine) Memory() int64      { return 1000 }
 
 func TestSurvivorWithLittleMemoryEvictsNothing(t *testing.T) {
-	m := memory{machine: new(resolve(cacheMachine{newTestMachine()})), reports: new(reports), batchLimit: 2000}
-	m.reports.of[0].MemoryLimit = 500 * stateShare
+	m := memory{machine: new(resolve(cacheMachine{newTestMachine()})), reports: new(reports), level: new(release.Current), batchLimit: 2000}
+	m.reports.of[0].MemoryLimit = 1000
 	require.EqualValues(t, 500, m.nextBatchLimit(&paxos.Membership{Voters: paxos.Only(0)}))
 	require.Greater(t, m.nextBatchLimit(&paxos.Membership{Voters: paxos.Only(0), Joining: paxos.Only(1)}), int64(1000))
+}
+
+func TestRoomGrowsWithTheLevel(t *testing.T) {
+	const gib = 1 << 30
+	for level, want := range map[release.Level]int64{release.Second: gib / 4, release.RoomForData: sizing.Room(gib, release.RoomForData)} {
+		g := newRig(t, 3, Options{})
+		g.members[0].level = level
+		g.startAll()
+		for _, m := range g.members {
+			m.r.SetResources(Resources{MemoryLimit: gib, EarlierMemoryLimit: gib / 2})
+		}
+		g.run(3 * memberReportInterval)
+		g.set("set a 1")
+		g.run(2 * memberReportInterval)
+		g.set("set a 2")
+		require.Equal(t, want, g.leader().machine().limit)
+	}
+}
+
+func TestMeasuredRoomLowersTheLimitToHalfAtMost(t *testing.T) {
+	const gib = 1 << 30
+	m := memory{reports: new(reports), level: new(release.RoomForData)}
+	for measured, want := range map[uint64]int64{0: m.roomOf(gib), 2 * gib: m.roomOf(gib), 600 << 20: 600 << 20, 1: gib / 2} {
+		m.reports.resources = Resources{MemoryLimit: gib, DataRoom: measured}
+		require.Equal(t, want, m.roomOf(m.ownLimit(true, true)))
+		require.EqualValues(t, gib, m.ownLimit(false, true), "a joining member")
+	}
 }

@@ -60,9 +60,11 @@ type Output struct {
 	// each of them.
 	SnapshotReads []SnapshotReadTask
 	// SnapshotWrite requests the write of a piece of a received snapshot. When
-	// the snapshot is complete, the driver also verifies and loads it.
-	// SnapshotWritten answers.
+	// the snapshot is complete, the driver verifies it, and SnapshotVerified answers.
+	// Otherwise SnapshotWritten does.
 	SnapshotWrite *SnapshotWriteTask
+	// SnapshotLoad requests the state in the verified snapshot. SnapshotWritten answers.
+	SnapshotLoad *SnapshotInfo
 	// DropLog, if not zero, is the slot up to which the log is no longer
 	// needed.
 	DropLog paxos.Slot
@@ -84,7 +86,7 @@ type Output struct {
 	Retired string
 
 	// Outdated, if not nil, means that the group has chosen an entry that only
-	// another release can read. The process must end. The data on its disk
+	// another release can read, or that a SnapshotLoad has failed. The process must end. The data on its disk
 	// stays sound.
 	Outdated error
 

@@ -82,9 +82,9 @@ func (n *runner) close() (unasked []query) {
 // no input afterwards.
 func (r *Replica) Close() { r.reads.ready.putBack(r.runner.close()) }
 
-// Paused reports whether the machine is in the middle of a command. Its state may then be half
+// Paused reports whether the machine is in the middle of a command, or [Replica.Loading]. Its state may then be half
 // changed, and its scratch memory is in use. The driver must not look up keys or take images.
-func (r *Replica) Paused() bool { return r.exec.paused }
+func (r *Replica) Paused() bool { return r.exec.paused || r.exec.vacant }
 
 // Running returns the token of the command or query that the machine is executing, or nil if no client of this member
 // awaits it. Only the machine's calls out of that command may ask.
@@ -135,7 +135,7 @@ func (r *Replica) work() error {
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,
 // which may have finished earlier.
 func (r *Replica) tickBusy() {
-	if !r.RunsLong() && !r.exec.congested && !r.awaitsFollowers() {
+	if !r.RunsLong() && !r.exec.congested && !r.awaitsFollowers() && !r.brake.holds(r.now.Mono) {
 		return
 	}
 	r.extendBusy()

@@ -61,7 +61,7 @@ func (r *Replica) Propose(t Token, cmd []byte) {
 func (r *Replica) admitProposal(size int) {
 	p := &r.proposals
 	switch {
-	case !r.leading || r.digests.reload != nil:
+	case !r.leading || r.suspect():
 		p.refusal = NotLeader
 	case p.bytes > 0 && p.bytes+size > r.opts.MaxQueueBytes:
 		p.refusal = Overloaded
@@ -117,6 +117,9 @@ func (p *proposals) nextBatch(limit int) (commands, size int) {
 // while this replica has a backlog, so that the log does not run ahead of the state.
 func (r *Replica) proposeQueue() {
 	if _, backlog := r.nextEntry(); backlog || !r.proposals.resume(r.now.Mono, r.machine.stalled(), r.core.Applied(), r.leading) {
+		return
+	}
+	if r.brake.holds(r.now.Mono) {
 		return
 	}
 	p := &r.proposals

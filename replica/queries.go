@@ -16,7 +16,7 @@ func (r *Replica) Read(t Token, q []byte) { r.ReadWithin(t, q, &Allowance{Bytes:
 // queries may share. The reply that exceeds the limit is still given. All
 // queries after it are Deferred, so the deferred queries are always the last.
 func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
-	if !r.leading || r.digests.reload != nil {
+	if !r.leading || r.suspect() {
 		r.out.reply(t, NotLeader, nil)
 		return
 	}
@@ -29,7 +29,7 @@ func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
 // The outcome is NotLeader if this replica follows no leader, has not recovered
 // from the loss of its disk, or is replacing a wrong state.
 func (r *Replica) ReadStale(t Token, q []byte, allow *Allowance) {
-	if r.core == nil || r.HasLostDisk() || !r.hasLeader || r.digests.reload != nil {
+	if r.core == nil || r.HasLostDisk() || !r.hasLeader || r.suspect() {
 		r.out.reply(t, NotLeader, nil)
 		return
 	}

@@ -88,7 +88,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			r.reads.onReadIndex(m)
 		}
 	case paxos.Samples:
-		if s := r.machine.sampling; s != nil && !r.exec.paused {
+		if s := r.machine.sampling; s != nil && !r.Paused() {
 			s.NoteSamples(m.List, r.time())
 		}
 	case paxos.Working:

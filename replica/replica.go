@@ -86,6 +86,7 @@ type Replica struct {
 	reads     reads
 	exec      execution
 	runner    runner
+	brake     brake
 	receipts  receipts
 
 	// The state in files.
@@ -161,7 +162,7 @@ func (r *Replica) connectParts() {
 	r.snapshots = snapshots{opts: &r.opts, machine: &r.machine, out: &r.out, index: r.id.Index}
 	r.undo = undo{opts: &r.opts, machine: &r.machine, out: &r.out, disk: &r.reports.resources}
 	r.transfers.out, r.download.out = &r.out, &r.out
-	r.memory = memory{machine: &r.machine, reports: &r.reports}
+	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
 	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
 	r.profiles = profiles{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
 	r.form = forming{self: &r.id, group: &r.group, rand: r.rand, out: &r.out}

@@ -17,6 +17,12 @@ type Resources struct {
 	FreeDisk    uint64 // bytes that the data directory can still take; 0: not known
 	LeastDisk   uint64 // --min-free-bytes: a disk with less is low
 	MemoryLimit uint64 // --max-memory in bytes
+	// EarlierMemoryLimit replaces MemoryLimit below feature level 0.3, so that the data stays small enough
+	// for a roll-back; 0: no difference.
+	EarlierMemoryLimit uint64
+	// DataRoom is the largest state that the process has found room for; 0: not known. It lowers the limit of the
+	// group, though not below half of MemoryLimit, for data that takes more memory than it counts.
+	DataRoom uint64
 	// CannotArchive means that the group has an archive, and this member cannot write it.
 	CannotArchive bool
 }
@@ -99,6 +105,7 @@ func (r *Replica) ownReport() paxos.Report {
 	if l := r.digests.reload; l != nil {
 		reloadFrom = max(l.from, 1)
 	}
-	return paxos.Report{Level: uint32(r.opts.Level), Clock: r.ownClock(), FreeDisk: m.FreeDisk, MemoryLimit: m.MemoryLimit,
+	limit := r.memory.ownLimit(r.Members().Voters.Has(r.id.Index), r.clock.Applied() != 0)
+	return paxos.Report{Level: uint32(r.opts.Level), Clock: r.ownClock(), FreeDisk: m.FreeDisk, MemoryLimit: limit,
 		DigestSlot: r.digests.slot, Digest: r.digests.own, Reload: reloadFrom}
 }

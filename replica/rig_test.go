@@ -265,6 +265,12 @@ func (m *member) queueTasks(out Output) {
 	if w := out.SnapshotWrite; w != nil {
 		task(func() { m.writeSnapshot(w) })
 	}
+	if info := out.SnapshotLoad; info != nil {
+		task(func() {
+			f := m.snapshots[info.Slot]
+			m.r.SnapshotWritten(info.Size, &LoadedSnapshot{Header: f.header, Machine: m.rig.wrap(loadImage(f.data))}, nil)
+		})
+	}
 	if out.DropLog != 0 {
 		// The newest state moves to the head of the remaining log.
 		var state []Record
@@ -318,7 +324,7 @@ func (m *member) writeSnapshot(w *SnapshotWriteTask) {
 	require.Equal(m.rig.t, w.Snapshot.Digest, sha256.Sum256(have))
 	header := m.rig.headerOf(w.Snapshot)
 	m.snapshots[w.Snapshot.Slot] = snapshotFile{info: w.Snapshot, header: header, data: have}
-	m.r.SnapshotWritten(int64(len(have)), &LoadedSnapshot{Header: header, Machine: m.rig.wrap(loadImage(have))}, nil)
+	m.r.SnapshotVerified(header)
 }
 
 // headerOf returns the header of a snapshot. A real file contains it.

@@ -314,11 +314,11 @@ func TestBadSnapshot(t *testing.T) {
 		{"could not be written", func(b *member, _ *incoming) { b.r.SnapshotWritten(0, nil, errDiskFull) }, "snapshot could not be received"},
 		{"of another slot", func(b *member, in *incoming) {
 			h := SnapshotHeader{Slot: in.info.Slot + 1, State: paxos.AppendHardState(nil, paxos.HardState{})}
-			b.r.SnapshotWritten(in.info.Size, &LoadedSnapshot{Header: h, Machine: newTestMachine()}, nil)
+			b.r.SnapshotVerified(h)
 		}, "not the one that was offered"},
 		{"of a damaged state", func(b *member, in *incoming) {
 			h := SnapshotHeader{Slot: in.info.Slot, State: []byte{1}}
-			b.r.SnapshotWritten(in.info.Size, &LoadedSnapshot{Header: h, Machine: newTestMachine()}, nil)
+			b.r.SnapshotVerified(h)
 		}, "received snapshot has no valid state"},
 	}
 	for _, tt := range tests {

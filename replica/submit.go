@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
+	"diskv/internal/sizing"
 	"diskv/paxos"
 	"diskv/replica/internal/sender"
 )
@@ -79,7 +80,7 @@ func (r *Replica) submit(c sender.Command) {
 
 // submitLarge takes a large command, or a later one of its pipeline. The earlier ones go with it.
 func (r *Replica) submitLarge(c sender.Command, gathers bool) {
-	if most := r.workingMemory(); most > minWorkingMemory && int64(len(c.Bytes)) > most {
+	if most := r.workingMemory(); most > sizing.MinWorking && int64(len(c.Bytes)) > most {
 		r.out.reply(c.Token, Done, []byte(replyTooLarge))
 		r.refusal = Overloaded // for the rest of the pipeline
 		return
@@ -128,7 +129,7 @@ func (r *Replica) Leave(w *Wait, expired bool) { r.sender.Leave((*sender.Wait)(w
 func (r *Replica) senderFacts() sender.Facts {
 	return sender.Facts{
 		Now: r.now.Mono, Ballot: r.core.Promised(), HasLeader: r.hasLeader, Applied: r.core.Applied(),
-		Origins: r.machine.origins(), MidSlot: !r.exec.whole(), Suspect: r.digests.reload != nil,
+		Origins: r.machine.origins(), MidSlot: !r.exec.whole(), Suspect: r.suspect(),
 	}
 }
 
@@ -142,7 +143,7 @@ func (r *Replica) relay() {
 		r.out.warn("another process has taken the place of this member's origin: only one process may run as this member")
 	}
 	if r.sender.Uploading() {
-		room = r.memory.room(r.Members().Voters)
+		room = sizing.Needed(r.memory.room(r.Members().Voters), r.levels.group) / 2 // uploads do not grow with the level
 	}
 	for _, m := range r.sender.Relay(make([]paxos.Requests, 0, 1), &f, room) {
 		if r.leading {

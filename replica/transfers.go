@@ -125,7 +125,7 @@ type incoming struct {
 	from   paxos.ReplicaID
 	ballot paxos.Ballot
 	offset int64
-	busy   bool // a SnapshotWriteTask is under way
+	busy   bool // a SnapshotWriteTask or the load is under way
 	fedAt  time.Duration
 }
 
@@ -222,6 +222,9 @@ func (r *Replica) tickSnapshots() {
 	if s := &r.snapshots; r.transfers.receivers() != 0 {
 		r.endTransfers(r.transfers.tick(r.now.Mono, r.core.Promised(), s.written-maxPinnedLog*s.dueAt(r.leading)))
 	}
+	if r.exec.vacant && r.leading {
+		r.core.TransferLeadership()
+	}
 	if in := r.download.incoming; in != nil && !in.busy {
 		// The next leader offers another snapshot, or the same one again. An
 		// abandoned transfer must not keep this replica from taking its own
@@ -238,69 +241,4 @@ func (r *Replica) tickSnapshots() {
 func (r *Replica) needsSnapshot(s paxos.Slot) bool {
 	l := r.digests.reload
 	return s > r.core.Applied() || l != nil && s >= l.from && r.snapshots.taking == nil
-}
-
-// SnapshotWritten answers a SnapshotWrite. The file now has offset bytes. If it
-// is complete, loaded is its content. After an error the transfer restarts at
-// the offset that the next task reports.
-func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err error) {
-	if errors.Is(err, release.ErrOther) {
-		r.outdated = err
-	}
-	if in := r.download.written(offset, loaded != nil, err); in != nil {
-		r.install(in, loaded)
-	}
-}
-
-// install replaces the state by a received snapshot.
-func (r *Replica) install(in *incoming, loaded *LoadedSnapshot) {
-	h, err := paxos.DecodeHardState(loaded.Header.State)
-	if errors.Is(err, release.ErrOther) {
-		r.outdated = err
-		return
-	}
-	if err != nil {
-		r.out.warn("received snapshot has no valid state", "slot", in.info.Slot, "error", err.Error())
-		return
-	}
-	if loaded.Header.Slot != in.info.Slot {
-		r.out.warn("received snapshot is not the one that was offered", "slot", in.info.Slot, "got", loaded.Header.Slot)
-		return
-	}
-	if err := r.levels.set(loaded.Header.Level); err != nil {
-		r.outdated = err
-		return
-	}
-	r.undo.consider(r.time(), r.snapshots.newest.Slot)
-	// A replay from a hold would reach entries that the snapshot overrules, or start from a wrong state.
-	misleading := r.core.Last() >= in.info.Slot || r.digests.reload != nil
-	if in.info.Slot <= r.core.Applied() && r.needsSnapshot(in.info.Slot) {
-		r.replaceState(loaded)
-		r.snapshots.work = 0
-		r.undo.interrupt(in.info.Slot, misleading)
-		r.out.event("the state was replaced by the leader's", "slot", in.info.Slot)
-		r.snapshots.newest = SnapshotInfo{} // the newest snapshot has the old state
-	} else if r.core.InstallState(in.info.Slot, in.ballot, h) {
-		retryAt := r.digests.retryAt
-		if r.digests.reload != nil {
-			retryAt = r.now.Mono + reloadPause
-		}
-		r.replaceMachine(loaded.Machine)
-		r.digests = digests{chain: loaded.Header.Digest, retryAt: retryAt}
-		r.clock.Restore(max(r.clock.Applied(), loaded.Header.LogTime), loaded.Header.WallOffset)
-		r.machine.SetWallOffset(r.clock.Offset())
-		r.exec, r.receipts = execution{}, receipts{}
-		r.out.event("snapshot installed", "slot", in.info.Slot, "bytes", in.info.Size)
-		r.snapshots.applied(in.info.Slot)
-		r.snapshots.covered(r.machine.Bytes())
-		r.undo.interrupt(in.info.Slot, misleading)
-		r.out.Roll = true
-	}
-	r.sender.Installed(new(r.senderFacts()))
-	if r.snapshots.newest.Slot < in.info.Slot {
-		r.snapshots.newest = in.info
-		r.dropCovered()
-	}
-	r.download.ack(in, in.info.Size, true)
-	r.updateRole()
 }

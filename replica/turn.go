@@ -23,15 +23,17 @@ type execution struct {
 	slot  paxos.Slot // of that entry
 	batch Batch      // of that entry
 	next  int        // index of its next command
+	begun int64      // the machine's count of work before that entry
 	spare [][]byte   // backing array for the commands of the next batch
 
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
+	vacant    bool // the state is dropped; see install.go
 }
 
 // whole reports whether the machine has exactly the state of the core's applied
 // slot.
-func (x *execution) whole() bool { return !x.open && !x.paused && len(x.redo) == 0 }
+func (x *execution) whole() bool { return !x.open && !x.paused && !x.vacant && len(x.redo) == 0 }
 
 // begun returns the last slot whose commands may have replies.
 func (r *Replica) begun() paxos.Slot {
@@ -67,16 +69,16 @@ func (r *Replica) hasWork() bool {
 
 func (r *Replica) machineHasWork() bool {
 	_, ok := r.nextEntry()
-	return r.exec.paused || !r.exec.congested && (ok || r.reads.runnable())
+	return r.exec.paused || !r.exec.congested && !r.exec.vacant && (ok && !r.postponesEntry() || r.reads.runnable())
 }
 
 // steps is the body of [Replica.work], on whichever goroutine.
 func (r *Replica) steps() error {
-	for r.exec.left > 0 && !r.exec.congested {
+	for r.exec.left > 0 && !r.exec.congested && !r.exec.vacant {
 		e, ok := r.nextEntry()
 		switch {
 		case r.exec.whole() && r.answerNext(e.Slot):
-		case !ok:
+		case !ok || r.postponesEntry():
 			return nil
 		default:
 			if err := r.apply(e); err != nil {
@@ -161,7 +163,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 	before := r.machine.Work()
 	r.machine.Begin(uint64(e.Slot), r.clock.Applied())
 	r.snapshots.work += r.exec.charge(r.machine.Work() - before)
-	r.exec.open, r.exec.batch = true, b
+	r.exec.open, r.exec.batch, r.exec.begun = true, b, before
 	r.proposals.chosen(e.Slot, b.Origin)
 	return nil
 }
@@ -194,6 +196,7 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 func (r *Replica) endEntry(e paxos.Entry) {
 	x := &r.exec
 	r.digests.endSlot(e, &r.machine)
+	r.brake.charge(r.now.Mono, len(e.Value), r.machine.Work()-x.begun)
 	r.publishOptions()
 	if r.opts.OnApplied != nil {
 		h := r.headerAt(e.Slot)

@@ -268,7 +268,7 @@ func TestASnapshotCarriesUnfinishedPieces(t *testing.T) {
 func TestUploadsTakeTurnsWithinAShareOfTheMemory(t *testing.T) {
 	g := uploading(t, 3, Options{})
 	for _, m := range g.members {
-		m.r.SetResources(Resources{MemoryLimit: 1500 * sender.UploadShare * stateShare})
+		m.r.SetResources(Resources{MemoryLimit: 1500 * sender.UploadShare * 2})
 	}
 	g.run(3 * time.Second)
 	lead := g.leader()

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/groupopt"
 	"diskv/internal/input"
+	"diskv/internal/sizing"
 )
 
 // staleArchive is the age of the oldest write without a backup from which a group is unhealthy.
@@ -82,20 +83,21 @@ func (g *groupStatus) archiveConcerns(m, leader *member) []concern {
 
 func (g *groupStatus) memoryConcerns(m, leader *member) []concern {
 	own, limit, room, configured := m.number("member_max_memory"), leader.number("maxmemory"), leader.number("data_room"), leader.number("data_cap")
-	used := leader.number("used_memory")
-	othersFit := slices.ContainsFunc(g.probed, func(other member) bool { return other.number("member_max_memory")/2 > used })
+	used, level := leader.number("used_memory"), sizing.LevelOf(leader.info["feature_level"])
+	roomOf := func(m *member) uint64 { return uint64(sizing.Room(int64(m.number("member_max_memory")), level)) }
+	othersFit := slices.ContainsFunc(g.probed, func(other member) bool { return roomOf(&other) > used })
 	switch needed := leader.number("member_max_memory_needed"); {
 	case own == 0:
 	case m.place.state == placeJoining && own < needed:
 		return []concern{{rankOptions, "has too little memory to count", fmt.Sprintf("restart it with --max-memory %d, or remove it", needed)}}
-	case m.place.state == placeVoter && own/2 < limit:
+	case m.place.state == placeVoter && roomOf(m) < limit:
 		return []concern{{rankOptions, "has too little memory for the data",
-			fmt.Sprintf("restart it with --max-memory %d or more, or let the group evict with CONFIG SET maxmemory %d", 2*limit, own/2)}}
-	case m.place.state == placeVoter && own/2 < used && othersFit && leader.info["maxmemory_policy"] == "noeviction":
+			fmt.Sprintf("restart it with --max-memory %d or more, or let the group evict with CONFIG SET maxmemory %d", sizing.Needed(int64(limit), level), roomOf(m))}}
+	case m.place.state == placeVoter && roomOf(m) < used && othersFit && leader.info["maxmemory_policy"] == "noeviction":
 		return []concern{{rankOptions, "has too little memory for the data, so the group refuses writes", "restart it with the --max-memory of the others"}}
-	case m.place.state == placeVoter && own/2 == room && configured > room:
+	case m.place.state == placeVoter && roomOf(m) == room && configured > room:
 		return []concern{{rankWait, fmt.Sprintf("limits the data to %d bytes, below maxmemory %d", room, configured),
-			fmt.Sprintf("restart it with --max-memory %d, or lower maxmemory", 2*configured)}}
+			fmt.Sprintf("restart it with --max-memory %d, or lower maxmemory", sizing.Needed(int64(configured), level))}}
 	}
 	return nil
 }

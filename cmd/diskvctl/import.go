@@ -17,6 +17,8 @@ import (
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/cli"
 	"diskv/internal/input"
+	"diskv/internal/release"
+	"diskv/internal/sizing"
 )
 
 // importTimeout replaces the default of --timeout, because an import keeps its target busy.
@@ -196,11 +198,11 @@ func (r *importRun) print() error {
 		r.Printf("%s\n", o.summary())
 		switch {
 		case tooLarge:
-			r.Printf("the data needs %s, but the target has room for only %s: raise its --max-memory, of which the data may take half\n", cli.Size(o.Memory), cli.Size(*o.Free))
+			r.Printf("the data needs %s, but the target has room for only %s: raise its --max-memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Free != nil:
 			r.Printf("the data needs %s, and the target has room for %s\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Check:
-			r.Printf("the data needs %s, and may take half of --max-memory\n", cli.Size(o.Memory))
+			r.Printf("the data needs %s, and so a --max-memory of %s\n", cli.Size(o.Memory), cli.Size(sizing.Needed(o.Memory, release.Current)))
 		case o.Evicted > 0:
 			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
 		}

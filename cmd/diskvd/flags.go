@@ -98,7 +98,7 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.opts.Archive, "archive", "", "`location` of a continuous backup, which the group keeps for all members: a shared directory or s3://BUCKET/PREFIX")
 	f.DurationVar(&o.opts.ArchiveRetention, "archive-retention", 7*24*time.Hour, "age up to which --archive keeps every moment; 0 keeps everything")
 	f.Int64Var(&o.snapshot, "snapshot-min-bytes", 32<<20, "minimum log size in `bytes` before a snapshot is taken")
-	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use half (default: 75% of RAM or of the cgroup limit)")
+	f.Int64Var(&o.opts.MaxMemoryBytes, "max-memory", 0, "memory limit of the process in `bytes`; data may use up to 80% (default: 90% of RAM, the cgroup or ulimit -v)")
 	f.IntVar(&o.opts.MaxClients, "max-clients", 10_000, "maximum `number` of client connections")
 	f.Int64Var(&o.opts.MinFreeBytes, "min-free-bytes", 256<<20, "refuse writes when the disk has fewer free `bytes`")
 	f.DurationVar(&o.opts.Replica.ElectionTimeout, "election-timeout", 0,

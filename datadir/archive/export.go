@@ -20,8 +20,13 @@ func snapshotObject(h replica.SnapshotHeader) Object {
 // Export returns the key of a state in an archive, and the bytes of its snapshot. It encodes
 // them on demand, with a small share of one processor. The caller must close the content.
 func Export(id ID, state *replica.SnapshotTask) (key string, content io.ReadCloser) {
+	return ExportPaced(id, state, func() bool { return false })
+}
+
+// ExportPaced is [Export], but runs at full speed while hurried returns true.
+func ExportPaced(id ID, state *replica.SnapshotTask, hurried func() bool) (key string, content io.ReadCloser) {
 	return id.key(snapshotObject(state.Header).name()), piped(func(to io.Writer) error {
-		return snapshot.Write(&resting{to: to, begun: time.Now()}, datadir.FileHeader(id.Identity(0), state), state.Image.Records)
+		return snapshot.Write(&resting{to: to, begun: time.Now(), hurried: hurried}, datadir.FileHeader(id.Identity(0), state), state.Image.Records)
 	})
 }
 
@@ -39,12 +44,15 @@ const (
 
 // resting is a writer that sleeps in proportion to the caller's work between two writes.
 type resting struct {
-	to    io.Writer
-	begun time.Time
+	to      io.Writer
+	begun   time.Time
+	hurried func() bool
 }
 
 func (r *resting) Write(b []byte) (int, error) {
-	time.Sleep(min(restRatio*time.Since(r.begun), longestRest))
+	if !r.hurried() {
+		time.Sleep(min(restRatio*time.Since(r.begun), longestRest))
+	}
 	n, err := r.to.Write(b)
 	r.begun = time.Now()
 	return n, err

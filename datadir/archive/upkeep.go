@@ -120,7 +120,11 @@ func (w *Writer) cover(ctx context.Context, h *History, archived paxos.Slot) err
 		}
 		return nil // the next leader takes over
 	}
-	key, content := Export(h.ID, state)
+	export := w.o.Export
+	if export == nil {
+		export = Export
+	}
+	key, content := export(h.ID, state)
 	defer func() { _ = content.Close() }()
 	if err := w.o.Store.Put(ctx, key, content); err != nil {
 		return err

@@ -38,7 +38,9 @@ type Options struct {
 	BacklogBytes int64
 	// Capture returns the present state of the group.
 	Capture func(context.Context) (*replica.SnapshotTask, error)
-	Logger  *slog.Logger
+	// Export, if not nil, replaces the function [Export]. It may take the image out of the state.
+	Export func(ID, *replica.SnapshotTask) (key string, content io.ReadCloser)
+	Logger *slog.Logger
 }
 
 // role decides the duties of a Writer.

@@ -21,6 +21,12 @@ func TestPercent(t *testing.T) {
 	require.Equal(t, 100, percent(1000*mib, 1000*mib, ample), "only pointers")
 }
 
+func TestGarbageGetsHalfOfAFullHeapsRoom(t *testing.T) {
+	const mib = 1 << 20
+	require.Equal(t, 10, fittingPercent(1000*mib, 1200*mib))
+	require.Equal(t, fullPercent, fittingPercent(1000*mib, 900*mib))
+}
+
 func setting(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
@@ -39,7 +45,13 @@ func TestConfigure(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	Configure(math.MaxInt64 - 1)
-	require.Equal(t, uint64(math.MaxInt64-1), setting(limit))
+	require.Equal(t, uint64(math.MaxInt64-1-unseenBytes), setting(limit))
+	g := NewGauge()
+	before := g.Usage().Collections
+	g.Collect()
+	require.Eventually(t, func() bool { return g.Usage().Collections > before }, time.Minute, time.Millisecond)
+	u := g.Usage()
+	require.True(t, 0 < u.Live && u.Live < u.Capacity && u.Capacity < u.Limit, "%+v", u)
 	await := func(low, high uint64) {
 		require.Eventually(t, func() bool {
 			runtime.GC()

@@ -6,6 +6,7 @@ package host
 
 import (
 	"errors"
+	"math"
 	"os"
 	"runtime/metrics"
 	"strconv"
@@ -37,6 +38,19 @@ func Resident() uint64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)
 	return samples[0].Value.Uint64() - samples[1].Value.Uint64()
+}
+
+// AddressSpace returns the limit of ulimit -v in bytes, and the part that this process has taken. Both are 0
+// without a limit, or where the system does not tell that part.
+func AddressSpace() (limit, used uint64) {
+	var l unix.Rlimit
+	text, _ := os.ReadFile("/proc/self/statm")
+	size, _, _ := strings.Cut(string(text), " ")
+	pages, err := strconv.ParseUint(size, 10, 64)
+	if err != nil || unix.Getrlimit(unix.RLIMIT_AS, &l) != nil || l.Cur >= math.MaxInt64 {
+		return 0, 0
+	}
+	return l.Cur, pages * uint64(os.Getpagesize())
 }
 
 // ProcessorTime returns the time that this process has computed, or 0 if that is unknown.

@@ -11,19 +11,21 @@ const entryBytes = 16
 // Memory bounds the unsent messages of all clients. Above half of the limit, the owner must close the
 // longest queues. At the limit every queue closes that has an unsent message and gets another.
 type Memory struct {
-	limit int64
+	limit func() int64
 	total atomic.Int64
 	tight chan struct{}
 }
 
-// NewMemory returns an empty account with a limit in bytes.
-func NewMemory(limit int64) *Memory { return &Memory{limit: limit, tight: make(chan struct{}, 1)} }
+// NewMemory returns an empty account with a limit in bytes, which may change.
+func NewMemory(limit func() int64) *Memory {
+	return &Memory{limit: limit, tight: make(chan struct{}, 1)}
+}
 
 // Bytes returns the memory of all queues. A shared message counts once.
 func (m *Memory) Bytes() int64 { return m.total.Load() }
 
 // Tight reports whether the queues take more than half of the limit.
-func (m *Memory) Tight() bool { return m.total.Load() > m.limit/2 }
+func (m *Memory) Tight() bool { return m.total.Load() > m.limit()/2 }
 
 // Tightened has an element after a message has found the memory tight.
 func (m *Memory) Tightened() <-chan struct{} { return m.tight }
@@ -61,7 +63,7 @@ func (q *Queue) Add(m *Message) bool {
 	if q.closed {
 		return false
 	}
-	if backlog := q.bytes.Load(); q.Owner.Backlogged(backlog) || backlog > 0 && all.total.Load() >= all.limit {
+	if backlog := q.bytes.Load(); q.Owner.Backlogged(backlog) || backlog > 0 && all.total.Load() >= all.limit() {
 		q.closed = true
 		q.Owner.Overflowed()
 		return false

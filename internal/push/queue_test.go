@@ -31,7 +31,7 @@ func (o *testOwner) count(calls *int) {
 }
 
 func TestSharedMessageCountsOnce(t *testing.T) {
-	all, m := NewMemory(1<<20), &Message{Body: make([]byte, 1000)}
+	all, m := fixedMemory(1<<20), &Message{Body: make([]byte, 1000)}
 	a, b := newOwner(all), newOwner(all)
 	require.True(t, a.Add(m) && b.Add(m))
 	require.Equal(t, m.Size()+2*entryBytes, all.Bytes())
@@ -41,7 +41,7 @@ func TestSharedMessageCountsOnce(t *testing.T) {
 }
 
 func TestFullMemoryClosesOnlyQueuesWithABacklog(t *testing.T) {
-	all := NewMemory(Overhead)
+	all := fixedMemory(Overhead)
 	slow, quick := newOwner(all), newOwner(all)
 	require.True(t, slow.Add(new(Message)))
 	require.Len(t, all.Tightened(), 1)
@@ -52,7 +52,7 @@ func TestFullMemoryClosesOnlyQueuesWithABacklog(t *testing.T) {
 }
 
 func TestOneGoroutineDrains(t *testing.T) {
-	q := newOwner(NewMemory(1 << 20))
+	q := newOwner(fixedMemory(1 << 20))
 	require.True(t, q.Add(new(Message)))
 	require.True(t, q.Add(new(Message)))
 	q.Resume()
@@ -66,7 +66,7 @@ func TestOneGoroutineDrains(t *testing.T) {
 
 // Close takes the lock, so it waits for a call that holds it.
 func TestNoGoroutineStartsAfterClose(t *testing.T) {
-	all := NewMemory(Overhead)
+	all := fixedMemory(Overhead)
 	q := newOwner(all)
 	q.Add(new(Message))
 	q.GoesOn(false)
@@ -80,3 +80,5 @@ func TestNoGoroutineStartsAfterClose(t *testing.T) {
 	closed.Resume()
 	require.Zero(t, closed.drains+closed.overflows)
 }
+
+func fixedMemory(limit int64) *Memory { return NewMemory(func() int64 { return limit }) }

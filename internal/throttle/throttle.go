@@ -27,6 +27,8 @@ type Activity struct {
 	Commit atomic.Uint64
 	// Syncing is true while records wait for the disk. The counts then stand still, but not for lack of requests.
 	Syncing atomic.Bool
+	// Hurried is true while memory is short. The work then runs at full speed, because it keeps old values.
+	Hurried atomic.Bool
 }
 
 // Pacer returns a function that one task calls between its steps. Beside any activity the task
@@ -63,6 +65,9 @@ type pacer struct {
 // rest returns the sleep after some work.
 func (p *pacer) rest(work time.Duration) time.Duration {
 	if p.activity != nil {
+		if p.activity.Hurried.Load() {
+			return 0
+		}
 		count := p.activity.Load() + p.activity.Commit.Load()
 		if count != p.seen || p.activity.Syncing.Load() {
 			p.seen, p.calm = count, 0

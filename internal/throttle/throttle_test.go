@@ -23,3 +23,11 @@ func TestWorkRestsOnlyBesideActivity(t *testing.T) {
 	require.Equal(t, longestRest, p.rest(time.Second), "the work holds up the log")
 	require.Equal(t, longestRest, new(pacer).rest(time.Hour), "without a count")
 }
+
+func TestHurriedWorkNeverRests(t *testing.T) {
+	p := pacer{activity: new(Activity)}
+	p.activity.Syncing.Store(true)
+	require.Positive(t, p.rest(restAfter))
+	p.activity.Hurried.Store(true)
+	require.Zero(t, p.rest(restAfter))
+}

@@ -3,7 +3,7 @@ package upstream
 import "strings"
 
 // NoMemory is a part of the problem of a link that has stopped for lack of memory.
-const NoMemory = "OOM the data needs more than half of --max-memory: raise that, and the group goes on by itself"
+const NoMemory = "OOM the data has no room in --max-memory: raise that, and the group goes on by itself"
 
 // AwaitsMemory reports whether the link has stopped for a cause that more memory mends.
 func (s *State) AwaitsMemory() bool {

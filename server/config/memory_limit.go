@@ -8,15 +8,38 @@ import (
 	"path"
 	"strconv"
 	"strings"
+	"sync"
 
 	"diskv/internal/host"
 )
 
-// DefaultMaxMemory returns the default of --max-memory in bytes: three quarters of the
-// memory of the machine or of the process's cgroup.
-func DefaultMaxMemory() int64 {
-	all := cmp.Or(int64(host.Memory()), math.MaxInt64)
-	return min(all, cgroupMemory(os.DirFS("/"))) / 4 * 3
+// DefaultMaxMemory returns the default of --max-memory in bytes: nine tenths of the memory of the
+// machine, of the process's cgroup, or of what ulimit -v leaves.
+func DefaultMaxMemory() int64 { return availableMemory() / 10 * 9 }
+
+// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and a
+// group that may still be rolled back must not outgrow that.
+func (o *Options) EarlierMaxMemory() int64 {
+	if o.MaxMemoryBytes == DefaultMaxMemory() {
+		return availableMemory() / 4 * 3
+	}
+	return o.MaxMemoryBytes
+}
+
+var availableMemory = sync.OnceValue(func() int64 {
+	limit, used := host.AddressSpace()
+	return min(cmp.Or(int64(host.Memory()), math.MaxInt64), cgroupMemory(os.DirFS("/")), addressableMemory(limit, used))
+})
+
+// addressableMemory returns the memory that fits into a limited address space, of which the runtime has reserved more than a GiB at
+// its start. Further threads take some. The heap needs more addresses than memory: it returns only the memory of a
+// freed block, and a larger block does not fit there.
+func addressableMemory(limit, used uint64) int64 {
+	const threads, least = 256 << 20, 64 << 20
+	if limit == 0 {
+		return math.MaxInt64
+	}
+	return max((int64(limit)-int64(used)-threads)/3*2, least)
 }
 
 // cgroupMemory returns the smallest memory limit of the process's cgroup and its
@@ -32,16 +55,18 @@ func cgroupMemory(root fs.FS) int64 {
 		if len(fields) != 3 {
 			continue
 		}
-		mount, file := "sys/fs/cgroup", "memory.max"
+		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
 		if strings.Contains(","+fields[1]+",", ",memory,") {
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
 		} else if fields[1] != "" {
 			continue
 		}
 		for at := path.Clean("/" + fields[2]); ; at = path.Dir(at) {
-			text, err := fs.ReadFile(root, path.Join(mount, at, file))
-			if n, wrong := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && wrong == nil && n > 0 {
-				limit = min(limit, n)
+			for _, file := range files {
+				text, err := fs.ReadFile(root, path.Join(mount, at, file))
+				if n, wrong := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && wrong == nil && n > 0 {
+					limit = min(limit, n)
+				}
 			}
 			if at == "/" {
 				break

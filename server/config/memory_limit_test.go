@@ -17,7 +17,8 @@ func TestMemoryLimitOfCgroups(t *testing.T) {
 		"version 2, the limit is further up": {map[string]string{
 			"proc/self/cgroup": "0::/a/b\n", "sys/fs/cgroup/a/b/memory.max": "max\n", "sys/fs/cgroup/a/memory.max": "5000\n",
 		}, 5000},
-		"version 2, in a container": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "7000\n"}, 7000},
+		"version 2, throttled earlier": {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "7000\n", "sys/fs/cgroup/memory.high": "6000\n"}, 6000},
+		"version 2, in a container":    {map[string]string{"proc/self/cgroup": "0::/\n", "sys/fs/cgroup/memory.max": "7000\n"}, 7000},
 		"version 1, in a container that sees the host's paths": {map[string]string{
 			"proc/self/cgroup":                            "5:cpu,cpuacct:/x\n4:memory:/docker/1\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes":  "9000\n",
@@ -32,4 +33,16 @@ func TestMemoryLimitOfCgroups(t *testing.T) {
 		require.Equal(t, tt.want, cgroupMemory(root), name)
 	}
 	require.Positive(t, DefaultMaxMemory())
+}
+
+func TestMemoryInALimitedAddressSpace(t *testing.T) {
+	const mib = 1 << 20
+	require.EqualValues(t, math.MaxInt64, addressableMemory(0, 1280*mib))
+	require.EqualValues(t, 1024*mib, addressableMemory(3072*mib, 1280*mib))
+	require.Positive(t, addressableMemory(1300*mib, 1280*mib))
+}
+
+func TestOnlyTheDefaultWasLowerInEarlierReleases(t *testing.T) {
+	require.InEpsilon(t, DefaultMaxMemory()/6*5, (&Options{MaxMemoryBytes: DefaultMaxMemory()}).EarlierMaxMemory(), 1e-6)
+	require.EqualValues(t, 1000, (&Options{MaxMemoryBytes: 1000}).EarlierMaxMemory())
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"diskv/internal/certs"
+	"diskv/internal/collector"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
 	"diskv/kv"
@@ -122,7 +123,7 @@ type Options struct {
 	MaxValueBytes int
 	laterMaxValue int // replaces the default of MaxValueBytes from feature level 0.2 on
 	// MaxMemoryBytes is the memory limit of the process. The state of the group may
-	// take half of the smallest limit among its members. Default: [DefaultMaxMemory].
+	// take up to four fifths of the smallest limit among its members. Default: [DefaultMaxMemory].
 	MaxMemoryBytes int64
 	// MaxClients bounds the client connections. Default 10,000.
 	MaxClients int
@@ -151,6 +152,7 @@ type Options struct {
 	// Only tests set these.
 	FS     vfs.FS               // default: the real file system
 	OnSend func(paxos.Envelope) // sees each message to a peer before it leaves
+	Gauge  collector.Gauge      // default: the heap of the process, if that has a limit
 	// NoExamination makes the members of other groups count as online, although none exists.
 	NoExamination bool
 }

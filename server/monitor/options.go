@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"diskv/internal/groupopt"
+	"diskv/internal/sizing"
 	"diskv/server/node"
 )
 
 // examineMemoryLimits finds members whose --max-memory does not fit the data of their group.
 func (c *cluster) examineMemoryLimits(g *group) {
-	limit := g.newest.Memory.LimitBytes
+	limit, level := g.newest.Memory.LimitBytes, sizing.LevelOf(g.newest.Level)
 	for m := range g.answering {
-		if own := m.report.Memory.MaxBytes; own != 0 && own/2 < limit && m.counts() {
+		if own := m.report.Memory.MaxBytes; own != 0 && sizing.Room(own, level) < limit && m.counts() {
 			c.find(g, degraded, m.Name+" has too little memory for the data of "+g.Name,
-				fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory to let the group evict.", 2*limit))
+				fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory to let the group evict.", sizing.Needed(limit, level)))
 		}
 	}
 }
@@ -30,7 +31,7 @@ func (j *journal) compareOptions(s *node.Status) {
 		}
 	}
 	if s.MemoryRoom < j.last.MemoryRoom {
-		j.note("room", "A member with less memory has lowered the room for data to %s.", size(s.MemoryRoom)).Fault = true
+		j.note("room", "A member with less free memory has lowered the room for data to %s.", size(s.MemoryRoom)).Fault = true
 	}
 }
 

@@ -40,8 +40,9 @@ type report struct {
 	// Problems describe faults that need an operator.
 	Problems []string `json:"problems"`
 
-	Membership uint64         `json:"membership"` // number of the last change of the members
-	Members    []reportMember `json:"members"`    // in the order of their ids
+	Level      string         `json:"feature_level"` // of the group
+	Membership uint64         `json:"membership"`    // number of the last change of the members
+	Members    []reportMember `json:"members"`       // in the order of their ids
 
 	Slots struct {
 		LogStart uint64 `json:"log_start"`
@@ -195,7 +196,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
 	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
-	r.Memory.MaxBytes = m.node.Options().MaxMemoryBytes
+	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()
 	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil, Unwritable: a.Unwritable}

@@ -24,6 +24,9 @@ const (
 	maxBacklogBytes = 1 << 30
 )
 
+// So may the applied entries that stay for members which lag a little.
+const windowShare, maxWindowBytes = 32, 32 << 20
+
 // archiving connects the member to the archive that is in force. The loop owns it; other goroutines may
 // load writer and broken.
 type archiving struct {
@@ -52,7 +55,7 @@ func (n *Node) collect() *archive.Writer {
 	a := &n.archiving
 	if a.writer.Load() == nil {
 		a.writer.Store(archive.NewWriter(archive.Options{
-			Capture: n.capture, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
+			Capture: n.capture, Export: n.exportState, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
 		}))
 	}
 	return a.writer.Load()
@@ -141,6 +144,7 @@ func (n *Node) ProbeArchive(ctx context.Context, location string) error {
 func (n *Node) replicaOptions() replica.Options {
 	o := n.opts.Replica
 	o.PauseWork = cmp.Or(o.PauseWork, pauseWork)
+	o.WindowBytes = cmp.Or(o.WindowBytes, int(min(n.opts.MaxMemoryBytes/windowShare, maxWindowBytes)))
 	o.ReserveDelay = cmp.Or(o.ReserveDelay, reserveDelay)
 	if o.Heartbeat == 0 {
 		o.IdleHeartbeat = cmp.Or(o.IdleHeartbeat, idleHeartbeat)
@@ -189,6 +193,6 @@ func (n *Node) Export(ctx context.Context) (key string, content io.ReadCloser, e
 	if err != nil {
 		return "", nil, err
 	}
-	key, content = archive.Export(archive.IDOf(n.dir.Identity()), state)
+	key, content = n.exportState(archive.IDOf(n.dir.Identity()), state)
 	return key, content, nil
 }

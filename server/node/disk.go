@@ -117,8 +117,17 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if task := out.SnapshotWrite; task != nil {
 		n.disk.do(func() {
-			offset, loaded, err := n.dir.WriteSnapshot(task)
-			n.inbox.put(func(r *replica.Replica) { r.SnapshotWritten(offset, loaded, err) })
+			if offset, verified, err := n.dir.ReceiveSnapshot(task); verified != nil {
+				n.inbox.put(func(r *replica.Replica) { r.SnapshotVerified(*verified) })
+			} else {
+				n.inbox.put(func(r *replica.Replica) { r.SnapshotWritten(offset, nil, err) })
+			}
+		})
+	}
+	if info := out.SnapshotLoad; info != nil {
+		n.saver.do(func() { // after a running snapshot, whose image keeps the dropped keys
+			loaded, err := n.dir.LoadSnapshot(info.Slot)
+			n.inbox.put(func(r *replica.Replica) { r.SnapshotWritten(info.Size, loaded, err) })
 		})
 	}
 	if slot := out.DropLog; slot != 0 {

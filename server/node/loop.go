@@ -80,6 +80,7 @@ func (n *Node) round(inputs []Input) {
 	now := n.now()
 	n.stopwatch.beginWork(now.Mono)
 	n.replica.Tick(now)
+	n.followReserve(n.replica, now.Mono)
 	n.hooks.BeforeInputs(n.replica)
 	n.followPause()
 	for _, in := range inputs {

@@ -1,6 +1,36 @@
 package node
 
-import "diskv/replica"
+import (
+	"time"
+
+	"diskv/internal/sizing"
+	"diskv/replica"
+	"diskv/server/internal/reserve"
+)
+
+// Reserve returns the memory that the data leaves free.
+func (n *Node) Reserve() *reserve.Reserve { return n.reserve }
+
+// followReserve tells the reserve about the state, and passes its pressure on to the snapshots and the writes.
+func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
+	if !n.reserve.Due(now) {
+		return
+	}
+	n.reserve.Update(now, reserve.Facts{Data: r.Machine().Memory(), Saving: r.Saving(), Loading: r.Loading()})
+	n.dir.Activity().Hurried.Store(n.reserve.Pressed() || r.Loading() && r.Saving())
+	r.SlowWrites(n.reserve.WriteRate())
+	if room := uint64(n.reserve.DataRoom()); room != n.resources.DataRoom {
+		n.resources.DataRoom = room
+		r.SetResources(n.resources)
+	}
+}
+
+// setResources passes a measurement to the replica.
+func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
+	measured.DataRoom = n.resources.DataRoom
+	n.resources = measured
+	r.SetResources(measured)
+}
 
 // memoryNotes has the facts about the group's memory that the log has told last.
 type memoryNotes struct {
@@ -23,21 +53,21 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	}
 	n.memoryNotes = now
 	if now.unreached != 0 && (now.unreached != was.unreached || room != was.room) {
-		n.logger.Warn("maxmemory is above the room of the members, which is half of the smallest --max-memory: raise that flag, or lower maxmemory",
-			"maxmemory", configured, "room", room, "needed max memory", 2*configured)
+		n.logger.Warn("maxmemory is above the room of the members, which follows from the smallest --max-memory: raise that flag, or lower maxmemory",
+			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(configured, r.Level()))
 	}
 	switch {
 	case now.short && !was.short:
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
 	case room < was.room && !now.short:
-		n.logger.Warn("a member has less --max-memory than before, which lowers the room for the data of the group", "from", was.room, "to", room, "used", used)
+		n.logger.Warn("the room for the data of the group has fallen: a member has less --max-memory than before, or the data takes more memory than it counts", "from", was.room, "to", room, "used", used)
 	}
 }
 
 // warnOfEviction runs before the loop starts. If no voter has room for the data, the group evicts at once.
 func (n *Node) warnOfEviction(r *replica.Replica) {
-	if used, room := r.Machine().Memory(), n.opts.MaxMemoryBytes/2; !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
-		n.logger.Warn("the data takes more than half of --max-memory: unless another member has more, the group evicts the rest", "used", used, "room", room)
+	if used, room := r.Machine().Memory(), sizing.Room(n.opts.MaxMemoryBytes, r.Level()); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
+		n.logger.Warn("--max-memory has no room for the data: unless another member has more, the group evicts the rest", "used", used, "room", room)
 	}
 }

@@ -14,6 +14,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,12 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/internal/collector"
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/reserve"
 	"diskv/server/transport"
 	"diskv/wal"
 )
@@ -44,8 +47,9 @@ type Node struct {
 	gathered  [paxos.MaxReplicas][]Input    // each used by the reader of one peer
 	inbox     *inbox
 	disk      *diskWorker
-	saver     *diskWorker // writes and removes snapshots
+	saver     *diskWorker // writes, loads and removes snapshots
 	archiving archiving
+	reserve   *reserve.Reserve
 	watching  sync.WaitGroup
 
 	// Used by the loop only.
@@ -69,6 +73,7 @@ type Node struct {
 	lowLeading   int               // see lowLeadingTurns
 	sharedSource sharedSource
 	memoryNotes  memoryNotes
+	resources    replica.Resources // as the replica has them
 
 	members  atomic.Pointer[paxos.Membership]
 	shared   atomic.Pointer[Shared]
@@ -99,7 +104,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
 		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, stopping: make(chan struct{}), ended: make(chan struct{}),
-		retired: make(chan struct{}),
+		retired: make(chan struct{}), reserve: reserve.New(o.MaxMemoryBytes, cmp.Or(o.Gauge, collector.NewGauge())),
 	}
 	n.stop = sync.OnceFunc(func() { close(n.stopping) })
 	err := n.openArchive()
@@ -171,7 +176,7 @@ func (n *Node) Start(hooks Hooks) {
 	n.hooks = hooks
 	n.disk, n.saver = newDiskWorker(n.holdsDirectory), newDiskWorker(n.holdsDirectory)
 	resources, _ := n.measure()
-	n.replica.SetResources(resources)
+	n.setResources(n.replica, resources)
 	n.transport.Start()
 	n.startArchive()
 	go n.loop()

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"diskv/internal/sizing"
 	"diskv/replica"
 )
 
@@ -18,7 +19,7 @@ func (n *Node) watchResources() {
 		}
 		known = err == nil
 		n.inbox.put(func(r *replica.Replica) {
-			r.SetResources(resources)
+			n.setResources(r, resources)
 			n.judgeDisk(r, int64(resources.FreeDisk))
 			n.judgeMemory(r)
 		})
@@ -42,7 +43,7 @@ const lowLeadingTurns = 5
 
 // measure measures the disk of the data directory.
 func (n *Node) measure() (replica.Resources, error) {
-	out := replica.Resources{LeastDisk: uint64(n.opts.MinFreeBytes), MemoryLimit: uint64(n.opts.MaxMemoryBytes)}
+	out := replica.Resources{LeastDisk: uint64(n.opts.MinFreeBytes), MemoryLimit: uint64(n.opts.MaxMemoryBytes), EarlierMemoryLimit: uint64(n.opts.EarlierMaxMemory())}
 	if a := n.archiveStatus(); a != nil {
 		out.CannotArchive = a.Unwritable
 	}
@@ -115,7 +116,7 @@ func (n *Node) judgeMemory(r *replica.Replica) {
 	n.reportMemory(r)
 	if r.Outgrown() {
 		n.Fail(outgrown{fmt.Errorf("the group's data takes %d bytes of memory and has outgrown --max-memory %d of this member; "+
-			"the other members go on without it: start it with --max-memory %d", used, n.opts.MaxMemoryBytes, 2*limit)})
+			"the other members go on without it: start it with --max-memory %d", used, n.opts.MaxMemoryBytes, sizing.Needed(limit, r.Level()))})
 	}
 }
 

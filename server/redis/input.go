@@ -11,9 +11,6 @@ import (
 	"time"
 
 	"diskv/internal/host"
-	"diskv/internal/release"
-	"diskv/server/config"
-	"diskv/server/internal/limits"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -26,7 +23,7 @@ import (
 // such memory for partialTime loses its connection, unless a long command makes progress:
 // its own, or the one that it waits for.
 type partialCommands struct {
-	limit     int64
+	limit     func() int64
 	total     atomic.Int64  // bytes, of all clients
 	overdraft chan struct{} // holds an element while a client reads above the limit
 
@@ -43,9 +40,7 @@ func (p *partialCommands) movedAt() time.Time {
 }
 
 const (
-	// partialShare is the divisor of --max-memory for the limit.
-	partialShare = 8
-	partialTime  = 5 * time.Second
+	partialTime = 5 * time.Second
 	// A command counts above countedCommand bytes, and may wait above largeCommand.
 	countedCommand = 16 << 10
 	largeCommand   = 80 << 10
@@ -56,11 +51,6 @@ const (
 var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
 
 var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, and was not executed")
-
-// partialLimit returns the limit. One client alone never reaches it.
-func partialLimit(o *config.Options) int64 {
-	return max(o.MaxMemoryBytes/partialShare, 4*int64(o.ValueLimit(release.First)+limits.CommandOverhead), 2*int64(o.ValueLimit(release.Current)+limits.CommandOverhead))
-}
 
 // input reads a connection on the client's goroutine. A client may be silent for any time
 // between two commands, but not in the middle of one.
@@ -169,7 +159,7 @@ func (in *input) readAhead() (stop func()) {
 	in.timed = true
 	timer := time.AfterFunc(20*time.Millisecond, func() {
 		defer close(done)
-		for buf := make([]byte, 16<<10); all.total.Load() < all.limit/2; {
+		for buf := make([]byte, 16<<10); all.total.Load() < all.limit()/2; {
 			n, err := io.ReadFull(c.conn, buf)
 			if n > 0 {
 				in.ahead = append(in.ahead, bytes.Clone(buf[:n]))
@@ -243,7 +233,7 @@ func (in *input) admit() error {
 	if in.since.IsZero() {
 		in.since = time.Now()
 	}
-	for all.total.Load() > all.limit && !c.server.stopping.Load() {
+	for all.total.Load() > all.limit() && !c.server.stopping.Load() {
 		if moved := all.movedAt(); !in.overdrawn && held > largeCommand && moved.After(in.since) {
 			in.since = moved
 		}

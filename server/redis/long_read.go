@@ -10,12 +10,6 @@ import (
 	"diskv/server/route"
 )
 
-const (
-	// readersShare is the divisor of --max-memory for long reads, which get at least minReaders.
-	readersShare = 4
-	minReaders   = 128 << 20
-)
-
 // longRead is a request of a batch that continues on a view. The zero value means none.
 type longRead struct {
 	req    *request

@@ -14,8 +14,6 @@ const (
 	// maxBacklog is the size of unsent messages at which a client loses its connection, if
 	// it has no subscription and no hard limit.
 	maxBacklog = 32 << 20
-	// pushShare is the divisor of --max-memory for the unsent messages of all clients.
-	pushShare = 16
 	// pushPatience is the time for which invalidations wait behind commands that are not executed.
 	pushPatience = 20 * time.Millisecond
 )

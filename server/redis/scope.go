@@ -9,9 +9,6 @@ import (
 // A server cannot tell a cluster client, which sends KEYS to every group, from a plain one, which sends it
 // once. So the setting keyspace-scope decides, except for the connections that are known to ask every group.
 
-// keysShare is the divisor of --max-memory for the reply to KEYS in a cluster.
-const keysShare = 8
-
 const errAllKeysInTransaction = "ERR a transaction or a session's operation covers the keys of one group, and keyspace-scope is cluster: send this command alone"
 
 // spansGroups reports whether a request must cover the keys of all groups. Pollers call it, so it must not block.
@@ -43,7 +40,7 @@ func (c *client) executeInAllGroups(req *request) {
 		c.reject(req, c.halt.refusal)
 		return
 	}
-	cluster := allkeys.Cluster{MaxReply: srv.opts.MaxMemoryBytes / keysShare, Execute: func(args [][]byte) (reply resp.Value) {
+	cluster := allkeys.Cluster{MaxReply: srv.unsent.limit(), Execute: func(args [][]byte) (reply resp.Value) {
 		p, refusal := kv.Prepare(args)
 		if refusal != nil {
 			return errorValue(errorText(refusal))

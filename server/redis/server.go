@@ -38,6 +38,7 @@ import (
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/readers"
 	"diskv/server/internal/replicas"
+	"diskv/server/internal/reserve"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracer"
@@ -81,6 +82,7 @@ type Server struct {
 	readers  *readers.Pool
 	partial  partialCommands
 	pushed   *push.Memory
+	waiting  *reserve.Account // of the dispatcher
 	visitors visitors
 	lobby    *lobby.Lobby
 
@@ -110,14 +112,10 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv := &Server{
 		opts: o, node: n, router: router, member: cluster.NewMember(n, router), metrics: metrics,
 		commands: commandsOf(o), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
-		unsent:     unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(o), total: &metrics.UnsentBytes, changed: make(chan struct{}, 1)},
-		partial:    partialCommands{limit: partialLimit(o), overdraft: make(chan struct{}, 1)},
-		pushed:     push.NewMemory(max(o.MaxMemoryBytes/pushShare, 4*int64(o.MaxValueBytes))),
-		limits:     limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command{}))),
-		readers:    readers.New(max(o.MaxMemoryBytes/readersShare, minReaders)),
-		dispatcher: dispatch.New(o.MaxMemoryBytes / waitersShare),
-		conns:      make(map[net.Conn]*client), closed: make(chan struct{}),
+		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command{}))),
+		conns:  make(map[net.Conn]*client), closed: make(chan struct{}),
 	}
+	srv.openAccounts(n.Reserve())
 	srv.duties = duty.New(n, srv.settings, metrics, &srv.traffic, func(now time.Duration) bool { return srv.pause.Load().lasts(now) })
 	srv.subscribers = pubsub.NewCounts(n, srv.broker)
 	srv.replicas = replicas.NewHub(n, router, srv.settings)

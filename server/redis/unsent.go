@@ -22,7 +22,7 @@ import (
 // The replies of chosen writes cannot wait, and one push may serve thousands of waiters. If they
 // overflow the memory, the member is congested: it executes nothing until they have left.
 type unsentReplies struct {
-	limit int64
+	limit func() int64
 	batch int64         // bytes of the values that the writes of one batch may return
 	total *atomic.Int64 // bytes, of all clients
 	// congested counts the beginnings and ends of congestions, so it is odd during one.
@@ -30,14 +30,13 @@ type unsentReplies struct {
 	changed   chan struct{} // announces a change of congested; capacity 1
 
 	// Used by the loop only.
-	allow  replica.Allowance // for the replies of the current turn
-	parked []*batch
-	grown  bool // a write has got a large reply in this turn
+	allow   replica.Allowance // for the replies of the current turn
+	granted int64             // the limit at its beginning
+	parked  []*batch
+	grown   bool // a write has got a large reply in this turn
 }
 
 const (
-	// unsentShare is the divisor of --max-memory for the limit of unsent replies.
-	unsentShare = 8
 	// slowTime is the time that every client gets to read its replies.
 	slowTime = time.Second
 	// overflowSlack is the part of [unsentReplies.overflow] that does not depend on --max-memory.
@@ -61,7 +60,8 @@ func (u *unsentReplies) turn(r *replica.Replica) {
 		r.Congest(is)
 		signal(u.changed)
 	}
-	u.allow, u.grown = replica.Allowance{Bytes: int(u.limit - total)}, false
+	u.granted = u.limit()
+	u.allow, u.grown = replica.Allowance{Bytes: int(u.granted - total)}, false
 	if u.allow.Bytes <= 0 || len(u.parked) == 0 {
 		return
 	}
@@ -74,10 +74,10 @@ func (u *unsentReplies) turn(r *replica.Replica) {
 
 // overdrawn reports whether unsent replies exceed twice the limit. The replies to writes
 // cannot be refused, so writes that return values wait in parked then.
-func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.limit }
+func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes) <= -u.granted }
 
 // overflow returns the bytes of unsent replies above which those of writes congest the member.
-func (u *unsentReplies) overflow() int64 { return 2*u.limit + overflowSlack }
+func (u *unsentReplies) overflow() int64 { return 2*u.limit() + overflowSlack }
 
 var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the replies of its pipeline take too much memory: "+
 	"send fewer such commands at once, or raise --max-memory")
@@ -140,7 +140,7 @@ func (srv *Server) sweep() {
 // limit. It begins with the largest unsent replies. With all, a client need not be writing: it may
 // keep its replies until the congested member has executed its next command.
 func (srv *Server) closeSlow(now time.Duration, all bool) {
-	total, limit := srv.unsent.total.Load(), srv.unsent.limit
+	total, limit := srv.unsent.total.Load(), srv.unsent.limit()
 	if total < limit/4*3 {
 		return
 	}

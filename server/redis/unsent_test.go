@@ -9,7 +9,7 @@ import (
 )
 
 func TestAPipelineOfWritesLosesLargeRepliesBeyondItsMemory(t *testing.T) {
-	u := unsentReplies{limit: maxHeld}
+	u := unsentReplies{limit: func() int64 { return maxHeld }}
 	small, large := make([]byte, flushBytes-1), make([]byte, flushBytes)
 	require.Len(t, u.admit(small, 0), len(small))
 	require.False(t, u.grown)
@@ -22,7 +22,7 @@ func TestAPipelineOfWritesLosesLargeRepliesBeyondItsMemory(t *testing.T) {
 func TestPopsOfTheLargestValuesKeepTheirReplies(t *testing.T) {
 	o := config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
 	require.NoError(t, o.Complete())
-	u := unsentReplies{limit: o.MaxMemoryBytes / unsentShare, batch: batchValues(&o)}
+	u := unsentReplies{limit: func() int64 { return 64 << 20 }, batch: batchValues(&o)}
 	const earlier = 7 * (64<<20 + 32) // a batch has eight pops
 	require.Len(t, u.admit(make([]byte, flushBytes), earlier), flushBytes)
 }

@@ -11,9 +11,6 @@ import (
 	"diskv/server/route"
 )
 
-// waitersShare is the divisor of --max-memory for the blocked commands at a leader.
-const waitersShare = 8
-
 // waiter is one wait of a blocking call at this member. The client's goroutine cannot look at keys, and the event
 // loop cannot wait for a timer or a socket. So the loop decides the wait, and reports through events; the
 // client's goroutine can only ask it to leave. An element that is taken meanwhile still reaches the call.
@@ -307,6 +304,7 @@ func (srv *Server) updateDispatcher(r *replica.Replica) {
 	d := srv.dispatcher
 	r.SetDispatcher(d)
 	d.Follow(r, node.StoreOf(r))
+	d.Waiters.SetLimit(srv.waiting.Limit())
 	d.FewReplicas, d.NoRoom = srv.fewReplicas.Load(), srv.noRoom()
 }
 

@@ -52,7 +52,7 @@ func TestComposeRunsAGroup(t *testing.T) {
 	s.await("docker compose ls", "NAME")
 	s.run(page[0])
 	s = s.with("cd packaging/compose; export REDISCLI_AUTH=$(cat secrets/password)")
-	s.await("redis-cli -p 7379 config get max-memory", fmt.Sprint(1<<30/4*3)) // from the cgroup
+	s.await("redis-cli -p 7379 config get max-memory", fmt.Sprint(1<<30/10*9)) // from the cgroup
 
 	t.Log("rolling upgrade")
 	s.run("echo DISKV_IMAGE=localhost/diskv:next > .env\n" + page[1])

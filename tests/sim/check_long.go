@@ -36,6 +36,9 @@ func (m *machine) requireWhole(use string) {
 	if m.paused || m.progress.dropped {
 		m.node.w.fail("member %d %s in the middle of a command", m.node.id, use)
 	}
+	if m.vacant {
+		m.node.w.fail("member %d %s after it has dropped its state", m.node.id, use)
+	}
 }
 
 // measure runs a call of Apply or Query, and returns its work. dropped means that the call has no

@@ -221,7 +221,7 @@ func (n *node) durationOf(work int) time.Duration {
 
 // inLongCommand reports whether the process is in the middle of a command that takes virtual time.
 func (n *node) inLongCommand() bool {
-	if !n.runs() || !n.rep.Paused() {
+	if !n.runs() || !n.rep.Paused() || n.rep.Loading() {
 		return false
 	}
 	p := &n.machine().progress

@@ -58,6 +58,7 @@ type machine struct {
 
 	progress progress
 	paused   bool   // within a command or a query
+	vacant   bool   // see DropKeys
 	spent    int64  // work of the last command, as the store counts it
 	upload   []byte // see uploadOf
 

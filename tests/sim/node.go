@@ -67,6 +67,8 @@ type node struct {
 	evicting   bool        // a proposal of victims is under way
 	link       *sourceLink // the newest of this process; nil: none
 
+	received *replica.LoadedSnapshot // the last verified one
+
 	deletions []deletion // executed, and not yet owed by the disk
 
 	frozen   bool          // the process stands still together with its monotonic clock
@@ -306,6 +308,7 @@ func (n *node) step() {
 	n.resources.LeastDisk = leastDisk
 	n.rep.SetResources(n.measure())
 	n.rep.Congest(n.congested > w.now)
+	n.rep.SlowWrites(n.writeRate())
 	n.rep.CapMemory(w.memoryCap())
 	now := n.clock.read(w.now)
 	n.rep.Tick(now)

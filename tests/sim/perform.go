@@ -44,6 +44,7 @@ func (n *node) perform(output replica.Output) {
 	add(out.Snapshot != nil, func(n *node) { n.takeSnapshot(n.out.Snapshot) })
 	add(len(out.SnapshotReads) > 0, func(n *node) { each(n.out.SnapshotReads, n.readSnapshot) })
 	add(out.SnapshotWrite != nil, func(n *node) { n.writeSnapshot(*n.out.SnapshotWrite) })
+	add(out.SnapshotLoad != nil, func(n *node) { n.loadSnapshot() })
 	add(out.DropLog != 0, func(n *node) { n.disk.ask(write{drop: n.out.DropLog}) })
 	add(out.DropSnapshots != 0, func(n *node) { n.disk.dropSnapshots(n.out.DropSnapshots) })
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
@@ -226,7 +227,7 @@ func (n *node) readSnapshot(task replica.SnapshotReadTask) {
 }
 
 // writeSnapshot appends a part to a partly received snapshot, or only reports its length.
-// It verifies, loads and stores the complete file.
+// It verifies and stores the complete file.
 func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 	n.later(n.disk.syncTime(), func() {
 		d := n.disk
@@ -261,12 +262,12 @@ func (n *node) writeSnapshot(task replica.SnapshotWriteTask) {
 		n.installed = n.w.now
 		n.bySnap = n.bySnap || n.w.check.names(loaded.Header.State, n)
 		n.put(func(r *replica.Replica) {
-			n.w.mark("snapshot installed")
 			if n.inLongCommand() {
 				n.w.mark("members: snapshot arrives within a long command")
 			}
 			n.w.check.installed(n, task.Snapshot.Slot)
-			r.SnapshotWritten(have, loaded, nil)
+			n.received = loaded
+			r.SnapshotVerified(loaded.Header)
 		})
 	})
 }

@@ -27,7 +27,7 @@ const (
 	BackupChunkBytes = 512 << 10
 	// backupIdle ends the backup of a silent client, because it keeps overwritten data in memory.
 	backupIdle = 2 * time.Minute
-	// maxBackups limits the concurrent backups for the same reason.
+	// maxBackups limits the concurrent backups, because each takes processor time.
 	maxBackups = 4
 )
 

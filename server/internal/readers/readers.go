@@ -10,7 +10,10 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"diskv/server/internal/reserve"
 )
 
 // The failures of [Reader.Reserve].
@@ -31,7 +34,9 @@ type View interface{ Close() }
 
 // Pool holds the long reads of a member.
 type Pool struct {
-	limit   int64
+	limit   func() int64
+	reserve *reserve.Reserve
+	working atomic.Int64  // memory of all readers
 	workers chan struct{} // holds an element for each reader that computes
 
 	mu     sync.Mutex
@@ -45,7 +50,8 @@ type Pool struct {
 // Reader is a client's part in the pool. Only the client's goroutine calls its methods.
 type Reader struct {
 	pool       *Pool
-	view       View // nil if another member runs the read
+	view       View          // nil if another member runs the read
+	hold       *reserve.Hold // of view
 	disconnect func()
 	working    bool
 
@@ -56,14 +62,17 @@ type Reader struct {
 	sending time.Time     // start of the present send; zero: none
 }
 
-// New returns a pool with a limit in bytes.
-func New(limit int64) *Pool {
+// New returns a pool with a limit in bytes, which may change. Each view is also a hold in the reserve.
+func New(limit func() int64, r *reserve.Reserve) *Pool {
 	workers := max(runtime.GOMAXPROCS(0)-1, 1) // one processor stays with the event loop
-	return &Pool{limit: limit, workers: make(chan struct{}, workers), freed: make(chan struct{})}
+	return &Pool{limit: limit, reserve: r, workers: make(chan struct{}, workers), freed: make(chan struct{})}
 }
 
 // Most returns the working memory that one reader can get, in bytes.
-func (p *Pool) Most() int64 { return p.limit - p.limit/4 }
+func (p *Pool) Most() int64 { return p.limit() / 4 * 3 }
+
+// Working returns the working memory of all readers, in bytes. It does not block.
+func (p *Pool) Working() int64 { return p.working.Load() }
 
 // Add registers a read. Reads with views must come in the order of their views. The pool calls
 // disconnect when it drops the reader; that must not block.
@@ -72,6 +81,9 @@ func (p *Pool) Add(view View, disconnect func()) *Reader {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.live = append(p.live, r)
+	if view != nil {
+		r.hold = p.reserve.Hold(r.giveWay)
+	}
 	return r
 }
 
@@ -93,10 +105,19 @@ func (p *Pool) Trim(pinned func(oldest View) int64) {
 		for _, r := range p.live {
 			total += r.held
 		}
-		if total <= p.limit {
+		if total <= p.limit() {
 			return
 		}
 		p.drop(p.live[i])
+	}
+}
+
+// giveWay drops the reader for the sake of the reserve.
+func (r *Reader) giveWay() {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	if !r.dropped {
+		r.pool.drop(r)
 	}
 }
 
@@ -127,7 +148,9 @@ func (r *Reader) End() {
 	} else {
 		p.common -= r.held
 	}
+	p.working.Add(-r.held)
 	p.remove(r)
+	r.hold.Release()
 }
 
 // Work waits until the reader may compute. Readers take turns.
@@ -199,7 +222,7 @@ func (p *Pool) grant(r *Reader, bytes int64) (freed <-chan struct{}, err error) 
 	case growth <= 0:
 		return nil, nil
 	case p.large == r:
-	case p.common+growth <= p.limit/4:
+	case p.common+growth <= p.limit()/4:
 		p.common += growth
 	case p.large == nil:
 		p.large = r
@@ -210,6 +233,7 @@ func (p *Pool) grant(r *Reader, bytes int64) (freed <-chan struct{}, err error) 
 		}
 		return p.freed, nil
 	}
+	p.working.Add(bytes - r.held)
 	r.held = bytes
 	return nil, nil
 }

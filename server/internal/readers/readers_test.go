@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/server/internal/reserve"
 )
 
 // client is a reader's view and connection.
@@ -22,6 +24,8 @@ func join(p *Pool) *client {
 	return c
 }
 
+func newPool(limit int64) *Pool { return New(func() int64 { return limit }, reserve.New(limit, nil)) }
+
 func trim(p *Pool) { p.Trim(func(oldest View) int64 { return oldest.(*client).pinned }) }
 
 func always() bool { return true }
@@ -33,7 +37,7 @@ func (c *client) waits(bytes int64) bool {
 }
 
 func TestOneLargeReaderAtATime(t *testing.T) {
-	p := New(400)
+	p := newPool(400)
 	a, b, c := join(p), join(p), join(p)
 	require.ErrorIs(t, a.Reserve(301, always), ErrTooLarge)
 	require.False(t, a.waits(50) || b.waits(50), "the common quarter")
@@ -54,10 +58,11 @@ func TestOneLargeReaderAtATime(t *testing.T) {
 	require.Equal(t, []int{1, 1, 1}, []int{a.closed, b.closed, c.closed})
 	require.False(t, a.disconnected || b.disconnected || c.disconnected)
 	require.Zero(t, p.common)
+	require.Zero(t, p.Working())
 }
 
 func TestStalledLargeReaderLosesItsMemoryToOthers(t *testing.T) {
-	p := New(400)
+	p := newPool(400)
 	stalled, other := join(p), join(p)
 	require.False(t, stalled.waits(200))
 	require.True(t, other.waits(200))
@@ -74,7 +79,7 @@ func TestStalledLargeReaderLosesItsMemoryToOthers(t *testing.T) {
 }
 
 func TestOldestReadersGoBeyondTheLimit(t *testing.T) {
-	p := New(400)
+	p := newPool(400)
 	relayed := p.Add(nil, func() { t.Error("a reader without a view pins nothing") })
 	require.NoError(t, relayed.Reserve(100, always))
 	a, b, c := join(p), join(p), join(p)
@@ -88,7 +93,7 @@ func TestOldestReadersGoBeyondTheLimit(t *testing.T) {
 }
 
 func TestReaderThatRestsLeavesItsWorker(t *testing.T) {
-	p := New(400)
+	p := newPool(400)
 	for range cap(p.workers) + 1 {
 		c := join(p)
 		c.Work()

@@ -35,7 +35,7 @@ type Request struct {
 	From    backlog.Position // zero: the replica has no data of a feed
 }
 
-// maxCopies limits the concurrent full copies, because each keeps overwritten data in memory.
+// maxCopies limits the concurrent full copies, because each takes a processor.
 const maxCopies = 8
 
 // later returns a refusal after which a replica of Redis keeps its position, and asks again.
@@ -121,7 +121,7 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 			return nil, fmt.Errorf("this member already sends %d full copies", maxCopies)
 		}
 		l.hub.copying.Add(1)
-		image = s.Image()
+		image, l.copyHold = s.Image(), l.hold()
 	}
 	l.hub.add(l)
 	return image, nil

@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/backlog"
 	"diskv/kv"
+	"diskv/server/internal/reserve"
 	"diskv/server/internal/settings"
 )
 
@@ -30,6 +31,7 @@ var (
 	errLeft    = errors.New("the connection has ended")
 	errEnded   = errors.New("the feed has ended, or this member has loaded a snapshot")
 	errSlow    = errors.New("it is too far behind: see client-output-buffer-limit")
+	errMemory  = errors.New("the old values and the writes that wait for it take too much memory: give it a faster line, or raise --max-memory")
 	errStalled = fmt.Errorf("it has read nothing for %v", stallTime)
 )
 
@@ -51,6 +53,10 @@ type Link struct {
 	// Used by the loop only.
 	backlog   *backlog.Backlog // nil: the link gets no further bytes
 	softSince time.Duration    // uptime since which the lag is above the soft limit; 0: it is not
+
+	// A link holds memory during its copy, and while it is far behind the backlog.
+	copyHold *reserve.Hold
+	lagHold  atomic.Pointer[reserve.Hold]
 
 	phase        atomic.Int32
 	available    atomic.Int64 // offset up to which the cursor may read
@@ -78,6 +84,25 @@ func (l *Link) follow(b *backlog.Backlog, now time.Duration) {
 	if reason != nil {
 		l.backlog = nil
 		l.end(reason)
+	}
+	l.holdLag(reason == nil && l.sent.Load() < b.Start()-harmlessLag)
+}
+
+// harmlessLag is the bytes before the backlog that a link may keep without a hold.
+const harmlessLag = 1 << 20
+
+// hold opens a hold whose end ends the link.
+func (l *Link) hold() *reserve.Hold { return l.hub.node.Reserve().Hold(func() { l.end(errMemory) }) }
+
+// holdLag opens or releases lagHold. It runs on the loop.
+func (l *Link) holdLag(lags bool) {
+	if holds := l.lagHold.Load() != nil; lags && !holds {
+		l.lagHold.Store(l.hold())
+	} else if !holds {
+		return
+	}
+	if !lags || l.ended.Err() != nil { // close may have missed the new one
+		l.lagHold.Swap(nil).Release()
 	}
 }
 
@@ -144,6 +169,9 @@ func (l *Link) Send() {
 func (l *Link) close() {
 	l.end(errLeft)
 	l.hub.remove(l)
+	l.copy, l.cursor = nil, backlog.Cursor{}
+	l.copyHold.Release()
+	l.lagHold.Swap(nil).Release()
 	if l.phase.Load() != online {
 		l.hub.copying.Add(-1)
 	}
@@ -171,6 +199,7 @@ func (l *Link) sendCopy() error {
 		return err
 	}
 	l.copy = nil
+	l.copyHold.Release()
 	l.phase.Store(online)
 	l.hub.copying.Add(-1)
 	return nil

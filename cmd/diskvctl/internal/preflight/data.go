@@ -7,6 +7,7 @@ import (
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/cli"
+	"diskv/internal/sizing"
 )
 
 // maxListed bounds the findings about single keys, for each verdict.
@@ -65,8 +66,8 @@ func (d *data) summary() string {
 func examineMemory(needed int64, g *side) []Finding {
 	room, limit, own := g.number("data_room"), g.number("data_cap"), g.number("used_memory_dataset")
 	text := fmt.Sprintf("the data needs %s, and the group has room for %s", cli.Size(needed), cli.Size(room))
-	raise := func(bytes int64) string { // the data may take half, and grows
-		return fmt.Sprintf("start each member with --max-memory %dMiB or more", (2*bytes+bytes/4)>>20+1)
+	raise := func(bytes int64) string { // the data grows
+		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, sizing.LevelOf(g.info["feature_level"]))>>20+1)
 	}
 	switch {
 	case needed > room:

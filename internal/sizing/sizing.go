@@ -1,0 +1,67 @@
+// Package sizing divides --max-memory between the data and the rest of a process.
+//
+// The leader, the members' own checks and the operator's tools must agree on how much data a member can
+// hold. Otherwise an advice would name a limit that the group then refuses. All amounts are bytes.
+package sizing
+
+import "diskv/internal/release"
+
+const (
+	// base is the memory of a process without data and clients: the program, the runtime, and the end of the log.
+	base = 96 << 20
+	// garbageShare is the divisor of --max-memory for the least room of the collector.
+	garbageShare = 16
+	// MinWorking is the working memory that every command gets.
+	MinWorking = 64 << 20
+)
+
+// Room returns the most data that a member can hold: four fifths beyond the base, and at least half.
+func Room(maxMemory int64, level release.Level) int64 {
+	if level < release.RoomForData {
+		return maxMemory / 2
+	}
+	return max(maxMemory/2, (maxMemory-base)/5*4)
+}
+
+// Needed is the inverse of [Room]. It returns the --max-memory for some data.
+func Needed(data int64, level release.Level) int64 {
+	if level < release.RoomForData || data <= base/3*4 {
+		return 2 * data
+	}
+	return base + (data+3)/4*5
+}
+
+// Outgrown reports whether a member with some room would run out of memory with the data. Between its room and
+// this bound, the group waits for deletions instead.
+func Outgrown(data, room int64, level release.Level) bool {
+	if level < release.RoomForData {
+		return data-room > room/2
+	}
+	return data-room > min(room/2, max(room/8, 64<<20))
+}
+
+// Reserve returns the memory that the data leaves free for commands, replies and old values.
+func Reserve(maxMemory, data int64) int64 {
+	return max(maxMemory-data-min(base+maxMemory/garbageShare, maxMemory/4), 0)
+}
+
+// Working returns the memory that one logged command may add while it runs, in a group with some room.
+//
+// A quarter of --max-memory is enough to replace and return a value of a sixteenth, also in a script. More is
+// not safe even in an empty member: a growing reply takes several times its size until the next collection.
+func Working(room, data int64, level release.Level) int64 {
+	maxMemory := Needed(room, level)
+	most := MinWorking + maxMemory/8*2
+	if level < release.RoomForData || data <= maxMemory/2 {
+		return most
+	}
+	return min(most, max(Reserve(maxMemory, data), MinWorking+maxMemory/64))
+}
+
+// LevelOf returns a level that sizes like the one that a member has named, such as "0.2".
+func LevelOf(name string) release.Level {
+	if name == "" || release.Lacks(name, release.RoomForData) {
+		return release.Initial
+	}
+	return release.RoomForData
+}

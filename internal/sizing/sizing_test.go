@@ -1,0 +1,42 @@
+package sizing
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+)
+
+const (
+	mib, gib = 1 << 20, 1 << 30
+	now      = release.RoomForData
+)
+
+func TestRoom(t *testing.T) {
+	require.EqualValues(t, 512*mib, Room(gib, release.Second))
+	require.EqualValues(t, 742, Room(gib, now)/mib)
+	require.InDelta(t, 0.8, float64(Room(64*gib, now))/(64*gib), 0.01)
+	for limit := int64(1000); limit < 1<<50; limit += limit/7 + 1 {
+		for _, level := range []release.Level{release.Second, now} {
+			room := Room(limit, level)
+			require.GreaterOrEqual(t, room, limit/2)
+			require.LessOrEqual(t, Needed(room, level), limit)
+			require.GreaterOrEqual(t, Room(Needed(limit, level), level), limit)
+			require.True(t, Outgrown(limit/10*9+64*mib, room, level), "the member leaves before its memory ends")
+			require.False(t, Outgrown(limit/4*3-2, room, level), "data that 0.2 has tolerated")
+		}
+	}
+}
+
+func TestWorkingMemoryIsWhatTheDataLeavesFree(t *testing.T) {
+	const quarter = MinWorking + gib/4
+	require.EqualValues(t, quarter, Working(gib/2, gib/2, release.Second))
+	room := Room(gib, now)
+	require.InDelta(t, quarter, Working(room, 0, now), 8)
+	require.InDelta(t, quarter, Working(room, gib/2-8, now), 8)
+	require.InDelta(t, Reserve(gib, room), Working(room, room, now), 8)
+	require.EqualValues(t, 121, Reserve(gib, room)/mib)
+	require.Greater(t, Working(room, gib, now), int64(MinWorking))
+	require.EqualValues(t, MinWorking, Working(0, gib, now), "no member has told its limit")
+}

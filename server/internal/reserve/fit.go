@@ -1,0 +1,41 @@
+package reserve
+
+// fit finds the largest state that the heap has room for. The state counts logical bytes, and some data takes a fifth
+// more than that, or worse. Such data would eat the reserve, and then end all members at once. So each member measures
+// its data, and reports a lower limit if it must.
+//
+// A measurement only ends the growth. It never falls below the present data, so it refuses no overwrite.
+type fit struct {
+	room int64 // 0: not known
+	last int64 // the previous measurement without old values; 0: none
+}
+
+const (
+	// keptShare is the divisor of --max-memory for the part of the heap that the data must leave free.
+	keptShare = 8
+	// stepShare is the divisor of --max-memory for the least change of the room.
+	stepShare = 64
+	// otherBytes is the part of the live heap that does not grow with the data.
+	otherBytes = 32 << 20
+)
+
+// measure takes the bytes of a collection. held means that live may include many old values.
+func (f *fit) measure(limit, data, live, capacity int64, held bool) {
+	if data < limit/keptShare {
+		*f = fit{}
+		return
+	}
+	perByte := max(float64(live-otherBytes)/float64(data), 1)
+	room, step := max(data+int64(float64(capacity-limit/keptShare-live)/perByte), 1), limit/stepShare
+	if f.room != 0 && room > f.room+2*step {
+		f.room = room
+	}
+	if held {
+		return
+	}
+	// One collection may meet a large command.
+	if lower := max(room, f.last, data+data/stepShare); f.last != 0 && (f.room == 0 || lower < f.room-step) {
+		f.room = lower
+	}
+	f.last = room
+}

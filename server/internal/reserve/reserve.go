@@ -1,0 +1,210 @@
+// Package reserve shares out the memory that the data of a member leaves free.
+//
+// Replies, incomplete commands and messages need memory for a moment. So do the old values that a snapshot, a backup,
+// a full copy or a long read keeps alive. These users rarely meet, so a share for each would leave most of a
+// machine idle. They draw on one reserve instead, in two ways.
+//
+// Memory that its user can count is an [Account]. Its limit shrinks as the data and the other accounts grow.
+//
+// Nobody can count old values exactly, but the collector can. So their users only open a [Hold], and the reserve
+// looks at the heap after each collection. When little is free, it is pressed: snapshots run at full speed, and writes slow
+// down. When almost nothing is free, it ends the oldest hold. A logged command never asks. It takes its
+// working memory, and the holds make room.
+package reserve
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/collector"
+	"diskv/internal/sizing"
+)
+
+// The divisors of --max-memory.
+const (
+	accountShare   = 8  // the most that one account gets
+	pressedShare   = 10 // with less free memory, the reserve is pressed
+	exhaustedShare = 25 // with less, it ends a hold
+	growthShare    = 64 // the growth of the heap from which a hold may be its cause
+)
+
+const (
+	// interval is the least time between two looks at the heap.
+	interval = 5 * time.Millisecond
+	// leastGrowth bounds the growth of growthShare from below.
+	leastGrowth = 8 << 20
+	// snapshotSpeed is a cautious guess of the bytes that a snapshot writes in a second, at full speed.
+	snapshotSpeed = 100 << 20
+	// leastWriteRate is the bytes a second that writes get in any case.
+	leastWriteRate = 2 << 20
+)
+
+// Facts describe a member.
+type Facts struct {
+	Data    int64 // logical size of the state
+	Saving  bool  // it writes a snapshot
+	Loading bool  // it builds a state that Data does not count yet
+}
+
+// Reserve is the free memory of one member. Only the event loop calls Update, WriteRate and DataRoom. Any goroutine may
+// call the other methods.
+type Reserve struct {
+	limit   int64
+	gauge   collector.Gauge // nil: the heap belongs to another program
+	pressed atomic.Bool
+
+	mu       sync.Mutex
+	accounts []*Account
+	holds    []*Hold // the oldest first
+	excess   int64   // of the live heap over the data, at the last collection
+	freed    bool    // a hold has ended that the last collection has counted
+
+	// Used by the loop only.
+	facts       Facts
+	lookAt      time.Duration
+	collections uint64
+	gaps        int64 // the fewest since the last collection; the heap can use the others
+	free        int64 // at the last collection
+	saved       bool  // a snapshot was written or loaded since the last collection
+	fit         fit
+}
+
+// New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
+func New(limit int64, gauge collector.Gauge) *Reserve {
+	return &Reserve{limit: limit, gauge: gauge, gaps: math.MaxInt64}
+}
+
+// Account is the memory of one kind, which its user counts and keeps near the limit.
+type Account struct {
+	used  func() int64
+	least int64
+	limit atomic.Int64
+}
+
+// Open adds an account whose limit never falls below least. used returns its bytes, and must not block.
+func (r *Reserve) Open(used func() int64, least int64) *Account {
+	a := &Account{used: used, least: least}
+	a.limit.Store(max(r.limit/accountShare, least))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.accounts = append(r.accounts, a)
+	return a
+}
+
+// Limit returns the bytes that the account may have now.
+func (a *Account) Limit() int64 { return a.limit.Load() }
+
+// Hold stands for old values that one reader keeps in memory.
+type Hold struct {
+	reserve *Reserve
+	end     func()
+	least   int64 // the lowest excess in its time
+	counted bool  // a collection has ended in its time
+}
+
+// Hold opens a hold, which lasts until [Hold.Release]. The event loop calls end if the reader must let go. That must not block.
+func (r *Reserve) Hold(end func()) *Hold {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := &Hold{reserve: r, end: end, least: r.excess}
+	r.holds = append(r.holds, h)
+	return h
+}
+
+// Release reports that the reader has let go. It may be repeated, and h may be nil.
+func (h *Hold) Release() {
+	if h == nil {
+		return
+	}
+	r := h.reserve
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.holds = slices.DeleteFunc(r.holds, func(other *Hold) bool { return other == h })
+	r.freed, h.counted = r.freed || h.counted, false
+}
+
+// Pressed reports whether all who keep old values should finish at full speed.
+func (r *Reserve) Pressed() bool { return r.pressed.Load() }
+
+// WriteRate returns the bytes a second that writes may store, or 0 for no limit. At that rate the free memory lasts for a
+// whole snapshot. Readers never slow the writes, because they may stall for ever.
+func (r *Reserve) WriteRate() int64 {
+	if !r.facts.Saving || !r.Pressed() {
+		return 0
+	}
+	return max(r.free/max(r.facts.Data/snapshotSpeed, 1), leastWriteRate)
+}
+
+// DataRoom returns the largest state that the heap has room for, or 0 if that is unknown.
+func (r *Reserve) DataRoom() int64 { return r.fit.room }
+
+// Due reports whether it is time for the next Update.
+func (r *Reserve) Due(now time.Duration) bool { return now >= r.lookAt }
+
+// Update renews the limits of the accounts, and acts on the last collection.
+func (r *Reserve) Update(now time.Duration, f Facts) {
+	r.mu.Lock()
+	r.freed = r.freed || r.facts.Saving && !f.Saving
+	r.lookAt, r.facts, r.saved = now+interval, f, r.saved || f.Saving || f.Loading
+	counted := r.limitAccounts()
+	var ended []*Hold
+	if r.gauge != nil {
+		ended = r.watchHeap(counted)
+	}
+	r.mu.Unlock()
+	for _, h := range ended {
+		h.end()
+	}
+}
+
+// limitAccounts returns the bytes of all accounts. Together they get half of the reserve, because each may
+// overdraw its limit for a moment, and leaves garbage.
+func (r *Reserve) limitAccounts() (counted int64) {
+	for _, a := range r.accounts {
+		counted += a.used()
+	}
+	left := sizing.Reserve(r.limit, r.facts.Data)/2 - counted
+	for _, a := range r.accounts {
+		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
+	}
+	return counted
+}
+
+// watchHeap returns the holds that must end.
+func (r *Reserve) watchHeap(counted int64) (ended []*Hold) {
+	u := r.gauge.Usage()
+	r.gaps = min(r.gaps, u.Gaps)
+	if u.Collections != r.collections {
+		r.collections, r.excess = u.Collections, u.Live-r.facts.Data
+		r.free, r.gaps = u.Capacity-u.Live-r.gaps, math.MaxInt64
+		r.pressed.Store(r.free < r.limit/pressedShare)
+		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
+			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
+			r.fit.measure(r.limit, r.facts.Data, u.Live-counted, u.Capacity, held)
+		}
+		r.saved, ended = false, r.takeHolds()
+	}
+	if r.freed && r.Pressed() { // an idle member would stay pressed
+		r.gauge.Collect()
+	}
+	r.freed = false
+	return ended
+}
+
+// takeHolds removes the oldest hold if the reserve is exhausted, and all if the heap has passed its limit. It spares
+// those in whose time the heap has not grown. Otherwise a member that is full of data could never give a backup.
+func (r *Reserve) takeHolds() (ended []*Hold) {
+	r.holds = slices.DeleteFunc(r.holds, func(h *Hold) bool {
+		h.least, h.counted = min(h.least, r.excess), true
+		short := r.free < 0 || r.free < r.limit/exhaustedShare && len(ended) == 0
+		if !short || r.excess-h.least < max(r.limit/growthShare, leastGrowth) {
+			return false
+		}
+		ended = append(ended, h)
+		return true
+	})
+	return ended
+}

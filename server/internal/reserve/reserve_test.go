@@ -1,0 +1,155 @@
+package reserve
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/collector"
+	"diskv/internal/sizing"
+)
+
+const (
+	mib      = 1 << 20
+	limit    = 1000 * mib
+	capacity = 950 * mib
+)
+
+// member has a reserve, and a heap that the test sets.
+type member struct {
+	*Reserve
+	Facts
+	usage  collector.Usage
+	forced int
+}
+
+func (m *member) Usage() collector.Usage { return m.usage }
+func (m *member) Collect()               { m.forced++ }
+
+func newMember(data int64) *member {
+	m := &member{Facts: Facts{Data: data * mib}, usage: collector.Usage{Limit: limit, Capacity: capacity}}
+	m.Reserve = New(limit, m)
+	m.collect(data)
+	return m
+}
+
+func (m *member) update() { m.Update(0, m.Facts) }
+
+// collect ends a collection with a live heap in MiB.
+func (m *member) collect(live int64) {
+	m.usage.Collections++
+	m.usage.Live = live * mib
+	m.update()
+}
+
+func (m *member) hold() (ended *bool) {
+	ended = new(bool)
+	m.Hold(func() { *ended = true })
+	return ended
+}
+
+func TestAccountsShareWhatTheDataLeaves(t *testing.T) {
+	var replies, input int64
+	r := New(limit, nil)
+	a, b := r.Open(func() int64 { return replies }, mib), r.Open(func() int64 { return input }, 10*mib)
+	r.Update(0, Facts{})
+	require.EqualValues(t, limit/accountShare, a.Limit())
+	require.False(t, r.Due(interval-1))
+
+	full := Facts{Data: 720 * mib}
+	half := sizing.Reserve(limit, full.Data) / 2
+	replies = 20 * mib
+	r.Update(0, full)
+	require.Equal(t, []int64{half, half - replies}, []int64{a.Limit(), b.Limit()})
+	replies = half
+	r.Update(0, full)
+	require.EqualValues(t, 10*mib, b.Limit(), "nobody starves")
+}
+
+func TestOnlyASnapshotSlowsTheWrites(t *testing.T) {
+	m := newMember(700)
+	m.Saving = true
+	m.collect(800)
+	require.False(t, m.Pressed())
+	require.Zero(t, m.WriteRate())
+	m.collect(880)
+	require.True(t, m.Pressed())
+	require.EqualValues(t, 10*mib, m.WriteRate(), "70 MiB for the 7 s of a snapshot")
+	m.collect(960)
+	require.EqualValues(t, leastWriteRate, m.WriteRate())
+
+	m.Saving = false
+	m.update()
+	m.update()
+	require.Zero(t, m.WriteRate())
+	require.Equal(t, 1, m.forced, "the old values are garbage now")
+	m.collect(700)
+	require.False(t, m.Pressed())
+}
+
+func TestTheOldestHoldEndsFirst(t *testing.T) {
+	m := newMember(700)
+	m.Hold(func() { t.Error("a released hold was ended") }).Release()
+	a, b, c, d := m.hold(), m.hold(), m.hold(), m.hold()
+	ended := func() []bool { return []bool{*a, *b, *c, *d} }
+	m.collect(900)
+	require.NotContains(t, ended(), true)
+	m.collect(920)
+	m.update()
+	require.Equal(t, []bool{true, false, false, false}, ended(), "one for each collection")
+	m.collect(920)
+	require.Equal(t, []bool{true, true, false, false}, ended())
+	m.collect(951)
+	require.NotContains(t, ended(), false, "the heap has passed its limit")
+}
+
+func TestAMemberThatIsFullOfDataKeepsItsReaders(t *testing.T) {
+	m := newMember(700)
+	m.collect(940)
+	ended := m.hold()
+	m.collect(951)
+	require.False(t, *ended)
+	m.collect(960)
+	require.True(t, *ended)
+}
+
+func TestOnlyLastingGapsCount(t *testing.T) {
+	m := newMember(700)
+	m.usage.Gaps = 200 * mib
+	m.update()
+	m.usage.Gaps = 10 * mib
+	m.collect(700)
+	require.False(t, m.Pressed())
+	m.usage.Gaps = 200 * mib
+	m.collect(700)
+	require.True(t, m.Pressed())
+}
+
+func TestHeavyDataGetsLessRoom(t *testing.T) {
+	const fitting = (capacity - limit/keptShare - otherBytes) * 2 / 3
+	m := newMember(400)
+	m.collect(632)
+	require.Greater(t, m.DataRoom(), int64(800*mib), "one collection proves nothing")
+	m.Saving = true
+	m.collect(632)
+	m.collect(632)
+	require.Greater(t, m.DataRoom(), int64(800*mib), "nor do those during a snapshot")
+	m.Saving = false
+	m.collect(632)
+	require.InDelta(t, fitting, m.DataRoom(), mib)
+
+	m.collect(440)
+	require.Greater(t, m.DataRoom(), int64(770*mib), "lighter data")
+	m.Data = 600 * mib
+	m.collect(932)
+	m.collect(932)
+	require.InDelta(t, 610*mib, m.DataRoom(), mib, "the present data stays")
+	m.Data = 0
+	m.collect(932)
+	require.Zero(t, m.DataRoom())
+
+	m.Data, m.usage.Limit = 400*mib, 3*limit
+	m.collect(932)
+	m.collect(932)
+	require.Zero(t, m.DataRoom(), "the process has further members")
+}
