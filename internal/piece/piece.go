@@ -103,6 +103,19 @@ func NewTree(kind uint8, key []byte, tree *seq.Seq, expiry int64) Piece {
 	return newBox(kindWord(kind), box{key: bytes.Clone(key), tree: tree, expiry: expiry})
 }
 
+// WithTree returns a new piece with the key and kind of p, which has a tree, and with a copy of
+// another root. It takes one allocation.
+func (p Piece) WithTree(tree *seq.Seq, expiry int64) Piece {
+	both := new(struct {
+		box
+		root seq.Seq
+	})
+	both.root = *tree
+	both.key, both.tree, both.expiry = p.box().key, &both.root, expiry
+	both.set(kindWord(p.Kind()) | boxed)
+	return Piece{&both.head}
+}
+
 func kindWord(kind uint8) word {
 	if kind > maxKind {
 		panic("piece: the kind is out of range")

@@ -1,9 +1,6 @@
 package seq
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // Editor splices sequences in place, so that a change copies a leaf but not its path. It works in
 // turns, and each turn ends with Commit or Undo. The zero value is ready.
@@ -13,19 +10,25 @@ import (
 // since the last Share, and the node of a child with the bit owned among children that it owns.
 // The results of all other functions have no owner, whatever bits they have copied.
 //
-// The editor never overwrites the bytes of a leaf, so entries stay valid.
+// The editor overwrites the bytes of a leaf only after [Editor.Recycle]. Otherwise entries stay valid.
 type Editor struct {
 	id     *byte  // tells its turns from those of other editors; nil before the first splice
 	ended  uint64 // turns so far; the present one has the next number
 	shared uint64 // the last turn whose nodes others may read
 
 	steps []step
-	kept  int    // bounds the bytes that only steps keep alive
-	added []byte // the encoded entries of a splice; reused
+	kept  int // bounds the bytes that only steps keep alive
+
+	leaves   spares[byte]
+	children spares[child]
 }
 
-// owned is a bit of [child.head].
-const owned = 1
+// The bits of [child.head] below its prefix.
+const (
+	owned   = 1 << iota
+	private // with owned: the leaf is a whole array that no other node has
+	marks   = owned | private
+)
 
 // step is the state of a child before a change. The node counts only for an owned child.
 type step struct {
@@ -49,9 +52,22 @@ func (e *Editor) Share() {
 	e.shared = e.ended
 }
 
+// Recycle is Commit for a caller that keeps no entry of a sequence that the turn has changed. Later turns
+// overwrite the replaced leaves.
+func (e *Editor) Recycle() {
+	for _, children := range e.children.retired {
+		clear(children)
+	}
+	e.children.recycle(childClasses)
+	e.leaves.recycle(leafClasses)
+	e.Commit()
+}
+
 // Commit ends a turn and keeps its changes.
 func (e *Editor) Commit() {
 	e.ended++
+	e.children.forget()
+	e.leaves.forget()
 	clear(e.steps)
 	e.steps, e.kept = e.steps[:0], 0
 }
@@ -86,7 +102,7 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 		return
 	}
 	if depth == 0 {
-		if fits := e.editLeaf(&s.root, &c); !fits {
+		if _, fits := e.editLeaf(&s.root, 0, &c); !fits {
 			*s = s.Splice(from, to, add...)
 		}
 		return
@@ -126,7 +142,7 @@ type change struct {
 func disowned(children []child) []child {
 	children = slices.Clone(children)
 	for i := range children {
-		children[i].head &^= owned
+		children[i].head &^= marks
 	}
 	return children
 }
@@ -152,6 +168,7 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 	below := e.own(place, c.logged)
 	size, width := below.bytes, len(below.children)
 	n.count += len(c.add) - c.removed
+	mark := place.head & marks
 	var room [3]child
 	parts, whole := room[:0], true // unless the child stays whole, parts replace it
 	if len(path) > 1 {
@@ -160,13 +177,16 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 		if len(below.children) > fanout {
 			parts = appendHalves(parts, below.children)
 		}
-	} else if whole = e.editLeaf(below, c); !whole {
+	} else if mark, whole = e.editLeaf(below, mark, c); !whole {
 		parts = below.spliceLeaf(parts, c.at, c.at+c.removed, c.add, nil)
+		for i := range parts {
+			parts[i].head |= owned
+		}
 	}
 	n.bytes -= size
 	if whole {
 		n.bytes += below.bytes
-		place.count, place.head = below.count, below.firstPrefix()|owned
+		place.count, place.head = below.count, below.firstPrefix()|mark
 		shrunk := len(below.children) < width || width == 0 && c.removed > 0 && (below.bytes < size || c.removed > len(c.add))
 		if shrunk && mergeable(n.children, k) {
 			parts, whole = append(parts, *place), false
@@ -177,20 +197,21 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 		}
 	}
 	if !whole {
-		n.children = replaced(n.children, k, parts)
+		n.children = e.replaced(n.children, k, parts)
 	}
 	if k <= 1 && len(n.children) > 0 {
 		n.leaf = n.children[0].node.leaf
 	}
 }
 
-// replaced returns a copy of children with parts in place of one child. It merges the parts with
-// their neighbours where they fit.
-func replaced(children []child, k int, parts []child) []child {
+// replaced returns a copy of an owned node's children, with parts in place of one child. It merges the
+// parts with their neighbours where they fit.
+func (e *Editor) replaced(children []child, k int, parts []child) []child {
 	from, to := max(k-1, 0), min(k+2, len(children))
 	var room [5]child
 	near := merge(append(append(append(room[:0], children[from:k]...), parts...), children[k+1:to]...))
-	all := make([]child, 0, len(children)-(to-from)+len(near))
+	all := e.children.take(childClasses, len(children)-(to-from)+len(near))
+	e.children.retire(children)
 	return append(append(append(all, children[:from]...), near...), children[to:]...)
 }
 
@@ -204,25 +225,28 @@ func appendHalves(dst, children []child) []child {
 	return dst
 }
 
-// editLeaf makes a change to an owned leaf. It does nothing and returns false unless the result
-// is one leaf.
-func (e *Editor) editLeaf(n *node, c *change) bool {
+// editLeaf makes a change to an owned leaf with some marks, and returns its new ones. It does nothing
+// unless the result fits into one leaf.
+func (e *Editor) editLeaf(n *node, mark uint64, c *change) (newMark uint64, fits bool) {
 	head, tail := n.around(c.at, c.at+c.removed)
 	count, size := n.count-c.removed+len(c.add), len(head)+c.size+len(tail)
 	switch {
 	case count == 0 || !fitsLeaf(count, size):
-		return false
+		return mark, false
 	case c.atEnd && size == len(head): // only the two outer leaves keep removed bytes alive
 		n.leaf = head
 	case c.atEnd && size == len(tail):
-		n.leaf = tail
+		n.leaf, mark = tail, owned
 	default:
-		e.added = e.added[:0]
+		leaf := append(e.leaves.take(leafClasses, size), head...)
 		for i := range c.add {
-			e.added = appendEntry(e.added, c.add[i].Key, c.add[i].Value)
+			leaf = appendEntry(leaf, c.add[i].Key, c.add[i].Value)
 		}
-		n.leaf = bytes.Join([][]byte{head, e.added, tail}, nil) // unlike make, it does not clear its memory
+		if mark&private != 0 {
+			e.leaves.retire(n.leaf)
+		}
+		n.leaf, mark = append(leaf, tail...), owned|private
 	}
 	n.count, n.bytes = count, size
-	return true
+	return mark, true
 }

@@ -73,8 +73,10 @@ func TestEditsInPlaceReachNoSharedOrUndoneVersion(t *testing.T) {
 				e.Undo()
 				live = before
 				require.True(t, live[0].whole() && live[1].whole(), "seed %d, turn %d", seed, turn)
-			} else {
+			} else if rnd.IntN(8) == 0 {
 				e.Commit()
+			} else {
+				e.Recycle()
 			}
 			if rnd.IntN(40) == 0 {
 				e.Share()
@@ -149,6 +151,35 @@ func TestEditorAllocatesOnlyTheLeaf(t *testing.T) {
 		e.Splice(&s, 7000, 7001, entries[0])
 		e.Commit()
 	})))
+}
+
+func TestEditorReusesOnlyRecycledLeaves(t *testing.T) {
+	entries := slices.Repeat([]Entry{{Key: make([]byte, 100)}}, 2000)
+	s := new(Seq).Splice(0, 0, entries...)
+	var e Editor
+	turn := func(fill byte, end func()) Entry {
+		for i := range entries[0].Key {
+			entries[0].Key[i] = fill
+		}
+		e.Splice(&s, 700, 701, entries[0])
+		end()
+		return s.At(700)
+	}
+	kept := turn(1, e.Commit)
+	turn(2, e.Commit)
+	shared := turn(3, e.Recycle)
+	e.Share()
+	before := turn(4, e.Recycle)
+	version := s
+	turn(5, e.Undo)
+	s = version
+	e.Splice(&s, 100, 101, entries[0]) // it would take the leaf to which Undo has returned
+	e.Recycle()
+	require.Equal(t, bytes.Repeat([]byte{4}, 100), before.Key)
+
+	require.Zero(t, testing.AllocsPerRun(10, func() { turn(6, e.Recycle) }))
+	require.Equal(t, bytes.Repeat([]byte{1}, 100), kept.Key)
+	require.Equal(t, bytes.Repeat([]byte{3}, 100), shared.Key)
 }
 
 func TestUndoOfALongTurnHasBoundedMemory(t *testing.T) {

@@ -28,7 +28,7 @@ func shortPrefix(key []byte) (prefix uint64) {
 	return prefix
 }
 
-func (c *child) prefix() uint64 { return c.head &^ owned }
+func (c *child) prefix() uint64 { return c.head &^ marks }
 
 func (n *node) firstPrefix() uint64 {
 	if n.children != nil {

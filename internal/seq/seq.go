@@ -6,7 +6,7 @@
 // as undo record. Only an [Editor] changes nodes in place. The shape of a tree depends on its
 // history, and no function reveals it.
 //
-// Returned entries alias the sequence and stay valid. Nobody may change their bytes.
+// Returned entries alias the sequence and stay valid, but see [Editor.Recycle]. Nobody may change their bytes.
 package seq
 
 import (
@@ -41,7 +41,7 @@ type node struct {
 type child struct {
 	node  *node
 	count int
-	head  uint64 // the prefix of the first key, and the bit owned
+	head  uint64 // the prefix of the first key, and the marks of an [Editor]
 }
 
 // childOf returns the child for a node with at least one entry.

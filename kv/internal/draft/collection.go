@@ -28,6 +28,7 @@ type Collection struct {
 	Changed bool
 	Entries seq.Seq
 
+	stored   keyspace.Item // at the opening; zero: none
 	inPlace  bool
 	replaces bool // the entries may stem from other keys
 }
@@ -52,7 +53,7 @@ func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
 
 // Of returns the value of an item that is no string.
 func Of(c *command.Call, it keyspace.Item) Collection {
-	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: it.Entries()}
+	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: it.Entries(), stored: it}
 }
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
@@ -195,7 +196,7 @@ func (v *Collection) Save(events ...string) {
 			old = c.Replacing(v.Key)
 		}
 		v.digestResult()
-		c.Put(keyspace.NewCollection(v.Kind, v.Key, v.Entries, v.expiry))
+		c.Put(v.stored.Successor(v.Kind, v.Key, &v.Entries, v.expiry))
 		c.NotifyReplaced(old, v.Key, v.Kind)
 	}
 	if v.Len() > 0 || v.Existed {

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 
@@ -48,11 +49,24 @@ func NewItemOf(kind Type, key []byte, n int, expiry int64) Item {
 
 // NewLarge copies key and shares the value.
 func NewLarge(kind Type, key []byte, value *seq.Seq, expiry int64) Item {
-	it := Item{piece.NewTree(uint8(kind), key, value, expiry)}
+	return Item{piece.NewTree(uint8(kind), key, value, expiry)}.withFirstDate()
+}
+
+// withFirstDate completes a new item with a tree.
+func (it Item) withFirstDate() Item {
 	if it.HasDates() {
-		it.Piece.SetNote(dated.First(value))
+		it.Piece.SetNote(dated.First(it.Large()))
 	}
 	return it
+}
+
+// Successor is [NewCollection] for a collection that replaces it, which may be the zero item. That
+// is cheaper if both are large.
+func (it Item) Successor(kind Type, key []byte, entries *seq.Seq, expiry int64) Item {
+	if entries.Small() || it.Large() == nil || it.Kind() != kind || !bytes.Equal(it.Key(), key) {
+		return NewCollection(kind, key, *entries, expiry)
+	}
+	return Item{it.Piece.WithTree(entries, expiry)}.withFirstDate()
 }
 
 // NewCollection returns an item with a copy of key.

@@ -225,7 +225,11 @@ func (s *Space) ForgetChanges() {
 	j := &s.Journal
 	s.Budget.Keep(-j.records - j.added)
 	j.Clear()
-	j.editor.Commit()
+	if len(s.watchers) == 0 { // nobody else keeps entries beyond a command
+		j.editor.Recycle()
+	} else {
+		j.editor.Commit()
+	}
 	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.records, j.added = 0, 0, 0, 0, 0
 	j.floor, j.indexed, j.index = 0, 0, nil
 	if j.buried {

@@ -4,6 +4,7 @@ import "slices"
 
 // Watcher sees each change of a [Space] that has a record in the journal, at the moment of the change.
 // So it can keep something in step with the keys, as the feed for replicas does, and no command needs to know.
+// The bytes of entries stay valid while a space has a watcher. Otherwise they may end with the command that edits their key.
 type Watcher interface {
 	// Changed reports that next has replaced old. The zero item stands for an absent key.
 	Changed(db *Database, old, next Item)
