@@ -53,7 +53,7 @@ func eval(c *command.Call) {
 	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	sha := script.Digest(c.Args[1], c.Budget.Pass)
+	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
 	defer limitScript(c, sha)()
 	s, known := compile(c, sha, c.Args[1])
 	if s == nil {

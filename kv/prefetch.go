@@ -9,26 +9,15 @@ import (
 	"diskv/shard"
 )
 
-// Among millions of keys, the search for one waits for memory at every step, and that dominates the time of
-// a command. The commands of a batch are known in advance. So the store searches their keys in lockstep, which
-// lets the processor load the memory of all at once.
+// The commands of a batch are known in advance. So the store searches their keys together, before it runs the
+// first one; see [keyspace.Finder].
 
 // prefetch holds the buffers that [Store.Prefetch] reuses.
 type prefetch struct {
-	searches []search
-	items    []keyspace.Item // of the shards of all searches
-	sum      int64           // keeps the compiler from removing the loads
+	finder   keyspace.Finder
+	rests    [][]byte // for each key of the finder: the encoded arguments after it
 	elements draft.Prefetcher
 	results  results
-}
-
-// search is the way to one key.
-type search struct {
-	key, rest []byte // rest has the encoded arguments after the key
-	place     **keyspace.ShardData
-	shard     *keyspace.ShardData
-	from, to  int // the shard has prefetch.items[from:to]
-	low, high int // the key is among prefetch.items[low:high], if it exists
 }
 
 const (
@@ -36,9 +25,6 @@ const (
 	cachedKeys = 2048
 	// cachedBytes is the size up to which it also holds their values.
 	cachedBytes = 1 << 20
-	// smallShard is the largest number of keys of a shard that Prefetch searches: one node of its tree.
-	// Of a larger shard it loads only the root.
-	smallShard = 255
 )
 
 // Prefetch prefetches the memory that the next commands or queries need. It changes
@@ -67,7 +53,8 @@ func (s *Store) Prefetch(commands [][]byte) {
 		if !bytes.Equal(key, last) {
 			last, known = key, false
 			if !few {
-				p.searches = append(p.searches, search{key: key, rest: rest, place: &s.space.DBs[db].Shards[shard.Of(key)]})
+				p.finder.Add(&s.space.DBs[db].Shards[shard.Of(key)], key)
+				p.rests = append(p.rests, rest)
 				continue
 			}
 		}
@@ -94,115 +81,34 @@ func (p *prefetch) keys(db *keyspace.Database, keys [][]byte, step int) {
 	if db.Keys <= cachedKeys {
 		return
 	}
+	p.results.forget()
 	for i := 0; i < len(keys); i += step {
 		if len(keys[i]) <= MaxKey {
-			p.searches = append(p.searches, search{key: keys[i], place: &db.Shards[shard.Of(keys[i])]})
+			p.finder.Add(&db.Shards[shard.Of(keys[i])], keys[i])
 		}
 	}
 	p.load()
 	p.results.forget() // the command may change these keys
 }
 
-// load runs all searches.
+// load runs all searches. There are no results yet.
 func (p *prefetch) load() {
-	if len(p.searches) > 1 {
-		p.bisect(p.list(p.loadRoots(p.searches)))
+	if p.finder.Len() > 1 {
+		p.results.list = p.finder.Run(p.results.list)
+		for i, rest := range p.rests {
+			if place := &p.results.list[i]; place.Found {
+				p.addElement(place.Below, rest)
+			}
+		}
 	}
+	p.finder.Forget()
 	p.elements.Run()
-	clear(p.searches) // the store may drop or clone the shards
-	clear(p.items)
-	p.searches, p.items = p.searches[:0], p.items[:0]
+	clear(p.rests)
+	p.rests = p.rests[:0]
 }
 
-// loadRoots loads the root of each tree, and returns the searches that have one.
-func (p *prefetch) loadRoots(all []search) (open []search) {
-	for i := range all {
-		all[i].shard = *all[i].place
-	}
-	open = all[:0]
-	for i := range all {
-		if all[i].shard != nil {
-			open = append(open, all[i])
-		}
-	}
-	sum := int64(0)
-	for i := range open {
-		sum += open[i].shard.Bytes
-	}
-	for i := range open {
-		first, _ := open[i].shard.Items.Min()
-		last, _ := open[i].shard.Items.Max()
-		if first == last {
-			sum++
-		}
-	}
-	p.sum = sum
-	return open
-}
-
-// list lists the items of the small shards without reading them, and returns their searches.
-func (p *prefetch) list(all []search) (open []search) {
-	items := p.items
-	add := func(it keyspace.Item) bool {
-		items = append(items, it)
-		return true
-	}
-	var listed *keyspace.ShardData // consecutive searches in one shard share items[from:]
-	from := 0
-	open = all[:0]
-	for _, s := range all {
-		if n := s.shard.Items.Len(); n == 0 || n > smallShard {
-			continue
-		}
-		if s.shard != listed {
-			listed, from = s.shard, len(items)
-			s.shard.Items.Ascend(add)
-		}
-		s.from, s.to, s.low, s.high = from, len(items), from, len(items)
-		open = append(open, s)
-	}
-	p.items = items
-	return open
-}
-
-// bisect reads the items that a binary search in a node of the tree compares, and the found values.
-func (p *prefetch) bisect(open []search) {
-	items, sum := p.items, p.sum
-	for more := len(open) > 0; more; {
-		for i := range open {
-			if s := &open[i]; s.low < s.high {
-				sum += int64(items[(s.low+s.high)/2].Kind())
-			}
-		}
-		more = false
-		for i := range open {
-			s := &open[i]
-			if s.low == s.high {
-				continue
-			}
-			if middle := (s.low + s.high) / 2; bytes.Compare(s.key, items[middle].Key()) < 0 {
-				s.high = middle
-			} else {
-				s.low = middle + 1
-			}
-			more = more || s.low < s.high
-		}
-	}
-	for i := range open {
-		s := &open[i]
-		p.results.add(s.shard, items[s.from:s.low], items[s.low:s.to])
-		it := items[max(s.low-1, s.from)]
-		if value := it.Flat(); len(value) > 0 {
-			sum += int64(value[len(value)/2]) + int64(value[len(value)-1])
-		} else {
-			p.addElement(it, s.rest)
-		}
-	}
-	p.sum = sum
-}
-
-// likelyKey returns the database, the first argument and the encoded further arguments of a
-// command. For most commands the first argument is the first key.
+// likelyKey returns the database, the probable first key and the encoded further arguments of a
+// command. That key is the first argument, except in a script.
 func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil, false
@@ -224,34 +130,22 @@ func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
 	if command[0] >= rightsVersion {
 		skip += commandRightsBytes
 	}
-	_, rest, _ = cutField(rest[min(skip, len(rest)):]) // the name
+	name, rest, _ := cutField(rest[min(skip, len(rest)):])
 	key, rest, ok = cutField(rest)
+	if count, after, _ := cutField(rest); len(count) == 1 && count[0]-'0' <= 9 { // spares most commands the look-up
+		if spec, known := commands.Lookup(name); known && spec.RunsScript() {
+			key, _, ok = cutField(after)
+			return db, key, nil, ok && count[0] != '0'
+		}
+	}
 	return db, key, rest, ok
 }
 
 // results holds what the last prefetch has found, so that a query need not search its key again.
 // The store forgets them before any change.
 type results struct {
-	list []result // in the order of the queries
-	next int      // earlier queries have passed the results before this one
-}
-
-// result names two neighbours in a shard. The zero item stands for an end of the shard.
-type result struct {
-	shard        *keyspace.ShardData // a compaction replaces it together with its items
-	below, above keyspace.Item
-}
-
-// add records the point between two parts of a shard.
-func (f *results) add(d *keyspace.ShardData, lower, upper []keyspace.Item) {
-	found := result{shard: d}
-	if len(lower) > 0 {
-		found.below = lower[len(lower)-1]
-	}
-	if len(upper) > 0 {
-		found.above = upper[0]
-	}
-	f.list = append(f.list, found)
+	list []keyspace.Place // in the order of the queries
+	next int              // earlier queries have passed the results before this one
 }
 
 func (f *results) forget() {
@@ -264,24 +158,14 @@ func (f *results) forget() {
 // get returns the item of a key in a shard, or the zero item for an absent key. known is
 // false if no result proves either.
 func (f *results) get(d *keyspace.ShardData, key []byte) (it keyspace.Item, known bool) {
-	var none keyspace.Item
 	for i := f.next; i < len(f.list); i++ {
-		found := &f.list[i]
-		if found.shard != d {
+		if f.list[i].Shard != d { // a compaction replaces a shard together with its items
 			continue
 		}
-		order := 1
-		if found.below != none {
-			order = bytes.Compare(key, found.below.Key())
-		}
-		switch {
-		case order == 0:
+		if it, known = f.list[i].Get(key); known {
 			f.next = i
-			return found.below, true
-		case order > 0 && (found.above == none || bytes.Compare(key, found.above.Key()) < 0):
-			f.next = i
-			return none, true
+			return it, true
 		}
 	}
-	return none, false
+	return keyspace.Item{}, false
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"fmt"
 	"math/bits"
 	"testing"
@@ -59,6 +60,14 @@ func TestPrefetchChangesNothing(t *testing.T) {
 		}
 		told.Prefetch(commands)
 		require.Equal(t, plain.Digest(), told.Digest())
+	}
+}
+
+func TestLikelyKeyOfAScriptIsItsFirstKey(t *testing.T) {
+	for line, want := range map[string]string{"EVALSHA sha 2 a b": "a", "fcall f 1 a": "a", "EVAL script 0 arg": "", "ZADD z 1 member": "z"} {
+		_, key, _, ok := likelyKey((&Command{Args: bytes.Fields([]byte(line))}).Append(nil))
+		require.Equal(t, want != "", ok, line)
+		require.True(t, !ok || string(key) == want, line)
 	}
 }
 

@@ -28,7 +28,8 @@ const (
 // scripting holds the means of this process to run scripts. It is no part of the state.
 type scripting struct {
 	engine   program.Engine
-	commands *Table     // scriptCommands; naming it in a command would be an initialization cycle
+	commands *Table // scriptCommands; naming it in a command would be an initialization cycle
+	names    script.Names
 	host     scriptHost // of the present run
 	runTime  int64      // TIME of the present run; 0 before the first call
 

@@ -54,7 +54,7 @@ var arrows = map[string][]string{
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/command":  {"internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/keyspace": {"internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
+	"kv/internal/keyspace": {"internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
 	"kv/internal/cursor":   {"kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},
 	"kv/internal/session":  {"kv/internal/image", "kv/internal/keyspace", "shard", "internal/acl", "internal/release", "internal/wire"},
 	"kv/internal/program": {

@@ -158,6 +158,9 @@ func (p Piece) key() []byte {
 // Less compares the keys of two pieces, neither of which is the zero Piece.
 func Less(a, b Piece) bool { return bytes.Compare(a.key(), b.key()) < 0 }
 
+// Compare compares a key with that of a piece other than the zero Piece.
+func Compare(key []byte, p Piece) int { return bytes.Compare(key, p.key()) }
+
 // Prefetch loads some small pieces into the processor's cache. In such a short loop the loads
 // overlap. The result only keeps the compiler from removing them.
 //

@@ -111,7 +111,7 @@ func Receive(d *keyspace.ShardData, p *Part, changed uint64, now int64) (it keys
 	}
 	it = it.ChangedAt(changed)
 	it.Touch(now)
-	if _, replaced := d.Items.ReplaceOrInsert(it); replaced != (p.First > 0) {
+	if _, replaced := d.SetItem(it); replaced != (p.First > 0) {
 		panic("kv: the parts of a shard are out of order")
 	}
 	grown += it.Size()

@@ -106,7 +106,7 @@ func (c *Compacted) move(mover *piece.Mover, items []Item) {
 func (e *empty) shardOf(items []Item) *ShardData {
 	d := &ShardData{Items: e.items, Deadlines: &Deadlines{BTreeG: e.deadlines}}
 	for _, it := range items {
-		d.Items.ReplaceOrInsert(it)
+		d.SetItem(it)
 		if it.Expiry() != 0 {
 			d.Deadlines.ReplaceOrInsert(it.Deadline())
 		}

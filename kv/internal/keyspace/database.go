@@ -3,7 +3,6 @@ package keyspace
 import (
 	"github.com/google/btree"
 
-	"diskv/internal/piece"
 	"diskv/shard"
 )
 
@@ -17,7 +16,6 @@ const (
 // Database is a numbered set of keys. FLUSHDB and SWAPDB replace its content. The
 // history that WATCH needs stays with the number.
 type Database struct {
-	probe *piece.Probe // scratch memory for look-ups
 	*content
 	Removed *Removals
 	Swapped uint64 // slot of the last SWAPDB; 0: never

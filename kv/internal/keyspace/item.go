@@ -82,9 +82,6 @@ func NewCollection(kind Type, key []byte, entries seq.Seq, expiry int64) Item {
 // At returns an item for look-ups of a key. It aliases key.
 func At(key []byte) Item { return Item{piece.At(key)} }
 
-// at is [At] without an allocation. The item is valid until the next call.
-func (db *Database) at(key []byte) Item { return Item{db.probe.At(key)} }
-
 // Key returns the key, which the caller must not change.
 func (it Item) Key() []byte { return it.Piece.Key() }
 

@@ -121,7 +121,7 @@ func (db *Database) Get(id shard.ID, key []byte) (Item, bool) {
 	if d == nil {
 		return Item{}, false
 	}
-	return d.Items.Get(db.at(key))
+	return d.get(key)
 }
 
 // Put stores an item as changed now, and returns the previous item of its key. The item's tree
@@ -172,7 +172,7 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 
 // put stores an item and returns the previous item of its key.
 func (d *ShardData) put(it Item) (old Item, replaced bool) {
-	old, replaced = d.Items.ReplaceOrInsert(it)
+	old, replaced = d.SetItem(it)
 	if replaced {
 		d.Bytes -= old.Size()
 		if old.Expiry() != 0 && old.Expiry() != it.Expiry() {
@@ -210,12 +210,12 @@ func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed b
 		return Item{}, false
 	}
 	if d.Generation != s.Generation {
-		if !d.Items.Has(db.at(key)) {
+		if _, found := d.get(key); !found {
 			return Item{}, false // no need to clone the shard
 		}
 		d = s.Mutable(db, id)
 	}
-	old, existed = d.Items.Delete(db.at(key))
+	old, existed = d.Items.Delete(Item{s.probe.At(key)})
 	if !existed {
 		return Item{}, false
 	}

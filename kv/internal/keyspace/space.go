@@ -34,13 +34,14 @@ type Space struct {
 
 	Generation uint64 // increases with every view
 	empty      empty
+	probe      piece.Probe // scratch memory for removals
 }
 
 // NewSpace returns a space without keys.
 func NewSpace() Space {
 	s := Space{Due: math.MaxInt64, Budget: new(work.Budget), empty: newEmpty()}
 	for i := range s.DBs {
-		s.DBs[i] = Database{content: NoContent, Removed: NoRemovals, probe: new(piece.Probe), Number: uint8(i)}
+		s.DBs[i] = Database{content: NoContent, Removed: NoRemovals, Number: uint8(i)}
 	}
 	return s
 }
@@ -59,8 +60,8 @@ func (s *Space) FirstDue(others int64) int64 {
 	return others
 }
 
-// View holds the keys of a [Space] at one moment. Any goroutine may read it, because it has
-// none of the space's scratch memory, and the space clones a shard before it changes it.
+// View holds the keys of a [Space] at one moment. Any goroutine may read it, because the space
+// clones a shard before it changes it.
 type View struct{ dbs [MaxDatabases]Database }
 
 // View returns the present keys. It takes some microseconds for each used database,
@@ -70,7 +71,6 @@ func (s *Space) View() *View {
 	v := &View{s.DBs}
 	for i := range v.dbs {
 		db := &v.dbs[i]
-		db.probe = nil
 		if db.content != NoContent {
 			db.content = new(*db.content)
 			db.Deadlines = db.Deadlines.Clone()
@@ -82,17 +82,10 @@ func (s *Space) View() *View {
 	return v
 }
 
-// Open returns the databases for one reader, with scratch memory of its own.
-func (v *View) Open() *[MaxDatabases]Database {
-	dbs, probe := v.dbs, new(piece.Probe)
-	for i := range dbs {
-		dbs[i].probe = probe
-	}
-	return &dbs
-}
+// Open returns all databases.
+func (v *View) Open() *[MaxDatabases]Database { return &v.dbs }
 
-// Used returns the databases that have keys, removals or a swap. They do not support
-// look-ups, which need [View.Open].
+// Used returns the databases that have keys, removals or a swap.
 func (v *View) Used() (used []*Database) {
 	for i := range v.dbs {
 		if db := &v.dbs[i]; db.Keys > 0 || db.Swapped != 0 || db.Removed != NoRemovals && *db.Removed != *NoRemovals {

@@ -1,0 +1,90 @@
+// Package btreenode shows the nodes of a tree of google/btree.
+//
+// The library searches for one key at a time, calls a function for each comparison, and doubles the array of a
+// full node. With its nodes, a caller can search for many keys in lockstep, and keep the arrays tight. Copies,
+// splits and removals remain the work of the library.
+//
+// The types repeat private ones. A version of the library with other fields ends the process at its start.
+package btreenode
+
+import (
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/google/btree"
+)
+
+// Tree has the fields of a btree.BTreeG.
+type Tree[T any] struct {
+	degree, length int
+	root           *Node[T]
+	cow            unsafe.Pointer // marks the nodes that no clone shares
+}
+
+// Node is a node of a tree. Child i has the items between the items i-1 and i.
+type Node[T any] struct {
+	items    []T
+	children []*Node[T]
+	cow      unsafe.Pointer
+}
+
+// Of returns the inside of a tree.
+func Of[T any](t *btree.BTreeG[T]) *Tree[T] { return (*Tree[T])(unsafe.Pointer(t)) }
+
+// Root returns the root, or nil.
+func (t *Tree[T]) Root() *Node[T] { return t.root }
+
+// Items returns the items in their order. The caller must not change them.
+func (n *Node[T]) Items() []T { return n.items }
+
+// Child returns a child, or nil in a leaf.
+func (n *Node[T]) Child(i int) *Node[T] {
+	if len(n.children) == 0 {
+		return nil
+	}
+	return n.children[i]
+}
+
+// Replace replaces an item by one of the same order. It refuses if a clone may share the node.
+func (t *Tree[T]) Replace(n *Node[T], i int, item T) (done bool) {
+	if n.cow != t.cow {
+		return false
+	}
+	n.items[i] = item
+	return true
+}
+
+// Insert inserts an item at its place in a leaf. It refuses if a clone may share the leaf, or if that
+// must split.
+func (t *Tree[T]) Insert(leaf *Node[T], i int, item T) (done bool) {
+	n := len(leaf.items)
+	if leaf.cow != t.cow || n >= 2*t.degree-1 {
+		return false
+	}
+	if n == cap(leaf.items) {
+		leaf.items = append(slices.Grow([]T(nil), min(n+n/8+2, 2*t.degree-1)), leaf.items...)
+	}
+	leaf.items = leaf.items[:n+1]
+	copy(leaf.items[i+1:], leaf.items[i:])
+	leaf.items[i] = item
+	t.length++
+	return true
+}
+
+func init() {
+	theirs := reflect.TypeFor[btree.BTreeG[int]]()
+	if !sameFields(theirs, reflect.TypeFor[Tree[int]]()) || !sameFields(theirs.Field(2).Type.Elem(), reflect.TypeFor[Node[int]]()) {
+		panic("btreenode: this version of google/btree has other fields; build with v1.1.3")
+	}
+}
+
+// sameFields reports whether two structs have fields of the same names, places and sizes.
+func sameFields(a, b reflect.Type) bool {
+	same := a.Kind() == reflect.Struct && a.NumField() == b.NumField()
+	for i := 0; same && i < a.NumField(); i++ {
+		x, y := a.Field(i), b.Field(i)
+		same = x.Name == y.Name && x.Offset == y.Offset && x.Type.Size() == y.Type.Size()
+	}
+	return same
+}

@@ -1,0 +1,185 @@
+package keyspace
+
+import (
+	"diskv/internal/btreenode"
+	"diskv/internal/piece"
+)
+
+// Among millions of keys, the search for one waits for memory at every step, and that dominates the time of
+// a command. So a [Finder] takes each step for many keys in one short loop, which lets the processor load the
+// memory of all at once.
+
+type node = btreenode.Node[Item]
+
+func (d *ShardData) tree() *btreenode.Tree[Item] { return btreenode.Of(&d.Items) }
+
+// find returns the node and the index of a key, or of its insertion into a leaf. The node is nil in a new tree.
+func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
+	for next := d.tree().Root(); next != nil; next = n.Child(index) {
+		n, index = next, 0
+		items := n.Items()
+		for high := len(items); index < high; {
+			middle := (index + high) >> 1
+			switch order := piece.Compare(key, items[middle].Piece); {
+			case order < 0:
+				high = middle
+			case order > 0:
+				index = middle + 1
+			default:
+				return n, middle, true
+			}
+		}
+	}
+	return n, index, false
+}
+
+// get returns the item of a key.
+func (d *ShardData) get(key []byte) (Item, bool) {
+	if n, i, found := d.find(key); found {
+		return n.Items()[i], true
+	}
+	return Item{}, false
+}
+
+// SetItem stores an item in Items alone, and returns the previous item of its key.
+func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
+	n, i, found := d.find(it.Key())
+	if found {
+		old = n.Items()[i]
+	}
+	if found && d.tree().Replace(n, i, it) || !found && n != nil && d.tree().Insert(n, i, it) {
+		return old, found
+	}
+	return d.Items.ReplaceOrInsert(it)
+}
+
+// Place is the point of a key in a shard, between two neighbours. The zero item stands for an end of
+// the shard. A place is valid until the next change of the shard.
+type Place struct {
+	Shard *ShardData // nil: it has no keys
+	Below Item       // the key's own item, if it exists
+	above Item       // unknown if the key exists
+	Found bool
+}
+
+// Get returns the item of a key of the shard, or the zero item for an absent key. known is false if
+// the place proves neither.
+func (p *Place) Get(key []byte) (it Item, known bool) {
+	order := 1
+	if p.Below != (Item{}) {
+		order = piece.Compare(key, p.Below.Piece)
+	}
+	if order == 0 {
+		return p.Below, true
+	}
+	return Item{}, order > 0 && !p.Found && (p.above == Item{} || piece.Compare(key, p.above.Piece) < 0)
+}
+
+// Finder searches for keys in lockstep. It leaves the ways to them in the processor's cache, also for
+// a change. The zero value is ready.
+type Finder struct {
+	searches []search
+	open     []int32 // indexes of the unfinished searches
+	sum      int     // keeps the compiler from removing the loads
+}
+
+// search is the way to one key.
+type search struct {
+	key       []byte
+	shard     **ShardData
+	node      *node
+	items     []Item // of node
+	low, high int    // the key is in items[low:high], or in a child between them
+}
+
+// Add notes a key, with the entry of its shard in a database.
+func (f *Finder) Add(shard **ShardData, key []byte) {
+	f.searches = append(f.searches, search{key: key, shard: shard})
+}
+
+// Len returns the number of noted keys.
+func (f *Finder) Len() int { return len(f.searches) }
+
+// Forget drops the noted keys.
+func (f *Finder) Forget() {
+	clear(f.searches)
+	f.searches = f.searches[:0]
+}
+
+// Run appends the places of the noted keys to dst, in their order, and forgets the keys.
+func (f *Finder) Run(dst []Place) []Place {
+	first, open := len(dst), f.open[:0]
+	for i := range f.searches {
+		dst = append(dst, Place{Shard: *f.searches[i].shard})
+	}
+	places := dst[first:]
+	for i := range places {
+		if d := places[i].Shard; d != nil && d.tree().Root() != nil {
+			f.searches[i].node, open = d.tree().Root(), append(open, int32(i))
+		}
+	}
+	f.open = open
+	for _, i := range open {
+		f.searches[i].enter()
+	}
+	for len(open) > 0 {
+		f.sum += loadMiddles(f.searches, open)
+		open = step(f.searches, places, open)
+	}
+	f.sum += loadValues(places)
+	f.Forget()
+	return dst
+}
+
+func (s *search) enter() { s.items, s.low, s.high = s.node.Items(), 0, len(s.node.Items()) }
+
+// loadMiddles loads the items that the next step compares.
+func loadMiddles(searches []search, open []int32) (sum int) {
+	for _, i := range open {
+		if s := &searches[i]; s.low < s.high {
+			sum += int(s.items[(s.low+s.high)>>1].Kind())
+		}
+	}
+	return sum
+}
+
+// step halves the range of each open search, and returns those that stay open.
+func step(searches []search, places []Place, open []int32) []int32 {
+	left := open[:0]
+	for _, i := range open {
+		s, p := &searches[i], &places[i]
+		if s.low < s.high {
+			middle := (s.low + s.high) >> 1
+			it := s.items[middle]
+			switch order := piece.Compare(s.key, it.Piece); {
+			case order < 0:
+				s.high, p.above = middle, it
+			case order > 0:
+				s.low, p.Below = middle+1, it
+			default:
+				p.Below, p.Found = it, true
+				continue
+			}
+		}
+		if s.low == s.high {
+			if s.node = s.node.Child(s.low); s.node == nil {
+				continue
+			}
+			s.enter()
+		}
+		left = append(left, i)
+	}
+	return left
+}
+
+// loadValues loads the short values of the found keys.
+func loadValues(places []Place) (sum int) {
+	for i := range places {
+		if p := &places[i]; p.Found {
+			if value := p.Below.Flat(); len(value) > 0 {
+				sum += int(value[len(value)/2]) + int(value[len(value)-1])
+			}
+		}
+	}
+	return sum
+}
