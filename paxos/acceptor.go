@@ -21,6 +21,9 @@ func (c *Core) onPrepare(from ReplicaID, m Prepare) {
 	if m.Ballot.Replica != from {
 		return // a ballot belongs to one replica
 	}
+	if c.promised.Less(m.Ballot) && c.withholds() {
+		return // the candidate asks again
+	}
 	// A candidate that lacks released slots will stand down. If it postponed the election of this
 	// replica, which is able to lead, lagging members with faster timers could do so for ever.
 	due, hopeless := c.electionAt, m.From < c.window.first && c.role != Leader
@@ -127,7 +130,7 @@ func (c *Core) follow(from ReplicaID, b Ballot) bool {
 // enterTerm makes this replica take the Accepts of ballot b. Entries that it
 // accepted under b before a restart count as held.
 func (c *Core) enterTerm(b Ballot) {
-	c.term = b
+	c.setTerm(b)
 	c.held = c.commit
 	for e := c.window.get(c.held + 1); e != nil && e.Ballot == b; e = c.window.get(c.held + 1) {
 		c.held++
@@ -171,6 +174,7 @@ func (c *Core) onAccept(from ReplicaID, m Accept) {
 	if m.Round != 0 {
 		c.send(from, HeartbeatAck{Ballot: m.Ballot, Round: m.Round, Held: c.held, Busy: c.busy()})
 	}
+	c.heldForLease(&m)
 	c.sendAccepted(from)
 }
 

@@ -21,6 +21,7 @@ type cluster struct {
 	cuts    map[[2]ReplicaID]bool
 	chosen  map[Slot]Entry
 	events  []string // since the last command
+	starts  uint64
 }
 
 // node is a replica and its disk. core is nil while the replica is down.
@@ -107,6 +108,8 @@ func (c *cluster) start(n *node) {
 	cfg.Cluster, cfg.Group, cfg.ID = 1, 1, n.id
 	cfg.Incarnation, cfg.Recovering = n.incarnation, n.recovering
 	cfg.Rand = rand.New(fixedSource(n.id))
+	c.starts++
+	cfg.Process = c.starts
 	n.core = New(cfg)
 	n.role = Follower
 	if s := n.snapshot; s != nil {
@@ -144,6 +147,7 @@ func (c *cluster) lose(n *node, nonce uint64) {
 // drain performs the actions that n requests, except syncs and log reads.
 func (c *cluster) drain(n *node) {
 	committed := n.core.TakeCommitted()
+	n.core.Lend(Lending{On: c.cfg.Leases, Settled: n.core.Last()})
 	rd := n.core.Ready()
 	if r := n.core.Role(); r != n.role {
 		n.role = r

@@ -33,6 +33,8 @@ func (c *Core) contradiction(e Envelope) string {
 		ballot = m.Promised
 	case Heartbeat:
 		ballot = m.Ballot
+	case Lease:
+		ballot = m.Ballot
 	case Accept:
 		ballot, entries = m.Ballot, m.Entries
 		if s, found := c.overrules(m); found {
@@ -79,7 +81,7 @@ func (c *Core) overrules(m Accept) (Slot, bool) {
 // is an old copy itself, and must not add the slots of its group to those that it has chosen alone.
 func (c *Core) usurps(m Message) bool {
 	switch m.(type) {
-	case Prepare, Accept, Heartbeat:
+	case Prepare, Accept, Heartbeat, Lease:
 		return c.members.Leaving == 0 && c.SoleVoter()
 	}
 	return false

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"diskv/paxos/internal/lease"
 )
 
 // Role is the part that a replica plays in elections.
@@ -47,6 +49,15 @@ type Config struct {
 	// confirmation rounds, to a member that the quorum does not need. The caller must heed
 	// [Core.NextTick]. Default: no delay.
 	ReserveDelay time.Duration
+
+	// Leases lets this replica take part in read leases. It then promises nothing for [LongestLease] after
+	// its start. If one process of a member has it, all later ones must.
+	Leases bool
+	// LeaseTime is the time for which this leader asks the voters to withhold their promises, up to
+	// LongestLease. Default: five sixths of ElectionTimeout.
+	LeaseTime time.Duration
+	// Process tells this process from all others of its member, for its leases.
+	Process uint64
 
 	// WindowBytes limits the part of the applied log that stays in memory for
 	// lagging members. Default 32 MiB.
@@ -146,6 +157,9 @@ type Core struct {
 	maxRound uint64 // highest round seen in any ballot
 	election election
 	lead     leadership
+
+	voter  lease.Voter
+	holder lease.Holder
 
 	// reading holds the pending request for entries from the log on disk, one
 	// for each member. From is zero if there is none. It outlives a leadership,
@@ -300,6 +314,7 @@ func (c *Core) StartListening(now, wait time.Duration) {
 	// snapshot or an entry. It must reach the log before anything relies on it.
 	c.stateDirty = c.stateDirty || c.logged.Less(c.promised)
 	c.resetElectionTimer()
+	c.beginVoting()
 	switch {
 	case !c.alone() || !c.votes():
 	case wait > 0:
@@ -321,7 +336,7 @@ func (c *Core) Tick(now time.Duration) {
 		c.tickCandidate()
 	}
 	if c.role != Leader && c.now >= c.electionAt && !c.awaitsOwnPromise() {
-		if c.mayCampaign() {
+		if c.mayCampaign() && !c.withholds() {
 			c.preVote()
 		} else {
 			c.becomeFollower() // forget the leader, because it may be gone
@@ -393,6 +408,8 @@ func (c *Core) Step(e Envelope) {
 		c.onRejoinNotice(e.From, m)
 	case RejoinRequest:
 		c.onRejoinRequest(e, m)
+	case Lease:
+		c.onLease(e, m)
 	default:
 		panic(fmt.Sprintf("paxos: %T is not for the core", m))
 	}
@@ -421,6 +438,8 @@ func (c *Core) Durable(n uint64) {
 func (c *Core) Ready() Ready {
 	if c.role == Leader {
 		c.flush()
+	} else {
+		c.askForLease()
 	}
 	c.noteBacklog()
 	c.releaseReads()

@@ -33,4 +33,5 @@
 //     phase 1 only once.
 //   - Ongaro, Consensus: Bridging Theory and Practice (2014): the pre-vote (9.6),
 //     the leadership transfer (3.10) and the read index (6.4).
+//   - Moraru, Andersen and Kaminsky, Paxos Quorum Leases (2014): reads at followers.
 package paxos

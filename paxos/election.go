@@ -94,6 +94,10 @@ func (c *Core) onPreVoteReply(from ReplicaID, m PreVoteReply) {
 // ballot in a crash and reuse it for other values.
 func (c *Core) campaign() {
 	c.becomeFollower()
+	if c.withholds() {
+		c.electionAt = c.voter.End()
+		return
+	}
 	c.role = Candidate
 	b := Ballot{Round: c.maxRound + 1, Replica: c.cfg.ID}
 	c.promise(b)
@@ -245,8 +249,10 @@ func (c *Core) becomeLeader() {
 	c.becomeFollower()
 	c.role = Leader
 	c.leader, c.hasLeader = c.cfg.ID, true
-	c.term, c.held = el.ballot, c.commit
+	c.setTerm(el.ballot)
+	c.held = c.commit
 	c.lead = leadership{own: c.commit, ownAt: c.now, adopted: last, barrier: barrier, recent: [2]Slot{chosenThrough, last}, recentAt: c.now, electedAt: c.now}
+	c.lead.grantor.Timing = c.leaseTiming()
 	for id := range c.lead.peers {
 		p := &c.lead.peers[id]
 		p.next = chosenThrough + 1

@@ -163,6 +163,8 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 //	30 MemberNotice    see appendMembership
 //	31 Profile         cannot archive u8, flags bytes
 //	32 Joined          wall time i64 (ns)
+//	33 Lease           see Lease.append; a confirmation is a vote
+//	34 Accept          as 6, while clients are blocked
 func appendMessage(dst []byte, m Message) []byte {
 	switch m := m.(type) {
 	case PreVote:
@@ -267,6 +269,8 @@ func appendMessage(dst []byte, m Message) []byte {
 		dst = le.AppendUint64(dst, uint64(m.DigestSlot))
 		dst = le.AppendUint64(dst, m.Digest)
 		dst = le.AppendUint64(dst, uint64(m.Reload))
+	case Lease:
+		dst = m.append(dst)
 	case Joined:
 		dst = le.AppendUint64(dst, uint64(m.Wall))
 	case Profile:
@@ -315,8 +319,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 		return m
 	case kindNack:
 		return Nack{Ballot: ReadBallot(r), Promised: ReadBallot(r)}
-	case kindAccept:
-		m := Accept{Ballot: ReadBallot(r), Commit: Slot(r.Uint64()), Round: r.Uint64(), First: Slot(r.Uint64())}
+	case kindAccept, kindAcceptBlocked:
+		m := Accept{Ballot: ReadBallot(r), Commit: Slot(r.Uint64()), Round: r.Uint64(), First: Slot(r.Uint64()), Blocked: k == kindAcceptBlocked}
 		n := r.Count(1 + 4)
 		for i := range n {
 			m.Entries = append(m.Entries, Entry{
@@ -368,6 +372,8 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 			Level: r.Uint32(), Clock: readClock(r), FreeDisk: r.Uint64(), MemoryLimit: r.Uint64(),
 			DigestSlot: Slot(r.Uint64()), Digest: r.Uint64(), Reload: Slot(r.Uint64()),
 		}
+	case kindLease:
+		return readLease(r)
 	case kindJoined:
 		return Joined{Wall: r.Int64()}
 	case kindProfile:

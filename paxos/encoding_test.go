@@ -188,6 +188,17 @@ var goldenMessages = []struct {
 	{"1e", MemberNotice{testMembership}, false, hexMembership},
 	{"20", Joined{Wall: 0x0102}, false, "0201000000000000"},
 	{"1f", Profile{CannotArchive: true, Flags: []byte("ab")}, false, "01" + "02000000" + "6162"},
+	{"21", Lease{Step: LeaseConfirm, Ballot: testBallot, Round: 1, Process: 2, AskedAt: 3, Length: 4, Slot: 5, Settled: 6, Time: 7}, true, `02` + hexBallot + `
+		0100000000000000 // round
+		0200000000000000 0300000000000000 // process, asked at
+		0400000000000000 // length
+		0500000000000000 0600000000000000 // slot, settled
+		0700000000000000 // log time
+	`},
+	{"22", Accept{Ballot: testBallot, First: 1, Entries: []Entry{{Slot: 1, Ballot: testBallot, Kind: KindBatch, Value: []byte("a")}}, Blocked: true}, false, hexBallot + `
+		0000000000000000 0000000000000000 0100000000000000 // commit, round, first
+		01000000 02 01000000 61 // one batch
+	`},
 }
 
 func goldenEnvelope(m Message, withVector bool) Envelope {
@@ -228,7 +239,7 @@ func TestEnvelopeGolden(t *testing.T) {
 		})
 		seen[g.message.kind()] = true
 	}
-	require.Len(t, seen, int(kindJoined), "every kind has its golden bytes")
+	require.Len(t, seen, int(kindAcceptBlocked), "every kind has its golden bytes")
 }
 
 func TestDecodeEnvelopeRefuses(t *testing.T) {

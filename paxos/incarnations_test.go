@@ -18,7 +18,7 @@ var (
 // stepAs passes m to c as a message from replica from, with a given incarnation and
 // vector.
 func stepAs(c *Core, from ReplicaID, l Incarnation, v Vector, m Message) {
-	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: 0, Incarnation: l, Vector: v, Message: m})
+	c.Step(Envelope{Cluster: 1, Group: 1, From: from, To: c.cfg.ID, Incarnation: l, Vector: v, Message: m})
 }
 
 // rejoin makes the recovering member 1 ask the leader c for readmission.

@@ -1,6 +1,10 @@
 package paxos
 
-import "time"
+import (
+	"time"
+
+	"diskv/paxos/internal/lease"
+)
 
 // leadership is the additional state of a leader.
 type leadership struct {
@@ -23,6 +27,9 @@ type leadership struct {
 	reads       []read
 	readRounds  [2]uint64 // rounds of the last two groups of reads
 
+	lending Lending
+	grantor lease.Grantor
+
 	transfer  transfer
 	electedAt time.Duration
 	unfit     Members // see Unfit
@@ -42,6 +49,7 @@ type progress struct {
 	held       Slot          // last slot in the member's last report
 	progressAt time.Duration // last time when held grew or sending was rewound
 	backoff    time.Duration // wait before the next rewind
+	leaseRound time.Duration // newest round of leases confirmed
 
 	told    Slot // commit index that the member can take from the messages so far
 	awaited Slot // see Announce
@@ -126,7 +134,7 @@ func (c *Core) advanceOwn() {
 	c.advanceCommit()
 }
 
-// advanceCommit raises the commit index to the last slot that a quorum holds.
+// advanceCommit raises the commit index to the last slot that a quorum holds, and no holder of a lease lacks.
 func (c *Core) advanceCommit() {
 	if c.lead.survives {
 		c.commitTo(c.lead.own)
@@ -137,7 +145,7 @@ func (c *Core) advanceCommit() {
 		match[id] = uint64(c.lead.peers[id].match)
 	}
 	match[c.cfg.ID] = uint64(c.lead.own)
-	c.commitTo(Slot(c.members.Voters.reached(&match)))
+	c.commitTo(c.visible(Slot(c.members.Voters.reached(&match))))
 }
 
 func (c *Core) onAccepted(env Envelope, m Accepted) {
@@ -263,6 +271,11 @@ func (c *Core) tickLeader() {
 		c.becomeFollower()
 		return
 	}
+	if c.lead.grantor.Expire(c.now) {
+		if c.advanceCommit(); c.role != Leader {
+			return
+		}
+	}
 	if c.lead.own >= c.commit {
 		c.lead.ownAt = c.now
 	}
@@ -309,6 +322,7 @@ func (c *Core) flush() {
 	}
 	c.assignReads()
 	c.lead.supplyAt = c.lead.heartbeatAt
+	c.flushLeases()
 	c.peers(func(id ReplicaID) {
 		p := &c.lead.peers[id]
 		c.sendEntries(id, p)
@@ -417,5 +431,6 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 	c.send(id, Accept{
 		Ballot: c.term, Commit: c.commit, Round: c.nextRound(p),
 		First: entries[0].Slot, Entries: entries,
+		Blocked: last > c.lead.lending.Settled && c.lead.grantor.Unsettle(uint8(id), uint64(last)),
 	})
 }

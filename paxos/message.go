@@ -18,9 +18,11 @@ type Message interface {
 
 // vote reports whether m is a vote, which carries the sender's vector.
 func vote(m Message) bool {
-	switch m.(type) {
+	switch m := m.(type) {
 	case Promise, Accepted, HeartbeatAck, ReadRequest:
 		return true
+	case Lease:
+		return m.Step == LeaseConfirm
 	}
 	return false
 }
@@ -72,6 +74,8 @@ type Accept struct {
 	Round   uint64  // confirmation round for reads
 	First   Slot    // slot of Entries[0]
 	Entries []Entry // consecutive
+	// Blocked tells the holder of a lease that the entries may bring elements for blocked clients.
+	Blocked bool
 }
 
 // Accepted reports that the sender holds all slots up to Through durably under
@@ -276,7 +280,7 @@ const (
 	kindReceipt        messageKind = 23
 	kindMemberNotice   messageKind = 30 // message_origin.go has 24 to 29
 	kindProfile        messageKind = 31
-	kindJoined         messageKind = 32
+	kindJoined         messageKind = 32 // message_lease.go has 33 and 34
 )
 
 func (PreVote) kind() messageKind        { return kindPreVote }
@@ -284,7 +288,6 @@ func (PreVoteReply) kind() messageKind   { return kindPreVoteReply }
 func (Prepare) kind() messageKind        { return kindPrepare }
 func (Promise) kind() messageKind        { return kindPromise }
 func (Nack) kind() messageKind           { return kindNack }
-func (Accept) kind() messageKind         { return kindAccept }
 func (Accepted) kind() messageKind       { return kindAccepted }
 func (Heartbeat) kind() messageKind      { return kindHeartbeat }
 func (HeartbeatAck) kind() messageKind   { return kindHeartbeatAck }
@@ -305,6 +308,13 @@ func (Profile) kind() messageKind        { return kindProfile }
 func (ReceiptRequest) kind() messageKind { return kindReceiptRequest }
 func (Receipt) kind() messageKind        { return kindReceipt }
 func (MemberNotice) kind() messageKind   { return kindMemberNotice }
+
+func (m Accept) kind() messageKind {
+	if m.Blocked {
+		return kindAcceptBlocked
+	}
+	return kindAccept
+}
 
 // Bulk reports whether m may be large. Large messages must not delay the small
 // ones that renew a leadership. Requests and Notices share their lane to stay in order.

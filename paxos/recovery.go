@@ -163,7 +163,7 @@ func (c *Core) countable(env Envelope) bool {
 
 // forget drops the votes of a previous incarnation.
 func (p *progress) forget() {
-	p.match, p.ackRound, p.held = 0, 0, 0
+	p.match, p.ackRound, p.leaseRound, p.held = 0, 0, 0, 0
 }
 
 // discardDead drops the votes of previous incarnations. If the leader's own
@@ -177,7 +177,7 @@ func (c *Core) discardDead() {
 		return
 	}
 	for id := range c.members.All().All() {
-		if p := &c.lead.peers[id]; p.match+Slot(p.ackRound) > 0 && c.deadAt(id, p.incarnation) {
+		if p := &c.lead.peers[id]; (p.match > 0 || p.ackRound > 0 || p.leaseRound > 0) && c.deadAt(id, p.incarnation) {
 			p.forget()
 		}
 	}
@@ -216,6 +216,7 @@ func (c *Core) Readmit() {
 	c.incarnation = c.readmitted
 	c.recovering, c.readmitted = false, Incarnation{}
 	c.resetElectionTimer()
+	c.beginVoting()
 }
 
 // Recovering reports whether this replica lost its disk and is not readmitted

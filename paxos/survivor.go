@@ -38,7 +38,7 @@ func (c *Core) Survive(next Membership) error {
 	switch {
 	case !ok || !c.votes():
 		return errors.New("only a member with its data in a group of two can go on alone")
-	case c.role == Leader || c.role == Candidate || c.applied < c.commit || next.Number != c.members.Number+1:
+	case c.role == Leader || c.role == Candidate || c.withholds() || c.applied < c.commit || next.Number != c.members.Number+1:
 		return fmt.Errorf("%w: the member finishes earlier work", ErrPending)
 	}
 	pair := c.members.Voters

@@ -66,7 +66,7 @@ func (c *Core) TransferLeadershipTo(to ReplicaID) bool {
 	if c.role != Leader || !c.members.Voters.Without(c.cfg.ID).Has(to) {
 		return false
 	}
-	c.lead.transfer = transfer{asked: true, to: to, until: c.now + 2*c.cfg.ElectionTimeout, sendAt: c.now}
+	c.lead.transfer = transfer{asked: true, to: to, until: max(c.now, c.lead.grantor.LentUntil()) + 2*c.cfg.ElectionTimeout, sendAt: c.now}
 	c.tickTransfer()
 	return true
 }
@@ -104,14 +104,14 @@ func (c *Core) tickTransfer() {
 		h.asked = false
 		return
 	}
-	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held {
+	if c.now >= h.sendAt && c.lead.peers[h.to].match == c.held && c.releaseVoters(true) {
 		h.sendAt = c.now + c.cfg.Heartbeat
 		c.send(h.to, Takeover{Ballot: c.term})
 	}
 }
 
 func (c *Core) onTakeover(from ReplicaID, m Takeover) {
-	if c.mayCampaign() && c.role == Follower && c.hasLeader && c.leader == from && m.Ballot == c.term && c.promised == c.term {
+	if c.mayCampaign() && !c.withholds() && c.role == Follower && c.hasLeader && c.leader == from && m.Ballot == c.term && c.promised == c.term {
 		c.campaign()
 	}
 }
