@@ -85,6 +85,9 @@ func (s *Store) SizedEviction(limit, now int64) (encoded []byte, freed int64) {
 	return cmd.Append(nil), freed
 }
 
+// firstVictim is the position of the first victim's database in DISKV.EVICT.
+const firstVictim = 2
+
 // evictChosen implements DISKV.EVICT slot database key ... It spares keys that have changed
 // after the slot, and stops when the headroom is free.
 func evictChosen(c *command.Call) {
@@ -93,7 +96,7 @@ func evictChosen(c *command.Call) {
 		return
 	}
 	s, n := storeOf(c), 0
-	for i := 2; i+1 < len(c.Args) && s.excess(s.limit()) > 0; i += 2 {
+	for i := firstVictim; i+1 < len(c.Args) && s.excess(s.limit()) > 0; i += 2 {
 		number, refusal := ParseDatabase(c.Args[i], MaxDatabases, false)
 		db, key := &s.space.DBs[number], c.Args[i+1]
 		if refusal != "" || !c.Spend(2*(work.Key+work.Publish+work.Hash*len(key))) {

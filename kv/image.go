@@ -107,10 +107,10 @@ func (m *Image) Scripts() int { return m.programs.Counts().Scripts }
 func (m *Image) HasUsers() bool { return m.setup.users.Version != 0 }
 
 // ChangedSettings returns the names of the settings that differ from their initial values. It
-// omits standalone-replies, which each new group turns on by itself.
+// omits those that each new group turns on by itself.
 func (m *Image) ChangedSettings() (names []string) {
 	for _, g := range GroupSettings {
-		if field := g.field(&m.setup.settings); *field != g.initial && field != &m.setup.settings.StandaloneReplies {
+		if field := g.field(&m.setup.settings); *field != g.initial && field != &m.setup.settings.StandaloneReplies && field != &m.setup.settings.LocalReads {
 			names = append(names, g.Name)
 		}
 	}

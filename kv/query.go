@@ -86,6 +86,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	t.running, t.outlasted, t.accesses = tries, false, 0
 	s.counting.deferring = tries && a.transaction != nil
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
+	c.Late = s.leased.late
 	if command.HasOneKey(a.spec) && a.transaction == nil && len(s.caches.prefetch.results.list) > 0 {
 		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.shard], a.key)
 	}

@@ -26,7 +26,7 @@ const maxTimeLead = 60_000_000
 // logDate implements TIME, which stands still during a script.
 func logDate(c *command.Call) {
 	s := &storeOf(c).scripting
-	date := c.DateOf(c.Now)
+	date := c.DateOf(c.Present())
 	seconds, micros := date/1000, date%1000*1000
 	if c.Has(release.ScriptState) {
 		if s.runTime == 0 {

@@ -57,6 +57,7 @@ var GroupSettings = []*GroupSetting{
 	{"lfu-decay-time", "", IntegerSyntax(0, math.MaxInt32), 1, func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First},
 	{"lfu-log-factor", "", IntegerSyntax(0, math.MaxInt32), 10, func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First},
 	{"list-max-listpack-size", "list-max-ziplist-size", IntegerSyntax(math.MinInt32, math.MaxInt32), -2, func(g *command.Settings) *int64 { return &g.ListSize }, release.Second},
+	{"local-reads", "", ChoiceSyntax("no", "yes"), 0, func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads},
 	{"maxmemory", "", anySize, 0, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second},
 	{"maxmemory-policy", "", policySyntax, int64(command.NoEviction), func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First},
 	{"notify-keyspace-events", "", eventSyntax, 0, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First},

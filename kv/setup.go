@@ -107,7 +107,9 @@ func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users,
 	settings := g.settings
 	for _, each := range GroupSettings {
 		_, entered := g.ledger.Find(setup.Setting, each.Name)
-		if field := each.field(&settings); *field == each.initial && field != &settings.StandaloneReplies && !entered {
+		field := each.field(&settings)
+		unchosen := *field == each.initial || field == &settings.LocalReads // a new group has turned that on by itself
+		if unchosen && field != &settings.StandaloneReplies && !entered {
 			*field = *each.field(&theirs)
 		}
 	}

@@ -137,13 +137,16 @@ func (s *Store) Level() release.Level { return s.level }
 
 // RaiseLevel gives the following slots the behaviour of a level. It never lowers the level.
 // A store that has seen no batch belongs to a new group, whose programs cannot rely on the
-// replies of an earlier release.
+// replies of an earlier release, nor on reads that need no clock.
 func (s *Store) RaiseLevel(l release.Level) {
 	if l <= s.level {
 		return
 	}
 	if s.logTime == 0 {
 		s.setup.settings.StandaloneReplies = 1
+		if l >= release.LocalReads {
+			s.setup.settings.LocalReads = 1
+		}
 	}
 	if l >= release.Tombstones && !s.has(release.Tombstones) {
 		s.space.BeginTombstones()

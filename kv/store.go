@@ -57,6 +57,7 @@ type Store struct {
 	scripting scripting
 	pausing   pausing
 	attempt   attempt
+	leased    leasedReads
 	reaping   bool // the present removals are expiries or evictions
 
 	// Scratch memory, so that a command allocates only the data that it stores.

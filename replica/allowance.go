@@ -18,7 +18,11 @@ type Allowance struct {
 	Begun LongRead
 	// Room is optional memory for the replies, which the driver may reuse when it has sent them.
 	Room []byte
+	// Local permits answers under a lease, which rely on the rates of the members' clocks.
+	Local bool
 
+	leased bool    // its queries try the lease, so all later ones pass the same queue
+	asks   bool    // a query asks another member, so no later one may overtake it
 	taken  bool    // a reply was given
 	held   bool    // a query waits for a time entry, and all queries after it wait, too
 	parked []query // the first query waits for room in Shared, and the others follow it

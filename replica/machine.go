@@ -195,6 +195,7 @@ type machine struct {
 	digester    Digester
 	dropping    Dropping
 	evicting    Evicting
+	leasing     Leasing
 	levelled    Levelled
 	numbering   Numbering
 	pausing     Pausing
@@ -205,6 +206,8 @@ type machine struct {
 	uncapped    Uncapped
 	undoable    Undoable
 	viewing     Viewing
+
+	late bool // the last value for OverestimateTime
 }
 
 func resolve(s StateMachine) machine {
@@ -216,6 +219,7 @@ func resolve(s StateMachine) machine {
 	m.digester, _ = s.(Digester)
 	m.dropping, _ = s.(Dropping)
 	m.evicting, _ = s.(Evicting)
+	m.leasing, _ = s.(Leasing)
 	m.levelled, _ = s.(Levelled)
 	m.numbering, _ = s.(Numbering)
 	m.pausing, _ = s.(Pausing)
@@ -237,6 +241,8 @@ func (m *machine) stalled() uint64 {
 	return m.stalling.Stalled()
 }
 
+func (m *machine) localReads() bool { return m.leasing != nil && m.leasing.LocalReads() }
+
 func (m *machine) leaderEvicts() bool { return m.evicting != nil && m.evicting.LeaderEvicts() }
 
 // origins returns the table of origins, or nil.
@@ -256,10 +262,14 @@ func (m *machine) limitWorkingMemory(bytes int64) {
 }
 
 // query appends the reply of a query to dst, or begins a long read if that is allowed.
-func (m *machine) query(dst []byte, now int64, query []byte, allowLong bool) (reply []byte, long LongRead, ok bool) {
-	if allowLong && m.viewing != nil {
-		return m.viewing.QueryOrBegin(dst, now, query)
+func (m *machine) query(dst []byte, now int64, q *query) (reply []byte, long LongRead, ok bool) {
+	if q.late != m.late {
+		m.late = q.late
+		m.leasing.OverestimateTime(q.late)
 	}
-	reply, ok = m.Query(dst, now, query)
+	if q.allow.Long && m.viewing != nil {
+		return m.viewing.QueryOrBegin(dst, now, q.bytes)
+	}
+	reply, ok = m.Query(dst, now, q.bytes)
 	return reply, nil, ok
 }

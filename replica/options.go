@@ -15,6 +15,7 @@ type Options struct {
 	Heartbeat       time.Duration // see paxos.Config
 	IdleHeartbeat   time.Duration // see paxos.Config
 	ReserveDelay    time.Duration // see paxos.Config; the driver must heed [Replica.NextTick]
+	LeaseTime       time.Duration // see paxos.Config
 	// FirstElectionTimeout replaces ElectionTimeout while the group has feature level 0.1.
 	FirstElectionTimeout time.Duration
 

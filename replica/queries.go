@@ -20,7 +20,64 @@ func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
 		r.out.reply(t, NotLeader, nil)
 		return
 	}
-	r.reads.leader.add(query{token: t, bytes: q, since: r.now.Mono, allow: allow})
+	r.admitRead(query{token: t, bytes: q, since: r.now.Mono, allow: allow})
+}
+
+// admitRead chooses the stage of a linearizable read. The lease is checked at the read's turn, after
+// the chosen slots that this member can apply.
+func (r *Replica) admitRead(q query) {
+	a := q.allow
+	switch {
+	case a.leased:
+	case r.core.SoleVoter():
+		r.reads.ask(q, ReadLocal, r.leading) // it is its own quorum
+		return
+	case !a.Local || !r.machine.localReads():
+		r.reads.ask(q, ReadLeasesOff, r.leading)
+		return
+	default:
+		r.core.WantLease()
+		if _, ok := r.core.ReadLease(); !ok || a.asks {
+			r.reads.ask(q, ReadNoLease, r.leading)
+			return
+		}
+	}
+	a.leased, q.leased, q.after = true, true, r.core.Commit()
+	r.reads.ready.add(q)
+}
+
+// confirmByLease gives a query its time, if the member's lease covers it. The driver has read the clock after
+// the query's arrival.
+func (r *Replica) confirmByLease(q *query) ReadPath {
+	l, ok := r.core.ReadLease()
+	if !ok || !r.machine.localReads() || !r.Serves() || r.suspect() {
+		return ReadNoLease
+	}
+	if q.at, q.late = l.LatestTime, !r.leading; r.leading {
+		q.at = r.time()
+	}
+	return r.reads.leased.pending.path(l, r.core, r.machine.leasing, r.clock.Offset(), q.bytes)
+}
+
+// lending returns the facts of a leader about leases.
+func (r *Replica) lending() paxos.Lending {
+	settled := r.reads.leased.settle(r.intake.dispatcher, r.core.Applied(), r.core.Held(r.id.Index))
+	return paxos.Lending{On: r.machine.localReads() && !r.suspect(), Settled: settled, Time: r.time()}
+}
+
+// RetireLease prepares the end of the process: it gives up its read lease for good, so that no write waits for it.
+func (r *Replica) RetireLease() {
+	if r.core != nil {
+		r.core.RetireLease()
+	}
+}
+
+// Suspended reports that the monotonic clock may have stood still, as during a suspend of the machine. The
+// driver must call it before the next Output.
+func (r *Replica) Suspended() {
+	if r.core != nil {
+		r.core.Suspended()
+	}
 }
 
 // ReadStale is ReadWithin for the applied state of this replica, which may lag
@@ -43,7 +100,7 @@ func (r *Replica) ReadHere(t Token, q []byte, allow *Allowance) {
 		r.ReadWithin(t, q, allow)
 		return
 	}
-	r.reads.follower.add(query{token: t, bytes: q, since: r.now.Mono, allow: allow})
+	r.admitRead(query{token: t, bytes: q, since: r.now.Mono, allow: allow})
 }
 
 // onReadRequest confirms the leadership for a follower's reads.
@@ -127,8 +184,18 @@ func (r *Replica) answer(q query) {
 		r.runner.unasked = append(r.runner.unasked, q)
 		return
 	}
+	if q.leased && q.allow.asks {
+		r.reads.ask(q, ReadBehindAnother, r.leading)
+		return
+	}
 	if !r.reads.mayRun(&q) {
 		return
+	}
+	if q.leased {
+		if path := r.confirmByLease(&q); path != ReadLocal {
+			r.reads.ask(q, path, r.leading)
+			return
+		}
 	}
 	room, before := r.arena.roomFor(q.allow), r.machine.Work()
 	dst := (*room)[len(*room):]
@@ -136,13 +203,21 @@ func (r *Replica) answer(q query) {
 		tracer.Executing(q.token)
 	}
 	r.runner.asking = q.token
-	reply, long, ok := r.machine.query(dst, max(q.at, r.clock.Applied()), q.bytes, q.allow.Long)
+	reply, long, ok := r.machine.query(dst, max(q.at, r.clock.Applied()), &q)
 	r.runner.asking = nil
 	if !r.runner.returned() {
 		r.runner.unasked = append(r.runner.unasked, q)
 		return
 	}
 	r.exec.charge(r.machine.Work() - before)
+	if q.late && !ok {
+		r.reads.ask(q, ReadTimeInDoubt, r.leading)
+		return
+	}
+	if q.leased {
+		q.leased = false
+		r.reads.leased.counts[ReadLocal]++
+	}
 	if r.reads.finish(&q, reply, long, ok) && cap(reply) == cap(dst) { // otherwise the reply has its own memory
 		*room = reply[len(reply):]
 	}

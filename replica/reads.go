@@ -19,7 +19,7 @@ import (
 //	leader    waits for a majority's confirmation ---+
 //	follower  waits for the leader's read index -----+--> ready --> machine --> reply
 //	a stale read needs no index ---------------------+      ^          |
-//	                                                        +----------+  timeEntry, or parked
+//	a leased one begins at the top if in doubt ------+      +----------+  timeEntry, or parked
 //
 // Each way to a read index is a stage of its own, which sets query.at and query.after, and passes the
 // query on to ready. The stages know neither the machine nor the replica.
@@ -27,6 +27,7 @@ type reads struct {
 	out       *outbox
 	leader    leaderReads
 	follower  followerReads
+	leased    leasedReads
 	ready     readyReads
 	timeEntry timeEntry
 	parked    []*Allowance // whose queries wait for room in the shared allowance
@@ -34,13 +35,15 @@ type reads struct {
 
 // query is a read that waits.
 type query struct {
-	token Token
-	bytes []byte
-	since time.Duration
-	allow *Allowance
-	at    int64      // time of the answer; zero until confirmed
-	after paxos.Slot // entries up to this slot have their turn first
-	stale bool       // needs no confirmation
+	token  Token
+	bytes  []byte
+	since  time.Duration
+	allow  *Allowance
+	at     int64      // time of the answer; zero until confirmed
+	after  paxos.Slot // entries up to this slot have their turn first
+	stale  bool       // needs no confirmation
+	leased bool       // the lease has to confirm it at its turn
+	late   bool       // at is only an upper bound
 	// request is the first ReadRequest of a follower that was sent after the query arrived.
 	request uint64
 }
@@ -58,6 +61,19 @@ func (t *timeEntry) request() { t.wanted = t.wanted || t.slot == 0 }
 
 func newReads(out *outbox) reads {
 	return reads{out: out, leader: leaderReads{rounds: make(map[uint64][]query), requests: make(map[uint64]readIndexRequest)}}
+}
+
+// ask passes a query to the stage that asks other members.
+func (rs *reads) ask(q query, why ReadPath, leading bool) {
+	if q.allow.asks = true; q.allow.Local {
+		rs.leased.counts[why]++
+	}
+	q.at, q.leased, q.late = 0, false, false
+	if leading {
+		rs.leader.add(q)
+	} else {
+		rs.follower.add(q)
+	}
 }
 
 // release gives a turn to the queries whose time entry or read index is applied.
@@ -169,6 +185,7 @@ func (rs *reads) lead(wantTime bool) {
 	f, t := &rs.follower, &rs.timeEntry
 	rs.leader.next = slices.Concat(rs.leader.next, f.indexed, f.waiting)
 	f.waiting, f.indexed = nil, nil
+	rs.leased.settled = 0
 	t.slot, t.wanted = 0, wantTime || len(t.held) > 0
 }
 

@@ -89,6 +89,7 @@ func (rs *reads) setBallot(b paxos.Ballot, leading bool) {
 	if f.ballot == b {
 		return
 	}
+	rs.leased.pending.forget()
 	f.ballot, f.answered, f.settling = b, f.last, 0
 	f.waiting, f.indexed = slices.Concat(f.indexed, f.waiting), nil
 	for i := range f.waiting {

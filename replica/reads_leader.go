@@ -54,9 +54,9 @@ func (l *leaderReads) confirmRequest(q readIndexRequest) (id uint64) {
 	return l.lastID
 }
 
-// canAnswer reports whether the index of a confirmed request is applied.
-func (l *leaderReads) canAnswer(applied paxos.Slot) bool {
-	return len(l.confirmed) > 0 && l.confirmed[0].index <= applied
+// hasWork reports whether queries wait for the start of a round, or the index of a confirmed request is applied.
+func (l *leaderReads) hasWork(applied paxos.Slot) bool {
+	return len(l.next) > 0 || len(l.confirmed) > 0 && l.confirmed[0].index <= applied
 }
 
 // oldest returns the lowest id of a round with queries, or zero.

@@ -180,6 +180,7 @@ func (r *Replica) newCore() {
 		Rand:            r.rand,
 		ElectionTimeout: r.opts.ElectionTimeout, Heartbeat: r.opts.Heartbeat,
 		IdleHeartbeat: r.opts.IdleHeartbeat, ReserveDelay: r.opts.ReserveDelay,
+		Leases: r.machine.leasing != nil, LeaseTime: r.opts.LeaseTime, Process: r.id.BootID,
 		WindowBytes: r.opts.WindowBytes, LeanAlone: true, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})
@@ -364,6 +365,9 @@ func (r *Replica) turn() error {
 		r.core.Read(id)
 	}
 	for {
+		if r.leading {
+			r.core.Lend(r.lending())
+		}
 		r.takeReady(r.core.Ready())
 		// The core may have confirmed queries, and these may need a time entry.
 		// Nothing else changes the core here.

@@ -27,12 +27,15 @@ type rig struct {
 	cut     map[[2]paxos.ReplicaID]bool
 	// filter, if set, decides which messages arrive.
 	filter func(e paxos.Envelope) bool
-	// numbering gives the machines origins.
-	numbering bool
+	// numbering gives the machines origins, and leasing also leases.
+	numbering, leasing bool
 }
 
 // wrap returns the machine of a member.
 func (g *rig) wrap(m *testMachine) StateMachine {
+	if g.leasing {
+		return &leasingMachine{originMachine: withOrigins(m)}
+	}
 	if g.numbering {
 		return withOrigins(m)
 	}

@@ -48,7 +48,11 @@ type Status struct {
 	// state is being replaced.
 	StateDiffers bool
 
+	// Lease is this member's read lease, or zero.
+	Lease paxos.ReadLease
+
 	// Counters since the process started.
+	Reads         ReadCounts
 	Elections     uint64 // elections begun by this replica
 	LeaderChanges uint64 // number of times that this replica has seen a new leader
 }
@@ -84,6 +88,7 @@ func (r *Replica) Status() Status {
 	s := Status{
 		Identity: r.id, Role: "forming", LogTime: r.clock.Applied(), WallTime: r.clock.Applied() + r.clock.Offset(), LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
+		Reads:  r.reads.leased.counts,
 		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
@@ -107,6 +112,9 @@ func (r *Replica) Status() Status {
 	s.Ballot, s.Commit, s.Applied = r.core.Promised(), r.core.Commit(), r.core.Applied()
 	s.Begun, s.Last, s.LogStart = r.begun(), r.core.Last(), r.core.LogStart()
 	s.Queued, s.Undecided = len(r.proposals.queue), len(r.proposals.waiting)
+	if l, ok := r.core.ReadLease(); ok {
+		s.Lease = l
+	}
 	if r.leading {
 		s.Members = r.memberStatuses()
 	}

@@ -64,7 +64,7 @@ func (r *Replica) nextEntry() (paxos.Entry, bool) {
 
 // hasWork reports whether an entry or a request waits for a turn.
 func (r *Replica) hasWork() bool {
-	return r.machineHasWork() || r.reads.leader.canAnswer(r.core.Applied()) || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
+	return r.machineHasWork() || r.reads.leader.hasWork(r.core.Applied()) || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
 }
 
 func (r *Replica) machineHasWork() bool {

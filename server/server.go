@@ -184,6 +184,7 @@ func (n *Node) run(ctx context.Context) error {
 func (n *Node) drain() {
 	deadline, cancel := context.WithTimeout(context.Background(), n.opts.ShutdownTimeout)
 	defer cancel()
+	n.node.RetireLease()
 	n.node.TransferLeadership(deadline)
 	n.refuseClients()
 	brief, end := n.node.UnlessLong(deadline)

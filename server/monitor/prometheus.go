@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/paxos"
+	"diskv/replica"
 	"diskv/server/node"
 )
 
@@ -27,6 +28,10 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 
 // status exports the numbers of a status. A new metric needs one line here or in counts.
 // Its HELP text is its only documentation.
+const readsHelp = "Linearizable reads. Those with the path local asked no other member. The others asked because local-reads is off, " +
+	"the member had no lease, a write of their keys was pending, a pending write or the read had unnamed keys, " +
+	"they depended on the exact time, or to keep the order of a pipeline."
+
 func (e exporter) status(s *node.Status) {
 	e.gauge("ready", "1 if the member leads or follows a leader.", flag(s.Ready))
 	e.gauge("leading", "1 if the member is the leader.", flag(s.HasLeader && s.Leader == s.Identity.Index))
@@ -73,6 +78,10 @@ func (e exporter) status(s *node.Status) {
 	e.source(s)
 	e.counter("elections_total", "Elections started by this member.", s.Elections)
 	e.counter("leader_changes_total", "Leader changes seen by this member.", s.LeaderChanges)
+	e.gauge("read_lease", "1 if the member has a lease for local reads. It keeps one only while clients read.", flag(s.Lease.Until != 0))
+	for path, n := range s.Reads {
+		e.with("path", replica.ReadPath(path).String()).counter("reads_total", readsHelp, n)
+	}
 	if o := outlookOf(s, ""); o.CanLose != nil {
 		e.gauge("can_lose_members", "On the leader: further member failures that the group can survive.", float64(*o.CanLose))
 	}

@@ -25,7 +25,7 @@ type report struct {
 	Group   uint64 `json:"group"`
 	Member  int    `json:"member"`
 	Address string `json:"address"`
-	Read    string `json:"read"` // always "quorum"; the release before 0.1 also had "lease"
+	Read    string `json:"read"` // "lease" while the member has one, otherwise "quorum"
 
 	Ready         bool    `json:"ready"`
 	Why           string  `json:"why,omitempty"`
@@ -183,6 +183,9 @@ func (m *Monitor) report(after int64) (*report, error) {
 		Commands: []reportCommand{}, History: m.history.after(after),
 	}
 	r.Ready, r.Why = readiness(s)
+	if s.Lease.Until != 0 {
+		r.Read = "lease"
+	}
 	if s.HasLeader {
 		leader := int(s.Leader)
 		r.Leader, r.LeaderAddress = &leader, m.router.PeerAddr(s.Leader)

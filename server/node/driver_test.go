@@ -73,6 +73,10 @@ func prepare(n *Node) {
 // even on a fast disk.
 func TestVotesLeaveAfterTheirSync(t *testing.T) {
 	n := steppedNode(t)
+	now := n.now()
+	now.Mono += paxos.LongestLease // a new process promises nothing before
+	n.replica.Tick(now)
+	n.replica.Output()
 	before := queued(n)
 	prepare(n)
 	out := n.replica.Output()

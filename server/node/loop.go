@@ -79,6 +79,9 @@ func (n *Node) AfterRound(task func()) (accepted bool) {
 func (n *Node) round(inputs []Input) {
 	now := n.now()
 	n.stopwatch.beginWork(now.Mono)
+	if n.suspends.happened(now) {
+		n.replica.Suspended()
+	}
 	n.replica.Tick(now)
 	n.followReserve(n.replica, now.Mono)
 	n.hooks.BeforeInputs(n.replica)

@@ -58,6 +58,7 @@ type Node struct {
 	hooks        Hooks
 	stopwatch    stopwatch
 	alarm        alarm
+	suspends     suspends
 	afterRound   func()          // see AfterRound
 	syncs        []pendingSync   // in order
 	outbox       []heldBack      // in order

@@ -73,6 +73,7 @@ type Call struct {
 	// Log is the log time. Now decides which keys have expired. In a query it
 	// may be later than Log, otherwise both are equal. Both are in ms.
 	Log, Now  int64
+	Late      bool // Now is only an upper bound; see [Call.Present]
 	Open      bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
 	MaxValue  int
 	Databases int          // the command may name databases below this number
@@ -235,6 +236,12 @@ func (c *Call) Alive(expiry int64) bool {
 		c.Open = true
 	}
 	return false
+}
+
+// Present returns Now for a reply that shows the time. If that is only an upper bound, it marks the answer as open.
+func (c *Call) Present() int64 {
+	c.Open = c.Open || c.Late
+	return c.Now
 }
 
 // Passed reports whether a new expiry deletes its key or field at once; 0 means never.

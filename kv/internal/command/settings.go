@@ -70,6 +70,7 @@ type Settings struct {
 	TimeLimit         int64 // of a command, in ms
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	StandaloneReplies int64 // 1: yes
+	LocalReads        int64 // 1: yes
 	KeyspaceScope     int64 // 0: group; 1: cluster
 
 	ForbiddenInScripts int64 // a bit for each command

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"diskv/internal/release"
-	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -47,7 +46,6 @@ type Spec struct {
 	optionsLevel release.Level // see Entry.OptionsLevel
 	layout       keyLayout
 	shape        replyShape
-	shapeOf      func(args [][]byte) resp.Shape
 	elements     keyspace.Type // of the keys that the command feeds or waits for
 
 	databases OtherDatabases

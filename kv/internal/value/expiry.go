@@ -50,8 +50,10 @@ func (o ExpireOptions) Allow(old, expiry int64) bool {
 
 // TimeLeft converts an expiry to a time to live or a date, rounded to units of some ms.
 func TimeLeft(c *command.Call, expiry, unit int64, relative bool) int64 {
-	n := expiry - c.Now
-	if !relative {
+	var n int64
+	if relative {
+		n = expiry - c.Present()
+	} else {
 		n = c.DateOf(expiry)
 	}
 	return n/unit + (n%unit+unit/2)/unit

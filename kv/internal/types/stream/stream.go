@@ -99,7 +99,7 @@ func openStream(c *command.Call, key []byte) *streamDraft {
 
 // presentDate returns the time of the command in ms since the Unix epoch. Streams keep dates,
 // because log time loses its meaning in another group.
-func presentDate(c *command.Call) int64 { return max(c.DateOf(c.Now), 0) }
+func presentDate(c *command.Call) int64 { return max(c.DateOf(c.Present()), 0) }
 
 // putHead writes the head after the rows of new entries. It creates an absent stream.
 func (s *streamDraft) putHead(entries ...seq.Entry) {

@@ -1,0 +1,89 @@
+package kv
+
+import (
+	"diskv/internal/origin"
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+)
+
+// A member with a lease knows the commands that a client may have seen executed, but has not applied them all. It may
+// still answer a read if none of them touches its keys. Only the table of commands knows these keys.
+
+// LocalReads returns the setting local-reads.
+func (s *Store) LocalReads() bool { return s.setup.settings.LocalReads != 0 }
+
+// OverestimateTime says whether the time of the following queries is only an upper bound. A query that would
+// show the time then has no answer, like one that meets a key which expires before it.
+func (s *Store) OverestimateTime(over bool) { s.leased.late = over }
+
+// Footprint calls visit for the keys that a command of the log may change, or that a query may read, in any
+// database. It returns false if more is possible: other keys, users, settings or shards. It may be called
+// while another command pauses.
+func (s *Store) Footprint(encoded []byte, visit func(key []byte)) (named bool) {
+	h, body, headed := origin.Cut(encoded)
+	if headed && h.Kind != origin.Command && h.Kind != origin.Attempt {
+		return h.Kind != origin.Whole
+	}
+	return s.leased.footprint(body, visit)
+}
+
+// leasedReads is the state of this process for reads under a lease.
+type leasedReads struct {
+	late    bool // see Store.OverestimateTime
+	decoded Command
+}
+
+// maxFootprint is the number of arguments from which a question to the leader costs less than a look at the keys.
+const maxFootprint = 4096
+
+var evictSpec, _ = commands.Lookup([]byte("diskv.evict"))
+
+func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named bool) {
+	cmd := &l.decoded
+	defer cmd.release()
+	if cmd.decode(encoded, release.Current) != nil {
+		return false // such as a step of a migration
+	}
+	r, refusal := commands.Resolve(cmd.Args)
+	switch {
+	case refusal != "":
+		return false
+	case r.Spec == evictSpec:
+		for i := firstVictim + 1; i < len(cmd.Args); i += 2 {
+			visit(cmd.Args[i])
+		}
+		return true
+	case len(cmd.Args) > maxFootprint:
+		return false
+	case !command.IsTransaction(r.Spec):
+		return visitKeys(r.Spec, cmd.Args, visit)
+	}
+	var a admission
+	if a.admitAs(r.Spec, cmd.Args, nil) != "" {
+		return false
+	}
+	for _, w := range a.transaction.watched {
+		visit(w.key)
+	}
+	for _, c := range a.transaction.commands {
+		if !visitKeys(c.spec, c.args, visit) {
+			return false
+		}
+	}
+	return true
+}
+
+// visitKeys is footprint for a command that is no transaction.
+func visitKeys(s *Spec, args [][]byte, visit func(key []byte)) (named bool) {
+	if s.Flags&PubSub != 0 {
+		return true
+	}
+	if s.Flags&(command.RunsScript|command.AllKeys) != 0 || command.ReadsUnnamed(s) {
+		return false
+	}
+	for i := range command.KeyPositions(s, args) {
+		visit(args[i])
+		named = true
+	}
+	return named
+}
