@@ -49,7 +49,7 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short soak macos race fuzz sim sim-groups sim-members sim-changes mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short soak macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -105,6 +105,9 @@ sim-members: ## simulate SEEDS (1000) short runs that ambush the clients of all 
 sim-changes: ## simulate SEEDS (1000) short runs in which the members change
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestChanges$$' -count=1 -v -timeout 120m -sim.changeseeds=$(SEEDS) -sim.first=$(FIRST)
 
+sim-leases: ## simulate SEEDS (1000) short runs in which all members read under leases
+	$(PROGRESS) $(GO) test ./tests/sim -run '^TestLeases$$' -count=1 -v -timeout 120m -sim.leaseseeds=$(SEEDS) -sim.first=$(FIRST)
+
 mutations: ## break each safety rule in turn, and require that a test fails
 	$(PROGRESS) $(GO) test ./tests/mutations -count=1 -timeout 20m -mutations.run
 
@@ -115,7 +118,7 @@ scenarios: ## run the scripted failures of real processes TIMES (1) times; RUN=r
 	$(PROGRESS) $(GO) test ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
 
 crashreplay: build ## run five real processes into every kind of fault for DURATION (2m), SEED=n repeats a schedule
-	$(BIN)/crashreplay run --scenario $(SCENARIO) --members 5 --duration $(DURATION) $(if $(SEED),--seed $(SEED))
+	$(BIN)/crashreplay run --scenario $(SCENARIO) --members 5 --duration $(DURATION) $(if $(SEED),--seed $(SEED)) $(REPLAY_FLAGS)
 
 crashstates: build ## start from every state that a power cut may leave of a disk (12,000 and more)
 	$(BIN)/crashreplay enumerate

@@ -9,7 +9,7 @@ export SEED=${SEED:-$(($(od -An -N3 -tu4 /dev/urandom) + 1))}
 echo "SEED=$SEED"
 trap 'echo "SEED=$SEED"' EXIT
 
-steps=(sim sim-groups sim-members sim-changes sim-source explore models crashstates fuzz race scenarios nonsense crashreplay compat prices moves chart bench)
+steps=(sim sim-groups sim-members sim-changes sim-leases sim-source explore models crashstates fuzz race scenarios nonsense crashreplay compat prices moves chart bench)
 
 step_sim() { make sim FIRST="$SEED" SEEDS=2000 OPS=1000; }
 
@@ -18,6 +18,8 @@ step_sim-groups() { make sim-groups FIRST="$SEED" SEEDS=600; }
 step_sim-members() { make sim-members FIRST="$SEED" SEEDS=10000; }
 
 step_sim-changes() { make sim-changes FIRST="$SEED" SEEDS=10000; }
+
+step_sim-leases() { make sim-leases FIRST="$SEED" SEEDS=10000; }
 
 step_sim-source() { "$go" test ./tests/sim -run '^TestSource$' -count=1 -timeout 60m -sim.first="$SEED" -sim.sourceseeds=300; }
 
@@ -39,7 +41,10 @@ step_scenarios() { make scenarios KILLS=20; }
 
 step_nonsense() { make nonsense; }
 
-step_crashreplay() { make crashreplay DURATION=15m; }
+step_crashreplay() {
+  make crashreplay DURATION=10m
+  make crashreplay DURATION=5m REPLAY_FLAGS=--no-local-reads
+}
 
 # The random commands whose replies are compared with those of real servers.
 step_compat() { make compat RUN='OfARealRedis|OfRedis8'; }

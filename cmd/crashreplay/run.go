@@ -58,6 +58,7 @@ func (a *app) runCommand() *cobra.Command {
 	f.Uint64Var(&o.Seed, "seed", 0, "`number` that determines the faults (default: random)")
 	f.IntVar(&o.Members, "members", 5, "`number` of members of each group")
 	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; the run adds plain clients at every member")
+	f.BoolVar(&o.NoLocalReads, "no-local-reads", false, "turn the setting local-reads off")
 	s.flags(cmd)
 	return cmd
 }

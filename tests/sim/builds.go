@@ -24,7 +24,7 @@ func (n *node) drawOptions() replica.Options {
 		n.w.mark("member with options of its own")
 		o = newPlan(n.dice).replica
 		o.Heartbeat, o.MaxQueueBytes = common.Heartbeat, common.MaxQueueBytes // these must fit the others
-		o.IdleHeartbeat = common.IdleHeartbeat
+		o.IdleHeartbeat, o.LeaseTime = common.IdleHeartbeat, common.LeaseTime
 		o.ElectionTimeout = n.dice.between(common.ElectionTimeout, 2*common.ElectionTimeout)
 	}
 	o.Level, o.PauseWork = n.build, n.drawPauseWork()

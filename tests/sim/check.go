@@ -27,7 +27,7 @@ import (
 //   - A command is in the log once, unless it belongs to a session, because clients
 //     repeat those. An acknowledged command is in the log.
 //   - A read returns a state with everything that any member had applied when the
-//     client sent the read, for all keys.
+//     client sent the read, for all keys. Under a lease, only for its own.
 //   - A restarted member still has all its applied slots in its log.
 //   - Log time stays close to the clocks of the majority.
 type checker struct {
@@ -40,6 +40,7 @@ type checker struct {
 	membershipFacts
 	requestFacts
 	longFacts
+	leaseFacts
 }
 
 // slotFacts describes a slot.
@@ -90,6 +91,7 @@ type heldValue struct {
 func newChecker(w *group) *checker {
 	return &checker{
 		w: w, membershipFacts: newMembershipFacts(w.plan.size),
+		leaseFacts:   leaseFacts{writes: make(map[string][]paxos.Slot)},
 		incarnations: incarnationFacts{named: make(map[uint64]paxos.Rejoin)},
 		requestFacts: requestFacts{retired: make(map[origin.ID]bool), deadlines: make(map[string]int64)},
 	}
@@ -249,6 +251,8 @@ func (c *checker) sent(n *node, e paxos.Envelope) {
 		c.w.mark("nack")
 	case paxos.Takeover:
 		c.w.mark("takeover")
+	case paxos.Lease:
+		c.sentLease(n, msg)
 	case paxos.Remembered:
 		m.noted[e.To] = notedStart{nonce: msg.Nonce, boot: msg.Boot}
 	}
@@ -469,7 +473,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
-	case op == nil && (evicts(command) || renewsFeed(command) || bytes.Equal(command, addHeirUser)):
+	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || bytes.Equal(command, addHeirUser)):
 		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {
@@ -494,6 +498,7 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 	case op.applied == 0:
 		op.applied, op.by, op.outcome = c.w.now, c.w, string(reply)
 		m.checkMemory(op, command)
+		c.wrote(s, command)
 		c.versions.executed(c.w, op, logPosition{m.slot, m.commands})
 		if op.verb == verbPutFor {
 			c.deadlines[op.arg] = m.logTime + int64(op.ttl)
@@ -517,7 +522,7 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 func (c *checker) answered(a *attempt, applied paxos.Slot, refused bool) {
 	op := a.op
 	if a.reads() {
-		if applied < a.floor {
+		if c.stale(op.encode(a.phase), applied, a.floor) {
 			c.w.fail("client %d: %v was answered from the state of slot %d; slot %d had been applied before it was asked",
 				op.client, op, applied, a.floor)
 		}

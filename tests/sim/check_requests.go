@@ -20,7 +20,7 @@ import (
 //   - The numbered writes of a process are executed in the order of their submission. Only a
 //     pipeline with a command in pieces may lose its place.
 //   - A write whose slot a snapshot covers gets its reply too.
-//   - A read sees every slot that any member had applied at its arrival.
+//   - A read sees every slot that any member had applied at its arrival; see also leases.go.
 //   - A read returns no key that had expired by the leader's clock at its arrival.
 
 // requestFacts is the checker's knowledge about origins and their commands.
@@ -146,7 +146,7 @@ func (c *checker) queried(m *machine, query []byte) {
 	if op == nil || op.request == nil {
 		return
 	}
-	if paxos.Slot(m.slot) < op.request.floor {
+	if c.stale(query, paxos.Slot(m.slot), op.request.floor) {
 		c.w.fail("member %d answers %v from the state of slot %d; slot %d had been applied before it was asked",
 			m.node.id, op, m.slot, op.request.floor)
 	}
@@ -159,6 +159,7 @@ func (c *checker) outcome(q *request, r replica.Reply) {
 	case r.Outcome == replica.Done && w.doomed:
 		w.fail("member %d answers %v, though a majority has lost its disks", q.at.id, op)
 	case r.Outcome == replica.Done && op.reads():
+		c.inOrder(q)
 		c.read(q, r.Data)
 	case r.Outcome == replica.Done:
 		c.written(q, r.Data)
@@ -178,6 +179,15 @@ func (c *checker) outcome(q *request, r replica.Reply) {
 				w.fail("member %d reports the outcome %d for %v; %v of its pipeline was executed in slot %d",
 					q.at.id, r.Outcome, op, other.op, other.slot)
 			}
+		}
+	}
+}
+
+// inOrder checks that a read has not overtaken an earlier one of its pipeline.
+func (c *checker) inOrder(q *request) {
+	for _, earlier := range q.pipe.requests[:slices.Index(q.pipe.requests, q)] {
+		if earlier.outcome == 0 {
+			c.w.fail("member %d answers %v before %v of its pipeline", q.at.id, q.op, earlier.op)
 		}
 	}
 }

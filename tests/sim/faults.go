@@ -163,9 +163,12 @@ func (w *group) revive(n *node) {
 	}
 }
 
-// stop ends a leader's process cleanly, after a leadership transfer.
+// stop ends a process cleanly, after a leadership transfer.
 func (w *group) stop(n *node) {
-	n.put(func(r *replica.Replica) { r.TransferLeadership() })
+	n.put(func(r *replica.Replica) {
+		r.RetireLease()
+		r.TransferLeadership()
+	})
 	n.later(w.plan.replica.ElectionTimeout, func() {
 		if !w.calm {
 			w.mark("clean stop")

@@ -72,6 +72,7 @@ func newGroup(w *world, id shard.GroupID, service paxos.Service) *group {
 		g.plan.drawChanges(g.newDice(62), w.changes)
 		g.steward = &steward{w: g, dice: g.newDice(63), address: g.plan.size}
 	}
+	g.plan.drawLeases(g.newDice(70), w.aboutLeases)
 	g.diskDice, g.faultDice = g.newDice(2), g.newDice(3)
 	g.check = newChecker(g)
 	return g

@@ -129,6 +129,7 @@ func (m *machine) Begin(slot uint64, logTime int64) {
 		m.node.w.fail("member %d: log time goes back at slot %d, from %d to %d", m.node.id, slot, m.logTime, logTime)
 	}
 	m.slot, m.logTime, m.open = slot, logTime, true
+	m.check.begun = max(m.check.begun, paxos.Slot(slot))
 	m.mix(slot)
 	m.mix(uint64(logTime))
 	m.state.Begin(slot, logTime)

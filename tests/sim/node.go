@@ -61,6 +61,8 @@ type node struct {
 	census    *migrate.Census // of a shardmaster
 
 	ballot     paxos.Ballot         // promised, after the last step
+	lease      paxos.ReadLease      // the same
+	reads      replica.ReadCounts   // the same
 	dispatcher *dispatch.Dispatcher // nil in a shardmaster
 	numbering  *numbering
 	caches     caches
@@ -92,7 +94,11 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 	w.hosts = append(w.hosts, n)
 	n.build, n.speed = oldBuild, n.dice.between(1, 4)
 	n.disk = newDisk(w, n)
-	n.clock.rate = 1 + (2*n.dice.Float64()-1)*w.plan.drift
+	if x := 2*n.dice.Float64() - 1; w.plan.leases {
+		n.clock.rate = leaseRate(x)
+	} else {
+		n.clock.rate = 1 + x*w.plan.drift
+	}
 	n.clock.wall = n.dice.between(-20*time.Millisecond, 20*time.Millisecond)
 	return n
 }
@@ -302,6 +308,7 @@ func (n *node) step() {
 	if n.frozen {
 		n.frozen = false
 		n.clock.from += w.now - n.frozenAt
+		n.rep.Suspended()
 	}
 	inputs := n.inbox
 	n.inbox = nil
@@ -377,6 +384,9 @@ func (n *node) observe(st *replica.Status) {
 			n.w.mark("elected within a long command")
 		}
 	}
+	if n.w.plan.leases {
+		n.checkLeases(st)
+	}
 }
 
 // durable handles the end of a sync.
@@ -414,9 +424,9 @@ func (n *node) request(a *attempt) bool {
 		here, command := a.client.stays && r.Serves(), a.op.encode(a.phase)
 		switch _, low := r.LowDisk(); {
 		case a.reads() && here:
-			r.ReadHere(a, command, &replica.Allowance{Bytes: 1})
+			r.ReadHere(a, command, &replica.Allowance{Bytes: 1, Local: true})
 		case a.reads():
-			r.Read(a, command)
+			r.ReadWithin(a, command, &replica.Allowance{Bytes: 1, Local: true})
 		case low && n.led:
 			n.w.mark("write refused for low disks")
 			n.sendAnswer(a, answer{outcome: replica.Overloaded})

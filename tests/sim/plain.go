@@ -209,7 +209,7 @@ func (n *node) read(r *replica.Replica, p *pipeline) {
 	if r.Serves() {
 		read = r.ReadHere
 	}
-	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1}
+	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true}
 	for _, q := range p.requests {
 		q.allow = allow
 		read(q, q.op.encode(0), allow)

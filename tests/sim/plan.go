@@ -19,6 +19,7 @@ type plan struct {
 	asksForTicks bool          // drivers follow replica.NextTick, as diskvd does
 	eager        bool          // the log's goroutine itself sends messages that waited for a sync
 	drift        float64       // maximum deviation of a clock rate from 1
+	leases       bool          // members read under leases if the group's setting allows; see leases.go
 	wallOff      time.Duration // error of one member's wall clock
 
 	heavy      uint64  // one in so many commands takes long; 0: none
@@ -224,6 +225,9 @@ func (p *plan) String() string {
 		p.size, p.clients, links, 100*p.loss, 100*p.double, 100*p.tail, p.replica.ElectionTimeout, p.faultEvery)
 	if p.hoard > 0 {
 		s += fmt.Sprintf(", %.1f%% held back", 100*p.hoard)
+	}
+	if p.leases {
+		s += ", leases"
 	}
 	if p.ambush {
 		s += ", ambushes"

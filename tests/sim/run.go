@@ -19,6 +19,7 @@ type Options struct {
 	Groups  bool      // simulates several groups and shardmasters instead of one group
 	Light   bool      // simulates a short run of one group, about the clients of all members
 	Changes bool      // simulates a short run of one group whose members change
+	Leases  bool      // simulates one of these two short runs, with leases and many reads
 	Source  bool      // simulates one group without clients that follows a source
 	Trace   io.Writer // receives a line for each event, unless nil
 
@@ -41,16 +42,17 @@ type Result struct {
 // world is the whole simulation.
 type world struct {
 	schedule
-	seed    uint64
-	ops     int
-	light   bool
-	changes bool // see Options.Changes
-	load    load
-	long    longPlan
-	pieces  piecePlan
-	trace   trace
-	marks   marks
-	faults  int
+	seed        uint64
+	ops         int
+	light       bool
+	changes     bool // see Options.Changes
+	aboutLeases bool // see Options.Leases
+	load        load
+	long        longPlan
+	pieces      piecePlan
+	trace       trace
+	marks       marks
+	faults      int
 
 	calm     bool // the faults have stopped
 	calmAt   time.Duration
@@ -107,8 +109,12 @@ const (
 
 // Run simulates one group, or several. The Result contains any violation or panic.
 func Run(o Options) (res Result) {
+	if o.Leases {
+		o.Light, o.Changes = o.Seed%2 == 0, o.Seed%2 == 1
+	}
 	w := &world{
-		seed: o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
+		aboutLeases: o.Leases,
+		seed:        o.Seed, ops: o.Ops, light: o.Light || o.Source || o.Changes, changes: o.Changes, follows: o.Source, marks: marks{},
 		trace:    trace{out: o.Trace},
 		sabotage: o.sabotage,
 	}
@@ -192,6 +198,7 @@ func (w *world) suffer() {
 	each(w.stores, (*group).startTimeLimit)
 	each(w.stores, (*group).startCongestion)
 	each(w.stores, (*group).startFeed)
+	each(w.stores, (*group).startLeases)
 	if w.jumps() {
 		for _, g := range w.groups {
 			g.startClockFaults()

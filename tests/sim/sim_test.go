@@ -24,6 +24,7 @@ var (
 	lightSeedsFlag  = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
 	sourceSeedsFlag = flag.Int("sim.sourceseeds", defaultSource, "how many seeds to run that follow a source")
 	changeSeedsFlag = flag.Int("sim.changeseeds", defaultChanges, "how many short seeds to run whose members change")
+	leaseSeedsFlag  = flag.Int("sim.leaseseeds", defaultLeases, "how many short seeds to run with leases")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
 	changingFlag    = flag.Bool("sim.changing", false, "skip the seeds whose members never change")
@@ -38,6 +39,7 @@ const (
 	defaultLight   = 600
 	defaultSource  = 12
 	defaultChanges = 400
+	defaultLeases  = 100
 	enoughGroups   = 300 // enough for every mark of runs with several groups
 	defaultOps     = 500
 )
@@ -52,6 +54,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	if testing.Short() {
 		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag, *sourceSeedsFlag, *changeSeedsFlag = 3, 1, 10, 2, 10
+		*leaseSeedsFlag = 10
 	}
 	// Runs allocate much and keep little. Fewer garbage collections make them a third
 	// faster.
@@ -73,6 +76,9 @@ func TestSource(t *testing.T) { run(t, Options{Source: true}, *sourceSeedsFlag) 
 
 // TestChanges does the same with short runs, in each of which the voters change.
 func TestChanges(t *testing.T) { run(t, Options{Changes: true}, *changeSeedsFlag) }
+
+// TestLeases does the same with both kinds of short runs, in which all members read under leases.
+func TestLeases(t *testing.T) { run(t, Options{Leases: true}, *leaseSeedsFlag) }
 
 func run(t *testing.T, o Options, seeds int) {
 	t.Helper()
@@ -149,6 +155,8 @@ func run(t *testing.T, o Options, seeds int) {
 		enough = defaultChanges
 	} else if o.Source {
 		enough = defaultSource
+	} else if o.Leases {
+		enough = defaultLeases
 	}
 	if seeds >= enough && *opsFlag >= defaultOps && !*changingFlag && !t.Failed() {
 		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", seeds)
@@ -170,6 +178,9 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			}
 			if changing := strings.HasPrefix(name, "changes: "); o.Changes || changing {
 				due = o.Changes && changing
+			}
+			if leased := strings.HasPrefix(name, "leases: "); o.Leases || leased {
+				due = o.Leases && leased
 			}
 			if seen[mark(name)] == 0 && name != rare && due {
 				absent = append(absent, name)

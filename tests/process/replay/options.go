@@ -13,6 +13,8 @@ type Options struct {
 	Duration time.Duration `json:"duration"` // of the faults, without the recovery and the last checks
 	Seed     uint64        `json:"seed"`
 	Clients  int           `json:"clients"` // Go clients; a run adds plain clients and readers
+	// NoLocalReads turns the setting local-reads off, so that every read asks another member.
+	NoLocalReads bool `json:"no_local_reads,omitempty"`
 
 	Binary string    `json:"-"` // path of diskvd; a new build by default
 	Dir    string    `json:"-"` // a new directory for all files of the run

@@ -126,6 +126,11 @@ func (r *run) perform(history *lineFile) error {
 		return err
 	}
 	defer c.Close()
+	if r.o.NoLocalReads {
+		if err := r.turnLocalReadsOff(starting); err != nil {
+			return err
+		}
+	}
 	r.load = workload.Start(r.ctx, workload.Options{
 		Client: c, Clients: r.o.Clients, Members: r.cluster.Addrs(), Seed: r.o.Seed,
 		Residents: true, Sharded: r.cluster.Masters != nil,
@@ -158,6 +163,15 @@ func (r *run) perform(history *lineFile) error {
 	}
 	r.result.Took = r.load.Now()
 	return nil
+}
+
+// turnLocalReadsOff changes the setting at one group, which passes it on to the others.
+func (r *run) turnLocalReadsOff(ctx context.Context) error {
+	m := r.cluster.Groups[0].Members[0]
+	return process.Await(ctx, "the setting local-reads", func() error {
+		_, err := m.Do("CONFIG", "SET", "local-reads", "no")
+		return err
+	})
 }
 
 // over reports whether the time for faults has passed.
