@@ -49,7 +49,7 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short soak macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -78,8 +78,12 @@ test-short: ## run the quick tests, without real processes
 soak: ## search with random seeds, for hours; STEPS=names, SEED=n repeats a search
 	GO=$(GO) tests/soak.sh $(STEPS)
 
-macos: ## cross-compile for macOS, and test the code for other systems than Linux
+cross: ## compile for macOS, and for make macos and make race
+	$(PROGRESS) $(GO) list -export -test -tags portable ./internal/host ./server >/dev/null
+	$(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) ./wal/... ./snapshot/... ./kv >/dev/null
 	GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+
+macos: ## test the code for other systems than Linux
 	$(PROGRESS) $(GO) test -vet=off -tags portable ./internal/host
 	$(PROGRESS) $(GO) test -vet=off -tags portable ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
