@@ -100,6 +100,9 @@ var writes = map[string]bool{
 	"ZREMRANGEBYLEX": true, "ZREMRANGEBYRANK": true, "ZREMRANGEBYSCORE": true, "ZUNIONSTORE": true,
 	"GEOADD": true, "GEORADIUS": true, "GEORADIUSBYMEMBER": true, "GEOSEARCHSTORE": true, "SORT": true,
 	"SADD": true, "SDIFFSTORE": true, "SINTERSTORE": true, "SMOVE": true, "SPOP": true, "SREM": true, "SUNIONSTORE": true,
+	"JSON.ARRAPPEND": true, "JSON.ARRINSERT": true, "JSON.ARRPOP": true, "JSON.ARRTRIM": true, "JSON.CLEAR": true, "JSON.DEL": true,
+	"JSON.FORGET": true, "JSON.MERGE": true, "JSON.MSET": true, "JSON.NUMINCRBY": true, "JSON.NUMMULTBY": true, "JSON.NUMPOWBY": true,
+	"JSON.SET": true, "JSON.STRAPPEND": true, "JSON.TOGGLE": true,
 }
 
 func (c *Command) check() error {

@@ -154,6 +154,7 @@ var attackedTypes = []typeAttacks{
 	geoAttacks,
 	sortAttacks,
 	listAttacks,
+	documentAttacks,
 }
 
 func costliestOf(name string) []func() [][]byte {
@@ -181,6 +182,8 @@ var stockItems = sync.OnceValue(func() (items []keyspace.Item) {
 	}
 	s.RaiseLevel(release.Second)
 	stockDatedHash(do)
+	s.RaiseLevel(release.Documents)
+	stockDocuments(do)
 	s.space.DBs[0].Ascend(0, nil, func(_ shard.ID, it keyspace.Item) bool {
 		items = append(items, it)
 		return true

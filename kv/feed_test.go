@@ -145,13 +145,16 @@ func (f *feedTrial) rareCommands() {
 	f.run("DISKV.FEED", "seed")
 }
 
+// typesWithOwnTrials are above the level of this trial. The tests of their packages follow the feed.
+var typesWithOwnTrials = []string{"json", "bf"}
+
 // unfed returns the write commands that have not added to the feed yet.
 func (f *feedTrial) unfed() (names []string) {
 	// These change no key, wrap other commands, or have tests of their own.
 	silent := strings.Fields("diskv.acl diskv.db diskv.evict diskv.once diskv.settings diskv.follow diskv.sourcelogin xcfgset xidmprecord diskv.switchover script")
 	for _, named := range kv.Commands().All() {
 		for _, spec := range append([]*kv.Spec{named}, named.Subcommands...) {
-			if spec.IsWrite() && !f.fed[spec] && !slices.Contains(silent, named.Name) {
+			if spec.IsWrite() && !f.fed[spec] && !slices.Contains(silent, named.Name) && !slices.Contains(typesWithOwnTrials, spec.Group) {
 				names = append(names, spec.Name)
 			}
 		}

@@ -39,7 +39,7 @@ func TestAScriptThatFailedAtTheSourceStopsNothing(t *testing.T) {
 	f := lenient(t)
 	f.stream(failing, failing+";INCR n", `EVAL "redis.call('incr', 'n') return redis.error_reply('no')" 0`)
 	require.Equal(t, "$1\r\n4\r\n", f.do("GET n"))
-	for _, line := range []string{`EVAL "redis.call('json.set', 'k')" 0`, `EVAL "redis.call('select', 99)" 0`, "EVALSHA " + strings.Repeat("0", 40) + " 0"} {
+	for _, line := range []string{`EVAL "redis.call('ts.add', 'k')" 0`, `EVAL "redis.call('select', 99)" 0`, "EVALSHA " + strings.Repeat("0", 40) + " 0"} {
 		f := lenient(t)
 		require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, line)), "was refused", line)
 	}
@@ -84,6 +84,6 @@ func TestOnlyAStopForMemoryIsResumed(t *testing.T) {
 	require.Equal(t, upstream.Position{ID: "id", Offset: 110}, f.store.Source().Position)
 	f.must(upstream.Step{Kind: upstream.Continue, Text: "id"})
 
-	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, "JSON.SET k")), "diskv lacks")
+	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, "TS.ADD k")), "diskv lacks")
 	require.Contains(t, f.apply((&upstream.Link{Number: f.store.Source().Link + 1}).Claim()), "STALELINK")
 }

@@ -202,8 +202,8 @@ func TestSourceStopsAtARefusal(t *testing.T) {
 		unit, problem string
 		mendable      bool
 	}{
-		{"JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`, false},
-		{"INCR n;JSON.SET doc $ 1", `diskv lacks the command JSON.SET "doc"`, false},
+		{"TS.ADD doc $ 1", `diskv lacks the command TS.ADD "doc"`, false},
+		{"INCR n;TS.ADD doc $ 1", `diskv lacks the command TS.ADD "doc"`, false},
 		{"INCR n;SELECT 1;SELECT 0;LPUSH n x", `LPUSH "n" was refused: WRONGTYPE`, false},
 		{"DISKV.ACL SETUSER default nopass", "diskv lacks the command DISKV.ACL", false},
 		{"SELECT 16", "raise --databases", true},

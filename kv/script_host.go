@@ -174,7 +174,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.Open = h.inner.Open
-	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
+	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
 	return h.inner.Out

@@ -172,15 +172,15 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 	source.write("+CONTINUE next\r\n")
 	source.stream("INCR n")
 	stopsAt := source.offset
-	source.stream("JSON.SET private $ 1", "INCR n")
+	source.stream("TS.ADD private $ 1", "INCR n")
 	info := awaitInfo(c, "source_state:stopped")
-	require.Contains(t, info, fmt.Sprintf(`at offset %d of the stream, diskv lacks the command JSON.SET "private"`, stopsAt))
+	require.Contains(t, info, fmt.Sprintf(`at offset %d of the stream, diskv lacks the command TS.ADD "private"`, stopsAt))
 	require.Equal(t, `"3"`, c.do("GET n"))
-	g.awaitLog(at, "JSON.SET")
+	g.awaitLog(at, "TS.ADD")
 	require.Eventually(t, func() bool {
 		_, page := g.get(at, "/cluster.json")
 		require.NotContains(t, page, "private")
-		return strings.Contains(page, "The import has stopped") && strings.Contains(page, "JSON.SET")
+		return strings.Contains(page, "The import has stopped") && strings.Contains(page, "TS.ADD")
 	}, patience, 50*time.Millisecond)
 
 	require.Equal(t, "OK", c.do(source.replicaOf()))

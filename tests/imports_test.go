@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/hll", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -42,7 +42,7 @@ var arrows = map[string][]string{
 	},
 	"kv/internal/types": {
 		"kv/internal/types", "kv/internal/value", "kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
-		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
+		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/value": {
 		"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
@@ -133,6 +133,8 @@ var arrows = map[string][]string{
 
 	"internal/lua":            {"internal/lua"},
 	"internal/piece":          {"internal/seq"},
+	"internal/jsondoc":        {"internal/piece", "internal/seq"},
+	"internal/jsonpath":       {"internal/jsondoc"},
 	"internal/paged":          {"internal/seq"},
 	"internal/cli":            {"internal/input", "internal/release"},
 	"internal/conf":           {"internal/input", "internal/resp"},

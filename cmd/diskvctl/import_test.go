@@ -206,7 +206,7 @@ func TestImportNamesWhatItCannotTake(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 10 })
 	do := at(t, g.Addrs...)
-	odd := append([]byte("REDIS0004"), golden.Hex("07 016d 8145e25238df912c03 00  02 0173 02 0161 0161  f5 0178  00 016b 0176 ff")...)
+	odd := append([]byte("REDIS0004"), golden.Hex("07 016d 814d20c1f9360f1003 00  02 0173 02 0161 0161  f5 0178  00 016b 0176 ff")...)
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
 	_, _ = w.Write(odd)
@@ -214,7 +214,7 @@ func TestImportNamesWhatItCannotTake(t *testing.T) {
 	for _, args := range [][]string{{"import", saved(t, odd), "--check"}, {"import", saved(t, zipped.Bytes())}} {
 		got := do(args...)
 		require.Equal(t, exitDifferent, got.status)
-		require.Contains(t, got.stdout, `left out: db 0 key "m": diskv has no module type ReJSON-RL`)
+		require.Contains(t, got.stdout, `left out: db 0 key "m": diskv has no module type TSDB-TYPE`)
 		require.Contains(t, got.stdout, `left out: db 0 key "s": diskv refuses its value at offset 22`)
 		require.Contains(t, got.stdout, " 1 key and 0 libraries; 3 items left out")
 	}

@@ -17,6 +17,7 @@ const (
 	Set    = 4
 	ZSet   = 5
 	Stream = 6
+	JSON   = 7
 )
 
 // Limit is above all numbers, for which an item has five bits.
@@ -43,6 +44,7 @@ var Rows = [Limit]Row{
 	Set:    {Name: "set", Events: 's', Group: "set", Category: "@set", Level: release.Initial},
 	ZSet:   {Name: "zset", Events: 'z', Group: "sorted-set", Category: "@sortedset", Level: release.Initial},
 	Stream: {Name: "stream", Events: 't', Group: "stream", Category: "@stream", Level: release.Initial},
+	JSON:   {Name: "ReJSON-RL", Events: 'd', Group: "json", Category: "@json", Level: release.Documents},
 }
 
 // Named returns the number of the type with a name in any case, or 0 if a level has no such type.

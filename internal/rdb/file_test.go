@@ -37,10 +37,10 @@ func readRecords(in io.Reader) (all []Record, err error) {
 }
 
 const (
-	moduleJSON = "81 45e25238df912c03 " // ReJSON-RL, version 3
-	moduleData = "01 05 02 06 03 00000000 04 0000000000000000 05 0161 05 c001 05 c3 04 05 0061 4000 00 "
-	rawOne     = " 0000000000000000 0000000000000001 "
-	noDate     = " 0000000000000000 "
+	moduleSeries = "81 4d20c1f9360f1003 " // TSDB-TYPE, version 3
+	moduleData   = "01 05 02 06 03 00000000 04 0000000000000000 05 0161 05 c001 05 c3 04 05 0061 4000 00 "
+	rawOne       = " 0000000000000000 0000000000000001 "
+	noDate       = " 0000000000000000 "
 )
 
 // rareValues has the encodings that no server of the tests writes, or writes only on request.
@@ -82,19 +82,19 @@ func TestRareEncodings(t *testing.T) {
 	}
 	_, err := decode(sealAs(VersionValkey9, "18 e803000000000000 01 03 0161 0162"), 1<<20)
 	require.ErrorContains(t, err, "format 80 has no type 24")
-	_, err = decode(sealAs(9, "07"+moduleJSON+moduleData), 1<<20)
-	require.EqualError(t, err, "diskv has no module type ReJSON-RL")
+	_, err = decode(sealAs(9, "07"+moduleSeries+moduleData), 1<<20)
+	require.EqualError(t, err, "diskv has no module type TSDB-TYPE")
 }
 
 var sampleFile = fileOf("REDIS0014", golden.Hex(`
 	fa 0161 c005                       // aux
-	f7`+moduleJSON+`0201`+moduleData+` // aux of a module
+	f7`+moduleSeries+`0201`+moduleData+` // aux of a module
 	f5 0178                            // library
 	f6 016e 034c5541 01 0164 0178      // library of a candidate
 	fe 03 fb 0201 f4 010203            // database, sizes, slot
 	fc e803000000000000 f8 05 f9 06 00 016b 0176
 	fd 02000000 01 016c 01 0165
-	07 016d`+moduleJSON+moduleData+`
+	07 016d`+moduleSeries+moduleData+`
 	1c 0172 03 01 00 00 03 017a 05 01 0c00000000000000 06 00 0161
 	f3 01 00a3c428 00 02 0173 01 0161`))
 
@@ -108,12 +108,12 @@ func TestRecordsOfAFile(t *testing.T) {
 		}
 		require.Equal(t, []string{
 			`2 0 a 0 "5" [] []`,
-			`4 0 ReJSON-RL 0 "" [] []`,
+			`4 0 TSDB-TYPE 0 "" [] []`,
 			`3 0  0 "x" [] []`,
 			`3 0  0 "#!LUA name=n\nx" [] []`,
 			`0 3 k 1000 "" [v] []`,
 			`0 3 l 2000 "" [e] []`,
-			`1 3 m 0 "" [] module type ReJSON-RL[]`,
+			`1 3 m 0 "" [] module type TSDB-TYPE[]`,
 			`1 3 r 0 "" [] arrays of Redis 8.8[]`,
 			`0 3 s 0 "" [a] [the metadata KMSj of a module is left out]`,
 		}, got)
@@ -152,8 +152,8 @@ func TestDamageIsFoundWithItsOffset(t *testing.T) {
 	intact, err := Intact(bytes.NewReader(sampleFile), int64(len(sampleFile)))
 	require.NoError(t, err)
 	require.True(t, intact)
-	_, err = readRecords(bytes.NewReader(fileOf("REDIS0009", golden.Hex("06 016b"+moduleJSON))))
-	require.ErrorContains(t, err, `in key "k": diskv has no module type ReJSON-RL`)
+	_, err = readRecords(bytes.NewReader(fileOf("REDIS0009", golden.Hex("06 016b"+moduleSeries))))
+	require.ErrorContains(t, err, `in key "k": diskv has no module type TSDB-TYPE`)
 }
 
 func TestLyingLengthsTakeNoMemory(t *testing.T) {

@@ -26,6 +26,13 @@ type ModuleItem struct {
 	Tag    ModuleTag
 	Number uint64 // for a fraction, its bits
 	Text   []byte
+
+	parts iter.Seq[[]byte] // take the place of Text; Number is their length
+}
+
+// TextInParts returns a string for [Writer.Module] that lies in several pieces of memory.
+func TextInParts(length int, parts iter.Seq[[]byte]) ModuleItem {
+	return ModuleItem{Tag: ModuleText, Number: uint64(length), parts: parts}
 }
 
 // ModuleTag is the kind of a [ModuleItem].
@@ -45,7 +52,7 @@ const (
 	moduleAlphabet    = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	moduleNameLength  = 9
 	moduleVersionBits = 10
-	moduleItemBytes   = 80 // in a slice that doubles
+	moduleItemBytes   = 96 // in a slice that doubles
 )
 
 // moduleName returns the name that has six bits for each character in the low bits of a number.
@@ -121,11 +128,22 @@ func (w *Writer) Module(name string, version int, items iter.Seq[ModuleItem]) {
 		case ModuleDouble:
 			w.buffer = binary.LittleEndian.AppendUint64(w.buffer, item.Number)
 		case ModuleText:
-			w.String(item.Text)
+			w.moduleText(item)
 		default:
 			panic("rdb: an item of a module has no tag")
 		}
 		w.flushIfFull()
 	}
 	w.Count(int(moduleEnd))
+}
+
+func (w *Writer) moduleText(item ModuleItem) {
+	if item.parts == nil {
+		w.String(item.Text)
+		return
+	}
+	w.Count(int(item.Number))
+	for part := range item.parts {
+		w.Bytes(part)
+	}
 }

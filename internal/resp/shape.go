@@ -2,7 +2,7 @@ package resp
 
 // Shape names the differences between the RESP3 and RESP2 replies of a command, beyond
 // those of [AppendRESP2].
-type Shape uint8
+type Shape uint16
 
 // The differences.
 const (
@@ -10,6 +10,15 @@ const (
 	NestedPairs                     // a map becomes an array of pairs
 	NullArrays                      // every null becomes a null array
 	LastNullArray                   // only a null at the very end does
+
+	// Each of the next ones excludes all others.
+	Unwrapped        // an array of one element becomes that element
+	ValuesOnly       // a map whose names are statuses becomes the array of its values
+	NumbersAsText    // an array of numbers and nulls becomes its JSON text
+	LastNumberAsText // such an array becomes the text of its last number
+
+	// Condensed has the shapes that drop frames.
+	Condensed = Unwrapped | ValuesOnly | NumbersAsText | LastNumberAsText
 )
 
 // Reshape appends the first reply of resp3 in its shape for RESP2, and returns the other
@@ -17,6 +26,19 @@ const (
 func Reshape(dst, resp3 []byte, shape Shape) (out, rest []byte) {
 	d, start := downgrade{in: resp3}, len(dst)
 	switch kind, n := d.head(); {
+	case shape&Unwrapped != 0 && kind == KindArray:
+		dst = d.copyFrames(dst, n, 0)
+	case shape&ValuesOnly != 0 && kind == KindMap:
+		dst = appendHead(dst, KindArray, n/2)
+		for range n / 2 {
+			d.head()
+			dst = d.copyFrames(dst, 1, 0)
+		}
+	case shape&(NumbersAsText|LastNumberAsText) != 0 && kind == KindArray:
+		d.off = 0
+		if reply := d.copyFrames(nil, 1, 0); !d.bad {
+			dst, _ = (&Converter{Shape: shape}).Append(dst, reply)
+		}
 	case shape&FlatPairs != 0 && kind == KindArray && n > 0 && Kind(resp3[d.off]) == KindArray:
 		dst = appendHead(dst, KindArray, 2*n)
 		for range n {

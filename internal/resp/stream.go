@@ -16,6 +16,9 @@ type Converter struct {
 	pairs   Shape // FlatPairs or NestedPairs while the elements are regrouped
 	pending int64 // frames left in the reply, or in the present pair
 	payload int64 // bytes left of a bulk string, with its CRLF
+
+	condensing bool   // the head of a reply with a shape in Condensed has passed
+	text       []byte // of its numbers so far
 }
 
 // Append appends the next part in RESP2. ok is false if the part is malformed.
@@ -52,6 +55,11 @@ func (c *Converter) frame(dst []byte, d *downgrade) []byte {
 		}
 	}
 	c.unread = max(c.unread-1, 0) + framesIn(kind, n)
+	if c.Shape&Condensed != 0 {
+		if out, done := c.condense(dst, kind, n, line); done {
+			return out
+		}
+	}
 	dst, done := c.regroup(dst, kind, n)
 	if done {
 		return dst

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -31,6 +32,9 @@ type Entry struct {
 	Elements  keyspace.Type  // of the keys, with the flag Blocking or Feeds
 	Echo      Echo           // its own form in the feed
 
+	// ShapeOf takes the place of Shape where the arguments decide.
+	ShapeOf func(args [][]byte) resp.Shape
+
 	Group, Since, Complexity, Summary string
 	Syntax, Tips                      string
 }
@@ -50,7 +54,7 @@ func New(e Entry) *Spec {
 		Name: e.Name, Arity: e.Arity, Flags: e.Flags, Subcommands: e.Subcommands, run: e.Run,
 		FirstKey: e.Keys.First, LastKey: e.Keys.Last, Step: e.Keys.Step, KeyUse: e.Keys.Use,
 		level: e.Level, optionsLevel: e.OptionsLevel,
-		reply: e.Reply, shape: e.Shape, layout: e.Layout, databases: e.Databases, elements: e.Elements,
+		reply: e.Reply, shape: e.Shape, shapeOf: e.ShapeOf, layout: e.Layout, databases: e.Databases, elements: e.Elements,
 		Group: e.Group, Since: e.Since, Complexity: e.Complexity, Summary: e.Summary, Syntax: e.Syntax, Tips: e.Tips,
 	}
 	if e.Echo != nil {

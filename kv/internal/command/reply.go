@@ -156,7 +156,7 @@ func (b replyBound) values(args [][]byte) int {
 
 // replyShape describes a command whose reply has another shape in RESP2. The store
 // replies in RESP3.
-type replyShape uint16
+type replyShape uint32
 
 // The shapes.
 const (
@@ -164,6 +164,7 @@ const (
 	NullArrays    = replyShape(resp.NullArrays)
 	LastNullArray = replyShape(resp.LastNullArray)
 	StreamPairs   = replyShape(resp.NestedPairs | resp.NullArrays)
+	Unwrapped     = replyShape(resp.Unwrapped)
 	// NullArrayWithCount is NullArrays if the command has an optional argument.
 	NullArrayWithCount = replyShape(^resp.Shape(0)) + 1 // above all bits of a resp.Shape
 )
@@ -171,6 +172,8 @@ const (
 // Shape returns the shape of the command's reply in RESP2.
 func Shape(s *Spec, args [][]byte) resp.Shape {
 	switch {
+	case s.shapeOf != nil:
+		return s.shapeOf(args)
 	case s.shape != NullArrayWithCount:
 		return resp.Shape(s.shape)
 	case len(args) > -s.Arity:

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"diskv/internal/release"
+	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -46,6 +47,7 @@ type Spec struct {
 	optionsLevel release.Level // see Entry.OptionsLevel
 	layout       keyLayout
 	shape        replyShape
+	shapeOf      func(args [][]byte) resp.Shape
 	elements     keyspace.Type // of the keys that the command feeds or waits for
 
 	databases OtherDatabases

@@ -13,6 +13,7 @@ const (
 	TypeSet    Type = datatype.Set
 	TypeZSet   Type = datatype.ZSet
 	TypeStream Type = datatype.Stream
+	TypeJSON   Type = datatype.JSON
 )
 
 // String returns the name of the type, or an empty string for an unknown type.

@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/types/hash"
+	"diskv/kv/internal/types/json"
 	"diskv/kv/internal/types/list"
 	"diskv/kv/internal/types/set"
 	"diskv/kv/internal/types/str"
@@ -25,6 +26,7 @@ var byNumber = [datatype.Limit]value.Type{
 	datatype.Set:    set.Type{},
 	datatype.ZSet:   zset.Type{},
 	datatype.Stream: stream.Type{},
+	datatype.JSON:   json.Type{},
 }
 
 // Of returns the type with a number. Decoders refuse a number without a row, so an unknown one is our own fault.

@@ -77,11 +77,11 @@ func content(t *testing.T, partitionBytes int64, contents ...[]byte) (lines []st
 func TestNothingExpiresDuringTheHistory(t *testing.T) {
 	got, err := content(t, 0, base(t, "SET session a PXAT 1000", "SET untouched b"), commands(
 		"#TS:1", "PEXPIREAT session 1900000000000", "SET counter 1 PXAT 1000", "MULTI", "INCR counter", "#TS:2", "SELECT 2", "INCR counter", "EXEC",
-		"JSON.SET doc $ 1", "JSON.SET doc $ 2"))
+		"TS.ADD doc $ 1", "TS.ADD doc $ 2"))
 	require.NoError(t, err)
 	require.Equal(t, []string{
 		"0 counter 1000 [2]", "0 session 1900000000000 [a]", "0 untouched 0 [b]", "2 counter 0 [1]",
-		`key "doc" in database 2: diskv lacks the command "JSON.SET", so its changes are left out`,
+		`key "doc" in database 2: diskv lacks the command "TS.ADD", so its changes are left out`,
 	}, got)
 }
 
