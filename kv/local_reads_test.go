@@ -28,6 +28,7 @@ func TestFootprints(t *testing.T) {
 	for words, want := range map[string]string{
 		"GET a": "a", "MSET a 1 b 2": "a b", "MOVE a 1": "a", "LMOVE a b LEFT LEFT": "a b", "XREAD STREAMS a b 0 0": "a b",
 		"GEORADIUS a 0 0 1 km STORE b": "a b", "DISKV.EVICT 1 0 a 3 b": "a b", "PUBLISH news x": "",
+		"JSON.MSET a $ 1 b $ 2": "a b", "JSON.MGET a b $": "a b", "JSON.DEBUG MEMORY a": "a",
 		"DISKV.EXEC a 1 0-1 w 2 INCR a 3 PUBLISH news x 2 DEL b": "w a b",
 
 		"DISKV.EXEC a 0 2 INCR a 1 FLUSHDB": "*", "EVAL x 1 a": "*", "FCALL_RO f 1 a": "*", "SORT_RO a BY w*": "*",
@@ -57,6 +58,10 @@ func TestAnUpperBoundOfTheTimeShowsInNoReply(t *testing.T) {
 		_, ok := s.Query(nil, 2e9, encodeWords(words))
 		require.Equal(t, answered, ok, words)
 	}
+	s.SetReadAllowance(1)
+	_, long, ok := s.QueryOrBegin(nil, 2e9, encodeWords("DISKV.EXEC a 0 2 HGETALL h 2 PTTL a"))
+	require.False(t, ok, "a long read may meet the time later")
+	require.Nil(t, long)
 }
 
 func TestOnlyANewGroupReadsLocally(t *testing.T) {

@@ -86,13 +86,14 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	t.running, t.outlasted, t.accesses = tries, false, 0
 	s.counting.deferring = tries && a.transaction != nil
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
-	c.Late = s.leased.late
+	c.NowIsBound = s.leased.timeIsBound
 	if command.HasOneKey(a.spec) && a.transaction == nil && len(s.caches.prefetch.results.list) > 0 {
 		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.shard], a.key)
 	}
 	s.start(c, &s.decoded, a)
 	if tries {
 		t.running = false
+		c.Open = c.Open || t.outlasted && c.NowIsBound // on a view it is too late to find that the reply shows the time
 		if s.counting.deferring {
 			s.counting.settle(!t.outlasted && !c.Open)
 		}

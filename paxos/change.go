@@ -82,6 +82,7 @@ func (c *Core) ProposeChange(next Membership) error {
 	case ch.barrier() && !ch.Voters.Majority(current):
 		return fmt.Errorf("of the members {%v} only {%v} are current, which is no majority", ch.Voters, ch.Voters&current)
 	}
+	c.recallMoved(&ch.Membership)
 	c.acceptChange(&ch)
 	c.check()
 	return nil

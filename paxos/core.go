@@ -336,10 +336,13 @@ func (c *Core) Tick(now time.Duration) {
 		c.tickCandidate()
 	}
 	if c.role != Leader && c.now >= c.electionAt && !c.awaitsOwnPromise() {
-		if c.mayCampaign() && !c.withholds() {
-			c.preVote()
-		} else {
+		switch {
+		case !c.mayCampaign():
 			c.becomeFollower() // forget the leader, because it may be gone
+		case c.withholds():
+			c.awaitEndOfLeases()
+		default:
+			c.preVote()
 		}
 	}
 	c.check()

@@ -93,11 +93,11 @@ func (c *Core) onPreVoteReply(from ReplicaID, m PreVoteReply) {
 // candidate's own promise is durable. Otherwise the replica could forget the
 // ballot in a crash and reuse it for other values.
 func (c *Core) campaign() {
-	c.becomeFollower()
 	if c.withholds() {
-		c.electionAt = c.voter.End()
+		c.awaitEndOfLeases()
 		return
 	}
+	c.becomeFollower()
 	c.role = Candidate
 	b := Ballot{Round: c.maxRound + 1, Replica: c.cfg.ID}
 	c.promise(b)

@@ -50,6 +50,7 @@ type progress struct {
 	progressAt time.Duration // last time when held grew or sending was rewound
 	backoff    time.Duration // wait before the next rewind
 	leaseRound time.Duration // newest round of leases confirmed
+	promisesAt time.Duration // see Restarted
 
 	told    Slot // commit index that the member can take from the messages so far
 	awaited Slot // see Announce
@@ -95,7 +96,7 @@ func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
 }
 
 func (c *Core) takesProposals() bool {
-	return c.role == Leader && !c.lead.transfer.asked && c.lead.barrier == 0
+	return c.role == Leader && !c.transfers() && c.lead.barrier == 0
 }
 
 // Unsynced returns the number of slots that are not yet durable in the leader's

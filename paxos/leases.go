@@ -88,6 +88,33 @@ func (c *Core) leaseTiming() lease.Timing {
 // withholds reports whether this member must neither promise a new ballot nor campaign. The only voter owes that to nobody.
 func (c *Core) withholds() bool { return c.now < c.voter.End() && !c.alone() }
 
+// awaitEndOfLeases postpones an election. The voters stop withholding at nearly the same time, so chance parts them.
+func (c *Core) awaitEndOfLeases() {
+	c.becomeFollower()
+	c.electionAt = c.voter.End() + time.Duration(c.cfg.Rand.Int64N(int64(c.cfg.Heartbeat)))
+}
+
+// Restarted tells a leader that a member has a new process, which withholds its promise at first.
+func (c *Core) Restarted(id ReplicaID) {
+	if c.cfg.Leases {
+		c.lead.peers[id].promisesAt = c.now + lease.Longest
+	}
+}
+
+// Withholding returns the members whose process or disk is so new that they would delay an election. It is valid on a leader.
+func (c *Core) Withholding() Members {
+	return c.members.All().Where(func(id ReplicaID) bool { return c.now < c.lead.peers[id].promisesAt })
+}
+
+// recallMoved takes the leases of the machines that a Change will put out of reach. Writes would wait for their end.
+func (c *Core) recallMoved(next *Membership) {
+	for id := range c.members.Voters.All() {
+		if c.lead.grantor.Holds(uint8(id)) && (next.Places[id].Since != c.members.Places[id].Since || next.Places[id].Moved && next.Places[id].Address != c.members.Places[id].Address) {
+			c.lead.grantor.Ban(c.now, uint8(id))
+		}
+	}
+}
+
 // beginVoting starts the life of a process, or of a readmitted disk.
 func (c *Core) beginVoting() {
 	if c.cfg.Leases {
@@ -106,7 +133,7 @@ func (c *Core) setTerm(b Ballot) {
 // leader already. And an adopted slot may have a later time than this leader's clock.
 func (c *Core) lends() bool {
 	l := &c.lead
-	return c.role == Leader && l.lending.On && l.barrier == 0 && !l.transfer.asked && c.applied >= l.adopted && !c.alone()
+	return c.role == Leader && l.lending.On && l.barrier == 0 && !c.transfers() && c.applied >= l.adopted && !c.alone()
 }
 
 func (c *Core) mayHold() bool {

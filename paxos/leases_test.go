@@ -82,8 +82,14 @@ func TestNoElectionWhileALeaseLasts(t *testing.T) {
 func TestLeasesDelayNoFailover(t *testing.T) {
 	for _, timeout := range []time.Duration{150 * time.Millisecond, DefaultElectionTimeout} {
 		failover := func(leases bool) time.Duration {
-			c := newCluster(t, Config{Size: 3, Leases: leases, ElectionTimeout: timeout}, 0)
-			c.read(time.Second)
+			c := newCluster(t, Config{Size: 3, Leases: true, ElectionTimeout: timeout}, 0)
+			c.advance(time.Second, c.settle)
+			c.core(0).campaign()
+			if leases {
+				c.read(time.Second)
+			} else {
+				c.advance(time.Second, c.settle)
+			}
 			c.propose(0)
 			require.Equal(t, leases, c.leased() == FirstMembers(3))
 			c.crash(c.nodes[0])
@@ -147,11 +153,71 @@ func TestALostDiskConfirmsNoLease(t *testing.T) {
 
 func TestNoLeaseBeforeAdoptedSlotsAreApplied(t *testing.T) {
 	c := leasing(t, 3)
-	lead := c.core(0)
-	lead.lead.adopted = lead.Applied() + 1
-	require.False(t, c.leased().Has(0))
-	lead.lead.adopted, lead.lead.barrier = 0, lead.Applied()+1
-	require.False(t, c.leased().Has(0), "later voters may have a leader")
+	c.advance(2*time.Second, c.settle)
+	c.propose(0) // the others do not learn that it is chosen
+	c.crash(c.nodes[0])
+	for c.core(1).Role() != Leader {
+		c.advance(tickStep, func() {
+			for c.settleOnce() {
+				c.nodes[1].slow = c.core(1).Role() >= Candidate && !c.core(1).awaitsOwnPromise()
+			}
+		})
+	}
+	c.read(100 * time.Millisecond)
+	require.Zero(t, c.leased())
+	c.nodes[1].slow = false
+	c.read(100 * time.Millisecond)
+	require.Equal(t, Members(0b110), c.leased())
+}
+
+func TestNoLeaseBelowABarrier(t *testing.T) {
+	c := leasing(t, 3)
+	c.nodes[1].slow, c.nodes[2].slow = true, true
+	require.True(t, handOvers["change"](c.core(0)))
+	c.read(100 * time.Millisecond)
+	require.Zero(t, c.leased())
+}
+
+func TestASurvivorWaitsForTheLeaseOfItsPartner(t *testing.T) {
+	c := leasing(t, 2)
+	c.isolate(0)
+	survivor := c.core(1)
+	next := survivor.Members().Next()
+	next.Free(0)
+	require.ErrorIs(t, survivor.Survive(next), ErrPending)
+	c.read(LongestLease)
+	require.NoError(t, survivor.Survive(next))
+}
+
+func TestWritesGoOnWhileANewSuccessorWithholds(t *testing.T) {
+	c := leasing(t, 3)
+	c.core(1).RetireLease()
+	c.read(tickStep)
+	c.crash(c.nodes[1])
+	c.start(c.nodes[1])
+	c.core(0).Restarted(1)
+	require.True(t, c.core(0).TransferLeadershipTo(1))
+	for c.core(1).Role() != Leader {
+		require.Equal(t, c.propose(0), c.core(0).Commit())
+		c.read(tickStep)
+		for c.core(0).transfers() { // the leases return
+			c.core(0).Tick(c.now)
+			c.drain(c.nodes[0])
+			require.True(t, c.settleOnce())
+		}
+		c.settle()
+	}
+}
+
+func TestNoWriteWaitsForAReplacedHolder(t *testing.T) {
+	c := leasing(t, 3)
+	next := c.core(0).Members().Next()
+	next.Places[2] = Place{Address: "new", Since: next.Number}
+	require.NoError(t, c.core(0).ProposeChange(next))
+	c.drain(c.nodes[0])
+	c.settle()
+	c.isolate(2)
+	require.Equal(t, c.propose(0), c.core(0).Commit())
 }
 
 func TestAWriteWaitsForTheMemoryOfAHolder(t *testing.T) {

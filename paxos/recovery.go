@@ -156,7 +156,10 @@ func (c *Core) countable(env Envelope) bool {
 	if c.role != Leader || c.deadAt(env.From, env.Incarnation) {
 		return false
 	}
-	p.learner = false
+	if p.learner {
+		p.learner = false
+		c.Restarted(env.From)
+	}
 	p.heardAt, p.votedAt = c.now, c.now
 	return true
 }

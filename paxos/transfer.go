@@ -9,9 +9,13 @@ import (
 type transfer struct {
 	asked  bool
 	to     ReplicaID
+	from   time.Duration // the successor would not campaign earlier, so the leader goes on until then
 	until  time.Duration // the deadline of the attempt
 	sendAt time.Duration
 }
+
+// transfers reports whether a leader holds its proposals back for a successor.
+func (c *Core) transfers() bool { return c.lead.transfer.asked && c.now >= c.lead.transfer.from }
 
 // The ranks below those of the priorities.
 const (
@@ -66,7 +70,8 @@ func (c *Core) TransferLeadershipTo(to ReplicaID) bool {
 	if c.role != Leader || !c.members.Voters.Without(c.cfg.ID).Has(to) {
 		return false
 	}
-	c.lead.transfer = transfer{asked: true, to: to, until: max(c.now, c.lead.grantor.LentUntil()) + 2*c.cfg.ElectionTimeout, sendAt: c.now}
+	from := max(c.now, c.lead.peers[to].promisesAt)
+	c.lead.transfer = transfer{asked: true, to: to, from: from, until: max(from, c.lead.grantor.LentUntil()) + 2*c.cfg.ElectionTimeout, sendAt: from}
 	c.tickTransfer()
 	return true
 }

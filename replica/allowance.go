@@ -20,6 +20,8 @@ type Allowance struct {
 	Room []byte
 	// Local permits answers under a lease, which rely on the rates of the members' clocks.
 	Local bool
+	// AllKeys makes a query under a lease wait for the writes of all keys, so that their invalidations precede its reply.
+	AllKeys bool
 
 	leased bool    // its queries try the lease, so all later ones pass the same queue
 	asks   bool    // a query asks another member, so no later one may overtake it

@@ -207,7 +207,7 @@ type machine struct {
 	undoable    Undoable
 	viewing     Viewing
 
-	late bool // the last value for OverestimateTime
+	timeIsBound bool // the last value for OverestimateTime
 }
 
 func resolve(s StateMachine) machine {
@@ -263,9 +263,9 @@ func (m *machine) limitWorkingMemory(bytes int64) {
 
 // query appends the reply of a query to dst, or begins a long read if that is allowed.
 func (m *machine) query(dst []byte, now int64, q *query) (reply []byte, long LongRead, ok bool) {
-	if q.late != m.late {
-		m.late = q.late
-		m.leasing.OverestimateTime(q.late)
+	if q.atIsBound != m.timeIsBound {
+		m.timeIsBound = q.atIsBound
+		m.leasing.OverestimateTime(q.atIsBound)
 	}
 	if q.allow.Long && m.viewing != nil {
 		return m.viewing.QueryOrBegin(dst, now, q.bytes)

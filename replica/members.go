@@ -20,8 +20,6 @@ type group struct {
 
 	ledAt        time.Duration                    // when this replica last became the leader
 	currentUntil [paxos.MaxReplicas]time.Duration // until then, a leader waits for a member that was current
-	// promisesAt is the time from which a joining member that has become current surely answers a candidate.
-	promisesAt [paxos.MaxReplicas]time.Duration
 }
 
 // newest returns the notice, unless the chosen membership is later.

@@ -127,9 +127,6 @@ func (r *Replica) tickMembers() {
 		return
 	}
 	for id := range r.core.Current().All() {
-		if r.now.Mono >= r.group.currentUntil[id] && r.machine.leasing != nil {
-			r.group.promisesAt[id] = r.now.Mono + paxos.LongestLease
-		}
 		r.group.currentUntil[id] = r.now.Mono + stumbleTime
 	}
 	m := r.Members()
@@ -150,8 +147,7 @@ func (r *Replica) tickMembers() {
 func (r *Replica) readyJoiners() paxos.Members {
 	m := r.Members()
 	joining := m.Joining &^ m.Joining.Where(r.wouldHarm)
-	// A new disk withholds its promise at first, and the election after the Change may need it.
-	ready := (joining & r.core.Current()).Where(func(id paxos.ReplicaID) bool { return r.now.Mono >= r.group.promisesAt[id] })
+	ready := joining & r.core.Current() &^ r.core.Withholding() // the election after the Change may need them
 	coming := (joining &^ ready).Where(func(id paxos.ReplicaID) bool {
 		report := &r.reports.of[id]
 		return report.known && r.now.Mono < report.at+joinerSilence && !r.reports.lacksRoom(id)

@@ -53,8 +53,11 @@ func (r *Replica) confirmByLease(q *query) ReadPath {
 	if !ok || !r.machine.localReads() || !r.Serves() || r.suspect() {
 		return ReadNoLease
 	}
-	if q.at, q.late = l.LatestTime, !r.leading; r.leading {
+	if q.at, q.atIsBound = l.LatestTime, !r.leading; r.leading {
 		q.at = r.time()
+	}
+	if q.allow.AllKeys && l.Certain < l.Last {
+		return ReadUnnamedKeys
 	}
 	return r.reads.leased.pending.path(l, r.core, r.machine.leasing, r.clock.Offset(), q.bytes)
 }
@@ -210,7 +213,7 @@ func (r *Replica) answer(q query) {
 		return
 	}
 	r.exec.charge(r.machine.Work() - before)
-	if q.late && !ok {
+	if q.atIsBound && !ok {
 		r.reads.ask(q, ReadTimeInDoubt, r.leading)
 		return
 	}

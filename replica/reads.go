@@ -35,15 +35,15 @@ type reads struct {
 
 // query is a read that waits.
 type query struct {
-	token  Token
-	bytes  []byte
-	since  time.Duration
-	allow  *Allowance
-	at     int64      // time of the answer; zero until confirmed
-	after  paxos.Slot // entries up to this slot have their turn first
-	stale  bool       // needs no confirmation
-	leased bool       // the lease has to confirm it at its turn
-	late   bool       // at is only an upper bound
+	token     Token
+	bytes     []byte
+	since     time.Duration
+	allow     *Allowance
+	at        int64      // time of the answer; zero until confirmed
+	after     paxos.Slot // entries up to this slot have their turn first
+	stale     bool       // needs no confirmation
+	leased    bool       // the lease has to confirm it at its turn
+	atIsBound bool       // at is only an upper bound
 	// request is the first ReadRequest of a follower that was sent after the query arrived.
 	request uint64
 }
@@ -68,7 +68,7 @@ func (rs *reads) ask(q query, why ReadPath, leading bool) {
 	if q.allow.asks = true; q.allow.Local {
 		rs.leased.counts[why]++
 	}
-	q.at, q.leased, q.late = 0, false, false
+	q.at, q.leased, q.atIsBound = 0, false, false
 	if leading {
 		rs.leader.add(q)
 	} else {

@@ -15,11 +15,11 @@ import (
 // leasingMachine names the second word as the key. The key * stands for all, and the query ttl shows the time.
 type leasingMachine struct {
 	*originMachine
-	late bool
+	bound bool
 }
 
 func (m *leasingMachine) LocalReads() bool           { return m.items["leases"].value != "off" }
-func (m *leasingMachine) OverestimateTime(over bool) { m.late = over }
+func (m *leasingMachine) OverestimateTime(over bool) { m.bound = over }
 
 func (m *leasingMachine) Footprint(command []byte, visit func([]byte)) bool {
 	_, body, _ := origin.Cut(command)
@@ -32,7 +32,7 @@ func (m *leasingMachine) Footprint(command []byte, visit func([]byte)) bool {
 }
 
 func (m *leasingMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
-	if m.late && strings.HasPrefix(string(query), "ttl") {
+	if m.bound && strings.HasPrefix(string(query), "ttl") {
 		return dst, false
 	}
 	return m.originMachine.Query(dst, now, query)
@@ -143,6 +143,29 @@ func TestNoLocalReadOvertakesAnotherOne(t *testing.T) {
 	f.slow = false
 	g.settle()
 	require.Equal(t, []string{"1", "2", "1"}, replies())
+}
+
+func TestACachingClientWaitsForAllKeys(t *testing.T) {
+	g, f := leased(t)
+	f.slow = true
+	g.set("set b 2")
+	f.r.ReadHere("tracked", []byte("get a"), &Allowance{Bytes: 1, Local: true, AllKeys: true})
+	f.carryOut()
+	g.settle()
+	require.Zero(t, f.outcome("tracked"))
+	f.slow = false
+	g.settle()
+	require.Equal(t, Done, f.outcome("tracked"))
+}
+
+func TestALeaderKnowsWhoHasJustStarted(t *testing.T) {
+	g, f := leased(t)
+	f.crash()
+	f.start()
+	g.run(20 * time.Millisecond)
+	require.Equal(t, paxos.Only(f.index), g.leader().r.core.Withholding())
+	g.run(paxos.LongestLease)
+	require.Zero(t, g.leader().r.core.Withholding())
 }
 
 func TestAHolderLeavesTheTimeToTheLeader(t *testing.T) {

@@ -58,6 +58,9 @@ func (r *Replica) Receive(e paxos.Envelope) {
 		return
 	}
 	if h, ok := acknowledges(e.Message); ok && r.isDiskOf(e) {
+		if h.Boot > r.peers.memory[e.From].Boot {
+			r.core.Restarted(e.From)
+		}
 		r.peers.hear(e, h)
 	}
 	switch m := e.Message.(type) {

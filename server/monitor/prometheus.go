@@ -26,12 +26,12 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// status exports the numbers of a status. A new metric needs one line here or in counts.
-// Its HELP text is its only documentation.
 const readsHelp = "Linearizable reads. Those with the path local asked no other member. The others asked because local-reads is off, " +
 	"the member had no lease, a write of their keys was pending, a pending write or the read had unnamed keys, " +
 	"they depended on the exact time, or to keep the order of a pipeline."
 
+// status exports the numbers of a status. A new metric needs one line here or in counts.
+// Its HELP text is its only documentation.
 func (e exporter) status(s *node.Status) {
 	e.gauge("ready", "1 if the member leads or follows a leader.", flag(s.Ready))
 	e.gauge("leading", "1 if the member is the leader.", flag(s.HasLeader && s.Leader == s.Identity.Index))

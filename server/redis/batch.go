@@ -142,7 +142,7 @@ func (b *batch) submit(r *replica.Replica) {
 		unsent.parked = append(unsent.parked, b)
 		return
 	}
-	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true}
+	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil}
 	b.timing, b.awaited = srv.node.BeginTiming(), r.Commit()
 	if b.kind == writes {
 		b.awaited++

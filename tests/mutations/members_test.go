@@ -39,7 +39,7 @@ var ofMembers = []mutation{
 		"replica", "TestNobodyCountsByANotice"},
 
 	{"3: a leader proposes above a barrier", "paxos/leader.go",
-		"!c.lead.transfer.asked && c.lead.barrier == 0", "!c.lead.transfer.asked && (c.lead.barrier == 0 || MUTANT)",
+		"!c.transfers() && c.lead.barrier == 0", "!c.transfers() && (c.lead.barrier == 0 || MUTANT)",
 		"tests/explore", "TestSearch/change/3_to_2"},
 	{"3: a leader proposes a second Change", "paxos/change.go",
 		"case c.commit < max(c.lead.adopted, c.lead.change):", "case c.commit < max(c.lead.adopted, c.lead.change) && !MUTANT:",

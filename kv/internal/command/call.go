@@ -72,13 +72,13 @@ type Call struct {
 	Wait    *Demand // if set, the check of a blocking command describes it here
 	// Log is the log time. Now decides which keys have expired. In a query it
 	// may be later than Log, otherwise both are equal. Both are in ms.
-	Log, Now  int64
-	Late      bool // Now is only an upper bound; see [Call.Present]
-	Open      bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
-	MaxValue  int
-	Databases int          // the command may name databases below this number
-	Budget    *work.Budget // nil during a check
-	Lookups   *Lookups     // the same
+	Log, Now   int64
+	NowIsBound bool // Now is only an upper bound; see [Call.Present]
+	Open       bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
+	MaxValue   int
+	Databases  int          // the command may name databases below this number
+	Budget     *work.Budget // nil during a check
+	Lookups    *Lookups     // the same
 	// WrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [Call.Run] replaces its reply.
 	WrongType bool
@@ -240,7 +240,7 @@ func (c *Call) Alive(expiry int64) bool {
 
 // Present returns Now for a reply that shows the time. If that is only an upper bound, it marks the answer as open.
 func (c *Call) Present() int64 {
-	c.Open = c.Open || c.Late
+	c.Open = c.Open || c.NowIsBound
 	return c.Now
 }
 

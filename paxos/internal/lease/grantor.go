@@ -160,17 +160,23 @@ func (g *Grantor) Visible(now time.Duration, chosen uint64) uint64 {
 func (g *Grantor) Recall(now time.Duration, id uint8, must bool) bool {
 	l := &g.loans[id]
 	if l.awaited != 0 && now >= l.waitSince+g.Patience && now >= l.bannedUntil {
-		if now > l.bannedUntil+punctual {
-			l.ban = 0
-		}
-		l.ban = min(max(2*l.ban, shortestBan), longestBan)
-		l.bannedUntil = now + l.ban
+		g.Ban(now, id)
 	}
 	if l.until == 0 || !must && now >= l.bannedUntil || now < l.recallAt {
 		return false
 	}
 	l.recallAt = now + g.Interval
 	return true
+}
+
+// Ban makes the leader recall a member's lease, and grant it no other for a while.
+func (g *Grantor) Ban(now time.Duration, id uint8) {
+	l := &g.loans[id]
+	if now > l.bannedUntil+punctual {
+		l.ban = 0
+	}
+	l.ban = min(max(2*l.ban, shortestBan), longestBan)
+	l.bannedUntil = now + l.ban
 }
 
 // Returned ends the grants for the requests of a process up to one.

@@ -139,6 +139,8 @@ func TestHolderCountsFromItsRequest(t *testing.T) {
 	require.Equal(t, 1090*ms, h.End(5))
 	require.Zero(t, h.End(4), "slot 5 may be visible")
 	require.EqualValues(t, 7+100*ms, h.LatestTime(1090*ms), "the leader's clock may be faster")
+	h.Settle(3)
+	require.EqualValues(t, 3, h.Certain(4), "no Accept has told whether clients were blocked")
 	h.EnterTerm()
 	require.Zero(t, h.End(5))
 	require.False(t, h.Ask(1000*ms+interest, 0))
