@@ -32,7 +32,7 @@ const (
 	ReadNoLease                // the member has none at present
 	ReadKeyInDoubt             // a write of its keys is under way, or they may belong to a blocked client
 	ReadUnnamedKeys            // a write is under way, and it or the read does not name all its keys
-	ReadTimeInDoubt            // a key is about to expire, or the read shows the time
+	ReadTimeInDoubt            // a key is about to expire, or the read may show the time, as any long one may
 	ReadBehindAnother          // an earlier read of its connection asks
 
 	readPaths

@@ -28,7 +28,7 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 
 const readsHelp = "Linearizable reads. Those with the path local asked no other member. The others asked because local-reads is off, " +
 	"the member had no lease, a write of their keys was pending, a pending write or the read had unnamed keys, " +
-	"they depended on the exact time, or to keep the order of a pipeline."
+	"they took long or depended on the exact time, or to keep the order of a pipeline."
 
 // status exports the numbers of a status. A new metric needs one line here or in counts.
 // Its HELP text is its only documentation.

@@ -72,15 +72,24 @@ func (w *group) startLeases() {
 			w.stop(w.drawNode(d))
 		}
 	})
-	if !w.aboutLeases {
-		return
+	if w.aboutLeases {
+		w.reader(d)
+		w.reader(d)
 	}
-	w.sometimes(d, timeout/2, func() {
+}
+
+// reader reads at random members until the faults stop. It waits for its replies, because the check of
+// a history takes twice as long with each further concurrent read.
+func (w *group) reader(d dice) {
+	w.after(d.around(w.plan.replica.ElectionTimeout*2/3), func() {
+		if w.calm {
+			return
+		}
 		ops := []*operation{w.plainRead(w.drawKey(d).name)}
 		if d.chance(0.3) {
 			ops = append(ops, w.plainRead(w.drawKey(d).name))
 		}
-		w.pipeline(w.drawNode(d), ops, nil)
+		w.pipeline(w.drawNode(d), ops, func() { w.reader(d) })
 	})
 }
 
