@@ -103,6 +103,7 @@ var writes = map[string]bool{
 	"JSON.ARRAPPEND": true, "JSON.ARRINSERT": true, "JSON.ARRPOP": true, "JSON.ARRTRIM": true, "JSON.CLEAR": true, "JSON.DEL": true,
 	"JSON.FORGET": true, "JSON.MERGE": true, "JSON.MSET": true, "JSON.NUMINCRBY": true, "JSON.NUMMULTBY": true, "JSON.NUMPOWBY": true,
 	"JSON.SET": true, "JSON.STRAPPEND": true, "JSON.TOGGLE": true,
+	"BF.ADD": true, "BF.INSERT": true, "BF.LOADCHUNK": true, "BF.MADD": true, "BF.RESERVE": true,
 }
 
 func (c *Command) check() error {

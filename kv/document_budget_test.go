@@ -14,11 +14,23 @@ func stockDocuments(do func([][]byte)) {
 		fmt.Fprintf(&wide, `"n%d":%d,`, i, i)
 	}
 	do(words(`JSON.SET {a}doc $ {` + wide.String() + `"long":` + manyObjects(20_000) + `}`)())
+	do(words("BF.RESERVE {a}bloom 1e-300 10000")())
 }
 
 var documentAttacks = typeAttacks{
 	stock: func(func([][]byte)) {},
 	costliest: attackTable{
+		"bf.add":            {words("{a}bloom $value")},
+		"bf.card":           {words("{a}bloom")},
+		"bf.debug":          {words("{a}bloom")},
+		"bf.exists":         {words("{a}bloom $value")},
+		"bf.info":           {words("{a}bloom MAXSCALEDCAPACITY")},
+		"bf.insert":         {joined(words("{a}x CAPACITY 1 EXPANSION 1 ITEMS"), distinct(60_000))},
+		"bf.loadchunk":      {words("{a}bloom 2 x")},
+		"bf.madd":           {joined(words("{a}bloom"), distinct(60_000))},
+		"bf.mexists":        {joined(words("{a}bloom"), distinct(60_000))},
+		"bf.reserve":        {words("{a}x 0.01 300000000")},
+		"bf.scandump":       {words("{a}bloom 1")},
 		"json.arrappend":    {words("{a}doc $..a 1")},
 		"json.arrindex":     {words("{a}doc $..* 2")},
 		"json.arrinsert":    {words("{a}doc $..a 0 1")},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/rdb"
+	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/seq"
 	"diskv/internal/stream"
@@ -17,6 +18,11 @@ import (
 // dialectFor returns the dialect of a file, or the first thing that its reader cannot hold.
 func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
 	uses := func(f rdb.Features) bool { return m.firstUse(f, o) != "" }
+	if o.Absent != 0 && !o.WithoutKeys && m.level >= release.Documents {
+		if by, feature := m.firstOfModules(o.Absent); by != "" {
+			return 0, rdb.ModuleError{By: by, Feature: feature}
+		}
+	}
 	if o.ForDiskv && uses(rdb.Producers) {
 		return rdb.Redis86, nil
 	}
@@ -83,10 +89,14 @@ func (m *Image) firstDatedHash() string {
 	return ""
 }
 
-func (m *Image) firstStream(wanted func(*seq.Seq) bool) (by string) {
+func (m *Image) firstStream(wanted func(*seq.Seq) bool) string {
+	return m.firstItem(func(it keyspace.Item) bool { return it.Kind() == TypeStream && wanted(new(it.Entries())) })
+}
+
+func (m *Image) firstItem(wanted func(keyspace.Item) bool) (by string) {
 	for _, d := range m.view.Used() {
 		visit := func(it keyspace.Item) bool {
-			if it.Kind() == TypeStream && wanted(new(it.Entries())) {
+			if wanted(it) {
 				by = it.Describe(d.Number)
 			}
 			return by == ""

@@ -64,6 +64,7 @@ var GroupSettings = []*GroupSetting{
 	{"rdb-dialect", "", ChoiceSyntax(rdb.DialectNames...), 0, func(g *command.Settings) *int64 { return &g.Dialect }, release.Second},
 	{"repl-backlog-size", "", SizeSyntax(1, math.MaxInt64), 32 << 20, func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second},
 	{"repl-backlog-ttl", "", IntegerSyntax(0, math.MaxInt32), 3600, func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second},
+	{"replica-modules", "", modulesSyntax, 0, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents},
 	{"script-forbidden-commands", "", forbiddenSyntax, 0, func(g *command.Settings) *int64 { return &g.ForbiddenInScripts }, release.ForbiddenInScripts},
 	{"set-max-intset-entries", "", anyCount, 512, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First},
 	{"set-max-listpack-entries", "", anyCount, 128, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second},

@@ -99,8 +99,7 @@ func TestCommandlogKeepsLargeRequestsAndReplies(t *testing.T) {
 		COMMANDLOG RESET large-reply => OK
 		COMMANDLOG LEN large-reply => 0
 		COMMANDLOG LEN large-request => 4
-		COMMANDLOG LEN other => -ERR type should be one of the following: slow, large-request, large-reply
-		MODULE LIST => []`)
+		COMMANDLOG LEN other => -ERR type should be one of the following: slow, large-request, large-reply`)
 	require.Contains(t, c.text("LOLWUT VERSION 6"), "Redis ver. 7.2.4")
 }
 

@@ -88,7 +88,7 @@ var arrows = map[string][]string{
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
 		"server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
-		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
+		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 		"internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
 	"server/internal/cluster":     {"server/internal/pubsub", "server/config", "server/node", "server/route", "server/transport", "replica", "paxos", "kv", "shard", "internal/groupopt", "internal/resp"},
@@ -121,7 +121,7 @@ var arrows = map[string][]string{
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":     {"internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"datadir/inspect":     {"internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/groupopt":   {"internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},
 	"internal/origin":     {"internal/piece", "internal/wire"},

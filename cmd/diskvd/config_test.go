@@ -83,7 +83,7 @@ func TestFaultsInTheFileNameTheirLine(t *testing.T) {
 		"tls-key-file-pass sesame":                     "conf:2: tls-key-file-pass: diskv reads no encrypted keys",
 		"rename-command CONFIG sesame":                 "conf:2: rename-command: diskv cannot rename",
 		`rename-command FLUSHAL ""`:                    `conf:2: rename-command: there is no command "FLUSHAL"`,
-		"loadmodule /json.so":                          "conf:2: loadmodule: diskv has no modules",
+		"loadmodule /json.so":                          "conf:2: loadmodule: diskv loads no modules",
 		"slaveof 127.0.0.1 1":                          "conf:2: slaveof: each start would replace the data",
 		"cluster-enabled yes":                          "conf:2: cluster-enabled: this would be a separate store",
 		"user ada +gte >sesame":                        `conf:2: user: rule "+gte": Unknown command`,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"diskv/internal/groupopt"
@@ -52,8 +53,9 @@ type Watched struct {
 
 // Text is a byte string for people and for JSON, possibly shortened.
 type Text struct {
-	bytes []byte // the visible part
-	total int
+	bytes    []byte // the visible part
+	total    int
+	document bool // the bytes are JSON text
 }
 
 // MarshalJSON returns an object with text or base64. A shortened Text also has bytes, its
@@ -72,13 +74,30 @@ func (t Text) MarshalJSON() ([]byte, error) {
 // String quotes ambiguous text, and appends the full length of shortened text.
 func (t Text) String() string {
 	s := string(t.bytes)
-	if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) || r == ' ' || r == '"' }) {
+	if t.document && utf8.ValidString(s) {
+		s = printableJSON(s)
+	} else if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !strconv.IsPrint(r) || r == ' ' || r == '"' }) {
 		s = strconv.Quote(s)
 	}
 	if t.total > len(t.bytes) {
 		s += fmt.Sprintf("...(%d bytes)", t.total)
 	}
 	return s
+}
+
+// printableJSON escapes the characters that a terminal might not show. JSON has them only within strings.
+func printableJSON(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if strconv.IsPrint(r) {
+			b.WriteRune(r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		}
+	}
+	return b.String()
 }
 
 // text shortens b to the visible length without splitting a character.

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"diskv/internal/datatype"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -30,7 +31,9 @@ func (d *describer) item(n uint64, it *kv.ImageItem, wallOffset int64, visit fun
 		r := record(totalBytes(element))
 		r.Item.FieldExpiry = dates[string(element[0])]
 		for _, word := range element {
-			r.Item.Element = append(r.Item.Element, d.text(word))
+			text := d.text(word)
+			text.document = it.Type == datatype.JSON
+			r.Item.Element = append(r.Item.Element, text)
 		}
 		if err := visit(r); err != nil {
 			return err

@@ -17,7 +17,7 @@ type Backlog struct {
 	id          ID
 	first, last *block
 	end         int64
-	uses        [8]Use // the last one of each feature
+	uses        [16]Use // the last one of each feature
 }
 
 // New returns an empty backlog that continues at a position.

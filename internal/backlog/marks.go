@@ -20,7 +20,7 @@ type Use struct {
 // Mark announces a use within the next n bytes.
 func (b *Backlog) Mark(u Use, n int64) {
 	u.end = b.end + n
-	b.uses[bits.TrailingZeros8(uint8(u.Feature))] = u
+	b.uses[bits.TrailingZeros16(uint16(u.Feature))] = u
 }
 
 // UseAfter returns the last use of one of some features, if it follows an offset of the backlog.

@@ -18,6 +18,7 @@ const (
 	ZSet   = 5
 	Stream = 6
 	JSON   = 7
+	Bloom  = 8
 )
 
 // Limit is above all numbers, for which an item has five bits.
@@ -45,6 +46,7 @@ var Rows = [Limit]Row{
 	ZSet:   {Name: "zset", Events: 'z', Group: "sorted-set", Category: "@sortedset", Level: release.Initial},
 	Stream: {Name: "stream", Events: 't', Group: "stream", Category: "@stream", Level: release.Initial},
 	JSON:   {Name: "ReJSON-RL", Events: 'd', Group: "json", Category: "@json", Level: release.Documents},
+	Bloom:  {Name: "MBbloom--", Events: 'd', Group: "bf", Category: "@bloom", Level: release.Documents},
 }
 
 // Named returns the number of the type with a name in any case, or 0 if a level has no such type.

@@ -103,13 +103,14 @@ func (s Sketch) Cached() (int64, bool) {
 
 // locate returns the register of an element, and its least value with that element.
 func locate(element []byte) (index int, rank uint8) {
-	h := murmur(element)
+	const seed = 0xadc83b19 // of Redis
+	h := Murmur(element, seed)
 	return int(h % registers), uint8(min(bits.TrailingZeros64(h>>indexBits)+1, maxRank))
 }
 
-// murmur is Austin Appleby's MurmurHash64A with the seed of Redis.
-func murmur(b []byte) uint64 {
-	const seed, factor = 0xadc83b19, 0xc6a4a7935bd1e995
+// Murmur is Austin Appleby's MurmurHash64A.
+func Murmur(b []byte, seed uint64) uint64 {
+	const factor = 0xc6a4a7935bd1e995
 	fold := func(x uint64) uint64 { return x ^ x>>47 }
 	h := seed ^ uint64(len(b))*factor
 	for ; len(b) >= 8; b = b[8:] {

@@ -97,8 +97,19 @@ func (f *Filter) obstacle(r *rdb.Record) string {
 		return fmt.Sprintf("its name has more than %d bytes", maxKey)
 	case f.length > limit:
 		return fmt.Sprintf("the string has more than %d bytes (--max-value-bytes)", limit)
+	case r.Value.Kind == rdb.KindModule && moduleBytes(r.Value.Module) > limit:
+		return fmt.Sprintf("its value has %d bytes, more than %d (--max-value-bytes)", moduleBytes(r.Value.Module), limit)
 	case longest > limit:
 		return fmt.Sprintf("an element has %d bytes, more than %d (--max-value-bytes)", longest, limit)
 	}
 	return ""
+}
+
+// moduleBytes bounds the payload of a module's value, which travels as one argument.
+func moduleBytes(m *rdb.Module) int {
+	size := 2 * elementOverhead
+	for _, item := range m.Items {
+		size += elementOverhead + len(item.Text)
+	}
+	return size
 }

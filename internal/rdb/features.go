@@ -1,9 +1,13 @@
 package rdb
 
-import "iter"
+import (
+	"iter"
+
+	"diskv/internal/datatype"
+)
 
 // Features is a set of things that a group may have, and some servers lack.
-type Features uint8
+type Features uint16
 
 // The features.
 const (
@@ -15,8 +19,14 @@ const (
 	ActiveTimes
 	Producers
 	ShardMessages
+	Documents
+	Filters
+	DocumentMerges
 
-	AllFeatures = ^Features(0)
+	// AllFeatures are those that depend on the release of a server.
+	AllFeatures = Documents - 1
+	// OfModules are the others. No dialect has or lacks them, and a replica without them gets a refusal.
+	OfModules = Documents | Filters | DocumentMerges
 	// Essential are the features without which a replica would have other keys or functions. A server that lacks
 	// one gets a refusal while the data has it. The other features are details, and such a server gets the data without them.
 	Essential = Libraries | ClockLibraries | ValkeyLibraries | FieldDates
@@ -31,6 +41,26 @@ var featureTexts = map[Features]string{
 	ActiveTimes:     "the active times of consumers",
 	Producers:       "the idempotent producers of streams",
 	ShardMessages:   "the messages of SPUBLISH",
+	Documents:       "JSON documents (module ReJSON)",
+	Filters:         "Bloom filters (module bf of Redis)",
+	DocumentMerges:  "the commands JSON.MERGE and JSON.NUMPOWBY",
+}
+
+// FeatureOfType returns the feature of a module's type, and 0 for Redis' own types.
+func FeatureOfType(number uint8) Features { return typeFeatures[number%datatype.Limit] }
+
+var typeFeatures = [datatype.Limit]Features{datatype.JSON: Documents, datatype.Bloom: Filters}
+
+// Absent returns the features of modules that a server of the dialect lacks, although it has some modules.
+// Valkey has modules with the same commands, but other filters and no merges.
+func (d Dialect) Absent(modules Features) Features {
+	if d == Valkey8 || d == Valkey9 {
+		return OfModules &^ (modules & Documents)
+	}
+	if modules&Documents != 0 {
+		modules |= DocumentMerges
+	}
+	return OfModules &^ modules
 }
 
 // String describes the first feature of the set, as a plural.
@@ -63,3 +93,14 @@ func (d Dialect) Has(f Features) bool { return f&d.Lacks() == 0 }
 
 // Lacks returns the features that a group cannot carry to a server of the dialect.
 func (d Dialect) Lacks() Features { return AllFeatures &^ dialectFeatures[d] }
+
+// ModuleError refuses a replica a key whose module it may lack.
+type ModuleError struct {
+	By      string // names the key
+	Feature Features
+}
+
+func (e ModuleError) Error() string {
+	return e.By + " cannot go to a replica that may lack " + e.Feature.String() +
+		": do without that, or use a Redis with the module and name that with CONFIG SET replica-modules"
+}

@@ -162,7 +162,7 @@ func hello(c *client, args [][]byte) {
 	out = resp.AppendBulkString(out, "role")
 	out = resp.AppendBulkString(out, role)
 	out = resp.AppendBulkString(out, "modules")
-	out = resp.AppendArray(out, 0)
+	out = c.server.admin.AppendModules(out)
 	if zone != "" {
 		out = resp.AppendStrings(out, "availability_zone", zone)
 	}

@@ -19,8 +19,7 @@ import (
 var absentFields = map[string]string{
 	"valkey_version":       "diskv is no Valkey, and tools would expect its files and modules",
 	"valkey_release_stage": "as valkey_version",
-	"module":               "Lua is built in, and there are no modules",
-	"engine_0 abi_version": "as module",
+	"engine_0 abi_version": "Lua is built in, and is no module",
 
 	"used_cpu_sys_main_thread":  "the event loop moves between threads; used_active_time_main_thread has its time",
 	"used_cpu_user_main_thread": "as used_cpu_sys_main_thread",

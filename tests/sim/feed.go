@@ -62,6 +62,7 @@ func (s *subscriber) poll() {
 	cursor, continues := from.Feed().Seek(s.position)
 	switch {
 	case continues:
+		s.store.RaiseLevel(max(from.Level(), s.store.Level()))
 		if n != s.source {
 			s.w.mark("feed continued at another member")
 		}
@@ -71,7 +72,7 @@ func (s *subscriber) poll() {
 	default:
 		s.w.mark("full copy for the feed")
 		s.store = kv.New()
-		s.store.RaiseLevel(release.Second)
+		s.store.RaiseLevel(from.Level())
 		if err := ingest.Read(rdbOf(from), ingest.Options{}, s); err != nil {
 			s.w.fail("the copy of member %d: %v", n.id, err)
 		}
@@ -140,6 +141,9 @@ func valuesOf(s *kv.Store) map[string]string {
 			slices.SortFunc(r.Value.Strings, bytes.Compare)
 		}
 		values[key] += string(bytes.Join(r.Value.Strings, []byte(" ")))
+		if r.Value.Module != nil {
+			values[key] += string(r.Value.Encode())
+		}
 		if r.Value.Stream != nil {
 			values[key] += fmt.Sprint(r.Value.Stream.Entries)
 		}

@@ -28,6 +28,9 @@ func (o *operation) step(v value) (bool, value) {
 	if o.key[0] == keyBank {
 		return o.bankStep(v)
 	}
+	if o.module == filter || o.module == document && !o.reads() {
+		return o.moduleStep(v)
+	}
 	known := o.ret != never
 	is := func(want []byte) bool { return !known || o.reply == string(want) }
 	var b [64]byte
@@ -181,7 +184,7 @@ func (w *world) checkMarkers(key string, ops []*operation) {
 			last = op
 		}
 	}
-	if last == nil || last.ret == never {
+	if last == nil || last.ret == never || last.module == filter {
 		return
 	}
 	_, text, _ := strings.Cut(last.reply, "\r\n")

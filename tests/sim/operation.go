@@ -41,7 +41,8 @@ type operation struct {
 	verb   verb
 	key    string
 	bag    bag.Kind // type of the key
-	field  bool     // a field of a hash has the value
+	module moduleType
+	field  bool // a field of a hash has the value
 	arg    string
 	ttl    time.Duration // for verbs with a time to live
 	date   int64         // for verbPutUntil, in ns
@@ -111,6 +112,9 @@ func (o *operation) args(phase int) []string {
 func (o *operation) shortArgs(phase int) []string {
 	if o.words != nil {
 		return o.words
+	}
+	if o.module != noModule {
+		return o.moduleArgs()
 	}
 	if o.field {
 		return o.fieldArgs()
@@ -312,6 +316,7 @@ func (w *world) record(op *operation) {
 	op.number = len(w.history)
 	if op.key[0] == keyList {
 		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
+		w.chooseModule(op)
 	}
 	op.field = w.isField(op.key)
 	w.mayLengthen(op)

@@ -75,7 +75,8 @@ type Settings struct {
 
 	ForbiddenInScripts int64 // a bit for each command
 
-	Dialect     int64 // an rdb.Dialect, for DUMP and for readers that do not name theirs
-	FeedBacklog int64 // bytes of the feed that each member keeps
-	FeedLife    int64 // s without a replica after which the feed ends; 0: never
+	ReplicaModules int64 // a bit for each of datatype.Modules
+	Dialect        int64 // an rdb.Dialect, for DUMP and for readers that do not name theirs
+	FeedBacklog    int64 // bytes of the feed that each member keeps
+	FeedLife       int64 // s without a replica after which the feed ends; 0: never
 }

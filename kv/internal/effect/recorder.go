@@ -2,6 +2,7 @@ package effect
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"diskv/internal/backlog"
@@ -86,6 +87,9 @@ func (r *Recorder) Changed(db *keyspace.Database, old, next keyspace.Item) {
 	if r.shared = false; absent(it) {
 		it = old
 	}
+	if feature := rdb.FeatureOfType(uint8(it.Kind())); feature != 0 && !absent(next) {
+		r.Use(feature, func() string { return it.Describe(db.Number) })
+	}
 	switch {
 	case r.echoing && !r.changed:
 		r.changed, r.firstKey = true, it.Key()
@@ -117,6 +121,11 @@ func (r *Recorder) Echo(c *command.Call, run func(*command.Call), form command.E
 	}
 	for _, e := range expired {
 		r.command(e.db, "DEL", e.key)
+	}
+	if c.Spec.Flags&command.NotInValkey != 0 {
+		r.Use(rdb.DocumentMerges, func() string {
+			return fmt.Sprintf("%s of key %.200q in database %d", strings.ToUpper(c.Spec.Name), r.firstKey, c.DB.Number)
+		})
 	}
 	words := form(c, r.firstKey)
 	r.command(c.DB.Number, strings.ToUpper(string(words[0])), words[1:]...)

@@ -14,6 +14,7 @@ const (
 	TypeZSet   Type = datatype.ZSet
 	TypeStream Type = datatype.Stream
 	TypeJSON   Type = datatype.JSON
+	TypeBloom  Type = datatype.Bloom
 )
 
 // String returns the name of the type, or an empty string for an unknown type.

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/datatype"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/types/bloom"
 	"diskv/kv/internal/types/hash"
 	"diskv/kv/internal/types/json"
 	"diskv/kv/internal/types/list"
@@ -27,6 +28,7 @@ var byNumber = [datatype.Limit]value.Type{
 	datatype.ZSet:   zset.Type{},
 	datatype.Stream: stream.Type{},
 	datatype.JSON:   json.Type{},
+	datatype.Bloom:  bloom.Type{},
 }
 
 // Of returns the type with a number. Decoders refuse a number without a row, so an unknown one is our own fault.

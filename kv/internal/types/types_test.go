@@ -68,7 +68,7 @@ func TestCommandsAgreeWithTheRowOfTheirType(t *testing.T) {
 // examples has a command for each type that creates the key k.
 var examples = map[string]string{
 	"string": "SET k v", "hash": "HSET k f v", "list": "RPUSH k e", "set": "SADD k m", "zset": "ZADD k 1 m",
-	"stream": "XADD k 1 f v", "toy-tally": "TOY.ADD k a", "ReJSON-RL": "JSON.SET k $ [1]",
+	"stream": "XADD k 1 f v", "toy-tally": "TOY.ADD k a", "ReJSON-RL": "JSON.SET k $ [1]", "MBbloom--": "BF.ADD k a",
 }
 
 // A payload finds its type by name. If Dump and the row differ in that, no export of the type can be read again.

@@ -6,8 +6,8 @@
 // its row in package datatype. kv/internal/types/toy_test.go is a complete example. The tests beside it
 // ask for one command that creates such a value, and check that package and row agree.
 //
-// Two things need more than that. A command can block only on a list, a sorted set or a stream. And no
-// [rdb.Dialect] says which modules a Redis has, so the feed and a full copy send a new type to any replica.
+// Two things need more than that. A command can block only on a list, a sorted set or a stream. And a type
+// that not every Redis has needs its [rdb.FeatureOfType], or the feed and a full copy send it to any replica.
 package value
 
 import (

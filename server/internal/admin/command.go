@@ -52,7 +52,7 @@ func (s *Service) commandList(c Conn, args [][]byte) {
 		c.Fail(errSyntax)
 		return
 	case strings.EqualFold(string(args[3]), "MODULE"):
-		wanted = func(*kv.Spec, string) bool { return false } // diskv has no modules
+		wanted = func(spec *kv.Spec, _ string) bool { return ofModule(spec, string(args[4])) }
 	case strings.EqualFold(string(args[3]), "ACLCAT"):
 		category := "@" + strings.ToLower(string(args[4]))
 		wanted = func(spec *kv.Spec, _ string) bool { return slices.Contains(spec.Categories(), category) }

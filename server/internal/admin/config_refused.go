@@ -27,7 +27,7 @@ var refusedSettings = []setting{
 
 // refusedDirectives have the reason against the lines of a config file that are no settings.
 var refusedDirectives = map[string]string{
-	"loadmodule": "diskv has no modules: remove the line if no program needs their commands",
+	"loadmodule": "diskv loads no modules: remove the line; MODULE LIST names those that it has built in",
 	"replicaof":  sourceInFile,
 	"slaveof":    sourceInFile,
 	"sentinel":   "this is a file of Redis Sentinel, which a group does not need: give the file of the server, and see sentinel-listen",

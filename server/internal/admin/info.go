@@ -43,7 +43,7 @@ var infoSections = []struct {
 	{"Stats", (*Service).infoStats},
 	{"Replication", (*Service).infoReplication},
 	{"CPU", (*Service).infoCPU},
-	{"Modules", func(*Service, *strings.Builder, node.Status) {}},
+	{"Modules", (*Service).infoModules},
 	{"Commandstats", (*Service).infoCommandStats},
 	{"Errorstats", (*Service).infoErrorStats},
 	{"Latencystats", (*Service).infoLatencyStats},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/backlog"
+	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -92,7 +93,7 @@ func (h *Hub) catchUp(c Conn, w *Wishes) (refusal string) {
 
 // join adds the link to the hub, on the event loop. It returns an image unless the replica continues.
 func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
-	l.wishes.settle(s.Dialect())
+	l.wishes.settle(s.Dialect(), s.ReplicaModules())
 	continues := false
 	if !l.wishes.copyOnly {
 		move := s.Switchover()
@@ -133,6 +134,9 @@ func (l *Link) obstacleAfter(b *backlog.Backlog, offset int64) error {
 	if !found {
 		return nil
 	}
+	if use.Feature&rdb.OfModules != 0 {
+		return rdb.ModuleError{By: use.By, Feature: use.Feature}
+	}
 	return fmt.Errorf("%s cannot go to the dialect %v, which lacks %v: %s", use.By, l.wishes.copy.Dialect, use.Feature, dialectAdvice)
 }
 
@@ -143,7 +147,9 @@ const dialectAdvice = "do without that, or use a server that has it; if the repl
 func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 	var err error
 	if l.copy, err = image.RDB(l.wishes.copy); err != nil {
-		refusal = err.Error() + ": " + dialectAdvice
+		if refusal = err.Error(); !errors.As(err, new(rdb.ModuleError)) {
+			refusal += ": " + dialectAdvice
+		}
 		l.recordRefusal(refusal)
 		return "ERR " + refusal
 	}

@@ -100,9 +100,9 @@ func (w *Wishes) setFilter(parts string) (refusal string) {
 	return ""
 }
 
-// settle completes the options of the copy by the setting rdb-dialect. A server that names no dialect is at
-// most Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
-func (w *Wishes) settle(setting rdb.Dialect) {
+// settle completes the options of the copy by the settings rdb-dialect and replica-modules. A server that names no
+// dialect is at most Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
+func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features) {
 	o := &w.copy
 	if o.Dialect == rdb.AnyDialect || o.Dialect == rdb.Redis74 && setting == rdb.Redis86 {
 		o.Dialect = setting
@@ -112,6 +112,9 @@ func (w *Wishes) settle(setting rdb.Dialect) {
 	}
 	if o.Oldest = o.Dialect == rdb.AnyDialect; o.Oldest {
 		o.Dialect = rdb.Redis70
+	}
+	if !o.ForDiskv {
+		o.Absent = o.Dialect.Absent(modules)
 	}
 	if setting == rdb.Redis86 { // the feed has them, and would stop the link after each copy
 		o.Needed = rdb.Producers
@@ -123,7 +126,7 @@ func (w *Wishes) lacks() rdb.Features {
 	if w.copy.ForDiskv {
 		return 0
 	}
-	return w.copy.Dialect.Lacks()
+	return w.copy.Dialect.Lacks() | w.copy.Absent
 }
 
 // ip returns the address under which INFO shows the replica.

@@ -78,7 +78,7 @@ func (s *Summary) Add(r *rdb.Record, now int64) {
 	case v.Kind == rdb.KindList, v.Kind == rdb.KindSet, v.Kind == rdb.KindZSet:
 		s.addMembers(v)
 	case v.Kind == rdb.KindModule:
-		s.content = hash(v.Encode()) // whatever the compression of its strings
+		s.content = hashOfModule(v)
 	default:
 		panic(fmt.Sprintf("compare: a value of kind %d has no summary", v.Kind))
 	}

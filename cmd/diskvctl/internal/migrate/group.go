@@ -26,6 +26,7 @@ type notes struct {
 	Quorums  map[string]string `json:"quorums,omitempty"`  // the own values of the Sentinels, by address
 	Member   string            `json:"member,omitempty"`   // under which it follows the group
 	Dialect  string            `json:"dialect,omitempty"`  // the group's own rdb-dialect
+	Modules  string            `json:"modules,omitempty"`  // and its own replica-modules
 	Via      string            `json:"via,omitempty"`      // the operator's choice for Member
 }
 

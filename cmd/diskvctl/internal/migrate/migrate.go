@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/internal/datatype"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
 	"diskv/internal/switchover"
@@ -166,15 +167,31 @@ func (m *Move) warnOfFile(s *server, cause error) {
 	m.Warn("%s cannot rewrite its config file (%v), so a restart gives it the role of its start: change that yourself, or both sides may take writes", s.address, cause)
 }
 
-const dialectSetting = "rdb-dialect"
+const dialectSetting, modulesSetting = "rdb-dialect", "replica-modules"
 
 // setDialect tells the group what the server can load. Its handshake does not show that.
-func (m *Move) setDialect(ctx context.Context, server info) error {
-	dialect, err := rdb.DialectOf(server["redis_version"], server["valkey_version"])
+func (m *Move) setDialect(ctx context.Context, s *server, i info) error {
+	dialect, err := rdb.DialectOf(i["redis_version"], i["valkey_version"])
+	if err != nil {
+		return err
+	}
+	modules, err := s.ask("INFO", "modules")
 	if err == nil {
-		_, err = m.group.ask(ctx, "CONFIG", "SET", dialectSetting, dialect.String())
+		_, err = m.group.ask(ctx, "CONFIG", "SET", dialectSetting, dialect.String(), modulesSetting, sharedModules(string(modules.Str)))
 	}
 	return err
+}
+
+// sharedModules returns the modules in the text of INFO that diskv has too. Valkey's json takes the same documents.
+func sharedModules(text string) string {
+	var names []string
+	text = strings.ReplaceAll(text, "module:name=json,", "module:name=ReJSON,")
+	for _, m := range datatype.Modules {
+		if strings.Contains(text, "module:name="+m.Name+",") {
+			names = append(names, m.Name)
+		}
+	}
+	return strings.Join(names, " ")
 }
 
 // noteQuorums notes the own quorum of each Sentinel.
@@ -267,11 +284,11 @@ func (m *Move) release(ctx context.Context, old *server, all survey) error {
 // conclude leaves the phase Undoing or Restoring.
 func (m *Move) conclude(ctx context.Context) error {
 	g := m.group
-	if _, err := g.ask(ctx, "CONFIG", "SET", dialectSetting, g.notes.Dialect); err != nil {
+	if _, err := g.ask(ctx, "CONFIG", "SET", dialectSetting, g.notes.Dialect, modulesSetting, g.notes.Modules); err != nil {
 		return err
 	}
 	n := &g.notes
-	n.Server, n.Run, n.Settings, n.Member, n.Dialect = "", "", nil, "", ""
+	n.Server, n.Run, n.Settings, n.Member, n.Dialect, n.Modules = "", "", nil, "", "", ""
 	if g.Phase == switchover.Restoring {
 		return g.enter(ctx, switchover.Returned)
 	}

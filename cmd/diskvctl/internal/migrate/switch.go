@@ -78,7 +78,7 @@ func (m *Move) trySwitch(ctx context.Context) error {
 		return err
 	}
 	m.Say("the group has stored the settings of %s", old.address)
-	if err := m.setDialect(ctx, i); err != nil {
+	if err := m.setDialect(ctx, old, i); err != nil {
 		return err
 	}
 	if err := m.suspend(all); err != nil {
@@ -111,11 +111,11 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 	}
 	n.Server, n.Run = old.address, i["run_id"]
 	m.noteQuorums(all)
-	dialect, err := m.group.ask(ctx, "CONFIG", "GET", dialectSetting)
+	dialect, err := m.group.ask(ctx, "CONFIG", "GET", dialectSetting, modulesSetting)
 	if err != nil {
 		return err
 	}
-	n.Dialect = fieldsOf(dialect)[dialectSetting]
+	n.Dialect, n.Modules = fieldsOf(dialect)[dialectSetting], fieldsOf(dialect)[modulesSetting]
 	if err := m.awaitCurrent(ctx); err != nil {
 		return err
 	}
@@ -336,7 +336,7 @@ func (m *Move) point(ctx context.Context, old *server, i info) error {
 	if err != nil || !i.isPrimary() && i.primary() == g.notes.Member && sameLogin {
 		return err
 	}
-	if err := cmp.Or(m.setDialect(ctx, i), g.enter(ctx, switchover.Switched)); err != nil {
+	if err := cmp.Or(m.setDialect(ctx, old, i), g.enter(ctx, switchover.Switched)); err != nil {
 		return err
 	}
 	return m.change(old, append(configure(m.asReplica()), replicaOf(g.notes.Member), killClients)...)
