@@ -145,8 +145,8 @@ packages-test: deb ## follow docs/install.md in containers (needs the tools in d
 
 COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --out $(OUT) --dir $(CURDIR)
 
-bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv, Valkey and etcd under load, ROUNDS (5) times; PROFILES=dir
-	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+bench-compare: $(VALKEY_DIR) ## write docs/performance.md: diskv beside Valkey and etcd, ROUNDS (5) times; PARTS=valkey,zones,etcd, PROFILES=dir
+	$(COMPARE) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,110 +12,123 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"diskv/tests/bench/load/loop"
 	"diskv/tests/process"
 )
 
-// bench is a comparison in progress.
+// bench is a run in progress.
 type bench struct {
+	root     string // temporary directory of the run
+	origin   origin
+	settings settings
+	say      io.Writer
+
+	// Of the present part:
 	dir     string // directory for the programs and the data of the systems
 	systems []*system
-	say     io.Writer
-	results results
+	results *results // of a comparison under load
 }
 
-// compare runs the comparison in a temporary directory below parent. If profiles is not
-// empty, diskvd's profiles go to that directory. compare may return complete results
-// together with an error.
-func compare(ctx context.Context, s settings, parent, profiles string, say io.Writer) (_ *results, err error) {
-	parent, err = filepath.Abs(parent)
+// newBench creates a temporary directory below parent. The caller removes it.
+func newBench(ctx context.Context, s settings, parent string, say io.Writer) (_ *bench, err error) {
+	if parent, err = filepath.Abs(parent); err != nil {
+		return nil, err
+	}
+	b := &bench{settings: s, say: say}
+	if b.origin, err = thisOrigin(ctx, parent); err != nil {
+		return nil, err
+	}
+	b.root, err = os.MkdirTemp(parent, "bench-compare-")
+	return b, err
+}
+
+// prepare begins a part: it builds the programs into a new directory, and reads the peer's version.
+func (b *bench) prepare(ctx context.Context, peer string) (o origin, err error) {
+	b.printf("building the programs for diskv beside %s\n", peer)
+	if b.dir, err = os.MkdirTemp(b.root, ""); err != nil {
+		return o, err
+	}
+	diskvd, err := process.Binary()
+	if err != nil {
+		return o, err
+	}
+	if err := os.Symlink(diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
+		return o, err
+	}
+	program, before := "valkey-server", "v="
+	if peer == etcd {
+		program, before = "./etcd", "etcd Version:"
+		for name, pkg := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "load": "diskv/tests/bench/load"} {
+			if _, err := output(ctx, "", "go", "build", "-o", filepath.Join(b.dir, name), pkg); err != nil {
+				return o, err
+			}
+		}
+	}
+	text, err := output(ctx, b.dir, program, "--version")
+	if err != nil && peer == valkey {
+		err = fmt.Errorf("%w (conda-forge has valkey-server)", err)
+	}
+	_, after, _ := strings.Cut(text, before)
+	o = b.origin
+	o.Peer = peer + " " + append(strings.Fields(after), "unknown")[0]
+	return o, err
+}
+
+// start starts the systems of a part, and returns their command lines. The caller calls stop, also after an error.
+func (b *bench) start(ctx context.Context, systems ...*system) (lines []command, _ error) {
+	b.systems = systems
+	for _, s := range systems {
+		if err := s.start(ctx, b.dir); err != nil {
+			return nil, err
+		}
+		for _, p := range s.servers {
+			lines = append(lines, command{p.name, commandLine(p.line)})
+		}
+	}
+	return lines, nil
+}
+
+func (b *bench) stop() {
+	for _, s := range b.systems {
+		s.kill()
+	}
+}
+
+// compare puts diskv and a peer under the loads of that peer. If profiles is not empty, diskvd's
+// profiles go to that directory. compare may return complete results together with an error.
+func (b *bench) compare(ctx context.Context, peer, profiles string) (_ *results, err error) {
+	b.results = &results{Settings: b.settings}
+	if b.results.origin, err = b.prepare(ctx, peer); err != nil {
+		return nil, err
+	}
+	systems, err := newSystems(peer, profiles != "")
 	if err != nil {
 		return nil, err
 	}
-	b := &bench{say: say}
-	b.results.Settings, b.results.Date = s, time.Now().UTC().Format(time.DateOnly)
-	if b.results.Machine, err = thisMachine(parent); err != nil {
+	defer b.stop()
+	if b.results.Servers, err = b.start(ctx, systems...); err != nil {
 		return nil, err
 	}
-	if b.dir, err = os.MkdirTemp(parent, "bench-compare-"); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	if err := b.build(ctx); err != nil {
-		return nil, err
-	}
-	if b.systems, err = newSystems(profiles != ""); err != nil {
-		return nil, err
-	}
-	defer func() {
-		for _, s := range b.systems {
-			s.kill()
-		}
-	}()
-	for _, s := range b.systems {
-		if err := b.begin(ctx, s); err != nil {
+	if peer == etcd { // the loads beside Valkey write their own keys
+		if err := b.fill(ctx); err != nil {
 			return nil, err
 		}
 	}
-	for round := range s.Rounds {
-		if err := b.round(ctx, round); err != nil {
+	for round := range b.settings.Rounds {
+		if err := b.round(ctx, round, loadsOf(peer)); err != nil {
 			return nil, fmt.Errorf("round %d: %w", round+1, err)
 		}
 	}
-	if err := b.rest(ctx); err != nil {
-		return nil, err
-	}
-	if profiles != "" {
-		err = b.profiles(ctx, profiles)
-	}
-	return &b.results, err
-}
-
-// build builds the programs and reads their versions.
-func (b *bench) build(ctx context.Context) error {
-	b.printf("building diskvd, etcd and load\n")
-	diskvd, err := process.Binary()
-	if err != nil {
-		return err
-	}
-	if err := os.Symlink(diskvd, filepath.Join(b.dir, "diskvd")); err != nil {
-		return err
-	}
-	for name, pkg := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "load": "diskv/tests/bench/load"} {
-		if _, err := output(ctx, "", "go", "build", "-o", filepath.Join(b.dir, name), pkg); err != nil {
-			return err
+	if peer == valkey {
+		if err := b.rest(ctx); err != nil {
+			return nil, err
 		}
 	}
-	commit, err := output(ctx, "", "git", "describe", "--always", "--dirty")
-	if err != nil {
-		commit = "unknown"
+	if profiles != "" {
+		err = b.profiles(ctx, profiles, loadsOf(peer))
 	}
-	compiler, err := output(ctx, "", "go", "env", "GOVERSION")
-	if err != nil {
-		return err
-	}
-	e, err := output(ctx, b.dir, "./etcd", "--version")
-	if err != nil {
-		return err
-	}
-	r, err := output(ctx, b.dir, "valkey-server", "--version")
-	if err != nil {
-		return fmt.Errorf("%w (conda-forge has valkey-server)", err)
-	}
-	number := func(text, before string) string {
-		_, after, _ := strings.Cut(text, before)
-		word, _, _ := strings.Cut(strings.TrimSpace(after)+" ", " ")
-		word, _, _ = strings.Cut(word, "\n")
-		return word
-	}
-	b.results.Versions = []version{
-		{diskv, "commit " + commit + ", built with " + compiler},
-		{valkey, number(r, "v=")},
-		{etcd, number(e, "etcd Version:") + ", built with " + compiler},
-	}
-	return nil
+	return b.results, err
 }
 
 // output runs a command and returns its output.
@@ -131,19 +143,15 @@ func output(ctx context.Context, dir string, line ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// begin starts a system, and sets every key of the load program.
-func (b *bench) begin(ctx context.Context, s *system) error {
-	if err := s.start(ctx, b.dir); err != nil {
-		return err
+// fill sets every key of the load program in each system.
+func (b *bench) fill(ctx context.Context) error {
+	for _, s := range b.systems {
+		r, err := b.load(ctx, s, "--fill", "--clients", "256")
+		if err != nil {
+			return err
+		}
+		b.printf("%-6s has %d keys\n", s.name, r.Requests)
 	}
-	for _, p := range s.servers {
-		b.results.Servers = append(b.results.Servers, command{p.name, commandLine(p.line)})
-	}
-	r, err := b.load(ctx, s, "--fill", "--clients", "256")
-	if err != nil {
-		return err
-	}
-	b.printf("%-6s has %d keys\n", s.name, r.Requests)
 	return nil
 }
 
@@ -161,26 +169,26 @@ func (b *bench) load(ctx context.Context, s *system, args ...string) (loop.Repor
 }
 
 func (b *bench) loadLine(s *system, args []string) []string {
-	set := b.results.Settings
+	set := b.settings
 	return slices.Concat([]string{"./load"}, s.loadArgs, args, []string{
 		"--keys", strconv.Itoa(set.Keys), "--value-bytes", strconv.Itoa(set.ValueBytes), "--json",
 	})
 }
 
 // rotated rotates the order of the systems, so that each of them is first equally often.
-func rotated(names []string, turn int) []string {
+func rotated[T any](names []T, turn int) []T {
 	n := turn % len(names)
 	return slices.Concat(names[n:], names[:n])
 }
 
 // round runs every load on every system.
-func (b *bench) round(ctx context.Context, round int) error {
+func (b *bench) round(ctx context.Context, round int, loads []workload) error {
 	s, err := probe(b.dir)
 	if err != nil {
 		return err
 	}
 	b.results.Syncs = append(b.results.Syncs, s)
-	for i, w := range workloads {
+	for i, w := range loads {
 		for _, name := range rotated(w.systems(), round+i) {
 			if err := b.measure(ctx, round, w, name); err != nil {
 				return fmt.Errorf("%s on %s: %w", w.title, name, err)
@@ -193,7 +201,7 @@ func (b *bench) round(ctx context.Context, round int) error {
 // settle lets the systems finish the work of the previous load.
 func (b *bench) settle(ctx context.Context) error {
 	syscall.Sync() // no system pays for the writes of another
-	process.Sleep(ctx, b.results.Settings.Duration/10)
+	process.Sleep(ctx, b.settings.Duration/10)
 	return ctx.Err()
 }
 
@@ -204,7 +212,7 @@ func (b *bench) system(name string) *system {
 // run puts a system under a load.
 func (b *bench) run(ctx context.Context, w workload, s *system) (loop.Report, error) {
 	if w.command == nil {
-		return b.load(ctx, s, w.args(b.results.Settings)...)
+		return b.load(ctx, s, w.args(b.settings)...)
 	}
 	addr, err := s.target(w.follower && s.name == diskv)
 	if err != nil {
@@ -230,17 +238,17 @@ func (b *bench) measure(ctx context.Context, round int, w workload, name string)
 	after, err := s.processorTime()
 	m := measured{Round: round, Workload: w.title, System: name, Report: r, Processor: after - before, Lasted: r.Seconds}
 	if w.command == nil {
-		m.Lasted += b.results.Settings.Warmup.Seconds()
+		m.Lasted += b.settings.Warmup.Seconds()
 	}
 	b.results.Measured = append(b.results.Measured, m)
-	b.printf("round %d  %-24s %-6s %9.0f/s  p50 %7.0f  p99 %7.0f  processor %7.1f us  failed %d\n",
+	b.printf("round %d  %-24s %-15s %9.0f/s  p50 %7.0f  p99 %7.0f  processor %7.1f us  failed %d\n",
 		round+1, w.title, name, r.Throughput, r.Latency.P50, r.Latency.P99, cost(m), r.Failed())
 	return err
 }
 
 // rest measures the systems without a load. It first gives them time to return memory.
 func (b *bench) rest(ctx context.Context) error {
-	span := 2 * b.results.Settings.Duration
+	span := 2 * b.settings.Duration
 	b.results.Idle = make(map[string]float64)
 	for _, sign := range []float64{-1, 1} { // subtract the first reading from the second
 		if !process.Sleep(ctx, span) {
@@ -254,7 +262,7 @@ func (b *bench) rest(ctx context.Context) error {
 			b.results.Idle[s.name] += sign * t / span.Seconds()
 		}
 	}
-	for _, name := range []string{diskv, valkey} { // etcd has less data
+	for _, name := range []string{diskv, valkey} { // the other Valkey has less data
 		f, err := b.system(name).footprint(b.dir)
 		if err != nil {
 			return err

@@ -27,11 +27,11 @@ func (w workload) benchmarkLine(s settings, addr string) []string {
 
 // benchmark runs valkey-benchmark, which fails at the first error reply.
 func (b *bench) benchmark(ctx context.Context, w workload, addr string) (loop.Report, error) {
-	out, err := output(ctx, b.dir, w.benchmarkLine(b.results.Settings, addr)...)
+	out, err := output(ctx, b.dir, w.benchmarkLine(b.settings, addr)...)
 	if err != nil {
 		return loop.Report{}, err
 	}
-	return parseBenchmark(out, w.scaled(b.results.Settings))
+	return parseBenchmark(out, w.scaled(b.settings))
 }
 
 // parseBenchmark reads the last line of valkey-benchmark's table. Its first column repeats the

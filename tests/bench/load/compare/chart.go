@@ -19,10 +19,14 @@ const (
 
 // chart returns an SVG with a panel for each peer. A bar shows diskv's rate under one load as a
 // multiple of the peer's, and a line over it the range of the rounds.
-func (r *results) chart() []byte {
+func (n *numbers) chart() []byte {
 	var b strings.Builder
 	y := 12
 	for _, peer := range []string{valkey, etcd} {
+		r := map[string]*results{valkey: n.Valkey, etcd: n.Etcd}[peer]
+		if r == nil {
+			continue
+		}
 		loads, longest := r.beside(peer), 1.0
 		for _, w := range loads {
 			longest = max(longest, r.ratio(w.title, peer, throughput).High)
@@ -37,7 +41,7 @@ func (r *results) chart() []byte {
 			fmt.Fprintf(&b, `<text x="%d" y="%d" class="name">%s</text>`+"\n", barsFrom-8, middle+4, html.EscapeString(w.title))
 			fmt.Fprintf(&b, `<rect x="%d" y="%d" width="%.1f" height="%d" class="bar"/>`+"\n", barsFrom, y, at(s.Median)-barsFrom, barHeight)
 			fmt.Fprintf(&b, `<path d="M%.1f %dv8m0 -4H%.1fm0 -4v8" class="spread"/>`+"\n", at(s.Low), middle-4, at(s.High))
-			fmt.Fprintf(&b, `<text x="%d" y="%d" class="name">%s</text>`+"\n", chartWidth-12, middle+4, times(s.Median))
+			fmt.Fprintf(&b, `<text x="%d" y="%d" class="name">%s</text>`+"\n", chartWidth-12, middle+4, s.times())
 			y += barStep
 		}
 		y += panelGap

@@ -72,6 +72,7 @@ func TestWrongFlagsAreReported(t *testing.T) {
 	for want, args := range map[string][]string{
 		"no --out":              nil,
 		"--rounds":              {"--out", "x", "--rounds", "0"},
+		`no part "redis"`:       {"--out", "x", "--parts", "zones,redis"},
 		`unexpected argument`:   {"--out", "x", "y"},
 		"performance.json":      {"--out", t.TempDir(), "--render"},
 		"where a sync costs no": {"--out", t.TempDir(), "--dir", "/dev/shm"},

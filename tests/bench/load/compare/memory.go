@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"time"
 
 	"diskv/tests/process"
@@ -14,7 +14,7 @@ import (
 
 // memoryResults are the results of --memory.
 type memoryResults struct {
-	Date string      `json:"date"`
+	origin
 	Keys int         `json:"keys"`
 	Rows []memoryRow `json:"rows"`
 }
@@ -36,25 +36,26 @@ type residents struct {
 const restAfterWrites = 10 * time.Second
 
 // compareMemory loads each shape into a new diskvd and a new Valkey.
-func compareMemory(ctx context.Context, keys int, parent string, say io.Writer) (*memoryResults, error) {
-	diskvd, err := process.Binary()
+func (b *bench) compareMemory(ctx context.Context, keys int) (*memoryResults, error) {
+	o, err := b.prepare(ctx, valkey)
 	if err != nil {
 		return nil, err
 	}
+	diskvd := filepath.Join(b.dir, "diskvd")
 	addrs, err := process.FreePorts(1)
 	if err != nil {
 		return nil, err
 	}
-	addr, r := addrs[0], &memoryResults{Date: time.Now().UTC().Format(time.DateOnly), Keys: keys}
+	addr, r := addrs[0], &memoryResults{origin: o, Keys: keys}
 	for _, s := range shapes { // one at a time, because returning memory needs a free processor
 		row := memoryRow{Shape: s.title}
-		if row.Diskv, err = s.measure(ctx, keys, parent, single(diskv, addr, diskvd, "--dir", "data", "--listen", addr)); err != nil {
+		if row.Diskv, err = s.measure(ctx, keys, b.dir, single(diskv, addr, diskvd, "--dir", "data", "--listen", addr)); err != nil {
 			return nil, err
 		}
-		if row.Valkey, err = s.measure(ctx, keys, parent, single(valkey, addr, valkeyLine("data", addr)...)); err != nil {
+		if row.Valkey, err = s.measure(ctx, keys, b.dir, single(valkey, addr, valkeyLine("data", addr)...)); err != nil {
 			return nil, err
 		}
-		_, _ = fmt.Fprintf(say, "%+v\n", row)
+		b.printf("%+v\n", row)
 		r.Rows = append(r.Rows, row)
 	}
 	return r, nil

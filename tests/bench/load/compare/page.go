@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"text/template"
 )
@@ -15,19 +14,27 @@ import (
 var pageText string
 
 var pageTemplate = template.Must(template.New(pageFile).Funcs(template.FuncMap{
-	"count":   func(n int) string { return count(float64(n)) },
-	"mib":     mib,
-	"percent": func(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) },
+	"count":    func(n int) string { return count(float64(n)) },
+	"rate":     func(n int) string { return rounded(float64(n)) },
+	"bytes":    func(n int64) string { return rounded(float64(n)) },
+	"rounded":  rounded,
+	"mib":      mib,
+	"percent":  func(share float64) string { return rounded(100*share) + "%" },
+	"rows":     (*results).rows,
+	"everysec": func(r *results) []row { return r.rows(everysec) },
+	"mean":     func(r *results) string { return r.meanRatio(valkey).times() },
+	"failures": (*results).failures,
+	"syncs":    (*results).syncTimes,
+	"places":   (*zoneResults).rows,
+	"zoneMean": func(z *zoneResults) string { return z.ratio().timesWithRange() },
+	"machines": (*numbers).machines,
 }).Parse(pageText))
 
-// pageData has the data of the template besides the results.
-type pageData struct {
-	*results
-	Valkey, Etcd []row
-	Mean         string // of the ratios to Valkey
-	Failures     string
-	SyncP50      string
-	SyncP99      string
+// page returns the page.
+func (n *numbers) page() ([]byte, error) {
+	var b bytes.Buffer
+	err := pageTemplate.Execute(&b, n)
+	return b.Bytes(), err
 }
 
 // row compares diskv with its peer under one load.
@@ -37,33 +44,61 @@ type row struct {
 	Diskv, Peer       cells
 }
 
-type cells struct{ Rate, P50, P99, Cost string }
-
-// page returns the page.
-func (r *results) page() ([]byte, error) {
-	d := pageData{results: r, Valkey: r.rows(valkey), Etcd: r.rows(etcd), Mean: times(r.meanRatio(valkey)), Failures: r.failures()}
-	var middles, tails []float64
-	for _, s := range r.Syncs {
-		middles, tails = append(middles, s.P50), append(tails, s.P99)
-	}
-	d.SyncP50, d.SyncP99 = bracketed(spreadOf(middles), microseconds), bracketed(spreadOf(tails), microseconds)
-	var b bytes.Buffer
-	if err := pageTemplate.Execute(&b, d); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), nil
-}
+type cells struct{ Rate, Cost string }
 
 func (r *results) rows(peer string) []row {
 	var rows []row
 	for _, w := range r.beside(peer) {
 		of := func(system string) cells {
-			median := func(f figure) float64 { return r.figure(w.title, system, f).Median }
-			return cells{count(median(throughput)), microseconds(median(p50)), microseconds(median(p99)), microseconds(median(cost))}
+			median := func(f figure) string { return rounded(r.figure(w.title, system, f).Median) }
+			return cells{median(throughput), median(cost)}
 		}
-		rows = append(rows, row{w.title, bracketed(r.ratio(w.title, peer, throughput), times), w.clients, w.pipeline, of(diskv), of(peer)})
+		rows = append(rows, row{w.title, r.ratio(w.title, peer, throughput).timesWithRange(), w.clients, w.pipeline, of(diskv), of(peer)})
 	}
 	return rows
+}
+
+// syncTimes describes the latency of the disk before the rounds.
+func (r *results) syncTimes() string {
+	var middles, tails []float64
+	for _, s := range r.Syncs {
+		middles, tails = append(middles, s.P50), append(tails, s.P99)
+	}
+	return fmt.Sprintf("%s µs (p99: %s)", rounded(spreadOf(middles).Median), rounded(spreadOf(tails).Median))
+}
+
+// machines describes the machine of the parts. If they differ, it names the parts of each.
+func (n *numbers) machines() string {
+	var texts []string
+	parts := make(map[string][]string)
+	add := func(part string, m machine) {
+		if m == (machine{}) {
+			return
+		}
+		text := fmt.Sprintf("%d cores (%s), %s GiB, Linux %s, %s", m.Cores, m.Processor, rounded(float64(m.Memory)/(1<<30)), m.Kernel, m.FileSystem)
+		if parts[text] = append(parts[text], part); len(parts[text]) == 1 {
+			texts = append(texts, text)
+		}
+	}
+	if n.Valkey != nil {
+		add(valkey, n.Valkey.Machine)
+	}
+	if n.Zones != nil {
+		add("zones", n.Zones.Machine)
+	}
+	if n.Etcd != nil {
+		add(etcd, n.Etcd.Machine)
+	}
+	if n.PerKey != nil {
+		add("memory", n.PerKey.Machine)
+	}
+	if n.Restart != nil {
+		add("restart", n.Restart.Machine)
+	}
+	for i := 0; i < len(texts) && len(texts) > 1; i++ {
+		texts[i] += " for " + strings.Join(parts[texts[i]], ", ")
+	}
+	return strings.Join(texts, "; ")
 }
 
 // failures lists the failed requests and the missing keys.
@@ -90,49 +125,4 @@ func (r *results) failures() string {
 		return "No request failed."
 	}
 	return "**Failed requests**, which are not in the figures: " + strings.Join(list, "; ") + "."
-}
-
-// bracketed formats a spread.
-func bracketed(s spread, format func(float64) string) string {
-	if s.Low == s.High {
-		return format(s.Median)
-	}
-	return fmt.Sprintf("%s (%s)", format(s.Median), between(s, format))
-}
-
-// between formats the ends of a spread.
-func between(s spread, format func(float64) string) string {
-	return format(s.Low) + " to " + format(s.High)
-}
-
-// count formats a number with commas and without a fraction.
-func count(x float64) string {
-	digits := strconv.FormatFloat(x, 'f', 0, 64)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
-
-// times formats a ratio.
-func times(x float64) string { return fmt.Sprintf("%.2f×", x) }
-
-// microseconds formats a duration.
-func microseconds(us float64) string {
-	switch {
-	case us < 10:
-		return fmt.Sprintf("%.1f µs", us)
-	case us < 1000:
-		return fmt.Sprintf("%.0f µs", us)
-	case us < 10_000:
-		return fmt.Sprintf("%.2f ms", us/1000)
-	}
-	return fmt.Sprintf("%.1f ms", us/1000)
-}
-
-func mib(bytes int64) string {
-	if bytes < 100<<20 {
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	}
-	return count(float64(bytes)/(1<<20)) + " MiB"
 }

@@ -16,23 +16,26 @@ import (
 
 func TestPageIsMadeFromTheNumbers(t *testing.T) {
 	dir := t.TempDir()
-	r := example()
+	r := exampleNumbers()
 	require.NoError(t, r.write(dir))
 	page, err := os.ReadFile(filepath.Join(dir, pageFile))
 	require.NoError(t, err)
 	for _, want := range []string{
 		"# Performance\n",
-		"Measured on 2026-01-02",
-		"diskv reaches **0.67×** of Valkey's rate",
-		"| SET, 1 client | 1 × 1 | 40,000 / 60,000 | 0.67× | 75 µs / 50 µs | 25 µs / 17 µs |\n",
-		"| write, 1 client | 40,000 / 8,000 | 5.00× | 25 µs / 125 µs | 75 µs / 375 µs | 25 µs / 125 µs |\n",
-		"| diskv | 300 MiB | 310 MiB | 50.0 MiB | 1.5 % |\n| Valkey |",
-		"| string | 1 / 4 | 2 / 5 | 3 / 6 |\n",
+		"2026-01-02, commit abc, Valkey 9.1.0",
+		"2025-03-04:",
+		"diskv reaches **0.7×** of Valkey's rate",
+		"| SET, 1 client | 1×1 | 40,000 / 60,000 | 0.7× | 25 / 17 |\n",
+		"`appendfsync everysec` | 64×1 | 40,000 / 100,000 | 0.4× | 25 / 10 |\n",
+		"| write, 1 client | 40,000 / 8,000 | 5.0× | 25 / 120 |\n",
+		"| diskv | 300 | 310 | 50 | 1.5% |\n| Valkey |",
+		"| diskv, at a follower | 4.0 | 2.0 |\n",
+		"**0.10× (0.09–0.11)**",
+		"| string | 11 / 44 | 22 / 55 | 330 / 670 |\n",
 		"| diskv | 5,000 | 1.2 s |\n",
-		"2 cores (Example), 8,192 MiB of memory, Linux 6.1, ext4.",
-		"110 µs (100 µs to 200 µs) (p50)",
+		"2 cores (Example), 8.0 GiB, Linux 6.1, ext4.",
+		"110 µs (p99: 210)",
 		"warms up for 2s and measures for 10s",
-		"    valkey-server --port 1 --save ''\n",
 		"No request failed.",
 	} {
 		require.Contains(t, string(page), want)
@@ -40,7 +43,7 @@ func TestPageIsMadeFromTheNumbers(t *testing.T) {
 	require.NotContains(t, string(page), "<no value>")
 
 	// The numbers alone suffice to recreate the page.
-	read, err := readResults(dir)
+	read, err := readNumbers(dir)
 	require.NoError(t, err)
 	require.Equal(t, r, read)
 	require.NoError(t, os.Remove(filepath.Join(dir, pageFile)))
@@ -58,7 +61,7 @@ func TestFailuresAreOnThePage(t *testing.T) {
 			m.Report.Missing = 1
 		}
 	}
-	page, err := r.page()
+	page, err := (&numbers{Etcd: r}).page()
 	require.NoError(t, err)
 	require.Contains(t, string(page), "read, 256 clients, etcd: Unavailable 6 times; read, 256 clients, etcd: 3 keys were not there.")
 	require.NotContains(t, string(page), "No request failed")
@@ -67,15 +70,49 @@ func TestFailuresAreOnThePage(t *testing.T) {
 func TestPageOfOneRoundOfSomeLoads(t *testing.T) {
 	r := example()
 	r.Measured, r.Syncs = r.Measured[:2], r.Syncs[:1]
-	page, err := r.page()
+	page, err := (&numbers{Valkey: r}).page()
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| 40,000 / 60,000 | 0.67× |", "one number has no ends")
+	require.Contains(t, string(page), "| 40,000 / 60,000 | 0.7× |", "one number has no ends")
 	require.NotContains(t, string(page), "| HSET |")
 	require.NotContains(t, string(page), "NaN")
+	for _, unmeasured := range []string{"everysec", "## Three zones", "## Beside etcd", "## Memory per key"} {
+		require.NotContains(t, string(page), unmeasured)
+	}
+}
+
+func TestPageOfTheManualIsUpToDate(t *testing.T) {
+	const docs = "../../../../docs"
+	n, err := readNumbers(docs)
+	require.NoError(t, err)
+	want, err := n.page()
+	require.NoError(t, err)
+	got, err := os.ReadFile(filepath.Join(docs, pageFile))
+	require.NoError(t, err)
+	require.Equal(t, string(want), string(got), "edit the template, and run compare with --render")
+}
+
+func TestPartsOfOtherMachinesAreNamed(t *testing.T) {
+	n := exampleNumbers()
+	n.Etcd.Machine.Cores = 4
+	require.Equal(t, "2 cores (Example), 8.0 GiB, Linux 6.1, ext4 for Valkey, zones, restart; 4 cores (Example), 8.0 GiB, Linux 6.1, ext4 for etcd", n.machines())
+}
+
+func TestFailedPartKeepsItsNumbers(t *testing.T) {
+	n := exampleNumbers()
+	require.ErrorIs(t, replace(&n.Zones)(nil, io.EOF), io.EOF)
+	require.Equal(t, exampleNumbers(), n)
+	require.NoError(t, replace(&n.Zones)(&zoneResults{Rounds: 9}, nil))
+	require.Equal(t, 9, n.Zones.Rounds)
+}
+
+func TestUnknownNumbersAreNotOverwritten(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, numbersFile), []byte(`{"other":1}`), 0o600))
+	require.ErrorContains(t, run(t.Context(), []string{"--out", dir}, io.Discard), `unknown field "other"`)
 }
 
 func TestChartHasABarForEachFigure(t *testing.T) {
-	in := xml.NewDecoder(bytes.NewReader(example().chart()))
+	in := xml.NewDecoder(bytes.NewReader(exampleNumbers().chart()))
 	bars := 0
 	for {
 		token, err := in.Token()
@@ -88,10 +125,10 @@ func TestChartHasABarForEachFigure(t *testing.T) {
 		}
 	}
 	require.Equal(t, 1+len(workloads), bars, "and the background")
-	chart := string(example().chart())
+	chart := string(exampleNumbers().chart())
 	require.Contains(t, chart, `width="340.0"`, "two thirds of Valkey's line, which ends its panel")
 	require.Contains(t, chart, `width="510.0"`, "the longest bar fills the panel of etcd")
-	require.Contains(t, chart, ">5.00×<")
+	require.Contains(t, chart, ">5.0×<")
 }
 
 func TestNumbersForPeople(t *testing.T) {
@@ -99,12 +136,19 @@ func TestNumbersForPeople(t *testing.T) {
 	require.Equal(t, "999", count(999.4))
 	require.Equal(t, "1,000", count(999.6))
 	require.Equal(t, "1,234,567", count(1234567))
-	require.Equal(t, "0.42×", times(0.4167))
-	require.Equal(t, "523 µs", microseconds(523.4))
-	require.Equal(t, "1.52 ms", microseconds(1523))
-	require.Equal(t, "15.2 ms", microseconds(15230))
-	require.Equal(t, "1.5 MiB", mib(3<<19))
-	require.Equal(t, "2,048 MiB", mib(2<<30))
+	for x, want := range map[float64]string{0: "0", 0.1: "0.10", 0.0456: "0.046", 0.996: "1.0", 1.52: "1.5", 9.96: "10", 523.4: "520", 169_090: "170,000"} {
+		require.Equal(t, want, rounded(x))
+	}
+	for s, want := range map[spread]string{
+		{0.87, 0.86, 0.88}: "0.87× (0.86–0.88)",
+		{0.86, 0.68, 1.46}: "0.9× (0.7–1.5)",
+		{0.42, 0.42, 0.42}: "0.4×",
+		{0.04, 0.03, 0.2}:  "0.04× (0.03–0.2)",
+	} {
+		require.Equal(t, want, s.timesWithRange())
+	}
+	require.Equal(t, "1.5", mib(3<<19))
+	require.Equal(t, "2,000", mib(2<<30))
 	require.Equal(t, "redis-server --save '' 'a b'", commandLine([]string{"redis-server", "--save", "", "a b"}))
 }
 

@@ -15,13 +15,13 @@ import (
 
 // profiles repeats every load on diskv, without a measurement, and writes a processor
 // profile of each member to WORKLOAD-MEMBER.pprof.
-func (b *bench) profiles(ctx context.Context, dir string) error {
+func (b *bench) profiles(ctx context.Context, dir string, loads []workload) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	s := b.system(diskv)
-	seconds := max(1, int(b.results.Settings.Duration/time.Second))
-	for _, w := range workloads {
+	seconds := max(1, int(b.settings.Duration/time.Second))
+	for _, w := range loads {
 		if err := b.settle(ctx); err != nil {
 			return err
 		}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -14,7 +14,7 @@ import (
 
 // restartResults are the results of --restart.
 type restartResults struct {
-	Date string       `json:"date"`
+	origin
 	Keys int          `json:"keys"`
 	Rows []restartRow `json:"rows"`
 }
@@ -26,25 +26,26 @@ type restartRow struct {
 }
 
 // compareRestarts loads a single diskvd and a single Valkey, kills them, and starts them again.
-func compareRestarts(ctx context.Context, keys int, parent string, say io.Writer) (*restartResults, error) {
-	diskvd, err := process.Binary()
+func (b *bench) compareRestarts(ctx context.Context, keys int) (*restartResults, error) {
+	o, err := b.prepare(ctx, valkey)
 	if err != nil {
 		return nil, err
 	}
+	diskvd := filepath.Join(b.dir, "diskvd")
 	a, err := process.FreePorts(2)
 	if err != nil {
 		return nil, err
 	}
-	r := &restartResults{Date: time.Now().UTC().Format(time.DateOnly), Keys: keys}
+	r := &restartResults{origin: o, Keys: keys}
 	for _, s := range []*system{
 		single(diskv, a[0], diskvd, "--dir", "data", "--listen", a[0]),
-		single(valkey, a[1], slices.Concat(valkeyLine("data", a[1]), durable)...),
+		single(valkey, a[1], slices.Concat(valkeyLine("data", a[1]), appendOnly("always"))...),
 	} {
-		row, err := s.loadAndRestart(ctx, keys, parent)
+		row, err := s.loadAndRestart(ctx, keys, b.dir)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
-		_, _ = fmt.Fprintf(say, "%+v\n", row)
+		b.printf("%+v\n", row)
 		r.Rows = append(r.Rows, row)
 	}
 	return r, nil

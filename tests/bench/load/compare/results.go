@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -8,24 +9,17 @@ import (
 	"diskv/tests/bench/load/loop"
 )
 
-// results are the results of a comparison. docs/performance.json contains them, and the
-// page and the chart come from them.
+// results are the results of a comparison with one peer under load.
 type results struct {
-	Date     string    `json:"date"`
-	Machine  machine   `json:"machine"`
-	Versions []version `json:"versions"`
+	origin
 	Settings settings  `json:"settings"`
 	Servers  []command `json:"servers"`
 
 	Syncs      []syncs     `json:"syncs"` // latencies of the disk before each round
 	Measured   []measured  `json:"measured"`
-	Footprints []footprint `json:"footprints"`
+	Footprints []footprint `json:"footprints,omitempty"`
 
-	Idle map[string]float64 `json:"idle_cores"` // by system, after the last round
-
-	// Each of these comes from a run of its own.
-	PerKey  *memoryResults  `json:"per_key,omitempty"`
-	Restart *restartResults `json:"restart,omitempty"`
+	Idle map[string]float64 `json:"idle_cores,omitempty"` // by system, after the last round
 }
 
 // settings are the parameters of all rounds.
@@ -36,12 +30,6 @@ type settings struct {
 	Warmup     time.Duration `json:"warmup_ns"`
 	Keys       int           `json:"keys"`
 	ValueBytes int           `json:"value_bytes"`
-}
-
-// version is the version of a system.
-type version struct {
-	System  string `json:"system"`
-	Version string `json:"version"`
 }
 
 // command is a command line in the directory of the bench.
@@ -64,8 +52,6 @@ type measured struct {
 type figure func(m measured) float64
 
 func throughput(m measured) float64 { return m.Report.Throughput }
-func p50(m measured) float64        { return m.Report.Latency.P50 }
-func p99(m measured) float64        { return m.Report.Latency.P99 }
 
 // cost is the processor time of all processes of the system for a request, in microseconds.
 func cost(m measured) float64 { return 1e6 * m.Processor / m.Lasted / m.Report.Throughput }
@@ -104,31 +90,40 @@ func (r *results) figure(workload, system string, f figure) spread {
 	return spreadOf(xs)
 }
 
-// ratio returns the spread of the ratios between a figure of diskv and that of another
-// system. Each ratio compares the same round, so a slow machine affects both systems.
-func (r *results) ratio(workload, other string, f figure) spread {
-	var xs []float64
+// ratios returns, by round, a figure of diskv as a multiple of that of another system.
+// Each ratio compares the same round, so a slow machine affects both systems.
+func (r *results) ratios(workload, other string, f figure) map[int]float64 {
+	xs := make(map[int]float64)
 	others := r.of(workload, other)
 	for _, m := range r.of(workload, diskv) {
 		i := slices.IndexFunc(others, func(o measured) bool { return o.Round == m.Round })
 		if i >= 0 && f(others[i]) > 0 {
-			xs = append(xs, f(m)/f(others[i]))
+			xs[m.Round] = f(m) / f(others[i])
 		}
 	}
-	return spreadOf(xs)
+	return xs
 }
 
-// meanRatio returns the geometric mean of diskv's rates as multiples of those of a peer.
-func (r *results) meanRatio(peer string) float64 {
-	sum, n := 0.0, 0.0
+// ratio returns the spread of those ratios.
+func (r *results) ratio(workload, other string, f figure) spread {
+	return spreadOf(slices.Collect(maps.Values(r.ratios(workload, other, f))))
+}
+
+// meanRatio returns the spread over the rounds of the geometric mean of diskv's rates, as
+// multiples of those of a peer.
+func (r *results) meanRatio(peer string) spread {
+	sums, loads := make(map[int]float64), make(map[int]float64)
 	for _, w := range r.beside(peer) {
-		sum += math.Log(r.ratio(w.title, peer, throughput).Median)
-		n++
+		for round, x := range r.ratios(w.title, peer, throughput) {
+			sums[round] += math.Log(x)
+			loads[round]++
+		}
 	}
-	if n == 0 {
-		return 0
+	var means []float64
+	for round, sum := range sums {
+		means = append(means, math.Exp(sum/loads[round]))
 	}
-	return math.Exp(sum / n)
+	return spreadOf(means)
 }
 
 // beside returns the workloads that were measured on diskv and on a peer.

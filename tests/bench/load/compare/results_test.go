@@ -8,26 +8,34 @@ import (
 	"diskv/tests/bench/load/loop"
 )
 
+var exampleOrigin = origin{
+	Date: "2026-01-02", Commit: "abc", Peer: "Valkey 9.1.0",
+	Machine: machine{Cores: 2, Processor: "Example", Memory: 8 << 30, Kernel: "6.1", FileSystem: "ext4"},
+}
+
+// exampleNumbers returns numbers with all parts.
+func exampleNumbers() *numbers {
+	return &numbers{
+		Valkey: example(), Etcd: example(), Zones: exampleZones(),
+		PerKey:  &memoryResults{origin{Date: "2025-03-04"}, 10, []memoryRow{{"string", residents{11, 22, 333}, residents{44, 55, 666}}}},
+		Restart: &restartResults{exampleOrigin, 10, []restartRow{{diskv, 5040, 1.24}}},
+	}
+}
+
 // example returns results of three rounds. In the second round everything takes twice as
 // long, as on a busy machine.
 func example() *results {
 	r := &results{
-		Date: "2026-01-02",
-		Machine: machine{
-			Cores: 2, Processor: "Example", Memory: 8 << 30, Kernel: "6.1", FileSystem: "ext4",
-		},
-		Versions: []version{{diskv, "commit abc"}, {etcd, "3.7.3"}, {valkey, "9.1.0"}},
+		origin:   exampleOrigin,
 		Settings: settings{Rounds: 3, Duration: 10e9, Warmup: 2e9, Keys: 100_000, ValueBytes: 100},
 		Servers:  []command{{"valkey-0", "valkey-server --port 1 --save ''"}},
 		Idle:     map[string]float64{diskv: 0.015, valkey: 0.006},
-		PerKey:   &memoryResults{Keys: 10, Rows: []memoryRow{{"string", residents{1, 2, 3}, residents{4, 5, 6}}}},
-		Restart:  &restartResults{Keys: 10, Rows: []restartRow{{diskv, 5000, 1.25}}},
 		Syncs:    []syncs{{100, 200}, {200, 400}, {110, 210}},
 		Footprints: []footprint{
 			{diskv, 300 << 20, 310 << 20, 50 << 20}, {valkey, 20 << 20, 21 << 20, 30 << 20},
 		},
 	}
-	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000}
+	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000, everysec: 100_000}
 	for round, slow := range []float64{1, 2, 1} {
 		for _, w := range workloads {
 			for _, name := range w.systems() {
@@ -60,7 +68,7 @@ func TestRatiosAreOfOneRound(t *testing.T) {
 	require.Equal(t, spread{40_000, 20_000, 40_000}, r.figure("write, 256 clients", diskv, throughput))
 	// The slow round affected both systems.
 	require.Equal(t, spread{5, 5, 5}, r.ratio("write, 256 clients", etcd, throughput))
-	require.Equal(t, spread{0.2, 0.2, 0.2}, r.ratio("write, 256 clients", etcd, p50))
+	require.InDelta(t, 0.2, r.ratio("write, 256 clients", etcd, cost).High, 1e-9)
 
 	require.Equal(t, spread{}, r.ratio("SET piped", etcd, throughput), "etcd has none")
 	for i := range r.Measured {
@@ -73,13 +81,13 @@ func TestRatiosAreOfOneRound(t *testing.T) {
 
 func TestMeanIsGeometric(t *testing.T) {
 	r := example()
-	require.InDelta(t, 5, r.meanRatio(etcd), 1e-9)
+	require.InDelta(t, 5, r.meanRatio(etcd).Median, 1e-9)
 	for i := range r.Measured {
 		if m := &r.Measured[i]; m.Workload == "write, 1 client" && m.System == diskv {
 			m.Report.Throughput *= 8
 		}
 	}
-	require.InDelta(t, 10, r.meanRatio(etcd), 1e-9, "one of three loads is eight times as fast")
+	require.InDelta(t, 10, r.meanRatio(etcd).Median, 1e-9, "one of three loads is eight times as fast")
 	require.Zero(t, new(results).meanRatio(etcd))
 }
 

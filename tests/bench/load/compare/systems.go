@@ -22,6 +22,8 @@ const (
 	diskv  = "diskv"
 	valkey = "Valkey"
 	etcd   = "etcd"
+
+	everysec = "Valkey everysec" // it syncs once a second
 )
 
 // members is the number of processes of each system.
@@ -44,28 +46,33 @@ type server struct {
 	ready func() error
 }
 
-// newSystems chooses the addresses. It starts no process. profiles enables the profiles of
-// diskv.
-func newSystems(profiles bool) ([]*system, error) {
-	a, err := process.FreePorts(5 * members)
+// newSystems chooses the addresses of diskv and of a peer. It starts no process. profiles
+// enables the profiles of diskv.
+func newSystems(peer string, profiles bool) ([]*system, error) {
+	ports, err := process.FreePorts(4 * members)
 	if err != nil {
 		return nil, err
 	}
-	return []*system{
-		newDiskv(a[:members], a[members:2*members], profiles),
-		newEtcd(a[2*members:3*members], a[3*members:4*members]),
-		newValkey(a[4*members:]),
-	}, nil
+	a := slices.Collect(slices.Chunk(ports, members))
+	ours := newDiskv(a[0], a[0], a[1], profiles)
+	if peer == etcd {
+		return []*system{ours, newEtcd(a[2], a[3])}, nil
+	}
+	return []*system{ours, newValkey(valkey, "always", a[2]), newValkey(everysec, "everysec", a[3])}, nil
 }
 
-func newDiskv(addrs, web []string, profiles bool) *system {
-	peers := strings.Join(addrs, ",")
+// newDiskv returns a group whose members listen at addrs, and reach each other at public.
+func newDiskv(addrs, public, web []string, profiles bool) *system {
+	peers := strings.Join(public, ",")
 	s := &system{name: diskv, addrs: addrs, loadArgs: []string{"--addr", peers}}
 	for i := range addrs {
 		s.add(fmt.Sprintf("diskv-%d", i), answers("http://"+web[i]+"/readyz"), func(dir string) []string {
 			line := []string{
 				"./diskvd", "--dir", dir, "--listen", addrs[i], "--peers", peers, "--index", strconv.Itoa(i),
 				"--http", web[i], "--bootstrap",
+			}
+			if public[i] != addrs[i] {
+				line = append(line, "--advertise", public[i])
 			}
 			if profiles {
 				line = append(line, "--pprof")
@@ -98,16 +105,16 @@ func newEtcd(addrs, peers []string) *system {
 }
 
 // newValkey returns a primary with replicas at the other addresses.
-func newValkey(addrs []string) *system {
-	s := &system{name: valkey, addrs: addrs, loadArgs: []string{"--addr", addrs[0]}}
+func newValkey(name, appendfsync string, addrs []string) *system {
+	s := &system{name: name, addrs: addrs}
 	host, primary, _ := net.SplitHostPort(addrs[0])
 	for i, addr := range addrs {
 		ready, follow := accepts(addr), []string{"--repl-diskless-sync-delay", "0"}
 		if i > 0 {
 			ready, follow = reports(addr, "master_link_status:up"), []string{"--replicaof", host, primary}
 		}
-		s.add(fmt.Sprintf("valkey-%d", i), ready, func(dir string) []string {
-			return slices.Concat(valkeyLine(dir, addr), durable, follow)
+		s.add(fmt.Sprintf("valkey-%s-%d", appendfsync, i), ready, func(dir string) []string {
+			return slices.Concat(valkeyLine(dir, addr), appendOnly(appendfsync), follow)
 		})
 	}
 	return s
@@ -118,8 +125,10 @@ func valkeyLine(dir, addr string) []string {
 	return []string{"valkey-server", "--bind", host, "--port", port, "--dir", dir, "--save", ""}
 }
 
-// durable makes Valkey sync each write before it answers.
-var durable = []string{"--appendonly", "yes", "--appendfsync", "always"}
+// appendOnly makes Valkey log its writes. With "always" it syncs each before it answers.
+func appendOnly(appendfsync string) []string {
+	return []string{"--appendonly", "yes", "--appendfsync", appendfsync}
+}
 
 // single returns a system of one process, whose directory is "data".
 func single(name, addr string, line ...string) *system {
@@ -160,7 +169,7 @@ func plainCommand(ctx context.Context, dir string, line []string) *exec.Cmd {
 // start starts the processes and waits until they are ready.
 func (s *system) start(ctx context.Context, dir string) (err error) {
 	for _, p := range s.servers {
-		if s.name == valkey { // diskvd forms a group only in a directory that it has created
+		if s.name == valkey || s.name == everysec { // diskvd forms a group only in a directory that it has created
 			if err := os.MkdirAll(filepath.Join(dir, p.name), 0o700); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,6 +13,7 @@ type workload struct {
 	clients  int
 	pipeline int
 	follower bool // diskv's clients use a follower; Valkey's replicas take no writes
+	everysec bool // a Valkey that syncs once a second gets the load too
 
 	// Beside Valkey, valkey-benchmark sends a command a number of times.
 	requests int
@@ -45,7 +47,7 @@ var (
 var workloads = []workload{
 	repeat("SET, 1 client", 1, 1, 4000, setCommand...),
 	repeat("GET, 1 client", 1, 1, 8000, getCommand...),
-	repeat("SET, 64 clients", 64, 1, 60_000, setCommand...),
+	repeat("SET, 64 clients", 64, 1, 60_000, setCommand...).alsoEverysec(),
 	repeat("GET, 64 clients", 64, 1, 80_000, getCommand...),
 	repeat("SET at a follower", 64, 1, 40_000, setCommand...).atFollower(),
 	repeat("GET at a follower", 64, 1, 60_000, getCommand...).atFollower(),
@@ -77,7 +79,22 @@ func (w workload) atFollower() workload {
 	return w
 }
 
-func (w workload) systems() []string { return []string{diskv, w.peer} }
+func (w workload) alsoEverysec() workload {
+	w.everysec = true
+	return w
+}
+
+func (w workload) systems() []string {
+	if w.everysec {
+		return []string{diskv, w.peer, everysec}
+	}
+	return []string{diskv, w.peer}
+}
+
+// loadsOf returns the workloads beside a peer.
+func loadsOf(peer string) []workload {
+	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool { return w.peer != peer })
+}
 
 // args returns the arguments of the load program.
 func (w workload) args(s settings) []string {
