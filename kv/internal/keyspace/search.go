@@ -13,13 +13,22 @@ type node = btreenode.Node[Item]
 
 func (d *ShardData) tree() *btreenode.Tree[Item] { return btreenode.Of(&d.Items) }
 
+// probe returns the next item to compare among those from low to high, in a node of n items. Keys with
+// counters or times arrive in ascending order, and so do those of an image. The last item settles their search.
+func probe(low, high, n int, ascending bool) int {
+	if ascending && high == n {
+		return n - 1
+	}
+	return (low + high) >> 1
+}
+
 // find returns the node and the index of a key, or of its insertion into a leaf. The node is nil in a new tree.
 func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
 	for next := d.tree().Root(); next != nil; next = n.Child(index) {
 		n, index = next, 0
 		items := n.Items()
 		for high := len(items); index < high; {
-			middle := (index + high) >> 1
+			middle := probe(index, high, len(items), d.ascending)
 			switch order := piece.Compare(key, items[middle].Piece); {
 			case order < 0:
 				high = middle
@@ -47,6 +56,7 @@ func (d *ShardData) SetItem(it Item) (old Item, replaced bool) {
 	if found {
 		old = n.Items()[i]
 	}
+	d.ascending = n != nil && (i == len(n.Items()) || d.ascending && found && i == len(n.Items())-1)
 	if found && d.tree().Replace(n, i, it) || !found && n != nil && d.tree().Insert(n, i, it) {
 		return old, found
 	}
@@ -81,6 +91,8 @@ type Finder struct {
 	searches []search
 	open     []int32 // indexes of the unfinished searches
 	sum      int     // keeps the compiler from removing the loads
+	// ascending means that most keys of the last run were after all keys of their shards.
+	ascending bool
 }
 
 // search is the way to one key.
@@ -90,6 +102,7 @@ type search struct {
 	node      *node
 	items     []Item // of node
 	low, high int    // the key is in items[low:high], or in a child between them
+	middle    int    // the next item to compare
 }
 
 // Add notes a key, with the entry of its shard in a database.
@@ -123,21 +136,29 @@ func (f *Finder) Run(dst []Place) []Place {
 		f.searches[i].enter()
 	}
 	for len(open) > 0 {
-		f.sum += loadMiddles(f.searches, open)
+		f.sum += loadMiddles(f.searches, open, f.ascending)
 		open = step(f.searches, places, open)
 	}
 	f.sum += loadValues(places)
+	last := 0
+	for i := range places {
+		if !places[i].Found && places[i].above == (Item{}) {
+			last++
+		}
+	}
+	f.ascending = 4*last > 3*len(places)
 	f.Forget()
 	return dst
 }
 
 func (s *search) enter() { s.items, s.low, s.high = s.node.Items(), 0, len(s.node.Items()) }
 
-// loadMiddles loads the items that the next step compares.
-func loadMiddles(searches []search, open []int32) (sum int) {
+// loadMiddles chooses and loads the items that the next step compares.
+func loadMiddles(searches []search, open []int32, ascending bool) (sum int) {
 	for _, i := range open {
 		if s := &searches[i]; s.low < s.high {
-			sum += int(s.items[(s.low+s.high)>>1].Kind())
+			s.middle = probe(s.low, s.high, len(s.items), ascending)
+			sum += int(s.items[s.middle].Kind())
 		}
 	}
 	return sum
@@ -149,13 +170,12 @@ func step(searches []search, places []Place, open []int32) []int32 {
 	for _, i := range open {
 		s, p := &searches[i], &places[i]
 		if s.low < s.high {
-			middle := (s.low + s.high) >> 1
-			it := s.items[middle]
+			it := s.items[s.middle]
 			switch order := piece.Compare(s.key, it.Piece); {
 			case order < 0:
-				s.high, p.above = middle, it
+				s.high, p.above = s.middle, it
 			case order > 0:
-				s.low, p.Below = middle+1, it
+				s.low, p.Below = s.middle+1, it
 			default:
 				p.Below, p.Found = it, true
 				continue

@@ -25,6 +25,7 @@ func TestSearchesAgreeWithTheLibrary(t *testing.T) {
 
 	var f Finder
 	for i := 0; i < 81_000; i += 1 + i/600*2 {
+		f.ascending = i%3 == 0
 		for k := range shards {
 			f.Add(&shards[k], key(i))
 		}
@@ -34,6 +35,7 @@ func TestSearchesAgreeWithTheLibrary(t *testing.T) {
 			for _, asked := range []int{i, i + 1, 10 * i} {
 				var want Item
 				if d != nil {
+					d.ascending = i%5 == 0
 					want, _ = d.Items.Get(At(key(asked)))
 					it, found := d.get(key(asked))
 					require.True(t, it == want && found == (want != Item{}), "key %d of shard %d", asked, k)

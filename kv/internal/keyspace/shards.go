@@ -22,6 +22,7 @@ type ShardData struct {
 	Bytes      int64 // total size of the items
 	Earliest   int64 // ms: the first of Deadlines, as in the database's index; 0: not in the index
 	Generation uint64
+	ascending  bool // the last change was at the end of a leaf; see probe
 }
 
 // Read calls visit with all items in order, and reports whether it never returned false. It loads
