@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -146,8 +147,18 @@ func (r *reader) value(encoding Kind) Value {
 
 // distinct requires complete tuples of a width, whose first strings differ.
 func (d *decoding) distinct(strings [][]byte, width int) {
-	n := len(strings) / width
+	const fewStrings = 16 // are faster to compare than to hash
+	n, repeated := len(strings)/width, false
 	if !d.require(len(strings)%width == 0) || !d.spend(workDistinct*n) {
+		return
+	}
+	if n <= fewStrings {
+		for i := 0; i < len(strings) && d.spend(len(strings[i])); i += width {
+			for k := 0; k < i; k += width {
+				repeated = repeated || bytes.Equal(strings[k], strings[i])
+			}
+		}
+		d.require(!repeated)
 		return
 	}
 	seen := make(map[string]struct{}, n)
@@ -167,7 +178,11 @@ func push[T any](s []T, element T) []T {
 
 func (r *reader) plain(encoding Kind) Value {
 	v := Value{Kind: r.kind}
-	for range r.repeat(r.number(), r.elementWork) {
+	n := r.number()
+	if n > 0 { // the count is untrusted
+		v.Strings = make([][]byte, 0, 2*min(n, 16))
+	}
+	for range r.repeat(n, r.elementWork) {
 		v.Strings = r.gather(v.Strings, r.string())
 		if encoding == KindHash && r.spend(r.elementWork) {
 			v.Strings = r.gather(v.Strings, r.string())
