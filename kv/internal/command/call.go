@@ -99,6 +99,8 @@ type Call struct {
 	Sink func(part []byte)
 	// Estimates has the results of PFCOUNT in the present script.
 	Estimates hll.Estimates
+	// Scratch takes the key of one search in a collection.
+	Scratch [48]byte
 }
 
 // Demand describes the elements for which a blocking command waits.

@@ -81,12 +81,13 @@ func NameIn(entries *seq.Seq, e seq.Entry) []byte {
 	return e.Key
 }
 
-// find returns the entry of a name, or the index and key for its insertion.
+// find returns the entry of a name, or the index and key for its insertion. The key is valid until the
+// next search of the command.
 func (d *Dictionary) find(name []byte) (index int, e seq.Entry, found bool) {
 	e.Key = name
 	switch {
 	case d.Hashed():
-		e.Key = appendHashed(d.C, nil, name)
+		e.Key = appendHashed(d.C, d.C.Scratch[:0], name)
 		index, e.Value, found = d.Search(e.Key)
 	case d.Kind == keyspace.TypeSet && d.Entries.Form == SmallForm:
 		d.C.Spend(d.C.Prices().Seek)

@@ -123,7 +123,7 @@ func (z *SortedSet) Ranks(from, to int, reverse bool) iter.Seq[Scored] {
 // Get returns the score of a member.
 func (z *SortedSet) Get(member []byte) (score float64, found bool) {
 	if z.Hashed() {
-		if _, value, found := z.Search(z.indexKey(member)); found {
+		if _, value, found := z.Search(appendHashed(z.C, append(z.C.Scratch[:0], IndexPrefix...), member)); found {
 			return ReadScore(value), true
 		}
 		return 0, false
