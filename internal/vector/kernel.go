@@ -1,0 +1,27 @@
+//go:build amd64 || arm64
+
+package vector
+
+// productBlocks adds the products of all whole blocks to zero sums, and returns the size of these blocks.
+func productBlocks(s *sums, a, b []byte) (done int) {
+	if len(a) < blockBytes || !hasKernels {
+		return 0
+	}
+	productKernel(s, &a[0], &b[0], len(a)/blockBytes)
+	return len(a) / blockBytes * blockBytes
+}
+
+// squareBlocks is productBlocks for the squares of the differences.
+func squareBlocks(s *sums, a, b []byte) (done int) {
+	if len(a) < blockBytes || !hasKernels {
+		return 0
+	}
+	squareKernel(s, &a[0], &b[0], len(a)/blockBytes)
+	return len(a) / blockBytes * blockBytes
+}
+
+//go:noescape
+func productKernel(s *sums, a, b *byte, blocks int)
+
+//go:noescape
+func squareKernel(s *sums, a, b *byte, blocks int)
