@@ -20,7 +20,7 @@ import (
 
 // Begin starts the batch at slot. logTime, in ns, is the time at which its
 // commands execute. If it is before the time of the last batch, the last time
-// counts. Begin also removes some expired keys and sessions.
+// counts. Begin also removes some expired keys and sessions, and lets a new index read some keys.
 func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
 	s.stall.work = 0
@@ -32,6 +32,9 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.reap(reapPerBatch)
 	if s.feed.on() {
 		s.feed.beginCommands(s.feedFacts())
+	}
+	if s.indexes.Step() {
+		s.work += int64(s.indexes.Commit())
 	}
 }
 
@@ -228,6 +231,7 @@ func (s *Store) commit() {
 	if s.feed.on() {
 		s.commitFeed()
 	}
+	s.work += int64(s.indexes.Commit())
 	s.space.ForgetChanges()
 }
 

@@ -154,7 +154,7 @@ var attackedTypes = []typeAttacks{
 	geoAttacks,
 	sortAttacks,
 	listAttacks,
-	documentAttacks,
+	documentAttacks, indexAttacks,
 }
 
 func costliestOf(name string) []func() [][]byte {

@@ -6,6 +6,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/types"
 )
 
@@ -17,8 +18,8 @@ const (
 // commands is the table of all commands.
 var commands = NewTable(keyCommands...).With(storeCommands...)
 
-// keyCommands are the commands that see only keys.
-var keyCommands = slices.Concat(generic.Commands, types.Commands())
+// keyCommands are the commands that see only keys and their indexes.
+var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
 
 // viewCommands has the commands and subcommands that need no more than a view of the keys.
 var viewCommands = func() map[*Spec]bool {

@@ -64,9 +64,12 @@ func (s *Store) reapMany(n int) {
 }
 
 // NextExpiry returns the log time, in ns, from which on a batch would remove
-// something. ok is false if nothing ever expires. An idle leader may choose a
+// something, or continue the scan of a new index. ok is false if nothing ever expires. An idle leader may choose a
 // time entry at that time, so that memory is freed without traffic.
 func (s *Store) NextExpiry() (at int64, ok bool) {
+	if s.indexes.Scanning() {
+		return s.logTime, true
+	}
 	due := s.sessions.NextEnd()
 	if !s.replicaOf.readOnly() {
 		due = s.space.FirstDue(due)

@@ -146,7 +146,7 @@ func (f *feedTrial) rareCommands() {
 }
 
 // typesWithOwnTrials are above the level of this trial. The tests of their packages follow the feed.
-var typesWithOwnTrials = []string{"json", "bf"}
+var typesWithOwnTrials = []string{"json", "bf", "search"}
 
 // unfed returns the write commands that have not added to the feed yet.
 func (f *feedTrial) unfed() (names []string) {

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/record"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
 )
@@ -24,6 +25,7 @@ type Image struct {
 	shards     sharding.Snapshot
 	replicaOf  replicaOfImage
 	feed       feedImage
+	indexes    search.Snapshot
 	bytes      int64
 }
 
@@ -42,7 +44,7 @@ func (s *Store) Image() *Image {
 	return &Image{
 		state: s.state, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
-		bytes: s.Bytes(),
+		indexes: s.indexes.Present(), bytes: s.Bytes(),
 	}
 }
 

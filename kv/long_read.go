@@ -7,6 +7,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/work"
 )
 
@@ -160,6 +161,7 @@ type viewEnv struct {
 	command.Env // nil, because no command that runs on a view calls the other methods
 
 	settings   command.Settings
+	indexes    search.Snapshot
 	sharded    bool
 	served     []byte
 	wallOffset int64 // ms
@@ -175,7 +177,7 @@ type viewEnv struct {
 
 func (s *Store) newViewEnv() viewEnv {
 	s.caches.drawn++
-	return viewEnv{settings: s.setup.settings, sharded: s.Sharded(), served: s.shards.ServedBitmap(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
+	return viewEnv{settings: s.setup.settings, indexes: s.indexes.Share(), sharded: s.Sharded(), served: s.shards.ServedBitmap(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
 }
 
 func (e *viewEnv) Sharded() bool              { return e.sharded }

@@ -7,19 +7,20 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search"
 )
 
 // Whether a write is refused for lack of memory must not depend on the heap of one process, or members would
 // disagree. So the store counts logical bytes, which follow from the state alone, and the log carries the limit.
 
 // Memory returns the size of the state in logical bytes: keys, values, sessions
-// and their replies, scripts, the pieces of large commands, a staged copy, and a fixed cost for each. It depends
+// and their replies, scripts, the pieces of large commands, a staged copy, indexes, and a fixed cost for each. It depends
 // on the state alone. So it is the same on every member, and after a restore.
 func (s *Store) Memory() int64 {
 	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory() + s.origins.Unfinished() + s.replicaOf.stagedMemory() +
 		(keyspace.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.shards.MovingKeys()) +
 		keyspace.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
-		s.sessions.Overhead()
+		s.sessions.Overhead() + s.indexes.Memory()
 }
 
 // LimitMemory limits [Store.Memory] for the following commands; 0 means no
@@ -95,6 +96,6 @@ func (s *Store) DropKeys() {
 	slot := s.space.Slot
 	s.space = keyspace.NewSpace()
 	s.space.Slot, s.space.Budget = slot, &s.budget
-	s.replicaOf.staged, s.call = nil, command.Call{}
+	s.replicaOf.staged, s.call, s.indexes = nil, command.Call{}, search.Set{}
 	s.caches.prefetch, s.caches.eviction, s.caches.pins = prefetch{}, evictor{}, pins{}
 }

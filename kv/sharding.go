@@ -118,6 +118,9 @@ func (s *Store) Obstacles() (obstacles []string) {
 			obstacles = append(obstacles, "script "+k.SHA+" is too large to copy to other groups: run SCRIPT FLUSH, and send it with EVAL")
 		}
 	}
+	for _, index := range s.Indexes() {
+		obstacles = append(obstacles, fmt.Sprintf("database %d has the index %.200q, and a sharded cluster has no search: remove it with FT.DROPINDEX", index.Database, index.Name))
+	}
 	return obstacles
 }
 

@@ -105,6 +105,13 @@ func init() {
 			expect(in, !r.nested)
 			r.store.space.Tombstones.ReadRecord(in, count, r.records.Slot)
 		},
+	}, {
+		kinds: []byte{image.Index}, since: release.Indexes,
+		bytes: func(s *Store) int64 { return s.indexes.Bytes() },
+		write: func(m *Image, w *image.Writer) { m.indexes.Write(w) },
+		read: func(r *restorer, in *wire.Reader, count uint32) {
+			r.store.indexes.ReadRecord(in, count, r.records.Slot)
+		},
 	}}
 }
 

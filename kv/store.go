@@ -6,6 +6,7 @@ import (
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
@@ -42,6 +43,7 @@ type Store struct {
 	shards    *sharding.State
 	replicaOf replicaOf
 	feed      feed
+	indexes   search.Set
 
 	// Of the present batch. The log carries its limits.
 	memoryLimit   int64  // 0: none

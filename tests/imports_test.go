@@ -44,6 +44,10 @@ var arrows = map[string][]string{
 		"kv/internal/types", "kv/internal/value", "kv/internal/dated", "kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
 		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
+	"kv/internal/search": {
+		"kv/internal/search", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
+		"internal/acl", "internal/geo", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/piece", "internal/release", "internal/resp", "internal/seq", "internal/vector", "internal/wire",
+	},
 	"kv/internal/value": {
 		"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
 		"internal/datatype", "internal/rdb", "internal/release", "internal/resp", "internal/seq",

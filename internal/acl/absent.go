@@ -17,7 +17,7 @@ var (
 		hpexpireat hpexpiretime hpttl hsetex httl increx lolwut module module|help module|list module|load module|loadex
 		module|unload psync replconf replicaof script|debug script|show sflush slaveof sync trimslots vadd vcard vdim vemb vgetattr
 		vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset xidmprecord xnack`)
-	absentCategories = strings.Fields("array cms cuckoo search tdigest timeseries topk")
+	absentCategories = strings.Fields("array cms cuckoo tdigest timeseries topk")
 	// openCommands have subcommands in diskv, but take any first argument in these servers.
 	openCommands = strings.Fields("debug pfdebug")
 	// modulePrefixes begin the commands of the modules that come with these servers.

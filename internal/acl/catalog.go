@@ -17,7 +17,7 @@ func Categories() []string {
 			all = append(all, name)
 		}
 	}
-	return all
+	return append(all, "search")
 }
 
 // Catalog lists the commands of a server. Subcommands follow their container.

@@ -4,6 +4,10 @@ package resp
 // that needs only the usual conversion.
 func (c *Converter) condense(dst []byte, kind Kind, n int64, line []byte) (out []byte, done bool) {
 	switch {
+	case c.Shape&Results != 0:
+		return c.results.frame(dst, kind, n, line)
+	case c.Shape&InlineFlags != 0:
+		return c.flags.frame(dst, kind, n, line)
 	case c.condensing:
 	case kind != KindArray && kind != KindMap:
 		c.Shape = 0

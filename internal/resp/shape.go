@@ -16,9 +16,11 @@ const (
 	ValuesOnly       // a map whose names are statuses becomes the array of its values
 	NumbersAsText    // an array of numbers and nulls becomes its JSON text
 	LastNumberAsText // such an array becomes the text of its last number
+	Results          // the map of a search becomes an array of the total and the values of all rows
+	InlineFlags      // the flags of a map follow its other entries
 
 	// Condensed has the shapes that drop frames.
-	Condensed = Unwrapped | ValuesOnly | NumbersAsText | LastNumberAsText
+	Condensed = Unwrapped | ValuesOnly | NumbersAsText | LastNumberAsText | Results | InlineFlags
 )
 
 // Reshape appends the first reply of resp3 in its shape for RESP2, and returns the other
@@ -34,6 +36,9 @@ func Reshape(dst, resp3 []byte, shape Shape) (out, rest []byte) {
 			d.head()
 			dst = d.copyFrames(dst, 1, 0)
 		}
+	case shape&(Results|InlineFlags) != 0 && kind == KindMap:
+		d.off = 0
+		dst = d.condensed(dst, shape)
 	case shape&(NumbersAsText|LastNumberAsText) != 0 && kind == KindArray:
 		d.off = 0
 		if reply := d.copyFrames(nil, 1, 0); !d.bad {

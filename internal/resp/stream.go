@@ -19,6 +19,8 @@ type Converter struct {
 
 	condensing bool   // the head of a reply with a shape in Condensed has passed
 	text       []byte // of its numbers so far
+	results    results
+	flags      inlineFlags
 }
 
 // Append appends the next part in RESP2. ok is false if the part is malformed.
@@ -56,8 +58,9 @@ func (c *Converter) frame(dst []byte, d *downgrade) []byte {
 	}
 	c.unread = max(c.unread-1, 0) + framesIn(kind, n)
 	if c.Shape&Condensed != 0 {
-		if out, done := c.condense(dst, kind, n, line); done {
-			return out
+		done := false
+		if dst, done = c.condense(dst, kind, n, line); done {
+			return dst
 		}
 	}
 	dst, done := c.regroup(dst, kind, n)

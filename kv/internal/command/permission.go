@@ -121,7 +121,7 @@ func (c *Call) MayReadAll() bool {
 // groupCategories has the ACL categories of the groups of commands that no type has in its row.
 var groupCategories = map[string]string{
 	"generic": "@keyspace", "bitmap": "@bitmap", "hyperloglog": "@hyperloglog", "geo": "@geo",
-	"connection": "@connection", "scripting": "@scripting", "transactions": "@transaction",
+	"connection": "@connection", "scripting": "@scripting", "transactions": "@transaction", "search": "@search",
 	"subscribers": "@pubsub", // PUBSUB in scripts: the flag PubSub would make it a write
 }
 

@@ -165,6 +165,8 @@ const (
 	LastNullArray = replyShape(resp.LastNullArray)
 	StreamPairs   = replyShape(resp.NestedPairs | resp.NullArrays)
 	Unwrapped     = replyShape(resp.Unwrapped)
+	Results       = replyShape(resp.Results)
+	InlineFlags   = replyShape(resp.InlineFlags)
 	// NullArrayWithCount is NullArrays if the command has an optional argument.
 	NullArrayWithCount = replyShape(^resp.Shape(0)) + 1 // above all bits of a resp.Shape
 )

@@ -81,6 +81,11 @@ func flush(c *command.Call, all bool) {
 		c.Spend(c.Prices().Vacate) // for the observer
 	}
 	for i := range c.DBs {
+		for f := range c.Followers {
+			if all || &c.DBs[i] == c.DB {
+				f.Flushing(uint8(i))
+			}
+		}
 		switch db := &c.DBs[i]; {
 		case !all && db != c.DB || db.Keys == 0:
 		case again && c.Budget.Vacated&(1<<i) != 0:

@@ -104,6 +104,9 @@ func swapDatabases(c *command.Call) {
 	}
 	c.Env.CountClusterRefusal(c, command.OtherDatabase, c.Args[1])
 	if a, b := &c.DBs[n[0]], &c.DBs[n[1]]; a != b && c.Spend(vacateWork(c, a)+vacateWork(c, b)) {
+		for f := range c.Followers {
+			f.Swapping(a.Number, b.Number)
+		}
 		c.Space.Swap(a, b)
 		c.Budget.ForgetKeys()
 	}

@@ -11,7 +11,8 @@
 //     source and switchover, if the group has had them; staged, for each record of a full copy that is arriving;
 //     then programs: scripts by kind and age, libraries by name;
 //     then, once the group has shared a program: ledger, and changes by number; then feed, while it is on;
-//     then setup, once the group has shared a user or a setting; then tombstones, once it has removed a key
+//     then setup, once the group has shared a user or a setting; then tombstones, once it has removed a key;
+//     then index, for each index by database and name
 //  2. for each database with keys, removals or a swap: database, which number 0 has only
 //     after a swap; keys, by shard and key; removals, by shard
 //  3. sessions, by id; origins, by member
@@ -47,6 +48,7 @@
 //	feed      see kv/feed.go; from format 4 on
 //	setup     see package setup; from feature level 0.3 on
 //	tombstones  see [keyspace.Tombstones.Records]; from feature level 0.3 on
+//	index     see package search; from feature level 0.3 on
 //	database  number u8, slot u64 of the last SWAPDB (0: never)
 //	keys      count times: changed u64 (slot), a part of an item (part.go)
 //	removals  count times: shard u16, slot u64 of the last removal of a key
@@ -103,6 +105,7 @@ const (
 	Switchover = switchover.RecordKind
 	Tombstones = keyspace.TombstonesKind
 	Feed       = 30
+	Index      = 31
 	Options    = groupopt.RecordKind
 )
 
@@ -112,7 +115,7 @@ var names = map[byte]string{
 	Ledger: "ledger", Changes: "changes", Penalties: "restraints", Scripting: "scripting",
 	Feed: "feed", Group: "group", Incoming: "incoming", Leaving: "leaving", Outgoing: "outgoing",
 	Source: "source", Staged: "staged", Switchover: "switchover", Setup: "setup", Options: "options",
-	Tombstones: "tombstones",
+	Tombstones: "tombstones", Index: "index",
 }
 
 // Name returns the word that tools print for a kind. It is empty for an unknown kind.

@@ -27,14 +27,19 @@ type Cluster struct {
 	MaxReply int64
 }
 
-// combiners has the implementation of each command for which [kv.Prepared.OnAllKeys] holds.
+// combiners has the implementation of each command for which [kv.Prepared.OnAllKeys] holds, except those of search.
 var combiners = map[string]func(Cluster, [][]byte) resp.Value{
 	"dbsize": Cluster.count, "flushall": Cluster.flush, "flushdb": Cluster.flush,
 	"keys": Cluster.keys, "randomkey": Cluster.randomKey, "scan": Cluster.scan,
 }
 
 // Run returns the reply to a valid command on all keys. It covers every shard, or is an error.
-func (c Cluster) Run(spec *kv.Spec, args [][]byte) resp.Value { return combiners[spec.Name](c, args) }
+func (c Cluster) Run(spec *kv.Spec, args [][]byte) resp.Value {
+	if combine := combiners[spec.Name]; combine != nil {
+		return combine(c, args)
+	}
+	return failure("ERR search is not supported in a sharded cluster, because an index would see only the keys of one group: keep indexed keys in a plain group")
+}
 
 // shards is a set in the form of DISKV.SERVED.
 type shards [shard.Count / 8]byte

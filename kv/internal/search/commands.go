@@ -1,0 +1,306 @@
+package search
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"diskv/internal/acl"
+	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search/index"
+	"diskv/kv/internal/search/query"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
+)
+
+// Reader is the [command.Env] of a command that reads indexes, also on a view.
+type Reader interface{ Indexes() Snapshot }
+
+// Owner is the [command.Env] of a command that changes indexes.
+type Owner interface{ IndexSet() *Set }
+
+// No command of this package names its keys.
+const (
+	reads   = command.ReadOnly | command.AllKeys
+	changes = command.Write | command.AllKeys
+
+	createSyntax = "index [ON:(HASH|JSON)] [PREFIX:(#count prefix...)] [LANGUAGE:language] [SCORE:%score] [SCORE_FIELD:field] " +
+		"[STOPWORDS:(#count [word...])] [SKIPINITIALSCAN] SCHEMA:(field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
+	alterSyntax = "index SCHEMA ADD (field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
+	querySyntax = " [VERBATIM] [SCORER:scorer] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
+)
+
+// Commands are the commands of search. Those with IF in their names are the forms that Redis sends to its replicas, and succeed
+// if their work is done already.
+var Commands = command.Group("search", complete([]command.Entry{
+	{Name: "ft.search", Arity: -3, Flags: reads, Run: search, Reply: command.ManyValues, Shape: command.Results,
+		Syntax: "index query [NOCONTENT] [WITHSCORES] [WITHSORTKEYS] [INKEYS:(#count name...)] [INFIELDS:(#count attribute...)] " +
+			"[RETURN:(#count attribute...)] [SLOP:#slop] [INORDER] [SORTBY:(attribute [ASC|DESC])] [LIMIT:(#offset #num)]" + querySyntax,
+		Complexity: "O(N) where N is the number of matches.", Summary: "Find the keys of an index that match a query"},
+	{Name: "ft.aggregate", Arity: -3, Flags: reads, Run: aggregation, Reply: command.ManyValues, Shape: command.Results,
+		Syntax: "index query [LOAD:(#count attribute...)] [GROUPBY:(#count property... [REDUCE:(function #count arg... [AS:name])+])+] " +
+			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES]" + querySyntax,
+		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
+	{Name: "ft.info", Arity: 2, Flags: reads, Run: info, Reply: command.OneValue, Shape: command.InlineFlags, Syntax: "index", Summary: "Describe an index"},
+	{Name: "ft._list", Arity: 1, Flags: reads, Run: list, Reply: command.OneValue, Summary: "List the indexes of the selected database"},
+	{Name: "ft.tagvals", Arity: 3, Flags: reads | command.InDangerous, Run: tagValues, Reply: command.ManyValues, Syntax: "index attribute",
+		Complexity: "O(N) where N is the number of tags.", Summary: "List the different tags of a field"},
+
+	{Name: "ft.create", Arity: -2, Flags: changes | command.DenyOOM, Run: create, Syntax: createSyntax, Summary: "Create an index"},
+	{Name: "ft._createifnx", Arity: -2, Flags: changes | command.DenyOOM, Run: create, Syntax: createSyntax, Summary: "Create an index unless it exists"},
+	{Name: "ft.alter", Arity: -5, Flags: changes | command.DenyOOM, Run: alter, Syntax: alterSyntax, Summary: "Add fields to an index"},
+	{Name: "ft._alterifnx", Arity: -5, Flags: changes | command.DenyOOM, Run: alter, Syntax: alterSyntax, Summary: "Add fields to an index unless it has them"},
+	{Name: "ft.dropindex", Arity: -2, Flags: changes | command.InDangerous, Run: dropIndex, Syntax: "index [DD]",
+		Complexity: "O(1), or O(N) with the keys.", Summary: "Remove an index, and with DD its keys"},
+	{Name: "ft._dropindexifx", Arity: -2, Flags: changes | command.InDangerous, Run: dropIndex, Syntax: "index [DD]", Summary: "Remove an index if it exists"},
+	{Name: "ft.drop", Arity: -2, Flags: changes | command.InDangerous, Run: dropWithKeys, Syntax: "index [KEEPDOCS]",
+		Complexity: "O(N), or O(1) without the keys.", Summary: "Remove an index and its keys"},
+	{Name: "ft._dropifx", Arity: -2, Flags: changes | command.InDangerous, Run: dropWithKeys, Syntax: "index [KEEPDOCS]", Summary: "Remove an index and its keys if it exists"},
+	{Name: "ft.aliasadd", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Give an index another name"},
+	{Name: "ft._aliasaddifnx", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Add an alias unless it exists"},
+	{Name: "ft.aliasupdate", Arity: 3, Flags: changes | command.DenyOOM, Run: moveAlias, Syntax: "alias index", Summary: "Add an alias, or move it to another index"},
+	{Name: "ft.aliasdel", Arity: 2, Flags: changes, Run: deleteAlias, Syntax: "alias", Summary: "Remove an alias"},
+	{Name: "ft._aliasdelifx", Arity: 2, Flags: changes, Run: deleteAlias, Syntax: "alias", Summary: "Remove an alias if it exists"},
+}))
+
+// complete adds the properties that all commands share.
+func complete(entries []command.Entry) []command.Entry {
+	for i := range entries {
+		e := &entries[i]
+		if e.Level, e.Since = release.Indexes, "8.0.0"; e.Complexity == "" {
+			e.Complexity = "O(1)"
+		}
+	}
+	return entries
+}
+
+// The errors that libraries compare, in the words of Redis.
+const (
+	errUnknownIndex = "Unknown index name"
+	errIndexExists  = "Index already exists"
+	errAliasExists  = "Alias already exists"
+	errUnknownAlias = "Alias does not exist"
+)
+
+const errSharded = "ERR search is not supported in a sharded cluster, because an index would see only the keys of one group: keep indexed keys in a plain group"
+
+// parseWork is the price of a byte of a definition, a query or an expression, and parseMemory its working memory.
+const parseWork, parseMemory = 64, 64
+
+// begin reports whether a command may go on to the state.
+func begin(c *command.Call) bool {
+	if !c.Checking() && c.Env.Sharded() {
+		c.Fail(errSharded)
+	}
+	return !c.Checking() && !c.Env.Sharded() && c.Spend(work.Key+work.Step*len(c.Env.(Reader).Indexes())+len(c.Args[min(1, len(c.Args)-1)]))
+}
+
+func failed(c *command.Call, err error) bool {
+	if err != nil {
+		c.Fail("ERR " + err.Error())
+	}
+	return err != nil
+}
+
+// already answers a command whose work is done already.
+func already(c *command.Call, refusal string) {
+	if strings.HasPrefix(c.Spec.Name, "ft._") {
+		c.OK()
+	} else {
+		c.Fail(refusal)
+	}
+}
+
+// changeSet returns the indexes for a change of a definition.
+func changeSet(c *command.Call) *Set {
+	s := c.Env.(Owner).IndexSet()
+	s.watch(c.Space)
+	s.change()
+	c.Space.Journal.Changes++
+	c.Space.AddEffect(keyspace.Checksum([]byte(c.Spec.Name), c.Args[1]))
+	return s
+}
+
+func validName(c *command.Call) bool {
+	if len(c.Args[1]) > maxName {
+		c.Fail("ERR the name of an index has at most 1024 bytes")
+	}
+	return len(c.Args[1]) <= maxName
+}
+
+// create implements FT.CREATE index ... SCHEMA ...
+func create(c *command.Call) {
+	if !validName(c) || !c.Checking() && !c.Spend(parseWork*min(schema.Size(c.Args), schema.MaxBytes)) {
+		return
+	}
+	e, err := define(0, string(c.Args[1]), c.Args[2:], 0)
+	if failed(c, err) || !begin(c) {
+		return
+	}
+	switch all := c.Env.(Reader).Indexes(); {
+	case all.find(c.DB.Number, e.name) >= 0:
+		already(c, errIndexExists)
+	case len(all) == maxIndexes:
+		c.Fail("ERR a group has at most 1024 indexes: drop one, or let one index serve several prefixes")
+	default:
+		e.db, e.index.Born, e.owned = c.DB.Number, c.Space.Slot, true
+		s := changeSet(c)
+		at, _ := s.list.search(e.db, e.name)
+		s.list = slices.Insert(s.list, at, e)
+		firstScan(c, s, at)
+	}
+}
+
+// firstScan lets a new definition read a small database at once.
+func firstScan(c *command.Call, s *Set, at int) {
+	s.step(at, c.Budget, min(firstStep, c.Budget.Left/4))
+	c.OK()
+}
+
+// alter implements FT.ALTER index SCHEMA ADD field ... The index reads all keys again.
+func alter(c *command.Call) {
+	w := schema.NewWords(c.Args[2:])
+	if w.Take("SKIPINITIALSCAN") {
+		w.Lacks("SKIPINITIALSCAN in FT.ALTER")
+	} else if !w.Take("SCHEMA") || !w.Take("ADD") {
+		w.Failf("expected SCHEMA ADD after the name of the index")
+	}
+	if failed(c, w.Err()) || !begin(c) {
+		return
+	}
+	all := c.Env.(Reader).Indexes()
+	at := all.find(c.DB.Number, string(c.Args[1]))
+	if at < 0 {
+		c.Fail(errUnknownIndex)
+		return
+	}
+	old := all[at]
+	if !c.Spend(2 * parseWork * (int(old.bytes) + min(schema.Size(c.Args), schema.MaxBytes))) {
+		return
+	}
+	def, err := old.index.Def.Extend(c.Args[4:])
+	if err != nil && strings.HasPrefix(err.Error(), "Duplicate") {
+		already(c, "ERR "+err.Error())
+		return
+	}
+	if failed(c, err) {
+		return
+	}
+	e, err := newEntry(old.db, old.name, def, c.Space.Slot)
+	if !failed(c, err) {
+		s := changeSet(c)
+		e.aliases, e.owned, s.list[at] = old.aliases, true, e
+		firstScan(c, s, at)
+	}
+}
+
+// dropIndex implements FT.DROPINDEX index [DD].
+func dropIndex(c *command.Call) {
+	if with, ok := onlyOption(c, "DD"); ok {
+		drop(c, with)
+	}
+}
+
+// dropWithKeys implements FT.DROP index [KEEPDOCS].
+func dropWithKeys(c *command.Call) {
+	if keep, ok := onlyOption(c, "KEEPDOCS"); ok {
+		drop(c, !keep)
+	}
+}
+
+// onlyOption reads the third argument. Some releases of redis-py send an empty one in place of none.
+func onlyOption(c *command.Call, option string) (given, ok bool) {
+	given = len(c.Args) > 2 && command.Is(c.Args[2], option)
+	if len(c.Args) > 3 || len(c.Args) == 3 && !given && len(c.Args[2]) > 0 {
+		c.Fail("ERR Unknown argument: the only option is " + option)
+		return false, false
+	}
+	return given, true
+}
+
+func drop(c *command.Call, withKeys bool) {
+	if !begin(c) {
+		return
+	}
+	all := c.Env.(Reader).Indexes()
+	at := all.find(c.DB.Number, string(c.Args[1]))
+	if at < 0 {
+		already(c, errUnknownIndex)
+		return
+	}
+	var keys []index.Match
+	if withKeys {
+		r := newReading(c, all[at])
+		if r == nil {
+			return
+		}
+		r.source.Allowed = nil
+		found, _ := r.index.Search(index.Request{Query: &query.Query{Filter: query.New(query.All)}, Limit: math.MaxInt}, r.source, c.Budget)
+		keys = found.Matches
+	}
+	if may := c.Permits(acl.Write); may != nil && slices.ContainsFunc(keys, func(m index.Match) bool { return !may(m.Key) }) {
+		c.Fail("NOPERM the index has keys that this user may not delete: drop it without its keys")
+		return
+	}
+	s := changeSet(c)
+	s.list = slices.Delete(s.list, at, at+1)
+	crossed := c.Crossed
+	c.Crossed = true
+	for i := 0; i < len(keys) && c.Going(); i++ {
+		c.Del(keys[i].Key)
+	}
+	c.Crossed = crossed
+	c.OK()
+}
+
+// addAlias implements FT.ALIASADD alias index.
+func addAlias(c *command.Call) { setAlias(c, false) }
+
+// moveAlias implements FT.ALIASUPDATE alias index.
+func moveAlias(c *command.Call) { setAlias(c, true) }
+
+func setAlias(c *command.Call, moves bool) {
+	if !validName(c) || !begin(c) {
+		return
+	}
+	all, alias := c.Env.(Reader).Indexes(), string(c.Args[1])
+	at, found := all.search(c.DB.Number, string(c.Args[2]))
+	_, isIndex := all.search(c.DB.Number, alias)
+	switch from := all.aliased(c.DB.Number, alias); {
+	case !found:
+		c.Fail(errUnknownIndex + " (or name is an alias itself)")
+	case isIndex:
+		c.Fail("ERR an index has that name: choose another alias")
+	case from >= 0 && !moves:
+		already(c, errAliasExists)
+	case from != at && len(all[at].aliases) == maxAliases:
+		c.Fail("ERR an index has at most 64 aliases: remove one with FT.ALIASDEL")
+	default:
+		s := changeSet(c)
+		if from >= 0 {
+			s.own(from).removeAlias(alias)
+		}
+		e := s.own(at)
+		e.aliases = slices.Sorted(slices.Values(append(slices.Clone(e.aliases), alias)))
+		c.OK()
+	}
+}
+
+func (e *entry) removeAlias(alias string) {
+	e.aliases = slices.DeleteFunc(slices.Clone(e.aliases), func(other string) bool { return other == alias })
+}
+
+// deleteAlias implements FT.ALIASDEL alias.
+func deleteAlias(c *command.Call) {
+	if !begin(c) {
+		return
+	}
+	if at := c.Env.(Reader).Indexes().aliased(c.DB.Number, string(c.Args[1])); at < 0 {
+		already(c, errUnknownAlias)
+	} else {
+		changeSet(c).own(at).removeAlias(string(c.Args[1]))
+		c.OK()
+	}
+}

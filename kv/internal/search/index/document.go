@@ -1,0 +1,167 @@
+package index
+
+import (
+	"bytes"
+	"strings"
+
+	"diskv/internal/geo"
+	"diskv/internal/vector"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
+)
+
+// Document is a hash or a JSON document, as an index sees it.
+type Document interface {
+	// AppendValues appends the values of a field, with the elements of an array in place of the array. The field after the last one is
+	// the SCORE_FIELD. The bytes must stay valid until the next change of the key.
+	AppendValues(dst []Value, field int) []Value
+}
+
+// Value is one value of a field.
+type Value struct {
+	Kind   Kind
+	Bytes  []byte
+	Number float64
+}
+
+// Kind is the type of a value.
+type Kind uint8
+
+// The kinds.
+const (
+	None    Kind = iota // no value, or null
+	Raw                 // the Bytes of a hash, which serve for any type of field
+	String              // Bytes
+	Boolean             // Bytes: true or false
+	Number
+	Floats // Bytes: an array of numbers in a vector field, as a vector of package vector
+	Object
+)
+
+// ParsePoint reads a place, such as "13.4,52.5".
+func ParsePoint(s string) (p geo.Point, ok bool) {
+	i := strings.IndexAny(s, ", ")
+	if i < 0 {
+		return p, false
+	}
+	x, okX := schema.ParseNumber(s[:i])
+	y, okY := schema.ParseNumber(strings.TrimLeft(s[i+1:], ", "))
+	p = geo.Point{Longitude: x, Latitude: y}
+	return p, okX && okY && p.Valid()
+}
+
+// extract has the checked values of one document.
+type extract struct {
+	values  []Value
+	fields  []span // of each field in values
+	numbers []number
+	vectors []byte
+	spans   []vectorSpan
+}
+
+type span struct{ from, to int }
+
+type number struct {
+	field int
+	value uint64 // ordered
+}
+
+type vectorSpan struct {
+	field int
+	span
+}
+
+// read takes the values of a document, and pays for all work on them except that on postings. It returns false if one has a
+// wrong type. As in Redis, the whole document then stays out of the index.
+func (x *extract) read(def *schema.Definition, d Document, b *work.Budget) (valid bool) {
+	x.values, x.fields, x.numbers, x.vectors, x.spans = x.values[:0], x.fields[:0], x.numbers[:0], x.vectors[:0], x.spans[:0]
+	for i := range def.Fields {
+		f, from, vectors := &def.Fields[i], len(x.values), len(x.vectors)
+		x.values = d.AppendValues(x.values, i)
+		x.fields = append(x.fields, span{from, len(x.values)})
+		for _, v := range x.values[from:] {
+			if !b.Spend(valueWork) || v.Kind != None && !x.take(i, f, v, b) {
+				return false
+			}
+		}
+		if len(x.vectors) > vectors {
+			x.spans = append(x.spans, vectorSpan{i, span{vectors, len(x.vectors)}})
+		}
+	}
+	if from := len(x.values); def.ScoreField != "" {
+		if x.values = d.AppendValues(x.values, len(def.Fields)); len(x.values) > from {
+			if score, ok := x.values[from].number(); ok && score >= 0 && score <= 1e9 {
+				x.numbers = append(x.numbers, number{len(def.Fields), ordered(score)})
+			}
+		}
+	}
+	return b.Spend(editWork * len(x.numbers))
+}
+
+func (v *Value) number() (float64, bool) {
+	if v.Kind == Raw {
+		return schema.ParseNumber(string(v.Bytes[:min(len(v.Bytes), longestNumber)]))
+	}
+	return v.Number, v.Kind == Number
+}
+
+// longestNumber is more bytes than a number or a place may have.
+const longestNumber = 2 << 10
+
+func (x *extract) take(i int, f *schema.Field, v Value, b *work.Budget) (valid bool) {
+	text := v.Kind == Raw || v.Kind == String
+	switch f.Type {
+	case schema.Text, schema.Tag:
+		return (text || v.Kind == Boolean && f.Type == schema.Tag) && (f.NoIndex || b.Spend(byteWork*len(v.Bytes)))
+	case schema.Numeric:
+		n, ok := v.number()
+		x.numbers = append(x.numbers, number{i, ordered(n)})
+		return ok
+	case schema.Geo:
+		p, ok := ParsePoint(string(v.Bytes[:min(len(v.Bytes), longestNumber)]))
+		if ok {
+			x.numbers = append(x.numbers, number{i, ordered(p.Score())})
+		}
+		return ok && text
+	case schema.Vector:
+		element := f.Element
+		if v.Kind == Floats {
+			element = vector.Float32
+		}
+		if v.Kind != Raw && v.Kind != Floats || len(v.Bytes) != f.Dimensions*element.Bytes() || !b.Spend(editWork+vector.ElementBytes*2*f.Dimensions) {
+			return false
+		}
+		x.vectors = appendVector(x.vectors, f, element, v.Bytes)
+		return true
+	}
+	panic("index: unknown type of field")
+}
+
+func appendVector(dst []byte, f *schema.Field, element vector.Element, blob []byte) []byte {
+	start := len(dst)
+	if dst = element.Convert(dst, blob); f.Metric == vector.Cosine {
+		vector.Normalize(dst[start:])
+	}
+	return dst
+}
+
+// of returns the values of a field.
+func (x *extract) of(field int) []Value { return x.values[x.fields[field].from:x.fields[field].to] }
+
+// nextTag splits off the first tag of a value, which may be empty.
+func nextTag(s []byte, separator string) (tag, rest []byte, more bool) {
+	if tag = s; separator != "" {
+		if i := bytes.IndexByte(s, separator[0]); i >= 0 {
+			tag, rest, more = s[:i], s[i+1:], true
+		}
+	}
+	for len(tag) > 0 && isSpace(tag[0]) {
+		tag = tag[1:]
+	}
+	for len(tag) > 0 && isSpace(tag[len(tag)-1]) {
+		tag = tag[:len(tag)-1]
+	}
+	return tag, rest, more
+}
+
+func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }

@@ -1,0 +1,282 @@
+package index
+
+import (
+	"bytes"
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"diskv/kv/internal/search/query"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/search/text"
+	"diskv/kv/internal/work"
+)
+
+// Request is a query with the options of its command.
+type Request struct {
+	Query                 *query.Query
+	Language              text.Language // of the query; empty: that of the index
+	Verbatim, NoStopWords bool
+	Fields                []string // INFIELDS
+	Keys                  []string // INKEYS; nil: all
+	Slop                  int      // negative: any
+	InOrder               bool
+
+	Scorer     Scorer
+	TanhFactor float64
+	Scores     bool // the caller needs them
+	ByScore    bool // they decide on the order, unless SortBy does
+
+	SortBy     string // a field or a distance
+	Descending bool
+	Limit      int // the most matches in the result
+}
+
+// Source has the keys behind an index.
+type Source struct {
+	Open    func(key []byte) Document
+	Hidden  [][]byte              // keys that have expired
+	Allowed func(key []byte) bool // nil: all
+}
+
+// Result is the answer to a request.
+type Result struct {
+	Total     int
+	Matches   []Match  // the first ones
+	Distances []string // the names that the query has given
+
+	measured [][]hit // by name
+}
+
+// Match is a found document.
+type Match struct {
+	Key   []byte
+	Score float64
+	Sort  Value // of SortBy: a Number, a String or None
+
+	id, slot uint64
+}
+
+const matchMemory = 96
+
+// Distance returns the i-th named distance of a match, if it has that one.
+func (r *Result) Distance(i int, m *Match) (float64, bool) {
+	if hits := skipTo(r.measured[i], m.id); len(hits) > 0 && hits[0].id == m.id {
+		return hits[0].score, true
+	}
+	return 0, false
+}
+
+// search is the state of one request.
+type search struct {
+	ix     *Index
+	req    Request
+	src    Source
+	budget *work.Budget
+	held   int // bytes of sets
+
+	hasWords, scoring bool
+	result            Result
+	err               error
+}
+
+// Search answers a request. After an overdrawn budget the result has no meaning.
+func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error) {
+	req.Language = cmp.Or(req.Language, ix.Def.Language)
+	s := &search{ix: ix, req: req, src: src, budget: b}
+	root, nearest := cmp.Or(s.plan(req.Query.Filter), nothing()), (*plan)(nil)
+	if req.Query.Nearest != nil {
+		nearest = s.plan(req.Query.Nearest)
+	}
+	sortKey := s.sortKey()
+	if s.err != nil || b.Overdrawn() {
+		return &s.result, s.err
+	}
+	s.scoring = req.Scores || req.ByScore && req.SortBy == "" && (s.hasWords || ix.Def.ScoreField != "" && req.Scorer == DocScore)
+	hidden := s.idsOf(src.Hidden)
+	oneList := root.Kind == query.All || root.Kind == query.Tags && len(root.lists) == 1
+	if oneList && !s.scoring && sortKey == nil && nearest == nil && req.Keys == nil && src.Allowed == nil {
+		s.result.Total = root.size - len(s.match(root, scope{hits: hidden}))
+		s.result.Matches = s.rank(s.beginning(root, hidden), req.Limit, nil, nil)
+		return &s.result, nil
+	}
+	hits := s.visible(without(s.match(root, s.firstScope()), hidden))
+	if nearest != nil {
+		hits = s.nearest(nearest, hits)
+	}
+	if s.scoring {
+		s.weigh(hits)
+	}
+	s.result.Total, s.result.Matches = len(hits), s.rank(hits, req.Limit, s.order(), sortKey)
+	return &s.result, nil
+}
+
+func (s *search) firstScope() scope {
+	if s.req.Keys == nil {
+		return scope{all: true}
+	}
+	keys := make([][]byte, len(s.req.Keys))
+	for i, key := range s.req.Keys {
+		keys[i] = []byte(key)
+	}
+	return scope{hits: s.idsOf(keys)}
+}
+
+// idsOf returns the documents among some keys.
+func (s *search) idsOf(keys [][]byte) (hits []hit) {
+	for i := 0; i < len(keys) && s.budget.Spend(3*seekWork+len(keys[i])); i++ {
+		if id, _ := s.ix.find(keys[i]); id != 0 {
+			hits = append(hits, hit{id: id})
+		}
+	}
+	return s.merged(hits, len(hits), false)
+}
+
+// visible leaves the hits that the user may read.
+func (s *search) visible(hits []hit) []hit {
+	if s.src.Allowed == nil {
+		return hits
+	}
+	docs := s.ix.records()
+	s.budget.Spend(s.ix.recordsWork(len(hits)))
+	return slices.DeleteFunc(hits, func(h hit) bool { return s.budget.Overdrawn() || !s.src.Allowed(docs.get(h.id).key) })
+}
+
+// beginning returns enough of a list, or of all documents, to have the first matches. Ids have no order within a slot, so it goes on
+// to the end of the slot in which it has found enough.
+func (s *search) beginning(p *plan, hidden []hit) (hits []hit) {
+	ids := func(yield func(uint64) bool) {
+		for _, e := range s.ix.docs.Forward(0, s.ix.Docs()) {
+			if !yield(idAtEnd(e.Key)) {
+				return
+			}
+		}
+	}
+	if p.Kind == query.Tags {
+		ids = func(yield func(uint64) bool) {
+			for r := s.ix.read(&p.lists[0]); r.seek(r.id+1) && yield(r.id); {
+				continue
+			}
+		}
+	}
+	docs, slot := s.ix.records(), uint64(0)
+	for id := range ids {
+		if hidden = skipTo(hidden, id); len(hidden) > 0 && hidden[0].id == id {
+			continue
+		}
+		if len(hits) >= s.req.Limit-1 {
+			last := slot
+			if slot = docs.get(id).slot; len(hits) >= s.req.Limit && (len(hits) == 0 || slot != last || slot < s.ix.Born) {
+				break
+			}
+		}
+		if !s.room(1, nextWork) {
+			return nil
+		}
+		hits = append(hits, hit{id: id})
+	}
+	return hits
+}
+
+// sortKey returns the function that gives a match its value of SortBy, or nil.
+func (s *search) sortKey() func(*Match, *record) {
+	if s.req.SortBy == "" {
+		return nil
+	}
+	numbered := func(m *Match, x float64, found bool) {
+		if found {
+			m.Sort = Value{Kind: Number, Number: x}
+		}
+	}
+	if i := slices.Index(s.result.Distances, s.req.SortBy); i >= 0 {
+		return func(m *Match, _ *record) {
+			x, found := s.result.Distance(i, m)
+			numbered(m, x, found)
+		}
+	}
+	field := s.ix.Def.Find(s.req.SortBy)
+	if field < 0 {
+		s.failf("Property %.64q not loaded nor in schema", s.req.SortBy)
+		return nil
+	}
+	f := &s.ix.Def.Fields[field]
+	if f.Type == schema.Numeric {
+		return func(m *Match, r *record) {
+			x, found := r.number(field, nil)
+			numbered(m, x, found)
+		}
+	}
+	var values []Value
+	return func(m *Match, _ *record) {
+		values = s.src.Open(m.Key).AppendValues(values[:0], field)
+		if s.budget.Spend(loadWork) && len(values) > 0 && values[0].Kind != None && s.budget.Spend(2*len(values[0].Bytes)) {
+			m.Sort = Value{Kind: String, Bytes: values[0].Bytes}
+			if f.Sortable && !f.Unnormalized && !f.CaseSensitive {
+				m.Sort.Bytes = text.AppendLower(nil, m.Sort.Bytes)
+			}
+		}
+	}
+}
+
+// order compares matches as the request demands. Those without a value come last in both directions.
+func (s *search) order() func(a, b *Match) int {
+	switch {
+	case s.req.SortBy != "":
+		return func(a, b *Match) int {
+			if s.req.Descending && a.Sort.Kind == b.Sort.Kind {
+				a, b = b, a
+			}
+			return cmp.Or(cmp.Compare(b.Sort.Kind, a.Sort.Kind), cmp.Compare(a.Sort.Number, b.Sort.Number), bytes.Compare(a.Sort.Bytes, b.Sort.Bytes))
+		}
+	case s.scoring && s.req.ByScore:
+		return func(a, b *Match) int { return cmp.Compare(b.Score, a.Score) }
+	}
+	return nil
+}
+
+// rank returns the first hits in an order, which may be nil. Ties have the order of [Index.Born].
+func (s *search) rank(hits []hit, limit int, order func(a, b *Match) int, prepare func(*Match, *record)) []Match {
+	limit = min(limit, len(hits))
+	if limit == 0 || !s.budget.Spend(s.ix.recordsWork(len(hits))) || !s.budget.Hold(matchMemory*min(2*limit, len(hits))) {
+		return nil
+	}
+	compare := func(a, b *Match) int {
+		if order != nil {
+			if c := order(a, b); c != 0 {
+				return c
+			}
+		}
+		if min(a.slot, b.slot) < s.ix.Born {
+			return cmp.Compare(a.id, b.id)
+		}
+		if a.slot != b.slot {
+			return cmp.Compare(a.slot, b.slot)
+		}
+		return bytes.Compare(a.Key, b.Key)
+	}
+	best, docs, trimmed := make([]Match, 0, min(2*limit, len(hits))), s.ix.records(), false
+	trim := func() {
+		slices.SortFunc(best, func(a, b Match) int { return compare(&a, &b) })
+		best, trimmed = best[:limit], true
+	}
+	var r record
+	for _, h := range hits {
+		if !s.budget.Spend(hitWork * bits.Len(uint(limit))) {
+			return nil
+		}
+		if len(best) == cap(best) {
+			trim()
+		}
+		r = docs.get(h.id)
+		best = append(best, Match{Key: r.key, Score: h.score, id: h.id, slot: r.slot})
+		m := &best[len(best)-1]
+		if prepare != nil {
+			prepare(m, &r)
+		}
+		if trimmed && compare(m, &best[limit-1]) > 0 {
+			best = best[:len(best)-1]
+		}
+	}
+	trim()
+	return best
+}

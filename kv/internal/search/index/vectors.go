@@ -1,0 +1,87 @@
+package index
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"diskv/internal/vector"
+	"diskv/kv/internal/search/schema"
+)
+
+// Vectors are searched exactly, also in a field of the kind HNSW. A graph differs between members, so it could only serve reads
+// outside the log. Its place is in nearest, where it would narrow the hits before measure sees them.
+
+func (s *search) planVector(p *plan, f *schema.Field) {
+	if size := f.Dimensions * f.Element.Bytes(); len(p.Vector) != size {
+		s.failf("Error parsing vector similarity query: query vector blob size (%d) does not match index's expected size (%d).", len(p.Vector), size)
+		return
+	}
+	if size := vector.ElementBytes * f.Dimensions; s.budget.Spend(2*size) && s.budget.Hold(size) {
+		p.vector, p.size = appendVector(nil, f, f.Element, []byte(p.Vector)), s.ix.Docs()+2
+	}
+	switch {
+	case p.As == "":
+	case s.ix.Def.Find(p.As) >= 0 || slices.Contains(s.result.Distances, p.As):
+		s.failf("Property %.64q already exists in the schema or the query; give the distance another name", p.As)
+	default:
+		s.result.Distances, s.result.measured = append(s.result.Distances, p.As), append(s.result.measured, nil)
+	}
+}
+
+// measure returns the hits that have a vector in the field of a plan, with the distance of their nearest one in place of the score.
+func (s *search) measure(p *plan, hits []hit) (distances []hit) {
+	if !s.room(len(hits), 0) || !s.budget.Spend(s.ix.recordsWork(len(hits))) {
+		return nil
+	}
+	distances = make([]hit, 0, len(hits))
+	metric, tree := s.ix.Def.Fields[p.field].Metric, &s.ix.vectors
+	cursor, last := tree.Cursor(0, tree.Len()), uint64(0)
+	var room [idBytes + spaceBytes]byte
+	for _, h := range hits {
+		var value []byte
+		if key := appendField(appendID(room[:0], h.id), p.field); h.id-last > nearIDs {
+			_, value, _ = tree.Search(key)
+		} else if cursor.Seek(key) {
+			value = cursor.Value
+		}
+		if last = h.id; len(value) == 0 {
+			continue
+		}
+		if !s.budget.Spend(nextWork + len(value)/8) {
+			return nil
+		}
+		least := float32(math.Inf(1))
+		for ; len(value) > 0; value = value[len(p.vector):] {
+			least = min(least, metric.Distance(p.vector, value[:len(p.vector)]))
+		}
+		distances = append(distances, hit{h.id, float64(least)})
+	}
+	return distances
+}
+
+// yield keeps the distances for the reply, if the query names them.
+func (s *search) yield(p *plan, distances []hit) {
+	if i := slices.Index(s.result.Distances, p.As); i >= 0 && s.budget.Hold(hitMemory*len(distances)) {
+		s.result.measured[i] = distances
+	}
+}
+
+func (s *search) matchVectors(p *plan, in scope) []hit {
+	near := slices.DeleteFunc(s.measure(p, s.every(in)), func(h hit) bool { return h.score > p.Radius })
+	s.yield(p, near)
+	return s.every(scope{hits: near})
+}
+
+// nearest leaves the hits with the nearest vectors.
+func (s *search) nearest(p *plan, hits []hit) []hit {
+	var near []hit
+	for _, m := range s.rank(s.measure(p, hits), p.Count, func(a, b *Match) int { return cmp.Compare(a.Score, b.Score) }, nil) {
+		near = append(near, hit{m.id, m.Score})
+	}
+	near = s.merged(near, len(near), false)
+	s.yield(p, near)
+	kept := hits[:0]
+	join(hits, near, func(h, _ *hit) { kept = append(kept, *h) })
+	return kept
+}

@@ -1,0 +1,203 @@
+package search
+
+import (
+	"math"
+
+	"diskv/internal/acl"
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search/index"
+	"diskv/kv/internal/search/query"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// reading is an index as one call sees it: whole, and without the keys and fields that have expired but are still in memory.
+type reading struct {
+	call   *command.Call
+	entry  *entry
+	index  *index.Index
+	source index.Source
+	doc    document
+	writer *index.Writer // of the call's own copy of the entry; nil while it needs none
+}
+
+// read returns the reading of the index that the first argument names, or nil if the call has ended.
+func read(c *command.Call) *reading {
+	all := c.Env.(Reader).Indexes()
+	at := all.find(c.DB.Number, string(c.Args[1]))
+	if at < 0 {
+		c.Fail("ERR " + string(command.Cut(c.Args[1], maxName)) + ": no such index")
+		return nil
+	}
+	return newReading(c, all[at])
+}
+
+// newReading returns nil if the call must wait or has overdrawn its budget.
+func newReading(c *command.Call, e *entry) *reading {
+	r := &reading{call: c, entry: e, doc: document{alive: c.Alive}}
+	switch {
+	case e.scan.done:
+	case c.Logged || c.Space == nil:
+		w := r.copy()
+		r.entry.advance(w, c.DB, c.Budget, math.MaxInt)
+	default:
+		c.Open = true
+		c.Null() // a script goes on with it, and is repeated
+		return nil
+	}
+	r.hideExpired()
+	r.index, r.source.Allowed = &r.entry.index, c.Permits(acl.Read)
+	r.source.Open = func(key []byte) index.Document { return r.doc.open(r.entry, r.item(key), c.Budget) }
+	if !c.Going() {
+		return nil
+	}
+	return r
+}
+
+// copy gives the call an entry of its own, and returns the writer for that. A new editor owns no node, so the shared trees stay as they are.
+func (r *reading) copy() *index.Writer {
+	if r.writer == nil {
+		r.entry, r.writer = new(*r.entry), new(index.Writer)
+	}
+	return r.writer
+}
+
+func (r *reading) hideExpired() {
+	c := r.call
+	c.DB.AscendExpired(c.Now, func(d keyspace.Deadline) bool {
+		if r.entry.holds(d.Item) && !c.Alive(d.At) {
+			r.source.Hidden = append(r.source.Hidden, d.Item.Key())
+		}
+		return c.Spend(work.Visit) && !c.Open
+	})
+	c.DB.AscendLapsing(c.Now, func(it keyspace.Item) bool {
+		switch {
+		case !r.entry.holds(it) || !c.Alive(it.Expiry()) || c.Alive(it.FirstDate()):
+		case !c.Exists(it):
+			r.source.Hidden = append(r.source.Hidden, it.Key())
+		default:
+			w := r.copy()
+			w.Begin(&r.entry.index, c.Budget)
+			w.Replace(it.Key(), it.Changed(), new(document).open(r.entry, it, c.Budget), r.doc.open(r.entry, it, c.Budget))
+			w.End()
+		}
+		return c.Spend(work.Visit+work.Seek) && !c.Open
+	})
+}
+
+func (r *reading) item(key []byte) keyspace.Item {
+	it, found := r.call.DB.Get(shard.Of(key), key)
+	if !found {
+		panic("search: an index has a key that its database lacks")
+	}
+	return it
+}
+
+// open returns the document of a match for the reply, which counts as an access.
+func (r *reading) open(key []byte) *document {
+	c, it := r.call, r.item(key)
+	if c.Spend(work.Key + work.Hash*len(key)); !c.NoTouch {
+		c.Env.Access(c, it, it)
+	}
+	return r.doc.open(r.entry, it, c.Budget)
+}
+
+// options are those that FT.SEARCH and FT.AGGREGATE share.
+type options struct {
+	request index.Request
+	dialect int
+	params  map[string]string
+}
+
+func newOptions() options {
+	return options{request: index.Request{Slop: -1, TanhFactor: 4}, dialect: 1, params: map[string]string{}}
+}
+
+// read consumes the arguments of an option, or refuses it.
+func (o *options) read(option string, w *schema.Words) {
+	switch req := &o.request; option {
+	case "DIALECT":
+		o.dialect = w.Int(1, 4)
+	case "PARAMS":
+		w.Counted(func(w *schema.Words) {
+			for w.More() {
+				name := w.Text()
+				if _, known := o.params[name]; known {
+					w.Failf("Duplicate parameter %.64q", name)
+				}
+				o.params[name] = w.Text()
+			}
+		})
+	case "VERBATIM":
+		req.Verbatim = true
+	case "NOSTOPWORDS":
+		req.NoStopWords = true
+	case "LANGUAGE":
+		req.Language = w.Language()
+	case "INKEYS":
+		req.Keys = w.List()
+	case "INFIELDS":
+		req.Fields = w.List()
+	case "SLOP":
+		req.Slop = w.Int(-1, math.MaxInt32)
+	case "INORDER":
+		req.InOrder = true
+	case "SCORER":
+		name, known := w.Option(), false
+		if req.Scorer, known = index.Scorers[name]; !known {
+			w.Lacks("the SCORER " + name)
+		}
+	case "BM25STD_TANH_FACTOR":
+		req.TanhFactor = float64(w.Int(1, 10000))
+	case "TIMEOUT": // lets Redis return a part of the result, and the whole one is always allowed
+		w.Count()
+	case "WITHCOUNT", "WITHOUTCOUNT": // the same for the total
+	case "HIGHLIGHT", "SUMMARIZE", "EXPANDER", "EXPLAINSCORE", "PAYLOAD", "WITHCURSOR", "FORMAT":
+		w.Lacks(option)
+	default:
+		w.Unknown()
+	}
+}
+
+// payForArguments pays for the parsing of a query and its options.
+func payForArguments(c *command.Call) bool {
+	size, params := 0, 0
+	for i, arg := range c.Args {
+		if size += 1 + len(arg); params > 0 {
+			size, params = size-len(arg)+len(arg)/parseWork, params-1 // a parameter is only copied
+		} else if command.Is(arg, "PARAMS") && i > 2 && i+1 < len(c.Args) {
+			n, _ := resp.ParseInt(c.Args[i+1])
+			params = 1 + int(min(max(n, 0), int64(len(c.Args))))
+		}
+	}
+	return c.Spend(parseWork*size) && c.Budget.Hold(parseMemory*size)
+}
+
+// parseQuery reads the second argument of a call into the request.
+func (o *options) parseQuery(c *command.Call) (ok bool) {
+	q, err := query.Parse(string(c.Args[2]), o.dialect, o.params)
+	o.request.Query = q
+	return !failed(c, err)
+}
+
+// beginResults appends a reply of the shape [command.Results] up to its first row.
+func beginResults(c *command.Call, total, rows int) {
+	c.Out = append(c.Out, "%5\r\n+attributes\r\n*0\r\n+warning\r\n*0\r\n+total_results\r\n"...)
+	c.Out = resp.AppendArray(append(resp.AppendInt(c.Out, int64(total)), "+format\r\n+STRING\r\n+results\r\n"...), rows)
+}
+
+// name appends the name of an entry of a map.
+func name(c *command.Call, name string) {
+	if c.Room(len(name) + 32) { // also for a head or a number after it
+		c.Out = resp.AppendSimple(c.Out, name)
+	}
+}
+
+// endRow appends the entry that Redis has at the end of each row.
+func endRow(c *command.Call) {
+	name(c, "values")
+	c.Array(0)
+}

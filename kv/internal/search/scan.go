@@ -1,0 +1,170 @@
+package search
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"diskv/internal/piece"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search/index"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// The scan of a new index passes the key space in steps. Its cursor is replicated state, because the prices of writes and the memory
+// account depend on the keys that the index has so far. Keys that change after the slot of the definition enter at once, and the scan
+// leaves them out. A read waits for the end of the scan. A logged command cannot wait, and finishes it in a copy of its own.
+
+// The work of the step within FT.CREATE, and of the step at the start of each slot. The numbers belong to the log format.
+const (
+	firstStep = 32 << 20
+	slotStep  = 16 << 20
+)
+
+// cursor is the first place that the scan has not passed.
+type cursor struct {
+	done  bool
+	shard shard.ID
+	key   []byte
+}
+
+func (c *cursor) passed(key []byte) bool {
+	return c.done || cmp.Or(cmp.Compare(shard.Of(key), c.shard), bytes.Compare(key, c.key)) < 0
+}
+
+func (c *cursor) progress() float64 {
+	if c.done {
+		return 1
+	}
+	return float64(c.shard) / shard.Count
+}
+
+// wants reports whether a key belongs into the finished index. The item may be zero.
+func (e *entry) wants(it keyspace.Item) bool {
+	def, kind := e.index.Def, keyspace.TypeHash
+	if def.JSON {
+		kind = keyspace.TypeJSON
+	}
+	return it.Kind() == kind && def.Covers(it.Key()) && (it.Changed() >= e.index.Born || !def.Has("SKIPINITIALSCAN"))
+}
+
+// holds reports whether the index has seen a key.
+func (e *entry) holds(it keyspace.Item) bool {
+	return e.wants(it) && (it.Changed() > e.index.Born || e.scan.passed(it.Key()))
+}
+
+// walk calls visit with the keys from a cursor on that may have one of the prefixes, until visit returns false.
+func (e *entry) walk(db *keyspace.Database, from cursor, b *work.Budget, visit func(id shard.ID, it keyspace.Item) bool) {
+	common := []byte(e.index.Def.Prefixes[0])
+	for _, p := range e.index.Def.Prefixes {
+		n := 0
+		for n < min(len(p), len(common)) && p[n] == common[n] {
+			n++
+		}
+		common = common[:n]
+	}
+	more, first := true, keyspace.At(common)
+	for id, d := range db.Occupied(from.shard, shard.Count-1) {
+		start := first
+		if id == from.shard && bytes.Compare(from.key, common) > 0 {
+			start = keyspace.At(from.key)
+		}
+		b.Spend(work.Visit)
+		d.Items.AscendGreaterOrEqual(start, func(it keyspace.Item) bool {
+			if !bytes.HasPrefix(it.Key(), common) {
+				return false
+			}
+			more = b.Spend(work.Visit+work.Step*len(e.index.Def.Prefixes)) && visit(id, it)
+			return more
+		})
+		if !more {
+			return
+		}
+	}
+}
+
+// advance continues the scan for about an amount of work.
+func (e *entry) advance(w *index.Writer, db *keyspace.Database, b *work.Budget, allowance int) {
+	var doc document
+	start, from := b.Spent(), e.scan
+	e.scan = cursor{done: true}
+	w.Begin(&e.index, b)
+	e.walk(db, from, b, func(id shard.ID, it keyspace.Item) bool {
+		if b.Spent()-start > allowance && (id != from.shard || !bytes.Equal(it.Key(), from.key)) {
+			e.scan = cursor{shard: id, key: bytes.Clone(it.Key())}
+			return false
+		}
+		if it.Changed() <= e.index.Born && e.wants(it) {
+			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
+		}
+		return true
+	})
+	w.End()
+}
+
+// Scanning reports whether some index has not read all present keys yet.
+func (s *Set) Scanning() bool { return slices.ContainsFunc(s.list, scanning) }
+
+func scanning(e *entry) bool { return !e.scan.done }
+
+// Step continues a scan at the start of a slot, and reports whether there was one. [Set.Commit] must follow then.
+func (s *Set) Step() bool {
+	i := slices.IndexFunc(s.list, scanning)
+	if i >= 0 {
+		b := unlimited()
+		s.step(i, b, slotStep)
+		s.unpaid += b.Spent()
+	}
+	return i >= 0
+}
+
+func (s *Set) step(i int, b *work.Budget, allowance int) {
+	e, before := s.own(i), b.Spent()
+	e.advance(&s.writer, &s.space.DBs[e.db], b, allowance)
+	b.Wrote(before - b.Spent())
+	s.space.AddEffect(keyspace.Checksum([]byte(e.name), e.scan.key) ^ uint64(e.index.Bytes)<<16 ^ uint64(e.scan.shard))
+}
+
+// Load builds the trees of the definitions that [Set.ReadRecord] has read, from the restored keys.
+func (s *Set) Load(space *keyspace.Space) {
+	for _, e := range s.list {
+		s.watch(space)
+		e.load(&space.DBs[e.db])
+	}
+}
+
+func (e *entry) load(db *keyspace.Database) {
+	type dated struct {
+		slot uint64
+		item keyspace.Item
+	}
+	var w index.Writer
+	var doc document
+	var later []dated
+	b := unlimited()
+	w.BeginLoad(&e.index, b)
+	e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool {
+		switch {
+		case !e.holds(it):
+		case it.Changed() < e.index.Born:
+			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
+		default:
+			later = append(later, dated{it.Changed(), it})
+		}
+		return true
+	})
+	slices.SortFunc(later, func(a, b dated) int { return cmp.Compare(a.slot, b.slot) })
+	var group []keyspace.Item
+	for some := range slices.Chunk(later, 32) {
+		group = group[:0]
+		for _, d := range some {
+			group = append(group, d.item)
+		}
+		piece.Prefetch(group)
+		for _, it := range group {
+			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
+		}
+	}
+	w.End()
+}

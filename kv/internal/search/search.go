@@ -1,0 +1,342 @@
+package search
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/internal/resp"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/search/aggregate"
+	"diskv/kv/internal/search/index"
+	"diskv/kv/internal/search/query"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
+)
+
+// searchOptions are the options of FT.SEARCH.
+type searchOptions struct {
+	options
+	offset                        int
+	noContent, sortKeys, payloads bool
+	returns                       []aggregate.Load // nil: everything
+	filters                       []*query.Node
+}
+
+func readSearch(args [][]byte) (*searchOptions, error) {
+	const defaultLimit = 10
+	o, w := &searchOptions{options: newOptions()}, schema.NewWords(args)
+	o.request.Limit, o.request.ByScore = defaultLimit, true
+	for w.More() {
+		switch option := w.Option(); option {
+		case "NOCONTENT":
+			o.noContent = true
+		case "WITHSCORES":
+			o.request.Scores = true
+		case "WITHSORTKEYS":
+			o.sortKeys = true
+		case "WITHPAYLOADS": // no index has any
+			o.payloads = true
+		case "LIMIT":
+			o.offset = w.Count()
+			o.request.Limit = o.offset + w.Count()
+		case "SORTBY":
+			o.request.SortBy = strings.TrimPrefix(w.Text(), "@")
+			o.request.Descending = !w.Take("ASC") && w.Take("DESC")
+		case "RETURN":
+			o.returns = []aggregate.Load{}
+			w.Counted(o.readReturns)
+		case "FILTER", "GEOFILTER":
+			o.readFilter(option, w)
+		default:
+			o.read(option, w)
+		}
+	}
+	o.noContent = o.noContent || o.returns != nil && len(o.returns) == 0
+	return o, w.Err()
+}
+
+func (o *searchOptions) readReturns(w *schema.Words) {
+	seen := map[string]bool{}
+	for w.More() {
+		l := aggregate.Load{From: w.Text()}
+		if l.As = l.From; w.Take("AS") {
+			l.As = w.Text()
+		}
+		if !seen[l.As] {
+			seen[l.As], o.returns = true, append(o.returns, l)
+		}
+	}
+}
+
+func (o *searchOptions) readFilter(option string, w *schema.Words) {
+	var n *query.Node
+	var err error
+	if option == "FILTER" {
+		n, err = query.NewRange(w.Text(), w.Text(), w.Text())
+	} else {
+		n, err = query.NewCircle(w.Text(), w.Text(), w.Text(), w.Text(), w.Text())
+	}
+	if o.filters = append(o.filters, n); err != nil {
+		w.Failf("%w", err)
+	}
+}
+
+// search implements FT.SEARCH index query ...
+func search(c *command.Call) {
+	if !begin(c) || !payForArguments(c) {
+		return
+	}
+	o, err := readSearch(c.Args[3:])
+	if failed(c, err) {
+		return
+	}
+	r := read(c)
+	if r == nil || !o.parseQuery(c) {
+		return
+	}
+	if q := o.request.Query; o.filters != nil {
+		q.Filter = query.New(query.And, append(o.filters, q.Filter)...)
+	}
+	found, err := r.index.Search(o.request, r.source, c.Budget)
+	if failed(c, err) || !c.Going() {
+		return
+	}
+	page := found.Matches[min(o.offset, len(found.Matches)):]
+	content := newContent(r, o, found)
+	beginResults(c, found.Total, len(page))
+	for i := 0; i < len(page) && c.Going(); i++ {
+		o.appendRow(c, &page[i], content)
+	}
+}
+
+func (o *searchOptions) appendRow(c *command.Call, m *index.Match, content *content) {
+	entries := 2
+	for _, has := range []bool{o.request.Scores, o.payloads, o.sortKeys, !o.noContent} {
+		if has {
+			entries++
+		}
+	}
+	c.Out = resp.AppendMap(c.Out, entries)
+	name(c, "id")
+	c.Bytes(m.Key)
+	if o.request.Scores {
+		name(c, "score")
+		c.Out = resp.AppendDouble(c.Out, m.Score)
+	}
+	if o.payloads {
+		name(c, "payload")
+		c.Null()
+	}
+	if o.sortKeys {
+		name(c, "sortkey")
+		appendSortKey(c, m.Sort)
+	}
+	if !o.noContent {
+		content.append(c, m)
+	}
+	endRow(c)
+}
+
+func appendSortKey(c *command.Call, v index.Value) {
+	switch {
+	case v.Kind == index.None:
+		c.Null()
+	case v.Kind != index.Number:
+		c.Bytes(append([]byte("$"), v.Bytes...))
+	case math.IsInf(v.Number, 0):
+		c.Texts("#" + aggregate.Format(v.Number))
+	default:
+		c.Texts("#" + strconv.FormatFloat(v.Number, 'g', 17, 64))
+	}
+}
+
+// content selects the values of each document in a reply. As in Redis, the distances come first, and then the value of SORTBY.
+type content struct {
+	reading   *reading
+	found     *index.Result
+	dialect   int
+	distances []aggregate.Load
+	columns   []column
+	all       bool
+	pairs     [][]byte
+}
+
+func newContent(r *reading, o *searchOptions, found *index.Result) *content {
+	t := &content{reading: r, found: found, dialect: o.dialect, all: o.returns == nil}
+	loads := o.returns
+	if t.all {
+		for _, name := range found.Distances {
+			loads = append(loads, aggregate.Load{From: name, As: name})
+		}
+		if by := o.request.SortBy; by != "" && !slices.Contains(found.Distances, by) {
+			loads = append(loads, aggregate.Load{From: by, As: by})
+		}
+	}
+	for _, l := range loads {
+		if r.call.Spend(work.Step * len(found.Distances)); slices.Contains(found.Distances, l.From) {
+			t.distances = append(t.distances, l)
+		} else {
+			t.columns = append(t.columns, r.entry.column(l.From, l.As, r.call.Budget))
+		}
+	}
+	return t
+}
+
+func (t *content) append(c *command.Call, m *index.Match) {
+	const pairMemory = 48
+	doc, pairs := t.reading.open(m.Key), t.pairs[:0]
+	for _, l := range t.distances {
+		if x, ok := t.found.Distance(slices.Index(t.found.Distances, l.From), m); c.Spend(work.Score+work.Step*len(t.found.Distances)) && ok {
+			pairs = append(pairs, []byte(l.As), []byte(aggregate.Format(x)))
+		}
+	}
+	for i := 0; i < len(t.columns) && c.Spend(work.Step); i++ {
+		if text, _, ok := doc.get(&t.columns[i], t.dialect); ok {
+			pairs = append(pairs, []byte(t.columns[i].name), text)
+		}
+	}
+	if t.all {
+		for field, value := range doc.all(t.dialect) {
+			if len(t.columns) == 0 || t.columns[0].name != string(field) {
+				pairs = append(pairs, field, value)
+			}
+		}
+	}
+	c.Budget.Hold(pairMemory * max(len(pairs)-len(t.pairs), 0))
+	name(c, "extra_attributes")
+	c.Out = resp.AppendMap(c.Out, len(pairs)/2)
+	for _, b := range pairs {
+		c.Bytes(b)
+	}
+	t.pairs = pairs[:max(len(pairs), len(t.pairs))]
+}
+
+// The properties that a row of FT.AGGREGATE has beside those of its document.
+const keyProperty, scoreProperty = "__key", "__score"
+
+// aggregation implements FT.AGGREGATE index query ...
+func aggregation(c *command.Call) {
+	if !begin(c) || !payForArguments(c) {
+		return
+	}
+	var steps aggregate.Pipeline
+	o, w := newOptions(), schema.NewWords(c.Args[3:])
+	for w.More() {
+		switch option := w.Option(); {
+		case option == "ADDSCORES":
+			o.request.Scores = true
+		case !steps.Read(option, w):
+			o.read(option, w)
+		}
+	}
+	if failed(c, w.Err()) {
+		return
+	}
+	r := read(c)
+	if r == nil || !o.parseQuery(c) {
+		return
+	}
+	if o.request.Limit = math.MaxInt; o.request.Query.Nearest != nil && r.index.Def.Find(o.request.Query.Nearest.Fields[0]) >= 0 {
+		o.request.SortBy = o.request.Query.Nearest.As
+	}
+	found, err := r.index.Search(o.request, r.source, c.Budget)
+	if failed(c, err) || !c.Going() {
+		return
+	}
+	given := slices.Clone(found.Distances)
+	if o.request.Scores {
+		given = append(given, scoreProperty)
+	}
+	if failed(c, steps.Bind(given, func(name string) bool { return name == keyProperty || r.index.Def.Find(name) >= 0 })) {
+		return
+	}
+	env := &aggregate.Env{Budget: c.Budget, Params: o.params, Chance: c.Chance, Total: found.Total}
+	rows, err := steps.Run(env, r.rows(found, &steps, &o))
+	if failed(c, err) {
+		return
+	}
+	beginResults(c, env.Total, len(rows))
+	for i := 0; i < len(rows) && c.Going(); i++ {
+		c.Out = resp.AppendMap(c.Out, 2)
+		name(c, "extra_attributes")
+		c.Out = resp.AppendMap(c.Out, len(rows[i]))
+		for _, p := range rows[i] {
+			c.Texts(p.Name)
+			appendValue(c, p.Value)
+		}
+		endRow(c)
+	}
+}
+
+// rows yields the first row of each match.
+func (r *reading) rows(found *index.Result, steps *aggregate.Pipeline, o *options) func(func(aggregate.Row) bool) {
+	c, needsKey := r.call, steps.LoadAll
+	columns := make([]column, len(steps.Loads))
+	for i, l := range steps.Loads {
+		columns[i], needsKey = r.entry.column(l.From, l.As, c.Budget), needsKey || l.From != keyProperty
+	}
+	return func(yield func(aggregate.Row) bool) {
+		for i := range found.Matches {
+			m, row := &found.Matches[i], make(aggregate.Row, 0, len(columns)+2)
+			for k, name := range found.Distances {
+				if x, ok := found.Distance(k, m); ok {
+					row = append(row, aggregate.Property{Name: name, Value: aggregate.NumberOf(x)})
+				}
+			}
+			if o.request.Scores {
+				row = row.With(scoreProperty, aggregate.NumberOf(m.Score))
+			}
+			var doc *document
+			if needsKey {
+				doc = r.open(m.Key)
+			}
+			row = r.load(row, m, doc, columns, o.dialect)
+			if steps.LoadAll {
+				for field, value := range doc.all(o.dialect) {
+					if c.Spend(work.Entry+4*len(row)+len(value)) && row.Get(string(field)).Kind == aggregate.Null {
+						row = append(row, aggregate.Property{Name: string(field), Value: aggregate.TextOf(string(value))})
+					}
+				}
+			}
+			if !c.Spend(work.Entry*(1+len(found.Distances))) || !yield(row) {
+				return
+			}
+		}
+	}
+}
+
+func (r *reading) load(row aggregate.Row, m *index.Match, doc *document, columns []column, dialect int) aggregate.Row {
+	for i := range columns {
+		text, numeric, ok := m.Key, false, true
+		if columns[i].field != keyProperty {
+			text, numeric, ok = doc.get(&columns[i], dialect)
+		}
+		if !r.call.Spend(work.Entry+4*len(row)+len(text)) || !ok {
+			continue
+		}
+		v := aggregate.TextOf(string(text))
+		if numeric {
+			if x, ok := schema.ParseNumber(v.Text); ok {
+				v = aggregate.NumberOf(x)
+			}
+		}
+		row = row.With(columns[i].name, v)
+	}
+	return row
+}
+
+func appendValue(c *command.Call, v aggregate.Value) {
+	switch v.Kind {
+	case aggregate.Null:
+		c.Null()
+	case aggregate.List:
+		c.Array(len(v.List))
+		for _, element := range v.List {
+			appendValue(c, element)
+		}
+	default:
+		c.Texts(v.String())
+	}
+}

@@ -1,0 +1,276 @@
+// Package search has the indexes of a group, and the commands FT.*.
+//
+// In Redis an index is built by each server for itself, and may lag behind the keys. Here the definitions are replicated state, and
+// the [Set] watches the key space. It changes the trees of package index within the write, pays from the write's budget, and takes
+// the changes back with it. So a search at any member sees each write that a read of the key would see.
+//
+// The trees stay out of images, and a restart builds them anew. A new index must not stop the group either, so it reads the present
+// keys in steps, one for each slot (scan.go).
+package search
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"diskv/internal/jsondoc"
+	"diskv/internal/jsonpath"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search/index"
+	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
+)
+
+// Set holds the indexes of all databases. The zero value has none, and costs a write nothing.
+//
+// Invariants:
+//
+//  1. The trees of an entry have exactly the keys for which [entry.holds] is true, expired or not.
+//  2. The set watches the space while it has an entry.
+//  3. Only the present command changes entries, and only its own copies of them. So a [Snapshot] never changes.
+type Set struct {
+	list   Snapshot
+	space  *keyspace.Space // nil unless it is watched
+	writer index.Writer
+	doc    document
+
+	changing bool     // the present command has its own list
+	before   Snapshot // the list before that
+	unpaid   int      // work outside commands
+}
+
+var (
+	_ keyspace.Watcher = (*Set)(nil)
+	_ command.Follower = (*Set)(nil)
+)
+
+// Snapshot has the indexes at one moment, by database and name.
+type Snapshot []*entry
+
+// entry is an index.
+type entry struct {
+	db      uint8
+	name    string
+	aliases []string         // sorted
+	paths   []*jsonpath.Path // of the fields of JSON documents, and then of the score
+	scan    cursor
+	index   index.Index
+	bytes   int64 // of the definition
+	owned   bool  // by the present command
+}
+
+// The limits of a group. They belong to the log format.
+const (
+	maxIndexes = 1024
+	maxAliases = 64 // of an index
+	maxName    = 1024
+)
+
+// newEntry returns an index without keys, whose scan has not begun.
+func newEntry(db uint8, name string, def *schema.Definition, born uint64) (*entry, error) {
+	e := &entry{db: db, name: name, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
+	if !def.JSON {
+		return e, nil
+	}
+	for i := 0; i < len(def.Fields) || i == len(def.Fields) && def.ScoreField != ""; i++ {
+		path, err := jsonpath.Compile([]byte(e.pathOf(i)), jsondoc.Free)
+		if err != nil {
+			return nil, err
+		}
+		e.paths = append(e.paths, path)
+	}
+	return e, nil
+}
+
+func (e *entry) pathOf(field int) string {
+	if def := e.index.Def; field < len(def.Fields) {
+		return def.Fields[field].Path
+	}
+	return e.index.Def.ScoreField
+}
+
+// search returns the place of an index in the list.
+func (l Snapshot) search(db uint8, name string) (at int, found bool) {
+	return slices.BinarySearchFunc(l, &entry{db: db, name: name}, compareEntries)
+}
+
+func compareEntries(a, b *entry) int {
+	return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.name, b.name))
+}
+
+// find returns the place of the index with a name or an alias, or -1.
+func (l Snapshot) find(db uint8, name string) int {
+	if at, found := l.search(db, name); found {
+		return at
+	}
+	return l.aliased(db, name)
+}
+
+func (l Snapshot) aliased(db uint8, alias string) int {
+	return slices.IndexFunc(l, func(e *entry) bool { return e.db == db && slices.Contains(e.aliases, alias) })
+}
+
+// Present returns the indexes for a reader that ends before the next change, or that looks only at the definitions.
+func (s *Set) Present() Snapshot { return s.list }
+
+// Share returns the indexes for a view, which any goroutine may search. No command may be running.
+func (s *Set) Share() Snapshot {
+	s.writer.Editor.Share()
+	return s.list
+}
+
+// Memory returns the share of the indexes in the memory account.
+func (s *Set) Memory() (bytes int64) {
+	const each, copies = 2 << 10, 8 // the parsed definition is larger than its words
+	for _, e := range s.list {
+		bytes += each + copies*e.bytes + e.index.Bytes
+	}
+	return bytes
+}
+
+// change gives the present command its own list.
+func (s *Set) change() {
+	if !s.changing {
+		s.changing, s.before, s.list = true, s.list, slices.Clone(s.list)
+	}
+}
+
+// own returns an entry that the present command may change.
+func (s *Set) own(i int) *entry {
+	if s.change(); !s.list[i].owned {
+		s.list[i] = new(*s.list[i])
+		s.list[i].owned = true
+	}
+	return s.list[i]
+}
+
+func (s *Set) watch(space *keyspace.Space) {
+	if s.space == nil {
+		s.space = space
+		space.Watch(s)
+	}
+}
+
+// Commit keeps the changes of the present command. It returns the work that no budget has paid.
+func (s *Set) Commit() (unpaid int) {
+	if s.space == nil {
+		return 0
+	}
+	return s.commit()
+}
+
+func (s *Set) commit() (unpaid int) {
+	if s.changing {
+		for _, e := range s.list {
+			if e.owned { // views may read the others
+				e.owned = false
+			}
+		}
+		s.writer.Editor.Commit()
+		s.changing, s.before = false, nil
+	}
+	if len(s.list) == 0 {
+		s.space.Unwatch(s)
+		s.space = nil
+	}
+	unpaid, s.unpaid = s.unpaid, 0
+	return unpaid
+}
+
+// RolledBack implements [keyspace.Watcher].
+func (s *Set) RolledBack() {
+	if s.changing {
+		s.writer.Editor.Undo()
+		s.list, s.before, s.changing = s.before, nil, false
+	}
+}
+
+// Compares implements [keyspace.Watcher]. The old value of a key tells which postings it has.
+func (s *Set) Compares() bool { return len(s.list) > 0 }
+
+// Vacated implements [keyspace.Watcher]. Each cause has a method of its own.
+func (*Set) Vacated() {}
+
+// Changed implements [keyspace.Watcher].
+func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
+	if !isDocument(old) && !isDocument(next) {
+		return
+	}
+	b := s.space.Budget
+	if !b.InCommand() { // expiry and eviction cannot be refused
+		b = unlimited()
+		defer func() { s.unpaid += b.Spent() }()
+	}
+	before := b.Spent()
+	for i, e := range s.list {
+		if e.db != db.Number || !b.Spend(work.Step*len(e.index.Def.Prefixes)) {
+			continue
+		}
+		had, has := e.holds(old), e.holds(next)
+		if !had && !has {
+			continue
+		}
+		e = s.own(i)
+		s.writer.Begin(&e.index, b)
+		if had {
+			s.writer.Remove(old.Key(), s.doc.open(e, old, b))
+		}
+		if has {
+			s.writer.Add(next.Key(), next.Changed(), s.doc.open(e, next, b))
+		}
+		s.writer.End()
+		s.doc = document{}
+	}
+	b.Wrote(before - b.Spent())
+}
+
+func isDocument(it keyspace.Item) bool {
+	return it.Kind() == keyspace.TypeHash || it.Kind() == keyspace.TypeJSON
+}
+
+func unlimited() *work.Budget { return new(work.Of(math.MaxInt / 2)) }
+
+// Flushing implements [command.Follower]. As in Redis, a flush drops the indexes.
+func (s *Set) Flushing(db uint8) {
+	if in := func(e *entry) bool { return e.db == db }; slices.ContainsFunc(s.list, in) {
+		s.change()
+		s.list = slices.DeleteFunc(s.list, in)
+	}
+}
+
+// Swapping implements [command.Follower]. The indexes go with their keys.
+func (s *Set) Swapping(a, b uint8) {
+	s.change()
+	for i, e := range s.list {
+		if e.db == a || e.db == b {
+			s.own(i).db ^= a ^ b
+		}
+	}
+	slices.SortFunc(s.list, compareEntries)
+}
+
+// TakeOver replaces the indexes by those of a full copy, whose keys the present command has taken into a space.
+func (s *Set) TakeOver(from *Set, space *keyspace.Space) {
+	s.watch(space)
+	s.change()
+	s.list = slices.Clone(from.Share())
+}
+
+// Status describes an index.
+type Status struct {
+	Database int
+	Name     string
+	Docs     int
+	Failures int     // keys that it leaves out, because a field has a wrong value
+	Bytes    int64   // in the memory account
+	Progress float64 // of its first scan, from 0 to 1
+}
+
+// Status describes the indexes.
+func (l Snapshot) Status() (all []Status) {
+	for _, e := range l {
+		all = append(all, Status{int(e.db), e.name, e.index.Docs(), e.index.Failures, e.index.Bytes, e.scan.progress()})
+	}
+	return all
+}
