@@ -16,4 +16,5 @@ type Module struct {
 var Modules = []Module{
 	{Name: "ReJSON", Version: 80000, Group: "json", Type: JSON, Level: release.Documents},
 	{Name: "bf", Version: 80000, Group: "bf", Type: Bloom, Level: release.Documents},
+	{Name: "search", Version: 80000, Group: "search", Level: release.Indexes},
 }
