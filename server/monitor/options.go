@@ -30,8 +30,8 @@ func (j *journal) compareOptions(s *node.Status) {
 			j.note(fmt.Sprint("option ", o, " ", j.now.Unix()/10), "The option %v has changed.", o)
 		}
 	}
-	if s.MemoryRoom < j.last.MemoryRoom {
-		j.note("room", "A member with less free memory has lowered the room for data to %s.", size(s.MemoryRoom)).Fault = true
+	if s.MemoryRoom < j.last.MemoryRoom && !s.HeavyData {
+		j.note("room", "A member with less memory has lowered the room for data to %s.", size(s.MemoryRoom)).Fault = true
 	}
 }
 

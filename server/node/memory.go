@@ -32,6 +32,11 @@ func (n *Node) setResources(r *replica.Replica, measured replica.Resources) {
 	r.SetResources(measured)
 }
 
+// dataIsHeavy reports whether this member has found less room for the data than its --max-memory suggests.
+func (n *Node) dataIsHeavy(r *replica.Replica) bool {
+	return n.resources.DataRoom != 0 && int64(n.resources.DataRoom) < sizing.Room(n.opts.MaxMemoryBytes, r.Level())
+}
+
 // memoryNotes has the facts about the group's memory that the log has told last.
 type memoryNotes struct {
 	room      int64
@@ -57,11 +62,13 @@ func (n *Node) reportMemory(r *replica.Replica) {
 			"maxmemory", configured, "room", room, "needed max memory", sizing.Needed(configured, r.Level()))
 	}
 	switch {
-	case now.short && !was.short:
+	case now.short && !was.short && !n.dataIsHeavy(r):
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
+	case room < was.room && n.dataIsHeavy(r):
+		n.logger.Info("the data takes more memory than it counts, which lowers its room", "from", was.room, "to", room, "used", used)
 	case room < was.room && !now.short:
-		n.logger.Warn("the room for the data of the group has fallen: a member has less --max-memory than before, or the data takes more memory than it counts", "from", was.room, "to", room, "used", used)
+		n.logger.Warn("a member has less --max-memory than before, which lowers the room for the data of the group", "from", was.room, "to", room, "used", used)
 	}
 }
 

@@ -67,6 +67,7 @@ type Status struct {
 	// MemoryRoom is the largest state for which the members have room, and MemoryCap is maxmemory.
 	// MemoryNeeded is the --max-memory that lowers the limit below neither the data nor MemoryCap.
 	MemoryRoom, MemoryCap, MemoryNeeded int64
+	HeavyData                           bool // it takes more memory than it counts, which may lower MemoryRoom
 
 	// Unsynced describes the records that wait for a sync of the log.
 	Unsynced   struct{ Batches, Bytes int }
@@ -142,7 +143,7 @@ func (n *Node) Status() (Status, error) {
 		s.Status = r.Status()
 		s.Ready, s.Why = r.Ready()
 		s.MemoryRoom, s.MemoryCap = r.MemoryBounds()
-		s.MemoryNeeded = r.MemoryNeeded()
+		s.MemoryNeeded, s.HeavyData = r.MemoryNeeded(), n.dataIsHeavy(r)
 		s.Saves, s.Rounds, s.Worked = n.saves, n.stopwatch.rounds, n.stopwatch.now-n.stopwatch.waited
 		n.excess.observe(n.stopwatch.now, s.MemoryLimit != 0 && s.Memory > s.MemoryLimit)
 		s.Excess, s.LoadedKeys, s.Unsynced.Batches = n.excess, n.loadedKeys, len(n.syncs)
