@@ -9,7 +9,7 @@ export SEED=${SEED:-$(($(od -An -N3 -tu4 /dev/urandom) + 1))}
 echo "SEED=$SEED"
 trap 'echo "SEED=$SEED"' EXIT
 
-steps=(sim sim-groups sim-members sim-changes sim-leases sim-source explore models crashstates fuzz race scenarios nonsense crashreplay compat prices moves chart bench)
+steps=(sim sim-groups sim-members sim-changes sim-leases sim-source explore models crashstates fuzz race scenarios memory nonsense crashreplay compat prices moves chart bench)
 
 step_sim() { make sim FIRST="$SEED" SEEDS=2000 OPS=1000; }
 
@@ -38,6 +38,11 @@ step_fuzz() { make fuzz; }
 step_race() { make race SWEEPS=all; }
 
 step_scenarios() { make scenarios KILLS=20; }
+
+# Full members under overwrites. CGROUP may name a cgroup below which each gets one of the size of its limit.
+step_memory() {
+  "$go" test ./tests/process/scenarios -run '^TestMemoryLimitIsTrue$' -count=1 -v -scenarios.memory=384 -scenarios.cgroup="${CGROUP:-}"
+}
 
 step_nonsense() { make nonsense; }
 
