@@ -34,7 +34,7 @@ backupClaim: ""
 # Flags of diskvctl restore, only for helm template: see docs/install.md.
 restore: []
 
-# The data may take three eighths of the memory limit.
+# The data may take about two thirds of the memory limit.
 resources:
   requests: {cpu: 500m, memory: 2Gi}
   limits: {memory: 2Gi}
