@@ -122,6 +122,8 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 		refusal = command.ErrQueryOnly
 	case cmd.Session.IsValid() && !a.keyed && !a.write:
 		refusal = command.ErrOnceKeyless
+	case s.replicaOf.withholds(a):
+		refusal = errLoading
 	default:
 		limited := a.grows && !cmd.Waiting && cmd.Purpose != ForRefund
 		refusal = a.refusal(conditions{full: limited && s.full(0), fewReplicas: cmd.FewReplicas, readOnly: s.replicaOf.readOnly()})

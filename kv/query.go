@@ -78,6 +78,8 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		return resp.AppendError(dst, refusal), nil, true
 	case a.keyed && !s.shards.Serves(a.shard):
 		return resp.AppendError(dst, s.shards.WrongShard(a.shard)), nil, true
+	case s.replicaOf.withholds(a):
+		return resp.AppendError(dst, errLoading), nil, true
 	case s.shards.Detached():
 		return resp.AppendError(dst, sharding.ErrDetached), nil, true
 	}

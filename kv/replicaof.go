@@ -25,7 +25,8 @@ import (
 //
 // While a group follows a source, only the source changes its keys: clients get READONLY, nothing expires, and
 // nothing is evicted. A full copy is staged in a second store. Ordinary commands fill it, and no client sees
-// it. It counts toward the memory of the group, and images contain it.
+// it. It counts toward the memory of the group, and images contain it. If both do not fit, a step discards the old
+// keys, and clients get LOADING until a copy is whole.
 
 // replicaOf is the state of REPLICAOF. replicaof_apply.go executes the commands of the source.
 type replicaOf struct {
@@ -40,6 +41,8 @@ type replicaHost interface {
 	newCopy() *Store
 	// stage executes the commands of a step in that store.
 	stage(step *upstream.Step) (refusal string)
+	// discardKeys drops the live keys.
+	discardKeys(step *upstream.Step) (refusal string)
 	// switchToCopy replaces the live data by the copy.
 	switchToCopy(step *upstream.Step) (refusal string)
 	// applyLive executes the commands of a step on the live keys, and advances the selected database and the offset.
@@ -51,6 +54,17 @@ func (r *replicaOf) following() bool { return r.link.Following() }
 
 // readOnly reports whether clients, expiry and eviction must leave the keys alone.
 func (r *replicaOf) readOnly() bool { return r.following() || r.move.Phase.Frozen() }
+
+// withholds reports whether a command must wait for a copy, because it would miss the discarded keys.
+func (r *replicaOf) withholds(a *admission) bool { return r.link.Copies.Awaited && a.seesKeys() }
+
+// seesKeys reports whether the reply of a command may depend on keys.
+func (a *admission) seesKeys() bool {
+	if a.transaction != nil {
+		return slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.seesKeys() })
+	}
+	return a.keyed || a.spec.Flags&(command.AllKeys|command.RunsScript) != 0
+}
 
 // stagedMemory returns the part of [Store.Memory] that the copy takes.
 func (r *replicaOf) stagedMemory() int64 {
@@ -122,6 +136,11 @@ func (r *replicaOf) takeStep(step *upstream.Step, date int64, host replicaHost) 
 			st.Phase, st.Position, st.Copy = upstream.Streaming, st.Copy.Position, upstream.Copy{}
 			st.DB, st.Ahead = uint8(step.Offset), step.Size
 			st.FullCopies++
+			st.Copies.Awaited = false
+		}
+	case upstream.Discard:
+		if refusal = host.discardKeys(step); refusal == "" {
+			st.Position, st.Copies.Awaited = upstream.Position{}, st.Copies.Begun > 0
 		}
 	case upstream.Apply:
 		st.Ahead = step.Size
@@ -237,6 +256,7 @@ func (s *Store) StagedKeys() int {
 const (
 	errReadOnly       = "READONLY You can't write against a read only replica."
 	errReadOnlyScript = "READONLY Can not run script with write flag on readonly replica"
+	errLoading        = "LOADING Redis is loading the dataset in memory"
 	errShardedSource  = "ERR a group of a sharded cluster cannot follow a source: use diskvctl import"
 )
 

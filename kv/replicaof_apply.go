@@ -1,23 +1,30 @@
 package kv
 
 import (
+	"errors"
 	"strings"
 
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/internal/upstream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 )
 
 // The store is the [replicaHost] of its own link.
 
+var errStepKind = errors.New("decode step: invalid step")
+
 // applyStep executes an [upstream.Step], and returns its refusal or nothing.
 func (s *Store) applyStep(encoded []byte) (refusal string) {
 	step, err := upstream.DecodeStep(encoded)
 	if err == nil && (step.Databases > MaxDatabases || step.Kind == upstream.Switch && step.Offset >= MaxDatabases) {
 		err = errDatabase
+	}
+	if err == nil && step.Kind == upstream.Discard && !s.has(release.CopyFromDisk) {
+		err = errStepKind
 	}
 	if err != nil {
 		return "ERR malformed command in the log: " + err.Error()
@@ -188,14 +195,30 @@ var switchSpec = command.WithRun(Spec{Name: "replicaof", Flags: Write}, takeCopy
 
 // switchToCopy replaces the keys and the libraries by those of the copy, and adds its scripts.
 func (s *Store) switchToCopy(step *upstream.Step) (refusal string) {
+	return s.replaceKeys(switchSpec, step)
+}
+
+// replaceKeys runs switchSpec or discardSpec.
+func (s *Store) replaceKeys(spec *Spec, step *upstream.Step) (refusal string) {
 	defer s.endCommand()
 	c := s.newCall(s.discarded[:0], s.now(), s.now())
 	c.Logged = true
-	s.start(c, &Command{MaxValue: step.MaxValue, User: Member, fromSource: true}, &admission{spec: switchSpec})
+	s.start(c, &Command{MaxValue: step.MaxValue, User: Member, fromSource: true}, &admission{spec: spec})
 	if text := errorText(c.Out); text != "" {
 		return "the full copy cannot replace the data: " + text
 	}
 	return ""
+}
+
+// discardSpec is the same for the step that drops the old keys.
+var discardSpec = command.WithRun(Spec{Name: "replicaof", Flags: Write}, func(c *command.Call) {
+	storeOf(c).feed.end()
+	c.Space.TakeOver(new(keyspace.NewSpace()))
+	c.OK()
+})
+
+func (s *Store) discardKeys(step *upstream.Step) (refusal string) {
+	return s.replaceKeys(discardSpec, step)
 }
 
 func takeCopy(c *command.Call) {
@@ -242,8 +265,8 @@ func failedAtSourceToo(c *command.Call, failure string) bool {
 }
 
 // lacksRoom reports whether the group has no memory for more data of its source in a store, which is s or its
-// staged copy. A copy must fit alone. Beside the old data it may borrow two fifths of the limit from the room for
-// overwritten values, because the old data does not change meanwhile.
+// staged copy. A copy must fit alone. Beside the old data it may pass the limit a little, because the old data
+// does not change meanwhile.
 func (s *Store) lacksRoom(into *Store) bool {
 	if into == s || !s.has(release.LenientFollowing) {
 		return s.full(0)
@@ -261,5 +284,5 @@ func (s *Store) oldDataRemedy(o *linkError) string {
 	if !strings.HasSuffix(o.text, upstream.NoMemory) || s.space.Keys == 0 || s.replicaOf.stagedMemory() > s.memoryLimit {
 		return ""
 	}
-	return "; or drop the old keys with REPLICAOF NO ONE and FLUSHALL, and repeat REPLICAOF"
+	return upstream.Crowded
 }

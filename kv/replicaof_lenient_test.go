@@ -52,7 +52,7 @@ func TestASecondCopyHasRoomBesideTheOldData(t *testing.T) {
 	for _, c := range []struct {
 		old, next int // percent of the limit
 		problem   string
-	}{{65, 65, ""}, {90, 90, "drop the old keys"}, {0, 120, upstream.NoMemory}} {
+	}{{65, 65, ""}, {90, 90, upstream.Crowded}, {0, 120, upstream.NoMemory}} {
 		f := lenient(t)
 		f.store.LimitMemory(limit)
 		sets := func(n int) (lines []string) {
@@ -86,4 +86,28 @@ func TestOnlyAStopForMemoryIsResumed(t *testing.T) {
 
 	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Apply}, "TS.ADD k")), "diskv lacks")
 	require.Contains(t, f.apply((&upstream.Link{Number: f.store.Source().Link + 1}).Claim()), "STALELINK")
+}
+
+func TestDiscardedKeysAreLoadingUntilACopyIsWhole(t *testing.T) {
+	f := lenient(t)
+	f.stream("SET old 1")
+	f.claim()
+	f.beginCopy()
+	f.must(upstream.Step{Kind: upstream.Discard})
+	f.load("SET lost 1")
+	require.Zero(t, f.store.Keys())
+	f.restart()
+	f.claim()
+	require.Empty(t, f.store.Source().ID, "the stream cannot continue")
+	f.beginCopy()
+	for _, line := range []string{"GET old", "DBSIZE", "EVAL \"return 1\" 0"} {
+		require.Contains(t, f.do(line), "-LOADING", line)
+	}
+	f.load("SET new 1")
+	f.must(upstream.Step{Kind: upstream.Switch})
+	require.Equal(t, ":1\r\n", f.do("EXISTS old lost new"))
+
+	f = newFollower(t, "SET old 1")
+	f.beginCopy()
+	require.Contains(t, f.apply(f.next(upstream.Step{Kind: upstream.Discard})), "malformed", "level 0.2")
 }

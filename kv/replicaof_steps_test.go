@@ -16,6 +16,8 @@ func (*scriptedHost) newCopy() *Store                      { return New() }
 func (h *scriptedHost) stage(*upstream.Step) string        { return h.refusal }
 func (h *scriptedHost) switchToCopy(*upstream.Step) string { return h.refusal }
 
+func (h *scriptedHost) discardKeys(*upstream.Step) string { return h.refusal }
+
 func (*scriptedHost) applyLive(*upstream.Step, *uint8, *int64) *linkError { return nil }
 
 func TestOnlyTheNextStepOfTheNewestLinkTakesEffect(t *testing.T) {

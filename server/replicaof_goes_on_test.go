@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,4 +81,39 @@ func TestALibraryOfValkeyReachesNoRedis(t *testing.T) {
 	require.Contains(t, g.dial(0).args("INFO", "replication"), "feed_refusal:library")
 	require.Equal(t, "REDIS0011 library", g.dialFeed(t, 0, port, "REPLCONF version 8.1.0").fullCopy())
 	require.NotContains(t, g.dial(0).args("INFO", "replication"), "feed_refusal")
+}
+
+func TestACopyWithoutRoomBesideTheOldKeysWaitsOnDisk(t *testing.T) {
+	t.Parallel()
+	g, source := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 4 << 20 }), newScriptedSource(t)
+	c := g.dial(0)
+	values := func(n int) (records string) { // of 16,000 bytes
+		for i := range n {
+			records += fmt.Sprintf("\x00\x04k%03d\x7e\x80%s", i, strings.Repeat("v", 16_000))
+		}
+		return records
+	}
+	c.pipeline("SETRANGE old 1800000 x", source.replicaOf())
+	source.accept()
+	source.write("+FULLRESYNC id 1000\r\n$1900000\r\nREDIS0009" + values(50))
+	g.awaitLog(0, "waits on disk")
+	require.NoError(t, source.conn.Close())
+
+	source.texts = map[string]string{"INFO": "used_memory:1900000\r\n"}
+	for records, problem := range map[string]string{values(140): "has no room", values(3) + "\x63": "in the full copy"} {
+		source.accept()
+		source.copy(records)
+		awaitInfo(c, problem)
+		require.Equal(t, "1", c.do("EXISTS old"), "the old keys outlast a bad copy")
+		c.pipeline("REPLICAOF NO ONE", source.replicaOf())
+	}
+
+	source.texts = nil // the size is unknown, so the first attempt fails
+	source.accept()
+	mark := strings.Repeat("m", 40)
+	_, _ = source.conn.Write([]byte("+FULLRESYNC id 1000\r\n$EOF:" + mark + "\r\nREDIS0009" + values(120) + "\xff" + strings.Repeat("\x00", 8) + mark))
+	source.accept()
+	source.copy(values(120))
+	source.wait()
+	require.Equal(t, []string{"0", "120"}, c.pipeline("EXISTS old", "DBSIZE"))
 }

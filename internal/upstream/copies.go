@@ -9,9 +9,11 @@ import (
 // Copies describes the full copies that a group has begun. Each one makes the source fork and send all its
 // data. A count of the complete ones would hide a copy that begins again and again.
 type Copies struct {
-	Begun    uint64
-	Cause    string // of the last one; empty for the first
-	Keys     int64  // at the source when the last one began; 0: unknown
+	Begun uint64
+	Cause string // of the last one; empty for the first
+	Keys  int64  // at the source when the last one began; 0: unknown
+	// Awaited means that the group has dropped its keys for a copy, and has completed none since.
+	Awaited  bool
 	complete uint64 // State.FullCopies at that time
 }
 
@@ -27,7 +29,7 @@ func (s *State) CountCopy(step *Step) {
 
 func (s *State) beginCopy(step *Step) {
 	open := s.Copies.Begun > 0 && s.Copies.complete == s.FullCopies
-	c := Copies{Begun: max(s.Copies.Begun, s.FullCopies) + 1, complete: s.FullCopies}
+	c := Copies{Begun: max(s.Copies.Begun, s.FullCopies) + 1, complete: s.FullCopies, Awaited: s.Copies.Awaited}
 	switch {
 	case c.Begun == 1:
 	case open && s.Problem != "":
@@ -54,27 +56,28 @@ func (s *State) Share(stagedKeys int) float64 {
 	return float64(min(done, total)) / float64(max(total, 1))
 }
 
-// append appends nothing for the zero value, and otherwise begun u64 | keys i64 | complete u64 | cause u32 + bytes.
+// append appends nothing for the zero value, and otherwise begun u64 | keys i64 | complete u64 | cause u32 + bytes |
+// awaited u8.
 func (c *Copies) append(dst []byte) []byte {
 	if c.Begun == 0 {
 		return dst
 	}
 	dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(dst, c.Begun), uint64(c.Keys))
-	return wire.AppendBytes(binary.LittleEndian.AppendUint64(dst, c.complete), []byte(c.Cause))
+	return wire.AppendBool(wire.AppendBytes(binary.LittleEndian.AppendUint64(dst, c.complete), []byte(c.Cause)), c.Awaited)
 }
 
 func (c *Copies) bytes() int {
 	if c.Begun == 0 {
 		return 0
 	}
-	return 3*8 + 4 + len(c.Cause)
+	return 3*8 + 4 + len(c.Cause) + 1
 }
 
 func readCopies(in *wire.Reader) (c Copies) {
 	if in.Len() == 0 {
 		return c
 	}
-	c = Copies{Begun: in.Uint64(), Keys: in.Int64(), complete: in.Uint64(), Cause: string(in.Bytes(MaxText))}
+	c = Copies{Begun: in.Uint64(), Keys: in.Int64(), complete: in.Uint64(), Cause: string(in.Bytes(MaxText)), Awaited: in.Bool()}
 	if c.Begun == 0 || c.Keys < 0 {
 		in.Fail(errState)
 	}

@@ -36,8 +36,8 @@ func TestEachFurtherCopyHasItsCause(t *testing.T) {
 }
 
 func TestFormatOfCopies(t *testing.T) {
-	c := Copies{Begun: 2, Keys: 3, complete: 1, Cause: "x"}
-	require.Equal(t, "0200000000000000"+"0300000000000000"+"0100000000000000"+"0100000078", hex.EncodeToString(c.append(nil)))
+	c := Copies{Begun: 2, Keys: 3, complete: 1, Cause: "x", Awaited: true}
+	require.Equal(t, "0200000000000000"+"0300000000000000"+"0100000000000000"+"0100000078"+"01", hex.EncodeToString(c.append(nil)))
 }
 
 func TestCopyWithoutASizeCountsKeys(t *testing.T) {

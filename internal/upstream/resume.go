@@ -15,3 +15,9 @@ func (s *State) AwaitsMemory() bool {
 func (s *State) Resumes(step *Step) bool {
 	return step.Kind == Claim && step.Link == s.Link && s.AwaitsMemory()
 }
+
+// Crowded ends the problem of a copy that has found no room beside the old keys.
+const Crowded = "; the next copy waits on disk, and then replaces the old keys"
+
+// WasCrowded reports whether the last copy has failed in that way.
+func (s *State) WasCrowded() bool { return strings.HasSuffix(s.Problem, Crowded) }

@@ -134,7 +134,7 @@ func (s *State) Accepts(step *Step) bool {
 		return s.Phase == Connecting && s.ID != ""
 	case Begin:
 		return s.Phase == Connecting
-	case Load, Switch:
+	case Load, Switch, Discard:
 		return s.Phase == Copying
 	case Apply:
 		return s.Phase == Streaming

@@ -33,9 +33,11 @@ const (
 	Switch
 	// Apply executes Units of the stream. Size is the source's own offset.
 	Apply
+	// Discard drops the old keys during a copy that has no room beside them. It exists from feature level 0.3 on.
+	Discard
 )
 
-var kindWords = [...]string{"", "claim", "down", "stop", "meet", "continue", "begin", "load", "switch", "apply"}
+var kindWords = [...]string{"", "claim", "down", "stop", "meet", "continue", "begin", "load", "switch", "apply", "discard"}
 
 func (k Kind) String() string { return kindWords[k] }
 
@@ -118,7 +120,7 @@ func DecodeStep(b []byte) (Step, error) {
 		Offset: in.Int64(), Size: in.Int64(), Text: string(in.Bytes(MaxText)),
 	}
 	switch {
-	case tag != stepTag || s.Kind < Claim || s.Kind > Apply || s.Offset < 0 || s.Size < 0:
+	case tag != stepTag || s.Kind < Claim || s.Kind > Discard || s.Offset < 0 || s.Size < 0:
 		in.Fail(errStep)
 	case s.Text == "" && (s.Kind == Continue || s.Kind == Begin):
 		in.Fail(errStep)

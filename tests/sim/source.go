@@ -170,6 +170,8 @@ func (p *primary) executed(m *machine, command, reply []byte, first bool) {
 		p.w.mark("source: step of an old link refused")
 	case step.Kind == upstream.Switch && st.FullCopies > 1:
 		p.w.mark("source: copy replaces a copy")
+	case step.Kind == upstream.Discard && st.FullCopies > 0:
+		p.w.mark("source: old keys discarded for a copy")
 	case step.Kind == upstream.Continue && st.Link > 2:
 		p.w.mark("source: new link continues")
 	}
@@ -206,6 +208,9 @@ func (p *primary) compare(m *machine) {
 	}
 	if !maps.Equal(want, got) {
 		p.w.fail("member %d has %v in slot %d; at %v the source had %v", m.node.id, got, m.slot, at, want)
+	}
+	if st.FullCopies > 0 && st.ID == "" && !st.Copies.Awaited && p.migrator == nil {
+		p.w.fail("member %d serves without its keys in slot %d", m.node.id, m.slot)
 	}
 	if st.Phase == upstream.Stopped && !strings.Contains(st.Problem, "OOM") && !move.Phase.KeepsData() {
 		p.w.fail("member %d stops the import: %s", m.node.id, st.Problem)
@@ -311,6 +316,9 @@ func (l *sourceLink) connect(p *primary) {
 	}
 	l.units = p.units
 	l.log(upstream.Step{Kind: upstream.Begin, Text: p.id, Offset: p.units * unitBytes})
+	if p.migrator == nil && l.at.machine().store.Level() >= release.CopyFromDisk && p.dice.chance(0.5) {
+		l.log(upstream.Step{Kind: upstream.Discard})
+	}
 	keys := keysAt(p.epoch, p.units)
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		for part := range slices.Chunk([]byte(keys[key]), 1+len(keys[key])/3) {

@@ -26,11 +26,37 @@ func (c *connection) copy(at upstream.Position) error {
 		return err
 	}
 	l := c.link
+	room, err := c.crowdedRoom(size)
+	if err != nil {
+		return err
+	}
 	l.log(upstream.Step{Kind: upstream.Begin, Text: at.ID, Offset: at.Offset, Size: size}, progress{})
+	if room != 0 {
+		spool, err := l.node.Dir().NewSpool()
+		if err != nil {
+			return err
+		}
+		defer func() { _ = spool.Close() }()
+		if file, err = c.awaitWhole(spool, file, room); err != nil {
+			return err
+		}
+		l.log(upstream.Step{Kind: upstream.Discard}, progress{})
+	}
+	return c.stage(file, at)
+}
+
+// readOptions describe what the group can hold.
+func (l *link) readOptions() ingest.Options {
+	return ingest.Options{MaxValue: int(l.steps.MaxValue), Lacks: func(needed release.Level) bool { return l.level < needed }}
+}
+
+// stage logs the content of an RDB, and then the switch to it.
+func (c *connection) stage(file io.Reader, at upstream.Position) error {
+	l := c.link
 	s := &stager{connection: c, file: file, keys: c.info.keys()}
 	c.socket.beforeRead = s.flush
 	in := bufio.NewReaderSize(s, stepBytes)
-	err = ingest.Read(in, ingest.Options{MaxValue: int(l.steps.MaxValue), Lacks: func(needed release.Level) bool { return l.level < needed }}, s)
+	err := ingest.Read(in, l.readOptions(), s)
 	if err == nil {
 		_, err = io.Copy(io.Discard, in) // up to the end of the transfer
 	}

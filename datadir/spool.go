@@ -1,0 +1,47 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"diskv/internal/vfs"
+)
+
+// Spool is a file without a name in the data directory, for bytes that have no room in memory. It ends with Close or with the process.
+type Spool struct {
+	file          vfs.File
+	size, flushed int64
+}
+
+// spoolFlush is the number of written bytes after which they leave the page cache, which counts toward a cgroup.
+const spoolFlush = 4 << 20
+
+// NewSpool returns an empty spool. Only one goroutine at a time may call it.
+func (d *Dir) NewSpool() (*Spool, error) {
+	path := filepath.Join(d.snapshotPath(), "spool")
+	f, err := vfs.Create(d.fs, path)
+	if err != nil {
+		return nil, fmt.Errorf("spool: %w", err)
+	}
+	if err := d.fs.Remove(path); err != nil {
+		return nil, fmt.Errorf("spool: %w", errors.Join(err, f.Close()))
+	}
+	return &Spool{file: f}, nil
+}
+
+// Write appends bytes.
+func (s *Spool) Write(b []byte) (int, error) {
+	n, err := s.file.WriteAt(b, s.size)
+	if s.size += int64(n); err == nil && s.size-s.flushed >= spoolFlush {
+		err = s.file.StartFlush(s.flushed, s.size)
+		s.flushed = s.size
+	}
+	return n, err
+}
+
+// ReadAt implements [io.ReaderAt].
+func (s *Spool) ReadAt(b []byte, offset int64) (int, error) { return s.file.ReadAt(b, offset) }
+
+// Close frees the disk space.
+func (s *Spool) Close() error { return s.file.Close() }
