@@ -28,6 +28,7 @@ step_explore() { make explore; }
 # More seeds of the models of the state machine, and of the arguments of Lua's functions.
 step_models() {
   "$go" test ./kv -count=1 -timeout 60m -model.seeds=100 -kv.feed-seeds=10 -kv.rounds=1000
+  "$go" test ./kv/internal/types/json -count=1 -timeout 60m -json.seeds=200
   "$go" test ./internal/script -run '^TestOddArguments$' -count=1 -timeout 60m -sweeps=100
 }
 

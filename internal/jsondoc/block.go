@@ -120,13 +120,10 @@ func (d *document) member(id, name []byte) (nameIndex, index int, serial, member
 	return nameIndex, index, serial, member
 }
 
-// each visits the values of a range of entries, and reports whether it has come to the end.
-func (d *document) each(from, to int, visit func(value []byte) bool) (whole bool) {
+// each visits the values of a range of entries, until visit returns false or the budget ends.
+func (d *document) each(from, to int, visit func(value []byte) bool) {
 	d.seek()
-	whole = true
 	d.entries.Walk(from, to, false, func(_ int, e seq.Entry) bool {
-		whole = d.budget.Spend(stepWork+min(len(e.Value), seq.LeafBytes)/8) && visit(e.Value)
-		return whole
+		return d.budget.Spend(stepWork+min(len(e.Value), seq.LeafBytes)/8) && visit(e.Value)
 	})
-	return whole
 }

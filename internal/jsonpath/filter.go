@@ -26,10 +26,10 @@ type operand struct {
 
 // matches returns a value of an operand, and their number up to a limit.
 func (w *walker) matches(o *operand, present jsondoc.Node, limit int) (value jsondoc.Node, count int) {
-	switch {
-	case o.origin == 0:
+	switch o.origin {
+	case 0:
 		return o.literal.PaidBy(w.root), 1
-	case o.origin == '$':
+	case '$':
 		present = w.root
 	}
 	// Most operands are names alone, and need no walk with its allocations.

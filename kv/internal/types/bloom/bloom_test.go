@@ -186,6 +186,7 @@ func BenchmarkAdd(b *testing.B) {
 			before, n := s.Work(), 0
 			for b.Loop() {
 				n++
+				s.Begin(s.Slot()+1, 1) // much work in one slot would stall the store
 				s.Apply(nil, (&kv.Command{Args: resp.Words("BF.ADD k ?", n)}).Append(nil))
 			}
 			b.ReportMetric(float64(s.Work()-before)/float64(n), "work/op")

@@ -34,6 +34,7 @@ func encode(lines ...string) (commands [][]byte) {
 // run returns the work of commands.
 func (r *runner) run(tb testing.TB, commands [][]byte) int64 {
 	tb.Helper()
+	r.store.Begin(r.store.Slot()+1, 1) // much work in one slot would stall the store
 	before := r.store.Work()
 	for _, c := range commands {
 		if r.out = r.store.Apply(r.out[:0], c); r.out[0] == '-' {

@@ -57,7 +57,7 @@ type document struct {
 }
 
 // openWork is the price of a document's allocations.
-const openWork = 192
+const openWork = 768
 
 // open returns the document of a key, which may not exist. It returns nil if the call has failed or must stop.
 func open(c *command.Call, key []byte) *document {

@@ -85,6 +85,9 @@ func (ch change[R]) run(r request) {
 
 const notAnArray = " or not an array"
 
+// printerBytes is the memory of a printer besides its text.
+const printerBytes = 192
+
 // insert runs JSON.ARRAPPEND or JSON.ARRINSERT with the values from argument i on. position gives the index
 // for a length.
 func insert(c *command.Call, i int, position func(length int) int) {
@@ -151,7 +154,7 @@ func arrayPop(c *command.Call) {
 				}
 				text := jsondoc.NewPrinter(jsondoc.Style{}, c.Budget)
 				text.Value(element)
-				c.Budget.Hold(openWork + min(text.Len(), command.PartBytes))
+				c.Budget.Hold(printerBytes + min(text.Len(), command.PartBytes))
 				r.Editor.Splice(m.place, i, i+1)
 				return text
 			},

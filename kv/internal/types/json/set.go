@@ -195,7 +195,7 @@ func deleteValues(c *command.Call) {
 		c.Number(0)
 	case r.path.IsRoot():
 		c.Remove(r.Key)
-		c.Notify(command.EventsOf(r.Collection.Kind), event, r.Key)
+		c.Notify(command.EventsOf(r.Kind), event, r.Key)
 		c.Number(1)
 	default:
 		all, _ := r.matches(r.path, nil)
