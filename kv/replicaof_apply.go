@@ -10,6 +10,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/work"
 )
 
@@ -214,6 +215,7 @@ func (s *Store) replaceKeys(spec *Spec, step *upstream.Step) (refusal string) {
 var discardSpec = command.WithRun(Spec{Name: "replicaof", Flags: Write}, func(c *command.Call) {
 	storeOf(c).feed.end()
 	c.Space.TakeOver(new(keyspace.NewSpace()))
+	storeOf(c).indexes.TakeOver(new(search.Set), c.Space)
 	c.OK()
 })
 

@@ -90,10 +90,12 @@ func TestOnlyAStopForMemoryIsResumed(t *testing.T) {
 
 func TestDiscardedKeysAreLoadingUntilACopyIsWhole(t *testing.T) {
 	f := lenient(t)
-	f.stream("SET old 1")
+	f.stream("SET old 1", "FT.CREATE index SCHEMA f TAG", "HSET document f v")
 	f.claim()
 	f.beginCopy()
 	f.must(upstream.Step{Kind: upstream.Discard})
+	require.NotContains(t, f.do("FT.SEARCH index *"), "document")
+	require.NotContains(t, f.do("FT._LIST"), "index")
 	f.load("SET lost 1")
 	require.Zero(t, f.store.Keys())
 	f.restart()

@@ -24,7 +24,7 @@ func join(p *Pool) *client {
 	return c
 }
 
-func newPool(limit int64) *Pool { return New(func() int64 { return limit }, reserve.New(limit, nil)) }
+func newPool() *Pool { return New(func() int64 { return 400 }, reserve.New(400, nil)) }
 
 func trim(p *Pool) { p.Trim(func(oldest View) int64 { return oldest.(*client).pinned }) }
 
@@ -37,7 +37,7 @@ func (c *client) waits(bytes int64) bool {
 }
 
 func TestOneLargeReaderAtATime(t *testing.T) {
-	p := newPool(400)
+	p := newPool()
 	a, b, c := join(p), join(p), join(p)
 	require.ErrorIs(t, a.Reserve(301, always), ErrTooLarge)
 	require.False(t, a.waits(50) || b.waits(50), "the common quarter")
@@ -62,7 +62,7 @@ func TestOneLargeReaderAtATime(t *testing.T) {
 }
 
 func TestStalledLargeReaderLosesItsMemoryToOthers(t *testing.T) {
-	p := newPool(400)
+	p := newPool()
 	stalled, other := join(p), join(p)
 	require.False(t, stalled.waits(200))
 	require.True(t, other.waits(200))
@@ -79,7 +79,7 @@ func TestStalledLargeReaderLosesItsMemoryToOthers(t *testing.T) {
 }
 
 func TestOldestReadersGoBeyondTheLimit(t *testing.T) {
-	p := newPool(400)
+	p := newPool()
 	relayed := p.Add(nil, func() { t.Error("a reader without a view pins nothing") })
 	require.NoError(t, relayed.Reserve(100, always))
 	a, b, c := join(p), join(p), join(p)
@@ -93,7 +93,7 @@ func TestOldestReadersGoBeyondTheLimit(t *testing.T) {
 }
 
 func TestReaderThatRestsLeavesItsWorker(t *testing.T) {
-	p := newPool(400)
+	p := newPool()
 	for range cap(p.workers) + 1 {
 		c := join(p)
 		c.Work()
