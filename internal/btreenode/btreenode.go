@@ -1,15 +1,14 @@
 // Package btreenode shows the nodes of a tree of google/btree.
 //
-// The library searches for one key at a time, calls a function for each comparison, and doubles the array of a
-// full node. With its nodes, a caller can search for many keys in lockstep, and keep the arrays tight. Copies,
-// splits and removals remain the work of the library.
+// The library searches for one key at a time, and calls a function for each comparison. With its nodes, a caller
+// can search for many keys in lockstep, and store an item at the place that it has found. Copies, splits and
+// removals remain the work of the library.
 //
 // The types repeat private ones. A version of the library with other fields ends the process at its start.
 package btreenode
 
 import (
 	"reflect"
-	"slices"
 	"unsafe"
 
 	"github.com/google/btree"
@@ -58,14 +57,10 @@ func (t *Tree[T]) Replace(n *Node[T], i int, item T) (done bool) {
 // Insert inserts an item at its place in a leaf. It refuses if a clone may share the leaf, or if that
 // must split.
 func (t *Tree[T]) Insert(leaf *Node[T], i int, item T) (done bool) {
-	n := len(leaf.items)
-	if leaf.cow != t.cow || n >= 2*t.degree-1 {
+	if leaf.cow != t.cow || len(leaf.items) >= 2*t.degree-1 {
 		return false
 	}
-	if n == cap(leaf.items) {
-		leaf.items = append(slices.Grow([]T(nil), min(n+n/8+2, 2*t.degree-1)), leaf.items...)
-	}
-	leaf.items = leaf.items[:n+1]
+	leaf.items = append(leaf.items, item) // smaller steps would leave gaps in many size classes
 	copy(leaf.items[i+1:], leaf.items[i:])
 	leaf.items[i] = item
 	t.length++

@@ -61,15 +61,6 @@ func TestChangesReachNoCloneAndSuitTheLibrary(t *testing.T) {
 	}
 }
 
-func TestLeavesStayTight(t *testing.T) {
-	lib := newTree(128)
-	for n := 1; n <= 255; n++ {
-		put(lib, pair{key: n})
-		require.LessOrEqual(t, cap(Of(lib).Root().Items()), n+n/3+3)
-	}
-	require.Nil(t, Of(lib).Root().Child(0))
-}
-
 func TestOtherFieldsAreNoticed(t *testing.T) {
 	require.False(t, sameFields(reflect.TypeFor[Tree[int]](), reflect.TypeFor[Node[int]]()))
 	require.False(t, sameFields(reflect.TypeFor[pair](), reflect.TypeFor[struct{ value, key int }]()))
