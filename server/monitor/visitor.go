@@ -19,9 +19,10 @@ type shownCluster struct {
 	Rights   rights         `json:"rights"`
 	Slow     []shownCommand `json:"slow"`
 	Programs []program      `json:"programs"`
-	Largest  *shownKeys     `json:"largest"`  // of the serving member; null on a shardmaster
-	Selected string         `json:"selected"` // address of the member with the Details
-	Details  *report        `json:"details"`  // null: no answer
+	Largest  *shownKeys     `json:"largest"`           // of the serving member; null on a shardmaster
+	Indexes  []shownIndex   `json:"indexes,omitempty"` // of the serving member
+	Selected string         `json:"selected"`          // address of the member with the Details
+	Details  *report        `json:"details"`           // null: no answer
 }
 
 type shownCommand struct {

@@ -133,6 +133,15 @@ function slow(c) {
   ], c.slow), privacy(c, c.rights.arguments, 'Arguments', '+slowlog|get')];
 }
 
+function indexes(c) {
+  if (!c.indexes) return [];
+  return [h('h2', '', 'Indexes'), table([
+    ['memory', 'num tight', x => bytes(x.bytes)], ['documents', 'num tight', x => whole(x.docs)], ['left out', 'num tight', x => whole(x.failures)],
+    ['built', 'num tight', x => Math.floor(100 * x.progress) + ' %'], c.indexes.some(x => x.db) && ['database', 'apart tight', x => String(x.db)],
+    ['index', 'long apart', x => x.name ? h('code', '', x.name) : h('span', 'muted', 'hidden')],
+  ], c.indexes), privacy(c, c.indexes.some(x => x.name), 'Names of indexes', '+ft._list')];
+}
+
 function largest(c) {
   if (!c.largest) return [];
   const { time, keys } = c.largest, own = c.groups.find(g => g.members.some(m => m.address === c.self));
@@ -189,7 +198,7 @@ function show(c) {
   followTasks(c.tasks);
   render($('tasks'), c.tasks.map(task));
   render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
-  for (const [id, describe] of Object.entries({ totals, events, slow, largest, clients, details })) render($(id), describe(c));
+  for (const [id, describe] of Object.entries({ totals, events, slow, indexes, largest, clients, details })) render($(id), describe(c));
   $('main').hidden = false;
 }
 
