@@ -10,22 +10,29 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
 )
 
 // inPlaceCases has commands that change trees in place, or share them. In a word, ? stands for one
-// of two keys, # for a name, % for a small number and $ for a value.
+// of two keys, # for a name, % for a small number, $ for a value and " for a string of JSON.
 var inPlaceCases = []string{
 	"LPUSH l? $", "RPUSH l? $ $ $", "LPOP l?", "RPOP l? 2", "LSET l? % $", "LTRIM l? 1 -2", "LINSERT l? BEFORE # #",
 	"RPOPLPUSH l? l?", "LMOVE l? l? LEFT RIGHT", "RPOPLPUSH l? one", "LMPOP 2 l? l? LEFT",
 	"HSET h? # $", "HSET h? # $ # $ # $", "HSETNX h? # $", "HINCRBY h? n% 1", "HINCRBYFLOAT h? f% 0.5", "HDEL h? # #",
 	"HSET h? # 1 # 2 # 3 # 4 # 5 # 6 # 7 # 8", "SADD s? # # #", "SREM s? #", "SPOP s?", "SPOP s? 9", "SMOVE s? s? #",
 	"ZADD z? % #", "ZADD z? % # % # % #", "ZINCRBY z? 1 #", "ZREM z? # #", "ZPOPMIN z?", "ZPOPMAX z? 9",
-	"XADD x? * f $", "XADD x? MAXLEN 90 * f $", "XDEL x? %-0", "EXPIRE h? 1000",
+	"XADD x? * f $", "XADD x? MAXLEN 90 * f $", "XDEL x? %-0", "EXPIRE h? 1000", "HEXPIRE h? 1000 FIELDS 3 # # #",
+	"XGROUP CREATE x? g 0", "XREADGROUP GROUP g c% COUNT 3 STREAMS x? >", "XAUTOCLAIM x? g c% 0 0 COUNT 3",
+	"JSON.SET j? . {} NX", `JSON.SET j? $.f% "`, "JSON.DEL j? $.f%", "JSON.SET j? $.a [] NX", `JSON.ARRAPPEND j? $.a " "`, "JSON.ARRPOP j? $.a",
+	"BF.INSERT b? CAPACITY 20000 ITEMS # # #",
 }
 
 var sharingCases = []string{
 	"COPY l? l? REPLACE", "COPY h? h? REPLACE", "COPY s? s? REPLACE", "COPY z? z? REPLACE", "COPY x? x? REPLACE",
-	"COPY l? l? DB 1 REPLACE", "ZRANGESTORE z? z? 0 -2", "ZRANGESTORE z? z? 1 -2", "SUNIONSTORE s? s?", "ZUNIONSTORE z? 1 z?",
+	"COPY j? j? REPLACE", "COPY b? b? REPLACE", "COPY l? l? DB 1 REPLACE", "ZRANGESTORE z? z? 0 -2", "ZRANGESTORE z? z? 1 -2", "SUNIONSTORE s? s?", "ZUNIONSTORE z? 1 z?",
 }
 
 func randomCommand(rnd *rand.Rand, line string) (args [][]byte) {
@@ -37,6 +44,8 @@ func randomCommand(rnd *rand.Rand, line string) (args [][]byte) {
 			word = fmt.Sprintf("%060d", rnd.IntN(900))
 		case '%':
 			word = fmt.Sprint(head, rnd.IntN(50))
+		case '"':
+			word = fmt.Sprintf(`"%0300d"`, rnd.Int())
 		case '$':
 			word = fmt.Sprintf("%0*d", []int{1, 100, 300, 1100}[rnd.IntN(4)], rnd.Int())
 		}
@@ -58,6 +67,8 @@ func sumOfImage(m *Image) string {
 // also skips the transactions that fail.
 func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 	rnd, s, model := rand.New(rand.NewPCG(5, 6)), newBulkStore(), newBulkStore()
+	s.RaiseLevel(release.Current)
+	model.RaiseLevel(release.Current)
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	both := func(args [][]byte) {
@@ -140,4 +151,28 @@ func TestViewPinsEachLeafThatALaterCommandReplaces(t *testing.T) {
 		applyWords(s, words(fmt.Sprint("LSET l ", i, " ", value)))
 	}
 	require.GreaterOrEqual(t, s.Pinned(long), int64(elements*size))
+}
+
+// keeper is a watcher that keeps entries beyond their command.
+type keeper struct{}
+
+func (keeper) Changed(*keyspace.Database, keyspace.Item, keyspace.Item) {}
+func (keeper) Vacated()                                                 {}
+func (keeper) RolledBack()                                              {}
+func (keeper) Compares() bool                                           { return false }
+
+func TestEntriesStayValidForAWatcher(t *testing.T) {
+	s, key := newBulkStore(), []byte("l")
+	s.space.Watch(keeper{})
+	s.Begin(1, 1)
+	applyWords(s, words("RPUSH l"+strings.Repeat(" "+strings.Repeat("v", 100), 200)))
+	var kept [][]byte
+	for i := range 20 {
+		applyWords(s, words(fmt.Sprintf("LSET l 50 %0100d", i)))
+		it, _ := s.space.DBs[0].Get(shard.Of(key), key)
+		kept = append(kept, new(it.Entries()).At(50).Key)
+	}
+	for i, entry := range kept {
+		require.Equal(t, fmt.Sprintf("%0100d", i), string(entry))
+	}
 }

@@ -4,7 +4,8 @@
 // can search for many keys in lockstep, and store an item at the place that it has found. Copies, splits and
 // removals remain the work of the library.
 //
-// The types repeat private ones. A version of the library with other fields ends the process at its start.
+// It lives outside kv, whose packages may not use package unsafe. The types repeat private ones.
+// A version of the library with other fields ends the process at its start.
 package btreenode
 
 import (

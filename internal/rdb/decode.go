@@ -147,12 +147,12 @@ func (r *reader) value(encoding Kind) Value {
 
 // distinct requires complete tuples of a width, whose first strings differ.
 func (d *decoding) distinct(strings [][]byte, width int) {
-	const fewStrings = 16 // are faster to compare than to hash
+	const fewStrings, shortString = 16, 256 // are faster to compare than to hash
 	n, repeated := len(strings)/width, false
 	if !d.require(len(strings)%width == 0) || !d.spend(workDistinct*n) {
 		return
 	}
-	if n <= fewStrings {
+	if n <= fewStrings && !slices.ContainsFunc(strings, func(s []byte) bool { return len(s) > shortString }) {
 		for i := 0; i < len(strings) && d.spend(len(strings[i])); i += width {
 			for k := 0; k < i; k += width {
 				repeated = repeated || bytes.Equal(strings[k], strings[i])
