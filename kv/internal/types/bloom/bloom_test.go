@@ -193,3 +193,11 @@ func BenchmarkAdd(b *testing.B) {
 		})
 	}
 }
+
+func TestTheCountOfItemsSaturates(t *testing.T) {
+	m := machine(t)
+	require.Equal(t, "+OK\r\n", load(m, "k", []byte("1"), append(golden.Hex("ffffffffffffff3f"), documentedHeader[8:]...)))
+	m.Expect("BF.ADD k a", "#t", "BF.CARD k", ":4611686018427387903")
+	require.NoError(t, m.Store.CheckCollections())
+	require.Equal(t, "+OK\r\n", m.RestoreKey("copy", m.Dump("k")))
+}

@@ -167,7 +167,7 @@ func (f *filter) add(item []byte) (added bool, refusal string) {
 		f.writable(f.Len() - l.pages() + page)[at] |= mask
 	}
 	l.items++
-	f.items++
+	f.items = min(f.items+1, maxItems) // a loaded header may claim any number
 	return true, ""
 }
 

@@ -39,6 +39,7 @@ const (
 	maxBytes  = 512 << 20
 	maxLayers = 2048 // the error rate of a later one would be 0
 	maxHashes = 2048
+	maxItems  = 1<<62 - 1
 )
 
 // tightening is the ratio between the error rates of two layers, which keeps their sum below that of the filter.
@@ -78,7 +79,7 @@ func (h *header) valid() bool {
 			return false
 		}
 	}
-	return len(h.layers) > 0 && len(h.layers) <= maxLayers && h.bytes() <= maxBytes && h.items < 1<<62 &&
+	return len(h.layers) > 0 && len(h.layers) <= maxLayers && h.bytes() <= maxBytes && h.items <= maxItems &&
 		(h.options == nonScaling || h.options == scaling && h.expansion > 0 && h.expansion <= maxExpansion)
 }
 
