@@ -2,6 +2,7 @@ package jsonpath
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -32,6 +33,8 @@ func Compile(text []byte, b jsondoc.Budget) (*Path, error) {
 		return nil, fmt.Errorf("ERR the path has more than %d bytes", MaxBytes)
 	case !b.Spend(compileByteWork*(len(text)+4)) || !b.Hold(compileByteWork*len(text)):
 		return nil, jsondoc.ErrStopped
+	case !utf8.Valid(text): // its names can enter a document
+		return nil, errors.New("ERR the path is not valid UTF-8")
 	}
 	p := parser{text: Rooted(text), at: 1, budget: b}
 	path := &Path{segments: p.segments(), legacy: IsLegacy(text)}
@@ -264,8 +267,8 @@ func (p *parser) condition() *condition {
 		}
 	}
 	if c.operator == "=~" && c.right.origin == 0 && p.err == nil {
-		if c.pattern = compilePattern(c.right.literal.Text(), p.budget); c.pattern.size < 0 {
-			p.fail("a smaller regular expression")
+		if c.pattern = compilePattern(c.right.literal.Text(), p.budget); c.pattern.expected != "" {
+			p.fail(c.pattern.expected)
 		}
 	}
 	return c

@@ -34,6 +34,7 @@ func TestMatches(t *testing.T) {
 		`$.u[?(@.n>"b" || @.age>30 && @.t)].n`: `"Ada" "bob"`, `$.u[?((@.n>"b" || @.age>30) && @.t)].n`: `"Ada"`, "$.u[?(@.age!=36)].n": `"bob" "ana"`,
 		"$.u[?(@.t==$.u[0].t)].n": `"Ada" "ana"`, "$.u[?(@.p==@.q)]": "", `$.u[?(@.t[?(@=='x')])].age`: "36", `$.u[?(@.age<"9")]`: "",
 		`$.u[?(@.n=~"(?i)^a")].n`: `"Ada" "ana"`, `$.u[?(@.n=~$.x:y)].n`: `"ana"`, `$.u[?(@.n=~"\bb\w")].n`: `"bob"`, `$.u[?(@.n=~"(")]`: "",
+		`$.u[?(@.n=~"*b")]`: "", `$.u[?(@.n=~"é|^b|\Q\p")].n`: `"bob"`,
 	} {
 		path, err := Compile([]byte(text), jsondoc.Free)
 		require.NoError(t, err, text)
@@ -51,7 +52,11 @@ func TestFaultsHaveTheirPlace(t *testing.T) {
 		"$.a[": `position 5, "$.a[ ---->>>> ", expected a quoted name`, "": "expected a name", "$..": "expected a name", "a b": "expected . or [",
 		"$['a": "the end of the string", "$[1 2]": ", or ]", "$[?(@.a==x)]": "true, false or null", "$[?(@.a]": "an operator or )",
 		"$[?" + strings.Repeat("(", 1000): "at most 64 filters", strings.Repeat(".a", MaxBytes): "more than 65536 bytes",
-		`$[?@=~"` + strings.Repeat("a{1000}", 100) + `"]`: "a smaller regular expression",
+		`$[?@=~"` + strings.Repeat("a{1000}", 100) + `"]`:       "a smaller regular expression",
+		`$[?@=~"[\\\\]` + strings.Repeat("a{1000}", 100) + `"]`: "a smaller regular expression",
+		`$[?@=~"\Q[\E` + strings.Repeat("a{1000}", 100) + `"]`:  "a smaller regular expression",
+		`$[?@=~"[a\pL]"]`: `without \p`, `$[?@=~"(?i)é"]`: "only ASCII", `$[?@=~"(?si:[a-\x{fff}])"]`: "only ASCII",
+		"$.a\xff": "not valid UTF-8", "$['\xc3']": "not valid UTF-8",
 	} {
 		_, err := Compile([]byte(text), jsondoc.Free)
 		require.ErrorContains(t, err, want)

@@ -1,103 +1,60 @@
 package jsonpath
 
 import (
-	"bytes"
 	"io"
 	"regexp"
+	"regexp/syntax"
 	"unicode/utf8"
 
 	"diskv/internal/jsondoc"
 )
 
 // A match takes at most the size of the compiled expression for each character. That size is a private
-// matter of package regexp, and may change with Go. So the prices use an estimate from the text alone.
+// matter of package regexp, and may change with Go, as may the parsed tree. So the prices use an estimate
+// from the text alone (survey.go).
 
 // pattern is the regular expression of the operator =~.
 type pattern struct {
 	source   []byte
 	compiled *regexp.Regexp // nil for a faulty one, which matches nothing, as in Redis
 	size     int
+	expected string // in its place, if it is refused
 }
 
 // The limits of a pattern. Its compilation cannot pause.
 const (
 	maxPatternBytes = 4 << 10
 	maxPatternSize  = 32 << 10
-	maxWideRanges   = 8
 )
 
 const (
-	compileWork = 512     // for each byte and each unit of size
-	classWork   = 1 << 16 // for a class of Unicode
-	foldWork    = 4 << 20 // for a wide range of characters without case
-	matchWork   = 8       // for each character and each unit of size
+	compileWork = 512 // for each byte and each unit of size
+	matchWork   = 8   // for each character and each unit of size
 )
 
-// compilePattern returns a pattern whose size is negative if it exceeds the limits.
+// compilePattern returns a pattern that matches nothing if it is faulty or refused.
 func compilePattern(source []byte, b jsondoc.Budget) *pattern {
-	p := &pattern{source: source, size: -1}
+	const smaller = "a smaller regular expression"
+	p := &pattern{source: source}
 	if len(source) > maxPatternBytes || !b.Spend(stepWork*len(source)) {
+		p.expected = smaller
 		return p
 	}
-	size, classes, folds := sizeOf(source), bytes.Count(source, []byte(`\p`))+bytes.Count(source, []byte(`\P`)), wideRanges(source)
-	if size > maxPatternSize || folds > maxWideRanges {
-		return p
-	}
-	if p.size = size; b.Spend(compileWork*(8+len(source)+size) + classWork*classes + foldWork*folds) {
-		p.compiled, _ = regexp.Compile(string(source))
+	switch s := surveyOf(string(source)); {
+	case s.size > maxPatternSize:
+		p.expected = smaller
+	case s.properties: // the tables of Unicode change with Go, so members could disagree
+		p.expected = `a regular expression without \p and \P; list the characters in [ ]`
+	case s.folds && s.wide:
+		p.expected = "only ASCII in a regular expression with the flag i; list both cases in [ ]"
+	case b.Spend(compileWork * (8 + len(source) + s.size)):
+		if _, err := syntax.Parse(string(source), syntax.Perl); err == nil {
+			// The empty group rules out the one-pass matcher, which copies a class for each instruction.
+			p.compiled, _ = regexp.Compile("()" + string(source))
+		}
+		p.size = s.size
 	}
 	return p
-}
-
-// sizeOf estimates the instructions of an expression: its atoms, each as often as the counts around it allow.
-func sizeOf(source []byte) int {
-	total, atom := 1, 0 // of the innermost group, and of its last atom
-	var outer []int
-	for i := 0; i < len(source) && total <= maxPatternSize; i++ {
-		switch c := source[i]; {
-		case c == '(':
-			outer, total = append(outer, total), 1
-		case c == ')' && len(outer) > 0:
-			atom, total, outer = total, total+outer[len(outer)-1], outer[:len(outer)-1]
-		case c == '{':
-			count := 0
-			for n := 0; i+1 < len(source) && (source[i+1] == ',' || source[i+1] >= '0' && source[i+1] <= '9'); i++ {
-				if n = min(10*n+int(source[i+1]-'0'), 1000); source[i+1] == ',' {
-					n = 0
-				}
-				count = max(count, n)
-			}
-			total += (atom+1)*count + 1
-		case c == '[':
-			for i += 2; i < len(source) && (source[i] != ']' || source[i-1] == '\\'); {
-				i++
-			}
-			atom, total = 2, total+2
-		case c == '\\':
-			i++
-			fallthrough
-		default:
-			atom, total = 1, total+1
-		}
-	}
-	for _, size := range outer {
-		total += size
-	}
-	return total
-}
-
-// wideRanges bounds the ranges that end beyond ASCII in an expression with flags. Without case, the compiler
-// visits each of their characters.
-func wideRanges(source []byte) (n int) {
-	if !bytes.Contains(source, []byte("(?")) {
-		return 0
-	}
-	for i, c := range source[:len(source)-1] {
-		if c == '-' && (source[i+1] >= 0xe0 || bytes.HasPrefix(source[i+1:], []byte(`\x{`))) {
-			n++
-		}
-	}
-	return n
 }
 
 // finds reports whether a part of a text matches.
