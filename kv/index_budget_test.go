@@ -1,10 +1,22 @@
 package kv
 
-// indexAttacks need the level of indexes, and the index i of all hashes.
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/work"
+)
+
+// indexAttacks need the level of indexes, and so the store of [withIndex].
 var indexAttacks = typeAttacks{
 	stock: func(func([][]byte)) {},
 	costliest: attackTable{
-		"ft._aliasaddifnx": {words("a i")},
+		"ft._aliasaddifnx": {words("b i")},
 		"ft._aliasdelifx":  {words("a")},
 		"ft._alterifnx":    {words("i SCHEMA ADD g TAG")},
 		"ft._createifnx":   {words("j SCHEMA f TEXT")},
@@ -12,7 +24,7 @@ var indexAttacks = typeAttacks{
 		"ft._dropindexifx": {words("i DD")},
 		"ft._list":         {words("")},
 		"ft.aggregate":     {words("i * LOAD * GROUPBY 1 @f REDUCE TOLIST 1 @f")},
-		"ft.aliasadd":      {words("a i")},
+		"ft.aliasadd":      {words("b i")},
 		"ft.aliasdel":      {words("a")},
 		"ft.aliasupdate":   {words("a i")},
 		"ft.alter":         {words("i SCHEMA ADD g TAG")},
@@ -21,6 +33,48 @@ var indexAttacks = typeAttacks{
 		"ft.dropindex":     {words("i DD")},
 		"ft.info":          {words("i")},
 		"ft.search":        {words("i %%%abc%%% LIMIT 0 100000")},
-		"ft.tagvals":       {words("i f")},
+		"ft.tagvals":       {words("i t")},
 	},
+}
+
+// withIndex returns a store with the index i of all hashes, and its alias a.
+func withIndex(t *testing.T) *hostile {
+	t.Helper()
+	const keys = 1000
+	h := &hostile{t: t, s: New()}
+	h.s.RaiseLevel(release.Indexes)
+	h.s.Begin(1, nanosPerMilli)
+	h.s.Apply(nil, h.prepare(words("FT.CREATE i SCHEMA f TEXT t TAG")()))
+	h.s.Apply(nil, h.prepare(words("FT.ALIASADD a i")()))
+	for i := range keys {
+		h.s.Apply(nil, h.prepare(words(fmt.Sprintf("HSET {a}%d f abc%[1]d,x%[1]d t a%[1]d,b%[1]d", i))()))
+	}
+	require.Equal(t, keys, h.s.Indexes()[0].Docs)
+	h.s.Begin(2, nanosPerMilli)
+	h.s.setup.settings.TimeLimit = 30
+	return h
+}
+
+// The counted work of each command covers its time, alone and in an endless script.
+func TestEveryCommandOfAnIndexIsBounded(t *testing.T) {
+	for name, lines := range indexAttacks.costliest {
+		for _, prefix := range []string{"", "EVAL $endless 0 "} {
+			if prefix != "" && (testing.Short() || instrumented()) {
+				continue
+			}
+			args := joined(words(prefix+name), lines[0])()
+			spec, _ := Lookup(args[0])
+			best, limit := time.Hour, time.Duration(0)
+			for attempt := 0; attempt < 10 && best > limit; attempt++ {
+				h := withIndex(t)
+				c, reply := h.run(spec, h.prepare(args))
+				require.Equal(t, prefix != "", strings.HasPrefix(string(reply), "-"), "%s%s: %.200s", prefix, name, reply)
+				require.Less(t, c.allocated, uint64(3*work.MinBudget), prefix+name)
+				if best, limit = min(best, c.processor), 4*c.counted+50*time.Millisecond; instrumented() { // a margin for slow machines
+					best = 0
+				}
+			}
+			require.LessOrEqual(t, best, limit, prefix+name)
+		}
+	}
 }
