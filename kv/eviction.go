@@ -89,14 +89,16 @@ func (s *Store) SizedEviction(limit, now int64) (encoded []byte, freed int64) {
 const firstVictim = 2
 
 // evictChosen implements DISKV.EVICT slot database key ... It spares keys that have changed
-// after the slot, and stops when the headroom is free.
+// after the slot, and stops when the headroom is free or the indexes have had much work.
 func evictChosen(c *command.Call) {
 	slot, ok := c.AtLeast(1, 0, command.ErrNotInteger)
 	if !ok || c.Checking() {
 		return
 	}
 	s, n := storeOf(c), 0
-	for i := firstVictim; i+1 < len(c.Args) && s.excess(s.limit()) > 0; i += 2 {
+	s.indexes.Evicting(true)
+	defer s.indexes.Evicting(false)
+	for i := firstVictim; i+1 < len(c.Args) && !s.indexes.Tired() && s.excess(s.limit()) > 0; i += 2 {
 		number, refusal := ParseDatabase(c.Args[i], MaxDatabases, false)
 		db, key := &s.space.DBs[number], c.Args[i+1]
 		if refusal != "" || !c.Spend(2*(work.Key+work.Publish+work.Hash*len(key))) {

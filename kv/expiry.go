@@ -22,14 +22,14 @@ const (
 	reapPerCommand = 2
 )
 
-// reap removes up to n expired sessions, keys and fields.
+// reap removes up to n expired sessions, keys and fields. It removes fewer if they make much work for indexes.
 func (s *Store) reap(n int) {
 	now := s.now()
 	if now < s.space.Due {
 		return
 	}
 	s.reaping = true
-	for ; n > 0; n-- {
+	for ; n > 0 && !s.indexes.Tired(); n-- {
 		s.work += work.Key
 		if s.sessions.NextEnd() <= now {
 			s.space.Account(s.sessions.ExpireOldest())

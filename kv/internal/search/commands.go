@@ -135,7 +135,12 @@ func create(c *command.Call) {
 	if !validName(c) || !c.Checking() && !c.Spend(parseWork*min(schema.Size(c.Args), schema.MaxBytes)) {
 		return
 	}
-	e, err := define(0, string(c.Args[1]), c.Args[2:], 0)
+	if c.Checking() { // no budget would pay for the paths
+		_, err := schema.Parse(c.Args[2:])
+		failed(c, err)
+		return
+	}
+	e, err := define(0, string(c.Args[1]), c.Args[2:], 0, c.Budget)
 	if failed(c, err) || !begin(c) {
 		return
 	}
@@ -188,7 +193,7 @@ func alter(c *command.Call) {
 	if failed(c, err) {
 		return
 	}
-	e, err := newEntry(old.db, old.name, def, c.Space.Slot)
+	e, err := newEntry(old.db, old.name, def, c.Space.Slot, c.Budget)
 	if !failed(c, err) {
 		s := changeSet(c)
 		e.aliases, e.owned, s.list[at] = old.aliases, true, e

@@ -18,7 +18,7 @@ import (
 // document reads the hash or the JSON document of a key for an index.
 type document struct {
 	of     *entry
-	budget *work.Budget
+	budget index.Meter
 	// alive hides the fields of a hash that have expired. The trees have all fields, for which it is nil.
 	alive func(date int64) bool
 
@@ -32,14 +32,28 @@ var _ index.Document = (*document)(nil)
 
 // open makes d the reader of a key that the index wants, and returns d.
 func (d *document) open(e *entry, it keyspace.Item, b *work.Budget) *document {
-	d.of, d.budget, d.entries = e, b, it.Entries()
+	d.of, d.budget.Budget, d.entries = e, b, it.Entries()
 	switch {
 	case e.index.Def.JSON:
-		d.root = jsondoc.Root(d.entries, b)
+		d.root = jsondoc.Root(d.entries, &d.budget)
 	case d.entries.Form == dated.Form:
 		d.dates = dated.Read(d.entries)
 	}
 	return d
+}
+
+// The work that the paths of an index may do in a small JSON document, so that a restart takes a time in proportion to the data.
+// The numbers belong to the log format.
+const leastPathWork, pathByteWork = 16 << 20, 4 << 10
+
+// Capped implements [index.Document].
+func (d *document) Capped() *index.Meter {
+	most := index.MaxWork
+	if d.of.index.Def.JSON {
+		most = min(most, leastPathWork+pathByteWork*d.entries.Bytes())
+	}
+	d.budget.Cap(most)
+	return &d.budget
 }
 
 // AppendValues implements [index.Document].
@@ -47,14 +61,14 @@ func (d *document) AppendValues(dst []index.Value, field int) []index.Value {
 	def := d.of.index.Def
 	if !def.JSON {
 		if value, found := d.field(d.of.pathOf(field)); found {
-			dst = append(dst, index.Value{Kind: index.Raw, Bytes: value})
+			dst = d.budget.Append(dst, index.Value{Kind: index.Raw, Bytes: value})
 		}
 		return dst
 	}
 	vectors := field < len(def.Fields) && def.Fields[field].Type == schema.Vector
 	d.of.paths[field].Each(d.root, func(n jsondoc.Node) bool {
 		dst = d.appendNode(dst, n, vectors)
-		return true
+		return d.budget.Spend(0)
 	})
 	return dst
 }
@@ -66,25 +80,28 @@ func (d *document) appendNode(dst []index.Value, n jsondoc.Node, vectors bool) [
 	case jsondoc.Null:
 		return dst
 	case jsondoc.Bool:
-		return append(dst, index.Value{Kind: index.Boolean, Bytes: truths[n.Bool()]})
+		return d.budget.Append(dst, index.Value{Kind: index.Boolean, Bytes: truths[n.Bool()]})
 	case jsondoc.Integer, jsondoc.Float:
-		return append(dst, index.Value{Kind: index.Number, Number: n.Float()})
+		return d.budget.Append(dst, index.Value{Kind: index.Number, Number: n.Float()})
 	case jsondoc.String:
-		return append(dst, index.Value{Kind: index.String, Bytes: n.Text()})
+		return d.budget.Append(dst, index.Value{Kind: index.String, Bytes: n.Text()})
 	case jsondoc.Array:
 		return d.appendArray(dst, n, vectors)
 	}
-	return append(dst, index.Value{Kind: index.Object})
+	return d.budget.Append(dst, index.Value{Kind: index.Object})
 }
 
 func (d *document) appendArray(dst []index.Value, n jsondoc.Node, vectors bool) []index.Value {
-	if numbers := false; vectors && n.Len() > 0 {
+	if numbers := false; vectors && n.Len() > 0 && n.Len() <= schema.MaxDimensions {
 		if d.floats, numbers = n.AppendFloats(d.floats[:0]); numbers {
+			if !d.budget.Hold(vector.ElementBytes * len(d.floats)) {
+				return dst
+			}
 			v := make([]byte, 0, vector.ElementBytes*len(d.floats))
 			for _, x := range d.floats {
 				v = vector.Append(v, x)
 			}
-			return append(dst, index.Value{Kind: index.Floats, Bytes: v})
+			return d.budget.Append(dst, index.Value{Kind: index.Floats, Bytes: v})
 		}
 	}
 	for _, element := range n.Elements() {

@@ -178,7 +178,7 @@ func payForArguments(c *command.Call) bool {
 
 // parseQuery reads the second argument of a call into the request.
 func (o *options) parseQuery(c *command.Call) (ok bool) {
-	q, err := query.Parse(string(c.Args[2]), o.dialect, o.params)
+	q, err := query.Parse(string(c.Args[2]), o.dialect, o.params, c.Budget)
 	o.request.Query = q
 	return !failed(c, err)
 }

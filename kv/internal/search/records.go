@@ -10,6 +10,7 @@ import (
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -73,7 +74,7 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64) {
 		in.Fail(image.ErrEntry)
 		return
 	}
-	e, err := define(db, name, words, born)
+	e, err := define(db, name, words, born, unlimited())
 	if err != nil {
 		in.Fail(fmt.Errorf("%w: index %.64q: %w", image.ErrEntry, name, err))
 		return
@@ -82,10 +83,10 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64) {
 	s.list = append(s.list, e)
 }
 
-func define(db uint8, name string, words [][]byte, born uint64) (*entry, error) {
+func define(db uint8, name string, words [][]byte, born uint64, b *work.Budget) (*entry, error) {
 	def, err := schema.Parse(words)
 	if err != nil {
 		return nil, err
 	}
-	return newEntry(db, name, def, born)
+	return newEntry(db, name, def, born, b)
 }

@@ -292,30 +292,34 @@ func (r *reading) rows(found *index.Result, steps *aggregate.Pipeline, o *option
 			if needsKey {
 				doc = r.open(m.Key)
 			}
-			row = r.load(row, m, doc, columns, o.dialect)
+			row, held := r.load(row, m, doc, columns, o.dialect)
 			if steps.LoadAll {
 				for field, value := range doc.all(o.dialect) {
-					if c.Spend(work.Entry+4*len(row)+len(value)) && row.Get(string(field)).Kind == aggregate.Null {
+					if c.Spend(work.Entry+4*len(row)+len(value)) && row.Get(string(field)).Kind == aggregate.Null && c.Budget.Hold(len(value)) {
+						held += len(value)
 						row = append(row, aggregate.Property{Name: string(field), Value: aggregate.TextOf(string(value))})
 					}
 				}
 			}
-			if !c.Spend(work.Entry*(1+len(found.Distances))) || !yield(row) {
+			more := c.Spend(work.Entry*(1+len(found.Distances))) && yield(row)
+			if c.Budget.Free(held); !more {
 				return
 			}
 		}
 	}
 }
 
-func (r *reading) load(row aggregate.Row, m *index.Match, doc *document, columns []column, dialect int) aggregate.Row {
+// load adds the columns to a row, and holds the memory of their texts.
+func (r *reading) load(row aggregate.Row, m *index.Match, doc *document, columns []column, dialect int) (loaded aggregate.Row, held int) {
 	for i := range columns {
 		text, numeric, ok := m.Key, false, true
 		if columns[i].field != keyProperty {
 			text, numeric, ok = doc.get(&columns[i], dialect)
 		}
-		if !r.call.Spend(work.Entry+4*len(row)+len(text)) || !ok {
+		if !r.call.Spend(work.Entry+4*len(row)+len(text)) || !ok || !r.call.Budget.Hold(len(text)) {
 			continue
 		}
+		held += len(text)
 		v := aggregate.TextOf(string(text))
 		if numeric {
 			if x, ok := schema.ParseNumber(v.Text); ok {
@@ -324,7 +328,7 @@ func (r *reading) load(row aggregate.Row, m *index.Match, doc *document, columns
 		}
 		row = row.With(columns[i].name, v)
 	}
-	return row
+	return row, held
 }
 
 func appendValue(c *command.Call, v aggregate.Value) {

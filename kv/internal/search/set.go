@@ -10,10 +10,10 @@ package search
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"slices"
 
-	"diskv/internal/jsondoc"
 	"diskv/internal/jsonpath"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -37,7 +37,8 @@ type Set struct {
 
 	changing bool     // the present command has its own list
 	before   Snapshot // the list before that
-	unpaid   int      // work outside commands
+	unpaid   int      // work that no budget has paid
+	evicting bool
 }
 
 var (
@@ -50,14 +51,15 @@ type Snapshot []*entry
 
 // entry is an index.
 type entry struct {
-	db      uint8
-	name    string
-	aliases []string         // sorted
-	paths   []*jsonpath.Path // of the fields of JSON documents, and then of the score
-	scan    cursor
-	index   index.Index
-	bytes   int64 // of the definition
-	owned   bool  // by the present command
+	db       uint8
+	name     string
+	aliases  []string         // sorted
+	paths    []*jsonpath.Path // of the fields of JSON documents, and then of the score
+	scan     cursor
+	index    index.Index
+	bytes    int64 // of the definition
+	compiled int64 // the memory of the paths
+	owned    bool  // by the present command
 }
 
 // The limits of a group. They belong to the log format.
@@ -67,19 +69,31 @@ const (
 	maxName    = 1024
 )
 
+// maxCompileWork bounds the compilation of all paths of an index, which each restart repeats. workPerByte of it leave a byte in memory.
+// The numbers belong to the log format.
+const maxCompileWork, workPerByte = 16 << 20, 4
+
+var errCostlyPaths = errors.New("the paths of the schema take too long to compile: use fewer filters, or smaller regular expressions")
+
 // newEntry returns an index without keys, whose scan has not begun.
-func newEntry(db uint8, name string, def *schema.Definition, born uint64) (*entry, error) {
+func newEntry(db uint8, name string, def *schema.Definition, born uint64, b *work.Budget) (*entry, error) {
 	e := &entry{db: db, name: name, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
 	if !def.JSON {
 		return e, nil
 	}
+	m := index.Meter{Budget: b}
+	m.Cap(maxCompileWork)
 	for i := 0; i < len(def.Fields) || i == len(def.Fields) && def.ScoreField != ""; i++ {
-		path, err := jsonpath.Compile([]byte(e.pathOf(i)), jsondoc.Free)
+		path, err := jsonpath.Compile([]byte(e.pathOf(i)), &m)
+		if m.Exceeded() {
+			return nil, errCostlyPaths
+		}
 		if err != nil {
 			return nil, err
 		}
 		e.paths = append(e.paths, path)
 	}
+	e.compiled = int64(maxCompileWork-m.Left()) / workPerByte
 	return e, nil
 }
 
@@ -124,7 +138,7 @@ func (s *Set) Share() Snapshot {
 func (s *Set) Memory() (bytes int64) {
 	const each, copies = 2 << 10, 8 // the parsed definition is larger than its words
 	for _, e := range s.list {
-		bytes += each + copies*e.bytes + e.index.Bytes
+		bytes += each + copies*e.bytes + e.compiled + e.index.Bytes
 	}
 	return bytes
 }
@@ -180,6 +194,7 @@ func (s *Set) commit() (unpaid int) {
 
 // RolledBack implements [keyspace.Watcher].
 func (s *Set) RolledBack() {
+	s.unpaid = 0
 	if s.changing {
 		s.writer.Editor.Undo()
 		s.list, s.before, s.changing = s.before, nil, false
@@ -198,8 +213,8 @@ func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
 		return
 	}
 	b := s.space.Budget
-	if !b.InCommand() { // expiry and eviction cannot be refused
-		b = unlimited()
+	if !b.InCommand() || s.evicting { // expiry and eviction cannot be refused
+		b = pausingWith(b)
 		defer func() { s.unpaid += b.Spent() }()
 	}
 	before := b.Spent()
@@ -223,6 +238,29 @@ func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
 		s.doc = document{}
 	}
 	b.Wrote(before - b.Spent())
+}
+
+// maxUnpaid is the work after which expiry and eviction leave further keys to their next turn. The number belongs to the log format.
+const maxUnpaid = 32 << 20
+
+// Tired reports whether the removals since the last commit have made so much work that no other should follow. Without an index
+// they never have.
+func (s *Set) Tired() bool { return s.unpaid > maxUnpaid }
+
+// Evicting says whether the present command evicts. Its budget does not pay for the indexes then, or a large document would
+// undo each eviction that names it.
+func (s *Set) Evicting(yes bool) { s.evicting = yes }
+
+// pausingWith returns an unlimited budget that pauses when another one does.
+func pausingWith(outer *work.Budget) *work.Budget {
+	const interval = 64 << 10
+	b, passed := unlimited(), 0
+	b.PauseEvery(interval, func() bool {
+		outer.Pass(max(b.Spent()-passed, interval))
+		passed = b.Spent()
+		return true
+	})
+	return b
 }
 
 func isDocument(it keyspace.Item) bool {
@@ -262,7 +300,7 @@ type Status struct {
 	Database int
 	Name     string
 	Docs     int
-	Failures int     // keys that it leaves out, because a field has a wrong value
+	Failures int     // keys that it leaves out, because a field has a wrong value or the document exceeds the caps
 	Bytes    int64   // in the memory account
 	Progress float64 // of its first scan, from 0 to 1
 }

@@ -117,7 +117,11 @@ func (p *Pipeline) readApply(w *schema.Words) {
 	p.steps = append(p.steps, step{uses: uses, sets: []string{name}, run: func(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 		return func(yield func(Row) bool) {
 			for row := range rows {
-				if row = row.With(name, x(e, row)); !e.spend(work.Entry+4*len(row)) || !yield(row) {
+				v := x(e, row)
+				row = row.With(name, v)
+				size := v.size()
+				more := e.spend(work.Entry+4*len(row)+size/16) && e.Budget.Hold(size) && yield(row)
+				if e.Budget.Free(size); !more {
 					return
 				}
 			}

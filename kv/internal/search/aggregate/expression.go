@@ -194,7 +194,12 @@ func operation(op string, x, y expression) expression {
 	}
 	relation := strings.ContainsAny(op, "=<>")
 	return func(e *Env, row Row) Value {
-		a, b := x(e, row), y(e, row)
+		a := x(e, row)
+		if !e.Budget.Hold(a.size()) {
+			return Value{}
+		}
+		b := y(e, row)
+		e.Budget.Free(a.size())
 		switch {
 		case !e.spend(work.Step + (a.size()+b.size())/8):
 			return Value{}

@@ -26,13 +26,17 @@ func (f function) call(args []expression) expression {
 		for i, x := range args {
 			values[i] = x(e, row)
 			size += values[i].size()
+			if !e.Budget.Hold(values[i].size()) {
+				return Value{}
+			}
 		}
+		defer e.Budget.Free(size)
 		if !e.spend(work.Entry+2*size) || values[0].Kind == Null && !f.takesNull {
 			return Value{}
 		}
 		// No result is much larger than the arguments, but nested calls could double a text again and again.
-		defer e.Budget.Free(4 * size)
-		if !e.Budget.Hold(4 * size) {
+		defer e.Budget.Free(3 * size)
+		if !e.Budget.Hold(3 * size) {
 			return Value{}
 		}
 		return f.run(e, values)
@@ -125,7 +129,7 @@ func substring(e *Env, args []Value) Value {
 	if s = s[offset:]; count >= 0 {
 		s = s[:min(count, len(s))]
 	}
-	return TextOf(s)
+	return TextOf(strings.Clone(s)) // or it would keep the whole text in memory
 }
 
 func format(e *Env, args []Value) Value {
@@ -161,10 +165,11 @@ func split(e *Env, args []Value) Value {
 		return list
 	}
 	for part := range strings.FieldsFuncSeq(s, func(r rune) bool { return strings.ContainsRune(sets[0], r) }) {
-		if part = strings.Trim(part, sets[1]); part != "" && e.spend(work.Entry) {
-			list.List = append(list.List, TextOf(part))
+		if part = strings.Trim(part, sets[1]); part != "" && e.spend(work.Entry) && e.Budget.Hold(valueMemory) {
+			list.List = append(list.List, TextOf(strings.Clone(part)))
 		}
 	}
+	e.Budget.Free(valueMemory * len(list.List))
 	return list
 }
 

@@ -187,6 +187,8 @@ func (r *reducer) add(e *Env, f *fold, row Row, chance *rand.Rand) {
 			f.values = append(f.values, v)
 			e.Budget.Hold(v.size())
 		} else if i := chance.IntN(f.n); i < r.sample {
+			e.Budget.Free(f.values[i].size())
+			e.Budget.Hold(v.size())
 			f.values[i] = v
 		}
 	default:

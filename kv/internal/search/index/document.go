@@ -15,6 +15,8 @@ type Document interface {
 	// AppendValues appends the values of a field, with the elements of an array in place of the array. The field after the last one is
 	// the SCORE_FIELD. The bytes must stay valid until the next change of the key.
 	AppendValues(dst []Value, field int) []Value
+	// Capped sets the caps of the meter that pays for AppendValues, and returns it.
+	Capped() *Meter
 }
 
 // Value is one value of a field.
@@ -57,6 +59,7 @@ type extract struct {
 	numbers []number
 	vectors []byte
 	spans   []vectorSpan
+	held    int // working memory
 }
 
 type span struct{ from, to int }
@@ -72,15 +75,29 @@ type vectorSpan struct {
 }
 
 // read takes the values of a document, and pays for all work on them except that on postings. It returns false if one has a
-// wrong type. As in Redis, the whole document then stays out of the index.
+// wrong type, or if they exceed the caps. As in Redis, the whole document then stays out of the index.
 func (x *extract) read(def *schema.Definition, d Document, b *work.Budget) (valid bool) {
+	x.release(b)
+	m := d.Capped()
+	valid = x.readFields(def, d, m) && !m.Exceeded()
+	x.held = m.uncap()
+	return valid && b.Spend(editWork*len(x.numbers))
+}
+
+// release frees the working memory of the last document.
+func (x *extract) release(b *work.Budget) {
+	b.Free(x.held)
+	x.held = 0
+}
+
+func (x *extract) readFields(def *schema.Definition, d Document, m *Meter) (valid bool) {
 	x.values, x.fields, x.numbers, x.vectors, x.spans = x.values[:0], x.fields[:0], x.numbers[:0], x.vectors[:0], x.spans[:0]
 	for i := range def.Fields {
 		f, from, vectors := &def.Fields[i], len(x.values), len(x.vectors)
 		x.values = d.AppendValues(x.values, i)
 		x.fields = append(x.fields, span{from, len(x.values)})
 		for _, v := range x.values[from:] {
-			if !b.Spend(valueWork) || v.Kind != None && !x.take(i, f, v, b) {
+			if !m.Spend(valueWork) || v.Kind != None && !x.take(i, f, v, m) {
 				return false
 			}
 		}
@@ -95,7 +112,7 @@ func (x *extract) read(def *schema.Definition, d Document, b *work.Budget) (vali
 			}
 		}
 	}
-	return b.Spend(editWork * len(x.numbers))
+	return true
 }
 
 func (v *Value) number() (float64, bool) {
@@ -108,11 +125,11 @@ func (v *Value) number() (float64, bool) {
 // longestNumber is more bytes than a number or a place may have.
 const longestNumber = 2 << 10
 
-func (x *extract) take(i int, f *schema.Field, v Value, b *work.Budget) (valid bool) {
+func (x *extract) take(i int, f *schema.Field, v Value, m *Meter) (valid bool) {
 	text := v.Kind == Raw || v.Kind == String
 	switch f.Type {
 	case schema.Text, schema.Tag:
-		return (text || v.Kind == Boolean && f.Type == schema.Tag) && (f.NoIndex || b.Spend(byteWork*len(v.Bytes)))
+		return (text || v.Kind == Boolean && f.Type == schema.Tag) && (f.NoIndex || m.split(v.Bytes))
 	case schema.Numeric:
 		n, ok := v.number()
 		x.numbers = append(x.numbers, number{i, ordered(n)})
@@ -128,7 +145,8 @@ func (x *extract) take(i int, f *schema.Field, v Value, b *work.Budget) (valid b
 		if v.Kind == Floats {
 			element = vector.Float32
 		}
-		if v.Kind != Raw && v.Kind != Floats || len(v.Bytes) != f.Dimensions*element.Bytes() || !b.Spend(editWork+vector.ElementBytes*2*f.Dimensions) {
+		if v.Kind != Raw && v.Kind != Floats || len(v.Bytes) != f.Dimensions*element.Bytes() ||
+			!m.Spend(editWork+vector.ElementBytes*2*f.Dimensions) || !m.Hold(vector.ElementBytes*f.Dimensions) {
 			return false
 		}
 		x.vectors = appendVector(x.vectors, f, element, v.Bytes)

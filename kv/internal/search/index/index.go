@@ -35,7 +35,7 @@ type Index struct {
 	// The others follow by the slot of their last change, and then by key.
 	Born uint64
 
-	Failures    int   // keys that the index leaves out, because a field has a wrong value
+	Failures    int   // keys that the index leaves out, because a field has a wrong value or the document exceeds the caps
 	Postings    int   // pairs of a term and a document
 	Bytes       int64 // the share in the memory account
 	VectorBytes int64 // a part of Bytes

@@ -23,7 +23,10 @@ type passage struct {
 	values []Value
 	text   []byte
 	tokens []token
+	held   int // working memory, for the longest document so far
 }
+
+const tokenMemory = 32
 
 // keepClose leaves the hits of an And whose words have the order and the distance that it demands.
 func (s *search) keepClose(p *plan, hits []hit) []hit {
@@ -62,11 +65,15 @@ func (s *search) readPassage(doc *passage, d Document) {
 			if !s.budget.Spend(valueWork + byteWork*len(v.Bytes)) {
 				return
 			}
-			for rest := v.Bytes; len(rest) > 0; {
+			for rest := v.Bytes; len(rest) > 0 && s.budget.Pass(nextWork); {
 				from := len(doc.text)
 				if doc.text, rest = text.Next(doc.text, rest); len(doc.text) > from && !s.ix.Def.StopWords.Has(doc.text[from:]) {
 					doc.tokens = append(doc.tokens, token{span{from, len(doc.text)}, field, position})
 					position++
+				}
+				if size := len(doc.text) + tokenMemory*len(doc.tokens); size > doc.held {
+					s.budget.Hold(size - doc.held)
+					doc.held = size
 				}
 			}
 		}

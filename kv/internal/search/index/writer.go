@@ -61,6 +61,7 @@ func (w *Writer) BeginLoad(ix *Index, b *work.Budget) {
 // End completes the changes.
 func (w *Writer) End() {
 	w.flush()
+	w.x.release(w.budget)
 	clear(w.x.values[:cap(w.x.values)]) // they would keep old keys in memory
 	if cap(w.x.values) > maxKept || cap(w.x.vectors)+cap(w.term)+cap(w.room) > 64*maxKept {
 		w.x, w.term, w.key, w.room = extract{}, nil, nil, nil

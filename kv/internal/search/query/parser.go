@@ -1,10 +1,12 @@
 package query
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	"diskv/kv/internal/search/text"
+	"diskv/kv/internal/work"
 )
 
 // maxDepth bounds the nesting of a query. The number belongs to the log format.
@@ -16,13 +18,14 @@ type parser struct {
 	at      int
 	dialect int
 	params  map[string]string
+	budget  *work.Budget
 	depth   int
 	err     error
 }
 
-// Parse reads a query, and puts in the values of its parameters.
-func Parse(s string, dialect int, params map[string]string) (*Query, error) {
-	p := &parser{s: s, dialect: dialect, params: params}
+// Parse reads a query, and puts in the values of its parameters. The budget pays for those, and the caller for the text.
+func Parse(s string, dialect int, params map[string]string, b *work.Budget) (*Query, error) {
+	p := &parser{s: s, dialect: dialect, params: params, budget: b}
 	q := &Query{Filter: New(Or), Dialect: dialect} // a query without words finds nothing
 	if p.skip(); p.at < len(s) {
 		q.Filter = p.expression(nil)
@@ -146,12 +149,21 @@ func (p *parser) quoted() string {
 	return ""
 }
 
+// The price of a byte of a parameter, each time that the query names it. The numbers belong to the log format.
+const paramWork, paramMemory = 8, 2
+
+var errOverdrawn = errors.New("the parameters of the query exceed its budget")
+
 // param returns the value of a parameter.
 func (p *parser) param(name string) string {
 	p.modern("a parameter")
 	value, ok := p.params[name]
 	if !ok {
 		p.failWith(fmt.Errorf("no such parameter %.64q: give it after PARAMS", name))
+	}
+	if !p.budget.Spend(paramWork*len(value)) || !p.budget.Hold(paramMemory*len(value)) {
+		p.failWith(errOverdrawn)
+		return ""
 	}
 	return value
 }

@@ -18,7 +18,7 @@ const (
 	MaxFields     = 1024
 	MaxBytes      = 256 << 10 // of all words, with 4 bytes for each
 	maxTextFields = 32        // without MAXTEXTFIELDS
-	maxDimensions = 32768
+	MaxDimensions = 32768
 	maxWeight     = 1e6
 )
 
@@ -239,7 +239,7 @@ func (f *Field) readVector(w *Words) {
 			case option == "DISTANCE_METRIC":
 				metric = slices.Index(Metrics, w.Option())
 			case option == "DIM":
-				f.Dimensions = w.Int(1, maxDimensions)
+				f.Dimensions = w.Int(1, MaxDimensions)
 			case option == "INITIAL_CAP", option == "BLOCK_SIZE": // the trees grow by themselves
 				w.Count()
 			case graph && option == "M":

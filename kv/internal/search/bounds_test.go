@@ -1,0 +1,121 @@
+package search_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
+	"diskv/tests/kvtest"
+)
+
+// numbered repeats a format with the numbers below n.
+func numbered(format string, n int) string {
+	var s strings.Builder
+	for i := range n {
+		fmt.Fprintf(&s, format, i)
+	}
+	return s.String()
+}
+
+func nested(depth int) string { return strings.Repeat("[", depth) + `"x"` + strings.Repeat("]", depth) }
+
+func (m *machine) requireCounts(docs, failures int) {
+	m.tb.Helper()
+	m.do("FT.SEARCH i * LIMIT 0 0") // waits for the scan
+	status := m.store.Indexes()[0]
+	require.Equal(m.tb, [2]int{docs, failures}, [2]int{status.Docs, status.Failures})
+}
+
+func TestADocumentBeyondTheCapsIsAFailure(t *testing.T) {
+	for name, c := range map[string]struct{ schema, costly, plain string }{
+		"steps":  {"ON JSON SCHEMA $" + strings.Repeat("..*", 8) + ".none AS t TAG", "JSON.SET %s $ '" + nested(128) + "'", "JSON.SET %s $ 1"},
+		"values": {"ON JSON SCHEMA $" + strings.Repeat("[0,0]", 30) + " AS t TAG", "JSON.SET %s $ '" + nested(30) + "'", "JSON.SET %s $ 1"},
+		"text":   {"SCHEMA" + numbered(" f AS t%d TAG", 900), "HSET %s f " + strings.Repeat("x", 40<<10), "HSET %s f x"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t)
+			m.do(fmt.Sprintf(c.costly, "scanned"))
+			m.expect("FT.CREATE i "+c.schema, "OK")
+			m.requireCounts(0, 1)
+			m.do(fmt.Sprintf(c.costly, "added"))
+			m.requireCounts(0, 2)
+			m.store = kvtest.CopyOf(t, m.store)
+			m.requireCounts(0, 2)
+			m.do(fmt.Sprintf(c.plain, "added"))
+			m.expect("DEL scanned", "1")
+			m.requireCounts(1, 0)
+		})
+	}
+}
+
+func TestALargeDocumentIsWithinTheCaps(t *testing.T) {
+	m := newMachine(t)
+	m.expect("FT.CREATE i ON JSON SCHEMA $..t AS t TEXT", "OK")
+	doc := "[" + strings.Repeat(`{"t":"`+strings.Repeat("longerword ", 20)+`"},`, 46_000) + "0]"
+	require.Greater(t, len(doc), 10<<20)
+	m.store.Apply(nil, m.encode(append(kvtest.Args(t, "JSON.SET k $"), []byte(doc))))
+	m.requireCounts(1, 0)
+}
+
+func TestCopiesAreWorkingMemory(t *testing.T) {
+	large := strings.Repeat("x", 40<<10)
+	params := " PARAMS 2 p " + large + " DIALECT 2"
+	m := newMachine(t)
+	m.expect("FT.CREATE i SCHEMA t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2", "OK", "HSET k f "+large, "1",
+		`EVAL "return redis.call('HSET', 'k', 't', ('x y '):rep(80000))" 0`, "1",
+		"FT.CREATE j ON JSON SCHEMA $"+strings.Repeat("[0,0]", 17)+" AS t TAG NOINDEX", "OK")
+	m.store.LimitWorkingMemory(4 << 20)
+	for name, line := range map[string]string{
+		"values":     "JSON.SET d $ '[" + nested(16) + `,"` + large + `"]'`,
+		"parameters": "FT.SEARCH i '" + strings.Repeat("@v:[VECTOR_RANGE 1 ($p] ", 100) + "'" + params,
+		"positions":  `FT.SEARCH i '"x y"' NOCONTENT`,
+		"APPLY":      "FT.AGGREGATE i *" + numbered(" APPLY upper($p) AS a%d", 150) + " GROUPBY 0" + params,
+		"LOAD":       "FT.AGGREGATE i * LOAD 450" + numbered(" f AS a%d", 150) + " GROUPBY 0",
+		"operands":   "FT.AGGREGATE i * FILTER " + strings.Repeat("upper($p)==(", 150) + "1" + strings.Repeat(")", 150) + params,
+	} {
+		require.Regexp(t, "^-OOM", string(m.store.Apply(nil, m.encode(kvtest.Args(t, line)))), name)
+	}
+}
+
+func TestThePathsOfASchemaHaveOneBudget(t *testing.T) {
+	const field, refusal = ` '$[?@=~"a{999}b{999}"]' AS t%d TAG`, "ERR the paths of the schema take too long..."
+	m := newMachine(t)
+	work, memory := m.store.Work(), m.store.Memory()
+	m.expect("FT.CREATE i ON JSON SCHEMA"+numbered(field, 5), "OK")
+	require.Greater(t, m.store.Work()-work, int64(5<<20))
+	require.Greater(t, m.store.Memory()-memory, int64(5*2000*40))
+	m.expect("FT.CREATE j ON JSON SCHEMA"+numbered(field, 100), refusal, "FT.ALTER i SCHEMA ADD"+numbered(strings.Replace(field, "t%", "u%", 1), 5), refusal)
+}
+
+// withLargeKeys returns a machine with 12 keys, each of which takes about a quarter of the work of one turn to leave its index.
+func withLargeKeys(t *testing.T) *machine {
+	t.Helper()
+	m := newMachine(t)
+	m.expect("FT.CREATE i SCHEMA"+numbered(" f AS t%d TAG", 26), "OK")
+	for i := range 12 {
+		m.expect(fmt.Sprintf("HSET k%d f %s", i, strings.Repeat("x", 40<<10)), "1", fmt.Sprintf("PEXPIRE k%d 5", i), "1")
+	}
+	return m
+}
+
+func TestExpiryLeavesLargeKeysToLaterSlots(t *testing.T) {
+	m := withLargeKeys(t)
+	m.now += time.Second
+	for _, left := range []int{8, 4, 0} {
+		m.begin()
+		require.Equal(t, left, m.store.Indexes()[0].Docs)
+	}
+}
+
+func TestEvictionOfLargeKeysPausesAndIsNeverUndone(t *testing.T) {
+	m, pauses := withLargeKeys(t), 0
+	m.user = kv.Member
+	m.do("DISKV.SETTINGS maxmemory-policy allkeys-random maxmemory 1 command-time-limit 1")
+	m.store.PauseEvery(1<<20, func() bool { pauses++; return true })
+	m.expect(fmt.Sprint("DISKV.EVICT ", m.store.Slot(), numbered(" 0 k%d", 12)), "4")
+	require.Greater(t, pauses, 16)
+}
