@@ -69,6 +69,7 @@ func (w *group) startPlainClients() {
 	for i := range w.load.workers {
 		w.worker(w.newDice(400 + uint64(i)))
 	}
+	w.startSearcher()
 }
 
 // whenDue calls do after a client's pause, until the faults stop or all operations are issued.

@@ -1,0 +1,94 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+
+	"diskv/internal/release"
+	"diskv/internal/resp"
+	"diskv/kv"
+	"diskv/replica"
+)
+
+// A searcher changes a few hashes, and creates and drops their index, at any member. It reads the hashes and searches them in one
+// transaction. Other checks show that the former is fresh, so the search must find exactly the hashes that the transaction has seen.
+
+const (
+	searchedKeys = 4
+	createIndex  = "FT._CREATEIFNX"
+)
+
+func searchedKey(i int) string { return "searched:" + strconv.Itoa(i) }
+
+// startSearcher starts one in some of the groups that stay plain and take writes.
+func (w *group) startSearcher() {
+	if d := w.newDice(500); w.load.plain > 0 && w.moves == nil && !w.follows && d.chance(0.5) {
+		w.searcher(d, true)
+	}
+}
+
+func (w *group) searcher(d dice, first bool) {
+	w.whenDue(d, func() {
+		if w.level < release.Indexes {
+			w.after(w.plan.replica.ElectionTimeout, func() { w.searcher(d, first) })
+			return
+		}
+		op, key := w.literal(keyFiller, createIndex, "i", "PREFIX", "1", "searched:", "SCHEMA", "t", "TAG"), searchedKey(d.IntN(searchedKeys))
+		switch n := d.IntN(20); {
+		case first || n < 2:
+		case n < 3:
+			op.words = []string{"FT._DROPINDEXIFX", "i"}
+		case n < 9:
+			op.words = []string{"HSET", key, "t", strconv.Itoa(d.IntN(2))}
+		case n < 11:
+			op.words = []string{"PEXPIRE", key, strconv.Itoa(d.IntN(200))}
+		default:
+			op.verb, op.words = verbGet, []string{"DISKV.EXEC", key, "0", "4", "FT.SEARCH", "i", "@t:{1}", "NOCONTENT"}
+			for i := range searchedKeys {
+				op.words = append(op.words, "3", "HGET", searchedKey(i), "t")
+			}
+		}
+		w.pipeline(w.drawNode(d), []*operation{op}, func() { w.searcher(d, false) }).answered = func(r replica.Reply) {
+			if op.reads() && r.Outcome == replica.Done {
+				w.checkSearch(r.Data)
+			}
+		}
+	})
+}
+
+// indexCharge returns the memory of the empty index that an operation creates, or 0.
+func indexCharge(op *operation) int64 {
+	if len(op.words) == 0 || op.words[0] != createIndex {
+		return 0
+	}
+	s := kv.New()
+	s.RaiseLevel(release.Indexes)
+	s.Begin(1, epoch)
+	before := s.Memory()
+	s.Apply(nil, (&kv.Command{Args: words(op.words...)}).Append(nil))
+	return s.Memory() - before
+}
+
+func (w *group) checkSearch(reply []byte) {
+	v := must(resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply())
+	if len(v.Elems) == 0 || v.Elems[0].Kind != resp.KindMap {
+		return // there is no index
+	}
+	var want, got []string
+	for i, tag := range v.Elems[1:] {
+		if string(tag.Str) == "1" {
+			want = append(want, searchedKey(i))
+		}
+	}
+	entries := v.Elems[0].Elems
+	for _, row := range entries[len(entries)-1].Elems {
+		got = append(got, string(row.Elems[1].Str))
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		w.fail("a search has found %q, but %q have its tag", got, want)
+	}
+	if len(got) > 0 {
+		w.mark("search finds a key")
+	}
+}
