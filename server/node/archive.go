@@ -55,7 +55,7 @@ func (n *Node) collect() *archive.Writer {
 	a := &n.archiving
 	if a.writer.Load() == nil {
 		a.writer.Store(archive.NewWriter(archive.Options{
-			Capture: n.capture, Export: n.exportState, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
+			Capture: n.capture, Export: n.exportToArchive, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
 		}))
 	}
 	return a.writer.Load()

@@ -18,11 +18,19 @@ type export struct {
 	content io.ReadCloser
 	hold    *reserve.Hold
 	dropped atomic.Bool
+	brakes  bool // the writes slow down for it
+}
+
+// exportToArchive is exportState for the archive, which would never get a snapshot under steady overwrites unless they slow down.
+func (n *Node) exportToArchive(id archive.ID, state *replica.SnapshotTask) (key string, content io.ReadCloser) {
+	key, e := n.exportState(id, state)
+	e.brakes = true
+	return key, e
 }
 
 // exportState is [archive.Export] within the reserve. It takes the image out of state.
-func (n *Node) exportState(id archive.ID, state *replica.SnapshotTask) (key string, content io.ReadCloser) {
-	e := new(export)
+func (n *Node) exportState(id archive.ID, state *replica.SnapshotTask) (key string, e *export) {
+	e = new(export)
 	key, e.content = archive.ExportPaced(id, readOnce(*state), n.reserve.Pressed)
 	state.Image = nil
 	e.hold = n.reserve.Hold(func() {
@@ -35,6 +43,9 @@ func (n *Node) exportState(id archive.ID, state *replica.SnapshotTask) (key stri
 
 func (e *export) Read(b []byte) (int, error) {
 	n, err := e.content.Read(b)
+	if e.brakes {
+		e.hold.Saved()
+	}
 	if err != nil {
 		e.hold.Release()
 	}

@@ -40,6 +40,8 @@ const (
 	snapshotSpeed = 100 << 20
 	// leastWriteRate is the bytes a second that writes get in any case.
 	leastWriteRate = 2 << 20
+	// savePatience is the time for which a hold slows the writes after its last progress.
+	savePatience = 10 * time.Second
 )
 
 // Facts describe a member.
@@ -69,6 +71,7 @@ type Reserve struct {
 	gaps        int64 // the fewest since the last collection; the heap can use the others
 	free        int64 // at the last collection
 	saved       bool  // a snapshot was written or loaded since the last collection
+	holdSaves   bool  // see [Hold.Saved]
 	fit         fit
 }
 
@@ -103,6 +106,9 @@ type Hold struct {
 	end     func()
 	least   int64 // the lowest excess in its time
 	counted bool  // a collection has ended in its time
+
+	advanced    atomic.Bool   // see [Hold.Saved]
+	savingUntil time.Duration // used by the loop only
 }
 
 // Hold opens a hold, which lasts until [Hold.Release]. The event loop calls end if the reader must let go. That must not block.
@@ -113,6 +119,10 @@ func (r *Reserve) Hold(end func()) *Hold {
 	r.holds = append(r.holds, h)
 	return h
 }
+
+// Saved reports the progress of a reader that the group cannot do without. While that recurs, the writes slow down for
+// it as for a snapshot.
+func (h *Hold) Saved() { h.advanced.Store(true) }
 
 // Release reports that the reader has let go. It may be repeated, and h may be nil.
 func (h *Hold) Release() {
@@ -130,9 +140,9 @@ func (h *Hold) Release() {
 func (r *Reserve) Pressed() bool { return r.pressed.Load() }
 
 // WriteRate returns the bytes a second that writes may store, or 0 for no limit. At that rate the free memory lasts for a
-// whole snapshot. Readers never slow the writes, because they may stall for ever.
+// whole snapshot. Readers slow the writes only through [Hold.Saved], because they may stall for ever.
 func (r *Reserve) WriteRate() int64 {
-	if !r.facts.Saving || !r.Pressed() {
+	if !r.facts.Saving && !r.holdSaves || !r.Pressed() {
 		return 0
 	}
 	return max(r.free/max(r.facts.Data/snapshotSpeed, 1), leastWriteRate)
@@ -153,6 +163,13 @@ func (r *Reserve) Update(now time.Duration, f Facts) {
 	var ended []*Hold
 	if r.gauge != nil {
 		ended = r.watchHeap(counted)
+	}
+	r.holdSaves = false
+	for _, h := range r.holds {
+		if h.advanced.Swap(false) {
+			h.savingUntil = now + savePatience
+		}
+		r.holdSaves = r.holdSaves || now < h.savingUntil
 	}
 	r.mu.Unlock()
 	for _, h := range ended {

@@ -66,7 +66,7 @@ func TestAccountsShareWhatTheDataLeaves(t *testing.T) {
 	require.EqualValues(t, 10*mib, b.Limit(), "nobody starves")
 }
 
-func TestOnlyASnapshotSlowsTheWrites(t *testing.T) {
+func TestASnapshotSlowsTheWrites(t *testing.T) {
 	m := newMember(700)
 	m.Saving = true
 	m.collect(800)
@@ -85,6 +85,23 @@ func TestOnlyASnapshotSlowsTheWrites(t *testing.T) {
 	require.Equal(t, 1, m.forced, "the old values are garbage now")
 	m.collect(700)
 	require.False(t, m.Pressed())
+}
+
+func TestAHoldSlowsTheWritesOnlyWhileItSaves(t *testing.T) {
+	m := newMember(700)
+	h := m.Hold(func() {})
+	m.collect(880)
+	require.Zero(t, m.WriteRate())
+	h.Saved()
+	m.update()
+	m.Update(savePatience-1, m.Facts)
+	require.EqualValues(t, 10*mib, m.WriteRate())
+	m.Update(savePatience, m.Facts)
+	require.Zero(t, m.WriteRate(), "it has stalled")
+	h.Saved()
+	h.Release()
+	m.update()
+	require.Zero(t, m.WriteRate())
 }
 
 func TestTheOldestHoldEndsFirst(t *testing.T) {
