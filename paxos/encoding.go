@@ -274,7 +274,7 @@ func appendMessage(dst []byte, m Message) []byte {
 	case Joined:
 		dst = le.AppendUint64(dst, uint64(m.Wall))
 	case Profile:
-		dst = wire.AppendBytes(wire.AppendBool(dst, m.CannotArchive), m.Flags)
+		dst = wire.AppendBytes(le.AppendUint64(wire.AppendBool(dst, m.CannotArchive), m.MaxMemory), m.Flags)
 	case MemberNotice:
 		dst = appendMembership(dst, &m.Membership)
 	case Requests:
@@ -377,7 +377,7 @@ func readMessage(r *wire.Reader, k messageKind) Message {
 	case kindJoined:
 		return Joined{Wall: r.Int64()}
 	case kindProfile:
-		return Profile{CannotArchive: r.Bool(), Flags: r.Bytes(maxProfileBytes)}
+		return Profile{CannotArchive: r.Bool(), MaxMemory: r.Uint64(), Flags: r.Bytes(maxProfileBytes)}
 	case kindMemberNotice:
 		return MemberNotice{readMembership(r)}
 	case kindRequests:

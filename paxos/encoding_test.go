@@ -187,7 +187,7 @@ var goldenMessages = []struct {
 	{"1d", Working{testBallot}, false, hexBallot},
 	{"1e", MemberNotice{testMembership}, false, hexMembership},
 	{"20", Joined{Wall: 0x0102}, false, "0201000000000000"},
-	{"1f", Profile{CannotArchive: true, Flags: []byte("ab")}, false, "01" + "02000000" + "6162"},
+	{"1f", Profile{CannotArchive: true, MaxMemory: 3, Flags: []byte("ab")}, false, "01" + "0300000000000000" + "02000000" + "6162"},
 	{"21", Lease{Step: LeaseConfirm, Ballot: testBallot, Round: 1, Process: 2, AskedAt: 3, Length: 4, Slot: 5, Settled: 6, Time: 7}, true, `02` + hexBallot + `
 		0100000000000000 // round
 		0200000000000000 0300000000000000 // process, asked at

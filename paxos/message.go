@@ -221,6 +221,7 @@ type Report struct {
 // Profile follows each Report from feature level 0.3 on.
 type Profile struct {
 	CannotArchive bool   // the sender cannot write the archive of the group
+	MaxMemory     uint64 // its --max-memory in bytes; the limit in its Report may be lower
 	Flags         []byte // its own values of the options that members share
 }
 

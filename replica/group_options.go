@@ -33,6 +33,7 @@ type profiles struct {
 type heardProfile struct {
 	flags         groupopt.Flags
 	cannotArchive bool
+	maxMemory     uint64
 	at            time.Duration
 	known         bool
 }
@@ -51,14 +52,14 @@ func (p *profiles) send(now time.Duration, level release.Level, others paxos.Mem
 	if p.own == nil || level < release.GroupOptions {
 		return
 	}
-	cannot := p.resources.CannotArchive
-	p.of[p.self] = heardProfile{flags: *p.own, cannotArchive: cannot, at: now, known: true}
-	p.out.broadcast(others, paxos.Profile{CannotArchive: cannot, Flags: p.encoded})
+	cannot, memory := p.resources.CannotArchive, p.resources.MemoryLimit
+	p.of[p.self] = heardProfile{flags: *p.own, cannotArchive: cannot, maxMemory: memory, at: now, known: true}
+	p.out.broadcast(others, paxos.Profile{CannotArchive: cannot, MaxMemory: memory, Flags: p.encoded})
 }
 
 func (p *profiles) hear(now time.Duration, from paxos.ReplicaID, m paxos.Profile) {
 	flags, err := groupopt.DecodeFlags(m.Flags)
-	p.of[from] = heardProfile{flags: flags, cannotArchive: m.CannotArchive, at: now, known: err == nil}
+	p.of[from] = heardProfile{flags: flags, cannotArchive: m.CannotArchive, maxMemory: m.MaxMemory, at: now, known: err == nil}
 }
 
 // recent returns the profile of a member, or nil without a recent one.

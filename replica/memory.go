@@ -41,9 +41,14 @@ func (m *memory) roomOf(maxMemory uint64) int64 { return sizing.Room(int64(maxMe
 
 // room returns the largest state for which the members have room, or 0 if none has a limit.
 func (m *memory) room(voters paxos.Members) int64 {
+	return m.roomBy(voters, func(id paxos.ReplicaID) uint64 { return m.reports.of[id].MemoryLimit })
+}
+
+// roomBy is room for some --max-memory of each member.
+func (m *memory) roomBy(voters paxos.Members, maxMemory func(paxos.ReplicaID) uint64) int64 {
 	limits := make([]int64, 0, paxos.MaxReplicas)
 	for id := range voters.All() {
-		if limit := m.reports.of[id].MemoryLimit; limit != 0 {
+		if limit := maxMemory(id); limit != 0 {
 			limits = append(limits, m.roomOf(limit))
 		}
 	}
@@ -106,7 +111,7 @@ func (m *memory) needed(voters paxos.Members) int64 {
 
 // outgrewSelf reports whether the group has continued with a state that is too large for this member.
 func (m *memory) outgrewSelf(voters paxos.Members) bool {
-	own := m.roomOf(m.reports.resources.MemoryLimit)
+	own := m.roomOf(max(m.reports.resources.MemoryLimit, m.ownLimit(true, true)))
 	return own != 0 && min(m.batchLimit, m.capped(m.room(voters))) > own && sizing.Outgrown(m.machine.Memory(), own, *m.level)
 }
 
@@ -117,10 +122,26 @@ func (m *memory) ownLimit(votes, begun bool) uint64 {
 	switch {
 	case *m.level < release.RoomForData && begun:
 		return cmp.Or(own.EarlierMemoryLimit, own.MemoryLimit)
-	case *m.level < release.RoomForData || !votes || own.DataRoom == 0:
+	case *m.level < release.RoomForData || !votes:
 		return own.MemoryLimit
 	}
-	return min(own.MemoryLimit, uint64(sizing.Needed(int64(max(own.DataRoom, own.MemoryLimit/2)), *m.level)))
+	limit := own.MemoryLimit
+	if own.DataRoom != 0 {
+		limit = min(limit, uint64(sizing.Needed(int64(max(own.DataRoom, limit/2)), *m.level)))
+	}
+	return max(limit, uint64(sizing.Needed(m.inheritedRoom(), *m.level)))
+}
+
+// inheritedRoom returns the part of the room of level 0.2 that the data uses. The default of --max-memory may be far lower
+// now, and the rise of the level must not make a group evict or refuse for that. It never exceeds the last limit, so the
+// data cannot push it up.
+func (m *memory) inheritedRoom() int64 {
+	earlier := sizing.Room(int64(m.reports.resources.EarlierMemoryLimit), release.Second)
+	if earlier == 0 {
+		return 0
+	}
+	used := m.machine.Memory()
+	return min(earlier, used+used/keptShare, cmp.Or(m.batchLimit, used))
 }
 
 // lowerLimit returns the lower of two limits, of which 0 means none.
@@ -148,7 +169,13 @@ func (r *Replica) workingMemory() int64 {
 	if r.machine.bounded == nil || r.levels.group < release.WorkingMemoryInBatches {
 		return 0
 	}
-	return sizing.Working(r.memory.room(r.Members().Voters), r.machine.Memory(), r.levels.group)
+	voters, used := r.Members().Voters, r.machine.Memory()
+	// Heavy data lowers the reported limits. That counts here only above half, so that no command fails which level 0.2 has run.
+	room := r.memory.roomBy(voters, func(id paxos.ReplicaID) uint64 { return max(r.reports.of[id].MemoryLimit, r.profiles.of[id].maxMemory) })
+	if used > sizing.Needed(room, r.levels.group)/2 {
+		room = r.memory.room(voters)
+	}
+	return sizing.Working(room, used, r.levels.group)
 }
 
 // CapMemory lowers the limit on the state while this member leads. 0 removes the cap.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/groupopt"
 	"diskv/internal/release"
 	"diskv/internal/sizing"
 	"diskv/paxos"
@@ -143,5 +144,50 @@ func TestMeasuredRoomLowersTheLimitToHalfAtMost(t *testing.T) {
 		m.reports.resources = Resources{MemoryLimit: gib, DataRoom: measured}
 		require.Equal(t, want, m.roomOf(m.ownLimit(true, true)))
 		require.EqualValues(t, gib, m.ownLimit(false, true), "a joining member")
+	}
+}
+
+func TestALowerDefaultLeavesTheDataItsRoom(t *testing.T) {
+	voters := paxos.Only(0)
+	m := memory{machine: new(resolve(cacheMachine{newTestMachine()})), reports: new(reports), level: new(release.Second), batchLimit: 2000}
+	m.reports.resources = Resources{MemoryLimit: 600, EarlierMemoryLimit: 4000}
+	room := func() int64 {
+		m.reports.of[0].MemoryLimit = m.ownLimit(true, true)
+		require.False(t, m.outgrewSelf(voters))
+		return m.room(voters)
+	}
+	require.EqualValues(t, 2000, room())
+	*m.level = release.RoomForData
+	require.EqualValues(t, 1125, room(), "the data and an eighth")
+	m.batchLimit = 1010
+	require.EqualValues(t, 1010, room(), "growing data does not raise it")
+}
+
+func TestHeavyDataBelowHalfKeepsItsWorkingMemory(t *testing.T) {
+	const gib = 1 << 30
+	g := newRig(t, 3, Options{})
+	g.members[0].level = release.RoomForData
+	g.startAll()
+	for i, m := range g.members {
+		m.r.SetFlags(groupopt.Flags{})
+		m.r.SetResources(Resources{MemoryLimit: uint64(gib << i), DataRoom: 600 << 20})
+	}
+	g.run(5 * memberReportInterval)
+	for _, m := range g.members {
+		room, _ := m.r.MemoryBounds()
+		require.EqualValues(t, 600<<20, room)
+		require.InDelta(t, sizing.MinWorking+gib/4, m.r.workingMemory(), 8)
+	}
+}
+
+func TestLowDiskAfterMoreBytes(t *testing.T) {
+	g := formed(t, 3, Options{})
+	for i, m := range g.members {
+		m.r.SetResources(Resources{LeastDisk: 100, FreeDisk: uint64(1000 * (i + 1))})
+	}
+	g.run(2 * memberReportInterval)
+	for bytes, want := range map[uint64]bool{0: false, 1900: false, 1901: true} {
+		_, low := g.leader().r.LowDiskAfter(bytes)
+		require.Equal(t, want, low, bytes)
 	}
 }

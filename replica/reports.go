@@ -18,7 +18,7 @@ type Resources struct {
 	LeastDisk   uint64 // --min-free-bytes: a disk with less is low
 	MemoryLimit uint64 // --max-memory in bytes
 	// EarlierMemoryLimit replaces MemoryLimit below feature level 0.3, so that the data stays small enough
-	// for a roll-back; 0: no difference.
+	// for a roll-back; 0: no difference. If it is the larger one, the data that it has admitted keeps its room afterwards.
 	EarlierMemoryLimit uint64
 	// DataRoom is the largest state that the process has found room for; 0: not known. It lowers the limit of the
 	// group, though not below half of MemoryLimit, for data that takes more memory than it counts.
@@ -43,13 +43,13 @@ type heardReport struct {
 	known bool
 }
 
-// lowDisk returns a voter with a low disk, and whether the majority needs one.
-func (rs *reports) lowDisk(now time.Duration, voters paxos.Members) (member paxos.ReplicaID, low bool) {
+// lowDisk returns a voter with a low disk, and whether the majority needs one, after each has written some more bytes.
+func (rs *reports) lowDisk(now time.Duration, voters paxos.Members, more uint64) (member paxos.ReplicaID, low bool) {
 	enough := 0
 	for id := range voters.All() {
 		switch heard := &rs.of[id]; {
 		case !heard.known || now-heard.at > memberReportTimeout:
-		case rs.lacksRoom(id):
+		case rs.lacksRoomFor(id, more):
 			member, low = id, true
 		default:
 			enough++
@@ -59,17 +59,22 @@ func (rs *reports) lowDisk(now time.Duration, voters paxos.Members) (member paxo
 }
 
 // lacksRoom reports whether a member has last reported a low disk.
-func (rs *reports) lacksRoom(id paxos.ReplicaID) bool {
+func (rs *reports) lacksRoom(id paxos.ReplicaID) bool { return rs.lacksRoomFor(id, 0) }
+
+func (rs *reports) lacksRoomFor(id paxos.ReplicaID, more uint64) bool {
 	free := rs.of[id].FreeDisk
-	return free != 0 && free < rs.resources.LeastDisk
+	return free != 0 && free < rs.resources.LeastDisk+more
 }
 
 // LowDisk reports whether growing writes would fill a disk that the majority
 // needs. In that case some member that answers has less free space than
 // LeastDisk, and the members with room are no majority. A member that does not
 // know its free space has room.
-func (r *Replica) LowDisk() (member paxos.ReplicaID, low bool) {
-	return r.reports.lowDisk(r.now.Mono, r.Members().Voters)
+func (r *Replica) LowDisk() (member paxos.ReplicaID, low bool) { return r.LowDiskAfter(0) }
+
+// LowDiskAfter is what [Replica.LowDisk] would report after each member has written some more bytes.
+func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) {
+	return r.reports.lowDisk(r.now.Mono, r.Members().Voters, bytes)
 }
 
 // SetResources tells the replica about its machine. The next report carries it.

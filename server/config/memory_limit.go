@@ -17,18 +17,23 @@ import (
 // machine, of the process's cgroup, or of what ulimit -v leaves.
 func DefaultMaxMemory() int64 { return availableMemory() / 10 * 9 }
 
-// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and a
-// group that may still be rolled back must not outgrow that.
+// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and saw neither
+// memory.high nor ulimit -v. A group that may still be rolled back must not outgrow that, and its upgrade must not lower it.
 func (o *Options) EarlierMaxMemory() int64 {
 	if o.MaxMemoryBytes == DefaultMaxMemory() {
-		return availableMemory() / 4 * 3
+		return earlierMemory() / 4 * 3
 	}
 	return o.MaxMemoryBytes
 }
 
 var availableMemory = sync.OnceValue(func() int64 {
 	limit, used := host.AddressSpace()
-	return min(cmp.Or(int64(host.Memory()), math.MaxInt64), cgroupMemory(os.DirFS("/")), addressableMemory(limit, used))
+	return min(earlierMemory(), cgroupMemory(os.DirFS("/"), "memory.high"), addressableMemory(limit, used))
+})
+
+// earlierMemory returns the memory of the machine, or the hard limit of the cgroup.
+var earlierMemory = sync.OnceValue(func() int64 {
+	return min(cmp.Or(int64(host.Memory()), math.MaxInt64), cgroupMemory(os.DirFS("/")))
 })
 
 // addressableMemory returns the memory that fits into a limited address space, of which the runtime has reserved more than a GiB at
@@ -43,8 +48,8 @@ func addressableMemory(limit, used uint64) int64 {
 }
 
 // cgroupMemory returns the smallest memory limit of the process's cgroup and its
-// parents, in version 1 or 2. Without a limit it returns the largest number.
-func cgroupMemory(root fs.FS) int64 {
+// parents, in version 1 or 2. Without a limit it returns the largest number. also names further files of version 2.
+func cgroupMemory(root fs.FS, also ...string) int64 {
 	limit := int64(math.MaxInt64)
 	groups, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err != nil {
@@ -55,7 +60,7 @@ func cgroupMemory(root fs.FS) int64 {
 		if len(fields) != 3 {
 			continue
 		}
-		mount, files := "sys/fs/cgroup", []string{"memory.max", "memory.high"}
+		mount, files := "sys/fs/cgroup", append([]string{"memory.max"}, also...)
 		if strings.Contains(","+fields[1]+",", ",memory,") {
 			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
 		} else if fields[1] != "" {

@@ -30,7 +30,7 @@ func TestMemoryLimitOfCgroups(t *testing.T) {
 		for file, content := range tt.files {
 			root[file] = &fstest.MapFile{Data: []byte(content)}
 		}
-		require.Equal(t, tt.want, cgroupMemory(root), name)
+		require.Equal(t, tt.want, cgroupMemory(root, "memory.high"), name)
 	}
 	require.Positive(t, DefaultMaxMemory())
 }
@@ -42,7 +42,13 @@ func TestMemoryInALimitedAddressSpace(t *testing.T) {
 	require.Positive(t, addressableMemory(1300*mib, 1280*mib))
 }
 
-func TestOnlyTheDefaultWasLowerInEarlierReleases(t *testing.T) {
-	require.InEpsilon(t, DefaultMaxMemory()/6*5, (&Options{MaxMemoryBytes: DefaultMaxMemory()}).EarlierMaxMemory(), 1e-6)
+func TestOnlyTheDefaultDifferedInEarlierReleases(t *testing.T) {
+	root := fstest.MapFS{"proc/self/cgroup": {Data: []byte("0::/")}, "sys/fs/cgroup/memory.max": {Data: []byte("7000")}, "sys/fs/cgroup/memory.high": {Data: []byte("6000")}}
+	require.EqualValues(t, 7000, cgroupMemory(root))
+
+	available, earlier := availableMemory, earlierMemory
+	defer func() { availableMemory, earlierMemory = available, earlier }()
+	availableMemory, earlierMemory = func() int64 { return 2000 }, func() int64 { return 8000 }
+	require.EqualValues(t, 6000, (&Options{MaxMemoryBytes: 1800}).EarlierMaxMemory())
 	require.EqualValues(t, 1000, (&Options{MaxMemoryBytes: 1000}).EarlierMaxMemory())
 }

@@ -200,6 +200,9 @@ func (m *Monitor) report(after int64) (*report, error) {
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
 	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
 	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()
+	if s.Levels.Group < release.RoomForData {
+		r.Memory.MaxBytes = max(r.Memory.MaxBytes, m.node.Options().EarlierMaxMemory())
+	}
 	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {
 		r.Archive = &reportArchive{Lag: a.Lag.Seconds(), Failing: a.Err != nil, Unwritable: a.Unwritable}

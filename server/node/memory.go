@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/sizing"
 	"diskv/replica"
 	"diskv/server/internal/reserve"
@@ -74,7 +75,8 @@ func (n *Node) reportMemory(r *replica.Replica) {
 
 // warnOfEviction runs before the loop starts. If no voter has room for the data, the group evicts at once.
 func (n *Node) warnOfEviction(r *replica.Replica) {
-	if used, room := r.Machine().Memory(), sizing.Room(n.opts.MaxMemoryBytes, r.Level()); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
+	room := max(sizing.Room(n.opts.MaxMemoryBytes, r.Level()), sizing.Room(n.opts.EarlierMaxMemory(), release.Second))
+	if used := r.Machine().Memory(); !n.opts.Shardmaster() && used > room+room/32 && StoreOf(r).CanEvict() {
 		n.logger.Warn("--max-memory has no room for the data: unless another member has more, the group evicts the rest", "used", used, "room", room)
 	}
 }
