@@ -66,10 +66,11 @@ func (f *Follower) Watch(r *replica.Replica) {
 		f.node.Logger().Error("the import has stopped: mend the cause, and repeat REPLICAOF", "source", st.Address, "cause", st.Problem)
 		// After a restart the leader may apply the stop of an earlier process, which had less room.
 		if f.seen.connect && f.claimed.Load() == now.link {
-			f.shortage.room = roomOf(r)
+			f.shortage.stopped(roomOf(r))
 		}
 	}
-	if now.connect = leading && (st.WantsLink() || f.shortage.mayHavePassed(st, r)); now == f.seen {
+	resumes := leading && f.shortage.mayHavePassed(st, func() int64 { return roomOf(r) })
+	if now.connect = resumes || leading && st.WantsLink(); now == f.seen {
 		return
 	}
 	f.seen = now

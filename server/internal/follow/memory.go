@@ -11,8 +11,12 @@ import (
 // shortage decides when a leader resumes a link that has stopped for lack of memory. Each attempt may cost the
 // source a full copy, and nothing leaves a group that follows. So a process tries once, and then only with more room, or
 // with a copy that replaces the old keys.
+//
+// The room may fall while heavy data arrives, and return when the failed copy is dropped. So the room at the start of an
+// attempt counts as tried too.
 type shortage struct {
-	room int64 // of the members when a link of this process last stopped; 0: none has
+	tried   int64 // the largest room with which a link of this process has stopped since the last stream; 0: none has
+	resumed int64 // the room at the start of the last attempt
 }
 
 // roomOf returns the largest state for which the members have room.
@@ -21,7 +25,17 @@ func roomOf(r *replica.Replica) int64 {
 	return cmp.Or(room, math.MaxInt64)
 }
 
+// stopped records the stop of a link of this process.
+func (s *shortage) stopped(room int64) { s.tried = max(s.tried, s.resumed, room) }
+
 // mayHavePassed reports whether a stopped link is worth another attempt.
-func (s *shortage) mayHavePassed(st *upstream.State, r *replica.Replica) bool {
-	return st.AwaitsMemory() && (roomOf(r) > s.room || st.WasCrowded())
+func (s *shortage) mayHavePassed(st *upstream.State, room func() int64) bool {
+	if st.Phase == upstream.Streaming {
+		*s = shortage{}
+	}
+	if !st.AwaitsMemory() || room() <= s.tried && !st.WasCrowded() {
+		return false
+	}
+	s.resumed = room()
+	return true
 }
