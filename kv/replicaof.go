@@ -258,6 +258,9 @@ const (
 	errReadOnlyScript = "READONLY Can not run script with write flag on readonly replica"
 	errLoading        = "LOADING Redis is loading the dataset in memory"
 	errShardedSource  = "ERR a group of a sharded cluster cannot follow a source: use diskvctl import"
+	// An empty primary would look healthy, and would empty its replicas, which may have the last data.
+	errNoKeysToPromote = "ERR the group has dropped its keys for a full copy that is not whole yet, and would be empty: " +
+		"wait for the copy, or first follow another server, such as a replica of this group or an empty one"
 )
 
 // Source returns the state of REPLICAOF. The caller must only read it.
@@ -306,6 +309,10 @@ func follow(c *command.Call) {
 		return
 	}
 	s := storeOf(c)
+	if s.replicaOf.link.Copies.Awaited && len(c.Args[1]) == 0 {
+		c.Fail(errNoKeysToPromote)
+		return
+	}
 	if move := &s.replicaOf.move; move.Phase != switchover.None && len(c.Args[1]) == 0 {
 		move.End()
 		s.replicaOf.link.Login = upstream.Login{}

@@ -105,9 +105,11 @@ func TestDiscardedKeysAreLoadingUntilACopyIsWhole(t *testing.T) {
 	for _, line := range []string{"GET old", "DBSIZE", "EVAL \"return 1\" 0"} {
 		require.Contains(t, f.do(line), "-LOADING", line)
 	}
+	require.Contains(t, f.do(`DISKV.FOLLOW ""`), "would be empty")
 	f.load("SET new 1")
 	f.must(upstream.Step{Kind: upstream.Switch})
 	require.Equal(t, ":1\r\n", f.do("EXISTS old lost new"))
+	require.Equal(t, "+OK\r\n", f.do(`DISKV.FOLLOW ""`))
 
 	f = newFollower(t, "SET old 1")
 	f.beginCopy()

@@ -107,7 +107,7 @@ var arrows = map[string][]string{
 	"server/internal/follow":      {"internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
-	"server/internal/replicas":    {"server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp"},
+	"server/internal/replicas":    {"server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},

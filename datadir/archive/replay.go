@@ -293,6 +293,9 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 			return 0, fmt.Errorf("at %v the group belongs to a sharded cluster, whose groups cannot go back alone:"+
 				" name the whole archive and give --group and --addresses, or give --at with a moment before diskvctl cluster create", s.Point())
 		}
+		if keys.Source().Copies.Awaited {
+			return 0, fmt.Errorf("at %v the group had dropped its keys for a full copy of its source: give --at with a moment before that copy, or after it", s.Point())
+		}
 		keys.ForgetOrigins()
 		keys.ForgetSource()
 	}

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"encoding/binary"
+	"errors"
 
 	"diskv/internal/wire"
 )
@@ -16,6 +17,9 @@ type Copies struct {
 	Awaited  bool
 	complete uint64 // State.FullCopies at that time
 }
+
+// ErrAwaited refuses whatever would pass the missing keys on as an empty database; see [Copies.Awaited].
+var ErrAwaited = errors.New("the group has dropped its keys for a full copy of its source, which is not whole yet")
 
 // CountCopy records the steps of a full copy, each before it changes the state.
 func (s *State) CountCopy(step *Step) {

@@ -12,6 +12,7 @@ import (
 	"diskv/datadir/archive"
 	"diskv/internal/blob"
 	"diskv/internal/groupopt"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -170,14 +171,24 @@ func (n *Node) replicaOptions() replica.Options {
 	return o
 }
 
-// capture waits for the result of [replica.Replica.Capture].
+// capture waits for the result of [replica.Replica.Capture]. It refuses a state whose keys are discarded: that
+// would become the newest backup, and let the retention delete those with the data.
 func (n *Node) capture(ctx context.Context) (*replica.SnapshotTask, error) {
 	done := make(chan *replica.SnapshotTask, 1)
-	n.Post(func(r *replica.Replica) { r.Capture(func(state *replica.SnapshotTask) { done <- state }) })
+	var awaited bool // written before done
+	n.Post(func(r *replica.Replica) {
+		r.Capture(func(state *replica.SnapshotTask) {
+			awaited = state != nil && !n.opts.Shardmaster() && StoreOf(r).Source().Copies.Awaited
+			done <- state
+		})
+	})
 	select {
 	case state := <-done:
 		if state == nil {
 			return nil, errors.New("only the leader makes backups")
+		}
+		if awaited {
+			return nil, upstream.ErrAwaited
 		}
 		return state, nil
 	case <-n.ended:

@@ -303,7 +303,7 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	if st.Saving {
 		current = int64((s.Node.Uptime() - st.Saves.Begun) / time.Second)
 	}
-	field(w, "loading", 0)
+	field(w, "loading", boolInt(st.Source.Copies.Awaited))
 	field(w, "async_loading", 0)
 	field(w, "rdb_changes_since_last_save", st.Unsaved)
 	field(w, "rdb_bgsave_in_progress", boolInt(st.Saving))

@@ -26,21 +26,24 @@ func (c *connection) copy(at upstream.Position) error {
 		return err
 	}
 	l := c.link
-	room, err := c.crowdedRoom(size)
+	crowded, err := c.looksCrowded(size)
 	if err != nil {
 		return err
 	}
 	l.log(upstream.Step{Kind: upstream.Begin, Text: at.ID, Offset: at.Offset, Size: size}, progress{})
-	if room != 0 {
+	if crowded {
 		spool, err := l.node.Dir().NewSpool()
 		if err != nil {
 			return err
 		}
 		defer func() { _ = spool.Close() }()
-		if file, err = c.awaitWhole(spool, file, room); err != nil {
+		var memory int64
+		if file, memory, err = c.awaitWhole(spool, file); err != nil {
 			return err
 		}
-		l.log(upstream.Step{Kind: upstream.Discard}, progress{})
+		if err := c.makeRoom(memory); err != nil {
+			return err
+		}
 	}
 	return c.stage(file, at)
 }

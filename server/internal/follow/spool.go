@@ -10,47 +10,79 @@ import (
 	"diskv/internal/ingest"
 	"diskv/internal/release"
 	"diskv/internal/upstream"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 )
 
 // A full copy usually grows beside the old keys, which serve until it is whole. A group that is more than half full has no
 // room for both. If it dropped its keys first, a source that dies during the transfer would leave nobody with the data.
-// So such a copy waits on the leader's disk. The keys go only when the file is whole and readable, and has room alone.
+// So such a copy waits on the leader's disk. The keys go only when the file is whole and readable, when it has room alone but
+// not beside them, and when the disks can take it.
 
-// crowdedRoom returns the room of the group if a copy is unlikely to fit beside the old keys, and otherwise 0. size is
-// that of the RDB, or 0.
-func (c *connection) crowdedRoom(size int64) (room int64, err error) {
+const (
+	// marginShare is the divisor of a copy's memory for what a trial does not see, such as sessions.
+	marginShare = 32
+	// diskCopies is the number of times that a copy lies on a member's disk: in the log, and in the next snapshot.
+	diskCopies = 2
+)
+
+// looksCrowded reports whether a copy is unlikely to fit beside the old keys. size is that of the RDB, or 0.
+func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
 	used, _ := strconv.ParseInt(c.info["used_memory"], 10, 64)
 	err = c.link.node.Do(func(r *replica.Replica) {
 		s := node.StoreOf(r)
-		if s.Level() >= release.CopyFromDisk && s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > roomOf(r)-s.Memory()) {
-			room = roomOf(r)
-		}
+		crowded = s.Level() >= release.CopyFromDisk && s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > roomOf(r)-s.Memory())
 	})
-	return room, err
+	return crowded, err
 }
 
-// awaitWhole writes a copy to the spool, checks it, and returns its content.
-func (c *connection) awaitWhole(spool spoolFile, file io.Reader, room int64) (io.Reader, error) {
-	c.link.node.Logger().Info("the copy does not fit beside the old keys, and waits on disk until it is whole")
+// awaitWhole writes a copy to the spool, and checks it. It returns its content, and the memory of its data.
+func (c *connection) awaitWhole(spool spoolFile, file io.Reader) (content io.Reader, memory int64, err error) {
+	c.link.node.Logger().Info("the copy may not fit beside the old keys, and waits on disk until it is whole")
 	c.socket.beforeRead = func() error { return cmp.Or(c.link.ctx.Err(), c.lacksDisk()) }
 	size, err := io.Copy(spool, file)
 	if err != nil {
-		return nil, cmp.Or(c.socket.failure, err)
+		return nil, 0, cmp.Or(c.socket.failure, err)
 	}
 	t := &trial{stager: stager{connection: c}}
 	err = ingest.Read(bufio.NewReaderSize(io.NewSectionReader(spool, 0, size), stepBytes), c.link.readOptions(), t)
 	switch {
 	case c.link.ctx.Err() != nil:
-		return nil, errOutdated
+		return nil, 0, errOutdated
 	case err != nil:
-		return nil, final{fmt.Errorf("in the full copy, %w", err)}
-	case t.bytes > room:
-		return nil, final{fmt.Errorf("the full copy has about %d bytes: %s; or drop the old keys with REPLICAOF NO ONE and FLUSHALL, and repeat REPLICAOF",
-			t.bytes, upstream.NoMemory)}
+		return nil, 0, final{fmt.Errorf("in the full copy, %w", err)}
 	}
-	return io.NewSectionReader(spool, 0, size), nil
+	return io.NewSectionReader(spool, 0, size), t.gauge.total(), nil
+}
+
+// makeRoom discards the old keys if a whole copy with some memory needs that, and can then be loaded.
+func (c *connection) makeRoom(memory int64) error {
+	n := c.link.node
+	needed, disk := memory+memory/marginShare, diskCopies*memory
+	var room, used int64
+	var member paxos.ReplicaID
+	var lowDisk bool
+	if err := n.Do(func(r *replica.Replica) {
+		room, used = roomOf(r), node.StoreOf(r).Memory()
+		member, lowDisk = r.LowDiskAfter(uint64(disk))
+	}); err != nil {
+		return err
+	}
+	if free, err := n.Dir().Free(); err == nil && free-disk < n.Options().MinFreeBytes { // the last report may precede the spool
+		member, lowDisk = paxos.ReplicaID(n.Options().Index), true
+	}
+	switch {
+	case needed <= room-used && !c.state.WasCrowded(): // a failed attempt outweighs the trial
+		return nil
+	case needed > room:
+		return final{fmt.Errorf("the full copy needs about %d bytes: %s; or drop the old keys with REPLICAOF NO ONE and FLUSHALL, and repeat REPLICAOF",
+			needed, upstream.NoMemory)}
+	case lowDisk:
+		return final{fmt.Errorf("the full copy needs about %d bytes above --min-free-bytes on the disk of member %d: make room there", disk, member)}
+	}
+	c.link.log(upstream.Step{Kind: upstream.Discard}, progress{})
+	return nil
 }
 
 // spoolFile takes a copy, and gives it back.
@@ -59,25 +91,17 @@ type spoolFile interface {
 	io.ReaderAt
 }
 
-// trial is the [ingest.Receiver] that refuses what a [stager] would refuse, but logs nothing. It estimates the size of the data.
+// trial is the [ingest.Receiver] that refuses what a [stager] would refuse, but logs nothing. It measures the data.
 type trial struct {
 	stager
-	bytes int64
+	gauge gauge
 }
-
-// keyBytes is about the memory of a key beside its name and its value.
-const keyBytes = 40
 
 func (t *trial) Command(db int, args [][]byte) error {
 	if db >= int(t.link.steps.Databases) {
 		return fmt.Errorf("the source has keys in database %d: raise --databases", db)
 	}
-	for _, arg := range args[1:] {
-		t.bytes += int64(len(arg))
-	}
-	if t.bytes += keyBytes; string(args[0]) == "MSET" {
-		t.bytes += keyBytes * int64(len(args)/2-1)
-	}
+	t.gauge.add(db, args)
 	return t.link.ctx.Err()
 }
 

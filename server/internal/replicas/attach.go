@@ -11,6 +11,7 @@ import (
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -93,6 +94,9 @@ func (h *Hub) catchUp(c Conn, w *Wishes) (refusal string) {
 
 // join adds the link to the hub, on the event loop. It returns an image unless the replica continues.
 func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
+	if s.Source().Copies.Awaited {
+		return nil, upstream.ErrAwaited
+	}
 	l.wishes.settle(s.Dialect(), s.ReplicaModules())
 	continues := false
 	if !l.wishes.copyOnly {
