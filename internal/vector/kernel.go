@@ -25,3 +25,19 @@ func productKernel(s *sums, a, b *byte, blocks int)
 
 //go:noescape
 func squareKernel(s *sums, a, b *byte, blocks int)
+
+// codeProduct returns the inner product of the elements of two codes.
+func codeProduct(a, b []byte) int32 {
+	if !hasKernels {
+		return portableCodeProduct(a, b)
+	}
+	return codeKernel(&a[0], &b[0], len(a)/codeBlock)
+}
+
+//go:noescape
+func codeKernel(a, b *byte, blocks int) int32
+
+// prefetch asks for each cache line of b, and does not wait.
+//
+//go:noescape
+func prefetch(b []byte)

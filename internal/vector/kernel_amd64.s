@@ -65,3 +65,56 @@ block:
 	JNZ  block
 	STORE
 	RET
+
+// The product of bytes needs one unsigned factor, so the other takes both signs. Y2 holds words of 1.
+#define CODES(offset, sum) \
+	VMOVDQU    offset(SI), Y4; \
+	VMOVDQU    offset(DI), Y5; \
+	VPSIGNB    Y4, Y5, Y5;     \
+	VPABSB     Y4, Y4;         \
+	VPMADDUBSW Y5, Y4, Y4;     \
+	VPMADDWD   Y2, Y4, Y4;     \
+	VPADDD     Y4, sum, sum
+
+// func codeKernel(a, b *byte, blocks int) int32
+TEXT ·codeKernel(SB), NOSPLIT, $0-28
+	MOVQ     a+0(FP), SI
+	MOVQ     b+8(FP), DI
+	MOVQ     blocks+16(FP), CX
+	CLEAR
+	VPCMPEQW Y2, Y2, Y2
+	VPSRLW   $15, Y2, Y2
+
+block:
+	CODES(0, Y0)
+	CODES(32, Y1)
+	ADDQ         $64, SI
+	ADDQ         $64, DI
+	DECQ         CX
+	JNZ          block
+	VPADDD       Y1, Y0, Y0
+	VEXTRACTI128 $1, Y0, X1
+	VPADDD       X1, X0, X0
+	VPSHUFD      $0x4e, X0, X1
+	VPADDD       X1, X0, X0
+	VPSHUFD      $0xb1, X0, X1
+	VPADDD       X1, X0, X0
+	VMOVD        X0, AX
+	VZEROUPPER
+	MOVL         AX, ret+24(FP)
+	RET
+
+// func prefetch(b []byte)
+TEXT ·prefetch(SB), NOSPLIT, $0-24
+	MOVQ b_base+0(FP), SI
+	MOVQ b_len+8(FP), CX
+	JMP  test
+
+line:
+	PREFETCHT0 (SI)
+	ADDQ       $64, SI
+
+test:
+	SUBQ $64, CX
+	JGE  line
+	RET

@@ -75,3 +75,49 @@ block:
 	BNE  block
 	STORE
 	RET
+
+// These multiply the low and the high 8 bytes of Vn and Vm into the words of Vd, and add pairs of words to the sums in Vd.
+#define SMULL(d, n, m) WORD $(0x0E20C000 | ((m)<<16) | ((n)<<5) | (d))
+#define SMLAL2(d, n, m) WORD $(0x4E208000 | ((m)<<16) | ((n)<<5) | (d))
+#define SADALP(d, n) WORD $(0x4E606800 | ((n)<<5) | (d))
+
+#define CODES(sum, words, x, y) SMULL(words, x, y); SMLAL2(words, x, y); SADALP(sum, words)
+
+// func codeKernel(a, b *byte, blocks int) int32
+TEXT ·codeKernel(SB), NOSPLIT, $0-28
+	MOVD a+0(FP), R1
+	MOVD b+8(FP), R2
+	MOVD blocks+16(FP), R3
+	CLEAR
+
+block:
+	VLD1.P 64(R1), [V8.B16, V9.B16, V10.B16, V11.B16]
+	VLD1.P 64(R2), [V16.B16, V17.B16, V18.B16, V19.B16]
+	CODES(0, 4, 8, 16)
+	CODES(1, 5, 9, 17)
+	CODES(2, 6, 10, 18)
+	CODES(3, 7, 11, 19)
+	SUBS   $1, R3, R3
+	BNE    block
+	VADD   V1.S4, V0.S4, V0.S4
+	VADD   V3.S4, V2.S4, V2.S4
+	VADD   V2.S4, V0.S4, V0.S4
+	VADDV  V0.S4, V0
+	VMOV   V0.S[0], R0
+	MOVW   R0, ret+24(FP)
+	RET
+
+// func prefetch(b []byte)
+TEXT ·prefetch(SB), NOSPLIT, $0-24
+	MOVD b_base+0(FP), R1
+	MOVD b_len+8(FP), R2
+	B    test
+
+line:
+	PRFM (R1), PLDL1KEEP
+	ADD  $64, R1
+
+test:
+	SUBS $64, R2, R2
+	BGE  line
+	RET

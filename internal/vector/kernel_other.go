@@ -4,3 +4,6 @@ package vector
 
 func productBlocks(*sums, []byte, []byte) (done int) { return 0 }
 func squareBlocks(*sums, []byte, []byte) (done int)  { return 0 }
+
+func codeProduct(a, b []byte) int32 { return portableCodeProduct(a, b) }
+func prefetch([]byte)               {}
