@@ -49,7 +49,7 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-short soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -92,7 +92,7 @@ race: ## run the tests of concurrent packages under the race detector; SWEEPS=al
 	$(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) >/dev/null
 	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(RACE_PACKAGES)
 	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(if $(SWEEPS),,-short) ./wal/... ./snapshot/...
-	$(PROGRESS) $(GO) test -vet=off -race -run '^TestConcurrent' ./kv
+	$(PROGRESS) $(GO) test -vet=off -race -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	@GO=$(GO) $(PROGRESS) tests/fuzz.sh $(FUZZTIME)
@@ -156,6 +156,9 @@ bench-memory: $(VALKEY_DIR) ## write the table of memory per key in docs/perform
 
 bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in docs/performance.md: diskv and Valkey
 	$(COMPARE) --restart 10000000
+
+bench-search: $(REDIS8_DIR) ## measure an index of a million documents, and HNSW beside the vector sets of Redis
+	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
 
 # $(call conda,PACKAGE,VARIABLE) installs a server into the target directory.
 define conda

@@ -11,6 +11,7 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/follow"
+	"diskv/server/internal/graphs"
 	"diskv/server/internal/idle"
 	"diskv/server/join"
 	"diskv/server/lobby"
@@ -132,6 +133,7 @@ func (n *Node) run(ctx context.Context) error {
 	logger, id := n.node.Logger(), n.Recovered().Identity
 	logger.Info("serving", "listen", n.Addr(), "dir", n.node.Dir().Path(), "boot", id.Boot, "phase", id.Phase.String())
 	follower, sentinels := follow.New(n.node, &n.metrics.SourceBytes), follow.NewSentinelWatcher(n.node)
+	builder := graphs.New(n.node)
 	n.node.Start(node.Hooks{
 		BeforeInputs: n.redis.BeginRound, BeforeOutput: n.router.Step,
 		BeforeSend: func(r *replica.Replica) {
@@ -142,6 +144,7 @@ func (n *Node) run(ctx context.Context) error {
 			n.redis.EndRound(r, now)
 			follower.Watch(r)
 			sentinels.Watch(r)
+			builder.Watch(r)
 		},
 		Decided: n.metrics.ObserveDecided,
 	})
@@ -158,6 +161,7 @@ func (n *Node) run(ctx context.Context) error {
 	serving.Go(func() { idle.Watch(n.node) })
 	serving.Go(follower.Run)
 	serving.Go(sentinels.Run)
+	serving.Go(builder.Run)
 
 	select {
 	case <-ctx.Done():

@@ -84,7 +84,7 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
-	"server":        {"server/config", "server/internal/follow", "server/internal/idle", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
+	"server":        {"server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/certs", "server/dispatch", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/tracking", "internal/verdict",
@@ -105,6 +105,7 @@ var arrows = map[string][]string{
 	"server/internal/duty":        {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
 	"server/internal/follow":      {"internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
+	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
 	"server/internal/replicas":    {"server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},

@@ -136,7 +136,10 @@ func info(c *command.Call) {
 	if def.OwnStops != nil {
 		p = append(p, "stopwords_list", def.OwnStops)
 	}
-	reply := appendInfo(nil, append(p, "total_index_memory_sz_mb", float64(ix.Bytes)/mb))
+	if p = append(p, "total_index_memory_sz_mb", float64(ix.Bytes)/mb); e.builder != nil && mayApproximate(c) {
+		p = append(p, "graph_backlog", ix.Backlog())
+	}
+	reply := appendInfo(nil, p)
 	if c.Spend(work.Step*len(reply)) && c.Room(len(reply)) {
 		c.Out = append(c.Out, reply...)
 	}
@@ -186,7 +189,7 @@ func describeField(f *schema.Field) pairs {
 	case schema.Vector:
 		p = append(p, "algorithm", f.Algorithm, "data_type", schema.Elements[f.Element], "dim", f.Dimensions, "distance_metric", schema.Metrics[f.Metric])
 	}
-	if f.Algorithm == "HNSW" {
+	if f.HasGraph() {
 		p = append(p, "M", f.Graph.Links, "ef_construction", f.Graph.Construction)
 	}
 	return p

@@ -132,6 +132,7 @@ func (s *Set) Load(space *keyspace.Space) {
 		s.watch(space)
 		e.load(&space.DBs[e.db])
 	}
+	s.graphsDue = true
 }
 
 func (e *entry) load(db *keyspace.Database) {

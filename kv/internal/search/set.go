@@ -39,6 +39,9 @@ type Set struct {
 	before   Snapshot // the list before that
 	unpaid   int      // work that no budget has paid
 	evicting bool
+
+	graphsDue bool // some graph may be behind its index
+	graphTurn int  // the place of the last [GraphTask]
 }
 
 var (
@@ -57,9 +60,10 @@ type entry struct {
 	paths    []*jsonpath.Path // of the fields of JSON documents, and then of the score
 	scan     cursor
 	index    index.Index
-	bytes    int64 // of the definition
-	compiled int64 // the memory of the paths
-	owned    bool  // by the present command
+	builder  *index.GraphBuilder // nil without a graph; all copies of the entry share it, and only a [GraphTask] uses it
+	bytes    int64               // of the definition
+	compiled int64               // the memory of the paths
+	owned    bool                // by the present command
 }
 
 // The limits of a group. They belong to the log format.
@@ -78,7 +82,7 @@ var errCostlyPaths = errors.New("the paths of the schema take too long to compil
 // newEntry returns an index without keys, whose scan has not begun.
 func newEntry(db uint8, name string, def *schema.Definition, born uint64, b *work.Budget) (*entry, error) {
 	e := &entry{db: db, name: name, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
-	if !def.JSON {
+	if e.builder = index.NewGraphBuilder(def); !def.JSON {
 		return e, nil
 	}
 	m := index.Meter{Budget: b}
@@ -180,6 +184,7 @@ func (s *Set) commit() (unpaid int) {
 			if e.owned { // views may read the others
 				e.owned = false
 			}
+			s.graphsDue = s.graphsDue || e.builder != nil
 		}
 		s.writer.Editor.Commit()
 		s.changing, s.before = false, nil

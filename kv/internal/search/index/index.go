@@ -40,9 +40,13 @@ type Index struct {
 	Bytes       int64 // the share in the memory account
 	VectorBytes int64 // a part of Bytes
 
+	// Graphs are of this member alone, and the exception to the rule above. Only [Request.Approximate] looks at them.
+	Graphs Graphs
+
 	length                                       uint64 // of all documents, in weightUnit
 	docs, terms, blocks, stems, numbers, vectors seq.Seq
 	issued                                       [zones]uint64
+	removals                                     uint64 // of documents with vectors, so far
 }
 
 // Docs returns the number of documents.

@@ -30,6 +30,8 @@ type Request struct {
 	SortBy     string // a field or a distance
 	Descending bool
 	Limit      int // the most matches in the result
+
+	Approximate bool // result and work may depend on the graphs
 }
 
 // Source has the keys behind an index.
@@ -100,7 +102,12 @@ func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error
 		s.result.Matches = s.rank(s.beginning(root, hidden), req.Limit, nil, nil)
 		return &s.result, nil
 	}
-	hits := s.visible(without(s.match(root, s.firstScope()), hidden))
+	matches := func(in scope) []hit { return s.visible(without(s.match(root, in), hidden)) }
+	in := s.firstScope()
+	if nearest != nil && in.all {
+		in = s.likelyNearest(nearest, root.size, matches)
+	}
+	hits := matches(in)
 	if nearest != nil {
 		hits = s.nearest(nearest, hits)
 	}

@@ -9,8 +9,7 @@ import (
 	"diskv/kv/internal/search/schema"
 )
 
-// Vectors are searched exactly, also in a field of the kind HNSW. A graph differs between members, so it could only serve reads
-// outside the log. Its place is in nearest, where it would narrow the hits before measure sees them.
+// Each distance in a result is measured here, exactly. A graph may narrow the hits before (approximate.go).
 
 func (s *search) planVector(p *plan, f *schema.Field) {
 	if size := f.Dimensions * f.Element.Bytes(); len(p.Vector) != size {
@@ -68,7 +67,7 @@ func (s *search) yield(p *plan, distances []hit) {
 }
 
 func (s *search) matchVectors(p *plan, in scope) []hit {
-	near := slices.DeleteFunc(s.measure(p, s.every(in)), func(h hit) bool { return h.score > p.Radius })
+	near := slices.DeleteFunc(s.measure(p, s.every(s.likelyWithin(p, in))), func(h hit) bool { return h.score > p.Radius })
 	s.yield(p, near)
 	return s.every(scope{hits: near})
 }

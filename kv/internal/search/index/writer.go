@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"diskv/internal/seq"
+	"diskv/internal/vector"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
@@ -139,6 +140,7 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 	w.dropBatch()
 	w.delete(&ix.docs, appendID(w.key[:0], id))
 	w.delete(&ix.numbers, appendNumberKey(w.key[:0], keyField, xxh3.Hash(key), id))
+	ix.removals += uint64(min(len(x.spans), 1))
 	for _, s := range x.spans {
 		w.delete(&ix.vectors, appendField(appendID(w.key[:0], id), s.field))
 	}
@@ -152,6 +154,10 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 func (w *Writer) count(sign int, r *record, postings int) {
 	ix := w.ix
 	vectors := int64(sign * (vectorMemory*len(w.x.spans) + len(w.x.vectors)))
+	for _, s := range w.x.spans {
+		f := &ix.Def.Fields[s.field]
+		vectors += int64(sign * (s.to - s.from) / (vector.ElementBytes * f.Dimensions) * graphMemory(f))
+	}
 	ix.Postings += sign * postings
 	ix.length += uint64(sign) * r.length
 	ix.VectorBytes += vectors

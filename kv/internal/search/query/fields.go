@@ -246,12 +246,18 @@ func (p *parser) attribute(n *Node, name, value string) {
 	case name == "phonetic" && text.Lower(value) == "false":
 	case near && name == "yield_distance_as":
 		n.As = value
-	// These trade accuracy for speed, and an exact search meets any demand for accuracy.
-	case near && (name == "ef_runtime" || name == "batch_size"):
+	case near && name == "ef_runtime":
+		n.Width = p.count(value)
+	case near && name == "epsilon":
+		n.Epsilon = p.number(value)
+	case near && name == "hybrid_policy" && text.Lower(value) == "adhoc_bf":
+		n.Policy = Scan
+	case near && name == "hybrid_policy" && text.Lower(value) == "batches":
+		n.Policy = Graph
+	case near && name == "batch_size": // a search sizes its batches by the matches that it finds
 		p.count(value)
-	case near && (name == "epsilon" || name == "shard_k_ratio"):
+	case near && name == "shard_k_ratio": // there is one shard
 		p.number(value)
-	case near && name == "hybrid_policy" && (text.Lower(value) == "batches" || text.Lower(value) == "adhoc_bf"):
 	default:
 		p.failWith(fmt.Errorf("diskv does not support the attribute %.64s with the value %.64q here; leave it out", name, value))
 	}

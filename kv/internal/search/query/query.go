@@ -56,12 +56,25 @@ type Node struct {
 	Radius   float64
 	Vector   string // as the client has sent it
 	Count    int
-	As       string // names the distance of a vector
+	As       string  // names the distance of a vector
+	Width    int     // EF_RUNTIME; 0: that of the field
+	Epsilon  float64 // 0: that of the field
+	Policy   Policy
 
 	Weight  float64
 	Slop    int // the most words between those of an And; negative: any number
 	InOrder bool
 }
+
+// Policy is the way in which a query wants its vectors searched.
+type Policy uint8
+
+// The policies.
+const (
+	Fastest Policy = iota
+	Scan           // HYBRID_POLICY ADHOC_BF
+	Graph          // HYBRID_POLICY BATCHES
+)
 
 // Term is a word or a tag, or a pattern of them. It has its case from the query, and no escapes.
 type Term struct {

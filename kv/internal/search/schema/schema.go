@@ -76,7 +76,13 @@ type Field struct {
 }
 
 // Graph has the parameters of HNSW.
-type Graph struct{ Links, Construction, Runtime int }
+type Graph struct {
+	Links, Construction, Runtime int
+	Epsilon                      float64
+}
+
+// HasGraph reports a vector field of the kind HNSW.
+func (f *Field) HasGraph() bool { return f.Algorithm == "HNSW" }
 
 // The names of the types of elements and of the metrics, by their numbers.
 var (
@@ -226,11 +232,11 @@ func (f *Field) readVector(w *Words) {
 	switch f.Algorithm = w.Option(); f.Algorithm {
 	case "FLAT":
 	case "HNSW":
-		f.Graph = Graph{Links: 16, Construction: 200, Runtime: 10}
+		f.Graph = Graph{Links: 16, Construction: 200, Runtime: 10, Epsilon: 0.01}
 	default:
 		w.Failf("diskv does not support the vector algorithm %q; use FLAT or HNSW", f.Algorithm)
 	}
-	element, metric, graph := -1, -1, f.Algorithm == "HNSW"
+	element, metric, graph := -1, -1, f.HasGraph()
 	w.Counted(func(w *Words) {
 		for w.More() {
 			switch option := w.Option(); {
@@ -248,8 +254,8 @@ func (f *Field) readVector(w *Words) {
 				f.Graph.Construction = w.Count()
 			case graph && option == "EF_RUNTIME":
 				f.Graph.Runtime = w.Count()
-			case graph && option == "EPSILON": // an exact search meets any bound on the error
-				w.Float(0, maxWeight)
+			case graph && option == "EPSILON":
+				f.Graph.Epsilon = w.Float(0, maxWeight)
 			default:
 				w.Unknown()
 			}

@@ -22,7 +22,7 @@ func TestParse(t *testing.T) {
 		{Path: "$.t", Name: "t", Type: Text, Weight: 2, NoStem: true, Sortable: true, Unnormalized: true},
 		{Path: "$.g", Name: "g", Type: Tag, Weight: 1, Separator: "|", CaseSensitive: true, IndexMissing: true},
 		{Path: "weight", Name: "weight", Type: Numeric, Weight: 1},
-		{Path: "v", Name: "v", Type: Vector, Weight: 1, Algorithm: "HNSW", Element: vector.Float16, Dimensions: 3, Metric: vector.Cosine, Graph: Graph{4, 200, 10}},
+		{Path: "v", Name: "v", Type: Vector, Weight: 1, Algorithm: "HNSW", Element: vector.Float16, Dimensions: 3, Metric: vector.Cosine, Graph: Graph{4, 200, 10, 0.01}},
 	}, d.Fields)
 	require.True(t, d.JSON && d.Has("NOFREQS") && d.StopWords.Has([]byte("der")) && d.Covers([]byte("b:1")))
 	require.False(t, d.Covers([]byte("b")))
