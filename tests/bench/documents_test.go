@@ -1,0 +1,113 @@
+package bench
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/process"
+)
+
+// catalog returns JSON documents with three tags, two numbers and 23 words, which follow Zipf's law.
+func catalog() func(i int) string {
+	r := rand.New(rand.NewPCG(1, 2))
+	zipf := rand.NewZipf(r, 1.1, 4, 20_000)
+	words := func(n int) string {
+		var s strings.Builder
+		for range n {
+			for w := 700 + zipf.Uint64()*37; w > 0; w /= 13 {
+				s.WriteByte("etaoinshrdlum"[w%13])
+			}
+			s.WriteString("er ")
+		}
+		return s.String()
+	}
+	return func(i int) string {
+		return fmt.Sprintf(`{"shop":"s%d","tags":["c%d","k%d"],"price":%d.99,"stock":%d,"title":"%s","about":"%s"}`, i/20, r.IntN(10), r.IntN(1000), r.IntN(500), r.IntN(100), words(3), words(20))
+	}
+}
+
+// procField returns a number from a file of Linux about a process.
+func procField(b *testing.B, pid int, file string, at func(fields []string) int) float64 {
+	b.Helper()
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	require.NoError(b, err)
+	fields := strings.Fields(string(text))
+	n, err := strconv.ParseFloat(fields[at(fields)], 64)
+	require.NoError(b, err)
+	return n
+}
+
+// queryTime returns the processor time of a member for one search, in µs.
+func queryTime(b *testing.B, m *process.Member, query func(i int) string) float64 {
+	b.Helper()
+	const queries, userTime, tick = 5000, 13, 10_000
+	used := func() float64 {
+		return tick * (procField(b, m.PID(), "stat", func([]string) int { return userTime }) + procField(b, m.PID(), "stat", func([]string) int { return userTime + 1 }))
+	}
+	c, before := dialCache(b, m.Addr), used()
+	for i := range queries {
+		require.Len(b, c.pipeline([]string{"FT.SEARCH", "i", query(i)})[0].Elems, 21)
+	}
+	return (used() - before) / queries
+}
+
+// restartTime takes a snapshot, and returns the median of three times from the start of a process to its first reply to a command, in s.
+func restartTime(b *testing.B, m *process.Member, command ...string) float64 {
+	b.Helper()
+	_, err := m.Do("SAVE")
+	require.NoError(b, err)
+	var times []float64
+	for range 3 {
+		m.Kill()
+		begun := time.Now()
+		require.NoError(b, m.Start())
+		for _, err := m.Do(command...); err != nil; _, err = m.Do(command...) {
+			require.Less(b, time.Since(begun), process.Patience, err)
+			time.Sleep(2 * time.Millisecond)
+		}
+		times = append(times, time.Since(begun).Seconds())
+	}
+	slices.Sort(times)
+	return times[1]
+}
+
+// A single node gets a million documents with an index of all their fields.
+func BenchmarkDocuments(b *testing.B) {
+	m := process.StartGroup(b, process.Options{Size: 1, Alone: true}).Members[0]
+	c, next, text, docs := dialCache(b, m.Addr), catalog(), 0, 0
+	c.pipeline(strings.Fields("FT.CREATE i ON JSON PREFIX 1 item: SCHEMA $.shop AS shop TAG $.tags[*] AS tags TAG " +
+		"$.price AS price NUMERIC $.stock AS stock NUMERIC $.title AS title TEXT $.about AS about TEXT"))
+	for _, size := range []int{scaled(100_000), scaled(1_000_000)} {
+		batches(c, docs, size, func(i int) []string {
+			doc := next(i)
+			text += len(doc)
+			return []string{"JSON.SET", fmt.Sprint("item:", i), "$", doc}
+		})
+		docs = size
+		_, err := m.Do("SAVE") // so that no snapshot runs beside the queries
+		require.NoError(b, err)
+		fmt.Printf("%d documents: a query takes %.0f µs for a tag of 20 documents, and %.0f µs for one of a tenth of all\n", docs,
+			queryTime(b, m, func(i int) string { return fmt.Sprintf("@shop:{s%d}", i*7919%(docs/20)) }), queryTime(b, m, func(i int) string { return fmt.Sprintf("@tags:{c%d}", i%10) }))
+	}
+	resident := func() float64 {
+		return 1024 * procField(b, m.PID(), "status", func(fields []string) int { return slices.Index(fields, "VmRSS:") + 1 }) / float64(text)
+	}
+	counted, err := m.Number("used_memory")
+	require.NoError(b, err)
+	fmt.Printf("%d bytes of text; the process takes %.2f times that after the writes, and used_memory is %.2f times\n", text, resident(), float64(counted)/float64(text))
+	with := restartTime(b, m, "FT.SEARCH", "i", "@shop:{s7}")
+	fmt.Printf("the process takes %.2f times the text after a restart\n", resident())
+	_, err = m.Do("FT.DROPINDEX", "i")
+	require.NoError(b, err)
+	without := restartTime(b, m, "JSON.GET", "item:7")
+	fmt.Printf("a restart takes %.2f s with the index, and %.2f s without: %.2f times\n", with, without, with/without)
+	b.ReportMetric(0, "ns/op")
+}
