@@ -12,28 +12,43 @@ import (
 
 // field reads a clause after its @.
 func (p *parser) field() *Node {
-	fields := []string{p.word()}
+	fields := []string{p.attributeName()}
 	if n := p.comparison(fields[0]); n != nil {
 		return n
 	}
 	for p.take("|") {
 		p.spaces()
-		fields = append(fields, p.word())
+		fields = append(fields, p.attributeName())
 	}
 	p.expect(":")
 	switch {
 	case len(fields) == 1 && p.take("{"):
-		n := New(Tags)
-		n.Fields, n.Terms = fields, []Term{p.tag()}
-		for p.take("|") {
-			n.Terms = append(n.Terms, p.tag())
-		}
-		p.expect("}")
-		return n
+		return p.tags(fields)
 	case len(fields) == 1 && p.take("["):
 		return p.bracket(fields[0])
 	}
 	return p.operand(fields)
+}
+
+// attributeName reads the name of a field. Redis needs a backslash before each dot in it, which LangChain leaves out.
+func (p *parser) attributeName() string {
+	parts := []string{p.word()}
+	for p.peek() == '.' {
+		p.at++
+		parts = append(parts, p.word())
+	}
+	return strings.Join(parts, ".")
+}
+
+// tags reads a list of tags after its {.
+func (p *parser) tags(fields []string) *Node {
+	n := New(Tags)
+	n.Fields, n.Terms = fields, []Term{p.tag()}
+	for p.take("|") {
+		n.Terms = append(n.Terms, p.tag())
+	}
+	p.expect("}")
+	return n
 }
 
 // comparison reads a clause such as @n>=5 after its field, or returns nil.
@@ -201,7 +216,7 @@ func (p *parser) nearest() *Node {
 	}
 	n.Count = p.count(p.value())
 	p.expect("@")
-	n.Fields = []string{p.word()}
+	n.Fields = []string{p.attributeName()}
 	p.expect("$")
 	n.Vector = p.param(p.word())
 	for p.err == nil && !p.take("]") {

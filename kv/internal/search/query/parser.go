@@ -242,12 +242,14 @@ func (p *parser) primary(fields []string) *Node {
 		return n
 	case p.take("@"):
 		return p.field()
+	case len(fields) == 1 && p.take("{"): // LangChain writes @f:({a}|{b})
+		return p.tags(fields)
 	case p.peek() == '"' || p.peek() == '\'':
 		return phrase(p.quoted(), fields)
 	case p.dialect > 1 && p.has("ismissing(") && p.take("ismissing("):
 		n := New(Missing)
 		p.expect("@")
-		n.Fields = []string{p.word()}
+		n.Fields = []string{p.attributeName()}
 		p.expect(")")
 		return n
 	case p.peek() == '*':
