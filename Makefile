@@ -38,6 +38,10 @@ REDIS8_DIR     ?= $(BIN)/redis-$(REDIS8_VERSION)
 REDIS6_VERSION := 6.2
 REDIS6_DIR     ?= $(BIN)/redis-$(REDIS6_VERSION)
 
+# A Python with RedisVL, for tests/compat.
+REDISVL_VERSION := 0.16.0
+REDISVL_DIR     ?= $(BIN)/redisvl-$(REDISVL_VERSION)
+
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
 
@@ -130,8 +134,8 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
 
-compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
-	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) \
+compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(REDISVL_DIR) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
+	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
 		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
 $(VERSITYGW_DIR)/versitygw:
@@ -160,9 +164,9 @@ bench-restart: $(VALKEY_DIR) ## write the table of loading and restarting in doc
 bench-search: $(REDIS8_DIR) ## measure an index of a million documents, and HNSW beside the vector sets of Redis
 	REDIS8_DIR=$(REDIS8_DIR) $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench 'Documents|Vectors' -benchtime 1x -timeout 30m
 
-# $(call conda,PACKAGE,VARIABLE) installs a server into the target directory.
+# $(call conda,PACKAGE,VARIABLE) installs a package into the target directory.
 define conda
-@command -v micromamba >/dev/null || { echo "install micromamba, or name a directory whose bin/ has $(1): $(2)=/usr" >&2; exit 1; }
+@command -v micromamba >/dev/null || { echo "install micromamba, or name a directory that has $(1): $(2)=/usr" >&2; exit 1; }
 micromamba create -qy -p $@ -c conda-forge $(1) || { rm -rf $@; exit 1; }
 endef
 
@@ -174,6 +178,9 @@ $(REDIS8_DIR):
 
 $(REDIS6_DIR):
 	$(call conda,redis-server=$(REDIS6_VERSION),REDIS6_DIR)
+
+$(REDISVL_DIR):
+	$(call conda,redisvl=$(REDISVL_VERSION) redis-py=7.1.0 python=3.14,REDISVL_DIR)
 
 bench: ## run the Go benchmarks
 	$(PROGRESS) $(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client

@@ -2,6 +2,8 @@
 //
 //   node driver.mjs ioredis|node-redis|redlock|rate-limit-redis|connect-redis cluster|plain|sentinel HOST:PORT...
 //
+// Any other name is an export of documents.mjs, which takes long to load.
+//
 // One request in JSON a line comes on standard input, and a reply goes to standard
 // output for each, in the order in which they are done:
 //
@@ -21,7 +23,12 @@ const nodes = addrs.map((addr) => {
   return { host: addr.slice(0, colon), port: Number(addr.slice(colon + 1)) };
 });
 
-const store = await open(nodes, mode === 'cluster', mode === 'sentinel');
+// LangChain would send traces to its makers if the user's environment asked for that.
+for (const variable of Object.keys(process.env)) {
+  if (/^LANG(CHAIN|SMITH)_/.test(variable)) delete process.env[variable];
+}
+
+const store = await (open ?? (await import('./documents.mjs'))[name])(nodes, mode === 'cluster', mode === 'sentinel');
 const operations = {
   set: ({ key, value }) => store.set(key, value),
   get: ({ key }) => store.get(key),
