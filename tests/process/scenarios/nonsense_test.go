@@ -211,6 +211,7 @@ func contentOf(c *process.Conn, key string) (resp.Value, error) {
 	read, collection := map[string][]string{
 		"hash": {"HGETALL", key}, "set": {"SMEMBERS", key}, "list": {"LRANGE", key, "0", "-1"},
 		"zset": {"ZRANGE", key, "0", "-1", "WITHSCORES"}, "stream": {"XRANGE", key, "-", "+"},
+		"ReJSON-RL": {"JSON.GET", key}, "MBbloom--": {"DUMP", key},
 	}[string(kind.Str)]
 	if !collection {
 		read = []string{"GET", key}
