@@ -12,7 +12,7 @@ func leasing(t *testing.T, size int) *cluster {
 	t.Helper()
 	c := newCluster(t, Config{Size: size, Leases: true}, 0)
 	c.advance(400*time.Millisecond, c.settle)
-	c.propose(0)
+	c.propose()
 	c.read(100 * time.Millisecond)
 	require.Equal(t, FirstMembers(size), c.leased())
 	return c
@@ -20,10 +20,11 @@ func leasing(t *testing.T, size int) *cluster {
 
 func (c *cluster) core(id ReplicaID) *Core { return c.nodes[id].core }
 
-func (c *cluster) propose(id ReplicaID) Slot {
-	s, ok := c.core(id).Propose(KindBatch, []byte("v"))
+// propose writes at member 0.
+func (c *cluster) propose() Slot {
+	s, ok := c.core(0).Propose(KindBatch, []byte("v"))
 	require.True(c.t, ok)
-	c.drain(c.nodes[id])
+	c.drain(c.nodes[0])
 	c.settle()
 	return s
 }
@@ -90,7 +91,7 @@ func TestLeasesDelayNoFailover(t *testing.T) {
 			} else {
 				c.advance(time.Second, c.settle)
 			}
-			c.propose(0)
+			c.propose()
 			require.Equal(t, leases, c.leased() == FirstMembers(3))
 			c.crash(c.nodes[0])
 			began := c.now
@@ -154,7 +155,7 @@ func TestALostDiskConfirmsNoLease(t *testing.T) {
 func TestNoLeaseBeforeAdoptedSlotsAreApplied(t *testing.T) {
 	c := leasing(t, 3)
 	c.advance(2*time.Second, c.settle)
-	c.propose(0) // the others do not learn that it is chosen
+	c.propose() // the others do not learn that it is chosen
 	c.crash(c.nodes[0])
 	for c.core(1).Role() != Leader {
 		c.advance(tickStep, func() {
@@ -198,7 +199,7 @@ func TestWritesGoOnWhileANewSuccessorWithholds(t *testing.T) {
 	c.core(0).Restarted(1)
 	require.True(t, c.core(0).TransferLeadershipTo(1))
 	for c.core(1).Role() != Leader {
-		require.Equal(t, c.propose(0), c.core(0).Commit())
+		require.Equal(t, c.propose(), c.core(0).Commit())
 		c.read(tickStep)
 		for c.core(0).transfers() { // the leases return
 			c.core(0).Tick(c.now)
@@ -217,13 +218,13 @@ func TestNoWriteWaitsForAReplacedHolder(t *testing.T) {
 	c.drain(c.nodes[0])
 	c.settle()
 	c.isolate(2)
-	require.Equal(t, c.propose(0), c.core(0).Commit())
+	require.Equal(t, c.propose(), c.core(0).Commit())
 }
 
 func TestAWriteWaitsForTheMemoryOfAHolder(t *testing.T) {
 	c := leasing(t, 3)
 	c.nodes[2].slow = true
-	require.Equal(t, c.propose(0), c.core(0).Commit(), "it needs no sync there")
+	require.Equal(t, c.propose(), c.core(0).Commit(), "it needs no sync there")
 	l, _ := c.core(2).ReadLease()
 	require.Equal(t, c.core(0).Commit(), l.Last)
 	require.Less(t, l.Certain, l.Last)
@@ -232,7 +233,7 @@ func TestAWriteWaitsForTheMemoryOfAHolder(t *testing.T) {
 func TestAWriteWaitsOnceForASilentHolder(t *testing.T) {
 	c := leasing(t, 3)
 	c.isolate(2)
-	slot, began := c.propose(0), c.now
+	slot, began := c.propose(), c.now
 	c.isolate(1) // no message is needed
 	for c.core(0).Commit() < slot && c.now < began+LongestLease {
 		c.read(tickStep)
@@ -241,7 +242,7 @@ func TestAWriteWaitsOnceForASilentHolder(t *testing.T) {
 	c.isolate(2)
 	require.False(t, c.leased().Has(2))
 	require.Less(t, c.now-began, LongestLease)
-	require.Equal(t, c.propose(0), c.core(0).Commit())
+	require.Equal(t, c.propose(), c.core(0).Commit())
 }
 
 func TestNoWriteWaitsForARetiredHolder(t *testing.T) {
@@ -250,7 +251,7 @@ func TestNoWriteWaitsForARetiredHolder(t *testing.T) {
 	c.read(100 * time.Millisecond)
 	require.Equal(t, Members(0b011), c.leased())
 	c.crash(c.nodes[2])
-	require.Equal(t, c.propose(0), c.core(0).Commit())
+	require.Equal(t, c.propose(), c.core(0).Commit())
 }
 
 func TestAGrantIsForOneProcessAndBallot(t *testing.T) {
