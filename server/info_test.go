@@ -40,7 +40,7 @@ func TestInfoReturnsRequestedSections(t *testing.T) {
 		"INFO":                      usual,
 		"INFO default":              usual,
 		"INFO all":                  all,
-		"INFO everything":           strings.Fields(strings.Replace(strings.Join(all, " "), "CPU", "CPU Modules", 1)),
+		"INFO everything":           strings.Fields(strings.Replace(strings.Join(all, " "), "CPU", "CPU Modules Search", 1)),
 		"INFO cpu KEYSPACE":         {"CPU", "Keyspace"},
 		"INFO commandstats nosuch":  {"Commandstats"},
 		"INFO default latencystats": strings.Fields(strings.Replace(strings.Join(usual, " "), "Errorstats", "Errorstats Latencystats", 1)),
@@ -48,6 +48,19 @@ func TestInfoReturnsRequestedSections(t *testing.T) {
 	} {
 		require.Equal(t, want, sections(c.text(line)), line)
 	}
+}
+
+func TestInfoSumsUpTheIndexes(t *testing.T) {
+	t.Parallel()
+	c := startGroup(t, 1).dial(0)
+	for _, line := range []string{"FT.CREATE i SCHEMA n NUMERIC", "FT.CREATE j SCHEMA n TAG", "HMSET a n 1", "HMSET b n x"} {
+		require.Equal(t, "OK", c.text(line))
+	}
+	text := c.text("INFO search")
+	for name, want := range map[string]int64{"number_of_indexes": 2, "total_num_docs_in_indexes": 3, "errors_indexing_failures": 1, "number_of_active_indexes_indexing": 0} {
+		require.Equal(t, want, number(t, text, "search_"+name), name)
+	}
+	require.Positive(t, number(t, text, "search_used_memory_indexes"))
 }
 
 func TestInfoCounters(t *testing.T) {

@@ -44,6 +44,7 @@ var infoSections = []struct {
 	{"Replication", (*Service).infoReplication},
 	{"CPU", (*Service).infoCPU},
 	{"Modules", (*Service).infoModules},
+	{"Search", (*Service).infoSearch},
 	{"Commandstats", (*Service).infoCommandStats},
 	{"Errorstats", (*Service).infoErrorStats},
 	{"Latencystats", (*Service).infoLatencyStats},
@@ -89,10 +90,10 @@ func (s *Service) Info(sections ...string) (string, error) {
 
 // selects reports whether the arguments of INFO ask for a section.
 func selects(args []string, name string) bool {
-	usual := !slices.Contains([]string{"tls", "commandstats", "latencystats", "scriptingengines"}, name)
+	usual := !slices.Contains([]string{"tls", "search", "commandstats", "latencystats", "scriptingengines"}, name)
 	for _, arg := range args {
 		switch word := strings.ToLower(arg); {
-		case word == name, word == "everything", word == "all" && name != "modules", word == "default" && usual:
+		case word == name, word == "everything", word == "all" && name != "modules" && name != "search", word == "default" && usual:
 			return true
 		}
 	}
