@@ -28,6 +28,7 @@ var indexAttacks = typeAttacks{
 		"ft.aliasdel":      {words("a")},
 		"ft.aliasupdate":   {words("a i")},
 		"ft.alter":         {words("i SCHEMA ADD g TAG")},
+		"ft.config":        {words("GET *")},
 		"ft.create":        {words("j SCHEMA f TEXT")},
 		"ft.drop":          {words("i")},
 		"ft.dropindex":     {words("i DD")},

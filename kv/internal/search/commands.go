@@ -26,8 +26,8 @@ const (
 	reads   = command.ReadOnly | command.AllKeys
 	changes = command.Write | command.AllKeys
 
-	createSyntax = "index [ON:(HASH|JSON)] [PREFIX:(#count prefix...)] [LANGUAGE:language] [SCORE:%score] [SCORE_FIELD:field] " +
-		"[STOPWORDS:(#count [word...])] [SKIPINITIALSCAN] SCHEMA:(field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
+	createSyntax = "index [ON:(HASH|JSON)] [PREFIX:(#count prefix...)] [FILTER:filter] [LANGUAGE:language] [LANGUAGE_FIELD:field] [SCORE:%score] " +
+		"[SCORE_FIELD:field] [PAYLOAD_FIELD:field] [STOPWORDS:(#count [word...])] [SKIPINITIALSCAN] SCHEMA:(field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
 	alterSyntax = "index SCHEMA ADD (field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
 	querySyntax = " [VERBATIM] [SCORER:scorer] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
 )
@@ -37,7 +37,8 @@ const (
 var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft.search", Arity: -3, Flags: reads, Run: search, Reply: command.ManyValues, Shape: command.Results,
 		Syntax: "index query [NOCONTENT] [WITHSCORES] [WITHSORTKEYS] [INKEYS:(#count name...)] [INFIELDS:(#count attribute...)] " +
-			"[RETURN:(#count attribute...)] [SLOP:#slop] [INORDER] [SORTBY:(attribute [ASC|DESC])] [LIMIT:(#offset #num)]" + querySyntax,
+			"[RETURN:(#count attribute...)] [SUMMARIZE:([FIELDS:(#count attribute...)] [FRAGS:#num] [LEN:#words] [SEPARATOR:separator])] " +
+			"[HIGHLIGHT:([FIELDS:(#count attribute...)] [TAGS:(open close)])] [SLOP:#slop] [INORDER] [SORTBY:(attribute [ASC|DESC])] [LIMIT:(#offset #num)]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Find the keys of an index that match a query"},
 	{Name: "ft.aggregate", Arity: -3, Flags: reads, Run: aggregation, Reply: command.ManyValues, Shape: command.Results,
 		Syntax: "index query [LOAD:(#count attribute...)] [GROUPBY:(#count property... [REDUCE:(function #count arg... [AS:name])+])+] " +
@@ -47,6 +48,8 @@ var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft._list", Arity: 1, Flags: reads, Run: list, Reply: command.OneValue, Summary: "List the indexes of the selected database"},
 	{Name: "ft.tagvals", Arity: 3, Flags: reads | command.InDangerous, Run: tagValues, Reply: command.ManyValues, Syntax: "index attribute",
 		Complexity: "O(N) where N is the number of tags.", Summary: "List the different tags of a field"},
+	{Name: "ft.config", Arity: -3, Flags: reads, Run: config, Reply: command.OneValue, Shape: command.StreamPairs, Syntax: "(GET|SET) option [value]",
+		Summary: "Read the fixed options of search"},
 
 	{Name: "ft.create", Arity: -2, Flags: changes | command.DenyOOM, Run: create, Syntax: createSyntax, Summary: "Create an index"},
 	{Name: "ft._createifnx", Arity: -2, Flags: changes | command.DenyOOM, Run: create, Syntax: createSyntax, Summary: "Create an index unless it exists"},

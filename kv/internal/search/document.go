@@ -22,6 +22,7 @@ type document struct {
 	// alive hides the fields of a hash that have expired. The trees have all fields, for which it is nil.
 	alive func(date int64) bool
 
+	key     []byte
 	root    jsondoc.Node
 	entries seq.Seq
 	dates   dated.Hash
@@ -32,7 +33,7 @@ var _ index.Document = (*document)(nil)
 
 // open makes d the reader of a key that the index wants, and returns d.
 func (d *document) open(e *entry, it keyspace.Item, b *work.Budget) *document {
-	d.of, d.budget.Budget, d.entries = e, b, it.Entries()
+	d.of, d.budget.Budget, d.key, d.entries = e, b, it.Key(), it.Entries()
 	switch {
 	case e.index.Def.JSON:
 		d.root = jsondoc.Root(d.entries, &d.budget)
@@ -60,7 +61,7 @@ func (d *document) Capped() *index.Meter {
 func (d *document) AppendValues(dst []index.Value, field int) []index.Value {
 	def := d.of.index.Def
 	if !def.JSON {
-		if value, found := d.field(d.of.pathOf(field)); found {
+		if value, found := d.field(def.Path(field)); found {
 			dst = d.budget.Append(dst, index.Value{Kind: index.Raw, Bytes: value})
 		}
 		return dst

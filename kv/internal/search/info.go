@@ -163,12 +163,18 @@ func describe(def *schema.Definition) pairs {
 	if def.JSON {
 		p[1] = "JSON"
 	}
-	if def.Language != text.English {
+	optional := func(name, value string) {
+		if value != "" {
+			p = append(p, name, value)
+		}
+	}
+	if optional("filter", def.Filter); def.Language != text.English {
 		p = append(p, "default_language", string(def.Language))
 	}
-	if p = append(p, "default_score", def.Score); def.ScoreField != "" {
-		p = append(p, "score_field", def.ScoreField)
-	}
+	optional("language_field", def.LanguageField)
+	p = append(p, "default_score", def.Score)
+	optional("score_field", def.ScoreField)
+	optional("payload_field", def.PayloadField)
 	return p
 }
 

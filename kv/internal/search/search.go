@@ -22,6 +22,7 @@ type searchOptions struct {
 	noContent, sortKeys, payloads bool
 	returns                       []aggregate.Load // nil: everything
 	filters                       []*query.Node
+	excerpts                      excerpts
 }
 
 func readSearch(args [][]byte) (*searchOptions, error) {
@@ -36,7 +37,7 @@ func readSearch(args [][]byte) (*searchOptions, error) {
 			o.request.Scores = true
 		case "WITHSORTKEYS":
 			o.sortKeys = true
-		case "WITHPAYLOADS": // no index has any
+		case "WITHPAYLOADS":
 			o.payloads = true
 		case "LIMIT":
 			o.offset = w.Count()
@@ -47,6 +48,10 @@ func readSearch(args [][]byte) (*searchOptions, error) {
 		case "RETURN":
 			o.returns = []aggregate.Load{}
 			w.Counted(o.readReturns)
+		case "HIGHLIGHT":
+			o.excerpts.readHighlight(w)
+		case "SUMMARIZE":
+			o.excerpts.readSummarize(w)
 		case "FILTER", "GEOFILTER":
 			o.readFilter(option, w)
 		default:
@@ -103,6 +108,11 @@ func search(c *command.Call) {
 	if failed(c, err) || !c.Going() {
 		return
 	}
+	if x := &o.excerpts; x.wanted() && !o.noContent {
+		if x.words = found.Words(c.Budget); failed(c, x.bind(r.index.Def, o.returns != nil && o.dialect < 3, c.Budget)) {
+			return
+		}
+	}
 	page := found.Matches[min(o.offset, len(found.Matches)):]
 	content := newContent(r, o, found)
 	beginResults(c, found.Total, len(page))
@@ -127,7 +137,7 @@ func (o *searchOptions) appendRow(c *command.Call, m *index.Match, content *cont
 	}
 	if o.payloads {
 		name(c, "payload")
-		c.Null()
+		content.appendPayload(c, m)
 	}
 	if o.sortKeys {
 		name(c, "sortkey")
@@ -156,6 +166,7 @@ func appendSortKey(c *command.Call, v index.Value) {
 type content struct {
 	reading   *reading
 	found     *index.Result
+	excerpts  *excerpts
 	dialect   int
 	distances []aggregate.Load
 	columns   []column
@@ -164,7 +175,7 @@ type content struct {
 }
 
 func newContent(r *reading, o *searchOptions, found *index.Result) *content {
-	t := &content{reading: r, found: found, dialect: o.dialect, all: o.returns == nil}
+	t := &content{reading: r, found: found, excerpts: &o.excerpts, dialect: o.dialect, all: o.returns == nil}
 	loads := o.returns
 	if t.all {
 		for _, name := range found.Distances {
@@ -184,6 +195,18 @@ func newContent(r *reading, o *searchOptions, found *index.Result) *content {
 	return t
 }
 
+func (t *content) appendPayload(c *command.Call, m *index.Match) {
+	var values []index.Value
+	if def := t.reading.index.Def; def.PayloadField != "" {
+		values = t.reading.open(m.Key).AppendValues(nil, len(def.Fields)+schema.PayloadField)
+	}
+	if len(values) > 0 && (values[0].Kind == index.Raw || values[0].Kind == index.String) {
+		c.Bytes(values[0].Bytes)
+	} else {
+		c.Null()
+	}
+}
+
 func (t *content) append(c *command.Call, m *index.Match) {
 	const pairMemory = 48
 	doc, pairs := t.reading.open(m.Key), t.pairs[:0]
@@ -194,13 +217,13 @@ func (t *content) append(c *command.Call, m *index.Match) {
 	}
 	for i := 0; i < len(t.columns) && c.Spend(work.Step); i++ {
 		if text, _, ok := doc.get(&t.columns[i], t.dialect); ok {
-			pairs = append(pairs, []byte(t.columns[i].name), text)
+			pairs = append(pairs, []byte(t.columns[i].name), t.excerpts.apply([]byte(t.columns[i].field), text, c.Budget))
 		}
 	}
 	if t.all {
 		for field, value := range doc.all(t.dialect) {
 			if len(t.columns) == 0 || t.columns[0].name != string(field) {
-				pairs = append(pairs, field, value)
+				pairs = append(pairs, field, t.excerpts.apply(field, value, c.Budget))
 			}
 		}
 	}
@@ -320,13 +343,7 @@ func (r *reading) load(row aggregate.Row, m *index.Match, doc *document, columns
 			continue
 		}
 		held += len(text)
-		v := aggregate.TextOf(string(text))
-		if numeric {
-			if x, ok := schema.ParseNumber(v.Text); ok {
-				v = aggregate.NumberOf(x)
-			}
-		}
-		row = row.With(columns[i].name, v)
+		row = row.With(columns[i].name, valueOf(text, numeric))
 	}
 	return row, held
 }

@@ -136,7 +136,7 @@ func TestQueries(t *testing.T) {
 		`@nope:{x} DIALECT 2`:         `ERR Unknown field "nope"...`,
 		`@year:{x} DIALECT 2`:         `ERR Expected a TAG field...`,
 		`* SORTBY nope`:               `ERR Property "nope"...`,
-		`* HIGHLIGHT`:                 "ERR diskv does not support HIGHLIGHT...",
+		`* EXPLAINSCORE`:              "ERR diskv does not support EXPLAINSCORE...",
 		`* SORTBY year WITHSORTKEYS`:  "[3 d:2 #1999 d:3 #2001 d:1 nil]",
 		`dog WITHSCORES SCORER TFIDF`: "[2 d:3 1 d:2 0.5]",
 	} {

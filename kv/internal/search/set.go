@@ -57,7 +57,8 @@ type entry struct {
 	db       uint8
 	name     string
 	aliases  []string         // sorted
-	paths    []*jsonpath.Path // of the fields of JSON documents, and then of the score
+	paths    []*jsonpath.Path // of the fields of JSON documents, and then of those that options name
+	filter   *filter          // nil: none
 	scan     cursor
 	index    index.Index
 	builder  *index.GraphBuilder // nil without a graph; all copies of the entry share it, and only a [GraphTask] uses it
@@ -82,30 +83,30 @@ var errCostlyPaths = errors.New("the paths of the schema take too long to compil
 // newEntry returns an index without keys, whose scan has not begun.
 func newEntry(db uint8, name string, def *schema.Definition, born uint64, b *work.Budget) (*entry, error) {
 	e := &entry{db: db, name: name, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
-	if e.builder = index.NewGraphBuilder(def); !def.JSON {
-		return e, nil
+	var err error
+	if e.builder = index.NewGraphBuilder(def); def.JSON {
+		err = e.compilePaths(b)
 	}
-	m := index.Meter{Budget: b}
-	m.Cap(maxCompileWork)
-	for i := 0; i < len(def.Fields) || i == len(def.Fields) && def.ScoreField != ""; i++ {
-		path, err := jsonpath.Compile([]byte(e.pathOf(i)), &m)
-		if m.Exceeded() {
-			return nil, errCostlyPaths
-		}
-		if err != nil {
-			return nil, err
-		}
-		e.paths = append(e.paths, path)
+	if err == nil && def.Filter != "" {
+		err = e.compileFilter()
 	}
-	e.compiled = int64(maxCompileWork-m.Left()) / workPerByte
-	return e, nil
+	return e, err
 }
 
-func (e *entry) pathOf(field int) string {
-	if def := e.index.Def; field < len(def.Fields) {
-		return def.Fields[field].Path
+func (e *entry) compilePaths(b *work.Budget) (err error) {
+	def, m := e.index.Def, index.Meter{Budget: b}
+	m.Cap(maxCompileWork)
+	e.paths = make([]*jsonpath.Path, len(def.Fields)+schema.OptionFields)
+	for i := 0; i < len(e.paths) && err == nil; i++ {
+		if i < len(def.Fields) || def.Path(i) != "" {
+			e.paths[i], err = jsonpath.Compile([]byte(def.Path(i)), &m)
+		}
+		if m.Exceeded() {
+			return errCostlyPaths
+		}
 	}
-	return e.index.Def.ScoreField
+	e.compiled = int64(maxCompileWork-m.Left()) / workPerByte
+	return err
 }
 
 // search returns the place of an index in the list.

@@ -38,6 +38,25 @@ func compile(s string, w *schema.Words) (expression, []string) {
 	return x, c.uses
 }
 
+// Condition is an expression outside of a pipeline. Any goroutine may use it.
+type Condition struct {
+	Uses []string // its properties
+	x    expression
+}
+
+// NewCondition compiles an expression.
+func NewCondition(s string) (*Condition, error) {
+	w := schema.NewWords(nil)
+	x, uses := compile(s, w)
+	return &Condition{uses, x}, w.Err()
+}
+
+// Holds reports whether the expression is true for a row. It is false if it fails.
+func (c *Condition) Holds(row Row, b *work.Budget) bool {
+	e := Env{Budget: b}
+	return c.x(&e, row).truth() && e.err == nil
+}
+
 func (c *compiler) fail(hint string) expression {
 	c.words.Failf("Syntax error at offset %d of the expression %.64q: %s", c.at, c.s, hint)
 	c.at = len(c.s)

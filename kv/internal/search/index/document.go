@@ -7,16 +7,19 @@ import (
 	"diskv/internal/geo"
 	"diskv/internal/vector"
 	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 )
 
 // Document is a hash or a JSON document, as an index sees it.
 type Document interface {
-	// AppendValues appends the values of a field, with the elements of an array in place of the array. The field after the last one is
-	// the SCORE_FIELD. The bytes must stay valid until the next change of the key.
+	// AppendValues appends the values of a field, with the elements of an array in place of the array. The fields are
+	// those of [schema.Definition.Path]. The bytes must stay valid until the next change of the key.
 	AppendValues(dst []Value, field int) []Value
 	// Capped sets the caps of the meter that pays for AppendValues, and returns it.
 	Capped() *Meter
+	// Wanted reports whether the document passes the FILTER of the definition. The meter pays for it.
+	Wanted() bool
 }
 
 // Value is one value of a field.
@@ -60,6 +63,9 @@ type extract struct {
 	vectors []byte
 	spans   []vectorSpan
 	held    int // working memory
+
+	unwanted bool          // the filter has left the document out, which is no failure
+	foreign  text.Language // empty: that of the index
 }
 
 type span struct{ from, to int }
@@ -79,9 +85,19 @@ type vectorSpan struct {
 func (x *extract) read(def *schema.Definition, d Document, b *work.Budget) (valid bool) {
 	x.release(b)
 	m := d.Capped()
-	valid = x.readFields(def, d, m) && !m.Exceeded()
+	wanted := d.Wanted()
+	x.unwanted, x.foreign = !wanted && !m.Exceeded(), ""
+	valid = wanted && x.readFields(def, d, m) && (def.LanguageField == "" || x.readLanguage(def, d, m)) && !m.Exceeded()
 	x.held = m.uncap()
 	return valid && b.Spend(editWork*len(x.numbers))
+}
+
+// failures returns 1 for a refused document, unless the filter has refused it.
+func (x *extract) failures() int {
+	if x.unwanted {
+		return 0
+	}
+	return 1
 }
 
 // release frees the working memory of the last document.

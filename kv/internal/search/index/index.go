@@ -87,6 +87,7 @@ func (ix *Index) zoneOf(slot uint64) int {
 const (
 	wordSpace    = 0xffff
 	missingSpace = 0x8000 // plus a field; has only the empty term
+	foreignSpace = 0x4000 // see languages.go
 	spaceBytes   = 2
 )
 

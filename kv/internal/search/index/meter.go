@@ -31,6 +31,9 @@ func (m *Meter) Cap(work int) { m.capped, m.exceeded, m.work, m.held, m.text = t
 // Exceeded reports whether a cap has refused something.
 func (m *Meter) Exceeded() bool { return m.exceeded }
 
+// Exceed ends the reading, because the document has passed a cap of the caller.
+func (m *Meter) Exceed() { m.exceeded = true }
+
 // Left returns the work that the cap still allows.
 func (m *Meter) Left() int { return m.work }
 

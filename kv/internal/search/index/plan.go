@@ -187,7 +187,9 @@ func (s *search) planWord(p *plan) *plan {
 			s.addList(p, append(appendField(nil, wordSpace), word...), true)
 		}
 	}
-	derive([]byte(stem))
+	if derive([]byte(stem)); def.LanguageField != "" {
+		s.foreignWords(stem, derive)
+	}
 	prefix := append([]byte(stem), 0)
 	from, _, _ := s.ix.stems.Search(prefix)
 	for _, e := range s.ix.stems.Forward(from, s.ix.stems.Len()) {

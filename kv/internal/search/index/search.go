@@ -48,6 +48,7 @@ type Result struct {
 	Distances []string // the names that the query has given
 
 	measured [][]hit // by name
+	root     *plan
 }
 
 // Match is a found document.
@@ -90,6 +91,7 @@ func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error
 	if req.Query.Nearest != nil {
 		nearest = s.plan(req.Query.Nearest)
 	}
+	s.result.root = root
 	sortKey := s.sortKey()
 	if s.err != nil || b.Overdrawn() {
 		return &s.result, s.err

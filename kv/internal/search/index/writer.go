@@ -97,7 +97,7 @@ func (w *Writer) Replace(key []byte, slot uint64, old, next Document) {
 func (w *Writer) add(id uint64, key []byte, slot uint64, d Document) {
 	ix, x := w.ix, &w.x
 	if !w.budget.Spend(docWork+len(key)) || !x.read(ix.Def, d, w.budget) {
-		ix.Failures++
+		ix.Failures += x.failures()
 		return
 	}
 	r := record{key: key, slot: slot}
@@ -125,7 +125,7 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 	w.flush()
 	ix, x := w.ix, &w.x
 	if !w.budget.Spend(docWork+len(key)) || !x.read(ix.Def, d, w.budget) {
-		ix.Failures--
+		ix.Failures -= x.failures()
 		return 0
 	}
 	if id, _ = ix.find(key); id == 0 {
@@ -182,6 +182,10 @@ func (w *Writer) gather(id uint64, r *record) (terms int) {
 			w.touch(appendField(w.term[:0], missingSpace+i))
 		}
 		terms += w.endField(id, i, present && f.Type == schema.Text, r)
+	}
+	if w.x.foreign != "" {
+		w.touchForeignStems()
+		terms += w.endField(id, 0, false, r)
 	}
 	return terms
 }

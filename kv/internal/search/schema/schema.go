@@ -31,8 +31,11 @@ type Definition struct {
 	Language   text.Language
 	Score      float64 // of a document that has none in ScoreField
 	ScoreField string
-	StopWords  *text.StopWords
-	OwnStops   []string // nil: the default
+	Filter     string // an expression of FT.AGGREGATE that a key must satisfy; empty: none
+	// The fields that name the language of a document, and that WITHPAYLOADS returns.
+	LanguageField, PayloadField string
+	StopWords                   *text.StopWords
+	OwnStops                    []string // nil: the default
 	// Options has the options without arguments, such as NOFREQS.
 	Options []string
 	Fields  []Field
@@ -153,6 +156,14 @@ func (d *Definition) readOption(w *Words) {
 		d.Score = w.Float(0, 1)
 	case "SCORE_FIELD":
 		d.ScoreField = w.Text()
+	case "LANGUAGE_FIELD":
+		d.LanguageField = w.Text()
+	case "PAYLOAD_FIELD":
+		d.PayloadField = w.Text()
+	case "FILTER":
+		if d.Filter = w.Text(); d.Filter == "" {
+			w.Failf("Bad arguments for FILTER: the expression is empty")
+		}
 	case "STOPWORDS":
 		d.OwnStops = w.List()
 		d.StopWords = text.NewStopWords(d.OwnStops)
@@ -160,7 +171,7 @@ func (d *Definition) readOption(w *Words) {
 		if !d.Has(option) {
 			d.Options = append(d.Options, option)
 		}
-	case "FILTER", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "TEMPORARY", "INDEXALL", "ASYNC":
+	case "TEMPORARY", "INDEXALL", "ASYNC":
 		w.Lacks(option)
 	default:
 		w.Unknown()
@@ -265,6 +276,22 @@ func (f *Field) readVector(w *Words) {
 		w.Failf("the vector field %.64q needs DIM, TYPE (%s) and DISTANCE_METRIC (%s)", f.Name, strings.Join(Elements, ", "), strings.Join(Metrics, ", "))
 	}
 	f.Element, f.Metric = vector.Element(element), vector.Metric(metric)
+}
+
+// The fields that options name have numbers after those of the schema.
+const (
+	ScoreField = iota
+	LanguageField
+	PayloadField
+	OptionFields // their count
+)
+
+// Path returns the field of a hash, or the JSONPath, for the number of a field. That of an absent option is empty.
+func (d *Definition) Path(field int) string {
+	if field < len(d.Fields) {
+		return d.Fields[field].Path
+	}
+	return [OptionFields]string{d.ScoreField, d.LanguageField, d.PayloadField}[field-len(d.Fields)]
 }
 
 // Has reports whether the definition has an option without arguments.
