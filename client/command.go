@@ -104,7 +104,7 @@ var writes = map[string]bool{
 	"JSON.FORGET": true, "JSON.MERGE": true, "JSON.MSET": true, "JSON.NUMINCRBY": true, "JSON.NUMMULTBY": true, "JSON.NUMPOWBY": true,
 	"JSON.SET": true, "JSON.STRAPPEND": true, "JSON.TOGGLE": true,
 	"BF.ADD": true, "BF.INSERT": true, "BF.LOADCHUNK": true, "BF.MADD": true, "BF.RESERVE": true,
-	"FT.ALIASADD": true, "FT.ALIASDEL": true, "FT.ALIASUPDATE": true, "FT.ALTER": true, "FT.CREATE": true, "FT.DROP": true,
+	"FT.ALIASADD": true, "FT.ALIASDEL": true, "FT.ALIASUPDATE": true, "FT.ALTER": true, "FT.CREATE": true, "FT.DEL": true, "FT.DROP": true,
 	"FT.DROPINDEX": true, "FT._ALIASADDIFNX": true, "FT._ALIASDELIFX": true, "FT._ALTERIFNX": true, "FT._CREATEIFNX": true,
 	"FT._DROPIFX": true, "FT._DROPINDEXIFX": true,
 }

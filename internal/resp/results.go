@@ -23,7 +23,7 @@ func (d *downgrade) condensed(dst []byte, shape Shape) []byte {
 }
 
 // results converts a reply of the shape [Results]. The names of its maps are statuses, the total precedes the rows, and all rows
-// have the same names.
+// have the same names. The map may stand in an array, before the number of a cursor.
 type results struct {
 	begun, headed bool
 	name          string // of the next value; empty between two entries
@@ -37,6 +37,8 @@ func (r *results) frame(dst []byte, kind Kind, n int64, line []byte) (out []byte
 	switch r.name = ""; {
 	case r.passing > 0:
 		r.passing += framesIn(kind, n) - 1
+		return dst, false
+	case !r.begun && kind == KindArray, r.begun && name == "" && kind == KindInt:
 		return dst, false
 	case !r.begun:
 		r.begun = true

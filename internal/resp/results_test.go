@@ -17,6 +17,8 @@ func TestRepliesOfSearchWholeAndInParts(t *testing.T) {
 	}{
 		{Results, head + "*0 ", "*1 :7 "},
 		{Results, head + "*2 " + row + row, "*7 :7 " + strings.Repeat("$1 k $-1 *2 $1 f *1 +values ", 2)},
+		{Results, "*2 " + head + "*0 :0 ", "*2 *1 :7 :0 "},
+		{Results, "*2 " + head + "*1 " + row + ":0 ", "*2 *4 :7 $1 k $-1 *2 $1 f *1 +values :0 "},
 		{Results, "-ERR ", "-ERR "},
 		{InlineFlags, "%2 +a *2 %2 +flags *2 +X +Y +t $1 v %2 +flags *0 +t :1 +b %0 ", "*4 +a *2 *4 +t $1 v +X +Y *2 +t :1 +b *0 "},
 		{InlineFlags, "-ERR ", "-ERR "},

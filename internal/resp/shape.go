@@ -36,7 +36,7 @@ func Reshape(dst, resp3 []byte, shape Shape) (out, rest []byte) {
 			d.head()
 			dst = d.copyFrames(dst, 1, 0)
 		}
-	case shape&(Results|InlineFlags) != 0 && kind == KindMap:
+	case shape&(Results|InlineFlags) != 0 && kind == KindMap, shape&Results != 0 && kind == KindArray:
 		d.off = 0
 		dst = d.condensed(dst, shape)
 	case shape&(NumbersAsText|LastNumberAsText) != 0 && kind == KindArray:

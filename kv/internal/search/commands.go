@@ -21,7 +21,7 @@ type Reader interface{ Indexes() Snapshot }
 // Owner is the [command.Env] of a command that changes indexes.
 type Owner interface{ IndexSet() *Set }
 
-// No command of this package names its keys.
+// Each command of this package may depend on keys that it does not name.
 const (
 	reads   = command.ReadOnly | command.AllKeys
 	changes = command.Write | command.AllKeys
@@ -42,12 +42,17 @@ var Commands = command.Group("search", complete([]command.Entry{
 		Complexity: "O(N) where N is the number of matches.", Summary: "Find the keys of an index that match a query"},
 	{Name: "ft.aggregate", Arity: -3, Flags: reads, Run: aggregation, Reply: command.ManyValues, Shape: command.Results,
 		Syntax: "index query [LOAD:(#count attribute...)] [GROUPBY:(#count property... [REDUCE:(function #count arg... [AS:name])+])+] " +
-			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES]" + querySyntax,
+			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES] " +
+			"[WITHCURSOR:([COUNT:#count] [MAXIDLE:#time])]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
 	{Name: "ft.info", Arity: 2, Flags: reads, Run: info, Reply: command.OneValue, Shape: command.InlineFlags, Syntax: "index", Summary: "Describe an index"},
 	{Name: "ft._list", Arity: 1, Flags: reads, Run: list, Reply: command.OneValue, Summary: "List the indexes of the selected database"},
 	{Name: "ft.tagvals", Arity: 3, Flags: reads | command.InDangerous, Run: tagValues, Reply: command.ManyValues, Syntax: "index attribute",
 		Complexity: "O(N) where N is the number of tags.", Summary: "List the different tags of a field"},
+	{Name: "ft.get", Arity: 3, Flags: reads, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO access"}, Run: getKeys, Reply: command.ManyValues,
+		Syntax: "index key", Complexity: "O(N) where N is the number of fields.", Summary: "Return a hash of an index"},
+	{Name: "ft.mget", Arity: -3, Flags: reads, Keys: command.Keys{First: 2, Last: -1, Step: 1, Use: "RO access"}, Run: getKeys, Reply: command.ManyValues,
+		Syntax: "index key...", Complexity: "O(N) where N is the number of fields.", Summary: "Return hashes of an index"},
 	{Name: "ft.config", Arity: -3, Flags: reads, Run: config, Reply: command.OneValue, Shape: command.StreamPairs, Syntax: "(GET|SET) option [value]",
 		Summary: "Read the fixed options of search"},
 
@@ -61,6 +66,8 @@ var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft.drop", Arity: -2, Flags: changes | command.InDangerous, Run: dropWithKeys, Syntax: "index [KEEPDOCS]",
 		Complexity: "O(N), or O(1) without the keys.", Summary: "Remove an index and its keys"},
 	{Name: "ft._dropifx", Arity: -2, Flags: changes | command.InDangerous, Run: dropWithKeys, Syntax: "index [KEEPDOCS]", Summary: "Remove an index and its keys if it exists"},
+	{Name: "ft.del", Arity: -3, Flags: changes, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RM delete"}, Run: deleteKey, Syntax: "index key [DD]",
+		Summary: "Delete a key, and so take it out of an index"},
 	{Name: "ft.aliasadd", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Give an index another name"},
 	{Name: "ft._aliasaddifnx", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Add an alias unless it exists"},
 	{Name: "ft.aliasupdate", Arity: 3, Flags: changes | command.DenyOOM, Run: moveAlias, Syntax: "alias index", Summary: "Add an alias, or move it to another index"},

@@ -19,7 +19,7 @@ func TestAReplicaOfTheFeedHasTheSameKeys(t *testing.T) {
 	m.do("DISKV.FEED seed")
 	cursor, _ := m.store.Feed().Seek(m.store.Feed().End())
 	for _, step := range []struct{ line, keys string }{
-		{"FT.CREATE j SCHEMA t TAG", "3"}, {"FT._CREATEIFNX j SCHEMA t TAG", "3"},
+		{"FT.CREATE j SCHEMA t TAG", "3"}, {"FT._CREATEIFNX j SCHEMA t TAG", "3"}, {"FT.DEL i d:1", "2"},
 		{"FT.ALTER i SCHEMA ADD u TAG", "3"}, {"FT._ALTERIFNX i SCHEMA ADD v TAG", "3"},
 		{"FT.ALIASADD a i", "3"}, {"FT._ALIASADDIFNX b i", "3"}, {"FT.ALIASUPDATE a j", "3"}, {"FT.ALIASDEL a", "3"}, {"FT._ALIASDELIFX b", "3"},
 		{"FT.DROPINDEX i", "3"}, {"FT.DROPINDEX i DD", "1"}, {"FT._DROPINDEXIFX i DD", "1"},
@@ -28,7 +28,7 @@ func TestAReplicaOfTheFeedHasTheSameKeys(t *testing.T) {
 		for _, line := range []string{"FT._CREATEIFNX i PREFIX 1 d: SCHEMA t TAG", "HSET d:1 t x", "HSET d:2 t y", "HSET other t x"} {
 			m.do(line)
 		}
-		m.expect(step.line, "OK")
+		require.Contains(t, []string{"OK", "1"}, m.do(step.line), step.line)
 		ran[strings.ToLower(strings.Fields(step.line)[0])] = true
 
 		var feed []byte

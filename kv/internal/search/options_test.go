@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/kv"
 	"diskv/tests/kvtest"
 )
 
@@ -77,4 +78,22 @@ func TestLanguageAndPayloadFields(t *testing.T) {
 	m.expect("FT.CREATE j ON JSON LANGUAGE_FIELD $.l PAYLOAD_FIELD $.p SCHEMA $.t AS t TEXT", "OK",
 		`JSON.SET a $ '{"l":"german","t":"Kindern","p":"extra"}'`, "OK", "FT.SEARCH j kind NOCONTENT WITHPAYLOADS", "[1 a extra]")
 	require.Contains(t, m.do("FT.INFO j"), "language_field $.l default_score 1 payload_field $.p]")
+}
+
+func TestCommandsForSingleKeys(t *testing.T) {
+	m := library(t)
+	m.expect("FT.GET i d:1", "[title cats]", "FT.MGET i other d:1 d:bad d:9", "[nil [title cats] nil nil]", "FT.GET j d:1", "Unknown index name",
+		"FT.DEL j d:1", "Unknown index name", "FT.DEL i d:1 NOW", "ERR Unknown argument...", "FT.DEL i d:1 DD", "1", "FT.DEL i d:1", "0",
+		"EXISTS d:1", "0", "FT.SEARCH i cat", "[0]")
+	m.user = kv.Member
+	m.expect("DISKV.ACL SETUSER u on nopass +@search %R~d:2", "[1 0]")
+	m.user = "u"
+	m.expect("FT.GET i d:2", "[title a run...", "FT.MGET i d:2 d:3", "NOPERM...", "FT.DEL i d:2", "NOPERM...")
+}
+
+func TestTheFirstReplyExhaustsACursor(t *testing.T) {
+	library(t).expect(
+		"FT.AGGREGATE i @tags:{b} LOAD 1 year WITHCURSOR COUNT 1 MAXIDLE 10", "[[2 [year 2001] [year 1999]] 0]",
+		"FT.AGGREGATE i @tags:{c} WITHCURSOR", "[[0] 0]",
+		`EVAL "return redis.call('FT.AGGREGATE', 'i', 'cat', 'LOAD', 1, 'title', 'WITHCURSOR')" 0`, "[[1 [title cats]] 0]")
 }

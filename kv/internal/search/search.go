@@ -245,11 +245,15 @@ func aggregation(c *command.Call) {
 		return
 	}
 	var steps aggregate.Pipeline
-	o, w := newOptions(), schema.NewWords(c.Args[3:])
+	o, w, cursor := newOptions(), schema.NewWords(c.Args[3:]), false
 	for w.More() {
 		switch option := w.Option(); {
 		case option == "ADDSCORES":
 			o.request.Scores = true
+		case option == "WITHCURSOR": // an open cursor would be lost with its member, so the first reply has all rows and the cursor 0
+			for cursor = true; w.Take("COUNT") || w.Take("MAXIDLE"); {
+				w.Count()
+			}
 		case !steps.Read(option, w):
 			o.read(option, w)
 		}
@@ -279,6 +283,10 @@ func aggregation(c *command.Call) {
 	rows, err := steps.Run(env, r.rows(found, &steps, &o))
 	if failed(c, err) {
 		return
+	}
+	if cursor {
+		c.Array(2)
+		defer c.Number(0)
 	}
 	beginResults(c, env.Total, len(rows))
 	for i := 0; i < len(rows) && c.Going(); i++ {
