@@ -186,3 +186,20 @@ func TestADocumentWithSeveralVectorsCountsOnce(t *testing.T) {
 	}
 	require.Contains(t, m.do("FT.INFO i"), "graph_backlog 0]")
 }
+
+func TestRangesThatAGraphMustNotAnswer(t *testing.T) {
+	w := graphWorld(t, 0)
+	w.both("FT.CREATE i SCHEMA v VECTOR HNSW 12 TYPE UINT8 DIM 6 DISTANCE_METRIC L2 M 2 EF_CONSTRUCTION 2 EPSILON 0") // misses many
+	for i := range 300 {
+		w.both(fmt.Sprintf("HSET d:%d v %s", i, w.point()))
+	}
+	w.m.build()
+	for name, clause := range map[string]string{"negated": "-@v:[VECTOR_RANGE 2000 $p]", "endless": "@v:[VECTOR_RANGE inf $p]"} {
+		t.Run(name, func(t *testing.T) {
+			for range 10 {
+				line := "FT.SEARCH i '" + clause + "=>{$HYBRID_POLICY: BATCHES}' LIMIT 0 0 DIALECT 2 PARAMS 2 p " + w.point()
+				require.Equal(t, w.restarted.do(line), w.m.do(line))
+			}
+		})
+	}
+}

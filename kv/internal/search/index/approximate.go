@@ -148,7 +148,7 @@ func (s *search) likelyWithin(p *plan, in scope) scope {
 	if in.all {
 		docs = float64(s.ix.Docs())
 	}
-	if a == nil || !a.beatsScan(float64(a.width), docs) {
+	if a == nil || math.IsInf(p.Radius, 1) || !a.beatsScan(float64(a.width), docs) {
 		return in
 	}
 	epsilon := cmp.Or(p.Epsilon, s.ix.Def.Fields[p.field].Graph.Epsilon)

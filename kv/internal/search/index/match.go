@@ -76,6 +76,8 @@ func (s *search) matchKind(p *plan, in scope) []hit {
 		}
 		return s.merged(all, len(p.parts), s.req.Scorer == DisMax)
 	case query.Not:
+		defer func(before bool) { s.req.Approximate = before }(s.req.Approximate)
+		s.req.Approximate = false // each miss of a graph would become a wrong match
 		return without(s.every(in), s.match(p.parts[0], in))
 	case query.Optional:
 		hits := s.every(in)
