@@ -2,10 +2,12 @@ package search_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
@@ -118,4 +120,53 @@ func TestEvictionOfLargeKeysPausesAndIsNeverUndone(t *testing.T) {
 	m.store.PauseEvery(1<<20, func() bool { pauses++; return true })
 	m.expect(fmt.Sprint("DISKV.EVICT ", m.store.Slot(), numbered(" 0 k%d", 12)), "4")
 	require.Greater(t, pauses, 16)
+}
+
+func TestKeysForGroupsAndOrdersAreWorkingMemory(t *testing.T) {
+	m := newMachine(t)
+	m.expect("FT.CREATE i SCHEMA f TEXT SORTABLE NOINDEX", "OK",
+		`EVAL "for i = 1, 150 do redis.call('HSET', i, 'f', ('x'):rep(40000)) end" 0`, "nil")
+	m.store.LimitWorkingMemory(4 << 20)
+	logged := func(line string) string { return string(m.store.Apply(nil, m.encode(kvtest.Args(t, line)))) }
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	assert.Regexp(t, "^-OOM", logged("FT.AGGREGATE i * GROUPBY 1000"+strings.Repeat(" @f", 1000)))
+	assert.Regexp(t, "^-OOM", logged("FT.AGGREGATE i * GROUPBY 0"+strings.Repeat(" REDUCE TOLIST 1 f", 1000)))
+	runtime.ReadMemStats(&after)
+	assert.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(24<<20))
+	assert.Regexp(t, "^-OOM", logged("FT.SEARCH i * NOCONTENT SORTBY f LIMIT 0 150"))
+	assert.Regexp(t, "^%", logged("FT.SEARCH i * NOCONTENT SORTBY f"))
+}
+
+// The price of the parsing would not cover work that each document repeats.
+func TestEachDocumentPaysForALongQuery(t *testing.T) {
+	const docs, parts = 20, 500
+	m, long := newMachine(t), strings.Repeat("p", 256*parts/4)
+	m.expect("FT.CREATE i SCHEMA w TEXT t TAG", "OK")
+	cases := map[string]struct {
+		line string
+		each int64
+	}{
+		"negations": {"FT.AGGREGATE i * FILTER " + strings.Repeat("!", parts) + "0", 16},
+		"cases":     {"FT.AGGREGATE i * FILTER " + strings.Repeat("case(", parts) + "0" + strings.Repeat(",0,0)", parts), 16},
+		"parameter": {"FT.AGGREGATE i * FILTER !$" + long + " PARAMS 2 " + long + " 1", 4},
+		"sort keys": {fmt.Sprint("FT.AGGREGATE i * LOAD 1 f SORTBY ", parts, strings.Repeat(" @f", parts), " MAX 1"), 500},
+		"positions": {"FT.SEARCH i 'x (y" + strings.Repeat("|@t:{none}", parts) + ")' SLOP 0 LIMIT 0 0 DIALECT 2", 12},
+	}
+	growth := map[string]int64{}
+	for round := range 2 {
+		for i := range docs {
+			m.do(fmt.Sprintf("HSET k%d w 'x y' f %s", round*docs+i, long[:8000]))
+		}
+		for name, c := range cases {
+			before := m.store.Work()
+			require.Regexp(t, "^%", string(m.store.Apply(nil, m.encode(kvtest.Args(t, c.line)))), name)
+			growth[name] = m.store.Work() - before - growth[name]
+		}
+	}
+	for name, c := range cases {
+		assert.Greater(t, growth[name], docs*parts*c.each, name)
+	}
+	m.expect("FT.AGGREGATE i none APPLY 1 AS "+long, "ERR the name of a property has at most...",
+		"FT.AGGREGATE i none LOAD 1 "+long, "ERR the name of a property has at most...")
 }

@@ -59,8 +59,8 @@ func (e *Env) failf(format string, args ...any) Value {
 // spend pays for work, and reports whether the run goes on.
 func (e *Env) spend(units int) bool { return e.err == nil && e.Budget.Spend(units) }
 
-// maxSteps bounds the nesting of the iterators. The number belongs to the log format.
-const maxSteps = 1024
+// maxSteps bounds the nesting of the iterators, and maxName the time to find a property. The numbers belong to the log format.
+const maxSteps, maxName = 1024, 1024
 
 // Read consumes the arguments of an option, and reports whether the option is a step.
 func (p *Pipeline) Read(option string, w *schema.Words) bool {
@@ -218,7 +218,7 @@ func (s *sorting) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 		n := 0
 		for row := range rows {
 			n++
-			each := len(s.keys)*(work.Step+len(row)) + row.size()/16
+			each := max(len(s.keys), 1) * (work.Step + len(row) + row.size()/16)
 			if !e.spend(each*bits.Len(uint(min(n, 2*s.max)))) || !e.Budget.Hold(row.size()) {
 				return
 			}
@@ -259,17 +259,17 @@ func (p *Pipeline) readLimit(w *schema.Words) {
 
 // Bind checks that each step has its properties, and loads those that the documents can give. Each row begins with the given ones.
 func (p *Pipeline) Bind(given []string, loadable func(name string) bool) error {
-	has := map[string]bool{}
+	has, longest := map[string]bool{}, 0
 	for _, name := range given {
-		has[name] = true
+		has[name], longest = true, max(longest, len(name))
 	}
 	for _, l := range p.Loads {
-		has[l.As] = true
+		has[l.As], longest = true, max(longest, len(l.As))
 	}
 	grouped := false
 	for _, s := range p.steps {
 		for _, name := range s.uses {
-			switch {
+			switch longest = max(longest, len(name)); {
 			case has[name]:
 			case !grouped && loadable(name):
 				p.Loads, has[name] = append(p.Loads, Load{name, name}), true
@@ -281,8 +281,11 @@ func (p *Pipeline) Bind(given []string, loadable func(name string) bool) error {
 			grouped, has = true, map[string]bool{}
 		}
 		for _, name := range s.sets {
-			has[name] = true
+			has[name], longest = true, max(longest, len(name))
 		}
+	}
+	if longest > maxName {
+		return fmt.Errorf("the name of a property has at most %d bytes; give a shorter one after AS", maxName)
 	}
 	return nil
 }

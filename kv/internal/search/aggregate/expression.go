@@ -101,7 +101,7 @@ func (c *compiler) unary() expression {
 	switch c.take("!", "-", "+") {
 	case "!":
 		x := c.unary()
-		return func(e *Env, row Row) Value { return truthOf(!x(e, row).truth()) }
+		return func(e *Env, row Row) Value { return truthOf(e.spend(work.Step) && !x(e, row).truth()) }
 	case "-":
 		return operation("-", constant(NumberOf(0)), c.unary())
 	case "+":
@@ -132,6 +132,7 @@ func (c *compiler) primary() expression {
 	case "$":
 		name := c.until(func(b byte) bool { return !text.InWord(b) })
 		return func(e *Env, _ Row) Value {
+			e.spend(work.Step + len(name)/8)
 			if value, ok := e.Params[name]; ok {
 				return TextOf(value)
 			}
@@ -189,7 +190,7 @@ func (c *compiler) symbol() expression {
 	switch {
 	case word == "case" && len(args) == 3:
 		return func(e *Env, row Row) Value {
-			if args[0](e, row).truth() {
+			if e.spend(work.Step) && args[0](e, row).truth() {
 				return args[1](e, row)
 			}
 			return args[2](e, row)

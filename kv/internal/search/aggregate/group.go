@@ -103,6 +103,11 @@ func (g *grouping) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 		var chance *rand.Rand
 		byKey, values := map[string]*group{}, make(Row, len(g.by))
 		add := func(row Row) bool {
+			size := values.size() // one large value may stand in it many times
+			defer e.Budget.Free(size)
+			if !e.Budget.Hold(size) || !e.spend(work.Entry+size) {
+				return false
+			}
 			key = key[:0]
 			for _, p := range values {
 				key = p.Value.appendKey(key)
@@ -111,27 +116,27 @@ func (g *grouping) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 			if to == nil {
 				to = &group{slices.Clone(values), make([]fold, len(g.reducers))}
 				byKey[string(key)], groups = to, append(groups, to)
-				e.Budget.Hold(valueMemory + len(key) + values.size() + foldMemory*len(g.reducers))
+				e.Budget.Hold(valueMemory + len(key) + size + foldMemory*len(g.reducers))
 			}
-			for i := range g.reducers {
+			for i := 0; i < len(g.reducers) && e.spend(work.Step+4*len(row)); i++ {
 				if g.reducers[i].sample > 0 && chance == nil {
 					chance = e.Chance()
 				}
 				g.reducers[i].add(e, &to.folds[i], row, chance)
 			}
-			return e.spend(work.Entry + len(key) + (len(g.by)+len(g.reducers))*(work.Step+4*len(row)))
+			return e.spend(0)
 		}
 		for row := range rows {
-			if !g.combine(row, values, add) {
+			if !g.combine(e, row, values, add) {
 				return
 			}
 		}
 		e.Total = len(groups)
 		for _, each := range groups {
-			for i := range g.reducers {
+			for i := 0; i < len(g.reducers) && e.spend(4*len(each.row)); i++ {
 				each.row = each.row.With(g.reducers[i].as, g.reducers[i].result(&each.folds[i]))
 			}
-			if !e.spend(4*len(each.row)*len(g.reducers)) || !yield(each.row) {
+			if !e.spend(work.Step) || !yield(each.row) {
 				return
 			}
 		}
@@ -139,11 +144,14 @@ func (g *grouping) run(e *Env, rows iter.Seq[Row]) iter.Seq[Row] {
 }
 
 // combine sets the values of each group to which a row belongs, and calls add. A list puts it into a group for each element.
-func (g *grouping) combine(row, values Row, add func(Row) bool) bool {
+func (g *grouping) combine(e *Env, row, values Row, add func(Row) bool) bool {
 	turns := make([]int, len(g.by))
 	for {
 		carry := true
 		for i, name := range g.by {
+			if !e.spend(4 * len(row)) {
+				return false
+			}
 			v := row.Get(name)
 			if list := v.List; len(list) > 0 {
 				if v = list[turns[i]]; carry {
@@ -165,7 +173,7 @@ func (r *reducer) add(e *Env, f *fold, row Row, chance *rand.Rand) {
 	case "COUNT":
 		f.n++
 	case "FIRST_VALUE":
-		if f.n++; f.n == 1 || compareRows(r.by, row, f.first) < 0 {
+		if f.n++; e.spend(row.size()/16) && (f.n == 1 || compareRows(r.by, row, f.first) < 0) {
 			e.Budget.Free(f.first.size())
 			e.Budget.Hold(row.size())
 			f.first = row
@@ -180,7 +188,7 @@ func (r *reducer) add(e *Env, f *fold, row Row, chance *rand.Rand) {
 			f.addDistinct(e, v)
 		}
 	case "RANDOM_SAMPLE":
-		if v.Kind == Null || r.sample == 0 {
+		if v.Kind == Null || r.sample == 0 || !e.spend(4*len(v.List)) {
 			return
 		}
 		if f.n++; f.n <= r.sample {

@@ -82,7 +82,7 @@ func (s *search) readPassage(doc *passage, d Document) {
 
 // appendPlaces appends the positions of the words that a plan looks for.
 func (s *search) appendPlaces(dst []int, p *plan, doc *passage) []int {
-	if p.Kind == query.And || p.Kind == query.Or {
+	if s.budget.Spend(hitWork) && (p.Kind == query.And || p.Kind == query.Or) {
 		for _, part := range p.parts {
 			dst = s.appendPlaces(dst, part, doc)
 		}

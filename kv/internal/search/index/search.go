@@ -216,12 +216,17 @@ func (s *search) sortKey() func(*Match, *record) {
 		}
 	}
 	var values []Value
+	copied, longest, held, kept := 0, 0, 0, 2*min(s.req.Limit, s.ix.Docs()) // [search.rank] keeps no more matches at once
 	return func(m *Match, _ *record) {
 		values = s.src.Open(m.Key).AppendValues(values[:0], field)
 		if s.budget.Spend(loadWork) && len(values) > 0 && values[0].Kind != None && s.budget.Spend(2*len(values[0].Bytes)) {
 			m.Sort = Value{Kind: String, Bytes: values[0].Bytes}
 			if f.Sortable && !f.Unnormalized && !f.CaseSensitive {
 				m.Sort.Bytes = text.AppendLower(nil, m.Sort.Bytes)
+				copied, longest = copied+len(m.Sort.Bytes), max(longest, len(m.Sort.Bytes))
+				needed := min(copied, kept*longest)
+				s.budget.Hold(needed - held)
+				held = needed
 			}
 		}
 	}
