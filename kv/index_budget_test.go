@@ -30,9 +30,12 @@ var indexAttacks = typeAttacks{
 		"ft.alter":         {words("i SCHEMA ADD g TAG")},
 		"ft.config":        {words("GET *")},
 		"ft.create":        {words("j SCHEMA f TEXT")},
+		"ft.cursor":        {words("READ i 0")},
 		"ft.del":           {words("i {a}1")},
 		"ft.drop":          {words("i")},
 		"ft.dropindex":     {words("i DD")},
+		"ft.explain":       {words("i %%%abc%%%")},
+		"ft.explaincli":    {words("i abc|x*")},
 		"ft.get":           {words("i {a}1")},
 		"ft.info":          {words("i")},
 		"ft.mget":          {words("i {a}1 {a}2")},
@@ -72,7 +75,8 @@ func TestEveryCommandOfAnIndexIsBounded(t *testing.T) {
 			for attempt := 0; attempt < 10 && best > limit; attempt++ {
 				h := withIndex(t)
 				c, reply := h.run(spec, h.prepare(args))
-				require.Equal(t, prefix != "", strings.HasPrefix(string(reply), "-"), "%s%s: %.200s", prefix, name, reply)
+				refused := prefix != "" || name == "ft.cursor" // no cursor is ever open
+				require.Equal(t, refused, strings.HasPrefix(string(reply), "-"), "%s%s: %.200s", prefix, name, reply)
 				require.Less(t, c.allocated, uint64(3*work.MinBudget), prefix+name)
 				if best, limit = min(best, c.processor), 4*c.counted+50*time.Millisecond; instrumented() { // a margin for slow machines
 					best = 0

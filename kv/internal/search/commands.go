@@ -29,7 +29,7 @@ const (
 	createSyntax = "index [ON:(HASH|JSON)] [PREFIX:(#count prefix...)] [FILTER:filter] [LANGUAGE:language] [LANGUAGE_FIELD:field] [SCORE:%score] " +
 		"[SCORE_FIELD:field] [PAYLOAD_FIELD:field] [STOPWORDS:(#count [word...])] [SKIPINITIALSCAN] SCHEMA:(field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
 	alterSyntax = "index SCHEMA ADD (field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
-	querySyntax = " [VERBATIM] [SCORER:scorer] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
+	querySyntax = " [VERBATIM] [SCORER:scorer] [PAYLOAD:payload] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
 )
 
 // Commands are the commands of search. Those with IF in their names are the forms that Redis sends to its replicas, and succeed
@@ -45,6 +45,11 @@ var Commands = command.Group("search", complete([]command.Entry{
 			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES] " +
 			"[WITHCURSOR:([COUNT:#count] [MAXIDLE:#time])]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
+	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.OneValue, Syntax: "(READ|DEL) index #cursor [COUNT:#count]",
+		Summary: "Report that a cursor is exhausted"},
+	{Name: "ft.explain", Arity: -3, Flags: reads, Run: explain, Reply: command.ManyValues, Syntax: "index query" + querySyntax, Summary: "Show the tree of a query"},
+	{Name: "ft.explaincli", Arity: -3, Flags: reads, Run: explainInLines, Reply: command.ManyValues, Syntax: "index query" + querySyntax,
+		Summary: "Show the tree of a query as a list of lines"},
 	{Name: "ft.info", Arity: 2, Flags: reads, Run: info, Reply: command.OneValue, Shape: command.InlineFlags, Syntax: "index", Summary: "Describe an index"},
 	{Name: "ft._list", Arity: 1, Flags: reads, Run: list, Reply: command.OneValue, Summary: "List the indexes of the selected database"},
 	{Name: "ft.tagvals", Arity: 3, Flags: reads | command.InDangerous, Run: tagValues, Reply: command.ManyValues, Syntax: "index attribute",

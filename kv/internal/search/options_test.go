@@ -97,3 +97,27 @@ func TestTheFirstReplyExhaustsACursor(t *testing.T) {
 		"FT.AGGREGATE i @tags:{c} WITHCURSOR", "[[0] 0]",
 		`EVAL "return redis.call('FT.AGGREGATE', 'i', 'cat', 'LOAD', 1, 'title', 'WITHCURSOR')" 0`, "[[1 [title cats]] 0]")
 }
+
+func TestNoCursorIsOpen(t *testing.T) {
+	library(t).expect("FT.CURSOR READ i 0 COUNT 5", "Cursor not found...", "FT.CURSOR DEL i 0", "Cursor does not exist...", "FT.CURSOR NEXT i 0", "ERR FT.CURSOR takes...")
+}
+
+func TestHammingComparesPayloads(t *testing.T) {
+	newMachine(t).expect("FT.CREATE i PAYLOAD_FIELD p SCHEMA t TEXT", "OK",
+		"HSET none t x", "1", "HSET short p a", "1", "HSET far p bc", "1", "HSET same p aa", "1",
+		"FT.SEARCH i * NOCONTENT WITHSCORES SCORER HAMMING PAYLOAD aa", "[4 same 1 far 0.25 none 0 short 0]",
+		"FT.SEARCH i * NOCONTENT SCORER HAMMING PAYLOAD aa LIMIT 0 1", "[4 same]",
+		"FT.SEARCH i x NOCONTENT WITHSCORES SCORER HAMMING", "[1 none 0]")
+}
+
+func TestExplain(t *testing.T) {
+	library(t).expect("FT.ALTER i SCHEMA ADD v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2", "OK",
+		`FT.EXPLAIN i "the @title:Dogs"`, "@title:UNION {\n  @title:dogs\n  @title:+dog(expanded)\n}\n",
+		`FT.EXPLAIN i "-x y" VERBATIM`, "NOT{\n  INTERSECT {\n    x\n    y\n  }\n}\n",
+		`FT.EXPLAIN i "-x y" VERBATIM DIALECT 2`, "INTERSECT {\n  NOT{\n    x\n  }\n  y\n}\n",
+		`FT.EXPLAIN i '"x y"=>{$weight:2}'`, "EXACT {\n  x\n  y\n} => { $weight: 2; }\n",
+		`FT.EXPLAIN i "@tags:{x|ne*} | @year:[(1 inf]"`, "UNION {\n  TAG:@tags {\n    x\n    PREFIX{ne*}\n  }\n  NUMERIC {1.000000 < @year <= inf}\n}\n",
+		`FT.EXPLAIN i "*=>[KNN 3 @v $p]" PARAMS 2 p x DIALECT 2`, "VECTOR {\n  <WILDCARD>\n} => {K=3 nearest vectors in @v, yields distance as `__v_score`}\n",
+		`FT.EXPLAINCLI i "~@at:[1 2 3 km]"`, "[OPTIONAL{   GEO at:{1.000000,2.000000 --> 3000.000000 m} } ]",
+		"FT.EXPLAIN i the", "<empty>\n", "FT.EXPLAIN i @nope:x DIALECT 2", "ERR Unknown field...", "FT.EXPLAIN j x", "Unknown index name")
+}

@@ -150,12 +150,14 @@ func (o *options) read(option string, w *schema.Words) {
 		if req.Scorer, known = index.Scorers[name]; !known {
 			w.Lacks("the SCORER " + name)
 		}
+	case "PAYLOAD":
+		req.Payload = w.Bytes()
 	case "BM25STD_TANH_FACTOR":
 		req.TanhFactor = float64(w.Int(1, 10000))
 	case "TIMEOUT": // lets Redis return a part of the result, and the whole one is always allowed
 		w.Count()
 	case "WITHCOUNT", "WITHOUTCOUNT": // the same for the total
-	case "HIGHLIGHT", "SUMMARIZE", "EXPANDER", "EXPLAINSCORE", "PAYLOAD", "WITHCURSOR", "FORMAT":
+	case "HIGHLIGHT", "SUMMARIZE", "EXPANDER", "EXPLAINSCORE", "WITHCURSOR", "FORMAT":
 		w.Lacks(option)
 	default:
 		w.Unknown()

@@ -88,6 +88,13 @@ func (o *searchOptions) readFilter(option string, w *schema.Words) {
 	}
 }
 
+// addFilters joins FILTER and GEOFILTER with the parsed query.
+func (o *searchOptions) addFilters() {
+	if q := o.request.Query; o.filters != nil {
+		q.Filter = query.New(query.And, append(o.filters, q.Filter)...)
+	}
+}
+
 // search implements FT.SEARCH index query ...
 func search(c *command.Call) {
 	if !begin(c) || !payForArguments(c) {
@@ -101,9 +108,7 @@ func search(c *command.Call) {
 	if r == nil || !o.parseQuery(c) {
 		return
 	}
-	if q := o.request.Query; o.filters != nil {
-		q.Filter = query.New(query.And, append(o.filters, q.Filter)...)
-	}
+	o.addFilters()
 	found, err := r.index.Search(o.request, r.source, c.Budget)
 	if failed(c, err) || !c.Going() {
 		return
@@ -298,6 +303,20 @@ func aggregation(c *command.Call) {
 			appendValue(c, p.Value)
 		}
 		endRow(c)
+	}
+}
+
+// useCursor implements FT.CURSOR READ and DEL, with the errors by which clients know an exhausted cursor.
+func useCursor(c *command.Call) {
+	const reason = ": the reply of FT.AGGREGATE has had all rows"
+	switch {
+	case !begin(c):
+	case command.Is(c.Args[1], "READ"):
+		c.Fail("Cursor not found" + reason)
+	case command.Is(c.Args[1], "DEL"):
+		c.Fail("Cursor does not exist" + reason)
+	default:
+		c.Fail("ERR FT.CURSOR takes READ or DEL")
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"diskv/internal/lua/portable"
+	"diskv/kv/internal/search/schema"
 )
 
 // Scorer is a way to rate the matches. Its products stand in conversions wherever the compiler could fuse them with a sum.
@@ -19,12 +20,13 @@ const (
 	TFIDFDocNorm
 	DisMax
 	DocScore
+	Hamming
 )
 
 // Scorers has the scorers by their names in SCORER.
 var Scorers = map[string]Scorer{
 	"BM25STD": BM25, "BM25STD.NORM": BM25Norm, "BM25STD.TANH": BM25Tanh, "BM25": OldBM25,
-	"TFIDF": TFIDF, "TFIDF.DOCNORM": TFIDFDocNorm, "DISMAX": DisMax, "DOCSCORE": DocScore,
+	"TFIDF": TFIDF, "TFIDF.DOCNORM": TFIDFDocNorm, "DISMAX": DisMax, "DOCSCORE": DocScore, "HAMMING": Hamming,
 }
 
 // The parameters of BM25. The scores of Redis show that its k1 has single precision.
@@ -61,7 +63,7 @@ func (s *search) score(hits []hit, rarity float64, weight func(*hit) float64) {
 			h.score = rarity * w / float64(max(r.most, weightUnit))
 		case TFIDFDocNorm:
 			h.score = rarity * w / float64(max(r.length, weightUnit))
-		case DisMax, DocScore:
+		case DisMax, DocScore, Hamming:
 			h.score = f
 		}
 		s.budget.Pass(nextWork)
@@ -86,6 +88,8 @@ func (s *search) weigh(hits []hit) {
 		switch scorer {
 		case DocScore:
 			h.score = own
+		case Hamming:
+			h.score = s.likeness(docs, h.id)
 		case DisMax:
 		default:
 			h.score *= own
@@ -101,4 +105,21 @@ func (s *search) weigh(hits []hit) {
 	for i := 0; i < len(hits) && scorer == BM25Tanh && s.budget.Spend(seekWork); i++ {
 		hits[i].score = portable.Tanh(hits[i].score / s.req.TanhFactor)
 	}
+}
+
+// likeness returns 1/(1+n) if the payloads of a document and of the request differ in n bits, and 0 unless they have one length.
+func (s *search) likeness(docs *records, id uint64) float64 {
+	def, wanted := s.ix.Def, s.req.Payload
+	if def.PayloadField == "" || len(wanted) == 0 || !s.budget.Spend(seekWork+loadWork+len(wanted)) {
+		return 0
+	}
+	values := s.src.Open(docs.get(id).key).AppendValues(nil, len(def.Fields)+schema.PayloadField)
+	if len(values) == 0 || len(values[0].Bytes) != len(wanted) {
+		return 0
+	}
+	differing := 0
+	for i, c := range values[0].Bytes {
+		differing += bits.OnesCount8(c ^ wanted[i])
+	}
+	return 1 / float64(1+differing)
 }

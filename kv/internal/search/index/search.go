@@ -24,8 +24,9 @@ type Request struct {
 
 	Scorer     Scorer
 	TanhFactor float64
-	Scores     bool // the caller needs them
-	ByScore    bool // they decide on the order, unless SortBy does
+	Payload    []byte // for Hamming
+	Scores     bool   // the caller needs them
+	ByScore    bool   // they decide on the order, unless SortBy does
 
 	SortBy     string // a field or a distance
 	Descending bool
@@ -96,7 +97,7 @@ func (ix *Index) Search(req Request, src Source, b *work.Budget) (*Result, error
 	if s.err != nil || b.Overdrawn() {
 		return &s.result, s.err
 	}
-	s.scoring = req.Scores || req.ByScore && req.SortBy == "" && (s.hasWords || ix.Def.ScoreField != "" && req.Scorer == DocScore)
+	s.scoring = req.Scores || req.ByScore && req.SortBy == "" && (s.hasWords || req.Scorer == Hamming || ix.Def.ScoreField != "" && req.Scorer == DocScore)
 	hidden := s.idsOf(src.Hidden)
 	oneList := root.Kind == query.All || root.Kind == query.Tags && len(root.lists) == 1
 	if oneList && !s.scoring && sortKey == nil && nearest == nil && req.Keys == nil && src.Allowed == nil {

@@ -52,6 +52,7 @@ type Node struct {
 	Terms    []Term
 
 	Min, Max float64 // both included
+	Excluded [2]bool // the query has named the number before Min, or that after Max
 	Centre   geo.Point
 	Radius   float64
 	Vector   string // as the client has sent it
@@ -115,7 +116,7 @@ func NewRange(field, low, high string) (*Node, error) {
 		if inward := math.Inf(-i); excluded {
 			x, empty = math.Nextafter(x, inward), empty || x == inward
 		}
-		n.Min, n.Max = n.Max, x
+		n.Min, n.Max, n.Excluded[i] = n.Max, x, excluded
 	}
 	if empty {
 		n.Min, n.Max = 1, 0
