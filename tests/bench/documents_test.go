@@ -45,18 +45,39 @@ func procField(b *testing.B, pid int, file string, at func(fields []string) int)
 	return n
 }
 
+// usedMicros returns the processor time of a member so far.
+func usedMicros(b *testing.B, m *process.Member) float64 {
+	b.Helper()
+	const userTime, tick = 13, 10_000
+	return tick * (procField(b, m.PID(), "stat", func([]string) int { return userTime }) + procField(b, m.PID(), "stat", func([]string) int { return userTime + 1 }))
+}
+
 // queryTime returns the processor time of a member for one search, in µs.
 func queryTime(b *testing.B, m *process.Member, query func(i int) string) float64 {
 	b.Helper()
-	const queries, userTime, tick = 5000, 13, 10_000
-	used := func() float64 {
-		return tick * (procField(b, m.PID(), "stat", func([]string) int { return userTime }) + procField(b, m.PID(), "stat", func([]string) int { return userTime + 1 }))
-	}
-	c, before := dialCache(b, m.Addr), used()
+	const queries = 5000
+	c, before := dialCache(b, m.Addr), usedMicros(b, m)
 	for i := range queries {
 		require.Len(b, c.pipeline([]string{"FT.SEARCH", "i", query(i)})[0].Elems, 21)
 	}
-	return (used() - before) / queries
+	return (usedMicros(b, m) - before) / queries
+}
+
+// A single node edits one number at a time, in a small document and in one of 10 MB.
+func BenchmarkDocumentsEdit(b *testing.B) {
+	const edits = 100_000
+	m := process.StartGroup(b, process.Options{Size: 1, Alone: true}).Members[0]
+	c, item := dialCache(b, m.Addr), catalog()(0)
+	for _, items := range []int{1, 10_000_000 / len(item)} {
+		doc := "[" + strings.Repeat(item+",", items) + "0]"
+		c.pipeline([]string{"JSON.SET", "k", "$", doc})
+		before := usedMicros(b, m)
+		batches(c, 0, edits, func(i int) []string {
+			return []string{"JSON.NUMINCRBY", "k", fmt.Sprintf("$[%d].stock", i*7919%items), "1"}
+		})
+		fmt.Printf("an edit takes %.1f µs in a document of %d bytes\n", (usedMicros(b, m)-before)/edits, len(doc))
+	}
+	b.ReportMetric(0, "ns/op")
 }
 
 // restartTime takes a snapshot, and returns the median of three times from the start of a process to its first reply to a command, in s.

@@ -111,19 +111,26 @@ func (c *contest) startRedis() {
 	}
 }
 
-func (c *contest) startDiskv() {
-	c.diskv = process.StartGroup(c.b, process.Options{Size: 1}).Public[0]
+// startDiskv returns when the member has the vectors. It builds their graph while Redis builds its own.
+func (c *contest) startDiskv() *process.Member {
+	group := process.StartGroup(c.b, process.Options{Size: 1})
+	c.diskv = group.Public[0]
 	conn, begun := dialCache(c.b, c.diskv), time.Now()
 	conn.pipeline(strings.Fields("FT.CREATE v SCHEMA n NUMERIC v VECTOR HNSW 10 TYPE FLOAT32 DIM 768 DISTANCE_METRIC COSINE M 16 EF_CONSTRUCTION 200"))
 	batches(conn, 0, len(c.vectors), func(i int) []string {
 		return []string{"HSET", strconv.Itoa(i), "n", strconv.Itoa(i % 100), "v", string(c.vectors[i])}
 	})
-	written := time.Since(begun)
+	fmt.Printf("diskv has the vectors after %v\n", time.Since(begun).Round(time.Millisecond))
+	return group.Members[0]
+}
+
+func (c *contest) awaitGraph(m *process.Member) {
+	conn := dialCache(c.b, c.diskv)
 	for backlog := int64(1); backlog > 0; time.Sleep(100 * time.Millisecond) {
 		info := conn.pipeline([]string{"FT.INFO", "v"})[0].Elems
 		backlog = info[1+slices.IndexFunc(info, func(v resp.Value) bool { return string(v.Str) == "graph_backlog" })].Int
 	}
-	fmt.Printf("diskv has the vectors after %v, and their graph after %v\n", written.Round(time.Millisecond), time.Since(begun).Round(time.Millisecond))
+	fmt.Printf("diskv has their graph after %.0f s of processor time\n", usedMicros(c.b, m)/1e6)
 }
 
 // nearest returns the names of the true neighbours of each query among some vectors.
@@ -207,8 +214,9 @@ func (c *contest) rate(addr string, commands [][]string, clients int) float64 {
 // A single member and a vector set of Redis answer the same queries for the 10 nearest of 100,000 vectors, in turn.
 func BenchmarkVectors(b *testing.B) {
 	c := &contest{b: b, vectors: embeddings(1, scaled(100_000)), queries: embeddings(2, vectorQueries)}
+	member := c.startDiskv()
 	c.startRedis()
-	c.startDiskv()
+	c.awaitGraph(member)
 	for _, v := range c.vectors {
 		for q, query := range c.queries {
 			c.distances[q] = append(c.distances[q], vector.Cosine.Distance(query, v))
@@ -218,7 +226,8 @@ func BenchmarkVectors(b *testing.B) {
 		c.race(fmt.Sprintf("%d %% pass the filter", percent), percent, func(int) bool { return true })
 	}
 	present := func(i int) bool { return i%3 > 0 }
-	for addr, words := range map[string][]string{c.diskv: {"DEL"}, c.redis: {"VREM", "v"}} {
+	for _, addr := range []string{c.diskv, c.redis} { // diskv repairs its graph meanwhile, and not beside the queries of Redis
+		words := map[string][]string{c.diskv: {"DEL"}, c.redis: {"VREM", "v"}}[addr]
 		batches(dialCache(b, addr), 0, len(c.vectors), func(i int) []string {
 			if present(i) {
 				return nil
