@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"kv/internal", "kv/internal/types/stream", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -45,14 +45,14 @@ var arrows = map[string][]string{
 		"shard", "internal/bitmap", "internal/datatype", "internal/geo", "internal/hll", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/rdb", "internal/release", "internal/resp", "internal/seq", "internal/stream",
 	},
 	"kv/internal/search": {
-		"kv/internal/search", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
+		"kv/internal/search", "internal/indexdef", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard",
 		"internal/acl", "internal/geo", "internal/jsondoc", "internal/jsonpath", "internal/lua/portable", "internal/piece", "internal/release", "internal/resp", "internal/seq", "internal/vector", "internal/wire",
 	},
 	"kv/internal/value": {
 		"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work",
 		"internal/datatype", "internal/rdb", "internal/release", "internal/resp", "internal/seq",
 	},
-	"kv/internal/effect":   {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/backlog", "internal/rdb", "internal/release", "internal/resp"},
+	"kv/internal/effect":   {"internal/indexdef", "kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/backlog", "internal/rdb", "internal/release", "internal/resp"},
 	"internal/datatype":    {"internal/release"},
 	"kv/internal/dated":    {"internal/seq"},
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
@@ -104,11 +104,11 @@ var arrows = map[string][]string{
 	"server/internal/clientlist":  {"internal/resp"},
 	"server/internal/duty":        {"server/internal/settings", "server/internal/stats", "server/monitor", "server/node", "replica", "kv", "internal/release"},
 	"server/internal/allkeys":     {"kv", "shard", "internal/resp"},
-	"server/internal/follow":      {"internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
+	"server/internal/follow":      {"internal/indexdef", "internal/respconn", "server/config", "server/node", "replica", "paxos", "kv", "shard", "internal/certs", "internal/ingest", "internal/rdb", "internal/release", "internal/resp", "internal/switchover", "internal/upstream"},
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
-	"server/internal/replicas":    {"server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
+	"server/internal/replicas":    {"internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},
@@ -126,7 +126,7 @@ var arrows = map[string][]string{
 	"datadir":         {"replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "datadir/internal/legacy", "internal/record", "internal/release", "internal/throttle", "internal/vfs"},
 	"datadir/archive": {"datadir", "replica", "paxos", "shard", "shard/mark", "snapshot", "internal/groupopt", "internal/blob", "internal/release", "internal/wire"},
 	// Tools read directories with the code of those who write them, and run nothing.
-	"datadir/inspect":     {"internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
+	"datadir/inspect":     {"internal/indexdef", "internal/datatype", "internal/ingest", "datadir", "replica", "paxos", "kv", "shard", "shard/master", "wal", "snapshot", "internal/groupopt", "internal/host", "datadir/internal/legacy", "internal/origin", "internal/upstream", "internal/rdb", "internal/release", "internal/vfs", "internal/resp", "internal/stream"},
 	"internal/groupopt":   {"internal/record", "internal/resp", "internal/wire"},
 	"internal/acl":        {"internal/datatype", "internal/resp", "internal/wire"},
 	"internal/origin":     {"internal/piece", "internal/wire"},
@@ -147,7 +147,8 @@ var arrows = map[string][]string{
 	"datadir/internal/legacy": {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
 	"internal/blob":           {"internal/blob", "internal/input", "internal/vfs"},
 	"internal/rdb":            {"internal/release", "internal/datatype", "internal/resp", "internal/stream"},
-	"internal/ingest":         {"internal/datatype", "internal/release", "internal/resp", "internal/rdb", "internal/stream"},
+	"internal/ingest":         {"internal/indexdef", "internal/datatype", "internal/release", "internal/resp", "internal/rdb", "internal/stream"},
+	"internal/indexdef":       {"internal/resp", "internal/wire"},
 	"internal/sizing":         {"internal/release"},
 	"internal/backlog":        {"internal/rdb"},
 	"internal/script":         {"internal/lua", "internal/resp", "internal/verdict"},
