@@ -1,11 +1,13 @@
 package kv
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 
 	"diskv/internal/backlog"
+	"diskv/internal/indexdef"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/script"
@@ -71,13 +73,20 @@ func (s *Store) Feed() *backlog.Backlog { return s.feed.backlog }
 
 // renewFeed implements DISKV.FEED seed, which members send while they have replicas. It turns the
 // feed on with an id that follows from the seed, and adds a PING. It always runs alone, and replies
-// with its slot.
+// with its slot. After [indexdef.RepeatSeed] it also repeats the definitions of indexes.
 func renewFeed(c *command.Call) {
 	if c.Checking() || !c.Spend(len(c.Args[1])) {
 		return
 	}
 	s := storeOf(c)
-	s.feed.renew(c.Args[1], s.replicaOf.move.Phase.Frozen(), s.feedFacts())
+	frozen, repeats := s.replicaOf.move.Phase.Frozen(), c.Has(release.Indexes) && bytes.HasPrefix(c.Args[1], []byte(indexdef.RepeatSeed))
+	if frozen && repeats {
+		c.Fail(errFrozenFeed)
+		return
+	}
+	if s.feed.renew(c.Args[1], frozen, s.feedFacts()); repeats {
+		s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())
+	}
 	c.Number(int(s.space.Slot))
 }
 
@@ -136,6 +145,7 @@ func (f *feed) beginSlot(at feedFacts) {
 // beginCommands prepares the recorder for the commands of the present batch.
 func (f *feed) beginCommands(at feedFacts) {
 	f.recorder.Speak(at.level, rdb.Dialect(at.settings.Dialect))
+	f.recorder.UseModules(replicaModules(at.settings))
 	f.recorder.Begin(at.now, at.wallOffset, min(max(cmp.Or(at.workingMemory, maxUnit), minUnit), maxUnit))
 }
 

@@ -5,17 +5,20 @@ import (
 	"strconv"
 
 	"diskv/internal/backlog"
+	"diskv/internal/indexdef"
 	"diskv/internal/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/types"
 )
 
-// RDB is an image as a file in the format of Redis. It has the keys of the served shards and the
-// libraries. Expired keys that are still in memory are part of it, because the feed may name them.
+// RDB is an image as a file in the format of Redis. It has the keys of the served shards, the
+// libraries and the definitions of indexes. Expired keys that are still in memory are part of it, because the feed may name them.
 type RDB struct {
 	// Position is the end of the feed in the image, or zero if the feed is off.
 	Position backlog.Position
+	// AwaitsIndexes means that the feed must repeat the definitions of indexes for a replica that loads the file.
+	AwaitsIndexes bool
 
 	image   *Image
 	options RDBOptions
@@ -41,7 +44,11 @@ func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
 	if o.Dialect, err = m.dialectFor(o); err != nil {
 		return nil, err
 	}
-	return &RDB{Position: m.feed.end, image: m, options: o}, nil
+	awaits, err := m.awaitedIndexes(o)
+	if err != nil {
+		return nil, err
+	}
+	return &RDB{Position: m.feed.end, AwaitsIndexes: awaits, image: m, options: o}, nil
 }
 
 // Dialect returns the setting rdb-dialect.
@@ -88,6 +95,9 @@ func (f *RDB) write(w *rdb.FileWriter, going func() bool, drains bool) {
 	}
 	if f.options.WithoutKeys {
 		return
+	}
+	for _, d := range m.Indexes() {
+		w.Aux(indexdef.AuxField, string(d.Encode()))
 	}
 	offline := command.Offline(m.wallOffset, func(int) bool { return going() })
 	key := func(it keyspace.Item) bool {

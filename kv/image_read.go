@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/record"
 	"diskv/internal/seq"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/shard"
 )
@@ -35,6 +37,8 @@ type ImageRecord struct {
 	Sessions []ImageSession
 	// Programs are the sources of scripts and libraries. They alias the record.
 	Programs [][]byte
+	// Index is set for the record of a search index.
+	Index *indexdef.Definition
 }
 
 // ImageItem is a key with its value. Key and Value alias the record.
@@ -115,6 +119,8 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 			}
 			rec.Programs = append(rec.Programs, source)
 		}
+	case image.Index:
+		rec.Index = search.ReadDefinition(in, count)
 	case image.Database:
 		rec.DB = in.Uint8()
 		_ = in.Uint64() // last swap

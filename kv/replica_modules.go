@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/datatype"
 	"diskv/internal/rdb"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -42,10 +43,12 @@ func formatModules(bits int64) string {
 }
 
 // ReplicaModules returns the features of the modules in the setting replica-modules.
-func (s *Store) ReplicaModules() (all rdb.Features) {
+func (s *Store) ReplicaModules() rdb.Features { return replicaModules(&s.setup.settings) }
+
+func replicaModules(s *command.Settings) (all rdb.Features) {
 	for i, m := range datatype.Modules {
-		if s.setup.settings.ReplicaModules&(1<<i) != 0 {
-			all |= rdb.FeatureOfType(m.Type)
+		if s.ReplicaModules&(1<<i) != 0 {
+			all |= rdb.FeatureOfModule(m)
 		}
 	}
 	return all
@@ -53,6 +56,9 @@ func (s *Store) ReplicaModules() (all rdb.Features) {
 
 // firstOfModules returns the first key whose type has one of some features.
 func (m *Image) firstOfModules(features rdb.Features) (by string, feature rdb.Features) {
+	if features&(rdb.Documents|rdb.Filters) == 0 {
+		return "", 0
+	}
 	by = m.firstItem(func(it keyspace.Item) bool {
 		feature = rdb.FeatureOfType(uint8(it.Kind())) & features
 		return feature != 0

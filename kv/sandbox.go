@@ -42,6 +42,16 @@ func (b *Sandbox) Do(db int, args [][]byte) error {
 	return nil
 }
 
+// Emptied returns a new sandbox with the same time and the same indexes. Its memory leaves out their definitions.
+func (b *Sandbox) Emptied() *Sandbox {
+	next := NewSandbox(b.store.now())
+	for _, d := range b.store.indexes.Present().Definitions() {
+		_ = next.Do(d.DB, d.Commands()[0]) // this sandbox has accepted it
+	}
+	next.empty = next.store.Memory()
+	return next
+}
+
 // DropShards deletes the keys of a range of shards, in all databases.
 func (b *Sandbox) DropShards(first, last shard.ID) {
 	for number := range b.store.space.DBs {

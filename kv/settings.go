@@ -141,8 +141,11 @@ func changeSettings(c *command.Call) {
 		}
 	}
 	if !c.Checking() {
-		s := storeOf(c)
+		s, fed := storeOf(c), indexFeatures(0, c.Settings)
 		s.replaceSettings(next)
+		if fed != indexFeatures(0, &next) && s.feed.on() && !s.replicaOf.move.Phase.Frozen() {
+			s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())
+		}
 		s.shareEdits(settingEdits(&next, func(g *GroupSetting) bool { // no valid value is the name of a setting
 			return slices.ContainsFunc(c.Args[1:], func(arg []byte) bool { return string(arg) == g.Name })
 		}))

@@ -47,7 +47,7 @@ func (f *Filter) Admit(r *rdb.Record) (admitted bool, notes []Note) {
 	case rdb.RecordFunction:
 		return true, nil
 	case rdb.RecordModuleAux:
-		return false, []Note{{Offset: r.Offset, Text: fmt.Sprintf("the data of module type %s outside of keys is left out", r.Key)}}
+		return false, []Note{moduleNote(r)}
 	}
 	if r.First {
 		f.key, f.omitted, f.length = r.Key, false, 0

@@ -8,6 +8,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/rdb"
 )
 
@@ -28,6 +29,8 @@ type Note struct {
 	Text   string
 	// Omitted means that the whole key is missing. Otherwise only a detail is.
 	Omitted bool
+	// UnreadIndexes means that the file has search indexes, which only its server can describe.
+	UnreadIndexes bool
 }
 
 func (n Note) String() string {
@@ -77,7 +80,7 @@ func (c *Converter) Add(r *rdb.Record) error {
 		if err := c.to.Note(n); err != nil {
 			return err
 		}
-		if n.Omitted && !r.First {
+		if n.Omitted && !r.First && !n.UnreadIndexes {
 			return send([]byte("DEL"), r.Key)
 		}
 	}
@@ -86,6 +89,8 @@ func (c *Converter) Add(r *rdb.Record) error {
 		return nil
 	case r.Type == rdb.RecordAux && bytes.Equal(r.Key, []byte("lua")): // Redis 4 to 6
 		return send([]byte("SCRIPT"), []byte("LOAD"), r.Text)
+	case r.Type == rdb.RecordAux && string(r.Key) == indexdef.AuxField:
+		return c.addIndex(r)
 	case r.Type == rdb.RecordAux:
 		return c.to.Aux(r.Key, r.Text)
 	case r.Type == rdb.RecordFunction:

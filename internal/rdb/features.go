@@ -22,11 +22,13 @@ const (
 	Documents
 	Filters
 	DocumentMerges
+	Indexes
+	RedisIndexes
 
 	// AllFeatures are those that depend on the release of a server.
 	AllFeatures = Documents - 1
 	// OfModules are the others. No dialect has or lacks them, and a replica without them gets a refusal.
-	OfModules = Documents | Filters | DocumentMerges
+	OfModules = Documents | Filters | DocumentMerges | Indexes | RedisIndexes
 	// Essential are the features without which a replica would have other keys or functions. A server that lacks
 	// one gets a refusal while the data has it. The other features are details, and such a server gets the data without them.
 	Essential = Libraries | ClockLibraries | ValkeyLibraries | FieldDates
@@ -44,24 +46,40 @@ var featureTexts = map[Features]string{
 	Documents:       "JSON documents (module ReJSON)",
 	Filters:         "Bloom filters (module bf of Redis)",
 	DocumentMerges:  "the commands JSON.MERGE and JSON.NUMPOWBY",
+	Indexes:         "search indexes (module search)",
+	RedisIndexes:    "the search commands of Redis (those of Valkey need its rdb-dialect)",
 }
 
 // FeatureOfType returns the feature of a module's type, and 0 for Redis' own types.
 func FeatureOfType(number uint8) Features { return typeFeatures[number%datatype.Limit] }
 
+// FeatureOfModule returns the feature of a module's keys or indexes.
+func FeatureOfModule(m datatype.Module) Features {
+	if m.Group == "search" {
+		return Indexes
+	}
+	return FeatureOfType(m.Type)
+}
+
 var typeFeatures = [datatype.Limit]Features{datatype.JSON: Documents, datatype.Bloom: Filters}
 
 // Absent returns the features of modules that a server of the dialect lacks, although it has some modules.
-// Valkey has modules with the same commands, but other filters and no merges.
+// Valkey has modules with the same commands, but other filters, no merges, and fewer commands for indexes.
 func (d Dialect) Absent(modules Features) Features {
-	if d == Valkey8 || d == Valkey9 {
-		return OfModules &^ (modules & Documents)
+	if d.IsValkey() {
+		return OfModules &^ (modules & (Documents | Indexes))
+	}
+	if modules&Indexes != 0 {
+		modules |= RedisIndexes
 	}
 	if modules&Documents != 0 {
 		modules |= DocumentMerges
 	}
 	return OfModules &^ modules
 }
+
+// IsValkey reports whether the dialect is one of Valkey.
+func (d Dialect) IsValkey() bool { return d == Valkey8 || d == Valkey9 }
 
 // String describes the first feature of the set, as a plural.
 func (f Features) String() string { return featureTexts[f&-f] }

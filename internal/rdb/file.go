@@ -43,6 +43,7 @@ type Record struct {
 	Lost        []string // in the last part: details that diskv cannot hold
 	Estimated   bool     // in the last part: the encoding has no counters of the stream
 	Foreign     ForeignError
+	HasStrings  bool // the data of a RecordModuleAux is more than numbers
 }
 
 // FileError is a fault of a file, or of the stream that carries it.
@@ -168,7 +169,7 @@ func (f *fileReader) next() bool {
 		case op == opModuleAux:
 			name, _ := f.moduleID()
 			r.Type, r.Key = RecordModuleAux, []byte(name)
-			f.skipModuleData()
+			r.HasStrings = f.skipModuleData()
 			return f.deliver()
 		case !f.skipHint(op):
 			encoding := f.encoding(op)

@@ -22,12 +22,14 @@ func (r *reader) skipModuleValue(name string, encoding Kind) {
 	r.skipModuleData()
 }
 
-func (r *reader) skipModuleData() {
+func (r *reader) skipModuleData() (hasStrings bool) {
 	r.moduleItems(func(item ModuleItem) {
 		if item.Tag == ModuleText {
+			hasStrings = true
 			r.skipString()
 		}
 	})
+	return hasStrings
 }
 
 // skipString keeps nothing of a string in memory.

@@ -17,6 +17,9 @@ var ErrStream = errors.New("the source has sent")
 // Stream divides the commands of a source into units. Unlike a reader for clients it counts every
 // byte, because the offset depends on that.
 type Stream struct {
+	// Translate replaces each command before the stream looks at it. It may be nil.
+	Translate func(args [][]byte) [][]byte
+
 	in    *bufio.Reader
 	limit int // on the length of a unit in bytes
 
@@ -42,6 +45,9 @@ func (s *Stream) Next() (u *Unit, asks bool, err error) {
 	s.length, s.words, s.arena, s.unit.Commands = 0, s.words[:0], s.arena[:0], s.unit.Commands[:0]
 	for open := false; ; {
 		args, err := s.command()
+		if err == nil && s.Translate != nil {
+			args = s.Translate(args)
+		}
 		switch {
 		case err != nil:
 			return nil, false, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/internal/backlog"
+	"diskv/internal/indexdef"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
@@ -93,7 +94,7 @@ func readTo(c *backlog.Cursor, end int64) (b []byte) {
 func (s *subscriber) execute(feed []byte) {
 	for r := resp.NewCommandReader(bytes.NewReader(feed), resp.Options{}); ; {
 		args, err := r.ReadCommand()
-		switch {
+		switch args = indexdef.FromStream(args); {
 		case errors.Is(err, io.EOF):
 			return
 		case err != nil:
@@ -129,10 +130,13 @@ func rdbOf(s *kv.Store) *bufio.Reader {
 	return bufio.NewReader(&file)
 }
 
-// valuesOf describes the keys of a store. It leaves out dates, which move with the leader's clock.
+// valuesOf describes the keys and the indexes of a store. It leaves out dates, which move with the leader's clock.
 func valuesOf(s *kv.Store) map[string]string {
 	values := map[string]string{}
 	must(0, rdb.ReadFile(rdbOf(s), func(r *rdb.Record) error {
+		if r.Type == rdb.RecordAux && string(r.Key) == indexdef.AuxField {
+			values[indexdef.AuxField] += string(r.Text)
+		}
 		if r.Type != rdb.RecordValue {
 			return nil
 		}

@@ -36,7 +36,8 @@ type unit struct {
 type terms struct {
 	now, wallOffset int64 // ms
 	level           release.Level
-	dialect         rdb.Dialect // of the replicas
+	dialect         rdb.Dialect  // of the replicas
+	modules         rdb.Features // of the replicas
 }
 
 // reset empties the unit, and keeps a small buffer.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/acl"
+	"diskv/internal/indexdef"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -169,6 +170,7 @@ func create(c *command.Call) {
 		s := changeSet(c)
 		at, _ := s.list.search(e.db, e.name)
 		s.list = slices.Insert(s.list, at, e)
+		s.record(e, indexdef.Create, e.name, c.Args[2:]...)
 		firstScan(c, s, at)
 	}
 }
@@ -212,6 +214,7 @@ func alter(c *command.Call) {
 	if !failed(c, err) {
 		s := changeSet(c)
 		e.aliases, e.owned, s.list[at] = old.aliases, true, e
+		s.record(e, indexdef.Alter, e.name, c.Args[2:]...)
 		firstScan(c, s, at)
 	}
 }
@@ -265,6 +268,7 @@ func drop(c *command.Call, withKeys bool) {
 		return
 	}
 	s := changeSet(c)
+	s.record(all[at], indexdef.Drop, all[at].name)
 	s.list = slices.Delete(s.list, at, at+1)
 	crossed := c.Crossed
 	c.Crossed = true
@@ -304,6 +308,7 @@ func setAlias(c *command.Call, moves bool) {
 		}
 		e := s.own(at)
 		e.aliases = slices.Sorted(slices.Values(append(slices.Clone(e.aliases), alias)))
+		s.record(e, indexdef.SetAlias, alias, c.Args[2])
 		c.OK()
 	}
 }
@@ -320,7 +325,9 @@ func deleteAlias(c *command.Call) {
 	if at := c.Env.(Reader).Indexes().aliased(c.DB.Number, string(c.Args[1])); at < 0 {
 		already(c, errUnknownAlias)
 	} else {
-		changeSet(c).own(at).removeAlias(string(c.Args[1]))
+		s := changeSet(c)
+		s.own(at).removeAlias(string(c.Args[1]))
+		s.record(s.list[at], indexdef.DeleteAlias, string(c.Args[1]))
 		c.OK()
 	}
 }

@@ -8,12 +8,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 )
 
-// The feed has no definitions, but each key that goes with an index.
+// The feed has each key that goes with an index. Only diskv sees the definitions in it.
 func TestAReplicaOfTheFeedHasTheSameKeys(t *testing.T) {
 	m, replica, ran := newMachine(t), newMachine(t), map[string]bool{}
 	m.do("DISKV.FEED seed")
@@ -35,13 +36,14 @@ func TestAReplicaOfTheFeedHasTheSameKeys(t *testing.T) {
 		for end := m.store.Feed().End().Offset; cursor.Offset() < end; {
 			feed = append(feed, cursor.Next(end)...)
 		}
-		require.NotContains(t, strings.ToUpper(string(feed)), "FT.", step.line)
 		commands := resp.NewCommandReader(bytes.NewReader(feed), resp.Options{})
 		args, err := commands.ReadCommand()
 		for ; err == nil; args, err = commands.ReadCommand() {
-			kvtest.RequireReply(t, replica.store.Apply(nil, replica.encode(args)))
+			require.NotContains(t, strings.ToUpper(string(args[0])), "FT.", step.line)
+			kvtest.RequireReply(t, replica.store.Apply(nil, replica.encode(indexdef.FromStream(args))))
 		}
 		require.ErrorIs(t, err, io.EOF)
+		require.Equal(t, m.store.Image().Indexes(), replica.store.Image().Indexes(), step.line)
 		replica.expect("DBSIZE", step.keys, "KEYS *", m.do("KEYS *"), "HGETALL d:1", m.do("HGETALL d:1"))
 	}
 	for _, spec := range kv.Commands().All() {

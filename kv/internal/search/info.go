@@ -136,7 +136,8 @@ func info(c *command.Call) {
 	if def.OwnStops != nil {
 		p = append(p, "stopwords_list", def.OwnStops)
 	}
-	if p = append(p, "total_index_memory_sz_mb", float64(ix.Bytes)/mb); e.builder != nil && mayApproximate(c) {
+	p = append(p, "total_index_memory_sz_mb", float64(ix.Bytes)/mb)
+	if p = append(p, e.exactInfo()...); e.builder != nil && mayApproximate(c) {
 		p = append(p, "graph_backlog", ix.Backlog())
 	}
 	reply := appendInfo(nil, p)

@@ -279,6 +279,7 @@ func unlimited() *work.Budget { return new(work.Of(math.MaxInt / 2)) }
 func (s *Set) Flushing(db uint8) {
 	if in := func(e *entry) bool { return e.db == db }; slices.ContainsFunc(s.list, in) {
 		s.change()
+		s.recordFlush(db)
 		s.list = slices.DeleteFunc(s.list, in)
 	}
 }

@@ -36,6 +36,7 @@ type connection struct {
 	info     info   // of the source before PSYNC; empty if it has refused INFO
 	streamed bool   // the attempt has reached the stream
 	met      string // the siblings that the log has
+	indexes  sourceIndexes
 
 	// The goroutines beside the reader use these.
 	loading atomic.Bool            // a full copy is under way
@@ -60,6 +61,7 @@ func (c *connection) run() (err error) {
 	if err := c.introduce(); err != nil {
 		return err
 	}
+	c.prepareIndexes(ctx)
 	at, full, err := c.psync()
 	if err != nil {
 		return err
@@ -168,6 +170,7 @@ func (c *connection) stream(offset int64) error {
 	}
 	c.socket.beforeRead = flush
 	units := upstream.NewStream(c.socket.in, int(l.steps.MaxValue)+unitSlack)
+	units.Translate = l.translate
 	for {
 		u, asks, err := units.Next()
 		if isFinal(err) {

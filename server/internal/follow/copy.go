@@ -21,6 +21,9 @@ const markBytes = 40
 
 // copy stages the RDB of a full sync, and lets it replace the data.
 func (c *connection) copy(at upstream.Position) error {
+	if c.indexes.expected {
+		_ = c.indexes.settle() // as close to the moment of the copy as possible
+	}
 	file, size, err := c.openTransfer()
 	if err != nil {
 		return err
@@ -59,14 +62,15 @@ func (c *connection) stage(file io.Reader, at upstream.Position) error {
 	s := &stager{connection: c, file: file, keys: c.info.keys()}
 	c.socket.beforeRead = s.flush
 	in := bufio.NewReaderSize(s, stepBytes)
-	err := ingest.Read(in, l.readOptions(), s)
+	indexed := &indexedCopy{Receiver: s, indexes: &c.indexes}
+	err := indexed.read(in, l.readOptions())
 	if err == nil {
 		_, err = io.Copy(io.Discard, in) // up to the end of the transfer
 	}
 	if err == nil {
 		err = s.flush()
 	}
-	if passing := cmp.Or(c.socket.failure, s.failure); passing != nil {
+	if passing := cmp.Or(c.socket.failure, s.failure, indexed.failure); passing != nil {
 		return passing
 	}
 	if err != nil {

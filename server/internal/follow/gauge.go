@@ -20,8 +20,11 @@ const sandboxBytes = 4 << 20
 var creating = []string{"MSET", "SET", "RESTORE", "APPEND", "HSET", "RPUSH", "SADD", "ZADD", "XADD"}
 
 func (g *gauge) add(db int, args [][]byte) {
-	if g.sandbox == nil || g.sandbox.Memory() > sandboxBytes && slices.Contains(creating, string(args[0])) {
-		g.earlier, g.sandbox = g.total(), kv.NewSandbox(1) // every deadline lies ahead
+	if g.sandbox == nil {
+		g.sandbox = kv.NewSandbox(1) // every deadline lies ahead
+	}
+	if g.sandbox.Memory() > sandboxBytes && slices.Contains(creating, string(args[0])) {
+		g.earlier, g.sandbox = g.total(), g.sandbox.Emptied()
 	}
 	if g.sandbox.Do(db, args) != nil { // the group may have wider limits
 		for _, arg := range args {

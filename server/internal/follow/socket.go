@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"diskv/internal/certs"
+	"diskv/internal/indexdef"
 	"diskv/internal/resp"
 	"diskv/internal/respconn"
 	"diskv/internal/upstream"
@@ -185,9 +186,16 @@ func unexpected(line string) error {
 // info is the reply to INFO, by field.
 type info map[string]string
 
+// searchModule is a field of [info] for that module, because the lines of all modules have the same name.
+const searchModule = "module:search"
+
 func (s *socket) info(sections ...string) (info, error) {
 	text, err := s.ask(append([]string{"INFO"}, sections...)...)
-	return resp.InfoFields([]byte(text)), err
+	fields := resp.InfoFields([]byte(text))
+	if indexdef.HasModule(text) {
+		fields[searchModule] = "1"
+	}
+	return fields, err
 }
 
 // offsetOf returns the source's own offset in a stream, or 0 if the reply does not have it.

@@ -46,10 +46,13 @@ func (c *connection) awaitWhole(spool spoolFile, file io.Reader) (content io.Rea
 		return nil, 0, cmp.Or(c.socket.failure, err)
 	}
 	t := &trial{stager: stager{connection: c}}
-	err = ingest.Read(bufio.NewReaderSize(io.NewSectionReader(spool, 0, size), stepBytes), c.link.readOptions(), t)
+	indexed := &indexedCopy{Receiver: t, indexes: &c.indexes}
+	err = indexed.read(bufio.NewReaderSize(io.NewSectionReader(spool, 0, size), stepBytes), c.link.readOptions())
 	switch {
 	case c.link.ctx.Err() != nil:
 		return nil, 0, errOutdated
+	case indexed.failure != nil:
+		return nil, 0, indexed.failure
 	case err != nil:
 		return nil, 0, final{fmt.Errorf("in the full copy, %w", err)}
 	}

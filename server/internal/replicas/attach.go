@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/backlog"
+	"diskv/internal/indexdef"
 	"diskv/internal/rdb"
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -158,6 +159,11 @@ func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 		return "ERR " + refusal
 	}
 	l.forgetRefusal()
+	if l.copy.AwaitsIndexes && !l.wishes.copyOnly {
+		if _, err := l.hub.renew(indexdef.RepeatSeed); err != nil {
+			return later(fmt.Errorf("the group cannot repeat its indexes: %w", err))
+		}
+	}
 	shown := time.Now()
 	l.copyBytes, err = l.copy.Size(func() error {
 		if err := context.Cause(l.ended); err != nil || time.Since(shown) < time.Second {

@@ -108,7 +108,7 @@ func (h *Hub) Run(closed <-chan struct{}) {
 			feeds = feeds || !l.wishes.copyOnly
 		}
 		if feeds {
-			_, _ = h.renew() // without a leader the replicas hear nothing, and time out as they should
+			_, _ = h.renew("") // without a leader the replicas hear nothing, and time out as they should
 		}
 	}
 }
@@ -119,9 +119,9 @@ type outcome chan replica.Reply
 // Finish implements [node.Request].
 func (o outcome) Finish(reply replica.Reply) { o <- reply }
 
-// renew logs DISKV.FEED, and returns its slot.
-func (h *Hub) renew() (paxos.Slot, error) {
-	p, _ := kv.Prepare([][]byte{[]byte("DISKV.FEED"), []byte(rand.Text())}) // always valid
+// renew logs DISKV.FEED with a seed that has a prefix, and returns its slot.
+func (h *Hub) renew(prefix string) (paxos.Slot, error) {
+	p, _ := kv.Prepare([][]byte{[]byte("DISKV.FEED"), []byte(prefix + rand.Text())}) // always valid
 	p.Command.User = kv.Member
 	done := make(outcome, 1)
 	h.node.Post(func(r *replica.Replica) { r.Submit(done, p.Command.Append(nil)) })
@@ -142,7 +142,7 @@ func (h *Hub) renew() (paxos.Slot, error) {
 // renewAndApply returns when the feed is on at this member, and has all bytes that any member had
 // before the call.
 func (h *Hub) renewAndApply() error {
-	slot, err := h.renew()
+	slot, err := h.renew("")
 	if err != nil {
 		return fmt.Errorf("the group cannot start its feed: %w", err)
 	}

@@ -321,7 +321,11 @@ func (d *Definition) Extend(fields [][]byte) (*Definition, error) {
 	if _, err := Parse(append([][]byte{[]byte("MAXTEXTFIELDS"), []byte("SCHEMA")}, fields...)); err != nil {
 		return nil, err
 	}
-	var words [][]byte
+	return Parse(append(d.ScanningWords(), fields...))
+}
+
+// ScanningWords returns the words without SKIPINITIALSCAN.
+func (d *Definition) ScanningWords() (words [][]byte) {
 	w, scratch := NewWords(d.Words), new(Definition)
 	for w.Peek() != "SCHEMA" {
 		before, skipped := w.rest, w.Peek() == "SKIPINITIALSCAN"
@@ -329,5 +333,5 @@ func (d *Definition) Extend(fields [][]byte) (*Definition, error) {
 			words = append(words, before[:len(before)-len(w.rest)]...)
 		}
 	}
-	return Parse(slices.Concat(words, w.rest, fields))
+	return append(words, w.rest...)
 }
