@@ -69,7 +69,7 @@ snapshot in DIR or in --snapshot.`,
 	f.BoolVar(&r.resp, "resp", false, "write commands instead of a snapshot")
 	f.StringArrayVar(&r.keys, "key", nil, "with --resp: only this `key` (repeatable)")
 	f.StringArrayVar(&r.prefixes, "prefix", nil, "with --resp: only keys with this `prefix` (repeatable)")
-	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys and libraries that exist in the target")
+	f.BoolVar(&r.missing, "nx", false, "with --resp: keep the keys, libraries and indexes that exist in the target")
 	f.BoolVar(&r.rdb, "rdb", false, "write an RDB file of Redis instead of a snapshot")
 	f.StringVar(&r.dialect, "dialect", rdb.AnyDialect.String(), "with --rdb: `name` of the oldest server that must load it: "+strings.Join(rdb.DialectNames[1:], ", "))
 	f.BoolVar(&r.newGroup, "new-group", false, "write the genesis of a new group, for diskvlog recover --install")
@@ -207,16 +207,25 @@ func (a *app) printReplay(dir string, d *replayed) {
 			a.Printf("skipped: %s\n", key)
 		}
 		a.Printf("%s: %s%s%s; %s are not included\n", name, cli.Count(d.Written.Keys, "key"), d.Written.ExpiredNote(),
-			librariesNote(d.Written.Libraries), strings.Join(append([]string{"sessions"}, d.Written.Omitted...), ", "))
+			librariesNote(d.Written.Libraries)+indexesNote(d.Written.Indexes, ""), strings.Join(append([]string{"sessions"}, d.Written.Omitted...), ", "))
 	case "rdb":
 		a.Printf("%s: an RDB file in the dialect %s, %d bytes, with %s%s; %s are not included\n", name, d.RDB.Dialect, d.RDB.Bytes,
-			cli.Count(d.Keys, "key"), librariesNote(d.RDB.Libraries), strings.Join(append([]string{"sessions"}, d.RDB.Omitted...), ", "))
+			cli.Count(d.Keys, "key"), librariesNote(d.RDB.Libraries)+indexesNote(d.RDB.Indexes, " that only diskv reads"),
+			strings.Join(append([]string{"sessions"}, d.RDB.Omitted...), ", "))
 	case "genesis":
 		a.Printf("%s: the genesis of cluster %s, %d bytes. On every member, with diskvd stopped:\n\n  diskvlog recover --install %s --dir DIR --index I\n",
 			name, d.Snapshot.Cluster, d.Snapshot.Bytes, name)
 	default:
 		a.Printf("%s: a snapshot, %d bytes, digest %s\n", name, d.Snapshot.Bytes, d.Snapshot.Digest)
 	}
+}
+
+// indexesNote is like librariesNote.
+func indexesNote(n int, remark string) string {
+	if n == 0 {
+		return ""
+	}
+	return " and " + cli.Count(n, "index definition") + remark
 }
 
 // librariesNote describes the number of written libraries, for a message about the written keys.

@@ -55,6 +55,8 @@ func (r *Record) words(p *palette) []string {
 		return r.Item.words()
 	case r.Source != nil:
 		return []string{r.Source.String()}
+	case r.Definition != nil:
+		return []string{r.Definition.line()}
 	case r.Image != "":
 		out = append(out, r.Image)
 		if r.Count > 1 {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/ingest"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -47,6 +48,28 @@ func (b *rebuilder) libraries(sources []string) int {
 		b.command(pattern, source)
 	}
 	return len(sources)
+}
+
+// indexes writes the definitions of indexes, and returns their number. It begins and ends in database 0.
+func (b *rebuilder) indexes(all []indexdef.Definition) int {
+	for _, d := range all {
+		if d.DB != 0 {
+			b.command("SELECT ?", d.DB)
+		}
+		setAlias := "FT._ALIASADDIFNX"
+		if !b.missing {
+			setAlias = indexdef.SetAlias
+			b.send(indexdef.Command(indexdef.Drop, d.Name))
+		}
+		b.send(d.Commands()[0])
+		for _, alias := range d.Aliases {
+			b.send(indexdef.Command(setAlias, alias, d.Name))
+		}
+		if d.DB != 0 {
+			b.command("SELECT 0")
+		}
+	}
+	return len(all)
 }
 
 // string writes a string. The expiry is a date in ms, or 0.

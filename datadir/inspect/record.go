@@ -57,6 +57,8 @@ type Record struct {
 	Snapshot *Snapshot   `json:"snapshot,omitempty"`
 	Item     *Item       `json:"item,omitempty"`
 	Source   *Text       `json:"source,omitempty"` // of a script or library
+	// Definition is set for the record of a search index.
+	Definition *Definition `json:"definition,omitempty"`
 	// Image is the kind of any other snapshot record, and Count its count.
 	Image string `json:"image,omitempty"`
 	Count uint32 `json:"count,omitempty"`

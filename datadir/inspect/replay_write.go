@@ -50,9 +50,9 @@ func (r *Replayed) WriteSnapshot(file string, replace, genesis bool) (Snapshot, 
 // Selection selects the keys to write. The zero Selection selects all of them.
 type Selection struct {
 	// Keys selects exact keys, and Prefixes the keys that begin with a prefix. If both are
-	// empty, all keys and all libraries of functions are selected.
+	// empty, all keys, libraries of functions and indexes are selected.
 	Keys, Prefixes []string
-	// Missing keeps existing keys and libraries of the target.
+	// Missing keeps existing keys, libraries and indexes of the target.
 	Missing bool
 	// Now excludes keys that have expired by then. It is in milliseconds since the Unix
 	// epoch.
@@ -73,6 +73,7 @@ type Written struct {
 	// Inconsistent describes the collections that were skipped for a fault.
 	Inconsistent []string `json:"inconsistent,omitempty"`
 	Libraries    int      `json:"libraries"`
+	Indexes      int      `json:"indexes,omitempty"`
 	// Omitted names the parts of the state that the commands lack. They always lack sessions.
 	Omitted []string `json:"omitted,omitempty"`
 }
@@ -81,7 +82,7 @@ var errNoKeys = errors.New("a shardmaster holds no keys: omit --resp to write a 
 
 // WriteCommands writes the keys that clients could read at the moment. A string becomes one
 // SET, and a collection several commands. A SELECT precedes the keys of each database after 0.
-// The libraries of functions come first, unless s names keys.
+// The libraries of functions and the indexes come first, unless s names keys.
 //
 // Sessions, users, settings and cached scripts are omitted. Keys on their way to another
 // group are excluded, because that group has them.
@@ -97,6 +98,7 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		out.Omitted = omitted(image, &s)
 		if s.all() {
 			out.Libraries = commands.libraries(image.Libraries())
+			out.Indexes = commands.indexes(image.Indexes())
 		}
 	}
 	var reader kv.ImageReader
@@ -145,6 +147,7 @@ type WrittenRDB struct {
 	Bytes     int64  `json:"bytes"`
 	Dialect   string `json:"dialect"`
 	Libraries int    `json:"libraries"`
+	Indexes   int    `json:"indexes,omitempty"` // only diskv reads them
 	// Omitted names the parts of the state that the file lacks. It always lacks sessions.
 	Omitted []string `json:"omitted,omitempty"`
 }
@@ -165,7 +168,7 @@ func (r *Replayed) WriteRDB(w io.Writer, dialect string) (WrittenRDB, error) {
 	if err != nil {
 		return WrittenRDB{}, fmt.Errorf("%w: omit --dialect, or use %v", err, rdb.Valkey9)
 	}
-	out := WrittenRDB{Dialect: file.Dialect().String(), Libraries: len(image.Libraries()), Omitted: omitted(image, &Selection{})}
+	out := WrittenRDB{Dialect: file.Dialect().String(), Libraries: len(image.Libraries()), Indexes: len(image.Indexes()), Omitted: omitted(image, &Selection{})}
 	out.Bytes, err = file.WriteTo(w)
 	return out, err
 }
@@ -174,6 +177,9 @@ func (r *Replayed) WriteRDB(w io.Writer, dialect string) (WrittenRDB, error) {
 func omitted(image *kv.Image, s *Selection) (parts []string) {
 	if !s.all() && len(image.Libraries()) > 0 {
 		parts = append(parts, "libraries of functions (only without --key and --prefix)")
+	}
+	if !s.all() && len(image.Indexes()) > 0 {
+		parts = append(parts, "indexes (only without --key and --prefix)")
 	}
 	if image.Scripts() > 0 {
 		parts = append(parts, "cached scripts")

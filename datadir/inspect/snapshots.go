@@ -156,7 +156,7 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 	if rec.Kind == "keys" || len(rec.Sessions)+len(rec.Programs) > 0 {
 		return nil
 	}
-	out := &Record{Kind: KindImage, Index: n, Bytes: len(b), Image: rec.Kind, Count: rec.Count}
+	out := &Record{Kind: KindImage, Index: n, Bytes: len(b), Image: rec.Kind, Count: rec.Count, Definition: d.definition(rec.Index)}
 	if rec.Kind == "state" {
 		out.Slot, out.Time = rec.Slot, new(time.Unix(0, rec.LogTime+wallOffset).UTC())
 	}
