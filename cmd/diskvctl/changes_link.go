@@ -13,6 +13,7 @@ import (
 
 	"diskv/internal/backlog"
 	"diskv/internal/certs"
+	"diskv/internal/indexdef"
 	"diskv/internal/resp"
 	"diskv/internal/respconn"
 	"diskv/internal/verdict"
@@ -140,12 +141,17 @@ func (l *feedLink) next() (commands []feedCommand, err error) {
 			return nil, errors.New("the feed contains something that is no command")
 		}
 		l.read += int64(len("*\r\n") + len(strconv.Itoa(len(v.Elems))))
-		args := make([]any, len(v.Elems))
+		words := make([][]byte, len(v.Elems))
 		for i, e := range v.Elems {
 			l.read += int64(len("$\r\n\r\n") + len(strconv.Itoa(len(e.Str))) + len(e.Str))
-			args[i] = argumentJSON(e.Str)
+			words[i] = e.Str
 		}
-		switch name := string(v.Elems[0].Str); name {
+		words = indexdef.FromStream(words)
+		args := make([]any, len(words))
+		for i, word := range words {
+			args[i] = argumentJSON(word)
+		}
+		switch name := string(words[0]); name {
 		case "SELECT":
 			l.db, _ = strconv.Atoi(string(v.Elems[len(v.Elems)-1].Str))
 		case "MULTI", "EXEC":

@@ -22,6 +22,7 @@ type compared struct {
 	Keys      int64        `json:"keys"`
 	Databases int          `json:"databases"`
 	Libraries int          `json:"libraries"`
+	Indexes   int          `json:"indexes,omitempty"`
 	Different int64        `json:"different"`
 	Changing  int64        `json:"changing"`
 	Findings  []keyFinding `json:"findings"`
@@ -60,8 +61,8 @@ func (a *app) compare() *cobra.Command {
 	var o compare.Options
 	cmd := &cobra.Command{
 		Use: "compare A B", Short: "Compare the data of two servers key by key", Args: cli.Arguments(2, 2),
-		Long: `Compare all keys and functions of two servers. Each may be diskv, Redis or Valkey, alone or as
-a cluster. Nothing is changed. A key that differs is checked again, so both may be in use.
+		Long: `Compare all keys, functions and indexes of two servers. Each may be diskv, Redis or Valkey, alone
+or as a cluster. Nothing is changed. A key that differs is checked again, so both may be in use.
 
 A and B are addresses as in --addr, for which the flags for login and TLS hold, or URLs:
 
@@ -133,7 +134,7 @@ func (a *app) compareServers(ctx context.Context, args []string, o compare.Optio
 }
 
 func (a *app) printComparison(r *compare.Report) error {
-	out := compared{r.Keys, r.Databases, r.Libraries, r.Different, r.Changing, []keyFinding{}}
+	out := compared{r.Keys, r.Databases, r.Libraries, r.Indexes, r.Different, r.Changing, []keyFinding{}}
 	for _, f := range r.Findings {
 		finding := findingOf(f.DB, f.Key, f.Text)
 		finding.Library, finding.Changing = f.Library, f.Changing
@@ -150,7 +151,7 @@ func (a *app) printComparison(r *compare.Report) error {
 	}
 	err := a.Result(out, func() {
 		a.printKeyFindings(out.Findings, r.Different+r.Changing)
-		a.Printf("%s: compared %s in %s, and %s\n", verdict, cli.Count(int(r.Keys), "key"), cli.Count(r.Databases, "database"), libraries(r.Libraries))
+		a.Printf("%s: compared %s in %s, and %s\n", verdict, cli.Count(int(r.Keys), "key"), cli.Count(r.Databases, "database"), libraries(r.Libraries)+andIndexes(r.Indexes))
 	})
 	if err == nil && status != cli.ExitOK {
 		err = cli.ExitError{Status: status}
@@ -166,6 +167,17 @@ func (a *app) printKeyFindings(first []keyFinding, total int64) {
 	if more := total - int64(len(first)); more > 0 {
 		a.Printf("... and %d more (--list)\n", more)
 	}
+}
+
+// andIndexes ends a list with the number of indexes, if there are any.
+func andIndexes(n int) string {
+	switch n {
+	case 0:
+		return ""
+	case 1:
+		return ", with 1 index"
+	}
+	return fmt.Sprintf(", with %d indexes", n)
 }
 
 func libraries(n int) string {

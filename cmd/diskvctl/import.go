@@ -49,7 +49,7 @@ func (a *app) importCommand() *cobra.Command {
 	r := &importRun{app: a}
 	cmd := &cobra.Command{
 		Use: "import SOURCE", Short: "Copy the data of a Redis or Valkey into the cluster", Args: cli.Arguments(1, 1),
-		Long: `Copy all keys and functions of a Redis or Valkey into the cluster. SOURCE is one of these:
+		Long: `Copy all keys, functions and indexes of a Redis or Valkey into the cluster. SOURCE is one of these:
 
   dump.rdb           an RDB file, also gzipped; - reads standard input
   appendonlydir      an append-only directory, or a single append-only file
@@ -67,7 +67,7 @@ is named, and the exit status is then 7.`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&r.Check, "check", false, "change nothing; report the needed memory and the keys that would be left out")
-	f.BoolVar(&r.Replace, "replace", false, "overwrite keys and libraries that the cluster has already")
+	f.BoolVar(&r.Replace, "replace", false, "overwrite keys, libraries and indexes that the cluster has already")
 	f.IntVar(&r.listed, "list", 100, "most conflicts with existing keys to print; all are counted")
 	return cmd
 }
@@ -214,7 +214,7 @@ func (r *importRun) print() error {
 }
 
 func (o *imported) summary() string {
-	parts := []string{fmt.Sprintf("imported %s and %s", cli.Count(int(o.Imported), "key"), libraries(int(o.Libraries)))}
+	parts := []string{fmt.Sprintf("imported %s and %s", cli.Count(int(o.Imported), "key"), libraries(int(o.Libraries))+andIndexes(int(o.Indexes)))}
 	if o.Check {
 		parts[0] = "would import" + strings.TrimPrefix(parts[0], "imported")
 	}

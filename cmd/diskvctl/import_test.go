@@ -200,6 +200,9 @@ func TestImportIntoShards(t *testing.T) {
 	require.Equal(t, outcome{exitDifferent, consumersNote + `left out: db 1 key "other": the target has only database 0` + "\n" +
 		"imported 112 keys and 1 library; 1 key expired; 2 hash fields expired; 1 item left out\n", ""}, got)
 	require.EqualValues(t, sampleKeys, parse[imported](t, outcome{stdout: at(t, two.Addrs...)("import", file, "--json").stdout}).Present)
+	got = at(t, one.Addrs...)("import", appendOnly(t, "FT.CREATE i SCHEMA t TAG"))
+	require.Equal(t, exitDifferent, got.status)
+	require.Contains(t, got.stdout, `left out: index "i" in database 0: a sharded cluster has no search`)
 }
 
 func TestImportNamesWhatItCannotTake(t *testing.T) {

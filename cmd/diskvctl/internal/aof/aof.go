@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 
+	"diskv/internal/indexdef"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
@@ -153,7 +154,7 @@ func (h *history) walk(f *File, record func(*rdb.Record) error, command func(db 
 				return whole, fmt.Errorf("%s: %w", f.Name, damage(whole, "SELECT has no database"))
 			}
 		default:
-			if err := command(db, args); err != nil {
+			if err := command(db, indexdef.FromStream(args)); err != nil {
 				return whole, err
 			}
 		}

@@ -65,6 +65,9 @@ func classify(args [][]byte) (reach, [][]byte) {
 	if spec.Name == "sort" && slices.ContainsFunc(args[2:], func(arg []byte) bool { return bytes.ContainsRune(arg, '*') }) {
 		return anyKeys, nil
 	}
+	if spec.Name == "ft._dropifx" || spec.Name == "ft._dropindexifx" && len(args) > 2 { // the keys may go with the index
+		return anyKeys, nil
+	}
 	return reaches[named.Name], spec.Keys(args)
 }
 

@@ -22,10 +22,10 @@ type Options struct {
 	Progress func(done, total int64)
 }
 
-// Finding is a key or a library that is not equal.
+// Finding is a key, a library or an index that is not equal.
 type Finding struct {
 	DB      int
-	Key     []byte // nil for a library
+	Key     []byte // nil for a library, and for an index, which the text names
 	Library string
 	Text    string
 	// Changing means that the key has changed between the checks, so the servers may only lag.
@@ -37,6 +37,7 @@ type Report struct {
 	Keys      int64 // of A, and those that only B has
 	Databases int
 	Libraries int
+	Indexes   int
 
 	Different, Changing int64
 	Findings            []Finding // the first ones
@@ -61,7 +62,7 @@ type suspect struct {
 	changing bool
 }
 
-// Servers compares all keys and libraries in both directions.
+// Servers compares all keys, libraries and indexes in both directions.
 func Servers(ctx context.Context, a, b *remote.Server, o Options) (Report, error) {
 	c := &comparison{Options: o, ctx: ctx, a: a, b: b, suspects: map[string]*suspect{}}
 	databases := map[int]bool{}
@@ -81,6 +82,9 @@ func Servers(ctx context.Context, a, b *remote.Server, o Options) (Report, error
 		}
 	}
 	err := c.libraries()
+	if err == nil {
+		err = c.indexes()
+	}
 	return c.Report, err
 }
 

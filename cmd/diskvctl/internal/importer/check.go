@@ -27,7 +27,7 @@ func (g *gauge) add(db int, args [][]byte, independent bool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if used := g.sandbox.Memory(); independent && used > gaugeBytes {
-		g.sandbox, g.earlier = kv.NewSandbox(time.Now().UnixMilli()), g.earlier+used
+		g.sandbox, g.earlier = g.sandbox.Emptied(), g.earlier+used
 	}
 	return g.sandbox.Do(db, args)
 }

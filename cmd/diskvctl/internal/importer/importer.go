@@ -1,4 +1,4 @@
-// Package importer copies the keys and functions of another server into a running diskv.
+// Package importer copies the keys, functions and indexes of another server into a running diskv.
 //
 // An import keeps no state, and yet can be repeated. It creates each key at once and only if the
 // name is free. A key that exists counts as done if it is equal, and otherwise as a conflict.
@@ -12,13 +12,14 @@ import (
 	"time"
 
 	"diskv/client"
+	"diskv/internal/indexdef"
 	"diskv/internal/ingest"
 	"diskv/internal/rdb"
 )
 
 // Options are the settings of an import.
 type Options struct {
-	Replace bool // overwrite keys and libraries that differ
+	Replace bool // overwrite keys, libraries and indexes that differ
 	Check   bool // change nothing
 	// Found gets each finding, from one goroutine at a time.
 	Found func(Finding)
@@ -37,11 +38,12 @@ type Report struct {
 	Imported  int64 `json:"imported"`
 	Present   int64 `json:"present"` // the target had them already
 	Expired   int64 `json:"expired"`
-	Conflicts int64 `json:"conflicts"` // keys and libraries
-	Omitted   int64 `json:"omitted"`   // keys, libraries and commands
+	Conflicts int64 `json:"conflicts"` // keys, libraries and indexes
+	Omitted   int64 `json:"omitted"`   // keys, libraries, indexes and commands
 
 	ExpiredFields int64 `json:"expired_fields"` // of hashes
 	Libraries     int64 `json:"libraries"`
+	Indexes       int64 `json:"indexes,omitempty"`
 	Notes         int64 `json:"notes"` // details that are left out
 
 	// Memory is the used_memory that the imported keys add. Only a check measures it.
@@ -55,6 +57,7 @@ type Source func(ctx context.Context, to Sink) error
 type Sink struct {
 	Visit func(*rdb.Record) error
 	Note  func(ingest.Note) error
+	Index func(*indexdef.Info) error
 }
 
 // dateTolerance covers sources that tell only the remaining time of a key.
@@ -76,7 +79,8 @@ type run struct {
 	// Only a check has gauges. The pieces of a large key must meet in theirs.
 	gauge, largeGauge *gauge
 
-	libraries map[string]string // of the target
+	libraries     map[string]string               // of the target
+	targetIndexes func() ([]indexdef.Info, error) // before the import
 
 	workers    sync.WaitGroup
 	jobs       chan func() error // run in any order
@@ -94,12 +98,12 @@ func Run(ctx context.Context, source Source, target *Target, o Options) (Report,
 	if target != nil {
 		r.filter.Options, r.small.sharded = target.limits, target.sharded
 	}
-	r.small.send = r.sendBatch
+	r.small.send, r.targetIndexes = r.sendBatch, sync.OnceValues(target.indexes)
 	if o.Check {
 		r.gauge, r.largeGauge = newGauge(), newGauge()
 	}
 	r.startWorkers()
-	err := source(r.ctx, Sink{Visit: r.visit, Note: r.note})
+	err := source(r.ctx, Sink{Visit: r.visit, Note: r.note, Index: r.index})
 	if err == nil {
 		err = r.small.flush()
 	}
@@ -184,6 +188,9 @@ func (r *run) visit(record *rdb.Record) error {
 	case rdb.RecordFunction:
 		return r.library(record.Text)
 	case rdb.RecordAux:
+		if string(record.Key) == indexdef.AuxField {
+			return r.storedIndex(record)
+		}
 		if _, notes := r.filter.Admit(record); len(notes) > 0 && !r.expired {
 			r.found(Finding{Note: notes[0]})
 		}

@@ -37,6 +37,9 @@ func FromServer(s *remote.Server, progress Progress) Source {
 				err = to.Visit(&rdb.Record{Type: rdb.RecordFunction, Text: []byte(libraries[name])})
 			}
 		}
+		if err == nil {
+			err = readIndexes(s, to)
+		}
 		var done, total int64
 		for _, keys := range sizes {
 			total += keys

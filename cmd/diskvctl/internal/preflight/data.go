@@ -59,6 +59,9 @@ func findingOf(f importer.Finding) Finding {
 }
 
 func (d *data) summary() string {
+	if d.Indexes > 0 {
+		return fmt.Sprintf("diskv can hold all keys (%d), libraries (%d) and indexes (%d)", d.Imported, d.Libraries, d.Indexes)
+	}
 	return fmt.Sprintf("diskv can hold all keys (%d) and libraries (%d)", d.Imported, d.Libraries)
 }
 

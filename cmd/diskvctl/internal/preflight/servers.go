@@ -65,8 +65,8 @@ func isDatabase(field string) bool {
 	return ok && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
-// ownCommands concern a Redis itself, and no application.
-var ownCommands = strings.Fields("module post host: trimslots hotkeys")
+// ownCommands concern a Redis itself, and no application. The check sends the last two.
+var ownCommands = strings.Fields("module post host: trimslots hotkeys ft.aliaslist ft.syndump")
 
 // examineCommands finds the commands that the source has executed, and diskv lacks. Reads leave no key that would show them.
 func examineCommands(source, target *side) []Finding {
