@@ -53,10 +53,7 @@ type Index struct {
 func (ix *Index) Docs() int { return ix.docs.Len() }
 
 // Has reports whether a key is among the documents.
-func (ix *Index) Has(key []byte) bool {
-	id, _ := ix.find(key)
-	return id != 0
-}
+func (ix *Index) Has(key []byte) bool { return ix.find(key) != 0 }
 
 // Terms returns the number of different words and tags.
 func (ix *Index) Terms() int { return ix.terms.Len() }
@@ -205,7 +202,7 @@ func uvarint(b []byte) (n uint64, rest []byte) {
 }
 
 // find returns the id of a key, or 0.
-func (ix *Index) find(key []byte) (id uint64, r record) {
+func (ix *Index) find(key []byte) (id uint64) {
 	var room [16]byte
 	from := appendNumberKey(room[:0], keyField, xxh3.Hash(key), 0)
 	hash := from[:len(from)-idBytes]
@@ -215,11 +212,11 @@ func (ix *Index) find(key []byte) (id uint64, r record) {
 			break
 		}
 		_, value, _ := ix.docs.Search(row[len(hash):])
-		if r = readRecord(value); string(r.key) == string(key) {
-			return idAtEnd(row), r
+		if string(readRecord(value).key) == string(key) {
+			return idAtEnd(row)
 		}
 	}
-	return 0, record{}
+	return 0
 }
 
 // records reads the records of ascending ids.

@@ -135,7 +135,7 @@ func (s *search) firstScope() scope {
 // idsOf returns the documents among some keys.
 func (s *search) idsOf(keys [][]byte) (hits []hit) {
 	for i := 0; i < len(keys) && s.budget.Spend(3*seekWork+len(keys[i])); i++ {
-		if id, _ := s.ix.find(keys[i]); id != 0 {
+		if id := s.ix.find(keys[i]); id != 0 {
 			hits = append(hits, hit{id: id})
 		}
 	}

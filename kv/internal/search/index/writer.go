@@ -128,7 +128,7 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 		ix.Failures -= x.failures()
 		return 0
 	}
-	if id, _ = ix.find(key); id == 0 {
+	if id = ix.find(key); id == 0 {
 		panic("index: a key that leaves was never added")
 	}
 	r := record{key: key}
