@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -164,7 +165,7 @@ func (w *world) checkKey(key string, ops []*operation) {
 		}
 		history = append(history, porcupine.Operation{ClientId: op.client, Input: op, Call: call, Return: end})
 	}
-	switch porcupine.CheckOperationsTimeout(model, history, time.Minute) {
+	switch linearizable(history) {
 	case porcupine.Illegal:
 		w.fail("the history of key %s is not linearizable:\n%s", key, describeHistory(ops))
 	case porcupine.Unknown:
@@ -173,6 +174,24 @@ func (w *world) checkKey(key string, ops []*operation) {
 	if key[0] == keyList {
 		w.checkMarkers(key, ops)
 	}
+}
+
+// linearizable checks a history. A search that places a slow write too early tries all subsets of the concurrent
+// reads before it notices. So a first search has each write at the instant of its execution. That only shortens
+// intervals, and an order that it finds is therefore one of the true history.
+func linearizable(history []porcupine.Operation) porcupine.CheckResult {
+	narrowed := slices.Clone(history)
+	for i := range narrowed {
+		h := &narrowed[i]
+		op := h.Input.(*operation)
+		if first, last := int64(op.applied)*ranks, int64(op.applied)*ranks+ranks-1; !op.reads() && h.Call <= first && last <= h.Return {
+			h.Call, h.Return = first, last
+		}
+	}
+	if porcupine.CheckOperationsTimeout(model, narrowed, 10*time.Second) == porcupine.Ok {
+		return porcupine.Ok
+	}
+	return porcupine.CheckOperationsTimeout(model, history, time.Minute)
 }
 
 // checkMarkers counts the markers in the last read of a list. A marker must occur exactly
