@@ -176,3 +176,22 @@ func TestEntriesStayValidForAWatcher(t *testing.T) {
 		require.Equal(t, fmt.Sprintf("%0100d", i), string(entry))
 	}
 }
+
+func TestSmallEditsOfLargeCollectionsLeaveNoGarbage(t *testing.T) {
+	s := newBulkStore()
+	s.RaiseLevel(release.Current)
+	s.Begin(1, 1)
+	for _, c := range []struct{ fill, add, remove string }{
+		{"RPUSH l e%d", "RPUSH l new", "RPOP l"},
+		{"SADD s m%d", "SADD s new", "SREM s new"},
+		{"HSET h f%d v", "HSET h new v", "HDEL h new"},
+	} {
+		for i := range 2000 {
+			applyWords(s, words(fmt.Sprintf(c.fill, i)))
+		}
+		add, remove := Command{Args: words(c.add)(), MaxValue: largest}, Command{Args: words(c.remove)(), MaxValue: largest}
+		first, second, replies := add.Append(nil), remove.Append(nil), []byte(nil)
+		require.Zero(t, testing.AllocsPerRun(100, func() { replies = s.Apply(s.Apply(replies[:0], first), second) }), c.add)
+		require.NotContains(t, string(replies), "-")
+	}
+}

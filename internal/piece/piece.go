@@ -104,16 +104,29 @@ func NewTree(kind uint8, key []byte, tree *seq.Seq, expiry int64) Piece {
 }
 
 // WithTree returns a new piece with the key and kind of p, which has a tree, and with a copy of
-// another root. It takes one allocation.
-func (p Piece) WithTree(tree *seq.Seq, expiry int64) Piece {
-	both := new(struct {
-		box
-		root seq.Seq
-	})
-	both.root = *tree
-	both.key, both.tree, both.expiry = p.box().key, &both.root, expiry
-	both.set(kindWord(p.Kind()) | boxed)
-	return Piece{&both.head}
+// another root. It uses the memory of spare, or takes one allocation if that is the zero Piece.
+func (p Piece) WithTree(tree *seq.Seq, expiry int64, spare Piece) Piece {
+	if spare.head == nil {
+		both := new(struct {
+			box
+			root seq.Seq
+		})
+		both.tree, spare.head = &both.root, &both.head
+	}
+	b := spare.box()
+	b.key, *b.tree, b.expiry = p.box().key, *tree, expiry
+	b.set(kindWord(p.Kind()) | boxed)
+	return spare
+}
+
+// Recycle empties a piece with a tree, as a spare for [Piece.WithTree]. Nobody may use the piece or its root any more.
+func (p Piece) Recycle() Piece {
+	b := p.box()
+	root := b.tree
+	*b, *root = box{}, seq.Seq{}
+	b.tree = root
+	b.set(boxed)
+	return p
 }
 
 func kindWord(kind uint8) word {

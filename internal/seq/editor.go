@@ -52,6 +52,9 @@ func (e *Editor) Share() {
 	e.shared = e.ended
 }
 
+// Owns reports whether the editor has changed s in place since the last Share. Then s has no second user.
+func (e *Editor) Owns(s *Seq) bool { return s.taker == e.id && s.taken > e.shared }
+
 // Recycle is Commit for a caller that keeps no entry of a sequence that the turn has changed. Later turns
 // overwrite the replaced leaves.
 func (e *Editor) Recycle() {
@@ -111,7 +114,7 @@ func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 	if e.id == nil {
 		e.id = new(byte)
 	}
-	if s.taker != e.id || s.taken <= e.shared || s.taken != turn && e.kept > maxKept {
+	if !e.Owns(s) || s.taken != turn && e.kept > maxKept {
 		s.root.children, s.taken, s.taker = disowned(s.root.children), turn, e.id
 	}
 	c.logged = s.taken != turn
@@ -178,10 +181,7 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 			parts = appendHalves(parts, below.children)
 		}
 	} else if mark, whole = e.editLeaf(below, mark, c); !whole {
-		parts = below.spliceLeaf(parts, c.at, c.at+c.removed, c.add, nil)
-		for i := range parts {
-			parts[i].head |= owned
-		}
+		parts = e.splitLeaf(parts, below, mark, c)
 	}
 	n.bytes -= size
 	if whole {
@@ -209,7 +209,7 @@ func (e *Editor) editInner(n *node, path []int, c *change) {
 func (e *Editor) replaced(children []child, k int, parts []child) []child {
 	from, to := max(k-1, 0), min(k+2, len(children))
 	var room [5]child
-	near := merge(append(append(append(room[:0], children[from:k]...), parts...), children[k+1:to]...))
+	near := merge(append(append(append(room[:0], children[from:k]...), parts...), children[k+1:to]...), &e.leaves)
 	all := e.children.take(childClasses, len(children)-(to-from)+len(near))
 	e.children.retire(children)
 	return append(append(append(all, children[:from]...), near...), children[to:]...)
@@ -238,15 +238,28 @@ func (e *Editor) editLeaf(n *node, mark uint64, c *change) (newMark uint64, fits
 	case c.atEnd && size == len(tail):
 		n.leaf, mark = tail, owned
 	default:
-		leaf := append(e.leaves.take(leafClasses, size), head...)
-		for i := range c.add {
-			leaf = appendEntry(leaf, c.add[i].Key, c.add[i].Value)
-		}
 		if mark&private != 0 {
 			e.leaves.retire(n.leaf)
 		}
-		n.leaf, mark = append(leaf, tail...), owned|private
+		n.leaf, mark = encode(&e.leaves, size, head, c.add, tail), owned|private
 	}
 	n.count, n.bytes = count, size
 	return mark, true
+}
+
+// splitLeaf makes a change that editLeaf has refused. It returns the leaves that replace n, in an empty dst.
+func (e *Editor) splitLeaf(dst []child, n *node, mark uint64, c *change) []child {
+	parts := n.spliceLeaf(dst, c.at, c.at+c.removed, c.add, nil, &e.leaves)
+	unused := mark&private != 0
+	for i := range parts {
+		if &parts[i].node.leaf[0] == &n.leaf[0] { // the new entries precede or follow all old ones
+			parts[i].head, unused = parts[i].head|mark, false
+		} else {
+			parts[i].head |= owned | private
+		}
+	}
+	if unused {
+		e.leaves.retire(n.leaf)
+	}
+	return parts
 }

@@ -214,3 +214,19 @@ func TestPrefetchKeepsNoTree(t *testing.T) {
 	require.Empty(t, p.searches)
 	require.Equal(t, make([]search, len(all)), all)
 }
+
+func TestEditorReusesTheLeavesOfSplitsAndMerges(t *testing.T) {
+	entries := slices.Repeat([]Entry{{Key: make([]byte, 100)}}, 2000)
+	s := new(Seq).Splice(0, 0, entries...)
+	var e Editor
+	arrays := map[*byte]bool{}
+	for range 100 {
+		e.Splice(&s, 705, 705, entries[0]) // in the middle of a full leaf
+		e.Recycle()
+		arrays[&s.At(700).Key[0]] = true
+		e.Splice(&s, 705, 706)
+		e.Recycle()
+		arrays[&s.At(700).Key[0]] = true
+	}
+	require.Less(t, len(arrays), 10)
+}

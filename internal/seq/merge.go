@@ -79,7 +79,7 @@ func (m *merger) inner(dst []child, parent child, edits []Entry) []child {
 	if slices.Equal(children, old) {
 		return append(dst, parent)
 	}
-	return appendParents(dst, merge(children))
+	return appendParents(dst, merge(children, nil))
 }
 
 // share passes unchanged leaves to the writer.

@@ -99,7 +99,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte{0x80, 0, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if entries, ok := Decode(b, 100); ok {
-			require.Equal(t, string(b), string(encode(0, nil, entries, nil)))
+			require.Equal(t, string(b), string(encode(nil, 0, nil, entries, nil)))
 		}
 	})
 }

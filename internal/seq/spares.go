@@ -14,7 +14,7 @@ type spares[T any] struct {
 
 const (
 	classSteps = 64
-	maxFree    = 4 // arrays of a class
+	maxFree    = 32 // arrays of a class
 	maxRetired = 16
 )
 
@@ -37,10 +37,10 @@ func classesOf[T any](shift uint) *classes {
 	return c
 }
 
-// take returns an empty array with room for n elements.
+// take returns an empty array with room for n elements. A nil s allocates it.
 func (s *spares[T]) take(c *classes, n int) []T {
 	steps := (n + 1<<c.shift - 1) >> c.shift
-	if steps > classSteps {
+	if s == nil || steps > classSteps {
 		return make([]T, 0, n)
 	}
 	list := &s.free[c.capacity[steps]>>c.shift]

@@ -1,9 +1,6 @@
 package seq
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // Splice returns a sequence in which copies of add replace the entries from index from up
 // to, but not including, index to. Its time does not depend on the number of removed
@@ -33,7 +30,7 @@ func (s *Seq) withRoots(roots []child) Seq {
 // is add, followed by whole leaves.
 func (n *node) splice(dst []child, from, to int, add []Entry, leaves []child) []child {
 	if n.children == nil {
-		return n.spliceLeaf(dst, from, to, add, leaves)
+		return n.spliceLeaf(dst, from, to, add, leaves, nil)
 	}
 	first, start := n.locate(from)
 	last, end := first, start
@@ -51,14 +48,15 @@ func (n *node) splice(dst []child, from, to int, add []Entry, leaves []child) []
 	changed := dst[mark:]
 	children := slices.Concat(n.children[:first], changed, n.children[last+1:])
 	if len(changed) != 1 || first != last || to > from && mergeable(children, first) {
-		return appendParents(dst[:mark], merge(children))
+		return appendParents(dst[:mark], merge(children, nil))
 	}
 	// The usual change replaces one child, and need not read the others.
 	count, size := n.count-old.count+changed[0].count, n.bytes-old.bytes+changed[0].node.bytes
 	return append(dst[:mark], childOf(&node{children[0].node.leaf, children, count, size}))
 }
 
-func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child) []child {
+// spliceLeaf is splice for a leaf. It takes new arrays from spare, which may be nil.
+func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child, spare *spares[byte]) []child {
 	head, tail := n.around(from, to)
 	count, size := n.count-(to-from)+len(add), len(head)+len(tail)
 	for _, e := range add {
@@ -67,24 +65,24 @@ func (n *node) spliceLeaf(dst []child, from, to int, add []Entry, leaves []child
 	if len(leaves) == 0 {
 		switch after := n.count - to; {
 		case fitsLeaf(count, size):
-			return appendLeaf(dst, encode(size, head, add, tail), count)
+			return appendLeaf(dst, encode(spare, size, head, add, tail), count)
 		case len(add) == 0:
 		case fitsLeaf(count-after, size-len(tail)):
-			return appendLeaf(appendLeaf(dst, encode(size-len(tail), head, add, nil), count-after), n.detach(tail), after)
+			return appendLeaf(appendLeaf(dst, encode(spare, size-len(tail), head, add, nil), count-after), n.detach(spare, tail), after)
 		case fitsLeaf(count-from, size-len(head)):
-			return appendLeaf(appendLeaf(dst, n.detach(head), from), encode(size-len(head), nil, add, tail), count-from)
+			return appendLeaf(appendLeaf(dst, n.detach(spare, head), from), encode(spare, size-len(head), nil, add, tail), count-from)
 		}
 	}
 	mark := len(dst)
-	dst = appendLeaf(dst, n.detach(head), from)
+	dst = appendLeaf(dst, n.detach(spare, head), from)
 	for len(add) > 0 {
 		for count, size = 1, add[0].Size(); count < len(add) && fitsLeaf(count+1, size+add[count].Size()); count++ {
 			size += add[count].Size()
 		}
-		dst, add = appendLeaf(dst, encode(size, nil, add[:count], nil), count), add[count:]
+		dst, add = appendLeaf(dst, encode(spare, size, nil, add[:count], nil), count), add[count:]
 	}
-	dst = appendLeaf(append(dst, leaves...), n.detach(tail), n.count-to)
-	return dst[:mark+len(merge(dst[mark:]))]
+	dst = appendLeaf(append(dst, leaves...), n.detach(spare, tail), n.count-to)
+	return dst[:mark+len(merge(dst[mark:], nil))]
 }
 
 // around returns the entries of a leaf before and after a range.
@@ -93,21 +91,24 @@ func (n *node) around(from, to int) (head, tail []byte) {
 	if from < n.count {
 		start = skip(n.leaf, 0, from)
 	}
+	if to == n.count {
+		return n.leaf[:start], nil
+	}
 	return n.leaf[:start], n.leaf[skip(n.leaf, start, to-from):]
 }
 
 // detach copies a part of a leaf, so that it keeps no other entries alive.
-func (n *node) detach(b []byte) []byte {
+func (n *node) detach(spare *spares[byte], b []byte) []byte {
 	if len(b) == len(n.leaf) {
 		return b
 	}
-	return bytes.Clone(b)
+	return encode(spare, len(b), b, nil, nil)
 }
 
-func encode(size int, head []byte, entries []Entry, tail []byte) []byte {
-	b := append(make([]byte, 0, size), head...)
-	for _, e := range entries {
-		b = e.Append(b)
+func encode(spare *spares[byte], size int, head []byte, entries []Entry, tail []byte) []byte {
+	b := append(spare.take(leafClasses, size), head...)
+	for i := range entries {
+		b = appendEntry(b, entries[i].Key, entries[i].Value)
 	}
 	return append(b, tail...)
 }
@@ -146,18 +147,34 @@ func fit(a, b *node) bool {
 }
 
 // merge combines neighbours that fit into one node, so that nodes are half full on
-// average. It overwrites its argument.
-func merge(children []child) []child {
+// average. It overwrites its argument. An editor that owns the children passes its spare arrays, and others nil.
+func merge(children []child, spare *spares[byte]) []child {
 	out := children[:0]
 	for _, c := range children {
 		switch last := len(out) - 1; {
 		case last < 0 || !fit(out[last].node, c.node):
 			out = append(out, c)
 		case c.node.children == nil:
-			out = appendLeaf(out[:last], bytes.Join([][]byte{out[last].node.leaf, c.node.leaf}, nil), out[last].count+c.count)
+			out[last] = joinLeaves(out[last], c, spare)
 		default:
-			out = appendParents(out[:last], merge(slices.Concat(out[last].node.children, c.node.children)))
+			out = appendParents(out[:last], merge(slices.Concat(out[last].node.children, c.node.children), nil))
 		}
 	}
 	return out
+}
+
+// joinLeaves is merge for two leaves.
+func joinLeaves(a, b child, spare *spares[byte]) child {
+	leaf := encode(spare, a.node.bytes+b.node.bytes, a.node.leaf, nil, b.node.leaf)
+	joined := childOf(&node{leaf: leaf, count: a.count + b.count, bytes: len(leaf)})
+	if spare == nil {
+		return joined
+	}
+	for _, old := range [...]child{a, b} {
+		if old.head&private != 0 {
+			spare.retire(old.node.leaf)
+		}
+	}
+	joined.head |= owned | private
+	return joined
 }

@@ -178,6 +178,7 @@ func (v *Collection) merge(edits *Batch, rule seq.Rule) {
 	if n == 0 || !c.Spend(cost) || !c.Budget.Hold(min(n*seq.LeafBytes, v.Entries.Bytes())) || !edits.Sort(0, n) {
 		return
 	}
+	changed := v.Changed // a rule that refers to v would move the draft of each single edit to the heap
 	paid := func(edit seq.Entry, old []byte, found bool) ([]byte, seq.Action) {
 		if !c.Going() {
 			return nil, seq.Keep
@@ -186,13 +187,14 @@ func (v *Collection) merge(edits *Batch, rule seq.Rule) {
 		if action == seq.Put && !payEntry(c, seq.SizeOf(len(edit.Key), len(value))) {
 			return nil, seq.Keep
 		}
-		v.Changed = v.Changed || action == seq.Put || action == seq.Remove && found
+		changed = changed || action == seq.Put || action == seq.Remove && found
 		return value, action
 	}
 	for round := range edits.rounds(0, n, false) {
 		v.Entries = v.Entries.Merge(round, paid, c.Budget)
 		c.Budget.Pass(cost / n * len(round))
 	}
+	v.Changed = changed
 	edits.release()
 }
 
@@ -204,14 +206,13 @@ func nextWork(key, value []byte) int { return work.Next + min(len(key)+len(value
 
 // Each is [Collection.Forward] at the price of work in bulk.
 func (v *Collection) Each(from, to int) iter.Seq2[int, seq.Entry] {
-	return func(yield func(int, seq.Entry) bool) {
-		entries := v.Entries
-		for i, e := range entries.Forward(from, to) {
-			if !v.C.Spend(nextWork(e.Key, e.Value)) || !yield(i, e) {
-				return
-			}
-		}
-	}
+	return func(yield func(int, seq.Entry) bool) { v.each(from, to, yield) }
+}
+
+// each is the body of Each; see walk.
+func (v *Collection) each(from, to int, yield func(int, seq.Entry) bool) {
+	c, entries := v.C, v.Entries
+	entries.Walk(from, to, false, func(i int, e seq.Entry) bool { return c.Spend(nextWork(e.Key, e.Value)) && yield(i, e) })
 }
 
 // Filter removes the entries between two indexes that keep rejects. It copies the others.

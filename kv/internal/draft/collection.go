@@ -196,7 +196,7 @@ func (v *Collection) Save(events ...string) {
 			old = c.Replacing(v.Key)
 		}
 		v.digestResult()
-		c.Put(v.stored.Successor(v.Kind, v.Key, &v.Entries, v.expiry))
+		c.Put(c.Space.Successor(v.stored, v.Kind, v.Key, &v.Entries, v.expiry))
 		c.NotifyReplaced(old, v.Key, v.Kind)
 	}
 	if v.Len() > 0 || v.Existed {

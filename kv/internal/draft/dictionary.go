@@ -184,13 +184,12 @@ func (d *Dictionary) Remove(name []byte) bool {
 
 // All yields the names with their values.
 func (d *Dictionary) All() iter.Seq2[[]byte, []byte] {
-	return func(yield func(name, value []byte) bool) {
-		for _, e := range d.Forward(0, d.Len()) {
-			if !yield(d.Name(e), e.Value) {
-				return
-			}
-		}
-	}
+	return func(yield func(name, value []byte) bool) { d.all(yield) }
+}
+
+// all is the body of All; see walk.
+func (d *Dictionary) all(yield func(name, value []byte) bool) {
+	d.walk(0, d.Len(), false, func(_ int, e seq.Entry) bool { return yield(d.Name(e), e.Value) })
 }
 
 // smallLimit returns the most bytes of the small form. Whoever raises hash-max-listpack-value

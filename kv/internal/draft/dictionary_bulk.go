@@ -35,16 +35,16 @@ func (d *Dictionary) PutNames(names *Names) {
 
 // putNames is PutNames with a function that finds a value from the one in the batch.
 func (d *Dictionary) putNames(names *Names, valueOf func([]byte) []byte) {
-	changed := d.Changed
+	c, kind, changed := d.C, d.Kind, d.Changed
 	d.enlarge()
 	d.Changed = changed // another form is no change
 	d.merge(names.batch, func(edit seq.Entry, _ []byte, found bool) ([]byte, seq.Action) {
-		if d.Kind == keyspace.TypeHash {
+		if kind == keyspace.TypeHash {
 			edit.Value = valueOf(edit.Value)
 		} else if found {
 			return nil, seq.Keep
 		}
-		checkSize(d.C, edit.Size())
+		checkSize(c, edit.Size())
 		return edit.Value, seq.Put
 	})
 }

@@ -56,14 +56,14 @@ var removeMark = []byte{0}
 // repeated member sees its earlier change. Apply counts the additions, and the moves to
 // another score.
 func (z *SortedSet) Apply(scores *Scores, allow func(exists bool, old, score float64) bool) (added, moved int) {
-	small, changed := !z.Hashed(), z.Changed
+	c, small, changed := z.C, !z.Hashed(), z.Changed
 	if small {
 		z.BuildIndex()
 		z.Changed = changed
 	}
-	ranks, key := NewBatch(z.C), []byte(nil)
+	ranks, key := NewBatch(c), []byte(nil)
 	editRank := func(index seq.Entry, score, mark []byte) {
-		key = z.C.Budget.Append(append(key[:0], score...), index.Key[indexHead:])
+		key = c.Budget.Append(append(key[:0], score...), index.Key[indexHead:])
 		ranks.Add(key, mark)
 	}
 	z.merge(scores.batch, func(edit seq.Entry, old []byte, found bool) ([]byte, seq.Action) {
@@ -81,7 +81,7 @@ func (z *SortedSet) Apply(scores *Scores, allow func(exists bool, old, score flo
 		default:
 			return nil, seq.Keep
 		}
-		checkSize(z.C, edit.Size())
+		checkSize(c, edit.Size())
 		editRank(edit, edit.Value, nil)
 		return edit.Value, seq.Put
 	})

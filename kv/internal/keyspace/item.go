@@ -22,7 +22,7 @@ const MaxKey = 64 << 10
 const Degree = 32
 
 // Item is a key with its value. An item that an image may share never changes. A new item replaces it, and only
-// [Space.Editor] may reuse the nodes of the old one. The zero item reads as an empty string without an expiry.
+// [Space.Editor] and [Space.Successor] may reuse the memory of the old one. The zero item reads as an empty string without an expiry.
 //
 // APPEND is no exception. It may write after the value of the item that it replaces. Only
 // the newest item of a key can reach that memory, and no two keys share it.
@@ -60,14 +60,41 @@ func (it Item) withFirstDate() Item {
 	return it
 }
 
-// Successor is [NewCollection] for a collection that replaces it, which may be the zero item. That
-// is cheaper if both are large.
-func (it Item) Successor(kind Type, key []byte, entries *seq.Seq, expiry int64) Item {
-	if entries.Small() || it.Large() == nil || it.Kind() != kind || !bytes.Equal(it.Key(), key) {
+// Successor is [NewCollection] for a collection that the caller stores at once in place of old, which may be
+// the zero item. That is cheaper if both are large. A later command may reuse the memory of old.
+func (s *Space) Successor(old Item, kind Type, key []byte, entries *seq.Seq, expiry int64) Item {
+	if entries.Small() || old.Large() == nil || old.Kind() != kind || !bytes.Equal(old.Key(), key) {
 		return NewCollection(kind, key, *entries, expiry)
 	}
-	return Item{it.Piece.WithTree(entries, expiry)}.withFirstDate()
+	spare := &s.Journal.spare
+	if s.Editor().Owns(old.Large()) {
+		spare.retired = old.Piece
+	}
+	return Item{old.Piece.WithTree(entries, expiry, spare.take())}.withFirstDate()
 }
+
+// spareItem passes the memory of a large item from the command that has replaced it to the next one that needs
+// such an item. Otherwise the items are a quarter of the garbage of small edits.
+type spareItem struct {
+	retired piece.Piece // by the present command, whose undo needs it
+	free    piece.Piece
+}
+
+func (s *spareItem) take() (p piece.Piece) {
+	p, s.free = s.free, piece.Piece{}
+	return p
+}
+
+// recycle frees the retired item after a commit.
+func (s *spareItem) recycle() {
+	if s.retired != (piece.Piece{}) {
+		s.free = s.retired.Recycle()
+	}
+	s.forget()
+}
+
+// forget leaves the retired item as it is.
+func (s *spareItem) forget() { s.retired = piece.Piece{} }
 
 // NewCollection returns an item with a copy of key.
 func NewCollection(kind Type, key []byte, entries seq.Seq, expiry int64) Item {

@@ -48,6 +48,7 @@ type Journal struct {
 
 	editor     seq.Editor // has the changes inside the trees of large collections
 	generation uint64     // of the space, at the last call of Editor
+	spare      spareItem
 }
 
 // Editor returns the editor that changes the trees of large collections in place. Such a change
@@ -196,6 +197,7 @@ func (s *Space) RollBack() {
 		w.RolledBack()
 	}
 	s.Journal.editor.Undo()
+	s.Journal.spare.forget()
 	if s.Journal.buried {
 		s.Tombstones = s.Journal.tombstones
 	}
@@ -227,8 +229,10 @@ func (s *Space) ForgetChanges() {
 	j.Clear()
 	if len(s.watchers) == 0 { // nobody else keeps entries beyond a command
 		j.editor.Recycle()
+		j.spare.recycle()
 	} else {
 		j.editor.Commit()
+		j.spare.forget()
 	}
 	j.Changes, j.ExpiredKeys, j.ExpiredFields, j.records, j.added = 0, 0, 0, 0, 0
 	j.floor, j.indexed, j.index = 0, 0, nil

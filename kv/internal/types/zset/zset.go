@@ -2,6 +2,7 @@ package zset
 
 import (
 	"math"
+	"slices"
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
@@ -230,7 +231,8 @@ func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 		c.Number(added)
 		return
 	}
-	changes, places := make([]draft.ScoreChange, 0, len(members)), make(map[string]int, len(members))
+	changes := slices.Grow(make([]draft.ScoreChange, 0, 1), len(members)) // one member needs no allocation
+	places := make(map[string]int, len(members))
 	for _, m := range members {
 		if !c.Spend(work.Entry + len(m.Member)) {
 			return
