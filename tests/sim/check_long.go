@@ -22,6 +22,7 @@ import (
 type longFacts struct {
 	limitedAt   paxos.Slot    // that has set command-time-limit; 0: none
 	exhaustedAt time.Duration // the first end of the last command that has used the whole limit
+	resumed     paxos.Slot    // the last one whose mark has ended a stall
 	skippedAt   paxos.Slot    // the last slot with a skipped command
 }
 
@@ -66,6 +67,7 @@ func (c *checker) skipped(m *machine) {
 	s := paxos.Slot(m.slot)
 	c.slot(s).commands, c.skippedAt = max(c.slot(s).commands, m.commands), max(c.skippedAt, s)
 	if m.store.Stalled() == 0 {
+		c.resumed = max(c.resumed, s)
 		c.w.mark("stall ended")
 	} else {
 		c.w.mark("command behind a long one skipped")
@@ -75,7 +77,9 @@ func (c *checker) skipped(m *machine) {
 // checkWork checks a client's command at the first member that executes it.
 func (c *checker) checkWork(m *machine, op *operation, reply []byte) {
 	w, s := c.w, paxos.Slot(m.slot)
-	if at := c.proposedAt(s); at < c.exhaustedAt {
+	// A third leader may adopt an old proposal behind the mark of the second one. Log time never goes back, so
+	// that proposal runs at the time of the mark or later.
+	if at := c.proposedAt(s); at < c.exhaustedAt && (c.resumed == 0 || c.proposedAt(c.resumed) < c.exhaustedAt) {
 		w.fail("%v is executed in slot %d, which was proposed at %v, before the end of a long command at %v", op, s, at, c.exhaustedAt)
 	}
 	if overran(reply) && w.eviction.limit == 0 && m.spent >= int64(w.long.limit()) {
