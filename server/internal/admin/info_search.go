@@ -11,7 +11,9 @@ import (
 // infoSearch sums up the indexes of all databases, under the names of Redis.
 func (s *Service) infoSearch(w *strings.Builder, _ node.Status) {
 	var all []kv.IndexStatus
-	_ = s.Node.Do(func(r *replica.Replica) { all = node.StoreOf(r).Indexes() })
+	if !s.Node.Options().Shardmaster() {
+		_ = s.Node.Do(func(r *replica.Replica) { all = node.StoreOf(r).Indexes() })
+	}
 	var bytes int64
 	var docs, failures, scanning int
 	for _, ix := range all {
