@@ -142,6 +142,14 @@ func TestServersContinueTheRecordedDirectories(t *testing.T) {
 	})
 }
 
+// The recordings show the room for data that followed from the default --max-memory of their machine: half of it. From
+// level 0.3 on, the room is four fifths of all above 96 MiB.
+const (
+	recordedMaxMemory = "18955152384"
+	recordedRoom      = "maxmemory|$10|9477576192"
+	upgradedRoom      = "maxmemory|$11|15083591268"
+)
+
 // start starts the members, and checks their level and names. A group that follows a source takes
 // one write from it, and then becomes a primary.
 func (o *opened) start() {
@@ -150,7 +158,9 @@ func (o *opened) start() {
 	if follows {
 		serveSource(t, read(t, o.dir, "source.txt"))
 	}
-	o.Cluster = process.StartCluster(t, o.Resumed(o.programs))
+	options := o.Resumed(o.programs)
+	options.Args = append(options.Args, "--max-memory", recordedMaxMemory)
+	o.Cluster = process.StartCluster(t, options)
 	if o.History == site.Converted {
 		require.NoError(t, o.Extend(process.Patiently(t), 1))
 	}
@@ -251,8 +261,9 @@ func (o *opened) use() {
 	o.t.Helper()
 	o.checkSession()
 	content := read(o.t, o.dir, "content.txt")
-	if o.upgraded { // the same number, in its shortest form
-		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100")
+	if o.upgraded {
+		content = strings.ReplaceAll(content, recordedRoom, upgradedRoom)
+		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100") // the same number, in its shortest form
 	}
 	scripts := golden.ParseScripts(content)
 	if o.upgraded && o.Masters != nil {
