@@ -41,6 +41,11 @@ func TestUsersOfARealRedis(t *testing.T) {
 		p := startPair(t)(t, version)
 		for line := range strings.SplitSeq(strings.ReplaceAll(strings.TrimSpace(lines), "\n", "/"), "/") {
 			redis, diskv := p.do(strings.Fields(line)...)
+			if strings.TrimSpace(line) == "ACL CAT" { // this Valkey has no modules
+				for _, category := range []string{"json", "bloom", "search"} {
+					redis.Elems = append(redis.Elems, resp.Value{Kind: redis.Elems[0].Kind, Str: []byte(category)})
+				}
+			}
 			if strings.Contains(line, "ACL LOG") {
 				for _, entry := range slices.Concat(redis.Elems, diskv.Elems) {
 					for _, i := range []int{11, 13, 17, 19} { // the age, the client and the dates

@@ -42,8 +42,9 @@ func TestLibrariesWithSearchOutliveTheLeader(t *testing.T) {
 					<-killed
 				}
 				n, err := library.Incr(patiently(t), "")
-				assert.NoError(t, err, name)
-				assert.Equal(t, i+1, n, name)
+				if assert.NoError(t, err, name) {
+					assert.Equal(t, i+1, n, name)
+				}
 			}
 			assert.NoError(t, library.do(patiently(t), foreignRequest{Op: "first"}, new(any)), name)
 		})
