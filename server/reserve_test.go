@@ -3,6 +3,7 @@ package server_test
 import (
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -34,7 +35,7 @@ func TestAFullHeapEndsAllWhoKeepOldValues(t *testing.T) {
 	heap := new(fullHeap)
 	g := startGroup(t, 1, func(o *server.Options) { o.Gauge, o.MaxMemoryBytes = heap, 1<<30 })
 	c, backup := g.dial(0), g.dial(0)
-	stalled := func(command string) io.Reader {
+	stalled := func(command string) net.Conn {
 		conn := rawConn(t, g.nodes[0].Addr())
 		_, err := io.WriteString(conn, command+"\r\n")
 		require.NoError(t, err)
@@ -55,7 +56,8 @@ func TestAFullHeapEndsAllWhoKeepOldValues(t *testing.T) {
 	heap.full.Store(true)
 	g.awaitLog(0, "a backup was ended")
 	require.Contains(t, backup.do("DISKV.BACKUP READ"), "raise --max-memory")
-	for _, conn := range []io.Reader{lagging, copying, reading} {
+	for _, conn := range []net.Conn{lagging, copying, reading} {
+		require.NoError(t, conn.SetDeadline(time.Now().Add(patience))) // the writes may have used up the first one
 		_, err := io.Copy(io.Discard, conn)
 		require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	}
