@@ -41,6 +41,14 @@ func TestTheOldKeysOutlastACopyWhoseDeadlinesDoNotFit(t *testing.T) {
 	require.Equal(t, "1", c.do("EXISTS old"))
 }
 
+func TestACopyThatNearlyFillsTheRoomReplacesTheOldKeys(t *testing.T) {
+	t.Parallel()
+	_, c, source := crowdedGroup(t, 1_000_000, func(*server.Options) {})
+	source.copy(expiringKeys(24_300)) // 99.6 %
+	source.wait()
+	require.Equal(t, "24300", c.do("DBSIZE"))
+}
+
 func TestTheOldKeysOutlastACopyThatWouldFillTheDisk(t *testing.T) {
 	t.Parallel()
 	_, c, source := crowdedGroup(t, 1_900_000, func(o *server.Options) {

@@ -20,12 +20,8 @@ import (
 // So such a copy waits on the leader's disk. The keys go only when the file is whole and readable, when it has room alone but
 // not beside them, and when the disks can take it.
 
-const (
-	// marginShare is the divisor of a copy's memory for what a trial does not see, such as sessions.
-	marginShare = 32
-	// diskCopies is the number of times that a copy lies on a member's disk: in the log, and in the next snapshot.
-	diskCopies = 2
-)
+// diskCopies is the number of times that a copy lies on a member's disk: in the log, and in the next snapshot.
+const diskCopies = 2
 
 // looksCrowded reports whether a copy is unlikely to fit beside the old keys. size is that of the RDB, or 0.
 func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
@@ -37,7 +33,7 @@ func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
 	return crowded, err
 }
 
-// awaitWhole writes a copy to the spool, and checks it. It returns its content, and the memory of its data.
+// awaitWhole writes a copy to the spool, and checks it. It returns its content, and a bound on the memory of its data.
 func (c *connection) awaitWhole(spool spoolFile, file io.Reader) (content io.Reader, memory int64, err error) {
 	c.link.node.Logger().Info("the copy may not fit beside the old keys, and waits on disk until it is whole")
 	c.socket.beforeRead = func() error { return cmp.Or(c.link.ctx.Err(), c.lacksDisk()) }
@@ -56,13 +52,14 @@ func (c *connection) awaitWhole(spool spoolFile, file io.Reader) (content io.Rea
 	case err != nil:
 		return nil, 0, final{fmt.Errorf("in the full copy, %w", err)}
 	}
-	return io.NewSectionReader(spool, 0, size), t.gauge.total(), nil
+	return io.NewSectionReader(spool, 0, size), t.gauge.bound(), nil
 }
 
-// makeRoom discards the old keys if a whole copy with some memory needs that, and can then be loaded.
-func (c *connection) makeRoom(memory int64) error {
+// makeRoom discards the old keys if a whole copy needs their memory, and can then be loaded. Sessions and scripts do not
+// count: the store has a reserve for them while it loads.
+func (c *connection) makeRoom(needed int64) error {
 	n := c.link.node
-	needed, disk := memory+memory/marginShare, diskCopies*memory
+	disk := diskCopies * needed
 	var room, used int64
 	var member paxos.ReplicaID
 	var lowDisk bool
