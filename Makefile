@@ -45,6 +45,9 @@ REDISVL_DIR     ?= $(BIN)/redisvl-$(REDISVL_VERSION)
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
 
+# Compilers allocate much and keep little. Servers must not inherit this.
+ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
 RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
 	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
@@ -59,10 +62,10 @@ help: ## print this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
 
 build: ## build the programs into bin/
-	$(GO) build -o $(BIN)/ ./cmd/...
+	$(ROOMY) $(GO) build -o $(BIN)/ ./cmd/...
 
 static: ## build static programs, man pages and completions into dist/; GOARCH=arm64
-	GO=$(GO) $(PROGRESS) packaging/static.sh $(DIST)
+	$(ROOMY) GO=$(GO) $(PROGRESS) packaging/static.sh $(DIST)
 
 deb: static ## build the Debian package into dist/
 	packaging/deb/build.sh $(DIST)
@@ -76,16 +79,16 @@ test: ## run all tests
 	GO=$(GO) $(PROGRESS) tests/all.sh
 
 test-short: ## run the quick tests, without real processes
-	GOGC=400 $(PROGRESS) $(GO) list -export -test ./... >/dev/null
+	$(ROOMY) $(PROGRESS) $(GO) list -export -test ./... >/dev/null
 	$(PROGRESS) $(GO) test -vet=off -short -p 4 ./kv ./server ./...
 
 soak: ## search with random seeds, for hours; STEPS=names, SEED=n repeats a search
 	GO=$(GO) tests/soak.sh $(STEPS)
 
 cross: ## compile for macOS, and for make macos and make race
-	$(PROGRESS) $(GO) list -export -test -tags portable ./internal/host ./server >/dev/null
-	$(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) ./wal/... ./snapshot/... ./kv >/dev/null
-	GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+	$(ROOMY) $(PROGRESS) $(GO) list -export -test -tags portable ./internal/host ./server >/dev/null
+	$(ROOMY) $(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) ./wal/... ./snapshot/... ./kv >/dev/null
+	$(ROOMY) GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
 
 macos: ## test the code for other systems than Linux
 	$(PROGRESS) $(GO) test -vet=off -tags portable ./internal/host
@@ -93,7 +96,7 @@ macos: ## test the code for other systems than Linux
 
 # go list compiles, before any test watches the clock.
 race: ## run the tests of concurrent packages under the race detector; SWEEPS=all damages every byte of a file, not a sample
-	$(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) >/dev/null
+	$(ROOMY) $(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) >/dev/null
 	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(RACE_PACKAGES)
 	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(if $(SWEEPS),,-short) ./wal/... ./snapshot/...
 	$(PROGRESS) $(GO) test -vet=off -race -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
@@ -139,7 +142,7 @@ compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) 
 		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
 $(VERSITYGW_DIR)/versitygw:
-	GOBIN=$(VERSITYGW_DIR) $(PROGRESS) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
+	$(ROOMY) GOBIN=$(VERSITYGW_DIR) $(PROGRESS) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
 
 tests/compat/node/node_modules: tests/compat/node/package-lock.json
 	cd tests/compat/node && npm ci && touch node_modules
@@ -194,21 +197,21 @@ load-test: ## run the tests of the load program and of bench-compare
 baseline: $(RELEASES:%=$(BIN)/release-%) ## build the programs of the earlier releases, for tests/upgrade
 
 $(BIN)/release-%:
-	tests/releases/in-checkout.sh $* $(GO) build -o $@.unfinished/ ./cmd/diskvctl ./cmd/diskvlog ./cmd/diskvd
+	$(ROOMY) tests/releases/in-checkout.sh $* $(GO) build -o $@.unfinished/ ./cmd/diskvctl ./cmd/diskvlog ./cmd/diskvd
 	mv $@.unfinished $@
 
 apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the earlier releases still compile
-	PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(RELEASES)
+	$(ROOMY) PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(RELEASES)
 
 $(APIDIFF_DIR)/apidiff:
-	GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	$(ROOMY) GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
 lint: $(GOLANGCI) ## run golangci-lint
 	$(PROGRESS) $(GOLANGCI) run ./...
 	for m in $(MODULES); do (cd $$m && $(PROGRESS) $(GOLANGCI) run ./...) || exit 1; done
 
 $(GOLANGCI):
-	GOBIN=$(BIN)/install $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+	$(ROOMY) GOBIN=$(BIN)/install $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 	mv $(BIN)/install/golangci-lint $@ && rmdir $(BIN)/install
 
 fmt: ## format the code

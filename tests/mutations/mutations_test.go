@@ -125,7 +125,7 @@ func compile(t *testing.T) map[string]string {
 		args = append(args, "./"+pkg)
 	}
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOGC=400") // saves the compiler time
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return programs
