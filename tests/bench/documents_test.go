@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,6 +101,34 @@ func restartTime(b *testing.B, m *process.Member, command ...string) float64 {
 	return times[1]
 }
 
+// printMemory prints the memory of a member in multiples of the text: at once, and after its idle release.
+func printMemory(b *testing.B, m *process.Member, after string, text int) {
+	b.Helper()
+	const idleTime = 20 * time.Second
+	status := func(name string) float64 {
+		return 1024 * procField(b, m.PID(), "status", func(fields []string) int { return slices.Index(fields, name) + 1 }) / float64(text)
+	}
+	info := func(name string) float64 {
+		n, err := m.Number(name)
+		require.NoError(b, err)
+		return float64(n) / float64(text)
+	}
+	busy := status("VmRSS:")
+	time.Sleep(idleTime)
+	fmt.Printf("after %s the process takes %.2f times the text (peak %.2f); after %v of rest %.2f, with a live heap of %.2f and used_memory of %.2f\n",
+		after, busy, status("VmHWM:"), idleTime, status("VmRSS:"), info("allocator_allocated"), info("used_memory"))
+}
+
+// snapshotBytes returns the size of a member's newest snapshot.
+func snapshotBytes(b *testing.B, m *process.Member) int64 {
+	b.Helper()
+	files, err := filepath.Glob(filepath.Join(m.Dir, "snapshot", "*.snap"))
+	require.NoError(b, err)
+	info, err := os.Stat(slices.Max(files))
+	require.NoError(b, err)
+	return info.Size()
+}
+
 // A single node gets a million documents with an index of all their fields.
 func BenchmarkDocuments(b *testing.B) {
 	m := process.StartGroup(b, process.Options{Size: 1, Alone: true}).Members[0]
@@ -118,17 +147,14 @@ func BenchmarkDocuments(b *testing.B) {
 		fmt.Printf("%d documents: a query takes %.0f µs for a tag of 20 documents, and %.0f µs for one of a tenth of all\n", docs,
 			queryTime(b, m, func(i int) string { return fmt.Sprintf("@shop:{s%d}", i*7919%(docs/20)) }), queryTime(b, m, func(i int) string { return fmt.Sprintf("@tags:{c%d}", i%10) }))
 	}
-	resident := func() float64 {
-		return 1024 * procField(b, m.PID(), "status", func(fields []string) int { return slices.Index(fields, "VmRSS:") + 1 }) / float64(text)
-	}
-	counted, err := m.Number("used_memory")
-	require.NoError(b, err)
-	fmt.Printf("%d bytes of text; the process takes %.2f times that after the writes, and used_memory is %.2f times\n", text, resident(), float64(counted)/float64(text))
+	printMemory(b, m, "the writes", text)
 	with := restartTime(b, m, "FT.SEARCH", "i", "@shop:{s7}")
-	fmt.Printf("the process takes %.2f times the text after a restart\n", resident())
-	_, err = m.Do("FT.DROPINDEX", "i")
+	printMemory(b, m, "a restart", text)
+	saved := snapshotBytes(b, m)
+	_, err := m.Do("FT.DROPINDEX", "i")
 	require.NoError(b, err)
 	without := restartTime(b, m, "JSON.GET", "item:7")
 	fmt.Printf("a restart takes %.2f s with the index, and %.2f s without: %.2f times\n", with, without, with/without)
+	fmt.Printf("a snapshot has %d bytes with the index, and %d without, for %d bytes of text\n", saved, snapshotBytes(b, m), text)
 	b.ReportMetric(0, "ns/op")
 }
