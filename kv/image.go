@@ -26,6 +26,7 @@ type Image struct {
 	replicaOf  replicaOfImage
 	feed       feedImage
 	indexes    search.Snapshot
+	postings   bool
 	bytes      int64
 }
 
@@ -44,7 +45,15 @@ func (s *Store) Image() *Image {
 	return &Image{
 		state: s.state, view: s.space.View(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
 		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
-		indexes: s.indexes.Present(), bytes: s.Bytes(),
+		indexes: s.indexes.Share(), bytes: s.Bytes(),
+	}
+}
+
+// IncludePostings adds the postings of the indexes to the records. They make [Restore] much
+// faster, but differ between stores with the same state.
+func (m *Image) IncludePostings() {
+	if !m.postings {
+		m.postings, m.bytes = true, m.bytes+m.indexes.PostingsBytes()
 	}
 }
 

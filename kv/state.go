@@ -106,11 +106,19 @@ func init() {
 			r.store.space.Tombstones.ReadRecord(in, count, r.records.Slot)
 		},
 	}, {
-		kinds: []byte{image.Index}, since: release.Indexes,
+		kinds: []byte{image.Index, image.Postings}, since: release.Indexes,
 		bytes: func(s *Store) int64 { return s.indexes.Bytes() },
-		write: func(m *Image, w *image.Writer) { m.indexes.Write(w) },
+		write: func(m *Image, w *image.Writer) {
+			if m.indexes.Write(w, m.postings); w.Drains() {
+				m.indexes = nil
+			}
+		},
 		read: func(r *restorer, in *wire.Reader, count uint32) {
-			r.store.indexes.ReadRecord(in, count, r.records.Slot)
+			if r.kind == image.Postings {
+				r.store.indexes.ReadPostings(in)
+			} else {
+				r.store.indexes.ReadRecord(in, count, r.records.Slot)
+			}
 		},
 	}}
 }

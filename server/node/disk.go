@@ -99,7 +99,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	if task := out.Snapshot; task != nil {
 		n.saves.Begun = n.stopwatch.now
 		n.saver.do(func() {
-			info, err := n.dir.SaveSnapshot(readOnce(*task), n.ended)
+			info, err := n.dir.SaveSnapshot(forRestart(*task), n.ended)
 			n.inbox.put(func(r *replica.Replica) {
 				n.saves.Count, n.saves.Took = n.saves.Count+1, n.stopwatch.now-n.saves.Begun
 				if n.saves.Failures++; err == nil {
@@ -176,6 +176,14 @@ func readOnce(task replica.SnapshotTask) *replica.SnapshotTask {
 		task.Image = drained{image}
 	}
 	return &task
+}
+
+// forRestart is readOnce for the member's own snapshot. Unlike a backup, that has the postings of the indexes.
+func forRestart(task replica.SnapshotTask) *replica.SnapshotTask {
+	if image, ok := task.Image.(*kv.Image); ok {
+		image.IncludePostings()
+	}
+	return readOnce(task)
 }
 
 const holdsLost = "the state before a mass deletion may not stay for its time: copy the directory if you need that state"

@@ -165,8 +165,21 @@ func Replay(s *kv.Store, from uint64, log []Batch) []string {
 // Records returns the records of an image.
 func Records(tb testing.TB, m *kv.Image) [][]byte {
 	tb.Helper()
+	return collect(tb, m.Records)
+}
+
+// Snapshot returns the records that a member would save, with the postings of its indexes.
+func Snapshot(tb testing.TB, s *kv.Store) [][]byte {
+	tb.Helper()
+	m := s.Image()
+	m.IncludePostings()
+	return collect(tb, m.Drain)
+}
+
+func collect(tb testing.TB, records func(add func([]byte) error) error) [][]byte {
+	tb.Helper()
 	var all [][]byte
-	require.NoError(tb, m.Records(func(record []byte) error {
+	require.NoError(tb, records(func(record []byte) error {
 		all = append(all, append([]byte(nil), record...))
 		return nil
 	}))

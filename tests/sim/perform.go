@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -198,6 +199,9 @@ func (n *node) takeSnapshot(task *replica.SnapshotTask) {
 			w.mark("snapshot failed")
 			n.put(func(r *replica.Replica) { r.SnapshotSaved(replica.SnapshotInfo{}, errDisk) })
 			return
+		}
+		if state, ok := task.Image.(*image).Image.(*kv.Image); ok {
+			state.IncludePostings()
 		}
 		file := must(encodeSnapshot(task.Header, task.Image.(*image)))
 		n.later(n.disk.syncTime(), func() {

@@ -80,7 +80,7 @@ func (r *Reader) Begin(in *wire.Reader) (kind byte, count uint32) {
 	return kind, count
 }
 
-var uncounted = []byte{Database, Origin, Source, Switchover, Staged, Ledger, End}
+var uncounted = []byte{Database, Origin, Source, Switchover, Staged, Ledger, Postings, End}
 
 // sectionOf returns the section of a record of the given kind. ok is false if such a record is not
 // allowed now.

@@ -29,6 +29,9 @@ func NewWriter(add func(record []byte) error, drains bool) *Writer {
 	return &Writer{add: add, drains: drains}
 }
 
+// Drains reports whether the writer is the last reader of its image.
+func (w *Writer) Drains() bool { return w.drains }
+
 // Err returns the first error of add. The writer passes no record after it.
 func (w *Writer) Err() error { return w.err }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/collector"
 	"diskv/tests/kvtest"
 )
 
@@ -49,6 +50,7 @@ func BenchmarkCatalog(b *testing.B) {
 		m.store.Apply(nil, m.encode([][]byte{[]byte("JSON.SET"), fmt.Appendf(nil, "item:%d", i), []byte("$"), doc}))
 	}
 	written, with := time.Since(start), heap()-empty
+	gaps := collector.ReadHeap().Gaps
 	for name, query := range map[string]string{"RareTag": "@shop:{s7}", "CommonTag": "@tags:{c1}", "Filter": "@shop:{s7} @tags:{c1} @price:[0 250]"} {
 		encoded := m.encode([][]byte{[]byte("FT.SEARCH"), []byte("i"), []byte(query)})
 		b.Run(name, func(b *testing.B) {
@@ -58,7 +60,7 @@ func BenchmarkCatalog(b *testing.B) {
 		})
 	}
 	restore := func() time.Duration {
-		records := kvtest.Records(b, m.store.Image())
+		records := kvtest.Snapshot(b, m.store)
 		runtime.GC()
 		start := time.Now()
 		_, err := kvtest.Restore(records)
@@ -70,6 +72,7 @@ func BenchmarkCatalog(b *testing.B) {
 	without, n := heap()-empty, int64(*benchDocs)
 	b.Run("Totals", func(b *testing.B) {
 		b.Logf("bytes of a document: text %d, key %d, index %d (account %d); %.2f times the text", int64(text)/n, without/n, (with-without)/n, account/n, float64(with)/float64(text))
+		b.Logf("the gaps in the heap take %.2f times the text", float64(gaps)/float64(text))
 		b.Logf("a write takes %v; a restore takes %v with the index, and %v without", written/time.Duration(n), slow, restore())
 		b.SkipNow()
 	})

@@ -136,6 +136,8 @@ func TestAGraphIsAsFreshAsTheKeys(t *testing.T) {
 			w.both(fmt.Sprintf("HSET %s t a v %s", key, point))
 		}
 		switch steps := w.IntN(30); {
+		case round == 205:
+			w.m.store = restart(t, w.m.store)
 		case round == 155 || round == 255:
 			w.m.store = kvtest.CopyOf(t, w.m.store)
 		case round == 350: // the graph begins anew

@@ -203,6 +203,8 @@ func TestIndexAgreesWithScan(t *testing.T) {
 			}
 			if w.IntN(40) == 0 {
 				w.restarted.store = kvtest.CopyOf(t, w.m.store)
+			} else if round%16 == 15 {
+				w.restarted.store = restart(t, w.restarted.store)
 			}
 			for _, m := range []*machine{w.m, w.restarted} {
 				m.now += time.Duration(1+round%25/24*15) * time.Millisecond

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -22,12 +23,30 @@ import (
 //	scan      done u8, shard u16, key u32 + bytes; the last two are zero once it is done
 //	aliases   u32, and for each, in order: u32 + bytes
 //	words     u32, and for each argument of FT.CREATE after the name: u32 + bytes
+//
+// In a member's snapshot, a record of postings follows for each of [index.Index.Chunks].
 
-// Write adds the records.
-func (l Snapshot) Write(w *image.Writer) {
+// Write adds the records. The postings differ between members, and need a snapshot from [Set.Share].
+func (l Snapshot) Write(w *image.Writer, postings bool) {
 	for _, e := range l {
 		w.Record(image.Index, e.appendRecord)
+		if !postings {
+			continue
+		}
+		for chunk := range e.index.Chunks() {
+			if w.Record(image.Postings, func(dst []byte) []byte { return append(dst, chunk...) }); w.Err() != nil {
+				return
+			}
+		}
 	}
+}
+
+// PostingsBytes returns about the size of the records of postings.
+func (l Snapshot) PostingsBytes() (n int64) {
+	for _, e := range l {
+		n += e.index.SavedBytes()
+	}
+	return n
 }
 
 func (e *entry) appendRecord(dst []byte) []byte {
@@ -44,7 +63,7 @@ func (e *entry) appendRecord(dst []byte) []byte {
 	return dst
 }
 
-// Bytes returns about the size of the records.
+// Bytes returns about the size of the records without the postings.
 func (s *Set) Bytes() (n int64) {
 	const fixed = 36
 	for _, e := range s.list {
@@ -81,6 +100,19 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64) {
 	}
 	e.scan, e.aliases = scan, aliases
 	s.list = append(s.list, e)
+}
+
+// ReadPostings reads a record of postings, which belongs to the last index. A fault in its content only makes [Set.Load] slower.
+func (s *Set) ReadPostings(in *wire.Reader) {
+	if len(s.list) == 0 {
+		in.Fail(image.ErrOrder)
+		return
+	}
+	e := s.list[len(s.list)-1]
+	if e.loader == nil {
+		e.loader = index.NewLoader(&e.index)
+	}
+	e.loader.Read(in.Fixed(in.Len()))
 }
 
 func define(db uint8, name string, words [][]byte, born uint64, b *work.Budget) (*entry, error) {

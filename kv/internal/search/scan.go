@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"slices"
 
-	"diskv/internal/piece"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/work"
@@ -124,48 +123,4 @@ func (s *Set) step(i int, b *work.Budget, allowance int) {
 	e.advance(&s.writer, &s.space.DBs[e.db], b, allowance)
 	b.Wrote(before - b.Spent())
 	s.space.AddEffect(keyspace.Checksum([]byte(e.name), e.scan.key) ^ uint64(e.index.Bytes)<<16 ^ uint64(e.scan.shard))
-}
-
-// Load builds the trees of the definitions that [Set.ReadRecord] has read, from the restored keys.
-func (s *Set) Load(space *keyspace.Space) {
-	for _, e := range s.list {
-		s.watch(space)
-		e.load(&space.DBs[e.db])
-	}
-	s.graphsDue = true
-}
-
-func (e *entry) load(db *keyspace.Database) {
-	type dated struct {
-		slot uint64
-		item keyspace.Item
-	}
-	var w index.Writer
-	var doc document
-	var later []dated
-	b := unlimited()
-	w.BeginLoad(&e.index, b)
-	e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool {
-		switch {
-		case !e.holds(it):
-		case it.Changed() < e.index.Born:
-			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
-		default:
-			later = append(later, dated{it.Changed(), it})
-		}
-		return true
-	})
-	slices.SortFunc(later, func(a, b dated) int { return cmp.Compare(a.slot, b.slot) })
-	var group []keyspace.Item
-	for some := range slices.Chunk(later, 32) {
-		group = group[:0]
-		for _, d := range some {
-			group = append(group, d.item)
-		}
-		piece.Prefetch(group)
-		for _, it := range group {
-			w.Add(it.Key(), it.Changed(), doc.open(e, it, b))
-		}
-	}
-	w.End()
 }

@@ -4,8 +4,8 @@
 // the [Set] watches the key space. It changes the trees of package index within the write, pays from the write's budget, and takes
 // the changes back with it. So a search at any member sees each write that a read of the key would see.
 //
-// The trees stay out of images, and a restart builds them anew. A new index must not stop the group either, so it reads the present
-// keys in steps, one for each slot (scan.go).
+// The trees are no part of the state. A restart takes them from the member's snapshot, or builds them anew (load.go). A new index must
+// not stop the group, so it reads the present keys in steps, one for each slot (scan.go).
 package search
 
 import (
@@ -62,6 +62,7 @@ type entry struct {
 	scan     cursor
 	index    index.Index
 	builder  *index.GraphBuilder // nil without a graph; all copies of the entry share it, and only a [GraphTask] uses it
+	loader   *index.Loader       // of the saved trees, until [Set.Load]; nil: none
 	bytes    int64               // of the definition
 	compiled int64               // the memory of the paths
 	owned    bool                // by the present command

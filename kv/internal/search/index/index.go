@@ -1,6 +1,6 @@
 // Package index has the trees of one index, and answers queries from them.
 //
-// The definition and the keys determine each reply, and the trees only make it fast. Each member derives its own, and builds
+// The definition and the keys determine each reply, and the trees only make it fast. Each member derives its own, and may build
 // them anew at a restart. So nothing that leaves this package may depend on the id of a document, on the cut of a list into
 // blocks or on the shape of a tree: no result, no order, no price and no count of memory.
 //

@@ -104,10 +104,22 @@ func (w *Writer) add(id uint64, key []byte, slot uint64, d Document) {
 	w.count(1, &r, w.gather(id, &r))
 	w.key, w.room = appendID(w.key[:0], id), r.append(w.room[:0], x.numbers)
 	w.put(&ix.docs, w.docs, w.key, w.room)
-	for _, s := range x.spans {
-		w.put(&ix.vectors, w.vectors, appendField(w.key[:idBytes], s.field), x.vectors[s.from:s.to])
+	w.addVectors(id)
+	w.gatherNumbers(id, key)
+}
+
+func (w *Writer) addVectors(id uint64) {
+	w.countVectors(1)
+	for _, s := range w.x.spans {
+		w.key = appendField(appendID(w.key[:0], id), s.field)
+		w.put(&w.ix.vectors, w.vectors, w.key, w.x.vectors[s.from:s.to])
 	}
-	for _, n := range x.numbers {
+}
+
+// gatherNumbers adds the numbers of the present document and the hash of its key to the batch.
+func (w *Writer) gatherNumbers(id uint64, key []byte) {
+	ix := w.ix
+	for _, n := range w.x.numbers {
 		if searchable(ix.Def, n.field) {
 			w.numbers[n.field] = append(w.numbers[n.field], pair{n.value, id})
 		}
@@ -133,6 +145,7 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 	}
 	r := record{key: key}
 	w.count(-1, &r, w.gather(id, &r))
+	w.countVectors(-1)
 	for i := 0; i < len(w.runs) && w.budget.Pass(editWork); i++ {
 		w.term = append(w.term[:0], w.runs[i].term...)
 		w.splice(w.term, id, id, nil, -1)
@@ -150,18 +163,23 @@ func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 	return id
 }
 
-// count adds the present document to the totals, or subtracts it.
+// count adds the present document without its vectors to the totals, or subtracts it.
 func (w *Writer) count(sign int, r *record, postings int) {
+	ix := w.ix
+	ix.Postings += sign * postings
+	ix.length += uint64(sign) * r.length
+	ix.Bytes += int64(sign * (docMemory + len(r.key) + postingMemory*postings + numberMemory*len(w.x.numbers)))
+}
+
+func (w *Writer) countVectors(sign int) {
 	ix := w.ix
 	vectors := int64(sign * (vectorMemory*len(w.x.spans) + len(w.x.vectors)))
 	for _, s := range w.x.spans {
 		f := &ix.Def.Fields[s.field]
 		vectors += int64(sign * (s.to - s.from) / (vector.ElementBytes * f.Dimensions) * graphMemory(f))
 	}
-	ix.Postings += sign * postings
-	ix.length += uint64(sign) * r.length
 	ix.VectorBytes += vectors
-	ix.Bytes += vectors + int64(sign*(docMemory+len(r.key)+postingMemory*postings+numberMemory*len(w.x.numbers)))
+	ix.Bytes += vectors
 }
 
 // gather adds the terms of the present document to the batch, sets the lengths of its record, and returns the number of terms.
@@ -284,6 +302,17 @@ func (w *Writer) flush() {
 		w.countTerm(w.term, 1)
 		terms.Add(w.term, w.headValue(&list{term: w.term, docs: r.docs}, r.block))
 	}
+	w.flushNumbers(numbers)
+	if w.docs != nil {
+		ix.docs, ix.vectors, ix.terms, ix.numbers = w.docs.Seq(), w.vectors.Seq(), terms.Seq(), numbers.Seq()
+		w.docs, w.vectors = nil, nil
+	}
+	w.dropBatch()
+}
+
+// flushNumbers puts the numbers of the batch into their tree, or into its builder if there is one.
+func (w *Writer) flushNumbers(numbers *seq.Builder) {
+	ix := w.ix
 	for field, pairs := range w.numbers {
 		if field == len(ix.Def.Fields) {
 			field = keyField
@@ -296,11 +325,6 @@ func (w *Writer) flush() {
 			w.put(&ix.numbers, numbers, w.key, nil)
 		}
 	}
-	if w.docs != nil {
-		ix.docs, ix.vectors, ix.terms, ix.numbers = w.docs.Seq(), w.vectors.Seq(), terms.Seq(), numbers.Seq()
-		w.docs, w.vectors = nil, nil
-	}
-	w.dropBatch()
 }
 
 func (w *Writer) dropBatch() {
