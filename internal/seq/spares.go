@@ -14,8 +14,8 @@ type spares[T any] struct {
 
 const (
 	classSteps = 64
-	maxFree    = 32 // arrays of a class
-	maxRetired = 16
+	maxFree    = 32  // arrays of a class
+	maxRetired = 128 // an index replaces a leaf for each word of a document
 )
 
 // classes rounds the lengths of arrays up to those that the allocator would provide anyway.

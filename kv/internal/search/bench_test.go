@@ -67,6 +67,13 @@ func BenchmarkCatalog(b *testing.B) {
 		require.NoError(b, err)
 		return time.Since(start)
 	}
+	b.Run("Restore", func(b *testing.B) {
+		records := kvtest.Snapshot(b, m.store)
+		for b.Loop() {
+			_, err := kvtest.Restore(records)
+			require.NoError(b, err)
+		}
+	})
 	slow, account := restore(), m.store.Indexes()[0].Bytes
 	m.expect("FT.DROPINDEX i", "OK")
 	without, n := heap()-empty, int64(*benchDocs)

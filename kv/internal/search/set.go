@@ -29,6 +29,8 @@ import (
 //  1. The trees of an entry have exactly the keys for which [entry.holds] is true, expired or not.
 //  2. The set watches the space while it has an entry.
 //  3. Only the present command changes entries, and only its own copies of them. So a [Snapshot] never changes.
+//  4. Only those who have called [Set.Share] keep bytes of the trees beyond their command. So a write may reuse the leaves that
+//     earlier ones have replaced. As garbage they would leave gaps in the heap that are larger than the index.
 type Set struct {
 	list   Snapshot
 	space  *keyspace.Space // nil unless it is watched
@@ -188,7 +190,7 @@ func (s *Set) commit() (unpaid int) {
 			}
 			s.graphsDue = s.graphsDue || e.builder != nil
 		}
-		s.writer.Editor.Commit()
+		s.writer.Editor.Recycle()
 		s.changing, s.before = false, nil
 	}
 	if len(s.list) == 0 {
