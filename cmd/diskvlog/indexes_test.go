@@ -41,3 +41,16 @@ func TestReplayRestoresDroppedIndexes(t *testing.T) {
 	require.Equal(t, "OK", do(t, c, "SELECT 2"))
 	require.Equal(t, "OK", do(t, c, "FT.DROPINDEX a"))
 }
+
+func TestSnapshotOfAMemberHasPostings(t *testing.T) {
+	t.Parallel()
+	g := inproc.Start(t, 1)
+	c := dialed(t, g.Addrs[0])
+	for _, line := range []string{"FT.CREATE i ON JSON SCHEMA $ AS n NUMERIC", "JSON.SET k $ 1", "SAVE"} {
+		require.Equal(t, "OK", do(t, c, line))
+	}
+	files, err := filepath.Glob(filepath.Join(g.Options[0].Dir, "snapshot", "*.snap"))
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	require.Contains(t, call("", "dump", files[len(files)-1]).stdout, " postings")
+}
