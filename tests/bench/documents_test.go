@@ -82,11 +82,12 @@ func BenchmarkDocumentsEdit(b *testing.B) {
 }
 
 // restartTime takes a snapshot, and returns the median of three times from the start of a process to its first reply to a command, in s.
-func restartTime(b *testing.B, m *process.Member, command ...string) float64 {
+// The processor time depends less on the other load of the machine.
+func restartTime(b *testing.B, m *process.Member, command ...string) (elapsed, processor float64) {
 	b.Helper()
 	_, err := m.Do("SAVE")
 	require.NoError(b, err)
-	var times []float64
+	var times, used []float64
 	for range 3 {
 		m.Kill()
 		begun := time.Now()
@@ -95,10 +96,11 @@ func restartTime(b *testing.B, m *process.Member, command ...string) float64 {
 			require.Less(b, time.Since(begun), process.Patience, err)
 			time.Sleep(2 * time.Millisecond)
 		}
-		times = append(times, time.Since(begun).Seconds())
+		times, used = append(times, time.Since(begun).Seconds()), append(used, usedMicros(b, m)/1e6)
 	}
 	slices.Sort(times)
-	return times[1]
+	slices.Sort(used)
+	return times[1], used[1]
 }
 
 // printMemory prints the memory of a member in multiples of the text: at once, and after its idle release.
@@ -148,13 +150,14 @@ func BenchmarkDocuments(b *testing.B) {
 			queryTime(b, m, func(i int) string { return fmt.Sprintf("@shop:{s%d}", i*7919%(docs/20)) }), queryTime(b, m, func(i int) string { return fmt.Sprintf("@tags:{c%d}", i%10) }))
 	}
 	printMemory(b, m, "the writes", text)
-	with := restartTime(b, m, "FT.SEARCH", "i", "@shop:{s7}")
+	with, usedWith := restartTime(b, m, "FT.SEARCH", "i", "@shop:{s7}")
 	printMemory(b, m, "a restart", text)
 	saved := snapshotBytes(b, m)
 	_, err := m.Do("FT.DROPINDEX", "i")
 	require.NoError(b, err)
-	without := restartTime(b, m, "JSON.GET", "item:7")
+	without, usedWithout := restartTime(b, m, "JSON.GET", "item:7")
 	fmt.Printf("a restart takes %.2f s with the index, and %.2f s without: %.2f times\n", with, without, with/without)
+	fmt.Printf("its processor time is %.2f s and %.2f s: %.2f times\n", usedWith, usedWithout, usedWith/usedWithout)
 	fmt.Printf("a snapshot has %d bytes with the index, and %d without, for %d bytes of text\n", saved, snapshotBytes(b, m), text)
 	b.ReportMetric(0, "ns/op")
 }
