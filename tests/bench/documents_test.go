@@ -81,12 +81,20 @@ func BenchmarkDocumentsEdit(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
+// awaitSnapshot saves the present state, which may take longer than a connection waits for a reply.
+func awaitSnapshot(b *testing.B, m *process.Member) {
+	b.Helper()
+	require.NoError(b, process.Await(b.Context(), "the member has saved its state", func() error {
+		_, err := m.Do("SAVE")
+		return err
+	}))
+}
+
 // restartTime takes a snapshot, and returns the median of three times from the start of a process to its first reply to a command, in s.
 // The processor time depends less on the other load of the machine.
 func restartTime(b *testing.B, m *process.Member, command ...string) (elapsed, processor float64) {
 	b.Helper()
-	_, err := m.Do("SAVE")
-	require.NoError(b, err)
+	awaitSnapshot(b, m)
 	var times, used []float64
 	for range 3 {
 		m.Kill()
@@ -144,8 +152,7 @@ func BenchmarkDocuments(b *testing.B) {
 			return []string{"JSON.SET", fmt.Sprint("item:", i), "$", doc}
 		})
 		docs = size
-		_, err := m.Do("SAVE") // so that no snapshot runs beside the queries
-		require.NoError(b, err)
+		awaitSnapshot(b, m) // so that none runs beside the queries
 		fmt.Printf("%d documents: a query takes %.0f µs for a tag of 20 documents, and %.0f µs for one of a tenth of all\n", docs,
 			queryTime(b, m, func(i int) string { return fmt.Sprintf("@shop:{s%d}", i*7919%(docs/20)) }), queryTime(b, m, func(i int) string { return fmt.Sprintf("@tags:{c%d}", i%10) }))
 	}
