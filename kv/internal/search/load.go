@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/index"
 	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -25,12 +26,26 @@ func (s *Set) Load(space *keyspace.Space) {
 
 // loadSaved takes the saved trees, unless they are unfit for the keys.
 func (e *entry) loadSaved(db *keyspace.Database) bool {
-	var doc document
-	var byID []ranked
 	l, b := e.loader, unlimited()
 	e.loader = nil
 	vectors := slices.ContainsFunc(e.index.Def.Fields, func(f schema.Field) bool { return f.Type == schema.Vector })
-	l.Begin(b)
+	keys := func(yield func([]byte, uint64) bool) {
+		e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool { return !e.holds(it) || yield(it.Key(), it.Changed()) })
+	}
+	if l.Begin(b); vectors || !l.HasExactly(keys) {
+		e.findEach(l, db, b, vectors)
+	}
+	ix, ok := l.End()
+	if ok {
+		e.index = ix
+	}
+	return ok
+}
+
+// findEach gives a loader the documents that its trees leave out, and the vectors of the others.
+func (e *entry) findEach(l *index.Loader, db *keyspace.Database, b *work.Budget, vectors bool) {
+	var doc document
+	var byID []ranked
 	e.walk(db, cursor{}, b, func(_ shard.ID, it keyspace.Item) bool {
 		if !e.holds(it) {
 			return true
@@ -43,11 +58,6 @@ func (e *entry) loadSaved(db *keyspace.Database) bool {
 	for id, it := range byRank(byID) {
 		l.AddVectors(id, doc.open(e, it, b))
 	}
-	ix, ok := l.End()
-	if ok {
-		e.index = ix
-	}
-	return ok
 }
 
 // rebuild derives all trees from the keys.

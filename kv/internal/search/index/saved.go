@@ -62,6 +62,7 @@ func (ix *Index) SavedBytes() (n int64) {
 // each key. For the terms of a document it relies on the checksums of the snapshot.
 //
 // The calls have this order: Read for each chunk, Begin, Find for each key, AddVectors for each document if the schema has any, End.
+// A successful HasExactly replaces the calls of Find.
 type Loader struct {
 	trees   [savedTrees]*seq.Builder
 	last    [savedTrees][]byte // key
@@ -71,7 +72,8 @@ type Loader struct {
 	ix     Index
 	writer Writer
 	ids    idSet
-	byKey  map[uint64]uint64 // the ids, by the hash of key and slot
+	sum    uint64            // of the hashes of each key with its slot
+	byKey  map[uint64]uint64 // the ids by these hashes; nil before Find
 	found  int
 }
 
@@ -130,7 +132,6 @@ const maxSavedID = 1 << (8*idBytes - 1)
 
 func (l *Loader) takeDocs() (valid bool) {
 	ix, w, latest := &l.ix, &l.writer, uint64(0)
-	l.byKey = make(map[uint64]uint64, ix.Docs())
 	w.numbers[len(ix.Def.Fields)] = make([]pair, 0, ix.Docs())
 	for _, e := range ix.docs.Forward(0, ix.Docs()) {
 		r, ok := l.parseRecord(e.Value)
@@ -142,7 +143,7 @@ func (l *Loader) takeDocs() (valid bool) {
 			return false
 		}
 		ix.issued[zone], latest = id-uint64(zone)<<zoneShift, r.slot
-		l.byKey[xxh3.HashSeed(r.key, r.slot)] = id
+		l.sum += xxh3.HashSeed(r.key, r.slot)
 		l.ids.add(id)
 		w.count(1, &r, 0)
 		w.gatherNumbers(id, r.key)
@@ -225,12 +226,34 @@ func (l *Loader) checkBlock(block []byte, words bool, above uint64) (docs int, l
 	return docs, last, !in.failed
 }
 
+// HasExactly reports whether the trees have some keys with their slots, and no others. It is much faster than to find each.
+func (l *Loader) HasExactly(keys iter.Seq2[[]byte, uint64]) bool {
+	n, sum := 0, uint64(0)
+	for key, slot := range keys {
+		n, sum = n+1, sum+xxh3.HashSeed(key, slot)
+	}
+	if sum == l.sum {
+		l.found = n
+	}
+	return sum == l.sum
+}
+
 // Find returns the id of a key that has changed in a slot. If the trees lack the key, it returns 0, and opens the document to see why.
 func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64) {
+	if l.refused {
+		return 0
+	}
+	if l.byKey == nil {
+		l.byKey = make(map[uint64]uint64, l.ix.Docs())
+		for _, e := range l.ix.docs.Forward(0, l.ix.Docs()) {
+			r := readRecord(e.Value)
+			l.byKey[xxh3.HashSeed(r.key, r.slot)] = idAtEnd(e.Key)
+		}
+	}
 	w := &l.writer
 	if id = l.byKey[xxh3.HashSeed(key, slot)]; id != 0 {
 		l.found++
-	} else if !l.refused && l.expect(!w.x.read(l.ix.Def, open(), w.budget)) {
+	} else if l.expect(!w.x.read(l.ix.Def, open(), w.budget)) {
 		l.ix.Failures += w.x.failures()
 	}
 	return id
@@ -256,6 +279,10 @@ type uvarints struct {
 }
 
 func (u *uvarints) next() uint64 {
+	if b := u.rest; len(b) > 0 && b[0] < 0x80 {
+		u.rest = u.rest[1:]
+		return uint64(b[0])
+	}
 	n, size := binary.Uvarint(u.rest)
 	if size <= 0 || size > 1 && u.rest[size-1] == 0 {
 		u.rest, u.failed = nil, true

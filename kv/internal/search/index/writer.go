@@ -121,11 +121,11 @@ func (w *Writer) gatherNumbers(id uint64, key []byte) {
 	ix := w.ix
 	for _, n := range w.x.numbers {
 		if searchable(ix.Def, n.field) {
-			w.numbers[n.field] = append(w.numbers[n.field], pair{n.value, id})
+			w.numbers[n.field] = appendPair(w.numbers[n.field], pair{n.value, id})
 		}
 	}
 	hashes := &w.numbers[len(ix.Def.Fields)]
-	*hashes = append(*hashes, pair{xxh3.Hash(key), id})
+	*hashes = appendPair(*hashes, pair{xxh3.Hash(key), id})
 }
 
 func searchable(def *schema.Definition, field int) bool {
@@ -426,6 +426,14 @@ func (w *Writer) countTerm(term []byte, sign int) {
 }
 
 type pair struct{ value, id uint64 }
+
+// appendPair doubles a full slice. The smaller steps of append would allocate five times the final size.
+func appendPair(pairs []pair, p pair) []pair {
+	if len(pairs) == cap(pairs) {
+		pairs = append(make([]pair, 0, 2*len(pairs)), pairs...)
+	}
+	return append(pairs, p)
+}
 
 // sortPairs orders by value, and keeps the order of equal ones. It is a radix sort, because comparisons would take a third of a restart.
 func sortPairs(pairs []pair) []pair {
