@@ -76,11 +76,12 @@ block:
 	VPMADDWD   Y2, Y4, Y4;     \
 	VPADDD     Y4, sum, sum
 
-// func codeKernel(a, b *byte, blocks int) int32
-TEXT ·codeKernel(SB), NOSPLIT, $0-28
+// func codeKernel(a, b, later *byte, blocks int) int32
+TEXT ·codeKernel(SB), NOSPLIT, $0-36
 	MOVQ     a+0(FP), SI
 	MOVQ     b+8(FP), DI
-	MOVQ     blocks+16(FP), CX
+	MOVQ     later+16(FP), DX
+	MOVQ     blocks+24(FP), CX
 	CLEAR
 	VPCMPEQW Y2, Y2, Y2
 	VPSRLW   $15, Y2, Y2
@@ -88,6 +89,8 @@ TEXT ·codeKernel(SB), NOSPLIT, $0-28
 block:
 	CODES(0, Y0)
 	CODES(32, Y1)
+	PREFETCHT1   63(DX)
+	ADDQ         $64, DX
 	ADDQ         $64, SI
 	ADDQ         $64, DI
 	DECQ         CX
@@ -101,20 +104,22 @@ block:
 	VPADDD       X1, X0, X0
 	VMOVD        X0, AX
 	VZEROUPPER
-	MOVL         AX, ret+24(FP)
+	MOVL         AX, ret+32(FP)
 	RET
 
-// func prefetch(b []byte)
-TEXT ·prefetch(SB), NOSPLIT, $0-24
-	MOVQ b_base+0(FP), SI
-	MOVQ b_len+8(FP), CX
+// func prefetch(from unsafe.Pointer, size uintptr)
+TEXT ·prefetch(SB), NOSPLIT, $0-16
+	MOVQ from+0(FP), SI
+	MOVQ size+8(FP), CX
+	ADDQ SI, CX
+	ANDQ $-64, SI
 	JMP  test
 
 line:
-	PREFETCHT0 (SI)
+	PREFETCHT1 (SI)
 	ADDQ       $64, SI
 
 test:
-	SUBQ $64, CX
-	JGE  line
+	CMPQ SI, CX
+	JLO  line
 	RET

@@ -83,11 +83,12 @@ block:
 
 #define CODES(sum, words, x, y) SMULL(words, x, y); SMLAL2(words, x, y); SADALP(sum, words)
 
-// func codeKernel(a, b *byte, blocks int) int32
-TEXT ·codeKernel(SB), NOSPLIT, $0-28
+// func codeKernel(a, b, later *byte, blocks int) int32
+TEXT ·codeKernel(SB), NOSPLIT, $0-36
 	MOVD a+0(FP), R1
 	MOVD b+8(FP), R2
-	MOVD blocks+16(FP), R3
+	MOVD later+16(FP), R4
+	MOVD blocks+24(FP), R3
 	CLEAR
 
 block:
@@ -97,6 +98,8 @@ block:
 	CODES(1, 5, 9, 17)
 	CODES(2, 6, 10, 18)
 	CODES(3, 7, 11, 19)
+	PRFM   56(R4), PLDL1KEEP
+	ADD    $64, R4
 	SUBS   $1, R3, R3
 	BNE    block
 	VADD   V1.S4, V0.S4, V0.S4
@@ -104,13 +107,15 @@ block:
 	VADD   V2.S4, V0.S4, V0.S4
 	VADDV  V0.S4, V0
 	VMOV   V0.S[0], R0
-	MOVW   R0, ret+24(FP)
+	MOVW   R0, ret+32(FP)
 	RET
 
-// func prefetch(b []byte)
-TEXT ·prefetch(SB), NOSPLIT, $0-24
-	MOVD b_base+0(FP), R1
-	MOVD b_len+8(FP), R2
+// func prefetch(from unsafe.Pointer, size uintptr)
+TEXT ·prefetch(SB), NOSPLIT, $0-16
+	MOVD from+0(FP), R1
+	MOVD size+8(FP), R2
+	ADD  R1, R2
+	AND  $-64, R1
 	B    test
 
 line:
@@ -118,6 +123,6 @@ line:
 	ADD  $64, R1
 
 test:
-	SUBS $64, R2, R2
-	BGE  line
+	CMP R2, R1
+	BLO line
 	RET

@@ -84,18 +84,18 @@ func TestEstimatesAreCloseOrRefused(t *testing.T) {
 		Normalize(a)
 		Normalize(b)
 		x, y := Encode(a), Encode(b)
-		x.Prefetch()
-		if got, want := codeProduct(x.elements, y.elements), portableCodeProduct(x.elements, y.elements); got != want {
+		Prefetch(x)
+		if got, want := codeProduct(x[elementsAt:], y[elementsAt:], x), portableCodeProduct(x[elementsAt:], y[elementsAt:]); got != want {
 			t.Fatalf("%d dimensions: the kernel gives %d, and portable Go %d", n, got, want)
 		}
 		for _, m := range []Metric{L2, IP, Cosine} {
-			if d, ok := m.Estimate(&x, &y); !ok || math.Abs(float64(d/m.Distance(a, b)-1)) > 0.01 {
+			if d, ok := m.Estimate(x, y, x); !ok || math.Abs(float64(d/m.Distance(a, b)-1)) > 0.01 {
 				t.Fatalf("%d dimensions, metric %d: estimated %v (%v) for %v", n, m, d, ok, m.Distance(a, b))
 			}
 		}
 		for _, first := range []float64{float64(at(a, 0)) + 0.001, math.NaN(), math.Inf(-1), 1e30} {
 			other := Encode(append(of(first), a[ElementBytes:]...))
-			if d, ok := L2.Estimate(&x, &other); ok {
+			if d, ok := L2.Estimate(x, other, x); ok {
 				t.Fatalf("%d dimensions: estimated %v for the element %v", n, d, first)
 			}
 		}

@@ -21,6 +21,7 @@ type Options struct {
 //
 //  1. No link leads to a free node, and no new link to a node without ids.
 //  2. byVector has exactly the nodes that are neither free nor swept.
+//  3. hasIDs and live of the graph agree with the ids of its nodes.
 type Builder struct {
 	opts     Options
 	g        Graph
@@ -40,11 +41,15 @@ func digestOf(v []byte) digest {
 	return digest(sum[:])
 }
 
+// An insertion changes links all over the graph, so their pages are small. It writes only one code, and the list of few large
+// pages stays in the processor's cache.
+const smallPageRows, codePageBytes = 8, 128 << 10
+
 // NewBuilder returns the builder of an empty graph.
 func NewBuilder(o Options) *Builder {
 	return &Builder{
 		opts: o, byVector: map[digest]uint32{}, chance: rand.New(rand.NewPCG(1, 2)),
-		g: Graph{metric: o.Metric, nodes: table[node]{width: 1}, links: table[uint32]{width: 1 + 2*o.Links}},
+		g: Graph{metric: o.Metric, nodes: newTable[node](1, smallPageRows), links: newTable[uint32](1+2*o.Links, smallPageRows), hasIDs: newTable[uint64](1, smallPageRows)},
 	}
 }
 
@@ -52,10 +57,17 @@ func NewBuilder(o Options) *Builder {
 func (b *Builder) Graph() *Graph {
 	b.g.nodes.share()
 	b.g.links.share()
+	b.g.codes.share()
+	b.g.hasIDs.share()
 	return new(b.g)
 }
 
 func (b *Builder) edit(n uint32) *node { return &b.g.nodes.edit(n)[0] }
+
+func (b *Builder) markLive(n uint32) {
+	b.g.hasIDs.edit(n / 64)[0] |= 1 << (n % 64)
+	b.g.live++
+}
 
 // Add gives a vector an id, and reports whether it lacked that one. The graph keeps v, which must never change.
 func (b *Builder) Add(id uint64, v []byte) (added bool) {
@@ -71,7 +83,7 @@ func (b *Builder) Add(id uint64, v []byte) (added bool) {
 		return false
 	}
 	if len(ids) == 0 {
-		b.g.live++
+		b.markLive(n)
 	}
 	if at < len(ids) {
 		ids = slices.Clip(ids) // so Insert copies
@@ -91,6 +103,7 @@ func (b *Builder) Remove(id uint64, v []byte) {
 	case !found:
 	case len(ids) == 1:
 		b.edit(n).ids = nil
+		b.g.hasIDs.edit(n / 64)[0] &^= 1 << (n % 64)
 		b.g.live--
 	case at == 0:
 		b.edit(n).ids = ids[1:]
@@ -103,6 +116,10 @@ func (b *Builder) Remove(id uint64, v []byte) {
 func (b *Builder) Wasted() bool { return 4*b.g.live < int(b.size) }
 
 func (b *Builder) insert(id uint64, v []byte) (n uint32) {
+	code := vector.Encode(v)
+	if b.size == 0 {
+		b.g.codes = newTable[byte](len(code), codePageBytes/max(len(code), 1))
+	}
 	if last := len(b.free) - 1; last >= 0 {
 		n, b.free = b.free[last], b.free[:last]
 	} else {
@@ -112,9 +129,10 @@ func (b *Builder) insert(id uint64, v []byte) (n uint32) {
 	for b.chance.IntN(b.opts.Links) == 0 {
 		top++
 	}
-	*b.edit(n) = node{point: point{vector.Encode(v), v}, ids: []uint64{id}, upper: make([][]uint32, top)}
+	*b.edit(n) = node{vector: v, ids: []uint64{id}, upper: make([][]uint32, top)}
+	copy(b.g.codes.edit(n), code)
 	b.setLinks(n, 0, nil)
-	if b.g.live++; b.g.live > 1 {
+	if b.markLive(n); b.g.live > 1 {
 		b.link(n)
 	}
 	if b.g.live == 1 || top > len(b.g.node(b.g.entry).upper) {
@@ -126,7 +144,7 @@ func (b *Builder) insert(id uint64, v []byte) (n uint32) {
 // link searches the neighbours of a node on each of its levels, and links in both directions.
 func (b *Builder) link(n uint32) {
 	own, w := *b.g.node(n), &b.walk
-	w.g, w.from = &b.g, &own.point
+	w.g, w.from = &b.g, new(b.g.point(n))
 	start := w.descend(len(own.upper))
 	for level := min(len(own.upper), len(b.g.node(b.g.entry).upper)); level >= 0; level-- {
 		found, _ := w.explore(start, level, max(b.opts.Construction, b.opts.Links), 0)
@@ -156,19 +174,13 @@ func (b *Builder) choose(candidates []candidate, most int) []uint32 {
 
 // covered reports whether some link leads nearer to a candidate than the node is from which it was measured.
 func (b *Builder) covered(c candidate, links []uint32) bool {
-	from := &b.g.node(c.node()).point
+	from := new(b.g.point(c.node()))
 	return slices.ContainsFunc(links, func(n uint32) bool { return b.g.measure(from, n).nearer(c) })
 }
 
 // sorted returns nodes by their distance from one.
 func (b *Builder) sorted(from uint32, nodes []uint32) []candidate {
-	for _, n := range nodes {
-		b.g.node(n).code.Prefetch()
-	}
-	all, p := make([]candidate, len(nodes)), &b.g.node(from).point
-	for i, n := range nodes {
-		all[i] = b.g.measure(p, n)
-	}
+	all := b.g.measureAll(make([]candidate, 0, len(nodes)), new(b.g.point(from)), nodes)
 	slices.Sort(all)
 	return all
 }

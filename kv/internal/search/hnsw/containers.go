@@ -2,6 +2,7 @@ package hnsw
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -56,57 +57,84 @@ func (h *heap) replaceFirst(c candidate) {
 type nodeSet struct {
 	slots []uint32 // a node plus 1, or 0
 	n     int
+	fresh []uint32
 }
 
 func (s *nodeSet) reset() {
 	if clear(s.slots); s.slots == nil {
-		s.slots = make([]uint32, 1<<11)
+		s.slots = make([]uint32, 1<<12)
 	}
 	s.n = 0
 }
 
-// add reports whether a node is new.
-func (s *nodeSet) add(n uint32) bool {
-	mask := uint64(len(s.slots) - 1)
-	i := uint64(n) * 0x9e3779b97f4a7c15 >> 32 & mask
-	for ; s.slots[i] != 0; i = (i + 1) & mask {
-		if s.slots[i] == n+1 {
-			return false
-		}
+// add returns the nodes that are new, until the next call. Processors cannot guess which those are, so no branch depends on it.
+func (s *nodeSet) add(nodes ...uint32) (fresh []uint32) {
+	for 2*(s.n+len(nodes)) > len(s.slots) {
+		s.grow()
 	}
-	s.slots[i] = n + 1
-	if s.n++; 2*s.n > len(s.slots) {
-		old := s.slots
-		*s = nodeSet{slots: make([]uint32, 4*len(old))}
-		for _, slot := range old {
-			if slot != 0 {
-				s.add(slot - 1)
-			}
-		}
+	s.fresh = append(s.fresh[:0], nodes...)
+	count := 0
+	for _, n := range nodes {
+		slot := s.find(n + 1)
+		s.fresh[count] = n
+		count += int((uint64(*slot) - 1) >> 63)
+		*slot = n + 1
 	}
-	return true
+	s.n += count
+	return s.fresh[:count]
 }
 
-// table has a row for each node. A copy of it is a snapshot once share has followed.
+// find returns the slot with a value, or else the empty one for it.
+func (s *nodeSet) find(value uint32) *uint32 {
+	for i := uint64(value) * 0x9e3779b97f4a7c15 >> 32; ; i++ {
+		if slot := &s.slots[i&uint64(len(s.slots)-1)]; uint64(*slot)*uint64(*slot^value) == 0 {
+			return slot
+		}
+	}
+}
+
+func (s *nodeSet) grow() {
+	old := s.slots
+	s.slots = make([]uint32, 4*len(old))
+	for _, value := range old {
+		if value != 0 {
+			*s.find(value) = value
+		}
+	}
+}
+
+// table has numbered rows. A copy of it is a snapshot once share has followed.
 type table[T any] struct {
 	width  int // of a row
+	shift  int // a page has 1<<shift rows
 	chunks []*chunk[T]
 	owned  []uint64 // for each chunk, a bit for each page that no snapshot has; empty after share
 }
 
-// An insertion changes rows all over the table, so pages are small.
-const pageRows, chunkPages = 8, 64
+// newTable returns a table whose pages have at most some rows, and at least one.
+func newTable[T any](width, pageRows int) table[T] {
+	return table[T]{width: width, shift: bits.Len(uint(pageRows / 2))}
+}
+
+const chunkPages = 64
 
 type chunk[T any] [chunkPages][]T
 
+// locate returns the page of a row, and its offset there.
+func (t *table[T]) locate(n uint32) (page uint32, from int) {
+	page = n >> (t.shift & 31)
+	return page, int(n-page<<(t.shift&31)) * t.width
+}
+
 func (t *table[T]) row(n uint32) []T {
-	from := int(n%pageRows) * t.width
-	return t.chunks[n/pageRows/chunkPages][n/pageRows%chunkPages][from : from+t.width]
+	page, from := t.locate(n)
+	return t.chunks[page/chunkPages][page%chunkPages][from : from+t.width]
 }
 
 // edit returns a row for a change. That may be the row after the last one.
 func (t *table[T]) edit(n uint32) []T {
-	c, p := int(n/pageRows/chunkPages), n/pageRows%chunkPages
+	number, from := t.locate(n)
+	c, p := int(number/chunkPages), number%chunkPages
 	if len(t.owned) == 0 {
 		t.chunks, t.owned = slices.Clone(t.chunks), make([]uint64, len(t.chunks))
 	}
@@ -115,9 +143,9 @@ func (t *table[T]) edit(n uint32) []T {
 	} else if t.owned[c] == 0 {
 		t.chunks[c] = new(*t.chunks[c])
 	}
-	if t.owned[c]&(1<<p) == 0 {
-		page := make([]T, pageRows*t.width)
-		copy(page, t.chunks[c][p])
+	if old := t.chunks[c][p]; t.owned[c]&(1<<p) == 0 || from == len(old) {
+		page := make([]T, max(t.width<<min(t.shift, bits.Len32(n)), len(old))) // the first page grows, so that a small graph stays small
+		copy(page, old)
 		t.chunks[c][p] = page
 		t.owned[c] |= 1 << p
 	}

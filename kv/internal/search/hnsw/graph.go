@@ -17,24 +17,28 @@ import (
 )
 
 // Graph is one version of a graph. Any goroutines may search it at once. The zero value is empty.
+//
+// A search waits for memory most of the time. So it finds all that it needs of a node by its number, without a look into nodes.
 type Graph struct {
 	metric vector.Metric
 	nodes  table[node]
 	links  table[uint32] // of level 0; a row has their number, and then the nodes
+	codes  table[byte]
+	hasIDs table[uint64] // a bit for each node
 	entry  uint32        // a node of the highest level
 	live   int           // nodes with ids
 }
 
 type point struct {
 	code   vector.Code
-	vector []byte // nil in a free node
+	vector []byte
 }
 
 type node struct {
-	point
-	ids   []uint64   // ascending; only an append may share the array with older versions
-	upper [][]uint32 // the links from level 1 on
-	swept bool       // the present sweep frees the node
+	vector []byte     // nil in a free node
+	ids    []uint64   // ascending; only an append may share the array with older versions
+	upper  [][]uint32 // the links from level 1 on
+	swept  bool       // the present sweep frees the node
 }
 
 // Len returns the number of different vectors.
@@ -50,14 +54,42 @@ func (g *Graph) linksOf(n uint32, level int) []uint32 {
 	return row[1 : 1+row[0]]
 }
 
+func (g *Graph) isLive(n uint32) bool { return g.hasIDs.row(n / 64)[0]>>(n%64)&1 != 0 }
+
+func (g *Graph) point(n uint32) point { return point{g.codes.row(n), g.node(n).vector} }
+
 // measure returns a node with its distance from a point.
 func (g *Graph) measure(from *point, n uint32) candidate {
-	to := g.node(n)
-	d, ok := g.metric.Estimate(&from.code, &to.code)
+	return g.measureCode(from, n, g.codes.row(n), from.code)
+}
+
+// measureCode is measure for a node whose code is at hand. It prefetches a later code.
+func (g *Graph) measureCode(from *point, n uint32, code, later vector.Code) candidate {
+	d, ok := g.metric.Estimate(from.code, code, later)
 	if !ok {
-		d = g.metric.Distance(from.vector, to.vector)
+		d = g.metric.Distance(from.vector, g.node(n).vector)
 	}
 	return candidateOf(d, n)
+}
+
+// measureAll appends nodes with their distances from a point. The next codes arrive from memory while it computes.
+func (g *Graph) measureAll(dst []candidate, from *point, nodes []uint32) []candidate {
+	const ahead, usual = 2, 32
+	codes := make([]vector.Code, 0, usual+ahead)
+	for i, n := range nodes {
+		code := g.codes.row(n)
+		if codes = append(codes, code); i >= ahead {
+			code = code[:min(len(code), 1)]
+		}
+		vector.Prefetch(code)
+	}
+	for range ahead {
+		codes = append(codes, from.code)
+	}
+	for i, n := range nodes {
+		dst = append(dst, g.measureCode(from, n, codes[i], codes[i+ahead]))
+	}
+	return dst
 }
 
 // NoRadius makes [Graph.Search] return only the nearest vectors.
@@ -73,6 +105,9 @@ func (g *Graph) Search(query []byte, width int, radius float64, pace func(n int)
 	const margin = 1.0 / 32 // for the error of an estimate
 	bound := candidateOf(float32(max(radius*(1+margin), radius*(1-margin))), math.MaxUint32)
 	found, ok := w.explore(w.descend(0), 0, max(width, 1), bound)
+	for _, c := range found {
+		vector.Prefetch(g.nodes.row(c.node()))
+	}
 	ids = make([]uint64, 0, len(found))
 	for i := 0; i < len(found) && ok; i++ {
 		own := g.node(found[i].node()).ids
@@ -92,19 +127,23 @@ type walk struct {
 	seen     nodeSet
 	frontier heap // nodes whose links are still to follow
 	beam     heap // the complements of the nearest nodes so far, so the farthest one comes first
-	fresh    []uint32
+	measured []candidate
+}
+
+// measure returns nodes with their distances, which are valid until the next call.
+func (w *walk) measure(nodes []uint32) []candidate {
+	w.measured = w.g.measureAll(slices.Grow(w.measured[:0], len(nodes)), w.from, nodes)
+	return w.measured
 }
 
 // descend follows the best links on the levels above one, and returns the node at which that level begins.
 func (w *walk) descend(to int) candidate {
+	w.seen.reset()
 	best := w.g.measure(w.from, w.g.entry)
 	for level := len(w.g.node(w.g.entry).upper); level > to; {
-		before, links := best, w.g.linksOf(best.node(), level)
-		for _, n := range links {
-			w.g.node(n).code.Prefetch()
-		}
-		for _, n := range links {
-			best = min(best, w.g.measure(w.from, n))
+		before, links := best, w.seen.add(w.g.linksOf(best.node(), level)...)
+		for _, c := range w.measure(links) {
+			best = min(best, c)
 		}
 		if w.pace != nil && !w.pace(len(links)) {
 			break
@@ -120,11 +159,11 @@ func (w *walk) descend(to int) candidate {
 func (w *walk) explore(start candidate, level, width int, bound candidate) (found []candidate, ok bool) {
 	w.seen.reset()
 	w.seen.add(start.node())
-	w.frontier, w.beam = w.frontier[:0], w.beam[:0]
+	w.frontier, w.beam = slices.Grow(w.frontier[:0], 4*min(width, w.g.live)), slices.Grow(w.beam[:0], min(width, w.g.live))
 	beyond := func(c candidate) bool { return len(w.beam) == width && c > ^w.beam[0] }
 	take := func(c candidate) {
 		switch w.frontier.push(c); {
-		case len(w.g.node(c.node()).ids) == 0:
+		case !w.g.isLive(c.node()):
 		case c <= bound:
 			found = append(found, c)
 		case len(w.beam) == width:
@@ -134,18 +173,15 @@ func (w *walk) explore(start candidate, level, width int, bound candidate) (foun
 		}
 	}
 	for take(start); len(w.frontier) > 0 && !beyond(w.frontier[0]); {
-		w.fresh = w.fresh[:0]
-		for _, n := range w.g.linksOf(w.frontier.pop().node(), level) {
-			if w.seen.add(n) {
-				w.fresh = append(w.fresh, n)
-			}
-		}
-		if w.pace != nil && !w.pace(len(w.fresh)) {
+		fresh := w.seen.add(w.g.linksOf(w.frontier.pop().node(), level)...)
+		if w.pace != nil && !w.pace(len(fresh)) {
 			return nil, false
 		}
-		w.load()
-		for _, n := range w.fresh {
-			if c := w.g.measure(w.from, n); !beyond(c) {
+		if len(w.frontier) > 0 {
+			vector.Prefetch(w.g.links.row(w.frontier[0].node())) // it is likely to be next
+		}
+		for _, c := range w.measure(fresh) {
+			if !beyond(c) {
 				take(c)
 			}
 		}
@@ -156,19 +192,4 @@ func (w *walk) explore(start candidate, level, width int, bound candidate) (foun
 	}
 	slices.Sort(found)
 	return found, true
-}
-
-// load reads the fresh nodes in a short loop, and then asks for their codes, so that the cache misses overlap. The result only keeps
-// the compiler from removing the loads.
-//
-//go:noinline
-func (w *walk) load() (sum int) {
-	for _, n := range w.fresh {
-		to := w.g.node(n)
-		sum += len(to.vector) + len(to.ids)
-	}
-	for _, n := range w.fresh {
-		w.g.node(n).code.Prefetch()
-	}
-	return sum
 }

@@ -38,7 +38,7 @@ func (b *Builder) Tidy() (worked bool) {
 
 func (b *Builder) beginSweep() {
 	for key, n := range b.byVector {
-		if len(b.g.node(n).ids) == 0 {
+		if !b.g.isLive(n) {
 			delete(b.byVector, key)
 			b.edit(n).swept = true
 			b.sweep.nodes = append(b.sweep.nodes, n)
@@ -62,7 +62,7 @@ func (b *Builder) endSweep() {
 // repair replaces each link of a node to a swept one by a link to a neighbour of that. A node that is left with few links searches new ones.
 func (b *Builder) repair(n uint32) {
 	swept := func(other uint32) bool { return b.g.node(other).swept }
-	live, lonely := len(b.g.node(n).ids) > 0, false
+	live, lonely := b.g.isLive(n), false
 	for level := range 1 + len(b.g.node(n).upper) {
 		if !slices.ContainsFunc(b.g.linksOf(n, level), swept) {
 			continue
@@ -90,7 +90,7 @@ func (b *Builder) repair(n uint32) {
 // substitute returns the best new link for a node among some others.
 func (b *Builder) substitute(n uint32, links, others []uint32) (to uint32, ok bool) {
 	candidates := b.sorted(n, slices.DeleteFunc(slices.Clone(others), func(other uint32) bool {
-		return other == n || len(b.g.node(other).ids) == 0 || slices.Contains(links, other)
+		return other == n || !b.g.isLive(other) || slices.Contains(links, other)
 	}))
 	if len(candidates) == 0 {
 		return 0, false
