@@ -270,8 +270,12 @@ func (s *search) rank(hits []hit, limit int, order func(a, b *Match) int, prepar
 		return bytes.Compare(a.Key, b.Key)
 	}
 	best, docs, trimmed := make([]Match, 0, min(2*limit, len(hits))), s.ix.records(), false
+	var x, y Match // pointers to the arguments would allocate in each comparison
 	trim := func() {
-		slices.SortFunc(best, func(a, b Match) int { return compare(&a, &b) })
+		slices.SortFunc(best, func(a, b Match) int {
+			x, y = a, b
+			return compare(&x, &y)
+		})
 		best, trimmed = best[:limit], true
 	}
 	var r record

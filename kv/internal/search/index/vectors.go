@@ -3,6 +3,7 @@ package index
 import (
 	"cmp"
 	"math"
+	"math/bits"
 	"slices"
 
 	"diskv/internal/vector"
@@ -74,13 +75,40 @@ func (s *search) matchVectors(p *plan, in scope) []hit {
 
 // nearest leaves the hits with the nearest vectors.
 func (s *search) nearest(p *plan, hits []hit) []hit {
-	var near []hit
-	for _, m := range s.rank(s.measure(p, hits), p.Count, func(a, b *Match) int { return cmp.Compare(a.Score, b.Score) }, nil) {
-		near = append(near, hit{m.id, m.Score})
+	near := s.lowest(s.measure(p, hits), p.Count)
+	if len(near) > p.Count { // only a tie needs the records of the documents
+		first := s.rank(near, p.Count, func(a, b *Match) int { return cmp.Compare(a.Score, b.Score) }, nil)
+		for i, m := range first {
+			near[i] = hit{m.id, m.Score}
+		}
+		near = s.merged(near[:len(first)], len(first), false)
 	}
-	near = s.merged(near, len(near), false)
 	s.yield(p, near)
 	kept := hits[:0]
 	join(hits, near, func(h, _ *hit) { kept = append(kept, *h) })
 	return kept
+}
+
+// lowest leaves the n hits with the lowest scores, and those that tie with the last of them.
+func (s *search) lowest(hits []hit, n int) []hit {
+	if len(hits) <= n {
+		return hits
+	}
+	if n == 0 || !s.room(n, 0) {
+		return nil
+	}
+	scores, bound := make([]float64, 0, 2*n), math.Inf(1)
+	for i, h := range hits {
+		if !s.budget.Spend(hitWork * bits.Len(uint(n))) {
+			return nil
+		}
+		if h.score <= bound {
+			scores = append(scores, h.score)
+		}
+		if len(scores) == 2*n || i == len(hits)-1 {
+			slices.Sort(scores)
+			scores, bound = scores[:n], scores[n-1]
+		}
+	}
+	return slices.DeleteFunc(hits, func(h hit) bool { return h.score > bound })
 }
