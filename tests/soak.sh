@@ -9,7 +9,7 @@ export SEED=${SEED:-$(($(od -An -N3 -tu4 /dev/urandom) + 1))}
 echo "SEED=$SEED"
 trap 'echo "SEED=$SEED"' EXIT
 
-steps=(sim sim-groups sim-members sim-changes sim-leases sim-source explore models crashstates fuzz race scenarios memory nonsense crashreplay compat prices moves chart bench)
+steps=(sim sim-groups sim-members sim-changes sim-leases sim-source explore models crashstates fuzz arm64 race scenarios memory nonsense crashreplay compat prices moves chart bench)
 
 step_sim() { make sim FIRST="$SEED" SEEDS=2000 OPS=1000; }
 
@@ -35,6 +35,9 @@ step_models() {
 step_crashstates() { make crashstates; }
 
 step_fuzz() { make fuzz; }
+
+# The NEON kernels under an emulator, from the package qemu-user.
+step_arm64() { GOARCH=arm64 "$go" test -exec qemu-aarch64 ./internal/vector -count=1; }
 
 step_race() { make race SWEEPS=all; }
 
