@@ -36,6 +36,9 @@ func Parse(s string, dialect int, params map[string]string, b *work.Budget) (*Qu
 	if p.skip(); p.at < len(s) {
 		p.fail("")
 	}
+	if q.Filter.Kind == All && strings.Contains(s, "(") {
+		p.modern("a star in parentheses")
+	}
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -241,6 +244,9 @@ func (p *parser) primary(fields []string) *Node {
 		p.expect(")")
 		return n
 	case p.take("@"):
+		if fields != nil && p.dialect > 1 {
+			p.fail("a field cannot stand within the clause of another one")
+		}
 		return p.field()
 	case len(fields) == 1 && p.take("{"): // LangChain writes @f:({a}|{b})
 		return p.tags(fields)

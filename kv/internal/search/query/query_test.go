@@ -55,6 +55,8 @@ var examples = []struct{ query, first, second string }{
 	{`@n:[(inf inf] @g:[1 2 3 KM]`, "(n:[1 0] g:{1 2} 3000)", ""},
 	{`(a b)=>{$weight: 2; $slop:1; $inorder:true}`, "(a b)<2 1 true>", ""},
 	{`@m.k:({a}|{b\-c}) @m.n:[1 2] @m\.t:x`, "((m.k:{'a'}|m.k:{'b-c'}) m.n:[1 2] m.t:x)", ""},
+	{`(*)`, "a star in parentheses needs DIALECT 2", "*"},
+	{`@t:(@n:[0 1])`, "n:[0 1]", "a field cannot stand within"},
 	{`@m.:x`, "expected a word", ""},
 	{`{a}`, "expected a word", ""},
 	{` . `, "()", ""},
