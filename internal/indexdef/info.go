@@ -15,6 +15,7 @@ import (
 const (
 	WordsEntry   = "create_arguments"
 	AliasesEntry = "aliases"
+	TuningEntry  = "graph_tuning" // EF_RUNTIME and EPSILON of each HNSW field, which its attribute lacks as in Redis
 )
 
 // Info is a definition as a running server describes it. Its words keep the options that diskv is known to lack, so that FT.CREATE
@@ -29,11 +30,15 @@ type Info struct {
 	HidesAliases bool
 
 	outline    []string // the words that every server reports alike
+	details    []string // all options in one spelling; nil unless the server is a diskv
 	ofDatabase bool     // the server has indexes in each database
 }
 
-// Resembles reports whether two definitions are equal in all that the FT.INFO of every server shows. It ignores aliases.
+// Resembles reports whether two definitions are equal in all that the FT.INFO of both servers shows. It ignores aliases.
 func (i *Info) Resembles(other *Info) bool {
+	if i.details != nil && other.details != nil {
+		return slices.Equal(i.details, other.details)
+	}
 	return slices.Equal(i.Words, other.Words) || len(i.outline) > 0 && slices.Equal(i.outline, other.outline)
 }
 
@@ -60,6 +65,7 @@ func ParseInfo(db int, name string, reply resp.Value) Info {
 	}
 	_, i.ofDatabase = top["backfill_in_progress"]
 	if words, exact := top[WordsEntry]; exact {
+		i.details = slices.Concat(i.Words, texts(top[TuningEntry]))
 		i.Words, i.Aliases, i.Lost, i.ofDatabase = texts(words), sortedTexts(top[AliasesEntry]), nil, true
 	}
 	return i

@@ -1,6 +1,8 @@
 package search
 
 import (
+	"fmt"
+
 	"diskv/internal/indexdef"
 	"diskv/internal/wire"
 )
@@ -37,9 +39,18 @@ func (e *entry) definition() indexdef.Definition {
 	return d
 }
 
-// exactInfo returns the entries of FT.INFO from which another diskv creates the index.
+// exactInfo returns the entries of FT.INFO from which another diskv creates the index, and by which two are compared.
 func (e *entry) exactInfo() pairs {
-	return pairs{indexdef.WordsEntry, e.definition().Words, indexdef.AliasesEntry, e.aliases}
+	p, tuning := pairs{indexdef.WordsEntry, e.definition().Words, indexdef.AliasesEntry, e.aliases}, []string(nil)
+	for _, f := range e.index.Def.Fields {
+		if f.HasGraph() {
+			tuning = append(tuning, fmt.Sprintf("%s EF_RUNTIME %d EPSILON %g", f.Name, f.Graph.Runtime, f.Graph.Epsilon))
+		}
+	}
+	if tuning != nil {
+		p = append(p, indexdef.TuningEntry, tuning)
+	}
+	return p
 }
 
 // Definitions describes the indexes for a copy.
