@@ -30,7 +30,7 @@ const (
 	createSyntax = "index [ON:(HASH|JSON)] [PREFIX:(#count prefix...)] [FILTER:filter] [LANGUAGE:language] [LANGUAGE_FIELD:field] [SCORE:%score] " +
 		"[SCORE_FIELD:field] [PAYLOAD_FIELD:field] [STOPWORDS:(#count [word...])] [SKIPINITIALSCAN] SCHEMA:(field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
 	alterSyntax = "index SCHEMA ADD (field [AS:attribute] (TEXT|TAG|NUMERIC|GEO|VECTOR) [option...])..."
-	querySyntax = " [VERBATIM] [SCORER:scorer] [PAYLOAD:payload] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
+	querySyntax = " [VERBATIM] [TIMEOUT:#timeout] [SCORER:scorer] [PAYLOAD:payload] [PARAMS:(#count (name value)...)] [DIALECT:#dialect]"
 )
 
 // Commands are the commands of search. Those with IF in their names are the forms that Redis sends to its replicas, and succeed
@@ -44,7 +44,7 @@ var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft.aggregate", Arity: -3, Flags: reads, Run: aggregation, Reply: command.ManyValues, Shape: command.Results,
 		Syntax: "index query [LOAD:(#count attribute...)] [GROUPBY:(#count property... [REDUCE:(function #count arg... [AS:name])+])+] " +
 			"[SORTBY:(#count property... [MAX:#num])] [APPLY:(expression AS:name)+] [FILTER:filter+] [LIMIT:(#offset #num)] [ADDSCORES] " +
-			"[WITHCURSOR:([COUNT:#count] [MAXIDLE:#time])]" + querySyntax,
+			"[WITHCURSOR:([MAXIDLE:#time])]" + querySyntax,
 		Complexity: "O(N) where N is the number of matches.", Summary: "Group, compute and sort the matches of a query"},
 	{Name: "ft.cursor", Arity: -4, Flags: reads, Run: useCursor, Reply: command.OneValue, Syntax: "(READ|DEL) index #cursor [COUNT:#count]",
 		Summary: "Report that a cursor is exhausted"},

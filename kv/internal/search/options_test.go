@@ -93,9 +93,23 @@ func TestCommandsForSingleKeys(t *testing.T) {
 
 func TestTheFirstReplyExhaustsACursor(t *testing.T) {
 	library(t).expect(
-		"FT.AGGREGATE i @tags:{b} LOAD 1 year WITHCURSOR COUNT 1 MAXIDLE 10", "[[2 [year 2001] [year 1999]] 0]",
+		"FT.AGGREGATE i @tags:{b} LOAD 1 year WITHCURSOR MAXIDLE 10", "[[2 [year 2001] [year 1999]] 0]",
+		"FT.AGGREGATE i * WITHCURSOR COUNT 1 MAXIDLE 10", "ERR diskv does not support the COUNT...",
+		"FT.AGGREGATE i * WITHCURSOR MAXIDLE 10 COUNT 1", "ERR diskv does not support the COUNT...",
 		"FT.AGGREGATE i @tags:{c} WITHCURSOR", "[[0] 0]",
 		`EVAL "return redis.call('FT.AGGREGATE', 'i', 'cat', 'LOAD', 1, 'title', 'WITHCURSOR')" 0`, "[[1 [title cats]] 0]")
+}
+
+func TestTimeoutEndsOnlyItsSearch(t *testing.T) {
+	const late = "ERR Timeout limit was reached..."
+	m := newMachine(t)
+	m.expect("FT.CREATE i SCHEMA t TAG", "OK", `EVAL "for i = 1, 5000 do redis.call('HSET', i, 't', i) end" 0`, "nil",
+		"FT.SEARCH i * SORTBY t TIMEOUT 1", late, "FT.AGGREGATE i * GROUPBY 1 @t TIMEOUT 4", late,
+		"FT.SEARCH i @t:{7} NOCONTENT TIMEOUT 1", "[1 7]", "FT.CONFIG SET ON_TIMEOUT FAIL", "OK",
+		`EVAL "return redis.call('SET', 'k', redis.pcall('FT.SEARCH', 'i', '*', 'SORTBY', 't', 'TIMEOUT', 1).err)" 0`, "OK", "GET k", late)
+	for _, ample := range []string{"0", "500", "9223372036854775807"} {
+		m.expect("FT.SEARCH i * SORTBY t NOCONTENT LIMIT 0 1 TIMEOUT "+ample, "[5000 1]")
+	}
 }
 
 func TestNoCursorIsOpen(t *testing.T) {

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"math"
 
 	"diskv/internal/acl"
@@ -109,6 +110,7 @@ func (r *reading) open(key []byte) *document {
 type options struct {
 	request index.Request
 	dialect int
+	timeout int // ms; 0: none
 	params  map[string]string
 }
 
@@ -154,14 +156,25 @@ func (o *options) read(option string, w *schema.Words) {
 		req.Payload = w.Bytes()
 	case "BM25STD_TANH_FACTOR":
 		req.TanhFactor = float64(w.Int(1, 10000))
-	case "TIMEOUT": // lets Redis return a part of the result, and the whole one is always allowed
-		w.Count()
-	case "WITHCOUNT", "WITHOUTCOUNT": // the same for the total
+	case "TIMEOUT":
+		o.timeout = min(w.Count(), math.MaxInt/work.PerMilli)
+	case "WITHCOUNT", "WITHOUTCOUNT": // the latter lets Redis estimate the total, and the exact one is always allowed
 	case "HIGHLIGHT", "SUMMARIZE", "EXPANDER", "EXPLAINSCORE", "WITHCURSOR", "FORMAT":
 		w.Lacks(option)
 	default:
 		w.Unknown()
 	}
+}
+
+// compute runs the part of a call that finds its result, and reports whether the call goes on. TIMEOUT counts work, like
+// command-time-limit, because a clock would end a logged search at some members only.
+func (o *options) compute(c *command.Call, part func() error) (ok bool) {
+	var err error
+	if c.Budget.Try(cmp.Or(o.timeout*work.PerMilli, math.MaxInt), func() { err = part() }) {
+		return !failed(c, err) && c.Going()
+	}
+	c.Fail("ERR Timeout limit was reached: narrow the query, or raise its TIMEOUT")
+	return false
 }
 
 // payForArguments pays for the parsing of a query and its options.

@@ -109,8 +109,11 @@ func search(c *command.Call) {
 		return
 	}
 	o.addFilters()
-	found, err := r.index.Search(o.request, r.source, c.Budget)
-	if failed(c, err) || !c.Going() {
+	var found *index.Result
+	if !o.compute(c, func() (err error) {
+		found, err = r.index.Search(o.request, r.source, c.Budget)
+		return err
+	}) {
 		return
 	}
 	if x := &o.excerpts; x.wanted() && !o.noContent {
@@ -256,8 +259,11 @@ func aggregation(c *command.Call) {
 		case option == "ADDSCORES":
 			o.request.Scores = true
 		case option == "WITHCURSOR": // an open cursor would be lost with its member, so the first reply has all rows and the cursor 0
-			for cursor = true; w.Take("COUNT") || w.Take("MAXIDLE"); {
+			if cursor = true; w.Take("MAXIDLE") {
 				w.Count()
+			}
+			if w.Take("COUNT") {
+				w.Failf("diskv does not support the COUNT of a cursor; leave it out to get all rows at once, or use SORTBY and LIMIT")
 			}
 		case !steps.Read(option, w):
 			o.read(option, w)
@@ -273,20 +279,12 @@ func aggregation(c *command.Call) {
 	if o.request.Limit = math.MaxInt; o.request.Query.Nearest != nil && r.index.Def.Find(o.request.Query.Nearest.Fields[0]) >= 0 {
 		o.request.SortBy = o.request.Query.Nearest.As
 	}
-	found, err := r.index.Search(o.request, r.source, c.Budget)
-	if failed(c, err) || !c.Going() {
-		return
-	}
-	given := slices.Clone(found.Distances)
-	if o.request.Scores {
-		given = append(given, scoreProperty)
-	}
-	if failed(c, steps.Bind(given, func(name string) bool { return name == keyProperty || r.index.Def.Find(name) >= 0 })) {
-		return
-	}
-	env := &aggregate.Env{Budget: c.Budget, Params: o.params, Chance: c.Chance, Total: found.Total}
-	rows, err := steps.Run(env, r.rows(found, &steps, &o))
-	if failed(c, err) {
+	var rows []aggregate.Row
+	env := &aggregate.Env{Budget: c.Budget, Params: o.params, Chance: c.Chance}
+	if !o.compute(c, func() (err error) {
+		rows, err = r.aggregate(env, &steps, &o)
+		return err
+	}) {
 		return
 	}
 	if cursor {
@@ -304,6 +302,23 @@ func aggregation(c *command.Call) {
 		}
 		endRow(c)
 	}
+}
+
+// aggregate passes the matches of a query through the steps.
+func (r *reading) aggregate(env *aggregate.Env, steps *aggregate.Pipeline, o *options) ([]aggregate.Row, error) {
+	found, err := r.index.Search(o.request, r.source, env.Budget)
+	if err != nil || !r.call.Going() {
+		return nil, err
+	}
+	given := slices.Clone(found.Distances)
+	if o.request.Scores {
+		given = append(given, scoreProperty)
+	}
+	if err := steps.Bind(given, func(name string) bool { return name == keyProperty || r.index.Def.Find(name) >= 0 }); err != nil {
+		return nil, err
+	}
+	env.Total = found.Total
+	return steps.Run(env, r.rows(found, steps, o))
 }
 
 // useCursor implements FT.CURSOR READ and DEL, with the errors by which clients know an exhausted cursor.

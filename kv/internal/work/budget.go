@@ -109,6 +109,21 @@ func (b *Budget) LimitTo(limit int) (release func()) {
 	}
 }
 
+// Try runs a step that changes nothing, with a limit on its work. It returns false if that limit has ended the step. The budget
+// has then lost exactly the limit, and the command goes on.
+func (b *Budget) Try(limit int, step func()) (within bool) {
+	if b.Left <= limit {
+		step()
+		return true
+	}
+	defer b.LimitTo(limit)()
+	if step(); !b.Overdrawn() || b.Refusal != "" {
+		return true
+	}
+	b.Left = 0
+	return false
+}
+
 // shift changes the size of the budget, but neither the spent work nor the way to the next pause.
 func (b *Budget) shift(work int) {
 	toPause := min(b.Left-b.pauseAt, b.interval)
