@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
@@ -59,6 +60,22 @@ func TestImportAndCompareIndexes(t *testing.T) {
 	b.Run(0)
 	b.AwaitReady()
 	require.Equal(t, "equal: compared 1 key in 1 database, and 0 libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
+}
+
+func TestImportReplacesAnIndexThatTheSourceHasRebuilt(t *testing.T) {
+	t.Parallel()
+	a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+	do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
+	const vectors = "FT.CREATE v SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME "
+	update(t, openClient(t, a), "FT.CREATE i2 SCHEMA t TEXT", "FT.ALIASADD i i2", vectors+"200", "FT.CREATE u SCHEMA t TAG SORTABLE UNF", "FT.CREATE same schema t tag")
+	update(t, openClient(t, b), "FT.CREATE i SCHEMA t TAG", vectors+"10", "FT.CREATE u SCHEMA t TAG SORTABLE", "FT.CREATE same ON HASH SCHEMA t TAG")
+	differences, conflicts := do("compare", url, b.Addrs[0], "--settle=0").stdout, do("import", url).stdout
+	assert.Contains(t, differences, `"v" in database 0: different definitions`)
+	assert.Contains(t, differences, `"u" in database 0: different definitions`)
+	assert.Contains(t, conflicts, `conflict: index "i2" in database 0: the target has an index with the name of its alias "i"`)
+	assert.NotContains(t, differences+conflicts, `"same"`)
+	require.Equal(t, cli.ExitOK, do("import", url, "--replace").status)
+	require.Equal(t, cli.ExitOK, do("compare", url, b.Addrs[0]).status)
 }
 
 func TestImportNamesTheIndexesThatItLeavesOut(t *testing.T) {

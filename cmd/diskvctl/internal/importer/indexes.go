@@ -92,6 +92,9 @@ func planIndex(i *indexdef.Info, present []indexdef.Info) (commands [][][]byte, 
 			if !old.Resembles(i) {
 				commands, conflict = append(commands, indexdef.Command(indexdef.Drop, i.Name)), "the target has another definition"
 			}
+		case slices.Contains(i.Aliases, old.Name):
+			commands = append(commands, indexdef.Command(indexdef.Drop, old.Name))
+			conflict = fmt.Sprintf("the target has an index with the name of its alias %.100q", old.Name)
 		case slices.Contains(old.Aliases, i.Name):
 			commands, conflict = append(commands, indexdef.Command(indexdef.DeleteAlias, i.Name)), "the target has an alias of that name"
 		case slices.ContainsFunc(i.Aliases, func(alias string) bool { return slices.Contains(old.Aliases, alias) }):
