@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,8 +32,12 @@ func TestReplayRestoresDroppedIndexes(t *testing.T) {
 	require.Contains(t, call("", "dump", snapshot).stdout, "index i in database 2: [SCHEMA t TAG], aliases [a]")
 	require.Contains(t, replay("--rdb", "--out", "-").stderr, "1 index definition that only diskv reads")
 
-	const commands = 5
-	require.NoError(t, c.SendRaw(replay("--resp", "--out", "-").stdout, commands))
+	for _, line := range []string{"SELECT 2", "FT.CREATE newer SCHEMA t TAG", "FT.ALIASADD i newer", "SELECT 0"} {
+		require.Equal(t, "OK", do(t, c, line))
+	}
+	stream := replay("--resp", "--out", "-").stdout
+	commands := strings.Count(stream, "*")
+	require.NoError(t, c.SendRaw(stream, commands))
 	for range commands {
 		v, err := c.Receive()
 		require.NoError(t, err)
@@ -40,6 +45,7 @@ func TestReplayRestoresDroppedIndexes(t *testing.T) {
 	}
 	require.Equal(t, "OK", do(t, c, "SELECT 2"))
 	require.Equal(t, "OK", do(t, c, "FT.DROPINDEX a"))
+	require.Equal(t, "OK", do(t, c, "FT.DROPINDEX newer"))
 }
 
 func TestSnapshotOfAMemberHasPostings(t *testing.T) {

@@ -59,6 +59,7 @@ func (b *rebuilder) indexes(all []indexdef.Definition) int {
 		setAlias := "FT._ALIASADDIFNX"
 		if !b.missing {
 			setAlias = indexdef.SetAlias
+			b.send(indexdef.Command(indexdef.DeleteAlias, d.Name)) // the drop would follow it to another index
 			b.send(indexdef.Command(indexdef.Drop, d.Name))
 		}
 		b.send(d.Commands()[0])
