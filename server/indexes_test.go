@@ -11,8 +11,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/backlog"
+	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/switchover"
 	"diskv/server"
+	"diskv/tests/inproc"
 )
 
 func (f *feedConn) expect(commands ...string) {
@@ -67,6 +71,49 @@ func TestAStandbyHasTheIndexesOfItsSource(t *testing.T) {
 	standby.do("SELECT 2")
 	await("FT.SEARCH a @u:{y} NOCONTENT", `[1 "d"]`)
 	require.Equal(t, `["i"]`, standby.do("FT._LIST"))
+}
+
+func TestAStandbyGetsIndexesOnceItsLevelHasRisen(t *testing.T) {
+	t.Parallel()
+	source := startGroup(t, 1, func(o *server.Options) { o.Listen = "127.0.0.1:0" }).dial(0)
+	g := startGroup(t, 1, inproc.Supporting(release.Second))
+	g.Upgrade(release.Current)
+	standby, follow := g.dialLeader(), "REPLICAOF 127.0.0.1 "+resp.InfoFields([]byte(source.text("INFO server")))["tcp_port"]
+	source.do("FT.CREATE copied SCHEMA t TAG")
+	require.Equal(t, "OK", standby.do(follow))
+	awaitInfo(standby, "source_state:streaming")
+	source.pipeline("FT.CREATE early SCHEMA t TAG", "HSET d t x")
+	standby.eventually("EXISTS d", "1", true)
+	g.awaitLog(0, "take a new full copy")
+
+	g.finishUpgrade()
+	source.pipeline("FT.CREATE late SCHEMA t TAG", "JSON.SET j $ 7")
+	standby.eventually("JSON.GET j", `"7"`, true)
+	require.Equal(t, `["late"]`, standby.do("FT._LIST"))
+	standby.pipeline("REPLICAOF NO ONE", follow)
+	standby.eventually("FT._LIST", `["copied" "early" "late"]`, true)
+}
+
+func TestACopyWithIndexesWaitsWhileTheFeedIsFrozen(t *testing.T) {
+	t.Parallel()
+	end := backlog.Position{ID: backlog.ID{7}, Offset: 1000}
+	source, _ := answering(t, func(line string) string { return answerAsSource(line, end, "") })
+	g := steadyGroup(t, 1)
+	c := g.dialLeader()
+	edit := func(e switchover.Edit) { require.Equal(t, "OK", c.args("DISKV.MIGRATE", string(e.Append(nil)))) }
+	edit(switchover.Edit{Phase: switchover.Following, Source: source})
+	awaitInfo(c, "source_state:streaming")
+	edit(switchover.Edit{Version: 1, Phase: switchover.Switching, Source: source})
+	edit(switchover.Edit{Version: 2, Phase: switchover.Switched, At: end})
+	c.pipeline("CONFIG SET replica-modules search", "FT.CREATE i SCHEMA t TAG")
+
+	edit(switchover.Edit{Version: 3, Phase: switchover.Returning})
+	replica := g.dialFeed(t, 0)
+	replica.send("PSYNC ? -1")
+	require.Regexp(t, "^-NOMASTERLINK .*stands still", replica.line())
+	edit(switchover.Edit{Version: 4, Phase: switchover.Switched})
+	replica.fullCopy()
+	replica.expect("FT._CREATEIFNX i SCHEMA t TAG")
 }
 
 // The records of a hash, and of the module type ft_index0 with one string.

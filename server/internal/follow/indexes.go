@@ -168,7 +168,7 @@ func (l *link) translate(args [][]byte) [][]byte {
 	return args
 }
 
-const noIndexes = "search indexes are left out, because the group has none before diskvctl upgrade finish"
+const noIndexes = "search indexes are left out, because the group has none before diskvctl upgrade finish: after that, take a new full copy with REPLICAOF NO ONE and REPLICAOF"
 
 // asServer uses the socket for nested replies. No other use may follow.
 func (s *socket) asServer() indexdef.Server {
