@@ -4,8 +4,6 @@ import (
 	"strconv"
 
 	"diskv/kv"
-	"diskv/replica"
-	"diskv/server/node"
 )
 
 // shownIndex is an index of the serving member, for one visitor.
@@ -16,14 +14,6 @@ type shownIndex struct {
 	Failures int     `json:"failures"`
 	Bytes    int64   `json:"bytes"`
 	Progress float64 `json:"progress"` // from 0 to 1
-}
-
-// indexesOf returns the indexes of a member, or none if it has ended.
-func indexesOf(n *node.Node) (all []kv.IndexStatus) {
-	if n.Do(func(r *replica.Replica) { all = node.StoreOf(r).Indexes() }) != nil {
-		return nil
-	}
-	return all
 }
 
 // showIndexes has the names only in the databases where a visitor may list them.

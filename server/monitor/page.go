@@ -87,7 +87,7 @@ func (m *Monitor) serveCluster(w http.ResponseWriter, r *http.Request) {
 		shown.Largest = m.largest.ask().shownTo(func(db int) bool {
 			return rights.Keys && (db == 0 || m.clients.Trusts(user, password, "select", strconv.Itoa(db)))
 		})
-		if all := indexesOf(m.node); len(all) > 0 {
+		if all := m.node.Indexes(); len(all) > 0 {
 			lists := m.clients.Trusts(user, password, "ft._list")
 			shown.Indexes = showIndexes(all, func(db int) bool {
 				return lists && (db == 0 || m.clients.Trusts(user, password, "select", strconv.Itoa(db)))

@@ -216,6 +216,15 @@ func (s *Status) describeConfigs(c *master.Machine) {
 // StoreOf returns the store of a replica in a key/value group.
 func StoreOf(r *replica.Replica) *kv.Store { return r.Machine().(datadir.Store).Store }
 
+// Indexes describes the search indexes. A shardmaster has none, and neither has a node that has ended.
+func (n *Node) Indexes() []kv.IndexStatus {
+	var all []kv.IndexStatus
+	if n.Options().Shardmaster() || n.Do(func(r *replica.Replica) { all = StoreOf(r).Indexes() }) != nil {
+		return nil
+	}
+	return all
+}
+
 // ConfigsOf returns the state machine of a shardmaster.
 func ConfigsOf(r *replica.Replica) *master.Machine { return r.Machine().(datadir.Configs).Machine }
 

@@ -3,17 +3,12 @@ package admin
 import (
 	"strings"
 
-	"diskv/kv"
-	"diskv/replica"
 	"diskv/server/node"
 )
 
 // infoSearch sums up the indexes of all databases, under the names of Redis.
 func (s *Service) infoSearch(w *strings.Builder, _ node.Status) {
-	var all []kv.IndexStatus
-	if !s.Node.Options().Shardmaster() {
-		_ = s.Node.Do(func(r *replica.Replica) { all = node.StoreOf(r).Indexes() })
-	}
+	all := s.Node.Indexes()
 	var bytes int64
 	var docs, failures, scanning int
 	for _, ix := range all {
