@@ -26,6 +26,7 @@ import (
 var (
 	redisDir     = flag.String("bench.redis-dir", "", "keeps the vector set of Redis for further runs, because it takes minutes to build")
 	quantization = flag.String("bench.quantization", "Q8", "of the vector set: Q8, the default of Redis, or NOQUANT")
+	filters      = flag.String("bench.filters", "100,50,10,1", "the percentages of vectors that pass a filter; Redis takes minutes for each one below 100")
 	rateTime     = flag.Duration("bench.rate-time", 2*time.Second, "of each measurement of queries")
 )
 
@@ -66,7 +67,8 @@ type contest struct {
 	b                *testing.B
 	vectors, queries [][]byte
 	distances        [vectorQueries][]float32
-	redis, diskv     string // addresses
+	redis, diskv     string                     // addresses
+	servers          map[string]*process.Member // by address
 }
 
 // batches runs a command for each number of a range, for which command may return nil.
@@ -90,7 +92,7 @@ func (c *contest) startRedis() {
 		"--save", "", "--rdbcompression", "no", "--dir", cmp.Or(*redisDir, c.b.TempDir()), "--dbfilename", *quantization+".rdb"), filepath.Join(c.b.TempDir(), "log"))
 	require.NoError(c.b, err, "make bench-search installs Redis")
 	c.b.Cleanup(server.Kill)
-	c.redis = ports[0]
+	c.redis, c.servers[ports[0]] = ports[0], &process.Member{Child: server}
 	conn := dialCache(c.b, c.redis)
 	var size resp.Value
 	require.NoError(c.b, process.Await(c.b.Context(), "Redis has loaded", func() (err error) {
@@ -114,7 +116,7 @@ func (c *contest) startRedis() {
 // startDiskv returns when the member has the vectors. It builds their graph while Redis builds its own.
 func (c *contest) startDiskv() *process.Member {
 	group := process.StartGroup(c.b, process.Options{Size: 1})
-	c.diskv = group.Public[0]
+	c.diskv, c.servers[group.Public[0]] = group.Public[0], group.Members[0]
 	conn, begun := dialCache(c.b, c.diskv), time.Now()
 	conn.pipeline(strings.Fields("FT.CREATE v SCHEMA n NUMERIC v VECTOR HNSW 10 TYPE FLOAT32 DIM 768 DISTANCE_METRIC COSINE M 16 EF_CONSTRUCTION 200"))
 	batches(conn, 0, len(c.vectors), func(i int) []string {
@@ -171,7 +173,9 @@ func (c *contest) race(name string, percent int, present func(i int) bool) {
 			}
 			recall /= vectorQueries * neighbours
 		}
-		fmt.Printf("%-22s %s: EF %4d, recall %.3f, %6.0f queries/s from 1 client, %6.0f from 8\n", name, server, ef, recall, c.rate(addr, commands, 1), c.rate(addr, commands, 8))
+		alone, _ := c.rate(addr, commands, 1)
+		together, micros := c.rate(addr, commands, 8)
+		fmt.Printf("%-22s %s: EF %4d, recall %.3f, %6.0f queries/s from 1 client, %6.0f from 8, %6.0f µs of processor time each\n", name, server, ef, recall, alone, together, micros)
 	}
 }
 
@@ -190,11 +194,11 @@ func (c *contest) command(addr, query string, ef, percent int) []string {
 	return []string{"FT.SEARCH", "v", "(" + filter + ")=>[KNN " + k + " @v $q EF_RUNTIME " + effort + " AS d]", "PARAMS", "2", "q", query, "SORTBY", "d", "NOCONTENT", "DIALECT", "2"}
 }
 
-// rate returns the commands a second of clients that wait for each reply.
-func (c *contest) rate(addr string, commands [][]string, clients int) float64 {
+// rate returns the commands a second of clients that wait for each reply, and the server's processor time for each.
+func (c *contest) rate(addr string, commands [][]string, clients int) (perSecond, micros float64) {
 	var running sync.WaitGroup
 	conns, counts, total := dialCache(c.b, slices.Repeat([]string{addr}, clients)...).conns, make([]int, clients), 0
-	begun := time.Now()
+	begun, before := time.Now(), usedMicros(c.b, c.servers[addr])
 	for i, conn := range conns {
 		running.Go(func() {
 			for ; time.Since(begun) < *rateTime; counts[i]++ {
@@ -208,12 +212,12 @@ func (c *contest) rate(addr string, commands [][]string, clients int) float64 {
 	for _, n := range counts {
 		total += n
 	}
-	return float64(total) / time.Since(begun).Seconds()
+	return float64(total) / time.Since(begun).Seconds(), (usedMicros(c.b, c.servers[addr]) - before) / float64(total)
 }
 
 // A single member and a vector set of Redis answer the same queries for the 10 nearest of 100,000 vectors, in turn.
 func BenchmarkVectors(b *testing.B) {
-	c := &contest{b: b, vectors: embeddings(1, scaled(100_000)), queries: embeddings(2, vectorQueries)}
+	c := &contest{b: b, servers: map[string]*process.Member{}, vectors: embeddings(1, scaled(100_000)), queries: embeddings(2, vectorQueries)}
 	member := c.startDiskv()
 	c.startRedis()
 	c.awaitGraph(member)
@@ -222,7 +226,9 @@ func BenchmarkVectors(b *testing.B) {
 			c.distances[q] = append(c.distances[q], vector.Cosine.Distance(query, v))
 		}
 	}
-	for _, percent := range []int{100, 50, 10, 1} {
+	for word := range strings.SplitSeq(*filters, ",") {
+		percent, err := strconv.Atoi(word)
+		require.NoError(b, err)
 		c.race(fmt.Sprintf("%d %% pass the filter", percent), percent, func(int) bool { return true })
 	}
 	present := func(i int) bool { return i%3 > 0 }
