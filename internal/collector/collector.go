@@ -4,6 +4,9 @@
 // from the pointers in the heap, and keys and values have none. So the room for garbage
 // follows from the memory with pointers here.
 //
+// While data arrives, as in a restart or an import, much of the new memory stays alive. The same garbage then
+// needs fewer collections.
+//
 // In a full heap the room is half of the free memory. So the memory cannot run out between two collections,
 // and whoever watches a [Gauge] has time to act.
 package collector
@@ -23,6 +26,7 @@ const (
 	minRoom        = 32 << 20 // the same under a low memory limit
 	limitShare     = 8        // the divisor of the limit that gives the room between these two
 	roomPerScanned = 1.5      // bytes of garbage for each byte of memory with pointers
+	maxStretch     = 4        // the factor by which the room of a growing heap may be larger
 	minPercent     = 4        // sweeping takes time even without pointers
 	fullPercent    = 2        // replaces minPercent in a full heap
 	unseenBytes    = 32 << 20 // of the process, which the runtime does not count: mostly the program
@@ -45,21 +49,36 @@ func Configure(limit int64) {
 		debug.SetMemoryLimit(softLimit(limit))
 	}
 	if os.Getenv("GOGC") == "" {
-		adapting.Do(func() { adapt(0) })
+		adapting.Do(func() { adapt(cycle{}) })
 	}
 }
 
 // softLimit returns the limit for the runtime.
 func softLimit(limit int64) int64 { return limit - min(unseenBytes, limit/limitShare) }
 
-// adapt replaces the current target, and runs again after the next collection.
-func adapt(current int) {
-	samples := []metrics.Sample{{Name: "/gc/scan/total:bytes"}}
+// cycle describes the heap after a collection.
+type cycle struct {
+	live, allocated int64
+	percent         int // GOGC
+}
+
+// stretch returns the allocated bytes for each byte of garbage since an earlier collection.
+func (c cycle) stretch(last cycle) float64 {
+	allocated := c.allocated - last.allocated
+	garbage := max(allocated-(c.live-last.live), 1)
+	return min(max(float64(allocated)/float64(garbage), 1), maxStretch)
+}
+
+// adapt replaces the target, and runs again after the next collection.
+func adapt(last cycle) {
+	samples := []metrics.Sample{{Name: "/gc/scan/total:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(samples)
 	u := newGauge().Usage()
-	next := min(percent(uint64(u.Live), samples[0].Value.Uint64(), uint64(u.Limit)), fittingPercent(u.Live, u.Capacity))
-	if next != current { // the call stops all goroutines
-		debug.SetGCPercent(next)
+	next := cycle{live: u.Live, allocated: int64(samples[1].Value.Uint64())}
+	usual := percent(uint64(u.Live), samples[0].Value.Uint64(), uint64(u.Limit))
+	stretched := min(int(float64(usual)*next.stretch(last)), 100)
+	if next.percent = min(max(usual, stretched), fittingPercent(u.Live, u.Capacity)); next.percent != last.percent { // the call stops all goroutines
+		debug.SetGCPercent(next.percent)
 	}
 	runtime.AddCleanup(new(*byte), adapt, next) // with a pointer, it shares no allocation
 }

@@ -27,6 +27,13 @@ func TestGarbageGetsHalfOfAFullHeapsRoom(t *testing.T) {
 	require.Equal(t, fullPercent, fittingPercent(1000*mib, 900*mib))
 }
 
+func TestOnlyGarbageCountsAgainstTheRoom(t *testing.T) {
+	last := cycle{live: 1000, allocated: 5000}
+	for live, want := range map[int64]float64{500: 1, 1000: 1, 1050: 2, 1100: maxStretch, 1200: maxStretch} {
+		require.InDelta(t, want, cycle{live: live, allocated: 5100}.stretch(last), 0.01, live)
+	}
+}
+
 func setting(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)
