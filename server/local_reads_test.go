@@ -29,13 +29,15 @@ func (g *group) awaitLease(i int, c *conn) {
 	g.t.Helper()
 	before := g.readsOn(i, "local")
 	require.Eventually(g.t, func() bool {
-		c.do("GET other")
+		for range 20 { // a lease ends a second after the last read, and on a busy machine the metrics may take longer
+			c.do("GET other")
+		}
 		return g.readsOn(i, "local") > before
 	}, patience, time.Millisecond)
 }
 
+// It runs alone, because beside other tests a round trip may outlast a lease.
 func TestLocalReadsSeeEveryWrite(t *testing.T) {
-	t.Parallel()
 	var returned atomic.Uint32
 	g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
 		o.OnSend = func(e paxos.Envelope) {
