@@ -152,5 +152,5 @@ func (r *Replica) awaitsFollowers() bool {
 
 // extendBusy records that requests wait for a long command now.
 func (r *Replica) extendBusy() {
-	r.proposals.backlogAt, r.runner.busyUntil = r.now.Mono, r.now.Mono+4*r.opts.longTime()
+	r.patience.backlogAt, r.runner.busyUntil = r.now.Mono, r.now.Mono+4*r.opts.longTime()
 }

@@ -15,15 +15,14 @@ import (
 // batch, and share the next slot. A command is proposed in only one slot. The value that is chosen
 // there thus decides its outcome, also after this member has lost the leadership.
 type proposals struct {
-	out       *outbox
-	queue     []command                // without a slot
-	skipped   []command                // by a stalled machine; they go before the queue
-	waiting   map[paxos.Slot]*proposal // with a slot, but not applied
-	bytes     int                      // total size of queue, skipped and waiting
-	spare     [][]byte                 // backing array for the commands of the next batch
-	refusal   Outcome                  // of the last call of Propose; 0: queued
-	backlogAt time.Duration            // last time at which requests waited for a backlog
-	meter     writeMeter
+	out     *outbox
+	queue   []command                // without a slot
+	skipped []command                // by a stalled machine; they go before the queue
+	waiting map[paxos.Slot]*proposal // with a slot, but not applied
+	bytes   int                      // total size of queue, skipped and waiting
+	spare   [][]byte                 // backing array for the commands of the next batch
+	refusal Outcome                  // of the last call of Propose; 0: queued
+	meter   writeMeter
 }
 
 // command is a command that waits for a slot.
@@ -250,15 +249,16 @@ func (p *proposals) expire(limit time.Duration) (dropped bool) {
 	return old > 0
 }
 
-// expireRequests ends the requests that have waited for too long. A backlog is no
-// reason for that: the group makes progress, and each request gets its turn. Neither is a
-// time in which this process stood still, because the outcomes may be about to arrive.
+// expireRequests ends the requests that have waited for too long.
 func (r *Replica) expireRequests(sinceLastTick time.Duration) {
-	limit := r.now.Mono - r.opts.RequestTimeout
-	if r.core.Backlogged() || sinceLastTick > r.opts.RequestTimeout/2 {
-		r.proposals.backlogAt = r.now.Mono
+	if r.core.Backlogged() {
+		r.patience.backlogAt = r.now.Mono
 	}
-	if r.proposals.backlogAt >= limit {
+	if sinceLastTick > r.opts.RequestTimeout/2 {
+		r.patience.recordStandstill(r.now.Mono)
+	}
+	limit, ok := r.patience.limit(r.now.Mono, r.opts.RequestTimeout)
+	if !ok {
 		return
 	}
 	if r.proposals.expire(limit) {

@@ -83,6 +83,7 @@ type Replica struct {
 	sender    sender.Sender
 	intake    intake
 	proposals proposals
+	patience  patience
 	reads     reads
 	exec      execution
 	runner    runner

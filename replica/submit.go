@@ -159,8 +159,9 @@ func (r *Replica) relay() {
 // may take one request timeout to fail, and its successor another. ok is false while the origin
 // or the group makes progress.
 func (r *Replica) patienceEnd() (limit time.Duration, ok bool) {
-	limit = r.now.Mono - 2*r.opts.RequestTimeout
-	return limit, max(r.sender.ProgressAt(), r.proposals.backlogAt) < limit
+	timeout := 2 * r.opts.RequestTimeout
+	limit, ok = r.patience.limit(r.now.Mono, timeout)
+	return limit, ok && r.sender.ProgressAt() < r.now.Mono-timeout
 }
 
 // tickSender ends the requests that this member cannot serve any more, or not in time.
