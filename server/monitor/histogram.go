@@ -63,9 +63,15 @@ type Distribution struct {
 	sum    uint64
 }
 
+// empty reports whether the histogram has no observation. Only zeros leave the sum at 0.
+func (h *histogram) empty() bool { return h.sum.Load() == 0 && h.counts[0].Load() == 0 }
+
 // read copies the content of the histogram.
 func (h *histogram) read() Distribution {
 	var d Distribution
+	if h.empty() { // as for most commands
+		return d
+	}
 	d.sum = h.sum.Load()
 	for i := range h.counts {
 		d.counts[i] = h.counts[i].Load()

@@ -71,10 +71,10 @@ type reading struct {
 func (m *Metrics) read(now time.Time) reading {
 	r := reading{at: now, processor: host.ProcessorTime(), sync: m.syncTime.read(), commit: m.commitTime.read(), size: m.batchCommands.read()}
 	for spec, s := range m.commands {
-		c := s.read()
-		if c.Calls()+c.Rejected == 0 || betweenMembers(spec) {
+		if s.latency.empty() && s.rejected.Load() == 0 || betweenMembers(spec) {
 			continue
 		}
+		c := s.read()
 		r.commands.add(&c.Latency)
 		r.errors += c.Failed + c.Rejected
 		switch {

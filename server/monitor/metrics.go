@@ -227,7 +227,7 @@ func (m *Metrics) Processed() (n uint64) {
 		if h := s.innerTime.Load(); h != nil {
 			n += h.read().count
 		}
-		if s.latency.sum.Load() == 0 {
+		if s.latency.empty() {
 			continue
 		}
 		steps, calls := s.steps.Load(), s.latency.read().count

@@ -69,6 +69,7 @@ type Node struct {
 	saves        Saves
 	excess       Excess
 	loadedKeys   int
+	shardCounts  shardCounts
 	since        uint64            // the claim that the transport has
 	noted        *paxos.Membership // see notePlace
 	lowLeading   int               // see lowLeadingTurns

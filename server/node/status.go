@@ -153,7 +153,7 @@ func (n *Node) Status() (Status, error) {
 		if n.opts.Shardmaster() {
 			s.describeConfigs(ConfigsOf(r))
 		} else {
-			s.describeStore(StoreOf(r))
+			s.describeStore(StoreOf(r), &n.shardCounts)
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()
@@ -172,7 +172,7 @@ func (n *Node) Status() (Status, error) {
 	return s, err
 }
 
-func (s *Status) describeStore(store *kv.Store) {
+func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	if store.Sharded() {
 		s.Service = paxos.ServiceSharded
 	}
@@ -193,18 +193,8 @@ func (s *Status) describeStore(store *kv.Store) {
 	if h.Config != nil {
 		s.Config, s.Groups = h.Config.Num, len(h.Config.Groups)
 	}
-	for id := range shard.ID(shard.Count) {
-		switch store.ShardState(id) {
-		case kv.Served:
-			s.Served++
-		case kv.Leaving:
-			s.Served++
-			s.Leaving++
-		case kv.Awaited:
-			s.Awaited++
-		case kv.Held, kv.Elsewhere:
-		}
-	}
+	shards.update(store)
+	s.Served, s.Leaving, s.Awaited = shards.served, shards.leaving, shards.awaited
 }
 
 func (s *Status) describeConfigs(c *master.Machine) {
