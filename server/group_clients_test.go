@@ -65,7 +65,6 @@ func TestClientListAndKillCoverThePlainGroup(t *testing.T) {
 }
 
 func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3, forwarding)
 	asked := g.impatient()
 	other := 3 - asked - g.leader()
@@ -86,7 +85,6 @@ func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
 }
 
 func TestOtherMembersCheckTheUserOfAClientCommand(t *testing.T) {
-	t.Parallel()
 	g := steadyGroup(t, 3, secured)
 	f, root := g.impatient(), g.logIn(g.leader(), firstPassword)
 	root.pipeline("ACL SETUSER ops on >pw ~* +@all", "ACL SETUSER app on >pw ~* +@all -@dangerous", "CLIENT SETNAME root")

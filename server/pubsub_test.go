@@ -212,11 +212,14 @@ func TestASilentGroupRarelyDelaysScriptsThatPublish(t *testing.T) {
 	publisher.await("cluster", "CONFIG GET keyspace-scope")
 	second.stop(0)
 	defer rawListener(t, strings.TrimPrefix(second.opts[0].Listen, "unix:")).Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for range 200 { // with a delay of half a second for each, they would outlast the patience
-		require.NoError(t, ctx.Err())
+	delay, delayed := first.opts[0].Replica.RequestTimeout/10, 0 // the wait for a silent member
+	for range 200 {
+		begun := time.Now()
 		require.Equal(t, "0", publisher.do("EVAL return(redis.call('publish','a','m')) 0"))
+		if time.Since(begun) >= delay {
+			delayed++
+		}
+		require.Less(t, delayed, 30)
 	}
 }
 

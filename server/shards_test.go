@@ -113,10 +113,14 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 	one, two := c.groups[0].dial(c.groups[0].leader()), c.groups[1].dial(c.groups[1].leader())
 	tag := tagIn(0, 16383)
 	id := int(shard.Of([]byte(tag)))
-	for i := range 500 {
-		require.Equal(t, "OK", one.do(fmt.Sprintf("SET %s%d %d", tag, i, i)))
-		require.Equal(t, "OK", one.do(fmt.Sprintf("SET k%d %d", i, i)))
+	numbered := func(pattern string) (lines []string) {
+		for i := range 500 {
+			lines = append(lines, strings.ReplaceAll(pattern, "#", strconv.Itoa(i)))
+		}
+		return lines
 	}
+	require.Equal(t, numbered("OK"), one.pipeline(numbered("SET "+tag+"# #")...))
+	require.Equal(t, numbered("OK"), one.pipeline(numbered("SET k# #")...))
 	require.Equal(t, "1", one.do("PEXPIRE "+tag+"7 3600000"))
 	session := one.text("DISKV.SESSION")
 	once := fmt.Sprintf("DISKV.ONCE %slog %s 1 APPEND %slog x", tag, session, tag)
@@ -124,10 +128,8 @@ func TestShardsMoveWithTheirDataAndSessions(t *testing.T) {
 
 	c.change(fmt.Sprintf("MOVE %d 2", id))
 	c.settle()
-	for i := range 500 {
-		require.Equal(t, fmt.Sprintf("%q", fmt.Sprint(i)), two.do(fmt.Sprintf("GET %s%d", tag, i)))
-		require.Equal(t, fmt.Sprintf("%q", fmt.Sprint(i)), one.do(fmt.Sprintf("GET k%d", i)), "what does not move is not touched")
-	}
+	require.Equal(t, numbered(`"#"`), two.pipeline(numbered("GET "+tag+"#")...))
+	require.Equal(t, numbered(`"#"`), one.pipeline(numbered("GET k#")...), "what does not move is not touched")
 	require.Equal(t, "1", two.do(once), "a retry gets the first reply, wherever the shard is")
 	require.Equal(t, `"x"`, two.do("GET "+tag+"log"))
 	ttl, err := strconv.Atoi(two.do("PTTL " + tag + "7"))

@@ -84,7 +84,6 @@ func TestSecondMemberStartsOver(t *testing.T) {
 }
 
 func TestMemberMovesToAnAddressAtWhichItAnswers(t *testing.T) {
-	t.Parallel()
 	g := inproc.Start(t, 2, growable)
 	c, second := dial(t, g.Addrs[0]), g.Addrs[1]+"b"
 	require.Contains(t, c.order("MOVE 1 %s", second), "it would stop without member 1")
