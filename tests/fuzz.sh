@@ -12,8 +12,9 @@ for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sor
   for target in $(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-); do
     echo "$dir $target"
     for attempt in 1 2 3; do
+      # By default Go may shorten one new input for a minute, and try no other meanwhile.
       env -C "$dir" "$work/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$1" \
-        -test.fuzzcachedir "$corpus" >"$work/log" 2>&1 && break
+        -test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus" >"$work/log" 2>&1 && break
       # Go sometimes reports the end of the time as a failure. That is no finding.
       if ((attempt == 3)) || grep -q 'Failing input' "$work/log" || ! grep -qx ' *context deadline exceeded' "$work/log"; then
         cat "$work/log"
