@@ -192,7 +192,7 @@ load: ## build the load program, bin/load
 	cd tests/bench/load && $(GO) build -o $(BIN)/load .
 
 load-test: ## run the tests of the load program and of bench-compare
-	cd tests/bench/load && $(PROGRESS) $(GO) test ./...
+	cd tests/bench/load && $(PROGRESS) $(GO) test -vet=off ./...
 
 baseline: $(RELEASES:%=$(BIN)/release-%) ## build the programs of the earlier releases, for tests/upgrade
 

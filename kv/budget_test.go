@@ -277,7 +277,10 @@ func (h *hostile) restock() {
 		}
 	}
 	for _, it := range stockItems() {
-		h.s.space.Put(&h.s.space.DBs[0], shard.Of(it.Key()), it)
+		db, id := &h.s.space.DBs[0], shard.Of(it.Key())
+		if present, ok := db.Get(id, it.Key()); !ok || db.LastChange(present) >= h.slot {
+			h.s.space.Put(db, id, it)
+		}
 	}
 	h.s.space.Remove(&h.s.space.DBs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
 	h.s.space.Remove(&h.s.space.DBs[1], shard.Of([]byte("{a}")), []byte("{a}v"))

@@ -13,4 +13,5 @@ trap 'rm -rf "$copy"' EXIT
 git archive "$commit" | tar -x -C "$copy"
 cd "$copy"
 export GOFLAGS="$(go env GOFLAGS) -trimpath" # lets Go's cache serve the next copy
+export CGO_ENABLED=0                         # and share the libraries with packaging/static.sh
 "$@"
