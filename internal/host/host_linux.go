@@ -1,6 +1,7 @@
 package host
 
 import (
+	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -39,12 +40,38 @@ func LimitSilence(fd uintptr, limit time.Duration) {
 // knows only the locks in /proc/locks.
 func Locked(path string) bool {
 	var st unix.Stat_t
-	locks, err := os.ReadFile("/proc/locks")
-	if err != nil || unix.Stat(path, &st) != nil {
+	if unix.Stat(path, &st) != nil {
 		return false
 	}
-	suffix := ":" + strconv.FormatUint(st.Ino, 10)
-	for line := range strings.Lines(string(locks)) {
+	// Each read continues at a line number, so it skips a line if an earlier lock has ended since the last read.
+	// Further passes have their seams at other lines.
+	const passes, stride = 16, 256 // together a page, which is the most that one read returns
+	for pass := range passes {
+		first := (passes - pass) * stride
+		locks := readLocks(first)
+		if found := listsLock(locks, st.Ino); found || len(locks) < first/2 { // a short list has no seam
+			return found
+		}
+	}
+	return false
+}
+
+// readLocks returns the readable part of /proc/locks. Its first read has the given size, and the others are as large as possible.
+func readLocks(first int) string {
+	f, err := os.Open("/proc/locks")
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = f.Close() }()
+	var locks strings.Builder
+	_, _ = io.CopyN(&locks, f, int64(first))
+	_, _ = io.Copy(&locks, f)
+	return locks.String()
+}
+
+func listsLock(locks string, inode uint64) bool {
+	suffix := ":" + strconv.FormatUint(inode, 10)
+	for line := range strings.Lines(locks) {
 		// 1: FLOCK  ADVISORY  WRITE 4711 08:01:131842 0 EOF
 		f := strings.Fields(line)
 		if len(f) >= 6 && f[1] == "FLOCK" && f[3] == "WRITE" && strings.HasSuffix(f[5], suffix) {
