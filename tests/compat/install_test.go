@@ -17,10 +17,8 @@ func TestInstallationAndUseFromAnotherModule(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	home := t.TempDir()
-	// With the settings of packaging/static.sh, these builds and that one share Go's cache.
-	const settings = `export GOFLAGS="$(go env GOFLAGS) -trimpath" CGO_ENABLED=0 GOGC=400; `
 	run := func(dir, script string) string {
-		cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", settings+script)
+		cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 		cmd.Dir = filepath.Join(home, dir)
 		cmd.Env = append(os.Environ(), "root="+root, "REPOSITORY="+repository, "URL=https://"+repository, "GOBIN="+home+"/bin",
 			"GIT_CONFIG_GLOBAL="+home+"/gitconfig")
