@@ -11,6 +11,7 @@ OPS     ?= 500
 FUZZTIME ?= 10s
 KILLS   ?= 3
 TIMES   ?= 1
+MINUTES ?= 30
 DURATION ?= 2m
 SCENARIO ?= mixed
 ROUNDS  ?= 5
@@ -23,8 +24,8 @@ GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 
-# The commits of the releases 0.1 and 0.2. tests/upgrade names them too.
-RELEASES := 292a71a f3419843
+# The commits of the releases 0.1, 0.2 and 0.3. tests/upgrade names them too.
+RELEASES := 292a71a f3419843 db33644b
 
 # The S3 server of tests/compat.
 VERSITYGW_VERSION := v1.8.0
@@ -56,10 +57,10 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-short soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-lab soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
-	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
 
 build: ## build the programs into bin/
 	$(ROOMY) $(GO) build -o $(BIN)/ ./cmd/...
@@ -75,15 +76,17 @@ image: static ## build the container image with docker, podman or buildah; ENGIN
 	$(ENGINE) build --platform linux/$$(cat $(DIST)/architecture) --build-arg VERSION=$$(cat $(DIST)/version) \
 		-f $(DIST)/image/Containerfile -t $(IMAGE) $(DIST)/image
 
-test: ## run all tests
-	GO=$(GO) $(PROGRESS) tests/all.sh
+test: ## run the default tests, which need only Go
+	$(GO) test ./...
 
-test-short: ## run the quick tests, without real processes
-	$(ROOMY) $(PROGRESS) $(GO) list -export -test ./... >/dev/null
-	$(PROGRESS) $(GO) test -vet=off -short -p 4 ./kv ./server ./...
+test-e2e: ## run the tests with real sockets, processes and earlier releases
+	GO=$(GO) $(PROGRESS) tests/e2e.sh
 
-soak: ## search with random seeds, for hours; STEPS=names, SEED=n repeats a search
-	GO=$(GO) tests/soak.sh $(STEPS)
+test-lab: ## run only the lab's scenarios, with real processes
+	GO=$(GO) $(PROGRESS) tests/lab.sh
+
+soak: ## search with random seeds for MINUTES (30); STEPS=names, SEED=n repeats a search
+	GO=$(GO) MINUTES=$(MINUTES) tests/soak.sh $(STEPS)
 
 cross: ## compile for macOS, and for make macos and make race
 	$(ROOMY) $(PROGRESS) $(GO) list -export -test -tags portable ./internal/host ./server >/dev/null
@@ -126,7 +129,7 @@ explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep
 
 scenarios: ## run the scripted failures of real processes TIMES (1) times; RUN=regexp, KILLS=n, SEED=n
-	$(PROGRESS) $(GO) test ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
+	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
 
 crashreplay: build ## run five real processes into every kind of fault for DURATION (2m), SEED=n repeats a schedule
 	$(BIN)/crashreplay run --scenario $(SCENARIO) --members 5 --duration $(DURATION) $(if $(SEED),--seed $(SEED)) $(REPLAY_FLAGS)
@@ -135,7 +138,7 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 	$(BIN)/crashreplay enumerate
 
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
-	$(PROGRESS) $(GO) test ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
+	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
 
 compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(REDISVL_DIR) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
 	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
@@ -186,13 +189,13 @@ $(REDISVL_DIR):
 	$(call conda,redisvl=$(REDISVL_VERSION) redis-py=7.1.0 python=3.14,REDISVL_DIR)
 
 bench: ## run the Go benchmarks
-	$(PROGRESS) $(GO) test -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client
+	$(PROGRESS) $(GO) test -tags e2e -run '^$$' -bench . -benchmem ./wal ./snapshot ./kv ./internal/resp ./server/... ./client
 
 load: ## build the load program, bin/load
 	cd tests/bench/load && $(GO) build -o $(BIN)/load .
 
 load-test: ## run the tests of the load program and of bench-compare
-	cd tests/bench/load && $(PROGRESS) $(GO) test -vet=off ./...
+	cd tests/bench/load && $(PROGRESS) $(GO) test -vet=off -tags e2e ./...
 
 baseline: $(RELEASES:%=$(BIN)/release-%) ## build the programs of the earlier releases, for tests/upgrade
 
