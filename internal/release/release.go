@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.3.0"
+const Version = "0.4.0"
 
 // Level is a feature level. A release that adds a command, a record, a message or changed
 // behaviour introduces a new level. The level has the major and minor version of that
@@ -35,8 +35,11 @@ const (
 	// behaviour is a constant in a file of its topic in this package.
 	Third Level = 0<<8 | 3
 
+	// Fourth is release 0.4.
+	Fourth Level = 0<<8 | 4
+
 	// Current is the highest level that this release supports.
-	Current = Third
+	Current = Fourth
 )
 
 func (l Level) String() string { return fmt.Sprintf("%d.%d", l>>8, l&0xff) }
