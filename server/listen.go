@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"diskv/internal/sockets"
 	"diskv/server/config"
 	"diskv/server/transport"
 )
@@ -93,7 +94,7 @@ func listen(flag, address string, oneFamily bool) (net.Listener, error) {
 			network = "tcp4"
 		}
 	}
-	l, err := net.Listen(network, address)
+	l, err := sockets.Listen(network, address)
 	if err != nil {
 		return nil, listenError(flag, err)
 	}
@@ -122,7 +123,7 @@ func removeStaleSocket(path string) error {
 	if fi, err := os.Stat(path); err != nil || fi.Mode()&os.ModeSocket == 0 {
 		return nil
 	}
-	c, err := net.Dial("unix", path)
+	c, err := sockets.Dial("unix", path)
 	switch {
 	case err == nil:
 		_ = c.Close()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/sockets"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/internal/follow"
@@ -77,7 +78,7 @@ func (n *Node) connect() (err error) {
 		}
 	}
 	if n.opts.HTTP != "" {
-		if n.http, err = net.Listen("tcp", n.opts.HTTP); err != nil {
+		if n.http, err = sockets.Listen("tcp", n.opts.HTTP); err != nil {
 			return listenError("--http", err)
 		}
 		n.http = lobby.Listen(n.http, maxHTTPConnections)

@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"diskv/internal/input"
+	"diskv/internal/sockets"
 )
 
 // stallTimeout ends a connection that carries no bytes. A large transfer has no other deadline.
@@ -70,9 +71,9 @@ func newTransport() (*http.Transport, error) {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s holds no certificate: name a PEM file", path)
 		}
 	}
-	dial := transport.DialContext
+	dialer := &net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second} // as minio's own
 	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := dial(ctx, network, addr)
+		conn, err := sockets.DialWith(ctx, dialer, network, addr)
 		if err != nil {
 			return nil, err
 		}

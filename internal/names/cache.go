@@ -13,6 +13,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"diskv/internal/sockets"
 )
 
 const (
@@ -51,13 +53,23 @@ type attempt struct {
 	done  chan struct{}
 }
 
-// Shared serves all connections between the members in a process. A name that one kind of
+// shared has the *Cache of each [sockets.Network]. Only tests have more than one.
+var shared sync.Map
+
+// Shared returns the cache for all connections between members. A name that one kind of
 // connection has resolved is therefore known to the others.
-var Shared = New()
+func Shared() *Cache {
+	network := sockets.Current()
+	c, ok := shared.Load(network)
+	if !ok {
+		c, _ = shared.LoadOrStore(network, New())
+	}
+	return c.(*Cache)
+}
 
 // New returns an empty cache over the resolver of the system.
 func New() *Cache {
-	c := &Cache{patience: patience, lookup: net.DefaultResolver.LookupIPAddr, hosts: make(map[string]*host)}
+	c := &Cache{patience: patience, lookup: sockets.LookupIPAddr, hosts: make(map[string]*host)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -82,7 +94,7 @@ func (c *Cache) Close() {
 func (c *Cache) Dial(ctx context.Context, d *net.Dialer, network, address string) (net.Conn, error) {
 	name, port, _ := net.SplitHostPort(address)
 	if _, err := netip.ParseAddr(name); err == nil || name == "" || network != "tcp" {
-		return d.DialContext(ctx, network, address)
+		return sockets.DialWith(ctx, d, network, address)
 	}
 	if d.Timeout > 0 {
 		var cancel context.CancelFunc

@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"diskv/internal/sockets"
 )
 
 // headStart is the time that an address has to itself before the next one is dialled too.
@@ -27,7 +29,7 @@ func dialAny(ctx context.Context, d *net.Dialer, addrs []net.IPAddr, port string
 			addrs, next = addrs[1:], time.After(headStart)
 			running++
 			go func() {
-				conn, err := d.DialContext(ctx, "tcp", address)
+				conn, err := sockets.DialWith(ctx, d, "tcp", address)
 				results <- result{conn, err}
 			}()
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 )
 
 // Dial connects to host:port or unix:path. With a config the connection has TLS, whose handshake is part
@@ -21,7 +22,7 @@ func Dial(ctx context.Context, address string, timeout time.Duration, config *tl
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		network, target = "unix", path
 	}
-	socket, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, target)
+	socket, err := sockets.DialWith(ctx, &net.Dialer{Timeout: timeout}, network, target)
 	if err != nil || config == nil {
 		return socket, err
 	}

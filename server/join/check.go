@@ -4,11 +4,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"syscall"
 
 	"diskv/datadir"
 	"diskv/internal/certs"
+	"diskv/internal/sockets"
 	"diskv/paxos"
 	"diskv/server/transport"
 )
@@ -63,14 +63,14 @@ func checkListen(address string) error {
 		return err
 	}
 	if network == "unix" { // a stale socket is no obstacle
-		conn, err := net.Dial(network, at)
+		conn, err := sockets.Dial(network, at)
 		if err != nil {
 			return nil // nobody listens
 		}
 		_ = conn.Close()
 		return fmt.Errorf("--listen: another process listens on %s: stop that one, or give another address", address)
 	}
-	l, err := net.Listen(network, at)
+	l, err := sockets.Listen(network, at)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("--listen: %w: another process has it: stop that one, or give another address", err)

@@ -69,7 +69,10 @@ func (n *Node) UnlessLong(parent context.Context) (context.Context, context.Canc
 		poll := time.NewTicker(TickInterval)
 		defer poll.Stop()
 		for ctx.Err() == nil && !n.runsLong.Load() {
-			<-poll.C
+			select {
+			case <-poll.C:
+			case <-ctx.Done():
+			}
 		}
 	}()
 	return ctx, cancel

@@ -15,7 +15,7 @@ const never = time.Duration(math.MaxInt64)
 
 // alarm causes a round when no input does. Its times are uptimes.
 type alarm struct {
-	timer  *timer
+	timer  timer
 	setFor time.Duration // never: the timer has fired
 	wanted time.Duration // by the hooks of this round
 }

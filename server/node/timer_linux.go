@@ -10,21 +10,26 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"diskv/internal/sockets"
 )
 
-// timer is a timerfd. It wakes one thread, like bytes on a socket. A timer of the runtime also
+// timerfd wakes one thread, like bytes on a socket. A timer of the runtime also
 // wakes a second thread and the runtime's monitor, which doubles the cost of an idle member.
-type timer struct {
+type timerfd struct {
 	file *os.File
 	raw  syscall.RawConn
 }
 
-func newTimer() (*timer, error) {
+func newTimer() (timer, error) {
+	if sockets.Virtual() {
+		return newRuntimeTimer(), nil
+	}
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("timerfd_create", err)
 	}
-	t := &timer{file: os.NewFile(uintptr(fd), "timer")}
+	t := &timerfd{file: os.NewFile(uintptr(fd), "timer")}
 	if err = t.file.SetDeadline(time.Time{}); err == nil { // fails unless the runtime watches the file
 		t.raw, err = t.file.SyscallConn()
 	}
@@ -35,14 +40,12 @@ func newTimer() (*timer, error) {
 	return t, nil
 }
 
-// set replaces the time of the next expiry.
-func (t *timer) set(after time.Duration) {
+func (t *timerfd) set(after time.Duration) {
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(int64(max(after, 1)))}               // zero would stop it
 	_ = t.raw.Control(func(fd uintptr) { _ = unix.TimerfdSettime(int(fd), 0, &spec, nil) }) // valid arguments cannot fail
 }
 
-// wait waits for the expiry. It returns false after close.
-func (t *timer) wait() bool {
+func (t *timerfd) wait() bool {
 	return t.raw.Read(func(fd uintptr) bool {
 		var count uint64
 		_, _, errno := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&count)), unsafe.Sizeof(count))
@@ -50,4 +53,4 @@ func (t *timer) wait() bool {
 	}) == nil
 }
 
-func (t *timer) close() { _ = t.file.Close() }
+func (t *timerfd) close() { _ = t.file.Close() }

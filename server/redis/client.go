@@ -7,9 +7,9 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
 
+	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/tracking"
@@ -27,7 +27,7 @@ import (
 type client struct {
 	server *Server
 	conn   net.Conn
-	raw    syscall.RawConn
+	raw    host.Socket
 	id     uint64
 
 	table    *commandTable // the commands of its port
@@ -98,11 +98,12 @@ type client struct {
 func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	number := srv.nextID.Add(1)
 	c := &client{server: srv, broker: srv.broker, conn: conn, id: srv.clientID(number), table: srv.commands, since: time.Now()}
-	c.raw, _ = transport.Socket(conn).(syscall.Conn).SyscallConn() // fails only for a nil connection
+	c.raw = host.SocketOf(transport.Socket(conn))
 	_ = c.raw.Control(func(fd uintptr) { c.fd = int(fd) })
 	c.addr, c.laddr = addresses(conn)
 	c.show()
 	c.input.client, c.subs.Receiver = c, c
+	c.pushes.sending = make(writerLock, 1)
 	c.pushes.Memory, c.pushes.Owner = srv.pushed, c
 	least := srv.limits.At(release.First).Reader()
 	c.reader = resp.NewCommandReader(&c.input, resp.Options{
@@ -111,7 +112,7 @@ func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	})
 	_ = c.reader.Fill(bytes.NewReader(first))
 	c.countRead(len(first))
-	c.polling = newPolling(c, srv.pollers[number%uint64(len(srv.pollers))])
+	c.polling = newPolling(c, srv.pollers.of(number))
 	c.batch.client, c.batch.done = c, make(chan struct{}, 1)
 	c.submit = c.batch.submit
 	return c

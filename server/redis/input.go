@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/host"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -188,7 +187,7 @@ func (in *input) watchEnd(ended func()) (stop func()) {
 	go func() {
 		defer close(done)
 		if !c.server.stopping.Load() { // checked last, as in Read
-			_ = c.raw.Read(host.HungUp)
+			c.raw.AwaitHangUp()
 		}
 		ended()
 	}()
@@ -312,12 +311,10 @@ func (c *client) gather() bool {
 // or the end again.
 type arrivedReader struct{ *client }
 
-func (r arrivedReader) Read(b []byte) (n int, err error) {
-	if closed := r.raw.Control(func(fd uintptr) { n, err = host.ReadNow(fd, b) }); closed != nil {
-		return 0, closed
-	}
-	if n == 0 {
-		return 0, cmp.Or(err, io.EOF)
+func (r arrivedReader) Read(b []byte) (int, error) {
+	n, err := r.raw.ReadNow(b)
+	if err != nil {
+		return 0, err
 	}
 	r.countRead(n)
 	return n, nil

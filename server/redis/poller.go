@@ -2,9 +2,11 @@ package redis
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 
+	"diskv/internal/sockets"
 	"diskv/server/internal/epoll"
 	"diskv/server/node"
 )
@@ -23,6 +25,25 @@ type poller struct {
 	mu       sync.Mutex
 	byFile   map[int]*polling
 	finished []*polling
+}
+
+// pollers share the clients of a server.
+type pollers []*poller
+
+// pollerCount returns the number of pollers for a server. Without any, each client stays with its own goroutine.
+func pollerCount() int {
+	if !epoll.Available || sockets.Virtual() {
+		return 0
+	}
+	return max(runtime.GOMAXPROCS(0)/2, 1)
+}
+
+// of returns the poller for the client with a number, or nil.
+func (all pollers) of(number uint64) *poller {
+	if len(all) == 0 {
+		return nil
+	}
+	return all[number%uint64(len(all))]
 }
 
 func newPoller(n *node.Node) (*poller, error) {

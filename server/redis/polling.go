@@ -2,14 +2,11 @@ package redis
 
 import (
 	"errors"
-	"io"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/host"
-	"diskv/server/internal/epoll"
 	"diskv/server/transport"
 )
 
@@ -26,7 +23,7 @@ import (
 //  3. Only the owner gives the client back, once for each time that a poller has taken it.
 type polling struct {
 	client *client
-	poller *poller
+	poller *poller       // nil: there is none, and recalled is set
 	back   chan struct{} // capacity 1
 
 	state    atomic.Uint32
@@ -38,13 +35,6 @@ type polling struct {
 
 	drained bool // the socket is empty until the next event
 	tcp     bool // a short read proves an empty socket
-
-	// Arguments and results of the two system calls. Keeping them here avoids
-	// allocations.
-	buf           []byte
-	n             int
-	err           error
-	reads, writes func(fd uintptr)
 }
 
 // The states of polling.
@@ -66,9 +56,7 @@ const (
 func newPolling(c *client, p *poller) *polling {
 	l := &polling{client: c, poller: p, back: make(chan struct{}, 1)}
 	l.tcp = !c.unix()
-	l.recalled.Store(!epoll.Available || transport.IsEncrypted(c.conn)) // a poller uses the socket directly
-	l.reads = func(fd uintptr) { l.n, l.err = host.ReadNow(fd, l.buf) }
-	l.writes = func(fd uintptr) { l.n, l.err = host.WriteNow(fd, l.buf) }
+	l.recalled.Store(p == nil || transport.IsEncrypted(c.conn)) // a poller uses the socket directly
 	return l
 }
 
@@ -159,7 +147,7 @@ func (l *polling) answer() owner {
 
 // Read returns the arrived bytes, or fails with EAGAIN.
 func (l *polling) Read(b []byte) (int, error) {
-	n, err := l.call(l.reads, b)
+	n, err := l.client.raw.ReadNow(b)
 	if l.drained = n == 0 || l.tcp && n < len(b); n > 0 {
 		l.client.countRead(n)
 		l.now = l.client.server.node.Uptime()
@@ -171,23 +159,9 @@ func (l *polling) Read(b []byte) (int, error) {
 func (l *polling) send() bool {
 	c := l.client
 	if len(c.out) > 0 && !transport.IsEncrypted(c.conn) {
-		n, _ := l.call(l.writes, c.out) // the next write meets the error again
+		n, _ := c.raw.WriteNow(c.out) // the next write meets the error again
 		c.countWrite(n)
 		c.out = c.out[:copy(c.out, c.out[n:])]
 	}
 	return len(c.out) == 0
-}
-
-// call makes the system call f with b as its buffer.
-func (l *polling) call(f func(fd uintptr), b []byte) (int, error) {
-	l.buf = b
-	err := l.client.raw.Control(f)
-	l.buf = nil
-	switch {
-	case err != nil:
-		return 0, err // closed by this process
-	case l.err == nil && l.n == 0:
-		return 0, io.EOF
-	}
-	return l.n, l.err
 }

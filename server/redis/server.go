@@ -14,7 +14,6 @@ import (
 	"context"
 	"maps"
 	"net"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -60,7 +59,7 @@ type Server struct {
 	removed  []*kv.Spec // by rename-command
 	admin    *admin.Service
 	replicas *replicas.Hub
-	pollers  []*poller
+	pollers  pollers
 
 	// Only the event loop uses these.
 	duties     *duty.Duties
@@ -143,7 +142,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	if srv.users, err = auth.Open(n, router, srv.admin, srv.commands.catalog, &srv.stopping, srv.closed); err != nil {
 		return nil, err
 	}
-	for range max(runtime.GOMAXPROCS(0)/2, 1) {
+	for range pollerCount() {
 		p, err := newPoller(n)
 		if err != nil {
 			srv.Close()

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -164,11 +163,7 @@ func (r *remoteCount) followers(want int64) int64 {
 
 // gone reports whether either side has closed the connection, even if unread bytes
 // remain.
-func (c *client) gone() bool {
-	closed := false
-	err := c.raw.Control(func(fd uintptr) { closed = host.HungUp(fd) })
-	return err != nil || closed
-}
+func (c *client) gone() bool { return c.raw.HungUp() }
 
 // waitWhile polls done until it returns true, the timeout passes, or the client or the
 // node is gone. A timeout of zero means no limit.

@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"diskv/internal/host"
 	"diskv/internal/names"
 	"diskv/internal/resp"
@@ -157,7 +155,7 @@ func (o *outbound) dial(ctx context.Context, addr string) (net.Conn, error) {
 			return raw.Control(func(fd uintptr) { host.LimitSilence(fd, o.deafness) })
 		}
 	}
-	return names.Shared.Dial(ctx, &dialer, network, address)
+	return names.Shared().Dial(ctx, &dialer, network, address)
 }
 
 // closeIdle closes the connections that were last used before a time.
@@ -342,22 +340,8 @@ func (l *link) roundTripInParts(ctx context.Context, cmds [][]byte, whole int) (
 // dead reports whether the other side has closed an unused connection, or has sent
 // unexpected bytes.
 func (l *link) dead() bool {
-	sc, ok := transport.Socket(l.conn).(syscall.Conn)
-	if !ok {
-		return true
-	}
-	raw, err := sc.SyscallConn()
-	if err != nil {
-		return true
-	}
-	alive := false
-	err = raw.Read(func(fd uintptr) bool {
-		var b [1]byte
-		_, _, err := unix.Recvfrom(int(fd), b[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
-		alive = errors.Is(err, unix.EAGAIN)
-		return true // never wait
-	})
-	return err != nil || !alive
+	raw := host.SocketOf(transport.Socket(l.conn))
+	return raw == nil || !errors.Is(raw.Peek(), syscall.EAGAIN)
 }
 
 // ask sends a query to a group. Any member may answer it, and it is safe to repeat. ask

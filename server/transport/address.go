@@ -33,7 +33,7 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := names.Shared.Dial(ctx, new(net.Dialer), network, rest)
+	conn, err := names.Shared().Dial(ctx, new(net.Dialer), network, rest)
 	if err != nil {
 		return nil, err
 	}

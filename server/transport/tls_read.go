@@ -3,7 +3,8 @@ package transport
 import (
 	"net"
 	"os"
-	"syscall"
+
+	"diskv/internal/host"
 )
 
 // Read returns all arrived records of an accepted connection, although crypto/tls returns
@@ -25,31 +26,21 @@ func (c *encrypted) Read(b []byte) (int, error) {
 // recordSource is the connection below TLS.
 type recordSource struct {
 	net.Conn
-	raw         syscall.RawConn // nil if it is no socket
-	onlyArrived bool            // a read times out instead of waiting, which TLS survives
-	drained     bool            // the last read has emptied the socket
+	raw         host.Socket // nil if it is no socket
+	onlyArrived bool        // a read times out instead of waiting, which TLS survives
+	drained     bool        // the last read has emptied the socket
 }
 
 // newRecordSource takes a socket whose first byte was read.
 func newRecordSource(socket net.Conn) *recordSource {
-	s := &recordSource{Conn: Prepend(socket, []byte{tlsHandshake})}
-	if c, ok := socket.(syscall.Conn); ok {
-		s.raw, _ = c.SyscallConn()
-	}
-	return s
+	return &recordSource{Conn: Prepend(socket, []byte{tlsHandshake}), raw: host.SocketOf(socket)}
 }
 
 func (s *recordSource) Read(b []byte) (int, error) {
-	if s.onlyArrived && (s.drained || s.raw == nil || !hasInput(s.raw)) {
+	if s.onlyArrived && (s.drained || s.raw == nil || s.raw.Peek() != nil) {
 		return 0, os.ErrDeadlineExceeded
 	}
 	n, err := s.Conn.Read(b)
 	s.drained = n < len(b)
 	return n, err
-}
-
-func hasInput(socket syscall.RawConn) bool {
-	n := 0
-	_ = socket.Control(func(fd uintptr) { n, _, _ = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) })
-	return n > 0
 }

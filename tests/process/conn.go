@@ -1,6 +1,7 @@
 package process
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 )
 
 // commandTimeout is the default time limit of a command on a [Conn]. It is longer than the time
@@ -61,7 +63,7 @@ func dial(addr string) (net.Conn, error) {
 	if p, ok := strings.CutPrefix(addr, "unix:"); ok {
 		network, path = "unix", p
 	}
-	return net.DialTimeout(network, path, 2*time.Second)
+	return sockets.DialWith(context.Background(), &net.Dialer{Timeout: 2 * time.Second}, network, path)
 }
 
 // Send sends a command without waiting for its reply.

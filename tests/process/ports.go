@@ -6,6 +6,8 @@ import (
 	"net"
 	"strconv"
 	"sync"
+
+	"diskv/internal/sockets"
 )
 
 // Ports are allocated in blocks, outside the range that the system assigns by itself. A
@@ -30,6 +32,9 @@ var ports struct {
 
 // FreePorts returns addresses without a listener.
 func FreePorts(n int) (found []string, _ error) {
+	if sockets.Virtual() {
+		return virtualPorts(n)
+	}
 	ports.Lock()
 	defer ports.Unlock()
 	for range maxBlocks * blockPorts {
@@ -48,6 +53,19 @@ func FreePorts(n int) (found []string, _ error) {
 		}
 	}
 	return nil, fmt.Errorf("no %d free ports between %d and %d", n, lowestPort, highestPort)
+}
+
+// virtualPorts is FreePorts in a bubble, whose network assigns its ports in turn and serves no other test.
+func virtualPorts(n int) (found []string, _ error) {
+	for range n {
+		l, err := sockets.Listen("tcp", local(0))
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, l.Addr().String())
+		_ = l.Close()
+	}
+	return found, nil
 }
 
 // reserveBlock reserves a block that no other process uses, if there is one.

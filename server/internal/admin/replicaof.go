@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/replica"
@@ -93,10 +94,14 @@ func (s *Service) isMember(address string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(address)
-	hosts, _ := net.DefaultResolver.LookupHost(ctx, host)
+	hosts := []string{host}
+	ips, _ := sockets.LookupIPAddr(ctx, host)
+	for _, ip := range ips {
+		hosts = append(hosts, ip.String())
+	}
 	v := s.Router.View()
 	own := append(v.Addrs(v.Members.All()), s.Router.Addr())
-	return slices.ContainsFunc(append(hosts, host), func(h string) bool { return slices.Contains(own, net.JoinHostPort(h, port)) })
+	return slices.ContainsFunc(hosts, func(h string) bool { return slices.Contains(own, net.JoinHostPort(h, port)) })
 }
 
 // source returns the state of REPLICAOF that this member has applied.

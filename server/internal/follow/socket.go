@@ -17,6 +17,7 @@ import (
 	"diskv/internal/indexdef"
 	"diskv/internal/resp"
 	"diskv/internal/respconn"
+	"diskv/internal/sockets"
 	"diskv/internal/upstream"
 	"diskv/server/config"
 )
@@ -66,7 +67,7 @@ func dial(ctx context.Context, o *config.Options, address string, source *upstre
 func connect(ctx context.Context, o *config.Options, address string, encrypted bool) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	conn, err := sockets.DialContext(ctx, "tcp", address)
 	if err != nil || !encrypted {
 		return conn, plain(err)
 	}

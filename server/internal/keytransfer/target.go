@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/certs"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 )
 
 // partBytes is the size of the writes to a target, each of which gets the whole timeout.
@@ -37,12 +38,14 @@ func (t *target) dial(stop <-chan struct{}) (failure string) {
 		case <-ctx.Done():
 		}
 	}()
-	conn, err := (&net.Dialer{Timeout: t.timeout}).DialContext(ctx, "tcp", t.addr)
+	conn, err := sockets.DialWith(ctx, &net.Dialer{Timeout: t.timeout}, "tcp", t.addr)
 	if err != nil {
 		return "IOERR error or timeout connecting to the client"
 	}
 	// Many commands in a row would otherwise leave all local ports in TIME_WAIT.
-	_ = conn.(*net.TCPConn).SetLinger(0)
+	if tcp, ok := conn.(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	if t.conn = conn; t.certificates != nil {
 		t.conn = tls.Client(conn, certs.For(t.certificates.Config(), t.addr))

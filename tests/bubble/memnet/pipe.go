@@ -1,0 +1,150 @@
+package memnet
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// capacity is the number of unread bytes at which a writer waits, about as for a unix socket of Linux.
+const capacity = 256 << 10
+
+// pipe is one direction of a connection. The caller of its methods holds mu.
+type pipe struct {
+	mu             sync.Mutex
+	reader, writer side
+
+	unread     bytes.Buffer
+	arrived    int       // bytes at the front of unread that the reader may have
+	travelling []packet  // the rest of unread
+	shutAt     time.Time // the writer has ended the stream; zero: not yet
+}
+
+// packet describes the bytes of one write.
+type packet struct {
+	size    int
+	arrival time.Time
+}
+
+// side is the reading or the writing end of a pipe.
+type side struct {
+	changed  sync.Cond
+	deadline time.Time
+	closedAt time.Time
+}
+
+func newPipe() *pipe {
+	p := &pipe{}
+	p.reader.changed.L = &p.mu
+	p.writer.changed.L = &p.mu
+	return p
+}
+
+// passed reports whether a moment is set, and has come.
+func passed(moment time.Time) bool { return !moment.IsZero() && !time.Now().Before(moment) }
+
+// newsOf returns the moment at which the other side learns of an event. It is zero without an event.
+func newsOf(event time.Time) time.Time {
+	if event.IsZero() {
+		return event
+	}
+	return event.Add(Latency)
+}
+
+func (s *side) closed() bool { return !s.closedAt.IsZero() }
+
+// refusal returns the error of an operation that may wait.
+func (s *side) refusal() error {
+	switch {
+	case s.closed():
+		return net.ErrClosed
+	case passed(s.deadline):
+		return os.ErrDeadlineExceeded
+	}
+	return nil
+}
+
+// wait waits for a change, the deadline, or a moment unless that is zero.
+func (s *side) wait(until time.Time) {
+	if until.IsZero() || !s.deadline.IsZero() && s.deadline.Before(until) {
+		until = s.deadline
+	}
+	if !until.IsZero() {
+		// Virtual time cannot pass before Wait, so this signal is never too early.
+		timer := time.AfterFunc(time.Until(until), s.changed.Broadcast)
+		defer timer.Stop()
+	}
+	s.changed.Wait()
+}
+
+// nextArrival returns the moment at which the reader gets bytes or the end. It is zero if nothing travels.
+func (p *pipe) nextArrival() time.Time {
+	if len(p.travelling) > 0 {
+		return p.travelling[0].arrival
+	}
+	return newsOf(p.shutAt)
+}
+
+func (p *pipe) hungUp() bool { return p.reader.closed() || passed(newsOf(p.shutAt)) }
+
+// receive takes in the packets that have arrived, and returns the error of the next read.
+func (p *pipe) receive() error {
+	for len(p.travelling) > 0 && passed(p.travelling[0].arrival) {
+		p.arrived += p.travelling[0].size
+		p.travelling = p.travelling[1:]
+	}
+	switch {
+	case p.reader.closed():
+		return net.ErrClosed
+	case p.arrived > 0:
+		return nil
+	case p.hungUp():
+		return io.EOF
+	}
+	return syscall.EAGAIN
+}
+
+func (p *pipe) read(b []byte) (int, error) {
+	if err := p.receive(); err != nil {
+		return 0, err
+	}
+	n := copy(b, p.unread.Next(min(len(b), p.arrived)))
+	p.arrived -= n
+	p.writer.changed.Broadcast()
+	return n, nil
+}
+
+func (p *pipe) write(b []byte) (int, error) {
+	n := min(len(b), capacity-p.unread.Len())
+	switch {
+	case p.writer.closed():
+		return 0, net.ErrClosed
+	case !p.shutAt.IsZero(), passed(newsOf(p.reader.closedAt)):
+		return 0, syscall.EPIPE
+	case n == 0 && len(b) > 0:
+		return 0, syscall.EAGAIN
+	}
+	p.unread.Write(b[:n])
+	p.travelling = append(p.travelling, packet{n, newsOf(time.Now())})
+	if len(p.travelling) == 1 {
+		p.reader.changed.Broadcast()
+	}
+	return n, nil
+}
+
+// shut ends the stream behind the bytes that were written.
+func (p *pipe) shut() {
+	if p.shutAt.IsZero() {
+		p.shutAt = time.Now()
+	}
+	p.wakeBoth()
+}
+
+func (p *pipe) wakeBoth() {
+	p.reader.changed.Broadcast()
+	p.writer.changed.Broadcast()
+}
