@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/resp"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -58,7 +57,7 @@ func compareWaiters(a, b *Waiter) int {
 type waitQueue struct {
 	waitKind
 	key              *awaitedKey
-	idle             *btree.BTreeG[*Waiter] // without an attempt, in order
+	idle             ordered.Tree[*Waiter] // without an attempt, in order
 	members, blocked int
 	claimed          int64 // total demand of the attempts
 }
@@ -95,7 +94,7 @@ type Waiters struct {
 	all     bool                // any key may have changed
 	sharded bool                // at the last step
 	targets map[databaseKey]int // of moves that follow their push in a later slot
-	nodes   *btree.FreeListG[*Waiter]
+	newTree func() ordered.Tree[*Waiter]
 
 	ticket       int64
 	serial       uint64
@@ -125,9 +124,10 @@ func (ws *Waiters) SetLimit(bytes int64) { ws.limit = bytes }
 
 // NewWaiters returns an empty set that may take limit bytes. It needs [Waiters.Follow] first.
 func NewWaiters(limit int64) *Waiters {
+	less := func(a, b *Waiter) bool { return compareWaiters(a, b) < 0 }
 	return &Waiters{
 		keys: make(map[databaseKey]*awaitedKey), targets: make(map[databaseKey]int),
-		nodes: btree.NewFreeListG[*Waiter](btree.DefaultFreeListSize), limit: limit,
+		newTree: ordered.Factory(keyspace.Degree, less), limit: limit,
 	}
 }
 
@@ -192,8 +192,7 @@ func (ws *Waiters) queue(at databaseKey, from waitKind) *waitQueue {
 			return l
 		}
 	}
-	less := func(a, b *Waiter) bool { return compareWaiters(a, b) < 0 }
-	l := &waitQueue{waitKind: from, key: k, idle: btree.NewWithFreeListG(keyspace.Degree, less, ws.nodes)}
+	l := &waitQueue{waitKind: from, key: k, idle: ws.newTree()}
 	k.queues = append(k.queues, l)
 	return l
 }

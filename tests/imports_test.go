@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -32,7 +32,7 @@ var arrows = map[string][]string{
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
 	"shard":    {"internal/wire"},
 	"kv": {
-		"kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
+		"internal/ordered", "kv/internal", "kv/internal/types/stream", "internal/indexdef", "shard", "internal/datatype", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/origin", "internal/upstream", "internal/switchover", "internal/piece", "internal/rdb", "internal/script", "internal/seq", "internal/stream", "internal/paged",
 		"internal/release", "internal/record", "internal/wire", "internal/resp",
 	},
 	// No package below kv imports kv, so no command can name the store.
@@ -58,11 +58,11 @@ var arrows = map[string][]string{
 	"kv/internal/victims":  {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":    {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/release", "internal/resp", "internal/seq"},
 	"kv/internal/command":  {"internal/datatype", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/acl", "internal/hll", "internal/paged", "internal/release", "internal/resp", "internal/seq"},
-	"kv/internal/keyspace": {"internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
-	"kv/internal/cursor":   {"kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},
-	"kv/internal/session":  {"kv/internal/image", "kv/internal/keyspace", "shard", "internal/acl", "internal/release", "internal/wire"},
+	"kv/internal/keyspace": {"internal/ordered", "internal/btreenode", "internal/datatype", "kv/internal/dated", "kv/internal/work", "shard", "internal/paged", "internal/piece", "internal/record", "internal/release", "internal/seq", "internal/wire"},
+	"kv/internal/cursor":   {"internal/ordered", "kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/release", "internal/wire"},
+	"kv/internal/session":  {"internal/ordered", "kv/internal/image", "kv/internal/keyspace", "shard", "internal/acl", "internal/release", "internal/wire"},
 	"kv/internal/program": {
-		"kv/internal/command", "kv/internal/image", "kv/internal/work", "shard",
+		"internal/ordered", "kv/internal/command", "kv/internal/image", "kv/internal/work", "shard",
 		"internal/record", "internal/release", "internal/resp", "internal/script", "internal/wire",
 	},
 	"kv/internal/sharding": {
@@ -145,7 +145,7 @@ var arrows = map[string][]string{
 	"internal/cli":            {"internal/input", "internal/release"},
 	"internal/conf":           {"internal/input", "internal/resp"},
 	"internal/certs":          {"internal/input"},
-	"datadir/internal/legacy": {"replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
+	"datadir/internal/legacy": {"internal/ordered", "replica", "paxos", "shard", "shard/master", "wal", "snapshot", "internal/record", "internal/release", "internal/resp", "internal/vfs", "internal/wire"},
 	"internal/blob":           {"internal/sockets", "internal/blob", "internal/input", "internal/vfs"},
 	"internal/rdb":            {"internal/release", "internal/datatype", "internal/resp", "internal/stream"},
 	"internal/ingest":         {"internal/indexdef", "internal/datatype", "internal/release", "internal/resp", "internal/rdb", "internal/stream"},
@@ -158,7 +158,7 @@ var arrows = map[string][]string{
 	"internal/throttle":       {"internal/vfs"},
 	"internal/verdict":        {"internal/resp"},
 	// What carries bytes between peers knows nothing of what they mean.
-	"server/lobby":     {},
+	"server/lobby":     {"internal/ordered"},
 	"server/transport": {"internal/certs", "internal/host", "internal/names", "internal/wire"},
 }
 

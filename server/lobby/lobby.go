@@ -13,7 +13,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/google/btree"
+	"diskv/internal/ordered"
 )
 
 // Estimates of a connection's memory, in bytes.
@@ -33,7 +33,7 @@ type Lobby struct {
 
 	mu       sync.Mutex
 	hosts    map[netip.Addr]*host
-	ranking  *btree.BTreeG[*host] // the next host to lose a connection first
+	ranking  ordered.Tree[*host] // the next host to lose a connection first
 	count    int
 	cost     int64
 	arrivals uint64
@@ -55,7 +55,7 @@ func New(memory int64) *Lobby {
 	return &Lobby{
 		memory: memory, turns: make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1)),
 		hosts: make(map[netip.Addr]*host),
-		ranking: btree.NewG(8, func(a, b *host) bool {
+		ranking: ordered.New(8, func(a, b *host) bool {
 			return cmp.Or(b.conns.Len()-a.conns.Len(), cmp.Compare(a.oldest().arrival, b.oldest().arrival)) < 0
 		}),
 	}

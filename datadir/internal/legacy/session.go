@@ -5,8 +5,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/wire"
 	"diskv/shard"
 )
@@ -59,12 +58,12 @@ func (e *session) size() int64 { return int64(len(e.reply)) + sessionOverhead }
 
 // sessions is the table of sessions, in the order of their births.
 type sessions struct {
-	tree  *btree.BTreeG[session]
+	tree  ordered.Tree[session]
 	bytes int64
 }
 
 func newSessions() sessions {
-	return sessions{tree: btree.NewG(degree, func(a, b session) bool { return a.id.less(b.id) })}
+	return sessions{tree: ordered.New(degree, func(a, b session) bool { return a.id.less(b.id) })}
 }
 
 // remember stores a session with a copy of its reply.

@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/shard"
 )
 
@@ -37,7 +36,7 @@ func (it *item) size() int64 { return int64(len(it.key)+len(it.value)) + keyOver
 
 // keys is the content of a shard. A nil *keys is empty.
 type keys struct {
-	tree  *btree.BTreeG[*item]
+	tree  ordered.Tree[*item]
 	bytes int64
 }
 
@@ -68,7 +67,7 @@ func (k *keys) size() int64 {
 // add returns k, or a new shard in place of nil, with an item whose key is new.
 func (k *keys) add(it *item) *keys {
 	if k == nil {
-		k = &keys{tree: btree.NewG(degree, func(a, b *item) bool { return a.key < b.key })}
+		k = &keys{tree: ordered.New(degree, func(a, b *item) bool { return a.key < b.key })}
 	}
 	k.tree.ReplaceOrInsert(it)
 	k.bytes += it.size()
@@ -96,14 +95,14 @@ type store struct {
 	logTime   int64 // ns since the Unix epoch
 	shards    [shard.Count]*keys
 	removed   [shard.Count]uint64 // slot of the last removal of a key, or of the shard's arrival
-	deadlines *btree.BTreeG[deadline]
+	deadlines ordered.Tree[deadline]
 	sessions  sessions
 	migration
 }
 
 // newStore returns an empty store. Group 0 is a plain group.
 func newStore(group shard.GroupID) *store {
-	s := &store{deadlines: btree.NewG(degree, deadlineLess), sessions: newSessions()}
+	s := &store{deadlines: ordered.New(degree, deadlineLess), sessions: newSessions()}
 	s.group = group
 	for id := range s.serves {
 		s.serves[id] = group == 0

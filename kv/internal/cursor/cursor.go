@@ -20,8 +20,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -77,11 +76,11 @@ type entry struct {
 // Table remembers the keys of cursors. The zero value is empty. Used cursors have a limit of their own,
 // so a fast scan cannot push out the cursor of a slow one.
 type Table struct {
-	entries *btree.BTreeG[entry] // by cursor
-	used    *btree.BTreeG[entry] // those that no scan awaits, by age
-	awaited *btree.BTreeG[entry] // the others, by age
-	age     uint64               // of the newest entry
-	bytes   int                  // of the keys
+	entries ordered.Tree[entry] // by cursor
+	used    ordered.Tree[entry] // those that no scan awaits, by age
+	awaited ordered.Tree[entry] // the others, by age
+	age     uint64              // of the newest entry
+	bytes   int                 // of the keys
 }
 
 // clone returns a table that can change apart from t.
@@ -142,8 +141,8 @@ func (t *Table) add(e entry) {
 	if t.entries == nil {
 		const degree = 8
 		older := func(a, b entry) bool { return a.age < b.age }
-		t.entries = btree.NewG(degree, func(a, b entry) bool { return a.cursor < b.cursor })
-		t.used, t.awaited = btree.NewG(degree, older), btree.NewG(degree, older)
+		t.entries = ordered.New(degree, func(a, b entry) bool { return a.cursor < b.cursor })
+		t.used, t.awaited = ordered.New(degree, older), ordered.New(degree, older)
 	}
 	t.age++
 	e.age = t.age
@@ -158,7 +157,7 @@ func (t *Table) remove(e entry) {
 	t.bytes -= len(e.key)
 }
 
-func (t *Table) queueOf(e entry) *btree.BTreeG[entry] {
+func (t *Table) queueOf(e entry) ordered.Tree[entry] {
 	if e.awaited == 0 {
 		return t.used
 	}
@@ -166,7 +165,7 @@ func (t *Table) queueOf(e entry) *btree.BTreeG[entry] {
 }
 
 // excess returns the queue whose oldest entry must go, or nil if the table is within its limits.
-func (t *Table) excess() *btree.BTreeG[entry] {
+func (t *Table) excess() ordered.Tree[entry] {
 	switch {
 	case t.used.Len() > maxUsed || t.used.Len() > 0 && t.bytes > maxBytes:
 		return t.used

@@ -1,8 +1,7 @@
 package keyspace
 
 import (
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/shard"
 )
 
@@ -24,7 +23,7 @@ type Database struct {
 
 // content holds the keys of a database.
 type content struct {
-	Deadlines     *btree.BTreeG[ShardDeadline]
+	Deadlines     ordered.Tree[ShardDeadline]
 	Keys, Expires int
 	Dated         int // hashes in which some fields expire
 	Shards        ShardArray
@@ -37,7 +36,7 @@ var (
 	NoRemovals = new(Removals)
 )
 
-func newContent() *content { return &content{Deadlines: btree.NewG(Degree, shardDeadlineLess)} }
+func newContent() *content { return &content{Deadlines: ordered.New(Degree, shardDeadlineLess)} }
 
 // Allocate gives the database a content that may change, and returns the database.
 func (db *Database) Allocate() *Database {

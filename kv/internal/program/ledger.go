@@ -5,8 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/script"
 	"diskv/shard"
@@ -23,10 +22,10 @@ import (
 //  2. The installed libraries follow from the entries (see installLibraries).
 //  3. No entry is older than the flush of its family.
 type ledger struct {
-	entries *btree.BTreeG[*ledgerEntry] // by family and name
-	history *btree.BTreeG[*ledgerEntry] // the same, by number
-	number  uint64                      // of the last entry; 0: there has never been one
-	clock   int64                       // the latest date of all entries so far
+	entries ordered.Tree[*ledgerEntry] // by family and name
+	history ordered.Tree[*ledgerEntry] // the same, by number
+	number  uint64                     // of the last entry; 0: there has never been one
+	clock   int64                      // the latest date of all entries so far
 
 	// forgotten has, for each family, the latest date of an evicted script or a dropped
 	// deletion. The group does not take such entries again.
@@ -98,10 +97,10 @@ const maxDeletions = 1024
 
 func newLedger() ledger {
 	return ledger{
-		entries: btree.NewG(degree, func(a, b *ledgerEntry) bool {
+		entries: ordered.New(degree, func(a, b *ledgerEntry) bool {
 			return cmp.Or(cmp.Compare(a.kind.family(), b.kind.family()), strings.Compare(a.name, b.name)) < 0
 		}),
-		history: btree.NewG(degree, func(a, b *ledgerEntry) bool { return a.number < b.number }),
+		history: ordered.New(degree, func(a, b *ledgerEntry) bool { return a.number < b.number }),
 	}
 }
 

@@ -10,8 +10,7 @@ package program
 import (
 	"strings"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/script"
@@ -40,12 +39,12 @@ const (
 // Set holds the scripts and libraries of a group. The set of a store never changes, because images and
 // the journal share it: a changed clone replaces it.
 type Set struct {
-	scripts   *btree.BTreeG[keptScript]              // by SHA
-	ages      *btree.BTreeG[keptScript]              // the same, by kind and age
-	libraries *btree.BTreeG[named[*script.Library]]  // by name
-	functions *btree.BTreeG[named[*script.Function]] // by name in lower case
-	added     uint64                                 // number of the newest script
-	ledger    ledger                                 // empty unless the group shares its programs
+	scripts   ordered.Tree[keptScript]              // by SHA
+	ages      ordered.Tree[keptScript]              // the same, by kind and age
+	libraries ordered.Tree[named[*script.Library]]  // by name
+	functions ordered.Tree[named[*script.Function]] // by name in lower case
+	added     uint64                                // number of the newest script
+	ledger    ledger                                // empty unless the group shares its programs
 
 	weight [kinds]int64
 	bytes  [kinds]int64 // in an image
@@ -70,12 +69,12 @@ func nameLess[T any](a, b named[T]) bool { return a.name < b.name }
 // NewSet returns an empty set.
 func NewSet() *Set {
 	return &Set{
-		scripts: btree.NewG(degree, func(a, b keptScript) bool { return a.name < b.name }),
-		ages: btree.NewG(degree, func(a, b keptScript) bool {
+		scripts: ordered.New(degree, func(a, b keptScript) bool { return a.name < b.name }),
+		ages: ordered.New(degree, func(a, b keptScript) bool {
 			return a.kind < b.kind || a.kind == b.kind && a.number < b.number
 		}),
-		libraries: btree.NewG(degree, nameLess[*script.Library]),
-		functions: btree.NewG(degree, nameLess[*script.Function]),
+		libraries: ordered.New(degree, nameLess[*script.Library]),
+		functions: ordered.New(degree, nameLess[*script.Function]),
 		ledger:    newLedger(),
 	}
 }

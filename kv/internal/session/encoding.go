@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/google/btree"
-
 	"diskv/internal/acl"
+	"diskv/internal/ordered"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
@@ -161,7 +160,7 @@ func (t *Table) Restore(e Session) (grown, due int64) {
 
 // Snapshot is a table at one moment, for an image or a frozen batch of shards. Any goroutine may read it.
 type Snapshot struct {
-	all    *btree.BTreeG[Session]
+	all    ordered.Tree[Session]
 	bytes  int64
 	offset int64
 }

@@ -4,8 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -37,7 +36,7 @@ func idleLess(a, b idleSession) bool {
 	return a.id.Compare(b.id) < 0
 }
 
-func newIdle() *btree.BTreeG[idleSession] { return btree.NewG(keyspace.Degree, idleLess) }
+func newIdle() ordered.Tree[idleSession] { return ordered.New(keyspace.Degree, idleLess) }
 
 func (e *Session) idle() idleSession {
 	return idleSession{large: len(e.Reply) > SmallReply, used: e.Used, id: e.ID}

@@ -13,8 +13,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/google/btree"
-
+	"diskv/internal/ordered"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -75,8 +74,8 @@ type Session struct {
 // size returns the size of the session in the records of an image.
 func (e *Session) size() int64 { return int64(len(e.Reply)+len(e.Owner)) + entryOverhead }
 
-func newTree() *btree.BTreeG[Session] {
-	return btree.NewG(keyspace.Degree, func(a, b Session) bool { return a.ID.Compare(b.ID) < 0 })
+func newTree() ordered.Tree[Session] {
+	return ordered.New(keyspace.Degree, func(a, b Session) bool { return a.ID.Compare(b.ID) < 0 })
 }
 
 // Table holds the sessions of a group. Each argument now is the log time in ms. A method that changes
@@ -92,11 +91,11 @@ func newTree() *btree.BTreeG[Session] {
 //  2. bytes is the total size of all, and replyBytes that of the replies above SmallReply. It is at
 //     most MaxReplies.
 type Table struct {
-	all        *btree.BTreeG[Session]
-	idle       *btree.BTreeG[idleSession] // in the order of eviction
-	mark       ID                         // takes the place of the forgotten sessions; zero: none
-	closed     int64                      // ms: sessions born up to then take no new operation
-	offset     int64                      // ms: session time minus log time
+	all        ordered.Tree[Session]
+	idle       ordered.Tree[idleSession] // in the order of eviction
+	mark       ID                        // takes the place of the forgotten sessions; zero: none
+	closed     int64                     // ms: sessions born up to then take no new operation
+	offset     int64                     // ms: session time minus log time
 	bytes      int64
 	replyBytes int64
 }
