@@ -70,9 +70,19 @@ func (d *Dir) quarantine(reason string) error {
 	return nil
 }
 
+// unusedQuarantine returns a path with the present time, or a later one if the clock has shown that time before.
+func (d *Dir) unusedQuarantine() string {
+	for at := time.Now().UTC(); ; at = at.Add(time.Millisecond) {
+		path := filepath.Join(d.quarantinePath(), fmt.Sprintf("lost-%s-boot-%d", at.Format("20060102T150405.000"), d.id.Boot))
+		if _, err := d.fs.Stat(path); err != nil {
+			return path
+		}
+	}
+}
+
 // newQuarantine creates a directory in quarantine/ with a note of the reason.
 func (d *Dir) newQuarantine(reason string) (string, error) {
-	to := filepath.Join(d.quarantinePath(), fmt.Sprintf("lost-%s-boot-%d", time.Now().UTC().Format("20060102T150405.000"), d.id.Boot))
+	to := d.unusedQuarantine()
 	err := vfs.MkdirAll(d.fs, to)
 	if err == nil {
 		err = vfs.WriteFile(d.fs, filepath.Join(to, "WHY"), []byte(reason+"\n"))
