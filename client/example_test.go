@@ -8,10 +8,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"diskv/client"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // startNode starts a single node and returns its address.
@@ -67,10 +71,21 @@ func Example() {
 		return
 	}
 	value, ok, err := c.Get(ctx, "greeting")
-	fmt.Println(n, string(value), ok, err)
+	fmt.Println(n, string(value), ok, err) // 12 hello, world true <nil>
 	v, err := c.Do(ctx, client.Update("INCRBY", "visits", "5"))
-	fmt.Println(v.Int, err)
-	// Output:
-	// 12 hello, world true <nil>
-	// 5 <nil>
+	fmt.Println(v.Int, err) // 5 <nil>
+}
+
+// go test would run an example with an Output comment in real time.
+func TestExample(t *testing.T) {
+	out, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
+	require.NoError(t, err)
+	defer out.Close()
+	stdout := os.Stdout
+	os.Stdout = out
+	defer func() { os.Stdout = stdout }()
+	bubble.Test(t, func(*testing.T) { Example() })
+	printed, err := os.ReadFile(out.Name())
+	require.NoError(t, err)
+	require.Equal(t, "12 hello, world true <nil>\n5 <nil>\n", string(printed))
 }

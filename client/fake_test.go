@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 )
 
 // fake is a scripted member. It describes itself as the leader of all shards
@@ -61,11 +62,11 @@ func newFake(tb testing.TB, script func(n int, args []string) action) *fake {
 	path := filepath.Join(dir, "s")
 	f := &fake{t: tb, addr: "unix:" + path, script: script, identity: identityOf(1, "0.2"), conns: make(map[net.Conn]bool)}
 	f.peers = []string{f.addr}
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	l, err := sockets.Listen("unix", path)
 	require.NoError(tb, err)
 	f.wg.Go(func() {
 		for {
-			c, err := l.AcceptUnix()
+			c, err := l.Accept()
 			if err != nil {
 				return
 			}
@@ -107,7 +108,7 @@ func (f *fake) sessions() int {
 	return f.session
 }
 
-func (f *fake) serve(c *net.UnixConn) {
+func (f *fake) serve(c net.Conn) {
 	defer func() { _ = c.Close() }()
 	r := resp.NewCommandReader(c, resp.Options{})
 	for {
@@ -127,7 +128,7 @@ func (f *fake) serve(c *net.UnixConn) {
 			return
 		}
 		if a.half {
-			_ = c.CloseWrite()
+			_ = c.(interface{ CloseWrite() error }).CloseWrite()
 			_, _ = c.Read(make([]byte, 1)) // until the client disconnects
 			return
 		}

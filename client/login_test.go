@@ -7,17 +7,20 @@ import (
 
 	"diskv/client"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
 func TestFallbackPassword(t *testing.T) {
-	g := inproc.Start(t, 1, func(o *server.Options) { o.Password = "sesame" })
-	for _, o := range []client.Options{{Password: "old", FallbackPassword: "sesame"}, {Password: "sesame", FallbackPassword: "old"}} {
-		c, err := o.Open(t.Context(), g.Addrs...)
-		require.NoError(t, err)
-		require.NoError(t, c.Put(t.Context(), "k", []byte("v")))
-		c.Close()
-	}
-	_, err := client.Options{Password: "old", FallbackPassword: "older"}.Open(t.Context(), g.Addrs...)
-	require.ErrorIs(t, err, client.ErrLogin)
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, func(o *server.Options) { o.Password = "sesame" })
+		for _, o := range []client.Options{{Password: "old", FallbackPassword: "sesame"}, {Password: "sesame", FallbackPassword: "old"}} {
+			c, err := o.Open(t.Context(), g.Addrs...)
+			require.NoError(t, err)
+			require.NoError(t, c.Put(t.Context(), "k", []byte("v")))
+			c.Close()
+		}
+		_, err := client.Options{Password: "old", FallbackPassword: "older"}.Open(t.Context(), g.Addrs...)
+		require.ErrorIs(t, err, client.ErrLogin)
+	})
 }

@@ -15,8 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/internal/sockets"
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -36,18 +38,18 @@ func newElsewhere(old bool, entrance string) *elsewhere {
 }
 
 // lead makes addresses lead to sockets.
-func (e *elsewhere) lead(addrs, sockets []string) {
+func (e *elsewhere) lead(addrs, targets []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, addr := range addrs {
-		e.leads[addr] = sockets[i]
+		e.leads[addr] = targets[i]
 	}
 }
 
-func (e *elsewhere) sentTo(sockets ...string) (all string) {
+func (e *elsewhere) sentTo(targets ...string) (all string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, s := range sockets {
+	for _, s := range targets {
 		all += e.sent[s]
 	}
 	return all
@@ -60,7 +62,7 @@ func (e *elsewhere) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if socket == "" {
 		return nil, errors.New("no route to host")
 	}
-	c, err := new(net.Dialer).DialContext(ctx, "unix", strings.TrimPrefix(socket, "unix:"))
+	c, err := sockets.DialContext(ctx, "unix", strings.TrimPrefix(socket, "unix:"))
 	return tapped{c, e, socket}, err
 }
 
@@ -99,74 +101,79 @@ func requireWriteArrives(t *testing.T, c *client.Client, password string, member
 
 func TestTunnelToASingleNodeNeedsNoOtherAddress(t *testing.T) {
 	t.Parallel()
-	ours, other := inproc.Start(t, 1, guarded), inproc.Start(t, 1, guarded)
-	for name, old := range releases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := newElsewhere(old, ours.Addrs[0])
-			e.lead(ours.Addrs, other.Addrs)
-			c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
-			requireWriteArrives(t, c, "sesame", ours.Addrs)
-			require.Empty(t, e.sentTo(other.Addrs...))
+	bubble.Test(t, func(t *testing.T) {
+		ours, other := inproc.Start(t, 1, guarded), inproc.Start(t, 1, guarded)
+		for name, old := range releases {
+			bubble.Case(t, name, func(t *testing.T) {
+				e := newElsewhere(old, ours.Addrs[0])
+				e.lead(ours.Addrs, other.Addrs)
+				c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
+				requireWriteArrives(t, c, "sesame", ours.Addrs)
+				require.Empty(t, e.sentTo(other.Addrs...))
 
-			e.lead([]string{tunnel}, []string{""})
-			require.Eventually(t, func() bool { // each lane has two connections
-				_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
-				return errors.Is(err, client.ErrOtherCluster)
-			}, patience, time.Millisecond)
-			require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
-		})
-	}
+				e.lead([]string{tunnel}, []string{""})
+				require.Eventually(t, func() bool { // each lane has two connections
+					_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
+					return errors.Is(err, client.ErrOtherCluster)
+				}, patience, time.Millisecond)
+				require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+			})
+		}
+	})
 }
 
 func TestTunnelToAFollowerServes(t *testing.T) {
 	t.Parallel()
-	ours, other := inproc.StartSteady(t, 3, guarded), inproc.Start(t, 1, guarded)
-	leader, follower := ours.Addrs[ours.Leader()], ours.Addrs[(ours.Leader()+1)%3]
-	admin := openWith(t, client.Options{Password: "sesame"}, leader)
-	_, err := admin.Ask(patiently(t), leader, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-info")
-	require.NoError(t, err)
-	for name, old := range releases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			for _, stranger := range []string{"", other.Addrs[0]} {
-				for _, user := range []string{"default", "app"} {
-					e := newElsewhere(old, follower)
-					e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
-					c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
-					requireWriteArrives(t, c, "sesame", ours.Addrs)
-					var keys []string
-					for key, err := range c.Scan(patiently(t), "") {
-						require.NoError(t, err)
-						keys = append(keys, key)
-					}
-					require.Equal(t, []string{"written-key"}, keys)
-					require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
-					if !old {
-						require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+	bubble.Test(t, func(t *testing.T) {
+		ours, other := inproc.StartSteady(t, 3, guarded), inproc.Start(t, 1, guarded)
+		leader, follower := ours.Addrs[ours.Leader()], ours.Addrs[(ours.Leader()+1)%3]
+		admin := openWith(t, client.Options{Password: "sesame"}, leader)
+		_, err := admin.Ask(patiently(t), leader, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-info")
+		require.NoError(t, err)
+		for name, old := range releases {
+			bubble.Case(t, name, func(t *testing.T) {
+				for _, stranger := range []string{"", other.Addrs[0]} {
+					for _, user := range []string{"default", "app"} {
+						e := newElsewhere(old, follower)
+						e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
+						c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
+						requireWriteArrives(t, c, "sesame", ours.Addrs)
+						var keys []string
+						for key, err := range c.Scan(patiently(t), "") {
+							require.NoError(t, err)
+							keys = append(keys, key)
+						}
+						require.Equal(t, []string{"written-key"}, keys)
+						require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
+						if !old {
+							require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+						}
 					}
 				}
-			}
-		})
-	}
+			})
+		}
+	})
 }
 
 func TestLeaderThatBecomesReachableIsUsed(t *testing.T) {
 	t.Parallel()
-	ours := inproc.StartSteady(t, 3, func(o *server.Options) { o.Forward = true })
-	e := newElsewhere(false, ours.Addrs[(ours.Leader()+1)%3])
-	c := openWith(t, client.Options{Dial: e.dial}, tunnel)
-	requireWriteArrives(t, c, "", ours.Addrs)
-	e.lead(ours.Addrs, ours.Addrs)
-	require.Eventually(t, func() bool {
-		_, err := c.Groups(patiently(t))
-		return err == nil && c.Put(patiently(t), "direct", nil) == nil && strings.Contains(e.sentTo(ours.Addrs[ours.Leader()]), "direct")
-	}, patience, time.Millisecond)
+	bubble.Test(t, func(t *testing.T) {
+		ours := inproc.StartSteady(t, 3, func(o *server.Options) { o.Forward = true })
+		e := newElsewhere(false, ours.Addrs[(ours.Leader()+1)%3])
+		c := openWith(t, client.Options{Dial: e.dial}, tunnel)
+		requireWriteArrives(t, c, "", ours.Addrs)
+		e.lead(ours.Addrs, ours.Addrs)
+		require.Eventually(t, func() bool {
+			_, err := c.Groups(patiently(t))
+			return err == nil && c.Put(patiently(t), "direct", nil) == nil && strings.Contains(e.sentTo(ours.Addrs[ours.Leader()]), "direct")
+		}, patience, time.Millisecond)
+	})
 }
 
 func TestRedirectToAnotherClusterIsNotFollowed(t *testing.T) {
 	t.Parallel()
-	start := func() (addrs []string) { // of a shardmaster, and of a group with all shards
+	start := func(t *testing.T) (addrs []string) { // of a shardmaster, and of a group with all shards
+		t.Helper()
 		masters := inproc.StartShardmasters(t, 1)
 		g := inproc.StartSharded(t, masters, 1, 1)
 		s := openMaster(t, masters.Addrs...)
@@ -179,105 +186,119 @@ func TestRedirectToAnotherClusterIsNotFollowed(t *testing.T) {
 		}, patience, 10*time.Millisecond, "the group knows the id of its shardmasters")
 		return slices.Concat(masters.Addrs, g.Addrs)
 	}
-	ours, other := start(), start()
 	for name, old := range releases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := newElsewhere(old, ours[0])
-			e.lead(ours, other)
-			e.lead(other, other) // twins on two machines have equal addresses
-			c := openWith(t, client.Options{Dial: e.dial}, tunnel)
-			require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
-			require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
+			bubble.Test(t, func(t *testing.T) {
+				ours, other := start(t), start(t)
+				e := newElsewhere(old, ours[0])
+				e.lead(ours, other)
+				e.lead(other, other) // twins on two machines have equal addresses
+				c := openWith(t, client.Options{Dial: e.dial}, tunnel)
+				require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
+				require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
 
-			e.lead([]string{tunnel}, ours[1:])
-			c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
-			requireWriteArrives(t, c, "", ours)
-			_, err := c.OpenShardmaster(patiently(t), ours[0])
-			require.ErrorIs(t, err, client.ErrOtherCluster)
+				e.lead([]string{tunnel}, ours[1:])
+				c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
+				requireWriteArrives(t, c, "", ours)
+				_, err := c.OpenShardmaster(patiently(t), ours[0])
+				require.ErrorIs(t, err, client.ErrOtherCluster)
 
-			e.lead(ours, ours)
-			s, err := c.OpenShardmaster(patiently(t), ours[0])
-			require.NoError(t, err)
-			s.Close()
+				e.lead(ours, ours)
+				s, err := c.OpenShardmaster(patiently(t), ours[0])
+				require.NoError(t, err)
+				s.Close()
+			})
 		})
 	}
 }
 
 func TestFormingGroupLeadsToItsShardmasters(t *testing.T) {
 	t.Parallel()
-	masters := inproc.StartShardmasters(t, 1)
-	g := inproc.New(t, 1, func(o *server.Options) {
-		o.Service, o.Shardmasters, o.Bootstrap = paxos.ServiceSharded, masters.Addrs, false
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		g := inproc.New(t, 1, func(o *server.Options) {
+			o.Service, o.Shardmasters, o.Bootstrap = paxos.ServiceSharded, masters.Addrs, false
+		})
+		g.Run(0)
+		c := openWith(t, client.Options{FailFast: true}, g.Addrs...)
+		require.Eventually(t, func() bool {
+			if _, err := c.Groups(patiently(t)); err != nil {
+				return false
+			}
+			s, err := c.OpenShardmaster(patiently(t), masters.Addrs...)
+			if err != nil {
+				return false
+			}
+			defer s.Close()
+			_, err = s.Newest(briefly(t))
+			return err == nil
+		}, patience, 10*time.Millisecond)
 	})
-	g.Run(0)
-	c := openWith(t, client.Options{FailFast: true}, g.Addrs...)
-	require.Eventually(t, func() bool {
-		if _, err := c.Groups(patiently(t)); err != nil {
-			return false
-		}
-		s, err := c.OpenShardmaster(patiently(t), masters.Addrs...)
-		if err != nil {
-			return false
-		}
-		defer s.Close()
-		_, err = s.Newest(briefly(t))
-		return err == nil
-	}, patience, 10*time.Millisecond)
 }
 
 func TestRedisGetsNoPassword(t *testing.T) {
 	t.Parallel()
-	redis := newFake(t, replies(ok))
-	redis.change(func() { redis.identity = fails("ERR unknown command 'DISKV.ROUTES'") })
-	_, err := client.Options{Password: "sesame", FailFast: true}.Open(patiently(t), redis.addr)
-	require.ErrorContains(t, err, "is not diskv")
-	require.Empty(t, redis.commands())
+	bubble.Test(t, func(t *testing.T) {
+		redis := newFake(t, replies(ok))
+		redis.change(func() { redis.identity = fails("ERR unknown command 'DISKV.ROUTES'") })
+		_, err := client.Options{Password: "sesame", FailFast: true}.Open(patiently(t), redis.addr)
+		require.ErrorContains(t, err, "is not diskv")
+		require.Empty(t, redis.commands())
+	})
 }
 
 func TestOldServerCannotBelongToAnUpgradedGroup(t *testing.T) {
 	t.Parallel()
-	ours, old := newFake(t, replies(ok)), newFake(t, replies(ok))
-	old.change(func() { old.identity = fails("ERR wrong number of arguments for 'diskv.routes' command") })
-	_, err := openWith(t, client.Options{Password: "sesame"}, ours.addr).Ask(patiently(t), old.addr, "INFO")
-	require.ErrorIs(t, err, client.ErrOtherCluster)
-	require.Empty(t, old.commands())
+	bubble.Test(t, func(t *testing.T) {
+		ours, old := newFake(t, replies(ok)), newFake(t, replies(ok))
+		old.change(func() { old.identity = fails("ERR wrong number of arguments for 'diskv.routes' command") })
+		_, err := openWith(t, client.Options{Password: "sesame"}, ours.addr).Ask(patiently(t), old.addr, "INFO")
+		require.ErrorIs(t, err, client.ErrOtherCluster)
+		require.Empty(t, old.commands())
+	})
 }
 
 func TestFormingStrangerIsCheckedAgain(t *testing.T) {
 	t.Parallel()
-	ours, other := newFake(t, replies(ok)), newFake(t, replies(ok))
-	other.change(func() { other.identity = identityOf(0, "0.1") })
-	c := openWith(t, client.Options{Password: "sesame", Connections: 1}, ours.addr)
-	_, err := c.Ask(patiently(t), other.addr, "INFO")
-	require.NoError(t, err)
-	other.change(func() { other.identity = identityOf(2, "0.2") })
-	_, err = c.Ask(patiently(t), other.addr, "INFO")
-	require.ErrorIs(t, err, client.ErrOtherCluster)
-	require.Equal(t, [][]string{{"INFO"}}, other.commands())
+	bubble.Test(t, func(t *testing.T) {
+		ours, other := newFake(t, replies(ok)), newFake(t, replies(ok))
+		other.change(func() { other.identity = identityOf(0, "0.1") })
+		c := openWith(t, client.Options{Password: "sesame", Connections: 1}, ours.addr)
+		_, err := c.Ask(patiently(t), other.addr, "INFO")
+		require.NoError(t, err)
+		other.change(func() { other.identity = identityOf(2, "0.2") })
+		_, err = c.Ask(patiently(t), other.addr, "INFO")
+		require.ErrorIs(t, err, client.ErrOtherCluster)
+		require.Equal(t, [][]string{{"INFO"}}, other.commands())
+	})
 }
 
 func TestClientFollowsAStoreThatReplacesItsOwn(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 1)
-	c := open(t, g.Addrs...)
-	require.NoError(t, c.Put(patiently(t), "k", nil))
-	g.Stop(0)
-	g.Options[0].Dir += "-restored"
-	g.Run(0)
-	requireWriteArrives(t, c, "", g.Addrs)
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		c := open(t, g.Addrs...)
+		require.NoError(t, c.Put(patiently(t), "k", nil))
+		g.Stop(0)
+		g.Options[0].Dir += "-restored"
+		g.Run(0)
+		requireWriteArrives(t, c, "", g.Addrs)
+	})
 }
 
 func TestFirstGivenAddressDefinesTheCluster(t *testing.T) {
 	t.Parallel()
-	ours, other := inproc.Start(t, 1), inproc.Start(t, 1)
-	c := open(t, ours.Addrs[0], other.Addrs[0])
-	_, err := c.Ask(patiently(t), other.Addrs[0], "PING")
-	require.ErrorIs(t, err, client.ErrOtherCluster)
-	ours.Stop(0)
-	_, err = c.Groups(patiently(t))
-	require.ErrorIs(t, err, client.ErrOtherCluster)
-	require.ErrorContains(t, c.Put(briefly(t), "k", nil), "not executed")
+	bubble.Test(t, func(t *testing.T) {
+		ours, other := inproc.Start(t, 1), inproc.Start(t, 1)
+		c := open(t, ours.Addrs[0], other.Addrs[0])
+		_, err := c.Ask(patiently(t), other.Addrs[0], "PING")
+		require.ErrorIs(t, err, client.ErrOtherCluster)
+		ours.Stop(0)
+		_, err = c.Groups(patiently(t))
+		require.ErrorIs(t, err, client.ErrOtherCluster)
+		require.ErrorContains(t, c.Put(briefly(t), "k", nil), "not executed")
+	})
 }
 
 // identityOf is the reply of DISKV.ROUTES IDENTITY in a plain group.

@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/seed"
 )
@@ -62,41 +64,42 @@ func (c *cutting) Read(b []byte) (int, error) {
 
 func TestAppendsOverAnUnreliableNetwork(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 3)
-	seed := seed.Of(t)
-	var dials atomic.Uint64
-	var cuts atomic.Bool // false while the client opens
-	c := openWith(t, client.Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-		var d net.Dialer
-		nc, err := d.DialContext(ctx, "unix", strings.TrimPrefix(addr, "unix:"))
-		if err != nil {
-			return nil, err
-		}
-		return &cutting{Conn: nc, on: &cuts, rng: rand.New(rand.NewPCG(seed, dials.Add(1)))}, nil
-	}}, g.Addrs...)
-	cuts.Store(true)
-	ctx := patiently(t)
-	const writers, appends = 8, 50
-	var wg sync.WaitGroup
-	for w := range writers {
-		wg.Go(func() {
-			for i := range appends {
-				if _, err := c.Append(ctx, fmt.Sprint("log-", w), fmt.Appendf(nil, "%d ", i)); err != nil {
-					t.Errorf("writer %d: %v", w, err)
-					return
-				}
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		seed := seed.Of(t)
+		var dials atomic.Uint64
+		var cuts atomic.Bool // false while the client opens
+		c := openWith(t, client.Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			nc, err := sockets.DialContext(ctx, "unix", strings.TrimPrefix(addr, "unix:"))
+			if err != nil {
+				return nil, err
 			}
-		})
-	}
-	wg.Wait()
-	var want strings.Builder
-	for i := range appends {
-		fmt.Fprintf(&want, "%d ", i)
-	}
-	for w := range writers {
-		value, _, err := c.Get(ctx, fmt.Sprint("log-", w))
-		require.NoError(t, err)
-		require.Equal(t, want.String(), string(value))
-	}
-	require.Greater(t, dials.Load(), uint64(20), "connections were cut")
+			return &cutting{Conn: nc, on: &cuts, rng: rand.New(rand.NewPCG(seed, dials.Add(1)))}, nil
+		}}, g.Addrs...)
+		cuts.Store(true)
+		ctx := patiently(t)
+		const writers, appends = 8, 50
+		var wg sync.WaitGroup
+		for w := range writers {
+			wg.Go(func() {
+				for i := range appends {
+					if _, err := c.Append(ctx, fmt.Sprint("log-", w), fmt.Appendf(nil, "%d ", i)); err != nil {
+						t.Errorf("writer %d: %v", w, err)
+						return
+					}
+				}
+			})
+		}
+		wg.Wait()
+		var want strings.Builder
+		for i := range appends {
+			fmt.Fprintf(&want, "%d ", i)
+		}
+		for w := range writers {
+			value, _, err := c.Get(ctx, fmt.Sprint("log-", w))
+			require.NoError(t, err)
+			require.Equal(t, want.String(), string(value))
+		}
+		require.Greater(t, dials.Load(), uint64(20), "connections were cut")
+	})
 }

@@ -11,40 +11,43 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/archive"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // The leader executes a command that is not in the log, and archives its wrong digests.
 func TestArchiveOutlivesAWrongLeader(t *testing.T) {
 	t.Parallel()
-	location := t.TempDir()
-	g := steadyGroup(t, 3, func(o *server.Options) { o.Archive, o.Forward = location, true })
-	wrong, c := g.leader(), g.dial(g.follower())
-	c.do("INCR n")
-	require.NoError(t, g.nodes[wrong].ApplyAlone("INCRBY", "n", "1000000"))
-	c.do("INCR n")
-	require.Eventually(t, func() bool {
-		s, err := g.nodes[wrong].Status()
-		return err == nil && s.Archive.Slot == s.Applied
-	}, patience, 20*time.Millisecond)
-	require.Eventually(t, func() bool {
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		g := steadyGroup(t, 3, func(o *server.Options) { o.Archive, o.Forward = location, true })
+		wrong, c := g.leader(), g.dial(g.follower())
 		c.do("INCR n")
-		return strings.Contains(g.logs[wrong].String(), "the state was replaced by the leader's")
-	}, patience, 20*time.Millisecond)
-	require.Eventually(t, func() bool { return c.do("SET late write") == "OK" }, patience, 20*time.Millisecond)
-	g.AwaitEven()
-	for _, n := range g.nodes {
+		require.NoError(t, g.nodes[wrong].ApplyAlone("INCRBY", "n", "1000000"))
+		c.do("INCR n")
 		require.Eventually(t, func() bool {
-			s, err := n.Status()
-			return err == nil && s.Archive.Lag == 0 && s.Archive.Err == nil
+			s, err := g.nodes[wrong].Status()
+			return err == nil && s.Archive.Slot == s.Applied
 		}, patience, 20*time.Millisecond)
-	}
+		require.Eventually(t, func() bool {
+			c.do("INCR n")
+			return strings.Contains(g.logs[wrong].String(), "the state was replaced by the leader's")
+		}, patience, 20*time.Millisecond)
+		require.Eventually(t, func() bool { return c.do("SET late write") == "OK" }, patience, 20*time.Millisecond)
+		g.AwaitEven()
+		for _, n := range g.nodes {
+			require.Eventually(t, func() bool {
+				s, err := n.Status()
+				return err == nil && s.Archive.Lag == 0 && s.Archive.Err == nil
+			}, patience, 20*time.Millisecond)
+		}
 
-	h, err := archive.Find(t.Context(), location)
-	require.NoError(t, err)
-	require.NoError(t, h.Verify(t.Context(), nil))
-	state, err := h.Replay(t.Context(), archive.Target{}, nil)
-	require.NoError(t, err)
-	require.NotZero(t, state.BaseSlot)
-	require.Equal(t, 2, state.Machine.(datadir.Store).Keys())
-	require.NoFileExists(t, filepath.Join(h.Location(), "HEAD"))
+		h, err := archive.Find(t.Context(), location)
+		require.NoError(t, err)
+		require.NoError(t, h.Verify(t.Context(), nil))
+		state, err := h.Replay(t.Context(), archive.Target{}, nil)
+		require.NoError(t, err)
+		require.NotZero(t, state.BaseSlot)
+		require.Equal(t, 2, state.Machine.(datadir.Store).Keys())
+		require.NoFileExists(t, filepath.Join(h.Location(), "HEAD"))
+	})
 }

@@ -10,38 +10,43 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // Each backup keeps an old state in memory.
 func TestConcurrentBackupsAreLimited(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 1)
-	last := g.dialLeader()
-	require.Equal(t, "OK", last.do("SET k v"))
-	var c *conn
-	for range 4 {
-		c = g.dial(0)
-		require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
-	}
-	require.Contains(t, last.do("DISKV.BACKUP BEGIN"), "too many backups")
-	finishBackup(t, c)
-	require.Contains(t, last.do("DISKV.BACKUP BEGIN"), ".snap")
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 1)
+		last := g.dialLeader()
+		require.Equal(t, "OK", last.do("SET k v"))
+		var c *conn
+		for range 4 {
+			c = g.dial(0)
+			require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
+		}
+		require.Contains(t, last.do("DISKV.BACKUP BEGIN"), "too many backups")
+		finishBackup(t, c)
+		require.Contains(t, last.do("DISKV.BACKUP BEGIN"), ".snap")
+	})
 }
 
 // Garbage starts collections, which the pauses of a backup do not limit.
 func TestBackupMakesLittleGarbage(t *testing.T) {
-	const size = 64 << 20
-	g := steadyGroup(t, 1, func(o *server.Options) { o.Replica.SnapshotMinBytes, o.Replica.IdleTime = 1<<40, time.Hour })
-	c := g.dialLeader()
-	for i := range size >> 20 {
-		require.Equal(t, "1048576", c.do(fmt.Sprintf("SETRANGE k%d 1048575 v", i)))
-	}
-	require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	finishBackup(t, c)
-	runtime.ReadMemStats(&after)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(size/2))
+	bubble.Test(t, func(t *testing.T) {
+		const size = 64 << 20
+		g := steadyGroup(t, 1, func(o *server.Options) { o.Replica.SnapshotMinBytes, o.Replica.IdleTime = 1<<40, time.Hour })
+		c := g.dialLeader()
+		for i := range size >> 20 {
+			require.Equal(t, "1048576", c.do(fmt.Sprintf("SETRANGE k%d 1048575 v", i)))
+		}
+		require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		finishBackup(t, c)
+		runtime.ReadMemStats(&after)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(size/2))
+	})
 }
 
 func finishBackup(t *testing.T, c *conn) {

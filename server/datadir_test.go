@@ -23,6 +23,7 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
+	"diskv/tests/bubble"
 )
 
 // stopped returns a group that has written keys on every member and is stopped.
@@ -65,37 +66,39 @@ func (g *group) untilAnswered(want, command string) {
 // A member that was started with the wrong release does not treat its disk as lost.
 func TestSnapshotOfAnotherReleaseIsNoDamage(t *testing.T) {
 	t.Parallel()
-	g := stopped(t, 3, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 10 })
-	dir := filepath.Join(g.opts[0].Dir, "snapshot")
-	info, ok, err := snapshot.Newest(vfs.OS, dir)
-	require.NoError(t, err)
-	require.True(t, ok)
-	var records [][]byte
-	rd, err := snapshot.Open(vfs.OS, info.Path)
-	require.NoError(t, err)
-	for {
-		b, err := rd.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
+	bubble.Test(t, func(t *testing.T) {
+		g := stopped(t, 3, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1 << 10 })
+		dir := filepath.Join(g.opts[0].Dir, "snapshot")
+		info, ok, err := snapshot.Newest(vfs.OS, dir)
 		require.NoError(t, err)
-		records = append(records, bytes.Clone(b))
-	}
-	require.NoError(t, rd.Close())
-	records[0][4] ^= 0x40 // changes the format version
-	_, err = snapshot.Create(vfs.OS, dir, info.Header, func(add func([]byte) error) error {
-		for _, r := range records {
-			if err := add(r); err != nil {
-				return err
+		require.True(t, ok)
+		var records [][]byte
+		rd, err := snapshot.Open(vfs.OS, info.Path)
+		require.NoError(t, err)
+		for {
+			b, err := rd.Next()
+			if errors.Is(err, io.EOF) {
+				break
 			}
+			require.NoError(t, err)
+			records = append(records, bytes.Clone(b))
 		}
-		return nil
+		require.NoError(t, rd.Close())
+		records[0][4] ^= 0x40 // changes the format version
+		_, err = snapshot.Create(vfs.OS, dir, info.Header, func(add func([]byte) error) error {
+			for _, r := range records {
+				if err := add(r); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		require.NoError(t, err)
+		require.ErrorContains(t, g.tryStart(0), "the image has another format: another release wrote it; it is sound and was not changed: start ")
+		aside, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "*"))
+		require.NoError(t, err)
+		require.Empty(t, aside, "nothing is put aside")
 	})
-	require.NoError(t, err)
-	require.ErrorContains(t, g.tryStart(0), "the image has another format: another release wrote it; it is sound and was not changed: start ")
-	aside, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "*"))
-	require.NoError(t, err)
-	require.Empty(t, aside, "nothing is put aside")
 }
 
 // identity changes the bytes of a node's IDENTITY and updates the checksum.
@@ -188,14 +191,16 @@ func TestDirectoryOfAnotherMemberIsRefused(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			g := stopped(t, tt.size)
-			tt.change(t, g)
-			err := g.tryStart(0)
-			require.Error(t, err)
-			for _, want := range tt.want {
-				require.ErrorContains(t, err, want)
-			}
-			require.ErrorContains(t, err, g.opts[0].Dir[:len(g.opts[0].Dir)-1])
+			bubble.Test(t, func(t *testing.T) {
+				g := stopped(t, tt.size)
+				tt.change(t, g)
+				err := g.tryStart(0)
+				require.Error(t, err)
+				for _, want := range tt.want {
+					require.ErrorContains(t, err, want)
+				}
+				require.ErrorContains(t, err, g.opts[0].Dir[:len(g.opts[0].Dir)-1])
+			})
 		})
 	}
 }
@@ -205,28 +210,30 @@ func TestMissingSnapshotIsDetected(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			t.Parallel()
-			g := startGroup(t, size, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 })
-			c := g.dialLeader()
-			require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 4000)))
-			n := g.nodes[0]
-			// The log must end at the snapshot's slot. Without the snapshot, such a log
-			// looks complete and empty.
-			require.Eventually(t, func() bool {
-				s, err := n.Status()
-				_, first := os.Stat(filepath.Join(g.opts[0].Dir, "wal", fmt.Sprintf("%020d", 1)))
-				return err == nil && s.Snapshot.Slot > 0 && s.Snapshot.Slot == s.Last && errors.Is(first, fs.ErrNotExist)
-			}, patience, time.Millisecond)
-			require.NoError(t, g.halt(0))
-			require.NoError(t, os.RemoveAll(filepath.Join(g.opts[0].Dir, "snapshot")))
-			if size == 1 {
-				err := g.tryStart(0)
-				require.ErrorContains(t, err, "a snapshot is missing")
-				require.ErrorContains(t, err, "restore the matching files")
-				return
-			}
-			g.start(0)
-			g.awaitRecovered(0)
-			require.Contains(t, g.logs[0].String(), "a snapshot is missing")
+			bubble.Test(t, func(t *testing.T) {
+				g := startGroup(t, size, func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 })
+				c := g.dialLeader()
+				require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 4000)))
+				n := g.nodes[0]
+				// The log must end at the snapshot's slot. Without the snapshot, such a log
+				// looks complete and empty.
+				require.Eventually(t, func() bool {
+					s, err := n.Status()
+					_, first := os.Stat(filepath.Join(g.opts[0].Dir, "wal", fmt.Sprintf("%020d", 1)))
+					return err == nil && s.Snapshot.Slot > 0 && s.Snapshot.Slot == s.Last && errors.Is(first, fs.ErrNotExist)
+				}, patience, time.Millisecond)
+				require.NoError(t, g.halt(0))
+				require.NoError(t, os.RemoveAll(filepath.Join(g.opts[0].Dir, "snapshot")))
+				if size == 1 {
+					err := g.tryStart(0)
+					require.ErrorContains(t, err, "a snapshot is missing")
+					require.ErrorContains(t, err, "restore the matching files")
+					return
+				}
+				g.start(0)
+				g.awaitRecovered(0)
+				require.Contains(t, g.logs[0].String(), "a snapshot is missing")
+			})
 		})
 	}
 }
@@ -281,233 +288,236 @@ func TestDamagedFilesOfAMemberAreALostDisk(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			g := startGroup(t, 3)
-			require.Equal(t, "OK", g.dialLeader().do("SET k v"))
-			g.AwaitEven()
-			require.NoError(t, g.halt(0))
-			tt.change(t, g.opts[0].Dir)
-			g.opts[0].Bootstrap = false
-			g.start(0)
-			g.awaitRecovered(0)
-			require.Contains(t, g.logs[0].String(), "this member has lost its disk")
-			require.Contains(t, g.logs[0].String(), tt.why)
-			if tt.kept == "" {
-				return
-			}
-			kept, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "lost-*", tt.kept))
-			require.NoError(t, err)
-			require.NotEmpty(t, kept)
-			notes, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "lost-*", "WHY"))
-			require.NoError(t, err)
-			why, err := os.ReadFile(notes[0])
-			require.NoError(t, err)
-			require.Contains(t, string(why), tt.why)
+			bubble.Test(t, func(t *testing.T) {
+				g := startGroup(t, 3)
+				require.Equal(t, "OK", g.dialLeader().do("SET k v"))
+				g.AwaitEven()
+				require.NoError(t, g.halt(0))
+				tt.change(t, g.opts[0].Dir)
+				g.opts[0].Bootstrap = false
+				g.start(0)
+				g.awaitRecovered(0)
+				require.Contains(t, g.logs[0].String(), "this member has lost its disk")
+				require.Contains(t, g.logs[0].String(), tt.why)
+				if tt.kept == "" {
+					return
+				}
+				kept, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "lost-*", tt.kept))
+				require.NoError(t, err)
+				require.NotEmpty(t, kept)
+				notes, err := filepath.Glob(filepath.Join(g.opts[0].Dir, "quarantine", "lost-*", "WHY"))
+				require.NoError(t, err)
+				why, err := os.ReadFile(notes[0])
+				require.NoError(t, err)
+				require.Contains(t, string(why), tt.why)
+			})
 		})
 	}
 }
 
 func TestSnapshotOfAnotherClusterIsRefused(t *testing.T) {
-	small := func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 }
-	one, other := stopped(t, 1, small), stopped(t, 1, small)
-	theirs, err := filepath.Glob(filepath.Join(other.opts[0].Dir, "snapshot", "*"))
-	require.NoError(t, err)
-	require.NotEmpty(t, theirs)
-	mine := filepath.Join(one.opts[0].Dir, "snapshot")
-	require.NoError(t, os.RemoveAll(mine))
-	require.NoError(t, os.Mkdir(mine, 0o700))
-	for _, f := range theirs {
-		require.NoError(t, os.Rename(f, filepath.Join(mine, filepath.Base(f))))
-	}
-	require.ErrorContains(t, one.tryStart(0), "put back the file that belongs here")
+	bubble.Test(t, func(t *testing.T) {
+		small := func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 }
+		one, other := stopped(t, 1, small), stopped(t, 1, small)
+		theirs, err := filepath.Glob(filepath.Join(other.opts[0].Dir, "snapshot", "*"))
+		require.NoError(t, err)
+		require.NotEmpty(t, theirs)
+		mine := filepath.Join(one.opts[0].Dir, "snapshot")
+		require.NoError(t, os.RemoveAll(mine))
+		require.NoError(t, os.Mkdir(mine, 0o700))
+		for _, f := range theirs {
+			require.NoError(t, os.Rename(f, filepath.Join(mine, filepath.Base(f))))
+		}
+		require.ErrorContains(t, one.tryStart(0), "put back the file that belongs here")
+	})
 }
 
 func TestDirectoryInUseIsRefused(t *testing.T) {
-	g := startGroup(t, 1)
-	o := g.opts[0]
-	o.Listen += "-other"
-	_, err := server.Open(o)
-	require.ErrorContains(t, err, "data directory "+o.Dir+" is in use by another process")
-	require.Equal(t, "PONG", g.dial(0).do("PING"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		o := g.opts[0]
+		o.Listen += "-other"
+		_, err := server.Open(o)
+		require.ErrorContains(t, err, "data directory "+o.Dir+" is in use by another process")
+		require.Equal(t, "PONG", g.dial(0).do("PING"))
+	})
 }
 
 func TestSecondProcessWithAnIndexEnds(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	require.Eventually(t, func() bool { // a process that any member has admitted keeps running
-		s, err := g.nodes[1].Status()
-		return err == nil && s.Peers[0].Connected && s.Peers[1].Connected
-	}, patience, time.Millisecond)
-	o := g.opts[1]
-	o.Dir, o.Listen = t.TempDir(), "127.0.0.1:0"
-	second, err := server.Open(o)
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	err = server.Run(ctx, second)
-	require.ErrorContains(t, err, "another process with index 1 is connected")
-	require.ErrorContains(t, err, "stop the other one, or correct --index")
-	g.awaitReady()
-}
-
-func TestAddressInUseIsRefused(t *testing.T) {
-	g := startGroup(t, 1)
-	o := g.opts[0]
-	o.Dir += "-other"
-	_, err := server.Open(o)
-	require.ErrorContains(t, err, "--listen: another process listens on "+o.Listen)
-	o.Listen = "127.0.0.1:0"
-	o.HTTP = g.nodes[0].HTTPAddr()
-	_, err = server.Open(o)
-	require.ErrorContains(t, err, "--http: listen tcp "+o.HTTP+": bind: address already in use: another process has it: stop that one, or give another address")
-}
-
-func TestStaleSocketIsReplaced(t *testing.T) {
-	g := newGroup(t, 1)
-	l := rawListener(t, strings.TrimPrefix(g.opts[0].Listen, "unix:"))
-	l.SetUnlinkOnClose(false)
-	require.NoError(t, l.Close())
-	g.start(0)
-	require.Equal(t, "PONG", g.dial(0).do("PING"))
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		require.Eventually(t, func() bool { // a process that any member has admitted keeps running
+			s, err := g.nodes[1].Status()
+			return err == nil && s.Peers[0].Connected && s.Peers[1].Connected
+		}, patience, time.Millisecond)
+		o := g.opts[1]
+		o.Dir, o.Listen = t.TempDir(), "127.0.0.1:0"
+		second, err := server.Open(o)
+		require.NoError(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		err = server.Run(ctx, second)
+		require.ErrorContains(t, err, "another process with index 1 is connected")
+		require.ErrorContains(t, err, "stop the other one, or correct --index")
+		g.awaitReady()
+	})
 }
 
 // The flag may stay in a unit file while all disks are mounted too late.
 func TestBootstrapDoesNotFormAGroupWhileDisksAreMissing(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3)
-	g.untilAnswered("OK", "SET k v")
-	for i := range 3 {
-		require.NoError(t, g.halt(i))
-		require.NoError(t, os.Rename(g.opts[i].Dir, g.opts[i].Dir+".disk"))
-		require.NoError(t, os.Mkdir(g.opts[i].Dir, 0o700))
-	}
-	for range 2 { // the second start finds the files of the first one
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		g.untilAnswered("OK", "SET k v")
 		for i := range 3 {
-			g.start(i)
-			require.Contains(t, g.logs[i].String(), "--bootstrap is ignored")
-		}
-		require.Eventually(t, func() bool {
-			_, why := g.get(0, "/readyz")
-			return strings.Contains(why, "all its members are empty")
-		}, patience, 5*time.Millisecond)
-		for i := range 3 {
-			require.Contains(t, g.dial(i).do("SET k w"), "-CLUSTERDOWN")
 			require.NoError(t, g.halt(i))
+			require.NoError(t, os.Rename(g.opts[i].Dir, g.opts[i].Dir+".disk"))
+			require.NoError(t, os.Mkdir(g.opts[i].Dir, 0o700))
 		}
-	}
-	for i := range 3 {
-		require.NoError(t, os.RemoveAll(g.opts[i].Dir))
-		require.NoError(t, os.Rename(g.opts[i].Dir+".disk", g.opts[i].Dir))
-		g.start(i)
-	}
-	g.awaitReady()
-	g.untilAnswered(`"v"`, "GET k")
+		for range 2 { // the second start finds the files of the first one
+			for i := range 3 {
+				g.start(i)
+				require.Contains(t, g.logs[i].String(), "--bootstrap is ignored")
+			}
+			require.Eventually(t, func() bool {
+				_, why := g.get(0, "/readyz")
+				return strings.Contains(why, "all its members are empty")
+			}, patience, 5*time.Millisecond)
+			for i := range 3 {
+				require.Contains(t, g.dial(i).do("SET k w"), "-CLUSTERDOWN")
+				require.NoError(t, g.halt(i))
+			}
+		}
+		for i := range 3 {
+			require.NoError(t, os.RemoveAll(g.opts[i].Dir))
+			require.NoError(t, os.Rename(g.opts[i].Dir+".disk", g.opts[i].Dir))
+			g.start(i)
+		}
+		g.awaitReady()
+		g.untilAnswered(`"v"`, "GET k")
+	})
 }
 
 // Members in directories that diskvd created form a group when one of them restarts
 // with --bootstrap.
 func TestBootstrapMayComeLater(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t, 3, func(o *server.Options) { o.Bootstrap = false })
-	for i := range 3 {
-		g.start(i)
-	}
-	require.NoError(t, g.halt(1))
-	g.opts[1].Bootstrap = true
-	g.start(1)
-	g.awaitReady()
+	bubble.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3, func(o *server.Options) { o.Bootstrap = false })
+		for i := range 3 {
+			g.start(i)
+		}
+		require.NoError(t, g.halt(1))
+		g.opts[1].Bootstrap = true
+		g.start(1)
+		g.awaitReady()
+	})
 }
 
 func TestEmptyMembersDoNotFormAGroup(t *testing.T) {
 	t.Parallel()
-	g := newGroup(t, 3, func(o *server.Options) { o.Bootstrap = false })
-	for i := range 3 {
-		g.start(i)
-	}
-	require.Eventually(t, func() bool {
-		_, why := g.get(0, "/readyz")
-		return strings.Contains(why, "diskvctl init ADDRESS")
-	}, patience, 5*time.Millisecond)
-	for i := range 3 {
-		require.Contains(t, g.dial(i).do("GET k"), "-CLUSTERDOWN")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := newGroup(t, 3, func(o *server.Options) { o.Bootstrap = false })
+		for i := range 3 {
+			g.start(i)
+		}
+		require.Eventually(t, func() bool {
+			_, why := g.get(0, "/readyz")
+			return strings.Contains(why, "diskvctl init ADDRESS")
+		}, patience, 5*time.Millisecond)
+		for i := range 3 {
+			require.Contains(t, g.dial(i).do("GET k"), "-CLUSTERDOWN")
+		}
+	})
 }
 
 func TestForeignDirectoryIsLeftAlone(t *testing.T) {
-	g := newGroup(t, 1)
-	dir := g.opts[0].Dir
-	require.NoError(t, os.MkdirAll(dir, 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "thesis.txt"), nil, 0o600))
-	require.ErrorContains(t, g.tryStart(0), "has no IDENTITY but holds thesis.txt: it is not diskv's")
-	entries, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Len(t, entries, 1, "nothing was written into it")
+	bubble.Test(t, func(t *testing.T) {
+		g := newGroup(t, 1)
+		dir := g.opts[0].Dir
+		require.NoError(t, os.MkdirAll(dir, 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "thesis.txt"), nil, 0o600))
+		require.ErrorContains(t, g.tryStart(0), "has no IDENTITY but holds thesis.txt: it is not diskv's")
+		entries, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		require.Len(t, entries, 1, "nothing was written into it")
+	})
 }
 
 func TestBootstrapIsHarmlessAfterwards(t *testing.T) {
 	t.Parallel()
-	g := stopped(t, 3) // all its members always start with --bootstrap
-	for i := range 3 {
-		g.start(i)
-	}
-	g.awaitReady()
-	require.Equal(t, "30", g.dialLeader().do("DBSIZE"))
+	bubble.Test(t, func(t *testing.T) {
+		g := stopped(t, 3) // all its members always start with --bootstrap
+		for i := range 3 {
+			g.start(i)
+		}
+		g.awaitReady()
+		require.Equal(t, "30", g.dialLeader().do("DBSIZE"))
+	})
 }
 
 func TestMemberVotesAfterReadmission(t *testing.T) {
 	t.Parallel()
-	g := stopped(t, 3)
-	require.NoError(t, os.RemoveAll(g.opts[0].Dir))
-	g.start(0)
-	g.start(1)
-	// One member with its disk and one without are no majority.
-	require.Eventually(t, func() bool {
-		status, why := g.get(0, "/readyz")
-		return status == 503 && strings.Contains(why, "this member lost its disk")
-	}, patience, 5*time.Millisecond)
-	require.Equal(t, 1, strings.Count(g.dial(0).do("GET k"), "-CLUSTERDOWN"))
-	begun := time.Now()
-	require.Never(t, func() bool {
-		_, why := g.get(1, "/readyz")
-		return !strings.Contains(why, "no leader")
-	}, time.Second, 20*time.Millisecond)
-	require.GreaterOrEqual(t, time.Since(begun), time.Second)
+	bubble.Test(t, func(t *testing.T) {
+		g := stopped(t, 3)
+		require.NoError(t, os.RemoveAll(g.opts[0].Dir))
+		g.start(0)
+		g.start(1)
+		// One member with its disk and one without are no majority.
+		require.Eventually(t, func() bool {
+			status, why := g.get(0, "/readyz")
+			return status == 503 && strings.Contains(why, "this member lost its disk")
+		}, patience, 5*time.Millisecond)
+		require.Equal(t, 1, strings.Count(g.dial(0).do("GET k"), "-CLUSTERDOWN"))
+		begun := time.Now()
+		require.Never(t, func() bool {
+			_, why := g.get(1, "/readyz")
+			return !strings.Contains(why, "no leader")
+		}, time.Second, 20*time.Millisecond)
+		require.GreaterOrEqual(t, time.Since(begun), time.Second)
 
-	g.start(2)
-	require.Eventually(t, func() bool { return strings.HasPrefix(g.dial(2).do("CLUSTER SLOTS"), "[[0 ") }, patience, 5*time.Millisecond)
-	c := g.dialLeader()
-	require.Equal(t, "30", c.do("DBSIZE"), "the other two go on without it")
-	g.awaitRecovered(0)
+		g.start(2)
+		require.Eventually(t, func() bool { return strings.HasPrefix(g.dial(2).do("CLUSTER SLOTS"), "[[0 ") }, patience, 5*time.Millisecond)
+		c := g.dialLeader()
+		require.Equal(t, "30", c.do("DBSIZE"), "the other two go on without it")
+		g.awaitRecovered(0)
+	})
 }
 
 func TestDirectoriesOfTwoClustersSwapped(t *testing.T) {
 	t.Parallel()
-	one, other := stopped(t, 3), stopped(t, 3)
-	one.opts[0].Dir = other.opts[0].Dir // directory of the same member in another cluster
-	for i := range 3 {
-		one.start(i)
-	}
-	require.Eventually(t, func() bool {
-		_, why := one.get(0, "/readyz")
-		return strings.Contains(why, "this is a member of cluster") && strings.Contains(why, "another group's data directory")
-	}, patience, 5*time.Millisecond, "the one that is alone is told why")
-	one.awaitLog(1, "another group's data directory")
-	leader := one.leader()
-	require.NotZero(t, leader, "the two others are a majority")
-	require.Equal(t, "30", one.dialLeader().do("DBSIZE"))
+	bubble.Test(t, func(t *testing.T) {
+		one, other := stopped(t, 3), stopped(t, 3)
+		one.opts[0].Dir = other.opts[0].Dir // directory of the same member in another cluster
+		for i := range 3 {
+			one.start(i)
+		}
+		require.Eventually(t, func() bool {
+			_, why := one.get(0, "/readyz")
+			return strings.Contains(why, "this is a member of cluster") && strings.Contains(why, "another group's data directory")
+		}, patience, 5*time.Millisecond, "the one that is alone is told why")
+		one.awaitLog(1, "another group's data directory")
+		leader := one.leader()
+		require.NotZero(t, leader, "the two others are a majority")
+		require.Equal(t, "30", one.dialLeader().do("DBSIZE"))
+	})
 }
 
 func TestTornEndOfTheLogIsCutAndReported(t *testing.T) {
-	g := stopped(t, 1)
-	name := segmentFile(t, g.opts[0].Dir)
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
-	require.NoError(t, err)
-	_, err = f.Write(append(bytes.Repeat([]byte{0}, 1100), 1)) // a write with a missing sector
-	require.NoError(t, err)
-	require.NoError(t, f.Close())
-	g.start(0)
-	g.awaitReady()
-	require.Equal(t, "30", g.dial(0).do("DBSIZE"))
-	require.Contains(t, g.logs[0].String(), "torn end of the log cut, as after a power cut; nothing acknowledged is lost")
+	bubble.Test(t, func(t *testing.T) {
+		g := stopped(t, 1)
+		name := segmentFile(t, g.opts[0].Dir)
+		f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+		require.NoError(t, err)
+		_, err = f.Write(append(bytes.Repeat([]byte{0}, 1100), 1)) // a write with a missing sector
+		require.NoError(t, err)
+		require.NoError(t, f.Close())
+		g.start(0)
+		g.awaitReady()
+		require.Equal(t, "30", g.dial(0).do("DBSIZE"))
+		require.Contains(t, g.logs[0].String(), "torn end of the log cut, as after a power cut; nothing acknowledged is lost")
+	})
 }
 
 // damageOldSegment writes keys until the log in dir has several segments, and changes a bit of the first.
@@ -531,21 +541,24 @@ func damageOldSegment(t *testing.T, c *conn, dir string) (keys int) {
 // then treats its disk as lost at once, and serves nothing from it.
 func TestDamageFoundWhileServing(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, func(o *server.Options) {
-		o.Replica.WindowBytes, o.Replica.IdleTime, o.Replica.SnapshotMinBytes = 1, time.Hour, 1<<40 // the leader reads from the log
-		o.Replica.ElectionTimeout = 3 * time.Second                                                 // the leader stays until it loses its disk
-	})
-	lead := g.leader()
-	behind := (lead + 1) % 3
-	require.NoError(t, g.halt(behind))
-	c := g.dial(lead)
-	keys := damageOldSegment(t, c, g.opts[lead].Dir)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, func(o *server.Options) {
+			o.Replica.WindowBytes, o.Replica.IdleTime, o.Replica.SnapshotMinBytes = 1, time.Hour, 1<<40 // the leader reads from the log
+			o.Replica.ElectionTimeout = 3 * time.Second                                                 // the leader stays until it loses its disk
+		})
+		lead := g.leader()
+		behind := (lead + 1) % 3
+		require.NoError(t, g.halt(behind))
+		c := g.dial(lead)
+		keys := damageOldSegment(t, c, g.opts[lead].Dir)
+		require.Eventually(t, func() bool { return g.nodes[lead].Queued() == 0 }, patience, time.Millisecond, "the entries are only in the log")
 
-	g.start(behind)
-	require.Eventually(t, func() bool {
-		return strings.Contains(g.logs[lead].String(), "this member votes again")
-	}, patience, 5*time.Millisecond)
-	require.Eventually(t, func() bool {
-		return slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return g.dial(i).do("DBSIZE") == strconv.Itoa(keys) })
-	}, patience, 5*time.Millisecond)
+		g.start(behind)
+		require.Eventually(t, func() bool {
+			return strings.Contains(g.logs[lead].String(), "this member votes again")
+		}, patience, 5*time.Millisecond)
+		require.Eventually(t, func() bool {
+			return slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return g.dial(i).do("DBSIZE") == strconv.Itoa(keys) })
+		}, patience, 5*time.Millisecond)
+	})
 }

@@ -57,6 +57,14 @@ func (n *Node) Sessions() (all []kv.ImageSession, err error) {
 // Serves reports whether the member executes the commands of its clients.
 func (n *Node) Serves() bool { return n.router.View().Serving || n.router.View().Leading }
 
+// Queued returns the bytes that wait for a connection to a peer.
+func (n *Node) Queued() (bytes int64) {
+	for _, p := range n.node.Peers() {
+		bytes += int64(p.QueuedBytes)
+	}
+	return bytes
+}
+
 // Unfinished returns the bytes of the pieces in this member's state.
 func (n *Node) Unfinished() (bytes int64) {
 	_ = n.node.Do(func(r *replica.Replica) { bytes = node.StoreOf(r).Origins().Unfinished() })

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // countingClients are plain clients of one member. Each increments its own keys and
@@ -91,34 +92,38 @@ func (l *countingClients) awaitMore() {
 // the leadership. This holds for clients of the leader and of a forwarding member.
 func TestAFailoverIsAPause(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = patience })
-	const stays = 0
-	l := startCounting(t, g.nodes[stays].Addr(), 8)
-	for range 3 {
-		l.awaitMore()
-		if leader := g.leader(); leader == stays {
-			g.nodes[stays].TransferLeadership()
-		} else {
-			g.nodes[leader].Crash()
-			require.ErrorContains(t, g.halt(leader), "a test has failed the disk")
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = patience })
+		const stays = 0
+		l := startCounting(t, g.nodes[stays].Addr(), 8)
+		for range 3 {
 			l.awaitMore()
-			g.start(leader)
-			g.awaitReady()
+			if leader := g.leader(); leader == stays {
+				g.nodes[stays].TransferLeadership()
+			} else {
+				g.nodes[leader].Crash()
+				require.ErrorContains(t, g.halt(leader), "a test has failed the disk")
+				l.awaitMore()
+				g.start(leader)
+				g.awaitReady()
+			}
 		}
-	}
-	l.awaitMore()
+		l.awaitMore()
+	})
 }
 
 // The forwarding member repeats a write with an unknown outcome. No later write of the
 // connection may overtake it.
 func TestUnknownOutcomeEndsAForwardedConnection(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 2, func(o *server.Options) { o.Replica.RequestTimeout = 50 * time.Millisecond })
-	c := g.dial(g.leader())
-	require.Equal(t, "OK", c.do("DISKV.FORWARDED"))
-	require.Eventually(t, func() bool { return g.dial(g.leader()).do("SET k 0") == "OK" }, patience, time.Millisecond)
-	g.stop(g.follower())
-	reply := c.do("SET k 1")
-	require.Contains(t, reply, "-UNKNOWNRESULT")
-	c.requireClosed()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, func(o *server.Options) { o.Replica.RequestTimeout = 50 * time.Millisecond })
+		c := g.dial(g.leader())
+		require.Equal(t, "OK", c.do("DISKV.FORWARDED"))
+		require.Eventually(t, func() bool { return g.dial(g.leader()).do("SET k 0") == "OK" }, patience, time.Millisecond)
+		g.stop(g.follower())
+		reply := c.do("SET k 1")
+		require.Contains(t, reply, "-UNKNOWNRESULT")
+		c.requireClosed()
+	})
 }

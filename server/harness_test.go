@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/tests/inproc"
@@ -204,7 +205,7 @@ func show(v resp.Value) string {
 // get sends a GET request to the HTTP address of a node.
 func (g *group) get(i int, path string) (int, string) {
 	g.t.Helper()
-	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	c := http.Client{Timeout: patience}
 	r, err := c.Get("http://" + g.nodes[i].HTTPAddr() + path)
 	require.NoError(g.t, err)
 	defer func() { _ = r.Body.Close() }()
@@ -219,7 +220,7 @@ func exchange(t *testing.T, addr, line string, n int, before ...string) string {
 	t.Helper()
 	network, path, err := transport.ParseAddress(addr)
 	require.NoError(t, err)
-	c, err := net.Dial(network, path)
+	c, err := sockets.Dial(network, path)
 	require.NoError(t, err)
 	defer func() { _ = c.Close() }()
 	require.NoError(t, c.SetDeadline(time.Now().Add(patience)))
@@ -237,11 +238,21 @@ func exchange(t *testing.T, addr, line string, n int, before ...string) string {
 	return string(b)
 }
 
-func rawListener(t *testing.T, path string) *net.UnixListener {
+func rawListener(t *testing.T, path string) net.Listener {
 	t.Helper()
-	l, err := net.ListenUnix("unix", &net.UnixAddr{Name: path, Net: "unix"})
+	l, err := sockets.Listen("unix", path)
 	require.NoError(t, err)
 	return l
+}
+
+// accept waits for the next connection.
+func accept(tb testing.TB, l net.Listener) net.Conn {
+	tb.Helper()
+	giveUp := time.AfterFunc(patience, func() { _ = l.Close() })
+	defer giveUp.Stop()
+	c, err := l.Accept()
+	require.NoError(tb, err)
+	return c
 }
 
 // awaitLog waits until a node has logged a text.

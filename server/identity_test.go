@@ -10,6 +10,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // impatient makes a member give up a forwarded command soon.
@@ -43,84 +44,92 @@ func TestAnotherStoreAtTheAddressOfAGroupGetsNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startCluster(t, 2, forwarding, impatient)
-			one, two, key := c.groups[0], c.groups[1], c.keyOf(1)
-			two.dial(0).await("OK", "SET "+key+" old")
-			one.stop(0)
-			if test.withoutMasters {
-				c.masters.stop(0)
-				two.stop(0)
-				two.start(0)
-				two.awaitReady()
-			}
-			stranger := test.stranger(t, func(o *server.Options) { o.Listen = one.opts[0].Listen })
-			client, direct, subscriber := two.dial(0), stranger.dial(0), stranger.dial(0)
-			subscriber.do("SUBSCRIBE news")
-			for _, line := range []string{"GET " + key, "SET " + key + " new", "BLPOP " + key + "list 1"} {
-				reply := client.do(line)
-				require.Contains(t, reply, "-CLUSTERDOWN the command was not executed", line)
-			}
-			two.awaitLog(0, test.reason)
-			client.do("PUBLISH news ours")
-			direct.do("PUBLISH news theirs")
-			require.Contains(t, subscriber.do("PING"), "theirs")
-			require.Equal(t, "0", direct.do("DBSIZE"))
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 2, forwarding, impatient)
+				one, two, key := c.groups[0], c.groups[1], c.keyOf(1)
+				two.dial(0).await("OK", "SET "+key+" old")
+				one.stop(0)
+				if test.withoutMasters {
+					c.masters.stop(0)
+					two.stop(0)
+					two.start(0)
+					two.awaitReady()
+				}
+				stranger := test.stranger(t, func(o *server.Options) { o.Listen = one.opts[0].Listen })
+				client, direct, subscriber := two.dial(0), stranger.dial(0), stranger.dial(0)
+				subscriber.do("SUBSCRIBE news")
+				for _, line := range []string{"GET " + key, "SET " + key + " new", "BLPOP " + key + "list 1"} {
+					reply := client.do(line)
+					require.Contains(t, reply, "-CLUSTERDOWN the command was not executed", line)
+				}
+				two.awaitLog(0, test.reason)
+				client.do("PUBLISH news ours")
+				direct.do("PUBLISH news theirs")
+				require.Contains(t, subscriber.do("PING"), "theirs")
+				require.Equal(t, "0", direct.do("DBSIZE"))
 
-			stranger.stop(0)
-			one.start(0)
-			client.await(`"old"`, "GET "+key)
+				stranger.stop(0)
+				one.start(0)
+				client.await(`"old"`, "GET "+key)
+			})
 		})
 	}
 }
 
 func TestAGroupKeepsItsShardmastersBesideOthersAtTheirAddress(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 1)
-	g := c.groups[0]
-	ours := c.masters.dial(0).do("DISKV.ROUTES IDENTITY")[len(`["cluster_id" `):][:18]
-	g.dial(0).await(`"shardmasters_id" `+ours, "DISKV.ROUTES IDENTITY")
-	c.masters.stop(0)
-	startGroup(t, 1, func(o *server.Options) {
-		was := c.masters.opts[0]
-		o.Service, o.Group, o.Listen, o.Peers = was.Service, was.Group, was.Listen, was.Peers
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 1)
+		g := c.groups[0]
+		ours := c.masters.dial(0).do("DISKV.ROUTES IDENTITY")[len(`["cluster_id" `):][:18]
+		g.dial(0).await(`"shardmasters_id" `+ours, "DISKV.ROUTES IDENTITY")
+		c.masters.stop(0)
+		startGroup(t, 1, func(o *server.Options) {
+			was := c.masters.opts[0]
+			o.Service, o.Group, o.Listen, o.Peers = was.Service, was.Group, was.Listen, was.Peers
+		})
+		g.awaitLog(0, "which does not know this group")
+		require.Contains(t, g.dial(0).do("DISKV.ROUTES IDENTITY"), `"shardmasters_id" `+ours)
 	})
-	g.awaitLog(0, "which does not know this group")
-	require.Contains(t, g.dial(0).do("DISKV.ROUTES IDENTITY"), `"shardmasters_id" `+ours)
 }
 
 func TestAJoinAtTheAddressOfAnotherClusterGivesItNoCommand(t *testing.T) {
 	t.Parallel()
-	c, foreign := startCluster(t, 1, forwarding, impatient), startCluster(t, 2).groups[1]
-	client := c.groups[0].dial(0)
-	c.change("JOIN 2 " + foreign.opts[0].Listen)
-	c.masters.awaitLog(0, "gets no requests")
-	c.groups[0].awaitLog(0, "gets no requests")
-	require.Equal(t, "OK", client.do("SET "+c.keyOf(2)+" v"), "the shard stays until its group comes")
-	require.Equal(t, "0", foreign.dial(0).do("DBSIZE"))
+	bubble.Test(t, func(t *testing.T) {
+		c, foreign := startCluster(t, 1, forwarding, impatient), startCluster(t, 2).groups[1]
+		client := c.groups[0].dial(0)
+		c.change("JOIN 2 " + foreign.opts[0].Listen)
+		c.masters.awaitLog(0, "gets no requests")
+		c.groups[0].awaitLog(0, "gets no requests")
+		require.Equal(t, "OK", client.do("SET "+c.keyOf(2)+" v"), "the shard stays until its group comes")
+		require.Equal(t, "0", foreign.dial(0).do("DBSIZE"))
+	})
 }
 
 func TestARetiredIncarnationGetsNothing(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2, forwarding, impatient)
-	one, client, key := c.groups[0], c.groups[1].dial(0), c.keyOf(1)
-	client.await("OK", "SET "+key+" old")
-	one.stop(0)
-	retired, genesis := one.opts[0], filepath.Join(t.TempDir(), "genesis")
-	survivor, err := datadir.OpenSurvivor(retired.Dir)
-	require.NoError(t, err)
-	_, err = survivor.WriteGenesis(genesis)
-	require.NoError(t, err)
-	survivor.Close()
-	one.opts[0].Dir = t.TempDir()
-	require.NoError(t, datadir.InstallGenesis(genesis, one.opts[0].Dir, 0))
-	one.start(0)
-	client.await("OK", "SET "+key+" new")
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, forwarding, impatient)
+		one, client, key := c.groups[0], c.groups[1].dial(0), c.keyOf(1)
+		client.await("OK", "SET "+key+" old")
+		one.stop(0)
+		retired, genesis := one.opts[0], filepath.Join(t.TempDir(), "genesis")
+		survivor, err := datadir.OpenSurvivor(retired.Dir)
+		require.NoError(t, err)
+		_, err = survivor.WriteGenesis(genesis)
+		require.NoError(t, err)
+		survivor.Close()
+		one.opts[0].Dir = t.TempDir()
+		require.NoError(t, datadir.InstallGenesis(genesis, one.opts[0].Dir, 0))
+		one.start(0)
+		client.await("OK", "SET "+key+" new")
 
-	one.stop(0)
-	retired.Shardmasters = []string{retired.Listen + "-cut-off"} // so it never learns that it is retired
-	one.opts[0] = retired
-	one.start(0)
-	one.dial(0).await(`"old"`, "GET "+key)
-	require.Contains(t, client.do("SET "+key+" lost"), "-CLUSTERDOWN the command was not executed")
-	c.groups[1].awaitLog(0, "the shardmasters do not know as their group 1")
+		one.stop(0)
+		retired.Shardmasters = []string{retired.Listen + "-cut-off"} // so it never learns that it is retired
+		one.opts[0] = retired
+		one.start(0)
+		one.dial(0).await(`"old"`, "GET "+key)
+		require.Contains(t, client.do("SET "+key+" lost"), "-CLUSTERDOWN the command was not executed")
+		c.groups[1].awaitLog(0, "the shardmasters do not know as their group 1")
+	})
 }

@@ -3,11 +3,13 @@ package server_test
 import (
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 // divert gives the socket of a member to the test. Open connections stay. It returns the new
@@ -15,8 +17,8 @@ import (
 func (g *group) divert(i int) (l net.Listener, moved string) {
 	g.t.Helper()
 	path := strings.TrimPrefix(g.nodes[i].Addr(), "unix:")
-	require.NoError(g.t, os.Rename(path, path+".moved"))
-	l, err := net.Listen("unix", path)
+	require.NoError(g.t, bubble.RenameSocket(path, path+".moved"))
+	l, err := sockets.Listen("unix", path)
 	require.NoError(g.t, err)
 	g.t.Cleanup(func() { _ = l.Close() })
 	return l, path + ".moved"
@@ -33,7 +35,7 @@ func (g *group) intercept(i int) (cut func()) {
 	}
 	go func() {
 		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
-			out, err := net.Dial("unix", moved)
+			out, err := sockets.Dial("unix", moved)
 			if err != nil {
 				_ = in.Close()
 				continue

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -28,19 +29,21 @@ func portOf(addr string) string {
 
 func TestIPv6AddressesHaveTheFormOfRedis(t *testing.T) {
 	t.Parallel()
-	const host = "::ffff:127.0.0.1" // works on a machine without IPv6
-	g := steadyGroup(t, 2, onHost(t, host, 2))
-	leader, c := g.opts[g.leader()].Listen, g.dial(g.follower())
-	bare := "-MOVED 7629 " + host + ":" + portOf(leader)
-	require.Equal(t, bare, c.do("GET k"))
-	require.Equal(t, bare, c.do("BLPOP k 0"))
-	require.Equal(t, bare, c.do("WATCH k"))
-	require.Equal(t, bare, c.do("GET k"), "WATCH is no command of diskv, although it becomes one")
+	bubble.Test(t, func(t *testing.T) {
+		const host = "::ffff:127.0.0.1" // works on a machine without IPv6
+		g := steadyGroup(t, 2, onHost(t, host, 2))
+		leader, c := g.opts[g.leader()].Listen, g.dial(g.follower())
+		bare := "-MOVED 7629 " + host + ":" + portOf(leader)
+		require.Equal(t, bare, c.do("GET k"))
+		require.Equal(t, bare, c.do("BLPOP k 0"))
+		require.Equal(t, bare, c.do("WATCH k"))
+		require.Equal(t, bare, c.do("GET k"), "WATCH is no command of diskv, although it becomes one")
 
-	// The members and the Go client of release 0.1 understand only brackets.
-	for _, first := range []string{"DISKV.FORWARDED", "DISKV.ROUTES", "DISKV.SESSION"} {
-		old := g.dial(g.follower())
-		old.do(first)
-		require.Equal(t, "-MOVED 7629 "+leader, old.do("GET k"), first)
-	}
+		// The members and the Go client of release 0.1 understand only brackets.
+		for _, first := range []string{"DISKV.FORWARDED", "DISKV.ROUTES", "DISKV.SESSION"} {
+			old := g.dial(g.follower())
+			old.do(first)
+			require.Equal(t, "-MOVED 7629 "+leader, old.do("GET k"), first)
+		}
+	})
 }

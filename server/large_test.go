@@ -15,6 +15,7 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -24,53 +25,57 @@ func smallPieces(o *server.Options) { o.Forward, o.Replica.PieceBytes = true, 4<
 var manyPieces = strings.Repeat("0123456789", 20_000)
 
 func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
-	g := startGroup(t, 1, inproc.Supporting(release.First), func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
-	require.Equal(t, "OK", g.dial(0).do("SET k v"))
-	g.Upgrade(release.Current)
-	c, value := g.dial(0), strings.Repeat("v", 8<<20+1)
-	require.Regexp(t, "^-ERR argument of 8388609 bytes exceeds the limit of 8388608 bytes.*diskvctl upgrade finish", c.args("SET", "k", value))
-	require.Equal(t, `["max-value-bytes" "8388608"]`, c.do("CONFIG GET max-value-bytes"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, inproc.Supporting(release.First), func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
+		require.Equal(t, "OK", g.dial(0).do("SET k v"))
+		g.Upgrade(release.Current)
+		c, value := g.dial(0), strings.Repeat("v", 8<<20+1)
+		require.Regexp(t, "^-ERR argument of 8388609 bytes exceeds the limit of 8388608 bytes.*diskvctl upgrade finish", c.args("SET", "k", value))
+		require.Equal(t, `["max-value-bytes" "8388608"]`, c.do("CONFIG GET max-value-bytes"))
 
-	g.finishUpgrade()
-	require.Equal(t, "OK", c.args("SET", "k", value))
-	require.Equal(t, `["max-value-bytes" "9437184"]`, c.do("CONFIG GET max-value-bytes"))
-	require.Equal(t, "9437184", c.do("SETRANGE k 9437183 x"))
-	require.Equal(t, "OK", c.args("RESTORE", "k", "0", c.text("DUMP k"), "REPLACE"))
-	require.Contains(t, c.do("APPEND k x"), "max-value-bytes")
-	require.NoError(t, c.SendRaw("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9437185\r\n", 1))
-	require.Equal(t, "-ERR argument of 9437185 bytes exceeds the limit of 9437184 bytes (--max-value-bytes)", c.receive())
+		g.finishUpgrade()
+		require.Equal(t, "OK", c.args("SET", "k", value))
+		require.Equal(t, `["max-value-bytes" "9437184"]`, c.do("CONFIG GET max-value-bytes"))
+		require.Equal(t, "9437184", c.do("SETRANGE k 9437183 x"))
+		require.Equal(t, "OK", c.args("RESTORE", "k", "0", c.text("DUMP k"), "REPLACE"))
+		require.Contains(t, c.do("APPEND k x"), "max-value-bytes")
+		require.NoError(t, c.SendRaw("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9437185\r\n", 1))
+		require.Equal(t, "-ERR argument of 9437185 bytes exceeds the limit of 9437184 bytes (--max-value-bytes)", c.receive())
+	})
 }
 
 func TestLargeCommandsAtEveryMember(t *testing.T) {
 	t.Parallel()
-	location := t.TempDir()
-	lagger := func(o *server.Options) { o.Archive, o.Replica.LeaderOnly = location, o.Index == 2 }
-	g := steadyGroup(t, 3, smallPieces, lagger)
-	worker := g.served(1)
-	for i := range g.nodes {
-		c, key := g.dial(i), fmt.Sprint("k", i)
-		require.Equal(t, "OK", c.args("SET", key, manyPieces))
-		require.Equal(t, "OK", c.args("RESTORE", key+"copy", "0", c.text("DUMP "+key)))
-		require.Equal(t, manyPieces, c.text("GET "+key+"copy"))
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		lagger := func(o *server.Options) { o.Archive, o.Replica.LeaderOnly = location, o.Index == 2 }
+		g := steadyGroup(t, 3, smallPieces, lagger)
+		worker := g.served(1)
+		for i := range g.nodes {
+			c, key := g.dial(i), fmt.Sprint("k", i)
+			require.Equal(t, "OK", c.args("SET", key, manyPieces))
+			require.Equal(t, "OK", c.args("RESTORE", key+"copy", "0", c.text("DUMP "+key)))
+			require.Equal(t, manyPieces, c.text("GET "+key+"copy"))
 
-		require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
-		g.dial(g.leader()).awaitBlockedClients(1)
-		c.do("MULTI")
-		c.args("APPEND", key, manyPieces)
-		c.args("RPUSH", "jobs", key)
-		require.Equal(t, "[400000 1]", c.do("EXEC"))
-		require.Equal(t, `["jobs" "`+key+`"]`, worker.receive())
-	}
+			require.NoError(t, worker.Send("BLPOP", "jobs", "0"))
+			g.dial(g.leader()).awaitBlockedClients(1)
+			c.do("MULTI")
+			c.args("APPEND", key, manyPieces)
+			c.args("RPUSH", "jobs", key)
+			require.Equal(t, "[400000 1]", c.do("EXEC"))
+			require.Equal(t, `["jobs" "`+key+`"]`, worker.receive())
+		}
 
-	require.Eventually(t, func() bool {
-		s, err := g.nodes[g.leader()].Status()
-		return err == nil && s.Archive.Slot == s.Applied
-	}, patience, 20*time.Millisecond)
-	h, err := archive.Find(t.Context(), location)
-	require.NoError(t, err)
-	state, err := h.Replay(t.Context(), archive.Target{}, nil)
-	require.NoError(t, err)
-	require.Equal(t, 6, state.Machine.(datadir.Store).Keys())
+		require.Eventually(t, func() bool {
+			s, err := g.nodes[g.leader()].Status()
+			return err == nil && s.Archive.Slot == s.Applied
+		}, patience, 20*time.Millisecond)
+		h, err := archive.Find(t.Context(), location)
+		require.NoError(t, err)
+		state, err := h.Replay(t.Context(), archive.Target{}, nil)
+		require.NoError(t, err)
+		require.Equal(t, 6, state.Machine.(datadir.Store).Keys())
+	})
 }
 
 // crashBetweenPieces sends a large command to a follower. That member or the leader crashes when
@@ -110,34 +115,40 @@ func crashBetweenPieces(t *testing.T, ofLeader bool) (g *group, victim int, c *c
 
 func TestALeaderDiesBetweenTwoPieces(t *testing.T) {
 	t.Parallel()
-	g, victim, c := crashBetweenPieces(t, true)
-	require.Equal(t, "200000", c.receive())
-	g.start(victim)
-	require.Equal(t, manyPieces, g.served(victim).text("GET k"))
+	bubble.Test(t, func(t *testing.T) {
+		g, victim, c := crashBetweenPieces(t, true)
+		require.Equal(t, "200000", c.receive())
+		g.start(victim)
+		require.Equal(t, manyPieces, g.served(victim).text("GET k"))
+	})
 }
 
 func TestASenderDiesBetweenTwoPieces(t *testing.T) {
 	t.Parallel()
-	g, victim, _ := crashBetweenPieces(t, false)
-	g.start(victim)
-	require.Equal(t, "1", g.served(victim).do("APPEND k x"))
-	g.AwaitEven()
-	require.Zero(t, g.nodes[g.leader()].Unfinished())
+	bubble.Test(t, func(t *testing.T) {
+		g, victim, _ := crashBetweenPieces(t, false)
+		g.start(victim)
+		require.Equal(t, "1", g.served(victim).do("APPEND k x"))
+		g.AwaitEven()
+		require.Zero(t, g.nodes[g.leader()].Unfinished())
+	})
 }
 
 func TestLargeValuesReachAnotherGroupAndMove(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2, smallPieces)
-	first, long := c.groups[0].dial(0), strings.Repeat(manyPieces, 6)
-	for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
-		require.Equal(t, "OK", first.args("SET", tag+"string", long))
-		require.Equal(t, "2", first.args("RPUSH", tag+"list", manyPieces, manyPieces))
-	}
-	c.change("LEAVE 2")
-	c.settle()
-	require.Equal(t, "4", first.do("DBSIZE"))
-	for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
-		require.Equal(t, long, first.text("GET "+tag+"string"))
-		require.Equal(t, manyPieces, first.text("LINDEX "+tag+"list 1"))
-	}
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, smallPieces)
+		first, long := c.groups[0].dial(0), strings.Repeat(manyPieces, 6)
+		for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
+			require.Equal(t, "OK", first.args("SET", tag+"string", long))
+			require.Equal(t, "2", first.args("RPUSH", tag+"list", manyPieces, manyPieces))
+		}
+		c.change("LEAVE 2")
+		c.settle()
+		require.Equal(t, "4", first.do("DBSIZE"))
+		for _, tag := range []string{tagIn(0, 100), tagIn(16000, 16383)} {
+			require.Equal(t, long, first.text("GET "+tag+"string"))
+			require.Equal(t, manyPieces, first.text("LINDEX "+tag+"list 1"))
+		}
+	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // readsOn returns the number of a member's reads on a path.
@@ -38,34 +39,36 @@ func (g *group) awaitLease(i int, c *conn) {
 
 // It runs alone, because beside other tests a round trip may outlast a lease.
 func TestLocalReadsSeeEveryWrite(t *testing.T) {
-	var returned atomic.Uint32
-	g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
-		o.OnSend = func(e paxos.Envelope) {
-			if m, ok := e.Message.(paxos.Lease); ok && m.Step == paxos.LeaseReturn {
-				returned.Or(1 << e.From)
+	bubble.Test(t, func(t *testing.T) {
+		var returned atomic.Uint32
+		g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
+			o.OnSend = func(e paxos.Envelope) {
+				if m, ok := e.Message.(paxos.Lease); ok && m.Step == paxos.LeaseReturn {
+					returned.Or(1 << e.From)
+				}
+			}
+		})
+		clients := []*conn{g.served(0), g.served(1), g.served(2)}
+		require.Contains(t, clients[0].do("CONFIG GET local-reads"), "yes")
+		for n := 1; n <= 6; n++ {
+			for i, c := range clients {
+				g.awaitLease(i, c)
+			}
+			require.Equal(t, fmt.Sprint(n), clients[n%3].do("INCR n"))
+			for _, c := range clients {
+				require.Equal(t, fmt.Sprintf(`"%d"`, n), c.do("GET n"))
 			}
 		}
+
+		leader, stopped := g.leader(), g.follower()
+		returned.Store(0)
+		g.awaitLease(stopped, clients[stopped])
+		g.stop(stopped)
+		require.NotZero(t, returned.Load()&(1<<stopped), "no write waits for a member that has stopped")
+
+		require.Equal(t, "OK", clients[leader].do("CONFIG SET local-reads no"))
+		before := g.readsOn(leader, "off")
+		require.Equal(t, `"6"`, clients[leader].do("GET n"))
+		require.Equal(t, before+1, g.readsOn(leader, "off"))
 	})
-	clients := []*conn{g.served(0), g.served(1), g.served(2)}
-	require.Contains(t, clients[0].do("CONFIG GET local-reads"), "yes")
-	for n := 1; n <= 6; n++ {
-		for i, c := range clients {
-			g.awaitLease(i, c)
-		}
-		require.Equal(t, fmt.Sprint(n), clients[n%3].do("INCR n"))
-		for _, c := range clients {
-			require.Equal(t, fmt.Sprintf(`"%d"`, n), c.do("GET n"))
-		}
-	}
-
-	leader, stopped := g.leader(), g.follower()
-	returned.Store(0)
-	g.awaitLease(stopped, clients[stopped])
-	g.stop(stopped)
-	require.NotZero(t, returned.Load()&(1<<stopped), "no write waits for a member that has stopped")
-
-	require.Equal(t, "OK", clients[leader].do("CONFIG SET local-reads no"))
-	before := g.readsOn(leader, "off")
-	require.Equal(t, `"6"`, clients[leader].do("GET n"))
-	require.Equal(t, before+1, g.readsOn(leader, "off"))
 }

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // bigBytes is a size of a string whose GET continues on a view.
@@ -53,38 +53,42 @@ func requireLongReads(t *testing.T, c *conn, big, z string) {
 }
 
 func TestLongReadsAtEveryMember(t *testing.T) {
-	g := steadyGroup(t, 3, forwarding)
-	big, z := fillForLongReads(t, g.dial(g.leader()))
-	requireLongReads(t, g.dial(g.leader()), big, z)
-	requireLongReads(t, g.served(g.follower()), big, z)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		big, z := fillForLongReads(t, g.dial(g.leader()))
+		requireLongReads(t, g.dial(g.leader()), big, z)
+		requireLongReads(t, g.served(g.follower()), big, z)
 
-	c := g.dial(g.follower())
-	require.Equal(t, "OK", c.do("READONLY"))
-	c.do("HELLO 3")
-	v, err := c.Do("ZRANGE", "{k}z", "0", "-1", "WITHSCORES")
-	require.NoError(t, err)
-	require.Len(t, v.Elems, 40)
-	require.InDelta(t, 39.5, v.Elems[39].Elems[1].Double, 0)
+		c := g.dial(g.follower())
+		require.Equal(t, "OK", c.do("READONLY"))
+		c.do("HELLO 3")
+		v, err := c.Do("ZRANGE", "{k}z", "0", "-1", "WITHSCORES")
+		require.NoError(t, err)
+		require.Len(t, v.Elems, 40)
+		require.InDelta(t, 39.5, v.Elems[39].Elems[1].Double, 0)
+	})
 }
 
 func TestInvalidationFollowsAStreamedReply(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c, reader := g.dial(0), rawConn(t, g.nodes[0].Addr())
-	c.do("SETRANGE big 7999999 x")
-	_, err := io.WriteString(reader, "HELLO 3\r\nCLIENT TRACKING ON\r\nGET big\r\n")
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return strings.Contains(c.text("INFO stats"), "tracking_total_keys:1\r\n") }, patience, time.Millisecond)
-	require.Equal(t, "OK", c.do("SET big short"))
-	replies := resp.NewReplyReader(reader, resp.ReplyOptions{})
-	var last [2]resp.Value
-	for range 4 {
-		last[0] = last[1]
-		last[1], err = replies.ReadReply()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, reader := g.dial(0), rawConn(t, g.nodes[0].Addr())
+		c.do("SETRANGE big 7999999 x")
+		_, err := io.WriteString(reader, "HELLO 3\r\nCLIENT TRACKING ON\r\nGET big\r\n")
 		require.NoError(t, err)
-	}
-	require.Len(t, last[0].Str, 8_000_000)
-	require.Equal(t, resp.KindPush, last[1].Kind)
+		require.Eventually(t, func() bool { return strings.Contains(c.text("INFO stats"), "tracking_total_keys:1\r\n") }, patience, time.Millisecond)
+		require.Equal(t, "OK", c.do("SET big short"))
+		replies := resp.NewReplyReader(reader, resp.ReplyOptions{})
+		var last [2]resp.Value
+		for range 4 {
+			last[0] = last[1]
+			last[1], err = replies.ReadReply()
+			require.NoError(t, err)
+		}
+		require.Len(t, last[0].Str, 8_000_000)
+		require.Equal(t, resp.KindPush, last[1].Kind)
+	})
 }
 
 // awaitClients waits until a member has that many clients.
@@ -95,75 +99,55 @@ func awaitClients(t *testing.T, c *conn, n int64) {
 
 // A reader never finishes its reply while the data is overwritten.
 func TestReaderOfAnOldViewLosesItsConnection(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
-	c := g.dial(0)
-	require.Equal(t, "8000000", c.do("SETRANGE big 7999999 x"))
-	for i := range 20 { // the copies share their pages, so the test needs little memory
-		require.Equal(t, "1", c.do(fmt.Sprint("COPY big ", i)))
-	}
-	overwrite := func(from, to int) {
-		for i := from; i < to; i++ {
-			require.Equal(t, "OK", c.do(fmt.Sprint("SET ", i, " short")))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
+		c := g.dial(0)
+		require.Equal(t, "8000000", c.do("SETRANGE big 7999999 x"))
+		for i := range 20 { // the copies share their pages, so the test needs little memory
+			require.Equal(t, "1", c.do(fmt.Sprint("COPY big ", i)))
 		}
-	}
-	begin := func() net.Conn {
-		reader := rawConn(t, g.nodes[0].Addr())
-		_, err := io.WriteString(reader, "MGET"+strings.Repeat(" big", 10_000)+"\r\n")
+		overwrite := func(from, to int) {
+			for i := from; i < to; i++ {
+				require.Equal(t, "OK", c.do(fmt.Sprint("SET ", i, " short")))
+			}
+		}
+		begin := func() net.Conn {
+			reader := rawConn(t, g.nodes[0].Addr())
+			_, err := io.WriteString(reader, "MGET"+strings.Repeat(" big", 10_000)+"\r\n")
+			require.NoError(t, err)
+			_, err = io.CopyN(io.Discard, reader, 1)
+			require.NoError(t, err)
+			return reader
+		}
+		old := begin()
+		overwrite(0, 15)
+		_, err := io.CopyN(io.Discard, old, 50_000_000)
+		require.NoError(t, err, "120 MB may stay pinned, and a reply may exceed every budget")
+		young := begin()
+		overwrite(15, 20)
+		g.awaitLog(0, "the oldest reader was disconnected")
+		awaitClients(t, c, 2)
+		_, err = io.Copy(io.Discard, old)
+		require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+		_, err = io.CopyN(io.Discard, young, 20_000_000)
 		require.NoError(t, err)
-		_, err = io.CopyN(io.Discard, reader, 1)
-		require.NoError(t, err)
-		return reader
-	}
-	old := begin()
-	overwrite(0, 15)
-	_, err := io.CopyN(io.Discard, old, 50_000_000)
-	require.NoError(t, err, "120 MB may stay pinned, and a reply may exceed every budget")
-	young := begin()
-	overwrite(15, 20)
-	g.awaitLog(0, "the oldest reader was disconnected")
-	awaitClients(t, c, 2)
-	_, err = io.Copy(io.Discard, old)
-	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
-	_, err = io.CopyN(io.Discard, young, 20_000_000)
-	require.NoError(t, err)
 
-	require.NoError(t, young.Close())
-	awaitClients(t, c, 1)
-	g.awaitNoReaders(0)
-}
-
-func TestLongReadsPassALaggingMember(t *testing.T) {
-	g := steadyGroup(t, 3, lagging)
-	leader, c := g.dial(g.leader()), g.dial(g.follower())
-	big, z := fillForLongReads(t, leader)
-	requireLongReads(t, c, big, z)
-
-	// A read that sends nothing ends at the leader when its client leaves the follower.
-	const commands = 10_000
-	counted := func() int64 {
-		_, stats, _ := strings.Cut(leader.text("INFO commandstats"), "cmdstat_bitcount:calls=")
-		calls, _, _ := strings.Cut(stats, ",")
-		n, _ := strconv.ParseInt(calls, 10, 64)
-		return n
-	}
-	leader.do("SETRANGE {k}big 31999999 x")
-	c.pipeline(append([]string{"MULTI"}, slices.Repeat([]string{"BITCOUNT {k}big"}, commands)...)...)
-	require.NoError(t, c.Send("EXEC"))
-	require.Eventually(t, func() bool { return counted() > 0 }, patience, time.Millisecond)
-	require.Equal(t, "OK", leader.do("SET {k} meanwhile"))
-	c.Close()
-	g.awaitNoReaders(g.leader())
-	require.Less(t, counted(), int64(commands))
+		require.NoError(t, young.Close())
+		awaitClients(t, c, 1)
+		g.awaitNoReaders(0)
+	})
 }
 
 func TestLongReadsPassAnotherGroup(t *testing.T) {
 	t.Parallel()
-	cl := startCluster(t, 2, forwarding)
-	big, z := fillForLongReads(t, cl.groups[0].dial(0))
-	for _, g := range cl.groups {
-		got := g.dial(0).pipeline("GET {k}big", "ZRANGE {k}z 0 -1 WITHSCORES", "STRLEN {k}none")
-		require.True(t, slices.Equal([]string{big, z, "0"}, got))
-	}
+	bubble.Test(t, func(t *testing.T) {
+		cl := startCluster(t, 2, forwarding)
+		big, z := fillForLongReads(t, cl.groups[0].dial(0))
+		for _, g := range cl.groups {
+			got := g.dial(0).pipeline("GET {k}big", "ZRANGE {k}z 0 -1 WITHSCORES", "STRLEN {k}none")
+			require.True(t, slices.Equal([]string{big, z, "0"}, got))
+		}
+	})
 }
 
 // awaitNoReaders waits until no long read of a member holds memory.

@@ -2,17 +2,24 @@ package server_test
 
 import (
 	"flag"
+	"net/http"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
-// parallelTests is high, because most tests wait for timers. The command line overrides it.
+// parallelTests applies in real time, where most tests wait for timers. The command line overrides it.
 var parallelTests = "10"
 
-// A test that keeps a processor busy is not parallel, because it would delay the nodes of
+// A test that keeps a CPU busy is not parallel, because in real time it would delay the nodes of
 // all other tests. Neither is one that needs an answer within a fraction of a second.
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", parallelTests)
+	if bubble.Real {
+		_ = flag.Set("test.parallel", parallelTests)
+	}
+	http.DefaultTransport = &http.Transport{DialContext: sockets.DialContext, DisableKeepAlives: true}
 	goleak.VerifyTestMain(m)
 }

@@ -7,10 +7,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // overTCP makes a node listen on TCP, where epoll reports other events than on a unix
@@ -27,8 +26,8 @@ func overTCP(o *server.Options) { o.Listen = "127.0.0.1:0" }
 // bothSockets runs a test on a TCP socket and on a unix socket.
 func bothSockets(t *testing.T, test func(t *testing.T, change func(*server.Options))) {
 	t.Helper()
-	t.Run("tcp", func(t *testing.T) { test(t, overTCP) })
-	t.Run("unix", func(t *testing.T) { test(t, func(*server.Options) {}) })
+	bubble.Run(t, "tcp", func(t *testing.T) { test(t, overTCP) })
+	bubble.Run(t, "unix", func(t *testing.T) { test(t, func(*server.Options) {}) })
 }
 
 // requireReplies reads as many bytes as want has, and compares them.
@@ -52,42 +51,19 @@ func polledConn(t *testing.T, addr string) net.Conn {
 	return c
 }
 
-// A poller serves ordinary clients, and gives back every client whose command may block.
-func TestBlockedClientsLeaveTheirPoller(t *testing.T) {
-	g := startGroup(t, 1, overTCP)
-	awaitPolled := func(n int) {
-		stacks := make([]byte, 4<<20)
-		require.Eventually(t, func() bool {
-			return bytes.Count(stacks[:runtime.Stack(stacks, true)], []byte("(*polling).handOver(")) == n
-		}, patience, time.Millisecond)
-	}
-	var conns []net.Conn
-	for range 1 + runtime.GOMAXPROCS(0) { // at least one for each poller
-		conns = append(conns, polledConn(t, g.nodes[0].Addr()))
-	}
-	awaitPolled(len(conns))
-	for _, c := range conns[1:] {
-		_, err := io.WriteString(c, "SET k v\r\nWAIT 1 0\r\n")
-		require.NoError(t, err)
-		requireReplies(t, c, "+OK\r\n")
-	}
-	_, err := io.WriteString(conns[0], "GET k\r\nDEL k\r\nGET k\r\n")
-	require.NoError(t, err)
-	requireReplies(t, conns[0], "$1\r\nv\r\n:1\r\n$-1\r\n")
-	awaitPolled(1)
-}
-
 // A poller parses commands in its read buffer. WATCH keeps its key while later reads refill that buffer.
 func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
-	g := startGroup(t, 1, overTCP)
-	c := polledConn(t, g.nodes[0].Addr())
-	for _, step := range [][2]string{
-		{"WATCH watched", "+OK"}, {"SET watched changed", "+OK"}, {"MULTI", "+OK"}, {"SET overwrites_the_buffer 1", "+QUEUED"}, {"EXEC", "*-1"},
-	} {
-		_, err := c.Write(resp.AppendCommand(nil, bytes.Fields([]byte(step[0]))...))
-		require.NoError(t, err)
-		requireReplies(t, c, step[1]+"\r\n")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, overTCP)
+		c := polledConn(t, g.nodes[0].Addr())
+		for _, step := range [][2]string{
+			{"WATCH watched", "+OK"}, {"SET watched changed", "+OK"}, {"MULTI", "+OK"}, {"SET overwrites_the_buffer 1", "+QUEUED"}, {"EXEC", "*-1"},
+		} {
+			_, err := c.Write(resp.AppendCommand(nil, bytes.Fields([]byte(step[0]))...))
+			require.NoError(t, err)
+			requireReplies(t, c, step[1]+"\r\n")
+		}
+	})
 }
 
 func TestCommandsInPiecesOfAnySize(t *testing.T) {
@@ -170,83 +146,31 @@ func TestRepliesAreTurnedOff(t *testing.T) {
 	})
 }
 
-// One client sends refused commands without end, and never has to read replies. Other
-// clients must still get their turn.
-func TestFloodOfRefusedCommands(t *testing.T) {
-	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
-		t.Helper()
-		g := startGroup(t, 1, change)
-		flooding := polledConn(t, g.nodes[0].Addr())
-		require.NoError(t, flooding.SetDeadline(time.Time{})) // the flood must outlast the other clients
-		_, err := io.WriteString(flooding, "CLIENT REPLY OFF\r\n")
-		require.NoError(t, err)
-		var others []*conn // no longer new
-		for range 20 {
-			others = append(others, g.dial(0))
-			require.Equal(t, "OK", others[len(others)-1].do("SET k v"))
-		}
-		var sending sync.WaitGroup
-		sending.Go(func() {
-			for flood := []byte(strings.Repeat("X\r\n", 100000)); err == nil; {
-				_, err = flooding.Write(flood)
-			}
-		})
-		for range 3 {
-			for _, c := range others {
-				require.Equal(t, "OK", c.do("SET k v"))
-			}
-		}
-		require.NoError(t, flooding.Close())
-		sending.Wait()
-	})
-}
-
-func TestUrgentDataDoesNotBlock(t *testing.T) {
-	g := startGroup(t, 1, overTCP)
-	c := polledConn(t, g.nodes[0].Addr())
-	_, err := io.WriteString(c, "SET k v\r\n")
-	require.NoError(t, err)
-	requireReplies(t, c, "+OK\r\n")
-	for range 20 {
-		raw, err := c.(syscall.Conn).SyscallConn()
-		require.NoError(t, err)
-		var failed error
-		require.NoError(t, raw.Control(func(fd uintptr) {
-			// The urgent byte is not part of the stream, but the bytes before and after
-			// it are.
-			failed = syscall.Sendto(int(fd), []byte("GET k\r\n!"), syscall.MSG_OOB, nil)
-			if failed == nil {
-				_, failed = syscall.Write(int(fd), []byte("GET k\r\n"))
-			}
-		}))
-		require.NoError(t, failed)
-		requireReplies(t, c, "$1\r\nv\r\n$1\r\nv\r\n")
-	}
-}
-
 func TestHalfACommandAndSilence(t *testing.T) {
 	t.Parallel()
-	const limit = 3 * time.Second // a busy machine sends the next byte within this time
-	g := startGroup(t, 1, overTCP, func(o *server.Options) { o.CommandTimeout = limit })
-	idle := polledConn(t, g.nodes[0].Addr())
-	_, err := io.WriteString(idle, "SET k v\r\n")
-	require.NoError(t, err)
-	requireReplies(t, idle, "+OK\r\n")
-	begun := time.Now()
-	got := hangUp(t, g.nodes[0].Addr(), "GET k\r\n*2\r\n$3\r\nGET\r\n$1")
-	require.Equal(t, "$1\r\nv\r\n-ERR Protocol error: half a command and then nothing for 3s\r\n", got)
-	require.GreaterOrEqual(t, time.Since(begun), limit)
-	_, err = io.WriteString(idle, "GET k\r\n")
-	require.NoError(t, err)
-	requireReplies(t, idle, "$1\r\nv\r\n")
-
-	slow := polledConn(t, g.nodes[0].Addr())
-	for _, b := range []byte("GET k\r\n") { // all bytes together may take longer than the limit
-		_, err := slow.Write([]byte{b})
+	bubble.Test(t, func(t *testing.T) {
+		const limit = 3 * time.Second // a busy machine sends the next byte within this time
+		g := startGroup(t, 1, overTCP, func(o *server.Options) { o.CommandTimeout = limit })
+		idle := polledConn(t, g.nodes[0].Addr())
+		_, err := io.WriteString(idle, "SET k v\r\n")
 		require.NoError(t, err)
-		time.Sleep(limit / 5)
-	}
-	requireReplies(t, slow, "$1\r\nv\r\n")
+		requireReplies(t, idle, "+OK\r\n")
+		begun := time.Now()
+		got := hangUp(t, g.nodes[0].Addr(), "GET k\r\n*2\r\n$3\r\nGET\r\n$1")
+		require.Equal(t, "$1\r\nv\r\n-ERR Protocol error: half a command and then nothing for 3s\r\n", got)
+		require.GreaterOrEqual(t, time.Since(begun), limit)
+		_, err = io.WriteString(idle, "GET k\r\n")
+		require.NoError(t, err)
+		requireReplies(t, idle, "$1\r\nv\r\n")
+
+		slow := polledConn(t, g.nodes[0].Addr())
+		for _, b := range []byte("GET k\r\n") { // all bytes together may take longer than the limit
+			_, err := slow.Write([]byte{b})
+			require.NoError(t, err)
+			time.Sleep(limit / 5)
+		}
+		requireReplies(t, slow, "$1\r\nv\r\n")
+	})
 }
 
 func TestClientKilledWithUnreadReplies(t *testing.T) {
@@ -281,33 +205,35 @@ func TestClientKilledWithUnreadReplies(t *testing.T) {
 
 func TestNodeStopsWhileClientsWait(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, func(o *server.Options) {
-		o.ShutdownTimeout = 2 * time.Second
-		o.Replica.RequestTimeout = time.Hour
-	})
-	leader := g.leader()
-	idle := g.dial(leader)
-	require.Equal(t, "PONG", idle.do("PING"))
-	require.Equal(t, "OK", idle.do("SET k v"))
-	for i := range 3 {
-		if i != leader {
-			g.stop(i)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, func(o *server.Options) {
+			o.ShutdownTimeout = 2 * time.Second
+			o.Replica.RequestTimeout = time.Hour
+		})
+		leader := g.leader()
+		idle := g.dial(leader)
+		require.Equal(t, "PONG", idle.do("PING"))
+		require.Equal(t, "OK", idle.do("SET k v"))
+		for i := range 3 {
+			if i != leader {
+				g.stop(i)
+			}
 		}
-	}
-	var waiting []*conn
-	for range 20 {
-		c := g.dial(leader)
-		require.NoError(t, c.Send("INCR", "n"))
-		waiting = append(waiting, c)
-	}
-	observer := g.dial(leader)
-	require.Eventually(t, func() bool { return strings.Count(observer.text("CLIENT LIST"), " cmd=incr ") == len(waiting) }, patience, time.Millisecond)
-	g.stop(leader)
-	for _, c := range waiting {
-		require.Contains(t, c.receive(), "-UNKNOWNRESULT ")
-		c.requireClosed()
-	}
-	idle.requireClosed()
+		var waiting []*conn
+		for range 20 {
+			c := g.dial(leader)
+			require.NoError(t, c.Send("INCR", "n"))
+			waiting = append(waiting, c)
+		}
+		observer := g.dial(leader)
+		require.Eventually(t, func() bool { return strings.Count(observer.text("CLIENT LIST"), " cmd=incr ") == len(waiting) }, patience, time.Millisecond)
+		g.stop(leader)
+		for _, c := range waiting {
+			require.Contains(t, c.receive(), "-UNKNOWNRESULT ")
+			c.requireClosed()
+		}
+		idle.requireClosed()
+	})
 }
 
 // Clients of all kinds connect, work and disconnect at the same time.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/script"
+	"diskv/tests/bubble"
 )
 
 func libraryReturning(result int) string {
@@ -30,52 +31,58 @@ func (c *cluster) keyOf(group int) string {
 
 func TestProgramsHoldForEveryKey(t *testing.T) {
 	t.Parallel()
-	c := steadyCluster(t, forwarding)
-	one, two, key := c.groups[0].dial(c.groups[0].follower()), c.groups[1].dial(c.groups[1].follower()), c.keyOf(2)
-	sha := script.SHA([]byte("return 7"))
-	call := func() []string { return one.pipeline("FCALL f 1 "+key, "EVALSHA "+sha+" 1 "+key) }
-	require.Equal(t, "7", one.args("EVAL", "return 7", "1", c.keyOf(1)))
-	require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
+	bubble.Test(t, func(t *testing.T) {
+		c := steadyCluster(t, forwarding)
+		one, two, key := c.groups[0].dial(c.groups[0].follower()), c.groups[1].dial(c.groups[1].follower()), c.keyOf(2)
+		sha := script.SHA([]byte("return 7"))
+		call := func() []string { return one.pipeline("FCALL f 1 "+key, "EVALSHA "+sha+" 1 "+key) }
+		require.Equal(t, "7", one.args("EVAL", "return 7", "1", c.keyOf(1)))
+		require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
 
-	require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
-	require.Equal(t, strconv.Quote(sha), one.args("SCRIPT", "LOAD", "return 7"))
-	require.Equal(t, []string{"1", "7"}, call())
-	require.Equal(t, `"l"`, two.args("FUNCTION", "LOAD", libraryReturning(1)), "a cluster client loads at every group")
-	require.Contains(t, two.args("FUNCTION", "LOAD", libraryReturning(1)), "already exists")
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
+		require.Equal(t, strconv.Quote(sha), one.args("SCRIPT", "LOAD", "return 7"))
+		require.Equal(t, []string{"1", "7"}, call())
+		require.Equal(t, `"l"`, two.args("FUNCTION", "LOAD", libraryReturning(1)), "a cluster client loads at every group")
+		require.Contains(t, two.args("FUNCTION", "LOAD", libraryReturning(1)), "already exists")
 
-	require.Equal(t, []string{"OK", "QUEUED", "QUEUED", "[OK OK]"}, one.pipeline("MULTI", "FUNCTION DELETE l", "SCRIPT FLUSH", "EXEC"))
-	require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
-	require.Equal(t, "OK", two.do("FUNCTION DELETE l"))
+		require.Equal(t, []string{"OK", "QUEUED", "QUEUED", "[OK OK]"}, one.pipeline("MULTI", "FUNCTION DELETE l", "SCRIPT FLUSH", "EXEC"))
+		require.Equal(t, []string{"-ERR Function not found", "-NOSCRIPT No matching script. Please use EVAL."}, call())
+		require.Equal(t, "OK", two.do("FUNCTION DELETE l"))
+	})
 }
 
 func TestAGroupLearnsTheProgramsThatItMissed(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	one, key := c.groups[0].dial(0), c.keyOf(2)
-	require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
-	c.groups[1].stop(0)
-	require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", "REPLACE", libraryReturning(2)))
-	c.groups[1].start(0)
-	c.groups[1].awaitReady()
-	require.Equal(t, "2", c.groups[1].dial(0).do("FCALL f 1 "+key))
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		one, key := c.groups[0].dial(0), c.keyOf(2)
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
+		c.groups[1].stop(0)
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", "REPLACE", libraryReturning(2)))
+		c.groups[1].start(0)
+		c.groups[1].awaitReady()
+		require.Equal(t, "2", c.groups[1].dial(0).do("FCALL f 1 "+key))
 
-	c.groups[0].stop(0)
-	c.groups[1].stop(0)
-	c.groups[1].start(0)
-	c.groups[1].awaitReady()
-	require.Equal(t, "2", c.groups[1].dial(0).do("FCALL f 1 "+key), "no other group has to be up")
+		c.groups[0].stop(0)
+		c.groups[1].stop(0)
+		c.groups[1].start(0)
+		c.groups[1].awaitReady()
+		require.Equal(t, "2", c.groups[1].dial(0).do("FCALL f 1 "+key), "no other group has to be up")
+	})
 }
 
 func TestOnlyPermittedChangesOfProgramsSpread(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	one, two := c.groups[0].dial(0), c.groups[1].dial(0)
-	require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
-	for _, line := range []string{"READ 1 0 0", "CATCHUP 1 0 2", "CATCHUP x 0", "READ 2 0 0 0", "READ 1 5 0 0"} {
-		require.Contains(t, one.do("DISKV.PROGRAMS "+line), "-ERR", line)
-	}
-	require.Equal(t, []string{"OK", "OK"}, one.pipeline("ACL SETUSER ada on >a ~* +fcall", "AUTH ada a"))
-	require.Contains(t, one.do("FUNCTION FLUSH"), "-NOPERM")
-	require.Contains(t, one.do("DISKV.PROGRAMS READ 1 0 0 0"), "-NOPERM")
-	require.Equal(t, "1", two.do("FCALL f 1 "+c.keyOf(2)))
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		one, two := c.groups[0].dial(0), c.groups[1].dial(0)
+		require.Equal(t, `"l"`, one.args("FUNCTION", "LOAD", libraryReturning(1)))
+		for _, line := range []string{"READ 1 0 0", "CATCHUP 1 0 2", "CATCHUP x 0", "READ 2 0 0 0", "READ 1 5 0 0"} {
+			require.Contains(t, one.do("DISKV.PROGRAMS "+line), "-ERR", line)
+		}
+		require.Equal(t, []string{"OK", "OK"}, one.pipeline("ACL SETUSER ada on >a ~* +fcall", "AUTH ada a"))
+		require.Contains(t, one.do("FUNCTION FLUSH"), "-NOPERM")
+		require.Contains(t, one.do("DISKV.PROGRAMS READ 1 0 0 0"), "-NOPERM")
+		require.Equal(t, "1", two.do("FCALL f 1 "+c.keyOf(2)))
+	})
 }

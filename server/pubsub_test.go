@@ -13,6 +13,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // subscriber returns a RESP2 connection with one subscription.
@@ -38,9 +39,10 @@ func (c *conn) awaitPayload(want string) {
 
 func TestSubscriptionsAnswerAsRedisDoes(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c, other := g.dial(0), g.dial(0)
-	c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, other := g.dial(0), g.dial(0)
+		c.script(`
 		UNSUBSCRIBE => ["unsubscribe" nil 0]
 		SUBSCRIBE a => ["subscribe" "a" 1]
 		SUBSCRIBE a => ["subscribe" "a" 1]
@@ -49,42 +51,44 @@ func TestSubscriptionsAnswerAsRedisDoes(t *testing.T) {
 		PING => ["pong" ""]
 		GET k => -ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context
 	`)
-	require.Contains(t, other.text("CLIENT LIST TYPE pubsub"), "sub=1 psub=1 ssub=1")
-	require.Equal(t, []string{"2", "1", "0"}, other.pipeline("PUBLISH a 1", "SPUBLISH a 2", "PUBLISH b 3"))
-	c.awaitPush(`["message" "a" "1"]`)
-	c.awaitPush(`["pmessage" "a*" "a" "1"]`)
-	c.awaitPush(`["smessage" "a" "2"]`)
-	require.Equal(t, []string{`["punsubscribe" "a*" 1]`, "RESET", "nil", "0"}, c.pipeline("PUNSUBSCRIBE", "RESET", "GET k", "PUBLISH a 4"))
+		require.Contains(t, other.text("CLIENT LIST TYPE pubsub"), "sub=1 psub=1 ssub=1")
+		require.Equal(t, []string{"2", "1", "0"}, other.pipeline("PUBLISH a 1", "SPUBLISH a 2", "PUBLISH b 3"))
+		c.awaitPush(`["message" "a" "1"]`)
+		c.awaitPush(`["pmessage" "a*" "a" "1"]`)
+		c.awaitPush(`["smessage" "a" "2"]`)
+		require.Equal(t, []string{`["punsubscribe" "a*" 1]`, "RESET", "nil", "0"}, c.pipeline("PUNSUBSCRIBE", "RESET", "GET k", "PUBLISH a 4"))
 
-	c.do("HELLO 3")
-	require.NoError(t, c.SendRaw("SUBSCRIBE a\r\nGET k\r\nPUBLISH a 5\r\n", 0))
-	for _, want := range []string{`>subscribe "a"`, "nil", "1", `>message "a"`} {
-		c.awaitPush(want)
-	}
-	c.Close()
-	require.Eventually(t, func() bool { return other.do("PUBSUB CHANNELS") == "[]" }, patience, time.Millisecond)
+		c.do("HELLO 3")
+		require.NoError(t, c.SendRaw("SUBSCRIBE a\r\nGET k\r\nPUBLISH a 5\r\n", 0))
+		for _, want := range []string{`>subscribe "a"`, "nil", "1", `>message "a"`} {
+			c.awaitPush(want)
+		}
+		c.Close()
+		require.Eventually(t, func() bool { return other.do("PUBSUB CHANNELS") == "[]" }, patience, time.Millisecond)
+	})
 }
 
 func TestMessagesReachEveryMemberInOrder(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, forwarding)
-	subscribers := []*conn{g.subscriber(0, "SUBSCRIBE a"), g.subscriber(1, "PSUBSCRIBE ?"), g.subscriber(2, "PSUBSCRIBE ?")}
-	hear := func(payload string) {
-		for _, s := range subscribers {
-			s.awaitPayload(payload)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		subscribers := []*conn{g.subscriber(0, "SUBSCRIBE a"), g.subscriber(1, "PSUBSCRIBE ?"), g.subscriber(2, "PSUBSCRIBE ?")}
+		hear := func(payload string) {
+			for _, s := range subscribers {
+				s.awaitPayload(payload)
+			}
 		}
-	}
-	var lines []string
-	for n := range 1500 {
-		lines = append(lines, fmt.Sprint("PUBLISH a ", n))
-	}
-	for i := range 3 {
-		c := g.dial(i)
-		for n, reply := range c.pipeline(lines...) {
-			require.Equal(t, "3", reply)
-			hear(fmt.Sprint(n))
+		var lines []string
+		for n := range 1500 {
+			lines = append(lines, fmt.Sprint("PUBLISH a ", n))
 		}
-		c.script(`
+		for i := range 3 {
+			c := g.dial(i)
+			for n, reply := range c.pipeline(lines...) {
+				require.Equal(t, "3", reply)
+				hear(fmt.Sprint(n))
+			}
+			c.script(`
 			PUBSUB NUMSUB a b => ["a" 1 "b" 0]
 			PUBSUB NUMPAT => 1
 			PUBSUB CHANNELS a* => ["a"]
@@ -93,9 +97,10 @@ func TestMessagesReachEveryMemberInOrder(t *testing.T) {
 			EXEC => [3]
 			EVAL return(redis.call('publish','a','script')) 0 => 3
 		`)
-		hear("transaction")
-		hear("script")
-	}
+			hear("transaction")
+			hear("script")
+		}
+	})
 }
 
 // publishBoth returns the replies to PUBLISH and SPUBLISH in a script.
@@ -103,258 +108,250 @@ const publishBoth = "EVAL return{redis.call('publish','a','m'),redis.call('spubl
 
 func TestScriptsCountTheSubscribersOfEveryMember(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, forwarding)
-	publishers := []*conn{g.dial(0), g.dial(1), g.dial(2)}
-	awaitAll := func(want string) { // a member that the machine starves is not waited for
-		for _, c := range publishers {
-			c.awaitExactly(want, publishBoth)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		publishers := []*conn{g.dial(0), g.dial(1), g.dial(2)}
+		awaitAll := func(want string) { // a member that the machine starves is not waited for
+			for _, c := range publishers {
+				c.awaitExactly(want, publishBoth)
+			}
 		}
-	}
-	publishers[2].awaitExactly(`["a" 0]`, "EVAL return(redis.call('pubsub','numsub','a')) 0")
-	g.subscriber(0, "SUBSCRIBE unrelated")
-	awaitAll("[0 0]")
-	g.subscriber(g.leader(), "SUBSCRIBE a")
-	awaitAll("[1 0]")
-	pattern := g.subscriber(1, "PSUBSCRIBE ?")
-	awaitAll("[2 0]")
-	publishers[2].awaitExactly(`["a" 1 "b" 0]`, "EVAL return(redis.call('pubsub','numsub','a','b')) 0")
-	silent := g.follower()
-	g.subscriber(silent, "SSUBSCRIBE a")
-	awaitAll("[2 1]")
-	pattern.Close()
-	awaitAll("[1 1]")
+		publishers[2].awaitExactly(`["a" 0]`, "EVAL return(redis.call('pubsub','numsub','a')) 0")
+		g.subscriber(0, "SUBSCRIBE unrelated")
+		awaitAll("[0 0]")
+		g.subscriber(g.leader(), "SUBSCRIBE a")
+		awaitAll("[1 0]")
+		pattern := g.subscriber(1, "PSUBSCRIBE ?")
+		awaitAll("[2 0]")
+		publishers[2].awaitExactly(`["a" 1 "b" 0]`, "EVAL return(redis.call('pubsub','numsub','a','b')) 0")
+		silent := g.follower()
+		g.subscriber(silent, "SSUBSCRIBE a")
+		awaitAll("[2 1]")
+		pattern.Close()
+		awaitAll("[1 1]")
 
-	g.stop(silent)
-	publishers = slices.Delete(publishers, silent, silent+1)
-	awaitAll("[1 0]")
+		g.stop(silent)
+		publishers = slices.Delete(publishers, silent, silent+1)
+		awaitAll("[1 0]")
+	})
 }
 
 func TestAScriptAmongManySubscriptionsGetsItsCountsAndRunsOnce(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c, many := g.dial(0), g.dial(0)
-	for i := range 100 {
-		many.do(fmt.Sprint("SUBSCRIBE c", i))
-	}
-	g.subscriber(0, "PSUBSCRIBE c1*")
-	for n := 1; n <= 5; n++ { // a poller takes the connection
-		require.Equal(t, fmt.Sprintf("[%d 2 0]", n), c.do("EVAL return{redis.call('incr','n'),redis.call('publish','c'..1,'m'),redis.call('publish','d'..1,'m')} 0"))
-	}
-	require.Equal(t, `["c2" 1 "d2" 0]`, c.do("EVAL return(redis.call('pubsub','numsub','c'..2,'d'..2)) 0"))
-	const named = "EVAL return(redis.call('publish',ARGV[1],'m')) 0 "
-	require.Equal(t, []string{"2", "0", "1", "OK", "QUEUED", "[0]", "PONG"}, c.pipeline(named+"c1", named+"d", named+"c2", "MULTI", "PUBLISH d m", "EXEC", "PING"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, many := g.dial(0), g.dial(0)
+		for i := range 100 {
+			many.do(fmt.Sprint("SUBSCRIBE c", i))
+		}
+		g.subscriber(0, "PSUBSCRIBE c1*")
+		for n := 1; n <= 5; n++ { // a poller takes the connection
+			require.Equal(t, fmt.Sprintf("[%d 2 0]", n), c.do("EVAL return{redis.call('incr','n'),redis.call('publish','c'..1,'m'),redis.call('publish','d'..1,'m')} 0"))
+		}
+		require.Equal(t, `["c2" 1 "d2" 0]`, c.do("EVAL return(redis.call('pubsub','numsub','c'..2,'d'..2)) 0"))
+		const named = "EVAL return(redis.call('publish',ARGV[1],'m')) 0 "
+		require.Equal(t, []string{"2", "0", "1", "OK", "QUEUED", "[0]", "PONG"}, c.pipeline(named+"c1", named+"d", named+"c2", "MULTI", "PUBLISH d m", "EXEC", "PING"))
+	})
 }
 
 func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 	t.Parallel()
-	c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
-	conns := []*conn{c.groups[0].dial(0), c.groups[1].dial(0)}
-	for i, conn := range conns {
-		require.Equal(t, "OK", conn.do("CONFIG SET keyspace-scope cluster"))
-		c.groups[i].subscriber(0, "SUBSCRIBE news")
-	}
-	c.groups[1].subscriber(0, "PSUBSCRIBE n*")
-	for _, conn := range conns {
-		conn.awaitExactly("3", "PUBLISH news m")
-		conn.awaitExactly(`["news" 2]`, "PUBSUB NUMSUB news")
-		conn.awaitExactly("1", "PUBSUB NUMPAT")
-		for _, key := range []string{"a", "b"} { // one in each group
-			conn.awaitExactly("[3 0]", "EVAL return{redis.call('publish','news','m'),redis.call('publish','other','m')} 1 "+key)
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
+		conns := []*conn{c.groups[0].dial(0), c.groups[1].dial(0)}
+		for i, conn := range conns {
+			require.Equal(t, "OK", conn.do("CONFIG SET keyspace-scope cluster"))
+			c.groups[i].subscriber(0, "SUBSCRIBE news")
 		}
-	}
+		c.groups[1].subscriber(0, "PSUBSCRIBE n*")
+		for _, conn := range conns {
+			conn.awaitExactly("3", "PUBLISH news m")
+			conn.awaitExactly(`["news" 2]`, "PUBSUB NUMSUB news")
+			conn.awaitExactly("1", "PUBSUB NUMPAT")
+			for _, key := range []string{"a", "b"} { // one in each group
+				conn.awaitExactly("[3 0]", "EVAL return{redis.call('publish','news','m'),redis.call('publish','other','m')} 1 "+key)
+			}
+		}
+	})
 }
 
 func TestMessagesCrossGroups(t *testing.T) {
 	t.Parallel()
-	c := steadyCluster(t)
-	first, second := c.groups[0], c.groups[1]
-	publisher := first.dial(first.leader())
-	id := publisher.do("CLUSTER KEYSLOT a")
-	c.change("MOVE " + id + " 1")
-	c.settle()
-	first.AwaitEven()
-	far, near := second.subscriber(second.follower(), "SUBSCRIBE a"), first.subscriber(first.follower(), "SSUBSCRIBE a")
-	require.Contains(t, second.dial(second.leader()).do("SSUBSCRIBE a"), "-MOVED "+id)
-	require.Contains(t, publisher.do("SSUBSCRIBE a b"), "-CROSSSLOT")
+	bubble.Test(t, func(t *testing.T) {
+		c := steadyCluster(t)
+		first, second := c.groups[0], c.groups[1]
+		publisher := first.dial(first.leader())
+		id := publisher.do("CLUSTER KEYSLOT a")
+		c.change("MOVE " + id + " 1")
+		c.settle()
+		first.AwaitEven()
+		far, near := second.subscriber(second.follower(), "SUBSCRIBE a"), first.subscriber(first.follower(), "SSUBSCRIBE a")
+		require.Contains(t, second.dial(second.leader()).do("SSUBSCRIBE a"), "-MOVED "+id)
+		require.Contains(t, publisher.do("SSUBSCRIBE a b"), "-CROSSSLOT")
 
-	publisher.pipeline("MULTI", "PUBLISH a logged", "SPUBLISH a logged", "EXEC")
-	far.awaitPayload("logged")
-	near.awaitPayload("logged")
-	require.Equal(t, []string{"0", "0"}, publisher.pipeline("PUBLISH a all", "SPUBLISH a shard"), "as in Redis Cluster, only local receivers count")
-	far.awaitPayload("all")
-	near.awaitPayload("shard")
+		publisher.pipeline("MULTI", "PUBLISH a logged", "SPUBLISH a logged", "EXEC")
+		far.awaitPayload("logged")
+		near.awaitPayload("logged")
+		require.Equal(t, []string{"0", "0"}, publisher.pipeline("PUBLISH a all", "SPUBLISH a shard"), "as in Redis Cluster, only local receivers count")
+		far.awaitPayload("all")
+		near.awaitPayload("shard")
 
-	c.change("MOVE " + id + " 2")
-	near.awaitPush(`["sunsubscribe" "a" 0]`)
+		c.change("MOVE " + id + " 2")
+		near.awaitPush(`["sunsubscribe" "a" 0]`)
+	})
 }
 
 // The member accepts connections and never answers.
 func TestASilentMemberDelaysPublishersOnce(t *testing.T) {
-	g := startGroup(t, 3)
-	g.stop(2)
-	defer rawListener(t, strings.TrimPrefix(g.opts[2].Listen, "unix:")).Close()
-	s, c := g.subscriber(1, "SUBSCRIBE a"), g.dial(0)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for range 1000 { // with a delay of half a second for each, they would take eight minutes
-		require.NoError(t, ctx.Err())
-		c.do("PUBLISH a x")
-		s.awaitPayload("x")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		g.stop(2)
+		defer rawListener(t, strings.TrimPrefix(g.opts[2].Listen, "unix:")).Close()
+		s, c := g.subscriber(1, "SUBSCRIBE a"), g.dial(0)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		for range 1000 { // with a delay of half a second for each, they would take eight minutes
+			require.NoError(t, ctx.Err())
+			c.do("PUBLISH a x")
+			s.awaitPayload("x")
+		}
+	})
 }
 
 func TestASilentGroupRarelyDelaysScriptsThatPublish(t *testing.T) {
 	t.Parallel()
-	c := clusterOf(t, startGroup, 2, 1, nil)
-	first, second := c.groups[0], c.groups[1]
-	publisher := first.dial(0)
-	require.Equal(t, "OK", publisher.do("CONFIG SET keyspace-scope cluster"))
-	publisher.await("cluster", "CONFIG GET keyspace-scope")
-	second.stop(0)
-	defer rawListener(t, strings.TrimPrefix(second.opts[0].Listen, "unix:")).Close()
-	delay, delayed := first.opts[0].Replica.RequestTimeout/10, 0 // the wait for a silent member
-	for range 200 {
-		begun := time.Now()
-		require.Equal(t, "0", publisher.do("EVAL return(redis.call('publish','a','m')) 0"))
-		if time.Since(begun) >= delay {
-			delayed++
+	bubble.Test(t, func(t *testing.T) {
+		c := clusterOf(t, startGroup, 2, 1, nil)
+		first, second := c.groups[0], c.groups[1]
+		publisher := first.dial(0)
+		require.Equal(t, "OK", publisher.do("CONFIG SET keyspace-scope cluster"))
+		publisher.await("cluster", "CONFIG GET keyspace-scope")
+		second.stop(0)
+		defer rawListener(t, strings.TrimPrefix(second.opts[0].Listen, "unix:")).Close()
+		delay, delayed := first.opts[0].Replica.RequestTimeout/10, 0 // the wait for a silent member
+		for range 200 {
+			begun := time.Now()
+			require.Equal(t, "0", publisher.do("EVAL return(redis.call('publish','a','m')) 0"))
+			if time.Since(begun) >= delay {
+				delayed++
+			}
+			require.Less(t, delayed, 30)
 		}
-		require.Less(t, delayed, 30)
-	}
+	})
 }
 
 func TestSlowSubscribersAreDisconnected(t *testing.T) {
-	for memory, most := range map[int64]int{32 << 20: 30, 8 << 30: 300} { // the member's limit, and the client's
-		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.MaxValueBytes = memory, 128<<10 })
-		g.subscriber(0, "SUBSCRIBE a")
-		quick, c, payload := g.subscriber(0, "SUBSCRIBE a"), g.dial(0), strings.Repeat("x", 128<<10)
-		for sent, receivers := 0, ""; receivers != "1"; sent++ {
-			require.Less(t, sent, most)
-			receivers = c.args("PUBLISH", "a", payload)
-			quick.awaitPayload(payload)
+	bubble.Test(t, func(t *testing.T) {
+		for memory, most := range map[int64]int{32 << 20: 30, 8 << 30: 300} { // the member's limit, and the client's
+			g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.MaxValueBytes = memory, 128<<10 })
+			g.subscriber(0, "SUBSCRIBE a")
+			quick, c, payload := g.subscriber(0, "SUBSCRIBE a"), g.dial(0), strings.Repeat("x", 128<<10)
+			for sent, receivers := 0, ""; receivers != "1"; sent++ {
+				require.Less(t, sent, most)
+				receivers = c.args("PUBLISH", "a", payload)
+				quick.awaitPayload(payload)
+			}
+			require.Eventually(t, func() bool { return c.do("PUBSUB NUMSUB a") == `["a" 1]` }, patience, time.Millisecond)
 		}
-		require.Eventually(t, func() bool { return c.do("PUBSUB NUMSUB a") == `["a" 1]` }, patience, time.Millisecond)
-	}
+	})
 }
 
 func TestSubscriptionsAreBounded(t *testing.T) {
 	t.Parallel()
-	c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0)
-	require.Contains(t, c.do("PSUBSCRIBE "+strings.Repeat("*", 1025)), "1024 bytes at most")
-	require.Contains(t, c.do("SUBSCRIBE "+strings.Repeat("a", 70_000)), "exceeds maximum")
-	long := strings.Repeat("x", 60<<10)
-	for i := range 5 {
-		require.Contains(t, c.do(fmt.Sprint("SUBSCRIBE ", i, long)), "subscribe")
-	}
-	require.Contains(t, c.do("SUBSCRIBE b"+long), "-OOM")
-	c.do("UNSUBSCRIBE 0" + long)
-	require.Contains(t, c.do("SUBSCRIBE b"+long), "subscribe")
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0)
+		require.Contains(t, c.do("PSUBSCRIBE "+strings.Repeat("*", 1025)), "1024 bytes at most")
+		require.Contains(t, c.do("SUBSCRIBE "+strings.Repeat("a", 70_000)), "exceeds maximum")
+		long := strings.Repeat("x", 60<<10)
+		for i := range 5 {
+			require.Contains(t, c.do(fmt.Sprint("SUBSCRIBE ", i, long)), "subscribe")
+		}
+		require.Contains(t, c.do("SUBSCRIBE b"+long), "-OOM")
+		c.do("UNSUBSCRIBE 0" + long)
+		require.Contains(t, c.do("SUBSCRIBE b"+long), "subscribe")
+	})
 }
 
 func TestKeyspaceNotificationsOnAnIdleGroup(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	g.dial(g.follower()).script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		g.dial(g.follower()).script(`
 		CONFIG SET notify-keyspace-events KA => OK
 		CONFIG GET notify-keyspace-events => ["notify-keyspace-events" "AK"]
 	`)
-	var subscribers []*conn
-	for i := range 3 {
-		subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE __keyspace@0__:k"))
-	}
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v PX 20"))
-	for _, s := range subscribers {
-		for _, event := range []string{"set", "expire", "expired"} {
-			s.awaitPayload(event)
+		var subscribers []*conn
+		for i := range 3 {
+			subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE __keyspace@0__:k"))
 		}
-	}
+		require.Equal(t, "OK", g.dial(g.leader()).do("SET k v PX 20"))
+		for _, s := range subscribers {
+			for _, event := range []string{"set", "expire", "expired"} {
+				s.awaitPayload(event)
+			}
+		}
+	})
 }
 
 // The member has a subscriber before it gets the entries that it has missed.
 func TestARestartedMemberRepeatsNoMessage(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, forwarding)
-	publish := func(payload string) {
-		require.Equal(t, "nil", g.dial(0).do("EVAL redis.call('publish','a','"+payload+"') 0"))
-	}
-	g.stop(2)
-	publish("old")
-	require.Equal(t, "OK", g.dial(0).do("SET k v"))
-	g.stop(1)
-	g.stop(0)
-	g.start(2)
-	s := g.subscriber(2, "SUBSCRIBE a")
-	g.start(0)
-	g.start(1)
-	g.awaitReady()
-	g.AwaitEven()
-	publish("new")
-	s.awaitPayload("new")
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding)
+		publish := func(payload string) {
+			require.Equal(t, "nil", g.dial(0).do("EVAL redis.call('publish','a','"+payload+"') 0"))
+		}
+		g.stop(2)
+		publish("old")
+		require.Equal(t, "OK", g.dial(0).do("SET k v"))
+		g.stop(1)
+		g.stop(0)
+		g.start(2)
+		s := g.subscriber(2, "SUBSCRIBE a")
+		g.start(0)
+		g.start(1)
+		g.awaitReady()
+		g.AwaitEven()
+		publish("new")
+		s.awaitPayload("new")
+	})
 }
 
 func TestSentinelNamesTheNextLeader(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, func(o *server.Options) { o.SentinelName = "jobs" })
-	var subscribers []*conn
-	for i := range 3 {
-		subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE +switch-master"))
-	}
-	old := g.leader()
-	asked := (old + 1) % 3
-	c := g.dial(asked)
-	await := func(question string, want func() string) {
-		require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL "+question), want()) }, patience, time.Millisecond, question)
-	}
-	leader := func() string { return g.opts[g.leader()].Listen }
-	c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, func(o *server.Options) { o.SentinelName = "jobs" })
+		var subscribers []*conn
+		for i := range 3 {
+			subscribers = append(subscribers, g.subscriber(i, "SUBSCRIBE +switch-master"))
+		}
+		old := g.leader()
+		asked := (old + 1) % 3
+		c := g.dial(asked)
+		await := func(question string, want func() string) {
+			require.Eventually(t, func() bool { return strings.Contains(c.do("SENTINEL "+question), want()) }, patience, time.Millisecond, question)
+		}
+		leader := func() string { return g.opts[g.leader()].Listen }
+		c.script(`
 		SENTINEL GET-MASTER-ADDR-BY-NAME other => nil
 		SENTINEL MASTER other => -ERR No such master with that name
 	`)
-	for _, list := range []string{"REPLICAS", "SLAVES", "SENTINELS"} {
-		require.Equal(t, 2, strings.Count(c.do("SENTINEL "+list+" jobs"), `"runid"`))
-	}
-	await("MASTERS", leader)
+		for _, list := range []string{"REPLICAS", "SLAVES", "SENTINELS"} {
+			require.Equal(t, 2, strings.Count(c.do("SENTINEL "+list+" jobs"), `"runid"`))
+		}
+		await("MASTERS", leader)
 
-	g.stop(old)
-	v := subscribers[asked].message()
-	require.Equal(t, resp.KindArray, v.Kind)
-	require.Regexp(t, `^jobs unix:\S+ 0 unix:\S+ 0$`, string(v.Elems[2].Str))
-	await("GET-MASTER-ADDR-BY-NAME jobs", leader)
-	await("REPLICAS jobs", func() string { return "s_down,slave" })
-	await("CKQUORUM jobs", func() string { return "OK 2 usable" })
+		g.stop(old)
+		v := subscribers[asked].message()
+		require.Equal(t, resp.KindArray, v.Kind)
+		require.Regexp(t, `^jobs unix:\S+ 0 unix:\S+ 0$`, string(v.Elems[2].Str))
+		await("GET-MASTER-ADDR-BY-NAME jobs", leader)
+		await("REPLICAS jobs", func() string { return "s_down,slave" })
+		await("CKQUORUM jobs", func() string { return "OK 2 usable" })
 
-	g.stop((old + 2) % 3)
-	await("CKQUORUM jobs", func() string { return "-NOQUORUM 1 usable" })
-	await("GET-MASTER-ADDR-BY-NAME jobs", func() string { return "-IDONTKNOW" })
-	await("MASTER jobs", func() string { return "s_down,master" })
-}
-
-// Matching all these notifications would take many minutes.
-func TestSlowPatternsDelayNeitherWritesNorAStop(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout = time.Millisecond })
-	s, c := g.dial(0), g.dial(0)
-	for i := range 500 {
-		s.do(fmt.Sprint("PSUBSCRIBE *", strings.Repeat("a", 1000), i))
-	}
-	require.Equal(t, "OK", c.do("CONFIG SET notify-keyspace-events KA"))
-	for range 40 {
-		require.Equal(t, "OK", c.do("SET "+strings.Repeat("a", 10_000)+" v"))
-	}
-	stopped := make(chan error, 1)
-	go func() { stopped <- g.Halt(0) }()
-	require.Eventually(t, func() bool { return len(stopped) == 1 }, patience, time.Millisecond)
-	require.NoError(t, <-stopped)
-}
-
-// The search takes billions of steps.
-func TestASlowSearchForChannelsDelaysNoStop(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.ShutdownTimeout, o.MaxMemoryBytes = time.Millisecond, 1<<30 })
-	s, c, other := g.dial(0), g.dial(0), g.dial(0)
-	for i := range 400 {
-		s.do(fmt.Sprint("SUBSCRIBE ", strings.Repeat("a", 20_000), i))
-	}
-	require.NoError(t, c.Send("PUBSUB", "CHANNELS", "*"+strings.Repeat("a", 1000)+"b"))
-	require.Eventually(t, func() bool { return strings.Contains(other.text("CLIENT LIST"), "cmd=pubsub") }, patience, time.Millisecond)
-	g.stop(0)
-	require.Contains(t, c.receive(), "-CLUSTERDOWN")
+		g.stop((old + 2) % 3)
+		await("CKQUORUM jobs", func() string { return "-NOQUORUM 1 usable" })
+		await("GET-MASTER-ADDR-BY-NAME jobs", func() string { return "-IDONTKNOW" })
+		await("MASTER jobs", func() string { return "s_down,master" })
+	})
 }

@@ -7,23 +7,27 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
 )
 
 // A source or a replica changes what the leader says in ROLE, but not what its followers may serve.
 func TestFollowersAreReadyBesideASourceOrAReplica(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	c := g.dialLeader()
-	awaitReady := func() {
-		t.Helper()
-		require.Eventually(t, func() bool {
-			status, _ := g.get(g.follower(), "/readyz?caught-up")
-			return status == http.StatusOK
-		}, patience, time.Millisecond)
-	}
-	g.dialFeed(t, g.leader()).fullCopy()
-	require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 10_000))) // the feed's offset passes the slot
-	awaitReady()
-	require.Equal(t, "OK", c.do(newScriptedSource(t).replicaOf()))
-	awaitReady()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		c := g.dialLeader()
+		awaitReady := func() {
+			t.Helper()
+			require.Eventually(t, func() bool {
+				status, _ := g.get(g.follower(), "/readyz?caught-up")
+				return status == http.StatusOK
+			}, patience, time.Millisecond)
+		}
+		g.dialFeed(t, g.leader()).fullCopy()
+		require.Equal(t, "OK", c.do("SET k "+strings.Repeat("v", 10_000))) // the feed's offset passes the slot
+		awaitReady()
+		require.Equal(t, "OK", c.do(newScriptedSource(t).replicaOf()))
+		awaitReady()
+	})
 }

@@ -13,7 +13,9 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -29,7 +31,7 @@ type scriptedSource struct {
 
 func newScriptedSource(t *testing.T) *scriptedSource {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return &scriptedSource{t: t, listener: l}
@@ -132,113 +134,119 @@ func pushed(c *conn) string {
 }
 
 func TestReplicaOfAtAFollower(t *testing.T) {
-	g, source := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true }), newScriptedSource(t)
-	at := g.follower()
-	c, leader, subscriber, monitor := g.dial(at), g.dial(g.leader()), g.dial(at), g.dial(at)
-	subscriber.do("SUBSCRIBE news")
-	monitor.do("MONITOR")
-	for _, member := range []*conn{c, leader} {
-		require.Equal(t, "OK", member.do("CONFIG SET slowlog-log-slower-than 0"))
-		require.Equal(t, "OK", member.do("CONFIG SET masteruser mover masterauth hunter2"))
-	}
-	require.Equal(t, "OK", c.do("SET old 1"))
-	require.Equal(t, "OK", c.do(source.replicaOf()))
-	require.Equal(t, "OK Already connected to specified master", leader.do(source.replicaOf()))
-	require.Contains(t, c.do("SET old 2"), "-READONLY ")
+	bubble.Test(t, func(t *testing.T) {
+		g, source := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true }), newScriptedSource(t)
+		at := g.follower()
+		c, leader, subscriber, monitor := g.dial(at), g.dial(g.leader()), g.dial(at), g.dial(at)
+		subscriber.do("SUBSCRIBE news")
+		monitor.do("MONITOR")
+		for _, member := range []*conn{c, leader} {
+			require.Equal(t, "OK", member.do("CONFIG SET slowlog-log-slower-than 0"))
+			require.Equal(t, "OK", member.do("CONFIG SET masteruser mover masterauth hunter2"))
+		}
+		require.Equal(t, "OK", c.do("SET old 1"))
+		require.Equal(t, "OK", c.do(source.replicaOf()))
+		require.Equal(t, "OK Already connected to specified master", leader.do(source.replicaOf()))
+		require.Contains(t, c.do("SET old 2"), "-READONLY ")
 
-	require.Equal(t, []string{"AUTH mover hunter2", "INFO", "REPLCONF capa eof capa psync2", "REPLCONF version 9.0.0", "PSYNC ? -1"}, source.accept())
-	source.copy("\x00\x01n\x011")
-	source.stream("PING", "MULTI", "INCR n", "PUBLISH news hello", "EXEC")
-	source.wait()
-	require.Equal(t, `[nil "2"]`, c.do("MGET old n"))
-	require.Equal(t, `["message" "news" "hello"]`, pushed(subscriber))
-	awaitInfo(c, fmt.Sprintf("slave_repl_offset:%d\r\n", source.offset))
-	require.Regexp(t, fmt.Sprintf(`^\["slave" "127.0.0.1" \d+ "connected" %d\]$`, source.offset), c.do("ROLE"))
-	require.Contains(t, c.do("CONFIG GET replicaof"), "127.0.0.1 ")
-	_, metrics := g.get(at, "/metrics")
-	require.Contains(t, metrics, "diskv_source_link_up 1")
-	var received int
-	for i := range g.nodes {
-		_, count, _ := strings.Cut(g.dial(i).text("INFO stats"), "total_net_repl_input_bytes:")
-		n, err := strconv.Atoi(strings.Fields(count)[0])
-		require.NoError(t, err)
-		received += n
-	}
-	const aroundTheStream = 134 // the reply to PSYNC, and the copy with its marks
-	require.Equal(t, aroundTheStream+source.offset-1000, received)
+		require.Equal(t, []string{"AUTH mover hunter2", "INFO", "REPLCONF capa eof capa psync2", "REPLCONF version 9.0.0", "PSYNC ? -1"}, source.accept())
+		source.copy("\x00\x01n\x011")
+		source.stream("PING", "MULTI", "INCR n", "PUBLISH news hello", "EXEC")
+		source.wait()
+		require.Equal(t, `[nil "2"]`, c.do("MGET old n"))
+		require.Equal(t, `["message" "news" "hello"]`, pushed(subscriber))
+		awaitInfo(c, fmt.Sprintf("slave_repl_offset:%d\r\n", source.offset))
+		require.Regexp(t, fmt.Sprintf(`^\["slave" "127.0.0.1" \d+ "connected" %d\]$`, source.offset), c.do("ROLE"))
+		require.Contains(t, c.do("CONFIG GET replicaof"), "127.0.0.1 ")
+		_, metrics := g.get(at, "/metrics")
+		require.Contains(t, metrics, "diskv_source_link_up 1")
+		var received int
+		for i := range g.nodes {
+			_, count, _ := strings.Cut(g.dial(i).text("INFO stats"), "total_net_repl_input_bytes:")
+			n, err := strconv.Atoi(strings.Fields(count)[0])
+			require.NoError(t, err)
+			received += n
+		}
+		const aroundTheStream = 134 // the reply to PSYNC, and the copy with its marks
+		require.Equal(t, aroundTheStream+source.offset-1000, received)
 
-	require.NoError(t, source.conn.Close())
-	require.Contains(t, source.accept(), fmt.Sprint("PSYNC id ", source.offset+1))
-	source.write("+CONTINUE next\r\n")
-	source.stream("INCR n")
-	stopsAt := source.offset
-	source.stream("TS.ADD private $ 1", "INCR n")
-	info := awaitInfo(c, "source_state:stopped")
-	require.Contains(t, info, fmt.Sprintf(`at offset %d of the stream, diskv lacks the command TS.ADD "private"`, stopsAt))
-	require.Equal(t, `"3"`, c.do("GET n"))
-	g.awaitLog(at, "TS.ADD")
-	require.Eventually(t, func() bool {
-		_, page := g.get(at, "/cluster.json")
-		require.NotContains(t, page, "private")
-		return strings.Contains(page, "The import has stopped") && strings.Contains(page, "TS.ADD")
-	}, patience, 50*time.Millisecond)
+		require.NoError(t, source.conn.Close())
+		require.Contains(t, source.accept(), fmt.Sprint("PSYNC id ", source.offset+1))
+		source.write("+CONTINUE next\r\n")
+		source.stream("INCR n")
+		stopsAt := source.offset
+		source.stream("TS.ADD private $ 1", "INCR n")
+		info := awaitInfo(c, "source_state:stopped")
+		require.Contains(t, info, fmt.Sprintf(`at offset %d of the stream, diskv lacks the command TS.ADD "private"`, stopsAt))
+		require.Equal(t, `"3"`, c.do("GET n"))
+		g.awaitLog(at, "TS.ADD")
+		require.Eventually(t, func() bool {
+			_, page := g.get(at, "/cluster.json")
+			require.NotContains(t, page, "private")
+			return strings.Contains(page, "The import has stopped") && strings.Contains(page, "TS.ADD")
+		}, patience, 50*time.Millisecond)
 
-	require.Equal(t, "OK", c.do(source.replicaOf()))
-	require.Contains(t, source.accept(), "PSYNC ? -1")
-	source.copy("\x00\x01k\x01v\x63\x01x")
-	awaitInfo(c, "in the full copy")
-	require.Equal(t, "OK", c.do("SLAVEOF NO ONE"))
-	require.Equal(t, "[\"3\" nil]", c.do("MGET n k"))
-	require.Equal(t, "4", c.do("INCR n"))
+		require.Equal(t, "OK", c.do(source.replicaOf()))
+		require.Contains(t, source.accept(), "PSYNC ? -1")
+		source.copy("\x00\x01k\x01v\x63\x01x")
+		awaitInfo(c, "in the full copy")
+		require.Equal(t, "OK", c.do("SLAVEOF NO ONE"))
+		require.Equal(t, "[\"3\" nil]", c.do("MGET n k"))
+		require.Equal(t, "4", c.do("INCR n"))
 
-	shown := c.do("CONFIG GET *auth") + c.do("SLOWLOG GET 1000") + leader.do("SLOWLOG GET 1000") + c.text("INFO everything")
-	for line := ""; !strings.Contains(line, `"INCR" "n"`); shown += line {
-		line = pushed(monitor)
-	}
-	for _, log := range g.logs {
-		shown += log.String()
-	}
-	require.NotContains(t, shown, "hunter2")
+		shown := c.do("CONFIG GET *auth") + c.do("SLOWLOG GET 1000") + leader.do("SLOWLOG GET 1000") + c.text("INFO everything")
+		for line := ""; !strings.Contains(line, `"INCR" "n"`); shown += line {
+			line = pushed(monitor)
+		}
+		for _, log := range g.logs {
+			shown += log.String()
+		}
+		require.NotContains(t, shown, "hunter2")
+	})
 }
 
 func TestFullCopyInvalidatesTrackedKeysWhenItBecomesVisible(t *testing.T) {
-	g, source := steadyGroup(t, 3, forwarding), newScriptedSource(t)
-	c := g.dial(g.leader())
-	require.Equal(t, []string{"OK", "OK"}, c.pipeline("SET k old", source.replicaOf()))
-	awaitInfo(g.dial(g.follower()), "source_state:connecting") // it has applied the SET
-	caches := []*conn{g.tracked(g.leader(), ""), g.tracked(g.follower(), ""), g.tracked(g.follower(), "BCAST")}
-	source.accept()
-	file := "REDIS0009\x00\x01k\x03new\xff" + strings.Repeat("\x00", 8)
-	source.write(fmt.Sprintf("+FULLRESYNC id 1000\r\n$%d\r\n%s", len(file), file[:len(file)-9]))
-	awaitInfo(c, "source_state:copying")
-	for _, cache := range caches {
-		require.Equal(t, `"old"`, cache.do("GET k"))
-	}
-	source.write(file[len(file)-9:])
-	for i, cache := range caches {
-		cache.awaitPush(">invalidate " + []string{`["k"]`, `["k"]`, "nil"}[i])
-		require.Equal(t, `"new"`, cache.do("GET k"))
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g, source := steadyGroup(t, 3, forwarding), newScriptedSource(t)
+		c := g.dial(g.leader())
+		require.Equal(t, []string{"OK", "OK"}, c.pipeline("SET k old", source.replicaOf()))
+		awaitInfo(g.dial(g.follower()), "source_state:connecting") // it has applied the SET
+		caches := []*conn{g.tracked(g.leader(), ""), g.tracked(g.follower(), ""), g.tracked(g.follower(), "BCAST")}
+		source.accept()
+		file := "REDIS0009\x00\x01k\x03new\xff" + strings.Repeat("\x00", 8)
+		source.write(fmt.Sprintf("+FULLRESYNC id 1000\r\n$%d\r\n%s", len(file), file[:len(file)-9]))
+		awaitInfo(c, "source_state:copying")
+		for _, cache := range caches {
+			require.Equal(t, `"old"`, cache.do("GET k"))
+		}
+		source.write(file[len(file)-9:])
+		for i, cache := range caches {
+			cache.awaitPush(">invalidate " + []string{`["k"]`, `["k"]`, "nil"}[i])
+			require.Equal(t, `"new"`, cache.do("GET k"))
+		}
+	})
 }
 
 func TestReplicaOfRefusals(t *testing.T) {
-	c := startGroup(t, 1).dial(0)
-	require.Equal(t, "OK", c.do("REPLICAOF no one"))
-	require.Equal(t, "-ERR Invalid master port", c.do("REPLICAOF localhost 70000"))
-	require.Contains(t, c.do("REPLICAOF redis://localhost 6379"), "without a scheme")
-	source := newScriptedSource(t)
-	for _, line := range []string{"DISKV.FOLLOW " + source.listener.Addr().String(), "DISKV.SOURCELOGIN USER u"} {
-		require.Contains(t, c.do(line), "member", line)
-	}
-	require.Equal(t, "OK", c.do("ACL SETUSER default -replicaof"))
-	require.Contains(t, c.do(source.replicaOf()), "-NOPERM ")
-	require.Contains(t, c.text("INFO replication"), "role:master")
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).dial(0)
+		require.Equal(t, "OK", c.do("REPLICAOF no one"))
+		require.Equal(t, "-ERR Invalid master port", c.do("REPLICAOF localhost 70000"))
+		require.Contains(t, c.do("REPLICAOF redis://localhost 6379"), "without a scheme")
+		source := newScriptedSource(t)
+		for _, line := range []string{"DISKV.FOLLOW " + source.listener.Addr().String(), "DISKV.SOURCELOGIN USER u"} {
+			require.Contains(t, c.do(line), "member", line)
+		}
+		require.Equal(t, "OK", c.do("ACL SETUSER default -replicaof"))
+		require.Contains(t, c.do(source.replicaOf()), "-NOPERM ")
+		require.Contains(t, c.text("INFO replication"), "role:master")
 
-	old := startGroup(t, 1, inproc.Supporting(release.First)).dial(0)
-	require.Contains(t, old.do(source.replicaOf()), "feature level 0.2")
-	require.Equal(t, "OK", old.do("REPLICAOF NO ONE"))
-	require.Equal(t, "OK", old.do("CONFIG SET masterauth x"))
+		old := startGroup(t, 1, inproc.Supporting(release.First)).dial(0)
+		require.Contains(t, old.do(source.replicaOf()), "feature level 0.2")
+		require.Equal(t, "OK", old.do("REPLICAOF NO ONE"))
+		require.Equal(t, "OK", old.do("CONFIG SET masterauth x"))
 
-	sharded := groupOf(t, inproc.StartSharded(t, inproc.StartShardmasters(t, 1), 1, 1)).dial(0)
-	require.Contains(t, sharded.do(source.replicaOf()), "diskvctl import")
+		sharded := groupOf(t, inproc.StartSharded(t, inproc.StartShardmasters(t, 1), 1, 1)).dial(0)
+		require.Contains(t, sharded.do(source.replicaOf()), "diskvctl import")
+	})
 }

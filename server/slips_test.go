@@ -12,6 +12,7 @@ import (
 	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -35,62 +36,58 @@ func rolledBackFounder(t *testing.T) *inproc.Group {
 
 func TestOldCopyOfAFounderRecovers(t *testing.T) {
 	t.Parallel()
-	g := rolledBackFounder(t)
-	g.Options[0].Bootstrap = false // an experiment does not listen
-	g.Run(0)
-	require.Eventually(t, func() bool {
-		id, _ := datadir.ReadIdentity(nil, g.Options[0].Dir)
-		return id.Incarnation.Epoch == 1
-	}, patience, 10*time.Millisecond)
-	dial(t, g.Addrs[0]).eventually("GET k", `"new"`, true)
+	bubble.Test(t, func(t *testing.T) {
+		g := rolledBackFounder(t)
+		g.Options[0].Bootstrap = false // an experiment does not listen
+		g.Run(0)
+		require.Eventually(t, func() bool {
+			id, _ := datadir.ReadIdentity(nil, g.Options[0].Dir)
+			return id.Incarnation.Epoch == 1
+		}, patience, 10*time.Millisecond)
+		dial(t, g.Addrs[0]).eventually("GET k", `"new"`, true)
+	})
 }
 
 func TestOldCopyOfAFounderKeepsItsWrites(t *testing.T) {
 	t.Parallel()
-	g := rolledBackFounder(t)
-	g.Stop(1)
-	g.Stop(2)
-	g.Run(0)
-	g.AwaitReady()
-	c := dial(t, g.Addrs[0])
-	for range 20 {
-		require.Equal(t, "OK", c.do("SET k alone"))
-	}
-	g.Run(1)
-	g.Run(2)
-	err := g.AwaitEnd(0)
-	require.ErrorAs(t, err, new(*datadir.ForkedError))
-	require.ErrorContains(t, err, g.Addrs[1])
-	require.ErrorAs(t, g.TryRun(0), new(*datadir.ForkedError))
-	dial(t, g.Addrs[1]).eventually("GET k", `"new"`, true)
+	bubble.Test(t, func(t *testing.T) {
+		g := rolledBackFounder(t)
+		g.Stop(1)
+		g.Stop(2)
+		g.Run(0)
+		g.AwaitReady()
+		c := dial(t, g.Addrs[0])
+		for range 20 {
+			require.Equal(t, "OK", c.do("SET k alone"))
+		}
+		g.Run(1)
+		g.Run(2)
+		err := g.AwaitEnd(0)
+		require.ErrorAs(t, err, new(*datadir.ForkedError))
+		require.ErrorContains(t, err, g.Addrs[1])
+		require.ErrorAs(t, g.TryRun(0), new(*datadir.ForkedError))
+		dial(t, g.Addrs[1]).eventually("GET k", `"new"`, true)
+	})
 }
 
 func TestSecondMemberStartsOver(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 1, growable, func(o *server.Options) { o.Password = "a-password" })
-	g.Join()
-	c := dial(t, g.Addrs[0])
-	require.Equal(t, "OK", c.do("AUTH a-password"))
-	require.Equal(t, "OK", c.do("SET k v"))
-	g.Stop(1)
-	require.NoError(t, os.RemoveAll(g.Options[1].Dir))
-	c.eventually("DISKV.MEMBERS LIST", `"leader" -1`, true)
-	g.Run(1)
-	g.AwaitMembers(func(m *paxos.Membership) bool { return m.Number > 2 && m.Voters.Size() == 2 })
-	g.AwaitReady()
-	c = dial(t, g.Addrs[1])
-	require.Equal(t, "OK", c.do("AUTH a-password"))
-	require.Equal(t, `"v"`, c.do("GET k"))
-}
-
-func TestMemberMovesToAnAddressAtWhichItAnswers(t *testing.T) {
-	g := inproc.Start(t, 2, growable)
-	c, second := dial(t, g.Addrs[0]), g.Addrs[1]+"b"
-	require.Contains(t, c.order("MOVE 1 %s", second), "it would stop without member 1")
-	require.NoError(t, os.Symlink(g.Addrs[1][len("unix:"):], second[len("unix:"):]))
-	require.Contains(t, c.order("MOVE 0 %s", second), "it would stop without member 0", "another member answers there")
-	require.Equal(t, "1", c.order("MOVE 1 %s", second))
-	c.eventually("SET k v", "OK", true)
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, growable, func(o *server.Options) { o.Password = "a-password" })
+		g.Join()
+		c := dial(t, g.Addrs[0])
+		require.Equal(t, "OK", c.do("AUTH a-password"))
+		require.Equal(t, "OK", c.do("SET k v"))
+		g.Stop(1)
+		require.NoError(t, os.RemoveAll(g.Options[1].Dir))
+		c.eventually("DISKV.MEMBERS LIST", `"leader" -1`, true)
+		g.Run(1)
+		g.AwaitMembers(func(m *paxos.Membership) bool { return m.Number > 2 && m.Voters.Size() == 2 })
+		g.AwaitReady()
+		c = dial(t, g.Addrs[1])
+		require.Equal(t, "OK", c.do("AUTH a-password"))
+		require.Equal(t, `"v"`, c.do("GET k"))
+	})
 }
 
 // flushedAndDamaged returns a single node whose log has a mass deletion, and a flipped bit after it.
@@ -105,33 +102,37 @@ func flushedAndDamaged(t *testing.T) (g *inproc.Group, keys string) {
 
 func TestDamageThatAJoinerFindsEndsTheHolds(t *testing.T) {
 	t.Parallel()
-	g, keys := flushedAndDamaged(t)
-	g.Join()
-	require.Contains(t, g.Logs[0].String(), "the log is damaged: the state before a mass deletion is no longer kept")
-	g.Stop(0)
-	g.Run(0)
-	g.AwaitReady()
-	require.NotContains(t, g.Logs[0].String(), "lost its disk")
-	dial(t, g.Addrs[0]).eventually("DBSIZE", keys, true)
+	bubble.Test(t, func(t *testing.T) {
+		g, keys := flushedAndDamaged(t)
+		g.Join()
+		require.Contains(t, g.Logs[0].String(), "the log is damaged: the state before a mass deletion is no longer kept")
+		g.Stop(0)
+		g.Run(0)
+		g.AwaitReady()
+		require.NotContains(t, g.Logs[0].String(), "lost its disk")
+		dial(t, g.Addrs[0]).eventually("DBSIZE", keys, true)
+	})
 }
 
 func TestDamageInAHeldLogCostsOnlyTheUndo(t *testing.T) {
 	t.Parallel()
-	g, keys := flushedAndDamaged(t)
-	require.Equal(t, "OK", dial(t, g.Addrs[0]).do("SAVE"))
-	require.Eventually(t, func() bool {
-		_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.held"))
-		return err == nil
-	}, patience, time.Millisecond)
-	require.True(t, datadir.OnlyUndoDamaged(g.Options[0].Dir), "diskvlog advises a start")
-	for range 2 {
-		g.Stop(0)
-		g.Run(0)
-		g.AwaitReady()
-		require.Equal(t, keys, dial(t, g.Addrs[0]).do("DBSIZE"))
-	}
-	require.Contains(t, g.Logs[0].String(), "is no longer kept for an undo; no data is lost")
-	kept, err := filepath.Glob(filepath.Join(g.Options[0].Dir, "quarantine", "lost-*", "wal", "0*"))
-	require.NoError(t, err)
-	require.NotEmpty(t, kept)
+	bubble.Test(t, func(t *testing.T) {
+		g, keys := flushedAndDamaged(t)
+		require.Equal(t, "OK", dial(t, g.Addrs[0]).do("SAVE"))
+		require.Eventually(t, func() bool {
+			_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.held"))
+			return err == nil
+		}, patience, time.Millisecond)
+		require.True(t, datadir.OnlyUndoDamaged(g.Options[0].Dir), "diskvlog advises a start")
+		for range 2 {
+			g.Stop(0)
+			g.Run(0)
+			g.AwaitReady()
+			require.Equal(t, keys, dial(t, g.Addrs[0]).do("DBSIZE"))
+		}
+		require.Contains(t, g.Logs[0].String(), "is no longer kept for an undo; no data is lost")
+		kept, err := filepath.Glob(filepath.Join(g.Options[0].Dir, "quarantine", "lost-*", "wal", "0*"))
+		require.NoError(t, err)
+		require.NotEmpty(t, kept)
+	})
 }

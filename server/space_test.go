@@ -15,50 +15,53 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/vfs"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 func TestLowDiskRefusesGrowingWrites(t *testing.T) {
 	t.Parallel()
-	var free atomic.Int64
-	free.Store(1 << 20)
-	g := startGroup(t, 1, func(o *server.Options) {
-		o.MinFreeBytes = 1000
-		o.FS = freeSpace{vfs.OS, func() (int64, error) {
-			if f := free.Load(); f >= 0 {
-				return f, nil
-			}
-			return 0, errors.New("cannot be known")
-		}}
+	bubble.Test(t, func(t *testing.T) {
+		var free atomic.Int64
+		free.Store(1 << 20)
+		g := startGroup(t, 1, func(o *server.Options) {
+			o.MinFreeBytes = 1000
+			o.FS = freeSpace{vfs.OS, func() (int64, error) {
+				if f := free.Load(); f >= 0 {
+					return f, nil
+				}
+				return 0, errors.New("cannot be known")
+			}}
+		})
+		c := g.dial(0)
+		require.Equal(t, "OK", c.do("MSET {k}a 1 {k}b 2"))
+		session := strings.Trim(c.do("DISKV.SESSION"), `"`)
+
+		free.Store(999)
+		refusal := "-MISCONF the disk of " + g.opts[0].Dir + " has less than 1000 bytes free (--min-free-bytes): writes that need more are refused until there is room"
+		require.Eventually(t, func() bool { return c.do("SET k v") == refusal }, patience, 10*time.Millisecond)
+		for line, want := range map[string]string{
+			"INCR {k}a":     refusal,
+			"APPEND {k}a x": refusal,
+			"DISKV.ONCE {k}a " + session + " 1 INCR {k}a": refusal,
+			"GET {k}a":       `"1"`,
+			"MGET {k}a {k}b": `["1" "2"]`,
+			"SET k":          "-ERR wrong number of arguments for 'set' command",
+		} {
+			require.Equal(t, want, c.do(line), line)
+		}
+		require.Equal(t, "1", c.do("DEL {k}b"))
+		require.Equal(t, "1", c.do("DISKV.ONCE {k}a "+session+" 1 DEL {k}a"))
+		require.Equal(t, "0", c.do("EXISTS {k}a {k}b"))
+		require.Contains(t, c.text("INFO persistence"), "disk_low:1\r\n")
+		g.awaitLog(0, "disk space is low")
+
+		free.Store(1000)
+		require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, 10*time.Millisecond, "writes resume by themselves")
+		g.awaitLog(0, "disk space is sufficient again")
+		free.Store(-1)
+		require.Eventually(t, func() bool { return strings.Contains(g.logs[0].String(), "cannot be known") }, patience, 10*time.Millisecond)
+		require.Equal(t, "OK", c.do("SET k w"), "what is not known stops nothing")
 	})
-	c := g.dial(0)
-	require.Equal(t, "OK", c.do("MSET {k}a 1 {k}b 2"))
-	session := strings.Trim(c.do("DISKV.SESSION"), `"`)
-
-	free.Store(999)
-	refusal := "-MISCONF the disk of " + g.opts[0].Dir + " has less than 1000 bytes free (--min-free-bytes): writes that need more are refused until there is room"
-	require.Eventually(t, func() bool { return c.do("SET k v") == refusal }, patience, 10*time.Millisecond)
-	for line, want := range map[string]string{
-		"INCR {k}a":     refusal,
-		"APPEND {k}a x": refusal,
-		"DISKV.ONCE {k}a " + session + " 1 INCR {k}a": refusal,
-		"GET {k}a":       `"1"`,
-		"MGET {k}a {k}b": `["1" "2"]`,
-		"SET k":          "-ERR wrong number of arguments for 'set' command",
-	} {
-		require.Equal(t, want, c.do(line), line)
-	}
-	require.Equal(t, "1", c.do("DEL {k}b"))
-	require.Equal(t, "1", c.do("DISKV.ONCE {k}a "+session+" 1 DEL {k}a"))
-	require.Equal(t, "0", c.do("EXISTS {k}a {k}b"))
-	require.Contains(t, c.text("INFO persistence"), "disk_low:1\r\n")
-	g.awaitLog(0, "disk space is low")
-
-	free.Store(1000)
-	require.Eventually(t, func() bool { return c.do("SET k v") == "OK" }, patience, 10*time.Millisecond, "writes resume by themselves")
-	g.awaitLog(0, "disk space is sufficient again")
-	free.Store(-1)
-	require.Eventually(t, func() bool { return strings.Contains(g.logs[0].String(), "cannot be known") }, patience, 10*time.Millisecond)
-	require.Equal(t, "OK", c.do("SET k w"), "what is not known stops nothing")
 }
 
 // The node ends, because a restart would not find later writes. It must not write to
@@ -83,25 +86,27 @@ func TestRemovedDirectoryStopsTheNode(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
-			g := startGroup(t, 1)
-			dir := g.opts[0].Dir
-			require.Equal(t, "OK", g.dial(0).do("SET k v"))
-			require.Eventually(t, func() bool { // the log has prepared its second segment, and rests
-				manifest, err := os.ReadFile(filepath.Join(dir, "wal", "MANIFEST"))
-				return err == nil && manifest[32] == 2
-			}, patience, time.Millisecond)
-			require.NoError(t, take(dir))
-			var before map[string]string
-			if what == "replaced" {
-				before = golden.Tree(t, dir)
-			}
-			require.Eventually(t, func() bool { return strings.Contains(g.logs[0].String(), "stopping at once") }, patience, 10*time.Millisecond)
-			require.ErrorContains(t, g.halt(0), "was moved or removed while this process used it")
-			if what == "replaced" {
-				require.Equal(t, before, golden.Tree(t, dir), "what is there now is another's")
-			} else {
-				require.NoDirExists(t, dir)
-			}
+			bubble.Test(t, func(t *testing.T) {
+				g := startGroup(t, 1)
+				dir := g.opts[0].Dir
+				require.Equal(t, "OK", g.dial(0).do("SET k v"))
+				require.Eventually(t, func() bool { // the log has prepared its second segment, and rests
+					manifest, err := os.ReadFile(filepath.Join(dir, "wal", "MANIFEST"))
+					return err == nil && manifest[32] == 2
+				}, patience, time.Millisecond)
+				require.NoError(t, take(dir))
+				var before map[string]string
+				if what == "replaced" {
+					before = golden.Tree(t, dir)
+				}
+				require.Eventually(t, func() bool { return strings.Contains(g.logs[0].String(), "stopping at once") }, patience, 10*time.Millisecond)
+				require.ErrorContains(t, g.halt(0), "was moved or removed while this process used it")
+				if what == "replaced" {
+					require.Equal(t, before, golden.Tree(t, dir), "what is there now is another's")
+				} else {
+					require.NoDirExists(t, dir)
+				}
+			})
 		})
 	}
 }
@@ -110,27 +115,29 @@ func TestRemovedDirectoryStopsTheNode(t *testing.T) {
 // leadership.
 func TestLeaderWithLowDiskTransfersLeadership(t *testing.T) {
 	t.Parallel()
-	low := make([]atomic.Bool, 3)
-	g := startGroup(t, 3, func(o *server.Options) {
-		o.MinFreeBytes = 1000
-		small := &low[o.Index]
-		o.FS = freeSpace{vfs.OS, func() (int64, error) {
-			if small.Load() {
-				return 999, nil
+	bubble.Test(t, func(t *testing.T) {
+		low := make([]atomic.Bool, 3)
+		g := startGroup(t, 3, func(o *server.Options) {
+			o.MinFreeBytes = 1000
+			small := &low[o.Index]
+			o.FS = freeSpace{vfs.OS, func() (int64, error) {
+				if small.Load() {
+					return 999, nil
+				}
+				return 1 << 40, nil
+			}}
+		})
+		first := g.leader()
+		low[first].Store(true)
+		require.Eventually(t, func() bool {
+			for i := range g.nodes {
+				if i != first && g.dial(i).do("SET k v") == "OK" {
+					return true
+				}
 			}
-			return 1 << 40, nil
-		}}
+			return false
+		}, patience, 50*time.Millisecond)
 	})
-	first := g.leader()
-	low[first].Store(true)
-	require.Eventually(t, func() bool {
-		for i := range g.nodes {
-			if i != first && g.dial(i).do("SET k v") == "OK" {
-				return true
-			}
-		}
-		return false
-	}, patience, 50*time.Millisecond)
 }
 
 // freeSpace is a file system that reports another free space.
@@ -144,17 +151,19 @@ func (f freeSpace) FreeBytes(string) (int64, error) { return f.free() }
 // A large reserve takes many seconds to write.
 func TestLowDiskDoesNotWaitForTheReserve(t *testing.T) {
 	t.Parallel()
-	slow := vfs.Hook(func(op *vfs.Op) error {
-		if op.Kind != vfs.OpCreate || filepath.Base(op.Path) != "RESERVE" {
-			return nil
-		}
-		<-t.Context().Done()
-		return t.Context().Err()
+	bubble.Test(t, func(t *testing.T) {
+		slow := vfs.Hook(func(op *vfs.Op) error {
+			if op.Kind != vfs.OpCreate || filepath.Base(op.Path) != "RESERVE" {
+				return nil
+			}
+			<-t.Context().Done()
+			return t.Context().Err()
+		})
+		g := steadyGroup(t, 1, func(o *server.Options) {
+			o.MinFreeBytes = 1 << 30
+			o.FS = freeSpace{slow.FS(vfs.OS), func() (int64, error) { return 1 << 29, nil }}
+		})
+		g.awaitLog(0, "disk space is low")
+		require.Contains(t, g.dial(0).do("SET k v"), "-MISCONF ")
 	})
-	g := steadyGroup(t, 1, func(o *server.Options) {
-		o.MinFreeBytes = 1 << 30
-		o.FS = freeSpace{slow.FS(vfs.OS), func() (int64, error) { return 1 << 29, nil }}
-	})
-	g.awaitLog(0, "disk space is low")
-	require.Contains(t, g.dial(0).do("SET k v"), "-MISCONF ")
 }

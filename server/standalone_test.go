@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -43,40 +44,46 @@ func requireOldReplies(t *testing.T, c *conn) {
 
 func TestEveryMemberIsOneStandaloneServer(t *testing.T) {
 	t.Parallel()
-	requireStandalone(t, startGroup(t, 1).dial(0))
-	g := steadyGroup(t, 3, withForwarding)
-	leader, follower := g.dial(g.leader()), g.dial(g.follower())
-	requireStandalone(t, leader)
-	requireStandalone(t, follower)
-	require.Contains(t, follower.do("ROLE"), `["slave" `)
-	require.Contains(t, follower.text("INFO diskv"), "consensus_role:follower")
-	require.Contains(t, follower.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), g.Addrs[g.leader()])
-	g.AwaitEven()
-	require.Equal(t, []string{"OK", `"v"`, "OK"}, follower.pipeline("READONLY", "GET k", "READWRITE"))
+	bubble.Test(t, func(t *testing.T) {
+		requireStandalone(t, startGroup(t, 1).dial(0))
+		g := steadyGroup(t, 3, withForwarding)
+		leader, follower := g.dial(g.leader()), g.dial(g.follower())
+		requireStandalone(t, leader)
+		requireStandalone(t, follower)
+		require.Contains(t, follower.do("ROLE"), `["slave" `)
+		require.Contains(t, follower.text("INFO diskv"), "consensus_role:follower")
+		require.Contains(t, follower.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), g.Addrs[g.leader()])
+		g.AwaitEven()
+		require.Equal(t, []string{"OK", `"v"`, "OK"}, follower.pipeline("READONLY", "GET k", "READWRITE"))
 
-	require.Equal(t, "OK", follower.do("CONFIG SET standalone-replies no"))
-	require.Eventually(t, func() bool { return strings.Contains(follower.text("INFO"), "role:slave") }, patience, time.Millisecond)
-	requireOldReplies(t, follower)
-	require.Regexp(t, "^[12]$", follower.do("WAIT 1 0"))
-	require.Contains(t, leader.text("INFO replication"), "slave0:ip=")
+		require.Equal(t, "OK", follower.do("CONFIG SET standalone-replies no"))
+		require.Eventually(t, func() bool { return strings.Contains(follower.text("INFO"), "role:slave") }, patience, time.Millisecond)
+		requireOldReplies(t, follower)
+		require.Regexp(t, "^[12]$", follower.do("WAIT 1 0"))
+		require.Contains(t, leader.text("INFO replication"), "slave0:ip=")
+	})
 }
 
 func TestGroupOfTheFirstReleaseKeepsItsReplies(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, withForwarding, inproc.Supporting(release.First))
-	c := g.dial(g.follower())
-	requireOldReplies(t, c)
-	require.Contains(t, c.do("WAIT 1 0"), "-ERR WAIT cannot be used with replica instances.")
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, withForwarding, inproc.Supporting(release.First))
+		c := g.dial(g.follower())
+		requireOldReplies(t, c)
+		require.Contains(t, c.do("WAIT 1 0"), "-ERR WAIT cannot be used with replica instances.")
+	})
 }
 
 func TestStandaloneFollowerAnswersWait(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, withForwarding)
-	c, other := g.dial(g.follower()), (g.follower()+1)%3
-	require.Equal(t, []string{"OK", "2", "[1 2]"}, c.pipeline("SET k v", "WAIT 2 0", "WAITAOF 1 2 0"))
-	g.stop(other)
-	require.Equal(t, []string{"OK", "1", "1"}, c.pipeline("SET k w", "WAIT 1 0", "WAIT 2 50"))
-	require.NoError(t, c.Send("WAIT", "2", "0"))
-	g.start(other)
-	require.Equal(t, "2", c.receive())
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, withForwarding)
+		c, other := g.dial(g.follower()), (g.follower()+1)%3
+		require.Equal(t, []string{"OK", "2", "[1 2]"}, c.pipeline("SET k v", "WAIT 2 0", "WAITAOF 1 2 0"))
+		g.stop(other)
+		require.Equal(t, []string{"OK", "1", "1"}, c.pipeline("SET k w", "WAIT 1 0", "WAIT 2 50"))
+		require.NoError(t, c.Send("WAIT", "2", "0"))
+		g.start(other)
+		require.Equal(t, "2", c.receive())
+	})
 }

@@ -3,7 +3,6 @@ package server_test
 import (
 	"bufio"
 	"fmt"
-	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,13 +11,15 @@ import (
 
 	"diskv/internal/backlog"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/internal/switchover"
+	"diskv/tests/bubble"
 )
 
 // answering starts a server that writes the result of answer for each command. It returns its address, and a function that stops it.
 func answering(t *testing.T, answer func(line string) string) (addr string, stop func()) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	stopped := make(chan struct{})
 	go func() {
@@ -62,72 +63,76 @@ func answerAsSource(line string, at backlog.Position, info string) string {
 
 func TestMoveFollowsAFailoverAndTakesOverTheHistory(t *testing.T) {
 	t.Parallel()
-	end := backlog.Position{ID: backlog.ID{7}, Offset: 1000}
-	source := func(line string) string { return answerAsSource(line, end, "") }
-	first, _ := answering(t, source)
-	second, _ := answering(t, source)
-	var primary atomic.Value
-	primary.Store(first)
-	sentinel, _ := answering(t, func(string) string {
-		return string(resp.AppendStrings(resp.AppendArray(nil, 2), strings.Split(primary.Load().(string), ":")...))
-	})
-	g := steadyGroup(t, 3, withSentinel)
-	at := g.follower()
-	c, events := g.dial(at), dial(t, g.opts[at].SentinelListen)
-	edit := func(e switchover.Edit) string { return c.args("DISKV.MIGRATE", string(e.Append(nil))) }
-	words := func(addr string) string { return strings.Replace(addr, ":", " ", 1) }
-	psync := func() string {
-		server := g.dial(at)
-		require.Equal(t, "OK", server.do("REPLCONF listening-port 6379 capa psync2"))
-		return server.do(fmt.Sprintf("PSYNC %v %d", end.ID, end.Offset+1))
-	}
-	awaitEvent := func(text string) {
-		for heard := ""; !strings.Contains(heard, text); { // the election may have caused others
-			heard = events.next()
+	bubble.Test(t, func(t *testing.T) {
+		end := backlog.Position{ID: backlog.ID{7}, Offset: 1000}
+		source := func(line string) string { return answerAsSource(line, end, "") }
+		first, _ := answering(t, source)
+		second, _ := answering(t, source)
+		var primary atomic.Value
+		primary.Store(first)
+		sentinel, _ := answering(t, func(string) string {
+			return string(resp.AppendStrings(resp.AppendArray(nil, 2), strings.Split(primary.Load().(string), ":")...))
+		})
+		g := steadyGroup(t, 3, withSentinel)
+		at := g.follower()
+		c, events := g.dial(at), dial(t, g.opts[at].SentinelListen)
+		edit := func(e switchover.Edit) string { return c.args("DISKV.MIGRATE", string(e.Append(nil))) }
+		words := func(addr string) string { return strings.Replace(addr, ":", " ", 1) }
+		psync := func() string {
+			server := g.dial(at)
+			require.Equal(t, "OK", server.do("REPLCONF listening-port 6379 capa psync2"))
+			return server.do(fmt.Sprintf("PSYNC %v %d", end.ID, end.Offset+1))
 		}
-	}
-	c.eventually("DISKV.MIGRATE", "\\x00", true) // the member has the feature level
-	events.do("SUBSCRIBE +switch-master")
-	require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
+		awaitEvent := func(text string) {
+			for heard := ""; !strings.Contains(heard, text); { // the election may have caused others
+				heard = events.next()
+			}
+		}
+		c.eventually("DISKV.MIGRATE", "\\x00", true) // the member has the feature level
+		events.do("SUBSCRIBE +switch-master")
+		require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
 
-	require.Equal(t, "OK", edit(switchover.Edit{Phase: switchover.Following, Source: first, Notes: "sesame", Sentinels: switchover.Sentinels{Master: "m", Addresses: sentinel}}))
-	require.NotContains(t, c.do("SLOWLOG GET 100"), "sesame")
-	awaitEvent(words(first) + `"]`)
-	awaitInfo(c, "source_state:streaming")
-	primary.Store(second)
-	awaitEvent("mymaster " + words(first) + " " + words(second))
-	require.Contains(t, c.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), strings.Split(second, ":")[1])
+		require.Equal(t, "OK", edit(switchover.Edit{Phase: switchover.Following, Source: first, Notes: "sesame", Sentinels: switchover.Sentinels{Master: "m", Addresses: sentinel}}))
+		require.NotContains(t, c.do("SLOWLOG GET 100"), "sesame")
+		awaitEvent(words(first) + `"]`)
+		awaitInfo(c, "source_state:streaming")
+		primary.Store(second)
+		awaitEvent("mymaster " + words(first) + " " + words(second))
+		require.Contains(t, c.do("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), strings.Split(second, ":")[1])
 
-	require.Equal(t, "OK", edit(switchover.Edit{Version: 1, Phase: switchover.Switching, Source: second}))
-	awaitInfo(c, "migration_phase:switching")
-	require.Contains(t, psync(), "-NOMASTERLINK")
-	require.Equal(t, "OK", edit(switchover.Edit{Version: 2, Phase: switchover.Switched, At: end}))
-	awaitEvent("mymaster " + words(second) + " ")
-	require.Contains(t, psync(), "CONTINUE")
-	require.Contains(t, c.do("DISKV.SWITCHOVER returning x"), "-NOPERM")
+		require.Equal(t, "OK", edit(switchover.Edit{Version: 1, Phase: switchover.Switching, Source: second}))
+		awaitInfo(c, "migration_phase:switching")
+		require.Contains(t, psync(), "-NOMASTERLINK")
+		require.Equal(t, "OK", edit(switchover.Edit{Version: 2, Phase: switchover.Switched, At: end}))
+		awaitEvent("mymaster " + words(second) + " ")
+		require.Contains(t, psync(), "CONTINUE")
+		require.Contains(t, c.do("DISKV.SWITCHOVER returning x"), "-NOPERM")
+	})
 }
 
 func TestStandbyLearnsMembersThatJoinLater(t *testing.T) {
 	t.Parallel()
-	end := backlog.Position{ID: backlog.ID{7}, Offset: 1000}
-	joined, _ := answering(t, func(line string) string {
-		if line == "DISKV.ROUTES IDENTITY" {
-			return string(resp.AppendStrings(resp.AppendArray(nil, 2), "cluster_id", "c"))
-		}
-		return answerAsSource(line, end, "cluster_id:c\r\n")
+	bubble.Test(t, func(t *testing.T) {
+		end := backlog.Position{ID: backlog.ID{7}, Offset: 1000}
+		joined, _ := answering(t, func(line string) string {
+			if line == "DISKV.ROUTES IDENTITY" {
+				return string(resp.AppendStrings(resp.AppendArray(nil, 2), "cluster_id", "c"))
+			}
+			return answerAsSource(line, end, "cluster_id:c\r\n")
+		})
+		polls := make(chan struct{}, 100)
+		named, stop := answering(t, func(line string) string {
+			if strings.HasPrefix(line, "INFO replication") {
+				polls <- struct{}{}
+				return answerAsSource(line, end, "cluster_id:c\r\npeer1:address="+joined+",connected=1\r\n")
+			}
+			return answerAsSource(line, end, "cluster_id:c\r\n")
+		})
+		c := startGroup(t, 1).dial(0)
+		require.Equal(t, "OK", c.do("REPLICAOF "+strings.Replace(named, ":", " ", 1)))
+		<-polls
+		<-polls // the standby has read the first reply
+		stop()
+		awaitInfo(c, "source_partial_syncs:1")
 	})
-	polls := make(chan struct{}, 100)
-	named, stop := answering(t, func(line string) string {
-		if strings.HasPrefix(line, "INFO replication") {
-			polls <- struct{}{}
-			return answerAsSource(line, end, "cluster_id:c\r\npeer1:address="+joined+",connected=1\r\n")
-		}
-		return answerAsSource(line, end, "cluster_id:c\r\n")
-	})
-	c := startGroup(t, 1).dial(0)
-	require.Equal(t, "OK", c.do("REPLICAOF "+strings.Replace(named, ":", " ", 1)))
-	<-polls
-	<-polls // the standby has read the first reply
-	stop()
-	awaitInfo(c, "source_partial_syncs:1")
 }

@@ -12,6 +12,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // message returns the next message: a reply or a push.
@@ -49,9 +50,10 @@ func (c *conn) awaitPush(want string) {
 
 // The replies are from Redis 7.0.15.
 func TestTrackingAnswersAsRedisDoes(t *testing.T) {
-	g := startGroup(t, 1)
-	c := g.dial(0)
-	c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		c.script(`
 		CLIENT TRACKING ON => OK
 		CLIENT TRACKING OFF => OK
 		CLIENT TRACKINGINFO => ["flags" ["off"] "redirect" -1 "prefixes" []]
@@ -62,9 +64,9 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 		CLIENT TRACKING ON FOO => -ERR syntax error
 		CLIENT TRACKING OFF OPTIN => OK
 	`)
-	require.Contains(t, c.text("CLIENT INFO"), "redir=-1")
-	c.do("HELLO 3")
-	c.script(`
+		require.Contains(t, c.text("CLIENT INFO"), "redir=-1")
+		c.do("HELLO 3")
+		c.script(`
 		CLIENT TRACKING ON REDIRECT 77 => -ERR The client ID you want redirect to does not exist
 		CLIENT TRACKING ON BCAST OPTIN => -ERR OPTIN and OPTOUT are not compatible with BCAST
 		CLIENT TRACKING ON BCAST PREFIX ab => OK
@@ -92,65 +94,69 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 		CLIENT TRACKING ON OPTIN => -ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.
 		CLIENT GETREDIR => 0
 	`)
-	require.Contains(t, c.text("CLIENT INFO"), "flags=Ut ")
-	require.Contains(t, c.do("HELLO 2"), `"proto" 2`)
-	require.Equal(t, "OK", c.do("CLIENT TRACKING ON"))
-	require.Equal(t, []string{"nil", "OK", "PONG"}, c.pipeline("GET k", "SET k v", "PING"), "RESP2 has no push messages")
+		require.Contains(t, c.text("CLIENT INFO"), "flags=Ut ")
+		require.Contains(t, c.do("HELLO 2"), `"proto" 2`)
+		require.Equal(t, "OK", c.do("CLIENT TRACKING ON"))
+		require.Equal(t, []string{"nil", "OK", "PONG"}, c.pipeline("GET k", "SET k v", "PING"), "RESP2 has no push messages")
+	})
 }
 
 // Any change of a key invalidates it, and only this key.
 func TestTrackedKeyIsInvalidatedOnChange(t *testing.T) {
-	g := startGroup(t, 1)
-	other := g.dial(0)
-	for _, change := range []string{
-		"SET k w", "DEL k", "APPEND k x", "EXPIRE k 100", "RENAME k {k}2", "GETDEL k", "PEXPIRE k 0", "MSET {k}1 x k x", "DISKV.EXEC k 0 3 SET k x",
-		"DISKV.ONCE k " + other.text("DISKV.SESSION") + " 1 SET k x",
-	} {
-		c := g.tracked(0, "")
-		require.Equal(t, "OK", other.do("SET k v"))
-		require.Equal(t, `"v"`, c.do("GET k"))
-		require.Equal(t, "nil", c.do("GET none"))
-		require.Equal(t, "OK", other.do("SET unread x"))
-		other.do(change)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		other := g.dial(0)
+		for _, change := range []string{
+			"SET k w", "DEL k", "APPEND k x", "EXPIRE k 100", "RENAME k {k}2", "GETDEL k", "PEXPIRE k 0", "MSET {k}1 x k x", "DISKV.EXEC k 0 3 SET k x",
+			"DISKV.ONCE k " + other.text("DISKV.SESSION") + " 1 SET k x",
+		} {
+			c := g.tracked(0, "")
+			require.Equal(t, "OK", other.do("SET k v"))
+			require.Equal(t, `"v"`, c.do("GET k"))
+			require.Equal(t, "nil", c.do("GET none"))
+			require.Equal(t, "OK", other.do("SET unread x"))
+			other.do(change)
+			c.awaitPush(`>invalidate ["k"]`)
+			require.Equal(t, "OK", other.do("SET k v"), "once is enough")
+			require.Equal(t, "PONG", c.do("PING"))
+			other.do("SET none x")
+			c.awaitPush(`>invalidate ["none"]`)
+			other.do("DEL none")
+		}
+
+		// Each kind of read counts.
+		for _, read := range []string{"GET k", "MGET {k}1 k", "EXISTS k", "STRLEN k", "TTL k", "TYPE k", "GETRANGE k 0 1", "DISKV.EXEC k 0 2 GET k"} {
+			c := g.tracked(0, "")
+			c.do(read)
+			other.do("SET k v")
+			c.awaitPush(`>invalidate ["k"]`)
+		}
+
+		// Expiry also invalidates a key.
+		var c *conn
+		for ms, read := 30, ""; read != `"v"`; ms *= 2 { // the key must outlive its sync
+			c = g.tracked(0, "NOLOOP")
+			require.Equal(t, "OK", c.do(fmt.Sprint("SET k v PX ", ms)))
+			read = c.do("GET k")
+		}
 		c.awaitPush(`>invalidate ["k"]`)
-		require.Equal(t, "OK", other.do("SET k v"), "once is enough")
-		require.Equal(t, "PONG", c.do("PING"))
-		other.do("SET none x")
-		c.awaitPush(`>invalidate ["none"]`)
-		other.do("DEL none")
-	}
+		require.Equal(t, "nil", c.do("GET k"))
 
-	// Each kind of read counts.
-	for _, read := range []string{"GET k", "MGET {k}1 k", "EXISTS k", "STRLEN k", "TTL k", "TYPE k", "GETRANGE k 0 1", "DISKV.EXEC k 0 2 GET k"} {
-		c := g.tracked(0, "")
-		c.do(read)
-		other.do("SET k v")
-		c.awaitPush(`>invalidate ["k"]`)
-	}
-
-	// Expiry also invalidates a key.
-	var c *conn
-	for ms, read := 30, ""; read != `"v"`; ms *= 2 { // the key must outlive its sync
-		c = g.tracked(0, "NOLOOP")
-		require.Equal(t, "OK", c.do(fmt.Sprint("SET k v PX ", ms)))
-		read = c.do("GET k")
-	}
-	c.awaitPush(`>invalidate ["k"]`)
-	require.Equal(t, "nil", c.do("GET k"))
-
-	c.do("SET k v")
-	c.do("GET k")
-	require.Equal(t, "OK", other.do("FLUSHALL"))
-	c.awaitPush(`>invalidate nil`)
+		c.do("SET k v")
+		c.do("GET k")
+		require.Equal(t, "OK", other.do("FLUSHALL"))
+		c.awaitPush(`>invalidate nil`)
+	})
 }
 
 func TestTrackingModes(t *testing.T) {
-	g := startGroup(t, 1)
-	other := g.dial(0)
-	set := func(key string) { require.Equal(t, "OK", other.do("SET "+key+" x")) }
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		other := g.dial(0)
+		set := func(key string) { require.Equal(t, "OK", other.do("SET "+key+" x")) }
 
-	c := g.tracked(0, "OPTIN")
-	c.script(`
+		c := g.tracked(0, "OPTIN")
+		c.script(`
 		GET a => nil
 		CLIENT CACHING YES => OK
 		GET b => nil
@@ -162,46 +168,47 @@ func TestTrackingModes(t *testing.T) {
 		EXEC => [-2 nil]
 		GET e => nil
 	`)
-	for _, key := range []string{"a", "b", "c", "e", "d", "{d}2"} {
-		set(key)
-	}
-	for _, key := range []string{"b", "d", "{d}2"} {
-		c.awaitPush(fmt.Sprintf(`>invalidate [%q]`, key))
-	}
+		for _, key := range []string{"a", "b", "c", "e", "d", "{d}2"} {
+			set(key)
+		}
+		for _, key := range []string{"b", "d", "{d}2"} {
+			c.awaitPush(fmt.Sprintf(`>invalidate [%q]`, key))
+		}
 
-	c = g.tracked(0, "OPTOUT")
-	c.do("CLIENT CACHING NO")
-	c.do("GET a")
-	c.do("GET b")
-	set("a")
-	set("b")
-	c.awaitPush(`>invalidate ["b"]`)
+		c = g.tracked(0, "OPTOUT")
+		c.do("CLIENT CACHING NO")
+		c.do("GET a")
+		c.do("GET b")
+		set("a")
+		set("b")
+		c.awaitPush(`>invalidate ["b"]`)
 
-	// A client gets invalidations for its own changes, unless it uses NOLOOP.
-	c = g.tracked(0, "")
-	c.do("GET a")
-	require.Equal(t, "OK", c.do("SET a y"))
-	c.awaitPush(`>invalidate ["a"]`)
-	require.Equal(t, []string{"QUEUED", `["y" OK "z"]`}, c.pipeline("MULTI", "GET a", "SET a z", "GET a", "EXEC")[3:])
-	c.awaitPush(`>invalidate ["a"]`)
+		// A client gets invalidations for its own changes, unless it uses NOLOOP.
+		c = g.tracked(0, "")
+		c.do("GET a")
+		require.Equal(t, "OK", c.do("SET a y"))
+		c.awaitPush(`>invalidate ["a"]`)
+		require.Equal(t, []string{"QUEUED", `["y" OK "z"]`}, c.pipeline("MULTI", "GET a", "SET a z", "GET a", "EXEC")[3:])
+		c.awaitPush(`>invalidate ["a"]`)
 
-	c = g.tracked(0, "NOLOOP")
-	c.do("GET a")
-	c.do("GET b")
-	require.Equal(t, "OK", c.do("SET a y"))
-	set("b")
-	c.awaitPush(`>invalidate ["b"]`)
+		c = g.tracked(0, "NOLOOP")
+		c.do("GET a")
+		c.do("GET b")
+		require.Equal(t, "OK", c.do("SET a y"))
+		set("b")
+		c.awaitPush(`>invalidate ["b"]`)
 
-	// Nothing follows after tracking is turned off.
-	c.do("GET a")
-	require.Equal(t, "OK", c.do("CLIENT TRACKING OFF"))
-	set("a")
-	require.Equal(t, "PONG", c.do("PING"))
-	c = g.tracked(0, "")
-	c.do("GET a")
-	require.Equal(t, "RESET", c.do("RESET"))
-	set("a")
-	require.Equal(t, "PONG", c.do("PING"))
+		// Nothing follows after tracking is turned off.
+		c.do("GET a")
+		require.Equal(t, "OK", c.do("CLIENT TRACKING OFF"))
+		set("a")
+		require.Equal(t, "PONG", c.do("PING"))
+		c = g.tracked(0, "")
+		c.do("GET a")
+		require.Equal(t, "RESET", c.do("RESET"))
+		set("a")
+		require.Equal(t, "PONG", c.do("PING"))
+	})
 }
 
 // cache simulates the cache of a tracked client.
@@ -241,316 +248,350 @@ func (c *cache) receive() resp.Value {
 // One client reads large values in long pipelines, while another client writes. After
 // all messages, the cache of the reader must match the store.
 func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
-	g := steadyGroup(t, 3)
-	leader := g.leader()
-	const keys, rounds = 4, 150
-	name := func(i int) string { return fmt.Sprintf("k%d", i%keys) }
-	padding := strings.Repeat("x", 20_000)
-	other := g.dial(leader)
-	value := func(n int) string { return fmt.Sprint(n) + padding }
-	for i := range keys {
-		require.Equal(t, "OK", other.args("SET", name(i), value(0)))
-	}
-	c := cache{conn: g.tracked(leader, ""), held: make(map[string]string)}
-	write, written := make(chan int), make(chan error)
-	go func() {
-		for n := range write {
-			time.Sleep(time.Duration(n%20) * 100 * time.Microsecond) // at a random moment of the reads
-			_, err := other.Do("SET", name(n), value(n))
-			written <- err
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		leader := g.leader()
+		const keys, rounds = 4, 150
+		name := func(i int) string { return fmt.Sprintf("k%d", i%keys) }
+		padding := strings.Repeat("x", 20_000)
+		other := g.dial(leader)
+		value := func(n int) string { return fmt.Sprint(n) + padding }
+		for i := range keys {
+			require.Equal(t, "OK", other.args("SET", name(i), value(0)))
 		}
-	}()
-	defer close(write)
-	for n := 1; n <= rounds; n++ {
-		write <- n
-		var lines []byte
-		for i := range 20 * keys {
-			lines = resp.AppendCommand(lines, []byte("GET"), []byte(name(i)))
+		c := cache{conn: g.tracked(leader, ""), held: make(map[string]string)}
+		write, written := make(chan int), make(chan error)
+		go func() {
+			for n := range write {
+				time.Sleep(time.Duration(n%20) * 100 * time.Microsecond) // at a random moment of the reads
+				_, err := other.Do("SET", name(n), value(n))
+				written <- err
+			}
+		}()
+		defer close(write)
+		for n := 1; n <= rounds; n++ {
+			write <- n
+			var lines []byte
+			for i := range 20 * keys {
+				lines = resp.AppendCommand(lines, []byte("GET"), []byte(name(i)))
+			}
+			require.NoError(t, c.SendRaw(string(lines), 0))
+			for i := range 20 * keys {
+				v, _, _ := strings.Cut(string(c.receive().Str), "x")
+				c.held[name(i)] = v
+			}
+			require.NoError(t, <-written)
+			// The invalidation arrives soon.
+			fresh := func() bool {
+				require.NoError(t, c.SendRaw("PING\r\n", 0))
+				require.Equal(t, "PONG", string(c.receive().Str))
+				held, ok := c.held[name(n)]
+				return !ok || held == fmt.Sprint(n)
+			}
+			require.Eventually(t, fresh, patience, time.Millisecond, "round %d: %s is held", n, name(n))
 		}
-		require.NoError(t, c.SendRaw(string(lines), 0))
-		for i := range 20 * keys {
-			v, _, _ := strings.Cut(string(c.receive().Str), "x")
-			c.held[name(i)] = v
-		}
-		require.NoError(t, <-written)
-		// The invalidation arrives soon.
-		fresh := func() bool {
-			require.NoError(t, c.SendRaw("PING\r\n", 0))
-			require.Equal(t, "PONG", string(c.receive().Str))
-			held, ok := c.held[name(n)]
-			return !ok || held == fmt.Sprint(n)
-		}
-		require.Eventually(t, fresh, patience, time.Millisecond, "round %d: %s is held", n, name(n))
-	}
-	require.Greater(t, c.pushes, rounds/2)
+		require.Greater(t, c.pushes, rounds/2)
+	})
 }
 
 // Another leader may change any key, so nothing that the client has read stays valid. A command that waits for
 // a leader delays no invalidation.
 func TestACutOffMemberNamesTheTrackedKeys(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.ElectionTimeout, o.Replica.RequestTimeout = time.Second, patience })
-	last := g.follower()
-	c, popper, broadcast := g.tracked(last, ""), g.tracked(last, ""), g.tracked(last, "BCAST")
-	require.Equal(t, []string{"nil", "nil"}, []string{c.do("GET k"), popper.do("GET k")})
-	require.NoError(t, broadcast.SendRaw("", 1))
-	for i := range 3 {
-		if i != last {
-			g.stop(i)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.ElectionTimeout, o.Replica.RequestTimeout = time.Second, patience })
+		last := g.follower()
+		c, popper, broadcast := g.tracked(last, ""), g.tracked(last, ""), g.tracked(last, "BCAST")
+		require.Equal(t, []string{"nil", "nil"}, []string{c.do("GET k"), popper.do("GET k")})
+		require.NoError(t, broadcast.SendRaw("", 1))
+		for i := range 3 {
+			if i != last {
+				g.stop(i)
+			}
 		}
-	}
-	require.NoError(t, c.SendRaw("GET other\r\n", 0))
-	require.NoError(t, popper.SendRaw("BLPOP jobs 0\r\n", 0))
-	c.awaitPush(`>invalidate ["k"]`)
-	popper.awaitPush(`>invalidate ["k"]`)
-	_, err := broadcast.Receive()
-	require.ErrorIs(t, err, io.EOF)
+		require.NoError(t, c.SendRaw("GET other\r\n", 0))
+		require.NoError(t, popper.SendRaw("BLPOP jobs 0\r\n", 0))
+		c.awaitPush(`>invalidate ["k"]`)
+		popper.awaitPush(`>invalidate ["k"]`)
+		_, err := broadcast.Receive()
+		require.ErrorIs(t, err, io.EOF)
+	})
 }
 
 func TestTrackingOutlastsAChangeOfTheLeader(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, forwarding)
-	old, next := g.leader(), g.follower()
-	var caches []*conn
-	for i := range 3 {
-		caches = append(caches, g.tracked(i, ""))
-		require.Equal(t, "nil", caches[i].do("GET k"))
-	}
-	require.Equal(t, "OK", g.dial(old).args("FAILOVER", "TO", g.Addrs[next], "0"))
-	writer := g.dial(next)
-	writer.await("consensus_role:leader", "INFO diskv")
-	require.Equal(t, "OK", writer.do("SET k v"))
-	for _, c := range caches {
-		c.awaitPush(`>invalidate ["k"]`)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		old, next := g.leader(), g.follower()
+		var caches []*conn
+		for i := range 3 {
+			caches = append(caches, g.tracked(i, ""))
+			require.Equal(t, "nil", caches[i].do("GET k"))
+		}
+		require.Equal(t, "OK", g.dial(old).args("FAILOVER", "TO", g.Addrs[next], "0"))
+		writer := g.dial(next)
+		writer.await("consensus_role:leader", "INFO diskv")
+		require.Equal(t, "OK", writer.do("SET k v"))
+		for _, c := range caches {
+			c.awaitPush(`>invalidate ["k"]`)
+		}
+	})
 }
 
 func TestReadOnlyConnectionsCanCache(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	c := g.tracked(g.follower(), "")
-	require.Equal(t, "OK", c.do("READONLY"))
-	require.Equal(t, []string{"nil", "nil"}, c.pipeline("GET unchanged", "GET k"))
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
-	c.awaitPush(`>invalidate ["k"]`)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		c := g.tracked(g.follower(), "")
+		require.Equal(t, "OK", c.do("READONLY"))
+		require.Equal(t, []string{"nil", "nil"}, c.pipeline("GET unchanged", "GET k"))
+		require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
+		c.awaitPush(`>invalidate ["k"]`)
+	})
 }
 
 func TestNoLoopKeepsAKeyThatIsReadAfterItsWrite(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c, other := g.tracked(0, "NOLOOP"), g.dial(0)
-	for _, fill := range [][]string{
-		{"EVAL redis.call('set','k',1)return(redis.call('get','k')) 1 k"}, {"MULTI", "SET k 1", "GET k", "INCR views", "EXEC"},
-	} {
-		c.pipeline(fill...)
-		require.Equal(t, "OK", other.do("SET k 2"))
-		c.awaitPush(`>invalidate ["k"]`)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, other := g.tracked(0, "NOLOOP"), g.dial(0)
+		for _, fill := range [][]string{
+			{"EVAL redis.call('set','k',1)return(redis.call('get','k')) 1 k"}, {"MULTI", "SET k 1", "GET k", "INCR views", "EXEC"},
+		} {
+			c.pipeline(fill...)
+			require.Equal(t, "OK", other.do("SET k 2"))
+			c.awaitPush(`>invalidate ["k"]`)
+		}
+	})
 }
 
 func TestASwapOfDatabasesNamesTheTrackedKeys(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c := g.tracked(0, "")
-	c.pipeline("SET k v", "GET k", "SWAPDB 0 1")
-	c.awaitPush(`>invalidate ["k"]`)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.tracked(0, "")
+		c.pipeline("SET k v", "GET k", "SWAPDB 0 1")
+		c.awaitPush(`>invalidate ["k"]`)
+	})
 }
 
 // This member does not track replies from other members.
 func TestUntrackableReadsAreInvalidatedAtOnce(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, lagging)
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
-	c := g.tracked(g.follower(), "")
-	for range 20 {
-		require.Equal(t, `"v"`, c.do("GET k"))
-		c.awaitPush(`>invalidate ["k"]`)
-		require.Equal(t, []string{"QUEUED", `["v"]`}, c.pipeline("MULTI", "GET k", "EXEC")[1:])
-		c.awaitPush(`>invalidate ["k"]`)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, lagging)
+		require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
+		c := g.tracked(g.follower(), "")
+		for range 20 {
+			require.Equal(t, `"v"`, c.do("GET k"))
+			c.awaitPush(`>invalidate ["k"]`)
+			require.Equal(t, []string{"QUEUED", `["v"]`}, c.pipeline("MULTI", "GET k", "EXEC")[1:])
+			c.awaitPush(`>invalidate ["k"]`)
+		}
 
-	// A repeated operation may return an old reply.
-	leader := g.tracked(g.leader(), "")
-	once := "DISKV.ONCE k " + leader.text("DISKV.SESSION") + " 1 GET k"
-	for range 3 {
-		require.Equal(t, `"v"`, leader.do(once))
-		leader.awaitPush(`>invalidate ["k"]`)
-		require.Equal(t, "OK", g.dial(g.leader()).do("SET k w"))
-	}
+		// A repeated operation may return an old reply.
+		leader := g.tracked(g.leader(), "")
+		once := "DISKV.ONCE k " + leader.text("DISKV.SESSION") + " 1 GET k"
+		for range 3 {
+			require.Equal(t, `"v"`, leader.do(once))
+			leader.awaitPush(`>invalidate ["k"]`)
+			require.Equal(t, "OK", g.dial(g.leader()).do("SET k w"))
+		}
+	})
 }
 
 // Another group changes the keys of the shard from then on.
 func TestMigrationInvalidatesTrackedKeys(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	first := c.groups[0].dial(0)
-	key := ""
-	for i := 0; key == ""; i++ {
-		if k := fmt.Sprintf("key%d", i); first.do("SET "+k+" 1") == "OK" {
-			key = k
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		first := c.groups[0].dial(0)
+		key := ""
+		for i := 0; key == ""; i++ {
+			if k := fmt.Sprintf("key%d", i); first.do("SET "+k+" 1") == "OK" {
+				key = k
+			}
 		}
-	}
-	reader := c.groups[0].tracked(0, "")
-	require.Equal(t, `"1"`, reader.do("GET "+key))
-	c.change("MOVE " + first.do("CLUSTER KEYSLOT "+key) + " 2")
-	c.settle()
-	reader.awaitPush(fmt.Sprintf(">invalidate [%q]", key))
+		reader := c.groups[0].tracked(0, "")
+		require.Equal(t, `"1"`, reader.do("GET "+key))
+		c.change("MOVE " + first.do("CLUSTER KEYSLOT "+key) + " 2")
+		c.settle()
+		reader.awaitPush(fmt.Sprintf(">invalidate [%q]", key))
+	})
 }
 
 // Neither the group nor a shutdown waits for such a client.
 func TestInvalidationDoesNotWaitForSlowClient(t *testing.T) {
 	t.Parallel()
-	// stall sends a client more invalidations than its socket holds.
-	stall := func(timeout time.Duration) (g *group, connected func() bool) {
-		g = startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = timeout })
-		slow, other := g.tracked(0, ""), g.dial(0)
-		keys := make([]string, 40)
-		for i := range keys {
-			keys[i] = fmt.Sprint(strings.Repeat("k", 60_000), i)
-			require.Equal(t, "nil", slow.args("GET", keys[i]))
+	bubble.Test(t, func(t *testing.T) {
+		// stall sends a client more invalidations than its socket holds.
+		stall := func(timeout time.Duration) (g *group, connected func() bool) {
+			g = startGroup(t, 1, func(o *server.Options) { o.ReplyTimeout = timeout })
+			slow, other := g.tracked(0, ""), g.dial(0)
+			keys := make([]string, 40)
+			for i := range keys {
+				keys[i] = fmt.Sprint(strings.Repeat("k", 60_000), i)
+				require.Equal(t, "nil", slow.args("GET", keys[i]))
+			}
+			for _, key := range keys {
+				require.Equal(t, "OK", other.args("SET", key, "x"))
+			}
+			return g, func() bool { return strings.Contains(other.text("CLIENT LIST"), "flags=Ut") }
 		}
-		for _, key := range keys {
-			require.Equal(t, "OK", other.args("SET", key, "x"))
-		}
-		return g, func() bool { return strings.Contains(other.text("CLIENT LIST"), "flags=Ut") }
-	}
-	g, connected := stall(time.Hour)
-	require.True(t, connected())
-	g.stop(0)
+		g, connected := stall(time.Hour)
+		require.True(t, connected())
+		g.stop(0)
 
-	_, connected = stall(2 * time.Second)
-	require.Eventually(t, func() bool { return !connected() }, patience, 10*time.Millisecond)
+		_, connected = stall(2 * time.Second)
+		require.Eventually(t, func() bool { return !connected() }, patience, 10*time.Millisecond)
+	})
 }
 
 // This member does not know the keys that the leader has read for the transaction.
 func TestForwardedTransactionsAreNotCached(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, lagging)
-	other := g.dial(g.leader())
-	require.Equal(t, "OK", other.do("SET k v"))
-	c := g.tracked(g.follower(), "")
-	c.do("MULTI")
-	c.do("GET k")
-	c.do("SET {k}2 x")
-	require.Equal(t, `["v" OK]`, c.do("EXEC"))
-	c.awaitPush(`>invalidate ["k"]`)
-	require.Equal(t, `"v"`, c.do("DISKV.ONCE k "+other.text("DISKV.SESSION")+" 1 GET k"))
-	c.awaitPush(`>invalidate ["k"]`)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, lagging)
+		other := g.dial(g.leader())
+		require.Equal(t, "OK", other.do("SET k v"))
+		c := g.tracked(g.follower(), "")
+		c.do("MULTI")
+		c.do("GET k")
+		c.do("SET {k}2 x")
+		require.Equal(t, `["v" OK]`, c.do("EXEC"))
+		c.awaitPush(`>invalidate ["k"]`)
+		require.Equal(t, `"v"`, c.do("DISKV.ONCE k "+other.text("DISKV.SESSION")+" 1 GET k"))
+		c.awaitPush(`>invalidate ["k"]`)
+	})
 }
 
 // A range contains keys that the command does not name.
 func TestRangesAreNotCached(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	for _, read := range []string{"DISKV.RANGE {t}a {t}z", "DISKV.EXEC {t} 0 3 DISKV.RANGE {t}a {t}z"} {
-		c := g.tracked(0, "")
-		c.do(read)
-		require.Contains(t, c.next(), `>invalidate ["{t}a"`)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		for _, read := range []string{"DISKV.RANGE {t}a {t}z", "DISKV.EXEC {t} 0 3 DISKV.RANGE {t}a {t}z"} {
+			c := g.tracked(0, "")
+			c.do(read)
+			require.Contains(t, c.next(), `>invalidate ["{t}a"`)
+		}
+	})
 }
 
 // Commands of one batch are executed together. Invalidations for their keys must follow
 // all of their replies, however large these are.
 func TestNoPushBetweenRepliesOfARun(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	big := strings.Repeat("x", 5<<20)
-	writer := g.dial(0)
-	require.Equal(t, "OK", writer.args("SET", "big", big))
-	require.Equal(t, "OK", writer.do("SET {big}a old"))
-	c := g.tracked(0, "")
-	var raw []byte
-	for _, line := range []string{"DISKV.EXEC big 0 2 GET big 3 SET {big}c x", "DISKV.EXEC big 0 2 GET big 3 SET {big}d x", "DISKV.EXEC big 0 2 GET {big}a 3 SET {big}b x"} {
-		raw = resp.AppendCommand(raw, bytes.Fields([]byte(line))...)
-	}
-	require.NoError(t, c.SendRaw(string(raw), 3))
-	require.Eventually(t, func() bool { return writer.do("EXISTS {big}b") == "1" }, patience, time.Millisecond)
-	// The first reply is still being sent. The second one is sent separately, and a
-	// faulty server could send the invalidation directly after it.
-	require.Equal(t, "OK", writer.do("SET {big}a new"))
-	require.Equal(t, resp.KindArray, c.message().Kind)
-	require.Equal(t, resp.KindArray, c.message().Kind)
-	require.Equal(t, `["old" OK]`, c.next())
-	c.awaitPush(`>invalidate ["{big}a"]`)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		big := strings.Repeat("x", 5<<20)
+		writer := g.dial(0)
+		require.Equal(t, "OK", writer.args("SET", "big", big))
+		require.Equal(t, "OK", writer.do("SET {big}a old"))
+		c := g.tracked(0, "")
+		var raw []byte
+		for _, line := range []string{"DISKV.EXEC big 0 2 GET big 3 SET {big}c x", "DISKV.EXEC big 0 2 GET big 3 SET {big}d x", "DISKV.EXEC big 0 2 GET {big}a 3 SET {big}b x"} {
+			raw = resp.AppendCommand(raw, bytes.Fields([]byte(line))...)
+		}
+		require.NoError(t, c.SendRaw(string(raw), 3))
+		require.Eventually(t, func() bool { return writer.do("EXISTS {big}b") == "1" }, patience, time.Millisecond)
+		// The first reply is still being sent. The second one is sent separately, and a
+		// faulty server could send the invalidation directly after it.
+		require.Equal(t, "OK", writer.do("SET {big}a new"))
+		require.Equal(t, resp.KindArray, c.message().Kind)
+		require.Equal(t, resp.KindArray, c.message().Kind)
+		require.Equal(t, `["old" OK]`, c.next())
+		c.awaitPush(`>invalidate ["{big}a"]`)
+	})
 }
 
 // The reads of a transaction are executed before its commands that change the tracking
 // mode.
 func TestTrackingFromWithinATransaction(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c := g.tracked(0, "OPTIN")
-	c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.tracked(0, "OPTIN")
+		c.script(`
 		MULTI => OK
 		CLIENT CACHING YES => QUEUED
 		GET k => QUEUED
 		EXEC => [OK nil]
 	`)
-	c.awaitPush(`>invalidate ["k"]`)
-	c.script(`
+		c.awaitPush(`>invalidate ["k"]`)
+		c.script(`
 		CLIENT TRACKING OFF => OK
 		MULTI => OK
 		CLIENT TRACKING ON => QUEUED
 		GET k => QUEUED
 		EXEC => [OK nil]
 	`)
-	c.awaitPush(`>invalidate ["k"]`)
+		c.awaitPush(`>invalidate ["k"]`)
+	})
 }
 
 func TestBroadcastTracking(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	writer := g.tracked(g.leader(), "BCAST NOLOOP")
-	c := g.tracked(g.follower(), "BCAST PREFIX a: PREFIX bcd:")
-	for _, key := range []string{"a:1", "a", "bc:1", "bcd:"} {
-		require.Equal(t, "OK", writer.do("SET "+key+" v"))
-	}
-	c.awaitPush(`>invalidate ["a:1"]`)
-	c.awaitPush(`>invalidate ["bcd:"]`)
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET x v"))
-	writer.awaitPush(`>invalidate ["x"]`)
-	require.Equal(t, "OK", writer.do("FLUSHALL"))
-	c.awaitPush(`>invalidate nil`)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		writer := g.tracked(g.leader(), "BCAST NOLOOP")
+		c := g.tracked(g.follower(), "BCAST PREFIX a: PREFIX bcd:")
+		for _, key := range []string{"a:1", "a", "bc:1", "bcd:"} {
+			require.Equal(t, "OK", writer.do("SET "+key+" v"))
+		}
+		c.awaitPush(`>invalidate ["a:1"]`)
+		c.awaitPush(`>invalidate ["bcd:"]`)
+		require.Equal(t, "OK", g.dial(g.leader()).do("SET x v"))
+		writer.awaitPush(`>invalidate ["x"]`)
+		require.Equal(t, "OK", writer.do("FLUSHALL"))
+		c.awaitPush(`>invalidate nil`)
+	})
 }
 
 func TestRedirectedInvalidations(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	target := g.dial(0)
-	target.do("HELLO 3")
-	id := target.do("CLIENT ID")
-	for range 5 {
-		target.do("GET x") // a poller takes the connection
-	}
-	c := g.tracked(0, "REDIRECT "+id)
-	require.Equal(t, id, c.do("CLIENT GETREDIR"))
-	c.pipeline("GET k", "SET k v")
-	target.awaitPush(`>invalidate ["k"]`)
-	require.Equal(t, "OK", target.do("QUIT"))
-	c.pipeline("GET k", "SET k v")
-	c.awaitPush(">tracking-redir-broken " + id)
-	require.Contains(t, c.do("CLIENT TRACKINGINFO"), "broken_redirect")
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		target := g.dial(0)
+		target.do("HELLO 3")
+		id := target.do("CLIENT ID")
+		for range 5 {
+			target.do("GET x") // a poller takes the connection
+		}
+		c := g.tracked(0, "REDIRECT "+id)
+		require.Equal(t, id, c.do("CLIENT GETREDIR"))
+		c.pipeline("GET k", "SET k v")
+		target.awaitPush(`>invalidate ["k"]`)
+		require.Equal(t, "OK", target.do("QUIT"))
+		c.pipeline("GET k", "SET k v")
+		c.awaitPush(">tracking-redir-broken " + id)
+		require.Contains(t, c.do("CLIENT TRACKINGINFO"), "broken_redirect")
+	})
 }
 
 func TestReadsOfScriptsAreTracked(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1)
-	c, other := g.tracked(0, ""), g.dial(0)
-	other.do("FLUSHALL")
-	c.awaitPush(">invalidate nil")
-	for _, eval := range []string{"EVAL", "EVAL_RO"} {
-		require.Equal(t, "1", c.do(eval+" return(1) 1 unread"))
-		require.Equal(t, "nil", c.do(eval+" redis.call('get','read') 1 declared"))
-		other.pipeline("SET unread v", "SET declared v", "SET read v")
-		c.awaitPush(`>invalidate ["read"]`)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c, other := g.tracked(0, ""), g.dial(0)
+		other.do("FLUSHALL")
+		c.awaitPush(">invalidate nil")
+		for _, eval := range []string{"EVAL", "EVAL_RO"} {
+			require.Equal(t, "1", c.do(eval+" return(1) 1 unread"))
+			require.Equal(t, "nil", c.do(eval+" redis.call('get','read') 1 declared"))
+			other.pipeline("SET unread v", "SET declared v", "SET read v")
+			c.awaitPush(`>invalidate ["read"]`)
+		}
+	})
 }
 
 func TestTransactionInvalidatesOnlyItsEarlierReads(t *testing.T) {
 	t.Parallel()
-	c := startGroup(t, 1).tracked(0, "")
-	c.pipeline("MULTI", "GET early", "MSET late 1 early 1", "GET late", "EXEC")
-	c.awaitPush(`>invalidate ["early"]`)
-	require.Equal(t, "1", c.do("DEL late"))
-	c.awaitPush(`>invalidate ["late"]`)
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).tracked(0, "")
+		c.pipeline("MULTI", "GET early", "MSET late 1 early 1", "GET late", "EXEC")
+		c.awaitPush(`>invalidate ["early"]`)
+		require.Equal(t, "1", c.do("DEL late"))
+		c.awaitPush(`>invalidate ["late"]`)
+	})
 }

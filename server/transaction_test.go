@@ -13,6 +13,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -28,9 +29,10 @@ func (c *conn) script(lines string) {
 
 // The replies are from Valkey 9.1.
 func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
-	g := startGroup(t, 1)
-	c := g.dial(0)
-	c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		c.script(`
 		EXEC => -ERR EXEC without MULTI
 		DISCARD => -ERR DISCARD without MULTI
 		UNWATCH => OK
@@ -139,58 +141,64 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 		DISKV.WATCH k => -ERR Command 'diskv.watch' not allowed inside a transaction
 		EXEC => -EXECABORT Transaction discarded because of previous errors.
 	`)
-	require.Contains(t, c.text("CLIENT INFO"), "multi=-1 ")
-	c.do("MULTI")
-	c.do("GET k")
-	require.Regexp(t, `flags=\w*x .* multi=1 `, g.dial(0).text("CLIENT LIST"))
-	require.Equal(t, "OK", c.do("QUIT"))
-	c.requireClosed()
+		require.Contains(t, c.text("CLIENT INFO"), "multi=-1 ")
+		c.do("MULTI")
+		c.do("GET k")
+		require.Regexp(t, `flags=\w*x .* multi=1 `, g.dial(0).text("CLIENT LIST"))
+		require.Equal(t, "OK", c.do("QUIT"))
+		c.requireClosed()
+	})
 }
 
 func TestAFailedTransactionOnTheWire(t *testing.T) {
-	g := startGroup(t, 1)
-	for version, want := range map[string]string{"2": "+QUEUED\r\n*-1\r\n", "3": "+QUEUED\r\n_\r\n"} {
-		for _, line := range []string{"GET k", "PING"} { // with and without a command of the server itself
-			raw := exchange(t, g.nodes[0].Addr(), line+"\r\nEXEC\r\n", len(want), "HELLO "+version+"\r\n", "WATCH k\r\n", "SET k v\r\n", "MULTI\r\n")
-			require.Equal(t, want, raw)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		for version, want := range map[string]string{"2": "+QUEUED\r\n*-1\r\n", "3": "+QUEUED\r\n_\r\n"} {
+			for _, line := range []string{"GET k", "PING"} { // with and without a command of the server itself
+				raw := exchange(t, g.nodes[0].Addr(), line+"\r\nEXEC\r\n", len(want), "HELLO "+version+"\r\n", "WATCH k\r\n", "SET k v\r\n", "MULTI\r\n")
+				require.Equal(t, want, raw)
+			}
 		}
-	}
-	const want = "+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n$-1\r\n%7\r\n"
-	raw := exchange(t, g.nodes[0].Addr(), "GET none\r\nHELLO 3\r\nGET none\r\nEXEC\r\n", len(want), "MULTI\r\n")
-	require.Equal(t, want, raw, "the version changes where it is changed")
+		const want = "+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n$-1\r\n%7\r\n"
+		raw := exchange(t, g.nodes[0].Addr(), "GET none\r\nHELLO 3\r\nGET none\r\nEXEC\r\n", len(want), "MULTI\r\n")
+		require.Equal(t, want, raw, "the version changes where it is changed")
+	})
 }
 
 func TestPipelinedTransactions(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	c := g.dial(g.leader())
-	var lines, want []string
-	add := func(line, reply string) { lines, want = append(lines, line), append(want, reply) }
-	for i := range 100 {
-		add("SET before x", "OK")
-		add("WATCH {n}", "OK")
-		add("MULTI", "OK")
-		add("INCR {n}", "QUEUED")
-		add("INCR {n}", "QUEUED")
-		add("EXEC", fmt.Sprintf("[%d %d]", 4*i+1, 4*i+2))
-		add("MULTI", "OK")
-		add("INCR {n}", "QUEUED")
-		add("ECHO x", "QUEUED")
-		add("INCR {n}", "QUEUED")
-		add("EXEC", fmt.Sprintf("[%d %q %d]", 4*i+3, "x", 4*i+4))
-		add("GET {n}", fmt.Sprintf("%q", fmt.Sprint(4*i+4)))
-	}
-	require.Equal(t, want, c.pipeline(lines...))
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		c := g.dial(g.leader())
+		var lines, want []string
+		add := func(line, reply string) { lines, want = append(lines, line), append(want, reply) }
+		for i := range 100 {
+			add("SET before x", "OK")
+			add("WATCH {n}", "OK")
+			add("MULTI", "OK")
+			add("INCR {n}", "QUEUED")
+			add("INCR {n}", "QUEUED")
+			add("EXEC", fmt.Sprintf("[%d %d]", 4*i+1, 4*i+2))
+			add("MULTI", "OK")
+			add("INCR {n}", "QUEUED")
+			add("ECHO x", "QUEUED")
+			add("INCR {n}", "QUEUED")
+			add("EXEC", fmt.Sprintf("[%d %q %d]", 4*i+3, "x", 4*i+4))
+			add("GET {n}", fmt.Sprintf("%q", fmt.Sprint(4*i+4)))
+		}
+		require.Equal(t, want, c.pipeline(lines...))
+	})
 }
 
 // Followers redirect transactions, as in Redis Cluster, unless the members forward
 // commands.
 func TestTransactionsGoToTheLeader(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	leader := g.leader()
-	moved := "-MOVED 7629 " + g.nodes[leader].Addr()
-	g.dial(g.follower()).script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		leader := g.leader()
+		moved := "-MOVED 7629 " + g.nodes[leader].Addr()
+		g.dial(g.follower()).script(`
 		WATCH k => ` + moved + `
 		MULTI => OK
 		SET k v => ` + moved + `
@@ -199,16 +207,18 @@ func TestTransactionsGoToTheLeader(t *testing.T) {
 		PING => QUEUED
 		EXEC => [PONG]
 	`)
+	})
 }
 
 // A new leader knows the changes since WATCH at the previous one.
 func TestWatchOutlivesALeader(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 3, forwarding)
-	leader := g.leader()
-	c, other := g.dial((leader+1)%3), g.dial((leader+2)%3)
-	begin := func(c *conn, key string) {
-		c.script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding)
+		leader := g.leader()
+		c, other := g.dial((leader+1)%3), g.dial((leader+2)%3)
+		begin := func(c *conn, key string) {
+			c.script(`
 			SET ` + key + ` 1 => OK
 			WATCH ` + key + ` => OK
 			MULTI => OK
@@ -216,125 +226,133 @@ func TestWatchOutlivesALeader(t *testing.T) {
 			PING => QUEUED
 			GET ` + key + ` => QUEUED
 		`)
-	}
-	begin(c, "same")
-	begin(other, "changed")
-	require.Equal(t, "OK", g.dial(leader).do("SET changed 1"))
-	g.stop(leader)
-	g.leader()
-	ask := g.dial((leader + 1) % 3)
-	require.Eventually(t, func() bool { return !strings.HasPrefix(ask.do("GET same"), "-") }, patience, 5*time.Millisecond)
-	require.Equal(t, `[2 PONG "2"]`, c.do("EXEC"))
-	require.Equal(t, "nil", other.do("EXEC"))
-	begin(c, "same")
-	require.Equal(t, `[2 PONG "2"]`, c.do("EXEC"))
+		}
+		begin(c, "same")
+		begin(other, "changed")
+		require.Equal(t, "OK", g.dial(leader).do("SET changed 1"))
+		g.stop(leader)
+		g.leader()
+		ask := g.dial((leader + 1) % 3)
+		require.Eventually(t, func() bool { return !strings.HasPrefix(ask.do("GET same"), "-") }, patience, 5*time.Millisecond)
+		require.Equal(t, `[2 PONG "2"]`, c.do("EXEC"))
+		require.Equal(t, "nil", other.do("EXEC"))
+		begin(c, "same")
+		require.Equal(t, `[2 PONG "2"]`, c.do("EXEC"))
+	})
 }
 
 func TestTransactionsAreBounded(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 20 })
-	c := g.dial(0)
-	big := strings.Repeat("x", 1<<20)
-	c.do("MULTI")
-	require.Equal(t, "QUEUED", c.args("SET", "k", big))
-	tooLarge := "-ERR a transaction can have 1572864 bytes at most: send fewer or smaller commands, or raise --max-value-bytes"
-	require.Equal(t, tooLarge, c.args("SET", "k", big))
-	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 20 })
+		c := g.dial(0)
+		big := strings.Repeat("x", 1<<20)
+		c.do("MULTI")
+		require.Equal(t, "QUEUED", c.args("SET", "k", big))
+		tooLarge := "-ERR a transaction can have 1572864 bytes at most: send fewer or smaller commands, or raise --max-value-bytes"
+		require.Equal(t, tooLarge, c.args("SET", "k", big))
+		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
 
-	for i := range 40 {
-		if reply := c.args("WATCH", fmt.Sprintf("{k}%d%s", i, big[:60_000])); reply != "OK" {
-			require.Equal(t, tooLarge, reply)
-			require.Greater(t, i, 20)
-			return
+		for i := range 40 {
+			if reply := c.args("WATCH", fmt.Sprintf("{k}%d%s", i, big[:60_000])); reply != "OK" {
+				require.Equal(t, tooLarge, reply)
+				require.Greater(t, i, 20)
+				return
+			}
 		}
-	}
-	require.Fail(t, "what is watched is not bounded")
+		require.Fail(t, "what is watched is not bounded")
+	})
 }
 
 func TestTheSecondLevelLiftsTheCeilingsOfCommands(t *testing.T) {
-	g := startGroup(t, 1, inproc.Supporting(release.First))
-	require.Equal(t, "OK", g.dial(0).do("SET k v"))
-	g.Upgrade(release.Current)
-	c := g.dial(0)
-	queue := func() {
-		c.do("MULTI")
-		replies := c.pipeline(slices.Repeat([]string{"INCR n"}, kv.MaxTransaction)...)
-		require.Equal(t, []string{"QUEUED"}, slices.Compact(replies))
-	}
-	push := append([]string{"RPUSH", "list"}, slices.Repeat([]string{"x"}, kv.MaxFirstArgs)...)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, inproc.Supporting(release.First))
+		require.Equal(t, "OK", g.dial(0).do("SET k v"))
+		g.Upgrade(release.Current)
+		c := g.dial(0)
+		queue := func() {
+			c.do("MULTI")
+			replies := c.pipeline(slices.Repeat([]string{"INCR n"}, kv.MaxTransaction)...)
+			require.Equal(t, []string{"QUEUED"}, slices.Compact(replies))
+		}
+		push := append([]string{"RPUSH", "list"}, slices.Repeat([]string{"x"}, kv.MaxFirstArgs)...)
 
-	queue()
-	require.Regexp(t, "^-ERR a transaction can have 16384 commands at most.*diskvctl upgrade finish", c.do("INCR n"))
-	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
-	require.Regexp(t, "^-ERR a command with more than 131072 arguments needs feature level 0.2", c.args(push...))
+		queue()
+		require.Regexp(t, "^-ERR a transaction can have 16384 commands at most.*diskvctl upgrade finish", c.do("INCR n"))
+		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
+		require.Regexp(t, "^-ERR a command with more than 131072 arguments needs feature level 0.2", c.args(push...))
 
-	g.finishUpgrade()
-	require.Equal(t, "131072", c.args(push...))
-	queue()
-	require.Equal(t, "QUEUED", c.do("INCR n"))
-	require.True(t, strings.HasSuffix(c.do("EXEC"), " 16384 16385]"))
+		g.finishUpgrade()
+		require.Equal(t, "131072", c.args(push...))
+		queue()
+		require.Equal(t, "QUEUED", c.do("INCR n"))
+		require.True(t, strings.HasSuffix(c.do("EXEC"), " 16384 16385]"))
+	})
 }
 
 // A key of another group aborts the transaction, as in Redis Cluster.
 func TestATransactionAcrossGroups(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 2)
-	first := c.groups[0].dial(0)
-	own, others := "", ""
-	for i := 0; own == "" || others == ""; i++ {
-		key := fmt.Sprintf("key%d", i)
-		if first.do("SET "+key+" 1") == "OK" {
-			own = key
-		} else {
-			others = key
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2)
+		first := c.groups[0].dial(0)
+		own, others := "", ""
+		for i := 0; own == "" || others == ""; i++ {
+			key := fmt.Sprintf("key%d", i)
+			if first.do("SET "+key+" 1") == "OK" {
+				own = key
+			} else {
+				others = key
+			}
 		}
-	}
-	require.Equal(t, "OK", first.do("WATCH "+own))
-	require.Equal(t, "OK", first.do("MULTI"))
-	require.Equal(t, "QUEUED", first.do("INCR "+own))
-	require.Regexp(t, "^-MOVED [0-9]+ unix:", first.do("INCR "+others))
-	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", first.do("EXEC"))
+		require.Equal(t, "OK", first.do("WATCH "+own))
+		require.Equal(t, "OK", first.do("MULTI"))
+		require.Equal(t, "QUEUED", first.do("INCR "+own))
+		require.Regexp(t, "^-MOVED [0-9]+ unix:", first.do("INCR "+others))
+		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", first.do("EXEC"))
 
-	// The shard leaves between WATCH and EXEC.
-	slot := first.do("CLUSTER KEYSLOT " + own)
-	require.Equal(t, "OK", first.do("WATCH "+own))
-	require.Equal(t, "OK", first.do("MULTI"))
-	require.Equal(t, "QUEUED", first.do("INCR "+own))
-	c.change("MOVE " + slot + " 2")
-	c.settle()
-	require.Equal(t, "-MOVED "+slot+" "+c.groups[1].nodes[0].Addr(), first.do("EXEC"))
-	require.Equal(t, "-ERR EXEC without MULTI", first.do("EXEC"))
-	require.Equal(t, `"1"`, c.groups[1].dial(0).do("GET "+own))
+		// The shard leaves between WATCH and EXEC.
+		slot := first.do("CLUSTER KEYSLOT " + own)
+		require.Equal(t, "OK", first.do("WATCH "+own))
+		require.Equal(t, "OK", first.do("MULTI"))
+		require.Equal(t, "QUEUED", first.do("INCR "+own))
+		c.change("MOVE " + slot + " 2")
+		c.settle()
+		require.Equal(t, "-MOVED "+slot+" "+c.groups[1].nodes[0].Addr(), first.do("EXEC"))
+		require.Equal(t, "-ERR EXEC without MULTI", first.do("EXEC"))
+		require.Equal(t, `"1"`, c.groups[1].dial(0).do("GET "+own))
 
-	// The shard leaves and returns. EXEC fails, because the WATCH belongs to the
-	// earlier stay.
-	require.Equal(t, "OK", c.groups[1].dial(0).do("WATCH "+own))
-	second := c.groups[1].dial(0)
-	require.Equal(t, "OK", second.do("WATCH "+own))
-	c.change("MOVE " + slot + " 1")
-	c.settle()
-	c.change("MOVE " + slot + " 2")
-	c.settle()
-	require.Equal(t, "OK", second.do("MULTI"))
-	require.Equal(t, "QUEUED", second.do("INCR "+own))
-	require.Equal(t, "nil", second.do("EXEC"))
+		// The shard leaves and returns. EXEC fails, because the WATCH belongs to the
+		// earlier stay.
+		require.Equal(t, "OK", c.groups[1].dial(0).do("WATCH "+own))
+		second := c.groups[1].dial(0)
+		require.Equal(t, "OK", second.do("WATCH "+own))
+		c.change("MOVE " + slot + " 1")
+		c.settle()
+		c.change("MOVE " + slot + " 2")
+		c.settle()
+		require.Equal(t, "OK", second.do("MULTI"))
+		require.Equal(t, "QUEUED", second.do("INCR "+own))
+		require.Equal(t, "nil", second.do("EXEC"))
+	})
 }
 
 // A follower may lag. Its value could be older than the state that the leader watches.
 func TestWatchedKeysAreReadFromTheLeader(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3)
-	moved := "-MOVED 7629 " + g.nodes[g.leader()].Addr()
-	require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
-	c := g.dial(g.follower())
-	require.Equal(t, "OK", c.do("READONLY"))
-	require.Eventually(t, func() bool { return c.do("GET k") == `"v"` }, patience, time.Millisecond)
-	for _, line := range []string{"WATCH k", "DISKV.WATCH k", "DISKV.EXEC k 0 2 GET k"} {
-		require.Equal(t, moved, c.do(line), line)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		moved := "-MOVED 7629 " + g.nodes[g.leader()].Addr()
+		require.Equal(t, "OK", g.dial(g.leader()).do("SET k v"))
+		c := g.dial(g.follower())
+		require.Equal(t, "OK", c.do("READONLY"))
+		require.Eventually(t, func() bool { return c.do("GET k") == `"v"` }, patience, time.Millisecond)
+		for _, line := range []string{"WATCH k", "DISKV.WATCH k", "DISKV.EXEC k 0 2 GET k"} {
+			require.Equal(t, moved, c.do(line), line)
+		}
 
-	forwarded := steadyGroup(t, 3, forwarding)
-	c = forwarded.dial(forwarded.follower())
-	c.script(`
+		forwarded := steadyGroup(t, 3, forwarding)
+		c = forwarded.dial(forwarded.follower())
+		c.script(`
 		READONLY => OK
 		SET k v => OK
 		WATCH k => OK
@@ -343,98 +361,105 @@ func TestWatchedKeysAreReadFromTheLeader(t *testing.T) {
 		GET k => QUEUED
 		EXEC => ["v"]
 	`)
+	})
 }
 
 // The replies exceed the limit for one batch.
 func TestTransactionsWithLongReplies(t *testing.T) {
-	g := steadyGroup(t, 3, forwarding)
-	value := strings.Repeat("x", 1<<20)
-	require.Equal(t, "OK", g.dial(g.leader()).args("SET", "k", value))
-	for _, at := range []int{g.leader(), g.follower()} {
-		for _, tracking := range []bool{false, true} {
-			c := g.dial(at)
-			c.do("HELLO 3")
-			if tracking {
-				c.do("CLIENT TRACKING ON OPTIN")
-			}
-			for _, lines := range [][]string{
-				{"MULTI", "PING"}, {"MULTI", "DEL none{k}"}, {"WATCH k", "MULTI"}, {"WATCH k", "MULTI", "PING"},
-			} {
-				before := len(lines) - 1
-				lines := append(slices.Clone(lines), slices.Repeat([]string{"GET k"}, 7)...)
-				require.Len(t, c.pipeline(lines...), len(lines))
-				require.NoError(t, c.Send("EXEC"))
-				v, err := c.Receive()
-				require.NoError(t, err)
-				require.GreaterOrEqual(t, len(v.Elems), 7, "%v", lines[:before])
-				for _, e := range v.Elems[len(v.Elems)-7:] {
-					require.Len(t, e.Str, len(value))
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		value := strings.Repeat("x", 1<<20)
+		require.Equal(t, "OK", g.dial(g.leader()).args("SET", "k", value))
+		for _, at := range []int{g.leader(), g.follower()} {
+			for _, tracking := range []bool{false, true} {
+				c := g.dial(at)
+				c.do("HELLO 3")
+				if tracking {
+					c.do("CLIENT TRACKING ON OPTIN")
 				}
-				require.Equal(t, "PONG", c.do("PING"))
+				for _, lines := range [][]string{
+					{"MULTI", "PING"}, {"MULTI", "DEL none{k}"}, {"WATCH k", "MULTI"}, {"WATCH k", "MULTI", "PING"},
+				} {
+					before := len(lines) - 1
+					lines := append(slices.Clone(lines), slices.Repeat([]string{"GET k"}, 7)...)
+					require.Len(t, c.pipeline(lines...), len(lines))
+					require.NoError(t, c.Send("EXEC"))
+					v, err := c.Receive()
+					require.NoError(t, err)
+					require.GreaterOrEqual(t, len(v.Elems), 7, "%v", lines[:before])
+					for _, e := range v.Elems[len(v.Elems)-7:] {
+						require.Len(t, e.Str, len(value))
+					}
+					require.Equal(t, "PONG", c.do("PING"))
+				}
 			}
 		}
-	}
+	})
 }
 
 // The command cannot be queued, so the transaction executes nothing.
 func TestCommandTooLargeAbortsTransaction(t *testing.T) {
 	t.Parallel()
-	g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 20 })
-	c := g.dial(0)
-	require.Equal(t, "OK", c.do("MULTI"))
-	require.Equal(t, "QUEUED", c.do("SET k v"))
-	require.Contains(t, c.args("SET", "k", strings.Repeat("x", 2<<20)), "--max-value-bytes")
-	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
-	require.Equal(t, "nil", c.do("GET k"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 20 })
+		c := g.dial(0)
+		require.Equal(t, "OK", c.do("MULTI"))
+		require.Equal(t, "QUEUED", c.do("SET k v"))
+		require.Contains(t, c.args("SET", "k", strings.Repeat("x", 2<<20)), "--max-value-bytes")
+		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
+		require.Equal(t, "nil", c.do("GET k"))
+	})
 }
 
 // The limit includes replies of commands that the member answers itself.
 func TestRepliesOfATransactionAreBounded(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
-	g := startGroup(t, 1)
-	c := g.dial(0)
-	for range 20 {
-		require.Equal(t, "OK", g.dial(0).do("CLIENT SETNAME "+strings.Repeat("x", 1000)))
-	}
-	each := len(c.text("CLIENT LIST"))
-	lines := slices.Repeat([]string{"CLIENT LIST"}, 80<<20/each)
-	require.Equal(t, "OK", c.do("MULTI"))
-	c.pipeline(lines...)
-	require.NoError(t, c.Send("EXEC"))
-	all, err := c.Receive()
-	require.NoError(t, err)
-	require.Len(t, all.Elems, len(lines))
-	require.Less(t, len(resp.AppendValue(nil, all)), 65<<20)
-	require.Contains(t, show(all.Elems[len(lines)-1]), "-ERR executed; its reply was dropped")
-	require.Equal(t, "PONG", c.do("PING"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		for range 20 {
+			require.Equal(t, "OK", g.dial(0).do("CLIENT SETNAME "+strings.Repeat("x", 1000)))
+		}
+		each := len(c.text("CLIENT LIST"))
+		lines := slices.Repeat([]string{"CLIENT LIST"}, 80<<20/each)
+		require.Equal(t, "OK", c.do("MULTI"))
+		c.pipeline(lines...)
+		require.NoError(t, c.Send("EXEC"))
+		all, err := c.Receive()
+		require.NoError(t, err)
+		require.Len(t, all.Elems, len(lines))
+		require.Less(t, len(resp.AppendValue(nil, all)), 65<<20)
+		require.Contains(t, show(all.Elems[len(lines)-1]), "-ERR executed; its reply was dropped")
+		require.Equal(t, "PONG", c.do("PING"))
+	})
 }
 
 // A command with too many arguments cannot be queued. A transaction that exceeds the
 // time limit as a whole changes nothing.
 func TestExceededBudgetAbortsTransaction(t *testing.T) {
-	g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 1 << 30 })
-	c := g.dial(0)
-	require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100"))
-	require.Equal(t, "OK", c.do("MULTI"))
-	require.Equal(t, "QUEUED", c.do("INCR k"))
-	require.Contains(t, c.args(append([]string{"MGET"}, slices.Repeat([]string{"k"}, 1<<20)...)...), "(--max-memory)")
-	require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 1 << 30 })
+		c := g.dial(0)
+		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100"))
+		require.Equal(t, "OK", c.do("MULTI"))
+		require.Equal(t, "QUEUED", c.do("INCR k"))
+		require.Contains(t, c.args(append([]string{"MGET"}, slices.Repeat([]string{"k"}, 1<<20)...)...), "(--max-memory)")
+		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
 
-	require.Equal(t, "OK", c.do("MULTI"))
-	require.Equal(t, "QUEUED", c.do("INCR k"))
-	for i := range 10 {
-		require.Equal(t, "QUEUED", c.do(fmt.Sprintf("SETRANGE {k}%d 8388607 x", i)))
-	}
-	require.Contains(t, c.do("EXEC"), "-ERR not executed")
-	require.Equal(t, "nil", c.do("GET k"))
+		require.Equal(t, "OK", c.do("MULTI"))
+		require.Equal(t, "QUEUED", c.do("INCR k"))
+		for i := range 10 {
+			require.Equal(t, "QUEUED", c.do(fmt.Sprintf("SETRANGE {k}%d 8388607 x", i)))
+		}
+		require.Contains(t, c.do("EXEC"), "-ERR not executed")
+		require.Equal(t, "nil", c.do("GET k"))
+	})
 }
 
 func TestAPlainGroupTakesAnyKeys(t *testing.T) {
 	t.Parallel()
-	g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
-	g.dial(g.follower()).script(`
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true })
+		g.dial(g.follower()).script(`
 		MSET a 1 b 2 => OK
 		WATCH a b => OK
 		WATCH c => OK
@@ -447,4 +472,5 @@ func TestAPlainGroupTakesAnyKeys(t *testing.T) {
 		MULTI => OK
 		SET d 1 => QUEUED
 		EXEC => nil`)
+	})
 }

@@ -86,12 +86,12 @@ var arrows = map[string][]string{
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
 	"server":        {"internal/sockets", "server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
-		"internal/sockets", "server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
+		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/certs", "server/dispatch", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/tracking", "internal/verdict",
 	},
 	// The parts of server/redis know neither its clients nor its Server.
 	"server/internal/admin": {
-		"internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
+		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/join", "server/monitor", "server/node", "server/route",
 		"replica", "paxos", "kv", "internal/groupopt", "internal/acl", "internal/backlog", "internal/datatype", "internal/conf", "internal/input", "internal/vfs", "internal/host", "internal/release", "internal/upstream", "internal/resp",
 		"internal/verdict", "internal/switchover", "internal/tracking", "shard",
 	},
@@ -112,9 +112,9 @@ var arrows = map[string][]string{
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},
-	"server/monitor":              {"internal/sizing", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/input", "internal/release", "internal/upstream"},
+	"server/monitor":              {"internal/iolock", "internal/sizing", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/input", "internal/release", "internal/upstream"},
 	"server/route": {
-		"server/config", "server/node", "server/transport",
+		"internal/iolock", "server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
 	},
 	"server/node": {

@@ -23,6 +23,7 @@ import (
 	"diskv/server"
 	"diskv/shard/mark"
 	"diskv/shard/migrate"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -118,98 +119,97 @@ func restoreSecured(t *testing.T, location string, number archive.MarkNumber) *s
 }
 
 func TestClusterRestoresToOneMarkDuringMigrations(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a migration takes seconds")
-	}
 	t.Parallel()
-	// Write n appends one byte to key n%keys. The ballast makes migrations take several batches.
-	const keys, ballast = 512, 12 << 10
-	continuous, single := t.TempDir(), t.TempDir()
-	c := newSecured(t, continuous)
-	for _, g := range c.groups {
-		g.Run(0)
-		g.AwaitReady()
-	}
-	c.awaitSettled(1, c.change("join", "1", c.groups[1].Addrs[0]))
-	cl := c.client(1)
-	for _, err := range parallel(keys, func(i int) error { return cl.Put(t.Context(), fmt.Sprint(i), make([]byte, ballast)) }) {
-		require.NoError(t, err)
-	}
-	var written atomic.Int64
-	var stop atomic.Bool
-	var load sync.WaitGroup
-	load.Go(func() {
-		for ; !stop.Load() && written.Load() < 1e6; written.Add(1) {
-			if _, err := cl.Append(t.Context(), fmt.Sprint(written.Load()%keys), []byte("x")); err != nil {
-				assert.Error(t, t.Context().Err(), err.Error())
-				return
+	bubble.Test(t, func(t *testing.T) {
+		// Write n appends one byte to key n%keys. The ballast makes migrations take several batches.
+		const keys, ballast = 512, 12 << 10
+		continuous, single := t.TempDir(), t.TempDir()
+		c := newSecured(t, continuous)
+		for _, g := range c.groups {
+			g.Run(0)
+			g.AwaitReady()
+		}
+		c.awaitSettled(1, c.change("join", "1", c.groups[1].Addrs[0]))
+		cl := c.client(1)
+		for _, err := range parallel(keys, func(i int) error { return cl.Put(t.Context(), fmt.Sprint(i), make([]byte, ballast)) }) {
+			require.NoError(t, err)
+		}
+		var written atomic.Int64
+		var stop atomic.Bool
+		var load sync.WaitGroup
+		load.Go(func() {
+			for ; !stop.Load() && written.Load() < 1e6; written.Add(1) {
+				if _, err := cl.Append(t.Context(), fmt.Sprint(written.Load()%keys), []byte("x")); err != nil {
+					assert.Error(t, t.Context().Err(), err.Error())
+					return
+				}
+			}
+		})
+		t.Cleanup(load.Wait)
+
+		type moment struct {
+			location    string
+			mark        archive.MarkNumber
+			least, most int64
+		}
+		var moments []moment
+		for _, change := range [][]string{{"join", "2", c.groups[2].Addrs[0]}, {"join", "3", c.groups[3].Addrs[0]}, {"leave", "1"}} {
+			c.change(change...)
+			if change[1] != "3" {
+				require.Eventually(t, func() bool {
+					s, err := c.groups[2].Nodes[0].Status()
+					return err == nil && s.Keys > 0
+				}, patience, time.Millisecond)
+				least := written.Load()
+				made := parse[clusterBackup](t, c.ctl("backup", "--to", single, "--json"))
+				moments = append(moments, moment{single, made.Mark, least, written.Load() + 1})
 			}
 		}
-	})
-	t.Cleanup(load.Wait)
-
-	type moment struct {
-		location    string
-		mark        archive.MarkNumber
-		least, most int64
-	}
-	var moments []moment
-	for _, change := range [][]string{{"join", "2", c.groups[2].Addrs[0]}, {"join", "3", c.groups[3].Addrs[0]}, {"leave", "1"}} {
-		c.change(change...)
-		if change[1] != "3" {
-			require.Eventually(t, func() bool {
-				s, err := c.groups[2].Nodes[0].Status()
-				return err == nil && s.Keys > 0
-			}, patience, time.Millisecond)
-			least := written.Load()
-			made := parse[clusterBackup](t, c.ctl("backup", "--to", single, "--json"))
-			moments = append(moments, moment{single, made.Mark, least, written.Load() + 1})
-		}
-	}
-	stop.Store(true)
-	load.Wait()
-	var applied []uint64
-	for _, g := range c.groups {
-		s, err := g.Nodes[0].Status()
-		require.NoError(t, err)
-		applied = append(applied, uint64(s.Applied))
-	}
-	check := func(m moment) {
-		restored := restoreSecured(t, m.location, m.mark)
-		restored.awaitSettled(2, restored.change("move", "0-16383", "2"))
-		cl := restored.client(2)
-		for i := range int64(keys) {
-			value, _, err := cl.Get(t.Context(), fmt.Sprint(i))
+		stop.Store(true)
+		load.Wait()
+		var applied []uint64
+		for _, g := range c.groups {
+			s, err := g.Nodes[0].Status()
 			require.NoError(t, err)
-			require.GreaterOrEqual(t, int64(len(value)), ballast+(m.least+keys-1-i)/keys, "key %d", i)
-			require.LessOrEqual(t, int64(len(value)), ballast+(m.most+keys-1-i)/keys, "key %d", i)
+			applied = append(applied, uint64(s.Applied))
 		}
-		restored.ctl("backup", "--to", t.TempDir()) // the shardmasters know the new incarnations
-	}
-	for _, m := range moments {
-		check(m)
-	}
-	var last archive.Mark
-	require.Eventually(t, func() bool {
-		last, _ = findMark(t.Context(), continuous, 0)
-		return last != nil && !slices.ContainsFunc(last, func(p mark.Position) bool { return p.Slot < applied[p.ID] })
-	}, patience, 20*time.Millisecond)
-	check(moment{continuous, last.Number(), written.Load(), written.Load()})
+		check := func(m moment) {
+			restored := restoreSecured(t, m.location, m.mark)
+			restored.awaitSettled(2, restored.change("move", "0-16383", "2"))
+			cl := restored.client(2)
+			for i := range int64(keys) {
+				value, _, err := cl.Get(t.Context(), fmt.Sprint(i))
+				require.NoError(t, err)
+				require.GreaterOrEqual(t, int64(len(value)), ballast+(m.least+keys-1-i)/keys, "key %d", i)
+				require.LessOrEqual(t, int64(len(value)), ballast+(m.most+keys-1-i)/keys, "key %d", i)
+			}
+			restored.ctl("backup", "--to", t.TempDir()) // the shardmasters know the new incarnations
+		}
+		for _, m := range moments {
+			check(m)
+		}
+		var last archive.Mark
+		require.Eventually(t, func() bool {
+			last, _ = findMark(t.Context(), continuous, 0)
+			return last != nil && !slices.ContainsFunc(last, func(p mark.Position) bool { return p.Slot < applied[p.ID] })
+		}, patience, 20*time.Millisecond)
+		check(moment{continuous, last.Number(), written.Load(), written.Load()})
 
-	require.Contains(t, c.ctl("backup", "list", single).stdout, "marks       2, from ")
-	require.Positive(t, parse[clusterBackup](t, c.ctl("backup", "--to", single, "--retention=1ns", "--json")).Deleted)
-	c.ctl("backup", "verify", single)
-	_, err := findMark(t.Context(), single, moments[1].mark)
-	require.NoError(t, err, "the start of the retention needs this mark")
+		require.Contains(t, c.ctl("backup", "list", single).stdout, "marks       2, from ")
+		require.Positive(t, parse[clusterBackup](t, c.ctl("backup", "--to", single, "--retention=1ns", "--json")).Deleted)
+		c.ctl("backup", "verify", single)
+		_, err := findMark(t.Context(), single, moments[1].mark)
+		require.NoError(t, err, "the start of the retention needs this mark")
 
-	for flags, want := range map[string]string{
-		"":                            "give --group and --addresses",
-		"--group 2":                   "needs both --group and --addresses",
-		"--group 2 --addresses a:1":   "must be same, or GROUP=",
-		"--group 2 --addresses 2=a:1": "give addresses for exactly these",
-		"--group 9 --addresses same":  "has no group 9",
-		fmt.Sprintf("--group 2 --addresses same --at %d", moments[0].mark): "has no such mark",
-	} {
-		require.Contains(t, ctl(t, append([]string{"restore", "--from", single, "--dir", t.TempDir(), "--index=0"}, strings.Fields(flags)...)...).stderr, want)
-	}
+		for flags, want := range map[string]string{
+			"":                            "give --group and --addresses",
+			"--group 2":                   "needs both --group and --addresses",
+			"--group 2 --addresses a:1":   "must be same, or GROUP=",
+			"--group 2 --addresses 2=a:1": "give addresses for exactly these",
+			"--group 9 --addresses same":  "has no group 9",
+			fmt.Sprintf("--group 2 --addresses same --at %d", moments[0].mark): "has no such mark",
+		} {
+			require.Contains(t, ctl(t, append([]string{"restore", "--from", single, "--dir", t.TempDir(), "--index=0"}, strings.Fields(flags)...)...).stderr, want)
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -57,41 +58,47 @@ func (w *watching) next() string {
 
 func TestChangesGoOnAtAnotherMember(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 3)
-	c := openClient(t, g)
-	w := watch(t, "--addr", g.Addrs[0])
-	require.NoError(t, c.Put(t.Context(), "k", []byte("\xff\n")))
-	require.JSONEq(t, `[{"db":0,"args":["SET","k",{"base64":"/wo="}]}]`, w.next())
-	first := w.position
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		c := openClient(t, g)
+		w := watch(t, "--addr", g.Addrs[0])
+		require.NoError(t, c.Put(t.Context(), "k", []byte("\xff\n")))
+		require.JSONEq(t, `[{"db":0,"args":["SET","k",{"base64":"/wo="}]}]`, w.next())
+		first := w.position
 
-	g.Stop(0)
-	require.NoError(t, c.Put(t.Context(), "k", []byte("é")))
-	const second = `[{"db":0,"args":["SET","k","é"]}]`
-	require.JSONEq(t, second, w.next())
-	_, err := c.Do(t.Context(), client.Update("EVAL", "redis.call('select', 3) redis.call('mset', 'a', 1, 'b', 2)", "0"))
-	require.NoError(t, err)
-	const third = `[{"db":3,"args":["SET","a","1"]},{"db":3,"args":["SET","b","2"]}]`
-	require.JSONEq(t, third, w.next())
-	require.Equal(t, cli.ExitOK, w.stop())
+		g.Stop(0)
+		require.NoError(t, c.Put(t.Context(), "k", []byte("é")))
+		const second = `[{"db":0,"args":["SET","k","é"]}]`
+		require.JSONEq(t, second, w.next())
+		_, err := c.Do(t.Context(), client.Update("EVAL", "redis.call('select', 3) redis.call('mset', 'a', 1, 'b', 2)", "0"))
+		require.NoError(t, err)
+		const third = `[{"db":3,"args":["SET","a","1"]},{"db":3,"args":["SET","b","2"]}]`
+		require.JSONEq(t, third, w.next())
+		require.Equal(t, cli.ExitOK, w.stop())
 
-	again := watch(t, "--addr", g.Addrs[2], "--from", first)
-	require.Equal(t, []string{second, third}, []string{again.next(), again.next()})
-	require.Equal(t, w.position, again.position)
-	require.Equal(t, cli.ExitOK, again.stop())
+		again := watch(t, "--addr", g.Addrs[2], "--from", first)
+		require.Equal(t, []string{second, third}, []string{again.next(), again.next()})
+		require.Equal(t, w.position, again.position)
+		require.Equal(t, cli.ExitOK, again.stop())
+	})
 }
 
 func TestChangesWaitForTheMemberWithThePosition(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 3)
-	g.Stop(2)
-	retried(t, regexp.QuoteMeta(g.Addrs[2])+".* did not answer", at(t, g.Addrs[0]), "changes", "--timeout", "300ms", "--from", strings.Repeat("ab", 20)+":14")
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3)
+		g.Stop(2)
+		retried(t, regexp.QuoteMeta(g.Addrs[2])+".* did not answer", at(t, g.Addrs[0]), "changes", "--timeout", "300ms", "--from", strings.Repeat("ab", 20)+":14")
+	})
 }
 
 func TestChangesReportALostPosition(t *testing.T) {
 	t.Parallel()
-	do := at(t, inproc.Start(t, 1).Addrs...)
-	gone := do("changes", "--from", strings.Repeat("ab", 20)+":14")
-	require.Equal(t, outcome{exitNotFound, "", gone.stderr}, gone)
-	require.Contains(t, gone.stderr, "changes are missing")
-	require.Equal(t, cli.ExitUsage, do("changes", "--from", "14").status)
+	bubble.Test(t, func(t *testing.T) {
+		do := at(t, inproc.Start(t, 1).Addrs...)
+		gone := do("changes", "--from", strings.Repeat("ab", 20)+":14")
+		require.Equal(t, outcome{exitNotFound, "", gone.stderr}, gone)
+		require.Contains(t, gone.stderr, "changes are missing")
+		require.Equal(t, cli.ExitUsage, do("changes", "--from", "14").status)
+	})
 }

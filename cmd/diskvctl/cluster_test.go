@@ -15,6 +15,7 @@ import (
 	"diskv/internal/cli"
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
 )
@@ -117,125 +118,133 @@ func count(t *testing.T, conns ...plainConn) (progress func(), stop func() [coun
 
 func TestClusterCreateUnderLoad(t *testing.T) {
 	t.Parallel()
-	g, masters := inproc.Start(t, 3, withSecret, withForwarding), inproc.StartShardmasters(t, 1, withSecret)
-	second := inproc.StartSharded(t, masters, 2, 1, withSecret)
-	do, admin := loggedIn(t, g.Addrs[0]), dialPlain(t, g.Addrs[0], clusterPassword)
-	admin.expect("OK", "ACL", "SETUSER", "app", "on", ">its-password", "~app:*", "+@all")
-	admin.expect("OK", "CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
-	admin.expect("lib", "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('peek', function(keys) return redis.call('GET', keys[1]) end)")
-	app := func(addr string) plainConn { return dialPlain(t, addr, "app", "its-password") }
-	reader, waiter := app(g.Addrs[1]), app(g.Addrs[2])
-	progress, stop := count(t, app(g.Addrs[0]), app(g.Addrs[1]), app(g.Addrs[2]))
-	const queue = "app:{a}queue" // group 2 gets its shard
-	popped := make(chan string, 1)
-	go func() { popped <- waiter.do("BLPOP", queue, "0") }()
-	retried(t, "blocked_clients:1", func(...string) outcome {
-		return outcome{stdout: dialPlain(t, g.Addrs[2], clusterPassword).do("INFO", "clients")}
+	bubble.Test(t, func(t *testing.T) {
+		g, masters := inproc.Start(t, 3, withSecret, withForwarding), inproc.StartShardmasters(t, 1, withSecret)
+		second := inproc.StartSharded(t, masters, 2, 1, withSecret)
+		do, admin := loggedIn(t, g.Addrs[0]), dialPlain(t, g.Addrs[0], clusterPassword)
+		admin.expect("OK", "ACL", "SETUSER", "app", "on", ">its-password", "~app:*", "+@all")
+		admin.expect("OK", "CONFIG", "SET", "maxmemory-policy", "volatile-ttl")
+		admin.expect("lib", "FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('peek', function(keys) return redis.call('GET', keys[1]) end)")
+		app := func(addr string) plainConn { return dialPlain(t, addr, "app", "its-password") }
+		reader, waiter := app(g.Addrs[1]), app(g.Addrs[2])
+		progress, stop := count(t, app(g.Addrs[0]), app(g.Addrs[1]), app(g.Addrs[2]))
+		const queue = "app:{a}queue" // group 2 gets its shard
+		popped := make(chan string, 1)
+		go func() { popped <- waiter.do("BLPOP", queue, "0") }()
+		retried(t, "blocked_clients:1", func(...string) outcome {
+			return outcome{stdout: dialPlain(t, g.Addrs[2], clusterPassword).do("INFO", "clients")}
+		})
+		progress()
+
+		got := do("cluster", "create", masters.Addrs[0])
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
+		require.Contains(t, got.stdout, "group 1 is the first group of the sharded cluster")
+		progress()
+		got = do("shard", "join", "2", second.Addrs[0])
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
+		progress()
+		reader.expect("1", "RPUSH", queue, "job")
+		require.Equal(t, queue+" job", <-popped)
+
+		for i, want := range stop() {
+			reader.expect(fmt.Sprint(want), "FCALL", "peek", "1", fmt.Sprint("app:", i))
+		}
+		heir := app(second.Addrs[0])
+		require.NotEqual(t, "0", heir.do("DBSIZE"))
+		heir.expect("maxmemory-policy volatile-ttl", "CONFIG", "GET", "maxmemory-policy")
+		require.Contains(t, heir.do("GET", "other"), "NOPERM")
+		require.Contains(t, reader.do("MGET", "app:1", "app:2"), "CROSSSLOT")
+		require.Equal(t, cli.ExitOK, do("cluster", "create", masters.Addrs[0]).status, "a repetition")
 	})
-	progress()
-
-	got := do("cluster", "create", masters.Addrs[0])
-	require.Equal(t, cli.ExitOK, got.status, got.stderr)
-	require.Contains(t, got.stdout, "group 1 is the first group of the sharded cluster")
-	progress()
-	got = do("shard", "join", "2", second.Addrs[0])
-	require.Equal(t, cli.ExitOK, got.status, got.stderr)
-	progress()
-	reader.expect("1", "RPUSH", queue, "job")
-	require.Equal(t, queue+" job", <-popped)
-
-	for i, want := range stop() {
-		reader.expect(fmt.Sprint(want), "FCALL", "peek", "1", fmt.Sprint("app:", i))
-	}
-	heir := app(second.Addrs[0])
-	require.NotEqual(t, "0", heir.do("DBSIZE"))
-	heir.expect("maxmemory-policy volatile-ttl", "CONFIG", "GET", "maxmemory-policy")
-	require.Contains(t, heir.do("GET", "other"), "NOPERM")
-	require.Contains(t, reader.do("MGET", "app:1", "app:2"), "CROSSSLOT")
-	require.Equal(t, cli.ExitOK, do("cluster", "create", masters.Addrs[0]).status, "a repetition")
 }
 
 func TestMembersReturnToAConvertedGroup(t *testing.T) {
 	t.Parallel()
-	g, masters := inproc.Start(t, 3, withForwarding, func(o *server.Options) { o.Replica.WindowBytes = 64 << 10 }), inproc.StartShardmasters(t, 1)
-	second := inproc.StartSharded(t, masters, 2, 1)
-	old := openClient(t, g)
-	require.NoError(t, old.Put(t.Context(), "a", []byte("before")))
-	absent := (g.Leader() + 1) % 3
-	g.Stop(absent)
-	do := at(t, g.Addrs...)
-	got := do("--timeout", "1m", "cluster", "create", masters.Addrs[0])
-	require.Equal(t, cli.ExitOK, got.status, got.stderr)
-	require.Contains(t, got.stdout, "the reads at "+g.Addrs[absent]+" are not in this report")
-	got = do("--timeout", "1m", "shard", "join", "2", second.Addrs[0])
-	require.Equal(t, cli.ExitOK, got.status, got.stderr)
-	require.NoError(t, old.Put(t.Context(), "a", []byte("after")), "a client from before the conversion")
+	bubble.Test(t, func(t *testing.T) {
+		g, masters := inproc.Start(t, 3, withForwarding, func(o *server.Options) { o.Replica.WindowBytes = 64 << 10 }), inproc.StartShardmasters(t, 1)
+		second := inproc.StartSharded(t, masters, 2, 1)
+		old := openClient(t, g)
+		require.NoError(t, old.Put(t.Context(), "a", []byte("before")))
+		absent := (g.Leader() + 1) % 3
+		g.Stop(absent)
+		do := at(t, g.Addrs...)
+		got := do("--timeout", "1m", "cluster", "create", masters.Addrs[0])
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
+		require.Contains(t, got.stdout, "the reads at "+g.Addrs[absent]+" are not in this report")
+		got = do("--timeout", "1m", "shard", "join", "2", second.Addrs[0])
+		require.Equal(t, cli.ExitOK, got.status, got.stderr)
+		require.NoError(t, old.Put(t.Context(), "a", []byte("after")), "a client from before the conversion")
 
-	plain := g.Options[absent]
-	sharded := plain
-	sharded.Service, sharded.Shardmasters = paxos.ServiceSharded, masters.Addrs
-	sharded.Forward, sharded.ForwardIfConverted = false, true // as diskvd has it
-	for i, start := range []struct {
-		options server.Options
-		lost    bool
-	}{{sharded, false}, {plain, false}, {sharded, true}, {plain, true}, {sharded, true}, {plain, false}} {
-		if i == 3 { // the others now send a snapshot instead of their log
-			require.NotContains(t, g.Logs[absent].String(), "snapshot installed")
-			for range 8 {
-				require.NoError(t, old.Put(t.Context(), "b", make([]byte, 32<<10)))
-			}
-			for other := range 3 {
-				if other != absent {
-					dialPlain(t, g.Addrs[other]).expect("OK", "SAVE")
+		plain := g.Options[absent]
+		sharded := plain
+		sharded.Service, sharded.Shardmasters = paxos.ServiceSharded, masters.Addrs
+		sharded.Forward, sharded.ForwardIfConverted = false, true // as diskvd has it
+		for i, start := range []struct {
+			options server.Options
+			lost    bool
+		}{{sharded, false}, {plain, false}, {sharded, true}, {plain, true}, {sharded, true}, {plain, false}} {
+			if i == 3 { // the others now send a snapshot instead of their log
+				require.NotContains(t, g.Logs[absent].String(), "snapshot installed")
+				for range 8 {
+					require.NoError(t, old.Put(t.Context(), "b", make([]byte, 32<<10)))
+				}
+				for other := range 3 {
+					if other != absent {
+						dialPlain(t, g.Addrs[other]).expect("OK", "SAVE")
+					}
 				}
 			}
+			if start.lost {
+				require.NoError(t, os.RemoveAll(plain.Dir))
+			}
+			g.Options[absent] = start.options
+			g.Run(absent)
+			awaitService(t, g, absent, paxos.ServiceSharded)
+			g.AwaitEven()
+			c := dialPlain(t, g.Addrs[absent])
+			c.expect("after", "GET", "a")
+			require.Contains(t, c.do("INFO", "diskv"), "shardmasters:"+masters.Addrs[0])
+			g.Stop(absent)
 		}
-		if start.lost {
-			require.NoError(t, os.RemoveAll(plain.Dir))
-		}
-		g.Options[absent] = start.options
-		g.Run(absent)
-		awaitService(t, g, absent, paxos.ServiceSharded)
-		g.AwaitEven()
-		c := dialPlain(t, g.Addrs[absent])
-		c.expect("after", "GET", "a")
-		require.Contains(t, c.do("INFO", "diskv"), "shardmasters:"+masters.Addrs[0])
-		g.Stop(absent)
-	}
-	require.Contains(t, g.Logs[absent].String(), "snapshot installed")
+		require.Contains(t, g.Logs[absent].String(), "snapshot installed")
+	})
 }
 
 func TestMembersChangeAroundAConversion(t *testing.T) {
 	t.Parallel()
-	g, masters := inproc.Start(t, 1, inproc.Joinable, withSecret, withForwarding), inproc.StartShardmasters(t, 1, withSecret)
-	second := inproc.StartSharded(t, masters, 2, 1, withSecret)
-	dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "SET", "a", "v")
-	heir := g.Join()
-	do := loggedIn(t, g.Addrs[heir])
-	succeed := func(args ...string) {
-		t.Helper()
-		got := do(args...)
-		require.Equal(t, cli.ExitOK, got.status, got.stdout+got.stderr)
-	}
-	succeed("member", "remove", "0")
-	require.Error(t, g.AwaitEnd(0))
-	succeed("cluster", "create", masters.Addrs[0])
-	succeed("shard", "join", "2", second.Addrs[0])
+	bubble.Test(t, func(t *testing.T) {
+		g, masters := inproc.Start(t, 1, inproc.Joinable, withSecret, withForwarding), inproc.StartShardmasters(t, 1, withSecret)
+		second := inproc.StartSharded(t, masters, 2, 1, withSecret)
+		dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "SET", "a", "v")
+		heir := g.Join()
+		do := loggedIn(t, g.Addrs[heir])
+		succeed := func(args ...string) {
+			t.Helper()
+			got := do(args...)
+			require.Equal(t, cli.ExitOK, got.status, got.stdout+got.stderr)
+		}
+		succeed("member", "remove", "0")
+		require.Error(t, g.AwaitEnd(0))
+		succeed("cluster", "create", masters.Addrs[0])
+		succeed("shard", "join", "2", second.Addrs[0])
 
-	withFlag := func(o *server.Options) { o.Service, o.Shardmasters = paxos.ServiceSharded, masters.Addrs }
-	for _, i := range []int{g.Join(), g.Join(withFlag)} {
-		g.Stop(i)
-		g.Run(i)
-		awaitService(t, g, i, paxos.ServiceSharded)
-		dialPlain(t, g.Addrs[i], clusterPassword).expect("v", "GET", "a")
-		retried(t, g.Addrs[i], do, "shard", "query", "--json")
-	}
+		withFlag := func(o *server.Options) { o.Service, o.Shardmasters = paxos.ServiceSharded, masters.Addrs }
+		for _, i := range []int{g.Join(), g.Join(withFlag)} {
+			g.Stop(i)
+			g.Run(i)
+			awaitService(t, g, i, paxos.ServiceSharded)
+			dialPlain(t, g.Addrs[i], clusterPassword).expect("v", "GET", "a")
+			retried(t, g.Addrs[i], do, "shard", "query", "--json")
+		}
+	})
 }
 
 func TestBackupDoesNotTakeAConvertedGroupForAPlainOne(t *testing.T) {
 	t.Parallel()
-	g, masters := inproc.StartSteady(t, 3), inproc.StartShardmasters(t, 1)
-	succeeds(t, at(t, g.Addrs...)("--timeout", "1m", "cluster", "create", masters.Addrs[0]))
-	lagging := startProxy(t, g.Addrs[(g.Leader()+1)%3], 0, strings.NewReplacer("service:sharded", "service:plain\r\n"))
-	fails(t, cli.ExitFailure, "has become a sharded one", at(t, lagging)("--timeout", "1m", "backup", "--to", t.TempDir()))
+	bubble.Test(t, func(t *testing.T) {
+		g, masters := inproc.StartSteady(t, 3), inproc.StartShardmasters(t, 1)
+		succeeds(t, at(t, g.Addrs...)("--timeout", "1m", "cluster", "create", masters.Addrs[0]))
+		lagging := startProxy(t, g.Addrs[(g.Leader()+1)%3], 0, strings.NewReplacer("service:sharded", "service:plain\r\n"))
+		fails(t, cli.ExitFailure, "has become a sharded one", at(t, lagging)("--timeout", "1m", "backup", "--to", t.TempDir()))
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -80,15 +81,17 @@ func TestDoctorFindsEachFault(t *testing.T) {
 
 func TestDoctorOfARealMember(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 1)
-	info, err := openClient(t, g).Ask(t.Context(), g.Addrs[0], "INFO")
-	require.NoError(t, err)
-	for field := range groupWith("").reachable()[0].info {
-		require.Contains(t, resp.InfoFields(info.Str), field)
-	}
-	do := at(t, g.Addrs...)
-	got := retried(t, `"versions"`, do, "doctor", "--json")
-	warns := slices.ContainsFunc(parse[[]finding](t, got), func(f finding) bool { return !f.OK }) // depends on the machine
-	require.Equal(t, warns, got.status == exitUnhealthy)
-	retried(t, `^ok +members +1 of 1 ready\n`, do, "doctor")
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		info, err := openClient(t, g).Ask(t.Context(), g.Addrs[0], "INFO")
+		require.NoError(t, err)
+		for field := range groupWith("").reachable()[0].info {
+			require.Contains(t, resp.InfoFields(info.Str), field)
+		}
+		do := at(t, g.Addrs...)
+		got := retried(t, `"versions"`, do, "doctor", "--json")
+		warns := slices.ContainsFunc(parse[[]finding](t, got), func(f finding) bool { return !f.OK }) // depends on the machine
+		require.Equal(t, warns, got.status == exitUnhealthy)
+		retried(t, `^ok +members +1 of 1 ready\n`, do, "doctor")
+	})
 }

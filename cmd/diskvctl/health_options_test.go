@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -41,9 +42,11 @@ func TestStatusNamesFaultsOfOptions(t *testing.T) {
 
 func TestOptionSet(t *testing.T) {
 	t.Parallel()
-	do := at(t, inproc.Start(t, 1).Addrs...)
-	require.Contains(t, do("option", "set", "databases", "many").stderr, "give a number from 1 to 64")
-	require.Equal(t, "the group has archive-retention 30d\n", do("option", "set", "archive-retention", "30d").stdout)
-	options := parse[[]groupOption](t, do("option", "list", "--json"))
-	require.Equal(t, []groupOption{{"archive", "", false}, {"archive-retention", "720h0m0s", true}}, options[:2])
+	bubble.Test(t, func(t *testing.T) {
+		do := at(t, inproc.Start(t, 1).Addrs...)
+		require.Contains(t, do("option", "set", "databases", "many").stderr, "give a number from 1 to 64")
+		require.Equal(t, "the group has archive-retention 30d\n", do("option", "set", "archive-retention", "30d").stdout)
+		options := parse[[]groupOption](t, do("option", "list", "--json"))
+		require.Equal(t, []groupOption{{"archive", "", false}, {"archive-retention", "720h0m0s", true}}, options[:2])
+	})
 }

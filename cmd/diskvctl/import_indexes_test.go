@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/internal/resp"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -25,77 +26,83 @@ func appendOnly(t *testing.T, lines ...string) string {
 
 func TestImportAndCompareIndexes(t *testing.T) {
 	t.Parallel()
-	a, b := inproc.Start(t, 1), inproc.Start(t, 1)
-	do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
-	file := appendOnly(t, "HSET d t x", "_FT.CREATE i SKIPINITIALSCAN SCHEMA t TAG", "FT.ALIASADD a i",
-		"SELECT 3", "FT.CREATE j ON JSON SCHEMA $.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME 7")
-	whole := outcome{cli.ExitOK, "imported 1 key and 0 libraries, with 2 indexes\n", ""}
-	require.Equal(t, whole, at(t, a.Addrs...)("import", file))
-	require.Contains(t, do("migrate", "check", url).stdout, "and indexes (2)")
-	require.Contains(t, do("compare", url, b.Addrs[0], "--settle=0").stdout, `index "j" in database 3: only in A`)
-	require.Equal(t, whole, do("import", url))
-	require.EqualValues(t, 2, parse[imported](t, do("import", file, "--json")).Indexes)
-	require.EqualValues(t, 1, repeatable(t, b.Addrs[0], "FT.SEARCH a @t:{x}").Elems[0].Int)
+	bubble.Test(t, func(t *testing.T) {
+		a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+		do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
+		file := appendOnly(t, "HSET d t x", "_FT.CREATE i SKIPINITIALSCAN SCHEMA t TAG", "FT.ALIASADD a i",
+			"SELECT 3", "FT.CREATE j ON JSON SCHEMA $.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME 7")
+		whole := outcome{cli.ExitOK, "imported 1 key and 0 libraries, with 2 indexes\n", ""}
+		require.Equal(t, whole, at(t, a.Addrs...)("import", file))
+		require.Contains(t, do("migrate", "check", url).stdout, "and indexes (2)")
+		require.Contains(t, do("compare", url, b.Addrs[0], "--settle=0").stdout, `index "j" in database 3: only in A`)
+		require.Equal(t, whole, do("import", url))
+		require.EqualValues(t, 2, parse[imported](t, do("import", file, "--json")).Indexes)
+		require.EqualValues(t, 1, repeatable(t, b.Addrs[0], "FT.SEARCH a @t:{x}").Elems[0].Int)
 
-	w := watch(t, "--addr", b.Addrs[0])
-	for _, step := range [][3]string{
-		{"FT.ALTER i SCHEMA ADD u TAG", "different definitions", "another definition"},
-		{"FT.CREATE k SCHEMA t TAG|FT.ALIASUPDATE a k", "different aliases", "one of its aliases"},
-		{"FT.DROPINDEX i|FT.ALIASADD i k", "only in B", "an alias of that name"},
-	} {
-		update(t, openClient(t, b), strings.Split(step[0], "|")...)
-		require.Contains(t, do("import", url).stdout, `conflict: index "i" in database 0: the target has `+step[2])
-		require.Contains(t, do("compare", url, b.Addrs[0]).stdout, step[1])
-		require.Equal(t, whole, do("import", url, "--replace"))
-	}
-	require.JSONEq(t, `[{"db":0,"args":["FT._ALTERIFNX","i","SCHEMA","ADD","u","TAG"]}]`, w.next())
-	w.stop()
-	update(t, openClient(t, b), "FT.DROPINDEX k")
+		w := watch(t, "--addr", b.Addrs[0])
+		for _, step := range [][3]string{
+			{"FT.ALTER i SCHEMA ADD u TAG", "different definitions", "another definition"},
+			{"FT.CREATE k SCHEMA t TAG|FT.ALIASUPDATE a k", "different aliases", "one of its aliases"},
+			{"FT.DROPINDEX i|FT.ALIASADD i k", "only in B", "an alias of that name"},
+		} {
+			update(t, openClient(t, b), strings.Split(step[0], "|")...)
+			require.Contains(t, do("import", url).stdout, `conflict: index "i" in database 0: the target has `+step[2])
+			require.Contains(t, do("compare", url, b.Addrs[0]).stdout, step[1])
+			require.Equal(t, whole, do("import", url, "--replace"))
+		}
+		require.JSONEq(t, `[{"db":0,"args":["FT._ALTERIFNX","i","SCHEMA","ADD","u","TAG"]}]`, w.next())
+		w.stop()
+		update(t, openClient(t, b), "FT.DROPINDEX k")
 
-	location := t.TempDir()
-	parse[backedUp](t, do("backup", "--json", "--to", location))
-	repeatable(t, b.Addrs[0], "FLUSHALL")
-	b.Stop(0)
-	parse[restored](t, restoreInto(t, b, 0, location))
-	b.Run(0)
-	b.AwaitReady()
-	require.Equal(t, "equal: compared 1 key in 1 database, and 0 libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
+		location := t.TempDir()
+		parse[backedUp](t, do("backup", "--json", "--to", location))
+		repeatable(t, b.Addrs[0], "FLUSHALL")
+		b.Stop(0)
+		parse[restored](t, restoreInto(t, b, 0, location))
+		b.Run(0)
+		b.AwaitReady()
+		require.Equal(t, "equal: compared 1 key in 1 database, and 0 libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
+	})
 }
 
 func TestImportReplacesAnIndexThatTheSourceHasRebuilt(t *testing.T) {
 	t.Parallel()
-	a, b := inproc.Start(t, 1), inproc.Start(t, 1)
-	do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
-	const vectors = "FT.CREATE v SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME "
-	update(t, openClient(t, a), "FT.CREATE i2 SCHEMA t TEXT", "FT.ALIASADD i i2", vectors+"200", "FT.CREATE u SCHEMA t TAG SORTABLE UNF", "FT.CREATE same schema t tag")
-	update(t, openClient(t, b), "FT.CREATE i SCHEMA t TAG", vectors+"10", "FT.CREATE u SCHEMA t TAG SORTABLE", "FT.CREATE same ON HASH SCHEMA t TAG")
-	differences, conflicts := do("compare", url, b.Addrs[0], "--settle=0").stdout, do("import", url).stdout
-	assert.Contains(t, differences, `"v" in database 0: different definitions`)
-	assert.Contains(t, differences, `"u" in database 0: different definitions`)
-	assert.Contains(t, conflicts, `conflict: index "i2" in database 0: the target has an index with the name of its alias "i"`)
-	assert.NotContains(t, differences+conflicts, `"same"`)
-	require.Equal(t, cli.ExitOK, do("import", url, "--replace").status)
-	require.Equal(t, cli.ExitOK, do("compare", url, b.Addrs[0]).status)
+	bubble.Test(t, func(t *testing.T) {
+		a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+		do, url := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
+		const vectors = "FT.CREATE v SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 EF_RUNTIME "
+		update(t, openClient(t, a), "FT.CREATE i2 SCHEMA t TEXT", "FT.ALIASADD i i2", vectors+"200", "FT.CREATE u SCHEMA t TAG SORTABLE UNF", "FT.CREATE same schema t tag")
+		update(t, openClient(t, b), "FT.CREATE i SCHEMA t TAG", vectors+"10", "FT.CREATE u SCHEMA t TAG SORTABLE", "FT.CREATE same ON HASH SCHEMA t TAG")
+		differences, conflicts := do("compare", url, b.Addrs[0], "--settle=0").stdout, do("import", url).stdout
+		assert.Contains(t, differences, `"v" in database 0: different definitions`)
+		assert.Contains(t, differences, `"u" in database 0: different definitions`)
+		assert.Contains(t, conflicts, `conflict: index "i2" in database 0: the target has an index with the name of its alias "i"`)
+		assert.NotContains(t, differences+conflicts, `"same"`)
+		require.Equal(t, cli.ExitOK, do("import", url, "--replace").status)
+		require.Equal(t, cli.ExitOK, do("compare", url, b.Addrs[0]).status)
+	})
 }
 
 func TestImportNamesTheIndexesThatItLeavesOut(t *testing.T) {
 	t.Parallel()
-	a, b := inproc.Start(t, 1), inproc.Start(t, 1)
-	do := at(t, b.Addrs...)
-	withModule := func(items string) string { // of the type ft_index0
-		return saved(t, []byte("REDIS0009\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x15\x02\x02"+items+"\x00\xff"+strings.Repeat("\x00", 8)))
-	}
-	repeatable(t, a.Addrs[0], "ACL SETUSER ada on >sesame ~* +@all -ft._list")
-	url := strings.Replace(a.Addrs[0], "unix:", "unix://ada:sesame@", 1)
-	for _, withoutIndex := range []string{withModule("\x02\x00"), url} {
-		require.Equal(t, cli.ExitOK, do("import", withoutIndex).status)
-	}
-	repeatable(t, a.Addrs[0], "FT.CREATE i SCHEMA t TAG")
-	for source, text := range map[string]string{
-		withModule("\x05\x01i"): "repeat their FT.CREATE", url: "+ft._list", appendOnly(t, "FT.CREATE i SCHEMA s GEOSHAPE"): "GEOSHAPE",
-	} {
-		got := do("import", source)
-		require.Equal(t, exitDifferent, got.status, got.stderr)
-		require.Contains(t, got.stdout, text)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+		do := at(t, b.Addrs...)
+		withModule := func(items string) string { // of the type ft_index0
+			return saved(t, []byte("REDIS0009\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x15\x02\x02"+items+"\x00\xff"+strings.Repeat("\x00", 8)))
+		}
+		repeatable(t, a.Addrs[0], "ACL SETUSER ada on >sesame ~* +@all -ft._list")
+		url := strings.Replace(a.Addrs[0], "unix:", "unix://ada:sesame@", 1)
+		for _, withoutIndex := range []string{withModule("\x02\x00"), url} {
+			require.Equal(t, cli.ExitOK, do("import", withoutIndex).status)
+		}
+		repeatable(t, a.Addrs[0], "FT.CREATE i SCHEMA t TAG")
+		for source, text := range map[string]string{
+			withModule("\x05\x01i"): "repeat their FT.CREATE", url: "+ft._list", appendOnly(t, "FT.CREATE i SCHEMA s GEOSHAPE"): "GEOSHAPE",
+		} {
+			got := do("import", source)
+			require.Equal(t, exitDifferent, got.status, got.stderr)
+			require.Contains(t, got.stdout, text)
+		}
+	})
 }

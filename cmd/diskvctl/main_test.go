@@ -11,14 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"diskv/client"
-	"diskv/internal/cli"
-	"diskv/tests/inproc"
-
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"diskv/client"
+	"diskv/internal/cli"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the expected help instead of comparing")
@@ -89,88 +90,96 @@ func parse[T any](t *testing.T, o outcome) T {
 }
 
 func TestHelp(t *testing.T) {
-	var all func(c *cobra.Command, path []string)
-	all = func(c *cobra.Command, path []string) {
-		for _, sub := range c.Commands() {
-			if !sub.Hidden {
-				all(sub, append(append([]string(nil), path...), sub.Name()))
+	bubble.Test(t, func(t *testing.T) {
+		var all func(c *cobra.Command, path []string)
+		all = func(c *cobra.Command, path []string) {
+			for _, sub := range c.Commands() {
+				if !sub.Hidden {
+					all(sub, append(append([]string(nil), path...), sub.Name()))
+				}
 			}
+			got := ctl(t, append(path, "--help")...)
+			require.Equal(t, cli.ExitOK, got.status)
+			require.Empty(t, got.stderr)
+			file := filepath.Join("testdata", strings.Join(append([]string{"help"}, path...), "-")+".txt")
+			if *rewrite {
+				require.NoError(t, os.MkdirAll("testdata", 0o755))
+				require.NoError(t, os.WriteFile(file, []byte(got.stdout), 0o600))
+			}
+			want, err := os.ReadFile(file)
+			require.NoError(t, err)
+			require.Equal(t, string(want), got.stdout)
 		}
-		got := ctl(t, append(path, "--help")...)
-		require.Equal(t, cli.ExitOK, got.status)
-		require.Empty(t, got.stderr)
-		file := filepath.Join("testdata", strings.Join(append([]string{"help"}, path...), "-")+".txt")
-		if *rewrite {
-			require.NoError(t, os.MkdirAll("testdata", 0o755))
-			require.NoError(t, os.WriteFile(file, []byte(got.stdout), 0o600))
-		}
-		want, err := os.ReadFile(file)
-		require.NoError(t, err)
-		require.Equal(t, string(want), got.stdout)
-	}
-	all((&app{env: noEnv}).root(), nil)
-	require.Equal(t, ctl(t, "--help"), ctl(t))
-	require.Equal(t, ctl(t, "shard", "--help"), ctl(t, "shard"))
+		all((&app{env: noEnv}).root(), nil)
+		require.Equal(t, ctl(t, "--help"), ctl(t))
+		require.Equal(t, ctl(t, "shard", "--help"), ctl(t, "shard"))
+	})
 }
 
 func TestUsageErrorsAreOneLine(t *testing.T) {
-	for line, want := range map[string]string{
-		"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, backup, bench, cert, changes, cluster, compare, completion, del, doctor, get, import, init, leader, member, migrate, option, reset-password, restore, scan, set, shard, status, top, upgrade, version`,
-		"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, forfeit, join, leave, move, query`,
-		"get":                      "0 arguments given; usage: diskvctl get KEY [flags]",
-		"get a b":                  "2 arguments given; usage: diskvctl get KEY [flags]",
-		"status now":               "1 argument given; usage: diskvctl status [flags]",
-		"get k --nosuch":           "unknown flag: --nosuch",
-		"get k --timeout soon":     `--timeout "soon": must be a duration such as 100ms or 5s`,
-		"get k --timeout 0s":       "--timeout 0s: must be above 0",
-		"top --interval 0s":        "--interval 0s: must be above 0",
-		"bench --keys 0":           "--duration, --clients, --keys and --value-bytes must be above 0",
-		"scan --limit -1":          "--limit -1: must not be negative",
-		"shard join x a:1":         `group "x": must be a positive integer`,
-		"shard join 0 a:1":         `group "0": must be a positive integer`,
-		"shard join 1 here":        `address "here" is neither host:port nor unix:/path`,
-		"shard leave x":            `group "x": must be a positive integer`,
-		"shard move 5-1 1":         `shards "5-1": must be a number or a range such as 0-99, up to 16383`,
-		"shard move 16384 1":       `shards "16384": must be a number or a range such as 0-99, up to 16383`,
-		"shard move 1 x":           `group "x": must be a positive integer`,
-		"shard balance --wait -1":  `--wait "-1": must be a duration such as 100ms or 5s`,
-		"shard balance --wait=-1s": "--wait -1s: must not be negative",
-		"shard query x":            `config "x": must be a non-negative integer`,
-		"member remove 7":          `ID "7": must be a number from 0 to 6; diskvctl member list shows the ids`,
-		"member priority 1 256":    `priority "256": must be a number from 0 to 255`,
-		"member add here":          `address "here" is neither host:port nor unix:/path`,
-		"leader move --group x":    `--group "x": must be the number of a group, or shardmasters`,
-		"completion tcsh":          `shell "tcsh": must be bash, zsh or fish`,
-	} {
-		got := ctl(t, strings.Fields(line)...)
-		require.Equal(t, cli.ExitUsage, got.status, line)
-		require.Equal(t, "diskvctl: "+want+" (see diskvctl --help)\n", got.stderr, line)
-		require.Empty(t, got.stdout, line)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		for line, want := range map[string]string{
+			"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, backup, bench, cert, changes, cluster, compare, completion, del, doctor, get, import, init, leader, member, migrate, option, reset-password, restore, scan, set, shard, status, top, upgrade, version`,
+			"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, forfeit, join, leave, move, query`,
+			"get":                      "0 arguments given; usage: diskvctl get KEY [flags]",
+			"get a b":                  "2 arguments given; usage: diskvctl get KEY [flags]",
+			"status now":               "1 argument given; usage: diskvctl status [flags]",
+			"get k --nosuch":           "unknown flag: --nosuch",
+			"get k --timeout soon":     `--timeout "soon": must be a duration such as 100ms or 5s`,
+			"get k --timeout 0s":       "--timeout 0s: must be above 0",
+			"top --interval 0s":        "--interval 0s: must be above 0",
+			"bench --keys 0":           "--duration, --clients, --keys and --value-bytes must be above 0",
+			"scan --limit -1":          "--limit -1: must not be negative",
+			"shard join x a:1":         `group "x": must be a positive integer`,
+			"shard join 0 a:1":         `group "0": must be a positive integer`,
+			"shard join 1 here":        `address "here" is neither host:port nor unix:/path`,
+			"shard leave x":            `group "x": must be a positive integer`,
+			"shard move 5-1 1":         `shards "5-1": must be a number or a range such as 0-99, up to 16383`,
+			"shard move 16384 1":       `shards "16384": must be a number or a range such as 0-99, up to 16383`,
+			"shard move 1 x":           `group "x": must be a positive integer`,
+			"shard balance --wait -1":  `--wait "-1": must be a duration such as 100ms or 5s`,
+			"shard balance --wait=-1s": "--wait -1s: must not be negative",
+			"shard query x":            `config "x": must be a non-negative integer`,
+			"member remove 7":          `ID "7": must be a number from 0 to 6; diskvctl member list shows the ids`,
+			"member priority 1 256":    `priority "256": must be a number from 0 to 255`,
+			"member add here":          `address "here" is neither host:port nor unix:/path`,
+			"leader move --group x":    `--group "x": must be the number of a group, or shardmasters`,
+			"completion tcsh":          `shell "tcsh": must be bash, zsh or fish`,
+		} {
+			got := ctl(t, strings.Fields(line)...)
+			require.Equal(t, cli.ExitUsage, got.status, line)
+			require.Equal(t, "diskvctl: "+want+" (see diskvctl --help)\n", got.stderr, line)
+			require.Empty(t, got.stdout, line)
+		}
+	})
 }
 
 func TestEnvironment(t *testing.T) {
-	env := func(name string) (string, bool) {
-		v, ok := map[string]string{"DISKV_ADDR": "unix:/nonexistent/env", "DISKV_TIMEOUT": "3s", "DISKV_JSON": "true"}[name]
-		return v, ok
-	}
-	got := ctlWith(t, env, "", "get", "k")
-	require.Equal(t, cli.ExitFailure, got.status)
-	require.Contains(t, got.stderr, "(--addr unix:/nonexistent/env)")
-	got = ctlWith(t, env, "", "get", "k", "--addr", "unix:/nonexistent/flag")
-	require.Contains(t, got.stderr, "(--addr unix:/nonexistent/flag)", "the flag wins")
-	require.JSONEq(t, `{"version": "`+strings.TrimSpace(strings.TrimPrefix(ctl(t, "version").stdout, "diskvctl "))+`"}`, ctlWith(t, env, "", "version").stdout)
-	bad := func(name string) (string, bool) { return "soon", name == "DISKV_TIMEOUT" }
-	got = ctlWith(t, bad, "", "get", "k")
-	require.Equal(t, outcome{cli.ExitUsage, "", "diskvctl: environment variable DISKV_TIMEOUT: invalid value \"soon\": must be a duration such as 100ms or 5s (see diskvctl --help)\n"}, got)
+	bubble.Test(t, func(t *testing.T) {
+		env := func(name string) (string, bool) {
+			v, ok := map[string]string{"DISKV_ADDR": "unix:/nonexistent/env", "DISKV_TIMEOUT": "3s", "DISKV_JSON": "true"}[name]
+			return v, ok
+		}
+		got := ctlWith(t, env, "", "get", "k")
+		require.Equal(t, cli.ExitFailure, got.status)
+		require.Contains(t, got.stderr, "(--addr unix:/nonexistent/env)")
+		got = ctlWith(t, env, "", "get", "k", "--addr", "unix:/nonexistent/flag")
+		require.Contains(t, got.stderr, "(--addr unix:/nonexistent/flag)", "the flag wins")
+		require.JSONEq(t, `{"version": "`+strings.TrimSpace(strings.TrimPrefix(ctl(t, "version").stdout, "diskvctl "))+`"}`, ctlWith(t, env, "", "version").stdout)
+		bad := func(name string) (string, bool) { return "soon", name == "DISKV_TIMEOUT" }
+		got = ctlWith(t, bad, "", "get", "k")
+		require.Equal(t, outcome{cli.ExitUsage, "", "diskvctl: environment variable DISKV_TIMEOUT: invalid value \"soon\": must be a duration such as 100ms or 5s (see diskvctl --help)\n"}, got)
+	})
 }
 
 func TestCompletion(t *testing.T) {
-	for shell, want := range map[string]string{"bash": "complete -o default", "zsh": "#compdef diskvctl", "fish": "complete -c diskvctl"} {
-		got := ctl(t, "completion", shell)
-		require.Equal(t, cli.ExitOK, got.status)
-		require.Contains(t, got.stdout, want)
-	}
-	got := ctl(t, "__complete", "completion", "z")
-	require.Contains(t, got.stdout, "zsh\n")
+	bubble.Test(t, func(t *testing.T) {
+		for shell, want := range map[string]string{"bash": "complete -o default", "zsh": "#compdef diskvctl", "fish": "complete -c diskvctl"} {
+			got := ctl(t, "completion", shell)
+			require.Equal(t, cli.ExitOK, got.status)
+			require.Contains(t, got.stdout, want)
+		}
+		got := ctl(t, "__complete", "completion", "z")
+		require.Contains(t, got.stdout, "zsh\n")
+	})
 }

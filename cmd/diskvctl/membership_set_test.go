@@ -6,44 +6,47 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
 func TestMemberSet(t *testing.T) {
 	t.Parallel()
-	g := inproc.Start(t, 3, inproc.Joinable)
-	do, stop := at(t, g.Addrs[0]), keepWriting(t, openClient(t, g))
-	g.Spare()
-	g.Spare()
-	set := func(n int, flags ...string) outcome {
-		return do(append(append([]string{"member", "set"}, g.Addrs[:n]...), flags...)...)
-	}
-	fails(t, cli.ExitUsage, "is given twice", set(3, g.Addrs[1]))
-	require.Zero(t, parse[memberList](t, set(3, "--json")).Changes)
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, inproc.Joinable)
+		do, stop := at(t, g.Addrs[0]), keepWriting(t, openClient(t, g))
+		g.Spare()
+		g.Spare()
+		set := func(n int, flags ...string) outcome {
+			return do(append(append([]string{"member", "set"}, g.Addrs[:n]...), flags...)...)
+		}
+		fails(t, cli.ExitUsage, "is given twice", set(3, g.Addrs[1]))
+		require.Zero(t, parse[memberList](t, set(3, "--json")).Changes)
 
-	t.Log("a mistyped address costs no member")
-	fails(t, cli.ExitFailure, "was not removed, because member 3 at "+g.Addrs[2]+"x is not up to date", set(2, g.Addrs[2]+"x", "--wait", "0"))
-	require.Len(t, parse[memberList](t, set(3, "--json")).Members, 3)
+		t.Log("a mistyped address costs no member")
+		fails(t, cli.ExitFailure, "was not removed, because member 3 at "+g.Addrs[2]+"x is not up to date", set(2, g.Addrs[2]+"x", "--wait", "0"))
+		require.Len(t, parse[memberList](t, set(3, "--json")).Members, 3)
 
-	require.Len(t, parse[memberList](t, set(5, "--wait", "0", "--json")).Members, 5)
-	fails(t, exitUnsettled, "the new members keep their places", set(5, "--wait", "50ms"))
-	g.Run(3)
-	g.Run(4)
-	require.Contains(t, succeeds(t, set(5)), "has 5 voters")
+		require.Len(t, parse[memberList](t, set(5, "--wait", "0", "--json")).Members, 5)
+		fails(t, exitUnsettled, "the new members keep their places", set(5, "--wait", "50ms"))
+		g.Run(3)
+		g.Run(4)
+		require.Contains(t, succeeds(t, set(5)), "has 5 voters")
 
-	t.Log("a dead member and the leader go")
-	retried(t, g.Addrs[3]+" leads", do, "leader", "move", "4") // the mistyped address has had the id 3
-	g.Stop(4)
-	require.Contains(t, succeeds(t, set(3)), "has 3 voters")
-	require.Error(t, g.AwaitEnd(3))
-	stop()
+		t.Log("a dead member and the leader go")
+		retried(t, g.Addrs[3]+" leads", do, "leader", "move", "4") // the mistyped address has had the id 3
+		g.Stop(4)
+		require.Contains(t, succeeds(t, set(3)), "has 3 voters")
+		require.Error(t, g.AwaitEnd(3))
+		stop()
 
-	t.Log("a list without a leader proves nothing")
-	g.Stop(1)
-	g.Stop(2)
-	retried(t, "no leader that answers", do, "member", "list")
-	got := set(3, "--timeout", "500ms")
-	require.NotEqual(t, cli.ExitOK, got.status, got.stdout)
+		t.Log("a list without a leader proves nothing")
+		g.Stop(1)
+		g.Stop(2)
+		retried(t, "no leader that answers", do, "member", "list")
+		got := set(3, "--timeout", "500ms")
+		require.NotEqual(t, cli.ExitOK, got.status, got.stdout)
+	})
 }
 
 func TestMembersThatMustStay(t *testing.T) {

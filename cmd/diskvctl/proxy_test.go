@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
 )
 
 // startProxy returns a second address of a member on a unix socket. It answers only after a delay,
@@ -15,7 +17,7 @@ import (
 func startProxy(t *testing.T, member string, delay time.Duration, edit *strings.Replacer) string {
 	t.Helper()
 	socket := strings.TrimPrefix(member, "unix:")
-	proxy, err := net.Listen("unix", socket+"-proxy")
+	proxy, err := sockets.Listen("unix", socket+"-proxy")
 	require.NoError(t, err)
 	var relaying sync.WaitGroup
 	t.Cleanup(func() {
@@ -29,7 +31,7 @@ func startProxy(t *testing.T, member string, delay time.Duration, edit *strings.
 			if err != nil {
 				return
 			}
-			back, err := net.Dial("unix", socket)
+			back, err := sockets.Dial("unix", socket)
 			if err != nil {
 				t.Error(err)
 				return

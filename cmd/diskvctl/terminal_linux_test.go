@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
@@ -31,17 +32,19 @@ func onTerminal(t *testing.T, args ...string) string {
 }
 
 func TestClientTextStaysTextOnATerminal(t *testing.T) {
-	const text, quoted = "a\x1b[7m\u009b\nforged", `"a\x1b[7m\u009b\nforged"`
-	addr := inproc.Start(t, 1).Addrs[0]
-	do := at(t, addr)
-	require.Zero(t, do("set", text, text).status)
-	require.Equal(t, text+"\n", do("scan").stdout)
-	require.Equal(t, text, do("get", "--raw", text).stdout)
-	require.Equal(t, quoted+"\n", onTerminal(t, "--addr", addr, "scan"))
-	require.Equal(t, quoted+"\n", onTerminal(t, "--addr", addr, "get", text))
-	require.Equal(t, quoted, onTerminal(t, "--addr", addr, "get", "--raw", text))
-	require.Equal(t, `"a\u001b[7m\u009b\nforged"`+"\n", onTerminal(t, "--addr", addr, "--json", "scan"))
-	require.Contains(t, onTerminal(t, "--a\x1b[7m"), `--a\u001b[7m`)
-	require.Zero(t, do("set", "k", `größe "1"`).status)
-	require.Equal(t, `größe "1"`+"\n", onTerminal(t, "--addr", addr, "get", "k"))
+	bubble.Test(t, func(t *testing.T) {
+		const text, quoted = "a\x1b[7m\u009b\nforged", `"a\x1b[7m\u009b\nforged"`
+		addr := inproc.Start(t, 1).Addrs[0]
+		do := at(t, addr)
+		require.Zero(t, do("set", text, text).status)
+		require.Equal(t, text+"\n", do("scan").stdout)
+		require.Equal(t, text, do("get", "--raw", text).stdout)
+		require.Equal(t, quoted+"\n", onTerminal(t, "--addr", addr, "scan"))
+		require.Equal(t, quoted+"\n", onTerminal(t, "--addr", addr, "get", text))
+		require.Equal(t, quoted, onTerminal(t, "--addr", addr, "get", "--raw", text))
+		require.Equal(t, `"a\u001b[7m\u009b\nforged"`+"\n", onTerminal(t, "--addr", addr, "--json", "scan"))
+		require.Contains(t, onTerminal(t, "--a\x1b[7m"), `--a\u001b[7m`)
+		require.Zero(t, do("set", "k", `größe "1"`).status)
+		require.Equal(t, `größe "1"`+"\n", onTerminal(t, "--addr", addr, "get", "k"))
+	})
 }

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"diskv/tests/inproc"
 )
 
 func TestTopComputesRates(t *testing.T) {
@@ -51,13 +49,4 @@ func TestTopCountsEachCommandOnce(t *testing.T) {
 	)}
 	r.status.assess()
 	require.Equal(t, []commandLoad{{Name: "set", PerSecond: 70}}, r.since(groupWith(first, first, first).reachable()).Commands)
-}
-
-func TestTopShowsSlowCommands(t *testing.T) {
-	t.Parallel()
-	g := inproc.Start(t, 1)
-	c := openClient(t, g)
-	_, err := c.Ask(t.Context(), g.Addrs[0], "CONFIG", "SET", "slowlog-log-slower-than", "0")
-	require.NoError(t, err)
-	retried(t, `(?s)leader +\d.*execute +INFO`, at(t, g.Addrs...), "top", "--interval=1ms")
 }

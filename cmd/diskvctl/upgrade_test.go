@@ -9,21 +9,24 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/internal/release"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
 func TestUpgrade(t *testing.T) {
-	next := release.Current + 1
-	g := inproc.Start(t, 3)
-	g.Upgrade(next)
-	do := at(t, g.Addrs[1])
-	says := func(want string) func() bool {
-		return func() bool {
-			got := do("upgrade", "status")
-			return got.status == cli.ExitOK && strings.Contains(got.stdout, want)
+	bubble.Test(t, func(t *testing.T) {
+		next := release.Current + 1
+		g := inproc.Start(t, 3)
+		g.Upgrade(next)
+		do := at(t, g.Addrs[1])
+		says := func(want string) func() bool {
+			return func() bool {
+				got := do("upgrade", "status")
+				return got.status == cli.ExitOK && strings.Contains(got.stdout, want)
+			}
 		}
-	}
-	require.Eventually(t, says("the leader raises it to "+next.String()+" in 2"), time.Minute, 10*time.Millisecond) // 23h59m or 24h0m
-	require.Eventually(t, func() bool { return do("upgrade", "finish").status == cli.ExitOK }, time.Minute, 10*time.Millisecond)
-	require.Eventually(t, says("feature level "+next.String()+": every member supports it"), time.Minute, 10*time.Millisecond)
+		require.Eventually(t, says("the leader raises it to "+next.String()+" in 2"), time.Minute, 10*time.Millisecond) // 23h59m or 24h0m
+		require.Eventually(t, func() bool { return do("upgrade", "finish").status == cli.ExitOK }, time.Minute, 10*time.Millisecond)
+		require.Eventually(t, says("feature level "+next.String()+": every member supports it"), time.Minute, 10*time.Millisecond)
+	})
 }

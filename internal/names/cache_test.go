@@ -10,6 +10,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -27,7 +30,7 @@ func newWorld(t *testing.T) *world {
 	w.patience = time.Minute
 	t.Cleanup(w.Close)
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2"} {
-		l, err := net.Listen("tcp", ip+":"+w.port)
+		l, err := sockets.Listen("tcp", ip+":"+w.port)
 		require.NoError(t, err)
 		t.Cleanup(func() { _ = l.Close() })
 		_, w.port, _ = net.SplitHostPort(l.Addr().String())
@@ -73,59 +76,69 @@ func delayed(release <-chan struct{}, calls *atomic.Int32, then Lookup) Lookup {
 }
 
 func TestChangedAddressTakesEffectAtOnce(t *testing.T) {
-	w := newWorld(t)
-	for _, ip := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.1"} {
-		w.Use(answer(ip))
-		require.Equal(t, ip, w.reach(t.Context()))
-	}
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		for _, ip := range []string{"127.0.0.1", "127.0.0.2", "127.0.0.1"} {
+			w.Use(answer(ip))
+			require.Equal(t, ip, w.reach(t.Context()))
+		}
+	})
 }
 
 func TestSlowLookupDelaysOnlyTheChange(t *testing.T) {
-	w := newWorld(t)
-	w.patience = patience
-	w.Use(answer("127.0.0.1"))
-	require.Equal(t, "127.0.0.1", w.reach(t.Context()))
-	var calls atomic.Int32
-	release := make(chan struct{})
-	w.Use(delayed(release, &calls, answer("127.0.0.2")))
-	for range 5 {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.patience = patience
+		w.Use(answer("127.0.0.1"))
 		require.Equal(t, "127.0.0.1", w.reach(t.Context()))
-	}
-	require.LessOrEqual(t, calls.Load(), int32(1))
-	close(release)
-	require.Eventually(t, func() bool { return w.reach(t.Context()) == "127.0.0.2" }, time.Minute, time.Millisecond)
+		var calls atomic.Int32
+		release := make(chan struct{})
+		w.Use(delayed(release, &calls, answer("127.0.0.2")))
+		for range 5 {
+			require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+		}
+		require.LessOrEqual(t, calls.Load(), int32(1))
+		close(release)
+		require.Eventually(t, func() bool { return w.reach(t.Context()) == "127.0.0.2" }, time.Minute, time.Millisecond)
+	})
 }
 
 func TestFirstLookupOutlastsItsDial(t *testing.T) {
-	w := newWorld(t)
-	var calls atomic.Int32
-	release := make(chan struct{})
-	w.Use(delayed(release, &calls, answer("127.0.0.1")))
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	require.Contains(t, w.reach(ended), "lookup member.test: no name server has answered yet")
-	w.Use(failure(errors.New("silence")))
-	close(release)
-	require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		var calls atomic.Int32
+		release := make(chan struct{})
+		w.Use(delayed(release, &calls, answer("127.0.0.1")))
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.Contains(t, w.reach(ended), "lookup member.test: no name server has answered yet")
+		w.Use(failure(errors.New("silence")))
+		close(release)
+		require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+	})
 }
 
 func TestAddressOfADeletedNameLastsUntilItFails(t *testing.T) {
-	w := newWorld(t)
-	w.Use(answer("127.0.0.1"))
-	require.Equal(t, "127.0.0.1", w.reach(t.Context()))
-	deleted := failure(&net.DNSError{Name: "member.test", Err: "no such host", IsNotFound: true})
-	w.Use(deleted)
-	require.Equal(t, "127.0.0.1", w.reach(t.Context()))
-	require.NoError(t, w.listeners[0].Close())
-	w.Use(failure(errors.New("silence")))
-	require.Contains(t, w.reach(t.Context()), "refused")
-	w.Use(deleted)
-	require.Contains(t, w.reach(t.Context()), "refused")
-	require.Contains(t, w.reach(t.Context()), "no such host")
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.Use(answer("127.0.0.1"))
+		require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+		deleted := failure(&net.DNSError{Name: "member.test", Err: "no such host", IsNotFound: true})
+		w.Use(deleted)
+		require.Equal(t, "127.0.0.1", w.reach(t.Context()))
+		require.NoError(t, w.listeners[0].Close())
+		w.Use(failure(errors.New("silence")))
+		require.Contains(t, w.reach(t.Context()), "refused")
+		w.Use(deleted)
+		require.Contains(t, w.reach(t.Context()), "refused")
+		require.Contains(t, w.reach(t.Context()), "no such host")
+	})
 }
 
 func TestEveryAddressIsTried(t *testing.T) {
-	w := newWorld(t)
-	w.Use(answer("127.0.0.3", "127.0.0.2"))
-	require.Equal(t, "127.0.0.2", w.reach(t.Context()))
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.Use(answer("127.0.0.3", "127.0.0.2"))
+		require.Equal(t, "127.0.0.2", w.reach(t.Context()))
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -25,7 +26,7 @@ type Monitor struct {
 	slow    slowSyncs
 	catchUp catchUp
 	largest keyFinder
-	looking sync.Mutex // keeps the statuses for the journal in order
+	looking iolock.Mutex // keeps the statuses for the journal in order
 
 	own     cached[*memberReport]
 	cluster cached[*cluster]

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/paxos"
+	"diskv/tests/bubble"
 	"diskv/wal"
 )
 
@@ -59,7 +60,7 @@ func TestReadChosenFillsAMessage(t *testing.T) {
 		{name: "the end of the log", sizes: repeat(5, 10), from: 2, want: 4},
 		{name: "behind the end", sizes: repeat(5, 10), from: 6, want: 0},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		bubble.Run(t, c.name, func(t *testing.T) {
 			entries, err := readChosen(chosenLog(t, c.sizes), paxos.LogRead{From: c.from, Limit: limit})
 			require.NoError(t, err)
 			require.Len(t, entries, c.want)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/replica"
+	"diskv/tests/bubble"
 )
 
 // loopingNode starts the loop of a steppedNode, and returns a function that ends it.
@@ -18,7 +19,7 @@ func loopingNode(t *testing.T) (n *Node, end func()) {
 	n.hooks.BeforeOutput = func(*replica.Replica, time.Duration) {}
 	n.hooks.AfterOutput = n.hooks.BeforeOutput
 	n.disk = newDiskWorker(n.holdsDirectory)
-	go n.loop()
+	go runLoop(n)
 	end = func() {
 		n.stop()
 		<-n.ended
@@ -31,31 +32,33 @@ func loopingNode(t *testing.T) (n *Node, end func()) {
 }
 
 func TestGuestsRunEachInputOnceAndInOrder(t *testing.T) {
-	n, _ := loopingNode(t)
-	const senders, inputs = 4, 500
-	var seen [senders][]int // the race detector finds rounds that overlap
-	var all, want []int
-	var sending sync.WaitGroup
-	for s := range senders {
-		sending.Go(func() {
-			for i := range inputs {
-				post := n.Run
-				if i%7 == s {
-					post = n.Post
+	bubble.Test(t, func(t *testing.T) {
+		n, _ := loopingNode(t)
+		const senders, inputs = 4, 500
+		var seen [senders][]int // the race detector finds rounds that overlap
+		var all, want []int
+		var sending sync.WaitGroup
+		for s := range senders {
+			sending.Go(func() {
+				for i := range inputs {
+					post := n.Run
+					if i%7 == s {
+						post = n.Post
+					}
+					post(func(*replica.Replica) { seen[s], all = append(seen[s], i), append(all, i) })
 				}
-				post(func(*replica.Replica) { seen[s], all = append(seen[s], i), append(all, i) })
-			}
-		})
-	}
-	sending.Wait()
-	require.NoError(t, n.Do(func(*replica.Replica) {}))
-	for i := range inputs {
-		want = append(want, i)
-	}
-	for s := range senders {
-		require.Equal(t, want, seen[s])
-	}
-	require.Len(t, all, senders*inputs)
+			})
+		}
+		sending.Wait()
+		require.NoError(t, n.Do(func(*replica.Replica) {}))
+		for i := range inputs {
+			want = append(want, i)
+		}
+		for s := range senders {
+			require.Equal(t, want, seen[s])
+		}
+		require.Len(t, all, senders*inputs)
+	})
 }
 
 func TestInputsDuringAGuestsRoundWakeTheLoop(t *testing.T) {
@@ -74,17 +77,19 @@ func TestInputsDuringAGuestsRoundWakeTheLoop(t *testing.T) {
 }
 
 func TestLoopEndsAfterTheTaskOfItsLastRound(t *testing.T) {
-	n, end := loopingNode(t)
-	begun, finished := make(chan struct{}), false
-	go n.Run(func(*replica.Replica) {
-		n.AfterRound(func() {
-			close(begun)
-			<-n.stopping
-			finished = true
+	bubble.Test(t, func(t *testing.T) {
+		n, end := loopingNode(t)
+		begun, finished := make(chan struct{}), false
+		go n.Run(func(*replica.Replica) {
+			n.AfterRound(func() {
+				close(begun)
+				<-n.stopping
+				finished = true
+			})
 		})
+		<-begun
+		end()
+		require.True(t, finished)
+		require.False(t, n.Run(func(*replica.Replica) { t.Error("an input ran after the end") }))
 	})
-	<-begun
-	end()
-	require.True(t, finished)
-	require.False(t, n.Run(func(*replica.Replica) { t.Error("an input ran after the end") }))
 }

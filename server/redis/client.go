@@ -103,7 +103,6 @@ func newClient(srv *Server, conn net.Conn, first []byte) *client {
 	c.addr, c.laddr = addresses(conn)
 	c.show()
 	c.input.client, c.subs.Receiver = c, c
-	c.pushes.sending = make(writerLock, 1)
 	c.pushes.Memory, c.pushes.Owner = srv.pushed, c
 	least := srv.limits.At(release.First).Reader()
 	c.reader = resp.NewCommandReader(&c.input, resp.Options{

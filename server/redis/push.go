@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/iolock"
 	"diskv/internal/push"
 )
 
@@ -27,28 +28,12 @@ const (
 // A command may wait many seconds for a leader, and a cache must not keep old values meanwhile. So a client that
 // gets invalidations gives up sending while its commands are not executed; see [client.letPushesPass].
 type pushQueue struct {
-	sending  writerLock
+	sending  iolock.Mutex
 	held     bool        // by the client's goroutine, which alone uses this field
 	urgent   atomic.Bool // the client has been the target of CLIENT TRACKING
 	replying atomic.Bool // the loop has executed a command of an urgent client, which does not hold sending yet
 
 	push.Queue
-}
-
-// writerLock is a mutex that may be held while a write waits for the client. Waiting for a sync.Mutex would stop
-// virtual time, and with it that client. The capacity is 1.
-type writerLock chan struct{}
-
-func (l writerLock) Lock()   { l <- struct{}{} }
-func (l writerLock) Unlock() { <-l }
-
-func (l writerLock) TryLock() bool {
-	select {
-	case l <- struct{}{}:
-		return true
-	default:
-		return false
-	}
 }
 
 // Push implements [push.Receiver].

@@ -12,10 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/node"
+	"diskv/tests/bubble"
 )
 
 // fakeLeader returns the address of a member that passes the name of each forwarded
@@ -23,7 +25,7 @@ import (
 // reply breaks the connection.
 func fakeLeader(t *testing.T, execute func(name string) (reply string)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	var mu sync.Mutex
@@ -91,76 +93,86 @@ func forwardTo(t *testing.T, leader string, lines ...string) (replies []string) 
 }
 
 func TestRepeatedReadSeesNoLaterWrite(t *testing.T) {
-	value := "+old\r\n"
-	leader := fakeLeader(t, func(name string) string {
-		switch {
-		case name == "GET":
-			return value
-		case value == "+old\r\n":
-			value = "+new\r\n"
-			return ""
-		default:
-			return "+OK\r\n"
-		}
+	bubble.Test(t, func(t *testing.T) {
+		value := "+old\r\n"
+		leader := fakeLeader(t, func(name string) string {
+			switch {
+			case name == "GET":
+				return value
+			case value == "+old\r\n":
+				value = "+new\r\n"
+				return ""
+			default:
+				return "+OK\r\n"
+			}
+		})
+		require.Equal(t, []string{"old", "OK"}, forwardTo(t, leader, "GET k", "SET k new"))
 	})
-	require.Equal(t, []string{"old", "OK"}, forwardTo(t, leader, "GET k", "SET k new"))
 }
 
 // The follower does not know yet that the shard has left its group.
 func TestCommandWithoutKeysStaysInItsGroup(t *testing.T) {
-	other := fakeLeader(t, func(string) string { return "+other\r\n" })
-	own := fakeLeader(t, func(name string) string {
-		if name == "SET" {
-			return "-MOVED 0 " + other + "\r\n"
-		}
-		return "+own\r\n"
+	bubble.Test(t, func(t *testing.T) {
+		other := fakeLeader(t, func(string) string { return "+other\r\n" })
+		own := fakeLeader(t, func(name string) string {
+			if name == "SET" {
+				return "-MOVED 0 " + other + "\r\n"
+			}
+			return "+own\r\n"
+		})
+		require.Equal(t, []string{"other", "own"}, forwardTo(t, own, "SET k v", "FLUSHALL"))
 	})
-	require.Equal(t, []string{"other", "own"}, forwardTo(t, own, "SET k v", "FLUSHALL"))
 }
 
 func TestRefusedWriteDoesNotFollowALaterOne(t *testing.T) {
-	const ok, expired, limit, lost = "+OK\r\n", "-SESSIONEXPIRED x\r\n", "-SESSIONLIMIT x\r\n", ""
-	for first, script := range map[string]map[string][]string{
-		"ERR this command was not executed": {"SET": {expired, ok}, "DEL": {ok}},
-		"UNKNOWNRESULT":                     {"SET": {lost, limit, ok}, "DEL": {ok}},
-		"OK":                                {"SET": {expired, ok}, "DEL": {expired, expired, ok}},
-	} {
-		leader := fakeLeader(t, func(name string) string {
-			replies := script[name]
-			script[name] = replies[min(1, len(replies)-1):]
-			return replies[0]
-		})
-		replies := forwardTo(t, leader, "SET k v", "DEL k")
-		require.Regexp(t, "^"+first, replies[0])
-		require.Equal(t, "OK", replies[1])
-	}
+	bubble.Test(t, func(t *testing.T) {
+		const ok, expired, limit, lost = "+OK\r\n", "-SESSIONEXPIRED x\r\n", "-SESSIONLIMIT x\r\n", ""
+		for first, script := range map[string]map[string][]string{
+			"ERR this command was not executed": {"SET": {expired, ok}, "DEL": {ok}},
+			"UNKNOWNRESULT":                     {"SET": {lost, limit, ok}, "DEL": {ok}},
+			"OK":                                {"SET": {expired, ok}, "DEL": {expired, expired, ok}},
+		} {
+			leader := fakeLeader(t, func(name string) string {
+				replies := script[name]
+				script[name] = replies[min(1, len(replies)-1):]
+				return replies[0]
+			})
+			replies := forwardTo(t, leader, "SET k v", "DEL k")
+			require.Regexp(t, "^"+first, replies[0])
+			require.Equal(t, "OK", replies[1])
+		}
+	})
 }
 
 func TestLinkThatIsOutOfStepIsDropped(t *testing.T) {
-	for _, stray := range []string{">2\r\n+invalidate\r\n_\r\n", "+stray\r\n"} {
-		leader := fakeLeader(t, func(name string) string {
-			reply := stray + "+" + name + "\r\n"
-			stray = ""
-			return reply
-		})
-		require.Equal(t, []string{"GET", "TTL"}, forwardTo(t, leader, "GET k", "TTL k"))
-	}
+	bubble.Test(t, func(t *testing.T) {
+		for _, stray := range []string{">2\r\n+invalidate\r\n_\r\n", "+stray\r\n"} {
+			leader := fakeLeader(t, func(name string) string {
+				reply := stray + "+" + name + "\r\n"
+				stray = ""
+				return reply
+			})
+			require.Equal(t, []string{"GET", "TTL"}, forwardTo(t, leader, "GET k", "TTL k"))
+		}
+	})
 }
 
 func TestErrorsHideTheSessionOfAMember(t *testing.T) {
-	id := kv.NewSessionID(0, 1).String()
-	for _, code := range []string{"REPLYNOTKEPT", "SESSIONEXPIRED", "STALESEQ", "SESSIONLIMIT"} {
-		script := []string{"", "-" + code + " session " + id + "\r\n", "+OK\r\n"}
-		if code == "SESSIONLIMIT" {
-			script = script[1:]
+	bubble.Test(t, func(t *testing.T) {
+		id := kv.NewSessionID(0, 1).String()
+		for _, code := range []string{"REPLYNOTKEPT", "SESSIONEXPIRED", "STALESEQ", "SESSIONLIMIT"} {
+			script := []string{"", "-" + code + " session " + id + "\r\n", "+OK\r\n"}
+			if code == "SESSIONLIMIT" {
+				script = script[1:]
+			}
+			leader := fakeLeader(t, func(string) string {
+				reply := script[0]
+				script = script[1:]
+				return reply
+			})
+			reply := forwardTo(t, leader, "GETSET k v")[0]
+			require.Contains(t, reply, code)
+			require.NotContains(t, reply, id)
 		}
-		leader := fakeLeader(t, func(string) string {
-			reply := script[0]
-			script = script[1:]
-			return reply
-		})
-		reply := forwardTo(t, leader, "GETSET k v")[0]
-		require.Contains(t, reply, code)
-		require.NotContains(t, reply, id)
-	}
+	})
 }

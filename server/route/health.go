@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/iolock"
 	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/replica"
@@ -43,7 +44,7 @@ func (g GroupHealth) Of(member int) Health {
 type healthRecords struct {
 	others atomic.Pointer[map[shard.GroupID]examination] // replaced by examineGroups
 
-	mu       sync.Mutex // held during a question, so that callers share it
+	mu       iolock.Mutex // held during a question, so that callers share it
 	asked    time.Time
 	answered time.Time
 	judge    paxos.ReplicaID // the leader that has answered

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/server/node"
+	"diskv/tests/bubble"
 )
 
 // answering is a member that gives every command the same reply, or none.
@@ -24,7 +25,7 @@ type answering struct {
 // newAnswering listens until the end of the test. With an empty reply it never answers.
 func newAnswering(t *testing.T, reply string) *answering {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	a := &answering{addr: l.Addr().String()}
@@ -58,56 +59,62 @@ func newAnswering(t *testing.T, reply string) *answering {
 // Followers redirect a query to the leader, which has already refused it. ask then
 // returns the leader's refusal, and not a redirect.
 func TestRequestIsNotSentTwice(t *testing.T) {
-	leader := newAnswering(t, "-NOTYET no such config\r\n")
-	one := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
-	two := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
-	for _, servers := range [][]string{
-		{leader.addr, one.addr, two.addr},
-		{one.addr, leader.addr, two.addr},
-		{one.addr, two.addr}, // the leader is not in the list
-	} {
-		o := newOutbound(1 << 10)
-		before := leader.asked.Load()
-		v, err := o.ask(context.Background(), servers, [][]byte{[]byte("QUERY")})
-		require.NoError(t, err)
-		require.EqualError(t, v.Err(), "NOTYET no such config")
-		require.EqualValues(t, 1, leader.asked.Load()-before)
-		o.close()
-	}
+	bubble.Test(t, func(t *testing.T) {
+		leader := newAnswering(t, "-NOTYET no such config\r\n")
+		one := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
+		two := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
+		for _, servers := range [][]string{
+			{leader.addr, one.addr, two.addr},
+			{one.addr, leader.addr, two.addr},
+			{one.addr, two.addr}, // the leader is not in the list
+		} {
+			o := newOutbound(1 << 10)
+			before := leader.asked.Load()
+			v, err := o.ask(context.Background(), servers, [][]byte{[]byte("QUERY")})
+			require.NoError(t, err)
+			require.EqualError(t, v.Err(), "NOTYET no such config")
+			require.EqualValues(t, 1, leader.asked.Load()-before)
+			o.close()
+		}
+	})
 }
 
 // ask follows MOVED, and begins with the same address the next time.
 func TestRequestFollowsMoved(t *testing.T) {
-	leader := newAnswering(t, "+here\r\n")
-	follower := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
-	o := newOutbound(1 << 10)
-	defer o.close()
-	for range 3 {
-		v, err := o.ask(context.Background(), []string{follower.addr, leader.addr}, [][]byte{[]byte("QUERY")})
-		require.NoError(t, err)
-		require.Equal(t, "here", string(v.Str))
-	}
-	require.EqualValues(t, 1, follower.asked.Load())
-	require.EqualValues(t, 3, leader.asked.Load())
+	bubble.Test(t, func(t *testing.T) {
+		leader := newAnswering(t, "+here\r\n")
+		follower := newAnswering(t, "-MOVED 0 "+leader.addr+"\r\n")
+		o := newOutbound(1 << 10)
+		defer o.close()
+		for range 3 {
+			v, err := o.ask(context.Background(), []string{follower.addr, leader.addr}, [][]byte{[]byte("QUERY")})
+			require.NoError(t, err)
+			require.Equal(t, "here", string(v.Str))
+		}
+		require.EqualValues(t, 1, follower.asked.Load())
+		require.EqualValues(t, 3, leader.asked.Load())
+	})
 }
 
 // A node that stops does not wait for replies.
 func TestCloseFailsPendingRequests(t *testing.T) {
-	silent := newAnswering(t, "")
-	o := newOutbound(1 << 10)
-	ended := make(chan error, 1)
-	go func() {
-		_, err := o.call(context.Background(), silent.addr, [][]byte{[]byte("SET")})
-		ended <- err
-	}()
-	require.Eventually(t, func() bool { return silent.asked.Load() == 1 }, time.Minute, time.Millisecond)
-	o.close()
-	err := <-ended
-	require.Error(t, err)
-	require.NotErrorIs(t, err, errNotSent, "it may have been executed")
-	_, err = o.call(context.Background(), silent.addr, [][]byte{[]byte("SET")})
-	require.ErrorIs(t, err, errNotSent)
-	require.ErrorIs(t, err, node.ErrStopped)
+	bubble.Test(t, func(t *testing.T) {
+		silent := newAnswering(t, "")
+		o := newOutbound(1 << 10)
+		ended := make(chan error, 1)
+		go func() {
+			_, err := o.call(context.Background(), silent.addr, [][]byte{[]byte("SET")})
+			ended <- err
+		}()
+		require.Eventually(t, func() bool { return silent.asked.Load() == 1 }, time.Minute, time.Millisecond)
+		o.close()
+		err := <-ended
+		require.Error(t, err)
+		require.NotErrorIs(t, err, errNotSent, "it may have been executed")
+		_, err = o.call(context.Background(), silent.addr, [][]byte{[]byte("SET")})
+		require.ErrorIs(t, err, errNotSent)
+		require.ErrorIs(t, err, node.ErrStopped)
+	})
 }
 
 // trickle is a connection on which a reply arrives byte by byte.
@@ -142,63 +149,37 @@ func TestSlowReplyDoesNotTimeOut(t *testing.T) {
 
 // ask skips a silent member, even if this member gave the last answer.
 func TestSilentMemberIsSkipped(t *testing.T) {
-	silent, other := newAnswering(t, ""), newAnswering(t, "+here\r\n")
-	o := newOutbound(1 << 10)
-	defer o.close()
-	o.silence = 100 * time.Millisecond
-	servers := []string{silent.addr, other.addr}
-	o.remember(strings.Join(servers, ","), silent.addr)
-	require.Eventually(t, func() bool {
-		v, err := o.ask(context.Background(), servers, [][]byte{[]byte("QUERY")})
-		return err == nil && string(v.Str) == "here"
-	}, time.Minute, time.Millisecond)
-	require.Positive(t, silent.asked.Load())
+	bubble.Test(t, func(t *testing.T) {
+		silent, other := newAnswering(t, ""), newAnswering(t, "+here\r\n")
+		o := newOutbound(1 << 10)
+		defer o.close()
+		o.silence = 100 * time.Millisecond
+		servers := []string{silent.addr, other.addr}
+		o.remember(strings.Join(servers, ","), silent.addr)
+		require.Eventually(t, func() bool {
+			v, err := o.ask(context.Background(), servers, [][]byte{[]byte("QUERY")})
+			return err == nil && string(v.Str) == "here"
+		}, time.Minute, time.Millisecond)
+		require.Positive(t, silent.asked.Load())
+	})
 }
 
 func TestIdleLinksClose(t *testing.T) {
-	addr, o := newAnswering(t, "+OK\r\n").addr, newOutbound(1<<10)
-	defer o.close()
-	var links [3]*link
-	for i := range links {
-		var err error
-		links[i], err = o.link(t.Context(), addr)
-		require.NoError(t, err)
-	}
-	old, recent, busy := links[0], links[1], links[2]
-	o.put(addr, old)
-	o.put(addr, recent)
-	old.used = old.used.Add(-time.Hour)
-	o.closeIdle(recent.used)
-	require.Equal(t, []bool{true, false, false}, []bool{old.dead(), recent.dead(), busy.dead()})
-	require.Equal(t, []*link{recent}, o.idle[addr])
-}
-
-// A filter drops all packets of a connection, before a command or while its reply is due.
-func TestLinkThatLosesAllPacketsFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
-	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	require.NoError(t, err)
-	defer listener.Close()
-	o := newOutbound(1 << 10)
-	o.deafness = time.Second
-	for _, unacknowledged := range []string{"PING\r\n", ""} {
-		ours, err := o.dial(t.Context(), listener.Addr().String())
-		require.NoError(t, err)
-		theirs, err := listener.AcceptTCP()
-		require.NoError(t, err)
-		t.Cleanup(func() { _, _ = ours.Close(), theirs.Close() })
-		raw, err := theirs.SyscallConn()
-		require.NoError(t, err)
-		dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
-		require.NoError(t, raw.Control(func(fd uintptr) {
-			require.NoError(t, unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll))
-		}))
-		require.NoError(t, ours.SetDeadline(time.Now().Add(time.Minute)))
-		if _, err = ours.Write([]byte(unacknowledged)); err == nil {
-			_, err = ours.Read(make([]byte, 1))
+	bubble.Test(t, func(t *testing.T) {
+		addr, o := newAnswering(t, "+OK\r\n").addr, newOutbound(1<<10)
+		defer o.close()
+		var links [3]*link
+		for i := range links {
+			var err error
+			links[i], err = o.link(t.Context(), addr)
+			require.NoError(t, err)
 		}
-		require.ErrorIs(t, err, unix.ETIMEDOUT)
-	}
+		old, recent, busy := links[0], links[1], links[2]
+		o.put(addr, old)
+		o.put(addr, recent)
+		old.used = old.used.Add(-time.Hour)
+		o.closeIdle(recent.used)
+		require.Equal(t, []bool{true, false, false}, []bool{old.dead(), recent.dead(), busy.dead()})
+		require.Equal(t, []*link{recent}, o.idle[addr])
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
@@ -44,7 +45,7 @@ type absences struct {
 	count   atomic.Uint64
 	made    atomic.Uint64 // count at the start of the last catch-up; 0: none
 
-	catching sync.Mutex // held during a catch-up, which all clients share
+	catching iolock.Mutex // held during a catch-up, which all clients share
 }
 
 // observe runs in each turn of the event loop.

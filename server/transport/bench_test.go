@@ -2,10 +2,11 @@ package transport
 
 import (
 	"fmt"
-	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
 )
 
 func BenchmarkSend(b *testing.B) {
@@ -17,7 +18,7 @@ func BenchmarkSend(b *testing.B) {
 // benchmarkSend keeps a window of payloads in flight on a TCP connection.
 func benchmarkSend(b *testing.B, size int) {
 	b.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
 	window := make(chan struct{}, max(4, min(4096, (8<<20)/size)))
 	o := Options{

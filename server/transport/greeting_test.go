@@ -2,78 +2,86 @@ package transport
 
 import (
 	"bytes"
-	"net"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 func TestHelloIsRefused(t *testing.T) {
-	good := Hello{Cluster: 0xc1, Group: 7, From: 1, To: 0, Size: 3, Version: 1}
-	tests := map[string]struct {
-		change func(h *Hello)
-		want   string // empty: accepted
-	}{
-		"as it should be":   {func(*Hello) {}, ""},
-		"still forming":     {func(h *Hello) { h.Cluster = 0 }, ""},
-		"a later version":   {func(h *Hello) { h.Version = 9 }, ""},
-		"another cluster":   {func(h *Hello) { h.Cluster = 0xc2 }, "cluster 00000000000000c1, not of cluster 00000000000000c2"},
-		"another group":     {func(h *Hello) { h.Group = 8 }, "group 7, not of group 8"},
-		"another size":      {func(h *Hello) { h.Size = 5 }, "3 members, not 5"},
-		"meant for another": {func(h *Hello) { h.To = 2 }, "member 0, not 2"},
-	}
-	a := start(t, addresses(t, "tcp", 3), 0, nil)
-	a.mu.Lock()
-	a.cluster = 0xc1
-	a.mu.Unlock()
-	for name, tt := range tests {
-		t.Run(name, func(t *testing.T) {
-			h := good
-			tt.change(&h)
-			conn := dialRaw(t, a, appendHello([]byte(Magic), h))
-			reply := conn.reply()
-			require.Equal(t, tt.want == "", reply.Accepted, reply.Reason)
-			require.Contains(t, reply.Reason, tt.want)
-			require.EqualValues(t, 0xc1, reply.Cluster)
-			if tt.want != "" {
-				conn.closedByPeer()
-				return
-			}
-			require.EqualValues(t, 1, reply.Version)
-			before := a.received()
-			conn.send(appendFrame(nil, kindControl, true, []byte("x")))
-			require.Eventually(t, func() bool { return a.received() == before+1 }, patience, often)
-		})
-	}
+	bubble.Test(t, func(t *testing.T) {
+		good := Hello{Cluster: 0xc1, Group: 7, From: 1, To: 0, Size: 3, Version: 1}
+		tests := map[string]struct {
+			change func(h *Hello)
+			want   string // empty: accepted
+		}{
+			"as it should be":   {func(*Hello) {}, ""},
+			"still forming":     {func(h *Hello) { h.Cluster = 0 }, ""},
+			"a later version":   {func(h *Hello) { h.Version = 9 }, ""},
+			"another cluster":   {func(h *Hello) { h.Cluster = 0xc2 }, "cluster 00000000000000c1, not of cluster 00000000000000c2"},
+			"another group":     {func(h *Hello) { h.Group = 8 }, "group 7, not of group 8"},
+			"another size":      {func(h *Hello) { h.Size = 5 }, "3 members, not 5"},
+			"meant for another": {func(h *Hello) { h.To = 2 }, "member 0, not 2"},
+		}
+		a := start(t, addresses(t, "tcp", 3), 0, nil)
+		a.mu.Lock()
+		a.cluster = 0xc1
+		a.mu.Unlock()
+		for name, tt := range tests {
+			bubble.Case(t, name, func(t *testing.T) {
+				h := good
+				tt.change(&h)
+				conn := dialRaw(t, a, appendHello([]byte(Magic), h))
+				reply := conn.reply()
+				require.Equal(t, tt.want == "", reply.Accepted, reply.Reason)
+				require.Contains(t, reply.Reason, tt.want)
+				require.EqualValues(t, 0xc1, reply.Cluster)
+				if tt.want != "" {
+					conn.closedByPeer()
+					return
+				}
+				require.EqualValues(t, 1, reply.Version)
+				before := a.received()
+				conn.send(appendFrame(nil, kindControl, true, []byte("x")))
+				require.Eventually(t, func() bool { return a.received() == before+1 }, patience, often)
+			})
+		}
+	})
 }
 
 func TestRefusalIsReported(t *testing.T) {
-	peers := addresses(t, "tcp", 2)
-	b := start(t, peers, 1, func(o *Options) { o.Group = 8 })
-	a := start(t, peers, 0, nil)
-	require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
-	require.Contains(t, a.refusal(), "group 8, not of group 7")
-	require.Contains(t, a.Status()[0].Problem, "refused")
-	require.Eventually(t, func() bool { return strings.Contains(a.logged(), "peer refused the connection") }, patience, often)
-	require.Eventually(t, func() bool { return strings.Contains(b.logged(), "connection to the peer port refused") }, patience, often)
-	require.False(t, a.Status()[0].Connected)
+	bubble.Test(t, func(t *testing.T) {
+		peers := addresses(t, "tcp", 2)
+		b := start(t, peers, 1, func(o *Options) { o.Group = 8 })
+		a := start(t, peers, 0, nil)
+		require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
+		require.Contains(t, a.refusal(), "group 8, not of group 7")
+		require.Contains(t, a.Status()[0].Problem, "refused")
+		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "peer refused the connection") }, patience, often)
+		require.Eventually(t, func() bool { return strings.Contains(b.logged(), "connection to the peer port refused") }, patience, often)
+		require.False(t, a.Status()[0].Connected)
+	})
 }
 
 func TestDiallerRefusesPeerOfAnotherCluster(t *testing.T) {
-	peers := addresses(t, "tcp", 2)
-	l, err := net.Listen("tcp", peers[1])
-	require.NoError(t, err)
-	defer l.Close()
-	a := start(t, peers, 0, func(o *Options) { o.Cluster = func() uint64 { return 5 } })
-	conn, err := l.Accept()
-	require.NoError(t, err)
-	defer conn.Close()
-	// This peer accepts every hello.
-	_, err = conn.Write(encodeReply(helloReply{Accepted: true, Version: 1, Cluster: 6}))
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
-	require.Contains(t, a.refusal(), "cluster 0000000000000006")
+	bubble.Test(t, func(t *testing.T) {
+		peers := addresses(t, "tcp", 2)
+		l, err := sockets.Listen("tcp", peers[1])
+		require.NoError(t, err)
+		defer l.Close()
+		a := start(t, peers, 0, func(o *Options) { o.Cluster = func() uint64 { return 5 } })
+		conn, err := l.Accept()
+		require.NoError(t, err)
+		defer conn.Close()
+		// This peer accepts every hello.
+		_, err = conn.Write(encodeReply(helloReply{Accepted: true, Version: 1, Cluster: 6}))
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return a.refusal() != "" }, patience, often)
+		require.Contains(t, a.refusal(), "cluster 0000000000000006")
+	})
 }
 
 func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
@@ -108,7 +116,7 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 		"payload too long in two":  after(appendFrame(appendFrame(nil, kindControl, false, make([]byte, 1500)), kindControl, true, make([]byte, 501))),
 	}
 	for name, b := range tests {
-		t.Run(name, func(t *testing.T) {
+		bubble.Run(t, name, func(t *testing.T) {
 			a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.MaxPayload = 2000 })
 			conn := dialRaw(t, a, b)
 			conn.closedByPeer()
@@ -124,22 +132,24 @@ func TestGarbageEndsTheConnectionAndNothingElse(t *testing.T) {
 }
 
 func TestPendingHandshakesAreBounded(t *testing.T) {
-	a := start(t, addresses(t, "tcp", 2), 0, nil)
-	conns := make([]raw, maxGreeting+10)
-	for i := range conns {
-		conns[i] = dialRaw(t, a, []byte(Magic))
-	}
-	require.Eventually(t, func() bool { return strings.Contains(a.logged(), "too many connections") }, patience, often)
-	a.Transport.mu.Lock()
-	require.LessOrEqual(t, len(a.accepted), maxGreeting)
-	a.Transport.mu.Unlock()
-	for _, c := range conns {
-		require.NoError(t, c.Close())
-	}
-	require.Eventually(t, func() bool {
+	bubble.Test(t, func(t *testing.T) {
+		a := start(t, addresses(t, "tcp", 2), 0, nil)
+		conns := make([]raw, maxGreeting+10)
+		for i := range conns {
+			conns[i] = dialRaw(t, a, []byte(Magic))
+		}
+		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "too many connections") }, patience, often)
 		a.Transport.mu.Lock()
-		defer a.Transport.mu.Unlock()
-		return len(a.accepted) == 0
-	}, patience, often)
-	greeted(t, a)
+		require.LessOrEqual(t, len(a.accepted), maxGreeting)
+		a.Transport.mu.Unlock()
+		for _, c := range conns {
+			require.NoError(t, c.Close())
+		}
+		require.Eventually(t, func() bool {
+			a.Transport.mu.Lock()
+			defer a.Transport.mu.Unlock()
+			return len(a.accepted) == 0
+		}, patience, often)
+		greeted(t, a)
+	})
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
 )
 
 const (
@@ -92,7 +94,7 @@ func addresses(t *testing.T, network string, n int) []string {
 			all = append(all, "unix:"+filepath.Join(t.TempDir(), "s"))
 			continue
 		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()/256%250, os.Getpid()%256, 1+hosts.Add(1)%250))
+		l, err := sockets.Listen("tcp", fmt.Sprintf("127.%d.%d.%d:0", 1+os.Getpid()/256%250, os.Getpid()%256, 1+hosts.Add(1)%250))
 		require.NoError(t, err)
 		defer l.Close()
 		all = append(all, l.Addr().String())
@@ -140,7 +142,7 @@ func start(t *testing.T, peers []string, self uint8, with func(o *Options)) *mem
 	require.NoError(t, err)
 	network, rest, err := ParseAddress(peers[self])
 	require.NoError(t, err)
-	m.listener, err = net.Listen(network, rest)
+	m.listener, err = sockets.Listen(network, rest)
 	require.NoError(t, err)
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
@@ -199,7 +201,7 @@ type raw struct {
 // dialRaw connects to m and sends first.
 func dialRaw(t *testing.T, m *member, first []byte) raw {
 	t.Helper()
-	conn, err := net.Dial(m.listener.Addr().Network(), m.listener.Addr().String())
+	conn, err := sockets.Dial(m.listener.Addr().Network(), m.listener.Addr().String())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))

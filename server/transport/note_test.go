@@ -5,18 +5,22 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
 )
 
 // Followers would never replace a leader whose loop is stuck, if its notes counted.
 func TestNotesAreNoSignOfLife(t *testing.T) {
-	notes := make(chan string, 2)
-	a, b := pair(t, "unix", func(o *Options) { o.Note = func(_ uint8, note []byte) { notes <- string(note) } })
-	a.SendNote(1, []byte("first"))
-	a.SendNote(1, []byte("second"))
-	require.Equal(t, "first", <-notes)
-	require.Equal(t, "second", <-notes)
-	require.Zero(t, get(b, func(m *member) int { return m.heard }))
-	require.Zero(t, b.received())
+	bubble.Test(t, func(t *testing.T) {
+		notes := make(chan string, 2)
+		a, b := pair(t, "unix", func(o *Options) { o.Note = func(_ uint8, note []byte) { notes <- string(note) } })
+		a.SendNote(1, []byte("first"))
+		a.SendNote(1, []byte("second"))
+		require.Equal(t, "first", <-notes)
+		require.Equal(t, "second", <-notes)
+		require.Zero(t, get(b, func(m *member) int { return m.heard }))
+		require.Zero(t, b.received())
+	})
 }
 
 func TestANoteMayInterruptAPayload(t *testing.T) {

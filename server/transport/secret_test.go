@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
 )
 
 // tapped is the dialler's end of a pipe to another socket address. It records the sent bytes.
@@ -39,27 +41,31 @@ func verifies(s Secret, dial func(*tapped)) bool {
 }
 
 func TestChallengeAdmitsOnlyMembers(t *testing.T) {
-	const s = Secret("secret")
-	var recorded []byte
-	require.True(t, verifies(s, func(c *tapped) {
-		require.NoError(t, s.Prove(t.Context(), c, "here"))
-		recorded = c.sent.Bytes()
-	}))
-	require.True(t, verifies(s, func(c *tapped) { require.NoError(t, s.Prove(t.Context(), c.Conn, "alias")) }), "the same socket")
-	require.False(t, verifies(s, func(c *tapped) { require.Error(t, s.Prove(t.Context(), c, "there")) }), "a relayed challenge")
-	require.False(t, verifies(s, func(c *tapped) { require.Error(t, Secret("guess").Prove(t.Context(), c, "here")) }))
-	require.False(t, verifies("", func(c *tapped) { require.Error(t, Secret("").prove(c, "here")) }))
-	require.False(t, verifies(s, func(c *tapped) {
-		_, _ = exchange(c, recorded[:challengeSize], challengeSize)
-		_, err := exchange(c, recorded[challengeSize:], 1)
-		require.ErrorIs(t, err, io.EOF, "a stranger gets no proof")
-	}), "a replay")
+	bubble.Test(t, func(t *testing.T) {
+		const s = Secret("secret")
+		var recorded []byte
+		require.True(t, verifies(s, func(c *tapped) {
+			require.NoError(t, s.Prove(t.Context(), c, "here"))
+			recorded = c.sent.Bytes()
+		}))
+		require.True(t, verifies(s, func(c *tapped) { require.NoError(t, s.Prove(t.Context(), c.Conn, "alias")) }), "the same socket")
+		require.False(t, verifies(s, func(c *tapped) { require.Error(t, s.Prove(t.Context(), c, "there")) }), "a relayed challenge")
+		require.False(t, verifies(s, func(c *tapped) { require.Error(t, Secret("guess").Prove(t.Context(), c, "here")) }))
+		require.False(t, verifies("", func(c *tapped) { require.Error(t, Secret("").prove(c, "here")) }))
+		require.False(t, verifies(s, func(c *tapped) {
+			_, _ = exchange(c, recorded[:challengeSize], challengeSize)
+			_, err := exchange(c, recorded[challengeSize:], 1)
+			require.ErrorIs(t, err, io.EOF, "a stranger gets no proof")
+		}), "a replay")
+	})
 }
 
 func TestDiallerRefusesItsOwnProof(t *testing.T) {
-	near, far := net.Pipe()
-	go func() { _, _ = io.Copy(far, far) }()
-	require.ErrorIs(t, Secret("secret").Prove(t.Context(), near, "here"), errProof)
+	bubble.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		go func() { _, _ = io.Copy(far, far) }()
+		require.ErrorIs(t, Secret("secret").Prove(t.Context(), near, "here"), errProof)
+	})
 }
 
 func TestGoldenProof(t *testing.T) {

@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 func dialPipe(conns chan<- net.Conn, over <-chan struct{}) func(context.Context, string) (net.Conn, error) {
@@ -43,7 +46,7 @@ func numbered(lane Lane, number, n int) []byte {
 
 func TestPayloadsArriveWholeAndEachLaneInOrder(t *testing.T) {
 	for _, network := range []string{"tcp", "unix"} {
-		t.Run(network, func(t *testing.T) {
+		bubble.Run(t, network, func(t *testing.T) {
 			a, b := pair(t, network, nil)
 			rng := rand.New(rand.NewPCG(1, 2))
 			var want [3][][]byte
@@ -80,63 +83,71 @@ func TestPayloadsArriveWholeAndEachLaneInOrder(t *testing.T) {
 }
 
 func TestEmptyPayloadArrives(t *testing.T) {
-	a, b := pair(t, "tcp", nil)
-	require.NoError(t, a.Send(1, LaneBulk, nil))
-	require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
-	require.Empty(t, b.first())
+	bubble.Test(t, func(t *testing.T) {
+		a, b := pair(t, "tcp", nil)
+		require.NoError(t, a.Send(1, LaneBulk, nil))
+		require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
+		require.Empty(t, b.first())
+	})
 }
 
 func TestPayloadQueuedBeforeConnectArrives(t *testing.T) {
-	peers := addresses(t, "tcp", 2)
-	b := start(t, peers, 1, nil)
-	a, err := New(Options{
-		Self: 0, Peers: peers, Group: 7, Cluster: func() uint64 { return 0 },
-		Receive: func(uint8, []byte) {}, Lost: func(uint8) {},
+	bubble.Test(t, func(t *testing.T) {
+		peers := addresses(t, "tcp", 2)
+		b := start(t, peers, 1, nil)
+		a, err := New(Options{
+			Self: 0, Peers: peers, Group: 7, Cluster: func() uint64 { return 0 },
+			Receive: func(uint8, []byte) {}, Lost: func(uint8) {},
+		})
+		require.NoError(t, err)
+		defer a.Close()
+		require.NoError(t, a.Send(1, LaneControl, []byte("early")))
+		a.Start()
+		a.Start()
+		require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
 	})
-	require.NoError(t, err)
-	defer a.Close()
-	require.NoError(t, a.Send(1, LaneControl, []byte("early")))
-	a.Start()
-	a.Start()
-	require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
 }
 
 func TestControlOvertakesBulk(t *testing.T) {
-	with, accept := piped(t)
-	a := start(t, addresses(t, "tcp", 2), 0, with)
-	conn := accept()
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 10<<20)))
-	h, _ := conn.frame()
-	require.Equal(t, kindBulk, h.kind)
-	require.NoError(t, a.Send(1, LaneControl, []byte("urgent")))
-	for i := 0; h.kind != kindControl; i++ {
-		require.Less(t, i, 3, "waits behind too much")
-		h, _ = conn.frame()
-	}
-	for !h.last || h.kind != kindBulk {
-		h, _ = conn.frame()
-	}
+	bubble.Test(t, func(t *testing.T) {
+		with, accept := piped(t)
+		a := start(t, addresses(t, "tcp", 2), 0, with)
+		conn := accept()
+		require.NoError(t, a.Send(1, LaneBulk, make([]byte, 10<<20)))
+		h, _ := conn.frame()
+		require.Equal(t, kindBulk, h.kind)
+		require.NoError(t, a.Send(1, LaneControl, []byte("urgent")))
+		for i := 0; h.kind != kindControl; i++ {
+			require.Less(t, i, 3, "waits behind too much")
+			h, _ = conn.frame()
+		}
+		for !h.last || h.kind != kindBulk {
+			h, _ = conn.frame()
+		}
+	})
 }
 
 func TestBulkIsNotStarvedByControl(t *testing.T) {
-	with, accept := piped(t)
-	a := start(t, addresses(t, "tcp", 2), 0, with)
-	conn := accept()
-	for range 20 {
-		require.NoError(t, a.Send(1, LaneControl, make([]byte, 200<<10)))
-	}
-	require.NoError(t, a.Send(1, LaneBulk, []byte("patient")))
-	for i := 0; ; i++ {
-		require.Less(t, i, 6)
-		if h, _ := conn.frame(); h.kind == kindBulk {
-			break
+	bubble.Test(t, func(t *testing.T) {
+		with, accept := piped(t)
+		a := start(t, addresses(t, "tcp", 2), 0, with)
+		conn := accept()
+		for range 20 {
+			require.NoError(t, a.Send(1, LaneControl, make([]byte, 200<<10)))
 		}
-	}
+		require.NoError(t, a.Send(1, LaneBulk, []byte("patient")))
+		for i := 0; ; i++ {
+			require.Less(t, i, 6)
+			if h, _ := conn.frame(); h.kind == kindBulk {
+				break
+			}
+		}
+	})
 }
 
 func TestPeerThatRestartsIsReachedAgain(t *testing.T) {
 	for _, network := range []string{"tcp", "unix"} {
-		t.Run(network, func(t *testing.T) {
+		bubble.Run(t, network, func(t *testing.T) {
 			peers := addresses(t, network, 2)
 			a := start(t, peers, 0, nil)
 			b := start(t, peers, 1, nil)
@@ -158,151 +169,160 @@ func TestPeerThatRestartsIsReachedAgain(t *testing.T) {
 }
 
 func TestDropsAreReportedAfterReconnect(t *testing.T) {
-	peers := addresses(t, "tcp", 2)
-	a := start(t, peers, 0, nil)
-	b := start(t, peers, 1, nil)
-	connected(t, a)
-	b.stop()
-	require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 1000)))
-	require.Eventually(t, func() bool { return a.Status()[0].QueuedBytes == 0 }, patience, often, "not dropped")
-	require.Equal(t, 1, a.losses(), "reported once more although the peer is still away")
-	require.NotEmpty(t, a.Status()[0].Problem)
+	bubble.Test(t, func(t *testing.T) {
+		peers := addresses(t, "tcp", 2)
+		a := start(t, peers, 0, nil)
+		b := start(t, peers, 1, nil)
+		connected(t, a)
+		b.stop()
+		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
+		require.NoError(t, a.Send(1, LaneBulk, make([]byte, 1000)))
+		require.Eventually(t, func() bool { return a.Status()[0].QueuedBytes == 0 }, patience, often, "not dropped")
+		require.Equal(t, 1, a.losses(), "reported once more although the peer is still away")
+		require.NotEmpty(t, a.Status()[0].Problem)
 
-	b = start(t, peers, 1, nil)
-	require.Eventually(t, func() bool { return a.losses() == 2 }, patience, often, "dropped in silence")
-	connected(t, a)
-	require.Empty(t, a.Status()[0].Problem)
-	require.NoError(t, a.Send(1, LaneBulk, []byte("after")))
-	require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
-	require.EqualValues(t, 2, a.Status()[0].Lost)
+		b = start(t, peers, 1, nil)
+		require.Eventually(t, func() bool { return a.losses() == 2 }, patience, often, "dropped in silence")
+		connected(t, a)
+		require.Empty(t, a.Status()[0].Problem)
+		require.NoError(t, a.Send(1, LaneBulk, []byte("after")))
+		require.Eventually(t, func() bool { return b.received() == 1 }, patience, often)
+		require.EqualValues(t, 2, a.Status()[0].Lost)
+	})
 }
 
 func TestOverflowDropsTheLaneAndIsReportedOnce(t *testing.T) {
-	with, accept := piped(t)
-	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) {
-		with(o)
-		o.MaxQueueBytes = 1 << 20
-	})
-	conn := accept()
-	begun := numbered(LaneBulk, 1, 700<<10)
-	require.NoError(t, a.Send(1, LaneBulk, begun))
-	h, body := conn.frame() // so that the other payloads wait
-	got := body
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 400<<10)))
-	require.NoError(t, a.Send(1, LaneControl, []byte("control")))
-	require.Zero(t, a.losses())
-	require.NoError(t, a.Send(1, LaneBulk, make([]byte, 700<<10)))
-	require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-	require.NoError(t, a.Send(1, LaneBulk, []byte("after the gap")))
+	bubble.Test(t, func(t *testing.T) {
+		with, accept := piped(t)
+		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) {
+			with(o)
+			o.MaxQueueBytes = 1 << 20
+		})
+		conn := accept()
+		begun := numbered(LaneBulk, 1, 700<<10)
+		require.NoError(t, a.Send(1, LaneBulk, begun))
+		h, body := conn.frame() // so that the other payloads wait
+		got := body
+		require.NoError(t, a.Send(1, LaneBulk, make([]byte, 400<<10)))
+		require.NoError(t, a.Send(1, LaneControl, []byte("control")))
+		require.Zero(t, a.losses())
+		require.NoError(t, a.Send(1, LaneBulk, make([]byte, 700<<10)))
+		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
+		require.NoError(t, a.Send(1, LaneBulk, []byte("after the gap")))
 
-	var control []byte
-	for !h.last || h.kind != kindBulk {
-		h, body = conn.frame()
-		if h.kind == kindControl {
-			control = body
-		} else {
-			got = append(got, body...)
+		var control []byte
+		for !h.last || h.kind != kindBulk {
+			h, body = conn.frame()
+			if h.kind == kindControl {
+				control = body
+			} else {
+				got = append(got, body...)
+			}
 		}
-	}
-	require.Equal(t, begun, got, "a payload that was begun is not whole")
-	require.Equal(t, "control", string(control))
-	h, body = conn.frame()
-	require.Equal(t, kindBulk, h.kind)
-	require.Equal(t, "after the gap", string(body))
-	require.Equal(t, 1, a.losses())
-	require.Contains(t, a.logged(), "queue to peer is full")
+		require.Equal(t, begun, got, "a payload that was begun is not whole")
+		require.Equal(t, "control", string(control))
+		h, body = conn.frame()
+		require.Equal(t, kindBulk, h.kind)
+		require.Equal(t, "after the gap", string(body))
+		require.Equal(t, 1, a.losses())
+		require.Contains(t, a.logged(), "queue to peer is full")
+	})
 }
 
 func TestSilentPeerTimesOut(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
 	short := func(o *Options) { o.PeerTimeout = 2 * time.Second }
 	t.Run("receiver", func(t *testing.T) {
 		t.Parallel()
-		with, accept := piped(t)
-		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
-		conn := accept()
-		go func() { _, _ = io.Copy(io.Discard, conn) }() // reads everything and sends nothing
-		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-		require.Contains(t, a.logged(), "no keepalive")
+		bubble.Test(t, func(t *testing.T) {
+			with, accept := piped(t)
+			a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
+			conn := accept()
+			go func() { _, _ = io.Copy(io.Discard, conn) }() // reads everything and sends nothing
+			require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
+			require.Contains(t, a.logged(), "no keepalive")
+		})
 	})
 	t.Run("receiver that does not read", func(t *testing.T) {
 		t.Parallel()
-		with, accept := piped(t)
-		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
-		conn := accept()
-		require.NoError(t, a.Send(1, LaneBulk, make([]byte, 1<<20)))
-		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-		conn.closedByPeer()
+		bubble.Test(t, func(t *testing.T) {
+			with, accept := piped(t)
+			a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { with(o); short(o) })
+			conn := accept()
+			require.NoError(t, a.Send(1, LaneBulk, make([]byte, 1<<20)))
+			require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
+			conn.closedByPeer()
+		})
 	})
 	t.Run("acceptor that answers no hello", func(t *testing.T) {
 		t.Parallel()
-		peers := addresses(t, "tcp", 2)
-		mute, err := net.Listen("tcp", peers[1])
-		require.NoError(t, err)
-		defer mute.Close()
-		a := start(t, peers, 0, short)
-		require.NoError(t, a.Send(1, LaneBulk, []byte("x")))
-		require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
-		require.Contains(t, a.Status()[0].Problem, "no answer to the hello")
+		bubble.Test(t, func(t *testing.T) {
+			peers := addresses(t, "tcp", 2)
+			mute, err := sockets.Listen("tcp", peers[1])
+			require.NoError(t, err)
+			defer mute.Close()
+			a := start(t, peers, 0, short)
+			require.NoError(t, a.Send(1, LaneBulk, []byte("x")))
+			require.Eventually(t, func() bool { return a.losses() == 1 }, patience, often)
+			require.Contains(t, a.Status()[0].Problem, "no answer to the hello")
+		})
 	})
 	t.Run("sender", func(t *testing.T) {
 		t.Parallel()
-		a := start(t, addresses(t, "tcp", 2), 0, short)
-		greeted(t, a).closedByPeer()
-		require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no keepalive") }, patience, often)
-		require.Eventually(t, func() bool { return !a.Status()[0].Receiving }, patience, often)
+		bubble.Test(t, func(t *testing.T) {
+			a := start(t, addresses(t, "tcp", 2), 0, short)
+			greeted(t, a).closedByPeer()
+			require.Eventually(t, func() bool { return strings.Contains(a.logged(), "no keepalive") }, patience, often)
+			require.Eventually(t, func() bool { return !a.Status()[0].Receiving }, patience, often)
+		})
 	})
 	t.Run("dialler that does not finish its hello", func(t *testing.T) {
 		t.Parallel()
-		a := start(t, addresses(t, "tcp", 2), 0, short)
-		dialRaw(t, a, []byte(Magic)).closedByPeer()
+		bubble.Test(t, func(t *testing.T) {
+			a := start(t, addresses(t, "tcp", 2), 0, short)
+			dialRaw(t, a, []byte(Magic)).closedByPeer()
+		})
 	})
 }
 
 func TestIdleConnectionStaysAndIsNotHeard(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
 	t.Parallel()
-	const timeout = 2 * time.Second // a busy machine must not look like a dead peer
-	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = timeout })
-	sent := a.Status()[0].SentBytes
-	const signs = 2 * keepalivesPerTimeout // two timeouts long
-	require.Eventually(t, func() bool { return a.Status()[0].SentBytes >= sent+signs*frameHeadSize }, patience, often)
-	require.Zero(t, a.losses())
-	require.Zero(t, b.losses())
-	require.Zero(t, get(b, func(m *member) int { return m.heard }), "a sign of life is not one of the replica")
+	bubble.Test(t, func(t *testing.T) {
+		const timeout = 2 * time.Second // a busy machine must not look like a dead peer
+		a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = timeout })
+		sent := a.Status()[0].SentBytes
+		const signs = 2 * keepalivesPerTimeout // two timeouts long
+		require.Eventually(t, func() bool { return a.Status()[0].SentBytes >= sent+signs*frameHeadSize }, patience, often)
+		require.Zero(t, a.losses())
+		require.Zero(t, b.losses())
+		require.Zero(t, get(b, func(m *member) int { return m.heard }), "a sign of life is not one of the replica")
+	})
 }
 
 func TestSlowLongFrameIsHeardAndKeepsTheConnection(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
 	t.Parallel()
-	const timeout = 2 * time.Second // a busy machine must not look like a dead peer
-	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.PeerTimeout = timeout })
-	conn := greeted(t, a)
-	payload := numbered(LaneBulk, 1, 60_000)
-	frame := appendFrame(nil, kindBulk, true, payload)
-	pace := time.NewTicker(timeout / 20)
-	defer pace.Stop()
-	began := time.Now()
-	for len(frame) > 0 {
-		n := min(1000, len(frame))
-		conn.send(frame[:n])
-		frame = frame[n:]
-		<-pace.C
-	}
-	require.Greater(t, time.Since(began), 2*timeout)
-	require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
-	require.Equal(t, payload, a.first())
-	require.Greater(t, get(a, func(m *member) int { return m.heard }), 10)
-	h, _ := conn.frame()
-	require.Equal(t, kindKeepalive, h.kind)
+	bubble.Test(t, func(t *testing.T) {
+		const timeout = 2 * time.Second // a busy machine must not look like a dead peer
+		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.PeerTimeout = timeout })
+		conn := greeted(t, a)
+		payload := numbered(LaneBulk, 1, 60_000)
+		frame := appendFrame(nil, kindBulk, true, payload)
+		pace := time.NewTicker(timeout / 20)
+		defer pace.Stop()
+		began := time.Now()
+		for len(frame) > 0 {
+			n := min(1000, len(frame))
+			conn.send(frame[:n])
+			frame = frame[n:]
+			<-pace.C
+		}
+		require.Greater(t, time.Since(began), 2*timeout)
+		require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
+		require.Equal(t, payload, a.first())
+		require.Greater(t, get(a, func(m *member) int { return m.heard }), 10)
+		h, _ := conn.frame()
+		require.Equal(t, kindKeepalive, h.kind)
+	})
 }
 
 func TestSlowReaderDoesNotTimeOut(t *testing.T) {
@@ -327,92 +347,96 @@ func TestSlowReaderDoesNotTimeOut(t *testing.T) {
 }
 
 func TestNewerConnectionOfAPeerWins(t *testing.T) {
-	a := start(t, addresses(t, "tcp", 2), 0, nil)
-	older := greeted(t, a)
-	older.send(appendFrame(nil, kindBulk, false, []byte("the first half of")))
-	newer := greeted(t, a)
-	older.closedByPeer()
-	newer.send(appendFrame(nil, kindBulk, true, []byte("a whole one")))
-	require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
-	require.Equal(t, "a whole one", string(a.first()))
-	require.True(t, a.Status()[0].Receiving)
+	bubble.Test(t, func(t *testing.T) {
+		a := start(t, addresses(t, "tcp", 2), 0, nil)
+		older := greeted(t, a)
+		older.send(appendFrame(nil, kindBulk, false, []byte("the first half of")))
+		newer := greeted(t, a)
+		older.closedByPeer()
+		newer.send(appendFrame(nil, kindBulk, true, []byte("a whole one")))
+		require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
+		require.Equal(t, "a whole one", string(a.first()))
+		require.True(t, a.Status()[0].Receiving)
+	})
 }
 
 // TestSecondProcessWithAnIndexIsRefused: both are member 1, at different addresses.
 func TestSecondProcessWithAnIndexIsRefused(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
-	a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = patience })
-	elsewhere := []string{a.o.Peers[0], addresses(t, "tcp", 1)[0]}
-	second := start(t, elsewhere, 1, func(o *Options) { o.PeerTimeout = 300 * time.Millisecond })
-	inUse := func(m *member) string { return strings.Join(m.inUse, "\n") }
-	require.Eventually(t, func() bool { return get(second, inUse) != "" }, patience, often)
-	require.Contains(t, get(second, inUse), "another process with index 1 is connected from 127.0.0.1:")
-	require.NotContains(t, second.logged(), "connected to peer")
+	bubble.Test(t, func(t *testing.T) {
+		a, b := pair(t, "tcp", func(o *Options) { o.PeerTimeout = patience })
+		elsewhere := []string{a.o.Peers[0], addresses(t, "tcp", 1)[0]}
+		second := start(t, elsewhere, 1, func(o *Options) { o.PeerTimeout = 300 * time.Millisecond })
+		inUse := func(m *member) string { return strings.Join(m.inUse, "\n") }
+		require.Eventually(t, func() bool { return get(second, inUse) != "" }, patience, often)
+		require.Contains(t, get(second, inUse), "another process with index 1 is connected from 127.0.0.1:")
+		require.NotContains(t, second.logged(), "connected to peer")
 
-	require.NoError(t, b.Send(0, LaneBulk, []byte("as before")))
-	require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
-	require.Zero(t, a.losses()+b.losses(), "a healthy connection was broken")
+		require.NoError(t, b.Send(0, LaneBulk, []byte("as before")))
+		require.Eventually(t, func() bool { return a.received() == 1 }, patience, often)
+		require.Zero(t, a.losses()+b.losses(), "a healthy connection was broken")
+	})
 }
 
 // TestNewProcessWaitsForTheConnectionOfADeadOne: the machine of the dead one closed nothing.
 func TestNewProcessWaitsForTheConnectionOfADeadOne(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for real timeouts")
-	}
-	peers := addresses(t, "tcp", 2)
-	a := start(t, peers, 0, func(o *Options) { o.PeerTimeout = time.Second })
-	dead := greeted(t, a)
-	b := start(t, peers, 1, nil)
-	connected(t, b)
-	dead.closedByPeer()
-	require.Empty(t, get(b, func(m *member) []string { return m.inUse }))
+	bubble.Test(t, func(t *testing.T) {
+		peers := addresses(t, "tcp", 2)
+		a := start(t, peers, 0, func(o *Options) { o.PeerTimeout = time.Second })
+		dead := greeted(t, a)
+		b := start(t, peers, 1, nil)
+		connected(t, b)
+		dead.closedByPeer()
+		require.Empty(t, get(b, func(m *member) []string { return m.inUse }))
+	})
 }
 
 func TestPayloadsOfOnePeerAreDeliveredOneAtATime(t *testing.T) {
-	var busy sync.Mutex
-	entered, release := make(chan struct{}, 10), make(chan struct{})
-	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) {
-		o.Receive = func(uint8, []byte) {
-			if !busy.TryLock() {
-				panic("two at a time")
+	bubble.Test(t, func(t *testing.T) {
+		var busy sync.Mutex
+		entered, release := make(chan struct{}, 10), make(chan struct{})
+		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) {
+			o.Receive = func(uint8, []byte) {
+				if !busy.TryLock() {
+					panic("two at a time")
+				}
+				entered <- struct{}{}
+				<-release
+				busy.Unlock()
 			}
-			entered <- struct{}{}
-			<-release
-			busy.Unlock()
-		}
+		})
+		frame := appendFrame(nil, kindBulk, true, []byte("x"))
+		greeted(t, a).send(frame)
+		<-entered
+		h := Hello{Group: 7, From: 1, To: 0, Size: 2, Version: 1}
+		newer := dialRaw(t, a, append(appendHello([]byte(Magic), h), frame...))
+		require.Eventually(t, func() bool {
+			a.Transport.mu.Lock()
+			defer a.Transport.mu.Unlock()
+			return a.greeting == 0 && len(a.accepted) == 2
+		}, patience, often)
+		close(release)
+		require.True(t, newer.reply().Accepted)
+		<-entered
 	})
-	frame := appendFrame(nil, kindBulk, true, []byte("x"))
-	greeted(t, a).send(frame)
-	<-entered
-	h := Hello{Group: 7, From: 1, To: 0, Size: 2, Version: 1}
-	newer := dialRaw(t, a, append(appendHello([]byte(Magic), h), frame...))
-	require.Eventually(t, func() bool {
-		a.Transport.mu.Lock()
-		defer a.Transport.mu.Unlock()
-		return a.greeting == 0 && len(a.accepted) == 2
-	}, patience, often)
-	close(release)
-	require.True(t, newer.reply().Accepted)
-	<-entered
 }
 
 func TestQueueRejectsInvalidPayloads(t *testing.T) {
-	a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.MaxPayload = 100 })
-	require.ErrorIs(t, a.Send(0, LaneBulk, nil), ErrNoPeer)
-	require.ErrorIs(t, a.Send(MaxPlaces, LaneBulk, nil), ErrNoPeer)
-	require.ErrorIs(t, a.Send(1, 0, nil), ErrNoLane)
-	require.ErrorIs(t, a.Send(1, 3, nil), ErrNoLane)
-	require.ErrorIs(t, a.Send(1, LaneBulk, make([]byte, 101)), ErrTooLarge)
-	a.Close()
-	require.ErrorIs(t, a.Send(1, LaneBulk, nil), ErrClosed)
-	ours, theirs := net.Pipe()
-	a.Accept(ours)
-	_, err := theirs.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF)
-	a.Close()
-	a.Start()
+	bubble.Test(t, func(t *testing.T) {
+		a := start(t, addresses(t, "tcp", 2), 0, func(o *Options) { o.MaxPayload = 100 })
+		require.ErrorIs(t, a.Send(0, LaneBulk, nil), ErrNoPeer)
+		require.ErrorIs(t, a.Send(MaxPlaces, LaneBulk, nil), ErrNoPeer)
+		require.ErrorIs(t, a.Send(1, 0, nil), ErrNoLane)
+		require.ErrorIs(t, a.Send(1, 3, nil), ErrNoLane)
+		require.ErrorIs(t, a.Send(1, LaneBulk, make([]byte, 101)), ErrTooLarge)
+		a.Close()
+		require.ErrorIs(t, a.Send(1, LaneBulk, nil), ErrClosed)
+		ours, theirs := net.Pipe()
+		a.Accept(ours)
+		_, err := theirs.Read(make([]byte, 1))
+		require.ErrorIs(t, err, io.EOF)
+		a.Close()
+		a.Start()
+	})
 }
 
 func TestOptionsAreChecked(t *testing.T) {

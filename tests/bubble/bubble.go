@@ -105,6 +105,14 @@ func Case(t *testing.T, name string, body func(t *testing.T)) {
 	body(t)
 }
 
+// Deliver lets the bytes and closes that are under way arrive. On real sockets of one machine they already have.
+func Deliver() {
+	if !Real {
+		time.Sleep(memnet.Latency)
+		synctest.Wait()
+	}
+}
+
 // Require fails a test of the default tier that runs in real time. Benchmarks may.
 func Require(tb testing.TB) {
 	tb.Helper()

@@ -20,9 +20,6 @@ func StartShardmasters(tb testing.TB, size int, changes ...func(*server.Options)
 // joined yet.
 func StartSharded(tb testing.TB, masters *Group, id uint64, size int, changes ...func(*server.Options)) *Group {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("a migration takes seconds")
-	}
 	return Start(tb, size, slices.Concat([]func(*server.Options){func(o *server.Options) {
 		o.Service, o.Group, o.Shardmasters = paxos.ServiceSharded, id, masters.Addrs
 	}}, changes)...)

@@ -1,6 +1,5 @@
 // Package inproc runs the nodes of a replica group inside a test process, on unix sockets.
-// Such a group starts in milliseconds, also under the race detector. Package tests/proc
-// runs real processes, which tests can kill.
+// Tests use it within bubble.Test. Package tests/process runs real processes, which tests can kill.
 //
 //	g := inproc.Start(t, 3)
 //	c, err := client.Open(ctx, g.Addrs...)
@@ -25,6 +24,7 @@ import (
 
 	"diskv/paxos"
 	"diskv/server"
+	"diskv/tests/bubble"
 )
 
 // patience is the time limit for every event that must happen.
@@ -79,9 +79,7 @@ func (l *Log) String() string {
 // New chooses directories and addresses for a group. It starts no node.
 func New(tb testing.TB, size int, changes ...func(*server.Options)) *Group {
 	tb.Helper()
-	if size > 1 && testing.Short() {
-		tb.Skip("an election takes seconds")
-	}
+	bubble.Require(tb)
 	sockets, err := os.MkdirTemp("", "diskv") // the path of a socket must be short
 	require.NoError(tb, err)
 	tb.Cleanup(func() { _ = os.RemoveAll(sockets) })

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/iolock"
 	"diskv/internal/resp"
 	"diskv/internal/tracking"
 	"diskv/kv"
@@ -107,7 +108,7 @@ type Service struct {
 	backups    atomic.Int64                // running
 	confirmed  atomic.Int64                // Unix time at which a client last asked for a snapshot that existed already
 	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
-	inspecting sync.Mutex                  // held while DEBUG reads an image
+	inspecting iolock.Mutex                // held while DEBUG reads an image
 
 	claimed [paxos.MaxReplicas]time.Time // when a starting member first asked for each place; the event loop owns it
 }

@@ -88,7 +88,7 @@ func (c *conn) Peek() error {
 	if err := c.in.reader.refusal(); err != nil {
 		return err
 	}
-	return c.in.receive()
+	return c.in.peek()
 }
 
 func (c *conn) HungUp() bool {
@@ -127,6 +127,7 @@ func (c *conn) Close() error {
 	})
 	return c.change("close", &c.in.reader, func() {
 		c.in.reader.closedAt = time.Now()
+		c.in.unread = nil
 		c.in.wakeBoth()
 	})
 }

@@ -18,15 +18,14 @@ type pipe struct {
 	mu             sync.Mutex
 	reader, writer side
 
-	unread     bytes.Buffer
-	arrived    int       // bytes at the front of unread that the reader may have
-	travelling []packet  // the rest of unread
-	shutAt     time.Time // the writer has ended the stream; zero: not yet
+	unread []packet
+	size   int       // bytes in unread
+	shutAt time.Time // the writer has ended the stream; zero: not yet
 }
 
-// packet describes the bytes of one write.
+// packet has the unread bytes of one write.
 type packet struct {
-	size    int
+	bytes   []byte
 	arrival time.Time
 }
 
@@ -83,24 +82,22 @@ func (s *side) wait(until time.Time) {
 
 // nextArrival returns the moment at which the reader gets bytes or the end. It is zero if nothing travels.
 func (p *pipe) nextArrival() time.Time {
-	if len(p.travelling) > 0 {
-		return p.travelling[0].arrival
+	if len(p.unread) > 0 {
+		return p.unread[0].arrival
 	}
 	return newsOf(p.shutAt)
 }
 
 func (p *pipe) hungUp() bool { return p.reader.closed() || passed(newsOf(p.shutAt)) }
 
-// receive takes in the packets that have arrived, and returns the error of the next read.
-func (p *pipe) receive() error {
-	for len(p.travelling) > 0 && passed(p.travelling[0].arrival) {
-		p.arrived += p.travelling[0].size
-		p.travelling = p.travelling[1:]
-	}
+func (p *pipe) hasArrived() bool { return len(p.unread) > 0 && passed(p.unread[0].arrival) }
+
+// peek returns the error of the next read.
+func (p *pipe) peek() error {
 	switch {
 	case p.reader.closed():
 		return net.ErrClosed
-	case p.arrived > 0:
+	case p.hasArrived():
 		return nil
 	case p.hungUp():
 		return io.EOF
@@ -109,17 +106,27 @@ func (p *pipe) receive() error {
 }
 
 func (p *pipe) read(b []byte) (int, error) {
-	if err := p.receive(); err != nil {
+	if err := p.peek(); err != nil {
 		return 0, err
 	}
-	n := copy(b, p.unread.Next(min(len(b), p.arrived)))
-	p.arrived -= n
+	n := 0
+	for n < len(b) && p.hasArrived() {
+		first := &p.unread[0]
+		copied := copy(b[n:], first.bytes)
+		n += copied
+		first.bytes = first.bytes[copied:]
+		if len(first.bytes) == 0 {
+			first.bytes = nil // for tests that measure the heap
+			p.unread = p.unread[1:]
+		}
+	}
+	p.size -= n
 	p.writer.changed.Broadcast()
 	return n, nil
 }
 
 func (p *pipe) write(b []byte) (int, error) {
-	n := min(len(b), capacity-p.unread.Len())
+	n := min(len(b), capacity-p.size)
 	switch {
 	case p.writer.closed():
 		return 0, net.ErrClosed
@@ -128,9 +135,12 @@ func (p *pipe) write(b []byte) (int, error) {
 	case n == 0 && len(b) > 0:
 		return 0, syscall.EAGAIN
 	}
-	p.unread.Write(b[:n])
-	p.travelling = append(p.travelling, packet{n, newsOf(time.Now())})
-	if len(p.travelling) == 1 {
+	p.size += n
+	if n == 0 || p.reader.closed() {
+		return n, nil
+	}
+	p.unread = append(p.unread, packet{bytes.Clone(b[:n]), newsOf(time.Now())})
+	if len(p.unread) == 1 {
 		p.reader.changed.Broadcast()
 	}
 	return n, nil

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,12 +10,14 @@ import (
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 // serve answers one connection from a table of commands, and returns its address.
 func serve(t *testing.T, replies map[string]string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
@@ -38,20 +39,22 @@ func serve(t *testing.T, replies map[string]string) string {
 }
 
 func TestFewerKeysThanTheServerCounts(t *testing.T) {
-	bulk := func(s string) string { return string(resp.AppendBulkString(nil, s)) }
-	value := rdb.Value{Kind: rdb.KindString, Strings: [][]byte{[]byte("v")}}
-	for dump, want := range map[string]string{bulk(string(value.Encode())): "but gave 1: keys have expired", "$-1\r\n": "but gave 0: DUMP finds none"} {
-		addr := serve(t, map[string]string{
-			"PING": "+PONG\r\n", "INFO": bulk("db0:keys=2,expires=0"), "SCAN": "*2\r\n" + bulk("0") + "*1\r\n" + bulk("k"), "PTTL": ":-1\r\n", "DUMP": dump,
-		})
-		server, err := remote.Open(t.Context(), remote.Address{Hosts: []string{addr}, DB: remote.AllDatabases}, time.Minute)
-		require.NoError(t, err)
-		var findings []Finding
-		_, err = Run(t.Context(), FromServer(server, func(_, _ int64) {}), nil, Options{Check: true, Found: func(f Finding) { findings = append(findings, f) }})
-		server.Close()
-		require.NoError(t, err)
-		require.Len(t, findings, 1)
-		require.Contains(t, findings[0].Text, "counts 2 keys in database 0, "+want)
-		require.Equal(t, strings.Contains(want, "gave 0"), findings[0].Omitted)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		bulk := func(s string) string { return string(resp.AppendBulkString(nil, s)) }
+		value := rdb.Value{Kind: rdb.KindString, Strings: [][]byte{[]byte("v")}}
+		for dump, want := range map[string]string{bulk(string(value.Encode())): "but gave 1: keys have expired", "$-1\r\n": "but gave 0: DUMP finds none"} {
+			addr := serve(t, map[string]string{
+				"PING": "+PONG\r\n", "INFO": bulk("db0:keys=2,expires=0"), "SCAN": "*2\r\n" + bulk("0") + "*1\r\n" + bulk("k"), "PTTL": ":-1\r\n", "DUMP": dump,
+			})
+			server, err := remote.Open(t.Context(), remote.Address{Hosts: []string{addr}, DB: remote.AllDatabases}, time.Minute)
+			require.NoError(t, err)
+			var findings []Finding
+			_, err = Run(t.Context(), FromServer(server, func(_, _ int64) {}), nil, Options{Check: true, Found: func(f Finding) { findings = append(findings, f) }})
+			server.Close()
+			require.NoError(t, err)
+			require.Len(t, findings, 1)
+			require.Contains(t, findings[0].Text, "counts 2 keys in database 0, "+want)
+			require.Equal(t, strings.Contains(want, "gave 0"), findings[0].Omitted)
+		}
+	})
 }

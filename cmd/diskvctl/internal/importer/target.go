@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
 	"time"
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/compare"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/ingest"
+	"diskv/internal/iolock"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/verdict"
@@ -28,7 +28,7 @@ type Target struct {
 	sharded bool
 	marks   bool // transactions begin with markCommand
 
-	mu     sync.Mutex
+	mu     iolock.Mutex
 	reader *remote.Server
 }
 

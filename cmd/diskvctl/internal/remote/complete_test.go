@@ -22,6 +22,8 @@ import (
 
 	"diskv/internal/rdb"
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
+	"diskv/tests/bubble"
 )
 
 const patience = time.Minute
@@ -32,7 +34,7 @@ type script func(db int, command string) string
 // fake starts a server with two databases, and returns its address.
 func fake(t *testing.T, config *tls.Config, answer script) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	if config != nil {
 		l = tls.NewListener(l, config)
@@ -96,48 +98,56 @@ func open(t *testing.T, url string) *Server {
 func ignore([][]byte) error { return nil }
 
 func TestDatabasesThatInfoDoesNotList(t *testing.T) {
-	for _, info := range []string{text("# Keyspace\r\n"), text("db0 Strings_keys=0\r\n"), "-NOPERM no\r\n", ""} {
-		addr := fake(t, nil, func(db int, command string) string { // DBSIZE knows nothing of database 1
-			return map[string]string{"INFO keyspace": info, "DBSIZE": fmt.Sprintf(":%d\r\n", 7*(1-db)), "SCAN 0": scanned("k")}[command]
-		})
-		sizes, err := open(t, "redis://"+addr).Databases()
-		require.NoError(t, err)
-		require.Equal(t, map[int]int64{0: 7, 1: 0}, sizes, info)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		for _, info := range []string{text("# Keyspace\r\n"), text("db0 Strings_keys=0\r\n"), "-NOPERM no\r\n", ""} {
+			addr := fake(t, nil, func(db int, command string) string { // DBSIZE knows nothing of database 1
+				return map[string]string{"INFO keyspace": info, "DBSIZE": fmt.Sprintf(":%d\r\n", 7*(1-db)), "SCAN 0": scanned("k")}[command]
+			})
+			sizes, err := open(t, "redis://"+addr).Databases()
+			require.NoError(t, err)
+			require.Equal(t, map[int]int64{0: 7, 1: 0}, sizes, info)
+		}
+	})
 }
 
 func TestEmptyScanOfAServerWithKeysIsAnError(t *testing.T) {
-	for expires, sound := range map[string]bool{"2": false, "3": true} {
-		s := open(t, "redis://"+fake(t, nil, table(map[string]string{"INFO keyspace": text("db0:keys=3,expires=" + expires), "SCAN 0": scanned()})))
-		_, err := s.Databases()
-		require.NoError(t, err)
-		if err = s.Scan(0, ignore); sound {
-			require.NoError(t, err, "a replica counts keys that have expired")
-		} else {
-			require.ErrorContains(t, err, "counts keys in database 0, but SCAN returns none")
+	bubble.Test(t, func(t *testing.T) {
+		for expires, sound := range map[string]bool{"2": false, "3": true} {
+			s := open(t, "redis://"+fake(t, nil, table(map[string]string{"INFO keyspace": text("db0:keys=3,expires=" + expires), "SCAN 0": scanned()})))
+			_, err := s.Databases()
+			require.NoError(t, err)
+			if err = s.Scan(0, ignore); sound {
+				require.NoError(t, err, "a replica counts keys that have expired")
+			} else {
+				require.ErrorContains(t, err, "counts keys in database 0, but SCAN returns none")
+			}
 		}
-	}
+	})
 }
 
 func TestServersWithoutFunctions(t *testing.T) {
-	for reply, lacks := range map[string]bool{
-		"-ERR Unknown subcommand or wrong number of arguments for 'LIST'.\r\n": true, "-ERR unsupported command\r\n": true, "": true,
-		"-NOPERM no\r\n": false, "-ERR internal error\r\n": false,
-	} {
-		_, err := open(t, "redis://"+fake(t, nil, table(map[string]string{"FUNCTION LIST WITHCODE": reply}))).Libraries()
-		require.Equal(t, lacks, err == nil, reply)
-	}
+	bubble.Test(t, func(t *testing.T) {
+		for reply, lacks := range map[string]bool{
+			"-ERR Unknown subcommand or wrong number of arguments for 'LIST'.\r\n": true, "-ERR unsupported command\r\n": true, "": true,
+			"-NOPERM no\r\n": false, "-ERR internal error\r\n": false,
+		} {
+			_, err := open(t, "redis://"+fake(t, nil, table(map[string]string{"FUNCTION LIST WITHCODE": reply}))).Libraries()
+			require.Equal(t, lacks, err == nil, reply)
+		}
+	})
 }
 
 func TestLargestRemainingTimeDoesNotOverflow(t *testing.T) {
-	value := rdb.Value{Kind: rdb.KindString, Strings: [][]byte{[]byte("v")}}
-	s := open(t, "redis://"+fake(t, nil, table(map[string]string{"PTTL k": ":9223372036854775000\r\n", "DUMP k": text(string(value.Encode()))})))
-	var expiry int64
-	require.NoError(t, s.Fetch(0, [][]byte{[]byte("k")}, func(_ int, r *rdb.Record) error {
-		expiry = r.Expiry
-		return nil
-	}))
-	require.Equal(t, int64(math.MaxInt64), expiry)
+	bubble.Test(t, func(t *testing.T) {
+		value := rdb.Value{Kind: rdb.KindString, Strings: [][]byte{[]byte("v")}}
+		s := open(t, "redis://"+fake(t, nil, table(map[string]string{"PTTL k": ":9223372036854775000\r\n", "DUMP k": text(string(value.Encode()))})))
+		var expiry int64
+		require.NoError(t, s.Fetch(0, [][]byte{[]byte("k")}, func(_ int, r *rdb.Record) error {
+			expiry = r.Expiry
+			return nil
+		}))
+		require.Equal(t, int64(math.MaxInt64), expiry)
+	})
 }
 
 // cluster starts two nodes, and returns the port of the first one. The second one answers CLUSTER NODES with nodes.
@@ -159,33 +169,37 @@ func cluster(t *testing.T, config *tls.Config, nodes *atomic.Value) string {
 }
 
 func TestUnfinishedMoveOfASlotEndsAScan(t *testing.T) {
-	var nodes atomic.Value
-	nodes.Store(text("b myself,master 100-16383"))
-	s := open(t, "redis://127.0.0.1:"+cluster(t, nil, &nodes))
-	require.NoError(t, s.Scan(0, ignore))
-	require.False(t, s.Blind())
-	nodes.Store(text("b myself,master 100-16383 [200->-a]"))
-	require.ErrorIs(t, s.Scan(0, ignore), errMigrating)
-	nodes.Store("-NOPERM no\r\n")
-	require.NoError(t, s.Scan(0, ignore))
-	require.True(t, s.Blind())
+	bubble.Test(t, func(t *testing.T) {
+		var nodes atomic.Value
+		nodes.Store(text("b myself,master 100-16383"))
+		s := open(t, "redis://127.0.0.1:"+cluster(t, nil, &nodes))
+		require.NoError(t, s.Scan(0, ignore))
+		require.False(t, s.Blind())
+		nodes.Store(text("b myself,master 100-16383 [200->-a]"))
+		require.ErrorIs(t, s.Scan(0, ignore), errMigrating)
+		nodes.Store("-NOPERM no\r\n")
+		require.NoError(t, s.Scan(0, ignore))
+		require.True(t, s.Blind())
+	})
 }
 
 func TestCertificateOfAnAnnouncedNodeMayHaveTheNameOfTheURL(t *testing.T) {
-	public, private, err := ed25519.GenerateKey(nil)
-	require.NoError(t, err)
-	template := &x509.Certificate{DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	require.NoError(t, err)
-	authority := filepath.Join(t.TempDir(), "ca")
-	require.NoError(t, os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	var nodes atomic.Value
-	nodes.Store(text(""))
-	port := cluster(t, &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}, &nodes)
-	require.NoError(t, open(t, "rediss://localhost:"+port+"?ca-file="+authority).Scan(0, ignore))
+	bubble.Test(t, func(t *testing.T) {
+		public, private, err := ed25519.GenerateKey(nil)
+		require.NoError(t, err)
+		template := &x509.Certificate{DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour)}
+		der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+		require.NoError(t, err)
+		authority := filepath.Join(t.TempDir(), "ca")
+		require.NoError(t, os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+		var nodes atomic.Value
+		nodes.Store(text(""))
+		port := cluster(t, &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}}, &nodes)
+		require.NoError(t, open(t, "rediss://localhost:"+port+"?ca-file="+authority).Scan(0, ignore))
 
-	wrong, err := ParseURL("rediss://127.0.0.1:" + port + "?ca-file=" + authority)
-	require.NoError(t, err)
-	_, err = Open(t.Context(), wrong, patience)
-	require.ErrorAs(t, err, new(x509.HostnameError))
+		wrong, err := ParseURL("rediss://127.0.0.1:" + port + "?ca-file=" + authority)
+		require.NoError(t, err)
+		_, err = Open(t.Context(), wrong, patience)
+		require.ErrorAs(t, err, new(x509.HostnameError))
+	})
 }
