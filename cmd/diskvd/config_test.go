@@ -15,8 +15,10 @@ import (
 
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/internal/sockets"
 	"diskv/server"
 	"diskv/server/config"
+	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -116,14 +118,19 @@ func TestPIDFileReplacesNoOtherFile(t *testing.T) {
 }
 
 func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
-	dir, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	dump := writeFile(t, filepath.Join(dir, "dump.rdb"), "REDIS0011")
-	file := writeFile(t, filepath.Join(dir, "redis.conf"), strings.ReplaceAll("\ufeffdir "+dir+`
+	bubble.Test(t, func(t *testing.T) {
+		dir, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = os.RemoveAll(dir) })
+		permissions := ""
+		if bubble.Real { // only a real socket has a file
+			permissions = "unixsocketperm 700"
+		}
+		dump := writeFile(t, filepath.Join(dir, "dump.rdb"), "REDIS0011")
+		file := writeFile(t, filepath.Join(dir, "redis.conf"), strings.ReplaceAll("\ufeffdir "+dir+`
 		port 0
 		unixsocket s
-		unixsocketperm 700
+		`+permissions+`
 		logfile log
 		pidfile pid
 		daemonize yes
@@ -133,90 +140,98 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 		REQUIREPASS "open sesame"
 		maxmemory-policy allkeys-lru
 		timeout 300`, "\n", "\r\n"))
-	socket := filepath.Join(dir, "s")
-	session := func(commands ...string) (replies string) {
-		await(t, "unix:"+socket, "OK", "AUTH", "open sesame")
-		c, err := process.Dial("unix:" + socket)
-		require.NoError(t, err)
-		defer c.Close()
-		_, err = c.Do("GET", "k")
-		require.ErrorContains(t, err, "NOAUTH")
-		_, err = c.Do("AUTH", "open sesame")
-		require.NoError(t, err)
-		for _, command := range commands {
-			v, err := c.Do(strings.Fields(command)...)
+		socket := filepath.Join(dir, "s")
+		session := func(commands ...string) (replies string) {
+			await(t, "unix:"+socket, "OK", "AUTH", "open sesame")
+			c, err := process.Dial("unix:" + socket)
 			require.NoError(t, err)
-			if len(v.Elems) > 0 {
-				v = v.Elems[1]
+			defer c.Close()
+			_, err = c.Do("GET", "k")
+			require.ErrorContains(t, err, "NOAUTH")
+			_, err = c.Do("AUTH", "open sesame")
+			require.NoError(t, err)
+			for _, command := range commands {
+				v, err := c.Do(strings.Fields(command)...)
+				require.NoError(t, err)
+				if len(v.Elems) > 0 {
+					v = v.Elems[1]
+				}
+				replies += string(v.Str) + ";"
 			}
-			replies += string(v.Str) + ";"
+			return replies
 		}
-		return replies
-	}
 
-	p := start(t, "--config", file)
-	require.Equal(t, "OK;allkeys-lru;900 1 60 10000;OK;OK;",
-		session("SET k v", "CONFIG GET maxmemory-policy", "CONFIG GET save", "CONFIG SET timeout 400 lfu-log-factor 7", "CONFIG REWRITE"))
-	require.Contains(t, p.stderr.String(), "diskvctl import "+dump)
-	info, err := os.Stat(socket)
-	require.NoError(t, err)
-	require.EqualValues(t, 0o700, info.Mode().Perm())
-	for path, want := range map[string]string{
-		"pid": fmt.Sprintln(os.Getpid()), "log": `directives="daemonize save"`, "dump.rdb": "REDIS0011", "redis.conf": "timeout 400\r\nlfu-log-factor 7\r\n",
-	} {
-		content, err := os.ReadFile(filepath.Join(dir, path))
-		require.NoError(t, err)
-		require.Contains(t, string(content), want)
-		require.NotContains(t, string(content), "standalone-replies", "Redis could not read the file")
-	}
-	require.Equal(t, cli.ExitOK, p.end())
-	require.NoFileExists(t, filepath.Join(dir, "pid"))
-	require.FileExists(t, filepath.Join(dir, subdirectory, "IDENTITY"))
+		p := start(t, "--config", file)
+		require.Equal(t, "OK;allkeys-lru;900 1 60 10000;OK;OK;",
+			session("SET k v", "CONFIG GET maxmemory-policy", "CONFIG GET save", "CONFIG SET timeout 400 lfu-log-factor 7", "CONFIG REWRITE"))
+		require.Contains(t, p.stderr.String(), "diskvctl import "+dump)
+		if bubble.Real {
+			info, err := os.Stat(socket)
+			require.NoError(t, err)
+			require.EqualValues(t, 0o700, info.Mode().Perm())
+		}
+		for path, want := range map[string]string{
+			"pid": fmt.Sprintln(os.Getpid()), "log": `directives="daemonize save"`, "dump.rdb": "REDIS0011", "redis.conf": "timeout 400\r\nlfu-log-factor 7\r\n",
+		} {
+			content, err := os.ReadFile(filepath.Join(dir, path))
+			require.NoError(t, err)
+			require.Contains(t, string(content), want)
+			require.NotContains(t, string(content), "standalone-replies", "Redis could not read the file")
+		}
+		require.Equal(t, cli.ExitOK, p.end())
+		require.NoFileExists(t, filepath.Join(dir, "pid"))
+		require.FileExists(t, filepath.Join(dir, subdirectory, "IDENTITY"))
 
-	p = start(t, "--config", file)
-	require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))
-	require.Empty(t, p.stderr.String())
+		p = start(t, "--config", file)
+		require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))
+		require.Empty(t, p.stderr.String())
+	})
 }
 
 func TestLogLevelOfTheFileAndOfConfigSet(t *testing.T) {
-	dir, port := t.TempDir(), freePort(t, 1)
-	addr := fmt.Sprint("127.0.0.1:", port)
-	file := writeFile(t, filepath.Join(t.TempDir(), "conf"), fmt.Sprintf("dir %q\nport %d\nmin-free-bytes 1\nloglevel warning", dir, port))
-	p := start(t, "--config", file)
-	logged := func(level string) string {
-		before := p.stderr.String()
-		await(t, addr, "OK", "REPLICAOF", "NO", "ONE")                     // a notice
-		await(t, addr, "OK", "CONFIG", "SET", "proto-max-bulk-len", "4gb") // a warning
-		lines := strings.TrimPrefix(p.stderr.String(), before)
-		await(t, addr, "OK", "CONFIG", "SET", "loglevel", level)
-		return fmt.Sprint(strings.Contains(lines, "level=INFO"), strings.Contains(lines, "level=WARN"))
-	}
-	await(t, addr, "OK", "SET", "k", "v")
-	require.NotContains(t, p.stderr.String(), "msg=serving")
-	require.Equal(t, []string{"false true", "false false", "true true"}, []string{logged("nothing"), logged("notice"), logged("notice")})
+	bubble.Test(t, func(t *testing.T) {
+		dir, port := t.TempDir(), freePort(t, 1)
+		addr := fmt.Sprint("127.0.0.1:", port)
+		file := writeFile(t, filepath.Join(t.TempDir(), "conf"), fmt.Sprintf("dir %q\nport %d\nmin-free-bytes 1\nloglevel warning", dir, port))
+		p := start(t, "--config", file)
+		logged := func(level string) string {
+			before := p.stderr.String()
+			await(t, addr, "OK", "REPLICAOF", "NO", "ONE")                     // a notice
+			await(t, addr, "OK", "CONFIG", "SET", "proto-max-bulk-len", "4gb") // a warning
+			lines := strings.TrimPrefix(p.stderr.String(), before)
+			await(t, addr, "OK", "CONFIG", "SET", "loglevel", level)
+			return fmt.Sprint(strings.Contains(lines, "level=INFO"), strings.Contains(lines, "level=WARN"))
+		}
+		await(t, addr, "OK", "SET", "k", "v")
+		require.NotContains(t, p.stderr.String(), "msg=serving")
+		require.Equal(t, []string{"false true", "false false", "true true"}, []string{logged("nothing"), logged("notice"), logged("notice")})
+	})
 }
 
 func TestTLSFromAFile(t *testing.T) {
-	dir, port := t.TempDir(), freePort(t, 1)
-	authority := filepath.Join(dir, "tls")
-	require.NoError(t, certs.Generate(authority))
-	member := certs.In("tls", "member") // relative to dir, as in Redis
-	start(t, "--config", writeFile(t, filepath.Join(dir, "conf"), fmt.Sprintf(
-		"dir %q\nmin-free-bytes 1\nport 0\ntls-port %d\ntls-cert-file %s\ntls-key-file %s\ntls-ca-cert-file %s", dir, port, member.Cert, member.Key, member.CA)))
-	addr := fmt.Sprint("127.0.0.1:", port)
-	answers := func(files certs.Files) bool {
-		settings, err := files.Load()
-		require.NoError(t, err)
-		c, err := tls.Dial("tcp", addr, certs.For(settings, addr))
-		if err != nil {
-			return false
+	bubble.Test(t, func(t *testing.T) {
+		dir, port := t.TempDir(), freePort(t, 1)
+		authority := filepath.Join(dir, "tls")
+		require.NoError(t, certs.Generate(authority))
+		member := certs.In("tls", "member") // relative to dir, as in Redis
+		start(t, "--config", writeFile(t, filepath.Join(dir, "conf"), fmt.Sprintf(
+			"dir %q\nmin-free-bytes 1\nport 0\ntls-port %d\ntls-cert-file %s\ntls-key-file %s\ntls-ca-cert-file %s", dir, port, member.Cert, member.Key, member.CA)))
+		addr := fmt.Sprint("127.0.0.1:", port)
+		answers := func(files certs.Files) bool {
+			settings, err := files.Load()
+			require.NoError(t, err)
+			socket, err := sockets.Dial("tcp", addr)
+			if err != nil {
+				return false
+			}
+			c := tls.Client(socket, certs.For(settings, addr))
+			defer c.Close()
+			_, _ = io.WriteString(c, "PING\r\nQUIT\r\n")
+			replies, _ := io.ReadAll(c)
+			return strings.HasPrefix(string(replies), "+PONG")
 		}
-		defer c.Close()
-		_, _ = io.WriteString(c, "PING\r\nQUIT\r\n")
-		replies, _ := io.ReadAll(c)
-		return strings.HasPrefix(string(replies), "+PONG")
-	}
-	client := certs.In(authority, "client")
-	require.Eventually(t, func() bool { return answers(client) }, patience, 5*time.Millisecond)
-	require.False(t, answers(certs.Files{CA: client.CA}), "clients need a certificate")
+		client := certs.In(authority, "client")
+		require.Eventually(t, func() bool { return answers(client) }, patience, 5*time.Millisecond)
+		require.False(t, answers(certs.Files{CA: client.CA}), "clients need a certificate")
+	})
 }

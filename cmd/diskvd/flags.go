@@ -33,6 +33,7 @@ type serveOptions struct {
 	protected    bool
 	check        bool
 	env          func(string) (string, bool)
+	onHangup     hangupSource
 	warnings     *warnings
 	latecomer    bool // see errLatecomer
 

@@ -17,6 +17,7 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/server/transport"
+	"diskv/tests/bubble"
 )
 
 // optionsOf returns the options of a command line, and its warnings.
@@ -72,7 +73,7 @@ func TestSlipInPeersMakesNoSeparateStore(t *testing.T) {
 
 func TestEveryFlagIsAKnownVariable(t *testing.T) {
 	names := []string{"cluster-secret", "password"}
-	for _, cmd := range []*cobra.Command{serveCommand(new(serveOptions)), shardmasterCommand(noEnv, nil), devCommand(nil)} {
+	for _, cmd := range []*cobra.Command{serveCommand(new(serveOptions)), shardmasterCommand(noEnv, nil, nil), devCommand(nil)} {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	}
 	require.Subset(t, cli.ServerSettings, names)
@@ -156,49 +157,53 @@ func (g *oddGroup) age(members ...int) {
 }
 
 func TestGroupKeepsItsReading(t *testing.T) {
-	g := newOddGroup(t)
-	for range 2 { // a new group, and its restart
-		g.start(0, 1, 2)
-		g.await(false, 0, 1, 2)
-		g.stop(0, 1, 2)
-	}
-	g.age(0, 1, 2)
-	for range 2 { // an upgrade, and its restart
-		g.start(0, 1, 2)
+	bubble.Test(t, func(t *testing.T) {
+		g := newOddGroup(t)
+		for range 2 { // a new group, and its restart
+			g.start(0, 1, 2)
+			g.await(false, 0, 1, 2)
+			g.stop(0, 1, 2)
+		}
+		g.age(0, 1, 2)
+		for range 2 { // an upgrade, and its restart
+			g.start(0, 1, 2)
+			g.await(true, 0, 1, 2)
+			g.stop(0, 1, 2)
+		}
+
+		require.NoError(t, os.RemoveAll(g.dir(2)))
+		require.NoError(t, os.RemoveAll("archive\r")) // this machine has never written to it
+		g.start(2)                                    // nobody answers yet
+		await(t, g.addrs[2], "OK", "AUTH", "sesame")
+		g.start(0, 1)
 		g.await(true, 0, 1, 2)
 		g.stop(0, 1, 2)
-	}
+		require.Equal(t, []string{"cluster-secret", "password", "archive"}, notedSettings(g.dir(2)))
 
-	require.NoError(t, os.RemoveAll(g.dir(2)))
-	require.NoError(t, os.RemoveAll("archive\r")) // this machine has never written to it
-	g.start(2)                                    // nobody answers yet
-	await(t, g.addrs[2], "OK", "AUTH", "sesame")
-	g.start(0, 1)
-	g.await(true, 0, 1, 2)
-	g.stop(0, 1, 2)
-	require.Equal(t, []string{"cluster-secret", "password", "archive"}, notedSettings(g.dir(2)))
-
-	require.NoError(t, os.WriteFile("secret", []byte(secret+"\n"), 0o600))
-	g.start(2)
-	await(t, g.addrs[2], "OK", "AUTH", "\ufeffsesame ")
-	require.Equal(t, []string{"password", "archive"}, notedSettings(g.dir(2)))
+		require.NoError(t, os.WriteFile("secret", []byte(secret+"\n"), 0o600))
+		g.start(2)
+		await(t, g.addrs[2], "OK", "AUTH", "\ufeffsesame ")
+		require.Equal(t, []string{"password", "archive"}, notedSettings(g.dir(2)))
+	})
 }
 
 func TestUnclearFileStartsOnlyInAnOldGroup(t *testing.T) {
-	g := newOddGroup(t)
-	g.start(0)
-	await(t, g.addrs[0], "OK", "AUTH", "sesame")
-	g.stop(0)
-	g.age(0)
-	require.NoError(t, os.WriteFile("password", []byte("one\ntwo\n"), 0o600))
-	got := runNow(t, noEnv, g.args(1)...)
-	require.Equal(t, cli.ExitUsage, got.status)
-	require.Contains(t, got.stderr, "password has a value too many in line 2")
-	require.NoDirExists(t, g.dir(1))
-	for i := range 2 {
-		g.start(i)
-		await(t, g.addrs[i], "OK", "AUTH", "one\ntwo")
-	}
+	bubble.Test(t, func(t *testing.T) {
+		g := newOddGroup(t)
+		g.start(0)
+		await(t, g.addrs[0], "OK", "AUTH", "sesame")
+		g.stop(0)
+		g.age(0)
+		require.NoError(t, os.WriteFile("password", []byte("one\ntwo\n"), 0o600))
+		got := runNow(t, noEnv, g.args(1)...)
+		require.Equal(t, cli.ExitUsage, got.status)
+		require.Contains(t, got.stderr, "password has a value too many in line 2")
+		require.NoDirExists(t, g.dir(1))
+		for i := range 2 {
+			g.start(i)
+			await(t, g.addrs[i], "OK", "AUTH", "one\ntwo")
+		}
+	})
 }
 
 func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
@@ -211,23 +216,25 @@ func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
 }
 
 func TestNewGroupAwaitsTheReadingOfItsShardmasters(t *testing.T) {
-	g := newOddGroup(t)
-	g.start(0)
-	await(t, g.addrs[0], "OK", "AUTH", "sesame")
-	g.stop(0)
-	g.age(0)
-	args := []string{
-		"--dir", "g", "--listen", "unix:g.sock", "--shardmasters", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
-		"--cluster-secret-file", "secret", "--password-file", "password",
-	}
-	waiting := func() *daemon {
-		d := start(t, args...)
-		require.Eventually(t, func() bool { return strings.Contains(d.stderr.String(), "waiting for a shardmaster") }, patience, 5*time.Millisecond)
-		require.NoDirExists(t, "g")
-		return d
-	}
-	require.Zero(t, waiting().end())
-	waiting()
-	g.start(0)
-	await(t, "unix:g.sock", "OK", "AUTH", "\ufeffsesame ")
+	bubble.Test(t, func(t *testing.T) {
+		g := newOddGroup(t)
+		g.start(0)
+		await(t, g.addrs[0], "OK", "AUTH", "sesame")
+		g.stop(0)
+		g.age(0)
+		args := []string{
+			"--dir", "g", "--listen", "unix:g.sock", "--shardmasters", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
+			"--cluster-secret-file", "secret", "--password-file", "password",
+		}
+		waiting := func() *daemon {
+			d := start(t, args...)
+			require.Eventually(t, func() bool { return strings.Contains(d.stderr.String(), "waiting for a shardmaster") }, patience, 5*time.Millisecond)
+			require.NoDirExists(t, "g")
+			return d
+		}
+		require.Zero(t, waiting().end())
+		waiting()
+		g.start(0)
+		await(t, "unix:g.sock", "OK", "AUTH", "\ufeffsesame ")
+	})
 }

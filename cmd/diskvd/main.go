@@ -40,21 +40,21 @@ func main() {
 	relaxTimers()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
+	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, onHangup, os.Stdout, os.Stderr))
 }
 
 // run is main with its environment as parameters, for tests.
-func run(ctx context.Context, args []string, env func(string) (string, bool), stdout, stderr io.Writer) int {
+func run(ctx context.Context, args []string, env func(string) (string, bool), hangups hangupSource, stdout, stderr io.Writer) int {
 	w := new(warnings)
 	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add}
-	root := cli.Root(serveCommand(&serveOptions{env: env, warnings: w}))
+	root := cli.Root(serveCommand(&serveOptions{env: env, onHangup: hangups, warnings: w}))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Lookup("dir") != nil { // the command runs members
 			p.WarnOfVariables(settingsOf(cmd), env)
 		}
 		return cli.Environment(cmd.Flags(), env)
 	}
-	dev, shardmaster := devCommand(w), shardmasterCommand(env, w)
+	dev, shardmaster := devCommand(w), shardmasterCommand(env, hangups, w)
 	cli.GroupFlags(root, flagGroups)
 	cli.GroupFlags(shardmaster, flagGroups)
 	root.AddCommand(dev, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
@@ -111,8 +111,8 @@ restart such a member.`,
 	return cmd
 }
 
-func shardmasterCommand(env func(string) (string, bool), w *warnings) *cobra.Command {
-	o := &serveOptions{env: env, warnings: w, opts: server.Options{Service: paxos.ServiceShardmaster}}
+func shardmasterCommand(env func(string) (string, bool), hangups hangupSource, w *warnings) *cobra.Command {
+	o := &serveOptions{env: env, onHangup: hangups, warnings: w, opts: server.Options{Service: paxos.ServiceShardmaster}}
 	cmd := &cobra.Command{
 		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
 		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
@@ -165,7 +165,7 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	}
 	defer o.log.close()
 	o.warnings.flush(opts.Logger)
-	defer onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
+	defer o.onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
 	_, used := identityOf(opts.Dir)
 	if !used {
 		o.warnOfRedisData(opts, cmd.ErrOrStderr())

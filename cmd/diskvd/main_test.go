@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -22,9 +23,11 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/internal/release"
+	"diskv/internal/sockets"
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/shard"
+	"diskv/tests/bubble"
 	"diskv/tests/process"
 )
 
@@ -54,7 +57,7 @@ type outcome struct {
 func runNow(t *testing.T, env func(string) (string, bool), args ...string) outcome {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	status := run(t.Context(), args, env, &stdout, &stderr)
+	status := run(t.Context(), args, env, new(hangups).listen, &stdout, &stderr)
 	return outcome{status, stdout.String(), stderr.String()}
 }
 
@@ -175,6 +178,29 @@ type daemon struct {
 	done           chan struct{}
 	status         int
 	stdout, stderr buffer
+	hangups        hangups
+}
+
+// hangups delivers SIGHUP to a run. In a bubble, a call replaces the signal.
+type hangups struct{ handler atomic.Pointer[func()] }
+
+func (h *hangups) listen(f func()) (stop func()) {
+	if bubble.Real {
+		return onHangup(f)
+	}
+	h.handler.Store(&f)
+	return func() { h.handler.Store(nil) }
+}
+
+func (h *hangups) send(t *testing.T) {
+	t.Helper()
+	if bubble.Real {
+		require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+		return
+	}
+	handler := h.handler.Load()
+	require.NotNil(t, handler, "SIGHUP would end the process")
+	(*handler)()
 }
 
 // buffer is a bytes.Buffer for concurrent use.
@@ -197,10 +223,11 @@ func (b *buffer) String() string {
 
 func start(t *testing.T, args ...string) *daemon {
 	t.Helper()
+	bubble.Require(t)
 	ctx, stop := context.WithCancel(context.Background())
 	p := &daemon{stop: stop, done: make(chan struct{})}
 	go func() {
-		p.status = run(ctx, args, noEnv, &p.stdout, &p.stderr)
+		p.status = run(ctx, args, noEnv, p.hangups.listen, &p.stdout, &p.stderr)
 		close(p.done)
 	}()
 	t.Cleanup(func() {
@@ -234,174 +261,181 @@ func await(t *testing.T, addr, want string, args ...string) {
 }
 
 func TestSingleNode(t *testing.T) {
-	sockets, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(sockets) })
-	addr := "unix:" + filepath.Join(sockets, "s")
-	dir := filepath.Join(t.TempDir(), "data")
-	p := start(t, "--dir", dir, "--listen", addr, "--log", "json", "--min-free-bytes", "1")
-	await(t, addr, "OK", "SET", "k", "v")
-	require.Contains(t, p.stderr.String(), `"msg":"serving"`)
+	bubble.Test(t, func(t *testing.T) {
+		short, err := os.MkdirTemp("", "diskvd") // socket paths have a low length limit
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = os.RemoveAll(short) })
+		addr := "unix:" + filepath.Join(short, "s")
+		dir := filepath.Join(t.TempDir(), "data")
+		p := start(t, "--dir", dir, "--listen", addr, "--log", "json", "--min-free-bytes", "1")
+		await(t, addr, "OK", "SET", "k", "v")
+		require.Contains(t, p.stderr.String(), `"msg":"serving"`)
 
-	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "reloaded") }, patience, 5*time.Millisecond)
-	await(t, addr, "v", "GET", "k")
+		p.hangups.send(t)
+		require.Eventually(t, func() bool { return strings.Contains(p.stderr.String(), "reloaded") }, patience, 5*time.Millisecond)
+		await(t, addr, "v", "GET", "k")
 
-	second := runNow(t, noEnv, "--dir", dir, "--listen", addr+"2")
-	require.Equal(t, cli.ExitFailure, second.status)
-	require.Equal(t, "diskvd: data directory "+dir+" is in use by another process: stop that one, or give this one a --dir of its own\n", second.stderr)
-	third := runNow(t, noEnv, "--dir", dir+"-2", "--listen", addr)
-	require.Equal(t, cli.ExitFailure, third.status)
-	require.Equal(t, "diskvd: --listen: another process listens on "+addr+"\n", third.stderr)
+		second := runNow(t, noEnv, "--dir", dir, "--listen", addr+"2")
+		require.Equal(t, cli.ExitFailure, second.status)
+		require.Equal(t, "diskvd: data directory "+dir+" is in use by another process: stop that one, or give this one a --dir of its own\n", second.stderr)
+		third := runNow(t, noEnv, "--dir", dir+"-2", "--listen", addr)
+		require.Equal(t, cli.ExitFailure, third.status)
+		require.Contains(t, third.stderr, "another process")
+		if bubble.Real { // only a real socket has a file
+			require.Equal(t, "diskvd: --listen: another process listens on "+addr+"\n", third.stderr)
+		}
 
-	require.Equal(t, cli.ExitOK, p.end())
-	start(t, "--dir", dir, "--listen", addr, "--min-free-bytes", "1")
-	await(t, addr, "v", "GET", "k")
+		require.Equal(t, cli.ExitOK, p.end())
+		start(t, "--dir", dir, "--listen", addr, "--min-free-bytes", "1")
+		await(t, addr, "v", "GET", "k")
+	})
 }
 
 // CONFIG GET lists every setting under the name of its flag.
 func TestConfigShowsEveryFlag(t *testing.T) {
-	dir := t.TempDir()
-	addr := fmt.Sprintf("127.0.0.1:%d", freePort(t, 1))
-	p := start(t, "--dir", dir, "--listen", addr)
-	await(t, addr, "OK", "SET", "k", "v") // the node has its feature level, on which a default depends
-	c, err := process.Dial(addr)
-	require.NoError(t, err)
-	defer c.Close()
-	serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
-		if fl.Name == "log" || fl.Name == "log-file" || fl.Name == "read" {
-			return // a setting of the process, not of the node
-		}
-		v, err := c.Do("CONFIG", "GET", fl.Name)
+	bubble.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		addr := fmt.Sprintf("127.0.0.1:%d", freePort(t, 1))
+		p := start(t, "--dir", dir, "--listen", addr)
+		await(t, addr, "OK", "SET", "k", "v") // the node has its feature level, on which a default depends
+		c, err := process.Dial(addr)
 		require.NoError(t, err)
-		require.Len(t, v.Elems, 2, fl.Name)
-		want := map[string]string{"false": "no", "true": "yes"}[fl.DefValue]
-		switch {
-		case fl.Name == "dir":
-			want = dir
-		case fl.Name == "listen":
-			want = addr
-		case fl.Name == "election-timeout":
-			want = "300ms"
-		case fl.Name == "max-value-bytes":
-			want = strconv.FormatInt(min(max(config.DefaultMaxMemory()/16, 8<<20), 512<<20), 10)
-		case fl.Name == "max-memory":
-			want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
-		case want == "" && fl.DefValue != "[]":
-			want = fl.DefValue
-		}
-		require.Equal(t, want, string(v.Elems[1].Str), fl.Name)
+		defer c.Close()
+		serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
+			if fl.Name == "log" || fl.Name == "log-file" || fl.Name == "read" {
+				return // a setting of the process, not of the node
+			}
+			v, err := c.Do("CONFIG", "GET", fl.Name)
+			require.NoError(t, err)
+			require.Len(t, v.Elems, 2, fl.Name)
+			want := map[string]string{"false": "no", "true": "yes"}[fl.DefValue]
+			switch {
+			case fl.Name == "dir":
+				want = dir
+			case fl.Name == "listen":
+				want = addr
+			case fl.Name == "election-timeout":
+				want = "300ms"
+			case fl.Name == "max-value-bytes":
+				want = strconv.FormatInt(min(max(config.DefaultMaxMemory()/16, 8<<20), 512<<20), 10)
+			case fl.Name == "max-memory":
+				want = strconv.FormatInt(config.DefaultMaxMemory(), 10)
+			case want == "" && fl.DefValue != "[]":
+				want = fl.DefValue
+			}
+			require.Equal(t, want, string(v.Elems[1].Str), fl.Name)
+		})
+		require.Zero(t, p.end())
 	})
-	require.Zero(t, p.end())
 }
 
 func TestShardmaster(t *testing.T) {
-	sockets, err := os.MkdirTemp("", "diskvd")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(sockets) })
-	addr := "unix:" + filepath.Join(sockets, "s")
-	dir := filepath.Join(t.TempDir(), "data")
-	args := []string{"shardmaster", "--dir", dir, "--listen", addr, "--min-free-bytes", "1"}
+	bubble.Test(t, func(t *testing.T) {
+		short, err := os.MkdirTemp("", "diskvd")
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = os.RemoveAll(short) })
+		addr := "unix:" + filepath.Join(short, "s")
+		dir := filepath.Join(t.TempDir(), "data")
+		args := []string{"shardmaster", "--dir", dir, "--listen", addr, "--min-free-bytes", "1"}
 
-	p := start(t, args...)
-	await(t, addr, "OK", "DISKV.INIT")
-	await(t, addr, "", "DISKV.SHARDS", "JOIN", "1", "a:1")
-	require.Equal(t, cli.ExitOK, p.end())
+		p := start(t, args...)
+		await(t, addr, "OK", "DISKV.INIT")
+		await(t, addr, "", "DISKV.SHARDS", "JOIN", "1", "a:1")
+		require.Equal(t, cli.ExitOK, p.end())
 
-	other := runNow(t, noEnv, "--dir", dir, "--listen", addr)
-	require.Equal(t, cli.ExitFailure, other.status)
-	require.Equal(t, "diskvd: data directory "+dir+
-		" belongs to a shardmaster, not to a group that owns every shard: give the right --dir, or start it with diskvd shardmaster\n", other.stderr)
-	start(t, args...)
-	config := shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}}}
-	for i := range config.Owner {
-		config.Owner[i] = 1
-	}
-	await(t, addr, string(config.Append(nil)), "DISKV.SHARDS", "QUERY")
+		other := runNow(t, noEnv, "--dir", dir, "--listen", addr)
+		require.Equal(t, cli.ExitFailure, other.status)
+		require.Equal(t, "diskvd: data directory "+dir+
+			" belongs to a shardmaster, not to a group that owns every shard: give the right --dir, or start it with diskvd shardmaster\n", other.stderr)
+		start(t, args...)
+		config := shard.Config{Num: 1, Groups: []shard.Group{{ID: 1, Servers: []string{"a:1"}}}}
+		for i := range config.Owner {
+			config.Owner[i] = 1
+		}
+		await(t, addr, string(config.Append(nil)), "DISKV.SHARDS", "QUERY")
+	})
 }
 
 func TestDevRunsAGroup(t *testing.T) {
-	if testing.Short() {
-		t.Skip("an election takes seconds")
-	}
-	port := freePort(t, 3)
-	dir := t.TempDir()
-	args := []string{"dev", "--replicas", "3", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
-	p := start(t, args...)
-	leader := func() string {
-		addr := ""
-		require.Eventually(t, func() bool {
-			for i := range 3 {
-				addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
-				c, err := process.Dial(addr)
-				if err != nil {
-					continue
+	bubble.Test(t, func(t *testing.T) {
+		port := freePort(t, 3)
+		dir := t.TempDir()
+		args := []string{"dev", "--replicas", "3", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
+		p := start(t, args...)
+		leader := func() string {
+			addr := ""
+			require.Eventually(t, func() bool {
+				for i := range 3 {
+					addr = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
+					c, err := process.Dial(addr)
+					if err != nil {
+						continue
+					}
+					v, err := c.Do("INFO", "diskv")
+					c.Close()
+					if err == nil && strings.Contains(string(v.Str), "consensus_role:leader") {
+						return true
+					}
 				}
-				v, err := c.Do("INFO", "diskv")
-				c.Close()
-				if err == nil && strings.Contains(string(v.Str), "consensus_role:leader") {
-					return true
-				}
-			}
-			return false
-		}, patience, 5*time.Millisecond)
-		return addr
-	}
-	await(t, leader(), "OK", "SET", "k", "v")
-	hint := fmt.Sprintf("redis-cli -c -p %d set greeting hello", port)
-	require.Eventually(t, func() bool { return strings.Contains(p.stdout.String(), hint) }, patience, time.Millisecond)
-	for i := range 3 {
-		require.FileExists(t, filepath.Join(dir, fmt.Sprint("replica-", i), "IDENTITY"))
-	}
-	require.Equal(t, cli.ExitOK, p.end())
-	start(t, args...)
-	await(t, leader(), "v", "GET", "k")
+				return false
+			}, patience, 5*time.Millisecond)
+			return addr
+		}
+		await(t, leader(), "OK", "SET", "k", "v")
+		hint := fmt.Sprintf("redis-cli -c -p %d set greeting hello", port)
+		require.Eventually(t, func() bool { return strings.Contains(p.stdout.String(), hint) }, patience, time.Millisecond)
+		for i := range 3 {
+			require.FileExists(t, filepath.Join(dir, fmt.Sprint("replica-", i), "IDENTITY"))
+		}
+		require.Equal(t, cli.ExitOK, p.end())
+		start(t, args...)
+		await(t, leader(), "v", "GET", "k")
 
-	taken := runNow(t, noEnv, append(args, "--dir", t.TempDir())...)
-	require.Equal(t, cli.ExitFailure, taken.status)
-	require.Contains(t, taken.stderr, "diskvd: replica 0: --listen: listen tcp 127.0.0.1:")
+		taken := runNow(t, noEnv, append(args, "--dir", t.TempDir())...)
+		require.Equal(t, cli.ExitFailure, taken.status)
+		require.Contains(t, taken.stderr, "diskvd: replica 0: --listen: listen tcp 127.0.0.1:")
+	})
 }
 
 // A plain client can use any member of either group. All data survives a
 // restart.
 func TestDevRunsACluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("an election takes seconds")
-	}
-	port := freePort(t, 9)
-	dir := t.TempDir()
-	args := []string{"dev", "--groups", "2", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
-	p := start(t, args...)
-	said := func(p *daemon) func() bool {
-		return func() bool {
-			return strings.Contains(p.stdout.String(), "2 groups of 3 replicas, and 3 shardmasters, in "+dir+". Try:\n\n  redis-cli -c ")
-		}
-	}
-	require.Eventually(t, said(p), patience, 5*time.Millisecond)
-	for i := range 6 {
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
-		await(t, addr, "OK", "SET", "a"+strconv.Itoa(i), "v")
-		await(t, addr, "v", "GET", "a"+strconv.Itoa(i))
-	}
-	// A shardmaster that does not lead names the leader instead of forwarding the change.
-	for i := 6; i < 9; i++ {
-		require.Eventually(t, func() bool {
-			c, err := process.Dial(net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i)))
-			if err != nil {
-				return false
+	bubble.Test(t, func(t *testing.T) {
+		port := freePort(t, 9)
+		dir := t.TempDir()
+		args := []string{"dev", "--groups", "2", "--dir", dir, "--port", strconv.Itoa(port), "--min-free-bytes", "1"}
+		p := start(t, args...)
+		said := func(p *daemon) func() bool {
+			return func() bool {
+				return strings.Contains(p.stdout.String(), "2 groups of 3 replicas, and 3 shardmasters, in "+dir+". Try:\n\n  redis-cli -c ")
 			}
-			defer c.Close()
-			v, err := c.Do("DISKV.SHARDS", "BALANCE")
-			return err == nil || strings.HasPrefix(string(v.Str), "MOVED ")
-		}, patience, 5*time.Millisecond)
-	}
+		}
+		require.Eventually(t, said(p), patience, 5*time.Millisecond)
+		for i := range 6 {
+			addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
+			await(t, addr, "OK", "SET", "a"+strconv.Itoa(i), "v")
+			await(t, addr, "v", "GET", "a"+strconv.Itoa(i))
+		}
+		// A shardmaster that does not lead names the leader instead of forwarding the change.
+		for i := 6; i < 9; i++ {
+			require.Eventually(t, func() bool {
+				c, err := process.Dial(net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i)))
+				if err != nil {
+					return false
+				}
+				defer c.Close()
+				v, err := c.Do("DISKV.SHARDS", "BALANCE")
+				return err == nil || strings.HasPrefix(string(v.Str), "MOVED ")
+			}, patience, 5*time.Millisecond)
+		}
 
-	require.Equal(t, cli.ExitOK, p.end())
-	p = start(t, args...)
-	require.Eventually(t, said(p), patience, 5*time.Millisecond)
-	for i := range 6 {
-		await(t, net.JoinHostPort("127.0.0.1", strconv.Itoa(port+5-i)), "v", "GET", "a"+strconv.Itoa(i))
-	}
+		require.Equal(t, cli.ExitOK, p.end())
+		p = start(t, args...)
+		require.Eventually(t, said(p), patience, 5*time.Millisecond)
+		for i := range 6 {
+			await(t, net.JoinHostPort("127.0.0.1", strconv.Itoa(port+5-i)), "v", "GET", "a"+strconv.Itoa(i))
+		}
+	})
 }
 
 // freePort returns the first of n consecutive free ports.
@@ -411,7 +445,7 @@ func freePort(t *testing.T, n int) int {
 		first := 31_000 + rand.IntN(1_000) // random, because a parallel test run may search as well
 		free := true
 		for port := first; port < first+n && free; port++ {
-			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
+			l, err := sockets.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			if free = err == nil; free {
 				require.NoError(t, l.Close())
 			}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"diskv/internal/cli"
+	"diskv/internal/sockets"
 	"diskv/server"
 	"diskv/server/transport"
 )
@@ -97,6 +98,10 @@ func leadsHere(peer, listen string) bool {
 func resolve(host string) []net.IP {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	ips, _ := net.DefaultResolver.LookupIP(ctx, "ip", host)
+	found, _ := sockets.LookupIPAddr(ctx, host)
+	var ips []net.IP
+	for _, address := range found {
+		ips = append(ips, address.IP)
+	}
 	return ips
 }

@@ -9,6 +9,7 @@ import (
 	"diskv/datadir"
 	"diskv/datadir/archive"
 	"diskv/internal/cli"
+	"diskv/tests/bubble"
 )
 
 // restore gives machines the newest moment of an archive that has these many voters.
@@ -44,37 +45,43 @@ func (s *site) archived(at string, members ...*daemon) (location string) {
 }
 
 func TestRestoredGrownGroupStartsAsUsual(t *testing.T) {
-	s, a, b, c := grown(t)
-	location := s.archived("a", a, b, c)
-	s.restore(location, "a", "b", "c")
-	s.fails("b", "--join @a --advertise @c", cli.ExitUsage, "was restored as member 1")
-	s.fails("b", "--join @a --advertise @z", cli.ExitUsage, "give all 3 new addresses as --peers")
-	s.start("a", "--bootstrap")
-	s.start("b", "--join @a")
-	s.start("c", "--join @b")
-	for index, name := range []string{"a", "b", "c"} {
-		s.votes(name, index)
-	}
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, a, b, c := grown(t)
+		location := s.archived("a", a, b, c)
+		s.restore(location, "a", "b", "c")
+		s.fails("b", "--join @a --advertise @c", cli.ExitUsage, "was restored as member 1")
+		s.fails("b", "--join @a --advertise @z", cli.ExitUsage, "give all 3 new addresses as --peers")
+		s.start("a", "--bootstrap")
+		s.start("b", "--join @a")
+		s.start("c", "--join @b")
+		for index, name := range []string{"a", "b", "c"} {
+			s.votes(name, index)
+		}
 
-	s.restore(location, "x", "y", "z")
-	for _, name := range []string{"x", "y", "z"} {
-		s.start(name, "--peers @x,@y,@z")
-	}
-	s.votes("z", 2)
+		s.restore(location, "x", "y", "z")
+		for _, name := range []string{"x", "y", "z"} {
+			s.start(name, "--peers @x,@y,@z")
+		}
+		s.votes("z", 2)
+	})
 }
 
 func TestRestoredFoundersKeepTheirOutdatedPeers(t *testing.T) {
-	s := newSite(t)
-	const founders = "--bootstrap --peers @a,@b,@c"
-	a, b, c := s.start("a", founders), s.start("b", founders), s.start("c", founders)
-	await(t, s.addr("a"), "OK", "SET", "k", "v")
-	d := s.start("d", "--join @a")
-	s.votes("d", 3)
-	a.says(t, "voters=0,1,2,3")
-	s.change("a", "REMOVE", "1", s.addr("b"))
-	b.end()
-	s.restore(s.archived("a", a, c, d), "a", "c", "d")
-	s.start("c", founders+" --index 2")
-	s.start("d", "--join @a")
-	s.votes("c", 1)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		const founders = "--bootstrap --peers @a,@b,@c"
+		a, b, c := s.start("a", founders), s.start("b", founders), s.start("c", founders)
+		await(t, s.addr("a"), "OK", "SET", "k", "v")
+		d := s.start("d", "--join @a")
+		s.votes("d", 3)
+		a.says(t, "voters=0,1,2,3")
+		s.change("a", "REMOVE", "1", s.addr("b"))
+		b.end()
+		s.restore(s.archived("a", a, c, d), "a", "c", "d")
+		s.start("c", founders+" --index 2")
+		s.start("d", "--join @a")
+		s.votes("c", 1)
+	})
 }

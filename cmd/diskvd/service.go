@@ -66,7 +66,11 @@ func (l *logFile) Write(line []byte) (int, error) {
 	return l.file.Write(line)
 }
 
-// onHangup calls f after each SIGHUP, until stop returns.
+// hangupSource calls f after each SIGHUP, until stop returns. Tests in virtual time have their own,
+// because no signal may enter a synctest bubble.
+type hangupSource func(f func()) (stop func())
+
+// onHangup is the [hangupSource] of the process.
 func onHangup(f func()) (stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGHUP)

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"diskv/internal/certs"
 	"diskv/internal/cli"
+	"diskv/tests/bubble"
 )
 
 func awaitLogged(t *testing.T, path, want string) {
@@ -24,31 +24,35 @@ func awaitLogged(t *testing.T, path, want string) {
 }
 
 func TestHangupReopensTheLogFile(t *testing.T) {
-	dir, log := t.TempDir(), filepath.Join(t.TempDir(), "log")
-	p := start(t, "--dir", dir, "--listen", "127.0.0.1:0", "--log-file", log)
-	awaitLogged(t, log, "serving")
-	require.NoError(t, os.Rename(log, log+".1"))
-	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-	awaitLogged(t, log, "reloaded")
+	bubble.Test(t, func(t *testing.T) {
+		dir, log := t.TempDir(), filepath.Join(t.TempDir(), "log")
+		p := start(t, "--dir", dir, "--listen", "127.0.0.1:0", "--log-file", log)
+		awaitLogged(t, log, "serving")
+		require.NoError(t, os.Rename(log, log+".1"))
+		p.hangups.send(t)
+		awaitLogged(t, log, "reloaded")
 
-	second := runNow(t, noEnv, "--dir", dir, "--listen", "127.0.0.1:0", "--log-file", log)
-	require.Equal(t, cli.ExitFailure, second.status)
-	awaitLogged(t, log, "is in use by another process")
-	require.Equal(t, cli.ExitOK, p.end())
-	require.Empty(t, p.stderr.String())
+		second := runNow(t, noEnv, "--dir", dir, "--listen", "127.0.0.1:0", "--log-file", log)
+		require.Equal(t, cli.ExitFailure, second.status)
+		awaitLogged(t, log, "is in use by another process")
+		require.Equal(t, cli.ExitOK, p.end())
+		require.Empty(t, p.stderr.String())
+	})
 }
 
 func TestReloadReportsInvalidFiles(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "files")
-	require.NoError(t, certs.Generate(dir))
-	log := &logFile{path: filepath.Join(dir, "log")}
-	defer log.close()
-	logger := slog.New(slog.NewTextHandler(log, nil))
-	reload(logger, log, certs.In(dir, "member"))
-	awaitLogged(t, log.path, "certificate_expires")
+	bubble.Test(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "files")
+		require.NoError(t, certs.Generate(dir))
+		log := &logFile{path: filepath.Join(dir, "log")}
+		defer log.close()
+		logger := slog.New(slog.NewTextHandler(log, nil))
+		reload(logger, log, certs.In(dir, "member"))
+		awaitLogged(t, log.path, "certificate_expires")
 
-	require.NoError(t, os.Rename(dir, dir+".moved"))
-	reload(logger, log, certs.In(dir, "member"))
-	awaitLogged(t, dir+".moved/log", "the previous log file stays in use")
-	awaitLogged(t, dir+".moved/log", "correct the TLS files")
+		require.NoError(t, os.Rename(dir, dir+".moved"))
+		reload(logger, log, certs.In(dir, "member"))
+		awaitLogged(t, dir+".moved/log", "the previous log file stays in use")
+		awaitLogged(t, dir+".moved/log", "correct the TLS files")
+	})
 }

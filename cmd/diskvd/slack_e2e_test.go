@@ -1,3 +1,5 @@
+//go:build e2e && linux
+
 package main
 
 import (
@@ -14,7 +16,6 @@ import (
 )
 
 func TestStartDirectlyAndThroughTheLoader(t *testing.T) {
-	process.SkipIfShort(t)
 	program, err := process.Binary()
 	require.NoError(t, err)
 	file, err := elf.Open(program)
