@@ -18,6 +18,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/legacytest"
 )
@@ -92,56 +93,62 @@ func requireServed(t *testing.T, old *legacytest.Recording, addrs []string) (con
 }
 
 func TestConvertAPlainGroup(t *testing.T) {
-	old := unpack(t, "plain")
-	requireServed(t, old, convertAndStart(t, "plain", 0, 2, func(*server.Options) {}))
+	bubble.Test(t, func(t *testing.T) {
+		old := unpack(t, "plain")
+		requireServed(t, old, convertAndStart(t, "plain", 0, 2, func(*server.Options) {}))
+	})
 }
 
 func TestConvertAClusterDuringAMigration(t *testing.T) {
-	old := unpack(t, "sharded")
-	masters := convertAndStart(t, "master", 2, 0, func(o *server.Options) { o.Service, o.Group = paxos.ServiceShardmaster, 0 })
-	sharded := func(group uint64) func(*server.Options) {
-		return func(o *server.Options) { o.Service, o.Group, o.Shardmasters = paxos.ServiceSharded, group, masters }
-	}
-	one := convertAndStart(t, "one", 1, 2, sharded(1))
-	startOld(t, []string{"two"}, sharded(2))
-	ctx, c := requireServed(t, old, one)
+	bubble.Test(t, func(t *testing.T) {
+		old := unpack(t, "sharded")
+		masters := convertAndStart(t, "master", 2, 0, func(o *server.Options) { o.Service, o.Group = paxos.ServiceShardmaster, 0 })
+		sharded := func(group uint64) func(*server.Options) {
+			return func(o *server.Options) { o.Service, o.Group, o.Shardmasters = paxos.ServiceSharded, group, masters }
+		}
+		one := convertAndStart(t, "one", 1, 2, sharded(1))
+		startOld(t, []string{"two"}, sharded(2))
+		ctx, c := requireServed(t, old, one)
 
-	// The shardmasters have adopted both groups, so that shards can move again.
-	ask := func(words ...string) (v client.Value) {
-		require.Eventually(t, func() bool {
-			for _, addr := range masters {
-				var err error
-				if v, err = c.Ask(ctx, addr, words...); err == nil {
-					return true
+		// The shardmasters have adopted both groups, so that shards can move again.
+		ask := func(words ...string) (v client.Value) {
+			require.Eventually(t, func() bool {
+				for _, addr := range masters {
+					var err error
+					if v, err = c.Ask(ctx, addr, words...); err == nil {
+						return true
+					}
 				}
-			}
-			return false
-		}, patience, tick)
-		return v
-	}
-	ask("DISKV.SHARDS", "LEAVE", "1")
-	for len(ask("DISKV.SHARDS", "GROUPS").Elems) > 1 {
-		require.NoError(t, c.Put(ctx, "new", []byte("during the move")))
-	}
-	requireServed(t, old, []string{legacytest.Address("two")})
+				return false
+			}, patience, tick)
+			return v
+		}
+		ask("DISKV.SHARDS", "LEAVE", "1")
+		for len(ask("DISKV.SHARDS", "GROUPS").Elems) > 1 {
+			require.NoError(t, c.Put(ctx, "new", []byte("during the move")))
+		}
+		requireServed(t, old, []string{legacytest.Address("two")})
+	})
 }
 
 func TestConvertNeedsAMajorityOfOneGroup(t *testing.T) {
-	unpack(t, "plain")
-	require.NoError(t, legacytest.Load(t, "small").Files.Write(vfs.OS, "."))
-	require.NoError(t, os.CopyFS("copy", os.DirFS("plain-1")))
-	expect(t, "convert plain-0 plain-1", cli.ExitUsage, "--out is required")
-	expect(t, "convert --out g plain-0", exitSuspect, "2 of the 3 members, and there are 1")
-	expect(t, "convert --out g plain-1 plain-1", cli.ExitFailure, "given twice")
-	expect(t, "convert --out g plain-1 copy", cli.ExitFailure, "both belong to member 1")
-	expect(t, "convert --out g plain-1 single", cli.ExitFailure, "different groups")
-	expect(t, "convert --out g plain-1 "+formatted(t), cli.ExitFailure, "is not a data directory of the release before 0.1")
-	spoilOld(t, "copy")
-	expect(t, "convert --out g plain-0 copy", exitSuspect, "the log in copy is suspect")
-	require.NoFileExists(t, "g")
-	expect(t, "convert --out g plain-0 copy plain-2", cli.ExitOK, "is the genesis of group 1")
-	expect(t, "convert --out g plain-0 plain-2", cli.ExitFailure, "already exists")
-	expect(t, "convert --out h --accept-loss plain-0", cli.ExitOK, "Accepted loss")
+	bubble.Test(t, func(t *testing.T) {
+		unpack(t, "plain")
+		require.NoError(t, legacytest.Load(t, "small").Files.Write(vfs.OS, "."))
+		require.NoError(t, os.CopyFS("copy", os.DirFS("plain-1")))
+		expect(t, "convert plain-0 plain-1", cli.ExitUsage, "--out is required")
+		expect(t, "convert --out g plain-0", exitSuspect, "2 of the 3 members, and there are 1")
+		expect(t, "convert --out g plain-1 plain-1", cli.ExitFailure, "given twice")
+		expect(t, "convert --out g plain-1 copy", cli.ExitFailure, "both belong to member 1")
+		expect(t, "convert --out g plain-1 single", cli.ExitFailure, "different groups")
+		expect(t, "convert --out g plain-1 "+formatted(t), cli.ExitFailure, "is not a data directory of the release before 0.1")
+		spoilOld(t, "copy")
+		expect(t, "convert --out g plain-0 copy", exitSuspect, "the log in copy is suspect")
+		require.NoFileExists(t, "g")
+		expect(t, "convert --out g plain-0 copy plain-2", cli.ExitOK, "is the genesis of group 1")
+		expect(t, "convert --out g plain-0 plain-2", cli.ExitFailure, "already exists")
+		expect(t, "convert --out h --accept-loss plain-0", cli.ExitOK, "Accepted loss")
+	})
 }
 
 // spoilOld makes the end of a recorded log suspect.
@@ -199,12 +206,14 @@ func TestToolsNameAnOldDirectory(t *testing.T) {
 }
 
 func TestRepairASuspectOldSingleNode(t *testing.T) {
-	old := unpack(t, "small")
-	spoilOld(t, "single")
-	_, err := startOn(t, "single")
-	require.ErrorContains(t, err, "diskvlog repair --accept-torn-tail")
-	expect(t, "verify single", exitSuspect, "diskvlog repair")
-	expect(t, "repair single", exitSuspect, "--accept-torn-tail")
-	expect(t, "repair single --accept-torn-tail", cli.ExitOK, "truncated")
-	requireServed(t, old, startOld(t, []string{"single"}, func(*server.Options) {}))
+	bubble.Test(t, func(t *testing.T) {
+		old := unpack(t, "small")
+		spoilOld(t, "single")
+		_, err := startOn(t, "single")
+		require.ErrorContains(t, err, "diskvlog repair --accept-torn-tail")
+		expect(t, "verify single", exitSuspect, "diskvlog repair")
+		expect(t, "repair single", exitSuspect, "--accept-torn-tail")
+		expect(t, "repair single --accept-torn-tail", cli.ExitOK, "truncated")
+		requireServed(t, old, startOld(t, []string{"single"}, func(*server.Options) {}))
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"diskv/internal/vfs"
 	"diskv/paxos"
 	"diskv/snapshot"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
 )
@@ -28,41 +29,43 @@ func stateIn(t *testing.T, file string) paxos.HardState {
 
 // A single node grows to three members, and loses the one in the middle.
 func TestToolsFollowTheMembers(t *testing.T) {
-	g := inproc.Start(t, 1, inproc.Joinable)
-	g.Join()
-	g.Join()
-	require.Eventually(t, func() bool {
-		c, err := process.Dial(g.Addrs[0])
-		require.NoError(t, err)
-		defer c.Close()
-		v, err := c.Do("DISKV.MEMBERS", "REMOVE", "1")
-		return err == nil && v.Err() == nil
-	}, patience, tick)
-	require.ErrorAs(t, g.AwaitEnd(1), new(*datadir.RetiredError))
-	g.AwaitMembers(func(m *paxos.Membership) bool { return m.All() == 0b101 })
-	g.Stop(0)
-	g.Stop(2)
-	founder, out := g.Options[0].Dir, t.TempDir()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, inproc.Joinable)
+		g.Join()
+		g.Join()
+		require.Eventually(t, func() bool {
+			c, err := process.Dial(g.Addrs[0])
+			require.NoError(t, err)
+			defer c.Close()
+			v, err := c.Do("DISKV.MEMBERS", "REMOVE", "1")
+			return err == nil && v.Err() == nil
+		}, patience, tick)
+		require.ErrorAs(t, g.AwaitEnd(1), new(*datadir.RetiredError))
+		g.AwaitMembers(func(m *paxos.Membership) bool { return m.All() == 0b101 })
+		g.Stop(0)
+		g.Stop(2)
+		founder, out := g.Options[0].Dir, t.TempDir()
 
-	require.Contains(t, call("", "info", founder).stdout, "2 voters after change")
-	require.Contains(t, call("", "info", g.Options[1].Dir).stdout, "member 1 was removed")
-	require.Regexp(t, `change .* membership 1: 0 at ".*", 1 at ".*" joining`, call("", "dump", founder).stdout)
-	require.Equal(t, cli.ExitOK, call("", "verify", founder, g.Options[2].Dir).status)
+		require.Contains(t, call("", "info", founder).stdout, "2 voters after change")
+		require.Contains(t, call("", "info", g.Options[1].Dir).stdout, "member 1 was removed")
+		require.Regexp(t, `change .* membership 1: 0 at ".*", 1 at ".*" joining`, call("", "dump", founder).stdout)
+		require.Equal(t, cli.ExitOK, call("", "verify", founder, g.Options[2].Dir).status)
 
-	copied, replayed, recovered := filepath.Join(out, "copied"), filepath.Join(out, "replayed"), filepath.Join(out, "recovered")
-	require.Equal(t, cli.ExitOK, call("", "replay", founder, "--until", "end", "--out", copied).status)
-	require.EqualValues(t, 0b101, stateIn(t, copied).Members.Voters)
-	require.Equal(t, cli.ExitOK, call("", "replay", founder, "--until", "end", "--new-group", "--out", replayed).status)
-	id, _ := datadir.ReadIdentity(nil, founder)
-	forced := call(id.Cluster.String()+"\n", "recover", "--force-new-group", "--dir", founder, "--out", recovered)
-	require.Contains(t, forced.stdout, "The old voters were "+g.Addrs[0]+","+g.Addrs[2])
-	for _, genesis := range []string{replayed, recovered} {
-		require.Nil(t, stateIn(t, genesis).Members)
-		require.Equal(t, 2, datadir.Members(stateIn(t, genesis)))
-	}
+		copied, replayed, recovered := filepath.Join(out, "copied"), filepath.Join(out, "replayed"), filepath.Join(out, "recovered")
+		require.Equal(t, cli.ExitOK, call("", "replay", founder, "--until", "end", "--out", copied).status)
+		require.EqualValues(t, 0b101, stateIn(t, copied).Members.Voters)
+		require.Equal(t, cli.ExitOK, call("", "replay", founder, "--until", "end", "--new-group", "--out", replayed).status)
+		id, _ := datadir.ReadIdentity(nil, founder)
+		forced := call(id.Cluster.String()+"\n", "recover", "--force-new-group", "--dir", founder, "--out", recovered)
+		require.Contains(t, forced.stdout, "The old voters were "+g.Addrs[0]+","+g.Addrs[2])
+		for _, genesis := range []string{replayed, recovered} {
+			require.Nil(t, stateIn(t, genesis).Members)
+			require.Equal(t, 2, datadir.Members(stateIn(t, genesis)))
+		}
 
-	spoil(t, founder, strings.Repeat(garbage, 30))
-	refused := call("", "repair", "--accept-torn-tail", founder)
-	require.Equal(t, exitSuspect, refused.status)
-	require.Contains(t, refused.stdout, "If fewer than 2 of its 2 members are intact")
+		spoil(t, founder, strings.Repeat(garbage, 30))
+		refused := call("", "repair", "--accept-torn-tail", founder)
+		require.Equal(t, exitSuspect, refused.status)
+		require.Contains(t, refused.stdout, "If fewer than 2 of its 2 members are intact")
+	})
 }

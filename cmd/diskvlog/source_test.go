@@ -10,36 +10,39 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/server"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
 
 func TestArchiveReadsLikeADirectory(t *testing.T) {
 	t.Parallel()
-	location := t.TempDir()
-	g := inproc.Start(t, 1, func(o *server.Options) { o.Replica.IdleTime = time.Hour })
-	require.Equal(t, "OK", do(t, dialed(t, g.Addrs[0]), "SET greeting hello"))
-	g.Stop(0)
-	g.Options[0].Archive = location // gets the entries that the start replays
-	g.Run(0)
-	g.AwaitReady()
-	g.AwaitEven()
-	require.Eventually(t, func() bool {
-		s, err := g.Nodes[0].Status()
-		return err == nil && s.Archive.Slot == s.Applied
-	}, time.Minute, time.Millisecond)
-	require.Contains(t, do(t, dialed(t, g.Addrs[0]), "INFO persistence"), "archive_gaps:0")
-	g.Stop(0)
-	for want, args := range map[string][]string{
-		"restorable": {"info"}, ": ok: ": {"verify"}, "greeting": {"stat"}, "hello": {"dump", "--key", "greeting"},
-		"$5\r\nhello": {"replay", "--until", "end", "--resp", "--out", "-"},
-	} {
-		got := call("", append(args, location)...)
-		require.Equal(t, cli.ExitOK, got.status, got.stderr)
-		require.Contains(t, got.stdout, want)
-	}
-	segments, _ := filepath.Glob(location + "/*/log/*")
-	require.Contains(t, call("", "dump", segments[0]).stderr, "belongs to a backup")
-	require.NoError(t, os.Truncate(segments[0], 100))
-	require.Equal(t, exitDamaged, call("", "verify", location).status)
-	require.Equal(t, exitDamaged, call("", "dump", location).status)
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		g := inproc.Start(t, 1, func(o *server.Options) { o.Replica.IdleTime = time.Hour })
+		require.Equal(t, "OK", do(t, dialed(t, g.Addrs[0]), "SET greeting hello"))
+		g.Stop(0)
+		g.Options[0].Archive = location // gets the entries that the start replays
+		g.Run(0)
+		g.AwaitReady()
+		g.AwaitEven()
+		require.Eventually(t, func() bool {
+			s, err := g.Nodes[0].Status()
+			return err == nil && s.Archive.Slot == s.Applied
+		}, time.Minute, time.Millisecond)
+		require.Contains(t, do(t, dialed(t, g.Addrs[0]), "INFO persistence"), "archive_gaps:0")
+		g.Stop(0)
+		for want, args := range map[string][]string{
+			"restorable": {"info"}, ": ok: ": {"verify"}, "greeting": {"stat"}, "hello": {"dump", "--key", "greeting"},
+			"$5\r\nhello": {"replay", "--until", "end", "--resp", "--out", "-"},
+		} {
+			got := call("", append(args, location)...)
+			require.Equal(t, cli.ExitOK, got.status, got.stderr)
+			require.Contains(t, got.stdout, want)
+		}
+		segments, _ := filepath.Glob(location + "/*/log/*")
+		require.Contains(t, call("", "dump", segments[0]).stderr, "belongs to a backup")
+		require.NoError(t, os.Truncate(segments[0], 100))
+		require.Equal(t, exitDamaged, call("", "verify", location).status)
+		require.Equal(t, exitDamaged, call("", "dump", location).status)
+	})
 }

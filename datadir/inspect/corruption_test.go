@@ -98,9 +98,6 @@ func TestFlippedBytesOfIdentity(t *testing.T) {
 }
 
 func TestCutFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads a directory many times")
-	}
 	dir := rotten(t)
 	seen := verdicts{}
 	for _, name := range []string{seg1, seg3, "wal/MANIFEST", "IDENTITY"} {

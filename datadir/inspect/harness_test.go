@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -12,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -101,16 +101,17 @@ func batch(origin paxos.Ballot, date int64, commands ...[]byte) []byte {
 // like a killed process. The same batches always give the same segments.
 func makeDir(tb testing.TB, id replica.Identity, segmentBytes int64, batches ...[]wal.Record) string {
 	tb.Helper()
-	for {
-		dir := filepath.Join(tempDir(tb), "data")
-		require.NoError(tb, os.MkdirAll(filepath.Join(dir, "snapshot"), 0o750))
-		require.NoError(tb, os.WriteFile(filepath.Join(dir, "IDENTITY"), replica.AppendIdentity(nil, id), 0o600))
+	dir := filepath.Join(tempDir(tb), "data")
+	require.NoError(tb, os.MkdirAll(filepath.Join(dir, "snapshot"), 0o750))
+	require.NoError(tb, os.WriteFile(filepath.Join(dir, "IDENTITY"), replica.AppendIdentity(nil, id), 0o600))
+	t, isTest := tb.(*testing.T)
+	if !isTest { // the seeds of a fuzz target cannot use a bubble, and may have sync marks
 		makeLog(tb, filepath.Join(dir, "wal"), segmentBytes, batches)
-		if !dropMark(tb, filepath.Join(dir, "wal")) {
-			return dir
-		}
-		// The appends took so long that the log added a mark between them.
+		return dir
 	}
+	// In virtual time the log is never idle for long enough to add a sync mark.
+	synctest.Test(t, func(t *testing.T) { makeLog(t, filepath.Join(dir, "wal"), segmentBytes, batches) })
+	return dir
 }
 
 func makeLog(tb testing.TB, dir string, segmentBytes int64, batches [][]wal.Record) {
@@ -141,23 +142,6 @@ func makeLog(tb testing.TB, dir string, segmentBytes int64, batches [][]wal.Reco
 	ready(tb, l, live)
 	require.NoError(tb, os.CopyFS(dir, os.DirFS(live)))
 	require.NoError(tb, l.Close())
-}
-
-// dropMark removes a sync mark from the end of a log, because its presence depends on the
-// timing. It reports whether there are earlier marks.
-func dropMark(tb testing.TB, dir string) (others bool) {
-	tb.Helper()
-	var last frame
-	_, err := wal.Scan(vfs.OS, dir, func(n uint64, r wal.Record, off int64) error {
-		others = others || last.Type == wal.TypeMark
-		last = frame{Record: r, segment: n, offset: off}
-		return nil
-	})
-	require.NoError(tb, err)
-	if last.Type == wal.TypeMark {
-		require.NoError(tb, os.Truncate(filepath.Join(dir, fmt.Sprintf("%020d", last.segment), "00000000000000000001"), last.offset))
-	}
-	return others
 }
 
 // ready waits until the next segment is prepared and MANIFEST names it. Then only the next

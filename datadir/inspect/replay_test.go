@@ -23,6 +23,7 @@ import (
 	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/snapshot"
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/wal"
 )
@@ -135,107 +136,108 @@ func untidy(o *server.Options) { o.Replica.IdleTime = time.Hour }
 // Members with snapshots and dropped segments must replay each slot that they cover. The
 // state must equal that of a machine that applied everything from slot 1.
 func TestReplayMatchesReplicaState(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads a directory many times")
-	}
-	g := inproc.Start(t, 3, untidy, func(o *server.Options) {
-		if o.Replica.SnapshotMinBytes = 24 << 10; o.Index == 0 {
-			o.Replica.SnapshotMinBytes = 1 << 40
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 3, untidy, func(o *server.Options) {
+			if o.Replica.SnapshotMinBytes = 24 << 10; o.Index == 0 {
+				o.Replica.SnapshotMinBytes = 1 << 40
+			}
+		})
+		c, err := client.Open(t.Context(), g.Addrs...)
+		require.NoError(t, err)
+		defer c.Close()
+		for n := range 400 {
+			key := fmt.Sprintf("key %d", n%30)
+			require.NoError(t, c.Put(t.Context(), key, []byte(strings.Repeat("v", 200+n))))
+			if n%7 == 0 {
+				_, err := c.Delete(t.Context(), key)
+				require.NoError(t, err)
+			}
+			if n%20 == 0 {
+				g.AwaitEven() // member 0 must never need a snapshot
+			}
+			if n == 200 {
+				leader := g.Leader()
+				g.Stop(leader)
+				g.Run(leader)
+				g.AwaitReady()
+			}
+			for i := 1; n == 380 && i < 3; i++ { // a later snapshot could pass the end of member 0's log
+				g.Stop(i)
+				g.Options[i].Replica.SnapshotMinBytes = 1 << 40
+				g.Run(i)
+				g.AwaitReady()
+			}
+		}
+		g.AwaitEven()
+		for i := range g.Nodes {
+			g.Stop(i)
+		}
+		want := applied(t, g.Options[0].Dir, datadir.Store{Store: kv.New()})
+		require.Greater(t, requireEverySlot(t, g.Options[0].Dir, want), 50)
+		for _, o := range g.Options[1:] {
+			require.Positive(t, requireEverySlot(t, o.Dir, want))
+			d, err := Open(o.Dir)
+			require.NoError(t, err)
+			info, err := d.Info(nil)
+			require.NoError(t, err)
+			require.NotEmpty(t, info.Snapshots)
+			require.Greater(t, info.Log.FirstSlot, uint64(1), "segments were dropped")
 		}
 	})
-	c, err := client.Open(t.Context(), g.Addrs...)
-	require.NoError(t, err)
-	defer c.Close()
-	for n := range 400 {
-		key := fmt.Sprintf("key %d", n%30)
-		require.NoError(t, c.Put(t.Context(), key, []byte(strings.Repeat("v", 200+n))))
-		if n%7 == 0 {
-			_, err := c.Delete(t.Context(), key)
-			require.NoError(t, err)
-		}
-		if n%20 == 0 {
-			g.AwaitEven() // member 0 must never need a snapshot
-		}
-		if n == 200 {
-			leader := g.Leader()
-			g.Stop(leader)
-			g.Run(leader)
-			g.AwaitReady()
-		}
-		for i := 1; n == 380 && i < 3; i++ { // a later snapshot could pass the end of member 0's log
-			g.Stop(i)
-			g.Options[i].Replica.SnapshotMinBytes = 1 << 40
-			g.Run(i)
-			g.AwaitReady()
-		}
-	}
-	g.AwaitEven()
-	for i := range g.Nodes {
-		g.Stop(i)
-	}
-	want := applied(t, g.Options[0].Dir, datadir.Store{Store: kv.New()})
-	require.Greater(t, requireEverySlot(t, g.Options[0].Dir, want), 50)
-	for _, o := range g.Options[1:] {
-		require.Positive(t, requireEverySlot(t, o.Dir, want))
-		d, err := Open(o.Dir)
-		require.NoError(t, err)
-		info, err := d.Info(nil)
-		require.NoError(t, err)
-		require.NotEmpty(t, info.Snapshots)
-		require.Greater(t, info.Log.FirstSlot, uint64(1), "segments were dropped")
-	}
 }
 
 // The same must hold for the shardmasters, and for two groups between which shards move.
 func TestReplayOfACluster(t *testing.T) {
-	masters := inproc.StartShardmasters(t, 1, untidy)
-	groups := []*inproc.Group{inproc.StartSharded(t, masters, 1, 1, untidy), inproc.StartSharded(t, masters, 2, 1, untidy)}
-	m, err := client.OpenShardmaster(t.Context(), masters.Addrs...)
-	require.NoError(t, err)
-	defer m.Close()
-	_, err = m.Join(t.Context(), 1, groups[0].Addrs)
-	require.NoError(t, err)
-	c, err := client.Open(t.Context(), groups[0].Addrs...)
-	require.NoError(t, err)
-	defer c.Close()
-	put := func() {
-		for n := range 60 {
-			require.NoError(t, c.Put(t.Context(), fmt.Sprintf("key %d", n), []byte(strings.Repeat("v", 100))))
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1, untidy)
+		groups := []*inproc.Group{inproc.StartSharded(t, masters, 1, 1, untidy), inproc.StartSharded(t, masters, 2, 1, untidy)}
+		m, err := client.OpenShardmaster(t.Context(), masters.Addrs...)
+		require.NoError(t, err)
+		defer m.Close()
+		_, err = m.Join(t.Context(), 1, groups[0].Addrs)
+		require.NoError(t, err)
+		c, err := client.Open(t.Context(), groups[0].Addrs...)
+		require.NoError(t, err)
+		defer c.Close()
+		put := func() {
+			for n := range 60 {
+				require.NoError(t, c.Put(t.Context(), fmt.Sprintf("key %d", n), []byte(strings.Repeat("v", 100))))
+			}
 		}
-	}
-	put()
-	_, err = m.Join(t.Context(), 2, groups[1].Addrs)
-	require.NoError(t, err)
-	put()
-	last, err := m.Move(t.Context(), shard.Range{First: 0, Last: 100}, 1)
-	require.NoError(t, err)
-	require.Eventually(t, func() bool {
-		states, err := m.Groups(t.Context())
-		return err == nil && len(states) == 2 && !slices.ContainsFunc(states, func(s client.GroupState) bool { return s.Settled < last })
-	}, time.Minute, 10*time.Millisecond)
-	put()
-	keys := 0
-	for i, g := range groups {
-		g.Stop(0)
-		dir := g.Options[0].Dir
-		want := applied(t, dir, datadir.Store{Store: kv.NewSharded(shard.GroupID(i + 1))})
-		require.Greater(t, requireEverySlot(t, dir, want), 10)
+		put()
+		_, err = m.Join(t.Context(), 2, groups[1].Addrs)
+		require.NoError(t, err)
+		put()
+		last, err := m.Move(t.Context(), shard.Range{First: 0, Last: 100}, 1)
+		require.NoError(t, err)
+		require.Eventually(t, func() bool {
+			states, err := m.Groups(t.Context())
+			return err == nil && len(states) == 2 && !slices.ContainsFunc(states, func(s client.GroupState) bool { return s.Settled < last })
+		}, time.Minute, 10*time.Millisecond)
+		put()
+		keys := 0
+		for i, g := range groups {
+			g.Stop(0)
+			dir := g.Options[0].Dir
+			want := applied(t, dir, datadir.Store{Store: kv.NewSharded(shard.GroupID(i + 1))})
+			require.Greater(t, requireEverySlot(t, dir, want), 10)
+			r, err := reach(t, dir, Target{Time: time.Now()})
+			require.NoError(t, err)
+			var out strings.Builder
+			w, err := r.WriteCommands(&out, Selection{})
+			require.NoError(t, err)
+			require.Equal(t, w.Keys, strings.Count(out.String(), "SET"))
+			keys += w.Keys
+		}
+		require.Equal(t, 60, keys, "each key is in the group that serves it")
+		masters.Stop(0)
+		dir := masters.Options[0].Dir
+		requireEverySlot(t, dir, applied(t, dir, datadir.Configs{Machine: master.New()}))
 		r, err := reach(t, dir, Target{Time: time.Now()})
 		require.NoError(t, err)
-		var out strings.Builder
-		w, err := r.WriteCommands(&out, Selection{})
-		require.NoError(t, err)
-		require.Equal(t, w.Keys, strings.Count(out.String(), "SET"))
-		keys += w.Keys
-	}
-	require.Equal(t, 60, keys, "each key is in the group that serves it")
-	masters.Stop(0)
-	dir := masters.Options[0].Dir
-	requireEverySlot(t, dir, applied(t, dir, datadir.Configs{Machine: master.New()}))
-	r, err := reach(t, dir, Target{Time: time.Now()})
-	require.NoError(t, err)
-	_, err = r.WriteCommands(&strings.Builder{}, Selection{})
-	require.ErrorIs(t, err, errNoKeys)
+		_, err = r.WriteCommands(&strings.Builder{}, Selection{})
+		require.ErrorIs(t, err, errNoKeys)
+	})
 }
 
 // history returns the directory of one of three members. Its slots are one second apart.
