@@ -9,84 +9,90 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
 	"diskv/internal/vfs"
+	"diskv/tests/size"
 )
 
 func TestPreallocationFollowsTheWrittenBytes(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux preallocates")
-	}
-	dir := filepath.Join(tempDir(t), "wal")
-	o := ahead()
-	o.SegmentBytes = 5000
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("state 0"), o)
-	require.NoError(t, err)
-	sizes := func() (out []int64) {
-		for n := uint64(1); n <= 3; n++ {
-			info, err := os.Stat(segmentPath(dir, n))
-			if err != nil {
-				break
+	synctest.Test(t, func(t *testing.T) {
+		if runtime.GOOS != "linux" {
+			t.Skip("only Linux preallocates")
+		}
+		dir := filepath.Join(tempDir(t), "wal")
+		o := ahead()
+		o.SegmentBytes = 5000
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("state 0"), o)
+		require.NoError(t, err)
+		sizes := func() (out []int64) {
+			for n := uint64(1); n <= 3; n++ {
+				info, err := os.Stat(segmentPath(dir, n))
+				if err != nil {
+					break
+				}
+				out = append(out, info.Size())
 			}
-			out = append(out, info.Size())
+			return out
 		}
-		return out
-	}
-	ready(t, l)
-	require.Equal(t, []int64{l.Bytes(), 0}, sizes(), "nothing was written yet")
-	for i := uint64(1); l.Bytes() < 4700; i++ {
-		before := l.Bytes()
-		require.True(t, a.wait(l.Append([]Record{data(i, strings.Repeat("x", 100))})))
-		require.LessOrEqual(t, sizes()[0], 2*l.Bytes())
-		if i > 2 {
-			require.GreaterOrEqual(t, sizes()[0], before)
+		ready(t, l)
+		require.Equal(t, []int64{l.Bytes(), 0}, sizes(), "nothing was written yet")
+		for i := uint64(1); l.Bytes() < 4700; i++ {
+			before := l.Bytes()
+			require.True(t, a.wait(l.Append([]Record{data(i, strings.Repeat("x", 100))})))
+			require.LessOrEqual(t, sizes()[0], 2*l.Bytes())
+			if i > 2 {
+				require.GreaterOrEqual(t, sizes()[0], before)
+			}
 		}
-	}
-	require.Equal(t, int64(5000), sizes()[0])
-	l.Roll()
-	ready(t, l)
-	require.True(t, a.wait(l.Append([]Record{data(100, "two")})))
-	var first int64
-	require.Eventually(t, func() bool { first = sizes()[0]; return first < 5000 }, waitFor, tick, "the log truncates a closed segment")
-	ready(t, l)
-	require.Greater(t, sizes()[2], int64(2500), "the next segment is as large as the recent writes")
-	require.True(t, a.wait(l.Append([]Record{data(101, strings.Repeat("three", 2000))})), "a batch may be larger than a segment")
-	require.NoError(t, l.Close())
-	require.Equal(t, l.Bytes(), first+sizes()[1])
-	require.Zero(t, sizes()[2])
-	got, report := reopen(t, dir)
-	require.True(t, report.CleanClose)
+		require.Equal(t, int64(5000), sizes()[0])
+		l.Roll()
+		ready(t, l)
+		require.True(t, a.wait(l.Append([]Record{data(100, "two")})))
+		var first int64
+		eventually(t, func() bool { first = sizes()[0]; return first < 5000 }, "the log truncates a closed segment")
+		ready(t, l)
+		require.Greater(t, sizes()[2], int64(2500), "the next segment is as large as the recent writes")
+		require.True(t, a.wait(l.Append([]Record{data(101, strings.Repeat("three", 2000))})), "a batch may be larger than a segment")
+		require.NoError(t, l.Close())
+		require.Equal(t, l.Bytes(), first+sizes()[1])
+		require.Zero(t, sizes()[2])
+		got, report := reopen(t, dir)
+		require.True(t, report.CleanClose)
 
-	// A power cut may undo the truncation, and the changes that are not in MANIFEST yet.
-	require.NoError(t, os.Truncate(segmentPath(dir, 2), sizes()[1]+3000))
-	again, report := reopen(t, dir)
-	require.Equal(t, got, again)
-	require.False(t, report.CleanClose)
-	require.True(t, report.Rewritten)
-	require.Nil(t, report.Cut)
+		// A power cut may undo the truncation, and the changes that are not in MANIFEST yet.
+		require.NoError(t, os.Truncate(segmentPath(dir, 2), sizes()[1]+3000))
+		again, report := reopen(t, dir)
+		require.Equal(t, got, again)
+		require.False(t, report.CleanClose)
+		require.True(t, report.Rewritten)
+		require.Nil(t, report.Cut)
+	})
 }
 
 // An idle log gives up its preallocated bytes, and preallocates again at the next write.
 func TestIdleLogTrimsItsFiles(t *testing.T) {
-	dir := filepath.Join(tempDir(t), "wal")
-	o := Options{idle: time.Millisecond, rest: 2 * time.Millisecond}
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("state 0"), o)
-	require.NoError(t, err)
-	for i := range uint64(3) {
-		ready(t, l)
-		require.True(t, a.wait(l.Append([]Record{data(i, "x")})))
-		require.Eventually(t, func() bool { return treeSize(t, dir) < 500 }, waitFor, tick)
-	}
-	require.NoError(t, l.Close())
-	got, report := reopen(t, dir)
-	require.Len(t, got, 4)
-	require.True(t, report.CleanClose)
+	synctest.Test(t, func(t *testing.T) {
+		dir := filepath.Join(tempDir(t), "wal")
+		o := Options{idle: time.Millisecond, rest: 2 * time.Millisecond}
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("state 0"), o)
+		require.NoError(t, err)
+		for i := range uint64(3) {
+			ready(t, l)
+			require.True(t, a.wait(l.Append([]Record{data(i, "x")})))
+			eventually(t, func() bool { return treeSize(t, dir) < 500 })
+		}
+		require.NoError(t, l.Close())
+		got, report := reopen(t, dir)
+		require.Len(t, got, 4)
+		require.True(t, report.CleanClose)
+	})
 }
 
 // On a full disk files grow with each write, and a failed preallocation leaves no bytes
@@ -116,7 +122,7 @@ func TestPreallocationOnAFullDisk(t *testing.T) {
 // end. It must not be damaged or suspect.
 func TestUnwrittenSectors(t *testing.T) {
 	p := placeOf(testID, 1)
-	for shift := 0; shift < 512; shift += scaled(29, 203) {
+	for shift := 0; shift < 512; shift += size.Pick(203, 29) {
 		head := appendEntry(nil, p, frame{typ: TypeHeader, payload: header{logID: testID, segment: 1, state: []byte("s")}.encode()})
 		head = appendEntry(head, p, frame{typ: TypeData, index: 1, tag: 1, payload: bytes.Repeat([]byte("a"), 10+shift)})
 		content := bytes.Clone(head)

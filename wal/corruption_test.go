@@ -15,6 +15,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/vfs"
+	"diskv/tests/size"
 )
 
 // plant creates a directory with the given files. Names that end in a slash are empty
@@ -42,7 +43,7 @@ func inSegment(n uint64) string { return segmentPath("", n) }
 func offsets(n int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := 0; i < n && yield(i); {
-			i += scaled(1, 23)
+			i += size.Pick(23, 1)
 		}
 	}
 }
@@ -463,7 +464,8 @@ func TestFrameInsideAValueNeverPasses(t *testing.T) {
 	outer := golden.Tree(t, dir)
 	content := outer[inSegment(1)]
 	ends := frames(t, 1, content)
-	for size := ends[1]; size < ends[2]; size += scaled(1, 23) {
+	step := size.Pick(23, 1)
+	for size := ends[1]; size < ends[2]; size += step {
 		o := judge(t, with(outer, inSegment(1), content[:size]), full)
 		require.Nil(t, o.damaged)
 		require.Len(t, o.got, 2)

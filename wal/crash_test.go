@@ -10,11 +10,13 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/vfs"
+	"diskv/tests/size"
 )
 
 // story records all operations on a log, and so knows the records that it may and must
@@ -220,6 +222,9 @@ func (a *actor) append(n int) {
 		last = a.log.Append(recs)
 		if a.rng.IntN(2) == 0 {
 			a.acks.wait(last)
+			if a.restless {
+				time.Sleep(time.Duration(last%3) * 20 * time.Microsecond) // the log may go idle, or rest
+			}
 		}
 	}
 	a.acks.wait(last)
@@ -229,7 +234,7 @@ func (a *actor) roll() {
 	ready(a.t, a.log)
 	segments := segmentCount(a.log)
 	a.log.Roll()
-	require.Eventually(a.t, func() bool { return segmentCount(a.log) > segments }, waitFor, tick)
+	eventually(a.t, func() bool { return segmentCount(a.log) > segments })
 }
 
 func (a *actor) drop(tag uint64) {
@@ -266,10 +271,12 @@ func workloads(t *testing.T, seeds uint64, test func(a *actor)) {
 	for seed := range seeds {
 		for _, ahead := range []bool{false, true} {
 			t.Run(fmt.Sprint("seed=", seed, ",ahead=", ahead), func(t *testing.T) {
-				a := newActor(t, seed, ahead)
-				a.restless = true
-				a.workload()
-				test(a)
+				synctest.Test(t, func(t *testing.T) {
+					a := newActor(t, seed, ahead)
+					a.restless = true
+					a.workload()
+					test(a)
+				})
 			})
 		}
 	}
@@ -299,12 +306,12 @@ func diskAt(recorder *vfs.Mem, position int) (disk *vfs.Mem) {
 }
 
 func TestPowerCutAtEveryStep(t *testing.T) {
-	workloads(t, scaled[uint64](4, 1), func(a *actor) {
+	workloads(t, size.Pick[uint64](1, 4), func(a *actor) {
 		states, torn := 0, 0
 		for at, disk := range vfs.Replay(a.disk.Recording()) {
-			for _, v := range disk.Variants(a.rng, scaled(2, 1)) {
+			for _, v := range disk.Variants(a.rng, size.Pick(1, 2)) {
 				hint := fmt.Sprintf("power cut after operation %d, %v", at, v)
-				if states++; states%scaled(4, 20) != 0 {
+				if states++; states%size.Pick(20, 4) != 0 {
 					if a.survive(at, disk.CrashClone(v), hint).Torn {
 						torn++
 					}
@@ -322,17 +329,18 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 			}
 		}
 		a.t.Logf("%d operations, %d states, %d torn", a.disk.Position(), states, torn)
-		require.Greater(a.t, torn, scaled(12, 3), "the test must tear logs")
+		require.Greater(a.t, torn, size.Pick(3, 12), "the test must tear logs")
 	})
 }
 
 // A killed process leaves unsynced changes, which the next one sees as if they were durable.
 func TestKillAtEveryStepAndThenAPowerCut(t *testing.T) {
-	workloads(t, scaled[uint64](3, 1), func(a *actor) {
+	workloads(t, size.Pick[uint64](1, 3), func(a *actor) {
 		for at := range a.disk.Position() {
 			hint := fmt.Sprint("kill after operation ", at)
 			second := a.successor(at, diskAt(a.disk, at))
 			second.restart(hint)
+			second.restless = false // no time passes in a bubble while the keeper waits for a mutex
 			second.log.files.Lock() // stops the keeper, whose syncs would hide a missing one
 			second.log.Roll()
 			if second.log.hasNext() {
@@ -348,54 +356,58 @@ func TestKillAtEveryStepAndThenAPowerCut(t *testing.T) {
 
 // The tests in memory bypass tidwall/wal, so both ways must write the same files.
 func TestRealFilesEqualThoseInMemory(t *testing.T) {
-	dir, disk := tempDir(t), vfs.NewMem()
-	for _, fsys := range []vfs.FS{vfs.OS, disk} {
-		o := ahead()
-		o.FS, o.SegmentBytes = fsys, 3000
-		a := watch(&o)
-		l, err := Create(dir, testID, []byte("state 0"), o)
-		require.NoError(t, err)
-		require.Equal(t, fsys == vfs.OS, l.tail.log != nil)
-		for i := range 17 {
-			require.True(t, a.wait(l.Append([]Record{data(uint64(i), strings.Repeat("v", 1<<i)), state("s")})))
-			ready(t, l)
+	synctest.Test(t, func(t *testing.T) {
+		dir, disk := tempDir(t), vfs.NewMem()
+		for _, fsys := range []vfs.FS{vfs.OS, disk} {
+			o := ahead()
+			o.FS, o.SegmentBytes = fsys, 3000
+			a := watch(&o)
+			l, err := Create(dir, testID, []byte("state 0"), o)
+			require.NoError(t, err)
+			require.Equal(t, fsys == vfs.OS, l.tail.log != nil)
+			for i := range 17 {
+				require.True(t, a.wait(l.Append([]Record{data(uint64(i), strings.Repeat("v", 1<<i)), state("s")})))
+				ready(t, l)
+			}
+			require.NoError(t, l.DropThrough(3))
+			require.NoError(t, l.Close())
 		}
-		require.NoError(t, l.DropThrough(3))
-		require.NoError(t, l.Close())
-	}
-	for _, v := range disk.Variants(rand.New(rand.NewPCG(1, 1)), 1) {
-		require.Equal(t, treeOf(t, vfs.OS, dir), treeOf(t, disk.CrashClone(v), dir), "a clean close makes everything durable")
-	}
+		for _, v := range disk.Variants(rand.New(rand.NewPCG(1, 1)), 1) {
+			require.Equal(t, treeOf(t, vfs.OS, dir), treeOf(t, disk.CrashClone(v), dir), "a clean close makes everything durable")
+		}
+	})
 }
 
 // After a failed sync, the page cache still shows the lost bytes to the next process, as if
 // they were on the disk.
 func TestTailIsRewrittenAfterAFailedSync(t *testing.T) {
-	for seed := range uint64(20) {
-		a := newActor(t, seed, seed%2 == 1)
-		var broken atomic.Bool
-		a.fault = func(op *vfs.Op) error {
-			if op.Kind == vfs.OpSync && broken.Load() {
-				return syscall.EIO
+	synctest.Test(t, func(t *testing.T) {
+		for seed := range uint64(20) {
+			a := newActor(t, seed, seed%2 == 1)
+			var broken atomic.Bool
+			a.fault = func(op *vfs.Op) error {
+				if op.Kind == vfs.OpSync && broken.Load() {
+					return syscall.EIO
+				}
+				return nil
 			}
-			return nil
+			a.create()
+			a.append(3)
+			ready(t, a.log)
+			broken.Store(true)
+			durable := a.log.Durable()
+			a.append(2)
+			require.ErrorIs(t, a.log.Close(), syscall.EIO)
+			require.Equal(t, durable, a.acks.now())
+			require.Len(t, a.acks.failed, 1)
+			broken.Store(false)
+			a.open("after the failed sync")
+			require.Greater(t, lastIndex(a.log), durable, "the page cache shows more than was acknowledged")
+			a.append(1)
+			kill(t, a.log)
+			report := a.survive(a.disk.Position(), a.disk.CrashClone(vfs.Variant{Kind: vfs.Dropped}), "power cut")
+			require.Equal(t, lastIndex(a.log), report.LastIndex)
+			require.Nil(t, report.Cut, "the log relied on bytes in the page cache")
 		}
-		a.create()
-		a.append(3)
-		ready(t, a.log)
-		broken.Store(true)
-		durable := a.log.Durable()
-		a.append(2)
-		require.ErrorIs(t, a.log.Close(), syscall.EIO)
-		require.Equal(t, durable, a.acks.now())
-		require.Len(t, a.acks.failed, 1)
-		broken.Store(false)
-		a.open("after the failed sync")
-		require.Greater(t, lastIndex(a.log), durable, "the page cache shows more than was acknowledged")
-		a.append(1)
-		kill(t, a.log)
-		report := a.survive(a.disk.Position(), a.disk.CrashClone(vfs.Variant{Kind: vfs.Dropped}), "power cut")
-		require.Equal(t, lastIndex(a.log), report.LastIndex)
-		require.Nil(t, report.Cut, "the log relied on bytes in the page cache")
-	}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,82 +29,84 @@ func TestEveryFailure(t *testing.T) {
 func rollOrFail(t *testing.T, l *Log) {
 	t.Helper()
 	l.Roll()
-	require.Eventually(t, func() bool {
+	eventually(t, func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return !l.roll || l.failed != nil
-	}, waitFor, tick)
+	})
 }
 
 func everyFailure(t *testing.T, ahead bool) {
 	t.Helper()
-	for k := 0; ; k++ {
-		a := newActor(t, 7, ahead)
-		var mu sync.Mutex
-		seen, failedAt := 0, -1
-		var failed vfs.Op
-		late := 0
-		a.fault = func(c *vfs.Op) error {
-			mu.Lock()
-			defer mu.Unlock()
-			if failedAt >= 0 && c.Kind == vfs.OpSync && c.Path == failed.Path && failed.Kind == vfs.OpSync {
-				late++
-			}
-			seen++
-			if seen-1 != k {
-				return nil
-			}
-			failedAt, failed = k, *c
-			return syscall.EIO
-		}
-		hint := func() string { return fmt.Sprintf("failure %d, %+v", k, failed) }
-		err := func() (err error) {
-			if a.log, err = Create(logDir, testID, []byte(a.story.first), a.options()); err != nil {
-				return err
-			}
-			for range 3 {
-				a.append(2)
-				rollOrFail(t, a.log)
-				a.story.dropped = 3
-				dropErr := a.log.DropThrough(3)
-				if dropErr != nil {
-					require.ErrorIs(t, dropErr, syscall.EIO, hint())
+	synctest.Test(t, func(t *testing.T) {
+		for k := 0; ; k++ {
+			a := newActor(t, 7, ahead)
+			var mu sync.Mutex
+			seen, failedAt := 0, -1
+			var failed vfs.Op
+			late := 0
+			a.fault = func(c *vfs.Op) error {
+				mu.Lock()
+				defer mu.Unlock()
+				if failedAt >= 0 && c.Kind == vfs.OpSync && c.Path == failed.Path && failed.Kind == vfs.OpSync {
+					late++
 				}
+				seen++
+				if seen-1 != k {
+					return nil
+				}
+				failedAt, failed = k, *c
+				return syscall.EIO
 			}
-			created := a.acks
-			err = a.log.Close()
-			a.log.Append([]Record{data(1, "harmless")})
-			require.False(t, created.late, hint())
-			require.LessOrEqual(t, len(created.failed), 1, hint())
-			if len(created.failed) == 1 {
-				require.ErrorIs(t, err, syscall.EIO, "%s: Close says why", hint())
-				require.ErrorIs(t, created.failed[0], syscall.EIO, hint())
+			hint := func() string { return fmt.Sprintf("failure %d, %+v", k, failed) }
+			err := func() (err error) {
+				if a.log, err = Create(logDir, testID, []byte(a.story.first), a.options()); err != nil {
+					return err
+				}
+				for range 3 {
+					a.append(2)
+					rollOrFail(t, a.log)
+					a.story.dropped = 3
+					dropErr := a.log.DropThrough(3)
+					if dropErr != nil {
+						require.ErrorIs(t, dropErr, syscall.EIO, hint())
+					}
+				}
+				created := a.acks
+				err = a.log.Close()
+				a.log.Append([]Record{data(1, "harmless")})
+				require.False(t, created.late, hint())
+				require.LessOrEqual(t, len(created.failed), 1, hint())
+				if len(created.failed) == 1 {
+					require.ErrorIs(t, err, syscall.EIO, "%s: Close says why", hint())
+					require.ErrorIs(t, created.failed[0], syscall.EIO, hint())
+				}
+				return err
+			}()
+			if err != nil {
+				require.ErrorIs(t, err, syscall.EIO, hint())
 			}
-			return err
-		}()
-		if err != nil {
-			require.ErrorIs(t, err, syscall.EIO, hint())
+			require.Zero(t, late, "%s: a failed sync was tried again", hint())
+			if failedAt < 0 {
+				require.NoError(t, err)
+				require.Greater(t, k, 50, "the sweep covers the whole workload")
+				return
+			}
+			a.fault = nil
+			if a.acks != nil {
+				a.story.acked = a.acks.now()
+			}
+			_, err = Scan(a.disk, logDir, nil)
+			if errors.Is(err, ErrNoLog) {
+				require.Zero(t, a.story.acked, hint())
+				a.create()
+			} else {
+				a.open(hint())
+			}
+			a.append(1)
+			require.NoError(t, a.log.Close(), hint())
 		}
-		require.Zero(t, late, "%s: a failed sync was tried again", hint())
-		if failedAt < 0 {
-			require.NoError(t, err)
-			require.Greater(t, k, 50, "the sweep covers the whole workload")
-			return
-		}
-		a.fault = nil
-		if a.acks != nil {
-			a.story.acked = a.acks.now()
-		}
-		_, err = Scan(a.disk, logDir, nil)
-		if errors.Is(err, ErrNoLog) {
-			require.Zero(t, a.story.acked, hint())
-			a.create()
-		} else {
-			a.open(hint())
-		}
-		a.append(1)
-		require.NoError(t, a.log.Close(), hint())
-	}
+	})
 }
 
 // TestRepairSurvivesItsOwnFailures fails each file operation of Open on a torn and on a
@@ -173,31 +176,33 @@ func TestNothingIsReportedOnceTheLogHasFailed(t *testing.T) {
 }
 
 func TestDropTriesAgainAfterAFullDisk(t *testing.T) {
-	dir := tempDir(t)
-	o := quiet()
-	o.SegmentBytes = 1
-	var full atomic.Bool
-	o.FS = hooked(func(c *vfs.Op) error {
-		if full.Load() && c.Kind == vfs.OpCreate {
-			return syscall.ENOSPC
+	synctest.Test(t, func(t *testing.T) {
+		dir := tempDir(t)
+		o := quiet()
+		o.SegmentBytes = 1
+		var full atomic.Bool
+		o.FS = hooked(func(c *vfs.Op) error {
+			if full.Load() && c.Kind == vfs.OpCreate {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		a := watch(&o)
+		l, err := Create(dir, testID, nil, o)
+		require.NoError(t, err)
+		for i := range uint64(4) {
+			ready(t, l)
+			a.wait(l.Append([]Record{data(i, "x")}))
 		}
-		return nil
-	})
-	a := watch(&o)
-	l, err := Create(dir, testID, nil, o)
-	require.NoError(t, err)
-	for i := range uint64(4) {
 		ready(t, l)
-		a.wait(l.Append([]Record{data(i, "x")}))
-	}
-	ready(t, l)
-	full.Store(true)
-	require.ErrorIs(t, l.DropThrough(2), syscall.ENOSPC)
-	full.Store(false)
-	require.True(t, a.wait(l.Append([]Record{data(9, "it goes on")})))
-	require.NoError(t, l.DropThrough(2))
-	require.EqualValues(t, 4, firstIndex(l))
-	require.NoError(t, l.Close())
+		full.Store(true)
+		require.ErrorIs(t, l.DropThrough(2), syscall.ENOSPC)
+		full.Store(false)
+		require.True(t, a.wait(l.Append([]Record{data(9, "it goes on")})))
+		require.NoError(t, l.DropThrough(2))
+		require.EqualValues(t, 4, firstIndex(l))
+		require.NoError(t, l.Close())
+	})
 }
 
 func TestTooLargeABatchFailsTheLog(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -31,11 +32,16 @@ func tempDir(tb testing.TB) string {
 
 const testID = 0x1122334455667788
 
-// waitFor is the time limit of a wait, and the other constant its polling interval.
-const (
-	waitFor = 10 * time.Second
-	tick    = 50 * time.Microsecond
-)
+// eventually waits until done returns true. The log must run in a synctest bubble.
+func eventually(t *testing.T, done func() bool, hint ...any) {
+	t.Helper()
+	for end := time.Now().Add(10 * time.Second); !done(); time.Sleep(time.Millisecond) {
+		synctest.Wait() // panics outside a bubble
+		if time.Now().After(end) {
+			require.Fail(t, "the log never reaches the expected state", hint...)
+		}
+	}
+}
 
 // quiet returns options for a log that never goes idle. Its files grow with
 // each write, so their content depends only on the calls.
@@ -127,24 +133,26 @@ func reopen(t *testing.T, dir string) ([]string, Report) {
 }
 
 // fill creates a log and syncs each batch on its own. Like a killed process, it leaves no
-// mark at the end.
+// mark at the end. It runs in a bubble of its own.
 func fill(t *testing.T, dir string, o Options, batches ...[]Record) {
 	t.Helper()
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("state 0"), o)
-	require.NoError(t, err)
-	for _, b := range batches {
+	synctest.Test(t, func(t *testing.T) {
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("state 0"), o)
+		require.NoError(t, err)
+		for _, b := range batches {
+			ready(t, l)
+			require.True(t, a.wait(l.Append(b)))
+		}
 		ready(t, l)
-		require.True(t, a.wait(l.Append(b)))
-	}
-	ready(t, l)
-	kill(t, l)
+		kill(t, l)
+	})
 }
 
 // ready waits until the next segment is prepared.
 func ready(t *testing.T, l *Log) {
 	t.Helper()
-	require.Eventually(t, l.hasNext, waitFor, tick)
+	eventually(t, l.hasNext)
 }
 
 func (l *Log) hasNext() bool {
@@ -198,11 +206,3 @@ func segmentCount(l *Log) int  { _, _, n := l.bounds(); return n }
 
 // hooked returns the real file system with a hook.
 func hooked(h vfs.Hook) vfs.FS { return h.FS(vfs.OS) }
-
-// scaled returns full, or short with -short.
-func scaled[T any](full, short T) T {
-	if testing.Short() {
-		return short
-	}
-	return full
-}

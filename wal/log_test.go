@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -126,118 +127,126 @@ func TestParallelAppendsAreReportedInOrder(t *testing.T) {
 }
 
 func TestSegmentsRollBySizeAndDrop(t *testing.T) {
-	dir := tempDir(t)
-	o := quiet()
-	o.SegmentBytes = 1000
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("s0"), o)
-	require.NoError(t, err)
-	for i := range uint64(40) {
-		require.True(t, a.wait(l.Append([]Record{data(i+1, strings.Repeat("v", 300)), state(fmt.Sprint("s", i+1))})))
-	}
-	ready(t, l) // no temporary MANIFEST remains
-	require.Greater(t, segmentCount(l), 4)
-	require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
+	synctest.Test(t, func(t *testing.T) {
+		dir := tempDir(t)
+		o := quiet()
+		o.SegmentBytes = 1000
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("s0"), o)
+		require.NoError(t, err)
+		for i := range uint64(40) {
+			require.True(t, a.wait(l.Append([]Record{data(i+1, strings.Repeat("v", 300)), state(fmt.Sprint("s", i+1))})))
+		}
+		ready(t, l) // no temporary MANIFEST remains
+		require.Greater(t, segmentCount(l), 4)
+		require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
 
-	require.NoError(t, l.DropThrough(20))
-	first := firstIndex(l)
-	require.Greater(t, first, uint64(20), "most covered records are dropped")
-	require.LessOrEqual(t, first, uint64(41), "nothing else is")
-	require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
+		require.NoError(t, l.DropThrough(20))
+		first := firstIndex(l)
+		require.Greater(t, first, uint64(20), "most covered records are dropped")
+		require.LessOrEqual(t, first, uint64(41), "nothing else is")
+		require.Equal(t, treeSize(t, dir)-manifestSize, l.Bytes())
 
-	require.NoError(t, l.DropThrough(1000))
-	require.Eventually(t, func() bool { return segmentCount(l) == 1 }, waitFor, tick)
-	require.NoError(t, l.DropThrough(3), "a lower one is harmless")
-	first = firstIndex(l)
-	require.NoError(t, l.Close())
+		require.NoError(t, l.DropThrough(1000))
+		eventually(t, func() bool { return segmentCount(l) == 1 })
+		require.NoError(t, l.DropThrough(3), "a lower one is harmless")
+		first = firstIndex(l)
+		require.NoError(t, l.Close())
 
-	got, report := reopen(t, dir)
-	require.EqualValues(t, 80, report.LastIndex)
-	require.Equal(t, first, report.FirstIndex)
-	require.Equal(t, fmt.Sprintf(`%d state tag 0 "s%d"`, first-1, (first-1)/2), got[0], "the header carries the state")
-	require.Len(t, got, int(80-first)+2)
+		got, report := reopen(t, dir)
+		require.EqualValues(t, 80, report.LastIndex)
+		require.Equal(t, first, report.FirstIndex)
+		require.Equal(t, fmt.Sprintf(`%d state tag 0 "s%d"`, first-1, (first-1)/2), got[0], "the header carries the state")
+		require.Len(t, got, int(80-first)+2)
+	})
 }
 
 func TestRollFreesAllEarlierSegments(t *testing.T) {
-	dir := tempDir(t)
-	o := ahead()
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("s"), o)
-	require.NoError(t, err)
-	a.wait(l.Append([]Record{data(1, strings.Repeat("v", 5000)), data(2, "w")}))
-	// The snapshot may be durable before the new segment begins.
-	l.Roll()
-	require.NoError(t, l.DropThrough(2))
-	require.Eventually(t, func() bool { return firstIndex(l) == 3 }, waitFor, tick)
-	require.Less(t, l.Bytes(), int64(100))
-	// Repeated rolls do not change an idle log.
-	ready(t, l)
-	before := l.Bytes()
-	for range 5 {
+	synctest.Test(t, func(t *testing.T) {
+		dir := tempDir(t)
+		o := ahead()
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("s"), o)
+		require.NoError(t, err)
+		a.wait(l.Append([]Record{data(1, strings.Repeat("v", 5000)), data(2, "w")}))
+		// The snapshot may be durable before the new segment begins.
 		l.Roll()
-	}
-	a.wait(l.Append([]Record{data(3, "")}))
-	require.Equal(t, before+int64(entrySize(0)), l.Bytes())
-	require.NoError(t, l.Close())
-	got, _ := reopen(t, dir)
-	require.Equal(t, []string{`0 state tag 0 "s"`, `3 data tag 3 ""`}, got)
+		require.NoError(t, l.DropThrough(2))
+		eventually(t, func() bool { return firstIndex(l) == 3 })
+		require.Less(t, l.Bytes(), int64(100))
+		// Repeated rolls do not change an idle log.
+		ready(t, l)
+		before := l.Bytes()
+		for range 5 {
+			l.Roll()
+		}
+		a.wait(l.Append([]Record{data(3, "")}))
+		require.Equal(t, before+int64(entrySize(0)), l.Bytes())
+		require.NoError(t, l.Close())
+		got, _ := reopen(t, dir)
+		require.Equal(t, []string{`0 state tag 0 "s"`, `3 data tag 3 ""`}, got)
+	})
 }
 
 func TestRollFollowsQueuedRecords(t *testing.T) {
-	dir := tempDir(t)
-	o := quiet()
-	hold := make(chan struct{})
-	o.FS = hooked(func(c *vfs.Op) error {
-		if c.Kind == vfs.OpWrite && strings.HasSuffix(c.Path, segmentFile) && c.Off > 0 {
-			<-hold
-		}
-		return nil
-	})
-	a := watch(&o)
-	l, err := Create(dir, testID, nil, o)
-	require.NoError(t, err)
-	ready(t, l)
-	l.Append([]Record{data(1, "being written")})
-	l.Append([]Record{data(2, "queued")})
-	l.Roll()
-	last := l.Append([]Record{data(3, "after")})
-	close(hold)
-	a.wait(last)
-	require.NoError(t, l.Close())
-	where := map[uint64]uint64{}
-	_, err = Scan(vfs.OS, dir, func(n uint64, r Record, _ int64) error {
-		if r.Type == TypeData {
-			where[r.Tag] = n
-		}
-		return nil
-	})
-	require.NoError(t, err)
-	require.Equal(t, map[uint64]uint64{1: 1, 2: 1, 3: 2}, where)
-}
-
-func TestIdleLogIsSmallAndMarked(t *testing.T) {
-	dir := tempDir(t)
-	o := Options{idle: time.Millisecond}
-	a := watch(&o)
-	l, err := Create(dir, testID, []byte("a state of some forty bytes, as it may be"), o)
-	require.NoError(t, err)
-	a.wait(l.Append([]Record{data(1, "tiny")}))
-	marks := func() (n int) {
-		_, err := Scan(vfs.OS, dir, func(_ uint64, r Record, _ int64) error {
-			if r.Type == TypeMark {
-				n++
+	synctest.Test(t, func(t *testing.T) {
+		dir := tempDir(t)
+		o := quiet()
+		hold := make(chan struct{})
+		o.FS = hooked(func(c *vfs.Op) error {
+			if c.Kind == vfs.OpWrite && strings.HasSuffix(c.Path, segmentFile) && c.Off > 0 {
+				<-hold
+			}
+			return nil
+		})
+		a := watch(&o)
+		l, err := Create(dir, testID, nil, o)
+		require.NoError(t, err)
+		ready(t, l)
+		l.Append([]Record{data(1, "being written")})
+		l.Append([]Record{data(2, "queued")})
+		l.Roll()
+		last := l.Append([]Record{data(3, "after")})
+		close(hold)
+		a.wait(last)
+		require.NoError(t, l.Close())
+		where := map[uint64]uint64{}
+		_, err = Scan(vfs.OS, dir, func(n uint64, r Record, _ int64) error {
+			if r.Type == TypeData {
+				where[r.Tag] = n
 			}
 			return nil
 		})
 		require.NoError(t, err)
-		return n
-	}
-	require.Eventually(t, func() bool { return marks() == 1 }, waitFor, tick)
-	ready(t, l)
-	require.Less(t, l.Bytes(), int64(330))
-	require.NoError(t, l.Close())
-	require.Less(t, treeSize(t, dir), int64(400), "the preallocated bytes are trimmed")
-	require.Equal(t, 1, marks(), "one mark is enough")
+		require.Equal(t, map[uint64]uint64{1: 1, 2: 1, 3: 2}, where)
+	})
+}
+
+func TestIdleLogIsSmallAndMarked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := tempDir(t)
+		o := Options{idle: time.Millisecond}
+		a := watch(&o)
+		l, err := Create(dir, testID, []byte("a state of some forty bytes, as it may be"), o)
+		require.NoError(t, err)
+		a.wait(l.Append([]Record{data(1, "tiny")}))
+		marks := func() (n int) {
+			_, err := Scan(vfs.OS, dir, func(_ uint64, r Record, _ int64) error {
+				if r.Type == TypeMark {
+					n++
+				}
+				return nil
+			})
+			require.NoError(t, err)
+			return n
+		}
+		eventually(t, func() bool { return marks() == 1 })
+		ready(t, l)
+		require.Less(t, l.Bytes(), int64(330))
+		require.NoError(t, l.Close())
+		require.Less(t, treeSize(t, dir), int64(400), "the preallocated bytes are trimmed")
+		require.Equal(t, 1, marks(), "one mark is enough")
+	})
 }
 
 func TestBusyLogWritesNoMarks(t *testing.T) {
