@@ -56,8 +56,9 @@ func (s *stretches) pause() bool {
 // At feature level 0.2 the budget is too large to bound memory or the time between heartbeats. Each
 // command therefore pauses often, and stays within its working memory.
 func TestEveryCommandPausesWithinItsMemory(t *testing.T) {
-	if testing.Short() || instrumented() {
-		t.Skip("it measures the processor time of every command")
+	includes := sampled
+	if *hostileLimit != 0 {
+		includes = everyCommand
 	}
 	var measured stretches
 	h := &hostile{t: t, s: New(), keys: 1 << 15, adopt: func(s *Store) {
@@ -66,7 +67,7 @@ func TestEveryCommandPausesWithinItsMemory(t *testing.T) {
 		s.PauseEvery(pauseWork, measured.pause)
 		s.setup.settings.TimeLimit = max(*hostileLimit, 100)
 	}}
-	attacks(func(name string, spec *Spec, args [][]byte) {
+	attacks(includes, func(name string, spec *Spec, args [][]byte) {
 		if *hostileLimit == 0 && strings.Count(name, "/") > 1 {
 			return
 		}
@@ -79,7 +80,7 @@ func TestEveryCommandPausesWithinItsMemory(t *testing.T) {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
 			const longest = 50 * time.Millisecond // a margin for slow machines
-			for attempt := 0; attempt == 0 || attempt < 5 && measured.longest > longest; attempt++ {
+			for attempt := 0; attempt == 0 || checksCPUTime() && attempt < 5 && measured.longest > longest; attempt++ {
 				h.s.stall, h.s.penalties = stall{}, program.Penalties{} // of the last command
 				h.restock()
 				measured = stretches{t: t, running: true}
@@ -92,7 +93,9 @@ func TestEveryCommandPausesWithinItsMemory(t *testing.T) {
 				measured.running = false
 				require.NotEmpty(t, reply)
 			}
-			require.LessOrEqual(t, measured.longest, longest, "processor time without a pause")
+			if checksCPUTime() {
+				require.LessOrEqual(t, measured.longest, longest, "CPU time without a pause")
+			}
 			require.Less(t, measured.mostAdded, uint64(2*hostileMemory), "growth of the live heap")
 		})
 	})

@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -22,6 +23,7 @@ import (
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 const (
@@ -342,16 +344,28 @@ func processorTime(tb testing.TB) time.Duration {
 	return time.Duration(ts.Nano())
 }
 
-// instrumented reports whether the race detector or coverage slows the code down.
-func instrumented() bool {
+// checksCPUTime reports whether bounds on CPU time apply: at the full size, unless the race detector or
+// coverage slows the code down.
+func checksCPUTime() bool {
 	info, _ := debug.ReadBuildInfo()
-	return testing.CoverMode() != "" || slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+	race := slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+	return size.Full() && !race && testing.CoverMode() == ""
 }
+
+// sampled reports whether the tests attack a command. The small size takes one in 32, by its name.
+func sampled(name string) bool {
+	return size.Full() || crc32.ChecksumIEEE([]byte(name))%32 == 0
+}
+
+func everyCommand(string) bool { return true }
 
 // attacks calls visit with each of the costliest commands: alone, in a session,
 // in an endless script, and in a transaction that is full of them.
-func attacks(visit func(name string, spec *Spec, args [][]byte)) {
+func attacks(includes func(command string) bool, visit func(name string, spec *Spec, args [][]byte)) {
 	eachExecuted(func(name string, spec *Spec) {
+		if !includes(name) {
+			return
+		}
 		for i, args := range costliestOf(name) {
 			var line [][]byte
 			for word := range strings.SplitSeq(name, "|") {
@@ -399,13 +413,10 @@ func TestEveryCommandIsBounded(t *testing.T) {
 	eachExecuted(func(name string, _ *Spec) {
 		require.NotEmpty(t, costliestOf(name), "what costs most of %s? The table costliest has to say so", name)
 	})
-	if testing.Short() {
-		return
-	}
 	const intended = 100 * time.Millisecond
 	var slowest time.Duration
 	h := &hostile{t: t, s: New(), keys: 1 << 15}
-	attacks(func(name string, spec *Spec, args [][]byte) {
+	attacks(sampled, func(name string, spec *Spec, args [][]byte) {
 		t.Run(name, func(t *testing.T) {
 			h.t = t
 			encoded := h.prepare(args)
@@ -418,7 +429,7 @@ func TestEveryCommandIsBounded(t *testing.T) {
 				c, _ := h.run(spec, encoded)
 				require.Less(t, c.allocated, uint64(3*work.MinBudget), name)
 				require.Less(t, c.counted, intended, name)
-				if instrumented() {
+				if !checksCPUTime() {
 					return
 				}
 				best, limit = min(best, c.processor), 4*c.counted+intended/2 // a margin for slow machines
@@ -448,7 +459,7 @@ func TestExtremeNumbersAreBounded(t *testing.T) {
 // more than 100 ms, because heartbeats and everything else wait meanwhile.
 func BenchmarkBudget(b *testing.B) {
 	h := &hostile{t: b, s: New(), keys: 1 << 20}
-	attacks(func(name string, spec *Spec, args [][]byte) {
+	attacks(everyCommand, func(name string, spec *Spec, args [][]byte) {
 		b.Run(name, func(b *testing.B) {
 			encoded := h.prepare(args)
 			if encoded == nil {

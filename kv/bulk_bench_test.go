@@ -60,7 +60,7 @@ func nominalTime(units int64) time.Duration {
 func BenchmarkBudgetPrices(b *testing.B) {
 	const limit = 50 * time.Millisecond
 	h := &hostile{t: b, s: New(), keys: 1 << 20}
-	attacks(func(name string, spec *Spec, args [][]byte) {
+	attacks(everyCommand, func(name string, spec *Spec, args [][]byte) {
 		if strings.HasSuffix(name, "/once") {
 			return
 		}

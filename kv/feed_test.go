@@ -16,6 +16,7 @@ import (
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/tests/mix"
+	"diskv/tests/seed"
 )
 
 var feedSeeds = flag.Int("kv.feed-seeds", 1, "seeds of TestAReplicaOfTheFeedHasTheSameData")
@@ -189,7 +190,7 @@ func (f *feedTrial) round(n int, favoured []string) {
 }
 
 func TestAReplicaOfTheFeedHasTheSameData(t *testing.T) {
-	for seed := range *feedSeeds {
+	for seed := range seed.Range(t, *feedSeeds) {
 		f := newFeedTrial(t, seed)
 		for n := range 200 {
 			if n == 161 {

@@ -17,6 +17,7 @@ import (
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // modelField is a field of a fieldModel. Its date is in ms; 0: never.
@@ -261,7 +262,7 @@ func TestFieldsWithDatesFollowTheModel(t *testing.T) {
 		m.ask("SET", "ballast", strings.Repeat("x", 8000)) // the account of bytes is exact within one percent
 		start, from := copyOf(t, m.store), len(m.log)
 		for round := range 8 {
-			if round%2 == 1 {
+			if round == 3 || round%2 == 1 && size.Full() {
 				m.clog(20_000)
 				m.sleep(20 * time.Millisecond)
 				m.settle()

@@ -66,7 +66,7 @@ func withIndex(t *testing.T) *hostile {
 func TestEveryCommandOfAnIndexIsBounded(t *testing.T) {
 	for name, lines := range indexAttacks.costliest {
 		for _, prefix := range []string{"", "EVAL $endless 0 "} {
-			if prefix != "" && (testing.Short() || instrumented()) {
+			if prefix != "" && !sampled(name) {
 				continue
 			}
 			args := joined(words(prefix+name), lines[0])()
@@ -78,7 +78,9 @@ func TestEveryCommandOfAnIndexIsBounded(t *testing.T) {
 				refused := prefix != "" || name == "ft.cursor" // no cursor is ever open
 				require.Equal(t, refused, strings.HasPrefix(string(reply), "-"), "%s%s: %.200s", prefix, name, reply)
 				require.Less(t, c.allocated, uint64(3*work.MinBudget), prefix+name)
-				if best, limit = min(best, c.processor), 4*c.counted+50*time.Millisecond; instrumented() { // a margin for slow machines
+				best = min(best, c.processor)
+				limit = 4*c.counted + 50*time.Millisecond // a margin for slow machines
+				if !checksCPUTime() {
 					best = 0
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/session"
 	"diskv/shard"
+	"diskv/tests/size"
 )
 
 // RequireInvariants checks the invariants in the comment of Store.
@@ -139,9 +140,6 @@ func requireRestores(t *testing.T, s *Store) {
 }
 
 func TestInvariantsHoldAfterEveryCommand(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	s := New()
 	now := int64(1_700_000_000_000) * nanosPerMilli
 	id := NewSessionID(now, 1)
@@ -150,7 +148,7 @@ func TestInvariantsHoldAfterEveryCommand(t *testing.T) {
 		"SET k$1 v PX $2", "DEL {k}$1 {k}$2", "SETRANGE k$1 $2 abc", "GETEX k$1 PX $2", "RENAME {k}$1 {k}$2", "COPY {k}$1 {k}$2 REPLACE",
 		"INCRBYFLOAT k$1 0.$2", "SETEX {k}$1 $2 v", "PEXPIREAT {k}$1 17000000000$2", "GETDEL k$1", "FLUSHALL", "MSETNX {k}$1 a {k}$2 b",
 	}
-	for i := range 3000 {
+	for i := range size.Pick(200, 3000) {
 		s.Begin(uint64(i), now)
 		c := Command{MaxValue: 1000}
 		line := strings.NewReplacer("$1", strconv.Itoa(i%5), "$2", strconv.Itoa(1+i%13)).Replace(commands[i*7%len(commands)])

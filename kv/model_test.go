@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -13,9 +14,11 @@ import (
 
 	"diskv/kv"
 	"diskv/shard"
+	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
-var modelSeeds = flag.Uint64("model.seeds", 15, "how many runs of the model of moving shards")
+var modelSeeds = flag.Uint64("model.seeds", 0, "runs of the model of moving shards; 0: by TEST_SIZE")
 
 // world is a model of a few groups with two replicas each. Shards move between
 // the groups while clients work.
@@ -381,11 +384,9 @@ func (w *world) settle() {
 }
 
 func TestMigrationLosesAndRepeatsNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	var sum world
-	for seed := range *modelSeeds {
+	runs := cmp.Or(*modelSeeds, size.Pick[uint64](1, 15))
+	for seed := range seed.Range(t, runs) {
 		w := newWorld(t, seed)
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			w.t = t
@@ -417,7 +418,7 @@ func TestMigrationLosesAndRepeatsNothing(t *testing.T) {
 		sum.flushed += w.flushed
 		sum.batches = max(sum.batches, w.batches)
 	}
-	if *modelSeeds < 15 {
+	if runs < 15 {
 		return // too few runs for these minimums
 	}
 	require.Greater(t, sum.moved, 100)

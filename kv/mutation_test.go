@@ -2,6 +2,7 @@ package kv_test
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -14,9 +15,11 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/rdb"
 	"diskv/kv"
+	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
-var mutationRounds = flag.Int("kv.rounds", 80, "scripts that TestMutatedCommandsKeepMembersEqual runs")
+var mutationRounds = flag.Int("kv.rounds", 0, "scripts that TestMutatedCommandsKeepMembersEqual runs; 0: by TEST_SIZE")
 
 var hostileWords = append(strings.Fields(`0 1 -1 2 -2 3 7 63 64 -65 128 129 300 -300 513 4093 16384 131072 524287
 	2147483647 -2147483648 4294967295 4294967296 4611686018427387904 -4611686018427387903 9223372036854775807
@@ -157,13 +160,11 @@ func (w *twins) play(script, other golden.Script, large bool) {
 }
 
 func TestMutatedCommandsKeepMembersEqual(t *testing.T) {
-	scripts, rounds := recordings(t), *mutationRounds
-	if testing.Short() {
-		rounds /= 4
-	}
+	scripts := recordings(t)
+	rounds := cmp.Or(*mutationRounds, size.Pick(20, 80))
 	for round := range rounds {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
-			w := twins{Rand: rand.New(rand.NewPCG(1, uint64(round))), t: t, live: kv.New(), restored: kv.New()}
+			w := twins{Rand: rand.New(rand.NewPCG(seed.Of(t), uint64(round))), t: t, live: kv.New(), restored: kv.New()}
 			defer func() { t.Logf("the last command was %.60q", w.last) }()
 			w.play(scripts[round%len(scripts)], scripts[w.IntN(len(scripts))], round/len(scripts)%2 == 0)
 		})

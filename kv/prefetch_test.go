@@ -7,14 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/size"
 )
 
 // A prefetch changes neither the state nor a reply, even if a command is
 // malformed.
 func TestPrefetchChangesNothing(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
 	encode := func(session SessionID, args ...string) []byte {
 		c := Command{Session: session}
 		if session.IsValid() {
@@ -49,7 +48,7 @@ func TestPrefetchChangesNothing(t *testing.T) {
 	}
 
 	told, plain := New(), New()
-	for slot := range uint64(3) {
+	for slot := range size.Pick[uint64](1, 3) {
 		told.Begin(slot+1, int64(slot)*nanosPerMilli)
 		plain.Begin(slot+1, int64(slot)*nanosPerMilli)
 		for i, c := range commands {

@@ -96,9 +96,6 @@ var sortAttacks = typeAttacks{
 }
 
 func TestBulkChangesOfSortedSetsFitTheBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a large sorted set")
-	}
 	s := New()
 	for part := range slices.Chunk(scoredMembers("%d", 120_000)(), 30_000) {
 		require.Equal(t, ":15000\r\n", applyWords(s, joined(words("ZADD z"), func() [][]byte { return part })))

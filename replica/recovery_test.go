@@ -80,10 +80,10 @@ func TestRecoveringMemberForgetsALeaderThatIsGone(t *testing.T) {
 	m.start()
 	g.awaitLog(m)
 	other.crash() // no quorum can readmit the member now
-	require.Eventually(t, func() bool {
+	for i := 0; i == 0 || !m.r.Status().HasLeader && m.identity.Phase != PhaseMember; i++ {
+		require.Less(t, i, 6000, "the member finds no leader")
 		g.run(10 * time.Millisecond)
-		return m.r.Status().HasLeader || m.identity.Phase == PhaseMember
-	}, time.Minute, time.Microsecond)
+	}
 	require.Equal(t, PhaseRecovering, m.identity.Phase)
 	leader.loseDisk()
 	leader.start()

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/vfs"
+	"diskv/tests/size"
 )
 
 const memDir = "/"
@@ -74,7 +75,7 @@ func requireSame(t *testing.T, want, got [][]byte, at string) {
 func powerCuts(d *vfs.Mem, begin int, check func(at string, done bool, left *vfs.Mem)) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for at, disk := range vfs.Replay(d.Recording()) {
-		if at < begin || testing.Short() && at < d.Position()-4 {
+		if at < begin || !size.Full() && at < d.Position()-4 {
 			continue
 		}
 		for _, v := range disk.Variants(rng, 1) {

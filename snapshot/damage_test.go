@@ -13,6 +13,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/internal/vfs"
+	"diskv/tests/size"
 )
 
 // fileOf returns the bytes of a snapshot with the given records.
@@ -45,7 +46,7 @@ func small(tb testing.TB) []byte {
 
 // stride returns the distance between the tested offsets of a file.
 func stride(file []byte) int {
-	if testing.Short() {
+	if !size.Full() {
 		return len(file) / 40
 	}
 	return max(1, len(file)/1500)

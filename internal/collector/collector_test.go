@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"runtime/metrics"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -56,15 +55,20 @@ func TestConfigure(t *testing.T) {
 	g := NewGauge()
 	before := g.Usage().Collections
 	g.Collect()
-	require.Eventually(t, func() bool { return g.Usage().Collections > before }, time.Minute, time.Millisecond)
+	for g.Usage().Collections <= before {
+		runtime.Gosched()
+	}
 	u := g.Usage()
 	require.True(t, 0 < u.Live && u.Live < u.Capacity && u.Capacity < u.Limit, "%+v", u)
 	await := func(low, high uint64) {
-		require.Eventually(t, func() bool {
+		for range 10_000 { // the target changes in a cleanup, some time after a collection
 			runtime.GC()
-			now := setting(target)
-			return low <= now && now <= high
-		}, time.Minute, time.Millisecond)
+			runtime.Gosched()
+			if now := setting(target); low <= now && now <= high {
+				return
+			}
+		}
+		t.Fatalf("GOGC is %d, want %d to %d", setting(target), low, high)
 	}
 	data := make([]byte, usualRoom)
 	await(90, 100)

@@ -16,17 +16,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/script"
+	"diskv/tests/seed"
+	"diskv/tests/size"
 )
 
 //go:embed testdata/hostile.txt
 var hostile string
 
-var sweeps = flag.Int("sweeps", 8, "argument lists for each function in TestOddArguments")
+var sweeps = flag.Int("sweeps", 8, "argument lists for each function in TestOddArguments, at the full size")
 
 // brief reports whether to save time. The race detector makes scripts ten times slower.
 func brief() bool {
 	info, ok := debug.ReadBuildInfo()
-	return testing.Short() || ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+	return !size.Full() || ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 func processorTime(t *testing.T) time.Duration {
@@ -36,7 +38,7 @@ func processorTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// bounds checks the cost of scripts. It compares their time with that of a plain loop,
+// bounds checks the cost of scripts. At the full size it compares their CPU time with that of a plain loop,
 // so that the speed of the machine does not matter.
 type bounds struct {
 	engine engine
@@ -66,7 +68,7 @@ func (b *bounds) check(t *testing.T, name, source string) {
 		t.Logf("%6.1f ms %6d KiB %s", took.Seconds()*1e3, allocated>>10, name)
 		requireSound(t, o, source)
 		require.Less(t, allocated, 2*b.budget, source)
-		if took < b.limit {
+		if !size.Full() || took < b.limit {
 			return
 		}
 	}
@@ -102,7 +104,7 @@ func TestOddArguments(t *testing.T) {
 	if brief() {
 		rounds = 1
 	}
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(seed.Of(t), 2))
 	for range rounds {
 		for _, f := range functions {
 			args := make([]string, 1+random.IntN(4))

@@ -10,6 +10,7 @@ import (
 
 	"diskv/shard"
 	"diskv/shard/master"
+	"diskv/tests/size"
 )
 
 // fewest returns the lowest number of moves after which the groups of next, at
@@ -60,11 +61,8 @@ func randomLine(rnd *rand.Rand, m *master.Machine) string {
 }
 
 func TestGroupsAreBalancedWithTheFewestMoves(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs many random changes")
-	}
 	checked := 0
-	for seed := range uint64(30) {
+	for seed := range size.Pick[uint64](6, 30) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		m, twin := master.New(), master.New()
 		for range 60 {
@@ -96,7 +94,7 @@ func TestGroupsAreBalancedWithTheFewestMoves(t *testing.T) {
 		}
 		require.Equal(t, m.Digest(), twin.Digest())
 	}
-	require.Greater(t, checked, 200)
+	require.Greater(t, checked, size.Pick(40, 200))
 }
 
 // Configs and replies of CLUSTER SLOTS stay small while groups join and leave.
@@ -116,10 +114,5 @@ func TestBalanceKeepsRangesLong(t *testing.T) {
 	require.Less(t, rows, 16*32)
 }
 
-// seeds returns the number of random runs: n, or one with -short.
-func seeds(n uint64) uint64 {
-	if testing.Short() {
-		return 1
-	}
-	return n
-}
+// seeds returns the number of random runs: one, or n at the full size.
+func seeds(n uint64) uint64 { return size.Pick(1, n) }

@@ -9,6 +9,7 @@ import (
 
 	"diskv/shard"
 	"diskv/shard/master"
+	"diskv/tests/size"
 )
 
 func TestGroupsReportProgress(t *testing.T) {
@@ -179,8 +180,8 @@ func TestConfigsForLaggingGroupAreBounded(t *testing.T) {
 }
 
 func TestGroupLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("creates a thousand groups")
+	if !size.Full() {
+		t.Skip("creates a thousand groups: needs TEST_SIZE=full")
 	}
 	m := master.New()
 	for g := range shard.MaxGroups {

@@ -69,7 +69,9 @@ func (w *world) count() {
 func (w *world) until(what string, done func() bool) {
 	w.t.Helper()
 	for i := 0; !done(); i++ {
-		require.Less(w.t, i, 120_000, "two minutes: %s", what)
+		if i >= 120_000 {
+			w.t.Fatalf("two minutes: %s", what)
+		}
 		w.step()
 		if i%10 == 0 {
 			for key := range keys {

@@ -124,9 +124,6 @@ func (w *world) requireCounts(least, most [keys]int) {
 func awaiting(p mark.Position) bool { return p.Awaiting }
 
 func TestMarksDuringMigrationsHoldEachShardOnce(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each seed restores ten clusters")
-	}
 	for seed := range seeds(4) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()

@@ -18,6 +18,7 @@ import (
 	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/shard/migrate"
+	"diskv/tests/size"
 )
 
 // world is a simulation of groups without replication, shardmasters that are
@@ -318,7 +319,9 @@ func (w *world) serving(key string) *group {
 	var found *group
 	for _, g := range w.groups {
 		if !g.gone && g.store.ShardState(shard.Of([]byte(key))).Serves() {
-			require.Nil(w.t, found, "two groups serve the shard of %s", key)
+			if found != nil {
+				w.t.Fatalf("two groups serve the shard of %s", key)
+			}
 			found = g
 		}
 	}
@@ -583,10 +586,5 @@ func TestFullGroupAsksForNoShards(t *testing.T) {
 	require.Equal(t, taker, w.serving("key"))
 }
 
-// seeds returns the number of random runs: n, or one with -short.
-func seeds(n uint64) uint64 {
-	if testing.Short() {
-		return 1
-	}
-	return n
-}
+// seeds returns the number of random runs: one, or n at the full size.
+func seeds(n uint64) uint64 { return size.Pick(1, n) }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/paxos"
+	"diskv/tests/size"
 )
 
 var deep = flag.Bool("explore.deep", false, "search further: minutes, and up to some GiB of memory")
@@ -20,10 +21,14 @@ var deep = flag.Bool("explore.deep", false, "search further: minutes, and up to 
 type search struct {
 	name   string
 	deep   bool
+	small  bool   // complete at the small size too
 	script string // script in testdata that runs first
 	bounds bounds
 	part   bool // too large for a complete search: visit only the nearest bounds.states
 }
+
+// nearestStates ends most searches at the small size.
+const nearestStates = 3000
 
 var searches = []search{
 	{name: "3/two rounds", bounds: bounds{
@@ -39,7 +44,7 @@ var searches = []search{
 		members: 3, candidates: ids(0, 1), rounds: 1, slots: 1, proposals: 1,
 		slow: ids(0, 1, 2), crashers: ids(0, 1, 2), crashes: 1,
 	}},
-	{name: "3/crash of a voter", bounds: bounds{
+	{name: "3/crash of a voter", small: true, bounds: bounds{
 		members: 3, candidates: ids(0, 1), rounds: 1, slots: 1, proposals: 2,
 		slow: ids(2), crashers: ids(2), crashes: 2,
 	}},
@@ -132,7 +137,7 @@ func begin(t *testing.T, script string, b bounds) (*world, *state) {
 
 func TestSearch(t *testing.T) {
 	for _, tt := range searches {
-		if tt.deep && !*deep || testing.Short() && tt.name != "3/crash of a voter" {
+		if tt.deep && !*deep {
 			continue
 		}
 		t.Run(tt.name, func(t *testing.T) {
@@ -141,6 +146,10 @@ func TestSearch(t *testing.T) {
 			if !tt.part {
 				tt.bounds.states = 5_000_000
 			}
+			shortened := !size.Full() && !*deep && !tt.small
+			if shortened {
+				tt.bounds.states = nearestStates
+			}
 			w, s := begin(t, tt.script, tt.bounds)
 			res := w.search(s)
 			if v := res.violation; v != nil {
@@ -148,6 +157,9 @@ func TestSearch(t *testing.T) {
 			}
 			t.Logf("%d states, %d steps tried, %d deep, %d states of members, %d messages, %v",
 				res.states, res.steps, res.depth, res.locals, res.messages, time.Since(start).Round(10*time.Millisecond))
+			if shortened {
+				return
+			}
 			require.Equal(t, !tt.part, res.complete, "not all states were visited: the bounds are too wide")
 			settled := func(l local) bool { return l.core.Members().At != 0 && l.core.Commit() > l.core.Members().At }
 			require.Equal(t, strings.HasPrefix(tt.name, "change/"), slices.ContainsFunc(w.locals, settled), "new voters choose a value")
@@ -158,9 +170,6 @@ func TestSearch(t *testing.T) {
 // Each fault breaks a rule in the environment of the core (see fault.go). The search must
 // find the violation.
 func TestSearchFinds(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs long searches")
-	}
 	for _, tt := range []struct {
 		name   string
 		fault  fault
@@ -204,7 +213,7 @@ func TestSearchFinds(t *testing.T) {
 
 			// Without the fault there is no violation. TestSearch proves it for the long
 			// searches.
-			if tt.script != "" {
+			if tt.script != "" || !size.Full() {
 				return
 			}
 			tt.bounds.fault = faultless

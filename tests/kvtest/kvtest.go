@@ -135,7 +135,7 @@ func (m *Machine) Watch(keys string) string {
 // Args splits a line like redis-cli.
 func Args(tb testing.TB, line string) [][]byte {
 	tb.Helper()
-	a, err := resp.NewCommandReader(strings.NewReader(line+"\n"), resp.Options{}).ReadCommand()
+	a, err := resp.NewCommandReader(strings.NewReader(line+"\n"), resp.Options{Buffer: len(line) + 1}).ReadCommand()
 	require.NoError(tb, err, line)
 	return a
 }

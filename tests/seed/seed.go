@@ -1,9 +1,10 @@
-// Package seed gives tests with servers their seed. It is fixed, so that a change meets the same
+// Package seed gives tests their seed. It is fixed, so that a change meets the same
 // choices as its parent. The variable SEED selects other ones, as make soak does.
 package seed
 
 import (
 	"cmp"
+	"iter"
 	"os"
 	"strconv"
 	"testing"
@@ -19,4 +20,17 @@ func Of(tb testing.TB) uint64 {
 	}
 	tb.Logf("SEED=%d", n)
 	return n
+}
+
+// Range returns n consecutive seeds. They begin at SEED - 1, which is 0 by default.
+func Range[T int | uint64](tb testing.TB, n T) iter.Seq[T] {
+	tb.Helper()
+	first := T(max(Of(tb), 1) - 1)
+	return func(yield func(T) bool) {
+		for s := first; s < first+n; s++ {
+			if !yield(s) {
+				return
+			}
+		}
+	}
 }

@@ -9,23 +9,29 @@ import (
 
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/tests/size"
 )
+
+// byteCounter is a writer that keeps only the number of bytes.
+type byteCounter int
+
+func (c *byteCounter) Write(b []byte) (int, error) {
+	*c += byteCounter(len(b))
+	return len(b), nil
+}
 
 // The seed determines every event of a run. Tracing changes nothing.
 func TestSameSeedSameRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs many runs")
-	}
 	traces := make(map[uint64]uint64)
-	for seed := uint64(1); seed <= 40; seed++ {
-		var told bytes.Buffer
+	for seed := uint64(1); seed <= 40; seed += size.Pick[uint64](11, 1) {
+		var told byteCounter
 		o := Options{Seed: seed, Ops: 300, Groups: seed == 9 || seed == 10, Light: seed > 10 && seed <= 30, Changes: seed > 30}
 		first := Run(o)
 		o.Trace = &told
 		second := Run(o)
 		require.NoError(t, first.Err)
 		require.Equal(t, first, second, "seed %d", seed)
-		require.NotZero(t, told.Len())
+		require.NotZero(t, told)
 		require.NotContains(t, traces, first.Trace, "seeds differ")
 		traces[first.Trace] = seed
 	}
@@ -34,9 +40,6 @@ func TestSameSeedSameRun(t *testing.T) {
 // TestChecksBite breaks one rule of the driver, or one output of a member, at a time. The
 // checks must detect each violation.
 func TestChecksBite(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs many runs")
-	}
 	tests := []struct {
 		name  string
 		wreck func(*replica.Output)

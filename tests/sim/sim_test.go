@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -15,16 +16,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/tests/size"
 )
 
 var (
 	seedFlag        = flag.Uint64("sim.seed", 0, "run this seed only")
-	seedsFlag       = flag.Int("sim.seeds", defaultSeeds, "how many seeds to run")
-	groupSeedsFlag  = flag.Int("sim.groupseeds", defaultGroups, "how many seeds to run that have several groups")
-	lightSeedsFlag  = flag.Int("sim.lightseeds", defaultLight, "how many light seeds to run")
-	sourceSeedsFlag = flag.Int("sim.sourceseeds", defaultSource, "how many seeds to run that follow a source")
-	changeSeedsFlag = flag.Int("sim.changeseeds", defaultChanges, "how many short seeds to run whose members change")
-	leaseSeedsFlag  = flag.Int("sim.leaseseeds", defaultLeases, "how many short seeds to run with leases")
+	seedsFlag       = flag.Int("sim.seeds", 0, "how many seeds to run; 0: by TEST_SIZE")
+	groupSeedsFlag  = flag.Int("sim.groupseeds", 0, "how many seeds to run that have several groups; 0: by TEST_SIZE")
+	lightSeedsFlag  = flag.Int("sim.lightseeds", 0, "how many light seeds to run; 0: by TEST_SIZE")
+	sourceSeedsFlag = flag.Int("sim.sourceseeds", 0, "how many seeds to run that follow a source; 0: by TEST_SIZE")
+	changeSeedsFlag = flag.Int("sim.changeseeds", 0, "how many short seeds to run whose members change; 0: by TEST_SIZE")
+	leaseSeedsFlag  = flag.Int("sim.leaseseeds", 0, "how many short seeds to run with leases; 0: by TEST_SIZE")
+	forFlag         = flag.Duration("sim.for", 0, "run seeds until this time is over, instead of a number of them")
 	firstFlag       = flag.Uint64("sim.first", 1, "the first of them")
 	opsFlag         = flag.Int("sim.ops", defaultOps, "client operations of a run")
 	changingFlag    = flag.Bool("sim.changing", false, "skip the seeds whose members never change")
@@ -32,17 +36,14 @@ var (
 	verboseFlag     = flag.Bool("sim.v", false, "with -sim.seed: tell everything that happens")
 )
 
-// The default runs are short, and still set every mark.
-const (
-	defaultSeeds   = 200
-	defaultGroups  = 12
-	defaultLight   = 600
-	defaultSource  = 12
-	defaultChanges = 400
-	defaultLeases  = 100
-	enoughGroups   = 300 // enough for every mark of runs with several groups
-	defaultOps     = 500
-)
+const defaultOps = 500
+
+// seedCounts are the numbers of seeds for one kind of runs.
+type seedCounts struct {
+	small, full    int // by TEST_SIZE
+	marked         int // so many from seed 1 on set every mark
+	markedAnywhere int // so many set every mark, wherever they begin
+}
 
 // The marks that count changes of members.
 const (
@@ -51,37 +52,44 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if testing.Short() {
-		*seedsFlag, *groupSeedsFlag, *lightSeedsFlag, *sourceSeedsFlag, *changeSeedsFlag = 3, 1, 10, 2, 10
-		*leaseSeedsFlag = 10
-	}
-	// Runs allocate much and keep little. Fewer garbage collections make them a third
-	// faster.
-	debug.SetGCPercent(2000)
+	// Runs allocate much and keep little. Fewer garbage collections make them faster.
+	debug.SetGCPercent(400)
 	os.Exit(m.Run())
 }
 
 // TestSim runs many seeds with one group each, and expects no violation.
-func TestSim(t *testing.T) { run(t, Options{}, *seedsFlag) }
+func TestSim(t *testing.T) {
+	run(t, Options{}, *seedsFlag, seedCounts{small: 3, full: 200, marked: 200, markedAnywhere: 2000})
+}
 
 // TestGroups does the same with several groups, between which shards move.
-func TestGroups(t *testing.T) { run(t, Options{Groups: true}, *groupSeedsFlag) }
+func TestGroups(t *testing.T) {
+	run(t, Options{Groups: true}, *groupSeedsFlag, seedCounts{small: 1, full: 12, marked: 300, markedAnywhere: 600})
+}
 
 // TestMembers does the same with light runs, which ambush the clients of all members.
-func TestMembers(t *testing.T) { run(t, Options{Light: true}, *lightSeedsFlag) }
+func TestMembers(t *testing.T) {
+	run(t, Options{Light: true}, *lightSeedsFlag, seedCounts{small: 10, full: 600, marked: 600, markedAnywhere: 10000})
+}
 
 // TestSource does the same with a group that follows a source.
-func TestSource(t *testing.T) { run(t, Options{Source: true}, *sourceSeedsFlag) }
+func TestSource(t *testing.T) {
+	run(t, Options{Source: true}, *sourceSeedsFlag, seedCounts{small: 2, full: 12, marked: 12, markedAnywhere: 300})
+}
 
 // TestChanges does the same with short runs, in each of which the voters change.
-func TestChanges(t *testing.T) { run(t, Options{Changes: true}, *changeSeedsFlag) }
+func TestChanges(t *testing.T) {
+	run(t, Options{Changes: true}, *changeSeedsFlag, seedCounts{small: 10, full: 400, marked: 400, markedAnywhere: 10000})
+}
 
 // TestLeases does the same with both kinds of short runs, in which all members read under leases.
-func TestLeases(t *testing.T) { run(t, Options{Leases: true}, *leaseSeedsFlag) }
+func TestLeases(t *testing.T) {
+	run(t, Options{Leases: true}, *leaseSeedsFlag, seedCounts{small: 10, full: 100, marked: 100, markedAnywhere: 10000})
+}
 
-func run(t *testing.T, o Options, seeds int) {
+func run(t *testing.T, o Options, seeds int, counts seedCounts) {
 	t.Helper()
+	seeds = cmp.Or(seeds, size.Pick(counts.small, counts.full))
 	o.Ops = *opsFlag
 	if *seedFlag != 0 {
 		o.Seed = *seedFlag
@@ -106,9 +114,15 @@ func run(t *testing.T, o Options, seeds int) {
 		group  sync.WaitGroup
 	)
 	began, told := time.Now(), time.Now()
+	wanted := func(i int64) bool {
+		if *forFlag > 0 {
+			return i == 1 || time.Since(began) < *forFlag
+		}
+		return i <= int64(seeds)
+	}
 	for range runtime.GOMAXPROCS(0) {
 		group.Go(func() {
-			for i := next.Add(1); i <= int64(seeds) && (*allFlag || !t.Failed()); i = next.Add(1) {
+			for i := next.Add(1); wanted(i) && (*allFlag || !t.Failed()); i = next.Add(1) {
 				o := o
 				o.Seed = *firstFlag + uint64(i) - 1
 				if w := (world{seed: o.Seed, light: o.Light, changes: o.Changes}); *changingFlag && !w.changesMembers() {
@@ -134,7 +148,7 @@ func run(t *testing.T, o Options, seeds int) {
 				done++
 				if time.Since(told) > 20*time.Second {
 					told = time.Now()
-					t.Logf("%d of %d seeds", i, seeds)
+					t.Logf("%d seeds so far", done)
 				}
 				mu.Unlock()
 			}
@@ -143,23 +157,15 @@ func run(t *testing.T, o Options, seeds int) {
 	group.Wait()
 	took := time.Since(began)
 	t.Logf("%d seeds of %d operations in %v (%.1f a second): %v virtual, %d events, %d slots\n%v",
-		seeds, *opsFlag, took.Round(time.Millisecond), float64(seeds)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
+		done, *opsFlag, took.Round(time.Millisecond), float64(done)/took.Seconds(), vtime.Round(time.Second), events, slots, seen)
 	t.Logf("%d histories, %d changes of members (%d of the voters), %d faults (%d crashes, %d lost disks), traces %016x",
 		done, seen[changeChosen], seen[votersChanged], faults, seen["crash"], seen["disk lost"], traces)
-	enough := defaultSeeds
-	if o.Groups {
-		enough = enoughGroups
-	} else if o.Light {
-		enough = defaultLight
-	} else if o.Changes {
-		enough = defaultChanges
-	} else if o.Source {
-		enough = defaultSource
-	} else if o.Leases {
-		enough = defaultLeases
+	enough := counts.markedAnywhere
+	if *firstFlag == 1 {
+		enough = counts.marked
 	}
-	if seeds >= enough && *opsFlag >= defaultOps && !*changingFlag && !t.Failed() {
-		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", seeds)
+	if done >= enough && *opsFlag >= defaultOps && !*changingFlag && !t.Failed() {
+		require.Empty(t, missing(t, seen, o), "these events never happened in %d seeds", done)
 	}
 }
 

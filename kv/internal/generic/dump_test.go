@@ -47,9 +47,6 @@ func TestRefusedPayloadKeepsTheOldValue(t *testing.T) {
 }
 
 func TestLargeValuesSurviveDumpAndRestore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("uses several full budgets")
-	}
 	names := make([][]byte, 200_000)
 	for i := range names {
 		names[i] = fmt.Appendf(nil, "%016d", i)

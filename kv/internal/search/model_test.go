@@ -14,6 +14,7 @@ import (
 
 	"diskv/kv"
 	"diskv/tests/kvtest"
+	"diskv/tests/seed"
 )
 
 var seeds = flag.Int("search.seeds", 2, "seeds of TestIndexAgreesWithScan")
@@ -193,7 +194,7 @@ func (w *world) check() {
 }
 
 func TestIndexAgreesWithScan(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range seed.Range(t, *seeds) {
 		w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), t: t, m: newMachine(t), restarted: newMachine(t), json: seed%3 == 1}
 		w.create()
 		for round := range 225 {

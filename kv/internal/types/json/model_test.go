@@ -14,6 +14,7 @@ import (
 
 	"diskv/internal/resp"
 	"diskv/tests/kvtest"
+	"diskv/tests/seed"
 )
 
 var modelSeeds = flag.Uint64("json.seeds", 3, "seeds of TestDocumentsAgreeWithAPlainTree")
@@ -167,7 +168,7 @@ func (r chance) edit(root *tree) string {
 // A twin that is often restored from an image has other trees, and must pay the same prices. Some edits are
 // undone first. A replica follows the feed.
 func TestDocumentsAgreeWithAPlainTree(t *testing.T) {
-	for seed := range *modelSeeds {
+	for seed := range seed.Range(t, *modelSeeds) {
 		r, model := chance{rand.New(rand.NewPCG(seed, 7))}, &tree{kind: '{'}
 		m, twin, replica := machine(t), machine(t), machine(t)
 		both := func(args [][]byte) string {

@@ -89,9 +89,6 @@ func TestPendingEntriesFollowAModel(t *testing.T) {
 }
 
 func TestLargeStreamFitsTheBudget(t *testing.T) {
-	if testing.Short() {
-		t.Skip("adds 100,000 entries")
-	}
 	m := kvtest.New(t)
 	addEntries(m, 1, 90_000)
 	adds := slices.Repeat([][][]byte{kvtest.Args(t, "XADD x * field value other value")}, 10_000)
