@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Runs every fuzz target for the given time. Each package is built once.
+# fuzz.sh TIME [DIRECTORY [TARGETS]] runs each fuzz target, or the named ones, for the given time.
+# Each package is built once.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 
-for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u); do
-  "$go" test -vet=off -c -fuzz . -o "$work/fuzz.test" "$dir"
+for dir in ${2:-$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u)}; do
+  GOGC=400 "$go" test -vet=off -c -fuzz . -o "$work/fuzz.test" "$dir"
   corpus=$("$go" env GOCACHE)/fuzz/diskv/$dir
-  for target in $(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-); do
+  for target in ${3:-$(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-)}; do
     echo "$dir $target"
     for attempt in 1 2 3; do
       # By default Go may shorten one new input for a minute, and try no other meanwhile.
@@ -21,5 +22,6 @@ for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sor
         exit 1
       fi
     done
+    grep -q '^fuzz: elapsed' "$work/log" || { echo "$dir has no fuzz target $target" >&2; exit 1; }
   done
 done
