@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/resp"
+	"diskv/internal/sockets"
 	"diskv/paxos"
 	"diskv/server/transport"
 )
@@ -48,7 +49,7 @@ func (p *proxies) attach(members []*Member) (public []string, _ error) {
 }
 
 func (p *proxies) extend(m *Member) (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := sockets.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}

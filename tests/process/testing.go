@@ -18,6 +18,8 @@ func Patiently(tb testing.TB) context.Context {
 }
 
 // SkipIfShort skips a test of real processes under go test -short.
+//
+// Deprecated: Give the test the build tag e2e.
 func SkipIfShort(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
@@ -29,7 +31,6 @@ func SkipIfShort(tb testing.TB) {
 // test, and a failed test shows the logs of all members.
 func StartCluster(tb testing.TB, o Options) *Cluster {
 	tb.Helper()
-	SkipIfShort(tb)
 	binary, err := Binary() // the build has no time limit
 	if err != nil {
 		tb.Fatal(err)

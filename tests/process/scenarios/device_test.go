@@ -1,3 +1,5 @@
+//go:build e2e
+
 package scenarios
 
 import (
@@ -26,7 +28,6 @@ type mountedGroup struct {
 // newMountedGroup starts a group on such disks and waits until it is ready.
 func newMountedGroup(t *testing.T, size int, args ...string) *mountedGroup {
 	t.Helper()
-	process.SkipIfShort(t)
 	d := &mountedGroup{}
 	for range size {
 		d.disks = append(d.disks, faultfs.New(t))

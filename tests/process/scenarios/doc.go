@@ -1,5 +1,6 @@
 // Package scenarios has a test for each scripted failure of real diskvd processes.
-// The files lab_*_test.go have the scenarios of the labs from which the project began.
+// The files lab_*_test.go have the scenarios of MIT 6.824's Lab 5, which make test-lab runs alone.
+// All tests have the build tag e2e.
 //
 // The tests use only the outside of the system: clients send commands, and processes,
 // files and messages vanish.

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package scenarios
 
 import (
@@ -23,7 +25,6 @@ import (
 // mounting is not allowed.
 func smallDisk(t *testing.T, size int) string {
 	t.Helper()
-	process.SkipIfShort(t)
 	dir := filepath.Join(t.TempDir(), "disk")
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", size))

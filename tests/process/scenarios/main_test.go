@@ -1,3 +1,5 @@
+//go:build e2e
+
 package scenarios
 
 import (
@@ -20,7 +22,7 @@ import (
 
 var (
 	kills = flag.Int("scenarios.kills", 3, "number of times that a test kills the leader")
-	all   = flag.Bool("scenarios.all", false, "also run the scenarios that make test omits")
+	all   = flag.Bool("scenarios.all", false, "also run the scenarios that make test-e2e omits")
 )
 
 func TestMain(m *testing.M) {
@@ -52,7 +54,7 @@ func reserveProcessor(t *testing.T) {
 func extra(t *testing.T) {
 	t.Helper()
 	if !*all {
-		t.Skip("needs -scenarios.all")
+		t.Skip("needs -scenarios.all, which make scenarios sets")
 	}
 	t.Parallel()
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package scenarios
 
 import (
@@ -18,7 +20,6 @@ import (
 // scenario mixed only combines the others; make crashreplay runs it.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
-	process.SkipIfShort(t)
 	for _, c := range []struct {
 		scenario string
 		members  int
@@ -57,6 +58,9 @@ func TestScenarios(t *testing.T) {
 			require.Nil(t, result.Violation)
 			require.Positive(t, result.Keys)
 			require.Positive(t, result.Jobs())
+			if result.NoFUSE != nil { // the run has omitted the faults of disks
+				t.Skip(result.NoFUSE)
+			}
 			require.NotEmpty(t, result.Faults)
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 	"diskv/tests/process"
 )
@@ -112,24 +113,26 @@ func TestEvictionIsChecked(t *testing.T) {
 
 // Every form of every operation must succeed now and then, or its check would prove nothing.
 func TestResidentsUseEveryForm(t *testing.T) {
-	g := inproc.Start(t, 1)
-	var seen sync.Map
-	l := Start(t.Context(), Options{
-		Client: process.Client(t, g.Addrs), Members: g.Addrs, Residents: true, Pause: time.Millisecond, Timeout: process.Patience,
-		Violate: func(v *Violation) { t.Error(v.Details()) },
-		Record: func(o Op) {
-			if form, _, _ := strings.Cut(o.Arg, " "); o.Wrote() {
-				seen.Store(form, true)
-			}
-		},
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		var seen sync.Map
+		l := Start(t.Context(), Options{
+			Client: process.Client(t, g.Addrs), Members: g.Addrs, Residents: true, Pause: time.Millisecond, Timeout: process.Patience,
+			Violate: func(v *Violation) { t.Error(v.Details()) },
+			Record: func(o Op) {
+				if form, _, _ := strings.Cut(o.Arg, " "); o.Wrote() {
+					seen.Store(form, true)
+				}
+			},
+		})
+		defer l.Stop()
+		for _, form := range []string{"BLPOP", "BRPOP", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP", multiForm, scriptForm, watchForm} {
+			require.Eventually(t, func() bool { _, ok := seen.Load(form); return ok }, process.Patience, time.Millisecond, form)
+		}
+		require.Eventually(t, func() bool {
+			evicted, _ := strconv.Atoi(infoField(ask(g.Addrs[0], "INFO", "stats"), "evicted_keys"))
+			return evicted >= 10
+		}, process.Patience, 10*time.Millisecond)
+		require.Positive(t, l.Verify().Evicted)
 	})
-	defer l.Stop()
-	for _, form := range []string{"BLPOP", "BRPOP", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP", multiForm, scriptForm, watchForm} {
-		require.Eventually(t, func() bool { _, ok := seen.Load(form); return ok }, process.Patience, time.Millisecond, form)
-	}
-	require.Eventually(t, func() bool {
-		evicted, _ := strconv.Atoi(infoField(ask(g.Addrs[0], "INFO", "stats"), "evicted_keys"))
-		return evicted >= 10
-	}, process.Patience, 10*time.Millisecond)
-	require.Positive(t, l.Verify().Evicted)
 }

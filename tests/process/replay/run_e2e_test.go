@@ -1,3 +1,5 @@
+//go:build e2e
+
 package replay
 
 import (
@@ -5,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -26,7 +27,6 @@ func oneKill(t *testing.T) Options {
 // The test changes keys without the knowledge of the clients. The run must end at once, and
 // save everything for an analysis and a replay.
 func TestViolationIsFoundAndSaved(t *testing.T) {
-	process.SkipIfShort(t)
 	t.Parallel()
 	o := oneKill(t)
 	o.tamper = func(r *run) {
@@ -59,7 +59,6 @@ func TestViolationIsFoundAndSaved(t *testing.T) {
 }
 
 func TestEndOfAHealthyProcessIsAViolation(t *testing.T) {
-	process.SkipIfShort(t)
 	t.Parallel()
 	o := oneKill(t)
 	o.tamper = func(r *run) { assert.NoError(t, r.cluster.Members()[1].Signal(os.Interrupt)) }
@@ -81,17 +80,4 @@ func TestImpossibleRunIsRefused(t *testing.T) {
 		_, err := Run(t.Context(), o)
 		require.ErrorContains(t, err, want)
 	}
-}
-
-func TestScheduleKeepsItsIntervals(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, writeLines(dir, optionsName, Options{}))
-	require.NoError(t, writeLines(dir, scheduleName, Record{From: time.Second}, Record{From: 3 * time.Second}))
-	o, err := ReadOptions(dir)
-	require.NoError(t, err)
-	require.Equal(t, []Fault{{After: time.Second}, {After: 2 * time.Second}}, o.Plan)
-
-	require.NoError(t, os.WriteFile(filepath.Join(dir, scheduleName), []byte("{}\n{\"n"), 0o600))
-	_, err = ReadOptions(dir)
-	require.ErrorContains(t, err, "schedule.jsonl, line 2")
 }

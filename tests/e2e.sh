@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# e2e.sh [FLAG...] runs the tests with real sockets, processes and timers, with flags for go test. PACKAGES
+# narrows the choice, as in PACKAGES=./cmd/... The end of the output lists the tests that were left out, for
+# example for lack of git history, root or FUSE. With CI=true, the lack of these three is a failure.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+go=${GO:-go}
+
+# The slowest packages come first, so that none runs alone at the end.
+patterns=${PACKAGES:-./tests/process/scenarios ./server ./tests/releases ./tests/upgrade ./cmd/... ./...}
+
+# The tag changes the tests of a package if it adds files, or if they import tests/bubble.
+describe() {
+  "$go" list -e "$@" -f '{{.ImportPath}} {{.TestGoFiles}} {{.XTestGoFiles}} {{join .TestImports " "}} {{join .XTestImports " "}} ' $patterns
+}
+packages=$(describe -tags e2e | awk '
+  FILENAME != "-" { untagged[$0]; next }
+  !($0 in untagged) || / diskv\/tests\/bubble / { print $1 }' <(describe) -)
+if [ -z "$packages" ]; then
+  echo "no package in $patterns has tests for the tag e2e" >&2
+  exit 2
+fi
+
+# Compile first, because a test with real timers may fail beside a compiler.
+(
+  export GOGC=400 GOMEMLIMIT=2GiB # compilers allocate much and keep little
+  "$go" list -tags e2e -export -test $packages ./cmd/diskvctl ./cmd/diskvlog >/dev/null
+  "$go" tool -n diskvd >/dev/null
+  grep -qx diskv/tests/upgrade <<<"$packages" || exit 0
+  for commit in $(sed -n 's/^RELEASES *:= *//p' Makefile); do
+    if git cat-file -e "$commit^{commit}" 2>/dev/null; then # tests/upgrade reports the others
+      make --no-print-directory --silent baseline RELEASES="$commit"
+    fi
+  done
+)
+
+# The tests mostly wait, so two packages share a CPU. make lint runs go vet.
+"$go" test -tags e2e -json -vet=off -timeout 30m -p $((2 * $(nproc))) $packages "$@" | "$go" run ./tests/summary
