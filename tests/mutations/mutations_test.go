@@ -85,15 +85,21 @@ func TestMutationsAreCaught(t *testing.T) {
 		t.Skip("needs -mutations.run: make mutations")
 	}
 	programs := compile(t)
+	seen := map[string]bool{}
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
+			// A test that several mutations share runs only once without them.
+			key := m.pkg + " " + m.test
+			first := !seen[key]
+			seen[key] = true
 			t.Parallel()
-			name, _, _ := strings.Cut(m.test, " ")
-			out, err := m.run(t, programs[m.pkg], "")
-			require.NoError(t, err, "%s fails without the mutation:\n%s", m.test, out)
-			require.Contains(t, out, "--- PASS: "+name+" ", "%s has no such test", m.pkg)
-
-			out, err = m.run(t, programs[m.pkg], m.name)
+			if first {
+				name, _, _ := strings.Cut(m.test, " ")
+				out, err := m.run(t, programs[m.pkg], "")
+				require.NoError(t, err, "%s fails without the mutation:\n%s", m.test, out)
+				require.Contains(t, out, "--- PASS: "+name+" ", "%s has no such test", m.pkg)
+			}
+			out, err := m.run(t, programs[m.pkg], m.name)
 			require.Error(t, err, "%s passes with the mutation", m.test)
 			require.Contains(t, out, "--- FAIL: ", "the process ended, but no test failed")
 		})
@@ -120,7 +126,7 @@ func compile(t *testing.T) map[string]string {
 	for _, m := range mutations {
 		programs[m.pkg] = filepath.Join(dir, path.Base(m.pkg)+".test")
 	}
-	args := []string{"test", "-c", "-vet=off", "-overlay", overlay, "-o", dir + "/"}
+	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", dir + "/"}
 	for pkg := range maps.Keys(programs) {
 		args = append(args, "./"+pkg)
 	}
@@ -138,9 +144,9 @@ func (m mutation) run(t *testing.T, program, active string) (string, error) {
 	defer cancel()
 	words := strings.Fields(m.test)
 	pattern := "^" + strings.ReplaceAll(words[0], "/", "$/^") + "$"
-	cmd := exec.CommandContext(ctx, program, append([]string{"-test.v", "-test.run", pattern}, words[1:]...)...)
+	cmd := exec.CommandContext(ctx, program, append([]string{"-test.v", "-test.failfast", "-test.run", pattern}, words[1:]...)...)
 	cmd.Dir = filepath.Join(root, m.pkg)
-	cmd.Env = append(os.Environ(), variable+"="+active)
+	cmd.Env = append(os.Environ(), variable+"="+active, "TEST_SIZE=small")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, ctx.Err(), m.test)
 	return string(out), err
