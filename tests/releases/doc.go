@@ -11,5 +11,6 @@
 //     metrics, and accept writes before and after the level rises.
 //   - programs has the subcommands, flags and variables, which must still exist.
 //
-// These tests need no git history. Package upgrade runs the programs of the releases themselves.
+// The tests of sites and programs start processes, so they have the build tag e2e.
+// No test here needs the git history. Package upgrade runs the programs of the releases themselves.
 package releases

@@ -3,15 +3,24 @@
 set -euo pipefail
 commit=$1
 shift
+cd "$(dirname "$0")/../.."
 
 if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
   echo "this clone lacks commit $commit, an earlier release: run git fetch --unshallow, or clone the whole history" >&2
   exit 1
 fi
-copy=$(mktemp -d)
+
+# Go's build cache knows a package by its directory, so each copy of a commit has the same path.
+copy=$PWD/bin/.checkout-$commit
+mkdir -p bin
+exec 9>"$copy.lock"
+flock 9
 trap 'rm -rf "$copy"' EXIT
+rm -rf "$copy"
+mkdir "$copy"
 git archive "$commit" | tar -x -C "$copy"
 cd "$copy"
-export GOFLAGS="$(go env GOFLAGS) -trimpath" # lets Go's cache serve the next copy
-export CGO_ENABLED=0                         # and share the libraries with packaging/static.sh
-"$@"
+
+# The libraries keep the flags of a normal build, which has compiled them already. The commit's own
+# packages compile faster without inlining and debug information.
+GOFLAGS="$(go env GOFLAGS) -buildvcs=false -ldflags=-s '-gcflags=diskv/...=-l -dwarf=false'" "$@" 9>&-

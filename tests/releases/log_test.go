@@ -18,6 +18,7 @@ var recorded = []struct {
 }{
 	{"0.1", []string{"single", "group", "cluster"}},
 	{"0.2", []string{"single", "group", "cluster", "grown", "converted", "following"}},
+	{"0.3", []string{"single", "group", "cluster", "grown", "converted", "following"}},
 }
 
 func TestGoldenLogReplaysExactly(t *testing.T) {

@@ -35,41 +35,39 @@ func (r *recorder) edge(most int, command func(size int) [][]byte) {
 	r.pass(time.Millisecond)
 }
 
-// afterBallast returns a transaction whose first commands have high prices and cost little
-// time. They leave a few percent of the budget for the lines.
-func afterBallast(lines ...string) [][]byte {
-	return transaction(nil, slices.Concat([]string{"SELECT 9"}, slices.Repeat([]string{"FLUSHDB"}, 83), []string{"SELECT 0"}, lines)...)
-}
-
 func recordBudget(r *recorder) {
 	r.repeat(4000, "redis.call('rpush', 'l', i) redis.call('sadd', 'e', i) redis.call('hset', 'h', i, i)")
 	r.repeat(4000, "redis.call('zadd', 'z', i, i) redis.call('xadd', 'x', i, 'f', i)")
 	r.repeat(50, "redis.call('geoadd', 'g', i / 9, i / 7, i) redis.call('pfadd', 'p', i) redis.call('append', 's', i)")
+	r.expect("+OK", `JSON.SET j $ '[{"n":1},{"n":0.5}]'`)
 	r.image()
 
+	r.expect("+OK", "DISKV.SETTINGS command-time-limit 3") // a small budget keeps the replay quick
+
 	// One more byte of this value costs one more unit of work.
-	r.edge(maxValue, func(n int) [][]byte { return afterBallast("SET v " + text(n)) })
+	r.edge(maxValue, func(n int) [][]byte { return transaction(nil, "SET v " + text(n)) })
 	r.do("DEL v")
 	for _, format := range []string{
 		"LRANGE l 0 %d", "ZRANGE z 0 %d WITHSCORES", "XRANGE x - + COUNT %d", "SRANDMEMBER e -%d", "HRANDFIELD h -%d WITHVALUES",
 		"ZRANGESTORE out z 0 %d",
 	} {
-		r.edge(4000, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{fmt.Sprintf(format, n)}, 100)...) })
+		r.edge(4000, func(n int) [][]byte { return transaction(nil, slices.Repeat([]string{fmt.Sprintf(format, n)}, 100)...) })
 	}
 	for _, line := range []string{
 		"GET s", "INCRBYFLOAT f 1e300", "HSET h 7 a", "ZINCRBY z 1 7", "LPUSH pushed a", "XADD added * f v", "LCS s s", "BITCOUNT s",
 		"PFCOUNT p p", "GEOSEARCH g FROMLONLAT 1 1 BYRADIUS 900 km ASC", "SORT g ALPHA", "ZUNIONSTORE out 2 g g", "DUMP g", "KEYS *a*",
-		"PUBLISH a b",
+		"PUBLISH a b", "JSON.NUMINCRBY j $..n 1", "BF.ADD b a",
 	} {
-		r.edge(1<<15, func(n int) [][]byte { return afterBallast(slices.Repeat([]string{line}, n)...) })
+		r.edge(1<<15, func(n int) [][]byte { return transaction(nil, slices.Repeat([]string{line}, n)...) })
 	}
 	for _, body := range []string{"", "t[i] = {}", "t[1] = ('%d'):format(i):gsub('1', '2')", "cjson.decode(cjson.encode({i / 3}))", "redis.call('incr', 'n')"} {
 		r.edge(1<<21, func(n int) [][]byte {
-			return afterBallast(fmt.Sprintf(`EVAL "local t = {} for i = 1, ARGV[1] + 0 do %s end" 0 %d`, body, n))
+			return transaction(nil, fmt.Sprintf(`EVAL "local t = {} for i = 1, ARGV[1] + 0 do %s end" 0 %d`, body, n))
 		})
 	}
 
-	// The whole budget, without a transaction.
+	// A larger budget, without a transaction.
+	r.expect("+OK", "DISKV.SETTINGS command-time-limit 30")
 	r.edge(1<<19, func(n int) [][]byte { return words("MSET" + strings.Repeat(" a b", n)) })
 	r.edge(1<<24, func(n int) [][]byte { return words("EVAL", "for i = 1, ARGV[1] + 0 do end", "0", fmt.Sprint(n)) })
 }
@@ -107,7 +105,7 @@ func recordStalls(r *recorder) {
 		}
 		r.staysStalled = false
 		r.expect(":", "EVAL", endless, "0")
-		r.expect("-ERR not executed: scripts have", "EVAL", endless, "0", "for ever")
+		r.expect("-ERR not executed: this script has", "EVAL", endless, "0", "for ever")
 		r.image()
 	}
 	r.pass(penalty)

@@ -23,15 +23,18 @@ func (r *recorder) draw() [][]byte {
 
 // mix adds n random commands: alone, in scripts, transactions and sessions, and as attempts
 // of blocked clients.
-func (r *recorder) mix(n int) {
+func (r *recorder) mix(n int) { r.mixOf(n, r.draw) }
+
+// mixOf is like mix for another source of commands.
+func (r *recorder) mixOf(n int, draw func() [][]byte) {
 	stamp, session, seq := r.stamp, r.newSession(0), uint64(0)
 	for range n {
-		args := r.draw()
+		args := draw()
 		switch r.random.IntN(12) {
 		case 0:
 			args = append(words("EVAL", r.pick("return redis.call(unpack(ARGV))", "redis.setresp(3) return redis.pcall(unpack(ARGV))"), "0"), args...)
 		case 1:
-			args = kv.TransactionArgs(nil, nil, [][][]byte{args, r.draw(), r.draw()})
+			args = kv.TransactionArgs(nil, nil, [][][]byte{args, draw(), draw()})
 		case 2:
 			seq += uint64(r.random.IntN(3))
 			r.stamp.Session, r.stamp.Seq = session, max(seq, 1)
@@ -52,9 +55,9 @@ func (r *recorder) mix(n int) {
 	r.image()
 }
 
-// recordReplies logs the commands whose replies the tests of kv compare with Redis.
+// recordReplies logs the commands whose replies the tests of kv compare with Redis and Valkey.
 func recordReplies(r *recorder) {
-	for _, file := range must(filepath.Glob("kv/testdata/redis/*.txt")) {
+	for _, file := range must(filepath.Glob("kv/testdata/*/*.txt")) {
 		for _, script := range golden.ParseScripts(string(must(os.ReadFile(file)))) {
 			for _, step := range script.Steps {
 				r.do(step.Line)

@@ -39,12 +39,28 @@ XGROUP CREATE %stream group 0
 XREADGROUP GROUP group consumer COUNT 1 STREAMS %stream >
 EVAL "for i = 1, 140 do redis.call('hset', KEYS[1], i, i) redis.call('zadd', KEYS[2], i / 8, i) end" 2 %bighash %bigzset
 EVAL "for i = 1, 520 do redis.call('rpush', KEYS[1], i) redis.call('sadd', KEYS[2], i) end" 2 %biglist %bigset
+XADD %produced IDMP producer message * f v
+JSON.SET %json $ '{"title":"running foxes","tags":["a","b"],"price":1.5,"vector":[1,2]}'
+JSON.NUMINCRBY %json $.price 2
+JSON.SET %bigjson $ []
+BF.MADD %filter 1 2 3
+EVAL "for i = 1, 520 do redis.call('json.arrappend', KEYS[1], '$', i) redis.call('bf.add', KEYS[2], i) end" 2 %bigjson %bigfilter
 MULTI
 INCR %counter
 COPY %hash %copy
 EXEC`
 
-// fill writes keys with a tag, and a script, a library, a user, a setting and a session.
+// schema defines an index of the documents in writes.
+const schema = "SCHEMA $.title AS title TEXT $.tags[*] AS tags TAG $.price AS price NUMERIC " +
+	"$.vector AS vector VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
+
+// searches use each attribute of such an index.
+var searches = []string{
+	`FT.SEARCH % "fox @tags:{a} @price:[3 4]"`,
+	`FT.SEARCH % "*=>[KNN 1 @vector $v AS distance]" PARAMS 2 v "\x00\x00\x80\x3f\x00\x00\x80\x3f" RETURN 1 distance DIALECT 2`,
+}
+
+// fill writes keys with a tag, and an index, a script, a library, a user, a setting and a session.
 func fill(g *process.Group, tag string) {
 	c := must(g.Members[len(g.Members)-1].Dial())
 	defer c.Close()
@@ -64,8 +80,10 @@ func fill(g *process.Group, tag string) {
 	} else {
 		must(site.Do(c, "CONFIG SET maxmemory-policy volatile-ttl"))
 	}
-	if _, err := c.Do("SELECT", "3"); err == nil { // a sharded group has one database
+	if _, err := c.Do("SELECT", "3"); err == nil { // a sharded group has one database, and no indexes
 		must(c.Do("SET", tag+"elsewhere", "3"))
+		must(c.Do("SELECT", "0"))
+		must(site.Do(c, "FT.CREATE index-"+name+" ON JSON PREFIX 1 "+tag+"json "+schema))
 	}
 }
 
@@ -77,6 +95,9 @@ var reads = map[string][]string{
 	"set":    {"SORT_RO % ALPHA"},
 	"zset":   {"ZRANGE % 0 -1 WITHSCORES"},
 	"stream": {"XRANGE % - +", "XINFO GROUPS %", "XPENDING % group"},
+
+	"ReJSON-RL": {"JSON.GET %"},
+	"MBbloom--": {"BF.INFO %", "BF.MEXISTS % 1 3 520 absent"},
 }
 
 // content returns a script for each group, which shows its whole state.
@@ -101,6 +122,12 @@ func storeReads(g *process.Group) []string {
 	lines := []string{"ACL LIST", "FUNCTION LIST WITHCODE", "SCRIPT EXISTS " + script.SHA([]byte("return '{a}'")) + " " + script.SHA([]byte("return '{b}'"))}
 	for _, setting := range kv.GroupSettings {
 		lines = append(lines, "CONFIG GET "+setting.Name)
+	}
+	indexes, _ := c.Do("FT._LIST") // a sharded group refuses it
+	for _, index := range indexes.Elems {
+		for _, search := range searches {
+			lines = append(lines, strings.ReplaceAll(search, "%", string(index.Str)))
+		}
 	}
 	for _, db := range []string{"0", "3"} {
 		if _, err := c.Do("SELECT", db); err != nil {

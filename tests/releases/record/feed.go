@@ -4,6 +4,8 @@ import (
 	"log"
 	"strings"
 	"time"
+
+	"diskv/internal/rdb"
 )
 
 // recordFeed logs changes whose form in the feed differs from their command: random choices, relative
@@ -44,4 +46,17 @@ func recordFeed(r *recorder) {
 	r.do("SET unfed v")
 	fed("PING", "DISKV.FEED other")
 	r.mix(200)
+}
+
+// recordDialects logs the replication stream in each dialect, for replicas with and without modules.
+func recordDialects(r *recorder) {
+	for _, dialect := range rdb.DialectNames {
+		for _, modules := range []string{"", "ReJSON bf search"} {
+			r.do("FLUSHALL")
+			r.expect("+OK", "DISKV.SETTINGS rdb-dialect", dialect, "replica-modules", modules)
+			r.do("DISKV.FEED seed")
+			r.mix(150)
+			r.mixTemplates(80, jsonTemplates+filterTemplates+definitionTemplates+keyTemplates)
+		}
+	}
 }

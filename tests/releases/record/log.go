@@ -34,10 +34,16 @@ var chapters = []struct {
 	{"origins", recordOrigins},
 	{"bulk", recordBulk},
 	{"feed", recordFeed},
+	{"dialects", recordDialects},
+	{"json", recordJSON},
+	{"filters", recordFilters},
+	{"indexes", recordIndexes},
+	{"options", recordOptions},
+	{"switchover", recordSwitchover},
 }
 
-// unlogged names the wrappers, which the log stores as fields, and the pure queries.
-var unlogged = []string{"diskv.db", "diskv.once", "diskv.served", "diskv.watch", "randomkey", "scan"}
+// unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.
+var unlogged = []string{"diskv.db", "diskv.once", "diskv.served", "diskv.watch", "ft.cursor", "randomkey", "scan"}
 
 // recordLog writes the golden log, and checks that it has every command.
 func recordLog(dir string) {
@@ -63,6 +69,6 @@ func recordLog(dir string) {
 		}
 	}
 	if len(missing) > 0 {
-		log.Panicf("these commands never succeed in the log; add them to tests/mix/commands.txt: %q", missing)
+		log.Panicf("these commands never succeed in the log; add them to a chapter: %q", missing)
 	}
 }

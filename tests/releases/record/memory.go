@@ -50,7 +50,7 @@ func recordMemory(r *recorder) {
 	r.mix(1000)
 
 	r.do("DISKV.SETTINGS notify-keyspace-events Ee")
-	for policy := range strings.FieldsSeq("volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random") {
+	for policy := range strings.FieldsSeq("volatile-lru volatile-lfu volatile-random volatile-ttl allkeys-lru allkeys-lfu allkeys-random volatile-lrm allkeys-lrm") {
 		recordEviction(r, policy)
 	}
 }

@@ -72,6 +72,7 @@ func recordMigration(plain *recorder) {
 	one.expect("-"+kv.CodeWrongShard, "GET a")
 	one.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
 	one.mix(800)
+	one.mixTemplates(100, jsonTemplates+filterTemplates)
 	one.repeat(200, "redis.call('hset', '{t}large', i, ('v'):rep(100))")
 	for i := range 60 {
 		one.do(fmt.Sprint("SET key", i, " ", text(i), " EX ", 1+i))
@@ -126,6 +127,8 @@ func recordConversion(one *recorder) {
 	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
 	two.migrate(must(two.machine.Store.SetupCommand(one.machine.Store.Setup())))
 	two.pull(one)
+	one.expect("*2", "DISKV.ACL SETUSER later on +set")
+	two.migrate(must(two.machine.Store.MergeSetupCommand(one.machine.Store.SetupAfter(0).Encoded)))
 	two.mix(100)
 	two.image()
 }

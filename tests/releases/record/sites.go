@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -48,6 +49,7 @@ func recordSite(s site.Site, p process.Programs, to string) {
 	switch s.History {
 	case site.Founded:
 	case site.Grown:
+		awaitArchive(first)
 		must(first.Add(ctx, 1))
 		must(first.Add(ctx, 1))
 		check(first.Order(ctx, "PRIORITY", "1", "5"))
@@ -110,10 +112,22 @@ func recordSite(s site.Site, p process.Programs, to string) {
 	writeLines(filepath.Join(to, "offline.txt"), must(s.Offline(ctx, p)))
 }
 
+// awaitArchive waits until a single node has begun its archive, which a joining member must find.
+func awaitArchive(g *process.Group) {
+	check(process.Await(ctx, "the archive", func() error {
+		slot, err := g.Members[0].Number("archive_slot")
+		if err == nil && slot == 0 {
+			return errors.New("it has no entry")
+		}
+		return err
+	}))
+}
+
 // convert makes a plain group the first group of a new cluster, and starts a second group.
 func convert(c *process.Cluster, p process.Programs) {
 	conn := must(c.Groups[0].Members[0].Dial())
 	defer conn.Close()
+	must(conn.Do("FT.DROPINDEX", "index-a"))
 	must(conn.Do("SELECT", "3"))
 	must(conn.Do("FLUSHDB"))
 	check(c.Extend(ctx, 1))

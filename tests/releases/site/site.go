@@ -24,6 +24,9 @@ const (
 // Source is the address of the server that a site follows. The state stores it, so it is fixed.
 const Source = "127.75.0.1:11379"
 
+// maxMemory is the --max-memory of every recording. The recorded setting maxmemory follows from it.
+const maxMemory = "18955152384"
+
 // History tells what has happened to a site since its first start.
 type History int
 
@@ -73,17 +76,20 @@ func (s Site) Resumed(p process.Programs) process.Options {
 	return o
 }
 
-// socket returns the address of a member. Stored configs have these addresses. They always lead
-// into the working directory, and so never to a server of another test.
+// workingDirectory begins the absolute paths that a group stores: its addresses and its archive.
+// They lead into each copy of the site, and never to the servers or files of another test.
+const workingDirectory = "/proc/self/cwd/"
+
+// socket returns the address of a member.
 func socket(name string) string {
-	return "unix:/proc/self/cwd/" + strings.ReplaceAll(name, "/", "-") + ".sock"
+	return "unix:" + workingDirectory + strings.ReplaceAll(name, "/", "-") + ".sock"
 }
 
 // Options returns the options that found the site with these programs.
 func (s Site) Options(p process.Programs) process.Options {
 	o := s.options
 	o.Dir, o.Binary, o.Password, o.BootstrapOnce = ".", p.Server(), Password, true
-	o.Args = []string{"--archive", Archive, "--pprof"}
+	o.Args = []string{"--archive", workingDirectory + Archive, "--pprof", "--max-memory", maxMemory}
 	o.Prepare = func(m *process.Member) error {
 		m.Addr = socket(m.Name)
 		return nil

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package releases
 
 import (
@@ -38,7 +40,6 @@ func TestMain(m *testing.M) {
 
 func programs(t *testing.T) process.Programs {
 	t.Helper()
-	process.SkipIfShort(t)
 	p, err := buildPrograms()
 	require.NoError(t, err)
 	return p
@@ -142,12 +143,11 @@ func TestServersContinueTheRecordedDirectories(t *testing.T) {
 	})
 }
 
-// The recordings show the room for data that followed from the default --max-memory of their machine: half of it. From
-// level 0.3 on, the room is four fifths of all above 96 MiB.
+// Below level 0.3 the data may take half of --max-memory. From then on it may take
+// four fifths of all above 96 MiB.
 const (
-	recordedMaxMemory = "18955152384"
-	recordedRoom      = "maxmemory|$10|9477576192"
-	upgradedRoom      = "maxmemory|$11|15083591268"
+	recordedRoom = "maxmemory|$10|9477576192"
+	upgradedRoom = "maxmemory|$11|15083591268"
 )
 
 // start starts the members, and checks their level and names. A group that follows a source takes
@@ -158,9 +158,7 @@ func (o *opened) start() {
 	if follows {
 		serveSource(t, read(t, o.dir, "source.txt"))
 	}
-	options := o.Resumed(o.programs)
-	options.Args = append(options.Args, "--max-memory", recordedMaxMemory)
-	o.Cluster = process.StartCluster(t, options)
+	o.Cluster = process.StartCluster(t, o.Resumed(o.programs))
 	if o.History == site.Converted {
 		require.NoError(t, o.Extend(process.Patiently(t), 1))
 	}
