@@ -340,7 +340,6 @@ func TestKillAtEveryStepAndThenAPowerCut(t *testing.T) {
 			hint := fmt.Sprint("kill after operation ", at)
 			second := a.successor(at, diskAt(a.disk, at))
 			second.restart(hint)
-			second.restless = false // no time passes in a bubble while the keeper waits for a mutex
 			second.log.files.Lock() // stops the keeper, whose syncs would hide a missing one
 			second.log.Roll()
 			if second.log.hasNext() {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+
+	"diskv/internal/iolock"
 )
 
 // Log is an open log. Its methods are safe for concurrent use. The records of one Append
@@ -56,9 +58,9 @@ type Log struct {
 	// same number of bytes, so a member that writes little takes little space.
 	recent atomic.Int64
 
-	files    sync.Mutex // held while MANIFEST is replaced and while segments are created or removed
-	manifest manifest   // as on the disk; guarded by files
-	released bool       // the log no longer owns its files; guarded by files
+	files    iolock.Mutex // held while MANIFEST is replaced and while segments are created or removed
+	manifest manifest     // as on the disk; guarded by files
+	released bool         // the log no longer owns its files; guarded by files
 
 	reads sync.Mutex // held while Read uses cache
 	cache indexed    // the old segment that Read used last

@@ -6,12 +6,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/tests/bubble"
 	"diskv/tests/crashstates"
+	"diskv/tests/size"
 )
 
 var (
-	states = flag.Int("crashstates.states", 500, "about how many states of each workload are recovered; 0: all that are found")
-	rounds = flag.Int("crashstates.rounds", 2, "how long each workload is")
+	states = flag.Int("crashstates.states", 500, "at the full size: about how many states of each workload are recovered; 0: all that are found")
+	rounds = flag.Int("crashstates.rounds", 2, "at the full size: how long each workload is")
 	seed   = flag.Uint64("crashstates.seed", 1, "of the choice of prefixes and variants")
 )
 
@@ -20,12 +22,14 @@ func enumerate(t *testing.T, workload string) {
 	t.Helper()
 	t.Parallel()
 	o := crashstates.Options{Seed: *seed, Workloads: []string{workload}, Rounds: *rounds, States: *states}
-	if testing.Short() {
+	if !size.Full() {
 		o.Rounds, o.States = 1, 40
 	}
-	r, err := crashstates.Run(t.Context(), o, nil)
-	require.NoError(t, err)
-	t.Log(r)
+	bubble.Test(t, func(t *testing.T) {
+		r, err := crashstates.Run(t.Context(), o, nil)
+		require.NoError(t, err)
+		t.Log(r)
+	})
 }
 
 func TestSingleNode(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"diskv/internal/iolock"
 	"diskv/internal/vfs"
 	"diskv/wal"
 )
@@ -45,7 +46,7 @@ func (r *run) enumerate(ctx context.Context, t *trace) error {
 			if recovered == nil {
 				r.report.States++
 				socket := r.socket(fmt.Sprint("s", r.report.States))
-				recovered = sync.OnceValues(func() (check, error) { return t.restart(left, socket) })
+				recovered = once(func() (check, error) { return t.restart(left, socket) })
 				states[key] = recovered
 				busy <- struct{}{}
 				wg.Go(func() {
@@ -103,4 +104,15 @@ func (t *trace) restart(disk *vfs.Mem, socket string) (check, error) {
 		}
 		return check(prefix)
 	}, nil
+}
+
+// once is [sync.OnceValues] for a function that waits for timers, also in a bubble.
+func once(f func() (check, error)) func() (check, error) {
+	var mu iolock.Mutex
+	result := sync.OnceValues(f)
+	return func() (check, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		return result()
+	}
 }
