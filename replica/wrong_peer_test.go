@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"diskv/paxos"
+	"diskv/tests/size"
 )
 
 // A peer may have any history. So the messages of a running group get other numbers and bytes, and no
 // member may panic.
 func TestNoMessageOfAPeerEndsAMember(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range size.Pick[uint64](30, 200) {
 		garbleMessages(t, seed)
 	}
 }

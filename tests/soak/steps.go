@@ -35,10 +35,10 @@ var (
 
 // steps begins with those whose parts are long. The last ones can stop at any second, so the run ends on time.
 var steps = []step{
-	// The full sizes of the default tests, with their bounds on CPU time.
+	// The full sizes of the default tests, with their bounds on CPU time. Their checks of coverage need the fixed seeds.
 	{name: "full", weight: 330, least: 30, unit: "tests", run: suite{
 		find: inPackages("Test", "./...", "diskv/tests/size"), chunk: 80, workers: cores,
-		command: "TEST_SIZE=full GOGC=400 GOMEMLIMIT=2GiB " + goTest + " {dir} -run {run}",
+		command: "TEST_SIZE=full SEED=1 GOGC=400 GOMEMLIMIT=2GiB " + goTest + " {dir} -run {run}",
 	}.run},
 	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
@@ -86,7 +86,7 @@ var steps = []step{
 	}.run},
 	{name: "prices-lua", weight: 25, unit: "scripts", run: suite{
 		find: inFiles("./internal/script", "TestPrices", `^(\w.*?)\t`, "testdata/usual.txt", "testdata/hostile.txt"), chunk: 12,
-		command: goTest + " {dir} -prices 300ms -run {run}",
+		command: goTest + " {dir} -prices=300ms -run {run}",
 	}.run},
 	// A bubble fixes the time, but not the order of goroutines.
 	{name: "bubbles", weight: 100, least: 10, unit: "tests, repeated", run: suite{

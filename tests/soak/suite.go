@@ -104,7 +104,11 @@ func inFiles(dir, parent, expr string, globs ...string) finder {
 				return nil, err
 			}
 			for _, match := range regexp.MustCompile("(?m)"+expr).FindAllStringSubmatch(string(text), -1) {
-				b.names = append(b.names, path.Join(parent, strings.ReplaceAll(match[1], " ", "_")))
+				name := path.Join(parent, strings.ReplaceAll(match[1], " ", "_"))
+				if slices.Contains(b.names, name) {
+					name += "#01" // as go test names the second one
+				}
+				b.names = append(b.names, name)
 			}
 		}
 		return []batch{b}, nil
