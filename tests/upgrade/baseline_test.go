@@ -1,14 +1,13 @@
+//go:build e2e
+
 package upgrade
 
 import (
 	"flag"
 	"log"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -18,7 +17,7 @@ import (
 )
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.
-var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843"}
+var releases = map[string]string{"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b"}
 
 // root is the directory of the module.
 const root = "../.."
@@ -36,12 +35,28 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// buildReleases builds the programs of the earlier releases into bin/, unless they are there.
-var buildReleases = sync.OnceValues(func() (string, error) {
-	commits := strings.Join(slices.Sorted(maps.Values(releases)), " ")
-	out, err := exec.Command("make", "--no-print-directory", "--silent", "-C", root, "baseline", "RELEASES="+commits).CombinedOutput()
-	return string(out), err
-})
+// building lets one test at a time build a release.
+var building sync.Mutex
+
+// buildRelease builds the programs of a commit into bin/, unless they are there. Without the commit, the test
+// fails in CI and is skipped elsewhere.
+func buildRelease(t *testing.T, commit string) process.Programs {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	dir, err := filepath.Abs(filepath.Join(root, "bin", "release-"+commit))
+	require.NoError(t, err)
+	if _, err := os.Stat(dir); err == nil {
+		return process.Programs(dir)
+	}
+	err = exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run()
+	if err != nil && os.Getenv("CI") != "true" {
+		t.Skip("earlier releases are built from the git history: run git fetch --unshallow, or clone the repository")
+	}
+	out, err := exec.Command("make", "--no-print-directory", "--silent", "-C", root, "baseline", "RELEASES="+commit).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return process.Programs(dir)
+}
 
 // builds has the programs of an earlier release and of this checkout.
 type builds struct {
@@ -52,18 +67,14 @@ type builds struct {
 // eachRelease runs a test in parallel for each earlier release.
 func eachRelease(t *testing.T, test func(*testing.T, builds)) {
 	t.Helper()
-	process.SkipIfShort(t)
 	t.Parallel()
-	out, err := buildReleases()
-	require.NoError(t, err, out)
-	present, err := buildPresent()
-	require.NoError(t, err)
 	for level, commit := range releases {
-		dir, err := filepath.Abs(filepath.Join(root, "bin", "release-"+commit))
-		require.NoError(t, err)
 		t.Run(level, func(t *testing.T) {
+			old := buildRelease(t, commit)
+			present, err := buildPresent()
+			require.NoError(t, err)
 			t.Parallel()
-			test(t, builds{level, process.Programs(dir), present})
+			test(t, builds{level, old, present})
 		})
 	}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package upgrade
 
 import (
@@ -6,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/shard"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
@@ -41,6 +44,12 @@ func moveShards(t *testing.T, b builds) {
 			n := strconv.Itoa(200 * step)
 			for _, tag := range []string{"{a}", "{b}"} {
 				require.Equal(t, "["+n+" "+n+" "+n+"]", send(t, first, "EVAL", grow, "4", tag+"list", tag+"hash", tag+"zset", tag+"stream"))
+				if !release.Lacks(b.level, release.Documents) {
+					send(t, first, "JSON.SET", tag+"json", "$", "0", "NX")
+					require.Equal(t, n, send(t, first, "JSON.NUMINCRBY", tag+"json", ".", "200"))
+					send(t, first, "BF.ADD", tag+"filter", n)
+					require.Equal(t, strconv.Itoa(step), send(t, first, "BF.CARD", tag+"filter"))
+				}
 			}
 			once := []string{"DISKV.ONCE", "{a}once", session, strconv.Itoa(step), "INCR", "{a}once"}
 			send(t, first, once...)

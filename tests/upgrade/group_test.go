@@ -1,3 +1,5 @@
+//go:build e2e
+
 package upgrade
 
 import (
@@ -10,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/tests/process"
 )
 
@@ -23,13 +26,14 @@ type group struct {
 	archive string
 	clients []*plainClient
 	session string
-	steps   int // calls of use so far
+	level   string // of the earlier release
+	steps   int    // calls of use so far
 }
 
 // startGroup starts a group of the earlier release, at the level of that release.
 func startGroup(t *testing.T, b builds, o process.Options) *group {
 	t.Helper()
-	g := &group{t: t, dir: t.TempDir(), archive: t.TempDir()}
+	g := &group{t: t, dir: t.TempDir(), archive: t.TempDir(), level: b.level}
 	o.Dir, o.Binary, o.Password, o.BootstrapOnce = g.dir, b.old.Server(), password, true
 	o.Args = []string{"--archive", g.archive, "--snapshot-min-bytes", "50000"}
 	g.Group = process.StartGroup(t, o)
@@ -98,6 +102,25 @@ func (g *group) use(at *process.Member) {
 			return err
 		}))
 		g.clients[m.Index].awaitRounds()
+	}
+	if !release.Lacks(g.level, release.Indexes) {
+		g.useDocuments(at, step)
+	}
+}
+
+// useDocuments adds an indexed JSON document and an item of a Bloom filter at one member. All members
+// must have those of every step.
+func (g *group) useDocuments(at *process.Member, step string) {
+	g.t.Helper()
+	if g.steps == 1 {
+		send(g.t, at, strings.Fields("FT.CREATE steps ON JSON PREFIX 1 step: SCHEMA $.n AS n NUMERIC $.text AS text TEXT")...)
+	}
+	send(g.t, at, "JSON.SET", "step:"+step, "$", `{"n":`+step+`,"text":"rolling upgrades"}`)
+	send(g.t, at, "BF.ADD", "filter", step)
+	for _, m := range g.Members {
+		require.Equal(g.t, step, send(g.t, m, "JSON.GET", "step:"+step, ".n"))
+		require.Equal(g.t, step, send(g.t, m, "BF.CARD", "filter"))
+		require.Equal(g.t, "["+step+"]", send(g.t, m, "FT.SEARCH", "steps", "upgrade @n:[1 +inf]", "LIMIT", "0", "0"))
 	}
 }
 

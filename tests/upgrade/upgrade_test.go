@@ -1,9 +1,5 @@
-// Package upgrade runs two builds in one group: an earlier release, built from its commit,
-// and the present one.
-//
-// From each release it upgrades, rolls back and upgrades a group under load. Plain clients of the
-// other members must see no error. After the level has risen, the old release must refuse each
-// directory, and leave it unchanged.
+//go:build e2e
+
 package upgrade
 
 import (
