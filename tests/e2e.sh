@@ -25,7 +25,7 @@ fi
 (
   export GOGC=400 GOMEMLIMIT=2GiB # compilers allocate much and keep little
   "$go" list -tags e2e -export -test $packages ./cmd/diskvctl ./cmd/diskvlog >/dev/null
-  "$go" tool -n diskvd >/dev/null
+  "$go" run ./cmd/diskvd version >/dev/null
   grep -qx diskv/tests/upgrade <<<"$packages" || exit 0
   for commit in $(sed -n 's/^RELEASES *:= *//p' Makefile); do
     if git cat-file -e "$commit^{commit}" 2>/dev/null; then # tests/upgrade reports the others

@@ -35,7 +35,17 @@ var Binary = sync.OnceValues(func() (string, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", root, err)
 	}
-	return goCommand("-C", root, "tool", "-n", "diskvd")
+	// go run keeps the program in the cache. So does go tool, but that ignores the build flags
+	// in GOFLAGS, and would compile all packages again.
+	locate := []string{"-C", root, "run", "-exec", "echo", "./cmd/diskvd"}
+	path, err := goCommand(locate...)
+	if err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(path); err != nil { // a fresh build has named its temporary copy
+		return goCommand(locate...)
+	}
+	return path, nil
 })
 
 // goCommand runs the Go tool and returns its output.
