@@ -26,7 +26,7 @@ var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal
 // without a line may import none, and everything below a directory has that
 // one's line unless it has its own. Programs and tests may import anything.
 var arrows = map[string][]string{
-	"wal":      {"internal/release", "internal/vfs", "internal/wire"},
+	"wal":      {"internal/iolock", "internal/release", "internal/vfs", "internal/wire"},
 	"snapshot": {"internal/release", "internal/throttle", "internal/vfs", "internal/wire"},
 	"paxos":    {"paxos/internal", "internal/release", "internal/wire"},
 	"replica":  {"replica/internal", "paxos", "internal/sizing", "internal/groupopt", "internal/coroutine", "internal/origin", "internal/release", "internal/wire"},
