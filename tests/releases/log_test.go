@@ -3,6 +3,7 @@ package releases
 import (
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -22,6 +23,8 @@ var recorded = []struct {
 }
 
 func TestGoldenLogReplaysExactly(t *testing.T) {
+	percent := debug.SetGCPercent(400) // a replay allocates much and keeps little
+	t.Cleanup(func() { debug.SetGCPercent(percent) })
 	for _, release := range recorded {
 		name := release.name
 		files, _ := filepath.Glob(filepath.Join("testdata", name, "log", "*.gz"))
