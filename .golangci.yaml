@@ -1,6 +1,4 @@
 version: "2"
-run:
-  build-tags: [packages]
 linters:
   default: none
   enable:
@@ -30,6 +28,10 @@ linters:
         - name: var-declaration
         - name: receiver-naming
         - name: redefines-builtin-id
+  exclusions:
+    rules:
+      - linters: [thelper] # the function is the body of a test
+        source: 'bubble\.Test\('
 formatters:
   enable:
     - gofmt

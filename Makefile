@@ -18,8 +18,8 @@ ROUNDS  ?= 5
 EACH    ?= 5s
 OUT     ?= $(CURDIR)/docs
 
-GOLANGCI_VERSION := v2.15.0
-GOLANGCI         := $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
+GOLANGCI_VERSION := 2.12.2
+GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
@@ -28,8 +28,8 @@ APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 RELEASES := 292a71a f3419843 db33644b
 
 # The S3 server of tests/compat.
-VERSITYGW_VERSION := v1.8.0
-VERSITYGW_DIR     := $(BIN)/versitygw-$(VERSITYGW_VERSION)
+MINIO_VERSION := 2025.01.20.14.49.07
+MINIO_DIR     ?= $(BIN)/minio-$(MINIO_VERSION)
 
 # Valkey is the reference of tests/compat and of the benchmarks. All three are sources and targets of moves.
 VALKEY_VERSION := 9.1.0
@@ -43,6 +43,8 @@ REDIS6_DIR     ?= $(BIN)/redis-$(REDIS6_VERSION)
 REDISVL_VERSION := 0.16.0
 REDISVL_DIR     ?= $(BIN)/redisvl-$(REDISVL_VERSION)
 
+COMPAT_TOOLS := tests/compat/node/node_modules $(MINIO_DIR) $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(REDISVL_DIR)
+
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
 
@@ -53,11 +55,19 @@ ROOMY := GOGC=400 GOMEMLIMIT=2GiB
 RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/diskvctl ./internal/cli \
 	./internal/piece ./internal/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
 
+# The tag makes Go compile the server again, which is faster without inlining.
+PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
+
+RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 30m
+
+# A regexp for the tests of the poller, which serves only real sockets.
+POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/poller*_test.go | paste -sd '|' -)
+
 # Modules of their own, which keep their dependencies out of go.mod.
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test test-e2e test-lab soak cross macos race fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test test-e2e test-lab soak cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases mutations explore scenarios crashreplay crashstates nonsense compat load load-test bench bench-compare bench-cache bench-memory bench-restart bench-search baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -88,21 +98,28 @@ test-lab: ## run only the lab's scenarios, with real processes
 soak: ## search with random seeds for MINUTES (30); STEPS=names, SEED=n repeats a search
 	GO=$(GO) MINUTES=$(MINUTES) tests/soak.sh $(STEPS)
 
-cross: ## compile for macOS, and for make macos and make race
-	$(ROOMY) $(PROGRESS) $(GO) list -export -test -tags portable ./internal/host ./server >/dev/null
-	$(ROOMY) $(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) ./wal/... ./snapshot/... ./kv >/dev/null
-	$(ROOMY) GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
+# Nothing runs this code, so it is not optimised.
+cross: ## check that the programs compile for macOS
+	$(ROOMY) GOOS=darwin GOARCH=arm64 $(PROGRESS) $(GO) build -gcflags='all=-N -l -dwarf=false' ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog
 
 macos: ## test the code for other systems than Linux
-	$(PROGRESS) $(GO) test -vet=off -tags portable ./internal/host
-	$(PROGRESS) $(GO) test -vet=off -tags portable ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
+	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./internal/host
+	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
+
+race: ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full
+	$(RACE) $(RACE_PACKAGES) ./wal/... ./snapshot/...
+	$(RACE) -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
 
 # go list compiles, before any test watches the clock.
-race: ## run the tests of concurrent packages under the race detector; SWEEPS=all damages every byte of a file, not a sample
-	$(ROOMY) $(PROGRESS) $(GO) list -export -test -race $(RACE_PACKAGES) >/dev/null
-	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(RACE_PACKAGES)
-	$(PROGRESS) $(GO) test -vet=off -race -timeout 30m $(if $(SWEEPS),,-short) ./wal/... ./snapshot/...
-	$(PROGRESS) $(GO) test -vet=off -race -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
+race-e2e: RACED = $(if $(RUN),$(RACE_PACKAGES),./server)
+race-e2e: ## run the poller's tests under the race detector, on real sockets; RUN=regexp selects from all concurrent packages
+	$(ROOMY) CGO_ENABLED=1 $(PROGRESS) $(GO) list -export -test -race -tags e2e $(RACED) >/dev/null
+	$(RACE) -tags e2e -run '$(or $(RUN),$(POLLER_TESTS))' $(RACED)
+
+precompile: ## compile the tests of make load-test, macos and race-e2e
+	$(GO) -C tests/bench/load list -export -test -tags e2e ./... >/dev/null
+	$(GO) list -export -test $(PORTABLE) ./internal/host ./server >/dev/null
+	CGO_ENABLED=1 $(GO) list -export -test -race -tags e2e ./server >/dev/null
 
 fuzz: ## run every fuzz target for FUZZTIME (10s) each
 	@GO=$(GO) $(PROGRESS) tests/fuzz.sh $(FUZZTIME)
@@ -140,15 +157,15 @@ crashstates: build ## start from every state that a power cut may leave of a dis
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
 	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
 
-compat: tests/compat/node/node_modules $(VERSITYGW_DIR)/versitygw $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(REDISVL_DIR) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
-	cd tests/compat && PATH="$(VERSITYGW_DIR):$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
+compat: $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
+	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
 		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
-$(VERSITYGW_DIR)/versitygw:
-	$(ROOMY) GOBIN=$(VERSITYGW_DIR) $(PROGRESS) $(GO) install github.com/versity/versitygw/cmd/versitygw@$(VERSITYGW_VERSION)
+tools: $(GOLANGCI_DIR) $(COMPAT_TOOLS) ## download ahead what make lint, compat and packages-test install into bin/
+	tests/packages/tools.sh
 
 tests/compat/node/node_modules: tests/compat/node/package-lock.json
-	cd tests/compat/node && npm ci && touch node_modules
+	cd tests/compat/node && npm ci --no-audit --no-fund && touch node_modules
 
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dev/testing.md); RUN=regexp, SKIP=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -skip '$(SKIP)' -count=$(TIMES)
@@ -175,6 +192,9 @@ define conda
 @command -v micromamba >/dev/null || { echo "install micromamba, or name a directory that has $(1): $(2)=/usr" >&2; exit 1; }
 micromamba create -qy -p $@ -c conda-forge $(1) || { rm -rf $@; exit 1; }
 endef
+
+$(MINIO_DIR):
+	$(call conda,minio-server=$(MINIO_VERSION),MINIO_DIR)
 
 $(VALKEY_DIR):
 	$(call conda,valkey-server=$(VALKEY_VERSION),VALKEY_DIR)
@@ -209,13 +229,19 @@ apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the earlie
 $(APIDIFF_DIR)/apidiff:
 	$(ROOMY) GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
-lint: $(GOLANGCI) ## run golangci-lint
-	$(PROGRESS) $(GOLANGCI) run ./...
-	for m in $(MODULES); do (cd $$m && $(PROGRESS) $(GOLANGCI) run ./...) || exit 1; done
+LINT := GOGC=400 GOMEMLIMIT=6GiB $(PROGRESS) $(GOLANGCI_DIR)/bin/golangci-lint run
 
-$(GOLANGCI):
-	$(ROOMY) GOBIN=$(BIN)/install $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
-	mv $(BIN)/install/golangci-lint $@ && rmdir $(BIN)/install
+lint: $(GOLANGCI_DIR) ## run golangci-lint
+	for m in . $(MODULES); do (cd $$m && $(LINT) --build-tags e2e,packages ./...) || exit 1; done
+	$(LINT) ./tests/bubble
+
+# The build from source takes minutes.
+$(GOLANGCI_DIR):
+ifeq ($(shell command -v micromamba),)
+	$(ROOMY) GOBIN=$@/bin $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_VERSION)
+else
+	$(call conda,golangci-lint=$(GOLANGCI_VERSION),GOLANGCI_DIR)
+endif
 
 fmt: ## format the code
 	gofmt -w $$(git ls-files '*.go')

@@ -1,45 +1,75 @@
 # shellcheck shell=bash
-# Named steps, for .ci/run and tests/soak.sh. A script defines a function step_NAME for each step, lists
+# Named steps, for .ci/run. A script defines a function step_NAME for each step, lists
 # the names in the array steps, and ends with: run_steps "$@"
 
 duration() { printf '%dm%02ds' $(($1 / 60)) $(($1 % 60)); }
 
-# ahead STEP... begins steps that only compute, for a later run_steps. They get the processor time that the other
-# steps leave, so they disturb no test that watches the clock. Each one's output and result appear at its turn.
-ahead() {
-  local name
-  early=$(mktemp -d)
-  for name; do touch "$early/$name"; done
+# measure STEP runs a step up to its first failed command. It records the result, the start, and the wall, user
+# and system time, in seconds. Never call it in a condition, which would turn off -e within the step.
+measure() {
+  local begun=$SECONDS result=ok TIMEFORMAT='%0R %0U %0S'
+  # The outer subshell keeps the CPU time of other steps out.
   (
-    set +e
-    chrt --idle --pid 0 $BASHPID 2>/dev/null || renice 19 -p $BASHPID >/dev/null
-    for name; do
+    time {
       (
         set -e
-        "step_$name"
-      ) >"$early/$name" 2>&1
-      echo $? >"$early/$name.status"
-    done
-  ) &
-  early_pid=$!
+        "step_$1"
+      ) 2>&3 3>&-
+    }
+  ) 3>&2 2>"$records/$1.time"
+  (($? == 0)) || result=FAILED
+  echo "$result $begun $(tail -1 "$records/$1.time")" >"$records/$1.result"
 }
 
-# run_step STEP runs a step, or waits for one that has begun ahead.
+# ahead PRIORITY STEP... starts steps in the background, one after the other. Each one's output appears at its turn.
+# The priority is normal or idle. Idle steps get only the CPU time that others leave, so they must not watch the clock.
+ahead() {
+  local priority=$1 name
+  shift
+  set -m # a process group, which run_steps can end
+  (
+    set +m
+    if [ "$priority" = idle ]; then
+      self=$BASHPID
+      chrt --idle --pid 0 $self 2>/dev/null || renice 19 -p $self >/dev/null
+    fi
+    for name; do measure "$name" >"$records/$name.log" 2>&1; done
+  ) </dev/null &
+  set +m
+  for name; do echo $! >"$records/$name.pid"; done
+}
+
+# run_step STEP runs a step, or waits for one that has started ahead.
 run_step() {
-  if [ -z "${early:-}" ] || [ ! -e "$early/$1" ]; then
-    "step_$1"
+  local record=$records/$1
+  if [ ! -e "$record.pid" ]; then
+    measure "$1"
     return
   fi
-  while [ ! -s "$early/$1.status" ] && kill -0 "$early_pid" 2>/dev/null; do sleep 1; done
-  cat "$early/$1"
-  [ "$(cat "$early/$1.status")" = 0 ]
+  while [ -z "$interrupted" ] && [ ! -s "$record.result" ] && kill -0 "$(<"$record.pid")" 2>/dev/null; do sleep 1; done
+  cat "$record.log"
 }
 
-# run_steps [STEP...] runs the named steps, or all, one after the other. A step ends at its first failed
-# command, and the next one runs. The status is 1 if a step has failed, and 2 for an unknown name. In a run
-# of all steps, those in the array computing begin ahead, after the step test.
+# print_results STEP... prints the table of results. It fails unless all steps have passed.
+print_results() {
+  local row='%-14s %-8s %7s %7s %7s\n' name result begun wall user system cpu=0 overall=ok
+  printf "\n$row" STEP RESULT START WALL CPU
+  for name; do
+    result='not run' begun=0 wall=0 user=0 system=0
+    [ ! -s "$records/$name.result" ] || read -r result begun wall user system <"$records/$name.result"
+    [ "$result" = ok ] || overall=FAILED
+    cpu=$((cpu + user + system))
+    printf "$row" "$name" "$result" "$(duration "$begun")" "$(duration $((wall)))" "$(duration $((user + system)))"
+  done
+  printf "$row" total $overall '' "$(duration $SECONDS)" "$(duration $cpu)"
+  [ $overall = ok ]
+}
+
+# run_steps [STEP...] runs the named steps, or all, one after the other, also after a failure. The status is 1 if a
+# step has failed, and 2 for an unknown name. A run of all steps calls the function before_NAME, if there is one,
+# before each step. That function may start later steps ahead.
 run_steps() {
-  local name begun result table='' status=0 interrupted='' whole=''
+  local name records job status interrupted='' whole=''
   (($#)) || whole=yes
   (($#)) || set -- "${steps[@]}"
   for name; do
@@ -49,28 +79,18 @@ run_steps() {
     fi
   done
 
-  trap 'interrupted=yes' INT TERM
-  set +e # a condition around the step would turn off -e within it
+  records=$(mktemp -d)
+  trap 'interrupted=yes' HUP INT TERM
+  set +e
   for name; do
-    begun=$SECONDS result='not run'
-    if [ -z "$interrupted" ]; then
-      printf '\n== %s (after %s)\n' "$name" "$(duration $SECONDS)"
-      (
-        set -e
-        run_step "$name"
-      )
-      case $? in
-      0) result=ok ;;
-      *) result=FAILED ;;
-      esac
-      if [ -n "$whole" ] && [ "$name" = test ]; then ahead "${computing[@]}"; fi
-    fi
-    [ "$result" = ok ] || status=1
-    printf -v table '%s%-14s %-8s %7s\n' "$table" "$name" "$result" "$(duration $((SECONDS - begun)))"
+    [ -z "$interrupted" ] || break
+    printf '\n== %s (after %s)\n' "$name" "$(duration $SECONDS)"
+    if [ -n "$whole" ] && declare -F "before_$name" >/dev/null; then "before_$name"; fi
+    run_step "$name"
   done
-  [ -z "${early:-}" ] || { kill "$early_pid" 2>/dev/null; rm -r "$early"; }
-  result=ok
-  ((status == 0)) || result=FAILED
-  printf '\n%-14s %-8s %7s\n%s%-14s %-8s %7s\n' STEP RESULT TIME "$table" total "$result" "$(duration $SECONDS)"
+  for job in $(jobs -pr); do kill -- "-$job" 2>/dev/null; done
+  print_results "$@"
+  status=$?
+  rm -r "$records"
   return $status
 }

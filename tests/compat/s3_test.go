@@ -27,7 +27,7 @@ import (
 	"diskv/tests/process"
 )
 
-// s3Server is a versitygw with TLS and the bucket "backups".
+// s3Server is a MinIO with TLS and the bucket "backups".
 type s3Server struct {
 	*process.Child
 	dir, addr string
@@ -41,8 +41,11 @@ func startS3(t *testing.T) *s3Server {
 	s := &s3Server{dir: t.TempDir(), addr: addrs[0]}
 	require.NoError(t, os.MkdirAll(s.dir+"/data/backups", 0o700))
 	require.NoError(t, certs.Generate(s.dir+"/tls", "127.0.0.1"))
+	tls := certs.In(s.dir+"/tls", "member")
+	require.NoError(t, os.Link(tls.Cert, s.dir+"/tls/public.crt"))
+	require.NoError(t, os.Link(tls.Key, s.dir+"/tls/private.key"))
 	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL": "https://" + s.addr, "AWS_CA_BUNDLE": certs.In(s.dir+"/tls", "member").CA,
+		"AWS_ENDPOINT_URL": "https://" + s.addr, "AWS_CA_BUNDLE": tls.CA,
 		"AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "test-secret",
 		"AWS_ENDPOINT_URL_S3": "", "AWS_SESSION_TOKEN": "", "AWS_REGION": "", "AWS_DEFAULT_REGION": "",
 	} {
@@ -55,11 +58,12 @@ func startS3(t *testing.T) *s3Server {
 
 func (s *s3Server) start(t *testing.T) {
 	t.Helper()
-	tls := certs.In(s.dir+"/tls", "member")
+	cmd := exec.Command("minio", "server", "--quiet", "--address", s.addr, "--certs-dir", s.dir+"/tls", s.dir+"/data")
+	// It opens no second port for its console, and does not look for a newer release.
+	cmd.Env = []string{"HOME=" + s.dir, "MINIO_ROOT_USER=tester", "MINIO_ROOT_PASSWORD=test-secret", "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
 	var err error
-	s.Child, err = process.Spawn(exec.Command("versitygw", "--quiet", "--port", s.addr, "--access=tester", "--secret=test-secret",
-		"--cert", tls.Cert, "--key", tls.Key, "posix", s.dir+"/data"), s.dir+"/log")
-	require.NoError(t, err, "make compat installs versitygw")
+	s.Child, err = process.Spawn(cmd, s.dir+"/log")
+	require.NoError(t, err, "make compat installs MinIO")
 	require.NoError(t, process.Await(t.Context(), "the S3 server answers", func() error {
 		_, err := openStore(t, "s3://backups").List(t.Context(), "none")
 		return errors.Join(s.Err(), err)
@@ -78,21 +82,21 @@ func TestS3(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "diskvctl")
 	out, err := exec.Command("go", "-C", "../..", "build", "-o", program, "./cmd/diskvctl").CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	t.Run("store", func(t *testing.T) { server.checkStore(t) })
+	t.Run("store", func(t *testing.T) { checkS3Store(t) })
 	t.Run("group", func(t *testing.T) { server.checkGroup(t, ctlProgram(program)) })
 	t.Run("cluster", func(t *testing.T) { checkClusterInS3(t, ctlProgram(program)) })
 }
 
-func (s *s3Server) checkStore(t *testing.T) {
+func checkS3Store(t *testing.T) {
 	t.Helper()
 	const part = 15 << 20
 	blobtest.Check(t, openStore(t, "s3://backups/a prefix/below"), 0, 1, part, part+1)
 
-	require.NoError(t, os.Mkdir(s.dir+"/data/backups/many", 0o700))
+	many := openStore(t, "s3://backups/many")
 	for i := range 1001 { // two pages of a listing
-		require.NoError(t, os.WriteFile(fmt.Sprint(s.dir, "/data/backups/many/", i), nil, 0o600))
+		require.NoError(t, many.Put(t.Context(), strconv.Itoa(i), strings.NewReader("")))
 	}
-	objects, err := openStore(t, "s3://backups/many").List(t.Context(), "")
+	objects, err := many.List(t.Context(), "")
 	require.NoError(t, err)
 	require.Len(t, objects, 1001)
 
