@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"diskv/internal/certs"
+	"diskv/internal/vfs"
 )
 
 // logFile is the file of --log-file. Without a path, reopen and close do nothing.
@@ -29,7 +30,7 @@ func (l *logFile) reopen() error {
 	if l.path == "" {
 		return nil
 	}
-	file, err := os.OpenFile(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	file, err := vfs.OpenOwned(l.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 	if err != nil {
 		return fmt.Errorf("--log-file: %w", err)
 	}

@@ -65,7 +65,7 @@ func WriteFile(fsys FS, path string, content []byte) error {
 // Export is [Replace] for the output of a tool, in a real directory that other programs
 // use too. Without overwrite, the error for an existing file matches fs.ErrExist.
 func Export(path string, mode fs.FileMode, overwrite bool, write func(File) error) error {
-	var fsys FS = osFS{mode}
+	var fsys FS = osFS{mode: mode}
 	if !overwrite {
 		if _, err := os.Lstat(path); err == nil {
 			return fmt.Errorf("%s: %w", path, fs.ErrExist)

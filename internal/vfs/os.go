@@ -9,21 +9,26 @@ import (
 )
 
 // OS is the file system of the operating system.
-var OS FS = osFS{mode: 0o640}
+var OS FS = osFS{mode: 0o640, owned: true}
 
 type osFS struct {
-	mode fs.FileMode // of new files
+	mode  fs.FileMode // of new files
+	owned bool        // see OpenOwned
 }
 
 func (o osFS) OpenFile(path string, flag int) (File, error) {
-	f, err := os.OpenFile(path, flag, o.mode)
+	open := os.OpenFile
+	if o.owned {
+		open = OpenOwned
+	}
+	f, err := open(path, flag, o.mode)
 	if err != nil {
 		return nil, err
 	}
 	return osFile{f}, nil
 }
 
-func (osFS) Mkdir(path string) error                    { return os.Mkdir(path, 0o750) }
+func (osFS) Mkdir(path string) error                    { return mkdirOwned(path, 0o750) }
 func (osFS) Rename(from, to string) error               { return os.Rename(from, to) }
 func (osFS) Remove(path string) error                   { return os.Remove(path) }
 func (osFS) Stat(path string) (fs.FileInfo, error)      { return os.Stat(path) }

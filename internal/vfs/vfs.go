@@ -84,6 +84,17 @@ func ReadFile(fsys FS, path string) ([]byte, error) {
 	return b[:n], err
 }
 
+// DropCache asks the system to serve later reads of a regular file from the disk. Those reads report any error.
+func DropCache(fsys FS, path string) {
+	if info, err := fsys.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	if f, err := Open(fsys, path); err == nil {
+		f.DropCache()
+		_ = f.Close()
+	}
+}
+
 // RemoveAll removes a file, or a directory with its content. A missing path is no error.
 // RemoveAll does not sync.
 func RemoveAll(fsys FS, path string) error {
