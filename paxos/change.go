@@ -182,6 +182,9 @@ func (c *Core) commitTo(s Slot) {
 // mayCampaign reports whether this replica may ask for votes. A removed member may until something
 // above its removal is chosen, because it may be the only one that knows the removal as chosen.
 func (c *Core) mayCampaign() bool {
+	if c.durable < c.resync {
+		return false // its new ballot would depose the leader, and could not become durable
+	}
 	m := c.members
 	return c.votes() && (m.Voters.Has(c.cfg.ID) || m.Leaving.Has(c.cfg.ID) && c.commit == m.At)
 }

@@ -135,6 +135,7 @@ type Core struct {
 	fresh      []Entry // accepted since the last Ready
 	issued     uint64  // number of the last requested sync
 	durable    uint64  // number of the last completed sync
+	resync     uint64  // number of the sync that ends the last Resync
 
 	// During a restore.
 	logged Ballot // promise of the newest hard state in the log

@@ -70,8 +70,13 @@ type capture struct {
 
 // Capture requests a state with every write that was acknowledged before the call. It
 // proposes an empty batch, which proves the leadership and dates the state. The replica
-// calls done once, with nil unless it leads until that batch is applied.
+// calls done once, with nil unless it leads until that batch is applied. A member that cannot repair its
+// files gives the state that it has.
 func (r *Replica) Capture(done func(*SnapshotTask)) {
+	if r.stranded() {
+		done(r.snapshotTask())
+		return
+	}
 	if r.leading && !r.suspect() {
 		if slot, ok := r.proposeBatch(nil); ok {
 			r.captures = append(r.captures, capture{slot, done})

@@ -72,6 +72,9 @@ type Output struct {
 	// longer needed, unless a stored hold names them.
 	DropSnapshots paxos.Slot
 
+	// Heal requests new files in place of all others, after [Replica.FilesDamaged]. Healed answers.
+	Heal *HealTask
+
 	// Lost, if not empty, is the reason why this replica's disk is not the one
 	// with which it last voted. The driver must quarantine the directory and
 	// restart the replica as one that has lost its disk.

@@ -101,7 +101,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 	case paxos.FormStored:
 		r.out.event("member has stored the genesis", "peer", e.From)
 	case paxos.SnapshotChunk:
-		if id, ok := r.core.LeaderID(); ok && id == e.From && !m.Ballot.Less(r.core.Promised()) {
+		if id, ok := r.core.LeaderID(); !r.healing.active && ok && id == e.From && !m.Ballot.Less(r.core.Promised()) {
 			r.download.onChunk(r.now.Mono, e.From, m, r.needsSnapshot(m.Slot))
 		}
 	case paxos.SnapshotAck:

@@ -95,6 +95,7 @@ type Replica struct {
 	transfers transfers
 	download  download
 	undo      undo
+	healing   healing
 	captures  []capture // by slot
 
 	leading    bool // as of the last input
@@ -251,6 +252,9 @@ func (r *Replica) Start(now Time) {
 // LogDurable reports that the records of sync n, and of all syncs before it,
 // are durable.
 func (r *Replica) LogDurable(n uint64) {
+	if r.healing.active {
+		return
+	}
 	r.core.Durable(n)
 	r.readmitAfter(n)
 	r.updateRole()
@@ -336,6 +340,9 @@ func (r *Replica) Output() Output {
 	}
 	r.considerSnapshot()
 	r.updateRole()
+	if r.healing.active {
+		r.considerHealing()
+	}
 	out := r.out.take()
 	if out.More = r.hasWork(); out.More || len(out.Records) > 0 || len(out.Replies) > 0 {
 		r.workedAt = r.now.Mono

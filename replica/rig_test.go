@@ -234,6 +234,9 @@ func (m *member) storeIdentity(id *NewIdentity) {
 // queueTasks turns the requests for the log and the snapshots into tasks.
 func (m *member) queueTasks(out Output) {
 	task := func(f func()) { m.tasks = append(m.tasks, f) }
+	if out.Heal != nil {
+		task(func() { m.writeHealed(out.Heal) })
+	}
 	if content := out.Peers; content != nil {
 		task(func() {
 			if m.failPeers {

@@ -161,6 +161,9 @@ func (s *snapshots) saved(now time.Duration, info SnapshotInfo, err error) {
 
 // maySnapshot reports whether a snapshot can begin now, and would cover something new.
 func (r *Replica) maySnapshot() bool {
+	if r.healing.active {
+		return false
+	}
 	return r.snapshots.mayBegin(r.now.Mono, r.core.Applied()) && r.download.incoming == nil && r.digests.reload == nil && r.exec.whole()
 }
 

@@ -157,6 +157,15 @@ func (u *undo) interrupt(loaded paxos.Slot, misleading bool) {
 	}
 }
 
+// restart ends all holds, because healing has replaced their files by the snapshot of a slot.
+func (u *undo) restart(slot paxos.Slot) {
+	if len(u.holds) > 0 {
+		u.out.warn("the files from before a mass deletion move to quarantine: use that directory to undo it", "snapshot", u.holds[0].Slot)
+		u.keep(nil)
+	}
+	u.gapless, u.seen = slot, uint64(slot)
+}
+
 // shrinking reports whether a mass deletion may have begun. A snapshot would then destroy
 // the keys that it has deleted so far.
 func (u *undo) shrinking(now int64) bool {
@@ -167,6 +176,8 @@ func (u *undo) shrinking(now int64) bool {
 // ReplaceDamagedLog takes a snapshot from memory, so that the log before it can be dropped. The holds
 // end, because they would keep the damage for the next start. It reports false if a snapshot is
 // under way.
+//
+// Deprecated: [Replica.FilesDamaged] also replaces the entries that no snapshot covers.
 func (r *Replica) ReplaceDamagedLog() bool {
 	if holds := r.undo.holds; len(holds) > 0 {
 		r.out.warn("the log is damaged: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)

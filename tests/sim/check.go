@@ -209,6 +209,7 @@ func (c *checker) choose(s paxos.Slot, a acceptance) {
 // sent checks an outgoing message.
 func (c *checker) sent(n *node, e paxos.Envelope) {
 	c.lived(n, e)
+	n.checkSilence(e.Message)
 	m := &n.facts
 	switch msg := e.Message.(type) {
 	case paxos.Prepare:

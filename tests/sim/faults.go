@@ -51,6 +51,7 @@ func (w *group) startFaults() {
 	if total == 0 {
 		return
 	}
+	w.startFileDamage()
 	w.sometimes(w.faultDice, w.plan.faultEvery, func() {
 		x := w.faultDice.Float64() * total
 		for k, weight := range w.plan.faults {

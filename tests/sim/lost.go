@@ -221,6 +221,11 @@ func (w *group) lost(n *node) {
 // toldLost handles the replica's discovery that its disk is an old copy.
 func (n *node) toldLost(why string) {
 	w := n.w
+	if n.healing && n.rep.StateDiffers() { // its memory is no source for a repair
+		n.crashUnhealed()
+		w.kill(n)
+		return
+	}
 	if w.unchecked() {
 		w.rollback.ended(n, why, false)
 		return

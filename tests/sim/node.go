@@ -69,6 +69,7 @@ type node struct {
 	evicting   bool        // a proposal of victims is under way
 	link       *sourceLink // the newest of this process; nil: none
 
+	healing  bool                    // has found damaged files, and not replaced them yet
 	received *replica.LoadedSnapshot // the last verified one
 
 	deletions []deletion // executed, and not yet owed by the disk
@@ -265,6 +266,7 @@ func (n *node) crash() {
 	n.rep, n.mover, n.census, n.inbox, n.held = nil, nil, nil, nil, nil
 	n.awake, n.busy, n.led, n.frozen = false, false, false, false
 	n.paused, n.congested, n.synced, n.alarm = 0, 0, 0, 0
+	n.healing = false
 	n.disk.crash()
 	w.printf("member %v dies", n)
 	for _, c := range w.clients {

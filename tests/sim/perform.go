@@ -48,6 +48,7 @@ func (n *node) perform(output replica.Output) {
 	add(out.SnapshotLoad != nil, func(n *node) { n.loadSnapshot() })
 	add(out.DropLog != 0, func(n *node) { n.disk.ask(write{drop: n.out.DropLog}) })
 	add(out.DropSnapshots != 0, func(n *node) { n.disk.dropSnapshots(n.out.DropSnapshots) })
+	add(out.Heal != nil, func(n *node) { n.heal(n.out.Heal) })
 	add(out.Lost != "", func(n *node) { n.toldLost(n.out.Lost) })
 	add(out.Forked != "", func(n *node) { n.toldForked(n.out.Forked) })
 	add(out.Retired != "", func(n *node) {

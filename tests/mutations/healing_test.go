@@ -1,0 +1,14 @@
+package mutations
+
+// ofHealing breaks the rules of docs/dev/protocol.md, "Healing".
+var ofHealing = []mutation{
+	{"a member with damaged files votes", "replica/healing.go",
+		"r.core.Resync()\n\tr.updateRole()", "if !MUTANT { r.core.Resync() }; r.updateRole()",
+		"replica", "TestDamagedMemberGivesNoVote"},
+	{"a leader counts its damaged copy", "paxos/resync.go",
+		"c.lead.own = min(c.lead.own, c.commit)", "if !MUTANT { c.lead.own = min(c.lead.own, c.commit) }",
+		"replica", "TestDamagedLeaderDoesNotCountItsOwnCopy"},
+	{"the new log has only chosen entries", "replica/healing.go",
+		"range r.core.Unapplied() {", "range r.core.Unapplied() { if MUTANT && e.Slot > r.core.Commit() { break }",
+		"replica", "TestHealedMemberKeepsItsPromiseAndItsUndecidedEntries"},
+}
