@@ -53,13 +53,20 @@ type Dir struct {
 	made     bool             // this start created the directory
 	reserved bool             // RESERVE exists
 
+	small     smallFiles
+	newest    newestSnapshot
 	receiving receiving // see WriteSnapshot
 	activity  throttle.Activity
 }
 
 func newDir(o Options) *Dir {
 	o.Path, o.FS = filepath.Clean(o.Path), cmp.Or(o.FS, vfs.OS)
-	return &Dir{o: o, fs: o.FS}
+	d := &Dir{o: o, fs: o.FS}
+	d.small.identity.path = d.identityPath()
+	d.small.place.path = filepath.Join(o.Path, placeFile)
+	d.small.peers.path = d.peersPath()
+	d.small.shardmasters.path = d.shardmastersPath()
+	return d
 }
 
 // Open locks the directory and checks that it belongs to this member. It formats an empty
@@ -76,6 +83,9 @@ func Open(o Options) (*Dir, error) {
 	err := d.makeAndLock()
 	if err != nil {
 		return nil, d.explain(err)
+	}
+	for _, f := range d.small.all() {
+		f.adopt(d.fs)
 	}
 	if err = d.releaseReserve(); err != nil {
 		err = fmt.Errorf("data directory: %w", err)

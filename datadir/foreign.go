@@ -21,8 +21,10 @@ var foreignNames = []string{
 
 // foreign reports whether an entry of a directory belongs to its volume or to a home
 // directory. It does not count as content, and diskv leaves it alone. No file of diskv is hidden.
-func foreign(e fs.DirEntry) bool {
-	return strings.HasPrefix(e.Name(), ".") || slices.Contains(foreignNames, strings.ToLower(e.Name()))
+func foreign(e fs.DirEntry) bool { return foreignName(e.Name()) }
+
+func foreignName(name string) bool {
+	return strings.HasPrefix(name, ".") || slices.Contains(foreignNames, strings.ToLower(name))
 }
 
 // content returns the entries of a directory without the foreign ones, and whether it has

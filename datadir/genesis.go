@@ -123,7 +123,9 @@ func survivorOf(lock, from *Dir) (*Survivor, error) {
 
 func (s *Survivor) load(from *Dir) error {
 	r, report, err := from.replay(nil)
-	if err != nil {
+	if report.Unlisted {
+		s.Suspect = "without a sound MANIFEST, nothing proves where the log has ended"
+	} else if err != nil {
 		return from.explain(err)
 	}
 	if report.Suspect {

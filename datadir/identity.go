@@ -164,7 +164,7 @@ var services = map[paxos.Service]struct{ who, remedy string }{
 // store replaces IDENTITY durably.
 func (d *Dir) store(id replica.Identity) error {
 	id.Release = max(id.Release, release.Current)
-	if err := vfs.WriteFile(d.fs, d.identityPath(), replica.AppendIdentity(nil, id)); err != nil {
+	if err := d.small.identity.write(d.fs, replica.AppendIdentity(nil, id)); err != nil {
 		return fmt.Errorf("store identity: %w", err)
 	}
 	d.mu.Lock()
@@ -187,4 +187,4 @@ func (d *Dir) Join(id *replica.NewIdentity) (*wal.Log, error) {
 }
 
 // StorePeers durably stores the known state of the other members' disks.
-func (d *Dir) StorePeers(content []byte) error { return vfs.WriteFile(d.fs, d.peersPath(), content) }
+func (d *Dir) StorePeers(content []byte) error { return d.small.peers.write(d.fs, content) }

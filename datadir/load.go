@@ -47,6 +47,7 @@ func (d *Dir) Load() (*replica.Replica, *wal.Log, error) {
 }
 
 func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
+	d.newest.file.Store(nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
 			return nil, nil, fmt.Errorf("data directory: %w", err)
@@ -127,6 +128,7 @@ func (d *Dir) loadSnapshot(cfg *replica.Config) error {
 		return asDamage(err)
 	}
 	cfg.Machine, cfg.Header, cfg.Snapshot = loaded.Machine, loaded.Header, snapshotInfo(info)
+	d.newest.note(d.fs, info)
 	return nil
 }
 

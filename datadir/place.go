@@ -186,7 +186,7 @@ func (d *Dir) NoteMembers(m *paxos.Membership, shardmasters []string) error {
 }
 
 func (d *Dir) storePlace(p *Place) error {
-	if err := vfs.WriteFile(d.fs, filepath.Join(d.o.Path, placeFile), p.encode()); err != nil {
+	if err := d.small.place.write(d.fs, p.encode()); err != nil {
 		return fmt.Errorf("store the place of the member: %w", err)
 	}
 	d.mu.Lock()

@@ -71,9 +71,9 @@ func (d *Dir) quarantine(reason string) error {
 }
 
 // unusedQuarantine returns a path with the present time, or a later one if the clock has shown that time before.
-func (d *Dir) unusedQuarantine() string {
+func (d *Dir) unusedQuarantine(kind string) string {
 	for at := time.Now().UTC(); ; at = at.Add(time.Millisecond) {
-		path := filepath.Join(d.quarantinePath(), fmt.Sprintf("lost-%s-boot-%d", at.Format("20060102T150405.000"), d.id.Boot))
+		path := filepath.Join(d.quarantinePath(), fmt.Sprintf("%s-%s-boot-%d", kind, at.Format("20060102T150405.000"), d.Identity().Boot))
 		if _, err := d.fs.Stat(path); err != nil {
 			return path
 		}
@@ -82,13 +82,18 @@ func (d *Dir) unusedQuarantine() string {
 
 // newQuarantine creates a directory in quarantine/ with a note of the reason.
 func (d *Dir) newQuarantine(reason string) (string, error) {
-	to := d.unusedQuarantine()
+	to := d.unusedQuarantine("lost")
+	return to, d.explainQuarantine(to, reason)
+}
+
+// explainQuarantine writes the note of the reason, and creates its directory if necessary.
+func (d *Dir) explainQuarantine(to, reason string) error {
 	err := vfs.MkdirAll(d.fs, to)
 	if err == nil {
 		err = vfs.WriteFile(d.fs, filepath.Join(to, "WHY"), []byte(reason+"\n"))
 	}
 	if err != nil {
-		return "", fmt.Errorf("make quarantine: %w", err)
+		return fmt.Errorf("make quarantine: %w", err)
 	}
-	return to, nil
+	return nil
 }

@@ -39,6 +39,8 @@ type Repair struct {
 	Voters paxos.Members
 	// Last means that the member is the only voter of a changed group.
 	Last bool
+	// Unlisted means that the only damage is that of MANIFEST. Slot, Commit and Holds are then set too.
+	Unlisted bool
 
 	dir   *Dir
 	state replica.StateMachine // after a replay; nil for the release before 0.1
@@ -92,6 +94,7 @@ func (r *Repair) look(read func(bytes int)) error {
 	switch {
 	case errors.As(err, new(damage)):
 		r.Found, r.Why = FoundDamaged, err
+		r.Unlisted = report.Unlisted && report.LogID == r.dir.id.LogID
 		return nil
 	case err != nil:
 		return r.dir.explain(err)
@@ -122,14 +125,17 @@ func (r *Repair) replay(read func(bytes int)) (wal.Report, error) {
 	if rep != nil {
 		r.state = rep.Machine()
 	}
-	if err == nil && r.Identity.Alone() { // a single node has chosen everything in its log
-		_, err = rep.AcceptAll()
+	if err != nil && !report.Unlisted {
+		return report, err
 	}
-	if err == nil {
-		st := rep.Status()
-		r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
-		r.Voters = rep.Members().Voters
+	if r.Identity.Alone() { // a single node has chosen everything in its log
+		if _, err := rep.AcceptAll(); err != nil {
+			return report, err
+		}
 	}
+	st := rep.Status()
+	r.Slot, r.Commit, r.Holds = st.Last, st.Commit, rep.Machine().(Machine).Summary()
+	r.Voters = rep.Members().Voters
 	return report, err
 }
 
@@ -162,6 +168,22 @@ func (r *Repair) Cut(accepted bool) (kept string, err error) {
 		return "", nil
 	}
 	return report.Cut.Kept, nil
+}
+
+// RebuildManifest writes a new MANIFEST for a directory that is Unlisted and [Repair.Acceptable]. The operator accepts
+// that segments may be missing at the end. It then examines the directory again.
+func (r *Repair) RebuildManifest() error {
+	if !r.Unlisted || !r.Acceptable() {
+		return fmt.Errorf("data directory %s: only a single node with no other damage may rebuild its MANIFEST", r.dir.o.Path)
+	}
+	if err := r.dir.own(); err != nil {
+		return err
+	}
+	if err := wal.RebuildManifest(r.dir.fs, r.dir.LogPath()); err != nil {
+		return err
+	}
+	r.Unlisted, r.Why, r.state = false, nil, nil
+	return r.look(nil)
 }
 
 // own refuses to write into another user's directory, because that user could not read

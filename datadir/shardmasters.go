@@ -35,7 +35,7 @@ func (d *Dir) shardmastersPath() string { return filepath.Join(d.o.Path, shardma
 
 // StoreShardmasters durably replaces SHARDMASTERS.
 func (d *Dir) StoreShardmasters(s *Shardmasters) error {
-	return vfs.WriteFile(d.fs, d.shardmastersPath(), s.encode())
+	return d.small.shardmasters.write(d.fs, s.encode())
 }
 
 // Shardmasters returns the content of SHARDMASTERS, or nil without the file.

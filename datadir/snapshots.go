@@ -27,10 +27,16 @@ func (d *Dir) Activity() *throttle.Activity { return &d.activity }
 // SaveSnapshot writes a snapshot file. It stops early when ended is closed, so that a
 // shutdown does not wait for a large snapshot.
 func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
+	return d.saveSnapshot(d.activity.FS(d.fs), task, ended)
+}
+
+func (d *Dir) saveSnapshot(fsys vfs.FS, task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
 	if err := d.roomFor(task.Image); err != nil {
 		return replica.SnapshotInfo{}, err
 	}
-	info, err := snapshot.Create(d.activity.FS(d.fs), d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
+	d.newest.saving.Store(true)
+	defer d.newest.saving.Store(false)
+	info, err := snapshot.Create(fsys, d.snapshotPath(), FileHeader(d.Identity(), task), func(add func([]byte) error) error {
 		return task.Image.Records(func(record []byte) error {
 			select {
 			case <-ended:
@@ -43,6 +49,7 @@ func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (r
 	if err != nil {
 		return replica.SnapshotInfo{}, err
 	}
+	d.newest.note(d.fs, info)
 	return snapshotInfo(info), nil
 }
 
@@ -146,6 +153,8 @@ func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.
 	if rc.file.Offset() < s.Size {
 		return rc.file.Offset(), nil, nil
 	}
+	d.newest.arriving.Store(true)
+	defer d.newest.arriving.Store(false)
 	info, err := rc.file.Finish()
 	if err != nil {
 		return 0, nil, err
@@ -154,6 +163,7 @@ func (d *Dir) receiveSnapshot(task *replica.SnapshotWriteTask) (int64, *replica.
 	if info.Header.Cluster != d.Cluster() || info.Header.Group != d.o.Group {
 		return 0, nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
+	d.newest.note(d.fs, info)
 	return s.Size, new(ReplicaHeader(info.Header)), nil
 }
 

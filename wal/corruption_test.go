@@ -378,8 +378,6 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 		"a segment's file":     {with(without(inSegment(2)), segmentDir("", 2)+"/", ""), inSegment(2), 5},
 		"MANIFEST's content":   {with(files, manifestName, ""), manifestName, 0},
 		"more of MANIFEST":     {with(files, manifestName, files[manifestName]+"x"), manifestName, 0},
-		"a file of tidwall":    {with(files, segmentDir("", 3)+"/00000000000000000002", ""), "00000000000000000002", 9},
-		"a start of tidwall":   {with(files, segmentDir("", 3)+"/00000000000000000001.START", ""), "00000000000000000001.START", 9},
 		"a file for a segment": {with(without(inSegment(2)), inSegment(2)+"/", ""), inSegment(2), 5},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -390,7 +388,18 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 			require.ErrorContains(t, o.damaged, "nothing was changed")
 		})
 	}
+	for _, stray := range []string{segmentDir("", 3) + "/00000000000000000002", inSegment(3) + ".START", inSegment(1) + ".END", segmentDir("", 9)} {
+		dir, before := tempDir(t), with(files, stray, "")
+		require.NoError(t, vfs.Tree(before).Write(vfs.OS, dir))
+		_, _, err := Open(dir, quiet(), func(Record) error { return nil })
+		require.ErrorIs(t, err, ErrStray)
+		require.NotErrorAs(t, err, new(*CorruptionError), "a member must not give up its disk")
+		require.ErrorContains(t, err, stray)
+		require.ErrorContains(t, err, "nothing was changed")
+		require.FileExists(t, filepath.Join(dir, stray))
+	}
 	for name, f := range map[string]map[string]string{
+		"a copy":          with(files, inSegment(3)+".bak", files[inSegment(3)]),
 		"temporary files": with(with(files, manifestTemp, "half"), segmentDir("", 3)+"/"+rewriteTemp, "half"),
 		"lost+found":      with(files, "lost+found/", ""),
 		"old segments":    with(files, "notes.txt", "x"),

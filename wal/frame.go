@@ -179,29 +179,9 @@ func (f *frame) sensible() bool {
 // returns the entry's size and its frame, whose payload aliases b. Both are valid only with
 // faultNone. faultFormat comes with an error.
 func (p place) decode(b []byte, off int64) (f frame, size int, what fault, err error) {
-	if len(b) < 1+frameHead {
-		return frame{}, 0, faultShort, nil
-	}
-	n, k := binary.Uvarint(b[:maxPrefix])
-	if k <= 0 {
-		return frame{}, 0, faultHead, nil
-	}
-	if len(b) < k+frameHead {
-		// The file ends inside a longer frame, unless the prefix is damaged.
-		if string(b[k:k+len(frameMagic)]) == frameMagic {
-			return frame{}, 0, faultShort, nil
-		}
-		return frame{}, 0, faultHead, nil
-	}
-	h, ok := p.decodeHead(b[k:], off)
-	if !ok {
-		return frame{}, 0, faultHead, nil
-	}
-	if h.problem != nil {
-		return frame{}, 0, faultFormat, h.problem
-	}
-	if n != uint64(frameHead+h.length) || k != prefixSize(frameHead+h.length) {
-		return frame{}, 0, faultHead, nil
+	h, k, what := p.decodeFront(b, off)
+	if what != faultNone {
+		return frame{}, 0, what, h.problem
 	}
 	size = k + frameHead + h.length
 	if len(b) < size {
@@ -212,6 +192,35 @@ func (p place) decode(b []byte, off int64) (f frame, size int, what fault, err e
 		return frame{}, 0, faultPayload, nil
 	}
 	return h.frame, size, faultNone, nil
+}
+
+// decodeFront decodes the length prefix and the head of the entry at the start of b.
+func (p place) decodeFront(b []byte, off int64) (h head, prefix int, what fault) {
+	if len(b) < 1+frameHead {
+		return h, 0, faultShort
+	}
+	n, k := binary.Uvarint(b[:maxPrefix])
+	if k <= 0 {
+		return h, 0, faultHead
+	}
+	if len(b) < k+frameHead {
+		// The file ends inside a longer frame, unless the prefix is damaged.
+		if string(b[k:k+len(frameMagic)]) == frameMagic {
+			return h, 0, faultShort
+		}
+		return h, 0, faultHead
+	}
+	h, ok := p.decodeHead(b[k:], off)
+	if !ok {
+		return h, 0, faultHead
+	}
+	if h.problem != nil {
+		return h, 0, faultFormat
+	}
+	if n != uint64(frameHead+h.length) || k != prefixSize(frameHead+h.length) {
+		return h, 0, faultHead
+	}
+	return h, k, faultNone
 }
 
 // header is the payload of a segment's first frame.

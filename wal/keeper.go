@@ -139,7 +139,7 @@ func (l *Log) dropSegments() error {
 	}
 	l.mu.Unlock()
 	for _, s := range dropped {
-		if err := vfs.RemoveAll(l.o.FS, segmentDir(l.dir, s.number)); err != nil {
+		if err := removeSegment(l.o.FS, l.dir, s.number); err != nil {
 			return err
 		}
 	}

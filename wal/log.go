@@ -18,9 +18,10 @@ import (
 //     before an earlier segment is dropped.
 //  4. Once failed is set, nothing is written and nothing is reported durable.
 type Log struct {
-	dir string
-	id  uint64
-	o   Options
+	dir         string
+	id          uint64
+	o           Options
+	firstOpened uint64 // the oldest segment when the log was opened
 
 	mu        sync.Mutex
 	queue     []Record // appended, but not yet taken by the writer
@@ -32,6 +33,7 @@ type Log struct {
 	bytes     int64      // of segments
 	rollAt    uint64     // if roll is set: the last record before the new segment
 	roll      bool
+	current   *tail   // the tail, for other goroutines than the writer
 	next      *tail   // the prepared segment, or nil
 	wantNext  bool    // asks the keeper for the next segment
 	retired   []*tail // segments to close
@@ -70,7 +72,7 @@ type Log struct {
 func newLog(dir string, m manifest, o Options, segments []segment, t *tail, state []byte, stateIndex uint64) *Log {
 	tail := segments[len(segments)-1]
 	l := &Log{
-		dir: dir, id: m.logID, o: o,
+		dir: dir, id: m.logID, o: o, firstOpened: m.first, current: t,
 		last: tail.last, durable: tail.last, segments: segments,
 		wake: make(chan struct{}, 1), keep: make(chan struct{}, 1),
 		written: make(chan struct{}), kept: make(chan struct{}),
@@ -183,6 +185,13 @@ func (l *Log) Bytes() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.bytes
+}
+
+// Err returns the error that has ended the log, or nil.
+func (l *Log) Err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.failed
 }
 
 // ClearSuspect marks the log as trusted again, after an operator has accepted the loss.

@@ -44,7 +44,7 @@ func create(dir string, id uint64, state []byte, o Options) (*Log, error) {
 	if err := vfs.MkdirAll(o.FS, dir); err != nil {
 		return nil, err
 	}
-	if err := vfs.RemoveAll(o.FS, segmentDir(dir, 1)); err != nil {
+	if err := removeSegment(o.FS, dir, 1); err != nil {
 		return nil, err
 	}
 	t, err := createTail(o, dir, 1, id, 0)
@@ -193,7 +193,9 @@ func (w *walk) rewrite(n uint64, content []byte) error {
 func (w *walk) removeLeftovers() error {
 	paths := []string{filepath.Join(w.dir, manifestTemp)}
 	for _, n := range w.leftovers {
-		paths = append(paths, segmentDir(w.dir, n))
+		if err := removeSegment(w.fsys, w.dir, n); err != nil {
+			return err
+		}
 	}
 	for n := w.manifest.first; n <= w.manifest.newest; n++ {
 		paths = append(paths, filepath.Join(segmentDir(w.dir, n), rewriteTemp))

@@ -48,6 +48,8 @@ func (e *CorruptionError) Error() string {
 type Report struct {
 	// LogID is the random number that Create was given.
 	LogID uint64
+	// Unlisted means that Scan has read every record, and that its error concerns only MANIFEST.
+	Unlisted bool
 	// FirstSegment and LastSegment number the segments that hold frames. One more, empty
 	// and prepared in advance, may follow.
 	FirstSegment, LastSegment uint64

@@ -39,18 +39,15 @@ type walk struct {
 // newWalk reads MANIFEST and lists dir. The error is ErrNoLog, a CorruptionError, or an I/O
 // error.
 func newWalk(fsys vfs.FS, dir string, visit func(uint64, *frame, int64) error) (*walk, error) {
-	names, err := fsys.ReadDir(dir)
+	numbers, err := listSegments(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrNoLog)
 	}
 	if err != nil {
 		return nil, err
 	}
-	var numbers []uint64
-	for _, e := range names {
-		if n, ok := segmentNumber(e.Name()); ok {
-			numbers = append(numbers, n)
-		}
+	if err := refuseStrays(fsys, dir); err != nil {
+		return nil, err
 	}
 	m, err := readManifest(fsys, dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -130,18 +127,12 @@ func unwritten(b []byte) bool { return len(trimZeros(b)) == 0 }
 // readSegment returns the bytes of a segment. A missing segment is a CorruptionError.
 func readSegment(fsys vfs.FS, dir string, number uint64) ([]byte, error) {
 	sub, path := segmentDir(dir, number), segmentPath(dir, number)
-	names, err := fsys.ReadDir(sub)
+	_, err := fsys.Stat(sub)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, &CorruptionError{File: sub, Reason: "the segment is missing"}
 	}
 	if err != nil {
 		return nil, err
-	}
-	for _, e := range names {
-		// tidwall/wal would treat such a file as part of its log.
-		if n := e.Name(); len(n) >= 20 && n != segmentFile && n[0] >= '0' && n[0] <= '9' {
-			return nil, &CorruptionError{File: filepath.Join(sub, n), Reason: "a file that no segment has"}
-		}
 	}
 	data, err := readFile(fsys, path, maxSegmentFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -439,14 +430,19 @@ func (w *walk) summarize() {
 // If another process has the log open, the log may look torn or damaged.
 //
 // The error is one of visit, ErrNoLog, a CorruptionError, or an I/O error. Before it
-// returns a CorruptionError, Scan visits and counts all frames before the damage.
+// returns a CorruptionError, Scan visits and counts all frames before the damage. For damage
+// to MANIFEST these are the frames of the segments that chain correctly; see [Report.Unlisted].
 func Scan(fsys vfs.FS, dir string, visit func(segment uint64, r Record, offset int64) error) (Report, error) {
-	w, err := newWalk(fsys, dir, func(n uint64, f *frame, off int64) error {
+	each := func(n uint64, f *frame, off int64) error {
 		if visit == nil {
 			return nil
 		}
 		return visit(n, Record{Type: f.typ, Index: f.index, Tag: f.tag, Payload: f.payload}, off)
-	})
+	}
+	w, err := newWalk(fsys, dir, each)
+	if errors.As(err, new(*CorruptionError)) {
+		return scanUnlisted(fsys, dir, each, err)
+	}
 	if err != nil {
 		return Report{}, err
 	}

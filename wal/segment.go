@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
@@ -52,12 +53,16 @@ type segment struct {
 	entries uint64 // number of frames, including the header and marks
 	size    int64  // in bytes
 	marked  bool   // the last frame is a sync mark
+	ending  int64  // bytes of the last frame after the header; 0: none
 }
 
 // note adds f, the next frame, to the description.
 func (s *segment) note(f *frame) {
 	s.entries++
 	s.marked = f.typ == TypeMark
+	if f.typ != TypeHeader {
+		s.ending = int64(entrySize(f.size()))
+	}
 	switch f.typ {
 	case TypeHeader:
 		s.prior, s.last = f.index, f.index
@@ -89,7 +94,8 @@ type tail struct {
 	path   string
 	place  place
 	file   vfs.File
-	buf    []byte // one encoded frame
+	opened fs.FileInfo // identifies file
+	buf    []byte      // one encoded frame
 
 	// tidwall/wal writes the entries through a descriptor of its own. It can only open real
 	// files, so on other file systems log is nil, and flush writes the same bytes from raw.
@@ -109,7 +115,7 @@ type tail struct {
 // createTail durably creates the directory and the file of a segment. It preallocates ahead
 // bytes, but at most the segment size.
 func createTail(o Options, dir string, number, logID uint64, ahead int64) (*tail, error) {
-	if err := o.FS.Mkdir(segmentDir(dir, number)); err != nil {
+	if err := o.FS.Mkdir(segmentDir(dir, number)); err != nil && !errors.Is(err, fs.ErrExist) { // foreign files may have kept it
 		return nil, err
 	}
 	t, err := openTail(o, dir, segment{number: number}, logID, os.O_CREATE)
@@ -142,7 +148,11 @@ func openTail(o Options, dir string, s segment, logID uint64, flag int) (*tail, 
 	if t.file, err = o.FS.OpenFile(t.path, os.O_RDWR|flag); err != nil {
 		return nil, err
 	}
-	if err = o.FS.SyncDir(filepath.Dir(t.path)); err == nil && vfs.IsReal(t.file) {
+	t.opened, err = t.file.Stat()
+	if err == nil {
+		err = o.FS.SyncDir(filepath.Dir(t.path))
+	}
+	if err == nil && vfs.IsReal(t.file) {
 		err = t.openLog()
 	}
 	if err != nil {

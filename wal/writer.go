@@ -1,8 +1,6 @@
 package wal
 
-import (
-	"time"
-)
+import "time"
 
 // work is the part of the queue that the writer takes at once.
 type work struct {
@@ -274,6 +272,7 @@ func (l *Log) begin(next *tail) {
 	old := l.tailStats
 	l.mu.Lock()
 	l.retired = append(l.retired, l.tail)
+	l.current = next
 	l.next = nil
 	if l.rollAt <= old.last {
 		l.roll = false

@@ -37,19 +37,21 @@ type repairedCut struct {
 }
 
 func (a *app) repair() *cobra.Command {
-	var accept, dry bool
+	var accept, rebuild, dry bool
 	cmd := &cobra.Command{
 		Use: "repair DIR", Short: "Truncate a torn log tail so that diskvd can start", Args: cli.Arguments(1, 1),
 		Long: `Truncate a torn tail of the log, as diskvd does at startup. The removed bytes are kept in
 DIR/quarantine. Stop diskvd first.
 
 On a single node, --accept-torn-tail also truncates a suspect tail, which may lose
-acknowledged writes. For all other damage the command only prints the next step.
+acknowledged writes. --rebuild-manifest replaces a lost or damaged wal/MANIFEST, but
+cannot prove that the log is complete at its end. For all other damage the command
+only prints the next step.
 
 Exit status: 0 diskvd can start, 3 torn (only with --dry-run), 4 suspect, 5 damaged.
-With status 3 to 5 nothing was changed.`,
+With status 3 to 5 no record was changed.`,
 		RunE: func(_ *cobra.Command, args []string) error {
-			r, err := a.repairDirectory(args[0], accept, dry)
+			r, err := a.repairDirectory(args[0], accept, rebuild, dry)
 			if err != nil {
 				return err
 			}
@@ -59,6 +61,7 @@ With status 3 to 5 nothing was changed.`,
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.BoolVar(&accept, "accept-torn-tail", false, "truncate a suspect tail, even though acknowledged writes may be lost")
+	f.BoolVar(&rebuild, "rebuild-manifest", false, "write wal/MANIFEST again from the segments, even though the newest may be missing")
 	f.BoolVar(&dry, "dry-run", false, "show the repair without applying it")
 	return cmd
 }
@@ -78,7 +81,7 @@ func (a *app) openRepair(dir string) (*datadir.Repair, error) {
 }
 
 // repairDirectory repairs a directory as far as possible.
-func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
+func (a *app) repairDirectory(dir string, accept, rebuild, dry bool) (*repaired, error) {
 	r, err := a.openRepair(dir)
 	if err != nil {
 		return nil, err
@@ -102,6 +105,9 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 		return out, nil
 	case datadir.FoundDamaged:
 		out.exit, out.Next = inspect.Damaged, remedy(r, dir)
+		if r.Acceptable() && r.Unlisted {
+			return out, rebuildManifest(r, out, rebuild && !dry)
+		}
 		if r.Acceptable() {
 			a.suggestSalvage(out)
 		}
@@ -137,6 +143,25 @@ func (a *app) repairDirectory(dir string, accept, dry bool) (*repaired, error) {
 		out.Action = end + " truncated and saved in " + kept
 	}
 	return out, nil
+}
+
+// rebuildManifest offers a new MANIFEST to a single node, or writes it.
+func rebuildManifest(r *datadir.Repair, out *repaired, wanted bool) error {
+	out.Lost = fmt.Sprintf("any writes after slot %d: without MANIFEST, diskvlog cannot prove that the log ends here", r.Slot)
+	if !wanted {
+		out.Next = "keep every record that is there: diskvlog repair --rebuild-manifest " + out.Dir
+		return nil
+	}
+	if err := r.RebuildManifest(); err != nil {
+		return err
+	}
+	out.Changed = true
+	out.Action = "wal/MANIFEST was rebuilt from the segments"
+	out.exit, out.Next = inspect.OK, "start diskvd normally"
+	if r.Found == datadir.FoundSuspect {
+		out.exit, out.Next = inspect.Suspect, "the end of the log is also suspect: run diskvlog repair again"
+	}
+	return nil
 }
 
 // remedy returns the next step for damage that repair cannot remove.

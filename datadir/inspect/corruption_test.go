@@ -153,7 +153,6 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 		"no file":            func(dir string) error { return os.Remove(filepath.Join(dir, seg2)) },
 		"no wal":             func(dir string) error { return os.RemoveAll(filepath.Join(dir, "wal")) },
 		"segments exchanged": func(dir string) error { return os.Rename(filepath.Join(dir, seg2), filepath.Join(dir, seg1)) },
-		"a file of tidwall":  func(dir string) error { return os.WriteFile(filepath.Join(dir, seg3)+".START", nil, 0o600) },
 		"a directory for it": func(dir string) error {
 			if err := os.Remove(filepath.Join(dir, seg2)); err != nil {
 				return err
@@ -174,6 +173,12 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 		write(t, dir, name, "half")
 		require.Equal(t, OK, agree(t, dir, name))
 	}
+	dir := filepath.Join(tempDir(t), "data")
+	require.NoError(t, os.CopyFS(dir, os.DirFS(whole)))
+	write(t, dir, seg3+".START", "")
+	stray := verify(t, dir)
+	require.Equal(t, Damaged, stray.Verdict)
+	require.Equal(t, "move it out of the data directory", stray.Fault.Remedy)
 }
 
 func TestSuspectFlagPersists(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"strings"
 
 	"diskv/datadir"
@@ -52,11 +54,14 @@ func (f *Fault) Error() string {
 // faultOf converts an error about damage to a Fault. A newer format is not damage.
 func faultOf(err error) (*Fault, bool) {
 	var fault *Fault
+	var stray *fs.PathError
 	var inLog *wal.CorruptionError
 	var inSnapshot *snapshot.CorruptionError
 	switch {
 	case errors.As(err, &fault):
 		return fault, true
+	case errors.Is(err, wal.ErrStray) && errors.As(err, &stray):
+		return &Fault{File: stray.Path, Reason: "a stray file has a name that is reserved for the log", Remedy: "move it out of the data directory"}, true
 	case errors.As(err, &inLog):
 		return &Fault{File: inLog.File, Index: inLog.Index, Offset: inLog.Offset, Reason: inLog.Reason}, true
 	case errors.As(err, &inSnapshot):
@@ -71,6 +76,8 @@ func (d *Directory) explain(f *Fault) *Fault {
 	case f.Remedy != "":
 	case d.Path != "" && strings.HasPrefix(f.File, d.file("wal")) && datadir.OnlyUndoDamaged(d.Path):
 		f.Remedy = "start the member normally: this part of the log serves only the undo of a mass deletion, so it is set aside, and no data is lost"
+	case d.Path != "" && f.File == filepath.Join(d.file("wal"), "MANIFEST") && d.Identity.Alone() && d.Identity.Service == paxos.ServicePlain:
+		f.Remedy = "the records are readable without this file, but nothing proves that the newest ones are there: see diskvlog repair " + d.Path
 	default:
 		f.Remedy = d.remedy()
 	}
@@ -98,7 +105,7 @@ func (d *Directory) remedy() string {
 		return fmt.Sprintf("start member %d of group %d normally: it quarantines its data and recovers from the other members (docs/troubleshooting.md#a-lost-disk)",
 			id.Index, id.Group)
 	case id.Alone():
-		return "a single node refuses to start with this damage: restore the whole directory from a backup; diskvlog dump shows the readable records"
+		return "a single node refuses to start with this damage: restore the whole directory from a backup; diskvlog repair shows how to go on with the readable records"
 	}
 	return "a member of a group: start it normally, and it recovers from the others; a single node: restore the whole directory from a backup"
 }

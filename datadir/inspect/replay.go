@@ -203,6 +203,10 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if errors.Is(err, errStopScan) {
 		err = nil
 	}
+	if report.Unlisted {
+		r.Notes = append(r.Notes, "MANIFEST is missing or damaged: all segments were read, but nothing proves that the log ends there")
+		err = nil
+	}
 	if err == nil && report.Suspect {
 		r.Notes = append(r.Notes, "the end of the log is suspect: the last acknowledged writes may be missing")
 	}
@@ -218,7 +222,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 	if last := uint64(rep.Status().Last); err == nil && to.end() && last > m.slot && m.slot > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("the member holds slots up to %d, but those after slot %d are not known to be chosen: --accepted applies them too", last, m.slot))
 	}
-	if f, damaged := faultOf(err); damaged && to.end() && m.slot > 0 {
+	if f, damaged := faultOf(err); damaged && to.end() && m.slot > 0 && !errors.Is(err, wal.ErrStray) {
 		r.Damage, err = d.explain(f), nil
 	}
 	if !m.done() && (to.Slot != 0 || err != nil) || m.slot == 0 || !to.Time.IsZero() && m.logTime == 0 { // only a batch has a date
