@@ -523,6 +523,14 @@ func TestTornEndOfTheLogIsCutAndReported(t *testing.T) {
 // damageOldSegment writes keys until the log in dir has several segments, and changes a bit of the first.
 func damageOldSegment(t *testing.T, c *conn, dir string) (keys int) {
 	t.Helper()
+	keys, first := fillSegments(t, c, dir)
+	require.NoError(t, rotFile(first))
+	return keys
+}
+
+// fillSegments writes keys until the log in dir has several segments, and returns the file of the first.
+func fillSegments(t *testing.T, c *conn, dir string) (keys int, first string) {
+	t.Helper()
 	var segments []string
 	for ; len(segments) < 4; keys++ { // the last segments may still change
 		require.Equal(t, "OK", c.do(fmt.Sprintf("SET k%d %s", keys, strings.Repeat("v", 1<<20))))
@@ -530,21 +538,17 @@ func damageOldSegment(t *testing.T, c *conn, dir string) (keys int) {
 		segments, err = filepath.Glob(filepath.Join(dir, "wal", "0*", "0*"))
 		require.NoError(t, err)
 	}
-	b, err := os.ReadFile(segments[0])
-	require.NoError(t, err)
-	b[len(b)/2] ^= 1
-	require.NoError(t, os.WriteFile(segments[0], b, 0o600))
-	return keys
+	return keys, segments[0]
 }
 
 // A leader may find damage in its log when it reads entries for a lagging member. It
-// then treats its disk as lost at once, and serves nothing from it.
+// then serves nothing from that log, and replaces it.
 func TestDamageFoundWhileServing(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 3, func(o *server.Options) {
 			o.Replica.WindowBytes, o.Replica.IdleTime, o.Replica.SnapshotMinBytes = 1, time.Hour, 1<<40 // the leader reads from the log
-			o.Replica.ElectionTimeout = 3 * time.Second                                                 // the leader stays until it loses its disk
+			o.Replica.ElectionTimeout = 3 * time.Second                                                 // the leader stays until it finds the damage
 		})
 		lead := g.leader()
 		behind := (lead + 1) % 3
@@ -554,9 +558,9 @@ func TestDamageFoundWhileServing(t *testing.T) {
 		require.Eventually(t, func() bool { return g.nodes[lead].Queued() == 0 }, patience, time.Millisecond, "the entries are only in the log")
 
 		g.start(behind)
-		require.Eventually(t, func() bool {
-			return strings.Contains(g.logs[lead].String(), "this member votes again")
-		}, patience, 5*time.Millisecond)
+		g.awaitRepair(lead)
+		g.AwaitEven()
+		require.NotContains(t, g.logs[lead].String(), "lost its disk")
 		require.Eventually(t, func() bool {
 			return slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return g.dial(i).do("DBSIZE") == strconv.Itoa(keys) })
 		}, patience, 5*time.Millisecond)

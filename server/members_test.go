@@ -276,7 +276,7 @@ func TestJoinerGetsASnapshotInsteadOfADamagedLog(t *testing.T) {
 		g := inproc.Start(t, 1, growable, func(o *server.Options) { o.Replica.IdleTime, o.Replica.SnapshotMinBytes = time.Hour, 1<<40 })
 		keys := strconv.Itoa(damageOldSegment(t, dial(t, g.Addrs[0]), g.Options[0].Dir))
 		g.Join()
-		require.Contains(t, g.Logs[0].String(), "a snapshot from memory replaces it")
+		require.Contains(t, g.Logs[0].String(), "the files are repaired from memory")
 		g.Stop(0)
 		g.Run(0)
 		g.AwaitReady()

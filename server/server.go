@@ -168,6 +168,7 @@ func (n *Node) run(ctx context.Context) error {
 	case <-ctx.Done():
 		logger.Info("stopping", "cause", context.Cause(ctx))
 		n.drain()
+		n.node.SecureFiles()
 	case <-n.node.Retired():
 		n.drain()
 	case <-n.node.Done():

@@ -90,22 +90,24 @@ func TestSecondMemberStartsOver(t *testing.T) {
 	})
 }
 
-// flushedAndDamaged returns a single node whose log has a mass deletion, and a flipped bit after it.
-func flushedAndDamaged(t *testing.T) (g *inproc.Group, keys string) {
+// flushedAndFilled returns a single node, and a closed segment of its log that has a mass deletion.
+func flushedAndFilled(t *testing.T) (g *inproc.Group, keys, segment string) {
 	t.Helper()
 	g = inproc.Start(t, 1, growable, func(o *server.Options) { o.Replica.IdleTime, o.Replica.SnapshotMinBytes = time.Hour, 1<<40 })
 	c := dial(t, g.Addrs[0])
 	require.Equal(t, "OK", c.do("SET k v"))
 	require.Equal(t, "OK", c.do("FLUSHALL"))
-	return g, strconv.Itoa(damageOldSegment(t, c, g.Options[0].Dir))
+	n, segment := fillSegments(t, c, g.Options[0].Dir)
+	return g, strconv.Itoa(n), segment
 }
 
 func TestDamageThatAJoinerFindsEndsTheHolds(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g, keys := flushedAndDamaged(t)
+		g, keys, segment := flushedAndFilled(t)
+		require.NoError(t, rotFile(segment))
 		g.Join()
-		require.Contains(t, g.Logs[0].String(), "the log is damaged: the state before a mass deletion is no longer kept")
+		require.Contains(t, g.Logs[0].String(), "the files from before a mass deletion move to quarantine")
 		g.Stop(0)
 		g.Run(0)
 		g.AwaitReady()
@@ -117,12 +119,14 @@ func TestDamageThatAJoinerFindsEndsTheHolds(t *testing.T) {
 func TestDamageInAHeldLogCostsOnlyTheUndo(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g, keys := flushedAndDamaged(t)
+		g, keys, segment := flushedAndFilled(t)
 		require.Equal(t, "OK", dial(t, g.Addrs[0]).do("SAVE"))
 		require.Eventually(t, func() bool {
 			_, err := os.Stat(filepath.Join(g.Options[0].Dir, "IDENTITY.held"))
 			return err == nil
 		}, patience, time.Millisecond)
+		g.Stop(0) // a running member would repair the log
+		require.NoError(t, rotFile(segment))
 		require.True(t, datadir.OnlyUndoDamaged(g.Options[0].Dir), "diskvlog advises a start")
 		for range 2 {
 			g.Stop(0)

@@ -37,6 +37,14 @@ groups:
           summary: "{{ $labels.instance }} reports that the states of members differ."
           description: See docs/troubleshooting.md#members-that-differ.
 
+      - alert: DiskvFilesDamaged
+        expr: diskv_files_damaged == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged files, and has not repaired them yet."
+          description: Do not stop it. See docs/troubleshooting.md#damaged-files.
+
       - alert: DiskvDiskFull
         expr: diskv_disk_low == 1
         for: 1m
@@ -52,6 +60,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or not ready."
           description: Run diskvctl status for the reason.
+
+      - alert: DiskvFilesRepaired
+        expr: increase(diskv_file_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired damaged files from its memory."
+          description: Find the cause. See docs/troubleshooting.md#damaged-files.
+
+      - alert: DiskvScrubOverdue
+        expr: time() - diskv_scrub_last_timestamp_seconds > 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its files for a day."
+          description: Run diskvctl scrub, which shows the cause.
 
       - alert: DiskvCertificateExpiresSoon
         expr: diskv_certificate_expiry_timestamp_seconds - time() and diskv_certificate_expires_soon == 1

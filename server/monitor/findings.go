@@ -50,6 +50,9 @@ func (c *cluster) examine(g *group) {
 	if g.Voters == 1 {
 		g.Condition = unreplicated
 	}
+	for m := range g.answering {
+		c.examineFiles(g, m)
+	}
 	if g.Serving {
 		c.examineVotes(g)
 		c.examineChanges(g)
@@ -102,6 +105,7 @@ func (c *cluster) examineVotes(g *group) {
 		case m.State == stateLost:
 			c.find(g, level, m.Name+" lost its disk, and does not vote until it has copied the data",
 				"Wait: it recovers by itself. Do not stop another member meanwhile.")
+		case m.report != nil && m.report.Disk.Damaged: // it has its own finding
 		case !m.Votes:
 			c.find(g, level, m.Name+" runs, but has no contact with its leader",
 				"Check the network between "+m.Address+" and "+g.leader.Address+", and read the log of the member.")

@@ -122,6 +122,7 @@ func (j *journal) observe(now time.Time, s *node.Status) {
 	}
 	j.compareLeader(s)
 	j.compareArchive(s)
+	j.compareFiles(s)
 	j.compareOptions(s)
 	j.compareSource(s)
 	j.compareMigration(s)

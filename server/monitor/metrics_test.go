@@ -88,6 +88,7 @@ func existingMetrics() map[string]string {
 	leader.HasLeader, leader.Members, leader.Disks = true, []replica.MemberStatus{{}, {Match: 1}}, make([]replica.DiskStatus, 2)
 	leader.Membership = &paxos.Membership{Voters: paxos.FirstMembers(2)}
 	m.journal.places[1].lostAt = time.Now()
+	leader.Files.ScrubbedAt = time.Now()
 	leader.Source = upstream.State{Phase: upstream.Streaming, Ahead: 1}
 	exported := make(chan prometheus.Metric, 10_000)
 	exporter{ch: exported}.status(&leader)

@@ -65,6 +65,7 @@ type report struct {
 		Low            bool   `json:"low"`
 		SlowSyncs      bool   `json:"slow_syncs"`
 		SnapshotFailed bool   `json:"snapshot_failed"`
+		Damaged        bool   `json:"damaged,omitempty"`
 	} `json:"disk"`
 
 	Memory struct {
@@ -197,6 +198,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 	d.SnapshotBytes, d.SnapshotSlot = s.Snapshot.Size, uint64(s.Snapshot.Slot)
 	d.FreeBytes, d.MinFreeBytes, d.Low = s.FreeDisk, m.node.Options().MinFreeBytes, s.LowDisk
 	d.Dir, d.SlowSyncs, d.SnapshotFailed = m.node.Options().Dir, m.slow.are.Load(), s.SavingFailed
+	d.Damaged = s.Files.Damaged()
 	r.Memory.UsedBytes, r.Memory.LimitBytes, r.Memory.Full = s.Memory, s.MemoryLimit, m.node.FullMemory()
 	r.Receiving.Bytes, r.Receiving.TotalBytes, r.StateDiffers = s.Received, s.Receiving.Size, s.StateDiffers
 	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()

@@ -2,12 +2,10 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"sync"
 
 	"diskv/kv"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
 )
@@ -70,6 +68,10 @@ func (w *diskWorker) close() {
 // worker keeps the order of its tasks.
 func (n *Node) carryOutDisk(out replica.Output) {
 	n.noteActivity(len(out.Records) + len(out.Replies))
+	if out.Heal != nil {
+		n.heal(*out.Heal)
+	}
+	log := n.log // a repair may replace it before a worker runs
 	if content := out.Peers; content != nil {
 		n.disk.do(func() {
 			err := n.dir.StorePeers(content)
@@ -77,14 +79,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		})
 	}
 	for _, task := range out.LogReads {
-		n.disk.do(func() {
-			entries, err := readChosen(n.log, task)
-			if err != nil {
-				n.failedRead(task.For, err)
-				return
-			}
-			n.inbox.put(func(r *replica.Replica) { r.LogRead(task.For, entries) })
-		})
+		n.readLog(task)
 	}
 	if holds := out.Holds; holds != nil {
 		n.saver.do(func() {
@@ -94,7 +89,7 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		})
 	}
 	if out.Roll {
-		n.log.Roll()
+		log.Roll()
 	}
 	if task := out.Snapshot; task != nil {
 		n.saves.Begun = n.stopwatch.now
@@ -110,6 +105,9 @@ func (n *Node) carryOutDisk(out replica.Output) {
 		})
 	}
 	for _, task := range out.SnapshotReads {
+		if again := n.offers.note(task); again {
+			_, _ = n.guard.Scrub() // a member with a snapshot has files
+		}
 		n.disk.do(func() {
 			data, err := n.dir.ReadSnapshot(task)
 			n.inbox.put(func(r *replica.Replica) { r.SnapshotRead(task, data, err) })
@@ -132,14 +130,14 @@ func (n *Node) carryOutDisk(out replica.Output) {
 	}
 	if slot := out.DropLog; slot != 0 {
 		n.disk.do(func() {
-			if err := n.log.DropThrough(uint64(slot)); err != nil {
+			if err := log.DropThrough(uint64(slot)); err != nil && !errors.Is(err, wal.ErrClosed) {
 				n.logger.Warn("old segments of the log could not be removed; the next snapshot tries again", "error", err)
 			}
 		})
 	}
 	if slot := out.DropSnapshots; slot > out.DropLog {
 		n.disk.do(func() {
-			if err := n.dir.NoteHeld(n.log, slot); err != nil {
+			if err := n.dir.NoteHeld(log, slot); err != nil {
 				n.logger.Warn("damage in the log before a mass deletion may stop the next start", "error", err)
 			}
 		})
@@ -195,25 +193,4 @@ func (n *Node) restoreHolds() {
 		n.logger.Warn(holdsLost, "error", err)
 	}
 	n.replica.RestoreHolds(holds)
-}
-
-// failedRead ends the node after a failed read of its log. Damage makes the disk a lost
-// one, because an election may need the votes in the damaged slots. If the other voters are too few
-// to readmit this member, a snapshot of its memory takes the place of the damaged slots instead.
-func (n *Node) failedRead(reader paxos.ReplicaID, err error) {
-	voters, damaged := n.Members().Voters, errors.As(err, new(*wal.CorruptionError))
-	switch {
-	case errors.Is(err, wal.ErrClosed):
-	case damaged && !voters.Majority(voters.Without(paxos.ReplicaID(n.opts.Index))):
-		n.inbox.put(func(r *replica.Replica) {
-			if r.ReplaceDamagedLog() {
-				n.logger.Error("the log is damaged, so a snapshot from memory replaces it: check the disk", "error", err)
-			}
-			r.LogRead(reader, nil)
-		})
-	case damaged:
-		n.Fail(&LostDiskError{err.Error()})
-	default:
-		n.Fail(fmt.Errorf("log: %w", err))
-	}
 }

@@ -83,7 +83,7 @@ func TestLoopEndsAfterTheTaskOfItsLastRound(t *testing.T) {
 		go n.Run(func(*replica.Replica) {
 			n.AfterRound(func() {
 				close(begun)
-				<-n.stopping
+				<-n.running.Done()
 				finished = true
 			})
 		})

@@ -41,7 +41,7 @@ func (n *Node) loop() {
 	ringing.Go(n.ring)
 	for n.failure.Load() == nil {
 		select {
-		case <-n.stopping:
+		case <-n.running.Done():
 			return
 		case <-n.inbox.wake:
 			if inputs := n.inbox.take(); inputs != nil {
@@ -176,7 +176,7 @@ func (n *Node) carryOut(out replica.Output) {
 func (n *Node) storeIdentity(id *replica.NewIdentity) {
 	log, err := n.dir.Join(id)
 	if log != nil {
-		n.log = log
+		n.useLog(log)
 	}
 	if err != nil {
 		n.Fail(fmt.Errorf("become a member: %w", err))

@@ -29,6 +29,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/guard"
 	"diskv/server/internal/reserve"
 	"diskv/server/transport"
 	"diskv/wal"
@@ -50,11 +51,14 @@ type Node struct {
 	saver     *diskWorker // writes, loads and removes snapshots
 	archiving archiving
 	reserve   *reserve.Reserve
+	guard     *guard.Guard
 	watching  sync.WaitGroup
 
 	// Used by the loop only.
 	replica      *replica.Replica
-	log          *wal.Log // nil until the group has formed
+	log          *wal.Log         // nil until the group has formed
+	healing      *datadir.Healing // replaces log; nil while the files are sound
+	offers       offers
 	hooks        Hooks
 	stopwatch    stopwatch
 	alarm        alarm
@@ -93,11 +97,11 @@ type Node struct {
 	retirement atomic.Pointer[string] // the reason
 	retired    chan struct{}
 
-	failure  atomic.Pointer[error]
-	failing  sync.Once
-	stop     func() // closes stopping
-	stopping chan struct{}
-	ended    chan struct{} // closed when the loop has ended
+	failure atomic.Pointer[error]
+	failing sync.Once
+	running context.Context //nolint:containedctx // ends with stop
+	stop    context.CancelFunc
+	ended   chan struct{} // closed when the loop has ended
 }
 
 // Open locks and checks the directory, and loads its data. The options must be complete.
@@ -105,10 +109,11 @@ type Node struct {
 func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
-		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, stopping: make(chan struct{}), ended: make(chan struct{}),
+		inbox: newInbox(), alarm: alarm{setFor: never, wanted: never}, ended: make(chan struct{}),
 		retired: make(chan struct{}), reserve: reserve.New(o.MaxMemoryBytes, cmp.Or(o.Gauge, collector.NewGauge())),
 	}
-	n.stop = sync.OnceFunc(func() { close(n.stopping) })
+	n.running, n.stop = context.WithCancel(context.Background())
+	n.guard = guard.New(n.logger, n.holdsDirectory, n.beginHealing)
 	err := n.openArchive()
 	if err != nil {
 		return nil, err
@@ -149,7 +154,7 @@ func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options 
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,
 			OnDurable:    n.onDurable,
-			OnFail:       func(err error) { n.Fail(fmt.Errorf("log: %w", err)) },
+			OnFail:       n.logFailed,
 			OnSync:       onSync,
 		},
 	}
@@ -181,7 +186,11 @@ func (n *Node) Start(hooks Hooks) {
 	n.setResources(n.replica, resources)
 	n.transport.Start()
 	n.startArchive()
+	if n.log != nil {
+		n.useLog(n.log)
+	}
 	go n.loop()
+	n.watching.Go(func() { n.guard.Run(n.running, NextSecond) })
 	n.watching.Go(n.watchResources)
 }
 
@@ -205,7 +214,9 @@ func (n *Node) Close() error {
 		n.alarm.timer.close()
 	}
 	var err error
-	if n.log != nil {
+	if n.healing != nil {
+		err = n.healing.Seal()
+	} else if n.log != nil {
 		err = n.log.Close()
 	}
 	if f := n.failure.Load(); f != nil {

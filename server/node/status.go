@@ -12,6 +12,7 @@ import (
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/internal/guard"
 	"diskv/server/transport"
 	"diskv/shard"
 	"diskv/shard/master"
@@ -23,6 +24,7 @@ type Status struct {
 	Service       paxos.Service // the present one; Identity has that at which the group formed
 	Ready         bool
 	Why           string // reason if not ready
+	Files         guard.Status
 	Keys          int
 	Expires       int
 	Expired       int64 // keys so far
@@ -161,7 +163,10 @@ func (n *Node) Status() (Status, error) {
 	})
 	s.Peers, s.FreeDisk, s.LowDisk = n.Peers(), n.freeDisk.Load(), n.lowDisk.Load()
 	s.Archive, s.Shared = n.archiveStatus(), n.Shared()
-	if err == nil && !s.Ready {
+	s.Files = n.guard.Status()
+	if s.Files.Damaged() {
+		s.Ready, s.Why = false, "repairing its files: "+s.Files.Finding
+	} else if err == nil && !s.Ready {
 		s.Why = cmp.Or(n.overlooked(), s.Why)
 		for _, p := range s.Peers {
 			if p.Problem != "" {

@@ -105,8 +105,8 @@ type Service struct {
 
 	loop stats.LoopMeter
 
-	backups    atomic.Int64                // running
-	confirmed  atomic.Int64                // Unix time at which a client last asked for a snapshot that existed already
+	backups    atomic.Int64 // running
+	confirmed  confirmation
 	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
 	inspecting iolock.Mutex                // held while DEBUG reads an image
 
@@ -140,7 +140,7 @@ type Subcommand struct {
 // Commands are all commands of this package. A new one needs an entry in the table of its
 // topic's file, and a method there.
 var Commands = slices.Concat(commandCommands, configCommands, slowlogCommands, commandlogCommands, latencyCommands, memoryCommands, saveCommands,
-	backupCommands, upgradeCommands, optionCommands, withCurrentData(infoCommands[0]), roleCommands, replicaOfCommands, switchoverCommands, formingCommands, membersCommands, failoverCommands,
+	scrubCommands, backupCommands, upgradeCommands, optionCommands, withCurrentData(infoCommands[0]), roleCommands, replicaOfCommands, switchoverCommands, formingCommands, membersCommands, failoverCommands,
 	debugCommands, moduleCommands, lolwutCommands)
 
 // container returns the table of one command with subcommands.

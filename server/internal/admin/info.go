@@ -347,6 +347,7 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "wal_recent_syncs", syncs.Recent)
 	field(w, "wal_recent_sync_p50_usec", syncs.P50.Microseconds())
 	field(w, "wal_recent_sync_p99_usec", syncs.P99.Microseconds())
+	infoFiles(w, &st.Files)
 	infoArchive(w, st)
 }
 

@@ -1,12 +1,16 @@
 package admin
 
 import (
+	"errors"
 	"strings"
+	"sync"
 	"time"
 
 	"diskv/internal/resp"
 	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/internal/guard"
 	"diskv/server/node"
 )
 
@@ -39,37 +43,109 @@ func (s *Service) lastSave(c Conn, _ [][]byte) {
 
 // lastSaved returns the Unix time of LASTSAVE. Backup scripts wait until it rises, also if nothing was new.
 func (s *Service) lastSaved(st node.Status) int64 {
-	return max(s.Node.LastSaved(st).Unix(), s.confirmed.Load())
+	return max(s.Node.LastSaved(st).Unix(), s.confirmed.at(&st.Files))
 }
 
-// confirmSnapshot reports whether the newest snapshot has all executed commands. That counts as a save.
-func (s *Service) confirmSnapshot(st replica.Status) bool {
-	current := st.Snapshot.Slot >= st.Begun
-	if current {
-		s.confirmed.Store(time.Now().Unix())
-	}
-	return current
+// confirmation counts a request to save that has found nothing new as a save, once a scrub has verified the snapshot.
+type confirmation struct {
+	mu               sync.Mutex
+	scrub            uint64 // the number of that scrub; 0: none is awaited
+	asked, confirmed int64  // Unix times of the request for it, and of the last confirmed one
 }
+
+// ask starts the scrub for a request.
+func (c *confirmation) ask(g *guard.Guard) (scrub uint64, err error) {
+	c.at(new(g.Status()))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.asked = time.Now().Unix()
+	c.scrub, err = g.Scrub()
+	return c.scrub, err
+}
+
+// at takes the outcome of the awaited scrub, and returns the time of the last confirmed request.
+func (c *confirmation) at(files *guard.Status) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ended, err := files.Scrubbed(c.scrub); c.scrub != 0 && ended && err == nil {
+		c.confirmed = c.asked
+		c.scrub = 0
+	}
+	return c.confirmed
+}
+
+// saving is a request for a snapshot with all executed commands.
+type saving struct {
+	slot  paxos.Slot // that the snapshot must cover
+	scrub uint64     // verifies a snapshot that already does; 0: a new one is written
+}
+
+// errSaving refuses a request while an older snapshot is being written.
+var errSaving = errors.New("a snapshot is being written")
+
+// beginSave has a snapshot written, or the present one verified.
+func (s *Service) beginSave() (request saving, err error) {
+	var current, taking bool
+	err = s.Node.Do(func(r *replica.Replica) {
+		st := r.Status()
+		request.slot = st.Begun
+		current = st.Snapshot.Slot >= st.Begun
+		if !current {
+			taking = r.TakeSnapshot()
+		}
+	})
+	switch {
+	case err != nil:
+	case current:
+		request.scrub, err = s.confirmed.ask(s.Node.Guard())
+	case !taking:
+		err = errSaving
+	}
+	return request, err
+}
+
+// saved reports whether a request has ended, and how.
+func (s *Service) saved(request saving) (ended bool, _ error) {
+	var st replica.Status
+	if err := s.Node.Do(func(r *replica.Replica) { st = r.Status() }); err != nil {
+		return true, err
+	}
+	files := s.Node.Guard().Status()
+	switch {
+	case request.scrub != 0 || files.Damaged():
+		return files.Scrubbed(request.scrub)
+	case st.Snapshot.Slot >= request.slot:
+		return true, nil
+	case !st.Saving:
+		return true, errNotSaved
+	}
+	return false, nil
+}
+
+var errNotSaved = errors.New("the snapshot could not be written: see the log of this member")
 
 // save implements SAVE. Only its own connection waits for the snapshot.
 func (s *Service) save(c Conn, _ [][]byte) {
-	var first, now replica.Status
-	begun := false
+	var request saving
+	ended, err := false, errSaving
 	c.Await(0, func() bool {
-		err := s.Node.Do(func(r *replica.Replica) {
-			if !begun { // an older snapshot may be under way
-				first = r.Status()
-				begun = s.confirmSnapshot(first) || r.TakeSnapshot()
-			}
-			now = r.Status()
-		})
-		return err != nil || begun && (!now.Saving || now.Snapshot.Slot >= first.Begun)
+		request, err = s.beginSave()
+		return !errors.Is(err, errSaving) || s.Node.Guard().Status().RepairError != ""
 	})
-	if !begun || now.Snapshot.Slot < first.Begun {
-		c.Fail("ERR the snapshot could not be written: see the log of this member")
-		return
+	if err == nil {
+		c.Await(0, func() bool {
+			ended, err = s.saved(request)
+			return ended
+		})
 	}
-	replyOK(c)
+	switch {
+	case err != nil && !errors.Is(err, errSaving):
+		c.Fail("ERR " + err.Error())
+	case !ended:
+		c.Fail("ERR " + errNotSaved.Error())
+	default:
+		replyOK(c)
+	}
 }
 
 // bgSave implements BGSAVE [SCHEDULE].
@@ -86,13 +162,12 @@ func (s *Service) bgRewriteAOF(c Conn, _ [][]byte) {
 }
 
 func (s *Service) takeSnapshot(c Conn, begun, busy string) {
-	taking := false
-	err := s.Node.Do(func(r *replica.Replica) { taking = s.confirmSnapshot(r.Status()) || r.TakeSnapshot() })
+	_, err := s.beginSave()
 	switch {
-	case err != nil:
-		c.Fail("ERR " + node.ErrStopped.Error())
-	case !taking:
+	case errors.Is(err, errSaving):
 		c.Fail(busy)
+	case err != nil:
+		c.Fail("ERR " + err.Error())
 	default:
 		c.Reply(resp.AppendSimple(nil, begun))
 	}
