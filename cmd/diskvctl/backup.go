@@ -166,19 +166,26 @@ func (a *app) beginBackup(ctx context.Context, addrs []string) (leader member, k
 	if !done {
 		err = errNoBackup(state)
 	}
+	if err == nil && leader.stranded() {
+		_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "warning: this backup is the memory of %s, whose files are damaged; a member that is unreachable may have later writes\n", leader.address)
+	}
 	return leader, key, err
 }
 
-// findLeader returns the leader of the first member that answers.
+// findLeader returns the leader of the first member that answers, or else [newestStranded].
 func (a *app) findLeader(ctx context.Context, addrs []string) (failed member) {
 	for _, m := range a.probe(ctx, addrs) {
 		if failed = m; m.err != nil {
 			continue
 		}
-		for _, peer := range a.probe(ctx, m.peers()) {
+		peers := a.probe(ctx, m.peers())
+		for _, peer := range peers {
 			if peer.leads(m) {
 				return peer
 			}
+		}
+		if last, ok := newestStranded(peers); ok && last.info["cluster_id"] == m.info["cluster_id"] {
+			return last
 		}
 		return member{err: m.noLeader()}
 	}

@@ -94,7 +94,7 @@ still catches up, 6 cluster unhealthy, 7 data differs or was left out, 8 data ke
 	f.StringVar(&a.tlsFiles.Key, "tls-key-file", "", "PEM `file` with its key (DISKV_TLS_KEY_FILE)")
 	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
-	cli.GroupCommands(root, "Check a cluster", a.status(), a.top(), a.doctor(), a.bench())
+	cli.GroupCommands(root, "Check a cluster", a.status(), a.top(), a.doctor(), a.scrub(), a.bench())
 	cli.GroupCommands(root, "Set up and change a group", a.init(), a.member(), a.leader(), a.option(), a.upgrade())
 	cli.GroupCommands(root, "Back up and restore", a.backup(), a.restore())
 	cli.GroupCommands(root, "Move from Redis", a.migrate(), a.importCommand(), a.compare())

@@ -62,7 +62,7 @@ type memberStatus struct {
 	Priority int    `json:"priority"`
 	Drained  bool   `json:"drained"`
 	Progress string `json:"progress,omitempty"` // of a member that copies the data
-	// Concerns are faults of its options, its memory or its access to the archive.
+	// Concerns are faults of its files, its options, its memory or its access to the archive.
 	Concerns []string `json:"concerns,omitempty"`
 
 	concerns []concern
@@ -186,6 +186,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	g.Serves, g.CanLose = leads && ready >= needed, max(ready-needed, 0)
 	g.examineOptions()
 	g.examineContradictions()
+	g.examineFiles()
 	g.examineReplication()
 	return g
 }
