@@ -39,3 +39,7 @@ func TestSingleNode(t *testing.T) {
 func TestMemberOfAGroup(t *testing.T) {
 	enumerate(t, "member")
 }
+
+func TestHealing(t *testing.T) {
+	enumerate(t, "healing")
+}

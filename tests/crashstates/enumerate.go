@@ -59,7 +59,7 @@ func (r *run) enumerate(ctx context.Context, t *trace) error {
 				if err == nil {
 					err = check(prefix)
 				}
-				if err != nil {
+				if err != nil && !t.excuses(prefix, err) {
 					fail(&Failure{Seed: r.Seed, Prefix: prefix, Variant: v, Err: err})
 				}
 			})

@@ -54,28 +54,45 @@ type voted struct {
 
 func digestOf(e paxos.Entry) [32]byte { return sha256.Sum256(paxos.AppendEntry(nil, e)) }
 
-func runMember(ctx context.Context, r *run) (_ []*trace, err error) {
+func newMember(r *run) *member {
 	m := &member{run: r, sent: map[*trace][]sent{}, values: map[voted][32]byte{}, newest: map[paxos.Slot]paxos.Entry{}}
-	defer func() {
-		for _, n := range m.nodes {
-			if n != nil {
-				err = errors.Join(err, n.stop())
-			}
-		}
-	}()
 	peers := []string{r.socket("n0"), r.socket("n1"), r.socket("n2")}
 	for i := range size {
 		m.opts[i] = options(peers[i])
 		m.opts[i].Index, m.opts[i].Peers, m.opts[i].OnSend = i, peers, func(e paxos.Envelope) { m.see(nil, e) }
 	}
+	return m
+}
+
+// form starts the group and its client, and returns the disk of member 0.
+func (m *member) form(ctx context.Context) (_ *trace, err error) {
 	first := m.newDisk()
 	if err := m.start(0, 1, 2); err != nil {
 		return nil, err
 	}
-	if m.client, err = client.Open(ctx, peers...); err != nil {
+	m.client, err = client.Open(ctx, m.opts[0].Peers...)
+	return first, err
+}
+
+func (m *member) close() (err error) {
+	if m.client != nil {
+		m.client.Close()
+	}
+	for _, n := range m.nodes {
+		if n != nil {
+			err = errors.Join(err, n.stop())
+		}
+	}
+	return err
+}
+
+func runMember(ctx context.Context, r *run) (_ []*trace, err error) {
+	m := newMember(r)
+	defer func() { err = errors.Join(err, m.close()) }()
+	first, err := m.form(ctx)
+	if err != nil {
 		return nil, err
 	}
-	defer m.client.Close()
 	for round := range r.Rounds {
 		err := errors.Join(m.elect(true), <-m.load(ctx), m.elect(false), <-m.load(ctx), m.restartTwice(ctx, first, round))
 		if err != nil {
@@ -229,9 +246,10 @@ func (m *member) recover(o server.Options, messages []sent) (check, error) {
 	n.Close()
 	seen.id, seen.promised, seen.base = st.Identity, st.Ballot, st.Snapshot.Slot
 	seen.recovering = st.Role == "recovering"
-	quarantine, _ := o.FS.ReadDir("data/quarantine") // only a lost disk leaves a directory there
-	if o.Bootstrap && (seen.recovering || slices.ContainsFunc(quarantine, fs.DirEntry.IsDir)) {
-		return nil, errors.New("the first disk counts as lost")
+	quarantine, _ := o.FS.ReadDir("data/quarantine")
+	ofLoss := func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "lost-") }
+	if o.Bootstrap && (seen.recovering || slices.ContainsFunc(quarantine, ofLoss)) {
+		return nil, detectedLoss{errors.New("the first disk counts as lost")}
 	}
 	if !st.Identity.HasLog() {
 		return seen.check, nil

@@ -39,7 +39,7 @@ type running struct {
 func start(o server.Options) (*running, error) {
 	n, err := server.Open(o)
 	if err != nil {
-		return nil, err
+		return nil, detectedLoss{err}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := parallel(1, func(int) error { return server.Run(ctx, n) })

@@ -64,8 +64,9 @@ type Progress func(workload string, prefix, operations, states int)
 
 // workloads maps names to workloads.
 var workloads = map[string]func(context.Context, *run) ([]*trace, error){
-	"single": runSingle,
-	"member": runMember,
+	"single":  runSingle,
+	"member":  runMember,
+	"healing": runHealing,
 }
 
 // Names returns the names of the workloads.

@@ -16,8 +16,9 @@ const syncDelay = 300 * time.Microsecond
 // trace is the history of one disk in a workload.
 type trace struct {
 	*vfs.Mem
-	options server.Options // of a node on the disk
-	cleans  []int          // positions right after clean stops
+	options   server.Options // of a node on the disk
+	cleans    []int          // positions right after clean stops
+	incidents []incident
 	// recover starts a node, examines it and stops it. Its error holds for every prefix.
 	recover func(server.Options) (check, error)
 }
@@ -67,6 +68,7 @@ var events = []struct {
 	{"tails rewritten", vfs.OpRename, "*/wal/0*/*"},
 	{"snapshots", vfs.OpRename, "*/snapshot/*"},
 	{"snapshots received", vfs.OpRename, "*/snapshot/*.part"},
+	{"repairs", vfs.OpMkdir, "*/quarantine/damaged-*"},
 	{"identities", vfs.OpRename, "*/IDENTITY*"},
 	{"peers noted", vfs.OpRename, "*/PEERS*"},
 }

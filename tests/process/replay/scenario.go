@@ -47,6 +47,10 @@ var Kinds = map[string]Kind{
 	"damaged":     {flipBits, 0, sec, 1, dataLayer, "flipped bits in any file of the data directory"},
 	"old":         {restoreOldCopy, sec / 2, 2 * sec, 1, dataLayer, "a copy of the data directory from before its loss"},
 	"rolled-back": {rollBack, sec, 3 * sec, 1, dataLayer, "a machine that returns to an earlier state of its disk"},
+	"deleted":     {underRunning(deleteFile), sec / 2, 2 * sec, 2, processLayer, "a file deleted under a running member"},
+	"deleted-all": {underRunning(deleteFile), sec / 2, 2 * sec, everyone, processLayer, "a file deleted under all running members at once"},
+	"shortened":   {underRunning(shortenFile), sec / 2, 2 * sec, 2, processLayer, "a file shortened under a running member"},
+	"bit-rot":     {underRunning(flipBit), sec / 2, 2 * sec, 2, processLayer, "a flipped bit in a file of a running member"},
 	"partition":   {partition, 2 * sec, 6 * sec, 2, networkLayer, "no traffic with the other members; clients reach both sides"},
 	"one-way":     {cutOneWay, 2 * sec, 6 * sec, 2, networkLayer, "no traffic in one direction"},
 	"delay":       {delay, 2 * sec, 6 * sec, 2, networkLayer, "delayed messages, in order"},
@@ -99,6 +103,9 @@ var Scenarios = []Scenario{
 	}, {
 		Name: "disks", Text: "data directories are lost, damaged, swapped or old",
 		kinds: []string{"lost", "damaged", "old", "swapped", "damaged", "rolled-back"}, gap: sec,
+	}, {
+		Name: "files", Text: "files are deleted, shortened and damaged under running members",
+		kinds: []string{"deleted", "shortened", "bit-rot", "deleted-all", "kill"}, gap: sec,
 	}, {
 		Name: "namespaces", Text: "the kernel cuts links between network namespaces; needs root", network: process.Namespaces,
 		kinds: []string{"partition", "one-way", "disconnect", "partition", "one-way", "kill"}, gap: 3 * sec / 2,
