@@ -41,6 +41,7 @@ func hangUp(t *testing.T, addr, send string) string {
 }
 
 func TestValuesUpToTheLimit(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		const limit = 4096
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = limit })
@@ -59,6 +60,7 @@ func TestValuesUpToTheLimit(t *testing.T) {
 }
 
 func TestLargeValueGoesThroughAGroup(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		c := g.dial(g.leader())
@@ -109,6 +111,7 @@ func TestMalformedInputGetsErrorAndDisconnect(t *testing.T) {
 }
 
 func TestInlineCommands(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		got := exchange(t, g.nodes[0].Addr(), "\r\n  SET k \"a \\x41 b\"  \r\nGET k\nPING\r\nEXISTS k\r\n", len("+OK\r\n$5\r\na A b\r\n+PONG\r\n:1\r\n"))
@@ -187,6 +190,7 @@ func TestPeersBypassMaxClients(t *testing.T) {
 }
 
 func TestManyIdleConnectionsDoNotDisturb(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		leader := g.leader()

@@ -41,6 +41,7 @@ func TestPipelinedCommandsAreAnsweredInOrder(t *testing.T) {
 }
 
 func TestLongPipelineOfReadsAndOfWrites(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -86,6 +87,7 @@ func TestNullsAndMapsFollowTheProtocolVersion(t *testing.T) {
 }
 
 func TestNullsOnTheWire(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		for version, want := range map[string]string{"2": "$-1\r\n", "3": "_\r\n"} {
@@ -96,6 +98,7 @@ func TestNullsOnTheWire(t *testing.T) {
 }
 
 func TestConnectionCommands(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -131,6 +134,7 @@ func TestConnectionCommands(t *testing.T) {
 }
 
 func TestCommandDescribesEveryCommand(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)

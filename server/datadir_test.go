@@ -316,6 +316,7 @@ func TestDamagedFilesOfAMemberAreALostDisk(t *testing.T) {
 }
 
 func TestSnapshotOfAnotherClusterIsRefused(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		small := func(o *server.Options) { o.Replica.SnapshotMinBytes = 1024 }
 		one, other := stopped(t, 1, small), stopped(t, 1, small)
@@ -333,6 +334,7 @@ func TestSnapshotOfAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestDirectoryInUseIsRefused(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		o := g.opts[0]
@@ -433,6 +435,7 @@ func TestEmptyMembersDoNotFormAGroup(t *testing.T) {
 }
 
 func TestForeignDirectoryIsLeftAlone(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := newGroup(t, 1)
 		dir := g.opts[0].Dir
@@ -505,6 +508,7 @@ func TestDirectoriesOfTwoClustersSwapped(t *testing.T) {
 }
 
 func TestTornEndOfTheLogIsCutAndReported(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := stopped(t, 1)
 		name := segmentFile(t, g.opts[0].Dir)

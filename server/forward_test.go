@@ -22,6 +22,7 @@ var bothPaths = map[string]func(*server.Options){"stream": forwarding, "sessions
 
 // A client without support for clusters can use any member.
 func TestFollowerForwardsCommands(t *testing.T) {
+	bubble.Parallel(t)
 	for name, path := range bothPaths {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -68,6 +68,7 @@ func TestClientListAndKillCoverThePlainGroup(t *testing.T) {
 }
 
 func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, forwarding)
 		asked := g.impatient()
@@ -90,6 +91,7 @@ func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
 }
 
 func TestOtherMembersCheckTheUserOfAClientCommand(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, secured)
 		f, root := g.impatient(), g.logIn(g.leader(), firstPassword)

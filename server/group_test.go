@@ -14,6 +14,7 @@ import (
 )
 
 func TestSingleNodeFormatsItselfAndKeepsEverything(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := newGroup(t, 1, func(o *server.Options) { o.Bootstrap = false })
 		g.start(0)
@@ -36,6 +37,7 @@ func TestSingleNodeFormatsItselfAndKeepsEverything(t *testing.T) {
 }
 
 func TestRestartFromSnapshot(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, func(o *server.Options) { o.Replica.SnapshotMinBytes = 4096 })
 		c := g.dial(0)

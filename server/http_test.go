@@ -14,6 +14,7 @@ import (
 )
 
 func TestMetricsParseAndHaveTheirNames(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -100,6 +101,7 @@ func TestMetricsOfPeers(t *testing.T) {
 }
 
 func TestHealthChecks(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		for path, want := range map[string]string{"/livez": "ok\n", "/healthz": "ok\n", "/readyz": "ready\n"} {

@@ -25,6 +25,7 @@ func smallPieces(o *server.Options) { o.Forward, o.Replica.PieceBytes = true, 4<
 var manyPieces = strings.Repeat("0123456789", 20_000)
 
 func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, inproc.Supporting(release.First), func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
 		require.Equal(t, "OK", g.dial(0).do("SET k v"))

@@ -39,6 +39,7 @@ func (g *group) awaitLease(i int, c *conn) {
 
 // It runs alone, because beside other tests a round trip may outlast a lease.
 func TestLocalReadsSeeEveryWrite(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		var returned atomic.Uint32
 		g := steadyGroup(t, 3, forwarding, func(o *server.Options) {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestPipelineOfEndlessScriptsEndsSoon(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		for _, size := range []int{1, 3} {
 			g := steadyGroup(t, size, forwarding)

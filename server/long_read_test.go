@@ -53,6 +53,7 @@ func requireLongReads(t *testing.T, c *conn, big, z string) {
 }
 
 func TestLongReadsAtEveryMember(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, forwarding)
 		big, z := fillForLongReads(t, g.dial(g.leader()))
@@ -99,6 +100,7 @@ func awaitClients(t *testing.T, c *conn, n int64) {
 
 // A reader never finishes its reply while the data is overwritten.
 func TestReaderOfAnOldViewLosesItsConnection(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
 		c := g.dial(0)

@@ -132,6 +132,7 @@ func TestStatusOfAGroup(t *testing.T) {
 }
 
 func TestStatusOfACluster(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		withHTTP := func(o *server.Options) { o.HTTP = "127.0.0.1:0" }
 		masters := inproc.Start(t, 1, withHTTP, func(o *server.Options) { o.Service, o.Group = paxos.ServiceShardmaster, 0 })
@@ -177,6 +178,7 @@ func TestHistoryAfterATime(t *testing.T) {
 
 // The page contains all its parts, and the browser may run nothing else.
 func TestStatusPageIsSelfContained(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := http.Client{Timeout: patience}

@@ -44,6 +44,7 @@ func TestClientsThatDoNotFinish(t *testing.T) {
 
 // Large commands that exceed the limit together take turns, without an error.
 func TestLargeCommandsTakeTurns(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, smallMemory)
 		value := strings.Repeat("v", 1<<20)

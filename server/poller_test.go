@@ -53,6 +53,7 @@ func polledConn(t *testing.T, addr string) net.Conn {
 
 // A poller parses commands in its read buffer. WATCH keeps its key while later reads refill that buffer.
 func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, overTCP)
 		c := polledConn(t, g.nodes[0].Addr())
@@ -67,6 +68,7 @@ func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
 }
 
 func TestCommandsInPiecesOfAnySize(t *testing.T) {
+	bubble.Parallel(t)
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
@@ -105,6 +107,7 @@ func TestCommandsInPiecesOfAnySize(t *testing.T) {
 }
 
 func TestHalfClosedClientGetsReplies(t *testing.T) {
+	bubble.Parallel(t)
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
@@ -128,6 +131,7 @@ func TestHalfClosedClientGetsReplies(t *testing.T) {
 
 // A client without replies stays connected.
 func TestRepliesAreTurnedOff(t *testing.T) {
+	bubble.Parallel(t)
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)
@@ -174,6 +178,7 @@ func TestHalfACommandAndSilence(t *testing.T) {
 }
 
 func TestClientKilledWithUnreadReplies(t *testing.T) {
+	bubble.Parallel(t)
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change, func(o *server.Options) { o.ReplyTimeout = time.Hour })
@@ -238,6 +243,7 @@ func TestNodeStopsWhileClientsWait(t *testing.T) {
 
 // Clients of all kinds connect, work and disconnect at the same time.
 func TestManyClientsAtOnce(t *testing.T) {
+	bubble.Parallel(t)
 	bothSockets(t, func(t *testing.T, change func(*server.Options)) {
 		t.Helper()
 		g := startGroup(t, 1, change)

@@ -203,6 +203,7 @@ func TestMessagesCrossGroups(t *testing.T) {
 
 // The member accepts connections and never answers.
 func TestASilentMemberDelaysPublishersOnce(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 3)
 		g.stop(2)
@@ -241,6 +242,7 @@ func TestASilentGroupRarelyDelaysScriptsThatPublish(t *testing.T) {
 }
 
 func TestSlowSubscribersAreDisconnected(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		for memory, most := range map[int64]int{32 << 20: 30, 8 << 30: 300} { // the member's limit, and the client's
 			g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes, o.MaxValueBytes = memory, 128<<10 })

@@ -45,6 +45,7 @@ func TestReadOnlyConnectionsReadFromFollowers(t *testing.T) {
 // A writer increments two keys in one command while another client reads them from a
 // follower. Each read must match a prefix of the log, and later reads must not go back.
 func TestReadOnlyReadsAreMonotonic(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		leader := g.leader()

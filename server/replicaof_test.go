@@ -134,6 +134,7 @@ func pushed(c *conn) string {
 }
 
 func TestReplicaOfAtAFollower(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g, source := steadyGroup(t, 3, func(o *server.Options) { o.Forward = true }), newScriptedSource(t)
 		at := g.follower()
@@ -206,6 +207,7 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 }
 
 func TestFullCopyInvalidatesTrackedKeysWhenItBecomesVisible(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g, source := steadyGroup(t, 3, forwarding), newScriptedSource(t)
 		c := g.dial(g.leader())
@@ -228,6 +230,7 @@ func TestFullCopyInvalidatesTrackedKeysWhenItBecomesVisible(t *testing.T) {
 }
 
 func TestReplicaOfRefusals(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := startGroup(t, 1).dial(0)
 		require.Equal(t, "OK", c.do("REPLICAOF no one"))

@@ -18,6 +18,7 @@ import (
 // A node that loses its disk ends. Run opens its directory again, as one of a member that
 // must recover.
 func TestRunReopensALostDisk(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n, err := Open(Options{

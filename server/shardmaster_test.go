@@ -258,6 +258,7 @@ func TestDirectoryOfAnotherServiceIsRefused(t *testing.T) {
 }
 
 func TestServiceOptionsAreValidated(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		good := server.Options{Dir: "d", Listen: "a:1", Group: 1}
 		for want, change := range map[string]func(*server.Options){

@@ -282,6 +282,7 @@ func TestShardIsServedWhileTargetIsDown(t *testing.T) {
 // While many large shards move, clients can write to each of them all the time, at
 // either group.
 func TestLargeMigrationFreezesOneBatchAtATime(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := startCluster(t, 2)
 		c.change("MOVE 0-16383 1")
@@ -408,6 +409,7 @@ func TestPlainGroupDoesNotMigrate(t *testing.T) {
 
 // A plain client can use any member of any group.
 func TestForwardingReachesEveryGroup(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := steadyCluster(t, forwarding)
 		m := c.groups[0].dial(c.groups[0].follower())

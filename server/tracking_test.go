@@ -50,6 +50,7 @@ func (c *conn) awaitPush(want string) {
 
 // The replies are from Redis 7.0.15.
 func TestTrackingAnswersAsRedisDoes(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -103,6 +104,7 @@ func TestTrackingAnswersAsRedisDoes(t *testing.T) {
 
 // Any change of a key invalidates it, and only this key.
 func TestTrackedKeyIsInvalidatedOnChange(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		other := g.dial(0)
@@ -150,6 +152,7 @@ func TestTrackedKeyIsInvalidatedOnChange(t *testing.T) {
 }
 
 func TestTrackingModes(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		other := g.dial(0)
@@ -248,6 +251,7 @@ func (c *cache) receive() resp.Value {
 // One client reads large values in long pipelines, while another client writes. After
 // all messages, the cache of the reader must match the store.
 func TestNoInvalidationOvertakesTheReplyOfItsRead(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3)
 		leader := g.leader()

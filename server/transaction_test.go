@@ -29,6 +29,7 @@ func (c *conn) script(lines string) {
 
 // The replies are from Valkey 9.1.
 func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -151,6 +152,7 @@ func TestTransactionsAnswerAsRedisDoes(t *testing.T) {
 }
 
 func TestAFailedTransactionOnTheWire(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		for version, want := range map[string]string{"2": "+QUEUED\r\n*-1\r\n", "3": "+QUEUED\r\n_\r\n"} {
@@ -242,6 +244,7 @@ func TestWatchOutlivesALeader(t *testing.T) {
 }
 
 func TestTransactionsAreBounded(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 1 << 20 })
 		c := g.dial(0)
@@ -264,6 +267,7 @@ func TestTransactionsAreBounded(t *testing.T) {
 }
 
 func TestTheSecondLevelLiftsTheCeilingsOfCommands(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, inproc.Supporting(release.First))
 		require.Equal(t, "OK", g.dial(0).do("SET k v"))
@@ -366,6 +370,7 @@ func TestWatchedKeysAreReadFromTheLeader(t *testing.T) {
 
 // The replies exceed the limit for one batch.
 func TestTransactionsWithLongReplies(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, forwarding)
 		value := strings.Repeat("x", 1<<20)
@@ -413,6 +418,7 @@ func TestCommandTooLargeAbortsTransaction(t *testing.T) {
 
 // The limit includes replies of commands that the member answers itself.
 func TestRepliesOfATransactionAreBounded(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1)
 		c := g.dial(0)
@@ -436,6 +442,7 @@ func TestRepliesOfATransactionAreBounded(t *testing.T) {
 // A command with too many arguments cannot be queued. A transaction that exceeds the
 // time limit as a whole changes nothing.
 func TestExceededBudgetAbortsTransaction(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 1 << 30 })
 		c := g.dial(0)

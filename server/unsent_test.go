@@ -44,6 +44,7 @@ const overflowingMemory, largeReply = 32 << 20, 6 << 20
 
 // One entry makes a reply for each waiting consumer group, at the member of its reader.
 func TestRepliesOfOnePushWaitForTheirClients(t *testing.T) {
+	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
 		const readers = 13
 		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.MaxMemoryBytes, o.ReplyTimeout = overflowingMemory, time.Hour })

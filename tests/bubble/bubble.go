@@ -83,6 +83,14 @@ func Test(t *testing.T, body func(t *testing.T)) {
 	})
 }
 
+// Parallel is t.Parallel for a test that must run alone in real time, because it keeps a CPU busy or needs quick answers.
+func Parallel(t *testing.T) {
+	t.Helper()
+	if !Real {
+		t.Parallel()
+	}
+}
+
 // Run runs a subtest in a bubble of its own.
 func Run(t *testing.T, name string, body func(t *testing.T)) {
 	t.Helper()
