@@ -45,7 +45,7 @@ func recordBudget(r *recorder) {
 	r.expect("+OK", "DISKV.SETTINGS command-time-limit 3") // a small budget keeps the replay quick
 
 	// One more byte of this value costs one more unit of work.
-	r.edge(maxValue, func(n int) [][]byte { return transaction(nil, "SET v " + text(n)) })
+	r.edge(maxValue, func(n int) [][]byte { return transaction(nil, "SET v "+text(n)) })
 	r.do("DEL v")
 	for _, format := range []string{
 		"LRANGE l 0 %d", "ZRANGE z 0 %d WITHSCORES", "XRANGE x - + COUNT %d", "SRANDMEMBER e -%d", "HRANDFIELD h -%d WITHVALUES",
