@@ -389,14 +389,14 @@ func TestMissingAndStrangeFiles(t *testing.T) {
 		})
 	}
 	for _, stray := range []string{segmentDir("", 3) + "/00000000000000000002", inSegment(3) + ".START", inSegment(1) + ".END", segmentDir("", 9)} {
-		dir, before := tempDir(t), with(files, stray, "")
-		require.NoError(t, vfs.Tree(before).Write(vfs.OS, dir))
+		dir := plant(t, with(files, stray, ""))
+		before := golden.Tree(t, dir)
 		_, _, err := Open(dir, quiet(), func(Record) error { return nil })
 		require.ErrorIs(t, err, ErrStray)
 		require.NotErrorAs(t, err, new(*CorruptionError), "a member must not give up its disk")
 		require.ErrorContains(t, err, stray)
 		require.ErrorContains(t, err, "nothing was changed")
-		require.FileExists(t, filepath.Join(dir, stray))
+		require.Equal(t, before, golden.Tree(t, dir))
 	}
 	for name, f := range map[string]map[string]string{
 		"a copy":          with(files, inSegment(3)+".bak", files[inSegment(3)]),
