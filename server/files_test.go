@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"os"
@@ -32,16 +33,31 @@ func filledGroup(t *testing.T, size int, changes ...func(*server.Options)) *grou
 	c := g.dialLeader()
 	require.Equal(t, "OK", c.do("SET saved v"))
 	for i := range size {
+		g.awaitManifest(i, 1)
 		require.Equal(t, "OK", g.dial(i).do("SAVE"))
+		g.awaitManifest(i, 2)
 	}
 	for i := range filledKeys - 1 {
 		require.Equal(t, "OK", c.do(fmt.Sprint("SET k", i, " ", strings.Repeat("v", 900))))
 	}
 	g.AwaitEven()
 	for i := range size {
-		require.Eventually(t, func() bool { return g.segment(i, 1) != "" }, patience, time.Millisecond, "a prepared segment")
+		g.awaitManifest(i, 2)
 	}
 	return g
+}
+
+// awaitManifest waits until MANIFEST names a prepared segment, and none below first. Before that, the log would
+// overwrite a test's damage to that file.
+func (g *group) awaitManifest(i int, first uint64) {
+	g.t.Helper()
+	const newestAt = 32 // see docs/dev/format.md
+	dir := filepath.Join(g.opts[i].Dir, "wal")
+	require.Eventually(g.t, func() bool {
+		report, err := wal.Scan(vfs.OS, dir, nil)
+		manifest, _ := os.ReadFile(filepath.Join(dir, "MANIFEST"))
+		return err == nil && report.FirstSegment >= first && binary.LittleEndian.Uint64(manifest[newestAt:]) > report.LastSegment
+	}, patience, 5*time.Millisecond)
 }
 
 // segment returns the file of the open segment plus a distance, or "".
@@ -265,8 +281,8 @@ func TestNodeStaysUpWhileItsRepairFails(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		g := filledGroup(t, 1, fullWhile(&full))
-		require.NoError(t, shortenFile(g.file(0, "open segment")))
 		full.Store(true)
+		require.NoError(t, shortenFile(g.file(0, "open segment")))
 		g.awaitLog(0, "do not stop it")
 		c := g.dial(0)
 		require.Equal(t, `"v"`, c.do("GET saved"))
@@ -285,8 +301,8 @@ func TestStopWithoutARepairLeavesADetectedLoss(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var full atomic.Bool
 		g := filledGroup(t, 1, fullWhile(&full))
-		require.NoError(t, os.Truncate(g.file(0, "open segment"), 500))
 		full.Store(true)
+		require.NoError(t, os.Truncate(g.file(0, "open segment"), 500))
 		require.ErrorContains(t, g.halt(0), "stops with damaged files")
 		full.Store(false)
 		require.ErrorContains(t, g.tryStart(0), "log damaged")
