@@ -33,30 +33,33 @@ func filledGroup(t *testing.T, size int, changes ...func(*server.Options)) *grou
 	c := g.dialLeader()
 	require.Equal(t, "OK", c.do("SET saved v"))
 	for i := range size {
-		g.awaitManifest(i, 1)
-		require.Equal(t, "OK", g.dial(i).do("SAVE"))
-		g.awaitManifest(i, 2)
+		saver := g.dial(i)
+		require.Eventually(t, func() bool { // an entry that is not applied yet keeps its segment
+			saved := saver.do("SAVE") == "OK"
+			report, err := wal.Scan(vfs.OS, filepath.Join(g.opts[i].Dir, "wal"), nil)
+			return saved && err == nil && report.Data == 0
+		}, patience, 20*time.Millisecond, "the log has dropped all that the snapshot covers")
 	}
 	for i := range filledKeys - 1 {
 		require.Equal(t, "OK", c.do(fmt.Sprint("SET k", i, " ", strings.Repeat("v", 900))))
 	}
 	g.AwaitEven()
 	for i := range size {
-		g.awaitManifest(i, 2)
+		g.awaitManifest(i)
 	}
 	return g
 }
 
-// awaitManifest waits until MANIFEST names a prepared segment, and none below first. Before that, the log would
+// awaitManifest waits until MANIFEST names a prepared segment. Before that, the log would
 // overwrite a test's damage to that file.
-func (g *group) awaitManifest(i int, first uint64) {
+func (g *group) awaitManifest(i int) {
 	g.t.Helper()
 	const newestAt = 32 // see docs/dev/format.md
 	dir := filepath.Join(g.opts[i].Dir, "wal")
 	require.Eventually(g.t, func() bool {
 		report, err := wal.Scan(vfs.OS, dir, nil)
 		manifest, _ := os.ReadFile(filepath.Join(dir, "MANIFEST"))
-		return err == nil && report.FirstSegment >= first && binary.LittleEndian.Uint64(manifest[newestAt:]) > report.LastSegment
+		return err == nil && binary.LittleEndian.Uint64(manifest[newestAt:]) > report.LastSegment
 	}, patience, 5*time.Millisecond)
 }
 
