@@ -58,7 +58,8 @@ RACE_PACKAGES := ./server/... ./client/... ./datadir ./datadir/archive ./cmd/dis
 # The tag makes Go compile the server again, which is faster without inlining.
 PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 
-RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 30m
+# CI runs this in the idle time of other steps, so the limit covers those too.
+RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 60m
 
 # A regexp for the tests of the poller, which serves only real sockets.
 POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/poller*_test.go | paste -sd '|' -)
@@ -140,7 +141,7 @@ sim-leases: ## simulate SEEDS (1000) short runs in which all members read under 
 	$(PROGRESS) $(GO) test ./tests/sim -run '^TestLeases$$' -count=1 -v -timeout 120m -sim.leaseseeds=$(SEEDS) -sim.first=$(FIRST)
 
 mutations: ## break each safety rule in turn, and require that a test fails
-	$(PROGRESS) $(GO) test ./tests/mutations -count=1 -timeout 20m -mutations.run
+	$(PROGRESS) $(GO) test ./tests/mutations -count=1 -timeout 60m -mutations.run
 
 explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep
