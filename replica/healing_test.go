@@ -71,9 +71,10 @@ func TestDamagedMemberGivesNoVote(t *testing.T) {
 	m.slowTasks = true
 	m.findDamage()
 	g.filter = nil
-	leader.propose("set b 2")
 	g.run(200 * time.Millisecond)
 	require.Zero(t, leader.outcome("set a 1"), "the member does not repeat a vote that its disk has lost")
+	leader.propose("set b 2")
+	g.run(100 * time.Millisecond)
 	require.Zero(t, leader.outcome("set b 2"))
 
 	m.slowTasks = false
