@@ -114,6 +114,7 @@ func TestFailedRepairIsRepeatedAndAllowsABackup(t *testing.T) {
 	m.propose("set b 2")
 	g.run(time.Second)
 	require.Zero(t, m.outcome("set b 2"))
+	require.True(t, m.r.Status().Saving, "a snapshot is due")
 	var backup *SnapshotTask
 	m.r.Capture(func(state *SnapshotTask) { backup = state })
 	require.NotNil(t, backup)

@@ -89,7 +89,7 @@ func (r *Replica) Status() Status {
 		Identity: r.id, Role: "forming", LogTime: r.clock.Applied(), WallTime: r.clock.Applied() + r.clock.Offset(), LogBytes: r.snapshots.logBytes, Snapshot: r.snapshots.newest,
 		Membership: r.Members(), Disks: r.disks(), Levels: r.Levels(), StateDiffers: r.StateDiffers(), Elections: r.elections, LeaderChanges: r.leaderChanges,
 		Reads:  r.reads.leased.counts,
-		Saving: r.snapshots.taking != nil || r.snapshots.wanted, SavingFailed: r.snapshots.failed,
+		Saving: r.snapshots.taking != nil || r.snapshots.wanted || r.healing.active, SavingFailed: r.snapshots.failed,
 	}
 	s.Memory, s.MemoryLimit = r.Memory()
 	if in := r.download.incoming; in != nil {
