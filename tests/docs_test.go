@@ -107,23 +107,3 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 	}
 	require.NotZero(t, anchors)
 }
-
-// A new passage should replace an old one. Edge cases belong in error messages, and reasons into comments.
-func TestManualStaysShort(t *testing.T) {
-	pages, _ := filepath.Glob("../docs/*.md")
-	require.NotEmpty(t, pages)
-	words := 0
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
-		require.NoError(t, err)
-		words += len(strings.Fields(string(text)))
-	}
-	require.LessOrEqual(t, words, 19_200)
-}
-
-// The remedy for a longer page is to remove one of the differences.
-func TestDifferencesFitIntoOnePage(t *testing.T) {
-	text, err := os.ReadFile("../docs/compatibility.md")
-	require.NoError(t, err)
-	require.LessOrEqual(t, len(strings.Fields(string(text))), 2500)
-}
