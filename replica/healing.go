@@ -78,22 +78,25 @@ func (r *Replica) considerHealing() {
 		return
 	}
 	r.download.incoming = nil
-	h.task = r.healTask()
+	h.task = newHealTask(r.core)
+	h.task.KeepOld = len(r.undo.holds) > 0
+	if r.core.Applied() > 0 {
+		h.task.Snapshot = r.snapshotTask()
+	}
+	r.snapshots.covered(r.machine.Bytes()) // an attempt that fails is repeated
 	r.out.Heal = h.task
 }
 
-func (r *Replica) healTask() *HealTask {
-	applied := r.core.Applied()
-	first := r.core.HardState()
+// newHealTask describes the new log of a core.
+func newHealTask(core *paxos.Core) *HealTask {
+	applied := core.Applied()
+	first := core.HardState()
 	first.Commit = applied // a higher one is valid only behind its entries
-	task := &HealTask{State: paxos.AppendHardState(nil, first), KeepOld: len(r.undo.holds) > 0}
-	if applied > 0 {
-		task.Snapshot = r.snapshotTask()
-	}
-	for _, e := range r.core.Unapplied() {
+	task := &HealTask{State: paxos.AppendHardState(nil, first)}
+	for _, e := range core.Unapplied() {
 		task.Records = append(task.Records, entryRecord(e, applied))
 	}
-	task.Records = append(task.Records, Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, r.core.HardState())})
+	task.Records = append(task.Records, Record{Kind: RecordState, Payload: paxos.AppendHardState(nil, core.HardState())})
 	return task
 }
 
@@ -112,7 +115,6 @@ func (r *Replica) Healed(info SnapshotInfo, err error) {
 
 	r.snapshots.newest = info
 	r.snapshots.wanted = r.snapshots.wanted && r.begun() > info.Slot
-	r.snapshots.covered(r.machine.Bytes())
 	r.undo.restart(info.Slot)
 	r.endTransfers(r.transfers.receivers())
 	r.dropCovered()

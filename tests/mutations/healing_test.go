@@ -9,6 +9,6 @@ var ofHealing = []mutation{
 		"c.lead.own = min(c.lead.own, c.commit)", "if !MUTANT { c.lead.own = min(c.lead.own, c.commit) }",
 		"replica", "TestDamagedLeaderDoesNotCountItsOwnCopy"},
 	{"the new log has only chosen entries", "replica/healing.go",
-		"range r.core.Unapplied() {", "range r.core.Unapplied() { if MUTANT && e.Slot > r.core.Commit() { break }",
+		"range core.Unapplied() {", "range core.Unapplied() { if MUTANT && e.Slot > core.Commit() { break }",
 		"replica", "TestHealedMemberKeepsItsPromiseAndItsUndecidedEntries"},
 }
