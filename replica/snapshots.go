@@ -33,6 +33,9 @@ type snapshots struct {
 	work      int64          // of the machine on the entries that the newest requested snapshot does not cover
 
 	replayedInVain int64 // the part of logBytes in entries that the loaded snapshot covers
+
+	// pinned counts the bytes of the log that the newest snapshot covers, but that share a segment with a later entry.
+	pinned int64
 }
 
 // appendedSlot is the size of an entry in the log.
@@ -65,6 +68,7 @@ func (s *snapshots) applied(through paxos.Slot) {
 // later entries count.
 func (s *snapshots) covered(data int64) {
 	s.logBytes, s.work, s.data = 0, 0, data
+	s.pinned = 0
 	for _, e := range s.unapplied {
 		s.logBytes += e.bytes
 	}
@@ -85,6 +89,8 @@ const (
 	idleWorkShare = 8
 	// leastGrowth is the multiple of SnapshotMinBytes by which the data may always grow without a snapshot.
 	leastGrowth = 8
+	// mostPinned is the usual size of a segment of the log.
+	mostPinned = 3 << 20
 )
 
 // dueAt returns the size of the log at which a snapshot is due: the size
@@ -122,7 +128,7 @@ func (s *snapshots) grown() bool {
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.
 func (s *snapshots) worthWhenIdle(now time.Duration) bool {
 	return now >= s.activeAt+s.opts.IdleTime &&
-		(s.logBytes > s.idleDue() || s.work/workPerByte > max(s.idleDue(), s.opts.SnapshotMinBytes/idleWorkShare))
+		(s.logBytes+s.pinned > s.idleDue() || s.work/workPerByte > max(s.idleDue(), s.opts.SnapshotMinBytes/idleWorkShare))
 }
 
 // mayBegin reports whether no write is under way or has just failed, and a snapshot would cover something new.
@@ -136,6 +142,9 @@ func (s *snapshots) begin(task *SnapshotTask) {
 	s.covers, s.saves = s.logBytes, s.work
 	s.covered(s.machine.Bytes())
 	s.covers -= s.logBytes
+	if len(s.unapplied) > 0 {
+		s.pinned = min(s.covers, mostPinned)
+	}
 	s.out.Snapshot, s.out.Roll = task, true
 }
 

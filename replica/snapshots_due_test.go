@@ -141,3 +141,21 @@ func TestBacklogDoesNotPostponeSnapshots(t *testing.T) {
 	}
 	require.Less(t, lagging.uncovered(), 300)
 }
+
+// A slow fsync makes a member look idle while its last entry is undecided. That entry keeps its whole segment on disk.
+func TestIdleMemberFreesTheSegmentThatAnUndecidedEntryHasKept(t *testing.T) {
+	g := formed(t, 3, Options{IdleTime: 100 * time.Millisecond})
+	leader := g.leader()
+	g.set("set k " + strings.Repeat("x", 100_000))
+	for _, m := range g.followers() {
+		m.slow = true
+	}
+	leader.propose("set last v")
+	g.run(150 * time.Millisecond)
+	require.Equal(t, leader.r.core.Last()-1, leader.r.snapshots.newest.Slot)
+	for _, m := range g.followers() {
+		m.slow = false
+	}
+	g.run(time.Second)
+	require.Equal(t, leader.r.core.Last(), leader.r.snapshots.newest.Slot)
+}
