@@ -109,10 +109,10 @@ func (d *Dir) Identity() replica.Identity {
 	return d.id
 }
 
-// Cluster returns the cluster whose log the directory holds, or 0 without a log.
+// Cluster returns the cluster whose data the directory holds, or 0 without any.
 func (d *Dir) Cluster() uint64 {
 	id := d.Identity()
-	if !id.HasLog() {
+	if !id.HasData() {
 		return 0
 	}
 	return uint64(id.Cluster)

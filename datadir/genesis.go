@@ -186,7 +186,7 @@ func (s *Survivor) Size() int {
 }
 
 // WriteGenesis writes the beginning of a new group to a new file. The
-// file holds all data of the survivor, a new cluster id, and the nonces of all members.
+// file holds all data of the survivor, a new cluster id, and the number of members.
 // Members of the old cluster cannot join the new one.
 func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 	cluster, state := NewGenesis(s.Size(), s.Slot)
@@ -208,7 +208,7 @@ func (s *Survivor) WriteGenesis(file string) (snapshot.Info, error) {
 }
 
 // NewGenesis returns the parts that turn a snapshot into the genesis of a new group: a
-// cluster id, and the hard state with the nonces of all members.
+// cluster id, and the hard state with a nonce for each member. Those of a larger group draw their own.
 func NewGenesis(size int, slot paxos.Slot) (cluster uint64, state []byte) {
 	return drawGenesis(size, slot, randomUint64)
 }
@@ -229,8 +229,8 @@ func (s *Survivor) Close() {
 }
 
 // InstallGenesis turns a directory into one of a member of the new group that begins
-// with a genesis file. It quarantines the directory's old data. Install each index only
-// once, because two directories with one index would vote twice.
+// with a genesis file. It quarantines the directory's old data. The group begins when all
+// its members have met. A directory that is installed after that recovers like a lost disk.
 func InstallGenesis(file, dir string, index int) error {
 	info, err := snapshot.Verify(vfs.OS, file)
 	if err != nil && legacy.IsSnapshot(vfs.OS, file) {
@@ -283,19 +283,26 @@ func (d *Dir) install(header snapshot.Header, service paxos.Service, index int, 
 	if err := writeSnapshot(); err != nil {
 		return fmt.Errorf("install genesis: %w", err)
 	}
-	logID := randomUint64()
-	log, err := wal.Create(d.LogPath(), logID, header.State, d.logOptions())
+	id := replica.Identity{
+		Cluster: paxos.ClusterID(header.Cluster), Group: paxos.GroupID(header.Group),
+		Index: paxos.ReplicaID(index), Size: size, Service: service,
+		Phase: replica.PhaseRestored, Incarnation: paxos.Incarnation{Nonce: randomUint64()},
+	}
+	if size > 1 {
+		return d.store(id)
+	}
+	// A single node has nobody to meet. If its group has grown since an earlier restore, it is an old copy.
+	id.Phase = replica.PhaseMember
+	id.Incarnation = h.Vector[index]
+	id.LogID = randomUint64()
+	log, err := wal.Create(d.LogPath(), id.LogID, header.State, d.logOptions())
 	if err != nil {
 		return fmt.Errorf("make log: %w", err)
 	}
 	if err := log.Close(); err != nil {
 		return fmt.Errorf("make log: %w", err)
 	}
-	return d.store(replica.Identity{
-		Cluster: paxos.ClusterID(header.Cluster), Group: paxos.GroupID(header.Group),
-		Index: paxos.ReplicaID(index), Size: size, Service: service,
-		Phase: replica.PhaseMember, Incarnation: h.Vector[index], LogID: logID,
-	})
+	return d.store(id)
 }
 
 // serviceOf returns the service of a genesis.

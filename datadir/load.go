@@ -65,6 +65,10 @@ func (d *Dir) load() (*replica.Replica, *wal.Log, error) {
 	if cfg.Peers, err = vfs.ReadFile(d.fs, d.peersPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, fmt.Errorf("data directory: %w", err)
 	}
+	if d.id.Phase == replica.PhaseRestored {
+		r, err := d.loadRestored(cfg)
+		return r, nil, err
+	}
 	if !d.id.HasLog() {
 		r, err := d.loadNothing(cfg)
 		return r, nil, err
@@ -105,6 +109,20 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 	if cfg.AwaitInit && d.o.Bootstrap && d.id.Phase == replica.PhaseForming {
 		d.o.Logger.Warn("--bootstrap is ignored: the data directory was there before and is empty, like the mount point of a missing disk."+
 			" Mount the disk, or form a group that has never run with diskvctl init", "dir", d.o.Path)
+	}
+	return replica.New(cfg)
+}
+
+// loadRestored builds a replica that has only the snapshot of a restore.
+func (d *Dir) loadRestored(cfg replica.Config) (*replica.Replica, error) {
+	if err := d.removeContent(d.LogPath()); err != nil { // IDENTITY has never named it, so it holds no vote
+		return nil, fmt.Errorf("remove unused log: %w", err)
+	}
+	if err := d.loadSnapshot(&cfg); err != nil {
+		return nil, err
+	}
+	if cfg.Header.State == nil {
+		return nil, damage{fmt.Errorf("data directory %s has lost its restored snapshot", d.o.Path)}
 	}
 	return replica.New(cfg)
 }

@@ -243,6 +243,9 @@ func (c *Core) InstallState(s Slot, b Ballot, h HardState) bool {
 	}
 	c.restoreMembers(h.Members)
 	for id, l := range h.Vector {
+		if l.Epoch == 0 && c.incarnations[id].Nonce != 0 {
+			continue // the first snapshot of a restored group is older than the nonces of its disks
+		}
 		if l.Epoch >= c.vector[id].Epoch {
 			c.takeIncarnation(ReplicaID(id), l)
 		}

@@ -138,6 +138,7 @@ type FormHello struct {
 	// Echo is the nonce that the sender last received from the receiver, or
 	// zero. Only hellos with an echo can form a group. An old hello from a lost
 	// disk cannot know the nonce of a disk that was formatted later.
+	// A restored member, whose envelope names the cluster, echoes a hash of all nonces instead.
 	Echo uint64
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/paxos"
 )
@@ -74,6 +75,30 @@ func TestIdentityOfAChangedGroupGolden(t *testing.T) {
 }
 
 // The decoder detects every wrong bit and every missing byte.
+var restoredIdentity = Identity{Cluster: 9, Group: 7, Index: 2, Size: 3, Phase: PhaseRestored, Incarnation: paxos.Incarnation{Nonce: 5}, Release: release.Fourth}
+
+func TestIdentityOfARestoredMemberGolden(t *testing.T) {
+	want := golden.Hex(`
+		4449534b56494400    // magic
+		03 04 02 03         // version, restored, index, size
+		00 00 00 00         // service, made, shared, reserved
+		0900000000000000    // cluster
+		0700000000000000    // group
+		0000000000000000    // epoch
+		0500000000000000    // nonce
+		0000000000000000    // boot
+		0000000000000000    // boot id
+		0000000000000000    // log id
+		0000000000000000    // since
+		0400 000000000000   // release, reserved
+		3033abfd            // CRC-32C
+	`)
+	require.Equal(t, hex.EncodeToString(want), hex.EncodeToString(AppendIdentity(nil, restoredIdentity)))
+	back, err := DecodeIdentity(want)
+	require.NoError(t, err)
+	require.Equal(t, restoredIdentity, back)
+}
+
 func TestIdentityDamage(t *testing.T) {
 	good := AppendIdentity(nil, testIdentity)
 	for i := range good {
@@ -109,7 +134,7 @@ func TestIdentityRefuses(t *testing.T) {
 		require.ErrorIs(t, err, ErrIdentity, "a flipped version is damage")
 		_, err = DecodeIdentity(seal(append(b, "and more"...)))
 		require.NotErrorIs(t, err, ErrIdentity)
-		require.ErrorContains(t, err, "IDENTITY of version 3")
+		require.ErrorContains(t, err, "IDENTITY of version 4")
 	})
 	for _, at := range []int{14, 15, 16 + 7*8 + 2, 16 + 7*8 + 7} {
 		b := AppendIdentity(nil, testIdentity)
@@ -128,7 +153,8 @@ func TestIdentityRefuses(t *testing.T) {
 		{"index 7 in a group of 3", func(id *Identity) { id.Index, id.Shared = 7, true }},
 		{"unknown service 3", func(id *Identity) { id.Service = 3 }},
 		{"unknown phase 0", func(id *Identity) { id.Phase = 0 }},
-		{"unknown phase 4", func(id *Identity) { id.Phase = 4 }},
+		{"unknown phase 5", func(id *Identity) { id.Phase = 5 }},
+		{"a restored member without a cluster, or with a log", func(id *Identity) { id.Phase = PhaseRestored }},
 		{"no nonce", func(id *Identity) { id.Incarnation.Nonce = 0 }},
 		{"a member without a cluster or a log", func(id *Identity) { id.Cluster = 0 }},
 		{"a member without a cluster or a log", func(id *Identity) { id.LogID = 0 }},
@@ -263,6 +289,7 @@ func FuzzDecodeIdentity(f *testing.F) {
 	f.Add(AppendIdentity(nil, testIdentity))
 	f.Add(AppendIdentity(nil, Identity{Size: 1, Phase: PhaseForming, Incarnation: paxos.Incarnation{Nonce: 1}}))
 	f.Add(AppendIdentity(nil, joinedIdentity))
+	f.Add(AppendIdentity(nil, restoredIdentity))
 	f.Add([]byte(identityMagic + "\x02"))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if id, err := DecodeIdentity(in); err == nil {

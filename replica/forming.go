@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -36,6 +37,7 @@ type forming struct {
 	// this one's place.
 	outlived bool
 	refused  [paxos.MaxReplicas]bool
+	restored *restoredDisk // only in PhaseRestored
 }
 
 // helloInterval is the time between two hellos of a replica without a group.
@@ -68,6 +70,10 @@ func (f *forming) sayHello(others paxos.Members) {
 }
 
 func (f *forming) sendHello(to paxos.ReplicaID) {
+	if f.restored != nil {
+		f.out.send(to, paxos.FormHello{Size: uint8(f.self.Size), Service: f.self.Service, Echo: f.restored.echo()})
+		return
+	}
 	f.out.sendAs(0, to, paxos.FormHello{
 		Size: uint8(f.self.Size), Service: f.self.Service, Recovering: f.lostDisk(),
 		Form: f.told[f.self.Index], Echo: f.incarnations[to].Nonce,
@@ -85,8 +91,13 @@ func (f *forming) sameSettings(from paxos.ReplicaID, m paxos.FormHello) bool {
 	return other == nil
 }
 
-// onHello takes the hello of another empty member.
+// onHello takes the hello of another member without a log.
 func (f *forming) onHello(now time.Duration, e paxos.Envelope, m paxos.FormHello) {
+	if f.restored != nil {
+		f.restored.hear(e, m)
+		f.mintGenesis(now)
+		return
+	}
 	if m.Recovering {
 		return
 	}
@@ -103,11 +114,13 @@ func (f *forming) order(voters census) error {
 	switch others := voters.notUnformed(); {
 	case f.self.Phase == PhaseMember || f.pending != nil:
 		return errors.New("the group has formed already: there is nothing to do")
+	case f.restored != nil:
+		return errors.New("a restored group needs no init: " + whyRestoredWaits(voters))
 	case f.wrong != "":
 		return errors.New(f.wrong)
 	case f.lostDisk():
 		return errors.New("this member lost its disk, so the group has run before: see docs/troubleshooting.md#a-lost-disk")
-	case len(voters[intact])+len(voters[recovering]) > 0:
+	case len(voters[intact])+len(voters[recovering])+len(voters[restored]) > 0:
 		return fmt.Errorf("this group has run before: %s", strings.Join(others, "; "))
 	case len(others) > 0:
 		return fmt.Errorf("%w, and %s", ErrUnheard, others[0])
@@ -132,6 +145,8 @@ func (f *forming) otherSettings(size uint8, service paxos.Service) []any {
 func (f *forming) whyUnformed(now time.Duration, voters census) string {
 	others := voters.notUnformed()
 	switch {
+	case f.restored != nil:
+		return whyRestoredWaits(voters)
 	case now < f.listenUntil:
 		return "this node is empty and has a cluster secret, so it first listens for members of an earlier group"
 	case len(others) > 0:
@@ -144,8 +159,11 @@ func (f *forming) whyUnformed(now time.Duration, voters census) string {
 }
 
 // mintGenesis creates the genesis of the group. Member 0 does that once every
-// member has said hello and an operator has told one of them to form the group.
+// member has said hello and an operator has told one of them to form the group. Each restored member does it for itself.
 func (f *forming) mintGenesis(now time.Duration) {
+	if f.restored != nil && f.pending == nil && f.group.notice == nil && f.restored.allMet() {
+		f.join(f.self.Cluster, PhaseMember, f.restored.disks())
+	}
 	if f.self.Index != 0 || f.self.Phase != PhaseForming || f.pending != nil || f.wrong != "" {
 		return
 	}
@@ -179,6 +197,9 @@ func (f *forming) join(cluster paxos.ClusterID, phase Phase, v paxos.Vector) {
 	id.Shared = id.Shared || phase == PhaseRecovering && (id.Size == 1 || int(id.Index) >= id.Size)
 	f.group.dropNoticeUnless(cluster)
 	f.genesis = paxos.HardState{Vector: v, Recovering: phase == PhaseRecovering}
+	if f.restored != nil {
+		f.genesis.Commit = f.restored.header.Slot
+	}
 	f.store(&NewIdentity{Identity: id, State: paxos.AppendHardState(nil, f.genesis)})
 }
 
@@ -187,6 +208,10 @@ func (f *forming) join(cluster paxos.ClusterID, phase Phase, v paxos.Vector) {
 // whatever its options say, and recovers.
 func (f *forming) onGenesis(e paxos.Envelope, m paxos.FormGenesis, convertible bool) {
 	if f.pending != nil || e.Cluster == 0 {
+		return
+	}
+	if f.restored != nil {
+		f.onRestoredGenesis(e, m)
 		return
 	}
 	service := m.Service
@@ -216,6 +241,20 @@ func (f *forming) onGenesis(e paxos.Envelope, m paxos.FormGenesis, convertible b
 	}
 	if f.pending != nil {
 		f.pending.Identity.Service = m.Service
+	}
+}
+
+// onRestoredGenesis is onGenesis for a restored replica, whose snapshot must go before it can recover.
+func (f *forming) onRestoredGenesis(e paxos.Envelope, m paxos.FormGenesis) {
+	switch {
+	case e.Cluster != f.self.Cluster: // the former group still runs there
+	case m.Vector[f.self.Index] == f.self.Incarnation:
+		f.join(e.Cluster, PhaseMember, m.Vector)
+	case !m.Led && m.Vector == f.restored.state.Vector:
+		f.refuseGroup("another member was restored by a release before 0.4: restore all members with the same diskvctl and a new --label;" +
+			" if the group has served since, start this member with an empty directory")
+	default:
+		f.out.Lost = restoredAgain
 	}
 }
 
@@ -253,6 +292,9 @@ func (r *Replica) tickForming() {
 
 // onFormHello answers a member that does not know the genesis.
 func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
+	if e.Cluster != 0 && r.id.Cluster != 0 && e.Cluster != r.id.Cluster {
+		return // of another restore
+	}
 	if c := r.machine.convertible; c != nil && c.Converted() && m.Service == paxos.ServiceSharded {
 		m.Service = r.id.Service
 	}
@@ -281,6 +323,7 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 // IdentityStored reports that the Identity of an Output is durable.
 func (r *Replica) IdentityStored() {
 	was := r.id
+	base := cmp.Or(r.form.restored, new(restoredDisk))
 	id, state := r.form.stored()
 	r.id = id
 	if was.Phase == PhaseMember {
@@ -299,7 +342,8 @@ func (r *Replica) IdentityStored() {
 	if was.Service != r.id.Service {
 		r.replaceMachine(r.machine.convertible.Plain())
 	}
-	r.newCore()
+	r.newCore(base.header, base.state)
+	r.commitKept = state.Commit
 	if err := r.core.RestoreHardState(state); err != nil {
 		panic("replica: a new log with a state: " + err.Error())
 	}

@@ -20,6 +20,7 @@ const (
 	PhaseForming    Phase = 1 // initialised; as far as this replica knows, the group has not formed
 	PhaseMember     Phase = 2 // a voter
 	PhaseRecovering Phase = 3 // lost its disk; catches up and does not vote
+	PhaseRestored   Phase = 4 // has the snapshot of a restore, and has not met the other members yet
 )
 
 func (p Phase) String() string {
@@ -30,6 +31,8 @@ func (p Phase) String() string {
 		return "member"
 	case PhaseRecovering:
 		return "recovering"
+	case PhaseRestored:
+		return "restored"
 	}
 	return fmt.Sprintf("phase(%d)", uint8(p))
 }
@@ -62,12 +65,13 @@ type Identity struct {
 func (id Identity) Alone() bool { return id.Size == 1 && !id.Shared }
 
 // identityMagic and identityVersion begin the file. On disk. Version 2 adds Shared and Since, and is
-// written only if one of them is set.
+// written only if one of them is set. Version 3 has the same fields, and is written only for PhaseRestored.
 const (
-	identityMagic        = "DISKVID\x00"
-	firstIdentityVersion = 1
-	identityVersion      = 2
-	identityBytes        = 8 + 1 + 3 + 4 + 7*8 + 8 + 4 // of the first version
+	identityMagic         = "DISKVID\x00"
+	firstIdentityVersion  = 1
+	sharedIdentityVersion = 2
+	identityVersion       = 3
+	identityBytes         = 8 + 1 + 3 + 4 + 7*8 + 8 + 4 // of the first version
 )
 
 // ErrIdentity is the cause of every error about a damaged IDENTITY.
@@ -86,13 +90,13 @@ const (
 //
 //	magic 8 | version u8 | phase u8 | index u8 | size u8 | service u8 | made u8 | shared u8 | zero |
 //	cluster u64 | group u64 | epoch u64 | nonce u64 | boot u64 | boot id u64 |
-//	log id u64 | in version 2: since u64 | release u16 | 6 zero | crc32c u32 of all before
+//	log id u64 | from version 2: since u64 | release u16 | 6 zero | crc32c u32 of all before
 func AppendIdentity(dst []byte, id Identity) []byte {
 	start := len(dst)
-	version := byte(firstIdentityVersion)
+	version := id.version()
 	numbers := []uint64{uint64(id.Cluster), uint64(id.Group), id.Incarnation.Epoch, id.Incarnation.Nonce, id.Boot, id.BootID, id.LogID}
-	if id.changed() {
-		version, numbers = identityVersion, append(numbers, id.Since)
+	if version >= sharedIdentityVersion {
+		numbers = append(numbers, id.Since)
 	}
 	dst = append(dst, identityMagic...)
 	dst = append(dst, version, byte(id.Phase), byte(id.Index), byte(id.Size), byte(id.Service))
@@ -103,8 +107,16 @@ func AppendIdentity(dst []byte, id Identity) []byte {
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
-// changed reports whether the identity needs version 2.
-func (id Identity) changed() bool { return id.Shared || id.Since != 0 }
+// version returns the lowest version of the file that can hold the identity.
+func (id Identity) version() byte {
+	switch {
+	case id.Phase == PhaseRestored:
+		return identityVersion
+	case id.Shared || id.Since != 0:
+		return sharedIdentityVersion
+	}
+	return firstIdentityVersion
+}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -120,7 +132,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: its checksum is wrong", ErrIdentity) // a damaged version byte included
 	}
 	v, length := b[len(identityMagic)], identityBytes
-	if v == identityVersion {
+	if v == sharedIdentityVersion || v == identityVersion {
 		length += 8
 	} else if v != firstIdentityVersion {
 		newest := binary.LittleEndian.Uint16(b[sum-identityReleaseBytes:])
@@ -138,7 +150,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	id.Group = paxos.GroupID(r.Uint64())
 	id.Incarnation = paxos.Incarnation{Epoch: r.Uint64(), Nonce: r.Uint64()}
 	id.Boot, id.BootID, id.LogID = r.Uint64(), r.Uint64(), r.Uint64()
-	if v == identityVersion {
+	if v >= sharedIdentityVersion {
 		id.Since = r.Uint64()
 	}
 	id.Release = release.Level(r.Uint16())
@@ -146,7 +158,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	if err := r.Close(); err != nil {
 		return Identity{}, fmt.Errorf("%w: %w", ErrIdentity, err)
 	}
-	if zero != 0 || id.changed() != (v == identityVersion) || string(reserved) != "\x00\x00\x00\x00\x00\x00" {
+	if zero != 0 || id.version() != v || string(reserved) != "\x00\x00\x00\x00\x00\x00" {
 		return Identity{}, fmt.Errorf("%w: reserved bytes are in use", ErrIdentity)
 	}
 	if err := id.valid(); err != nil {
@@ -155,9 +167,12 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	return id, nil
 }
 
-// HasLog reports whether this replica has a log of its group. Without a log it
-// knows nothing yet. Either the group has not formed, or the replica has lost
-// its disk and does not know its group.
+// HasData reports whether the snapshots and the log of the directory belong to this replica.
+func (id Identity) HasData() bool { return id.HasLog() || id.Phase == PhaseRestored }
+
+// HasLog reports whether this replica has a log of its group. Without a log,
+// either the group has not formed, or the replica has lost its disk and does
+// not know its group.
 func (id Identity) HasLog() bool { return id.LogID != 0 }
 
 // valid returns an error if id is impossible.
@@ -169,12 +184,14 @@ func (id Identity) valid() error {
 		return fmt.Errorf("index %d in a group of %d", id.Index, id.Size)
 	case id.Service > paxos.ServiceShardmaster:
 		return fmt.Errorf("unknown service %d", uint8(id.Service))
-	case id.Phase < PhaseForming || id.Phase > PhaseRecovering:
+	case id.Phase < PhaseForming || id.Phase > PhaseRestored:
 		return fmt.Errorf("unknown phase %d", id.Phase)
 	case id.Incarnation.Nonce == 0:
 		return errors.New("no nonce")
 	case id.Phase == PhaseMember && (id.Cluster == 0 || id.LogID == 0):
 		return errors.New("a member without a cluster or a log")
+	case id.Phase == PhaseRestored && (id.Cluster == 0 || id.LogID != 0):
+		return errors.New("a restored member without a cluster, or with a log")
 	case id.Phase == PhaseForming && id.LogID != 0, id.LogID != 0 && id.Cluster == 0:
 		return errors.New("a log without a cluster")
 	}

@@ -30,7 +30,7 @@ func (o *outbox) broadcast(to paxos.Members, m paxos.Message) {
 	}
 }
 
-// sendAs is send with the given cluster. A hello has no cluster.
+// sendAs is send with the given cluster. The hello of an empty member has none.
 func (o *outbox) sendAs(cluster paxos.ClusterID, to paxos.ReplicaID, m paxos.Message) {
 	o.Messages = append(o.Messages, paxos.Envelope{
 		Cluster: cluster, Group: o.self.Group, From: o.self.Index, To: to, Incarnation: o.self.Incarnation, Message: m,

@@ -36,7 +36,7 @@ func (w *waitLog) due(now time.Duration, waits bool, phase Phase) bool {
 	switch {
 	case !waits:
 		w.sayAt, w.said = now+reportInterval, ""
-	case w.sayAt == 0 && phase == PhaseForming:
+	case w.sayAt == 0 && (phase == PhaseForming || phase == PhaseRestored):
 		w.sayAt = now + firstReport
 	case w.sayAt == 0:
 		w.sayAt = now + reportInterval

@@ -134,24 +134,34 @@ func New(cfg Config) (*Replica, error) {
 	}
 	r.levels.inherited = r.id.HasLog() && r.id.Release == release.Initial
 	r.form.told[r.id.Index], r.form.listen = !cfg.AwaitInit, cfg.ListenFirst
-	if !r.id.HasLog() {
+	if !r.id.HasData() {
 		return r, nil
 	}
-	r.newCore()
-	if cfg.Snapshot.Slot != 0 {
-		if cfg.Header.Slot != cfg.Snapshot.Slot {
-			return nil, fmt.Errorf("snapshot of slot %d has a header for slot %d", cfg.Snapshot.Slot, cfg.Header.Slot)
-		}
-		h, err := paxos.DecodeHardState(cfg.Header.State)
-		if err != nil {
-			return nil, fmt.Errorf("snapshot of slot %d: %w", cfg.Snapshot.Slot, err)
-		}
-		r.core.RestoreSnapshot(cfg.Snapshot.Slot, h)
-		r.digests.chain = cfg.Header.Digest
-		r.clock.Restore(cfg.Header.LogTime, cfg.Header.WallOffset)
-		r.machine.SetWallOffset(r.clock.Offset())
+	state, err := cfg.snapshotState()
+	if err != nil {
+		return nil, err
 	}
+	if r.id.Phase == PhaseRestored {
+		r.form.restored = &restoredDisk{self: &r.id, header: cfg.Header, state: state}
+		return r, nil
+	}
+	r.newCore(cfg.Header, state)
 	return r, nil
+}
+
+// snapshotState returns the hard state in the header of the snapshot, if there is one.
+func (cfg *Config) snapshotState() (paxos.HardState, error) {
+	if cfg.Header.Slot != cfg.Snapshot.Slot {
+		return paxos.HardState{}, fmt.Errorf("snapshot of slot %d has a header for slot %d", cfg.Snapshot.Slot, cfg.Header.Slot)
+	}
+	if cfg.Snapshot.Slot == 0 && cfg.Identity.Phase != PhaseRestored {
+		return paxos.HardState{}, nil
+	}
+	h, err := paxos.DecodeHardState(cfg.Header.State)
+	if err != nil {
+		return h, fmt.Errorf("snapshot of slot %d: %w", cfg.Snapshot.Slot, err)
+	}
+	return h, nil
 }
 
 // connectParts gives each part what it may see beside its own fields. No part sees the replica.
@@ -174,7 +184,8 @@ func (r *Replica) connectParts() {
 	})
 }
 
-func (r *Replica) newCore() {
+// newCore creates the core, behind a snapshot with its hard state. Both are zero without one.
+func (r *Replica) newCore(snapshot SnapshotHeader, state paxos.HardState) {
 	r.digests.chain = firstDigest
 	r.core = paxos.New(paxos.Config{
 		Cluster: r.id.Cluster, Group: r.id.Group, ID: r.id.Index, Size: r.id.Size, Incarnation: r.id.Incarnation,
@@ -186,6 +197,12 @@ func (r *Replica) newCore() {
 		WindowBytes: r.opts.WindowBytes, LeanAlone: true, MessageBytes: r.opts.MessageBytes, InflightBytes: r.opts.InflightBytes,
 		CatchUpBytes: r.opts.CatchUpBytes,
 	})
+	if snapshot.Slot != 0 {
+		r.core.RestoreSnapshot(snapshot.Slot, state)
+		r.digests.chain = snapshot.Digest
+		r.clock.Restore(snapshot.LogTime, snapshot.WallOffset)
+		r.machine.SetWallOffset(r.clock.Offset())
+	}
 }
 
 // Replay takes the next record of the log. An error means that the log or the

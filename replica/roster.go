@@ -27,6 +27,7 @@ const (
 	intact                        // it votes
 	recovering                    // it lost its disk and does not vote
 	unformed                      // it waits for the group to form
+	restored                      // it has the data of a backup, and waits for the others
 )
 
 // record notes the state of the sender's disk from a message. replaced means that the group knows
@@ -36,6 +37,9 @@ func (ro *roster) record(now time.Duration, e *paxos.Envelope, replaced bool) {
 	switch m := e.Message.(type) {
 	case paxos.FormHello:
 		s.state = unformed
+		if e.Cluster != 0 {
+			s.state = restored
+		}
 		if m.Recovering || replaced {
 			s.state = recovering
 		}
@@ -62,7 +66,7 @@ func (ro *roster) present(now time.Duration, self paxos.ReplicaID, own memberSta
 }
 
 // census has the numbers of the voters, by the state of their disks.
-type census [unformed + 1][]int
+type census [restored + 1][]int
 
 func (ro *roster) census(voters paxos.Members) (c census) {
 	for id := range voters.All() {
@@ -83,6 +87,7 @@ func (c census) describe(dst []string, s memberState, does, do string) []string 
 func (c census) notUnformed() []string {
 	out := c.describe(nil, unheard, "is not heard: start it", "are not heard: start them")
 	out = c.describe(out, intact, "is in a group that has formed", "are in a group that has formed")
+	out = c.describe(out, restored, "was restored from a backup: restore this member too", "were restored from a backup: restore this member too")
 	return c.describe(out, recovering, "lost its disk", "lost their disks")
 }
 
@@ -93,6 +98,7 @@ func (c census) missing(voters, dispensable paxos.Members) string {
 	out = c.describe(out, recovering, "lost its disk", "lost their disks")
 	out = c.describe(out, unheard, "is not heard", "are not heard")
 	out = c.describe(out, unformed, "is empty", "are empty")
+	out = c.describe(out, restored, "was restored and does not vote yet", "were restored and do not vote yet")
 	for partner := range dispensable.All() {
 		if len(c[unheard]) == 1 {
 			out = append(out, fmt.Sprintf("if member %d is gone for good, diskvctl member remove --force %d goes on without it", partner, partner))
@@ -121,10 +127,13 @@ func describeMembers(numbers []int, does, do string) string {
 // sightings returns the present knowledge of all disks.
 func (r *Replica) sightings() *roster {
 	own := unformed
-	if r.id.Phase == PhaseMember {
+	switch {
+	case r.id.Phase == PhaseMember:
 		own = intact
-	} else if r.HasLostDisk() {
+	case r.HasLostDisk():
 		own = recovering
+	case r.id.Phase == PhaseRestored:
+		own = restored
 	}
 	return new(r.roster.present(r.now.Mono, r.id.Index, own))
 }

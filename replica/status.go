@@ -103,6 +103,8 @@ func (r *Replica) Status() Status {
 		s.Role = "joining"
 	}
 	if r.core == nil {
+		slot := r.snapshots.newest.Slot // of a restore
+		s.Commit, s.Applied, s.Begun, s.Last = slot, slot, slot, slot
 		return s
 	}
 	if !r.core.Recovering() && !joining {

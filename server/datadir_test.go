@@ -147,8 +147,8 @@ func TestDirectoryOfAnotherMemberIsRefused(t *testing.T) {
 			[]string{"belongs to a group of 3 members, --peers names 5"}},
 		{"a group's, started without --peers", 3, func(_ *testing.T, g *group) { g.opts[0].Peers = nil },
 			[]string{"belongs to a group of 3 members, and one without --peers is a single node: give the --peers that it was made with"}},
-		{"a newer format", 1, func(_ *testing.T, g *group) { g.identity(0, func(b []byte) { b[8] = 3 }) },
-			[]string{"IDENTITY of version 3", "it is sound and was not changed: start "}},
+		{"a newer format", 1, func(_ *testing.T, g *group) { g.identity(0, func(b []byte) { b[8] = 4 }) },
+			[]string{"IDENTITY of version 4", "it is sound and was not changed: start "}},
 		{"a damaged IDENTITY", 1, func(t *testing.T, g *group) {
 			t.Helper()
 			name := filepath.Join(g.opts[0].Dir, "IDENTITY")

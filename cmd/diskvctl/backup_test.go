@@ -138,6 +138,13 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 		for i := range g.Nodes {
 			g.Run(i)
 		}
+		require.Eventually(t, func() bool {
+			s, err := g.Nodes[2].Status()
+			return err == nil && !s.Ready && strings.Contains(s.Why, "cluster")
+		}, patience, 10*time.Millisecond, "the member with another state is refused")
+		g.Stop(2)
+		parse[restored](t, restoreInto(t, g, 2, location, moment))
+		g.Run(2)
 		keys := len(repeatable(t, g.Addrs[0], "KEYS load:*").Elems)
 		require.Equal(t, fmt.Sprint(keys), string(repeatable(t, g.Addrs[0], "GET loaded").Str))
 		require.GreaterOrEqual(t, keys, load.keysUntil(second.Add(-rounding)))
@@ -146,10 +153,6 @@ func TestBackupUnderLoadRestoresToASecond(t *testing.T) {
 		for i, retry := range retries {
 			require.EqualValues(t, i+1, repeatable(t, g.Addrs[0], retry).Int, "the session has the first reply")
 		}
-		require.Eventually(t, func() bool {
-			s, err := g.Nodes[2].Status()
-			return err == nil && !s.Ready && strings.Contains(s.Why, "cluster")
-		}, patience, 10*time.Millisecond, "the member with another state is refused")
 
 		require.Eventually(t, func() bool {
 			return strings.Count(ctl(t, "backup", "list", location).stdout, "restorable") >= 2

@@ -80,6 +80,7 @@ func TestRestoredFoundersKeepTheirOutdatedPeers(t *testing.T) {
 		s.change("a", "REMOVE", "1", s.addr("b"))
 		b.end()
 		s.restore(s.archived("a", a, c, d), "a", "c", "d")
+		s.start("a", founders)
 		s.start("c", founders+" --index 2")
 		s.start("d", "--join @a")
 		s.votes("c", 1)

@@ -311,7 +311,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 			return 0, fmt.Errorf("--index %d: the restored members have the ids from 0, in this order: %s", index, strings.Join(s.Addresses, ", "))
 		}
 	}
-	// A second group with this id would count the votes of the first one.
+	// A second group with this id would write into the archive of the first one.
 	successor, err := Open(ctx, s.history.store, ID{s.Service, s.Group, genesis.Cluster()})
 	if err != nil {
 		return 0, err

@@ -72,7 +72,7 @@ type stateImage interface {
 //
 // If the directory does not cover the moment, the error describes the covered range.
 func (d *Directory) Replay(to Target, progress Progress) (*Replayed, error) {
-	if !d.Identity.HasLog() {
+	if !d.Identity.HasData() {
 		return nil, fmt.Errorf("%s has no log: its member has not formed a group, or has just lost its disk", d.Path)
 	}
 	for try := 0; ; try++ {
@@ -161,6 +161,7 @@ func (m *Target) excludes(slot uint64, date int64) bool {
 func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress) (*Replayed, error) {
 	id := d.Identity
 	id.Phase = replica.PhaseMember // a recovering member holds the same history
+	id.LogID = max(id.LogID, 1)    // a restored one has only its snapshot
 	machine, err := d.restore(base, progress)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", base.Path, errNoBase, err)
@@ -200,7 +201,7 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 		}
 		return nil
 	})
-	if errors.Is(err, errStopScan) {
+	if errors.Is(err, errStopScan) || isNoLog(err) && !d.Identity.HasLog() && base.Path != "" {
 		err = nil
 	}
 	if report.Unlisted {

@@ -110,14 +110,21 @@ func (c *Check) run(progress Progress) error {
 			c.note("%s: %v; diskvd starts without this file, but may miss a stale copy of a peer's disk until it hears from that peer", d.file("PEERS"), err)
 		}
 	}
-	if !d.Identity.HasLog() {
+	if !d.Identity.HasData() {
 		c.note("no log: the member is %v and has no data yet", d.Identity.Phase)
 		return nil
 	}
 	if err := c.checkSnapshots(progress); err != nil {
 		return err
 	}
-	return c.checkLog(progress)
+	if d.Identity.HasLog() {
+		return c.checkLog(progress)
+	}
+	if c.Snapshots == 0 {
+		return fmt.Errorf("%s has lost its restored snapshot: empty the directory, and restore it again", d.Path)
+	}
+	c.note("no log: the member was restored, and has not met the others yet")
+	return nil
 }
 
 // checkSnapshots reads every snapshot.
