@@ -24,6 +24,7 @@ import (
 func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Slot, s.space.Effects, s.drawnInBatch = slot, 0, 0
 	s.stall.work = 0
+	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
 	s.logTime = max(s.logTime, logTime)
 	if s.feed.on() {
@@ -87,7 +88,11 @@ func (s *Store) apply(dst, command []byte) []byte {
 	if a.crossed || cmd.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(cmd, a, s.now()+s.wallOffset)
 	}
-	if a.keyed && !s.shards.Serves(a.shard) {
+	runs := !a.keyed || s.shards.Serves(a.shard)
+	if s.has(release.OrderedPipelines) {
+		runs = s.pipeline.admit(cmd, a.spec, runs)
+	}
+	if !runs {
 		return resp.AppendError(dst, s.shards.WrongShard(a.shard)) // before the session's checks, so that the session records nothing
 	}
 	if s.shards.Detached() {

@@ -31,6 +31,8 @@ import (
 //	   count     4 bytes
 //	   args      count times: 4 bytes of length, bytes
 //	   counts    4 bytes of length, an [audience.Stamp]      only in version 3
+//
+// The byte 4 precedes all this if the command [Command.Follows] another.
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
@@ -66,6 +68,9 @@ type Command struct {
 	// Waiting marks an attempt of a [Waiter]. It skips sources of a wrong type, and its
 	// session does not remember a null.
 	Waiting bool
+	// Follows marks a later write of a pipeline. It gets [CodeWrongShard] if an earlier one has got it. It needs
+	// feature level 0.4.
+	Follows bool
 	Args    [][]byte // name and arguments
 
 	fromSource bool // see [command.Call.FromSource]; a step implies it, so it has no encoding
@@ -88,6 +93,7 @@ const (
 	commandVersion = 1
 	rightsVersion  = 2
 	countsVersion  = 3
+	followsMark    = 4                            // in the place of a version, which comes next
 	maxCommandArg  = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
 	minEncodedArg  = 4
 
@@ -116,6 +122,9 @@ var (
 // Size returns the length of the encoding in bytes.
 func (c *Command) Size() int {
 	size := commandHead + 4 + minEncodedArg*len(c.Args)
+	if c.Follows {
+		size++
+	}
 	if c.hasDatabase() {
 		size += commandDatabaseBytes
 	}
@@ -163,6 +172,9 @@ func (c *Command) Append(dst []byte) []byte {
 	} else if c.hasRights() {
 		version = rightsVersion
 	}
+	if c.Follows {
+		dst = append(dst, followsMark)
+	}
 	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
@@ -205,6 +217,9 @@ func DecodeCommand(b []byte) (Command, error) {
 func (c *Command) decode(b []byte, level release.Level) error {
 	args := c.Args[:0]
 	*c = Command{}
+	if level >= release.OrderedPipelines {
+		b, c.Follows = cutFollowsMark(b)
+	}
 	if c.decodePlain(b, args) {
 		return nil
 	}
@@ -266,6 +281,13 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		}
 	}
 	return r.Close()
+}
+
+func cutFollowsMark(b []byte) (rest []byte, follows bool) {
+	if len(b) > 0 && b[0] == followsMark {
+		return b[1:], true
+	}
+	return b, false
 }
 
 // decodePlain is a fast decode for a short command without flags, into the zero c and the memory of

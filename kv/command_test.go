@@ -28,6 +28,10 @@ var goldenCommands = map[string]struct {
 		},
 		"01 01 00000000 0068e5cf8b010000 0807060504030201 2c01000000000000 02000000 04000000 494e4352 01000000 6e",
 	},
+	"in a pipeline": {
+		kv.Command{Follows: true, Args: [][]byte{[]byte("a")}},
+		"04 01 00 00000000 01000000 01000000 61",
+	},
 	"with an audience": {
 		kv.Command{Audience: kv.ShardAudience, Args: [][]byte{[]byte("a")}},
 		"01 10 00000000 01000000 01000000 61",
@@ -55,6 +59,7 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
+			require.Equal(t, tc.command.Follows, back.Follows)
 			require.Equal(t, tc.command.MaxValue, back.MaxValue)
 			require.Equal(t, tc.command.Audience, back.Audience)
 			require.Equal(t, tc.command.Counts, back.Counts)

@@ -110,6 +110,7 @@ func (p *prefetch) load() {
 // likelyKey returns the database, the probable first key and the encoded further arguments of a
 // command. That key is the first argument, except in a script.
 func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
+	command, _ = cutFollowsMark(command)
 	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
 		return 0, nil, nil, false
 	}

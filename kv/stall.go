@@ -32,7 +32,7 @@ func (s *Store) countWork(logged bool) {
 		return
 	}
 	s.stall.work += s.budget.Used()
-	if s.stall.work >= min(stallWork, s.timeLimit()) {
+	if s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.stopped {
 		s.stall.slot = s.space.Slot
 	}
 }

@@ -49,6 +49,7 @@ type Store struct {
 	memoryLimit   int64  // 0: none
 	workingMemory int64  // of each command; 0: no bound
 	drawnInBatch  uint64 // sources of random numbers for its commands so far
+	pipeline      pipelineOrder
 
 	// Fields of this process only, no part of the state.
 	observers observers

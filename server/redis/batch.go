@@ -19,6 +19,7 @@ type batch struct {
 	client  *client
 	tracker *tracking.Tracker // of the client; nil without tracking
 	kind    batchKind
+	ordered bool // its later writes have the mark [kv.Command.Follows]
 	batchMemory
 	bytes int // size of the commands
 	held  int // largest possible size of the replies; see maxHeld
@@ -84,6 +85,12 @@ func (b *batch) add(req *request, kind batchKind) bool {
 	if n := len(b.reqs); n > 0 && b.reqs[n-1].Command.Counts.Has(audience.Refusable) {
 		return false // this request would overtake its next attempt
 	}
+	if len(b.reqs) == 0 {
+		b.ordered = kind == writes && repeatsElsewhere(c.server.router.View(), c.forwarded)
+	} else if b.ordered && req.encoded != nil && !req.borrowed {
+		return false // its encoding lacks the mark
+	}
+	req.Command.Follows = b.ordered && len(b.reqs) > 0
 	if b.reqs == nil {
 		if spare, ok := spareMemory.Get().(*batchMemory); ok {
 			b.batchMemory = *spare
@@ -95,7 +102,7 @@ func (b *batch) add(req *request, kind batchKind) bool {
 		b.commands = req.Command.Append(b.commands)
 		req.encoded, req.borrowed = b.commands[start:], true
 	default:
-		req.encoded, req.borrowed = req.Command.Append(make([]byte, 0, size)), false
+		req.encoded, req.borrowed = req.Command.Append(make([]byte, 0, req.Command.Size())), false
 	}
 	if req.tracked = c.tracks(&req.Prepared); req.tracked {
 		req.keys, req.loose = req.Reads()

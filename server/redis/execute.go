@@ -158,6 +158,9 @@ func (c *client) finishBatch() {
 		c.forward(b.reqs, false)
 		return
 	}
+	if c.quit && c.forwarded {
+		return // see endForwarded
+	}
 	if b.kind == publications || b.kind == shardPublications {
 		c.publish(b)
 		return

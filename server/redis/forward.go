@@ -3,6 +3,7 @@ package redis
 import (
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -24,6 +25,12 @@ func forwarded(c *client, _ [][]byte) {
 // forwards reports whether this member forwards the client's commands.
 func (c *client) forwards() bool {
 	return c.server.router.View().Forwards && !c.server.opts.Shardmaster() && !c.forwarded
+}
+
+// repeatsElsewhere reports whether a member repeats the writes of a connection that miss their shard, and the log
+// can keep their order. A client that gets MOVED orders its commands itself, as in Redis Cluster.
+func repeatsElsewhere(v *route.View, forwarded bool) bool {
+	return v.Sharded() && v.Level >= release.OrderedPipelines && (v.Forwards || forwarded)
 }
 
 // endForwarded closes a forwarded connection after a command that may not be executed.
@@ -74,7 +81,7 @@ func (c *client) forward(reqs []request, overtaken bool) {
 }
 
 // forwardUndone sends requests to another member after this one has lost their shard, or can no
-// longer execute them. It takes the first requests that were certainly not executed, and returns
+// longer execute them. It takes the first requests that were certainly not executed, or all reads, and returns
 // their number.
 func (c *client) forwardUndone(reqs []request) int {
 	n := 0
@@ -85,7 +92,10 @@ func (c *client) forwardUndone(reqs []request) int {
 		c.fail(c.halt.refusal)
 		return 1
 	}
-	if n == len(reqs) { // no executed read waits behind them
+	if c.batch.kind != writes {
+		n = len(reqs) // a later read must not show an older state
+	}
+	if n == len(reqs) { // no reply waits behind them
 		c.letPushesPass()
 	}
 	c.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.Write && !later.undone() }))

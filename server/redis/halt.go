@@ -35,9 +35,13 @@ func invitesRetry(reply []byte) bool {
 }
 
 // haltIfRetried begins a halt if the reply invites a retry. Members and the Go client repeat
-// commands one by one, in sessions.
+// commands one by one, in sessions. The connection of a member ends instead, unless it refuses all writes already.
 func (c *client) haltIfRetried(reply []byte) {
-	if c.halt.refusal == "" && !c.forwarded && !c.native && !c.executing && invitesRetry(reply) {
+	switch {
+	case c.executing || !invitesRetry(reply):
+	case c.forwarded && !c.refusing:
+		c.endForwarded()
+	case c.halt.refusal == "" && !c.forwarded && !c.native:
 		c.halt = halt{errorText(reply), time.Now()}
 	}
 }

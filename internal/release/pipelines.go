@@ -1,0 +1,5 @@
+package release
+
+// OrderedPipelines lets a logged command say that it follows another one of its pipeline. It is then refused if that one
+// has missed its shard.
+const OrderedPipelines = Fourth

@@ -1,0 +1,46 @@
+package kv_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv"
+	"diskv/shard"
+	"diskv/tests/kvtest"
+)
+
+func TestMissedShardStopsItsPipeline(t *testing.T) {
+	m := kvtest.NewGroup(t, 1).Raised()
+	own := shard.Of([]byte("own"))
+	configs := kvtest.Configs(kvtest.Give(1, own, own))
+	require.Equal(t, "+OK\r\n", m.Take(configs[1], nil))
+	// A line that begins with + follows the one before it.
+	expect := func(line, want string) {
+		t.Helper()
+		words, follows := strings.CutPrefix(line, "+")
+		cmd := kv.Command{Args: kvtest.Args(t, words), Follows: follows}
+		require.Regexp(t, "^"+want, string(m.Store.Apply(nil, cmd.Append(nil))), line)
+	}
+	m.Begin()
+	expect("INCR own", ":1")
+	expect("+INCR own", ":2")
+	expect("+INCR foreign", "-WRONGSHARD")
+	expect("+INCR own", "-WRONGSHARD")
+	expect("BLPOP {own}list 0", "_")
+	expect("+FLUSHALL", "-WRONGSHARD")
+
+	expect("INCR own", ":3")
+	expect("+LPOP own", "-WRONGTYPE")
+	expect("+INCR own", ":4")
+
+	expect("INCR foreign", "-WRONGSHARD")
+	m.Begin()
+	expect("+INCR own", ":5")
+}
+
+func TestMarkOfAPipelineNeedsItsLevel(t *testing.T) {
+	cmd := kv.Command{Args: kvtest.Args(t, "INCR n"), Follows: true}
+	require.Contains(t, kvtest.New(t).Apply(cmd.Append(nil)), "unknown version")
+}
