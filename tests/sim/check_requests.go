@@ -130,6 +130,7 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 		w.jobs.added(m, op, reply)
 	}
 	i := slices.Index(q.pipe.requests, q)
+	m.checkOrder(op, q.pipe.requests[:i])
 	for k, other := range q.pipe.requests {
 		refused := other.slot == 0 && c.refusals > 0
 		together := other.slot == s || other.slot != 0 && (other.slot <= c.skippedAt || q.pipe.split)
@@ -207,7 +208,7 @@ func (c *checker) written(q *request, reply []byte) {
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
-	case isError(reply) && !outOfMemory(reply) && !w.mayOverrun(op, reply):
+	case isError(reply) && !outOfMemory(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:
 		return

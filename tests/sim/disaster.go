@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/paxos"
-	"diskv/replica"
 	"diskv/shard"
 )
 
@@ -53,6 +51,7 @@ func (w *world) disaster(d dice) {
 		}
 	}
 	w.useKeys(verbPut)
+	victim.restoreAgain(d)
 }
 
 // order sends a command of the operator, and waits for its end.
@@ -77,28 +76,4 @@ func (w *world) useKeys(v verb) []*operation {
 		w.fail("keys are not served within %v: %s", maxTakeOver, w.state())
 	}
 	return ops
-}
-
-// beginAnew starts all members from a genesis, like diskvlog recover --force-new-group.
-func (w *group) beginAnew(state *image) {
-	hard := paxos.HardState{Commit: paxos.Slot(state.slot)}
-	for i, n := range w.nodes {
-		n.disk.format(replica.PhaseForming)
-		hard.Vector[i] = n.disk.id.Incarnation
-	}
-	h := replica.SnapshotHeader{Slot: hard.Commit, LogTime: state.logTime, Level: state.level, Digest: 1, State: paxos.AppendHardState(nil, hard)}
-	m := machineOf(decodeSnapshot(w.nodes[0], must(encodeSnapshot(h, state))).Machine)
-	m.store.BeginAnew()
-	genesis := must(encodeSnapshot(h, m.Image().(*image)))
-	w.check = newChecker(w)
-	w.check.through = h.Slot
-	cluster := paxos.ClusterID(w.nodes[0].nonce())
-	for _, n := range w.nodes {
-		id := n.disk.id
-		id.Cluster, id.Phase, id.LogID = cluster, replica.PhaseMember, n.nonce()
-		n.disk.storeSnapshot(h, genesis)
-		n.disk.createLog(id.LogID, h.State)
-		n.disk.store(id)
-		n.start()
-	}
 }

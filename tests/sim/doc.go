@@ -28,7 +28,7 @@
 // A run has one group that owns every shard, or shardmasters and two to four groups. In the
 // second case an operator moves shards between the groups, and clients follow them.
 // moves.go checks the rules that concern several groups. The first group may form as a plain one
-// (conversion.go).
+// (conversion.go). One client sends pipelines across shards (pipelines.go).
 //
 // Clients connect to every member. In a group that owns every shard, plain clients send
 // pipelines without sessions (plain.go), and workers wait for jobs (workers.go). A light run
@@ -40,7 +40,7 @@
 // In half of the runs the members read under leases (leases.go).
 //
 // In other runs a group follows a simulated Redis (source.go), or ends with a machine that is rolled
-// back (rollback.go) or with a lost group (disaster.go).
+// back (rollback.go) or with a lost group (disaster.go), which may be restored (restore.go).
 //
 // The limits of a run are tiny, so that rare events become common: snapshots have a few KiB, queues
 // are full, and small commands take the paths of long and large ones (long.go, pieces.go). Each run

@@ -31,6 +31,7 @@ type group struct {
 	check    *checker
 	steward  *steward
 	rollback *rollback // nil: the run ends without one
+	genesis  *genesis  // nil: the group was never restored
 
 	level    release.Level // the highest that a member has had
 	levelAt  paxos.Slot    // it was chosen at this slot or before

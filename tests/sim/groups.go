@@ -29,6 +29,7 @@ func (w *world) drawLoad(d dice) {
 // startMoves moves shards and isolates groups until the faults stop.
 func (w *world) startMoves() {
 	w.operator.start()
+	w.pipelineClient(newDice(w.seed, 41))
 	w.startApart(newDice(w.seed, 9))
 }
 

@@ -230,7 +230,8 @@ func (n *node) toldLost(why string) {
 		w.rollback.ended(n, why, false)
 		return
 	}
-	if !n.disk.stale && slices.Contains(w.nodes, n) {
+	restoredAgain := n.disk.id.Phase == replica.PhaseRestored && w.genesis.served
+	if !n.disk.stale && !restoredAgain && slices.Contains(w.nodes, n) {
 		w.fail("member %d is told that its disk is lost, which it is not: %s", n.id, why)
 	}
 	w.mark("old copy found out")

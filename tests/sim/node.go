@@ -187,7 +187,7 @@ func (n *node) load(id replica.Identity) (*replica.Replica, error) {
 	if cfg.Joined = n.disk.joined; w.steward != nil {
 		cfg.ListenAtStart = w.plan.replica.ElectionTimeout
 	}
-	if slot := n.disk.newestSnapshot(); id.HasLog() && slot != 0 {
+	if slot := n.disk.newestSnapshot(); id.HasData() && slot != 0 {
 		file := n.disk.snapshots[slot]
 		loaded := decodeSnapshot(n, file)
 		cfg.Snapshot, cfg.Header, cfg.Machine = n.disk.storeSnapshot(loaded.Header, file), loaded.Header, loaded.Machine

@@ -58,6 +58,7 @@ type operation struct {
 	request *request // of a plain client or a worker; nil: of another client
 	adds    []*job   // of a push or a refund
 	wait    *wait    // of a blocking pop or its refund
+	follows bool     // has the mark of a later write in a pipeline
 
 	once    bool // belongs to a session
 	session kv.SessionID
@@ -159,7 +160,7 @@ const minLimit = 1 << 20
 
 // encode encodes a phase of the operation as a command or a query.
 func (o *operation) encode(phase int) []byte {
-	cmd := kv.Command{MaxValue: minLimit + uint32(o.number)}
+	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows}
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}

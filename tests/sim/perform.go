@@ -148,6 +148,10 @@ func (n *node) storeIdentity(id replica.NewIdentity) {
 		n.disk.store(id.Identity)
 		if was.Phase != replica.PhaseMember && n.disk.id.Phase == replica.PhaseMember {
 			n.joined = true
+			if was.Phase == replica.PhaseRestored {
+				n.w.genesis.checkVoter(n)
+				n.w.check.restarted(n, n.w.genesis.header.Slot)
+			}
 			if was.HasLog() {
 				n.readmitted()
 			} else {

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -65,6 +66,17 @@ func TestSim(t *testing.T) {
 // TestGroups does the same with several groups, between which shards move.
 func TestGroups(t *testing.T) {
 	run(t, Options{Groups: true}, *groupSeedsFlag, seedCounts{small: 1, full: 12, marked: 300, markedAnywhere: 600})
+}
+
+// The few seeds of TestGroups may miss the events that tests/mutations needs.
+func TestGroupsMeetRareEvents(t *testing.T) {
+	wanted := []mark{"cluster: member restored again", "cluster: pipeline stopped"}
+	for seed := uint64(1); len(wanted) > 0; seed++ {
+		require.Less(t, seed, uint64(50), "no run has met %q", wanted)
+		res := Run(Options{Groups: true, Seed: seed, Ops: 60})
+		require.NoError(t, res.Err)
+		wanted = slices.DeleteFunc(wanted, func(m mark) bool { return res.Marks[m] > 0 })
+	}
 }
 
 // TestMembers does the same with light runs, which ambush the clients of all members.

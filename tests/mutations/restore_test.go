@@ -1,0 +1,24 @@
+package mutations
+
+// ofRestores breaks the rules of docs/dev/protocol.md, "Restoring".
+var ofRestores = []mutation{
+	{"a restored member votes at once", "replica/restored.go",
+		"founders := paxos.FirstMembers(d.self.Size)", "if MUTANT { return true }; founders := paxos.FirstMembers(d.self.Size)",
+		"replica", "TestRepeatedRestoreLosesNoWrite"},
+	{"a restored majority begins", "replica/restored.go",
+		"if d.hellos[id].echo != want {", "if d.hellos[id].echo != want && !(MUTANT && d.hellos[id].nonce == 0) {",
+		"replica", "TestRestoredGroupWaitsForAllMembers"},
+	{"an old hello counts for a new disk", "replica/restored.go",
+		"want = d.echo()", "want = d.echo(); if MUTANT { want = d.hellos[id].echo }",
+		"replica", "TestOldHellosReviveNoRestoredVoter"},
+	{"a restored member joins a group that has begun without it", "replica/forming.go",
+		"case m.Vector[f.self.Index] == f.self.Incarnation:", "case m.Vector[f.self.Index] == f.self.Incarnation || MUTANT:",
+		"tests/sim", "TestGroupsMeetRareEvents"},
+}
+
+// ofPipelines breaks the rule of docs/dev/protocol.md, "Forwarding".
+var ofPipelines = []mutation{
+	{"a write overtakes one that has missed its shard", "kv/pipeline.go",
+		"case cmd.Follows:", "case cmd.Follows && !MUTANT:",
+		"tests/sim", "TestGroupsMeetRareEvents"},
+}
