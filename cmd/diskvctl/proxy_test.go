@@ -19,6 +19,13 @@ func startProxy(t *testing.T, member string, delay time.Duration, edit *strings.
 	socket := strings.TrimPrefix(member, "unix:")
 	proxy, err := sockets.Listen("unix", socket+"-proxy")
 	require.NoError(t, err)
+	serveProxy(t, proxy, socket, delay, edit)
+	return member + "-proxy"
+}
+
+// serveProxy connects the clients of a listener to a unix socket, until the test ends.
+func serveProxy(t *testing.T, proxy net.Listener, socket string, delay time.Duration, edit *strings.Replacer) {
+	t.Helper()
 	var relaying sync.WaitGroup
 	t.Cleanup(func() {
 		_ = proxy.Close()
@@ -40,7 +47,6 @@ func startProxy(t *testing.T, member string, delay time.Duration, edit *strings.
 			relaying.Go(func() { relay(front, back, edit) })
 		}
 	})
-	return member + "-proxy"
 }
 
 func relay(to, from net.Conn, edit *strings.Replacer) {

@@ -40,6 +40,11 @@ var steps = []step{
 		find: inPackages("Test", "./...", "diskv/tests/size"), chunk: 80, workers: cores,
 		command: "TEST_SIZE=full SEED=1 GOGC=400 GOMEMLIMIT=2GiB " + goTest + " {dir} -run {run}",
 	}.run},
+	// Each feature during each event.
+	{name: "pairs", weight: 70, least: 20, unit: "events", run: suite{
+		find: inFiles("./cmd/diskvctl", "TestPairs", `^\t\{"(.+?)", \w+\},`, "pairs_events_test.go"), chunk: 100,
+		command: goTest + " {dir} -pairs.all -run {run}",
+	}.run},
 	{name: "chart", weight: 170, least: 90, unit: "tests", tools: []string{"make", "podman", "mmdebstrap", "micromamba"}, run: suite{
 		find: named("./tests/packages", "TestChartRunsAGroup"), chunk: 1,
 		command: "make packages-test RUN={run}",
