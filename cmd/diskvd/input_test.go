@@ -187,13 +187,20 @@ func TestGroupKeepsItsReading(t *testing.T) {
 	})
 }
 
+// newAgedGroup returns a stopped group whose member 0 has the directory of an earlier release.
+func newAgedGroup(t *testing.T) *oddGroup {
+	t.Helper()
+	g := newOddGroup(t)
+	g.start(0)
+	await(t, g.addrs[0], "OK", "AUTH", "sesame")
+	g.stop(0)
+	g.age(0)
+	return g
+}
+
 func TestUnclearFileStartsOnlyInAnOldGroup(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		g := newOddGroup(t)
-		g.start(0)
-		await(t, g.addrs[0], "OK", "AUTH", "sesame")
-		g.stop(0)
-		g.age(0)
+		g := newAgedGroup(t)
 		require.NoError(t, os.WriteFile("password", []byte("one\ntwo\n"), 0o600))
 		got := runNow(t, noEnv, g.args(1)...)
 		require.Equal(t, cli.ExitUsage, got.status)
@@ -217,11 +224,7 @@ func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
 
 func TestNewGroupAwaitsTheReadingOfItsShardmasters(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		g := newOddGroup(t)
-		g.start(0)
-		await(t, g.addrs[0], "OK", "AUTH", "sesame")
-		g.stop(0)
-		g.age(0)
+		g := newAgedGroup(t)
 		args := []string{
 			"--dir", "g", "--listen", "unix:g.sock", "--shardmasters", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
 			"--cluster-secret-file", "secret", "--password-file", "password",
