@@ -61,6 +61,10 @@ PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
 # CI runs this in the idle time of other steps, so the limit covers those too.
 RACE := CGO_ENABLED=1 $(PROGRESS) $(GO) test -vet=off -race -timeout 60m
 
+# Whole servers are slow under the race detector. With SAMPLE=n, it runs the first and every nth further test of each of their files.
+SAMPLE ?= 1
+UNSAMPLED = $(shell awk -F '[^[:alnum:]_]' 'FNR == 1 { n = 0 } /^func Test/ && n++ % $(SAMPLE) { print "^" $$2 "$$" }' server/*_test.go cmd/diskvctl/*_test.go | paste -sd '|' -)
+
 # A regexp for the tests of the poller, which serves only real sockets.
 POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/poller*_test.go | paste -sd '|' -)
 
@@ -107,8 +111,8 @@ macos: ## test the code for other systems than Linux
 	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./internal/host
 	$(PROGRESS) $(GO) test -vet=off $(PORTABLE) ./server -run '^Test(Blocking|EveryMember|Pipeline|Restart)'
 
-race: ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full
-	$(RACE) $(RACE_PACKAGES) ./wal/... ./snapshot/...
+race: ## run the default tests of concurrent packages under the race detector; TEST_SIZE=full, SAMPLE=n
+	@$(RACE) -skip '$(UNSAMPLED)' $(RACE_PACKAGES) ./wal/... ./snapshot/...
 	$(RACE) -run '^TestConcurrent' ./kv ./kv/internal/search/hnsw
 
 # go list compiles, before any test watches the clock.
