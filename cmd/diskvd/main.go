@@ -7,6 +7,7 @@
 //	diskvd --shardmasters M0,M1,M2 ...          a member of one of several groups
 //	diskvd shardmaster ...                      a member of the shardmaster group
 //	diskvd dev --replicas 3                     a group in one process
+//	diskvd demo                                 three processes that survive kill -9 and a lost disk
 //
 // Every flag can also be set by an environment variable: --max-clients by
 // DISKV_MAX_CLIENTS, or in the file of --config. A flag overrides its variable, and both override
@@ -57,7 +58,7 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 	dev, shardmaster := devCommand(w), shardmasterCommand(env, hangups, w)
 	cli.GroupFlags(root, flagGroups)
 	cli.GroupFlags(shardmaster, flagGroups)
-	root.AddCommand(dev, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
+	root.AddCommand(demoCommand(), dev, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
 	adviseOnHabits(root)
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
