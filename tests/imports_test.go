@@ -20,7 +20,7 @@ const module = "diskv"
 
 // pure are the packages that decide. They take the time, the disk's answers and
 // chance as inputs, so that the same inputs always give the same outputs.
-var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing"}
+var pure = []string{"paxos", "replica", "kv", "shard", "internal/acl", "internal/audience", "internal/backlog", "internal/datatype", "internal/geo", "internal/lua", "internal/ordered", "internal/hll", "internal/indexdef", "internal/jsondoc", "internal/jsonpath", "internal/rdb", "internal/ingest", "internal/script", "internal/seq", "internal/stream", "internal/paged", "internal/bitmap", "internal/origin", "internal/upstream", "internal/switchover", "server/dispatch", "internal/groupopt", "internal/sizing", "internal/health"}
 
 // arrows says which packages of this module each may import. A directory
 // without a line may import none, and everything below a directory has that
@@ -113,7 +113,7 @@ var arrows = map[string][]string{
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},
 	"server/internal/readers":     {"server/internal/reserve"},
 	"server/internal":             {},
-	"server/monitor":              {"server/internal/guard", "internal/iolock", "internal/sizing", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/input", "internal/release", "internal/upstream"},
+	"server/monitor":              {"server/internal/guard", "internal/iolock", "internal/health", "internal/resp", "server/internal/replicas", "internal/switchover", "server/node", "server/route", "replica", "paxos", "kv", "internal/groupopt", "internal/certs", "internal/host", "internal/release", "internal/upstream"},
 	"server/route": {
 		"internal/iolock", "server/config", "server/node", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "shard/migrate", "internal/groupopt", "internal/host", "internal/input", "internal/names", "internal/release", "internal/resp", "internal/verdict",
@@ -133,6 +133,7 @@ var arrows = map[string][]string{
 	"internal/origin":     {"internal/piece", "internal/wire"},
 	"internal/upstream":   {"internal/resp", "internal/wire"},
 	"internal/respconn":   {"internal/sockets", "internal/resp"},
+	"internal/health":     {"internal/groupopt", "internal/input", "internal/release", "internal/sizing", "internal/switchover", "internal/upstream"},
 	"internal/names":      {"internal/sockets"},
 	"internal/resp":       {"internal/wire"},
 	"server/dispatch":     {"kv", "replica", "internal/resp"},

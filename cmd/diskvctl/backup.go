@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -208,4 +209,19 @@ func (c *chunks) Read(b []byte) (int, error) {
 	n := copy(b, c.rest)
 	c.rest = c.rest[n:]
 	return n, c.err
+}
+
+// stranded reports whether the member has its data only in memory, because the repair of its files fails.
+func (m *member) stranded() bool { return m.info["files_repair_error"] != "" }
+
+// newestStranded returns the member to back up in a group that has no leader because repairs fail. Some member has applied
+// each acknowledged write, so it is the most advanced one.
+func newestStranded(members []member) (best member, ok bool) {
+	for _, m := range members {
+		ahead := cmp.Compare(m.number("slot_applied"), best.number("slot_applied"))
+		if m.err == nil && (ahead > 0 || ahead == 0 && m.stranded()) {
+			best = m
+		}
+	}
+	return best, best.stranded()
 }

@@ -13,6 +13,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/cli"
+	"diskv/internal/health"
 )
 
 // benchmark is one run of bench.
@@ -86,9 +87,9 @@ func (b *benchmark) checkRoom(ctx context.Context) error {
 		const refusal = "%s has too little free %s to run the benchmark safely: lower --keys or --value-bytes, or make room"
 		switch limit := float64(m.number("maxmemory")); {
 		case m.info["service"] == "shardmaster":
-		case limit > 0 && float64(m.number("used_memory"))+needed > nearlyFull*limit:
+		case limit > 0 && float64(m.number("used_memory"))+needed > health.NearlyFull*limit:
 			return fmt.Errorf(refusal, m.address, "memory")
-		case float64(m.neededSpace()+m.number("disk_min_free_bytes"))+needed > float64(m.number("disk_free_bytes")):
+		case float64(health.ReadInfo(m.info).NeededSpace())+float64(m.number("disk_min_free_bytes"))+needed > float64(m.number("disk_free_bytes")):
 			return fmt.Errorf(refusal, m.address, "disk space")
 		}
 	}

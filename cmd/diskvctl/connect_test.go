@@ -99,7 +99,7 @@ func TestStatusNamesLostDisksThatRefuseLogins(t *testing.T) {
 		}
 		env := func(name string) (string, bool) { return "sesame", name == "DISKV_PASSWORD" }
 		require.Eventually(t, func() bool {
-			return strings.Contains(ctlWith(t, env, "", "--addr", g.Addrs[0], "status").stdout, "members 1, 2 lost their disks, and the others are not a majority")
+			return strings.Contains(ctlWith(t, env, "", "--addr", g.Addrs[0], "status").stdout, "members 1 and 2 of group 1 lost their disks, and the others are not a majority")
 		}, time.Minute, 20*time.Millisecond)
 	})
 }

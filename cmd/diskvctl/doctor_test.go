@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,7 +20,8 @@ const soundInfo = "ready:1 consensus_role:leader state_differs:0 diskv_version:1
 	"wal_recent_syncs:1000 wal_recent_sync_p50_usec:900 wal_recent_sync_p99_usec:5000 wal_syncs:0 wal_sync_usec:0 " +
 	"disk_in_memory:0 disk_free_bytes:9000 disk_min_free_bytes:1000 rdb_last_bgsave_status:ok " +
 	"used_memory_dataset:100 used_memory:100 maxmemory:1000 maxmemory_policy:noeviction " +
-	"connected_clients:1 maxclients:100 maxclients_lacking_files:0 total_error_replies:0 used_cpu_sys:0 used_cpu_user:0"
+	"connected_clients:1 maxclients:100 maxclients_lacking_files:0 total_error_replies:0 used_cpu_sys:0 used_cpu_user:0 " +
+	"memory_full:0 wal_syncs_slow:0 recent_command_over_limit:0"
 
 // groupWith returns a group with one member for each list of changed fields.
 func groupWith(changes ...string) *clusterStatus {
@@ -36,47 +38,74 @@ func groupWith(changes ...string) *clusterStatus {
 func warnings(s *clusterStatus) string {
 	var lines []string
 	for _, f := range examine(s) {
-		if !f.OK {
+		if f.warns() {
 			lines = append(lines, f.Check+": "+f.Text)
 		}
 	}
 	return strings.Join(lines, "\n")
 }
 
-func TestDoctorFindsEachFault(t *testing.T) {
-	for _, c := range [][2]string{
-		{"", ""},
-		{"ready:0", "members: 2 of 3 ready"},
-		{"state_differs:1", "members: the states of members differ"},
-		{"wal_recent_sync_p99_usec:200000", "disk sync: p50 0.90ms, p99 200ms in the last 1000 syncs (db1)"},
-		{"disk_in_memory:1", "disk sync: the data directory is in memory, and a reboot erases it (db1)"},
-		{"disk_free_bytes:1100", "free space: 1100 bytes free, 1200 bytes needed (db1)"},
-		{"rdb_last_bgsave_status:err", "free space: the last snapshot failed, so the log grows (db1)"},
-		{"used_memory:950", "memory: 950 bytes of 1000 bytes used (db1)"},
-		{"used_memory:950 maxmemory_policy:allkeys-lru", ""},
-		{"connected_clients:95", "limits: 95 of 100 connections used (db1)"},
-		{"maxclients_lacking_files:7", "limits: the limit of open files allows 7 clients fewer than --max-clients (db1)"},
-		{"server_time_usec:102000000", ""}, // slow replies explain it
-		{"server_time_usec:105000000", "clock: db1 is 3s ahead of db0"},
-		{"archive_enabled:1 archive_lag_ms:5000", ""},
-		{"archive_enabled:1 archive_lag_ms:90000", "archive: lags by 1m30s (db1)"},
-		{"archive_enabled:1 archive_error:denied", "archive: lags by 0s; denied (db1)"},
-		{"source_state:streaming master_host:old master_port:1", ""},
-		{"source_state:connecting master_host:old master_port:1 source_problem:refused", "source: old:1, connecting; refused (db1)"},
-		{"source_state:stopped master_host:old master_port:1 source_problem:JSON.SET", "source: old:1, stopped; JSON.SET (db1)"},
-		{"certificate_expires:3600 certificate_expires_soon:0", ""},
-		{"certificate_expires:3600 certificate_expires_soon:1 certificate_flag:--tls-ca-file", "certificate: --tls-ca-file expires at 1970-01-01T01:00:00Z (db1)"},
-		{"place2:address=db2,state=voter,disk_lost_at=60", "lost disks: member 2 of group 1 at db2 lost its disk at 1970-01-01T00:01:00Z"},
-		{"diskv_version:1.1", "versions: db0 runs 1.0, but db1 runs 1.1"},
+// The fault is at the leader, whose facts count for the group.
+func TestDoctorAndStatusFindEachFault(t *testing.T) {
+	const leader = "member 0 of group 1 at db0 "
+	for _, c := range []struct {
+		info    string
+		healthy bool
+		warning string
+	}{
+		{"", true, ""},
+		{"ready:0", false, "members: " + leader + "runs, but is not ready"},
+		{"state_differs:1", false, "members: " + leader + "reports that the states of the members differ"},
+		{"wal_recent_sync_p99_usec:200000", true, "disk sync: " + leader + "has a slow disk: fsync p50 900µs, p99 200ms"},
+		{"disk_in_memory:1", true, "disk sync: " + leader + "has its data directory in memory, and a reboot erases it"},
+		{"disk_free_bytes:1100", true, "free space: " + leader + "has 1.1 KiB of free disk space, and needs 1.2 KiB"},
+		{"rdb_last_bgsave_status:err", false, "free space: " + leader + "cannot write a snapshot, so its log grows"},
+		{"used_memory:950", true, "memory: the data of group 1 uses 0.9 KiB of its memory limit of 1.0 KiB"},
+		{"used_memory:950 maxmemory_policy:allkeys-lru", true, ""},
+		{"memory_full:1", false, "memory: the data of group 1 has reached its memory limit of 1.0 KiB"},
+		{"connected_clients:95", true, "limits: " + leader + "uses 95 of 100 connections"},
+		{"maxclients_lacking_files:7", true, "limits: " + leader + "has a limit of open files that allows 7 clients fewer than --max-clients"},
+		{"server_time_usec:102000000", true, ""}, // slow replies explain it
+		{"server_time_usec:105000000", true, "clock: db0 is 3s ahead of db1"},
+		{"archive_enabled:1 archive_lag_ms:5000", true, ""},
+		{"archive_enabled:1 archive_lag_ms:90000", false, "archive: " + leader + "has not archived the writes of the last 1m30s"},
+		{"archive_enabled:1 archive_error:denied", false, "archive: " + leader + "reports that the archive fails, or cannot restore its newest moment: denied"},
+		{"source_state:streaming master_host:old master_port:1", true, ""},
+		{"source_state:connecting master_host:old master_port:1 source_problem:refused", false, "source: group 1 has no link to its source: refused"},
+		{"source_state:stopped master_host:old master_port:1 source_problem:JSON.SET", false, "source: group 1 has stopped following old:1: JSON.SET"},
+		{"certificate_expires:3600 certificate_expires_soon:0", true, ""},
+		{"certificate_expires:3600 certificate_expires_soon:1 certificate_flag:--tls-ca-file", true,
+			"certificate: " + leader + "has a certificate in --tls-ca-file that expires on 1970-01-01 at 01:00 UTC"},
+		{"place2:address=db2,state=voter,disk_lost_at=60", true, "lost disks: member 2 of group 1 at db2 lost its disk on 1970-01-01 at 00:01 UTC, and has recovered"},
+		{"diskv_version:1.1", true, "versions: db0 runs 1.1, but db1 runs 1.0"},
 	} {
-		others := ""
-		if strings.HasPrefix(c[0], "archive_enabled:1") {
-			others = "archive_enabled:1"
+		others := "consensus_role:follower"
+		if strings.HasPrefix(c.info, "archive_enabled:1") {
+			others += " archive_enabled:1"
 		}
-		require.Equal(t, c[1], warnings(groupWith(others, c[0], others)), c[0])
+		s := groupWith(c.info, others, others)
+		require.Equal(t, c.warning, warnings(s), c.info)
+		s.assess()
+		require.Equal(t, c.healthy, s.Healthy, c.info)
 	}
 	require.Equal(t, "clock: this machine is 9s ahead of db0", warnings(groupWith("server_time_usec:90000000")))
-	require.Contains(t, warnings(groupWith("used_memory:950", "", "used_memory:990")), "(db2, worst of 2)")
+	require.Contains(t, warnings(groupWith("connected_clients:95", "", "connected_clients:99")), "(1 of 2 findings)")
+}
+
+func TestDoctorPassesNoCheckWithoutAnAnswer(t *testing.T) {
+	members := groupWith("", "", "").reachable()
+	members[2].err, members[2].info = context.DeadlineExceeded, nil
+	lines := examine(&clusterStatus{Groups: []groupStatus{statusOf(1, "plain", members)}})
+	require.Contains(t, lines[0].Text, "db2 does not answer in time")
+	for _, f := range lines[1:] {
+		require.True(t, f.Unknown && !f.OK, f.Check)
+	}
+}
+
+func TestDoctorTellsTheTimeLimitOfTheSlowestMember(t *testing.T) {
+	const took = "command_time_limit_ms:10000 command_time_limit_real_ms:"
+	require.Equal(t, "command-time-limit of 10 s means about 19.2 s on the slowest member (db1); unknown for db2",
+		timeLimitOf(groupWith(took+"8000", took+"19200", "")).Text)
 }
 
 func TestDoctorOfARealMember(t *testing.T) {
@@ -90,8 +119,8 @@ func TestDoctorOfARealMember(t *testing.T) {
 		}
 		do := at(t, g.Addrs...)
 		got := retried(t, `"versions"`, do, "doctor", "--json")
-		warns := slices.ContainsFunc(parse[[]finding](t, got), func(f finding) bool { return !f.OK }) // depends on the machine
+		warns := slices.ContainsFunc(parse[[]finding](t, got), finding.warns) // depends on the machine
 		require.Equal(t, warns, got.status == exitUnhealthy)
-		retried(t, `^ok +members +1 of 1 ready\n`, do, "doctor")
+		retried(t, `^ok +members +1 of 1 ready\n(.*\n)+ok +time limit +command-time-limit of 10 s means about`, do, "doctor")
 	})
 }

@@ -1,11 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
+	"slices"
 
-	"diskv/paxos"
+	"diskv/internal/health"
 )
 
 // name returns the name of the group for messages.
@@ -16,125 +15,112 @@ func (g *groupStatus) name() string {
 	return fmt.Sprint("group ", g.Group)
 }
 
-// addrFlag returns the flag that leads a command of diskvctl to this group of a sharded cluster.
-func (g *groupStatus) addrFlag() string {
-	for _, m := range g.Members {
-		if m.Role == "leader" && g.Standing != "plain" {
-			return " --addr " + m.Address
-		}
-	}
-	return ""
-}
-
 // counts reports whether the member is one of the voters.
 func (m *memberStatus) counts() bool { return m.State != placeJoining && m.State != placeLeaving }
 
-// Ranks of advice, the most urgent first. From rankWait on, the cluster is healthy.
-const (
-	rankDown = iota
-	rankUnreachable
-	rankDisk
-	rankNotReady
-	rankSource
-	rankOptions
-	rankArchive
-	rankWait
-	rankHint
-)
+// shownFinding is a [health.Finding] in the JSON output of status.
+type shownFinding struct {
+	Kind     string `json:"kind"`
+	Severity string `json:"severity"` // fault, warning or note
+	Text     string `json:"text"`
+	Remedy   string `json:"remedy,omitempty"`
+}
 
-// assess decides whether the cluster is healthy, and recommends the most urgent
-// action.
+// assess takes the verdict, the next step and the concerns of each member from the judge.
 func (s *clusterStatus) assess() {
-	best, next := rankHint, "nothing to do"
-	consider := func(rank int, format string, args ...any) {
-		if rank < best {
-			best, next = rank, fmt.Sprintf(format, args...)
+	findings := slices.DeleteFunc(health.Judge(s.observed()), func(f *health.Finding) bool { return f.Severity == health.Advice })
+	s.Healthy = true
+	s.Next = "nothing to do"
+	if len(findings) > 0 {
+		s.Healthy = findings[0].Severity < health.Fault
+		s.Next = findings[0].String()
+	}
+	s.Findings = []shownFinding{}
+	for _, f := range findings {
+		s.Findings = append(s.Findings, shownFinding{f.Name, f.Severity.String(), f.Problem(), f.Remedy()})
+	}
+	for _, g := range s.Groups {
+		for i := range g.Members {
+			g.Members[i].Concerns = remarksOn(g.Members[i].Address, findings)
 		}
 	}
+}
+
+func remarksOn(address string, findings []*health.Finding) (remarks []string) {
+	for _, f := range findings {
+		if slices.ContainsFunc(f.Members, func(m *health.Member) bool { return m.Address == address }) {
+			remarks = append(remarks, f.Remark)
+		}
+	}
+	return remarks
+}
+
+// observed describes the cluster to the judge.
+func (s *clusterStatus) observed() *health.Cluster {
+	c := &health.Cluster{Observer: "this machine"}
 	for i := range s.Groups {
-		s.Groups[i].advise(consider, s.Config)
+		c.Groups = append(c.Groups, s.Groups[i].observed(s.Config))
 	}
-	if s.Config != nil && len(s.Groups) == 1 {
-		consider(rankWait, "no group has joined yet: diskvctl shard join GROUP ADDRESS...")
+	if s.Config != nil {
+		c.Masters = c.Groups[0]
+		c.Config = *s.Config
+		c.Empty = len(s.Groups) == 1
 	}
-	if len(s.Differences) > 0 {
-		consider(rankWait, "%s", s.Differences[0].advice())
+	for _, d := range s.Differences {
+		c.Differences = append(c.Differences, health.Difference{Kind: d.Kind, Name: d.Name})
 	}
-	s.Healthy, s.Next, s.rank = best >= rankWait, next, best
+	return c
 }
 
-// stopped explains why a group with reachable members does not serve.
-func (g *groupStatus) stopped() string {
-	var lost []string
-	counting := 0
-	for _, m := range g.Members {
-		if m.counts() {
-			counting++
-		}
-		if m.Role == "recovering" {
-			lost = append(lost, fmt.Sprint(m.Member))
-		}
+func (g *groupStatus) observed(config *uint64) *health.Group {
+	out := &health.Group{
+		ID: uint64(g.Group), Name: g.name(), Serving: g.Serves, CanLose: g.CanLose, SetupError: g.setupError,
+		Leaving: g.Standing == "leaving", Behind: g.Settled != nil && config != nil && *g.Settled < *config,
 	}
-	if len(lost) > 0 && counting-len(lost) < paxos.Quorum(counting) {
-		return fmt.Sprintf("%s is down and needs manual recovery: members %s lost their disks, and the others are not a majority. "+
-			"Restore a disk, or start a new group from a surviving member: see docs/troubleshooting.md#a-lost-majority", g.name(), strings.Join(lost, ", "))
-	}
-	for _, m := range g.Members {
-		if m.Role == "forming" {
-			return fmt.Sprintf("%s has no leader: member %d at %s: %s", g.name(), m.Member, m.Address, m.Problem)
+	for i, m := range g.Members {
+		probed := &g.probed[i]
+		seen := &health.Member{
+			ID: m.Member, Name: fmt.Sprintf("member %d of %s at %s", m.Member, g.name(), m.Address), Address: m.Address,
+			State: m.state(), Why: m.Problem, Silent: probed.timedOut(), Progress: m.Progress,
+			Joining: m.State == placeJoining, Leaving: m.State == placeLeaving, Drained: m.Drained, New: m.isNew,
+			Asked: probed.asked, Answered: probed.answered,
 		}
+		if m.answers {
+			seen.Facts = health.ReadInfo(probed.info)
+		}
+		for _, witness := range g.probed { // the member itself cannot know of its loss
+			if at := probed.placeAt(&witness).lostAt; at.After(seen.LostAt) {
+				seen.LostAt = at
+			}
+		}
+		if m.Role == "leader" && (out.Leader == nil || out.Leader.State != health.Leader) {
+			out.Leader = seen
+		}
+		out.Members = append(out.Members, seen)
 	}
-	return g.name() + " has no leader: an election is in progress; check again"
+	return out
 }
 
-func (g *groupStatus) advise(consider func(rank int, format string, args ...any), config *uint64) {
-	for _, m := range g.Members {
-		who := fmt.Sprintf("member %d of %s at %s", m.Member, g.name(), m.Address)
-		rank := rankUnreachable
-		if !g.Serves && m.counts() {
-			rank = rankDown
-		}
-		for _, c := range m.concerns {
-			consider(c.rank, "%s %s: %s", who, c.remark, c.next)
-		}
-		switch {
-		case m.State == placeLeaving:
-			consider(rankWait, "keep %s running until it has left", who)
-		case m.hidden:
-			consider(rank, "run diskvctl where the members run, or add a tunnel to --addr: %s is connected to its group, but not reachable from here: %s", who, m.Problem)
-		case m.Role == "unreachable" && m.State == placeJoining:
-			consider(rankNotReady, "start %s with diskvd --join, or give it up with diskvctl%s member remove %d: %s", who, g.addrFlag(), m.Member, m.Problem)
-		case m.Role == "unreachable" && m.isNew:
-			consider(rank, "start the new machine of %s with diskvd --join: %s", who, m.Problem)
-		case m.Role == "unreachable" && g.Serves && !m.Drained:
-			consider(rank, "start %s, or check why it is unreachable: %s; if its machine is gone for good: diskvctl%s member replace %d NEW_ADDRESS",
-				who, m.Problem, g.addrFlag(), m.Member)
-		case m.Role == "unreachable" && rank == rankDown:
-			consider(rank, "start %s, or check why it is unreachable: %s; if a majority is gone for good, see docs/troubleshooting.md#a-lost-majority", who, m.Problem)
-		case m.Role == "unreachable":
-			consider(rank, "start %s, or check why it is unreachable: %s", who, m.Problem)
-		case m.Role == "joining" && m.Problem == "":
-			consider(rankWait, "wait: %s joins, and %s", who, cmp.Or(m.Progress, "does not count yet"))
-		case m.Role == "new":
-			consider(max(rank, rankNotReady), "wait: %s has a new machine, which %s", who, cmp.Or(m.Progress, "the leader does not hear"))
-		case m.Role == "recovering":
-			consider(max(rank, rankNotReady), "wait: %s lost its disk and is recovering: %s", who, cmp.Or(m.Progress, m.Problem))
-		case !m.Ready:
-			consider(max(rank, rankNotReady), "%s is not ready: %s", who, m.Problem)
-		case m.DiskLow:
-			consider(rankDisk, "free disk space on %s: it refuses writes", who)
-		case m.Drained:
-			consider(rankWait, "%s is drained; after its maintenance: diskvctl%s member undrain %d", who, g.addrFlag(), m.Member)
-		}
-	}
-	if !g.Serves {
-		consider(rankDown, "%s", g.stopped())
-	}
-	g.adviseReplication(consider)
+func (m *memberStatus) state() health.State {
 	switch {
-	case g.Standing == "leaving":
-		consider(rankWait, "keep the processes of %s running until it is drained", g.name())
-	case g.Settled != nil && config != nil && *g.Settled < *config:
-		consider(rankWait, "wait: %s is migrating to config %d", g.name(), *config)
+	case m.hidden:
+		return health.Hidden
+	case m.Role == "unreachable":
+		return health.Down
+	case m.Role == "leaving":
+		return health.Leaving
+	case m.Role == "joining" && m.Problem == "":
+		return health.Joining
+	case m.Role == "new":
+		return health.New
+	case m.Role == "recovering":
+		return health.Lost
+	case m.Role == "forming":
+		return health.Forming
+	case !m.Ready:
+		return health.CutOff
+	case m.Role == "leader":
+		return health.Leader
 	}
+	return health.Follower
 }

@@ -53,7 +53,7 @@ func (a *app) probe(ctx context.Context, addrs []string) []member {
 // probeGiven probes the addresses of --addr. It asks again until ctx ends, if none answers and one is slow.
 func (a *app) probeGiven(ctx context.Context) []member {
 	answers := func(m member) bool { return m.err == nil }
-	slow := func(m member) bool { return m.answered.Sub(m.asked) > probeTimeout/2 }
+	slow := func(m member) bool { return m.timedOut() }
 	for {
 		given := a.probe(ctx, a.addrs())
 		if ctx.Err() != nil || slices.ContainsFunc(given, answers) || !slices.ContainsFunc(given, slow) {
@@ -61,6 +61,9 @@ func (a *app) probeGiven(ctx context.Context) []member {
 		}
 	}
 }
+
+// timedOut reports whether the probe has waited in vain. Unlike a refused connection, that does not show that the member is absent.
+func (m *member) timedOut() bool { return m.err != nil && m.answered.Sub(m.asked) > probeTimeout/2 }
 
 // number returns a numeric field, or 0 if it is missing.
 func (m *member) number(field string) uint64 {

@@ -43,17 +43,17 @@ func TestStatusFollowsChangedMembers(t *testing.T) {
 		next    string
 	}{
 		{three, nil, true, 1, "nothing to do"},
-		{three, map[int]string{5: "!refused"}, false, 0, "diskvctl member replace 5 NEW_ADDRESS"},
-		{three + " member5:silent_ms=9000", nil, false, 0, "member 5 of group 1 at db5 is not ready: the leader, member 1,"},
-		{three + ",drained=1", nil, true, 1, "diskvctl member undrain 5"},
-		{three + ",new=1", map[int]string{5: "!refused"}, false, 0, "start the new machine of member 5"},
+		{three, map[int]string{5: "!refused"}, false, 0, "diskvctl --addr db1 member replace 5 NEW_ADDRESS"},
+		{three + " member5:silent_ms=9000", nil, false, 0, "member 5 of group 1 at db5 runs, but is not ready: the leader, member 1,"},
+		{three + ",drained=1", nil, true, 1, "diskvctl --addr db1 member undrain 5"},
+		{three + ",new=1", map[int]string{5: "!refused"}, false, 0, "member 5 of group 1 at db5 waits for its new machine"},
 		{three + ",new=1 member5:held=0,snapshot_sent=10,snapshot_bytes=30", map[int]string{5: "!LOADING this member lost its disk"}, false, 0,
 			"has a new machine, which copies a snapshot: 10 bytes of 30 bytes"},
 		{joiner, map[int]string{0: "ready:0 consensus_role:joining"}, true, 1, "wait: member 0 of group 1 at db0 joins, and copies the log: slot 40 of 90"},
 		{joiner, map[int]string{0: "!LOADING this member joins its group"}, true, 1, "wait: member 0 of group 1 at db0 joins"},
-		{joiner + ",silent_ms=9000", map[int]string{0: "!LOADING this member joins its group"}, false, 1, "member 0 of group 1 at db0 is not ready"},
-		{joiner, map[int]string{0: "!refused"}, false, 1, "diskvctl member remove 0"},
-		{three + " place6:address=db6,state=leaving", nil, true, 1, "keep member 6 of group 1 at db6 running"},
+		{joiner + ",silent_ms=9000", map[int]string{0: "!LOADING this member joins its group"}, false, 1, "member 0 of group 1 at db0 cannot join"},
+		{joiner, map[int]string{0: "!refused"}, false, 1, "diskvctl --addr db1 member remove 0"},
+		{three + " place6:address=db6,state=leaving", nil, true, 1, "member 6 of group 1 at db6 leaves, and must keep running"},
 	} {
 		s := changedGroup(tt.leader, tt.others)
 		require.Contains(t, s.Next, tt.next)

@@ -70,7 +70,7 @@ func TestBackupSavesAGroupThatCannotRepairItsFiles(t *testing.T) {
 					return s.Files.FailedRepairs > 2
 				}, patience, 100*time.Millisecond)
 			}
-			got := retried(t, "cannot repair its files: do not stop it.*no space left", do, "status")
+			got := retried(t, "cannot repair its files: .*no space left.*Do not stop it", do, "status")
 			require.Equal(t, exitUnhealthy, got.status)
 			require.Equal(t, exitUnhealthy, do("scrub").status)
 			parse[backedUp](t, do("backup", "--json", "--to", location))

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/cli"
+	"diskv/internal/health"
 	"diskv/paxos"
 	"diskv/shard"
 )
@@ -22,9 +23,8 @@ type clusterStatus struct {
 	Healthy bool          `json:"healthy"`
 	Next    string        `json:"next"` // the recommended action
 
+	Findings    []shownFinding    `json:"findings"`              // the most urgent first
 	Differences []setupDifference `json:"differences,omitempty"` // between the groups
-
-	rank int // of Next
 }
 
 // groupStatus describes one group. Group 0 is the shardmasters.
@@ -43,7 +43,8 @@ type groupStatus struct {
 	Migration *migrationStatus `json:"migration,omitempty"`
 	Replicas  []replicaStatus  `json:"replicas,omitempty"`
 
-	probed []member // the sources of Members
+	probed     []member // the sources of Members
+	setupError string   // why its leader has not shown its users and settings
 }
 
 // memberStatus describes one member.
@@ -65,10 +66,9 @@ type memberStatus struct {
 	// Concerns are faults of its files, its options, its memory or its access to the archive.
 	Concerns []string `json:"concerns,omitempty"`
 
-	concerns []concern
-	isNew    bool // its machine has yet to vote for the first time
-	answers  bool // the numbers are known
-	hidden   bool // diskvctl cannot reach it, but its group can
+	isNew   bool // its machine has yet to vote for the first time
+	answers bool // the numbers are known
+	hidden  bool // diskvctl cannot reach it, but its group can
 }
 
 func (a *app) status() *cobra.Command {
@@ -184,9 +184,7 @@ func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
 	}
 	needed := paxos.Quorum(len(voters(members)))
 	g.Serves, g.CanLose = leads && ready >= needed, max(ready-needed, 0)
-	g.examineOptions()
-	g.examineContradictions()
-	g.examineFiles()
+	g.examineArchive()
 	g.examineReplication()
 	return g
 }
@@ -240,6 +238,11 @@ func (a *app) printStatus(s *clusterStatus) {
 	}
 	for i := range s.Differences {
 		a.Printf("%s\n", s.Differences[i].String())
+	}
+	for i, f := range s.Findings {
+		if i > 0 && f.Severity != health.Note.String() { // the first one is the next step
+			a.Printf("%s: %s\n", f.Severity, f.Text)
+		}
 	}
 	a.Printf("next: %s\n", s.Next)
 }

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -37,7 +36,7 @@ type groupSetup struct {
 	shown  map[string]bool // the kinds that the group has shown to this user
 }
 
-// compareSetups asks the leader of each sharded group. Every release has these commands.
+// compareSetups asks the leader of each sharded group, and notes in a group if that gives no answer. Every release has these commands.
 func (a *app) compareSetups(ctx context.Context, groups []groupStatus) []setupDifference {
 	if len(groups) < 3 { // with the shardmasters
 		return nil
@@ -59,17 +58,26 @@ func (a *app) compareSetups(ctx context.Context, groups []groupStatus) []setupDi
 		}
 		users, err := a.client.Ask(ctx, g.Members[leader].Address, "ACL", "LIST")
 		s.shown["user"] = err == nil
+		g.noteSetupError(err)
 		for _, line := range texts(users.Elems) {
 			name, rules, _ := strings.Cut(strings.TrimPrefix(line, "user "), " ")
 			s.values[setupName{"user", name}] = rules
 		}
 		pairs, err := a.client.Ask(ctx, g.Members[leader].Address, settings...)
 		s.shown["setting"] = err == nil
+		g.noteSetupError(err)
 		for at := 0; at+1 < len(pairs.Elems); at += 2 {
 			s.values[setupName{"setting", string(pairs.Elems[at].Str)}] = string(pairs.Elems[at+1].Str)
 		}
 		return s
 	}))
+}
+
+// noteSetupError keeps an error, unless it is a lasting refusal: status needs only the permission for INFO.
+func (g *groupStatus) noteSetupError(err error) {
+	if err != nil && !refusedForGood(err) {
+		g.setupError = err.Error()
+	}
 }
 
 // differencesOf returns the differences among setups, users first.
@@ -122,13 +130,4 @@ func (d *setupDifference) String() string {
 		parts = append(parts, value+" in group "+groups)
 	}
 	return fmt.Sprintf("%s %q differs: %s", d.Kind, d.Name, strings.Join(parts, "; "))
-}
-
-// advice returns the step that ends the difference.
-func (d *setupDifference) advice() string {
-	step := "CONFIG SET it at any member"
-	if d.Kind == "user" {
-		step = "send ACL SETUSER with only its name to the group that is right, or ACL DELUSER to any"
-	}
-	return fmt.Sprintf("the groups disagree on %s %q: %s; below feature level %v, edit each group", d.Kind, d.Name, step, release.SharedSetup)
 }

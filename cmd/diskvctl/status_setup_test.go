@@ -42,7 +42,7 @@ func TestStatusNamesTheUsersInWhichUpgradedGroupsDiffer(t *testing.T) {
 user "app" differs: variant 1 in group 1; variant 2 in group 2
 user "fired" differs: absent in group 1; variant 2 in group 2
 setting "maxmemory-policy" differs: "noeviction" in group 1; "allkeys-lru" in group 2
-next: the groups disagree on user "app": send ACL SETUSER`)
+next: the groups disagree on user "app". Send ACL SETUSER`)
 
 		a = dialPlain(t, one.Addrs[0], clusterPassword)
 		a.expect("OK", "ACL", "SETUSER", "app")

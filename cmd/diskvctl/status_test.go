@@ -58,8 +58,8 @@ func TestStatusOfAPlainGroup(t *testing.T) {
 		require.Empty(t, got.stderr)
 		require.Contains(t, got.stdout, "up, can lose 0 more\n")
 		require.Contains(t, got.stdout, "unreachable")
-		require.Contains(t, got.stdout, "next: start member ")
-		require.Contains(t, got.stdout, " of group 1 at "+g.Addrs[down]+", or check why it is unreachable: ")
+		require.Contains(t, got.stdout, "Start diskvd at "+g.Addrs[down])
+		require.Contains(t, got.stdout, " of group 1 at "+g.Addrs[down]+" is down: ")
 	})
 }
 
@@ -70,10 +70,11 @@ func TestStatusOfAGroupThatHasNotFormed(t *testing.T) {
 		g.Run(0)
 		g.Run(1)
 		do := at(t, g.Addrs[0])
-		require.Contains(t, do("status").stdout, "next: start member 2 of group 1 at "+g.Addrs[2])
+		require.Contains(t, do("status").stdout, "next: member 2 of group 1 at "+g.Addrs[2]+" is down")
 
-		forming := groupStatus{Group: 1, Members: []memberStatus{{Role: "forming", Address: "a:1", Problem: "the group has not formed"}, {Role: "forming"}, {Role: "forming"}}}
-		require.Equal(t, "group 1 has no leader: member 0 at a:1: the group has not formed", forming.stopped())
+		forming := groupWith("ready:0 consensus_role:forming not_ready_because:unformed", "ready:0 consensus_role:candidate")
+		forming.assess()
+		require.Contains(t, forming.Next, "member 0 of group 1 at db0 waits: unformed")
 	})
 }
 
@@ -95,7 +96,7 @@ func TestStatusOfAGroupThatHasStopped(t *testing.T) {
 			return s.Groups[0].Members[1].Role == "recovering" && s.Groups[0].Members[2].Role == "recovering"
 		}, patience, 10*time.Millisecond)
 		require.False(t, s.Groups[0].Serves)
-		require.Contains(t, s.Next, "group 1 is down and needs manual recovery: members 1, 2 lost their disks")
+		require.Contains(t, s.Next, "members 1 and 2 of group 1 lost their disks, and the others are not a majority, so the group needs manual recovery")
 		require.Contains(t, s.Next, "docs/troubleshooting.md#a-lost-majority")
 		got := do("get", "k", "--timeout", "500ms")
 		require.Equal(t, cli.ExitFailure, got.status)
@@ -126,7 +127,7 @@ func TestStatusOfAOneWayPartition(t *testing.T) {
 		require.Equal(t, 0, s.Groups[0].CanLose)
 		require.True(t, s.Groups[0].Serves)
 		require.False(t, s.Healthy)
-		require.Contains(t, s.Next, fmt.Sprintf("member %d of group 1 at %s is not ready: the leader, member %d, has not heard from it for ", mute, g.Addrs[mute], leader))
+		require.Contains(t, s.Next, fmt.Sprintf("member %d of group 1 at %s runs, but is not ready: the leader, member %d, has not heard from it for ", mute, g.Addrs[mute], leader))
 		require.Contains(t, s.Next, "check the order of --peers and --index")
 	})
 }
@@ -138,7 +139,7 @@ func TestStatusOfACluster(t *testing.T) {
 		do := at(t, masters.Addrs[1])
 		got := healthy(t, do)
 		require.Contains(t, got.stdout, "config 0\n\nshardmasters: up, can lose 1 more\n")
-		require.Contains(t, got.stdout, "next: no group has joined yet: diskvctl shard join GROUP ADDRESS...\n")
+		require.Contains(t, got.stdout, "next: no group has joined yet. Start a group, and add it: diskvctl --addr ")
 
 		one := inproc.StartSharded(t, masters, 1, 3)
 		require.Equal(t, cli.ExitOK, do(append(append([]string{"shard", "join", "1"}, one.Addrs...), "--wait", "0")...).status)
@@ -157,13 +158,13 @@ func TestStatusOfACluster(t *testing.T) {
 		s = parse[clusterStatus](t, do("status", "--json"))
 		require.False(t, s.Healthy)
 		require.False(t, s.Groups[1].Serves)
-		require.Contains(t, s.Next, "start member 0 of group 1 at "+one.Addrs[0])
+		require.Contains(t, s.Next, "Start diskvd at "+one.Addrs[0]+" and "+one.Addrs[1])
 
 		masters.Stop(0)
 		masters.Stop(2)
 		s = parse[clusterStatus](t, do("status", "--json"))
 		require.False(t, s.Healthy)
-		require.Contains(t, s.Next, "start member 0 of shardmasters at ")
+		require.Contains(t, s.Next, "members 0 and 2 of shardmasters are down")
 	})
 }
 

@@ -1,4 +1,7 @@
 # Alert rules for Prometheus. prometheus.yml shows the labels that they need.
+#
+# The members judge their present state, with the rules of diskvctl status, and export the result as flags and as
+# diskv_finding. These rules add only what needs a view over time or over all targets.
 groups:
   - name: diskv
     rules:
@@ -69,7 +72,7 @@ groups:
           description: Find the cause. See docs/troubleshooting.md#damaged-files.
 
       - alert: DiskvScrubOverdue
-        expr: time() - diskv_scrub_last_timestamp_seconds > 86400
+        expr: diskv_finding{kind="scrub_overdue"}
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -93,24 +96,22 @@ groups:
           description: Free space on the disk, or enlarge it.
 
       - alert: DiskvMemoryNearlyFull
-        expr: |
-          max by (job, group) (diskv_memory_used_bytes / (diskv_memory_limit_bytes > 0)) > 0.9
-          unless on (job, group) increase(diskv_evicted_keys_total[1d]) > 0
+        expr: max by (job, group) (diskv_finding{kind=~"memory_nearly_full|memory_full"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and has evicted nothing."
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and cannot evict."
           description: Delete keys, or raise --max-memory on every member.
 
       - alert: DiskvCommandsOverLimit
-        expr: increase(diskv_commands_over_limit_total[10m]) > 0
+        expr: diskv_finding{kind="commands_over_limit"}
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has refused commands for their time or memory."
           description: Its log names them. Raise command-time-limit or --max-memory, or split the work.
 
       - alert: DiskvSlowDisk
-        expr: rate(diskv_log_slow_syncs_total[5m]) / rate(diskv_log_sync_seconds_count[5m]) > 0.01
+        expr: max_over_time(diskv_finding{kind="disk_slow"}[5m])
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -161,7 +162,7 @@ groups:
           description: Run diskvctl doctor. The sending group may be down, or the memory of this one full.
 
       - alert: DiskvArchiveLags
-        expr: max by (job, group) (diskv_archive_lag_seconds and diskv_leading == 1) > 60
+        expr: max by (job, group) (diskv_finding{kind="archive_lags"})
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -169,7 +170,7 @@ groups:
           description: Run diskvctl doctor, which shows the error of the store.
 
       - alert: DiskvArchiveFails
-        expr: increase(diskv_archive_failures_total[10m]) > 0
+        expr: max without (kind, class) (diskv_finding{kind="archive_fails"}) or increase(diskv_archive_failures_total[10m]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -202,3 +203,33 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} has not received the stream of its source for 10 minutes."
           description: Run diskvctl doctor for the cause. If the source has moved, name its new address with REPLICAOF.
+
+      - alert: DiskvWayBackClosed
+        expr: max by (job, group) (diskv_finding{kind="way_back_closed"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The old primary no longer follows group {{ $labels.group }} of {{ $labels.job }}, so the move cannot be reversed."
+          description: Run diskvctl status for the cause and the next step.
+
+      - alert: DiskvIndexesPaused
+        expr: max by (job, group) (diskv_finding{kind="indexes_paused"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has paused a search index at its memory limit, so its searches fail."
+          description: Delete keys, raise --max-memory on every member, or drop the index.
+
+      # Every kind without a rule of its own, also those of later releases.
+      - alert: DiskvFinding
+        expr: |
+          diskv_finding{
+            kind!~"state_differs|files_damaged|files_repaired|scrub_overdue|disk_full|disk_slow",
+            kind!~"memory_full|memory_nearly_full|indexes_paused|commands_over_limit|certificate_expires",
+            kind!~"archive_lags|archive_fails|source_stopped|source_link_down|way_back_closed"
+          }
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports the {{ $labels.class }} {{ $labels.kind }}."
+          description: Run diskvctl status for the cause and the next step.

@@ -5,27 +5,28 @@ import (
 	"iter"
 	"slices"
 
+	"diskv/internal/health"
 	"diskv/paxos"
 )
 
 // cluster is the state of all groups. It follows from the reports alone, so all members show the
 // same. Its exported fields hold no keys, arguments or identities of clients.
 type cluster struct {
-	Self      string       `json:"self"`   // address of the member that has gathered the reports
-	Config    *uint64      `json:"config"` // null: a plain group
-	Condition condition    `json:"condition"`
-	Summary   string       `json:"summary"`
-	CanLose   int          `json:"can_lose"` // of the weakest group
-	Findings  []finding    `json:"findings"` // the most urgent first
-	Tasks     []task       `json:"tasks"`
-	Events    []groupEvent `json:"events"` // the newest first
-	Groups    []*group     `json:"groups"`
+	Self      string           `json:"self"`   // address of the member that has gathered the reports
+	Config    *uint64          `json:"config"` // null: a plain group
+	Condition health.Condition `json:"condition"`
+	Summary   string           `json:"summary"`
+	CanLose   int              `json:"can_lose"` // of the weakest group
+	Findings  []finding        `json:"findings"` // the most urgent first
+	Tasks     []task           `json:"tasks"`
+	Events    []groupEvent     `json:"events"` // the newest first
+	Groups    []*group         `json:"groups"`
 }
 
 type group struct {
 	ID         uint64           `json:"group"`
 	Name       string           `json:"name"` // inside a sentence
-	Condition  condition        `json:"condition"`
+	Condition  health.Condition `json:"condition"`
 	Serving    bool             `json:"serving"`
 	Voting     int              `json:"voting"`
 	Voters     int              `json:"voters"` // members that count, whether they vote now or not
@@ -48,13 +49,13 @@ type group struct {
 }
 
 type member struct {
-	Index   int      `json:"member"`
-	Name    string   `json:"name"` // inside a sentence
-	Address string   `json:"address"`
-	State   string   `json:"state"`
-	Votes   bool     `json:"votes"`
-	Silence *float64 `json:"silent_seconds"`  // of a member that is down; null: unknown
-	Cause   string   `json:"cause,omitempty"` // of a missing report; the following fields are then zero
+	Index   int          `json:"member"`
+	Name    string       `json:"name"` // inside a sentence
+	Address string       `json:"address"`
+	State   health.State `json:"state"`
+	Votes   bool         `json:"votes"`
+	Silence *float64     `json:"silent_seconds"`  // of a member that is down; null: unknown
+	Cause   string       `json:"cause,omitempty"` // of a missing report; the following fields are then zero
 
 	Version   string  `json:"version"`
 	Uptime    float64 `json:"uptime_seconds"`
@@ -69,20 +70,6 @@ type member struct {
 
 	report *memberReport // nil: no answer
 }
-
-// The states of a member.
-const (
-	stateLeader   = "leader"
-	stateFollower = "follower"
-	stateWaiting  = "waiting" // has its data, and waits for a majority
-	stateCutOff   = "cut off" // has its data, but no contact with the leader
-	stateLost     = "disk lost"
-	stateJoining  = "joining" // catches up, and does not count yet
-	stateNew      = "new"     // catches up in the place of a replaced machine
-	stateLeaving  = "leaving"
-	stateEmpty    = "empty" // waits for its group to form
-	stateDown     = "down"
-)
 
 // cluster evaluates the answers.
 func (s *survey) cluster() *cluster {
@@ -99,13 +86,14 @@ func (s *survey) cluster() *cluster {
 		c.Groups = append(c.Groups, g)
 	}
 	for _, g := range c.Groups {
-		c.examine(g)
+		g.Condition = g.usualCondition()
+		c.addCopy(g)
 		c.addRecoveries(g)
 	}
 	if config != nil {
 		c.addMigrations()
-		c.examineConfig(config)
 	}
+	c.judge(config)
 	c.addEvents()
 	c.conclude()
 	return c
@@ -134,7 +122,7 @@ func (s *survey) group(listed roster) *group {
 		default:
 			m.report, m.Version, m.Uptime, m.Usage = r, r.Version, r.Uptime, r.Usage
 			m.load, m.reportProcess = r.load, r.Process
-			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.Disk.FreeBytes < r.Disk.MinFreeBytes && (r.Disk.FreeBytes > 0 || r.Disk.Low) // 0 may mean unknown
+			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, r.facts().LacksSpace()
 		}
 		g.Members = append(g.Members, m)
 	}
@@ -197,11 +185,6 @@ func (g *group) those(passes func(*member) bool) []*member {
 	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return !passes(m) })
 }
 
-// inState returns the voters in a state.
-func (g *group) inState(state string) []*member {
-	return g.those(func(m *member) bool { return m.counts() && m.State == state })
-}
-
 // findLeader takes the leader with the most followers. A deposed one may still claim the role.
 func (g *group) findLeader() {
 	followers := make(map[*member]int)
@@ -234,27 +217,27 @@ func (g *group) classify(m *member) {
 	}
 	switch {
 	case m == g.leader:
-		m.State, m.Votes = stateLeader, m.counts()
+		m.State, m.Votes = health.Leader, m.counts()
 	case m.Leaving:
-		m.State = stateLeaving
+		m.State = health.Leaving
 	case m.Joining && r == nil:
-		m.State, m.Silence = stateDown, g.silenceOf(m)
+		m.State, m.Silence = health.Down, g.silenceOf(m)
 	case m.Joining:
-		m.State = stateJoining
+		m.State = health.Joining
 	case r != nil && m.New:
-		m.State = stateNew
+		m.State = health.New
 	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.knowsAsLost(m)):
-		m.State = stateLost
+		m.State = health.Lost
 	case r != nil && r.Role == "forming":
-		m.State = stateEmpty
+		m.State = health.Forming
 	case follows:
-		m.State, m.Votes = stateFollower, true
+		m.State, m.Votes = health.Follower, true
 	case r == nil:
-		m.State, m.Silence = stateDown, g.silenceOf(m)
+		m.State, m.Silence = health.Down, g.silenceOf(m)
 	case g.leader == nil:
-		m.State, m.Votes = stateWaiting, true
+		m.State, m.Votes = health.Waiting, true
 	default:
-		m.State = stateCutOff
+		m.State = health.CutOff
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/health"
 )
 
 // world holds the reports of running members by address. "2:1" is member 1 of group 2.
@@ -108,57 +110,57 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 	low := func(r *memberReport) { r.Disk.Low, r.Disk.FreeBytes, r.Disk.MinFreeBytes = true, 1<<20, 3<<20 }
 	for _, tt := range []struct {
 		world     world
-		condition condition
+		condition health.Condition
 		canLose   int
 		text      string
 	}{
-		{plain("fLf"), healthy, 1, "The group survives the loss of one member"},
-		{plain("Lffff"), healthy, 2, "loss of 2 members"},
-		{plain("L"), unreplicated, 0, "only copy"},
-		{plain("Lf"), atRisk, 0, "One more failure stops the group"},
-		{plain("Lf-"), atRisk, 0, "Member 2 is down. Start diskvd at 1:2."},
-		{plain("Lf-ff"), degraded, 1, "Member 2 is down"},
-		{plain("Lfw"), atRisk, 0, "network between 1:2 and 1:0"},
-		{plain("Lrf"), atRisk, 0, "recovers by itself"},
-		{plain("Lf-"), atRisk, 0, "diskvctl --addr 1:0 member replace 2 NEW_ADDRESS"},
-		{plain("f  Lf"), healthy, 1, "loss of one member"},
-		{plain(" -  Lf"), atRisk, 0, "Member 1 is down"},
-		{plain("Lj"), changing, 0, "The group grows from 1 to 2 members. While it grows, no member may fail."},
-		{plain("Lffjj"), changing, 1, "grows from 3 to 5 members. While it grows, one member may fail."},
-		{plain("Lff?"), degraded, 1, "member remove 3"},
-		{plain("Lffx"), changing, 1, "Member 3 leaves"},
-		{plain("Lfn"), atRisk, 0, "Member 2 has a new machine"},
-		{plain("Lf!"), atRisk, 0, "diskvd --join 1:0 --listen 1:2"},
-		{plain("Lfd"), maintenance, 1, "member undrain 2"},
-		{plain("w--jj"), unavailable, 0, "Start diskvd at 1:1 and 1:2."},
-		{plain("wrrj"), unavailable, 0, "--force-new-group --dir '/my data/0'"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), healthy, 1, "Member 2 lost its disk on 1970-01-01 at 00:01"},
-		{sharded("Lff", "fLf", "f  Lfj"), changing, 1, "Group 2 grows from 3 to 4"},
-		{plain("L--"), unavailable, 0, "Start diskvd at 1:1 and 1:2"},
-		{plain("www"), unavailable, 0, "An election"},
-		{plain("wr-"), unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
-		{plain("w-rrr"), unavailable, 0, "Start diskvd at 1:1"},
-		{plain("wrrwr"), unavailable, 0, "--force-new-group --dir '/my data/3'"},
-		{plain("rrr"), unavailable, 0, "backup"},
-		{plain("eee"), unavailable, 0, "diskvctl init 1:0"},
-		{plain("ee-"), unavailable, 0, "Start diskvd at 1:2"},
-		{with(plain("Lff"), "1:1", low), degraded, 1, "2.0 MiB on the disk of /my data/1 at 1:1"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), degraded, 1, "nearly full"},
-		{with(plain("Lff"), "1:0", low), refusing, 1, "Reads and deletes work"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.Full = true }), refusing, 1, "--max-memory"},
-		{with(plain("wLf"), "1:0", func(r *memberReport) { r.Role, r.Leader = "leader", new(0) }), atRisk, 0, "Member 0 runs, but"},
-		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 2 }), healthy, 1, "survives"},
-		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 90 }), degraded, 1, "the last 1m30s"},
-		{with(archived(), "1:2", func(r *memberReport) { r.Archive = nil }), degraded, 1, "the same --archive"},
-		{with(archived(), "1:2", func(r *memberReport) { r.Archive.Unwritable = true }), degraded, 1, "Member 2 cannot write the archive"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.LimitBytes, r.Memory.MaxBytes = 900, 1000 }), degraded, 1, "--max-memory 1800"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Archive = &reportArchive{} }), degraded, 1, "the same --archive"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Certificate = &reportCertificate{Expires: 86400} }), healthy, 1, "survives"},
-		{with(with(plain("Lff"), "1:1", expiring), "1:2", expiring), degraded, 1, "Members 1 and 2 of the group have a certificate in --tls-ca-file that expires on 1970-01-02"},
-		{sharded("Lff", "fLf", "ffL"), healthy, 1, "Each group survives"},
-		{sharded("Lff", "fL-", "-fL"), atRisk, 0, "stops group 1 or group 2"},
-		{sharded("Lff", "fL-", "---"), unavailable, 0, "keys of group 2 fail"},
-		{sharded("w--", "fLf", "ffL"), atRisk, 0, "Reads and writes work. Without the shardmasters"},
+		{plain("fLf"), health.Healthy, 1, "The group survives the loss of one member"},
+		{plain("Lffff"), health.Healthy, 2, "loss of 2 members"},
+		{plain("L"), health.Unreplicated, 0, "only copy"},
+		{plain("Lf"), health.AtRisk, 0, "One more failure stops the group"},
+		{plain("Lf-"), health.AtRisk, 0, "Member 2 is down. Start diskvd at 1:2."},
+		{plain("Lf-ff"), health.Degraded, 1, "Member 2 is down"},
+		{plain("Lfw"), health.AtRisk, 0, "network between 1:2 and 1:0"},
+		{plain("Lrf"), health.AtRisk, 0, "recovers by itself"},
+		{plain("Lf-"), health.AtRisk, 0, "diskvctl --addr 1:0 member replace 2 NEW_ADDRESS"},
+		{plain("f  Lf"), health.Healthy, 1, "loss of one member"},
+		{plain(" -  Lf"), health.AtRisk, 0, "Member 1 is down"},
+		{plain("Lj"), health.Changing, 0, "The group grows from 1 to 2 members. While it grows, no member may fail."},
+		{plain("Lffjj"), health.Changing, 1, "grows from 3 to 5 members. While it grows, one member may fail."},
+		{plain("Lff?"), health.Degraded, 1, "member remove 3"},
+		{plain("Lffx"), health.Changing, 1, "Member 3 leaves"},
+		{plain("Lfn"), health.AtRisk, 0, "Member 2 has a new machine"},
+		{plain("Lf!"), health.AtRisk, 0, "diskvd --join 1:0 --listen 1:2"},
+		{plain("Lfd"), health.Maintenance, 1, "member undrain 2"},
+		{plain("w--jj"), health.Unavailable, 0, "Start diskvd at 1:1 and 1:2."},
+		{plain("wrrj"), health.Unavailable, 0, "--force-new-group --dir '/my data/0'"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Members[2].DiskLostAt = 60 }), health.Healthy, 1, "Member 2 lost its disk on 1970-01-01 at 00:01"},
+		{sharded("Lff", "fLf", "f  Lfj"), health.Changing, 1, "Group 2 grows from 3 to 4"},
+		{plain("L--"), health.Unavailable, 0, "Start diskvd at 1:1 and 1:2"},
+		{plain("www"), health.Unavailable, 0, "An election"},
+		{plain("wr-"), health.Unavailable, 0, "member 1 lost its disk. Start diskvd at 1:2"},
+		{plain("w-rrr"), health.Unavailable, 0, "Start diskvd at 1:1"},
+		{plain("wrrwr"), health.Unavailable, 0, "--force-new-group --dir '/my data/3'"},
+		{plain("rrr"), health.Unavailable, 0, "backup"},
+		{plain("eee"), health.Unavailable, 0, "diskvctl init 1:0"},
+		{plain("ee-"), health.Unavailable, 0, "Start diskvd at 1:2"},
+		{with(plain("Lff"), "1:1", low), health.Degraded, 1, "2.0 MiB on the disk of /my data/1 at 1:1"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), health.Degraded, 1, "nearly full"},
+		{with(plain("Lff"), "1:0", low), health.Refusing, 1, "Reads and deletes work"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.Full = true }), health.Refusing, 1, "--max-memory"},
+		{with(plain("wLf"), "1:0", func(r *memberReport) { r.Role, r.Leader = "leader", new(0) }), health.AtRisk, 0, "Member 0 runs, but"},
+		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 2 }), health.Healthy, 1, "survives"},
+		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 90 }), health.Degraded, 1, "the last 1m30s"},
+		{with(archived(), "1:2", func(r *memberReport) { r.Archive = nil }), health.Degraded, 1, "the same --archive"},
+		{with(archived(), "1:2", func(r *memberReport) { r.Archive.Unwritable = true }), health.Degraded, 1, "Member 2 cannot write the archive"},
+		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.LimitBytes, r.Memory.MaxBytes = 900, 1000 }), health.Degraded, 1, "--max-memory 1800"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Archive = &reportArchive{} }), health.Degraded, 1, "the same --archive"},
+		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Certificate = &reportCertificate{Expires: 86400} }), health.Healthy, 1, "survives"},
+		{with(with(plain("Lff"), "1:1", expiring), "1:2", expiring), health.Degraded, 1, "Members 1 and 2 of the group have a certificate in --tls-ca-file that expires on 1970-01-02"},
+		{sharded("Lff", "fLf", "ffL"), health.Healthy, 1, "Each group survives"},
+		{sharded("Lff", "fL-", "-fL"), health.AtRisk, 0, "stops group 1 or group 2"},
+		{sharded("Lff", "fL-", "---"), health.Unavailable, 0, "keys of group 2 fail"},
+		{sharded("w--", "fLf", "ffL"), health.AtRisk, 0, "Reads and writes work. Without the shardmasters"},
 	} {
 		c := tt.world.agreed(t)
 		text := fmt.Sprint(c.Summary, c.Findings)
@@ -199,6 +201,21 @@ func TestEachEventAppearsOnceWithItsFirstTime(t *testing.T) {
 	require.Equal(t, []string{"on8", "off5", "off3", "on1"}, shown)
 }
 
+func TestPageJudgesTheInfoOfMembersWithoutItsDetails(t *testing.T) {
+	for field, kind := range map[string]string{
+		"way_back_closed": "way_back_closed", "archive_error": "archive_fails", "scrub_error": "files_unverified",
+		"place2_contradiction": "old_copy", "overridden_archive": "options_differ",
+	} {
+		w := world{}.add(1, "Lff")
+		w["1:1"].Info = map[string]string{field: "private"}
+		c := w.agreed(t)
+		require.Equal(t, kind, c.Findings[0].Kind)
+		text, err := json.Marshal(c.shownTo(rights{}, "1:1"))
+		require.NoError(t, err)
+		require.NotContains(t, string(text), "private")
+	}
+}
+
 func TestFullDisksAreOneFinding(t *testing.T) {
 	w := world{}.add(1, "Lff")
 	for _, r := range w {
@@ -221,7 +238,7 @@ func TestProgressOfRecoveriesAndMigrations(t *testing.T) {
 }
 
 func TestLeavingGroupCountsUntilItIsDrained(t *testing.T) {
-	for settled, want := range map[uint64]condition{2: unavailable, 3: healthy} {
+	for settled, want := range map[uint64]health.Condition{2: health.Unavailable, 3: health.Healthy} {
 		w := sharded("Lff", "Lff", "---")
 		for _, addr := range []string{"0:0", "0:1", "0:2"} {
 			g := &w[addr].Config.Groups[1]

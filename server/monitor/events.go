@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -32,19 +31,4 @@ func (c *cluster) addEvents() {
 	slices.SortStableFunc(c.Events, func(a, b groupEvent) int { return cmp.Compare(a.Time, b.Time) })
 	slices.Reverse(c.Events)
 	c.Events = c.Events[:min(len(c.Events), eventsKept)]
-}
-
-// examineLosses reminds of a disk that was lost within the last day. The group is whole again, so
-// the headline stays.
-func (c *cluster) examineLosses(g *group) {
-	for _, m := range g.Members {
-		var at int64
-		for seen := range g.viewsOf(m) {
-			at = max(at, seen.DiskLostAt)
-		}
-		if at > 0 && m.Votes {
-			c.find(g, healthy, fmt.Sprintf("%s lost its disk on %s, and has recovered", m.Name, date(at)),
-				"Find the cause in its log, and check the disk or the volume at "+m.Address+".")
-		}
-	}
 }

@@ -33,16 +33,6 @@ func (m *Monitor) replicas() []reportReplica {
 	return all
 }
 
-// examineReplicas looks for replicas that cannot follow. The reason names a key, so the page leaves it out.
-func (c *cluster) examineReplicas(g *group) {
-	for _, r := range g.Replicas {
-		if r.Refused {
-			c.find(g, degraded, "the replica at "+r.Address+" no longer follows, because its release could not load some of the data",
-				"It keeps its old data. This names the cause:", "diskvctl status")
-		}
-	}
-}
-
 // observeReplicas notes the replicas that come to this member, and those that leave it.
 func (j *journal) observeReplicas(now time.Time, replicas []reportReplica) {
 	j.mu.Lock()

@@ -29,16 +29,3 @@ func (j *journal) compareFiles(s *node.Status) {
 		j.note(topic, "Member %d repaired its files from memory.", id)
 	}
 }
-
-// examineFiles reports a member whose files are damaged.
-func (c *cluster) examineFiles(g *group, m *member) {
-	if !m.report.Disk.Damaged {
-		return
-	}
-	level := atRisk
-	if !g.Serving {
-		level = unavailable
-	}
-	c.find(g, level, m.Name+" has damaged files, and does not vote until it has written them again from memory",
-		"Do not stop it. If this lasts, diskvctl status shows why the repair of "+m.place()+" fails.")
-}

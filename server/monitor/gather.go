@@ -33,6 +33,8 @@ type memberReport struct {
 	Programs []program    `json:"programs"`
 	Slow     []reportSlow `json:"slow"`
 	Events   []event      `json:"events"`
+	// Info has the fields of INFO that the judge reads. It is nil before release 0.4.
+	Info map[string]string `json:"info,omitempty"`
 }
 
 // Report returns the JSON for another member's question: the state, or the points of a period.
@@ -63,7 +65,7 @@ func (m *Monitor) ownReport() (*memberReport, error) {
 		if err != nil {
 			return nil, err
 		}
-		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent()}
+		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent(), Info: state.info}
 		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
 		if r.Group != shardmasters { // their clients are the groups
 			r.addClients(m.clients)

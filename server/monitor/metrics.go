@@ -23,6 +23,8 @@ type Metrics struct {
 	Replicas func() (count int, lag int64)
 	// Feed describes each of them. It may be nil.
 	Feed *replicas.Hub
+	// Info returns sections of INFO. It must be set before the first scrape.
+	Info func(sections ...string) (string, error)
 
 	LargeRequests, LargeReplies SlowLog
 
@@ -30,14 +32,15 @@ type Metrics struct {
 	commands map[*kv.Spec]*CommandStats // one entry for every command and subcommand
 	ordered  []*CommandStats
 
-	syncTime    histogram // duration of one write and sync of the log
-	syncRecords histogram // records made durable by one sync
-	recentSyncs recentSyncs
-	logWritten  atomic.Uint64
-	slowSync    time.Duration // 0: disabled
-	slowSyncs   atomic.Uint64
-	overruns    overruns
-	journal     journal
+	syncTime     histogram // duration of one write and sync of the log
+	syncRecords  histogram // records made durable by one sync
+	recentSyncs  recentSyncs
+	logWritten   atomic.Uint64
+	slowSync     time.Duration // 0: disabled
+	slowSyncs    atomic.Uint64
+	syncsAreSlow atomic.Bool // in the last window
+	overruns     overruns
+	journal      journal
 
 	commitTime    histogram // time of own batches from proposal to apply
 	batchCommands histogram

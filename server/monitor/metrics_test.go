@@ -11,6 +11,7 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/certs"
+	"diskv/internal/health"
 	"diskv/internal/upstream"
 	"diskv/kv"
 	"diskv/paxos"
@@ -92,6 +93,7 @@ func existingMetrics() map[string]string {
 	leader.Source = upstream.State{Phase: upstream.Streaming, Ahead: 1}
 	exported := make(chan prometheus.Metric, 10_000)
 	exporter{ch: exported}.status(&leader)
+	exporter{ch: exported}.findings([]*health.Finding{{}})
 	exporter{ch: exported}.counts(m)
 	exporter{ch: exported}.feed(0, 0)
 	exporter{ch: exported}.certificate(&certs.Expiry{})

@@ -77,6 +77,7 @@ func (m *Monitor) Run(listener net.Listener) {
 	}
 	for {
 		m.slow.look(time.Now(), metrics.syncTime.read(), metrics.slowSyncs.Load())
+		metrics.syncsAreSlow.Store(m.slow.are.Load())
 		select {
 		case <-time.After(time.Until(time.Now().Truncate(sampleInterval).Add(sampleInterval))): // all members sample together
 		case <-n.Done():

@@ -20,18 +20,6 @@ func migrationOf(s *node.Status) *reportMigration {
 	return &reportMigration{s.Migration.String(), s.MigrationSource, s.Migration.Unfinished()}
 }
 
-// examineMigration looks at a move from Redis, or back.
-func (c *cluster) examineMigration(g *group) {
-	const ask = "diskvctl migrate status"
-	switch m := g.Migration; {
-	case m == nil:
-	case m.Unfinished:
-		c.find(g, degraded, "the move is in the phase "+m.Phase+", in which writes may wait or fail", "If no diskvctl migrate runs, repeat it. This names the step:", ask)
-	case m.Phase == switchover.Switched.String() && len(g.Replicas) == 0:
-		c.find(g, healthy, "the old primary at "+m.Source+" does not follow the group, so there is no way back", "Start it, or end the move. This names the steps:", ask)
-	}
-}
-
 // compareMigration notes the phase of a move. A status may skip the short ones.
 func (j *journal) compareMigration(s *node.Status) {
 	if s.Migration == j.last.Migration || s.Migration.Unfinished() {

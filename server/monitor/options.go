@@ -6,20 +6,9 @@ import (
 	"time"
 
 	"diskv/internal/groupopt"
-	"diskv/internal/sizing"
+	"diskv/internal/health"
 	"diskv/server/node"
 )
-
-// examineMemoryLimits finds members whose --max-memory does not fit the data of their group.
-func (c *cluster) examineMemoryLimits(g *group) {
-	limit, level := g.newest.Memory.LimitBytes, sizing.LevelOf(g.newest.Level)
-	for m := range g.answering {
-		if own := m.report.Memory.MaxBytes; own != 0 && sizing.Room(own, level) < limit && m.counts() {
-			c.find(g, degraded, m.Name+" has too little memory for the data of "+g.Name,
-				fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory to let the group evict.", sizing.Needed(limit, level)))
-		}
-	}
-}
 
 // compareOptions notes changes of the shared options, and a fall of the room for the data. Only the log
 // has the values, because they name the store of the archive.
@@ -31,7 +20,7 @@ func (j *journal) compareOptions(s *node.Status) {
 		}
 	}
 	if s.MemoryRoom < j.last.MemoryRoom && !s.HeavyData {
-		j.note("room", "A member with less memory has lowered the room for data to %s.", size(s.MemoryRoom)).Fault = true
+		j.note("room", "A member with less memory has lowered the room for data to %s.", health.Size(s.MemoryRoom)).Fault = true
 	}
 }
 

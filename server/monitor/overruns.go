@@ -1,13 +1,11 @@
 package monitor
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
-)
 
-// overrunMemory is the time for which the status page shows a command that was refused for its size.
-const overrunMemory = 10 * time.Minute
+	"diskv/internal/health"
+)
 
 // overruns counts the commands that were refused for their time or their working memory.
 type overruns struct {
@@ -23,10 +21,10 @@ func (m *Metrics) CountOverrun() {
 
 func (o *overruns) recent() bool {
 	last := o.last.Load()
-	return last != nil && time.Since(*last) < overrunMemory
+	return last != nil && time.Since(*last) < health.OverrunMemory
 }
 
-// overrunProblem completes a sentence about a member.
-var overrunProblem = fmt.Sprintf("has refused a command for its time or memory within the last %v minutes", overrunMemory.Minutes())
-
-const overrunRemedy = "Its log names the command and the script. Raise command-time-limit or --max-memory, or split the work."
+// Troubles reports whether the recent fsyncs were slow, and whether a recent command has exceeded a limit.
+func (m *Metrics) Troubles() (slowSyncs, overLimit bool) {
+	return m.syncsAreSlow.Load(), m.overruns.recent()
+}

@@ -21,6 +21,8 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	e.counts(m.metrics)
 	e.certificate(m.expiry())
 	if s, err := m.node.Status(); err == nil {
+		info, _ := m.info() // a member that stops has no findings
+		e.findings(m.ownFindings(&s, info))
 		e.status(&s)
 		e.feed(m.metrics.Replicas())
 	}

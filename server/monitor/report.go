@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/health"
 	"diskv/internal/host"
 	"diskv/internal/release"
 	"diskv/paxos"
@@ -98,6 +99,8 @@ type report struct {
 
 	Commands []reportCommand `json:"commands"` // called commands, the most frequent first
 	History  []sample        `json:"history"`
+
+	info map[string]string // private; see memberReport.Info
 }
 
 // reportProcess is zero in the report of release 0.1.
@@ -214,7 +217,11 @@ func (m *Monitor) report(after int64) (*report, error) {
 	r.Process = reportProcess{host.ProcessorTime().Seconds(), host.Resident()}
 	r.Members = m.reportMembers(s)
 	r.addShards(s)
-	r.addProblems(m, s)
+	r.info, err = m.info()
+	if err != nil {
+		return nil, err
+	}
+	r.addProblems(m.ownFindings(s, r.info))
 	for c := range m.metrics.Used {
 		r.Commands = append(r.Commands, reportCommand{
 			Name: c.Name, Calls: c.Calls() + c.Inner, Failed: c.Failed, Rejected: c.Rejected,
@@ -271,30 +278,13 @@ func (r *report) addShards(s *node.Status) {
 }
 
 // addProblems describes the faults that need an operator.
-func (r *report) addProblems(m *Monitor, s *node.Status) {
+func (r *report) addProblems(findings []*health.Finding) {
 	r.Problems = []string{}
 	if !r.Ready {
 		r.Problems = append(r.Problems, sentence(r.Why))
 	}
-	if s.StateDiffers && s.Ready {
-		r.Problems = append(r.Problems, "The states of the members differ: see docs/troubleshooting.md#members-that-differ.")
-	}
-	if r.Disk.Low {
-		r.Problems = append(r.Problems, fmt.Sprintf("The disk of %s is nearly full: %d bytes are free, and below %d growing writes are refused. Free some space; writes then resume.",
-			m.node.Options().Dir, r.Disk.FreeBytes, r.Disk.MinFreeBytes))
-	}
-	if r.Disk.SlowSyncs {
-		r.Problems = append(r.Problems, fmt.Sprintf("Syncs of the log in %s are slow: the 99th percentile exceeds %v, and every write waits for them.",
-			m.node.Options().Dir, m.node.Options().SlowSync))
-	}
-	if text, next := r.Source.trouble(); text != "" {
-		r.Problems = append(r.Problems, sentence(text)+" "+next)
-	}
-	if c := r.Certificate; c != nil && c.Soon {
-		r.Problems = append(r.Problems, "This member has "+c.problem(r.Time)+". Replace the file; no restart is needed.")
-	}
-	if r.OverLimit {
-		r.Problems = append(r.Problems, "This member "+overrunProblem+". "+overrunRemedy)
+	for _, f := range findings {
+		r.Problems = append(r.Problems, sentence(f.Text)+" "+f.Remedy())
 	}
 	if c := r.Config; c != nil && c.Settled != nil && *c.Settled < c.Number {
 		r.Problems = append(r.Problems, fmt.Sprintf("Shards are migrating: config %d is not complete yet.", c.Number))

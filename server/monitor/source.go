@@ -2,8 +2,8 @@ package monitor
 
 import (
 	"fmt"
-	"regexp"
 
+	"diskv/internal/health"
 	"diskv/internal/upstream"
 	"diskv/server/node"
 )
@@ -26,18 +26,15 @@ type reportSource struct {
 	CopyCause string `json:"copy_cause,omitempty"` // of the last one, unless it is the first; without keys
 }
 
-// quoted matches the keys and arguments in a problem, which visitors of the page must not see.
-var quoted = regexp.MustCompile(` (?:"(?:\\.|[^"])*(?:"|$)|'.*')`)
-
 func sourceOf(s *node.Status) *reportSource {
 	st := &s.Source
 	if !st.Following() {
 		return nil
 	}
 	r := &reportSource{
-		Address: st.Address, State: s.SourcePhase().String(), Problem: quoted.ReplaceAllString(st.Problem, ""), Offset: st.Offset,
+		Address: st.Address, State: s.SourcePhase().String(), Problem: health.WithoutKeys(st.Problem), Offset: st.Offset,
 		CopiedBytes: st.Copy.Loaded, TotalBytes: st.Copy.Size, StagedKeys: s.StagedKeys, TotalKeys: st.Copies.Keys,
-		Copies: max(st.Copies.Begun, st.FullCopies), CopyCause: quoted.ReplaceAllString(st.Copies.Cause, ""),
+		Copies: max(st.Copies.Begun, st.FullCopies), CopyCause: health.WithoutKeys(st.Copies.Cause),
 	}
 	if lag, known := s.SourceLag(); known {
 		r.Lag = &lag
@@ -45,29 +42,18 @@ func sourceOf(s *node.Status) *reportSource {
 	return r
 }
 
-// trouble describes a link that needs an operator, with the next step. The text is empty for none.
-func (r *reportSource) trouble() (text, next string) {
-	switch {
-	case r == nil || r.Problem == "":
-		return "", ""
-	case r.State == upstream.Stopped.String():
-		return "the import has stopped: " + r.Problem, "Mend the cause, and repeat REPLICAOF. INFO replication has the details."
-	default:
-		return "the group has no link to its source, " + r.Problem, "The leader keeps trying. If the source has moved, name its new address with REPLICAOF."
+// trouble describes the problem of a link.
+func (r *reportSource) trouble() string {
+	if r.State == upstream.Stopped.String() {
+		return "the import has stopped: " + r.Problem
 	}
+	return "the group has no link to its source, " + r.Problem
 }
 
-// examineSource looks at the link of a group that follows a source.
-func (c *cluster) examineSource(g *group) {
+// addCopy describes the full copy of a group that follows a source.
+func (c *cluster) addCopy(g *group) {
 	s := g.Source
-	if s == nil {
-		return
-	}
-	g.Condition = max(g.Condition, following)
-	if text, next := s.trouble(); text != "" {
-		c.find(g, degraded, text, next)
-	}
-	if s.State != upstream.Copying.String() {
+	if s == nil || !g.Serving || s.State != upstream.Copying.String() {
 		return
 	}
 	t := task{Title: "The group copies the data of " + s.Address, Done: s.CopiedBytes, Total: s.TotalBytes, Unit: "bytes"}
@@ -76,7 +62,6 @@ func (c *cluster) examineSource(g *group) {
 	}
 	if s.CopyCause != "" {
 		t.Title += fmt.Sprintf(", attempt %d", s.Copies)
-		c.find(g, following, "the copy has begun again, because "+s.CopyCause, "Wait. Each copy makes the source fork, so mend the cause if this repeats.")
 	}
 	c.Tasks = append(c.Tasks, t)
 }
@@ -101,9 +86,9 @@ func (j *journal) compareSource(s *node.Status) {
 	if is.FullCopies > was.FullCopies {
 		j.note(fmt.Sprint("copied ", is.FullCopies, unique), "The full copy is complete.")
 	}
-	switch text, _ := r.trouble(); {
+	switch {
 	case is.Problem != "" && (was.Problem == "" || is.Phase == upstream.Stopped && was.Phase != is.Phase):
-		j.note("link", "%s", sentence(text)).Fault = true
+		j.note("link", "%s", sentence(r.trouble())).Fault = true
 	case is.Problem == "" && was.Problem != "":
 		j.note("link", "The link to the source works again.")
 	}

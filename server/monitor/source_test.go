@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/health"
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
 	"diskv/paxos"
@@ -48,20 +49,22 @@ func TestEventsOfAMove(t *testing.T) {
 
 func TestCopyWithoutASizeShowsItsKeys(t *testing.T) {
 	c := new(cluster)
-	c.examineSource(&group{Source: &reportSource{State: "copying", CopiedBytes: 900, StagedKeys: 30, TotalKeys: 120}})
+	c.addCopy(&group{Serving: true, Source: &reportSource{State: "copying", CopiedBytes: 900, StagedKeys: 30, TotalKeys: 120}})
 	require.Equal(t, task{Title: "The group copies the data of ", Done: 30, Total: 120, Unit: "keys"}, c.Tasks[0])
 }
 
 func TestUnfinishedMoveNeedsAttention(t *testing.T) {
-	c, g := new(cluster), &group{Migration: migrationOf(&node.Status{Migration: switchover.Returning})}
-	c.examineMigration(g)
-	require.Equal(t, degraded, g.Condition)
+	w := world{}.add(1, "Lff")
+	w["1:0"].Migration = migrationOf(&node.Status{Migration: switchover.Returning})
+	c := w.agreed(t)
+	require.Equal(t, health.Degraded, c.Condition)
 	require.Equal(t, []string{"diskvctl migrate status"}, c.Findings[0].Commands)
 }
 
 func TestRefusedReplicaNeedsAttention(t *testing.T) {
-	c, g := new(cluster), &group{Replicas: []reportReplica{{Address: "new:1"}, {Address: "old:1", Refused: true}}}
-	c.examineReplicas(g)
-	require.Equal(t, degraded, g.Condition)
+	w := world{}.add(1, "Lff")
+	w["1:1"].Replicas = []reportReplica{{Address: "new:1"}, {Address: "old:1", Refused: true}}
+	c := w.agreed(t)
+	require.Equal(t, health.Degraded, c.Condition)
 	require.Len(t, c.Findings, 1)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/health"
 	"diskv/replica"
 )
 
@@ -30,7 +31,7 @@ func (c *cluster) addRecoveries(g *group) {
 		switch {
 		case r.Receiving.TotalBytes > 0:
 			t = task{Title: "copies a snapshot", Done: r.Receiving.Bytes, Total: r.Receiving.TotalBytes, Unit: "bytes"}
-		case !lags && !slices.Contains([]string{stateLost, stateNew, stateJoining}, m.State):
+		case !lags && !slices.Contains([]health.State{health.Lost, health.New, health.Joining}, m.State):
 			continue
 		}
 		switch {
@@ -82,7 +83,7 @@ func (c *cluster) addMigration(from, to *group, move reportMove) {
 		t.Blocked = to.Name + " has no memory left"
 	}
 	for _, g := range []*group{to, from} {
-		if g.Condition = max(g.Condition, migrating); !g.Serving && g.Members != nil {
+		if g.Condition = max(g.Condition, health.Migrating); !g.Serving && g.Members != nil {
 			t.Blocked = g.Name + " is unavailable"
 		}
 	}

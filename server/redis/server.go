@@ -128,6 +128,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
 	srv.unconfirmed.added = make(chan struct{}, 1)
 	srv.aclLog = auth.NewLog(&srv.settings.Denials, &srv.traffic.Denied)
+	metrics.Info = srv.admin.Info
 	srv.monitor = monitor.New(n, router, metrics, srv)
 	srv.settings.Unprotected.Store(o.Unprotected)
 	most := fittingClients(int64(o.MaxClients))

@@ -55,6 +55,7 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 	type object = map[string]any
 	var tests []object
 	var tested []string
+	found := func(kind string) series { return series{`diskv_finding kind="` + kind + `"`: "1x70"} }
 	vanished := series{}
 	for name := range healthyLeader {
 		vanished[name] = "1 stale"
@@ -76,13 +77,18 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"", series{"diskv_files_damaged": "0x70", "diskv_file_repairs_total": "1x70", "diskv_scrub_last_timestamp_seconds": "0x70"}},
 		{"FilesDamaged", series{"diskv_files_damaged": "1x70"}},
 		{"FilesRepaired", series{"diskv_file_repairs_total": "0x40 1x30"}},
-		{"ScrubOverdue", series{"diskv_scrub_last_timestamp_seconds": "-90000x70"}},
+		{"ScrubOverdue", found("scrub_overdue")},
 		{"DiskFull", series{"diskv_disk_low": "1x70"}},
 		{"DiskFillsUp", series{"diskv_disk_free_bytes": "9000-10x70"}},
-		{"MemoryNearlyFull", series{"diskv_memory_used_bytes": "95x70"}},
+		{"MemoryNearlyFull", found("memory_nearly_full")},
+		{"MemoryNearlyFull", found("memory_full")},
+		{"IndexesPaused", found("indexes_paused")},
+		{"WayBackClosed", found("way_back_closed")},
+		{"Finding", found("snapshot_fails")},
+		{"ArchiveFails", found("archive_fails")},
 		{"", series{"diskv_memory_used_bytes": "95x70", "diskv_evicted_keys_total": "0+1x70"}},
-		{"CommandsOverLimit", series{"diskv_commands_over_limit_total": "0+1x70"}},
-		{"SlowDisk", series{"diskv_log_slow_syncs_total": "0+20x70"}},
+		{"CommandsOverLimit", found("commands_over_limit")},
+		{"SlowDisk", found("disk_slow")},
 		{"SlowWrites", series{`diskv_commit_seconds_bucket le="0.1"`: "0+8x70"}},
 		{"FrequentElections", series{"diskv_leader_changes_total": "0+1x70"}},
 		{"", series{"diskv_leader_changes_total": "0x30 8x40", "diskv_member_changes_total": "0x30 16x40"}},
@@ -94,7 +100,7 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"", series{`diskv_member_disk_lost_timestamp_seconds member="2"`: "-85000x20 stale"}},
 		{"", series{"diskv_epoch": "0x30 1x40", "diskv_ready": "1x40 0x30", "diskv_joining": "0x40 1x30", "diskv_members_joining": "0x40 1x30"}},
 		{"JoinStuck", series{"diskv_members_joining": "1x70"}},
-		{"ArchiveLags", series{"diskv_archive_lag_seconds": "0+60x70"}},
+		{"ArchiveLags", found("archive_lags")},
 		{"ArchiveFails", series{"diskv_archive_failures_total": "0+1x70"}},
 		{"ArchiveGap", series{"diskv_archive_gaps_total": "0x30 1x40"}},
 		{"", series{"diskv_source_stopped": "0x70", "diskv_source_link_up": "1x65 0x5"}},

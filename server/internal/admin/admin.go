@@ -103,7 +103,8 @@ type Service struct {
 	texts   sync.Map // values of remembered settings, by name
 	changed sync.Map // its keys are the settings that CONFIG SET has changed
 
-	loop stats.LoopMeter
+	loop  stats.LoopMeter
+	speed speedometer
 
 	backups    atomic.Int64 // running
 	confirmed  confirmation

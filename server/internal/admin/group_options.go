@@ -178,6 +178,9 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 	}
 	field(w, "options_stored", strings.Join(stored, " "))
 	field(w, "member_max_memory", s.opts.MaxMemoryBytes)
+	if st.Levels.Group < release.RoomForData {
+		field(w, "member_max_memory_earlier", s.opts.EarlierMaxMemory())
+	}
 	field(w, "member_max_memory_needed", st.MemoryNeeded)
 	field(w, "data_room", st.MemoryRoom)
 	field(w, "data_cap", st.MemoryCap)

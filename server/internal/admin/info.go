@@ -52,6 +52,7 @@ var infoSections = []struct {
 	{"Scripting Engines", (*Service).infoEngines},
 	{"Keyspace", (*Service).infoKeyspace},
 	{"Diskv", (*Service).infoDiskv},
+	{"Speed", (*Service).infoSpeed},
 }
 
 // info implements INFO [section ...].
@@ -90,6 +91,9 @@ func (s *Service) Info(sections ...string) (string, error) {
 
 // selects reports whether the arguments of INFO ask for a section.
 func selects(args []string, name string) bool {
+	if name == "speed" { // it takes CPU time, so only its name selects it
+		return slices.ContainsFunc(args, func(arg string) bool { return strings.EqualFold(arg, name) })
+	}
 	usual := !slices.Contains([]string{"tls", "search", "commandstats", "latencystats", "scriptingengines"}, name)
 	for _, arg := range args {
 		switch word := strings.ToLower(arg); {
@@ -396,6 +400,10 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	infoUpgrade(w, &st.Levels, st.Membership.All())
 	s.infoOptions(w, st)
 	field(w, "state_differs", boolInt(st.StateDiffers))
+	slowSyncs, overLimit := s.Metrics.Troubles()
+	field(w, "wal_syncs_slow", boolInt(slowSyncs))
+	field(w, "recent_command_over_limit", boolInt(overLimit))
+	field(w, "memory_full", boolInt(s.Node.FullMemory()))
 	field(w, "long_command", boolInt(s.Node.BusyWithin(time.Second)))
 	if st.HasLeader {
 		field(w, "leader", st.Leader)
@@ -423,6 +431,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "config_settled", st.Settled)
 		field(w, "shards_served", st.Served)
 		field(w, "shards_awaited", st.Awaited)
+		field(w, "shards_detached", boolInt(st.Moves.Detached))
 		field(w, "migrations_incoming", st.Incoming)
 		field(w, "migrations_outgoing", st.Outgoing)
 		field(w, "handovers_incoming", st.Incoming) // the names of the release before 0.1

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -119,38 +118,4 @@ func (s *sourceStatus) summary() string {
 		return "streaming, " + cli.Size(s.Lag) + " behind"
 	}
 	return s.State
-}
-
-// unfinishedPhases are those in which a command of diskvctl migrate runs, or has to be repeated.
-var unfinishedPhases = []string{
-	switchover.Switching.String(), switchover.Undoing.String(), switchover.Returning.String(), switchover.Restoring.String(),
-}
-
-// adviseReplication recommends the next step for the source and the move.
-func (g *groupStatus) adviseReplication(consider func(rank int, format string, args ...any)) {
-	s, m, again := g.Source, g.Migration, "REPLICAOF"
-	if m != nil {
-		again = "diskvctl migrate start URL"
-	}
-	switch {
-	case m != nil && slices.Contains(unfinishedPhases, m.Phase):
-		consider(rankSource, "the move is in the phase %s, in which writes may wait or fail: unless diskvctl migrate runs, repeat it; diskvctl migrate status names the step", m.Phase)
-	case s == nil:
-	case s.State == upstream.Stopped.String():
-		consider(rankSource, "%s no longer takes the data of %s: %s; mend that, and repeat %s", g.name(), s.Address, s.Problem, again)
-	case s.Problem != "":
-		consider(rankSource, "%s has no link to its source, %s; start it, or name its new address with %s", g.name(), s.Problem, again)
-	case s.State != upstream.Streaming.String():
-		consider(rankWait, "wait: %s is %s", g.name(), s.summary())
-	case m != nil && m.Phase == switchover.Following.String():
-		consider(rankWait, "%s follows %s; to make it the primary: diskvctl migrate switch", g.name(), s.Address)
-	}
-	for _, r := range g.Replicas {
-		if r.Refusal != "" {
-			consider(rankSource, "the replica at %s no longer follows %s: %s", r.Address, g.name(), r.Refusal)
-		}
-	}
-	if m != nil && m.Phase == switchover.Switched.String() && len(g.Replicas) == 0 {
-		consider(rankWait, "the old primary at %s does not follow %s, so there is no way back: see diskvctl migrate status", m.Source, g.name())
-	}
 }

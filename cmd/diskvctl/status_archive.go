@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+	"time"
+)
+
+// archiveStatus describes the continuous backup of a group.
+type archiveStatus struct {
+	// Lag is the age of the oldest write that no restorable moment has; 0 if they have all.
+	Lag float64 `json:"lag_seconds"`
+}
+
+func (m *member) archives() bool { return m.info["archive_enabled"] == "1" }
+
+func (m *member) archiveLag() time.Duration {
+	return time.Duration(m.number("archive_lag_ms")) * time.Millisecond
+}
+
+// examineArchive adds the archive of the group.
+func (g *groupStatus) examineArchive() {
+	var leader *member
+	var lag time.Duration
+	for i := range g.probed {
+		m := &g.probed[i]
+		if m.role() == "leader" {
+			leader = m
+		}
+		if m.archives() {
+			g.Archive, lag = &archiveStatus{}, max(lag, m.archiveLag())
+		}
+	}
+	if leader != nil && leader.archives() { // the others learn later what it has written
+		lag = leader.archiveLag()
+	}
+	if g.Archive != nil {
+		g.Archive.Lag = lag.Seconds()
+	}
+}
+
+// summary returns the archive's part of the group's headline.
+func (a *archiveStatus) summary() string {
+	if a.Lag == 0 {
+		return "archive complete"
+	}
+	return fmt.Sprintf("archive %v behind", max(time.Duration(a.Lag*float64(time.Second)).Round(time.Second), time.Second))
+}

@@ -1,0 +1,236 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"diskv/internal/groupopt"
+)
+
+// Facts are what a member says about itself. A zero value is no fault, because older releases lack fields.
+type Facts struct {
+	Version       string
+	Level         string    // of the group
+	Now           time.Time // by the member's clock
+	Uptime        time.Duration
+	Applied, Last int64 // slots
+	HasLeader     bool
+	Detached      bool // the shardmasters have yet to confirm the group's shards
+
+	StateDiffers   bool
+	Contradictions map[int]string // what this member knows against others, by their ids
+
+	Files       Files
+	Disk        Disk
+	Memory      Memory
+	Clients     Clients
+	Certificate Certificate
+	Archive     Archive
+	Source      Source
+	Move        Move
+
+	Options    groupopt.Values // in force, as [groupopt.Show] spells them
+	Overridden groupopt.Values // the flags that the group overrides
+}
+
+// Files describes the checks and repairs of a member's files.
+type Files struct {
+	Damaged             bool
+	Finding             string // the last damage
+	FoundAt, ScrubbedAt time.Time
+	RepairError         string
+	CheckError          string
+	Foreign             int64
+}
+
+// Disk describes the disk of a member. Sizes are in bytes.
+type Disk struct {
+	Free, MinFree    int64
+	Low              bool // growing writes are refused, perhaps for the disks of others
+	InMemory         bool
+	SnapshotFailed   bool
+	SlowSyncs        bool // by the member's --slow-sync
+	SyncP50, SyncP99 time.Duration
+}
+
+// Memory describes the data of a group and the memory of a member, in bytes.
+type Memory struct {
+	Used, Dataset int64
+	Limit         int64 // of the data
+	Room, Cap     int64 // the limits that the members and maxmemory set
+	Own           int64 // --max-memory
+	Needed        int64 // the --max-memory of a new member
+	Evicts        bool
+	Full          bool // growing writes are refused
+	PausedIndexes int64
+}
+
+// Clients describes the connections and commands at a member.
+type Clients struct {
+	Connected, Max int64
+	LackingFiles   int64 // by which the limit of open files lowers --max-clients
+	OverLimit      bool  // a command was refused for its size within OverrunMemory
+}
+
+// Certificate is the next end of a certificate on which a member depends.
+type Certificate struct {
+	Expires int64 // s since the Unix epoch
+	Soon    bool
+	Flag    string // names its file
+}
+
+// Archive describes a member's part in the continuous backup.
+type Archive struct {
+	Enabled    bool
+	Lag        time.Duration
+	Failing    bool
+	Unwritable bool
+	Error      string
+}
+
+// Source describes the server that a group follows.
+type Source struct {
+	Address   string
+	State     string // empty: none
+	Problem   string
+	CopyCause string // of the last full copy, unless it is the first
+}
+
+// Move describes a move by diskvctl migrate, and the servers that read from a member.
+type Move struct {
+	Phase, Source    string
+	WayBackClosed    string // the cause and the next step
+	Replicas         int
+	Refused, Refusal string // the address of a replica that gets no copy, and the reason
+}
+
+// Sections are the sections of INFO that [ReadInfo] needs. Plain INFO has them all.
+var Sections = []string{"server", "clients", "memory", "persistence", "replication", "diskv"}
+
+// ReadInfo returns the facts in the fields of INFO, of any release.
+func ReadInfo(fields map[string]string) *Facts { return (&reader{fields: fields}).facts() }
+
+// Relevant returns the fields of INFO that [ReadInfo] reads. Members send them to each other for the status page.
+func Relevant(fields map[string]string) map[string]string {
+	r := reader{fields, make(map[string]string)}
+	r.facts()
+	return r.read
+}
+
+// reader reads fields of INFO. A missing or malformed one is zero.
+type reader struct {
+	fields map[string]string
+	read   map[string]string // collects the fields that were used; may be nil
+}
+
+func (r *reader) text(name string) string {
+	value := r.fields[name]
+	if r.read != nil && value != "" {
+		r.read[name] = value
+	}
+	return value
+}
+
+func (r *reader) flag(name string) bool { return r.text(name) == "1" }
+
+func (r *reader) number(name string) int64 {
+	n, _ := strconv.ParseInt(r.text(name), 10, 64)
+	return n
+}
+
+func (r *reader) duration(name string, unit time.Duration) time.Duration {
+	return time.Duration(r.number(name)) * unit
+}
+
+func (r *reader) date(name string) time.Time {
+	if seconds := r.number(name); seconds > 0 {
+		return time.Unix(seconds, 0)
+	}
+	return time.Time{}
+}
+
+func (r *reader) facts() *Facts {
+	f := &Facts{
+		Version: r.text("diskv_version"), Level: r.text("feature_level"),
+		Now: time.UnixMicro(r.number("server_time_usec")), Uptime: r.duration("uptime_in_seconds", time.Second),
+		Applied: r.number("slot_applied"), Last: r.number("slot_last"), HasLeader: r.text("leader") != "", Detached: r.flag("shards_detached"),
+		StateDiffers: r.flag("state_differs"), Contradictions: r.contradictions(),
+		Files: Files{
+			Damaged: r.flag("files_damaged"), Finding: r.text("files_last_finding"), FoundAt: r.date("files_last_finding_time"),
+			ScrubbedAt: r.date("scrub_last_time"), RepairError: r.text("files_repair_error"),
+			CheckError: cmp.Or(r.text("files_check_error"), r.text("scrub_error")), Foreign: r.number("files_foreign"),
+		},
+		Disk: Disk{
+			Free: r.number("disk_free_bytes"), MinFree: r.number("disk_min_free_bytes"), Low: r.flag("disk_low"), InMemory: r.flag("disk_in_memory"),
+			SnapshotFailed: r.text("rdb_last_bgsave_status") == "err", SlowSyncs: r.flag("wal_syncs_slow"),
+			SyncP50: r.duration("wal_recent_sync_p50_usec", time.Microsecond), SyncP99: r.duration("wal_recent_sync_p99_usec", time.Microsecond),
+		},
+		Clients: Clients{
+			Connected: r.number("connected_clients"), Max: r.number("maxclients"),
+			LackingFiles: r.number("maxclients_lacking_files"), OverLimit: r.flag("recent_command_over_limit"),
+		},
+		Certificate: Certificate{Expires: r.number("certificate_expires"), Soon: r.flag("certificate_expires_soon"), Flag: r.text("certificate_flag")},
+		Archive: Archive{
+			Enabled: r.flag("archive_enabled"), Lag: r.duration("archive_lag_ms", time.Millisecond),
+			Failing: r.text("archive_error") != "", Unwritable: r.text("archive_writable") == "0", Error: r.text("archive_error"),
+		},
+		Memory: r.memory(), Source: r.source(), Move: r.move(),
+	}
+	for o := range groupopt.Count {
+		name := strings.ReplaceAll(o.String(), "-", "_")
+		f.Options[o] = r.text("option_" + name)
+		f.Overridden[o] = r.text("overridden_" + name)
+	}
+	return f
+}
+
+func (r *reader) contradictions() map[int]string {
+	all := make(map[int]string)
+	for name := range r.fields {
+		if place, ok := strings.CutSuffix(name, "_contradiction"); ok {
+			id, _ := strconv.Atoi(strings.TrimPrefix(place, "place"))
+			all[id] = r.text(name)
+		}
+	}
+	return all
+}
+
+func (r *reader) memory() Memory {
+	m := Memory{
+		Used: r.number("used_memory"), Dataset: r.number("used_memory_dataset"), Limit: r.number("maxmemory"),
+		Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
+		Own:    max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
+		Evicts: r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
+	}
+	if r.text("memory_full") == "" { // a release before 0.4
+		m.Full = !m.Evicts && m.Limit > 0 && m.Used > m.Limit
+	}
+	return m
+}
+
+func (r *reader) source() Source {
+	host := r.text("master_host")
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return Source{Address: host + ":" + r.text("master_port"), State: r.text("source_state"), Problem: r.text("source_problem"), CopyCause: r.text("source_copy_cause")}
+}
+
+func (r *reader) move() Move {
+	m := Move{
+		Phase: r.text("migration_phase"), Source: r.text("migration_source"), WayBackClosed: r.text("way_back_closed"),
+		Refused: r.text("feed_refused_replica"), Refusal: r.text("feed_refusal"),
+	}
+	for i := 0; ; i++ {
+		replica := r.text(fmt.Sprint("feed_replica", i))
+		if replica == "" {
+			return m
+		}
+		if !strings.Contains(replica, ",port=0,") { // other readers of the stream name no port
+			m.Replicas++
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package health
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func fieldsOf(text string) map[string]string {
+	fields := make(map[string]string)
+	for pair := range strings.FieldsSeq(text) {
+		name, value, _ := strings.Cut(pair, ":")
+		fields[name] = value
+	}
+	return fields
+}
+
+// serving returns a group with a member for each list of fields. The first one leads.
+func serving(infos ...string) *Group {
+	g := &Group{Name: "the group", Serving: true}
+	for id, info := range infos {
+		g.Members = append(g.Members, &Member{ID: id, Name: fmt.Sprint("member ", id), State: Follower, Facts: ReadInfo(Relevant(fieldsOf(info)))})
+	}
+	g.Leader = g.Members[0]
+	g.Leader.State = Leader
+	return g
+}
+
+func kindsOf(found []*Finding) string {
+	return List(found, func(f *Finding) string { return f.Severity.String() + " " + f.Name })
+}
+
+func judged(g *Group) []*Finding { return Judge(&Cluster{Groups: []*Group{g}}) }
+
+// ownFindings has fields of INFO, and what a member concludes from them alone.
+var ownFindings = [][2]string{
+	{"", ""},
+	{"state_differs:1", "fault state_differs"},
+	{"files_damaged:1", "fault files_damaged"},
+	{"scrub_error:EIO", "fault files_unverified"},
+	{"files_last_finding:gone files_last_finding_time:1", "warning files_repaired"},
+	{"files_last_finding:gone files_last_finding_time:1 server_time_usec:90000000000", ""},
+	{"scrub_last_time:1 server_time_usec:90000000000", "warning scrub_overdue"},
+	{"disk_low:1", "fault disk_full"},
+	{"rdb_last_bgsave_status:err wal_syncs_slow:1", "fault snapshot_fails and warning disk_slow"},
+	{"memory_full:1", "fault memory_full"},
+	{"used_memory:11 maxmemory:10 maxmemory_policy:noeviction", "fault memory_full"},
+	{"used_memory:10 maxmemory:10 maxmemory_policy:noeviction", "warning memory_nearly_full"},
+	{"used_memory:11 maxmemory:10 maxmemory_policy:allkeys-lru", ""},
+	{"member_max_memory:1000 maxmemory:900", "fault member_too_small"},
+	{"member_max_memory:1000 maxmemory:900 member_max_memory_earlier:2000", ""},
+	{"search_indexes_paused:2", "fault indexes_paused"},
+	{"recent_command_over_limit:1", "warning commands_over_limit"},
+	{"certificate_expires_soon:1 certificate_expires:9", "warning certificate_expires"},
+	{"certificate_expires_soon:1 certificate_expires:9 server_time_usec:9000000", "fault certificate_expired"},
+	{"archive_enabled:1 archive_lag_ms:31000 archive_writable:0", "fault archive_fails and fault archive_lags"},
+	{"source_state:stopped source_problem:full", "fault source_stopped"},
+	{"source_state:connecting source_problem:refused", "fault source_link_down"},
+	{"migration_phase:switched way_back_closed:key", "fault way_back_closed"},
+}
+
+func TestMetricsAndObserversHaveTheSameFindings(t *testing.T) {
+	for _, c := range ownFindings {
+		g := serving(c[0])
+		require.Equal(t, c[1], kindsOf(JudgeAlone(g.Leader)), c[0])
+		require.Equal(t, c[1], kindsOf(judged(g)), c[0])
+	}
+}
+
+func TestAlertsNameOnlyKindsThatTheMetricHas(t *testing.T) {
+	rules, err := os.ReadFile("../../packaging/monitoring/alerts.yml")
+	require.NoError(t, err)
+	selectors := regexp.MustCompile(`kind[=!~]+"([^"]+)"`).FindAllStringSubmatch(string(rules), -1)
+	require.NotEmpty(t, selectors)
+	for _, selector := range selectors {
+		for kind := range strings.SplitSeq(selector[1], "|") {
+			require.Regexp(t, `(fault|warning) `+kind+`\b`, fmt.Sprint(ownFindings))
+		}
+	}
+}
+
+func TestAllGroupsOfAClusterNeedTheArchive(t *testing.T) {
+	const with = "archive_enabled:1"
+	for _, c := range [][3]string{{"", "", ""}, {with, with, ""}, {with, "", "fault archive_missing"}, {"", with, "warning archive_unmarked"}} {
+		masters := serving(c[0])
+		require.Equal(t, c[2], kindsOf(Judge(&Cluster{Masters: masters, Groups: []*Group{masters, serving(c[1])}})))
+	}
+}
+
+func TestMemberWithoutAnAnswerProvesNothing(t *testing.T) {
+	g := serving("migration_phase:switched", "", "")
+	require.Equal(t, "warning old_primary_gone", kindsOf(judged(g)))
+	g.Members[2].Facts = nil
+	require.Equal(t, "fault member_unknown", kindsOf(judged(g)), "the old primary may read from it")
+}
+
+func TestRestoredMembersNeedNoInit(t *testing.T) {
+	g := &Group{Members: []*Member{{State: Forming}, {State: Forming}}}
+	require.Contains(t, judged(g)[0].String(), "diskvctl init")
+	g.Members[1].Why = "this restored member waits for the others"
+	require.NotContains(t, judged(g)[0].String(), "diskvctl init")
+	require.Contains(t, judged(g)[0].String(), g.Members[1].Why)
+}
+
+func FuzzInfo(f *testing.F) {
+	for _, c := range ownFindings {
+		f.Add(c[0])
+	}
+	f.Fuzz(func(t *testing.T, info string) {
+		for _, found := range judged(serving(info, "", info)) {
+			require.True(t, found.Severity == Note || found.Remedy() != "", found.Text)
+		}
+	})
+}

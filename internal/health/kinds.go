@@ -1,0 +1,91 @@
+package health
+
+// Kind is a class of findings.
+type Kind struct {
+	Name      string // in JSON and as a label of the metric diskv_finding, so it never changes
+	Check     string // the line of diskvctl doctor that shows it
+	Severity  Severity
+	Condition Condition
+}
+
+// The checks of diskvctl doctor.
+const (
+	CheckMembers     = "members"
+	CheckSyncs       = "disk sync"
+	CheckSpace       = "free space"
+	CheckMemory      = "memory"
+	CheckLimits      = "limits"
+	CheckLosses      = "lost disks"
+	CheckCertificate = "certificate"
+	CheckClock       = "clock"
+	CheckVersions    = "versions"
+	CheckArchive     = "archive"
+	CheckSource      = "source"
+)
+
+var (
+	groupDown      = Kind{"group_down", CheckMembers, Fault, Unavailable}
+	memberMissing  = Kind{"member_missing", CheckMembers, Fault, Degraded}
+	memberUnknown  = Kind{"member_unknown", CheckMembers, Fault, Degraded}
+	joinFails      = Kind{"join_fails", CheckMembers, Fault, Degraded}
+	membersChange  = Kind{"members_change", CheckMembers, Note, Changing}
+	memberDrained  = Kind{"member_drained", CheckMembers, Note, Maintenance}
+	stateDiffers   = Kind{"state_differs", CheckMembers, Fault, Degraded}
+	oldCopy        = Kind{"old_copy", CheckMembers, Fault, AtRisk}
+	optionsDiffer  = Kind{"options_differ", CheckMembers, Note, Healthy}
+	diskLost       = Kind{"disk_lost", CheckLosses, Warning, Healthy}
+	clocksDiffer   = Kind{"clocks_differ", CheckClock, Advice, Healthy}
+	versionsDiffer = Kind{"versions_differ", CheckVersions, Advice, Healthy}
+
+	filesDamaged    = Kind{"files_damaged", CheckMembers, Fault, AtRisk}
+	filesUnverified = Kind{"files_unverified", CheckMembers, Fault, Degraded}
+	filesRepaired   = Kind{"files_repaired", CheckMembers, Warning, Healthy}
+	filesForeign    = Kind{"files_foreign", CheckMembers, Note, Healthy}
+	scrubOverdue    = Kind{"scrub_overdue", CheckMembers, Warning, Healthy}
+
+	diskFull      = Kind{"disk_full", CheckSpace, Fault, Degraded}
+	snapshotFails = Kind{"snapshot_fails", CheckSpace, Fault, Degraded}
+	diskSmall     = Kind{"disk_small", CheckSpace, Advice, Healthy}
+	diskSlow      = Kind{"disk_slow", CheckSyncs, Warning, Degraded}
+	diskUnfit     = Kind{"disk_unfit", CheckSyncs, Advice, Healthy}
+
+	memoryFull       = Kind{"memory_full", CheckMemory, Fault, Refusing}
+	memoryNearlyFull = Kind{"memory_nearly_full", CheckMemory, Warning, Healthy}
+	memberTooSmall   = Kind{"member_too_small", CheckMemory, Fault, Degraded}
+	memberLimitsData = Kind{"member_limits_data", CheckMemory, Note, Healthy}
+	indexesPaused    = Kind{"indexes_paused", CheckMemory, Fault, Degraded}
+
+	commandsOverLimit  = Kind{"commands_over_limit", CheckLimits, Warning, Degraded}
+	clientsNearLimit   = Kind{"clients_near_limit", CheckLimits, Warning, Healthy}
+	fewOpenFiles       = Kind{"few_open_files", CheckLimits, Advice, Healthy}
+	certificateExpires = Kind{"certificate_expires", CheckCertificate, Warning, Degraded}
+	certificateExpired = Kind{"certificate_expired", CheckCertificate, Fault, Degraded}
+
+	archiveMissing  = Kind{"archive_missing", CheckArchive, Fault, Degraded}
+	archiveLags     = Kind{"archive_lags", CheckArchive, Fault, Degraded}
+	archiveFails    = Kind{"archive_fails", CheckArchive, Fault, Degraded}
+	archiveUnmarked = Kind{"archive_unmarked", CheckArchive, Warning, Degraded}
+
+	sourceStopped  = Kind{"source_stopped", CheckSource, Fault, Degraded}
+	sourceLinkDown = Kind{"source_link_down", CheckSource, Fault, Degraded}
+	sourceFollowed = Kind{"source_followed", CheckSource, Note, Following}
+	moveUnfinished = Kind{"move_unfinished", CheckSource, Fault, Degraded}
+	replicaRefused = Kind{"replica_refused", CheckSource, Fault, Degraded}
+	wayBackClosed  = Kind{"way_back_closed", CheckSource, Fault, Degraded}
+	oldPrimaryGone = Kind{"old_primary_gone", CheckSource, Warning, Healthy}
+
+	clusterEmpty  = Kind{"cluster_empty", CheckMembers, Note, Unavailable}
+	groupOutside  = Kind{"group_outside", CheckMembers, Warning, Degraded}
+	groupDetached = Kind{"group_detached", CheckMembers, Fault, Unavailable}
+	shardsMove    = Kind{"shards_move", CheckMembers, Note, Migrating}
+	setupsDiffer  = Kind{"setups_differ", CheckMembers, Note, Healthy}
+	setupUnknown  = Kind{"setup_unknown", CheckMembers, Warning, Healthy}
+)
+
+// worseIf returns the kind with another condition, if a circumstance holds.
+func (k Kind) worseIf(holds bool, c Condition) Kind {
+	if holds {
+		k.Condition = c
+	}
+	return k
+}

@@ -1,0 +1,215 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"diskv/internal/groupopt"
+	"diskv/internal/input"
+)
+
+// joinPatience is the time in which a new process finds its leader.
+const joinPatience = 10 * time.Second
+
+// explain adds a finding about the state of a member, which its row shows already.
+func (j *judge) explain(m *Member, kind Kind, does, next string) *Finding {
+	f := j.find(kind, m.Name+" "+does, next)
+	f.Detail = m.Why
+	return f
+}
+
+// votes explains the missing voters of a group that serves.
+func (j *judge) votes() {
+	missing := memberMissing.worseIf(j.CanLose == 0, AtRisk)
+	for _, m := range j.those((*Member).counts) {
+		copies := cmp.Or(m.Progress, "does not vote until it has copied the data")
+		switch {
+		case m.active():
+		case m.State == Down:
+			j.down(m, missing)
+		case m.State == Hidden:
+			j.hidden(m)
+		case m.State == New:
+			j.explain(m, missing, "has a new machine, which "+copies, "Wait. Do not stop another member meanwhile.")
+		case m.State == Lost:
+			j.explain(m, missing, "lost its disk, and "+copies, "Wait: it recovers by itself. Do not stop another member meanwhile.")
+		case m.Facts != nil && m.Facts.Files.Damaged: // it has its own finding
+		default:
+			j.explain(m, missing, "runs, but is not ready", j.checkNetwork(m))
+		}
+	}
+}
+
+func (j *judge) checkNetwork(m *Member) string {
+	return "Check the network between " + m.Address + " and " + j.Leader.Address + ", and read the log of the member."
+}
+
+func (j *judge) hidden(m *Member) {
+	j.explain(m, memberUnknown, "is connected to its group, but not reachable from here", "Run diskvctl where the members run, or add a tunnel to --addr.")
+}
+
+// down explains a member that does not answer, in a group that serves.
+func (j *judge) down(m *Member, kind Kind) {
+	const startEmpty = "Start it with diskvd --join and an empty directory. If it runs, check the network."
+	join := "diskvd --join " + input.ShellWord(j.Leader.Address) + " --listen " + input.ShellWord(m.Address) + " --dir DIR --cluster-secret-file FILE"
+	switch {
+	case m.Joining:
+		f := j.explain(m, kind, "cannot join, because nothing answers at "+m.Address, startEmpty+" To give the change up:")
+		f.Command = j.ctl("member remove %d", m.ID)
+		f.Steps = []string{"# or start it", join}
+	case m.New:
+		j.explain(m, kind, "waits for its new machine at "+m.Address, startEmpty).Steps = []string{join}
+	case m.Drained:
+		f := j.explain(m, kind, "is drained, and down", "After the maintenance, start diskvd at "+m.Address+", and end the drain:")
+		f.Command = j.ctl("member undrain %d", m.ID)
+	default:
+		is, _ := absence(m)
+		f := j.explain(m, kind, is, "Start diskvd at "+m.Address+". If it ends again, its log has the reason. If it runs, check the network.\n"+
+			"If the machine is gone for good, give its place to a new one:")
+		f.Command = j.ctl("member replace %d NEW_ADDRESS", m.ID)
+	}
+}
+
+// absence returns the words for one or several members without an answer.
+func absence(members ...*Member) (does, do string) {
+	if slices.ContainsFunc(members, func(m *Member) bool { return m.Silent }) {
+		return "does not answer in time", "do not answer in time"
+	}
+	return "is down", "are down"
+}
+
+// changes explains the members that do not count, and the drained ones, in a group that serves.
+func (j *judge) changes() {
+	for _, m := range j.Members {
+		leaderless := m.Facts != nil && !m.Facts.HasLeader && m.Facts.Uptime > joinPatience
+		switch {
+		case m.Joining && m.State == Down:
+			j.down(m, joinFails)
+		case m.Joining && m.State == Hidden:
+			j.hidden(m)
+		case m.Joining && (m.State == CutOff || leaderless && m.Progress == ""):
+			j.explain(m, joinFails, "cannot join, because it has no contact with the leader", j.checkNetwork(m))
+		case m.Joining:
+			j.find(membersChange, m.Name+" joins, and "+cmp.Or(m.Progress, "does not count yet"), "")
+		case m.Leaving:
+			j.find(membersChange, m.Name+" leaves, and must keep running until it has left", "")
+		case m.Drained && m.active():
+			f := j.find(memberDrained, m.Name+" is drained: it fails /readyz, and leads only if no other member can", "Do its maintenance, and then end the drain:")
+			f.Command = j.ctl("member undrain %d", m.ID)
+		}
+	}
+}
+
+// losses reminds of a disk that was lost within the last day.
+func (j *judge) losses() {
+	for _, m := range j.Members {
+		if m.LostAt.IsZero() {
+			continue
+		}
+		text := m.Name + " lost its disk on " + date(m.LostAt)
+		if m.active() {
+			text += ", and has recovered"
+		}
+		j.find(diskLost, text, "Find the cause in its log, and check the disk or the volume at "+m.Address+". This warning ends after a day.")
+	}
+}
+
+// outage explains a group that does not serve.
+func (j *judge) outage() {
+	hidden, down, lost, forming := j.inState(Hidden), j.inState(Down), j.inState(Lost), j.inState(Forming)
+	voters := len(j.those((*Member).counts))
+	restored := slices.IndexFunc(forming, func(m *Member) bool { return strings.Contains(m.Why, "restore") })
+	switch {
+	case len(hidden) > 0:
+		j.hidden(hidden[0])
+	case len(forming) > 0 && len(forming) == voters && restored < 0:
+		f := j.find(groupDown, j.Name+" has not formed, and all its members are empty", "If it had data, mount the disks and restart the members. Form it only if it is new:")
+		f.Command = "diskvctl init " + input.ShellWord(forming[0].Address)
+	case len(down) > 0: // they may have the newest data, so they come before the last resort
+		does, do := absence(down...)
+		text := j.subject(down, does, do)
+		if len(lost) > 0 {
+			text += ", and " + j.subject(lost, "lost its disk", "lost their disks")
+		}
+		j.find(groupDown, text, "Start diskvd at "+List(down, func(m *Member) string { return m.Address })+
+			". If it runs there, check the network.\nIf a majority is gone for good, see "+lostMajorityPage+".").Detail = down[0].Why
+	case len(lost) > 0 && voters-len(lost) <= voters/2:
+		j.lostMajority(lost)
+	case len(forming) > 0:
+		m := forming[max(restored, 0)]
+		j.find(groupDown, m.Name+" waits: "+m.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
+	default:
+		j.find(groupDown, j.Name+" has no leader with a majority",
+			"An election takes a few seconds at most. If this lasts, check the network between the members, and their disks.")
+	}
+}
+
+const lostMajorityPage = "docs/troubleshooting.md#a-lost-majority"
+
+// lostMajority names the survivor with the highest slot. All voters run.
+func (j *judge) lostMajority(lost []*Member) {
+	f := j.find(groupDown, j.subject(lost, "lost its disk", "lost their disks")+", and the others are not a majority, so the group needs manual recovery",
+		"First try to bring a lost disk back, and restart its member.\n")
+	survivors := j.those(func(m *Member) bool { return m.Facts != nil && m.counts() && m.State != Lost && m.State != Forming })
+	if len(survivors) == 0 {
+		f.Next += "Otherwise use the quarantined files or a backup: see " + lostMajorityPage + "."
+		return
+	}
+	best := slices.MaxFunc(survivors, func(a, b *Member) int { return cmp.Compare(a.Facts.Last, b.Facts.Last) })
+	f.Next += fmt.Sprintf("As the last resort, stop the group, and begin a new one with the data of member %d. That can lose the newest writes: see %s.", best.ID, lostMajorityPage)
+	f.Steps = []string{
+		"# at " + best.Address + "; then copy the file genesis to the others",
+		"diskvlog recover --force-new-group --dir " + input.ShellWord(best.Dir) + " --out genesis",
+		"# at each voter, numbered from 0; then start them all with the same --peers, without --join",
+		"diskvlog recover --install genesis --dir DIR --index NUMBER",
+	}
+}
+
+// agreement finds states that differ, and members that a witness ignores. Either of the two may run on an old
+// copy of its disk.
+func (j *judge) agreement(witness *Member) {
+	if witness.Facts.StateDiffers {
+		j.findAt(witness, stateDiffers, "reports that the states of the members differ", "Read its log, and follow docs/troubleshooting.md#members-that-differ.")
+	}
+	for _, m := range j.Members {
+		if what := witness.Facts.Contradictions[m.ID]; what != "" {
+			j.findAt(m, oldCopy.worseIf(!j.Serving, Unavailable), fmt.Sprint("contradicts member ", witness.ID),
+				"Some machine was rolled back: see docs/troubleshooting.md#old-copies.").Detail = "it has " + what
+		}
+	}
+}
+
+// sharedOptions compares the options of the members with those of their group.
+func (j *judge) sharedOptions() {
+	for m := range j.answering {
+		if j.Leader.Facts == nil || !m.active() && !m.Joining {
+			continue
+		}
+		for o := range groupopt.Count {
+			j.sharedOption(m, o)
+		}
+	}
+}
+
+func (j *judge) sharedOption(m *Member, o groupopt.Option) {
+	own, led, flag := m.Facts.Options[o], j.Leader.Facts.Options[o], m.Facts.Overridden[o]
+	switch {
+	case flag != "":
+		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has a flag --%v that its group overrides", o), "Remove that flag, or change the group:")
+		f.Detail = fmt.Sprintf("it has --%v %s, but follows the group's %s", o, flag, own)
+		value := input.ShellWord(groupopt.Unquote(flag))
+		if o == groupopt.Archive {
+			value = "LOCATION" // only a detail may name the store
+		}
+		f.Command = j.ctl("option set %v %s", o, value)
+	case own == led || own == "" || led == "" || !m.active():
+	case o <= groupopt.Retention && (!m.Facts.Archive.Enabled || !j.Leader.Facts.Archive.Enabled):
+	default:
+		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has another --%v than its leader", o), "Give all members the same flag, or from feature level 0.3 on run:")
+		f.Detail = fmt.Sprintf("it has --%v %s, and the leader %s", o, own, led)
+		f.Command = j.ctl("option set %v VALUE", o)
+	}
+}

@@ -1,0 +1,166 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"diskv/internal/sizing"
+)
+
+const (
+	// NearlyFull is the share of the memory limit, or of the connections, above which a warning is due.
+	NearlyFull = 0.9
+	// OverrunMemory is the time for which a member tells of a command that it has refused for its size.
+	OverrunMemory = 10 * time.Minute
+
+	repairMemory = 24 * time.Hour // for which a repair is a warning
+	maxScrubAge  = 24 * time.Hour // twice the interval of scrubs
+
+	// The fsync latency that any local SSD achieves.
+	maxSyncP50 = 10 * time.Millisecond
+	maxSyncP99 = 100 * time.Millisecond
+)
+
+func (j *judge) files(m *Member) {
+	files, damaged := &m.Facts.Files, filesDamaged.worseIf(!j.Serving, Unavailable)
+	switch {
+	case files.RepairError != "":
+		j.findAt(m, damaged, "cannot repair its files", "Do not stop it. Fix the cause, or save its data with diskvctl backup.").Detail = files.RepairError
+	case files.Damaged:
+		j.findAt(m, damaged, "has damaged files", "Do not stop it. It does not vote until it has written them again from memory.").Detail = files.Finding
+	case files.Finding != "" && m.Facts.Now.Sub(files.FoundAt) < repairMemory:
+		j.findAt(m, filesRepaired, "has repaired damaged files", "Nothing is lost, but find the cause. This warning ends after a day.").Detail = files.Finding
+	}
+	switch {
+	case files.CheckError != "":
+		j.findAt(m, filesUnverified, "cannot verify its files", "Fix the cause before a restart, and run diskvctl scrub.").Detail = files.CheckError
+	case !files.ScrubbedAt.IsZero() && m.Facts.Now.Sub(files.ScrubbedAt) > maxScrubAge:
+		j.findAt(m, scrubOverdue, "has not verified its files for a day", "Run diskvctl scrub, which shows the cause.")
+	}
+	if files.Foreign > 0 {
+		j.findAt(m, filesForeign, "has "+count(files.Foreign, "foreign file", "foreign files")+" in wal/", "Move them out of the data directory. Its log names them.")
+	}
+}
+
+func count(n int64, one, several string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprint(n, " ", several)
+}
+
+// NeededSpace returns the free bytes that a member needs for its log and its next snapshot.
+func (f *Facts) NeededSpace() int64 { return f.Disk.MinFree + 2*f.Memory.Dataset }
+
+// LacksSpace reports whether the member's own disk is below --min-free-bytes. No free bytes may also mean unknown.
+func (f *Facts) LacksSpace() bool {
+	return f.Disk.Free < f.Disk.MinFree && (f.Disk.Free > 0 || f.Disk.Low)
+}
+
+func (j *judge) disk(m *Member) {
+	d := &m.Facts.Disk
+	switch {
+	case m.Facts.LacksSpace(): // see lowDisks
+	case d.SnapshotFailed:
+		j.findAt(m, snapshotFails, "cannot write a snapshot, so its log grows", "Check the disk of "+m.place()+". The log of the process has the error.")
+	case d.Free < m.Facts.NeededSpace():
+		j.findAt(m, diskSmall, fmt.Sprintf("has %s of free disk space, and needs %s", Size(d.Free), Size(m.Facts.NeededSpace())), "Free space on the disk, or enlarge it.")
+	}
+	faster := "Look for other load on the disk of " + m.place() + ", or move --dir to a local SSD."
+	latency := fmt.Sprintf("fsync p50 %v, p99 %v", d.SyncP50, d.SyncP99)
+	switch {
+	case d.SlowSyncs:
+		j.findAt(m, diskSlow, "has a slow disk", faster).Detail = latency
+	case d.InMemory:
+		j.findAt(m, diskUnfit, "has its data directory in memory, and a reboot erases it", "Move --dir to a disk.")
+	case d.SyncP50 > maxSyncP50 || d.SyncP99 > maxSyncP99:
+		j.findAt(m, diskUnfit, "has a slow disk", faster).Detail = latency
+	}
+}
+
+// lowDisks makes one finding for all full disks.
+func (j *judge) lowDisks() {
+	const outlook = "Writes work while a majority has --min-free-bytes. No restart is needed."
+	low, refusing := j.having((*Facts).LacksSpace), j.having(func(f *Facts) bool { return f.Disk.Low })
+	kind := diskFull.worseIf(j.Serving && j.Leader != nil && j.newest().Disk.Low, Refusing)
+	switch {
+	case len(low) > 0:
+		var next strings.Builder
+		for _, m := range low {
+			fmt.Fprintf(&next, "Free at least %s on the disk of %s.\n", Size(m.Facts.Disk.MinFree-m.Facts.Disk.Free), m.place())
+		}
+		j.findAtAll(low, kind, "has a disk that is nearly full", "have disks that are nearly full", next.String()+outlook)
+	case len(refusing) > 0:
+		j.findAtAll(refusing, kind, "refuses writes for lack of disk space", "refuse writes for lack of disk space", "Free space on the disks of the group. "+outlook)
+	}
+}
+
+// memory compares the data of the group with its limit.
+func (j *judge) memory(newest *Facts) {
+	const next = "Delete keys, raise maxmemory, or restart the members one after the other with more --max-memory."
+	m := &newest.Memory
+	switch {
+	case m.Full:
+		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+Size(m.Limit), next)
+	case m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit):
+		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, Size(m.Used), Size(m.Limit)), next)
+	}
+	if m.PausedIndexes > 0 {
+		j.find(indexesPaused, j.Name+" has paused the scan of "+count(m.PausedIndexes, "search index", "search indexes")+" at its memory limit, so searches there fail",
+			next+" The scan then goes on by itself. FT.DROPINDEX gives an index up.")
+	}
+}
+
+// memoryOf checks that the --max-memory of a member fits the data of its group.
+func (j *judge) memoryOf(m *Member, newest *Facts) {
+	data, level := &newest.Memory, sizing.LevelOf(newest.Level)
+	own := m.Facts.Memory.Own
+	room := sizing.Room(own, level)
+	fitting := j.having(func(f *Facts) bool { return sizing.Room(f.Memory.Own, level) > data.Used })
+	switch {
+	case own == 0:
+	case m.Joining && own < data.Needed:
+		j.findAt(m, memberTooSmall, "has too little memory to count", fmt.Sprintf("Restart it with --max-memory %d, or remove it.", data.Needed))
+	case !m.counts() || !m.active():
+	case room < data.Limit:
+		j.findAt(m, memberTooSmall, "has too little memory for the data",
+			fmt.Sprintf("Restart it with --max-memory %d or more, or let the group evict with CONFIG SET maxmemory %d.", sizing.Needed(data.Limit, level), room))
+	case room < data.Used && len(fitting) > 0 && !data.Evicts:
+		j.findAt(m, memberTooSmall.worseIf(data.Full, Refusing), "has too little memory for the data, so the group refuses writes", "Restart it with the --max-memory of the others.")
+	case room == data.Room && data.Cap > room:
+		j.findAt(m, memberLimitsData, fmt.Sprintf("limits the data to %d bytes, below maxmemory %d", room, data.Cap),
+			fmt.Sprintf("Restart it with --max-memory %d, or lower maxmemory.", sizing.Needed(data.Cap, level)))
+	}
+}
+
+func (j *judge) clients(m *Member) {
+	c := &m.Facts.Clients
+	if c.OverLimit {
+		j.findAt(m, commandsOverLimit, fmt.Sprintf("has refused a command for its time or memory within the last %v minutes", OverrunMemory.Minutes()),
+			"Its log names the command and the script. Raise command-time-limit or --max-memory, or split the work.")
+	}
+	if float64(c.Connected) > NearlyFull*float64(c.Max) {
+		j.findAt(m, clientsNearLimit, fmt.Sprintf("uses %d of %d connections", c.Connected, c.Max), "Look for leaked connections with CLIENT LIST, or raise --max-clients.")
+	}
+	if c.LackingFiles > 0 {
+		j.findAt(m, fewOpenFiles, fmt.Sprintf("has a limit of open files that allows %d clients fewer than --max-clients", c.LackingFiles), "Raise it with ulimit -n or LimitNOFILE.")
+	}
+}
+
+// certificates makes one finding for the members that share a certificate.
+func (j *judge) certificates() {
+	for m := range j.answering {
+		c := m.Facts.Certificate
+		holders := j.having(func(f *Facts) bool { return f.Certificate == c })
+		if !c.Soon || holders[0] != m {
+			continue
+		}
+		kind, verb, end := certificateExpires, "expires", time.Unix(c.Expires, 0)
+		if !end.After(m.Facts.Now) {
+			kind, verb = certificateExpired, "has expired"
+		}
+		what := fmt.Sprintf("a certificate in %s that %s on %s", c.Flag, verb, date(end))
+		j.findAtAll(holders, kind, "has "+what, "have "+what, "Replace the file. No restart is needed. With an expired certificate, a member can make no new connections.")
+	}
+}
