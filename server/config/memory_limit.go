@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -14,11 +15,11 @@ import (
 )
 
 // DefaultMaxMemory returns the default of --max-memory in bytes: nine tenths of the memory of the
-// machine, of the process's cgroup, or of what ulimit -v leaves.
+// machine or container, of the process's cgroup, or of what ulimit -v leaves.
 func DefaultMaxMemory() int64 { return availableMemory() / 10 * 9 }
 
-// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and saw neither
-// memory.high nor ulimit -v. A group that may still be rolled back must not outgrow that, and its upgrade must not lower it.
+// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and saw only
+// earlierMemory. A group that may still be rolled back must not outgrow that, and its upgrade must not lower it.
 func (o *Options) EarlierMaxMemory() int64 {
 	if o.MaxMemoryBytes == DefaultMaxMemory() {
 		return earlierMemory() / 4 * 3
@@ -28,7 +29,7 @@ func (o *Options) EarlierMaxMemory() int64 {
 
 var availableMemory = sync.OnceValue(func() int64 {
 	limit, used := host.AddressSpace()
-	return min(earlierMemory(), cgroupMemory(os.DirFS("/"), "memory.high"), addressableMemory(limit, used))
+	return min(earlierMemory(), containerMemory(os.DirFS("/")), addressableMemory(limit, used))
 })
 
 // earlierMemory returns the memory of the machine, or the hard limit of the cgroup.
@@ -47,36 +48,101 @@ func addressableMemory(limit, used uint64) int64 {
 	return max((int64(limit)-int64(used)-threads)/3*2, least)
 }
 
-// cgroupMemory returns the smallest memory limit of the process's cgroup and its
-// parents, in version 1 or 2. Without a limit it returns the largest number. also names further files of version 2.
-func cgroupMemory(root fs.FS, also ...string) int64 {
-	limit := int64(math.MaxInt64)
-	groups, err := fs.ReadFile(root, "proc/self/cgroup")
-	if err != nil {
-		return limit
+// containerMemory returns the smallest limit that the files of the system show, or else the largest number.
+//
+// A container cannot see the cgroups above its own, where its limit often is. LXC then shows the limit as
+// MemTotal, and cgroup version 1 as hierarchical_memory_limit.
+func containerMemory(root fs.FS) int64 {
+	limit := cgroupMemory(root)
+	if kib := readLimit(root, "proc/meminfo", "MemTotal:"); kib < limit>>10 {
+		limit = kib << 10
 	}
-	for line := range strings.Lines(string(groups)) { // number:controllers:path
+	for _, dir := range cgroupDirs(root, slices.Concat(usualMounts, cgroupMounts(root))) {
+		limit = min(limit, hardLimit(root, dir), readLimit(root, dir+"/memory.high", ""), readLimit(root, dir+"/memory.stat", "hierarchical_memory_limit "))
+	}
+	return limit
+}
+
+// cgroupMemory returns the smallest hard limit of the process's cgroup and its parents, at their usual paths.
+func cgroupMemory(root fs.FS) int64 {
+	limit := int64(math.MaxInt64)
+	for _, dir := range cgroupDirs(root, usualMounts) {
+		limit = min(limit, hardLimit(root, dir))
+	}
+	return limit
+}
+
+func hardLimit(root fs.FS, dir string) int64 {
+	return min(readLimit(root, dir+"/memory.max", ""), readLimit(root, dir+"/memory.limit_in_bytes", ""))
+}
+
+// readLimit returns the positive number after a prefix in some line of a file, or else the largest number.
+func readLimit(root fs.FS, file, prefix string) int64 {
+	text, _ := fs.ReadFile(root, file) // each system has only some of the files
+	for line := range strings.Lines(string(text)) {
+		rest, found := strings.CutPrefix(line, prefix)
+		number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+		if n, err := strconv.ParseInt(number, 10, 64); found && err == nil && n > 0 {
+			return n
+		}
+	}
+	return math.MaxInt64
+}
+
+// cgroupMount is a directory that shows a cgroup with memory limits, and those below it.
+type cgroupMount struct {
+	dir, cgroup string
+	version     int
+}
+
+var usualMounts = []cgroupMount{{"/sys/fs/cgroup/memory", "/", 1}, {"/sys/fs/cgroup", "/", 2}}
+
+// cgroupMounts returns the mounts that the kernel lists.
+func cgroupMounts(root fs.FS) (all []cgroupMount) {
+	text, _ := fs.ReadFile(root, "proc/self/mountinfo")
+	for line := range strings.Lines(string(text)) { // id parent device root directory ... - type source options
+		before, after, _ := strings.Cut(line, " - ")
+		mount, system := strings.Fields(before), strings.Fields(after)
+		switch {
+		case len(mount) < 5 || len(system) < 3:
+		case system[0] == "cgroup" && listsMemory(system[2]):
+			all = append(all, cgroupMount{mount[4], mount[3], 1})
+		case system[0] == "cgroup2":
+			all = append(all, cgroupMount{mount[4], mount[3], 2})
+		}
+	}
+	return all
+}
+
+func listsMemory(controllers string) bool { return strings.Contains(","+controllers+",", ",memory,") }
+
+// cgroupDirs returns the directories in which some mounts would show the process's cgroup and its parents.
+func cgroupDirs(root fs.FS, mounts []cgroupMount) (dirs []string) {
+	text, _ := fs.ReadFile(root, "proc/self/cgroup")
+	for line := range strings.Lines(string(text)) { // number:controllers:path
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(fields) != 3 {
 			continue
 		}
-		mount, files := "sys/fs/cgroup", append([]string{"memory.max"}, also...)
-		if strings.Contains(","+fields[1]+",", ",memory,") {
-			mount, files = "sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
-		} else if fields[1] != "" {
-			continue
-		}
-		for at := path.Clean("/" + fields[2]); ; at = path.Dir(at) {
-			for _, file := range files {
-				text, err := fs.ReadFile(root, path.Join(mount, at, file))
-				if n, wrong := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && wrong == nil && n > 0 {
-					limit = min(limit, n)
-				}
-			}
-			if at == "/" {
-				break
+		for _, m := range mounts {
+			if m.version == 1 && listsMemory(fields[1]) || m.version == 2 && fields[1] == "" {
+				dirs = append(dirs, m.dirsOf(fields[2])...)
 			}
 		}
 	}
-	return limit
+	return dirs
+}
+
+// dirsOf returns the directories of a cgroup and its parents, without the leading slash.
+func (m cgroupMount) dirsOf(cgroup string) (dirs []string) {
+	below, shown := strings.CutPrefix(cgroup+"/", strings.TrimSuffix(m.cgroup, "/")+"/")
+	if !shown {
+		return nil
+	}
+	for at := path.Clean("/" + below); ; at = path.Dir(at) {
+		dirs = append(dirs, path.Join(".", m.dir, at))
+		if at == "/" {
+			return dirs
+		}
+	}
 }

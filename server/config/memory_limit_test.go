@@ -25,12 +25,21 @@ func TestMemoryLimitOfCgroups(t *testing.T) {
 			"sys/fs/cgroup/cpu/x/memory.limit_in_bytes":   "1\n",
 			"sys/fs/cgroup/memory/x/memory.limit_in_byte": "1\n",
 		}, 9000},
+		"LXC": {map[string]string{"proc/self/cgroup": "0::/a\n", "sys/fs/cgroup/memory.max": "max\n", "proc/meminfo": "MemTotal:    4 kB\nMemFree: 1 kB\n"}, 4096},
+		"version 1, the limit is out of sight": {map[string]string{
+			"proc/self/cgroup": "9:memory:/ecs/task/1\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n",
+			"sys/fs/cgroup/memory/memory.stat": "cache 1\nhierarchical_memory_limit 3000\n", "proc/meminfo": "MemTotal: 64 kB\n",
+		}, 3000},
+		"version 1, a part of it at another path": {map[string]string{
+			"proc/self/cgroup": "9:cpu,memory:/box/unit\n", "cgroup/unit/memory.limit_in_bytes": "2000\n", "other/memory.limit_in_bytes": "1\n",
+			"proc/self/mountinfo": "30 25 0:26 /box /cgroup rw shared:9 - cgroup cgroup rw,cpu,memory\n31 25 0:26 /bo /other rw - cgroup cgroup rw,cpu,memory\n",
+		}, 2000},
 	} {
 		root := fstest.MapFS{}
 		for file, content := range tt.files {
 			root[file] = &fstest.MapFile{Data: []byte(content)}
 		}
-		require.Equal(t, tt.want, cgroupMemory(root, "memory.high"), name)
+		require.Equal(t, tt.want, containerMemory(root), name)
 	}
 	require.Positive(t, DefaultMaxMemory())
 }
