@@ -29,6 +29,7 @@ const (
 
 type bucket struct {
 	client *minio.Core
+	keys   *keySearch
 	name   string
 	prefix string // empty, or ends with a slash
 
@@ -41,11 +42,12 @@ func openBucket(location string) (Store, error) {
 	if err := s3utils.CheckValidBucketName(name); err != nil {
 		return nil, fmt.Errorf("%s%s: %w: use s3://BUCKET/PREFIX", s3Scheme, location, err)
 	}
-	client, err := newClient()
+	keys := new(keySearch)
+	client, err := newClient(keys)
 	if err != nil {
 		return nil, fmt.Errorf("%s%s: %w", s3Scheme, location, err)
 	}
-	return bucket{client: client, name: name, listings: newListings()}.Sub(prefix), nil
+	return bucket{client: client, keys: keys, name: name, listings: newListings()}.Sub(prefix), nil
 }
 
 func (b bucket) String() string { return strings.TrimSuffix(s3Scheme+b.name+"/"+b.prefix, "/") }

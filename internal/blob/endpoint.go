@@ -23,9 +23,8 @@ import (
 // stallTimeout ends a connection that carries no bytes. A large transfer has no other deadline.
 const stallTimeout = time.Minute
 
-// newClient returns a client for the endpoint that the environment names. Its credentials
-// come from the environment, the files in ~/.aws, or the role of the pod or machine.
-func newClient() (*minio.Core, error) {
+// newClient returns a client for the endpoint that the environment names.
+func newClient(keys *keySearch) (*minio.Core, error) {
 	endpoint, err := url.Parse(cmp.Or(variable("AWS_ENDPOINT_URL_S3"), variable("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
 	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || strings.Trim(endpoint.Path, "/") != "" {
 		return nil, errors.New("invalid endpoint: set AWS_ENDPOINT_URL to https://HOST[:PORT] or http://HOST[:PORT]")
@@ -38,23 +37,12 @@ func newClient() (*minio.Core, error) {
 		Secure:    endpoint.Scheme == "https",
 		Region:    cmp.Or(variable("AWS_REGION"), variable("AWS_DEFAULT_REGION")),
 		Transport: transport,
-		Creds: credentials.NewChainCredentials([]credentials.Provider{
-			&environment{}, &credentials.FileAWSCredentials{}, &credentials.IAM{},
-		}),
+		Creds:     credentials.New(keys),
 	})
 }
 
 // variable returns an environment variable without the quotes and line ends of an env file.
 func variable(name string) string { return input.Clean(os.Getenv(name)) }
-
-// environment provides the credentials in the environment, read as by variable.
-type environment struct{ credentials.EnvAWS }
-
-func (e *environment) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
-	v, err := e.EnvAWS.RetrieveWithCredContext(c)
-	v.AccessKeyID, v.SecretAccessKey, v.SessionToken = input.Clean(v.AccessKeyID), input.Clean(v.SecretAccessKey), input.Clean(v.SessionToken)
-	return v, err
-}
 
 func newTransport() (*http.Transport, error) {
 	transport, err := minio.DefaultTransport(true)

@@ -19,12 +19,15 @@ type refusal struct {
 
 func (r *refusal) Error() string {
 	text := fmt.Sprintf("S3 answered %s: %s", cmp.Or(r.reply.Code, fmt.Sprint(r.reply.StatusCode)), r.reply.Error())
-	// A proxy may answer with a page of several lines.
-	text = strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) }), " ")
+	text = oneLine(text) // a proxy may answer with a page
 	if r.advice == "" {
 		return text
 	}
 	return strings.TrimSuffix(text, ".") + ": " + r.advice
+}
+
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c == ' ' || !unicode.IsPrint(c) }), " ")
 }
 
 // Is matches the errors of a file system.
@@ -46,6 +49,10 @@ func (b bucket) explain(op, name string, err error) error {
 
 // advice returns the next step after a reply. It does not guess for an unknown code.
 func (b bucket) advice(reply minio.ErrorResponse) string {
+	denied := reply.StatusCode == http.StatusForbidden || reply.StatusCode == http.StatusUnauthorized
+	if why := b.keys.lack.Load(); why != nil && denied {
+		return "the request had no credentials (" + *why + "): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or fix one of these sources"
+	}
 	switch reply.Code {
 	case minio.NoSuchBucket:
 		return b.client.EndpointURL().Host + " has no such bucket: create it, or check AWS_ENDPOINT_URL"
