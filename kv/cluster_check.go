@@ -133,10 +133,22 @@ func (k *clusterCheck) recordAdmitted(cmd *Command, a *admission, date int64) {
 	if a.spec == nil || bytes.HasPrefix(a.key, []byte(ImportPrefix)) {
 		return // refused, or of an import
 	}
-	k.recordDatabase(cmd.DB, date)
+	if !inspects(a.spec) {
+		k.recordDatabase(cmd.DB, date)
+	}
 	if a.crossed {
 		k.record(a.spec, crossesShards, date, func() [][]byte { return crossing(a.spec.Keys(cmd.Args)) })
 	}
+}
+
+// inspects reports whether a command is one of those with which import, compare and a standby look into every
+// database. They adapt to a cluster. An application that uses a database also sends other commands, and those count.
+func inspects(spec *Spec) bool {
+	switch spec.Name {
+	case "ft._list", "ft.info", "scan", "dump", "pexpiretime":
+		return true
+	}
+	return false
 }
 
 func (k *clusterCheck) recordDatabase(db uint8, date int64) {

@@ -135,10 +135,14 @@ var wordExists, wordDump, wordDate, wordTTL = []byte("EXISTS"), []byte("DUMP"), 
 // Exist reports for each key whether it exists.
 func (s *Server) Exist(db int, keys [][]byte) ([]bool, error) {
 	found := make([]bool, len(keys))
-	send := func(c *conn, key []byte) { c.queue(wordExists, key) }
+	word, absent := wordExists, int64(0)
+	if db != 0 && !s.clocked { // diskv would count EXISTS there against cluster create
+		word, absent = wordDate, -2
+	}
+	send := func(c *conn, key []byte) { c.queue(word, key) }
 	return found, s.pipeline(db, keys, send, func(c *conn, i int) (int64, error) {
 		v, err := c.receive()
-		found[i] = v.Int > 0
+		found[i] = err == nil && v.Int != absent
 		return 0, err
 	})
 }
