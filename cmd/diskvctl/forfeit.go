@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -34,7 +35,7 @@ If the group comes back, it serves nothing. To remove a running group, use leave
 	}
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show the moves without applying them")
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
-	c.Flags().BoolVar(&f.force, "force", false, "forfeit the group even if one of its members responds")
+	c.Flags().BoolVar(&f.force, "force", false, "forfeit the group even if one of its members responds or times out")
 	c.Flags().DurationVar(&f.wait, "wait", 10*time.Minute, "how long to wait until the other groups serve its shards; 0 returns at once")
 	return c
 }
@@ -87,9 +88,8 @@ func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
 		return fmt.Errorf("group %d is not known to the shardmasters: nothing to forfeit", f.id)
 	}
 	for _, m := range f.probe(ctx, groups[i].Servers) {
-		if !f.force && m.err == nil && m.number("group") == uint64(f.id) {
-			return fmt.Errorf("member %s of group %d still responds: use diskvctl shard leave %d, or restore a majority (--force overrides)",
-				m.address, f.id, f.id)
+		if err := f.checkGone(&m); err != nil && !f.force {
+			return err
 		}
 	}
 	if f.yes || f.dryRun {
@@ -98,4 +98,16 @@ func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
 	return f.Confirm(f.Err, fmt.Sprintf("Group %d owns %s. All data held only by this group will be lost permanently.\n"+
 		"If you can restore one of its disks, do that instead. To continue, type the group number: ",
 		f.id, cli.Count(config.Held(f.id), "shard")), fmt.Sprint(f.id))
+}
+
+// checkGone returns an error unless a probe has shown that no member of the group runs at its address.
+func (f *forfeit) checkGone(m *member) error {
+	_, refuses := errors.AsType[client.ErrorReply](m.err)
+	switch {
+	case m.err == nil && m.number("group") == uint64(f.id):
+		return fmt.Errorf("member %s of group %d still responds: use diskvctl shard leave %d, or restore a majority (--force overrides)", m.address, f.id, f.id)
+	case refuses || m.timedOut():
+		return fmt.Errorf("member %s of group %d may still run (%s): make sure that its data is gone for good, and add --force", m.address, f.id, m.err.Error())
+	}
+	return nil
 }

@@ -73,9 +73,13 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 		rows = append(rows, []string{fmt.Sprint("  ", i), r.Address, r.Release, r.Supports})
 	}
 	return a.Result(s, func() {
-		if s.Next == s.Level {
+		silent := slices.IndexFunc(members, func(m member) bool { return m.err != nil })
+		switch {
+		case s.Next == s.Level && silent >= 0:
+			a.Printf("feature level %s: the release at %s is unknown, and so is whether an upgrade is pending\n", s.Level, members[silent].address)
+		case s.Next == s.Level:
 			a.Printf("feature level %s: every member supports it, and no upgrade is pending\n", s.Level)
-		} else {
+		default:
 			a.Printf("feature level %s: the leader raises it to %s in %v; until then the group can be rolled back\n", s.Level, s.Next, wait.Round(time.Second))
 		}
 		a.Table([]string{"  MEMBER", "ADDRESS", "RELEASE", "SUPPORTS"}, rows)

@@ -9,6 +9,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/certs"
 	"diskv/internal/sockets"
+	"diskv/internal/verdict"
 	"diskv/paxos"
 	"diskv/server/transport"
 )
@@ -31,8 +32,8 @@ func (j *joiner) check(group *datadir.Place, conn *Conn) error {
 		if err := checkCertificate(source.Config(), j.own); err != nil {
 			return err
 		}
-	} else if usesTLS(conn) {
-		return errors.New("--join: the group uses TLS, and could not connect to this member: give --tls-cert-file, --tls-key-file and --tls-ca-file")
+	} else if err := checkPlaintext(conn); err != nil {
+		return err
 	}
 	o.Group, o.Service, o.Shardmasters = group.Group, group.Service, group.Shardmasters
 	if err := o.Validate(); err != nil {
@@ -41,10 +42,19 @@ func (j *joiner) check(group *datadir.Place, conn *Conn) error {
 	return checkListen(o.Listen)
 }
 
-// usesTLS asks a member, which accepts other members of its machine even without TLS.
-func usesTLS(conn *Conn) bool {
+// checkPlaintext returns an error unless the group runs without TLS. It asks, because a member accepts
+// other members of its machine even without TLS.
+func checkPlaintext(conn *Conn) error {
 	reply, err := conn.Do("CONFIG", "GET", "tls-cert-file")
-	return err == nil && len(reply.Elems) == 2 && len(reply.Elems[1].Str) > 0
+	switch {
+	case err != nil:
+		return waitError{err}
+	case verdict.InvitesRetry(verdict.CodeOf(reply.Err())):
+		return waitError{reply.Err()}
+	case len(reply.Elems) == 2 && len(reply.Elems[1].Str) > 0:
+		return errors.New("--join: the group uses TLS, and could not connect to this member: give --tls-cert-file, --tls-key-file and --tls-ca-file")
+	}
+	return nil
 }
 
 // checkCertificate returns an error if the others would refuse the certificate at an address.

@@ -103,8 +103,9 @@ type Service struct {
 	texts   sync.Map // values of remembered settings, by name
 	changed sync.Map // its keys are the settings that CONFIG SET has changed
 
-	loop  stats.LoopMeter
-	speed speedometer
+	loop     stats.LoopMeter
+	speed    speedometer
+	arrivals arrivals
 
 	backups    atomic.Int64 // running
 	confirmed  confirmation

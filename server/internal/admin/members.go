@@ -226,13 +226,16 @@ func (s *Service) LeadMembers(words [][]byte) (reply resp.Value) {
 	if err != nil {
 		return errorValue("ERR " + err.Error())
 	}
-	o.Answers = o.Kind == replica.MoveMember && s.answersAt(&o)
+	var unknown error
+	if o.Kind == replica.MoveMember {
+		o.Answers, unknown = s.arrivals.await(o.ID, o.Address, func() (bool, error) { return s.runsAt(o.ID, o.Address) })
+	}
 	stopped := s.Node.Do(func(r *replica.Replica) { reply, err = s.lead(r, &o) })
 	if stopped != nil {
 		return refusalOf(stopped)
 	}
 	if err != nil {
-		return refusalOf(err)
+		return refusalOf(unlessUnknown(err, unknown, &o))
 	}
 	return reply
 }
