@@ -14,6 +14,7 @@ import (
 	"diskv/server/internal/follow"
 	"diskv/server/internal/graphs"
 	"diskv/server/internal/idle"
+	"diskv/server/internal/inherit"
 	"diskv/server/join"
 	"diskv/server/lobby"
 	"diskv/server/monitor"
@@ -163,6 +164,7 @@ func (n *Node) run(ctx context.Context) error {
 	serving.Go(follower.Run)
 	serving.Go(sentinels.Run)
 	serving.Go(builder.Run)
+	serving.Go(inherit.New(n.node, n.router).Run)
 
 	select {
 	case <-ctx.Done():

@@ -84,7 +84,7 @@ var arrows = map[string][]string{
 	"shard/mark":    {"kv", "shard", "shard/master", "internal/resp"},
 	"shard/migrate": {"kv", "shard", "shard/master", "internal/release", "internal/verdict", "internal/resp"},
 	"client":        {"shard", "internal/certs", "internal/names", "internal/names", "internal/resp", "internal/verdict"},
-	"server":        {"internal/sockets", "server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
+	"server":        {"internal/sockets", "server/config", "server/internal/follow", "server/internal/graphs", "server/internal/idle", "server/internal/inherit", "server/join", "server/lobby", "server/monitor", "server/node", "server/redis", "server/route", "server/transport", "datadir", "replica", "paxos", "internal/release"},
 	"server/redis": {
 		"internal/iolock", "internal/sockets", "server/internal", "server/config", "server/lobby", "server/monitor", "server/node", "server/route", "server/transport",
 		"replica", "paxos", "kv", "shard", "shard/master", "internal/groupopt", "internal/acl", "internal/audience", "internal/backlog", "internal/certs", "server/dispatch", "internal/hll", "internal/host", "internal/push", "internal/release", "internal/resp", "internal/tracking", "internal/verdict",
@@ -108,6 +108,7 @@ var arrows = map[string][]string{
 	"server/internal/graphs":      {"server/node", "replica", "kv"},
 	"server/internal/guard":       {"datadir", "internal/iolock"},
 	"server/internal/idle":        {"server/node", "replica", "internal/collector"},
+	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/blob", "internal/groupopt", "internal/input", "internal/release", "internal/resp"},
 	"server/internal/pubsub":      {"server/node", "replica", "paxos", "kv", "shard", "internal/audience", "internal/push", "internal/release", "internal/resp", "internal/wire"},
 	"server/internal/replicas":    {"internal/indexdef", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/backlog", "internal/rdb", "internal/release", "internal/resp", "internal/upstream"},
 	"server/internal/reserve":     {"internal/collector", "internal/sizing"},

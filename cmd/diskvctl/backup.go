@@ -15,6 +15,7 @@ import (
 	"diskv/internal/blob"
 	"diskv/internal/cli"
 	"diskv/internal/resp"
+	"diskv/paxos"
 )
 
 // backedUp is the JSON output of backup.
@@ -65,16 +66,29 @@ For a continuous backup, see diskvd --archive.`,
 	cmd.Flags().StringVar(&to, "to", "", "`location` of the backup: a directory or s3://BUCKET/PREFIX")
 	cmd.Flags().DurationVar(&retention, "retention", 0, "afterwards delete the backups that no moment within this age needs (default: keep all)")
 	return cli.Parent(cmd,
-		a.overHistories("list", "Show the moments that can be restored, and the gaps", func(context.Context, *archive.History) error { return nil }),
-		a.overHistories("verify", "Restore every moment in memory, and check all checksums and digests", func(ctx context.Context, h *archive.History) error {
-			draw, remove := a.Progress()
-			defer remove()
-			return h.Verify(ctx, draw)
-		}))
+		a.overHistories("list", "Show the moments that can be restored, and the gaps", func(context.Context, string, []*archive.History) error { return nil }),
+		a.overHistories("verify", "Restore every moment in memory, and check all checksums and digests", a.verifyHistories))
+}
+
+func (a *app) verifyHistories(ctx context.Context, location string, all []*archive.History) error {
+	found := make(map[paxos.Service]bool)
+	for _, h := range all {
+		draw, remove := a.Progress()
+		err := h.Verify(ctx, draw)
+		remove()
+		if err != nil {
+			return err
+		}
+		found[h.Service] = true
+	}
+	if found[paxos.ServiceSharded] && !found[paxos.ServiceShardmaster] && !archive.IsHistory(location) {
+		return fmt.Errorf("%s has sharded groups but not their shardmasters, so no moment of the cluster can be restored: give the shardmasters the same archive", location)
+	}
+	return nil
 }
 
 // overHistories returns a command that checks the histories at a location, and describes them.
-func (a *app) overHistories(name, short string, check func(context.Context, *archive.History) error) *cobra.Command {
+func (a *app) overHistories(name, short string, check func(ctx context.Context, location string, all []*archive.History) error) *cobra.Command {
 	return &cobra.Command{
 		Use: name + " LOCATION", Short: short, Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -82,11 +96,11 @@ func (a *app) overHistories(name, short string, check func(context.Context, *arc
 			if err != nil {
 				return err
 			}
+			if err := check(cmd.Context(), args[0], histories); err != nil {
+				return err
+			}
 			var all []archive.Summary
 			for _, h := range histories {
-				if err := check(cmd.Context(), h); err != nil {
-					return err
-				}
 				all = append(all, h.Summary())
 			}
 			return a.Result(all, func() {

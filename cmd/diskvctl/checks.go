@@ -54,6 +54,42 @@ func checkJoin(id shard.GroupID, members []member, masters []string) error {
 	return checkQuorum(id, members)
 }
 
+// checkArchives returns an error if the members of a new group would end the backups of the cluster.
+func (a *app) checkArchives(ctx context.Context, members []member) error {
+	masters := a.probe(ctx, a.masterAddrs)
+	if readyCount(masters) > 0 && !slices.ContainsFunc(masters, func(m member) bool { return m.archives() }) {
+		return nil
+	}
+	for _, m := range members {
+		if !m.ready() {
+			continue // status names it later, if it cannot write the archive
+		}
+		if err := a.checkArchive(ctx, &m); err != nil {
+			return fmt.Errorf("nothing was changed, because the backups of the cluster need its archive at %s: %s (--force overrides)", m.address, replyText(err))
+		}
+	}
+	return nil
+}
+
+func (a *app) checkArchive(ctx context.Context, m *member) (err error) {
+	state, done := a.poll(ctx, "waiting", func() string {
+		_, err = a.client.Ask(ctx, m.address, "DISKV.CHECKARCHIVE")
+		if err != nil && !refusedForGood(err) {
+			return replyText(err)
+		}
+		return ""
+	})
+	switch {
+	case !done:
+		return errors.New(state)
+	case err == nil || !strings.HasPrefix(replyText(err), "unknown command"):
+		return err
+	case !m.archives():
+		return errors.New("a release before 0.4 does not take it by itself: give the group the --archive of the shardmasters")
+	}
+	return nil
+}
+
 // checkQuorum returns an error if the group cannot serve.
 func checkQuorum(id shard.GroupID, members []member) error {
 	if readyCount(members) >= paxos.Quorum(len(members)) {

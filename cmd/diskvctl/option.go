@@ -74,5 +74,8 @@ func (a *app) setOption(ctx context.Context, best member, name, value string) er
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.OPTION", name, value); err != nil {
 		return err
 	}
+	if strings.HasPrefix(strings.ToLower(name), groupopt.Archive.String()) && best.info["service"] != "plain" {
+		_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "warning: a cluster can only be restored as a whole: give the shardmasters and all groups the same %s, and check diskvctl status\n", name)
+	}
 	return a.Result(groupOption{name, value, true}, func() { a.Printf("the group has %s %s\n", name, groupopt.Show(value)) })
 }

@@ -62,8 +62,15 @@ joined, the command updates its addresses.`,
 			}
 			ch.words = append([]string{"JOIN", args[0]}, servers...)
 			ch.apply = func(ctx context.Context, m *client.Shardmaster) (uint64, error) { return m.Join(ctx, id, servers) }
-			ch.check = func(ctx context.Context, _ *shard.Config) error {
-				return checkJoin(id, a.probe(ctx, servers), a.masterAddrs)
+			ch.check = func(ctx context.Context, c *shard.Config) error {
+				members := a.probe(ctx, servers)
+				if err := checkJoin(id, members, a.masterAddrs); err != nil {
+					return err
+				}
+				if _, joined := c.Group(id); joined { // a fault of the archive must not keep it from new addresses
+					return nil
+				}
+				return a.checkArchives(ctx, members)
 			}
 			return ch.run(cmd.Context())
 		},

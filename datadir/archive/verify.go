@@ -59,7 +59,13 @@ func (h *History) verifyListed(ctx context.Context, progress Progress) error {
 			return err
 		}
 	}
-	return cmp.Or(incomplete, h.verifyMarks(ctx))
+	if incomplete != nil {
+		return incomplete
+	}
+	if err := h.verifyMarks(ctx); err != nil {
+		return err
+	}
+	return h.verifyCoverage(ctx)
 }
 
 // checkSnapshot settles the mismatches of a state, and compares it with the snapshot of its slot.

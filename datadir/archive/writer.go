@@ -394,7 +394,8 @@ func (w *Writer) advance(ctx context.Context, id ID, end replica.Position) error
 
 // Status describes the work of a [Writer].
 type Status struct {
-	Slot paxos.Slot // the last one in the archive
+	Slot     paxos.Slot // the last one in the archive
+	Headless bool       // the first slots are written, but not yet the head by which [Begun] finds them
 	// Lag is the age of the oldest applied slot that the archive lacks. A leader also counts
 	// the slots that await a snapshot after a gap, and the writes that await a mark.
 	Lag            time.Duration
@@ -410,6 +411,7 @@ func (w *Writer) Status() Status {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := Status{Slot: w.backlog.archived, BacklogBytes: w.backlog.bytes, Gaps: w.gaps, Failures: w.failures, Snapshots: w.snapshots}
+	s.Headless = s.Slot != 0 && w.head.Slot == 0
 	unwritable := w.unwritable()
 	s.Unwritable = unwritable != nil
 	s.Err = cmp.Or(unwritable, w.tendErr, w.markErr, w.unrestorable())

@@ -61,6 +61,7 @@ func (n *Node) followOptions(r *replica.Replica) {
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
 	r.SetFlags(next.Flags)
 	n.sharedSource = source
+	n.followArchive(next) // first, so that nobody takes the writer of the former location for that of the new one
 	n.shared.Store(next)
 	before := next.Flags.Values
 	if old != nil && old.Flags == next.Flags {
@@ -76,5 +77,4 @@ func (n *Node) followOptions(r *replica.Replica) {
 			n.logger.Info("this member follows an option of its group", "option", o.String(), "value", value)
 		}
 	}
-	n.followArchive(next)
 }

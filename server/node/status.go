@@ -162,7 +162,8 @@ func (n *Node) Status() (Status, error) {
 		}
 	})
 	s.Peers, s.FreeDisk, s.LowDisk = n.Peers(), n.freeDisk.Load(), n.lowDisk.Load()
-	s.Archive, s.Shared = n.archiveStatus(), n.Shared()
+	s.Shared = n.Shared() // first; see followOptions
+	s.Archive = n.archiveStatus()
 	s.Files = n.guard.Status()
 	if s.Files.Damaged() {
 		s.Ready, s.Why = false, "repairing its files: "+s.Files.Finding

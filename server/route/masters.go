@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/resp"
 	"diskv/paxos"
 	"diskv/server/node"
 	"diskv/shard"
@@ -188,4 +189,9 @@ func readMasterInfo(from, info string) *masterAnswer {
 		a.Addresses = nil
 	}
 	return a
+}
+
+// AskShardmasters sends a question to any shardmaster of this cluster.
+func (rt *Router) AskShardmasters(ctx context.Context, args [][]byte) (resp.Value, error) {
+	return rt.queryLinks.ask(ctx, rt.Shardmasters(), args)
 }

@@ -110,6 +110,7 @@ func infoArchive(w *strings.Builder, st node.Status) {
 		return
 	}
 	field(w, "archive_slot", a.Slot)
+	field(w, "archive_begun", boolInt(a.Slot != 0 && !a.Headless))
 	field(w, "archive_lag_ms", a.Lag.Milliseconds())
 	field(w, "archive_backlog_bytes", a.BacklogBytes)
 	field(w, "archive_gaps", a.Gaps)

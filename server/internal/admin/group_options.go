@@ -17,13 +17,16 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/inherit"
 	"diskv/server/node"
 )
 
-// optionCommands implement DISKV.OPTION.
+// optionCommands implement DISKV.OPTION and DISKV.CHECKARCHIVE.
 var optionCommands = []Command{
 	{Spec: &kv.Spec{Name: "diskv.option", Arity: 3, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "diskv", Since: "0.3.0", Complexity: "O(1)",
 		Syntax: "name value", Summary: "Changes an option that the members of the group share."}, Run: (*Service).setOption},
+	{Spec: &kv.Spec{Name: "diskv.checkarchive", Arity: 1, Flags: kv.Admin | kv.NoScript | kv.NoMulti | kv.Stale, Group: "diskv", Since: "0.4.0", Complexity: "O(1)",
+		Summary: "Tests whether this member can write the archive of its sharded cluster."}, Run: (*Service).checkArchive},
 }
 
 // probePatience limits the leader's test of a new archive.
@@ -197,8 +200,27 @@ func (s *Service) demandFacts(st *node.Status) []string {
 			facts = append(facts, "stored-"+o.String(), "yes")
 		}
 	}
-	if a := st.Archive; a != nil {
-		facts = append(facts, "archived-slot", fmt.Sprint(a.Slot), "archive-fails", yesNo(a.Unwritable))
+	var archived paxos.Slot // stays 0 until a newcomer can find the history
+	if st.Archive != nil && !st.Archive.Headless {
+		archived = st.Archive.Slot
 	}
-	return facts
+	return append(facts, "archived-slot", fmt.Sprint(archived), "archive-fails", yesNo(st.Archive != nil && st.Archive.Unwritable))
+}
+
+// checkArchive implements DISKV.CHECKARCHIVE.
+func (s *Service) checkArchive(c Conn, _ [][]byte) {
+	if !s.Router.View().Sharded() {
+		c.Fail("ERR only a member of a sharded group has a cluster's archive to check")
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), probePatience)
+	defer cancel()
+	switch err := inherit.New(s.Node, s.Router).Check(ctx); {
+	case errors.Is(err, inherit.ErrUnknown):
+		c.Fail("TRYAGAIN " + strings.Join(strings.Fields(err.Error()), " "))
+	case err != nil:
+		c.Fail("ERR " + strings.Join(strings.Fields(err.Error()), " "))
+	default:
+		replyOK(c)
+	}
 }
