@@ -131,6 +131,15 @@ func (c *Call) ChargeCopy(steps, bytes int) {
 	c.vm.spend(steps*c.vm.rules.step + c.vm.flat(bytes))
 }
 
+// ChargeDigest charges the SHA-1 of some bytes.
+func (c *Call) ChargeDigest(bytes int) {
+	const fixed = 192 // the padding, and the text of the result
+	c.ChargeCopy((fixed+bytes)*c.vm.rules.digest/64, bytes)
+}
+
+// ChargeErrorReply charges the checks of an error in a reply.
+func (c *Call) ChargeErrorReply() { c.vm.steps(c.vm.rules.errorReply) }
+
 // Pass reports progress in a long loop that has paid in advance. A unit is about a nanosecond.
 func (c *Call) Pass(work int) { c.vm.pass(work) }
 

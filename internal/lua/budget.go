@@ -129,8 +129,14 @@ func (m *meter) chargeText(n int) {
 	m.spend(4*m.rules.step + stringBytes + m.flat(n))
 }
 
+// shortCompare is the bytes of a comparison that are presumed to be in the CPU's cache. The number belongs to the log format.
+const shortCompare = 1 << 10
+
 // chargeCompare charges the comparison of n bytes.
-func (m *meter) chargeCompare(n int) { m.steps(1 + n>>m.rules.compareShift) }
+func (m *meter) chargeCompare(n int) {
+	uncached := max(n-shortCompare, 0) / 64
+	m.spend((1+n>>m.rules.compareShift)*m.rules.step + uncached*m.rules.uncachedCompare)
+}
 
 // str returns a new string as a value and charges it.
 func (m *meter) str(s string) Value {

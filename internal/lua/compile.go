@@ -118,12 +118,12 @@ func (k *compiler) block(b *block, extra int) execute {
 	if len(list) == 1 {
 		only := list[0]
 		return func(c *Call) signal {
-			c.vm.spend(steps * c.vm.rules.node >> 2)
+			c.vm.spend(max(steps*c.vm.rules.node>>2, c.vm.rules.block))
 			return only(c)
 		}
 	}
 	return func(c *Call) signal {
-		c.vm.spend(steps * c.vm.rules.node >> 2)
+		c.vm.spend(max(steps*c.vm.rules.node>>2, c.vm.rules.block))
 		for _, s := range list {
 			if r := s(c); r != proceed {
 				return r

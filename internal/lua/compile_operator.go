@@ -88,7 +88,7 @@ func (k *compiler) binary(e *binary) eval {
 			a := x(c)
 			b := c.beside(a, y)
 			if a.isNumber() && b.isNumber() {
-				return Number(a.num * b.num)
+				return c.vm.product(a.num, b.num, a.num*b.num)
 			}
 			return slow(c, a, b)
 		}
@@ -100,13 +100,24 @@ func (k *compiler) binary(e *binary) eval {
 		b := c.beside(a, y)
 		switch numbers := a.isNumber() && b.isNumber(); {
 		case numbers && op == '/':
-			return Number(a.num / b.num)
+			return c.vm.product(a.num, b.num, a.num/b.num)
 		case numbers && op == '%':
-			return Number(modulo(a.num, b.num))
+			return c.vm.product(a.num, b.num, modulo(a.num, b.num))
 		}
 		return slowly(c, a, b)
 	}
 }
+
+// product charges a multiplication or a division for subnormal numbers, on which many CPUs are 30 times slower. It returns the result.
+func (m *meter) product(a, b, result float64) Value {
+	if isSubnormal(a) || isSubnormal(b) || isSubnormal(result) {
+		m.spend(m.rules.subnormal)
+	}
+	return Number(result)
+}
+
+// isSubnormal drops the sign, and lets zero wrap around.
+func isSubnormal(x float64) bool { return math.Float64bits(x)<<1-1 < 1<<53-1 }
 
 // calculate applies an operator to two numbers.
 func (vm *VM) calculate(event string, a, b float64) float64 {

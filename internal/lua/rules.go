@@ -5,6 +5,7 @@ import "math"
 // Rules are the prices and limits of a run. They belong to the log format.
 type Rules struct {
 	node         int // price of 4 nodes of the syntax tree
+	block        int // least price of a block
 	step         int // price of a step of a library or a table
 	tick         int // price of a pattern's look at one character
 	growth       int // price of 4 new bytes of Go's stack
@@ -18,10 +19,15 @@ type Rules struct {
 	cached       int // the first bytes of a copy, which cost half
 	shortNumeral int // digits that the steps of a numeral include
 	numeral      int // steps of a conversion to a number, besides its digits
+	digest       int // steps of a hash of 64 bytes
+	subnormal    int // additional price of a product with a subnormal number
+	errorReply   int // steps of an error in a reply, besides its text
 	// A table is one step colder for each 1<<coldShift nodes. A step passes 1<<runShift neighbours in an array.
 	coldShift, runShift uint8
 	// Copying 1<<flatShift bytes of text costs 1. Comparing 1<<compareShift bytes costs a step.
 	flatShift, compareShift uint8
+
+	uncachedCompare int // additional price of comparing 64 bytes beyond shortCompare
 
 	maxSource  int // bytes
 	maxNumeral int // bytes of a string that converts to a number
@@ -37,7 +43,7 @@ type Rules struct {
 func First() Rules {
 	return Rules{
 		node: 64, step: 16, tick: 10, growth: 24, digit: 17, maxCold: 3, compareShift: 6,
-		call: 2, raise: 64, token: 448, table: 144, numeral: 8, coldShift: 13,
+		call: 2, raise: 64, token: 448, table: 144, digest: 8, numeral: 8, coldShift: 13,
 		maxSource: 1 << 20, maxNumeral: math.MaxInt, maxNative: 4 << 20, maxStack: 1 << 18,
 	}
 }
@@ -46,7 +52,7 @@ func First() Rules {
 func Second() Rules {
 	return Rules{
 		node: 12, step: 8, tick: 4, growth: 6, digit: 3, maxCold: 7, flatShift: 1, compareShift: 8,
-		call: 2, raise: 64, token: 448, table: 120, numeral: 8, coldShift: 13,
+		call: 2, raise: 64, token: 448, table: 120, digest: 8, numeral: 8, coldShift: 13,
 		maxSource: math.MaxInt, maxNumeral: 1 << 20, maxNative: 32 << 20, maxStack: 1 << 19,
 		collects: true,
 	}
@@ -60,6 +66,19 @@ func Third() Rules {
 	r.raise, r.join, r.token, r.cached = 8, 3, 320, 128<<10
 	r.step, r.tick, r.shortNumeral, r.compareShift = 7, 3, 15, 9
 	r.coldShift, r.maxCold, r.table = 12, 15, 56
+	return r
+}
+
+// Fourth returns the rules of feature level 0.4. They raise the prices that [Third] has set far below the time: of
+// nearly empty blocks, of subnormal numbers, of long comparisons, of errors in a reply, and
+// of SHA-1 on a CPU without instructions for it.
+func Fourth() Rules {
+	r := Third()
+	r.block = 8
+	r.subnormal = 48
+	r.uncachedCompare = 6
+	r.digest = 18
+	r.errorReply = 48
 	return r
 }
 

@@ -9,3 +9,7 @@ const PaidFeed = Third
 
 // OwnPenalties penalizes a script only for its own overruns. The penalties of the previous level end.
 const OwnPenalties = Third
+
+// TruerScriptPrices raises the prices of nearly empty blocks, of subnormal numbers, of comparisons of long strings,
+// of errors in a reply, and of redis.sha1hex.
+const TruerScriptPrices = Fourth

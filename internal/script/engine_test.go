@@ -132,6 +132,7 @@ func TestRepliesAreThoseThatRedisGave(t *testing.T) {
 	require.Equal(t, 36499108, replayRecorded(t, script.First()), "prices belong to the log format")
 	require.Equal(t, 13523515, replayRecorded(t, script.Second()), "prices belong to the log format")
 	require.Equal(t, 12266579, replayRecorded(t, script.Third()), "prices belong to the log format")
+	require.Equal(t, 12436923, replayRecorded(t, script.Fourth()), "prices belong to the log format")
 }
 
 // replayRecorded returns the work of all scripts.

@@ -26,7 +26,7 @@ func TestPrices(t *testing.T) {
 	if *nominal == 0 {
 		t.Skip("takes minutes; run it with -prices 300ms -v")
 	}
-	e := newEngine(script.Third())
+	e := newEngine(script.Fourth())
 	for list, least := range map[string]float64{usual: 0.5, hostile: 0} {
 		for line := range strings.Lines(list) {
 			name, source, ok := strings.Cut(line, "\t")
@@ -63,4 +63,22 @@ func measure(t *testing.T, e engine, source string) (took, paid, silence time.Du
 	}
 	requireSound(t, evalWithin(&host{reply: "$1\r\nv\r\n"}, e, source, b), source)
 	return processorTime(t) - start, time.Duration(min(b.spent, b.work)) * time.Millisecond / workPerMilli, silence
+}
+
+func TestTheFourthRulesRaiseOnlyPricesThatWereTooLow(t *testing.T) {
+	price := func(r script.Rules, source string) float64 {
+		b := &budget{work: fullBudget, memory: 128 << 20}
+		requireSound(t, evalWithin(&host{}, newEngine(r), source, b), source)
+		return float64(b.spent)
+	}
+	for source, factor := range map[string]float64{
+		"for i=1,1e5 do end":                                         2,
+		"for i=1,1e5 do repeat until true end":                       1.33,
+		"local x,y=1e-310 for i=1,1e5 do y=x*1.1 end":                4.5,
+		"local a=('x'):rep(1e5) for i=1,1e3 do local c=a<a end":      7.5,
+		"local s=('x'):rep(1e3) for i=1,1e3 do redis.sha1hex(s) end": 2,
+		"local n=0 for i=1,1e5 do n=n+i*2-0*i end":                   1,
+	} {
+		assert.InEpsilon(t, factor, price(script.Fourth(), source)/price(script.Third(), source), 0.1, source)
+	}
 }

@@ -178,7 +178,7 @@ func sha1Hex(c *lua.Call) {
 		raise(c, "wrong number of arguments")
 	}
 	s, _ := c.Text(c.Arg(1))
-	c.ChargeCopy(24+len(s)>>3, len(s))
+	c.ChargeDigest(len(s))
 	c.PushString(Digest(s, func(work int) bool {
 		c.Pass(work)
 		return true

@@ -68,6 +68,7 @@ func (w *replyWriter) value(v lua.Value, depth int) {
 // failure writes an error. A script must not pretend that it was not executed:
 // members and clients would execute it again.
 func (w *replyWriter) failure(text string) {
+	w.c.ChargeErrorReply()
 	w.room(2 * len(text))
 	start := len(w.out)
 	w.out = resp.AppendError(w.out, text)

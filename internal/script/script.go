@@ -28,6 +28,9 @@ func Second() Rules { return lua.Second() }
 // Third returns the rules of feature level 0.3.
 func Third() Rules { return lua.Third() }
 
+// Fourth returns the rules of feature level 0.4.
+func Fourth() Rules { return lua.Fourth() }
+
 // scale is a budget that adds up the work of loading a program.
 type scale struct {
 	Budget
