@@ -30,13 +30,15 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	if s.feed.on() {
 		s.feed.beginSlot(s.feedFacts())
 	}
+	s.indexLimits.unknown = !s.indexLimits.logged && s.has(release.BoundedIndexes)
 	s.reap(reapPerBatch)
 	if s.feed.on() {
 		s.feed.beginCommands(s.feedFacts())
 	}
-	if s.indexes.Step() {
+	if !s.indexLimits.unknown && s.indexes.Step() {
 		s.work += int64(s.indexes.Commit())
 	}
+	s.indexLimits = indexLimits{}
 }
 
 // Apply executes one command in log order and appends its reply to dst, in
@@ -178,7 +180,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)
 	} else {
-		s.resetBudget(c.MaxValue)
+		s.resetBudget(a.spec, c.MaxValue)
 		s.pausing.enable(&s.budget)
 	}
 	if s.has(release.LookupsByKeyCount) {
@@ -201,6 +203,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	} else {
 		c.Run(a.spec)
 	}
+	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
+		s.budget.Abandon(OutOfMemory)
+	}
 	if s.publisher.counter != nil {
 		s.publisher.endCounting(&s.budget)
 	}
@@ -217,6 +222,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
 		s.stats.overruns.record(a.spec.Name, s.overdraft(), c.Logged, s.attempt.running)
 	} else {
+		if s.has(release.BoundedIndexes) {
+			s.stall.work += s.indexes.Unpaid()
+		}
 		s.commit()
 		s.observers.finalReads(a.transaction)
 		s.countLookups(c)

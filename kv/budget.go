@@ -20,12 +20,16 @@ const (
 )
 
 // resetBudget begins the budget of a command whose values have at most maxValue bytes.
-func (s *Store) resetBudget(maxValue int) {
+func (s *Store) resetBudget(spec *Spec, maxValue int) {
 	if !s.has(release.CommandTimeLimit) {
 		s.budget = work.For(maxValue)
 		return
 	}
-	s.budget.Reset(s.timeLimit())
+	limit := s.timeLimit()
+	if spec.Name == evictCommand && s.has(release.EvictionBudget) { // the leader would propose it again and again
+		limit = max(limit, work.MinBudget)
+	}
+	s.budget.Reset(limit)
 	s.budget.LimitMemory(int(s.workingMemory))
 }
 

@@ -44,7 +44,7 @@ var storeCommands = command.Group("server", []command.Entry{
 		Syntax: "@key #numwatched [(token watched-key)...] [(#numargs command [arg...])...]",
 		Group:  "transactions", Since: "0.1.0", Complexity: "Depends on the commands.", Summary: "Execute commands atomically if watched keys have not changed"},
 
-	{Name: "diskv.evict", Arity: -4, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: evictChosen,
+	{Name: evictCommand, Arity: -4, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: evictChosen,
 		Syntax: "#slot (#db victim)...", Since: "0.1.0", Complexity: "O(N)", Summary: "Evict the keys that the leader has chosen"},
 
 	{Name: "eval", Arity: -3, Flags: Write | command.Scripted, Keys: command.Keys{First: 3, Step: 1, Use: "RW access update"},

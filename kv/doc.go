@@ -6,6 +6,7 @@
 //
 //	p, refusal := kv.Prepare(args)          // any goroutine; refuses a malformed command
 //	entry := p.Command.Append(nil)          // goes through the log
+//	s.LimitMemory(bytes)                    // once per batch; 0: no limit
 //	s.Begin(slot, logTime)                  // once per slot
 //	reply = s.Apply(reply[:0], entry)       // once per command in it
 //	reply, ok := s.Query(reply, now, query) // a read; writes no log

@@ -85,6 +85,8 @@ func (s *Store) SizedEviction(limit, now int64) (encoded []byte, freed int64) {
 	return cmd.Append(nil), freed
 }
 
+const evictCommand = "diskv.evict"
+
 // firstVictim is the position of the first victim's database in DISKV.EVICT.
 const firstVictim = 2
 
@@ -98,7 +100,7 @@ func evictChosen(c *command.Call) {
 	s, n := storeOf(c), 0
 	s.indexes.Evicting(true)
 	defer s.indexes.Evicting(false)
-	for i := firstVictim; i+1 < len(c.Args) && !s.indexes.Tired() && s.excess(s.limit()) > 0; i += 2 {
+	for i := firstVictim; i+1 < len(c.Args) && !s.indexes.OverBudget() && s.excess(s.limit()) > 0; i += 2 {
 		number, refusal := ParseDatabase(c.Args[i], MaxDatabases, false)
 		db, key := &s.space.DBs[number], c.Args[i+1]
 		if refusal != "" || !c.Spend(2*(work.Key+work.Publish+work.Hash*len(key))) {

@@ -29,7 +29,7 @@ func (s *Store) reap(n int) {
 		return
 	}
 	s.reaping = true
-	for ; n > 0 && !s.indexes.Tired(); n-- {
+	for ; n > 0 && !s.indexes.OverBudget(); n-- {
 		s.work += work.Key
 		if s.sessions.NextEnd() <= now {
 			s.space.Account(s.sessions.ExpireOldest())
@@ -63,14 +63,20 @@ func (s *Store) reapMany(n int) {
 	s.reap(n)
 }
 
+// scanRetry is the time in ms after which a paused scan asks for a batch, because only a batch can bring a higher limit.
+const scanRetry = 1000
+
 // NextExpiry returns the log time, in ns, from which on a batch would remove
 // something, or continue the scan of a new index. ok is false if nothing ever expires. An idle leader may choose a
 // time entry at that time, so that memory is freed without traffic.
 func (s *Store) NextExpiry() (at int64, ok bool) {
-	if s.indexes.Scanning() {
-		return s.logTime, true
-	}
 	due := s.sessions.NextEnd()
+	if s.indexes.Scanning() {
+		if !s.indexes.Stuck() {
+			return s.logTime, true
+		}
+		due = min(due, s.now()+scanRetry)
+	}
 	if !s.replicaOf.readOnly() {
 		due = s.space.FirstDue(due)
 	}

@@ -1,6 +1,11 @@
 package kv
 
-import "diskv/kv/internal/search"
+import (
+	"cmp"
+
+	"diskv/internal/release"
+	"diskv/kv/internal/search"
+)
 
 // IndexStatus describes an index of FT.CREATE.
 type IndexStatus = search.Status
@@ -23,3 +28,43 @@ var (
 func (e *storeEnv) IndexSet() *search.Set    { return &e.indexes }
 func (e *storeEnv) Indexes() search.Snapshot { return e.indexes.Present() }
 func (e *viewEnv) Indexes() search.Snapshot  { return e.indexes }
+
+// indexLimits says where the limits of indexes come from. Only a batch has limits that all members share. In another slot,
+// such as one that a new leader fills, a member that has just loaded a snapshot lacks those of the last batch.
+type indexLimits struct {
+	logged  bool           // the next slot is a batch
+	unknown bool           // Begin runs for a slot that is none
+	group   search.Limiter // of a staged copy; nil for the live keys
+}
+
+// The numbers belong to the log format.
+const (
+	// A document may take about the working memory that a full member has: some bytes, plus a share of the limit.
+	documentMemory, documentShare = 64 << 20, 32
+	// minDeletionWork keeps a low command-time-limit from restarting indexes.
+	minDeletionWork = 1 << 30
+)
+
+func (e *storeEnv) Level() release.Level { return e.level }
+
+func (e *storeEnv) IndexLimits() search.Limits {
+	s := e.store()
+	if group := s.indexLimits.group; group != nil {
+		return group.IndexLimits()
+	}
+	l := search.Limits{Reserve: documentMemory, Document: documentMemory, Work: max(s.timeLimit(), minDeletionWork)}
+	if s.indexLimits.unknown {
+		return l
+	}
+	l.Free = s.free(0)
+	l.Reserve = s.free(s.growthReserve())
+	l.Evicting = s.LeaderEvicts()
+	if limit := s.limit(); l.Evicting && limit > 0 { // a busy cache stays near its limit, and must not starve the scan
+		l.Free = limit - s.Memory() + min(limit/headroomShare, minExcess)
+	}
+	l.Document = int(documentMemory + cmp.Or(s.memoryLimit, unlimitedMemory)/documentShare)
+	if s.workingMemory > 0 {
+		l.Document = min(l.Document, int(s.workingMemory))
+	}
+	return l
+}

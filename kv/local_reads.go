@@ -36,7 +36,7 @@ type leasedReads struct {
 // maxFootprint is the number of arguments from which a question to the leader costs less than a look at the keys.
 const maxFootprint = 4096
 
-var evictSpec, _ = commands.Lookup([]byte("diskv.evict"))
+var evictSpec, _ = commands.Lookup([]byte(evictCommand))
 
 func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named bool) {
 	cmd := &l.decoded

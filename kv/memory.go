@@ -3,6 +3,7 @@ package kv
 import (
 	"cmp"
 	"iter"
+	"math"
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
@@ -25,8 +26,12 @@ func (s *Store) Memory() int64 {
 
 // LimitMemory limits [Store.Memory] for the following commands; 0 means no
 // limit. The log carries the limit with each batch. Above it, the store refuses
-// commands that may grow the state.
-func (s *Store) LimitMemory(bytes int64) { s.memoryLimit = bytes }
+// commands that may grow the state. From feature level 0.4 on, the scan of an index
+// advances only in a [Store.Begin] that follows this call.
+func (s *Store) LimitMemory(bytes int64) {
+	s.memoryLimit = bytes
+	s.indexLimits.logged = true
+}
 
 // LimitWorkingMemory bounds the memory that each of the following commands may add while it runs:
 // new values, undo records, publications, its reply, and the values of scripts. 0 means no bound.
@@ -35,7 +40,13 @@ func (s *Store) LimitWorkingMemory(bytes int64) { s.workingMemory = bytes }
 
 // full reports whether the state exceeds its limit by more than a reserve, in
 // bytes.
-func (s *Store) full(reserve int64) bool {
+func (s *Store) full(reserve int64) bool { return s.free(reserve) < 0 }
+
+// unlimitedMemory is the free memory of a store without a limit.
+const unlimitedMemory = math.MaxInt64 / 2
+
+// free returns the bytes that are left of the limit and a reserve. It is negative beyond them.
+func (s *Store) free(reserve int64) int64 {
 	limit := s.limit()
 	if s.LeaderEvicts() {
 		limit, reserve = s.memoryLimit, max(reserve, s.memoryLimit/evictionReserve, minEvictionReserve)
@@ -43,7 +54,10 @@ func (s *Store) full(reserve int64) bool {
 	if s.has(release.RoomForData) {
 		reserve = min(reserve, max(s.memoryLimit/excessShare, minExcess))
 	}
-	return limit > 0 && s.Memory() > limit+reserve
+	if limit <= 0 {
+		return unlimitedMemory
+	}
+	return limit + reserve - s.Memory()
 }
 
 // From [release.RoomForData] on, little memory is left above the room of the members. So no reserve exceeds this
@@ -68,7 +82,9 @@ func (s *Store) limit() int64 {
 
 // overfull reports whether the state has also used up the reserve for the growth that Redis
 // allows above its limit.
-func (s *Store) overfull() bool { return s.full(max(s.limit()/scriptReserve, minScriptReserve)) }
+func (s *Store) overfull() bool { return s.full(s.growthReserve()) }
+
+func (s *Store) growthReserve() int64 { return max(s.limit()/scriptReserve, minScriptReserve) }
 
 // Compact moves keys together in memory, so that the process can return the gaps between them to
 // the system. The state stays the same.
@@ -96,6 +112,6 @@ func (s *Store) DropKeys() {
 	slot := s.space.Slot
 	s.space = keyspace.NewSpace()
 	s.space.Slot, s.space.Budget = slot, &s.budget
-	s.replicaOf.staged, s.call, s.indexes = nil, command.Call{}, search.Set{}
+	s.replicaOf.staged, s.call, s.indexes = nil, command.Call{}, search.NewSet((*storeEnv)(s))
 	s.caches.prefetch, s.caches.eviction, s.caches.pins = prefetch{}, evictor{}, pins{}
 }

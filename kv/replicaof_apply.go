@@ -175,6 +175,7 @@ func (s *Store) stage(step *upstream.Step) (refusal string) {
 	into.level, into.setup.settings, into.workingMemory = s.level, s.setup.settings, s.workingMemory
 	into.space.Slot, into.logTime, into.wallOffset = s.space.Slot, s.logTime, s.wallOffset
 	into.setup.settings.Events = 0
+	into.indexLimits.group = (*storeEnv)(s)
 	into.takeProgress(s)
 	o := s.applyUnits(into, step, &s.replicaOf.link.Copy.DB, new(int64))
 	s.takeProgress(into)

@@ -34,6 +34,7 @@ func (b *Sandbox) Do(db int, args [][]byte) error {
 		return errors.New(refused(args, command.ErrDBIndex).text)
 	}
 	s := b.store
+	s.LimitMemory(0)
 	s.Begin(s.Slot()+1, s.logTime)
 	cmd := Command{Databases: MaxDatabases, DB: uint8(db), User: Member, NoTouch: true, fromSource: true}
 	if refusal := s.executeFromSource(&cmd, [][][]byte{args}, false); refusal != nil {

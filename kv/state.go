@@ -117,7 +117,7 @@ func init() {
 			if r.kind == image.Postings {
 				r.store.indexes.ReadPostings(in)
 			} else {
-				r.store.indexes.ReadRecord(in, count, r.records.Slot)
+				r.store.indexes.ReadRecord(in, count, r.records.Slot, r.records.Level)
 			}
 		},
 	}}
@@ -182,8 +182,10 @@ func (s *Store) GroupOptions() *groupopt.Stored { return &s.options }
 func (s *Store) Origins() *origin.Table { return &s.origins }
 
 // ForgetOrigins prepares the store for a new group, to which the old processes do not belong.
-// It also ends the feed, because the old replicas may have another history.
+// It also ends the feed, because the old replicas may have another history, and empties large indexes,
+// because the new members may have less memory.
 func (s *Store) ForgetOrigins() {
 	s.origins = origin.Table{}
 	s.feed.end()
+	s.indexes.PrepareForNewGroup()
 }

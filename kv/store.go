@@ -46,8 +46,9 @@ type Store struct {
 	indexes   search.Set
 
 	// Of the present batch. The log carries its limits.
-	memoryLimit   int64  // 0: none
-	workingMemory int64  // of each command; 0: no bound
+	memoryLimit   int64 // 0: none
+	workingMemory int64 // of each command; 0: no bound
+	indexLimits   indexLimits
 	drawnInBatch  uint64 // sources of random numbers for its commands so far
 	pipeline      pipelineOrder
 
@@ -104,6 +105,7 @@ func newStore(group shard.GroupID) *Store {
 	}
 	s.space.Budget, s.feed.space = &s.budget, &s.space
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed})
+	s.indexes = search.NewSet((*storeEnv)(s))
 	s.caches.scans = cursor.NewScans(&s.scripts.cursors)
 	return s
 }

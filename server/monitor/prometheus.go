@@ -69,6 +69,7 @@ func (e exporter) status(s *node.Status) {
 	e.gauge("log_bytes", "Size of the log's files.", float64(s.LogSize))
 	e.gauge("memory_used_bytes", "Memory charged to keys, values and sessions.", float64(s.Memory))
 	e.gauge("memory_limit_bytes", "Memory limit above which growing writes are refused.", float64(s.MemoryLimit))
+	e.gauge("search_indexes_paused", "Search indexes whose scans wait for free memory.", float64(s.PausedIndexes))
 	e.gauge("disk_free_bytes", "Free space of the data directory's disk.", float64(s.FreeDisk))
 	e.gauge("disk_low", "1 if writes are refused for lack of disk space.", flag(s.LowDisk))
 	if a := s.Archive; a != nil {

@@ -59,6 +59,8 @@ type Status struct {
 	MigrationSource string           // the primary of Redis, or the last one
 	StagedKeys      int              // of a full copy that is not visible yet
 
+	PausedIndexes int // whose scans wait for free memory
+
 	FreeDisk int64 // bytes
 	LowDisk  bool  // growing writes are refused
 	LogSize  int64 // bytes of the log's files
@@ -190,6 +192,11 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	s.Source, s.StagedKeys = *store.Source(), store.StagedKeys()
 	s.Source.Login = upstream.Login{}
 	s.Migration, s.MigrationSource = store.Switchover().Phase, store.Switchover().Source
+	for _, ix := range store.Indexes() {
+		if ix.Paused {
+			s.PausedIndexes++
+		}
+	}
 	h := store.Migration()
 	s.Moves, s.Newest = h, h.Config
 	s.Settled, s.Incoming, s.Outgoing = h.Settled, len(h.Incoming), len(h.Outgoing)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/origin"
 	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
@@ -100,6 +101,13 @@ func (m *Machine) Apply(encoded []byte) string {
 	reply := m.Store.Apply(nil, encoded)
 	RequireReply(m.T, reply)
 	return string(reply)
+}
+
+// EndStall lets a store go on after a long slot, as its leader would.
+func EndStall(s *kv.Store) {
+	if slot := s.Stalled(); slot != 0 {
+		s.Apply(nil, origin.Head{Kind: origin.Mark, Seen: slot}.Append(nil, nil))
+	}
 }
 
 // Sleep advances the clock, but not log time.

@@ -61,6 +61,10 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	if m.cache { // its writes wait at the leader, and the state refuses them only at a hard limit
 		limit += max(limit/4, 1<<20)
 	}
+	if op.recreatesIndex() {
+		m.checkScan(limit + overhead)
+		return
+	}
 	if p.Grows && !op.refunds() && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
 		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
 	}

@@ -17,6 +17,8 @@ import (
 const (
 	searchedKeys = 4
 	createIndex  = "FT._CREATEIFNX"
+	// recreateIndex also runs in a full group, where the scan pauses.
+	recreateIndex = "#!lua flags=allow-oom\nredis.call('FT._DROPINDEXIFX', 'i') return redis.call('FT.CREATE', 'i', 'PREFIX', 1, 'searched:', 'SCHEMA', 't', 'TAG')"
 )
 
 func searchedKey(i int) string { return "searched:" + strconv.Itoa(i) }
@@ -39,6 +41,8 @@ func (w *group) searcher(d dice, first bool) {
 		case first || n < 2:
 		case n < 3:
 			op.words = []string{"FT._DROPINDEXIFX", "i"}
+		case n < 4:
+			op.words = []string{"EVAL", recreateIndex, "0"}
 		case n < 9:
 			op.words = []string{"HSET", key, "t", strconv.Itoa(d.IntN(2))}
 		case n < 11:
@@ -70,10 +74,24 @@ func indexCharge(op *operation) int64 {
 	return s.Memory() - before
 }
 
+func (op *operation) recreatesIndex() bool { return slices.Contains(op.words, recreateIndex) }
+
+// checkScan follows the creation of an index. Only its definition may pass the limit.
+func (m *machine) checkScan(limit int64) {
+	for _, ix := range m.store.Indexes() {
+		if ix.Docs > 0 && m.Memory() > limit && m.store.Level() >= release.BoundedIndexes {
+			m.node.w.fail("a scan has taken %d keys with %d bytes in use and a limit of %d", ix.Docs, m.Memory(), m.limit)
+		}
+	}
+}
+
 func (w *group) checkSearch(reply []byte) {
 	v := must(resp.NewReplyReader(bytes.NewReader(reply), resp.ReplyOptions{}).ReadReply())
+	if bytes.Contains(reply, []byte("is paused")) {
+		w.mark("search meets a paused index")
+	}
 	if len(v.Elems) == 0 || v.Elems[0].Kind != resp.KindMap {
-		return // there is no index
+		return // there is no index, or it is paused
 	}
 	var want, got []string
 	for i, tag := range v.Elems[1:] {

@@ -14,6 +14,7 @@ import (
 	"diskv/kv/internal/search/query"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 // Reader is the [command.Env] of a command that reads indexes, also on a view.
@@ -156,7 +157,7 @@ func create(c *command.Call) {
 		failed(c, err)
 		return
 	}
-	e, err := define(0, string(c.Args[1]), c.Args[2:], 0, c.Budget)
+	e, err := define(0, string(c.Args[1]), c.Args[2:], c.Space.Slot, c.Budget)
 	if failed(c, err) || !begin(c) {
 		return
 	}
@@ -166,7 +167,7 @@ func create(c *command.Call) {
 	case len(all) == maxIndexes:
 		c.Fail("ERR a group has at most 1024 indexes: drop one, or let one index serve several prefixes")
 	default:
-		e.db, e.index.Born, e.owned = c.DB.Number, c.Space.Slot, true
+		e.db, e.owned = c.DB.Number, true
 		s := changeSet(c)
 		at, _ := s.list.search(e.db, e.name)
 		s.list = slices.Insert(s.list, at, e)
@@ -177,6 +178,7 @@ func create(c *command.Call) {
 
 // firstScan lets a new definition read a small database at once.
 func firstScan(c *command.Call, s *Set, at int) {
+	s.own(at).index.DocumentMemory = s.scanLimits().Document
 	s.step(at, c.Budget, min(firstStep, c.Budget.Left/4))
 	c.OK()
 }
@@ -254,7 +256,9 @@ func drop(c *command.Call, withKeys bool) {
 		return
 	}
 	var keys []index.Match
-	if withKeys {
+	if withKeys && scanning(all[at]) && c.Has(release.BoundedIndexes) {
+		keys = keysWithoutTrees(c, all[at])
+	} else if withKeys {
 		r := newReading(c, all[at])
 		if r == nil {
 			return
@@ -277,6 +281,22 @@ func drop(c *command.Call, withKeys bool) {
 	}
 	c.Crossed = crossed
 	c.OK()
+}
+
+// keysWithoutTrees returns the keys that an index would have after its scan, for which the memory may be missing.
+func keysWithoutTrees(c *command.Call, e *entry) (keys []index.Match) {
+	const matchMemory = 128
+	var w index.Writer
+	doc := document{alive: c.Alive}
+	w.Begin(new(e.index), c.Budget)
+	defer w.End()
+	e.walk(c.DB, cursor{}, c.Budget, func(_ shard.ID, it keyspace.Item) bool {
+		if e.wants(it) && c.Exists(it) && w.Accepts(doc.open(e, it, c.Budget)) && c.Budget.Hold(matchMemory) {
+			keys = append(keys, index.Match{Key: it.Key()})
+		}
+		return true
+	})
+	return keys
 }
 
 // addAlias implements FT.ALIASADD alias index.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/indexdef"
+	"diskv/internal/release"
 	"diskv/internal/wire"
 )
 
@@ -64,7 +65,8 @@ func (l Snapshot) Definitions() (all []indexdef.Definition) {
 // ReadDefinition reads a record of an image by itself, for a tool. It returns nil after an error.
 func ReadDefinition(in *wire.Reader, count uint32) *indexdef.Definition {
 	var s Set
-	if s.ReadRecord(in, count, ^uint64(0)); len(s.list) == 0 {
+	s.ReadRecord(in, count, ^uint64(0), release.Current)
+	if in.Err() != nil {
 		return nil
 	}
 	return new(s.list[0].definition())

@@ -140,6 +140,9 @@ func info(c *command.Call) {
 	if p = append(p, e.exactInfo()...); e.builder != nil && mayApproximate(c) {
 		p = append(p, "graph_backlog", ix.Backlog())
 	}
+	if e.scan.paused {
+		p = append(p, "indexing_paused", 1)
+	}
 	reply := appendInfo(nil, p)
 	if c.Spend(work.Step*len(reply)) && c.Room(len(reply)) {
 		c.Out = append(c.Out, reply...)

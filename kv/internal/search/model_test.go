@@ -12,12 +12,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/tests/kvtest"
 	"diskv/tests/seed"
 )
 
-var seeds = flag.Int("search.seeds", 2, "seeds of TestIndexAgreesWithScan")
+var seeds = flag.Int("search.seeds", 3, "seeds of TestIndexAgreesWithScan")
 
 // world runs random commands on two stores. One of them restarts now and then, and so has other ids, blocks and trees.
 type world struct {
@@ -109,10 +110,20 @@ func (w *world) change() {
 	case n < 966:
 		w.both("FT.DROPINDEX i")
 		w.create()
+	case n >= 990: // the scan pauses for the rest of the slot
+		w.both("FT.DROPINDEX i")
+		w.limit(w.m.store.Memory() + w.Int64N(8<<10))
+		w.create()
+		w.limit(0)
 	case n < 970:
 		w.both("SWAPDB 0 1")
 		w.both("SWAPDB 1 0")
 	}
+}
+
+func (w *world) limit(bytes int64) {
+	w.m.store.LimitMemory(bytes)
+	w.restarted.store.LimitMemory(bytes)
 }
 
 func (w *world) evict(key string) {
@@ -195,7 +206,8 @@ func (w *world) check() {
 
 func TestIndexAgreesWithScan(t *testing.T) {
 	for seed := range seed.Range(t, *seeds) {
-		w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), t: t, m: newMachine(t), restarted: newMachine(t), json: seed%3 == 1}
+		level := []release.Level{release.Current, release.Current, release.Indexes}[seed%4%3]
+		w := &world{Rand: rand.New(rand.NewPCG(uint64(seed), 0)), t: t, m: machineAt(t, level), restarted: machineAt(t, level), json: seed%3 == 1}
 		w.create()
 		for round := range 225 {
 			if round%25 == 24 {

@@ -2,9 +2,11 @@ package search
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 
 	"diskv/internal/acl"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -36,14 +38,17 @@ func read(c *command.Call) *reading {
 	return newReading(c, all[at])
 }
 
-// newReading returns nil if the call must wait or has overdrawn its budget.
+// newReading returns nil if the call must wait, has failed, or has overdrawn its budget.
 func newReading(c *command.Call, e *entry) *reading {
 	r := &reading{call: c, entry: e, doc: document{alive: c.Alive}}
+	canWait := !c.Logged && c.Space != nil
 	switch {
 	case e.scan.done:
-	case c.Logged || c.Space == nil:
-		w := r.copy()
-		r.entry.advance(w, c.DB, c.Budget, math.MaxInt)
+	case e.scan.paused && (!canWait || c.Now <= c.Log): // a read first waits for a new slot, in which the scan may resume
+		c.Fail(fmt.Sprintf(errPaused, e.name))
+		return nil
+	case !canWait:
+		r.finishScan()
 	default:
 		c.Open = true
 		c.Null() // a script goes on with it, and is repeated
@@ -56,6 +61,24 @@ func newReading(c *command.Call, e *entry) *reading {
 		return nil
 	}
 	return r
+}
+
+const errPaused = "OOM index %.64q is paused, because its scan has reached the memory limit: delete keys, raise --max-memory or maxmemory, or drop the index"
+
+// finishScan completes the call's own copy of the index, which counts as its working memory.
+func (r *reading) finishScan() {
+	c, w := r.call, r.copy()
+	e := r.entry
+	if !c.Has(release.BoundedIndexes) {
+		e.advance(w, c.DB, c.Budget, math.MaxInt, math.MaxInt64)
+		return
+	}
+	const stepBytes = 1 << 20
+	for scanning(e) && c.Going() {
+		before := e.index.Bytes
+		e.advance(w, c.DB, c.Budget, slotStep, stepBytes)
+		c.Budget.Hold(int(e.index.Bytes - before))
+	}
 }
 
 // copy gives the call an entry of its own, and returns the writer for that. A new editor owns no node, so the shared trees stay as they are.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
@@ -19,10 +20,17 @@ import (
 //
 //	database  u8
 //	name      u32 + bytes
-//	born      u64, the slot of the definition
+//	born      u64, the slot in which the scan began
 //	scan      done u8, shard u16, key u32 + bytes; the last two are zero once it is done
 //	aliases   u32, and for each, in order: u32 + bytes
 //	words     u32, and for each argument of FT.CREATE after the name: u32 + bytes
+//
+// From level 0.4 on, this follows, unless the index is as level 0.3 has left it:
+//
+//	version   u8: 2
+//	defined   u64, the slot of the definition
+//	cap       u64, bytes of working memory for a document; 0: none yet
+//	paused    u8
 //
 // In a member's snapshot, a record of postings follows for each of [index.Index.Chunks].
 
@@ -60,7 +68,30 @@ func (e *entry) appendRecord(dst []byte) []byte {
 	for _, word := range e.index.Def.Words {
 		dst = wire.AppendBytes(dst, word)
 	}
-	return dst
+	if !e.hasBounds() {
+		return dst
+	}
+	dst = append(dst, boundsVersion)
+	dst = binary.LittleEndian.AppendUint64(dst, e.defined)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.index.DocumentMemory))
+	return wire.AppendBool(dst, e.scan.paused)
+}
+
+const boundsVersion = 2
+
+// hasBounds reports whether the record needs the part of level 0.4.
+func (e *entry) hasBounds() bool {
+	return e.defined != e.index.Born || e.index.DocumentMemory != 0 || e.scan.paused
+}
+
+func (e *entry) readBounds(in *wire.Reader) {
+	version := in.Uint8()
+	e.defined = in.Uint64()
+	e.index.DocumentMemory = int(in.Int64())
+	e.scan.paused = in.Bool()
+	if version != boundsVersion || !e.hasBounds() || e.defined > e.index.Born || e.index.DocumentMemory < 0 || e.scan.paused && e.scan.done {
+		in.Fail(image.ErrEntry)
+	}
 }
 
 // Bytes returns about the size of the records without the postings.
@@ -72,10 +103,10 @@ func (s *Set) Bytes() (n int64) {
 	return n
 }
 
-// ReadRecord reads the next index of an image that has a slot. [Set.Load] must follow the last record of the image.
-func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64) {
+// ReadRecord reads the next index of an image that has a slot and a level. [Set.Load] must follow the last record of the image.
+func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64, level release.Level) {
 	db, name, born := in.Uint8(), string(in.Bytes(maxName)), in.Uint64()
-	scan := cursor{in.Bool(), shard.ID(in.Uint16()), bytes.Clone(in.Bytes(keyspace.MaxKey))}
+	scan := cursor{done: in.Bool(), shard: shard.ID(in.Uint16()), key: bytes.Clone(in.Bytes(keyspace.MaxKey))}
 	var aliases []string
 	for range in.Count(4) {
 		aliases = append(aliases, string(in.Bytes(maxName)))
@@ -99,6 +130,9 @@ func (s *Set) ReadRecord(in *wire.Reader, count uint32, slot uint64) {
 		return
 	}
 	e.scan, e.aliases = scan, aliases
+	if in.Len() > 0 && level >= release.BoundedIndexes {
+		e.readBounds(in)
+	}
 	s.list = append(s.list, e)
 }
 

@@ -2,6 +2,7 @@ package search_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,17 +24,26 @@ type machine struct {
 	now   time.Duration
 	user  string
 	db    uint8
+	limit int64 // of each batch
 }
 
 func newMachine(tb testing.TB) *machine {
 	tb.Helper()
+	return machineAt(tb, release.Current)
+}
+
+func machineAt(tb testing.TB, level release.Level) *machine {
+	tb.Helper()
 	m := &machine{tb: tb, store: kv.New(), now: time.Hour}
-	m.store.RaiseLevel(release.Indexes)
+	m.store.RaiseLevel(level)
 	m.begin()
 	return m
 }
 
-func (m *machine) begin() { m.store.Begin(m.store.Slot()+1, int64(m.now)) }
+func (m *machine) begin() {
+	m.store.LimitMemory(m.limit)
+	m.store.Begin(m.store.Slot()+1, int64(m.now))
+}
 
 func (m *machine) encode(args [][]byte) []byte {
 	return (&kv.Command{Args: args, User: m.user, DB: m.db}).Append(nil)
@@ -290,19 +300,30 @@ var indexRecord = golden.Hex(`
 	01000000 01000000 61   // aliases
 	03000000 06000000 534348454d41 01000000 74 03000000 544147 // SCHEMA t TAG`)
 
-func recordsWithIndex(tb testing.TB) [][]byte {
+var boundedRecord = slices.Concat(indexRecord, golden.Hex(`
+	02                     // version
+	0200000000000000       // defined
+	0000000600000000       // 96 MiB for a document
+	00                     // not paused`))
+
+func recordsWithIndex(tb testing.TB, level release.Level) [][]byte {
 	tb.Helper()
-	m := newMachine(tb)
+	m := machineAt(tb, level)
+	m.limit = 1 << 30
 	m.expect("FT.CREATE i SCHEMA t TAG", "OK", "FT.ALIASADD a i", "OK", "HSET k t 1", "1")
 	return kvtest.Records(tb, m.store.Image())
 }
 
-func TestGoldenRecord(t *testing.T) { require.Contains(t, recordsWithIndex(t), indexRecord) }
+func TestGoldenRecord(t *testing.T) {
+	require.Contains(t, recordsWithIndex(t, release.Indexes), indexRecord)
+	require.Contains(t, recordsWithIndex(t, release.BoundedIndexes), boundedRecord)
+}
 
 func FuzzRecord(f *testing.F) {
 	f.Add(indexRecord[1:])
+	f.Add(boundedRecord[1:])
 	f.Fuzz(func(t *testing.T, body []byte) {
-		records := recordsWithIndex(t)
+		records := recordsWithIndex(t, release.BoundedIndexes)
 		for i := range records {
 			if records[i][0] == indexRecord[0] {
 				records[i] = append([]byte{indexRecord[0]}, body...)

@@ -5,7 +5,7 @@
 // the changes back with it. So a search at any member sees each write that a read of the key would see.
 //
 // The trees are no part of the state. A restart takes them from the member's snapshot, or builds them anew (load.go). A new index must
-// not stop the group, so it reads the present keys in steps, one for each slot (scan.go).
+// not stop the group, so it reads the present keys in steps, one for each slot (scan.go). All this work obeys the memory limit (limits.go).
 package search
 
 import (
@@ -22,7 +22,7 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// Set holds the indexes of all databases. The zero value has none, and costs a write nothing.
+// Set holds the indexes of all databases. Without an index it costs a write nothing.
 //
 // Invariants:
 //
@@ -32,15 +32,17 @@ import (
 //  4. Only those who have called [Set.Share] keep bytes of the trees beyond their command. So a write may reuse the leaves that
 //     earlier ones have replaced. As garbage they would leave gaps in the heap that are larger than the index.
 type Set struct {
-	list   Snapshot
-	space  *keyspace.Space // nil unless it is watched
-	writer index.Writer
-	doc    document
+	list    Snapshot
+	limiter Limiter
+	space   *keyspace.Space // nil unless it is watched
+	writer  index.Writer
+	doc     document
 
 	changing bool     // the present command has its own list
 	before   Snapshot // the list before that
 	unpaid   int      // work that no budget has paid
 	evicting bool
+	growth   growth // by the present command
 
 	graphsDue bool // some graph may be behind its index
 	graphTurn int  // the place of the last [GraphTask]
@@ -50,6 +52,9 @@ var (
 	_ keyspace.Watcher = (*Set)(nil)
 	_ command.Follower = (*Set)(nil)
 )
+
+// NewSet returns a set without indexes.
+func NewSet(l Limiter) Set { return Set{limiter: l} }
 
 // Snapshot has the indexes at one moment, by database and name.
 type Snapshot []*entry
@@ -61,6 +66,7 @@ type entry struct {
 	aliases  []string         // sorted
 	paths    []*jsonpath.Path // of the fields of JSON documents, and then of those that options name
 	filter   *filter          // nil: none
+	defined  uint64           // the slot of the definition
 	scan     cursor
 	index    index.Index
 	builder  *index.GraphBuilder // nil without a graph; all copies of the entry share it, and only a [GraphTask] uses it
@@ -85,7 +91,7 @@ var errCostlyPaths = errors.New("the paths of the schema take too long to compil
 
 // newEntry returns an index without keys, whose scan has not begun.
 func newEntry(db uint8, name string, def *schema.Definition, born uint64, b *work.Budget) (*entry, error) {
-	e := &entry{db: db, name: name, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
+	e := &entry{db: db, name: name, defined: born, index: index.Index{Def: def, Born: born}, bytes: int64(len(name) + schema.Size(def.Words))}
 	var err error
 	if e.builder = index.NewGraphBuilder(def); def.JSON {
 		err = e.compilePaths(b)
@@ -197,6 +203,7 @@ func (s *Set) commit() (unpaid int) {
 		s.space.Unwatch(s)
 		s.space = nil
 	}
+	s.growth = growth{}
 	unpaid, s.unpaid = s.unpaid, 0
 	return unpaid
 }
@@ -204,6 +211,7 @@ func (s *Set) commit() (unpaid int) {
 // RolledBack implements [keyspace.Watcher].
 func (s *Set) RolledBack() {
 	s.unpaid = 0
+	s.growth = growth{}
 	if s.changing {
 		s.writer.Editor.Undo()
 		s.list, s.before, s.changing = s.before, nil, false
@@ -216,67 +224,9 @@ func (s *Set) Compares() bool { return len(s.list) > 0 }
 // Vacated implements [keyspace.Watcher]. Each cause has a method of its own.
 func (*Set) Vacated() {}
 
-// Changed implements [keyspace.Watcher].
-func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
-	if !isDocument(old) && !isDocument(next) {
-		return
-	}
-	b := s.space.Budget
-	if !b.InCommand() || s.evicting { // expiry and eviction cannot be refused
-		b = pausingWith(b)
-		defer func() { s.unpaid += b.Spent() }()
-	}
-	before := b.Spent()
-	for i, e := range s.list {
-		if e.db != db.Number || !b.Spend(work.Step*len(e.index.Def.Prefixes)) {
-			continue
-		}
-		had, has := e.holds(old), e.holds(next)
-		if !had && !has {
-			continue
-		}
-		e = s.own(i)
-		s.writer.Begin(&e.index, b)
-		if had {
-			s.writer.Remove(old.Key(), s.doc.open(e, old, b))
-		}
-		if has {
-			s.writer.Add(next.Key(), next.Changed(), s.doc.open(e, next, b))
-		}
-		s.writer.End()
-		s.doc = document{}
-	}
-	b.Wrote(before - b.Spent())
-}
+const unlimitedWork = math.MaxInt / 2
 
-// maxUnpaid is the work after which expiry and eviction leave further keys to their next turn. The number belongs to the log format.
-const maxUnpaid = 32 << 20
-
-// Tired reports whether the removals since the last commit have made so much work that no other should follow. Without an index
-// they never have.
-func (s *Set) Tired() bool { return s.unpaid > maxUnpaid }
-
-// Evicting says whether the present command evicts. Its budget does not pay for the indexes then, or a large document would
-// undo each eviction that names it.
-func (s *Set) Evicting(yes bool) { s.evicting = yes }
-
-// pausingWith returns an unlimited budget that pauses when another one does.
-func pausingWith(outer *work.Budget) *work.Budget {
-	const interval = 64 << 10
-	b, passed := unlimited(), 0
-	b.PauseEvery(interval, func() bool {
-		outer.Pass(max(b.Spent()-passed, interval))
-		passed = b.Spent()
-		return true
-	})
-	return b
-}
-
-func isDocument(it keyspace.Item) bool {
-	return it.Kind() == keyspace.TypeHash || it.Kind() == keyspace.TypeJSON
-}
-
-func unlimited() *work.Budget { return new(work.Of(math.MaxInt / 2)) }
+func unlimited() *work.Budget { return new(work.Of(unlimitedWork)) }
 
 // Flushing implements [command.Follower]. As in Redis, a flush drops the indexes.
 func (s *Set) Flushing(db uint8) {
@@ -312,13 +262,14 @@ type Status struct {
 	Docs     int
 	Failures int     // keys that it leaves out, because a field has a wrong value or the document exceeds the caps
 	Bytes    int64   // in the memory account
-	Progress float64 // of its first scan, from 0 to 1
+	Progress float64 // of its scan, from 0 to 1
+	Paused   bool    // the scan waits for free memory
 }
 
 // Status describes the indexes.
 func (l Snapshot) Status() (all []Status) {
 	for _, e := range l {
-		all = append(all, Status{int(e.db), e.name, e.index.Docs(), e.index.Failures, e.index.Bytes, e.scan.progress()})
+		all = append(all, Status{int(e.db), e.name, e.index.Docs(), e.index.Failures, e.index.Bytes, e.scan.progress(), e.scan.paused})
 	}
 	return all
 }

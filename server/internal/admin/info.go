@@ -262,6 +262,7 @@ func (s *Service) infoMemory(w *strings.Builder, st node.Status) {
 	field(w, "number_of_libraries", st.Programs.Libraries)
 	size("maxmemory", uint64(st.MemoryLimit))
 	field(w, "maxmemory_policy", cmp.Or(st.Policy, "noeviction"))
+	field(w, "search_indexes_paused", st.PausedIndexes)
 	field(w, "mem_allocator", "go")
 	field(w, "allocator_allocated", m.heap)
 	field(w, "allocator_active", m.runtime)

@@ -23,6 +23,7 @@ type Duties struct {
 	tally    tally
 
 	eviction  eviction
+	scans     scanGuard
 	expired   time.Duration // uptime at the last search for expired keys
 	expiresAt time.Duration // uptime at which that search expects the next one; 0: never
 	warnAt    time.Duration // earliest uptime of the next warning about an overrun
@@ -49,6 +50,7 @@ func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
 		return
 	}
 	if !r.Paused() {
+		d.scans.check(d.node, r, now)
 		d.expire(r, now)
 		if d.eviction.ended { // writes may wait for the next one
 			d.node.TickBy(now)

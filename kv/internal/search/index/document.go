@@ -82,9 +82,12 @@ type vectorSpan struct {
 
 // read takes the values of a document, and pays for all work on them except that on postings. It returns false if one has a
 // wrong type, or if they exceed the caps. As in Redis, the whole document then stays out of the index.
-func (x *extract) read(def *schema.Definition, d Document, b *work.Budget) (valid bool) {
+func (x *extract) read(ix *Index, d Document, b *work.Budget) (valid bool) {
 	x.release(b)
-	m := d.Capped()
+	def, m := ix.Def, d.Capped()
+	if ix.DocumentMemory != 0 {
+		m.mostHeld = min(m.mostHeld, ix.DocumentMemory/growthCopies)
+	}
 	wanted := d.Wanted()
 	x.unwanted, x.foreign = !wanted && !m.Exceeded(), ""
 	valid = wanted && x.readFields(def, d, m) && (def.LanguageField == "" || x.readLanguage(def, d, m)) && !m.Exceeded()

@@ -31,9 +31,11 @@ import (
 // Index is the derived data of one definition.
 type Index struct {
 	Def *schema.Definition
-	// Born is the slot of the definition. Documents from before it come first in a reply, in the order of the key space.
+	// Born is the slot in which the scan began. Documents from before it come first in a reply, in the order of the key space.
 	// The others follow by the slot of their last change, and then by key.
 	Born uint64
+	// DocumentMemory caps the bytes that adding or removing one document may take. It is 0, for no cap, in an index of level 0.3.
+	DocumentMemory int
 
 	Failures    int   // keys that the index leaves out, because a field has a wrong value or the document exceeds the caps
 	Postings    int   // pairs of a term and a document

@@ -52,7 +52,7 @@ func (x *extract) stemmed(def *schema.Definition) func(yield func([]byte) bool) 
 	}
 }
 
-func (w *Writer) touchForeignStems() {
+func (w *Writer) foreignTerms(visit func(term []byte)) {
 	var word []byte
 	for s := range w.x.stemmed(w.ix.Def) {
 		for len(s) > 0 && w.budget.Pass(stemWork) {
@@ -61,7 +61,7 @@ func (w *Writer) touchForeignStems() {
 			}
 			if stem := w.x.foreign.Stem(string(word)); stem != string(word) {
 				w.term = append(append(append(appendField(w.term[:0], foreignSpace), stem...), 0), word...)
-				w.touch(w.term)
+				visit(w.term)
 			}
 		}
 	}

@@ -23,10 +23,13 @@ type Meter struct {
 	capped, exceeded bool
 	work, held, text int // work is the rest
 	mostValues       int
+	mostHeld         int
 }
 
 // Cap allows some work from now on, and the memory and the text of one document.
-func (m *Meter) Cap(work int) { m.capped, m.exceeded, m.work, m.held, m.text = true, false, work, 0, 0 }
+func (m *Meter) Cap(work int) {
+	*m = Meter{Budget: m.Budget, capped: true, work: work, mostValues: m.mostValues, mostHeld: maxMemory}
+}
 
 // Exceeded reports whether a cap has refused something.
 func (m *Meter) Exceeded() bool { return m.exceeded }
@@ -50,7 +53,7 @@ func (m *Meter) Spend(work int) bool {
 
 // Hold is [work.Budget.Hold] within the cap.
 func (m *Meter) Hold(bytes int) bool {
-	if !m.allows(m.held+bytes <= maxMemory) {
+	if !m.allows(m.held+bytes <= m.mostHeld) {
 		return false
 	}
 	m.held += bytes

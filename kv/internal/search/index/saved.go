@@ -253,7 +253,7 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 	w := &l.writer
 	if id = l.byKey[xxh3.HashSeed(key, slot)]; id != 0 {
 		l.found++
-	} else if l.expect(!w.x.read(l.ix.Def, open(), w.budget)) {
+	} else if l.expect(!w.read(open())) {
 		l.ix.Failures += w.x.failures()
 	}
 	return id
@@ -261,7 +261,7 @@ func (l *Loader) Find(key []byte, slot uint64, open func() Document) (id uint64)
 
 // AddVectors takes the vectors of a document, which would double the size of a snapshot. The ids must ascend.
 func (l *Loader) AddVectors(id uint64, d Document) {
-	if w := &l.writer; !l.refused && l.expect(w.x.read(l.ix.Def, d, w.budget)) {
+	if w := &l.writer; !l.refused && l.expect(w.x.read(&l.ix, d, w.budget)) {
 		w.addVectors(id)
 	}
 }

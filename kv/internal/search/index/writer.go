@@ -9,7 +9,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"diskv/internal/seq"
-	"diskv/internal/vector"
 	"diskv/kv/internal/search/schema"
 	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
@@ -25,10 +24,11 @@ type Writer struct {
 	budget *work.Budget
 
 	// The batch. No id of the index lies between two of its ids.
-	zone    int
-	runs    []run
-	byTerm  map[string]int
-	numbers [][]pair // by field, and last the hashes of the keys
+	zone      int
+	runs      []run
+	byTerm    map[string]int
+	termBytes int      // the memory of runs and byTerm, without the postings
+	numbers   [][]pair // by field, and last the hashes of the keys
 	// While an empty index is loaded:
 	docs, vectors *seq.Builder
 
@@ -73,10 +73,14 @@ func (w *Writer) End() {
 // maxKept bounds the elements of the scratch memory between two changes.
 const maxKept = 1 << 10
 
+// maxBatchTerms is the memory of terms after which a batch ends. A term takes ten times as much there as in the trees, so
+// one batch for a whole index of unique tags would not fit into its member.
+const maxBatchTerms = 16 << 20
+
 // Add adds a key that has changed in a slot. Keys from before Born must arrive in the order of the key space, and later ones by slot.
 func (w *Writer) Add(key []byte, slot uint64, d Document) {
 	zone := w.ix.zoneOf(slot)
-	if zone != w.zone && w.docs == nil {
+	if zone != w.zone && w.docs == nil || w.termBytes > maxBatchTerms {
 		w.flush()
 	}
 	w.zone = zone
@@ -96,7 +100,7 @@ func (w *Writer) Replace(key []byte, slot uint64, old, next Document) {
 
 func (w *Writer) add(id uint64, key []byte, slot uint64, d Document) {
 	ix, x := w.ix, &w.x
-	if !w.budget.Spend(docWork+len(key)) || !x.read(ix.Def, d, w.budget) {
+	if !w.budget.Spend(docWork+len(key)) || !w.read(d) {
 		ix.Failures += x.failures()
 		return
 	}
@@ -136,7 +140,7 @@ func searchable(def *schema.Definition, field int) bool {
 func (w *Writer) Remove(key []byte, d Document) (id uint64) {
 	w.flush()
 	ix, x := w.ix, &w.x
-	if !w.budget.Spend(docWork+len(key)) || !x.read(ix.Def, d, w.budget) {
+	if !w.budget.Spend(docWork+len(key)) || !w.read(d) {
 		ix.Failures -= x.failures()
 		return 0
 	}
@@ -173,11 +177,7 @@ func (w *Writer) count(sign int, r *record, postings int) {
 
 func (w *Writer) countVectors(sign int) {
 	ix := w.ix
-	vectors := int64(sign * (vectorMemory*len(w.x.spans) + len(w.x.vectors)))
-	for _, s := range w.x.spans {
-		f := &ix.Def.Fields[s.field]
-		vectors += int64(sign * (s.to - s.from) / (vector.ElementBytes * f.Dimensions) * graphMemory(f))
-	}
+	vectors := int64(sign * w.x.vectorBytes(ix.Def))
 	ix.VectorBytes += vectors
 	ix.Bytes += vectors
 }
@@ -186,47 +186,53 @@ func (w *Writer) countVectors(sign int) {
 func (w *Writer) gather(id uint64, r *record) (terms int) {
 	def := w.ix.Def
 	for i := range def.Fields {
-		f, present := &def.Fields[i], false
-		for _, v := range w.x.of(i) {
-			switch present = true; {
-			case f.NoIndex || v.Kind == None:
-			case f.Type == schema.Text:
-				w.touchWords(f, v.Bytes)
-			case f.Type == schema.Tag:
-				w.touchTags(i, f, v.Bytes)
-			}
-		}
-		if !present && f.IndexMissing {
-			w.touch(appendField(w.term[:0], missingSpace+i))
-		}
-		terms += w.endField(id, i, present && f.Type == schema.Text, r)
+		w.fieldTerms(i, w.touch)
+		terms += w.endField(id, i, len(w.x.of(i)) > 0 && def.Fields[i].Type == schema.Text, r)
 	}
 	if w.x.foreign != "" {
-		w.touchForeignStems()
+		w.foreignTerms(w.touch)
 		terms += w.endField(id, 0, false, r)
 	}
 	return terms
 }
 
-func (w *Writer) touchWords(f *schema.Field, s []byte) {
+// fieldTerms calls visit for each occurrence of a term in a field of the present document.
+func (w *Writer) fieldTerms(field int, visit func(term []byte)) {
+	f, values := &w.ix.Def.Fields[field], w.x.of(field)
+	for _, v := range values {
+		switch {
+		case f.NoIndex || v.Kind == None:
+		case f.Type == schema.Text:
+			w.wordTerms(f, v.Bytes, visit)
+		case f.Type == schema.Tag:
+			w.tagTerms(field, f, v.Bytes, visit)
+		}
+	}
+	if len(values) == 0 && f.IndexMissing {
+		w.term = appendField(w.term[:0], missingSpace+field)
+		visit(w.term)
+	}
+}
+
+func (w *Writer) wordTerms(f *schema.Field, s []byte, visit func(term []byte)) {
 	w.term = appendField(w.term[:0], wordSpace)
 	if len(s) == 0 && f.IndexEmpty {
-		w.touch(w.term)
+		visit(w.term)
 	}
 	for len(s) > 0 && w.budget.Pass(nextWork) {
 		w.term, s = text.Next(w.term[:spaceBytes], s)
 		if word := w.term[spaceBytes:]; len(word) > 0 && !w.ix.Def.StopWords.Has(word) {
-			w.touch(w.term)
+			visit(w.term)
 		}
 	}
 }
 
-func (w *Writer) touchTags(field int, f *schema.Field, s []byte) {
+func (w *Writer) tagTerms(field int, f *schema.Field, s []byte, visit func(term []byte)) {
 	for more := true; more && w.budget.Pass(nextWork); {
 		var tag []byte
 		if tag, s, more = nextTag(s, f.Separator); len(tag) > 0 || f.IndexEmpty {
 			w.term = appendTag(w.term[:0], field, f, tag)
-			w.touch(w.term)
+			visit(w.term)
 		}
 	}
 }
@@ -250,6 +256,7 @@ func (w *Writer) touch(term []byte) {
 		}
 		i, w.runs = len(w.runs), append(w.runs, run{term: string(term)})
 		w.byTerm[w.runs[i].term] = i
+		w.termBytes += termPeak + len(term)
 	}
 	if w.runs[i].count++; w.runs[i].count == 1 {
 		w.touched = append(w.touched, i)
@@ -297,10 +304,11 @@ func (w *Writer) flush() {
 		r := &w.runs[i]
 		if w.term = append(w.term[:0], r.term...); terms == nil {
 			w.splice(w.term, r.first, r.last, r.block, r.docs)
-			continue
+		} else {
+			w.countTerm(w.term, 1)
+			terms.Add(w.term, w.headValue(&list{term: w.term, docs: r.docs}, r.block))
 		}
-		w.countTerm(w.term, 1)
-		terms.Add(w.term, w.headValue(&list{term: w.term, docs: r.docs}, r.block))
+		r.block = nil // a large batch shrinks as the trees grow
 	}
 	w.flushNumbers(numbers)
 	if w.docs != nil {
@@ -314,6 +322,9 @@ func (w *Writer) flush() {
 func (w *Writer) flushNumbers(numbers *seq.Builder) {
 	ix := w.ix
 	for field, pairs := range w.numbers {
+		if cap(pairs) > maxKept {
+			w.numbers[field] = nil // a large batch shrinks as the tree grows
+		}
 		if field == len(ix.Def.Fields) {
 			field = keyField
 		}
@@ -328,7 +339,7 @@ func (w *Writer) flushNumbers(numbers *seq.Builder) {
 }
 
 func (w *Writer) dropBatch() {
-	if len(w.runs) > maxKept {
+	if cap(w.runs) > 2*maxKept {
 		w.runs, w.byTerm, w.touched = nil, nil, nil
 	}
 	for i := range w.runs {
@@ -336,6 +347,7 @@ func (w *Writer) dropBatch() {
 	}
 	clear(w.runs)
 	w.runs = w.runs[:0]
+	w.termBytes = 0
 	for i, pairs := range w.numbers {
 		if w.numbers[i] = pairs[:0]; cap(pairs) > maxKept {
 			w.numbers[i] = nil
