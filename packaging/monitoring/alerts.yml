@@ -1,7 +1,8 @@
 # Alert rules for Prometheus. prometheus.yml shows the labels that they need.
 #
 # The members judge their present state, with the rules of diskvctl status, and export the result as flags and as
-# diskv_finding. These rules add only what needs a view over time or over all targets.
+# diskv_finding. These rules add only what needs a view over time or over all targets. Releases before 0.4
+# lack diskv_finding, so some rules also read the plain metrics.
 groups:
   - name: diskv
     rules:
@@ -96,22 +97,28 @@ groups:
           description: Free space on the disk, or enlarge it.
 
       - alert: DiskvMemoryNearlyFull
-        expr: max by (job, group) (diskv_finding{kind=~"memory_nearly_full|memory_full"})
+        expr: |
+          max by (job, group) (diskv_finding{kind=~"memory_nearly_full|memory_full"}) or (
+            max by (job, group) (diskv_memory_used_bytes / (diskv_memory_limit_bytes > 0)) > 0.9
+            unless on (job, group) increase(diskv_evicted_keys_total[1d]) > 0
+          )
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and cannot evict."
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and does not evict."
           description: Delete keys, or raise --max-memory on every member.
 
       - alert: DiskvCommandsOverLimit
-        expr: diskv_finding{kind="commands_over_limit"}
+        expr: max without (kind, class) (diskv_finding{kind="commands_over_limit"}) or increase(diskv_commands_over_limit_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has refused commands for their time or memory."
           description: Its log names them. Raise command-time-limit or --max-memory, or split the work.
 
       - alert: DiskvSlowDisk
-        expr: max_over_time(diskv_finding{kind="disk_slow"}[5m])
+        expr: |
+          max without (kind, class) (max_over_time(diskv_finding{kind="disk_slow"}[5m]))
+          or rate(diskv_log_slow_syncs_total[5m]) / rate(diskv_log_sync_seconds_count[5m]) > 0.01
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -162,7 +169,7 @@ groups:
           description: Run diskvctl doctor. The sending group may be down, or the memory of this one full.
 
       - alert: DiskvArchiveLags
-        expr: max by (job, group) (diskv_finding{kind="archive_lags"})
+        expr: max by (job, group) (diskv_finding{kind="archive_lags"} or (diskv_archive_lag_seconds > 60 and diskv_leading == 1))
         for: 5m
         labels: {severity: critical}
         annotations:
