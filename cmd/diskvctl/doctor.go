@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/cli"
 	"diskv/internal/health"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 )
 
@@ -97,7 +98,15 @@ func examine(s *clusterStatus) (lines []finding) {
 	add(health.CheckVersions, members[0].info["diskv_version"]+" on "+cli.Count(len(members), "member"))
 	add(health.CheckArchive, worstOf(members, readArchive))
 	add(health.CheckSource, worstOf(members, readSource))
-	return append(lines, timeLimitOf(s))
+	if slices.ContainsFunc(members, measuresTimeLimit) { // scripts expect ok in every line of a sound older group
+		lines = append(lines, timeLimitOf(s))
+	}
+	return lines
+}
+
+// measuresTimeLimit reports whether a member has command-time-limit and INFO speed, which came with the field memory_full.
+func measuresTimeLimit(m member) bool {
+	return m.info["memory_full"] != "" && !release.Lacks(m.info["feature_level"], release.CommandTimeLimit)
 }
 
 // silent returns the addresses of the members that have not answered.
