@@ -42,7 +42,7 @@ that it has converted before, it stores new addresses of the same shardmasters.`
 	f.SortFlags = false
 	f.BoolVar(&cr.dryRun, "dry-run", false, "show the report and the plan without changing anything")
 	f.DurationVar(&cr.wait, "wait", time.Minute, "how long to wait for leaders, and for the shardmasters to confirm the group")
-	f.BoolVar(&cr.force, "force", false, "go on although clients have recently sent commands that the cluster will refuse")
+	f.BoolVar(&cr.force, "force", false, "go on despite recent commands that the cluster will refuse, or a member that times out")
 	return cli.Parent(&cobra.Command{
 		Use: "cluster", Short: "Make a sharded cluster from a plain group", Long: "Make a sharded cluster from a plain group.",
 	}, create)
@@ -82,6 +82,8 @@ func (cr *creation) refusal(p *creationPlan) error {
 	case len(p.Refused) > 0 && !cr.force:
 		return errors.New("nothing was changed, because a sharded cluster would refuse recent commands: give their keys a common {tag}, and use only database 0; " +
 			"CONFIG RESETSTAT at each member then clears the list (--force overrides)")
+	case len(p.silent) > 0 && !cr.force:
+		return fmt.Errorf("nothing was changed, because the reads at %s are unknown: repeat the command when all members answer (--force overrides)", strings.Join(p.silent, ", "))
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ type creationPlan struct {
 	Done          bool          `json:"done"`
 
 	reached []string // addresses at which diskvctl may find the leader
+	silent  []string // members that may run, but have not reported their reads
 }
 
 // refusedCall describes recent calls of a command that a sharded cluster would refuse.
@@ -61,9 +62,12 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 	type answer struct {
 		check, stats client.Value
 		err          error
+		mayRun       bool // a member that has ended has lost its counts anyway
 	}
 	answers := parallel(len(p.reached), func(i int) (a answer) {
-		if a.err = cr.probe(ctx, p.reached[i:i+1])[0].err; a.err == nil { // a silent member must not use up the time
+		probed := cr.probe(ctx, p.reached[i:i+1])[0]
+		a = answer{err: probed.err, mayRun: probed.mayRun()}
+		if a.err == nil { // a silent member must not use up the time
 			a.stats, _ = cr.client.Ask(ctx, p.reached[i], "INFO", "commandstats") // it only adds notes
 			a.check, a.err = cr.client.Ask(ctx, p.reached[i], command...)
 		}
@@ -84,6 +88,9 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 			p.Obstacles = append(p.Obstacles, p.reached[i]+" runs release 0.1: upgrade all members, and run diskvctl upgrade finish")
 		default:
 			p.Notes = append(p.Notes, fmt.Sprintf("the reads at %s are not in this report: %v", p.reached[i], a.err))
+			if a.mayRun && !p.Sharded {
+				p.silent = append(p.silent, p.reached[i])
+			}
 		}
 	}
 	if p.Servers == nil && len(p.Obstacles) == 0 {

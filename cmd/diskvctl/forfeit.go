@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -102,11 +101,10 @@ func (f *forfeit) confirm(ctx context.Context, config *shard.Config) error {
 
 // checkGone returns an error unless a probe has shown that no member of the group runs at its address.
 func (f *forfeit) checkGone(m *member) error {
-	_, refuses := errors.AsType[client.ErrorReply](m.err)
 	switch {
 	case m.err == nil && m.number("group") == uint64(f.id):
 		return fmt.Errorf("member %s of group %d still responds: use diskvctl shard leave %d, or restore a majority (--force overrides)", m.address, f.id, f.id)
-	case refuses || m.timedOut():
+	case m.err != nil && m.mayRun():
 		return fmt.Errorf("member %s of group %d may still run (%s): make sure that its data is gone for good, and add --force", m.address, f.id, m.err.Error())
 	}
 	return nil

@@ -65,6 +65,12 @@ func (a *app) probeGiven(ctx context.Context) []member {
 // timedOut reports whether the probe has waited in vain. Unlike a refused connection, that does not show that the member is absent.
 func (m *member) timedOut() bool { return m.err != nil && m.answered.Sub(m.asked) > probeTimeout/2 }
 
+// mayRun reports whether the probe leaves it possible that a process serves the address.
+func (m *member) mayRun() bool {
+	_, refuses := errors.AsType[client.ErrorReply](m.err)
+	return m.err == nil || refuses || m.timedOut()
+}
+
 // number returns a numeric field, or 0 if it is missing.
 func (m *member) number(field string) uint64 {
 	n, _ := strconv.ParseUint(m.info[field], 10, 64) // other releases may lack the field

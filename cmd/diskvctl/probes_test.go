@@ -40,6 +40,21 @@ func TestMoveTellsSlowSilentAndAbsentApart(t *testing.T) {
 	})
 }
 
+func TestConversionTakesNoSilenceForAPass(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g, masters := inproc.Start(t, 3), inproc.StartShardmasters(t, 1).Addrs[0]
+		leader := g.Leader()
+		other, do := (leader+1)%3, at(t, g.Addrs[leader])
+		g.Stop(other)
+		silent, err := sockets.Listen("unix", strings.TrimPrefix(g.Addrs[other], "unix:"))
+		require.NoError(t, err)
+		defer silent.Close()
+		require.Contains(t, do("cluster", "create", masters).stderr, "the reads at "+g.Addrs[other]+" are unknown")
+		succeeds(t, do("cluster", "create", "--dry-run", "--force", masters))
+	})
+}
+
 func TestForfeitTakesNoSilenceForAbsence(t *testing.T) {
 	f, now := &forfeit{id: 2}, time.Now()
 	require.NoError(t, f.checkGone(&member{err: syscall.ECONNREFUSED}))
