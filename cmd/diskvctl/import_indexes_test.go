@@ -2,14 +2,17 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/cli"
 	"diskv/internal/resp"
+	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
 )
@@ -62,6 +65,41 @@ func TestImportAndCompareIndexes(t *testing.T) {
 		b.Run(0)
 		b.AwaitReady()
 		require.Equal(t, "equal: compared 1 key in 1 database, and 0 libraries, with 2 indexes\n", do("compare", url, b.Addrs[0]).stdout)
+	})
+}
+
+func TestAnImportedIndexStaysWithinTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	create := "FT.CREATE i SCHEMA"
+	for i := range 16 {
+		create += fmt.Sprint(" v AS v", i, " VECTOR FLAT 6 TYPE FLOAT32 DIM 4096 DISTANCE_METRIC L2")
+	}
+	vector := "" // hard to compress, so the import takes many transactions
+	for i := range 4096 {
+		vector += fmt.Sprintf("%04x", uint16(i*40503))
+	}
+	var keys []string // 2 MiB, and 32 in the index
+	for i := range 128 {
+		keys = append(keys, fmt.Sprint("HSET ", i, " v ", vector))
+	}
+	small := func(o *server.Options) { o.MaxMemoryBytes = 16 << 20 }
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, small)
+		do := at(t, g.Addrs...)
+		require.Equal(t, cli.ExitOK, do("import", appendOnly(t, keys...)).status)
+		require.Equal(t, cli.ExitOK, do("import", appendOnly(t, create)).status)
+		time.Sleep(time.Second)
+		s, err := g.Nodes[0].Status()
+		require.NoError(t, err)
+		assert.Equal(t, 1, s.PausedIndexes, "the keys came first")
+		assert.Less(t, s.Memory, s.MemoryLimit+1<<20)
+
+		repeatable(t, g.Addrs[0], "FLUSHALL")
+		got := do("import", appendOnly(t, append(keys, create)...))
+		assert.Contains(t, got.stderr, "the target is full", got)
+		s, err = g.Nodes[0].Status()
+		require.NoError(t, err)
+		assert.Less(t, s.Memory, s.MemoryLimit+5<<20)
 	})
 }
 
