@@ -63,20 +63,14 @@ func (s *Store) reapMany(n int) {
 	s.reap(n)
 }
 
-// scanRetry is the time in ms after which a paused scan asks for a batch, because only a batch can bring a higher limit.
-const scanRetry = 1000
-
 // NextExpiry returns the log time, in ns, from which on a batch would remove
 // something, or continue the scan of a new index. ok is false if nothing ever expires. An idle leader may choose a
 // time entry at that time, so that memory is freed without traffic.
 func (s *Store) NextExpiry() (at int64, ok bool) {
-	due := s.sessions.NextEnd()
-	if s.indexes.Scanning() {
-		if !s.indexes.Stuck() {
-			return s.logTime, true
-		}
-		due = min(due, s.now()+scanRetry)
+	if s.indexes.Scanning() && !s.indexes.Stuck() {
+		return s.logTime, true
 	}
+	due := s.sessions.NextEnd()
 	if !s.replicaOf.readOnly() {
 		due = s.space.FirstDue(due)
 	}

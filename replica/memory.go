@@ -41,18 +41,25 @@ func (m *memory) roomOf(maxMemory uint64) int64 { return sizing.Room(int64(maxMe
 
 // room returns the largest state for which the members have room, or 0 if none has a limit.
 func (m *memory) room(voters paxos.Members) int64 {
-	return m.roomBy(voters, func(id paxos.ReplicaID) uint64 { return m.reports.of[id].MemoryLimit })
+	return m.roomBy(voters, m.reported)
 }
+
+func (m *memory) reported(id paxos.ReplicaID) uint64 { return m.reports.of[id].MemoryLimit }
 
 // roomBy is room for some --max-memory of each member.
 func (m *memory) roomBy(voters paxos.Members, maxMemory func(paxos.ReplicaID) uint64) int64 {
-	limits := make([]int64, 0, paxos.MaxReplicas)
+	limits := m.appendRooms(make([]int64, 0, paxos.MaxReplicas), voters, maxMemory)
+	return limitOf(limits, voters.Quorum(), m.machine.Memory(), *m.level)
+}
+
+// appendRooms appends the room of each voter that has a limit.
+func (m *memory) appendRooms(limits []int64, voters paxos.Members, maxMemory func(paxos.ReplicaID) uint64) []int64 {
 	for id := range voters.All() {
 		if limit := maxMemory(id); limit != 0 {
 			limits = append(limits, m.roomOf(limit))
 		}
 	}
-	return limitOf(limits, voters.Quorum(), m.machine.Memory(), *m.level)
+	return limits
 }
 
 // nextBatchLimit returns the limit on the state that a leader puts into a batch.
@@ -151,6 +158,13 @@ func lowerLimit(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 // bytes. 0 means none.
 func (r *Replica) MemoryBounds() (room, configured int64) {
 	return r.memory.room(r.Members().Voters), r.memory.capped(0)
+}
+
+// MajorityRoom returns the largest state that some majority can hold, in bytes, or 0 if no member has a limit.
+func (r *Replica) MajorityRoom() int64 {
+	voters := r.Members().Voters
+	rooms := r.memory.appendRooms(make([]int64, 0, paxos.MaxReplicas), voters, r.memory.reported)
+	return limitOf(rooms, voters.Quorum(), math.MaxInt64, r.levels.group) // such a state outgrows every minority
 }
 
 // MemoryNeeded returns the --max-memory that a new member needs. With less it would lower the limit of

@@ -36,6 +36,12 @@ func TestAPausedIndexOutlastsRestartsAndResumesWithMoreMemory(t *testing.T) {
 			require.Less(t, number(t, c.text("INFO memory"), "used_memory"), int64(5<<20))
 			require.Equal(t, "OK", c.do("SAVE"))
 		}
+		before, err := g.Nodes[0].Status()
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		after, err := g.Nodes[0].Status()
+		require.NoError(t, err)
+		require.LessOrEqual(t, after.Last, before.Last+2, "a paused scan must not fill the log")
 		for i := range 3 {
 			g.stop(i)
 			g.Options[i].MaxMemoryBytes = 32 << 20
@@ -60,9 +66,41 @@ func TestALeaderAtLevelThreeDropsAnIndexThatOutgrowsTheMembers(t *testing.T) {
 		createLargeIndex(t, c, 400)
 		require.Contains(t, c.do("FT.SEARCH i * LIMIT 0 0"), "no such index")
 		g.awaitLog(0, "SCHEMA v AS v0")
+		_, metrics := g.get(0, "/metrics")
+		require.Contains(t, metrics, "diskv_commands_over_limit_total 1\n")
 		g.stop(0)
 		g.start(0)
 		g.awaitReady()
 		require.Equal(t, []string{"400", "OK"}, g.dial(0).pipeline("DBSIZE", "SET k v"))
+	})
+}
+
+func TestALeaderAtLevelThreeKeepsAnIndexThatAMajorityCanHold(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, inproc.Supporting(release.Third), func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
+		g.stop(2)
+		g.Options[2].MaxMemoryBytes = 128 << 20
+		g.start(2)
+		g.awaitReady()
+		time.Sleep(2 * time.Second)
+		c := g.dialLeader()
+		require.EqualValues(t, 64<<20, number(t, c.text("INFO memory"), "maxmemory"))
+		createLargeIndex(t, c, 345) // 92 MiB
+		require.Equal(t, "[345]", c.do("FT.SEARCH i * LIMIT 0 0"))
+	})
+}
+
+func TestAnIdleNodeResumesAScanWhenMaxmemoryRises(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		require.Equal(t, "OK", c.do("CONFIG SET maxmemory 2mb"))
+		createLargeIndex(t, c, 30)
+		require.Contains(t, c.do("FT.SEARCH i * LIMIT 0 0"), "is paused")
+		require.Equal(t, "OK", c.do("CONFIG SET maxmemory 0"))
+		time.Sleep(3 * time.Second)
+		require.Zero(t, number(t, c.text("INFO"), "search_indexes_paused"))
 	})
 }

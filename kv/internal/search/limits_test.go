@@ -62,14 +62,14 @@ func TestAScanPausesAtTheLimitAndResumes(t *testing.T) {
 		m.expect(countAll, paused, `EVAL "return redis.call('FT.SEARCH', 'i', '*')" 0`, paused)
 		m.requireWithin(vectorBytes)
 		require.Contains(t, m.do("FT.INFO i"), "indexing_paused 1")
-		due, _ := m.store.NextExpiry()
-		require.EqualValues(t, m.now+time.Second, due, "an idle leader must not spin")
+		_, wantsBatch := m.store.NextExpiry()
+		require.False(t, wantsBatch, "an idle leader must not spin")
 
 		m.store = kvtest.CopyOf(t, restart(t, m.store))
 		m.store.Begin(m.store.Slot()+1, int64(m.now)) // no batch, so the restored store knows no limit
 		m.requireWithin(vectorBytes)
 		m.expect(countAll, paused, each(30, "redis.call('DEL', i)"), "nil")
-		due, _ = m.store.NextExpiry()
+		due, _ := m.store.NextExpiry()
 		require.EqualValues(t, m.now, due)
 		m.now += time.Millisecond
 		m.expect(countAll, "[30]")

@@ -50,7 +50,10 @@ func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
 		return
 	}
 	if !r.Paused() {
-		d.scans.check(d.node, r, now)
+		dropping := d.scans.check(d.node, r, now)
+		if dropping { // to the operator, it is an FT.CREATE that was refused late
+			d.tally.metrics.CountOverrun()
+		}
 		d.expire(r, now)
 		if d.eviction.ended { // writes may wait for the next one
 			d.node.TickBy(now)

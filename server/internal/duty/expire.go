@@ -1,8 +1,10 @@
 package duty
 
 import (
+	"slices"
 	"time"
 
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -33,6 +35,9 @@ func (d *Duties) findExpired(r *replica.Replica, now time.Duration) {
 		return
 	}
 	at, ok := node.StoreOf(r).NextExpiry()
+	if scanCanResume(r) {
+		at, ok = clock, true
+	}
 	if !ok {
 		return
 	}
@@ -40,4 +45,16 @@ func (d *Duties) findExpired(r *replica.Replica, now time.Duration) {
 		r.AdvanceTime()
 	}
 	d.expiresAt = now + min(time.Duration(max(at, clock)-clock), time.Hour)
+}
+
+// scanCanResume reports whether a paused scan would have memory in the next batch. The store cannot know
+// that, because only a batch brings it a higher limit.
+func scanCanResume(r *replica.Replica) bool {
+	store := node.StoreOf(r)
+	if !slices.ContainsFunc(store.Indexes(), func(ix kv.IndexStatus) bool { return ix.Paused }) {
+		return false
+	}
+	room, configured := r.MemoryBounds()
+	below := func(limit int64) bool { return limit == 0 || store.Memory() < limit }
+	return below(room) && (below(configured) || store.IgnoresCap())
 }

@@ -12,14 +12,17 @@ import (
 
 // scanGuard protects a group at feature level 0.3 from the scan of an index. That scan ignores the memory limit, and
 // would kill every member, and again at each restart. The old log cannot pause it, but can drop the index. So the
-// leader does that once the scan has passed the memory of the members. The keys stay.
+// leader does that once no majority has the memory to go on. The keys stay.
 type scanGuard struct {
 	pending bool
 	retryAt time.Duration // uptime; 0 after a success
 }
 
-// A scan may pass the limit of the members by this share, or else by these bytes.
+// A scan may pass the limit of a majority by this share, or else by these bytes. With much more, a small process exceeds --max-memory.
 const scanExcessShare, minScanExcess = 32, 16 << 20
+
+// harmlessIndexes is the size of all indexes, in bytes, up to which they are not to blame for a lack of memory.
+const harmlessIndexes = 16 << 20
 
 // Finish implements [node.Request].
 func (g *scanGuard) Finish(reply replica.Reply) {
@@ -29,23 +32,23 @@ func (g *scanGuard) Finish(reply replica.Reply) {
 	}
 }
 
-// check proposes to drop the index whose scan runs, if it has outgrown the members.
-func (g *scanGuard) check(n *node.Node, r *replica.Replica, now time.Duration) {
+// check proposes to drop the index whose scan runs, if it has outgrown the members. It returns true if it has proposed that.
+func (g *scanGuard) check(n *node.Node, r *replica.Replica, now time.Duration) bool {
 	if r.Level() >= release.BoundedIndexes || g.pending || now < g.retryAt {
-		return
+		return false
 	}
 	store := node.StoreOf(r)
 	if _, leading := r.LeaderTime(); !leading || store.Source().Following() { // only its source may change a standby
-		return
+		return false
 	}
-	room, _ := r.MemoryBounds()
+	room := r.MajorityRoom()
 	if room == 0 || store.Memory() <= room+max(room/scanExcessShare, minScanExcess) {
-		return
+		return false
 	}
 	all := store.Indexes()
 	i := slices.IndexFunc(all, func(ix kv.IndexStatus) bool { return ix.Progress < 1 })
-	if i < 0 {
-		return
+	if i < 0 || totalBytes(all) <= harmlessIndexes {
+		return false
 	}
 	d := store.Image().Indexes()[i]
 	n.Logger().Error("dropping an index, because its scan exceeds --max-memory and cannot pause at feature level 0.3: "+
@@ -56,4 +59,12 @@ func (g *scanGuard) check(n *node.Node, r *replica.Replica, now time.Duration) {
 	drop := kv.Command{User: kv.Member, DB: uint8(d.DB), Databases: kv.MaxDatabases, Args: [][]byte{[]byte("FT._DROPINDEXIFX"), []byte(d.Name)}}
 	r.Propose(g, drop.Append(nil))
 	n.TickBy(now)
+	return true
+}
+
+func totalBytes(indexes []kv.IndexStatus) (n int64) {
+	for _, ix := range indexes {
+		n += ix.Bytes
+	}
+	return n
 }
