@@ -46,7 +46,9 @@ func (d *decoding) unseal(payload []byte) reader {
 		}
 		sum = checksum(sum, step)
 	}
-	if binary.LittleEndian.Uint64(payload[end+2:]) != sum {
+	stated := binary.LittleEndian.Uint64(payload[end+2:])
+	omitted := stated == 0 && d.level >= release.Redis88Payloads
+	if stated != sum && !omitted {
 		d.fail(ErrFooter)
 	}
 	return reader{decoding: d, rest: payload[:end]}
@@ -82,6 +84,7 @@ var kinds = [256]Kind{
 
 	listZiplist: KindList, zsetText: KindZSet, streamRedis86: KindStream, streamRedis88: KindStream,
 	hashZipmap: KindHash, hashDatedRC: KindHash, hashListpackDatedRC: KindHash, hashDated: KindHash, hashListpackDated: KindHash,
+	hashNamesListpack: KindHash, hashTemplateListpack: KindHash, hashNamesStrings: KindHash, hashTemplateStrings: KindHash,
 }
 
 func (d *decoding) fromValkey() bool { return d.version >= VersionValkey9 }
@@ -97,14 +100,31 @@ func (r *reader) encoding(first uint64) Kind {
 		r.skipKeyMeta()
 		first = r.byte()
 	}
-	if first == 8 || first > arrayValue || first > hashDatedValkey && r.fromValkey() {
+	if first == 8 || first > r.lastEncoding() {
 		r.fail(fmt.Errorf("%w: format %d has no type %d that this release knows", ErrFormat, r.version, first))
 	}
 	return Kind(first)
 }
 
+// lastEncoding returns the highest encoding that the feature level knows of the writer.
+func (d *decoding) lastEncoding() uint64 {
+	switch recent := d.level >= release.Redis88Payloads; {
+	case d.fromValkey() && recent:
+		return pathHashValkey
+	case d.fromValkey():
+		return hashDatedValkey
+	case recent:
+		return hashTemplateStrings
+	}
+	return arrayValue
+}
+
 func (r *reader) value(encoding Kind) Value {
 	if r.err != nil {
+		return Value{}
+	}
+	if encoding == pathHashValkey && r.fromValkey() {
+		r.skipPathHash()
 		return Value{}
 	}
 	r.kind = kinds[encoding]
@@ -121,6 +141,8 @@ func (r *reader) value(encoding Kind) Value {
 		return r.datedHash(encoding)
 	case hashListpackDatedRC, hashListpackDated:
 		return r.datedListpack(encoding)
+	case hashNamesListpack, hashTemplateListpack, hashNamesStrings, hashTemplateStrings:
+		return Value{Kind: KindHash, Strings: r.templateHash(encoding)}
 	case listZiplists, listListpacks:
 		return Value{Kind: KindList, Strings: r.quicklist(encoding)}
 	case setIntset:

@@ -102,7 +102,7 @@ func newFileReader(visit func(*Record) error) *fileReader {
 // file are a [*FileError]. The idle time and the frequency of keys are left out. Afterwards in
 // stands behind the last byte of the file.
 //
-// Memory holds one part, one packed encoding, and the consumer groups of one stream.
+// Memory holds one part, one packed encoding, the templates of hashes, and the consumer groups of one stream.
 func ReadFile(in *bufio.Reader, visit func(*Record) error) error {
 	f := newFileReader(visit)
 	f.more = &streamInput{in: in}
@@ -171,6 +171,8 @@ func (f *fileReader) next() bool {
 			r.Type, r.Key = RecordModuleAux, []byte(name)
 			r.HasStrings = f.skipModuleData()
 			return f.deliver()
+		case op == opTemplate && !f.fromValkey():
+			f.defineTemplate()
 		case !f.skipHint(op):
 			encoding := f.encoding(op)
 			r.Key = f.string()
@@ -187,7 +189,7 @@ func (f *fileReader) skipHint(op uint64) bool {
 	switch {
 	case op == opFrequency:
 		f.byte()
-	case op == opIdle:
+	case op == opIdle, op == opFlashIdle, op == opSlotNumber:
 		numbers = 1
 	case op == opResize:
 		numbers = 2
@@ -277,9 +279,9 @@ func ReadPayload(in io.Reader, size int64, key Record, visit func(*Record) error
 	in = io.LimitReader(in, size)
 	f.more = &streamInput{in: bufio.NewReaderSize(in, 64<<10)}
 	first := f.byte()
-	// The version comes last. Type 22 is Valkey's, because Redis has never released its own.
+	// The version comes last. Types 22 and 23 are Valkey's, because Redis has never released its own.
 	f.version = VersionRedis74
-	if first == hashDatedValkey {
+	if first == hashDatedValkey || first == pathHashValkey {
 		f.version = VersionValkey9
 	}
 	f.key(f.encoding(first))

@@ -81,6 +81,18 @@ func (r *reader) skipArray() {
 	}
 }
 
+// skipPathHash reads a count, and for each entry a path, a count, and that many pairs.
+func (r *reader) skipPathHash() {
+	r.foreign = "path hashes of Valkey 9.2"
+	for range r.repeat(r.number(), workRecord) {
+		r.skipString()
+		for range r.repeat(r.number(), workElement) {
+			r.skipString()
+			r.skipString()
+		}
+	}
+}
+
 // skipProducers reads the end of a stream: two settings, the producers with their recent
 // messages, and two counters.
 func (r *reader) skipProducers() {

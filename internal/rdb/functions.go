@@ -25,7 +25,7 @@ func MayBeLibraries(b []byte) bool {
 
 // DecodeLibraries returns the sources in a payload of FUNCTION DUMP, which they may alias.
 func DecodeLibraries(payload []byte, budget Budget) (sources [][]byte, err error) {
-	r := (&decoding{budget: budget, level: release.Current}).unseal(payload)
+	r := (&decoding{budget: budget, level: release.LaterEncodings}).unseal(payload)
 	for len(r.rest) > 0 && r.spend(workRecord) && r.hold(recordBytes) {
 		op := r.byte()
 		r.require(op == opFunction || op == opFunctionRC)

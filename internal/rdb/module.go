@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/datatype"
+	"diskv/internal/release"
 )
 
 // Redis saves the value of a module as the name of its type and a series of tagged items, so a reader finds
@@ -86,6 +87,9 @@ func (r *reader) module(encoding Kind) Value {
 			m.Items = push(m.Items, item)
 		}
 	})
+	if m.Name == datatype.Rows[datatype.JSON].Name && m.Version > DocumentText && r.level >= release.Redis88Payloads {
+		return r.laterDocument(m)
+	}
 	return Value{Kind: KindModule, Module: m}
 }
 

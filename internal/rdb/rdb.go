@@ -3,7 +3,7 @@
 //
 //	encoding (1) | value | version (2) | CRC-64 (8)
 //
-// It writes the plainest encoding of each type, and reads those of Redis 2.0 to 8.8 and of
+// It writes the plainest encoding of each type, and reads those of Redis 2.0 to 8.10 and of
 // Valkey 9. Decoding trusts nothing. A payload pays for memory and time from a budget, and a
 // file is read as a stream.
 package rdb
@@ -58,6 +58,13 @@ const (
 	streamRedis86       = 26 // adds idempotent producers
 	streamRedis88       = 27 // adds pending entries without a consumer
 	arrayValue          = 28
+
+	hashNamesListpack    = 29 // these four have a template: see templates.go
+	hashTemplateListpack = 30
+	hashNamesStrings     = 31
+	hashTemplateStrings  = 32
+
+	pathHashValkey = 23
 )
 
 // The versions of the format.
@@ -72,6 +79,9 @@ const (
 
 // The opcodes of a file, which stand in the place of an encoding.
 const (
+	opFlashIdle  = 107 // in Redis Enterprise
+	opSlotNumber = 121 // the same
+	opTemplate   = 242 // in Redis
 	opKeyMeta    = 243 // in Redis
 	opSlotImport = 243 // in Valkey
 	opSlotInfo   = 244

@@ -29,6 +29,8 @@ type decoding struct {
 	foreign ForeignError // the type of a value that was skipped
 	lost    []string     // details of the value that were skipped
 
+	templates templates // of the file so far
+
 	kind     Kind
 	receive  func(part Value) bool // nil: the value stays whole
 	gathered int                   // bytes of the strings since the last part

@@ -218,7 +218,10 @@ func TestPayloadsOfRedis(t *testing.T) {
 		number(1), number(2), text(`"`), number(4), {Tag: rdb.ModuleDouble, Number: 0x4000 << 48}, number(8), number(1<<64 - 1), number(0x10), text("1")}
 	require.Equal(t, "+OK\r\n", restore(0, nodes...))
 	play(m, `JSON.GET k => {"a":[null,"\"",2.0,-1,true]}`)
-	for _, reply := range []string{restore(0, nodes[:9]...), restore(3), restore(3, text("{")), restore(4, text("1"))} {
+	for _, reply := range []string{restore(0, nodes[:9]...), restore(3), restore(3, text("{")), restore(1, text("1"))} {
 		require.Equal(t, "-ERR Bad data format\r\n", reply)
 	}
+	require.Contains(t, restore(5, text("1")), "-ERR Bad data format: diskv has no JSON documents of version 5")
+	require.Equal(t, "+OK\r\n", restore(4, text("\xa1\x61a\xf9\x3c\x00")))
+	play(m, `JSON.GET k => {"a":1.0}`)
 }

@@ -87,7 +87,7 @@ func (b feedBudget) Pass(work int) bool  { return b.change.Going(work) }
 // The versions of the value in Redis' files.
 const (
 	nodesVersion = 0 // of RedisJSON 1: an item for the kind of each value, and then its content
-	textVersion  = 3 // one item with the text
+	textVersion  = rdb.DocumentText
 )
 
 // Dump implements [value.Type].
