@@ -31,7 +31,10 @@ func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
 			return 0, fmt.Errorf("%s cannot go to the dialect %v, which lacks %v", by, o.Dialect, f)
 		}
 	}
+	unknownForm := o.Dialect == rdb.AnyDialect || o.Absent&rdb.LongBackSizes != 0 && !o.Dialect.HasShortBackSizes()
 	switch {
+	case unknownForm && !o.ForDiskv && uses(rdb.LongBackSizes):
+		return rdb.Redis88, nil // any other server refuses this file, and does not abort later
 	case o.Dialect != rdb.AnyDialect && !o.Oldest:
 		return o.Dialect, nil
 	case uses(rdb.FieldDates):
@@ -58,6 +61,8 @@ func (m *Image) firstUse(f rdb.Features, o RDBOptions) (by string) {
 		return m.firstDatedHash()
 	case f == rdb.StreamCounters:
 		return m.firstStream(stream.HasOwnCounters)
+	case f == rdb.LongBackSizes:
+		return m.firstStream(func(rows *seq.Seq) bool { return rdb.HasDisputedSize(rows, func(int) bool { return true }) })
 	case f == rdb.Producers:
 		return m.firstStream(stream.HasProducers)
 	}

@@ -33,7 +33,7 @@ type RDBOptions struct {
 	Oldest bool
 	// Needed are the details that the file must not leave out.
 	Needed rdb.Features
-	// Absent are the features of modules that the reader lacks.
+	// Absent are the features that the reader may lack, whatever its dialect.
 	Absent rdb.Features
 	// ForDiskv means that the reader takes every dialect, so the file may have another one that holds more.
 	ForDiskv bool

@@ -23,11 +23,14 @@ const (
 	Redis62
 	Valkey8
 	Redis86
+	// And these from feature level 0.4 on. They differ from Redis86 and Valkey9 only in their listpacks.
+	Redis88
+	Valkey91
 )
 
 // DialectNames has the name of each dialect, for settings and flags.
 var DialectNames = []string{AnyDialect: "auto", Redis70: "redis-7.0", Redis72: "redis-7.2", Redis74: "redis-7.4", Valkey9: "valkey-9",
-	Redis62: "redis-6.2", Valkey8: "valkey-8", Redis86: "redis-8.6"}
+	Redis62: "redis-6.2", Valkey8: "valkey-8", Redis86: "redis-8.6", Redis88: "redis-8.8", Valkey91: "valkey-9.1"}
 
 // String returns the dialect's entry in [DialectNames].
 func (d Dialect) String() string { return DialectNames[d] }
@@ -41,10 +44,14 @@ func DialectOf(redisVersion, valkeyVersion string) (Dialect, error) {
 	}
 	from := func(first ...int) bool { return slices.Compare(v, first) >= 0 }
 	switch {
+	case valkeyVersion != "" && from(9, 1):
+		return Valkey91, nil
 	case valkeyVersion != "" && from(9):
 		return Valkey9, nil
 	case valkeyVersion != "" && from(8):
 		return Valkey8, nil
+	case from(8, 8):
+		return Redis88, nil
 	case from(8, 6, 2): // the first with XIDMPRECORD
 		return Redis86, nil
 	case from(7, 4):
@@ -59,13 +66,24 @@ func DialectOf(redisVersion, valkeyVersion string) (Dialect, error) {
 	return AnyDialect, fmt.Errorf("a Redis %d.%d cannot follow diskv, because it lacks commands such as SET with PXAT: upgrade it to 6.2 or later", v[0], v[1])
 }
 
+// WithLongBackSizes returns the closest dialect that feature level 0.3 has.
+func (d Dialect) WithLongBackSizes() Dialect {
+	switch d {
+	case Redis88:
+		return Redis86
+	case Valkey91:
+		return Valkey9
+	}
+	return d
+}
+
 // MaxFieldDate is the latest expiry of a hash field that Redis accepts: a date in the year 4199.
 const MaxFieldDate = 1<<46 - 1
 
 // DatedHashKind returns the encoding of a hash with fields that expire. It is Valkey's unless the
 // dialect is a Redis that has them.
 func (d Dialect) DatedHashKind() Kind {
-	if d == Redis74 || d == Redis86 {
+	if d == Redis74 || d == Redis86 || d == Redis88 {
 		return hashDated
 	}
 	return hashDatedValkey
@@ -86,13 +104,18 @@ func (d Dialect) StreamKind(s *stream.Content) Kind {
 	return KindStream
 }
 
+// dialectVersions has the version of a file in each dialect.
+var dialectVersions = [...]uint16{
+	Redis62: VersionRedis5, Redis70: VersionRedis70, Redis72: VersionRedis72, Redis74: VersionRedis74, Redis86: VersionRedis86, Redis88: VersionRedis88,
+	Valkey8: VersionRedis72, Valkey9: VersionValkey9, Valkey91: VersionValkey9,
+}
+
 // magic returns the first bytes of a file.
 func (d Dialect) magic() string {
-	if d == Valkey9 {
-		return fmt.Sprintf("VALKEY%03d", VersionValkey9)
+	if dialectVersions[d] >= VersionValkey9 {
+		return fmt.Sprintf("VALKEY%03d", dialectVersions[d])
 	}
-	return fmt.Sprintf("REDIS%04d", [...]int{Redis62: VersionRedis5, Redis70: VersionRedis70, Redis72: VersionRedis72, Valkey8: VersionRedis72,
-		Redis74: VersionRedis74, Redis86: VersionRedis86}[d])
+	return fmt.Sprintf("REDIS%04d", dialectVersions[d])
 }
 
 // firstVersion returns the version of a payload with an encoding that this package writes.

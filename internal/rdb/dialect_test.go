@@ -9,8 +9,8 @@ import (
 
 func TestDialectOf(t *testing.T) {
 	for versions, want := range map[[2]string]Dialect{
-		{"6.2.6"}: Redis62, {"7.0.15"}: Redis70, {"7.2.0"}: Redis72, {"7.4.1"}: Redis74, {"8.6.1"}: Redis74, {"8.6.2"}: Redis86, {"8.10.0"}: Redis86,
-		{"7.2.4", "7.2.8"}: Redis72, {"7.2.4", "8.1.0"}: Valkey8, {"7.2.4", "9.1.0"}: Valkey9,
+		{"6.2.6"}: Redis62, {"7.0.15"}: Redis70, {"7.2.0"}: Redis72, {"7.4.1"}: Redis74, {"8.6.1"}: Redis74, {"8.6.2"}: Redis86, {"8.8.0"}: Redis88, {"8.10.0"}: Redis88,
+		{"7.2.4", "7.2.8"}: Redis72, {"7.2.4", "8.1.0"}: Valkey8, {"7.2.4", "9.0.3"}: Valkey9, {"7.2.4", "9.1.0"}: Valkey91,
 	} {
 		got, err := DialectOf(versions[0], versions[1])
 		require.NoError(t, err)

@@ -24,10 +24,12 @@ const (
 	DocumentMerges
 	Indexes
 	RedisIndexes
+	// LongBackSizes is in none of the sets below, because every server can get such a stream in its own form.
+	LongBackSizes
 
 	// AllFeatures are those that depend on the release of a server.
 	AllFeatures = Documents - 1
-	// OfModules are the others. No dialect has or lacks them, and a replica without them gets a refusal.
+	// OfModules depend on its modules. No dialect has or lacks them, and a replica without them gets a refusal.
 	OfModules = Documents | Filters | DocumentMerges | Indexes | RedisIndexes
 	// Essential are the features without which a replica would have other keys or functions. A server that lacks
 	// one gets a refusal while the data has it. The other features are details, and such a server gets the data without them.
@@ -46,6 +48,7 @@ var featureTexts = map[Features]string{
 	Documents:       "JSON documents (module ReJSON)",
 	Filters:         "Bloom filters (module bf of Redis)",
 	DocumentMerges:  "the commands JSON.MERGE and JSON.NUMPOWBY",
+	LongBackSizes:   "the listpacks of Redis 8.6 and Valkey 9.0",
 	Indexes:         "search indexes (module search)",
 	RedisIndexes:    "the search commands of Redis (those of Valkey need its rdb-dialect)",
 }
@@ -79,7 +82,7 @@ func (d Dialect) Absent(modules Features) Features {
 }
 
 // IsValkey reports whether the dialect is one of Valkey.
-func (d Dialect) IsValkey() bool { return d == Valkey8 || d == Valkey9 }
+func (d Dialect) IsValkey() bool { return d == Valkey8 || d == Valkey9 || d == Valkey91 }
 
 // String describes the first feature of the set, as a plural.
 func (f Features) String() string { return featureTexts[f&-f] }
@@ -110,7 +113,7 @@ var dialectFeatures = [...]Features{
 func (d Dialect) Has(f Features) bool { return f&d.Lacks() == 0 }
 
 // Lacks returns the features that a group cannot carry to a server of the dialect.
-func (d Dialect) Lacks() Features { return AllFeatures &^ dialectFeatures[d] }
+func (d Dialect) Lacks() Features { return AllFeatures &^ dialectFeatures[d.WithLongBackSizes()] }
 
 // ModuleError refuses a replica a key whose module it may lack.
 type ModuleError struct {

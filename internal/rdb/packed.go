@@ -1,7 +1,6 @@
 package rdb
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 )
@@ -129,29 +128,17 @@ func (r *reader) listpackElement() (element []byte) {
 	case r.require(tag == tagInt64):
 		element = decimal(r.signed(8))
 	}
-	size := appendBackSize(make([]byte, 0, 5), before-len(r.rest))
-	r.require(bytes.Equal(r.take(uint64(len(size))), size))
+	r.backSize(before - len(r.rest))
 	return element
-}
-
-// appendBackSize appends a varint for reading backwards. From two bytes on, Redis never uses
-// the largest number of a width.
-func appendBackSize(dst []byte, size int) []byte {
-	shift := 0
-	for size > 127 && (size+1)>>shift > 127 {
-		shift += 7
-	}
-	dst = append(dst, byte(size>>shift))
-	for shift -= 7; shift >= 0; shift -= 7 {
-		dst = append(dst, byte(size>>shift)|0x80)
-	}
-	return dst
 }
 
 // listpackWriter builds one listpack after each call of begin.
 type listpackWriter struct {
 	b     []byte
 	count int
+
+	short    bool // it writes the short form of disputed sizes
+	disputed bool // it has written such a size
 }
 
 func (w *listpackWriter) begin() { w.b, w.count = append(w.b[:0], make([]byte, listpackHead)...), 0 }
@@ -186,7 +173,9 @@ func (w *listpackWriter) strings(all [][]byte, step int) {
 }
 
 func (w *listpackWriter) endElement(start int) {
-	w.b = appendBackSize(w.b, len(w.b)-start)
+	size := len(w.b) - start
+	w.b = appendBackSize(w.b, size, w.short)
+	w.disputed = w.disputed || isDisputed(size)
 	w.count++
 }
 

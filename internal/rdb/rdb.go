@@ -74,6 +74,7 @@ const (
 	VersionRedis72 = 11 // also Valkey 7 and 8
 	VersionRedis74 = 12
 	VersionRedis86 = 13
+	VersionRedis88 = 14
 	VersionValkey9 = 80 // from here on, encodings and opcodes have Valkey's meaning
 )
 

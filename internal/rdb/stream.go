@@ -42,10 +42,13 @@ func (w *Writer) Stream(kind Kind, entries iter.Seq[stream.Entry], rest *stream.
 		nodes, length = nodes+1, length+len(node)
 	}
 	w.Count(nodes)
-	var packer listpackWriter
+	packer := listpackWriter{short: w.reader.HasShortBackSizes()}
 	for node := range nodesOf(entries) {
 		w.buffer = appendRawID(appendCount(w.buffer, idSize), node[0].ID)
 		w.String(packer.node(node))
+	}
+	if packer.short && packer.disputed {
+		w.leastVersion = dialectVersions[w.reader]
 	}
 	w.Count(length)
 	w.buffer = appendNumbers(w.buffer, rest.Last.Millis, rest.Last.Seq)

@@ -16,6 +16,9 @@ type Writer struct {
 	buffer []byte
 	size   int // bytes before the buffer
 	sum    uint64
+
+	reader       Dialect // see [Writer.For]
+	leastVersion uint16  // that the bytes so far need, whatever their encoding
 }
 
 // Size returns the length of the payload whose value write encodes.
@@ -28,9 +31,22 @@ func Size(write func(*Writer)) int {
 // Write passes the payload whose value write encodes to emit, in pieces of at most about
 // 128 KiB. A piece is valid only during the call.
 func Write(kind Kind, write func(*Writer), emit func(piece []byte)) {
+	writePayload(kind, firstVersion(kind), write, emit)
+}
+
+// WriteForRedis62 is [Write] with a version that Redis 6.2 accepts, if that has the encoding.
+func WriteForRedis62(kind Kind, write func(*Writer), emit func(piece []byte)) {
+	version := firstVersion(kind)
+	if kind <= streamRedis5 {
+		version = VersionRedis5
+	}
+	writePayload(kind, version, write, emit)
+}
+
+func writePayload(kind Kind, version uint16, write func(*Writer), emit func(piece []byte)) {
 	w := Writer{emit: emit, buffer: []byte{byte(kind)}}
 	write(&w)
-	w.buffer = binary.LittleEndian.AppendUint16(w.buffer, firstVersion(kind))
+	w.buffer = binary.LittleEndian.AppendUint16(w.buffer, max(version, w.leastVersion))
 	emit(binary.LittleEndian.AppendUint64(w.buffer, checksum(w.sum, w.buffer)))
 }
 

@@ -3,3 +3,10 @@ package release
 // Redis88Payloads lets RESTORE take a checksum of 0, both sizes behind an element of a listpack, documents in CBOR, and
 // hashes with a template.
 const Redis88Payloads = Fourth
+
+// ShortBackSizes adds the dialects redis-8.8 and valkey-9.1. A stream with an element whose size these servers encode
+// differently enters the feed as commands, and DUMP gives it a version that the wrong server refuses.
+const ShortBackSizes = Fourth
+
+// Redis62Payloads gives DUMP the version of Redis 6.2 under that dialect, and not only for streams.
+const Redis62Payloads = Fourth

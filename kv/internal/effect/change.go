@@ -95,7 +95,11 @@ func (c *Change) PayRestore() { c.Pay(RowWork*c.Next.Count() + c.Next.ValueLen()
 
 // Restore records the next value as one payload in a dialect, without its expiry.
 func (c *Change) Restore(d rdb.Dialect) {
-	kind, write := c.of.Dump(command.Offline(c.wallOffset, c.Going), c.Next, d)
+	c.RestoreAs(c.of.Dump(command.Offline(c.wallOffset, c.Going), c.Next, d))
+}
+
+// RestoreAs records a RESTORE of the key with the value that write encodes.
+func (c *Change) RestoreAs(kind rdb.Kind, write func(*rdb.Writer)) {
 	size := rdb.Size(write)
 	c.Begin("RESTORE", 4)
 	c.Word(c.Key)

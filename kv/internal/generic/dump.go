@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/datatype"
 	"diskv/internal/rdb"
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -55,7 +56,11 @@ func replyPayload(c *command.Call, it keyspace.Item) {
 		return
 	}
 	c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(size), 10), "\r\n"...)
-	rdb.Write(kind, write, func(piece []byte) {
+	send := rdb.Write
+	if rdb.Dialect(c.Settings.Dialect) == rdb.Redis62 && c.Has(release.Redis62Payloads) {
+		send = rdb.WriteForRedis62
+	}
+	send(kind, write, func(piece []byte) {
 		for part := range slices.Chunk(piece, command.PartBytes/2) {
 			if c.Spend(len(part)/2) && c.Room(len(part)) {
 				c.Out = append(c.Out, part...)

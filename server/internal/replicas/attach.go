@@ -98,7 +98,7 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 	if s.Source().Copies.Awaited {
 		return nil, upstream.ErrAwaited
 	}
-	l.wishes.settle(s.Dialect(), s.ReplicaModules())
+	l.wishes.settle(s.Dialect(), s.ReplicaModules(), s.Level())
 	continues := false
 	if !l.wishes.copyOnly {
 		move := s.Switchover()
@@ -151,10 +151,16 @@ const dialectAdvice = "do without that, or use a server that has it; if the repl
 // replica keeps its data.
 func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 	var err error
-	if l.copy, err = image.RDB(l.wishes.copy); err != nil {
-		if refusal = err.Error(); !errors.As(err, new(rdb.ModuleError)) {
-			refusal += ": " + dialectAdvice
-		}
+	l.copy, err = image.RDB(l.wishes.copy)
+	switch {
+	case errors.As(err, new(rdb.ModuleError)):
+		refusal = err.Error()
+	case err != nil:
+		refusal = err.Error() + ": " + dialectAdvice
+	case l.guessesRelease() && l.hub.guesses.failed(l.address()):
+		refusal = wrongGuess
+	}
+	if refusal != "" {
 		l.recordRefusal(refusal)
 		return "ERR " + refusal
 	}

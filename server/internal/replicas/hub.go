@@ -40,6 +40,7 @@ type Hub struct {
 	attached chan struct{}           // announces a new link; capacity 1
 	copying  atomic.Int64            // links that hold an image
 	refused  atomic.Pointer[Refusal] // the last one
+	guesses  guesses
 }
 
 // NewHub returns a hub without links.

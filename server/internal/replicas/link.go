@@ -133,7 +133,11 @@ func (l *Link) closeIfStalled(now time.Duration) {
 }
 
 // Acknowledge takes the offset of REPLCONF ACK.
-func (l *Link) Acknowledge(offset int64) { l.acknowledged.Store(offset) }
+func (l *Link) Acknowledge(offset int64) {
+	if before := l.acknowledged.Swap(offset); before == 0 {
+		l.hub.guesses.confirm(l.address())
+	}
+}
 
 // Left ends the link, because its connection cannot be read any more.
 func (l *Link) Left() { l.end(errLeft) }
@@ -188,6 +192,9 @@ func (l *Link) sendContinue() error {
 
 func (l *Link) sendCopy() error {
 	l.phase.Store(copying)
+	if l.guessesRelease() {
+		l.hub.guesses.add(l.address())
+	}
 	head := fmt.Sprintf("$%d\r\n", l.copyBytes)
 	if l.request.Partial {
 		head = fmt.Sprintf("+FULLRESYNC %v %d\r\n%s", l.start.ID, l.start.Offset, head)

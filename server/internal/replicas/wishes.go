@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"diskv/internal/rdb"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/kv"
 )
@@ -78,10 +79,8 @@ func (w *Wishes) setVersion(version string) (refusal string) {
 	switch {
 	case err != nil || !dotted:
 		return fmt.Sprintf("ERR Unrecognized version format: %.*s", shownOption, version)
-	case major >= 9:
-		w.copy.Dialect = rdb.Valkey9
-	case major == 8:
-		w.copy.Dialect = rdb.Valkey8
+	case major >= 8:
+		w.copy.Dialect, _ = rdb.DialectOf("", version) // a malformed one reveals nothing
 	default:
 		w.copy.Dialect = rdb.Redis72
 	}
@@ -102,9 +101,11 @@ func (w *Wishes) setFilter(parts string) (refusal string) {
 
 // settle completes the options of the copy by the settings rdb-dialect and replica-modules. A server that names no
 // dialect is at most Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
-func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features) {
+func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features, level release.Level) {
 	o := &w.copy
-	if o.Dialect == rdb.AnyDialect || o.Dialect == rdb.Redis74 && setting == rdb.Redis86 {
+	isRedis8, producers := o.Dialect == rdb.Redis74, setting == rdb.Redis86 || setting == rdb.Redis88
+	named := setting == rdb.Redis74 || producers && level >= release.ShortBackSizes // below that level, redis-8.6 also stands for 8.8
+	if o.Dialect == rdb.AnyDialect || isRedis8 && producers {
 		o.Dialect = setting
 	}
 	if w.copyOnly {
@@ -116,7 +117,10 @@ func (w *Wishes) settle(setting rdb.Dialect, modules rdb.Features) {
 	if !o.ForDiskv {
 		o.Absent = o.Dialect.Absent(modules)
 	}
-	if setting == rdb.Redis86 { // the feed has them, and would stop the link after each copy
+	if o.Dialect.HasShortBackSizes() || isRedis8 && !named {
+		o.Absent |= rdb.LongBackSizes
+	}
+	if producers { // the feed has them, and would stop the link after each copy
 		o.Needed = rdb.Producers
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"diskv/client"
 	"diskv/internal/datatype"
 	"diskv/internal/rdb"
+	"diskv/internal/release"
 	"diskv/internal/resp"
 	"diskv/internal/switchover"
 	"diskv/internal/upstream"
@@ -174,6 +175,13 @@ func (m *Move) setDialect(ctx context.Context, s *server, i info) error {
 	dialect, err := rdb.DialectOf(i["redis_version"], i["valkey_version"])
 	if err != nil {
 		return err
+	}
+	own, err := m.group.info(ctx)
+	if err != nil {
+		return err
+	}
+	if release.Lacks(own["feature_level"], release.ShortBackSizes) {
+		dialect = dialect.WithLongBackSizes()
 	}
 	modules, err := s.ask("INFO", "modules")
 	if err == nil {

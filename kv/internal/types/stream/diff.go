@@ -32,8 +32,37 @@ func (Type) Diff(to *effect.Change) bool {
 	} else if c.Offer(rdb.StreamCounters, c.Describe) {
 		dialect = rdb.Redis70
 	}
-	c.Restore(dialect)
+	switch {
+	case !rdb.HasDisputedSize(new(c.Next.Entries()), c.Going):
+		c.Restore(dialect)
+	case c.Has(release.ShortBackSizes):
+		c.restoreAndAdd(dialect)
+	default:
+		c.Use(rdb.LongBackSizes, c.Describe)
+		c.Restore(dialect)
+	}
 	return true
+}
+
+// restoreAndAdd creates a stream whose listpacks would suit only some replicas. The payload has all but the entries.
+func (c change) restoreAndAdd(dialect rdb.Dialect) {
+	rows := c.Next.Entries()
+	length, _, _ := rows.Search(stream.HeadKey)
+	rest := stream.ReadRows(rows.Forward(length, rows.Len()))
+	head := rest.Head
+	rest.MaxDeleted = stream.ID{} // XSETID refuses a last ID below it
+	kind := dialect.StreamKind(rest)
+	c.RestoreAs(kind, func(w *rdb.Writer) { w.Stream(kind, slices.Values(rest.Entries), rest, c.Going) })
+	c.Command("XSETID", c.Key, idText(stream.ID{}))
+	for _, row := range rows.Forward(0, length) {
+		if !c.addEntry(stream.ReadEntry(row)) {
+			return
+		}
+	}
+	if head.Last.Less(head.MaxDeleted) {
+		head.MaxDeleted = head.Last
+	}
+	c.setHead(head, stream.Head{})
 }
 
 // change records the change of a stream.
@@ -57,16 +86,21 @@ func (c change) editStream() bool {
 	for _, g := range e.Created {
 		c.place(g, "CREATE", []byte("MKSTREAM"))
 	}
-	switch h := e.Head; {
+	c.setHead(e.Head, reached)
+	c.editGroups(e)
+	c.editProducers(e, &next)
+	return true
+}
+
+// setHead records the way from the head that a replica has reached to another one.
+func (c change) setHead(h, reached stream.Head) {
+	switch {
 	case h == reached:
 	case c.Offer(rdb.StreamCounters, c.Describe):
 		c.Command("XSETID", c.Key, idText(h.Last), []byte("ENTRIESADDED"), effect.Decimal(h.Added), []byte("MAXDELETEDID"), idText(h.MaxDeleted))
 	case h.Last != reached.Last:
 		c.Command("XSETID", c.Key, idText(h.Last))
 	}
-	c.editGroups(e)
-	c.editProducers(e, &next)
-	return true
 }
 
 // place creates or moves a group. Without a dialect a replica may be a Redis 6.2, which refuses the counter of
@@ -156,16 +190,25 @@ func (c change) editEntries(e *stream.Edits) {
 	}
 	deletions.Flush()
 	for _, entry := range e.Added {
-		if c.Pay(effect.RowWork); !c.Going(0) {
+		if !c.addEntry(entry) {
 			return
 		}
-		c.Begin("XADD", 2+entry.Fields.Len())
-		c.Word(c.Key)
-		c.Word(idText(entry.ID))
-		for text := range entry.Fields.All() {
-			c.Word(text)
-		}
 	}
+}
+
+// addEntry records an XADD. It returns false if further commands are useless.
+func (c change) addEntry(entry stream.Entry) bool {
+	c.Pay(effect.RowWork)
+	if !c.Going(0) {
+		return false
+	}
+	c.Begin("XADD", 2+entry.Fields.Len())
+	c.Word(c.Key)
+	c.Word(idText(entry.ID))
+	for text := range entry.Fields.All() {
+		c.Word(text)
+	}
+	return true
 }
 
 // editGroups records the changes inside the groups that remain.

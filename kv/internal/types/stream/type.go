@@ -63,7 +63,13 @@ func (Type) Dump(c *command.Call, it keyspace.Item, d rdb.Dialect) (rdb.Kind, fu
 		}
 	}
 	kind := d.StreamKind(rest)
-	return kind, func(w *rdb.Writer) { w.Stream(kind, entries, rest, c.Spend) }
+	if d == rdb.AnyDialect && c.Has(release.ShortBackSizes) {
+		d = rdb.Redis88 // the only form of a disputed size that no server takes by mistake
+	}
+	return kind, func(w *rdb.Writer) {
+		w.For(d)
+		w.Stream(kind, entries, rest, c.Spend)
+	}
 }
 
 // Restore implements [value.Type].
